@@ -1,13 +1,9 @@
 package shard
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"runtime"
 	"strings"
-	"sync"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -81,26 +77,15 @@ func (n *Node) hostReplicas(m placement.Map) error {
 		n.dropUnwanted(m, wanted)
 		n.dropCopies(m)
 	}
-	maps.DeleteFunc(wanted, func(id uint64, h hosting) bool {
-		_, child := m.Child(id)
-		return child && !n.cfg.Store.Born(id, h.replicaHere.Generation) // it has no state yet, see seed
-	})
-	return n.openAllLocked(wanted)
-}
-
-// openAllLocked starts replicas, one per processor at a time: each loads its snapshot first. It returns the error of the first group that fails.
-func (n *Node) openAllLocked(wanted map[uint64]hosting) error {
-	var opening sync.WaitGroup
-	places, errs := make(chan struct{}, runtime.GOMAXPROCS(0)), make([]error, len(wanted))
-	for i, id := range sortedKeys(wanted) {
-		places <- struct{}{}
-		opening.Go(func() {
-			errs[i] = n.openLocked(id, wanted[id])
-			<-places
-		})
+	for _, id := range sortedKeys(wanted) {
+		if _, child := m.Child(id); child && !n.cfg.Store.Born(id, wanted[id].replicaHere.Generation) {
+			continue // it has no state yet, see seed
+		}
+		if err := n.openLocked(id, wanted[id]); err != nil {
+			return err
+		}
 	}
-	opening.Wait()
-	return cmp.Or(errs...)
+	return nil
 }
 
 // dropUnwanted closes the replicas that the map no longer names, and deletes their files. A replica that is newer than the
