@@ -134,7 +134,7 @@ bench-micro:
 
 # bench-peers does the same with etcd, NATS and Redis beside it. It builds the first two
 # from the module bench/peers, and installs Redis from Debian's packages where it is missing.
-# SYSTEMS="ringraft,etcd" measures only these.
+# Valkey is measured if valkey-server is in the PATH. SYSTEMS="ringraft,etcd" measures only these.
 bench-peers: build bench-build
 	@$(MEASURE) -systems "$(SYSTEMS)" -rows "$(if $(ROWS),$(ROWS),$(PEER_ROWS))" -out "$(or $(OUT),bench-out/peers.json)"
 
