@@ -251,3 +251,31 @@ func TestAStepThatWasStoppedMayHaveHappened(t *testing.T) {
 	}
 	k.want("unknown")
 }
+
+// TestACorrectionRemembersEarlierAttempts: the payment may have happened, so it is asked for again, and refunded.
+func TestACorrectionRemembersEarlierAttempts(t *testing.T) {
+	t.Parallel()
+	for name, before := range map[string]func(*clinic){
+		"tried again after a person had looked": func(k *clinic) {
+			k.correct(saga.NotHappened)
+			k.work(1)
+		},
+		"attempts counted anew": func(k *clinic) {
+			if _, err := queue.New(k.c, "saga/order").Retry(k.t.Context(), k.number()); err != nil {
+				k.t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newClinic(t)
+			k.start()
+			k.work(1)
+			before(k)
+			k.calls, k.err = nil, nil
+			k.want("unknown")
+			k.correct(saga.Undo)
+			k.work(3)
+			k.want("undone", "pay/do", "pay/undo", "reserve/undo")
+		})
+	}
+}

@@ -40,7 +40,7 @@ func (r Running) Status() string {
 		return "stuck"
 	case r.State.Undoing:
 		return "undoing"
-	case r.State.Begun || r.attempts > 1 || r.attempts == 1 && r.job != queue.StateClaimed:
+	case r.State.Begun || r.Reason != "" || r.attempts > 1 || r.attempts == 1 && r.job != queue.StateClaimed:
 		return "unknown"
 	}
 	return "doing"
@@ -91,14 +91,11 @@ func Read(name string, j queue.Stored) (Running, error) {
 func List(ctx context.Context, c *client.Client, name string) iter.Seq2[Running, error] {
 	return func(yield func(Running, error) bool) {
 		for q, err := range queue.All(ctx, c, queuePrefix+name) {
-			kind := strings.TrimPrefix(q.Name, queuePrefix)
-			if err == nil && name != "" && kind != name {
-				continue
+			if err != nil {
+				yield(Running{}, err)
+				return
 			}
-			if err != nil || !listKind(ctx, c, kind, yield) {
-				if err != nil {
-					yield(Running{}, err)
-				}
+			if kind, _ := NameOf(q.Name); (name == "" || kind == name) && !listKind(ctx, c, kind, yield) {
 				return
 			}
 		}
@@ -168,11 +165,10 @@ func Correct(ctx context.Context, c *client.Client, name, id string, what Correc
 	if !taken {
 		return fmt.Errorf("a worker has the saga; try again: %w", client.ErrBusy)
 	}
-	var state State
-	if err := json.Unmarshal(a.Body, &state); err != nil {
+	state, err := stateOf(a)
+	if err != nil {
 		return err
 	}
-	state.Begun = state.Begun || a.Attempts > 1 // Take is an attempt, too
 	if refused := (Running{State: state}).allows(what); refused != nil {
 		what, err = Retry, refused // it has gone on meanwhile
 	}

@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,14 +67,9 @@ func leave(ctx context.Context, a *queue.Attempt, cause error) error {
 }
 
 func (r *run[T]) load(a *queue.Attempt) error {
-	r.state = State{}
-	if err := json.Unmarshal(a.Body, &r.state); err != nil {
-		return queue.Fatal(fmt.Errorf("the job is no saga: %w", err))
-	}
-	before := a.Attempts > 1 || a.Reason != "" // somebody may also have counted the attempts anew
-	r.state.Begun = r.state.Begun || before
-	if told := r.state.Told; before && told != nil && told.Happened != nil && !*told.Happened {
-		r.state.Told = &Told{Undo: told.Undo} // it was true before that attempt
+	var err error
+	if r.state, err = stateOf(a); err != nil {
+		return queue.Fatal(err)
 	}
 	r.at = slices.IndexFunc(r.steps, func(s Step[T]) bool { return s.Name == r.state.Step })
 	if r.at < 0 { // a worker with another version of the program may know it
@@ -99,11 +95,7 @@ func (r *run[T]) readData() error {
 // do calls the functions of the step, and moves the state on. An error means that another attempt must follow.
 func (r *run[T]) do(ctx context.Context) error {
 	step := r.steps[r.at]
-	timeout := step.Timeout
-	if timeout == 0 {
-		timeout = defaultTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(step.Timeout, defaultTimeout))
 	defer cancel()
 	if r.state.Undoing {
 		if told := r.state.Told; told == nil || told.Happened == nil || !*told.Happened {

@@ -15,6 +15,7 @@
 package saga
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -120,11 +121,7 @@ func (s Saga[T]) StartOp(c *client.Client, id string, data T) (client.Op, error)
 	if s.Within > 0 {
 		state.Until = time.Now().Add(s.Within)
 	}
-	keep := s.Keep
-	if keep == 0 {
-		keep = defaultKeep
-	}
-	return queueOf(c, s.Name).PushOp(queue.Job{ID: id, Body: state.encode(), Keep: keep}), nil
+	return queueOf(c, s.Name).PushOp(queue.Job{ID: id, Body: state.encode(), Keep: cmp.Or(s.Keep, defaultKeep)}), nil
 }
 
 func queueOf(c *client.Client, name string) queue.Queue { return queue.New(c, queuePrefix+name) }

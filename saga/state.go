@@ -2,7 +2,10 @@ package saga
 
 import (
 	"encoding/json"
+	"fmt"
 	"time"
+
+	"github.com/ringraft/ringraft/queue"
 )
 
 // State is where a saga is. It is the body of its job, and the result at the end.
@@ -39,6 +42,19 @@ const (
 	maxEvents = 200
 	maxWhy    = 500 // bytes
 )
+
+// stateOf returns the state at the start of an attempt. An attempt that fails does not change the job's body, but its step may have happened.
+func stateOf(a *queue.Attempt) (s State, err error) {
+	if err := json.Unmarshal(a.Body, &s); err != nil {
+		return s, fmt.Errorf("the job is no saga: %w", err)
+	}
+	before := a.Attempts > 1 || a.Reason != "" // somebody may also have counted the attempts anew
+	s.Begun = s.Begun || before
+	if told := s.Told; before && told != nil && told.Happened != nil && !*told.Happened {
+		s.Told = &Told{Undo: told.Undo} // it was true before that attempt
+	}
+	return s, nil
+}
 
 func (s *State) note(step, what, by, why string) {
 	if len(s.Events) == maxEvents {

@@ -86,7 +86,7 @@ var workFaults = []fault{
 	// Sagas and reconciliation.
 	{
 		name: "guessunknown", what: "A step whose worker has died counts as one that has not happened.",
-		edits: []edit{{`r.state.Begun = r.state.Begun || before`, `r.state.Begun = before && false`}},
+		edits: []edit{{`s.Begun = s.Begun || before`, `s.Begun = before && false`}},
 		nets:  []net{{"TestASagaEndsWholeOrUndone"}, {"TestWhatAPersonSaysIsTrueOnce"}},
 	},
 	{
@@ -113,7 +113,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "oldanswer", what: "What a person has said of a step is believed after the step was tried again.",
-		edits: []edit{{`r.state.Told = &Told{Undo: told.Undo}`, ``}},
+		edits: []edit{{`s.Told = &Told{Undo: told.Undo}`, ``}},
 		nets:  []net{{"TestWhatAPersonSaysIsTrueOnce"}},
 	},
 	{
