@@ -24,6 +24,8 @@ type Loader struct {
 // GetOrLoad returns the value of a key. If there is none, one caller calls Load, and stores what it returns. The others wait for that, in all
 // processes. If Load fails, those who wait in this process get the error, and other processes try themselves. Callers can share the bytes of
 // the value: do not change them.
+//
+// If somebody changes the key while Load runs, that change stays. Then the loaded value is returned with the version 0.
 func (c *Client) GetOrLoad(ctx context.Context, key string, l Loader) (Value, error) {
 	v, err := c.Get(ctx, key)
 	return c.loadUnless(ctx, key, l, v, err)
@@ -107,19 +109,24 @@ func (c *Client) loadUnder(ctx context.Context, lock *Lock, key string, l Loader
 		defer stop()
 		_ = lock.Unlock(unlocking) // else its lease ends
 	}()
-	if v, err = c.Get(ctx, key); err == nil && !l.isOld(v) || err != nil && !errors.Is(err, ErrNotFound) {
-		return v, err // somebody was faster
+	began := time.Now()
+	old, err := c.Get(ctx, key, At(Fresh))
+	if err == nil && !l.isOld(old) || err != nil && !errors.Is(err, ErrNotFound) {
+		return old, err // somebody was faster
 	}
-	value, err := l.Load(loading)
-	if err != nil {
+	if v.Bytes, err = l.Load(loading); err != nil {
 		return Value{}, err
 	}
-	var opts []WriteOption
+	opts := []WriteOption{IfAbsent()}
+	if time.Since(began) < old.TTL {
+		opts[0] = IfVersion(old.Version)
+	}
 	if l.TTL > 0 {
 		v.TTL = l.TTL - rand.N(l.TTL/10+1) + l.Stale
 		opts = append(opts, WithTTL(v.TTL))
 	}
-	v.Bytes = value
-	v.Version, err = c.Under(lock).Set(ctx, key, value, opts...)
+	if v.Version, err = c.Under(lock).Set(ctx, key, v.Bytes, opts...); errors.Is(err, ErrConditionNotMet) {
+		return v, nil
+	}
 	return v, err
 }

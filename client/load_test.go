@@ -104,3 +104,34 @@ func TestALoadThatFailsIsTriedAgain(t *testing.T) {
 		}
 	}
 }
+
+// TestALoadedValueReplacesNoNewerOne: somebody changes the database and the key while the old value is being loaded.
+func TestALoadedValueReplacesNoNewerOne(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	for key, test := range map[string]struct {
+		stale     bool
+		meanwhile client.Op
+		want      string
+	}{
+		"missing": {false, client.SetOp("missing", []byte("newer")), "newer"},
+		"stale":   {true, client.SetOp("stale", []byte("newer")), "newer"},
+		"deleted": {true, client.DeleteOp("deleted"), ""},
+	} {
+		if test.stale {
+			if _, err := c.Set(t.Context(), key, []byte("stale"), client.WithTTL(time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		v, err := c.GetOrLoad(t.Context(), key, client.Loader{TTL: time.Hour, Stale: time.Hour, Load: func(ctx context.Context) ([]byte, error) {
+			_, err := c.Do(ctx, test.meanwhile)
+			return []byte("loaded"), err
+		}})
+		if err != nil || string(v.Bytes) != "loaded" {
+			t.Errorf("%s: the caller gets %q, %v, want what was loaded", key, v.Bytes, err)
+		}
+		if v, err := c.Get(t.Context(), key); string(v.Bytes) != test.want {
+			t.Errorf("%s: the key has %q, %v, want %q", key, v.Bytes, err, test.want)
+		}
+	}
+}
