@@ -33,16 +33,21 @@ type run struct {
 	attempt  *Attempt
 	cancel   context.CancelCauseFunc
 	settled  atomic.Bool
-	until    time.Time              // the worker's: when the lease ends
+	lease    *time.Timer            // cancels the handler a little before the lease ends
 	progress atomic.Pointer[[]byte] // that is not sent yet
 	outcome  collection.Outcome     // set when the handler has ended
 }
 
 // start calls the handler, and passes the run on to ended after that.
 func (w *worker) start(ctx context.Context, a *Attempt) {
-	r := &run{attempt: a, until: a.Until}
+	r := &run{attempt: a}
 	a.run = r
 	ctx, r.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	r.lease = time.AfterFunc(w.sureFor(a.Until), func() {
+		if !r.settled.Load() {
+			r.cancel(ErrLost)
+		}
+	})
 	w.runs[r] = true
 	w.handlers.Go(func() {
 		err := errExit
@@ -53,6 +58,11 @@ func (w *worker) start(ctx context.Context, a *Attempt) {
 		}()
 		err = w.call(ctx, a)
 	})
+}
+
+// sureFor returns for how long a job surely stays with this worker.
+func (w *worker) sureFor(leaseEnd time.Time) time.Duration {
+	return time.Until(leaseEnd) - w.opts.Lease/20
 }
 
 func (w *worker) call(ctx context.Context, a *Attempt) (err error) {
@@ -87,7 +97,7 @@ func (w *worker) outcomeOf(ctx context.Context, a *Attempt, err error) collectio
 	return o.o
 }
 
-// renew extends the leases of all jobs in work. It returns when to do so again. Whoever cannot be sure of a job any longer is told.
+// renew extends the leases of all jobs in work. It returns when to do so again.
 func (w *worker) renew(ctx context.Context) time.Duration {
 	var runs []*run
 	var leases []collection.Outcome
@@ -108,16 +118,15 @@ func (w *worker) renew(ctx context.Context) time.Duration {
 	defer cancel()
 	sent := time.Now()
 	answer, err := w.queue.client.Do(ctx, w.queue.settle(false, leases...))
-	for i, r := range runs {
-		switch {
-		case err == nil && i < len(answer.Value.Bytes) && answer.Value.Bytes[i] != 0:
-			r.until = leaseEnd(sent, w.opts.Lease)
-		case err == nil, time.Until(r.until) < w.opts.Lease/20:
-			r.cancel(ErrLost)
-		}
-	}
 	if err != nil {
 		return w.opts.Lease / 20
+	}
+	for i, r := range runs {
+		if i < len(answer.Value.Bytes) && answer.Value.Bytes[i] != 0 {
+			r.lease.Reset(w.sureFor(leaseEnd(sent, w.opts.Lease)))
+		} else {
+			r.cancel(ErrLost)
+		}
 	}
 	return w.opts.Lease / 3
 }

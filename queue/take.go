@@ -34,6 +34,6 @@ func (q Queue) Take(ctx context.Context, id string, lease time.Duration, worker 
 		return nil, false, err
 	}
 	a = q.attempt(job)
-	a.Until = sent.Add(lease)
+	a.Until = leaseEnd(sent, lease)
 	return a, true, nil
 }

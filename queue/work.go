@@ -146,6 +146,7 @@ func (w *worker) collect() {
 }
 
 func (w *worker) end(r *run) {
+	r.lease.Stop()
 	delete(w.runs, r)
 	if r.settled.Load() {
 		w.more = true // perhaps the next part of this job

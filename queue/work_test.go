@@ -66,7 +66,7 @@ func TestALeaseIsRenewedWhileTheHandlerWorks(t *testing.T) {
 			<-ctx.Done()
 			ended <- context.Cause(ctx)
 			return ctx.Err()
-		}, queue.Options{Lease: 300 * time.Millisecond, Name: "ann"})
+		}, queue.Options{Lease: 3 * time.Second, Name: "ann"})
 	}()
 	a := <-began
 	first := a.Until
