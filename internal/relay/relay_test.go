@@ -106,3 +106,37 @@ func TestAStreamTellsWhatItHasHandled(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAStreamMayPrintLongLines(t *testing.T) {
+	t.Parallel()
+	s := NewStream("orders", []string{"sh", "-c", `read a; printf '%200000s\n' x; echo 15-2`}, io.Discard)
+	defer s.Close()
+	if err := s.Send(t.Context(), event); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAStreamThatDoesNotEndIsKilled(t *testing.T) {
+	t.Parallel()
+	s := NewStream("orders", []string{"sh", "-c", `read a; echo 15-2; exec sleep 1000`}, io.Discard)
+	defer s.Close()
+	if err := s.Send(t.Context(), event); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestErrorsDoNotShowTheSecretsInAURL(t *testing.T) {
+	t.Parallel()
+	hook := httptest.NewServer(http.NotFoundHandler())
+	w, err := NewWebhook("http://ann:secret@"+hook.Listener.Addr().String()+"/secret?token=secret", "orders", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	for range 2 { // with an answer, and without
+		if err := w.Send(t.Context(), event); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("got %v, want an error without the secret", err)
+		}
+		hook.Close()
+	}
+}

@@ -1,13 +1,13 @@
 package relay
 
 import (
-	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os/exec"
-	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +29,8 @@ type stream struct {
 type program struct {
 	cmd   *exec.Cmd
 	in    io.WriteCloser
-	ended chan struct{} // closed when it has ended, with err
+	stop  context.CancelFunc // closes in, and kills the program after endTime
+	ended chan struct{}      // closed when it has ended, with err
 	err   error
 
 	writing sync.Mutex // of whoever writes to in
@@ -58,10 +59,14 @@ func (s *stream) Send(ctx context.Context, e client.OutboxEvent) error {
 	}
 	select {
 	case <-handled:
-		return nil
+	case <-p.ended: // perhaps right after its answer
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-p.ended:
+	}
+	select {
+	case <-handled:
+		return nil
+	default:
 		return fmt.Errorf("event %s: %s has ended without an answer: %w", e.ID, s.args[0], p.err)
 	}
 }
@@ -76,45 +81,54 @@ func (s *stream) running() (*program, error) {
 			return s.program, nil
 		}
 	}
-	p := &program{cmd: exec.Command(s.args[0], s.args[1:]...), ended: make(chan struct{}), waits: map[string]chan struct{}{}}
-	p.cmd.Stderr, p.cmd.WaitDelay = s.errs, endTime
-	out, err := p.cmd.StdoutPipe()
-	if err == nil {
-		p.in, err = p.cmd.StdinPipe()
-	}
-	if err == nil {
+	ctx, stop := context.WithCancel(context.Background())
+	p := &program{cmd: exec.CommandContext(ctx, s.args[0], s.args[1:]...), stop: stop, ended: make(chan struct{}), waits: map[string]chan struct{}{}}
+	p.cmd.Stdout, p.cmd.Stderr, p.cmd.WaitDelay = &answers{program: p}, s.errs, endTime
+	var err error
+	if p.in, err = p.cmd.StdinPipe(); err == nil {
+		p.cmd.Cancel = p.in.Close
 		err = p.cmd.Start()
 	}
 	if err != nil {
+		stop()
 		return nil, fmt.Errorf("running %s: %w", s.args[0], err)
 	}
 	s.program = p
-	go p.listen(out)
+	go func() {
+		p.err = cmp.Or(p.cmd.Wait(), errors.New("exit status 0"))
+		_, _ = io.WriteString(p.cmd.Stdout, "\n") // ends the last line
+		close(p.ended)
+	}()
 	return p, nil
 }
 
-// listen reads the ids until the program ends.
-func (p *program) listen(out io.Reader) {
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		p.mu.Lock()
-		id := strings.TrimSpace(lines.Text())
-		if handled := p.waits[id]; handled != nil {
-			delete(p.waits, id)
-			close(handled)
-		}
-		p.mu.Unlock()
-	}
-	if p.err = p.cmd.Wait(); p.err == nil {
-		p.err = errors.New("exit status 0")
-	}
-	close(p.ended)
+// answers takes the output of a program. Lines that are no ids are ignored.
+type answers struct {
+	program *program
+	line    []byte // the start of the current one
 }
 
-// write ends the input of a program that does not read before ctx ends.
+// maxAnswer is more bytes than an id has.
+const maxAnswer = 256
+
+func (a *answers) Write(b []byte) (int, error) {
+	for part := range bytes.Lines(b) {
+		a.line = append(a.line, part[:min(len(part), maxAnswer-len(a.line))]...)
+		if part[len(part)-1] == '\n' {
+			if handled := a.program.forget(string(bytes.TrimSpace(a.line))); handled != nil {
+				close(handled)
+			}
+			a.line = a.line[:0]
+		}
+	}
+	return len(b), nil
+}
+
+// write stops a program that does not read before ctx ends.
 func (p *program) write(ctx context.Context, line []byte) error {
 	p.writing.Lock()
 	defer p.writing.Unlock()
-	defer context.AfterFunc(ctx, func() { _ = p.in.Close() })()
+	defer context.AfterFunc(ctx, p.stop)()
 	_, err := p.in.Write(line)
 	return err
 }
@@ -130,20 +144,23 @@ func (p *program) whyClosed(ctx context.Context, err error) error {
 	return err
 }
 
-func (p *program) forget(id string) {
+// forget ends the wait for an event. It returns the channel of that wait, or nil.
+func (p *program) forget(id string) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	handled := p.waits[id]
 	delete(p.waits, id)
+	return handled
 }
 
-// Close ends the input of the program, and waits until it has ended.
+// Close stops the program, and waits until it has ended.
 func (s *stream) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.program == nil {
 		return nil
 	}
-	_ = s.program.in.Close() // of a program that has ended
+	s.program.stop()
 	<-s.program.ended
 	return nil
 }

@@ -35,7 +35,6 @@ type webhook struct {
 	outbox string
 	secret []byte // nil: not signed
 	client *http.Client
-	now    func() time.Time
 }
 
 // NewWebhook returns the target behind a URL. secret is as "whsec_" and at least 24 random bytes in base64. Without one, requests are not
@@ -45,7 +44,7 @@ func NewWebhook(target, outbox, secret string) (Target, error) {
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("%q is no URL of a webhook, such as https://example.com/hooks/orders", target)
 	}
-	w := &webhook{url: target, outbox: outbox, now: time.Now, client: &http.Client{
+	w := &webhook{url: target, outbox: outbox, client: &http.Client{
 		Timeout:       answerTime,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // an event is not for whoever else is named there
 	}}
@@ -65,7 +64,7 @@ func (w *webhook) Send(ctx context.Context, e client.OutboxEvent) error {
 		return err
 	}
 	id := strings.ReplaceAll(url.PathEscape(w.outbox), ".", "%2E") + ":" + e.ID // a dot ends the id in what is signed
-	sent := strconv.FormatInt(w.now().Unix(), 10)
+	sent := strconv.FormatInt(time.Now().Unix(), 10)
 	req.Header.Set("Content-Type", typeOf(e.Body))
 	req.Header.Set("Ringraft-Key", url.PathEscape(e.Key))
 	req.Header.Set("Webhook-Id", id)
@@ -77,13 +76,13 @@ func (w *webhook) Send(ctx context.Context, e client.OutboxEvent) error {
 		req.Header.Set("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 	}
 	res, err := w.client.Do(req)
-	if err != nil {
-		return fmt.Errorf("event %s: %w", e.ID, err)
+	if err != nil { // errors name only the host: the rest of a URL often has a secret
+		return fmt.Errorf("event %s: %s: %w", e.ID, req.URL.Host, errors.Unwrap(err))
 	}
 	defer res.Body.Close()
 	_, _ = io.CopyN(io.Discard, res.Body, 4<<10) // so that the connection can be used again
 	if res.StatusCode < 200 || res.StatusCode > 299 {
-		return fmt.Errorf("event %s: %s answers %s", e.ID, w.url, res.Status)
+		return fmt.Errorf("event %s: %s answers %s", e.ID, req.URL.Host, res.Status)
 	}
 	return nil
 }
