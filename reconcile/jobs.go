@@ -17,7 +17,11 @@ type Job struct {
 	Difference Difference `json:"difference"`
 	Run        string     `json:"run"`
 	Owner      string     `json:"owner,omitempty"` // who should do it
+	Cut        bool       `json:"cut,omitempty"`   // a value is longer than the 4 KiB that Difference has of it
 }
+
+// maxShown is how many bytes of a value a job has. Two whole values may not fit into a job.
+const maxShown = 4 << 10
 
 // ReadJob reads the body of a job. ok is false if the job is not about a difference.
 func ReadJob(body []byte) (j Job, ok bool) {
@@ -55,7 +59,9 @@ func Open(
 			_ = push() // the first error is the one to report
 			return opened, err
 		}
-		body, err := json.Marshal(Job{d, run, owner})
+		cut := max(len(d.Here), len(d.There)) > maxShown
+		d.Here, d.There = d.Here[:min(len(d.Here), maxShown)], d.There[:min(len(d.There), maxShown)]
+		body, err := json.Marshal(Job{d, run, owner, cut})
 		if err != nil {
 			return opened, err
 		}
