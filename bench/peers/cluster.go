@@ -74,6 +74,7 @@ func (c *cluster) awaitWithin(ctx context.Context, most, between time.Duration, 
 // loadResult is what bench prints, as far as it is of use here. Times are in ms.
 type loadResult struct {
 	OpsPerS     float64 `json:"ops_per_s"`
+	EventsPerS  float64 `json:"events_per_s"`
 	P50         float64 `json:"p50_ms"`
 	P99         float64 `json:"p99_ms"`
 	Max         float64 `json:"max_ms"`

@@ -47,14 +47,15 @@ func systemNames() []string { return []string{ringraft, etcd, nats, redis, valke
 
 // The units of what is read.
 const (
-	opsPerS   = "ops/s"
-	localPerS = "local ops/s"
-	p50       = "p50 ms"
-	p99       = "p99 ms"
-	gap       = "gap ms"
-	unsent    = "not sent"
-	cpu       = "% of a core"
-	memory    = "MB"
+	opsPerS    = "ops/s"
+	eventsPerS = "events/s"
+	localPerS  = "local ops/s"
+	p50        = "p50 ms"
+	p99        = "p99 ms"
+	gap        = "gap ms"
+	unsent     = "not sent"
+	cpu        = "% of a core"
+	memory     = "MB"
 
 	seconds = "s"
 	entries = "entries"
@@ -184,6 +185,8 @@ func loaded(name string, args ...string) measure {
 			return nil, err
 		case r.Errors+r.Unknown > r.OK/100:
 			return nil, fmt.Errorf("%d of %d requests failed", r.Errors+r.Unknown, r.OK+r.Errors+r.Unknown)
+		case r.EventsPerS > 0:
+			return []reading{r.read(opsPerS, r.OpsPerS), r.read(p99, r.P99), r.read(eventsPerS, r.EventsPerS)}, nil
 		}
 		return []reading{r.read(opsPerS, r.OpsPerS), r.read(p99, r.P99)}, nil
 	}}
