@@ -106,17 +106,26 @@ func (f *feed) grow(n int) (last int) {
 	return len(f.chunks) - 1
 }
 
-// events returns the first events that o asks for.
-func (f *feed) events(o op.Follow) op.Events {
+// pending reports whether the entry that is being applied may have made an event that o asks for.
+func (f *feed) pending(o op.Follow) bool {
+	if o.From.Compare(f.end) < 0 {
+		o.From = f.end
+	}
+	found := f.events(o, f.next)
+	return len(found.Encoded) > 0 || found.More || found.Gone
+}
+
+// events returns the first events that o asks for, of those in front of end.
+func (f *feed) events(o op.Follow, end op.Cursor) op.Events {
 	switch {
 	case o.From == op.Cursor{}:
-		return op.Events{Next: f.end}
-	case o.From.Compare(f.end) >= 0: // this replica is behind the one that gave the cursor
+		return op.Events{Next: end}
+	case o.From.Compare(end) >= 0: // this replica is behind the one that gave the cursor
 		return op.Events{Next: o.From}
 	case o.From.Compare(f.start) < 0:
 		return op.Events{Next: f.start, Gone: true}
 	}
-	found, looked, n := op.Events{Next: f.end}, 0, 0
+	found, looked, n := op.Events{Next: end}, 0, 0
 	later, _ := slices.BinarySearchFunc(f.chunks, o.From, func(c feedChunk, from op.Cursor) int {
 		return cmp.Or(c.first.Compare(from), -1)
 	})
@@ -129,7 +138,7 @@ func (f *feed) events(o op.Follow) op.Events {
 			switch {
 			case at.Compare(o.From) < 0:
 				continue
-			case at.Compare(f.end) >= 0: // of an entry that is being applied
+			case at.Compare(end) >= 0: // of an entry that is being applied
 				return found
 			case n == o.Limit || looked > lookBytes || len(found.Encoded) > eventsBytes:
 				found.Next, found.More = at, true

@@ -291,3 +291,24 @@ func TestEventsOfCollectionsHaveNoValue(t *testing.T) {
 		t.Errorf("%+v, %v; want one event without a value", events, err)
 	}
 }
+
+// TestAWatchThatBeginsWithinALongEntryGetsItsEvents: the key has changed already, but the feed does not show that yet.
+func TestAWatchThatBeginsWithinALongEntryGetsItsEvents(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f, woken := counting(t), make(chan string, 2)
+		f.letIn = func() {
+			f.letIn = nil
+			for _, key := range []string{"early", "unchanged"} {
+				o := op.Follow{Key: []byte(key), Prefix: true, From: op.Cursor{Index: turnsIndex}, Limit: 1}
+				if _, _, _, ready := f.Await(o, 1, func() { woken <- key }); ready {
+					t.Errorf("%s has an event before the entry is complete", key)
+				}
+			}
+		}
+		do(t, f, 1, append([]op.Write{set("early", "1")}, slices.Repeat([]op.Write{incr("n")}, turnLen)...)...)
+		synctest.Wait()
+		if n := len(woken); n != 1 || <-woken != "early" {
+			t.Errorf("%d watches were woken, want only that of the key that has changed", n)
+		}
+	})
+}

@@ -24,7 +24,7 @@ func (v *view) Lookup(key []byte) (op.Record, bool) {
 }
 
 func (v *view) Events(o op.Follow) op.Events {
-	e := v.state.feed.events(o)
+	e := v.state.feed.events(o, v.state.feed.end)
 	e.Change = v.state.owned.Split
 	return e
 }
@@ -110,6 +110,10 @@ func (f *FSM) Await(o op.Awaiter, clock int64, wake func()) (res op.Result, most
 		return res, 0, nil, true
 	}
 	all := &f.state.feed.waits
+	if follow, ok := o.(op.Follow); ok && f.state.feed.pending(follow) {
+		all.addWoken(wake)
+		return res, 0, func() {}, false
+	}
 	w := all.add(change, wake)
 	return res, time.Duration(ms) * time.Millisecond, func() { all.remove(w) }, false
 }

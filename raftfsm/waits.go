@@ -62,6 +62,13 @@ func (s *waits) add(c op.Change, wake func()) *waiting {
 	return w
 }
 
+// addWoken is add for a change that the entry being applied has made already.
+func (s *waits) addWoken(wake func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.woken = append(s.woken, &waiting{wake: wake})
+}
+
 // remove ends a wait.
 func (s *waits) remove(w *waiting) {
 	s.mu.Lock()
@@ -154,7 +161,7 @@ func takeFrom[K comparable](s *waits, all map[K][]*waiting, at K) {
 
 // wake wakes those for which there was a change.
 func (s *waits) wake() {
-	if len(s.woken) == 0 { // only the caller's goroutine appends to it
+	if len(s.woken) == 0 { // the caller holds the write lock, so nobody appends to it
 		return
 	}
 	woken := s.woken
