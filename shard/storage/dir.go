@@ -194,6 +194,7 @@ func (d *Dir) Close() error {
 	if d.logs != nil {
 		err = errors.Join(err, d.logs.Close())
 		if err == nil && d.durability != OnDisk { // else the mark is from an earlier run, and the next start needs it
+			d.durability = OnDisk // at a second Close, the directory may have another owner
 			err = d.markUnsynced(OnDisk)
 		}
 	}

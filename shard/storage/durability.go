@@ -36,14 +36,14 @@ func (d *Dir) SetDurability(want Durability) error {
 		return nil
 	}
 	var err error
-	if want > d.durability {
-		err = d.markUnsynced(want)
+	if want < d.durability { // the new mark must be true for earlier entries, too
+		err = shared.log.SetDurability(OnDisk)
 	}
 	if err == nil {
-		err = shared.log.SetDurability(want)
-	}
-	if err == nil && want < d.durability {
 		err = d.markUnsynced(want)
+	}
+	if err == nil && want != OnDisk {
+		err = shared.log.SetDurability(want)
 	}
 	if err != nil {
 		return fmt.Errorf("change the durability: %w", err)

@@ -94,3 +94,33 @@ func TestAFailedStartRemembersThatEntriesAreLost(t *testing.T) {
 		t.Errorf("the replica may vote again; quarantine: %q", reason)
 	}
 }
+
+// TestAHigherDurabilityDoesNotHideLostEntries from the next start.
+func TestAHigherDurabilityDoesNotHideLostEntries(t *testing.T) {
+	t.Parallel()
+	d := openDir(t, t.TempDir())
+	if err := errors.Join(d.SetDurability(InMemory), d.logs.Close()); err != nil { // as after a loss, the log refuses writes
+		t.Fatal(err)
+	}
+	d.noteLoss()
+	err := d.SetDurability(InSystem)
+	if lost, _ := d.entriesLost(); !lost || err == nil {
+		t.Errorf("entries count as lost: %t, err = %v; want true, and an error", lost, err)
+	}
+}
+
+func TestASecondCloseLeavesTheNextOwnerAlone(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir()
+	first := openDir(t, path)
+	if err := errors.Join(first.SetDurability(InMemory), first.Close()); err != nil {
+		t.Fatal(err)
+	}
+	next := openDir(t, path)
+	if err := errors.Join(next.SetDurability(InMemory), first.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if lost, err := next.entriesLost(); !lost {
+		t.Errorf("a start after a crash would not know that entries are lost; err = %v", err)
+	}
+}
