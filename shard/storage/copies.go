@@ -63,7 +63,7 @@ func (d *Dir) CreateCopy(name string) (Copy, error) {
 			kept++
 		}
 		if info, infoErr := e.Info(); infoErr == nil && (time.Since(info.ModTime()) > copyLife || kept > copiesKept && ofGroup(e.Name()) == ofGroup(name)) {
-			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
+			err = errors.Join(err, d.DropCopy(e.Name())) // another group may have deleted it meanwhile
 		}
 	}
 	if err = errors.Join(err, d.copyRoom()); err != nil {

@@ -2,8 +2,12 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 )
@@ -89,4 +93,29 @@ func TestCopiesLeaveRoomForWrites(t *testing.T) {
 	if _, err := d.CreateCopy("1-aa-8"); err == nil {
 		t.Error("another copy begins")
 	}
+}
+
+// TestGroupsBeginCopiesTogether, though each of them wants to delete the copies of an old backup.
+func TestGroupsBeginCopiesTogether(t *testing.T) {
+	t.Parallel()
+	d, old := openDir(t, t.TempDir()), time.Now().Add(-2*copyLife)
+	for group := range 500 {
+		path := filepath.Join(d.path, copiesDir, fmt.Sprint("1-aa-", group))
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), dirMode), os.WriteFile(path, nil, fileMode), os.Chtimes(path, old, old)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var groups sync.WaitGroup
+	for group := range 8 {
+		groups.Go(func() {
+			c, err := d.CreateCopy(fmt.Sprint("2-bb-", group))
+			if err == nil {
+				err = c.Cancel()
+			}
+			if err != nil {
+				t.Errorf("group %d: %.200v", group, err)
+			}
+		})
+	}
+	groups.Wait()
 }
