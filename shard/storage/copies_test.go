@@ -70,7 +70,7 @@ func TestUnfinishedCopiesAreGoneAfterARestart(t *testing.T) {
 func TestCopiesLeaveRoomForWrites(t *testing.T) {
 	t.Parallel()
 	d := openDir(t, t.TempDir())
-	d.space.look.Store(time.Now().Add(time.Hour).UnixNano()) // from now on, the disk has what this test says
+	d.space.look.Store(int64(time.Hour)) // from now on, the disk has what this test says
 	d.space.free.Store(copySpare * d.cfg.MinFree)
 	c, err := d.CreateCopy("1-aa-7")
 	if err != nil {

@@ -65,7 +65,7 @@ func TestFullWhenLessIsFreeThanMustBe(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.full(); (err != nil) != tc.full {
+		if err := s.under(s.min); (err != nil) != tc.full {
 			t.Errorf("with a minimum of %d bytes: %v", tc.min, err)
 		}
 	}

@@ -14,14 +14,15 @@ const spacePeriod = 500 * time.Millisecond
 // space watches the room that is left on the disk. Writes stop while there is still
 // enough of it for what must not fail: votes, terms, and the entries under way.
 type space struct {
-	path string
-	min  int64
-	look atomic.Int64 // when to look again, in ns since the Unix epoch
-	free atomic.Int64 // bytes
+	path  string
+	min   int64
+	start time.Time    // for the monotonic clock: the system time may be set back
+	look  atomic.Int64 // when to look again, in ns since start
+	free  atomic.Int64 // bytes
 }
 
 func newSpace(path string, min int64) (*space, error) {
-	s := &space{path: path, min: min}
+	s := &space{path: path, min: min, start: time.Now()}
 	return s, s.measure()
 }
 
@@ -34,12 +35,9 @@ func (s *space) measure() error {
 	return nil
 }
 
-// full returns an error that says how much is free, if it is too little for writes.
-func (s *space) full() error { return s.under(s.min) }
-
-// under returns the same error if less than so many bytes are free.
+// under returns an error that says how much is free, if that is less than least bytes.
 func (s *space) under(least int64) error {
-	if now, due := time.Now().UnixNano(), s.look.Load(); now >= due && s.look.CompareAndSwap(due, now+int64(spacePeriod)) {
+	if now, due := int64(time.Since(s.start)), s.look.Load(); now >= due && s.look.CompareAndSwap(due, now+int64(spacePeriod)) {
 		if err := s.measure(); err != nil {
 			return err
 		}
@@ -51,7 +49,7 @@ func (s *space) under(least int64) error {
 }
 
 // Full returns why the node should take no more writes, or nil. It is cheap.
-func (d *Dir) Full() error { return d.space.full() }
+func (d *Dir) Full() error { return d.space.under(d.space.min) }
 
 // Free returns the bytes that were free on the disk at the last call of Full.
 func (d *Dir) Free() (bytes int64, known bool) { return d.space.free.Load(), true }
