@@ -46,7 +46,7 @@ func (r *replay) read(f *found, next segmentHeader) error {
 	}
 	r.log.chain.add(&segment{number: f.number, size: f.size, file: f.file, end: at.end})
 	r.reach = at
-	f.file = nil
+	f.file, f.buf = nil, nil // the buffers of all segments together can be as large as the log
 	return nil
 }
 
