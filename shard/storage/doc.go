@@ -7,6 +7,7 @@
 //	  cluster-map          the last one known
 //	  unsynced             entries of the log need not be on disk
 //	  log/                 LogShared: the segments of all replicas' log
+//	  copies/              states of groups, for backups and splits
 //	  groups/
 //	    7.quarantined      why the node keeps group 7 out of service
 //	    7.1.born           the replica was bootstrapped once

@@ -38,9 +38,5 @@ func openLogs(ctx context.Context, path string, kind LogKind, cfg Config, torn b
 	if kind == LogBolt {
 		return boltLogs{}, nil
 	}
-	logs, err := openSharedLogs(ctx, path, cfg, torn, onLoss)
-	if err != nil {
-		return nil, err
-	}
-	return logs, nil
+	return openSharedLogs(ctx, path, cfg, torn, onLoss)
 }

@@ -23,14 +23,14 @@ type sharedLogs struct {
 
 // openSharedLogs opens the log in a data directory, and creates it if there are no
 // groups yet.
-func openSharedLogs(ctx context.Context, path string, cfg Config, torn bool, onLoss func()) (sharedLogs, error) {
+func openSharedLogs(ctx context.Context, path string, cfg Config, torn bool, onLoss func()) (logSet, error) {
 	dir := filepath.Join(path, logDir)
 	if err := makeLogDir(dir, filepath.Join(path, groupsDir)); err != nil {
-		return sharedLogs{}, err
+		return nil, err
 	}
 	log, err := sharedlog.Open(ctx, dir, sharedlog.Config{SegmentBytes: cfg.segmentBytes, Logger: cfg.Logger, Torn: torn, OnLoss: onLoss})
 	if err != nil {
-		return sharedLogs{}, asDamage(fmt.Errorf("%s: %w", dir, err))
+		return nil, asDamage(fmt.Errorf("%s: %w", dir, err))
 	}
 	l := sharedLogs{log, dir}
 	l.sweep(path, cfg.Logger)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -210,12 +211,7 @@ func (l *Log) view(id ID) *View {
 func (l *Log) allViews() []*View {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var list []*View
-	for _, v := range l.views {
-		list = append(list, v)
-	}
-	slices.SortFunc(list, func(a, b *View) int { return a.id.compare(b.id) })
-	return list
+	return slices.SortedFunc(maps.Values(l.views), func(a, b *View) int { return a.id.compare(b.id) })
 }
 
 // submit hands an operation to the writer and waits until its records are on disk. As

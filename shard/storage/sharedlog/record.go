@@ -14,7 +14,7 @@ import (
 type recordKind byte
 
 const (
-	// kindEntry: an entry is stored. Those of its index and above are no more.
+	// kindEntry: an entry is stored. It follows the view's last entry, if there is one.
 	kindEntry recordKind = 1 + iota
 	// kindMoved: an entry stored before is needed here, as its segment will go.
 	kindMoved

@@ -102,7 +102,7 @@ func (v *View) read(p place, i uint64) ([]byte, record, error) {
 // StoreLog is StoreLogs for one entry.
 func (v *View) StoreLog(entry *raft.Log) error { return v.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs returns once the entries are on disk. They must follow the last entry. In an empty view
+// StoreLogs returns once the entries have the log's [Durability]. They must follow the last entry. In an empty view
 // they may start anywhere. Either all are stored, or none: they go to disk in one flush.
 func (v *View) StoreLogs(entries []*raft.Log) error {
 	v.writing.Lock()
