@@ -77,6 +77,7 @@ func (s *state) suspendedFor(restore uint64) bool {
 	return s.owned.Open != 0 && s.owned.Split == restore && s.coming != nil && s.coming.Restore == restore
 }
 
+// EndRestore must be the last command of its entry: later ones would change the state that is replaced.
 func (s *state) EndRestore(o op.EndRestore) {
 	if s.coming == nil || s.coming.Restore != o.Restore {
 		return

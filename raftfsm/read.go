@@ -1,11 +1,9 @@
 package raftfsm
 
 import (
-	"bytes"
 	"cmp"
 	"io"
 	"slices"
-	"sync/atomic"
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -23,11 +21,8 @@ type Contents struct {
 // Read reads a snapshot to its end, and checks all of it. It calls visit with the records of each slot, in the order of their
 // versions. Their memory is valid until visit returns. visit may be nil.
 func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error) (Contents, error) {
-	r := restorer{frames: newFrameReader(source), incoming: new(atomic.Int64)}
-	if err := cmp.Or(r.frames.preamble(), r.frames.fields(&r.header), r.header.check()); err != nil {
-		return Contents{}, err
-	}
-	owns, err := r.ownership()
+	r := restorer{frames: newFrameReader(source)}
+	owns, err := r.head()
 	if err != nil {
 		return Contents{}, err
 	}
@@ -53,24 +48,8 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 		slices.SortFunc(records, func(a, b op.Adopted) int { return cmp.Compare(a.Version, b.Version) })
 		return visit(b.slot, records)
 	}
-	others := []struct {
-		n, limit uint64
-		take     func([]byte) error
-	}{
-		{r.header.Slots, blockHead + uint64(r.header.Bytes), slots},
-		{r.header.Sessions, uint64(r.header.SessionBytes), func(encoded []byte) error {
-			if r.frames.format == formatBefore {
-				encoded = withOwner(encoded)
-			}
-			_, err := r.count.session(encoded)
-			return err
-		}},
-		{r.header.Txns, uint64(r.header.TxnBytes), func(encoded []byte) error { _, err := r.count.txn(bytes.Clone(encoded)); return err }},
-	}
-	for _, blocks := range others {
-		if err := r.blocks(blocks.n, blocks.limit, blocks.take); err != nil {
-			return Contents{}, err
-		}
+	if err := r.blocks(r.header.Slots, blockHead+uint64(r.header.Bytes), slots); err != nil {
+		return Contents{}, err
 	}
 	return contents, cmp.Or(r.finish(), r.frames.end())
 }

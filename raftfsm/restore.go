@@ -85,21 +85,11 @@ func (r *restorer) whole() (*state, error) {
 }
 
 func (r *restorer) restore() (*state, error) {
-	if err := r.frames.preamble(); err != nil {
-		return nil, err
-	}
-	if err := r.frames.fields(&r.header); err != nil {
-		return nil, fmt.Errorf("header: %w", err)
-	}
-	if err := r.header.check(); err != nil {
-		return nil, fmt.Errorf("header: %w", err)
-	}
-	owns, err := r.ownership()
+	owns, err := r.head()
 	if err != nil {
 		return nil, err
 	}
 	r.incoming.Add(r.header.Bytes)
-	r.state = newState(r.header.settings())
 	r.state.time, r.state.owned = r.header.Time, owns
 	cache, err := lru.Restore(r.header.Stamp, r.items)
 	if err != nil {
@@ -107,17 +97,21 @@ func (r *restorer) restore() (*state, error) {
 	}
 	r.state.cache, r.state.sum = cache, r.count.sum
 	r.state.sessions.opened = r.header.Opened
-	if err := r.blocks(r.header.Sessions, uint64(r.header.SessionBytes), r.session); err != nil {
-		return nil, err
-	}
-	if err := r.blocks(r.header.Txns, uint64(r.header.TxnBytes), r.txn); err != nil {
-		return nil, err
-	}
 	return r.state, r.finish()
 }
 
-// ownership reads that of the state, if it has one.
-func (r *restorer) ownership() (owned, error) {
+// head reads all in front of the first block. It returns the ownership of the state, which may be zero.
+func (r *restorer) head() (owned, error) {
+	if err := r.frames.preamble(); err != nil {
+		return owned{}, err
+	}
+	if err := r.frames.fields(&r.header); err != nil {
+		return owned{}, fmt.Errorf("header: %w", err)
+	}
+	if err := r.header.check(); err != nil {
+		return owned{}, fmt.Errorf("header: %w", err)
+	}
+	r.state = newState(r.header.settings())
 	if r.frames.format < formatOwned {
 		return owned{}, nil
 	}
@@ -192,8 +186,14 @@ func (r *restorer) txn(encoded []byte) error {
 	return nil
 }
 
-// finish compares the trailer with what was read.
+// finish reads all behind the slots, and compares the trailer with what was read.
 func (r *restorer) finish() error {
+	if err := r.blocks(r.header.Sessions, uint64(r.header.SessionBytes), r.session); err != nil {
+		return err
+	}
+	if err := r.blocks(r.header.Txns, uint64(r.header.TxnBytes), r.txn); err != nil {
+		return err
+	}
 	whole := r.frames.whole.Sum64()
 	var t trailer
 	if err := r.frames.fields(&t); err != nil {
