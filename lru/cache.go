@@ -3,8 +3,9 @@
 // orders deadlines but has no clock. The caller evicts and expires items, with [Cache.Oldest],
 // [Cache.OldestSticky], [Cache.OldestEvent] and [Cache.NextDeadline].
 //
-// It has no clock, lock, goroutine or random numbers. No result depends on the layout of memory:
-// two caches that saw the same calls are equal. One goroutine at a time may write. Any number may
+// It has no clock, lock, goroutine or random numbers. Two caches that saw the same calls are equal.
+// After [Restore], the layout of memory differs: only [Cache.Walk], [Cache.Page] and [Cache.Footprint] show that.
+// One goroutine at a time may write. Any number may
 // read at the same time under the caller's read lock, also with [Search.Hint].
 //
 // Items are in chunks of memory without pointers, so the garbage collector does not look at them.

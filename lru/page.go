@@ -26,7 +26,7 @@ func (c *Cache) Rank(key []byte) uint64 { return c.hash(key) }
 // first. It stops once what it has visited has so many logical bytes, at the end of the
 // leaf of its table that it is in, and returns the lowest rank that it has not come to; 0,
 // when it has come to all. The cache must not change during a walk, but may before the
-// next one.
+// next one. The order within a leaf, and where a leaf ends, differ between replicas.
 func (c *Cache) Walk(slot uint16, from uint64, bytes int64, visit func(Ref)) (next uint64) {
 	d := c.directory(slot)
 	if d == nil {
@@ -74,14 +74,14 @@ func (c *Cache) chain(l *leaf) iter.Seq[uint32] {
 }
 
 // Page returns items of a slot whose keys start with prefix, limit of them at most and one at
-// least: those of kind 0 or, with others, those of all other kinds. The keys of a slot have an
+// least: those of kinds up to [OwnKinds] or, with others, all the rest. The keys of a slot have an
 // order, which is the same on all replicas; the page holds those that come after the key after,
 // which need not be there. An empty after is before all, and an empty key is on no page. To go on,
 // ask for what comes after next; without it there is no more.
 //
 // It ends with the items of the leaf of its table in which it has looked at look of them,
 // so a page may have fewer than limit and still a next; looked tells at how many it has.
-// That is what its time is in proportion to.
+// Its time is in proportion to that. Where a leaf ends differs between replicas.
 func (c *Cache) Page(slot uint16, others bool, after, prefix []byte, limit, look int) (page []Ref, next []byte, looked int) {
 	d := c.directory(slot)
 	if d == nil {
