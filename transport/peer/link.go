@@ -149,12 +149,6 @@ func (n *Network) open(ctx context.Context, node, addr string, p purpose) (*stre
 	return s, nil
 }
 
-func (l *link) current() *outbound {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.conn
-}
-
 // await returns the connection. If there is none, it waits for one, for patience and until ctx
 // ends. For a node that is gone, it waits only if evenGone is true. During the first attempt to
 // connect it always waits, so that the first vote of a node is not lost.

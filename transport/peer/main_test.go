@@ -184,3 +184,9 @@ func wantError(t *testing.T, err, want error) {
 		t.Errorf("err = %v, want %v", err, want)
 	}
 }
+
+// current returns the link's connection, or nil.
+func (l *link) current() *outbound {
+	conn, _ := l.net.connectionTo(l.node)
+	return conn
+}

@@ -157,45 +157,37 @@ func (n *Network) Transport(id raft.ServerID, check func(from string, message an
 // Reachable reports whether there is a connection to the node, and something has arrived on it
 // within half of silenceTimeout.
 func (n *Network) Reachable(node string) bool {
-	n.mu.RLock()
-	l := n.links[node]
-	n.mu.RUnlock()
-	if l == nil {
-		return false
-	}
-	s := l.current()
+	s, _ := n.connectionTo(node)
 	return s != nil && s.stream.quiet() < n.cfg.silenceTimeout/2
 }
 
 // Refusal returns why a node refuses connections of this one, in its own words, or "".
 func (n *Network) Refusal(node string) string {
-	n.mu.RLock()
-	l := n.links[node]
-	n.mu.RUnlock()
-	if l == nil {
-		return ""
+	_, err := n.connectionTo(node)
+	if refused, ok := errors.AsType[*refusedError](err); ok {
+		return refused.told
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var refused *refusedError
-	if l.conn != nil || !errors.As(l.lastErr, &refused) {
-		return ""
-	}
-	return refused.told
+	return ""
 }
 
 // Expired reports whether there is no connection to a node because the time of its certificate is over.
 func (n *Network) Expired(node string) bool {
+	_, err := n.connectionTo(node)
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	return ok && invalid.Reason == x509.Expired && invalid.Cert.NotAfter.Before(time.Now())
+}
+
+// connectionTo returns the connection to a node, or why there is none. Both are nil until the first attempt to connect has ended.
+func (n *Network) connectionTo(node string) (*outbound, error) {
 	n.mu.RLock()
 	l := n.links[node]
 	n.mu.RUnlock()
 	if l == nil {
-		return false
+		return nil, nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var invalid x509.CertificateInvalidError
-	return l.conn == nil && errors.As(l.lastErr, &invalid) && invalid.Reason == x509.Expired && invalid.Cert.NotAfter.Before(time.Now())
+	return l.conn, l.lastErr
 }
 
 // tellDeparture reports that a node has gone, or is back. It reports nothing once the Network is

@@ -9,6 +9,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // acceptPause is how long accepting rests after an error, such as too many open files.
@@ -28,10 +30,7 @@ func (n *Network) accept() {
 			return
 		case err != nil:
 			n.noise.log(n.log, slog.LevelError, "peer connections are not accepted; let the process open more files", "err", err)
-			select {
-			case <-n.ctx.Done():
-			case <-time.After(acceptPause):
-			}
+			tasks.Pause(n.ctx, acceptPause)
 			continue
 		}
 		if oldest := n.strangers.add(conn); oldest != nil {
