@@ -80,7 +80,10 @@ type correctionDocument struct {
 }
 
 func (c *call) correctSaga(doc correctionDocument) (answer, *problem) {
-	by := cmp.Or(doc.By, c.reads.User.Name(), "somebody")
+	by := cmp.Or(c.reads.User.Name(), doc.By, "somebody")
+	if doc.By != "" && doc.By != by {
+		by += " for " + doc.By // names of users have no spaces
+	}
 	if err := saga.Correct(c.ctx, c.cluster(), string(c.key), doc.ID, doc.Correction, by, doc.Why); err != nil {
 		return answer{}, sagaTrouble(err)
 	}

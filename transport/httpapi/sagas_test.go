@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -74,4 +75,20 @@ func TestOutboxesAreListed(t *testing.T) {
 		f.send("POST", "/-/transactions", `{"then":[{"emit":{"outbox":"`+outbox+`","key":"k","value":"v"}}]}`)
 	}
 	c.send("GET", "/-/outboxes?prefix=or", "").want(t, 200, `{"outboxes":[{"key":"orders"}]}`)
+}
+
+func TestCorrectionNamesTheUserWhoMadeIt(t *testing.T) {
+	t.Parallel()
+	users := access.NewDirectory()
+	secret, kept := access.NewSecret()
+	users.Set([]access.Account{{Name: "bob", Rights: access.Rights{May: access.Admin}, Secrets: []access.Secret{kept}}})
+	login := "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("bob:"+secret))
+	f := startFront(t, Config{Users: users})
+	for by, want := range map[string]string{"": "bob", "bob": "bob", "ann": "bob for ann"} {
+		f.startSaga("order"+by, "17")()
+		f.send("POST", "/-/sagas/order"+by, `{"id":"17","correction":"happened","why":"paid","by":"`+by+`"}`, login).want(t, 204, "")
+		if r := f.send("GET", "/-/sagas/order"+by+"?id=17", "", login); !strings.Contains(r.body, `"by":"`+want+`"`) {
+			t.Errorf("with by %q: %s; want %q", by, r.body, want)
+		}
+	}
 }

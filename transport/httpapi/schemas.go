@@ -70,7 +70,7 @@ func schemas() object {
 		"Count":      fields(object{"jobs": number()}),
 		"Sagas":      fields(object{"sagas": list(fields(sagaFields()))}),
 		"Saga":       fields(sagaFields()),
-		"Correction": fields(object{"id": text("of the saga"), "correction": text("retry, undo, happened or not-happened"), "by": text("who decides this; without it the user"), "why": text("needed for all but retry")}),
+		"Correction": fields(object{"id": text("of the saga"), "correction": text("retry, undo, happened or not-happened"), "by": text("who decides this; the name of the user is kept in any case"), "why": text("needed for all but retry")}),
 
 		"Problem": fields(object{"type": text("urn:ringraft:problem: and a word"), "title": text(""), "status": number(), "detail": text(""), "field": text("at fault")}),
 	}
