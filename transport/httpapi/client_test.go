@@ -223,3 +223,18 @@ func letSlowClientsGiveWay(t *testing.T, sent, told string) {
 		t.Error(err)
 	}
 }
+
+// TestWriteThatWasDoneIsNotRefusedForMemory: after 429, the client would do it again.
+func TestWriteThatWasDoneIsNotRefusedForMemory(t *testing.T) {
+	t.Parallel()
+	for target, body := range map[string]string{"/-/collections/l": `{"name":"lpop"}`, "/-/claims/q": `{}`} {
+		memory := budget.New(1 << 20)
+		f := startFront(t, Config{Memory: memory})
+		f.send("POST", "/-/collections/l", `{"name":"rpush","args":["mail"]}`)
+		f.send("POST", "/-/queues/q", `{"value":"mail"}`)
+		f.node.beforeWrites(func() { memory.Open(nil).Add(1 << 20) })
+		if r := f.send("POST", target, body); r.status != 200 || !strings.Contains(r.body, `"value":"mail"`) {
+			t.Errorf("%s: status %d, %s; want what was taken", target, r.status, r.body)
+		}
+	}
+}

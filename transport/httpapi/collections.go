@@ -72,24 +72,29 @@ func (c *call) command(doc commandDocument) (answer, *problem) {
 		beside = append(beside, op.Expire{Key: c.key, TTL: ttl})
 	}
 	var res op.Result
-	if read, ok := o.(op.Read); ok && beside == nil && !c.precondition.given() && c.once == nil && c.fence == nil {
+	var p *problem
+	read, isRead := o.(op.Read)
+	onlyReads := isRead && beside == nil
+	if onlyReads && !c.precondition.given() && c.once == nil && c.fence == nil {
 		if res = c.read(read); res.Err != nil {
 			return answer{}, failure(res.Err)
 		}
-	} else {
-		var p *problem
-		if res, p = c.conditional(func(cond op.Cond) op.Result { return c.changeKey(cond, o, beside...) }); p != nil {
-			return answer{}, p
-		}
+	} else if res, p = c.conditional(func(cond op.Cond) op.Result { return c.changeKey(cond, o, beside...) }); p != nil {
+		return answer{}, p
 	}
 	a, err := res.Elements()
 	if err != nil {
 		return answer{}, failure(err)
 	}
-	if !c.holdElements(a) {
-		return answer{}, errNoMemory()
+	var ans answer
+	switch held := c.holdElements(a); {
+	case !onlyReads:
+		ans = c.doneAnswer(document.NewAnswer(a, res.Version))
+	case held:
+		ans, p = c.readAnswer(document.NewAnswer(a, res.Version))
+	default:
+		p = errNoMemory()
 	}
-	ans, p := c.readAnswer(document.NewAnswer(a, res.Version))
 	ans.version = res.Version
 	return ans, p
 }

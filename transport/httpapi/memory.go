@@ -112,6 +112,17 @@ func (c *call) readAnswer(v any) (answer, *problem) {
 	return jsonAnswer(http.StatusOK, v), nil
 }
 
+// doneAnswer is readAnswer for a write that was applied. It answers even if the client's memory is
+// used up: after a refusal, the client would repeat the write.
+func (c *call) doneAnswer(v any) answer {
+	if c.encoded >= largeAnswer {
+		c.server.encoders <- struct{}{}
+		defer func() { <-c.server.encoders }()
+	}
+	c.hold(2 * c.encoded)
+	return jsonAnswer(http.StatusOK, v)
+}
+
 // jsonSize returns the approximate size of a value in JSON. A control character takes six bytes.
 func jsonSize(value []byte) int {
 	if !utf8.Valid(value) {

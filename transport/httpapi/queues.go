@@ -214,13 +214,10 @@ func (c *call) claimJobs(doc claimDocument) (answer, *problem) {
 	}
 	jobs := claimsDocument{Jobs: []claimedDocument{}}
 	for _, a := range all {
-		shown, ok := c.shownJob(a)
-		if !ok {
-			return answer{}, errNoMemory()
-		}
+		shown, _ := c.shownJob(a) // the job has used up an attempt, so the worker gets it in any case
 		jobs.Jobs = append(jobs.Jobs, shown)
 	}
-	return c.readAnswer(jobs)
+	return c.doneAnswer(jobs), nil
 }
 
 type settleDocument struct {
