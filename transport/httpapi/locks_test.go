@@ -385,3 +385,17 @@ func TestOutboxes(t *testing.T) {
 	}
 	c.send("PUT", "/-/outboxes/orders", `{"receipt":"x"}`).wantProblem(t, 422, "invalid")
 }
+
+func TestStreamWithWaitHasTheFirstChange(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{})
+	c := f.dial()
+	c.write("GET /-/watch?key=k&wait=5s HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")
+	waitFor(t, "the watch", func() bool { return len(f.server.waiting) > 0 })
+	f.put("k", "first", 0)
+	c.until(": the changes follow")
+	f.put("k", "second", 0)
+	if got, err := c.in.ReadString('}'); !strings.Contains(got, `"value":"first"`) {
+		t.Errorf("the stream begins with %q, %v; want the first change", got, err)
+	}
+}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -57,6 +58,10 @@ func (c *call) watch() (answer, *problem) {
 			return answer{}, badRequest("wait", "is %.64q; it must be a time up to %v", c.query.Get("wait"), longestWait)
 		}
 	}
+	streamed := strings.Contains(c.request.Header.Get("Accept"), eventStream)
+	if streamed {
+		wait = 0 // the batch only checks the request, and finds where the stream begins
+	}
 	ctx, cancel, p := c.patient(wait)
 	if p != nil {
 		return answer{}, p
@@ -69,11 +74,8 @@ func (c *call) watch() (answer, *problem) {
 		return answer{}, badRequest(refused.Field, "%s", refused.Message)
 	case err != nil:
 		return answer{}, c.impatient(err)
-	case strings.Contains(c.request.Header.Get("Accept"), eventStream):
-		if from == "" {
-			from = next
-		}
-		return c.stream(key, append(opts, api.WatchFrom(from)))
+	case streamed:
+		return c.stream(key, append(opts, api.WatchFrom(cmp.Or(from, next))))
 	}
 	doc := eventsDocument{Events: []eventDocument{}, Next: next}
 	for _, e := range events {
