@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -271,6 +272,9 @@ func (c *call) prepare() (p *problem) {
 		return p
 	}
 	c.precondition, p = newPrecondition(c.request.Header)
+	if c.precondition.given() && !c.action.takesHeader("If-Match") {
+		return cmp.Or(p, c.unusable("If-Match"), c.unusable("If-None-Match"))
+	}
 	return p
 }
 

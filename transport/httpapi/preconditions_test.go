@@ -142,3 +142,14 @@ func TestListIsJudgedInTheEntry(t *testing.T) {
 		t.Errorf("%+v; want it tried again", r)
 	}
 }
+
+func TestWriteRefusesAPreconditionThatItCannotCheck(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{})
+	f.put("k", "old", 0)
+	for _, header := range []string{`If-Match: "17"`, "If-None-Match: *"} {
+		f.send("POST", "/-/set", `{"items":[{"key":"k","value":"new"}]}`, header).wantProblem(t, 400, "malformed")
+		f.send("POST", "/-/delete", `{"keys":["k"]}`, header).wantProblem(t, 400, "malformed")
+	}
+	f.send("GET", "/k", "", asIs).want(t, 200, "old")
+}
