@@ -287,6 +287,9 @@ func (w *wire) Write(p []byte) (int, error) {
 	if !w.gathering {
 		return w.Conn.Write(p)
 	}
+	if len(w.out) > pieceSize { // send gathers less, so these are answers to new keys, which nobody flushes
+		return 0, errors.New("the other end asks for new TLS keys too often")
+	}
 	if w.out == nil {
 		w.out = w.pieces.get()
 	}

@@ -189,3 +189,15 @@ func TestSecuredGoodbyeIsSeenWithoutARead(t *testing.T) {
 		runtime.Gosched() // until it has arrived
 	}
 }
+
+// TestAnswersToKeyUpdatesDoNotPileUp: package tls writes them while it reads, and nothing flushes them.
+func TestAnswersToKeyUpdatesDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	w := &wire{pieces: new(Pieces), gathering: true}
+	for len(w.out) < 2*pieceSize {
+		if _, err := w.Write(make([]byte, 27)); err != nil {
+			return
+		}
+	}
+	t.Errorf("%d bytes are gathered; want an error before that", len(w.out))
+}
