@@ -10,7 +10,7 @@ import (
 // conns are the open connections.
 type conns struct {
 	mu    sync.Mutex
-	waits map[net.Conn]time.Time // since when the node waits for a complete request; zero while it answers one
+	waits map[net.Conn]time.Time // since when the node waits for the client; zero while it serves a request
 }
 
 type connKey struct{}
@@ -45,11 +45,18 @@ func (c *conns) set(conn net.Conn, waits time.Time) {
 	}
 }
 
-// note notes on which connection a request is answered.
+// note keeps the place of a connection while its request is served. A client can delay its body, and
+// the reading of its answer. So neither keeps the place.
 func (c *conns) note(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		c.set(r.Context().Value(connKey{}).(net.Conn), time.Time{})
+		conn := r.Context().Value(connKey{}).(net.Conn)
+		if r.ContentLength == 0 {
+			c.set(conn, time.Time{})
+		} else {
+			c.set(conn, time.Now())
+		}
 		next.ServeHTTP(out, r)
+		c.set(conn, time.Now())
 	})
 }
 

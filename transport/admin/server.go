@@ -8,6 +8,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -98,22 +99,31 @@ func forUsers(users *access.Directory, needed access.Ability, serve http.Handler
 		u := users.Anybody()
 		if name, secret, named := r.BasicAuth(); named && !u.MayAll() {
 			var err error
-			if u, err = users.Login(name, secret); err != nil {
-				http.Error(out, err.Error(), http.StatusUnauthorized)
+			switch u, err = users.Login(name, secret); {
+			case errors.Is(err, access.ErrBusy):
+				http.Error(out, err.Error(), http.StatusTooManyRequests)
+				return
+			case err != nil:
+				askForLogin(out, err.Error())
 				return
 			}
 		}
 		u = users.Recognized(u, func() string { return certs.UserAt(r.Context().Value(connKey{}).(net.Conn)) })
 		switch {
 		case u.Name() == "" && !u.MayAll():
-			out.Header().Set("WWW-Authenticate", `Basic realm="ringraft", charset="UTF-8"`)
-			http.Error(out, "this cluster has users: send a name and a secret", http.StatusUnauthorized)
+			askForLogin(out, "this cluster has users: send a name and a secret")
 		case !u.May(needed):
 			http.Error(out, "this is for administrators", http.StatusForbidden)
 		default:
 			serve(out, r.WithContext(access.With(r.Context(), u)))
 		}
 	}
+}
+
+// askForLogin refuses a request. A browser then asks for a name and a secret.
+func askForLogin(out http.ResponseWriter, reason string) {
+	out.Header().Set("WWW-Authenticate", `Basic realm="ringraft", charset="UTF-8"`)
+	http.Error(out, reason, http.StatusUnauthorized)
 }
 
 // answer answers a health check. Probes only need the status code.

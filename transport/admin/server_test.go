@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -198,6 +199,38 @@ func TestHealthChecksGetThrough(t *testing.T) {
 	}
 	if status, body := r.ask("GET", "/healthz", ""); status != 200 {
 		t.Errorf("status %d, %s", status, body)
+	}
+}
+
+// TestSlowClientsGiveWay: those that do not send their bodies, and those that do not read their answers.
+func TestSlowClientsGiveWay(t *testing.T) {
+	t.Parallel()
+	for _, body := range []string{"", "body"} {
+		conn := new(net.TCPConn)
+		c := &conns{waits: map[net.Conn]time.Time{}}
+		c.add(conn)
+		r := httptest.NewRequestWithContext(context.WithValue(t.Context(), connKey{}, conn), "GET", "/", strings.NewReader(body))
+		c.note(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			if keeps, want := c.waits[conn].IsZero(), body == ""; keeps != want {
+				t.Errorf("body %q: the connection keeps its place: %v, want %v", body, keeps, want)
+			}
+		})).ServeHTTP(nil, r)
+		if c.waits[conn].IsZero() {
+			t.Errorf("body %q: the connection keeps its place until the answer is read", body)
+		}
+	}
+}
+
+func TestBrowserIsAskedAgainAfterAWrongSecret(t *testing.T) {
+	t.Parallel()
+	users := access.NewDirectory()
+	users.Set([]access.Account{{Name: "ops"}})
+	wrong, _ := access.NewSecret()
+	out, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", http.NoBody)
+	r.SetBasicAuth("ops", wrong)
+	forUsers(users, 0, dashboard)(out, r)
+	if out.Code != 401 || out.Header().Get("WWW-Authenticate") == "" {
+		t.Errorf("status %d, %v; want 401 with WWW-Authenticate", out.Code, out.Header())
 	}
 }
 
