@@ -46,7 +46,8 @@ var (
 )
 
 func newUser(name string, r *rights) *User {
-	u := &User{name: name}
+	begun := time.Now().Add(-time.Second) // so the rations are full
+	u := &User{name: name, requests: ration{begun: begun}, scripts: ration{begun: begun}}
 	u.rights.Store(r)
 	return u
 }

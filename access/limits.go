@@ -78,12 +78,15 @@ func (u *User) SpendScript(used time.Duration) error {
 }
 
 // ration is something of which a user gets the same amount each second. What the user did not need in a second is gone.
-type ration struct{ used atomic.Int64 } // until when, in ns since the Unix epoch
+type ration struct {
+	begun time.Time    // has the monotonic clock: the wall clock can be set back
+	used  atomic.Int64 // until when, in ns since begun
+}
 
 // take uses as much as the user gets in that time, and reports whether there was so much. If not, it uses nothing, unless it must.
 func (r *ration) take(worth time.Duration, must bool) bool {
 	for {
-		now, used := time.Now().UnixNano(), r.used.Load()
+		now, used := int64(time.Since(r.begun)), r.used.Load()
 		next := max(used, now-int64(time.Second)) + int64(worth)
 		if next > now && !must {
 			return false
