@@ -2,11 +2,11 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 
 	"github.com/ringraft/ringraft/internal/strictjson"
-	"github.com/ringraft/ringraft/op"
 )
 
 // document decodes the request's JSON body into v, a pointer.
@@ -14,10 +14,8 @@ func (c *call) document(v any) *problem {
 	err := strictjson.Decode(c.body, v)
 	var wrong *strictjson.FieldError
 	switch {
-	case errors.As(err, &wrong) && wrong.Field != "":
-		return unfit(op.Invalid(wrong.Field, "%s", wrong.Reason))
-	case wrong != nil:
-		return unfit(op.Invalid("body", "%s", wrong.Reason))
+	case errors.As(err, &wrong):
+		return invalid(cmp.Or(wrong.Field, "body"), "%s", wrong.Reason)
 	case err != nil:
 		return badRequest("body", "%v", err)
 	}
@@ -43,4 +41,12 @@ func jsonAnswer(status int, v any) answer {
 		panic(err) // documents are made of strings, numbers and bytes
 	}
 	return answer{status: status, body: b.Bytes()}
+}
+
+// valueOr returns a field of a document, or standard if the field is missing.
+func valueOr[T any](field *T, standard T) T {
+	if field == nil {
+		return standard
+	}
+	return *field
 }

@@ -43,9 +43,9 @@ func (c *call) readFence() *problem {
 	if len(lines) == 0 || !c.action.takesHeader(fenceHeader) {
 		return c.unusable(fenceHeader)
 	}
-	name, text, _ := cutLast(strings.TrimSpace(lines[0]), "=")
+	name, text, _ := strings.Cut(strings.TrimSpace(lines[0]), "=")
 	token, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || token == 0 || name == "" || len(lines) > 1 || strings.ContainsAny(name, "=, ") { // proxies join lines with commas
+	if err != nil || token == 0 || name == "" || len(lines) > 1 || strings.ContainsAny(name, ", ") { // proxies join lines with commas
 		return badRequest(fenceHeader, "must be given once, as NAME=TOKEN: the name of a lock, percent-encoded if necessary, and its token")
 	}
 	decoded, bad := url.PathUnescape(name)
@@ -62,14 +62,6 @@ func (c *call) unusable(header string) *problem {
 		return nil
 	}
 	return badRequest(header, "cannot be used with this request")
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	i := strings.LastIndex(s, sep)
-	if i < 0 {
-		return s, "", false
-	}
-	return s[:i], s[i+len(sep):], true
 }
 
 // trouble is the problem of a call to the Go client.
@@ -143,12 +135,9 @@ func (c *call) lock(doc askDocument) (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	wait, p := duration("wait", doc.Wait, 0)
+	wait, p := waitOf(doc.Wait)
 	if p != nil {
 		return answer{}, p
-	}
-	if wait > longestWait {
-		return answer{}, invalid("wait", "is %v; the limit is %v, then ask again", wait, longestWait)
 	}
 	if doc.Shared && (doc.Units != 0 || doc.Of != 0) {
 		return answer{}, invalid("shared", "cannot be used with units and of")
@@ -238,9 +227,6 @@ type namedPlaceDocument struct {
 	placeDocument
 }
 
-// mostLocks is how many locks an answer lists.
-const mostLocks = op.MaxKeys
-
 func (c *call) listLocks() (answer, *problem) {
 	doc := locksDocument{Locks: []namedPlaceDocument{}}
 	for l, err := range c.cluster().Locks(c.ctx, c.query.Get("prefix")) {
@@ -250,7 +236,7 @@ func (c *call) listLocks() (answer, *problem) {
 		if !c.holdShown(l.Name, l.Owner) {
 			return answer{}, errNoMemory()
 		}
-		if doc.Locks = append(doc.Locks, namedPlaceDocument{document.NewKey([]byte(l.Name)), newPlace(l.Holder)}); len(doc.Locks) == mostLocks {
+		if doc.Locks = append(doc.Locks, namedPlaceDocument{document.NewKey([]byte(l.Name)), newPlace(l.Holder)}); len(doc.Locks) == op.MaxKeys {
 			break
 		}
 	}
@@ -312,11 +298,7 @@ func (c *call) take(doc takeDocument) (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	units := int64(1)
-	if doc.Units != nil {
-		units = *doc.Units
-	}
-	t, err := c.under().Take(c.ctx, string(c.key), units, api.Rate{Units: doc.Rate, Per: per, Burst: doc.Burst})
+	t, err := c.under().Take(c.ctx, string(c.key), valueOr(doc.Units, 1), api.Rate{Units: doc.Rate, Per: per, Burst: doc.Burst})
 	switch {
 	case err != nil:
 		return answer{}, trouble(err)

@@ -38,23 +38,16 @@ func (c *call) takeEvents(doc takeEventsDocument) (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	wait, p := duration("wait", doc.Wait, 0)
+	wait, p := waitOf(doc.Wait)
 	if p != nil {
 		return answer{}, p
-	}
-	if wait > longestWait {
-		return answer{}, invalid("wait", "is %v; the limit is %v, then ask again", wait, longestWait)
-	}
-	limit := defaultPage
-	if doc.Limit != nil {
-		limit = *doc.Limit
 	}
 	ctx, cancel, p := c.patient(wait)
 	if p != nil {
 		return answer{}, p
 	}
 	defer cancel()
-	taken, err := c.cluster().OutboxAt(string(c.key)).Take(ctx, doc.Group, limit, wait, lease)
+	taken, err := c.cluster().OutboxAt(string(c.key)).Take(ctx, doc.Group, valueOr(doc.Limit, defaultPage), wait, lease)
 	if errors.Is(err, api.ErrUnknownOutcome) { // if this request has got events, they come again after the lease
 		err = op.Unavailable("no answer came in time; ask again")
 	}

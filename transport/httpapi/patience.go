@@ -15,6 +15,15 @@ import (
 // longestWait is how long a request may wait for something to happen.
 const longestWait = op.MaxWait * 5 * time.Millisecond
 
+// waitOf returns the field wait of a document.
+func waitOf(text *string) (time.Duration, *problem) {
+	wait, p := duration("wait", text, 0)
+	if wait > longestWait {
+		return 0, invalid("wait", "is %v; the limit is %v, then ask again", wait, longestWait)
+	}
+	return wait, p
+}
+
 // patient returns a context for a request that may wait so long for something to happen.
 func (c *call) patient(wait time.Duration) (context.Context, context.CancelFunc, *problem) {
 	ctx, cancel := context.WithTimeout(c.ctx, wait+c.server.cfg.RequestTimeout)

@@ -8,6 +8,7 @@ import (
 
 	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/queue"
 )
 
@@ -119,7 +120,7 @@ func (c *call) listQueues() (answer, *problem) {
 		if !c.holdShown(s.Name) {
 			return answer{}, errNoMemory()
 		}
-		if doc.Queues = append(doc.Queues, newQueue(s)); len(doc.Queues) == mostLocks {
+		if doc.Queues = append(doc.Queues, newQueue(s)); len(doc.Queues) == op.MaxKeys {
 			break
 		}
 	}
@@ -192,23 +193,16 @@ func (c *call) claimJobs(doc claimDocument) (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	wait, p := duration("wait", doc.Wait, 0)
+	wait, p := waitOf(doc.Wait)
 	if p != nil {
 		return answer{}, p
-	}
-	if wait > longestWait {
-		return answer{}, invalid("wait", "is %v; the limit is %v, then ask again", wait, longestWait)
-	}
-	n := 1
-	if doc.Jobs != nil {
-		n = *doc.Jobs
 	}
 	ctx, cancel, p := c.patient(wait)
 	if p != nil {
 		return answer{}, p
 	}
 	defer cancel()
-	all, err := c.queue().ClaimWithin(ctx, n, lease, doc.Worker, wait)
+	all, err := c.queue().ClaimWithin(ctx, valueOr(doc.Jobs, 1), lease, doc.Worker, wait)
 	if err != nil {
 		return answer{}, c.impatient(err)
 	}
@@ -286,7 +280,7 @@ type jobPageDocument struct {
 }
 
 func (c *call) listJobs() (answer, *problem) {
-	state, limit := queue.StateDead, 100
+	state, limit := queue.StateDead, defaultPage
 	if c.query.Has("state") {
 		var err error
 		if state, err = queue.ParseState(c.query.Get("state")); err != nil {

@@ -32,7 +32,11 @@ type scannedDocument struct {
 // scan reads a page. The cursor is all that goes on from one to the next, so any node
 // can serve the next one, and a change of leaders loses nothing.
 func (c *call) scan() (answer, *problem) {
-	limit, values, p := c.pageOf()
+	limit, p := c.limit()
+	if p != nil {
+		return answer{}, p
+	}
+	values, p := c.flag("values")
 	if p != nil {
 		return answer{}, p
 	}
@@ -65,15 +69,6 @@ func newScanned(it op.Item, values bool) scannedDocument {
 		doc.ValueField = document.NewValue(it.Value)
 	}
 	return doc
-}
-
-// pageOf returns how many keys the page may have, and whether with values.
-func (c *call) pageOf() (limit int, values bool, p *problem) {
-	if limit, p = c.limit(); p != nil {
-		return 0, false, p
-	}
-	values, p = c.flag("values")
-	return limit, values, p
 }
 
 func (c *call) limit() (int, *problem) {

@@ -5,7 +5,6 @@ import (
 
 	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Idempotency records: see client.Work.
@@ -61,12 +60,9 @@ func (c *call) complete(doc completeDocument) (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	var result []byte
-	if doc.HasValue() {
-		var err *op.Error
-		if result, err = doc.ValueBytes(); err != nil {
-			return answer{}, unfit(err)
-		}
+	result, p := bodyOf(doc.ValueField)
+	if p != nil {
+		return answer{}, p
 	}
 	effects, bad := document.Transaction{Then: doc.Effects}.Txn()
 	if bad != nil {
