@@ -63,16 +63,13 @@ func (d *Dashboard) retrySaga(out http.ResponseWriter, r *http.Request) {
 
 // act does something for the user of the request, and answers how many things have changed.
 func (d *Dashboard) act(out http.ResponseWriter, r *http.Request, do func(context.Context, *client.Client) (int, error)) {
-	c, ctx, done, ok := d.cluster(out, r, askTime)
-	defer done()
-	if !ok {
-		return
-	}
-	changed, err := do(ctx, c)
-	if err == nil && changed == 0 {
-		err = op.ErrNotFound
-	}
-	answer(out, struct {
-		Changed int `json:"changed"`
-	}{changed}, err)
+	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
+		changed, err := do(ctx, c)
+		if err == nil && changed == 0 {
+			err = op.ErrNotFound
+		}
+		return struct {
+			Changed int `json:"changed"`
+		}{changed}, err
+	})
 }

@@ -134,17 +134,27 @@ func writes(serve http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// cluster returns a client that may do what the user of the request may. If too many use one already, it waits. If there is no place in
-// time, it answers the request, and ok is false. done frees the place. It may be called again.
-func (d *Dashboard) cluster(out http.ResponseWriter, r *http.Request, limit time.Duration) (c *client.Client, ctx context.Context, done context.CancelFunc, ok bool) {
+// ask calls do with a client that has the rights of the request's user, and answers with the document
+// or the error. If too many requests use the cluster already, it waits.
+func (d *Dashboard) ask(out http.ResponseWriter, r *http.Request, limit time.Duration, do func(context.Context, *client.Client) (any, error)) {
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
+	defer cancel()
 	select {
 	case d.asks <- struct{}{}:
-		return client.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)), ctx, sync.OnceFunc(func() { cancel(); <-d.asks }), true
 	case <-ctx.Done():
 		http.Error(out, "too many ask at once; try again", http.StatusServiceUnavailable)
-		return nil, ctx, cancel, false
+		return
 	}
+	doc, err := func() (any, error) {
+		defer func() { <-d.asks }() // others need not wait until the answer is read
+		return do(ctx, client.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)))
+	}()
+	if err != nil {
+		http.Error(out, err.Error(), statusOf(err))
+		return
+	}
+	out.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(out).Encode(doc) // if it fails, the client is gone
 }
 
 // text is a key or a value for the page. Bytes that are no text come as base64.
@@ -161,38 +171,30 @@ func textOf(b []byte) text {
 }
 
 func (d *Dashboard) keys(out http.ResponseWriter, r *http.Request) {
-	c, ctx, done, ok := d.cluster(out, r, askTime)
-	defer done()
-	if !ok {
-		return
-	}
-	page, next, err := c.ScanPage(ctx, r.FormValue("prefix"), r.FormValue("cursor"), keysAtOnce)
-	done() // others need not wait until the answer is read
-	doc := struct {
-		Keys []text `json:"keys"`
-		Next string `json:"next"`
-	}{[]text{}, next}
-	for _, e := range page {
-		doc.Keys = append(doc.Keys, textOf([]byte(e.Key)))
-	}
-	answer(out, doc, err)
+	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
+		page, next, err := c.ScanPage(ctx, r.FormValue("prefix"), r.FormValue("cursor"), keysAtOnce)
+		doc := struct {
+			Keys []text `json:"keys"`
+			Next string `json:"next"`
+		}{[]text{}, next}
+		for _, e := range page {
+			doc.Keys = append(doc.Keys, textOf([]byte(e.Key)))
+		}
+		return doc, err
+	})
 }
 
 func (d *Dashboard) value(out http.ResponseWriter, r *http.Request) {
-	c, ctx, done, ok := d.cluster(out, r, askTime)
-	defer done()
-	if !ok {
-		return
-	}
-	v, err := c.Get(ctx, r.FormValue("key"))
-	done()
-	shown := bytes.Clone(v.Bytes[:min(len(v.Bytes), shownBytes)]) // the rest is freed before the answer is sent
-	answer(out, struct {
-		text
-		Size    int    `json:"size"`
-		Version string `json:"version"` // a number beyond those of JavaScript
-		TTL     int64  `json:"ttl_ms"`
-	}{textOf(shown), len(v.Bytes), strconv.FormatUint(v.Version, 10), v.TTL.Milliseconds()}, err)
+	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
+		v, err := c.Get(ctx, r.FormValue("key"))
+		shown := bytes.Clone(v.Bytes[:min(len(v.Bytes), shownBytes)]) // the rest is freed before the answer is sent
+		return struct {
+			text
+			Size    int    `json:"size"`
+			Version string `json:"version"` // a number beyond those of JavaScript
+			TTL     int64  `json:"ttl_ms"`
+		}{textOf(shown), len(v.Bytes), strconv.FormatUint(v.Version, 10), v.TTL.Milliseconds()}, err
+	})
 }
 
 func (d *Dashboard) put(out http.ResponseWriter, r *http.Request) {
@@ -206,33 +208,17 @@ func (d *Dashboard) put(out http.ResponseWriter, r *http.Request) {
 		http.Error(out, "version: a number is needed", http.StatusBadRequest)
 		return
 	}
-	c, ctx, done, ok := d.cluster(out, r, askTime)
-	defer done()
-	if !ok {
-		return
-	}
-	_, err = c.Set(ctx, r.FormValue("key"), value.Bytes(), client.IfVersion(version), client.KeepTTL())
-	answer(out, struct{}{}, err)
+	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
+		_, err := c.Set(ctx, r.FormValue("key"), value.Bytes(), client.IfVersion(version), client.KeepTTL())
+		return struct{}{}, err
+	})
 }
 
 func (d *Dashboard) remove(out http.ResponseWriter, r *http.Request) {
-	c, ctx, done, ok := d.cluster(out, r, askTime)
-	defer done()
-	if !ok {
-		return
-	}
-	_, err := c.Delete(ctx, r.FormValue("key"))
-	answer(out, struct{}{}, err)
-}
-
-// answer writes a document, or an error as text.
-func answer(out http.ResponseWriter, doc any, err error) {
-	if err != nil {
-		http.Error(out, err.Error(), statusOf(err))
-		return
-	}
-	out.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(out).Encode(doc) // if it fails, the client is gone
+	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
+		_, err := c.Delete(ctx, r.FormValue("key"))
+		return struct{}{}, err
+	})
 }
 
 func statusOf(err error) int {

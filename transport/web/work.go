@@ -69,14 +69,9 @@ type jobLine struct {
 }
 
 func (d *Dashboard) work(out http.ResponseWriter, r *http.Request) {
-	c, ctx, done, ok := d.cluster(out, r, workTime)
-	defer done()
-	if !ok {
-		return
-	}
-	w, err := readWork(ctx, c, r.FormValue("prefix"))
-	done()
-	answer(out, w, err)
+	d.ask(out, r, workTime, func(ctx context.Context, c *client.Client) (any, error) {
+		return readWork(ctx, c, r.FormValue("prefix"))
+	})
 }
 
 func readWork(ctx context.Context, c *client.Client, prefix string) (work, error) {
