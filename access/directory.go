@@ -240,15 +240,7 @@ func (d *Directory) Login(name, secret string) (*User, error) {
 }
 
 func sameSecrets(a, b Account) bool {
-	if len(a.Secrets) != len(b.Secrets) {
-		return false
-	}
-	for i := range a.Secrets {
-		if string(a.Secrets[i].Hash) != string(b.Secrets[i].Hash) {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(a.Secrets, b.Secrets, func(x, y Secret) bool { return slices.Equal(x.Hash, y.Hash) })
 }
 
 // verify reports whether a secret is one of the account. Slow hashes are computed one after the other.

@@ -50,10 +50,7 @@ func New(limit int64) *Budget {
 
 // SetLimits changes the limit in bytes, and how many accounts may join. 0 is no limit. Accounts that have joined stay.
 func (b *Budget) SetLimits(limit int64, most int) {
-	if limit == 0 {
-		limit = math.MaxInt64
-	}
-	b.limit.Store(limit)
+	b.limit.Store(cmp.Or(limit, math.MaxInt64))
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.most = most

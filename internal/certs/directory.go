@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 )
@@ -96,7 +97,7 @@ func (d *Directory) current() content {
 	}
 	d.looked = time.Now()
 	files, err := d.read()
-	if equal(files, d.files) {
+	if slices.EqualFunc(files[:], d.files[:], bytes.Equal) {
 		return d.now
 	}
 	d.files = files
@@ -122,15 +123,6 @@ func (c content) name() Name {
 		return Name{}
 	}
 	return NameOf(c.own.Leaf)
-}
-
-func equal(a, b [3][]byte) bool {
-	for i := range a {
-		if !bytes.Equal(a[i], b[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 // Name returns whose certificates these are, or an empty name.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"runtime"
 	"slices"
@@ -176,11 +177,7 @@ func (a *Acceptor) halt() error {
 func (a *Acceptor) Open() []Served {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	conns := make([]Served, 0, len(a.conns))
-	for c := range a.conns {
-		conns = append(conns, c)
-	}
-	return conns
+	return slices.Collect(maps.Keys(a.conns))
 }
 
 // Linger discards what the client still sends, until the client closes its end. If the socket were
