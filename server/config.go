@@ -144,7 +144,8 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	return c, c.check()
+	err := c.check() // it changes c: Init or Join is dropped
+	return c, err
 }
 
 func (c *Config) check() error {
