@@ -46,7 +46,8 @@ var (
 )
 
 func newUser(name string, r *rights) *User {
-	u := &User{name: name}
+	begun := time.Now().Add(-time.Second) // so the rations are full
+	u := &User{name: name, requests: ration{begun: begun}, scripts: ration{begun: begun}}
 	u.rights.Store(r)
 	return u
 }
@@ -239,15 +240,7 @@ func (d *Directory) Login(name, secret string) (*User, error) {
 }
 
 func sameSecrets(a, b Account) bool {
-	if len(a.Secrets) != len(b.Secrets) {
-		return false
-	}
-	for i := range a.Secrets {
-		if string(a.Secrets[i].Hash) != string(b.Secrets[i].Hash) {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(a.Secrets, b.Secrets, func(x, y Secret) bool { return slices.Equal(x.Hash, y.Hash) })
 }
 
 // verify reports whether a secret is one of the account. Slow hashes are computed one after the other.
