@@ -8,7 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/proxy"
 	"github.com/ringraft/ringraft/internal/sealed"
+	"github.com/ringraft/ringraft/op"
 )
 
 func TestACommandRunsUnderALock(t *testing.T) {
@@ -75,6 +77,37 @@ func TestACommandThatRunsOnce(t *testing.T) {
 	s.run(t, "once", "n", "--", "sh", "-c", "echo out; exit 3").check(t, 3, "out\n", "")
 	s.run(t, "once", "m", "--", "sh", "-c", "echo $$").check(t, 0, s.run(t, "once", "m", "--", "sh", "-c", "echo $$").out, "")
 	s.run(t, "once", "m", "--", "echo", "other").check(t, exitCondition, "", "another request")
+}
+
+// TestACommandThatWasEndedHasFailed, even if the cluster still has its lock.
+func TestACommandThatWasEndedHasFailed(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.disturb(op.CodeRenew, proxy.Fault{Err: &op.Error{Kind: op.KindFenced}})
+	for _, verb := range []string{"lock", "once"} {
+		s.run(t, verb, "l", "--ttl", "3s", "--", "sleep", "1000").check(t, exitCondition, "", "was lost")
+	}
+}
+
+// TestNoExitCodeSaysThatACommandDidNotRun if it did.
+func TestNoExitCodeSaysThatACommandDidNotRun(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.disturb(op.CodeRelease, proxy.Fault{Err: op.Unavailable("nobody leads")})
+	s.run(t, "lock", "l", "--", "true").check(t, exitDone, "", "unlocking")
+	if o := s.run(t, "once", "n", "--", "head", "-c", "3000000", "/dev/zero"); o.code != exitFailed || len(o.out) != 3000000 {
+		t.Errorf("too much output to store: exit code %d, %d bytes, %s", o.code, len(o.out), o.err)
+	}
+}
+
+func TestACommandMayLeaveAProcessBehind(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	const script = "echo out; echo warning >&2; sleep 2 &"
+	s.run(t, "once", "n", "--", "sh", "-c", script).check(t, exitDone, "out\n", "warning")
+	s.run(t, "once", "n", "--", "sh", "-c", script).check(t, exitDone, "out\n", "")
+	s.run(t, "queue", "push", "q", "job", "--attempts", "2")
+	s.run(t, "queue", "work", "q", "--until-empty", "--pause", "0s", "--", "sh", "-c", script).check(t, exitDone, "out\n", "warning")
 }
 
 func TestReserveLimitAndElect(t *testing.T) {

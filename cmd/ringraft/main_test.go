@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -132,6 +133,16 @@ func (s *shell) run(t *testing.T, args ...string) outcome {
 func (s *shell) runWith(t *testing.T, stdin string, args ...string) outcome {
 	t.Helper()
 	return invocation{env: s.env, stdin: stdin}.run(t, args...)
+}
+
+// disturb applies a fault to all requests with the code.
+func (s *shell) disturb(code op.Code, fault proxy.Fault) {
+	s.cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
+		if req.Op.Code() == code {
+			return &fault
+		}
+		return nil
+	})
 }
 
 // put runs set with args, which must succeed.

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -50,15 +52,40 @@ func once(ctx context.Context, cmd *command, args []string) error {
 	if w.Again {
 		cmd.note("ringraft: the command was begun before, and did not end")
 	}
-	var out bytes.Buffer
-	ran := cmd.runWhile(ctx, w.Lock().Lost(), w.Lock(), io.MultiWriter(cmd.out, &out), args[1:])
-	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
-	defer cancel()
-	if ran != nil {
-		return errors.Join(ran, w.Fail(ending))
+	output, printed, err := cmd.runRecorded(ctx, w.Lock(), args[1:])
+	_, printErr := io.Copy(cmd.out, bytes.NewReader(output[printed:]))
+	if err != nil {
+		return errors.Join(err, cmd.unlock(ctx, args[0], w.Fail))
 	}
-	if err := w.Complete(ending, out.Bytes()); err != nil {
+	switch err := w.Complete(context.WithoutCancel(ctx), output); { // for --timeout at most
+	case err == nil:
+		return printErr
+	case errors.Is(err, client.ErrUnknownOutcome), errors.Is(err, client.ErrFenced):
 		return fmt.Errorf("storing the output: %w", err)
+	default: // not wrapped: its exit code would say that nothing happened
+		return fmt.Errorf("the command has run, and can run again after --ttl, because its output was not stored: %v", err)
 	}
-	return nil
+}
+
+// runRecorded is runWhile that also returns the output, and how many bytes of it are printed already.
+// It has its own pipe, because package exec drops what a slow reader has not taken within killWait.
+func (cmd *command) runRecorded(ctx context.Context, l *client.Lock, args []string) (output []byte, printed int64, err error) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, 0, err
+	}
+	defer r.Close()
+	var all bytes.Buffer
+	var printing sync.WaitGroup
+	printing.Go(func() {
+		printed, _ = io.Copy(cmd.out, io.TeeReader(r, &all))
+		_, _ = all.ReadFrom(r) // if printing has failed
+	})
+	err = cmd.runWhile(ctx, l, w, args)
+	_ = w.Close()
+	_ = r.SetReadDeadline(time.Now()) // ends the printing
+	printing.Wait()
+	_ = r.SetReadDeadline(time.Now().Add(killWait)) // a process that was left behind may keep the pipe open
+	_, _ = all.ReadFrom(r)
+	return all.Bytes(), printed, err
 }

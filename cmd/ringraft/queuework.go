@@ -63,14 +63,17 @@ func pushJob(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return fmt.Errorf("pushing a job to %s: %w", quoted(args[0]), err)
 	}
-	text := strconv.FormatUint(pushed.Number, 10)
+	return cmd.printPushed(pushed)
+}
+
+func (cmd *command) printPushed(pushed queue.Pushed) error {
 	if pushed.Existed {
 		cmd.note("ringraft: there is a job with this id already")
 	}
 	return cmd.show(struct {
 		Number  uint64 `json:"number"`
 		Existed bool   `json:"existed"`
-	}{pushed.Number, pushed.Existed}, text)
+	}{pushed.Number, pushed.Existed}, pushed.Number)
 }
 
 func workFlags() []cli.Flag {
@@ -86,7 +89,8 @@ func workFlags() []cli.Flag {
 func workOnJobs(ctx context.Context, cmd *command, args []string) error {
 	opts := queue.Options{
 		Workers: cmd.number("workers", 1, queue.MaxJobs), Lease: cmd.time("lease", 100*time.Millisecond, 24*time.Hour),
-		Grace: cmd.time("grace", 0, 24*time.Hour), UntilEmpty: cmd.c.Bool("until-empty"),
+		Grace:      max(cmd.time("grace", 0, 24*time.Hour), time.Nanosecond), // 0 would mean the default
+		UntilEmpty: cmd.c.Bool("until-empty"),
 	}
 	if cmd.c.IsSet("pause") {
 		pause := cmd.time("pause", 0, 24*time.Hour)
@@ -122,11 +126,11 @@ func (cmd *command) runJob(ctx context.Context, name string, a *queue.Attempt, a
 	c.Env = append(os.Environ(), "RINGRAFT_QUEUE="+name, "RINGRAFT_JOB="+a.Key(),
 		"RINGRAFT_ATTEMPT="+strconv.Itoa(a.Attempts), "RINGRAFT_TOKEN="+strconv.FormatUint(a.Token, 10))
 	err := c.Run()
-	if text := last.text(); err != nil && text != "" {
-		return fmt.Errorf("%w: %s", err, text)
-	}
 	if errors.Is(err, exec.ErrWaitDelay) { // the command is done, and has left something running
 		return nil
+	}
+	if text := last.text(); err != nil && text != "" {
+		return fmt.Errorf("%w: %s", err, text)
 	}
 	return err
 }
