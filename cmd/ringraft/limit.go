@@ -32,6 +32,12 @@ Examples:
 	}
 }
 
+type limitDocument struct {
+	OK    bool  `json:"ok"`
+	Left  int64 `json:"left"`
+	Retry int64 `json:"retry_ms,omitempty"`
+}
+
 func limit(ctx context.Context, cmd *command, args []string) error {
 	rate := cmd.rate(args[1])
 	if err := cmd.connect(); err != nil {
@@ -41,12 +47,7 @@ func limit(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return fmt.Errorf("the limit %s: %w", quoted(args[0]), err)
 	}
-	doc := struct {
-		OK    bool  `json:"ok"`
-		Left  int64 `json:"left"`
-		Retry int64 `json:"retry_ms,omitempty"`
-	}{t.OK, t.Left, t.Retry.Milliseconds()}
-	if err := cmd.show(doc, t.Left); err != nil {
+	if err := cmd.show(limitDocument{t.OK, t.Left, t.Retry.Milliseconds()}, t.Left); err != nil {
 		return err
 	}
 	if !t.OK {

@@ -97,10 +97,10 @@ func emitEvent(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return fmt.Errorf("emitting an event about %s: %w", quoted(args[1]), err)
 	}
-	return cmd.show(struct {
-		ID string `json:"id"`
-	}{id}, id)
+	return cmd.printEventID(id)
 }
+
+func (cmd *command) printEventID(id string) error { return cmd.show(map[string]string{"id": id}, id) }
 
 func readOutbox(ctx context.Context, cmd *command, args []string) error {
 	for e, err := range cmd.client.OutboxAt(args[0]).Events(ctx) {

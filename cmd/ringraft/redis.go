@@ -35,12 +35,9 @@ Examples:
   ringraft redis lrange jobs 0 -1
   ringraft redis pfadd visitors ann bob`,
 		Flags:  withConditionFlags(&cli.StringFlag{Name: "ttl", Usage: "remove the whole collection after `TIME`, at least 1ms"}, readFlag()),
-		Action: con.command(2, maxRedisArguments, doRedisCommand),
+		Action: con.command(2, anyNumber, doRedisCommand),
 	}
 }
-
-// maxRedisArguments is more than a command line has room for.
-const maxRedisArguments = 1 << 20
 
 func doRedisCommand(ctx context.Context, cmd *command, args []string) error {
 	key, opts := cmd.key(args[1]), append(cmd.conditions(), cmd.lifetime()...)
@@ -51,9 +48,13 @@ func doRedisCommand(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return cmd.failure(args[0], key, err)
 	}
+	return cmd.printAnswer(args[0], key, a)
+}
+
+func (cmd *command) printAnswer(name, key string, a client.Answer) error {
 	lines, found := a.Lines()
 	if !found {
-		return fmt.Errorf("%s %s: %w", args[0], quoted(key), client.ErrNotFound)
+		return fmt.Errorf("%s %s: %w", name, quoted(key), client.ErrNotFound)
 	}
 	if cmd.inJSON {
 		return cmd.printJSON(struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/queue"
 )
 
 func (con *console) resolveCommand() *cli.Command {
@@ -114,9 +115,19 @@ func (cmd *command) printResolution(o op.Op, r client.Resolution) error {
 		return cmd.printTxn(newTxnOutcome(o, r.Txn))
 	case op.MSet:
 		return cmd.printStored(r.Keys)
-	}
-	if !r.Found {
-		return fmt.Errorf("changing %s: %w", quoted(key), client.ErrNotFound)
+	case op.Emit:
+		return cmd.printEventID(o.ID(r.Number))
+	case op.Take:
+		return cmd.show(limitDocument{OK: true, Left: r.Number}, r.Number)
+	case op.Element:
+		if pushed := queue.PushedBy(r.Answer); string(o.Name) == "queue|push" && len(pushed) == 1 {
+			return cmd.printPushed(pushed[0])
+		}
+		return cmd.printAnswer(string(o.Name), key, r.Answer)
+	case op.Expire, op.Release:
+		if !r.Found {
+			return fmt.Errorf("changing %s: %w", quoted(key), client.ErrNotFound)
+		}
 	}
 	return cmd.show(newKey(key))
 }

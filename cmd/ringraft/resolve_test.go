@@ -26,12 +26,7 @@ func (s *shell) runUntilSent(t *testing.T, stdin string, args ...string) outcome
 // returns the command that its message tells to type.
 func losing(t *testing.T, s *shell, code op.Code, fault proxy.Fault, stdin string, args ...string) string {
 	t.Helper()
-	s.cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
-		if req.Op.Code() == code {
-			return &fault
-		}
-		return nil
-	})
+	s.disturb(code, fault)
 	o := s.runUntilSent(t, stdin, append(args, "--timeout", "300ms")...)
 	s.cluster.Intercept(nil)
 	_, command, found := strings.Cut(strings.TrimSpace(o.err), "ringraft: to ask for the outcome: ringraft ")
@@ -61,6 +56,8 @@ func TestResolveTellsTheFirstAnswer(t *testing.T) {
 		"del on a condition": {op.CodeDelete, "", "del k --if-value 7", exitDone, "1\n", ""},
 		"expire":             {op.CodeExpire, "", "expire k 1h", exitDone, "", ""},
 		"expire of nothing":  {op.CodeExpire, "", "expire none 1h", exitNotFound, "", "not found"},
+		"limit":              {op.CodeTake, "", "limit l 5/1h", exitDone, "4\n", ""},
+		"redis":              {op.CodeElement, "", "redis rpush l a b", exitDone, "2\n", ""},
 		"txn": {op.CodeTxn, `{"if": [{"key": "k", "value": "7"}], "then": [{"add": {"key": "k", "delta": 1}}, {"get": {"key": "k"}}]}`, "txn", exitDone,
 			`{"met":true,"results":[{"key":"k","found":true,"version":2,"number":8},{"key":"k","value":"8","found":true,"version":2}]}` + "\n", ""},
 		"unmet txn": {op.CodeTxn, `{"if": [{"key": "k", "absent": true, "show": true}], "then": []}`, "txn", exitCondition,
@@ -165,4 +162,16 @@ func TestResolveRefuses(t *testing.T) {
 	s.run(t, "resolve", "fff-0").check(t, exitUsage, "", "neither a ticket")
 	s.run(t, "resolve", again[1][:len(again[1])-1]).check(t, exitUsage, "", "ticket: is damaged")
 	other.run(t, again...).check(t, exitUsage, "", "ticket: is of cluster")
+}
+
+func TestResolvePrintsTheNamesOfEventsAndJobs(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	for code, verbs := range map[op.Code][2]string{op.CodeEmit: {"outbox emit o k v", "outbox read o"}, op.CodeElement: {"queue push q v", "queue jobs q"}} {
+		o := s.run(t, strings.Fields(losing(t, s, code, proxy.Fault{Cut: true}, "", strings.Fields(verbs[0])...))...)
+		name, _, _ := strings.Cut(o.out, "\n")
+		if all := s.run(t, strings.Fields(verbs[1])...).out; o.code != exitDone || len(name) < 5 || !strings.Contains(all, name) {
+			t.Errorf("%s: %+v; want the name in %q", verbs[0], o, all)
+		}
+	}
 }
