@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -100,6 +101,9 @@ func (cmd *command) account(name string) (a access.Account, err error) {
 	}
 	for flag, writes := range map[string]bool{"reads": false, "writes": true} {
 		for _, prefix := range list(cmd.c.String(flag)) {
+			if prefix == "" {
+				return a, usagef("--%s has an empty prefix; write * for all keys", flag)
+			}
 			a.Grants = append(a.Grants, access.Grant{Prefix: strings.TrimSuffix(prefix, "*"), Read: true, Write: writes})
 		}
 	}
@@ -115,10 +119,10 @@ func addUser(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if _, known, err := cmd.find(ctx, a.Name); err != nil || known {
-		if err == nil {
-			err = fmt.Errorf("the user %s exists; see ringraft user set: %w", quoted(a.Name), client.ErrConditionNotMet)
-		}
+	switch _, err := cmd.findUser(ctx, a.Name); {
+	case err == nil:
+		return fmt.Errorf("the user %s exists; see ringraft user set: %w", quoted(a.Name), client.ErrConditionNotMet)
+	case !errors.Is(err, client.ErrNotFound):
 		return err
 	}
 	return cmd.storeWithSecret(ctx, op.SetUser{Account: a})
@@ -129,48 +133,45 @@ func changeUser(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if _, known, err := cmd.find(ctx, a.Name); err != nil || !known && !cmd.c.Bool("create") {
-		return unknownUser(a.Name, err)
+	if !cmd.c.Bool("create") {
+		if _, err := cmd.findUser(ctx, a.Name); err != nil {
+			return err
+		}
 	}
 	return cmd.client.SetUser(ctx, op.SetUser{Account: a})
 }
 
 func renewSecret(ctx context.Context, cmd *command, args []string) error {
-	a, known, err := cmd.find(ctx, args[0])
-	if err != nil || !known {
-		return unknownUser(args[0], err)
+	a, err := cmd.findUser(ctx, args[0])
+	if err != nil {
+		return err
 	}
 	return cmd.storeWithSecret(ctx, op.SetUser{Account: a, Revoke: cmd.c.Bool("revoke")})
 }
 
-func unknownUser(name string, err error) error {
-	if err != nil {
-		return err
-	}
-	return fmt.Errorf("the user %s: %w", quoted(name), client.ErrNotFound)
-}
-
-// find returns the user with a name.
-func (cmd *command) find(ctx context.Context, name string) (a access.Account, known bool, err error) {
+// findUser returns the user with a name, or ErrNotFound.
+func (cmd *command) findUser(ctx context.Context, name string) (a access.Account, err error) {
 	all, err := cmd.client.Users(ctx)
 	if err != nil {
-		return a, false, fmt.Errorf("asking for the users: %w", err)
+		return a, fmt.Errorf("asking for the users: %w", err)
 	}
 	i := slices.IndexFunc(all, func(a access.Account) bool { return a.Name == name })
 	if i < 0 {
-		return a, false, nil
+		return a, fmt.Errorf("the user %s: %w", quoted(name), client.ErrNotFound)
 	}
-	return all[i], true, nil
+	return all[i], nil
 }
 
-// storeWithSecret makes a secret, which only this command knows, and prints it.
+// storeWithSecret makes a secret, which only this command knows, and prints it. It does so also if the outcome is unknown:
+// the secret may be the only one with which an administrator can log in.
 func (cmd *command) storeWithSecret(ctx context.Context, o op.SetUser) error {
 	text, kept := access.NewSecret()
 	o.Account.Secrets = []access.Secret{kept}
-	if err := cmd.client.SetUser(ctx, o); err != nil {
+	err := cmd.client.SetUser(ctx, o)
+	if err != nil && !errors.Is(err, client.ErrUnknownOutcome) {
 		return err
 	}
-	return cmd.show(map[string]string{"user": o.Account.Name, "secret": text}, text)
+	return errors.Join(err, cmd.show(map[string]string{"user": o.Account.Name, "secret": text}, text))
 }
 
 func listUsers(ctx context.Context, cmd *command, _ []string) error {

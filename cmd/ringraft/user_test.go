@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -74,4 +76,18 @@ func TestUsersDoWhatTheyMay(t *testing.T) {
 	ops.run(t, "user", "remove", "ops").check(t, exitUsage, "", "administrator")
 	ops.run(t, "user", "remove", "shop").check(t, exitDone, "", "")
 	ops.run(t, "user", "list").check(t, exitDone, "USER  MAY    READS  WRITES  LIMITS\nops   admin                 \n", "")
+}
+
+func TestAStrayCommaDoesNotGrantAllKeys(t *testing.T) {
+	t.Parallel()
+	newShell(t).run(t, "user", "add", "ops", "--may", "admin", "--writes", "shop:,").check(t, exitUsage, "", "empty prefix")
+}
+
+func TestASecretThatMayBeValidIsPrinted(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.disturb(op.CodeSetUser, proxy.Fault{Err: op.UnknownOutcome("who knows")})
+	if o := s.run(t, "user", "add", "ops", "--may", "admin"); o.code != exitUnknown || !strings.HasPrefix(o.out, "rr_") {
+		t.Errorf("%+v; want an unknown outcome, and the secret", o)
+	}
 }
