@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -156,7 +157,7 @@ func (r *backupReader) Read(b []byte) (int, error) {
 }
 
 // each reads all groups, and checks everything. It calls told after each group, and visit as raftfsm.Read does. Both may be nil.
-func (r *backupReader) each(visit func(slot uint16, records []op.Adopted) error, told func(group uint64, c raftfsm.Contents) error) error {
+func (r *backupReader) each(visit func(slot uint16, records []op.Adopted) error, told func(group uint64, c raftfsm.Contents)) error {
 	for _, g := range r.Groups {
 		r.end = false
 		c, err := raftfsm.Read(r, visit)
@@ -167,13 +168,11 @@ func (r *backupReader) each(visit func(slot uint16, records []op.Adopted) error,
 			return damagedBackup(fmt.Errorf("group %d: %w", g.Group, err))
 		}
 		if told != nil {
-			if err := told(g.Group, c); err != nil {
-				return err
-			}
+			told(g.Group, c)
 		}
 	}
 	if n, err := r.in.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
-		return damagedBackup(fmt.Errorf("it goes on behind its end: %w", err))
+		return damagedBackup(fmt.Errorf("after the last group: %w", cmp.Or(err, errors.New("there is more data"))))
 	}
 	return nil
 }

@@ -11,8 +11,10 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/pace"
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
 )
 
 // This file sends the records of a backup to a cluster. See docs/decisions/0047-backups.md.
@@ -25,7 +27,12 @@ const (
 )
 
 func restoreSnapshot(ctx context.Context, cmd *command, args []string) error {
-	slots, err := cmd.verify(args[0])
+	slots := make([]int64, op.Slots)
+	_, err := cmd.readBackup(args[0], func(_ uint64, c raftfsm.Contents) {
+		for slot, size := range c.Slots {
+			slots[slot] += size
+		}
+	})
 	if err != nil {
 		return err
 	}
@@ -138,12 +145,7 @@ func (cmd *restorer) restore(ctx context.Context, r *backupReader) (restored int
 
 // keepRestoring tells all groups from time to time that the restore is under way, until ctx ends. Some may get no records for long.
 func (cmd *restorer) keepRestoring(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(restoreBeat):
-		}
+	for tasks.Pause(ctx, restoreBeat) {
 		m, err := cmd.client.Map(ctx)
 		for _, g := range m.Groups {
 			if err == nil {

@@ -7,18 +7,21 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
 const (
-	snapshotEnd = ".ringraft" // of the names of files of --every
-	partEnd     = ".part"     // of the name of a file until it is complete
+	snapshotTime = "20060102T150405Z" // begins the names of files of --every
+	snapshotEnd  = ".ringraft"        // of the names of files of --every
+	partEnd      = ".part"            // of the name of a file until it is complete
 )
 
 func saveSnapshots(ctx context.Context, cmd *command, args []string) error {
@@ -39,31 +42,29 @@ func saveSnapshots(ctx context.Context, cmd *command, args []string) error {
 		return usagef("%s is no directory; --every needs one", quoted(args[0]))
 	}
 	for {
-		name := filepath.Join(args[0], time.Now().UTC().Format("20060102T150405Z")+snapshotEnd)
+		name := filepath.Join(args[0], time.Now().UTC().Format(snapshotTime)+snapshotEnd)
 		if err := errors.Join(cmd.save(ctx, name, false), prune(args[0], keep)); err != nil && ctx.Err() == nil {
 			cmd.note("ringraft: %v", err) // the next one may succeed
 		}
-		select {
-		case <-time.After(every):
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, every) {
 			return nil
 		}
 	}
 }
 
-// prune deletes all but the newest files of --every, and what is as old of files that were never completed.
+// prune keeps the newest complete files of --every, and deletes the older ones, complete or not. Files with other names stay.
 func prune(dir string, keep int) error {
-	all, err := filepath.Glob(filepath.Join(dir, "*"+snapshotEnd))
-	slices.Sort(all)
-	if len(all) < keep {
-		return err
-	}
-	old, oldest := all[:len(all)-keep], all[len(all)-keep]
-	parts, partsErr := filepath.Glob(filepath.Join(dir, "*"+snapshotEnd+partEnd))
-	old = append(old, slices.DeleteFunc(parts, func(name string) bool { return name > oldest })...)
-	err = errors.Join(err, partsErr)
-	for _, name := range old {
-		err = errors.Join(err, os.Remove(name))
+	files, err := os.ReadDir(dir)
+	for _, f := range slices.Backward(files) {
+		name, unfinished := strings.CutSuffix(f.Name(), partEnd)
+		if _, err := time.Parse(snapshotTime+snapshotEnd, name); err != nil {
+			continue
+		}
+		if keep == 0 {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, f.Name())))
+		} else if !unfinished {
+			keep--
+		}
 	}
 	return err
 }
@@ -177,7 +178,7 @@ func (cmd *command) saveGroup(ctx context.Context, w *backupWriter, g op.SavedGr
 	for failures := 0; ; {
 		b, last, err := cmd.client.ReadSaved(ctx, g, w.offset)
 		switch {
-		case errors.Is(err, client.ErrRefused):
+		case errors.Is(err, client.ErrRefused) && !errors.Is(err, op.ErrForbidden):
 			return errCopyGone
 		case err != nil && (ctx.Err() != nil || !errors.Is(err, client.ErrUnavailable) || failures == 10):
 			return err
@@ -190,7 +191,7 @@ func (cmd *command) saveGroup(ctx context.Context, w *backupWriter, g op.SavedGr
 			if err := w.part(b); err != nil {
 				return err
 			}
-			grown = time.Now()
+			grown, failures = time.Now(), 0
 		}
 		if last {
 			return w.part(nil)

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/gofrs/flock"
+
+	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/op"
 )
 
 // fill stores 5 MiB in one group, so a backup has several parts. They cannot be compressed.
@@ -62,5 +65,14 @@ func TestInterruptedBackupsGoOn(t *testing.T) {
 	if err := busy.Close(); err != nil {
 		t.Fatal(err)
 	}
+	s.run(t, "snapshot", "save", file, "--resume").check(t, exitDone, "", "")
+}
+
+func TestABackupCanBeResumedAfterRightsWereMissing(t *testing.T) {
+	t.Parallel()
+	s, file := newShell(t), filepath.Join(t.TempDir(), "backup")
+	s.disturb(op.CodeReadSaved, proxy.Fault{Err: &op.Error{Kind: op.KindForbidden}})
+	s.run(t, "snapshot", "save", file).check(t, exitFailed, "", "--resume")
+	s.cluster.Intercept(nil)
 	s.run(t, "snapshot", "save", file, "--resume").check(t, exitDone, "", "")
 }

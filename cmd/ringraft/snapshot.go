@@ -100,22 +100,15 @@ func (cmd *command) openBackup(name string) (*backupReader, io.Closer, error) {
 }
 
 func inspectSnapshot(_ context.Context, cmd *command, args []string) error {
-	r, f, err := cmd.openBackup(args[0])
-	if err != nil {
-		return err
-	}
-	defer f.Close()
 	type group struct {
 		Group   uint64 `json:"group"`
 		Records uint64 `json:"records"`
 		Bytes   int64  `json:"bytes"`
 	}
 	var groups []group
-	if err := r.each(nil, func(id uint64, c raftfsm.Contents) error {
-		groups = append(groups, group{id, c.Records, c.Bytes})
-		return nil
-	}); err != nil {
-		return fmt.Errorf("%s: %w", args[0], err)
+	r, err := cmd.readBackup(args[0], func(id uint64, c raftfsm.Contents) { groups = append(groups, group{id, c.Records, c.Bytes}) })
+	if err != nil {
+		return err
 	}
 	if cmd.inJSON {
 		return cmd.printJSON(map[string]any{"cluster": r.Cluster, "time": r.Time, "groups": groups})
@@ -130,28 +123,21 @@ func inspectSnapshot(_ context.Context, cmd *command, args []string) error {
 }
 
 func verifySnapshot(_ context.Context, cmd *command, args []string) error {
-	if _, err := cmd.verify(args[0]); err != nil {
+	if _, err := cmd.readBackup(args[0], nil); err != nil {
 		return err
 	}
 	return cmd.show(map[string]bool{"ok": true}, "ok")
 }
 
-// verify reads and checks all of a file. It returns how many logical bytes each slot has.
-func (cmd *command) verify(name string) (slots []int64, err error) {
+// readBackup reads and checks all of a file. It calls told after each group, unless that is nil.
+func (cmd *command) readBackup(name string, told func(group uint64, c raftfsm.Contents)) (op.Saved, error) {
 	r, f, err := cmd.openBackup(name)
 	if err != nil {
-		return nil, err
+		return op.Saved{}, err
 	}
 	defer f.Close()
-	slots = make([]int64, op.Slots)
-	err = r.each(nil, func(_ uint64, c raftfsm.Contents) error {
-		for slot, size := range c.Slots {
-			slots[slot] += size
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	if err := r.each(nil, told); err != nil {
+		return op.Saved{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return slots, nil
+	return r.Saved, nil
 }

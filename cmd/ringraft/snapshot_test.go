@@ -127,12 +127,14 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 	s.run(t, "snapshot", "save", file, "--every", "1h").check(t, exitUsage, "", "no directory")
 }
 
+// TestOnlyTheNewestBackupsAreKept: backups that a person has named neither count nor are deleted.
 func TestOnlyTheNewestBackupsAreKept(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	for i := range 5 {
+	kept := map[string]bool{"1": true, "20270101T000000Z": false, "20270102T000000Z": true, "20270103T000000Z": true, "monday": true}
+	for name := range kept {
 		for _, end := range []string{snapshotEnd, snapshotEnd + partEnd} {
-			if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i, end)), nil, 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, name+end), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -140,7 +142,9 @@ func TestOnlyTheNewestBackupsAreKept(t *testing.T) {
 	if err := prune(dir, 2); err != nil {
 		t.Fatal(err)
 	}
-	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) != 4 || !strings.HasSuffix(left[0], "3"+snapshotEnd) {
-		t.Errorf("left are %q", left)
+	for name, want := range kept {
+		if file := filepath.Join(dir, name+snapshotEnd); absent(file) == want || absent(file+partEnd) == want {
+			t.Errorf("%s is kept: %v, want %v", name, !want, want)
+		}
 	}
 }
