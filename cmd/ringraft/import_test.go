@@ -211,6 +211,23 @@ func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
 	}
 }
 
+func TestARepeatedLineDoesNotOvertakeALaterOne(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		failures := []error{op.Invalid("value", "is bad"), op.Unavailable("nobody leads")} // of the batch, and of its first line alone
+		s := &tableStore{values: map[string]string{}, fail: func([]client.Pair) (err error) {
+			if len(failures) > 0 {
+				err, failures = failures[0], failures[1:]
+			}
+			return err
+		}}
+		batch := []numberedPair{{pair{key: "k", value: []byte("old")}, 1}, {pair{key: "k", value: []byte("new")}, 2}}
+		if err := newImporter(s, 0, nil).put(t.Context(), batch); err != nil || s.values["k"] != "new" {
+			t.Errorf("k = %q, %v; want new", s.values["k"], err)
+		}
+	})
+}
+
 func TestImportOutlivesAFailover(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

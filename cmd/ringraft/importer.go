@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -167,59 +168,61 @@ func (im *importer) put(ctx context.Context, batch []numberedPair) error {
 		if len(left) == 0 {
 			return nil
 		}
-		if attempt == importAttempts || open(err) || !tasks.Pause(ctx, time.Duration(attempt)*importPause) {
+		if attempt == importAttempts || resolvable(err) || !tasks.Pause(ctx, time.Duration(attempt)*importPause) {
 			return err
 		}
 		batch = left
 	}
 }
 
-// open reports whether err is an unknown outcome that can still be resolved.
-func open(err error) bool {
+// resolvable reports whether err is an unknown outcome that can still be resolved.
+func resolvable(err error) bool {
 	var unknown *client.UnknownOutcomeError
 	return errors.As(err, &unknown) && !errors.Is(err, client.ErrSessionEnded)
 }
 
 // putOnce stores the batch, and finishes the lines that are stored or refused. It returns the other
-// lines, with the last reason.
+// lines, with the last reason. If a line is repeated, so are the later lines of its key: the last one must win.
 func (im *importer) putOnce(ctx context.Context, batch []numberedPair) (left []numberedPair, reason error) {
-	known := map[error]error{}
+	known, repeated := map[error]error{}, map[string]bool{}
 	for i, err := range im.set(ctx, batch) {
-		p := batch[i]
-		if open(err) {
-			err = im.askAgain(ctx, err, known)
+		p, err := batch[i], im.askAgain(ctx, err, known)
+		waits := slices.ContainsFunc(left, func(earlier numberedPair) bool { return earlier.key == p.key })
+		// One pair's fault refuses all of an operation. Sending each alone shows whose it is.
+		if !waits && len(batch) > 1 && (errors.Is(err, op.ErrRefused) || err == nil && repeated[p.key]) {
+			repeated[p.key] = true
+			err = im.askAgain(ctx, im.set(ctx, batch[i:i+1])[0], known)
 		}
 		switch {
-		case err == nil:
-			im.finish(p.line, 1, nil)
-		case !errors.Is(err, op.ErrRefused):
+		case err != nil && !errors.Is(err, op.ErrRefused):
 			left = append(left, p)
-			if !open(reason) {
+			if !resolvable(reason) {
 				reason = err
 			}
-		case len(batch) == 1:
+		case waits:
+			left = append(left, p)
+		case err == nil:
+			im.finish(p.line, 1, nil)
+		default:
 			im.finish(p.line, 0, err)
-		default: // one pair's fault refuses all of an operation: find out whose it is
-			alone, aloneErr := im.putOnce(ctx, batch[i:i+1])
-			if len(alone) > 0 {
-				left, reason = append(left, p), aloneErr
-			}
 		}
 	}
 	return left, reason
 }
 
-// askAgain resolves the unknown outcome err. Several lines may share it: known has the outcomes so
+// askAgain resolves err if it is an unknown outcome. Several lines may share it: known has the outcomes so
 // far.
 func (im *importer) askAgain(ctx context.Context, err error, known map[error]error) error {
+	unknown, ok := errors.AsType[*client.UnknownOutcomeError](err)
+	if !ok {
+		return err
+	}
 	if outcome, asked := known[err]; asked {
 		return outcome
 	}
-	var unknown *client.UnknownOutcomeError
-	errors.As(err, &unknown)
 	outcome := err
 	for attempt := range importAttempts {
-		if !open(outcome) || !tasks.Pause(ctx, time.Duration(attempt)*importPause) {
+		if !resolvable(outcome) || !tasks.Pause(ctx, time.Duration(attempt)*importPause) {
 			break
 		}
 		_, outcome = im.to.Resolve(ctx, unknown.Ticket)
