@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -57,16 +58,12 @@ func getConfig(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return fmt.Errorf("asking for the settings: %w", err)
 	}
-	chosen, err := chooseSettings(m.Settings.List(), args)
-	if err != nil {
-		return err
+	chosen := slices.DeleteFunc(m.Settings.List(), func(s placement.Setting) bool { return len(args) == 1 && s.Name != args[0] })
+	if len(chosen) == 0 {
+		return fmt.Errorf("setting %q: %w", args[0], op.ErrNotFound)
 	}
 	if cmd.inJSON {
-		doc := make(map[string]string)
-		for _, s := range chosen {
-			doc[s.Name] = s.Value
-		}
-		return cmd.printJSON(doc)
+		return cmd.printJSON(settingValues(chosen))
 	}
 	if len(args) == 1 {
 		return cmd.print(chosen[0].Value)
@@ -78,16 +75,12 @@ func getConfig(ctx context.Context, cmd *command, args []string) error {
 	return t.Flush()
 }
 
-func chooseSettings(all []placement.Setting, args []string) ([]placement.Setting, error) {
-	if len(args) == 0 {
-		return all, nil
+func settingValues(settings []placement.Setting) map[string]string {
+	values := map[string]string{}
+	for _, s := range settings {
+		values[s.Name] = s.Value
 	}
-	for _, s := range all {
-		if s.Name == args[0] {
-			return []placement.Setting{s}, nil
-		}
-	}
-	return nil, fmt.Errorf("setting %q: %w", args[0], op.ErrNotFound)
+	return values
 }
 
 func setConfig(ctx context.Context, cmd *command, args []string) error {

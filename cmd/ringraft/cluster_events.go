@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 func (con *console) clusterEventsCommand() *cli.Command {
@@ -48,18 +50,8 @@ func printEvents(ctx context.Context, cmd *command, _ []string) error {
 				return err
 			}
 		}
-		if !cmd.c.Bool("follow") || !pause(ctx, lookPeriod) {
+		if !cmd.c.Bool("follow") || !tasks.Pause(ctx, lookPeriod) {
 			return nil
 		}
-	}
-}
-
-// pause returns false if ctx ends before the time is over.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

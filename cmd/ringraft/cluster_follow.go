@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -44,8 +45,8 @@ func (cmd *command) follow(ctx context.Context, progress func(placement.Map) (le
 		if next <= 0 {
 			return fmt.Errorf("not done after %s, and going on: %s: %w", cmd.c.Duration("wait"), text, client.ErrUnavailable)
 		}
-		if !pause(ctx, next) {
-			return nil
+		if !tasks.Pause(ctx, next) {
+			return fmt.Errorf("interrupted; the cluster continues the work: %s", text)
 		}
 	}
 	return nil
@@ -55,13 +56,13 @@ func (cmd *command) follow(ctx context.Context, progress func(placement.Map) (le
 // and have another leader for the moment would return to it, so they prefer that leader. Then it looks again, because the node
 // may have been elected meanwhile.
 func (cmd *command) moveLeaders(ctx context.Context, node string) error {
-	if err := cmd.connect(); err != nil {
-		return err
-	}
 	for {
 		status, err := clusterStatus(ctx, cmd.client)
 		if err != nil {
 			return fmt.Errorf("asking for the status: %w", err)
+		}
+		if !slices.ContainsFunc(status.Nodes, func(n nodeStatus) bool { return n.ID == node }) {
+			return usagef("there is no node %s; see ringraft cluster members", quoted(node))
 		}
 		groups := slices.DeleteFunc(status.Groups, func(g groupStatus) bool { return g.Leader != node && g.Replicas[0].Node != node })
 		for _, g := range groups {
@@ -79,10 +80,20 @@ func (cmd *command) moveLeaders(ctx context.Context, node string) error {
 			}
 			cmd.note("%s leads group %d", leader, g.ID)
 		}
-		if len(groups) == 0 || cmd.c.Bool("dry-run") || !pause(ctx, lookPeriod) {
+		if len(groups) == 0 || cmd.c.Bool("dry-run") || !tasks.Pause(ctx, lookPeriod) {
 			return nil
 		}
 	}
+}
+
+// foreseeChange is foresee for the moves that follow from a change of the map.
+func (cmd *command) foreseeChange(ctx context.Context, change func(placement.Map) (placement.Map, error)) error {
+	return cmd.foresee(ctx, func(m placement.Map, r placement.Report) (moves []placement.Proposal, err error) {
+		if m, err = change(m); err == nil {
+			moves, _ = m.Foresee(r)
+		}
+		return moves, err
+	})
 }
 
 // foresee prints the moves of a plan, what they cost, and what could go wrong.

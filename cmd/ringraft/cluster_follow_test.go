@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -100,5 +101,23 @@ func TestClientsFollowADividedGroup(t *testing.T) {
 		if v, err := old.Get(ctx, p.Key, client.At(client.Session)); err != nil || string(v.Bytes) != "v" {
 			t.Errorf("%s: %q, %v", p.Key, v.Bytes, err)
 		}
+	}
+}
+
+func TestADrainOfLeadersNeedsANodeThatExists(t *testing.T) {
+	t.Parallel()
+	newShell(t).run(t, "cluster", "drain", "n9", "--leaders").check(t, exitUsage, "", `no node "n9"`)
+}
+
+func TestAnInterruptedWaitIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.disturb(op.CodeMap, *answer(s.cluster.Map()))
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	out := writerFunc(func(b []byte) (int, error) { interrupt(); return len(b), nil })
+	con := &console{out: out, err: out, lookupEnv: func(name string) (string, bool) { v, ok := s.env[name]; return v, ok }}
+	if code := con.run(ctx, []string{"ringraft", "cluster", "groups", "5"}); code != exitFailed {
+		t.Errorf("exit code %d, want %d", code, exitFailed)
 	}
 }

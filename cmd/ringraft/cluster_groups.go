@@ -39,11 +39,7 @@ Examples:
 // divide asks for a number of groups, and waits until there are so many.
 func (cmd *command) divide(ctx context.Context, n int) error {
 	if cmd.c.Bool("dry-run") {
-		return cmd.foresee(ctx, func(m placement.Map, r placement.Report) ([]placement.Proposal, error) {
-			m, err := m.WithGroups(n)
-			moves, _ := m.Foresee(r)
-			return moves, err
-		})
+		return cmd.foreseeChange(ctx, func(m placement.Map) (placement.Map, error) { return m.WithGroups(n) })
 	}
 	if err := cmd.client.SetGroups(ctx, n); err != nil {
 		return fmt.Errorf("dividing groups: %w", err)

@@ -37,7 +37,7 @@ Examples:
 				&cli.BoolFlag{Name: "dry-run", Usage: "print what would move, and change nothing"},
 				&cli.BoolFlag{Name: "leaders", Usage: "move only the leaderships"})...,
 		),
-		Action: con.command(1, 1, func(ctx context.Context, cmd *command, args []string) error {
+		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			if cmd.c.Bool("leaders") {
 				return cmd.moveLeaders(ctx, args[0])
 			}
@@ -62,7 +62,7 @@ Examples:
 		Flags: withClientFlags(
 			append(waitFlags(), &cli.BoolFlag{Name: "dry-run", Usage: "print what would be copied, and change nothing"})...,
 		),
-		Action: con.command(1, 1, func(ctx context.Context, cmd *command, args []string) error {
+		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			return cmd.empty(ctx, args[0], "lost", placement.Lost)
 		}),
 	}
@@ -98,14 +98,7 @@ Example:
 func (con *console) settingNode(state string, change func(m placement.Map, node string) (placement.Map, error)) cli.ActionFunc {
 	return con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 		if cmd.c.Bool("dry-run") {
-			return cmd.foresee(ctx, func(m placement.Map, r placement.Report) ([]placement.Proposal, error) {
-				next, err := change(m, args[0])
-				if err != nil {
-					return nil, err
-				}
-				moves, _ := next.Foresee(r)
-				return moves, nil
-			})
+			return cmd.foreseeChange(ctx, func(m placement.Map) (placement.Map, error) { return change(m, args[0]) })
 		}
 		if err := cmd.client.SetNode(ctx, args[0], state); err != nil {
 			return fmt.Errorf("changing node %s: %w", quoted(args[0]), err)
@@ -116,9 +109,6 @@ func (con *console) settingNode(state string, change func(m placement.Map, node 
 
 // empty says that a node is leaving or lost, and waits until it has no replicas.
 func (cmd *command) empty(ctx context.Context, node, state string, s placement.NodeState) error {
-	if err := cmd.connect(); err != nil {
-		return err
-	}
 	if cmd.c.Bool("dry-run") {
 		return cmd.foresee(ctx, func(m placement.Map, r placement.Report) ([]placement.Proposal, error) { return m.Vacate(node, s, r) })
 	}

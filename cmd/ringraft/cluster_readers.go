@@ -36,11 +36,7 @@ func setReaders(ctx context.Context, cmd *command, args []string) error {
 		return err
 	}
 	if cmd.c.Bool("dry-run") {
-		return cmd.foresee(ctx, func(m placement.Map, r placement.Report) ([]placement.Proposal, error) {
-			m, err := m.WithReaders(zone, count)
-			moves, _ := m.Foresee(r)
-			return moves, err
-		})
+		return cmd.foreseeChange(ctx, func(m placement.Map) (placement.Map, error) { return m.WithReaders(zone, count) })
 	}
 	if err := cmd.client.SetReaders(ctx, zone, count); err != nil {
 		return fmt.Errorf("changing the readers in zone %s: %w", quoted(zone), err)

@@ -95,10 +95,9 @@ func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument 
 	newest, common := m.FeatureLevel, uint64(math.MaxUint64) // that some node knows, and that all know
 	for _, n := range nodes {
 		v := nodeVersion{ID: n.Node, State: n.State, Version: n.Version, Level: n.Features}
-		switch {
-		case n.State == down:
+		if n.State == down {
 			silent = append(silent, n.Node)
-		default:
+		} else {
 			v.Level = max(v.Level, op.FirstFeatures)
 			newest, common = max(newest, v.Level), min(common, v.Level)
 			if v.Level <= m.FeatureLevel {

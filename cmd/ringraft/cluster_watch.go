@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 func (con *console) clusterWatchCommand() *cli.Command {
@@ -52,7 +54,7 @@ func watchCluster(ctx context.Context, cmd *command, _ []string) error {
 				return err
 			}
 		}
-		if !pause(ctx, lookPeriod) {
+		if !tasks.Pause(ctx, lookPeriod) {
 			break
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -17,8 +18,8 @@ func (con *console) topCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "top",
 		Usage: "show the load of each node, again and again",
-		Description: `On a terminal, the table is drawn anew each second, until interrupted. Elsewhere, it is printed
-once, for one second.
+		Description: `On a terminal, the table is drawn anew twice a second, until interrupted. Elsewhere, it is printed
+once, for half a second.
 
 JSON: {"summary","nodes":[{"id","state","requests_per_s","p50_us","p99_us","leads","keys","memory"}]}
 The durations are rounded up to powers of two. They are 0 without requests.
@@ -76,7 +77,7 @@ func showTop(ctx context.Context, cmd *command, _ []string) error {
 				return err
 			}
 		}
-		if !pause(ctx, lookPeriod) {
+		if !tasks.Pause(ctx, lookPeriod) {
 			return nil
 		}
 	}
