@@ -37,7 +37,7 @@ func (f *flags) conditions() []client.WriteOption {
 	var opts []client.WriteOption
 	given := ""
 	for _, name := range []string{"if-absent", "if-present", "if-version", "if-value"} {
-		if !f.c.IsSet(name) {
+		if !f.c.IsSet(name) || f.c.Value(name) == false { // as in --if-absent=false
 			continue
 		}
 		if given != "" {

@@ -90,3 +90,8 @@ func TestLostAnswersDoNotShow(t *testing.T) {
 	s.run(t, "incr", "n").check(t, exitDone, "1\n", "")
 	s.run(t, "incr", "n").check(t, exitDone, "2\n", "")
 }
+
+func TestAConditionCanBeSwitchedOff(t *testing.T) {
+	t.Parallel()
+	newShell(t).run(t, "set", "k", "v", "--if-present=false").check(t, exitDone, "version 1\n", "")
+}
