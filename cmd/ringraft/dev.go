@@ -174,8 +174,7 @@ func free(addr string) error {
 	return l.Close()
 }
 
-// checkDevData refuses a directory with a cluster of another size, because the members of a cluster
-// cannot change.
+// checkDevData refuses a directory with a cluster of another size, because dev neither adds nor removes nodes.
 func checkDevData(dir string, nodes int) error {
 	if dir == "" {
 		return usagef("--data is empty; it names the directory of the nodes' data and logs")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -77,13 +78,7 @@ func (n *devNode) redisColumn() string {
 
 // withoutOwnVariables removes RINGRAFT_*, because the flags say everything that a node needs.
 func withoutOwnVariables(environ []string) []string {
-	var kept []string
-	for _, e := range environ {
-		if !strings.HasPrefix(e, "RINGRAFT_") {
-			kept = append(kept, e)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(environ, func(e string) bool { return strings.HasPrefix(e, "RINGRAFT_") })
 }
 
 // keep starts the process again whenever it ends, until ctx ends.

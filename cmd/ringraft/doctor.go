@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -47,10 +48,7 @@ func examine(ctx context.Context, cmd *command, _ []string) error {
 	if err != nil {
 		return fmt.Errorf("asking for the status: %w", err)
 	}
-	r := report{Version: server.Version(), Time: time.Now().UnixMilli(), Status: newStatusDocument(m, nodes), Nodes: nodes, Settings: map[string]string{}}
-	for _, s := range m.Settings.List() {
-		r.Settings[s.Name] = s.Value
-	}
+	r := report{Version: server.Version(), Time: time.Now().UnixMilli(), Status: newStatusDocument(m, nodes), Nodes: nodes, Settings: settingValues(m.Settings.List())}
 	if r.Events, err = cmd.client.History(ctx, 0); err != nil {
 		cmd.note("there are no events: %v", err)
 	}
@@ -61,12 +59,7 @@ func examine(ctx context.Context, cmd *command, _ []string) error {
 	if len(r.Findings) == 0 {
 		return cmd.print("nothing to improve")
 	}
-	for _, f := range r.Findings {
-		if err := cmd.print("- " + f); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmd.print("- " + strings.Join(r.Findings, "\n- "))
 }
 
 const (

@@ -14,10 +14,7 @@ import (
 func newKey(key string) document.KeyField { return document.NewKey([]byte(key)) }
 
 // newValue returns the field of a value, where there may be none.
-func newValue(value []byte) *document.ValueField {
-	field := document.NewValue(value)
-	return &field
-}
+func newValue(value []byte) *document.ValueField { return new(document.NewValue(value)) }
 
 // record is a key with its value, as get and scan print it.
 type record struct {
@@ -36,8 +33,7 @@ func milliseconds(ttl time.Duration) *int64 {
 	if ttl == 0 {
 		return nil
 	}
-	ms := ttl.Milliseconds()
-	return &ms
+	return new(ttl.Milliseconds())
 }
 
 func (con *console) printJSON(v any) error { return writeJSON(con.out, v) }

@@ -17,12 +17,9 @@ func relayOutbox(ctx context.Context, cmd *command, args []string) error {
 	opts := []client.ConsumeOption{
 		client.ConsumeLease(cmd.time("lease", op.MinLease*time.Millisecond, op.MaxLease*time.Millisecond)),
 		client.OnTrouble(func(err error) { cmd.note("ringraft: %v", err) }),
+		client.ConsumeWorkers(cmd.number("workers", 1, mostWorkers)),
 	}
-	workers := cmd.c.Int("workers")
-	if workers < 1 || workers > mostWorkers {
-		cmd.refuse(usagef("--workers is %d; it must lie between 1 and %d", workers, mostWorkers))
-	}
-	if opts = append(opts, client.ConsumeWorkers(workers)); cmd.c.Bool("until-empty") {
+	if cmd.c.Bool("until-empty") {
 		opts = append(opts, client.UntilEmpty())
 	}
 	target, err := cmd.target(outbox, run)

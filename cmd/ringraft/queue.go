@@ -121,38 +121,31 @@ func showQueues(ctx context.Context, cmd *command, args []string) error {
 	if !cmd.inJSON {
 		fmt.Fprintln(t, "NAME\tREADY\tDELAYED\tCLAIMED\tBEHIND\tDEAD\tDONE\tOLDEST")
 	}
-	show := func(s queue.Status) error {
+	all, what := queue.All(ctx, cmd.client, ""), "listing queues"
+	if len(args) == 1 {
+		all = func(yield func(queue.Status, error) bool) { yield(queue.New(cmd.client, args[0]).Status(ctx)) }
+		what = "asking for the queue " + quoted(args[0])
+	}
+	for s, err := range all {
+		if err != nil {
+			return fmt.Errorf("%s: %w", what, err)
+		}
 		doc := queueDocument{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, s.Done, s.Paused, nil}
 		oldest := "-"
 		if !s.Oldest.IsZero() {
 			doc.Oldest = &s.Oldest
 			oldest = max(time.Since(s.Oldest), 0).Round(time.Second).String()
 		}
-		if cmd.inJSON {
-			return cmd.printJSON(doc)
-		}
 		name := escape(s.Name)
 		if s.Paused {
 			name += " (paused)"
 		}
-		_, err := fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%s\n", name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, s.Done, oldest)
-		return err
-	}
-	if len(args) == 1 {
-		s, err := queue.New(cmd.client, args[0]).Status(ctx)
+		if cmd.inJSON {
+			err = cmd.printJSON(doc)
+		} else {
+			_, err = fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%s\n", name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, s.Done, oldest)
+		}
 		if err != nil {
-			return fmt.Errorf("asking for the queue %s: %w", quoted(args[0]), err)
-		}
-		if err := show(s); err != nil {
-			return err
-		}
-		return t.Flush()
-	}
-	for s, err := range queue.All(ctx, cmd.client, "") {
-		if err != nil {
-			return fmt.Errorf("listing queues: %w", err)
-		}
-		if err := show(s); err != nil {
 			return err
 		}
 	}

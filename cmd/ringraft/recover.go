@@ -48,11 +48,7 @@ func recoverCluster(_ context.Context, cmd *command, _ []string) error {
 	if id == "" || data == "" {
 		return usagef("--id and --data are needed")
 	}
-	var others []string
-	if with := cmd.c.String("others"); with != "" {
-		others = strings.Split(with, ",")
-	}
-	return server.Recover(id, data, others, func(r shard.Recovery) error {
+	return server.Recover(id, data, list(cmd.c.String("others")), func(r shard.Recovery) error {
 		for _, n := range r.Map.Nodes {
 			if n.State == "lost" {
 				cmd.note("%s is given up", n.ID)

@@ -61,11 +61,7 @@ Examples:
 }
 
 func txn(ctx context.Context, cmd *command, args []string) error {
-	path := "-"
-	if len(args) == 1 {
-		path = args[0]
-	}
-	txn, err := cmd.readTxn(path)
+	txn, err := cmd.readTxn(append(args, "-")[0])
 	if err != nil {
 		return err
 	}
