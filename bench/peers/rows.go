@@ -189,6 +189,13 @@ func loaded(name string, args ...string) measure {
 	}}
 }
 
+// loadedBy is loaded with arguments that depend on the cluster.
+func loadedBy(name string, own func(*cluster) []string, args ...string) measure {
+	return measure{name, []string{opsPerS, p99}, func(ctx context.Context, c *cluster) ([]reading, error) {
+		return loaded(name, append(own(c), args...)...).measure(ctx, c)
+	}}
+}
+
 func writes(prefix string, clients ...int) []measure {
 	var list []measure
 	for _, n := range clients {
@@ -204,10 +211,8 @@ func writes(prefix string, clients ...int) []measure {
 // transactions set two keys of two groups each, and so does MSET.
 func transactions() []measure {
 	const clients = "256"
-	msets := loaded(byRESP + "MSET, " + clients + " clients")
-	msets.measure = func(ctx context.Context, c *cluster) ([]reading, error) {
-		return loaded(msets.name, "--resp", strings.Join(c.resp, ","), "--op", "txn", "--clients", clients).measure(ctx, c)
-	}
+	allNodes := func(c *cluster) []string { return []string{"--resp", strings.Join(c.resp, ",")} }
+	msets := loadedBy(byRESP+"MSET, "+clients+" clients", allNodes, "--op", "txn", "--clients", clients)
 	return []measure{
 		loaded("64 clients", "--op", "txn", "--clients", "64"), loaded(clients+" clients", "--op", "txn", "--clients", clients), msets,
 	}
@@ -215,15 +220,12 @@ func transactions() []measure {
 
 // linearizable reads are the default of etcd. Its load has no flag for them.
 func linearizable(clients int) measure {
-	m := loaded(fmt.Sprintf("%d clients", clients))
-	m.measure = func(ctx context.Context, c *cluster) ([]reading, error) {
-		args := []string{"--op", "get", "--clients", strconv.Itoa(clients)}
-		if c.loader == ringraft {
-			args = append(args, "--read", "linearizable")
+	return loadedBy(fmt.Sprintf("%d clients", clients), func(c *cluster) []string {
+		if c.loader != ringraft {
+			return nil
 		}
-		return loaded(m.name, args...).measure(ctx, c)
-	}
-	return m
+		return []string{"--read", "linearizable"}
+	}, "--op", "get", "--clients", strconv.Itoa(clients))
 }
 
 // byRESP is what the names of cases begin with in which Ringraft is read as Redis is.
@@ -237,12 +239,7 @@ func readCase(prefix string, pipeline int) string {
 func nodeReads(prefix string, args func(*cluster) []string) []measure {
 	var list []measure
 	for _, pipeline := range []int{1, 16} {
-		m := loaded(readCase(prefix, pipeline))
-		m.measure = func(ctx context.Context, c *cluster) ([]reading, error) {
-			all := append(args(c), "--op", "get", "--clients", "50", "--pipeline", strconv.Itoa(pipeline))
-			return loaded(m.name, all...).measure(ctx, c)
-		}
-		list = append(list, m)
+		list = append(list, loadedBy(readCase(prefix, pipeline), args, "--op", "get", "--clients", "50", "--pipeline", strconv.Itoa(pipeline)))
 	}
 	return list
 }
