@@ -20,7 +20,7 @@ const (
 
 	awayAfter    = 10 * time.Second       // without an answer: the store is away
 	errorPause   = 10 * time.Millisecond  // of a closed loop's caller whose request failed
-	shortestPart = 100 * time.Millisecond // of the series, and between looks at the clock
+	shortestPart = 100 * time.Millisecond // of the series
 	seriesPoints = 100                    // at most
 )
 
@@ -86,12 +86,18 @@ func (l *Load) pace() pace {
 func (l *Load) watch(running context.Context, m *meter, idle <-chan struct{}) error {
 	tick := time.NewTicker(max(shortestPart, l.Duration/seriesPoints))
 	defer tick.Stop()
+	look := time.Tick(awayAfter / 10) // the points of a long series are minutes apart
 	for {
 		select {
 		case <-running.Done():
 			return nil
 		case <-idle:
 			return nil
+		case <-look:
+			if still := m.stillFor(); still > awayAfter && m.elapsed() < l.Duration {
+				return op.Unavailable("no request was answered for %v", still.Round(time.Millisecond))
+			}
+			continue
 		case <-tick.C:
 		}
 		if running.Err() != nil || m.elapsed() >= l.Duration {
@@ -100,9 +106,6 @@ func (l *Load) watch(running context.Context, m *meter, idle <-chan struct{}) er
 		m.cut(m.elapsed())
 		if l.Progress != nil {
 			l.Progress(min(m.elapsed(), l.Duration))
-		}
-		if still := m.stillFor(); still > awayAfter {
-			return op.Unavailable("no request was answered for %v", still.Round(time.Millisecond))
 		}
 	}
 }

@@ -255,7 +255,7 @@ func TestLoadEndsWhenTheStoreIsAway(t *testing.T) {
 		}}
 		for _, rate := range []float64{0, 10} {
 			start = time.Now()
-			l := Load{Store: store, Work: workload(t, 0, 10), Callers: 4, Rate: rate, Backlog: 10, Duration: time.Hour}
+			l := Load{Store: store, Work: workload(t, 0, 10), Callers: 4, Rate: rate, Backlog: 10, Duration: 24 * time.Hour}
 			if _, err := l.Run(t.Context()); !errors.Is(err, op.ErrUnavailable) {
 				t.Errorf("rate %v: err = %v, want unavailable", rate, err)
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -134,10 +135,13 @@ type reply struct {
 
 // failure is what the answer says to a request.
 func (a *reply) failure() error {
-	if a.kind == '-' {
-		return op.Unavailable("the server says %q", a.text)
+	switch {
+	case a.kind != '-':
+		return nil
+	case strings.HasPrefix(a.text, "UNKNOWN "):
+		return op.UnknownOutcome("the server says %q", a.text)
 	}
-	return nil
+	return op.Unavailable("the server says %q", a.text)
 }
 
 var errReply = errors.New("the server's answer is no RESP2")

@@ -58,6 +58,7 @@ func TestRESPAnswers(t *testing.T) {
 		"value, nothing, number": {0, []bool{r, r, r}, "$3\r\na\r\n\r\n$-1\r\n:7\r\n", []error{nil, nil, nil}},
 		"empty value":            {0, []bool{r}, "$0\r\n\r\n", []error{nil}},
 		"written, refused":       {0, []bool{w, w}, "+OK\r\n-OOM no memory\r\n", []error{nil, op.ErrUnavailable}},
+		"unknown":                {0, []bool{w}, "-UNKNOWN no answer\r\n", []error{op.ErrUnknownOutcome}},
 		"enough replicas":        {1, []bool{w, r, w}, "+OK\r\n$1\r\na\r\n+OK\r\n:2\r\n", []error{nil, nil, nil}},
 		"too few replicas":       {2, []bool{w, r}, "+OK\r\n$1\r\na\r\n:1\r\n", []error{op.ErrUnknownOutcome, nil}},
 		"refused, too few":       {1, []bool{w, w}, "-READONLY replica\r\n+OK\r\n:0\r\n", []error{op.ErrUnavailable, op.ErrUnknownOutcome}},
