@@ -88,7 +88,9 @@ func (c *serverConn) reply(a *answer, res *op.Result) {
 		c.waits--
 	}
 	c.hold(-a.size)
-	if !c.gaveUp && !c.sealed {
+	if c.gaveUp || c.sealed {
+		c.dropped = true
+	} else {
 		c.appendReply(a, res)
 		if !c.busy {
 			c.writer.Signal()

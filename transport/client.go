@@ -35,7 +35,7 @@ func (c *serverConn) asClient(req *op.Request) *op.Error {
 	return op.Forbids(req.Op, c.user)
 }
 
-// login answers who uses the connection from now on.
+// login checks the secret, and gives the connection to the user.
 func (c *serverConn) login(o op.Login) op.Result {
 	if c.cfg.Users.Anybody().Unknown() {
 		return op.Fail(op.Unavailable("this node does not know the users of the cluster yet"))

@@ -90,13 +90,11 @@ func Dial(ctx context.Context, addr string, cfg ConnConfig) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.DialTimeout)
 	defer cancel()
 	conn, err := cfg.Dial(ctx, "tcp", addr)
+	if err == nil && cfg.TLS != nil {
+		conn, err = stream.Secure(ctx, conn, addr, cfg.TLS)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", op.Unavailable("connect to %s", addr), err)
-	}
-	if cfg.TLS != nil {
-		if conn, err = stream.Secure(ctx, conn, addr, cfg.TLS); err != nil {
-			return nil, fmt.Errorf("%w: %w", op.Unavailable("connect to %s", addr), err)
-		}
 	}
 	return newConn(conn, cfg), nil
 }

@@ -50,6 +50,7 @@ type serverConn struct {
 	out        stream.Outbox // encoded replies
 	ending     *op.Error     // why no more requests are taken; nil: they are
 	gaveUp     bool          // on answers: those that still come are dropped
+	dropped    bool          // an answer was dropped, so the goodbye cannot say that nothing happened
 	sealed     bool          // nothing is added to out any more
 	evicted    bool          // its memory is needed
 	left       bool          // the connection has ended: the last answer closes its account
@@ -378,7 +379,7 @@ func (c *serverConn) finish(reason *op.Error) (evicted bool) {
 	for c.unanswered > c.waits && !c.gaveUp {
 		c.ready.Wait()
 	}
-	dropped := c.evicted && c.out.Drop() > 0
+	dropped := c.evicted && c.out.Drop() > 0 || c.dropped
 	if reason != nil {
 		goodbye := *reason
 		if c.unanswered > c.waits || dropped {
