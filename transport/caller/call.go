@@ -125,6 +125,10 @@ func (a *call) attempt(ctx context.Context, res *op.Result) (over bool) {
 // take handles the answer to an attempt. broken is the reason if there is none. It returns true if
 // res is the outcome.
 func (a *call) take(ctx context.Context, res *op.Result, broken error) (over bool) {
+	if a.doubtful && res.Err.Is(op.ErrForbidden) { // an earlier attempt may have been allowed
+		res.Err = a.outcome(res.Err)
+		return true
+	}
 	next := a.judge(res, broken)
 	if next == op.AskNobody {
 		a.accept(res, broken)
@@ -335,16 +339,14 @@ func (a *call) accept(res *op.Result, broken error) {
 // learn uses a failed attempt: it notes which node does not lead, which one to ask next, and
 // whether the map is old.
 func (a *call) learn(ctx context.Context, answer *op.Error, broken error) {
-	reason := broken
+	var reason error = answer
 	switch {
 	case answer == nil:
+		reason = broken
 		a.doubt(broken)
-	case answer.Next() == op.AskElsewhere:
-		reason = answer
+	case answer.Next() == op.AskElsewhere: // not after other answers: a busy leader is still the leader
 		a.doubt(answer)
 		a.follow(answer)
-	default:
-		reason = answer // a busy leader is still the leader
 	}
 	if a.over(ctx) == nil || a.reason == nil {
 		a.reason = withoutEffect(reason)

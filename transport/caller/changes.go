@@ -41,13 +41,16 @@ const (
 	mapPause = 100 * time.Millisecond
 )
 
-// Listen lets l hear of all changes until ctx ends. It calls begun once l hears all groups.
+// Listen lets l hear of all changes until ctx ends or the caller is closed. It calls begun once l hears all groups.
 func (c *Caller) Listen(ctx context.Context, p Patience, l Listener, begun func()) {
 	var followers, beginning sync.WaitGroup
 	defer followers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
 	following := map[uint64]bool{}
 	var heeded atomic.Pointer[placement.Map]
-	for first := true; ctx.Err() == nil; first = false {
+	for first := true; first || ctx.Err() == nil; first = false {
 		now := c.newest()
 		for group := range now.groupSlots {
 			if following[group] {

@@ -23,7 +23,7 @@ type Conn interface {
 	Close() error
 }
 
-// Config says how to reach a cluster over the network. All fields but Zone are required.
+// Config says how to reach a cluster over the network. All fields but Zone and Trace are required.
 type Config struct {
 	// Endpoints are addresses of any nodes. The caller asks them for the cluster map, in this
 	// order: at the start, and when no node in the map answers any more.

@@ -75,7 +75,7 @@ func (a *call) over(ctx context.Context) error {
 	}
 	if !a.now.Before(a.end) {
 		if a.caller.inside != nil {
-			<-ctx.Done() // which is due: who asks takes it for ended after such an error
+			<-ctx.Done() // it ends at the same time, and fronts expect that it has ended after this error
 		}
 		return context.DeadlineExceeded
 	}

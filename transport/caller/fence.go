@@ -30,7 +30,7 @@ func (c *Caller) doFenced(ctx context.Context, o op.Op, opts Options) op.Result 
 	}
 	fenced := op.Fenced{Name: fence.Name, Token: fence.Token, Op: o}
 	for range admissions {
-		res := c.do(ctx, fenced, opts)
+		res := c.doOne(ctx, fenced, opts) // the user must have the right to the lock, too
 		if !res.Err.Is(op.ErrNotAdmitted) {
 			return res
 		}

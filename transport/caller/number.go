@@ -15,6 +15,8 @@ func (a *call) takeNumber(ctx context.Context) *op.Error {
 	case errors.Is(err, errNoSession), errors.Is(err, op.ErrOutOfMemory) && op.Has(a.req.Op, op.MakesRoom):
 		a.dropNumber()
 		return nil
+	case errors.Is(err, errSplit): // prepare finds the new group
+		return nil
 	case err != nil:
 		return failure(err)
 	case n.session == nil:
@@ -85,7 +87,7 @@ func (a *call) returnNumber() {
 }
 
 // openSession opens a session with the group that owns slot. On a node, the error is errNoSession
-// if the group refuses.
+// if the group refuses. It is errSplit if the slot has moved to another group meanwhile.
 func (c *Caller) openSession(ctx context.Context, slot uint16, group uint64) (id uint64, err error) {
 	o := op.OpenSession{OnSlot: slot, TTL: c.cfg.SessionTTL.Milliseconds()}
 	if c.inside != nil {
@@ -100,7 +102,7 @@ func (c *Caller) openSession(ctx context.Context, slot uint16, group uint64) (id
 	case res.Err != nil:
 		return 0, res.Err
 	case a.group.id != group:
-		return 0, op.Unavailable("slot %d has moved from group %d to %d meanwhile", slot, group, a.group.id)
+		return 0, errSplit
 	}
 	return uint64(res.Number), nil
 }

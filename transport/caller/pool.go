@@ -190,14 +190,8 @@ func (p *pool) keep(c Conn) {
 	}
 }
 
-// adopt adds a connection that was dialled elsewhere. If there is no place for it, adopt closes it.
-func (p *pool) adopt(c Conn) {
-	if !p.tryAdopt(c) {
-		c.Close()
-	}
-}
-
-func (p *pool) tryAdopt(c Conn) bool {
+// adopt adds a connection that was dialled elsewhere. It returns false if there is no place for it.
+func (p *pool) adopt(c Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || len(*p.live.Load()) >= p.all.cfg.ConnsPerNode {

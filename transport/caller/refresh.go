@@ -3,6 +3,8 @@ package caller
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -74,11 +76,11 @@ func (n *connections) askForMap(at node, epoch uint64) (placement.Map, error) {
 // seekAtEndpoints looks for unreachable nodes at the endpoints, since their addresses in the map
 // may not work from here. It skips endpoints that are in the map, and those of connected nodes.
 func (n *connections) seekAtEndpoints(t *table) {
-	if !t.lacksNode() {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(t.nodes)), node.lost) {
 		return
 	}
 	for _, address := range n.cfg.Endpoints {
-		if p, known := t.nodes[n.foundAt[address]].(*pool); t.tells(address) || known && p.connected() {
+		if p, known := t.nodes[n.foundAt[address]].(*pool); t.hasAddress(address) || known && p.connected() {
 			continue
 		}
 		if found, err := n.greetAt(n.caller.ctx, address); err == nil { // if not, the pool's error stands
@@ -90,11 +92,9 @@ func (n *connections) seekAtEndpoints(t *table) {
 // adopt uses the map of a node that was found, and the connection to it.
 func (n *connections) adopt(found greeted) {
 	n.caller.install(found.cluster)
-	if p, known := n.caller.table.Load().nodes[found.node].(*pool); known {
-		p.adopt(found.conn)
-		return
+	if p, known := n.caller.table.Load().nodes[found.node].(*pool); !known || !p.adopt(found.conn) {
+		found.conn.Close()
 	}
-	found.conn.Close()
 }
 
 // fetchMap returns the node's map if it is newer than epoch, or the zero map.

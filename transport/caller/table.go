@@ -116,19 +116,9 @@ func (t *table) others(replicas []placement.Replica, without []node) (nodes []no
 	return nodes
 }
 
-// tells reports whether the map has a node with this address.
-func (t *table) tells(address string) bool {
+// hasAddress reports whether the map has a node with this address.
+func (t *table) hasAddress(address string) bool {
 	return slices.ContainsFunc(t.cluster.Nodes, func(n placement.Node) bool { return n.Native == address })
-}
-
-// lacksNode reports whether some node cannot be reached.
-func (t *table) lacksNode() bool {
-	for _, p := range t.nodes {
-		if p.lost() {
-			return true
-		}
-	}
-	return false
 }
 
 // groupOf returns the group that serves o. It returns false if the slots are not all in one group.
