@@ -107,6 +107,12 @@ func (c *Client) do(ctx context.Context, o op.Op, level Level) (op.Result, error
 	return res, nil
 }
 
+// change does an operation whose result says nothing.
+func (c *Client) change(ctx context.Context, o op.Op) error {
+	_, err := c.do(ctx, o, Local)
+	return err
+}
+
 // options returns how a call reads at a level, which shows no less than this client has seen.
 func (c *Client) options(level Level) caller.Options {
 	return caller.Options{Level: level.wire(), Age: uint64(max(0, level)), Seen: c.seen, Fence: c.fence, User: c.user}

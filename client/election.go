@@ -13,7 +13,7 @@ import (
 func (c *Client) Campaign(ctx context.Context, election, candidate string, opts ...LockOption) (*Lock, error) {
 	for {
 		l, err := c.Lock(ctx, election, append(opts[:len(opts):len(opts)], LockOwner(candidate))...)
-		if refused := (*op.Error)(nil); !errors.As(err, &refused) || refused.Field != "owner" {
+		if refused := (*op.Error)(nil); !errors.As(err, &refused) || !refused.Is(op.ErrConflict) || refused.Field != "owner" {
 			return l, err
 		}
 		// The candidate led before it was started again. That term ends by itself.

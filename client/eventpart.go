@@ -20,6 +20,7 @@ type eventPart struct {
 	next     uint64 // the number of the first event that is not handled
 	failures uint64 // of that one
 	state    partState
+	claimed  partState          // the state in the last claim. The handler may have changed state since
 	pause    time.Duration      // of a part that is left
 	lose     context.CancelFunc // ends the context of the handlers. It is set when the part is taken
 	lease    *time.Timer        // calls lose
@@ -43,6 +44,7 @@ func newEventPart(p op.EventPart) *eventPart {
 func (p *eventPart) claim(lease time.Duration) (r op.EventReader, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.claimed = p.state
 	r = op.EventReader{OnSlot: p.slot, Token: p.token, Next: p.next, Lease: leaseOf(lease), Failures: p.failures, Done: p.state == partDone}
 	if p.state == partLeft {
 		r.Lease = leaseOf(p.pause)
@@ -55,14 +57,16 @@ func (p *eventPart) answer(it op.Item, sent time.Time, lease time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lost = it.Version == 0
-	if !it.Found || p.state == partLeft {
+	if !it.Found || p.claimed == partLeft {
 		p.state = partGone
 		if p.lose != nil {
 			p.lose()
 		}
 		return
 	}
-	p.state, p.token = partHeld, it.Version
+	if p.token = it.Version; p.state == p.claimed {
+		p.state = partHeld
+	}
 	if p.lease != nil {
 		p.lease.Reset(lease - time.Since(sent))
 	}
@@ -75,12 +79,11 @@ func (p *eventPart) handled(number uint64) {
 	p.next, p.failures = number+1, 0
 }
 
-func (p *eventPart) failed() (pause time.Duration) {
+func (p *eventPart) failed() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pause = min(firstRetry<<min(p.failures, 20), lastRetry)
 	p.failures++
-	return p.pause
 }
 
 // An event that has failed is tried again after a pause, which doubles each time.

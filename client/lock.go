@@ -207,9 +207,10 @@ func (l *Lock) Lost() <-chan struct{} { return l.lost }
 // renew extends the lease after each third of its time. until is when it ends.
 func (l *Lock) renew(ctx context.Context, until time.Time) {
 	defer close(l.ended)
-	next := l.ttl / 3
-	for {
-		left := untilBoth(until) - l.ttl/20 // clocks may differ a little in their speed
+	margin := l.ttl / 20 // clocks may differ a little in their speed
+	for pause := time.Duration(0); ; {
+		left := untilBoth(until) - margin
+		next := max(pause, untilBoth(until)-l.ttl*2/3)
 		if left <= 0 {
 			close(l.lost)
 			return
@@ -217,23 +218,28 @@ func (l *Lock) renew(ctx context.Context, until time.Time) {
 		if l.client.caller.Sleep(ctx, min(next, left)); ctx.Err() != nil {
 			return
 		}
-		if untilBoth(until) <= l.ttl/20 {
+		if untilBoth(until) <= margin {
 			continue
 		}
 		sent := time.Now()
-		attempt, cancel := context.WithDeadline(ctx, until)
+		attempt, cancel := context.WithDeadline(ctx, until.Add(-margin))
 		err := l.client.Renew(attempt, l.name, l.token, 0)
 		cancel()
 		switch {
 		case err == nil:
-			until, next = sent.Add(l.ttl), l.ttl/3
+			until, pause = sent.Add(l.ttl), 0
 		case errors.Is(err, ErrFenced), errors.Is(err, ErrClosed):
 			close(l.lost)
 			return
 		default:
-			next = l.ttl / 20
+			pause = l.ttl / 20
 		}
 	}
+}
+
+func (l *Lock) endRenewals() {
+	l.end()
+	<-l.ended
 }
 
 // untilBoth is time.Until by two clocks: the monotonic clock stops while a machine sleeps, and the wall clock can be
@@ -247,8 +253,7 @@ func untilBoth(t time.Time) time.Duration {
 // If the lock cannot be given back, its lease ends by itself. Unlock may be called again.
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.unlock.Do(func() {
-		l.end()
-		<-l.ended
+		l.endRenewals()
 		l.err = l.client.Release(ctx, l.name, l.token)
 	})
 	return l.err
@@ -291,7 +296,7 @@ func notHeld(name string, token uint64) error {
 
 // WithLock calls do while it holds the lock, and returns its error. The context of do ends when the lock is lost. Do
 // writes with [Client.Under], so that nothing is written too late.
-func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.Context, l *Lock) error, opts ...LockOption) error {
+func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.Context, l *Lock) error, opts ...LockOption) (err error) {
 	l, err := c.Lock(ctx, name, opts...)
 	if err != nil {
 		return err
@@ -305,10 +310,8 @@ func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.
 		case <-inner.Done():
 		}
 	}()
-	err = do(inner, l)
-	unlocking, stop := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
-	defer stop()
-	return errors.Join(err, l.Unlock(unlocking))
+	defer func() { err = errors.Join(err, unlockAfter(ctx, l)) }() // also after a panic
+	return do(inner, l)
 }
 
 // Under returns a client whose calls are done under a lock. They fail with [ErrFenced], and do nothing, once a newer

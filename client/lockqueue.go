@@ -41,7 +41,7 @@ func (q *queued) wait(ctx context.Context) (Grant, error) {
 		}
 		if !q.until.IsZero() && time.Now().After(q.until) {
 			q.leave()
-			return Grant{}, q.busy(ctx)
+			return Grant{}, q.client.busyOne(ctx, q.name)
 		}
 	}
 }
@@ -105,12 +105,4 @@ func (q *queued) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), quitTime)
 	defer cancel()
 	_, _ = q.client.do(ctx, op.Release{Name: []byte(q.name), Token: q.token}, Local) // else its lease ends
-}
-
-func (q *queued) busy(ctx context.Context) error {
-	holder, err := q.client.Holder(ctx, q.name)
-	if err != nil {
-		return err
-	}
-	return &BusyError{Name: q.name, Owner: holder.Owner, Token: holder.Token, TTL: holder.TTL}
 }

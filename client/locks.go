@@ -34,7 +34,6 @@ func (c *Client) LockAll(ctx context.Context, names []string, opts ...LockOption
 // acquireAll takes all locks in one transaction, or none.
 func (c *Client) acquireAll(ctx context.Context, names []string, o lockOptions) ([]Grant, error) {
 	var txn op.Txn
-	wait := o.wait
 	o.wait = 0
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
@@ -49,7 +48,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, o lockOptions) 
 	sent := time.Now()
 	res, err := c.do(ctx, txn, Local)
 	if taken(err) {
-		return nil, c.busyOne(ctx, names, wait, err)
+		return nil, c.busyOne(ctx, names...)
 	}
 	if err != nil {
 		return nil, err
@@ -72,16 +71,13 @@ func taken(err error) bool {
 }
 
 // busyOne says which of the locks is busy.
-func (c *Client) busyOne(ctx context.Context, names []string, wait time.Duration, err error) error {
+func (c *Client) busyOne(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		if holder, failed := c.Holder(ctx, name); failed == nil && holder.Token != 0 {
 			return &BusyError{Name: name, Owner: holder.Owner, Token: holder.Token, TTL: holder.TTL}
 		}
 	}
-	if wait > 0 {
-		return &BusyError{Name: names[0]} // it was free again when this client looked
-	}
-	return err
+	return &BusyError{Name: names[0]} // it is free again, or nobody could tell the holder
 }
 
 // lockInTurn takes the locks in the order of their slots and names. It waits for all of them together for the time wait.
@@ -97,13 +93,18 @@ func (c *Client) lockInTurn(ctx context.Context, names []string, wait time.Durat
 	for _, i := range order {
 		l, err := c.Lock(ctx, names[i], append(opts[:len(opts):len(opts)], LockWait(wait-time.Since(begun)))...)
 		if err != nil {
-			leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
-			defer cancel()
-			return nil, errors.Join(err, UnlockAll(leaving, locks))
+			return nil, errors.Join(err, unlockAfter(ctx, locks...))
 		}
 		locks[i] = l
 	}
 	return locks, nil
+}
+
+// unlockAfter unlocks locks, even if ctx has ended.
+func unlockAfter(ctx context.Context, locks ...*Lock) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
+	defer cancel()
+	return UnlockAll(ctx, locks)
 }
 
 // UnlockAll unlocks all locks that are not nil.

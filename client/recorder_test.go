@@ -70,3 +70,20 @@ func (r *recorder) Close() error {
 	r.once.Do(func() { close(r.closed) })
 	return nil
 }
+
+// answering returns a client of a node that answers with a function.
+func answering(t *testing.T, answer func(context.Context, op.Op) op.Result) *Client {
+	t.Helper()
+	r := newRecorder(t)
+	r.answer = func(ctx context.Context, _ string, req *op.Request) (op.Result, error) {
+		return answer(ctx, req.Op), nil
+	}
+	return r.client(t, Config{})
+}
+
+// always is a node that has one answer.
+func always(res op.Result) func(context.Context, op.Op) op.Result {
+	return func(context.Context, op.Op) op.Result { return res }
+}
+
+func errOf[T any](_ T, err error) error { return err }

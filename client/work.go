@@ -79,7 +79,7 @@ func (c *Client) Claim(ctx context.Context, name string, request []byte, keep ti
 	}, Local)
 	switch {
 	case taken(err):
-		return nil, c.busyOne(ctx, []string{w.key}, 1, err)
+		return nil, c.busyOne(ctx, w.key)
 	case err != nil:
 		return nil, err
 	case !res.Unmet:
@@ -115,11 +115,13 @@ func (w *Work) resume(ctx context.Context, opts []LockOption) error {
 		return err
 	}
 	now, err := w.client.Get(ctx, w.key, At(Fresh)) // it may have been completed meanwhile
-	if err == nil && !w.finished(now.Bytes) {
+	switch {
+	case err == nil && !bytes.HasPrefix(now.Bytes, w.mark):
+		err = ErrOtherRequest
+	case err == nil && !w.finished(now.Bytes):
 		w.Again, w.Token = true, g.Token
 		return nil
-	}
-	if errors.Is(err, ErrNotFound) { // or given up; whoever asks again can begin it
+	case errors.Is(err, ErrNotFound): // it has failed, and the next caller can begin it
 		err = &BusyError{Name: w.key}
 	}
 	return errors.Join(err, w.client.Release(ctx, w.key, g.Token))
@@ -148,7 +150,7 @@ func (w *Work) Renew(ctx context.Context, ttl time.Duration) error {
 }
 
 // Complete stores the result, and does the effects in the same step: all or nothing. If somebody else has got the work
-// meanwhile, the error is ErrFenced.
+// meanwhile, the error is ErrFenced. After another error, Complete or Fail can be called again until the lease ends. It is no longer renewed.
 func (w *Work) Complete(ctx context.Context, result []byte, effects ...Op) error {
 	ms, invalid := keepFor(w.keep)
 	if invalid != nil {
@@ -166,20 +168,16 @@ func (w *Work) finish(ctx context.Context, record op.Op, effects []Op) error {
 	if w.Done {
 		return op.Invalid("work", "was done before")
 	}
+	if w.lock != nil {
+		defer w.lock.endRenewals() // after an error, too: otherwise nobody else would ever get the work
+	}
 	done, err := operations("effects", effects)
 	if err != nil {
 		return err
 	}
 	name := []byte(w.key)
 	txn := op.Txn{Then: append([]op.Op{op.Held{Name: name, Token: w.Token}, record, op.Release{Name: name, Token: w.Token}}, done...)}
-	if _, err := w.client.do(ctx, txn, Local); err != nil {
-		return err
-	}
-	if w.lock != nil {
-		w.lock.end()
-		<-w.lock.ended
-	}
-	return nil
+	return w.client.change(ctx, txn)
 }
 
 // Once does t unless it was done before under the same source and id, such as those of a message that may come twice. It
