@@ -99,15 +99,12 @@ func (c *consumer) run(ctx context.Context) error {
 	c.room, c.taking = make(chan struct{}, mostHeld), make(chan struct{}, 1)
 	defer c.reports.Close()
 	c.loops.Go(func() { c.follow(within, 0, op.Slots-1) })
-	renewing := make(chan struct{})
-	go func() {
-		defer close(renewing)
-		c.renew(within)
-	}()
+	var renewing sync.WaitGroup
+	renewing.Go(func() { c.renew(within) })
 	c.loops.Wait()
 	err := context.Cause(within)
 	stop(nil)
-	<-renewing
+	renewing.Wait()
 	return err
 }
 
@@ -133,7 +130,7 @@ func (c *consumer) follow(ctx context.Context, first, last uint16) {
 			err = c.take(ctx, parts, &handling)
 		}
 		switch {
-		case ctx.Err() != nil:
+		case ctx.Err() != nil, errors.Is(err, errDivided):
 		case errors.Is(err, ErrRefused) && !errors.Is(err, ErrOutOfMemory):
 			c.stop(err)
 		case err != nil:
@@ -188,14 +185,11 @@ func (c *consumer) reserve(ctx context.Context, n int) bool {
 	case <-ctx.Done():
 		return false
 	}
-	for i := range n {
+	for range n {
 		select {
 		case c.room <- struct{}{}:
 		case <-ctx.Done():
-			for range i {
-				<-c.room
-			}
-			return false
+			return false // the consumer ends, so nobody needs the room
 		}
 	}
 	return true

@@ -22,8 +22,7 @@ var (
 
 // gaveUp returns the error of a caller whose context has ended while it waited for others. Nothing was done for it.
 func gaveUp(ctx context.Context) error {
-	cause := context.Cause(ctx)
-	return &op.Error{Kind: op.KindUnavailable, Message: "the call ended while it waited for another one: " + cause.Error(), Cause: cause}
+	return &op.Error{Kind: op.KindUnavailable, Message: "the call ended while it waited for another one: " + context.Cause(ctx).Error(), Cause: ctx.Err()}
 }
 
 // failure returns the error of a call that the cluster did not do.

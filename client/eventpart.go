@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -117,11 +118,23 @@ func (p *eventPart) has() bool {
 	return p.state != partGone
 }
 
+// errDivided means that the slots of an operation no longer belong to one group of replicas. Ask again by the new map.
+var errDivided = errors.New("the group was divided")
+
+// doInGroup does an operation on slots that belonged to one group of replicas when the caller looked.
+func (c *Client) doInGroup(ctx context.Context, o op.Routed, level Level) (op.Result, error) {
+	res, err := c.do(ctx, o, level)
+	if errors.Is(err, ErrRefused) && !c.caller.InOneGroup(o) {
+		err = errDivided
+	}
+	return res, err
+}
+
 // readEvents reads events of the outbox in slots that belong to one group of replicas. If others have taken all there are, again is when to
 // look once more.
 func (o Outbox) readEvents(ctx context.Context, ask op.ReadEvents) (parts []op.EventPart, again time.Duration, err error) {
 	ask.Outbox = []byte(o.name)
-	res, err := o.client.do(ctx, ask, Session)
+	res, err := o.client.doInGroup(ctx, ask, Session)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -163,7 +176,10 @@ func (o Outbox) claimTogether(ctx context.Context, group string, parts []*eventP
 		some := ask
 		some.Parts = ask.Parts[:n]
 		sent := time.Now()
-		res, err := o.client.do(ctx, some, Local)
+		res, err := o.client.doInGroup(ctx, some, Local)
+		if errors.Is(err, errDivided) {
+			return o.claim(ctx, group, asked, lease)
+		}
 		if err != nil {
 			return err
 		}

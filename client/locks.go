@@ -186,10 +186,9 @@ func (c *Client) Locks(ctx context.Context, prefix string) iter.Seq2[NamedHolder
 // build on the client, such as queue.
 func (c *Client) Named(ctx context.Context, scan op.Scan) iter.Seq2[op.Item, error] {
 	return func(yield func(op.Item, error) bool) {
-		at, last, invalid := caller.ScanRange(string(scan.Prefix), "")
-		if invalid != nil {
-			yield(op.Item{}, invalid)
-			return
+		at, last := op.ScanCursor(0, nil), uint16(op.Slots-1)
+		if !scan.Outboxes { // events are in the slots of their keys, even if the name of the outbox has a {tag}
+			at, last, _ = caller.ScanRange(string(scan.Prefix), "") // only a cursor can be wrong
 		}
 		for scan.Last, scan.Limit, scan.Values = last, op.MaxKeys, true; len(at) > 0; {
 			scan.Cursor = at

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,6 +84,9 @@ func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 	case o.bytes < nearShards:
 		return nil, op.Invalid("bytes", "is %d; it must be %d at least", o.bytes, nearShards)
 	}
+	if _, err := c.bare().do(ctx, op.Follow{Prefix: true, Limit: 1}, Local); err != nil { // Listen would try for ever
+		return nil, err
+	}
 	listening, stop := context.WithCancel(context.Background())
 	n := &Near{client: c.bare(), maxAge: o.age, begun: time.Now(), stop: stop, ended: make(chan struct{}), groups: map[uint64]*nearGroup{}}
 	for i := range n.shards {
@@ -100,7 +102,7 @@ func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 		return n, nil
 	case <-ctx.Done():
 		n.Close()
-		return nil, fmt.Errorf("%w: no group tells of its changes: %w", ErrUnavailable, context.Cause(ctx))
+		return nil, fmt.Errorf("%w: no group tells of its changes: %w", ErrUnavailable, ctx.Err())
 	}
 }
 
@@ -189,7 +191,7 @@ func (n nearListener) Miss(group uint64) {
 func (n *Near) missAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for id, g := range maps.Clone(n.groups) {
+	for id, g := range n.groups {
 		next := &nearGroup{heard: g.heard}
 		next.until.set(g.until.monotonic.Load(), g.until.wall.Load())
 		g.until.set(0, 0)

@@ -109,13 +109,13 @@ func TestOutboxesAreListedOnce(t *testing.T) {
 	t.Parallel()
 	_, c := startLocal(t, server.LocalConfig{Groups: 4})
 	for i := range 40 { // parts in many slots
-		for _, outbox := range []string{"orders", "orders-old", "stock"} {
+		for _, outbox := range []string{"orders", "orders-old", "{eu}stock"} {
 			if _, err := c.Do(t.Context(), client.EmitOp(outbox, "key:"+strconv.Itoa(i), nil)); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	for prefix, want := range map[string]string{"": "orders orders-old stock", "orders": "orders orders-old", "order:": ""} {
+	for prefix, want := range map[string]string{"": "orders orders-old {eu}stock", "{eu}": "{eu}stock", "orders": "orders orders-old", "order:": ""} {
 		var names []string
 		for name, err := range c.Outboxes(t.Context(), prefix) {
 			if err != nil {

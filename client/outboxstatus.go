@@ -2,9 +2,10 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -26,20 +27,24 @@ type OutboxLag struct {
 
 // Status returns what there is in the outbox, and what each group has not handled of it.
 func (o Outbox) Status(ctx context.Context) (s OutboxStatus, err error) {
-	lags := map[string]*OutboxLag{}
+	groups := map[string]bool{}
 	var all []op.Result
 	for first, last := range o.client.runs() {
-		res, err := o.client.do(ctx, op.ShowOutbox{Outbox: []byte(o.name), First: first, Last: last}, Fresh)
+		res, err := o.client.doInGroup(ctx, op.ShowOutbox{Outbox: []byte(o.name), First: first, Last: last}, Fresh)
+		if errors.Is(err, errDivided) {
+			return o.Status(ctx)
+		}
 		if err != nil {
 			return s, err
 		}
 		all = append(all, res)
 		s.Events, s.Oldest = s.Events+res.Number, max(s.Oldest, duration(res.TTL))
 		for _, it := range res.Items {
-			lags[string(it.Key)] = &OutboxLag{Group: string(it.Key)}
+			groups[string(it.Key)] = true
 		}
 	}
-	for name, lag := range lags {
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		lag := OutboxLag{Group: name}
 		for _, res := range all {
 			i := slices.IndexFunc(res.Items, func(it op.Item) bool { return string(it.Key) == name })
 			if i < 0 { // the group has not begun there
@@ -47,11 +52,8 @@ func (o Outbox) Status(ctx context.Context) (s OutboxStatus, err error) {
 			}
 			lag.Events, lag.Oldest = lag.Events+int64(res.Items[i].Version), max(lag.Oldest, duration(res.Items[i].TTL))
 		}
+		s.Groups = append(s.Groups, lag)
 	}
-	for _, lag := range lags {
-		s.Groups = append(s.Groups, *lag)
-	}
-	slices.SortFunc(s.Groups, func(a, b OutboxLag) int { return strings.Compare(a.Group, b.Group) })
 	return s, nil
 }
 
@@ -88,7 +90,10 @@ func (o Outbox) Events(ctx context.Context) iter.Seq2[OutboxEvent, error] {
 		from, after := uint16(0), uint64(0)
 		for {
 			ask := op.ReadEvents{Outbox: []byte(o.name), First: from, From: from, Last: o.client.caller.Map().Run(from), After: after, Limit: op.MaxKeys}
-			res, err := o.client.do(ctx, ask, Fresh)
+			res, err := o.client.doInGroup(ctx, ask, Fresh)
+			if errors.Is(err, errDivided) {
+				continue
+			}
 			var parts []op.EventPart
 			if err == nil {
 				parts, err = op.DecodeEventParts(res.Detail)

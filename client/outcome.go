@@ -81,6 +81,9 @@ type Resolution struct {
 // the error matches ErrUnknownOutcome. So it does if ctx ends first.
 func (c *Client) Resolve(ctx context.Context, t Ticket) (Resolution, error) {
 	o, res := c.caller.Resolve(ctx, caller.Ticket(t), c.options(Local))
+	if fenced, ok := o.(op.Fenced); ok {
+		o = fenced.Op
+	}
 	switch {
 	case res.Err != nil:
 		return Resolution{}, failure(res.Err)

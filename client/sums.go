@@ -101,7 +101,7 @@ func (x *addend) await(ctx context.Context, limit time.Duration) (err error, ans
 	case err := <-x.answer:
 		return err, true
 	case <-ctx.Done():
-		err = context.Cause(ctx)
+		err = ctx.Err() // not its cause, which may match ErrRefused
 	case <-timeout:
 		err = context.DeadlineExceeded
 	}

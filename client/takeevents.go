@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +49,9 @@ func (o Outbox) Take(ctx context.Context, group string, limit int, wait, lease t
 	for {
 		left := max(time.Until(ends), 0)
 		parts, err := o.nextEvents(ctx, op.ReadEvents{Group: []byte(group), Limit: limit, Wait: min(left.Milliseconds(), op.MaxWait)})
+		if errors.Is(err, errDivided) {
+			continue
+		}
 		if err != nil {
 			return EventBatch{}, err
 		}
@@ -128,6 +132,9 @@ func (o Outbox) Settle(ctx context.Context, received string, failed ...string) e
 	}
 	parts := make([]*eventPart, len(r.Parts))
 	for i, p := range r.Parts {
+		if p.Slot >= op.Slots {
+			return op.Invalid("receipt", "names slot %d; there are %d", p.Slot, op.Slots)
+		}
 		parts[i] = &eventPart{slot: p.Slot, token: p.Token, next: p.Last + 1, state: partLeft}
 	}
 	for _, id := range failed {

@@ -81,7 +81,7 @@ func (c *Client) WatchBatch(ctx context.Context, key string, limit int, wait tim
 	if err != nil {
 		return nil, "", err
 	}
-	if wait == 0 && w.from == "" {
+	if wait == 0 && w.from == "" && w.missed == nil {
 		return nil, w.cursor(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(wait, presentWait))
@@ -145,10 +145,7 @@ func (c *Client) newWatch(ctx context.Context, key string, opts []WatchOption) (
 		w.first = op.SlotOf([]byte(key))
 		w.last = w.first
 	default:
-		at, last, err := caller.ScanRange(key, "")
-		if err != nil {
-			return nil, err
-		}
+		at, last, _ := caller.ScanRange(key, "") // only a cursor can be wrong
 		w.first, _, _ = op.SplitCursor(at)
 		w.last = last
 	}
@@ -183,15 +180,15 @@ func (w *watch) start(ctx context.Context) error {
 		}
 		return nil
 	}
-	if w.versioned {
-		return w.startAfter(ctx)
-	}
 	for group := range w.groups() {
 		res, err := w.follow(ctx, group, op.Cursor{}, 0)
 		if err != nil {
 			return err
 		}
 		w.at[group], _ = op.DecodeCursor(res.Next)
+	}
+	if w.versioned {
+		return w.startAfter(ctx)
 	}
 	return nil
 }
@@ -202,8 +199,8 @@ func (w *watch) startAfter(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for group := range w.groups() {
-		w.at[group] = op.Cursor{Index: res.Index + 1}
+	for group, present := range w.at { // the read may show only a part of an entry that was not complete before
+		w.at[group] = op.Cursor{Index: max(present.Index, res.Index)}
 	}
 	switch {
 	case !res.Found && w.after > 0:
@@ -279,6 +276,7 @@ func (w *watch) give(b batch, yield func(Event, error) bool) bool {
 		if e.Version != 0 && e.Version <= w.after {
 			continue
 		}
+		w.after = 0 // after an expiry, the caller needs all that follows
 		if !yield(w.event(e), nil) {
 			return false
 		}
