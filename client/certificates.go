@@ -5,21 +5,37 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 
+	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport"
 )
 
+// LoadCerts returns the [Config].TLS for the certificates in a directory, as `ringraft cert user` makes them. ca.crt
+// is the CA of the cluster. tls.crt and tls.key are the own certificate. A program can do without them.
+//
+// New connections use an own certificate that has changed. For another CA, make a new client. logger gets problems with
+// changed files. nil discards them.
+func LoadCerts(dir string, logger *slog.Logger) (*tls.Config, error) {
+	if logger == nil {
+		logger = slog.New(slog.DiscardHandler)
+	}
+	d, err := certs.Open(dir, logger)
+	if err != nil {
+		return nil, err
+	}
+	return d.Client(), nil
+}
+
 // Invite lets the cluster keep the sealed certificate of a new node, see op.Invite. `ringraft cert invite` makes one.
 func (c *Client) Invite(ctx context.Context, o op.Invite) error {
-	_, err := c.do(ctx, o, Local)
-	return err
+	return c.change(ctx, o)
 }
 
 // Revoke lets all nodes refuse a certificate, and ends its connections, see op.Revoke.
 func (c *Client) Revoke(ctx context.Context, o op.Revoke) error {
-	_, err := c.do(ctx, o, Local)
-	return err
+	return c.change(ctx, o)
 }
 
 // Accept returns the sealed certificate of an invitation from one of the endpoints, once. It needs no CA and no login, since the

@@ -14,116 +14,89 @@ func (c *Client) Map(ctx context.Context) (placement.Map, error) {
 	return c.caller.FetchMap(ctx)
 }
 
+// detail does an operation on the cluster, and decodes its answer.
+func detail[T any](ctx context.Context, c *Client, o op.Op) (answer T, err error) {
+	res, err := c.do(ctx, o, Local)
+	if err != nil {
+		return answer, err
+	}
+	if err := op.DecodeDetail(res.Detail, &answer); err != nil {
+		return answer, fmt.Errorf("the answer to %s cannot be read: %w", o.Code(), err)
+	}
+	return answer, nil
+}
+
 // Status returns what every node reports about itself and its replicas.
 func (c *Client) Status(ctx context.Context) ([]op.NodeStatus, error) {
-	res, err := c.do(ctx, op.Status{All: true}, Local)
-	if err != nil {
-		return nil, err
-	}
-	var nodes []op.NodeStatus
-	if err := op.DecodeDetail(res.Detail, &nodes); err != nil {
-		return nil, fmt.Errorf("the status cannot be read: %w", err)
-	}
-	return nodes, nil
+	return detail[[]op.NodeStatus](ctx, c, op.Status{All: true})
 }
 
 // HotKeys returns which keys the clients of each node read and write most now.
 func (c *Client) HotKeys(ctx context.Context) (nodes []op.NodeHotKeys, err error) {
-	res, err := c.do(ctx, op.HotKeys{}, Local)
-	if err == nil {
-		err = op.DecodeDetail(res.Detail, &nodes)
-	}
-	return nodes, err
+	return detail[[]op.NodeHotKeys](ctx, c, op.HotKeys{})
 }
 
 // PinKey lets clients always spread their reads of a key over all nodes. UnpinKey ends that.
 func (c *Client) PinKey(ctx context.Context, key string) error {
-	_, err := c.do(ctx, op.Pin{Key: []byte(key)}, Local)
-	return err
+	return c.change(ctx, op.Pin{Key: []byte(key)})
 }
 
 // UnpinKey ends what PinKey has begun.
 func (c *Client) UnpinKey(ctx context.Context, key string) error {
-	_, err := c.do(ctx, op.Pin{Key: []byte(key), End: true}, Local)
-	return err
+	return c.change(ctx, op.Pin{Key: []byte(key), End: true})
 }
 
 // History returns what has happened to the cluster, from the event behind the one with a number. The cluster keeps the last 1,000.
 func (c *Client) History(ctx context.Context, after uint64) (events []placement.Event, err error) {
-	res, err := c.do(ctx, op.History{After: after}, Local)
-	if err == nil {
-		err = op.DecodeDetail(res.Detail, &events)
-	}
-	return events, err
+	return detail[[]placement.Event](ctx, c, op.History{After: after})
 }
 
 // Transfer hands the leadership of group to the node to, and returns the id of the new leader. If
 // to is "", the best follower becomes the leader. The new leader is also the preferred one from
 // then on.
 func (c *Client) Transfer(ctx context.Context, group uint64, to string) (leader string, err error) {
-	res, err := c.do(ctx, op.Transfer{Group: group, To: to}, Local)
-	if err != nil {
-		return "", err
-	}
-	if err := op.DecodeDetail(res.Detail, &leader); err != nil {
-		return "", fmt.Errorf("the new leader's id cannot be read: %w", err)
-	}
-	return leader, nil
+	return detail[string](ctx, c, op.Transfer{Group: group, To: to})
 }
 
 // SetConfig changes a setting of the cluster. placement.Settings has the names and the form of the
 // values.
 func (c *Client) SetConfig(ctx context.Context, name, value string) error {
-	_, err := c.do(ctx, op.SetConfig{Name: name, Value: value}, Local)
-	return err
+	return c.change(ctx, op.SetConfig{Name: name, Value: value})
 }
 
 // SetNode says what a node is to the cluster: member, leaving, lost or removed. See op.SetNode.
 func (c *Client) SetNode(ctx context.Context, node, state string) error {
-	_, err := c.do(ctx, op.SetNode{Node: node, State: state}, Local)
-	return err
+	return c.change(ctx, op.SetNode{Node: node, State: state})
 }
 
 // SetGroups lets groups be divided until there are n.
 func (c *Client) SetGroups(ctx context.Context, n int) error {
-	_, err := c.do(ctx, op.SetGroups{Number: n}, Local)
-	return err
+	return c.change(ctx, op.SetGroups{Number: n})
 }
 
 // Recover lets a group that has lost its majority go on from its replica on a node. See op.Recover.
 func (c *Client) Recover(ctx context.Context, group uint64, node string) error {
-	_, err := c.do(ctx, op.Recover{Group: group, Node: node}, Local)
-	return err
+	return c.change(ctx, op.Recover{Group: group, Node: node})
 }
 
 // SetReaders changes how many replicas without a vote each group should have in a zone. See op.SetReaders.
 func (c *Client) SetReaders(ctx context.Context, zone string, count int) error {
-	_, err := c.do(ctx, op.SetReaders{Zone: zone, Count: int64(count)}, Local)
-	return err
+	return c.change(ctx, op.SetReaders{Zone: zone, Count: int64(count)})
 }
 
 // SetUser adds, changes or removes a user, see op.SetUser.
 func (c *Client) SetUser(ctx context.Context, o op.SetUser) error {
-	_, err := c.do(ctx, o, Local)
-	return err
+	return c.change(ctx, o)
 }
 
 // Users returns all users of the cluster, without their secrets.
 func (c *Client) Users(ctx context.Context) (all []access.Account, err error) {
-	res, err := c.do(ctx, op.ListUsers{}, Local)
-	if err == nil {
-		err = op.DecodeDetail(res.Detail, &all)
-	}
-	return all, err
+	return detail[[]access.Account](ctx, c, op.ListUsers{})
 }
 
 // Save copies the state of the whole cluster at one instant, and says where the copies are. [Client.ReadSaved] reads them.
 func (c *Client) Save(ctx context.Context) (saved op.Saved, err error) {
-	res, err := c.do(ctx, op.Save{}, Local)
-	if err == nil {
-		err = op.DecodeDetail(res.Detail, &saved)
-	}
-	return saved, err
+	return detail[op.Saved](ctx, c, op.Save{})
 }
 
 // ReadSaved reads a part of the copy of a group. It reports whether the copy ends there. There may be no bytes yet.

@@ -27,7 +27,7 @@ func (c *Client) Do(ctx context.Context, o Op, opts ...WriteOption) (Answer, err
 		return Answer{}, invalid
 	}
 	if w.given == 0 {
-		return c.read(ctx, o, c.readOptions(nil).level)
+		return c.doOp(ctx, o, c.cfg.Read)
 	}
 	txn := Txn{Then: []Op{o}}
 	if w.has(conditions) {
@@ -54,8 +54,8 @@ func (c *Client) Do(ctx context.Context, o Op, opts ...WriteOption) (Answer, err
 	return a, nil
 }
 
-// read does an operation, which can also be a write: it has no level.
-func (c *Client) read(ctx context.Context, o Op, level Level) (Answer, error) {
+// doOp does a read or a write. level is that of a read.
+func (c *Client) doOp(ctx context.Context, o Op, level Level) (Answer, error) {
 	switch {
 	case o.err != nil:
 		return Answer{}, o.err

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"log/slog"
@@ -93,9 +94,7 @@ func (c Config) withDefaults() (Config, error) {
 		if *d.value < 0 {
 			return c, op.Invalid(d.field, "is %v; it cannot be negative", *d.value)
 		}
-		if *d.value == 0 {
-			*d.value = d.unset
-		}
+		*d.value = cmp.Or(*d.value, d.unset)
 	}
 	if ttl := c.SessionTTL.Milliseconds(); ttl < op.MinSessionTTL || ttl > op.MaxSessionTTL {
 		return c, op.Invalid("SessionTTL", "is %v; it lies between %v and %v", c.SessionTTL,
@@ -107,9 +106,7 @@ func (c Config) withDefaults() (Config, error) {
 	if err := c.Read.check(); err != nil {
 		return c, err
 	}
-	if c.ConnsPerNode == 0 {
-		c.ConnsPerNode = 2
-	}
+	c.ConnsPerNode = cmp.Or(c.ConnsPerNode, 2)
 	if c.ConnsPerNode < 1 || c.ConnsPerNode > 64 {
 		return c, op.Invalid("ConnsPerNode", "is %d; it must lie between 1 and 64", c.ConnsPerNode)
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -38,10 +39,7 @@ func DeleteOp(key string, opts ...WriteOption) Op {
 func ExpireOp(key string, ttl time.Duration, opts ...WriteOption) Op {
 	o, err := newWriteOptions(showValue|conditions, opts)
 	ms, invalid := milliseconds(ttl)
-	if err == nil {
-		err = invalid
-	}
-	return Op{op.Expire{Key: []byte(key), TTL: ms, Cond: o.cond}, key, err}
+	return Op{op.Expire{Key: []byte(key), TTL: ms, Cond: o.cond}, key, cmp.Or(err, invalid)}
 }
 
 // PersistOp is [Client.Persist]. An absent key is not an error.

@@ -46,8 +46,7 @@ func (c *Client) Confirm(ctx context.Context, all []Reservation, effects ...Op) 
 		return err
 	}
 	txn.Then = append(txn.Then, done...)
-	_, err = c.do(ctx, txn, Local)
-	return err
+	return c.change(ctx, txn)
 }
 
 // Cancel gives a reservation back, also one that was confirmed. If it has ended before, the error is ErrFenced.

@@ -54,7 +54,7 @@ func (at collectionAt) write(ctx context.Context, opts []WriteOption, name strin
 }
 
 func (at collectionAt) read(ctx context.Context, opts []ReadOption, name string, args ...string) (Answer, uint64, error) {
-	a, err := at.client.read(ctx, CommandOp(name, at.key, args...), at.client.readOptions(opts).level)
+	a, err := at.client.doOp(ctx, CommandOp(name, at.key, args...), at.client.readOptions(opts).level)
 	return a, a.Value.Version, err
 }
 
@@ -74,7 +74,7 @@ func (at collectionAt) find(ctx context.Context, opts []ReadOption, name string,
 func (c *Client) Elements(ctx context.Context, key string, opts ...ReadOption) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
 		for cursor, more := "", true; more; {
-			a, err := c.read(ctx, CommandOp("any|page", key, cursor, strconv.Itoa(op.MaxKeys)), c.readOptions(opts).level)
+			a, err := c.doOp(ctx, CommandOp("any|page", key, cursor, strconv.Itoa(op.MaxKeys)), c.readOptions(opts).level)
 			if err != nil {
 				yield(nil, err)
 				return

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,10 +68,7 @@ func (c *Client) UpdateMany(
 	if err := oneSlot(keys); err != nil {
 		return nil, 0, err
 	}
-	var get op.MGet
-	for _, key := range keys {
-		get.Keys = append(get.Keys, []byte(key))
-	}
+	get := op.MGet{Keys: bytesOf(keys)}
 	return update(ctx, c, opts, func(o writeOptions) ([]Result, error) {
 		read, err := c.bare().do(ctx, get, Fresh)
 		if err != nil {
@@ -127,15 +125,12 @@ func update[T any](ctx context.Context, c *Client, opts []WriteOption, try func(
 	if invalid != nil {
 		return done, 0, invalid
 	}
-	if o.tries == 0 {
-		o.tries = defaultTries
-	}
 	for {
 		done, err = try(o)
 		if !errors.Is(err, errLost) {
 			return done, lost, err
 		}
-		if lost++; lost == o.tries {
+		if lost++; lost == cmp.Or(o.tries, defaultTries) {
 			return done, lost, fmt.Errorf("%w: %w, %d times", ErrConditionNotMet, errLost, lost)
 		}
 		if ended := c.caller.Pause(ctx, lost); ended != nil {
