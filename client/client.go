@@ -83,13 +83,12 @@ func Within(cluster *caller.Caller, seen *caller.Seen, user *access.User) *Clien
 
 // Close ends all calls in flight. They fail with ErrUnavailable, or with ErrUnknownOutcome if they
 // are writes that may have been applied. Close waits for the goroutines of the client. It may be
-// called again.
+// called again. It gives no locks back: they stay until their leases end.
 func (c *Client) Close() error { return c.caller.Close() }
 
-// EndSessions ends the sessions in which this client writes, for which the cluster would
-// keep memory for SessionTTL more. It is for a client that is soon closed; later writes
-// open sessions anew. A session with a write that is under way, or of unknown outcome,
-// goes on, so that its ticket can be resolved.
+// EndSessions ends the sessions in which this client writes. Otherwise the cluster keeps them for
+// [Config].SessionTTL. Short-lived programs should call it before Close. Later writes open new
+// sessions. A session stays if one of its writes is under way, or has an unknown outcome.
 func (c *Client) EndSessions(ctx context.Context) error { return c.caller.EndSessions(ctx) }
 
 // do does an operation. level is that of a read.

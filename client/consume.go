@@ -26,7 +26,7 @@ func ConsumeLease(d time.Duration) ConsumeOption { return func(c *consumer) { c.
 // UntilEmpty ends [Outbox.Consume] when the group has handled all events.
 func UntilEmpty() ConsumeOption { return func(c *consumer) { c.untilEmpty = true } }
 
-// OnTrouble gets each failure: of a handler, or to reach the cluster. Consume goes on all the same.
+// OnTrouble gets each failure: of a handler, or to reach the cluster. Consume continues. Several goroutines may call f at once.
 func OnTrouble(f func(error)) ConsumeOption { return func(c *consumer) { c.trouble = f } }
 
 // Consume calls handle with the events of the outbox that the group has not handled, and waits for more. The consumers of a group, in any

@@ -4,6 +4,12 @@
 // same time. It learns the cluster map from any node, and sends each call straight to a
 // node that can serve it.
 //
+// # Keys
+//
+// The hash of a key chooses one of 4,096 slots. Each slot belongs to a group of replicas. If a
+// key has a {tag}, only the tag is hashed: "{u7}/name" and "{u7}/cart" are always in one group.
+// When memory is full, the cluster evicts records that are not [Protected].
+//
 // # Reads
 //
 // A read shows every write that was acknowledged before it began, whoever wrote it. If an
@@ -16,7 +22,8 @@
 //
 //   - [ErrNotFound]: the key does not exist.
 //   - [ErrRefused]: the request breaks a rule, or the value does not allow it. Nothing
-//     happened. The same call cannot succeed.
+//     happened. The same call cannot succeed. A missing right is a refusal, too.
+//   - [ErrFenced]: a refusal, because the lock is no longer held.
 //   - [ErrOutOfMemory]: a refusal, because protected records fill the memory.
 //   - [ErrUnavailable]: no node could serve the call in time. Nothing happened.
 //   - [ErrConditionNotMet]: the condition of the write did not hold. Nothing happened. The
@@ -24,10 +31,12 @@
 //   - [ErrBusy]: somebody else has the lock. The [BusyError] says who.
 //   - [ErrUnknownOutcome]: the time ran out before the client knew whether the write was
 //     applied. The [UnknownOutcomeError] has a [Ticket]. Pass it to [Client.Resolve] to
-//     find out.
+//     find out. Some calls have no ticket, see below.
 //
 // If the context of the call ended, the error also matches context.Canceled or
-// context.DeadlineExceeded.
+// context.DeadlineExceeded. Calls that wait on purpose may return only that error:
+// [Client.Lock], [Client.Watch] and [Outbox.Consume]. Other calls end after
+// [Config].RequestTimeout if their context has no deadline.
 //
 // # Exactly once
 //
@@ -36,7 +45,7 @@
 // applies each number once, and answers a repeat with the first answer. So a write
 // survives a broken connection, a silent node, and the death of a leader.
 //
-// The outcome is unknown only if the context ends first, or the session has ended.
+// The outcome is unknown only if the context, the session or the user's right ends first.
 // [Client.Resolve] can find it out later, in any process, while the session lasts:
 // [Config].SessionTTL after its last write.
 //

@@ -28,7 +28,7 @@ func (c *Client) Campaign(ctx context.Context, election, candidate string, opts 
 }
 
 // Leaders ranges over the leaders of an election: the present one, then each new one. While nobody leads, the Token is
-// 0. An error is the last element.
+// 0. A short term may be left out. An error is the last element.
 func (c *Client) Leaders(ctx context.Context, election string) iter.Seq2[Holder, error] {
 	return func(yield func(Holder, error) bool) {
 		now, err := c.Holder(ctx, election)

@@ -56,7 +56,7 @@ func (c *Client) TTL(ctx context.Context, key string, opts ...ReadOption) (time.
 }
 
 // Set stores value at key, and returns the new version of the key. It takes WithTTL, KeepTTL,
-// Protected and conditions.
+// Protected and conditions. Without WithTTL or KeepTTL, the key no longer expires.
 func (c *Client) Set(ctx context.Context, key string, value []byte, opts ...WriteOption) (version uint64, err error) {
 	res, err := c.write(ctx, SetOp(key, value, opts...))
 	return res.Version, err

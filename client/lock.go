@@ -81,7 +81,7 @@ func LockOwner(owner string) LockOption { return func(o *lockOptions) { o.owner 
 // of them. Whoever comes after such a one waits too.
 func Shared() LockOption { return Units(1, op.MaxUnits) }
 
-// Units makes the lock a semaphore: it takes n of its units. All who use the lock must give the same of.
+// Units makes the lock a semaphore: Units(1, 5) takes one of five units. All users of the lock must give the same total.
 func Units(n, of int64) LockOption { return func(o *lockOptions) { o.units, o.of = n, of } }
 
 const endless = math.MaxInt64
@@ -201,7 +201,7 @@ func (l *Lock) Name() string { return l.name }
 func (l *Lock) Token() uint64 { return l.token }
 
 // Lost is closed when the lock may no longer be held, before the cluster can give it to somebody else. That happens
-// if the lease could not be renewed, or if somebody has broken the lock.
+// if the lease could not be renewed, or if the client is closed. A broken lock is noticed at the next renewal. Unlock does not close it.
 func (l *Lock) Lost() <-chan struct{} { return l.lost }
 
 // renew extends the lease after each third of its time. until is when it ends.
@@ -294,8 +294,8 @@ func notHeld(name string, token uint64) error {
 	return &op.Error{Kind: op.KindFenced, Message: fmt.Sprintf("token %d does not hold the lock %.64q", token, name)}
 }
 
-// WithLock calls do while it holds the lock, and returns its error. The context of do ends when the lock is lost. Do
-// writes with [Client.Under], so that nothing is written too late.
+// WithLock calls do while it holds the lock, and returns its error. The context of do ends when the lock is lost. Write
+// through [Client.Under], so that nothing is written too late. An error of [Lock.Unlock] is returned, too, even if do has succeeded.
 func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.Context, l *Lock) error, opts ...LockOption) (err error) {
 	l, err := c.Lock(ctx, name, opts...)
 	if err != nil {
@@ -319,6 +319,7 @@ func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.
 // lock and the keys belong to different groups. Reads of many keys and scans cannot be done under a lock.
 //
 // The first write to a slot takes longer: the cluster makes sure that the lock is held. Calls under two locks are refused.
+// The new client shares the connections of c. Do not close it.
 func (c *Client) Under(l *Lock) *Client { return c.UnderToken(l.name, l.token) }
 
 // UnderToken is [Client.Under] for a lock that is known by its name and token.

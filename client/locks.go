@@ -12,9 +12,8 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// LockAll takes several locks, all or none. It does not hold one while it waits for another, unless they are busy:
-// then it takes one after the other, in an order that is the same for all, so that nobody waits in a circle. The
-// locks are in the order of names.
+// LockAll takes several locks, all or none. If all are free, that is one step. Otherwise it waits for one after the
+// other. All clients use the same order, so there is no deadlock. The result is in the order of names. See [UnlockAll].
 func (c *Client) LockAll(ctx context.Context, names []string, opts ...LockOption) ([]*Lock, error) {
 	o := newLockOptions(opts)
 	grants, err := c.acquireAll(ctx, names, o)
@@ -119,7 +118,7 @@ func UnlockAll(ctx context.Context, locks []*Lock) error {
 }
 
 // LockFree takes the first n locks that are free, and skips those that are busy. It waits for none. There may be
-// fewer than n.
+// fewer than n. After an error, it returns the locks that it has got: unlock them.
 func (c *Client) LockFree(ctx context.Context, names []string, n int, opts ...LockOption) ([]*Lock, error) {
 	var locks []*Lock
 	for _, name := range names {

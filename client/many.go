@@ -26,7 +26,7 @@ type Result struct {
 
 // GetMany reads the keys, and returns a Result for each, in their order. It reads keys of one group
 // at one instant, in batches of at most op.MaxKeys. The error joins the errors of the failed
-// batches. Result.Err shows which keys failed.
+// batches. Result.Err shows which keys failed. The other keys were done, whatever the error matches.
 func (c *Client) GetMany(ctx context.Context, keys []string, opts ...ReadOption) ([]Result, error) {
 	return c.onKeys(ctx, keys, c.readOptions(opts).level, func(keys [][]byte) op.Op { return op.MGet{Keys: keys} })
 }

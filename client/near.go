@@ -14,8 +14,8 @@ import (
 // Near keeps values in the memory of this process, and hears from the cluster when they change. So most reads ask nobody. Make it with
 // [Client.Near], share it, and close it.
 //
-// The rule: a value is used as long as no change of its key lies between the log index that it shows, and the one up to which this process has
-// heard of all changes. If changes may have been missed, all values are read again.
+// A value is used until this process hears that its key has changed. So a read may miss the latest writes, also those of this process:
+// see [NearAge]. If changes may have been missed, all values are read again.
 type Near struct {
 	client *Client
 	maxAge time.Duration
@@ -69,10 +69,11 @@ type nearOptions struct {
 // cut off.
 func NearAge(d time.Duration) NearOption { return func(o *nearOptions) { o.age = d } }
 
-// NearBytes is how much memory the values may take.
+// NearBytes is how much memory the values may take. A value that needs more than 1/64 of it is not kept.
 func NearBytes(n int) NearOption { return func(o *nearOptions) { o.bytes = n } }
 
-// Near returns a cache in this process. It waits until it hears of the changes of all groups.
+// Near returns a cache in this process. It waits until it hears of the changes of all groups, or until ctx ends. The user must have
+// the right to read all keys.
 func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 	o := nearOptions{age: DefaultNearAge, bytes: DefaultNearBytes}
 	for _, opt := range opts {

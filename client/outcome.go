@@ -31,7 +31,7 @@ func (e *UnknownOutcomeError) Is(target error) bool { return target == ErrUnknow
 // Unwrap returns why the outcome is not known.
 func (e *UnknownOutcomeError) Unwrap() error { return e.err }
 
-// Ticket names a write with an unknown outcome. Any client of the cluster can resolve it, in any
+// Ticket names a write with an unknown outcome. Any client of the same user can resolve it, in any
 // process.
 type Ticket struct {
 	Cluster   string `codec:"cluster"`
@@ -78,7 +78,7 @@ type Resolution struct {
 // ErrUnavailable.
 //
 // If the session has ended, or the answer was already acknowledged, the outcome stays unknown, and
-// the error matches ErrUnknownOutcome. So it does if ctx ends first.
+// the error matches ErrUnknownOutcome. So it does if ctx ends first, or if the user may not repeat the write.
 func (c *Client) Resolve(ctx context.Context, t Ticket) (Resolution, error) {
 	o, res := c.caller.Resolve(ctx, caller.Ticket(t), c.options(Local))
 	if fenced, ok := o.(op.Fenced); ok {

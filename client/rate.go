@@ -35,7 +35,7 @@ type Taken struct {
 }
 
 // Take takes n units from a rate limit, or none. All who use the limit must give the same rate. The limit is exact, also
-// through a failover. A refusal costs no entry in the log.
+// through a failover. A refusal is no error: [Taken].OK is false. It costs no entry in the log.
 func (c *Client) Take(ctx context.Context, name string, n int64, rate Rate) (Taken, error) {
 	take, err := rate.take(name, n)
 	if err != nil {
@@ -59,7 +59,7 @@ type Limiter struct {
 	ends time.Time // when what is left is given up
 }
 
-// Limiter returns a limiter that takes batch units at a time.
+// Limiter returns a limiter that takes batch units at a time. batch is 1 to the burst of the rate.
 func (c *Client) Limiter(name string, rate Rate, batch int64) *Limiter {
 	return &Limiter{client: c, name: name, rate: rate, batch: batch, turn: make(chan struct{}, 1)}
 }

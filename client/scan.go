@@ -12,7 +12,7 @@ import (
 type Entry struct {
 	Key string
 	Value
-	// Collection is set for a hash, list, set, sorted set or stream of Redis clients. It has no value.
+	// Collection is set for a hash, list, set, sorted set or stream. It has no value.
 	Collection bool
 }
 

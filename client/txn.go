@@ -85,7 +85,7 @@ type Answer struct {
 
 // Txn does the transaction in one step. It is not an error if the compares do not hold. If an
 // operation fails, or the condition of an operation does not hold, the whole transaction fails, and
-// nothing changes.
+// nothing changes. That error matches ErrRefused, not ErrConditionNotMet.
 func (c *Client) Txn(ctx context.Context, t Txn) (TxnResult, error) {
 	o, err := t.op()
 	if err != nil {

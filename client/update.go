@@ -26,7 +26,7 @@ var errLost = errors.New("somebody else changed what was read")
 //
 // Update returns the new version, and how often another writer was faster. After that has happened
 // [Tries] times, the error matches ErrConditionNotMet. A protected record stays protected. Update
-// takes WithTTL, KeepTTL, Protected and Tries.
+// takes WithTTL, KeepTTL, Protected and Tries. Without WithTTL or KeepTTL, the key no longer expires.
 func (c *Client) Update(
 	ctx context.Context, key string, decide func(old Value, found bool) ([]byte, error), opts ...WriteOption,
 ) (version uint64, lost int, err error) {
@@ -48,7 +48,7 @@ func (c *Client) Update(
 	})
 }
 
-// change is set for a value that comes of the one that stands there.
+// change is set for a value that was computed from the old one. It keeps the protection.
 func (o writeOptions) change(key string, value []byte, cond op.Cond) op.Set {
 	changed := o.set(key, value, cond)
 	changed.KeepProtection = !changed.Protect
@@ -82,7 +82,7 @@ func (c *Client) UpdateMany(
 	})
 }
 
-// present returns what stands at those keys that exist.
+// present returns the values of the keys that exist.
 func present(items []op.Item) map[string]Value {
 	values := map[string]Value{}
 	for _, it := range items {
@@ -93,7 +93,7 @@ func present(items []op.Item) map[string]Value {
 	return values
 }
 
-// commit writes the pairs if what was read still stands.
+// commit writes the pairs if no key has changed since it was read.
 func (c *Client) commit(ctx context.Context, read []op.Item, pairs []Pair, opts writeOptions) ([]Result, error) {
 	var o op.Txn
 	for _, it := range read {

@@ -48,6 +48,7 @@ func WatchPrefix() WatchOption { return func(w *watch) { w.prefix = true } }
 func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.from = cursor } }
 
 // WatchAfter begins after a version of the key. If the key has changed since, the first event has what it holds now.
+// A change during the start of the watch may come twice. The key must not have a collection.
 func WatchAfter(version uint64) WatchOption {
 	return func(w *watch) { w.after, w.versioned = version, true }
 }
@@ -56,7 +57,7 @@ func WatchAfter(version uint64) WatchOption {
 // called from several goroutines at once, but not after the end of the watch.
 func WatchMemory(f func(bytes int)) WatchOption { return func(w *watch) { w.hold = f } }
 
-// Watch ranges over the changes of a key, from now on. No change is missing, and those of one key are in order. An error is
+// Watch ranges over the changes of a key, from the start of the loop on. No change is missing, and those of one key are in order. An error is
 // the last element. When ctx ends, that is its error. If the watch cannot continue because events are gone, it is ErrGone. If
 // nobody answers for 15 s, it is ErrUnavailable: watch again, with [WatchFrom].
 func (c *Client) Watch(ctx context.Context, key string, opts ...WatchOption) iter.Seq2[Event, error] {
@@ -75,7 +76,7 @@ func (c *Client) Watch(ctx context.Context, key string, opts ...WatchOption) ite
 const presentWait = 50 * time.Millisecond
 
 // WatchBatch returns the next changes, at most limit, and the cursor behind them. It waits for the first one for the
-// given time. There may be none.
+// given time. There may be none. Pass the returned cursor to [WatchFrom] in the next call, not an [Event.Cursor].
 func (c *Client) WatchBatch(ctx context.Context, key string, limit int, wait time.Duration, opts ...WatchOption) (events []Event, cursor string, err error) {
 	w, err := c.newWatch(ctx, key, opts)
 	if err != nil {

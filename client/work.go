@@ -41,10 +41,10 @@ const (
 	workDone  = 1
 )
 
-// Begin begins a work. request is what identifies it beside the name: a repeat must have the same. The record is kept for
-// the time keep after the work was begun or completed.
+// Begin begins the work with a name, such as an idempotency key. A repeat must have the same request, or the error is [ErrOtherRequest].
+// The record is kept for the time keep after the work was begun or completed.
 //
-// The caller who gets the work must call Complete or Fail. Meanwhile others get a [BusyError]. If the caller dies, the
+// Unless [Work].Done is true, the caller must call Complete or Fail. Meanwhile others get a [BusyError]. If the caller dies, the
 // next one gets the work after the lease, see [LockTTL].
 func (c *Client) Begin(ctx context.Context, name string, request []byte, keep time.Duration, opts ...LockOption) (*Work, error) {
 	sent := time.Now()
@@ -182,6 +182,7 @@ func (w *Work) finish(ctx context.Context, record op.Op, effects []Op) error {
 
 // Once does t unless it was done before under the same source and id, such as those of a message that may come twice. It
 // reports whether it was done now. That is remembered for the time keep. t has no If and no Else.
+// The record has the key inbox/SOURCE/ID, so source should have no slash.
 //
 // If source or id has the same {tag} as the keys of t, this is one entry in the log.
 func (c *Client) Once(ctx context.Context, source, id string, keep time.Duration, t Txn) (done bool, err error) {
