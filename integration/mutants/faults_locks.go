@@ -56,7 +56,7 @@ var lockFaults = []fault{
 
 	{
 		name: "latelost", what: "A holder learns that its lock is lost when somebody else has it.",
-		edits: []edit{{`left := untilBoth(until) - l.ttl/20`, `left := untilBoth(until) + l.ttl/20`}},
+		edits: []edit{{`margin := l.ttl / 20`, `margin := -l.ttl / 20`}},
 		nets:  []net{{"TestSimTheHolderHearsFirst"}},
 	},
 	{
