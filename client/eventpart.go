@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -20,6 +21,7 @@ type eventPart struct {
 	next     uint64 // the number of the first event that is not handled
 	failures uint64 // of that one
 	state    partState
+	claimed  partState          // the state in the last claim. The handler may have changed state since
 	pause    time.Duration      // of a part that is left
 	lose     context.CancelFunc // ends the context of the handlers. It is set when the part is taken
 	lease    *time.Timer        // calls lose
@@ -43,6 +45,7 @@ func newEventPart(p op.EventPart) *eventPart {
 func (p *eventPart) claim(lease time.Duration) (r op.EventReader, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.claimed = p.state
 	r = op.EventReader{OnSlot: p.slot, Token: p.token, Next: p.next, Lease: leaseOf(lease), Failures: p.failures, Done: p.state == partDone}
 	if p.state == partLeft {
 		r.Lease = leaseOf(p.pause)
@@ -55,14 +58,16 @@ func (p *eventPart) answer(it op.Item, sent time.Time, lease time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lost = it.Version == 0
-	if !it.Found || p.state == partLeft {
+	if !it.Found || p.claimed == partLeft {
 		p.state = partGone
 		if p.lose != nil {
 			p.lose()
 		}
 		return
 	}
-	p.state, p.token = partHeld, it.Version
+	if p.token = it.Version; p.state == p.claimed {
+		p.state = partHeld
+	}
 	if p.lease != nil {
 		p.lease.Reset(lease - time.Since(sent))
 	}
@@ -75,12 +80,11 @@ func (p *eventPart) handled(number uint64) {
 	p.next, p.failures = number+1, 0
 }
 
-func (p *eventPart) failed() (pause time.Duration) {
+func (p *eventPart) failed() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pause = min(firstRetry<<min(p.failures, 20), lastRetry)
 	p.failures++
-	return p.pause
 }
 
 // An event that has failed is tried again after a pause, which doubles each time.
@@ -114,11 +118,23 @@ func (p *eventPart) has() bool {
 	return p.state != partGone
 }
 
+// errDivided means that the slots of an operation no longer belong to one group of replicas. Ask again by the new map.
+var errDivided = errors.New("the group was divided")
+
+// doInGroup does an operation on slots that belonged to one group of replicas when the caller looked.
+func (c *Client) doInGroup(ctx context.Context, o op.Routed, level Level) (op.Result, error) {
+	res, err := c.do(ctx, o, level)
+	if errors.Is(err, ErrRefused) && !c.caller.InOneGroup(o) {
+		err = errDivided
+	}
+	return res, err
+}
+
 // readEvents reads events of the outbox in slots that belong to one group of replicas. If others have taken all there are, again is when to
 // look once more.
 func (o Outbox) readEvents(ctx context.Context, ask op.ReadEvents) (parts []op.EventPart, again time.Duration, err error) {
 	ask.Outbox = []byte(o.name)
-	res, err := o.client.do(ctx, ask, Session)
+	res, err := o.client.doInGroup(ctx, ask, Session)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -160,7 +176,10 @@ func (o Outbox) claimTogether(ctx context.Context, group string, parts []*eventP
 		some := ask
 		some.Parts = ask.Parts[:n]
 		sent := time.Now()
-		res, err := o.client.do(ctx, some, Local)
+		res, err := o.client.doInGroup(ctx, some, Local)
+		if errors.Is(err, errDivided) {
+			return o.claim(ctx, group, asked, lease)
+		}
 		if err != nil {
 			return err
 		}

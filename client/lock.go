@@ -81,7 +81,7 @@ func LockOwner(owner string) LockOption { return func(o *lockOptions) { o.owner 
 // of them. Whoever comes after such a one waits too.
 func Shared() LockOption { return Units(1, op.MaxUnits) }
 
-// Units makes the lock a semaphore: it takes n of its units. All who use the lock must give the same of.
+// Units makes the lock a semaphore: Units(1, 5) takes one of five units. All users of the lock must give the same total.
 func Units(n, of int64) LockOption { return func(o *lockOptions) { o.units, o.of = n, of } }
 
 const endless = math.MaxInt64
@@ -201,15 +201,16 @@ func (l *Lock) Name() string { return l.name }
 func (l *Lock) Token() uint64 { return l.token }
 
 // Lost is closed when the lock may no longer be held, before the cluster can give it to somebody else. That happens
-// if the lease could not be renewed, or if somebody has broken the lock.
+// if the lease could not be renewed, or if the client is closed. A broken lock is noticed at the next renewal. Unlock does not close it.
 func (l *Lock) Lost() <-chan struct{} { return l.lost }
 
 // renew extends the lease after each third of its time. until is when it ends.
 func (l *Lock) renew(ctx context.Context, until time.Time) {
 	defer close(l.ended)
-	next := l.ttl / 3
-	for {
-		left := untilBoth(until) - l.ttl/20 // clocks may differ a little in their speed
+	margin := l.ttl / 20 // clocks may differ a little in their speed
+	for pause := time.Duration(0); ; {
+		left := untilBoth(until) - margin
+		next := max(pause, untilBoth(until)-l.ttl*2/3)
 		if left <= 0 {
 			close(l.lost)
 			return
@@ -217,23 +218,28 @@ func (l *Lock) renew(ctx context.Context, until time.Time) {
 		if l.client.caller.Sleep(ctx, min(next, left)); ctx.Err() != nil {
 			return
 		}
-		if untilBoth(until) <= l.ttl/20 {
+		if untilBoth(until) <= margin {
 			continue
 		}
 		sent := time.Now()
-		attempt, cancel := context.WithDeadline(ctx, until)
+		attempt, cancel := context.WithDeadline(ctx, until.Add(-margin))
 		err := l.client.Renew(attempt, l.name, l.token, 0)
 		cancel()
 		switch {
 		case err == nil:
-			until, next = sent.Add(l.ttl), l.ttl/3
+			until, pause = sent.Add(l.ttl), 0
 		case errors.Is(err, ErrFenced), errors.Is(err, ErrClosed):
 			close(l.lost)
 			return
 		default:
-			next = l.ttl / 20
+			pause = l.ttl / 20
 		}
 	}
+}
+
+func (l *Lock) endRenewals() {
+	l.end()
+	<-l.ended
 }
 
 // untilBoth is time.Until by two clocks: the monotonic clock stops while a machine sleeps, and the wall clock can be
@@ -247,8 +253,7 @@ func untilBoth(t time.Time) time.Duration {
 // If the lock cannot be given back, its lease ends by itself. Unlock may be called again.
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.unlock.Do(func() {
-		l.end()
-		<-l.ended
+		l.endRenewals()
 		l.err = l.client.Release(ctx, l.name, l.token)
 	})
 	return l.err
@@ -289,9 +294,9 @@ func notHeld(name string, token uint64) error {
 	return &op.Error{Kind: op.KindFenced, Message: fmt.Sprintf("token %d does not hold the lock %.64q", token, name)}
 }
 
-// WithLock calls do while it holds the lock, and returns its error. The context of do ends when the lock is lost. Do
-// writes with [Client.Under], so that nothing is written too late.
-func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.Context, l *Lock) error, opts ...LockOption) error {
+// WithLock calls do while it holds the lock, and returns its error. The context of do ends when the lock is lost. Write
+// through [Client.Under], so that nothing is written too late. An error of [Lock.Unlock] is returned, too, even if do has succeeded.
+func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.Context, l *Lock) error, opts ...LockOption) (err error) {
 	l, err := c.Lock(ctx, name, opts...)
 	if err != nil {
 		return err
@@ -305,10 +310,8 @@ func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.
 		case <-inner.Done():
 		}
 	}()
-	err = do(inner, l)
-	unlocking, stop := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
-	defer stop()
-	return errors.Join(err, l.Unlock(unlocking))
+	defer func() { err = errors.Join(err, unlockAfter(ctx, l)) }() // also after a panic
+	return do(inner, l)
 }
 
 // Under returns a client whose calls are done under a lock. They fail with [ErrFenced], and do nothing, once a newer
@@ -316,6 +319,7 @@ func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.
 // lock and the keys belong to different groups. Reads of many keys and scans cannot be done under a lock.
 //
 // The first write to a slot takes longer: the cluster makes sure that the lock is held. Calls under two locks are refused.
+// The new client shares the connections of c. Do not close it.
 func (c *Client) Under(l *Lock) *Client { return c.UnderToken(l.name, l.token) }
 
 // UnderToken is [Client.Under] for a lock that is known by its name and token.

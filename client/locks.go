@@ -12,9 +12,8 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// LockAll takes several locks, all or none. It does not hold one while it waits for another, unless they are busy:
-// then it takes one after the other, in an order that is the same for all, so that nobody waits in a circle. The
-// locks are in the order of names.
+// LockAll takes several locks, all or none. If all are free, that is one step. Otherwise it waits for one after the
+// other. All clients use the same order, so there is no deadlock. The result is in the order of names. See [UnlockAll].
 func (c *Client) LockAll(ctx context.Context, names []string, opts ...LockOption) ([]*Lock, error) {
 	o := newLockOptions(opts)
 	grants, err := c.acquireAll(ctx, names, o)
@@ -34,7 +33,6 @@ func (c *Client) LockAll(ctx context.Context, names []string, opts ...LockOption
 // acquireAll takes all locks in one transaction, or none.
 func (c *Client) acquireAll(ctx context.Context, names []string, o lockOptions) ([]Grant, error) {
 	var txn op.Txn
-	wait := o.wait
 	o.wait = 0
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
@@ -49,7 +47,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, o lockOptions) 
 	sent := time.Now()
 	res, err := c.do(ctx, txn, Local)
 	if taken(err) {
-		return nil, c.busyOne(ctx, names, wait, err)
+		return nil, c.busyOne(ctx, names...)
 	}
 	if err != nil {
 		return nil, err
@@ -72,16 +70,13 @@ func taken(err error) bool {
 }
 
 // busyOne says which of the locks is busy.
-func (c *Client) busyOne(ctx context.Context, names []string, wait time.Duration, err error) error {
+func (c *Client) busyOne(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		if holder, failed := c.Holder(ctx, name); failed == nil && holder.Token != 0 {
 			return &BusyError{Name: name, Owner: holder.Owner, Token: holder.Token, TTL: holder.TTL}
 		}
 	}
-	if wait > 0 {
-		return &BusyError{Name: names[0]} // it was free again when this client looked
-	}
-	return err
+	return &BusyError{Name: names[0]} // it is free again, or nobody could tell the holder
 }
 
 // lockInTurn takes the locks in the order of their slots and names. It waits for all of them together for the time wait.
@@ -97,13 +92,18 @@ func (c *Client) lockInTurn(ctx context.Context, names []string, wait time.Durat
 	for _, i := range order {
 		l, err := c.Lock(ctx, names[i], append(opts[:len(opts):len(opts)], LockWait(wait-time.Since(begun)))...)
 		if err != nil {
-			leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
-			defer cancel()
-			return nil, errors.Join(err, UnlockAll(leaving, locks))
+			return nil, errors.Join(err, unlockAfter(ctx, locks...))
 		}
 		locks[i] = l
 	}
 	return locks, nil
+}
+
+// unlockAfter unlocks locks, even if ctx has ended.
+func unlockAfter(ctx context.Context, locks ...*Lock) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
+	defer cancel()
+	return UnlockAll(ctx, locks)
 }
 
 // UnlockAll unlocks all locks that are not nil.
@@ -118,7 +118,7 @@ func UnlockAll(ctx context.Context, locks []*Lock) error {
 }
 
 // LockFree takes the first n locks that are free, and skips those that are busy. It waits for none. There may be
-// fewer than n.
+// fewer than n. After an error, it returns the locks that it has got: unlock them.
 func (c *Client) LockFree(ctx context.Context, names []string, n int, opts ...LockOption) ([]*Lock, error) {
 	var locks []*Lock
 	for _, name := range names {
@@ -185,10 +185,9 @@ func (c *Client) Locks(ctx context.Context, prefix string) iter.Seq2[NamedHolder
 // build on the client, such as queue.
 func (c *Client) Named(ctx context.Context, scan op.Scan) iter.Seq2[op.Item, error] {
 	return func(yield func(op.Item, error) bool) {
-		at, last, invalid := caller.ScanRange(string(scan.Prefix), "")
-		if invalid != nil {
-			yield(op.Item{}, invalid)
-			return
+		at, last := op.ScanCursor(0, nil), uint16(op.Slots-1)
+		if !scan.Outboxes { // events are in the slots of their keys, even if the name of the outbox has a {tag}
+			at, last, _ = caller.ScanRange(string(scan.Prefix), "") // only a cursor can be wrong
 		}
 		for scan.Last, scan.Limit, scan.Values = last, op.MaxKeys, true; len(at) > 0; {
 			scan.Cursor = at

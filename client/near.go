@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,8 +14,8 @@ import (
 // Near keeps values in the memory of this process, and hears from the cluster when they change. So most reads ask nobody. Make it with
 // [Client.Near], share it, and close it.
 //
-// The rule: a value is used as long as no change of its key lies between the log index that it shows, and the one up to which this process has
-// heard of all changes. If changes may have been missed, all values are read again.
+// A value is used until this process hears that its key has changed. So a read may miss the latest writes, also those of this process:
+// see [NearAge]. If changes may have been missed, all values are read again.
 type Near struct {
 	client *Client
 	maxAge time.Duration
@@ -70,10 +69,11 @@ type nearOptions struct {
 // cut off.
 func NearAge(d time.Duration) NearOption { return func(o *nearOptions) { o.age = d } }
 
-// NearBytes is how much memory the values may take.
+// NearBytes is how much memory the values may take. A value that needs more than 1/64 of it is not kept.
 func NearBytes(n int) NearOption { return func(o *nearOptions) { o.bytes = n } }
 
-// Near returns a cache in this process. It waits until it hears of the changes of all groups.
+// Near returns a cache in this process. It waits until it hears of the changes of all groups, or until ctx ends. The user must have
+// the right to read all keys.
 func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 	o := nearOptions{age: DefaultNearAge, bytes: DefaultNearBytes}
 	for _, opt := range opts {
@@ -84,6 +84,9 @@ func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 		return nil, op.Invalid("age", "is %v; it must be %v to %v", o.age, MinNearAge, time.Duration(op.MaxBound)*time.Millisecond)
 	case o.bytes < nearShards:
 		return nil, op.Invalid("bytes", "is %d; it must be %d at least", o.bytes, nearShards)
+	}
+	if _, err := c.bare().do(ctx, op.Follow{Prefix: true, Limit: 1}, Local); err != nil { // Listen would try for ever
+		return nil, err
 	}
 	listening, stop := context.WithCancel(context.Background())
 	n := &Near{client: c.bare(), maxAge: o.age, begun: time.Now(), stop: stop, ended: make(chan struct{}), groups: map[uint64]*nearGroup{}}
@@ -100,7 +103,7 @@ func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 		return n, nil
 	case <-ctx.Done():
 		n.Close()
-		return nil, fmt.Errorf("%w: no group tells of its changes: %w", ErrUnavailable, context.Cause(ctx))
+		return nil, fmt.Errorf("%w: no group tells of its changes: %w", ErrUnavailable, ctx.Err())
 	}
 }
 
@@ -189,7 +192,7 @@ func (n nearListener) Miss(group uint64) {
 func (n *Near) missAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for id, g := range maps.Clone(n.groups) {
+	for id, g := range n.groups {
 		next := &nearGroup{heard: g.heard}
 		next.until.set(g.until.monotonic.Load(), g.until.wall.Load())
 		g.until.set(0, 0)

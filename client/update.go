@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ var errLost = errors.New("somebody else changed what was read")
 //
 // Update returns the new version, and how often another writer was faster. After that has happened
 // [Tries] times, the error matches ErrConditionNotMet. A protected record stays protected. Update
-// takes WithTTL, KeepTTL, Protected and Tries.
+// takes WithTTL, KeepTTL, Protected and Tries. Without WithTTL or KeepTTL, the key no longer expires.
 func (c *Client) Update(
 	ctx context.Context, key string, decide func(old Value, found bool) ([]byte, error), opts ...WriteOption,
 ) (version uint64, lost int, err error) {
@@ -47,7 +48,7 @@ func (c *Client) Update(
 	})
 }
 
-// change is set for a value that comes of the one that stands there.
+// change is set for a value that was computed from the old one. It keeps the protection.
 func (o writeOptions) change(key string, value []byte, cond op.Cond) op.Set {
 	changed := o.set(key, value, cond)
 	changed.KeepProtection = !changed.Protect
@@ -67,10 +68,7 @@ func (c *Client) UpdateMany(
 	if err := oneSlot(keys); err != nil {
 		return nil, 0, err
 	}
-	var get op.MGet
-	for _, key := range keys {
-		get.Keys = append(get.Keys, []byte(key))
-	}
+	get := op.MGet{Keys: bytesOf(keys)}
 	return update(ctx, c, opts, func(o writeOptions) ([]Result, error) {
 		read, err := c.bare().do(ctx, get, Fresh)
 		if err != nil {
@@ -84,7 +82,7 @@ func (c *Client) UpdateMany(
 	})
 }
 
-// present returns what stands at those keys that exist.
+// present returns the values of the keys that exist.
 func present(items []op.Item) map[string]Value {
 	values := map[string]Value{}
 	for _, it := range items {
@@ -95,7 +93,7 @@ func present(items []op.Item) map[string]Value {
 	return values
 }
 
-// commit writes the pairs if what was read still stands.
+// commit writes the pairs if no key has changed since it was read.
 func (c *Client) commit(ctx context.Context, read []op.Item, pairs []Pair, opts writeOptions) ([]Result, error) {
 	var o op.Txn
 	for _, it := range read {
@@ -127,15 +125,12 @@ func update[T any](ctx context.Context, c *Client, opts []WriteOption, try func(
 	if invalid != nil {
 		return done, 0, invalid
 	}
-	if o.tries == 0 {
-		o.tries = defaultTries
-	}
 	for {
 		done, err = try(o)
 		if !errors.Is(err, errLost) {
 			return done, lost, err
 		}
-		if lost++; lost == o.tries {
+		if lost++; lost == cmp.Or(o.tries, defaultTries) {
 			return done, lost, fmt.Errorf("%w: %w, %d times", ErrConditionNotMet, errLost, lost)
 		}
 		if ended := c.caller.Pause(ctx, lost); ended != nil {

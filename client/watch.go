@@ -48,6 +48,7 @@ func WatchPrefix() WatchOption { return func(w *watch) { w.prefix = true } }
 func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.from = cursor } }
 
 // WatchAfter begins after a version of the key. If the key has changed since, the first event has what it holds now.
+// A change during the start of the watch may come twice. The key must not have a collection.
 func WatchAfter(version uint64) WatchOption {
 	return func(w *watch) { w.after, w.versioned = version, true }
 }
@@ -56,7 +57,7 @@ func WatchAfter(version uint64) WatchOption {
 // called from several goroutines at once, but not after the end of the watch.
 func WatchMemory(f func(bytes int)) WatchOption { return func(w *watch) { w.hold = f } }
 
-// Watch ranges over the changes of a key, from now on. No change is missing, and those of one key are in order. An error is
+// Watch ranges over the changes of a key, from the start of the loop on. No change is missing, and those of one key are in order. An error is
 // the last element. When ctx ends, that is its error. If the watch cannot continue because events are gone, it is ErrGone. If
 // nobody answers for 15 s, it is ErrUnavailable: watch again, with [WatchFrom].
 func (c *Client) Watch(ctx context.Context, key string, opts ...WatchOption) iter.Seq2[Event, error] {
@@ -75,13 +76,13 @@ func (c *Client) Watch(ctx context.Context, key string, opts ...WatchOption) ite
 const presentWait = 50 * time.Millisecond
 
 // WatchBatch returns the next changes, at most limit, and the cursor behind them. It waits for the first one for the
-// given time. There may be none.
+// given time. There may be none. Pass the returned cursor to [WatchFrom] in the next call, not an [Event.Cursor].
 func (c *Client) WatchBatch(ctx context.Context, key string, limit int, wait time.Duration, opts ...WatchOption) (events []Event, cursor string, err error) {
 	w, err := c.newWatch(ctx, key, opts)
 	if err != nil {
 		return nil, "", err
 	}
-	if wait == 0 && w.from == "" {
+	if wait == 0 && w.from == "" && w.missed == nil {
 		return nil, w.cursor(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(wait, presentWait))
@@ -145,10 +146,7 @@ func (c *Client) newWatch(ctx context.Context, key string, opts []WatchOption) (
 		w.first = op.SlotOf([]byte(key))
 		w.last = w.first
 	default:
-		at, last, err := caller.ScanRange(key, "")
-		if err != nil {
-			return nil, err
-		}
+		at, last, _ := caller.ScanRange(key, "") // only a cursor can be wrong
 		w.first, _, _ = op.SplitCursor(at)
 		w.last = last
 	}
@@ -183,15 +181,15 @@ func (w *watch) start(ctx context.Context) error {
 		}
 		return nil
 	}
-	if w.versioned {
-		return w.startAfter(ctx)
-	}
 	for group := range w.groups() {
 		res, err := w.follow(ctx, group, op.Cursor{}, 0)
 		if err != nil {
 			return err
 		}
 		w.at[group], _ = op.DecodeCursor(res.Next)
+	}
+	if w.versioned {
+		return w.startAfter(ctx)
 	}
 	return nil
 }
@@ -202,8 +200,8 @@ func (w *watch) startAfter(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for group := range w.groups() {
-		w.at[group] = op.Cursor{Index: res.Index + 1}
+	for group, present := range w.at { // the read may show only a part of an entry that was not complete before
+		w.at[group] = op.Cursor{Index: max(present.Index, res.Index)}
 	}
 	switch {
 	case !res.Found && w.after > 0:
@@ -279,6 +277,7 @@ func (w *watch) give(b batch, yield func(Event, error) bool) bool {
 		if e.Version != 0 && e.Version <= w.after {
 			continue
 		}
+		w.after = 0 // after an expiry, the caller needs all that follows
 		if !yield(w.event(e), nil) {
 			return false
 		}
