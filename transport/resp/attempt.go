@@ -30,10 +30,11 @@ type attempt struct {
 	seen    map[string]uint64  // versions of collections whose elements were read in the cluster
 	edits   map[string][]op.Op // what leaves collections as wrote has them
 	editor  bool               // an Element is being applied
+	asked   bool               // something was read in the cluster
 	paged   bool               // pages of collections were read in the cluster
-	torn    []byte             // the key of a collection that changed while its pages were read, or nil; then err is set
+	torn    []byte             // the key of a collection that changed between two reads, or nil; then err is set
 	notices []notice           // messages that leave once the transaction has succeeded
-	held    int                // bytes of the values in stood and wrote
+	held    int                // bytes of the values in stood and wrote, and of the elements that were read
 	memory  *budget.Part       // counts held
 	err     *op.Error          // why the attempt failed: a read failed, or it is too large
 }
@@ -83,6 +84,8 @@ func (t *attempt) run(o op.Op) (res op.Result) {
 		res = t.edit(o)
 	case op.Elements:
 		res = t.elements(o)
+		t.hold(res.Detail)
+		t.hold(res.Value)
 	case op.Write:
 		res = o.Apply(t)
 	case op.Read:
@@ -106,10 +109,15 @@ func (t *attempt) mend(o op.Op, res *op.Result) {
 		if !ok || !t.paged || !t.changed(keyed.KeyAt(0)) {
 			panic(bad)
 		}
-		t.err, t.torn = op.Unavailable("a collection has changed while it was read"), keyed.KeyAt(0)
+		t.tear(keyed.KeyAt(0))
 	}
 	t.editor = false
 	*res = op.Fail(t.err)
+}
+
+// tear ends an attempt that has read two versions of the record at key. The next attempt reads it again.
+func (t *attempt) tear(key []byte) {
+	t.err, t.torn = op.Unavailable("a collection has changed while it was read"), key
 }
 
 // changed reports whether the record at key is another one than the attempt has read.
@@ -141,18 +149,33 @@ func (t *attempt) elements(o op.Elements) op.Result {
 	if t.wrote[string(o.Key)] != nil {
 		return o.Read(t)
 	}
-	res := t.reader.ask(t.ctx, o, t.reader.session.At(t.level()))
-	if _, again := t.seen[string(o.Key)]; !again && res.Err == nil && t.count(len(t.seen)) && t.hold(res.Detail) && t.hold(res.Value) {
+	res := t.ask(o.Key, o)
+	switch _, again := t.seen[string(o.Key)]; {
+	case res.Err.Is(op.ErrRefused): // only this command fails
+	case res.Err != nil:
+		t.err = res.Err
+	case !again && t.count(len(t.seen)):
 		t.seen[string(o.Key)] = res.Version
 	}
 	return res
 }
 
-func (t *attempt) level() op.Level {
+// ask reads key in the cluster. All reads of a key must show the same version, because the commit compares only one.
+func (t *attempt) ask(key []byte, o op.Op) op.Result {
+	level := op.Session
 	if t.newest {
-		return op.Linearizable
+		level = op.Linearizable
 	}
-	return op.Session
+	t.asked = true
+	res := t.reader.ask(t.ctx, o, t.reader.session.At(level))
+	first, again := t.seen[string(key)]
+	if stood := t.stood[string(key)]; stood != nil {
+		first, again = stood.Version, true
+	}
+	if again && first != res.Version && res.Err == nil && t.err == nil {
+		t.tear(key)
+	}
+	return res
 }
 
 func (t *attempt) Now() int64 { return t.now }
@@ -189,11 +212,6 @@ func (t *attempt) at(key []byte) *record {
 	if rec := t.wrote[string(key)]; rec != nil {
 		return rec
 	}
-	return t.standing(key)
-}
-
-// standing returns the record at key in the cluster.
-func (t *attempt) standing(key []byte) *record {
 	if rec := t.stood[string(key)]; rec != nil {
 		return rec
 	}
@@ -212,7 +230,7 @@ func (t *attempt) read(key []byte) *record {
 	if !t.count(len(t.stood)) {
 		return rec
 	}
-	res := t.reader.ask(t.ctx, op.Get{Key: key, Inspect: true}, t.reader.session.At(t.level()))
+	res := t.ask(key, op.Get{Key: key, Inspect: true})
 	switch {
 	case res.Err != nil:
 		t.err = res.Err
@@ -321,19 +339,19 @@ func (t *attempt) txn(watched map[string]uint64) (txn op.Txn, ok bool) {
 
 // effect returns the operation that writes the attempt's change at key, or nil if there is none.
 func (t *attempt) effect(key string) op.Op {
-	rec := t.wrote[key]
+	rec, stood := t.wrote[key], t.stood[key]
 	ttl := ttlOf(rec.Deadline, t.now)
 	switch {
 	case rec.fresh:
 		lock := rec.Lock || rec.Sticky
 		o := op.Set{Key: []byte(key), Value: rec.Value, TTL: ttl, Protect: (rec.Protected || t.numbers(rec)) && !lock, Lock: lock}
-		if stood := t.stood[key]; rec.Deadline != 0 && stood != nil && stood.Deadline == rec.Deadline {
+		if rec.Deadline != 0 && stood != nil && stood.Deadline == rec.Deadline {
 			o.TTL, o.KeepTTL = 0, true // the deadline is known here only to some ms
 		}
 		return o
 	case rec.present:
 		return op.Expire{Key: []byte(key), TTL: ttl, Lock: true}
-	case t.standing([]byte(key)).present:
+	case stood == nil || stood.present: // a key that was not read may exist
 		return op.Delete{Key: []byte(key)}
 	}
 	return nil

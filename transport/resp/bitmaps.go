@@ -50,6 +50,9 @@ func stepsBitOp(t *attempt, q query, r *reply) error {
 	result := make([]byte, size+8)
 	copy(result, texts[0])
 	for _, text := range texts[1:] {
+		if t.ctx.Err() != nil {
+			return errLate
+		}
 		for at := 0; at < size; at += 8 {
 			word := result[at:]
 			binary.NativeEndian.PutUint64(word, combine(binary.NativeEndian.Uint64(word), wordAt(text, at)))
@@ -72,6 +75,9 @@ func wordAt(text []byte, at int) uint64 {
 func (t *attempt) merged(keys [][]byte) (s *collection.Sketch, err error) {
 	s = new(collection.Sketch)
 	for _, key := range keys {
+		if t.ctx.Err() != nil {
+			return nil, errLate
+		}
 		rec, found, err := t.text(key)
 		if err == nil && found {
 			if bad := s.Merge(rec.Value); bad != nil {

@@ -83,7 +83,7 @@ func stepsEval(t *attempt, q query, r *reply) error {
 func (t *attempt) runScript(readOnly bool, r *reply, run func(script.Host) (script.Value, error)) error {
 	host := &scriptHost{attempt: t, readOnly: readOnly}
 	t.latest = true
-	t.newest = t.newest || host.readOnly && len(t.stood) == 0 && !t.shared // there is no commit that would check the reads
+	t.newest = t.newest || host.readOnly && !t.asked && !t.shared // there is no commit that would check the reads
 	before := t.copy()
 	answer, err := run(host)
 	switch {

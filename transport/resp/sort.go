@@ -12,6 +12,9 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
+// maxSorted is how many values the GET options of a SORT may return.
+const maxSorted = 1 << 20
+
 // sorting is SORT with its options.
 type sorting struct {
 	by    []byte   // pattern of the keys to sort by; nil: by the elements
@@ -93,6 +96,9 @@ func stepsSort(t *attempt, q query, r *reply) error {
 	to := int64(len(list))
 	if s.count >= 0 {
 		to = from + min(s.count, to-from)
+	}
+	if (to-from)*int64(len(s.gets)) > maxSorted {
+		return errLongAnswer
 	}
 	var found [][]byte
 	for _, element := range list[from:to] {
@@ -186,6 +192,9 @@ func (t *attempt) byPattern(pattern, element []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return element, nil
 	}
+	if t.ctx.Err() != nil {
+		return nil, errLate
+	}
 	before, after, found := bytes.Cut(pattern, []byte("*"))
 	if !found {
 		return nil, nil
@@ -209,6 +218,9 @@ func (t *attempt) byPattern(pattern, element []byte) ([]byte, error) {
 		return append([]byte{}, res.Value...), nil
 	}
 	rec, found := t.Lookup(key)
+	if !t.hold(rec.Value) { // each element gets a copy
+		return nil, failureOf(t.err)
+	}
 	if !found || rec.Tree {
 		return nil, nil
 	}

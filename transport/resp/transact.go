@@ -74,7 +74,7 @@ func (c *conn) try(ctx context.Context, x *turn, watched map[string]uint64, newe
 	}
 	txn, needed := t.txn(watched)
 	if x.err != nil || !needed { // there is no commit that would check the reads
-		if ctx.Err() == nil && !t.newest && (t.latest || c.session.Level != op.Session) {
+		if ctx.Err() == nil && t.asked && !t.newest && (t.latest || c.session.Level != op.Session) {
 			return c.try(ctx, x, watched, true)
 		}
 		if x.err == nil {
