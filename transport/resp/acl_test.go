@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -87,4 +88,37 @@ func TestACLLogShowsWhoWasRefused(t *testing.T) {
 	}
 	admin.want("ACL LOG RESET", "+OK")
 	admin.want("ACL LOG", "[]")
+}
+
+// TestALaneReadsNothingForAUserWhoMayOnlyWrite, although it reads with the rights of the node.
+func TestALaneReadsNothingForAUserWhoMayOnlyWrite(t *testing.T) {
+	t.Parallel()
+	users := access.NewDirectory()
+	secret, kept := access.NewSecret()
+	users.Set([]access.Account{{Name: "u", Secrets: []access.Secret{kept}, Rights: access.Rights{Grants: []access.Grant{{Prefix: "k", Write: true}}}}})
+	s, address := startServer(t, ServerConfig{Node: newTestNode(t), Users: users})
+	c := dial(t, address)
+	c.want("AUTH u "+secret, "+OK")
+	c.want("SET k hidden", "+OK")
+	s.openLane([]byte("k"))
+	c.want("SET k new GET", "-NOPERM the user u may not read the key")
+}
+
+// TestAFailedLoginCountsOnceAndKeepsLittle: a stranger's name may have 16 MiB.
+func TestAFailedLoginCountsOnceAndKeepsLittle(t *testing.T) {
+	t.Parallel()
+	users := access.NewDirectory()
+	users.Set([]access.Account{{Name: "u"}})
+	s, address := startServer(t, ServerConfig{Node: newTestNode(t), Users: users})
+	dial(t, address).want("AUTH u wrong", "-"+string(errWrongPass))
+	if n := s.errors.total.Load(); n != 1 {
+		t.Errorf("%d errors, want 1", n)
+	}
+	long := strings.Repeat("x", 2*maxDenied)
+	s.denials.add(s.conns()[0], "key", long, long)
+	for _, kept := range []string{s.denials.list[0].user, s.denials.list[0].object} {
+		if reflect.ValueOf(kept).Pointer() == reflect.ValueOf(long).Pointer() {
+			t.Error("the log keeps the memory of the whole name")
+		}
+	}
 }

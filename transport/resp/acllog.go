@@ -51,7 +51,8 @@ func (d *denials) add(c *conn, reason, user, object string) {
 		d.list[i].last = now
 		return
 	}
-	d.list = slices.Insert(d.list[:min(len(d.list), maxDenials-1)], 0, denial{d.nextID, 1, reason, object, user, c.describe(), now, now})
+	// Without the copies, the log would keep the memory of the whole names.
+	d.list = slices.Insert(d.list[:min(len(d.list), maxDenials-1)], 0, denial{d.nextID, 1, reason, strings.Clone(object), strings.Clone(user), c.describe(), now, now})
 	d.nextID++
 }
 

@@ -209,6 +209,10 @@ func (t *attempt) text(key []byte) (rec op.Record, found bool, err error) {
 
 // at returns the record at key as the transaction leaves it.
 func (t *attempt) at(key []byte) *record {
+	if t.reader != t.conn && op.KindOf(key) == op.ValueKind && !t.conn.session.User.Reads(key) {
+		// A lane reads with the rights of the node. After this error, the command runs alone, with the rights of its user.
+		t.err = op.Unavailable("the user may not read the key")
+	}
 	if rec := t.wrote[string(key)]; rec != nil {
 		return rec
 	}

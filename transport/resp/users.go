@@ -104,7 +104,6 @@ func auth(c *conn, q query, r *reply) error {
 	case errors.Is(err, access.ErrBusy):
 		return failure("ERR " + err.Error())
 	case err != nil:
-		c.server.errors.add(string(errWrongPass))
 		c.server.denials.add(c, "auth", name, "AUTH")
 		return errWrongPass
 	}
