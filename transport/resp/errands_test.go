@@ -5,7 +5,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -100,5 +103,22 @@ func TestScriptsOfClientsWithACacheStayAtTheirNode(t *testing.T) {
 	dial(t, addr).do("SET n 1")
 	if got := c.read(); !strings.Contains(got, "invalidate") {
 		t.Errorf("got %q, want an invalidation", got)
+	}
+}
+
+// TestALateErrandIsNotDoneWithTheNextOne of the same node, which names the present version of the receipt.
+func TestALateErrandIsNotDoneWithTheNextOne(t *testing.T) {
+	t.Parallel()
+	s, _ := startServer(t, ServerConfig{Node: newTestNode(t)})
+	c := s.newHelper(access.System)
+	var turns []*turn
+	for _, version := range []uint64{1, 2} {
+		own := &ownErrand{key: receiptKey(0, "n1"), version: version}
+		turns = append(turns, &turn{conn: c, deadline: time.Now().Add(time.Hour), reply: new(reply), work: work{body: own.run}, errand: own})
+	}
+	a := c.newAttempt(t.Context(), true, new(budget.Part))
+	done := a.runAll(turns)
+	if txn, _ := a.txn(nil); len(done) != 1 || txn.Compares[0].Cond.Version != 1 {
+		t.Errorf("%d errands depend on version %d, want 1 on version 1", len(done), txn.Compares[0].Cond.Version)
 	}
 }

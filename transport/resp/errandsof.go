@@ -113,6 +113,10 @@ func (o *ownErrand) accept(ctx context.Context, s *Server, e errand) bool {
 // run executes the commands, as many as fit, and writes the receipt.
 func (o *ownErrand) run(t *attempt, _ *reply) error {
 	o.answers = nil
+	if t.stood[string(o.key)] != nil { // the commit compares only one version of the receipt
+		t.err = op.Unavailable("the transaction has another errand of the same node")
+		return nil
+	}
 	begun, size := time.Now(), 0
 	for i, p := range o.parts {
 		before := t.copy()
