@@ -21,11 +21,12 @@ type traffic struct {
 	ratio        int           // one of so many commands is looked at
 	limit        time.Duration // 0: until HOTKEYS STOP
 	begun        time.Time
-	user, system time.Duration // processor time of this process before the session
 
 	mu            sync.Mutex
-	ended         time.Time // zero: it runs
-	all, selected effort    // of all commands with keys, and of those with keys in slots
+	timer         *time.Timer      // ends the session after limit
+	ended         time.Time        // zero: it runs
+	user, system  [2]time.Duration // processor time of this process at the start and at the end
+	all, selected effort           // of all commands with keys, and of those with keys in slots
 	byTime        reqlog.Sketch
 	bySize        reqlog.Sketch
 }
@@ -41,21 +42,29 @@ func (e *effort) add(x effort) {
 	e.size += x.size
 }
 
-// runs reports whether the session still counts, and ends it if its time is over.
+// runs reports whether the session still counts.
 func (t *traffic) runs() bool {
 	if t == nil {
 		return false
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.runsLocked()
+	return t.ended.IsZero()
 }
 
-func (t *traffic) runsLocked() bool {
-	if t.ended.IsZero() && t.limit > 0 && time.Since(t.begun) >= t.limit {
-		t.ended = t.begun.Add(t.limit)
+// stop ends the session. It returns false if it has ended before.
+func (t *traffic) stop() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.ended.IsZero() {
+		return false
 	}
-	return t.ended.IsZero()
+	if t.timer != nil {
+		t.timer.Stop()
+	}
+	t.ended = time.Now()
+	t.user[1], t.system[1] = processorTime()
+	return true
 }
 
 // note counts what a command has cost, in equal parts for its keys.
@@ -65,7 +74,7 @@ func (t *traffic) note(cost effort, keys ...[]byte) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.runsLocked() {
+	if !t.ended.IsZero() {
 		return
 	}
 	t.all.add(cost)
@@ -102,15 +111,11 @@ func hotKeysCommands() []subcommand {
 		{"start", -2, hotKeysStart},
 		{"get", 2, hotKeysGet},
 		{"stop", 2, func(c *conn, _ query, r *reply) error {
-			t := c.server.traffic.Load()
-			if !t.runs() {
+			if t := c.server.traffic.Load(); t != nil && t.stop() {
+				r.ok()
+			} else {
 				r.null()
-				return nil
 			}
-			t.mu.Lock()
-			defer t.mu.Unlock()
-			t.ended = time.Now()
-			r.ok()
 			return nil
 		}},
 		{"reset", 2, func(c *conn, _ query, r *reply) error {
@@ -168,9 +173,14 @@ func hotKeysStart(c *conn, q query, r *reply) error {
 		}
 	}
 	t.begun = time.Now()
-	t.user, t.system = processorTime()
+	t.user[0], t.system[0] = processorTime()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if !c.server.traffic.CompareAndSwap(before, t) {
 		return failure("ERR hotkey tracking session already in progress")
+	}
+	if t.limit > 0 {
+		t.timer = time.AfterFunc(t.limit, func() { t.stop() })
 	}
 	r.ok()
 	return nil
@@ -226,12 +236,12 @@ func hotKeysGet(c *conn, _ query, r *reply) error {
 		r.null()
 		return nil
 	}
-	runs := t.runs()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	took := t.ended.Sub(t.begun)
+	runs, took := t.ended.IsZero(), t.ended.Sub(t.begun)
 	if runs {
 		took = time.Since(t.begun)
+		t.user[1], t.system[1] = processorTime()
 	}
 	fields := 7
 	if t.slots != nil {
@@ -265,9 +275,8 @@ func hotKeysGet(c *conn, _ query, r *reply) error {
 	number("collection-start-time-unix-ms", t.begun.UnixMilli())
 	number("collection-duration-ms", took.Milliseconds())
 	if t.times {
-		user, system := processorTime()
-		number("total-cpu-time-user-ms", (user - t.user).Milliseconds())
-		number("total-cpu-time-sys-ms", (system - t.system).Milliseconds())
+		number("total-cpu-time-user-ms", (t.user[1] - t.user[0]).Milliseconds())
+		number("total-cpu-time-sys-ms", (t.system[1] - t.system[0]).Milliseconds())
 		r.text("by-cpu-time-us")
 		t.appendTop(r, &t.byTime)
 	}

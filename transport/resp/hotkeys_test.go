@@ -5,6 +5,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/bubble"
 )
 
 // TestHotKeysOfASession: those that cause most bytes, as in Redis 8.6.
@@ -92,4 +95,31 @@ func slots(keys ...string) string {
 		all = append(all, strconv.Itoa(int(redisSlot([]byte(key)))))
 	}
 	return strings.Join(all, " ")
+}
+
+func TestASessionThatHasEndedCountsNoProcessorTime(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("HOTKEYS START METRICS 1 CPU", "+OK")
+	c.want("HOTKEYS STOP", "+OK")
+	want := c.do("HOTKEYS GET")
+	before, _ := processorTime() // 0 where it is not known
+	for now := before; now > 0 && now < before+2*time.Millisecond; {
+		now, _ = processorTime()
+	}
+	c.want("HOTKEYS GET", want)
+}
+
+func TestASessionEndsAfterItsDuration(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		_, dials := startParty(t, 1, ServerConfig{})
+		c := dials[0]()
+		c.want("HOTKEYS START METRICS 1 CPU DURATION 1", "+OK")
+		time.Sleep(time.Minute)
+		c.want("HOTKEYS STOP", "nil")
+		if got := c.do("HOTKEYS GET"); !strings.Contains(got, "collection-duration-ms :1000 ") {
+			t.Errorf("%s, want a duration of 1000 ms", got)
+		}
+	})
 }
