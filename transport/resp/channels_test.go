@@ -25,6 +25,7 @@ import (
 type party struct {
 	listeners map[string]func(from string, message []byte) ([]byte, error)
 	hanging   string // a node that takes messages and never answers
+	dead      string // a node that refuses connections
 }
 
 // partyNode is one of them.
@@ -43,13 +44,16 @@ func (n *partyNode) Others() (others []string) {
 	return others
 }
 
-func (n *partyNode) Reachable(string) bool { return true }
+func (n *partyNode) Reachable(node string) bool { return node != n.party.dead }
 
 func (n *partyNode) OnTold(answer func(string, []byte) ([]byte, error)) {
 	n.party.listeners[n.id] = answer
 }
 
 func (n *partyNode) Tell(ctx context.Context, node string, message []byte) ([]byte, error) {
+	if node == n.party.dead {
+		return nil, net.ErrClosed
+	}
 	if node == n.party.hanging {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -284,4 +288,14 @@ func TestMessagesKeepTheirOrderWhileReadsAreAnswered(t *testing.T) {
 	if want := "*1\r\n:1\r\n*1\r\n:2\r\n+OK\r\n"; !ok || got != want {
 		t.Errorf("the client gets %q, want %q", got, want)
 	}
+}
+
+func TestADeadNodeHidesNoSubscribersOfOthers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		p, dials := startParty(t, 3, ServerConfig{})
+		p.dead = "n2"
+		dials[2]().want("SUBSCRIBE news", "[subscribe news :1]")
+		dials[0]().want("PUBSUB NUMSUB news", "[news :1]")
+	})
 }

@@ -121,6 +121,9 @@ func (w *wire) send(p parcel) bool {
 		w.size.Add(-int64(p.size))
 		return false
 	}
+	if !wait {
+		p.answer = make(chan []tally, 1) // its answer must not count as that of another node
+	}
 	w.relay.memory.Add(int64(p.size))
 	if !w.rounds.Add(p) {
 		w.done(p, nil)
