@@ -40,7 +40,7 @@ type line struct {
 // queues are those of a node, by key and line. The zero value has none.
 type queues struct {
 	mu        sync.Mutex
-	byKey     map[string]*queue
+	byKey     map[queueName]*queue
 	followers sync.WaitGroup
 }
 
@@ -68,7 +68,9 @@ func (w *waiter) saw(key []byte, res *op.Result) {
 	w.seen[string(key)] = op.Cursor{Index: res.Index + 1}
 }
 
-func (l line) at(key []byte) string { return l.name + " " + string(key) }
+type queueName struct{ line, key string }
+
+func (l line) at(key []byte) queueName { return queueName{l.name, string(key)} }
 
 // enter adds w to the queues of its keys.
 func (a *queues) enter(w *waiter) error {
@@ -85,7 +87,7 @@ func (a *queues) enter(w *waiter) error {
 		return failure("TRYAGAIN the clients of this node wait at too many keys")
 	}
 	if a.byKey == nil {
-		a.byKey = map[string]*queue{}
+		a.byKey = map[queueName]*queue{}
 	}
 	for _, key := range w.keys {
 		q := a.byKey[w.at(key)]
@@ -209,7 +211,7 @@ func (a *queues) wakeIn(q *queue, arrives bool) {
 }
 
 // wanted reports whether anybody waits in q. If not, the queue ends, and its follower must.
-func (a *queues) wanted(name string, q *queue) bool {
+func (a *queues) wanted(name queueName, q *queue) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(q.waiters) == 0 {

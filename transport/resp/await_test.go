@@ -225,3 +225,13 @@ func TestWaitingIsBounded(t *testing.T) {
 		t.Errorf("%d keys are left", len(a.byKey))
 	}
 }
+
+func TestNamesWithSpacesShareNoQueue(t *testing.T) {
+	t.Parallel()
+	var a queues
+	first := &waiter{line: line{name: "group a"}, keys: [][]byte{[]byte("b c")}}
+	second := &waiter{line: line{name: "group a b"}, keys: [][]byte{[]byte("c")}}
+	if err := errors.Join(a.enter(first), a.enter(second)); err != nil || len(a.turns(second)) != 1 {
+		t.Errorf("the second client waits behind a client of another stream (%v)", err)
+	}
+}

@@ -73,6 +73,8 @@ func takeLock(c *conn, q query, r *reply) error {
 	ctx, cancel := c.within(c.server.cfg.CommandTimeout + wait)
 	defer cancel()
 	if wait > 0 {
+		c.out.rest() // answers to earlier commands must not wait as well
+		c.out.work()
 		var leave context.CancelFunc
 		ctx, leave = context.WithCancel(ctx)
 		defer leave()

@@ -114,3 +114,12 @@ func TestBadLockCommands(t *testing.T) {
 		t.Errorf("the lock is a key: %s", got)
 	}
 }
+
+func TestEarlierAnswersDoNotWaitForALock(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.send("RR.LOCK l 3600000", "RR.LOCK l 1000 WAIT 3600000")
+	if got := c.read(); got[0] != ':' {
+		t.Errorf("got %s, want a token", got)
+	}
+}
