@@ -297,3 +297,13 @@ func TestRandomNumbersDifferFromRunToRun(t *testing.T) {
 	}
 	t.Errorf("eleven runs have drawn %s", first)
 }
+
+func TestScriptsGetScoresAndEmptyMapsInRESP3(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	for _, score := range []string{"1.5", "2", "-3", "inf"} {
+		c.do("ZADD z " + score + " m")
+		c.wantEval(score, `redis.setresp(3) return tostring(redis.call("zscore", "z", "m").double)`, "0")
+	}
+	c.wantEval("table", `redis.setresp(3) return type(redis.call("hgetall", "none").map)`, "0")
+}

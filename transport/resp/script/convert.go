@@ -19,6 +19,9 @@ func (c call) lua(b []byte) (v lua.LValue, rest []byte) {
 		return c.failure(text), rest
 	case kind == ':':
 		return lua.LNumber(n), rest
+	case kind == ',':
+		f, _ := parseNumber(text) // the host has written it
+		return c.field("double", lua.LNumber(f)), rest
 	case kind == '_' || n < 0:
 		if c.proto == 3 {
 			return lua.LNil, rest
@@ -36,18 +39,20 @@ func (c call) lua(b []byte) (v lua.LValue, rest []byte) {
 		}
 		return list, rest
 	}
-	name, t := "set", c.newTable(0, n)
+	t := c.newTable(0, n)
 	for range n {
 		var key lua.LValue
 		key, rest = c.lua(rest)
 		v = lua.LTrue
 		if kind == '%' {
-			name = "map"
 			v, rest = c.lua(rest)
 		}
 		t.RawSet(key, v)
 	}
-	return c.field(name, t), rest
+	if kind == '%' {
+		return c.field("map", t), rest
+	}
+	return c.field("set", t), rest
 }
 
 // field makes a table of one field.
