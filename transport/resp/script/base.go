@@ -87,6 +87,9 @@ func (c call) protected(f lua.LValue, args ...lua.LValue) (results []lua.LValue,
 		thread.Push(v)
 	}
 	if err := thread.PCall(len(args), lua.MultRet, nil); err != nil {
+		if text, ok := caught(err).(lua.LString); ok {
+			c.demand(len(text)) // it may be a copy of a long string
+		}
 		return nil, err
 	}
 	for i := 1; i <= thread.GetTop(); i++ {

@@ -108,7 +108,7 @@ func (b *budget) end(why error) {
 
 // spend counts further steps. It returns false if the run has ended.
 func (b *budget) spend(steps int) bool {
-	if b.steps -= int64(steps); b.steps <= b.next {
+	if b.steps -= int64(steps); b.steps <= b.next || b.late.Load() {
 		b.look()
 	}
 	return b.over == nil

@@ -87,7 +87,11 @@ func (c call) str(n int) string {
 }
 
 func (c call) num(n int) float64 {
-	f, ok := numberOf(c.L.Get(n))
+	v := c.L.Get(n)
+	if text, ok := v.(lua.LString); ok {
+		c.work(len(text) / bytesPerStep)
+	}
+	f, ok := numberOf(v)
 	if !ok {
 		c.expected(n, "number")
 	}

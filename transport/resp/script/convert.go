@@ -106,9 +106,11 @@ func integer(f float64) int64 {
 
 func (s *sandbox) tableValue(t *lua.LTable, depth int) Value {
 	if text, ok := t.RawGetString("err").(lua.LString); ok {
+		s.budget.take(2 * len(text))
 		return Failure(text)
 	}
 	if text, ok := t.RawGetString("ok").(lua.LString); ok {
+		s.budget.take(2 * len(text))
 		return Status(text)
 	}
 	if n, ok := t.RawGetString("double").(lua.LNumber); ok {

@@ -61,9 +61,8 @@ func (c call) parseDirective(text string) (d directive, rest string) {
 		s = s[i:]
 		return n
 	}
-	for s != "" && strings.IndexByte("-+ #0", s[0]) >= 0 {
-		d.flags, s = d.flags+s[:1], s[1:]
-	}
+	s = strings.TrimLeft(text, "-+ #0")
+	d.flags = text[:len(text)-len(s)]
 	if len(d.flags) > 5 {
 		c.fail("invalid format (repeated flags)")
 	}

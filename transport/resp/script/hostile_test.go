@@ -38,7 +38,7 @@ func hostile() map[string]error {
 		`local t = {1} for i = 1, 40 do t = {t, t} end return t`:                                            ErrMemory,
 		`local t = {1} for i = 1, 40 do t = {t, t} end return cjson.encode(t)`:                              nil,
 		`local s = string.rep("x", 1e6) return string.gsub(s, "x", s)`:                                      ErrMemory,
-		`local s = string.rep("x", 1e6) return string.gsub(s, "x", string.rep("%0", 1e3))`:                  ErrMemory,
+		`local s = string.rep("x", 1e6) return string.gsub(s, "x", string.rep("%0", 1e3))`:                  ErrSteps,
 		`local s = string.rep("\0", 1e7) while true do s = string.format("%q", s) end`:                      ErrMemory,
 		`local s = string.rep("/", 1e7) while true do s = cjson.encode(s) end`:                              ErrMemory,
 		`local s = string.rep("x", 3e7) return s:upper() .. s:reverse()`:                                    ErrMemory,
@@ -91,6 +91,14 @@ func hostile() map[string]error {
 		`local s = string.rep("a", 1e6) while true do s:find("b", 1, true) end`:                                  ErrSteps,
 		`local s = string.rep("a", 1e6) while true do redis.sha1hex(s) end`:                                      ErrMemory,
 		`local t = {} for i = 1, 1e5 do t[i] = i end while true do table.insert(t, 1, 0) table.remove(t, 1) end`: nil,
+
+		`return string.gsub(string.rep("a", 1e3), "", string.rep("%0", 1e3))`:                                ErrSteps,
+		`return string.format("%" .. string.rep("-", 1e4))`:                                                  nil,
+		`local s, t = string.rep("x", 1e6), {} for i = 1, 20 do t[i] = {pcall(function() error(s) end)} end`: ErrMemory,
+		`local s, t = {ok = string.rep("x", 1e6)}, {} for i = 1, 20 do t[i] = s end return t`:                ErrMemory,
+		`local s, t = {err = string.rep("x", 1e6)}, {} for i = 1, 20 do t[i] = s end return t`:               ErrMemory,
+		`local s, t = string.rep("0", 1e6), {} for i = 1, 40 do t[i] = s end return math.max(unpack(t))`:     ErrSteps,
+		`return string.find(string.rep("a", 40), "%f[" .. string.rep("b", 1e6) .. "]")`:                      ErrSteps,
 	}
 }
 

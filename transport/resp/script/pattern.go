@@ -153,6 +153,7 @@ func (m *matcher) special(s, p int) (next, after int, special bool) {
 			m.c.fail("missing '[' after '%%f' in pattern")
 		}
 		end := m.itemEnd(p)
+		m.c.work((end - p) / bytesPerStep)
 		before, here := byte(0), byte(0)
 		if s > 0 {
 			before = m.src[s-1]

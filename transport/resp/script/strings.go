@@ -243,6 +243,7 @@ func (b *builder) replace(m *matcher, by lua.LValue, start, end int) {
 // expand adds the text of a replacement, in which %0 to %9 stand for what has matched.
 func (b *builder) expand(m *matcher, text string, start, end int) {
 	for {
+		b.c.work(1)
 		plain, rest, found := strings.Cut(text, "%")
 		b.add(plain)
 		switch {
