@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -152,24 +153,17 @@ func aclSetUser(c *conn, q query, r *reply) error {
 			return failure("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 64)]) + "': " + wrong)
 		}
 	}
-	return c.setUser(op.SetUser{Account: rules.account(), Revoke: rules.revoke}, r)
-}
-
-func (c *conn) setUser(o op.SetUser, r *reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
-	if res := c.do(ctx, o); res.Err != nil {
-		return failureOf(res.Err)
-	}
 	r.ok()
-	return nil
+	return errorOf(c.do(ctx, op.SetUser{Account: rules.account(), Revoke: rules.revoke}))
 }
 
 func aclDelUser(c *conn, q query, r *reply) error {
-	_, cancel := c.limited() // one time limit for all
+	ctx, cancel := c.limited() // one time limit for all
 	defer cancel()
 	for _, name := range q.args[1:] {
-		if err := c.setUser(op.SetUser{Account: access.Account{Name: string(name)}, Remove: true}, new(reply)); err != nil {
+		if err := errorOf(c.do(ctx, op.SetUser{Account: access.Account{Name: string(name)}, Remove: true})); err != nil {
 			return err
 		}
 	}
@@ -177,28 +171,16 @@ func aclDelUser(c *conn, q query, r *reply) error {
 	return nil
 }
 
-func aclList(c *conn, _ query, r *reply) error {
-	all, err := c.accounts()
-	if err != nil {
+// aclList answers with a text for each user.
+func aclList(describe func(access.Account) string) func(*conn, query, *reply) error {
+	return func(c *conn, _ query, r *reply) error {
+		all, err := c.accounts()
+		r.array(len(all))
+		for _, a := range all {
+			r.text(describe(a))
+		}
 		return err
 	}
-	r.array(len(all))
-	for _, a := range all {
-		r.text(describeUser(a))
-	}
-	return nil
-}
-
-func aclUsers(c *conn, _ query, r *reply) error {
-	all, err := c.accounts()
-	if err != nil {
-		return err
-	}
-	r.array(len(all))
-	for _, a := range all {
-		r.text(a.Name)
-	}
-	return nil
 }
 
 // describeUser returns the words of ACL SETUSER that make the user, without secrets.
@@ -233,11 +215,7 @@ func aclGenPass(_ *conn, _ query, r *reply) error {
 }
 
 func aclWhoAmI(c *conn, _ query, r *reply) error {
-	name := c.session.User.Name()
-	if name == "" {
-		name = defaultUser
-	}
-	r.text(name)
+	r.text(cmp.Or(c.session.User.Name(), defaultUser))
 	return nil
 }
 
@@ -246,8 +224,6 @@ func aclCategories(_ *conn, q query, r *reply) error {
 		return failure("ERR ACL CAT lists the categories only")
 	}
 	r.array(len(categories))
-	for _, name := range slices.Sorted(maps.Keys(categories)) {
-		r.text(name)
-	}
+	r.texts(slices.Sorted(maps.Keys(categories))...)
 	return nil
 }

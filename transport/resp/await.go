@@ -220,11 +220,6 @@ func (a *queues) wanted(name queueName, q *queue) bool {
 	return len(q.waiters) > 0
 }
 
-// wait is for clients that take elements away from each other.
-func (c *conn) wait(keys [][]byte, timeout time.Duration, r *reply, try func(w *waiter, keys [][]byte) (found bool, err error)) error {
-	return c.waitIn(line{}, keys, timeout, r, try)
-}
-
 // waitIn calls try until it has found something at some of the keys, and answered. After the timeout, the answer is null.
 func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *reply, try func(w *waiter, keys [][]byte) (found bool, err error)) error {
 	w := &waiter{line: l, keys: keys, wake: make(chan bool, 1), told: make(chan bool, 1)}
@@ -324,7 +319,7 @@ func awaitPop(c *conn, q query, r *reply) error {
 	if x.verb[0] == 'z' {
 		size = []byte("zcard")
 	}
-	return c.wait(x.keys, x.timeout, r, func(w *waiter, keys [][]byte) (bool, error) {
+	return c.waitIn(line{}, x.keys, x.timeout, r, func(w *waiter, keys [][]byte) (bool, error) {
 		ctx, cancel := c.limited()
 		defer cancel()
 		away := false
@@ -353,7 +348,7 @@ func awaitMove(c *conn, q query, r *reply) error {
 	if err != nil {
 		return err
 	}
-	return c.wait(q.args[:1], x.timeout, r, func(w *waiter, _ [][]byte) (found bool, err error) {
+	return c.waitIn(line{}, q.args[:1], x.timeout, r, func(w *waiter, _ [][]byte) (found bool, err error) {
 		err = c.transact(work{commands: []query{q}, body: func(t *attempt, r *reply) (err error) {
 			if w.again { // it does not mind if there is something else now
 				if _, wrong := t.typed(x.from, "list"); wrong != nil {

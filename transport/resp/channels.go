@@ -2,8 +2,10 @@ package resp
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -36,10 +38,7 @@ func channelCommands() []command {
 }
 
 // checkChannels refuses channels that this user may not use. A pattern needs the right for all channels that it can match.
-func (q query) checkChannels(u interface {
-	Reads([]byte) bool
-	Writes([]byte) bool
-}) *op.Error {
+func (q query) checkChannels(u *access.User) *op.Error {
 	allowed := true
 	switch q.name {
 	case "publish", "spublish":
@@ -134,7 +133,7 @@ func unsubscribe(kind topicKind) func(*conn, query, *reply) error {
 			}
 			return nil
 		}
-		names := c.subscriptions.sorted(kind)
+		names := slices.Sorted(maps.Keys(c.subscriptions.names[kind]))
 		for _, name := range names {
 			c.unsubscribe(kind, name, func() { c.confirm(verb, []byte(name), c.subscriptions.count(kind)) })
 		}

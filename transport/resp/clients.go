@@ -83,11 +83,7 @@ func clientCommands() []subcommand {
 }
 
 func clientName(c *conn, _ query, r *reply) error {
-	if name := c.label.name; name != "" {
-		r.text(name)
-	} else {
-		r.null()
-	}
+	r.record([]byte(c.label.name), c.label.name != "")
 	return nil
 }
 

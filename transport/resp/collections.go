@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -242,8 +243,19 @@ func (r *reply) digits(text []byte) {
 }
 
 // transfers says how to read all of a collection, and how to write it elsewhere.
-var transfers = map[string]struct{ read, write string }{
-	"hash": {"hgetall", "hset"}, "set": {"smembers", "sadd"}, "zset": {"zrange", "zadd"}, "list": {"lrange", "rpush"}, "stream": {"stream|pairs", "stream|copy"},
+var transfers = map[string]struct{ read, args, write string }{
+	"hash": {"hgetall", "", "hset"}, "set": {"smembers", "", "sadd"}, "zset": {"zrange", "0 -1 withscores", "zadd"},
+	"list": {"lrange", "0 -1", "rpush"}, "stream": {"stream|pairs", "", "stream|copy"},
+}
+
+// list executes a read that answers with a list of elements.
+func (t *attempt) list(key []byte, name string, args ...[]byte) ([][]byte, error) {
+	res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
+	a, err := res.Elements()
+	if err != nil {
+		return nil, failureOf(err)
+	}
+	return a.List, nil
 }
 
 // transferBytes is how many bytes of elements one operation of a copy writes, at least, unless there are fewer.
@@ -255,34 +267,25 @@ func (t *attempt) putCopy(to, from []byte, rec op.Record) error {
 		return t.put(to, rec)
 	}
 	how := transfers[op.TypeOf(rec)]
-	var all [][]byte
-	if how.read == "zrange" || how.read == "lrange" {
-		all = [][]byte{[]byte("0"), []byte("-1")}
-	}
-	if how.read == "zrange" {
-		all = append(all, []byte("withscores"))
-	}
-	res := t.run(op.Elements{Key: from, Name: []byte(how.read), Args: all})
-	a, err := res.Elements()
+	all, err := t.list(from, how.read, bytes.Fields([]byte(how.args))...)
 	if err != nil {
-		return failureOf(err)
+		return err
 	}
 	if how.read == "zrange" { // members come before their scores
-		for i := 0; i+1 < len(a.List); i += 2 {
-			a.List[i], a.List[i+1] = a.List[i+1], a.List[i]
+		for i := 0; i+1 < len(all); i += 2 {
+			all[i], all[i+1] = all[i+1], all[i]
 		}
 	}
 	t.Remove(to)
-	if err := t.fill(to, how.write, a.List); err != nil {
+	if err := t.fill(to, how.write, all); err != nil {
 		return err
 	}
 	if how.read == "hgetall" && t.conn.server.cfg.Cluster.Map().FeatureLevel >= op.FieldEnds {
-		res := t.run(op.Elements{Key: from, Name: []byte("hash|ends")})
-		a, err := res.Elements()
+		ends, err := t.list(from, "hash|ends")
 		if err != nil {
-			return failureOf(err)
+			return err
 		}
-		if err := t.fill(to, "hash|end", a.List); err != nil {
+		if err := t.fill(to, "hash|end", ends); err != nil {
 			return err
 		}
 	}

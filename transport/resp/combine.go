@@ -64,7 +64,7 @@ func (cmd *command) kindOf() string {
 }
 
 func stepsSets(t *attempt, q query, r *reply) error {
-	x := combination{kind: q.kindOf(), keys: q.args}
+	x := combination{kind: q.kindOf(), keys: q.args, aggregate: leastScore}
 	stores := strings.HasSuffix(q.name, "store")
 	if stores {
 		x.keys = q.args[1:]
@@ -95,7 +95,7 @@ func stepsSetCard(t *attempt, q query, r *reply) error {
 	case n > int64(len(q.args)-1):
 		return failure("ERR Number of keys can't be greater than number of args")
 	}
-	x := combination{kind: "inter", keys: q.args[1 : 1+n]}
+	x := combination{kind: "inter", keys: q.args[1 : 1+n], aggregate: leastScore}
 	for rest := q.args[1+n:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) < 2 || !strings.EqualFold(string(rest[0]), "limit") {
 			return errSyntax
@@ -265,9 +265,9 @@ func (x *combination) merge(sets [][]scored) map[string]float64 {
 			case x.kind == "diff":
 				delete(all, string(e.member))
 			case x.kind == "inter" && found:
-				both[string(e.member)] = x.merged(before, e.score)
+				both[string(e.member)] = x.aggregate(before, e.score)
 			case x.kind == "union" && found:
-				all[string(e.member)] = x.merged(before, orZero(e.score))
+				all[string(e.member)] = x.aggregate(before, orZero(e.score))
 			case x.kind == "union":
 				all[string(e.member)] = orZero(e.score)
 			}
@@ -277,13 +277,6 @@ func (x *combination) merge(sets [][]scored) map[string]float64 {
 		}
 	}
 	return all
-}
-
-func (x *combination) merged(a, b float64) float64 {
-	if x.aggregate == nil {
-		return a
-	}
-	return x.aggregate(a, b)
 }
 
 // members returns those of a set. With sorted, it may also be a sorted set.
@@ -297,16 +290,12 @@ func (t *attempt) members(key []byte, sorted bool) ([]scored, error) {
 			return nil, failureOf(err)
 		}
 	}
-	res := t.run(op.Elements{Key: key, Name: []byte("smembers")})
-	a, err := res.Elements()
-	if err != nil {
-		return nil, failureOf(err)
-	}
-	set := make([]scored, len(a.List))
-	for i, member := range a.List {
+	list, err := t.list(key, "smembers")
+	set := make([]scored, len(list))
+	for i, member := range list {
 		set[i] = scored{member, 1}
 	}
-	return set, nil
+	return set, err
 }
 
 // scoredOf converts members with their scores, in turn.
@@ -355,24 +344,20 @@ func stepsRangeStore(t *attempt, q query, r *reply) error {
 	if !byMember {
 		args = append(args, []byte("withscores"))
 	}
-	res := t.run(op.Elements{Key: q.args[1], Name: []byte("zrange"), Args: args})
-	a, err := res.Elements()
+	list, err := t.list(q.args[1], "zrange", args...)
 	if err != nil {
-		return failureOf(err)
+		return err
 	}
-	var found []scored
 	if !byMember {
-		found = scoredOf(a.List)
-	} else { // these come without scores
-		all, err := t.members(q.args[1], true)
-		if err != nil {
-			return err
-		}
-		wanted := make(map[string]bool, len(a.List))
-		for _, member := range a.List {
-			wanted[string(member)] = true
-		}
-		found = slices.DeleteFunc(all, func(e scored) bool { return !wanted[string(e.member)] })
+		return t.replaceSorted(q.args[0], scoredOf(list), r)
 	}
-	return t.replaceSorted(q.args[0], found, r)
+	all, err := t.members(q.args[1], true) // list has no scores
+	if err != nil {
+		return err
+	}
+	wanted := make(map[string]bool, len(list))
+	for _, member := range list {
+		wanted[string(member)] = true
+	}
+	return t.replaceSorted(q.args[0], slices.DeleteFunc(all, func(e scored) bool { return !wanted[string(e.member)] }), r)
 }

@@ -46,9 +46,10 @@ var (
 // of ranges over the keys in the arguments of a command. args is without the command's name.
 func (k keyRange) of(args [][]byte) iter.Seq[*[]byte] {
 	return func(yield func(key *[]byte) bool) {
+		k, args := k, args
 		if k.step == behindStreams {
-			keysBehindStreams(args)(yield)
-			return
+			q, _ := parseStreams("", args) // if the options are wrong, there are no keys
+			k, args = allKeys, q.keys
 		}
 		last := min(k.last, len(args))
 		if k.last < 0 {

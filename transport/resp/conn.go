@@ -51,7 +51,7 @@ type conn struct {
 	closing       bool                   // used only by the reader: it stops reading
 	look          *time.Timer            // calls lookForClient during long commands
 	waited        time.Duration          // used only by the reader: how long the present command has waited for others
-	blocked       atomic.Pointer[waiter] // while it waits, see wait
+	blocked       atomic.Pointer[waiter] // while it waits, see waitIn
 	popped        [][]byte               // used only by the reader: the deliveries of the present command
 
 	mu       sync.Mutex

@@ -130,21 +130,11 @@ func stepsMoveKey(t *attempt, q query, r *reply) error {
 		return errSameObject
 	}
 	name, _ := q.db.name(q.args[0])
-	to := db.key(name)
-	if err := t.allows(to, true); err != nil {
-		return err
+	copied, err := t.copyKey(db.key(name), q.args[0], false)
+	if copied {
+		t.Remove(q.args[0])
 	}
-	rec, found := t.Lookup(q.args[0])
-	if found {
-		_, taken := t.Lookup(to)
-		found = !taken
-	}
-	r.flag(found)
-	if !found {
-		return nil
-	}
-	err = t.putCopy(to, q.args[0], rec)
-	t.Remove(q.args[0])
+	r.flag(copied)
 	return err
 }
 

@@ -306,11 +306,7 @@ func (r *reply) library(lib *script.Library) {
 	for _, f := range lib.Functions {
 		r.dict(3)
 		r.texts("name", f.Name, "description")
-		if f.Description == "" {
-			r.null()
-		} else {
-			r.text(f.Description)
-		}
+		r.record([]byte(f.Description), f.Description != "")
 		r.text("flags")
 		r.set(len(f.Flags))
 		for _, flag := range f.Flags {

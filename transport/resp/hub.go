@@ -2,7 +2,6 @@ package resp
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 	"sync"
 
@@ -262,8 +261,3 @@ func (s *subscriptions) count(kind topicKind) int {
 }
 
 func (s *subscriptions) none() bool { return s.count(channelTopic)+s.count(shardTopic) == 0 }
-
-// sorted returns the names of a kind.
-func (s *subscriptions) sorted(kind topicKind) []string {
-	return slices.Sorted(maps.Keys(s.names[kind]))
-}

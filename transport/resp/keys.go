@@ -93,17 +93,20 @@ func stepsCopy(t *attempt, q query, r *reply) error {
 	if string(q.args[0]) == string(to) {
 		return errSameObject
 	}
+	copied, err := t.copyKey(to, q.args[0], replace)
+	r.flag(copied)
+	return err
+}
+
+// copyKey copies a record, if there is one. Without replace, there must be none at to.
+func (t *attempt) copyKey(to, from []byte, replace bool) (copied bool, err error) {
 	if err := t.allows(to, true); err != nil {
-		return err
+		return false, err
 	}
-	rec, found := t.Lookup(q.args[0])
-	if found && !replace {
-		_, taken := t.Lookup(to)
-		found = !taken
+	rec, found := t.Lookup(from)
+	if !found || !replace && t.at(to).present {
+		return false, nil
 	}
-	r.flag(found)
-	if !found {
-		return nil
-	}
-	return t.putCopy(to, q.args[0], rec)
+	err = t.putCopy(to, from, rec)
+	return err == nil, err
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Commands that take elements out of one of several collections, or move them to another one. Those that begin with b can wait, see
-// wait. In transactions and scripts they do not.
+// waitIn. In transactions and scripts they do not.
 
 func popCommands() []command {
 	const waits = "write noscript blocking"

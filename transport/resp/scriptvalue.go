@@ -1,8 +1,8 @@
 package resp
 
 import (
+	"bytes"
 	"strconv"
-	"strings"
 
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -23,7 +23,7 @@ func (r *reply) value(v script.Value) {
 	case script.Failure:
 		r.fail(string(v))
 	case script.Double:
-		r.double(float64(v))
+		r.score(bytes.ToLower(bytes.TrimPrefix(strconv.AppendFloat(nil, float64(v), 'g', 17, 64), []byte("+"))))
 	case script.Array:
 		r.array(len(v))
 		r.values(v)
@@ -51,13 +51,4 @@ func (r *reply) boolean(yes bool) {
 	} else {
 		r.either(":0", "#f")
 	}
-}
-
-func (r *reply) double(f float64) {
-	text := strings.ToLower(strings.TrimPrefix(strconv.FormatFloat(f, 'g', 17, 64), "+"))
-	if r.proto < 3 {
-		r.text(text)
-		return
-	}
-	r.b = append(append(append(r.b, ','), text...), "\r\n"...)
 }

@@ -141,15 +141,11 @@ func (s *sorting) elements(t *attempt, key []byte) ([][]byte, error) {
 	default:
 		return nil, failureOf(op.ErrWrongType)
 	}
-	res := t.run(op.Elements{Key: key, Name: []byte(how), Args: all})
-	a, err := res.Elements()
-	if err != nil {
-		return nil, failureOf(err)
-	}
+	list, err := t.list(key, how, all...)
 	if s.unsorted && s.descending {
-		slices.Reverse(a.List)
+		slices.Reverse(list)
 	}
-	return a.List, nil
+	return list, err
 }
 
 func (s *sorting) sorted(t *attempt, list [][]byte) ([][]byte, error) {

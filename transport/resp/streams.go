@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"iter"
 	"strings"
 	"time"
 
@@ -61,18 +60,6 @@ type streamsQuery struct {
 var streamKeys = keyRange{step: behindStreams}
 
 const behindStreams = -1
-
-// keysBehindStreams ranges over the first half of the arguments behind the word STREAMS.
-func keysBehindStreams(args [][]byte) iter.Seq[*[]byte] {
-	return func(yield func(*[]byte) bool) {
-		q, _ := parseStreams("", args) // if the options are wrong, there are no keys
-		for i := range q.keys {
-			if !yield(&q.keys[i]) {
-				return
-			}
-		}
-	}
-}
 
 func (q query) streams() (s streamsQuery, err error) {
 	s, err = parseStreams(q.name, q.args)

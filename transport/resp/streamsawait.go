@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
@@ -38,15 +37,9 @@ func awaitStreams(c *conn, q query, r *reply) error {
 	})
 }
 
-// only returns the query for some of its keys.
+// only returns the query for some of its keys. All its ids must be the same.
 func (q streamsQuery) only(keys [][]byte) streamsQuery {
-	all := q
-	q.keys, q.ids = nil, nil
-	for i, key := range all.keys {
-		if slices.ContainsFunc(keys, func(k []byte) bool { return bytes.Equal(k, key) }) {
-			q.keys, q.ids = append(q.keys, key), append(q.ids, all.ids[i])
-		}
-	}
+	q.keys, q.ids = keys, q.ids[:len(keys)]
 	return q
 }
 

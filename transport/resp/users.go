@@ -121,8 +121,8 @@ func aclCommands() []subcommand {
 		{"cat", -2, aclCategories},
 		{"setuser", -3, aclSetUser},
 		{"deluser", -3, aclDelUser},
-		{"list", 2, aclList},
-		{"users", 2, aclUsers},
+		{"list", 2, aclList(describeUser)},
+		{"users", 2, aclList(func(a access.Account) string { return a.Name })},
 		{"log", -2, forAdmins(aclLog)},
 	}
 }

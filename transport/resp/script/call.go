@@ -121,11 +121,9 @@ func (c call) intOr(n, otherwise int) int {
 // toInt drops the fraction. For a number that no int can hold, it returns the nearest int.
 func toInt(f float64) int {
 	switch {
-	case f != f:
-		return math.MinInt64
 	case f >= math.MaxInt64:
 		return math.MaxInt64
-	case f <= math.MinInt64:
+	case f != f, f <= math.MinInt64:
 		return math.MinInt64
 	}
 	return int(f)
@@ -146,9 +144,7 @@ func (c call) pushText(s string) int { return c.push(c.text(s)) }
 // invoke calls a function and returns its first result.
 func (c call) invoke(f lua.LValue, args ...lua.LValue) lua.LValue {
 	c.L.Push(f)
-	for _, a := range args {
-		c.L.Push(a)
-	}
+	c.push(args...)
 	c.L.Call(len(args), 1)
 	v := c.L.Get(-1)
 	c.L.Pop(1)

@@ -85,9 +85,7 @@ func stringRep(c call) int {
 	if n <= 0 || s == "" {
 		return c.push(lua.LString(""))
 	}
-	if n > maxMemory/len(s) {
-		n = maxMemory / len(s) // more than there is
-	}
+	n = min(n, maxMemory/len(s)) // that is already more than there is
 	c.demand(n*len(s) + stringCost)
 	return c.push(lua.LString(strings.Repeat(s, n)))
 }
