@@ -299,7 +299,7 @@ func (c *conn) execute(args [][]byte) {
 	if cmd.timed {
 		q.now = c.server.cfg.Node.Now()
 	}
-	if c.multi.open && !endsMulti(cmd.name) {
+	if c.multi.open && !neverQueued(cmd.name) {
 		c.queue(q)
 		return
 	}
@@ -340,17 +340,17 @@ func (c *conn) answer(write func(r *reply)) {
 
 // find returns the command with this name in upper or lower case, or nil.
 func (s *Server) find(name []byte) *command {
-	var upper [32]byte
-	if len(name) > len(upper) {
+	var lower [32]byte
+	if len(name) > len(lower) {
 		return nil
 	}
 	for i, b := range name {
 		if 'A' <= b && b <= 'Z' {
 			b += 'a' - 'A'
 		}
-		upper[i] = b
+		lower[i] = b
 	}
-	return s.commands[string(upper[:len(name)])]
+	return s.commands[string(lower[:len(name)])]
 }
 
 // errUnknownCommand names the command and how its arguments begin, as Redis does.

@@ -43,8 +43,8 @@ func multiCommands() []command {
 	}
 }
 
-// endsMulti reports whether a command is executed at once, even after MULTI.
-func endsMulti(name string) bool {
+// neverQueued reports whether a command is executed at once, even after MULTI.
+func neverQueued(name string) bool {
 	switch name {
 	case "multi", "exec", "discard", "watch", "quit", "reset":
 		return true

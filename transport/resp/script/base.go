@@ -77,7 +77,7 @@ func ipairsStep(c call) int {
 func (c call) protected(f lua.LValue, args ...lua.LValue) (results []lua.LValue, err error) {
 	c.demand(threadCost)
 	c.work(threadSteps)
-	defer c.budget.lend(threadCost)
+	defer c.budget.refund(threadCost)
 	thread, cancel := c.L.NewThread()
 	defer cancel()
 	defer thread.Close()

@@ -134,8 +134,8 @@ func (b *budget) take(bytes int) bool {
 	return b.over == nil
 }
 
-// lend returns memory that is free again for sure.
-func (b *budget) lend(bytes int) {
+// refund returns memory that is free again for sure.
+func (b *budget) refund(bytes int) {
 	b.memory += int64(bytes)
 	b.spare += int64(bytes)
 }
