@@ -40,7 +40,7 @@ type line struct {
 // queues are those of a node, by key and line. The zero value has none.
 type queues struct {
 	mu        sync.Mutex
-	byKey     map[string]*queue
+	byKey     map[queueName]*queue
 	followers sync.WaitGroup
 }
 
@@ -68,7 +68,9 @@ func (w *waiter) saw(key []byte, res *op.Result) {
 	w.seen[string(key)] = op.Cursor{Index: res.Index + 1}
 }
 
-func (l line) at(key []byte) string { return l.name + " " + string(key) }
+type queueName struct{ line, key string }
+
+func (l line) at(key []byte) queueName { return queueName{l.name, string(key)} }
 
 // enter adds w to the queues of its keys.
 func (a *queues) enter(w *waiter) error {
@@ -85,7 +87,7 @@ func (a *queues) enter(w *waiter) error {
 		return failure("TRYAGAIN the clients of this node wait at too many keys")
 	}
 	if a.byKey == nil {
-		a.byKey = map[string]*queue{}
+		a.byKey = map[queueName]*queue{}
 	}
 	for _, key := range w.keys {
 		q := a.byKey[w.at(key)]
@@ -209,18 +211,13 @@ func (a *queues) wakeIn(q *queue, arrives bool) {
 }
 
 // wanted reports whether anybody waits in q. If not, the queue ends, and its follower must.
-func (a *queues) wanted(name string, q *queue) bool {
+func (a *queues) wanted(name queueName, q *queue) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(q.waiters) == 0 {
 		delete(a.byKey, name)
 	}
 	return len(q.waiters) > 0
-}
-
-// wait is for clients that take elements away from each other.
-func (c *conn) wait(keys [][]byte, timeout time.Duration, r *reply, try func(w *waiter, keys [][]byte) (found bool, err error)) error {
-	return c.waitIn(line{}, keys, timeout, r, try)
 }
 
 // waitIn calls try until it has found something at some of the keys, and answered. After the timeout, the answer is null.
@@ -322,7 +319,7 @@ func awaitPop(c *conn, q query, r *reply) error {
 	if x.verb[0] == 'z' {
 		size = []byte("zcard")
 	}
-	return c.wait(x.keys, x.timeout, r, func(w *waiter, keys [][]byte) (bool, error) {
+	return c.waitIn(line{}, x.keys, x.timeout, r, func(w *waiter, keys [][]byte) (bool, error) {
 		ctx, cancel := c.limited()
 		defer cancel()
 		away := false
@@ -351,7 +348,7 @@ func awaitMove(c *conn, q query, r *reply) error {
 	if err != nil {
 		return err
 	}
-	return c.wait(q.args[:1], x.timeout, r, func(w *waiter, _ [][]byte) (found bool, err error) {
+	return c.waitIn(line{}, q.args[:1], x.timeout, r, func(w *waiter, _ [][]byte) (found bool, err error) {
 		err = c.transact(work{commands: []query{q}, body: func(t *attempt, r *reply) (err error) {
 			if w.again { // it does not mind if there is something else now
 				if _, wrong := t.typed(x.from, "list"); wrong != nil {

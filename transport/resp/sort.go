@@ -12,6 +12,9 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
+// maxSorted is how many values the GET options of a SORT may return.
+const maxSorted = 1 << 20
+
 // sorting is SORT with its options.
 type sorting struct {
 	by    []byte   // pattern of the keys to sort by; nil: by the elements
@@ -94,6 +97,9 @@ func stepsSort(t *attempt, q query, r *reply) error {
 	if s.count >= 0 {
 		to = from + min(s.count, to-from)
 	}
+	if (to-from)*int64(len(s.gets)) > maxSorted {
+		return errLongAnswer
+	}
 	var found [][]byte
 	for _, element := range list[from:to] {
 		if s.gets == nil {
@@ -135,15 +141,11 @@ func (s *sorting) elements(t *attempt, key []byte) ([][]byte, error) {
 	default:
 		return nil, failureOf(op.ErrWrongType)
 	}
-	res := t.run(op.Elements{Key: key, Name: []byte(how), Args: all})
-	a, err := res.Elements()
-	if err != nil {
-		return nil, failureOf(err)
-	}
+	list, err := t.list(key, how, all...)
 	if s.unsorted && s.descending {
-		slices.Reverse(a.List)
+		slices.Reverse(list)
 	}
-	return a.List, nil
+	return list, err
 }
 
 func (s *sorting) sorted(t *attempt, list [][]byte) ([][]byte, error) {
@@ -186,6 +188,9 @@ func (t *attempt) byPattern(pattern, element []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return element, nil
 	}
+	if t.ctx.Err() != nil {
+		return nil, errLate
+	}
 	before, after, found := bytes.Cut(pattern, []byte("*"))
 	if !found {
 		return nil, nil
@@ -209,6 +214,9 @@ func (t *attempt) byPattern(pattern, element []byte) ([]byte, error) {
 		return append([]byte{}, res.Value...), nil
 	}
 	rec, found := t.Lookup(key)
+	if !t.hold(rec.Value) { // each element gets a copy
+		return nil, failureOf(t.err)
+	}
 	if !found || rec.Tree {
 		return nil, nil
 	}

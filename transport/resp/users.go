@@ -104,7 +104,6 @@ func auth(c *conn, q query, r *reply) error {
 	case errors.Is(err, access.ErrBusy):
 		return failure("ERR " + err.Error())
 	case err != nil:
-		c.server.errors.add(string(errWrongPass))
 		c.server.denials.add(c, "auth", name, "AUTH")
 		return errWrongPass
 	}
@@ -122,8 +121,8 @@ func aclCommands() []subcommand {
 		{"cat", -2, aclCategories},
 		{"setuser", -3, aclSetUser},
 		{"deluser", -3, aclDelUser},
-		{"list", 2, aclList},
-		{"users", 2, aclUsers},
+		{"list", 2, aclList(describeUser)},
+		{"users", 2, aclList(func(a access.Account) string { return a.Name })},
 		{"log", -2, forAdmins(aclLog)},
 	}
 }

@@ -108,7 +108,7 @@ func (b *budget) end(why error) {
 
 // spend counts further steps. It returns false if the run has ended.
 func (b *budget) spend(steps int) bool {
-	if b.steps -= int64(steps); b.steps <= b.next {
+	if b.steps -= int64(steps); b.steps <= b.next || b.late.Load() {
 		b.look()
 	}
 	return b.over == nil
@@ -134,8 +134,8 @@ func (b *budget) take(bytes int) bool {
 	return b.over == nil
 }
 
-// lend returns memory that is free again for sure.
-func (b *budget) lend(bytes int) {
+// refund returns memory that is free again for sure.
+func (b *budget) refund(bytes int) {
 	b.memory += int64(bytes)
 	b.spare += int64(bytes)
 }

@@ -85,9 +85,7 @@ func stringRep(c call) int {
 	if n <= 0 || s == "" {
 		return c.push(lua.LString(""))
 	}
-	if n > maxMemory/len(s) {
-		n = maxMemory / len(s) // more than there is
-	}
+	n = min(n, maxMemory/len(s)) // that is already more than there is
 	c.demand(n*len(s) + stringCost)
 	return c.push(lua.LString(strings.Repeat(s, n)))
 }
@@ -243,6 +241,7 @@ func (b *builder) replace(m *matcher, by lua.LValue, start, end int) {
 // expand adds the text of a replacement, in which %0 to %9 stand for what has matched.
 func (b *builder) expand(m *matcher, text string, start, end int) {
 	for {
+		b.c.work(1)
 		plain, rest, found := strings.Cut(text, "%")
 		b.add(plain)
 		switch {
