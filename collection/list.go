@@ -29,12 +29,10 @@ func listVerbs() []Verb {
 	}
 }
 
-// The key of an element is a position of 8 bytes. What is inserted between two elements has a longer one.
-const (
-	positionHead = 1 + 8
-	middle       = 1 << 63 // where lists begin
-)
+// middle is the position where lists begin.
+const middle = 1 << 63
 
+// positionKey returns the key of a pushed element. An inserted element can have a longer or a shorter key, see keyBetween.
 func positionKey(position uint64) []byte { return binary.BigEndian.AppendUint64([]byte{'e'}, position) }
 
 // at returns the element at a rank. Its key is nil if there is none.
@@ -52,7 +50,9 @@ func (c *Call) push(args [][]byte, left bool) {
 			end, step = 0, ^uint64(0)
 		}
 		key, _ := c.at(end)
-		next = binary.BigEndian.Uint64(key[1:positionHead]) + step
+		var position [8]byte // a shorter key is filled with zeros
+		copy(position[:], key[1:])
+		next = binary.BigEndian.Uint64(position[:]) + step
 	} else if left {
 		step = ^uint64(0)
 	}
