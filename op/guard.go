@@ -31,6 +31,11 @@ func forbids(o Op, u *asking) *Error {
 	case Txn:
 		return forbidsTxn(o, u)
 	case Once:
+		if _, named := u.namedBy(o.Key); named { // it shows the value at the key, or writes a protected one
+			if err := forbidsAny([]Op{Get{Key: o.Key}, Set{Key: o.Key, Protect: true}}, u); err != nil {
+				return err
+			}
+		}
 		return forbidsTxn(o.Txn, u)
 	case Series:
 		return forbidsAny(o.Ops, u)
@@ -67,7 +72,7 @@ func forbids(o Op, u *asking) *Error {
 	if class := specs[o.Code()].Class; class > ClassWrite || !keyful || Has(o, ForAdmins) || keys.NumSlots() == 0 {
 		return lacksAbility(u, access.Admin)
 	}
-	reads, writes := Has(o, ReadOnly) || Has(o, Counts) || condOf(o).tells(), !Has(o, ReadOnly)
+	reads, writes := Has(o, ReadOnly) || Has(o, Counts) || showsValue(o), !Has(o, ReadOnly)
 	for i := range keys.NumSlots() {
 		switch key, named := u.namedBy(keys.KeyAt(i)); {
 		case !named:
@@ -80,21 +85,23 @@ func forbids(o Op, u *asking) *Error {
 	return nil
 }
 
-// condOf returns the condition of a write, if it has one.
-func condOf(o Op) Cond {
+// showsValue reports whether the answer to a write tells something about the old value.
+func showsValue(o Op) bool {
 	switch o := o.(type) {
 	case Set:
-		return o.Cond
+		return o.Cond.tells()
 	case Delete:
-		return o.Cond
+		return o.Cond.tells()
 	case Expire:
-		return o.Cond
+		return o.Cond.tells()
 	case MSet:
-		return o.Cond
+		return o.Cond.tells()
 	case MDelete:
-		return o.Cond
+		return o.Cond.tells()
+	case Splice:
+		return len(o.Mask) > 0
 	}
-	return Cond{} // also of an Add, which answers with a number anyway
+	return false // operations with the trait Counts always do
 }
 
 func forbidsTxn(o Txn, u *asking) *Error {

@@ -87,6 +87,10 @@ func TestPrefixesBound(t *testing.T) {
 		{op.MGet{Keys: [][]byte{mine, op.MediaKey(other)}}, false}, {op.Txn{Then: []op.Op{op.Set{Key: mine}, op.Set{Key: op.MediaKey(mine)}}}, true},
 		{op.Txn{Then: []op.Op{op.Get{Key: news}, op.Set{Key: op.MediaKey(news)}}}, false},
 		{op.Txn{Compares: []op.Compare{{Key: mine}, {Key: op.WatchKey(mine)}}, Then: []op.Op{op.Set{Key: op.WatchKey(mine)}}}, true},
+		// Once answers with the value at its key, or writes a protected one.
+		{op.Once{Key: other}, false}, {op.Once{Key: mine}, false}, {op.Once{Key: op.MediaKey(other)}, false}, {op.Once{Key: op.AttachedKey(7, op.AnswerKind, nil)}, true},
+		// A mask shows the old bytes.
+		{op.Splice{Key: log}, true}, {op.Splice{Key: log, Mask: []byte{0}}, false}, {op.Splice{Key: mine, Mask: []byte{0}}, true},
 		// Conditions can tell what a key has.
 		{op.Set{Key: log, Cond: op.Cond{Kind: op.CondAbsent}}, true}, {op.Set{Key: log, Cond: op.Cond{Kind: op.CondAbsent, Show: true}}, false},
 		{op.MSet{Pairs: []op.Pair{{Key: log}}, Cond: op.Cond{Kind: op.CondAbsent, Show: true}}, false}, {op.MDelete{Keys: [][]byte{log}, Cond: op.Cond{Kind: op.CondAbsent, Show: true}}, false},

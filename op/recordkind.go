@@ -176,7 +176,7 @@ func checkNamed(o Op) *Error {
 	case Series:
 		return checkAllNamed(o.Ops)
 	case Fenced:
-		return checkNamed(o.Op)
+		return CheckClient(o.Op)
 	case Adopt: // copies of what nodes have written
 		return nil
 	case Element, Elements, Delete: // Check lets commands on queues name queues, and no others

@@ -85,3 +85,10 @@ func TestCheckingAClientsOperationTakesNoMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestAFenceHidesNoOperationOfNodes(t *testing.T) {
+	t.Parallel()
+	if CheckClient(Fenced{Name: []byte("l"), Op: Pop{Element: Element{Key: []byte("k")}}}) == nil {
+		t.Error("a client may send a fenced pop; want it refused")
+	}
+}
