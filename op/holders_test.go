@@ -23,6 +23,7 @@ func TestNewHoldersAreFound(t *testing.T) {
 		{[]uint64{1, 2, 3}, []uint64{2, 3}, nil, true},
 		{[]uint64{1, 2, 3}, []uint64{1, 3, 4, 5}, []uint64{4, 5}, true},
 		{[]uint64{1}, []uint64{2}, []uint64{2}, true},
+		{[]uint64{0}, []uint64{0}, []uint64{0}, true}, // a lease ended without a renewal, and somebody else has just taken the lock
 		{nil, []uint64{1, 2}, []uint64{1, 2}, true},
 		{[]uint64{1, 2}, nil, nil, true},
 	} {

@@ -234,7 +234,7 @@ func NewHolders(old, next []byte, found func(token uint64)) (changed bool) {
 		for len(left) > 0 && left[0] != token {
 			left = left[1:]
 		}
-		if len(left) == 0 {
+		if len(left) == 0 || token == 0 { // 0 is a place that was just taken, also if the old lock had one
 			changed = true
 			found(token)
 		}
