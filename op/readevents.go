@@ -71,7 +71,7 @@ func (r *reader) readEvents() Op {
 	}
 }
 
-// eventBytes is how many bytes the events of an answer have, unless the first one alone has more.
+// eventBytes is after how many bytes of events a page ends.
 const eventBytes = 1 << 20
 
 // eventPage is an answer in the making.
@@ -128,6 +128,10 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 	for number := first; number < part.next && n < most && p.bytes < eventBytes; number++ {
 		rec, found := p.view.Lookup(eventKey(slot, p.Outbox, number))
 		if !found {
+			break
+		}
+		if p.bytes > 0 && p.bytes+len(rec.Value) > MaxPayload {
+			p.bytes = eventBytes // this event begins the next page
 			break
 		}
 		e := decodeEvent(rec.Value)

@@ -1,0 +1,46 @@
+package op
+
+import "testing"
+
+// valuesView is a view that only looks up keys.
+type valuesView struct {
+	View
+	values map[string][]byte
+}
+
+func (v valuesView) Lookup(key []byte) (Record, bool) {
+	value, found := v.values[string(key)]
+	return Record{Value: value}, found
+}
+
+// TestEveryPageOfEventsFitsIntoAnAnswer: otherwise consumers could never get past it.
+func TestEveryPageOfEventsFitsIntoAnAnswer(t *testing.T) {
+	t.Parallel()
+	outbox, small, largest := []byte("o"), make([]byte, eventBytes/2), make([]byte, MaxValueLimit)
+	v := valuesView{values: map[string][]byte{}}
+	for slot, events := range [][][]byte{{small, largest, small}, {largest}} {
+		v.values[string(outboxKey(uint16(slot), outbox))] = outboxPart{first: 1, next: 1 + uint64(len(events))}.record().Value
+		for i, event := range events {
+			v.values[string(eventKey(uint16(slot), outbox, 1+uint64(i)))] = event
+		}
+	}
+	read := 0
+	for o := (ReadEvents{Outbox: outbox, Last: 1, Limit: 10}); ; {
+		res := o.Read(v)
+		parts, err := DecodeEventParts(res.Detail)
+		if size := len(res.AppendTo(nil)); err != nil || size > MaxMessage {
+			t.Fatalf("a page of %d bytes, %v; an answer holds %d", size, err, MaxMessage)
+		}
+		for _, p := range parts {
+			read += len(p.Events)
+		}
+		if !res.Found || read > 4 {
+			break
+		}
+		o.From, o.After = uint16(wordAt(res.Next, 0)), wordAt(res.Next, 1)
+		o.First = o.From
+	}
+	if read != 4 {
+		t.Errorf("read %d events, want 4", read)
+	}
+}
