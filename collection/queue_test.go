@@ -78,3 +78,14 @@ func TestACommandSeesWhatItHasDone(t *testing.T) {
 		t.Errorf("the outcomes count %v; want the first one alone", counts)
 	}
 }
+
+// TestOnlySaveLetsJobsGrow: queue|settle is done even if the memory is full.
+func TestOnlySaveLetsJobsGrow(t *testing.T) {
+	t.Parallel()
+	o := Outcome{Step: StepExtend, Result: make([]byte, MaxJobNote+1)}
+	for name, want := range map[string]error{"queue|save": nil, "queue|settle": errOutcome} {
+		if err := Find([]byte(name)).Check([][]byte{SettleArgs(false), o.Append(nil)}); err != want {
+			t.Errorf("%s: %v, want %v", name, err, want)
+		}
+	}
+}

@@ -181,6 +181,13 @@ func (v *Verb) Arity() int {
 // Check returns why the arguments make no command, or nil.
 func (v *Verb) Check(args [][]byte) error {
 	_, err := v.ready(args)
+	if err == nil && v.Name == "queue|settle" { // it asks for no memory, so no job may grow. Do allows that: old logs can have it
+		for _, arg := range args[1:] {
+			if o, _ := readOutcome(arg); o.Grows() {
+				return errOutcome
+			}
+		}
+	}
 	return err
 }
 
