@@ -186,7 +186,7 @@ func (c *Call) claimAny(g group, name []byte, first entryID, count int, k claim)
 	_, to := c.under('p', g.number)
 	var ids []entryID // one more than it looks at
 	for key := range c.Range(from, min(to, from+looksPerClaim*count+1)) {
-		ids = append(ids, idAt(key[1+8:]))
+		ids = append(ids, pendingID(key))
 	}
 	var claimed, deleted nested
 	n, gone, next := 0, 0, entryID{}

@@ -66,7 +66,7 @@ func deleteConsumer(c *Call, args [][]byte) {
 	from, to := c.under('o', x.number)
 	var ids []entryID
 	for key := range c.Range(from, to) {
-		ids = append(ids, idAt(key[1+8:]))
+		ids = append(ids, pendingID(key))
 	}
 	c.cut(from, to)
 	for _, id := range ids {

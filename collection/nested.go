@@ -37,6 +37,30 @@ func (n *nested) text(b []byte) {
 	*n = append(*n, b...)
 }
 
+// maxNested is more bytes than an answer can have.
+const maxNested = 17 << 20
+
+// bounded returns b, which is to be appended to out. If out is too large already, it only counts the bytes, and the command fails with
+// tooLarge.
+func (c *Call) bounded(out nested, b []byte) []byte {
+	if len(out) > maxNested {
+		c.omitted += len(b)
+		return nil
+	}
+	return b
+}
+
+func (c *Call) boundedText(out *nested, b []byte) {
+	out.head(PartText, int64(len(b)))
+	out.parts(c.bounded(*out, b))
+}
+
+// tooLarge is the refusal of an answer with so many bytes.
+type tooLarge int
+
+func (n tooLarge) Size() int     { return int(n) }
+func (n tooLarge) Error() string { return "the answer would be too large. Ask for a part" }
+
 // Part is a part of a nested answer.
 type Part struct {
 	Kind   byte

@@ -22,6 +22,9 @@ func ownedKey(consumer uint64, id entryID) []byte {
 	return id.appendTo(numberKey('o', consumer))
 }
 
+// pendingID returns the id in a pendingKey or an ownedKey. A key that is too short causes no panic.
+func pendingID(key []byte) entryID { return entryID{wordAt(key, 1+8), wordAt(key, 1+8+8)} }
+
 func pendingOf(id entryID, v []byte) pending {
 	return pending{id, wordAt(v, 0), int64(wordAt(v, 8)), int64(wordAt(v, 16))}
 }
@@ -140,7 +143,7 @@ func (c *Call) sumPending(g group) {
 	}
 	for _, rank := range []int{from, to - 1} {
 		key, _ := c.at(rank)
-		out.id(idAt(key[1+8:]))
+		out.id(pendingID(key))
 	}
 	var each nested
 	n := 0
@@ -178,7 +181,7 @@ func (c *Call) listPending(g group, f pendingFilter) {
 	var out nested
 	n := int64(0)
 	for key, v := range c.Range(from, to) {
-		id := idAt(key[1+8:])
+		id := pendingID(key)
 		if n == f.count || id.compare(f.last) > 0 {
 			break
 		}
@@ -191,7 +194,7 @@ func (c *Call) listPending(g group, f pendingFilter) {
 		}
 		out.list(4)
 		out.id(id)
-		out.text(names[p.consumer])
+		c.boundedText(&out, names[p.consumer])
 		out.integer(max(c.Now-p.since, 0))
 		out.integer(p.times)
 		n++

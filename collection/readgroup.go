@@ -102,7 +102,7 @@ func (c *Call) readAgain(g group, name []byte, after entryID, count int64) {
 			if len(out) > answerSize || count > 0 && int64(len(again)) == count {
 				break
 			}
-			p, _ := c.pending(g, idAt(key[1+8:]))
+			p, _ := c.pending(g, pendingID(key))
 			if fields, found := c.entry(p.id); found {
 				out.entry(p.id, fields)
 				p.since = c.Now

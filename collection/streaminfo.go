@@ -185,14 +185,14 @@ func (c *Call) pendingInfo(out *nested, g group, letter byte, number uint64, cou
 	out.name("pending")
 	out.list(to - from)
 	for key := range c.Range(from, to) {
-		p, _ := c.pending(g, idAt(key[1+8:]))
+		p, _ := c.pending(g, pendingID(key))
 		if names == nil {
 			out.list(3)
 			out.id(p.id)
 		} else {
 			out.list(4)
 			out.id(p.id)
-			out.text(names[p.consumer])
+			c.boundedText(out, names[p.consumer])
 		}
 		out.integer(p.since)
 		out.integer(p.times)

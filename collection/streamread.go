@@ -58,7 +58,7 @@ func parseEntries(reverse bool) func(args [][]byte) (do, error) {
 			pairs, n := c.entriesBetween(first, last, count, reverse)
 			out.list(n)
 			for key, fields := range pairs {
-				out.entry(idAt(key[1:]), fields)
+				out.entry(idAt(key[1:]), c.bounded(out, fields))
 			}
 			c.nested(out)
 		}, nil

@@ -80,9 +80,10 @@ type Call struct {
 	Draft func(from, size int) []byte
 
 	changed bool
+	counted bool            // endings is known
 	later   []tree.Change   // of queues, see queuepairs.go
 	endings int             // see ending
-	counted bool            // endings is known
+	omitted int             // bytes that the answer lacks, see bounded
 	place   func(n int) int // of the n-th pair among which random chooses; nil: they are the first ones
 }
 
@@ -211,6 +212,9 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	c.save()
 	if c.Most > 0 && len(c.List) > c.Most {
 		return Answer{Err: ErrLongAnswer}, false
+	}
+	if c.omitted > 0 {
+		return Answer{Err: tooLarge(len(c.Value) + c.omitted)}, false
 	}
 	return c.Answer, c.changed
 }

@@ -203,10 +203,13 @@ func (o Element) call(t *tree.Tree, v View) *collection.Call {
 const maxElements = 1 << 20
 
 func answerOf(a collection.Answer, version uint64, v View) Result {
-	if a.Err != nil {
+	size := bytesOf(a.List) + len(a.Value)
+	if large, ok := a.Err.(interface{ Size() int }); ok { // the command has only counted the bytes
+		size = large.Size()
+	} else if a.Err != nil {
 		return Fail(failed(a.Err))
 	}
-	if size := bytesOf(a.List) + len(a.Value); size > MaxPayload {
+	if size > MaxPayload {
 		return Fail(Invalid("args", "ask for %d bytes; an answer has %d at most. Ask for a part", size, MaxPayload))
 	}
 	res := Result{Found: a.Found, Number: a.Number, Value: a.Value, Version: version}
