@@ -49,9 +49,7 @@ func parseClaim(args [][]byte) (do, error) {
 			}
 		}
 		c.setConsumer(x)
-		var head nested
-		head.list(n)
-		c.nested(append(head, out...))
+		c.nested(listOf(n, out))
 	}, nil
 }
 

@@ -9,6 +9,7 @@
 //	list.go     lists
 //	stream.go   streams: streamadd.go XADD, streamread.go XRANGE and XREAD, trim.go what removes old entries
 //	group.go    consumer groups: consumer.go consumers, readgroup.go XREADGROUP, pending.go and claim.go what is not acknowledged
+//	queue.go    queues: job.go jobs, queuework.go push, claim and settle, queueschedule.go schedules
 //	contents.go pages of any collection
 //	nested.go   answers with lists in lists
 //	bitmap.go   bits of strings; bitfield.go numbers among them; hyperloglog.go strings that count different elements

@@ -87,32 +87,23 @@ func parseEnd(b []byte, seq uint64) (entryID, error) {
 }
 
 // parseStart and parseStop read the ends of a range. A bracket in front excludes the end itself.
-func parseStart(b []byte) (entryID, error) {
-	open := len(b) > 1 && b[0] == '('
-	if !open {
-		return parseEnd(b, 0)
-	}
-	id, err := parseID(b[1:], 0)
-	if err != nil {
-		return id, err
-	}
-	if id, open = id.next(); !open {
-		return id, errStartID
-	}
-	return id, nil
+func parseStart(b []byte) (entryID, error) { return parseRangeEnd(b, 0, entryID.next, errStartID) }
+func parseStop(b []byte) (entryID, error) {
+	return parseRangeEnd(b, math.MaxUint64, entryID.before, errEndID)
 }
 
-func parseStop(b []byte) (entryID, error) {
-	open := len(b) > 1 && b[0] == '('
-	if !open {
-		return parseEnd(b, math.MaxUint64)
+// parseRangeEnd replaces an excluded id by its neighbour. It returns errNone if there is none.
+func parseRangeEnd(b []byte, seq uint64, neighbour func(entryID) (entryID, bool), errNone error) (entryID, error) {
+	if len(b) < 2 || b[0] != '(' {
+		return parseEnd(b, seq)
 	}
-	id, err := parseID(b[1:], math.MaxUint64)
+	id, err := parseID(b[1:], seq)
 	if err != nil {
 		return id, err
 	}
-	if id, open = id.before(); !open {
-		return id, errEndID
+	id, ok := neighbour(id)
+	if !ok {
+		return id, errNone
 	}
 	return id, nil
 }

@@ -19,7 +19,7 @@ func hashVerbs() []Verb {
 		{"hexists", Hash, reads, 1, 1, always(func(c *Call, args [][]byte) { _, found := c.field(args[0]); c.flag(found) })},
 		{"hstrlen", Hash, reads, 1, 1, always(func(c *Call, args [][]byte) { v, _ := c.field(args[0]); c.number(len(v)) })},
 		{"hlen", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.fields()) })},
-		{"hdel", Hash, removes, 1, -1, always(removeFields)},
+		{"hdel", Hash, removes, 1, -1, removeEach((*Call).removeField)},
 		{"hgetall", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Dict, true, true) })},
 		{"hkeys", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Values, true, false) })},
 		{"hvals", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Values, false, true) })},
@@ -70,26 +70,6 @@ func present(value []byte) []byte {
 		return []byte{}
 	}
 	return value
-}
-
-// removeElements returns how many there were.
-func removeElements(c *Call, letter byte, names [][]byte) (removed int) {
-	for _, name := range names {
-		if _, existed := c.remove(elementKey(letter, name)); existed {
-			removed++
-		}
-	}
-	return removed
-}
-
-func removeFields(c *Call, args [][]byte) {
-	removed := 0
-	for _, field := range args {
-		if c.removeField(field) {
-			removed++
-		}
-	}
-	c.number(removed)
 }
 
 func allFields(c *Call, shape Shape, fields, values bool) {

@@ -151,10 +151,10 @@ func parseSetElement(args [][]byte) (do, error) {
 	}, nil
 }
 
-// parseSpan reads two positions.
-func parseSpan(args [][]byte) (first, last int64, err error) {
-	first, ok1 := number.ParseInteger(args[0])
-	last, ok2 := number.ParseInteger(args[1])
+// parseTwo reads two integers.
+func parseTwo(a, b []byte) (first, last int64, err error) {
+	first, ok1 := number.ParseInteger(a)
+	last, ok2 := number.ParseInteger(b)
 	if !ok1 || !ok2 {
 		return 0, 0, ErrInteger
 	}
@@ -162,7 +162,7 @@ func parseSpan(args [][]byte) (first, last int64, err error) {
 }
 
 func parseListRange(args [][]byte) (do, error) {
-	first, last, err := parseSpan(args)
+	first, last, err := parseTwo(args[0], args[1])
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
 		c.values(Values, roomFor(to-from))
@@ -173,7 +173,7 @@ func parseListRange(args [][]byte) (do, error) {
 }
 
 func parseTrim(args [][]byte) (do, error) {
-	first, last, err := parseSpan(args)
+	first, last, err := parseTwo(args[0], args[1])
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
 		c.cut(to, c.Len())

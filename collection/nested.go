@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Nested is an answer that has lists in lists, such as those of streams. Each part begins with its kind and a number.
+// nested is an answer that has lists in lists, such as those of streams. Each part begins with its kind and a number.
 type nested []byte
 
 // The kinds of parts. They are those of the protocol of Redis.
@@ -35,6 +35,18 @@ func (n *nested) parts(more nested) { *n = append(*n, more...) }
 func (n *nested) text(b []byte) {
 	n.head(PartText, int64(len(b)))
 	*n = append(*n, b...)
+}
+
+// namedInteger appends a pair of a dictionary.
+func (n *nested) namedInteger(name string, i int64) {
+	n.name(name)
+	n.integer(i)
+}
+
+// listOf returns a list of n elements, which are encoded already.
+func listOf(n int, elements nested) (list nested) {
+	list.list(n)
+	return append(list, elements...)
 }
 
 // maxNested is more bytes than an answer can have.

@@ -199,7 +199,5 @@ func (c *Call) listPending(g group, f pendingFilter) {
 		out.integer(p.times)
 		n++
 	}
-	var head nested
-	head.list(int(n))
-	c.nested(append(head, out...))
+	c.nested(listOf(int(n), out))
 }

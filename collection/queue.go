@@ -50,7 +50,7 @@ func queueVerbs() []Verb {
 		{"queue|status", Queue, reads, 0, 0, always(queueStatus)},
 		{"queue|jobs", Queue, reads, 3, 3, parseListJobs},
 		{"queue|job", Queue, reads, 1, 1, parseJob},
-		{"queue|find", Queue, reads, 1, 1, parseFind},
+		{"queue|find", Queue, reads, 1, 1, always(findJob)},
 		{"queue|take", Queue, removes, 3, 3, parseTake},
 	}
 }

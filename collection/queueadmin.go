@@ -111,18 +111,13 @@ const perPush = 1000
 func (c *Call) oldest() (at int64) {
 	for priority := 0; priority <= 2*MaxJobPriority; priority++ {
 		rank, _ := c.Rank([]byte{byte(JobReady), byte(priority)})
-		found := false
-		for key := range c.Range(rank, rank+1) {
-			if found = key[0] == byte(JobReady); !found {
-				break
-			}
-			priority = int(key[1])
-			if pushed := int64(numberIn(key) / perPush); at == 0 || pushed < at {
-				at = pushed
-			}
-		}
-		if !found {
+		key, _ := c.at(rank)
+		if len(key) == 0 || key[0] != byte(JobReady) {
 			break
+		}
+		priority = int(key[1])
+		if pushed := int64(numberIn(key) / perPush); at == 0 || pushed < at {
+			at = pushed
 		}
 	}
 	return at
@@ -162,15 +157,15 @@ func parseJob(args [][]byte) (do, error) {
 	if !ok || n < 1 {
 		return nil, ErrPositive
 	}
-	return func(c *Call) {
-		j, found := c.job(uint64(n))
-		if found {
-			j.Body = c.body(&j)
-			c.value(j.Append(nil), true)
-			return
-		}
-		c.value(nil, false)
-	}, nil
+	return func(c *Call) { c.showJob(c.job(uint64(n))) }, nil
+}
+
+// showJob answers with a job and its body.
+func (c *Call) showJob(j Job, found bool) {
+	if c.value(nil, found); found {
+		j.Body = c.body(&j)
+		c.Value = j.Append(nil)
+	}
 }
 
 // NextArgs has the number of the last job of a schedule, and when the next one is due, in ms since the Unix epoch.

@@ -46,7 +46,7 @@ func (c *Call) cancel(s schedule) {
 // parseSchedule reads the name of a schedule, its text, and its first job. If there is this schedule already, it stays as it is.
 func parseSchedule(args [][]byte) (do, error) {
 	j, err := ReadJob(args[2])
-	if err != nil || j.checkNew() != nil || len(j.ID) > 0 || j.Due == 0 || len(args[0])-1 >= MaxJobText || len(args[0]) == 0 || len(args[1]) > MaxJobText {
+	if err != nil || j.checkNew() != nil || len(j.ID) > 0 || j.Due == 0 || len(args[0]) > MaxJobText || len(args[0]) == 0 || len(args[1]) > MaxJobText {
 		return nil, errJob
 	}
 	at := j.Due

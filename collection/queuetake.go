@@ -1,19 +1,9 @@
 package collection
 
-// What people need who correct a job.
+// Commands for operators who correct a job by hand.
 
-// parseFind reads the id of a job. The answer has the job.
-func parseFind(args [][]byte) (do, error) {
-	return func(c *Call) {
-		j, found := c.jobWithID(args[0])
-		if found {
-			j.Body = c.body(&j)
-			c.value(j.Append(nil), true)
-			return
-		}
-		c.value(nil, false)
-	}, nil
-}
+// findJob answers with the job that has an id.
+func findJob(c *Call, args [][]byte) { c.showJob(c.jobWithID(args[0])) }
 
 func (c *Call) jobWithID(id []byte) (j Job, found bool) {
 	number, known := c.knows(&Job{ID: id})

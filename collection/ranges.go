@@ -80,13 +80,8 @@ func (c *Call) rankOf(key []byte) int {
 // parse reads the two bounds. In reverse, the upper one comes first.
 func (s *span) parse(first, last []byte) (err error) {
 	if s.by == nil {
-		var ok1, ok2 bool
-		s.first, ok1 = number.ParseInteger(first)
-		s.last, ok2 = number.ParseInteger(last)
-		if !ok1 || !ok2 {
-			return ErrInteger
-		}
-		return nil
+		s.first, s.last, err = parseTwo(first, last)
+		return err
 	}
 	if s.reverse {
 		first, last = last, first
@@ -169,11 +164,9 @@ func (s *span) options(args [][]byte, all bool) error {
 		case option == "withscores":
 			s.scores = true
 		case option == "limit" && len(args) > 2:
-			var ok1, ok2 bool
-			s.skip, ok1 = number.ParseInteger(args[1])
-			s.count, ok2 = number.ParseInteger(args[2])
-			if !ok1 || !ok2 {
-				return ErrInteger
+			var err error
+			if s.skip, s.count, err = parseTwo(args[1], args[2]); err != nil {
+				return err
 			}
 			s.limited, args = true, args[2:]
 		case option == "byscore" && all && s.by == nil:

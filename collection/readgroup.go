@@ -118,9 +118,7 @@ func (c *Call) readAgain(g group, name []byte, after entryID, count int64) {
 	for _, p := range again {
 		c.setPending(g, p, x.number)
 	}
-	var head nested
-	head.list(len(again))
-	c.nested(append(head, out...))
+	c.nested(listOf(len(again), out))
 }
 
 // pendingRoom is how many bytes a collection grows by at most if an entry is pending, also in pages that are half full.

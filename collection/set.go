@@ -5,7 +5,7 @@ func memberKey(member []byte) []byte { return elementKey('m', member) }
 func setVerbs() []Verb {
 	return []Verb{
 		{"sadd", Set, writes, 1, -1, always(addMembers)},
-		{"srem", Set, removes, 1, -1, always(func(c *Call, args [][]byte) { c.number(removeElements(c, 'm', args)) })},
+		{"srem", Set, removes, 1, -1, removeEach((*Call).removeFromSet)},
 		{"scard", Set, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.Len()) })},
 		{"sismember", Set, reads, 1, 1, always(func(c *Call, args [][]byte) { _, found := c.Get(memberKey(args[0])); c.flag(found) })},
 		{"smismember", Set, reads, 1, -1, always(hasMembers)},
@@ -30,6 +30,11 @@ func addMembers(c *Call, args [][]byte) {
 	c.number(added)
 }
 
+func (c *Call) removeFromSet(member []byte) (existed bool) {
+	_, existed = c.remove(memberKey(member))
+	return existed
+}
+
 func hasMembers(c *Call, args [][]byte) {
 	list := make([][]byte, len(args))
 	for i, member := range args {
@@ -51,7 +56,10 @@ func parsePopMembers(args [][]byte) (do, error) {
 			c.add(key[elementHead:])
 		}
 		popped := c.List
-		if removeElements(c, 'm', popped); len(args) == 0 {
+		for _, member := range popped {
+			c.removeFromSet(member)
+		}
+		if len(args) == 0 {
 			c.value(nil, false)
 			if len(popped) > 0 {
 				c.value(popped[0], true)

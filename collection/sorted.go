@@ -12,7 +12,7 @@ func sortedVerbs() []Verb {
 	return []Verb{
 		{"zadd", Sorted, writes, 2, -1, parseAddScored},
 		{"zincrby", Sorted, writes, 2, 2, func(args [][]byte) (do, error) { return parseAddScored([][]byte{[]byte("incr"), args[0], args[1]}) }},
-		{"zrem", Sorted, removes, 1, -1, always(removeScored)},
+		{"zrem", Sorted, removes, 1, -1, removeEach((*Call).removeMember)},
 		{"zcard", Sorted, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.members()) })},
 		{"zscore", Sorted, reads, 1, 1, always(func(c *Call, args [][]byte) {
 			score, found := c.score(args[0])
@@ -94,16 +94,6 @@ func (c *Call) removeMember(member []byte) (existed bool) {
 		c.remove(scoredKey(old, member))
 	}
 	return existed
-}
-
-func removeScored(c *Call, args [][]byte) {
-	removed := 0
-	for _, member := range args {
-		if c.removeMember(member) {
-			removed++
-		}
-	}
-	c.number(removed)
 }
 
 func scoresOf(c *Call, args [][]byte) {

@@ -28,10 +28,13 @@ func parsePairs(args [][]byte) (do, error) {
 }
 
 func isPair(key, value []byte) bool {
+	if len(key) == 0 {
+		return false
+	}
 	if len(key) == entryHead && key[0] == 's' {
 		return isEntry(value)
 	}
-	size, ok := pairSizes[append(key, 0)[0]]
+	size, ok := pairSizes[key[0]]
 	return ok && (len(key) == size.key || size.named && len(key) > size.key) && len(value) == size.value
 }
 

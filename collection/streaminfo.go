@@ -14,10 +14,8 @@ func groupsInfo(c *Call, _ [][]byte) {
 		out.dict(6)
 		out.name("name")
 		out.text(g.name)
-		out.name("consumers")
-		out.integer(int64(c.count('c', g.number)))
-		out.name("pending")
-		out.integer(int64(c.count('p', g.number)))
+		out.namedInteger("consumers", int64(c.count('c', g.number)))
+		out.namedInteger("pending", int64(c.count('p', g.number)))
 		c.progress(&out, s, g)
 	}
 	c.nested(out)
@@ -58,10 +56,8 @@ func consumersInfo(c *Call, args [][]byte) {
 		out.dict(4)
 		out.name("name")
 		out.text(x.name)
-		out.name("pending")
-		out.integer(int64(c.count('o', x.number)))
-		out.name("idle")
-		out.integer(max(c.Now-x.seen, 0))
+		out.namedInteger("pending", int64(c.count('o', x.number)))
+		out.namedInteger("idle", max(c.Now-x.seen, 0))
 		out.name("inactive")
 		if x.active == unknown {
 			out.integer(unknown)
@@ -110,18 +106,14 @@ func (c *Call) streamInfo(full bool, count int64) {
 	} else {
 		out.dict(10)
 	}
-	out.name("length")
-	out.integer(int64(n))
-	out.name("radix-tree-keys") // Redis's for small entries
-	out.integer(int64(blocks))
-	out.name("radix-tree-nodes")
-	out.integer(int64(blocks) + 1)
+	out.namedInteger("length", int64(n))
+	out.namedInteger("radix-tree-keys", int64(blocks)) // Redis's for small entries
+	out.namedInteger("radix-tree-nodes", int64(blocks)+1)
 	out.name("last-generated-id")
 	out.id(s.last)
 	out.name("max-deleted-entry-id")
 	out.id(s.deleted)
-	out.name("entries-added")
-	out.integer(s.added)
+	out.namedInteger("entries-added", s.added)
 	out.name("recorded-first-entry-id")
 	out.id(c.firstID())
 	if full {
@@ -129,8 +121,7 @@ func (c *Call) streamInfo(full bool, count int64) {
 		c.nested(out)
 		return
 	}
-	out.name("groups")
-	out.integer(int64(len(c.groups())))
+	out.namedInteger("groups", int64(len(c.groups())))
 	for _, end := range []string{"first-entry", "last-entry"} {
 		pairs, n := c.entriesBetween(entryID{}, lastID, 1, end == "last-entry")
 		if out.name(end); n == 0 {
@@ -165,10 +156,8 @@ func (c *Call) fullInfo(out *nested, s about, count int64) {
 			out.dict(5)
 			out.name("name")
 			out.text(x.name)
-			out.name("seen-time")
-			out.integer(x.seen)
-			out.name("active-time")
-			out.integer(x.active)
+			out.namedInteger("seen-time", x.seen)
+			out.namedInteger("active-time", x.active)
 			c.pendingInfo(out, g, 'o', x.number, count, nil)
 		}
 	}
@@ -177,8 +166,7 @@ func (c *Call) fullInfo(out *nested, s about, count int64) {
 // pendingInfo appends how many entries are pending, and the first ones, with the names of their consumers if there are any.
 func (c *Call) pendingInfo(out *nested, g group, letter byte, number uint64, count int64, names map[uint64][]byte) {
 	from, to := c.under(letter, number)
-	out.name("pel-count")
-	out.integer(int64(to - from))
+	out.namedInteger("pel-count", int64(to-from))
 	if count > 0 {
 		to = int(min(int64(to), int64(from)+count))
 	}

@@ -113,7 +113,5 @@ func (c *Call) read(from entryID, count int64, each func(id entryID)) (out neste
 			each(id)
 		}
 	}
-	var head nested
-	head.list(n)
-	return append(head, out...), n
+	return listOf(n, out), n
 }

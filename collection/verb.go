@@ -55,7 +55,7 @@ const (
 	Pairs                // List: fields and values in turn, in an order
 	Scored               // List: members and their scores in turn, in an order
 	One                  // List: a member and its score, or nothing
-	Ranked               // List: a rank and a score, if Found
+	Ranked               // Number, a rank, and List, its score, if Found
 	Page                 // List, and Number: where to go on, 0 at the end
 	Nested               // Value, if Found: lists in lists, see NextPart
 )
@@ -117,7 +117,7 @@ const (
 	removes // only that, so it needs no memory
 )
 
-// do does a command. It calls wrote if it has changed something.
+// do does a command. It changes the tree through put, remove, cut, set and unset, which note the change.
 type do func(c *Call)
 
 // refusal is an error in the words of Redis. If it has a first word of its own, instead of ERR, that begins with -.
@@ -266,6 +266,18 @@ func inPairs(run func(c *Call, args [][]byte)) func(args [][]byte) (do, error) {
 		}
 		return func(c *Call) { run(c, args) }, nil
 	}
+}
+
+// removeEach is for commands that remove the elements that they name. The answer is how many existed.
+func removeEach(remove func(c *Call, name []byte) (existed bool)) func(args [][]byte) (do, error) {
+	return always(func(c *Call, args [][]byte) {
+		c.number(0)
+		for _, name := range args {
+			if remove(c, name) {
+				c.Number++
+			}
+		}
+	})
 }
 
 // parsePopCount reads how many elements a command takes away: one, if it does not say.
