@@ -22,7 +22,7 @@ const EraBits = 40
 
 const (
 	// maxAnyKey is the length of the longest key of any record: that of one attached to the longest key of a client.
-	maxAnyKey = MaxKey + len(attachedPrefix) + 3
+	maxAnyKey = MaxKey + attachedHead
 	// maxVersion is the highest version that JSON can show exactly.
 	maxVersion = 1 << 53
 )

@@ -118,13 +118,7 @@ func (o Decide) commit(s State) Result {
 	if err := s.Decide(d); err != nil {
 		return Fail(err)
 	}
-	results := make([]Result, len(o.Ops))
-	s.Together(func() {
-		for i, part := range o.Ops {
-			results[i] = run(s, part)
-		}
-	})
-	d.Answer = Result{Results: results}
+	d.Answer = Result{Results: runTogether(s, o.Ops)}
 	if err := s.Decide(d); err != nil {
 		return Fail(err) // never: a decision that is there already is not refused
 	}

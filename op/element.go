@@ -61,13 +61,7 @@ func (r *reader) element() Op {
 
 // Elements reads the elements of a collection, in the same way. If fields of a hash end, and this is no part of a write, TTL is that of
 // the next one.
-type Elements struct {
-	Key  []byte
-	Name []byte
-	Args [][]byte
-	Seed uint64
-	Time int64
-}
+type Elements Element
 
 func (Elements) Code() Code              { return CodeElements }
 func (Elements) NumSlots() int           { return 1 }

@@ -20,7 +20,7 @@ type asking struct {
 
 func forbids(o Op, u *asking) *Error {
 	switch {
-	case Has(o, ForStrangers), u.Unknown() && Has(o, ForAll), u.User != nil && u.Name() != "" && Has(o, ForAll):
+	case Has(o, ForStrangers), Has(o, ForAll) && (u.Unknown() || u.User != nil && u.Name() != ""):
 		return nil
 	case u.Unknown():
 		return Unavailable("this node does not know the users of the cluster yet")
@@ -150,7 +150,7 @@ func (u *asking) namedBy(key []byte) (name []byte, named bool) {
 	case kind.Has(OfFronts):
 		return nil, false
 	}
-	return key[len(attachedPrefix)+3:], true
+	return key[attachedHead:], true
 }
 
 // mediaOf returns the key whose media type stands at a key, if the request names it, too. Otherwise it can be any key. Then

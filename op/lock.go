@@ -24,7 +24,7 @@ const (
 	// MaxOwner is the length of the longest owner, in bytes.
 	MaxOwner = 255
 	// MaxName is the length of the longest name of a lock or limit, in bytes.
-	MaxName = MaxKey - len(attachedPrefix) - 3
+	MaxName = MaxKey - attachedHead
 )
 
 // LockKey returns the key of the record of a lock.
@@ -155,23 +155,16 @@ func (l *lock) store(s State, key []byte) (version uint64, err *Error) {
 		version, _ = s.Remove(key)
 		return version, nil
 	}
-	last := slices.MaxFunc(l.places, func(a, b place) int { return compareDeadlines(a.deadline, b.deadline) }).deadline
-	if last != 0 {
-		last += recordGrace
+	var last int64
+	for _, p := range l.places {
+		if p.deadline == 0 { // a lease without an end
+			last = 0
+			break
+		}
+		last = max(last, p.deadline+recordGrace)
 	}
 	version, _, err = s.Store(key, Record{Value: l.encode(), Deadline: last, Protected: true})
 	return version, err
-}
-
-// compareDeadlines orders deadlines, of which 0 is never.
-func compareDeadlines(a, b int64) int {
-	switch {
-	case a == b:
-		return 0
-	case a == 0 || b != 0 && a > b:
-		return 1
-	}
-	return -1
 }
 
 // Those who hold a lock cannot renew their leases during an election, and a new leader's clock may be ahead. So

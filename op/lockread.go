@@ -158,7 +158,7 @@ func (o ShowLock) Read(v View) Result {
 
 // lockItem is what a scan of locks tells of one: its name and its holder.
 func lockItem(v View, k Keyed) Item {
-	name := []byte(k.Key)[len(attachedPrefix)+3:]
+	name := []byte(k.Key)[attachedHead:]
 	res := Holder{Name: name}.Read(v)
 	return Item{Key: name, Found: res.Found, Version: res.Version, Value: bytes.Clone(res.Value), TTL: res.TTL}
 }

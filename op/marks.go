@@ -24,7 +24,7 @@ const (
 // MarkOf returns the mark of a key in a slot.
 func MarkOf(slot uint16, key []byte) Mark {
 	if KindOf(key) != ValueKind {
-		key = key[len(attachedPrefix)+3:]
+		key = key[attachedHead:]
 	}
 	return Mark(slot*marksPerSlot + uint16(xxhash.Sum64(key)%marksPerSlot))
 }

@@ -135,13 +135,18 @@ func applyAll(s State, ops []Op) ([]Result, *Error) {
 			return nil, err
 		}
 	}
+	return runTogether(s, ops), nil
+}
+
+// runTogether runs operations that are known to succeed.
+func runTogether(s State, ops []Op) []Result {
 	results := make([]Result, len(ops))
 	s.Together(func() {
 		for i, o := range ops {
 			results[i] = run(s, o)
 		}
 	})
-	return results, nil
+	return results
 }
 
 // sure is an operation that can only fail if there is no room.

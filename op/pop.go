@@ -161,10 +161,10 @@ func (o Requeue) Source() DeliverySource { return DeliverySource(o.Delivery[:8])
 // RequeueOf returns the operation for a delivery. ok is false if it is damaged.
 func RequeueOf(key, value []byte) (o Requeue, ok bool) {
 	d, ok := decodeDelivery(value)
-	if !ok || len(key) != len(attachedPrefix)+3+DeliverySize {
+	if !ok || len(key) != attachedHead+DeliverySize {
 		return o, false
 	}
-	return Requeue{Key: bytes.Clone(d.back.Key), Delivery: bytes.Clone(key[len(attachedPrefix)+3:])}, true
+	return Requeue{Key: bytes.Clone(d.back.Key), Delivery: bytes.Clone(key[attachedHead:])}, true
 }
 
 func (Requeue) Code() Code         { return CodeRequeue }

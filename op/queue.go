@@ -47,7 +47,7 @@ func (o AwaitJob) Awaits(res *Result) (c Change, most int64, waits bool) {
 
 // queueItem is what a scan of queues tells of one: its name and its status.
 func queueItem(v View, k Keyed) Item {
-	name := []byte(k.Key)[len(attachedPrefix)+3:]
+	name := []byte(k.Key)[attachedHead:]
 	t, _, _ := collectionAt(v, []byte(k.Key), collection.Queue, 0) // only queues have such keys
 	return Item{Key: name, Found: true, Version: k.Version, Value: collection.StatusOf(t.Tree)}
 }

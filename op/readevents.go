@@ -204,5 +204,5 @@ func OutboxOf(key []byte) []byte {
 	if KindOf(key) != OutboxKind {
 		return nil
 	}
-	return outboxKey(0, key[len(attachedPrefix)+3:])
+	return outboxKey(0, key[attachedHead:])
 }

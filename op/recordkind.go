@@ -34,7 +34,7 @@ const (
 	GuardKind  // see Fenced
 	LimitKind  // see Take
 	TermKind   // see Lead
-	PageKind   // of a tree, see tree.go
+	PageKind   // of a tree, see collection.go
 	GhostKind  // of a removed tree, whose pages are still there
 	InviteKind // see Invite
 	// FunctionKind is of the libraries of functions that Redis clients have loaded.
@@ -100,9 +100,12 @@ const kindLetters = "tcawolgrmpxifenudqv"
 // kind's letter and the name follow.
 const attachedPrefix = "\x00ringraft\x00"
 
+// attachedHead is the length of such a key without the name.
+const attachedHead = len(attachedPrefix) + 3
+
 // AttachedKey returns the key of the attached record of a kind and name in slot.
 func AttachedKey(slot uint16, kind RecordKind, name []byte) []byte {
-	b := make([]byte, 0, len(attachedPrefix)+3+len(name))
+	b := make([]byte, 0, attachedHead+len(name))
 	b = binary.BigEndian.AppendUint16(append(b, attachedPrefix...), slot)
 	return append(append(b, kindLetters[kind-MediaKind]), name...)
 }
@@ -138,7 +141,7 @@ func attachedKind(key []byte) RecordKind {
 // attachedSlot returns the slot that the key of an attached record names. Any other key
 // is not attached.
 func attachedSlot(key []byte) (slot uint16, attached bool) {
-	if len(key) < len(attachedPrefix)+3 || string(key[:len(attachedPrefix)]) != attachedPrefix {
+	if len(key) < attachedHead || string(key[:len(attachedPrefix)]) != attachedPrefix {
 		return 0, false
 	}
 	slot = binary.BigEndian.Uint16(key[len(attachedPrefix):])

@@ -118,35 +118,14 @@ func (o Scan) AppendTo(b []byte) []byte {
 	return appendBool(b, o.Values)
 }
 
-func (r *reader) scan() Op {
-	return Scan{
-		Prefix: r.bytes("prefix"), Cursor: r.bytes("cursor"), Last: r.slot("last"), Limit: int(r.int("limit")),
-		Values: r.bool("values"),
+// scanDecoder returns the decoder of the scans that ask for the same kind of records as kind.
+func scanDecoder(kind Scan) func(*reader) Op {
+	return func(r *reader) Op {
+		o := kind
+		o.Prefix, o.Cursor, o.Last = r.bytes("prefix"), r.bytes("cursor"), r.slot("last")
+		o.Limit, o.Values = int(r.int("limit")), r.bool("values")
+		return o
 	}
-}
-
-func (r *reader) scanAttached() Op {
-	o := r.scan().(Scan)
-	o.Attached = true
-	return o
-}
-
-func (r *reader) scanLocks() Op {
-	o := r.scan().(Scan)
-	o.Locks = true
-	return o
-}
-
-func (r *reader) scanQueues() Op {
-	o := r.scan().(Scan)
-	o.Queues = true
-	return o
-}
-
-func (r *reader) scanOutboxes() Op {
-	o := r.scan().(Scan)
-	o.Outboxes = true
-	return o
 }
 
 // pageBytes bounds a page's keys and values, unless its first key alone has more: so
@@ -188,7 +167,7 @@ func (o Scan) Read(v View) Result {
 			case QueueKind:
 				res.Items = append(res.Items, queueItem(v, k))
 			case OutboxKind:
-				if name := k.Key[len(attachedPrefix)+3:]; !outboxes[name] {
+				if name := k.Key[attachedHead:]; !outboxes[name] {
 					outboxes[name] = true
 					res.Items = append(res.Items, Item{Key: []byte(name), Found: true})
 				}

@@ -17,7 +17,7 @@ type Record struct {
 	// Lock is set of the lock of a Redis client. It is protected. A Store is refused if such locks would take more than their
 	// share, see Ration.
 	Lock bool
-	// Tree records have a collection, see tree.go. They are protected.
+	// Tree records have a collection, see collection.go. They are protected.
 	Tree bool
 }
 

@@ -53,11 +53,11 @@ func (o Take) look(v View) (full int64, res Result) {
 	if rec, found := v.Lookup(o.KeyAt(0)); found && len(rec.Value) == 8 {
 		full = max(now, int64(binary.BigEndian.Uint64(rec.Value)))
 	}
-	least, next := now+o.Interval*o.Burst, full+o.Interval*o.Units
-	if next > least {
-		return full, Result{Unmet: true, Number: max(0, least-full) / o.Interval, TTL: (next - least + 999) / 1000}
+	latest, next := now+o.Interval*o.Burst, full+o.Interval*o.Units
+	if next > latest {
+		return full, Result{Unmet: true, Number: max(0, latest-full) / o.Interval, TTL: (next - latest + 999) / 1000}
 	}
-	return next, Result{Number: (least - next) / o.Interval}
+	return next, Result{Number: (latest - next) / o.Interval}
 }
 
 func (o Take) Apply(s State) Result {
