@@ -49,9 +49,7 @@ func parseClaim(args [][]byte) (do, error) {
 			}
 		}
 		c.setConsumer(x)
-		var head nested
-		head.list(n)
-		c.nested(append(head, out...))
+		c.nested(listOf(n, out))
 	}, nil
 }
 
@@ -186,7 +184,7 @@ func (c *Call) claimAny(g group, name []byte, first entryID, count int, k claim)
 	_, to := c.under('p', g.number)
 	var ids []entryID // one more than it looks at
 	for key := range c.Range(from, min(to, from+looksPerClaim*count+1)) {
-		ids = append(ids, idAt(key[1+8:]))
+		ids = append(ids, pendingID(key))
 	}
 	var claimed, deleted nested
 	n, gone, next := 0, 0, entryID{}

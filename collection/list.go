@@ -29,12 +29,10 @@ func listVerbs() []Verb {
 	}
 }
 
-// The key of an element is a position of 8 bytes. What is inserted between two elements has a longer one.
-const (
-	positionHead = 1 + 8
-	middle       = 1 << 63 // where lists begin
-)
+// middle is the position where lists begin.
+const middle = 1 << 63
 
+// positionKey returns the key of a pushed element. An inserted element can have a longer or a shorter key, see keyBetween.
 func positionKey(position uint64) []byte { return binary.BigEndian.AppendUint64([]byte{'e'}, position) }
 
 // at returns the element at a rank. Its key is nil if there is none.
@@ -52,7 +50,9 @@ func (c *Call) push(args [][]byte, left bool) {
 			end, step = 0, ^uint64(0)
 		}
 		key, _ := c.at(end)
-		next = binary.BigEndian.Uint64(key[1:positionHead]) + step
+		var position [8]byte // a shorter key is filled with zeros
+		copy(position[:], key[1:])
+		next = binary.BigEndian.Uint64(position[:]) + step
 	} else if left {
 		step = ^uint64(0)
 	}
@@ -151,10 +151,10 @@ func parseSetElement(args [][]byte) (do, error) {
 	}, nil
 }
 
-// parseSpan reads two positions.
-func parseSpan(args [][]byte) (first, last int64, err error) {
-	first, ok1 := number.ParseInteger(args[0])
-	last, ok2 := number.ParseInteger(args[1])
+// parseTwo reads two integers.
+func parseTwo(a, b []byte) (first, last int64, err error) {
+	first, ok1 := number.ParseInteger(a)
+	last, ok2 := number.ParseInteger(b)
 	if !ok1 || !ok2 {
 		return 0, 0, ErrInteger
 	}
@@ -162,7 +162,7 @@ func parseSpan(args [][]byte) (first, last int64, err error) {
 }
 
 func parseListRange(args [][]byte) (do, error) {
-	first, last, err := parseSpan(args)
+	first, last, err := parseTwo(args[0], args[1])
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
 		c.values(Values, roomFor(to-from))
@@ -173,7 +173,7 @@ func parseListRange(args [][]byte) (do, error) {
 }
 
 func parseTrim(args [][]byte) (do, error) {
-	first, last, err := parseSpan(args)
+	first, last, err := parseTwo(args[0], args[1])
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
 		c.cut(to, c.Len())

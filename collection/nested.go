@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Nested is an answer that has lists in lists, such as those of streams. Each part begins with its kind and a number.
+// nested is an answer that has lists in lists, such as those of streams. Each part begins with its kind and a number.
 type nested []byte
 
 // The kinds of parts. They are those of the protocol of Redis.
@@ -36,6 +36,42 @@ func (n *nested) text(b []byte) {
 	n.head(PartText, int64(len(b)))
 	*n = append(*n, b...)
 }
+
+// namedInteger appends a pair of a dictionary.
+func (n *nested) namedInteger(name string, i int64) {
+	n.name(name)
+	n.integer(i)
+}
+
+// listOf returns a list of n elements, which are encoded already.
+func listOf(n int, elements nested) (list nested) {
+	list.list(n)
+	return append(list, elements...)
+}
+
+// maxNested is more bytes than an answer can have.
+const maxNested = 17 << 20
+
+// bounded returns b, which is to be appended to out. If out is too large already, it only counts the bytes, and the command fails with
+// tooLarge.
+func (c *Call) bounded(out nested, b []byte) []byte {
+	if len(out) > maxNested {
+		c.omitted += len(b)
+		return nil
+	}
+	return b
+}
+
+func (c *Call) boundedText(out *nested, b []byte) {
+	out.head(PartText, int64(len(b)))
+	out.parts(c.bounded(*out, b))
+}
+
+// tooLarge is the refusal of an answer with so many bytes.
+type tooLarge int
+
+func (n tooLarge) Size() int     { return int(n) }
+func (n tooLarge) Error() string { return "the answer would be too large. Ask for a part" }
 
 // Part is a part of a nested answer.
 type Part struct {

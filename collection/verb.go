@@ -55,7 +55,7 @@ const (
 	Pairs                // List: fields and values in turn, in an order
 	Scored               // List: members and their scores in turn, in an order
 	One                  // List: a member and its score, or nothing
-	Ranked               // List: a rank and a score, if Found
+	Ranked               // Number, a rank, and List, its score, if Found
 	Page                 // List, and Number: where to go on, 0 at the end
 	Nested               // Value, if Found: lists in lists, see NextPart
 )
@@ -80,9 +80,10 @@ type Call struct {
 	Draft func(from, size int) []byte
 
 	changed bool
+	counted bool            // endings is known
 	later   []tree.Change   // of queues, see queuepairs.go
 	endings int             // see ending
-	counted bool            // endings is known
+	omitted int             // bytes that the answer lacks, see bounded
 	place   func(n int) int // of the n-th pair among which random chooses; nil: they are the first ones
 }
 
@@ -116,7 +117,7 @@ const (
 	removes // only that, so it needs no memory
 )
 
-// do does a command. It calls wrote if it has changed something.
+// do does a command. It changes the tree through put, remove, cut, set and unset, which note the change.
 type do func(c *Call)
 
 // refusal is an error in the words of Redis. If it has a first word of its own, instead of ERR, that begins with -.
@@ -181,6 +182,13 @@ func (v *Verb) Arity() int {
 // Check returns why the arguments make no command, or nil.
 func (v *Verb) Check(args [][]byte) error {
 	_, err := v.ready(args)
+	if err == nil && v.Name == "queue|settle" { // it asks for no memory, so no job may grow. Do allows that: old logs can have it
+		for _, arg := range args[1:] {
+			if o, _ := readOutcome(arg); o.Grows() {
+				return errOutcome
+			}
+		}
+	}
 	return err
 }
 
@@ -204,6 +212,9 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	c.save()
 	if c.Most > 0 && len(c.List) > c.Most {
 		return Answer{Err: ErrLongAnswer}, false
+	}
+	if c.omitted > 0 {
+		return Answer{Err: tooLarge(len(c.Value) + c.omitted)}, false
 	}
 	return c.Answer, c.changed
 }
@@ -255,6 +266,18 @@ func inPairs(run func(c *Call, args [][]byte)) func(args [][]byte) (do, error) {
 		}
 		return func(c *Call) { run(c, args) }, nil
 	}
+}
+
+// removeEach is for commands that remove the elements that they name. The answer is how many existed.
+func removeEach(remove func(c *Call, name []byte) (existed bool)) func(args [][]byte) (do, error) {
+	return always(func(c *Call, args [][]byte) {
+		c.number(0)
+		for _, name := range args {
+			if remove(c, name) {
+				c.Number++
+			}
+		}
+	})
 }
 
 // parsePopCount reads how many elements a command takes away: one, if it does not say.

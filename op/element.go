@@ -61,13 +61,7 @@ func (r *reader) element() Op {
 
 // Elements reads the elements of a collection, in the same way. If fields of a hash end, and this is no part of a write, TTL is that of
 // the next one.
-type Elements struct {
-	Key  []byte
-	Name []byte
-	Args [][]byte
-	Seed uint64
-	Time int64
-}
+type Elements Element
 
 func (Elements) Code() Code              { return CodeElements }
 func (Elements) NumSlots() int           { return 1 }
@@ -203,10 +197,13 @@ func (o Element) call(t *tree.Tree, v View) *collection.Call {
 const maxElements = 1 << 20
 
 func answerOf(a collection.Answer, version uint64, v View) Result {
-	if a.Err != nil {
+	size := bytesOf(a.List) + len(a.Value)
+	if large, ok := a.Err.(interface{ Size() int }); ok { // the command has only counted the bytes
+		size = large.Size()
+	} else if a.Err != nil {
 		return Fail(failed(a.Err))
 	}
-	if size := bytesOf(a.List) + len(a.Value); size > MaxPayload {
+	if size > MaxPayload {
 		return Fail(Invalid("args", "ask for %d bytes; an answer has %d at most. Ask for a part", size, MaxPayload))
 	}
 	res := Result{Found: a.Found, Number: a.Number, Value: a.Value, Version: version}
