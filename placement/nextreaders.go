@@ -67,7 +67,7 @@ func (p *readerPlanner) next(g Group) (Change, bool) {
 	}
 	for _, r := range g.Readers {
 		home, _ := p.Node(r.Node)
-		if to := p.best(g, home.Zone); to != "" && p.has[home.ID] >= p.has[to]+2 {
+		if to := p.best(g, home.Zone); to != "" && p.has[home.ID] >= p.has[to]+2 && p.Settings.Unbalanced == 0 {
 			return Change{Add: Replica{Node: to}, Drop: &r, Why: "has more replicas than " + to}, true
 		}
 	}

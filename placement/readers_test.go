@@ -120,3 +120,20 @@ func TestEventsOfReaders(t *testing.T) {
 		}
 	}
 }
+
+func TestReadersStayIfBalanceIsOff(t *testing.T) {
+	t.Parallel()
+	m, err := New("c", []Node{{ID: "a"}}, 2, 1, Settings{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Readers = []ZoneReaders{{"far", 1}}
+	_, m = m.WithNode(Node{ID: "b", Zone: "far"}).Foresee(Report{})
+	m = m.WithNode(Node{ID: "c", Zone: "far"})
+	for off, want := range []int{1, 0} {
+		m.Settings.Unbalanced = int64(off)
+		if got := m.Next(Report{}); len(got) != want {
+			t.Errorf("Unbalanced is %d: %+v, want %d moves", off, got, want)
+		}
+	}
+}
