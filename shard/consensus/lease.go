@@ -30,8 +30,8 @@ func (r *Replica) Leased(now time.Time) (index uint64, ok bool) {
 	if !r.CaughtUp() {
 		return 0, false
 	}
-	lease, last := r.leases.last(), time.Duration(now.UnixNano()-r.readAt.Load())
-	if last > leaseTime/8 { // more often would cost the processors
+	lease, last := r.leases.last(), time.Duration(now.UnixNano()-r.readAt.Load()).Abs() // the system clock may be set back
+	if last > leaseTime/8 {                                                             // more often would cost the processors
 		r.readAt.Store(now.UnixNano())
 	}
 	age := lease.age(now)

@@ -128,3 +128,13 @@ func TestNobodyAsksForLeasesWithoutReads(t *testing.T) {
 		}
 	})
 }
+
+func TestLeasesAreRenewedAfterTheSystemClockWasSetBack(t *testing.T) {
+	t.Parallel()
+	var r Replica
+	now := time.Now()
+	r.renewed.Store(now.Add(time.Hour).UnixNano())
+	if first, second := r.renews(now), r.renews(now); !first || second {
+		t.Errorf("two reads ask for a lease: %v and %v; want only the first", first, second)
+	}
+}

@@ -38,13 +38,13 @@ func (r *Replica) renewLeases(now time.Time) {
 // renews reports whether the caller has to ask for a lease. Nobody else has done so lately.
 func (r *Replica) renews(now time.Time) bool {
 	last := r.renewed.Load()
-	return now.UnixNano()-last > int64(leaseTime/8) && r.renewed.CompareAndSwap(last, now.UnixNano())
+	return time.Duration(now.UnixNano()-last).Abs() > leaseTime/8 && r.renewed.CompareAndSwap(last, now.UnixNano())
 }
 
 // usesLease reports whether this replica has a lease, not a new one, and is read from.
 func (r *Replica) usesLease(now time.Time) bool {
 	age := r.leases.last().age(now)
-	return age > leaseTime/4 && age <= leaseTime && now.UnixNano()-r.readAt.Load() < int64(leaseTime)
+	return age > leaseTime/4 && age <= leaseTime && time.Duration(now.UnixNano()-r.readAt.Load()).Abs() < leaseTime
 }
 
 func (h *Host) getLeases(due []*Replica) {
