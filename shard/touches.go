@@ -45,11 +45,14 @@ func newTouches(old func([]byte) bool, send func()) *touches {
 func (t *touches) add(key []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.queue) >= touchQueue || len(key) > op.MaxKey || t.known[string(key)] {
+	switch {
+	case len(t.queue) >= touchQueue: // the key is dropped, but the queue must still be sent
+	case len(key) > op.MaxKey || t.known[string(key)]:
 		return
+	default:
+		t.known[string(key)] = true
+		t.queue = append(t.queue, bytes.Clone(key))
 	}
-	t.known[string(key)] = true
-	t.queue = append(t.queue, bytes.Clone(key))
 	if !t.due {
 		t.due = true
 		time.AfterFunc(touchDelay, t.send)

@@ -106,3 +106,19 @@ func TestTouchesOfAFollowerLeaveTogether(t *testing.T) {
 		want("after its answer", 5)
 	})
 }
+
+// TestFullQueueOfTouchesIsStillSent: it fills while the group has no leader.
+func TestFullQueueOfTouchesIsStillSent(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var tries atomic.Int32
+		q := newTouches(nil, func() { tries.Add(1) })
+		for range 2 {
+			addAll(q, keysOf(0, touchQueue+1))
+			time.Sleep(2 * touchDelay)
+			q.rest()
+		}
+		if got := tries.Load(); got != 2 {
+			t.Errorf("%d tries to send, want 2", got)
+		}
+	})
+}
