@@ -153,16 +153,30 @@ func (m *meta) change(ctx context.Context, c metaCommand) proposal {
 // pauses are the pauses between tries.
 var pauses = backoff.Backoff{Min: 10 * time.Millisecond, Max: 200 * time.Millisecond}
 
-// changeRepeatedly makes a change that does no harm if it is made twice. It tries again while the
-// meta group has no leader, or the leader does not answer.
+// changeRepeatedly is change, but tries again while the meta group has no leader, or the leader does not answer. So the change may
+// be made twice, unless it adds a secret.
 func (m *meta) changeRepeatedly(ctx context.Context, c metaCommand) proposal {
+	return repeatChange(ctx, c, m.change)
+}
+
+// repeatChange calls change until it has a final outcome. Once a try may have been applied, a later error is no refusal.
+func repeatChange(ctx context.Context, c metaCommand, change func(context.Context, metaCommand) proposal) proposal {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
+	once := c.User != nil && len(c.User.Secrets) > 0 && !c.Revoke // a secret that is added twice would displace the user's other one
+	patience, doubted := callTimeout, false
+	if once {
+		patience = writeTimeout
+	}
 	for try := 0; ; try++ {
-		attempt, done := context.WithTimeout(ctx, callTimeout)
-		p := m.change(attempt, c)
+		attempt, done := context.WithTimeout(ctx, patience)
+		p := change(attempt, c)
 		done()
-		if p.err().Next() != op.AskLater || pauses.Pause(ctx, try) != nil {
+		doubted = doubted || p.err().Is(op.ErrUnknownOutcome)
+		if p.err().Next() != op.AskLater || doubted && once || pauses.Pause(ctx, try) != nil {
+			if doubted && p.Kind != 0 {
+				p.Kind = op.KindUnknown
+			}
 			return p
 		}
 	}

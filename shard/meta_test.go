@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -123,4 +124,31 @@ func TestNodeWithANewAddressMakesItKnownBeforeTheLeaderReachesIt(t *testing.T) {
 			t.Errorf("asked %v; want only nodes that can be reached", p.asked)
 		}
 	})
+}
+
+func TestChangeThatMayHaveHappenedIsNeitherRefusedNorDoubled(t *testing.T) {
+	t.Parallel()
+	secret := metaCommand{User: &access.Account{Name: "ann", Secrets: make([]access.Secret, 1)}}
+	for name, c := range map[string]struct {
+		command           metaCommand
+		first, then, want op.Kind
+	}{
+		"the repeat is done":              {metaCommand{Groups: 8}, op.KindUnknown, 0, 0},
+		"the repeat finds no leader":      {metaCommand{Groups: 8}, op.KindUnknown, op.KindUnavailable, op.KindUnknown},
+		"the repeat finds no user":        {metaCommand{LoseUser: "ann"}, op.KindUnknown, op.KindInvalid, op.KindUnknown},
+		"all tries are refused":           {metaCommand{LoseUser: "ann"}, op.KindUnavailable, op.KindInvalid, op.KindInvalid},
+		"a secret may have been added":    {secret, op.KindUnknown, 0, op.KindUnknown},
+		"a secret has not been added yet": {secret, op.KindUnavailable, 0, 0},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			next := c.first
+			got := repeatChange(t.Context(), c.command, func(context.Context, metaCommand) (p proposal) {
+				p.Kind, next = next, c.then
+				return p
+			})
+			if got.Kind != c.want {
+				t.Errorf("%s: kind %v, want %v", name, got.Kind, c.want)
+			}
+		})
+	}
 }
