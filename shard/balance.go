@@ -32,7 +32,7 @@ func (g *group) mayHandOver() bool {
 		return false
 	}
 	placed := g.placed()
-	if placed.Change != nil && placed.Change.Child != nil {
+	if dividing(placed) {
 		return false // the next leader would begin the split again
 	}
 	best := len(placed.Replicas) > 0 && placed.Replicas[0].Node == g.self

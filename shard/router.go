@@ -223,7 +223,7 @@ func (n *Node) clusterOp(ctx context.Context, o op.Op) op.Result {
 	case op.Upgrade:
 		return n.upgrade(ctx)
 	case op.Save:
-		return n.save(ctx)
+		return n.save(ctx, n.Map())
 	case op.ReadSaved:
 		part, err := n.fetchCopy(ctx, o)
 		if err != nil {

@@ -44,14 +44,14 @@ type copying struct {
 	Group uint64 `codec:"group"`
 	Index uint64 `codec:"index"`
 	Name  string `codec:"name"`
-	Epoch uint64 `codec:"epoch"` // of the map by which the backup is made
+	Epoch uint64 `codec:"epoch"` // the backup knows of no split or restore that began later
 }
 
-// save makes a backup, and says where its parts are.
-func (n *Node) save(ctx context.Context) op.Result {
+// save makes a backup of the groups in m, and says where its parts are.
+func (n *Node) save(ctx context.Context, m placement.Map) op.Result {
 	ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
 	defer cancel()
-	m, hold := n.Map(), op.Hold{TTL: holdTime, Backup: rand.Uint64()}
+	hold := op.Hold{TTL: holdTime, Backup: rand.Uint64()}
 	defer n.background.Start(func() { n.holdAll(n.ctx, m, op.Hold{Backup: hold.Backup}) })
 	if err := n.awaitTxns(ctx, m, hold); err != nil {
 		return op.Fail(err)
@@ -67,6 +67,9 @@ func (n *Node) save(ctx context.Context) op.Result {
 	for i, g := range m.Groups {
 		copies.Go(func() {
 			c := copying{g.ID, indexes[i], fmt.Sprintf("%s-%d", id, g.ID), m.Epoch}
+			if dividing(g) {
+				c.Epoch = g.Change.ID - 1 // m still expects all slots in this group
+			}
 			saved.Groups[i] = op.SavedGroup{Group: g.ID, Node: n.copyAnywhere(ctx, g, c), Name: c.Name}
 		})
 	}

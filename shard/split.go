@@ -49,6 +49,9 @@ type parentCopy struct {
 	seeding
 }
 
+// dividing reports whether the change of a group is a split.
+func dividing(g placement.Group) bool { return g.Change != nil && g.Change.Child != nil }
+
 // errRestartSplit gives up a split that cannot go on. The next plan begins another one.
 var errRestartSplit = errors.New("the split must begin again")
 
