@@ -149,11 +149,8 @@ func (g *group) checkMembers() {
 	if !g.replica.Leads() || g.current().FeatureLevel < op.Elastic {
 		return
 	}
-	placed, divides := g.placed(), false
-	if placed.Change != nil {
-		divides = placed.Change.Child != nil
-	}
-	if add, drop := missing(placed, g.replica.Members()); add != nil || drop != nil || divides {
+	placed := g.placed()
+	if add, drop := missing(placed, g.replica.Members()); add != nil || drop != nil || placed.Change != nil {
 		inBackground(&g.chores, &g.changing, g.change)
 	}
 }
@@ -164,7 +161,7 @@ func (g *group) change() {
 	defer cancel()
 	for ctx.Err() == nil && g.replica.Leads() {
 		placed := g.placed()
-		if placed.Change != nil && placed.Change.Child != nil {
+		if dividing(placed) {
 			g.goOnDividing(ctx, placed)
 			return
 		}
