@@ -278,12 +278,13 @@ func (n *Node) group(id uint64) *group {
 	return n.groups[id]
 }
 
-// removeGroup takes a group out of service, and returns it or nil.
+// removeGroup takes a replica out of service, also one that only joins, and returns it or nil.
 func (n *Node) removeGroup(id uint64) *group {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	g := n.groups[id]
+	g := cmp.Or(n.groups[id], n.joining[id])
 	delete(n.groups, id)
+	delete(n.joining, id)
 	return g
 }
 
