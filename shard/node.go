@@ -25,11 +25,12 @@ import (
 // it to the other nodes, Drain and Close end it. Address, Verify, Departed and HandleCall may be
 // called right after New. The network needs them while it is created.
 type Node struct {
-	cfg   Config
-	clock *clock // the source of cfg.Clock, if that was not set
-	log   *slog.Logger
-	peers *peerClient // its Peers are set by Start
-	do    Do
+	cfg    Config
+	clock  *clock // the source of cfg.Clock, if that was not set
+	log    *slog.Logger
+	peers  *peerClient // its Peers are set by Start
+	do     Do
+	joined uint64 // the epoch at which this node has joined, or 0; fixed before meta is set
 
 	meta     atomic.Pointer[meta] // nil until Start has opened it
 	current  atomic.Pointer[placement.Map]
@@ -40,7 +41,8 @@ type Node struct {
 	failed   chan error      // see Failed
 	host     *consensus.Host // of all replicas here
 
-	hosting sync.Mutex // held while a replica is opened, or closed to be opened again
+	updating sync.Mutex // held while current changes: maps come from the log and from learnMap
+	hosting  sync.Mutex // held while a replica is opened, or closed to be opened again
 
 	mu           sync.RWMutex
 	groups       map[uint64]*group
@@ -84,7 +86,7 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		cfg: cfg, log: cfg.Logger,
+		cfg: cfg, log: cfg.Logger, joined: cfg.Store.Identity().Joined,
 		groups:       map[uint64]*group{},
 		joining:      map[uint64]*group{},
 		remotes:      map[uint64]*remoteReads{},
@@ -163,6 +165,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 		if err := find(ctx); err != nil {
 			return err
 		}
+		n.joined = n.cfg.Store.Identity().Joined
 		n.health.note(Health{})
 		n.log.Info("this node belongs to a cluster now", "cluster", n.cfg.Store.Identity().Cluster)
 	}
@@ -225,6 +228,8 @@ func (n *Node) Now() int64 { return n.cfg.Clock() }
 
 // mapChanged stores a new map. The meta group's Apply calls it, so it must not block.
 func (n *Node) mapChanged(m placement.Map) {
+	n.updating.Lock()
+	defer n.updating.Unlock()
 	if m.Epoch <= n.Map().Epoch {
 		return
 	}

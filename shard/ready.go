@@ -8,7 +8,7 @@ func (n *Node) Starting() error {
 	if n.started.Load() {
 		return nil
 	}
-	if n.meta.Load() != nil && n.Map().Epoch != 0 && (len(n.Map().Nodes) > 1 || n.unready() == "") {
+	if n.meta.Load() != nil && n.Map().Epoch >= max(n.joined, 1) && (len(n.Map().Nodes) > 1 || n.unready() == "") {
 		n.started.Store(true)
 		return nil
 	}

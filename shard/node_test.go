@@ -1,0 +1,159 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/storage"
+	"github.com/ringraft/ringraft/transport/peer"
+)
+
+// noPeers is the network of a node without others.
+type noPeers struct{ *peer.Network }
+
+func (noPeers) Join(string) {}
+
+// startAlone returns the only node of a cluster, once it leads its only group. It needs fake time.
+func startAlone(t *testing.T, do Do) *Node {
+	t.Helper()
+	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	net, err := peer.NewFabric().Network(peer.Config{Self: peer.Identity{Node: "n1", Incarnation: store.Identity().Incarnation}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := New(Config{ID: "n1", Native: "n1:1", Peer: "n1:2", Store: store, Groups: 1, Replicas: 1, Init: []Member{{ID: "n1", Peer: "n1:2"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := errors.Join(n.Close(), net.Close(), store.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := n.Start(t.Context(), noPeers{net}, do); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the node leads", func() bool { return n.Ready() == nil && n.group(1).replica.Leads() })
+	return n
+}
+
+// eventually lets fake time pass until something is true.
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for start := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(start) > time.Minute {
+			t.Fatalf("not true after a minute: %s", what)
+		}
+	}
+}
+
+// beginChange gives group 1 a change.
+func beginChange(t *testing.T, n *Node, c placement.Change) {
+	t.Helper()
+	if err := n.meta.Load().change(t.Context(), metaCommand{Begin: &placement.Proposal{Group: 1, Change: c}}).err(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestBackupByAMapFromTheMiddleOfASplitIsRefused once the slots have left. It would lack the new group.
+func TestBackupByAMapFromTheMiddleOfASplitIsRefused(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		n := startAlone(t, func(context.Context, op.Op, *bool) op.Result { return op.Result{Found: true} })
+		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
+		during := n.Map()
+		if err := n.save(t.Context(), during).Err; err != nil {
+			t.Errorf("before the slots have left: %v", err)
+		}
+		eventually(t, "the split is over", func() bool { return n.group(2) != nil && !n.group(1).fsm.Lineage().Open })
+		if err := n.save(t.Context(), during).Err; !err.Is(op.ErrUnavailable) {
+			t.Errorf("by the old map: %v, want %v", err, op.ErrUnavailable)
+		}
+		if err := n.save(t.Context(), n.Map()).Err; err != nil {
+			t.Errorf("by the new map: %v", err)
+		}
+	})
+}
+
+// TestChangeEndsWhoseReaderIsGoneAlready: the leader that has expelled it may not have told the meta group.
+func TestChangeEndsWhoseReaderIsGoneAlready(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		n := startAlone(t, nil)
+		beginChange(t, n, placement.Change{Reader: true, Drop: &placement.Replica{Node: "n2", Generation: 1}})
+		eventually(t, "the change is over", func() bool { return n.Map().Groups[0].Change == nil })
+	})
+}
+
+func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		n := startAlone(t, nil)
+		n.mu.Lock()
+		n.groups, n.joining = n.joining, n.groups
+		n.mu.Unlock()
+		n.quarantine(1, "its state differs")
+		n.promote(n.Map())
+		if role := n.replicaStatus(1).Role; role != roleQuarantined {
+			t.Errorf("its role is %s, want %s", role, roleQuarantined)
+		}
+	})
+}
+
+// TestMapNeverGoesBack if one comes from the log and a newer one from another node at the same time.
+func TestMapNeverGoesBack(t *testing.T) {
+	t.Parallel()
+	n := newOutsider(t, &scriptedPeers{})
+	older, newer := n.Map(), n.Map()
+	older.Epoch, older.Pinned, newer.Epoch = 2, [][]byte{{'k'}}, 3
+	var other sync.WaitGroup
+	n.cfg.Pin = func(keys [][]byte) {
+		if len(keys) > 0 {
+			other.Go(func() { n.mapChanged(newer) })
+			for range 100 {
+				runtime.Gosched()
+			}
+		}
+	}
+	n.mapChanged(older)
+	other.Wait()
+	if got := n.MapEpoch(); got != newer.Epoch {
+		t.Errorf("epoch %d, want %d", got, newer.Epoch)
+	}
+}
+
+// TestJoinedNodeAdmitsNobodyByOlderMaps. It gets all maps, and the first ones have no users.
+func TestJoinedNodeAdmitsNobodyByOlderMaps(t *testing.T) {
+	t.Parallel()
+	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, _ := cast(t)
+	const joined = 9
+	if err := errors.Join(store.Join("c", map[string]string{"n1": store.Identity().Incarnation}, joined), store.SaveMap(op.EncodeDetail(m))); err != nil {
+		t.Fatal(err)
+	}
+	n, err := New(Config{ID: "n1", Native: "n1", Peer: "n1", Store: store})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.meta.Store(new(meta)) // it has started
+	for _, m.Epoch = range []uint64{1, joined - 1, joined} {
+		n.mapChanged(m)
+		open, serves := n.Users().Anybody().MayAll(), n.Starting() == nil
+		if want := m.Epoch == joined; open != want || serves != want {
+			t.Errorf("epoch %d: anybody may do all: %v, the node serves: %v; want %v", m.Epoch, open, serves, want)
+		}
+	}
+}
