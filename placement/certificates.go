@@ -19,8 +19,8 @@ const (
 )
 
 func (c Certificate) check() error {
-	digits := func(c rune) bool { return (c < '0' || c > '9') && (c < 'a' || c > 'f') }
-	if c.Serial == "" || len(c.Serial) > maxSerial || slices.ContainsFunc([]rune(c.Serial), digits) {
+	notHex := func(c rune) bool { return (c < '0' || c > '9') && (c < 'a' || c > 'f') }
+	if c.Serial == "" || len(c.Serial) > maxSerial || slices.ContainsFunc([]rune(c.Serial), notHex) {
 		return refuse("serial", "is %.50q; it must have 1 to %d hexadecimal digits", c.Serial, maxSerial)
 	}
 	return nil

@@ -6,13 +6,13 @@
 // map may be read by many goroutines without a lock.
 //
 // A ring of hashed points proposes which group takes a slot; the table in the map
-// is what counts. Both are held to bounds that the tests assert:
+// is what counts. The first map of a cluster has these bounds, which the tests assert:
 //
 //   - no two groups differ by more than one slot;
-//   - a group that joins as the n-th takes 4096/n slots, rounded down, and one that
-//     leaves gives up its own; no slot moves between two groups that stay;
 //   - no two nodes differ by more than one replica, nor by more than one first
 //     preference, which is the group's leader while all is well;
 //   - while one node of n is missing, no node leads more than one group above
 //     groups/(n-1), rounded up.
+//
+// A later group takes half of the slots of one other group. No other slot moves.
 package placement

@@ -16,7 +16,7 @@ import (
 type callKind byte
 
 const (
-	callGreet    callKind = 1  // to form a cluster: an empty greeting → greeting; the only call for non-members
+	callGreet    callKind = 1  // to form a cluster: an empty greeting → greeting; also for non-members
 	callConfirm  callKind = 2  // are these terms still yours? → yes or no, a byte each
 	callDigest   callKind = 3  // your digest at an index: digestQuestion → digestAnswer
 	callTouch    callKind = 4  // keys that reads used: touchRequest → nothing
@@ -43,7 +43,7 @@ const (
 	callGroup   callKind = 16 // the id of a group, for the meta leader → what the newest map says of it
 	callMap     callKind = 18 // the epoch of the caller's map → a newer one, or nothing
 	callCopy    callKind = 19 // copy a group for a backup: a copying → whether it is being written
-	callSaved   callKind = 20 // an op.ReadSaved for this node → op.Result
+	callSaved   callKind = 20 // an op.ReadSaved for this node → savedPart
 	callSeed    callKind = 23 // create a replica of a new group: a seeding → childReplica
 	callInherit callKind = 24 // entries for a new group, and how far is it? An inheritance → childReplica
 	callSettle  callKind = 17 // has your replica caught up? A settling → bool
@@ -77,6 +77,8 @@ func (p proposal) err() *op.Error {
 	}
 	return &op.Error{Kind: p.Kind, Field: p.Field, Message: p.Text}
 }
+
+func (p proposal) result() op.Result { return op.Result{Err: p.err(), Version: p.Epoch} }
 
 func failedProposal(err *op.Error) proposal {
 	return proposal{Kind: err.Kind, Field: err.Field, Text: err.Message}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -175,10 +176,7 @@ func (n *Node) Verify(node, incarnation string) error {
 	err := n.verify(node, incarnation)
 	if err != nil && n.meta.Load() != nil { // it may have joined a moment ago
 		n.outdated.Send()
-		select {
-		case <-time.After(learnPause):
-		case <-n.ctx.Done():
-		}
+		tasks.Pause(n.ctx, learnPause)
 		err = n.verify(node, incarnation)
 	}
 	return err

@@ -110,6 +110,7 @@ func (n *Node) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
 			}
 		}
 		n.mu.Unlock()
+		var err error
 		if old != nil {
 			err = old.close()
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -62,10 +63,8 @@ func (n *Node) join(ctx context.Context) error {
 			return n.cfg.Store.Join(w.Cluster, w.Members, w.Epoch)
 		}
 		n.log.Info("waiting for the cluster to join", "reason", last)
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, joinPause) {
 			return fmt.Errorf("joining the cluster: %s: %w", last, ctx.Err())
-		case <-time.After(joinPause):
 		}
 	}
 }

@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -32,10 +33,8 @@ func (n *Node) learnMap() {
 				n.mapChanged(m)
 			}
 		}
-		select {
-		case <-n.ctx.Done():
+		if !tasks.Pause(n.ctx, learnPause) {
 			return
-		case <-time.After(learnPause):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
@@ -184,10 +185,7 @@ func (g *group) change() {
 		case next.do == stepAwait:
 			pause = settlePause
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		tasks.Pause(ctx, pause)
 	}
 }
 

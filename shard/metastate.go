@@ -120,11 +120,11 @@ func (c metaCommand) apply(m placement.Map) (placement.Map, error) {
 			return m, err
 		}
 	}
-	return c.applyMembers(m)
+	return c.applyOther(m)
 }
 
-// applyMembers makes the changes of nodes and replicas.
-func (c metaCommand) applyMembers(m placement.Map) (placement.Map, error) {
+// applyOther makes one of the remaining kinds of changes, and checks the map.
+func (c metaCommand) applyOther(m placement.Map) (placement.Map, error) {
 	var err error
 	switch {
 	case c.Join != nil:

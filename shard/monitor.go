@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
@@ -48,12 +49,7 @@ func newMonitor(c monitorConfig) *monitor {
 // run checks the cluster from time to time, until ctx ends.
 func (m *monitor) run(ctx context.Context) {
 	var asked time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(consensus.UntilNext(checkPeriod)):
-		}
+	for tasks.Pause(ctx, consensus.UntilNext(checkPeriod)) {
 		cluster := m.cluster()
 		neighbours := neighboursOf(m.self, cluster)
 		if time.Since(asked) >= calmPeriod || m.suspects(neighbours) {

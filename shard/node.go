@@ -297,13 +297,7 @@ func (n *Node) removeGroup(id uint64) *group {
 func (n *Node) hosted() []*group {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	var gs []*group
-	for _, g := range n.groups {
-		gs = append(gs, g)
-	}
-	for _, g := range n.joining {
-		gs = append(gs, g)
-	}
+	gs := slices.AppendSeq(slices.Collect(maps.Values(n.groups)), maps.Values(n.joining))
 	slices.SortFunc(gs, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
 	return gs
 }

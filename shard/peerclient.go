@@ -156,10 +156,6 @@ func (c *peerClient) eligible(ctx context.Context, node string, r *consensus.Rep
 	if err := c.ask(ctx, node, callStatus, struct{}{}, &status); err != nil || status.State != stateUp {
 		return false
 	}
-	for _, s := range status.Replicas {
-		if s.Group == r.Group() {
-			return s.Role == roleFollower && s.Reason == "" && s.Applied+closeBehind >= r.Applied()
-		}
-	}
-	return false
+	s := replicaIn(status, r.Group())
+	return s.Role == roleFollower && s.Reason == "" && s.Applied+closeBehind >= r.Applied()
 }

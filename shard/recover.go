@@ -42,18 +42,13 @@ func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 		return op.Fail(op.Invalid("node", "%.100q has no replica of group %d that answers", o.Node, o.Group))
 	}
 	n.log.Info("a group goes on from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
-	p := n.meta.Load().change(ctx, metaCommand{Recover: &o})
-	return op.Result{Err: p.err(), Version: p.Epoch}
+	return n.meta.Load().change(ctx, metaCommand{Recover: &o}).result()
 }
 
 // revive creates the first replica of a group that has lost its majority, from the old one here.
 func (n *Node) revive(placed placement.Group) error {
 	next, old := placed.Replicas[0], placed.Revived
-	n.mu.Lock()
-	running := n.groups[placed.ID]
-	delete(n.groups, placed.ID)
-	n.mu.Unlock()
-	if running != nil {
+	if running := n.removeGroup(placed.ID); running != nil {
 		if err := running.close(); err != nil {
 			return err
 		}

@@ -108,9 +108,9 @@ func (n *Node) followRestore(g *group) {
 	silent := time.Since(g.restoring.since)
 	switch {
 	case line.Coming == 0: // so the group knows when the restore has begun
-		g.proposeForRestore(op.Refill{Restore: m.Restoring, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.id))}})
+		g.proposeStep(op.Refill{Restore: m.Restoring, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.id))}})
 	case line.Coming != m.Restoring:
-		g.proposeForRestore(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming})
+		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		inBackground(&g.chores, &g.ending, func() {
 			n.log.Warn("the restore is given up: its client has stopped; begin it again")
@@ -119,7 +119,8 @@ func (n *Node) followRestore(g *group) {
 	}
 }
 
-func (g *group) proposeForRestore(o op.Write) {
+// proposeStep proposes a step of a restore or a split, unless the last one has no outcome yet. It does not wait.
+func (g *group) proposeStep(o op.Write) {
 	if g.ending.CompareAndSwap(false, true) {
 		g.replica.Propose(g.entryOf(o), func(consensus.Result) { g.ending.Store(false) })
 	}

@@ -249,17 +249,13 @@ func (n *Node) clusterOp(ctx context.Context, o op.Op) op.Result {
 	case op.Recover:
 		return n.recoverGroup(ctx, o)
 	case op.SetGroups:
-		p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Groups: o.Number})
-		return op.Result{Err: p.err(), Version: p.Epoch}
+		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Groups: o.Number}).result()
 	case op.SetReaders:
-		p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}})
-		return op.Result{Err: p.err(), Version: p.Epoch}
+		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}}).result()
 	case op.Pin:
-		p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Pin: &pin{o.Key, o.End}})
-		return op.Result{Err: p.err(), Version: p.Epoch}
+		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Pin: &pin{o.Key, o.End}}).result()
 	case op.SetConfig:
-		p := n.meta.Load().change(ctx, metaCommand{Setting: &setting{Name: o.Name, Value: o.Value}})
-		return op.Result{Err: p.err(), Version: p.Epoch}
+		return n.meta.Load().change(ctx, metaCommand{Setting: &setting{Name: o.Name, Value: o.Value}}).result()
 	}
 	return op.Fail(op.Invalid("code", "%s is not served", o.Code()))
 }
@@ -313,10 +309,8 @@ func (n *Node) leaderOf(ctx context.Context, placed placement.Group) string {
 		return leader
 	}
 	for _, status := range n.statuses(ctx, nodesOf(placed)) {
-		for _, r := range status.Replicas {
-			if r.Group == placed.ID && r.Role == roleLeader {
-				return status.Node
-			}
+		if replicaIn(status, placed.ID).Role == roleLeader {
+			return status.Node
 		}
 	}
 	return ""

@@ -96,9 +96,7 @@ func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op
 		if !open {
 			continue
 		}
-		select {
-		case <-time.After(holdPause):
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, holdPause) {
 			return op.Unavailable("transactions over several groups do not end; try again")
 		}
 	}
@@ -142,12 +140,7 @@ func (n *Node) inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []o
 func (n *Node) copyAnywhere(ctx context.Context, g placement.Group, c copying) string {
 	for _, node := range slices.Backward(nodesOf(g)) {
 		var yes bool
-		if node == n.cfg.ID {
-			yes = n.copyHere(ctx, c)
-		} else if n.peers.ask(ctx, node, callCopy, c, &yes) != nil {
-			yes = false
-		}
-		if yes {
+		if n.askAny(ctx, node, callCopy, c, &yes) == nil && yes {
 			return node
 		}
 	}
@@ -234,9 +227,7 @@ func (n *Node) readCopy(ctx context.Context, o op.ReadSaved) savedPart {
 		if part = part[:len(part)+more]; last || len(part) == copyPart {
 			return savedPart{Bytes: part, Last: last}
 		}
-		select {
-		case <-time.After(copyPause):
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, copyPause) {
 			return savedPart{Bytes: part}
 		}
 	}

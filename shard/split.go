@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/consensus"
 )
 
 // A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
@@ -256,10 +256,7 @@ func (g *group) giveAway(ctx context.Context, placed placement.Group, to *childR
 		if !res.Unmet {
 			return began, nil
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(holdPause):
-		}
+		tasks.Pause(ctx, holdPause)
 	}
 	return began, errors.New("transactions over several groups do not end")
 }
@@ -282,11 +279,9 @@ func (g *group) entryOf(o op.Write) []byte {
 
 // endSplit tells this group what has become of the slots that a split has taken away.
 func (g *group) endSplit() {
-	end, known := endOfSplit(g.fsm.Lineage(), g.current(), g.id)
-	if !known || !g.ending.CompareAndSwap(false, true) {
-		return
+	if end, known := endOfSplit(g.fsm.Lineage(), g.current(), g.id); known {
+		g.proposeStep(end)
 	}
-	g.replica.Propose(g.entryOf(end), func(consensus.Result) { g.ending.Store(false) })
 }
 
 // endOfSplit returns what has become of the slots that the last split of a group has taken away. The cluster map says so, once

@@ -21,12 +21,7 @@ const (
 // groups would cost a node more than everything else. Work that waits for other nodes runs beside
 // it.
 func (n *Node) upkeep() {
-	for beat := 1; ; beat++ {
-		select {
-		case <-n.ctx.Done():
-			return
-		case <-time.After(consensus.UntilNext(maintainPeriod)):
-		}
+	for beat := 1; tasks.Pause(n.ctx, consensus.UntilNext(maintainPeriod)); beat++ {
 		n.clock.look()
 		if beat%balanceBeats == 0 {
 			if m := n.meta.Load(); m != nil {

@@ -32,7 +32,7 @@ func (n *Node) spread(ctx context.Context, c metaCommand) op.Result {
 	if p.err() == nil {
 		n.awaitMap(ctx, p.Epoch)
 	}
-	return op.Result{Err: p.err(), Version: p.Epoch}
+	return p.result()
 }
 
 // spreadTime is how long to wait until all nodes that can be reached have a new map.

@@ -117,9 +117,7 @@ func (n *announcer) refused(to raft.Server, e entryID) bool {
 
 // stands waits for a while, and reports whether e is still the last committed entry.
 func (n *announcer) stands(e entryID, while time.Duration) bool {
-	select {
-	case <-time.After(while):
-	case <-n.ctx.Done():
+	if !tasks.Pause(n.ctx, while) {
 		return false
 	}
 	n.mu.Lock()

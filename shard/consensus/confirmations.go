@@ -184,9 +184,7 @@ type survey struct {
 func (s *survey) add(confirmed time.Time, named string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if confirmed.After(s.at) {
-		s.at = confirmed
-	}
+	s.at = later(confirmed, s.at)
 	if time.Since(confirmed) <= leaseWait {
 		s.split = s.split || named == "" || s.free != "" && s.free != named
 		s.free = named

@@ -50,10 +50,8 @@ func (r *Replica) AwaitRole(ctx context.Context) (leads bool, err error) {
 		if _, leads := r.leads(); !leads || r.Leads() {
 			return leads, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, rolePeriod) {
 			return false, ctx.Err()
-		case <-time.After(rolePeriod):
 		}
 	}
 }

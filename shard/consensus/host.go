@@ -113,12 +113,7 @@ func (h *Host) Start(network Network) {
 // run.
 func (h *Host) beat() {
 	silence := newSilence(h.elections)
-	for {
-		select {
-		case <-h.ctx.Done():
-			return
-		case <-time.After(UntilNext(silence.beat)):
-		}
+	for tasks.Pause(h.ctx, UntilNext(silence.beat)) {
 		open := h.replicas.all()
 		silence.look(open, time.Now())
 		h.elections.forgetStrangers()
