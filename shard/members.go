@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
@@ -149,11 +150,8 @@ func (g *group) checkMembers() {
 	if !g.replica.Leads() || g.current().FeatureLevel < op.Elastic {
 		return
 	}
-	placed, divides := g.placed(), false
-	if placed.Change != nil {
-		divides = placed.Change.Child != nil
-	}
-	if add, drop := missing(placed, g.replica.Members()); add != nil || drop != nil || divides {
+	placed := g.placed()
+	if add, drop := missing(placed, g.replica.Members()); add != nil || drop != nil || placed.Change != nil {
 		inBackground(&g.chores, &g.changing, g.change)
 	}
 }
@@ -164,7 +162,7 @@ func (g *group) change() {
 	defer cancel()
 	for ctx.Err() == nil && g.replica.Leads() {
 		placed := g.placed()
-		if placed.Change != nil && placed.Change.Child != nil {
+		if dividing(placed) {
 			g.goOnDividing(ctx, placed)
 			return
 		}
@@ -187,10 +185,7 @@ func (g *group) change() {
 		case next.do == stepAwait:
 			pause = settlePause
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		tasks.Pause(ctx, pause)
 	}
 }
 

@@ -44,14 +44,14 @@ type copying struct {
 	Group uint64 `codec:"group"`
 	Index uint64 `codec:"index"`
 	Name  string `codec:"name"`
-	Epoch uint64 `codec:"epoch"` // of the map by which the backup is made
+	Epoch uint64 `codec:"epoch"` // the backup knows of no split or restore that began later
 }
 
-// save makes a backup, and says where its parts are.
-func (n *Node) save(ctx context.Context) op.Result {
+// save makes a backup of the groups in m, and says where its parts are.
+func (n *Node) save(ctx context.Context, m placement.Map) op.Result {
 	ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
 	defer cancel()
-	m, hold := n.Map(), op.Hold{TTL: holdTime, Backup: rand.Uint64()}
+	hold := op.Hold{TTL: holdTime, Backup: rand.Uint64()}
 	defer n.background.Start(func() { n.holdAll(n.ctx, m, op.Hold{Backup: hold.Backup}) })
 	if err := n.awaitTxns(ctx, m, hold); err != nil {
 		return op.Fail(err)
@@ -67,6 +67,9 @@ func (n *Node) save(ctx context.Context) op.Result {
 	for i, g := range m.Groups {
 		copies.Go(func() {
 			c := copying{g.ID, indexes[i], fmt.Sprintf("%s-%d", id, g.ID), m.Epoch}
+			if dividing(g) {
+				c.Epoch = g.Change.ID - 1 // m still expects all slots in this group
+			}
 			saved.Groups[i] = op.SavedGroup{Group: g.ID, Node: n.copyAnywhere(ctx, g, c), Name: c.Name}
 		})
 	}
@@ -93,9 +96,7 @@ func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op
 		if !open {
 			continue
 		}
-		select {
-		case <-time.After(holdPause):
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, holdPause) {
 			return op.Unavailable("transactions over several groups do not end; try again")
 		}
 	}
@@ -139,12 +140,7 @@ func (n *Node) inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []o
 func (n *Node) copyAnywhere(ctx context.Context, g placement.Group, c copying) string {
 	for _, node := range slices.Backward(nodesOf(g)) {
 		var yes bool
-		if node == n.cfg.ID {
-			yes = n.copyHere(ctx, c)
-		} else if n.peers.ask(ctx, node, callCopy, c, &yes) != nil {
-			yes = false
-		}
-		if yes {
+		if n.askAny(ctx, node, callCopy, c, &yes) == nil && yes {
 			return node
 		}
 	}
@@ -231,9 +227,7 @@ func (n *Node) readCopy(ctx context.Context, o op.ReadSaved) savedPart {
 		if part = part[:len(part)+more]; last || len(part) == copyPart {
 			return savedPart{Bytes: part, Last: last}
 		}
-		select {
-		case <-time.After(copyPause):
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, copyPause) {
 			return savedPart{Bytes: part}
 		}
 	}

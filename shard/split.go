@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/consensus"
 )
 
 // A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
@@ -48,6 +48,9 @@ type parentCopy struct {
 	led    bool   // the child was asked to let its preferred leader lead
 	seeding
 }
+
+// dividing reports whether the change of a group is a split.
+func dividing(g placement.Group) bool { return g.Change != nil && g.Change.Child != nil }
 
 // errRestartSplit gives up a split that cannot go on. The next plan begins another one.
 var errRestartSplit = errors.New("the split must begin again")
@@ -253,10 +256,7 @@ func (g *group) giveAway(ctx context.Context, placed placement.Group, to *childR
 		if !res.Unmet {
 			return began, nil
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(holdPause):
-		}
+		tasks.Pause(ctx, holdPause)
 	}
 	return began, errors.New("transactions over several groups do not end")
 }
@@ -279,11 +279,9 @@ func (g *group) entryOf(o op.Write) []byte {
 
 // endSplit tells this group what has become of the slots that a split has taken away.
 func (g *group) endSplit() {
-	end, known := endOfSplit(g.fsm.Lineage(), g.current(), g.id)
-	if !known || !g.ending.CompareAndSwap(false, true) {
-		return
+	if end, known := endOfSplit(g.fsm.Lineage(), g.current(), g.id); known {
+		g.proposeStep(end)
 	}
-	g.replica.Propose(g.entryOf(end), func(consensus.Result) { g.ending.Store(false) })
 }
 
 // endOfSplit returns what has become of the slots that the last split of a group has taken away. The cluster map says so, once
