@@ -104,11 +104,7 @@ func (c *Client) loadUnder(ctx context.Context, lock *Lock, key string, l Loader
 		case <-loading.Done():
 		}
 	}()
-	defer func() {
-		unlocking, stop := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
-		defer stop()
-		_ = lock.Unlock(unlocking) // else its lease ends
-	}()
+	defer func() { _ = unlockAfter(ctx, lock) }() // else its lease ends
 	began := time.Now()
 	old, err := c.Get(ctx, key, At(Fresh))
 	if err == nil && !l.isOld(old) || err != nil && !errors.Is(err, ErrNotFound) {

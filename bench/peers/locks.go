@@ -56,7 +56,11 @@ func (c *cluster) lockAsRedisDoes(ctx context.Context, clients int) ([]reading, 
 func watched() []measure {
 	var list []measure
 	for _, n := range []int{0, 1, 10, 100} {
-		list = append(list, loaded(fmt.Sprintf("64 writers beside %d watches", n), "--op", "set", "--clients", "64", "--watchers", strconv.Itoa(n)))
+		m := loaded(fmt.Sprintf("64 writers beside %d watches", n), "--op", "set", "--clients", "64", "--watchers", strconv.Itoa(n))
+		if n > 0 {
+			m.units = append(m.units, eventsPerS)
+		}
+		list = append(list, m)
 	}
 	return list
 }
