@@ -345,11 +345,18 @@ func (a *answers) closeAccount() {
 	}
 }
 
-// silence sets which answers the client does not want: all, or the next few.
-func (a *answers) silence(mute bool, skip int) {
+// silence sets whether the client wants no answers.
+func (a *answers) silence(mute bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.mute, a.skip = mute, skip
+	a.mute, a.skip = mute, 0
+}
+
+// skipNext drops the next n answers.
+func (a *answers) skipNext(n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.skip = n
 }
 
 // idle reports whether all answers are ready.

@@ -309,12 +309,12 @@ func (c *conn) parseClientKill(args [][]byte) (filters []func(*conn) bool, skipM
 func clientReply(c *conn, q query, r *reply) error {
 	switch strings.ToUpper(string(q.args[1])) {
 	case "ON":
-		c.out.silence(false, 0)
+		c.out.silence(false)
 		r.ok()
 	case "OFF":
-		c.out.silence(true, 0)
+		c.out.silence(true)
 	case "SKIP":
-		c.out.silence(false, 2) // this answer, and the next one
+		c.out.skipNext(2) // this answer, and the next one
 	default:
 		return errSyntax
 	}

@@ -221,3 +221,10 @@ func TestConnectionsAreListedAndKilled(t *testing.T) {
 	a.want("CLIENT KILL ID 1 SKIPME no", ":1")
 	a.ended()
 }
+
+func TestSkippingAnAnswerLeavesAnswersOff(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.send("CLIENT REPLY OFF", "CLIENT REPLY SKIP", "PING", "PING")
+	c.want("CLIENT REPLY ON", "+OK")
+}

@@ -70,7 +70,7 @@ func reset(c *conn, _ query, r *reply) error {
 	_ = c.use(c.server.cfg.Users.Anybody()) // which has no limit
 	c.setProto(2)
 	c.relabel(func(l *label) { l.name, l.user, l.db = "", "", 0 })
-	c.out.silence(false, 0)
+	c.out.silence(false)
 	r.proto = 2
 	r.simple("RESET")
 	return nil
