@@ -2,6 +2,7 @@ package resp
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -241,7 +242,8 @@ func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *reply, tr
 		}
 		if mine := c.server.queues.turns(w); len(mine) > 0 {
 			switch found, err := try(w, mine); {
-			case err == errAway:
+			case temporary(err):
+				r.b = r.b[:0] // the answer of an attempt that did not succeed
 				time.AfterFunc(awayPause, func() { w.look(false) })
 			case found || err != nil:
 				return err
@@ -264,6 +266,11 @@ const (
 	// awayPause is how long after that the next try begins.
 	awayPause = 100 * time.Millisecond
 )
+
+// temporary reports whether an error says that nothing happened, and that a later try may succeed.
+func temporary(err error) bool {
+	return err != nil && (strings.HasPrefix(err.Error(), "TRYAGAIN ") || strings.HasPrefix(err.Error(), "CLUSTERDOWN "))
+}
 
 // sleep waits until w should look again. It returns true if the client waits no longer.
 func (c *conn) sleep(w *waiter, ends time.Time) (over bool, err error) {

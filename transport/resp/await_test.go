@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // waiting waits until so many clients of s wait.
@@ -233,5 +234,14 @@ func TestNamesWithSpacesShareNoQueue(t *testing.T) {
 	second := &waiter{line: line{name: "group a b"}, keys: [][]byte{[]byte("c")}}
 	if err := errors.Join(a.enter(first), a.enter(second)); err != nil || len(a.turns(second)) != 1 {
 		t.Errorf("the second client waits behind a client of another stream (%v)", err)
+	}
+}
+
+// TestClientsKeepWaitingWithoutALeader, for longer than a command may take.
+func TestClientsKeepWaitingWithoutALeader(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"BLPOP q 0.01", "BLMOVE q done LEFT RIGHT 0.01", "XREAD BLOCK 10 STREAMS s $", "XREAD BLOCK 10 STREAMS s 0", "XREADGROUP GROUP g c BLOCK 10 STREAMS s >"} {
+		_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: time.Nanosecond}) // no try is in time
+		dial(t, addr).want(command, "nil")
 	}
 }

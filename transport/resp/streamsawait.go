@@ -29,10 +29,12 @@ func awaitStreams(c *conn, q query, r *reply) error {
 		}
 		return err
 	}
-	if err := c.beginAtNewest(&s); err != nil {
-		return err
-	}
 	return c.waitIn(line{name: "readers", together: true}, s.keys, s.timeout, r, func(w *waiter, _ [][]byte) (bool, error) {
+		if slices.ContainsFunc(s.ids, isNewest) {
+			if err := c.beginAtNewest(&s); err != nil {
+				return false, err
+			}
+		}
 		return c.readStreams(s, w.again, r)
 	})
 }
@@ -67,13 +69,15 @@ func (c *conn) readStreams(s streamsQuery, again bool, r *reply) (found bool, er
 	return false, err
 }
 
+func isNewest(id []byte) bool { return string(id) == "$" }
+
 // beginAtNewest puts the last id of a stream in the place of $, which means what comes from now on.
 func (c *conn) beginAtNewest(s *streamsQuery) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	s.ids = slices.Clone(s.ids)
 	for i, id := range s.ids {
-		if string(id) != "$" {
+		if !isNewest(id) {
 			continue
 		}
 		res := c.ask(ctx, op.Elements{Key: s.keys[i], Name: []byte("stream|last")}, c.session.At(op.Fresh))
