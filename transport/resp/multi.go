@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,8 @@ const (
 	// changed.
 	watchTime = 10 * time.Minute
 )
+
+const errAnswersLost = failure("UNKNOWN the transaction was carried out, but its answers are lost")
 
 // multi is the transaction of a connection, from MULTI to EXEC.
 type multi struct {
@@ -75,6 +78,20 @@ func (c *conn) queue(q query) {
 // undone.
 func notInMulti(name string) bool {
 	return strings.HasSuffix(name, "subscribe") || name == "flushall" || name == "flushdb" || strings.HasPrefix(name, "rr.")
+}
+
+// administers reports whether a command changes settings, users or functions. That takes effect at once, not with the commit.
+func administers(q query) bool {
+	switch q.fullName() {
+	case "config|set", "acl|setuser", "acl|deluser", "function|load", "function|delete", "function|flush", "function|restore":
+		return true
+	}
+	return false
+}
+
+// mayFail reports whether the transaction uses keys, so that an attempt may fail after its commands have run.
+func (m *multi) mayFail() bool {
+	return len(m.watched) > 0 || slices.ContainsFunc(m.queue, func(q query) bool { return q.plan != nil || q.steps != nil })
 }
 
 func beginMulti(c *conn, _ query, r *reply) error {
@@ -162,6 +179,9 @@ func exec(c *conn, _ query, r *reply) error {
 	if m.spoiled {
 		return failure("EXECABORT Transaction discarded because of previous errors.")
 	}
+	if i := slices.IndexFunc(m.queue, administers); i >= 0 && m.mayFail() {
+		return failure("EXECABORT Transaction discarded because of: '" + m.queue[i].fullName() + "' cannot be undone; send it outside of the transaction")
+	}
 	now := c.server.cfg.Node.Now()
 	for i := range m.queue {
 		m.queue[i].now = now // times to live begin with EXEC
@@ -233,11 +253,14 @@ func (c *conn) execDirect(txn op.Txn, renders []render, r *reply) (done bool, er
 	case res.Unmet:
 		return true, errWatch
 	case len(res.Results) != len(renders):
-		return true, failure("UNKNOWN the transaction was carried out, but its answers are lost")
+		return true, errAnswersLost
 	}
 	r.array(len(renders))
 	for i, render := range renders {
 		render(r, res.Results[i])
+	}
+	if r.over && slices.ContainsFunc(txn.Then, func(o op.Op) bool { return !op.Has(o, op.ReadOnly) }) {
+		return true, errAnswersLost
 	}
 	return true, nil
 }

@@ -230,3 +230,30 @@ func TestDeadlinesInATransactionAreThoseNamed(t *testing.T) {
 		}
 	}
 }
+
+// TestALongAnswerDoesNotDenyACommit: ERR would mean that nothing happened.
+func TestALongAnswerDoesNotDenyACommit(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), MaxAnswer: 1000})
+	c := dial(t, addr)
+	c.want("SETRANGE {a}long 2000 v", ":2001")
+	c.want("MULTI", "+OK")
+	c.want("INCR {a}n", "+QUEUED")
+	c.want("GET {a}long", "+QUEUED")
+	c.want("EXEC", "-UNKNOWN the transaction was carried out, but its answers are lost")
+	c.want("GET {a}n", "1")
+}
+
+func TestAFailedTransactionChangesNoSetting(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("MULTI", "+OK")
+	c.want("CONFIG SET slowlog-max-len 7", "+QUEUED")
+	c.want("EXEC", "[+OK]")
+	c.want("WATCH k", "+OK")
+	c.want("SET k 1", "+OK")
+	c.want("MULTI", "+OK")
+	c.want("CONFIG SET slowlog-max-len 8", "+QUEUED")
+	c.do("EXEC")
+	c.want("CONFIG GET slowlog-max-len", "[slowlog-max-len 7]")
+}
