@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -18,15 +19,20 @@ func flush(c *conn, q query, r *reply) error {
 	if !one {
 		prefix = nil
 	}
+	node := c.server.newHelper(access.System) // no prefix covers the keys of attached records
+	node.session.Seen = c.session.Seen
 	err := c.each(ctx, prefix, func(keys [][]byte) error {
 		if one && q.db == 0 {
 			keys = q.db.names(keys)
 		}
 		_, err := c.deleteAll(ctx, keys)
+		if err == nil && one {
+			_, err = node.deleteAll(ctx, mediaKeys(keys))
+		}
 		return err
 	})
-	if err == nil && len(prefix) == 0 {
-		err = c.flushAttached(ctx)
+	if err == nil {
+		err = node.flushAttached(ctx, q, c.session.User)
 	}
 	if err == nil {
 		r.ok()
@@ -34,21 +40,39 @@ func flush(c *conn, q query, r *reply) error {
 	return err
 }
 
+func mediaKeys(keys [][]byte) (media [][]byte) {
+	for _, key := range keys {
+		media = append(media, op.MediaKey(key))
+	}
+	return media
+}
+
 // repeatsFor is how long answers to idempotency keys remain after a flush, in ms. So a request that
 // is repeated meanwhile is not applied twice.
 const repeatsFor = 60_000
 
 // flushAttached removes what the fronts keep beside the keys. Locks and rate limits are no keys, so they stay.
-func (c *conn) flushAttached(ctx context.Context) error {
+func (c *conn) flushAttached(ctx context.Context, q query, u *access.User) error {
+	all, mayAll := q.name == "flushall", u.Writes(nil)
 	for at := op.ScanCursor(0, nil); len(at) > 0; {
 		page := c.scan(ctx, op.Scan{Cursor: at, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true})
 		var txn op.Txn
 		for _, it := range page.Items {
 			switch kind := op.KindOf(it.Key); {
 			case !kind.Has(op.OfFronts):
-			case kind == op.MediaKind, kind == op.DeliveryKind:
+			case all && mayAll && (kind == op.MediaKind || kind == op.DeliveryKind):
 				txn.Then = append(txn.Then, op.Delete{Key: it.Key})
-			case it.TTL == 0 || it.TTL > repeatsFor:
+			case kind == op.DeliveryKind:
+				res := c.do(ctx, op.Get{Key: it.Key})
+				if res.Err != nil {
+					return failureOf(res.Err)
+				}
+				back, ok := op.RequeueOf(it.Key, res.Value)
+				if db, _ := databaseOf(back.Key); ok && (all || db == q.db) && u.Writes(back.Key) {
+					txn.Then = append(txn.Then, op.Delete{Key: it.Key})
+				}
+			case kind == op.MediaKind: // its name does not tell its database
+			case mayAll && (all || q.db == 0) && (it.TTL == 0 || it.TTL > repeatsFor):
 				txn.Then = append(txn.Then, op.Expire{Key: it.Key, TTL: repeatsFor})
 			}
 		}
