@@ -162,3 +162,9 @@ func RemovePages(s State, slot uint16, ghost []byte, limit int) []byte {
 	}
 	return t.encode()
 }
+
+// HasPages reports whether r is a collection that has elements in other records.
+func (r Record) HasPages() bool {
+	t, ok := openTree(r, new(pages))
+	return ok && t.HasPages()
+}

@@ -122,3 +122,31 @@ func TestAFailedLoginCountsOnceAndKeepsLittle(t *testing.T) {
 		}
 	}
 }
+
+// connectShop returns a connection of a user who may run scripts, and use the keys that begin with shop:.
+func connectShop(t *testing.T, node Node) (*Server, *testClient) {
+	t.Helper()
+	users := access.NewDirectory()
+	text, kept := access.NewSecret()
+	rights := access.Rights{May: access.Script, Grants: []access.Grant{{Prefix: "shop:", Read: true, Write: true}}}
+	users.Set([]access.Account{{Name: "shop", Secrets: []access.Secret{kept}, Rights: rights}})
+	s, address := startServer(t, ServerConfig{Node: node, Users: users})
+	c := dial(t, address)
+	c.want("AUTH shop "+text, "+OK")
+	return s, c
+}
+
+func TestAScriptCanAskWhatItsUserMayDo(t *testing.T) {
+	t.Parallel()
+	_, c := connectShop(t, newTestNode(t))
+	for command, want := range map[string]string{"set shop:k v": ":1", "get other": "nil", "slowlog len": "nil", "keys *": "nil"} {
+		c.want("EVAL return(redis.acl_check_cmd(unpack(ARGV))) 0 "+command, want)
+	}
+}
+
+func TestAUserWithAPrefixChangesLargeCollectionsInScripts(t *testing.T) {
+	t.Parallel()
+	_, c := connectShop(t, newTestNode(t))
+	c.want("RPUSH shop:l"+strings.Repeat(" element", 2000), ":2000")
+	c.wantEval("element", `return redis.call("lpop", "shop:l")`, "0")
+}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
@@ -22,6 +23,7 @@ type attempt struct {
 	shared bool  // it also has commands of other connections, see lane
 	newest bool  // its reads are linearizable, not from this node's replica
 	latest bool  // its reads must show the latest state
+	whole  bool  // it fetches small collections as a whole, so that they cannot change between two reads
 	now    int64 // ms since the Unix epoch
 
 	stood   map[string]*record // records in the cluster, of the keys that were read
@@ -144,18 +146,25 @@ func (t *attempt) edit(o op.Element) op.Result {
 	return res
 }
 
-// elements reads elements in the cluster, unless the collection has been written here.
+// elements reads elements in the cluster, unless the collection is here.
 func (t *attempt) elements(o op.Elements) op.Result {
-	if t.wrote[string(o.Key)] != nil {
+	if t.wrote[string(o.Key)] != nil || t.whole && !t.at(o.Key).HasPages() {
 		return o.Read(t)
 	}
 	res := t.ask(o.Key, o)
+	state := res
+	if res.Err.Is(op.ErrRefused) { // only this command fails, but its error has no version
+		state = t.ask(o.Key, op.Stat{Key: o.Key})
+	}
 	switch _, again := t.seen[string(o.Key)]; {
-	case res.Err.Is(op.ErrRefused): // only this command fails
-	case res.Err != nil:
-		t.err = res.Err
+	case state.Err.Is(op.ErrRefused):
+	case state.Err != nil:
+		t.err = state.Err
 	case !again && t.count(len(t.seen)):
-		t.seen[string(o.Key)] = res.Version
+		t.seen[string(o.Key)] = state.Version
+		if res.Err != nil { // it may be about an older version
+			return t.elements(o)
+		}
 	}
 	return res
 }
@@ -167,7 +176,11 @@ func (t *attempt) ask(key []byte, o op.Op) op.Result {
 		level = op.Linearizable
 	}
 	t.asked = true
-	res := t.reader.ask(t.ctx, o, t.reader.session.At(level))
+	opts := t.reader.session.At(level)
+	if op.KindOf(key) == op.PageKind { // no prefix covers its key, but the user has read its collection
+		opts.User = access.System
+	}
+	res := t.reader.ask(t.ctx, o, opts)
 	first, again := t.seen[string(key)]
 	if stood := t.stood[string(key)]; stood != nil {
 		first, again = stood.Version, true
@@ -324,7 +337,7 @@ func (t *attempt) txn(watched map[string]uint64) (txn op.Txn, ok bool) {
 			compared[key] = rec.Version
 		}
 	}
-	maps.Copy(compared, watched) // these may be older than what was read
+	maps.Copy(compared, watched) // never newer than what was read: the session has seen them
 	txn.Compares = compares(compared)
 	for _, key := range t.order {
 		switch edits := t.edits[key]; {

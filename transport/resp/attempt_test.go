@@ -161,3 +161,32 @@ func TestLongComputationsEndWithTheirTime(t *testing.T) {
 		}
 	}
 }
+
+// TestAScriptDoesNotCommitOnAnOldRefusal: the key has the wrong type when it is read, but not at the commit.
+func TestAScriptDoesNotCommitOnAnOldRefusal(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	c := connect(t, node)
+	c.want("SET {a}k text", "+OK")
+	node.setHold(func(req op.Request) bool {
+		if _, ok := req.Op.(op.Txn); ok {
+			node.Do(op.Request{Op: op.Delete{Key: []byte("{a}k")}})
+		}
+		return false
+	})
+	c.wantEval("+OK", `return redis.call("set", "{a}answer", type(redis.pcall("hlen", "{a}k")))`, "0")
+	c.want("GET {a}answer", "number")
+}
+
+// TestAScriptThatOnlyReadsIsNotStarved by a client that changes its small collection before each request.
+func TestAScriptThatOnlyReadsIsNotStarved(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	c := connect(t, node)
+	node.setHold(func(op.Request) bool {
+		node.Do(op.Request{Op: op.Element{Key: []byte("l"), Name: []byte("lpop")}})
+		node.Do(op.Request{Op: op.Element{Key: []byte("l"), Name: []byte("rpush"), Args: [][]byte{[]byte("x")}}})
+		return false
+	})
+	c.wantEval("[:1 x]", `return {redis.call("llen", "l"), redis.call("lindex", "l", 0)}`, "1", "l")
+}

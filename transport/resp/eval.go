@@ -158,3 +158,21 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 	}
 	return r.b, nil
 }
+
+// Permits answers redis.acl_check_cmd.
+func (h *scriptHost) Permits(args [][]byte) (bool, error) {
+	cmd, u := h.conn.server.find(args[0]), h.conn.session.User
+	switch {
+	case cmd == nil:
+		return false, failure("ERR Invalid command passed to redis.acl_check_cmd()")
+	case !fits(cmd.arity, len(args)):
+		return false, failure("ERR Wrong number of args for redis.acl_check_cmd()")
+	case cmd.has("admin"):
+		return u.MayAll(), nil
+	case cmd.name == "keys" || cmd.name == "scan" || cmd.name == "randomkey":
+		return u.May(access.Scan), nil
+	}
+	q := query{command: cmd, args: args[1:], db: h.conn.label.db}
+	q.enter()
+	return q.checkKeys(u) == nil, nil
+}

@@ -107,6 +107,11 @@ func (t *attempt) copyKey(to, from []byte, replace bool) (copied bool, err error
 	if !found || !replace && t.at(to).present {
 		return false, nil
 	}
+	if rec.Protected && !rec.Tree && !rec.Lock { // the commit does not ask for this ability
+		if err := op.Forbids(op.Set{Key: to, Protect: true}, t.conn.session.User); err != nil {
+			return false, failureOf(err)
+		}
+	}
 	err = t.putCopy(to, from, rec)
 	return err == nil, err
 }

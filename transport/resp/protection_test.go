@@ -185,3 +185,46 @@ func TestFlushFreesTheNodesRecordsToo(t *testing.T) {
 		}
 	}
 }
+
+// TestJobsAreNumberedWithoutTheAbilityToProtect, alone and in a lane. A protected copy needs that ability.
+func TestJobsAreNumberedWithoutTheAbilityToProtect(t *testing.T) {
+	t.Parallel()
+	for _, inLane := range []bool{false, true} {
+		n := newTestNode(t)
+		s, c := connectShop(t, n)
+		if inLane {
+			s.openLane([]byte("shop:id"))
+		}
+		for _, want := range []string{":1", ":2"} {
+			c.wantEval(want, `return redis.call("rpush", "shop:jobs", redis.call("incr", KEYS[1]))`, "1", "shop:id")
+		}
+		if got := protection(t, n, "shop:id"); got != op.InspectedProtected {
+			t.Errorf("the counter has the protection %d", got)
+		}
+		c.want("COPY shop:id shop:copy", "-NOPERM the user shop lacks the ability protect")
+		c.wantEval("+OK", `return redis.call("set", "shop:lock", 1, "nx", "px", 10000)`, "0")
+	}
+}
+
+func TestFlushDBRemovesDeliveriesAndMediaTypesOfItsDatabase(t *testing.T) {
+	t.Parallel()
+	for flushed := range database(2) {
+		n := newTestNode(t)
+		c := connect(t, n)
+		attached := map[string]database{}
+		for db := range database(2) {
+			key, name := db.key([]byte("k")), op.DeliverySource{}.Name(uint64(db))
+			c.want("RPUSH "+string(key)+" a b", ":2")
+			n.Do(op.Request{Op: op.Pop{Element: op.Element{Key: key, Name: []byte("lpop")}, Delivery: name}})
+			n.Do(op.Request{Op: op.Set{Key: op.MediaKey(key)}})
+			attached[string(op.DeliveryKey(key, name))], attached[string(op.MediaKey(key))] = db, db
+		}
+		c.want(fmt.Sprint("SELECT ", flushed), "+OK")
+		c.want("FLUSHDB", "+OK")
+		for key, db := range attached {
+			if found := n.Do(op.Request{Op: op.Stat{Key: []byte(key)}}).Found; found != (db != flushed) {
+				t.Errorf("after FLUSHDB in %d, %.13q of database %d is there: %v", flushed, key, db, found)
+			}
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/backoff"
 	"github.com/ringraft/ringraft/op"
 )
@@ -68,7 +69,13 @@ func (c *conn) try(ctx context.Context, x *turn, watched map[string]uint64, newe
 	defer memory.Set(0)
 	t := c.newAttempt(ctx, newest, &memory)
 	t.shared = len(x.work.commands) > 1 && x.work.apart
+	t.whole = x.whole
 	x.run(t)
+	if t.torn != nil && !x.whole && c.sights == nil { // tracking needs the answers of the cluster
+		x.whole = true
+		memory.Set(0)
+		return c.try(ctx, x, watched, true)
+	}
 	if t.torn != nil {
 		return t.torn, errContention
 	}
@@ -129,7 +136,28 @@ func (c *conn) commit(ctx context.Context, txn op.Txn) op.Result {
 	c.server.markLocks(txn)
 	opts := c.session
 	opts.Once = len(txn.Compares) > 0
+	if !opts.User.May(access.Protect) && slices.ContainsFunc(txn.Then, protects) && op.Forbids(unprotected(txn), opts.User) == nil {
+		opts.User = access.System // it is the node that keeps a protection, or adds one: see attempt.numbers
+	}
 	return c.ask(ctx, txn, opts)
+}
+
+// unprotected returns a copy of txn that protects no records.
+func unprotected(txn op.Txn) op.Txn {
+	txn.Then = slices.Clone(txn.Then)
+	for i, o := range txn.Then {
+		if protects(o) {
+			set := o.(op.Set)
+			set.Protect = false
+			txn.Then[i] = set
+		}
+	}
+	return txn
+}
+
+func protects(o op.Op) bool {
+	set, ok := o.(op.Set)
+	return ok && set.Protect
 }
 
 // markLocks protects new records with a time to live, if there was no record at their keys. So

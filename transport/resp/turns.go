@@ -44,6 +44,7 @@ type turn struct {
 	ends     []int      // if the answers are apart: where those of the last run end in reply
 	alone    bool       // it cannot share a transaction with others
 	lost     bool       // others were faster while it was tried alone, so now they wait for it
+	whole    bool       // a collection has changed between two of its reads, see attempt.whole
 	leads    chan bool  // gets true if it is the first in its lane, false if it is over
 }
 

@@ -22,6 +22,12 @@ type Host interface {
 	Call(args [][]byte, proto int) (answer []byte, err error)
 }
 
+// guardedHost is a Host whose user may not use all commands.
+type guardedHost interface {
+	// Permits reports whether the user may use a command. It fails if the command is not valid.
+	Permits(args [][]byte) (bool, error)
+}
+
 // Invocation has the keys and arguments of a run.
 type Invocation struct {
 	Keys, Args [][]byte

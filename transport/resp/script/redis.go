@@ -17,7 +17,7 @@ func redisLibrary() map[string]builtin {
 		"setresp":            setProto,
 		"replicate_commands": func(c call) int { return c.push(lua.LTrue) },
 		"set_repl":           func(c call) int { c.int(1); return 0 },
-		"acl_check_cmd":      func(c call) int { c.str(1); return c.push(lua.LTrue) },
+		"acl_check_cmd":      checkCommand,
 		"register_function":  registerFunction,
 	}
 }
@@ -71,6 +71,25 @@ func (c call) command() (answer lua.LValue, failed bool) {
 	}
 	answer, _ = c.lua(b)
 	return answer, b[0] == '-'
+}
+
+// checkCommand is redis.acl_check_cmd.
+func checkCommand(c call) int {
+	args := make([][]byte, max(c.L.GetTop(), 1))
+	for i := range args {
+		text := c.str(i + 1)
+		c.demand(len(text) + stringCost)
+		args[i] = []byte(text)
+	}
+	host, guarded := c.host.(guardedHost)
+	if !guarded {
+		return c.push(lua.LTrue)
+	}
+	permitted, err := host.Permits(args)
+	if err != nil {
+		c.failAs(err.Error())
+	}
+	return c.push(lua.LBool(permitted))
 }
 
 // errorReply returns an error as a table. If the text is one word, it adds the kind ERR.
