@@ -47,9 +47,9 @@ func TestOrderHoldsForFreshReads(t *testing.T) {
 		readers = 4
 	}
 	for _, node := range c.nodes {
-		callers.Go(func() { w.connected(ctx, node, w.count) })
+		callers.Go(func() { keepConnected(ctx, t, node, w.count) })
 		for range readers {
-			callers.Go(func() { w.connected(ctx, node, w.read) })
+			callers.Go(func() { keepConnected(ctx, t, node, w.read) })
 		}
 	}
 	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
@@ -64,9 +64,9 @@ func TestOrderHoldsForFreshReads(t *testing.T) {
 	}
 }
 
-// connected runs a caller, on a new connection each time one breaks.
-func (w *busyCounters) connected(ctx context.Context, node *liveNode, run func(context.Context, *bufio.ReadWriter) error) {
-	for ctx.Err() == nil && !w.t.Failed() {
+// keepConnected runs a caller, on a new connection each time one breaks.
+func keepConnected(ctx context.Context, t *testing.T, node *liveNode, run func(context.Context, *bufio.ReadWriter) error) {
+	for ctx.Err() == nil && !t.Failed() {
 		conn, err := net.DialTimeout("tcp", node.resp, time.Second)
 		if err != nil {
 			_ = wait(ctx, 10*time.Millisecond)
@@ -74,7 +74,7 @@ func (w *busyCounters) connected(ctx context.Context, node *liveNode, run func(c
 		}
 		stop := context.AfterFunc(ctx, func() { conn.Close() })
 		both := bufio.NewReadWriter(bufio.NewReader(conn), bufio.NewWriter(conn))
-		for err == nil && !w.t.Failed() {
+		for err == nil && !t.Failed() {
 			if err = conn.SetDeadline(time.Now().Add(patience)); err == nil {
 				err = run(ctx, both)
 			}

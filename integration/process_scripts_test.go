@@ -1,68 +1,175 @@
 package integration
 
 import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
 )
 
-// TestRedisScriptsSurviveAKill: clients of two nodes run a script that reads, adds and
-// writes two keys, while the third node, which leads the first one's group, is killed. Some use two keys of one group, others
-// keys of two groups. No effect is lost, done in part, or done twice.
-func TestRedisScriptsSurviveAKill(t *testing.T) {
+const (
+	countBothScript = `
+		redis.call("hset", KEYS[1], "n", (redis.call("hget", KEYS[1], "n") or 0) + 1)
+		return redis.call("zadd", KEYS[2], (redis.call("zscore", KEYS[2], "n") or 0) + 1, "n")`
+	readTwiceScript = `
+		local first = redis.call(ARGV[1], KEYS[1], "n")
+		if first ~= redis.call(ARGV[1], KEYS[1], "n") then return "two values" end
+		return first`
+)
+
+// countedElement is the element n of a hash or a sorted set, which many connections count up.
+type countedElement struct {
+	key, get    string
+	least, most atomic.Int64 // increments that were acknowledged, and that were not refused
+}
+
+// countedPair is a hash and a sorted set. Transactions count both up.
+type countedPair struct {
+	t                 *testing.T
+	hash, zset        countedElement
+	reads, unanswered atomic.Int64
+}
+
+// TestOrderHoldsForScripts: scripts and transactions that read and then write lose no increment, and double none.
+func TestOrderHoldsForScripts(t *testing.T) {
 	t.Parallel()
-	const text = `local n = tonumber(redis.call("get", KEYS[1]) or 0) + 1
-		redis.call("set", KEYS[1], n)
-		redis.call("set", KEYS[2], redis.call("get", KEYS[1]))
-		return n`
 	c := startCluster(t, 3)
-	m := c.clusterMap()
-	a, b := string(keyOf(m, 1)), string(keyOf(m, 2))
-	keys := [2][2]string{{a, b}, {"near{" + a + "}", "nearer{" + a + "}"}}
-	victim := c.leader(1)
-	const clients, rounds = 8, 40
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	var tallies [2]redisTally
-	given := [2]map[string]int{{}, {}} // acknowledged numbers
-	for i := range clients {
-		conn, pair := dialRedis(t, c.others(victim)[i%2].resp), i/2%2
-		wg.Go(func() {
-			for round := range rounds {
-				if i == 0 && round == rounds/3 {
-					victim.kill()
-				}
-				answer, err := conn.do("EVAL", text, "2", keys[pair][0], keys[pair][1])
-				if err != nil {
-					t.Errorf("EVAL: %v", err)
-					return
-				}
-				mu.Lock()
-				tallies[pair].note(t, answer)
-				if answer[0] == ':' {
-					given[pair][answer]++
-				}
-				mu.Unlock()
-			}
-		})
-	}
-	wg.Wait()
-	conn := dialRedis(t, c.others(victim)[0].resp)
-	conn.must(t, "READMODE", "linearizable")
-	for pair, names := range keys {
-		first, second := conn.must(t, "GET", names[0]), conn.must(t, "GET", names[1])
-		tallies[pair].check(t, "the counter", first)
-		if first != second {
-			t.Errorf("the keys of one script are %q and %q", first, second)
-		}
-		for answer, times := range given[pair] {
-			if times > 1 {
-				t.Errorf("%s was answered %d times", strconv.Quote(strings.TrimSpace(answer)), times)
+	seed := newSeed()
+	t.Logf("the same harm again: go test ./integration -run '^%s$' -seed %d", t.Name(), seed)
+	ctx, cancel := context.WithCancel(t.Context())
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	defer cancel()
+	var pairs []*countedPair
+	for hash, zset := range map[string]string{"{one}h": "{one}z", "a": "b"} { // the slots of a and b are in different groups
+		p := &countedPair{t: t, hash: countedElement{key: hash, get: "HGET"}, zset: countedElement{key: zset, get: "ZSCORE"}}
+		pairs = append(pairs, p)
+		for _, node := range c.nodes {
+			for range 2 {
+				callers.Go(func() { keepConnected(ctx, t, node, p.step) })
 			}
 		}
-		if tallies[pair].done < clients*rounds/8 {
-			t.Errorf("%+v of %d scripts were done", tallies[pair], clients*rounds/2)
+	}
+	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
+	n.few(2)
+	n.trouble(nil, seed, client.Config{})
+	c.waitReady()
+	for _, p := range pairs {
+		t.Logf("%s: %d to %d increments; %d reads, %d without an answer", p.hash.key, p.hash.least.Load(), p.hash.most.Load(), p.reads.Load(), p.unanswered.Load())
+		if p.hash.least.Load() == 0 || p.reads.Load() == 0 {
+			t.Error("nothing was counted, or nothing was read")
 		}
 	}
+	t.Log(n.tally.faults)
+}
+
+// step counts up in one of several ways, and checks both elements.
+func (p *countedPair) step(ctx context.Context, conn *bufio.ReadWriter) error {
+	s, h, z := &conversation{conn: conn}, &p.hash, &p.zset
+	switch rand.IntN(5) {
+	case 0:
+		s.count([]string{"HINCRBY", h.key, "n", "1"}, h)
+	case 1:
+		s.count([]string{"ZINCRBY", z.key, "1", "n"}, z)
+	case 2:
+		watched := s.ask("WATCH", h.key, z.key)
+		field, score := p.read(s, h), p.read(s, z)
+		if watched != "+OK" || field < 0 || score < 0 {
+			s.must("+OK", "UNWATCH")
+			break
+		}
+		s.must("+OK", "MULTI")
+		s.must("+QUEUED", "HSET", h.key, "n", strconv.FormatInt(field+1, 10))
+		s.must("+QUEUED", "ZADD", z.key, strconv.FormatInt(score+1, 10), "n")
+		s.count([]string{"EXEC"}, h, z)
+	default:
+		s.count([]string{"EVAL", countBothScript, "2", h.key, z.key}, h, z)
+	}
+	p.read(s, h)
+	p.read(s, z)
+	return cmp.Or(s.err, wait(ctx, rand.N(10*time.Millisecond)))
+}
+
+// read returns the value of e after checking it, or -1.
+func (p *countedPair) read(s *conversation, e *countedElement) int64 {
+	least := e.least.Load()
+	answer := s.ask("EVAL_RO", readTwiceScript, "1", e.key, e.get)
+	if s.err != nil || strings.HasPrefix(answer, "-") {
+		p.unanswered.Add(1)
+		return -1
+	}
+	p.reads.Add(1)
+	value, err := strconv.ParseInt(cmp.Or(answer, "0"), 10, 64)
+	if most := e.most.Load(); err != nil || value < least || value > most {
+		p.t.Errorf("%s has %q, want %d to %d", e.key, answer, least, most)
+	}
+	return value
+}
+
+// conversation sends commands one by one, until the first error.
+type conversation struct {
+	conn *bufio.ReadWriter
+	err  error
+}
+
+// count sends a command that counts elements up, and notes its outcome.
+func (s *conversation) count(command []string, elements ...*countedElement) {
+	if s.err != nil {
+		return
+	}
+	for _, e := range elements {
+		e.most.Add(1)
+	}
+	answer := s.ask(command...)
+	for _, e := range elements {
+		switch {
+		case s.err != nil || strings.HasPrefix(answer, "-UNKNOWN"):
+		case answer == "" || answer[0] == '-':
+			e.most.Add(-1)
+		default:
+			e.least.Add(1)
+		}
+	}
+}
+
+// must ends the conversation unless a command gets this answer.
+func (s *conversation) must(want string, command ...string) {
+	if got := s.ask(command...); got != want {
+		s.err = errors.New(got)
+	}
+}
+
+// ask returns the text of a string, "" for nil, and the first line of other answers. Arrays may hold only numbers.
+func (s *conversation) ask(command ...string) string {
+	if s.err == nil {
+		s.err = send(s.conn, appendCommand(nil, command...))
+	}
+	line := s.line()
+	switch {
+	case s.err != nil || line == "$-1" || line == "*-1":
+		return ""
+	case line[0] == '$':
+		return s.line()
+	case line[0] == '*':
+		for n, _ := strconv.Atoi(line[1:]); n > 0; n-- {
+			s.line()
+		}
+	}
+	return line
+}
+
+func (s *conversation) line() (line string) {
+	if s.err == nil {
+		line, s.err = s.conn.ReadString('\n')
+	}
+	return strings.TrimSpace(line)
 }

@@ -120,6 +120,11 @@ var writeFaults = []fault{
 		nets:  []net{{"TestAWatchEndsWhenSomethingIsCreated"}, {"TestAWatchedKeyThatWasAbsentHasToBeSoAllTheTime"}},
 	},
 	{
+		name: "twoversions", what: "A script reads one version of a collection, and changes a newer one.",
+		edits: []edit{{`if again && first != res.Version &&`, `if false && again && first != res.Version &&`}},
+		nets:  []net{{"TestAScriptSeesOneVersionOfACollection"}, {"TestOrderHoldsForScripts"}},
+	},
+	{
 		name: "sharedfailure", what: "Scripts that wait for one key share a transaction. One that fails leaves its effects there.",
 		edits: []edit{{"if x.err != nil {\n\t\t\tt.rewind(before)", `if false {`}},
 		nets:  []net{{"TestACommandThatFailsLeavesNothingInASharedTransaction"}},
