@@ -21,7 +21,7 @@ type keptValues struct {
 	reads atomic.Int64
 }
 
-// TestKeptValuesAreAsYoungAsStated reads values that a process keeps, as fast as it can, while nodes die, stand still and hand over. The
+// TestKeptValuesAreAsYoungAsStated reads values that a process keeps, while nodes die, stand still and hand over. The
 // simulation of the same name also cuts the process off.
 func TestKeptValuesAreAsYoungAsStated(t *testing.T) {
 	t.Parallel()
@@ -44,8 +44,8 @@ func TestKeptValuesAreAsYoungAsStated(t *testing.T) {
 	var all sync.WaitGroup
 	for key := range v.ended {
 		all.Go(func() { v.write(ctx, cl, key) })
+		all.Go(func() { v.read(ctx, t, near, key) })
 	}
-	all.Go(func() { v.read(ctx, t, near) })
 	n.trouble(nil, seed, client.Config{})
 	eventually(t, "values are read", func() error {
 		if v.reads.Load() < 1000 {
@@ -72,29 +72,28 @@ func (v *keptValues) write(ctx context.Context, cl *client.Client, key int) {
 	}
 }
 
-func (v *keptValues) read(ctx context.Context, t *testing.T, near *client.Near) {
-	var keys [len(v.ended)]string
-	for key := range keys {
-		keys[key] = fmt.Sprint("kept:", key)
+// read reads one key. So it continues while the readers of other keys wait for the cluster. With -long, it reads a thousand times as often.
+func (v *keptValues) read(ctx context.Context, t *testing.T, near *client.Near, key int) {
+	name, burst := fmt.Sprint("kept:", key), 1
+	if *longFlag {
+		burst = 1000
 	}
-	for ctx.Err() == nil && !t.Failed() {
-		begun := time.Since(v.start)
-		for key, name := range keys {
+	for !t.Failed() && wait(ctx, time.Millisecond) == nil {
+		begun, reads := time.Since(v.start), 0
+		for ; reads < burst; reads++ {
 			got, err := near.Get(ctx, name)
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
-				continue
+				break
 			}
-			v.reads.Add(1)
 			number := uint32(0)
 			if len(got.Bytes) > 0 {
 				number = binary.BigEndian.Uint32(got.Bytes)
 			}
 			if ended := time.Duration(v.ended[key][number].Load()); ended > 0 && begun-ended > client.DefaultNearAge {
 				t.Errorf("number %d of key %d is used %v after its end", number, key, begun-ended)
+				return
 			}
 		}
-		if *soakFlag == 0 {
-			_ = wait(ctx, time.Millisecond)
-		}
+		v.reads.Add(int64(reads))
 	}
 }
