@@ -17,7 +17,7 @@ import (
 // How long a node waits for others.
 const (
 	dialTimeout    = time.Second            // to open a connection
-	pingInterval   = 500 * time.Millisecond // after so long without any message, a connection is pinged
+	pingInterval   = 500 * time.Millisecond // after so long without a message in one direction, a connection is pinged
 	reconnectWait  = 500 * time.Millisecond // how long AppendEntries and Call wait for a lost connection
 	appendTimeout  = 5 * time.Second        // for AppendEntries in all
 	voteTimeout    = 2 * time.Second        // for votes, pre-votes and TimeoutNow

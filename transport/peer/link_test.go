@@ -2,8 +2,10 @@ package peer
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -232,5 +234,25 @@ func TestALastingRefusalIsLoggedOnce(t *testing.T) {
 		if n := book.count("level=ERROR"); n != 1 {
 			t.Errorf("%d lines in a minute, want 1", n)
 		}
+	})
+}
+
+func TestAConnectionThatOnlyCarriesAnswersStaysOpen(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newFabricTown()
+		a := w.node(t, Config{Self: in("a")})
+		w.node(t, Config{Self: in("b"), Handle: func(_ context.Context, _ From, request []byte) ([]byte, error) {
+			time.Sleep(time.Duration(request[0]) * 100 * time.Millisecond)
+			return nil, nil
+		}})
+		var calls sync.WaitGroup
+		for i := range byte(40) {
+			calls.Go(func() {
+				if _, err := a.Call(t.Context(), "b", []byte{i}); err != nil {
+					t.Errorf("call %d: %v", i, err)
+				}
+			})
+		}
+		calls.Wait()
 	})
 }

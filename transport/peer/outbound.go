@@ -82,7 +82,8 @@ func (c *outbound) end(err error) {
 	c.link.net.drop(c.stream)
 }
 
-// ping keeps a quiet connection alive, and notices when it is dead.
+// ping keeps a quiet connection alive, and notices when it is dead. Each end closes a connection
+// on which nothing arrives, so one quiet direction is enough for a ping.
 func (c *outbound) ping(done <-chan struct{}) {
 	interval := pingInterval
 	for {
@@ -90,7 +91,7 @@ func (c *outbound) ping(done <-chan struct{}) {
 		case <-done:
 			return
 		case <-time.After(min(c.link.net.cfg.untilRound(interval), interval*3/2)):
-			if c.stream.quiet() >= interval/2 {
+			if !c.stream.wrote.Swap(false) || c.stream.quiet() >= interval/2 {
 				c.out.post(kindPing, 0, nil)
 			}
 		}

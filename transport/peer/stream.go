@@ -23,6 +23,7 @@ type stream struct {
 	until    time.Time     // if set, no deadline lies behind it; for the handshake
 	opened   time.Time
 	heard    atomic.Int64 // ns after opened at which something last arrived
+	wrote    atomic.Bool  // since outbound.ping last looked
 }
 
 func newStream(c net.Conn, patience time.Duration) *stream {
@@ -54,6 +55,7 @@ func (s *stream) Read(b []byte) (int, error) {
 }
 
 func (s *stream) Write(b []byte) (int, error) {
+	s.wrote.Store(true)
 	written := 0
 	for {
 		if err := s.SetWriteDeadline(s.deadline()); err != nil {
