@@ -15,6 +15,9 @@ const (
 
 // SetDurability changes what entries survive that are stored from now on. OnDisk holds for all earlier ones, too.
 func (l *Log) SetDurability(d Durability) error {
+	if d == InMemory {
+		l.wasInMemory.Store(true)
+	}
 	l.durability.Store(int64(d))
 	if d != OnDisk {
 		return nil

@@ -2,7 +2,10 @@ package sharedlog
 
 import (
 	"fmt"
+	"sync"
 	"testing"
+
+	"github.com/hashicorp/raft"
 )
 
 // TestPowerCutsLeaveABeginning: of what need not be on disk, the last entries can be gone. What group 0 has stored is there, and so
@@ -64,5 +67,40 @@ func TestStrongerDurabilityHoldsForAllEntries(t *testing.T) {
 			t.Fatal(err)
 		}
 		want(t, openLog(t, d.restart()), v.id, run(1, 5, 1, 300))
+	}
+}
+
+// lateFile writes nothing until somebody has read from it.
+type lateFile struct {
+	file
+	once sync.Once
+	read chan struct{}
+}
+
+func (f *lateFile) ReadAt(b []byte, off int64) (int, error) {
+	defer f.once.Do(func() { close(f.read) })
+	return f.file.ReadAt(b, off)
+}
+
+func (f *lateFile) WriteAt(b []byte, off int64) (int, error) {
+	<-f.read
+	return f.file.WriteAt(b, off)
+}
+
+func TestAnUnwrittenEntryIsReadAfterTheDurabilityHasChanged(t *testing.T) {
+	t.Parallel()
+	l := openLog(t, newFakeDisk(1))
+	v := createView(t, l, ID{1, 1})
+	seg := l.chain.last()
+	seg.file = &lateFile{file: seg.file, read: make(chan struct{})}
+	if err := l.SetDurability(InMemory); err != nil {
+		t.Fatal(err)
+	}
+	store(t, v, run(1, 1, 1, 10)...)
+	if err := l.SetDurability(InSystem); err != nil {
+		t.Fatal(err)
+	}
+	if err := v.GetLog(1, new(raft.Log)); err != nil {
+		t.Error(err)
 	}
 }

@@ -73,6 +73,7 @@ type Log struct {
 	writer       *writer
 	compactor    *compactor
 	durability   atomic.Int64
+	wasInMemory  atomic.Bool // at some time, so views may show entries that are not written yet
 	onLoss       func()
 	quit         chan struct{}  // closed by Close
 	wg           sync.WaitGroup // of writer, compactor and spares

@@ -71,7 +71,7 @@ func (v *View) GetLog(i uint64, entry *raft.Log) error {
 		if p, ok = v.at(i); !ok || p != was { // the entry was moved, and its segment is gone
 			continue
 		}
-		if flushed || v.log.durability.Load() != int64(InMemory) {
+		if flushed || !v.log.wasInMemory.Load() {
 			return fmt.Errorf("log entry %d of replica %s: %w", i, v.id, err)
 		}
 		if err := v.log.flush(); err != nil { // it may not have been written yet
