@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -164,13 +165,17 @@ func (m *Memory) Copies() (names []string, err error) {
 	return names, nil
 }
 
-// CreateCopy is as for [Dir].
+// CreateCopy is as for [Dir], but it deletes no copy for its age alone.
 func (m *Memory) CreateCopy(name string) (Copy, error) {
 	if err := m.Full(); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	old := slices.DeleteFunc(slices.Sorted(maps.Keys(m.copies)), func(other string) bool { return ofGroup(other) != ofGroup(name) })
+	for _, other := range old[:max(len(old)-copiesKept, 0)] {
+		delete(m.copies, other)
+	}
 	m.copies[name] = nil
 	return &memoryCopy{memory: m, name: name, data: []byte{}}, nil
 }

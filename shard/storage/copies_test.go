@@ -15,7 +15,26 @@ import (
 // TestBackupsDoNotFillTheDisk, however often somebody makes one.
 func TestBackupsDoNotFillTheDisk(t *testing.T) {
 	t.Parallel()
-	d := openDir(t, t.TempDir())
+	wantOldCopiesDeleted(t, openDir(t, t.TempDir()))
+}
+
+func TestBackupsDoNotFillTheMemory(t *testing.T) {
+	t.Parallel()
+	m, err := NewMemory(Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	wantOldCopiesDeleted(t, m)
+}
+
+type copyStore interface {
+	CreateCopy(name string) (Copy, error)
+	Copies() ([]string, error)
+}
+
+func wantOldCopiesDeleted(t *testing.T, d copyStore) {
+	t.Helper()
 	for _, name := range []string{"1-aa-7", "1-aa-8", "2-bb-7", "3-cc-7", "split-9-0f"} {
 		c, err := d.CreateCopy(name)
 		if err != nil {
@@ -26,6 +45,7 @@ func TestBackupsDoNotFillTheDisk(t *testing.T) {
 		}
 	}
 	names, err := d.Copies()
+	slices.Sort(names)
 	if want := []string{"1-aa-8", "2-bb-7", "3-cc-7", "split-9-0f"}; err != nil || !slices.Equal(names, want) {
 		t.Errorf("%q, %v; want %q", names, err, want)
 	}
