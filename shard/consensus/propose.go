@@ -105,4 +105,9 @@ func (f *refusals) stuck(times int) bool {
 // transfer in more than this many calls of Stuck in a row. The replica must then be closed and
 // opened again. Call Stuck from time to time, from one goroutine. It counts calls, not time,
 // because the process may have been stopped.
-func (r *Replica) Stuck(times int) bool { return r.refusals.stuck(times) }
+func (r *Replica) Stuck(times int) bool {
+	if r.raft.State() != raft.Leader {
+		r.refusals.note(nil) // if Raft is stuck all the same, it refuses the first entry when this replica leads again
+	}
+	return r.refusals.stuck(times)
+}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/bubble"
 )
 
 func TestOutcomesOfRaftErrors(t *testing.T) {
@@ -44,4 +46,27 @@ func TestTransferRefusalsThatLastAreNoticed(t *testing.T) {
 			t.Error("stuck after an entry went through")
 		}
 	}
+}
+
+func TestAReplicaThatHasHandedOverIsNotStuck(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := newTrio(t, func(tr raft.Transport) raft.Transport { return tr })
+		defer g.close()
+		leader, _ := g.leader()
+		leader.refusals.note(raft.ErrLeadershipTransferInProgress)
+		if !leader.Stuck(0) {
+			t.Error("a leader that refuses entries is not stuck")
+		}
+		to := "n1"
+		if leader.Leader() == to {
+			to = "n2"
+		}
+		if err := leader.HandOver(t.Context(), to); err != nil {
+			t.Fatal(err)
+		}
+		if leader.Stuck(0) {
+			t.Error("it is stuck as a follower")
+		}
+	})
 }
