@@ -57,6 +57,9 @@ func (n *Node) join(ctx context.Context) error {
 			case w.Busy != "":
 				last = w.Busy
 				continue
+			case len(w.Members) == 0:
+				last = address + " names no members of its cluster"
+				continue
 			}
 			w.Members[self.Node] = self.Incarnation
 			n.seeds.Store(w.Peers)

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"runtime"
@@ -155,5 +156,55 @@ func TestJoinedNodeAdmitsNobodyByOlderMaps(t *testing.T) {
 		if want := m.Epoch == joined; open != want || serves != want {
 			t.Errorf("epoch %d: anybody may do all: %v, the node serves: %v; want %v", m.Epoch, open, serves, want)
 		}
+	}
+}
+
+// TestASplitThatBeginsDuringARestoreLosesNoRecords: it was planned just before the restore began.
+func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		var n *Node
+		do := func(ctx context.Context, o op.Op, _ *bool) op.Result {
+			return n.group(1).proposeAlone(ctx, o.(op.Write))
+		}
+		n = startAlone(t, do)
+		id := uint64(n.restore(t.Context(), op.Restore{}).Number)
+		keys := bytes.Fields([]byte("a b c d e f g h"))
+		for _, key := range keys {
+			records := op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}
+			if res := do(t.Context(), op.Refill{Restore: id, Adopt: records}, nil); res.Number != 1 {
+				t.Fatalf("refill: %+v", res)
+			}
+		}
+		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
+		time.Sleep(balanceBeats * maintainPeriod) // for the first step of the split
+		if err := n.restore(t.Context(), op.Restore{ID: id, Done: true}).Err; err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the group is divided", func() bool { return len(n.Map().Groups) == 2 && n.group(2) != nil })
+		for _, key := range keys {
+			group := n.Map().GroupOf(op.SlotOf(key))
+			if res, _ := n.group(group).fsm.ReadInto(nil, op.Get{Key: key}, 0, func([]byte) {}); !res.Found {
+				t.Errorf("group %d lacks %s: %v", group, key, res.Err)
+			}
+		}
+	})
+}
+
+// emptyWelcome answers a node that wants to join with a welcome that has no members.
+type emptyWelcome struct{ scriptedPeers }
+
+func (*emptyWelcome) CallAt(context.Context, string, []byte) ([]byte, error) {
+	return op.EncodeDetail(welcome{Cluster: "c"}), nil
+}
+
+func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
+	t.Parallel()
+	n := newOutsider(t, new(emptyWelcome))
+	n.cfg.Join = []string{"n1:2"}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := n.join(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("err = %v, want %v", err, context.Canceled)
 	}
 }

@@ -177,8 +177,12 @@ func (g *group) seedChild(ctx context.Context, c *placement.Change, child childR
 	return errors.New("some replicas of the new group have no state yet")
 }
 
-// copyForChild captures the state here, and writes it to disk.
+// copyForChild captures the state here, and writes it to disk. It waits for the end of a restore, because the copy lacks
+// the records that a restore is bringing. No other restore can begin during the split.
 func (g *group) copyForChild(c *placement.Change) error {
+	if g.current().Restoring != 0 || g.fsm.Lineage().Coming != 0 {
+		return errors.New("a restore is under way")
+	}
 	id := rand.Uint64() | 1
 	state, index, first, err := g.fsm.CaptureChild(c.ID, id)
 	if err != nil {
