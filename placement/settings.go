@@ -191,7 +191,10 @@ func (s Settings) check() error {
 }
 
 func (d setting) check(n int64) error {
-	if n < d.least || n > d.most {
+	switch {
+	case d.isTime && n > d.most:
+		return refuse(d.name, "is %s; it must lie %s", d.format(n), d.bounds())
+	case n < d.least || n > d.most:
 		return refuse(d.name, "is %d bytes; it must lie %s", n, d.bounds())
 	}
 	return nil
@@ -240,7 +243,7 @@ func (d setting) bounds() string {
 	case d.isLetters:
 		return "empty or some of the letters " + keyEventLetters + "A"
 	case d.isTime:
-		return "at least 1m"
+		return fmt.Sprintf("between 1m and %dh", d.most/time.Hour.Milliseconds())
 	}
 	return "between " + FormatSize(d.least) + " and " + FormatSize(d.most)
 }

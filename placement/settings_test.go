@@ -42,6 +42,7 @@ func TestSetRefuses(t *testing.T) {
 		{"max-bytes", "plenty", "max-bytes", "no size"},
 		{"max-value-bytes", "0", "max-value-bytes", "between 1 and 16MiB"},
 		{"max-value-bytes", "16777217", "max-value-bytes", "between 1 and 16MiB"},
+		{"replace-after", "721h", "replace-after", "is 721h0m0s; it must lie between 1m and 720h"},
 		{"move-rate", "0", "move-rate", "between 1MiB and 1TiB"},
 		{"notify-keyspace-events", "Ey", "notify-keyspace-events", "a selection of"},
 		{"max_bytes", "1GiB", "setting", "max-bytes, max-value-bytes"},
