@@ -35,6 +35,8 @@ type call struct {
 	number   number
 	// doubtful means that an attempt may have been applied, and no answer has said so.
 	doubtful bool
+	// unanswered is doubtful for a repeatable change of the cluster. Any final answer is its outcome.
+	unanswered bool
 
 	seen uint64 // the log index that the answer to a read must show, 0 for any
 
@@ -125,7 +127,7 @@ func (a *call) attempt(ctx context.Context, res *op.Result) (over bool) {
 // take handles the answer to an attempt. broken is the reason if there is none. It returns true if
 // res is the outcome.
 func (a *call) take(ctx context.Context, res *op.Result, broken error) (over bool) {
-	if a.doubtful && res.Err.Is(op.ErrForbidden) { // an earlier attempt may have been allowed
+	if (a.doubtful || a.unanswered) && res.Err.Is(op.ErrForbidden) { // an earlier attempt may have been allowed
 		res.Err = a.outcome(res.Err)
 		return true
 	}
@@ -224,6 +226,8 @@ func (a *call) note(answer *op.Error, broken error) {
 		a.doubtful = true
 	case a.opts.Harmless != nil:
 		a.doubtful, *a.opts.Harmless = true, true
+	case !a.readOnly && op.SpecOf(a.req.Op.Code()).Class == op.ClassCluster:
+		a.unanswered = true
 	}
 }
 

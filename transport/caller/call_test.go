@@ -380,3 +380,26 @@ func TestReplicaThatIsBehindSendsTheReadOn(t *testing.T) {
 		}
 	}
 }
+
+// TestAnUnknownOutcomeIsNotUnavailable, which would say that nothing has happened.
+func TestAnUnknownOutcomeIsNotUnavailable(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		check := func(c *Caller, o op.Op) {
+			err := do(t.Context(), c, o)
+			if !errors.Is(err, op.ErrUnknownOutcome) || errors.Is(err, op.ErrUnavailable) || !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("%v: err = %v, want only an unknown outcome at the deadline", o.Code(), err)
+			}
+		}
+		for _, o := range []op.Op{op.Restore{ID: 1, Done: true}, op.Revoke{Serial: "1f", Ends: 1}} {
+			s := newStage(t)
+			s.follow(lost, busy)
+			check(s.caller(t, Config{}), o)
+		}
+		check(within(t, script(func(_ context.Context, req op.Request) op.Result {
+			if _, adds := req.Op.(op.Add); adds {
+				return op.Fail(op.UnknownOutcome("no answer"))
+			}
+			return op.Result{Number: 1} // a session
+		}), time.Second), addTo("k"))
+	})
+}

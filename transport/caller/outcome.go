@@ -63,18 +63,21 @@ func (e *Doubt) Is(target error) bool {
 	return false
 }
 
+// doubtWithoutTicket matches the same errors as a Doubt, but nobody can ask for the outcome.
+type doubtWithoutTicket struct{ Doubt }
+
 func newDoubt(t Ticket, reason *op.Error) *op.Error {
 	return &op.Error{Kind: op.KindUnknown, Message: reason.Error(), Cause: &Doubt{t, reason}}
 }
 
-// outcome converts the reason for the end of a call: if a write may have been applied, the error is
-// a Doubt.
+// outcome converts the reason for the end of a call: if a write may have been applied, the outcome is
+// unknown.
 func (a *call) outcome(err *op.Error) *op.Error {
 	switch {
-	case !a.doubtful:
+	case !a.doubtful && !a.unanswered:
 		return err
-	case a.caller.inside != nil: // nobody could use a ticket
-		return &op.Error{Kind: op.KindUnknown, Message: err.Error(), Cause: err.Cause}
+	case a.caller.inside != nil, a.unanswered: // nobody could use a ticket
+		return &op.Error{Kind: op.KindUnknown, Message: err.Error(), Cause: &doubtWithoutTicket{Doubt{Reason: err}}}
 	}
 	return newDoubt(Ticket{
 		Cluster: a.caller.Cluster(), Group: a.sessions.group, Session: a.req.Session, Sequence: a.req.Sequence,
