@@ -127,7 +127,7 @@ func update[T any](ctx context.Context, c *Client, opts []WriteOption, try func(
 	}
 	for {
 		done, err = try(o)
-		if !errors.Is(err, errLost) {
+		if err != errLost { // if it is wrapped, it comes from another update, within decide
 			return done, lost, err
 		}
 		if lost++; lost == cmp.Or(o.tries, defaultTries) {

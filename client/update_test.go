@@ -69,6 +69,21 @@ func TestUpdateGivesUpAfterItsTries(t *testing.T) {
 	}
 }
 
+func TestUpdateEndsIfAnUpdateWithinItHasLost(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	_, lost, err := c.Update(t.Context(), "outer", func(client.Value, bool) ([]byte, error) {
+		_, _, err := c.Update(t.Context(), "inner", func(client.Value, bool) ([]byte, error) {
+			_, err := c.Set(t.Context(), "inner", []byte("somebody else"))
+			return nil, err
+		}, client.Tries(1))
+		return nil, err
+	})
+	if !errors.Is(err, client.ErrConditionNotMet) || lost != 0 {
+		t.Errorf("lost %d times, err = %v; want 0 and %v", lost, err, client.ErrConditionNotMet)
+	}
+}
+
 func TestUpdateKeepsToItsOptions(t *testing.T) {
 	t.Parallel()
 	_, c := startLocal(t, server.LocalConfig{})
