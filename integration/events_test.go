@@ -59,7 +59,7 @@ func (w *outboxWatch) emit(cl *client.Client, random *rand.Rand) {
 	defer w.mu.Unlock()
 	w.busy[key] = false
 	switch {
-	case err == nil:
+	case !failed(w.t, err):
 		if w.sure[key] == nil {
 			w.sure[key] = map[string]uint64{}
 		}
@@ -109,9 +109,10 @@ func (w *outboxWatch) handle(id, key, body string, random *rand.Rand, longest ti
 func (w *outboxWatch) consume(cl *client.Client, random *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(1+random.IntN(5000))*time.Millisecond)
 	defer cancel()
-	_ = cl.OutboxAt("orders").Consume(ctx, "mail", func(_ context.Context, e client.OutboxEvent) error {
+	err := cl.OutboxAt("orders").Consume(ctx, "mail", func(_ context.Context, e client.OutboxEvent) error {
 		return w.handle(e.ID, e.Key, string(e.Body), random, 2*time.Second)
 	}, client.ConsumeLease(time.Second), client.ConsumeWorkers(3))
+	failed(w.t, err)
 }
 
 // check reads the rest of the outbox, and looks whether anything is missing.

@@ -65,7 +65,7 @@ func (l *jobLedger) push(cl *client.Client, random *rand.Rand) {
 	defer cancel()
 	for ctx.Err() == nil {
 		pushed, err := queue.New(cl, jobQueue).Limited(mostJobs).Push(ctx, job)
-		if err == nil {
+		if !failed(l.t, err, queue.ErrFull) {
 			l.mu.Lock()
 			l.pushed[id] = pushed.Number
 			l.mu.Unlock()
@@ -84,7 +84,7 @@ func (l *jobLedger) work(cl *client.Client, random *rand.Rand) {
 	defer cancel()
 	lease := []time.Duration{50 * time.Millisecond, 300 * time.Millisecond, time.Second}[random.IntN(3)]
 	all, err := queue.New(cl, jobQueue).ClaimWithin(ctx, 1+random.IntN(4), lease, "w", time.Second)
-	if err != nil {
+	if failed(l.t, err) {
 		return
 	}
 	for _, a := range all {
@@ -114,7 +114,7 @@ func (l *jobLedger) settle(ctx context.Context, a *queue.Attempt, random *rand.R
 		}
 		err = a.Settle(ctx, queue.Done(nil), effects...)
 	}
-	if errors.Is(err, queue.ErrLost) {
+	if failed(l.t, err, queue.ErrLost) && errors.Is(err, queue.ErrLost) {
 		l.mu.Lock()
 		l.late++
 		l.mu.Unlock()

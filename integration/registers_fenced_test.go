@@ -43,7 +43,7 @@ func (r *fencedRegisters) hold(cl *client.Client, random *rand.Rand) {
 	lock := fmt.Sprintf("lock %d", random.IntN(r.locks))
 	who := strconv.FormatInt(r.asked.Add(1), 10)
 	g, err := cl.Acquire(ctx, lock, client.LockTTL(ttl), client.LockWait(3*time.Second), client.LockOwner(who))
-	if err != nil {
+	if failed(r.t, err, client.ErrBusy) {
 		return
 	}
 	held := span{time.Now(), g.Until}
@@ -56,7 +56,7 @@ func (r *fencedRegisters) hold(cl *client.Client, random *rand.Rand) {
 	}
 	if random.IntN(r.calm) > 0 { // else it dies
 		held.endBy(time.Now())
-		_ = cl.Release(ctx, lock, g.Token)
+		failed(r.t, cl.Release(ctx, lock, g.Token), client.ErrFenced)
 	}
 	r.note(lock, g.Token, held)
 }
@@ -77,7 +77,7 @@ func (r *fencedRegisters) write(ctx context.Context, under *client.Client, key s
 	version, err := under.Set(ctx, key, strconv.AppendUint(nil, token, 10))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err == nil {
+	if !failed(r.t, err, client.ErrFenced) {
 		r.writes[key] = append(r.writes[key], fencedWrite{version, token})
 	} else if errors.Is(err, client.ErrFenced) {
 		r.late++

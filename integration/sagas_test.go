@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
 )
@@ -101,7 +102,7 @@ func (l *sagaLedger) start(cl *client.Client, random *rand.Rand) {
 	defer cancel()
 	id := strconv.FormatInt(l.next.Add(1), 10)
 	for ctx.Err() == nil {
-		if _, err := l.orders(random).Start(ctx, cl, id, ""); err == nil {
+		if _, err := l.orders(random).Start(ctx, cl, id, ""); !failed(l.t, err) {
 			l.mu.Lock()
 			l.started = append(l.started, id)
 			l.mu.Unlock()
@@ -117,9 +118,10 @@ const sagaLease = 500 * time.Millisecond
 func (l *sagaLedger) work(cl *client.Client, random *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(random.Int64N(int64(4*time.Second))))
 	defer cancel()
-	_ = l.orders(random).Work(ctx, cl, queue.Options{ // else the cluster did not answer
+	err := l.orders(random).Work(ctx, cl, queue.Options{
 		Workers: 1 + random.IntN(4), Lease: sagaLease, Grace: time.Millisecond, Pause: func(int) time.Duration { return 10 * time.Millisecond },
 	})
+	failed(l.t, err)
 }
 
 // undo turns a saga round, if that is still possible.
@@ -127,7 +129,8 @@ func (l *sagaLedger) undo(cl *client.Client, random *rand.Rand) {
 	time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = saga.Correct(ctx, cl, "order", strconv.FormatInt(1+random.Int64N(1+l.next.Load()), 10), saga.Undo, "ann", "the customer has called")
+	err := saga.Correct(ctx, cl, "order", strconv.FormatInt(1+random.Int64N(1+l.next.Load()), 10), saga.Undo, "ann", "the customer has called")
+	failed(l.t, err, client.ErrNotFound, client.ErrBusy, client.ErrConditionNotMet, op.ErrConflict, queue.ErrLost)
 }
 
 // finish lets workers do what is left, and looks at all sagas: each has ended whole or undone, and no effect has happened twice.

@@ -1,7 +1,10 @@
 package integration
 
 import (
+	"context"
+	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +13,16 @@ import (
 
 // clientAct is one thing that a client does, again and again.
 type clientAct func(cl *client.Client, random *rand.Rand)
+
+// failed reports whether a call has failed. The test fails, too, unless faults explain the error, or it is one of expected.
+func failed(t *testing.T, err error, expected ...error) bool {
+	t.Helper()
+	expected = append(expected, client.ErrUnavailable, client.ErrUnknownOutcome, context.DeadlineExceeded, context.Canceled)
+	if err != nil && !slices.ContainsFunc(expected, func(e error) bool { return errors.Is(err, e) }) {
+		t.Errorf("unexpected error: %v", err)
+	}
+	return err != nil
+}
 
 // simulateClients runs simulations in which clients of all nodes act while all goes wrong that can. finish then looks at what they have left, and
 // returns how much was done, and how much was refused. With an even seed, clocks jump. Then leases may end early, and agreed is false.
@@ -33,13 +46,16 @@ func simulateClients(t *testing.T, prepare func(t *testing.T) (acts []clientAct,
 				})
 			}
 			end := time.Now().Add(time.Duration(often(seconds)) * time.Second / 3) // these are busier than those who wait for locks
-			wait := keepBusy(seed, end, inside)
+			awaitDivided := c.divideAll()
+			stop := keepBusy(seed, inside)
+			defer stop()
 			for time.Now().Before(end) {
 				time.Sleep(time.Duration(n.random.IntN(1500)) * time.Millisecond)
 				n.strike()
 			}
 			n.recover(t)
-			wait()
+			awaitDivided()
+			stop()
 			n.awaitRenewed()
 			n.service.tally.operations[done], n.service.tally.operations[refused] = finish(c.from(c.init[0].ID), n.agreed)
 			c.checkDigests()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,10 +63,11 @@ func holdLocks(t *testing.T, seed uint64) *tally {
 	return total
 }
 
-// lockUnderFaults runs each activity by five callers while nodes fail.
+// lockUnderFaults runs each activity by five callers while nodes fail and groups are divided.
 func (c *simCluster) lockUnderFaults(seed uint64, long time.Duration, activities ...func(random *rand.Rand, who string)) {
 	end := time.Now().Add(long)
-	wait := keepBusy(seed, end, activities)
+	awaitDivided := c.divideAll()
+	defer keepBusy(seed, activities)()
 	random, down := rand.New(rand.NewPCG(seed, 99)), ""
 	for time.Now().Before(end) {
 		down = c.nextFault(random, down)
@@ -75,22 +77,26 @@ func (c *simCluster) lockUnderFaults(seed uint64, long time.Duration, activities
 	if down != "" {
 		c.restart(down)
 	}
-	wait()
+	awaitDivided()
 }
 
-// keepBusy runs each activity by five callers until end. wait returns when they have ended.
-func keepBusy(seed uint64, end time.Time, activities []func(random *rand.Rand, who string)) (wait func()) {
+// keepBusy runs each activity by five callers until stop is called, which waits for them.
+func keepBusy(seed uint64, activities []func(random *rand.Rand, who string)) (stop func()) {
+	var stopped atomic.Bool
 	var callers sync.WaitGroup
 	for i := range 5 * len(activities) {
 		random := rand.New(rand.NewPCG(seed, uint64(i)))
 		callers.Go(func() {
-			for n := 0; time.Now().Before(end); n++ {
+			for n := 0; !stopped.Load(); n++ {
 				activities[i%len(activities)](random, fmt.Sprintf("%d/%d", i, n))
 				time.Sleep(time.Duration(1+random.IntN(50)) * time.Millisecond)
 			}
 		})
 	}
-	return callers.Wait
+	return func() {
+		stopped.Store(true)
+		callers.Wait()
+	}
 }
 
 // TestSimAThousandWaitersKeepTheirOrder while leaders die: the lock passes from one to the next in the order in which they came, and no

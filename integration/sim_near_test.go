@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -55,10 +56,12 @@ func keepValues(t *testing.T, c *simCluster, seed uint64) {
 	var all sync.WaitGroup
 	keys := make([]lifetimes, 6)
 	end := time.Now().Add(time.Duration(often(20)) * time.Second)
+	awaitDivided := c.divideAll()
+	var stopped atomic.Bool
 	repeat := func(who int, longest time.Duration, step func(random *rand.Rand)) {
 		random := rand.New(rand.NewPCG(seed, uint64(who)))
 		all.Go(func() {
-			for time.Now().Before(end) {
+			for !stopped.Load() {
 				step(random)
 				time.Sleep(time.Duration(random.Int64N(int64(longest))))
 			}
@@ -69,7 +72,7 @@ func keepValues(t *testing.T, c *simCluster, seed uint64) {
 		repeat(i, 300*time.Millisecond, func(random *rand.Rand) {
 			value++
 			if cl := c.fromAny(random); cl != nil {
-				if _, err := cl.Set(context.Background(), fmt.Sprint("kept-", i), []byte(strconv.Itoa(value))); err == nil {
+				if _, err := cl.Set(context.Background(), fmt.Sprint("kept-", i), []byte(strconv.Itoa(value))); !failed(t, err) {
 					keys[i].mu.Lock()
 					keys[i].acked = append(keys[i].acked, ackedValue{value, time.Now()})
 					keys[i].mu.Unlock()
@@ -83,7 +86,7 @@ func keepValues(t *testing.T, c *simCluster, seed uint64) {
 		repeat(100+who, 5*time.Millisecond, func(random *rand.Rand) {
 			i, begun := random.IntN(len(keys)), time.Now()
 			v, err := near.Get(context.Background(), fmt.Sprint("kept-", i))
-			if err != nil && !errors.Is(err, client.ErrNotFound) {
+			if !errors.Is(err, client.ErrNotFound) && failed(t, err) {
 				return
 			}
 			value, _ := strconv.Atoi(string(v.Bytes)) // 0 if there is none
@@ -98,7 +101,8 @@ func keepValues(t *testing.T, c *simCluster, seed uint64) {
 		})
 	}
 	random := rand.New(rand.NewPCG(seed, 999))
-	for down := ""; time.Now().Before(end); time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond) {
+	down := ""
+	for ; time.Now().Before(end); time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond) {
 		c.fabric.HealAll()
 		victim := c.without(home)[random.IntN(2)]
 		switch n := random.IntN(5); {
@@ -117,6 +121,11 @@ func keepValues(t *testing.T, c *simCluster, seed uint64) {
 		}
 	}
 	c.fabric.HealAll()
+	if down != "" {
+		c.restart(down)
+	}
+	awaitDivided()
+	stopped.Store(true)
 	all.Wait()
 	if t.Logf("%d reads, %d of them asked", reads, asked); asked > reads/4 {
 		t.Errorf("%d of %d reads asked the cluster", asked, reads)

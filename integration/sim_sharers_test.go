@@ -37,7 +37,7 @@ func (s *sharers) share(random *rand.Rand, who string) {
 	defer cancel()
 	ttl := time.Duration(50+random.IntN(500)) * time.Millisecond
 	g, err := cl.Acquire(ctx, "semaphore", client.Units(1, semaphoreUnits), client.LockTTL(ttl), client.LockWait(2*time.Second), client.LockOwner(who))
-	if err != nil {
+	if failed(s.c.t, err, client.ErrBusy) {
 		return
 	}
 	held := span{time.Now(), g.Until}
@@ -46,7 +46,7 @@ func (s *sharers) share(random *rand.Rand, who string) {
 	s.mu.Lock()
 	s.shares = append(s.shares, held)
 	s.mu.Unlock()
-	_ = cl.Release(ctx, "semaphore", g.Token)
+	failed(s.c.t, cl.Release(ctx, "semaphore", g.Token), client.ErrFenced)
 }
 
 // work does one of some works, unless somebody has done it, and sometimes dies over it.
@@ -62,13 +62,13 @@ func (s *sharers) work(random *rand.Rand, who string) {
 		name = "{" + name + "}"
 	}
 	w, err := cl.Claim(ctx, name, nil, 24*time.Hour, client.LockTTL(100*time.Millisecond), client.LockOwner(who))
-	if err != nil {
+	if failed(s.c.t, err, client.ErrBusy) {
 		return
 	}
 	result := string(w.Result)
 	time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 	if !w.Done {
-		if random.IntN(3) == 0 || w.Complete(ctx, []byte(who), client.AddOp("effects of "+name, 1)) != nil {
+		if random.IntN(3) == 0 || failed(s.c.t, w.Complete(ctx, []byte(who), client.AddOp("effects of "+name, 1)), client.ErrFenced) {
 			return
 		}
 		result = who
@@ -93,7 +93,7 @@ func (s *sharers) take(random *rand.Rand, _ string) {
 	defer cancel()
 	asked := time.Now()
 	t, err := cl.Take(ctx, "limit", 1, sharedRate)
-	if err != nil || !t.OK {
+	if failed(s.c.t, err) || !t.OK {
 		time.Sleep(t.Retry + 100*time.Millisecond)
 		return
 	}

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -33,12 +34,33 @@ func TestSimGroupsSplit(t *testing.T) {
 	})
 }
 
-// mostGroups is how many groups simulations make at most.
+// divideAll asks for twice as many groups. Few splits succeed among faults, so call await when all is healed, while the clients still work.
+func (c *simCluster) divideAll() (await func()) {
+	groups := 2 * len(c.clusterMap().Groups)
+	c.do(op.SetGroups{Number: groups}, op.Local)
+	return func() {
+		c.t.Logf("%d of %d groups after the faults", len(c.clusterMap().Groups), groups)
+		divided := func() bool {
+			m := c.clusterMap()
+			if m.Restoring != 0 { // a forgotten one would delay the splits for minutes
+				_, _ = c.try(op.Restore{ID: m.Restoring}, op.Local)
+			}
+			return len(m.Groups) >= groups
+		}
+		if !comesTrue(2*time.Minute, divided) {
+			c.t.Errorf("there are %d groups, want %d", len(c.clusterMap().Groups), groups)
+		}
+		time.Sleep(time.Second) // the clients meet the last new group
+	}
+}
+
+// mostGroups is how many groups divide makes at most.
 const mostGroups = 6
 
 // divide asks for one more group, at whatever node, and does not wait.
 func (c *simCluster) divide(id string) {
-	if n := len(c.clusterMap().Groups); n < mostGroups {
+	m := c.clusterMap()
+	if n := len(m.Groups); n < mostGroups && n >= m.Wanted {
 		go c.nodes[id].ask(op.Request{Op: op.SetGroups{Number: n + 1}}) // nodes may come and go meanwhile
 	}
 }

@@ -68,7 +68,7 @@ func (s *ticketSales) sell(cl *client.Client, random *rand.Rand, buyers int) {
 func (s *ticketSales) look(cl *client.Client) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	if n, err := s.counter(cl).Value(ctx, client.At(client.Linearizable)); err == nil && (n < 0 || n > s.stock) {
+	if n, err := s.counter(cl).Value(ctx, client.At(client.Linearizable)); !failed(s.t, err) && (n < 0 || n > s.stock) {
 		s.t.Errorf("%d tickets of %d are sold", n, s.stock)
 	}
 }
