@@ -3,8 +3,15 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -164,3 +171,62 @@ func TestWatchPrintsChanges(t *testing.T) {
 type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
+
+func TestTheChildrenOfACommandEndWithIt(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		args, trap string
+		lost       bool
+	}{
+		"lost lock": {"lock l --ttl 3s", `trap "" TERM;`, true},
+		"SIGTERM":   {"lock l", "", false},
+		"job":       {"queue work q --grace 0s", `trap "" TERM;`, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, fifo := newShell(t), filepath.Join(t.TempDir(), "fifo")
+			s.run(t, "queue", "push", "q", "job")
+			if err := syscall.Mkfifo(fifo, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var running sync.WaitGroup
+			defer running.Wait()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			script := `(` + test.trap + ` sleep 20 & exec >"$0"; wait; echo survived); true`
+			running.Go(func() {
+				invocation{env: s.env}.runIn(ctx, t, append(strings.Fields(test.args), "--", "sh", "-c", script, fifo)...)
+			})
+			child, err := os.Open(fifo) // waits for the child
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer child.Close()
+			if test.lost {
+				s.run(t, "lock", "break", "l")
+			} else {
+				cancel()
+			}
+			if got, err := io.ReadAll(child); len(got) > 0 || err != nil {
+				t.Errorf("the child wrote %q, %v; want nothing", got, err)
+			}
+		})
+	}
+}
+
+// TestOnceKeepsNoMoreThanCanBeStored measures the memory of the process, so it runs alone.
+func TestOnceKeepsNoMoreThanCanBeStored(t *testing.T) {
+	s := newShell(t)
+	const size = 16 * op.MaxValueLimit
+	var before, after runtime.MemStats
+	var messages strings.Builder
+	printed := 0
+	out := writerFunc(func(b []byte) (int, error) { printed += len(b); return len(b), nil })
+	con := &console{out: out, err: &messages, lookupEnv: func(name string) (string, bool) { v, ok := s.env[name]; return v, ok }}
+	runtime.ReadMemStats(&before)
+	code := con.run(t.Context(), []string{"ringraft", "once", "n", "--", "head", "-c", strconv.Itoa(size), "/dev/zero"})
+	runtime.ReadMemStats(&after)
+	if used := after.TotalAlloc - before.TotalAlloc; code != exitFailed || printed != size || used > size {
+		t.Errorf("exit code %d, %d of %d bytes printed, %d allocated: %s", code, printed, size, used, &messages)
+	}
+}

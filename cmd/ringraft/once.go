@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
 )
 
 func (con *console) onceCommand() *cli.Command {
@@ -52,14 +53,13 @@ func once(ctx context.Context, cmd *command, args []string) error {
 	if w.Again {
 		cmd.note("ringraft: the command was begun before, and did not end")
 	}
-	output, printed, err := cmd.runRecorded(ctx, w.Lock(), args[1:])
-	_, printErr := io.Copy(cmd.out, bytes.NewReader(output[printed:]))
-	if err != nil {
+	output := &recorder{out: cmd.out}
+	if err := cmd.runRecorded(ctx, w.Lock(), output, args[1:]); err != nil {
 		return errors.Join(err, cmd.unlock(ctx, args[0], w.Fail))
 	}
-	switch err := w.Complete(context.WithoutCancel(ctx), output); { // for --timeout at most
+	switch err := w.Complete(context.WithoutCancel(ctx), output.kept.Bytes()); { // for --timeout at most
 	case err == nil:
-		return printErr
+		return output.printErr
 	case errors.Is(err, client.ErrUnknownOutcome), errors.Is(err, client.ErrFenced):
 		return fmt.Errorf("storing the output: %w", err)
 	default: // not wrapped: its exit code would say that nothing happened
@@ -67,25 +67,40 @@ func once(ctx context.Context, cmd *command, args []string) error {
 	}
 }
 
-// runRecorded is runWhile that also returns the output, and how many bytes of it are printed already.
+// runRecorded is runWhile that gives all output to out.
 // It has its own pipe, because package exec drops what a slow reader has not taken within killWait.
-func (cmd *command) runRecorded(ctx context.Context, l *client.Lock, args []string) (output []byte, printed int64, err error) {
+func (cmd *command) runRecorded(ctx context.Context, l *client.Lock, out *recorder, args []string) error {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
 	defer r.Close()
-	var all bytes.Buffer
 	var printing sync.WaitGroup
-	printing.Go(func() {
-		printed, _ = io.Copy(cmd.out, io.TeeReader(r, &all))
-		_, _ = all.ReadFrom(r) // if printing has failed
-	})
+	printing.Go(func() { _, _ = io.Copy(out, r) })
 	err = cmd.runWhile(ctx, l, w, args)
 	_ = w.Close()
 	_ = r.SetReadDeadline(time.Now()) // ends the printing
 	printing.Wait()
 	_ = r.SetReadDeadline(time.Now().Add(killWait)) // a process that was left behind may keep the pipe open
-	_, _ = all.ReadFrom(r)
-	return all.Bytes(), printed, err
+	rest, _ := io.ReadAll(io.LimitReader(r, maxRecorded))
+	_, _ = out.Write(rest)
+	return err
+}
+
+// maxRecorded is more bytes than any cluster stores. So an output that was cut is refused.
+const maxRecorded = op.MaxValueLimit + 1
+
+// recorder prints an output, and keeps its first maxRecorded bytes. Write never fails.
+type recorder struct {
+	out      io.Writer
+	printErr error
+	kept     bytes.Buffer
+}
+
+func (r *recorder) Write(b []byte) (int, error) {
+	r.kept.Write(b[:min(len(b), maxRecorded-r.kept.Len())])
+	if r.printErr == nil && len(b) > 0 {
+		_, r.printErr = r.out.Write(b)
+	}
+	return len(b), nil
 }

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -119,7 +118,7 @@ func workOnJobs(ctx context.Context, cmd *command, args []string) error {
 // runJob runs a program with the body of a job as its input. The error has the last line that it has written to standard error.
 func (cmd *command) runJob(ctx context.Context, name string, a *queue.Attempt, args []string) error {
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
-	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
+	c.Cancel = func() error { return endTree(c.Process) }
 	c.WaitDelay = killWait
 	last := &outputEnd{}
 	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(a.Body), cmd.out, io.MultiWriter(cmd.err, last)

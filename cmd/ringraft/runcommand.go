@@ -57,18 +57,13 @@ func (cmd *command) runWhile(ctx context.Context, l *client.Lock, out io.Writer,
 			return exitOf(err)
 		case <-stopped: // the lock stays until the program has ended
 			stopped = nil
-			_ = c.Process.Signal(syscall.SIGTERM)
+			signalTrees(syscall.SIGTERM, c.Process.Pid)
 		case <-l.Lost():
 			held = false
 		}
 	}
-	_ = c.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-ended:
-	case <-time.After(killWait):
-		_ = c.Process.Kill()
-		<-ended
-	}
+	_ = endTree(c.Process) // it may have ended by itself
+	<-ended
 	return fmt.Errorf("the lock %s was lost, so the command was ended: %w", quoted(l.Name()), client.ErrFenced)
 }
 
