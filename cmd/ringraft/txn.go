@@ -145,15 +145,12 @@ func newTxnOutcome(txn op.Txn, res client.TxnResult) txnOutcome {
 	for i, a := range res.Results {
 		out.Results = append(out.Results, newTxnResult(ran[i], a))
 	}
-	show := map[string]bool{}
-	for _, compare := range txn.Compares {
-		show[string(compare.Key)] = compare.Cond.Show
-	}
+	shows := document.Shows(txn)
 	for _, r := range res.Standing {
 		c := txnCompare{
 			KeyField: newKey(r.Key), Found: r.Existed, Version: r.Value.Version, TTL: milliseconds(r.Value.TTL),
 		}
-		if r.Existed && show[r.Key] {
+		if shows(r.Key) && r.Existed {
 			c.ValueField = newValue(r.Value.Bytes)
 		}
 		out.Standing = append(out.Standing, c)

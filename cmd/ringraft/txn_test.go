@@ -107,3 +107,13 @@ func TestTxnDocumentsAreRefused(t *testing.T) {
 	}
 	s.run(t, "txn", filepath.Join(t.TempDir(), "none")).check(t, exitFailed, "", "none")
 }
+
+func TestEachCompareHasItsOwnShow(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.put(t, "", "k", "v")
+	o := s.runWith(t, `{"if":[{"key":"k","absent":true,"show":true},{"key":"k","command":{"name":"llen"},"at_least":1}],"then":[{"delete":{"key":"k"}}]}`, "txn")
+	if !strings.Contains(o.out, `"value":"v"`) || strings.Count(o.out, `"value"`) != 1 {
+		t.Errorf("%+v; want the value once", o)
+	}
+}

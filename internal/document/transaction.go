@@ -2,6 +2,7 @@ package document
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/op"
@@ -281,4 +282,19 @@ func (d Expire) op() (op.Op, *op.Error) {
 	}
 	ttl, err := TTL(d.TTL)
 	return op.Expire{Key: key, TTL: ttl}, err
+}
+
+// Shows returns a function that reports whether the next compare of a key asks for the value. Call it for each
+// item of the result, in order. A key can have several compares, and the result can lack the keys of other groups.
+func Shows(txn op.Txn) func(key string) bool {
+	left := slices.Clone(txn.Compares)
+	return func(key string) bool {
+		for i, compare := range left {
+			if string(compare.Key) == key {
+				left = slices.Delete(left, i, i+1)
+				return compare.Cond.Show
+			}
+		}
+		return false
+	}
 }

@@ -221,3 +221,13 @@ func TestTransactions(t *testing.T) {
 		t.Errorf("%s: the part at fault is not named", r.body)
 	}
 }
+
+func TestEachCompareHasItsOwnShow(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{})
+	f.put("k", "v", 0)
+	r := f.send("POST", "/-/transactions", `{"if":[{"key":"k","absent":true,"show":true},{"key":"k","command":{"name":"llen"},"at_least":1}],"then":[{"delete":{"key":"k"}}]}`)
+	if !strings.Contains(r.body, `"value":"v"`) || strings.Count(r.body, `"value"`) != 1 {
+		t.Errorf("%s; want the value once", r.body)
+	}
+}

@@ -45,12 +45,9 @@ func newOutcome(txn op.Txn, res op.Result) outcomeDocument {
 	for i, r := range res.Results {
 		doc.Results = append(doc.Results, newResultDocument(ran[i], r))
 	}
-	show := map[string]bool{}
-	for _, compare := range txn.Compares {
-		show[string(compare.Key)] = compare.Cond.Show
-	}
+	shows := document.Shows(txn)
 	for _, it := range res.Items {
-		doc.Standing = append(doc.Standing, newItemDocument(it, show[string(it.Key)]))
+		doc.Standing = append(doc.Standing, newItemDocument(it, shows(string(it.Key))))
 	}
 	return doc
 }
