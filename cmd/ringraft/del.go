@@ -59,6 +59,9 @@ func del(ctx context.Context, cmd *command, args []string) error {
 			return err
 		}
 	}
+	if exitCode(failed) == exitUnavailable && slices.ContainsFunc(results, func(r client.Result) bool { return r.Existed }) {
+		return fmt.Errorf("only some keys were removed: %v", failed) // not wrapped: its exit code would say that nothing happened
+	}
 	if failed != nil {
 		return fmt.Errorf("removing keys: %w", failed)
 	}

@@ -43,7 +43,7 @@ Example:
 	}
 }
 
-func recoverCluster(_ context.Context, cmd *command, _ []string) error {
+func recoverCluster(ctx context.Context, cmd *command, _ []string) error {
 	id, data := cmd.c.String("id"), cmd.c.String("data")
 	if id == "" || data == "" {
 		return usagef("--id and --data are needed")
@@ -60,7 +60,7 @@ func recoverCluster(_ context.Context, cmd *command, _ []string) error {
 		for _, g := range r.Lost {
 			cmd.note("group %d is lost: no node that is left has a replica", g)
 		}
-		return cmd.confirm(id)
+		return cmd.confirm(ctx, id)
 	})
 }
 
@@ -97,7 +97,7 @@ Examples:
 				chosen[i] = left[at]
 				cmd.note("%s; later writes are lost", left[at])
 			}
-			if err := cmd.confirm(strings.Join(args, " ")); err != nil {
+			if err := cmd.confirm(ctx, strings.Join(args, " ")); err != nil {
 				return err
 			}
 			for _, m := range chosen {
@@ -163,14 +163,23 @@ func (cmd *command) minorities(ctx context.Context) (left []minority, err error)
 }
 
 // confirm asks a person to type a word.
-func (cmd *command) confirm(word string) error {
+func (cmd *command) confirm(ctx context.Context, word string) error {
 	if cmd.c.String("confirm") == word {
 		return nil
 	}
 	fmt.Fprintf(cmd.err, "There is no way back. Type %s to go on: ", word)
-	line, _ := bufio.NewReader(cmd.in).ReadString('\n') // an error comes with a shorter line
-	if strings.TrimSpace(line) != word {
-		return usagef("nothing was changed: the answer is not %s", word)
+	typed := make(chan string, 1)
+	go func() { // a read cannot be interrupted, so this may last until the process ends
+		line, _ := bufio.NewReader(cmd.in).ReadString('\n') // an error comes with a shorter line
+		typed <- line
+	}()
+	select {
+	case <-ctx.Done():
+		return usagef("nothing was changed: interrupted")
+	case line := <-typed:
+		if strings.TrimSpace(line) != word {
+			return usagef("nothing was changed: the answer is not %s", word)
+		}
+		return nil
 	}
-	return nil
 }

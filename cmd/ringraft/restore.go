@@ -54,7 +54,7 @@ func restoreSnapshot(ctx context.Context, cmd *command, args []string) error {
 	}
 	if replace {
 		cmd.note("all records of cluster %s will be replaced", m.Cluster)
-		if err := cmd.confirm(m.Cluster); err != nil {
+		if err := cmd.confirm(ctx, m.Cluster); err != nil {
 			return err
 		}
 	}

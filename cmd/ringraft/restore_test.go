@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,5 +40,26 @@ func TestABackupWithoutRoomIsRefused(t *testing.T) {
 		if text := fmt.Sprint(err); tt.want == "" && err != nil || tt.want != "" && (!strings.Contains(text, tt.want) || !errors.Is(err, client.ErrConditionNotMet)) {
 			t.Errorf("case %d: %v, want %q", i, err, tt.want)
 		}
+	}
+}
+
+func TestAnInterruptEndsAQuestion(t *testing.T) {
+	t.Parallel()
+	s, file := newShell(t), filepath.Join(t.TempDir(), "backup")
+	s.put(t, "", "k", "v")
+	s.run(t, "snapshot", "save", file)
+	in, keyboard := io.Pipe()
+	defer keyboard.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	out := writerFunc(func(b []byte) (int, error) {
+		if strings.Contains(string(b), "no way back") {
+			interrupt()
+		}
+		return len(b), nil
+	})
+	con := &console{in: in, out: out, err: out, lookupEnv: func(name string) (string, bool) { v, ok := s.env[name]; return v, ok }}
+	if code := con.run(ctx, []string{"ringraft", "snapshot", "restore", file, "--replace"}); code != exitUsage || ctx.Err() == nil {
+		t.Errorf("exit code %d, interrupt: %v", code, ctx.Err())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -98,13 +99,28 @@ func (cmd *command) save(ctx context.Context, name string, resume bool) error {
 	gone := errors.Is(err, errCopyGone)
 	switch {
 	case err == nil:
-		return os.Rename(part, name)
+		return renameSynced(part, name)
 	case gone && resume: // perhaps another cluster has it
 		return err
 	case gone || w.Groups == nil || cmd.c.IsSet("every"):
 		return errors.Join(err, os.Remove(part))
 	}
 	cmd.note("%s is unfinished; repeat the command with --resume within an hour, and it goes on", quoted(part))
+	return err
+}
+
+// renameSynced gives a file a name that outlives a crash, if its directory can be synced.
+func renameSynced(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(to))
+	if err == nil {
+		err = errors.Join(dir.Sync(), dir.Close())
+	}
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return nil // places for backups can be write-only, or on a network
+	}
 	return err
 }
 

@@ -309,3 +309,16 @@ func TestVersionAndCompletion(t *testing.T) {
 		}
 	}
 }
+
+func TestDelOfSomeKeysDoesNotSayThatNothingHappened(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.put(t, "", "a", "1")
+	s.cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
+		if o, ok := req.Op.(op.MDelete); ok && string(o.Keys[0]) != "a" {
+			return &proxy.Fault{Err: op.Unavailable("no leader")}
+		}
+		return nil
+	})
+	s.run(t, "del", "a", "b", "c", "d", "--timeout", "3s").check(t, exitFailed, "1\n", "no leader")
+}
