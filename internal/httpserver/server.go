@@ -6,8 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
+	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 )
 
 // Server is an [http.Server] with its listener.
@@ -38,4 +41,19 @@ func (s *Server) Close() error {
 		err = errors.Join(err, never)
 	}
 	return err
+}
+
+// ErrorLog returns a log for [http.Server]. A panic of a handler is an error. The other lines are mostly about
+// mistakes of clients, and have the level Debug.
+func ErrorLog(logger *slog.Logger) *log.Logger { return log.New(errorLog{logger}, "", 0) }
+
+type errorLog struct{ logger *slog.Logger }
+
+func (l errorLog) Write(b []byte) (int, error) {
+	if line := strings.TrimSpace(string(b)); strings.HasPrefix(line, "http: panic serving") {
+		l.logger.Error("an HTTP request has caused a panic", "err", line)
+	} else {
+		l.logger.Debug(line)
+	}
+	return len(b), nil
 }

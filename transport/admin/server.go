@@ -1,7 +1,7 @@
 // Package admin is the port for those who run a node: health checks, metrics for Prometheus, and profiles.
 //
 // It takes no place of a client, and no memory of theirs. So it answers while they have used up both. Its own connections are few. If
-// all are open, a new one replaces the one that is idle for longest, and answers that take long have at most half of them. So a health
+// all are open, a new one replaces the one that is idle for longest, and other requests have at most three quarters of them. So a health
 // check always gets through.
 package admin
 
@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,6 +29,7 @@ import (
 
 const (
 	maxConns      = 32               // open at the same time; see conns
+	maxServed     = maxConns * 3 / 4 // requests other than health checks, at the same time; more get status 503
 	maxLong       = maxConns / 2     // profiles, and pages that show the cluster live, at the same time; more get status 503
 	maxScrapes    = 4                // served at the same time; more get status 503
 	headerTimeout = 10 * time.Second // from a connection's start to the end of the headers
@@ -59,8 +61,6 @@ type Config struct {
 // NewServer returns a server. Call Serve to start it. Shutdown ends profiles early.
 func NewServer(cfg Config) *httpserver.Server {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(out http.ResponseWriter, _ *http.Request) { answer(out, nil) })
-	mux.HandleFunc("GET /readyz", func(out http.ResponseWriter, _ *http.Request) { answer(out, cfg.Ready()) })
 	metrics := promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
 	mux.HandleFunc("GET /metrics", forUsers(cfg.Users, 0, metrics.ServeHTTP))
 	mux.HandleFunc("GET /debug/requests", forUsers(cfg.Users, access.Admin, notable(cfg.Requests)))
@@ -71,12 +71,16 @@ func NewServer(cfg Config) *httpserver.Server {
 	mux.HandleFunc("GET /debug/pprof/profile", forUsers(cfg.Users, access.Admin, few.limit(brief(pprof.Profile))))
 	mux.HandleFunc("GET /debug/pprof/symbol", forUsers(cfg.Users, access.Admin, pprof.Symbol))
 	mux.HandleFunc("GET /debug/pprof/trace", forUsers(cfg.Users, access.Admin, few.limit(brief(pprof.Trace))))
-	mux.HandleFunc("GET /live", forUsers(cfg.Users, 0, few.limit(cfg.Dashboard.ServeHTTP)))
+	mux.HandleFunc("GET /live", forUsers(cfg.Users, 0, few.limit(whileAdmitted(cfg.Users, cfg.Dashboard))))
 	mux.HandleFunc("/", forUsers(cfg.Users, 0, cfg.Dashboard.ServeHTTP))
+	all := http.NewServeMux()
+	all.HandleFunc("GET /healthz", func(out http.ResponseWriter, _ *http.Request) { answer(out, nil) })
+	all.HandleFunc("GET /readyz", func(out http.ResponseWriter, _ *http.Request) { answer(out, cfg.Ready()) })
+	all.HandleFunc("/", make(places, maxServed).limit(mux.ServeHTTP))
 	ctx, stop := context.WithCancel(context.Background())
 	conns := &conns{waits: map[net.Conn]time.Time{}}
 	s := &httpserver.Server{Listener: &listener{cfg.Listener, conns}, HTTP: &http.Server{
-		Handler:     conns.note(knownAs(cfg.Hosts, mux)),
+		Handler:     conns.note(knownAs(cfg.Hosts, all)),
 		BaseContext: func(net.Listener) context.Context { return ctx },
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, conn)
@@ -87,7 +91,7 @@ func NewServer(cfg Config) *httpserver.Server {
 		ReadTimeout:       headerTimeout,
 		WriteTimeout:      answerTimeout,
 		IdleTimeout:       idleTimeout,
-		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug), // of what clients do
+		ErrorLog:          httpserver.ErrorLog(cfg.Logger),
 	}}
 	s.HTTP.RegisterOnShutdown(stop)
 	return s
@@ -117,6 +121,29 @@ func forUsers(users *access.Directory, needed access.Ability, serve http.Handler
 		default:
 			serve(out, r.WithContext(access.With(r.Context(), u)))
 		}
+	}
+}
+
+// whileAdmitted ends a long request within a second after its user was switched off or removed.
+// A request without a login ends when the cluster gets users.
+func whileAdmitted(users *access.Directory, next http.Handler) http.HandlerFunc {
+	return func(out http.ResponseWriter, r *http.Request) {
+		var checking sync.WaitGroup
+		defer checking.Wait()
+		ctx, end := context.WithCancel(r.Context())
+		defer end()
+		checking.Go(func() {
+			defer end()
+			u := access.In(ctx)
+			for u.MayAll() || u.Name() != "" && users.Recognized(users.Anybody(), u.Name) == u {
+				select {
+				case <-time.After(time.Second):
+				case <-ctx.Done():
+					return
+				}
+			}
+		})
+		next.ServeHTTP(out, r.WithContext(ctx))
 	}
 }
 
@@ -188,7 +215,7 @@ func knownAs(names httpserver.Names, next http.Handler) http.Handler {
 	})
 }
 
-// places has an element for each answer that takes long.
+// places has an element for each request that is being served.
 type places chan struct{}
 
 // limit refuses requests while all places are taken.
@@ -199,7 +226,7 @@ func (p places) limit(serve http.HandlerFunc) http.HandlerFunc {
 			defer func() { <-p }()
 			serve(out, r)
 		default:
-			http.Error(out, fmt.Sprintf("%d profiles and live pages are open, the limit; close some", cap(p)), http.StatusServiceUnavailable)
+			http.Error(out, fmt.Sprintf("%d such requests are being served, the limit; try again, or close some profiles or live pages", cap(p)), http.StatusServiceUnavailable)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"bufio"
 	"context"
+	"encoding/base64"
 	"errors"
 	"io"
 	"log/slog"
@@ -64,9 +65,9 @@ func start(t *testing.T) *running {
 	return r
 }
 
-// dashboard has nothing but a live page without an end.
+// dashboard has nothing but two answers without an end.
 func dashboard(out http.ResponseWriter, r *http.Request) {
-	if r.URL.Path != "/live" {
+	if r.URL.Path != "/live" && r.URL.Path != "/work" {
 		http.NotFound(out, r)
 		return
 	}
@@ -248,5 +249,60 @@ func (r *running) write(conn net.Conn, request string) {
 	r.t.Helper()
 	if _, err := io.WriteString(conn, request); err != nil {
 		r.t.Fatal(err)
+	}
+}
+
+func TestRequestsThatWaitKeepNoHealthCheckOut(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	for range maxConns {
+		r.begin("/work", "")
+	}
+	if status, body := r.ask("GET", "/healthz", ""); status != 200 {
+		t.Errorf("status %d, %s", status, body)
+	}
+}
+
+// begin sends a request, and returns when its answer begins.
+func (r *running) begin(path, login string) *http.Response {
+	r.t.Helper()
+	conn := r.dial()
+	_ = conn.SetDeadline(time.Now().Add(30 * time.Second))
+	r.write(conn, "GET "+path+" HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic "+base64.StdEncoding.EncodeToString([]byte(login))+"\r\n\r\n")
+	a, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return a
+}
+
+func TestLivePageEndsWithItsUser(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	secret, kept := access.NewSecret()
+	anybody := r.begin("/live", "")
+	r.users.Set([]access.Account{{Name: "ann", Secrets: []access.Secret{kept}}})
+	ann := r.begin("/live", "ann:"+secret)
+	r.users.Set([]access.Account{{Name: "ann", Off: true}})
+	for _, a := range []*http.Response{anybody, ann} {
+		if _, err := io.ReadAll(a.Body); err != nil || a.StatusCode != 200 {
+			t.Errorf("status %d, %v", a.StatusCode, err)
+		}
+	}
+}
+
+func TestPanicIsLoggedAsAnError(t *testing.T) {
+	t.Parallel()
+	var logged strings.Builder
+	s := httptest.NewUnstartedServer(nil)
+	s.Config = NewServer(Config{
+		Logger: slog.New(slog.NewTextHandler(&logged, nil)), Dashboard: http.NotFoundHandler(), Ready: func() error { panic("a bug") },
+	}).HTTP
+	s.Config.ErrorLog.Print("http: TLS handshake error")
+	s.Start()
+	_, _ = s.Client().Get(s.URL + "/readyz") // there is no answer
+	s.Close()
+	if got := logged.String(); !strings.Contains(got, "level=ERROR") || !strings.Contains(got, "a bug") || strings.Contains(got, "handshake") {
+		t.Errorf("the log has %q; want only the panic", got)
 	}
 }

@@ -139,7 +139,7 @@ func NewServer(cfg Config) (*Server, error) {
 		ReadTimeout:       cfg.HeaderTimeout + cfg.BodyTimeout,
 		WriteTimeout:      cfg.BodyTimeout + cfg.RequestTimeout + cfg.WriteTimeout, // counts from the end of the headers
 		IdleTimeout:       cfg.IdleTimeout,
-		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug), // of what clients do
+		ErrorLog:          httpserver.ErrorLog(cfg.Logger),
 
 		DisableGeneralOptionsHandler: true, // it would keep connections open that must end, see mustClose
 	}}
