@@ -94,7 +94,7 @@ func (a *action) all() []int {
 		all = append(all, http.StatusForbidden)
 	}
 	if !a.alone {
-		all = append(all, http.StatusTooManyRequests)
+		all = append(all, http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/sealed"
 	"github.com/ringraft/ringraft/op"
@@ -107,8 +108,14 @@ func provoke(t *testing.T, r resource, a action, status int) {
 	switch status {
 	case 400:
 		target += "?nonsense=1"
+	case 401:
+		f.server.cfg.Users.Set([]access.Account{{Name: "ann"}})
 	case 403:
-		headers = append(headers, "Origin: https://elsewhere.example", "Sec-Fetch-Site: cross-site")
+		if a.method == "GET" || a.method == "HEAD" {
+			f.node.meet(func(op.Request) *op.Error { return &op.Error{Kind: op.KindForbidden, Message: "no right"} })
+		} else {
+			headers = append(headers, "Origin: https://elsewhere.example", "Sec-Fetch-Site: cross-site")
+		}
 	case 410:
 		gone := struct {
 			C string   `codec:"c"`
@@ -354,4 +361,11 @@ func TestCommonHeaders(t *testing.T) {
 			t.Errorf("%s: %+v", target, r.header)
 		}
 	}
+}
+
+func TestRefusalsOfUsersAreListed(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{})
+	f.checkListed("GET", "/k", 401)
+	f.checkListed("GET", "/k", 403)
 }
