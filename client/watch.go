@@ -67,7 +67,7 @@ func (c *Client) Watch(ctx context.Context, key string, opts ...WatchOption) ite
 			err = w.run(ctx, yield)
 		}
 		if err != nil {
-			yield(Event{}, err)
+			yield(Event{watch: w}, err) // an HTTP stream ends with this cursor
 		}
 	}
 }

@@ -189,7 +189,23 @@ func (c *call) change(txn op.Txn) op.Result {
 	if res.Err == nil && res.Found {
 		return c.replay(res.Value)
 	}
-	return res
+	return c.keptIfFenced(txn.Slot(0), res)
+}
+
+// keptIfFenced returns the stored answer instead of res, if the write was done before its lock was lost.
+// The cluster checks the lock before it looks for that answer.
+func (c *call) keptIfFenced(slot uint16, res op.Result) op.Result {
+	if first := c.once.mine && !c.once.doubted; first || !res.Err.Is(op.ErrFenced) {
+		return res
+	}
+	switch kept, ok := c.keptInTime(slot); {
+	case !ok:
+		return res
+	case kept.Err != nil && c.once.doubted:
+		return op.Fail(&op.Error{Kind: op.KindUnknown, Message: kept.Err.Message})
+	default:
+		return kept
+	}
 }
 
 // replay returns a stored answer.

@@ -350,3 +350,23 @@ func FuzzParseIdempotencyKey(f *testing.F) {
 		}
 	})
 }
+
+func TestRepeatGetsItsAnswerAfterTheLockHasPassed(t *testing.T) {
+	t.Parallel()
+	for _, w := range []write{
+		{"POST", "/-/counters/n", "{}", nil},
+		{"POST", "/-/transactions", `{"then":[{"add":{"key":"n"}},{"add":{"key":"m"}},{"add":{"key":"o"}},{"add":{"key":"p"}}]}`, nil},
+	} {
+		f := startFront(t, Config{})
+		c := f.dial()
+		lock := func() string {
+			return fmt.Sprintf("Ringraft-Fence: l=%d", c.send("POST", "/-/locks/l", `{"ttl":"1m"}`).grant(t))
+		}
+		old := lock()
+		first := w.send(c, old, "Idempotency-Key: k")
+		f.node.Advance(time.Minute)
+		w.send(c, lock())
+		wantReplay(t, first, w.send(c, old, "Idempotency-Key: k"))
+		w.send(c, old, "Idempotency-Key: other").wantProblem(t, 409, "fenced")
+	}
+}

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -397,5 +399,25 @@ func TestStreamWithWaitHasTheFirstChange(t *testing.T) {
 	f.put("k", "second", 0)
 	if got, err := c.in.ReadString('}'); !strings.Contains(got, `"value":"first"`) {
 		t.Errorf("the stream begins with %q, %v; want the first change", got, err)
+	}
+}
+
+func TestQuietStreamCanBeContinued(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{MaxRequests: 2})
+	c := f.dial()
+	c.write("GET /-/watch?key=k HTTP/1.0\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")
+	c.until("200 OK")
+	f.follow() // ends the older stream
+	text, err := io.ReadAll(c.in)
+	ids := regexp.MustCompile(`(?m)^id: (.+)$`).FindAllStringSubmatch(string(text), -1)
+	if err != nil || len(ids) != 2 {
+		t.Fatalf("%q, %v; want an id at the start and at the end", text, err)
+	}
+	f.put("k", "between", 0)
+	for _, id := range ids {
+		if r := f.send("GET", "/-/watch?key=k&wait=20s", "", "Last-Event-ID: "+id[1]); !strings.Contains(r.body, "between") {
+			t.Errorf("after the id: %s", r.body)
+		}
 	}
 }

@@ -12,10 +12,11 @@ func (c *call) changeAll(txn op.Txn) op.Result {
 	if c.once == nil || len(txn.Else) > 0 || c.server.cfg.Cluster.InOneGroup(txn) {
 		return c.change(txn)
 	}
+	slot := txn.Slot(0)
 	done := c.keepWithin(&txn)
 	res := c.commit(txn)
 	if res.Err != nil {
-		return res
+		return c.keptIfFenced(slot, res)
 	}
 	return done(res)
 }

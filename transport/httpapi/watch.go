@@ -75,7 +75,7 @@ func (c *call) watch() (answer, *problem) {
 	case err != nil:
 		return answer{}, c.impatient(err)
 	case streamed:
-		return c.stream(key, append(opts, api.WatchFrom(cmp.Or(from, next))))
+		return c.stream(key, cmp.Or(from, next), opts)
 	}
 	doc := eventsDocument{Events: []eventDocument{}, Next: next}
 	for _, e := range events {
@@ -98,8 +98,9 @@ const (
 )
 
 // stream sends each change as an event. Events that come together are sent with one write. The last one of them has an id, the cursor
-// behind it: with many groups, a cursor is much longer than an event.
-func (c *call) stream(key string, opts []api.WatchOption) (answer, *problem) {
+// behind it: with many groups, a cursor is much longer than an event. The stream also begins and ends with an id, so a client can
+// continue it even if no event came.
+func (c *call) stream(key, from string, opts []api.WatchOption) (answer, *problem) {
 	if p := c.move(c.server.waiting); p != nil {
 		return answer{}, p
 	}
@@ -123,11 +124,15 @@ func (c *call) stream(key string, opts []api.WatchOption) (answer, *problem) {
 		}
 		return err == nil && control.Flush() == nil
 	}
-	text := []byte(": the changes follow\n\n")
+	text := []byte("id: " + strings.Join(strings.Fields(from), "") + "\n: the changes follow\n\n") // a valid cursor may have line breaks
 	more := send(text)
 	text = text[:0]
-	for e, err := range c.cluster().Watch(ctx, key, opts...) {
-		if err != nil && ctx.Err() == nil {
+	for e, err := range c.cluster().Watch(ctx, key, append(opts, api.WatchFrom(from))...) {
+		switch {
+		case err == nil:
+		case errors.Is(err, ctx.Err()): // changes of other keys have moved the cursor, and the last id may be gone
+			send([]byte("id: " + e.Cursor() + "\n\n"))
+		case ctx.Err() == nil:
 			send([]byte("event: problem\ndata: " + string(trouble(err).body()) + "\n"))
 		}
 		if !more || err != nil || ctx.Err() != nil {
