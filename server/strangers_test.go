@@ -32,7 +32,7 @@ var (
 	}
 	httpAttempts = []string{"GET /bank:1", "PUT /bank:1", "DELETE /bank:1", "GET /-/locks/bank:1", "POST /-/kv/bank:1"}
 	// GET /metrics is for all users.
-	adminAttempts  = []string{"GET /value?key=bank:1", "PUT /value?key=bank:1&version=1", "DELETE /value?key=bank:1", "GET /debug/pprof/heap", "GET /debug/pprof/cmdline"}
+	adminAttempts  = []string{"GET /value?key=bank:1", "PUT /value?key=bank:1&version=1", "DELETE /value?key=bank:1&version=1", "GET /debug/pprof/heap", "GET /debug/pprof/cmdline"}
 	nativeAttempts = []op.Op{
 		op.Get{Key: []byte("bank:1")}, op.Set{Key: []byte("bank:1")}, op.Delete{Key: []byte("bank:1")}, op.Follow{Prefix: true, Key: []byte("bank:"), Limit: 1}, op.Acquire{Name: []byte("bank:1"), Units: 1, Of: 1, TTL: 1000},
 		op.Scan{Last: op.Slots - 1, Limit: 1}, op.SetConfig{Name: "max-bytes", Value: "1GiB"}, op.ListUsers{}, op.SetUser{Account: access.Account{Name: "mole"}}, op.SetNode{Node: "n1", State: "leaving"}, op.Save{}, op.Upgrade{},

@@ -203,21 +203,28 @@ func (d *Dashboard) put(out http.ResponseWriter, r *http.Request) {
 		http.Error(out, err.Error(), http.StatusRequestEntityTooLarge)
 		return
 	}
+	d.changeShown(out, r, func(ctx context.Context, c *client.Client, unchanged client.WriteOption) error {
+		_, err := c.Set(ctx, r.FormValue("key"), value.Bytes(), unchanged, client.KeepTTL())
+		return err
+	})
+}
+
+func (d *Dashboard) remove(out http.ResponseWriter, r *http.Request) {
+	d.changeShown(out, r, func(ctx context.Context, c *client.Client, unchanged client.WriteOption) error {
+		_, err := c.Delete(ctx, r.FormValue("key"), unchanged)
+		return err
+	})
+}
+
+// changeShown calls write with the condition that the key still has the version that the page shows.
+func (d *Dashboard) changeShown(out http.ResponseWriter, r *http.Request, write func(context.Context, *client.Client, client.WriteOption) error) {
 	version, err := strconv.ParseUint(r.FormValue("version"), 10, 64)
 	if err != nil {
 		http.Error(out, "version: a number is needed", http.StatusBadRequest)
 		return
 	}
 	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
-		_, err := c.Set(ctx, r.FormValue("key"), value.Bytes(), client.IfVersion(version), client.KeepTTL())
-		return struct{}{}, err
-	})
-}
-
-func (d *Dashboard) remove(out http.ResponseWriter, r *http.Request) {
-	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
-		_, err := c.Delete(ctx, r.FormValue("key"))
-		return struct{}{}, err
+		return struct{}{}, write(ctx, c, client.IfVersion(version))
 	})
 }
 

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -39,4 +40,19 @@ func TestFewValuesAreReadAtOnce(t *testing.T) {
 	if status, body := get(ctx); status != 503 {
 		t.Errorf("one more than may be served at once: status %d, %d bytes", status, len(body))
 	}
+}
+
+func TestDeleteNeedsTheVersionThatWasShown(t *testing.T) {
+	t.Parallel()
+	b := newBoard(t)
+	version, err := b.c.Set(t.Context(), "k", []byte("v"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for shown, want := range map[string]int{"": 400, fmt.Sprint(version + 1): 409} {
+		if status, body := b.ask("DELETE", "/value", "key", "k", "version", shown); status != want {
+			t.Errorf("version %q: %d %s; want %d", shown, status, body, want)
+		}
+	}
+	b.do("DELETE", "/value", "key", "k", "version", fmt.Sprint(version))
 }

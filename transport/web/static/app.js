@@ -5,7 +5,7 @@ const colors = ["#3b7ddd", "#d9822b", "#3d9970", "#a65bc4", "#c0504d", "#2a9d9d"
 const history = []; // {rate, median, p99}
 const longest = 300; // of them
 let before = null; // the last state
-let shown = null; // the record that is shown: {key, version}
+let shown = null; // the record that is shown: {key, version}, without a version until its value has come
 
 // make returns an element with children, which may be text.
 export function make(name, attributes, ...children) {
@@ -184,9 +184,13 @@ async function show(key, button) {
   article.hidden = false;
   article.querySelector("h3").textContent = key;
   $("outcome").textContent = "";
+  article.querySelector("p").textContent = "";
+  $("value").value = "";
+  const mine = shown = { key };
   try {
     const record = await ask("value", { key });
-    shown = { key, version: record.version };
+    if (shown !== mine) return; // another key was chosen meanwhile
+    shown.version = record.version;
     const ends = record.ttl_ms ? `ends in ${count(record.ttl_ms / 1000)} s` : "stays until it is deleted or evicted";
     article.querySelector("p").textContent = `${size(record.size)}, version ${record.version}, ${ends}`;
     $("value").value = record.text ?? record.bytes ?? "";
@@ -194,27 +198,27 @@ async function show(key, button) {
     $("value").readOnly = !whole;
     $("save").disabled = !whole;
   } catch (e) {
-    shown = null;
-    $("outcome").textContent = e.message;
+    if (shown === mine) $("outcome").textContent = e.message;
   }
 }
 
-async function change(options, parameters, done) {
-  if (!shown) return;
+async function change(options, done) {
+  const mine = shown;
+  if (!mine?.version) return;
   try {
-    await ask("value", { key: shown.key, ...parameters }, { headers: { "Ringraft-Dashboard": "1" }, ...options });
-    await done();
-    $("outcome").textContent = "Done";
+    await ask("value", mine, { headers: { "Ringraft-Dashboard": "1" }, ...options });
+    if (shown === mine) await done();
+    if (shown.key === mine.key) $("outcome").textContent = "Done";
   } catch (e) {
-    $("outcome").textContent = e.message;
+    $("outcome").textContent = shown === mine ? e.message : `${mine.key}: ${e.message}`;
   }
 }
 
 $("search").onsubmit = (e) => { e.preventDefault(); search(""); };
 $("more").onclick = () => search(cursor);
-$("save").onclick = () => change({ method: "PUT", body: $("value").value }, { version: shown?.version }, () => show(shown.key));
+$("save").onclick = () => change({ method: "PUT", body: $("value").value }, () => show(shown.key));
 $("delete").onclick = () => {
-  if (shown && confirm(`Delete ${shown.key}?`)) change({ method: "DELETE" }, {}, async () => { $("value").value = ""; await search(""); });
+  if (shown?.version && confirm(`Delete ${shown.key}?`)) change({ method: "DELETE" }, async () => { $("value").value = ""; await search(""); });
 };
 
 connect();
