@@ -125,7 +125,11 @@ func parseAddFloatToField(args [][]byte) (do, error) {
 		if !found {
 			value = []byte("0")
 		}
-		n, ok := number.ParseFloat(value)
+		parse := number.ParseSum
+		if c.Uncorrected {
+			parse = number.ParseFloat
+		}
+		n, ok := parse(value)
 		if !ok {
 			c.fail(ErrHashFloat)
 			return

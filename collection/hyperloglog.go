@@ -152,6 +152,13 @@ func setDense(text []byte, register int, value byte) {
 // Count estimates how many different elements there were, as in "New cardinality estimation algorithms for HyperLogLog sketches" by
 // Otmar Ertl.
 func (s *Sketch) Count() int64 {
+	if n := s.estimate(); n < math.MaxInt64 {
+		return int64(n)
+	}
+	return math.MaxInt64 // a forged sketch. Processors differ in how they convert such a number
+}
+
+func (s *Sketch) estimate() float64 {
 	var number [64]int // of the registers with each value
 	for _, value := range s.values {
 		number[value]++
@@ -162,7 +169,7 @@ func (s *Sketch) Count() int64 {
 		z = (z + float64(number[value])) * 0.5
 	}
 	z += m * sigma(float64(number[0])/m)
-	return int64(math.Round(0.5 / math.Ln2 * m * m / z))
+	return math.Round(0.5 / math.Ln2 * m * m / z)
 }
 
 // sigma and tau correct the estimate for registers that are empty, and for those that are full. The conversions keep processors from
@@ -274,5 +281,9 @@ func countDistinct(c *Call, _ [][]byte) {
 		c.fail(err)
 		return
 	}
-	c.Answer = Answer{Number: s.Count()}
+	if c.Uncorrected {
+		c.Number = int64(s.estimate())
+		return
+	}
+	c.Number = s.Count()
 }

@@ -1,9 +1,6 @@
 package collection
 
-import (
-	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/tree"
-)
+import "github.com/ringraft/ringraft/internal/number"
 
 var errNewestOfGroup = refusal("The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
 
@@ -124,19 +121,28 @@ func (c *Call) readAgain(g group, name []byte, after entryID, count int64) {
 // pendingRoom is how many bytes a collection grows by at most if an entry is pending, also in pages that are half full.
 const pendingRoom = 256
 
+// fewUnread is for how many entries XREADGROUP asks for room without looking how many of them fit into its answer.
+const fewUnread = 1024
+
 // Grows returns how many bytes a command may add to a collection besides those that its arguments stand for.
-func (v *Verb) Grows(t *tree.Tree, args [][]byte) int {
+func (v *Verb) Grows(c *Call, args [][]byte) int {
 	switch v.Name {
 	case "xclaim":
 		return len(args) * pendingRoom
 	case "xreadgroup":
-		c := &Call{Tree: t}
+		if string(args[2]) != ">" && !c.Uncorrected {
+			return 0 // its entries are pending already
+		}
 		g, _ := c.group(args[0])
 		_, n := c.entriesBetween(g.last, lastID, unknown, false)
 		if len(args) > 3 {
 			if count, _ := number.ParseInteger(args[3]); count > 0 {
 				n = int(min(int64(n), count))
 			}
+		}
+		if n > fewUnread && !c.Uncorrected {
+			from, _ := g.last.next()
+			_, n = c.read(from, int64(n), nil)
 		}
 		return n * pendingRoom
 	}

@@ -167,7 +167,7 @@ func (c *Call) fullInfo(out *nested, s about, count int64) {
 func (c *Call) pendingInfo(out *nested, g group, letter byte, number uint64, count int64, names map[uint64][]byte) {
 	from, to := c.under(letter, number)
 	out.namedInteger("pel-count", int64(to-from))
-	if count > 0 {
+	if count > 0 && (count < int64(to-from) || c.Uncorrected) { // the sum overflows with a huge count
 		to = int(min(int64(to), int64(from)+count))
 	}
 	out.name("pending")

@@ -70,6 +70,8 @@ type Call struct {
 	// Token is greater than those of all earlier changes of the collection.
 	Token uint64
 	Most  int // elements that a read may answer with; 0: any number
+	// Uncorrected commands do what they did before feature level 37, as old logs and old replicas need it.
+	Uncorrected bool
 	Answer
 
 	// For commands on a string, instead of Tree.

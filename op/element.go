@@ -18,7 +18,7 @@ type Element struct {
 	Key  []byte
 	Name []byte // of the command, in lower case
 	Args [][]byte
-	Seed uint64 // a random number: what the command chooses by chance depends on it, and the id of a new collection
+	Seed uint64 // a random number: what the command chooses by chance depends on it
 	Time int64  // of the command, in ms since the Unix epoch; 0 is the group's time
 }
 
@@ -78,7 +78,8 @@ const (
 	// MaxArguments is how many arguments a command on elements can have. Each takes some microseconds at every replica, and other
 	// requests of the group wait meanwhile.
 	MaxArguments = 1 << 16
-	// readArguments is how many there can be in a log: earlier versions allowed more.
+	// readArguments is how many there can be in a log: earlier versions allowed more. It also bounds those of all commands of a
+	// request, which take memory before Check sees them.
 	readArguments = 1 << 20
 	// argumentCost is what an argument counts in a transaction, in bytes, besides its own.
 	argumentCost = 64
@@ -86,6 +87,9 @@ const (
 
 func (r *reader) arguments() [][]byte {
 	n := r.list("args", readArguments)
+	if r.args += n; r.request && r.args > readArguments {
+		r.fail("args: the request has more than %d", readArguments)
+	}
 	args := make([][]byte, 0, min(n, len(r.b)))
 	for range n {
 		if r.err != nil {
@@ -190,7 +194,7 @@ func (o Elements) Read(v View) Result {
 }
 
 func (o Element) call(t *tree.Tree, v View) *collection.Call {
-	return &collection.Call{Tree: t, Key: o.Key, Seed: o.Seed, Now: cmp.Or(o.Time, v.Now())}
+	return &collection.Call{Tree: t, Key: o.Key, Seed: o.Seed, Now: cmp.Or(o.Time, v.Now()), Uncorrected: uncorrected(v)}
 }
 
 // maxElements is how many elements a read answers with, at most. Each takes up to 100 bytes of memory while the answer is made.
@@ -204,7 +208,7 @@ func answerOf(a collection.Answer, version uint64, v View) Result {
 		return Fail(failed(a.Err))
 	}
 	if size > MaxPayload {
-		return Fail(Invalid("args", "ask for %d bytes; an answer has %d at most. Ask for a part", size, MaxPayload))
+		return Fail(errAsksTooMuch(size))
 	}
 	res := Result{Found: a.Found, Number: a.Number, Value: a.Value, Version: version}
 	if _, writes := v.(State); writes { // the next change may move it
@@ -222,7 +226,14 @@ func answerOf(a collection.Answer, version uint64, v View) Result {
 			}
 		}
 	}
+	if size = res.Payload(); size > MaxPayload && !uncorrected(v) { // with the heads
+		return Fail(errAsksTooMuch(size))
+	}
 	return res
+}
+
+func errAsksTooMuch(size int) *Error {
+	return Invalid("args", "ask for %d bytes; an answer has %d at most. Ask for a part", size, MaxPayload)
 }
 
 // maxShape is the greatest number of a shape. Documents, such as [Stages], begin with a greater one.
@@ -265,6 +276,15 @@ func (res *Result) ElementsHere() (a collection.Answer, err *Error) {
 // head each.
 const splitRoom = 4 << 10
 
+// newID returns the id for a new collection: the next version of its slot. Collections with the same id would share their pages.
+func (o Element) newID(s State) uint64 {
+	last := s.LastVersion(SlotOf(o.Key))
+	if s.Corrected() {
+		return last + 1
+	}
+	return xxhash.Sum64(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, o.Seed), last))
+}
+
 func (o Element) Apply(s State) (res Result) {
 	verb := collection.Find(o.Name)
 	if verb == nil {
@@ -273,18 +293,17 @@ func (o Element) Apply(s State) (res Result) {
 	if verb.Type == collection.Text {
 		return o.applyToText(s, verb)
 	}
-	id := xxhash.Sum64(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, o.Seed), s.LastVersion(SlotOf(o.Key))))
+	id := o.newID(s)
 	t, rec, err := collectionAt(s, o.Key, verb.Type, id)
 	if err != nil {
 		return Fail(err)
 	}
-	grow := int64(0)
+	call, grow := o.call(t.Tree, s), int64(0)
 	if !verb.OnlyRemoves() {
-		grow = int64(2*bytesOf(o.Args)+64*len(o.Args)+verb.Grows(t.Tree, o.Args)) + splitRoom
+		grow = int64(2*bytesOf(o.Args)+64*len(o.Args)+verb.Grows(call, o.Args)) + splitRoom
 	}
 	end := t.lastEnd()
 	err = s.Surely(grow, func() {
-		call := o.call(t.Tree, s)
 		call.Token = s.LastVersion(SlotOf(o.Key)) + 1
 		answer, changed := verb.Do(call, o.Args)
 		if res = answerOf(answer, rec.Version, s); !changed || res.Err != nil {
@@ -300,6 +319,9 @@ func (o Element) Apply(s State) (res Result) {
 			rec.Deadline = last
 		}
 		res.Version, _, _ = s.Store(o.Key, Record{Value: root, Deadline: rec.Deadline, Protected: true, Tree: true})
+		if !rec.Tree && s.Corrected() {
+			s.Raise(SlotOf(o.Key), id) // in a rehearsal, Store takes no version, but a Prepare keeps the id
+		}
 	})
 	if err != nil {
 		return Fail(err)

@@ -125,6 +125,9 @@ type reader struct {
 	b     []byte
 	err   error
 	specs *[256]Spec // the table, for operations
+
+	request bool // b is a request, not an entry of a log
+	args    int  // arguments of commands on elements so far
 }
 
 func newReader(b []byte) reader { return reader{b: b, specs: &specs} }

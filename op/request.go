@@ -73,6 +73,7 @@ func (req *Request) AppendTo(b []byte) []byte {
 // DecodeRequest returns the request that b holds. It aliases b.
 func DecodeRequest(b []byte) (Request, error) {
 	r := newReader(b)
+	r.request = true
 	r.tuple("request", 4)
 	var req Request
 	req.Epoch = r.uint("epoch")

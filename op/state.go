@@ -121,6 +121,14 @@ type State interface {
 	// Configure sets the group's byte limit and policy of eviction, unless settings of a later epoch hold
 	// already. What is over it is evicted by this entry and later ones, some by each.
 	Configure(s GroupSettings)
+	// Corrected returns the setting of this name.
+	Corrected() bool
+}
+
+// uncorrected reports whether an operation on v must do what it did before the feature level Corrections. Reads outside the log need not.
+func uncorrected(v View) bool {
+	s, writes := v.(State)
+	return writes && !s.Corrected()
 }
 
 // GroupSettings are the settings that a group's state machine uses. They change only through its
@@ -132,6 +140,8 @@ type GroupSettings struct {
 	Epoch uint64
 	// Eviction says which records go first when the group is full.
 	Eviction Eviction
+	// Corrected turns on fixes that change states or results. docs/decisions/0035-feature-levels.md lists them.
+	Corrected bool
 }
 
 // Eviction is a policy of eviction. The numbers are those of lru.Policy.
@@ -144,16 +154,29 @@ const (
 	EvictS3FIFO
 )
 
-// evictionShift is where [GroupSettings.Packed] has the policy.
-const evictionShift = 56
+// Where [GroupSettings.Packed] has the policy, and Corrected.
+const (
+	evictionShift = 56
+	correctedBit  = 1 << 62
+)
 
-// Packed returns the byte limit with the policy of eviction above it. Entries, snapshots and digests have this word. It is the limit
-// alone if the policy is LRU. So they are as they were before there was a policy.
-func (s GroupSettings) Packed() int64 { return s.MaxBytes | int64(s.Eviction)<<evictionShift }
+// Packed returns the byte limit with Eviction and Corrected above it. Entries, snapshots and digests have this word. It is the limit
+// alone if both are zero. So they are as they were before there were such settings.
+func (s GroupSettings) Packed() int64 {
+	packed := s.MaxBytes | int64(s.Eviction)<<evictionShift
+	if s.Corrected {
+		packed |= correctedBit
+	}
+	return packed
+}
 
 // UnpackSettings is the inverse of Packed. It returns an error if this version does not know the policy.
 func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
-	s := GroupSettings{MaxBytes: packed, Epoch: epoch}
+	corrected := packed >= correctedBit
+	if corrected {
+		packed -= correctedBit
+	}
+	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected}
 	if policy := packed >> evictionShift; policy > 0 {
 		if policy > int64(EvictS3FIFO) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)

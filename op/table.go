@@ -12,7 +12,7 @@ const (
 	OldestFeatures = FirstFeatures
 	// NewestFeatures is the newest level that this version serves. Each change that adds an operation
 	// or a format raises it by one.
-	NewestFeatures = Bundles
+	NewestFeatures = Corrections
 
 	// ReadLeases is the level from which on entries have marks, and replicas may have leases. See
 	// docs/decisions/0041-fresh-reads-from-memory.md.
@@ -85,6 +85,8 @@ const (
 	EndedTxns = 35
 	// Bundles is the level from which on nodes forward several writes in one call.
 	Bundles = 36
+	// Corrections is the level from which on groups have the setting [GroupSettings.Corrected].
+	Corrections = 37
 )
 
 // Code is the number of an operation on the wire and in the log. It is never reused.
@@ -367,7 +369,7 @@ func table() (t [256]Spec) {
 		{CodePin, "pin", ClassCluster, 0, Pins, 2, "[key, end]", "version", "Let clients always spread their reads of a key over all nodes, or end that.", (*reader).pin},
 
 		{CodeSweep, "sweep", ClassInternal, 0, 1, 1, "[limit]", "number", "Remove records, sessions and decisions past their end.", (*reader).sweep},
-		{CodeConfigure, "configure", ClassInternal, 0, 1, 2, "[max_bytes, epoch]", "", "Take over the cluster's settings.", (*reader).configure},
+		{CodeConfigure, "configure", ClassInternal, 0, 1, 2, "[max_bytes, epoch]", "", "Take over the cluster's settings. Bit 56 of max_bytes is the policy of eviction. Bit 62 turns on the corrections of feature level 37.", (*reader).configure},
 		{CodeLead, "lead", ClassInternal, 0, 4, 0, "[]", "", "A new leader begins: leases that its election has cut short last a little longer.", (*reader).lead},
 		{CodeInherit, "inherit", ClassInternal, 0, Splits, 3, "[after, index, entry]", "number", "Give a group that is being made an entry of its parent.", (*reader).inherit},
 		{CodeSplit, "split", ClassInternal, 0, Splits, 3, "[change, child, [[first, last]…]]", "unmet", "Take slots away from a group, for its child.", (*reader).split},

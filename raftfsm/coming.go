@@ -102,10 +102,12 @@ func (s *state) succeedBy(next *state) *state {
 			next.RaiseEra(slot, op.EraBits)
 		}
 	}
-	s.eachOfTheGroup(func(r lru.Ref) {
-		old := next.live(r.Key)
-		next.change(stored, &old, r.Item)
-	})
+	for _, key := range s.keysOfTheGroup() {
+		it, _ := s.cache.Get(0, key)
+		it.Value = bytes.Clone(it.Value)
+		old := next.live(key)
+		next.change(stored, &old, it)
+	}
 	next.sum += s.owned.term()
 	next.owned, next.sessions, next.txns = s.owned, s.sessions, s.txns
 	next.time, next.before, next.settings = s.time, s.before, s.settings
@@ -113,16 +115,17 @@ func (s *state) succeedBy(next *state) *state {
 	return next
 }
 
-// eachOfTheGroup calls visit with the records that each group has, whatever slots it serves.
-func (s *state) eachOfTheGroup(visit func(lru.Ref)) {
+// keysOfTheGroup returns the keys of the records that each group has, whatever slots it serves.
+func (s *state) keysOfTheGroup() (keys [][]byte) {
 	for rank, more := uint64(0), true; more; more = rank > 0 {
 		rank = s.cache.Walk(0, rank, pieceBytes, func(r lru.Ref) {
 			if op.KindOf(r.Key) == op.TermKind {
-				r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-				visit(r)
+				keys = append(keys, bytes.Clone(r.Key))
 			}
 		})
 	}
+	s.sortWalked(keys)
+	return keys
 }
 
 // records is how many records of clients there are, with expired ones that were not removed yet.

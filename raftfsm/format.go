@@ -40,7 +40,7 @@ const (
 
 // header is what a state has beside its slots and sessions, and what to expect of these.
 type header struct {
-	MaxBytes     int64  // and the policy of eviction, see [op.GroupSettings.Packed]
+	MaxBytes     int64  // and other settings, see [op.GroupSettings.Packed]
 	Epoch        uint64 // of the settings
 	Time         int64
 	Applied      uint64

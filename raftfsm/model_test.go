@@ -327,6 +327,7 @@ func (m *model) Sweep(limit int) int {
 }
 
 // These have tests of their own.
+func (m *model) Corrected() bool              { return false }
 func (m *model) Split(op.Split) bool          { return false }
 func (m *model) EndSplit(op.EndSplit)         {}
 func (m *model) Refill(op.Refill) op.Result   { return op.Result{} }

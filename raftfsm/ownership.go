@@ -2,8 +2,10 @@ package raftfsm
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -171,6 +173,7 @@ func (s *state) clear(slot uint16, n, limit int) (removed int, done bool) {
 				keys = append(keys, bytes.Clone(r.Key))
 			}
 		})
+		s.sortWalked(keys)
 		for _, key := range keys {
 			if n == limit {
 				return n, false
@@ -181,6 +184,15 @@ func (s *state) clear(slot uint16, n, limit int) (removed int, done bool) {
 		}
 	}
 	return n, true
+}
+
+// sortWalked gives keys the same order on all replicas. The order of [lru.Cache.Walk] depends on the layout in memory.
+func (s *state) sortWalked(keys [][]byte) {
+	if s.Corrected() {
+		slices.SortFunc(keys, func(a, b []byte) int {
+			return cmp.Or(cmp.Compare(s.cache.Rank(a), s.cache.Rank(b)), bytes.Compare(a, b))
+		})
+	}
 }
 
 // check refuses an ownership that no state machine writes.

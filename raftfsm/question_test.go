@@ -43,8 +43,8 @@ func TestConditionsAskForElements(t *testing.T) {
 }
 
 // element returns a command on a collection.
-func element(key, line string) op.Element {
-	words := strings.Fields(line)
+func element(key, line string, more ...string) op.Element {
+	words := append(strings.Fields(line), more...)
 	o := op.Element{Key: []byte(key), Name: []byte(words[0])}
 	for _, word := range words[1:] {
 		o.Args = append(o.Args, []byte(word))

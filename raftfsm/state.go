@@ -154,6 +154,8 @@ func (s *state) Begin() { s.found, s.began = s.bytes(), s.cache.Stamp() }
 func (s *state) Now() int64    { return s.time }
 func (s *state) Before() int64 { return s.before }
 
+func (s *state) Corrected() bool { return s.settings.Corrected }
+
 // Configure applies new settings, unless the current ones are newer. Protected records, sessions
 // and transactions stay even if they alone exceed the new limit. Then every Store fails until
 // enough of them is removed.

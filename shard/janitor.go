@@ -35,7 +35,7 @@ func (g *group) sweep() {
 // does this. So the settings change at the same index on all replicas.
 func (g *group) configure() {
 	m := g.current()
-	want := op.GroupSettings{MaxBytes: m.Settings.MaxBytes, Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Eviction)}
+	want := op.GroupSettings{MaxBytes: m.Settings.MaxBytes, Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Eviction), Corrected: m.FeatureLevel >= op.Corrections}
 	have := g.fsm.Stats().Settings
 	if want.Packed() == have.Packed() || want.Epoch <= have.Epoch || !g.configuring.CompareAndSwap(false, true) {
 		return

@@ -9,6 +9,11 @@ var nodeFaults = []fault{
 		nets:  []net{{"TestCacheIsItsModel"}},
 	},
 	{
+		name: "walkorder", what: "After a split or a restore, each replica handles records in the order of its own memory.",
+		edits: []edit{{`cmp.Or(cmp.Compare(s.cache.Rank(a), s.cache.Rank(b)), bytes.Compare(a, b))`, `cmp.Or(0)`}},
+		nets:  []net{{"TestReplicasSweepTheSameRecordsAfterASplit"}, {"TestReplicasAgreeAfterARestore"}},
+	},
+	{
 		name: "onequeue", what: "A read does not count where new records are evicted first.",
 		edits: []edit{{`s.cache.Touch(slot, key, s.settings.Eviction == op.EvictS3FIFO)`, `s.cache.Touch(slot, key, false)`}},
 		nets:  []net{{"TestWhatIsReadOnceDisplacesNothingElse"}, {"TestStateIsThatOfAPlainMap"}},

@@ -22,13 +22,19 @@ const (
 	floatPrecision = 64
 	maxFloatExp    = 16384
 	minFloatExp    = -16445
-	maxFloatText   = 256 // bytes
+	maxFloatText   = 256     // bytes
+	maxSumText     = 5 << 10 // bytes; a sum has no exponent, so up to 4,933 digits
 )
 
 // ParseFloat parses a number. It may be infinite.
-func ParseFloat(b []byte) (*big.Float, bool) {
+func ParseFloat(b []byte) (*big.Float, bool) { return parseFloat(b, maxFloatText) }
+
+// ParseSum is ParseFloat for a stored number, which can be as long as a result of AddFloats.
+func ParseSum(b []byte) (*big.Float, bool) { return parseFloat(b, maxSumText) }
+
+func parseFloat(b []byte, longest int) (*big.Float, bool) {
 	text := strings.ToLower(string(b))
-	if len(b) == 0 || len(b) > maxFloatText || strings.ContainsAny(text, "_po \t\n\r") || bytes.HasPrefix(bytes.TrimLeft(b, "+-"), []byte("0b")) {
+	if len(b) == 0 || len(b) > longest || strings.ContainsAny(text, "_po \t\n\r") || bytes.HasPrefix(bytes.TrimLeft(b, "+-"), []byte("0b")) {
 		return nil, false
 	}
 	switch strings.TrimLeft(text, "+-") {

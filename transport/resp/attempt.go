@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"maps"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/budget"
@@ -180,7 +181,13 @@ func (t *attempt) ask(key []byte, o op.Op) op.Result {
 
 func (t *attempt) Now() int64 { return t.now }
 
-func (t *attempt) LastVersion(uint16) uint64 { return 0 } // the real ids of collections come with the commit
+func (t *attempt) Corrected() bool {
+	return t.conn.server.cfg.Cluster.Map().FeatureLevel >= op.Corrections
+}
+
+// LastVersion and Raise give a new collection an id that no other has. Its real id comes with the commit.
+func (t *attempt) LastVersion(uint16) uint64 { return rand.Uint64() }
+func (t *attempt) Raise(uint16, uint64)      {}
 
 // Cost and Room ask for nothing: the commit finds out whether there is room.
 func (t *attempt) Cost(int, int) int64             { return 0 }

@@ -137,7 +137,7 @@ func stepsIncrByFloat(t *attempt, q query, r *reply) error {
 	if !found {
 		rec.Value = []byte("0")
 	}
-	n, ok1 := number.ParseFloat(rec.Value)
+	n, ok1 := number.ParseSum(rec.Value)
 	delta, ok2 := number.ParseFloat(q.args[1])
 	if !ok1 || !ok2 {
 		return errNotFloat
