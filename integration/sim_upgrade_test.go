@@ -62,3 +62,30 @@ func TestSimUpgradeNeedsEveryNode(t *testing.T) {
 		c.waitReady()
 	})
 }
+
+func TestSimCorrectionsBeginWithTheirLevel(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c, newest := newUnformedCluster(t, 3, 1), uint64(op.Corrections-1)
+		c.tune = func(cfg *shard.Config) { cfg.Features = shard.Features{Oldest: op.OldestFeatures, Newest: newest} }
+		c.form()
+		newest++
+		for _, id := range []string{"n1", "n2", "n3"} {
+			c.halt(id)
+			c.restart(id)
+			c.waitReady()
+		}
+		add := op.Element{Key: []byte("h"), Name: []byte("hincrbyfloat"), Args: [][]byte{[]byte("f"), []byte("1e300")}}
+		corrected := func() bool {
+			time.Sleep(5 * time.Second)
+			return c.do(op.Series{Ops: []op.Op{add, add}}, op.Local).Results[1].Err == nil
+		}
+		if corrected() {
+			t.Error("the group is corrected before the upgrade")
+		}
+		c.do(op.Upgrade{}, op.Local)
+		if !corrected() {
+			t.Error("the group is not corrected after the upgrade")
+		}
+	})
+}

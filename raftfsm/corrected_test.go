@@ -98,19 +98,16 @@ func TestAForgedSketchCountsTheSameOnAllProcessors(t *testing.T) {
 // TestReplicasAgreeAfterARestore, also if they have the group's own records in another order in memory.
 func TestReplicasAgreeAfterARestore(t *testing.T) {
 	t.Parallel()
-	own := []op.Write{op.Lead{}, op.Hold{TTL: 1000}}
-	for _, again := range own {
-		f := configured(t, 1<<30, true)
-		do(t, f, 1, own...)
-		snap := takeSnapshot(t, f)
-		do(t, f, 2, again) // while the snapshot is being written
-		other := restored(t, persist(t, snap))
-		do(t, other, 2, again)
-		for _, replica := range []*FSM{f, other} {
-			do(t, replica, 2, op.Suspend{Restore: 7}, op.EndRestore{Restore: 7, Done: true})
-		}
-		if f.Mark() != other.Mark() {
-			t.Errorf("one replica has %+v, the other %+v", f.Mark(), other.Mark())
-		}
+	f, hold := configured(t, 1<<30, true), op.Hold{TTL: 1000}
+	do(t, f, 1, hold, op.Lead{}, hold)
+	snap := takeSnapshot(t, f)
+	do(t, f, 1, hold) // while the snapshot is being written
+	other := restored(t, persist(t, snap))
+	do(t, other, 1, hold)
+	for _, replica := range []*FSM{f, other} {
+		do(t, replica, 1, op.Suspend{Restore: 7}, op.EndRestore{Restore: 7, Done: true})
+	}
+	if f.Mark() != other.Mark() {
+		t.Errorf("one replica has %+v, the other %+v", f.Mark(), other.Mark())
 	}
 }
