@@ -13,6 +13,7 @@ type overlay struct {
 	grown   int64              // bytes by which the records that must stay have grown
 	ration  Ration             // the part of grown that has a share of the memory
 	full    *Error             // of an Amend, which can't return it
+	raised  map[uint16]uint64  // versions by slot, see Raise
 	// brief rehearsals only find out whether there is room for events. No part of a transaction reads them, so they are not kept.
 	brief bool
 }
@@ -98,6 +99,17 @@ func (o *overlay) Surely(grow int64, run func()) *Error {
 	}
 	run()
 	return nil
+}
+
+func (o *overlay) LastVersion(slot uint16) uint64 {
+	return max(o.State.LastVersion(slot), o.raised[slot])
+}
+
+func (o *overlay) Raise(slot uint16, version uint64) {
+	if o.raised == nil {
+		o.raised = map[uint16]uint64{}
+	}
+	o.raised[slot] = max(o.raised[slot], version)
 }
 
 func (o *overlay) Together(run func()) { run() }

@@ -57,7 +57,7 @@ func (o Prepare) Apply(s State) Result {
 	return p.Answer
 }
 
-// rehearse runs the operations without effect and returns the part.
+// rehearse runs the operations without changing a record, and returns the part.
 func (o Prepare) rehearse(s State) (Part, *Error) {
 	rehearsal := newOverlay(s)
 	results, err := rehearse(rehearsal, o.Ops)
@@ -72,6 +72,7 @@ func (o Prepare) rehearse(s State) (Part, *Error) {
 			e.Record = *rec
 		}
 		p.Effects = append(p.Effects, e)
+		s.Raise(SlotOf(e.Key), rehearsal.raised[SlotOf(e.Key)]) // no later collection gets the id of a new one here
 	}
 	return p, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
@@ -130,7 +131,8 @@ func TestAReadBeforeAReadOnlyScriptIsNotStale(t *testing.T) {
 // TestRepeatedArgumentsTakeBoundedMemory: a short command can name the same large value many times.
 func TestRepeatedArgumentsTakeBoundedMemory(t *testing.T) {
 	t.Parallel()
-	c := connect(t, newTestNode(t))
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: time.Hour})
+	c := dial(t, addr)
 	large := strings.Repeat("v", maxHeld/1000)
 	c.want("SET k "+large, "+OK")
 	c.want("SADD s "+large, ":1")
