@@ -65,9 +65,13 @@ func TestOrderHoldsForScripts(t *testing.T) {
 	c.waitReady()
 	for _, p := range pairs {
 		t.Logf("%s: %d to %d increments; %d reads, %d without an answer", p.hash.key, p.hash.least.Load(), p.hash.most.Load(), p.reads.Load(), p.unanswered.Load())
-		if p.hash.least.Load() == 0 || p.reads.Load() == 0 {
-			t.Error("nothing was counted, or nothing was read")
-		}
+		counted, read := p.hash.least.Load(), p.reads.Load()
+		eventually(t, "the keys are counted and read again", func() error { // a dead coordinator locks them for some seconds
+			if p.hash.least.Load() == counted || p.reads.Load() == read {
+				return errors.New("not " + p.hash.key)
+			}
+			return nil
+		})
 	}
 	t.Log(n.tally.faults)
 }
