@@ -68,7 +68,7 @@ mutants:
 # the tests that run. Simulations have a program of their own: clients of processes would leave them no time.
 SOAK ?= 10m
 SOAKS ?= OrderHolds|NoLateHolder|EveryNodeShows|NoEventIsLost|EveryJobIsDone|SagasEnd|KeptValues|NoTicket
-SOAK_TEST = go test ./integration -count=1 -v -timeout 0 -parallel 12 -run '$(SOAKS)' -soak $(SOAK) $(if $(LOG),-log $(LOG))
+SOAK_TEST = go test ./integration -count=1 -v -timeout 0 -parallel 32 -run '$(SOAKS)' -soak $(SOAK) $(if $(LOG),-log $(LOG))
 soak:
 	@mkdir -p soak-out
 	@$(MAKE) --no-print-directory -k -j2 soak-processes soak-simulations; status=$$?; \

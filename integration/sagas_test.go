@@ -136,8 +136,7 @@ func (l *sagaLedger) undo(cl *client.Client, random *rand.Rand) {
 // finish lets workers do what is left, and looks at all sagas: each has ended whole or undone, and no effect has happened twice.
 func (l *sagaLedger) finish(cl *client.Client) (sagas int) {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
+	ctx := l.t.Context()
 	ended := l.drain(ctx, cl)
 	for _, id := range l.started {
 		if _, found := ended[id]; !found {
@@ -166,11 +165,11 @@ func (l *sagaLedger) finish(cl *client.Client) (sagas int) {
 	return len(ended)
 }
 
-// drain returns how each saga has ended, by its id.
+// drain returns how each saga has ended, by its id. A soak can leave many. It fails if none ends for two minutes.
 func (l *sagaLedger) drain(ctx context.Context, cl *client.Client) map[string]string {
 	l.t.Helper()
 	random := rand.New(rand.NewPCG(1, 1))
-	for {
+	for known, since := -1, time.Now(); ; {
 		l.work(cl, random)
 		ended, left := map[string]string{}, 0
 		for s, err := range saga.List(ctx, cl, "order") {
@@ -187,8 +186,16 @@ func (l *sagaLedger) drain(ctx context.Context, cl *client.Client) map[string]st
 				left++
 			}
 		}
-		if left == 0 {
+		if known < 0 {
+			l.t.Logf("%d sagas are open after the faults", left)
+		}
+		switch {
+		case left == 0:
 			return ended
+		case len(ended) > known:
+			known, since = len(ended), time.Now()
+		case time.Since(since) > 2*time.Minute:
+			l.t.Fatalf("%d sagas do not end", left)
 		}
 	}
 }
