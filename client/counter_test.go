@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -119,5 +121,27 @@ func TestCountersNameWhatIsWrong(t *testing.T) {
 	}
 	if err := c.Counter("k").Add(t.Context(), math.MinInt64); !errors.Is(err, client.ErrRefused) {
 		t.Errorf("the least integer: %v", err)
+	}
+}
+
+func TestASumWithoutAnAnswerCountsOnce(t *testing.T) {
+	t.Parallel()
+	nodes, c := startLocal(t, server.LocalConfig{Nodes: 3})
+	likes := c.Counter("likes")
+	if err := likes.Add(t.Context(), 1); err != nil {
+		t.Fatal(err)
+	}
+	var muted atomic.Bool
+	nodes.Intercept(func(_ string, req op.Request) *proxy.Fault {
+		if req.Op.Code() == op.CodeAdd && !muted.Swap(true) {
+			return &proxy.Fault{Mute: true}
+		}
+		return nil
+	})
+	if err := likes.Add(t.Context(), 1); err != nil {
+		t.Fatal(err)
+	}
+	if n := must[int64](t)(likes.Value(t.Context())); n != 2 {
+		t.Errorf("the counter is %d, want 2", n)
 	}
 }

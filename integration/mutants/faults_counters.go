@@ -10,7 +10,7 @@ var counterFaults = []fault{
 		if cancel(); late && ctx.Err() == nil {
 			continue
 		}`}},
-		nets: []net{{"TestCountersSellExactlyWhatThereIs"}},
+		nets: []net{{"TestASumWithoutAnAnswerCountsOnce"}},
 	},
 	{
 		name: "countleavers", what: "An addition counts though its caller was told that nothing happened.",
