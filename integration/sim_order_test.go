@@ -25,7 +25,9 @@ var (
 
 const (
 	simTrouble = 30 * time.Second
-	recovery   = 10 * time.Second // after healing, until a write must succeed
+	// recovery is the time after healing until a write must succeed. Elections get ten seconds. After that, a group whose nodes have all
+	// started again may wait five seconds for a restore that was abandoned.
+	recovery = 15 * time.Second
 )
 
 // TestSimOrderHolds runs all workloads in fake time while all goes wrong that can, and

@@ -194,3 +194,23 @@ func TestSimAbandonedRestoresEndWhateverTheClocksSay(t *testing.T) {
 		}
 	})
 }
+
+// TestSimAbandonedRestoresEndWhileLeadersChange: a new leader does not begin to wait again.
+func TestSimAbandonedRestoresEndWhileLeadersChange(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		c := newUnformedCluster(t, 3, 1)
+		c.form()
+		c.suspend(uint64(c.do(op.Restore{}, op.Local).Number), 0)
+		if res := c.at(c.leader(1), op.Get{Key: []byte("k")}, op.Local); res.Err == nil {
+			t.Fatal("the group serves")
+		}
+		for _, to := range c.without(c.leader(1)) {
+			time.Sleep(2 * time.Second)
+			c.do(op.Transfer{Group: 1, To: to}, op.Local)
+		}
+		time.Sleep(2 * time.Second)
+		if res := c.at(c.leader(1), op.Get{Key: []byte("k")}, op.Local); res.Err != nil {
+			t.Errorf("the group does not serve: %v", res.Err)
+		}
+	})
+}

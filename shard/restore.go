@@ -90,7 +90,7 @@ func (n *Node) suspendAll(ctx context.Context, m placement.Map, o op.Suspend) op
 	return results[max(i, 0)]
 }
 
-// restoreWatch is since when a leader has seen no news of a restore.
+// restoreWatch is since when a replica has seen no news of a restore. Followers keep it too, so a new leader does not begin to wait again.
 type restoreWatch struct {
 	last  raftfsm.Lineage
 	since time.Time
@@ -99,7 +99,7 @@ type restoreWatch struct {
 // followRestore lets a group that this node leads do what the cluster map says of the restore.
 func (n *Node) followRestore(g *group) {
 	line, m := g.fsm.Lineage(), n.Map()
-	if line.Coming == 0 && m.Restoring == 0 || m.Epoch < line.Coming || !g.replica.Leads() {
+	if line.Coming == 0 && m.Restoring == 0 || m.Epoch < line.Coming {
 		return
 	}
 	if g.restoring.last != line {
@@ -107,6 +107,7 @@ func (n *Node) followRestore(g *group) {
 	}
 	silent := time.Since(g.restoring.since)
 	switch {
+	case !g.replica.Leads():
 	case line.Coming == 0: // so the group knows when the restore has begun
 		g.proposeStep(op.Refill{Restore: m.Restoring, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.id))}})
 	case line.Coming != m.Restoring:
