@@ -8,7 +8,7 @@ type Expire struct {
 	Key []byte
 	TTL int64 // ms to live from the entry's time on; 0 is for ever
 	// Lock is set by Redis clients. A sticky record becomes a lock of theirs if it is within the limits now, as after SETNX and EXPIRE.
-	// If there is no room for one more lock, the record stays sticky. Set has refused it before, but for those created at the same moment.
+	// Set has checked that there is room for it. Others may have taken that room since, so there is a reserve, see [Ration].
 	Lock bool
 	Cond Cond
 }

@@ -51,14 +51,19 @@ func (o *overlay) Amend(key []byte, deadline int64, protected bool) uint64 {
 	if !found {
 		return 0
 	}
-	before := o.grown
+	before, locks := o.grown, o.ration.Locks
+	var becomes Ration
 	if protected && !rec.Protected { // a sticky record becomes a lock, see Expire
-		cost := o.Cost(len(key), len(rec.Value))
-		protected = o.Room(cost, Ration{Locks: cost}) == nil
+		becomes = Ration{Locks: o.Cost(len(key), len(rec.Value)), Granted: o.Corrected()}
+		protected = o.Room(becomes.Locks, becomes) == nil
 		rec.Lock = protected
 	}
 	rec.Deadline, rec.Protected, rec.Version = deadline, protected, 0
-	if o.set(key, &rec); o.grown > before && o.full == nil {
+	o.set(key, &rec)
+	if becomes.Granted && protected {
+		o.ration.Locks, o.ration.Granted = locks+becomes.Locks, true // also if this write has stored the record
+	}
+	if o.grown > before && o.full == nil {
 		o.full = o.fits()
 	}
 	return 0
@@ -84,8 +89,7 @@ func (o *overlay) set(key []byte, rec *Record) {
 	grown := o.cost(key, rec) - o.cost(key, before)
 	o.grown += grown
 	if rec != nil {
-		r := RationOf(rec, grown)
-		o.ration.Nodes, o.ration.Locks = o.ration.Nodes+r.Nodes, o.ration.Locks+r.Locks
+		o.ration = o.ration.then(RationOf(rec, grown))
 	}
 	o.changed[string(key)] = rec
 }
@@ -131,7 +135,7 @@ func (o *overlay) reserve(grow int64) *Error {
 func (o *overlay) fits() *Error { return o.Room(0, Ration{}) }
 
 func (o *overlay) Room(grow int64, r Ration) *Error {
-	return o.State.Room(o.grown+grow, Ration{Nodes: o.ration.Nodes + r.Nodes, Locks: o.ration.Locks + r.Locks})
+	return o.State.Room(o.grown+grow, o.ration.then(r))
 }
 
 func (o *overlay) Fits(grow int64) bool { return o.State.Fits(o.grown + grow) }

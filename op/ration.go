@@ -5,6 +5,17 @@ package op
 type Ration struct {
 	Nodes int64 // of the nodes' own records that are rationed, such as answers under idempotency keys
 	Locks int64 // of locks of Redis clients
+	// Granted says that a client holds the last of these locks already, since its SETNX. Such a lock may exceed the share, see [Expire].
+	Granted bool
+}
+
+// then returns what two changes take together.
+func (r Ration) then(next Ration) Ration {
+	if next.Locks > 0 {
+		r.Granted = next.Granted
+	}
+	r.Nodes, r.Locks = r.Nodes+next.Nodes, r.Locks+next.Locks
+	return r
 }
 
 // RationOf returns what a record takes of the shares if it grows.

@@ -56,8 +56,9 @@ func (n *attachedRecords) count(key []byte, it *lru.Item, sign int64) {
 
 // Each part of a ration may have one byte in so many bytes of the group.
 const (
-	nodesShare = 10
-	locksShare = 4
+	nodesShare   = 10
+	locksShare   = 4
+	grantedShare = 2 // of all locks, with those that were granted before locksShare was used up
 )
 
 // roomForRationed removes expired records until grow more bytes fit into their shares.
@@ -72,6 +73,9 @@ func (s *state) roomForRationed(grow op.Ration) *op.Error {
 			has.Nodes, share)}
 	}
 	share = s.settings.MaxBytes / locksShare
+	if grow.Granted {
+		share = s.settings.MaxBytes / grantedShare
+	}
 	if !s.removeEndedUntil(func() bool { return grow.Locks <= 0 || has.Locks+grow.Locks <= share }) {
 		return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
 			"locks, which are keys set with NX, have %d bytes of the group, and their share is %d, a quarter of the setting max-bytes: set cached values without NX, or raise it",

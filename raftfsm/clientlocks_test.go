@@ -125,3 +125,52 @@ func TestWhatCountsAsALock(t *testing.T) {
 		}
 	}
 }
+
+// TestALockInTwoStepsKeepsItsRoom: others use up the share of locks between SETNX and EXPIRE.
+func TestALockInTwoStepsKeepsItsRoom(t *testing.T) {
+	t.Parallel()
+	end := op.Expire{Key: []byte("two steps"), TTL: 50_000, Lock: true}
+	for _, second := range [][]op.Write{
+		{end},
+		{op.Txn{Then: []op.Op{end, set("k", "v")}}},
+		{op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{end}}, op.Finish{Attempt: attemptOf(1, 1), Commit: true}},
+	} {
+		for _, corrected := range []bool{false, true} {
+			f := configured(t, 20_000, corrected)
+			do(t, f, 1000, clientLock("two steps", 0))
+			for i := range 1000 {
+				do(t, f, 1000, clientLock(fmt.Sprint(i), 10_000))
+			}
+			if res := do(t, f, 1000, op.Txn{Then: []op.Op{end, clientLock("a new one", 1000)}})[0]; !res.Err.Is(op.ErrOutOfMemory) {
+				t.Errorf("a new lock takes of the reserve: %+v", res)
+			}
+			for _, o := range second {
+				if res := do(t, f, 1000, o)[0]; res.Err != nil {
+					t.Fatal(res.Err)
+				}
+			}
+			for i := range 1000 {
+				do(t, f, 1000, op.Set{Key: fmt.Append(nil, "sticky", i), Sticky: true})
+			}
+			if held := get(f, "two steps", 1000).Found; held != corrected {
+				t.Errorf("by %T, corrected %v: the lock is held: %v", second[0], corrected, held)
+			}
+		}
+	}
+}
+
+// TestValuesThatGetTheirEndMuchLaterLeaveRoom: a program fills a group with SETNX, and only then sends EXPIRE for all keys.
+func TestValuesThatGetTheirEndMuchLaterLeaveRoom(t *testing.T) {
+	t.Parallel()
+	const limit = 20_000
+	f := configured(t, limit, true)
+	for i := range 1000 {
+		do(t, f, 1000, clientLock(fmt.Sprint(i), 0))
+	}
+	for i := range 1000 {
+		do(t, f, 1000, op.Expire{Key: fmt.Append(nil, i), TTL: 50_000, Lock: true})
+	}
+	if held := f.state.attached.rationed.Locks; held > limit/2 || held < limit/3 {
+		t.Errorf("%d bytes of locks of %d, want nearly half", held, limit)
+	}
+}

@@ -80,7 +80,7 @@ func (s *state) Amend(key []byte, deadline int64, protected bool) (version uint6
 // roomForLock reports whether the record may be protected as a lock of a Redis client.
 func (s *state) roomForLock(r *lru.Ref) bool {
 	cost := lru.Cost(len(r.Key), len(r.Value))
-	err := s.Room(cost, op.Ration{Locks: cost})
+	err := s.Room(cost, op.Ration{Locks: cost, Granted: s.Corrected()})
 	r.Item, _ = s.cache.Seek(r.Slot, r.Key) // a removal may have moved the value
 	return err == nil
 }
