@@ -25,10 +25,9 @@ var (
 )
 
 const (
-	budget     = 256 * mib // that clients may hold together
-	ownMemory  = 64 * mib  // of a node with little data
-	feedMemory = 64 * mib  // of full feeds
-	visits     = 100       // of each good client in a round, with and without hostile ones
+	budget    = 256 * mib // that clients may hold together
+	ownMemory = 64 * mib  // of a node with little data
+	visits    = 100       // of each good client in a round, with and without hostile ones
 )
 
 // TestGoodClientsBesideHostileOnes: hostile clients do at one node all that is known to hurt
@@ -50,7 +49,6 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 	most := (budget + ownMemory) / 4 * 5
 	if *siegeFlag > 0 {
 		fillFeeds(t, c)
-		most += feedMemory
 	}
 	v := newVisitors(t, c)
 	for end := time.Now().Add(*siegeFlag / 10); ; {
@@ -74,7 +72,7 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 		}
 	}
 	peak := peakMemory(t, c.nodes[0])
-	t.Logf("%s took up to %d MiB; it may take %d: what clients may hold, its own, a quarter more, and its data", c.nodes[0].id, peak/mib, most/mib)
+	t.Logf("%s took up to %d MiB; it may take %d: what clients may hold, its own, and a quarter more", c.nodes[0].id, peak/mib, most/mib)
 	if peak > most {
 		t.Errorf("that is too much")
 	}

@@ -30,15 +30,15 @@ type Budget struct {
 	// first use.
 	Whose string
 
-	limit      atomic.Int64
-	used       atomic.Int64
-	returned   atomic.Int64 // large pieces of memory that were not collected yet
-	collecting sync.Mutex   // held while collect runs the garbage collector
+	limit    atomic.Int64
+	used     atomic.Int64
+	returned atomic.Int64 // large pieces of memory that were not collected yet
 
-	mu       sync.Mutex
-	most     int // accounts; 0 is no limit
-	accounts map[*Account]struct{}
-	change   chan struct{} // not nil while somebody awaits room; closed when that may have come
+	mu         sync.Mutex
+	most       int // accounts; 0 is no limit
+	accounts   map[*Account]struct{}
+	change     chan struct{} // not nil while somebody awaits room; closed when that may have come
+	collection chan struct{} // not nil while the garbage collector runs; closed after that
 }
 
 // New returns a budget of limit bytes.
@@ -66,7 +66,8 @@ func (b *Budget) Limit() int64 { return b.limit.Load() }
 type Account struct {
 	budget *Budget
 	end    func(reason string)
-	ended  atomic.Bool // end is called, or about to be
+	ended  atomic.Bool   // end is called, or about to be
+	over   chan struct{} // closed when ended is set
 
 	mu     sync.Mutex
 	held   atomic.Int64 // changes under mu
@@ -78,7 +79,7 @@ type Account struct {
 // calls end, once, on a separate goroutine. end must lead to [Account.Close]. An account with a nil
 // end counts, but is never ended.
 func (b *Budget) Open(end func(reason string)) *Account {
-	a := &Account{budget: b, end: end}
+	a := &Account{budget: b, end: end, over: make(chan struct{})}
 	if b != nil {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -174,28 +175,26 @@ func (a *Account) Await() bool {
 	if a.Fits() {
 		return true
 	}
-	if !a.awaitRoom() {
-		return false
-	}
-	a.budget.collect()
-	return true
-}
-
-func (a *Account) awaitRoom() bool {
 	late := time.NewTimer(maxAwait)
 	defer late.Stop()
-	for !a.Ended() {
-		change := a.budget.awaitChange()
-		if change == nil {
-			return true
+	for collected := false; ; {
+		wait := a.budget.awaitChange()
+		if wait != nil {
+			collected = false // the room will come as garbage
+		} else if !collected {
+			wait, collected = a.budget.collect(), true
+		}
+		if wait == nil {
+			return !a.Ended()
 		}
 		select {
-		case <-change:
+		case <-wait:
+		case <-a.over: // others wait for its memory
+			return false
 		case <-late.C:
 			return !a.Ended()
 		}
 	}
-	return false
 }
 
 // Fits reports whether all accounts fit now, so that Await would not wait.
@@ -274,7 +273,7 @@ func (b *Budget) endLargest() (largest *Account, held int64) {
 	if left <= b.limit.Load() || largest == nil || !largest.ended.CompareAndSwap(false, true) { // or another budget has just ended it
 		return nil, 0
 	}
-	b.tell()
+	close(largest.over)
 	return largest, held
 }
 

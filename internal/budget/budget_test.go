@@ -244,3 +244,19 @@ func TestAccountAlsoCountsForItsUser(t *testing.T) {
 		}
 	})
 }
+
+// TestAnEndedConnectionDoesNotWaitForTheCollector: meanwhile it would keep the memory that others are taking.
+func TestAnEndedConnectionDoesNotWaitForTheCollector(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := New(100)
+		b.Garbage, b.collection = 10, make(chan struct{}) // it runs for long
+		b.returned.Store(100)
+		large, start := b.Open(func(string) {}), time.Now()
+		large.Add(90)
+		time.AfterFunc(time.Second, func() { b.Open(nil).Add(20) })
+		if large.Await() || time.Since(start) != time.Second {
+			t.Errorf("it has waited for %v, want it refused after 1s", time.Since(start))
+		}
+	})
+}

@@ -25,21 +25,33 @@ func (b *Budget) littered() bool {
 	return b.Garbage > 0 && b.used.Load()+b.returned.Load() > b.limit.Load()+b.Garbage
 }
 
-// collect runs the garbage collector if it is needed. The Go runtime also has a limit, but a
-// collection takes a while, and meanwhile clients could take as much memory again.
-func (b *Budget) collect() {
-	b.collecting.Lock()
-	defer b.collecting.Unlock()
-	returned := b.returned.Load()
+// collect starts the garbage collector if it is needed, and returns what is closed after it, or nil. All who wait share one collection.
+// The Go runtime also has a limit, but a collection takes a while, and meanwhile clients could take as much memory again.
+func (b *Budget) collect() <-chan struct{} {
+	run := runtime.GC
 	switch {
 	case b.swollen():
-		debug.FreeOSMemory()
-	case b.littered():
-		runtime.GC()
-	default:
-		return // another call has waited for it
+		run = debug.FreeOSMemory
+	case !b.littered():
+		return nil
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.collection == nil {
+		b.collection = make(chan struct{})
+		go b.runCollection(run)
+	}
+	return b.collection
+}
+
+func (b *Budget) runCollection(run func()) {
+	returned := b.returned.Load()
+	run()
 	b.returned.Add(-returned)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	close(b.collection)
+	b.collection = nil
 }
 
 // swollen reports whether clients hold much, and the process is well over the memory limit of the Go runtime. The runtime gives its limit up
