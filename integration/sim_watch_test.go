@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -154,6 +155,43 @@ func TestSimCutOffNodeKeepsNobodyWaiting(t *testing.T) {
 		}
 		if err := <-ended; !errors.Is(err, client.ErrUnavailable) || time.Since(began) > time.Minute {
 			t.Errorf("a watch at a node that is cut off ends with %v after %v", err, time.Since(began))
+		}
+	})
+}
+
+// leavingClient notes when its read was answered.
+type leavingClient struct {
+	left     atomic.Bool
+	answered chan time.Time
+}
+
+func (c *leavingClient) Reply(op.Result) { c.answered <- time.Now() }
+func (c *leavingClient) Left() bool      { return c.left.Load() }
+
+// TestSimWaitsEnd with their patience, with their client, or with their node.
+func TestSimWaitsEnd(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		const leaves, stops = time.Second, 4 * time.Second
+		c := newUnformedCluster(t, 3, 1)
+		c.form()
+		c.do(op.Set{Key: []byte("k")}, op.Local)
+		node, start := c.leader(1), time.Now()
+		wanted := map[*leavingClient]time.Duration{}
+		for i, n := range rand.Perm(500) {
+			patience := time.Duration(1+n) * 10 * time.Millisecond
+			cl := &leavingClient{answered: make(chan time.Time, 1)}
+			if wanted[cl] = min(patience, stops); i%2 == 0 {
+				wanted[cl] = min(patience, leaves)
+				time.AfterFunc(leaves, func() { cl.left.Store(true) })
+			}
+			c.nodes[node].node.Serve(op.Request{Op: op.Follow{Prefix: true, From: op.Cursor{Index: 1 << 40}, Limit: 1, Wait: patience.Milliseconds()}}, cl)
+		}
+		time.Sleep(stops)
+		c.halt(node)
+		for cl, want := range wanted {
+			if took := (<-cl.answered).Sub(start); took < want || took > want+200*time.Millisecond {
+				t.Fatalf("a wait has ended after %v, want %v", took, want)
+			}
 		}
 	})
 }

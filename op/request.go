@@ -109,6 +109,12 @@ type Replier interface {
 	Reply(res Result)
 }
 
+// Leaver is a Replier whose client may leave before the answer. Then a read stops waiting, and its result means nothing.
+type Leaver interface {
+	// Left does not block.
+	Left() bool
+}
+
 // BeyondLog returns the error of a read that must show more than its group's log has, which ends at
 // end. Then bound comes from another log.
 func BeyondLog(group, bound, end uint64) *Error {

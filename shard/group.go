@@ -58,7 +58,7 @@ type group struct {
 	touches *touches
 	hint    func(key []byte) // touches.add
 	values  sync.Pool        // of *[]byte; each is memory for the values of one answer
-	waits   atomic.Int64     // reads that wait, see await
+	waits   waitList         // reads that wait, see await
 	// ahead is when this node last found the time of the group ahead of its clock; nil if it never did.
 	ahead atomic.Pointer[moment]
 	// leaderAhead is what to add to this node's clock for the leader's, in ms.
@@ -102,6 +102,7 @@ func openGroup(c groupConfig, host *consensus.Host) (*group, error) {
 	}
 	g.log = c.log.With("group", c.id)
 	g.ctx, g.stop = context.WithCancel(context.Background())
+	context.AfterFunc(g.ctx, g.waits.stop)
 	g.fsm = raftfsm.New(raftfsm.Config{
 		// No settings: they must be the same on all replicas, so they come through the log.
 		Group: strconv.FormatUint(c.id, 10), Logger: c.log, FeedBytes: c.feedBytes,

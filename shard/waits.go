@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"context"
 	"sync"
 	"time"
 
@@ -9,7 +8,7 @@ import (
 )
 
 // Reads that wait until they have something to tell, see op.Awaiter. They take no goroutine: a change of what
-// they read wakes them, or the end of their patience.
+// they read wakes them, or the end of their patience. They also end when their client has left.
 
 // maxWaits is how many reads may wait at one group's replica.
 const maxWaits = 1 << 16
@@ -19,28 +18,30 @@ const maxWaits = 1 << 16
 const proofAge = 2 * time.Second
 
 type wait struct {
-	group *group
-	op    op.Awaiter
-	ends  time.Time
-	leave func() bool // ends the watch over the group's end
+	group  *group
+	op     op.Awaiter
+	ends   time.Time
+	client op.Leaver // nil if the replier cannot tell
+
+	// Under the lock of the waitList.
+	due    time.Time // the end of patience, or when the read should look again
+	at     int       // in the heap, if it is listed
+	listed bool
 
 	mu     sync.Mutex
-	reply  op.Replier  // nil once it has the answer
-	forget func()      // ends the wait for the next change
-	timer  *time.Timer // until the end of patience, or until the read should look again
+	reply  op.Replier // nil once it has the answer
+	forget func()     // ends the wait for the next change
 }
 
 // await answers o when it has something to tell.
 func (g *group) await(o op.Awaiter, reply op.Replier) {
-	if g.waits.Add(1) > maxWaits {
-		g.waits.Add(-1)
+	if g.waits.count.Add(1) > maxWaits {
+		g.waits.count.Add(-1)
 		reply.Reply(op.Fail(op.Unavailable("%d reads wait at this node's replica of group %d, the limit", maxWaits, g.id)))
 		return
 	}
 	w := &wait{group: g, op: o, reply: reply, ends: time.Now().Add(time.Duration(o.Patience()) * time.Millisecond)}
-	w.mu.Lock()
-	w.leave = context.AfterFunc(g.ctx, func() { w.end(op.Fail(op.Unavailable("this node's replica of group %d is stopping", g.id))) })
-	w.mu.Unlock()
+	w.client, _ = reply.(op.Leaver)
 	w.look()
 }
 
@@ -54,15 +55,11 @@ func (w *wait) look() {
 	res, most, forget, ready := w.group.fsm.Await(w.op, w.group.clock(), w.look)
 	if !ready {
 		w.forget = forget
-		left := time.Until(w.ends)
-		if most > 0 {
-			left = min(left, most)
+		due := w.ends
+		if most > 0 && most < time.Until(due) {
+			due = time.Now().Add(most)
 		}
-		if w.timer == nil {
-			w.timer = time.AfterFunc(left, w.giveUp)
-		} else {
-			w.timer.Reset(left)
-		}
+		w.group.waits.schedule(w, due)
 	}
 	w.mu.Unlock()
 	if ready {
@@ -73,6 +70,10 @@ func (w *wait) look() {
 // giveUp answers with what there is, if the replica is not cut off.
 func (w *wait) giveUp() {
 	g := w.group
+	if g.ctx.Err() != nil {
+		w.end(op.Fail(op.Unavailable("this node's replica of group %d is stopping", g.id)))
+		return
+	}
 	g.replica.Within(proofAge, func(fresh bool) {
 		if !fresh {
 			w.end(op.Fail(g.behind("cannot show how old it is")))
@@ -88,18 +89,13 @@ func (w *wait) end(res op.Result) {
 	w.mu.Lock()
 	reply := w.reply
 	w.reply = nil
-	if reply != nil {
-		w.leave()
-		if w.forget != nil {
-			w.forget()
-		}
-		if w.timer != nil {
-			w.timer.Stop()
-		}
+	if reply != nil && w.forget != nil {
+		w.forget()
+		w.group.waits.remove(w)
 	}
 	w.mu.Unlock()
 	if reply != nil {
-		w.group.waits.Add(-1)
+		w.group.waits.count.Add(-1)
 		reply.Reply(res)
 	}
 }

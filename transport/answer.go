@@ -33,6 +33,13 @@ func (a *answer) Reply(res op.Result) {
 	a.conn.reply(a, &res)
 }
 
+// Left reports whether the connection has ended.
+func (a *answer) Left() bool {
+	a.conn.mu.Lock()
+	defer a.conn.mu.Unlock()
+	return a.conn.sealed
+}
+
 // answer returns the replier for a request that admit has counted.
 func (c *serverConn) answer(f frame, code op.Code) *answer {
 	if len(c.answers) == 0 {

@@ -181,6 +181,12 @@ func (l *localAnswer) Reply(res op.Result) {
 	l.encoded <- res.AppendTo(make([]byte, 0, size))
 }
 
+func (l *localAnswer) Left() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.left
+}
+
 // leave ends the wait. It returns the answer if there is one already.
 func (l *localAnswer) leave() []byte {
 	l.mu.Lock()
