@@ -86,7 +86,11 @@ const (
 )
 
 func (r *reader) arguments() [][]byte {
-	n := r.list("args", readArguments)
+	most := readArguments
+	if r.stored {
+		most = len(r.b)
+	}
+	n := r.list("args", most)
 	if r.args += n; r.request && r.args > readArguments {
 		r.fail("args: the request has more than %d", readArguments)
 	}

@@ -127,6 +127,7 @@ type reader struct {
 	specs *[256]Spec // the table, for operations
 
 	request bool // b is a request, not an entry of a log
+	stored  bool // b is a record that Apply has written, so its arguments have no limit
 	args    int  // arguments of commands on elements so far
 }
 

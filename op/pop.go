@@ -135,6 +135,7 @@ func decodeDelivery(b []byte) (d delivery, ok bool) {
 		return d, false
 	}
 	r := newReader(b[8:])
+	r.stored = true
 	d.due, d.ends = DeliveryDue(b), r.int("ends")
 	d.back, ok = r.element().(Element)
 	return d, ok && r.done() == nil
@@ -184,7 +185,9 @@ func (o Requeue) Apply(s State) Result {
 		return Result{}
 	}
 	res := Result{Found: true}
-	if d, ok := decodeDelivery(rec.Value); ok && (d.ends == 0 || d.ends > s.Now()) {
+	d, ok := decodeDelivery(rec.Value)
+	ok = ok && (len(d.back.Args) <= readArguments || s.Corrected())
+	if ok && (d.ends == 0 || d.ends > s.Now()) {
 		_, stands := s.Peek(o.Key)
 		back := d.back.Apply(s)
 		switch {
