@@ -106,13 +106,14 @@ demo-jobs:
 # is for how long elections under full load are counted, ENTRIES the records of the
 # cluster of which snapshots are taken, which moves, and in the memory that is measured.
 # RESTARTS is how often a node is restarted in each run of the row elastic. CASES="HGET" measures only the cases that match it.
+# OLD=DIR measures the checkout in DIR in turn with this one.
 RUNS ?= 3
 TIME ?= 3s
 STEADY ?= 10s
 ENTRIES ?= 500000
 RESTARTS ?= 3
 PEER_ROWS = writes,groups,reads,fresh,shared,ioredis,linearizable,locks,queues,types,typesmemory
-MEASURE = exec bin/peers -runs $(RUNS) -time $(TIME) -steady $(STEADY) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)"
+MEASURE = exec bin/peers -runs $(RUNS) -time $(TIME) -steady $(STEADY) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
 bench: build bench-build
 	@$(MEASURE) -systems ringraft,echo,bare -rows "$(ROWS)" -out "$(or $(OUT),bench-out/bench.json)"
 

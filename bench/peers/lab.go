@@ -66,6 +66,9 @@ func (l *lab) directory() (string, error) {
 
 // start starts the tool as a node in dir.
 func (l *lab) start(name, dir string, tool string, args ...string) (*process, error) {
+	if tool == ringraft && l.system == old {
+		tool = old
+	}
 	c := l.tools[tool]
 	c.args = append(slices.Clone(c.args), args...)
 	p, err := startProcess(name, dir, c)

@@ -49,6 +49,7 @@ type options struct {
 	duration      time.Duration // of one load
 	steady        time.Duration // of the load under which elections are counted
 	ringraft      string        // path of the program
+	old           string        // directory of an earlier checkout, or ""
 	module        string        // directory of this module
 	dir           string        // where the lab is
 	out           string        // path of the JSON
@@ -69,6 +70,7 @@ func parse(args []string) (options, error) {
 	f.DurationVar(&o.steady, "steady", 10*time.Second, "`TIME` of the load under which elections are counted, 1s to 24h")
 	f.DurationVar(&o.duration, "time", 3*time.Second, "`TIME` of one load, 1s to 1h")
 	f.StringVar(&o.ringraft, "ringraft", "bin/ringraft", "`PATH` of the program")
+	f.StringVar(&o.old, "old", "", "`DIR` with a checkout of another commit, whose nodes are measured in turn with these")
 	f.StringVar(&o.module, "module", "bench/peers", "`DIR` of this program's source, which the peers are built by")
 	f.StringVar(&o.dir, "dir", "bench-out", "`DIR`, on a disk, for all that the systems write; it is removed")
 	f.StringVar(&o.out, "out", "bench-out/bench.json", "`FILE` to write the figures to, as JSON")
@@ -161,6 +163,12 @@ func (l *lab) measureAll(ctx context.Context) (*tally, error) {
 	}
 	if err := l.build(ctx); err != nil {
 		return t, err
+	}
+	if l.old != "" {
+		if err := l.buildOld(ctx); err != nil {
+			return t, err
+		}
+		chosen = withOld(chosen)
 	}
 	var err error
 	if t.Versions, err = l.versions(ctx); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +19,7 @@ func startNothing(_ context.Context, l *lab) (*cluster, error) { return &cluster
 func memoryOfRecords(ctx context.Context, c *cluster) ([]reading, error) {
 	ctx, cancel := context.WithTimeout(ctx, loadSlack)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "go", "test", "-C", filepath.Join(c.lab.module, "..", ".."), "./lru", "-run", "^$",
+	cmd := exec.CommandContext(ctx, "go", "test", "-C", c.lab.source(), "./lru", "-run", "^$",
 		"-bench", "^BenchmarkFiveMillion$", "-benchtime", "1x", "-items", strconv.Itoa(c.lab.entries))
 	var w watch
 	w.look()

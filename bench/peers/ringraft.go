@@ -51,7 +51,7 @@ func startWired(groups int) func(context.Context, *lab) (*cluster, error) {
 		var members []member
 		for i := range 3 {
 			tool := ringraft + " in " + w.name(i)
-			l.tools[tool] = command{program: "ip", args: []string{"netns", "exec", w.name(i), l.tools[ringraft].program}}
+			l.tools[tool] = command{program: "ip", args: []string{"netns", "exec", w.name(i), l.tools[l.system].program}}
 			members = append(members, member{tool: tool, native: w.port(i, 7000), peer: w.port(i, 7001)})
 		}
 		c, err := l.form(ctx, groups, members, "--insecure")

@@ -24,6 +24,7 @@ const (
 	rowHot          = "hot"
 	rowQueues       = "queues"
 	rowDurability   = "durability"
+	rowEviction     = "eviction"
 	rowSecure       = "secure"
 	rowMixed        = "mixed"
 	rowKill         = "kill"
@@ -40,7 +41,7 @@ const (
 )
 
 func rowNames() []string {
-	return []string{rowWrites, rowGroups, rowReads, rowFresh, rowShared, rowIoredis, rowLinearizable, rowTxns, rowLocks, rowCounters, rowHot, rowQueues, rowDurability, rowSecure, rowMixed, rowKill, rowRestart, rowSilence, rowSteady, rowSnapshot, rowElastic, rowMemory, rowTypes, rowTypeMemory, rowIdle, rowBare}
+	return []string{rowWrites, rowGroups, rowReads, rowFresh, rowShared, rowIoredis, rowLinearizable, rowTxns, rowLocks, rowCounters, rowHot, rowQueues, rowDurability, rowEviction, rowSecure, rowMixed, rowKill, rowRestart, rowSilence, rowSteady, rowSnapshot, rowElastic, rowMemory, rowTypes, rowTypeMemory, rowIdle, rowBare}
 }
 
 func systemNames() []string { return []string{ringraft, etcd, nats, redis, valkey, echo, bare} }
@@ -149,6 +150,8 @@ func scenarios() []scenario {
 		{rowQueues, nats, "", startNATS, jobs("natsjobs", 1)},
 		{rowQueues, redis, "Asynq, one server", startAsynq, jobs("", 1)},
 		{rowDurability, ringraft, "1 group", startRingraft(1, false), durableWrites(1, 64, 256)},
+		{rowEviction, ringraft, "1 group", startRingraft(1, false), evicting("lru")},
+		{rowEviction, ringraft, "1 group", startRingraft(1, false), evicting("s3-fifo")},
 		{rowSecure, ringraft, "", startRingraft(4, false), secured(plain)},
 		{rowSecure, ringraft, "", startSecured(4), secured(withTLS)},
 		{rowSecure, ringraft, "", startWithUsers(4), nodeReads(withUsers+byRESP, respReads("local"))},

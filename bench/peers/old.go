@@ -1,0 +1,40 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+)
+
+// old is Ringraft as another checkout has it. Only its nodes run: both versions get their load from the new program.
+const old = "old"
+
+// withOld puts the old version in front of each scenario of Ringraft, so that they are measured in turn.
+func withOld(list []scenario) (both []scenario) {
+	for _, s := range list {
+		if before := s; s.system == ringraft {
+			before.system = old
+			both = append(both, before)
+		}
+		both = append(both, s)
+	}
+	return both
+}
+
+func (l *lab) buildOld(ctx context.Context) error {
+	path := filepath.Join(l.root, old)
+	if out, err := exec.CommandContext(ctx, "go", "build", "-C", l.old, "-trimpath", "-o", path, "./cmd/ringraft").CombinedOutput(); err != nil {
+		return fmt.Errorf("building the checkout in %s: %w: %s", l.old, err, out)
+	}
+	l.tools[old] = command{program: path}
+	return nil
+}
+
+// source returns the checkout of the version that is being measured.
+func (l *lab) source() string {
+	if l.system == old {
+		return l.old
+	}
+	return filepath.Join(l.module, "..", "..")
+}
