@@ -172,6 +172,7 @@ func (l *sagaLedger) drain(ctx context.Context, cl *client.Client) map[string]st
 	for known, since := -1, time.Now(); ; {
 		l.work(cl, random)
 		ended, left := map[string]string{}, 0
+		var open saga.Running
 		for s, err := range saga.List(ctx, cl, "order") {
 			if err != nil {
 				l.t.Fatal(err)
@@ -181,9 +182,9 @@ func (l *sagaLedger) drain(ctx context.Context, cl *client.Client) map[string]st
 				ended[s.ID] = status
 			case "stuck": // too many attempts have failed
 				_ = saga.Correct(ctx, cl, "order", s.ID, saga.Retry, "ann", "") // else the next round does it
-				left++
+				left, open = left+1, s
 			default:
-				left++
+				left, open = left+1, s
 			}
 		}
 		if known < 0 {
@@ -195,7 +196,7 @@ func (l *sagaLedger) drain(ctx context.Context, cl *client.Client) map[string]st
 		case len(ended) > known:
 			known, since = len(ended), time.Now()
 		case time.Since(since) > 2*time.Minute:
-			l.t.Fatalf("%d sagas do not end", left)
+			l.t.Fatalf("%d sagas do not end, for example %+v", left, open)
 		}
 	}
 }
