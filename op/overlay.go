@@ -89,7 +89,7 @@ func (o *overlay) set(key []byte, rec *Record) {
 	grown := o.cost(key, rec) - o.cost(key, before)
 	o.grown += grown
 	if rec != nil {
-		o.ration = o.ration.then(RationOf(rec, grown))
+		o.ration = o.ration.plus(RationOf(rec, grown))
 	}
 	o.changed[string(key)] = rec
 }
@@ -135,7 +135,7 @@ func (o *overlay) reserve(grow int64) *Error {
 func (o *overlay) fits() *Error { return o.Room(0, Ration{}) }
 
 func (o *overlay) Room(grow int64, r Ration) *Error {
-	return o.State.Room(o.grown+grow, o.ration.then(r))
+	return o.State.Room(o.grown+grow, o.ration.plus(r))
 }
 
 func (o *overlay) Fits(grow int64) bool { return o.State.Fits(o.grown + grow) }

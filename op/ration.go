@@ -9,8 +9,8 @@ type Ration struct {
 	Granted bool
 }
 
-// then returns what two changes take together.
-func (r Ration) then(next Ration) Ration {
+// plus returns what this change and the next one take together.
+func (r Ration) plus(next Ration) Ration {
 	if next.Locks > 0 {
 		r.Granted = next.Granted
 	}

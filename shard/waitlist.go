@@ -21,7 +21,7 @@ type waitList struct {
 	stopped  bool        // all are due
 }
 
-// schedule lets w give up at a time, instead of the one before.
+// schedule sets the time at which w gives up.
 func (l *waitList) schedule(w *wait, due time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -25,7 +25,7 @@ func (b *Budget) littered() bool {
 	return b.Garbage > 0 && b.used.Load()+b.returned.Load() > b.limit.Load()+b.Garbage
 }
 
-// collect starts the garbage collector if it is needed, and returns what is closed after it, or nil. All who wait share one collection.
+// collect starts the garbage collector if it is needed. The channel is closed after the collection; nil means none. All who wait share one collection.
 // The Go runtime also has a limit, but a collection takes a while, and meanwhile clients could take as much memory again.
 func (b *Budget) collect() <-chan struct{} {
 	run := runtime.GC
