@@ -28,6 +28,7 @@ const (
 	rowSecure       = "secure"
 	rowMixed        = "mixed"
 	rowKill         = "kill"
+	rowFailover     = "failover"
 	rowRestart      = "restart"
 	rowSilence      = "silence"
 	rowSteady       = "steady"
@@ -41,7 +42,7 @@ const (
 )
 
 func rowNames() []string {
-	return []string{rowWrites, rowGroups, rowReads, rowFresh, rowShared, rowIoredis, rowLinearizable, rowTxns, rowLocks, rowCounters, rowHot, rowQueues, rowDurability, rowEviction, rowSecure, rowMixed, rowKill, rowRestart, rowSilence, rowSteady, rowSnapshot, rowElastic, rowMemory, rowTypes, rowTypeMemory, rowIdle, rowBare}
+	return []string{rowWrites, rowGroups, rowReads, rowFresh, rowShared, rowIoredis, rowLinearizable, rowTxns, rowLocks, rowCounters, rowHot, rowQueues, rowDurability, rowEviction, rowSecure, rowMixed, rowKill, rowFailover, rowRestart, rowSilence, rowSteady, rowSnapshot, rowElastic, rowMemory, rowTypes, rowTypeMemory, rowIdle, rowBare}
 }
 
 func systemNames() []string { return []string{ringraft, etcd, nats, redis, valkey, echo, bare} }
@@ -157,6 +158,10 @@ func scenarios() []scenario {
 		{rowSecure, ringraft, "", startWithUsers(4), nodeReads(withUsers+byRESP, respReads("local"))},
 		{rowMixed, ringraft, "4 groups", startRingraft(4, false), []measure{mixed(mixedRate / 4), mixed(mixedRate / 2), mixed(mixedRate)}},
 		{rowKill, ringraft, "16 groups", startRingraft(16, false), []measure{gaps("SIGKILL", killed)}},
+		{rowFailover, ringraft, "4 groups", startRingraft(4, false), []measure{gaps("SIGKILL", killed)}},
+		{rowFailover, etcd, "", startEtcd, leaderKilled()},
+		{rowFailover, nats, "", startNATS, leaderKilled()},
+		{rowFailover, redis, "3 Sentinels", startSentinels, leaderKilled()},
 		{rowRestart, ringraft, "4 groups", startFilled(4, elasticValue), comebacks()},
 		{rowSilence, ringraft, "16 groups", startRingraft(16, false), []measure{gaps("SIGSTOP", stopped(0))}},
 		{rowSilence, ringraft, "16 groups led by one", startRingraft(16, true), []measure{gaps(silentFollower, stopped(1))}},

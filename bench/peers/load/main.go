@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -40,9 +41,10 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	system := flag.String("system", "", "`SYSTEM`: etcd, nats, natsjobs or asynq")
+	system := flag.String("system", "", "`SYSTEM`: etcd, nats, natsjobs, asynq, or with -kill sentinel")
 	endpoints := flag.String("endpoints", "", "`HOST:PORT,…` of its nodes")
 	connections := flag.Int("connections", 8, "`NUMBER` of connections that the clients share")
+	kill := flag.String("kill", "", "`PID,…` of the nodes: measure nothing but the gap after the leader is killed")
 	var l load
 	flag.StringVar(&l.op, "op", "set", "`OPERATION`: set, get, lock or job")
 	flag.IntVar(&l.clients, "clients", 64, "`NUMBER` of clients")
@@ -54,9 +56,20 @@ func run(ctx context.Context) error {
 	if err := l.check(*connections); err != nil {
 		return err
 	}
-	stores, err := connect(ctx, *system, strings.Split(*endpoints, ","), *connections)
+	nodes, pids := strings.Split(*endpoints, ","), strings.Split(*kill, ",")
+	if *kill != "" && len(pids) < len(nodes) {
+		return errors.New("-kill needs a process id for each endpoint")
+	}
+	stores, leader, err := connect(ctx, *system, nodes, *connections, *kill != "")
 	if err != nil {
 		return err
+	}
+	if *kill != "" {
+		gap, err := l.failover(ctx, stores[0], pids[leader])
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(os.Stdout).Encode(map[string]int64{"max_group_gap_ms": gap.Milliseconds()})
 	}
 	r, err := l.run(ctx, stores...)
 	if err != nil {
@@ -65,33 +78,38 @@ func run(ctx context.Context) error {
 	return json.NewEncoder(os.Stdout).Encode(r)
 }
 
-// connect waits until one of the endpoints leads, and opens connections to it.
-func connect(ctx context.Context, system string, endpoints []string, connections int) ([]store, error) {
+// connect waits until one of the endpoints leads, and opens connections to it. For a failover, it opens them to the next endpoint.
+func connect(ctx context.Context, system string, endpoints []string, connections int, failover bool) (stores []store, leader int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	leads, open := etcdLeads, openEtcd
-	switch system {
-	case "etcd":
-	case "nats":
+	switch {
+	case system == "etcd":
+	case system == "nats":
 		leads, open = natsLeads, openNATS
-	case "natsjobs":
+	case system == "natsjobs":
 		leads, open = natsJobsLeads, openNATSJobs
-	case "asynq":
+	case system == "asynq":
 		leads, open = asynqServes, openAsynq
+	case system == "sentinel" && failover:
+		leads, open = sentinelServes, openSentinel
 	default:
-		return nil, fmt.Errorf("-system is %q; it is etcd, nats, natsjobs or asynq", system)
+		return nil, 0, fmt.Errorf("-system is %q; it is etcd, nats, natsjobs, asynq, or with -kill sentinel", system)
 	}
-	leader, err := leaderOf(ctx, endpoints, leads)
+	endpoint, err := leaderOf(ctx, endpoints, leads)
 	if err != nil {
-		return nil, fmt.Errorf("waiting for the leader of %s: %w", system, err)
+		return nil, 0, fmt.Errorf("waiting for the leader of %s: %w", system, err)
 	}
-	stores := make([]store, connections)
+	if leader = slices.Index(endpoints, endpoint); failover {
+		endpoint = endpoints[(leader+1)%len(endpoints)]
+	}
+	stores = make([]store, connections)
 	for i := range stores {
-		if stores[i], err = open(ctx, leader); err != nil {
-			return nil, fmt.Errorf("connecting to %s: %w", system, err)
+		if stores[i], err = open(ctx, endpoint); err != nil {
+			return nil, 0, fmt.Errorf("connecting to %s: %w", system, err)
 		}
 	}
-	return stores, nil
+	return stores, leader, nil
 }
 
 func leaderOf(ctx context.Context, endpoints []string, leads func(context.Context, string) (bool, error)) (string, error) {
