@@ -96,14 +96,6 @@ func (a Account) Check() error {
 // Administers reports whether the account can change users.
 func (a Account) Administers() bool { return !a.Off && a.May&Admin != 0 }
 
-// reads and writes report whether a key may be read or written.
-func (r *Rights) reads(key []byte) bool {
-	return slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Read && hasPrefix(key, g.Prefix) })
-}
-func (r *Rights) writes(key []byte) bool {
-	return slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Write && hasPrefix(key, g.Prefix) })
-}
-
 func hasPrefix(key []byte, prefix string) bool {
 	return len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix
 }

@@ -61,37 +61,36 @@ func (u *User) grant(r *rights) {
 // Name returns the user's name. It is empty for somebody who has not logged in.
 func (u *User) Name() string { return u.name }
 
+// current returns what the user may do now. u may be nil.
+func (u *User) current() *rights {
+	if u == nil {
+		return none
+	}
+	return u.rights.Load()
+}
+
 // MayAll reports whether the user may do everything.
-func (u *User) MayAll() bool { return u != nil && u.rights.Load().all }
+func (u *User) MayAll() bool { return u.current().all }
 
 // Unknown reports whether the node does not know its users yet.
-func (u *User) Unknown() bool { return u != nil && u.rights.Load() == unknown }
+func (u *User) Unknown() bool { return u.current() == unknown }
 
 // May reports whether the user has all of these abilities.
 func (u *User) May(a Ability) bool {
-	if u == nil {
-		return false
-	}
-	r := u.rights.Load()
-	return r.all || r.Rights.May&a == a
+	r := u.current()
+	return r.all || u != nil && r.May&a == a
 }
 
 // Reads reports whether the user may read a key.
 func (u *User) Reads(key []byte) bool {
-	if u == nil {
-		return false
-	}
-	r := u.rights.Load()
-	return r.all || r.reads(key)
+	r := u.current()
+	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Read && hasPrefix(key, g.Prefix) })
 }
 
 // Writes reports whether the user may write a key.
 func (u *User) Writes(key []byte) bool {
-	if u == nil {
-		return false
-	}
-	r := u.rights.Load()
-	return r.all || r.writes(key)
+	r := u.current()
+	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Write && hasPrefix(key, g.Prefix) })
 }
 
 // Directory has the users of a cluster, as a node knows them. Make it with [NewDirectory]. Any goroutine may use it.

@@ -50,15 +50,12 @@ func (u *User) Seat(a *budget.Account) error {
 }
 
 // Rationed reports whether the requests of the user are counted. Then each must be passed to [User.Spend].
-func (u *User) Rationed() bool { return u != nil && u.rights.Load().Rate > 0 }
+func (u *User) Rationed() bool { return u.current().Rate > 0 }
 
 // Spend counts a request. The error is ErrLimit if there were too many in the last second.
 func (u *User) Spend() error {
-	if !u.Rationed() {
-		return nil
-	}
-	rate := max(u.rights.Load().Rate, 1)
-	if !u.requests.take(time.Second/time.Duration(rate), false) {
+	rate := u.current().Rate
+	if rate > 0 && !u.requests.take(time.Second/time.Duration(rate), false) {
 		return fmt.Errorf("%w: %s may send %d requests per second to this node", ErrLimit, u.name, rate)
 	}
 	return nil
@@ -67,10 +64,7 @@ func (u *User) Spend() error {
 // SpendScript counts for how long a script of the user has used a processor. The error is ErrLimit if that was too long: then the script must
 // end, and no other one begin.
 func (u *User) SpendScript(used time.Duration) error {
-	if u == nil {
-		return nil
-	}
-	limit := u.rights.Load().Scripts
+	limit := u.current().Scripts
 	if limit == 0 || u.scripts.take(used*1000/time.Duration(limit), true) {
 		return nil
 	}
