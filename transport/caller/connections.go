@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -21,6 +22,15 @@ type Conn interface {
 	Awaited() int // those whose callers still wait
 	Done() <-chan struct{}
 	Close() error
+}
+
+// Ask sends an operation once, on one connection. The error is that of the connection, or else that of the answer.
+func Ask(ctx context.Context, c Conn, o op.Op) (op.Result, error) {
+	res, err := c.Do(ctx, &op.Request{Op: o})
+	if err == nil && res.Err != nil {
+		err = res.Err
+	}
+	return res, err
 }
 
 // Config says how to reach a cluster over the network. All fields but Zone and Trace are required.
@@ -81,7 +91,7 @@ type connections struct {
 	caller    *Caller
 	cfg       Config
 	cluster   string            // id; "" until a node has been found
-	refreshes chan struct{}     // holds one request for a newer map
+	refreshes tasks.Signal      // asks for a newer map
 	foundAt   map[string]string // by endpoint: the id of the node that was last found there
 	wg        sync.WaitGroup    // for refresh
 
@@ -95,7 +105,7 @@ func Dial(ctx context.Context, cfg Config) (*Caller, error) {
 	c := newCaller(cfg)
 	n := &connections{
 		caller: c, cfg: cfg,
-		refreshes: make(chan struct{}, 1),
+		refreshes: tasks.NewSignal(),
 		foundAt:   map[string]string{},
 		pools:     map[string]*pool{},
 	}

@@ -88,8 +88,7 @@ func (a *call) outcome(err *op.Error) *op.Error {
 // rootOf returns the system's reason why a connection failed. Without one, it returns the whole
 // text of err.
 func rootOf(err error) string {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno.Error()
 	}
 	return err.Error()

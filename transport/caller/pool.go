@@ -144,11 +144,10 @@ func (p *pool) run(d *dial, address string) {
 	conn, err := p.all.connect(p.ctx, address, p.id)
 	p.mu.Lock()
 	p.dial = nil
+	d.conn, d.err = conn, err
 	if err != nil {
-		d.err = err
 		p.failLocked(err)
 	} else {
-		d.conn = conn
 		p.addLocked(conn)
 	}
 	p.mu.Unlock()
@@ -204,8 +203,7 @@ func (p *pool) adopt(c Conn) bool {
 
 func (p *pool) addLocked(c Conn) {
 	p.failures, p.retryAt, p.lastErr = 0, time.Time{}, nil
-	conns := append(slices.Clone(*p.live.Load()), c)
-	p.live.Store(&conns)
+	p.live.Store(new(append(slices.Clone(*p.live.Load()), c)))
 }
 
 func (p *pool) fail(err error) {

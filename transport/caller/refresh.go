@@ -11,12 +11,7 @@ import (
 )
 
 // refreshSoon asks for a newer map, and does not wait for it.
-func (n *connections) refreshSoon() {
-	select {
-	case n.refreshes <- struct{}{}:
-	default:
-	}
-}
+func (n *connections) refreshSoon() { n.refreshes.Send() }
 
 // refresh gets a newer map when somebody asks for it, at most once per Backoff.Max.
 func (n *connections) refresh() {
@@ -41,8 +36,8 @@ func (n *connections) refresh() {
 func (n *connections) refreshOnce() error {
 	t := n.caller.table.Load()
 	answered := false
-	for _, id := range t.meta.replicas {
-		m, err := n.askForMap(id, t.cluster.Epoch)
+	for _, at := range t.meta.replicas {
+		m, err := n.askForMap(at, t.cluster.Epoch)
 		if err != nil {
 			continue
 		}
@@ -99,12 +94,9 @@ func (n *connections) adopt(found greeted) {
 
 // fetchMap returns the node's map if it is newer than epoch, or the zero map.
 func fetchMap(ctx context.Context, c Conn, epoch uint64) (placement.Map, error) {
-	res, err := c.Do(ctx, &op.Request{Op: op.ClusterMap{Epoch: epoch}})
+	res, err := Ask(ctx, c, op.ClusterMap{Epoch: epoch})
 	if err != nil {
 		return placement.Map{}, err
-	}
-	if res.Err != nil {
-		return placement.Map{}, res.Err
 	}
 	return decodeMap(res.Detail)
 }

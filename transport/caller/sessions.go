@@ -70,7 +70,7 @@ func (s *sessions) takeOrWait() (n number, opening chan struct{}, mine bool, err
 	if n = s.freeLocked(); n.session != nil {
 		return n, nil, false, nil
 	}
-	if !s.refused.IsZero() && time.Now().Before(s.refused) {
+	if time.Now().Before(s.refused) {
 		return n, nil, false, errNoSession
 	}
 	if len(s.current) >= s.most {

@@ -103,9 +103,11 @@ func (a *call) bundleLost(why *op.Error) {
 }
 
 // continueAsync runs the rest of the call on a goroutine, which starts with begin. If there are too
-// many such goroutines, refusal is the answer.
+// many such goroutines, or if the caller is closed, refusal is the answer.
 func (a *call) continueAsync(refusal *op.Error, begin func(*call, context.Context, *op.Result) (over bool)) {
-	started := a.caller.inside.start(a.end, func(ctx context.Context) {
+	started := a.caller.inside.started.Start(func() {
+		ctx, cancel := context.WithDeadline(a.caller.ctx, a.end)
+		defer cancel()
 		var res op.Result
 		for over := begin(a, ctx, &res); !over; {
 			over = a.attempt(ctx, &res)

@@ -152,8 +152,7 @@ func (g *group) silent() (nodes []string) {
 // presume notes that n probably leads, because it has served what only a leader serves.
 func (g *group) presume(n node) {
 	if *g.leader.Load() != n && !g.atHand {
-		leader := n
-		g.leader.Store(&leader)
+		g.leader.Store(new(n))
 	}
 }
 

@@ -109,15 +109,6 @@ func (c *Caller) PaceWatch(ctx context.Context) {
 	}
 }
 
-// start runs f on a goroutine. It returns false if there are too many, or if the caller is closed.
-func (in *inside) start(until time.Time, f func(context.Context)) bool {
-	return in.started.Start(func() {
-		ctx, cancel := context.WithDeadline(in.caller.ctx, until)
-		defer cancel()
-		f(ctx)
-	})
-}
-
 // sibling is a node of the cluster, as the host sees it: it is always reached by the host.
 type sibling struct {
 	host *inside
@@ -207,11 +198,11 @@ func (n remoteNode) ask(ctx context.Context, until time.Time, a *call) (op.Resul
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	res := n.host.Forward(ctx, n.id, a.req)
-	if res.Err != nil && res.Err.Node == n.id && ctx.Err() != nil {
+	switch {
+	case res.Err == nil || res.Err.Node != n.id:
+		return res, nil
+	case ctx.Err() != nil:
 		return op.Result{}, unanswered(a, n.id, ctx.Err())
 	}
-	if res.Err != nil && res.Err.Node == n.id {
-		return op.Result{}, res.Err
-	}
-	return res, nil
+	return op.Result{}, res.Err
 }
