@@ -61,7 +61,6 @@ type Conn struct {
 	cfg    ConnConfig
 	conn   *stream.Socket
 	frames frameReader // used only by the reader
-	armed  bool        // used only by the reader: conn has a read deadline
 	writer *stream.BurstWriter
 	calls  sync.Pool // of *call, in no list and without a token
 	done   chan struct{}
@@ -231,17 +230,15 @@ const waitBit = 1 << 31
 
 // nextID returns an id that no sent call uses. It is never 0.
 func (c *Conn) nextID(waits bool) uint32 {
+	var mark uint32
+	if waits {
+		mark = waitBit
+		c.waits++
+	}
 	for {
 		c.lastID = (c.lastID + 1) &^ waitBit
-		id := c.lastID
-		if waits {
-			id |= waitBit
-		}
-		if _, taken := c.sent[id]; c.lastID != 0 && !taken {
-			if waits {
-				c.waits++
-			}
-			return id
+		if _, taken := c.sent[c.lastID|mark]; c.lastID != 0 && !taken {
+			return c.lastID | mark
 		}
 	}
 }
@@ -265,12 +262,8 @@ func (c *Conn) read() error {
 // arm sets the time limit for a frame whose first bytes have arrived. The time limit for the answer
 // itself is that of the caller's context.
 func (c *Conn) arm(started bool) error {
-	if !started && !c.armed {
-		return nil
-	}
-	c.armed = started
 	if !started {
-		return c.conn.SetReadDeadline(time.Time{})
+		return c.conn.WaitAtMost(0, time.Time{}) // no deadline
 	}
 	return c.conn.SetReadDeadline(time.Now().Add(c.cfg.FrameTimeout))
 }
@@ -322,7 +315,7 @@ func (c *Conn) fail(reason error) {
 		cl.complete(op.Result{}, notTaken(cl.code, reason))
 	}
 	lost := unanswered
-	if goodbye := (*goodbyeError)(nil); errors.As(reason, &goodbye) && !goodbye.reason.Is(op.ErrUnknownOutcome) {
+	if goodbye, ok := errors.AsType[*goodbyeError](reason); ok && !goodbye.reason.Is(op.ErrUnknownOutcome) {
 		lost = notTaken
 	}
 	for _, cl := range sent {

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net"
@@ -60,9 +61,7 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 	if cfg.Listener == nil || cfg.Handler == nil {
 		return cfg, errors.New("transport server: Listener and Handler must be set")
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.Default()
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Places == nil {
 		cfg.Places = stream.NewPlaces(4096, cfg.Logger)
 	}

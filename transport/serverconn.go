@@ -226,8 +226,7 @@ func (c *serverConn) park(a *answer) bool {
 }
 
 func badRequest(err error) *op.Error {
-	var unknown *op.UnknownCodeError
-	if errors.As(err, &unknown) {
+	if _, unknown := errors.AsType[*op.UnknownCodeError](err); unknown {
 		return op.Invalid("code", "%v", err)
 	}
 	return op.Invalid("request", "%v", err)
@@ -272,9 +271,8 @@ func (c *serverConn) judge(err error) *op.Error {
 	if ending != nil {
 		return ending
 	}
-	var bad *frameError
-	switch {
-	case errors.As(err, &bad):
+	switch bad, malformed := errors.AsType[*frameError](err); {
+	case malformed:
 		looks := lookalike(c.frames.Unread())
 		warn := c.server.strangers.Allow()
 		if !c.speaks && looks != "" {
