@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // LoadCerts returns the [Config].TLS for the certificates in a directory, as `ringraft cert user` makes them. ca.crt
@@ -18,10 +20,7 @@ import (
 // New connections use an own certificate that has changed. For another CA, make a new client. logger gets problems with
 // changed files. nil discards them.
 func LoadCerts(dir string, logger *slog.Logger) (*tls.Config, error) {
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
-	d, err := certs.Open(dir, logger)
+	d, err := certs.Open(dir, cmp.Or(logger, slog.New(slog.DiscardHandler)))
 	if err != nil {
 		return nil, err
 	}
@@ -44,9 +43,6 @@ func Accept(ctx context.Context, endpoints []string, id []byte) (sealed []byte, 
 	var failures []error
 	for _, address := range endpoints {
 		res, err := acceptAt(ctx, address, id)
-		if err == nil && res.Err != nil {
-			err = res.Err
-		}
 		if err == nil {
 			return res.Value, nil
 		}
@@ -65,5 +61,5 @@ func acceptAt(ctx context.Context, address string, id []byte) (op.Result, error)
 		return op.Result{}, err
 	}
 	defer conn.Close()
-	return conn.Do(ctx, &op.Request{Op: op.Accept{ID: id}})
+	return caller.Ask(ctx, conn, op.Accept{ID: id})
 }

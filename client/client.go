@@ -44,11 +44,7 @@ func New(ctx context.Context, cfg Config) (*Client, error) {
 func login(ctx context.Context, conn *transport.Conn, cfg Config) (caller.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.DialTimeout)
 	defer cancel()
-	res, err := conn.Do(ctx, &op.Request{Op: op.Login{Name: cfg.User, Secret: cfg.Secret}})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
-	if err != nil {
+	if _, err := caller.Ask(ctx, conn, op.Login{Name: cfg.User, Secret: cfg.Secret}); err != nil {
 		_ = conn.Close() // the first error says more
 		return nil, fmt.Errorf("logging in as %s: %w", cfg.User, err)
 	}

@@ -110,8 +110,6 @@ func (c Config) withDefaults() (Config, error) {
 	if c.ConnsPerNode < 1 || c.ConnsPerNode > 64 {
 		return c, op.Invalid("ConnsPerNode", "is %d; it must lie between 1 and 64", c.ConnsPerNode)
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c, nil
 }

@@ -154,10 +154,7 @@ func (c *consumer) take(ctx context.Context, read []op.EventPart, handling *sync
 	if !c.reserve(ctx, len(read)) {
 		return ctx.Err()
 	}
-	parts := make([]*eventPart, len(read))
-	for i, p := range read {
-		parts[i] = newEventPart(p)
-	}
+	parts := newEventParts(read)
 	sent := time.Now()
 	err := c.outbox.claim(ctx, c.group, parts, c.lease)
 	for _, p := range parts {

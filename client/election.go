@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/ringraft/ringraft/op"
 )
@@ -12,8 +13,8 @@ import (
 // than those of all earlier terms. Unlock resigns. An election is a lock, and the candidate is its owner.
 func (c *Client) Campaign(ctx context.Context, election, candidate string, opts ...LockOption) (*Lock, error) {
 	for {
-		l, err := c.Lock(ctx, election, append(opts[:len(opts):len(opts)], LockOwner(candidate))...)
-		if refused := (*op.Error)(nil); !errors.As(err, &refused) || !refused.Is(op.ErrConflict) || refused.Field != "owner" {
+		l, err := c.Lock(ctx, election, append(slices.Clip(opts), LockOwner(candidate))...)
+		if refused, ok := errors.AsType[*op.Error](err); !ok || !refused.Is(op.ErrConflict) || refused.Field != "owner" {
 			return l, err
 		}
 		// The candidate led before it was started again. That term ends by itself.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -37,8 +38,12 @@ const (
 	partGone           // it no longer has the part
 )
 
-func newEventPart(p op.EventPart) *eventPart {
-	return &eventPart{slot: p.OnSlot, events: p.Events, missed: p.Missed, next: p.Next, failures: p.Failures}
+func newEventParts(read []op.EventPart) []*eventPart {
+	parts := make([]*eventPart, len(read))
+	for i, p := range read {
+		parts[i] = &eventPart{slot: p.OnSlot, events: p.Events, missed: p.Missed, next: p.Next, failures: p.Failures}
+	}
+	return parts
 }
 
 // claim is what the cluster is to know of the part. ok is false if the consumer does not have it.
@@ -155,9 +160,7 @@ func (o Outbox) claim(ctx context.Context, group string, parts []*eventPart, lea
 	}
 	var first error
 	for range byGroup {
-		if err := <-errs; first == nil {
-			first = err
-		}
+		first = cmp.Or(first, <-errs)
 	}
 	return first
 }

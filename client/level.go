@@ -42,19 +42,15 @@ func Bounded(age time.Duration) Level {
 // duration such as 2s.
 func ParseLevel(text string) (Level, error) {
 	level, bound, err := readlevel.Parse(text)
-	switch {
-	case err != nil:
+	if err != nil {
 		return 0, err
-	case level == op.Bounded:
-		return Level(bound), nil
-	case level == op.Session:
-		return Session, nil
-	case level == op.Local:
-		return Local, nil
-	case level == op.Linearizable:
-		return Linearizable, nil
 	}
-	return Fresh, nil
+	for _, l := range []Level{Fresh, Linearizable, Session, Local} {
+		if l.wire() == level {
+			return l, nil
+		}
+	}
+	return Level(bound), nil
 }
 
 // String returns the name of the level, for [ParseLevel].

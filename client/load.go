@@ -76,9 +76,8 @@ func loadLock(key string) string {
 func (c *Client) load(ctx context.Context, key string, l Loader) (Value, error) {
 	for {
 		lock, err := c.bare().Lock(ctx, loadLock(key), LockWait(0))
-		var busy *BusyError
-		if errors.As(err, &busy) {
-			if v, err := c.Get(ctx, key); err == nil || !errors.Is(err, ErrNotFound) {
+		if busy, ok := errors.AsType[*BusyError](err); ok {
+			if v, err := c.Get(ctx, key); !errors.Is(err, ErrNotFound) {
 				return v, err
 			}
 			// It is waited for, and may have failed.
@@ -97,13 +96,7 @@ func (c *Client) load(ctx context.Context, key string, l Loader) (Value, error) 
 func (c *Client) loadUnder(ctx context.Context, lock *Lock, key string, l Loader) (v Value, err error) {
 	loading, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func() {
-		select {
-		case <-lock.Lost():
-			cancel()
-		case <-loading.Done():
-		}
-	}()
+	go lock.onLoss(loading, cancel)
 	defer func() { _ = unlockAfter(ctx, lock) }() // else its lease ends
 	began := time.Now()
 	old, err := c.Get(ctx, key, At(Fresh))

@@ -175,8 +175,8 @@ func (c *Client) Acquire(ctx context.Context, name string, opts ...LockOption) (
 
 // giveBack gives back what the caller may have got, though the answer did not come.
 func (c *Client) giveBack(name string, err error) {
-	var unknown *UnknownOutcomeError
-	if !errors.As(err, &unknown) {
+	unknown, ok := errors.AsType[*UnknownOutcomeError](err)
+	if !ok {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), quitTime)
@@ -203,6 +203,15 @@ func (l *Lock) Token() uint64 { return l.token }
 // Lost is closed when the lock may no longer be held, before the cluster can give it to somebody else. That happens
 // if the lease could not be renewed, or if the client is closed. A broken lock is noticed at the next renewal. Unlock does not close it.
 func (l *Lock) Lost() <-chan struct{} { return l.lost }
+
+// onLoss waits until the lock is lost, and calls f. If ctx ends first, it only returns.
+func (l *Lock) onLoss(ctx context.Context, f func()) {
+	select {
+	case <-l.lost:
+		f()
+	case <-ctx.Done():
+	}
+}
 
 // renew extends the lease after each third of its time. until is when it ends.
 func (l *Lock) renew(ctx context.Context, until time.Time) {
@@ -303,13 +312,7 @@ func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.
 	}
 	inner, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go func() {
-		select {
-		case <-l.Lost():
-			cancel(notHeld(name, l.token))
-		case <-inner.Done():
-		}
-	}()
+	go l.onLoss(inner, func() { cancel(notHeld(name, l.token)) })
 	defer func() { err = errors.Join(err, unlockAfter(ctx, l)) }() // also after a panic
 	return do(inner, l)
 }

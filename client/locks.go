@@ -65,8 +65,8 @@ func (c *Client) acquireAll(ctx context.Context, names []string, o lockOptions) 
 // taken reports whether a transaction has failed because a lock is busy. Other conflicts are mistakes of the caller, such as
 // another number of units.
 func taken(err error) bool {
-	var refused *op.Error
-	return errors.As(err, &refused) && refused.Is(op.ErrConflict) && refused.Field == "cond"
+	refused, ok := errors.AsType[*op.Error](err)
+	return ok && refused.Is(op.ErrConflict) && refused.Field == "cond"
 }
 
 // busyOne says which of the locks is busy.
@@ -79,22 +79,18 @@ func (c *Client) busyOne(ctx context.Context, names ...string) error {
 	return &BusyError{Name: names[0]} // it is free again, or nobody could tell the holder
 }
 
-// lockInTurn takes the locks in the order of their slots and names. It waits for all of them together for the time wait.
+// lockInTurn takes the locks in the order of their slots and names. No name comes twice. It waits for all of them together for the time wait.
 func (c *Client) lockInTurn(ctx context.Context, names []string, wait time.Duration, opts []LockOption) ([]*Lock, error) {
-	order := make([]int, len(names))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(op.SlotOf([]byte(names[a])), op.SlotOf([]byte(names[b]))), cmp.Compare(names[a], names[b]))
+	order := slices.SortedFunc(slices.Values(names), func(a, b string) int {
+		return cmp.Or(cmp.Compare(op.SlotOf([]byte(a)), op.SlotOf([]byte(b))), cmp.Compare(a, b))
 	})
 	locks, begun := make([]*Lock, len(names)), time.Now()
-	for _, i := range order {
-		l, err := c.Lock(ctx, names[i], append(opts[:len(opts):len(opts)], LockWait(wait-time.Since(begun)))...)
+	for _, name := range order {
+		l, err := c.Lock(ctx, name, append(slices.Clip(opts), LockWait(wait-time.Since(begun)))...)
 		if err != nil {
 			return nil, errors.Join(err, unlockAfter(ctx, locks...))
 		}
-		locks[i] = l
+		locks[slices.Index(names, name)] = l
 	}
 	return locks, nil
 }

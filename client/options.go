@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"math/bits"
 	"time"
 
@@ -97,11 +98,8 @@ func (o *writeOptions) give(opt, excludes option) {
 	o.given |= opt
 }
 
-func (o *writeOptions) fail(err *op.Error) {
-	if o.err == nil {
-		o.err = err
-	}
-}
+// fail keeps the first error. err may be nil.
+func (o *writeOptions) fail(err *op.Error) { o.err = cmp.Or(o.err, err) }
 
 func (o *writeOptions) has(opt option) bool { return o.given&opt != 0 }
 
@@ -111,9 +109,7 @@ func WithTTL(d time.Duration) WriteOption {
 	return func(o *writeOptions) {
 		o.give(withTTL, keepTTL)
 		ms, err := milliseconds(d)
-		if err != nil {
-			o.fail(err)
-		}
+		o.fail(err)
 		o.ttl = ms
 	}
 }

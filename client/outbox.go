@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -27,10 +28,8 @@ const DefaultKeep = 7 * 24 * time.Hour
 // If key is also written in the transaction, or has the same {tag} as what is, the event costs no entry in the log.
 func EmitOp(outbox, key string, event []byte, opts ...WriteOption) Op {
 	o, err := newWriteOptions(withTTL, opts)
-	if !o.has(withTTL) {
-		o.ttl = DefaultKeep.Milliseconds()
-	}
-	return Op{op: op.Emit{Key: []byte(key), Outbox: []byte(outbox), Body: event, Keep: o.ttl}, err: err}
+	keep := cmp.Or(o.ttl, DefaultKeep.Milliseconds())
+	return Op{op: op.Emit{Key: []byte(key), Outbox: []byte(outbox), Body: event, Keep: keep}, err: err}
 }
 
 // Emit puts an event about key into the outbox, beside no change. It returns the event's id.

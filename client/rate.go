@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -21,10 +22,7 @@ func (r Rate) take(name string, n int64) (op.Take, error) {
 	if r.Units > r.Per.Microseconds() {
 		return op.Take{}, op.Invalid("rate", "is %d in %v; the limit is one per microsecond", r.Units, r.Per)
 	}
-	if r.Burst == 0 {
-		r.Burst = r.Units
-	}
-	return op.Take{Name: []byte(name), Units: n, Interval: (r.Per.Microseconds() + r.Units - 1) / r.Units, Burst: r.Burst}, nil
+	return op.Take{Name: []byte(name), Units: n, Interval: (r.Per.Microseconds() + r.Units - 1) / r.Units, Burst: cmp.Or(r.Burst, r.Units)}, nil
 }
 
 // Taken is the answer of a rate limit.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -17,13 +18,13 @@ type Reservation struct {
 // Reserve holds name for a while, if it is free. Otherwise the error is a [BusyError]. With [Units] it holds n of m, and
 // with [LockOwner] it says for whom.
 func (c *Client) Reserve(ctx context.Context, name string, hold time.Duration, opts ...LockOption) (Reservation, error) {
-	g, err := c.Acquire(ctx, name, append(opts[:len(opts):len(opts)], LockTTL(hold), LockWait(0))...)
+	g, err := c.Acquire(ctx, name, append(slices.Clip(opts), LockTTL(hold), LockWait(0))...)
 	return Reservation{name, g.Token}, err
 }
 
 // ReserveAll holds all names for a while, or none.
 func (c *Client) ReserveAll(ctx context.Context, names []string, hold time.Duration, opts ...LockOption) ([]Reservation, error) {
-	grants, err := c.acquireAll(ctx, names, newLockOptions(append(opts[:len(opts):len(opts)], LockTTL(hold), LockWait(0))))
+	grants, err := c.acquireAll(ctx, names, newLockOptions(append(slices.Clip(opts), LockTTL(hold), LockWait(0))))
 	if err != nil {
 		return nil, err
 	}

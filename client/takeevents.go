@@ -98,10 +98,7 @@ func (o Outbox) takeBatch(ctx context.Context, group string, read []op.EventPart
 	if len(read) == 0 {
 		return b, nil
 	}
-	var parts []*eventPart
-	for _, p := range read {
-		parts = append(parts, newEventPart(p))
-	}
+	parts := newEventParts(read)
 	if err := o.claim(ctx, group, parts, lease); err != nil {
 		return b, err
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -67,7 +68,7 @@ func (c *Client) Claim(ctx context.Context, name string, request []byte, keep ti
 		return nil, op.Invalid("name", "is empty")
 	}
 	w := c.Claimed(name, 0, request, keep)
-	opts = append(opts[:len(opts):len(opts)], LockWait(0))
+	opts = append(slices.Clip(opts), LockWait(0))
 	ask, err := newLockOptions(opts).acquire(w.key)
 	if err != nil {
 		return nil, err
