@@ -37,7 +37,7 @@ func statusOf(name string, encoded []byte) Status {
 
 // Status returns how many jobs the queue has. A queue that has never had any has none.
 func (q Queue) Status(ctx context.Context) (Status, error) {
-	a, err := q.client.Do(ctx, q.command("queue|status", nil))
+	a, err := q.do(ctx, "queue|status")
 	return statusOf(q.name, a.Value.Bytes), err
 }
 
@@ -113,7 +113,7 @@ func (q Queue) JobsPage(ctx context.Context, state State, cursor []byte, limit i
 	if limit < 1 || limit > MaxJobs {
 		return nil, nil, op.Invalid("limit", "is %d; it must lie between 1 and %d", limit, MaxJobs)
 	}
-	a, err := q.client.Do(ctx, q.command("queue|jobs", [][]byte{{byte(state)}, cursor, strconv.AppendInt(nil, int64(limit), 10)}))
+	a, err := q.do(ctx, "queue|jobs", []byte{byte(state)}, cursor, strconv.AppendInt(nil, int64(limit), 10))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -132,7 +132,12 @@ func (q Queue) JobsPage(ctx context.Context, state State, cursor []byte, limit i
 
 // Job returns a job by its number. found is false if it is gone.
 func (q Queue) Job(ctx context.Context, number uint64) (j Stored, found bool, err error) {
-	a, err := q.client.Do(ctx, q.command("queue|job", numbers(number)))
+	return q.find(ctx, "queue|job", strconv.AppendUint(nil, number, 10))
+}
+
+// find does a command that reads one job.
+func (q Queue) find(ctx context.Context, command string, which []byte) (j Stored, found bool, err error) {
+	a, err := q.do(ctx, command, which)
 	if err != nil || !a.Found {
 		return Stored{}, false, err
 	}
@@ -140,7 +145,7 @@ func (q Queue) Job(ctx context.Context, number uint64) (j Stored, found bool, er
 	return j, err == nil, err
 }
 
-func numbers(all ...uint64) [][]byte {
+func numbers(all []uint64) [][]byte {
 	args := make([][]byte, len(all))
 	for i, n := range all {
 		args[i] = strconv.AppendUint(nil, n, 10)
@@ -151,7 +156,7 @@ func numbers(all ...uint64) [][]byte {
 // Retry lets dead or delayed jobs begin at once, and counts their attempts anew. It returns how many of them there were. Without
 // numbers, it takes the first [MaxJobs] dead ones.
 func (q Queue) Retry(ctx context.Context, jobs ...uint64) (int, error) {
-	a, err := q.client.Do(ctx, q.command("queue|retry", numbers(jobs...)))
+	a, err := q.do(ctx, "queue|retry", numbers(jobs)...)
 	return int(a.Number), err
 }
 
@@ -160,7 +165,7 @@ func (q Queue) Remove(ctx context.Context, jobs ...uint64) (int, error) {
 	if len(jobs) == 0 {
 		return 0, nil
 	}
-	a, err := q.client.Do(ctx, q.command("queue|remove", numbers(jobs...)))
+	a, err := q.do(ctx, "queue|remove", numbers(jobs)...)
 	return int(a.Number), err
 }
 
@@ -171,7 +176,7 @@ func (q Queue) Pause(ctx context.Context) error { return q.pause(ctx, "1") }
 func (q Queue) Resume(ctx context.Context) error { return q.pause(ctx, "0") }
 
 func (q Queue) pause(ctx context.Context, paused string) error {
-	_, err := q.client.Do(ctx, q.command("queue|pause", [][]byte{[]byte(paused)}))
+	_, err := q.do(ctx, "queue|pause", []byte(paused))
 	return err
 }
 

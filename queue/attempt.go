@@ -158,7 +158,7 @@ func (q Queue) Claim(ctx context.Context, n int, lease time.Duration, worker str
 // ClaimWithin is [Queue.Claim] for those who wait for a limited time; 0 is not at all.
 func (q Queue) ClaimWithin(ctx context.Context, n int, lease time.Duration, worker string, wait time.Duration) ([]*Attempt, error) {
 	for ends, vain := time.Now().Add(wait), 0; ; vain++ {
-		all, _, err := q.exchange(ctx, n, lease, worker, nil)
+		all, err := q.exchange(ctx, n, lease, worker, nil)
 		for _, a := range all {
 			if err := a.next(ctx); err != nil {
 				return nil, err // the leases end
@@ -186,35 +186,35 @@ func (q Queue) Claimed(number, token uint64) *Attempt {
 	return &Attempt{Number: number, Token: token, queue: q}
 }
 
-// exchange settles jobs and claims others, in one entry. It says for each outcome whether it counts.
-func (q Queue) exchange(ctx context.Context, n int, lease time.Duration, worker string, outcomes []collection.Outcome) ([]*Attempt, []byte, error) {
+// exchange settles jobs and claims others, in one entry.
+func (q Queue) exchange(ctx context.Context, n int, lease time.Duration, worker string, outcomes []collection.Outcome) ([]*Attempt, error) {
 	switch {
 	case n < 0 || n > MaxJobs:
-		return nil, nil, op.Invalid("jobs", "are %d; a worker claims up to %d at once", n, MaxJobs)
+		return nil, op.Invalid("jobs", "are %d; a worker claims up to %d at once", n, MaxJobs)
 	case lease < time.Millisecond || lease > maxTime:
-		return nil, nil, op.Invalid("lease", "is %v; it must lie between 1ms and %v", lease, maxTime)
+		return nil, op.Invalid("lease", "is %v; it must lie between 1ms and %v", lease, maxTime)
 	case len(worker) > collection.MaxJobText:
-		return nil, nil, op.Invalid("worker", "has %d bytes; the limit is %d", len(worker), collection.MaxJobText)
+		return nil, op.Invalid("worker", "has %d bytes; the limit is %d", len(worker), collection.MaxJobText)
 	}
 	args := [][]byte{collection.ClaimArgs(uint64(n), lease.Milliseconds()), []byte(worker)}
 	for i := range outcomes {
 		args = append(args, outcomes[i].Append(nil))
 	}
 	sent := time.Now()
-	answer, err := q.client.Do(ctx, q.command("queue|claim", args))
+	answer, err := q.do(ctx, "queue|claim", args...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	all := make([]*Attempt, len(answer.List))
 	for i, encoded := range answer.List {
 		job, err := collection.ReadJob(encoded)
 		if err != nil {
-			return nil, nil, fmt.Errorf("claiming jobs of %s: %w", q.name, err)
+			return nil, fmt.Errorf("claiming jobs of %s: %w", q.name, err)
 		}
 		all[i] = q.attempt(job)
 		all[i].Until = leaseEnd(sent, lease)
 	}
-	return all, answer.Value.Bytes, nil
+	return all, nil
 }
 
 // leaseEnd is when a lease ends that was asked for at the time sent. Nodes leave out parts of a millisecond.

@@ -136,6 +136,11 @@ func PushedBy(a client.Answer) []Pushed {
 	return all
 }
 
+// do does a command on the queue.
+func (q Queue) do(ctx context.Context, name string, args ...[]byte) (client.Answer, error) {
+	return q.client.Do(ctx, q.command(name, args))
+}
+
 func (q Queue) command(name string, args [][]byte) client.Op {
 	if err := q.check(); err != nil {
 		return client.OpOf(nil, err)

@@ -79,11 +79,10 @@ func (w *worker) call(ctx context.Context, a *Attempt) (err error) {
 
 func (w *worker) outcomeOf(ctx context.Context, a *Attempt, err error) collection.Outcome {
 	var o Outcome
-	var last *fatal
-	switch {
+	switch _, last := errors.AsType[*fatal](err); {
 	case err == nil:
 		o = Done(nil)
-	case errors.As(err, &last):
+	case last:
 		o = Dead(err.Error())
 	case errors.Is(context.Cause(ctx), errStopped):
 		o.o.Step = collection.StepReturn

@@ -32,13 +32,13 @@ func (q Queue) Schedule(ctx context.Context, name, expression string, job Job) e
 		return invalid
 	}
 	stored.Due = next.UnixMilli()
-	_, err = q.client.Do(ctx, q.command("queue|schedule", [][]byte{[]byte(name), []byte(expression), stored.Append(nil)}))
+	_, err = q.do(ctx, "queue|schedule", []byte(name), []byte(expression), stored.Append(nil))
 	return err
 }
 
 // Unschedule ends a schedule, and reports whether there was one. A job that a worker has goes on.
 func (q Queue) Unschedule(ctx context.Context, name string) (existed bool, err error) {
-	a, err := q.client.Do(ctx, q.command("queue|unschedule", [][]byte{[]byte(name)}))
+	a, err := q.do(ctx, "queue|unschedule", []byte(name))
 	return a.Number > 0, err
 }
 
@@ -70,8 +70,8 @@ func (a *Attempt) next(ctx context.Context) error {
 	}
 	at, err := after(a.cron, now)
 	for try := 0; err == nil; try++ {
-		args := [][]byte{[]byte(a.Schedule), collection.NextArgs(a.Number, at.UnixMilli())}
-		if _, err = a.queue.client.Do(ctx, a.queue.command("queue|next", args)); !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) {
+		_, err = a.queue.do(ctx, "queue|next", []byte(a.Schedule), collection.NextArgs(a.Number, at.UnixMilli()))
+		if !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) {
 			return err
 		}
 		err = pauses.Pause(ctx, try)

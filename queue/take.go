@@ -10,12 +10,7 @@ import (
 
 // Find returns the job with an ID. found is false if there is none.
 func (q Queue) Find(ctx context.Context, id string) (j Stored, found bool, err error) {
-	a, err := q.client.Do(ctx, q.command("queue|find", [][]byte{[]byte(id)}))
-	if err != nil || !a.Found {
-		return Stored{}, false, err
-	}
-	j, err = q.stored(a.Value.Bytes)
-	return j, err == nil, err
+	return q.find(ctx, "queue|find", []byte(id))
 }
 
 // Take claims the job with an ID, for somebody who corrects it. The job can be dead or delayed. taken is false if there is no such job, if it
@@ -25,7 +20,7 @@ func (q Queue) Take(ctx context.Context, id string, lease time.Duration, worker 
 		return nil, false, op.Invalid("lease", "is %v for a worker whose name has %d bytes; the limits are 1ms to %v, and %d bytes", lease, len(worker), maxTime, collection.MaxJobText)
 	}
 	sent := time.Now()
-	answer, err := q.client.Do(ctx, q.command("queue|take", [][]byte{[]byte(id), collection.ClaimArgs(1, lease.Milliseconds()), []byte(worker)}))
+	answer, err := q.do(ctx, "queue|take", []byte(id), collection.ClaimArgs(1, lease.Milliseconds()), []byte(worker))
 	if err != nil || len(answer.List) == 0 {
 		return nil, false, err
 	}

@@ -135,13 +135,8 @@ func (w *worker) free(ctx context.Context) int {
 
 // collect takes the outcomes of all handlers that have ended.
 func (w *worker) collect() {
-	for {
-		select {
-		case r := <-w.ended:
-			w.end(r)
-		default:
-			return
-		}
+	for len(w.ended) > 0 { // nobody else receives
+		w.end(<-w.ended)
 	}
 }
 
@@ -165,7 +160,7 @@ func (w *worker) cancelAll(cause error) {
 func (w *worker) exchange(ctx context.Context, n int) error {
 	asked, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(w.opts.Lease/6, time.Second))
 	defer cancel()
-	all, _, err := w.queue.exchange(asked, n, w.opts.Lease, w.opts.Name, w.outcomes)
+	all, err := w.queue.exchange(asked, n, w.opts.Lease, w.opts.Name, w.outcomes)
 	switch {
 	case errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrClosed), errors.Is(err, client.ErrUnknownOutcome):
 		if w.failed++; ctx.Err() != nil && w.failed > 3 {
