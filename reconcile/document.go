@@ -18,14 +18,11 @@ type jsonDifference struct {
 // value_base64.
 func (d Difference) MarshalJSON() ([]byte, error) {
 	doc := jsonDifference{Kind: d.Kind, KeyField: document.NewKey([]byte(d.Key))}
-	for _, side := range []struct {
-		from []byte
-		to   **document.ValueField
-	}{{d.Here, &doc.Here}, {d.There, &doc.There}} {
-		if side.from != nil {
-			value := document.NewValue(side.from)
-			*side.to = &value
-		}
+	if d.Here != nil {
+		doc.Here = new(document.NewValue(d.Here))
+	}
+	if d.There != nil {
+		doc.There = new(document.NewValue(d.There))
 	}
 	return json.Marshal(doc)
 }
@@ -41,14 +38,13 @@ func (d *Difference) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	*d = Difference{Key: string(key), Kind: doc.Kind}
-	for _, side := range []struct {
-		from *document.ValueField
-		to   *[]byte
-	}{{doc.Here, &d.Here}, {doc.There, &d.There}} {
-		if side.from == nil {
-			continue
+	if doc.Here != nil {
+		if d.Here, err = doc.Here.ValueBytes(); err != nil {
+			return err
 		}
-		if *side.to, err = side.from.ValueBytes(); err != nil {
+	}
+	if doc.There != nil {
+		if d.There, err = doc.There.ValueBytes(); err != nil {
 			return err
 		}
 	}

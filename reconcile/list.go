@@ -3,6 +3,7 @@ package reconcile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/csv"
 	"encoding/json"
@@ -40,9 +41,7 @@ func CSV(in io.Reader, f Format) iter.Seq2[Record, error] {
 		limited := &lineLimit{in: in, left: maxLine}
 		r := csv.NewReader(limited)
 		r.ReuseRecord = true
-		if f.Comma != 0 {
-			r.Comma = f.Comma
-		}
+		r.Comma = cmp.Or(f.Comma, ',')
 		head, err := r.Read()
 		if err != nil {
 			yield(Record{}, fmt.Errorf("line 1, the names of the columns: %w", err))
@@ -131,12 +130,7 @@ func JSONLines(in io.Reader, f Format) iter.Seq2[Record, error] {
 	}
 }
 
-func (f Format) keyColumn() string {
-	if f.Key == "" {
-		return "key"
-	}
-	return f.Key
-}
+func (f Format) keyColumn() string { return cmp.Or(f.Key, "key") }
 
 // record makes a record of a line. column returns the text of a column.
 func (f Format) record(column func(name string) (string, bool)) (r Record, err error) {

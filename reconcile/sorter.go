@@ -25,8 +25,8 @@ type sorter struct {
 	packed []byte // records, see pack
 	starts []int  // of the records in packed
 	file   *os.File
-	size   int64   // of the file
-	runs   []int64 // where each run begins in the file
+	size   int64               // of the file
+	runs   []*io.SectionReader // of the file
 }
 
 // A packed record is the length of its sort key, the length of its value, the sort key and the value. The sort key is the slot and the key.
@@ -92,7 +92,7 @@ func (s *sorter) spill() error {
 	}
 	s.sort()
 	w := bufio.NewWriterSize(io.NewOffsetWriter(s.file, s.size), maxBuffer)
-	s.runs = append(s.runs, s.size)
+	s.runs = append(s.runs, io.NewSectionReader(s.file, s.size, int64(len(s.packed))))
 	for _, at := range s.starts {
 		_, _, size := unpack(s.packed[at:])
 		if _, err := w.Write(s.packed[at : at+size]); err != nil {
@@ -114,7 +114,7 @@ func (s *sorter) close() {
 	}
 }
 
-// sorted ranges over all records in their order. An error is the last element.
+// sorted ranges over all records in their order, once. An error is the last element.
 func (s *sorter) sorted() iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		if len(s.runs) > 0 {
@@ -141,12 +141,8 @@ func (s *sorter) merge(yield func(Record, error) bool) error {
 	s.packed, s.starts = nil, nil // the memory is for the buffers now
 	buffer := min(max(s.memory/len(s.runs), minBuffer), maxBuffer)
 	var all runs
-	for i, from := range s.runs {
-		to := s.size
-		if i+1 < len(s.runs) {
-			to = s.runs[i+1]
-		}
-		r := &run{number: i, in: bufio.NewReaderSize(io.NewSectionReader(s.file, from, to-from), buffer)}
+	for i, section := range s.runs {
+		r := &run{number: i, in: bufio.NewReaderSize(section, buffer)}
 		if err := r.next(); err != nil {
 			return err
 		}

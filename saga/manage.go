@@ -202,8 +202,7 @@ func (s *State) correct(what Correction, by, why string) {
 	case Undo:
 		told.Undo = true
 	case Happened, NotHappened:
-		happened := what == Happened
-		told.Happened = &happened
+		told.Happened = new(what == Happened)
 	}
 	s.Told = &told
 	s.note(s.Step, string(what), by, why)

@@ -3,6 +3,7 @@ package saga
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/queue"
@@ -58,7 +59,7 @@ func stateOf(a *queue.Attempt) (s State, err error) {
 
 func (s *State) note(step, what, by, why string) {
 	if len(s.Events) == maxEvents {
-		s.Events = append(s.Events[:maxEvents/2], s.Events[maxEvents/2+1:]...)
+		s.Events = slices.Delete(s.Events, maxEvents/2, maxEvents/2+1)
 	}
 	s.Events = append(s.Events, Event{At: time.Now().UTC().Truncate(time.Millisecond), Step: step, What: what, By: by, Why: why[:min(len(why), maxWhy)]})
 }
