@@ -93,7 +93,7 @@ func (o *Outbox) Add(message []byte) {
 
 // Share appends a message whose memory others read, too. So it is never used again.
 func (o *Outbox) Share(message []byte) {
-	if len(message) <= smallBuffer || cap(message) == pieceSize { // the latter would be taken for a piece
+	if cap(message) == pieceSize { // it would be taken for a piece
 		o.Return(append(o.Borrow(len(message)), message...))
 		return
 	}

@@ -249,7 +249,7 @@ const goodbyeSize = 24
 // HungUp is [Socket.HungUp]. It also sees a goodbye, if nothing else is left to read. It is encrypted, so only its size tells it.
 func (c *Secured) HungUp() bool {
 	next := make([]byte, goodbyeSize+1)
-	n, _, _ := c.wire.peek(next)
+	n, _ := c.wire.peek(next)
 	return n == goodbyeSize && next[3] == 0 && int(next[4]) == goodbyeSize-5 || c.wire.HungUp()
 }
 
@@ -315,9 +315,7 @@ func (w *wire) flush(write func([]byte) (int, error)) (all bool, err error) {
 func (w *wire) next() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.piece != nil {
-		w.pieces.put(w.piece)
-	}
+	w.pieces.put(w.piece)
 	w.piece, w.left, w.out = w.out, w.out, nil
 	return len(w.left) > 0
 }

@@ -21,15 +21,7 @@ func acknowledged(conn net.Conn) uint64 { return tcpInfo(conn).Bytes_acked }
 // InTransit returns how many of the bytes written to conn the peer has not confirmed, 0 for what is no connection of the system. ok is
 // false if conn is closed.
 func InTransit(conn net.Conn) (n int, ok bool) {
-	c, real := conn.(syscall.Conn)
-	if !real {
-		return 0, true
-	}
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return 0, false
-	}
-	err = raw.Control(func(fd uintptr) {
+	err := control(conn, func(fd uintptr) {
 		n, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) // it fails for a socket that is not TCP: its peer has what was written
 	})
 	return n, err == nil
@@ -37,18 +29,23 @@ func InTransit(conn net.Conn) (n int, ok bool) {
 
 // tcpInfo returns what the system knows of a connection, zeros if that is nothing.
 func tcpInfo(conn net.Conn) (info unix.TCPInfo) {
-	c, ok := conn.(syscall.Conn)
-	if !ok {
-		return info
-	}
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return info
-	}
-	_ = raw.Control(func(fd uintptr) { // of a closed socket nothing is known
+	_ = control(conn, func(fd uintptr) { // of a closed socket nothing is known
 		if known, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
 			info = *known
 		}
 	})
 	return info
+}
+
+// control calls f with the socket of conn, if it has one.
+func control(conn net.Conn, f func(fd uintptr)) error {
+	c, ok := conn.(syscall.Conn)
+	if !ok {
+		return nil
+	}
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return err
+	}
+	return raw.Control(f)
 }

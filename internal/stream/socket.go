@@ -142,22 +142,23 @@ func (s *Socket) HungUp() bool {
 	if s.secured != nil {
 		return s.secured.HungUp()
 	}
-	n, err, known := s.peek(make([]byte, 1))
-	return known && (err == nil && n == 0 || err != nil && err != syscall.EAGAIN)
+	n, err := s.peek(make([]byte, 1))
+	return err == nil && n == 0 || err != nil && err != syscall.EAGAIN
 }
 
 // Waiting reports whether a Read would return bytes at once.
 func (s *Socket) Waiting() bool {
-	n, _, known := s.peek(make([]byte, 1))
-	return known && n > 0
+	n, _ := s.peek(make([]byte, 1))
+	return n > 0
 }
 
-func (s *Socket) peek(next []byte) (n int, err error, known bool) {
+// peek copies the next bytes without taking them. The error is EAGAIN if none have arrived, or if nobody can tell.
+func (s *Socket) peek(next []byte) (n int, err error) {
 	if s.raw == nil {
-		return 0, nil, false
+		return 0, syscall.EAGAIN
 	}
 	if failed := s.raw.Control(func(fd uintptr) { n, err = peek(fd, next) }); failed != nil {
-		return 0, failed, true
+		return 0, failed
 	}
-	return n, err, true
+	return n, err
 }
