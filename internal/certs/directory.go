@@ -160,14 +160,10 @@ func (d *Directory) Peers() *tls.Config {
 }
 
 func (d *Directory) base() *tls.Config {
-	own := func() (*tls.Certificate, error) {
-		cert := d.current().own
-		return &cert, nil
-	}
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
-		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own() },
-		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own() },
+		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return new(d.current().own), nil },
+		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return new(d.current().own), nil },
 		SessionTicketsDisabled: true, // each connection verifies the certificates, and gets nothing unread
 
 		DynamicRecordSizingDisabled: true, // messages are large, or come in bursts

@@ -2,6 +2,7 @@
 package defaults
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -12,8 +13,6 @@ func Set[T int | int64 | time.Duration](name string, v *T, otherwise T) error {
 	if *v < 0 {
 		return fmt.Errorf("%s is %v; it must not be negative", name, *v)
 	}
-	if *v == 0 {
-		*v = otherwise
-	}
+	*v = cmp.Or(*v, otherwise)
 	return nil
 }

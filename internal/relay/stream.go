@@ -27,7 +27,6 @@ type stream struct {
 
 // program is a run of the command.
 type program struct {
-	cmd   *exec.Cmd
 	in    io.WriteCloser
 	stop  context.CancelFunc // closes in, and kills the program after endTime
 	ended chan struct{}      // closed when it has ended, with err
@@ -82,12 +81,13 @@ func (s *stream) running() (*program, error) {
 		}
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &program{cmd: exec.CommandContext(ctx, s.args[0], s.args[1:]...), stop: stop, ended: make(chan struct{}), waits: map[string]chan struct{}{}}
-	p.cmd.Stdout, p.cmd.Stderr, p.cmd.WaitDelay = &answers{program: p}, s.errs, endTime
+	cmd := exec.CommandContext(ctx, s.args[0], s.args[1:]...)
+	p := &program{stop: stop, ended: make(chan struct{}), waits: map[string]chan struct{}{}}
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &answers{program: p}, s.errs, endTime
 	var err error
-	if p.in, err = p.cmd.StdinPipe(); err == nil {
-		p.cmd.Cancel = p.in.Close
-		err = p.cmd.Start()
+	if p.in, err = cmd.StdinPipe(); err == nil {
+		cmd.Cancel = p.in.Close
+		err = cmd.Start()
 	}
 	if err != nil {
 		stop()
@@ -95,8 +95,8 @@ func (s *stream) running() (*program, error) {
 	}
 	s.program = p
 	go func() {
-		p.err = cmp.Or(p.cmd.Wait(), errors.New("exit status 0"))
-		_, _ = io.WriteString(p.cmd.Stdout, "\n") // ends the last line
+		p.err = cmp.Or(cmd.Wait(), errors.New("exit status 0"))
+		_, _ = io.WriteString(cmd.Stdout, "\n") // ends the last line
 		close(p.ended)
 	}()
 	return p, nil

@@ -129,18 +129,16 @@ func (l *Log) HotKeys() op.NodeHotKeys {
 	defer k.mu.Unlock()
 	run := float64(k.turnLocked()) / float64(window)
 	found := map[string]*op.HotKey{}
-	reads := k.reads.rates(run, func(key string, rate float64) { found[key] = &op.HotKey{Key: []byte(key), Reads: rate} })
-	writes := k.writes.rates(run, func(key string, rate float64) {
+	hotKey := func(key string) *op.HotKey {
 		if found[key] == nil {
 			found[key] = &op.HotKey{Key: []byte(key)}
 		}
-		found[key].Writes = rate
-	})
+		return found[key]
+	}
+	reads := k.reads.rates(run, func(key string, rate float64) { hotKey(key).Reads = rate })
+	writes := k.writes.rates(run, func(key string, rate float64) { hotKey(key).Writes = rate })
 	for _, key := range k.pinned {
-		if found[string(key)] == nil {
-			found[string(key)] = &op.HotKey{Key: key}
-		}
-		found[string(key)].Pinned = true
+		hotKey(string(key)).Pinned = true
 	}
 	var hot []op.HotKey
 	for _, x := range found {
@@ -156,16 +154,14 @@ func (l *Log) HotKeys() op.NodeHotKeys {
 // part of its time. The rest of the second is that of the window before.
 func (w *windows) rates(run float64, tell func(key string, rate float64)) (total float64) {
 	rates := map[string]float64{}
-	for _, x := range []struct {
-		sketch *Sketch
-		part   float64
-	}{{w.last, 1 - run}, {w.now, 1}} {
-		total += x.part * float64(x.sketch.total)
-		for i := range x.sketch.places[:x.sketch.used] {
-			p := &x.sketch.places[i]
-			rates[string(p.key)] += x.part * float64(p.sure())
+	add := func(s *Sketch, part float64) {
+		total += part * float64(s.total)
+		for _, p := range s.places[:s.used] {
+			rates[string(p.key)] += part * float64(p.sure())
 		}
 	}
+	add(w.last, 1-run)
+	add(w.now, 1)
 	for key, rate := range rates {
 		if rate >= hotPart*total && rate >= float64(hotSamples*w.every) {
 			tell(key, rate)
