@@ -75,3 +75,14 @@ func (w *watch) last(d time.Duration) *busy {
 	}
 	return &busy{100 * float64(end.spent.idle-first.spent.idle) / all, 100 * float64(end.spent.stolen-first.spent.stolen) / all}
 }
+
+// watchBusy looks at the processors. until looks again, and tells how busy the machine was between; nil is unknown.
+func watchBusy() (until func() *busy) {
+	var w watch
+	start := time.Now()
+	w.look()
+	return func() *busy {
+		w.look()
+		return w.last(time.Since(start))
+	}
+}

@@ -18,7 +18,7 @@ func durableWrites(clients ...int) []measure {
 	for _, n := range clients {
 		for _, d := range durabilities() {
 			list = append(list, measure{durableCase(d, n), []string{opsPerS, p50, p99}, func(ctx context.Context, c *cluster) ([]reading, error) {
-				if _, err := c.ask(ctx, "cluster", "config", "set", "durability", d); err != nil {
+				if err := c.tell(ctx, "cluster", "config", "set", "durability", d); err != nil {
 					return nil, err
 				}
 				r, err := c.load(ctx, c.lab.duration, warmup, "--op", "set", "--clients", strconv.Itoa(n))

@@ -127,7 +127,7 @@ func (c *cluster) replaceLast(ctx context.Context, flags ...string) error {
 	old := c.nodes[left]
 	old.kill()
 	c.nodes = c.nodes[:left]
-	if _, err := c.ask(ctx, "cluster", "replace", old.name, "--no-wait"); err != nil {
+	if err := c.tell(ctx, "cluster", "replace", old.name, "--no-wait"); err != nil {
 		return err
 	}
 	return c.join(ctx, old.name, flags...)
@@ -137,14 +137,10 @@ func (c *cluster) replaceLast(ctx context.Context, flags ...string) error {
 func removeLast(ctx context.Context, c *cluster) error {
 	left := len(c.nodes) - 1
 	last := c.nodes[left]
-	if _, err := c.ask(ctx, "cluster", "drain", last.name); err != nil {
+	if err := c.tell(ctx, "cluster", "drain", last.name); err != nil {
 		return err
 	}
-	err := c.await(ctx, func(ctx context.Context) error { // it may still vote on the cluster map
-		_, err := c.ask(ctx, "cluster", "remove", last.name)
-		return err
-	})
-	if err != nil {
+	if err := c.insist(ctx, "cluster", "remove", last.name); err != nil { // it may still vote on the cluster map
 		return err
 	}
 	c.nodes = c.nodes[:left]

@@ -25,23 +25,15 @@ const (
 func stateChanges() []measure {
 	all := func(c *cluster) []string { return records(c, elasticValue) }
 	few := func(*cluster) []string { return []string{"--keys", "1000", "--value-size", elasticValue} }
-	ask := func(args ...string) func(context.Context, *cluster) error {
-		return func(ctx context.Context, c *cluster) error {
-			_, err := c.ask(ctx, args...)
-			return err
-		}
-	}
-	backup := func(verb string, flags ...string) func(context.Context, *cluster) error {
-		return func(ctx context.Context, c *cluster) error {
-			return ask(append([]string{"snapshot", verb, filepath.Join(c.lab.root, "backup")}, flags...)...)(ctx, c)
-		}
-	}
+	backup := func(c *cluster) string { return filepath.Join(c.lab.root, "backup") }
+	save := func(ctx context.Context, c *cluster) error { return c.tell(ctx, "snapshot", "save", backup(c)) }
+	divide := func(ctx context.Context, c *cluster) error { return c.tell(ctx, "cluster", "groups", "2") }
 	restore := disturbed(backupRestored, few, func(ctx context.Context, c *cluster) error {
 		s, err := c.status(ctx)
 		if err != nil {
 			return err
 		}
-		return backup("restore", "--replace", "--confirm", s.Cluster)(ctx, c) // others write there already
+		return c.tell(ctx, "snapshot", "restore", backup(c), "--replace", "--confirm", s.Cluster) // others write there already
 	})
 	into := restore.measure
 	restore.measure = func(ctx context.Context, c *cluster) ([]reading, error) {
@@ -52,7 +44,7 @@ func stateChanges() []measure {
 		}
 		return into(ctx, empty)
 	}
-	list := []measure{madeAnew(all), disturbed(backupMade, all, backup("save")), divided(disturbed(groupDivided, all, ask("cluster", "groups", "2"))), restore}
+	list := []measure{madeAnew(all), disturbed(backupMade, all, save), divided(disturbed(groupDivided, all, divide)), restore}
 	for i, m := range list {
 		list[i] = m.with(entries, func(c *cluster) float64 { return float64(c.lab.entries) })
 	}

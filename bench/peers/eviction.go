@@ -17,10 +17,10 @@ const (
 
 func evicting(policy string) []measure {
 	return []measure{{policy, []string{hits}, func(ctx context.Context, c *cluster) ([]reading, error) {
-		if _, err := c.ask(ctx, "cluster", "config", "set", "max-bytes", "4MiB"); err != nil {
+		if err := c.tell(ctx, "cluster", "config", "set", "max-bytes", "4MiB"); err != nil {
 			return nil, err
 		}
-		if _, err := c.ask(ctx, "cluster", "config", "set", "eviction", policy); err != nil {
+		if err := c.tell(ctx, "cluster", "config", "set", "eviction", policy); err != nil {
 			return nil, err
 		}
 		conn, err := c.dial(ctx, c.resp[0])

@@ -55,7 +55,7 @@ func (c *cluster) byIoredis(ctx context.Context, load string) (r ioredisResult, 
 	if err != nil {
 		return r, err
 	}
-	_, port, err := net.SplitHostPort(c.respAddress())
+	_, port, err := net.SplitHostPort(c.respAddresses()[0])
 	if err != nil {
 		return r, err
 	}
@@ -63,14 +63,12 @@ func (c *cluster) byIoredis(ctx context.Context, load string) (r ioredisResult, 
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "node", "ioredis.js", port, load, fmt.Sprint(c.lab.duration.Seconds()))
 	cmd.Dir, cmd.Stderr = dir, os.Stderr
-	var w watch
-	w.look()
+	meanwhile := watchBusy()
 	out, err := cmd.Output()
-	w.look()
 	if err != nil {
 		return r, fmt.Errorf("the load by ioredis: %w", err)
 	}
-	r.busy = w.last(c.lab.duration)
+	r.busy = meanwhile()
 	return r, json.Unmarshal(out, &r)
 }
 
@@ -92,8 +90,8 @@ func (l *lab) installIoredis(ctx context.Context) (dir string, err error) {
 	}
 	cmd := exec.CommandContext(ctx, "npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts")
 	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("npm ci: %w: %s", err, out)
+	if _, err := outputOf("npm ci", cmd); err != nil {
+		return "", err
 	}
 	return dir, os.WriteFile(script, ioredisScript, 0o600)
 }

@@ -142,10 +142,6 @@ func (l *lab) goBuild(ctx context.Context, tool, pkg string) error {
 	}
 	fmt.Fprintf(os.Stderr, "building %s\n", tool)
 	path := filepath.Join(l.root, tool)
-	cmd := exec.CommandContext(ctx, "go", "build", "-C", l.module, "-o", path, pkg)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("building %s: %w: %s", pkg, err, out)
-	}
 	l.tools[tool] = command{program: path}
-	return nil
+	return runProgram(ctx, "building "+pkg, "go", "build", "-C", l.module, "-o", path, pkg)
 }

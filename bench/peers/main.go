@@ -178,8 +178,7 @@ func (l *lab) measureAll(ctx context.Context) (*tally, error) {
 		for _, s := range chosen {
 			fmt.Fprintf(os.Stderr, "run %d of %d: %s, %s\n", n, l.runs, s.row, strings.TrimSpace(s.system+" "+s.setup))
 			err := l.measure(ctx, s, t)
-			var missing skipped
-			if errors.As(err, &missing) && ctx.Err() == nil {
+			if missing, ok := errors.AsType[skipped](err); ok && ctx.Err() == nil {
 				t.skip(fmt.Sprintf("%s, %s: %v", s.row, s.setup, missing))
 				continue
 			}

@@ -2,12 +2,10 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 const memoryCase = "records of 152 B"
@@ -21,19 +19,16 @@ func memoryOfRecords(ctx context.Context, c *cluster) ([]reading, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "go", "test", "-C", c.lab.source(), "./lru", "-run", "^$",
 		"-bench", "^BenchmarkFiveMillion$", "-benchtime", "1x", "-items", strconv.Itoa(c.lab.entries))
-	var w watch
-	w.look()
-	start := time.Now()
-	out, err := cmd.CombinedOutput()
-	w.look()
+	meanwhile := watchBusy()
+	out, err := outputOf("the benchmark", cmd)
 	if err != nil {
-		return nil, fmt.Errorf("the benchmark: %w: %s", err, out)
+		return nil, err
 	}
 	over, collection, err := parseMemory(string(out))
 	if err != nil {
 		return nil, err
 	}
-	b := w.last(time.Since(start))
+	b := meanwhile()
 	return []reading{{bytesOver, over, b}, {collectionCPU, collection, b}, {entries, float64(c.lab.entries), b}}, nil
 }
 

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"os/exec"
 	"path/filepath"
 )
 
@@ -24,11 +22,8 @@ func withOld(list []scenario) (both []scenario) {
 
 func (l *lab) buildOld(ctx context.Context) error {
 	path := filepath.Join(l.root, old)
-	if out, err := exec.CommandContext(ctx, "go", "build", "-C", l.old, "-trimpath", "-o", path, "./cmd/ringraft").CombinedOutput(); err != nil {
-		return fmt.Errorf("building the checkout in %s: %w: %s", l.old, err, out)
-	}
 	l.tools[old] = command{program: path}
-	return nil
+	return runProgram(ctx, "building the checkout in "+l.old, "go", "build", "-C", l.old, "-trimpath", "-o", path, "./cmd/ringraft")
 }
 
 // source returns the checkout of the version that is being measured.

@@ -40,6 +40,21 @@ func (c command) exec(ctx context.Context) *exec.Cmd {
 	return cmd
 }
 
+// outputOf runs a command to its end, and returns all that it printed. An error begins with what, and has the output.
+func outputOf(what string, cmd *exec.Cmd) ([]byte, error) {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s: %w: %s", what, err, out)
+	}
+	return out, err
+}
+
+// runProgram is outputOf for a program whose output matters only if it fails.
+func runProgram(ctx context.Context, what, program string, args ...string) error {
+	_, err := outputOf(what, exec.CommandContext(ctx, program, args...))
+	return err
+}
+
 // startProcess starts the command as a node, which runs until kill. Its output goes to a
 // file in dir.
 func startProcess(name, dir string, c command) (*process, error) {

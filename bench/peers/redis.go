@@ -55,12 +55,10 @@ func (l *lab) findRedis(ctx context.Context) error {
 
 func installRedis(ctx context.Context) error {
 	fmt.Fprintln(os.Stderr, "installing the package redis-tools")
-	for _, args := range [][]string{{"update", "-q"}, {"install", "-q", "-y", "--no-install-recommends", "redis-tools"}} {
-		if out, err := exec.CommandContext(ctx, "apt-get", args...).CombinedOutput(); err != nil {
-			return fmt.Errorf("apt-get %s: %w: %s", args[0], err, out)
-		}
+	if err := runProgram(ctx, "apt-get update", "apt-get", "update", "-q"); err != nil {
+		return err
 	}
-	return nil
+	return runProgram(ctx, "apt-get install", "apt-get", "install", "-q", "-y", "--no-install-recommends", "redis-tools")
 }
 
 // startRedis starts a server that writes nothing to disk.

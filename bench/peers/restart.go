@@ -77,6 +77,5 @@ func (c *cluster) serves(ctx context.Context) error {
 	for i := range 100 {
 		args = append(args, fmt.Sprint("bench:", i))
 	}
-	_, err := c.ask(ctx, args...)
-	return err
+	return c.tell(ctx, args...)
 }

@@ -38,7 +38,7 @@ func (l *lab) formNodes(ctx context.Context, nodes, groups int) (*cluster, error
 	for i := range nodes {
 		members = append(members, member{tool: ringraft, native: addresses[i], peer: addresses[nodes+i], resp: addresses[2*nodes+i]})
 	}
-	return l.form(ctx, groups, members)
+	return l.form(ctx, groups, members, nil)
 }
 
 // startWired does the same with nodes whose network can be cut.
@@ -54,7 +54,7 @@ func startWired(groups int) func(context.Context, *lab) (*cluster, error) {
 			l.tools[tool] = command{program: "ip", args: []string{"netns", "exec", w.name(i), l.tools[l.system].program}}
 			members = append(members, member{tool: tool, native: w.port(i, 7000), peer: w.port(i, 7001)})
 		}
-		c, err := l.form(ctx, groups, members, "--insecure")
+		c, err := l.form(ctx, groups, members, nil, "--insecure")
 		if err != nil {
 			return nil, err
 		}
@@ -72,10 +72,7 @@ func startSecured(groups int) func(context.Context, *lab) (*cluster, error) {
 		}
 		cert := func(args ...string) error {
 			args = append([]string{"cert"}, append(args, "--dir", dir)...)
-			if out, err := exec.CommandContext(ctx, l.tools[ringraft].program, args...).CombinedOutput(); err != nil {
-				return fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, out)
-			}
-			return nil
+			return runProgram(ctx, strings.Join(args, " "), l.tools[ringraft].program, args...)
 		}
 		addresses, err := freeAddresses(9)
 		if err = errors.Join(err, cert("ca"), cert("user", "bench")); err != nil {
@@ -91,7 +88,7 @@ func startSecured(groups int) func(context.Context, *lab) (*cluster, error) {
 				tool: ringraft, native: addresses[i], peer: addresses[3+i], resp: addresses[6+i], certs: filepath.Join(dir, "node-"+id),
 			})
 		}
-		return l.formFor(ctx, groups, members, []string{"--certs", filepath.Join(dir, "user-bench")})
+		return l.form(ctx, groups, members, []string{"--certs", filepath.Join(dir, "user-bench")})
 	}
 }
 
@@ -114,13 +111,8 @@ func startWithUsers(groups int) func(context.Context, *lab) (*cluster, error) {
 // member is a node to be: the tool that starts it, where it listens, and the directory of its certificates; resp and certs may be "".
 type member struct{ tool, native, peer, resp, certs string }
 
-// form starts the nodes and waits until their leaders are in place.
-func (l *lab) form(ctx context.Context, groups int, members []member, flags ...string) (*cluster, error) {
-	return l.formFor(ctx, groups, members, nil, flags...)
-}
-
-// formFor does the same for clients that need flags of their own.
-func (l *lab) formFor(ctx context.Context, groups int, members []member, clients []string, flags ...string) (*cluster, error) {
+// form starts the nodes with flags, and waits until their leaders are in place. clients are the flags that clients need.
+func (l *lab) form(ctx context.Context, groups int, members []member, clients []string, flags ...string) (*cluster, error) {
 	var natives, init []string
 	for i, m := range members {
 		natives = append(natives, m.native)
@@ -166,13 +158,9 @@ func (c *cluster) startAgain(node int) error {
 
 // status is what cluster status prints, as far as it is of use here.
 type status struct {
-	Cluster string `json:"cluster_id"`
-	State   string `json:"state"`
-	Summary string `json:"summary"`
-	Nodes   []struct {
-		ID    string `json:"id"`
-		State string `json:"state"`
-	} `json:"nodes"`
+	Cluster string            `json:"cluster_id"`
+	State   string            `json:"state"`
+	Summary string            `json:"summary"`
 	Groups  []groupStatus     `json:"groups"`
 	Meta    groupStatus       `json:"meta"`
 	Changes []json.RawMessage `json:"changes"` // of groups, in progress
@@ -216,11 +204,18 @@ func (c *cluster) ask(ctx context.Context, args ...string) ([]byte, error) {
 	args = append(args, c.loadArgs[1:]...) // the endpoints
 	cmd := exec.CommandContext(ctx, c.lab.tools[ringraft].program, args...)
 	cmd.Env = c.env
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return out, fmt.Errorf("%s: %w: %s", strings.Join(args[:2], " "), err, out)
-	}
-	return out, nil
+	return outputOf(strings.Join(args[:2], " "), cmd)
+}
+
+// tell is ask for a verb whose output does not matter.
+func (c *cluster) tell(ctx context.Context, args ...string) error {
+	_, err := c.ask(ctx, args...)
+	return err
+}
+
+// insist repeats tell until it succeeds.
+func (c *cluster) insist(ctx context.Context, args ...string) error {
+	return c.await(ctx, func(ctx context.Context) error { return c.tell(ctx, args...) })
 }
 
 // inPlace returns nil once every group is led by the first of its replicas, its preferred
@@ -247,11 +242,7 @@ func (s status) inPlace() error {
 // gather hands all groups to the first node.
 func (c *cluster) gather(ctx context.Context, groups int) error {
 	for g := 1; g <= groups; g++ {
-		err := c.await(ctx, func(ctx context.Context) error {
-			_, err := c.ask(ctx, "cluster", "transfer", strconv.Itoa(g), "--to", c.nodes[0].name)
-			return err
-		})
-		if err != nil {
+		if err := c.insist(ctx, "cluster", "transfer", strconv.Itoa(g), "--to", c.nodes[0].name); err != nil {
 			return err
 		}
 	}

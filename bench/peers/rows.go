@@ -306,19 +306,17 @@ func idle(ctx context.Context, c *cluster) ([]reading, error) {
 	if err != nil {
 		return nil, err
 	}
-	var w watch
-	w.look()
+	meanwhile := watchBusy()
 	start := time.Now()
 	pause(ctx, max(c.lab.duration, idleLeast))
-	took := time.Since(start)
-	w.look()
+	took, b := time.Since(start), meanwhile()
 	after, err := c.usage()
 	if err != nil {
 		return nil, err
 	}
 	return []reading{
-		{cpu, 100 * float64(after.cpu-before.cpu) / float64(took), w.last(took)},
-		{memory, float64(after.rss) / 1e6, w.last(took)},
+		{cpu, 100 * float64(after.cpu-before.cpu) / float64(took), b},
+		{memory, float64(after.rss) / 1e6, b},
 	}, ctx.Err()
 }
 
@@ -356,12 +354,12 @@ func targets() []target {
 			})
 		}
 	}
-	list = append(append(append(list, freshTargets()...), queueTargets()...), durableTargets()...)
+	list = slices.Concat(list, freshTargets(), queueTargets(), durableTargets())
 	list = append(list, counterTarget())
 	for _, p := range pipelines() {
 		list = append(list, target{"one connection, " + p.name + ", to redis", shared(p.name, ringraft), shared(p.name, redis), 0})
 	}
-	list = append(append(list, ioredisTargets()...), typeTargets()...)
+	list = slices.Concat(list, ioredisTargets(), typeTargets())
 	for _, n := range []int{64, 256} {
 		list = append(list,
 			target{fmt.Sprintf("lock and unlock, %d clients, to etcd", n), pairs(n, ringraft), pairs(n, etcd), 8},

@@ -1,14 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -34,14 +31,11 @@ type pipeline struct {
 }
 
 func pipelines() []pipeline {
-	repeat := func(n int, command ...string) func() ([]byte, int) {
-		all := bytes.Repeat(encode(command...), n)
-		return func() ([]byte, int) { return all, n }
-	}
+	increments := bytes.Repeat(encode("INCR", "counter"), 1000)
 	return []pipeline{
 		{fewWrites, func() (b []byte, n int) { return callersAtOnce(64, 10) }},
 		{"64 callers, 50 % writes", func() (b []byte, n int) { return callersAtOnce(64, 50) }},
-		{oneCounter, repeat(1000, "INCR", "counter")},
+		{oneCounter, func() (b []byte, n int) { return increments, 1000 }},
 		{pairsOfKeys, pairsOfOneKey},
 	}
 }
@@ -105,8 +99,7 @@ func readElsewhere(ctx context.Context, c *cluster) ([]reading, error) {
 		return nil, err
 	}
 	defer there.Close()
-	var w watch
-	w.look()
+	meanwhile := watchBusy()
 	var times []float64
 	begin := time.Now()
 	for i := 0; time.Since(begin) < warmup+c.lab.duration; i++ {
@@ -124,14 +117,13 @@ func readElsewhere(ctx context.Context, c *cluster) ([]reading, error) {
 		}
 		times = append(times, time.Since(sent).Seconds()*1000)
 	}
-	took := time.Since(begin)
-	w.look()
-	return []reading{{p50, median(times), w.last(took)}}, nil
+	b := meanwhile()
+	return []reading{{p50, median(times), b}}, nil
 }
 
 // measureShared sends pipelines over one connection, each after the answers to the last one.
 func (c *cluster) measureShared(ctx context.Context, unit, prepare string, next func() ([]byte, int)) ([]reading, error) {
-	conn, err := c.dial(ctx, c.respAddress())
+	conn, err := c.dial(ctx, c.respAddresses()[0])
 	if err != nil {
 		return nil, err
 	}
@@ -167,82 +159,4 @@ func (c *cluster) measureShared(ctx context.Context, unit, prepare string, next 
 		value = float64(done) / took.Seconds()
 	}
 	return []reading{{unit, value, w.last(took)}}, nil
-}
-
-// respAddress is where the first node, or a Redis server, listens.
-func (c *cluster) respAddress() string {
-	if len(c.resp) > 0 {
-		return c.resp[0]
-	}
-	return c.loadArgs[2]
-}
-
-// respConn is a connection to a server that speaks the Redis protocol.
-type respConn struct {
-	net.Conn
-	in *bufio.Reader
-}
-
-// dial connects once somebody listens. The connection ends with ctx.
-func (c *cluster) dial(ctx context.Context, address string) (*respConn, error) {
-	var conn net.Conn
-	err := c.await(ctx, func(context.Context) (err error) {
-		conn, err = net.Dial("tcp", address)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(ctx, func() { conn.Close() })
-	return &respConn{conn, bufio.NewReader(conn)}, nil
-}
-
-// exchange sends n commands, and returns the last answer.
-func (c *respConn) exchange(commands []byte, n int) (last string, err error) {
-	if _, err := c.Write(commands); err != nil {
-		return "", err
-	}
-	for range n {
-		if last, err = c.answer(); err != nil {
-			return "", err
-		}
-	}
-	return last, nil
-}
-
-// answer reads an answer. That of an array is its last element. An error in it is an error.
-func (c *respConn) answer() (string, error) {
-	line, err := c.in.ReadSlice('\n')
-	if err != nil {
-		return "", err
-	}
-	switch line[0] {
-	case '-':
-		return "", fmt.Errorf("the answer is %q", line)
-	case '$':
-		n, err := strconv.Atoi(strings.TrimSpace(string(line[1:])))
-		if err != nil || n < 0 {
-			return "", err
-		}
-		value := make([]byte, n+2)
-		_, err = io.ReadFull(c.in, value)
-		return string(value[:n]), err
-	case '*':
-		n, err := strconv.Atoi(strings.TrimSpace(string(line[1:])))
-		last := ""
-		for i := 0; i < n && err == nil; i++ {
-			last, err = c.answer()
-		}
-		return last, err
-	}
-	return "", nil
-}
-
-// encode returns a command as clients of Redis send it.
-func encode(words ...string) []byte {
-	b := fmt.Appendf(nil, "*%d\r\n", len(words))
-	for _, word := range words {
-		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(word), word)
-	}
-	return b
 }

@@ -34,7 +34,7 @@ const (
 func startLarge(ctx context.Context, l *lab, groups int) (*cluster, error) {
 	c, err := startRingraft(groups, false)(ctx, l)
 	if err == nil {
-		_, err = c.ask(ctx, "cluster", "config", "set", "max-bytes", snapshotLimit)
+		err = c.tell(ctx, "cluster", "config", "set", "max-bytes", snapshotLimit)
 	}
 	return c, err
 }

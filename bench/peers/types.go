@@ -95,14 +95,6 @@ func typesRead() (list []measure) {
 	return list
 }
 
-// respAddresses are where the nodes listen, or the Redis server that takes writes.
-func (c *cluster) respAddresses() []string {
-	if len(c.resp) > 0 {
-		return c.resp
-	}
-	return []string{c.respAddress()}
-}
-
 // sends returns what a client does: it sends so many of a load's commands, and reads the answers.
 func (c *cluster) sends(load typeLoad, pipeline int) func(*respConn, int, int) (int, error) {
 	replicated := slices.Contains(c.loadArgs, "--resp-wait")
@@ -127,7 +119,6 @@ func (c *cluster) sends(load typeLoad, pipeline int) func(*respConn, int, int) (
 // repeat lets clients do something again and again, one thing after the other. once returns how many operations it was.
 func (c *cluster) repeat(ctx context.Context, clients int, addresses []string, once func(conn *respConn, client, n int) (int, error)) ([]reading, error) {
 	var all sync.WaitGroup
-	var w watch
 	done, times, failed := make([]int, clients), make([][]float64, clients), make([]error, clients)
 	conns := make([]*respConn, clients)
 	for i := range conns {
@@ -144,7 +135,7 @@ func (c *cluster) repeat(ctx context.Context, clients int, addresses []string, o
 	}
 	start := time.Now().Add(warmup)
 	end := start.Add(c.lab.duration)
-	w.look()
+	meanwhile := watchBusy()
 	for i, conn := range conns {
 		all.Go(func() {
 			for n := 0; time.Now().Before(end) && failed[i] == nil; n++ {
@@ -158,7 +149,7 @@ func (c *cluster) repeat(ctx context.Context, clients int, addresses []string, o
 		})
 	}
 	all.Wait()
-	w.look()
+	b := meanwhile()
 	total := 0
 	for _, n := range done {
 		total += n
@@ -168,7 +159,6 @@ func (c *cluster) repeat(ctx context.Context, clients int, addresses []string, o
 		return nil, errors.Join(err, ctx.Err(), errors.New("the load did not run to its end"))
 	}
 	slices.Sort(sorted)
-	b := w.last(time.Since(start))
 	return []reading{{opsPerS, float64(total) / c.lab.duration.Seconds(), b}, {p99, sorted[len(sorted)*99/100], b}}, nil
 }
 
@@ -222,7 +212,7 @@ func (c *cluster) fillTypes(ctx context.Context) error {
 
 // fill sends the commands for n things, many at a time.
 func (c *cluster) fill(ctx context.Context, n int, commands func(n int) [][]string) error {
-	conn, err := c.dial(ctx, c.respAddress())
+	conn, err := c.dial(ctx, c.respAddresses()[0])
 	if err != nil {
 		return err
 	}
@@ -256,16 +246,14 @@ func typeMemory() (list []measure) {
 			if err != nil {
 				return nil, err
 			}
-			var w watch
-			w.look()
-			start := time.Now()
+			meanwhile := watchBusy()
 			if err := c.fill(ctx, c.lab.entries, func(n int) [][]string { return load.commands(0, n) }); err != nil {
 				return nil, err
 			}
-			w.look()
+			b := meanwhile()
 			pause(ctx, memorySettle)
 			after, err := c.usage()
-			return []reading{{bytesOfEach, float64(after.rss-before.rss) / float64(c.lab.entries*len(c.nodes)), w.last(time.Since(start))}}, err
+			return []reading{{bytesOfEach, float64(after.rss-before.rss) / float64(c.lab.entries*len(c.nodes)), b}}, err
 		}})
 	}
 	return list

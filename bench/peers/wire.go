@@ -116,10 +116,7 @@ func (w *wire) link(ctx context.Context, place int, namespace string) error {
 }
 
 func ip(ctx context.Context, args ...string) error {
-	if out, err := exec.CommandContext(ctx, "ip", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("ip %s: %w: %s", strings.Join(args, " "), err, out)
-	}
-	return nil
+	return runProgram(ctx, "ip "+strings.Join(args, " "), "ip", args...)
 }
 
 // The ways in which a node's link can be cut.
