@@ -232,11 +232,11 @@ func (b *benchRun) connect(ctx context.Context, cmd *command) error {
 	b.filler = cluster
 	switch {
 	case b.described.Locks:
-		b.load.Store = bench.Locks{Cluster: cluster}
+		b.load.Store = cluster.Locks()
 	case b.described.Txns:
-		b.load.Store = bench.Transactions{Cluster: cluster}
+		b.load.Store = cluster.Transactions()
 	case b.described.Adds != "":
-		b.load.Store = bench.Counters{Cluster: cluster, Alone: b.described.Adds == opIncr}
+		b.load.Store = cluster.Counters(b.described.Adds == opIncr)
 	case b.described.Target == onCluster:
 		b.load.Store = cluster
 	}

@@ -8,24 +8,6 @@ import (
 	"github.com/ringraft/ringraft/client"
 )
 
-// Locks is a store whose requests take the lock of a key, and give it back.
-type Locks struct{ *Cluster }
-
-// Caller returns the store itself, which any number of goroutines may call.
-func (l Locks) Caller(int) Caller { return l }
-
-// Do takes each lock and gives it back. It waits for locks that are busy.
-func (l Locks) Do(ctx context.Context, batch []Request) {
-	for i := range batch {
-		name := string(batch[i].Key)
-		g, err := l.client.Acquire(ctx, name)
-		if err == nil {
-			err = l.client.Release(ctx, name, g.Token)
-		}
-		batch[i].Err = err
-	}
-}
-
 // Watchers follow all keys of a load.
 type Watchers struct {
 	events atomic.Int64
