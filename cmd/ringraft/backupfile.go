@@ -121,12 +121,7 @@ func readMagic(in io.Reader) error {
 	return nil
 }
 
-func damagedBackup(err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("the backup is damaged or cut off: %w", err)
-}
+func damagedBackup(err error) error { return wrapf(err, "the backup is damaged or cut off") }
 
 // next begins the next part.
 func (r *backupReader) next() error {

@@ -150,8 +150,5 @@ func writeReport(path string, r bench.Result) error {
 	if err == nil {
 		err = os.WriteFile(path, page.Bytes(), 0o666)
 	}
-	if err != nil {
-		return fmt.Errorf("--report: %w", err)
-	}
-	return nil
+	return wrapf(err, "--report")
 }

@@ -1,11 +1,6 @@
 package main
 
-import (
-	"io"
-	"text/tabwriter"
-
-	"github.com/urfave/cli/v2"
-)
+import "github.com/urfave/cli/v2"
 
 func (con *console) clusterCommand() *cli.Command {
 	return &cli.Command{
@@ -35,10 +30,4 @@ func (con *console) clusterCommand() *cli.Command {
 			con.clusterUpgradeCommand(),
 		},
 	}
-}
-
-// newTable returns a writer that aligns the columns of tab-separated lines. Flush
-// prints them.
-func newTable(w io.Writer) *tabwriter.Writer {
-	return tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 }

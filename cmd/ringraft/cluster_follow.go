@@ -16,11 +16,13 @@ import (
 
 // What the verbs that change the cluster have in common: they say what would happen, and wait until it has happened.
 
-func waitFlags() []cli.Flag {
-	return []cli.Flag{
+// changeFlags returns the flags of such a verb. dryRun is the help of --dry-run.
+func changeFlags(dryRun string, own ...cli.Flag) []cli.Flag {
+	return slices.Concat([]cli.Flag{
 		&cli.BoolFlag{Name: "no-wait", Usage: "return at once"},
 		&cli.DurationFlag{Name: "wait", Usage: "`TIME` to wait at most; the work goes on afterwards", DefaultText: "until it is done"},
-	}
+		&cli.BoolFlag{Name: "dry-run", Usage: dryRun},
+	}, own, clientFlags())
 }
 
 // follow waits until nothing is left, and prints the progress. An interrupt ends the waiting, not the work.

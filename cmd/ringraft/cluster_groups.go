@@ -23,9 +23,7 @@ Each group may hold max-bytes, also the new ones. Groups cannot be merged again.
 Examples:
   ringraft cluster groups 8 --dry-run
   ringraft cluster groups 8`,
-		Flags: withClientFlags(
-			append(waitFlags(), &cli.BoolFlag{Name: "dry-run", Usage: "print which groups would be divided, and change nothing"})...,
-		),
+		Flags: changeFlags("print which groups would be divided, and change nothing"),
 		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			n, err := strconv.Atoi(args[0])
 			if err != nil {

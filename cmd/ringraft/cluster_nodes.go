@@ -32,11 +32,8 @@ Examples:
   ringraft cluster drain n2 --dry-run
   ringraft cluster drain n2
   ringraft cluster remove n2`,
-		Flags: withClientFlags(
-			append(waitFlags(),
-				&cli.BoolFlag{Name: "dry-run", Usage: "print what would move, and change nothing"},
-				&cli.BoolFlag{Name: "leaders", Usage: "move only the leaderships"})...,
-		),
+		Flags: changeFlags("print what would move, and change nothing",
+			&cli.BoolFlag{Name: "leaders", Usage: "move only the leaderships"}),
 		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			if cmd.c.Bool("leaders") {
 				return cmd.moveLeaders(ctx, args[0])
@@ -59,9 +56,7 @@ NODE is never let in again with the data that it had. So use this only if it is 
 Examples:
   ringraft cluster replace n3
   ringraft server --id n3 --data /var/lib/ringraft/n3 --join 10.0.0.1:7411 ...`,
-		Flags: withClientFlags(
-			append(waitFlags(), &cli.BoolFlag{Name: "dry-run", Usage: "print what would be copied, and change nothing"})...,
-		),
+		Flags: changeFlags("print what would be copied, and change nothing"),
 		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			return cmd.empty(ctx, args[0], "lost", placement.Lost)
 		}),
@@ -100,10 +95,7 @@ func (con *console) settingNode(state string, change func(m placement.Map, node 
 		if cmd.c.Bool("dry-run") {
 			return cmd.foreseeChange(ctx, func(m placement.Map) (placement.Map, error) { return change(m, args[0]) })
 		}
-		if err := cmd.client.SetNode(ctx, args[0], state); err != nil {
-			return fmt.Errorf("changing node %s: %w", quoted(args[0]), err)
-		}
-		return nil
+		return wrapf(cmd.client.SetNode(ctx, args[0], state), "changing node %s", quoted(args[0]))
 	})
 }
 

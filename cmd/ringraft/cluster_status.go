@@ -73,7 +73,7 @@ Example:
 		Action: con.command(0, 0, func(ctx context.Context, cmd *command, _ []string) error {
 			doc, err := cmd.diagnosed(ctx)
 			if err != nil {
-				return fmt.Errorf("asking for the status: %w", err)
+				return err
 			}
 			return errors.Join(cmd.show(map[string]any{"state": doc.State, "summary": doc.Summary}, doc.Summary), codeOf(doc))
 		}),
@@ -94,7 +94,7 @@ func codeOf(doc statusDocument) error {
 func printStatus(ctx context.Context, cmd *command, _ []string) error {
 	doc, err := cmd.diagnosed(ctx)
 	if err != nil {
-		return fmt.Errorf("asking for the status: %w", err)
+		return err
 	}
 	if cmd.inJSON {
 		err = cmd.printJSON(doc)
@@ -119,7 +119,7 @@ func (cmd *command) diagnosed(ctx context.Context) (statusDocument, error) {
 		doc, err = newVerdict(shard.Unavailable, shard.Unavailable+": "+why), nil
 		doc.Problems = []string{why}
 	}
-	return doc, err
+	return doc, wrapf(err, "asking for the status")
 }
 
 func clusterStatus(ctx context.Context, cl *client.Client) (statusDocument, error) {

@@ -46,13 +46,14 @@ func watchCluster(ctx context.Context, cmd *command, _ []string) error {
 	}
 	for {
 		doc, err := cmd.diagnosed(ctx)
-		if ctx.Err() == nil && err != nil {
-			return fmt.Errorf("asking for the status: %w", err)
+		if ctx.Err() != nil {
+			break
 		}
-		if ctx.Err() == nil {
-			if err := show(doc); err != nil || until && doc.settled {
-				return err
-			}
+		if err != nil {
+			return err
+		}
+		if err := show(doc); err != nil || until && doc.settled {
+			return err
 		}
 		if !tasks.Pause(ctx, lookPeriod) {
 			break

@@ -26,9 +26,12 @@ type command struct {
 	client *client.Client // nil until connect
 }
 
-// command returns the action that runs do. It first checks the number of arguments and -o. do reads the
+// action is what a verb does with its arguments.
+type action func(ctx context.Context, cmd *command, args []string) error
+
+// command returns the function that runs do. It first checks the number of arguments and -o. do reads the
 // rest of the command line, and then connects.
-func (con *console) command(least, most int, do func(ctx context.Context, cmd *command, args []string) error) cli.ActionFunc {
+func (con *console) command(least, most int, do action) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		cmd := &command{console: con, flags: flags{c: c}}
 		args := cmd.arguments(least, most)
@@ -41,7 +44,7 @@ func (con *console) command(least, most int, do func(ctx context.Context, cmd *c
 }
 
 // connected is command for a verb whose command line needs no more checks: it is connected first.
-func (con *console) connected(least, most int, do func(ctx context.Context, cmd *command, args []string) error) cli.ActionFunc {
+func (con *console) connected(least, most int, do action) cli.ActionFunc {
 	return con.command(least, most, func(ctx context.Context, cmd *command, args []string) error {
 		if err := cmd.connect(); err != nil {
 			return err

@@ -86,8 +86,8 @@ type unmetCondition struct {
 // not hold, failure shows what the key has.
 func (cmd *command) failure(action, key string, err error) error {
 	err = fmt.Errorf("%s %s: %w", action, quoted(key), err)
-	var unmet *client.ConditionError
-	if !errors.As(err, &unmet) {
+	unmet, ok := errors.AsType[*client.ConditionError](err)
+	if !ok {
 		return err
 	}
 	shown := unmet.Found && cmd.c.Bool("show")

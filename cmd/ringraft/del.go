@@ -62,10 +62,7 @@ func del(ctx context.Context, cmd *command, args []string) error {
 	if exitCode(failed) == exitUnavailable && slices.ContainsFunc(results, func(r client.Result) bool { return r.Existed }) {
 		return fmt.Errorf("only some keys were removed: %v", failed) // not wrapped: its exit code would say that nothing happened
 	}
-	if failed != nil {
-		return fmt.Errorf("removing keys: %w", failed)
-	}
-	return nil
+	return wrapf(failed, "removing keys")
 }
 
 func (cmd *command) printDeleted(results []client.Result) error {

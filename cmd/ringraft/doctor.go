@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -112,11 +113,9 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 
 // slowness says where the time of a node's last slow requests went.
 func slowness(n op.NodeStatus) string {
-	worst, waiting, log, applying := n.Slow[0], int64(0), int64(0), int64(0)
+	worst := slices.MaxFunc(n.Slow, func(a, b op.SlowRequest) int { return cmp.Compare(a.Total, b.Total) })
+	var waiting, log, applying int64
 	for _, r := range n.Slow {
-		if r.Total > worst.Total {
-			worst = r
-		}
 		waiting, log, applying = waiting+r.Waiting, log+r.Log, applying+r.Applying
 	}
 	text := fmt.Sprintf("%s has answered requests slowly, the slowest of the last %d in %s (%s): ", n.Node, len(n.Slow), micros(worst.Total), worst.Operation)
@@ -131,13 +130,9 @@ func slowness(n op.NodeStatus) string {
 
 // span returns the nodes with the earliest and the latest clock.
 func span(nodes []op.NodeStatus) (first, last op.NodeStatus) {
-	for i, n := range nodes {
-		if i == 0 || n.Time < first.Time {
-			first = n
-		}
-		if i == 0 || n.Time > last.Time {
-			last = n
-		}
+	if len(nodes) == 0 {
+		return first, last
 	}
-	return first, last
+	byClock := func(a, b op.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
+	return slices.MinFunc(nodes, byClock), slices.MaxFunc(nodes, byClock)
 }

@@ -30,6 +30,14 @@ func usagef(format string, args ...any) error {
 	return &usageError{fmt.Errorf(format, args...)}
 }
 
+// wrapf puts what was being done in front of err. It returns nil if err is nil.
+func wrapf(err error, format string, args ...any) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
+}
+
 // verdict ends a command with an exit code, without a message, because the output says everything.
 type verdict int
 
@@ -37,16 +45,14 @@ func (v verdict) Error() string { return fmt.Sprintf("exit code %d", int(v)) }
 
 // exitCode returns the exit code for err. An unknown outcome wins over its cause.
 func exitCode(err error) int {
-	var usage *usageError
 	var v verdict
-	var refusal *op.Error
-	refused := errors.As(err, &refusal)
+	refusal, refused := errors.AsType[*op.Error](err)
 	switch {
 	case err == nil:
 		return exitDone
 	case errors.As(err, &v):
 		return int(v)
-	case errors.As(err, &usage):
+	case errors.As(err, new(*usageError)):
 		return exitUsage
 	case errors.Is(err, op.ErrUnknownOutcome):
 		return exitUnknown

@@ -36,9 +36,7 @@ func export(ctx context.Context, cmd *command, _ []string) error {
 	bar := cmd.newProgress(-1, "exporting", false)
 	out := bufio.NewWriterSize(cmd.out, 64<<10)
 	count, collections := 0, 0
-	_, err := eachPage("", 0, func(cursor string, size int) ([]client.Entry, string, error) {
-		return cmd.client.ScanPage(ctx, cmd.c.String("prefix"), cursor, size, client.WithValues())
-	}, func(page []client.Entry) error {
+	_, err := cmd.eachPage(ctx, cmd.c.String("prefix"), "", 0, func(page []client.Entry) error {
 		types, err := mediaTypes(ctx, cmd.client, page)
 		if err != nil {
 			return err
@@ -59,7 +57,7 @@ func export(ctx context.Context, cmd *command, _ []string) error {
 			_ = bar.Add(1) // a bar that cannot be drawn is no reason to stop
 		}
 		return nil
-	})
+	}, client.WithValues())
 	if err != nil {
 		_ = out.Flush() // the first error is the one to report
 		return fmt.Errorf("exporting, after %d records: %w", count, err)
@@ -90,10 +88,8 @@ func mediaTypes(ctx context.Context, cl *client.Client, page []client.Entry) ([]
 		pairs = append(pairs, e.Key, keys[i])
 	}
 	both, err := cl.GetMany(ctx, pairs)
-	for i := range both {
-		if i%2 == 1 {
-			types[i/2] = both[i]
-		}
+	for i := range len(both) / 2 {
+		types[i] = both[2*i+1]
 	}
 	return types, err
 }

@@ -52,17 +52,11 @@ Example:
 }
 
 func pinKey(ctx context.Context, cmd *command, args []string) error {
-	if err := cmd.client.PinKey(ctx, args[0]); err != nil {
-		return fmt.Errorf("pinning %s: %w", quoted(args[0]), err)
-	}
-	return nil
+	return wrapf(cmd.client.PinKey(ctx, args[0]), "pinning %s", quoted(args[0]))
 }
 
 func unpinKey(ctx context.Context, cmd *command, args []string) error {
-	if err := cmd.client.UnpinKey(ctx, args[0]); err != nil {
-		return fmt.Errorf("ending the pin of %s: %w", quoted(args[0]), err)
-	}
-	return nil
+	return wrapf(cmd.client.UnpinKey(ctx, args[0]), "ending the pin of %s", quoted(args[0]))
 }
 
 func showHotKeys(ctx context.Context, cmd *command, _ []string) error {

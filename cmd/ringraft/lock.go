@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"strconv"
 	"time"
 
@@ -151,24 +150,10 @@ func (cmd *command) checkOuter(ctx context.Context, name string) error {
 }
 
 func listLocks(ctx context.Context, cmd *command, args []string) error {
-	t := newTable(cmd.out)
-	if !cmd.inJSON {
-		fmt.Fprintln(t, "NAME\tOWNER\tTOKEN\tTTL")
-	}
-	for l, err := range cmd.client.Locks(ctx, append(args, "")[0]) {
-		switch {
-		case err != nil:
-			return fmt.Errorf("listing locks: %w", err)
-		case cmd.inJSON:
-			err = cmd.printJSON(lockDocument{Name: l.Name, placeDocument: newPlace(l.Holder)})
-		default:
-			err = printPlace(t, l.Name, l.Holder)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return t.Flush()
+	locks := cmd.client.Locks(ctx, append(args, "")[0])
+	doc := func(l client.NamedHolder) any { return lockDocument{l.Name, newPlace(l.Holder)} }
+	row := func(l client.NamedHolder) string { return placeRow(l.Name, l.Holder) }
+	return printEach(cmd, "listing locks", locks, doc, "NAME\tOWNER\tTOKEN\tTTL", row)
 }
 
 type lockDocument struct {
@@ -187,13 +172,12 @@ func newPlace(h client.Holder) placeDocument {
 	return placeDocument{h.Owner, h.Token, h.Holds, milliseconds(h.TTL)}
 }
 
-func printPlace(w io.Writer, first string, h client.Holder) error {
+func placeRow(first string, h client.Holder) string {
 	ttl := "for ever"
 	if h.TTL > 0 {
 		ttl = h.TTL.String()
 	}
-	_, err := fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", escape(first), escape(h.Owner), h.Token, ttl)
-	return err
+	return fmt.Sprintf("%s\t%s\t%d\t%s", escape(first), escape(h.Owner), h.Token, ttl)
 }
 
 func showLock(ctx context.Context, cmd *command, args []string) error {
@@ -221,9 +205,7 @@ func showLock(ctx context.Context, cmd *command, args []string) error {
 		if h.Holds {
 			state = "holds"
 		}
-		if err := printPlace(t, state, h); err != nil {
-			return err
-		}
+		fmt.Fprintln(t, placeRow(state, h))
 	}
 	return t.Flush()
 }

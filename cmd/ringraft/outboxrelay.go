@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -31,10 +30,7 @@ func relayOutbox(ctx context.Context, cmd *command, args []string) error {
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		err = nil // an interrupt is how it ends
 	}
-	if err = errors.Join(err, target.Close()); err != nil {
-		return fmt.Errorf("relaying the outbox %s: %w", quoted(outbox), err)
-	}
-	return nil
+	return wrapf(errors.Join(err, target.Close()), "relaying the outbox %s", quoted(outbox))
 }
 
 // mostWorkers is how many events a relay has under way, at most.

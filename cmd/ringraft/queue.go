@@ -14,8 +14,8 @@ import (
 )
 
 func (con *console) queueCommand() *cli.Command {
-	verb := func(name, usage, args, description string, least, most int, do func(context.Context, *command, []string) error, flags ...cli.Flag) *cli.Command {
-		return &cli.Command{Name: name, Usage: usage, ArgsUsage: args, Description: description, Flags: withClientFlags(flags...), Action: con.command(least, most, do)}
+	verb := func(name, usage, args, description string, do cli.ActionFunc, flags ...cli.Flag) *cli.Command {
+		return &cli.Command{Name: name, Usage: usage, ArgsUsage: args, Description: description, Flags: withClientFlags(flags...), Action: do}
 	}
 	return &cli.Command{
 		Name:  "queue",
@@ -33,7 +33,7 @@ Prints the number of the job.
 Examples:
   ringraft queue push mail 'user 7'
   ringraft queue push mail 'user 7' --delay 10m --id welcome-7
-  ringraft queue push reports nightly --schedule nightly='0 3 * * *'`, 1, 2, pushJob, pushFlags()...),
+  ringraft queue push reports nightly --schedule nightly='0 3 * * *'`, con.command(1, 2, pushJob), pushFlags()...),
 			verb("work", "run a command for each job", "NAME -- COMMAND…", `COMMAND has the body of the job as its standard input. If it returns 0, the job is done.
 Otherwise there is another attempt after a pause, until the job is dead.
 
@@ -42,42 +42,42 @@ for other systems that do things once), RINGRAFT_ATTEMPT and RINGRAFT_TOKEN.
 
 Examples:
   ringraft queue work mail -- ./send.sh
-  ringraft queue work mail --workers 8 --until-empty -- ./send.sh`, 2, anyNumber, workOnJobs, workFlags()...),
+  ringraft queue work mail --workers 8 --until-empty -- ./send.sh`, con.command(2, anyNumber, workOnJobs), workFlags()...),
 			verb("status", "print how many jobs queues have", "[NAME]", `Without NAME it lists all queues. JSON: {"name","ready","delayed","claimed","behind","dead","done","paused"}, a line each.
 
 Example:
-  ringraft queue status`, 0, 1, showQueues),
+  ringraft queue status`, con.connected(0, 1, showQueues)),
 			verb("jobs", "print the jobs in a state", "NAME [ready|delayed|claimed|behind|dead|done]", `The default state is ready.
 
 Example:
-  ringraft queue jobs mail delayed`, 1, 2, listJobs),
+  ringraft queue jobs mail delayed`, con.command(1, 2, listJobs)),
 			verb("dead", "print the jobs that have failed too often", "NAME", `Example:
-  ringraft queue dead mail`, 1, 1, func(ctx context.Context, cmd *command, args []string) error {
+  ringraft queue dead mail`, con.command(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 				return listJobs(ctx, cmd, []string{args[0], queue.StateDead.String()})
-			}),
+			})),
 			verb("retry", "let dead jobs begin anew", "NAME [JOB…]", `Without JOB it takes all dead jobs. A delayed JOB begins at once. Exit code 3: there is none.
 
 Examples:
   ringraft queue retry mail
-  ringraft queue retry mail 1766586851000000`, 1, queue.MaxJobs, retryJobs),
+  ringraft queue retry mail 1766586851000000`, con.command(1, queue.MaxJobs, retryJobs)),
 			verb("remove", "remove jobs", "NAME JOB…", `Exit code 3: there is none.
 
 Example:
-  ringraft queue remove mail 1766586851000000`, 2, queue.MaxJobs, removeJobs),
+  ringraft queue remove mail 1766586851000000`, con.command(2, queue.MaxJobs, removeJobs)),
 			verb("pause", "let workers claim no more jobs", "NAME", `Jobs in work go on.
 
 Example:
-  ringraft queue pause mail`, 1, 1, pauseQueue(queue.Queue.Pause)),
+  ringraft queue pause mail`, con.connected(1, 1, pauseQueue(queue.Queue.Pause))),
 			verb("resume", "end a pause", "NAME", `Example:
-  ringraft queue resume mail`, 1, 1, pauseQueue(queue.Queue.Resume)),
+  ringraft queue resume mail`, con.connected(1, 1, pauseQueue(queue.Queue.Resume))),
 			verb("unschedule", "end a schedule", "NAME SCHEDULE", `Exit code 3: there is none with this name.
 
 Example:
-  ringraft queue unschedule reports nightly`, 2, 2, unschedule),
+  ringraft queue unschedule reports nightly`, con.connected(2, 2, unschedule)),
 			verb("drop", "remove a queue with all its jobs", "NAME", `Exit code 3: there is none.
 
 Example:
-  ringraft queue drop mail`, 1, 1, dropQueue),
+  ringraft queue drop mail`, con.connected(1, 1, dropQueue)),
 		},
 	}
 }
@@ -102,54 +102,36 @@ func (f *flags) jobNumbers(args []string) []uint64 {
 }
 
 type queueDocument struct {
-	Name    string     `json:"name"`
-	Ready   int        `json:"ready"`
-	Delayed int        `json:"delayed"`
-	Claimed int        `json:"claimed"`
-	Behind  int        `json:"behind"`
-	Dead    int        `json:"dead"`
-	Done    int        `json:"done"`
-	Paused  bool       `json:"paused"`
-	Oldest  *time.Time `json:"oldest,omitempty"`
+	Name    string    `json:"name"`
+	Ready   int       `json:"ready"`
+	Delayed int       `json:"delayed"`
+	Claimed int       `json:"claimed"`
+	Behind  int       `json:"behind"`
+	Dead    int       `json:"dead"`
+	Done    int       `json:"done"`
+	Paused  bool      `json:"paused"`
+	Oldest  time.Time `json:"oldest,omitzero"`
 }
 
 func showQueues(ctx context.Context, cmd *command, args []string) error {
-	if err := cmd.connect(); err != nil {
-		return err
-	}
-	t := newTable(cmd.out)
-	if !cmd.inJSON {
-		fmt.Fprintln(t, "NAME\tREADY\tDELAYED\tCLAIMED\tBEHIND\tDEAD\tDONE\tOLDEST")
-	}
-	all, what := queue.All(ctx, cmd.client, ""), "listing queues"
+	all, doing := queue.All(ctx, cmd.client, ""), "listing queues"
 	if len(args) == 1 {
 		all = func(yield func(queue.Status, error) bool) { yield(queue.New(cmd.client, args[0]).Status(ctx)) }
-		what = "asking for the queue " + quoted(args[0])
+		doing = "asking for the queue " + quoted(args[0])
 	}
-	for s, err := range all {
-		if err != nil {
-			return fmt.Errorf("%s: %w", what, err)
-		}
-		doc := queueDocument{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, s.Done, s.Paused, nil}
-		oldest := "-"
-		if !s.Oldest.IsZero() {
-			doc.Oldest = &s.Oldest
-			oldest = max(time.Since(s.Oldest), 0).Round(time.Second).String()
-		}
-		name := escape(s.Name)
+	doc := func(s queue.Status) any {
+		return queueDocument{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, s.Done, s.Paused, s.Oldest}
+	}
+	return printEach(cmd, doing, all, doc, "NAME\tREADY\tDELAYED\tCLAIMED\tBEHIND\tDEAD\tDONE\tOLDEST", func(s queue.Status) string {
+		name, oldest := escape(s.Name), "-"
 		if s.Paused {
 			name += " (paused)"
 		}
-		if cmd.inJSON {
-			err = cmd.printJSON(doc)
-		} else {
-			_, err = fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%s\n", name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, s.Done, oldest)
+		if !s.Oldest.IsZero() {
+			oldest = age(s.Oldest).String()
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return t.Flush()
+		return fmt.Sprintf("%s\t%d\t%d\t%d\t%d\t%d\t%d\t%s", name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, s.Done, oldest)
+	})
 }
 
 type jobDocument struct {
@@ -163,7 +145,7 @@ type jobDocument struct {
 	Worker   string `json:"worker,omitempty"`
 	Schedule string `json:"schedule,omitempty"`
 	*document.ValueField
-	Due *time.Time `json:"due,omitempty"`
+	Due time.Time `json:"due,omitzero"`
 }
 
 func listJobs(ctx context.Context, cmd *command, args []string) error {
@@ -178,33 +160,17 @@ func listJobs(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	t := newTable(cmd.out)
-	if !cmd.inJSON {
-		fmt.Fprintln(t, "JOB\tAGE\tATTEMPTS\tDUE\tBODY\tREASON")
+	doc := func(j queue.Stored) any {
+		return jobDocument{j.Number, j.State.String(), j.ID, j.Order, j.Priority, j.Attempts, j.Reason, j.Worker, j.Schedule, newValue(j.Body), j.Due}
 	}
-	for j, err := range q.Jobs(ctx, state) {
-		if err != nil {
-			return fmt.Errorf("listing the jobs of %s: %w", quoted(args[0]), err)
-		}
-		doc := jobDocument{
-			j.Number, j.State.String(), j.ID, j.Order, j.Priority, j.Attempts, j.Reason, j.Worker, j.Schedule, newValue(j.Body), nil,
-		}
+	doing := "listing the jobs of " + quoted(args[0])
+	return printEach(cmd, doing, q.Jobs(ctx, state), doc, "JOB\tAGE\tATTEMPTS\tDUE\tBODY\tREASON", func(j queue.Stored) string {
 		due := "-"
 		if !j.Due.IsZero() {
-			doc.Due = &j.Due
 			due = j.Due.UTC().Format(time.RFC3339)
 		}
-		if cmd.inJSON {
-			err = cmd.printJSON(doc)
-		} else {
-			age := max(time.Since(j.Pushed), 0).Round(time.Second)
-			_, err = fmt.Fprintf(t, "%d\t%v\t%d\t%s\t%.60s\t%.100s\n", j.Number, age, j.Attempts, due, escape(string(j.Body)), escape(j.Reason))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return t.Flush()
+		return fmt.Sprintf("%d\t%v\t%d\t%s\t%.60s\t%.100s", j.Number, age(j.Pushed), j.Attempts, due, escape(string(j.Body)), escape(j.Reason))
+	})
 }
 
 // counted prints how many jobs something was done with.
@@ -242,34 +208,19 @@ func removeJobs(ctx context.Context, cmd *command, args []string) error {
 	return cmd.counted("removed", n, err, args[0])
 }
 
-func pauseQueue(do func(queue.Queue, context.Context) error) func(context.Context, *command, []string) error {
+func pauseQueue(do func(queue.Queue, context.Context) error) action {
 	return func(ctx context.Context, cmd *command, args []string) error {
-		q, err := cmd.opened(args)
-		if err != nil {
-			return err
-		}
-		if err := do(q, ctx); err != nil {
-			return fmt.Errorf("the queue %s: %w", quoted(args[0]), err)
-		}
-		return nil
+		return wrapf(do(queue.New(cmd.client, args[0]), ctx), "the queue %s", quoted(args[0]))
 	}
 }
 
 func unschedule(ctx context.Context, cmd *command, args []string) error {
-	q, err := cmd.opened(args)
-	if err != nil {
-		return err
-	}
-	existed, err := q.Unschedule(ctx, args[1])
+	existed, err := queue.New(cmd.client, args[0]).Unschedule(ctx, args[1])
 	return wasThere(existed, err, "ending the schedule "+quoted(args[1]))
 }
 
 func dropQueue(ctx context.Context, cmd *command, args []string) error {
-	q, err := cmd.opened(args)
-	if err != nil {
-		return err
-	}
-	existed, err := q.Drop(ctx)
+	existed, err := queue.New(cmd.client, args[0]).Drop(ctx)
 	return wasThere(existed, err, "dropping the queue "+quoted(args[0]))
 }
 
@@ -277,8 +228,5 @@ func wasThere(existed bool, err error, what string) error {
 	if err == nil && !existed {
 		err = client.ErrNotFound
 	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", what, err)
-	}
-	return nil
+	return wrapf(err, "%s", what)
 }

@@ -53,10 +53,7 @@ func pushJob(ctx context.Context, cmd *command, args []string) error {
 		return err
 	}
 	if scheduled {
-		if err := q.Schedule(ctx, schedule, expression, job); err != nil {
-			return fmt.Errorf("scheduling jobs of %s: %w", quoted(args[0]), err)
-		}
-		return nil
+		return wrapf(q.Schedule(ctx, schedule, expression, job), "scheduling jobs of %s", quoted(args[0]))
 	}
 	pushed, err := q.Limited(cmd.c.Int("max-jobs")).Push(ctx, job)
 	if err != nil {
@@ -109,10 +106,7 @@ func workOnJobs(ctx context.Context, cmd *command, args []string) error {
 		}
 		return err
 	}, opts)
-	if err != nil {
-		return fmt.Errorf("working on %s: %w", quoted(args[0]), err)
-	}
-	return nil
+	return wrapf(err, "working on %s", quoted(args[0]))
 }
 
 // runJob runs a program with the body of a job as its input. The error has the last line that it has written to standard error.

@@ -79,7 +79,7 @@ func reconcileList(ctx context.Context, cmd *command, args []string) error {
 	}
 	list := read(in, format)
 	if cmd.c.Bool("whole-keys") {
-		list = under(args[0], list)
+		list = only(list, func(r reconcile.Record) bool { return strings.HasPrefix(r.Key, args[0]) })
 	}
 	comparison := reconcile.Comparison{Client: cmd.client, Prefix: args[0], Value: format.Value, KeysOnly: format.KeysOnly}
 	found, opened := 0, 0
@@ -121,10 +121,7 @@ func (f *flags) listFormat(prefix string) (reconcile.Format, listReader) {
 	if file == "" {
 		f.refuse(usagef("--with is missing; it names the file to compare with"))
 	}
-	kind := f.c.String("format")
-	if kind == "" {
-		kind = strings.TrimPrefix(filepath.Ext(file), ".")
-	}
+	kind := cmp.Or(f.c.String("format"), strings.TrimPrefix(filepath.Ext(file), "."))
 	readers := map[string]listReader{"csv": reconcile.CSV, "jsonl": reconcile.JSONLines}
 	if readers[kind] == nil {
 		f.refuse(usagef("--format is %q; it must be csv or jsonl", kind))
@@ -153,17 +150,6 @@ func (f *flags) listFormat(prefix string) (reconcile.Format, listReader) {
 		}
 	}
 	return format, readers[kind]
-}
-
-// under leaves out records whose keys do not start with prefix.
-func under(prefix string, list iter.Seq2[reconcile.Record, error]) iter.Seq2[reconcile.Record, error] {
-	return func(yield func(reconcile.Record, error) bool) {
-		for r, err := range list {
-			if (err != nil || strings.HasPrefix(r.Key, prefix)) && !yield(r, err) {
-				return
-			}
-		}
-	}
 }
 
 func (cmd *command) printDifference(d reconcile.Difference) error {

@@ -90,9 +90,7 @@ func (con *console) reservation(do func(context.Context, *client.Client, client.
 		if err := cmd.connect(); err != nil {
 			return err
 		}
-		if err := do(ctx, cmd.client, client.Reservation{Name: args[0], Token: uint64(token)}); err != nil {
-			return fmt.Errorf("the reservation of %s: %w", quoted(args[0]), err)
-		}
-		return nil
+		err := do(ctx, cmd.client, client.Reservation{Name: args[0], Token: uint64(token)})
+		return wrapf(err, "the reservation of %s", quoted(args[0]))
 	})
 }

@@ -67,7 +67,7 @@ func restoreSnapshot(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return fmt.Errorf("restoring %s: %w", args[0], err)
 	}
-	restored, err := (&restorer{command: cmd, id: id, perSecond: float64(m.Settings.Speed() / int64(len(m.Groups[0].Replicas)))}).restore(ctx, r)
+	restored, err := (&restorer{client: cmd.client, id: id, perSecond: float64(m.Settings.Speed() / int64(len(m.Groups[0].Replicas)))}).restore(ctx, r)
 	if err == nil {
 		err = cmd.client.EndRestore(ctx, op.Restore{ID: id, Done: true, Blank: !replace})
 	}
@@ -108,19 +108,19 @@ func room(m placement.Map, nodes []op.NodeStatus, slots []int64) error {
 
 // restorer sends records of a backup.
 type restorer struct {
-	*command
-	id uint64 // of the restore
+	client *client.Client
+	id     uint64 // of the restore
 	// perSecond is how many bytes are sent: the setting move-rate, shared by the replicas of a group, which all get them.
 	perSecond float64
 	pace      pace.Pace
 }
 
 // restore sends all records of a backup, some slots at once.
-func (cmd *restorer) restore(ctx context.Context, r *backupReader) (restored int, err error) {
+func (rs *restorer) restore(ctx context.Context, r *backupReader) (restored int, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var writing sync.WaitGroup
-	writing.Go(func() { cmd.keepRestoring(ctx) })
+	writing.Go(func() { rs.keepRestoring(ctx) })
 	places := make(chan struct{}, restoreAtOnce)
 	err = r.each(func(slot uint16, records []op.Adopted) error {
 		own := restorable(records)
@@ -128,7 +128,7 @@ func (cmd *restorer) restore(ctx context.Context, r *backupReader) (restored int
 		places <- struct{}{}
 		writing.Go(func() {
 			defer func() { <-places }()
-			if err := cmd.restoreSlot(ctx, slot, own); err != nil {
+			if err := rs.restoreSlot(ctx, slot, own); err != nil {
 				stop(err)
 			}
 		})
@@ -144,12 +144,12 @@ func (cmd *restorer) restore(ctx context.Context, r *backupReader) (restored int
 }
 
 // keepRestoring tells all groups from time to time that the restore is under way, until ctx ends. Some may get no records for long.
-func (cmd *restorer) keepRestoring(ctx context.Context) {
+func (rs *restorer) keepRestoring(ctx context.Context) {
 	for tasks.Pause(ctx, restoreBeat) {
-		m, err := cmd.client.Map(ctx)
+		m, err := rs.client.Map(ctx)
 		for _, g := range m.Groups {
 			if err == nil {
-				_ = cmd.client.Refill(ctx, op.Refill{Restore: cmd.id, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.ID))}}) // the next one may succeed
+				_ = rs.client.Refill(ctx, op.Refill{Restore: rs.id, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.ID))}}) // the next one may succeed
 			}
 		}
 	}
@@ -166,15 +166,15 @@ func restorable(records []op.Adopted) (own []op.Adopted) {
 	return own
 }
 
-func (cmd *restorer) restoreSlot(ctx context.Context, slot uint16, records []op.Adopted) error {
+func (rs *restorer) restoreSlot(ctx context.Context, slot uint16, records []op.Adopted) error {
 	for len(records) > 0 {
 		n, size := 0, 0
 		for n < len(records) && n < restoreMost && (n == 0 || size+len(records[n].Value) <= restoreBytes) {
 			size += len(records[n].Key) + len(records[n].Value)
 			n++
 		}
-		cmd.pace.Wait(ctx, size, cmd.perSecond)
-		if err := cmd.client.Refill(ctx, op.Refill{Restore: cmd.id, Adopt: op.Adopt{OnSlot: slot, Records: records[:n]}}); err != nil {
+		rs.pace.Wait(ctx, size, rs.perSecond)
+		if err := rs.client.Refill(ctx, op.Refill{Restore: rs.id, Adopt: op.Adopt{OnSlot: slot, Records: records[:n]}}); err != nil {
 			return fmt.Errorf("slot %d: %w", slot, err)
 		}
 		records = records[n:]

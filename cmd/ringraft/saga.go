@@ -76,27 +76,14 @@ Example:
 }
 
 func listSagas(ctx context.Context, cmd *command, args []string) error {
-	t := newTable(cmd.out)
-	if !cmd.inJSON {
-		fmt.Fprintln(t, "NAME\tID\tSTATUS\tSTEP\tAGE\tREASON")
+	sagas := saga.List(ctx, cmd.client, append(args, "")[0])
+	if cmd.c.Bool("stuck") {
+		sagas = only(sagas, saga.Running.Stuck)
 	}
-	for r, err := range saga.List(ctx, cmd.client, append(args, "")[0]) {
-		switch {
-		case err != nil:
-			return fmt.Errorf("listing sagas: %w", err)
-		case cmd.c.Bool("stuck") && !r.Stuck():
-			continue
-		case cmd.inJSON:
-			err = cmd.printJSON(r.Document())
-		default:
-			age := max(time.Since(r.Started), 0).Round(time.Second)
-			_, err = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%v\t%s\n", escape(r.Name), escape(r.ID), r.Status(), cmp.Or(r.State.Step, "-"), age, cmp.Or(escape(r.Reason), "-"))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return t.Flush()
+	doc := func(r saga.Running) any { return r.Document() }
+	return printEach(cmd, "listing sagas", sagas, doc, "NAME\tID\tSTATUS\tSTEP\tAGE\tREASON", func(r saga.Running) string {
+		return fmt.Sprintf("%s\t%s\t%s\t%s\t%v\t%s", escape(r.Name), escape(r.ID), r.Status(), cmp.Or(r.State.Step, "-"), age(r.Started), cmp.Or(escape(r.Reason), "-"))
+	})
 }
 
 func showSaga(ctx context.Context, cmd *command, args []string) error {
@@ -125,7 +112,7 @@ func showSaga(ctx context.Context, cmd *command, args []string) error {
 	return t.Flush()
 }
 
-func correctSaga(what saga.Correction) func(context.Context, *command, []string) error {
+func correctSaga(what saga.Correction) action {
 	return func(ctx context.Context, cmd *command, args []string) error {
 		why := cmd.c.String("why")
 		if why == "" && what != saga.Retry {
@@ -136,10 +123,8 @@ func correctSaga(what saga.Correction) func(context.Context, *command, []string)
 			return err
 		}
 		by := cmp.Or(cmd.c.String("by"), cmd.c.String("user"), user, "somebody")
-		if err := saga.Correct(ctx, cmd.client, args[0], args[1], what, by, why); err != nil {
-			return fmt.Errorf("correcting the saga %s %s: %w", quoted(args[0]), quoted(args[1]), err)
-		}
-		return nil
+		err := saga.Correct(ctx, cmd.client, args[0], args[1], what, by, why)
+		return wrapf(err, "correcting the saga %s %s", quoted(args[0]), quoted(args[1]))
 	}
 }
 

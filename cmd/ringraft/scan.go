@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -51,9 +52,7 @@ func scan(ctx context.Context, cmd *command, _ []string) error {
 		return err
 	}
 	p := scanPrinter{command: cmd, values: cmd.c.Bool("values")}
-	next, err := eachPage(cmd.c.String("cursor"), limit, func(cursor string, size int) ([]client.Entry, string, error) {
-		return cmd.client.ScanPage(ctx, prefix, cursor, size, opts...)
-	}, p.page)
+	next, err := cmd.eachPage(ctx, prefix, cmd.c.String("cursor"), limit, p.page, opts...)
 	if err != nil {
 		return fmt.Errorf("scanning %q: %w", prefix, err)
 	}
@@ -62,16 +61,10 @@ func scan(ctx context.Context, cmd *command, _ []string) error {
 
 // eachPage reads pages from cursor on, up to limit keys in all (0: to the end), and
 // hands them to print. It returns the cursor to go on with, "" at the end.
-func eachPage(
-	cursor string, limit int,
-	read func(cursor string, size int) ([]client.Entry, string, error),
-	print func([]client.Entry) error,
-) (next string, err error) {
-	if limit == 0 {
-		limit = math.MaxInt
-	}
+func (cmd *command) eachPage(ctx context.Context, prefix, cursor string, limit int, print func([]client.Entry) error, opts ...client.ReadOption) (next string, err error) {
+	limit = cmp.Or(limit, math.MaxInt)
 	for {
-		page, next, err := read(cursor, min(limit, op.MaxKeys))
+		page, next, err := cmd.client.ScanPage(ctx, prefix, cursor, min(limit, op.MaxKeys), opts...)
 		if err == nil {
 			err = print(page)
 		}

@@ -106,8 +106,8 @@ func (f *flags) members() []server.Member {
 
 // inFlags names the flag at fault where package server names a field of its configuration.
 func inFlags(err error) error {
-	var field *server.ConfigError
-	if !errors.As(err, &field) {
+	field, ok := errors.AsType[*server.ConfigError](err)
+	if !ok {
 		return err
 	}
 	err = fmt.Errorf("%s %v: %w", flagOf(field.Field), field.Value, field.Problem)

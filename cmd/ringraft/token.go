@@ -48,10 +48,7 @@ func (cmd *command) keepToken() error {
 	if cmd.client == nil || path == "" || strings.HasPrefix(path, client.TokenPrefix) {
 		return nil
 	}
-	if err := replaceFile(path, cmd.client.SessionToken()+"\n"); err != nil {
-		return fmt.Errorf("--session-token: %w", err)
-	}
-	return nil
+	return wrapf(replaceFile(path, cmd.client.SessionToken()+"\n"), "--session-token")
 }
 
 // replaceFile writes a file, completely or not at all.
