@@ -283,12 +283,6 @@ func hostOf(field, address string) (string, error) {
 	return host, nil
 }
 
-func loopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
+func loopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
-func everyInterface(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
-}
+func everyInterface(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }

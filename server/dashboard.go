@@ -5,11 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
-	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // This file makes the document that the dashboard shows. See transport/web/static/app.js.
@@ -77,10 +75,7 @@ type dashboardEvent struct {
 // dashboard asks all nodes, and returns the state.
 func (n *Node) dashboard(ctx context.Context) any {
 	m, answers := n.shard.Map(), []op.NodeStatus{}
-	res := n.caller.Do(ctx, op.Status{All: true}, caller.Options{User: access.System})
-	if res.Err == nil {
-		_ = op.DecodeDetail(res.Detail, &answers) // the node itself has encoded it
-	}
+	_ = n.ask(ctx, op.Status{All: true}, &answers) // without answers, all nodes are shown as down
 	health := shard.Diagnose(m, answers)
 	doc := dashboardState{
 		Time: n.shard.Now(), Node: n.cfg.ID, Cluster: m.Cluster, State: health.State(), Summary: health.String(),
@@ -156,8 +151,7 @@ func slowest(answers []op.NodeStatus) []dashboardSlow {
 func (n *Node) events(ctx context.Context) []dashboardEvent {
 	shown := []dashboardEvent{}
 	var all []placement.Event
-	res := n.caller.Do(ctx, op.History{}, caller.Options{User: access.System})
-	if res.Err != nil || op.DecodeDetail(res.Detail, &all) != nil {
+	if n.ask(ctx, op.History{}, &all) != nil {
 		return shown
 	}
 	for _, e := range slices.Backward(all[max(0, len(all)-shownEvents):]) {

@@ -109,10 +109,7 @@ func open(cfg Config, given parts) (*Node, error) {
 		memory: newBudget(cfg.ClientMemory), listeners: map[string]net.Listener{}, counted: map[string]counted{}, closed: make(chan struct{}),
 		requests: reqlog.New(),
 	}
-	n.places = newPlaces(cfg.ClientMemory, n.log)
-	if given.places > 0 {
-		n.places = stream.NewPlaces(given.places, n.log)
-	}
+	n.places = stream.NewPlaces(cmp.Or(given.places, countPlaces(openFiles(), cfg.ClientMemory)), n.log)
 	n.hung, n.hang = context.WithCancelCause(context.Background())
 	n.ctx, n.end = context.WithCancelCause(n.hung)
 	if cfg.Insecure {

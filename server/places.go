@@ -1,12 +1,9 @@
 package server
 
 import (
-	"log/slog"
-
 	"golang.org/x/sys/unix"
 
 	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/stream"
 )
 
 const (
@@ -23,11 +20,6 @@ func newBudget(clientMemory int64) *budget.Budget {
 	b := budget.New(clientMemory / 4 * 3)
 	b.Garbage = clientMemory / 4
 	return b
-}
-
-// newPlaces returns the limit on connections for all fronts together.
-func newPlaces(clientMemory int64, log *slog.Logger) *stream.Places {
-	return stream.NewPlaces(countPlaces(openFiles(), clientMemory), log)
 }
 
 func openFiles() uint64 {

@@ -32,12 +32,17 @@ func (n *Node) describe(s *op.NodeStatus) {
 // hotKeys returns the keys that the clients of all nodes read and write most. Whoever gets them must be an administrator.
 func (n *Node) hotKeys(ctx context.Context) (any, error) {
 	var nodes []op.NodeHotKeys
-	res := n.caller.Do(ctx, op.HotKeys{}, caller.Options{User: access.System})
-	if res.Err != nil {
-		return nil, res.Err
-	}
-	err := op.DecodeDetail(res.Detail, &nodes)
+	err := n.ask(ctx, op.HotKeys{}, &nodes)
 	return document.NewHotKeys(nodes), err
+}
+
+// ask does an operation on the cluster with all rights, and decodes the detail of its result.
+func (n *Node) ask(ctx context.Context, o op.Op, detail any) error {
+	res := n.caller.Do(ctx, o, caller.Options{User: access.System})
+	if res.Err != nil {
+		return res.Err
+	}
+	return op.DecodeDetail(res.Detail, detail)
 }
 
 // answered returns how many requests of clients this node has answered, by their duration: at most 1, 2, 4 … µs.
