@@ -141,7 +141,7 @@ func (c *Client) newWatch(ctx context.Context, key string, opts []WatchOption) (
 	}
 	switch {
 	case w.versioned && (w.prefix || w.from != ""):
-		return nil, op.Invalid("after", "belongs to the watch of one key, without a cursor")
+		return w, op.Invalid("after", "belongs to the watch of one key, without a cursor")
 	case !w.prefix:
 		w.first = op.SlotOf([]byte(key))
 		w.last = w.first

@@ -182,7 +182,7 @@ func (r *run) next() error {
 	keySize := binary.BigEndian.Uint32(head[:])
 	body := make([]byte, int(keySize)+int(binary.BigEndian.Uint32(head[4:])))
 	if _, err := io.ReadFull(r.in, body); err != nil {
-		return fmt.Errorf("the file has changed: %w", err)
+		return fmt.Errorf("the file has changed: %v", err) // it must not match io.EOF
 	}
 	r.sortKey, r.value = body[:keySize:keySize], body[keySize:]
 	return nil

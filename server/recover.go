@@ -59,7 +59,7 @@ func checkSilent(m placement.Map) error {
 	}
 	asking.Wait()
 	if answers = slices.DeleteFunc(answers, func(s string) bool { return s == "" }); len(answers) > 0 {
-		return fmt.Errorf("not lost, because they answer: %s; start this node again, and see ringraft cluster status; if a node is left of a cluster without majority, name it in --with", strings.Join(answers, ", "))
+		return fmt.Errorf("not lost, because they answer: %s; start this node again, and see ringraft cluster status; if a node is left of a cluster without majority, name it in --others", strings.Join(answers, ", "))
 	}
 	return nil
 }
