@@ -14,12 +14,7 @@ func (m Map) WithNode(n Node) Map {
 	if found && m.Nodes[i] == n {
 		return m
 	}
-	m.Nodes = slices.Clone(m.Nodes)
-	if found {
-		m.Nodes[i] = n
-	} else {
-		m.Nodes = slices.Insert(m.Nodes, i, n)
-	}
+	m.Nodes = put(m.Nodes, i, found, n)
 	m.Epoch++
 	return m
 }
@@ -70,6 +65,16 @@ func (m Map) WithFeatures(level uint64) (Map, error) {
 		m.Epoch++
 	}
 	return m, nil
+}
+
+// put returns a copy of s with e at index i. It replaces the element there, or inserts e before it.
+func put[E any](s []E, i int, replace bool, e E) []E {
+	s = slices.Clone(s)
+	if !replace {
+		return slices.Insert(s, i, e)
+	}
+	s[i] = e
+	return s
 }
 
 // toFront moves the element at index i to the front and keeps the others' order.

@@ -247,8 +247,10 @@ func (m Map) Joining(node string) map[uint64]Replica {
 		if g.Change.Add.Node == node {
 			joining[g.ID] = g.Change.Add
 		}
-		if c := g.Change.Child; c.on(node) != nil {
-			joining[c.Group] = *c.on(node)
+		if c := g.Change.Child; c != nil {
+			if i := placeOf(c.Replicas, node); i >= 0 {
+				joining[c.Group] = c.Replicas[i]
+			}
 		}
 	}
 	return joining
@@ -260,7 +262,7 @@ func (g Group) Members() []Replica { return slices.Concat(g.Replicas, g.Readers)
 // Member returns the group's replica on a node, with or without a vote.
 func (g Group) Member(node string) (r Replica, found bool) {
 	for _, all := range [][]Replica{g.Replicas, g.Readers} {
-		if i := slices.IndexFunc(all, func(r Replica) bool { return r.Node == node }); i >= 0 {
+		if i := placeOf(all, node); i >= 0 {
 			return all[i], true
 		}
 	}
@@ -268,8 +270,11 @@ func (g Group) Member(node string) (r Replica, found bool) {
 }
 
 // on returns the place of the voter on node in the order of preference, or -1.
-func (g Group) on(node string) int {
-	return slices.IndexFunc(g.Replicas, func(r Replica) bool { return r.Node == node })
+func (g Group) on(node string) int { return placeOf(g.Replicas, node) }
+
+// placeOf returns the index of the first replica on node, or -1.
+func placeOf(replicas []Replica, node string) int {
+	return slices.IndexFunc(replicas, func(r Replica) bool { return r.Node == node })
 }
 
 func (m Map) groupIDs() []uint64 {

@@ -56,12 +56,7 @@ func (m Map) WithJoined(n Node) (Map, error) {
 	}
 	m.Epoch++
 	n.Joined, n.State = m.Epoch, Member
-	m.Nodes = slices.Clone(m.Nodes)
-	if found {
-		m.Nodes[i] = n
-	} else {
-		m.Nodes = slices.Insert(m.Nodes, i, n)
-	}
+	m.Nodes = put(m.Nodes, i, found, n)
 	return m, nil
 }
 
@@ -137,7 +132,7 @@ func (m Map) WithChange(group uint64, c Change) (Map, error) {
 
 // adds reports whether a change, which may be nil, puts a replica on a node.
 func (c *Change) adds(node string) bool {
-	return c != nil && (c.Add.Node == node || c.Child.on(node) != nil)
+	return c != nil && (c.Add.Node == node || c.Child != nil && placeOf(c.Child.Replicas, node) >= 0)
 }
 
 // WithoutChange ends the change with an id. If it is done, the replicas of the group are others now, or it has a child.

@@ -77,8 +77,13 @@ func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 
 // divide notes how many bytes a group and its child have after a split in progress.
 func (r Report) divide(m Map, group uint64) {
-	if g, _ := m.Group(group); g.Change != nil && g.Change.Child != nil && r.Bytes[group] > 0 {
+	if g, _ := m.Group(group); g.Dividing() && r.Bytes[group] > 0 {
 		r.Bytes[group] /= 2
 		r.Bytes[g.Change.Child.Group] = r.Bytes[group]
 	}
+}
+
+// takesReplicas reports whether a node can get a replica now.
+func (r Report) takesReplicas(n Node) bool {
+	return n.State == Member && !r.Silent[n.ID] && !r.Unfit[n.ID]
 }

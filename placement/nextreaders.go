@@ -96,7 +96,7 @@ func (p *readerPlanner) successor(g Group, r Replica) string {
 	switch {
 	case p.lacking(g, home.Zone) < 0:
 		return ""
-	case to == "" && home.State == Member && !p.Silent[home.ID] && !p.Unfit[home.ID]:
+	case to == "" && p.takesReplicas(home):
 		return home.ID
 	}
 	return to
@@ -120,7 +120,7 @@ func (p *readerPlanner) lacking(g Group, zone string) int {
 func (p *readerPlanner) best(g Group, zone string) (best string) {
 	for _, n := range p.Nodes {
 		_, has := g.Member(n.ID)
-		if n.Zone == zone && n.State == Member && !p.Silent[n.ID] && !p.Unfit[n.ID] && !has && (best == "" || p.has[n.ID] < p.has[best]) {
+		if n.Zone == zone && p.takesReplicas(n) && !has && (best == "" || p.has[n.ID] < p.has[best]) {
 			best = n.ID
 		}
 	}

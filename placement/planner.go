@@ -56,7 +56,7 @@ func newPlanner(m Map, r Report) *planner {
 	p := &planner{Map: m, Report: r, votes: m.voting(), hosts: make([]host, len(m.Nodes)), hosted: make([]hostedGroup, len(m.Groups)), room: max(1, len(m.Groups)/4)}
 	usual, fit := usualMemory(m, r), 0
 	for i, n := range m.Nodes {
-		p.hosts[i] = host{Node: n, fit: n.State == Member && !r.Silent[n.ID] && !r.Unfit[n.ID] && p.votes(n), memory: r.Memory[n.ID], size: cmp.Or(float64(r.Memory[n.ID]), usual)}
+		p.hosts[i] = host{Node: n, fit: r.takesReplicas(n) && p.votes(n), memory: r.Memory[n.ID], size: cmp.Or(float64(r.Memory[n.ID]), usual)}
 		if p.hosts[i].fit {
 			fit++
 		}

@@ -141,8 +141,10 @@ func (s Settings) List() []Setting {
 // Set returns s with a changed setting. A [FieldError] refuses unknown names, and values out of
 // bounds.
 func (s Settings) Set(name, value string) (Settings, error) {
+	var names []string
 	for _, d := range settings() {
 		if d.name != name {
+			names = append(names, d.name)
 			continue
 		}
 		n, err := d.parse(value)
@@ -158,15 +160,7 @@ func (s Settings) Set(name, value string) (Settings, error) {
 		*d.field(&s) = n
 		return s, nil
 	}
-	return s, refuse("setting", "%.40q is not known; there are %s", name, settingNames())
-}
-
-func settingNames() string {
-	var names []string
-	for _, d := range settings() {
-		names = append(names, d.name)
-	}
-	return strings.Join(names, ", ")
+	return s, refuse("setting", "%.40q is not known; there are %s", name, strings.Join(names, ", "))
 }
 
 // withDefaults returns s with the default in every zero field that needs one.

@@ -25,29 +25,21 @@ type SlotRun struct {
 // Child returns the group with an id that is being made.
 func (m Map) Child(id uint64) (c Child, found bool) {
 	for _, g := range m.Groups {
-		if g.Change != nil && g.Change.Child != nil && g.Change.Child.Group == id {
+		if g.Dividing() && g.Change.Child.Group == id {
 			return *g.Change.Child, true
 		}
 	}
 	return c, false
 }
 
-// on returns the replica on a node, or nil.
-func (c *Child) on(node string) *Replica {
-	if c == nil {
-		return nil
-	}
-	if i := slices.IndexFunc(c.Replicas, func(r Replica) bool { return r.Node == node }); i >= 0 {
-		return &c.Replicas[i]
-	}
-	return nil
-}
+// Dividing reports whether the change of the group is a split.
+func (g Group) Dividing() bool { return g.Change != nil && g.Change.Child != nil }
 
 // numGroups counts the groups, with those that are being made.
 func (m Map) numGroups() int {
 	n := len(m.Groups)
 	for _, g := range m.Groups {
-		if g.Change != nil && g.Change.Child != nil {
+		if g.Dividing() {
 			n++
 		}
 	}
@@ -75,7 +67,7 @@ func (m Map) born(parent uint64, c Child) (*Child, error) {
 	}
 	for _, g := range m.Groups {
 		c.Group = max(c.Group, g.ID+1)
-		if g.Change != nil && g.Change.Child != nil {
+		if g.Dividing() {
 			c.Group = max(c.Group, g.Change.Child.Group+1)
 		}
 	}

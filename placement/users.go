@@ -18,15 +18,10 @@ func (m Map) WithUser(a access.Account, revoke bool) (Map, error) {
 		all := slices.Concat(m.Users[i].Secrets, a.Secrets)
 		a.Secrets = all[max(len(all)-access.MaxSecrets, 0):]
 	}
-	switch {
-	case !found && len(m.Users) >= access.MaxAccounts:
+	if !found && len(m.Users) >= access.MaxAccounts {
 		return m, refuse("users", "are %d already, the limit", len(m.Users))
-	case found:
-		m.Users = slices.Clone(m.Users)
-		m.Users[i] = a
-	default:
-		m.Users = slices.Insert(slices.Clone(m.Users), i, a)
 	}
+	m.Users = put(m.Users, i, found, a)
 	return m.withUsers()
 }
 

@@ -2,7 +2,6 @@ package placement
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -72,14 +71,11 @@ func (m Map) CheckSilent(node string, r Report) error {
 
 // CheckMajorities returns an error if a group would have no majority without a node. Other replicas may be silent, too.
 func (m Map) CheckMajorities(node string, r Report) error {
-	r.Silent = maps.Clone(r.Silent)
-	if r.Silent == nil {
-		r.Silent = map[string]bool{}
-	}
-	r.Silent[node] = true
 	p := planner{Map: m, Report: r}
 	for _, g := range m.Groups {
-		if g.on(node) >= 0 && 2*len(p.sound(g)) <= len(g.Replicas) {
+		at := g.on(node)
+		others := slices.DeleteFunc(p.sound(g), func(place int) bool { return place == at })
+		if at >= 0 && 2*len(others) <= len(g.Replicas) {
 			return refuse("node", "group %d has no majority without it", g.ID)
 		}
 	}
