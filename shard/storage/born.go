@@ -1,19 +1,13 @@
 package storage
 
-import (
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-)
+import "path/filepath"
 
 const bornEnd = ".born"
 
 // Born reports whether MarkBorn was called for a replica. If such a replica has no files, it has
 // lost its state and must not vote. If the mark cannot be read, Born reports true.
 func (d *Dir) Born(group, generation uint64) bool {
-	_, err := os.Lstat(d.bornFile(group, generation))
-	return !errors.Is(err, fs.ErrNotExist)
+	return !absent(d.bornFile(group, generation))
 }
 
 // MarkBorn records that a replica has existed.

@@ -42,9 +42,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Node == "" {
 		return c, errors.New("storage: the node id is empty")
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.OnStall == nil {
 		c.OnStall = func(string, time.Time) {}
 	}

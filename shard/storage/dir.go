@@ -55,7 +55,7 @@ func OpenUnread(path string, cfg Config) (*Dir, error) {
 		return nil, err
 	}
 	d := &Dir{path: path, caches: &cacheShares{total: cfg.cacheBytes}}
-	d.node = newNode(cfg, nil, d.openFiles)
+	d.node = newNode(cfg, nil, d.openFiles, func(id Identity) error { return id.save(path) })
 	if err := d.lockAndLoad(); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", path, err)
 	}
@@ -125,36 +125,6 @@ func makeDataDir(path string) error {
 		return errors.New("is not a directory; choose another --data")
 	}
 	return nil
-}
-
-// Form records the cluster that the node belongs to, and the members that formed it, as node id to
-// incarnation, with this node. That cannot change later: another cluster or other members give
-// ErrFormed. The same call again does nothing.
-func (d *Dir) Form(cluster string, members map[string]string) error {
-	return d.Join(cluster, members, 0)
-}
-
-// Join is Form for a node that joins a cluster at an epoch.
-func (d *Dir) Join(cluster string, members map[string]string, epoch uint64) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	formed, err := d.identity.formed(cluster, members, epoch)
-	if err != nil || d.identity.Cluster != "" {
-		return err
-	}
-	if err := formed.save(d.path); err != nil {
-		return fmt.Errorf("form cluster %s: %w", cluster, err)
-	}
-	d.identity = formed
-	return nil
-}
-
-func (d *Dir) openFiles(id ReplicaID) (*Replica, error) {
-	path := filepath.Join(d.path, groupsDir, id.String())
-	if err := createReplicaFiles(path, id, d.logs); err != nil {
-		return nil, err
-	}
-	return d.openReplicaFiles(path, id)
 }
 
 // Quarantine marks the group as out of service on this node, for good. It keeps at most 4 KiB of

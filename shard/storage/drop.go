@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -81,8 +83,5 @@ func (m *Memory) Drop(group, generation uint64) error {
 func (m *Memory) Stored() (ids []ReplicaID, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for id := range m.content {
-		ids = append(ids, id)
-	}
-	return ids, nil
+	return slices.Collect(maps.Keys(m.content)), nil
 }

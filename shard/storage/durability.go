@@ -79,7 +79,7 @@ func (d *Dir) entriesLost() (bool, error) {
 
 // noteLoss records that entries are lost that need not have been on disk.
 func (d *Dir) noteLoss() {
-	if _, err := os.Lstat(filepath.Join(d.path, unsyncedFile)); errors.Is(err, fs.ErrNotExist) {
+	if absent(filepath.Join(d.path, unsyncedFile)) {
 		return
 	}
 	if err := d.markUnsynced(InMemory); err != nil {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	bolterrors "go.etcd.io/bbolt/errors"
 
@@ -42,8 +43,12 @@ func createReplicaFiles(path string, id ReplicaID, logs logSet) error {
 	return renameSynced(tmp, path)
 }
 
-// openReplicaFiles opens the replica in a directory that createReplicaFiles has made.
-func (d *Dir) openReplicaFiles(path string, id ReplicaID) (r *Replica, err error) {
+// openFiles opens the files of a replica, and creates them if its directory is not there.
+func (d *Dir) openFiles(id ReplicaID) (r *Replica, err error) {
+	path := filepath.Join(d.path, groupsDir, id.String())
+	if err := createReplicaFiles(path, id, d.logs); err != nil {
+		return nil, err
+	}
 	var open closers
 	defer func() {
 		if err != nil {
@@ -91,6 +96,12 @@ func checkCovered(path string, logs logStore, snapshot uint64) error {
 	return nil
 }
 
+// absent reports whether there is certainly no file at path.
+func absent(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 // damaged returns the error of a file that is not as it was written, for a reason.
 func damaged(path string, reason error) error {
 	return fmt.Errorf("%s: %w: %w; %s", path, ErrDamaged, reason, adviseRestore)
@@ -114,8 +125,8 @@ type closers []io.Closer
 
 func (c closers) Close() error {
 	var errs []error
-	for i := len(c) - 1; i >= 0; i-- {
-		errs = append(errs, c[i].Close())
+	for _, closer := range slices.Backward(c) {
+		errs = append(errs, closer.Close())
 	}
 	return errors.Join(errs...)
 }

@@ -49,8 +49,8 @@ func TestFullDisk(t *testing.T) {
 					last++
 				}
 			}
-			if !errors.Is(err, syscall.ENOSPC) || !errors.Is(d.WriteError(), syscall.ENOSPC) {
-				t.Fatalf("round %d: err = %v, WriteError = %v; want %v", round, err, d.WriteError(), syscall.ENOSPC)
+			if !errors.Is(err, syscall.ENOSPC) || !errors.Is(r.WriteError(), syscall.ENOSPC) {
+				t.Fatalf("round %d: err = %v, WriteError = %v; want %v", round, err, r.WriteError(), syscall.ENOSPC)
 			}
 			wantRange(t, r.Logs, 1, last)
 			for i := uint64(1); i <= last; i++ {
@@ -74,7 +74,7 @@ func TestFullDisk(t *testing.T) {
 			}
 			store(t, r.Logs, entry(last+1, 1, size))
 			last++
-			if err := d.WriteError(); err != nil {
+			if err := r.WriteError(); err != nil {
 				t.Errorf("round %d: WriteError = %v once there is room", round, err)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 )
@@ -47,31 +46,6 @@ func newIdentity(node string, log LogKind) Identity {
 	return Identity{Format: identityFormat, Node: node, Incarnation: hex.EncodeToString(b[:]), Log: cmp.Or(log, LogShared)}
 }
 
-// clone returns a copy that shares no memory with id.
-func (id Identity) clone() Identity {
-	id.Members = maps.Clone(id.Members)
-	return id
-}
-
-// formed returns id as a member of a cluster. It returns ErrFormed if id is a
-// member of another one, or of the same with other members.
-func (id Identity) formed(cluster string, members map[string]string, joined uint64) (Identity, error) {
-	if cluster == "" {
-		return id, errors.New("form cluster: the cluster id is empty")
-	}
-	if members[id.Node] != id.Incarnation {
-		return id, fmt.Errorf("form cluster %s: its members do not hold node %s with incarnation %s", cluster, id.Node, id.Incarnation)
-	}
-	if id.Cluster == "" {
-		id.Cluster, id.Members, id.Joined = cluster, maps.Clone(members), joined
-		return id, nil
-	}
-	if id.Cluster != cluster || !maps.Equal(id.Members, members) {
-		return id, fmt.Errorf("form cluster %s: %w: node %s belongs to cluster %s", cluster, ErrFormed, id.Node, id.Cluster)
-	}
-	return id, nil
-}
-
 // loadIdentity returns the identity of the directory, and creates it in a
 // directory that holds no groups. It refuses one of another node, or with logs of
 // another kind than log, if that is not "".
@@ -101,7 +75,7 @@ func loadIdentity(dir, node string, log LogKind) (Identity, error) {
 }
 
 func createIdentity(dir, node string, log LogKind) (Identity, error) {
-	if _, err := os.Lstat(filepath.Join(dir, groupsDir)); !errors.Is(err, fs.ErrNotExist) {
+	if !absent(filepath.Join(dir, groupsDir)) {
 		return Identity{}, fmt.Errorf("%w: %s is missing while %s exists; %s", ErrDamaged, identityFile, groupsDir, adviseRestore)
 	}
 	id := newIdentity(node, log)

@@ -38,25 +38,9 @@ func NewMemory(cfg Config, fault func(what string) error) (*Memory, error) {
 		copies:     make(map[string][]byte),
 		content:    make(map[ReplicaID]*memoryContent),
 	}
-	m.node = newNode(cfg, fault, m.openContent)
+	m.node = newNode(cfg, fault, m.openContent, func(Identity) error { return nil })
 	m.identity = newIdentity(cfg.Node, cfg.Log)
 	return m, nil
-}
-
-// Form is as for [Dir].
-func (m *Memory) Form(cluster string, members map[string]string) error {
-	return m.Join(cluster, members, 0)
-}
-
-// Join is as for [Dir].
-func (m *Memory) Join(cluster string, members map[string]string, epoch uint64) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	formed, err := m.identity.formed(cluster, members, epoch)
-	if err == nil {
-		m.identity = formed
-	}
-	return err
 }
 
 // ReadLogs is as for [Dir]. It has nothing to read.

@@ -41,8 +41,7 @@ func (s *memorySnapshots) List() ([]*raft.SnapshotMeta, error) {
 	if s.newest == nil {
 		return nil, nil
 	}
-	meta := s.newest.meta
-	return []*raft.SnapshotMeta{&meta}, nil
+	return []*raft.SnapshotMeta{new(s.newest.meta)}, nil
 }
 
 func (s *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
@@ -51,8 +50,7 @@ func (s *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	if s.newest == nil || s.newest.meta.ID != id {
 		return nil, nil, fmt.Errorf("open snapshot %s: there is none", id)
 	}
-	meta := s.newest.meta
-	return &meta, io.NopCloser(bytes.NewReader(s.newest.Bytes())), nil
+	return new(s.newest.meta), io.NopCloser(bytes.NewReader(s.newest.Bytes())), nil
 }
 
 func (s *memorySnapshots) Damaged(id string, reason error) error {

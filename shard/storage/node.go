@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/usage"
@@ -14,21 +15,54 @@ type node struct {
 	watchdog *watchdog
 	fault    func(what string) error              // see NewMemory; nil for a Dir
 	open     func(id ReplicaID) (*Replica, error) // opens the stores of a replica
+	save     func(Identity) error                 // stores a new identity
 
 	mu       sync.Mutex
 	identity Identity
 	replicas map[ReplicaID]*Replica // that were opened; nil is closed
 }
 
-func newNode(cfg Config, fault func(what string) error, open func(ReplicaID) (*Replica, error)) node {
-	return node{cfg: cfg, watchdog: newWatchdog(cfg), fault: fault, open: open, replicas: map[ReplicaID]*Replica{}}
+func newNode(cfg Config, fault func(what string) error, open func(ReplicaID) (*Replica, error), save func(Identity) error) node {
+	return node{cfg: cfg, watchdog: newWatchdog(cfg), fault: fault, open: open, save: save, replicas: map[ReplicaID]*Replica{}}
 }
 
 // Identity returns who the node is.
 func (n *node) Identity() Identity {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.identity.clone()
+	id := n.identity
+	id.Members = maps.Clone(id.Members)
+	return id
+}
+
+// Form records the cluster that the node belongs to, and the members that formed it, as node id to
+// incarnation, with this node. That cannot change later: another cluster or other members give
+// ErrFormed. The same call again does nothing.
+func (n *node) Form(cluster string, members map[string]string) error {
+	return n.Join(cluster, members, 0)
+}
+
+// Join is Form for a node that joins a cluster at an epoch.
+func (n *node) Join(cluster string, members map[string]string, epoch uint64) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	id := n.identity
+	switch {
+	case cluster == "":
+		return errors.New("form cluster: the cluster id is empty")
+	case members[id.Node] != id.Incarnation:
+		return fmt.Errorf("form cluster %s: its members do not hold node %s with incarnation %s", cluster, id.Node, id.Incarnation)
+	case id.Cluster == cluster && maps.Equal(id.Members, members):
+		return nil
+	case id.Cluster != "":
+		return fmt.Errorf("form cluster %s: %w: node %s belongs to cluster %s", cluster, ErrFormed, id.Node, id.Cluster)
+	}
+	id.Cluster, id.Members, id.Joined = cluster, maps.Clone(members), epoch
+	if err := n.save(id); err != nil {
+		return fmt.Errorf("form cluster %s: %w", cluster, err)
+	}
+	n.identity = id
+	return nil
 }
 
 // OpenReplica opens the node's replica of a group, and creates it if it does not exist. Several
@@ -56,19 +90,6 @@ func (n *node) Slow() bool { return n.watchdog.isSlow() }
 
 // Writes counts the writes of all replicas to their logs and stable stores.
 func (n *node) Writes() *usage.Counts { return &n.watchdog.writes }
-
-// WriteError returns the error of an open replica whose last write failed, or nil. See
-// [Replica.WriteError].
-func (n *node) WriteError() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for id, r := range n.replicas {
-		if err := r.WriteError(); err != nil {
-			return fmt.Errorf("replica %s: %w", id, err)
-		}
-	}
-	return nil
-}
 
 // closeLocked closes the replicas. It waits for their writes in progress.
 func (n *node) closeLocked() error {

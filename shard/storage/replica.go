@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 
@@ -18,11 +19,8 @@ type Replica struct {
 	Stable    raft.StableStore
 	Snapshots SnapshotStore
 
-	id      ReplicaID
-	gates   []*gate
-	close   func() error
-	closing sync.Once
-	closed  error
+	logGate, stableGate *gate
+	close               func() error // has an effect only once
 }
 
 // SnapshotStore is Raft's SnapshotStore. It can also say what to do about a damaged snapshot.
@@ -38,39 +36,31 @@ func (n *node) newReplica(id ReplicaID, logs logStore, stable raft.StableStore, 
 	logGate := &gate{name: "log of replica " + id.String(), node: n}
 	stableGate := &gate{name: "stable store of replica " + id.String(), node: n}
 	return &Replica{
-		Logs:      gatedLogs{logs, logGate},
-		Stable:    gatedStable{stable, stableGate},
-		Snapshots: snapshots,
-		id:        id,
-		gates:     []*gate{logGate, stableGate},
-		close:     close,
+		Logs:       gatedLogs{logs, logGate},
+		Stable:     gatedStable{stable, stableGate},
+		Snapshots:  snapshots,
+		logGate:    logGate,
+		stableGate: stableGate,
+		close: sync.OnceValue(func() error {
+			logGate.shut()
+			stableGate.shut()
+			if err := close(); err != nil {
+				return fmt.Errorf("close replica %s: %w", id, err)
+			}
+			return nil
+		}),
 	}
 }
 
 // WriteError returns the error of the last write to the log or the stable store, or nil if it
 // succeeded. While it is not nil, the replica should not lead.
 func (r *Replica) WriteError() error {
-	for _, g := range r.gates {
-		if err := g.writeError(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(r.logGate.writeError(), r.stableGate.writeError())
 }
 
 // Close waits for writes in progress, and closes the stores. Later writes return ErrClosed. It may
 // be called again.
-func (r *Replica) Close() error {
-	r.closing.Do(func() {
-		for _, g := range r.gates {
-			g.shut()
-		}
-		if err := r.close(); err != nil {
-			r.closed = fmt.Errorf("close replica %s: %w", r.id, err)
-		}
-	})
-	return r.closed
-}
+func (r *Replica) Close() error { return r.close() }
 
 // isClosed reports whether Close has begun.
-func (r *Replica) isClosed() bool { return r.gates[0].isShut() }
+func (r *Replica) isClosed() bool { return r.logGate.isShut() }

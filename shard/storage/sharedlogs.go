@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -38,7 +37,7 @@ func openSharedLogs(ctx context.Context, path string, cfg Config, torn bool, onL
 }
 
 func makeLogDir(dir, groups string) error {
-	if _, err := os.Lstat(groups); errors.Is(err, fs.ErrNotExist) {
+	if absent(groups) {
 		return mkdirSynced(dir)
 	}
 	if _, err := os.Stat(dir); err != nil {
@@ -52,9 +51,7 @@ func makeLogDir(dir, groups string) error {
 func (l sharedLogs) sweep(path string, log *slog.Logger) {
 	for _, view := range l.log.Views() {
 		dir := filepath.Join(path, groupsDir, ReplicaID(view).String())
-		_, noFiles := os.Lstat(dir)
-		_, notBorn := os.Lstat(dir + bornEnd)
-		if !errors.Is(noFiles, fs.ErrNotExist) || !errors.Is(notBorn, fs.ErrNotExist) {
+		if !absent(dir) || !absent(dir+bornEnd) {
 			continue
 		}
 		if err := l.log.Drop(view); err != nil {

@@ -189,14 +189,14 @@ func TestWriteErrorLastsUntilTheNextSuccess(t *testing.T) {
 	if err := r.Stable.SetUint64([]byte("k"), 1); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.WriteError(); !errors.Is(err, full) {
+	if err := r.WriteError(); !errors.Is(err, full) {
 		t.Errorf("WriteError = %v after writes elsewhere, want %v", err, full)
 	}
 	if err := other.WriteError(); err != nil {
 		t.Errorf("the other replica's WriteError = %v, want nil", err)
 	}
 	store(t, r.Logs, entry(1, 1, 1))
-	if err := m.WriteError(); err != nil {
+	if err := r.WriteError(); err != nil {
 		t.Errorf("WriteError = %v after a success, want nil", err)
 	}
 	m.Close()

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 
@@ -15,10 +16,7 @@ func WriteBack(f *os.File, from, bytes int64) error {
 	}
 	var failed error
 	err = raw.Control(func(fd uintptr) { failed = unix.SyncFileRange(int(fd), from, bytes, unix.SYNC_FILE_RANGE_WRITE) })
-	if err == nil {
-		err = failed
-	}
-	if err != nil {
+	if err = cmp.Or(err, failed); err != nil {
 		return fmt.Errorf("writing %s back: %w", f.Name(), err)
 	}
 	return nil

@@ -38,12 +38,8 @@ type Config struct {
 }
 
 func (c Config) withDefaults() (Config, error) {
-	if c.SegmentBytes == 0 {
-		c.SegmentBytes = defaultSegmentBytes
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.SegmentBytes = cmp.Or(c.SegmentBytes, defaultSegmentBytes)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.OnLoss == nil {
 		c.OnLoss = func() {}
 	}

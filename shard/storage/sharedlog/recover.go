@@ -117,25 +117,17 @@ func linked(all []*found, torn bool) ([]*found, error) {
 	}
 	used := []*found{newest}
 	for f := newest; f.number > oldest && f.header.prev >= oldest; {
-		prev := find(all, f.header.prev)
-		if prev == nil || !prev.headed {
+		prev := slices.IndexFunc(all, func(other *found) bool { return other.number == f.header.prev })
+		if prev < 0 || !all[prev].headed {
 			return nil, fmt.Errorf("%w: %s, which is needed, is missing or was overwritten", ErrCorrupt, segmentName(f.header.prev))
 		}
-		used, f = append(used, prev), prev
+		used, f = append(used, all[prev]), all[prev]
 	}
 	slices.Reverse(used)
 	if used[0].number != oldest {
 		return nil, fmt.Errorf("%w: %s, which is needed, is missing", ErrCorrupt, segmentName(oldest))
 	}
 	return used, nil
-}
-
-func find(all []*found, number uint32) *found {
-	i := slices.IndexFunc(all, func(f *found) bool { return f.number == number })
-	if i < 0 {
-		return nil
-	}
-	return all[i]
 }
 
 // survey reads the newest segment: it returns the first segment that is needed, and how
