@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // A lease begins before a majority confirms the leader that gives it. So a new leader asks a majority
@@ -149,10 +151,8 @@ func (r *Replica) inherit(term uint64) {
 		if err == nil && r.holders.inherit(term, confirmed, free) {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, inheritPause) {
 			return
-		case <-time.After(inheritPause):
 		}
 	}
 }

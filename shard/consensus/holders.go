@@ -155,9 +155,7 @@ func (h *holders) bar(id raft.ServerID) {
 		if left <= 0 {
 			return
 		}
-		timer := time.AfterFunc(left, h.wake)
-		h.changed.Wait()
-		timer.Stop()
+		h.waitLocked(left)
 	}
 }
 
@@ -238,9 +236,7 @@ func (h *holders) await(index uint64) bool {
 				h.recall(id, h.term, x.grants)
 			}
 		}
-		timer := time.AfterFunc(min(x.until.Sub(now), recallAfter), h.wake)
-		h.changed.Wait()
-		timer.Stop()
+		h.waitLocked(min(x.until.Sub(now), recallAfter))
 	}
 	return !h.closed
 }
@@ -252,10 +248,15 @@ func (h *holders) passLocked(index uint64, now time.Time) {
 	}
 }
 
-func (h *holders) wake() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.changed.Broadcast()
+// waitLocked waits for a change, at most for d. It releases the lock meanwhile.
+func (h *holders) waitLocked(d time.Duration) {
+	timer := time.AfterFunc(d, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.changed.Broadcast()
+	})
+	h.changed.Wait()
+	timer.Stop()
 }
 
 // released returns the last index up to which all holders have the entries.

@@ -153,11 +153,10 @@ func (s *provenSink) Close() error {
 
 // Cancel discards the snapshot.
 func (s *provenSink) Cancel() error {
-	if s.loading == nil {
-		return s.SnapshotSink.Cancel()
+	if s.loading != nil {
+		_ = s.loading.CloseWithError(errCancelled) // never fails
+		<-s.loaded
 	}
-	_ = s.loading.CloseWithError(errCancelled) // never fails
-	<-s.loaded
 	return s.SnapshotSink.Cancel()
 }
 

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -77,10 +78,5 @@ func (s *silence) followers(replicas []*Replica) map[string][]*Replica {
 
 // unheard reports whether no replica has heard from its leader since a time.
 func unheard(replicas []*Replica, since time.Time) bool {
-	for _, r := range replicas {
-		if r.raft.LastContact().After(since) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(replicas, func(r *Replica) bool { return r.raft.LastContact().After(since) })
 }

@@ -138,13 +138,7 @@ func (a *suspicion) agreeing(group uint64, voters []string, at time.Time) []stri
 
 // left counts the voters that this node does not see as gone.
 func (d *suspicions) left(voters []string) int {
-	n := 0
-	for _, voter := range voters {
-		if !d.seesGone(voter) {
-			n++
-		}
-	}
-	return n
+	return len(slices.DeleteFunc(slices.Clone(voters), d.seesGone))
 }
 
 // seesGone reports whether this node sees another node as gone.
@@ -167,6 +161,6 @@ func (d *suspicions) turn(node string, c candidacy) (time.Time, bool) {
 	if place < 0 || len(agreeing) <= len(voters)/2 {
 		return time.Time{}, false
 	}
-	ahead := slices.DeleteFunc(agreeing[:place], d.seesGone)
-	return c.at.Add(c.wait + time.Duration(len(ahead))*candidateDelay), true
+	ahead := d.left(agreeing[:place])
+	return c.at.Add(c.wait + time.Duration(ahead)*candidateDelay), true
 }
