@@ -111,9 +111,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Farewell == nil {
 		c.Farewell = func(string, uint64) {}
 	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	c.handshakeTimeout, c.silenceTimeout = cmp.Or(c.handshakeTimeout, 2*time.Second), cmp.Or(c.silenceTimeout, 3*time.Second)
 	c.maxFrame, c.maxAppendBytes = cmp.Or(c.maxFrame, 64<<20), cmp.Or(c.maxAppendBytes, 4<<20)
 	c.maxPending, c.maxQueue = cmp.Or(c.maxPending, 16<<20), cmp.Or(c.maxQueue, 128)

@@ -97,15 +97,7 @@ func readFrame(r *bufio.Reader, limit int) (frame, error) {
 	if err != nil {
 		return frame{}, err
 	}
-	return checkBody(body, sum)
-}
-
-// checkBody takes a body of at least minBodySize bytes apart that should have this sum.
-func checkBody(body []byte, sum uint32) (frame, error) {
-	if checksum(body) != sum {
-		return frame{}, errors.New("frame is damaged: its checksum differs")
-	}
-	return parseBody(body)
+	return parseBody(body, sum)
 }
 
 // readBody reads n bytes. It takes memory as they arrive, so a length that is a lie
@@ -126,8 +118,11 @@ func readBody(r io.Reader, n int) ([]byte, error) {
 	return b, nil
 }
 
-// parseBody takes a body of at least minBodySize bytes apart.
-func parseBody(b []byte) (frame, error) {
+// parseBody takes a body of at least minBodySize bytes apart. It must have this sum.
+func parseBody(b []byte, sum uint32) (frame, error) {
+	if checksum(b) != sum {
+		return frame{}, errors.New("frame is damaged: its checksum differs")
+	}
 	f := frame{kind: kind(b[0]), id: binary.LittleEndian.Uint64(b[1:])}
 	rest, size := b[minBodySize:], int(b[minBodySize-1])
 	if size > len(rest) {

@@ -185,8 +185,7 @@ func (n *Network) judge(self, remote Identity, p proof) (member bool, err error)
 
 // reasonOf returns the text of err for the other node.
 func reasonOf(err error) string {
-	var refused *refusedError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*refusedError](err); ok {
 		err = refused.reason
 	}
 	text := err.Error()

@@ -91,19 +91,17 @@ func (c *outbound) beat(ctx context.Context, target string, request *raft.Append
 	return decodeResponse(b, response)
 }
 
-// sendBeats sends the heartbeats that wait, in at most one frame per HeartbeatWait, until done is
-// closed. All connections send at the same moment, also those of other nodes if the clocks agree:
+// sendBeats sends the heartbeats that wait, in at most one frame per HeartbeatWait, until ctx
+// ends. All connections send at the same moment, also those of other nodes if the clocks agree:
 // each wake-up costs an idle process more than the work.
-func (c *outbound) sendBeats(done <-chan struct{}) {
+func (c *outbound) sendBeats(ctx context.Context) {
 	for {
 		select {
 		case <-c.beats.kick:
-		case <-done:
+		case <-ctx.Done():
 			return
 		}
-		select {
-		case <-time.After(c.link.net.cfg.untilRound(0)):
-		case <-done:
+		if !tasks.Pause(ctx, c.link.net.cfg.untilRound(0)) {
 			return
 		}
 		if b := c.beats.take(); len(b) > 0 {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // Pauses between attempts to connect: first 5–12 ms, then twice as long each time, at
@@ -75,11 +77,9 @@ func (l *link) run() {
 		default:
 			l.down(err)
 		}
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, pause+rand.N(pause*3/2+1)) {
 			l.down(ErrClosed)
 			return
-		case <-time.After(pause + rand.N(pause*3/2+1)):
 		}
 		pause = min(max(2*pause, minPause), maxPause*2/5)
 	}

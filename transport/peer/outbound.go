@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 )
@@ -50,17 +49,17 @@ func newOutbound(l *link, s *stream) *outbound {
 // run serves the connection until it ends, and returns the reason. By then all requests in flight
 // have failed, and the goroutines have ended.
 func (c *outbound) run() error {
-	done := make(chan struct{})
+	ctx, stop := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		if err := c.out.run(c.stream); err != nil {
 			c.end(fmt.Errorf("writing to node %q: %w", c.link.node, err))
 		}
 	})
-	wg.Go(func() { c.ping(done) })
-	wg.Go(func() { c.sendBeats(done) })
+	wg.Go(func() { c.ping(ctx) })
+	wg.Go(func() { c.sendBeats(ctx) })
 	c.end(c.read())
-	close(done)
+	stop()
 	wg.Wait()
 	return c.err
 }
@@ -84,16 +83,10 @@ func (c *outbound) end(err error) {
 
 // ping keeps a quiet connection alive, and notices when it is dead. Each end closes a connection
 // on which nothing arrives, so one quiet direction is enough for a ping.
-func (c *outbound) ping(done <-chan struct{}) {
-	interval := pingInterval
-	for {
-		select {
-		case <-done:
-			return
-		case <-time.After(min(c.link.net.cfg.untilRound(interval), interval*3/2)):
-			if !c.stream.wrote.Swap(false) || c.stream.quiet() >= interval/2 {
-				c.out.post(kindPing, 0, nil)
-			}
+func (c *outbound) ping(ctx context.Context) {
+	for tasks.Pause(ctx, min(c.link.net.cfg.untilRound(pingInterval), pingInterval*3/2)) {
+		if !c.stream.wrote.Swap(false) || c.stream.quiet() >= pingInterval/2 {
+			c.out.post(kindPing, 0, nil)
 		}
 	}
 }
@@ -120,26 +113,21 @@ func (c *outbound) read() error {
 
 // deliver hands an answer to its caller, if the caller still waits.
 func (c *outbound) deliver(f frame) error {
-	a, err := c.answer(f)
-	if err != nil {
-		return err
+	var a answer
+	switch f.kind {
+	case kindReply:
+		a.payload = f.payload
+	case kindRefused:
+		a.err = fmt.Errorf("%w: %w", ErrUnreachable, &RemoteError{Node: c.link.node, Text: string(f.payload)})
+	case kindFailed:
+		a.err = &RemoteError{Node: c.link.node, Text: string(f.payload)}
+	default:
+		return fmt.Errorf("connection to node %q: frame of kind %d is no answer", c.link.node, f.kind)
 	}
 	if ch := c.take(f.id); ch != nil {
 		ch <- a
 	}
 	return nil
-}
-
-func (c *outbound) answer(f frame) (answer, error) {
-	switch f.kind {
-	case kindReply:
-		return answer{payload: f.payload}, nil
-	case kindRefused:
-		return answer{err: fmt.Errorf("%w: %w", ErrUnreachable, &RemoteError{Node: c.link.node, Text: string(f.payload)})}, nil
-	case kindFailed:
-		return answer{err: &RemoteError{Node: c.link.node, Text: string(f.payload)}}, nil
-	}
-	return answer{}, fmt.Errorf("connection to node %q: frame of kind %d is no answer", c.link.node, f.kind)
 }
 
 // exchange sends a request, and waits for its answer until ctx ends. The error is ErrUnreachable if

@@ -125,5 +125,5 @@ func parseLong(b []byte) (frame, error) {
 	if len(b) < headSize+minBodySize || int64(binary.LittleEndian.Uint32(b)) != int64(len(b)-headSize) || kind(b[headSize]) == kindPart {
 		return frame{}, fmt.Errorf("frame in parts is malformed: it has %d bytes in all", len(b))
 	}
-	return checkBody(b[headSize:], binary.LittleEndian.Uint32(b[4:]))
+	return parseBody(b[headSize:], binary.LittleEndian.Uint32(b[4:]))
 }
