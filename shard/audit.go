@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -54,22 +55,17 @@ func (g *group) audit() {
 	inBackground(&g.chores, &g.auditing, func() {
 		mark := g.lastMark
 		g.lastMark = g.fsm.Mark()
-		if mark.Index == 0 || mark.Index == g.audited {
-			return
+		if mark.Index != 0 && mark.Index != g.audited {
+			g.compare(mark)
 		}
-		g.compare(mark)
 	})
 }
 
 func (g *group) compare(mark raftfsm.Mark) {
 	others, all := g.ballots(mark.Index)
-	for _, b := range others {
-		if b.digest != mark.Digest {
-			g.reportDifference(mark.Index, mark.Digest, others)
-			return
-		}
-	}
-	if all {
+	if slices.ContainsFunc(others, func(b ballot) bool { return b.digest != mark.Digest }) {
+		g.reportDifference(mark.Index, mark.Digest, others)
+	} else if all {
 		g.audited = mark.Index
 	}
 }

@@ -32,7 +32,7 @@ func (g *group) mayHandOver() bool {
 		return false
 	}
 	placed := g.placed()
-	if dividing(placed) {
+	if placed.Dividing() {
 		return false // the next leader would begin the split again
 	}
 	best := len(placed.Replicas) > 0 && placed.Replicas[0].Node == g.self

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
@@ -59,14 +60,9 @@ func (g *group) askChild(ctx context.Context, c *placement.Change) childReplicas
 	return all
 }
 
-// missing counts the replicas that do not run, or have another copy than the first.
-func (hs childReplicas) missing() (n int) {
-	for _, h := range hs {
-		if h.Copy == 0 || h.Copy != hs[0].Copy {
-			n++
-		}
-	}
-	return n
+// incomplete reports whether a replica does not run, or has another copy than the first.
+func (hs childReplicas) incomplete() bool {
+	return slices.ContainsFunc(hs, func(h childReplica) bool { return h.Copy == 0 || h.Copy != hs[0].Copy })
 }
 
 func (hs childReplicas) leader() *childReplica {
@@ -161,12 +157,10 @@ func (r *copyReader) more() error {
 	if time.Since(r.grown) > changePatience {
 		return fmt.Errorf("no more bytes come from %s: %v", r.Node, err)
 	}
-	select {
-	case <-r.ctx.Done():
+	if !tasks.Pause(r.ctx, copyPause) {
 		return r.ctx.Err()
-	case <-time.After(copyPause):
-		return nil
 	}
+	return nil
 }
 
 // splitCopy begins the name of a copy for a split. It has the id of the change.

@@ -291,16 +291,13 @@ func (c *coordinator) do(ctx context.Context, patience time.Duration, p *txnPart
 // answer joins the results of all parts. If the results of the home group are lost, there are none:
 // the home group does not store them.
 func (c *coordinator) answer() op.Result {
-	results := make([]op.Result, c.ops)
-	if len(c.home.results) != len(c.home.ops) {
-		results = nil
-	}
-	for _, p := range append(c.others, c.home) {
-		if results == nil {
-			break
-		}
-		for i, place := range p.places {
-			results[place] = versioned(p.results[i], p.ops[i], p.versions)
+	var results []op.Result
+	if len(c.home.results) == len(c.home.ops) {
+		results = make([]op.Result, c.ops)
+		for _, p := range append(c.others, c.home) {
+			for i, place := range p.places {
+				results[place] = versioned(p.results[i], p.ops[i], p.versions)
+			}
 		}
 	}
 	c.mu.Lock()

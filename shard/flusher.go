@@ -116,7 +116,11 @@ func (f *flusher) run(ctx context.Context) {
 // tick proposes what waits, and returns how many operations that were, once they are finished.
 func (f *flusher) tick(ctx context.Context, timer *time.Timer) (ops int) {
 	t := newTick()
-	if ops = f.propose(t); ops > 0 {
+	for _, b := range f.all() {
+		ops += b.flush(t)
+	}
+	t.entryEnded() // what newTick counted
+	if ops > 0 {
 		t.wait(ctx, timer)
 	}
 	return ops
@@ -139,15 +143,6 @@ func (f *flusher) gather(ctx context.Context, timer *time.Timer, last int) {
 			return
 		}
 	}
-}
-
-// propose lets every batcher propose its batches, and returns how many operations they have.
-func (f *flusher) propose(t *tick) (ops int) {
-	for _, b := range f.all() {
-		ops += b.flush(t)
-	}
-	t.entryEnded() // what newTick counted
-	return ops
 }
 
 // tick is a set of entries that were proposed at the same moment.

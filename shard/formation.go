@@ -96,7 +96,7 @@ func (n *Node) form(ctx context.Context) error {
 				n.log.Debug("member not heard yet", "peer", m.ID, "err", err)
 				continue
 			}
-			if err := n.admit(m.ID, g); err != nil {
+			if err := n.checkGreeting(m.ID, g); err != nil {
 				return err
 			}
 			if g.Cluster != "" {
@@ -128,8 +128,8 @@ func (n *Node) awaitMembers(heard map[string]string) {
 	}
 }
 
-// admit checks whether this node can form a cluster with a member.
-func (n *Node) admit(id string, g greeting) error {
+// checkGreeting checks whether this node can form a cluster with a member.
+func (n *Node) checkGreeting(id string, g greeting) error {
 	switch {
 	case g.Node != id:
 		return formationError("the node at %s's address says it is %q; check --init", id, g.Node)

@@ -3,8 +3,6 @@ package shard
 import (
 	"context"
 	"slices"
-	"strings"
-	"sync"
 
 	"github.com/ringraft/ringraft/op"
 )
@@ -20,20 +18,13 @@ func (n *Node) hotKeys() (hot op.NodeHotKeys) {
 
 // allHotKeys asks all nodes. Those that do not answer are missing.
 func (n *Node) allHotKeys(ctx context.Context) []op.NodeHotKeys {
-	all := []op.NodeHotKeys{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, node := range nodeIDs(n.Map()) {
-		wg.Go(func() {
-			var hot op.NodeHotKeys
-			if n.askAny(ctx, node, callHotKeys, struct{}{}, &hot) == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				all = append(all, hot)
-			}
-		})
-	}
-	wg.Wait()
-	slices.SortFunc(all, func(a, b op.NodeHotKeys) int { return strings.Compare(a.Node, b.Node) })
-	return all
+	nodes := nodeIDs(n.Map())
+	all := make([]op.NodeHotKeys, len(nodes))
+	inParallel(nodes, func(i int, node string) {
+		var hot op.NodeHotKeys
+		if n.askAny(ctx, node, callHotKeys, struct{}{}, &hot) == nil {
+			all[i] = hot
+		}
+	})
+	return slices.DeleteFunc(all, func(hot op.NodeHotKeys) bool { return hot.Node == "" })
 }

@@ -162,7 +162,7 @@ func (g *group) change() {
 	defer cancel()
 	for ctx.Err() == nil && g.replica.Leads() {
 		placed := g.placed()
-		if dividing(placed) {
+		if placed.Dividing() {
 			g.goOnDividing(ctx, placed)
 			return
 		}

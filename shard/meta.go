@@ -125,7 +125,7 @@ func (m *meta) introduce() proposal {
 	p := m.change(m.ctx, c)
 	for _, n := range m.current().Nodes {
 		if p.err().Is(op.ErrUnavailable) && n.ID != m.self.ID && m.peers.Reachable(n.ID) {
-			p = m.changeAt(m.ctx, n.ID, c)
+			p = m.peers.change(m.ctx, n.ID, callPropose, c)
 		}
 	}
 	return p
@@ -147,7 +147,7 @@ func (m *meta) change(ctx context.Context, c metaCommand) proposal {
 	if leader == "" || leader == m.self.ID {
 		return failedProposal(op.Unavailable("%s", m.health.trouble(metaGroup)))
 	}
-	return m.changeAt(ctx, leader, c)
+	return m.peers.change(ctx, leader, callPropose, c)
 }
 
 // pauses are the pauses between tries.
@@ -180,15 +180,6 @@ func repeatChange(ctx context.Context, c metaCommand, change func(context.Contex
 			return p
 		}
 	}
-}
-
-// changeAt sends c to node, which refuses if it does not lead.
-func (m *meta) changeAt(ctx context.Context, node string, c metaCommand) proposal {
-	var p proposal
-	if err := m.peers.ask(ctx, node, callPropose, c, &p); err != nil {
-		return unanswered(node, err)
-	}
-	return p
 }
 
 // longestReason is how many bytes of a reason the history keeps.

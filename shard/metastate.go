@@ -216,8 +216,7 @@ func (s *metaState) Apply(command []byte) any {
 
 // refusal is the error for a change that the map does not allow.
 func refusal(err error) *op.Error {
-	var field *placement.FieldError
-	if errors.As(err, &field) {
+	if field, ok := errors.AsType[*placement.FieldError](err); ok {
 		return &op.Error{Kind: op.KindInvalid, Field: field.Field, Message: field.Message}
 	}
 	return op.Invalid("command", "%v", err)

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -23,27 +22,15 @@ const (
 // monitor knows the current health of the cluster, for the log and for error texts. While all is
 // well, it rarely asks other nodes. See decision 0026.
 type monitor struct {
-	monitorConfig
-	now     atomic.Pointer[Health] // never nil
-	journal *journal
-}
-
-// monitorConfig is what a monitor needs from its node.
-type monitorConfig struct {
 	self     string
-	log      *slog.Logger
 	cluster  func() placement.Map // the cluster map or, if there is none yet, a map that has only the members
 	full     func() error         // why this node's disk takes no more writes, or nil
 	host     *consensus.Host
 	peers    *peerClient
 	statuses func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
-}
 
-func newMonitor(c monitorConfig) *monitor {
-	m := &monitor{monitorConfig: c}
-	m.journal = newJournal(c.log, c.self, m.detail)
-	m.now.Store(new(Health))
-	return m
+	now     atomic.Pointer[Health] // never nil
+	journal *journal
 }
 
 // run checks the cluster from time to time, until ctx ends.

@@ -41,6 +41,14 @@ func (n *Node) askAny(ctx context.Context, node string, kind callKind, q, a any)
 	return op.DecodeDetail(b, a)
 }
 
+// change sends a change to node, which refuses it if it does not lead.
+func (c *peerClient) change(ctx context.Context, node string, kind callKind, q any) (p proposal) {
+	if err := c.ask(ctx, node, kind, q, &p); err != nil {
+		return unanswered(node, err)
+	}
+	return p
+}
+
 // unanswered is the outcome of a change that was sent to node, if the call failed with err.
 func unanswered(node string, err error) proposal {
 	if notHandled(err) {

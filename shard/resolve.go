@@ -2,7 +2,6 @@ package shard
 
 import (
 	"context"
-	"sync"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -21,11 +20,7 @@ func (g *group) resolve() {
 	inBackground(&g.chores, &g.resolving, func() {
 		ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
 		defer cancel()
-		var resolving sync.WaitGroup
-		for _, u := range left {
-			resolving.Go(func() { g.resolveOne(ctx, u) })
-		}
-		resolving.Wait()
+		inParallel(left, func(_ int, u raftfsm.Unresolved) { g.resolveOne(ctx, u) })
 	})
 }
 

@@ -192,7 +192,7 @@ func (n *Node) serveCluster(req op.Request, reply op.Replier) {
 		ctx, cancel := context.WithTimeout(n.ctx, 2*writeTimeout)
 		defer cancel()
 		res := n.clusterOp(ctx, req.Op)
-		n.audit(req, res.Err)
+		n.logChange(req, res.Err)
 		reply.Reply(res)
 	})
 	if !started {
@@ -283,7 +283,7 @@ func (n *Node) routeTransfer(ctx context.Context, o op.Transfer) proposal {
 	if !ok {
 		return failedProposal(op.Invalid("group", "%d does not exist", o.Group))
 	}
-	if o.To != "" && !slices.ContainsFunc(placed.Replicas, func(r placement.Replica) bool { return r.Node == o.To }) {
+	if o.To != "" && !slices.Contains(nodesOf(placed), o.To) {
 		return failedProposal(op.Invalid("to", "%q has no vote in group %d", o.To, o.Group))
 	}
 	if why := n.health.problemOf(o.Group); why != "" { // answer at once: the caller repeats the request while it has time
@@ -296,11 +296,7 @@ func (n *Node) routeTransfer(ctx context.Context, o op.Transfer) proposal {
 	case n.cfg.ID:
 		return n.transferHere(ctx, o)
 	}
-	var p proposal
-	if err := n.peers.ask(ctx, leader, callTransfer, o, &p); err != nil {
-		return unanswered(leader, err)
-	}
-	return p
+	return n.peers.change(ctx, leader, callTransfer, o)
 }
 
 // leaderOf returns the node that leads a group, as far as its replicas know.

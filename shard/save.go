@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
@@ -63,17 +62,13 @@ func (n *Node) save(ctx context.Context, m placement.Map) op.Result {
 	}
 	saved := op.Saved{Cluster: m.Cluster, Time: n.cfg.Clock(), Groups: make([]op.SavedGroup, len(m.Groups))}
 	id := fmt.Sprintf("%d-%08x", saved.Time, rand.Uint32())
-	var copies sync.WaitGroup
-	for i, g := range m.Groups {
-		copies.Go(func() {
-			c := copying{g.ID, indexes[i], fmt.Sprintf("%s-%d", id, g.ID), m.Epoch}
-			if dividing(g) {
-				c.Epoch = g.Change.ID - 1 // m still expects all slots in this group
-			}
-			saved.Groups[i] = op.SavedGroup{Group: g.ID, Node: n.copyAnywhere(ctx, g, c), Name: c.Name}
-		})
-	}
-	copies.Wait()
+	inParallel(m.Groups, func(i int, g placement.Group) {
+		c := copying{g.ID, indexes[i], fmt.Sprintf("%s-%d", id, g.ID), m.Epoch}
+		if g.Dividing() {
+			c.Epoch = g.Change.ID - 1 // m still expects all slots in this group
+		}
+		saved.Groups[i] = op.SavedGroup{Group: g.ID, Node: n.copyAnywhere(ctx, g, c), Name: c.Name}
+	})
 	if i := slices.IndexFunc(saved.Groups, func(g op.SavedGroup) bool { return g.Node == "" }); i >= 0 {
 		return op.Fail(op.Unavailable("no replica of group %d can be copied now; try again", saved.Groups[i].Group))
 	}
@@ -93,10 +88,7 @@ func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op
 		if !open && lasted && !first { // otherwise a transaction may have come in before all groups were closed
 			return nil
 		}
-		if !open {
-			continue
-		}
-		if !tasks.Pause(ctx, holdPause) {
+		if open && !tasks.Pause(ctx, holdPause) {
 			return op.Unavailable("transactions over several groups do not end; try again")
 		}
 	}
@@ -127,12 +119,9 @@ func (n *Node) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (inde
 // inAllGroups calls ask with a slot of each group, with all at once, and returns the answers.
 func (n *Node) inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []op.Result {
 	results := make([]op.Result, len(m.Groups))
-	var asking sync.WaitGroup
-	for i, g := range m.Groups {
-		slot := uint16(slices.Index(m.Slots, g.ID)) // each group has one
-		asking.Go(func() { results[i] = ask(slot) })
-	}
-	asking.Wait()
+	inParallel(m.Groups, func(i int, g placement.Group) {
+		results[i] = ask(uint16(slices.Index(m.Slots, g.ID))) // each group has a slot
+	})
 	return results
 }
 

@@ -49,9 +49,6 @@ type parentCopy struct {
 	seeding
 }
 
-// dividing reports whether the change of a group is a split.
-func dividing(g placement.Group) bool { return g.Change != nil && g.Change.Child != nil }
-
 // errRestartSplit gives up a split that cannot go on. The next plan begins another one.
 var errRestartSplit = errors.New("the split must begin again")
 
@@ -84,7 +81,7 @@ func (g *group) divide(ctx context.Context, placed placement.Group) error {
 		g.copied = parentCopy{change: c.ID}
 	}
 	child := g.askChild(ctx, c)
-	if child.missing() > 0 {
+	if child.incomplete() {
 		return g.seedChild(ctx, c, child)
 	}
 	leader := child.leader()

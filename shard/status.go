@@ -3,7 +3,6 @@ package shard
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -134,18 +133,12 @@ func newProgress(add placement.Replica, members []consensus.Member, sending cons
 // statuses asks nodes for their status. A node that does not answer is down.
 func (n *Node) statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 	out := make([]op.NodeStatus, len(nodes))
-	var wg sync.WaitGroup
-	for i, node := range nodes {
-		wg.Go(func() {
-			if node == n.cfg.ID {
-				out[i] = n.Status()
-				return
-			}
-			if err := n.peers.ask(ctx, node, callStatus, struct{}{}, &out[i]); err != nil {
-				out[i] = op.NodeStatus{Node: node, State: stateDown, BadCertificate: n.peers.Expired(node)}
-			}
-		})
-	}
-	wg.Wait()
+	inParallel(nodes, func(i int, node string) {
+		if node == n.cfg.ID {
+			out[i] = n.Status()
+		} else if err := n.peers.ask(ctx, node, callStatus, struct{}{}, &out[i]); err != nil {
+			out[i] = op.NodeStatus{Node: node, State: stateDown, BadCertificate: n.peers.Expired(node)}
+		}
+	})
 	return out
 }

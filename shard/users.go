@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
@@ -42,18 +41,14 @@ const spreadTime = 2 * time.Second
 func (n *Node) awaitMap(ctx context.Context, epoch uint64) {
 	ctx, cancel := context.WithTimeout(ctx, spreadTime)
 	defer cancel()
-	var asking sync.WaitGroup
-	for _, node := range n.Map().Nodes {
-		asking.Go(func() {
-			for try := 0; node.ID == n.cfg.ID || n.peers.Reachable(node.ID); try++ {
-				var newer []byte
-				if err := n.askAny(ctx, node.ID, callMap, epoch-1, &newer); err == nil && len(newer) > 0 || pauses.Pause(ctx, try) != nil {
-					return
-				}
+	inParallel(n.Map().Nodes, func(_ int, node placement.Node) {
+		for try := 0; node.ID == n.cfg.ID || n.peers.Reachable(node.ID); try++ {
+			var newer []byte
+			if err := n.askAny(ctx, node.ID, callMap, epoch-1, &newer); err == nil && len(newer) > 0 || pauses.Pause(ctx, try) != nil {
+				return
 			}
-		})
-	}
-	asking.Wait()
+		}
+	})
 }
 
 // ownsSession reports whether the session that a request uses or closes was opened by the same user. Otherwise one user could
@@ -74,8 +69,8 @@ const (
 	refusalPause = time.Second
 )
 
-// audit logs who has changed the cluster or its users.
-func (n *Node) audit(req op.Request, err *op.Error) {
+// logChange logs who has changed the cluster or its users.
+func (n *Node) logChange(req op.Request, err *op.Error) {
 	if op.Has(req.Op, op.ReadOnly) {
 		return
 	}

@@ -20,12 +20,12 @@ func TestRefusedChangesDoNotFillTheLog(t *testing.T) {
 		req := op.Request{Op: op.SetConfig{Name: "max-bytes", Value: strings.Repeat("9", 1<<20)}}
 		for range 3 {
 			for range 100 {
-				n.audit(req, op.Invalid("value", "is wrong"))
+				n.logChange(req, op.Invalid("value", "is wrong"))
 			}
 			time.Sleep(refusalPause)
 		}
-		n.audit(req, nil)
-		n.audit(req, nil)
+		n.logChange(req, nil)
+		n.logChange(req, nil)
 		if lines := strings.Count(text.String(), "\n"); lines != 5 || text.Len() > 5*500 {
 			t.Errorf("%d lines with %d bytes; want one for each second of refusals, and one for each change", lines, text.Len())
 		}

@@ -25,10 +25,13 @@ func (n *Node) newHost() *consensus.Host {
 }
 
 func (n *Node) newMonitor() *monitor {
-	return newMonitor(monitorConfig{
-		self: n.cfg.ID, log: n.log, full: n.cfg.Store.Full,
+	m := &monitor{
+		self: n.cfg.ID, full: n.cfg.Store.Full,
 		cluster: n.knownMap, host: n.host, peers: n.peers, statuses: n.statuses,
-	})
+	}
+	m.journal = newJournal(n.log, m.self, m.detail)
+	m.now.Store(new(Health))
+	return m
 }
 
 // knownMap returns the cluster map or, if there is none yet, a map that has only the members.
