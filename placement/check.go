@@ -1,9 +1,6 @@
 package placement
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // Check refuses a map that contradicts itself or is out of bounds. The error names the first
 // problem.
@@ -16,7 +13,22 @@ func (m Map) Check() error {
 	case m.FeatureLevel < 1:
 		return refuse("feature level", "is 0; it must be at least 1")
 	}
-	return cmp.Or(checkNodes(m.Nodes), m.checkGroups(), m.checkSlots(), m.checkZones(), m.checkPinned(), m.Settings.check())
+	if err := checkNodes(m.Nodes); err != nil {
+		return err
+	}
+	if err := m.checkGroups(); err != nil {
+		return err
+	}
+	if err := m.checkSlots(); err != nil {
+		return err
+	}
+	if err := m.checkZones(); err != nil {
+		return err
+	}
+	if err := m.checkPinned(); err != nil {
+		return err
+	}
+	return m.Settings.check()
 }
 
 // checkNodes wants ids that are valid and ascend.
@@ -95,7 +107,7 @@ func (m Map) checkReplicas(g Group) error {
 		switch {
 		case !known:
 			return refuse("replicas", "group %d has one on %.100q, which is not in the cluster", g.ID, r.Node)
-		case placeOf(members, r.Node) < i:
+		case slices.ContainsFunc(members[:i], func(other Replica) bool { return other.Node == r.Node }):
 			return refuse("replicas", "group %d has two on node %s", g.ID, r.Node)
 		case r.Generation < 1:
 			return refuse("replicas", "the one of group %d on %s has generation 0; it must be at least 1", g.ID, r.Node)
