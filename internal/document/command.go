@@ -22,14 +22,6 @@ type NamedCommand struct {
 	Command
 }
 
-func (d NamedCommand) op() (op.Op, *op.Error) {
-	key, err := d.KeyBytes()
-	if err != nil {
-		return nil, err
-	}
-	return d.Op(key)
-}
-
 // Op returns the operation for key.
 func (d Command) Op(key []byte) (op.Op, *op.Error) {
 	args, err := d.arguments()

@@ -19,8 +19,7 @@ type KeyField struct {
 // NewKey returns the field for a key.
 func NewKey(key []byte) KeyField {
 	if utf8.Valid(key) {
-		text := string(key)
-		return KeyField{Key: &text}
+		return KeyField{Key: new(string(key))}
 	}
 	return KeyField{KeyBase64: key}
 }
@@ -49,8 +48,7 @@ type ValueField struct {
 // more.
 func NewValue(value []byte) ValueField {
 	if utf8.Valid(value) {
-		text := unsafe.String(unsafe.SliceData(value), len(value))
-		return ValueField{Value: &text}
+		return ValueField{Value: new(unsafe.String(unsafe.SliceData(value), len(value)))}
 	}
 	return ValueField{ValueBase64: value}
 }

@@ -183,29 +183,32 @@ func (d Operation) op() (op.Op, *op.Error) {
 	case d.Set != nil:
 		return d.Set.Op()
 	case d.Add != nil:
-		return d.Add.op()
+		return withKey(d.Add.KeyField, d.Add.Op)
 	case d.Expire != nil:
-		return d.Expire.op()
+		return withKey(d.Expire.KeyField, d.Expire.op)
 	case d.Delete != nil:
 		key, err := d.Delete.KeyBytes()
 		return op.Delete{Key: key}, err
 	case d.Command != nil:
-		return d.Command.op()
+		return withKey(d.Command.KeyField, d.Command.Op)
 	case d.Emit != nil:
-		return d.Emit.op()
+		return withKey(d.Emit.KeyField, d.Emit.op)
 	}
 	key, err := d.Get.KeyBytes()
 	return op.Get{Key: key}, err
 }
 
-// Op returns the operation that stores the record.
-func (d Pair) Op() (op.Set, *op.Error) {
-	key, err := d.KeyBytes()
+// withKey returns the operation that build makes for the key in f.
+func withKey[O op.Op](f KeyField, build func(key []byte) (O, *op.Error)) (o O, err *op.Error) {
+	key, err := f.KeyBytes()
 	if err != nil {
-		return op.Set{}, err
+		return o, err
 	}
-	return d.Record.Op(key)
+	return build(key)
 }
+
+// Op returns the operation that stores the record.
+func (d Pair) Op() (op.Set, *op.Error) { return withKey(d.KeyField, d.Record.Op) }
 
 // Op returns the operation that stores the record at key.
 func (d Record) Op(key []byte) (o op.Set, err *op.Error) {
@@ -236,23 +239,11 @@ func (d Add) Op(key []byte) (o op.Add, err *op.Error) {
 	return o, err
 }
 
-func (d NamedAdd) op() (op.Op, *op.Error) {
-	key, err := d.KeyBytes()
-	if err != nil {
-		return nil, err
-	}
-	return d.Add.Op(key)
-}
-
 // DefaultKeep is how long events are kept, in ms.
 const DefaultKeep = 7 * 24 * 3600 * 1000
 
-func (d NamedEvent) op() (op.Op, *op.Error) {
-	key, err := d.KeyBytes()
-	if err != nil {
-		return nil, err
-	}
-	o := op.Emit{Key: key, Outbox: []byte(d.Outbox), Keep: DefaultKeep}
+func (d NamedEvent) op(key []byte) (o op.Emit, err *op.Error) {
+	o = op.Emit{Key: key, Outbox: []byte(d.Outbox), Keep: DefaultKeep}
 	if o.Body, err = d.ValueBytes(); err != nil || d.Keep == nil {
 		return o, err
 	}
@@ -270,11 +261,8 @@ func KeyOf(o op.Op) []byte {
 	return op.Keys(o)[0]
 }
 
-func (d Expire) op() (op.Op, *op.Error) {
-	key, err := d.KeyBytes()
+func (d Expire) op(key []byte) (op.Op, *op.Error) {
 	switch {
-	case err != nil:
-		return nil, err
 	case d.TTL == nil:
 		return nil, op.Invalid("ttl", "is missing; it must be a time such as 30s, or never")
 	case *d.TTL == "never":
