@@ -3,6 +3,7 @@ package httpapi
 import (
 	"mime"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,26 +41,18 @@ func wantsBytes(h http.Header) bool {
 // byWildcard is true if only a wildcard matches. Invalid elements are ignored.
 func quality(list, mediaType string) (q int, byWildcard bool) {
 	kind, _, _ := strings.Cut(mediaType, "/")
+	patterns := []string{"*/*", kind + "/*", mediaType} // the most precise one last
 	precision := 0
 	for element := range strings.SplitSeq(list, ",") {
 		name, params, err := mime.ParseMediaType(element)
 		if err != nil {
 			continue
 		}
-		p := 0
-		switch name {
-		case "*/*":
-			p = 1
-		case kind + "/*":
-			p = 2
-		case mediaType:
-			p = 3
-		}
-		if p > precision {
+		if p := 1 + slices.Index(patterns, name); p > precision {
 			precision, q = p, weight(params)
 		}
 	}
-	return q, precision != 3
+	return q, precision != len(patterns)
 }
 
 func weight(params map[string]string) int {

@@ -77,10 +77,10 @@ func (c *call) readBody() ([]byte, *problem) {
 		if len(b) > maxRead {
 			runtime.Gosched()
 		}
-		switch tooLong := (*http.MaxBytesError)(nil); {
+		switch _, tooLong := errors.AsType[*http.MaxBytesError](err); {
 		case errors.Is(err, io.EOF):
 			return b, nil
-		case errors.As(err, &tooLong):
+		case tooLong:
 			return nil, tooLarge(limit)
 		case err != nil && c.client.account.Ended():
 			return nil, errNoMemory()

@@ -194,7 +194,7 @@ func (c *call) move(places chan struct{}) *problem {
 	select {
 	case places <- struct{}{}:
 	default:
-		return &problem{status: http.StatusTooManyRequests, kind: "busy", later: true, detail: "there are too many requests at once"}
+		return tooBusy("there are too many requests at once")
 	}
 	if c.place != nil {
 		<-c.place
@@ -302,10 +302,7 @@ func (c *call) write(a answer) {
 		c.out.WriteHeader(a.status)
 		return
 	}
-	if a.media == "" {
-		a.media = jsonType
-	}
-	c.writeBody(a.status, a.media, a.body)
+	c.writeBody(a.status, cmp.Or(a.media, jsonType), a.body)
 }
 
 func (c *call) writeProblem(p *problem) {

@@ -5,29 +5,23 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"net/http"
+	"time"
 
+	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/strictjson"
 )
-
-// document decodes the request's JSON body into v, a pointer.
-func (c *call) document(v any) *problem {
-	err := strictjson.Decode(c.body, v)
-	var wrong *strictjson.FieldError
-	switch {
-	case errors.As(err, &wrong):
-		return invalid(cmp.Or(wrong.Field, "body"), "%s", wrong.Reason)
-	case err != nil:
-		return badRequest("body", "%v", err)
-	}
-	return nil
-}
 
 // withDocument serves an action that takes a JSON document.
 func withDocument[T any](serve func(c *call, doc T) (answer, *problem)) func(*call) (answer, *problem) {
 	return func(c *call) (answer, *problem) {
 		var doc T
-		if p := c.document(&doc); p != nil {
-			return answer{}, p
+		err := strictjson.Decode(c.body, &doc)
+		if wrong, ok := errors.AsType[*strictjson.FieldError](err); ok {
+			return answer{}, invalid(cmp.Or(wrong.Field, "body"), "%s", wrong.Reason)
+		} else if err != nil {
+			return answer{}, badRequest("body", "%v", err)
 		}
 		return serve(c, doc)
 	}
@@ -43,10 +37,57 @@ func jsonAnswer(status int, v any) answer {
 	return answer{status: status, body: b.Bytes()}
 }
 
+// answerOf answers a call to the Go client with doc, unless the call has failed.
+func answerOf(doc any, err error) (answer, *problem) {
+	if err != nil {
+		return answer{}, trouble(err)
+	}
+	return jsonAnswer(http.StatusOK, doc), nil
+}
+
+// noContent is answerOf without a document.
+func noContent(err error) (answer, *problem) {
+	if err != nil {
+		return answer{}, trouble(err)
+	}
+	return answer{status: http.StatusNoContent}, nil
+}
+
 // valueOr returns a field of a document, or standard if the field is missing.
 func valueOr[T any](field *T, standard T) T {
 	if field == nil {
 		return standard
 	}
 	return *field
+}
+
+// duration returns a time that a document has as text, or standard if it has none.
+func duration(field string, text *string, standard time.Duration) (time.Duration, *problem) {
+	if text == nil {
+		return standard, nil
+	}
+	d, err := time.ParseDuration(*text)
+	if err != nil || d < 0 {
+		return 0, invalid(field, "is %.64q; it must be a time such as 30s or 1h30m", *text)
+	}
+	return d, nil
+}
+
+func bodyOf(v document.ValueField) ([]byte, *problem) {
+	if !v.HasValue() {
+		return nil, nil
+	}
+	body, err := v.ValueBytes()
+	if err != nil {
+		return nil, unfit(err)
+	}
+	return body, nil
+}
+
+func effectsOf(docs []document.Operation) ([]api.Op, *problem) {
+	txn, err := document.Transaction{Then: docs}.Txn()
+	if err != nil {
+		return nil, failureOf("then", "effects", err)
+	}
+	return api.TxnOf(txn).Then, nil
 }

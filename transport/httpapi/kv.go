@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -67,22 +68,16 @@ func (c *call) set(doc document.Record) (answer, *problem) {
 
 // put answers PUT.
 func (c *call) put() (answer, *problem) {
-	typ, p := c.mediaType()
-	if p != nil {
+	typ, badType := c.mediaType()
+	keep, badKeep := c.flag("keep_ttl")
+	protect, badProtect := c.flag("protect")
+	if p := cmp.Or(badType, badKeep, badProtect); p != nil {
 		return answer{}, p
 	}
-	o := op.Set{Key: c.key, Value: c.body}
-	if o.KeepTTL, p = c.flag("keep_ttl"); p != nil {
-		return answer{}, p
-	}
-	if o.Protect, p = c.flag("protect"); p != nil {
-		return answer{}, p
-	}
-	o.KeepProtection = o.KeepTTL && !o.Protect
+	o := op.Set{Key: c.key, Value: c.body, KeepTTL: keep, Protect: protect, KeepProtection: keep && !protect}
 	if c.query.Has("ttl") {
-		text := c.query.Get("ttl")
 		var err *op.Error
-		if o.TTL, err = document.TTL(&text); err != nil {
+		if o.TTL, err = document.TTL(new(c.query.Get("ttl"))); err != nil {
 			return answer{}, badRequest("ttl", "%s", err.Message)
 		}
 	}

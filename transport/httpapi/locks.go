@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -64,35 +65,6 @@ func (c *call) unusable(header string) *problem {
 	return badRequest(header, "cannot be used with this request")
 }
 
-// trouble is the problem of a call to the Go client.
-func trouble(err error) *problem {
-	var busy *api.BusyError
-	var refused *op.Error
-	switch {
-	case errors.As(err, &busy):
-		return &problem{status: http.StatusConflict, kind: "busy", detail: busy.Error()}
-	case errors.Is(err, api.ErrOtherRequest):
-		return &problem{status: http.StatusUnprocessableEntity, kind: "key-reused", field: "request", detail: "the name belongs to another request"}
-	case errors.Is(err, api.ErrGone):
-		return &problem{status: http.StatusGone, kind: "gone", field: "from", detail: "the cluster no longer has the events after this cursor; read the keys again, and watch from now on"}
-	case errors.As(err, &refused):
-		return failure(refused)
-	}
-	return failure(op.Unavailable("%v", err))
-}
-
-// duration returns a time that a document has as text, or standard if it has none.
-func duration(field string, text *string, standard time.Duration) (time.Duration, *problem) {
-	if text == nil {
-		return standard, nil
-	}
-	d, err := time.ParseDuration(*text)
-	if err != nil || d < 0 {
-		return 0, invalid(field, "is %.64q; it must be a time such as 30s or 1h30m", *text)
-	}
-	return d, nil
-}
-
 const (
 	standardLease = 30 * time.Second
 	standardHold  = 10 * time.Minute
@@ -131,12 +103,9 @@ func (d askDocument) options(ttl, wait time.Duration) []api.LockOption {
 }
 
 func (c *call) lock(doc askDocument) (answer, *problem) {
-	ttl, p := duration("ttl", doc.TTL, standardLease)
-	if p != nil {
-		return answer{}, p
-	}
-	wait, p := waitOf(doc.Wait)
-	if p != nil {
+	ttl, badTTL := duration("ttl", doc.TTL, standardLease)
+	wait, badWait := waitOf(doc.Wait)
+	if p := cmp.Or(badTTL, badWait); p != nil {
 		return answer{}, p
 	}
 	if doc.Shared && (doc.Units != 0 || doc.Of != 0) {
@@ -162,10 +131,7 @@ func (c *call) renewLock(doc leaseDocument) (answer, *problem) {
 	if doc.TTL != nil && ttl == 0 {
 		return answer{}, invalid("ttl", "is 0; it must be at least %d ms", op.MinLease)
 	}
-	if err := c.cluster().Renew(c.ctx, string(c.key), doc.Token, ttl); err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, grantDocument{doc.Token}), nil
+	return answerOf(grantDocument{doc.Token}, c.cluster().Renew(c.ctx, string(c.key), doc.Token, ttl))
 }
 
 // token returns the token that the query has.
@@ -182,10 +148,7 @@ func (c *call) unlock() (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	if err := c.cluster().Release(c.ctx, string(c.key), token); err != nil {
-		return answer{}, trouble(err)
-	}
-	return answer{status: http.StatusNoContent}, nil
+	return noContent(c.cluster().Release(c.ctx, string(c.key), token))
 }
 
 type placesDocument struct {
@@ -257,24 +220,19 @@ func (c *call) reserve(doc holdDocument) (answer, *problem) {
 	}
 	ask := askDocument{Owner: doc.Owner, Units: doc.Units, Of: doc.Of}
 	r, err := c.under().Reserve(c.ctx, string(c.key), hold, ask.options(hold, 0)...)
-	if refused := (*op.Error)(nil); errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*op.Error](err); ok {
 		return answer{}, failureOf("ttl", "hold", refused)
-	} else if err != nil {
-		return answer{}, trouble(err)
 	}
-	return jsonAnswer(http.StatusOK, grantDocument{r.Token}), nil
+	return answerOf(grantDocument{r.Token}, err)
 }
 
 func (c *call) confirm(doc confirmDocument) (answer, *problem) {
-	effects, err := document.Transaction{Then: doc.Effects}.Txn()
-	if err != nil {
-		return answer{}, failureOf("then", "effects", err)
+	effects, p := effectsOf(doc.Effects)
+	if p != nil {
+		return answer{}, p
 	}
 	r := api.Reservation{Name: string(c.key), Token: doc.Token}
-	if err := c.under().Confirm(c.ctx, []api.Reservation{r}, api.TxnOf(effects).Then...); err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, grantDocument{doc.Token}), nil
+	return answerOf(grantDocument{doc.Token}, c.under().Confirm(c.ctx, []api.Reservation{r}, effects...))
 }
 
 type confirmDocument struct {

@@ -13,9 +13,7 @@ import (
 
 const noMemory = "the memory that the node has for its clients is used up, and this connection holds most of it; send and ask for less at once"
 
-func errNoMemory() *problem {
-	return &problem{status: http.StatusTooManyRequests, kind: "busy", later: true, detail: noMemory}
-}
+func errNoMemory() *problem { return tooBusy(noMemory) }
 
 // hold counts n more bytes for the client until the answer is sent. It returns false if there is no
 // memory for them. Large amounts wait until there is memory. Small requests are served meanwhile.

@@ -1,8 +1,8 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
-	"net/http"
 	"time"
 
 	api "github.com/ringraft/ringraft/client"
@@ -34,12 +34,9 @@ type outboxEventDocument struct {
 }
 
 func (c *call) takeEvents(doc takeEventsDocument) (answer, *problem) {
-	lease, p := duration("lease", doc.Lease, standardLease)
-	if p != nil {
-		return answer{}, p
-	}
-	wait, p := waitOf(doc.Wait)
-	if p != nil {
+	lease, badLease := duration("lease", doc.Lease, standardLease)
+	wait, badWait := waitOf(doc.Wait)
+	if p := cmp.Or(badLease, badWait); p != nil {
 		return answer{}, p
 	}
 	ctx, cancel, p := c.patient(wait)
@@ -73,10 +70,7 @@ type settleEventsDocument struct {
 }
 
 func (c *call) settleEvents(doc settleEventsDocument) (answer, *problem) {
-	if err := c.cluster().OutboxAt(string(c.key)).Settle(c.ctx, doc.Receipt, doc.Failed...); err != nil {
-		return answer{}, trouble(err)
-	}
-	return answer{status: http.StatusNoContent}, nil
+	return noContent(c.cluster().OutboxAt(string(c.key)).Settle(c.ctx, doc.Receipt, doc.Failed...))
 }
 
 type outboxesDocument struct {

@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
 
+	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -74,6 +76,22 @@ func failure(err *op.Error) *problem {
 	return &p
 }
 
+// trouble is the problem of a call to the Go client.
+func trouble(err error) *problem {
+	if busy, ok := errors.AsType[*api.BusyError](err); ok {
+		return &problem{status: http.StatusConflict, kind: "busy", detail: busy.Error()}
+	}
+	switch refused, ok := errors.AsType[*op.Error](err); {
+	case errors.Is(err, api.ErrOtherRequest):
+		return &problem{status: http.StatusUnprocessableEntity, kind: "key-reused", field: "request", detail: "the name belongs to another request"}
+	case errors.Is(err, api.ErrGone):
+		return &problem{status: http.StatusGone, kind: "gone", field: "from", detail: "the cluster no longer has the events after this cursor; read the keys again, and watch from now on"}
+	case ok:
+		return failure(refused)
+	}
+	return failure(op.Unavailable("%v", err))
+}
+
 // failureOf converts an error of package op. The field theirs is called ours in the document.
 func failureOf(theirs, ours string, err *op.Error) *problem {
 	if rest, ok := strings.CutPrefix(err.Field, theirs); ok {
@@ -94,6 +112,10 @@ func invalid(field, format string, args ...any) *problem {
 // unfit is a document that can be read, but not carried out.
 func unfit(err *op.Error) *problem {
 	return &problem{status: http.StatusUnprocessableEntity, kind: "invalid", field: err.Field, detail: err.Error()}
+}
+
+func tooBusy(why string) *problem {
+	return &problem{status: http.StatusTooManyRequests, kind: "busy", later: true, detail: why}
 }
 
 func tooLarge(limit int64) *problem {

@@ -1,12 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/base64"
 	"net/http"
 	"strconv"
 	"time"
 
-	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/queue"
@@ -57,39 +57,18 @@ type pushedDocument struct {
 }
 
 func (c *call) push(doc jobDocument) (answer, *problem) {
-	job := queue.Job{ID: doc.ID, Order: doc.Order, Priority: doc.Priority, Attempts: doc.Attempts}
-	var p *problem
-	if job.Delay, p = duration("delay", doc.Delay, 0); p != nil {
+	delay, badDelay := duration("delay", doc.Delay, 0)
+	keep, badKeep := duration("keep", doc.Keep, 0)
+	body, badBody := bodyOf(doc.ValueField)
+	if p := cmp.Or(badDelay, badKeep, badBody); p != nil {
 		return answer{}, p
 	}
-	if job.Keep, p = duration("keep", doc.Keep, 0); p != nil {
-		return answer{}, p
-	}
-	if job.Body, p = bodyOf(doc.ValueField); p != nil {
-		return answer{}, p
-	}
+	job := queue.Job{ID: doc.ID, Order: doc.Order, Priority: doc.Priority, Attempts: doc.Attempts, Delay: delay, Keep: keep, Body: body}
 	if doc.Cron != "" || doc.Schedule != "" {
-		if err := c.queue().Schedule(c.ctx, doc.Schedule, doc.Cron, job); err != nil {
-			return answer{}, trouble(err)
-		}
-		return jsonAnswer(http.StatusOK, pushedDocument{}), nil
+		return answerOf(pushedDocument{}, c.queue().Schedule(c.ctx, doc.Schedule, doc.Cron, job))
 	}
 	pushed, err := c.queue().Limited(doc.Limit).Push(c.ctx, job)
-	if err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, pushedDocument{pushed.Number, pushed.Existed}), nil
-}
-
-func bodyOf(v document.ValueField) ([]byte, *problem) {
-	if !v.HasValue() {
-		return nil, nil
-	}
-	body, err := v.ValueBytes()
-	if err != nil {
-		return nil, unfit(err)
-	}
-	return body, nil
+	return answerOf(pushedDocument{pushed.Number, pushed.Existed}, err)
 }
 
 type queueDocument struct {
@@ -129,10 +108,7 @@ func (c *call) listQueues() (answer, *problem) {
 
 func (c *call) showQueue() (answer, *problem) {
 	s, err := c.queue().Status(c.ctx)
-	if err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, newQueue(s)), nil
+	return answerOf(newQueue(s), err)
 }
 
 type pauseDocument struct {
@@ -140,25 +116,18 @@ type pauseDocument struct {
 }
 
 func (c *call) pauseQueue(doc pauseDocument) (answer, *problem) {
-	do := queue.Queue.Resume
 	if doc.Paused {
-		do = queue.Queue.Pause
+		return answerOf(doc, c.queue().Pause(c.ctx))
 	}
-	if err := do(c.queue(), c.ctx); err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, doc), nil
+	return answerOf(doc, c.queue().Resume(c.ctx))
 }
 
 func (c *call) dropQueue() (answer, *problem) {
 	existed, err := c.queue().Drop(c.ctx)
-	switch {
-	case err != nil:
-		return answer{}, trouble(err)
-	case !existed:
+	if err == nil && !existed {
 		return answer{}, notFound(string(c.key))
 	}
-	return answer{status: http.StatusNoContent}, nil
+	return noContent(err)
 }
 
 type claimDocument struct {
@@ -189,12 +158,9 @@ func (c *call) shownJob(a *queue.Attempt) (doc claimedDocument, ok bool) {
 }
 
 func (c *call) claimJobs(doc claimDocument) (answer, *problem) {
-	lease, p := duration("lease", doc.Lease, standardLease)
-	if p != nil {
-		return answer{}, p
-	}
-	wait, p := waitOf(doc.Wait)
-	if p != nil {
+	lease, badLease := duration("lease", doc.Lease, standardLease)
+	wait, badWait := waitOf(doc.Wait)
+	if p := cmp.Or(badLease, badWait); p != nil {
 		return answer{}, p
 	}
 	ctx, cancel, p := c.patient(wait)
@@ -225,17 +191,11 @@ type settleDocument struct {
 }
 
 func (c *call) settle(doc settleDocument) (answer, *problem) {
-	after, p := duration("time", doc.Time, 0)
-	if p != nil {
+	after, badTime := duration("time", doc.Time, 0)
+	value, badValue := bodyOf(doc.ValueField)
+	effects, badEffects := effectsOf(doc.Effects)
+	if p := cmp.Or(badTime, badValue, badEffects); p != nil {
 		return answer{}, p
-	}
-	value, p := bodyOf(doc.ValueField)
-	if p != nil {
-		return answer{}, p
-	}
-	effects, bad := document.Transaction{Then: doc.Effects}.Txn()
-	if bad != nil {
-		return answer{}, failureOf("then", "effects", bad)
 	}
 	a := c.queue().Claimed(doc.Job, doc.Token)
 	var outcome queue.Outcome
@@ -255,17 +215,11 @@ func (c *call) settle(doc settleDocument) (answer, *problem) {
 		if doc.Time == nil {
 			after = standardLease
 		}
-		if err := a.Extend(c.ctx, after); err != nil {
-			return answer{}, trouble(err)
-		}
-		return jsonAnswer(http.StatusOK, grantDocument{doc.Token}), nil
+		return answerOf(grantDocument{doc.Token}, a.Extend(c.ctx, after))
 	default:
 		return answer{}, invalid("outcome", "is %.40q; it must be done, again, next, dead or extend", doc.Outcome)
 	}
-	if err := a.Settle(c.ctx, outcome, api.TxnOf(effects).Then...); err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, grantDocument{doc.Token}), nil
+	return answerOf(grantDocument{doc.Token}, a.Settle(c.ctx, outcome, effects...))
 }
 
 type storedDocument struct {
@@ -338,8 +292,5 @@ func (c *call) changeJobs(doc jobChangeDocument) (answer, *problem) {
 		return answer{}, invalid("change", "is %.40q; it must be retry or remove", doc.Change)
 	}
 	n, err := change(c.queue(), c.ctx, doc.Jobs...)
-	if err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, countDocument{n}), nil
+	return answerOf(countDocument{n}, err)
 }

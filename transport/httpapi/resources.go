@@ -246,11 +246,7 @@ func conditionalHeaders(headers []parameter) []parameter {
 }
 
 // writeStatuses are the statuses of a write with a body, and those given.
-func writeStatuses(more ...int) []int {
-	all := append(more, 409, 413, 415, 422, 500, 503, 504, 507)
-	slices.Sort(all)
-	return all
-}
+func writeStatuses(more ...int) []int { return append(more, 409, 413, 415, 422, 500, 503, 504, 507) }
 
 // find returns the resource of a decoded path without its first slash, and the key in
 // it. What starts with -/ is the front's own, also where it came percent-encoded.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -32,16 +33,10 @@ type scannedDocument struct {
 // scan reads a page. The cursor is all that goes on from one to the next, so any node
 // can serve the next one, and a change of leaders loses nothing.
 func (c *call) scan() (answer, *problem) {
-	limit, p := c.limit()
-	if p != nil {
-		return answer{}, p
-	}
-	values, p := c.flag("values")
-	if p != nil {
-		return answer{}, p
-	}
-	at, last, p := c.scanRange()
-	if p != nil {
+	limit, badLimit := c.limit()
+	values, badValues := c.flag("values")
+	at, last, badRange := c.scanRange()
+	if p := cmp.Or(badLimit, badValues, badRange); p != nil {
 		return answer{}, p
 	}
 	page := pageDocument{Items: []scannedDocument{}}

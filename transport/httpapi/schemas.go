@@ -1,5 +1,7 @@
 package httpapi
 
+import "maps"
+
 // schemas are the JSON documents of this front, for OpenAPI. Tests compare them with the Go types.
 func schemas() object {
 	return object{
@@ -146,9 +148,7 @@ func fields(properties ...object) object {
 func merge(all ...object) object {
 	merged := object{}
 	for _, o := range all {
-		for name, schema := range o {
-			merged[name] = schema
-		}
+		maps.Copy(merged, o)
 	}
 	return merged
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -60,9 +61,7 @@ func (cfg Config) withDefaults() (Config, error) {
 	if cfg.Listener == nil || cfg.Cluster == nil || cfg.Ready == nil {
 		return cfg, errors.New("http server: Listener, Cluster and Ready must be set")
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.Default()
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Places == nil {
 		cfg.Places = stream.NewPlaces(4096, cfg.Logger)
 	}

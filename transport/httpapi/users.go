@@ -16,7 +16,7 @@ func (c *call) user() (*access.User, *problem) {
 		return nil, p
 	}
 	if err := cmp.Or(u.Seat(c.client.account), u.Spend()); err != nil {
-		return nil, &problem{status: http.StatusTooManyRequests, kind: "busy", later: true, detail: err.Error()}
+		return nil, tooBusy(err.Error())
 	}
 	return u, nil
 }
@@ -36,7 +36,7 @@ func (c *call) identify() (*access.User, *problem) {
 	u, err := c.server.cfg.Users.Login(name, secret)
 	switch {
 	case errors.Is(err, access.ErrBusy):
-		return nil, &problem{status: http.StatusTooManyRequests, kind: "busy", later: true, detail: err.Error()}
+		return nil, tooBusy(err.Error())
 	case err != nil:
 		return nil, &problem{status: http.StatusUnauthorized, kind: "unauthorized", field: "Authorization", detail: err.Error()}
 	}

@@ -34,18 +34,14 @@ type eventDocument struct {
 func newEvent(e api.Event) eventDocument {
 	doc := eventDocument{Event: e.Why, KeyField: document.NewKey([]byte(e.Key)), Large: e.Large, Version: e.Value.Version, TTL: e.Value.TTL.Milliseconds()}
 	if e.Value.Bytes != nil {
-		value := document.NewValue(e.Value.Bytes)
-		doc.ValueField = &value
+		doc.ValueField = new(document.NewValue(e.Value.Bytes))
 	}
 	return doc
 }
 
 // watch answers with the next changes, or with a stream of them.
 func (c *call) watch() (answer, *problem) {
-	key, from := c.query.Get("key"), c.query.Get("from")
-	if last := c.request.Header.Get("Last-Event-ID"); last != "" {
-		from = last
-	}
+	key, from := c.query.Get("key"), cmp.Or(c.request.Header.Get("Last-Event-ID"), c.query.Get("from"))
 	opts := []api.WatchOption{api.WatchMemory(func(bytes int) { c.client.account.Add(int64(bytes)) })}
 	if !c.query.Has("key") {
 		key = c.query.Get("prefix")
@@ -68,9 +64,8 @@ func (c *call) watch() (answer, *problem) {
 	}
 	defer cancel()
 	events, next, err := c.cluster().WatchBatch(ctx, key, defaultPage, wait, append(opts, api.WatchFrom(from))...)
-	refused := (*op.Error)(nil)
-	switch {
-	case errors.As(err, &refused) && refused.Kind == op.KindInvalid: // all that it judges is in the query
+	switch refused, ok := errors.AsType[*op.Error](err); {
+	case ok && refused.Kind == op.KindInvalid: // all that it judges is in the query
 		return answer{}, badRequest(refused.Field, "%s", refused.Message)
 	case err != nil:
 		return answer{}, c.impatient(err)

@@ -1,9 +1,8 @@
 package httpapi
 
 import (
-	"net/http"
+	"cmp"
 
-	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/document"
 )
 
@@ -24,12 +23,9 @@ type workDocument struct {
 }
 
 func (c *call) begin(doc beginDocument) (answer, *problem) {
-	ttl, p := duration("ttl", doc.TTL, standardLease)
-	if p != nil {
-		return answer{}, p
-	}
-	keep, p := duration("keep", doc.Keep, keptFor)
-	if p != nil {
+	ttl, badTTL := duration("ttl", doc.TTL, standardLease)
+	keep, badKeep := duration("keep", doc.Keep, keptFor)
+	if p := cmp.Or(badTTL, badKeep); p != nil {
 		return answer{}, p
 	}
 	w, err := c.cluster().Claim(c.ctx, string(c.key), []byte(doc.Request), keep, askDocument{Owner: doc.Owner}.options(ttl, 0)...)
@@ -41,8 +37,7 @@ func (c *call) begin(doc beginDocument) (answer, *problem) {
 		if !c.holdShown(string(w.Result)) {
 			return answer{}, errNoMemory()
 		}
-		result := document.NewValue(w.Result)
-		ans.ValueField = &result
+		ans.ValueField = new(document.NewValue(w.Result))
 	}
 	return c.readAnswer(ans)
 }
@@ -56,23 +51,14 @@ type completeDocument struct {
 }
 
 func (c *call) complete(doc completeDocument) (answer, *problem) {
-	keep, p := duration("keep", doc.Keep, keptFor)
-	if p != nil {
+	keep, badKeep := duration("keep", doc.Keep, keptFor)
+	result, badResult := bodyOf(doc.ValueField)
+	effects, badEffects := effectsOf(doc.Effects)
+	if p := cmp.Or(badKeep, badResult, badEffects); p != nil {
 		return answer{}, p
-	}
-	result, p := bodyOf(doc.ValueField)
-	if p != nil {
-		return answer{}, p
-	}
-	effects, bad := document.Transaction{Then: doc.Effects}.Txn()
-	if bad != nil {
-		return answer{}, failureOf("then", "effects", bad)
 	}
 	w := c.under().Claimed(string(c.key), doc.Token, []byte(doc.Request), keep)
-	if err := w.Complete(c.ctx, result, api.TxnOf(effects).Then...); err != nil {
-		return answer{}, trouble(err)
-	}
-	return jsonAnswer(http.StatusOK, grantDocument{doc.Token}), nil
+	return answerOf(grantDocument{doc.Token}, w.Complete(c.ctx, result, effects...))
 }
 
 func (c *call) fail() (answer, *problem) {
@@ -80,8 +66,5 @@ func (c *call) fail() (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	if err := c.cluster().Claimed(string(c.key), token, nil, keptFor).Fail(c.ctx); err != nil {
-		return answer{}, trouble(err)
-	}
-	return answer{status: http.StatusNoContent}, nil
+	return noContent(c.cluster().Claimed(string(c.key), token, nil, keptFor).Fail(c.ctx))
 }
