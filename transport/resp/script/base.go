@@ -36,11 +36,7 @@ func baseLibrary() map[string]builtin {
 // assert returns its arguments if the first one is true.
 func assert(c call) int {
 	if !lua.LVAsBool(c.any(1)) {
-		text := "assertion failed!"
-		if c.has(2) {
-			text = c.str(2)
-		}
-		c.fail("%s", text)
+		c.fail("%s", c.strOr(2, "assertion failed!"))
 	}
 	return c.L.GetTop()
 }

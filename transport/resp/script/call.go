@@ -86,6 +86,13 @@ func (c call) str(n int) string {
 	return ""
 }
 
+func (c call) strOr(n int, otherwise string) string {
+	if !c.has(n) {
+		return otherwise
+	}
+	return c.str(n)
+}
+
 func (c call) num(n int) float64 {
 	v := c.L.Get(n)
 	if text, ok := v.(lua.LString); ok {

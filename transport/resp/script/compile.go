@@ -71,8 +71,7 @@ func (s *Script) compile(text string) (err error) {
 		return fmt.Errorf("%s: %w", s.chunk, err)
 	}
 	s.proto, err = lua.Compile(chunk, s.chunk)
-	var bad *lua.CompileError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*lua.CompileError](err); ok {
 		return fmt.Errorf("%s:%d: %s", s.chunk, bad.Line, bad.Message)
 	}
 	return err
@@ -80,8 +79,8 @@ func (s *Script) compile(text string) (err error) {
 
 // syntaxError adds the line where the parser stopped.
 func (s *Script) syntaxError(err error, text string) error {
-	var bad *parse.Error
-	if !errors.As(err, &bad) {
+	bad, ok := errors.AsType[*parse.Error](err)
+	if !ok {
 		return err
 	}
 	line, near := bad.Pos.Line, bad.Token

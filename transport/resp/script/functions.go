@@ -49,8 +49,7 @@ func (p *Pool) Load(ctx context.Context, text string) (*Library, error) {
 		return nil, err
 	case raised != nil:
 		text := raised.Error()
-		var e *lua.ApiError
-		if errors.As(raised, &e) {
+		if e, ok := errors.AsType[*lua.ApiError](raised); ok {
 			text = raisedText(e.Object)
 		}
 		return nil, errors.New("ERR Error registering functions: " + text)
@@ -190,31 +189,27 @@ func registerFunction(c call) int {
 func (c call) namedArguments(t *lua.LTable) (f Function, callback *lua.LFunction) {
 	for key, value := t.Next(lua.LNil); key != lua.LNil; key, value = t.Next(key) {
 		c.work(1)
-		ok := false
-		switch name, _ := key.(lua.LString); name {
+		ok, wrong := lua.LVCanConvToString(value), "given to redis.register_function must be a string"
+		name, _ := key.(lua.LString)
+		switch name {
 		case "function_name":
-			ok = lua.LVCanConvToString(value)
 			f.Name = c.display(value)
 		case "description":
-			ok = lua.LVCanConvToString(value)
 			f.Description = c.display(value)
 		case "callback":
 			callback, ok = value.(*lua.LFunction)
+			wrong = "given to redis.register_function must be a function"
 		case "flags":
 			var flags *lua.LTable
 			if flags, ok = value.(*lua.LTable); ok {
 				f.Flags = c.functionFlags(flags)
 			}
+			wrong = "to redis.register_function must be a table representing function flags"
 		default:
 			c.failAs("ERR unknown argument given to redis.register_function")
 		}
 		if !ok {
-			c.failAs(map[lua.LValue]string{
-				lua.LString("function_name"): "ERR function_name argument given to redis.register_function must be a string",
-				lua.LString("description"):   "ERR description argument given to redis.register_function must be a string",
-				lua.LString("callback"):      "ERR callback argument given to redis.register_function must be a function",
-				lua.LString("flags"):         "ERR flags argument to redis.register_function must be a table representing function flags",
-			}[key])
+			c.failAs("ERR " + string(name) + " argument " + wrong)
 		}
 	}
 	switch {

@@ -81,7 +81,7 @@ func (m *matcher) match(s, p int) int {
 			}
 		}
 		end := m.itemEnd(p)
-		switch m.suffix(end) {
+		switch byteAt(m.pat, end) {
 		case '?':
 			if m.one(s, p, end) {
 				if e := m.match(s+1, end+1); e >= 0 {
@@ -108,9 +108,10 @@ func (m *matcher) match(s, p int) int {
 	return s
 }
 
-func (m *matcher) suffix(p int) byte {
-	if p < len(m.pat) {
-		return m.pat[p]
+// byteAt returns a byte of s, or 0 outside of it.
+func byteAt(s string, i int) byte {
+	if 0 <= i && i < len(s) {
+		return s[i]
 	}
 	return 0
 }
@@ -149,19 +150,12 @@ func (m *matcher) special(s, p int) (next, after int, special bool) {
 		return m.balanced(s, p+1), p + 3, true
 	case ch == 'f':
 		p++
-		if m.suffix(p) != '[' {
+		if byteAt(m.pat, p) != '[' {
 			m.c.fail("missing '[' after '%%f' in pattern")
 		}
 		end := m.itemEnd(p)
 		m.c.work((end - p) / bytesPerStep)
-		before, here := byte(0), byte(0)
-		if s > 0 {
-			before = m.src[s-1]
-		}
-		if s < len(m.src) {
-			here = m.src[s]
-		}
-		if m.inSet(before, p, end) || !m.inSet(here, p, end) {
+		if m.inSet(byteAt(m.src, s-1), p, end) || !m.inSet(byteAt(m.src, s), p, end) {
 			return -1, end, true
 		}
 		return s, end, true
@@ -212,7 +206,7 @@ func (m *matcher) open(s, p int) int {
 		m.c.fail("too many captures")
 	}
 	length := openCapture
-	if m.suffix(p) == ')' {
+	if byteAt(m.pat, p) == ')' {
 		length, p = positionCapture, p+1
 	}
 	m.captures[m.level].start, m.captures[m.level].len = s, length
@@ -249,11 +243,11 @@ func (m *matcher) itemEnd(p int) int {
 		return p + 2
 	case '[':
 		p++
-		if m.suffix(p) == '^' {
+		if byteAt(m.pat, p) == '^' {
 			p++
 		}
-		for first := true; first || m.suffix(p) != ']'; first = false {
-			if p < len(m.pat) && m.pat[p] == '%' {
+		for first := true; first || byteAt(m.pat, p) != ']'; first = false {
+			if byteAt(m.pat, p) == '%' {
 				p++
 			}
 			if p++; p >= len(m.pat) {

@@ -56,6 +56,20 @@ type Pool struct {
 	idle    sync.Pool // of *sandbox: to make one takes much longer than a short script
 }
 
+// places limits how many goroutines do something at a time. Others wait in a queue.
+type places chan struct{}
+
+func (p places) take(ctx context.Context) error {
+	select {
+	case p <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (p places) give() { <-p }
+
 // shared is the memory of all running scripts.
 type shared struct {
 	left   atomic.Int64  // bytes that they may still take

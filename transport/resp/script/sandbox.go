@@ -186,8 +186,7 @@ func (s *sandbox) list(list [][]byte) lua.LValue {
 // failureOf adds the script and the line to an error that it has raised.
 func failureOf(raised error, script *Script, name string) Failure {
 	text, line := raised.Error(), ""
-	var e *lua.ApiError
-	if errors.As(raised, &e) {
+	if e, ok := errors.AsType[*lua.ApiError](raised); ok {
 		text, line = raisedText(e.Object), lineIn(e.StackTrace, script.chunk)
 	}
 	text += " script: " + name

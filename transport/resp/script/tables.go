@@ -19,11 +19,7 @@ func tableLibrary() map[string]builtin {
 }
 
 func tableConcat(c call) int {
-	t := c.table(1)
-	sep := ""
-	if c.has(2) {
-		sep = c.str(2)
-	}
+	t, sep := c.table(1), c.strOr(2, "")
 	from, to := c.intOr(3, 1), c.intOr(4, t.Len())
 	var parts []string
 	for i := from; i <= to; i++ {
