@@ -172,7 +172,7 @@ func aclDelUser(c *conn, q query, r *reply) error {
 }
 
 // aclList answers with a text for each user.
-func aclList(describe func(access.Account) string) func(*conn, query, *reply) error {
+func aclList(describe func(access.Account) string) handler {
 	return func(c *conn, _ query, r *reply) error {
 		all, err := c.accounts()
 		r.array(len(all))

@@ -93,15 +93,12 @@ func aclLog(c *conn, q query, r *reply) error {
 	r.array(len(last))
 	for _, x := range last {
 		r.dict(10)
-		r.text("count")
-		r.integer(x.count)
+		r.field("count", x.count)
 		r.texts("reason", x.reason, "context", "toplevel", "object", x.object, "username", x.user)
-		r.texts("age-seconds", strconv.FormatFloat(time.Since(x.first).Seconds(), 'f', 3, 64), "client-info", x.client, "entry-id")
-		r.integer(x.id)
-		r.text("timestamp-created")
-		r.integer(x.first.UnixMilli())
-		r.text("timestamp-last-updated")
-		r.integer(x.last.UnixMilli())
+		r.texts("age-seconds", strconv.FormatFloat(time.Since(x.first).Seconds(), 'f', 3, 64), "client-info", x.client)
+		r.field("entry-id", x.id)
+		r.field("timestamp-created", x.first.UnixMilli())
+		r.field("timestamp-last-updated", x.last.UnixMilli())
 	}
 	return nil
 }

@@ -393,13 +393,16 @@ func (t *attempt) numbers(rec *record) bool {
 func compares(versions map[string]uint64) []op.Compare {
 	var list []op.Compare
 	for _, key := range slices.Sorted(maps.Keys(versions)) {
-		cond := op.Cond{Kind: op.CondAbsent}
-		if version := versions[key]; version != 0 {
-			cond = op.Cond{Kind: op.CondVersion, Version: version}
-		}
-		list = append(list, op.Compare{Key: []byte(key), Cond: cond})
+		list = append(list, op.Compare{Key: []byte(key), Cond: hasVersion(versions[key])})
 	}
 	return list
+}
+
+func hasVersion(version uint64) op.Cond {
+	if version == 0 {
+		return op.Cond{Kind: op.CondAbsent}
+	}
+	return op.Cond{Kind: op.CondVersion, Version: version}
 }
 
 // put writes rec at key. If its deadline has passed, it removes the key. To change only a part of a

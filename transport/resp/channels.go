@@ -54,14 +54,12 @@ func (q query) checkChannels(u *access.User) *op.Error {
 	return nil
 }
 
-func publish(shard bool) func(*conn, query, *reply) error {
+func publish(shard bool) handler {
 	return func(c *conn, q query, r *reply) error {
 		if len(q.args[0]) > maxChannel {
 			return errLongChannel
 		}
-		ctx, cancel := c.limited()
-		defer cancel()
-		r.integer(c.server.hub.tell(ctx, notice{Shard: shard, Channel: q.args[0], Message: q.args[1]})[0].Count)
+		r.integer(c.tellNodes(notice{Shard: shard, Channel: q.args[0], Message: q.args[1]})[0].Count)
 		return nil
 	}
 }
@@ -90,7 +88,7 @@ func (t *attempt) publish() {
 }
 
 // subscribe answers with a push for each name. A message can follow at once.
-func subscribe(kind topicKind) func(*conn, query, *reply) error {
+func subscribe(kind topicKind) handler {
 	return func(c *conn, q query, _ *reply) error {
 		if slices.ContainsFunc(q.args, func(name []byte) bool { return len(name) > maxChannel }) {
 			return errLongChannel
@@ -123,19 +121,17 @@ func (c *conn) subscribe(kind topicKind, name []byte) {
 }
 
 // unsubscribe ends all subscriptions of the kind if there are no names.
-func unsubscribe(kind topicKind) func(*conn, query, *reply) error {
+func unsubscribe(kind topicKind) handler {
 	return func(c *conn, q query, _ *reply) error {
 		defer c.showSubscriptions()
-		verb := verbs[kind].unsubscribe
-		if len(q.args) > 0 {
-			for _, name := range q.args {
-				c.unsubscribe(kind, string(name), func() { c.confirm(verb, name, c.subscriptions.count(kind)) })
+		verb, names := verbs[kind].unsubscribe, q.args
+		if len(names) == 0 {
+			for _, name := range slices.Sorted(maps.Keys(c.subscriptions.names[kind])) {
+				names = append(names, []byte(name))
 			}
-			return nil
 		}
-		names := slices.Sorted(maps.Keys(c.subscriptions.names[kind]))
 		for _, name := range names {
-			c.unsubscribe(kind, name, func() { c.confirm(verb, []byte(name), c.subscriptions.count(kind)) })
+			c.unsubscribe(kind, string(name), func() { c.confirm(verb, name, c.subscriptions.count(kind)) })
 		}
 		if len(names) == 0 {
 			c.confirm(verb, nil, c.subscriptions.count(kind))
@@ -234,15 +230,15 @@ func (c *conn) deaf(q query) failure {
 	return failure("ERR Can't execute '" + q.fullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 }
 
-// inquire asks all nodes. The answers of those that cannot be reached are missing.
-func (c *conn) inquire(list ...notice) []tally {
+// tellNodes passes notices to all nodes. The answers of those that cannot be reached are missing.
+func (c *conn) tellNodes(list ...notice) []tally {
 	ctx, cancel := c.limited()
 	defer cancel()
 	return c.server.hub.tell(ctx, list...)
 }
 
 // channelList lists the channels that the user may read.
-func channelList(shard bool) func(*conn, query, *reply) error {
+func channelList(shard bool) handler {
 	return func(c *conn, q query, r *reply) error {
 		n := notice{Kind: listChannels, Shard: shard}
 		switch {
@@ -251,7 +247,7 @@ func channelList(shard bool) func(*conn, query, *reply) error {
 		case len(q.args) == 2:
 			n.Channel = append([]byte{}, q.args[1]...)
 		}
-		found := c.inquire(n)[0]
+		found := c.tellNodes(n)[0]
 		if found.Over {
 			return errLongAnswer
 		}
@@ -261,7 +257,7 @@ func channelList(shard bool) func(*conn, query, *reply) error {
 }
 
 func patternCount(c *conn, _ query, r *reply) error {
-	found := c.inquire(notice{Kind: listPatterns})[0]
+	found := c.tellNodes(notice{Kind: listPatterns})[0]
 	if found.Over {
 		return errLongAnswer
 	}
@@ -269,7 +265,7 @@ func patternCount(c *conn, _ query, r *reply) error {
 	return nil
 }
 
-func subscriberCounts(shard bool) func(*conn, query, *reply) error {
+func subscriberCounts(shard bool) handler {
 	return func(c *conn, q query, r *reply) error {
 		var list []notice
 		for _, name := range q.args[1:] {
@@ -279,7 +275,7 @@ func subscriberCounts(shard bool) func(*conn, query, *reply) error {
 			list = append(list, notice{Kind: countSubscribers, Shard: shard, Channel: name})
 		}
 		r.array(2 * len(list))
-		for i, found := range c.inquire(list...) {
+		for i, found := range c.tellNodes(list...) {
 			r.bulk(list[i].Channel)
 			r.integer(found.Count)
 		}

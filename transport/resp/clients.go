@@ -70,12 +70,10 @@ func clientCommands() []subcommand {
 		{"kill", -3, forAdmins(clientKill)},
 		{"reply", 3, clientReply},
 		{"unblock", -3, forAdmins(clientUnblock)},
-		{"pause", -3, func(*conn, query, *reply) error {
-			return failure("ERR CLIENT PAUSE is not supported: other nodes would go on. Stop the clients instead")
-		}},
+		{"pause", -3, failWith("ERR CLIENT PAUSE is not supported: other nodes would go on. Stop the clients instead")},
 		{"tracking", -3, clientTracking},
 		{"caching", 3, clientCaching},
-		{"getredir", 2, clientRedirection},
+		{"getredir", 2, func(c *conn, _ query, r *reply) error { r.integer(c.label.tracking.redirection()); return nil }},
 		{"trackinginfo", 2, clientTrackingInfo},
 		{"no-evict", 3, clientSwitch},
 		{"no-touch", 3, clientSwitch},
@@ -126,9 +124,8 @@ func (c *conn) describe() string {
 	case m.open:
 		flags, queued = "x", len(m.queue)
 	}
-	redirect := int64(-1)
 	if l.tracking.flags != "" {
-		flags, redirect = strings.TrimPrefix(flags, "N")+l.tracking.flags, l.tracking.redirect
+		flags = strings.TrimPrefix(flags, "N") + l.tracking.flags
 	}
 	if last := c.last.Load(); last != nil {
 		cmd = last.name
@@ -137,7 +134,7 @@ func (c *conn) describe() string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
 		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=%d oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.conn.RemoteAddr(), c.conn.LocalAddr(), descriptor(c.conn.Conn), l.name, int(time.Since(c.since).Seconds()), int(time.Since(l.last).Seconds()),
-		flags, l.db, l.topics[channelTopic], l.topics[patternTopic], l.topics[shardTopic], queued, m.watches, m.bytes, bytes, waiting, bytes, c.account.Held(), cmd, c.user(), redirect, proto, l.lib, l.ver)
+		flags, l.db, l.topics[channelTopic], l.topics[patternTopic], l.topics[shardTopic], queued, m.watches, m.bytes, bytes, waiting, bytes, c.account.Held(), cmd, c.user(), l.tracking.redirection(), proto, l.lib, l.ver)
 }
 
 // descriptor returns the file descriptor of a connection, or -1.

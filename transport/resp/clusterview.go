@@ -20,7 +20,7 @@ func clusterCommands() []subcommand {
 }
 
 // ofView serves a command that describes the cluster as it is now. self is this node.
-func ofView(tell func(v view, self string, r *reply)) func(*conn, query, *reply) error {
+func ofView(tell func(v view, self string, r *reply)) handler {
 	return func(c *conn, _ query, r *reply) error {
 		v, err := c.server.look()
 		if err == nil {
@@ -107,10 +107,9 @@ func clusterShards(v view, _ string, r *reply) {
 		role := "master"
 		for _, m := range nodes {
 			r.dict(7)
-			r.texts("id", idOf(m.node), "ip", m.host, "endpoint", m.host, "role", role, "health", "online", "port")
-			r.integer(int64(m.port))
-			r.text("replication-offset")
-			r.integer(0)
+			r.texts("id", idOf(m.node), "ip", m.host, "endpoint", m.host, "role", role, "health", "online")
+			r.field("port", int64(m.port))
+			r.field("replication-offset", 0)
 			role = "replica"
 		}
 	}

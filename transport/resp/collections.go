@@ -172,22 +172,14 @@ func (r *reply) answer(a collection.Answer) {
 		r.each(a.List, r.bulk)
 	case collection.One:
 		r.array(len(a.List))
-		for i, v := range a.List {
-			if i == 0 {
-				r.bulk(v)
-			} else {
-				r.score(v)
-			}
-		}
+		r.element(a.List)
 	case collection.Members:
 		r.set(len(a.List))
 		r.each(a.List, r.bulk)
-	case collection.Pairs, collection.Scored:
-		second := r.bulk
-		if a.Shape == collection.Scored {
-			second = r.score
-		}
-		r.pairs(a.List, second)
+	case collection.Pairs:
+		r.pairs(a.List, r.bulk)
+	case collection.Scored:
+		r.pairs(a.List, r.score)
 	default:
 		r.array(len(a.List))
 		r.each(a.List, map[collection.Shape]func([]byte){
@@ -203,6 +195,14 @@ func (r *reply) each(list [][]byte, add func([]byte)) {
 	}
 	for _, v := range list {
 		add(v)
+	}
+}
+
+// element appends an element, and its score if it has one.
+func (r *reply) element(parts [][]byte) {
+	if len(parts) > 0 {
+		r.bulk(parts[0])
+		r.each(parts[1:], r.score)
 	}
 }
 

@@ -55,12 +55,7 @@ type combination struct {
 
 // kindOf returns which combination a command makes.
 func (cmd *command) kindOf() string {
-	for _, kind := range []string{"union", "inter", "diff"} {
-		if strings.HasPrefix(cmd.name[1:], kind) {
-			return kind
-		}
-	}
-	return ""
+	return strings.TrimSuffix(strings.TrimSuffix(cmd.name[1:], "store"), "card")
 }
 
 func stepsSets(t *attempt, q query, r *reply) error {

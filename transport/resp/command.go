@@ -29,8 +29,13 @@ type command struct {
 	// several times, and writes a new answer each time.
 	steps func(t *attempt, q query, r *reply) error
 	// serve executes a command that cannot be part of another operation. It waits for the result.
-	serve func(c *conn, q query, r *reply) error
+	serve handler
 }
+
+type handler func(c *conn, q query, r *reply) error
+
+// failWith serves a command that always fails.
+func failWith(why failure) handler { return func(*conn, query, *reply) error { return why } }
 
 // keyRange says which arguments are keys: from first to last, every step-th one. A negative last
 // counts from the end. The zero value means no keys.
@@ -154,6 +159,9 @@ const (
 	errLongAnswer = failure("ERR the answer would be too long")
 )
 
+// excerpt returns as much of an argument as an error repeats.
+func excerpt(arg []byte) string { return string(arg[:min(len(arg), 128)]) }
+
 func errArity(name string) failure {
 	return failure("ERR wrong number of arguments for '" + name + "' command")
 }
@@ -194,6 +202,14 @@ func failureOf(err *op.Error) failure {
 		return errNotInteger
 	}
 	return "ERR " + failure(err.Error())
+}
+
+// errorOf returns the error of a result for a client, or nil.
+func errorOf(res op.Result) error {
+	if res.Err == nil {
+		return nil
+	}
+	return failureOf(res.Err)
 }
 
 // check answers with the error of res, if there is one. It returns true if there is none.

@@ -111,7 +111,7 @@ func configSet(c *conn, q query, r *reply) error {
 		}
 		setting, known := own[name]
 		if !known {
-			return failure("ERR Unknown option or number of arguments for CONFIG SET - '" + string(args[i][:min(len(args[i]), 128)]) + "'")
+			return failure("ERR Unknown option or number of arguments for CONFIG SET - '" + excerpt(args[i]) + "'")
 		}
 		if err := setting.check(args[i+1]); err != "" {
 			return failure("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err)

@@ -171,9 +171,8 @@ func (c *conn) makeRoom() bool {
 
 // judge tells the client why the server stops reading.
 func (c *conn) judge(err error) {
-	var breach failure
-	switch {
-	case errors.As(err, &breach):
+	switch breach, ok := errors.AsType[failure](err); {
+	case ok:
 		c.answer(func(r *reply) { r.fail(string(breach)) })
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
 	default:

@@ -10,11 +10,11 @@ import (
 type subcommand struct {
 	name  string
 	arity int // number of arguments, with both names
-	serve func(c *conn, q query, r *reply) error
+	serve handler
 }
 
 // container serves a command whose first argument is the name of a subcommand.
-func container(name string, table []subcommand) func(*conn, query, *reply) error {
+func container(name string, table []subcommand) handler {
 	return func(c *conn, q query, r *reply) error {
 		wanted := strings.ToLower(string(q.args[0]))
 		i := slices.IndexFunc(table, func(s subcommand) bool { return s.name == wanted })
@@ -27,7 +27,7 @@ func container(name string, table []subcommand) func(*conn, query, *reply) error
 			}
 			return nil
 		case i < 0:
-			return failure("ERR unknown subcommand '" + string(q.args[0][:min(len(q.args[0]), 128)]) + "'. Try " + strings.ToUpper(name) + " HELP.")
+			return failure("ERR unknown subcommand '" + excerpt(q.args[0]) + "'. Try " + strings.ToUpper(name) + " HELP.")
 		case !fits(table[i].arity, 1+len(q.args)):
 			return errArity(name + "|" + wanted)
 		}
@@ -40,7 +40,7 @@ func (q query) fullName() string {
 	switch q.name {
 	case "acl", "client", "cluster", "command", "config", "function", "hotkeys", "latency", "memory", "object", "pubsub", "script", "slowlog":
 		if len(q.args) > 0 {
-			return q.name + "|" + strings.ToLower(string(q.args[0][:min(len(q.args[0]), 128)]))
+			return q.name + "|" + strings.ToLower(excerpt(q.args[0]))
 		}
 	}
 	return q.name

@@ -23,9 +23,7 @@ func databaseCommands() []command {
 	return []command{
 		{name: "select", arity: 2, flags: "loading stale fast", serve: selectDB, steps: stepsSelect, summary: "Selects a database."},
 		{name: "move", arity: 3, flags: "write fast", keys: oneKey, steps: stepsMoveKey, summary: "Moves a key to another database."},
-		{name: "swapdb", arity: 3, flags: "write fast", serve: func(*conn, query, *reply) error {
-			return failure("ERR SWAPDB is not supported: it would rename all keys. Let the clients select the other database")
-		}, summary: "Is not supported."},
+		{name: "swapdb", arity: 3, flags: "write fast", serve: failWith("ERR SWAPDB is not supported: it would rename all keys. Let the clients select the other database"), summary: "Is not supported."},
 	}
 }
 

@@ -25,7 +25,7 @@ func scriptCommands() []command {
 		{name: "script", arity: -2, flags: "noscript", serve: container("script", []subcommand{
 			{"exists", -3, scriptExists},
 			{"flush", -2, scriptFlush},
-			{"kill", 2, func(*conn, query, *reply) error { return failure("NOTBUSY No scripts in execution right now.") }},
+			{"kill", 2, failWith("NOTBUSY No scripts in execution right now.")},
 			{"load", 3, scriptLoad},
 		}), summary: "Keeps Lua scripts."},
 	}
@@ -40,7 +40,7 @@ func scriptExists(c *conn, q query, r *reply) error {
 }
 
 func scriptFlush(c *conn, q query, r *reply) error {
-	if len(q.args) > 2 || len(q.args) == 2 && !strings.EqualFold(string(q.args[1]), "sync") && !strings.EqualFold(string(q.args[1]), "async") {
+	if !isFlushMode(q.args[1:]) {
 		return failure("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
 	c.server.scripts.clear()

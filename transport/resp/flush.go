@@ -10,7 +10,7 @@ import (
 
 // flush removes all keys, or those of the selected database, page by page. Keys that are written meanwhile may remain.
 func flush(c *conn, q query, r *reply) error {
-	if len(q.args) > 1 || len(q.args) == 1 && !strings.EqualFold(string(q.args[0]), "sync") && !strings.EqualFold(string(q.args[0]), "async") {
+	if !isFlushMode(q.args) {
 		return errSyntax
 	}
 	ctx, cancel := c.within(10 * c.server.cfg.CommandTimeout)
@@ -38,6 +38,11 @@ func flush(c *conn, q query, r *reply) error {
 		r.ok()
 	}
 	return err
+}
+
+// isFlushMode reports whether the arguments are SYNC, ASYNC or nothing.
+func isFlushMode(args [][]byte) bool {
+	return len(args) == 0 || len(args) == 1 && (strings.EqualFold(string(args[0]), "sync") || strings.EqualFold(string(args[0]), "async"))
 }
 
 func mediaKeys(keys [][]byte) (media [][]byte) {

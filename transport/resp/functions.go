@@ -27,7 +27,7 @@ func functionCommands() []command {
 			{"dump", 2, functionDump},
 			{"list", -2, functionList},
 			{"stats", 2, functionStats},
-			{"kill", 2, func(*conn, query, *reply) error { return failure("NOTBUSY No scripts in execution right now.") }},
+			{"kill", 2, failWith("NOTBUSY No scripts in execution right now.")},
 		}), summary: "Keeps libraries of functions."},
 	}
 }
@@ -152,10 +152,7 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 		if err := change(ctx, l); err != nil {
 			return err
 		}
-		cond := op.Cond{Kind: op.CondVersion, Version: latest.version}
-		if latest.version == 0 {
-			cond = op.Cond{Kind: op.CondAbsent}
-		}
+		cond := hasVersion(latest.version)
 		res := c.server.cfg.Cluster.Do(ctx, op.Set{Key: librariesKey(), Value: op.EncodeDetail(l.texts), Protect: true, Cond: cond}, caller.Options{User: access.System})
 		switch {
 		case res.Err != nil:
@@ -171,21 +168,16 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 func functionLoad(c *conn, q query, r *reply) error {
 	replace := len(q.args) == 3 && strings.EqualFold(string(q.args[1]), "replace")
 	if len(q.args) > 2 && !replace {
-		return failure("ERR Unknown option given: " + string(q.args[1][:min(len(q.args[1]), 128)]))
+		return failure("ERR Unknown option given: " + excerpt(q.args[1]))
 	}
-	text, name := string(q.args[len(q.args)-1]), ""
-	err := c.changeLibraries(func(ctx context.Context, l *libraries) error {
-		added, err := c.server.load(ctx, []string{text})
-		if err != nil {
-			return err
-		}
-		name = added.all[0].Name
-		if i, found := l.find(name); found && replace {
-			l.remove(i)
-		}
-		return l.add(added.all[0], text)
-	})
-	r.text(name)
+	policy := "append"
+	if replace {
+		policy = "replace"
+	}
+	added, err := c.addLibraries([]string{string(q.args[len(q.args)-1])}, policy)
+	if err == nil {
+		r.text(added.all[0].Name)
+	}
 	return err
 }
 
@@ -202,7 +194,7 @@ func functionDelete(c *conn, q query, r *reply) error {
 }
 
 func functionFlush(c *conn, q query, r *reply) error {
-	if len(q.args) > 2 || len(q.args) == 2 && !strings.EqualFold(string(q.args[1]), "sync") && !strings.EqualFold(string(q.args[1]), "async") {
+	if !isFlushMode(q.args[1:]) {
 		return failure("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
 	r.ok()
@@ -235,9 +227,14 @@ func functionRestore(c *conn, q query, r *reply) error {
 		return err
 	}
 	r.ok()
-	return c.changeLibraries(func(ctx context.Context, l *libraries) error {
-		added, err := c.server.load(ctx, texts)
-		if err != nil {
+	_, err = c.addLibraries(texts, policy)
+	return err
+}
+
+// addLibraries compiles and stores libraries. The policy is append, replace or flush.
+func (c *conn) addLibraries(texts []string, policy string) (added *libraries, err error) {
+	err = c.changeLibraries(func(ctx context.Context, l *libraries) (err error) {
+		if added, err = c.server.load(ctx, texts); err != nil {
 			return err
 		}
 		if policy == "flush" {
@@ -255,6 +252,7 @@ func functionRestore(c *conn, q query, r *reply) error {
 		}
 		return nil
 	})
+	return added, err
 }
 
 // functionList is FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
@@ -269,7 +267,7 @@ func functionList(c *conn, q query, r *reply) error {
 		case option == "libraryname" && pattern == nil:
 			return failure("ERR library name argument was not given")
 		default:
-			return failure("ERR Unknown argument " + string(args[0][:min(len(args[0]), 128)]))
+			return failure("ERR Unknown argument " + excerpt(args[0]))
 		}
 	}
 	ctx, cancel := c.limited()
@@ -333,10 +331,8 @@ func functionStats(c *conn, _ query, r *reply) error {
 	r.dict(1)
 	r.text("LUA")
 	r.dict(2)
-	r.text("libraries_count")
-	r.integer(int64(len(l.all)))
-	r.text("functions_count")
-	r.integer(int64(n))
+	r.field("libraries_count", int64(len(l.all)))
+	r.field("functions_count", int64(n))
 	return nil
 }
 

@@ -103,7 +103,7 @@ func hello(c *conn, q query, r *reply) error {
 			}
 			name, args = args[1], args[2:]
 		default:
-			return failure("ERR Syntax error in HELLO option '" + string(args[0][:min(len(args[0]), 128)]) + "'")
+			return failure("ERR Syntax error in HELLO option '" + excerpt(args[0]) + "'")
 		}
 	}
 	if name != nil {
@@ -112,10 +112,9 @@ func hello(c *conn, q query, r *reply) error {
 	c.setProto(int(version))
 	r.proto = c.proto
 	r.dict(7)
-	r.texts("server", "redis", "version", likeRedis, "proto")
-	r.integer(int64(c.proto))
-	r.text("id")
-	r.integer(c.id)
+	r.texts("server", "redis", "version", likeRedis)
+	r.field("proto", int64(c.proto))
+	r.field("id", c.id)
 	r.texts("mode", "cluster", "role", "master", "modules")
 	r.array(0)
 	return nil

@@ -253,35 +253,31 @@ func hotKeysGet(c *conn, _ query, r *reply) error {
 	if t.sizes {
 		fields += 2
 	}
-	number := func(name string, n int64) {
-		r.text(name)
-		r.integer(n)
-	}
 	r.array(1)
 	r.dict(fields)
 	r.text("tracking-active")
 	r.flag(runs)
-	number("sample-ratio", int64(t.ratio))
+	r.field("sample-ratio", int64(t.ratio))
 	r.text("selected-slots")
 	t.appendSlots(r)
 	if t.slots != nil {
-		number("all-commands-selected-slots-us", t.selected.took.Microseconds())
+		r.field("all-commands-selected-slots-us", t.selected.took.Microseconds())
 	}
-	number("all-commands-all-slots-us", t.all.took.Microseconds())
+	r.field("all-commands-all-slots-us", t.all.took.Microseconds())
 	if t.slots != nil {
-		number("net-bytes-all-commands-selected-slots", t.selected.size)
+		r.field("net-bytes-all-commands-selected-slots", t.selected.size)
 	}
-	number("net-bytes-all-commands-all-slots", t.all.size)
-	number("collection-start-time-unix-ms", t.begun.UnixMilli())
-	number("collection-duration-ms", took.Milliseconds())
+	r.field("net-bytes-all-commands-all-slots", t.all.size)
+	r.field("collection-start-time-unix-ms", t.begun.UnixMilli())
+	r.field("collection-duration-ms", took.Milliseconds())
 	if t.times {
-		number("total-cpu-time-user-ms", (t.user[1] - t.user[0]).Milliseconds())
-		number("total-cpu-time-sys-ms", (t.system[1] - t.system[0]).Milliseconds())
+		r.field("total-cpu-time-user-ms", (t.user[1] - t.user[0]).Milliseconds())
+		r.field("total-cpu-time-sys-ms", (t.system[1] - t.system[0]).Milliseconds())
 		r.text("by-cpu-time-us")
 		t.appendTop(r, &t.byTime)
 	}
 	if t.sizes {
-		number("total-net-bytes", int64(t.bySize.Total()))
+		r.field("total-net-bytes", int64(t.bySize.Total()))
 		r.text("by-net-bytes")
 		t.appendTop(r, &t.bySize)
 	}

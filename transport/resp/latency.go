@@ -33,8 +33,7 @@ func latencyHistogram(c *conn, q query, r *reply) error {
 	for i, buckets := range all {
 		r.text(names[i])
 		r.dict(2)
-		r.text("calls")
-		r.integer(buckets[len(buckets)-1].calls)
+		r.field("calls", buckets[len(buckets)-1].calls)
 		r.text("histogram_usec")
 		r.dict(len(buckets))
 		for _, b := range buckets {

@@ -139,6 +139,5 @@ func (r *reply) matches(o lcsOptions, all []match, length int) {
 			r.integer(int64(m.length))
 		}
 	}
-	r.text("len")
-	r.integer(int64(length))
+	r.field("len", int64(length))
 }

@@ -96,14 +96,10 @@ func takeLock(c *conn, q query, r *reply) error {
 
 // held answers 1, or 0 if err says that the lock is not held.
 func held(r *reply, err error) error {
-	switch {
-	case errors.Is(err, client.ErrFenced):
-		r.integer(0)
-	case err != nil:
+	if err != nil && !errors.Is(err, client.ErrFenced) {
 		return failureIn(err)
-	default:
-		r.integer(1)
 	}
+	r.flag(err == nil)
 	return nil
 }
 
@@ -168,8 +164,7 @@ func fenced(c *conn, q query, r *reply) error {
 
 // failureIn converts an error of the Go client.
 func failureIn(err error) error {
-	var refused *op.Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*op.Error](err); ok {
 		return failureOf(refused)
 	}
 	return failureOf(op.Unavailable("%v", err))

@@ -16,15 +16,13 @@ func objectCommands() []subcommand {
 		{"encoding", 3, objectOf(func(r *reply, res op.Result) { r.text(encodingOf(res)) })},
 		{"refcount", 3, objectOf(func(r *reply, _ op.Result) { r.integer(1) })},
 		{"idletime", 3, objectOf(func(r *reply, _ op.Result) { r.integer(0) })},
-		{"freq", 3, func(*conn, query, *reply) error {
-			return failure("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
-		}},
+		{"freq", 3, failWith("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")},
 	}
 }
 
 // objectOf answers with what tell returns for the record at the key. The answer is null if there is
 // none.
-func objectOf(tell func(r *reply, res op.Result)) func(*conn, query, *reply) error {
+func objectOf(tell func(r *reply, res op.Result)) handler {
 	return func(c *conn, q query, r *reply) error {
 		return c.found(op.Get{Key: q.args[1], Inspect: true}, r, func(res op.Result) { tell(r, res) })
 	}

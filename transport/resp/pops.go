@@ -122,30 +122,23 @@ func (x *pop) from(keys [][]byte, do func(op.Element) op.Result, waits bool, r *
 }
 
 func (x *pop) answer(r *reply, key []byte, a collection.Answer) {
-	scores := a.Shape == collection.Scored
 	key, _ = x.db.name(key)
-	switch {
-	case !x.grouped:
+	if !x.grouped {
 		r.array(1 + len(a.List))
 		r.bulk(key)
-	case scores:
-		r.array(2)
-		r.bulk(key)
-		r.array(len(a.List) / 2)
-	default:
-		r.array(2)
-		r.bulk(key)
-		r.array(len(a.List))
+		r.element(a.List)
+		return
 	}
-	for i, v := range a.List {
-		switch {
-		case scores && i%2 == 1:
-			r.score(v)
-			continue
-		case scores && x.grouped:
-			r.array(2)
-		}
-		r.bulk(v)
+	r.array(2)
+	r.bulk(key)
+	if a.Shape != collection.Scored {
+		r.bulks(a.List)
+		return
+	}
+	r.array(len(a.List) / 2)
+	for pair := range slices.Chunk(a.List, 2) {
+		r.array(2)
+		r.element(pair)
 	}
 }
 
@@ -229,14 +222,6 @@ func (x *move) in(t *attempt, r *reply) (found bool, err error) {
 	}
 	r.bulk(res.Value)
 	return true, nil
-}
-
-// errorOf returns the error of a result for a client, or nil.
-func errorOf(res op.Result) error {
-	if res.Err == nil {
-		return nil
-	}
-	return failureOf(res.Err)
 }
 
 // stepsMoveMember is SMOVE.

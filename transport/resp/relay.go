@@ -197,9 +197,8 @@ func (h *hub) told(from string, message []byte) ([]byte, error) {
 
 // close ends the calls that are under way.
 func (r *relay) close() {
-	r.wires.Range(func(_, w any) bool {
+	for _, w := range r.wires.Range {
 		w.(*wire).rounds.Close()
-		return true
-	})
+	}
 	r.memory.Close()
 }

@@ -146,6 +146,12 @@ func (r *reply) dict(n int) {
 	}
 }
 
+// field appends a pair of a map whose value is a number.
+func (r *reply) field(name string, n int64) {
+	r.text(name)
+	r.integer(n)
+}
+
 // set appends the head of a set. Append its n elements next.
 func (r *reply) set(n int) {
 	if r.proto < 3 {

@@ -189,10 +189,7 @@ func scan(c *conn, q query, r *reply) error {
 	if o.nothing {
 		at, o.count = 0, 0
 	}
-	for range maxPages {
-		if seen >= o.count {
-			break
-		}
+	for pages := 0; pages < maxPages && seen < o.count; pages++ {
 		keys, next, err := c.page(ctx, o.prefix, at, o.count-seen)
 		if err != nil {
 			return err

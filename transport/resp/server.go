@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -64,9 +65,7 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 	if cfg.Listener == nil || cfg.Cluster == nil || cfg.Node == nil {
 		return cfg, errors.New("resp server: Listener, Cluster and Node must be set")
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.Default()
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Places == nil {
 		cfg.Places = stream.NewPlaces(4096, cfg.Logger)
 	}
@@ -76,9 +75,7 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 	if cfg.Requests == nil {
 		cfg.Requests = reqlog.New()
 	}
-	if cfg.Read == "" {
-		cfg.Read = op.Fresh.String()
-	}
+	cfg.Read = cmp.Or(cfg.Read, op.Fresh.String())
 	return cfg, errors.Join(
 		defaults.Set("MaxUnsent", &cfg.MaxUnsent, 32<<20),
 		defaults.Set("MaxAnswer", &cfg.MaxAnswer, 64<<20),

@@ -151,9 +151,9 @@ func stepsSet(t *attempt, q query, r *reply) error {
 	switch {
 	case o.get && rec.Tree:
 		return failureOf(op.ErrWrongType)
-	case o.get && found:
-		r.bulk(rec.Value)
-	case o.get || refused:
+	case o.get:
+		r.record(rec.Value, found)
+	case refused:
 		r.null()
 	default:
 		r.ok()
@@ -213,11 +213,10 @@ func stepsGetEX(t *attempt, q query, r *reply) error {
 	if err != nil {
 		return err
 	}
+	r.record(rec.Value, found)
 	if !found {
-		r.null()
 		return nil
 	}
-	r.bulk(rec.Value)
 	deadline, err := o.deadline(q)
 	switch {
 	case err != nil:

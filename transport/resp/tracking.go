@@ -141,23 +141,18 @@ func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPr
 // trackingLabel is what CLIENT LIST shows.
 type trackingLabel struct {
 	flags    string // "" if it is off
-	redirect int64
+	redirect int64  // the id of the connection that gets the messages, or 0
 }
 
 func (o *trackingOptions) label() trackingLabel {
-	l := trackingLabel{flags: "t", redirect: o.redirectID()}
+	l := trackingLabel{flags: "t"}
+	if o.redirect != nil {
+		l.redirect = o.redirect.id
+	}
 	if o.broadcast {
 		l.flags = "tB"
 	}
 	return l
-}
-
-// redirectID returns the id of the connection that gets the messages, or 0.
-func (o *trackingOptions) redirectID() int64 {
-	if o.redirect == nil {
-		return 0
-	}
-	return o.redirect.id
 }
 
 // endTracking ends CLIENT TRACKING, if it is on.
@@ -191,13 +186,12 @@ func clientCaching(c *conn, q query, r *reply) error {
 	return nil
 }
 
-func clientRedirection(c *conn, _ query, r *reply) error {
-	if c.tracking == nil {
-		r.integer(-1)
-	} else {
-		r.integer(c.tracking.redirectID())
+// redirection is the answer to CLIENT GETREDIR: -1 if tracking is off.
+func (l trackingLabel) redirection() int64 {
+	if l.flags == "" {
+		return -1
 	}
-	return nil
+	return l.redirect
 }
 
 func clientTrackingInfo(c *conn, _ query, r *reply) error {
@@ -222,8 +216,7 @@ func clientTrackingInfo(c *conn, _ query, r *reply) error {
 	r.text("flags")
 	r.set(len(flags))
 	r.texts(flags...)
-	r.text("redirect")
-	_ = clientRedirection(c, query{}, r) // it never fails
+	r.field("redirect", c.label.tracking.redirection())
 	r.text("prefixes")
 	r.array(len(prefixes))
 	r.texts(prefixes...)

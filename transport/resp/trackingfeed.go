@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
@@ -36,11 +37,58 @@ func (l *listening) Hear(group, since uint64) {
 	l.heard[group] = caller.NewHeard(since)
 }
 
-// Changed tells the clients of changes in a group.
-func (l *listening) Changed(group uint64, events []op.Event) { l.table.changed(l, group, events) }
-
 // Complete does nothing: nobody is told how old the values are.
 func (l *listening) Complete(uint64, time.Time) {}
 
-// Miss tells all clients to drop what they have.
-func (l *listening) Miss(group uint64) { l.table.miss(l, group) }
+// Changed tells the clients of changes in a group.
+func (l *listening) Changed(group uint64, events []op.Event) {
+	x := l.table
+	x.mu.Lock()
+	if x.listening != l {
+		x.mu.Unlock()
+		return
+	}
+	told := map[*tracking][][]byte{}
+	for i := range events {
+		e := &events[i]
+		l.heard[group].Note(e)
+		names := namesOf(e.Key)
+		for _, t := range slices.Clone(x.keepers[string(e.Key)]) {
+			if !t.keys[string(e.Key)].shows(e) && !t.holds(e) {
+				x.forget(t, string(e.Key))
+				told[t] = append(told[t], names...)
+			}
+		}
+		for _, name := range names {
+			for t := range x.listeners(name) {
+				if t.user.Reads(e.Key) && !t.holds(e) {
+					told[t] = append(told[t], name)
+				}
+			}
+		}
+	}
+	x.tell(told)
+}
+
+// Miss is called when changes of a group may have been missed. All clients must drop what they have.
+func (l *listening) Miss(group uint64) {
+	x := l.table
+	x.mu.Lock()
+	if x.listening != l {
+		x.mu.Unlock()
+		return
+	}
+	delete(l.heard, group)
+	told := map[*tracking][][]byte{}
+	x.keepers = map[string][]*tracking{}
+	for t := range x.clients {
+		if len(t.keys) > 0 || t.broadcast {
+			told[t] = [][]byte{}
+		}
+		for key := range t.keys {
+			t.hold(-keptCost - len(key))
+		}
+		t.keys = map[string]state{}
+	}
+	x.tell(told)
+}

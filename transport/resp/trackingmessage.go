@@ -1,5 +1,7 @@
 package resp
 
+import "cmp"
+
 // invalidation is the message that keys have changed.
 type invalidation struct {
 	of, to *conn    // who keeps them, and who gets the message
@@ -10,11 +12,7 @@ type invalidation struct {
 const invalidationChannel = "__redis__:invalidate"
 
 func (t *tracking) message(keys [][]byte) invalidation {
-	to := t.conn
-	if t.redirect != nil {
-		to = t.redirect
-	}
-	return invalidation{of: t.conn, to: to, keys: keys}
+	return invalidation{of: t.conn, to: cmp.Or(t.redirect, t.conn), keys: keys}
 }
 
 func (m invalidation) send() {

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"iter"
 	"slices"
 	"sync"
 
@@ -136,37 +137,8 @@ func (x *trackingTable) drop(t *tracking) {
 	}
 }
 
-// changed tells the clients of changes in a group.
-func (x *trackingTable) changed(l *listening, group uint64, events []op.Event) {
-	x.mu.Lock()
-	if x.listening != l {
-		x.mu.Unlock()
-		return
-	}
-	told := map[*tracking][][]byte{}
-	for i := range events {
-		e := &events[i]
-		l.heard[group].Note(e)
-		names := namesOf(e.Key)
-		for _, t := range slices.Clone(x.keepers[string(e.Key)]) {
-			if !t.keys[string(e.Key)].shows(e) && !t.holds(e) {
-				x.forget(t, string(e.Key))
-				told[t] = append(told[t], names...)
-			}
-		}
-		for _, name := range names {
-			for t := range x.listeners(name) {
-				if t.user.Reads(e.Key) && !t.holds(e) {
-					told[t] = append(told[t], name)
-				}
-			}
-		}
-	}
-	x.tell(told)
-}
-
 // listeners ranges over the clients that are told of all keys with a prefix of name.
-func (x *trackingTable) listeners(name []byte) func(func(*tracking) bool) {
+func (x *trackingTable) listeners(name []byte) iter.Seq[*tracking] {
 	return func(yield func(*tracking) bool) {
 		for length := range x.lengths {
 			if length > len(name) {
@@ -191,28 +163,6 @@ func (x *trackingTable) tell(told map[*tracking][][]byte) {
 	for _, m := range list {
 		m.send()
 	}
-}
-
-// miss is called when changes of a group may have been missed. All clients must drop what they have.
-func (x *trackingTable) miss(l *listening, group uint64) {
-	x.mu.Lock()
-	if x.listening != l {
-		x.mu.Unlock()
-		return
-	}
-	delete(l.heard, group)
-	told := map[*tracking][][]byte{}
-	x.keepers = map[string][]*tracking{}
-	for t := range x.clients {
-		if len(t.keys) > 0 || t.broadcast {
-			told[t] = [][]byte{}
-		}
-		for key := range t.keys {
-			t.hold(-keptCost - len(key))
-		}
-		t.keys = map[string]state{}
-	}
-	x.tell(told)
 }
 
 // set begins the tracking of a client, or changes its options.

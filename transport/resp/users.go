@@ -70,7 +70,7 @@ func noPermission(a access.Ability) failure {
 }
 
 // forAdmins serves a subcommand for users who may do everything.
-func forAdmins(serve func(*conn, query, *reply) error) func(*conn, query, *reply) error {
+func forAdmins(serve handler) handler {
 	return func(c *conn, q query, r *reply) error {
 		if !c.session.User.MayAll() {
 			return noPermission(access.Admin)
