@@ -41,7 +41,7 @@ func startSentinels(ctx context.Context, l *lab) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	primary := strings.Replace(c.loadArgs[2], ":", " ", 1)
+	primary := strings.Replace(c.respAddresses()[0], ":", " ", 1)
 	c.loader, c.loadArgs = loadTool, []string{"--system", "sentinel", "--endpoints", addresses[0]}
 	for _, address := range addresses {
 		host, port, _ := strings.Cut(address, ":")

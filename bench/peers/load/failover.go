@@ -23,7 +23,8 @@ func (l load) failover(ctx context.Context, s store, pid string) (time.Duration,
 	ctx, cancel := context.WithTimeout(ctx, l.warmup+l.duration)
 	defer cancel()
 	write := func() {
-		for ok := false; !ok && pause(ctx, 5*time.Millisecond); { // the pause also gives the signal time to arrive
+		for ok := false; !ok && ctx.Err() == nil; {
+			pause(ctx, 5*time.Millisecond) // also gives the signal time to arrive
 			attempt, cancel := context.WithTimeout(ctx, probeTimeout)
 			ok = s.set(attempt, "probe", make([]byte, l.valueSize)) == nil
 			cancel()
