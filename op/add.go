@@ -67,8 +67,7 @@ func (r *reader) bound(field string) *int64 {
 	if r.null() {
 		return nil
 	}
-	n := r.int(field)
-	return &n
+	return new(r.int(field))
 }
 
 func (o Add) Apply(s State) Result {

@@ -31,9 +31,4 @@ func PatienceOf(o Op) int64 {
 	return 0
 }
 
-func checkWait(ms int64) *Error {
-	if ms < 0 || ms > MaxWait {
-		return Invalid("wait", "is %d ms; it must lie between 0 and %d", ms, MaxWait)
-	}
-	return nil
-}
+func checkWait(ms int64) *Error { return checkMillis("wait", ms, 0, MaxWait) }

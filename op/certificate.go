@@ -1,5 +1,7 @@
 package op
 
+import "cmp"
+
 // Operations for certificates. See docs/decisions/0055-invitations.md.
 
 // Invite lets the cluster keep the sealed certificate of a new node for TTL ms, until somebody accepts it.
@@ -40,13 +42,10 @@ func (Accept) String() string   { return "" }
 
 func (Invite) Code() Code { return CodeInvite }
 func (o Invite) Check(Limits) *Error {
-	switch {
-	case len(o.Sealed) > MaxInvitation:
+	if len(o.Sealed) > MaxInvitation {
 		return Invalid("sealed", "has %d bytes; the limit is %d", len(o.Sealed), MaxInvitation)
-	case o.TTL < 1 || o.TTL > MaxInvitationTTL:
-		return Invalid("ttl", "is %d ms; it must lie between 1 and %d", o.TTL, MaxInvitationTTL)
 	}
-	return checkInvitation(o.ID)
+	return cmp.Or(checkMillis("ttl", o.TTL, 1, MaxInvitationTTL), checkInvitation(o.ID))
 }
 func (o Invite) AppendTo(b []byte) []byte {
 	return appendInt(appendBytes(appendBytes(appendString(b, o.Node), o.ID), o.Sealed), o.TTL)

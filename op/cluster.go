@@ -181,13 +181,8 @@ func (r *reader) setNode() Op {
 // new epoch.
 type SetGroups struct{ Number int }
 
-func (SetGroups) Code() Code { return CodeSetGroups }
-func (o SetGroups) Check(Limits) *Error {
-	if o.Number < 1 {
-		return Invalid("groups", "is %d; it must be at least 1", o.Number)
-	}
-	return nil
-}
+func (SetGroups) Code() Code                 { return CodeSetGroups }
+func (o SetGroups) Check(Limits) *Error      { return checkAtLeast("groups", int64(o.Number), 1) }
 func (o SetGroups) AppendTo(b []byte) []byte { return appendInt(b, int64(o.Number)) }
 func (r *reader) setGroups() Op              { return SetGroups{Number: int(r.int("number"))} }
 

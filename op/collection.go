@@ -121,6 +121,12 @@ func TypeOf(rec Record) string {
 	return collection.Type(rec.Value[0]).String()
 }
 
+// HasPages reports whether r is a collection that has elements in other records.
+func (r Record) HasPages() bool {
+	t, ok := openTree(r, new(pages))
+	return ok && t.HasPages()
+}
+
 // IsSmall reports whether a collection is a single record.
 func IsSmall(rec Record) bool {
 	t, ok := openTree(rec, &pages{})
@@ -133,7 +139,7 @@ func LostPages(old, next []byte) []byte {
 	if len(old) >= treeHead && len(next) >= treeHead && bytes.Equal(old[:treeHead], next[:treeHead]) {
 		return nil
 	}
-	if t, ok := openTree(Record{Value: old, Tree: true}, &pages{}); !ok || !t.HasPages() {
+	if !(Record{Value: old, Tree: true}).HasPages() {
 		return nil
 	}
 	return bytes.Clone(old)
@@ -150,10 +156,7 @@ func RemovePages(s State, slot uint16, ghost []byte, limit int) []byte {
 	if !ok {
 		return nil
 	}
-	for range limit {
-		if !t.HasPages() {
-			break
-		}
+	for ; limit > 0 && t.HasPages(); limit-- {
 		t.DropFirst()
 	}
 	t.pages.save(s)
@@ -161,10 +164,4 @@ func RemovePages(s State, slot uint16, ghost []byte, limit int) []byte {
 		return nil
 	}
 	return t.encode()
-}
-
-// HasPages reports whether r is a collection that has elements in other records.
-func (r Record) HasPages() bool {
-	t, ok := openTree(r, new(pages))
-	return ok && t.HasPages()
 }

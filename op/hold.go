@@ -20,15 +20,10 @@ const MaxHold = 10_000
 // holdKey is the key of a record that each group has, whatever slots it owns.
 var holdKey = AttachedKey(0, TermKind, []byte("hold"))
 
-func (Hold) Code() Code        { return CodeHold }
-func (Hold) NumSlots() int     { return 1 }
-func (o Hold) Slot(int) uint16 { return o.OnSlot }
-func (o Hold) Check(Limits) *Error {
-	if o.TTL < 0 || o.TTL > MaxHold {
-		return Invalid("ttl", "is %d ms; it must lie between 0 and %d", o.TTL, MaxHold)
-	}
-	return nil
-}
+func (Hold) Code() Code            { return CodeHold }
+func (Hold) NumSlots() int         { return 1 }
+func (o Hold) Slot(int) uint16     { return o.OnSlot }
+func (o Hold) Check(Limits) *Error { return checkMillis("ttl", o.TTL, 0, MaxHold) }
 func (o Hold) AppendTo(b []byte) []byte {
 	return appendUint(appendInt(appendUint(b, uint64(o.OnSlot)), o.TTL), o.Backup)
 }

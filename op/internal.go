@@ -13,12 +13,7 @@ func (o Sweep) AppendTo(b []byte) []byte { return appendInt(b, int64(o.Limit)) }
 func (r *reader) sweep() Op              { return Sweep{Limit: int(r.int("limit"))} }
 func (o Sweep) Apply(s State) Result     { return Result{Number: int64(s.Sweep(o.Limit))} }
 
-func (o Sweep) Check(Limits) *Error {
-	if o.Limit < 1 {
-		return Invalid("limit", "is %d; it must be at least 1", o.Limit)
-	}
-	return nil
-}
+func (o Sweep) Check(Limits) *Error { return checkAtLeast("limit", int64(o.Limit), 1) }
 
 // Configure gives a group the settings of the cluster map.
 type Configure struct{ Settings GroupSettings }
@@ -45,8 +40,5 @@ func (o Configure) Apply(s State) Result {
 
 // Check refuses limits that hold no record.
 func (o Configure) Check(Limits) *Error {
-	if o.Settings.MaxBytes < MinMaxBytes {
-		return Invalid("max-bytes", "is %d; it must be at least %d", o.Settings.MaxBytes, int64(MinMaxBytes))
-	}
-	return nil
+	return checkAtLeast("max-bytes", o.Settings.MaxBytes, MinMaxBytes)
 }

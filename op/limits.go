@@ -70,3 +70,18 @@ func checkKeys(keys [][]byte) *Error {
 	}
 	return nil
 }
+
+// checkMillis refuses a duration outside its bounds.
+func checkMillis(field string, ms, least, most int64) *Error {
+	if ms < least || ms > most {
+		return Invalid(field, "is %d ms; it must lie between %d and %d", ms, least, most)
+	}
+	return nil
+}
+
+func checkAtLeast(field string, n, least int64) *Error {
+	if n < least {
+		return Invalid(field, "is %d; it must be at least %d", n, least)
+	}
+	return nil
+}

@@ -192,7 +192,7 @@ var termKey = AttachedKey(0, TermKind, nil)
 func graceOf(v View) grace {
 	g := grace{now: v.Now()}
 	if rec, found := v.Lookup(termKey); found && len(rec.Value) == 16 {
-		g.led, g.before = int64(binary.BigEndian.Uint64(rec.Value)), int64(binary.BigEndian.Uint64(rec.Value[8:]))
+		g.led, g.before = int64(wordAt(rec.Value, 0)), int64(wordAt(rec.Value, 1))
 	}
 	return g
 }
@@ -211,8 +211,7 @@ func (Lead) Apply(s State) Result {
 	if last := graceOf(s); last.led != 0 && last.now < last.led+graceEvery {
 		return Result{}
 	}
-	b := binary.BigEndian.AppendUint64(nil, uint64(s.Now()))
-	_, _, err := s.Store(termKey, Record{Value: binary.BigEndian.AppendUint64(b, uint64(s.Before())), Protected: true})
+	_, _, err := s.Store(termKey, Record{Value: words(uint64(s.Now()), uint64(s.Before())), Protected: true})
 	return Result{Err: err}
 }
 
@@ -251,9 +250,4 @@ func checkName(name []byte) *Error {
 	return nil
 }
 
-func checkLease(ttl int64) *Error {
-	if ttl < MinLease || ttl > MaxLease {
-		return Invalid("ttl", "is %d ms; it must lie between %d and %d", ttl, MinLease, int64(MaxLease))
-	}
-	return nil
-}
+func checkLease(ttl int64) *Error { return checkMillis("ttl", ttl, MinLease, MaxLease) }

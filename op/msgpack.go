@@ -331,6 +331,16 @@ func (r *reader) list(field string, most int) int {
 	return n
 }
 
+// pairs is list for an array that has keys and their values in turn. It returns the number of keys.
+func (r *reader) pairs(field string, most int) int {
+	n := r.array(field)
+	if n%2 != 0 || n > 2*most {
+		r.fail("%s: %d elements; an even number up to %d belongs here", field, n, 2*most)
+		return 0
+	}
+	return n / 2
+}
+
 // done reports the first error, or one for bytes that nobody read.
 func (r *reader) done() error {
 	if r.err == nil && len(r.b) > 0 {

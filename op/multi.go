@@ -80,12 +80,7 @@ func (o MSet) AppendTo(b []byte) []byte {
 }
 
 func (r *reader) mset() Op {
-	n := r.array("pairs")
-	if n%2 != 0 || n > 2*MaxKeys {
-		r.fail("pairs: %d elements; an even number up to %d belongs here", n, 2*MaxKeys)
-		return MSet{}
-	}
-	o := MSet{Pairs: make([]Pair, n/2)}
+	o := MSet{Pairs: make([]Pair, r.pairs("pairs", MaxKeys))}
 	for i := range o.Pairs {
 		o.Pairs[i] = Pair{Key: r.bytes("key"), Value: r.bytes("value")}
 	}

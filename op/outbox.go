@@ -107,10 +107,7 @@ func (o Emit) Check(l Limits) *Error {
 	if len(o.Body) > l.MaxValue {
 		return Invalid("event", "has %d bytes; the limit is %d (setting max-value-bytes)", len(o.Body), l.MaxValue)
 	}
-	if o.Keep < 1 || o.Keep > MaxKeep {
-		return Invalid("keep", "is %d ms; it must lie between 1 and %d", o.Keep, int64(MaxKeep))
-	}
-	return cmp.Or(checkOutboxName("outbox", o.Outbox), checkKey(o.Key), CheckClientKey(o.Key))
+	return cmp.Or(checkMillis("keep", o.Keep, 1, MaxKeep), checkOutboxName("outbox", o.Outbox), checkKey(o.Key), CheckClientKey(o.Key))
 }
 
 func checkOutboxName(field string, name []byte) *Error {

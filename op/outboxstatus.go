@@ -79,15 +79,16 @@ func (o ShowOutbox) Read(v View) (res Result) {
 	}
 	var parts []found
 	names := map[string]bool{}
-	for slot := int(o.First); slot <= int(o.Last); slot++ {
-		p := partOf(v, uint16(slot), o.Outbox)
+	for i := range o.NumSlots() {
+		slot := o.Slot(i)
+		p := partOf(v, slot, o.Outbox)
 		if p.first == 0 {
 			continue
 		}
-		first := firstEvent(v, uint16(slot), o.Outbox, p.first, p.next)
-		parts = append(parts, found{uint16(slot), first, p})
+		first := firstEvent(v, slot, o.Outbox, p.first, p.next)
+		parts = append(parts, found{slot, first, p})
 		res.Number += int64(p.next - first)
-		res.TTL = max(res.TTL, ageOf(v, uint16(slot), o.Outbox, first))
+		res.TTL = max(res.TTL, ageOf(v, slot, o.Outbox, first))
 		for group := range p.eachGroup() {
 			names[string(group)] = true
 		}

@@ -1,6 +1,10 @@
 package op
 
-import "fmt"
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
 
 // Transactions is what a group keeps of transactions over several groups. What it
 // returns must not be changed.
@@ -41,12 +45,7 @@ type Effect struct {
 
 // Writes reports whether the part, once finished, may change key.
 func (p Part) Writes(key []byte) bool {
-	for _, e := range p.Effects {
-		if string(e.Key) == string(key) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Effects, func(e Effect) bool { return bytes.Equal(e.Key, key) })
 }
 
 // maxEffects is more than the records that the operations of a part can write. Collections have several each.

@@ -1,9 +1,6 @@
 package op
 
-import (
-	"bytes"
-	"cmp"
-)
+import "bytes"
 
 // Splice writes Part into the value at Key. The rest of the value stays, and so do its time to live and
 // its protection. A gap before Part is filled with zeros. A key that does not exist has an empty value.
@@ -27,15 +24,17 @@ func (o Splice) KeyAt(int) []byte { return o.Key }
 func (o Splice) valueBytes() int  { return len(o.Part) + len(o.Mask) }
 
 func (o Splice) Check(l Limits) *Error {
-	switch {
+	switch err := checkKey(o.Key); {
+	case err != nil:
+		return err
 	case o.Max < 1 || o.Max > int64(l.MaxValue):
-		return cmp.Or(checkKey(o.Key), Invalid("max", "is %d; it must lie between 1 and %d (setting max-value-bytes)", o.Max, l.MaxValue))
+		return Invalid("max", "is %d; it must lie between 1 and %d (setting max-value-bytes)", o.Max, l.MaxValue)
 	case o.At < AtEnd || o.At > o.Max-int64(len(o.Part)):
-		return cmp.Or(checkKey(o.Key), Invalid("at", "is %d; a part of %d bytes does not fit there, since a value has at most %d", o.At, len(o.Part), o.Max))
+		return Invalid("at", "is %d; a part of %d bytes does not fit there, since a value has at most %d", o.At, len(o.Part), o.Max)
 	case len(o.Mask) != 0 && len(o.Mask) != len(o.Part):
-		return cmp.Or(checkKey(o.Key), Invalid("mask", "has %d bytes; the part has %d", len(o.Mask), len(o.Part)))
+		return Invalid("mask", "has %d bytes; the part has %d", len(o.Mask), len(o.Part))
 	}
-	return checkKey(o.Key)
+	return nil
 }
 
 func (o Splice) AppendTo(b []byte) []byte {
@@ -75,9 +74,5 @@ func (o Splice) Apply(s State) Result {
 		}
 	}
 	rec.Value = value
-	var err *Error
-	if res.Version, _, err = s.Store(o.Key, rec); err != nil {
-		return Fail(err)
-	}
-	return res
+	return store(s, o.Key, rec, res)
 }

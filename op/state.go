@@ -125,6 +125,14 @@ type State interface {
 	Corrected() bool
 }
 
+// store puts rec at key, and returns res with the new version. If there is no room, it returns the refusal instead.
+func store(s State, key []byte, rec Record, res Result) Result {
+	if res.Version, _, res.Err = s.Store(key, rec); res.Err != nil {
+		return Fail(res.Err)
+	}
+	return res
+}
+
 // uncorrected reports whether an operation on v must do what it did before the feature level Corrections. Reads outside the log need not.
 func uncorrected(v View) bool {
 	s, writes := v.(State)

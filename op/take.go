@@ -68,14 +68,8 @@ func (o Take) Apply(s State) Result {
 	if res.Unmet {
 		return res
 	}
-	var err *Error
-	res.Version, _, err = s.Store(o.KeyAt(0), Record{
-		Value: binary.BigEndian.AppendUint64(nil, uint64(full)), Deadline: cmp.Or((full+999)/1000, 1), Protected: true,
-	})
-	if err != nil {
-		return Fail(err)
-	}
-	return res
+	rec := Record{Value: words(uint64(full)), Deadline: cmp.Or((full+999)/1000, 1), Protected: true}
+	return store(s, o.KeyAt(0), rec, res)
 }
 
 func (o Take) MayIdle() bool { return true }

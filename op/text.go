@@ -31,11 +31,7 @@ func (o Element) applyToText(s State, verb *collection.Verb) Result {
 	if !changed || res.Err != nil {
 		return res
 	}
-	var err *Error
-	if res.Version, _, err = s.Store(o.Key, rec); err != nil {
-		return Fail(err)
-	}
-	return res
+	return store(s, o.Key, rec, res)
 }
 
 func checkReach(verb *collection.Verb, args [][]byte, limit int) *Error {

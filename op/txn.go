@@ -243,14 +243,8 @@ func (r *reader) txn() Op {
 	return o
 }
 
-func (r *reader) compares() []Compare {
-	n := r.array("compares")
-	if n%2 != 0 || n > 2*MaxTxnOps {
-		r.fail("compares: %d elements; an even number up to %d belongs here", n, 2*MaxTxnOps)
-		return nil
-	}
-	var compares []Compare
-	for range n / 2 {
+func (r *reader) compares() (compares []Compare) {
+	for range r.pairs("compares", MaxTxnOps) {
 		compares = append(compares, Compare{Key: r.bytes("key"), Cond: r.cond()})
 	}
 	return compares

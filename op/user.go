@@ -33,13 +33,10 @@ func (o SetUser) AppendTo(b []byte) []byte {
 }
 func (r *reader) setUser() Op {
 	var o SetUser
-	switch b := r.bytes("user"); {
-	case len(b) > maxAccount: // its elements take more memory than their bytes
+	if b := r.bytes("user"); len(b) > maxAccount { // its elements take more memory than their bytes
 		r.fail("user: has %d bytes; the limit is %d", len(b), maxAccount)
-	default:
-		if err := DecodeDetail(b, &o.Account); err != nil && r.err == nil {
-			r.fail("user: %v", err)
-		}
+	} else if err := DecodeDetail(b, &o.Account); err != nil {
+		r.fail("user: %v", err)
 	}
 	o.Revoke, o.Remove = r.bool("revoke"), r.bool("remove")
 	return o
