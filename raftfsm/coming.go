@@ -34,9 +34,7 @@ func (s *state) expect(restore uint64) *coming {
 		return nil
 	}
 	if s.coming == nil || s.coming.Restore != restore {
-		next := newState(s.settings)
-		next.feed = newFeed(0)
-		s.coming = &coming{comingHead{Restore: restore}, next}
+		s.coming = &coming{comingHead{Restore: restore}, newState(s.settings)}
 	}
 	c := s.coming
 	c.Refills++

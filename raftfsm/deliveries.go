@@ -43,9 +43,6 @@ func (d deliveries) before(time int64) (keys [][]byte) {
 func (f *FSM) Undelivered(clock int64, limit int, gone func(op.DeliverySource) bool) (back []op.Requeue) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	if len(f.state.attached.deliveries) == 0 {
-		return nil
-	}
 	now := max(f.state.time, clock)
 	for _, key := range f.state.attached.deliveries.before(now + op.DeliveryTime - op.GoneTime) {
 		rec, _ := f.state.Peek(key)

@@ -51,14 +51,8 @@ func fold(a, b uint64) uint64 {
 	return high ^ low
 }
 
-// itemTerms returns the terms of a record and of its place in the order of use. key is the hash of
-// its key.
-func itemTerms(slot uint16, key uint64, it lru.Item) uint64 {
-	return hashedTerms(slot, key, xxhash.Sum64(it.Value), it)
-}
-
-// hashedTerms is itemTerms if the hash of the value is known.
-func hashedTerms(slot uint16, key, value uint64, it lru.Item) uint64 {
+// itemTerms returns the terms of a record and of its place in the order of use. key and value are hashes.
+func itemTerms(slot uint16, key, value uint64, it lru.Item) uint64 {
 	head := termRecord | uint64(slot)<<8
 	if it.Protected {
 		head |= 1 << 32

@@ -35,7 +35,5 @@ func (s *state) usedAgain(old *lru.Ref, hash uint64) bool {
 }
 
 func (s *state) evictedList(slot uint16, trace lru.Trace) lru.Ref {
-	list := lru.Ref{Slot: slot, Key: op.AttachedKey(slot, op.EvictedKind, binary.BigEndian.AppendUint32(nil, trace.List))}
-	list.Item, _ = s.cache.Get(slot, list.Key)
-	return list
+	return s.ref(slot, op.AttachedKey(slot, op.EvictedKind, binary.BigEndian.AppendUint32(nil, trace.List)))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -111,8 +110,7 @@ func (f *FSM) apply(l *raft.Log) ([]op.Result, error) {
 	}
 	entry, err := f.read(l)
 	if err != nil {
-		f.halt(l.Index, err)
-		return nil, f.halted
+		return nil, f.halt(l.Index, err)
 	}
 	f.whole.Lock()
 	f.mu.Lock()
@@ -131,8 +129,7 @@ func (f *FSM) apply(l *raft.Log) ([]op.Result, error) {
 	f.mu.Unlock()
 	f.whole.Unlock()
 	if err != nil {
-		f.halt(l.Index, err)
-		return nil, f.halted
+		return nil, f.halt(l.Index, err)
 	}
 	f.waiters.reach(l.Index)
 	clear(f.commands) // they alias the log's data
@@ -194,11 +191,12 @@ func (f *FSM) arrive(index uint64) {
 	f.history.add(f.mark)
 }
 
-func (f *FSM) halt(index uint64, err error) {
+func (f *FSM) halt(index uint64, err error) error {
 	f.halted = fmt.Errorf("group %s halted: cannot apply the entry at index %d: %w", f.group, index, err)
 	f.logger.Info("replica halted", "index", index, "err", err)
 	f.waiters.halt(f.halted)
 	f.onHalt(f.halted)
+	return f.halted
 }
 
 // Applied returns the index of the last entry that was applied completely. It does not count Raft's
@@ -274,11 +272,10 @@ func (f *FSM) capture(coming bool) (*snapshot, error) {
 	if len(f.state.saving) == mostSnapshots {
 		return nil, fmt.Errorf("%d snapshots are still being written", mostSnapshots)
 	}
-	s := newSnapshot(&f.mu, f.state, f.applied.Load())
+	s := newSnapshot(f, f.state)
 	if c := f.state.coming; c != nil && coming {
-		s.comingHead, s.coming = c.comingHead, newSnapshot(&f.mu, c.state, s.header.Applied)
+		s.comingHead, s.coming = c.comingHead, newSnapshot(f, c.state)
 	}
 	f.open = append(f.open, s)
-	s.closed = func() { f.open = slices.DeleteFunc(f.open, func(other *snapshot) bool { return other == s }) }
 	return s, nil
 }

@@ -46,7 +46,7 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 		next.Used = old.Used
 	}
 	if old.Stamp != 0 {
-		s.sum -= hashedTerms(old.Slot, hash, s.hash.of(old.Value), old.Item)
+		s.sum -= itemTerms(old.Slot, hash, s.hash.of(old.Value), old.Item)
 		s.attached.add(old.Key, &old.Item, -1)
 	}
 	s.tell(why, old, hash, &next)
@@ -65,7 +65,7 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 		s.hash.forget(old.Value)
 		return version
 	}
-	s.sum += hashedTerms(old.Slot, hash, s.hash.of(next.Value), next)
+	s.sum += itemTerms(old.Slot, hash, s.hash.of(next.Value), next)
 	if len(next.Value) <= lru.Lasting {
 		s.hash.forget(old.Value)
 	}
@@ -104,8 +104,7 @@ func (s *state) tell(why cause, old *lru.Ref, hash uint64, next *lru.Item) {
 // unwatch removes the record that goes when something is created at key: see [op.WatchKey]. One
 // past its deadline is left to the sweep, which may have been here before.
 func (s *state) unwatch(key []byte) {
-	watch := lru.Ref{Slot: op.SlotOf(key), Key: op.WatchKey(key)}
-	watch.Item, _ = s.cache.Get(watch.Slot, watch.Key)
+	watch := s.ref(op.SlotOf(key), op.WatchKey(key))
 	if watch.Stamp != 0 && !past(watch.Deadline, s.time) {
 		s.change(unwatched, &watch, lru.Item{})
 	}
@@ -124,9 +123,7 @@ func (s *state) touch(key []byte) {
 }
 
 func (s *state) nextVersion(slot uint16) uint64 {
-	s.sum -= slotTerm(slot, s.versions[slot])
-	s.versions[slot]++
-	s.sum += slotTerm(slot, s.versions[slot])
+	s.Raise(slot, s.versions[slot]+1)
 	return s.versions[slot]
 }
 

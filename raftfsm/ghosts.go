@@ -18,24 +18,24 @@ const ghostPages = 16
 
 // leavePages makes a ghost of a collection that has pages, nil if it has none.
 func (s *state) leavePages(slot uint16, ghost []byte) {
-	if ghost == nil {
-		return
+	if ghost != nil {
+		s.setGhost(slot, op.GhostKey(slot, ghost), ghost)
 	}
-	key := op.GhostKey(slot, ghost)
-	old := lru.Ref{Slot: slot, Key: key}
-	old.Item, _ = s.cache.Seek(slot, key)
-	s.change(stored, &old, lru.Item{Value: ghost, Deadline: ghostDeadline, Kind: uint8(op.GhostKind), Protected: true})
 }
 
 // removePages removes some pages of a ghost, and the ghost with the last of them.
 func (s *state) removePages(ghost lru.Ref) {
 	key := bytes.Clone(ghost.Key)
 	left := op.RemovePages(s, ghost.Slot, bytes.Clone(ghost.Value), ghostPages)
-	ghost = lru.Ref{Slot: ghost.Slot, Key: key}
-	ghost.Item, _ = s.cache.Seek(ghost.Slot, key)
-	if left == nil {
-		s.change(expired, &ghost, lru.Item{})
+	s.setGhost(ghost.Slot, key, left)
+}
+
+// setGhost stores a ghost. nil removes it.
+func (s *state) setGhost(slot uint16, key, ghost []byte) {
+	old := s.ref(slot, key)
+	if ghost == nil {
+		s.change(expired, &old, lru.Item{})
 		return
 	}
-	s.change(stored, &ghost, lru.Item{Value: left, Deadline: ghostDeadline, Kind: uint8(op.GhostKind), Protected: true})
+	s.change(stored, &old, lru.Item{Value: ghost, Deadline: ghostDeadline, Kind: uint8(op.GhostKind), Protected: true})
 }

@@ -88,8 +88,8 @@ func (s *state) first(x *session, c *op.Command) (res op.Result) {
 
 // endNext removes the session with the earliest deadline, if that has passed.
 func (s *state) endNext() bool {
-	x, ok := s.sessions.next()
-	if !ok || x.deadline > s.time {
+	x := s.sessions.due(s.time)
+	if x == nil {
 		return false
 	}
 	s.sessions.end(x)

@@ -178,8 +178,8 @@ func (s *state) clear(slot uint16, n, limit int) (removed int, done bool) {
 			if n == limit {
 				return n, false
 			}
-			it, _ := s.cache.Get(slot, key)
-			s.change(moved, &lru.Ref{Slot: slot, Key: key, Item: it}, lru.Item{})
+			old := s.ref(slot, key)
+			s.change(moved, &old, lru.Item{})
 			n++
 		}
 	}

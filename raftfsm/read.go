@@ -22,8 +22,7 @@ type Contents struct {
 // versions. Their memory is valid until visit returns. visit may be nil.
 func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error) (Contents, error) {
 	r := restorer{frames: newFrameReader(source)}
-	owns, err := r.head()
-	if err != nil {
+	if err := r.head(); err != nil {
 		return Contents{}, err
 	}
 	contents := Contents{Applied: r.header.Applied, Time: r.header.Time, Slots: make([]int64, op.Slots)}
@@ -34,7 +33,7 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 			records = append(records, op.Adopted{Key: b.key, Record: record(b.item)})
 			return true
 		})
-		if err != nil || owns.Gone.has(b.slot) { // another group has them, too
+		if err != nil || r.state.owned.Gone.has(b.slot) { // another group has them, too
 			return err
 		}
 		contents.Records += uint64(len(records))

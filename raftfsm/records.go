@@ -8,12 +8,18 @@ import (
 // The values that Lookup and Page return are valid while the command is applied. In its answer they
 // are valid for ever.
 func (s *state) Lookup(key []byte) (op.Record, bool) {
-	r, ok := s.lookup(op.SlotOf(key), key, s.time)
+	r, ok := s.Peek(key)
 	s.values.own(&r.Value)
 	return r, ok
 }
 
-func (s *state) Peek(key []byte) (op.Record, bool) { return s.lookup(op.SlotOf(key), key, s.time) }
+func (s *state) Peek(key []byte) (op.Record, bool) {
+	it, ok := s.cache.Get(op.SlotOf(key), key)
+	if !ok || past(it.Deadline, s.time) {
+		return op.Record{}, false
+	}
+	return record(it), true
+}
 
 func (s *state) Page(slot uint16, attached bool, after, prefix []byte, limit, look int) ([]op.Keyed, []byte, int) {
 	page, next, looked := s.page(slot, attached, after, prefix, limit, look, s.time)
@@ -91,6 +97,12 @@ func (s *state) Remove(key []byte) (version uint64, existed bool) {
 		return 0, false
 	}
 	return s.change(removed, &old, lru.Item{}), true
+}
+
+// ref returns the record at key, also if it has expired. Its stamp is 0 if there is none.
+func (s *state) ref(slot uint16, key []byte) lru.Ref {
+	it, _ := s.cache.Get(slot, key)
+	return lru.Ref{Slot: slot, Key: key, Item: it}
 }
 
 // live returns the record at key. Its stamp is 0 if there is none. If the record has expired, live

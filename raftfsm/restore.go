@@ -69,13 +69,10 @@ type restorer struct {
 func (r *restorer) whole() (*state, error) {
 	s, err := r.restore()
 	if err == nil && r.frames.format == formatComing {
-		c := coming{}
-		if err = r.frames.fields(&c.comingHead); err == nil {
+		s.coming = new(coming)
+		if err = r.frames.fields(&s.coming.comingHead); err == nil {
 			more := restorer{frames: newFrameReader(r.frames.in), incoming: r.incoming}
-			if c.state, err = more.restore(); err == nil {
-				c.state.feed = newFeed(0)
-			}
-			s.coming = &c
+			s.coming.state, err = more.restore()
 		}
 	}
 	if err != nil {
@@ -85,43 +82,41 @@ func (r *restorer) whole() (*state, error) {
 }
 
 func (r *restorer) restore() (*state, error) {
-	owns, err := r.head()
-	if err != nil {
+	if err := r.head(); err != nil {
 		return nil, err
 	}
 	r.incoming.Add(r.header.Bytes)
-	r.state.time, r.state.owned = r.header.Time, owns
 	cache, err := lru.Restore(r.header.Stamp, r.items)
 	if err != nil {
 		return nil, err
 	}
 	r.state.cache, r.state.sum = cache, r.count.sum
-	r.state.sessions.opened = r.header.Opened
 	return r.state, r.finish()
 }
 
-// head reads all in front of the first block. It returns the ownership of the state, which may be zero.
-func (r *restorer) head() (owned, error) {
+// head reads all in front of the first block. It makes a state without records.
+func (r *restorer) head() error {
 	if err := r.frames.preamble(); err != nil {
-		return owned{}, err
+		return err
 	}
 	if err := r.frames.fields(&r.header); err != nil {
-		return owned{}, fmt.Errorf("header: %w", err)
+		return fmt.Errorf("header: %w", err)
 	}
 	if err := r.header.check(); err != nil {
-		return owned{}, fmt.Errorf("header: %w", err)
+		return fmt.Errorf("header: %w", err)
 	}
 	r.state = newState(r.header.settings())
+	r.state.time, r.state.sessions.opened = r.header.Time, r.header.Opened
 	if r.frames.format < formatOwned {
-		return owned{}, nil
+		return nil
 	}
 	var o ownership
 	if err := errors.Join(r.frames.fields(&o), o.check()); err != nil {
-		return owned{}, fmt.Errorf("ownership: %w", err)
+		return fmt.Errorf("ownership: %w", err)
 	}
-	owns := newOwned(o)
-	r.count.sum += owns.term()
-	return owns, nil
+	r.state.owned = newOwned(o)
+	r.count.sum += r.state.owned.term()
+	return nil
 }
 
 // blocks takes the next n blocks, of at most limit bytes each.

@@ -139,10 +139,10 @@ func (s *state) victim() (lru.Ref, bool) {
 // these have more bytes than the others that can be evicted. Else the policy chooses one of the others. Records that the
 // current command has written come last, since room was made for them.
 func (s *state) victimOfClients() (lru.Ref, bool) {
-	if s.cache.StickyBytes() == 0 {
-		return s.cache.Oldest(lru.Policy(s.settings.Eviction), s.began)
-	}
 	other, anyOther := s.cache.Oldest(lru.Policy(s.settings.Eviction), s.began)
+	if s.cache.StickyBytes() == 0 {
+		return other, anyOther
+	}
 	sticky, _ := s.cache.OldestSticky()
 	others := s.cache.Bytes() - s.cache.ProtectedBytes() - s.cache.StickyBytes() - s.cache.EventBytes()
 	switch {
@@ -183,8 +183,7 @@ func (s *state) expireNext() bool {
 // prolong lets a collection that would end now live a moment longer. A transaction over several groups has locked it, and may
 // have prepared a change of some of its pages.
 func (s *state) prolong(key []byte) {
-	r := lru.Ref{Slot: op.SlotOf(key), Key: key}
-	if r.Item, _ = s.cache.Seek(r.Slot, key); r.Kind == uint8(op.TreeKind) && past(r.Deadline, s.time) {
+	if r := s.ref(op.SlotOf(key), key); r.Kind == uint8(op.TreeKind) && past(r.Deadline, s.time) {
 		s.change(amended, &r, lru.Item{Deadline: s.time + lockedLonger, Kind: r.Kind, Protected: true})
 	}
 }

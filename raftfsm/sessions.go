@@ -43,13 +43,13 @@ func (t *sessions) end(x *session) {
 	t.sum -= x.sum
 }
 
-// next returns the session with the earliest deadline. If several have it, the lowest id comes
+// due returns the session with the earliest deadline if that has passed, else nil. If several have it, the lowest id comes
 // first.
-func (t *sessions) next() (*session, bool) {
-	if len(t.ends) == 0 {
-		return nil, false
+func (t *sessions) due(now int64) *session {
+	if len(t.ends) == 0 || t.ends[0].deadline > now {
+		return nil
 	}
-	return t.ends[0], true
+	return t.ends[0]
 }
 
 // use extends a session at the time now. It removes the answers to numbers below acknowledged.

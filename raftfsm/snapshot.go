@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -33,12 +32,11 @@ type snapshot struct {
 	comingHead
 	coming *snapshot // of the records that a restore is bringing, or nil
 
-	mu     *sync.RWMutex // the state machine's
-	closed func()        // called under mu by the first Release, unless it is nil
-	state  *state
-	slot   int                // that Persist takes now; what stands in earlier ones is written
-	rank   uint64             // in the slot, see lru.Cache.Walk: what stands before it is written
-	saved  [op.Slots]*changes // of what is not written; nil where there are none
+	fsm   *FSM // its mu guards the fields below
+	state *state
+	slot  int                // that Persist takes now; what stands in earlier ones is written
+	rank  uint64             // in the slot, see lru.Cache.Walk: what stands before it is written
+	saved [op.Slots]*changes // of what is not written; nil where there are none
 }
 
 // changes are the records of a slot that have changed since the snapshot's moment.
@@ -52,10 +50,10 @@ type changes struct {
 const pieceBytes = 32 << 10
 
 // newSnapshot is called under mu.
-func newSnapshot(mu *sync.RWMutex, s *state, applied uint64) *snapshot {
+func newSnapshot(f *FSM, s *state) *snapshot {
 	snap := &snapshot{
 		header: header{
-			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.time, Applied: applied, Stamp: s.cache.Stamp(), Opened: s.sessions.opened,
+			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.time, Applied: f.applied.Load(), Stamp: s.cache.Stamp(), Opened: s.sessions.opened,
 			Records: uint64(s.cache.Len()), Bytes: s.cache.Bytes(),
 			Sessions: uint64(s.sessions.len()), SessionBytes: s.sessions.bytes,
 			TxnBytes: s.txns.bytes,
@@ -65,7 +63,7 @@ func newSnapshot(mu *sync.RWMutex, s *state, applied uint64) *snapshot {
 		sessions: s.sessions.copies(),
 		txns:     s.txns.list(),
 		versions: s.versions,
-		mu:       mu,
+		fsm:      f,
 		state:    s,
 	}
 	snap.header.Txns = uint64(len(snap.txns))
@@ -119,8 +117,8 @@ func (s *snapshot) take(b []byte, slot uint16) []byte {
 // those that have: from then on Apply saves no more. The read lock keeps Apply away, and
 // nobody else uses what it changes.
 func (s *snapshot) piece(b []byte, slot uint16) (_ []byte, changed *changes, done bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+	s.fsm.mu.RLock()
+	defer s.fsm.mu.RUnlock()
 	changed = s.saved[slot]
 	next := s.state.cache.Walk(slot, s.rank, pieceBytes, func(r lru.Ref) {
 		if !changed.has(r.Key) {
@@ -215,12 +213,10 @@ func (s *snapshot) Release() {
 	if s.coming != nil {
 		s.coming.Release()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.state.saving = slices.DeleteFunc(s.state.saving, func(other *snapshot) bool { return other == s })
+	s.fsm.mu.Lock()
+	defer s.fsm.mu.Unlock()
+	same := func(other *snapshot) bool { return other == s }
+	s.state.saving = slices.DeleteFunc(s.state.saving, same)
+	s.fsm.open = slices.DeleteFunc(s.fsm.open, same)
 	s.saved, s.sessions, s.txns = [op.Slots]*changes{}, nil, nil
-	if s.closed != nil {
-		s.closed()
-		s.closed = nil
-	}
 }

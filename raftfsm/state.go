@@ -63,7 +63,7 @@ const maxTime = math.MaxInt64 - op.MaxTTL
 type counts struct{ evicted, expired uint64 }
 
 func newState(settings op.GroupSettings) *state {
-	return &state{cache: lru.New(), sessions: newSessions(), txns: newTxnTable(), settings: settings}
+	return &state{cache: lru.New(), sessions: newSessions(), txns: newTxnTable(), settings: settings, feed: newFeed(0)}
 }
 
 func (s *state) digest() uint64 {

@@ -78,23 +78,15 @@ func (f *FSM) MemoryHeld() int64 {
 func (f *FSM) SweepDue(clock int64) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	now := max(f.state.time, clock)
-	if f.state.follows() {
+	s, now := f.state, max(f.state.time, clock)
+	if s.follows() {
 		return false
 	}
-	if f.state.foreign() {
+	next, _ := s.cache.NextDeadline()
+	if s.foreign() || past(next.Deadline, now) || s.overdue() || s.sessions.due(now) != nil || s.txns.due(now) != nil {
 		return true
 	}
-	if next, ok := f.state.cache.NextDeadline(); ok && past(next.Deadline, now) || f.state.overdue() {
-		return true
-	}
-	if x, ok := f.state.sessions.next(); ok && x.deadline <= now {
-		return true
-	}
-	if r, ok := f.state.txns.next(); ok && r.due <= now {
-		return true
-	}
-	ended := f.state.txns.ended.queue
+	ended := s.txns.ended.queue
 	return len(ended) > 0 && ended[0].at+op.DecisionTTL <= now
 }
 

@@ -37,7 +37,7 @@ func (t *tally) block(encoded []byte, visit func(*block) (more bool)) (*block, e
 	for b.next() {
 		t.Records++
 		t.Bytes += lru.Cost(len(b.key), len(b.item.Value))
-		t.sum += itemTerms(b.slot, xxhash.Sum64(b.key), b.item)
+		t.sum += itemTerms(b.slot, xxhash.Sum64(b.key), xxhash.Sum64(b.item.Value), b.item)
 		if visit != nil && !visit(b) {
 			return nil, errors.New("a record was refused")
 		}

@@ -64,7 +64,7 @@ func (s *state) Decision(id []byte) (op.Decision, bool) {
 
 // Prepare keeps a new part, with room for what it will write, and locks its keys.
 func (s *state) Prepare(p op.Part) *op.Error {
-	if s.txns.numParts >= op.MaxParts && !s.forgetPart() {
+	if s.txns.numParts >= op.MaxParts && !s.txns.forget(s.txns.parts.due(s.time)) {
 		return op.Unavailable("the group has %d parts of transactions, its limit", op.MaxParts)
 	}
 	return s.admit(newTxnRecord(partKind, p))
@@ -133,21 +133,7 @@ func (s *state) admit(r *txnRecord) *op.Error {
 
 // forgetNext forgets the record that ends first, if its end has come.
 func (s *state) forgetNext() bool {
-	r, ok := s.txns.next()
-	if !ok || r.due > s.time {
-		return s.txns.forgetEnded(s.time - op.DecisionTTL + 1)
-	}
-	s.txns.remove(r)
-	return true
-}
-
-// forgetPart forgets the part that ends first, if its end has come.
-func (s *state) forgetPart() bool {
-	if len(s.txns.parts) == 0 || s.txns.parts[0].due > s.time {
-		return false
-	}
-	s.txns.remove(s.txns.parts[0])
-	return true
+	return s.txns.forget(s.txns.due(s.time)) || s.txns.forgetEnded(s.time-op.DecisionTTL+1)
 }
 
 // forgetDecision forgets the decision that ends first, if its attempt is too late for
@@ -156,8 +142,7 @@ func (s *state) forgetDecision() bool {
 	if len(s.txns.decisions) == 0 || s.txns.decisions[0].attempt.Deadline+op.TxnLateness >= s.time {
 		return false
 	}
-	s.txns.remove(s.txns.decisions[0])
-	return true
+	return s.txns.forget(s.txns.decisions[0])
 }
 
 // Unresolved is work that a transaction's coordinator has left undone.

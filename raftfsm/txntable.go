@@ -68,6 +68,14 @@ func (t *txnTable) remove(r *txnRecord) {
 	t.count(r, -1)
 }
 
+// forget removes r, and reports whether it is a record. r may be nil.
+func (t *txnTable) forget(r *txnRecord) bool {
+	if r != nil {
+		t.remove(r)
+	}
+	return r != nil
+}
+
 // count adds or, with a sign of -1, takes off what r counts.
 func (t *txnTable) count(r *txnRecord, sign int) {
 	if r.part != nil {
@@ -79,24 +87,18 @@ func (t *txnTable) count(r *txnRecord, sign int) {
 	t.sum += uint64(sign) * r.term()
 }
 
-// next returns the record that may be forgotten first, once its end has come.
-func (t *txnTable) next() (*txnRecord, bool) {
-	switch {
-	case len(t.parts) == 0 && len(t.decisions) == 0:
-		return nil, false
-	case len(t.parts) == 0, len(t.decisions) > 0 && byDue(t.decisions[0], t.parts[0]) < 0:
-		return t.decisions[0], true
+// due returns the record to forget first, nil if none may be forgotten yet.
+func (t *txnTable) due(now int64) *txnRecord {
+	part, decision := t.parts.due(now), t.decisions.due(now)
+	if part == nil || decision != nil && byDue(decision, part) < 0 {
+		return decision
 	}
-	return t.parts[0], true
+	return part
 }
 
 // list returns the records, which never change, in any order.
 func (t *txnTable) list() []*txnRecord {
-	all := append(make([]*txnRecord, 0, len(t.byKey)), t.ended.blocks()...)
-	for _, r := range t.byKey { // any order: whoever needs one sorts them, by sortTxns
-		all = append(all, r)
-	}
-	return all
+	return slices.Concat(t.ended.blocks(), t.open, t.parts, t.decisions)
 }
 
 func sortTxns(list []*txnRecord) {
@@ -108,6 +110,14 @@ type txnQueue []*txnRecord
 
 func byDue(a, b *txnRecord) int {
 	return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.key, b.key))
+}
+
+// due returns the first record if it is due, else nil.
+func (q txnQueue) due(now int64) *txnRecord {
+	if len(q) == 0 || q[0].due > now {
+		return nil
+	}
+	return q[0]
 }
 
 func (q *txnQueue) add(r *txnRecord) {

@@ -134,14 +134,6 @@ func (s *state) read(search *lru.Search, now int64, key []byte, hint func(key []
 	return record(it), true
 }
 
-func (s *state) lookup(slot uint16, key []byte, now int64) (op.Record, bool) {
-	it, ok := s.cache.Get(slot, key)
-	if !ok || past(it.Deadline, now) {
-		return op.Record{}, false
-	}
-	return record(it), true
-}
-
 // page skips expired records. It looks for one record more than the limit. So next is set only if
 // there are more records, or if the page stopped early.
 func (s *state) page(slot uint16, attached bool, after, prefix []byte, limit, look int, now int64) (page []op.Keyed, next []byte, looked int) {
