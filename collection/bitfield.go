@@ -3,6 +3,7 @@ package collection
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/number"
@@ -26,6 +27,19 @@ type field struct {
 // end returns the position behind the last byte.
 func (f field) end() int { return int((f.at + int64(f.bits) + 7) / 8) }
 
+func (f field) writes() bool { return f.name != "get" }
+
+// writtenBy returns the first byte that the fields write, and the position behind the last one.
+func writtenBy(fields []field) (first, end int) {
+	first = math.MaxInt
+	for _, f := range fields {
+		if f.writes() {
+			first, end = min(first, int(f.at/8)), max(end, f.end())
+		}
+	}
+	return first, end
+}
+
 var (
 	errFieldType = refusal("Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.")
 	errBitOffset = refusal("bit offset is not an integer or out of range")
@@ -33,17 +47,10 @@ var (
 
 func parseFields(args [][]byte, readOnly bool) (do, error) {
 	fields, err := fieldsOf(args)
-	if err != nil {
-		return nil, err
+	if readOnly && slices.ContainsFunc(fields, field.writes) {
+		return nil, refusal("BITFIELD_RO only supports the GET subcommand")
 	}
-	if readOnly {
-		for _, f := range fields {
-			if f.name != "get" {
-				return nil, refusal("BITFIELD_RO only supports the GET subcommand")
-			}
-		}
-	}
-	return func(c *Call) { c.doFields(fields) }, nil
+	return func(c *Call) { c.doFields(fields) }, err
 }
 
 func fieldsOf(args [][]byte) (fields []field, err error) {
@@ -66,10 +73,9 @@ func fieldsOf(args [][]byte) (fields []field, err error) {
 			return nil, err
 		}
 		args = args[3:]
-		if f.name != "get" {
-			var ok bool
-			if f.value, ok = number.ParseInteger(args[0]); !ok {
-				return nil, ErrInteger
+		if f.writes() {
+			if f.value, err = parseInteger(args[0]); err != nil {
+				return nil, err
 			}
 			args = args[1:]
 		}
@@ -159,12 +165,8 @@ func (f field) store(text []byte, n int64) {
 }
 
 func (c *Call) doFields(fields []field) {
-	first, size := math.MaxInt, len(c.Text)
-	for _, f := range fields {
-		if f.name != "get" {
-			first, size = min(first, int(f.at/8)), max(size, f.end())
-		}
-	}
+	first, size := writtenBy(fields)
+	size = max(size, len(c.Text))
 	written := false
 	write := func() bool {
 		written = written || c.write(first, size)

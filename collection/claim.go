@@ -37,7 +37,6 @@ func parseClaim(args [][]byte) (do, error) {
 			c.setGroup(g)
 		}
 		x, _ := c.consumer(g, args[1])
-		x.seen = c.Now
 		var out nested
 		n := 0
 		for _, id := range ids {
@@ -165,10 +164,8 @@ func parseClaimAny(args [][]byte) (do, error) {
 		}
 	}
 	return func(c *Call) {
-		if g, found := c.group(args[0]); found {
+		if g, ok := c.groupOr(args[0], c.errNoKeyOrGroup); ok {
 			c.claimAny(g, args[1], first, int(min(count, int64(c.Len()))), k)
-		} else {
-			c.fail(c.errNoKeyOrGroup(args[0]))
 		}
 	}, nil
 }
@@ -179,13 +176,8 @@ const maxClaimCount = 1<<63/16 - 1
 // claimAny claims up to count entries, and answers with where to go on, with what it has claimed, and with what was deleted.
 func (c *Call) claimAny(g group, name []byte, first entryID, count int, k claim) {
 	x, _ := c.consumer(g, name)
-	x.seen = c.Now
-	from, _ := c.Rank(pendingKey(g.number, first))
-	_, to := c.under('p', g.number)
-	var ids []entryID // one more than it looks at
-	for key := range c.Range(from, min(to, from+looksPerClaim*count+1)) {
-		ids = append(ids, pendingID(key))
-	}
+	from, to := c.pendingFrom('p', g.number, first)
+	ids := c.pendingIDs(from, min(to, from+looksPerClaim*count+1)) // one more than it looks at
 	var claimed, deleted nested
 	n, gone, next := 0, 0, entryID{}
 	for i, id := range ids {

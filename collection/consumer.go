@@ -28,15 +28,13 @@ func (c *Call) findConsumer(g group, name []byte) (x consumer, found bool) {
 	return x, found
 }
 
-// consumer returns a member of a group, which it makes if there is none.
+// consumer returns a member of a group, which it makes if there is none. It was seen now: setConsumer notes that.
 func (c *Call) consumer(g group, name []byte) (x consumer, existed bool) {
 	if x, existed = c.findConsumer(g, name); !existed {
-		s := c.about()
-		s.made++
-		x.number = s.made
-		c.setAbout(s)
+		x.number = c.nextMade()
 		c.setConsumer(x)
 	}
+	x.seen = c.Now
 	return x, existed
 }
 
@@ -64,10 +62,7 @@ func deleteConsumer(c *Call, args [][]byte) {
 		return
 	}
 	from, to := c.under('o', x.number)
-	var ids []entryID
-	for key := range c.Range(from, to) {
-		ids = append(ids, pendingID(key))
-	}
+	ids := c.pendingIDs(from, to)
 	c.cut(from, to)
 	for _, id := range ids {
 		c.remove(pendingKey(g.number, id))

@@ -2,7 +2,7 @@
 // string. They are functions of a tree or string, and their arguments: no clock, no chance, no configuration. So each replica does
 // them in its own memory, and a command is one entry of the log, however many elements there are.
 //
-//	verb.go     what a command is, what it gets and answers; the table of all
+//	verb.go     what a command is, and the table of all; call.go what it gets and answers
 //	hash.go     hashes; fieldend.go the deadlines of their fields
 //	set.go      sets
 //	sorted.go   sorted sets; ranges.go what ZRANGE and its relatives ask for
@@ -10,7 +10,7 @@
 //	stream.go   streams: streamadd.go XADD, streamread.go XRANGE and XREAD, trim.go what removes old entries
 //	group.go    consumer groups: consumer.go consumers, readgroup.go XREADGROUP, pending.go and claim.go what is not acknowledged
 //	queue.go    queues: job.go jobs, queuework.go push, claim and settle, queueschedule.go schedules
-//	contents.go pages of any collection
+//	contents.go pages of any collection; scan.go those of HSCAN, SSCAN and ZSCAN
 //	nested.go   answers with lists in lists
 //	bitmap.go   bits of strings; bitfield.go numbers among them; hyperloglog.go strings that count different elements
 //

@@ -6,8 +6,6 @@ import (
 	"encoding/binary"
 	"math"
 	"strconv"
-
-	"github.com/ringraft/ringraft/internal/number"
 )
 
 // entryID is the id of an entry of a stream: a time in ms, and a number among the entries of that time.
@@ -86,10 +84,13 @@ func parseEnd(b []byte, seq uint64) (entryID, error) {
 	return parseID(b, seq)
 }
 
-// parseStart and parseStop read the ends of a range. A bracket in front excludes the end itself.
+// parseStart reads the first end of a range, and parseIDRange both ends. A bracket in front excludes the end itself.
 func parseStart(b []byte) (entryID, error) { return parseRangeEnd(b, 0, entryID.next, errStartID) }
-func parseStop(b []byte) (entryID, error) {
-	return parseRangeEnd(b, math.MaxUint64, entryID.before, errEndID)
+
+func parseIDRange(start, stop []byte) (first, last entryID, err error) {
+	first, badStart := parseStart(start)
+	last, badStop := parseRangeEnd(stop, math.MaxUint64, entryID.before, errEndID)
+	return first, last, cmp.Or(badStart, badStop)
 }
 
 // parseRangeEnd replaces an excluded id by its neighbour. It returns errNone if there is none.
@@ -117,13 +118,4 @@ func parseIDs(args [][]byte) ([]entryID, error) {
 		}
 	}
 	return ids, nil
-}
-
-// parseCount reads the number of entries that a command returns, at most.
-func parseCount(b []byte) (int64, error) {
-	n, ok := number.ParseInteger(b)
-	if !ok {
-		return 0, ErrInteger
-	}
-	return n, nil
 }

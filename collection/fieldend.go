@@ -238,23 +238,23 @@ func namedFields(args [][]byte, wrong error) ([][]byte, error) {
 	return args[2:], nil
 }
 
-// eachField is for commands that answer with a number for each of some fields: -2 for those that are not there.
-func eachField(of func(c *Call, field []byte) int64) func(args [][]byte) (do, error) {
+// eachField is for commands that take nothing but fields, see numberFields.
+func eachField(of func(c *Call, field []byte) int64) parser {
 	return func(args [][]byte) (do, error) {
 		fields, err := namedFields(args, errFieldNumber)
-		if err != nil {
-			return nil, err
+		return func(c *Call) { c.numberFields(fields, of) }, err
+	}
+}
+
+// numberFields answers with a number for each field: -2 if it is not there.
+func (c *Call) numberFields(fields [][]byte, of func(c *Call, field []byte) int64) {
+	c.values(Numbers, nil)
+	for _, field := range fields {
+		n := int64(-2)
+		if _, found := c.field(field); found {
+			n = of(c, field)
 		}
-		return func(c *Call) {
-			c.values(Numbers, nil)
-			for _, field := range fields {
-				n := int64(-2)
-				if _, found := c.field(field); found {
-					n = of(c, field)
-				}
-				c.add(strconv.AppendInt(nil, n, 10))
-			}
-		}, nil
+		c.add(strconv.AppendInt(nil, n, 10))
 	}
 }
 
@@ -262,12 +262,10 @@ func eachField(of func(c *Call, field []byte) int64) func(args [][]byte) (do, er
 const maxEnd = 1<<46 - 2
 
 func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (do, error) {
-	time, ok := number.ParseInteger(args[0])
+	time, err := parseAtLeast(args[0], 0, errNegativeTime)
 	switch {
-	case !ok:
-		return nil, ErrInteger
-	case time < 0:
-		return nil, errNegativeTime
+	case err != nil:
+		return nil, err
 	case time > maxEnd/unit:
 		return nil, refusalf("invalid expire time in '%s' command", name)
 	}
@@ -280,27 +278,17 @@ func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (d
 		condition = ""
 	}
 	fields, err := namedFields(rest, errFieldCount)
-	if err != nil {
-		return nil, err
-	}
 	return func(c *Call) {
 		deadline := time * unit
 		if !absolute {
 			deadline = min(deadline+c.Now, maxEnd)
 		}
-		c.values(Numbers, nil)
-		for _, field := range fields {
-			c.add(strconv.AppendInt(nil, c.expireField(field, deadline, condition), 10))
-		}
-	}, nil
+		c.numberFields(fields, func(c *Call, field []byte) int64 { return c.expireField(field, deadline, condition) })
+	}, err
 }
 
-// expireField returns -2 if there is no such field, 0 if the condition does not hold, 1 if it has the deadline now, and 2 if it is gone
-// because that is past.
+// expireField returns 0 if the condition does not hold, 1 if the field has the deadline now, and 2 if it is gone because that is past.
 func (c *Call) expireField(field []byte, deadline int64, condition string) int64 {
-	if _, found := c.field(field); !found {
-		return -2
-	}
 	old := c.end(field)
 	switch {
 	case condition == "nx" && old != 0, condition == "xx" && old == 0:
@@ -341,6 +329,6 @@ func parseEnds(args [][]byte) (do, error) {
 				c.setEnd(args[i+1], deadline)
 			}
 		}
-		c.Answer = Answer{Shape: Done}
+		c.done()
 	}, nil
 }

@@ -1,10 +1,6 @@
 package collection
 
-import (
-	"encoding/binary"
-
-	"github.com/ringraft/ringraft/internal/number"
-)
+import "encoding/binary"
 
 func groupVerbs() []Verb {
 	return []Verb{
@@ -28,7 +24,7 @@ func groupVerbs() []Verb {
 	}
 }
 
-var (
+const (
 	errNoStream    = refusal("The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.")
 	errGroupExists = refusal("-BUSYGROUP Consumer Group name already exists")
 	errReadNumber  = refusal("value for ENTRIESREAD must be positive or -1")
@@ -86,16 +82,21 @@ func (c *Call) groups() (all []group) {
 	return all
 }
 
+// groupOr returns a group. If there is none, the command fails with the error that missing returns.
+func (c *Call) groupOr(name []byte, missing func(name []byte) error) (g group, ok bool) {
+	if g, ok = c.group(name); !ok {
+		c.fail(missing(name))
+	}
+	return g, ok
+}
+
 // mustHaveGroup returns a group. Without it, it answers as XGROUP does.
 func (c *Call) mustHaveGroup(name []byte) (g group, ok bool) {
 	if c.Len() == 0 {
 		c.fail(errNoStream)
 		return g, false
 	}
-	if g, ok = c.group(name); !ok {
-		c.fail(c.errNoGroup(name))
-	}
-	return g, ok
+	return c.groupOr(name, c.errNoGroup)
 }
 
 // numberKey returns the key, or the beginning of one, that has a letter and a number.
@@ -139,12 +140,8 @@ func parsePlace(sub string, args [][]byte) (p groupPlace, err error) {
 			p.create = true
 		case option == "entriesread" && len(rest) > 1:
 			rest = rest[1:]
-			var ok bool
-			switch p.read, ok = number.ParseInteger(rest[0]); {
-			case !ok:
-				return p, ErrInteger
-			case p.read < 0 && p.read != unknown:
-				return p, errReadNumber
+			if p.read, err = parseAtLeast(rest[0], unknown, errReadNumber); err != nil {
+				return p, err
 			}
 		default:
 			return p, errSubcommand("XGROUP", sub)
@@ -164,23 +161,17 @@ func parsePlace(sub string, args [][]byte) (p groupPlace, err error) {
 func parseCreateGroup(args [][]byte) (do, error) {
 	place, err := parsePlace("CREATE", args[1:])
 	return func(c *Call) {
-		if c.Len() == 0 && !place.create {
+		switch _, found := c.group(args[0]); {
+		case c.Len() == 0 && !place.create:
 			c.fail(errNoStream)
-			return
-		}
-		if place.wrong != nil {
+		case place.wrong != nil:
 			c.fail(place.wrong)
-			return
-		}
-		if _, found := c.group(args[0]); found {
+		case found:
 			c.fail(errGroupExists)
-			return
+		default:
+			c.setGroup(group{args[0], c.nextMade(), place.of(c), place.read})
+			c.done()
 		}
-		s := c.about()
-		s.made++
-		c.setAbout(s)
-		c.setGroup(group{args[0], s.made, place.of(c), place.read})
-		c.Answer = Answer{Shape: Done}
 	}, err
 }
 
@@ -195,7 +186,7 @@ func parseSetGroup(args [][]byte) (do, error) {
 		default:
 			g.last, g.read = place.of(c), place.read
 			c.setGroup(g)
-			c.Answer = Answer{Shape: Done}
+			c.done()
 		}
 	}, err
 }

@@ -12,7 +12,7 @@ func fieldKey(field []byte) []byte { return elementKey('f', field) }
 func hashVerbs() []Verb {
 	return []Verb{
 		{"hset", Hash, writes, 2, -1, inPairs(func(c *Call, args [][]byte) { c.number(setFields(c, args)) })},
-		{"hmset", Hash, writes, 2, -1, inPairs(func(c *Call, args [][]byte) { setFields(c, args); c.Answer = Answer{Shape: Done} })},
+		{"hmset", Hash, writes, 2, -1, inPairs(func(c *Call, args [][]byte) { setFields(c, args); c.done() })},
 		{"hsetnx", Hash, writes, 2, 2, always(setMissingField)},
 		{"hget", Hash, reads, 1, 1, always(func(c *Call, args [][]byte) { c.value(c.field(args[0])) })},
 		{"hmget", Hash, reads, 1, -1, always(getFields)},
@@ -26,13 +26,11 @@ func hashVerbs() []Verb {
 		{"hincrby", Hash, writes, 2, 2, parseAddToField},
 		{"hincrbyfloat", Hash, writes, 2, 2, parseAddFloatToField},
 		{"hrandfield", Hash, reads, 0, 2, parseRandom("withvalues", Pairs, (*Call).livingFields, present)},
-		{"hscan", Hash, reads, 2, 2, func(args [][]byte) (do, error) {
-			return parsePage(args, 'f', func(c *Call, field, value []byte) {
-				if c.ending() == 0 || !c.hasEnded(field) {
-					c.add(field, value)
-				}
-			})
-		}},
+		{"hscan", Hash, reads, 2, 2, parsePage('f', func(c *Call, field, value []byte) {
+			if c.ending() == 0 || !c.hasEnded(field) {
+				c.add(field, value)
+			}
+		})},
 	}
 }
 
@@ -89,13 +87,11 @@ func allFields(c *Call, shape Shape, fields, values bool) {
 }
 
 func parseAddToField(args [][]byte) (do, error) {
-	delta, ok := number.ParseInteger(args[1])
-	if !ok {
-		return nil, ErrInteger
-	}
+	delta, err := parseInteger(args[1])
 	return func(c *Call) {
 		n := int64(0)
 		if value, found := c.field(args[0]); found {
+			var ok bool
 			if n, ok = number.ParseInteger(value); !ok {
 				c.fail(ErrHashInteger)
 				return
@@ -107,7 +103,7 @@ func parseAddToField(args [][]byte) (do, error) {
 			return
 		}
 		c.fail(ErrOverflow)
-	}, nil
+	}, err
 }
 
 var errInfinite = errors.New("value is NaN or Infinity")

@@ -225,15 +225,7 @@ func murmur(b []byte) uint64 {
 // observe is PFADD.
 func observe(c *Call, elements [][]byte) {
 	c.flag(!c.Exists)
-	dense := false
-	if c.Exists {
-		var err error
-		if dense, err = checkSketch(c.Text); err != nil {
-			c.fail(err)
-			return
-		}
-	}
-	if dense {
+	if dense, _ := checkSketch(c.Text); c.Exists && dense { // Merge returns the error
 		c.observeDense(elements)
 		return
 	}

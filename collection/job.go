@@ -118,13 +118,14 @@ func ReadJob(b []byte) (j Job, err error) {
 
 func within(n, most int64) bool { return n >= 0 && n <= most }
 
-// checkNew reports whether the job may be pushed.
-func (j *Job) checkNew() error {
+// readNewJob is ReadJob for a job that is to be pushed: it must be within the limits.
+func readNewJob(b []byte) (Job, error) {
+	j, err := ReadJob(b)
 	if len(j.ID) > MaxJobText || len(j.Order) > MaxJobText || !within(j.Priority+MaxJobPriority, 2*MaxJobPriority) ||
 		!within(j.Delay, MaxJobTime) || j.Due < 0 || !within(j.Most, MaxJobAttempts) || !within(j.Keep, MaxJobTime) {
-		return errJob
+		return Job{}, errJob
 	}
-	return nil
+	return j, err
 }
 
 // JobStep is what becomes of a claimed job.

@@ -25,10 +25,6 @@ func (u *unpacker) number() uint64 {
 		return 0
 	}
 	v, n := binary.Uvarint(u.b)
-	return u.take(n, v)
-}
-
-func (u *unpacker) take(n int, v uint64) uint64 {
 	if n <= 0 {
 		u.b, u.bad = nil, true
 		return 0
@@ -37,12 +33,10 @@ func (u *unpacker) take(n int, v uint64) uint64 {
 	return v
 }
 
+// signed undoes the zigzag encoding of [binary.AppendVarint].
 func (u *unpacker) signed() int64 {
-	if len(u.b) == 0 {
-		return 0
-	}
-	v, n := binary.Varint(u.b)
-	return int64(u.take(n, uint64(v)))
+	n := u.number()
+	return int64(n>>1) ^ -int64(n&1)
 }
 
 // text refers to the memory that is read.

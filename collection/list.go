@@ -35,26 +35,16 @@ const middle = 1 << 63
 // positionKey returns the key of a pushed element. An inserted element can have a longer or a shorter key, see keyBetween.
 func positionKey(position uint64) []byte { return binary.BigEndian.AppendUint64([]byte{'e'}, position) }
 
-// at returns the element at a rank. Its key is nil if there is none.
-func (c *Call) at(rank int) (key, value []byte) {
-	for key, value = range c.Range(max(rank, 0), rank+1) {
-	}
-	return key, value
-}
-
 func (c *Call) push(args [][]byte, left bool) {
-	next, step := uint64(middle), uint64(1)
+	next, end, step := uint64(middle), c.Len()-1, uint64(1)
+	if left {
+		end, step = 0, ^uint64(0)
+	}
 	if c.Len() > 0 {
-		end := c.Len() - 1
-		if left {
-			end, step = 0, ^uint64(0)
-		}
 		key, _ := c.at(end)
 		var position [8]byte // a shorter key is filled with zeros
 		copy(position[:], key[1:])
 		next = binary.BigEndian.Uint64(position[:]) + step
-	} else if left {
-		step = ^uint64(0)
 	}
 	for _, element := range args {
 		c.put(positionKey(next), element)
@@ -71,12 +61,9 @@ func (c *Call) pushMore(args [][]byte, left bool) {
 	}
 }
 
-func parsePop(left bool) func(args [][]byte) (do, error) {
+func parsePop(left bool) parser {
 	return func(args [][]byte) (do, error) {
 		count, err := parsePopCount(args)
-		if err != nil {
-			return nil, err
-		}
 		return func(c *Call) {
 			count := int(min(count, int64(c.Len())))
 			from, pairs := c.Len()-count, c.Backward
@@ -89,20 +76,9 @@ func parsePop(left bool) func(args [][]byte) (do, error) {
 			}
 			c.cut(from, from+count)
 			if len(args) == 0 {
-				c.Shape = Value
-				if c.Found {
-					c.Value = c.List[0]
-				}
-				c.List = nil
+				c.single()
 			}
-		}, nil
-	}
-}
-
-func (c *Call) cut(from, to int) {
-	if from < to {
-		c.changed = true
-		c.Cut(from, to)
+		}, err
 	}
 }
 
@@ -118,24 +94,18 @@ func (c *Call) rank(position int64) int {
 }
 
 func parseIndex(args [][]byte) (do, error) {
-	position, ok := number.ParseInteger(args[0])
-	if !ok {
-		return nil, ErrInteger
-	}
+	position, err := parseInteger(args[0])
 	return func(c *Call) {
 		c.value(nil, false)
 		if rank := c.rank(position); rank >= 0 {
 			_, element := c.at(rank)
 			c.value(element, true)
 		}
-	}, nil
+	}, err
 }
 
 func parseSetElement(args [][]byte) (do, error) {
-	position, ok := number.ParseInteger(args[0])
-	if !ok {
-		return nil, ErrInteger
-	}
+	position, err := parseInteger(args[0])
 	return func(c *Call) {
 		rank := c.rank(position)
 		switch {
@@ -146,19 +116,9 @@ func parseSetElement(args [][]byte) (do, error) {
 		default:
 			key, _ := c.at(rank)
 			c.put(key, args[1])
-			c.Answer = Answer{Shape: Done}
+			c.done()
 		}
-	}, nil
-}
-
-// parseTwo reads two integers.
-func parseTwo(a, b []byte) (first, last int64, err error) {
-	first, ok1 := number.ParseInteger(a)
-	last, ok2 := number.ParseInteger(b)
-	if !ok1 || !ok2 {
-		return 0, 0, ErrInteger
-	}
-	return first, last, nil
+	}, err
 }
 
 func parseListRange(args [][]byte) (do, error) {
@@ -178,7 +138,7 @@ func parseTrim(args [][]byte) (do, error) {
 		from, to := between(first, last, c.Len())
 		c.cut(to, c.Len())
 		c.cut(0, from)
-		c.Answer = Answer{Shape: Done}
+		c.done()
 	}, err
 }
 
@@ -245,10 +205,7 @@ func keyBetween(before, after []byte) (key []byte) {
 }
 
 func parseRemoveElements(args [][]byte) (do, error) {
-	count, ok := number.ParseInteger(args[0])
-	if !ok {
-		return nil, ErrInteger
-	}
+	count, err := parseInteger(args[0])
 	return func(c *Call) {
 		pairs, most := c.Range, uint64(count)
 		switch {
@@ -270,7 +227,7 @@ func parseRemoveElements(args [][]byte) (do, error) {
 			c.remove(key)
 		}
 		c.number(len(keys))
-	}, nil
+	}, err
 }
 
 // search is what LPOS looks for.
@@ -319,7 +276,6 @@ func (c *Call) positions(s search) {
 	if rank < 0 {
 		pairs, at, step, rank = c.Backward, c.Len()-1, -1, -rank
 	}
-	c.values(Values, nil)
 	looked, found := int64(0), []int{}
 	for _, element := range pairs(0, c.Len()) {
 		if s.look > 0 && looked == s.look || s.count > 0 && int64(len(found)) == s.count || s.count < 0 && len(found) == 1 {

@@ -1,9 +1,8 @@
 package collection
 
 import (
+	"cmp"
 	"encoding/binary"
-
-	"github.com/ringraft/ringraft/internal/number"
 )
 
 // pending is an entry that a consumer has got and has not acknowledged. Two pairs tell of it: one is for the group, the other
@@ -24,6 +23,21 @@ func ownedKey(consumer uint64, id entryID) []byte {
 
 // pendingID returns the id in a pendingKey or an ownedKey. A key that is too short causes no panic.
 func pendingID(key []byte) entryID { return entryID{wordAt(key, 1+8), wordAt(key, 1+8+8)} }
+
+// pendingFrom returns the ranks of the pending entries from an id on: with 'p' those of a group, with 'o' those of a consumer.
+func (c *Call) pendingFrom(letter byte, number uint64, first entryID) (from, to int) {
+	from, _ = c.Rank(first.appendTo(numberKey(letter, number)))
+	to, _ = c.Rank(numberKey(letter, number+1))
+	return from, to
+}
+
+// pendingIDs returns the ids between two such ranks.
+func (c *Call) pendingIDs(from, to int) (ids []entryID) {
+	for key := range c.Range(from, to) {
+		ids = append(ids, pendingID(key))
+	}
+	return ids
+}
 
 func pendingOf(id entryID, v []byte) pending {
 	return pending{id, wordAt(v, 0), int64(wordAt(v, 8)), int64(wordAt(v, 16))}
@@ -83,50 +97,39 @@ type pendingFilter struct {
 }
 
 func parsePending(args [][]byte) (do, error) {
-	name, args := args[0], args[1:]
+	f, err := parsePendingFilter(args[1:])
+	return func(c *Call) {
+		switch g, found := c.group(args[0]); {
+		case !found:
+			c.fail(c.errNoKeyOrGroup(args[0]))
+		case len(args) == 1:
+			c.sumPending(g)
+		default:
+			c.listPending(g, f)
+		}
+	}, err
+}
+
+func parsePendingFilter(args [][]byte) (f pendingFilter, err error) {
 	if len(args) == 0 {
-		return func(c *Call) {
-			if g, found := c.group(name); found {
-				c.sumPending(g)
-			} else {
-				c.fail(c.errNoKeyOrGroup(name))
-			}
-		}, nil
+		return f, nil
 	}
-	var f pendingFilter
+	if len(args) >= 3 && lower(args[0]) == "idle" {
+		if f.idle, err = parseInteger(args[1]); err != nil {
+			return f, err
+		}
+		args = args[2:]
+	}
 	if len(args) < 3 {
-		return nil, ErrSyntax
+		return f, ErrSyntax
 	}
-	if lower(args[0]) == "idle" {
-		var ok bool
-		if f.idle, ok = number.ParseInteger(args[1]); !ok {
-			return nil, ErrInteger
-		}
-		if args = args[2:]; len(args) < 3 {
-			return nil, ErrSyntax
-		}
-	}
-	count, ok := number.ParseInteger(args[2])
-	if !ok {
-		return nil, ErrInteger
-	}
-	var err error
-	if f.first, err = parseStart(args[0]); err != nil {
-		return nil, err
-	}
-	if f.last, err = parseStop(args[1]); err != nil {
-		return nil, err
-	}
-	if f.count = max(count, 0); len(args) > 3 {
+	if len(args) > 3 {
 		f.consumer = args[3]
 	}
-	return func(c *Call) {
-		if g, found := c.group(name); found {
-			c.listPending(g, f)
-		} else {
-			c.fail(c.errNoKeyOrGroup(name))
-		}
-	}, nil
+	count, badCount := parseInteger(args[2])
+	f.count = max(count, 0)
+	f.first, f.last, err = parseIDRange(args[0], args[1])
+	return f, cmp.Or(badCount, err)
 }
 
 // sumPending answers with how many entries are pending, the first and the last one, and at whom.
@@ -170,12 +173,10 @@ func (c *Call) names(g group) map[uint64][]byte {
 }
 
 func (c *Call) listPending(g group, f pendingFilter) {
-	from, _ := c.Rank(pendingKey(g.number, f.first))
-	_, to := c.under('p', g.number)
+	from, to := c.pendingFrom('p', g.number, f.first)
 	if f.consumer != nil {
 		x, _ := c.findConsumer(g, f.consumer)
-		from, _ = c.Rank(ownedKey(x.number, f.first))
-		_, to = c.under('o', x.number)
+		from, to = c.pendingFrom('o', x.number, f.first)
 	}
 	names := c.names(g)
 	var out nested

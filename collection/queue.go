@@ -116,10 +116,8 @@ func (c *Call) body(j *Job) []byte {
 	if len(j.Body) > 0 {
 		return j.Body
 	}
-	if long, found := c.Get(numberKey('b', j.Number)); found {
-		return long
-	}
-	return j.Body
+	long, _ := c.Get(numberKey('b', j.Number))
+	return long
 }
 
 func (c *Call) setBody(j *Job, body []byte) {

@@ -20,7 +20,7 @@ func pauseQueue(c *Call, args [][]byte) {
 
 // jobsByNumber reads the numbers of jobs, and does something with each. Without any it takes the first ones of a state. The answer
 // says how many there were.
-func jobsByNumber(do1 func(c *Call, j *Job) bool, state JobState) func(args [][]byte) (do, error) {
+func jobsByNumber(do1 func(c *Call, j *Job) bool, state JobState) parser {
 	return func(args [][]byte) (do, error) {
 		numbers := make([]uint64, len(args))
 		for i, arg := range args {
@@ -73,10 +73,6 @@ type QueueStatus struct {
 	Paused bool
 }
 
-func (s *QueueStatus) counts() []*int {
-	return []*int{&s.Ready, &s.Delayed, &s.Claimed, &s.Behind, &s.Dead, &s.Done}
-}
-
 func queueStatus(c *Call, _ [][]byte) {
 	c.Answer = Answer{Shape: Value, Value: StatusOf(c.Tree), Found: c.Len() > 0}
 }
@@ -98,7 +94,7 @@ func StatusOf(t *tree.Tree) []byte {
 // ReadStatus returns the status that an answer to queue|status has.
 func ReadStatus(b []byte) (s QueueStatus) {
 	u := unpacker{b: b}
-	for _, n := range s.counts() {
+	for _, n := range [...]*int{&s.Ready, &s.Delayed, &s.Claimed, &s.Behind, &s.Dead, &s.Done} {
 		*n = int(u.number())
 	}
 	s.Oldest, s.Paused = u.signed(), u.number() != 0

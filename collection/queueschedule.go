@@ -38,15 +38,14 @@ func (c *Call) fire(s schedule, at int64) {
 // cancel removes the last job of a schedule, if nobody has claimed it.
 func (c *Call) cancel(s schedule) {
 	if j, found := c.job(s.number); found && (j.State == JobDelayed || j.State == JobReady || j.State == JobBehind) {
-		c.forget(&j)
-		c.pass(&j)
+		c.removeJob(&j)
 	}
 }
 
 // parseSchedule reads the name of a schedule, its text, and its first job. If there is this schedule already, it stays as it is.
 func parseSchedule(args [][]byte) (do, error) {
-	j, err := ReadJob(args[2])
-	if err != nil || j.checkNew() != nil || len(j.ID) > 0 || j.Due == 0 || len(args[0]) > MaxJobText || len(args[0]) == 0 || len(args[1]) > MaxJobText {
+	j, err := readNewJob(args[2])
+	if err != nil || len(j.ID) > 0 || j.Due == 0 || len(args[0]) > MaxJobText || len(args[0]) == 0 || len(args[1]) > MaxJobText {
 		return nil, errJob
 	}
 	at := j.Due

@@ -6,7 +6,7 @@ package collection
 func findJob(c *Call, args [][]byte) { c.showJob(c.jobWithID(args[0])) }
 
 func (c *Call) jobWithID(id []byte) (j Job, found bool) {
-	number, known := c.knows(&Job{ID: id})
+	number, known := c.numberOf(id)
 	if !known {
 		return j, false
 	}

@@ -10,10 +10,7 @@ func parsePush(args [][]byte) (do, error) {
 	jobs := make([]Job, len(args)-1)
 	for i := range jobs {
 		var err error
-		if jobs[i], err = ReadJob(args[1+i]); err == nil {
-			err = jobs[i].checkNew()
-		}
-		if err != nil {
+		if jobs[i], err = readNewJob(args[1+i]); err != nil {
 			return nil, err
 		}
 	}
@@ -27,7 +24,7 @@ func parsePush(args [][]byte) (do, error) {
 			waiting = c.waiting()
 		}
 		for i := range jobs {
-			number, known := c.knows(&jobs[i])
+			number, known := c.numberOf(jobs[i].ID)
 			if !known {
 				if most > 0 && waiting >= int(most) {
 					c.fail(ErrQueueFull)
@@ -46,12 +43,12 @@ func parsePush(args [][]byte) (do, error) {
 	}, nil
 }
 
-// knows returns the number of the job that has the id of another one.
-func (c *Call) knows(j *Job) (number uint64, known bool) {
-	if len(j.ID) == 0 {
+// numberOf returns the number of the job with an id.
+func (c *Call) numberOf(id []byte) (number uint64, known bool) {
+	if len(id) == 0 {
 		return 0, false
 	}
-	v, known := c.Get(jobIDKey(j.ID))
+	v, known := c.Get(jobIDKey(id))
 	return wordAt(v, 0), known
 }
 

@@ -1,16 +1,15 @@
 package collection
 
-import (
-	"iter"
-
-	"github.com/ringraft/ringraft/internal/number"
-)
+import "iter"
 
 // Commands that choose elements by chance. The seed comes with the operation, so all replicas choose the same ones.
 
+// maxRandom is how many elements a command returns, at most, that may return one several times.
+const maxRandom = 1 << 16
+
 // parseRandom is for HRANDFIELD and its relatives: without a count they return a value, else a list, also with what the option
 // asks for. Their elements are the first pairs, so many as each says.
-func parseRandom(option string, with Shape, most func(c *Call) int, value func([]byte) []byte) func(args [][]byte) (do, error) {
+func parseRandom(option string, with Shape, most func(c *Call) int, value func([]byte) []byte) parser {
 	return func(args [][]byte) (do, error) {
 		if len(args) == 0 {
 			return func(c *Call) {
@@ -20,12 +19,10 @@ func parseRandom(option string, with Shape, most func(c *Call) int, value func([
 				}
 			}, nil
 		}
-		count, ok := number.ParseInteger(args[0])
+		count, err := parseAtLeast(args[0], -maxRandom, ErrTooMany)
 		switch {
-		case !ok:
-			return nil, ErrInteger
-		case count < -maxRandom:
-			return nil, ErrTooMany
+		case err != nil:
+			return nil, err
 		case len(args) == 2 && lower(args[1]) != option:
 			return nil, ErrSyntax
 		}

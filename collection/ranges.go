@@ -138,7 +138,7 @@ func between(first, last int64, n int) (from, to int) {
 }
 
 // parseRange is for ZRANGE and its relatives. Only ZRANGE has the options by which it becomes each of these.
-func parseRange(s span, all bool) func(args [][]byte) (do, error) {
+func parseRange(s span, all bool) parser {
 	return func(args [][]byte) (do, error) {
 		s := s
 		if err := s.options(args[2:], all); err != nil {
@@ -188,26 +188,18 @@ func (s *span) options(args [][]byte, all bool) error {
 	return nil
 }
 
-func parseCountSpan(by parseBound) func(args [][]byte) (do, error) {
+// parseCountSpan is for commands that answer with the number of members in a span. With cut, they also remove these.
+func parseCountSpan(by parseBound, cut bool) parser {
 	return func(args [][]byte) (do, error) {
 		s := span{by: by}
 		err := s.parse(args[0], args[1])
 		return func(c *Call) {
 			from, to := s.in(c)
-			c.number(to - from)
-		}, err
-	}
-}
-
-func parseCut(by parseBound) func(args [][]byte) (do, error) {
-	return func(args [][]byte) (do, error) {
-		s := span{by: by}
-		err := s.parse(args[0], args[1])
-		return func(c *Call) {
-			from, to := s.in(c)
-			c.scored(Values, from, to, false, false)
-			for _, member := range c.List {
-				c.removeMember(member)
+			if cut {
+				c.scored(Values, from, to, false, false)
+				for _, member := range c.List {
+					c.removeMember(member)
+				}
 			}
 			c.number(to - from)
 		}, err

@@ -19,7 +19,7 @@ func parseReadGroup(args [][]byte) (do, error) {
 	}
 	count, err := int64(0), error(nil)
 	if len(args) > 3 {
-		count, err = parseCount(args[3])
+		count, err = parseInteger(args[3])
 	}
 	if len(args) > 4 && lower(args[4]) != "noack" {
 		err = ErrSyntax
@@ -41,9 +41,8 @@ func parseReadGroup(args [][]byte) (do, error) {
 
 // countUnread answers with how many entries XREADGROUP has for a group.
 func countUnread(c *Call, args [][]byte) {
-	g, found := c.group(args[0])
-	if !found {
-		c.fail(c.errNotRead(args[0]))
+	g, ok := c.groupOr(args[0], c.errNotRead)
+	if !ok {
 		return
 	}
 	n := 0
@@ -60,7 +59,6 @@ func (c *Call) errNotRead(group []byte) error {
 // readNew hands entries on that no consumer of the group has got.
 func (c *Call) readNew(g group, name []byte, count int64, noAck bool) {
 	x, _ := c.consumer(g, name)
-	x.seen = c.Now
 	var ids []entryID
 	var out nested
 	if from, ok := g.last.next(); ok {
@@ -88,14 +86,11 @@ func (c *Call) readNew(g group, name []byte, count int64, noAck bool) {
 // readAgain returns entries that the consumer has not acknowledged. Those that are deleted have no fields.
 func (c *Call) readAgain(g group, name []byte, after entryID, count int64) {
 	x, _ := c.consumer(g, name)
-	x.seen = c.Now
 	c.setConsumer(x)
 	var again []pending
 	var out nested
 	if next, ok := after.next(); ok {
-		from, _ := c.Rank(ownedKey(x.number, next))
-		_, to := c.under('o', x.number)
-		for key := range c.Range(from, to) {
+		for key := range c.Range(c.pendingFrom('o', x.number, next)) {
 			if len(out) > answerSize || count > 0 && int64(len(again)) == count {
 				break
 			}

@@ -12,9 +12,7 @@ func setVerbs() []Verb {
 		{"smembers", Set, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Members, true, false) })},
 		{"srandmember", Set, reads, 0, 1, parseRandom("", Values, (*Call).Len, nil)},
 		{"spop", Set, removes, 0, 1, parsePopMembers},
-		{"sscan", Set, reads, 2, 2, func(args [][]byte) (do, error) {
-			return parsePage(args, 'm', func(c *Call, member, _ []byte) { c.add(member) })
-		}},
+		{"sscan", Set, reads, 2, 2, parsePage('m', func(c *Call, member, _ []byte) { c.add(member) })},
 	}
 }
 
@@ -47,23 +45,16 @@ func hasMembers(c *Call, args [][]byte) {
 
 func parsePopMembers(args [][]byte) (do, error) {
 	count, err := parsePopCount(args)
-	if err != nil {
-		return nil, err
-	}
 	return func(c *Call) {
 		c.values(Members, nil)
 		for key := range c.random(count, c.Len()) {
 			c.add(key[elementHead:])
 		}
-		popped := c.List
-		for _, member := range popped {
+		for _, member := range c.List {
 			c.removeFromSet(member)
 		}
 		if len(args) == 0 {
-			c.value(nil, false)
-			if len(popped) > 0 {
-				c.value(popped[0], true)
-			}
+			c.single()
 		}
-	}, nil
+	}, err
 }

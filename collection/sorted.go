@@ -16,8 +16,7 @@ func sortedVerbs() []Verb {
 		{"zcard", Sorted, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.members()) })},
 		{"zscore", Sorted, reads, 1, 1, always(func(c *Call, args [][]byte) {
 			score, found := c.score(args[0])
-			c.value(appendScore(score), found)
-			c.Shape = Score
+			c.Answer = Answer{Shape: Score, Value: appendScore(score), Found: found}
 		})},
 		{"zmscore", Sorted, reads, 1, -1, always(scoresOf)},
 		{"zrank", Sorted, reads, 1, 2, parseRank(false)},
@@ -25,20 +24,18 @@ func sortedVerbs() []Verb {
 		{"zpopmin", Sorted, removes, 0, -1, parsePopScored(false)},
 		{"zpopmax", Sorted, removes, 0, -1, parsePopScored(true)},
 		{"zrandmember", Sorted, reads, 0, 2, parseRandom("withscores", Scored, (*Call).members, func(v []byte) []byte { return appendScore(scoreOf(v)) })},
-		{"zscan", Sorted, reads, 2, 2, func(args [][]byte) (do, error) {
-			return parsePage(args, 'm', func(c *Call, member, score []byte) { c.add(member, appendScore(scoreOf(score))) })
-		}},
-		{"zcount", Sorted, reads, 2, 2, parseCountSpan(parseScoreBound)},
-		{"zlexcount", Sorted, reads, 2, 2, parseCountSpan(parseMemberBound)},
+		{"zscan", Sorted, reads, 2, 2, parsePage('m', func(c *Call, member, score []byte) { c.add(member, appendScore(scoreOf(score))) })},
+		{"zcount", Sorted, reads, 2, 2, parseCountSpan(parseScoreBound, false)},
+		{"zlexcount", Sorted, reads, 2, 2, parseCountSpan(parseMemberBound, false)},
 		{"zrange", Sorted, reads, 2, -1, parseRange(span{}, true)},
 		{"zrevrange", Sorted, reads, 2, -1, parseRange(span{reverse: true}, false)},
 		{"zrangebyscore", Sorted, reads, 2, -1, parseRange(span{by: parseScoreBound}, false)},
 		{"zrevrangebyscore", Sorted, reads, 2, -1, parseRange(span{by: parseScoreBound, reverse: true}, false)},
 		{"zrangebylex", Sorted, reads, 2, -1, parseRange(span{by: parseMemberBound, members: true}, false)},
 		{"zrevrangebylex", Sorted, reads, 2, -1, parseRange(span{by: parseMemberBound, members: true, reverse: true}, false)},
-		{"zremrangebyrank", Sorted, removes, 2, 2, parseCut(nil)},
-		{"zremrangebyscore", Sorted, removes, 2, 2, parseCut(parseScoreBound)},
-		{"zremrangebylex", Sorted, removes, 2, 2, parseCut(parseMemberBound)},
+		{"zremrangebyrank", Sorted, removes, 2, 2, parseCountSpan(nil, true)},
+		{"zremrangebyscore", Sorted, removes, 2, 2, parseCountSpan(parseScoreBound, true)},
+		{"zremrangebylex", Sorted, removes, 2, 2, parseCountSpan(parseMemberBound, true)},
 	}
 }
 
@@ -175,8 +172,7 @@ func (c *Call) addScored(o addOptions, scores []float64, args [][]byte) {
 		}
 		if found && (o.missing || o.greater && score <= old || o.less && score >= old) || !found && o.existing {
 			if o.add {
-				c.value(nil, false)
-				c.Shape = Score
+				c.Answer = Answer{Shape: Score}
 				return
 			}
 			continue
@@ -188,15 +184,14 @@ func (c *Call) addScored(o addOptions, scores []float64, args [][]byte) {
 			}
 		}
 		if o.add {
-			c.value(appendScore(score), true)
-			c.Shape = Score
+			c.Answer = Answer{Shape: Score, Value: appendScore(score), Found: true}
 			return
 		}
 	}
 	c.number(n)
 }
 
-func parseRank(reverse bool) func(args [][]byte) (do, error) {
+func parseRank(reverse bool) parser {
 	return func(args [][]byte) (do, error) {
 		if len(args) == 2 && lower(args[1]) != "withscore" {
 			return nil, ErrSyntax
@@ -210,8 +205,8 @@ func parseRank(reverse bool) func(args [][]byte) (do, error) {
 			if !found {
 				return
 			}
-			rank, _ := c.Rank(scoredKey(orderedScore(score), args[0]))
-			if rank -= c.members(); reverse {
+			rank := c.rankOf(scoredKey(orderedScore(score), args[0]))
+			if reverse {
 				rank = c.members() - 1 - rank
 			}
 			c.Number, c.Found = int64(rank), true
@@ -222,15 +217,12 @@ func parseRank(reverse bool) func(args [][]byte) (do, error) {
 	}
 }
 
-func parsePopScored(highest bool) func(args [][]byte) (do, error) {
+func parsePopScored(highest bool) parser {
 	return func(args [][]byte) (do, error) {
 		if len(args) > 1 {
 			return nil, ErrSyntax
 		}
 		count, err := parsePopCount(args)
-		if err != nil {
-			return nil, err
-		}
 		return func(c *Call) {
 			count := int(min(count, int64(c.members())))
 			from := 0
@@ -245,7 +237,7 @@ func parsePopScored(highest bool) func(args [][]byte) (do, error) {
 			for i := 0; i < len(c.List); i += 2 {
 				c.removeMember(c.List[i])
 			}
-		}, nil
+		}, err
 	}
 }
 

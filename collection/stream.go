@@ -1,10 +1,6 @@
 package collection
 
-import (
-	"encoding/binary"
-
-	"github.com/ringraft/ringraft/internal/number"
-)
+import "encoding/binary"
 
 // A stream has these pairs:
 //
@@ -63,6 +59,14 @@ func (c *Call) setAbout(a about) {
 	c.put([]byte("a"), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(a.added)), a.made))
 }
 
+// nextMade returns the number of a new group or consumer.
+func (c *Call) nextMade() uint64 {
+	s := c.about()
+	s.made++
+	c.setAbout(s)
+	return s.made
+}
+
 // idAt reads an id. Of a damaged pair it returns what there is.
 func idAt(b []byte) entryID { return entryID{wordAt(b, 0), wordAt(b, 8)} }
 
@@ -119,7 +123,7 @@ func parseDeleteEntries(args [][]byte) (do, error) {
 	}, err
 }
 
-var (
+const (
 	errSetSmallID   = refusal("The ID specified in XSETID is smaller than the target stream top item")
 	errSetDeletedID = refusal("The ID specified in XSETID is smaller than current max_deleted_entry_id")
 	errSetDeleted   = refusal("The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
@@ -137,12 +141,8 @@ func parseSetID(args [][]byte) (do, error) {
 		option := lower(args[0])
 		switch {
 		case len(args) > 1 && option == "entriesadded":
-			var ok bool
-			switch added, ok = number.ParseInteger(args[1]); {
-			case !ok:
-				return nil, ErrInteger
-			case added < 0:
-				return nil, errNegative
+			if added, err = parseAtLeast(args[1], 0, errNegative); err != nil {
+				return nil, err
 			}
 		case len(args) > 1 && option == "maxdeletedid":
 			switch deleted, err = parseID(args[1], 0); {
@@ -178,6 +178,6 @@ func parseSetID(args [][]byte) (do, error) {
 			s.deleted = deleted
 		}
 		c.setAbout(s)
-		c.Answer = Answer{Shape: Done}
+		c.done()
 	}, nil
 }

@@ -24,20 +24,18 @@ type addition struct {
 
 func parseAddEntry(args [][]byte) (do, error) {
 	var a addition
-	limited, found := false, false
-	for !found {
+	for found := false; !found; {
 		if len(args) == 0 {
 			return nil, ErrArguments
 		}
 		rest, err := a.parse(args)
-		switch option := lower(args[0]); {
+		switch {
 		case err != nil:
 			return nil, err
 		case rest != nil:
-			limited = limited || option == "limit"
 			args = rest
 			continue
-		case option == "nomkstream":
+		case lower(args[0]) == "nomkstream":
 			a.existed = true
 		default:
 			found = true
@@ -47,7 +45,7 @@ func parseAddEntry(args [][]byte) (do, error) {
 		}
 		args = args[1:]
 	}
-	if err := a.check(limited, false); err != nil {
+	if err := a.check(false); err != nil {
 		return nil, err
 	}
 	if len(args) == 0 || len(args)%2 != 0 {

@@ -23,7 +23,7 @@ func parsePairs(args [][]byte) (do, error) {
 		for i := 0; i < len(args); i += 2 {
 			c.put(args[i], args[i+1])
 		}
-		c.Answer = Answer{Shape: Done}
+		c.done()
 	}, nil
 }
 

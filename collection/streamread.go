@@ -25,17 +25,13 @@ func (n *nested) entry(id entryID, fields nested) {
 	n.parts(fields)
 }
 
-func parseEntries(reverse bool) func(args [][]byte) (do, error) {
+func parseEntries(reverse bool) parser {
 	return func(args [][]byte) (do, error) {
 		low, high := args[0], args[1]
 		if reverse {
 			low, high = high, low
 		}
-		first, err := parseStart(low)
-		if err != nil {
-			return nil, err
-		}
-		last, err := parseStop(high)
+		first, last, err := parseIDRange(low, high)
 		if err != nil {
 			return nil, err
 		}
@@ -44,7 +40,7 @@ func parseEntries(reverse bool) func(args [][]byte) (do, error) {
 			if len(args) < 2 || lower(args[0]) != "count" {
 				return nil, ErrSyntax
 			}
-			if count, err = parseCount(args[1]); err != nil {
+			if count, err = parseInteger(args[1]); err != nil {
 				return nil, err
 			}
 			count = max(count, 0)
@@ -74,7 +70,7 @@ var errNewOfNoGroup = refusal("The > ID can be specified only when calling XREAD
 func parseReadStream(args [][]byte) (do, error) {
 	count, err := int64(0), error(nil)
 	if len(args) == 2 {
-		if count, err = parseCount(args[1]); err != nil {
+		if count, err = parseInteger(args[1]); err != nil {
 			return nil, err
 		}
 	}

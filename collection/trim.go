@@ -1,8 +1,8 @@
 package collection
 
-import "github.com/ringraft/ringraft/internal/number"
+import "cmp"
 
-var (
+const (
 	errMaxLength  = refusal("The MAXLEN argument must be >= 0.")
 	errTrimLimit  = refusal("The LIMIT argument must be >= 0.")
 	errTwoTrims   = refusal("syntax error, MAXLEN and MINID options at the same time are not compatible")
@@ -18,6 +18,7 @@ type trim struct {
 	from    entryID
 	roughly bool  // only whole blocks
 	limit   int64 // of entries; 0: none
+	limited bool  // LIMIT was among the options
 }
 
 // blockSize is how many entries Redis keeps together, unless they are large. With ~ it removes only whole blocks.
@@ -31,15 +32,9 @@ func (t *trim) parse(args [][]byte) (rest [][]byte, err error) {
 	}
 	args = args[1:]
 	if option == "limit" {
-		n, ok := number.ParseInteger(args[0])
-		switch {
-		case !ok:
-			return nil, ErrInteger
-		case n < 0:
-			return nil, errTrimLimit
-		}
-		t.limit = n
-		return args[1:], nil
+		t.limited = true
+		t.limit, err = parseAtLeast(args[0], 0, errTrimLimit)
+		return args[1:], err
 	}
 	if t.by != "" {
 		return nil, errTwoTrims
@@ -51,28 +46,22 @@ func (t *trim) parse(args [][]byte) (rest [][]byte, err error) {
 	}
 	if option == "minid" {
 		t.from, err = parseID(args[0], 0)
-		return args[1:], err
+	} else {
+		t.length, err = parseAtLeast(args[0], 0, errMaxLength)
 	}
-	var ok bool
-	switch t.length, ok = number.ParseInteger(args[0]); {
-	case !ok:
-		return nil, ErrInteger
-	case t.length < 0:
-		return nil, errMaxLength
-	}
-	return args[1:], nil
+	return args[1:], err
 }
 
-// check is for the end of the options. limited says that LIMIT was one, and must that there has to be a way to trim.
-func (t *trim) check(limited, must bool) error {
+// check is for the end of the options. must says that there has to be a way to trim.
+func (t *trim) check(must bool) error {
 	switch {
 	case t.limit > 0 && t.by == "":
 		return errLimitAlone
 	case must && t.by == "":
 		return errNoTrim
-	case limited && !t.roughly:
+	case t.limited && !t.roughly:
 		return errLimitExact
-	case !limited:
+	case !t.limited:
 		t.limit = 100 * blockSize
 	}
 	return nil
@@ -102,20 +91,12 @@ func (c *Call) trim(t trim) int {
 
 func parseTrimStream(args [][]byte) (do, error) {
 	var t trim
-	limited := false
 	for len(args) > 0 {
-		limited = limited || lower(args[0]) == "limit"
 		rest, err := t.parse(args)
-		if err == nil && rest == nil {
-			err = ErrSyntax
-		}
-		if err != nil {
-			return nil, err
+		if err != nil || rest == nil {
+			return nil, cmp.Or(err, ErrSyntax)
 		}
 		args = rest
 	}
-	if err := t.check(limited, true); err != nil {
-		return nil, err
-	}
-	return func(c *Call) { c.number(c.trim(t)) }, nil
+	return func(c *Call) { c.number(c.trim(t)) }, t.check(true)
 }

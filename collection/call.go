@@ -1,0 +1,132 @@
+package collection
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/tree"
+)
+
+// Shape says which part of an answer means something, and how it is shown.
+type Shape uint8
+
+// The shapes. Elements of List that are nil stand for nothing.
+const (
+	Number  Shape = iota // Number
+	Place                // Number, if Found
+	Value                // Value, if Found
+	Score                // Value, if Found: a number
+	Done                 // nothing: it is done
+	Values               // List
+	Popped               // List, if Found
+	Members              // List, of a set
+	Flags                // List: those that are not nil are there
+	Scores               // List of numbers
+	Numbers              // List of integers, or nothing
+	Dict                 // List: fields and values in turn
+	Pairs                // List: fields and values in turn, in an order
+	Scored               // List: members and their scores in turn, in an order
+	One                  // List: a member and its score, or nothing
+	Ranked               // Number, a rank, and List, its score, if Found
+	Page                 // List, and Number: where to go on, 0 at the end
+	Nested               // Value, if Found: lists in lists, see NextPart
+)
+
+// Call is a command that is being done.
+type Call struct {
+	*tree.Tree
+	Type Type   // of the collection, for commands on any
+	Key  []byte // of the collection, for errors
+	Seed uint64 // for random choices
+	Now  int64  // ms since the Unix epoch
+	// Token is greater than those of all earlier changes of the collection.
+	Token uint64
+	Most  int // elements that a read may answer with; 0: any number
+	// Uncorrected commands do what they did before feature level 37, as old logs and old replicas need it.
+	Uncorrected bool
+	Answer
+
+	// For commands on a string, instead of Tree.
+	Text   []byte // what it is, and is to be
+	Exists bool
+	// Draft returns memory for a new string of size bytes. It begins with Text, which may be changed there from a position on. Without
+	// it, somebody only asks whether the command would change anything.
+	Draft func(from, size int) []byte
+
+	changed bool
+	counted bool            // endings is known
+	later   []tree.Change   // of queues, see queuepairs.go
+	endings int             // see ending
+	omitted int             // bytes that the answer lacks, see bounded
+	place   func(n int) int // of the n-th pair among which random chooses; nil: they are the first ones
+}
+
+// Answer is what a command answers.
+type Answer struct {
+	Shape  Shape
+	Number int64
+	Found  bool
+	Value  []byte
+	List   [][]byte
+	Err    error // then nothing has changed
+}
+
+// at returns the element at a rank. Its key is nil if there is none.
+func (c *Call) at(rank int) (key, value []byte) {
+	for key, value = range c.Range(max(rank, 0), rank+1) {
+	}
+	return key, value
+}
+
+func (c *Call) cut(from, to int) {
+	if from < to {
+		c.changed = true
+		c.Cut(from, to)
+	}
+}
+
+func (c *Call) put(key, value []byte) (old []byte, replaced bool) {
+	c.changed = true
+	return c.Put(key, value)
+}
+
+func (c *Call) remove(key []byte) (old []byte, existed bool) {
+	old, existed = c.Delete(key)
+	c.changed = c.changed || existed
+	return old, existed
+}
+
+func (c *Call) number(n int) { c.Answer = Answer{Number: int64(n)} }
+
+func (c *Call) flag(yes bool) {
+	c.number(0)
+	if yes {
+		c.number(1)
+	}
+}
+
+func (c *Call) value(v []byte, found bool) { c.Answer = Answer{Shape: Value, Value: v, Found: found} }
+
+func (c *Call) values(shape Shape, list [][]byte) { c.Answer = Answer{Shape: shape, List: list} }
+
+// single answers with the first element of the list instead, for commands that got no count.
+func (c *Call) single() {
+	if len(c.List) == 0 {
+		c.value(nil, false)
+		return
+	}
+	c.value(c.List[0], true)
+}
+
+// roomFor returns an empty list with room for n elements, or for the first of many.
+func roomFor(n int) [][]byte { return slices.Grow([][]byte(nil), max(0, min(n, 64))) }
+
+func (c *Call) done() { c.Answer = Answer{Shape: Done} }
+
+func (c *Call) fail(err error) { c.Answer = Answer{Err: err} }
+
+// add adds elements to the answer. Of one that is too long, only so many are kept as show that.
+func (c *Call) add(elements ...[]byte) {
+	if c.Most == 0 || len(c.List) <= c.Most {
+		c.List = append(c.List, elements...)
+	}
+}
