@@ -1,5 +1,7 @@
 package lru
 
+import "slices"
+
 // Place is where an item is, or would be.
 type Place struct {
 	Slot uint16
@@ -18,10 +20,8 @@ func (c *Cache) Warm(places []Place) {
 	if len(places) < 2 {
 		return
 	}
-	for len(places) > 0 {
-		n := min(len(places), warmTogether)
-		c.warm(places[:n])
-		places = places[n:]
+	for part := range slices.Chunk(places, warmTogether) {
+		c.warm(part)
 	}
 }
 
