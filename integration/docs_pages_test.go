@@ -1,0 +1,186 @@
+package integration
+
+// This file tells TestCommandsInDocuments what the blocks of a page leave to the prose or the reader.
+// Most commands need no entry. testdata/docs.bash has the functions that the lines of shell use.
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/queue"
+	"github.com/ringraft/ringraft/saga"
+)
+
+// notRun has the beginnings of the commands that cannot run here.
+var notRun = []string{
+	"make demo-jobs", // takes minutes; it runs TestNoJobIsLost
+	"apt install",    // changes the machine; see TestDebianPackage
+	"systemctl",      // changes the machine; see TestDebianPackage
+	"editor",         // needs a person
+	"scp",            // needs another machine
+	"docker",         // needs a daemon and a registry
+	"kubectl",        // needs Kubernetes
+	"helm install",   // needs Kubernetes; see TestChart
+
+	"ringraft outbox relay orders --to nats:",  // needs a server of NATS
+	"ringraft outbox relay orders --to kafka:", // needs Kafka; see TestKafkaGetsTheEventsOfAKeyInTheirOrder
+}
+
+// hint says how to run a command of a page.
+type hint struct {
+	at      string          // a part of the command; the first such command without a hint is meant
+	anew    bool            // begin here in an empty directory, without nodes; by default, a page begins with ringraft dev
+	program func(*terminal) // what a Go program does before
+	before  []string        // lines for terminal.prepare
+	as      string          // the line to run, with %s for the command; with & at the end, it must keep running
+	until   string          // a line that is repeated beside such a command, until it succeeds and the output is there
+	repeat  bool            // the cluster may need a moment to show this, and the command can be repeated
+	varies  string          // a regular expression for what differs from run to run
+	exit    int
+}
+
+const (
+	anyTime     = `\d{4}-[\d-]+T[\d:]+Z|\b\d[\dhm.]*m?s\b`
+	anyOwner    = `\S+:\d+(/\d+)?`
+	anyCluster  = `cluster \w+ epoch \d+|\bv\d\S+|\(?devel\S*`
+	anyJob      = `\d{16}`
+	isHealthy   = "ringraft cluster health"
+	paysAnOrder = "ringraft set orders/17 paid"
+)
+
+var pageHints = map[string][]hint{
+	"README.md": {
+		{at: "make run", anew: true, as: `grep -om1 'go build .*' "$REPO/Makefile"; ringraft dev | tee dev.out &`, varies: `pid \d+`},
+		{at: "ttl code", varies: `^\d{1,5}$`},
+		// Leaders, terms, bytes and indexes vary.
+		{at: "cluster status", repeat: true, varies: anyCluster + `|\bn\d \d+ |(\d+ n\d )?(leader|follower) \d+`},
+		// dev is paused, so that n2 stays away until the status has shown it.
+		{at: "kill -9", as: `kill -STOP $(cat dev.pid) && kill -9 $(awk '$1 == "n2" {print $3}' dev.out)`},
+		{at: "cluster status | head", repeat: true, varies: anyCluster},
+		{at: "# n2 (pid", before: []string{"kill -CONT $(cat dev.pid)", isHealthy}, as: "tail -2 dev.out", repeat: true, varies: `pid \d+`},
+		{at: "curl -T", before: []string{`cp "$REPO/LICENSE" .`}},
+		{at: "./report.sh", before: []string{"stub report.sh"}},
+		{at: "watch orders/", as: "%s | { next set; cat >/dev/null; } &", until: paysAnOrder},
+		{at: "outbox relay", as: "%s --until-empty"},
+		{at: "queue push", varies: anyJob},
+		{at: "queue work", before: []string{"stub send.sh 'cat >sent'"}, as: "%s &", until: "grep 'user 7' sent"},
+	},
+	"docs/coordination.md": {
+		{at: "lock deploy", before: []string{"stub make 'touch deploying; exec tail -f /dev/null'", "PATH=$PWD:$PATH"}, until: "ls deploying"},
+		{at: "lock list", varies: anyOwner + "|" + anyTime},
+		{at: "lock show", before: []string{"ringraft lock deploy --wait 10m -- true &"}, repeat: true, varies: anyOwner + "|" + anyTime},
+		{at: "lock break", varies: anyOwner},
+		{at: "cluster events", repeat: true, varies: anyTime},
+		{at: "watch orders/", as: "%s | { next orders/17; next expired; cat >/dev/null; } &", until: paysAnOrder + " && ringraft set orders/9 open --ttl 1ms"},
+	},
+	"docs/http.md": {
+		{at: "curl -i localhost", varies: anyTime},
+		{at: "curl -N", as: "%s | tee events &", until: "grep follow events && { ringraft get orders/17 || " + paysAnOrder + "; }"},
+	},
+	"docs/operations.md": {
+		{at: "INIT=", anew: true, before: []string{
+			"ringraft cert ca && ringraft cert user ops && RINGRAFT_CERTS=certs/user-ops",
+			"for n in n1 n2 n3 n4; do ringraft cert node $n --out /etc/ringraft/node-$n; done",
+			"RINGRAFT_GROUPS=1", // each move takes a second or more
+		}},
+		{at: "server --id n1", as: "%s &"},
+		{at: "server --id n2", as: "%s &"},
+		{at: "server --id n3", as: "%s &", until: isHealthy},
+		{at: "cluster upgrade-check"},
+		{at: "cluster upgrade", as: "%s 2>&1 | grep 'nothing to upgrade'"}, // a new cluster has the highest level; see TestRollingUpgradeAndBack
+		{at: "server --id n4", as: "%s &", until: "ringraft cluster status | grep '^n4 *up'"},
+		{at: "cluster groups", anew: true, before: []string{"cluster 1 7 &", isHealthy}},
+		{at: "cluster replace", anew: true, before: []string{"cluster 3 1 &", isHealthy, "lose n3", "node 4 --join 127.0.0.1:7411 &"}},
+		{at: "cluster recover", anew: true, before: []string{
+			"cluster 5 3 &", isHealthy, "lost=$(replicas 3 | tail -2)", "lose $lost",
+		}, as: "%s | grep 'group 3 can go on'", repeat: true},
+		{at: "cluster recover 3", as: "echo 3 | %s"},
+		{at: "ringraft recover", before: []string{"lose n1 n2 n3 n4 n5"}, as: "echo n1 | %s"},
+		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy, "ringraft set greeting hello"}},
+		{at: "--resume", before: []string{"head -c $(($(wc -c <monday.ringraft) - 1)) monday.ringraft >monday.ringraft.part && rm monday.ringraft"}},
+		{at: "--every", before: []string{"mkdir /backups"}, as: "%s &", until: "ls /backups/*.ringraft"},
+		{at: "snapshot restore", before: []string{
+			"lose n1", "rm -r /var/lib/ringraft", "cluster 1 1 &", isHealthy,
+		}, as: "%s && ringraft get greeting"},
+		{at: "--replace", as: `ringraft cluster status | awk '$1 == "cluster" {print $2}' | %s`},
+		{at: "cluster status | head", varies: `(?s)^(healthy|degraded): .*`}, // the page shows a large cluster in trouble
+		{at: "--no-wait", anew: true, before: []string{"cluster 4 1 &", isHealthy}},
+		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
+	},
+	"docs/outbox.md": {
+		{at: "--to https:", as: "%s --until-empty"},
+		{at: "--group mail", before: []string{
+			"stub send-mail.sh 'cat >>sent'",
+			"for n in 1 2 3; do ringraft outbox emit orders order:7 $n; done",
+			"ringraft outbox relay orders --until-empty -- cat",
+			"ringraft outbox emit orders order:7 4",
+		}, as: "%s &", until: "grep order:7 sent"},
+		{at: "outbox status", repeat: true, varies: anyTime},
+	},
+	"docs/queues.md": {
+		{at: "queue push", varies: anyJob},
+		{at: "queue work", before: []string{"stub send.sh"}},
+	},
+	"docs/reconciliation.md": {
+		{at: "cat settled.csv", before: []string{
+			`printf 'payment,gross,currency\nch_17,12.50,EUR\nch_18,3.10,EUR\n' >settled.csv`,
+			`ringraft set pay/2026-12-23/ch_17 '{"amount":12.5,"currency":"EUR","customer":"ann"}'`,
+			`ringraft set pay/2026-12-23/ch_18 '{"amount":3,"currency":"EUR","customer":"bob"}'`,
+			`ringraft set pay/2026-12-23/ch_19 '{"amount":7,"currency":"EUR","customer":"eve"}'`,
+		}},
+		{at: "reconcile pay/", exit: 4},
+		{at: "reconcile stock/", before: []string{`printf 'key,value\nchairs,4\n' >stock.csv`, "ringraft set stock/chairs 5"}, exit: 4},
+	},
+	"docs/redis.md": {
+		{at: "subscribe news", until: "redis-cli pubsub channels | grep news"},
+		{at: "publish news", repeat: true}, // it does not count the subscribers at a slow node
+		{at: "subscribe __keyevent", as: "%s &"},
+		// Another client writes the key. redis-cli prints the message when it reads the next answer.
+		{at: "redis-cli -3", as: `{ cat; until grep -qs invalidate seen; do grep -qs hello seen && ringraft set greeting bye >/dev/null && echo ping; done; } | %s | tee seen | grep -v PONG`},
+	},
+	"docs/sagas.md": {
+		{at: "saga list", program: workOnSaga("order"), varies: anyTime},
+		{at: "saga resolve", as: "USER=ann %s"},
+		{at: "saga show", program: workOnSaga("order"), varies: anyTime},
+	},
+	"docs/scale.md": {{at: "cluster plan", anew: true}},
+	"docs/security.md": {
+		{at: "dev --secure", anew: true, as: "%s >dev.out &", until: `grep ^ready dev.out && (eval "$(grep export dev.out)"; ringraft set greeting hello)`},
+		{at: "cert ca", anew: true},
+		{at: "server --id n1", before: []string{
+			"mkdir -p /etc/ringraft && cp -r certs/node-* /etc/ringraft && RINGRAFT_CERTS=certs",
+			"node 2 --init $(members 3) &", "node 3 --init $(members 3) &",
+		}, as: "%s --data n1 --init $(members 3) &", until: isHealthy},
+		{at: "server --id n4", as: "%s $(place 4) &", until: "ringraft cluster status | grep '^n4 *up'"},
+	},
+	"docs/recipes/cron.md":    {{at: "./report.sh", before: []string{"stub report.sh"}}},
+	"docs/recipes/fencing.md": {{at: "psql", before: []string{`stub psql 'test $2 = fence=1'`, "PATH=$PWD:$PATH"}}},
+	"docs/recipes/payment.md": {{at: "saga resolve", program: workOnSaga("payment")}},
+	"docs/recipes/settlement.md": {
+		{at: "reconcile", before: []string{`printf 'payment,gross\nch_17,12.50\n' >settled.csv`}, exit: 4},
+	},
+}
+
+// workOnSaga starts the saga 17 if it is new, and works until it is done, or stuck at its step pay.
+func workOnSaga(name string) func(*terminal) {
+	type order map[string]string
+	succeed := func(context.Context, *saga.Call[order]) error { return nil }
+	fail := func(context.Context, *saga.Call[order]) error { return errors.New("the gateway does not answer") }
+	s := saga.Saga[order]{
+		Name:          name,
+		Compensatable: []saga.Step[order]{{Name: "reserve", Do: succeed, Undo: succeed}, {Name: "pay", Do: fail, Undo: succeed}},
+		Pivot:         saga.Step[order]{Name: "ship", Do: succeed},
+	}
+	return func(term *terminal) {
+		ctx, cancel := context.WithTimeout(term.t.Context(), patience)
+		defer cancel()
+		c, err := client.New(ctx, client.Config{Endpoints: []string{term.localize("127.0.0.1:7401")}})
+		term.must(err)
+		defer c.Close()
+		_, err = s.Start(ctx, c, "17", order{"customer": "ann"})
+		term.must(err)
+		term.must(s.Work(ctx, c, queue.Options{Name: "shop-1:4711", UntilEmpty: true, Pause: func(int) time.Duration { return 0 }}))
+	}
+}
