@@ -114,6 +114,20 @@ func TestLongClusterOperationsKeepNoClientOut(t *testing.T) {
 	}
 }
 
+// TestAJoiningNodeTellsNothingFromAnOlderMap: clients learn its address from other nodes, before it has the map.
+func TestAJoiningNodeTellsNothingFromAnOlderMap(t *testing.T) {
+	t.Parallel()
+	n := newOutsider(t, &scriptedPeers{})
+	n.joined = n.MapEpoch() + 1
+	for _, o := range []op.Op{op.ClusterMap{}, op.SetNode{Node: "n4", State: "leaving"}} {
+		answer := make(told, 1)
+		n.Serve(op.Request{Op: o}, answer)
+		if res := <-answer; !res.Err.Is(op.ErrUnavailable) {
+			t.Errorf("%s: %v, want %v", o.Code(), res.Err, op.ErrUnavailable)
+		}
+	}
+}
+
 // told is a Replier that keeps the result.
 type told chan op.Result
 

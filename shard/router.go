@@ -18,9 +18,10 @@ import (
 // If another node must serve the request, the error names that node.
 
 // Serve answers a client's request through reply. It does not block: if an answer takes time,
-// another goroutine gives it. Before Start it refuses all requests.
+// another goroutine gives it. Before Start it refuses all requests. So does a node that has joined
+// and is not in its own map yet: it would show clients an empty or old cluster.
 func (n *Node) Serve(req op.Request, reply op.Replier) {
-	if n.meta.Load() == nil {
+	if n.meta.Load() == nil || n.MapEpoch() < n.joined {
 		reply.Reply(op.Fail(op.Unavailable("%s", n.awaited())))
 		return
 	}
