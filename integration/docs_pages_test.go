@@ -83,7 +83,7 @@ var pageHints = map[string][]hint{
 		{at: "INIT=", anew: true, before: []string{
 			"ringraft cert ca && ringraft cert user ops && RINGRAFT_CERTS=certs/user-ops",
 			"for n in n1 n2 n3 n4; do ringraft cert node $n --out /etc/ringraft/node-$n; done",
-			"RINGRAFT_GROUPS=1", // each move takes a second or more
+			"RINGRAFT_GROUPS=2", // each move takes a second or more
 		}},
 		{at: "server --id n1", as: "%s &"},
 		{at: "server --id n2", as: "%s &"},
@@ -106,7 +106,7 @@ var pageHints = map[string][]hint{
 		}, as: "%s && ringraft get greeting"},
 		{at: "--replace", as: `ringraft cluster status | awk '$1 == "cluster" {print $2}' | %s`},
 		{at: "cluster status | head", varies: `(?s)^(healthy|degraded): .*`}, // the page shows a large cluster in trouble
-		{at: "--no-wait", anew: true, before: []string{"cluster 4 1 &", isHealthy}},
+		{at: "--no-wait", anew: true, before: []string{"cluster 4 2 &", isHealthy}},
 		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
 	},
 	"docs/outbox.md": {
