@@ -28,15 +28,16 @@ else
 endif
 
 # Under the race detector, fake time holds a test program to one processor, see internal/bubble. So the simulations run in a
-# program of their own, beside all other tests, and only those in which everything happens. All of them run without it.
+# program of their own, beside all other tests, and only those in which everything happens. All of them run without it,
+# and so do the commands of the documents.
 RACED = OrderHolds|NoLateHolderWrites|CrashPoints|MembersChangeUnderFaults|GroupsSplit
 race-simulations:
 	go test -vet=off -race -timeout 60m -run '^TestSim($(RACED))' ./integration
-	go test -vet=off -timeout 60m -run '^TestSim' ./integration
+	go test -vet=off -timeout 60m -run '^Test(Sim|CommandsInDocuments)' ./integration
 race-packages:
 	go test -vet=off -race -timeout 60m $$(go list ./... | grep -vE '/ringraft/($(subst $() ,|,$(SEQUENTIAL) integration))$$')
 race-processes:
-	go test -vet=off -race -timeout 60m -skip '^TestSim' ./integration
+	go test -vet=off -race -timeout 60m -skip '^Test(Sim|CommandsInDocuments)' ./integration
 
 # check is what every commit must pass: format, vet, staticcheck, the import diagram.
 check:
@@ -50,7 +51,7 @@ check:
 fuzz:
 	@set -e; out=$$(mktemp -d); trap 'rm -r "$$out"' EXIT; found=$$(go env GOCACHE)/fuzz/$$(go list -m); \
 	for pkg in $$(grep -rl '^func Fuzz' --include='*_test.go' . | xargs -n1 dirname | sort -u); do \
-		go test -c -fuzz . -o "$$out/test" $$pkg; \
+		go test -c -vet=off -ldflags=-s -fuzz . -o "$$out/test" $$pkg; \
 		for target in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*).*/\1/p' $$pkg/*_test.go); do \
 			echo "$$pkg $$target"; \
 			(cd $$pkg && "$$out/test" -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir "$$found/$$pkg" </dev/null); \
@@ -65,20 +66,16 @@ mutants:
 # soak runs the workloads under faults for SOAK, all at once, in fake time and on processes, and
 # leaves what was done and found in soak-out/report.txt, and what nodes logged beside it.
 # A failure says with which seed it was. LOG=bolt gives the nodes that log on disk. SOAKS are
-# the tests that run. Simulations have a program of their own: clients of processes would leave them no time.
+# the tests that run. Each has its own process: one process for all clients would get too little time beside all the nodes.
 SOAK ?= 10m
 SOAKS ?= OrderHolds|NoLateHolder|EveryNodeShows|NoEventIsLost|EveryJobIsDone|SagasEnd|KeptValues|NoTicket
-SOAK_TEST = go test ./integration -count=1 -v -timeout 0 -parallel 32 -run '$(SOAKS)' -soak $(SOAK) $(if $(LOG),-log $(LOG))
 soak:
-	@mkdir -p soak-out
-	@$(MAKE) --no-print-directory -k -j2 soak-processes soak-simulations; status=$$?; \
+	@mkdir -p soak-out && rm -f soak-out/*.log
+	go test -c -vet=off -o soak-out/test ./integration && go build ./...
+	@cd integration && ../soak-out/test -test.list '$(SOAKS)' | xargs -n1 -P32 sh -c \
+		'../soak-out/test -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >../soak-out/$$0.log 2>&1'; status=$$?; \
 	{ echo "soak of $(SOAK), $$(date -u +%FT%TZ), commit $$(git describe --always --dirty)"; \
-	cat soak-out/processes.log soak-out/simulations.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | \
-	tee soak-out/report.txt; exit $$status
-soak-processes:
-	$(SOAK_TEST) -skip '^TestSim' >soak-out/processes.log 2>&1
-soak-simulations:
-	$(SOAK_TEST) -skip '^Test([^S]|S[^i])' >soak-out/simulations.log 2>&1
+	cat ../soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | tee ../soak-out/report.txt; exit $$status
 
 # walks plans changes of clusters and carries them out in models, in WALKS random ways each, while nodes come, go and fail.
 WALKS ?= 1000000
