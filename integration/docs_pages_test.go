@@ -24,7 +24,7 @@ var notRun = []string{
 	"kubectl",        // needs Kubernetes
 	"helm install",   // needs Kubernetes; see TestChart
 
-	"ringraft outbox relay orders --to nats:",  // needs a server of NATS
+	"ringraft outbox relay orders --to nats:",  // needs NATS; see TestNATSStoresARepeatedEventOnce
 	"ringraft outbox relay orders --to kafka:", // needs Kafka; see TestKafkaGetsTheEventsOfAKeyInTheirOrder
 }
 
