@@ -72,7 +72,10 @@ func (c *cluster) byIoredis(ctx context.Context, load string) (r ioredisResult, 
 	return r, json.Unmarshal(out, &r)
 }
 
-// installIoredis installs the version that the tests of Redis clients use, once, and returns its directory.
+// npmPackages is the directory with the versions that the tests of Redis clients use, seen from this module.
+const npmPackages = "../../integration/redisclients/testdata/libraries/npm"
+
+// installIoredis installs these packages once, and returns their directory.
 func (l *lab) installIoredis(ctx context.Context) (dir string, err error) {
 	dir = filepath.Join(l.root, "ioredis")
 	script := filepath.Join(dir, "ioredis.js")
@@ -84,7 +87,7 @@ func (l *lab) installIoredis(ctx context.Context) (dir string, err error) {
 			return "", skipped{program + " is not installed"}
 		}
 	}
-	packages := os.DirFS(filepath.Join(l.module, "..", "..", "integration", "redisclients", "testdata", "shared"))
+	packages := os.DirFS(filepath.Join(l.module, npmPackages))
 	if err := os.CopyFS(dir, packages); err != nil {
 		return "", err
 	}
