@@ -77,9 +77,9 @@ func Within(cluster *caller.Caller, seen *caller.Seen, user *access.User) *Clien
 	return &Client{caller: cluster, seen: seen, user: user, loads: new(coming), sums: new(sums)}
 }
 
-// Close ends all calls in flight. They fail with ErrUnavailable, or with ErrUnknownOutcome if they
-// are writes that may have been applied. Close waits for the goroutines of the client. It may be
-// called again. It gives no locks back: they stay until their leases end.
+// Close ends all calls in flight. They fail with ErrUnavailable, or with ErrUnknownOutcome if they are writes that may
+// have been applied. Close waits for the goroutines of the client. It may be called again. It does not release locks.
+// They stay until their leases expire.
 func (c *Client) Close() error { return c.caller.Close() }
 
 // EndSessions ends the sessions in which this client writes. Otherwise the cluster keeps them for

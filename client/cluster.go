@@ -41,12 +41,12 @@ func (c *Client) PinKey(ctx context.Context, key string) error {
 	return c.change(ctx, op.Pin{Key: []byte(key)})
 }
 
-// UnpinKey ends what PinKey has begun.
+// UnpinKey undoes [Client.PinKey].
 func (c *Client) UnpinKey(ctx context.Context, key string) error {
 	return c.change(ctx, op.Pin{Key: []byte(key), End: true})
 }
 
-// History returns what has happened to the cluster, from the event behind the one with a number. The cluster keeps the last 1,000.
+// History returns the events of the cluster whose numbers are greater than after. The cluster keeps the last 1,000.
 func (c *Client) History(ctx context.Context, after uint64) (events []placement.Event, err error) {
 	return detail[[]placement.Event](ctx, c, op.History{After: after})
 }
@@ -64,12 +64,12 @@ func (c *Client) SetConfig(ctx context.Context, name, value string) error {
 	return c.change(ctx, op.SetConfig{Name: name, Value: value})
 }
 
-// SetNode says what a node is to the cluster: member, leaving, lost or removed. See op.SetNode.
+// SetNode sets the state of a node: member, leaving, lost or removed. See op.SetNode.
 func (c *Client) SetNode(ctx context.Context, node, state string) error {
 	return c.change(ctx, op.SetNode{Node: node, State: state})
 }
 
-// SetGroups lets groups be divided until there are n.
+// SetGroups makes the cluster split groups until there are n.
 func (c *Client) SetGroups(ctx context.Context, n int) error {
 	return c.change(ctx, op.SetGroups{Number: n})
 }

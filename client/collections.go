@@ -9,18 +9,19 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Command does a command of Redis on one hash, list, set, sorted set or stream, such as "hset" or "lrange", or on the bits of a
-// string, such as "bitcount" or "pfadd": see docs/redis.md.
-// What the answer has depends on the command: Number is a count, Value.Bytes a single element, and List several. For lists in
-// lists see [Answer.Nested]. A command that reads takes the client's default level.
+// Command runs a Redis command on one hash, list, set, sorted set or stream, such as "hset" or "lrange", or on the
+// bits of a string, such as "bitcount" or "pfadd": see docs/redis.md. The answer depends on the command: Number is a
+// count, Value.Bytes a single element, and List several. For nested lists, see [Answer.Nested]. A command that reads
+// takes the client's default level.
 //
 // Errors are ErrRefused if the arguments are wrong, or if the key has another type.
 func (c *Client) Command(ctx context.Context, name, key string, args ...string) (Answer, error) {
 	return c.Do(ctx, CommandOp(name, key, args...))
 }
 
-// Do does a single operation of a transaction. With conditions and [WithTTL] it is a transaction: the condition is on the key, and the
-// time to live is set after the operation. [Emits] adds an event. A read takes the client's default level.
+// Do runs a single operation. With conditions and [WithTTL] it is a transaction: the condition is on the key, fails
+// with a [ConditionError], and the time to live is set after the operation. [Emits] adds an event. A read takes the
+// client's default level.
 func (c *Client) Do(ctx context.Context, o Op, opts ...WriteOption) (Answer, error) {
 	w, invalid := newWriteOptions(withTTL|emits|showValue|conditions, opts)
 	if invalid != nil {
@@ -83,7 +84,8 @@ func bytesOf(texts []string) [][]byte {
 	return all
 }
 
-// Lines returns the answer of a [Client.Command] for people: a line for each element. found is false if there is no such element.
+// Lines returns the answer of a [Client.Command] as text, with one line per element. found is false if there is no
+// such element.
 func (a Answer) Lines() (lines [][]byte, found bool) {
 	switch a.shape {
 	case collection.Done:
@@ -108,8 +110,9 @@ func (a Answer) Lines() (lines [][]byte, found bool) {
 	return a.List, true
 }
 
-// Nested returns an answer that has lists in lists, such as the entries of "xrange". Each is a []any. Its elements are lists, too, or
-// of the types []byte and int64, or nil. Names come before their values. Nested returns nil for other answers.
+// Nested returns an answer with nested lists, such as the entries of "xrange". Each is a []any. Its elements are
+// lists, too, or of the types []byte and int64, or nil. Names come before their values. Nested returns nil for other
+// answers.
 func (a Answer) Nested() []any {
 	if a.shape != collection.Nested {
 		return nil
@@ -118,7 +121,7 @@ func (a Answer) Nested() []any {
 	return all
 }
 
-// Elements returns the answer of a [Client.Command] with its shape, for those who show it.
+// Elements returns the answer of a [Client.Command] with its shape. It is for Ringraft's own tools.
 func (a Answer) Elements() collection.Answer {
 	return collection.Answer{Shape: a.shape, Number: a.Number, Found: a.Found, Value: a.Value.Bytes, List: a.List}
 }

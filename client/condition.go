@@ -76,7 +76,7 @@ func IfValue(value []byte) WriteOption {
 	return require(ifValue, op.Cond{Kind: op.CondValue, Value: value})
 }
 
-// IfAnswer makes a write happen only if the collection at the key answers so to a command of Redis, such as
+// IfAnswer makes a write happen only if the collection at the key answers want to a Redis command, as in
 // IfAnswer("Oslo", "hget", "city"). The command must read a single element, or count them. See [IfAbsent].
 func IfAnswer(want, command string, args ...string) WriteOption {
 	return require(ifAnswer, op.Cond{Kind: op.CondAnswer, Value: []byte(want), Question: question(command, args)})
@@ -94,7 +94,7 @@ func question(command string, args []string) *op.Question {
 	return &op.Question{Name: []byte(strings.ToLower(command)), Args: bytesOf(args)}
 }
 
-// ShowValue puts the value that the key holds into the [ConditionError].
+// ShowValue puts the value that the key holds into the [ConditionError]. It goes with any condition.
 func ShowValue() WriteOption {
 	return func(o *writeOptions) {
 		o.give(showValue, 0)

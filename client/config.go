@@ -35,9 +35,8 @@ type Config struct {
 	// later ones get twice the time of the one before. It applies to calls that can be repeated. 0
 	// is 500 ms.
 	AttemptTimeout time.Duration
-	// SessionTTL is how long the cluster remembers the answers to this client's writes after the
-	// last write. During this time the client can repeat a write, and resolve a ticket. It is
-	// between op.MinSessionTTL and op.MaxSessionTTL ms. 0 is 5 min.
+	// SessionTTL is how long the cluster remembers the answers to this client's writes after the last write. During this
+	// time the client can repeat a write, and resolve a ticket. It is between 10 s and 24 h. 0 is 5 min.
 	SessionTTL time.Duration
 	// Read is the level of reads without [At]. The zero value is Fresh.
 	Read Level

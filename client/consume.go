@@ -20,21 +20,23 @@ func ConsumeWorkers(n int) ConsumeOption {
 	return func(c *consumer) { c.workers = make(chan struct{}, max(n, 1)) }
 }
 
-// ConsumeLease is how long the events of a consumer that has died stay with it, 10 ms to 30 days. The default is 30 s.
+// ConsumeLease is how long other consumers wait for the events of a dead one, 10 ms to 30 days. The default is 30 s.
 func ConsumeLease(d time.Duration) ConsumeOption { return func(c *consumer) { c.lease = d } }
 
 // UntilEmpty ends [Outbox.Consume] when the group has handled all events.
 func UntilEmpty() ConsumeOption { return func(c *consumer) { c.untilEmpty = true } }
 
-// OnTrouble gets each failure: of a handler, or to reach the cluster. Consume continues. Several goroutines may call f at once.
+// OnTrouble calls f with each error of a handler or of the cluster. Consume continues. Several goroutines may call f
+// at once.
 func OnTrouble(f func(error)) ConsumeOption { return func(c *consumer) { c.trouble = f } }
 
-// Consume calls handle with the events of the outbox that the group has not handled, and waits for more. The consumers of a group, in any
-// processes, share them. A group that is new begins with the oldest event.
+// Consume calls handle with the events of the outbox that the group has not handled, and waits for more. The consumers
+// of a group, in any processes, share them. A new group begins with the oldest event.
 //
-// An event counts as handled when handle returns nil. Otherwise it is tried again, after pauses that grow up to a minute. Meanwhile, later
-// events of its key wait, and those of some other keys. If a consumer dies, others get its events after the lease. So an event can be
-// handled more than once. The context of handle ends if the consumer has lost the event.
+// An event counts as handled when handle returns nil. Otherwise it is tried again, after pauses that grow up to a
+// minute. Meanwhile, later events of its key wait. Events of some other keys may wait, too. If a consumer dies, others
+// get its events after the lease. So an event can be handled more than once. The context of handle ends if the
+// consumer has lost the event.
 //
 // Consume returns when ctx ends, with its error, or if the cluster refuses something. By then the cluster knows what was handled.
 func (o Outbox) Consume(ctx context.Context, group string, handle func(context.Context, OutboxEvent) error, opts ...ConsumeOption) error {

@@ -13,8 +13,8 @@ import (
 // Counter is a number that many callers change at the same time, such as likes, page views, or the tickets that are sold. Make it with
 // [Client.Counter].
 //
-// What the callers of this process add while a request is under way is sent as the next one. So a thousand callers cost the cluster
-// little more than one. See docs/decisions/0081-counters.md.
+// While one request is in flight, the client collects the additions of all callers for the next one. So a thousand
+// callers cost the cluster little more than one. See docs/decisions/0081-counters.md.
 type Counter struct {
 	client     *Client
 	name       string
@@ -28,8 +28,8 @@ type Counter struct {
 // MaxParts is the maximum number of parts of a [Counter].
 const MaxParts = 64
 
-// Parts divides a [Counter] into n parts, 1 to [MaxParts], which mostly belong to different groups. So no group has all of the work. It is for
-// counters to which hundreds of processes add.
+// Parts splits a [Counter] into n keys, 1 to [MaxParts]. This spreads its load over groups. It is for counters to
+// which hundreds of processes add.
 //
 // All programs must give the same n and the same bounds. Later the bounds can widen. They cannot narrow, and n cannot change: begin another counter
 // instead.
@@ -43,7 +43,8 @@ func Parts(n int) WriteOption {
 	}
 }
 
-// CollectFor lets what is added to a [Counter] wait for so long, up to a second, so that more of it is sent in one request.
+// CollectFor delays the additions to a [Counter] by up to d, so that one request carries more of them. The maximum is
+// a second.
 func CollectFor(d time.Duration) WriteOption {
 	return func(o *writeOptions) {
 		o.give(collectFor, 0)
@@ -54,11 +55,12 @@ func CollectFor(d time.Duration) WriteOption {
 	}
 }
 
-// Counter returns the counter with this name. That asks nobody, and the counter needs no end. It takes AtLeast, AtMost, WithTTL, Parts and
-// CollectFor.
+// Counter returns the counter with this name. It sends no request, and the counter needs no Close. It takes AtLeast,
+// AtMost, WithTTL, Parts and CollectFor.
 //
-// The counter is the integer at the key of its name, also for [Client.Add] and Redis clients. With [Parts], each part has a key, see
-// [Counter.Keys]. The records that it makes are protected: they are never evicted. With WithTTL, the counter ends so long after the last addition.
+// The counter is the integer at the key name. [Client.Add] and Redis clients can use that key, too. With [Parts], each
+// part has a key, see [Counter.Keys]. Its records are never evicted. With WithTTL, the time to live counts from the
+// last addition.
 func (c *Client) Counter(name string, opts ...WriteOption) Counter {
 	o, err := newWriteOptions(bounds|withTTL|parts|collectFor, opts)
 	k := Counter{client: c, name: name, parts: max(1, o.parts), min: math.MinInt64, max: math.MaxInt64, ttl: o.ttl, collecting: o.collecting, invalid: err}
@@ -96,13 +98,13 @@ func (k Counter) key(part int) string {
 	return k.name + "/" + strconv.Itoa(part)
 }
 
-// Add adds n, or takes it away if it is negative. It returns when that is on disk at a majority.
+// Add adds n, which may be negative. It returns when the sum is on disk at a majority.
 //
-// If n does not fit, the error is a [ConditionError]. AtMost only stops callers who add, and AtLeast only those who take away. Nobody is
-// refused for whom there is room, whatever others add in the same request.
+// If n does not fit, the error is a [ConditionError]. AtMost limits only positive n, and AtLeast only negative n. An
+// addition that fits is never refused because of others in the same request.
 //
-// If ctx ends before n was sent, the error matches ErrUnavailable, and nothing happens. If it ends later, the error matches
-// ErrUnknownOutcome. It has no ticket, since n was sent together with what others add.
+// If ctx ends before n was sent, the error matches ErrUnavailable, and nothing happens. If it ends later, the error
+// matches ErrUnknownOutcome. It has no ticket, because n was sent together with the additions of others.
 func (k Counter) Add(ctx context.Context, n int64) error {
 	switch {
 	case k.invalid != nil:
@@ -117,8 +119,8 @@ func (k Counter) Add(ctx context.Context, n int64) error {
 
 // Value returns the value of the counter, 0 if nobody has added anything.
 //
-// With [Parts], it is their sum. While additions are under way, it can be wrong by what moves from one part to another at this moment. At level
-// [Linearizable] it is always exact, but the parts take no additions meanwhile, for some ms.
+// With [Parts], it is their sum. During additions, that sum can be off by the amount that is moving between parts. At
+// level [Linearizable] it is always exact, but the parts take no additions meanwhile, for some ms.
 func (k Counter) Value(ctx context.Context, opts ...ReadOption) (sum int64, err error) {
 	if k.invalid != nil {
 		return 0, k.invalid

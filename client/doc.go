@@ -8,7 +8,11 @@
 //
 // The hash of a key chooses one of 4,096 slots. Each slot belongs to a group of replicas. If a
 // key has a {tag}, only the tag is hashed: "{u7}/name" and "{u7}/cart" are always in one group.
-// When memory is full, the cluster evicts records that are not [Protected].
+// Groups can be split, so only keys with the same tag are sure to share a group.
+//
+// A key has 1 to 4,096 bytes. A value has up to 1 MiB, or what the setting max-value-bytes allows. A record is a
+// key with its value. When memory is full, the cluster evicts records that are not [Protected]. It never evicts
+// collections, locks, reservations, or the records of [Client.Begin] and [Client.Once].
 //
 // # Reads
 //
@@ -21,8 +25,8 @@
 // A call without an error was done. Every error of a call matches one of these with errors.Is:
 //
 //   - [ErrNotFound]: the key does not exist.
-//   - [ErrRefused]: the request breaks a rule, or the value does not allow it. Nothing
-//     happened. The same call cannot succeed. A missing right is a refusal, too.
+//   - [ErrRefused]: the request breaks a rule, the user lacks a right, or the stored value does not
+//     allow it. Nothing happened. The same call fails again until that changes.
 //   - [ErrFenced]: a refusal, because the lock is no longer held.
 //   - [ErrOutOfMemory]: a refusal, because protected records fill the memory.
 //   - [ErrUnavailable]: no node could serve the call in time. Nothing happened.
@@ -34,9 +38,9 @@
 //     find out. Some calls have no ticket, see below.
 //
 // If the context of the call ended, the error also matches context.Canceled or
-// context.DeadlineExceeded. Calls that wait on purpose may return only that error:
-// [Client.Lock], [Client.Watch] and [Outbox.Consume]. Other calls end after
-// [Config].RequestTimeout if their context has no deadline.
+// context.DeadlineExceeded. Some calls wait until their context ends, and may return only its error:
+// those that wait for a lock, [Client.Watch], [Client.Leaders] and [Outbox.Consume]. If the context has no
+// deadline, each request of other calls ends after [Config].RequestTimeout.
 //
 // # Exactly once
 //
@@ -59,7 +63,7 @@
 //
 // The client repeats a call until the context ends, with random pauses that grow:
 //
-//   - after a refusal that had no effect, at another node;
+//   - at another node, if the first one did nothing, for example because it does not lead;
 //   - reads, and writes in a session, also after a broken connection, after an unknown
 //     outcome, and after [Config].AttemptTimeout without an answer.
 //
@@ -68,21 +72,19 @@
 //
 // # Collections
 //
-// A key can have a hash, list, set, sorted set or stream instead of a value. [Client.HashAt]
-// and the like return the one at a key, with a method for each usual step. [Client.Command]
-// does any command of Redis on it.
+// A key can have a hash, list, set, sorted set or stream instead of a value. [Client.HashAt] and the like return the
+// collection at a key. It has methods for the common commands. [Client.Command] runs any other Redis command.
 //
 // # Several steps in one
 //
-// A write can have a condition, such as [IfVersion], which is checked in the same step.
-// [Client.Update] and [Client.UpdateMany] read, decide and write, and start again if
-// somebody else was faster. [Client.Txn] does several operations in one step, also on
-// collections: [CommandOp] and [IfAnswer].
+// A write can have a condition, such as [IfVersion], which is checked in the same step. [Client.Update] and
+// [Client.UpdateMany] read, decide and write, and start again if somebody else was faster. [Client.Txn] applies
+// several operations atomically. With [CommandOp] and [IfAnswer], it also works on collections.
 //
 // # Locks and events
 //
-//   - [Client.WithLock] runs a function while it holds a lock. The cluster refuses writes
-//     through [Client.Under] once the lock has a newer holder.
+//   - [Client.WithLock] runs a function while it holds a lock. Writes through [Client.Under] never
+//     overwrite those of a newer holder.
 //   - [Client.Reserve] holds something for a while. [Client.Campaign] elects a leader.
 //   - [Client.Once] and [Client.Begin] give a repeated request one effect.
 //   - [Client.Watch] follows the changes of keys. [Client.OutboxAt] has events that are written
@@ -92,9 +94,9 @@
 //
 // # Popular keys
 //
-//   - [Client.Near] keeps values in this process, and hears when they change.
+//   - [Client.Near] caches values in this process, and drops them when they change.
 //   - [Client.GetOrLoad] lets one of many callers load a missing value.
-//   - [Client.Counter] sends what many callers add as one write.
+//   - [Client.Counter] combines the additions of many callers into one write.
 //
 // # Stability
 //

@@ -29,8 +29,8 @@ const (
 	tooShort Level = math.MinInt64 // a bound that no Level stands for
 )
 
-// Bounded returns the level of reads whose answer is at most age old. Any replica that can prove
-// that answers. age is in whole milliseconds, from 1 ms to op.MaxBound ms.
+// Bounded returns the level of reads whose answer is at most age old. Any replica that can prove that answers. age is
+// in whole milliseconds, from 1 ms to 1 h.
 func Bounded(age time.Duration) Level {
 	if age < time.Millisecond {
 		return tooShort

@@ -11,19 +11,20 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Loader makes values that are not there. Use it with [Client.GetOrLoad].
+// Loader loads missing values. Use it with [Client.GetOrLoad].
 type Loader struct {
 	// Load returns the value, for example from a database. Its context ends when all callers have left, or when another process may load, too.
 	Load func(ctx context.Context) ([]byte, error)
-	// TTL is how long the value lives; 0: for ever. It ends up to a tenth earlier, so that values that were loaded together do not end together.
+	// TTL is the time to live of the value. 0 is none. The value expires up to a tenth earlier, so that values that were
+	// loaded together do not expire together.
 	TTL time.Duration
 	// Stale is how long after that the value may still be used, while somebody loads it again.
 	Stale time.Duration
 }
 
-// GetOrLoad returns the value of a key. If there is none, one caller calls Load, and stores what it returns. The others wait for that, in all
-// processes. If Load fails, those who wait in this process get the error, and other processes try themselves. Callers can share the bytes of
-// the value: do not change them.
+// GetOrLoad returns the value of a key. If there is none, one caller calls Load, and stores what it returns. The
+// others wait for that, in all processes. If Load fails, the waiting callers in this process get the error, and other
+// processes try themselves. Callers can share the bytes of the value: do not change them.
 //
 // If somebody changes the key while Load runs, that change stays. Then the loaded value is returned with the version 0.
 func (c *Client) GetOrLoad(ctx context.Context, key string, l Loader) (Value, error) {

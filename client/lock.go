@@ -26,7 +26,7 @@ var (
 // BusyError says who has a lock. It matches ErrBusy.
 type BusyError struct {
 	Name  string
-	Owner string        // as its holder has given it
+	Owner string        // see LockOwner
 	Token uint64        // of the holder
 	TTL   time.Duration // until the lease of the holder ends, if it does not renew it; 0: it does not end
 }
@@ -40,9 +40,9 @@ func (e *BusyError) Is(target error) bool { return target == ErrBusy }
 
 // Lock is a lock that this client holds. It renews the lease until Unlock. Make it with [Client.Lock].
 //
-// A process that is paused can lose its lock without noticing. So do what the lock protects with
-// [Client.Under]: then the cluster refuses what comes too late. Other systems can do the same with
-// the Token: they keep the highest one that they have seen, and refuse lower ones.
+// A process that is paused can lose its lock without noticing. So write through [Client.Under]. Then the cluster
+// refuses late writes. Other systems can do the same with the Token: they keep the highest one that they have seen,
+// and refuse lower ones.
 type Lock struct {
 	client *Client
 	name   string
@@ -66,19 +66,19 @@ type lockOptions struct {
 	owner string
 }
 
-// LockTTL is how long the lock stays with a holder that does not renew it, 10 ms to 30 days. The default is 30 s. A
-// client that dies keeps the others waiting for so long.
+// LockTTL is how long the lock stays with a holder that does not renew it, 10 ms to 30 days. The default is 30 s. If
+// the holder dies, the others wait that long.
 func LockTTL(d time.Duration) LockOption { return func(o *lockOptions) { o.ttl = d } }
 
 // LockWait is how long to wait for the lock. 0 is not at all. The default is until the context ends.
 func LockWait(d time.Duration) LockOption { return func(o *lockOptions) { o.wait = max(d, 0) } }
 
-// LockOwner says who holds the lock, for people who look. Nobody can hold a lock, or wait for it, twice as the same
-// owner. The default is the process and a number.
+// LockOwner names the holder in lists and errors. An owner cannot hold or wait for the same lock twice. The default is
+// the process and a number.
 func LockOwner(owner string) LockOption { return func(o *lockOptions) { o.owner = owner } }
 
-// Shared takes the lock together with others who take it with Shared. Those who want it for themselves wait for all
-// of them. Whoever comes after such a one waits too.
+// Shared takes a read lock: any number of shared holders can have it at once. An exclusive waiter waits for all of
+// them. Later shared waiters do not overtake it.
 func Shared() LockOption { return Units(1, op.MaxUnits) }
 
 // Units makes the lock a semaphore: Units(1, 5) takes one of five units. All users of the lock must give the same total.
@@ -123,10 +123,11 @@ func leaseOf(d time.Duration) int64 {
 	return ms
 }
 
-// Lock waits until it has the lock with this name. Those who wait get it in the order in which they came. If the time
-// of [LockWait] is over, the error is a [BusyError]. If ctx ends first, Lock takes up to half a second to leave the queue.
+// Lock waits until it has the lock with this name. Waiters get the lock in the order of their arrival. If the time of
+// [LockWait] is over, the error is a [BusyError]. If ctx ends first, Lock takes up to half a second to leave the
+// queue.
 //
-// A lock is no record: its name has nothing to do with the key of the same name.
+// Locks and keys have separate names: a lock does not protect the key of the same name.
 func (c *Client) Lock(ctx context.Context, name string, opts ...LockOption) (*Lock, error) {
 	o := newLockOptions(opts)
 	g, err := c.Acquire(ctx, name, opts...)
@@ -136,7 +137,7 @@ func (c *Client) Lock(ctx context.Context, name string, opts ...LockOption) (*Lo
 	return c.keep(name, g, o.ttl), nil
 }
 
-// Grant is a lock without anybody who renews its lease. See [Client.Acquire].
+// Grant is a lock whose lease the client does not renew. See [Client.Acquire].
 type Grant struct {
 	Token uint64
 	// Until is when the lease ends at the earliest, by the clock of this process.
@@ -148,7 +149,7 @@ func grant(token uint64, sent time.Time, ttl time.Duration) Grant {
 	return Grant{token, sent.Add(ttl - time.Millisecond)}
 }
 
-// Acquire is [Client.Lock] for those who renew the lease themselves, with [Client.Renew].
+// Acquire is like [Client.Lock], but does not renew the lease. Use [Client.Renew] and [Client.Release].
 func (c *Client) Acquire(ctx context.Context, name string, opts ...LockOption) (Grant, error) {
 	o := newLockOptions(opts)
 	ask, err := o.acquire(name)
@@ -258,8 +259,8 @@ func untilBoth(t time.Time) time.Duration {
 	return min(t.Sub(now), t.Round(0).Sub(now.Round(0)))
 }
 
-// Unlock gives the lock back. If it was lost before, the error is ErrFenced, and whoever holds the lock now keeps it.
-// If the lock cannot be given back, its lease ends by itself. Unlock may be called again.
+// Unlock releases the lock. If it was already lost, the error is [ErrFenced], and the new holder keeps it. If Unlock
+// fails, the lease expires by itself. Further calls return the result of the first one.
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.unlock.Do(func() {
 		l.endRenewals()
@@ -268,8 +269,8 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	return l.err
 }
 
-// Renew extends the lease of a lock by ttl from now on. 0 is as long as before. If the lease has ended, the error is
-// ErrFenced, even if nobody else has the lock.
+// Renew lets the lease of a lock expire ttl from now. If ttl is 0, it uses the previous one. If the lease has ended,
+// the error is ErrFenced, even if nobody else has the lock.
 func (c *Client) Renew(ctx context.Context, name string, token uint64, ttl time.Duration) error {
 	if ttl < 0 { // the operation has another use for that
 		return op.Invalid("ttl", "is %v; it must be at least %d ms, or 0 for as long as before", ttl, op.MinLease)
@@ -281,12 +282,13 @@ func (c *Client) Renew(ctx context.Context, name string, token uint64, ttl time.
 	return err
 }
 
-// Release gives a lock back by its token. If the token no longer holds it, the error is ErrFenced.
+// Release unlocks the lock with this name and token. If the lock was lost, the error is ErrFenced.
 func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 	return c.release(ctx, op.Release{Name: []byte(name), Token: token})
 }
 
-// Break takes a lock away from its holder, whose token is given. The events of the cluster tell it. Only administrators may do this.
+// Break takes a lock away from the holder with this token. The cluster records that as an event. Only administrators
+// may do this.
 func (c *Client) Break(ctx context.Context, name string, token uint64) error {
 	return c.release(ctx, op.Release{Name: []byte(name), Token: token, Broken: true})
 }
@@ -320,6 +322,8 @@ func (c *Client) WithLock(ctx context.Context, name string, do func(ctx context.
 // Under returns a client whose calls are done under a lock. They fail with [ErrFenced], and do nothing, once a newer
 // holder of the lock has written to one of their slots. That holds for Get, Set, Add, Txn and the like, also if the
 // lock and the keys belong to different groups. Reads of many keys and scans cannot be done under a lock.
+//
+// A call may also fail as soon as the lock is lost, but you cannot rely on that.
 //
 // The first write to a slot takes longer: the cluster makes sure that the lock is held. Calls under two locks are refused.
 // The new client shares the connections of c. Do not close it.

@@ -113,8 +113,8 @@ func UnlockAll(ctx context.Context, locks []*Lock) error {
 	return errors.Join(all...)
 }
 
-// LockFree takes the first n locks that are free, and skips those that are busy. It waits for none. There may be
-// fewer than n. After an error, it returns the locks that it has got: unlock them.
+// LockFree takes the first n locks that are free, and skips those that are busy. It never waits, so it may return
+// fewer than n. It can return locks together with an error. Unlock these, too.
 func (c *Client) LockFree(ctx context.Context, names []string, n int, opts ...LockOption) ([]*Lock, error) {
 	var locks []*Lock
 	for _, name := range names {
@@ -132,7 +132,7 @@ func (c *Client) LockFree(ctx context.Context, names []string, n int, opts ...Lo
 	return locks, nil
 }
 
-// Holder is somebody who holds a lock or waits for it.
+// Holder is a holder of a lock, or a waiter.
 type Holder struct {
 	Owner string
 	Token uint64        // 0: nobody
@@ -150,7 +150,7 @@ func (c *Client) holder(ctx context.Context, o op.Holder, level Level) (Holder, 
 	return Holder{string(res.Value), res.Version, res.Found, duration(res.TTL)}, err
 }
 
-// Holders returns all who hold a lock, then those who wait for it, in their order. There are at most op.MaxKeys.
+// Holders returns the holders of a lock, then its waiters in their order. It returns at most 1,000.
 func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
 	res, err := c.do(ctx, op.ShowLock{Name: []byte(name)}, Fresh)
 	var all []Holder
@@ -177,8 +177,8 @@ func (c *Client) Locks(ctx context.Context, prefix string) iter.Seq2[NamedHolder
 	}
 }
 
-// Named ranges over what a scan of package op finds that is for locks, queues or outboxes. An error is the last element. This is for packages that
-// build on the client, such as queue.
+// Named ranges over the locks, queues or outboxes that a scan of package op finds. An error is the last element. This
+// is for packages that build on the client, such as queue.
 func (c *Client) Named(ctx context.Context, scan op.Scan) iter.Seq2[op.Item, error] {
 	return func(yield func(op.Item, error) bool) {
 		at, last := op.ScanCursor(0, nil), uint16(op.Slots-1)

@@ -20,13 +20,13 @@ type Pair struct {
 type Result struct {
 	Key     string
 	Value   Value // GetMany: the value; other calls: only its Version
-	Existed bool  // GetMany: the key is there; else: it was there before
+	Existed bool  // GetMany: the key exists; other calls: it existed before
 	Err     error // why the key has no outcome; an absent key is no error
 }
 
-// GetMany reads the keys, and returns a Result for each, in their order. It reads keys of one group
-// at one instant, in batches of at most op.MaxKeys. The error joins the errors of the failed
-// batches. Result.Err shows which keys failed. The other keys were done, whatever the error matches.
+// GetMany reads the keys, and returns a Result for each, in their order. It reads keys of one group at one instant, in
+// batches of at most 1,000. The error joins the errors of the failed batches. Result.Err shows which keys failed. The
+// results of all other keys are valid.
 func (c *Client) GetMany(ctx context.Context, keys []string, opts ...ReadOption) ([]Result, error) {
 	return c.onKeys(ctx, keys, c.readOptions(opts).level, func(keys [][]byte) op.Op { return op.MGet{Keys: keys} })
 }
@@ -50,10 +50,9 @@ func (c *Client) onKeys(ctx context.Context, keys []string, level Level, newOp f
 	return c.onPairs(ctx, pairs, level, func(batch []op.Pair) op.Op { return newOp(caller.Keys(batch)) })
 }
 
-// SetMany stores the pairs, and returns a Result for each, in their order. Errors are as in
-// [Client.GetMany]. Pairs of one group are written in batches of at most op.MaxKeys keys and
-// op.MaxPayload bytes. Each batch is atomic, the whole call is not. The options apply to all pairs:
-// WithTTL, Protected, IfAbsent, IfPresent and ShowValue.
+// SetMany stores the pairs, and returns a Result for each, in their order. Errors are as in [Client.GetMany]. Pairs of
+// one group are written in batches of at most 1,000 keys and 16 MiB. Each batch is atomic, the whole call is not. The
+// options apply to all pairs: WithTTL, Protected, IfAbsent, IfPresent and ShowValue.
 func (c *Client) SetMany(ctx context.Context, pairs []Pair, opts ...WriteOption) ([]Result, error) {
 	o, invalid := newWriteOptions(withTTL|protected|ifAbsent|ifPresent|showValue, opts)
 	if invalid != nil {

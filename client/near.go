@@ -11,11 +11,11 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// Near keeps values in the memory of this process, and hears from the cluster when they change. So most reads ask nobody. Make it with
+// Near caches values in this process, and watches the cluster for changes. So most reads send no request. Make it with
 // [Client.Near], share it, and close it.
 //
-// A value is used until this process hears that its key has changed. So a read may miss the latest writes, also those of this process:
-// see [NearAge]. If changes may have been missed, all values are read again.
+// A value is used until the news of its change arrives. So a read may miss the latest writes, also those of this
+// process: see [NearAge]. If changes may have been missed, all values are read again.
 type Near struct {
 	client *Client
 	maxAge time.Duration
@@ -53,7 +53,7 @@ const (
 	// DefaultNearAge and DefaultNearBytes are the limits of a [Near] that sets none.
 	DefaultNearAge   = time.Second
 	DefaultNearBytes = 64 << 20
-	// MinNearAge is the least limit. A process asks each group five times in this time whether it has heard of all changes.
+	// MinNearAge is the lowest value of [NearAge]. A near cache contacts each group five times per NearAge.
 	MinNearAge = 100 * time.Millisecond
 )
 
@@ -65,14 +65,14 @@ type nearOptions struct {
 	bytes int
 }
 
-// NearAge is how old a value may be at most. Mostly it is a few ms old, since the cluster tells of changes at once. The limit is for a process that is
-// cut off.
+// NearAge limits how stale a value may be. Changes usually arrive within milliseconds. The limit matters when the
+// process is cut off from the cluster.
 func NearAge(d time.Duration) NearOption { return func(o *nearOptions) { o.age = d } }
 
 // NearBytes is how much memory the values may take. A value that needs more than 1/64 of it is not kept.
 func NearBytes(n int) NearOption { return func(o *nearOptions) { o.bytes = n } }
 
-// Near returns a cache in this process. It waits until it hears of the changes of all groups, or until ctx ends. The user must have
+// Near returns a cache in this process. It waits until it watches all groups, or until ctx ends. The user must have
 // the right to read all keys.
 func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 	o := nearOptions{age: DefaultNearAge, bytes: DefaultNearBytes}

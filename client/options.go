@@ -103,8 +103,8 @@ func (o *writeOptions) fail(err *op.Error) { o.err = cmp.Or(o.err, err) }
 
 func (o *writeOptions) has(opt option) bool { return o.given&opt != 0 }
 
-// WithTTL sets the time to live, counted from the moment when the cluster takes the write. d is at
-// least 1 ms, and is rounded up to whole milliseconds. Without it, Add keeps the old time to live.
+// WithTTL sets the time to live, counted from the moment when the cluster takes the write. A d below 1 ms is refused.
+// Others are rounded up to whole milliseconds. Without it, Add keeps the old time to live.
 func WithTTL(d time.Duration) WriteOption {
 	return func(o *writeOptions) {
 		o.give(withTTL, keepTTL)

@@ -8,9 +8,9 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Outbox is a list of events that are written together with the changes that they tell of: see [EmitOp]. Each group of consumers gets
-// every event at least once, and those of one key in order: see [Outbox.Consume]. Make it with [Client.OutboxAt]: it costs nothing, and
-// sends nothing.
+// Outbox is a list of events that are written together with the changes that they describe: see [EmitOp]. Each group
+// of consumers gets every event at least once, and the events of one key in order: see [Outbox.Consume]. Make it with
+// [Client.OutboxAt]: it costs nothing, and sends nothing.
 type Outbox struct {
 	client *Client
 	name   string
@@ -22,17 +22,17 @@ func (c *Client) OutboxAt(name string) Outbox { return Outbox{c, name} }
 // DefaultKeep is how long events are kept, unless they are emitted with [WithTTL].
 const DefaultKeep = 7 * 24 * time.Hour
 
-// EmitOp puts an event about key into an outbox. In a [Txn] with the change, both happen or none. The key need not exist. With [WithTTL],
-// the event ends after that time, 30 days at most, whoever has read it.
+// EmitOp puts an event about key into an outbox. In a [Txn] with the change, both happen or none. The key need not
+// exist. With WithTTL, the event expires after that time, even if it is unread. The maximum is 30 days.
 //
-// If key is also written in the transaction, or has the same {tag} as what is, the event costs no entry in the log.
+// If key is also written in the transaction, or has the {tag} of a written key, the event needs no extra log entry.
 func EmitOp(outbox, key string, event []byte, opts ...WriteOption) Op {
 	o, err := newWriteOptions(withTTL, opts)
 	keep := cmp.Or(o.ttl, DefaultKeep.Milliseconds())
 	return Op{op: op.Emit{Key: []byte(key), Outbox: []byte(outbox), Body: event, Keep: keep}, err: err}
 }
 
-// Emit puts an event about key into the outbox, beside no change. It returns the event's id.
+// Emit puts an event about key into the outbox, without changing the key. It returns the event's id.
 func (o Outbox) Emit(ctx context.Context, key string, event []byte, opts ...WriteOption) (id string, err error) {
 	res, err := o.client.write(ctx, EmitOp(o.name, key, event, opts...))
 	if err != nil {
@@ -57,9 +57,9 @@ type OutboxEvent struct {
 	Key  string
 	Body []byte
 	Time time.Time // when it was emitted
-	// Missed is how many events before this one the group has not got: they have ended, or have made room for others.
+	// Missed is how many events before this one the group has missed, because they expired or were removed to make room.
 	Missed uint64
-	// Failures is how often the event was tried in vain.
+	// Failures is the number of failed attempts to handle the event.
 	Failures uint64
 }
 

@@ -11,14 +11,14 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// OutboxStatus is how many events an outbox has, and how far its groups of consumers have come.
+// OutboxStatus is how many events an outbox has, and the backlog of each consumer group.
 type OutboxStatus struct {
 	Events int64
 	Oldest time.Duration // the age of the oldest event
 	Groups []OutboxLag   // by name
 }
 
-// OutboxLag is what a group of consumers has not handled.
+// OutboxLag is the backlog of a consumer group.
 type OutboxLag struct {
 	Group  string
 	Events int64
@@ -84,7 +84,8 @@ func (c *Client) runs() iter.Seq2[uint16, uint16] {
 	}
 }
 
-// Events ranges over the events that the outbox has, whoever has read them. Those of one key are in order. An error is the last element.
+// Events ranges over the events in the outbox, including handled ones. The events of one key are in order. An error is
+// the last element.
 func (o Outbox) Events(ctx context.Context) iter.Seq2[OutboxEvent, error] {
 	return func(yield func(OutboxEvent, error) bool) {
 		from, after := uint16(0), uint64(0)

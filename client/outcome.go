@@ -77,8 +77,8 @@ type Resolution struct {
 // A transaction over several groups is not repeated. If it was aborted, the error matches
 // ErrUnavailable.
 //
-// If the session has ended, or the answer was already acknowledged, the outcome stays unknown, and
-// the error matches ErrUnknownOutcome. So it does if ctx ends first, or if the user may not repeat the write.
+// If the session has ended, or the client that sent the write has already resolved it, the outcome stays unknown, and
+// the error matches ErrUnknownOutcome. That also happens if ctx ends first, or if the user may not repeat the write.
 func (c *Client) Resolve(ctx context.Context, t Ticket) (Resolution, error) {
 	o, res := c.caller.Resolve(ctx, caller.Ticket(t), c.options(Local))
 	if fenced, ok := o.(op.Fenced); ok {

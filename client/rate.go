@@ -8,7 +8,8 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Rate is how much a rate limit allows: Units in each Per, and at most Burst at once. Burst 0 is as many as Units.
+// Rate is how much a rate limit allows: Units in each Per, and at most Burst at once. Burst 0 is as many as Units. A
+// new limit is full, and it refills continuously.
 type Rate struct {
 	Units int64
 	Per   time.Duration
@@ -32,8 +33,8 @@ type Taken struct {
 	Retry time.Duration // if it is not OK: when there are enough
 }
 
-// Take takes n units from a rate limit, or none. All who use the limit must give the same rate. The limit is exact, also
-// through a failover. A refusal is no error: [Taken].OK is false. It costs no entry in the log.
+// Take takes n units from a rate limit, or none. All users of the limit must pass the same rate. The limit is exact,
+// even across a failover. If there are too few units, [Taken].OK is false, the error is nil, and nothing is written.
 func (c *Client) Take(ctx context.Context, name string, n int64, rate Rate) (Taken, error) {
 	take, err := rate.take(name, n)
 	if err != nil {
@@ -43,9 +44,9 @@ func (c *Client) Take(ctx context.Context, name string, n int64, rate Rate) (Tak
 	return Taken{err == nil && !res.Unmet, res.Number, duration(res.TTL)}, err
 }
 
-// Limiter takes units from a rate limit in batches, so that most calls ask nobody. No unit is used that was not taken. But
-// they may be used up to Rate.Per later, so in a short time there can be a batch more, and a batch may be left over here
-// while others wait. Make it with [Client.Limiter].
+// Limiter takes units from a rate limit in batches, so that most calls send no request. It uses a unit up to Rate.Per
+// after taking it. So a short period can exceed the limit by one batch. Units can also stay unused here while other
+// processes wait. Make it with [Client.Limiter].
 type Limiter struct {
 	client *Client
 	name   string

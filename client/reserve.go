@@ -8,21 +8,21 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Reservation is something that is held for a while: a seat, or some of many. It ends by itself, unless it is
-// confirmed. A reservation is a lock whose lease nobody renews, so it has no record of its own either.
+// Reservation holds a seat, or units of a stock, for a limited time. It expires unless it is confirmed. It is a lock
+// whose lease is not renewed, so it has no key.
 type Reservation struct {
 	Name  string
 	Token uint64
 }
 
-// Reserve holds name for a while, if it is free. Otherwise the error is a [BusyError]. With [Units] it holds n of m, and
-// with [LockOwner] it says for whom.
+// Reserve holds name for the duration hold. If name is not free, the error is a [BusyError]. hold is 10 ms to 30 days.
+// Reserve takes [Units] and [LockOwner].
 func (c *Client) Reserve(ctx context.Context, name string, hold time.Duration, opts ...LockOption) (Reservation, error) {
 	g, err := c.Acquire(ctx, name, append(slices.Clip(opts), LockTTL(hold), LockWait(0))...)
 	return Reservation{name, g.Token}, err
 }
 
-// ReserveAll holds all names for a while, or none.
+// ReserveAll is [Client.Reserve] for several names. It reserves all or none.
 func (c *Client) ReserveAll(ctx context.Context, names []string, hold time.Duration, opts ...LockOption) ([]Reservation, error) {
 	grants, err := c.acquireAll(ctx, names, newLockOptions(append(slices.Clip(opts), LockTTL(hold), LockWait(0))))
 	if err != nil {
@@ -35,8 +35,8 @@ func (c *Client) ReserveAll(ctx context.Context, names []string, hold time.Durat
 	return all, nil
 }
 
-// Confirm keeps reservations for good, and does the effects in the same step: all or nothing. If one of them has ended,
-// the error is ErrFenced.
+// Confirm makes reservations permanent, and applies the effects in the same transaction. If one of them has ended, the
+// error is ErrFenced. A second Confirm applies the effects again.
 func (c *Client) Confirm(ctx context.Context, all []Reservation, effects ...Op) error {
 	var txn op.Txn
 	for _, r := range all {
@@ -50,7 +50,7 @@ func (c *Client) Confirm(ctx context.Context, all []Reservation, effects ...Op) 
 	return c.change(ctx, txn)
 }
 
-// Cancel gives a reservation back, also one that was confirmed. If it has ended before, the error is ErrFenced.
+// Cancel releases a reservation, even a confirmed one. If it has already ended, the error is ErrFenced.
 func (c *Client) Cancel(ctx context.Context, r Reservation) error {
 	return c.Release(ctx, r.Name, r.Token)
 }

@@ -19,8 +19,8 @@ type Entry struct {
 // pageBytes is the size of a page's keys and values past which it is not filled up.
 const pageBytes = 1 << 20
 
-// Scan ranges over the keys that start with prefix: slot by slot, and within a slot in no particular
-// order. It finds every key once that exists during the whole scan. It may or may not find a key that is created or removed
+// Scan ranges over the keys that start with prefix: slot by slot, and within a slot in no particular order. A key that
+// exists during the whole scan is returned exactly once. It may or may not find a key that is created or removed
 // meanwhile. At the level Local this holds for the state of the replicas that answer.
 //
 // An error is the last element. A scan survives failovers and changes of the cluster map. ctx
@@ -46,9 +46,9 @@ func (c *Client) Scan(ctx context.Context, prefix string, opts ...ReadOption) it
 	}
 }
 
-// ScanPage returns at most limit keys that start with prefix, and the cursor of the next page.
-// limit is 1 to op.MaxKeys. The cursor works with any client of the cluster. The first cursor is
-// "", and next is "" at the end. A page may have fewer keys than limit before the end.
+// ScanPage returns at most limit keys that start with prefix, and the cursor of the next page. limit is 1 to 1,000.
+// The cursor works with any client of the cluster. The first cursor is "", and next is "" at the end. A page may have
+// fewer keys than limit before the end.
 func (c *Client) ScanPage(ctx context.Context, prefix, cursor string, limit int, opts ...ReadOption) (page []Entry, next string, err error) {
 	at, end, invalid := caller.ScanRange(prefix, cursor)
 	if invalid != nil {

@@ -37,8 +37,9 @@ const (
 	maxReceipt    = 1 << 16
 )
 
-// Take takes up to limit events that the group has not handled. It waits for the first one for the given time. There may be none. Those of
-// one key are in order, and no other consumer gets them before [Outbox.Settle], or before the lease ends.
+// Take takes up to limit events that the group has not handled. It waits up to wait for the first event, and may
+// return none. The events of one key are in order. No other consumer gets them before [Outbox.Settle], or before the
+// lease ends.
 //
 // It is for consumers in other languages, behind a front. Go programs use [Outbox.Consume].
 func (o Outbox) Take(ctx context.Context, group string, limit int, wait, lease time.Duration) (EventBatch, error) {
@@ -120,8 +121,9 @@ func (o Outbox) takeBatch(ctx context.Context, group string, read []op.EventPart
 	return b, nil
 }
 
-// Settle says that the events of a batch were handled. It takes the batch's Receipt, and the ids of events that have failed. These come again
-// after a pause, with those behind them of the same slots. If the lease has ended, and another consumer has got some of the events, the error is ErrFenced.
+// Settle says that the events of a batch were handled. It takes the batch's Receipt, and the ids of events that have
+// failed. Failed events are delivered again after a pause. So are later events of the same slots. If the lease has
+// ended, and another consumer has got some of the events, the error is ErrFenced.
 func (o Outbox) Settle(ctx context.Context, received string, failed ...string) error {
 	var r receipt
 	if err := sealed.Unseal("receipt", receiptPrefix, received, maxReceipt, &r); err != nil {

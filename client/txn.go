@@ -12,14 +12,13 @@ import (
 // Txn is a transaction. If all compares in If hold, the operations in Then are done, otherwise
 // those in Else: all of them, or none.
 //
-// If the keys are in several groups, Else must be empty. Such a transaction takes longer, and locks
-// its keys meanwhile. If others keep the keys locked until ctx ends, it fails with ErrUnavailable.
-// Keys with the same {tag} are in one group.
+// A transaction whose keys are in several groups is refused if it has an Else. So give the keys of a transaction with
+// Else the same {tag}. A transaction over several groups takes longer, and locks its keys meanwhile. If others keep
+// the keys locked until ctx ends, it fails with ErrUnavailable. Keys with the same {tag} are in one group.
 //
-// Each list has at most op.MaxTxnOps elements. All keys and values together have at most
-// op.MaxPayload bytes. A key may occur once in If, and be written once in a list. Only commands on
-// a collection may follow each other on one key. They count as one element, and a list has at most
-// op.MaxTxnCommands of them.
+// Each list has at most 256 elements. All keys and values together have at most 16 MiB. A key may occur once in If,
+// and be written once in a list. Only commands on a collection may follow each other on one key. They count as one
+// element, and a list has at most 4,096 of them.
 type Txn struct {
 	If   []Compare
 	Then []Op
@@ -76,16 +75,16 @@ type TxnResult struct {
 // Answer is the result of one operation.
 type Answer struct {
 	Found  bool     // the key existed: at the read, or before the write
-	Value  Value    // of a write only the Version
-	Number int64    // of an Add the sum, of a Stat the size of the value
-	List   [][]byte // of a Command; what is absent there is nil
+	Value  Value    // a write sets only its Version
+	Number int64    // the sum of an Add, or the size of a Stat
+	List   [][]byte // of a Command; a missing element is nil
 
 	shape collection.Shape // of a Command
 }
 
-// Txn does the transaction in one step. It is not an error if the compares do not hold. If an
-// operation fails, or the condition of an operation does not hold, the whole transaction fails, and
-// nothing changes. That error matches ErrRefused, not ErrConditionNotMet.
+// Txn applies the transaction atomically. It is not an error if the compares do not hold. If an operation fails, or
+// the condition of an operation does not hold, the whole transaction fails, and nothing changes. That error matches
+// ErrRefused, not ErrConditionNotMet.
 func (c *Client) Txn(ctx context.Context, t Txn) (TxnResult, error) {
 	o, err := t.op()
 	if err != nil {

@@ -37,8 +37,8 @@ type TxnOutcome uint8
 
 // The outcomes of transactions.
 const (
-	// TxnUndecided: it is under way, or nobody remembers it. What was committed is
-	// remembered for an hour, in a group with few transactions.
+	// TxnUndecided means that the transaction is still running, or is forgotten. A group with few transactions remembers a
+	// commit for an hour.
 	TxnUndecided TxnOutcome = TxnOutcome(op.Undecided)
 	TxnCommitted TxnOutcome = TxnOutcome(op.Committed)
 	TxnAborted   TxnOutcome = TxnOutcome(op.Aborted)

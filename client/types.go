@@ -14,12 +14,12 @@ import (
 // Hash, List, Set, SortedSet and Stream are the collection at a key. Make one with [Client.HashAt] and the like: it costs nothing, and
 // sends nothing. Redis clients see the same collections.
 //
-// Each method is one step, and is named after what it does. Its comment has the command of Redis, for a [CommandOp] in a [Txn], and for
-// [Client.Command], which has all the others. It returns the version of the whole collection, as it was read, or as the write has left
-// it. A collection without elements is no different from a key that does not exist.
+// Each method is atomic, and returns the version of the whole collection. Its comment names the Redis command, which
+// you can use with [CommandOp] in a [Txn]. [Client.Command] runs all other commands. A collection without elements is
+// no different from a key that does not exist.
 //
-// Writes take conditions, also [IfAnswer] and [IfWithin], and [WithTTL], which is for the whole collection. Elements are strings, and
-// can have any bytes. An answer has at most op.MaxPayload bytes. [Client.Elements] reads larger collections.
+// Writes take conditions, also [IfAnswer] and [IfWithin], and [WithTTL], which is for the whole collection. Elements
+// are strings, and can have any bytes. An answer has at most 16 MiB. [Client.Elements] reads larger collections.
 type (
 	Hash      struct{ collectionAt }
 	List      struct{ collectionAt }
@@ -67,10 +67,11 @@ func (at collectionAt) find(ctx context.Context, opts []ReadOption, name string,
 	return string(a.Value.Bytes), version, err
 }
 
-// Elements ranges over all elements of the collection at key, whatever its type, about 1 MiB at a time. That of a list or set is itself.
-// Of hashes it is a field and its value, of sorted sets a member and its score, of streams an id, and fields and values in turn.
+// Elements ranges over all elements of the collection at key, whatever its type, about 1 MiB at a time. An element of
+// a list or set has one string. A hash has a field and its value. A sorted set has a member and its score. A stream
+// has an id, then fields and values in turn.
 //
-// It finds every element once that is there from the beginning to the end. An error is the last element.
+// An element that exists during the whole loop is returned exactly once. An error is the last element.
 func (c *Client) Elements(ctx context.Context, key string, opts ...ReadOption) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
 		for cursor, more := "", true; more; {
@@ -241,7 +242,8 @@ func (s SortedSet) Score(ctx context.Context, member string, opts ...ReadOption)
 	return score, version, err
 }
 
-// Range returns the members from rank from to rank to. That of the lowest score is 0, that of the highest -1. (ZRANGE WITHSCORES)
+// Range returns the members from rank from to rank to. The lowest score has rank 0, and the highest -1. (ZRANGE
+// WITHSCORES)
 func (s SortedSet) Range(ctx context.Context, from, to int, opts ...ReadOption) (members []Scored, version uint64, err error) {
 	a, version, err := s.read(ctx, opts, "zrange", strconv.Itoa(from), strconv.Itoa(to), "withscores")
 	return scored(a), version, err

@@ -24,18 +24,19 @@ type Event struct {
 	Key string
 	// Why is "set", "ttl", "deleted", "expired" or "evicted". After the last three, the key does not exist.
 	Why string
-	// Value is the new value, with its version, and the time to live that it had then. The bytes are nil if the event is
-	// no "set". They are nil, too, if Large is true: the value has more than op.EventValue bytes, or is a hash, list or the like.
+	// Value is the new value, with its version, and the time to live that it had then. The bytes are nil unless Why is
+	// "set". They are nil, too, if Large is true: the value has more than 1 KiB, or is a hash, list or the like.
 	Value Value
 	Large bool
 
 	watch *watch
 }
 
-// Cursor returns the position behind this event, for [WatchFrom]. Call it before the next event.
+// Cursor returns the position after this event, for [WatchFrom]. Call it before the next event.
 func (e Event) Cursor() string { return e.watch.cursor() }
 
-// More reports whether the next event has come already. Whoever passes events on can send them together. Call it before the next event.
+// More reports whether the next event has already arrived. Use it to forward events in batches. Call it before the
+// next event.
 func (e Event) More() bool { return e.watch.pending > 0 }
 
 // WatchOption is an option of a watch.
@@ -44,7 +45,7 @@ type WatchOption func(*watch)
 // WatchPrefix watches all keys that start with the given one.
 func WatchPrefix() WatchOption { return func(w *watch) { w.prefix = true } }
 
-// WatchFrom begins behind an event, whose [Event.Cursor] this is.
+// WatchFrom resumes a watch after the event with this [Event.Cursor].
 func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.from = cursor } }
 
 // WatchAfter begins after a version of the key. If the key has changed since, the first event has what it holds now.
@@ -57,9 +58,11 @@ func WatchAfter(version uint64) WatchOption {
 // called from several goroutines at once, but not after the end of the watch.
 func WatchMemory(f func(bytes int)) WatchOption { return func(w *watch) { w.hold = f } }
 
-// Watch ranges over the changes of a key, from the start of the loop on. No change is missing, and those of one key are in order. An error is
-// the last element. When ctx ends, that is its error. If the watch cannot continue because events are gone, it is ErrGone. If
-// nobody answers for 15 s, it is ErrUnavailable: watch again, with [WatchFrom].
+// Watch ranges over the changes of a key, from shortly after the start of the loop. To miss nothing after a read,
+// first get a cursor from [Client.WatchBatch] with wait 0. Then read, and watch with [WatchFrom]. No change is
+// missing, and those of one key are in order. An error is the last element. When ctx ends, that is its error. The
+// error is [ErrGone] if the cluster no longer has the next events. It is [ErrUnavailable] if no node answers for 15 s.
+// Then watch again, with [WatchFrom].
 func (c *Client) Watch(ctx context.Context, key string, opts ...WatchOption) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w, err := c.newWatch(ctx, key, opts)
@@ -75,8 +78,8 @@ func (c *Client) Watch(ctx context.Context, key string, opts ...WatchOption) ite
 // presentWait is how long to wait for events that have happened already.
 const presentWait = 50 * time.Millisecond
 
-// WatchBatch returns the next changes, at most limit, and the cursor behind them. It waits for the first one for the
-// given time. There may be none. Pass the returned cursor to [WatchFrom] in the next call, not an [Event.Cursor].
+// WatchBatch returns up to limit changes, and the cursor after them. It waits up to wait for the first change, and may
+// return none. Pass the returned cursor to [WatchFrom] in the next call, not an [Event.Cursor].
 func (c *Client) WatchBatch(ctx context.Context, key string, limit int, wait time.Duration, opts ...WatchOption) (events []Event, cursor string, err error) {
 	w, err := c.newWatch(ctx, key, opts)
 	if err != nil {

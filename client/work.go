@@ -12,15 +12,15 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Work is a request that is to be done once, under a name: an idempotency record. Make it with [Client.Begin].
+// Work is a request that must be handled once. The cluster keeps an idempotency record for it. Make it with
+// [Client.Begin].
 type Work struct {
 	// Done reports that the work was completed before, with Result. There is nothing left to do.
 	Done   bool
 	Result []byte
-	// Again reports that somebody has begun before, and did not complete it. What was done outside of the cluster may
-	// have happened.
+	// Again reports that an earlier attempt was not completed. Its effects outside the cluster may have happened.
 	Again bool
-	// Token is that of the lock that keeps others from the work, 0 if it is done.
+	// Token is the token of the work's lock. It is 0 if the work is done.
 	Token uint64
 
 	client *Client
@@ -30,7 +30,7 @@ type Work struct {
 	keep   time.Duration
 }
 
-// ErrOtherRequest means that the name of a work belongs to another request. It also matches ErrRefused.
+// ErrOtherRequest means that [Client.Begin] got a name that was used for another request. It also matches ErrRefused.
 var ErrOtherRequest = fmt.Errorf("the name belongs to another request: %w", op.ErrRefused)
 
 // workPrefix is the beginning of the keys of idempotency records.
@@ -42,11 +42,11 @@ const (
 	workDone  = 1
 )
 
-// Begin begins the work with a name, such as an idempotency key. A repeat must have the same request, or the error is [ErrOtherRequest].
-// The record is kept for the time keep after the work was begun or completed.
+// Begin starts work that must happen once. name identifies it, for example an idempotency key. A repeat must pass the
+// same request, or the error is [ErrOtherRequest]. The cluster remembers the work for keep after Begin or Complete.
 //
-// Unless [Work].Done is true, the caller must call Complete or Fail. Meanwhile others get a [BusyError]. If the caller dies, the
-// next one gets the work after the lease, see [LockTTL].
+// Unless [Work].Done is true, the caller must call Complete or Fail. Meanwhile others get a [BusyError] at once. If
+// the caller dies, the next one gets the work after the lease, see [LockTTL].
 func (c *Client) Begin(ctx context.Context, name string, request []byte, keep time.Duration, opts ...LockOption) (*Work, error) {
 	sent := time.Now()
 	w, err := c.Claim(ctx, name, request, keep, opts...)
@@ -58,7 +58,7 @@ func (c *Client) Begin(ctx context.Context, name string, request []byte, keep ti
 	return w, nil
 }
 
-// Claim is [Client.Begin] for those who renew the lease themselves, with the Token and [Work.Renew].
+// Claim is like [Client.Begin], but does not renew the lease. Use [Work.Renew].
 func (c *Client) Claim(ctx context.Context, name string, request []byte, keep time.Duration, opts ...LockOption) (*Work, error) {
 	ms, invalid := keepFor(keep)
 	if invalid != nil {
@@ -103,7 +103,7 @@ func keepFor(d time.Duration) (int64, *op.Error) {
 	return ms, err
 }
 
-// Claimed returns a work that this or another process has got from [Client.Claim], by its token.
+// Claimed returns the [Work] with this token. Any process may have called [Client.Claim] for it.
 func (c *Client) Claimed(name string, token uint64, request []byte, keep time.Duration) *Work {
 	mark := sha256.Sum256(request)
 	return &Work{client: c, key: workPrefix + name, Token: token, mark: mark[:], keep: keep}
@@ -145,13 +145,14 @@ func (w *Work) finished(value []byte) bool {
 // Lock returns the lock that keeps others from the work. It is nil without [Client.Begin], and if the work is done.
 func (w *Work) Lock() *Lock { return w.lock }
 
-// Renew keeps others from the work for the time ttl from now on.
+// Renew lets the lease of the work expire ttl from now.
 func (w *Work) Renew(ctx context.Context, ttl time.Duration) error {
 	return w.client.Renew(ctx, w.key, w.Token, ttl)
 }
 
-// Complete stores the result, and does the effects in the same step: all or nothing. If somebody else has got the work
-// meanwhile, the error is ErrFenced. After another error, Complete or Fail can be called again until the lease ends. It is no longer renewed.
+// Complete stores the result, and applies the effects in the same transaction. If another caller has taken over the
+// work, the error is ErrFenced. After another error, Complete or Fail can be called again until the lease ends. It is
+// no longer renewed.
 func (w *Work) Complete(ctx context.Context, result []byte, effects ...Op) error {
 	ms, invalid := keepFor(w.keep)
 	if invalid != nil {
@@ -160,7 +161,7 @@ func (w *Work) Complete(ctx context.Context, result []byte, effects ...Op) error
 	return w.finish(ctx, op.Set{Key: []byte(w.key), Value: w.record(workDone, result), TTL: ms, Protect: true}, effects)
 }
 
-// Fail lets others try at once.
+// Fail forgets the work, so that others can begin it at once. Their [Work].Again is false.
 func (w *Work) Fail(ctx context.Context) error {
 	return w.finish(ctx, op.Delete{Key: []byte(w.key)}, nil)
 }
@@ -181,9 +182,9 @@ func (w *Work) finish(ctx context.Context, record op.Op, effects []Op) error {
 	return w.client.change(ctx, txn)
 }
 
-// Once does t unless it was done before under the same source and id, such as those of a message that may come twice. It
-// reports whether it was done now. That is remembered for the time keep. t has no If and no Else.
-// The record has the key inbox/SOURCE/ID, so source should have no slash.
+// Once applies t at most once per source and id. Use it for messages that may arrive twice. It reports whether this
+// call applied t. The cluster remembers the id for keep. t must have no If and no Else. The record has the key
+// inbox/SOURCE/ID, so source should have no slash.
 //
 // If source or id has the same {tag} as the keys of t, this is one entry in the log.
 func (c *Client) Once(ctx context.Context, source, id string, keep time.Duration, t Txn) (done bool, err error) {
