@@ -102,7 +102,7 @@ func settings() []setting {
 			field: func(s *Settings) *int64 { return &s.MoveRate },
 		},
 		{
-			name: "notify-keyspace-events", meaning: "of which changes of keys Redis clients can hear",
+			name: "notify-keyspace-events", meaning: "the changes of keys that Redis clients are notified of",
 			isLetters: true, most: 1<<len(keyEventLetters) - 1, since: 21,
 			field: func(s *Settings) *int64 { return &s.KeyEvents },
 		},

@@ -33,7 +33,7 @@ Examples:
 func certFlags(days int) []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "dir", Usage: "`DIR` of the CA", Value: "certs"},
-		&cli.IntFlag{Name: "days", Usage: "`NUMBER` of days until the certificate ends", Value: days},
+		&cli.IntFlag{Name: "days", Usage: "`NUMBER` of days until the certificate expires", Value: days},
 	}
 }
 

@@ -12,10 +12,10 @@ func (con *console) certCACommand() *cli.Command {
 	return &cli.Command{
 		Name:  "ca",
 		Usage: "make the CA of a new cluster",
-		Description: `Writes ca.crt and ca.key into --dir. Whoever has ca.key can make a certificate for any node and
+		Description: `Writes ca.crt and ca.key into --dir. Anyone with ca.key can make a certificate for any node and
 user. So keep it away from the nodes, and back it up. Use a CA for one cluster only.
 
-Example:
+Examples:
   ringraft cert ca --dir certs`,
 		Flags: certFlags(3650),
 		Action: con.command(0, 0, func(_ context.Context, cmd *command, _ []string) error {

@@ -15,10 +15,9 @@ import (
 func (con *console) certInviteCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "invite",
-		Usage:     "print a token with which a new node fetches its certificate",
+		Usage:     "make a token for a new node's certificate",
 		ArgsUsage: "ID [HOST…]",
-		Description: `Makes a certificate like cert node, and gives it to the cluster, sealed. The token works once, and
-ends after --valid. So nobody has to copy a key from one machine to another.
+		Description: `Makes a certificate like cert node, and gives it to the cluster, sealed. The token works once, and expires after --valid. So nobody has to copy a key from one machine to another.
 
 Run this on the machine with the CA. It needs the ability admin in the cluster.
 
@@ -27,7 +26,7 @@ Examples:
     --certs certs/user-ops
   ringraft cert accept rj_… --endpoints 10.0.0.1:7401 \
     --out /etc/ringraft/node-n4    # on n4`,
-		Flags: withClientFlags(append(certFlags(365), &cli.DurationFlag{Name: "valid", Usage: "`TIME` until the token ends", Value: time.Hour})...),
+		Flags: withClientFlags(append(certFlags(365), &cli.DurationFlag{Name: "valid", Usage: "`TIME` until the token expires", Value: time.Hour})...),
 		Action: con.command(1, 100, func(ctx context.Context, cmd *command, args []string) error {
 			life, valid := cmd.life(), cmd.time("valid", time.Minute, op.MaxInvitationTTL*time.Millisecond)
 			authority, err := cmd.authority()

@@ -13,7 +13,7 @@ import (
 func (con *console) certRevokeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "revoke",
-		Usage:     "end the trust in a certificate",
+		Usage:     "revoke a certificate",
 		ArgsUsage: "FILE",
 		Description: `FILE is the certificate of a node or user, tls.crt, or its directory. The key is not needed. All
 nodes end the connections with that certificate at once, and refuse new ones. To let the node or
@@ -21,7 +21,7 @@ user come back, make another certificate.
 
 It needs the ability admin.
 
-Example:
+Examples:
   ringraft cert revoke certs/user-app`,
 		Flags: clientFlags(),
 		Action: con.command(1, 1, func(ctx context.Context, cmd *command, args []string) error {

@@ -43,6 +43,8 @@ func flagChoices(flag string) []string {
 		return []string{opSet, opGet, opMixed, opTxn, opLock, opJob, opCount, opIncr}
 	case "replicas":
 		return []string{"1", "3", "5", "7"}
+	case "may":
+		return []string{"scan", "script", "protect", "admin"}
 	case "format":
 		return []string{"csv", "jsonl"}
 	}

@@ -36,7 +36,7 @@ Examples:
 				Usage:     "change a setting on all nodes",
 				ArgsUsage: "SETTING VALUE",
 				Description: "Settings:\n" + settingsHelp() + `
-Example:
+Examples:
   ringraft cluster config set max-bytes 1GiB`,
 				Flags:  clientFlags(),
 				Action: con.connected(2, 2, setConfig),
@@ -48,7 +48,7 @@ Example:
 func settingsHelp() string {
 	text := ""
 	for _, s := range (placement.Settings{}).List() {
-		text += "  " + s.Name + "\n" + wrap("      "+s.Help, 6)
+		text += "  " + s.Name + "\n" + wrap("      "+zeroUnits.ReplaceAllString(s.Help, "$1"), 6)
 	}
 	return text
 }

@@ -20,7 +20,7 @@ import (
 func changeFlags(dryRun string, own ...cli.Flag) []cli.Flag {
 	return slices.Concat([]cli.Flag{
 		&cli.BoolFlag{Name: "no-wait", Usage: "return at once"},
-		&cli.DurationFlag{Name: "wait", Usage: "`TIME` to wait at most; the work goes on afterwards", DefaultText: "until it is done"},
+		&cli.DurationFlag{Name: "wait", Usage: "`TIME` to wait at most; the change continues afterwards", DefaultText: "until it is done"},
 		&cli.BoolFlag{Name: "dry-run", Usage: dryRun},
 	}, own, clientFlags())
 }

@@ -13,9 +13,9 @@ import (
 func (con *console) clusterGroupsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "groups",
-		Usage:     "divide groups until there are so many",
+		Usage:     "split groups until there are NUMBER",
 		ArgsUsage: "NUMBER",
-		Description: `More groups use more nodes and processors. Each division gives half of a group's slots to a new
+		Description: `More groups use more nodes and processors. Each split gives half of a group's slots to a new
 group, while the cluster serves. These slots take no requests for some milliseconds.
 
 Each group may hold max-bytes, also the new ones. Groups cannot be merged again.
@@ -23,7 +23,7 @@ Each group may hold max-bytes, also the new ones. Groups cannot be merged again.
 Examples:
   ringraft cluster groups 8 --dry-run
   ringraft cluster groups 8`,
-		Flags: changeFlags("print which groups would be divided, and change nothing"),
+		Flags: changeFlags("print which groups would be split, and change nothing"),
 		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			n, err := strconv.Atoi(args[0])
 			if err != nil {

@@ -13,11 +13,11 @@ import (
 func (con *console) clusterMembersCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "members",
-		Usage: "print the nodes, their addresses and whether they answer",
+		Usage: "print the nodes and their addresses",
 		Description: `JSON: {"nodes":[{"id","native","peer","redis","state","zone","version"}]}. state is up, draining, full,
 slow, down, leaving or lost.
 
-Example:
+Examples:
   ringraft cluster members`,
 		Flags:  clientFlags(),
 		Action: con.connected(0, 0, printMembers),

@@ -17,11 +17,10 @@ import (
 func (con *console) clusterDrainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "drain",
-		Usage:     "move everything away from a node, so that it can be removed",
+		Usage:     "move all replicas away from a node",
 		ArgsUsage: "NODE",
 		Description: `Moves the replicas of NODE to other nodes, while the cluster serves. Waits until that is done.
-An interrupt ends the waiting, not the moves. Then remove the node, or take it back with
-undrain. To restart a node, just stop it: that needs no drain.
+An interrupt ends only the waiting. Afterwards, remove the node, or cancel the drain with undrain. To restart a node, just stop it: that needs no drain.
 
 With --leaders, only the leaderships move, and the node stays. So clients notice less if the node
 is slow or about to be disturbed.
@@ -46,12 +45,12 @@ Examples:
 func (con *console) clusterReplaceCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "replace",
-		Usage:     "give up a node whose data is lost",
+		Usage:     "replace a node whose data is lost",
 		ArgsUsage: "NODE",
 		Description: `Makes new copies of everything that NODE had, on other nodes. If there are too few, start a
 new node with --join. It can have the same name, and must have an empty data directory.
 
-NODE is never let in again with the data that it had. So use this only if it is lost for good.
+The cluster never accepts the old data of NODE again. So use this only if that data is lost.
 
 Examples:
   ringraft cluster replace n3
@@ -65,10 +64,10 @@ Examples:
 
 func (con *console) clusterUndrainCommand() *cli.Command {
 	return &cli.Command{
-		Name: "undrain", Usage: "let a node stay that was to leave", ArgsUsage: "NODE",
+		Name: "undrain", Usage: "cancel the drain of a node", ArgsUsage: "NODE",
 		Description: `Replicas move back to the node, as far as it has fewer than others.
 
-Example:
+Examples:
   ringraft cluster undrain n2`,
 		Flags:  withClientFlags(&cli.BoolFlag{Name: "dry-run", Usage: "print what would move back, and change nothing"}),
 		Action: con.settingNode("member", func(m placement.Map, node string) (placement.Map, error) { return m.WithState(node, placement.Member) }),
@@ -82,7 +81,7 @@ func (con *console) clusterRemoveCommand() *cli.Command {
 The certificates that it has used are revoked. To let it come back, make another one.
 Exit code 2: it still has some replicas.
 
-Example:
+Examples:
   ringraft cluster remove n2`,
 		Flags:  withClientFlags(&cli.BoolFlag{Name: "dry-run", Usage: "say whether the node can be removed, and change nothing"}),
 		Action: con.settingNode("removed", placement.Map.WithoutNode),

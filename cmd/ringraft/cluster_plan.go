@@ -17,7 +17,7 @@ func (con *console) clusterPlanCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "plan",
 		Usage: "compute how many nodes a load needs",
-		Description: `Asks no cluster. The figures per request are measured, see docs/performance.md.
+		Description: `Asks no cluster. It assumes 14 µs of CPU per write and 5 µs per read.
 Sizes are 1KB (1000) or 1KiB (1024), rates 100k.
 JSON: {"nodes","limit","groups","max_bytes","memory","resources":[{"name","needs","per_node","nodes"}]}.
 Exit code 4: --nodes are too few.
@@ -52,7 +52,7 @@ type load struct {
 
 // Measured figures.
 const (
-	recordMemory = 52         // bytes of a record beside key and value
+	recordMemory = 40         // bytes of a record beside key and value
 	heapShare    = 1.24       // memory of the process per byte of records
 	writeTime    = 14e-6      // CPU seconds of all nodes for a write, with 16 groups
 	readTime     = 5e-6       // for a read

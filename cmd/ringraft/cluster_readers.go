@@ -13,7 +13,7 @@ import (
 func (con *console) clusterReadersCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "readers",
-		Usage:     "keep replicas without a vote in a zone, so that clients there read nearby",
+		Usage:     "keep non-voting replicas in a zone",
 		ArgsUsage: "ZONE N",
 		Description: `Gives each group N replicas in ZONE that have no vote. 0 ends it. A zone in which the group has
 a voter needs none. The nodes of the zone get votes only if the others are too few, or if the

@@ -19,7 +19,7 @@ import (
 func (con *console) clusterStatusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
-		Usage: "print the state of the cluster, its nodes, groups and replicas",
+		Usage: "print the state of nodes, groups and replicas",
 		Description: `The first line says how the cluster is, what to do, and what happens next. A line follows for
 each replica that moves.
 
@@ -63,11 +63,11 @@ Examples:
 func (con *console) clusterHealthCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "health",
-		Usage: "say in one sentence how the cluster is, for scripts",
+		Usage: "print the cluster's health in one line",
 		Description: `Prints the first line of cluster status, and has its exit codes: 0 healthy, 5 unavailable,
 7 degraded.
 
-Example:
+Examples:
   ringraft cluster health || page-somebody`,
 		Flags: clientFlags(),
 		Action: con.command(0, 0, func(ctx context.Context, cmd *command, _ []string) error {

@@ -15,7 +15,7 @@ import (
 func (con *console) clusterUpgradeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "upgrade",
-		Usage: "allow what the new version brings, once all nodes run it",
+		Usage: "enable the features of a new version",
 		Description: `Raises the feature level of the cluster to the newest that all nodes know, and prints it.
 Every node must answer.
 
@@ -43,13 +43,13 @@ func upgrade(ctx context.Context, cmd *command, _ []string) error {
 func (con *console) clusterUpgradeCheckCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "upgrade-check",
-		Usage: "print the version of each node, and whether the cluster can be upgraded",
+		Usage: "check whether an upgrade is possible",
 		Description: `Changes nothing. The first line says what to do next. The level of a node is the newest
 that its version knows.
 
 JSON: {"summary","ready","feature_level","nodes":[{"id","state","version","feature_level"}]}.
 
-Example:
+Examples:
   ringraft cluster upgrade-check`,
 		Flags:  clientFlags(),
 		Action: con.connected(0, 0, checkUpgrade),

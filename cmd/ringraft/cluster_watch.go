@@ -17,7 +17,7 @@ import (
 func (con *console) clusterWatchCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "watch",
-		Usage: "follow the state of the cluster and the replicas that move",
+		Usage: "follow the cluster's state and its moves",
 		Description: `On a terminal: the first line of cluster status and a bar for each replica that moves, until
 interrupted. Elsewhere: a line when the state changes, and when a move begins or is over.
 

@@ -18,7 +18,7 @@ import (
 func (con *console) doctorCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "doctor",
-		Usage: "say what could be better, and collect what an expert would ask for",
+		Usage: "check the cluster, and write a report for support",
 		Description: `Prints findings, the worst first, each with what to do. With -o json, the report has the state of
 all nodes, the settings and the last events, too. It has no keys, no values and no secrets, so you
 can show it to others.

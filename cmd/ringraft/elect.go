@@ -32,7 +32,7 @@ Examples:
 			Name: "show", Usage: "print who leads", ArgsUsage: "ELECTION",
 			Description: `JSON: {"owner","token","holds","ttl_ms"}. Exit code 3: nobody leads.
 
-Example:
+Examples:
   ringraft elect show scheduler --follow`,
 			Flags:  withClientFlags(&cli.BoolFlag{Name: "follow", Usage: "print each new leader, until interrupted"}),
 			Action: con.connected(1, 1, showLeader),

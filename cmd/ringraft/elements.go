@@ -15,7 +15,7 @@ import (
 func (con *console) elementsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "elements",
-		Usage:     "print all elements of a hash, list, set, sorted set or stream",
+		Usage:     "print all elements of a collection",
 		ArgsUsage: "KEY",
 		Description: `Prints a line per element, also of a very large collection. In a hash, an element is a
 field and its value, with a tab between them. In a sorted set it is a member and its

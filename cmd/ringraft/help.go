@@ -22,7 +22,7 @@ func (con *console) helpCommand() *cli.Command {
 		Name:        "help",
 		Usage:       "show the help of a command",
 		ArgsUsage:   "[COMMAND…]",
-		Description: "Example:\n  ringraft help cluster status",
+		Description: "Examples:\n  ringraft help cluster status",
 		Action: func(c *cli.Context) error {
 			path := c.Args().Slice()
 			if slices.ContainsFunc(path, isFlag) {
@@ -77,11 +77,17 @@ func writeCommands(h *strings.Builder, commands []*cli.Command) {
 // formerName matches the second long name of a flag. It still works, but help does not show it.
 var formerName = regexp.MustCompile(`, --.*`)
 
-// describeFlag returns the parts of a flag's help. usual is its default in parentheses, or "".
+// zeroUnits matches the end of a duration that Go prints and people omit, as in 24h0m0s.
+var zeroUnits = regexp.MustCompile(`([hm])(0m)?0s\b`)
+
+// describeFlag returns the parts of a flag's help. usual is its default in parentheses. It is "" if the default is none or zero.
 func describeFlag(f cli.Flag) (names, usual, usage string) {
 	names, usage, _ = strings.Cut(f.String(), "\t")
 	if at := strings.LastIndex(usage, " (default: "); at >= 0 {
 		usage, usual = usage[:at], strings.ReplaceAll(usage[at+1:], `"`, "")
+	}
+	if usual = zeroUnits.ReplaceAllString(usual, "$1"); usual == "(default: 0)" || usual == "(default: 0s)" {
+		usual = ""
 	}
 	return formerName.ReplaceAllString(names, ""), usual, usage
 }

@@ -61,6 +61,23 @@ func TestHelpShowsEachDefaultOnce(t *testing.T) {
 	}
 }
 
+// TestAllHelpHasOneForm: the summary is one line, an example follows, and durations are written as people write them.
+func TestAllHelpHasOneForm(t *testing.T) {
+	t.Parallel()
+	for name, cmd := range allCommands() {
+		help := invocation{}.run(t, strings.Fields(name+" --help")...).out
+		if first, _, _ := strings.Cut(help, "\n"); !strings.HasSuffix(first, cmd.Usage) {
+			t.Errorf("the summary of %q needs two lines", name)
+		}
+		if name != "" && !strings.Contains(help, "\nExamples:\n") {
+			t.Errorf("the help of %q has no examples", name)
+		}
+		if long := regexp.MustCompile(`\w+m0s`).FindString(help); long != "" {
+			t.Errorf("the help of %q has the duration %s", name, long)
+		}
+	}
+}
+
 // TestAFlagTakesTheSameInAllCommands leaves out bench and cluster plan. Their flags describe a load, such as --reads 90%.
 func TestAFlagTakesTheSameInAllCommands(t *testing.T) {
 	t.Parallel()

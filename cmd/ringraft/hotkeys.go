@@ -35,15 +35,15 @@ Examples:
 				Description: `For a key that will be hot soon, for example when a sale begins. Values stay as fresh as before.
 At most 32 keys can be pinned. Needs feature level 34.
 
-Example:
+Examples:
   ringraft hotkeys pin product:42`,
 				Flags: clientFlags(), Action: con.connected(1, 1, pinKey),
 			},
 			{
 				Name: "unpin", Usage: "spread reads of a key only while it is hot", ArgsUsage: "KEY",
-				Description: `Ends what pin has begun, some seconds later.
+				Description: `Undoes pin within some seconds.
 
-Example:
+Examples:
   ringraft hotkeys unpin product:42`,
 				Flags: clientFlags(), Action: con.connected(1, 1, unpinKey),
 			},

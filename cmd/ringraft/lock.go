@@ -19,8 +19,8 @@ func (con *console) lockCommand() *cli.Command {
 		Name:      "lock",
 		Usage:     "run a command while holding a lock",
 		ArgsUsage: "NAME -- COMMAND…",
-		Description: `Waits for the lock, runs COMMAND, and gives the lock back. The exit code is that of COMMAND.
-Those who wait get the lock in the order in which they came.
+		Description: `Waits for the lock, runs COMMAND, and releases the lock. The exit code is that of COMMAND.
+Waiters get the lock in the order of their arrival.
 
 COMMAND finds the lock's name in RINGRAFT_LOCK and its token in RINGRAFT_TOKEN. Each holder
 has a higher token than the one before. If the lock is lost, COMMAND is ended.
@@ -41,7 +41,7 @@ Examples:
 				Name: "list", Usage: "print the locks that are held", ArgsUsage: "[PREFIX]",
 				Description: `JSON: {"name","owner","token","ttl_ms"} for each lock, a line each.
 
-Example:
+Examples:
   ringraft lock list jobs/`,
 				Flags: clientFlags(), Action: con.connected(0, 1, listLocks),
 			},
@@ -49,17 +49,16 @@ Example:
 				Name: "show", Usage: "print who holds a lock, and who waits for it", ArgsUsage: "NAME",
 				Description: `JSON: {"name","places":[{"owner","token","holds","ttl_ms"}]}
 
-Example:
+Examples:
   ringraft lock show deploy`,
 				Flags: clientFlags(), Action: con.connected(1, 1, showLock),
 			},
 			{
-				Name: "break", Usage: "take a lock away from those who hold it", ArgsUsage: "NAME",
-				Description: `The next one in the queue gets the lock. What the old holder still writes under the lock is
-refused. The events of the cluster tell it. Only administrators may do this. Exit code 3:
+				Name: "break", Usage: "take a lock away from its holders", ArgsUsage: "NAME",
+				Description: `The next one in the queue gets the lock. Later writes of the old holder under the lock are refused. The cluster records an event. Only administrators may do this. Exit code 3:
 nobody holds it.
 
-Example:
+Examples:
   ringraft lock break deploy`,
 				Flags: clientFlags(), Action: con.connected(1, 1, breakLock),
 			},
@@ -81,7 +80,7 @@ func leaseFlag() cli.Flag {
 }
 
 func ownerFlag() cli.Flag {
-	return &cli.StringFlag{Name: "owner", Usage: "`NAME` of the holder, for people", DefaultText: "this host and process"}
+	return &cli.StringFlag{Name: "owner", Usage: "`NAME` of the holder, shown in lists and errors", DefaultText: "this host and process"}
 }
 
 func unitFlags() []cli.Flag {

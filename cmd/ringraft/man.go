@@ -16,7 +16,7 @@ func (con *console) manCommand() *cli.Command {
 		ArgsUsage: "DIR",
 		Description: `Writes a page for each command into DIR. Packages have them already.
 
-Example:
+Examples:
   ringraft man ~/.local/share/man/man1 && man ringraft-set`,
 		Action: con.command(1, 1, func(_ context.Context, _ *command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o777); err != nil {

@@ -20,10 +20,9 @@ import (
 func (con *console) onceCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "once",
-		Usage:     "run a command once, however often it is asked for",
+		Usage:     "run a command at most once per name",
 		ArgsUsage: "NAME -- COMMAND…",
-		Description: `Runs COMMAND and stores its output under NAME. Whoever asks again gets that output, and
-COMMAND does not run. If COMMAND fails, others may try again.
+		Description: `Runs COMMAND and stores its output under NAME. Later calls print that output, and do not run COMMAND. If COMMAND fails, others may try again.
 If this process dies while COMMAND runs, the next one runs it again after --ttl.
 Exit code 4: another process is running it now.
 

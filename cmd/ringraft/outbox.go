@@ -15,7 +15,7 @@ import (
 func (con *console) outboxCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "outbox",
-		Usage: "pass events on that were written together with changes",
+		Usage: "emit events, and relay them to other systems",
 		Description: `An event is emitted in the transaction that makes the change: both happen, or none. See ringraft txn --help.
 Groups of consumers get every event at least once, and those of one key
 in order.
@@ -30,25 +30,25 @@ Examples:
 				Description: `Prints the id of the event. To write the key in the same step, use ringraft txn.
 JSON: {"id"}
 
-Example:
+Examples:
   ringraft outbox emit orders order:7 '{"paid":true}' --keep 24h`,
-				Flags:  withClientFlags(&cli.DurationFlag{Name: "keep", Usage: "`TIME` after which the event ends, whoever has read it", Value: client.DefaultKeep}),
+				Flags:  withClientFlags(&cli.DurationFlag{Name: "keep", Usage: "`TIME` after which the event expires, even if it is unread", Value: client.DefaultKeep}),
 				Action: con.command(3, 3, emitEvent),
 			},
 			{
 				Name: "read", Usage: "print the events that an outbox has", ArgsUsage: "OUTBOX",
-				Description: `Prints a line of JSON for each event, whoever has read it:
+				Description: `Prints a line of JSON for each event, including handled ones:
 {"id","outbox","key","value","time"}
 
-Example:
+Examples:
   ringraft outbox read orders`,
 				Flags: clientFlags(), Action: con.connected(1, 1, readOutbox),
 			},
 			{
-				Name: "status", Usage: "print how far the groups of consumers have come", ArgsUsage: "OUTBOX",
+				Name: "status", Usage: "print the backlog of each consumer group", ArgsUsage: "OUTBOX",
 				Description: `JSON: {"outbox","events","oldest_ms","groups":[{"group","events","oldest_ms"}]}
 
-Example:
+Examples:
   ringraft outbox status orders`,
 				Flags: clientFlags(), Action: con.connected(1, 1, showOutbox),
 			},
@@ -59,7 +59,7 @@ Example:
 
 func (con *console) relayCommand() *cli.Command {
 	return &cli.Command{
-		Name: "relay", Usage: "pass the events of an outbox on to another system", ArgsUsage: "OUTBOX [-- COMMAND…]",
+		Name: "relay", Usage: "relay events to another system", ArgsUsage: "OUTBOX [-- COMMAND…]",
 		Description: `Runs until it is interrupted. Any number of relays of one group share the work. An event that
 is refused is tried again, after pauses that grow up to a minute. Its id stays the same.
 
@@ -81,7 +81,7 @@ Examples:
 			&cli.StringFlag{Name: "group", Usage: "`NAME` of the group of consumers", Value: "relay"},
 			&cli.BoolFlag{Name: "stream", Usage: "keep COMMAND running"},
 			&cli.BoolFlag{Name: "until-empty", Usage: "end when all events are handled"},
-			&cli.IntFlag{Name: "workers", Usage: "`NUMBER` of events that are under way at the same time", Value: 16},
+			&cli.IntFlag{Name: "workers", Usage: "`NUMBER` of events that are relayed at the same time", Value: 16},
 			&cli.DurationFlag{Name: "lease", Usage: "`TIME` after which others get the events if this process dies", Value: 30 * time.Second},
 		),
 		Action: con.command(1, anyNumber, relayOutbox),

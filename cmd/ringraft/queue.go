@@ -19,7 +19,7 @@ func (con *console) queueCommand() *cli.Command {
 	}
 	return &cli.Command{
 		Name:  "queue",
-		Usage: "give jobs to workers, and look after them",
+		Usage: "push, run and manage jobs",
 		Description: `If a worker dies, another one gets its jobs.
 
 Examples:
@@ -45,38 +45,38 @@ Examples:
   ringraft queue work mail --workers 8 --until-empty -- ./send.sh`, con.command(2, anyNumber, workOnJobs), workFlags()...),
 			verb("status", "print how many jobs queues have", "[NAME]", `Without NAME it lists all queues. JSON: {"name","ready","delayed","claimed","behind","dead","done","paused"}, a line each.
 
-Example:
+Examples:
   ringraft queue status`, con.connected(0, 1, showQueues)),
-			verb("jobs", "print the jobs in a state", "NAME [ready|delayed|claimed|behind|dead|done]", `The default state is ready.
+			verb("jobs", "print the jobs in a state", "NAME [ready|delayed|claimed|behind|dead|done]", `The default state is ready. JSON: {"number","state","id","order","priority","attempts","reason","worker","schedule","value","due"}, a line each.
 
-Example:
+Examples:
   ringraft queue jobs mail delayed`, con.command(1, 2, listJobs)),
-			verb("dead", "print the jobs that have failed too often", "NAME", `Example:
+			verb("dead", "print the jobs that have failed too often", "NAME", `Examples:
   ringraft queue dead mail`, con.command(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 				return listJobs(ctx, cmd, []string{args[0], queue.StateDead.String()})
 			})),
-			verb("retry", "let dead jobs begin anew", "NAME [JOB…]", `Without JOB it takes all dead jobs. A delayed JOB begins at once. Exit code 3: there is none.
+			verb("retry", "run dead jobs again", "NAME [JOB…]", `Without JOB, it retries all dead jobs. A delayed JOB begins at once. Exit code 3: there is none.
 
 Examples:
   ringraft queue retry mail
   ringraft queue retry mail 1766586851000000`, con.command(1, queue.MaxJobs, retryJobs)),
 			verb("remove", "remove jobs", "NAME JOB…", `Exit code 3: there is none.
 
-Example:
+Examples:
   ringraft queue remove mail 1766586851000000`, con.command(2, queue.MaxJobs, removeJobs)),
-			verb("pause", "let workers claim no more jobs", "NAME", `Jobs in work go on.
+			verb("pause", "stop workers from claiming jobs", "NAME", `Running jobs continue.
 
-Example:
+Examples:
   ringraft queue pause mail`, con.connected(1, 1, pauseQueue(queue.Queue.Pause))),
-			verb("resume", "end a pause", "NAME", `Example:
+			verb("resume", "end a pause", "NAME", `Examples:
   ringraft queue resume mail`, con.connected(1, 1, pauseQueue(queue.Queue.Resume))),
 			verb("unschedule", "end a schedule", "NAME SCHEDULE", `Exit code 3: there is none with this name.
 
-Example:
+Examples:
   ringraft queue unschedule reports nightly`, con.connected(2, 2, unschedule)),
 			verb("drop", "remove a queue with all its jobs", "NAME", `Exit code 3: there is none.
 
-Example:
+Examples:
   ringraft queue drop mail`, con.connected(1, 1, dropQueue)),
 		},
 	}

@@ -31,8 +31,7 @@ GROSS=amount compares the column GROSS with the field amount. 12.50 equals 12.5.
 --fields, the column value is compared with the whole value.
 
 Both sides can be larger than the memory. The list is sorted in $TMPDIR, which needs as much
-room as the list. Others may write meanwhile: a record that has come to equal the list is no
-difference.
+room as the list. Others may write meanwhile. A record that equals the list by then is not reported.
 
 With --queue, each difference also becomes a job, with the id RUN/KEY. The queue shows how
 old it is: see ringraft queue.
@@ -56,8 +55,8 @@ Examples:
 			&cli.BoolFlag{Name: "keys-only", Usage: "compare no values"},
 			&cli.BoolFlag{Name: "whole-keys", Usage: "the list has keys with PREFIX, as export writes them. Other keys are left out"},
 			&cli.StringFlag{Name: "queue", Usage: "`NAME` of the queue that gets a job for each difference"},
-			&cli.StringFlag{Name: "run", Usage: "`NAME` of the comparison. What it finds again stays one job", DefaultText: "PREFIX"},
-			&cli.StringFlag{Name: "owner", Usage: "`NAME` of those who should do the jobs"},
+			&cli.StringFlag{Name: "run", Usage: "`NAME` of the comparison. A difference that is found again gets no second job", DefaultText: "PREFIX"},
+			&cli.StringFlag{Name: "owner", Usage: "`NAME` of the team that should do the jobs"},
 			&cli.StringFlag{Name: "separator", Usage: "`CHARACTER` between the columns of CSV", Value: ","},
 		),
 		Action: con.command(1, 1, reconcileList),

@@ -21,18 +21,18 @@ import (
 func (con *console) recoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "recover",
-		Usage: "let a cluster go on after most of its nodes are lost for good",
+		Usage: "recover a cluster that has lost most nodes",
 		Description: `For a cluster whose meta group has lost its majority: ringraft cluster status says so. If the
 nodes can be started again, do that instead: then nothing is lost.
 
 Stop the node that has the newest data, and run this on its data directory. It prints what is
 there, and asks before it changes anything. Then start the node, and new ones with --join.
 
-The nodes that are not named are given up. What only they had is lost. If they come back, they
+The cluster drops all nodes that you do not name. Writes that only they had are lost. If they come back, they
 are refused. --others names other nodes that still have their data: start them afterwards. For
 groups of which only they have a replica, run ringraft cluster recover.
 
-Example:
+Examples:
   ringraft recover --id n1 --data /var/lib/ringraft/n1`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "id", Usage: "the node's `ID`"},
@@ -67,13 +67,12 @@ func recoverCluster(ctx context.Context, cmd *command, _ []string) error {
 func (con *console) clusterRecoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "recover",
-		Usage:     "let a group go on after most of its replicas are lost for good",
-		ArgsUsage: "GROUP…",
-		Description: `Without GROUP, lists the groups that have lost their majority, and what is left of them. If the
+		Usage:     "recover a group that has lost most replicas",
+		ArgsUsage: "[GROUP…]",
+		Description: `Without GROUP, lists the groups that have lost their majority, and their remaining replicas. If the
 lost nodes can be started again, do that instead: then nothing is lost.
 
-With GROUP, lets it go on from the replica that is furthest, after asking. It can be several. What only the others
-had is lost. If they come back, their data is deleted. If the meta group has no majority, see
+With GROUP, asks for confirmation, and restarts the group from its most complete replica. Writes that only the other replicas had are lost. If those replicas come back, their data is deleted. If the meta group has no majority, see
 ringraft recover.
 
 Examples:

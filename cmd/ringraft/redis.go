@@ -13,10 +13,9 @@ import (
 func (con *console) redisCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "redis",
-		Usage:     "do a command of Redis on a hash, list, set, sorted set, stream or bitmap",
+		Usage:     "run a Redis command on a collection or bitmap",
 		ArgsUsage: "COMMAND KEY [ARGUMENT…]",
-		Description: `Prints what the command answers, each element on a line of its own. These are used most.
-docs/redis.md lists all:
+		Description: `Prints the answer, one line per element. docs/redis.md lists all commands. The most common ones are:
 
   hashes       hset hget hgetall hincrby hdel hlen
   lists        rpush lpush lpop rpop lrange llen

@@ -14,10 +14,9 @@ import (
 func (con *console) reserveCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "reserve",
-		Usage:     "hold something for a while",
+		Usage:     "reserve names for a limited time",
 		ArgsUsage: "NAME…",
-		Description: `Holds all names, or none. Prints the token of each: whoever confirms or cancels the
-reservation needs it. A reservation that is not confirmed in time ends by itself.
+		Description: `Holds all names, or none. Prints a token for each name. You need it to confirm or cancel the reservation. A reservation expires unless it is confirmed in time.
 JSON: {"name","token"}, a line each.
 Exit code 4: one of them is taken.
 
@@ -31,20 +30,20 @@ Examples:
 		Action: con.command(1, op.MaxTxnOps, reserve),
 		Subcommands: []*cli.Command{
 			{
-				Name: "confirm", Usage: "keep a reservation for good", ArgsUsage: "NAME TOKEN",
+				Name: "confirm", Usage: "make a reservation permanent", ArgsUsage: "NAME TOKEN",
 				Description: `Exit code 4: it has ended.
 
-Example:
+Examples:
   ringraft reserve confirm seat:A15 17`, Flags: clientFlags(),
 				Action: con.reservation(func(ctx context.Context, c *client.Client, r client.Reservation) error {
 					return c.Confirm(ctx, []client.Reservation{r})
 				}),
 			},
 			{
-				Name: "cancel", Usage: "give a reservation back, also one that was confirmed", ArgsUsage: "NAME TOKEN",
+				Name: "cancel", Usage: "release a reservation, even a confirmed one", ArgsUsage: "NAME TOKEN",
 				Description: `Exit code 4: it has ended before.
 
-Example:
+Examples:
   ringraft reserve cancel seat:A15 17`, Flags: clientFlags(),
 				Action: con.reservation(func(ctx context.Context, c *client.Client, r client.Reservation) error { return c.Cancel(ctx, r) }),
 			},

@@ -16,7 +16,7 @@ import (
 func (con *console) resolveCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "resolve",
-		Usage:     "find out what became of a write with an unknown outcome",
+		Usage:     "find out whether a write happened",
 		ArgsUsage: "TICKET|TRANSACTION|-",
 		Description: `A command that ends with exit code 6 prints a ticket. Pass the ticket to resolve to find
 out what became of the write. - reads the ticket from standard input.

@@ -13,10 +13,10 @@ import (
 
 func (con *console) sagaCommand() *cli.Command {
 	why := &cli.StringFlag{Name: "why", Usage: "`REASON`, which is kept with the saga"}
-	by := &cli.StringFlag{Name: "by", Usage: "`NAME` of who decides this, for people", DefaultText: "--user, or $USER"}
+	by := &cli.StringFlag{Name: "by", Usage: "`NAME` of the person who decides this", DefaultText: "--user, or $USER"}
 	return &cli.Command{
 		Name:  "saga",
-		Usage: "look after work in steps that ends whole or undone",
+		Usage: "inspect and correct sagas",
 		Description: `Programs start sagas, and do their steps, with the Go package saga.
 
 Examples:
@@ -37,37 +37,36 @@ Examples:
 				Action: con.connected(0, 1, listSagas),
 			},
 			{
-				Name: "show", Usage: "print what has become of a saga, and who did it", ArgsUsage: "NAME ID",
+				Name: "show", Usage: "print the state and history of a saga", ArgsUsage: "NAME ID",
 				Description: `JSON: as that of list.
 
-Example:
+Examples:
   ringraft saga show order 17`,
 				Flags: clientFlags(), Action: con.connected(2, 2, showSaga),
 			},
 			{
-				Name: "retry", Usage: "begin the next attempt at a step now", ArgsUsage: "NAME ID",
+				Name: "retry", Usage: "retry the current step now", ArgsUsage: "NAME ID",
 				Description: `Exit code 4: a worker has the saga, or it is at its end.
 
-Example:
+Examples:
   ringraft saga retry order 17 --why 'the gateway is back'`,
 				Flags: withClientFlags(why, by), Action: con.command(2, 2, correctSaga(saga.Retry)),
 			},
 			{
-				Name: "undo", Usage: "turn a saga round", ArgsUsage: "NAME ID",
+				Name: "undo", Usage: "undo the completed steps of a saga", ArgsUsage: "NAME ID",
 				Description: `Needs --why. Workers undo the steps that are done. If it is unknown whether a step has
 happened, they find out first. Exit code 4: a worker has the saga, or there is no way
 back any more.
 
-Example:
+Examples:
   ringraft saga undo order 17 --why 'the customer has called'`,
 				Flags: withClientFlags(why, by), Action: con.command(2, 2, correctSaga(saga.Undo)),
 			},
 			{
 				Name: "resolve", Usage: "say whether a step has happened", ArgsUsage: "NAME ID happened|not-happened",
-				Description: `Needs --why. It is for a step that is stuck because nobody else can tell. Ask those who
-would know first. Exit code 4: a worker has the saga, or it is at its end.
+				Description: `Needs --why. Use it for a step that is stuck because its outcome is unknown. Check with the other system first. Exit code 4: a worker has the saga, or it is at its end.
 
-Example:
+Examples:
   ringraft saga resolve order 17 happened --why 'the payment is in their list'`,
 				Flags: withClientFlags(why, by), Action: con.command(3, 3, resolveSaga),
 			},

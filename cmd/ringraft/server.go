@@ -17,18 +17,20 @@ func (con *console) serverCommand() *cli.Command {
 		Name:  serverName,
 		Usage: "run one node",
 		Description: `A node keeps its data in --data. The first start of a new cluster names all members
-in --init. Later starts do not need it:
-
-  ringraft server --id n1 --data /var/lib/ringraft \
-    --native 127.0.0.1:7401 --peer 127.0.0.1:7411 \
-    --init n1=127.0.0.1:7411,n2=127.0.0.1:7412,n3=127.0.0.1:7413
+in --init. Later starts do not need it.
 
 Each flag can also come from the environment (--native from RINGRAFT_NATIVE), or from
 the YAML file --config, whose keys are the names of the flags. A flag wins over the
 environment, and the environment wins over the file.
 
 SIGTERM or SIGINT hands leaderships over, and then stops the node. A second signal
-ends it at once.`,
+ends it at once.
+
+Examples:
+  ringraft server --id n1 --data /var/lib/ringraft \
+    --native 127.0.0.1:7401 --peer 127.0.0.1:7411 \
+    --init n1=127.0.0.1:7411,n2=127.0.0.1:7412,n3=127.0.0.1:7413
+  ringraft server --config n1.yaml`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "id", Usage: "the node's `ID`: 1 to 64 of A-Z a-z 0-9 . _ -"},
 			&cli.StringFlag{Name: "data", Usage: "`DIR` for the data of the node"},

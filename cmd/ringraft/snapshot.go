@@ -24,12 +24,11 @@ func (con *console) snapshotCommand() *cli.Command {
   ringraft snapshot restore monday.ringraft`,
 		Subcommands: []*cli.Command{
 			{
-				Name: "save", Usage: "save everything at one instant, while the cluster serves", ArgsUsage: "FILE",
+				Name: "save", Usage: "save a point-in-time backup", ArgsUsage: "FILE",
 				Description: `FILE is compressed. - is the standard output. Transactions over several groups are in it
 completely or not at all.
 
-Until the backup is complete, the file's name ends with .part. If that is interrupted, --resume goes
-on with it, for an hour. It still shows the instant at which it began.
+Until the backup is complete, the file's name ends with .part. After an interruption, --resume continues it within an hour. It still shows the instant at which it began.
 
 With --every, FILE is a directory. It gets a file each time, and keeps the newest ones.
 
@@ -39,17 +38,17 @@ Examples:
   ringraft snapshot save - | ssh backup@host 'cat > monday.ringraft'
   ringraft snapshot save /backups --every 1h --keep-files 24`,
 				Flags: withClientFlags(
-					&cli.BoolFlag{Name: "resume", Usage: "go on with a backup that was interrupted"},
+					&cli.BoolFlag{Name: "resume", Usage: "continue an interrupted backup"},
 					&cli.DurationFlag{Name: "every", Usage: "save again after each `TIME`, until interrupted"},
 					&cli.IntFlag{Name: "keep-files", Aliases: []string{"keep"}, Usage: "`NUMBER` of files to keep, with --every", Value: 24},
 				),
 				Action: con.command(1, 1, saveSnapshots),
 			},
 			{
-				Name: "inspect", Usage: "print what a file has", ArgsUsage: "FILE",
+				Name: "inspect", Usage: "print what a backup contains", ArgsUsage: "FILE",
 				Description: `Reads and checks all of it. JSON: {"cluster","time","groups":[{"group","records","bytes"}]}.
 
-Example:
+Examples:
   ringraft snapshot inspect monday.ringraft`,
 				Flags: []cli.Flag{outputFlag("text")}, Action: con.command(1, 1, inspectSnapshot),
 			},
@@ -57,7 +56,7 @@ Example:
 				Name: "verify", Usage: "check that a file can be restored", ArgsUsage: "FILE",
 				Description: `Exit code 1: it is damaged, and the message says where.
 
-Example:
+Examples:
   ringraft snapshot verify monday.ringraft`,
 				Flags: []cli.Flag{outputFlag("text")}, Action: con.command(1, 1, verifySnapshot),
 			},
@@ -71,7 +70,7 @@ Clients see all records at once, at the end. With --replace, the cluster may hav
 see these until then. A restore that is interrupted changes nothing. Exit code 4: the cluster has
 records.
 
-Example:
+Examples:
   ringraft snapshot restore monday.ringraft`,
 				Flags: withClientFlags(
 					&cli.BoolFlag{Name: "replace", Usage: "replace all records of the cluster, after asking"},

@@ -19,7 +19,7 @@ const maxTokenFile = 1 << 20
 func tokenFlag() cli.Flag {
 	return &cli.StringFlag{
 		Name:  "session-token",
-		Usage: "`FILE` that remembers, for --read session, what your commands have seen. The command creates and updates it. Or the text in such a file",
+		Usage: "`FILE` with the token for --read session, or the token itself. The command creates and updates the file",
 	}
 }
 

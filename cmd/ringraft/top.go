@@ -17,8 +17,8 @@ import (
 func (con *console) topCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "top",
-		Usage: "show the load of each node, again and again",
-		Description: `On a terminal, the table is drawn anew twice a second, until interrupted. Elsewhere, it is printed
+		Usage: "show the current load of each node",
+		Description: `On a terminal, the table is updated twice a second, until interrupted. Elsewhere, it is printed
 once, for half a second.
 
 JSON: {"summary","nodes":[{"id","state","requests_per_s","p50_us","p99_us","leads","keys","memory"}]}

@@ -38,7 +38,7 @@ in several groups. Such a transaction takes longer, and cannot have an "else".
    "else": [as in then]}
 
 An emit puts an event about a key into an outbox, see ringraft outbox --help.
-A command is one of Redis on a hash, list, set, sorted set or stream, see ringraft redis
+A command is a Redis command on a hash, list, set, sorted set or stream, see ringraft redis
 --help. A compare can ask one that has a single answer:
 
   {"key", "command": {"name": "hget", "args": ["city"]}, "value": "Oslo"}

@@ -18,7 +18,7 @@ import (
 func (con *console) userCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "user",
-		Usage: "say who may do what",
+		Usage: "manage users and their rights",
 		Description: `As long as a cluster has no users, everybody who reaches a port may do everything. The first user
 must be an administrator. From then on, everybody must log in.
 
@@ -33,7 +33,7 @@ Examples:
 				Name: "add", Usage: "add a user, and print a new secret", ArgsUsage: "NAME",
 				Description: `The secret is printed once. The cluster keeps only its hash.
 
-Example:
+Examples:
   ringraft user add shop --writes shop: --reads prices:,news: --may scan
   ringraft user add batch --reads shop: --max-connections 20 --max-rate 500`,
 				Flags: withClientFlags(rightsFlags()...), Action: con.connected(1, 1, addUser),
@@ -59,21 +59,21 @@ Examples:
 				Description: `The old secret stays valid, so that programs can change over one by one. A third secret ends the
 first one. With --revoke, all older ones end at once.
 
-Example:
+Examples:
   ringraft user secret shop`,
 				Flags:  withClientFlags(&cli.BoolFlag{Name: "revoke", Usage: "end all older secrets"}),
 				Action: con.connected(1, 1, renewSecret),
 			},
 			{
 				Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
-				Description: "Open connections may do nothing from then on.\n\nExample:\n  ringraft user remove shop",
+				Description: "Open connections may do nothing from then on.\n\nExamples:\n  ringraft user remove shop",
 				Flags:       clientFlags(),
 				Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 					return cmd.client.SetUser(ctx, op.SetUser{Account: access.Account{Name: args[0]}, Remove: true})
 				}),
 			},
 			{
-				Name: "list", Usage: "list all users", Description: "Example:\n  ringraft user list -o json",
+				Name: "list", Usage: "list all users", Description: "Examples:\n  ringraft user list -o json",
 				Flags: clientFlags(), Action: con.connected(0, 0, listUsers),
 			},
 		},

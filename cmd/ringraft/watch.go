@@ -17,11 +17,11 @@ func (con *console) watchCommand() *cli.Command {
 		Usage:     "print the changes of keys as they happen",
 		ArgsUsage: "PREFIX",
 		Description: `Prints a line for each change of a key that starts with PREFIX, until it is interrupted.
-No change is missing. Those of one key are in order.
+No change is missing. The changes of one key are in order.
 
 JSON: {"event","key","value","version","ttl_ms","cursor"}. event is set, ttl, deleted,
 expired or evicted. Values of more than 1 KiB are left out, with "large":true.
---from continues behind the event with that cursor.
+--from resumes after the event with that cursor.
 Exit code 1: the cluster no longer has the events. Read the keys again.
 
 Examples:
