@@ -5,7 +5,7 @@ BENCHSTAT = golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 FUZZTIME ?= 30000x
 
-.PHONY: run build test race-simulations race-packages race-processes check check-peers check-redisclients check-tracing check-browser fuzz mutants soak walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
+.PHONY: run build test race-simulations race-packages race-processes check check-peers check-redisclients check-tracing check-browser fuzz mutants soak flakes walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft.
 run: build
@@ -63,19 +63,34 @@ fuzz:
 mutants:
 	go run ./integration/mutants $(FAULTS)
 
-# soak runs the workloads under faults for SOAK, all at once, in fake time and on processes, and
-# leaves what was done and found in soak-out/report.txt, and what nodes logged beside it.
-# A failure says with which seed it was. LOG=bolt gives the nodes that log on disk. SOAKS are
-# the tests that run. Each has its own process: one process for all clients would get too little time beside all the nodes.
+# soak runs tests under faults for SOAK, side by side, and leaves what was done and found in soak-out/report.txt. The logs are
+# beside it. SOAKS chooses the tests, and COPIES runs each of them several times at once. LOG=bolt gives the nodes that log on disk.
+# TestEverythingAtOnce needs root and the command ip.
 SOAK ?= 10m
-SOAKS ?= OrderHolds|NoLateHolder|EveryNodeShows|NoEventIsLost|EveryJobIsDone|SagasEnd|KeptValues|NoTicket
+SOAKS ?= EverythingAtOnce|SimOrderHolds
+COPIES ?= 1
 soak:
 	@mkdir -p soak-out && rm -f soak-out/*.log
 	go test -c -vet=off -o soak-out/test ./integration && go build ./...
-	@cd integration && ../soak-out/test -test.list '$(SOAKS)' | xargs -n1 -P32 sh -c \
-		'../soak-out/test -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >../soak-out/$$0.log 2>&1'; status=$$?; \
+	@cd integration && for copy in $$(seq $(COPIES)); do ../soak-out/test -test.list '$(SOAKS)' | sed "s/$$/ $$copy/"; done | xargs -n2 -P64 sh -c \
+		'../soak-out/test -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >../soak-out/$$0-$$1.log 2>&1'; status=$$?; \
 	{ echo "soak of $(SOAK), $$(date -u +%FT%TZ), commit $$(git describe --always --dirty)"; \
 	cat ../soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | tee ../soak-out/report.txt; exit $$status
+
+# flakes runs the tests of each package TIMES times, each time in a new process, and keeps the output of failures in soak-out.
+# ONLY="./op ./lru" runs only these packages.
+TIMES ?= 50
+ONLY ?= ./...
+flakes:
+	@mkdir -p soak-out; out=$$(mktemp -d); trap 'rm -r "$$out"' EXIT; status=0; \
+	for dir in $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}' $(ONLY)); do \
+		go test -c -vet=off -o "$$out/test" $$dir || exit; pkg=.$${dir#$(CURDIR)} failed=0; \
+		for run in $$(seq $(TIMES)); do \
+			(cd $$dir && "$$out/test" -test.timeout 30m >"$$out/log" 2>&1) && continue; \
+			failed=$$((failed + 1)) status=1; cp "$$out/log" "soak-out/flake$$(echo $${pkg#.} | tr / -)-$$$$-$$run.txt"; \
+		done; \
+		echo "$$pkg: $$failed of $(TIMES) runs failed"; \
+	done; exit $$status
 
 # walks plans changes of clusters and carries them out in models, in WALKS random ways each, while nodes come, go and fail.
 WALKS ?= 1000000
@@ -172,7 +187,7 @@ check-browser:
 # dist builds the programs for all platforms into dist, and packages for Debian and Red Hat. PLATFORMS=linux/amd64 builds
 # only that one.
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-VERSION ?= $(patsubst v%,%,$(or $(shell git describe --tags --match 'v*' 2>/dev/null),0.0.0-$(shell git rev-parse --short HEAD)))
+VERSION ?= $(shell sed -n 's/^const release = "v\(.*\)"/\1/p' server/version.go)
 dist:
 	@rm -rf dist && mkdir -p dist/share
 	@go build -o dist/share/ringraft ./cmd/ringraft && dist/share/ringraft man dist/share/man && gzip -9n dist/share/man/*

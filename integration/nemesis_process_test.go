@@ -16,10 +16,11 @@ const longSoak = 3 * time.Minute
 // liveNemesis does to a cluster of processes what crashes, schedulers and networks do.
 type liveNemesis struct {
 	cluster *liveCluster
+	seed    uint64
 	random  *rand.Rand
 	tally   *tally
-	groups  []uint64
 	acts    []liveAct
+	before  func()        // runs before each harm; may be nil
 	heals   []func()      // in reverse
 	relief  time.Duration // between two harms
 }
@@ -30,11 +31,10 @@ type liveAct struct {
 	do   func()
 }
 
-func newLiveNemesis(c *liveCluster, random *rand.Rand) *liveNemesis {
-	n := &liveNemesis{cluster: c, random: random, tally: newTally(), relief: liveRelief}
-	for _, g := range c.clusterMap().Groups {
-		n.groups = append(n.groups, g.ID)
-	}
+func newLiveNemesis(c *liveCluster) *liveNemesis {
+	seed := newSeed()
+	c.t.Logf("the same harm again: go test ./integration -run '^%s$' -seed %d", c.t.Name(), seed)
+	n := &liveNemesis{cluster: c, seed: seed, random: rand.New(rand.NewPCG(seed, 0)), tally: newTally(), relief: liveRelief}
 	n.acts = []liveAct{
 		{"kill of a leader", func() { n.kill(n.leader()) }},
 		{"pause of a leader", func() { n.pause(n.leader()) }},
@@ -55,13 +55,23 @@ func newLiveNemesis(c *liveCluster, random *rand.Rand) *liveNemesis {
 // few keeps only some kinds of harm, which differ from run to run, unless the test is to take long.
 func (n *liveNemesis) few(kinds int) {
 	if *soakFlag == 0 && !*longFlag {
-		n.random.Shuffle(len(n.acts), func(i, k int) { n.acts[i], n.acts[k] = n.acts[k], n.acts[i] })
+		n.shuffle()
 		n.acts = n.acts[:kinds]
 	}
 }
 
+func (n *liveNemesis) shuffle() {
+	n.random.Shuffle(len(n.acts), func(i, k int) { n.acts[i], n.acts[k] = n.acts[k], n.acts[i] })
+}
+
 // strike does the harm of its turn; all kinds come before one comes again.
 func (n *liveNemesis) strike(turn int) {
+	if n.before != nil {
+		n.before()
+	}
+	if turn > 0 && turn%len(n.acts) == 0 { // so each kind follows other kinds in the next round
+		n.shuffle()
+	}
 	act := n.acts[turn%len(n.acts)]
 	n.tally.fault(act.kind)
 	act.do()
@@ -88,7 +98,8 @@ func (n *liveNemesis) some(count int) (list []*liveNode) {
 
 // leader returns the node that leads some group.
 func (n *liveNemesis) leader() *liveNode {
-	return n.cluster.leader(n.groups[n.random.IntN(len(n.groups))])
+	groups := n.cluster.clusterMap().Groups
+	return n.cluster.leader(groups[n.random.IntN(len(groups))].ID)
 }
 
 // follower returns a node that does not lead some group.
@@ -125,13 +136,13 @@ func (n *liveNemesis) pauseFor(d time.Duration, nodes ...*liveNode) {
 func (n *liveNemesis) storm() {
 	ctx, stop := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	for _, group := range n.groups {
-		random := rand.New(rand.NewPCG(n.random.Uint64(), group))
+	for _, g := range n.cluster.clusterMap().Groups {
+		random := rand.New(rand.NewPCG(n.random.Uint64(), g.ID))
 		wg.Go(func() {
 			for ctx.Err() == nil {
 				to := n.cluster.nodes[random.IntN(len(n.cluster.nodes))].id
 				try, cancel := context.WithTimeout(ctx, time.Second)
-				_, _ = n.cluster.client.Transfer(try, group, to) // some cannot be
+				_, _ = n.cluster.client.Transfer(try, g.ID, to) // some cannot be
 				cancel()
 			}
 		})
@@ -168,14 +179,14 @@ func (n *liveNemesis) recover() {
 	ctx, cancel := context.WithTimeout(n.cluster.t.Context(), patience)
 	defer cancel()
 	m := n.cluster.clusterMap()
-	for _, g := range n.groups {
+	for _, g := range m.Groups {
 		for {
-			_, err := n.cluster.client.Set(ctx, string(keyOf(m, g)), []byte("well"))
+			_, err := n.cluster.client.Set(ctx, string(keyOf(m, g.ID)), []byte("well"))
 			if err == nil {
 				break
 			}
 			if ctx.Err() != nil {
-				n.cluster.t.Fatalf("group %d takes no write within %v after all is healed: %v", g, patience, err)
+				n.cluster.t.Fatalf("group %d takes no write within %v after all is healed: %v", g.ID, patience, err)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func (c *liveCaller) do(o op.Op, level client.Level) (op.Result, outcome) {
 	res, err := c.call(ctx, o, level)
 	var doubt *client.UnknownOutcomeError
 	if errors.As(err, &doubt) && len(doubt.Ticket.Operation) > 0 {
-		c.tally.fault("ticket resolved")
+		c.tally.event("ticket resolved")
 		res, err = c.resolve(o, doubt.Ticket)
 	}
 	out := outcomeOf(&res, err)

@@ -13,10 +13,11 @@ import (
 type commandLine struct {
 	t         *testing.T
 	endpoints string
+	certs     string
 }
 
 func (c *liveCluster) commandLine() commandLine {
-	return commandLine{c.t, strings.Join(c.endpoints(), ",")}
+	return commandLine{c.t, strings.Join(c.endpoints(), ","), c.admin}
 }
 
 // command returns the program with args, which ends with the test.
@@ -24,6 +25,9 @@ func (cl commandLine) command(args ...string) *exec.Cmd {
 	cl.t.Helper()
 	cmd := exec.CommandContext(cl.t.Context(), program(cl.t), args...)
 	cmd.Env = append(cleanEnv(), "RINGRAFT_ENDPOINTS="+cl.endpoints)
+	if cl.certs != "" {
+		cmd.Env = append(cmd.Env, "RINGRAFT_CERTS="+cl.certs)
+	}
 	return cmd
 }
 
@@ -91,7 +95,7 @@ func TestLostAnswerIsAnUnknownOutcome(t *testing.T) {
 	n.args = append(n.args, "--advertise-native", proxy.address())
 	n.start()
 	c.connect()
-	ringraft := commandLine{t, proxy.address()}
+	ringraft := commandLine{t: t, endpoints: proxy.address()}
 	out, messages, code := ringraft.run(nil, "set", "word", "unheard", "--timeout", "1s")
 	_, again, told := strings.Cut(strings.TrimSpace(messages), "ask for the outcome: ringraft ")
 	if code != 6 || len(out) != 0 || !told {

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -27,6 +28,9 @@ type liveCluster struct {
 	nodes  []*liveNode
 	client *client.Client
 	tls    *tls.Config // of its clients; nil: there is no TLS
+	admin  string      // the directory with the certificate for the command line; "" without TLS
+	// thinking is the longest pause that clients add between two steps. It leaves the processors to the nodes.
+	thinking time.Duration
 }
 
 // liveSlots bounds the clusters that run at once, but for soaks: processes share few cores.
@@ -143,7 +147,7 @@ func (c *liveCluster) connect() {
 func (c *liveCluster) dial(cfg client.Config) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	cfg.Endpoints, cfg.TLS = c.endpoints(), c.tls
+	cfg.Endpoints, cfg.TLS = c.endpoints(), cmp.Or(cfg.TLS, c.tls)
 	return client.New(ctx, cfg)
 }
 
@@ -186,12 +190,13 @@ func (c *liveCluster) waitCaughtUp() []op.NodeStatus {
 		if nodes, err = c.status(); err != nil {
 			return err
 		}
-		return caughtUp(nodes, len(c.nodes))
+		return caughtUp(nodes, len(c.nodes), min(len(c.nodes), c.clusterMap().Copies))
 	})
 	return nodes
 }
 
-func caughtUp(nodes []op.NodeStatus, want int) error {
+// caughtUp wants a replica of the meta group on each node, and so many copies of the other groups.
+func caughtUp(nodes []op.NodeStatus, members, copies int) error {
 	applied, replicas := map[uint64]uint64{}, 0
 	for _, n := range nodes {
 		if n.State != "up" {
@@ -199,15 +204,15 @@ func caughtUp(nodes []op.NodeStatus, want int) error {
 		}
 		for _, r := range n.Replicas {
 			at, known := applied[r.Group]
-			if r.Role != "leader" && r.Role != "follower" || r.Applied != r.Commit || known && at != r.Applied {
+			if !slices.Contains([]string{"leader", "follower", "reader"}, r.Role) || r.Applied != r.Commit || known && at != r.Applied {
 				return fmt.Errorf("%s: %+v", n.Node, r)
 			}
 			applied[r.Group] = r.Applied
 			replicas++
 		}
 	}
-	if len(applied) < 2 || replicas != want*len(applied) {
-		return fmt.Errorf("%d replicas of %d groups on %d nodes", replicas, len(applied), want)
+	if len(applied) < 2 || replicas != members+copies*(len(applied)-1) {
+		return fmt.Errorf("%d replicas of %d groups on %d nodes", replicas, len(applied), members)
 	}
 	return nil
 }

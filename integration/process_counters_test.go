@@ -5,14 +5,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/ringraft/ringraft/client"
 )
 
 // busyCounters are counted up through all nodes, and read there in pipelines. No answer may be lower than
@@ -34,54 +30,25 @@ func (w *busyCounters) saw(i int, value int64) {
 func TestOrderHoldsForFreshReads(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	seed := newSeed()
-	t.Logf("the same harm again: go test ./integration -run '^%s$' -seed %d", t.Name(), seed)
-	w := &busyCounters{t: t}
-	for i := range w.shown {
-		w.gets = appendCommand(w.gets, "GET", w.key(i))
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	var callers sync.WaitGroup
-	readers := 1 // at each node
+	readers := 1
 	if *soakFlag > 0 {
 		readers = 4
 	}
-	for _, node := range c.nodes {
-		callers.Go(func() { keepConnected(ctx, t, node, w.count) })
-		for range readers {
-			callers.Go(func() { keepConnected(ctx, t, node, w.read) })
-		}
-	}
-	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
-	n.few(2)
-	n.trouble(nil, seed, client.Config{})
-	c.waitReady()
-	cancel()
-	callers.Wait()
-	t.Logf("%d reads; %v", w.reads.Load(), n.tally.faults)
-	if w.reads.Load() == 0 {
-		t.Error("nothing was read")
-	}
+	c.underFewFaults(freshReads(c, readers))
 }
 
-// keepConnected runs a caller, on a new connection each time one breaks.
-func keepConnected(ctx context.Context, t *testing.T, node *liveNode, run func(context.Context, *bufio.ReadWriter) error) {
-	for ctx.Err() == nil && !t.Failed() {
-		conn, err := net.DialTimeout("tcp", node.resp, time.Second)
-		if err != nil {
-			_ = wait(ctx, 10*time.Millisecond)
-			continue
-		}
-		stop := context.AfterFunc(ctx, func() { conn.Close() })
-		both := bufio.NewReadWriter(bufio.NewReader(conn), bufio.NewWriter(conn))
-		for err == nil && !t.Failed() {
-			if err = conn.SetDeadline(time.Now().Add(patience)); err == nil {
-				err = run(ctx, both)
-			}
-		}
-		stop()
-		conn.Close()
+// freshReads has so many readers at each node.
+func freshReads(c *liveCluster, readers int) feature {
+	w := &busyCounters{t: c.t}
+	for i := range w.shown {
+		w.gets = appendCommand(w.gets, "GET", w.key(i))
 	}
+	return feature{activities: append(c.atEachNode(1, w.count), c.atEachNode(readers, w.read)...), check: func() {
+		c.t.Logf("%d fresh reads", w.reads.Load())
+		if w.reads.Load() == 0 {
+			c.t.Error("nothing was read")
+		}
+	}}
 }
 
 // count counts some counters up.
@@ -128,7 +95,7 @@ func (w *busyCounters) read(_ context.Context, conn *bufio.ReadWriter) error {
 	return nil
 }
 
-func (w *busyCounters) key(i int) string { return "counter-" + strconv.Itoa(i%len(w.shown)) }
+func (w *busyCounters) key(i int) string { return "busy-" + strconv.Itoa(i%len(w.shown)) }
 
 func appendCommand(b []byte, words ...string) []byte {
 	b = fmt.Appendf(b, "*%d\r\n", len(words))

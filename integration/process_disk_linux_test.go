@@ -36,15 +36,13 @@ func (n *liveNode) mountDisk(mib int) {
 // fillDisk leaves about that many MiB of the node's disk free.
 func (n *liveNode) fillDisk(mib int64) {
 	n.t.Helper()
-	f, err := os.OpenFile(filepath.Join(n.data, ballastFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(filepath.Join(n.data, ballastFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	defer f.Close()
-	for block := make([]byte, 4096); n.freeSpace() > mib<<20; {
-		if _, err := f.Write(block); err != nil {
-			n.t.Fatal(err)
-		}
+	if err := syscall.Fallocate(int(f.Fd()), 0, 0, n.freeSpace()-mib<<20); err != nil {
+		n.t.Fatal(err)
 	}
 }
 

@@ -3,7 +3,6 @@ package integration
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,17 +36,27 @@ func (c *liveCluster) setDurability(value string) {
 	}
 }
 
-// waitReplaced waits until a node has new replicas of all groups, in place of those in an earlier map.
+// waitReplaced waits until all replicas that a node had in an earlier map are replaced.
 func (c *liveCluster) waitReplaced(n *liveNode, before placement.Map) {
 	c.t.Helper()
 	eventually(c.t, "the replicas of "+n.id+" are replaced", func() error {
-		for i, g := range c.clusterMap().Groups {
-			now, _ := g.Member(n.id)
-			if was, _ := before.Groups[i].Member(n.id); now.Generation <= was.Generation || g.Change != nil {
+		for _, g := range c.clusterMap().Groups {
+			if now, member := g.Member(n.id); member && now.Generation <= before.Epoch || g.Change != nil || len(g.Replicas) < before.Copies {
 				return fmt.Errorf("group %d: %+v", g.ID, g)
 			}
 		}
 		return nil
+	})
+}
+
+// cutPower ends a node as a power cut does. Its replicas are replaced when it is back.
+func (n *liveNemesis) cutPower(node *liveNode) {
+	before := n.cluster.clusterMap()
+	node.kill()
+	node.losePower()
+	n.later(func() {
+		node.start()
+		n.cluster.waitReplaced(node, before)
 	})
 }
 
@@ -128,27 +137,17 @@ func TestOrderHoldsWhileMachinesLoseTheirPower(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, 3, "--groups", "3")
 			c.setDurability(durability)
-			seed := newSeed()
-			n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
-			cut := func(node *liveNode) {
-				before := c.clusterMap()
-				node.kill()
-				node.losePower()
-				n.later(func() {
-					node.start()
-					c.waitReplaced(node, before)
-				})
-			}
+			n := newLiveNemesis(c)
 			n.acts = []liveAct{
-				{"power cut of a leader", func() { cut(n.leader()) }},
+				{"power cut of a leader", func() { n.cutPower(n.leader()) }},
 				{"transfers", n.storm},
-				{"power cut of a node", func() { cut(n.some(1)[0]) }},
+				{"power cut of a node", func() { n.cutPower(n.some(1)[0]) }},
 				{"pause of a leader", func() { n.pause(n.leader()) }},
 			}
 			if durability == "os" {
 				n.acts = append(n.acts, liveAct{"kill of all", func() { n.kill(c.nodes...) }})
 			}
-			holdLiveOrder(t, n, seed, client.Config{})
+			n.use(nil, workloads(), client.Config{})
 		})
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,32 +22,33 @@ import (
 func TestEveryNodeShowsWhatWasAcknowledged(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	library, err := c.dial(client.Config{})
-	if err != nil {
-		t.Fatal(err)
+	c.underFewFaults(logins(c))
+}
+
+func logins(c *liveCluster) feature {
+	w := &webSessions{t: c.t, library: c.client, thinking: c.thinking, took: hdrhistogram.New(1, patience.Microseconds(), 3)}
+	if *soakFlag == 0 {
+		w.thinking += 10 * time.Millisecond
 	}
-	defer library.Close()
-	seed := newSeed()
-	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
-	n.few(2)
-	w := &webSessions{t: t, library: library, took: hdrhistogram.New(1, patience.Microseconds(), 3)}
-	ctx, cancel := context.WithCancel(t.Context())
-	var users sync.WaitGroup
+	f := feature{
+		healed: func() { eventually(c.t, "a value is read at another node", w.started) },
+		check: func() {
+			c.t.Logf("%d times a value was set at one node and read at once at another; %d were old; median %d µs, p99 %d µs",
+				w.took.TotalCount(), w.old, w.took.ValueAtQuantile(50), w.took.ValueAtQuantile(99))
+		},
+	}
 	for user, node := range c.nodes { // of two nodes each, so that some go on while a node stands still
-		users.Go(func() { w.browse(ctx, user, []*liveNode{node, c.nodes[(user+1)%len(c.nodes)]}) })
+		nodes := []*liveNode{node, c.nodes[(user+1)%len(c.nodes)]}
+		f.activities = append(f.activities, once(func(ctx context.Context) { w.browse(ctx, user, nodes) }))
 	}
-	n.trouble(nil, seed, client.Config{})
-	eventually(t, "a value is read at another node", w.started)
-	cancel()
-	users.Wait()
-	t.Logf("%d times a value was set at one node and read at once at another; %d were old; median %d µs, p99 %d µs; %v",
-		w.took.TotalCount(), w.old, w.took.ValueAtQuantile(50), w.took.ValueAtQuantile(99), n.tally.faults)
+	return f
 }
 
 // webSessions are records of users who log in at one node, and out at another one.
 type webSessions struct {
-	t       *testing.T
-	library *client.Client
+	t        *testing.T
+	library  *client.Client
+	thinking time.Duration // the longest pause between two visits
 
 	mu   sync.Mutex
 	took *hdrhistogram.Histogram // by reads right after a write, in µs
@@ -66,9 +65,7 @@ func (w *webSessions) browse(ctx context.Context, user int, nodes []*liveNode) {
 		if !w.visit(ctx, web, login%len(nodes), key, fmt.Sprint("login ", login)) {
 			lost++
 		}
-		if *soakFlag == 0 {
-			_ = wait(ctx, rand.N(10*time.Millisecond))
-		}
+		_ = think(ctx, w.thinking)
 	}
 }
 
@@ -134,7 +131,7 @@ type webClient struct {
 // ask returns a node's answer, or "" if it has none for now.
 func (c *webClient) ask(node int, args ...string) string {
 	if c.conns[node] == nil {
-		conn, err := net.DialTimeout("tcp", c.nodes[node].resp, time.Second)
+		conn, err := c.nodes[node].dialRedis()
 		if err != nil {
 			return ""
 		}

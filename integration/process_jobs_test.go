@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -28,15 +27,6 @@ func TestNoJobIsLostWhenNodesDie(t *testing.T) {
 			}
 		})
 	}
-	await := func(most int) {
-		t.Helper()
-		eventually(t, "the jobs are done", func() error {
-			if lost := j.lost(); len(lost) > most {
-				return fmt.Errorf("%d are not: %q …", len(lost), lost[:min(len(lost), 10)])
-			}
-			return nil
-		})
-	}
 	for _, n := range c.nodes {
 		for i := range batch {
 			job := fmt.Sprintf("%s-%d", n.id, i)
@@ -50,16 +40,27 @@ func TestNoJobIsLostWhenNodesDie(t *testing.T) {
 				n.kill()
 			}
 		}
-		await(0)
+		j.await(t)
 		n.start()
 		c.waitCaughtUpUnderLoad()
 	}
 	t.Logf("%d jobs are done, %d of them twice", len(j.sent), j.again())
 }
 
+// await returns once all jobs that were sent are done.
+func (j *jobs) await(t *testing.T) {
+	t.Helper()
+	eventually(t, "the jobs are done", func() error {
+		if lost := j.lost(); len(lost) > 0 {
+			return fmt.Errorf("%d are not: %q …", len(lost), lost[:min(len(lost), 10)])
+		}
+		return nil
+	})
+}
+
 // takeAt takes jobs at a node until the connection breaks.
 func (j *jobs) takeAt(ctx context.Context, n *liveNode) {
-	near, err := net.DialTimeout("tcp", n.resp, 5*time.Second)
+	near, err := n.dialRedis()
 	if err != nil {
 		<-time.After(20 * time.Millisecond)
 		return

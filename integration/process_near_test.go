@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,59 +25,53 @@ type keptValues struct {
 func TestKeptValuesAreAsYoungAsStated(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	cl, err := c.dial(client.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	near, err := cl.Near(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer near.Close()
-	seed := newSeed()
-	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
-	n.few(2)
-	v := &keptValues{start: time.Now()}
-	ctx, cancel := context.WithCancel(t.Context())
-	var all sync.WaitGroup
-	for key := range v.ended {
-		all.Go(func() { v.write(ctx, cl, key) })
-		all.Go(func() { v.read(ctx, t, near, key) })
-	}
-	n.trouble(nil, seed, client.Config{})
-	eventually(t, "values are read", func() error {
-		if v.reads.Load() < 1000 {
-			return fmt.Errorf("%d were read", v.reads.Load())
-		}
-		return nil
-	})
-	cancel()
-	all.Wait()
-	t.Logf("%d reads in %v; %v", v.reads.Load(), time.Since(v.start).Round(time.Second), n.tally.faults)
+	c.underFewFaults(nearCaches(c, len(keptValues{}.ended)))
 }
 
-func (v *keptValues) write(ctx context.Context, cl *client.Client, key int) {
+func nearCaches(c *liveCluster, keys int) feature {
+	near, err := c.client.Near(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(near.Close)
+	v := &keptValues{start: time.Now()}
+	f := feature{healed: func() {
+		eventually(c.t, "values are read", func() error {
+			if v.reads.Load() < 1000 {
+				return fmt.Errorf("%d were read", v.reads.Load())
+			}
+			return nil
+		})
+		c.t.Logf("%d reads of a near cache", v.reads.Load())
+	}}
+	for key := range keys {
+		f.activities = append(f.activities,
+			once(func(ctx context.Context) { v.write(ctx, c, key) }), once(func(ctx context.Context) { v.read(ctx, c, near, key) }))
+	}
+	return f
+}
+
+func (v *keptValues) write(ctx context.Context, c *liveCluster, key int) {
 	ended := v.ended[key][:]
 	for number, last := 1, 0; number < len(ended); number++ {
-		if _, err := cl.Set(ctx, fmt.Sprint("kept:", key), binary.BigEndian.AppendUint32(nil, uint32(number))); err == nil {
+		if _, err := c.client.Set(ctx, fmt.Sprint("kept:", key), binary.BigEndian.AppendUint32(nil, uint32(number))); err == nil {
 			for now := time.Since(v.start).Nanoseconds(); last < number; last++ {
 				ended[last].Store(now)
 			}
 		}
-		if wait(ctx, rand.N(20*time.Millisecond)) != nil {
+		if wait(ctx, rand.N(20*time.Millisecond+c.thinking)) != nil {
 			return
 		}
 	}
 }
 
 // read reads one key. So it continues while the readers of other keys wait for the cluster. With -long, it reads a thousand times as often.
-func (v *keptValues) read(ctx context.Context, t *testing.T, near *client.Near, key int) {
+func (v *keptValues) read(ctx context.Context, c *liveCluster, near *client.Near, key int) {
 	name, burst := fmt.Sprint("kept:", key), 1
 	if *longFlag {
 		burst = 1000
 	}
-	for !t.Failed() && wait(ctx, time.Millisecond) == nil {
+	for !c.t.Failed() && wait(ctx, time.Millisecond+c.thinking/10) == nil {
 		begun, reads := time.Since(v.start), 0
 		for ; reads < burst; reads++ {
 			got, err := near.Get(ctx, name)
@@ -90,7 +83,7 @@ func (v *keptValues) read(ctx context.Context, t *testing.T, near *client.Near, 
 				number = binary.BigEndian.Uint32(got.Bytes)
 			}
 			if ended := time.Duration(v.ended[key][number].Load()); ended > 0 && begun-ended > client.DefaultNearAge {
-				t.Errorf("number %d of key %d is used %v after its end", number, key, begun-ended)
+				c.t.Errorf("number %d of key %d is used %v after its end", number, key, begun-ended)
 				return
 			}
 		}

@@ -30,7 +30,8 @@ func newWire(t *testing.T, nodes int) *wire {
 	if _, err := exec.LookPath("ip"); err != nil {
 		t.Skip("needs the command ip, of iproute2")
 	}
-	w := &wire{t: t, prefix: fmt.Sprintf("rr%d", os.Getpid()), octet: 4 * rand.IntN(60)}
+	w := &wire{t: t, octet: freeOctet(t)}
+	w.prefix = fmt.Sprintf("rr%d-%d", os.Getpid()%100_000, w.octet/places)
 	w.router = w.prefix + "r"
 	if out, err := exec.Command("ip", "netns", "add", w.router).CombinedOutput(); err != nil {
 		t.Skipf("needs the right to make network namespaces: %v: %s", err, out)
@@ -45,6 +46,25 @@ func newWire(t *testing.T, nodes int) *wire {
 		w.ip("route", "add", w.subnet(i+1), "via", w.host(0, 1))
 	}
 	return w
+}
+
+// places is how many subnets a network may have.
+const places = 8
+
+// freeOctet returns the first third octet of subnets that no other network on this machine uses.
+func freeOctet(t *testing.T) int {
+	t.Helper()
+	addresses, err := net.InterfaceAddrs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, i := range rand.Perm(256 / places) {
+		if own := fmt.Sprintf("198.18.%d.", i*places); !slices.ContainsFunc(addresses, func(a net.Addr) bool { return strings.HasPrefix(a.String(), own) }) {
+			return i * places
+		}
+	}
+	t.Fatal("all subnets are in use: remove old namespaces, see ip netns")
+	return 0
 }
 
 func (w *wire) namespace(node int) string { return fmt.Sprintf("%sn%d", w.prefix, node+1) }
@@ -101,7 +121,8 @@ func (w *wire) heal() {
 func (w *wire) attach(c *liveCluster, flags ...string) {
 	var init []string
 	for i, n := range c.nodes {
-		n.native, n.peer = net.JoinHostPort(w.host(i+1, 2), "7000"), net.JoinHostPort(w.host(i+1, 2), "7001")
+		host := w.host(i+1, 2)
+		n.native, n.peer, n.resp, n.http = host+":7000", host+":7001", host+":7002", host+":7003"
 		n.launcher = []string{"ip", "netns", "exec", w.namespace(i)}
 		init = append(init, n.id+"="+n.peer)
 	}
@@ -123,10 +144,9 @@ func TestOrderHoldsOnACutNetwork(t *testing.T) {
 		n.start()
 	}
 	c.connect()
-	seed := newSeed()
-	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
+	n := newLiveNemesis(c)
 	n.acts = w.acts(n)
-	holdLiveOrder(t, n, seed, client.Config{})
+	n.use(nil, workloads(), client.Config{})
 }
 
 // acts are what can be cut. Place 0 is the clients'.

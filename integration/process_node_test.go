@@ -1,10 +1,12 @@
 package integration
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -22,10 +24,11 @@ const patience = 60 * time.Second
 type liveNode struct {
 	t            *testing.T
 	id           string
-	native, peer string // addresses
-	resp         string // for Redis clients
-	http         string // "" for none
-	data         string // directory
+	native, peer string      // addresses
+	resp         string      // for Redis clients
+	http         string      // "" for none
+	data         string      // directory
+	tls          *tls.Config // of Redis clients; nil: there is no TLS
 	args         []string
 	program      string   // path of the program to run; "" is the one that is built from here
 	launcher     []string // a command that becomes the program given to it, or none
@@ -66,6 +69,15 @@ func (n *liveNode) start() {
 		defer close(ended)
 		n.exit = exitCode(cmd.Wait())
 	}()
+}
+
+// dialRedis connects to the port for Redis clients.
+func (n *liveNode) dialRedis() (net.Conn, error) {
+	dialer := &net.Dialer{Timeout: time.Second}
+	if n.tls == nil {
+		return dialer.Dial("tcp", n.resp)
+	}
+	return tls.DialWithDialer(dialer, "tcp", n.resp, n.tls)
 }
 
 // cleanEnv is the environment without what would configure the program. Under the

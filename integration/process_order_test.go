@@ -23,11 +23,10 @@ const (
 func TestOrderHoldsOnProcesses(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--groups", "3")
-	seed := newSeed()
-	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
+	n := newLiveNemesis(c)
 	proxies := n.weather()
 	n.few(4)
-	holdLiveOrder(t, n, seed, client.Config{Dial: behind(proxies)})
+	n.use(nil, workloads(), client.Config{Dial: behind(proxies)})
 }
 
 // newSeed is that of the flag, or a new one.
@@ -36,17 +35,6 @@ func newSeed() uint64 {
 		return *seedFlag
 	}
 	return 1 + rand.Uint64N(1<<40)
-}
-
-// holdLiveOrder is holdOrder on processes.
-func holdLiveOrder(t *testing.T, n *liveNemesis, seed uint64, cfg client.Config) {
-	t.Helper()
-	t.Logf("the same harm again: go test ./integration -run '^%s$' -seed %d", t.Name(), seed)
-	began := time.Now()
-	loads := workloads()
-	n.trouble(loads, seed, cfg)
-	n.judge(loads)
-	t.Logf("in %v: %v", time.Since(began).Round(time.Second), n.tally)
 }
 
 // judge looks at what the workloads have left, and whether one order explains what their clients were
@@ -62,15 +50,15 @@ func (n *liveNemesis) judge(loads map[string]crowd) {
 	if err := verdict(loads); err != nil {
 		t.Error(err)
 	}
-	if n.tally.done() == 0 {
+	if len(loads) > 0 && n.tally.done() == 0 {
 		t.Error("nothing was done: the test proves nothing")
 	}
 }
 
 // trouble lets the workloads run while the nemesis strikes, once with each kind of harm
 // or for as long as the soak lasts, and heals in the end.
-func (n *liveNemesis) trouble(loads map[string]crowd, seed uint64, cfg client.Config) {
-	stop := n.begin(loads, seed, cfg)
+func (n *liveNemesis) trouble(loads map[string]crowd, cfg client.Config) {
+	stop := n.begin(loads, cfg)
 	defer stop()
 	defer n.heal() // also when a strike fails the test
 	end := time.Now().Add(*soakFlag)
@@ -86,17 +74,17 @@ func (n *liveNemesis) trouble(loads map[string]crowd, seed uint64, cfg client.Co
 }
 
 // begin starts the workloads' clients. They go on until stop, which waits for them.
-func (n *liveNemesis) begin(loads map[string]crowd, seed uint64, cfg client.Config) (stop func()) {
+func (n *liveNemesis) begin(loads map[string]crowd, cfg client.Config) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	who := 0
 	for _, name := range slices.Sorted(maps.Keys(loads)) {
 		for range loads[name].clients {
 			who++
-			me, random := who, newDice(seed, uint64(who))
+			me, random := who, newDice(n.seed, uint64(who))
 			a := n.newCaller(context.Background(), cfg)
 			wg.Go(func() {
-				for turn := uint64(1); wait(ctx, time.Duration(random.Int64N(int64(liveThinking)))) == nil; turn++ {
+				for turn := uint64(1); wait(ctx, time.Duration(random.Int64N(int64(liveThinking+n.cluster.thinking)))) == nil; turn++ {
 					random.turn(turn)
 					loads[name].step(a, me, random.Rand)
 				}

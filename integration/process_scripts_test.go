@@ -8,12 +8,9 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/ringraft/ringraft/client"
 )
 
 const (
@@ -43,37 +40,22 @@ type countedPair struct {
 func TestOrderHoldsForScripts(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	seed := newSeed()
-	t.Logf("the same harm again: go test ./integration -run '^%s$' -seed %d", t.Name(), seed)
-	ctx, cancel := context.WithCancel(t.Context())
-	var callers sync.WaitGroup
-	defer callers.Wait()
-	defer cancel()
-	var pairs []*countedPair
-	for hash, zset := range map[string]string{"{one}h": "{one}z", "a": "b"} { // the slots of a and b are in different groups
-		p := &countedPair{t: t, hash: countedElement{key: hash, get: "HGET"}, zset: countedElement{key: zset, get: "ZSCORE"}}
-		pairs = append(pairs, p)
-		for _, node := range c.nodes {
-			for range 2 {
-				callers.Go(func() { keepConnected(ctx, t, node, p.step) })
-			}
-		}
-	}
-	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
-	n.few(2)
-	n.trouble(nil, seed, client.Config{})
-	c.waitReady()
-	for _, p := range pairs {
-		t.Logf("%s: %d to %d increments; %d reads, %d without an answer", p.hash.key, p.hash.least.Load(), p.hash.most.Load(), p.reads.Load(), p.unanswered.Load())
+	c.underFewFaults(scripts(c, "{one}h", "{one}z", 2), scripts(c, "a", "b", 2)) // the slots of a and b are in different groups
+}
+
+// scripts has so many callers at each node.
+func scripts(c *liveCluster, hash, zset string, callers int) feature {
+	p := &countedPair{t: c.t, hash: countedElement{key: hash, get: "HGET"}, zset: countedElement{key: zset, get: "ZSCORE"}}
+	return feature{activities: c.atEachNode(callers, p.step), healed: func() {
+		c.t.Logf("scripts on %s: %d to %d increments; %d reads, %d without an answer", hash, p.hash.least.Load(), p.hash.most.Load(), p.reads.Load(), p.unanswered.Load())
 		counted, read := p.hash.least.Load(), p.reads.Load()
-		eventually(t, "the keys are counted and read again", func() error { // a dead coordinator locks them for some seconds
+		eventually(c.t, "the keys are counted and read again", func() error { // a dead coordinator locks them for some seconds
 			if p.hash.least.Load() == counted || p.reads.Load() == read {
-				return errors.New("not " + p.hash.key)
+				return errors.New("not " + hash)
 			}
 			return nil
 		})
-	}
-	t.Log(n.tally.faults)
+	}}
 }
 
 // step counts up in one of several ways, and checks both elements.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -91,10 +90,9 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 		node.start()
 	}
 	c.connect()
-	seed := newSeed()
-	n := newLiveNemesis(c, rand.New(rand.NewPCG(seed, 0)))
+	n := newLiveNemesis(c)
 	loads := workloads()
-	stop := sync.OnceFunc(n.begin(loads, seed, client.Config{}))
+	stop := sync.OnceFunc(n.begin(loads, client.Config{}))
 	defer stop()
 	for _, program := range []string{program(t), before} {
 		for _, node := range c.nodes {

@@ -61,7 +61,7 @@ func runSeeds(t *testing.T, simulation func(*testing.T, uint64) *tally, first ui
 			for n := begun.Add(1) - 1; more(int(n)); n = begun.Add(1) - 1 {
 				seed := first + uint64(n)
 				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { total.add(simulation(t, seed)) })
-				total.fault("simulation")
+				total.event("simulation")
 			}
 		})
 	}

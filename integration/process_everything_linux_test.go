@@ -1,0 +1,220 @@
+package integration
+
+// The other tests give each feature a cluster of its own. This one looks for what goes wrong between
+// features, faults and operations. It is the main part of a soak, see docs/testing.md.
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/issuer"
+)
+
+// TestEverythingAtOnce uses all features on one cluster of four nodes, with TLS and users. Meanwhile
+// the nemesis does all that it can do to processes, and an operator changes the cluster.
+func TestEverythingAtOnce(t *testing.T) {
+	t.Parallel()
+	onlyLong(t, "each feature has a test of its own")
+	o := startOperatedCluster(t)
+	c, n := o.cluster, o.nemesis
+	c.thinking, n.relief = 200*time.Millisecond, 2*time.Second
+	cfg := client.Config{TLS: o.app, Dial: behind(n.weather())}
+	n.acts = slices.Concat(n.acts, o.wire.acts(n), o.acts())
+	n.before = o.operate
+	n.use([]feature{
+		{activities: []activity{{1, o.backUp}}, healed: o.finish},
+		fencedLocks(c, 8), reservations(c), rateLimits(c), boundedCounters(c, 1), watches(c), nearCaches(c, 2),
+		jobQueues(c, 2), outboxes(c, 2), sagas(c, 1),
+		logins(c), freshReads(c, 1), scripts(c, "{one}h", "{one}z", 1), scripts(c, "a", "b", 1), poppedJobs(c),
+		idempotentRequests(c),
+	}, workloads(), cfg)
+}
+
+// operator does to a cluster what people do: changes that take a while, and repairs.
+type operator struct {
+	cluster   *liveCluster
+	nemesis   *liveNemesis
+	wire      *wire
+	authority issuer.Issuer
+	app       *tls.Config // of a user who is no administrator
+	began     time.Time
+	leaving   *liveNode // is being drained, or nil
+}
+
+func startOperatedCluster(t *testing.T) *operator {
+	c := newCluster(t, 4)
+	o := &operator{cluster: c, wire: newWire(t, len(c.nodes)), authority: issuer.New(t), began: time.Now()}
+	t.Cleanup(c.end) // before the namespaces go
+	o.wire.attach(c, "--groups", "2")
+	c.admin, c.tls = o.user("ops")
+	_, o.app = o.user("app")
+	c.nodes[0].mountDisk(1024)
+	for _, node := range c.nodes {
+		node.tls = o.app
+		node.args = append(node.args, "--http", node.http, "--certs", o.certificate(node))
+		node.start()
+	}
+	c.connect()
+	o.must("user", "add", "ops", "--may", "admin")
+	o.must("user", "add", "app", "--writes", "*", "--may", "scan,script,protect")
+	o.nemesis = newLiveNemesis(c)
+	return o
+}
+
+func (o *operator) user(name string) (dir string, cfg *tls.Config) {
+	dir = o.authority.Issue(certs.Name{User: name}, 48*time.Hour)
+	cfg, err := client.LoadCerts(dir, nil)
+	if err != nil {
+		o.cluster.t.Fatal(err)
+	}
+	return dir, cfg
+}
+
+func (o *operator) certificate(node *liveNode) (dir string) {
+	host, _, _ := strings.Cut(node.native, ":")
+	return o.authority.Issue(certs.Name{Node: node.id}, 90*24*time.Hour, host)
+}
+
+// must runs a command until it succeeds.
+func (o *operator) must(args ...string) {
+	o.cluster.t.Helper()
+	eventually(o.cluster.t, "ringraft "+strings.Join(args, " "), func() error {
+		if _, said, code := o.cluster.commandLine().run(nil, args...); code != 0 {
+			return fmt.Errorf("exit code %d: %s", code, said)
+		}
+		return nil
+	})
+}
+
+// operate sometimes begins a change of the cluster, and does not wait for it. So the next fault hits the change.
+func (o *operator) operate() {
+	const mostGroups = 10
+	n, random := o.nemesis, o.nemesis.random
+	either := func(values ...string) string { return values[random.IntN(len(values))] }
+	groups := len(o.cluster.clusterMap().Groups)
+	switch dice := random.IntN(12); {
+	case groups < mostGroups && time.Since(o.began) > max(*soakFlag, 4*time.Minute)*time.Duration(groups-1)/mostGroups:
+		n.tally.event("split")
+		o.must("cluster", "groups", fmt.Sprint(groups+1), "--no-wait")
+	case dice < 2 && o.leaving != nil:
+		o.undrain()
+	case dice < 2:
+		o.leaving = n.some(1)[0]
+		n.tally.event("drain")
+		o.must("cluster", "drain", o.leaving.id, "--no-wait")
+	case dice == 2:
+		n.tally.event("snapshot")
+		n.some(1)[0].signal(syscall.SIGUSR1)
+	case dice == 3:
+		n.tally.event("setting")
+		o.must("cluster", "config", "set", "read-leases", either("on", "on", "off"))
+		o.must("cluster", "config", "set", "eviction", either("lru", "s3-fifo"))
+	}
+	_ = think(o.cluster.t.Context(), time.Second)
+}
+
+func (o *operator) undrain() {
+	if o.leaving != nil {
+		o.nemesis.tally.event("undrain")
+		o.must("cluster", "undrain", o.leaving.id)
+		o.leaving = nil
+	}
+}
+
+// finish waits until all changes are done. After that, one node may lose its data.
+func (o *operator) finish() {
+	o.undrain()
+	o.must("cluster", "watch", "--until-settled")
+}
+
+// acts are the faults that need an operator afterwards, and those that an operator causes.
+func (o *operator) acts() []liveAct {
+	c, n := o.cluster, o.nemesis
+	return []liveAct{
+		{"restart", func() {
+			node := n.leader()
+			node.stop()
+			n.later(node.start)
+		}},
+		{"full disk", func() {
+			c.nodes[0].fillDisk(32)
+			n.later(c.nodes[0].freeDisk)
+		}},
+		{"power cut", func() {
+			o.finish()
+			c.setDurability("os")
+			n.later(func() { o.must("cluster", "config", "set", "durability", "disk") })
+			n.cutPower(n.leader())
+		}},
+		{"lost disk", func() {
+			o.finish()
+			node := n.leader()
+			node.kill()
+			o.must("cluster", "replace", node.id, "--no-wait")
+			n.later(func() { o.rejoin(node) })
+		}},
+		{"removed node", func() {
+			o.finish()
+			node := n.leader()
+			o.must("cluster", "drain", node.id)
+			o.must("cluster", "remove", node.id)
+			node.wait()
+			n.later(func() { o.rejoin(node) })
+		}},
+	}
+}
+
+// rejoin starts a node with an empty data directory and a new certificate, and waits until it has its replicas.
+func (o *operator) rejoin(node *liveNode) {
+	c, before := o.cluster, o.cluster.clusterMap()
+	files, _ := filepath.Glob(filepath.Join(node.data, "*")) // the directory can be a mount point
+	for _, file := range files {
+		if err := os.RemoveAll(file); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	if i := slices.Index(node.args, "--init"); i >= 0 {
+		node.args[i], node.args[i+1] = "--join", c.others(node)[0].peer
+	}
+	node.args[slices.Index(node.args, "--certs")+1] = o.certificate(node)
+	node.start()
+	eventually(c.t, node.id+" joins", func() error {
+		if now, _ := c.clusterMap().Node(node.id); now.Joined <= before.Epoch {
+			return fmt.Errorf("the map has %+v", now)
+		}
+		return nil
+	})
+	o.finish()
+}
+
+// backUp saves the cluster. A fault may prevent that, but a backup that was made must be whole.
+func (o *operator) backUp(ctx context.Context, _ *client.Client, _ *rand.Rand) {
+	const unavailable = 5 // the exit code
+	if think(ctx, time.Minute) != nil {
+		return
+	}
+	ringraft, file := o.cluster.commandLine(), filepath.Join(o.cluster.t.TempDir(), "backup")
+	defer os.RemoveAll(filepath.Dir(file))
+	_, said, code := ringraft.run(nil, "snapshot", "save", file)
+	if code == unavailable {
+		return
+	}
+	if code == 0 {
+		o.nemesis.tally.event("backup")
+		_, said, code = ringraft.run(nil, "snapshot", "verify", file)
+	}
+	if code != 0 && ctx.Err() == nil {
+		o.cluster.t.Errorf("backup: exit code %d: %s", code, said)
+	}
+}

@@ -1,0 +1,170 @@
+package integration
+
+// These features are small. So they have no tests of their own on processes, and run only in TestEverythingAtOnce.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+)
+
+// reservations sells pairs of adjacent seats. No seat may be sold twice.
+func reservations(c *liveCluster) feature {
+	var buyers atomic.Int64
+	var sold sync.Map // the seats whose sale was acknowledged
+	seat := func(n int64) string { return fmt.Sprint("seat ", n) }
+	buy := func(ctx context.Context, cl *client.Client, random *rand.Rand) {
+		first := buyers.Add(1)/2 + random.Int64N(4)
+		seats := []string{seat(first), seat(first + 1)}
+		held, err := cl.ReserveAll(ctx, seats, 300*time.Millisecond)
+		if failed(c.t, err, client.ErrBusy) || think(ctx, 400*time.Millisecond) != nil {
+			return
+		}
+		if !failed(c.t, cl.Confirm(ctx, held, client.AddOp(seats[0], 1), client.AddOp(seats[1], 1)), client.ErrFenced) {
+			sold.Store(seats[0], true)
+			sold.Store(seats[1], true)
+		}
+	}
+	return feature{activities: []activity{{3, buy}}, check: func() {
+		count := 0
+		for n := range buyers.Load()/2 + 5 {
+			v, err := c.client.Get(c.t.Context(), seat(n))
+			_, sure := sold.Load(seat(n))
+			switch {
+			case err == nil && string(v.Bytes) == "1":
+				count++
+			case sure || !errors.Is(err, client.ErrNotFound):
+				c.t.Errorf("%s was sold %q times, %v; a buyer is sure to have it: %v", seat(n), v.Bytes, err, sure)
+			}
+		}
+		c.t.Logf("%d seats were sold to %d buyers", count, buyers.Load())
+		if count == 0 {
+			c.t.Error("that proves little")
+		}
+	}}
+}
+
+// rateLimits asks for more than a limit allows. It must never get that.
+func rateLimits(c *liveCluster) feature {
+	rate, began := client.Rate{Units: 2, Per: time.Second, Burst: 5}, time.Now()
+	var taken atomic.Int64
+	take := func(ctx context.Context, cl *client.Client, _ *rand.Rand) {
+		if got, err := cl.Take(ctx, "mails", 1, rate); failed(c.t, err) || !got.OK {
+			return
+		}
+		if n, most := taken.Add(1), rate.Burst+int64(time.Since(began)*time.Duration(rate.Units)/rate.Per); n > most {
+			c.t.Errorf("%d units were taken from a limit that allows %d by now", n, most)
+		}
+	}
+	return feature{activities: []activity{{2, take}}, check: func() { c.t.Logf("%d units were taken from a rate limit", taken.Load()) }}
+}
+
+// watches follows keys that count up. Each event must have the next number of its key, unless the watch was told that events are gone.
+func watches(c *liveCluster) feature {
+	const prefix = "watched/"
+	var events, restarts atomic.Int64
+	count := func(ctx context.Context, cl *client.Client, random *rand.Rand) {
+		_, err := cl.Add(ctx, fmt.Sprint(prefix, random.IntN(8)), 1)
+		failed(c.t, err)
+	}
+	last, from := map[string]int{}, []client.WatchOption{client.WatchPrefix()}
+	follow := func(ctx context.Context, cl *client.Client, _ *rand.Rand) {
+		for e, err := range cl.Watch(ctx, prefix, from...) {
+			if errors.Is(err, client.ErrGone) {
+				restarts.Add(1)
+				last, from = map[string]int{}, from[:1]
+			}
+			if failed(c.t, err, client.ErrGone) {
+				return
+			}
+			n, _ := strconv.Atoi(string(e.Value.Bytes))
+			if before, known := last[e.Key]; known && n != before+1 {
+				c.t.Errorf("the watch shows %s as %q (%s) after %d", e.Key, e.Value.Bytes, e.Why, before)
+			}
+			last[e.Key], from = n, append(from[:1], client.WatchFrom(e.Cursor()))
+			events.Add(1)
+		}
+	}
+	return feature{activities: []activity{{2, count}, {1, follow}}, healed: func() {
+		seen := events.Load()
+		eventually(c.t, "the watch continues", func() error {
+			if events.Load() == seen {
+				return errors.New("it has no new event")
+			}
+			return nil
+		})
+		c.t.Logf("%d events of a watch, which had to begin again %d times", seen, restarts.Load())
+	}}
+}
+
+// idempotentRequests counts over HTTPS. Each request is repeated at any node until it has an answer, and must count once.
+func idempotentRequests(c *liveCluster) feature {
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: c.nodes[0].tls}, Timeout: 2 * time.Second}
+	c.t.Cleanup(web.CloseIdleConnections)
+	counted, repeats := 0, 0
+	count := func(ctx context.Context, _ *client.Client, random *rand.Rand) {
+		url := "https://" + c.nodes[random.IntN(len(c.nodes))].http + "/-/counters/requests"
+		r, _ := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader("{}"))
+		r.Header = http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {strconv.Itoa(counted)}}
+		answer, err := web.Do(r)
+		if err != nil {
+			return
+		}
+		defer answer.Body.Close()
+		body, err := io.ReadAll(answer.Body)
+		switch status := answer.StatusCode; {
+		case err != nil, status == http.StatusConflict, status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
+		case !strings.HasPrefix(string(body), fmt.Sprintf(`{"number":%d,`, counted+1)):
+			c.t.Errorf("request %d has the answer %d %s", counted+1, status, body)
+		case random.IntN(4) == 0: // the answer is lost
+			repeats++
+		default:
+			counted++
+		}
+	}
+	return feature{activities: []activity{{1, count}}, check: func() {
+		c.t.Logf("%d requests over HTTP counted once, %d were repeated after their answer", counted, repeats)
+		if repeats == 0 {
+			c.t.Error("that proves little")
+		}
+	}}
+}
+
+// poppedJobs has Redis clients take jobs out of a list with BLPOP. A job may come twice, but none may be lost.
+func poppedJobs(c *liveCluster) feature {
+	j := &jobs{done: map[string]int{}}
+	var ending atomic.Bool
+	next := 0
+	push := func(ctx context.Context, cl *client.Client, _ *rand.Rand) {
+		if ending.Load() {
+			return
+		}
+		next++
+		if _, _, err := cl.ListAt("jobs").Push(ctx, []string{strconv.Itoa(next)}); !failed(c.t, err) {
+			j.mu.Lock()
+			defer j.mu.Unlock()
+			j.sent = append(j.sent, strconv.Itoa(next))
+		}
+	}
+	take := func(ctx context.Context, _ *client.Client, random *rand.Rand) {
+		j.takeAt(ctx, c.nodes[random.IntN(len(c.nodes))])
+	}
+	return feature{
+		activities: []activity{{1, push}, {3, take}},
+		healed: func() {
+			ending.Store(true)
+			j.await(c.t)
+		},
+		check: func() { c.t.Logf("%d jobs were popped from a list, %d of them twice", len(j.sent), j.again()) },
+	}
+}
