@@ -98,7 +98,7 @@ func (n *liveNemesis) use(features []feature, loads map[string]crowd, cfg client
 	n.trouble(loads, cfg)
 	c.waitReady()
 	for _, f := range features {
-		if f.healed != nil {
+		if f.healed != nil && !c.t.Failed() { // a failure ends the activities
 			f.healed()
 		}
 	}
