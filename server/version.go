@@ -1,21 +1,28 @@
 package server
 
-import (
-	"runtime/debug"
-	"slices"
-)
+import "runtime/debug"
 
-// Version returns the version of Ringraft that the program was built with.
+// release is the version of this source. The Makefile reads it from here.
+const release = "v1.0.0-rc.1"
+
+// Version returns the version of Ringraft, such as v1.0.0. If the program was built from a commit
+// that does not have this tag, the commit follows: v1.0.0+3f2a9c1b.
 func Version() string {
-	const module, unknown = "github.com/ringraft/ringraft", "(devel)"
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
-		return unknown
+		return release
 	}
-	all := append(build.Deps, &build.Main)
-	i := slices.IndexFunc(all, func(m *debug.Module) bool { return m.Path == module && m.Version != "" })
-	if i < 0 {
-		return unknown
+	return versionOf(build)
+}
+
+func versionOf(build *debug.BuildInfo) string {
+	if build.Main.Path != "github.com/ringraft/ringraft" || build.Main.Version == release {
+		return release
 	}
-	return all[i].Version
+	for _, s := range build.Settings {
+		if s.Key == "vcs.revision" {
+			return release + "+" + s.Value[:min(len(s.Value), 8)]
+		}
+	}
+	return release
 }
