@@ -60,7 +60,7 @@ func CollectFor(d time.Duration) WriteOption {
 //
 // The counter is the integer at the key name. [Client.Add] and Redis clients can use that key, too. With [Parts], each
 // part has a key, see [Counter.Keys]. Its records are never evicted. With WithTTL, the time to live counts from the
-// last addition.
+// last addition. WithTTL and Parts cannot be combined. Wrong options are refused when the counter is used.
 func (c *Client) Counter(name string, opts ...WriteOption) Counter {
 	o, err := newWriteOptions(bounds|withTTL|parts|collectFor, opts)
 	k := Counter{client: c, name: name, parts: max(1, o.parts), min: math.MinInt64, max: math.MaxInt64, ttl: o.ttl, collecting: o.collecting, invalid: err}

@@ -107,11 +107,16 @@ func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 	}
 }
 
-// Close ends the cache. Its values are gone.
+// Close frees the values. Later reads ask the cluster each time.
 func (n *Near) Close() {
 	n.stop()
 	<-n.ended
-	n.missAll()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	clear(n.groups) // so no value is kept any more
+	for i := range n.shards {
+		n.shards[i].removeAll()
+	}
 }
 
 func (n *Near) now() (monotonic, wall int64) {

@@ -71,6 +71,24 @@ func TestKeptValuesHaveABound(t *testing.T) {
 	}
 }
 
+func TestAClosedNearKeepsNothing(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	near := must[*client.Near](t)(c.Near(t.Context(), client.NearAge(time.Hour)))
+	for _, value := range []string{"before", "after"} {
+		if _, err := c.Set(t.Context(), "key", []byte(value)); err != nil {
+			t.Fatal(err)
+		}
+		if v, err := near.Get(t.Context(), "key"); err != nil || string(v.Bytes) != value {
+			t.Errorf("got %q, %v; want %q", v.Bytes, err, value)
+		}
+		near.Close()
+		if got := near.Bytes(); got != 0 {
+			t.Errorf("%d bytes are kept after Close", got)
+		}
+	}
+}
+
 func BenchmarkKeptValues(b *testing.B) {
 	nodes := server.NewLocal(b, server.LocalConfig{})
 	c := connectTo(b, nodes, client.Config{})

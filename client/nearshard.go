@@ -112,6 +112,12 @@ func (s *nearShard) change(key string, version uint64) {
 	}
 }
 
+func (s *nearShard) removeAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.values, s.bytes = nil, 0
+}
+
 func (s *nearShard) removeLocked(key string) {
 	if x := s.values[key]; x != nil {
 		delete(s.values, key)
