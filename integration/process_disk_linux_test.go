@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -184,13 +183,4 @@ func TestLogWithoutRoom(t *testing.T) {
 			}
 		})
 	}
-}
-
-// large returns the records from first to last, of 64 KiB each.
-func large(first, last int) map[string][]byte {
-	records := map[string][]byte{}
-	for i := first; i < last; i++ {
-		records[fmt.Sprintf("large-%d", i)] = bytes.Repeat([]byte{byte(i)}, 64<<10)
-	}
-	return records
 }

@@ -1,7 +1,9 @@
 package integration
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -60,4 +62,13 @@ func TestKillsLeaveNoHalfBackups(t *testing.T) {
 	ringraft.want(nil, "snapshot", "save", file)
 	ringraft.want(nil, "snapshot", "verify", file)
 	wantEqualDigests(t, c.waitCaughtUp())
+}
+
+// large returns the records from first to last, of 64 KiB each.
+func large(first, last int) map[string][]byte {
+	records := map[string][]byte{}
+	for i := first; i < last; i++ {
+		records[fmt.Sprintf("large-%d", i)] = bytes.Repeat([]byte{byte(i)}, 64<<10)
+	}
+	return records
 }

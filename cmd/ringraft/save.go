@@ -162,10 +162,7 @@ func (f *partFile) Close() error { return errors.Join(f.File.Close(), f.lock.Clo
 // saveTo writes all that a backup lacks.
 func (cmd *command) saveTo(ctx context.Context, w *backupWriter) error {
 	if w.Groups == nil {
-		saved, err := cmd.client.Save(ctx)
-		for try := 0; errors.Is(err, client.ErrUnavailable) && try < 5; try++ {
-			saved, err = cmd.client.Save(ctx)
-		}
+		saved, err := cmd.beginCopies(ctx)
 		if err != nil {
 			return fmt.Errorf("saving the cluster: %w", err)
 		}
@@ -180,6 +177,19 @@ func (cmd *command) saveTo(ctx context.Context, w *backupWriter) error {
 		}
 	}
 	return nil
+}
+
+// beginCopies asks the nodes to copy their groups. That changes no record, so an unknown outcome only means that there is no backup.
+func (cmd *command) beginCopies(ctx context.Context) (saved op.Saved, err error) {
+	for range 6 {
+		if saved, err = cmd.client.Save(ctx); errors.Is(err, client.ErrUnknownOutcome) {
+			err = fmt.Errorf("%w: %v", client.ErrUnavailable, err)
+		}
+		if !errors.Is(err, client.ErrUnavailable) {
+			break
+		}
+	}
+	return saved, err
 }
 
 // copyPatience is how long to wait for more of a copy.

@@ -6,10 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/op"
 )
 
 // TestABackupRestoresEverything into a cluster with other groups and nodes: values of any bytes, versions, times to live,
@@ -167,5 +171,24 @@ func TestOnlyTheNewestBackupsAreKept(t *testing.T) {
 		if file := filepath.Join(dir, name+snapshotEnd); absent(file) == want || absent(file+partEnd) == want {
 			t.Errorf("%s is kept: %v, want %v", name, !want, want)
 		}
+	}
+}
+
+// TestABackupHasNoUnknownOutcome: it changes no record. So the command asks again, and in the end it says that nothing happened.
+func TestABackupHasNoUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	s, file := newShell(t), filepath.Join(t.TempDir(), "backup")
+	var lost atomic.Int64
+	s.cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
+		if req.Op.Code() != op.CodeSave || lost.Add(-1) < 0 {
+			return nil
+		}
+		return &proxy.Fault{Cut: true}
+	})
+	lost.Store(1000)
+	s.run(t, "snapshot", "save", file).check(t, exitUnavailable, "", "saving the cluster")
+	lost.Store(1)
+	if o := s.run(t, "snapshot", "save", file); o.code != exitDone {
+		t.Errorf("after one lost answer: %+v", o)
 	}
 }
