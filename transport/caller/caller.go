@@ -136,7 +136,11 @@ func errSeveralGroups() *op.Error {
 // DoPart executes one group's part of what the node itself does, for example of a transaction. Reads are linearizable. doubted is as in
 // [Options].
 func (c *Caller) DoPart(ctx context.Context, o op.Op, doubted *bool) op.Result {
-	return c.Do(ctx, o, Options{User: access.System, Level: op.Linearizable, Doubted: doubted})
+	res := c.doOne(ctx, o, Options{User: access.System, Level: op.Linearizable, Doubted: doubted})
+	if res.Err == errSplit { // the parts were made by an older map, so the next attempt can succeed
+		return op.Fail(op.Unavailable("a group was split meanwhile"))
+	}
+	return res
 }
 
 // do is doOne for an operation without a fence.
