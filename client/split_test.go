@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
@@ -9,29 +10,34 @@ import (
 	"github.com/ringraft/ringraft/server"
 )
 
-// TestTransactionsSurviveSplits: a coordinator divides a transaction by its map. After a split, one part can belong to two groups.
+// TestTransactionsSurviveSplits: a coordinator divides a transaction by its map. After a split, a part can belong to two groups, or
+// get its answer from the new group. The client must not take the log index in that answer for one of the old group.
 func TestTransactionsSurviveSplits(t *testing.T) {
 	t.Parallel()
-	const groups, keys = 4, 32
+	const groups = 4
 	c := connectTo(t, server.NewLocal(t, server.LocalConfig{Groups: 2}), client.Config{})
 	if err := c.SetGroups(t.Context(), groups); err != nil {
 		t.Fatal(err)
 	}
 	var all sync.WaitGroup
 	defer all.Wait()
-	for caller := range 4 {
+	for caller, size := range []int{32, 32, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3} {
 		var txn client.Txn
-		for key := range keys {
-			txn.Then = append(txn.Then, client.AddOp(fmt.Sprint(caller, "/", key), 1))
+		var keys []string
+		for i := range size {
+			keys = append(keys, fmt.Sprint(caller, "/", i))
+			txn.Then = append(txn.Then, client.AddOp(keys[i], 1))
 		}
 		all.Go(func() {
-			for count := int64(1); !t.Failed(); count++ {
-				res, err := c.Txn(t.Context(), txn)
-				if err != nil || res.Results != nil && res.Results[keys-1].Number != count {
-					t.Errorf("transaction %d: %+v, %v", count, res, err)
+			for count, split := 1, false; !split && !t.Failed(); count++ {
+				m, err := c.Map(t.Context())
+				split = err == nil && len(m.Groups) == groups
+				if _, err := c.Txn(t.Context(), txn); err != nil {
+					t.Errorf("transaction %d: %v", count, err)
 				}
-				if m, err := c.Map(t.Context()); err == nil && len(m.Groups) == groups {
-					return
+				read, _ := c.GetMany(t.Context(), keys, client.At(client.Session))
+				if i := slices.IndexFunc(read, func(r client.Result) bool { return string(r.Value.Bytes) != fmt.Sprint(count) }); i >= 0 {
+					t.Errorf("after transaction %d, %s is %q, %v", count, keys[i], read[i].Value.Bytes, read[i].Err)
 				}
 			}
 		})

@@ -135,6 +135,16 @@ func (m Map) publish(parent uint64, c Child, at uint64) Map {
 	return m
 }
 
+// GroupAt returns the group whose log has index, which an answer about slot has shown. That is the slot's owner, or a
+// group from which the owner was split later.
+func (m Map) GroupAt(slot uint16, index uint64) uint64 {
+	g, _ := m.Group(m.GroupOf(slot))
+	for g.Parent != noGroup && g.Parent != g.ID && index <= g.Since {
+		g, _ = m.Group(g.Parent)
+	}
+	return g.ID
+}
+
 // Descends reports whether a group is another one, or was made from it.
 func (m Map) Descends(group, from uint64) bool {
 	for group != from {

@@ -70,3 +70,17 @@ func TestDividedGroupsKeepTheirSlots(t *testing.T) {
 		}
 	})
 }
+
+func TestAnIndexBelongsToTheGroupThatHadTheSlotThen(t *testing.T) {
+	t.Parallel()
+	const ahead = 1 << 20 // of a new group's log
+	m := Map{Slots: []uint64{1, 2, 3}, Groups: []Group{{ID: 1}, {ID: 2, Parent: 1, Since: 100}, {ID: 3, Parent: 2, Since: ahead + 200}}}
+	for _, c := range []struct {
+		slot        uint16
+		index, want uint64
+	}{{0, 500, 1}, {1, 100, 1}, {1, ahead + 300, 2}, {2, 100, 1}, {2, ahead + 200, 2}, {2, 2*ahead + 200, 3}} {
+		if got := m.GroupAt(c.slot, c.index); got != c.want {
+			t.Errorf("index %d of slot %d is of group %d, want %d", c.index, c.slot, got, c.want)
+		}
+	}
+}

@@ -63,8 +63,9 @@ func (n *Node) lostGroup(m *placement.Map, o op.Txn) string {
 // attempt by itself. After that, only the answer of the home group counts. If the coordinator dies, the groups' leaders finish the attempt,
 // see resolve.
 type coordinator struct {
-	ask  Do           // the groups
-	work *tasks.Group // work that continues after the answer
+	ask     Do                    // the groups
+	current func() *placement.Map // the newest map. The parts were made by an older one, perhaps
+	work    *tasks.Group          // work that continues after the answer
 	// ended tells the home group later that the transaction has ended everywhere. It is nil if a node does not know op.EndTxns yet.
 	ended func(op.EndedTxn) bool
 
@@ -94,7 +95,7 @@ type txnPart struct {
 
 func (n *Node) newCoordinator(m *placement.Map, o op.Txn) *coordinator {
 	c := &coordinator{
-		ask: n.do, work: &n.background, ops: len(o.Then),
+		ask: n.do, current: n.current.Load, work: &n.background, ops: len(o.Then),
 		attempt: op.Attempt{ID: o.ID, Number: rand.Uint64(), Home: o.Home(), Deadline: n.cfg.Clock() + op.TxnPatience},
 	}
 	if m.FeatureLevel >= op.EndedTxns {
@@ -280,10 +281,14 @@ func (c *coordinator) do(ctx context.Context, patience time.Duration, p *txnPart
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	res := c.ask(ctx, o, &p.doubted)
+	group := c.current().GroupAt(p.slot, res.Index)
 	if _, before := o.(op.Prepare); res.Err == nil && !before {
 		c.mu.Lock()
-		c.indexes = append(c.indexes, op.GroupIndex{Group: p.group, Index: res.Index})
+		c.indexes = append(c.indexes, op.GroupIndex{Group: group, Index: res.Index})
 		c.mu.Unlock()
+	}
+	if group != p.group { // after a split, the client would take the index for one of the old group
+		res.Index = 0
 	}
 	return res
 }

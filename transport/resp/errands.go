@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -57,6 +58,7 @@ type errandResult struct {
 	Receipt uint64   `codec:"receipt"`           // its version now; 0: it is gone, or somebody has changed it
 	Answers [][]byte `codec:"answers,omitempty"` // to the first turns. The others were not executed
 	Index   uint64   `codec:"index"`             // of the log, which shows them
+	Group   uint64   `codec:"group,omitempty"`   // whose log that is. 0: the slot's group, by the map of the receiver
 	Unknown []string `codec:"unknown,omitempty"` // scripts that this node does not have, by SHA-1
 }
 
@@ -180,7 +182,7 @@ func (l *lane) send(ctx context.Context, leader string, e errand) (res errandRes
 
 // deliver gives the commands their answers, and returns how many have one.
 func (l *lane) deliver(turns []*turn, res errandResult) (over int) {
-	group := l.conn.server.cfg.Cluster.Map().GroupOf(l.slot)
+	group := cmp.Or(res.Group, l.conn.server.cfg.Cluster.Map().GroupOf(l.slot))
 	left := res.Answers
 	for _, x := range turns {
 		if len(left) == 0 {

@@ -48,7 +48,8 @@ func (s *Server) carryOutErrand(from string, e errand) (errandResult, error) {
 	lane.carryOut(ctx, x)
 	switch {
 	case own.renewed != 0:
-		return errandResult{Receipt: own.renewed, Answers: own.answers, Index: x.conn.session.Seen.Newest(s.cfg.Cluster.Map().GroupOf(e.Slot))}, nil
+		group := s.cfg.Cluster.Map().GroupOf(e.Slot)
+		return errandResult{Receipt: own.renewed, Answers: own.answers, Group: group, Index: x.conn.session.Seen.Newest(group)}, nil
 	case own.void:
 		return errandResult{}, nil
 	case x.alone, x.err == errQueue:
