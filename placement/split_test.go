@@ -74,7 +74,7 @@ func TestDividedGroupsKeepTheirSlots(t *testing.T) {
 func TestAnIndexBelongsToTheGroupThatHadTheSlotThen(t *testing.T) {
 	t.Parallel()
 	const ahead = 1 << 20 // of a new group's log
-	m := Map{Slots: []uint64{1, 2, 3}, Groups: []Group{{ID: 1}, {ID: 2, Parent: 1, Since: 100}, {ID: 3, Parent: 2, Since: ahead + 200}}}
+	m := placement.Map{Slots: []uint64{1, 2, 3}, Groups: []placement.Group{{ID: 1}, {ID: 2, Parent: 1, Since: 100}, {ID: 3, Parent: 2, Since: ahead + 200}}}
 	for _, c := range []struct {
 		slot        uint16
 		index, want uint64
