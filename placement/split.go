@@ -139,7 +139,7 @@ func (m Map) publish(parent uint64, c Child, at uint64) Map {
 // group from which the owner was split later.
 func (m Map) GroupAt(slot uint16, index uint64) uint64 {
 	g, _ := m.Group(m.GroupOf(slot))
-	for g.Parent != noGroup && g.Parent != g.ID && index <= g.Since {
+	for g.Parent != noGroup && g.Parent < g.ID && index <= g.Since {
 		g, _ = m.Group(g.Parent)
 	}
 	return g.ID
