@@ -41,6 +41,12 @@ func TestEverythingAtOnce(t *testing.T) {
 	}, workloads(), cfg)
 }
 
+// Exit codes of the command line.
+const (
+	exitUnavailable = 5
+	exitUnknown     = 6
+)
+
 // operator does to a cluster what people do: changes that take a while, and repairs.
 type operator struct {
 	cluster   *liveCluster
@@ -168,11 +174,27 @@ func (o *operator) acts() []liveAct {
 			o.finish()
 			node := n.leader()
 			o.must("cluster", "drain", node.id)
-			o.must("cluster", "remove", node.id)
-			node.wait()
+			o.remove(node)
 			n.later(func() { o.rejoin(node) })
 		}},
 	}
+}
+
+// remove takes a drained node out of the cluster, and waits until its process ends. A command with an unknown outcome may have done that.
+func (o *operator) remove(node *liveNode) {
+	c, possible := o.cluster, false
+	eventually(c.t, node.id+" is removed", func() error {
+		_, said, code := c.commandLine().run(nil, "cluster", "remove", node.id)
+		possible = possible || code == 0 || code == exitUnknown
+		if _, member := c.clusterMap().Node(node.id); member {
+			return fmt.Errorf("exit code %d: %s", code, said)
+		}
+		return nil
+	})
+	if !possible {
+		c.t.Errorf("%s is removed, and all commands said that nothing happened", node.id)
+	}
+	node.wait()
 }
 
 // rejoin starts a node with an empty data directory and a new certificate, and waits until it has its replicas.
@@ -200,14 +222,13 @@ func (o *operator) rejoin(node *liveNode) {
 
 // backUp saves the cluster. A fault may prevent that, but a backup that was made must be whole.
 func (o *operator) backUp(ctx context.Context, _ *client.Client, _ *rand.Rand) {
-	const unavailable = 5 // the exit code
 	if think(ctx, time.Minute) != nil {
 		return
 	}
 	ringraft, file := o.cluster.commandLine(), filepath.Join(o.cluster.t.TempDir(), "backup")
 	defer os.RemoveAll(filepath.Dir(file))
 	_, said, code := ringraft.run(nil, "snapshot", "save", file)
-	if code == unavailable {
+	if code == exitUnavailable {
 		return
 	}
 	if code == 0 {
