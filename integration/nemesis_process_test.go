@@ -81,8 +81,9 @@ func (n *liveNemesis) strike(turn int) {
 func (n *liveNemesis) heal() {
 	for len(n.heals) > 0 {
 		last := len(n.heals) - 1
-		n.heals[last]()
-		n.heals = n.heals[:last]
+		heal := n.heals[last]
+		n.heals = n.heals[:last] // first, or a heal that fails the test would run again
+		heal()
 	}
 }
 

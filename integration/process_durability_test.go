@@ -39,14 +39,15 @@ func (c *liveCluster) setDurability(value string) {
 // waitReplaced waits until all replicas that a node had in an earlier map are replaced.
 func (c *liveCluster) waitReplaced(n *liveNode, before placement.Map) {
 	c.t.Helper()
-	eventually(c.t, "the replicas of "+n.id+" are replaced", func() error {
-		for _, g := range c.clusterMap().Groups {
+	for _, old := range before.Groups { // one at a time, so each gets its own time
+		eventually(c.t, "the replicas of "+n.id+" are replaced", func() error {
+			g, _ := c.clusterMap().Group(old.ID)
 			if now, member := g.Member(n.id); member && now.Generation <= before.Epoch || g.Change != nil || len(g.Replicas) < before.Copies {
 				return fmt.Errorf("group %d: %+v", g.ID, g)
 			}
-		}
-		return nil
-	})
+			return nil
+		})
+	}
 }
 
 // cutPower ends a node as a power cut does. Its replicas are replaced when it is back.
