@@ -78,11 +78,14 @@ func (n *Node) logChange(req op.Request, err *op.Error) {
 		return
 	}
 	change := fmt.Sprintf("%.*s", shownChange, fmt.Sprintf("%+v", req.Op))
-	if err != nil {
+	switch {
+	case err.Is(op.ErrUnknownOutcome):
+		n.log.Info("the cluster may have been changed", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
+	case err != nil:
 		n.log.Info("a change of the cluster was refused", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
-		return
+	default:
+		n.log.Info("the cluster was changed", "user", req.By, "operation", req.Op.Code(), "change", change)
 	}
-	n.log.Info("the cluster was changed", "user", req.By, "operation", req.Op.Code(), "change", change)
 }
 
 // accountsOf returns all users without their secrets.
