@@ -52,7 +52,9 @@ func (j *jobs) await(t *testing.T) {
 	t.Helper()
 	eventually(t, "the jobs are done", func() error {
 		if lost := j.lost(); len(lost) > 0 {
-			return fmt.Errorf("%d are not: %q …", len(lost), lost[:min(len(lost), 10)])
+			j.mu.Lock()
+			defer j.mu.Unlock()
+			return fmt.Errorf("%d of %d are not: %q …; the last failure of a worker: %s", len(lost), len(j.sent), lost[:min(len(lost), 10)], j.failure)
 		}
 		return nil
 	})
@@ -69,6 +71,11 @@ func (j *jobs) takeAt(ctx context.Context, n *liveNode) {
 	defer context.AfterFunc(ctx, func() { near.Close() })()
 	for conn := (&redisConn{near, bufio.NewReader(near)}); ; {
 		answer, err := conn.do("BLPOP", "jobs", "1")
+		if err != nil || answer[0] == '-' {
+			j.mu.Lock()
+			j.failure = fmt.Sprintf("%q, %v at %s, %s", answer, err, n.id, time.Now().Format(time.TimeOnly))
+			j.mu.Unlock()
+		}
 		if err != nil {
 			return
 		}

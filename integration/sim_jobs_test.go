@@ -25,9 +25,10 @@ func TestSimNoJobIsLost(t *testing.T) {
 
 // jobs are those that are sent, and how often each was done.
 type jobs struct {
-	mu   sync.Mutex
-	sent []string // and acknowledged
-	done map[string]int
+	mu      sync.Mutex
+	sent    []string // and acknowledged
+	done    map[string]int
+	failure string // the last one of a worker on processes
 }
 
 func (j *jobs) lost() (lost []string) {
