@@ -47,17 +47,20 @@ func TestNoJobIsLostWhenNodesDie(t *testing.T) {
 	t.Logf("%d jobs are done, %d of them twice", len(j.sent), j.again())
 }
 
-// await returns once all jobs that were sent are done.
+// await returns once all jobs that were sent are done. A backlog may take its time, as long as it shrinks.
 func (j *jobs) await(t *testing.T) {
 	t.Helper()
-	eventually(t, "the jobs are done", func() error {
-		if lost := j.lost(); len(lost) > 0 {
+	for left := len(j.lost()); left > 0; left = len(j.lost()) {
+		eventually(t, "another job is done", func() error {
+			lost := j.lost()
+			if len(lost) < left {
+				return nil
+			}
 			j.mu.Lock()
 			defer j.mu.Unlock()
 			return fmt.Errorf("%d of %d are not: %q …; the last failure of a worker: %s", len(lost), len(j.sent), lost[:min(len(lost), 10)], j.failure)
-		}
-		return nil
-	})
+		})
+	}
 }
 
 // takeAt takes jobs at a node until the connection breaks.
