@@ -37,7 +37,7 @@ func TestEverythingAtOnce(t *testing.T) {
 		fencedLocks(c, 8), reservations(c), rateLimits(c), boundedCounters(c, 1), watches(c), nearCaches(c, 2),
 		jobQueues(c, 2), outboxes(c, 2), sagas(c, 1),
 		logins(c), freshReads(c, 1), scripts(c, "{one}h", "{one}z", 1), scripts(c, "a", "b", 1), poppedJobs(c),
-		idempotentRequests(c),
+		idempotentRequests(c), semaphores(c), inboxes(c), hotReads(c), scans(c), streams(c), channels(c), loadedValues(c),
 	}, workloads(), cfg)
 }
 
@@ -126,6 +126,9 @@ func (o *operator) operate() {
 		n.tally.event("setting")
 		o.must("cluster", "config", "set", "read-leases", either("on", "on", "off"))
 		o.must("cluster", "config", "set", "eviction", either("lru", "s3-fifo"))
+	case dice == 4:
+		n.tally.event("hot key")
+		o.must("hotkeys", either("pin", "pin", "unpin"), hotKey)
 	}
 	_ = think(o.cluster.t.Context(), time.Second)
 }

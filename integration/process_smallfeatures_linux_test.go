@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
@@ -54,6 +55,55 @@ func reservations(c *liveCluster) feature {
 	}}
 }
 
+// semaphores has four clients compete for two units. At no time may three of them have a lease.
+func semaphores(c *liveCluster) feature {
+	const units = 2
+	var mu sync.Mutex
+	var grants atomic.Int64
+	leases := map[uint64]time.Time{} // their ends, by token
+	hold := func(ctx context.Context, cl *client.Client, _ *rand.Rand) {
+		g, err := cl.Acquire(ctx, "semaphore", client.Units(1, units), client.LockTTL(2*time.Second), client.LockWait(time.Second))
+		if failed(c.t, err, client.ErrBusy) {
+			return
+		}
+		grants.Add(1)
+		mu.Lock()
+		leases[g.Token] = g.Until
+		maps.DeleteFunc(leases, func(_ uint64, end time.Time) bool { return !time.Now().Before(end) })
+		if len(leases) > units {
+			c.t.Errorf("a semaphore of %d units has the holders %v", units, leases)
+		}
+		mu.Unlock()
+		_ = think(ctx, time.Second)
+		mu.Lock()
+		delete(leases, g.Token)
+		mu.Unlock()
+		failed(c.t, cl.Release(ctx, "semaphore", g.Token), client.ErrFenced)
+	}
+	return feature{activities: []activity{{2 * units, hold}}, check: c.counted(&grants, "units of a semaphore were granted")}
+}
+
+// inboxes applies messages that arrive several times. Each must count once.
+func inboxes(c *liveCluster) feature {
+	applied := 0
+	apply := func(ctx context.Context, cl *client.Client) error {
+		_, err := cl.Once(ctx, "shop", strconv.Itoa(applied), time.Hour, client.Txn{Then: []client.Op{client.AddOp("messages", 1)}})
+		return err
+	}
+	receive := func(ctx context.Context, cl *client.Client, random *rand.Rand) {
+		if !failed(c.t, apply(ctx, cl)) && random.IntN(2) == 0 {
+			applied++
+		}
+	}
+	return feature{activities: []activity{{1, receive}}, check: func() {
+		eventually(c.t, "the last message is applied", func() error { return apply(c.t.Context(), c.client) })
+		if v, err := c.client.Get(c.t.Context(), "messages"); string(v.Bytes) != strconv.Itoa(applied+1) {
+			c.t.Errorf("%d messages were counted as %q, %v", applied+1, v.Bytes, err)
+		}
+		c.t.Logf("%d messages of an inbox counted once", applied+1)
+	}}
+}
+
 // rateLimits asks for more than a limit allows. It must never get that.
 func rateLimits(c *liveCluster) feature {
 	rate, began := client.Rate{Units: 2, Per: time.Second, Burst: 5}, time.Now()
@@ -66,7 +116,7 @@ func rateLimits(c *liveCluster) feature {
 			c.t.Errorf("%d units were taken from a limit that allows %d by now", n, most)
 		}
 	}
-	return feature{activities: []activity{{2, take}}, check: func() { c.t.Logf("%d units were taken from a rate limit", taken.Load()) }}
+	return feature{activities: []activity{{2, take}}, check: c.counted(&taken, "units were taken from a rate limit")}
 }
 
 // watches follows keys that count up. Each event must have the next number of its key, unless the watch was told that events are gone.
