@@ -253,9 +253,12 @@ func (m *model) attempt(parts []op.Op) ([]op.Result, *op.Error) {
 	changed := map[string]bool{}
 	var results []op.Result
 	for _, o := range parts {
-		pinned := m.pinned(changed)
+		pinned, versions := m.pinned(changed), maps.Clone(m.versions)
 		res := m.run(o)
 		w, writes := o.(op.Write)
+		if o.Code() == op.CodeElement && maps.Equal(versions, m.versions) {
+			writes = false // such as BITFIELD that adds 0
+		}
 		if writes {
 			changed[string(keyOf(w))] = true
 		}
