@@ -81,9 +81,17 @@ func (d powerDisk) cut(t *testing.T) {
 	}
 }
 
+// restore mounts a copy of the image. The image itself can still be mounted, without power, in a mount namespace that
+// another program has created meanwhile. Then mount would return that file system.
 func (d powerDisk) restore(t *testing.T) {
 	t.Helper()
 	d.unmount(t)
+	if out, err := exec.Command("cp", d.image, d.image+".new").CombinedOutput(); err != nil {
+		t.Fatalf("cp: %v: %s", err, out)
+	}
+	if err := os.Rename(d.image+".new", d.image); err != nil {
+		t.Fatal(err)
+	}
 	if err := d.mount(); err != nil {
 		t.Fatal(err)
 	}
