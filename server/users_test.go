@@ -79,7 +79,8 @@ func TestRedisClientsDoWhatTheyMay(t *testing.T) {
 		{login + "|CLIENT LIST", "-NOPERM"}, {login + "|SLOWLOG GET", "-NOPERM"}, {login + "|MULTI|GET bank:1|EXEC", "-EXECABORT"},
 		{login + "|WATCH shop:none", "+OK"}, {login + "|KEYS *", "*1 $6"}, {login + "|SET shop:1 gold", "+OK"}, {login + "|INCR shop:n", ":1"},
 		{login + "|ACL SETUSER shop allkeys", "-NOPERM"}, {login + "|ACL LIST", "-NOPERM"}, {login + "|ACL DELUSER ops", "-NOPERM"},
-		{login + "|HELLO 3|SUBSCRIBE shop:news", ">3 $9"}, {login + "|HELLO 3|PSUBSCRIBE shop:*", ">3 $10"}, {login + "|PUBLISH shop:news x", ":0"}, {login + "|PUBSUB CHANNELS", "*0"},
+		{login + "|PUBLISH shop:news x", ":0"}, {login + "|PUBSUB CHANNELS", "*0"}, // before the subscribers: a node takes a moment to notice that one has left
+		{login + "|HELLO 3|SUBSCRIBE shop:news", ">3 $9"}, {login + "|HELLO 3|PSUBSCRIBE shop:*", ">3 $10"},
 		{login + "|SUBSCRIBE shop:news bank:news", "-NOPERM"}, {login + "|SSUBSCRIBE bank:news", "-NOPERM"}, {login + "|PSUBSCRIBE *", "-NOPERM"}, {login + "|PSUBSCRIBE [s]hop:*", "-NOPERM"},
 		{login + "|PUBLISH bank:news x", "-NOPERM"}, {login + "|SPUBLISH bank:news x", "-NOPERM"}, {login + "|PUBSUB NUMSUB bank:news", "-NOPERM"}, {login + "|MULTI|PUBLISH bank:news x|EXEC", "-EXECABORT"},
 		{ops + "|ACL SETUSER guest on >short +@read ~*", "-ERR"}, {ops + "|ACL SETUSER guest nopass", "-ERR"}, {ops + "|ACL DELUSER ops", "-ERR"},
