@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -41,5 +42,27 @@ func TestTransactionsSurviveSplits(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestAnIdleClientReadsAfterASplit: nodes answer simple reads on a short path. That must also refuse a map that is too old.
+// Otherwise the client takes a log index of the new group for one of the old group.
+func TestAnIdleClientReadsAfterASplit(t *testing.T) {
+	t.Parallel()
+	cluster := server.NewLocal(t, server.LocalConfig{Groups: 1})
+	idle, operator := connectTo(t, cluster, client.Config{}), connectTo(t, cluster, client.Config{})
+	if err := operator.SetGroups(t.Context(), 2); err != nil {
+		t.Fatal(err)
+	}
+	waitUntil(t, func() bool {
+		m, err := operator.Map(t.Context())
+		return err == nil && len(m.Groups) == 2
+	})
+	for _, level := range []client.Level{client.Local, client.Session} {
+		for key := range 32 {
+			if _, err := idle.Get(t.Context(), fmt.Sprint(key), client.At(level)); !errors.Is(err, client.ErrNotFound) {
+				t.Fatalf("key %d at level %v: %v", key, level, err)
+			}
+		}
 	}
 }

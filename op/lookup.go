@@ -7,6 +7,7 @@ type Lookup struct {
 	Slot uint16 // of the key
 	// Elements is the command on the elements. nil is a Get.
 	Elements *Elements
+	Epoch    uint64 // of the caller's map, as in a Request
 	Bound    uint64 // the log index that the answer shows at least; 0 is any, as at level Local
 	Fresh    bool   // the level is Fresh, without a Bound
 	Now      int64  // the time by which deadlines are judged at level Linearizable, in ms since the Unix epoch; 0 at other levels
@@ -33,7 +34,7 @@ func DecodeLookup(b []byte) (l Lookup, ok bool) {
 	if len(b) == 0 || r.tag() != 0x94 {
 		return l, false
 	}
-	r.uint("epoch")
+	l.Epoch = r.uint("epoch")
 	level := r.uint("level")
 	l.Bound = r.uint("bound")
 	l.Fresh = level == uint64(Fresh)

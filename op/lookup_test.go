@@ -28,7 +28,7 @@ func TestLookupsAreGetsThatAnybodyAnswers(t *testing.T) {
 		if ok != want {
 			t.Fatalf("%+v: is a lookup %v, want %v", req, ok, want)
 		}
-		if ok && (!bytes.Equal(got.Key, key) || got.Bound != req.Bound || got.Fresh != (req.Level == Fresh) || got.Slot != SlotOf(key)) {
+		if ok && (!bytes.Equal(got.Key, key) || got.Epoch != req.Epoch || got.Bound != req.Bound || got.Fresh != (req.Level == Fresh) || got.Slot != SlotOf(key)) {
 			t.Fatalf("%+v is read as %+v", req, got)
 		}
 	})

@@ -28,6 +28,9 @@ func (n *Node) addLookups(l *raftfsm.Lookups, asked []op.Lookup, clock int64) {
 	leases := leases{clock: clock}
 	for i := range asked {
 		a := &asked[i]
+		if movedSince(m, a.Epoch, a.Slot) {
+			return
+		}
 		g := n.groups[m.GroupOf(a.Slot)]
 		if g != nil && a.Fresh {
 			l := leases.of(g)

@@ -76,21 +76,24 @@ func admit(m *placement.Map, req op.Request) *op.Error {
 	if o, ok := req.Op.(op.Follow); ok && o.Prefix && req.Epoch < m.Divided {
 		return &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "the map is too old to know all groups of the prefix"}
 	}
-	if routed, ok := req.Op.(op.Routed); ok && req.Epoch != 0 && req.Epoch < m.Divided && moved(m, routed) {
-		return &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "a key has moved to another group"}
+	if routed, ok := req.Op.(op.Routed); ok && req.Epoch < m.Divided {
+		for i := range routed.NumSlots() {
+			if movedSince(m, req.Epoch, routed.Slot(i)) {
+				return &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "a key has moved to another group"}
+			}
+		}
 	}
 	return op.Check(req.Op, op.Limits{MaxValue: maxValue(m), Features: m.FeatureLevel})
 }
 
-// moved reports whether an operation is for a group that was made from another one. A caller with an older map would take the indexes
-// in the answer for those of the other group. And it may not know that its keys belong to several groups now.
-func moved(m *placement.Map, o op.Routed) bool {
-	for i := range o.NumSlots() {
-		if g, _ := m.Group(m.GroupOf(o.Slot(i))); g.Parent != 0 {
-			return true
-		}
+// movedSince reports whether a split may have moved a slot since the map of an epoch. A caller with that map would take the indexes
+// in the answer for those of the old group. And it may not know that its keys belong to several groups now. Epoch 0 is no map.
+func movedSince(m *placement.Map, epoch uint64, slot uint16) bool {
+	if epoch == 0 || epoch >= m.Divided {
+		return false
 	}
-	return false
+	g, _ := m.Group(m.GroupOf(slot))
+	return g.Parent != 0
 }
 
 // serve is Serve, also for requests from other nodes.

@@ -63,6 +63,7 @@ func (c *conn) lookUp() bool {
 		return false
 	}
 	level := c.server.cfg.Cluster.Served(c.session.Level)
+	l.bind(&c.session, level) // before refresh: a split in between must stop the lookups
 	if level == op.Linearizable && (!c.out.idle() || !c.refresh()) {
 		return false
 	}
@@ -71,7 +72,6 @@ func (c *conn) lookUp() bool {
 		return false
 	}
 	c.working = true
-	l.bind(&c.session, level)
 	var begun time.Time
 	if l.bursts++; l.bursts%usage.Measured == 0 {
 		begun = time.Now()
@@ -224,7 +224,7 @@ func parseBulk(b []byte) (word []byte, size int) {
 func (l *lookups) bind(s *caller.Options, level op.Level) {
 	m := l.server.cfg.Cluster.Map()
 	for i := range l.asked {
-		l.seen[i].Group = m.GroupOf(l.asked[i].Slot)
+		l.asked[i].Epoch, l.seen[i].Group = m.Epoch, m.GroupOf(l.asked[i].Slot)
 		switch level {
 		case op.Session:
 			l.asked[i].Bound = s.Seen.Newest(l.seen[i].Group)
