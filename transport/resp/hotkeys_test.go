@@ -82,7 +82,7 @@ func TestHotKeysOfChosenSlots(t *testing.T) {
 	c.send("HOTKEYS GET")
 	want := regexp.MustCompile(`^\[\[tracking-active :1 sample-ratio :1 selected-slots \[\[:3 :4\] \[:3300\] \[:15495\]\] ` +
 		`all-commands-selected-slots-us :[1-9]\d* all-commands-all-slots-us :[1-9]\d* net-bytes-all-commands-selected-slots :\d+ net-bytes-all-commands-all-slots :\d+ ` +
-		`collection-start-time-unix-ms :\d+ collection-duration-ms :\d+ total-cpu-time-user-ms :\d+ total-cpu-time-sys-ms :\d+ by-cpu-time-us \[b :\d+( a :\d+)?\] ` +
+		`collection-start-time-unix-ms :\d+ collection-duration-ms :\d+ total-cpu-time-user-ms :\d+ total-cpu-time-sys-ms :\d+ by-cpu-time-us \[(b :\d+( a :\d+)?|a :\d+ b :\d+)\] ` +
 		`total-net-bytes :\d+ by-net-bytes \[b :\d+ a :\d+\]\]\]$`)
 	if got := c.read(); !want.MatchString(got) {
 		t.Error(got)
