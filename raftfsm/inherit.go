@@ -14,9 +14,9 @@ import (
 // with the entry by which the parent gives up the child's slots.
 
 // ahead is how much higher the first index of a new log is than that of the state that it begins with. So a cursor of a
-// parent's feed is good for its child, too, and stands before all that happens there later: the child's log has an entry for each
-// of the parent's, but for those of Raft itself, of which there are few. After a recovery, no index is used twice.
-const ahead = 1 << 20
+// parent's feed is good for its child, too, and stands before all that happens there later. The child takes many of the parent's
+// entries in one of its own, so ahead must exceed what the parent can write during a split. After a recovery, no index is used twice.
+const ahead = 1 << 32
 
 var errMade = op.Unavailable("the group is being made")
 
