@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,4 +65,22 @@ func (c *simCluster) divide(id string) {
 	if n := len(m.Groups); n < mostGroups && n >= m.Wanted {
 		go c.nodes[id].ask(op.Request{Op: op.SetGroups{Number: n + 1}}) // nodes may come and go meanwhile
 	}
+}
+
+// TestSimAnOldMapDoesNotRefuseANewIndex: a client can know the new group before a node does. Then the node gives its read to the old
+// group, whose log does not have the client's index. The client must be told to try again.
+func TestSimAnOldMapDoesNotRefuseANewIndex(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, c *simCluster) {
+		c.slowDisks(1) // so that the slots take some time to move
+		c.do(op.SetGroups{Number: 2}, op.Local)
+		leader, toldToRepeat := c.leader(1), false
+		get := op.MGet{Keys: bytes.Fields([]byte("a b c d e f g h"))} // some of them move
+		for node := c.nodes[leader].running(); len(node.Map().Groups) < 2; time.Sleep(time.Millisecond) {
+			res := c.ask(leader, op.Request{Op: get, Level: op.Session, Bound: 1 << 60})
+			toldToRepeat = toldToRepeat || res.Err != nil && strings.Contains(res.Err.Message, "is moving")
+		}
+		if !toldToRepeat {
+			t.Error("no read was told that its slot is moving")
+		}
+	})
 }

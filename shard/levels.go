@@ -87,7 +87,12 @@ func (g *group) notReached(o op.Read, bound uint64, reply op.Replier) {
 		case err != nil:
 			reply.Reply(op.Fail(g.unread(err)))
 		case applied < bound:
-			reply.Reply(op.Fail(op.BeyondLog(g.id, bound, applied)))
+			g.readNow(o, replyFunc(func(res op.Result) {
+				if !res.Err.Is(op.ErrUnavailable) { // else the slot has moved, and bound is of its new group
+					res = op.Fail(op.BeyondLog(g.id, bound, applied))
+				}
+				reply.Reply(res)
+			}))
 		default:
 			g.readNow(o, reply)
 		}

@@ -239,7 +239,7 @@ func (a *call) complete() {
 	a.req.Epoch = a.table.cluster.Epoch
 	switch {
 	case a.readOnly:
-		a.seen = a.caller.atLevel(&a.req, a.opts, a.group.id)
+		a.seen = a.caller.atLevel(&a.req, a.opts, a.group)
 		if a.spread && (a.req.Level == op.Session || !slices.Contains(a.group.replicas, a.node)) { // followers hear late of what a session has seen
 			a.req.Level, a.req.Bound, a.seen = op.Fresh, 0, 0
 		}
@@ -258,12 +258,13 @@ func (a *call) complete() {
 // client has seen of the group. If this node's replica does not show that index yet, the level is
 // Linearizable, so the leader is asked. That is faster, because idle groups learn late of their last
 // entry. The answer must then show the index seen, since the request does not ask for it.
-func (c *Caller) atLevel(req *op.Request, opts Options, group uint64) (seen uint64) {
+func (c *Caller) atLevel(req *op.Request, opts Options, g *group) (seen uint64) {
 	req.Level, req.Bound = c.Served(opts.Level), 0
 	switch {
 	case opts.Level == op.Session && opts.Seen != nil:
-		req.Bound = opts.Seen.Newest(group)
-		if c.inside != nil && req.Bound > 0 && c.inside.Shown(group) < req.Bound && op.PatienceOf(req.Op) == 0 {
+		// A node with an old map gives the read to the group's parent. Its replica must not answer from before the split.
+		req.Bound = max(opts.Seen.Newest(g.id), g.since)
+		if c.inside != nil && req.Bound > 0 && c.inside.Shown(g.id) < req.Bound && op.PatienceOf(req.Op) == 0 {
 			seen = req.Bound
 			req.Level, req.Bound = op.Linearizable, 0
 		}

@@ -62,3 +62,24 @@ func TestListeningEndsWithTheCaller(t *testing.T) {
 	c.Close()
 	c.Listen(context.Background(), Patience{Deaf: time.Second}, nil, func() {})
 }
+
+// TestASessionReadOfANewGroupAsksForTheSplit: the client has seen nothing of the new group, but may have written the key before the split. A
+// node with an old map asks its replica of the old group. That one must not answer from before the split.
+func TestASessionReadOfANewGroupAsksForTheSplit(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const split = 77
+		s := newStage(t)
+		get := op.Get{Key: []byte("k")}
+		s.cluster.Groups = append(s.cluster.Groups, placement.Group{ID: 9, Replicas: s.cluster.Groups[0].Replicas, Parent: 1, Since: split})
+		s.cluster.Slots[get.Slot(0)] = 9
+		s.answer = func(_ context.Context, _ string, req *op.Request) (op.Result, error) {
+			if req.Bound != split {
+				t.Errorf("the read asks for index %d, want %d", req.Bound, split)
+			}
+			return op.Result{}, nil
+		}
+		if res := s.caller(t, Config{}).Do(t.Context(), get, Options{Level: op.Session, Seen: new(Seen)}); res.Err != nil {
+			t.Error(res.Err)
+		}
+	})
+}

@@ -150,7 +150,7 @@ func (c *Caller) startRead(o op.Op, opts Options, reply op.Replier) {
 		r = new(firstRead)
 	}
 	req := op.Request{Epoch: t.cluster.Epoch, Op: o}
-	*r = firstRead{c, o, opts, g.id, c.atLevel(&req, opts, g.id), reply}
+	*r = firstRead{c, o, opts, g.id, c.atLevel(&req, opts, g), reply}
 	c.inside.Answer(req, r)
 }
 

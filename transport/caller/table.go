@@ -27,6 +27,7 @@ type table struct {
 // group lists where a group's replicas are: first those that can lead, in order of preference, and then the readers.
 type group struct {
 	id       uint64
+	since    uint64 // the index of the split that made the group, in its parent's log; 0 if none did
 	replicas []node
 	voters   int    // how many of them can lead
 	near     uint64 // bit i: replicas[i] is in the caller's zone
@@ -89,6 +90,7 @@ func (c *Caller) newTableLocked(m placement.Map, old *table) *table {
 	byID := map[uint64]*group{0: t.meta} // it stands for all groups while there is no map
 	for _, g := range m.Groups {
 		byID[g.ID] = c.newGroupLocked(g.ID, &m, slices.Concat(first, t.others(g.Replicas, first)), t.others(g.Readers, first))
+		byID[g.ID].since = g.Since
 		t.groups = append(t.groups, byID[g.ID])
 	}
 	for slot := range t.slots {

@@ -42,6 +42,9 @@ func (c *call) adoptToken() *problem {
 	}
 	for _, at := range token.Seen {
 		c.seen.Note(at.Group, at.Index)
+		if _, known := c.server.cfg.Cluster.Map().Group(at.Group); !known && c.reads.Level == op.Session {
+			c.reads.Level = op.Linearizable // this node has missed a split, so it cannot tell what the session has seen
+		}
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ func TestLevelsOfReads(t *testing.T) {
 	level := make(chan string, 1) // of the last request
 	token := f.send("PUT", "/k", "v").header.Get(sessionHeader)
 	seen, _ := sealed.ParseToken(token, f.node.Map().Cluster, maxHeader)
+	ofANewGroup := sealed.Token{Cluster: seen.Cluster, Seen: []op.GroupIndex{{Group: 99, Index: 4711}}}
 	f.node.meet(func(req op.Request) *op.Error { level <- fmt.Sprint(req.Level, " ", req.Bound); return nil })
 	for _, test := range []struct{ query, header, want string }{
 		{"", "", "fresh 0"},
@@ -26,6 +27,7 @@ func TestLevelsOfReads(t *testing.T) {
 		{"?read=bounded%3D1h", "", "bounded 3600000"},
 		{"?read=session", "", "session 0"},
 		{"?read=session", "Ringraft-Session: " + token, fmt.Sprint("session ", seen.Seen[0].Index)},
+		{"?read=session", "Ringraft-Session: " + ofANewGroup.String(), "linearizable 0"},
 		{"", "Ringraft-Session: " + token, "fresh 0"},
 		{"", "Ringraft-Session:", "fresh 0"},
 	} {
