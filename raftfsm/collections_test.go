@@ -40,7 +40,7 @@ func (c *modelled) clone() *modelled {
 func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		f, now := limited(1<<30), int64(1000)
+		f, now := configured(t, 1<<30, true), int64(1000)
 		all := map[string]*modelled{}
 		texts := map[string]bool{}
 		attempts := uint64(0)

@@ -41,6 +41,16 @@ func TestALongBacklogNeedsNoRoom(t *testing.T) {
 	})
 }
 
+func TestALockBringsNoExpiredCollectionBack(t *testing.T) {
+	t.Parallel()
+	onlyIfCorrected(t, 1<<30, func(f *FSM) bool {
+		attempt := attemptOf(1, 1)
+		do(t, f, 1, element("k", "hset f v"), op.Expire{Key: []byte("k"), TTL: 10})
+		do(t, f, 20, op.Prepare{Attempt: attempt, Ops: []op.Op{element("k", "hset g w")}}, op.Sweep{Limit: 8}, op.Finish{Attempt: attempt})
+		return !f.Read(op.Stat{Key: []byte("k")}, 20, nil).Found
+	})
+}
+
 func TestCollectionsWithTheSameSeedShareNoPages(t *testing.T) {
 	t.Parallel()
 	push := func(key string) op.Element { return element(key, "rpush", slices.Repeat([]string{key}, 1000)...) }

@@ -67,6 +67,11 @@ func (s *state) Prepare(p op.Part) *op.Error {
 	if s.txns.numParts >= op.MaxParts && !s.txns.forget(s.txns.parts.due(s.time)) {
 		return op.Unavailable("the group has %d parts of transactions, its limit", op.MaxParts)
 	}
+	for _, key := range p.Keys {
+		if s.Corrected() && s.ref(op.SlotOf(key), key).Kind == uint8(op.TreeKind) {
+			s.live(key) // removes a collection that has expired: under the lock it would come back, see prolong
+		}
+	}
 	return s.admit(newTxnRecord(partKind, p))
 }
 
