@@ -73,9 +73,12 @@ func TestSimAnOldMapDoesNotRefuseANewIndex(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, c *simCluster) {
 		c.slowDisks(1) // so that the slots take some time to move
 		c.do(op.SetGroups{Number: 2}, op.Local)
-		leader, toldToRepeat := c.leader(1), false
+		leader, began, toldToRepeat := c.leader(1), time.Now(), false
 		get := op.MGet{Keys: bytes.Fields([]byte("a b c d e f g h"))} // some of them move
 		for node := c.nodes[leader].running(); len(node.Map().Groups) < 2; time.Sleep(time.Millisecond) {
+			if time.Since(began) > simPatience {
+				t.Fatal("the group is not split")
+			}
 			res := c.ask(leader, op.Request{Op: get, Level: op.Session, Bound: 1 << 60})
 			toldToRepeat = toldToRepeat || res.Err != nil && strings.Contains(res.Err.Message, "is moving")
 		}

@@ -13,9 +13,9 @@ import (
 // command of an entry of its own log. So it has the same state as the parent, including what is not in any record. That ends
 // with the entry by which the parent gives up the child's slots.
 
-// ahead is how much higher the first index of a new log is than that of the state that it begins with. So a cursor of a
-// parent's feed is good for its child, too, and stands before all that happens there later. The child takes many of the parent's
-// entries in one of its own, so ahead must exceed what the parent can write during a split. After a recovery, no index is used twice.
+// ahead is added to the index of a state when a new log begins with it. So all indexes of a child are higher than its parent's
+// at the split, and the parent's cursors stay valid. One entry of the child holds many of the parent. So ahead must be more than
+// a parent can write during a split. After a recovery, it keeps indexes from being used twice.
 const ahead = 1 << 32
 
 var errMade = op.Unavailable("the group is being made")

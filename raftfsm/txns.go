@@ -69,7 +69,7 @@ func (s *state) Prepare(p op.Part) *op.Error {
 	}
 	for _, key := range p.Keys {
 		if s.Corrected() && s.ref(op.SlotOf(key), key).Kind == uint8(op.TreeKind) {
-			s.live(key) // removes a collection that has expired: under the lock it would come back, see prolong
+			s.live(key) // removes it if it has expired. Otherwise prolong would bring it back
 		}
 	}
 	return s.admit(newTxnRecord(partKind, p))

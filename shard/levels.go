@@ -87,8 +87,9 @@ func (g *group) notReached(o op.Read, bound uint64, reply op.Replier) {
 		case err != nil:
 			reply.Reply(op.Fail(g.unread(err)))
 		case applied < bound:
+			// The read is unavailable if a split has moved its slot. Then bound is an index of the new group.
 			g.readNow(o, replyFunc(func(res op.Result) {
-				if !res.Err.Is(op.ErrUnavailable) { // else the slot has moved, and bound is of its new group
+				if !res.Err.Is(op.ErrUnavailable) {
 					res = op.Fail(op.BeyondLog(g.id, bound, applied))
 				}
 				reply.Reply(res)

@@ -86,8 +86,8 @@ func admit(m *placement.Map, req op.Request) *op.Error {
 	return op.Check(req.Op, op.Limits{MaxValue: maxValue(m), Features: m.FeatureLevel})
 }
 
-// movedSince reports whether a split may have moved a slot since the map of an epoch. A caller with that map would take the indexes
-// in the answer for those of the old group. And it may not know that its keys belong to several groups now. Epoch 0 is no map.
+// movedSince reports whether a split may have moved a slot after an epoch. A caller with that epoch's map would mistake the new
+// group's indexes for the old group's. Its keys may also belong to several groups now. Epoch 0 means that the caller has no map.
 func movedSince(m *placement.Map, epoch uint64, slot uint16) bool {
 	if epoch == 0 || epoch >= m.Divided {
 		return false
