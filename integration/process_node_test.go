@@ -38,6 +38,7 @@ type liveNode struct {
 	stdin   io.Closer     // the process ends when it closes: no test leaves one behind
 	ended   chan struct{} // closed when the process has ended
 	exit    int           // its exit code then, -1 for a signal
+	how     string        // such as "signal: killed" or "exit status 1"
 }
 
 // start starts the process, and does not wait for it to serve.
@@ -68,6 +69,7 @@ func (n *liveNode) start() {
 	go func() { // ends with the process, which the cluster's cleanup waits for
 		defer close(ended)
 		n.exit = exitCode(cmd.Wait())
+		n.how = cmd.ProcessState.String()
 	}()
 }
 
@@ -106,7 +108,11 @@ func exitCode(err error) int {
 // signal sends a signal to the process, which must be there.
 func (n *liveNode) signal(s syscall.Signal) {
 	n.t.Helper()
-	if err := n.process.Signal(s); err != nil {
+	switch err := n.process.Signal(s); {
+	case errors.Is(err, os.ErrProcessDone):
+		<-n.ended
+		n.t.Fatalf("signal %v to %s: it has ended: %s", s, n.id, n.how)
+	case err != nil:
 		n.t.Fatalf("signal %v to %s: %v", s, n.id, err)
 	}
 }

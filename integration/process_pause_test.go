@@ -38,7 +38,7 @@ func TestNodesGoOnAfterAPause(t *testing.T) {
 			}
 			c.set("after a pause", "1")
 			if i := slices.IndexFunc(c.nodes, func(n *liveNode) bool { return !n.running() }); i >= 0 {
-				t.Fatalf("round %d: %s ended by itself after a pause of %d nodes", round, c.nodes[i].id, len(paused))
+				t.Fatalf("round %d: %s has ended after a pause of %d nodes: %s", round, c.nodes[i].id, len(paused), c.nodes[i].how)
 			}
 		}
 	}
