@@ -83,6 +83,22 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 	})
 }
 
+// TestAChildIsAheadOfItsParentAfterALongSplit: a read that waits for an index of the parent is answered by the child at once.
+func TestAChildIsAheadOfItsParentAfterALongSplit(t *testing.T) {
+	t.Parallel()
+	captured, at, _, err := limited(2000).CaptureChild(7, 99)
+	if err != nil {
+		t.Fatal(err)
+	}
+	child := restored(t, persist(t, captured))
+	index := at + 3600*100_000 // an hour of writes, each in an entry of its own
+	split := op.Split{Change: 7, Child: 5, Slots: []op.SlotRun{{First: 0, Last: 99}}}
+	do(t, child, 1000, op.Inherit{After: at, Index: index, Entry: entryOf(1000, nil, split)})
+	if since := child.Lineage().Since; since != index || child.Applied() <= since {
+		t.Errorf("the child is at %d after a split at %d, want it beyond one at %d", child.Applied(), since, index)
+	}
+}
+
 // bothServe checks that each slot is served by one of the two, and that nothing of the other's is left after sweeps.
 func bothServe(t *rapid.T, parent, child *FSM, now int64, moved slotSet) {
 	before := map[string]op.Result{}
