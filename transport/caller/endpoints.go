@@ -85,7 +85,7 @@ func (n *connections) greetAt(ctx context.Context, address string) (greeted, err
 	}
 	m, err := fetchMap(ctx, conn, 0)
 	if _, known := m.Node(greeting.Node); err == nil && !known {
-		err = fmt.Errorf("node %s is not in its own cluster map", greeting.Node)
+		err = fmt.Errorf("node %s is not a member of a cluster: it is still starting, or was removed", greeting.Node)
 	}
 	if err != nil {
 		conn.Close()
