@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // TestASplitWithoutProgressIsGivenUp, so that the next plan can begin another one.
@@ -44,6 +45,31 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 				t.Errorf("ended: %+v, want it given up: %t", ended, test.ends)
 			}
 		})
+	}
+}
+
+// TestANodeThatReadsItsLogsTakesNoNewGroup: it was restarted during a split, and its map still has the change.
+func TestANodeThatReadsItsLogsTakesNoNewGroup(t *testing.T) {
+	t.Parallel()
+	store, err := storage.OpenUnread(t.TempDir(), storage.Config{Node: "n1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	n, err := New(Config{ID: "n1", Native: "n1", Peer: "n1", Store: store, Join: []string{"n2"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, _ := cast(t)
+	replicas := []placement.Replica{{Node: "n1", Generation: 5}}
+	m.Groups[0].Change = &placement.Change{ID: 5, Child: &placement.Child{Group: 3, Replicas: replicas}}
+	n.current.Store(&m)
+	n.seed(seeding{Group: 3, Generation: 5, Replicas: replicas, Index: 9, Node: "n2"})
+	if err := n.Close(); err != nil { // waits for work in the background
+		t.Error(err)
+	}
+	if stored, _ := store.Stored(); len(stored) > 0 {
+		t.Errorf("it has stored %v", stored)
 	}
 }
 
