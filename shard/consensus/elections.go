@@ -267,7 +267,7 @@ func (e *elections) positions(of []*Replica, certain bool) map[uint64]position {
 			}
 			var end position
 			if r.raft.State() == raft.Follower {
-				end = r.position()
+				end = positionOf(r.raft)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -278,9 +278,9 @@ func (e *elections) positions(of []*Replica, certain bool) map[uint64]position {
 	return positions
 }
 
-// position returns how far the log goes, as elections compare it.
-func (r *Replica) position() position {
-	stats := r.raft.Stats()
+// positionOf returns how far a log goes, as elections compare it.
+func positionOf(r *raft.Raft) position {
+	stats := r.Stats()
 	number := func(name string) uint64 {
 		n, _ := strconv.ParseUint(stats[name], 10, 64) // Raft has formatted the number
 		return n

@@ -115,11 +115,17 @@ func newEnsemble(t *testing.T, size int, s staging) *ensemble {
 	}
 	g.members = membersOn(g.nodes...)
 	for _, id := range g.nodes {
-		g.disks[id] = new(testDisk)
-		g.open[id] = g.storeOf(id)
-		g.start(id)
+		g.join(id)
 	}
 	return g
+}
+
+// join starts a replica for the first time. If it is none of the first members, the leader must admit it.
+func (g *ensemble) join(id string) {
+	g.t.Helper()
+	g.disks[id] = new(testDisk)
+	g.open[id] = g.storeOf(id)
+	g.start(id)
 }
 
 // storeOf returns what opens a node's store.
@@ -151,7 +157,7 @@ func (g *ensemble) start(id string) {
 		g.t.Fatal(err)
 	}
 	h := newTestHost(id, store, wrappedNetwork{net, g.staging.wrap}, g.staging.snapshotAfter)
-	r, err := h.Open(Config{Group: 1, Generation: 1, Members: g.members, Machine: g.staging.machine(id), Blank: blank})
+	r, err := h.Open(Config{Group: 1, Generation: 1, Members: g.members, Joining: !slices.Contains(g.members.Voters, membersOn(id).Voters[0]), Machine: g.staging.machine(id), Blank: blank})
 	if err != nil {
 		g.t.Fatal(errors.Join(err, net.Close(), store.Close()))
 	}

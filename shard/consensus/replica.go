@@ -146,11 +146,15 @@ func (r *Replica) start(c Config) error {
 		return nil
 	}, r.recall)
 	transport := r.host.network.Transport(r.id, func(from string, message any) error {
-		err := admission.check(from, message)
-		if m, append := message.(*raft.AppendEntriesRequest); append && err == nil {
-			r.holders.tell(m.LeaderCommitIndex)
+		if err := admission.check(from, message); err != nil {
+			return err
 		}
-		return err
+		if m, append := message.(*raft.AppendEntriesRequest); append {
+			r.holders.tell(m.LeaderCommitIndex)
+		} else if started := admission.running.Load(); started != nil {
+			vouch(started, message)
+		}
+		return nil
 	})
 	if err := bootstrap(conf, c, r.host.cfg.Store, r.store, transport); err != nil {
 		return err

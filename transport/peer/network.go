@@ -130,9 +130,9 @@ func (n *Network) SetSelf(self Identity) error {
 // its shutdown. That ends only this replica's traffic. A second call with the same id closes the
 // first transport.
 //
-// check sees every message and answer from another node before Raft does. If it returns an error,
-// Raft does not get the message. Several goroutines call check, and other replicas' messages wait
-// for it. nil accepts all messages.
+// check sees every message and answer from another node before Raft does, and may change it.
+// If it returns an error, Raft does not get the message. Several goroutines call check, and other
+// replicas' messages wait for it. nil accepts all messages.
 func (n *Network) Transport(id raft.ServerID, check func(from string, message any) error) raft.Transport {
 	if check == nil {
 		check = func(string, any) error { return nil }
