@@ -45,7 +45,7 @@
 //     learn late what they missed: see announce.go and leadership.go.
 //   - Each replica waits a random time before it replaces a silent leader. It waits as long if the
 //     leader's process has ended: see elections.go.
-//   - A replica that has missed a change of members refuses its vote to the new member: see votes.go.
+//   - If a leader dies during a change of members, a majority can fail to elect another: see votes.go.
 //   - A log is limited by entries, not by bytes: see compact.go.
 //
 // Decision 0009 has a test for each of them, and what else is surprising.

@@ -313,6 +313,9 @@ func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddre
 	if end == 0 { // a heartbeat
 		return t.Transport.AppendEntries(id, addr, request, answer)
 	}
+	if removesEarly(request, id) {
+		return errRemovalOpen
+	}
 	t.holders.lead(request.Term)
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable(), t.holders.released())
 	err := t.Transport.AppendEntries(id, addr, request, answer)

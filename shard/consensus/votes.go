@@ -1,14 +1,18 @@
 package consensus
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/hashicorp/raft"
 )
 
-// Raft refuses its vote to a candidate that is no voter in its own configuration. But that configuration can be old. If
-// the leader dies while a replica still lacks a change, then a majority can be left that never elects anybody. The new
-// member has the longest log, and does not get the vote of the replica that is behind.
+// If a leader dies during a change of members, Raft can leave a majority that never elects anybody:
+//
+//   - A replica refuses its vote to a candidate that is no voter in its own configuration, even if that is old. So a
+//     new member with the longest log lacks the vote of a replica that is behind. See vouch.
+//   - A replica that has the entry of its own removal starts no election, even if that is not committed. If it has the
+//     longest log, nobody else gets its vote. See removesEarly.
 
 // vouch lets a request for a vote pass Raft's check of members, if the candidate's log is ahead of this one. The candidate
 // may then know a newer configuration. A removed replica is behind those that know of its removal, so they still refuse it.
@@ -25,8 +29,24 @@ func vouch(voter *raft.Raft, message any) {
 // vote to the address.
 func presentAsVoter(voter *raft.Raft, candidate *raft.RPCHeader, end position) {
 	known := servers(voter, func(s raft.Server) bool { return s.Suffrage == raft.Voter })
-	isCandidate := func(s raft.Server) bool { return s.ID == raft.ServerID(candidate.ID) }
-	if len(known) > 0 && !slices.ContainsFunc(known, isCandidate) && end.compare(positionOf(voter)) > 0 {
+	if len(known) > 0 && !hasID(known, raft.ServerID(candidate.ID)) && end.compare(positionOf(voter)) > 0 {
 		candidate.ID = []byte(known[0].ID)
 	}
+}
+
+var errRemovalOpen = errors.New("the removal of the replica is not committed yet")
+
+// removesEarly reports whether a request would tell its receiver of its own removal before that is committed.
+func removesEarly(request *raft.AppendEntriesRequest, receiver raft.ServerID) bool {
+	for _, e := range request.Entries {
+		if e.Type == raft.LogConfiguration && e.Term == request.Term && e.Index > request.LeaderCommitIndex &&
+			!hasID(raft.DecodeConfiguration(e.Data).Servers, receiver) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasID(list []raft.Server, id raft.ServerID) bool {
+	return slices.ContainsFunc(list, func(s raft.Server) bool { return s.ID == id })
 }

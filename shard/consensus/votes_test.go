@@ -51,6 +51,25 @@ func TestAReplicaThatMissedAChangeVotesForTheNewMember(t *testing.T) {
 	}
 }
 
+// TestAGroupGoesOnIfItsLeaderDiesWhileItRemovesAVoter: the entry has not reached the follower that is to stay.
+func TestAGroupGoesOnIfItsLeaderDiesWhileItRemovesAVoter(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := newTrio(t, nil)
+		defer g.close()
+		leader, followers := g.leader()
+		stays, leaves := followers[0].node, followers[1].node
+		time.Sleep(leaseWait)
+		g.stop(stays)
+		if err := leader.Expel(t.Context(), membersOn(leaves).Voters[0]); err == nil || len(leader.Voters()) != 2 {
+			t.Fatalf("%v vote, err %v; want a change that is not committed", leader.Voters(), err)
+		}
+		g.stop(leader.node)
+		g.start(stays)
+		g.nodes = []string{stays, leaves}
+		g.leader()
+	})
+}
+
 // TestARemovedReplicaDisturbsNobody, although it does not know that it was removed, and skips the pre-vote.
 func TestARemovedReplicaDisturbsNobody(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
