@@ -153,10 +153,10 @@ func (w *clockwork) tick(c *simCluster, ids []string, key []byte) {
 	}
 }
 
-// newestBy returns the highest number acknowledged by a time.
-func (w *clockwork) newestBy(at time.Time) int {
+// newestBefore returns the highest number that was acknowledged before a time. In fake time, events of the same instant have no order.
+func (w *clockwork) newestBefore(at time.Time) int {
 	for n := len(w.acked) - 1; n >= 0; n-- {
-		if !w.acked[n].IsZero() && !w.acked[n].After(at) {
+		if !w.acked[n].IsZero() && w.acked[n].Before(at) {
 			return n
 		}
 	}
@@ -171,7 +171,7 @@ func (w *clockwork) checkAge(t *testing.T, id string, res op.Result, asked time.
 	if err != nil {
 		got = -1
 	}
-	if want := w.newestBy(asked.Add(-within)); got < want {
+	if want := w.newestBefore(asked.Add(-within)); got < want {
 		t.Fatalf("%s shows %d within %v; %d was acknowledged %v before the question", id, got, within, want, asked.Sub(w.acked[want]))
 	}
 }
