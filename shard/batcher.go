@@ -50,13 +50,15 @@ type batch struct {
 	tick   *tick
 	ended  func(consensus.Result) // called when the entry is finished
 	answer sync.Once
-	late   *time.Timer // limits the wait for a place in flight, then the time in flight
-	lapsed bool        // late had fired before the batch was proposed
+	owed   *sync.WaitGroup // of the batcher
+	late   *time.Timer     // limits the wait for a place in flight, then the time in flight
+	lapsed bool            // late had fired before the batch was proposed
 }
 
 // reply gives every caller its result. Only the first call has an effect.
 func (b *batch) reply(result func(i int) op.Result) {
 	b.answer.Do(func() {
+		defer b.owed.Done()
 		for i, w := range b.waiters {
 			w.Reply(result(i))
 		}
@@ -75,6 +77,7 @@ type batcher struct {
 	stamp   func() int64              // the leader's clock; returns the time for a new entry
 	touches func(ops int) [][]byte    // returns the touches for an entry with so many operations
 	failure func(err error) *op.Error // returns the error for callers if an entry failed with err
+	owed    sync.WaitGroup            // batches whose callers have no answer yet
 
 	mu            sync.Mutex
 	idle          *sync.Cond // nothing is in flight
@@ -132,6 +135,7 @@ func (b *batcher) open(n int) *batch {
 		}
 	}
 	fresh := b.fresh()
+	b.owed.Add(1)
 	b.queue = append(b.queue, fresh)
 	return fresh
 }
@@ -142,7 +146,7 @@ func (b *batcher) fresh() *batch {
 		fresh.late.Reset(writeTimeout)
 		return fresh
 	}
-	fresh := &batch{begun: time.Now()}
+	fresh := &batch{begun: time.Now(), owed: &b.owed}
 	fresh.late = time.AfterFunc(writeTimeout, func() { b.giveUp(fresh) })
 	fresh.ended = func(res consensus.Result) { b.finish(fresh, res) }
 	return fresh
@@ -155,7 +159,7 @@ func (b *batcher) recycle(used *batch) {
 		return
 	}
 	clear(used.waiters)
-	*used = batch{entry: used.entry, waiters: used.waiters[:0], late: used.late, ended: used.ended}
+	*used = batch{entry: used.entry, waiters: used.waiters[:0], owed: used.owed, late: used.late, ended: used.ended}
 	b.mu.Lock()
 	b.spare = used
 	b.mu.Unlock()
@@ -315,5 +319,6 @@ func (b *batcher) close() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
-	_ = b.hold(ctx) // after that, the callers have got an unknown outcome
+	_ = b.hold(ctx) // after that, the callers get an unknown outcome
+	b.owed.Wait()
 }

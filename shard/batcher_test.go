@@ -351,10 +351,18 @@ func TestCloseRefusesWhatWasNotProposed(t *testing.T) {
 	})
 }
 
-func TestCloseWaitsForEntriesInFlight(t *testing.T) {
+// slowAnswers take a second for each reply.
+type slowAnswers struct{ answers }
+
+func (a *slowAnswers) Reply(res op.Result) {
+	time.Sleep(time.Second)
+	a.answers.Reply(res)
+}
+
+func TestCloseWaitsForEntriesInFlightAndTheirAnswers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
-		replies := new(answers)
+		replies := new(slowAnswers)
 		b.add(oneDelete, nil, replies)
 		synctest.Wait()
 		go func() {
@@ -363,9 +371,8 @@ func TestCloseWaitsForEntriesInFlight(t *testing.T) {
 		}()
 		start := time.Now()
 		b.close()
-		synctest.Wait()
-		if got := replies.all(); len(got) != 1 || got[0].Err != nil || time.Since(start) != time.Second {
-			t.Errorf("closed after %v with %+v, want the entry done after 1 s", time.Since(start), got)
+		if got := replies.all(); len(got) != 1 || got[0].Err != nil || time.Since(start) != 2*time.Second {
+			t.Errorf("closed after %v with %+v, want the entry done and answered after 2 s", time.Since(start), got)
 		}
 	})
 }
@@ -378,7 +385,6 @@ func TestCloseDoesNotWaitLongerThanAnOutcomeMayTake(t *testing.T) {
 		synctest.Wait()
 		start := time.Now()
 		b.close()
-		synctest.Wait()
 		if got := replies.all(); len(got) != 1 || !errors.Is(got[0].Err, op.ErrUnknownOutcome) || time.Since(start) != 5*time.Second {
 			t.Errorf("closed after %v with %+v, want unknown after 5 s", time.Since(start), got)
 		}
