@@ -50,7 +50,7 @@ type batch struct {
 	tick   *tick
 	ended  func(consensus.Result) // called when the entry is finished
 	answer sync.Once
-	owed   *sync.WaitGroup // of the batcher
+	owed   *sync.WaitGroup // see batcher.owed
 	late   *time.Timer     // limits the wait for a place in flight, then the time in flight
 	lapsed bool            // late had fired before the batch was proposed
 }

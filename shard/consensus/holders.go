@@ -314,7 +314,7 @@ func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddre
 		return t.Transport.AppendEntries(id, addr, request, answer)
 	}
 	if removesEarly(request, id) {
-		return errRemovalOpen
+		return errRemovalUncommitted
 	}
 	t.holders.lead(request.Term)
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable(), t.holders.released())

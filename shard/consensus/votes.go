@@ -7,15 +7,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// If a leader dies during a change of members, Raft can leave a majority that never elects anybody:
+// If a leader dies during a change of members, the remaining majority can fail to elect a new one. Raft has two such faults:
 //
-//   - A replica refuses its vote to a candidate that is no voter in its own configuration, even if that is old. So a
-//     new member with the longest log lacks the vote of a replica that is behind. See vouch.
-//   - A replica that has the entry of its own removal starts no election, even if that is not committed. If it has the
-//     longest log, nobody else gets its vote. See removesEarly.
+//   - A replica votes only for the voters in its own configuration. That configuration can be old. Then a new member
+//     cannot win, even with the longest log. See vouch.
+//   - A replica starts no election once its log has its own removal, committed or not. It also refuses to vote for
+//     shorter logs. See removesEarly.
 
 // vouch lets a request for a vote pass Raft's check of members, if the candidate's log is ahead of this one. The candidate
-// may then know a newer configuration. A removed replica is behind those that know of its removal, so they still refuse it.
+// may then know a newer configuration. A removed replica is still refused: replicas that know of its removal are ahead of it.
 func vouch(voter *raft.Raft, message any) {
 	switch m := message.(type) {
 	case *raft.RequestPreVoteRequest:
@@ -34,7 +34,7 @@ func presentAsVoter(voter *raft.Raft, candidate *raft.RPCHeader, end position) {
 	}
 }
 
-var errRemovalOpen = errors.New("the removal of the replica is not committed yet")
+var errRemovalUncommitted = errors.New("the removal of the replica is not committed yet")
 
 // removesEarly reports whether a request would tell its receiver of its own removal before that is committed.
 func removesEarly(request *raft.AppendEntriesRequest, receiver raft.ServerID) bool {
