@@ -302,6 +302,39 @@ func TestALockedCollectionLosesNoPages(t *testing.T) {
 	}
 }
 
+// TestCollectionsAreNeverEvicted, although they are the oldest records, and some have a time to live.
+func TestCollectionsAreNeverEvicted(t *testing.T) {
+	t.Parallel()
+	const limit = 20_000
+	f := limited(limit)
+	commands := [][]string{{"hset", "field", "value"}, {"rpush", "a"}, {"sadd", "a"}, {"zadd", "1", "a"}, {"xadd", "1-1", "field", "value"}}
+	var keys []string
+	for _, command := range commands {
+		for _, key := range []string{command[0], command[0] + " with a time to live"} {
+			o := op.Element{Key: []byte(key), Name: []byte(command[0])}
+			for _, arg := range command[1:] {
+				o.Args = append(o.Args, []byte(arg))
+			}
+			do(t, f, 1, o)
+			keys = append(keys, key)
+		}
+		do(t, f, 1, op.Expire{Key: []byte(keys[len(keys)-1]), TTL: 1000})
+	}
+	do(t, f, 1, set("plain", "value"))
+	for i := range 100 {
+		do(t, f, 2, op.Set{Key: fmt.Append(nil, i), Value: make([]byte, limit/20)})
+	}
+	exists := func(key string) bool { return f.Read(op.Stat{Key: []byte(key)}, 2, nil).Found }
+	if exists("plain") {
+		t.Fatal("a plain record is still there: the test proves nothing")
+	}
+	for _, key := range keys {
+		if !exists(key) {
+			t.Errorf("%q is gone", key)
+		}
+	}
+}
+
 // TestAnAnswerThatIsTooLargeTakesNothing: elements that nobody has got must stay.
 func TestAnAnswerThatIsTooLargeTakesNothing(t *testing.T) {
 	t.Parallel()

@@ -3,6 +3,7 @@ package shard
 import (
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/ringraft/ringraft/internal/bubble"
 )
@@ -29,6 +30,21 @@ func TestClockGoesOnWhileTheMachineSleeps(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestClockIgnoresAStepOfTheSystemClock. A test must not set the system's clock. So it changes the wall time that the node read
+// at its start, and keeps the monotonic time. A step of the system's clock after the start has the same effect.
+func TestClockIgnoresAStepOfTheSystemClock(t *testing.T) {
+	t.Parallel()
+	c := newClock(func() time.Duration { return 0 })
+	start := c.start
+	*(*uint64)(unsafe.Pointer(&c.start)) -= 3600 << 30 // package time keeps the seconds above 30 bits of nanoseconds
+	if start.Unix()-c.start.Unix() != 3600 || start.Sub(c.start) != 0 {
+		t.Fatal("time.Time has a new layout: change this test")
+	}
+	if passed, most := c.now()-c.start.UnixMilli(), time.Since(start).Milliseconds(); passed < 0 || passed > most {
+		t.Errorf("the clock went on by %d ms within %d ms", passed, most)
+	}
 }
 
 func TestMachineHasNotSleptLessThanNothing(t *testing.T) {

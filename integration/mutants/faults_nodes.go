@@ -46,6 +46,11 @@ var nodeFaults = []fault{
 		nets:  []net{order},
 	},
 	{
+		name: "systemclock", what: "The clock of a node follows the steps of the system's clock.",
+		edits: []edit{{`return c.start.UnixMilli() + time.Since(c.start).Milliseconds()`, `return time.Now().UnixMilli()`}},
+		nets:  []net{{"TestClockIgnoresAStepOfTheSystemClock"}},
+	},
+	{
 		name: "timegoesback", what: "Group time is that of the last entry, even if it is an earlier one.",
 		edits: []edit{{`s.time, max(s.time, min(e.Time, maxTime))`, `s.time, min(e.Time, maxTime)`}},
 		nets:  []net{{"TestSimTimeNeverGoesBackWhileClocksLeap"}, {"TestStateScenarios"}},
@@ -59,6 +64,16 @@ var nodeFaults = []fault{
 		name: "staletouch", what: "A touch moves a record that is not old any more, as that of a leader of before would.",
 		edits: []edit{{`if n == 0 || !c.nodes.at(n).is(flagOld) {`, `if n == 0 {`}},
 		nets:  []net{{"TestCacheIsItsModel"}},
+	},
+	{
+		name: "evictunmoved", what: "A record that was read keeps its place in the order of eviction.",
+		edits: []edit{{`if !s.cache.Old(slot, key) {`, `if true {`}},
+		nets:  []net{{"TestStateIsThatOfAPlainMap"}},
+	},
+	{
+		name: "evictcollection", what: "A hash, a list or the like is evicted as any record is.",
+		edits: []edit{{`Deadline: rec.Deadline, Protected: true, Tree: true})`, `Deadline: rec.Deadline, Tree: true})`}},
+		nets:  []net{{"TestCollectionsAreNeverEvicted"}},
 	},
 	{
 		name: "evictprotected", what: "Protected records are in the list of what may be evicted.",
@@ -77,6 +92,11 @@ var nodeFaults = []fault{
 	},
 
 	// What is kept on disk.
+	{
+		name: "keepdifferent", what: "A replica stays in service although its state differs from that of the others.",
+		edits: []edit{{`if outvoted(mine, g.replica.Leads(), others) {`, `if false {`}},
+		nets:  []net{{"TestSimReplicaThatDiffersTakesItselfOut"}},
+	},
 	{
 		name: "skipchecksum", what: "A snapshot is restored though its checksums do not match.",
 		edits: []edit{

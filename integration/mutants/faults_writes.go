@@ -44,6 +44,33 @@ var writeFaults = []fault{
 		nets:  []net{order, {"TestOutcomesOfRaftErrors"}},
 	},
 
+	// Operations on many keys.
+	{
+		name: "halfbatch", what: "A batch stores the records that fit, and is refused for the others.",
+		edits: []edit{{`results, err := applyAll(s, writes)
+	if err != nil {
+		return Fail(err)
+	}
+	items := make([]Item, len(o.Pairs))`, `results := runTogether(s, writes)
+	for _, res := range results {
+		if res.Err != nil {
+			return res
+		}
+	}
+	items := make([]Item, len(o.Pairs))`}},
+		nets: []net{{"TestStateIsThatOfAPlainMap"}, {"TestStateScenarios"}},
+	},
+	{
+		name: "onebatch", what: "The client sends all keys of a group in one operation.",
+		edits: []edit{{`if n == op.MaxKeys || n > 0 && size > op.MaxPayload {`, `if false {`}},
+		nets:  []net{{"TestManyKeysAreSplit"}},
+	},
+	{
+		name: "ignoretag", what: "The slot of a key does not follow its hash tag.",
+		edits: []edit{{`xxhash.Sum64(hashTag(key))`, `xxhash.Sum64(key)`}},
+		nets:  []net{{"TestHashTags"}},
+	},
+
 	// Exactly once.
 	{
 		name: "executetwice", what: "A repeat is executed, though its first answer is kept.",
