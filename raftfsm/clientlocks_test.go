@@ -126,6 +126,22 @@ func TestWhatCountsAsALock(t *testing.T) {
 	}
 }
 
+// TestASweepEvictsAFormerLock that has lost its protection while the group was over its limit.
+func TestASweepEvictsAFormerLock(t *testing.T) {
+	t.Parallel()
+	f := limited(20_000)
+	do(t, f, 1000, clientLock("lock", 10_000), op.Configure{Settings: op.GroupSettings{MaxBytes: 10, Epoch: 1}})
+	if !get(f, "lock", 1000).Found || f.SweepDue(1000) {
+		t.Fatal("a lower limit takes a lock")
+	}
+	if do(t, f, 1000, op.Expire{Key: []byte("lock")}); !f.SweepDue(1000) {
+		t.Error("no sweep is due")
+	}
+	if do(t, f, 1000, op.Sweep{Limit: 1}); f.Stats().Bytes != 0 {
+		t.Errorf("%d bytes are left", f.Stats().Bytes)
+	}
+}
+
 // TestALockInTwoStepsKeepsItsRoom: others use up the share of locks between SETNX and EXPIRE.
 func TestALockInTwoStepsKeepsItsRoom(t *testing.T) {
 	t.Parallel()

@@ -153,7 +153,7 @@ func (m *model) once(c op.Command, got op.Result) op.Result {
 // freeAnswers ends the sessions of clients with more than so many bytes, the largest first, if
 // all have over a quarter of the limit, until they have an eighth. It does so for those under the average.
 func (m *model) freeAnswers(least int64) {
-	m.Sweep(1 << 30) // as whatever fails for want of room has done
+	m.removeEnded(1 << 30) // as whatever fails for want of room has done
 	ids := slices.SortedFunc(maps.Keys(m.sessions), func(a, b uint64) int {
 		return cmp.Or(cmp.Compare(m.sessions[b].bytes(), m.sessions[a].bytes()), cmp.Compare(a, b))
 	})

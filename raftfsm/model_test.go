@@ -33,6 +33,7 @@ type model struct {
 	reserved        int64  // bytes for the answer to the command that runs
 	together        bool   // evict later
 	began           uint64 // the last stamp before the command that runs
+	excused         bool   // a lock has lost its protection while the group was over its limit; the next sweep evicts it
 }
 
 func newModel(limit int64) *model {
@@ -90,20 +91,27 @@ func (m *model) RaiseEra(slot uint16, bits int) {
 func (m *model) NumLocked() int { return 0 }
 
 func (m *model) reclaim(grow int64) {
-	for m.bytes(false)+grow > m.limit && m.Sweep(1) == 1 {
+	for m.bytes(false)+grow > m.limit && m.removeEnded(1) == 1 {
 	}
 }
 
 func (m *model) evict() {
-	for !m.together && m.bytes(false) > m.limit {
-		victim, ok := m.victim()
-		if !ok {
-			return
-		}
-		m.remember(victim)
-		delete(m.records, victim)
+	for !m.together && m.evictOne() {
 	}
 }
+
+func (m *model) evictOne() bool {
+	if !m.overdue() {
+		return false
+	}
+	victim, _ := m.victim()
+	m.remember(victim)
+	delete(m.records, victim)
+	return true
+}
+
+// overdue reports whether the group is over its limit, and has something to evict.
+func (m *model) overdue() bool { return m.bytes(false) > max(m.limit, m.bytes(true)) }
 
 // remember notes a new record that is evicted. A slot remembers as many as it has records. Its list is one of these.
 func (m *model) remember(victim string) {
@@ -301,6 +309,7 @@ func (m *model) Amend(key []byte, deadline int64, protected bool) uint64 {
 		it.Kind = uint8(op.ClientLockKind)
 	}
 	protected = protected && (!isLock(it) || deadline != 0)
+	m.excused = m.excused || it.Protected && !protected && m.bytes(false) > m.limit
 	it.Version, it.Deadline, it.Protected = m.nextVersion(key), deadline, protected
 	m.put(string(key), it)
 	return it.Version
@@ -316,6 +325,14 @@ func (m *model) Remove(key []byte) (uint64, bool) {
 }
 
 func (m *model) Sweep(limit int) int {
+	n := m.removeEnded(limit)
+	for n < limit && m.evictOne() {
+		n++
+	}
+	return n
+}
+
+func (m *model) removeEnded(limit int) int {
 	n := 0
 	for _, k := range m.sorted(func(a, b lru.Item) int { return cmp.Compare(a.Deadline, b.Deadline) }) {
 		if n < limit && m.past(m.records[k], m.time) {
@@ -397,7 +414,7 @@ func (m *model) check(t *rapid.T, f *FSM) {
 	if stats != want {
 		t.Fatalf("stats %+v, want %+v", stats, want)
 	}
-	if stats.Bytes > m.limit && stats.Bytes != stats.ProtectedBytes {
+	if m.excused = m.excused && m.overdue(); m.overdue() && !m.excused {
 		t.Fatalf("%d bytes with %d protected, over the limit %d", stats.Bytes, stats.ProtectedBytes, m.limit)
 	}
 	for k, it := range m.records {
@@ -467,7 +484,7 @@ func TestStateIsThatOfAPlainMap(t *testing.T) {
 			},
 			"sweep due": func(t *rapid.T) {
 				clock := m.time + rapid.Int64Range(-10, 40).Draw(t, "clock")
-				want := false
+				want := m.overdue()
 				for _, it := range m.records {
 					want = want || m.past(it, max(m.time, clock))
 				}
