@@ -107,7 +107,7 @@ func (d *suspicions) due(about *suspicion, now time.Time) []candidacy {
 			continue
 		}
 		c := candidacy{group: group, at: now}
-		if len(agreeing) < d.left(voters) {
+		if d.left(agreeing) < d.left(voters) { // a voter that runs has not reported yet
 			c.wait = lateReports
 		}
 		about.acted[group] = now

@@ -77,6 +77,8 @@ func TestWhoStandsForADeadNode(t *testing.T) {
 			{0, "b", gone("p", 1, at(2, 6))}, {0, "c", gone("p", 1, at(2, 6))}, {0, "a", gone("p", 1, at(2, 7))}}, lateReports},
 		"three of five do not wait for one that is gone too": {five, []said{
 			{0, "a", gone("d", 1, nil)}, {0, "b", gone("p", 1, at(2, 6))}, {0, "c", gone("p", 1, at(2, 6))}, {0, "a", gone("p", 2, at(2, 7))}}, 0},
+		"a voter that is gone too does not speak for one that is late": {five, []said{
+			{0, "d", gone("p", 1, at(2, 6))}, {0, "a", gone("d", 1, nil)}, {0, "c", gone("p", 1, at(2, 6))}, {0, "a", gone("p", 2, at(2, 7))}}, lateReports},
 		"last of four": {five, []said{
 			{0, "b", gone("p", 1, at(2, 8))}, {0, "c", gone("p", 1, at(2, 8))}, {0, "d", gone("p", 1, at(2, 8))}, {0, "a", gone("p", 1, at(2, 7))}}, 3 * candidateDelay},
 		"the only voter": {[]string{"p"}, []said{{0, "a", gone("p", 1, at(2, 7))}}, never},
