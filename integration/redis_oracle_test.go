@@ -3,8 +3,10 @@ package integration
 import (
 	"bufio"
 	_ "embed"
+	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,7 +16,7 @@ import (
 var redisCommands string
 
 // TestRedisAnswersAreThoseOfRedis sends the same commands to a Redis server and to a
-// node, and compares the answers byte for byte: all of them in RESP2, and again in RESP3.
+// node, and compares the answers byte for byte, except times to live: in RESP2, and again in RESP3.
 func TestRedisAnswersAreThoseOfRedis(t *testing.T) {
 	t.Parallel()
 	theirs, address := startRedisServer(t), startCluster(t, 1, "--replicas", "1").nodes[0].resp
@@ -46,7 +48,11 @@ func compareAnswers(t *testing.T, ours, theirs *redisConn) {
 		case line == "" || line[0] == '#':
 		default:
 			args := splitLine(t, line)
-			if got, want := ours.must(t, args...), theirs.must(t, args...); got != want {
+			got, want := ours.must(t, args...), theirs.must(t, args...)
+			if args[0] == "TTL" || args[0] == "EXEC" || strings.Contains(line, `\"ttl\"`) {
+				got, want = roundTTLs(got), roundTTLs(want)
+			}
+			if got != want {
 				t.Errorf("line %d, %s: %q, Redis answers %q", number, line, got, want)
 			}
 			compared++
@@ -55,6 +61,16 @@ func compareAnswers(t *testing.T, ours, theirs *redisConn) {
 	if compared < 3000 {
 		t.Errorf("%d commands were compared, want 3000", compared)
 	}
+}
+
+var largeNumber = regexp.MustCompile(`(?m)^:\d{4,6}\r$`)
+
+// roundTTLs rounds the large numbers in an answer to 10,000. A time to live gets shorter while the test runs.
+func roundTTLs(answer string) string {
+	return largeNumber.ReplaceAllStringFunc(answer, func(line string) string {
+		seconds, _ := strconv.Atoi(line[1 : len(line)-1]) // it has only digits
+		return fmt.Sprintf(":%d\r", (seconds+5000)/10_000*10_000)
+	})
 }
 
 // TestRedisDifferences: what a Redis server answers otherwise, as docs/redis.md says.

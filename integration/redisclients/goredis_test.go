@@ -34,13 +34,19 @@ func wants(t *testing.T, list ...wanted) {
 	}
 }
 
+// inHours rounds a time to live, which gets shorter while the test runs.
+func inHours(ttl *redis.DurationCmd) answer {
+	ttl.SetVal(ttl.Val().Round(time.Hour))
+	return ttl
+}
+
 func goRedisStrings(t *testing.T, d *dev) {
 	ctx, c := t.Context(), d.client(t, 1)
 	const a, b = "strings:{t}:a", "strings:{t}:b"
 	wants(t,
 		wanted{c.Set(ctx, a, "1", time.Hour), "OK"},
 		wanted{c.Get(ctx, a), "1"},
-		wanted{c.TTL(ctx, a), "1h0m0s"},
+		wanted{inHours(c.TTL(ctx, a)), "1h0m0s"},
 		wanted{c.SetNX(ctx, a, "2", 0), "false"},
 		wanted{c.SetXX(ctx, a, "2", redis.KeepTTL), "true"},
 		wanted{c.SetArgs(ctx, a, "3", redis.SetArgs{Get: true, KeepTTL: true}), "2"},
@@ -111,10 +117,10 @@ func goRedisExpiry(t *testing.T, d *dev) {
 		wanted{c.Set(ctx, a, "1", 0), "OK"},
 		wanted{c.TTL(ctx, a), "-1ns"},
 		wanted{c.ExpireXX(ctx, a, time.Hour), "false"},
-		wanted{c.ExpireNX(ctx, a, time.Hour), "true"},
-		wanted{c.ExpireGT(ctx, a, time.Minute), "false"},
-		wanted{c.ExpireLT(ctx, a, time.Minute), "true"},
-		wanted{c.TTL(ctx, a), "1m0s"},
+		wanted{c.ExpireNX(ctx, a, 3*time.Hour), "true"},
+		wanted{c.ExpireGT(ctx, a, 2*time.Hour), "false"},
+		wanted{c.ExpireLT(ctx, a, 2*time.Hour), "true"},
+		wanted{inHours(c.TTL(ctx, a)), "2h0m0s"},
 		wanted{c.ExpireAt(ctx, a, at), "true"},
 		wanted{c.PExpireAt(ctx, a, at), "true"},
 	)

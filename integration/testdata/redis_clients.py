@@ -5,6 +5,8 @@ import sys
 import threading
 
 import redis
+
+HOUR = 3600
 from redis.cluster import ClusterNode, RedisCluster
 
 
@@ -18,9 +20,13 @@ def check(got, want):
         raise SystemExit(f"got {got!r}, want {want!r}")
 
 
+def hours_left(r, key):
+    return round(r.ttl(key) / HOUR)
+
+
 def strings(r):
-    check(r.set("a", "1", ex=100), True)
-    check((r.get("a"), r.ttl("a"), r.incr("a")), ("1", 100, 2))
+    check(r.set("a", "1", ex=2 * HOUR), True)
+    check((r.get("a"), hours_left(r, "a"), r.incr("a")), ("1", 2, 2))
     check(r.set("a", "z", nx=True), None)
     check(r.set("a", "q", get=True), "2")
     check(r.getdel("a"), "q")
@@ -74,12 +80,12 @@ def errors(r):
 
 def locks(r):
     r.delete("lock")
-    mine = r.lock("lock", timeout=30, blocking=False)
-    theirs = r.lock("lock", timeout=30, blocking=False)
+    mine = r.lock("lock", timeout=HOUR, blocking=False)
+    theirs = r.lock("lock", timeout=HOUR, blocking=False)
     check((mine.acquire(), theirs.acquire()), (True, False))
     check((mine.owned(), theirs.owned()), (True, False))
-    check((mine.extend(30), 40 < r.ttl("lock") <= 60), (True, True))
-    check((mine.reacquire(), r.ttl("lock")), (True, 30))
+    check((mine.extend(HOUR), hours_left(r, "lock")), (True, 2))
+    check((mine.reacquire(), hours_left(r, "lock")), (True, 1))
     mine.release()
     check(theirs.acquire(), True)
     r.set("lock", "stolen")

@@ -280,10 +280,10 @@ func TestDurations(t *testing.T) {
 	if r := f.send("GET", "/kept", "", asIs); r.body != "v" || r.header.Get("Ringraft-Ttl") == "" {
 		t.Errorf("%+v; want value and time to live as before the refusal", r)
 	}
-	f.send("POST", "/half", `{"value":"v","ttl":"500ms"}`)
+	f.send("POST", "/half", `{"value":"v","ttl":"1h500ms"}`)
 	left, err := time.ParseDuration(f.send("GET", "/half", "").header.Get("Ringraft-Ttl"))
-	if err != nil || left <= 0 || left > 500*time.Millisecond {
-		t.Errorf("of 500ms, %v are left, %v", left, err)
+	if err != nil || left < 50*time.Minute || left > time.Hour+500*time.Millisecond {
+		t.Errorf("of 1h500ms, %v are left, %v", left, err)
 	}
 }
 

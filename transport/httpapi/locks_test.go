@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -116,10 +117,10 @@ func TestReservationsAndLimits(t *testing.T) {
 	f.node.Advance(time.Minute)
 	c.send("PUT", "/-/reservations/seat", fmt.Sprintf(`{"token":%d}`, held)).wantProblem(t, 409, "fenced")
 
-	c.send("POST", "/-/limits/mails", `{"units":3,"rate":4,"per":"1m"}`).want(t, 200, `{"left":1}`)
-	r := c.send("POST", "/-/limits/mails", `{"units":3,"rate":4,"per":"1m"}`).wantProblem(t, 429, "limited")
-	if r.header.Get("Retry-After") != "30" {
-		t.Errorf("Retry-After is %q, want 30 s for two more units", r.header.Get("Retry-After"))
+	c.send("POST", "/-/limits/mails", `{"units":3,"rate":4,"per":"1h"}`).want(t, 200, `{"left":1}`)
+	r := c.send("POST", "/-/limits/mails", `{"units":3,"rate":4,"per":"1h"}`).wantProblem(t, 429, "limited")
+	if seconds, _ := strconv.Atoi(r.header.Get("Retry-After")); seconds <= 900 || seconds > 1800 {
+		t.Errorf("Retry-After is %q, want half an hour for two more units", r.header.Get("Retry-After"))
 	}
 }
 

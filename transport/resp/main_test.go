@@ -239,6 +239,15 @@ func (c *testClient) want(line, want string) {
 	}
 }
 
+// wantHours checks a time to live. It rounds, since time passes while the test runs.
+func (c *testClient) wantHours(key string, hours int) {
+	c.t.Helper()
+	got := c.do("TTL " + key)
+	if seconds, err := strconv.Atoi(strings.TrimPrefix(got, ":")); err != nil || (seconds+1800)/3600 != hours {
+		c.t.Errorf("TTL %s: %q, want %d hours", key, got, hours)
+	}
+}
+
 // ended fails the test unless the server has closed the connection.
 func (c *testClient) ended() {
 	c.t.Helper()

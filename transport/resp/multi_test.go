@@ -162,10 +162,10 @@ func TestAValueChangedInPlaceEndsWhenItDid(t *testing.T) {
 		return nil
 	}
 	c := connect(t, node)
-	c.want("SET a 1 EX 100", "+OK")
+	c.want("SET a 1 EX 7200", "+OK")
 	c.want("INCRBYFLOAT a 1", "2")
 	c.want("INCRBYFLOAT a 0.5", "2.5")
-	c.want("TTL a", ":100")
+	c.wantHours("a", 2)
 	if kept != 2 {
 		t.Errorf("%d of 2 writes keep the deadline", kept)
 	}
