@@ -65,7 +65,7 @@ func compareAnswers(t *testing.T, ours, theirs *redisConn) {
 
 var largeNumber = regexp.MustCompile(`(?m)^:\d{4,6}\r$`)
 
-// roundTTLs rounds the large numbers in an answer to 10,000. A time to live gets shorter while the test runs.
+// roundTTLs rounds large numbers to multiples of 10,000. A time to live gets shorter while the test runs.
 func roundTTLs(answer string) string {
 	return largeNumber.ReplaceAllStringFunc(answer, func(line string) string {
 		seconds, _ := strconv.Atoi(line[1 : len(line)-1]) // it has only digits
