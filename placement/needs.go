@@ -15,13 +15,13 @@ func (p *planner) replaceLost(g *hostedGroup) *move {
 		switch {
 		case p.gone(r):
 			why = "has lost its data"
-		case p.Broken[g.ID] == r.Node:
+		case p.Broken[Site{g.ID, r.Node}]:
 			why = "is in quarantine"
 		default:
 			continue
 		}
 		home := &p.hosts[g.nodes[from]]
-		again := !p.gone(r) && !p.Outdated[g.ID] && r.Generation > max(home.Joined, 1) // it was replaced there before, and that did not help
+		again := !p.gone(r) && !p.Outdated[Site{g.ID, r.Node}] && r.Generation > max(home.Joined, 1) // it was replaced there before, and that did not help
 		if home.fit && !home.takes && !again {
 			return &move{group: g, from: from, to: g.nodes[from], why: why}
 		}
@@ -119,7 +119,7 @@ func (p *planner) suits(g *hostedGroup, node int) bool {
 		return false
 	}
 	if reader, reads := g.reader(n.ID); len(g.Readers) > 0 && reads {
-		return !p.gone(reader) && p.Broken[g.ID] != n.ID
+		return !p.gone(reader) && !p.Broken[Site{g.ID, n.ID}]
 	}
 	return n.memory <= 0 || n.bytes+g.bytes <= n.memory/100*Fullest
 }

@@ -7,14 +7,18 @@ type Report struct {
 	// Silent are the nodes that do not answer. Unfit are others that can take no replicas now: they are stopping, or their disk
 	// is full.
 	Silent, Unfit map[string]bool
-	// Broken are replicas in quarantine, by group and node.
-	Broken map[uint64]string
-	// Outdated are the groups whose replica in Broken only lacks its last writes.
-	Outdated map[uint64]bool
+	// Broken are the replicas in quarantine. Outdated are those of them that only lack their last writes.
+	Broken, Outdated map[Site]bool
 	// Bytes is the size of each group. Memory is what each node has for its replicas, in bytes. A node without an entry counts
 	// as equal to the others.
 	Bytes  map[uint64]int64
 	Memory map[string]int64
+}
+
+// Site names the replica of a group on a node.
+type Site struct {
+	Group uint64
+	Node  string
 }
 
 // Proposal is a change that a group needs.
@@ -60,8 +64,8 @@ func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 	}
 	for next := m.Next(r); len(next) > 0; next = m.Next(r) {
 		for _, p := range next {
-			if p.Change.Drop != nil && r.Broken[p.Group] == p.Change.Drop.Node {
-				delete(r.Broken, p.Group)
+			if p.Change.Drop != nil {
+				delete(r.Broken, Site{p.Group, p.Change.Drop.Node})
 			}
 			begun, err := m.WithChange(p.Group, p.Change)
 			if err != nil {

@@ -20,7 +20,7 @@ type walk struct {
 }
 
 func newWalk(t *rapid.T) *walk {
-	w := &walk{T: t, Report: Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[uint64]string{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}}}
+	w := &walk{T: t, Report: Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}}}
 	w.zones = rapid.SampledFrom([][]string{{""}, {"a", "b", "c"}}).Draw(t, "zones")
 	limited := rapid.Bool().Draw(t, "limited")
 	var nodes []Node
@@ -66,7 +66,8 @@ func (w *walk) event() {
 	case 6:
 		w.Bytes[group] = rapid.Int64Range(0, 4<<10).Draw(w.T, "MiB") << 20
 	case 7:
-		w.Broken[group] = w.Groups[group-1].Replicas[0].Node
+		replicas := w.Groups[group-1].Replicas
+		w.Broken[Site{group, replicas[i%len(replicas)].Node}] = true
 	case 8:
 		m, err = w.WithGroups(min(w.numGroups()+1, 16))
 	case 10:
@@ -163,8 +164,8 @@ func (w *walk) end(i int, done bool) (some bool) {
 		w.divide(w.Map, g.ID)
 	}
 	w.Map = w.WithoutChange(g.ID, g.Change.ID, done)
-	if c := g.Change; done && c.Drop != nil && w.Broken[g.ID] == c.Drop.Node {
-		delete(w.Broken, g.ID)
+	if c := g.Change; done && c.Drop != nil {
+		delete(w.Broken, Site{g.ID, c.Drop.Node})
 	}
 	return true
 }
@@ -243,7 +244,7 @@ func TestForeseeDoesWhatThePlanWants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := Report{Broken: map[uint64]string{1: m.Groups[0].Replicas[0].Node}}
+	r := Report{Broken: map[Site]bool{{1, m.Groups[0].Replicas[0].Node}: true}}
 	broken := maps.Clone(r.Broken)
 	moves, after := m.Foresee(r)
 	if len(moves) != 1 || !maps.Equal(r.Broken, broken) || after.Groups[0].Replicas[0].Generation == 1 || len(after.Next(Report{})) > 0 {

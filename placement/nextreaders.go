@@ -80,7 +80,7 @@ func (p *readerPlanner) flaw(g Group, r Replica) string {
 	switch {
 	case p.gone(r):
 		return "has lost its data"
-	case p.Broken[g.ID] == r.Node:
+	case p.Broken[Site{g.ID, r.Node}]:
 		return "is in quarantine"
 	case home.State == Leaving:
 		return "is leaving"

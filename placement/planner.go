@@ -126,7 +126,7 @@ func (p *planner) add(g *hostedGroup, placed Group) {
 // sound returns the places of the replicas of a group that run and have their data.
 func (p *planner) sound(g Group) (places []int) {
 	for place, r := range g.Replicas {
-		if !p.Silent[r.Node] && !p.gone(r) && p.Broken[g.ID] != r.Node {
+		if !p.Silent[r.Node] && !p.gone(r) && !p.Broken[Site{g.ID, r.Node}] {
 			places = append(places, place)
 		}
 	}

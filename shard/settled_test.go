@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
@@ -40,6 +41,38 @@ func TestSettledMeansThatNothingMovesSoon(t *testing.T) {
 		test.change(&m, nodes)
 		if got := Settled(m, nodes); got != test.want {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+// TestNoReplicaIsReplacedWithoutAMajority. Replacing a replica deletes its data. If most replicas are in quarantine, the group can
+// only be recovered from that data.
+func TestNoReplicaIsReplacedWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		roles   []string
+		changes int
+	}{
+		{[]string{roleLeader, roleFollower, roleOutdated}, 1},
+		{[]string{roleFollower, roleOutdated, roleOutdated}, 0},
+		{[]string{roleOutdated, roleOutdated, roleOutdated}, 0},
+		{[]string{roleQuarantined, roleFollower, roleQuarantined}, 0},
+		{[]string{roleOutdated, roleLeader, roleQuarantined, roleFollower, roleFollower}, 1},
+		{[]string{roleOutdated, roleFollower, roleQuarantined, roleFollower, roleOutdated}, 0},
+	} {
+		var nodes []placement.Node
+		var answers []op.NodeStatus
+		for i, role := range c.roles {
+			id := fmt.Sprint("n", i+1)
+			nodes = append(nodes, placement.Node{ID: id})
+			answers = append(answers, op.NodeStatus{Node: id, State: stateUp, Replicas: []op.ReplicaStatus{{Group: 1, Role: role}}})
+		}
+		m, err := placement.New("c", nodes, 1, len(nodes), placement.Settings{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if next := m.Next(NewReport(answers)); len(next) != c.changes {
+			t.Errorf("%v: want %d changes, got %+v", c.roles, c.changes, next)
 		}
 	}
 }
