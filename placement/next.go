@@ -7,8 +7,10 @@ type Report struct {
 	// Silent are the nodes that do not answer. Unfit are others that can take no replicas now: they are stopping, or their disk
 	// is full.
 	Silent, Unfit map[string]bool
-	// Broken are the replicas in quarantine. Outdated are those of them that only lack their last writes.
-	Broken, Outdated map[Site]bool
+	// Broken are the replicas in quarantine.
+	Broken map[Site]bool
+	// Outdated are the broken replicas that only lack their last writes.
+	Outdated map[Site]bool
 	// Bytes is the size of each group. Memory is what each node has for its replicas, in bytes. A node without an entry counts
 	// as equal to the others.
 	Bytes  map[uint64]int64
