@@ -46,14 +46,8 @@ func (n *Node) lookExpelled() {
 	}
 }
 
-// hostReplicas brings the replicas of this node in line with a map.
-func (n *Node) hostReplicas(m placement.Map) error {
-	if m.Epoch < n.cfg.Store.Identity().Joined {
-		return nil // it gets all maps, from the first one on, and an old one may name a node with its id that had other data
-	}
-	if _, known := m.Node(n.cfg.ID); !known && m.FeatureLevel >= op.Elastic {
-		return errRemoved
-	}
+// wanted returns the replicas that a map gives this node, by group.
+func (n *Node) wanted(m placement.Map) map[uint64]hosting {
 	wanted := map[uint64]hosting{}
 	for _, id := range m.Replicas(n.cfg.ID) {
 		g, _ := m.Group(id)
@@ -63,6 +57,18 @@ func (n *Node) hostReplicas(m placement.Map) error {
 	for id, r := range m.Joining(n.cfg.ID) { // it may replace one that is in quarantine here, or be a reader that gets a vote
 		wanted[id] = hosting{r, wanted[id].replicaHere != r}
 	}
+	return wanted
+}
+
+// hostReplicas brings the replicas of this node in line with a map.
+func (n *Node) hostReplicas(m placement.Map) error {
+	if m.Epoch < n.cfg.Store.Identity().Joined {
+		return nil // it gets all maps, from the first one on, and an old one may name a node with its id that had other data
+	}
+	if _, known := m.Node(n.cfg.ID); !known && m.FeatureLevel >= op.Elastic {
+		return errRemoved
+	}
+	wanted := n.wanted(m)
 	n.hosting.Lock()
 	defer n.hosting.Unlock()
 	for id, h := range wanted {

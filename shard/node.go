@@ -157,6 +157,9 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	if err := n.cfg.Store.ReadLogs(ctx); err != nil {
 		return err
 	}
+	if err := n.lookAtAllOutdated(); err != nil {
+		return err
+	}
 	if n.cfg.Store.Identity().Cluster == "" {
 		find := n.form
 		if len(n.cfg.Join) > 0 {

@@ -21,13 +21,9 @@ type noPeers struct{ *peer.Network }
 
 func (noPeers) Join(string) {}
 
-// startAlone returns the only node of a cluster, once it leads its only group. It needs fake time.
-func startAlone(t *testing.T, do Do) *Node {
+// newAlone returns the only node of a cluster, and its network. The node has not started.
+func newAlone(t *testing.T, store *storage.Memory) (*Node, noPeers) {
 	t.Helper()
-	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	net, err := peer.NewFabric().Network(peer.Config{Self: peer.Identity{Node: "n1", Incarnation: store.Identity().Incarnation}})
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +37,18 @@ func startAlone(t *testing.T, do Do) *Node {
 			t.Error(err)
 		}
 	})
-	if err := n.Start(t.Context(), noPeers{net}, do); err != nil {
+	return n, noPeers{net}
+}
+
+// startAlone returns the only node of a cluster, once it leads its only group. It needs fake time.
+func startAlone(t *testing.T, do Do) *Node {
+	t.Helper()
+	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, peers := newAlone(t, store)
+	if err := n.Start(t.Context(), peers, do); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the node leads", func() bool { return n.Ready() == nil && n.group(1).replica.Leads() })

@@ -3,6 +3,7 @@ package shard
 import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // If the setting durability is not disk, a replica can lose writes that it has acknowledged. It never votes again, and is replaced.
@@ -15,6 +16,19 @@ type lastEntry struct {
 	time  int64
 }
 
+// lookAtAllOutdated runs before other nodes can ask for the status. A replica that nobody has looked at seems to be empty, and
+// a recovery would pass it over.
+func (n *Node) lookAtAllOutdated() error {
+	stored, err := n.cfg.Store.Stored()
+	wanted := n.wanted(n.Map())
+	for _, id := range stored {
+		if reason, _ := n.quarantined(id.Group); reason == storage.Outdated && wanted[id.Group].replicaHere.Generation == id.Generation {
+			n.lookAtOutdated(id.Group, id.Generation)
+		}
+	}
+	return err
+}
+
 // lookAtOutdated notes how much an outdated replica has.
 func (n *Node) lookAtOutdated(id, generation uint64) {
 	n.mu.RLock()
@@ -25,7 +39,7 @@ func (n *Node) lookAtOutdated(id, generation uint64) {
 	}
 	last, err := consensus.LastCommand(n.cfg.Store, id, generation)
 	var e op.Entry
-	if err == nil && last.Index > 0 {
+	if err == nil && len(last.Data) > 0 {
 		e, err = op.DecodeEntry(last.Data)
 	}
 	if err != nil {

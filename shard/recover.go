@@ -123,7 +123,7 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 			return r, nil, err
 		}
 		entry, err := op.DecodeEntry(last.Data)
-		if err != nil && last.Index > 0 {
+		if err != nil && len(last.Data) > 0 {
 			return r, nil, fmt.Errorf("the last entry of group %d: %w", id, err)
 		}
 		r.Revived = append(r.Revived, Revived{id, time.UnixMilli(entry.Time)})

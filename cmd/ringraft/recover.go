@@ -72,7 +72,7 @@ func (con *console) clusterRecoverCommand() *cli.Command {
 		Description: `Without GROUP, lists the groups that have lost their majority, and their remaining replicas. If the
 lost nodes can be started again, do that instead: then nothing is lost.
 
-With GROUP, asks for confirmation, and restarts the group from its most complete replica. Writes that only the other replicas had are lost. If those replicas come back, their data is deleted. If the meta group has no majority, see
+With GROUP, asks for confirmation, and restarts the group from the most complete replica that answers. Writes that only the other replicas had are lost. If those replicas come back, their data is deleted. If the meta group has no majority, see
 ringraft recover.
 
 Examples:
@@ -111,13 +111,18 @@ Examples:
 
 // minority is the replica that is furthest of a group without a majority.
 type minority struct {
-	Group uint64 `json:"group"`
-	Node  string `json:"node"`
-	Until string `json:"until"` // the time of its last write
+	Group  uint64   `json:"group"`
+	Node   string   `json:"node"`
+	Until  string   `json:"until"`            // the time of its last write
+	Silent []string `json:"silent,omitempty"` // nodes whose replicas do not answer or still start: they may have more
 }
 
 func (m minority) String() string {
-	return fmt.Sprintf("group %d can go on from %s, as it was at %s", m.Group, m.Node, m.Until)
+	s := fmt.Sprintf("group %d can go on from %s, as it was at %s", m.Group, m.Node, m.Until)
+	if len(m.Silent) > 0 {
+		s += " (no answer from " + shorten(m.Silent) + ")"
+	}
+	return s
 }
 
 func (cmd *command) showMinorities(left []minority) error {
@@ -139,26 +144,38 @@ func (cmd *command) minorities(ctx context.Context) (left []minority, err error)
 		return nil, fmt.Errorf("asking for the status: %w", err)
 	}
 	for _, g := range m.Groups {
-		var best op.ReplicaStatus
-		node, serving := "", 0
-		for _, a := range answers {
-			for _, r := range a.Replicas {
-				if r.Group != g.ID || r.Role == "quarantined" {
-					continue
-				}
-				if r.Role != "reader" && r.Role != "outdated" {
-					serving++
-				}
-				if node == "" || r.Applied > best.Applied {
-					best, node = r, a.Node
-				}
-			}
-		}
-		if node != "" && 2*serving <= len(g.Replicas) {
-			left = append(left, minority{g.ID, node, time.UnixMilli(best.Time).UTC().Format(time.DateTime)})
+		if best, lost := minorityOf(g, answers); lost {
+			left = append(left, best)
 		}
 	}
 	return left, nil
+}
+
+// minorityOf returns the most complete replica of a group, and whether the group needs it.
+func minorityOf(g placement.Group, answers []op.NodeStatus) (m minority, lost bool) {
+	var applied uint64
+	serving := 0
+	for _, a := range answers {
+		if _, member := g.Member(a.Node); !member {
+			continue
+		}
+		var r op.ReplicaStatus
+		if at := slices.IndexFunc(a.Replicas, func(r op.ReplicaStatus) bool { return r.Group == g.ID }); at >= 0 {
+			r = a.Replicas[at]
+		}
+		if !slices.Contains([]string{"", "quarantined", "reader", "outdated"}, r.Role) {
+			serving++
+		}
+		switch {
+		case a.State == "down" || r.Role == "starting":
+			m.Silent = append(m.Silent, a.Node)
+		case r.Role == "" || r.Role == "quarantined":
+		case m.Node == "" || r.Applied > applied:
+			m.Node, m.Until, applied = a.Node, time.UnixMilli(r.Time).UTC().Format(time.DateTime), r.Applied
+		}
+	}
+	m.Group = g.ID
+	return m, m.Node != "" && 2*serving <= len(g.Replicas)
 }
 
 // confirm asks a person to type a word.

@@ -23,7 +23,8 @@ func Revive(store Store, group, generation uint64, m Machine) (last uint64, err 
 	return last, nil
 }
 
-// LastCommand returns the last command in the log of a closed replica. Its index is 0 if there is none.
+// LastCommand returns the last command in the log of a closed replica. If there is none, the entry has no data, and the index of
+// the snapshot, or 0.
 func LastCommand(store Store, group, generation uint64) (entry raft.Log, err error) {
 	st, err := store.OpenReplica(group, generation)
 	if err != nil {
@@ -38,7 +39,11 @@ func LastCommand(store Store, group, generation uint64) (entry raft.Log, err err
 		}
 		entry = raft.Log{}
 	}
-	return entry, errors.Join(err, st.Close())
+	snapshots, listErr := st.Snapshots.List()
+	if entry.Index == 0 && len(snapshots) > 0 {
+		entry.Index = snapshots[0].Index
+	}
+	return entry, errors.Join(err, listErr, st.Close())
 }
 
 func replay(st *storage.Replica, m Machine) (last uint64, err error) {

@@ -38,3 +38,19 @@ func TestReviveLeavesWhatASnapshotHasReplaced(t *testing.T) {
 		}
 	}
 }
+
+// TestAReplicaWithOnlyASnapshotIsNotEmpty: a new replica has no commands in its log until its group is written to.
+func TestAReplicaWithOnlyASnapshotIsNotEmpty(t *testing.T) {
+	t.Parallel()
+	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	seed := Seed{Group: 1, Generation: 1, Members: membersOn("n1"), Index: 10}
+	if err := seed.StoreSmall(store, new(tally)); err != nil {
+		t.Fatal(err)
+	}
+	if last, err := LastCommand(store, 1, 1); err != nil || last.Index != 10 || last.Data != nil {
+		t.Errorf("LastCommand = %+v, %v, want the index 10 and no data", last, err)
+	}
+}
