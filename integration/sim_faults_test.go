@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -136,29 +137,28 @@ func (c *simCluster) checkDigests() {
 	c.t.Helper()
 	for _, g := range c.clusterMap().Groups {
 		deadline := time.Now().Add(time.Minute)
-		for !c.level(g.ID) {
+		all, level := c.level(g.ID)
+		for ; !level; all, level = c.level(g.ID) {
 			if time.Now().After(deadline) {
 				c.t.Fatalf("replicas of group %d do not reach one index", g.ID)
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		first := c.replicaStatus(c.init[0].ID, g.ID)
-		for _, m := range c.init[1:] {
-			if r := c.replicaStatus(m.ID, g.ID); r.Digest != first.Digest {
-				c.t.Errorf("group %d at index %d: digest %x on %s, %x on %s", g.ID, r.Applied, r.Digest, m.ID, first.Digest, c.init[0].ID)
+		for i, r := range all {
+			if r.Digest != all[0].Digest {
+				c.t.Errorf("group %d at index %d: digest %x on %s, %x on %s", g.ID, r.Applied, r.Digest, c.init[i].ID, all[0].Digest, c.init[0].ID)
 			}
 		}
 	}
 }
 
-func (c *simCluster) level(group uint64) bool {
-	first := c.replicaStatus(c.init[0].ID, group).Applied
-	for _, m := range c.init[1:] {
-		if c.replicaStatus(m.ID, group).Applied != first {
-			return false
-		}
+// level returns the status of each replica of a group, and whether all have one index. The group may go on meanwhile, so a second
+// look can find other indexes.
+func (c *simCluster) level(group uint64) (all []op.ReplicaStatus, level bool) {
+	for _, m := range c.init {
+		all = append(all, c.replicaStatus(m.ID, group))
 	}
-	return true
+	return all, !slices.ContainsFunc(all, func(r op.ReplicaStatus) bool { return r.Applied != all[0].Applied })
 }
 
 func TestSimLeaderCutOffAnswersNoLinearizableRead(t *testing.T) {
