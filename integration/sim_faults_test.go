@@ -152,8 +152,8 @@ func (c *simCluster) checkDigests() {
 	}
 }
 
-// level returns the status of each replica of a group, and whether all have one index. The group may go on meanwhile, so a second
-// look can find other indexes.
+// level returns the status of each replica of a group, and whether all have one index. The group may still apply entries, so
+// compare digests only within one result.
 func (c *simCluster) level(group uint64) (all []op.ReplicaStatus, level bool) {
 	for _, m := range c.init {
 		all = append(all, c.replicaStatus(m.ID, group))

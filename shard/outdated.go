@@ -16,8 +16,8 @@ type lastEntry struct {
 	time  int64
 }
 
-// lookAtAllOutdated runs before other nodes can ask for the status. A replica that nobody has looked at seems to be empty, and
-// a recovery would pass it over.
+// lookAtAllOutdated must run before other nodes can ask for the status. Until then, the status shows outdated replicas as empty.
+// A recovery would not choose them.
 func (n *Node) lookAtAllOutdated() error {
 	stored, err := n.cfg.Store.Stored()
 	wanted := n.wanted(n.Map())

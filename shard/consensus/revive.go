@@ -23,8 +23,8 @@ func Revive(store Store, group, generation uint64, m Machine) (last uint64, err 
 	return last, nil
 }
 
-// LastCommand returns the last command in the log of a closed replica. If there is none, the entry has no data, and the index of
-// the snapshot, or 0.
+// LastCommand returns the last command in the log of a closed replica. If the log has none, the entry has no data. Its index
+// is then that of the snapshot, or 0 without a snapshot.
 func LastCommand(store Store, group, generation uint64) (entry raft.Log, err error) {
 	st, err := store.OpenReplica(group, generation)
 	if err != nil {
