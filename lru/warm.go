@@ -35,7 +35,7 @@ func (c *Cache) warm(places []Place) {
 	mark := c.plain.mark
 	for i := range searches {
 		s := &searches[i]
-		if s.node != nil { // its neighbours in the list change with it
+		if s.node != nil && s.node.listed() { // its neighbours in the list change with it
 			s.asked = uint8(c.nodes.at(s.node.older).younger + c.nodes.at(s.node.younger).older)
 		}
 		s.fetchCell()

@@ -2,6 +2,7 @@ package lru
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 )
 
@@ -32,5 +33,26 @@ func TestChangesFindWhatWasWarmed(t *testing.T) {
 	c.Remove(places[0].Slot, places[0].Key)
 	if n := c.recall(places[1].Slot, places[1].Key); n != 0 {
 		t.Errorf("a node is recalled though numbers have changed: %d", n)
+	}
+}
+
+// An item that becomes protected leaves its list, and keeps the numbers of its neighbours.
+// When those are removed, the memory for their numbers is released.
+func TestWarmOfAProtectedItemAfterManyRemovals(t *testing.T) {
+	const items = 20_000
+	c := New()
+	kept := Place{Key: []byte("kept")}
+	c.Put(kept.Slot, kept.Key, Item{})
+	for i := range items {
+		c.Put(0, []byte(strconv.Itoa(i)), Item{})
+	}
+	c.Put(kept.Slot, kept.Key, Item{}) // now beside the last of them
+	c.Put(kept.Slot, kept.Key, Item{Value: []byte("v"), Protected: true})
+	for i := range items {
+		c.Remove(0, []byte(strconv.Itoa(i)))
+	}
+	c.Warm([]Place{kept, kept})
+	if it, ok := c.Seek(kept.Slot, kept.Key); !ok || string(it.Value) != "v" {
+		t.Errorf("Seek = %+v, %v, want the value v", it, ok)
 	}
 }
