@@ -171,13 +171,13 @@ func setMetatable(c call) int {
 
 func toNumber(c call) int {
 	base, v := c.intOr(2, 10), c.any(1)
-	n, ok := numberOf(v)
+	n, ok := c.toNumber(v)
 	if base != 10 {
-		text, isText := v.(lua.LString)
-		if isText && (base < 2 || base > 36) {
+		text := c.str(1)
+		if base < 2 || base > 36 {
 			c.badArg(2, "base out of range")
 		}
-		n, ok = parseBased(string(text), base)
+		n, ok = parseBased(text, base)
 	}
 	if !ok {
 		return c.push(lua.LNil)
@@ -207,8 +207,8 @@ func unpack(c call) int {
 		c.fail("too many results to unpack")
 	}
 	c.work(to - from)
-	for i := from; i <= to; i++ {
-		c.L.Push(t.RawGet(lua.LNumber(i)))
+	for i := range to - from + 1 { // to may be the largest int
+		c.L.Push(t.RawGet(lua.LNumber(from + i)))
 	}
 	return to - from + 1
 }

@@ -50,7 +50,10 @@ func fold(c call, f func(a, b uint32) uint32) int {
 
 // toHex takes the number of digits, 8 at most. If it is negative, the digits are in capitals.
 func toHex(c call) int {
-	v, n := bitsAt(c, 1), max(min(c.intOr(2, 8), 8), -8)
+	v, n := bitsAt(c, 1), 8
+	if c.has(2) {
+		n = max(min(int(int32(bitsAt(c, 2))), 8), -8)
+	}
 	format := "%08x"
 	if n < 0 {
 		format, n = "%08X", -n

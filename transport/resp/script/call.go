@@ -94,23 +94,20 @@ func (c call) strOr(n int, otherwise string) string {
 }
 
 func (c call) num(n int) float64 {
-	v := c.L.Get(n)
-	if text, ok := v.(lua.LString); ok {
-		c.work(len(text) / bytesPerStep)
-	}
-	f, ok := numberOf(v)
+	f, ok := c.toNumber(c.L.Get(n))
 	if !ok {
 		c.expected(n, "number")
 	}
 	return f
 }
 
-// numberOf returns the number in v, which may be a text.
-func numberOf(v lua.LValue) (float64, bool) {
+// toNumber returns the number in v, which may be a text.
+func (c call) toNumber(v lua.LValue) (float64, bool) {
 	switch v := v.(type) {
 	case lua.LNumber:
 		return float64(v), true
 	case lua.LString:
+		c.work(len(v) / bytesPerStep)
 		return parseNumber(string(v))
 	}
 	return 0, false

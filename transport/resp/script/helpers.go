@@ -103,7 +103,7 @@ func spreadOut(c call) int {
 
 // bound returns the bound of a loop as a number.
 func bound(c call) int {
-	n, ok := numberOf(c.L.Get(1))
+	n, ok := c.toNumber(c.L.Get(1))
 	if !ok {
 		c.fail("'for' %s must be a number", c.str(2))
 	}

@@ -26,36 +26,57 @@ func formatDigits(f float64, digits int) string {
 	return strconv.FormatFloat(f, 'g', digits, 64)
 }
 
-// parseNumber parses a number as Lua does: decimal, or hexadecimal without a fraction. It allows
-// spaces around the number.
+// numeral returns the part of s that C reads as a number, without its sign. It ends at a zero byte, and may have spaces around it.
+func numeral(s string) (digits string, negative bool) {
+	s, _, _ = strings.Cut(s, "\x00")
+	s = strings.TrimFunc(s, func(r rune) bool { return r == ' ' || '\t' <= r && r <= '\r' })
+	if s != "" && (s[0] == '-' || s[0] == '+') {
+		return s[1:], s[0] == '-'
+	}
+	return s, false
+}
+
+func isHex(digits string) bool {
+	return len(digits) > 2 && digits[0] == '0' && (digits[1] == 'x' || digits[1] == 'X')
+}
+
+// parseNumber parses a number as Lua does, which is by strtod of C: decimal, hexadecimal, inf or nan.
 func parseNumber(s string) (float64, bool) {
-	s = strings.Trim(s, " \t\n\r\f\v")
-	sign, digits := 1.0, s
-	if digits != "" && (digits[0] == '-' || digits[0] == '+') {
-		if digits[0] == '-' {
-			sign = -1
-		}
-		digits = digits[1:]
-	}
-	if len(digits) > 2 && digits[0] == '0' && (digits[1] == 'x' || digits[1] == 'X') {
-		n, err := strconv.ParseUint(digits[2:], 16, 64)
-		return sign * float64(n), err == nil
-	}
-	if strings.ContainsAny(digits, "_xXpP") { // what else a float of Go may have
+	digits, negative := numeral(s)
+	switch {
+	case digits == "" || digits[0] == '-' || digits[0] == '+' || strings.Contains(digits, "_"): // Go would take these
 		return 0, false
+	case isHex(digits) && !strings.ContainsAny(digits, "pP"): // Go needs an exponent
+		digits += "p0"
 	}
-	f, err := strconv.ParseFloat(s, 64)
+	f, err := strconv.ParseFloat(digits, 64)
+	if negative {
+		f = -f
+	}
 	return f, err == nil || math.IsInf(f, 0)
 }
 
-// parseBased reads an integer of a base from 2 to 36.
+// parseBased reads an integer of a base from 2 to 36, as strtoul of C does: a negative one wraps around, and one that is too large is the
+// largest.
 func parseBased(s string, base int) (float64, bool) {
-	s = strings.Trim(s, " \t\n\r\f\v")
-	if base == 16 {
-		s = strings.TrimPrefix(strings.TrimPrefix(s, "0x"), "0X")
+	digits, negative := numeral(s)
+	if base == 16 && isHex(digits) {
+		digits = digits[2:]
 	}
-	n, err := strconv.ParseInt(s, base, 64)
-	return float64(n), err == nil
+	n, ok := uint64(0), digits != ""
+	overflow := false
+	for i := 0; ok && i < len(digits); i++ {
+		digit, err := strconv.ParseUint(digits[i:i+1], base, 8)
+		overflow = overflow || n > (math.MaxUint64-digit)/uint64(base)
+		n, ok = n*uint64(base)+digit, err == nil
+	}
+	switch {
+	case overflow:
+		n = math.MaxUint64
+	case negative:
+		n = -n
+	}
+	return float64(n), ok
 }
 
 // drand48 is the generator of random numbers in Redis. A seed gives the same numbers there.

@@ -240,13 +240,24 @@ func (r *rewriter) expr(expr ast.Expr) ast.Expr {
 		e.Expr = r.expr(e.Expr)
 	case *ast.UnaryLenOpExpr:
 		e.Expr = r.expr(e.Expr)
-	case *ast.TrueExpr, *ast.FalseExpr, *ast.NilExpr, *ast.NumberExpr, *ast.StringExpr, *ast.Comma3Expr:
+	case *ast.NumberExpr:
+		r.literal(e)
+	case *ast.TrueExpr, *ast.FalseExpr, *ast.NilExpr, *ast.StringExpr, *ast.Comma3Expr:
 	case *ast.IdentExpr:
 		r.names++
 	default:
 		r.err = fmt.Errorf("an expression of an unknown kind: %T", expr)
 	}
 	return expr
+}
+
+// literal spells a number so that the compiler, which follows the rules of Go, reads it as Lua does.
+func (r *rewriter) literal(e *ast.NumberExpr) {
+	f, ok := parseNumber(e.Value)
+	if !ok {
+		r.err = fmt.Errorf("malformed number near '%s'", e.Value)
+	}
+	e.Value = strconv.FormatFloat(f, 'g', -1, 64)
 }
 
 // join turns a .. b .. c into one call.

@@ -125,7 +125,7 @@ func (s *sandbox) protectGlobals() {
 	env.Metatable = s.library(map[string]builtin{"__newindex": func(c call) int { c.fail(errReadOnlyTable); return 0 }})
 	env.Metatable.(*lua.LTable).RawSetString("__index", s.global)
 	s.fixed[env] = true
-	strings := s.library(nil)
+	strings := s.library(stringArithmetic())
 	strings.RawSetString("__index", s.global.RawGetString("string"))
 	L.SetMetatable(lua.LString(""), strings)
 }

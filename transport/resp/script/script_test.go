@@ -264,11 +264,11 @@ type constant string
 
 func (c constant) Call([][]byte, int) ([]byte, error) { return []byte(c), nil }
 
-// TestLongStepsDelayNoEnd: each addition reads a text of megabytes, and the run ends after the
+// TestLongStepsDelayNoEnd: each comparison reads a text of megabytes, and the run ends after the
 // one during which its command ends.
 func TestLongStepsDelayNoEnd(t *testing.T) {
 	t.Parallel()
-	s, err := Compile(`local s, n = "0." .. string.rep("1", 2e7), 0 redis.call("begin") while true do n = s + 1 end`)
+	s, err := Compile(`local s, n = "0." .. string.rep("1", 2e7), 0 redis.call("begin") while true do n = s < s end`)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -193,11 +193,14 @@ func structUnpack(c call) int {
 		case 'x':
 		case 'c':
 			if p.size == 0 { // the value before it is the length
-				last := len(values) - 1
-				if last < 0 || values[last].Type() != lua.LTNumber {
+				last, size, ok := len(values)-1, 0.0, false
+				if last >= 0 {
+					size, ok = c.toNumber(values[last])
+				}
+				if !ok {
 					c.fail("format 'c0' needs a previous size")
 				}
-				text = take(toInt(float64(values[last].(lua.LNumber))))
+				text = take(toInt(size))
 				values = values[:last]
 			}
 			values = append(values, lua.LString(text))
