@@ -159,13 +159,12 @@ func (q Queue) Claim(ctx context.Context, n int, lease time.Duration, worker str
 func (q Queue) ClaimWithin(ctx context.Context, n int, lease time.Duration, worker string, wait time.Duration) ([]*Attempt, error) {
 	for ends, vain := time.Now().Add(wait), 0; ; vain++ {
 		all, err := q.exchange(ctx, n, lease, worker, nil)
-		for _, a := range all {
-			if err := a.next(ctx); err != nil {
-				return nil, err // the leases end
-			}
-		}
-		if len(all) > 0 || err != nil {
+		claimed := len(all)
+		if all = continueSchedules(ctx, all); len(all) > 0 || err != nil {
 			return all, err
+		}
+		if claimed > 0 && vain < MaxJobs && ctx.Err() == nil { // other jobs may be ready behind those of bad schedules
+			continue
 		}
 		left := time.Until(ends)
 		if n == 0 || left < time.Millisecond || ctx.Err() != nil {

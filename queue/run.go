@@ -22,6 +22,11 @@ type fatal struct{ error }
 
 func (f *fatal) Unwrap() error { return f.error }
 
+func isFatal(err error) bool {
+	_, ok := errors.AsType[*fatal](err)
+	return ok
+}
+
 // errStopped ends the handlers of a worker that has been told to stop.
 var errStopped = errors.New("the worker stops")
 
@@ -72,17 +77,17 @@ func (w *worker) call(ctx context.Context, a *Attempt) (err error) {
 		}
 	}()
 	if err := a.next(ctx); err != nil {
-		return fmt.Errorf("pushing the next job of the schedule %s: %w", a.Schedule, err)
+		return err
 	}
 	return w.handle(ctx, a)
 }
 
 func (w *worker) outcomeOf(ctx context.Context, a *Attempt, err error) collection.Outcome {
 	var o Outcome
-	switch _, last := errors.AsType[*fatal](err); {
+	switch {
 	case err == nil:
 		o = Done(nil)
-	case last:
+	case isFatal(err):
 		o = Dead(err.Error())
 	case errors.Is(context.Cause(ctx), errStopped):
 		o.o.Step = collection.StepReturn

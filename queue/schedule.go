@@ -3,9 +3,9 @@ package queue
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
-
-	cron "github.com/netresearch/go-cron"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/collection"
@@ -15,6 +15,9 @@ import (
 // Schedule pushes a job again and again, at the times of a cron expression such as "0 3 * * *" or "@every 10m". Times are in UTC, unless the
 // expression begins with a zone: "CRON_TZ=Europe/Oslo 0 3 * * *". All processes may call this at their start: there is one schedule with this
 // name, and it makes one job for each time. Another expression or job replaces the old one.
+//
+// Expressions mean what they do in crontab. If both day fields are restricted, either one is enough. A job at a fixed time runs once on a
+// day when the clocks change.
 //
 // The schedule goes on as long as somebody works on the queue. If nobody does for a while, one job makes up for all that were due.
 func (q Queue) Schedule(ctx context.Context, name, expression string, job Job) error {
@@ -42,22 +45,6 @@ func (q Queue) Unschedule(ctx context.Context, name string) (existed bool, err e
 	return a.Number > 0, err
 }
 
-// after returns the first time of a cron expression after t.
-func after(expression string, t time.Time) (time.Time, error) {
-	if len(expression) > collection.MaxJobText {
-		return t, op.Invalid("schedule", "has %d bytes; the limit is %d", len(expression), collection.MaxJobText)
-	}
-	schedule, err := cron.ParseStandard(expression)
-	if err != nil {
-		return t, op.Invalid("schedule", "%v", err)
-	}
-	next := schedule.Next(t.UTC())
-	if next.IsZero() {
-		return t, op.Invalid("schedule", "%q has no time in the next years", expression)
-	}
-	return next, nil
-}
-
 // next pushes the next job of the schedule to which an attempt belongs, unless somebody has. That comes before the work, so that the
 // schedule goes on whatever happens to this worker.
 func (a *Attempt) next(ctx context.Context) error {
@@ -69,12 +56,34 @@ func (a *Attempt) next(ctx context.Context) error {
 		now = a.fires
 	}
 	at, err := after(a.cron, now)
+	if err != nil && a.Order != "" { // more attempts would hold up the jobs with the same order key
+		err = Fatal(err)
+	}
 	for try := 0; err == nil; try++ {
 		_, err = a.queue.do(ctx, "queue|next", []byte(a.Schedule), collection.NextArgs(a.Number, at.UnixMilli()))
-		if !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) {
-			return err
+		if err == nil {
+			return nil
 		}
-		err = pauses.Pause(ctx, try)
+		if errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknownOutcome) {
+			err = pauses.Pause(ctx, try)
+		}
 	}
-	return err
+	return fmt.Errorf("pushing the next job of the schedule %s: %w", a.Schedule, err)
+}
+
+// continueSchedules calls next for claimed jobs, and returns those that can be done. The others fail with the reason, as they do in
+// [Queue.Work].
+func continueSchedules(ctx context.Context, claimed []*Attempt) []*Attempt {
+	return slices.DeleteFunc(claimed, func(a *Attempt) bool {
+		err := a.next(ctx)
+		if err == nil {
+			return false
+		}
+		o := Again(max(defaultPause(a.Attempts), time.Second), err.Error())
+		if isFatal(err) {
+			o = Dead(err.Error())
+		}
+		_ = a.Settle(ctx, o) // if that fails, the lease ends
+		return true
+	})
 }

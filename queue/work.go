@@ -37,8 +37,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.Name = fmt.Sprintf("%.200s:%d", host, os.Getpid())
 	}
 	if o.Pause == nil {
-		pause := backoff.Backoff{Min: time.Second, Max: time.Hour}
-		o.Pause = func(attempts int) time.Duration { return pause.After(attempts - 1) }
+		o.Pause = defaultPause
 	}
 	switch {
 	case o.Workers < 1 || o.Workers > MaxJobs:
@@ -47,6 +46,10 @@ func (o Options) withDefaults() (Options, error) {
 		return o, op.Invalid("lease", "is %v; it must lie between 10ms and %v", o.Lease, maxTime)
 	}
 	return o, nil
+}
+
+func defaultPause(attempts int) time.Duration {
+	return backoff.Backoff{Min: time.Second, Max: time.Hour}.After(attempts - 1)
 }
 
 // worker does jobs. One goroutine owns it, and asks the cluster. The handlers have goroutines of their own.
