@@ -1,11 +1,12 @@
 # Needs Go, git and make. Tools are pinned here and fetched by Go.
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
+APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 BENCHSTAT = golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 FUZZTIME ?= 30000x
 
-.PHONY: run build test race-simulations race-packages race-processes check check-peers check-redisclients check-tracing check-browser fuzz mutants soak flakes walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
+.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak flakes walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft.
 run: build
@@ -14,13 +15,14 @@ run: build
 build:
 	go build -trimpath -o bin/ringraft ./cmd/ringraft
 
-# test runs all tests. They are vetted by check. RACE=1 runs them under the race detector, but for packages that start no
-# goroutine of their own: there it finds nothing, and takes minutes. Only readers of lru run at once.
-SEQUENTIAL = lru op placement shard/consensus/freshmodel shard/splitmodel
+# test runs all tests. They are vetted by check. RACE=1 runs them under the race detector, except in packages whose tests are
+# sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
+SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel internal/released
+CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
 test:
 ifdef RACE
 	go test -vet=off $(SEQUENTIAL:%=./%)
-	go test -vet=off -race -run Reader ./lru
+	go test -vet=off -race -run '$(CONCURRENT)' ./lru ./raftfsm ./transport/resp/script
 	go build -race ./...
 	@$(MAKE) --no-print-directory -k -j2 race-simulations race-packages race-processes
 else
@@ -39,24 +41,38 @@ race-packages:
 race-processes:
 	go test -vet=off -race -timeout 60m -skip '^Test(Sim|CommandsInDocuments)' ./integration
 
-# check is what every commit must pass: format, vet, staticcheck, the import diagram.
+# check is what every commit must pass: format, vet, staticcheck, the import diagram, and check-release.
 check:
 	@files=$$(gofmt -l .); if [ -n "$$files" ]; then echo "not formatted: $$files"; exit 1; fi
 	go vet ./...
 	go run $(STATICCHECK) ./...
 	go test .
+	@$(MAKE) --no-print-directory check-release
+
+# check-release fails if something is gone that a release has: exported Go names, commands, flags, routes, Redis commands, JSON fields.
+# It needs git's history.
+check-release:
+	.ci/apidiff $(APIDIFF)
+	go test -vet=off ./cmd/ringraft -run '^TestSurfaceOfReleasesStays$$'
+
+# lint checks the shell, JavaScript and Python files that release 1.0.0 does not have. It installs the tools that these need.
+lint:
+	.ci/lint
 
 # fuzz runs every fuzz target for FUZZTIME: a number of inputs. It can be a time, such as 10s, but then Go 1.26 sometimes
 # reports "context deadline exceeded" when the time ends, which is no failure (go.dev/issue/75804).
-fuzz:
-	@set -e; out=$$(mktemp -d); trap 'rm -r "$$out"' EXIT; found=$$(go env GOCACHE)/fuzz/$$(go list -m); \
-	for pkg in $$(grep -rl '^func Fuzz' --include='*_test.go' . | xargs -n1 dirname | sort -u); do \
-		go test -c -vet=off -ldflags=-s -fuzz . -o "$$out/test" $$pkg; \
-		for target in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*).*/\1/p' $$pkg/*_test.go); do \
-			echo "$$pkg $$target"; \
-			(cd $$pkg && "$$out/test" -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir "$$found/$$pkg" </dev/null); \
-		done; \
-	done
+FUZZED = $(shell grep -rl '^func Fuzz' --include='*_test.go' . | xargs -n1 dirname | sort -u)
+fuzz: fuzz-build
+	@export programs=$(CURDIR)/bin/fuzz found=$$(go env GOCACHE)/fuzz/$$(go list -m); \
+	for pkg in $(FUZZED); do sed -nE "s|^func (Fuzz[A-Za-z0-9_]*).*|$$pkg \1|p" $$pkg/*_test.go; done | xargs -n2 -P2 sh -c \
+		'cd $$0 && out=$$("$$programs/$${0##*/}.test" -test.run "^$$" -test.fuzz "^$$1$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir "$$found/$$0" 2>&1); \
+		status=$$?; printf "%s %s\n%s\n" $$0 $$1 "$$out"; exit $$status'
+
+# fuzz-build builds the programs for fuzz. Only the code of this module guides the fuzzer. "go test -fuzz" passes the same flag for
+# all packages, and so compiles the standard library and all dependencies once more. Without debug data and inlining, the compiler needs
+# much less time.
+fuzz-build:
+	@go test -c -vet=off -ldflags=-s -gcflags='./...=-d=libfuzzer -dwarf=false -l' -o bin/fuzz/ $(FUZZED)
 
 # mutants plants faults, one after the other, and looks whether the tests find them;
 # FAULTS="skipround localclock" plants only these.

@@ -23,7 +23,7 @@ const module = "github.com/ringraft/ringraft/"
 const architecture = "docs/architecture.md"
 
 // forTests are packages that only tests, and the integration folder, may import.
-var forTests = []string{"internal/onenode", "internal/proxy", "internal/issuer", "internal/bubble", "internal/scenario", "internal/search", "internal/samples"}
+var forTests = []string{"internal/onenode", "internal/proxy", "internal/issuer", "internal/bubble", "internal/scenario", "internal/search", "internal/samples", "internal/released"}
 
 type source struct {
 	name string // path from the module's root
@@ -133,7 +133,7 @@ func testMayImport(folder, imported string) bool {
 
 // knowRaft are the folders that may import hashicorp/raft: the first one runs it, the others share
 // types with it. The simulations in integration forge its messages.
-var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm"}
+var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm", "internal/released"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	t.Parallel()

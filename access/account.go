@@ -93,6 +93,19 @@ func (a Account) Check() error {
 	return a.Limits.check()
 }
 
+// Same reports whether two accounts are equal, apart from their secrets.
+func (a Account) Same(b Account) bool {
+	return a.Name == b.Name && a.Off == b.Off && a.May == b.May && a.Limits == b.Limits && slices.Equal(a.Grants, b.Grants)
+}
+
+// Find returns the account with a name, or the zero Account.
+func Find(all []Account, name string) Account {
+	if i := slices.IndexFunc(all, func(a Account) bool { return a.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return Account{}
+}
+
 // Administers reports whether the account can change users.
 func (a Account) Administers() bool { return !a.Off && a.May&Admin != 0 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // Map asks a node for the cluster map. The caller must not change the map.
@@ -87,6 +88,12 @@ func (c *Client) SetReaders(ctx context.Context, zone string, count int) error {
 // SetUser adds, changes or removes a user, see op.SetUser.
 func (c *Client) SetUser(ctx context.Context, o op.SetUser) error {
 	return c.change(ctx, o)
+}
+
+// ChangeUser reads a user, and stores what change makes of it. If somebody else has changed the user meanwhile, it begins again. So
+// change may be called several times. It gets the zero Account if there is no such user, and its error ends the call.
+func (c *Client) ChangeUser(ctx context.Context, name string, change func(access.Account) (op.SetUser, error)) error {
+	return caller.ChangeUser(name, change, func(o op.Op) (op.Result, error) { return c.do(ctx, o, Local) })
 }
 
 // Users returns all users of the cluster, without their secrets.

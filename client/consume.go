@@ -30,13 +30,29 @@ func UntilEmpty() ConsumeOption { return func(c *consumer) { c.untilEmpty = true
 // at once.
 func OnTrouble(f func(error)) ConsumeOption { return func(c *consumer) { c.trouble = f } }
 
+// RetryError is the error of a handler whose event must not come again for some time, to any consumer of the group.
+type RetryError struct {
+	Err   error
+	After time.Duration // up to 30 days
+}
+
+func (e *RetryError) Error() string { return e.Err.Error() }
+func (e *RetryError) Unwrap() error { return e.Err }
+
+func pauseOf(err error) time.Duration {
+	if retry, ok := errors.AsType[*RetryError](err); ok {
+		return retry.After
+	}
+	return 0
+}
+
 // Consume calls handle with the events of the outbox that the group has not handled, and waits for more. The consumers
 // of a group, in any processes, share them. A new group begins with the oldest event.
 //
 // An event counts as handled when handle returns nil. Otherwise it is tried again, after pauses that grow up to a
-// minute. Meanwhile, later events of its key wait. Events of some other keys may wait, too. If a consumer dies, others
-// get its events after the lease. So an event can be handled more than once. The context of handle ends if the
-// consumer has lost the event.
+// minute, or as a [RetryError] says. Meanwhile, later events of its key wait. Events of some other keys may wait, too. If
+// a consumer dies, others get its events after the lease. So an event can be handled more than once. The context of
+// handle ends if the consumer has lost the event.
 //
 // Consume returns when ctx ends, with its error, or if the cluster refuses something. By then the cluster knows what was handled.
 func (o Outbox) Consume(ctx context.Context, group string, handle func(context.Context, OutboxEvent) error, opts ...ConsumeOption) error {
@@ -248,7 +264,7 @@ func (c *consumer) handleEvents(ctx context.Context, p *eventPart) bool {
 		if err != nil {
 			if ctx.Err() == nil {
 				c.trouble(err)
-				p.failed()
+				p.failed(pauseOf(err))
 			}
 			return false
 		}

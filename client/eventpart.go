@@ -85,10 +85,10 @@ func (p *eventPart) handled(number uint64) {
 	p.next, p.failures = number+1, 0
 }
 
-func (p *eventPart) failed() {
+func (p *eventPart) failed(leastPause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pause = min(firstRetry<<min(p.failures, 20), lastRetry)
+	p.pause = max(min(firstRetry<<min(p.failures, 20), lastRetry), min(leastPause, op.MaxLease*time.Millisecond))
 	p.failures++
 }
 

@@ -228,3 +228,22 @@ func TestOutboxesRefuseBadInput(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEventWaitsAsLongAsItsHandlerAsks(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	orders := c.OutboxAt("orders")
+	if _, err := orders.Emit(t.Context(), "order:7", nil); err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	err := orders.Consume(ctx, "mail", func(context.Context, client.OutboxEvent) error {
+		return fmt.Errorf("sending: %w", &client.RetryError{Err: errors.New("too many requests"), After: time.Hour})
+	}, client.OnTrouble(func(error) { stop() }))
+	if !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	if b, err := orders.Take(t.Context(), "mail", 1, 500*time.Millisecond, time.Minute); err != nil || len(b.Events) > 0 {
+		t.Errorf("another consumer gets %+v, %v; want nothing", b.Events, err)
+	}
+}

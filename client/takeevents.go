@@ -151,7 +151,7 @@ func (o Outbox) Settle(ctx context.Context, received string, failed ...string) e
 	}
 	for i, p := range parts {
 		if p.next <= r.Parts[i].Last {
-			p.failed()
+			p.failed(0)
 		}
 	}
 	if err := o.claim(ctx, r.Group, parts, 0); err != nil {

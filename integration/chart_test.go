@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
@@ -36,34 +37,49 @@ type manifest struct {
 type podSpec struct {
 	InitContainers []container `yaml:"initContainers"`
 	Containers     []container
+	Volumes        []struct {
+		Projected struct {
+			Sources []struct {
+				Secret struct{ Items []struct{ Key, Path string } }
+			}
+		}
+	}
+}
+
+type httpHandler struct {
+	HTTPGet struct{ Path, Scheme string } `yaml:"httpGet"`
 }
 
 type container struct {
 	Args           []string
 	Env            []struct{ Name, Value string }
-	ReadinessProbe struct {
-		HTTPGet struct{ Path, Scheme string } `yaml:"httpGet"`
-	} `yaml:"readinessProbe"`
+	ReadinessProbe httpHandler `yaml:"readinessProbe"`
+	LivenessProbe  httpHandler `yaml:"livenessProbe"`
+	Lifecycle      struct {
+		PreStop httpHandler `yaml:"preStop"`
+	}
 }
 
 // pods are processes that run what the chart says, in place of Kubernetes.
 type pods struct {
 	*liveCluster
+	spec      podSpec
 	set       container
 	authority *certs.Authority
 	dir       string
 	addresses map[string]string // of names and ports in the chart
 }
 
-// TestChart forms a cluster, adds its users, restarts all nodes as a rolling upgrade does, and lets another node join. All nodes have the
-// command line and the environment of the chart.
+// TestChart forms a cluster, adds its users, restarts all nodes as a rolling upgrade does, lets another node join, renews its certificate and
+// removes it. All nodes have the command line, the environment and the files of the chart.
 func TestChart(t *testing.T) {
 	t.Parallel()
 	if *chartFlag == "" {
 		t.Skip("needs what helm template prints: run .ci/run chart")
 	}
+	t.Run("values", checkChartValues)
 	chart := readChart(t, *chartFlag)
-	p := newPods(t, chart["StatefulSet"].Containers[0])
+	p := newPods(t, chart["StatefulSet"])
 	for range 3 {
 		p.add()
 	}
@@ -94,14 +110,70 @@ func TestChart(t *testing.T) {
 	stop := p.write()
 	for i := range p.nodes {
 		n := p.nodes[len(p.nodes)-1-i] // in the order of Kubernetes
+		p.await(n, p.set.Lifecycle.PreStop)
 		n.stop()
 		n.start()
 		p.awaitReady(n)
 	}
 	stop()
+	p.checkNoSecondPodStops()
 	joined := p.add()
 	joined.start()
 	p.awaitReady(joined)
+
+	renewed := p.issue(joined)
+	eventually(t, "the running node has its new certificate", func() error {
+		answer, err := askPod(t.Context(), joined, p.set.LivenessProbe)
+		if err == nil && !answer.TLS.PeerCertificates[0].Equal(renewed) {
+			err = errors.New("it has the old one")
+		}
+		return err
+	})
+	for _, verb := range []string{"drain", "remove"} {
+		command := exec.Command(program(t), "cluster", verb, joined.id, "--endpoints", p.nodes[0].native, "--certs", admin, "--timeout", "1m")
+		if out, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", verb, err, out)
+		}
+	}
+	p.awaitIdle(joined, 1)
+	joined.stop()
+	joined.start()
+	p.awaitIdle(joined, 2)
+}
+
+// checkNoSecondPodStops does what an upgrade does while the first pod is down: it tells the last one to stop.
+func (p *pods) checkNoSecondPodStops() {
+	p.t.Helper()
+	down, next, hook := p.nodes[0], p.nodes[len(p.nodes)-1], p.set.Lifecycle.PreStop
+	down.kill()
+	eventually(p.t, "the hook of "+next.id+" waits", func() error {
+		ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Second)
+		defer cancel()
+		if _, err := askPod(ctx, next, hook); !errors.Is(err, context.DeadlineExceeded) {
+			return errors.Join(errors.New("it has ended, so Kubernetes would stop the node"), err)
+		}
+		return nil
+	})
+	p.awaitReady(next)
+	down.start()
+	p.await(next, hook)
+	p.awaitReady(down)
+}
+
+// awaitIdle waits until a removed node has given up so many times. Kubernetes must then have no reason to restart it, or to keep it.
+func (p *pods) awaitIdle(n *liveNode, times int) {
+	p.t.Helper()
+	eventually(p.t, n.id+" knows that it was removed", func() error {
+		if strings.Count(n.logText(), "stopped for good") < times {
+			return errors.New("its log does not say so")
+		}
+		return nil
+	})
+	p.await(n, p.set.LivenessProbe)
+	p.await(n, p.set.Lifecycle.PreStop)
+	if _, err := askPod(p.t.Context(), n, p.set.ReadinessProbe); err == nil {
+		p.t.Errorf("%s is ready, although it was removed", n.id)
+	}
 }
 
 // write writes until stop is called, and fails the test if a write fails.
@@ -139,9 +211,9 @@ func readChart(t *testing.T, path string) map[string]podSpec {
 	}
 }
 
-func newPods(t *testing.T, set container) *pods {
+func newPods(t *testing.T, spec podSpec) *pods {
 	t.Helper()
-	p := &pods{liveCluster: newCluster(t, 0), set: set, dir: t.TempDir(), addresses: map[string]string{}}
+	p := &pods{liveCluster: newCluster(t, 0), spec: spec, set: spec.Containers[0], dir: t.TempDir(), addresses: map[string]string{}}
 	err := certs.NewAuthority(p.dir, time.Hour)
 	if err == nil {
 		p.authority, err = certs.OpenAuthority(p.dir)
@@ -163,11 +235,7 @@ func (p *pods) add() *liveNode {
 	p.t.Helper()
 	id := fmt.Sprint("ringraft-", len(p.nodes))
 	at := func(port string) string { return p.addresses[id+".ringraft-nodes.default.svc:"+port] }
-	host, _, _ := net.SplitHostPort(at("7401"))
 	dir := filepath.Join(p.dir, id)
-	if err := p.authority.Issue(filepath.Join(dir, "certs"), certs.Name{Node: id}, []string{host}, time.Hour); err != nil {
-		p.t.Fatal(err)
-	}
 	launcher := []string{"env", "RINGRAFT_ID=" + id}
 	for _, e := range p.set.Env {
 		value := strings.NewReplacer("$(RINGRAFT_ID)", id, "/data/", dir+"/", "/certs", filepath.Join(dir, "certs")).Replace(e.Value)
@@ -183,29 +251,67 @@ func (p *pods) add() *liveNode {
 	}
 	n := &liveNode{
 		t: p.t, id: id, native: at("7401"), peer: at("7411"), http: at("7441"), log: dir + ".log",
-		launcher: launcher, args: append(p.set.Args, "--stop-with-stdin"),
+		launcher: launcher, args: append(p.set.Args, "--stop-with-stdin", "--stop-delay", "10ms"),
 	}
+	p.issue(n)
 	p.nodes = append(p.nodes, n)
 	return n
 }
 
-// awaitReady does what the readiness probe does.
+// issue puts a new certificate for a node into the secret, and from there into its volume, as Kubernetes does.
+func (p *pods) issue(n *liveNode) *x509.Certificate {
+	p.t.Helper()
+	host, _, _ := net.SplitHostPort(n.native)
+	issued := filepath.Join(p.t.TempDir(), "issued")
+	err := p.authority.Issue(issued, certs.Name{Node: n.id}, []string{host}, time.Hour)
+	secret := map[string]string{"ca.crt": "ca.crt", n.id + ".crt": "tls.crt", n.id + ".key": "tls.key"}
+	for _, source := range p.spec.Volumes[0].Projected.Sources {
+		for _, item := range source.Secret.Items {
+			if file, ok := secret[item.Key]; ok {
+				path := filepath.Join(p.dir, n.id, "certs", item.Path)
+				content, readErr := os.ReadFile(filepath.Join(issued, file))
+				err = errors.Join(err, readErr, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
+			}
+		}
+	}
+	pair, loadErr := tls.LoadX509KeyPair(filepath.Join(issued, "tls.crt"), filepath.Join(issued, "tls.key"))
+	if err = errors.Join(err, loadErr); err != nil {
+		p.t.Fatal(err)
+	}
+	return pair.Leaf
+}
+
 func (p *pods) awaitReady(n *liveNode) {
 	p.t.Helper()
-	probe := p.set.ReadinessProbe.HTTPGet
-	web := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true, // as Kubernetes does
-	}}
-	eventually(p.t, n.id+" is ready", func() error {
-		answer, err := web.Get(strings.ToLower(probe.Scheme) + "://" + n.http + probe.Path)
-		if err != nil {
-			return err
-		}
-		defer answer.Body.Close()
-		if answer.StatusCode != http.StatusOK {
-			text, err := io.ReadAll(answer.Body)
-			return errors.Join(fmt.Errorf("%s: %s", answer.Status, text), err)
-		}
-		return nil
+	p.await(n, p.set.ReadinessProbe)
+}
+
+// await repeats a probe or a hook until it succeeds.
+func (p *pods) await(n *liveNode, h httpHandler) {
+	p.t.Helper()
+	eventually(p.t, n.id+" answers "+h.HTTPGet.Path, func() error {
+		ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
+		defer cancel()
+		_, err := askPod(ctx, n, h)
+		return err
 	})
+}
+
+// askPod does what Kubernetes does for a probe or a hook. The answer's body is closed.
+func askPod(ctx context.Context, n *liveNode, h httpHandler) (*http.Response, error) {
+	web := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.ToLower(h.HTTPGet.Scheme)+"://"+n.http+h.HTTPGet.Path, nil)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := web.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		text, err := io.ReadAll(answer.Body)
+		return nil, errors.Join(fmt.Errorf("%s: %s", answer.Status, text), err)
+	}
+	return answer, nil
 }

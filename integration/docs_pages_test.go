@@ -22,7 +22,7 @@ var notRun = []string{
 	"scp",            // needs another machine
 	"docker",         // needs a daemon and a registry
 	"kubectl",        // needs Kubernetes
-	"helm install",   // needs Kubernetes; see TestChart
+	"helm",           // needs Kubernetes; see TestChart
 
 	"ringraft outbox relay orders --to nats:",  // needs NATS; see TestNATSStoresARepeatedEventOnce
 	"ringraft outbox relay orders --to kafka:", // needs Kafka; see TestKafkaGetsTheEventsOfAKeyInTheirOrder

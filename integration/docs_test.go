@@ -120,9 +120,17 @@ func readCommands(t *testing.T, file string, hints []hint) (commands []*pageComm
 		}
 		commands[i].hint = h
 	}
-	return slices.DeleteFunc(commands, func(c *pageCommand) bool {
-		return c.text == "" || slices.ContainsFunc(notRun, func(start string) bool { return strings.HasPrefix(c.text, start) })
-	})
+	return slices.DeleteFunc(commands, func(c *pageCommand) bool { return c.text == "" || mustNotRun(c.text) })
+}
+
+// mustNotRun checks every line of a command, because the body of a loop may call a tool such as kubectl.
+func mustNotRun(command string) bool {
+	for line := range strings.Lines(command) {
+		if slices.ContainsFunc(notRun, func(start string) bool { return strings.HasPrefix(strings.TrimSpace(line), start) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // terminal is the directory, the ports and the processes of a page.

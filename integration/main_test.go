@@ -69,10 +69,7 @@ func build(name string, flags ...string) (path string, err error) {
 		return "", err
 	}
 	path = filepath.Join(dir, name)
-	args := append([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", path}, flags...)
-	if raceEnabled {
-		args = append(args, "-race")
-	}
+	args := append([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", path, fmt.Sprint("-race=", raceEnabled)}, flags...)
 	cmd := exec.Command("go", append(args, "github.com/ringraft/ringraft/cmd/ringraft")...)
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 	return path, cmd.Run()

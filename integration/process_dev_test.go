@@ -74,11 +74,13 @@ func TestDevNodesEndWithTheirParent(t *testing.T) {
 
 // liveDev is a running ringraft dev.
 type liveDev struct {
-	t     *testing.T
-	cmd   *exec.Cmd
-	base  int // port
-	ended chan struct{}
-	exit  int
+	t       *testing.T
+	program string
+	data    string // directory
+	cmd     *exec.Cmd
+	base    int // port
+	ended   chan struct{}
+	exit    int
 
 	mu   sync.Mutex
 	said strings.Builder
@@ -88,10 +90,15 @@ type liveDev struct {
 // other ports if some are taken.
 func startDev(t *testing.T) *liveDev {
 	t.Helper()
+	return startDevOf(t, program(t))
+}
+
+func startDevOf(t *testing.T, program string) *liveDev {
+	t.Helper()
 	liveSlots <- struct{}{}
 	t.Cleanup(func() { <-liveSlots })
 	for {
-		d := &liveDev{t: t, base: 10_000 + 50*rand.IntN(400), ended: make(chan struct{})}
+		d := &liveDev{t: t, program: program, data: filepath.Join(t.TempDir(), "data"), base: 10_000 + 50*rand.IntN(400), ended: make(chan struct{})}
 		d.start()
 		t.Cleanup(d.end)
 		if d.isReady() {
@@ -123,7 +130,7 @@ func (d *liveDev) isReady() bool {
 
 func (d *liveDev) start() {
 	d.t.Helper()
-	d.cmd = exec.Command(program(d.t), "dev", "--base-port", strconv.Itoa(d.base), "--data", filepath.Join(d.t.TempDir(), "data"))
+	d.cmd = exec.Command(d.program, "dev", "--base-port", strconv.Itoa(d.base), "--data", d.data)
 	d.cmd.Env = cleanEnv()
 	out, err := d.cmd.StdoutPipe()
 	if err != nil {

@@ -33,7 +33,7 @@ func TestEverythingAtOnce(t *testing.T) {
 	n.acts = slices.Concat(n.acts, o.wire.acts(n), o.acts())
 	n.before = o.operate
 	n.use([]feature{
-		{activities: []activity{{1, o.backUp}}, healed: o.finish},
+		{activities: []activity{{1, o.backUp}}, healed: o.finish}, causalBackups(c),
 		fencedLocks(c, 8), reservations(c), rateLimits(c), boundedCounters(c, 1), watches(c), nearCaches(c, 2),
 		jobQueues(c, 2), outboxes(c, 2), sagas(c, 1),
 		logins(c), freshReads(c, 1), scripts(c, "{one}h", "{one}z", 1), scripts(c, "a", "b", 1), poppedJobs(c),

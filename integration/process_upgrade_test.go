@@ -2,6 +2,7 @@ package integration
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -14,26 +15,47 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
 )
 
 var beforeFlag = flag.String("before", "HEAD^", "the `COMMIT` whose program a rolling upgrade begins with")
 
-// buildBefore builds the program of the commit before this one. Without history the path is "".
-// The old sources lie over those of today, so that Go compiles only packages that have changed.
-var buildBefore = sync.OnceValues(func() (string, error) {
-	if _, err := git("rev-parse", "--verify", "--quiet", *beforeFlag); err != nil {
+// The commits of release 1.0.0, and of a build before it that cannot run beside later ones.
+const release, beforeLevels = "b84eec65", "15f3881a"
+
+// The older programs share few packages with this one, and compile faster without the race detector.
+var (
+	buildBefore       = sync.OnceValues(func() (string, error) { return buildAt(*beforeFlag, "before") })
+	buildRelease      = sync.OnceValues(func() (string, error) { return buildAt(release, "release", "-race=false") })
+	buildBeforeLevels = sync.OnceValues(func() (string, error) { return buildAt(beforeLevels, "before-levels", "-race=false") })
+)
+
+// buildAt builds the program of a commit. Without that commit the path is "". The old sources lie over those of today, so that Go
+// compiles only packages that have changed.
+func buildAt(commit, name string, flags ...string) (string, error) {
+	if _, err := git("rev-parse", "--verify", "--quiet", commit+"^{commit}"); err != nil {
 		return "", nil
 	}
 	dir, err := scratch()
 	if err != nil {
 		return "", err
 	}
-	overlay := filepath.Join(dir, "before.json")
-	if err := writeOverlay(overlay, *beforeFlag); err != nil {
+	overlay := filepath.Join(dir, name+".json")
+	if err := writeOverlay(overlay, commit); err != nil {
 		return "", err
 	}
-	return build("ringraft-before", "-overlay="+overlay)
-})
+	return build("ringraft-"+name, append(flags, "-overlay="+overlay)...)
+}
+
+// oldProgram returns the path of an earlier program. It skips the test if git does not have the commit.
+func oldProgram(t *testing.T, commit string, build func() (string, error)) string {
+	t.Helper()
+	path := built(t, build)
+	if path == "" {
+		t.Skipf("there is no commit %s to build: the sources come without git's history", commit)
+	}
+	return path
+}
 
 // writeOverlay writes the file that makes the go command see the sources as they were at commit.
 func writeOverlay(path, commit string) error {
@@ -75,15 +97,20 @@ func git(args ...string) (string, error) {
 	return string(out), nil
 }
 
-// TestRollingUpgradeAndBack brings a cluster from the program of the commit before to this one, node
+// TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of the release, to this one, node
 // by node, and back, while all workloads run. Each program starts from what the other one has
 // written: log, snapshot and cluster map.
 func TestRollingUpgradeAndBack(t *testing.T) {
 	t.Parallel()
-	before := built(t, buildBefore)
-	if before == "" {
-		t.Skipf("there is no commit %s to build: the sources come without git's history", *beforeFlag)
+	for commit, build := range map[string]func() (string, error){*beforeFlag: buildBefore, release: buildRelease} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			rollAndBack(t, oldProgram(t, commit, build))
+		})
 	}
+}
+
+func rollAndBack(t *testing.T, before string) {
 	c := newCluster(t, 3, "--groups", "3")
 	for _, node := range c.nodes {
 		node.program = before
@@ -108,6 +135,74 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 	stop()
 	n.judge(loads)
 	t.Log(n.tally)
+}
+
+// TestUpgradeFromBeforeLevelsStopsAllNodes: a node that is updated alone says what to do. With all nodes updated, nothing is lost.
+func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
+	t.Parallel()
+	onlyLong(t, "TestClustersOfEarlierReleasesServe in server starts on its data")
+	old := oldProgram(t, beforeLevels, buildBeforeLevels)
+	c := newCluster(t, 3, "--groups", "3", "--log", "wal")
+	for _, node := range c.nodes {
+		node.program = old
+		node.start()
+	}
+	c.connect()
+	for i := range 20 {
+		c.set(fmt.Sprint("key", i), "old")
+	}
+	first := c.nodes[0]
+	first.stop()
+	first.program = ""
+	first.start()
+	eventually(t, "the new node says that the versions do not fit", func() error {
+		return errors.Join(first.logHas("the versions do not fit"), first.logHas("stop all nodes"))
+	})
+	for _, node := range c.nodes {
+		node.stop()
+	}
+	for _, node := range c.nodes {
+		node.program = ""
+		node.start()
+	}
+	c.waitReady()
+	eventually(t, "the cluster reaches the newest level", func() error {
+		if _, err := c.client.Upgrade(t.Context()); c.clusterMap().FeatureLevel != op.NewestFeatures {
+			return fmt.Errorf("upgrade: %v", err)
+		}
+		return nil
+	})
+	for i := range 20 {
+		c.want(fmt.Sprint("key", i), "old")
+	}
+	c.set("key0", "new")
+}
+
+// TestDevServesWhatTheReleaseWrote goes the way of the README's tour in a directory of the release's ringraft dev.
+func TestDevServesWhatTheReleaseWrote(t *testing.T) {
+	t.Parallel()
+	old := startDevOf(t, oldProgram(t, release, buildRelease))
+	cl := old.connect()
+	_, setErr := cl.Set(t.Context(), "greeting", []byte("hello"))
+	_, addErr := cl.Add(t.Context(), "visits", 11)
+	if err := errors.Join(setErr, addErr, cl.Close()); err != nil {
+		t.Fatal(err)
+	}
+	kill(t, old.cmd.Process.Pid, syscall.SIGINT)
+	old.wait()
+
+	d := &liveDev{t: t, program: program(t), data: old.data, base: old.base, ended: make(chan struct{})}
+	d.start()
+	t.Cleanup(d.end)
+	d.await("\nready.")
+	d.wantThroughFronts("greeting", "hello")
+	cl = d.connect()
+	kill(t, d.pids()["n2"], syscall.SIGKILL)
+	if visits, err := cl.Add(t.Context(), "visits", 1); err != nil || visits != 12 {
+		t.Errorf("after the kill: %d visits, %v; want 12", visits, err)
+	}
+	kill(t, d.cmd.Process.Pid, syscall.SIGINT)
+	d.wait()
 }
 
 // awaitOperations returns once so many more operations have been done.

@@ -82,7 +82,6 @@ func TestRedisDifferences(t *testing.T) {
 		{"SWAPDB 0 1", "-ERR SWAPDB is not supported"},
 		{"SELECT 1", "+OK"},
 		{"SET k v", "+OK"},
-		{`EVAL "return redis.call('select', 0)" 0`, "-ERR SELECT of another database is not allowed in transactions and scripts"},
 		{"SELECT 0", "+OK"},
 		{"GET @db1:k", "$1\r\nv"}, // as other clients name it
 		{"KEYS *", "*0"},

@@ -242,10 +242,8 @@ func TestSimStrangersCannotJoin(t *testing.T) {
 		if err := try("n2", known); err == nil || !strings.Contains(err.Error(), "ringraft cluster replace n2") {
 			t.Errorf("another node with the name n2: %v", err)
 		}
-		for _, other := range []shard.Features{{Oldest: 1, Newest: op.NewestFeatures - 1}, {Oldest: op.NewestFeatures + 1, Newest: op.NewestFeatures + 2}} {
-			if err := try("n4", other); err == nil || !strings.Contains(err.Error(), "install the version") {
-				t.Errorf("a node that knows the levels %+v: %v", other, err)
-			}
+		if err := try("n4", shard.Features{Newest: op.NewestFeatures - 1}); err == nil || !strings.Contains(err.Error(), "install the version") {
+			t.Errorf("a node that does not know the cluster's level: %v", err)
 		}
 		delete(c.nodes, "n4")
 	})

@@ -1,55 +1,51 @@
 package integration
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/samples"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/raftfsm"
 )
 
-// savedSum saves the cluster, and adds up the accounts in the backup.
+// savedSum saves the cluster, and adds up the accounts in the backup. It also checks the chain.
 func savedSum(ctx context.Context, cl *client.Client) (sum int64, err error) {
-	saved, err := cl.Save(ctx)
+	numbers, err := savedNumbers(ctx, cl)
 	if err != nil {
 		return 0, err
 	}
-	for _, g := range saved.Groups {
-		var state []byte
-		for last := false; !last; {
-			var part []byte
-			if part, last, err = cl.ReadSaved(ctx, g, int64(len(state))); err != nil {
-				return 0, err
-			}
-			state = append(state, part...)
-			time.Sleep(time.Millisecond)
-		}
-		if _, err := raftfsm.Read(bytes.NewReader(state), func(_ uint16, records []op.Adopted) error {
-			for _, r := range records {
-				if strings.HasPrefix(string(r.Key), "account ") {
-					n, _ := strconv.ParseInt(string(r.Value), 10, 64)
-					sum += n
-				}
-			}
-			return nil
-		}); err != nil {
-			return 0, fmt.Errorf("group %d: %w", g.Group, err)
+	for key, n := range numbers {
+		if strings.HasPrefix(key, "account ") {
+			sum += n
 		}
 	}
-	return sum, nil
+	return sum, checkChain(numbers)
+}
+
+// callBackup begins the calls with the steps of a backup, see shard/calls.go.
+const callBackup = 30
+
+// lagBackups delays each step of a backup at each node, so that the groups take it at different times.
+func (c *simCluster) lagBackups(most time.Duration) {
+	lag := func(request []byte) {
+		if len(request) > 0 && request[0] == callBackup {
+			time.Sleep(rand.N(most))
+		}
+	}
+	c.lag.Store(&lag)
 }
 
 // TestSimBackupsHaveTransactionsWhole: money moves between accounts in all groups, while nodes fail. The total is the same in each
-// backup.
+// backup. If a backup has a write of a chain, it has all earlier ones.
 func TestSimBackupsHaveTransactionsWhole(t *testing.T) {
 	for seed := range uint64(fewSeeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -68,6 +64,16 @@ func saveUnderFaults(t *testing.T, c *simCluster, seed uint64) {
 	}
 	end := time.Now().Add(time.Duration(often(seconds/3)) * time.Second)
 	var movers sync.WaitGroup
+	c.lagBackups(100 * time.Millisecond)
+	c.slowDisks(seed)
+	movers.Go(func() {
+		var writes chain
+		for random := rand.New(rand.NewPCG(seed, 98)); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+			if cl := c.fromAny(random); cl != nil {
+				writes.extend(context.Background(), cl)
+			}
+		}
+	})
 	moved := make([]int, 8)
 	for i := range moved {
 		random := rand.New(rand.NewPCG(seed, uint64(i)))
@@ -81,6 +87,8 @@ func saveUnderFaults(t *testing.T, c *simCluster, seed uint64) {
 					}
 					if _, err := cl.Txn(ctx, client.Txn{Then: []client.Op{client.AddOp(account(from), -1), client.AddOp(account(to), 1)}}); err == nil {
 						moved[i]++
+					} else if seed == 0 {
+						t.Errorf("a transaction fails, though nothing but backups happens: %v", err)
 					}
 					cancel()
 				}
@@ -155,4 +163,114 @@ func TestSimBackupsEndOnAFullDisk(t *testing.T) {
 		full.store.SetFull(nil)
 		c.checkDigests()
 	})
+}
+
+// TestSimABackupWaitsForNoOpenTransaction: its coordinator has died. One transaction was committed before, and one was not.
+func TestSimABackupWaitsForNoOpenTransaction(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, c *simCluster) {
+		m, part := c.clusterMap(), c.nodes["n1"].caller.DoPart
+		var keys [2][]string // of each group
+		for i := 0; len(keys[0]) < 2 || len(keys[1]) < 2; i++ {
+			key := fmt.Sprint("account ", i)
+			group := m.GroupOf(op.SlotOf([]byte(key))) - 1
+			keys[group] = append(keys[group], key)
+		}
+		for i, commits := range []bool{true, false} {
+			home, other := []byte(keys[0][i]), []byte(keys[1][i])
+			attempt := op.Attempt{ID: samples.TxnID(byte(i + 1)), Number: 1, Home: op.SlotOf(home), Deadline: time.Now().UnixMilli() + op.TxnPatience}
+			res := part(t.Context(), op.Prepare{Attempt: attempt, Ops: []op.Op{op.Add{Key: other, Delta: 5}}}, nil)
+			if res.Err == nil && commits {
+				res = part(t.Context(), op.Decide{Attempt: attempt, Commit: true, Ops: []op.Op{op.Add{Key: home, Delta: -5}}, Participants: []uint16{op.SlotOf(other)}}, nil)
+			}
+			if res.Err != nil {
+				t.Fatal(res.Err)
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		got, err := savedNumbers(ctx, c.from("n2"))
+		if want := (map[string]int64{keys[0][0]: -5, keys[1][0]: 5}); err != nil || !maps.Equal(got, want) {
+			t.Errorf("the backup has %v, %v; want %v", got, err, want)
+		}
+	})
+}
+
+// TestSimBackupsBeginOnSlowDisks, two at a time, and no write fails meanwhile.
+func TestSimBackupsBeginOnSlowDisks(t *testing.T) {
+	simulate(t, 4, func(t *testing.T, c *simCluster) {
+		c.lagBackups(100 * time.Millisecond)
+		slow := func(string) error { time.Sleep(150 * time.Millisecond); return nil }
+		for _, s := range c.nodes {
+			s.fault.Store(&slow)
+		}
+		var saving, writing sync.WaitGroup
+		saved := make(chan struct{})
+		for i, id := range []string{"n1", "n2"} {
+			saving.Go(func() {
+				for range 3 {
+					ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+					if sum, err := savedSum(ctx, c.from(id)); err != nil || sum != 0 {
+						t.Errorf("the accounts of a backup have %d, %v", sum, err)
+					}
+					cancel()
+				}
+			})
+			writing.Go(func() {
+				for n := 0; !isClosed(saved); n++ {
+					from, to := fmt.Sprint("account ", i, n), fmt.Sprint("account ", i, -n-1)
+					if _, err := c.from(id).Txn(context.Background(), client.Txn{Then: []client.Op{client.AddOp(from, -1), client.AddOp(to, 1)}}); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		saving.Wait()
+		close(saved)
+		writing.Wait()
+	})
+}
+
+// TestSimWritesGoOnIfABackupStopsHalfway: its calls get stuck while the groups are paused.
+func TestSimWritesGoOnIfABackupStopsHalfway(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, c *simCluster) {
+		time.Sleep(10 * time.Second) // each node leads a group
+		var calls atomic.Int64
+		stop := func(request []byte) {
+			if request[0] == callBackup && calls.Add(1) > 4 { // two other leaders have been probed and paused
+				time.Sleep(3 * time.Second)
+			}
+		}
+		c.lag.Store(&stop)
+		var saving sync.WaitGroup
+		defer saving.Wait()
+		saving.Go(func() {
+			if res := c.at("n1", op.Save{}, op.Local); !res.Err.Is(op.ErrUnavailable) {
+				t.Errorf("the backup ends with %v, want %v", res.Err, op.ErrUnavailable)
+			}
+			time.Sleep(5 * time.Second)
+			for id, s := range c.nodes {
+				if copies, _ := s.store.Copies(); len(copies) > 0 {
+					t.Errorf("%s keeps the copies %q", id, copies)
+				}
+			}
+		})
+		time.Sleep(100 * time.Millisecond)
+		var ids txnIDs
+		o := op.Txn{ID: ids.next()}
+		for _, g := range c.clusterMap().Groups {
+			o.Then = append(o.Then, op.Add{Key: keyOf(c.clusterMap(), g.ID), Delta: 1})
+		}
+		if res := c.at("n2", o, op.Local); res.Err != nil { // in its first attempt
+			t.Error(res.Err)
+		}
+	})
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
 }

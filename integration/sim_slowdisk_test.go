@@ -78,3 +78,21 @@ func TestSimLeaderOnASlowDiskHandsOver(t *testing.T) {
 		})
 	}
 }
+
+// TestSimTransactionsOverGroupsEndOnSlowDisks: each entry takes longer than a node first waits for another one.
+func TestSimTransactionsOverGroupsEndOnSlowDisks(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, c *simCluster) {
+		slow := func(string) error { time.Sleep(150 * time.Millisecond); return nil }
+		for _, s := range c.nodes {
+			s.fault.Store(&slow)
+		}
+		var ids txnIDs
+		o := op.Txn{ID: ids.next()}
+		for _, g := range c.clusterMap().Groups {
+			o.Then = append(o.Then, op.Add{Key: keyOf(c.clusterMap(), g.ID), Delta: 1})
+		}
+		if res := c.at("n1", o, op.Local); res.Err != nil {
+			t.Error(res.Err)
+		}
+	})
+}

@@ -34,6 +34,7 @@ type simCluster struct {
 	logs   *slog.Logger
 	tune   func(*shard.Config) // nil: the configuration as it is
 	late   lateParts
+	lag    atomic.Pointer[func(request []byte)] // is called before a node handles a call; nil: nothing
 }
 
 // simNode is a node that can be stopped and started again with what it stored.
@@ -205,6 +206,9 @@ func (c *simCluster) start(id string) error {
 		Handle: func(ctx context.Context, from peer.From, request []byte) ([]byte, error) {
 			if caller, ok := c.known.Load(from.Node); ok {
 				caller.(*simNode).calls.Add(1)
+			}
+			if lag := c.lag.Load(); lag != nil {
+				(*lag)(request)
 			}
 			return node.HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member}, request)
 		},

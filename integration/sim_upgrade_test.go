@@ -10,7 +10,7 @@ import (
 )
 
 // TestSimUpgradeNeedsEveryNode: the feature level rises once all nodes answer and know a newer one.
-// After that the version before does not start any more, nor one that is too new.
+// After that the version before does not start any more. One that is several levels ahead does.
 func TestSimUpgradeNeedsEveryNode(t *testing.T) {
 	t.Parallel()
 	inFakeTime(t, func(t *testing.T) {
@@ -47,18 +47,13 @@ func TestSimUpgradeNeedsEveryNode(t *testing.T) {
 			t.Errorf("upgrade: %+v, want level 2", res)
 		}
 		time.Sleep(time.Second) // all nodes have the new map
-		for _, tc := range []struct {
-			features uint64
-			want     string
-		}{{1, "run a newer version"}, {4, "run the release before"}} {
-			newest["n2"] = tc.features
-			c.halt("n2")
-			if err := c.start("n2"); err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("a node that knows level %d starts with %v, want %q", tc.features, err, tc.want)
-			}
-			newest["n2"] = 3
-			c.restart("n2")
+		newest["n2"] = 1
+		c.halt("n2")
+		if err := c.start("n2"); err == nil || !strings.Contains(err.Error(), "run a newer version") {
+			t.Errorf("a node that knows only level 1 starts with %v", err)
 		}
+		newest["n2"] = op.NewestFeatures
+		c.restart("n2")
 		c.waitReady()
 	})
 }

@@ -121,6 +121,15 @@ type ReplicaStatus struct {
 	MemoryHeld int64 `codec:"memory_held"` // bytes of the memory that they lie in, with what is free there
 
 	Progress *Progress `codec:"progress,omitempty"` // from a leader whose group changes its replicas
+	Voters   int       `codec:"voters,omitempty"`   // from a leader: how many replicas vote
+	Last     LastEntry `codec:"last,omitempty"`     // from a replica that knows no leader
+}
+
+// LastEntry is the newest entry that a replica has on disk, applied or not. A recovery would go on from there.
+type LastEntry struct {
+	Term  uint64 `codec:"term"`
+	Index uint64 `codec:"index"`
+	Time  int64  `codec:"time"` // in ms since the Unix epoch; 0 if it is not known
 }
 
 // Progress says how far the new replica of a group is.

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 )
 
-// Hold keeps new transactions over several groups out of a group for TTL ms, so that a backup has each of them in all
-// its groups or in none. 0 ends that. Result: Found reports whether an earlier Hold of the same backup still lasted; Number is
+// Hold keeps new transactions over several groups out of a group for TTL ms, so that a restore can end
+// while none is open. 0 ends that. Result: Found reports whether an earlier Hold of the same backup still lasted; Number is
 // how many keys transactions have locked. While a Hold of another backup lasts, the result is Unmet, and nothing changes.
 type Hold struct {
 	OnSlot uint16 // one of the group

@@ -14,7 +14,7 @@ import (
 //	EventKind   number outbox    an event: time, key, body
 //	ReaderKind  outbox 0 group   how far a group of consumers has come: see eventReader
 //
-// The events of a part have numbers without gaps. They end by themselves, the oldest first, or are evicted if the memory is full. A
+// The events of a part have consecutive numbers, except across a restore or a recovery. They end by themselves, the oldest first, or are evicted if the memory is full. A
 // group that has not read them is told how many it has missed. See docs/decisions/0070-outbox.md.
 
 const (
@@ -39,39 +39,6 @@ func eventKey(slot uint16, outbox []byte, number uint64) []byte {
 
 func readerKey(slot uint16, outbox, group []byte) []byte {
 	return AttachedKey(slot, ReaderKind, append(append(bytes.Clone(outbox), 0), group...))
-}
-
-// outboxPart is what a slot has of an outbox, beside the events.
-type outboxPart struct {
-	first uint64 // the number of the first event that there ever was; 0: there is no part
-	next  uint64 // the number of the next event
-	until int64  // when the last event ends. None ends after a later one
-	// groups are the names of the groups of consumers that have read it, each with its length. They are for people.
-	groups []byte
-}
-
-// partSize is the length of its encoding, without groups.
-const partSize = 3 * 8
-
-func partOf(v View, slot uint16, outbox []byte) outboxPart {
-	rec, _ := v.Lookup(outboxKey(slot, outbox))
-	return readPart(rec)
-}
-
-func readPart(rec Record) (p outboxPart) {
-	if len(rec.Value) >= partSize {
-		p.first, p.next, p.until, p.groups = wordAt(rec.Value, 0), wordAt(rec.Value, 1), int64(wordAt(rec.Value, 2)), rec.Value[partSize:]
-	}
-	return p
-}
-
-// record is the part as it is stored. Its deadline is a whole day, since another one for each event would cost more.
-func (p outboxPart) record() Record {
-	value := make([]byte, 0, partSize+len(p.groups))
-	for _, word := range [...]uint64{p.first, p.next, uint64(p.until)} {
-		value = binary.BigEndian.AppendUint64(value, word)
-	}
-	return Record{Value: append(value, p.groups...), Deadline: (p.until + partTime) / day * day, Protected: true}
 }
 
 func wordAt(b []byte, i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
@@ -130,30 +97,39 @@ func (r *reader) emit() Op {
 
 func (o Emit) grows(s State) (int64, bool) {
 	part := outboxKey(SlotOf(o.Key), o.Outbox)
-	rec, _ := s.Peek(part)
-	p := readPart(rec)
+	p := o.part(s, part)
 	_, grow := o.cost(s, part, &p)
 	return grow, true
+}
+
+// part returns the part at key, ready for the next event. Its memory is good until the first Store.
+func (o Emit) part(s State, key []byte) outboxPart {
+	floor := floorOf(s)
+	rec, _ := s.Peek(key)
+	p := readPart(rec)
+	// The slot has given out more versions than it ever had events, so no number comes twice.
+	switch fresh := s.LastVersion(SlotOf(o.Key)) + 1; {
+	case p.first == 0:
+		p.first, p.next = fresh, fresh
+	case p.next <= floor:
+		p.skipTo(fresh)
+	}
+	return p
 }
 
 // cost returns the size of the event's value, at most, and how much the outbox grows.
 func (o Emit) cost(s State, part []byte, p *outboxPart) (size int, grow int64) {
 	size = 8 + binary.MaxVarintLen16 + len(o.Key) + len(o.Body)
-	return size, s.Cost(len(part)+8, size) + s.Cost(len(part), partSize+len(p.groups))
+	return size, s.Cost(len(part)+8, size) + s.Cost(len(part), p.size())
 }
 
 func (o Emit) Apply(s State) Result {
 	slot := SlotOf(o.Key)
 	part := outboxKey(slot, o.Outbox)
-	rec, _ := s.Peek(part) // its memory is good until the first Store
-	p := readPart(rec)
+	p := o.part(s, part)
 	size, grow := o.cost(s, part, &p)
 	if r, ok := s.(*overlay); ok && r.brief {
 		return Result{Err: r.reserve(grow)}
-	}
-	if p.first == 0 { // the slot has given out more versions than it ever had events, so no number comes twice
-		p.first = s.LastVersion(slot) + 1
-		p.next = p.first
 	}
 	number := p.next
 	p.next, p.until = p.next+1, max(p.until, s.Now()+o.Keep)

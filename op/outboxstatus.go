@@ -85,9 +85,9 @@ func (o ShowOutbox) Read(v View) (res Result) {
 		if p.first == 0 {
 			continue
 		}
-		first := firstEvent(v, slot, o.Outbox, p.first, p.next)
+		first := firstEvent(v, slot, o.Outbox, p, 0)
 		parts = append(parts, found{slot, first, p})
-		res.Number += int64(p.next - first)
+		res.Number += int64(p.count(first))
 		res.TTL = max(res.TTL, ageOf(v, slot, o.Outbox, first))
 		for group := range p.eachGroup() {
 			names[string(group)] = true
@@ -97,8 +97,8 @@ func (o ShowOutbox) Read(v View) (res Result) {
 		it := Item{Key: []byte(name), Found: true}
 		for _, p := range parts { // also those where the group has not begun
 			from := max(p.first, readerOf(v, p.slot, o.Outbox, it.Key).next)
-			it.Version += p.next - from
-			it.TTL = max(it.TTL, ageOf(v, p.slot, o.Outbox, from))
+			it.Version += p.count(from)
+			it.TTL = max(it.TTL, ageOf(v, p.slot, o.Outbox, firstEvent(v, p.slot, o.Outbox, p.outboxPart, from)))
 		}
 		res.Items = append(res.Items, it)
 	}

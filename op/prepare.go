@@ -45,7 +45,7 @@ func (o Prepare) Apply(s State) Result {
 		return res
 	}
 	if heldBack(s) {
-		return Fail(&Error{Kind: KindLocked, Message: "a backup begins, and transactions over several groups wait for a moment"})
+		return Fail(&Error{Kind: KindLocked, Message: "a restore ends, and transactions over several groups wait for a moment"})
 	}
 	p, err := o.rehearse(s)
 	if err == nil {

@@ -121,13 +121,12 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 		}
 		most = min(most, p.Limit/2+1) // one key must not keep all others waiting
 	}
-	from := max(read.next, part.first)
-	first := firstEvent(p.view, slot, p.Outbox, from, part.next)
+	first := firstEvent(p.view, slot, p.Outbox, part, read.next)
 	var events []byte
 	n := 0
 	for number := first; number < part.next && n < most && p.bytes < eventBytes; number++ {
 		rec, found := p.view.Lookup(eventKey(slot, p.Outbox, number))
-		if !found {
+		if !found { // a gap in the numbers ends the page
 			break
 		}
 		if p.bytes > 0 && p.bytes+len(rec.Value) > MaxPayload {
@@ -146,21 +145,27 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 	}
 	p.left -= n
 	p.parts = appendUint(appendUint(appendArray(p.parts, 5), uint64(slot)), read.next)
-	p.parts = appendArray(appendUint(appendUint(p.parts, first-from), read.failures), n)
+	p.parts = appendArray(appendUint(appendUint(p.parts, part.count(read.next)-part.count(first)), read.failures), n)
 	p.parts = append(p.parts, events...)
 	return last
 }
 
-// firstEvent returns the number of the first event from one number on that there still is. The oldest ones go first.
-func firstEvent(v View, slot uint16, outbox []byte, from, next uint64) uint64 {
+// firstEvent returns the number of the first event from one number on that there still is, or that of the next one. The oldest ones go
+// first.
+func firstEvent(v View, slot uint16, outbox []byte, part outboxPart, from uint64) uint64 {
 	exists := func(number uint64) bool {
 		_, found := v.Lookup(eventKey(slot, outbox, number))
 		return found
 	}
-	if from >= next || exists(from) {
-		return from
+	for first, end := range part.runs(from) {
+		if exists(first) {
+			return first
+		}
+		if exists(end - 1) {
+			return first + uint64(sort.Search(int(end-first), func(i int) bool { return exists(first + uint64(i)) }))
+		}
 	}
-	return from + uint64(sort.Search(int(next-from), func(i int) bool { return exists(from + uint64(i)) }))
+	return part.next
 }
 
 func decodeEvent(value []byte) (e OutboxEvent) {

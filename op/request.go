@@ -48,6 +48,8 @@ type Request struct {
 	By string
 	// Owner is whose sessions the request may use, or 0 for all. It is not sent.
 	Owner uint64
+	// Untrusted is set for a [Fenced] operation with Since, from a user who may not take the lock. It is not sent.
+	Untrusted bool
 	// Raw is the command as it came: what goes into the log.
 	Raw []byte
 }

@@ -22,6 +22,8 @@ type Suspend struct {
 type EndRestore struct {
 	Restore uint64
 	Done    bool
+	// FreshIDs needs the feature level of that name. Without it, only versions are new after the restore.
+	FreshIDs bool
 }
 
 // Restore begins a restore if ID is 0. Number is the new id then. Otherwise it ends that restore: with Done, all groups get
@@ -51,13 +53,24 @@ func (r *reader) suspend() Op {
 	return Suspend{OnSlot: r.slot("slot"), Restore: r.uint("restore"), Blank: r.bool("blank")}
 }
 
-func (EndRestore) Code() Code                 { return CodeEndRestore }
-func (EndRestore) NumSlots() int              { return 0 }
-func (EndRestore) Slot(int) uint16            { return 0 }
-func (EndRestore) Check(Limits) *Error        { return nil }
-func (o EndRestore) AppendTo(b []byte) []byte { return appendBool(appendUint(b, o.Restore), o.Done) }
+func (EndRestore) Code() Code          { return CodeEndRestore }
+func (EndRestore) NumSlots() int       { return 0 }
+func (EndRestore) Slot(int) uint16     { return 0 }
+func (EndRestore) Check(Limits) *Error { return nil }
+func (o EndRestore) AppendTo(b []byte) []byte {
+	b = appendUint(b, o.Restore)
+	if o.FreshIDs { // [done]
+		b = appendArray(b, 1)
+	}
+	return appendBool(b, o.Done)
+}
 func (r *reader) endRestore() Op {
-	return EndRestore{Restore: r.uint("restore"), Done: r.bool("done")}
+	o := EndRestore{Restore: r.uint("restore"), FreshIDs: r.wrapped()}
+	if o.FreshIDs {
+		r.tuple("done", 1)
+	}
+	o.Done = r.bool("done")
+	return o
 }
 func (o EndRestore) Apply(s State) Result {
 	s.EndRestore(o)

@@ -9,6 +9,12 @@ type SetUser struct {
 	Revoke, Remove bool
 }
 
+// ChangeUser is SetUser, unless somebody else has changed the user. Then the result is Unmet, and nothing changes. Secrets are not compared.
+type ChangeUser struct {
+	SetUser
+	Before access.Account // as [ListUsers] has it. Without a name, there must be no such user
+}
+
 // ListUsers asks for all users. Detail: a []access.Account, without secrets.
 type ListUsers struct{}
 
@@ -32,15 +38,23 @@ func (o SetUser) AppendTo(b []byte) []byte {
 	return appendBool(appendBool(appendBytes(b, EncodeDetail(o.Account)), o.Revoke), o.Remove)
 }
 func (r *reader) setUser() Op {
-	var o SetUser
-	if b := r.bytes("user"); len(b) > maxAccount { // its elements take more memory than their bytes
-		r.fail("user: has %d bytes; the limit is %d", len(b), maxAccount)
-	} else if err := DecodeDetail(b, &o.Account); err != nil {
-		r.fail("user: %v", err)
-	}
-	o.Revoke, o.Remove = r.bool("revoke"), r.bool("remove")
-	return o
+	return SetUser{Account: r.account("user"), Revoke: r.bool("revoke"), Remove: r.bool("remove")}
 }
+
+func (r *reader) account(field string) (a access.Account) {
+	if b := r.bytes(field); len(b) > maxAccount { // its elements take more memory than their bytes
+		r.fail("%s: has %d bytes; the limit is %d", field, len(b), maxAccount)
+	} else if err := DecodeDetail(b, &a); err != nil {
+		r.fail("%s: %v", field, err)
+	}
+	return a
+}
+
+func (ChangeUser) Code() Code { return CodeChangeUser }
+func (o ChangeUser) AppendTo(b []byte) []byte {
+	return appendBytes(o.SetUser.AppendTo(b), EncodeDetail(o.Before))
+}
+func (r *reader) changeUser() Op { return ChangeUser{r.setUser().(SetUser), r.account("before")} }
 
 func (ListUsers) Code() Code               { return CodeListUsers }
 func (ListUsers) Check(Limits) *Error      { return nil }

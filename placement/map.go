@@ -237,6 +237,20 @@ func (m Map) Lost() (nodes []string) {
 	return nodes
 }
 
+// PossibleCopies returns how many of the wanted replicas of a group the cluster has nodes for. It is an odd number.
+func (m Map) PossibleCopies() int {
+	members := 0
+	for _, n := range m.Nodes {
+		if n.State == Member {
+			members++
+		}
+	}
+	return min(m.WantedCopies(), members-(members+1)%2)
+}
+
+// Copied returns how many voters of a group are not lost.
+func (m Map) Copied(g Group) int { return len(slices.DeleteFunc(slices.Clone(g.Replicas), m.gone)) }
+
 // Joining returns the replicas that a node is about to add, by group.
 func (m Map) Joining(node string) map[uint64]Replica {
 	joining := map[uint64]Replica{}

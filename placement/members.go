@@ -187,8 +187,8 @@ func (g Group) Same(other Group) bool {
 	return g.ID == other.ID && slices.Equal(g.Replicas, other.Replicas) && slices.Equal(g.Readers, other.Readers) && sameChange
 }
 
-// copies returns how many replicas each group should have.
-func (m Map) copies() int {
+// WantedCopies returns how many replicas each group should have.
+func (m Map) WantedCopies() int {
 	most := 0
 	for _, g := range m.Groups {
 		most = max(most, len(g.Replicas))

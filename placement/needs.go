@@ -38,7 +38,7 @@ func (p *planner) addMissing(g *hostedGroup) *move {
 		return nil
 	}
 	if to := p.best(g, -1, false); to >= 0 {
-		return &move{group: g, from: -1, to: to, why: fmt.Sprintf("has %d of %d replicas", len(g.Replicas), p.copies())}
+		return &move{group: g, from: -1, to: to, why: fmt.Sprintf("has %d of %d replicas", len(g.Replicas), p.WantedCopies())}
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func newPlanner(m Map, r Report) *planner {
 			fit++
 		}
 	}
-	p.wanted = min(m.copies(), fit-(fit+1)%2)
+	p.wanted = min(m.WantedCopies(), fit-(fit+1)%2)
 	for i, g := range m.Groups {
 		p.add(&p.hosted[i], g)
 	}

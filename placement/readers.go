@@ -90,6 +90,6 @@ func (m Map) voting() func(Node) bool {
 			others++
 		}
 	}
-	all := others < m.copies() || len(otherZones) < 3 && len(zones) >= 3
+	all := others < m.WantedCopies() || len(otherZones) < 3 && len(zones) >= 3
 	return func(n Node) bool { return all || m.readersIn(n.Zone) == 0 }
 }

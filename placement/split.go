@@ -171,7 +171,7 @@ func (p *planner) divide() bool {
 		return false
 	case groups < p.Wanted:
 		why = fmt.Sprintf("the cluster is to have %d groups", p.Wanted)
-	case groups*p.copies() < members:
+	case groups*p.WantedCopies() < members:
 		why = "a node would have no replica"
 	default:
 		return false

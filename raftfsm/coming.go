@@ -87,17 +87,19 @@ func (s *state) EndRestore(o op.EndRestore) {
 	}
 	s.EndSplit(op.EndSplit{Change: o.Restore})
 	if o.Done {
-		s.successor = s.succeedBy(next)
+		s.successor = s.succeedBy(next, o.FreshIDs)
 	}
 }
 
 // succeedBy returns the state that goes on with the records of next, and with all else that the group has. No version is given out
 // twice.
-func (s *state) succeedBy(next *state) *state {
+func (s *state) succeedBy(next *state, freshIDs bool) *state {
 	for slot := range uint16(op.Slots) {
 		if !s.owned.Gone.has(slot) {
 			next.Raise(slot, s.versions[slot])
-			next.RaiseEra(slot, op.EraBits)
+			if !freshIDs {
+				next.RaiseEra(slot, op.EraBits)
+			}
 		}
 	}
 	for _, key := range s.keysOfTheGroup() {
@@ -110,6 +112,9 @@ func (s *state) succeedBy(next *state) *state {
 	next.owned, next.sessions, next.txns = s.owned, s.sessions, s.txns
 	next.time, next.before, next.settings = s.time, s.before, s.settings
 	next.feed, next.counts = s.feed, s.counts
+	if freshIDs {
+		next.skipIDs(next.time, next.raiseVersions(next.time))
+	}
 	return next
 }
 

@@ -52,3 +52,10 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 	}
 	return contents, cmp.Or(r.finish(), r.frames.end())
 }
+
+// TimeOf returns the group time of a snapshot, in ms since the Unix epoch. It reads only the beginning.
+func TimeOf(source io.Reader) (int64, error) {
+	r := restorer{frames: newFrameReader(source)}
+	err := r.head()
+	return r.header.Time, err
+}

@@ -9,13 +9,18 @@ import (
 // sessionsAhead is how many sessions the lost replicas may have opened that this one does not know.
 const sessionsAhead = 1 << 24
 
-// Revive returns the state for a group that goes on from this replica alone, because the others are lost. They may have given
-// out versions and sessions that this replica does not know. So new ones begin far behind. first is the index that the
-// state has in the group's next log.
-func (f *FSM) Revive() (state raft.FSMSnapshot, first uint64, err error) {
+// Revive is ReviveAt without a clock, below the feature level [op.FreshIDs].
+//
+// Deprecated: use [FSM.ReviveAt].
+func (f *FSM) Revive() (state raft.FSMSnapshot, first uint64, err error) { return f.ReviveAt(0, 0) }
+
+// ReviveAt returns the state for a group that goes on from this replica alone, because the others are lost. They may have given
+// out versions, ids and sessions that this replica does not know. So new ones begin far ahead. now is in ms since the Unix epoch, and
+// level is the cluster's feature level. first is the index that the state has in the group's next log.
+func (f *FSM) ReviveAt(now int64, level uint64) (state raft.FSMSnapshot, first uint64, err error) {
 	f.mu.Lock()
-	for slot := range uint16(op.Slots) {
-		f.state.RaiseEra(slot, op.EraBits)
+	if floor := f.state.raiseVersions(now); level >= op.FreshIDs {
+		f.state.skipIDs(now, floor)
 	}
 	f.state.sessions.opened += sessionsAhead
 	f.mu.Unlock()

@@ -179,3 +179,26 @@ func (f *FSM) Unresolved(clock int64, limit int) (left []Unresolved) {
 	}
 	return left
 }
+
+// Committed returns what finishes the transactions that this group has committed, and whose other groups may not have finished.
+func (f *FSM) Committed() (parts []op.Finish) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	for _, r := range f.state.txns.open {
+		if r.decision == nil {
+			continue
+		}
+		for _, slot := range r.decision.Participants {
+			parts = append(parts, op.Finish{Attempt: r.attempt, OnSlot: slot, Commit: true})
+		}
+	}
+	return parts
+}
+
+// Prepared reports whether the group has a part in an attempt that it has not finished.
+func (f *FSM) Prepared(a op.Attempt) bool {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	p, known := f.state.Part(a)
+	return known && !p.Finished
+}

@@ -5,7 +5,6 @@
 package reconcile
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -64,8 +63,12 @@ const defaultMemory = 128 << 20
 // Others may write meanwhile. Each difference is looked at again before it is returned, with the latest value of the record. So a record
 // that equals the list is never returned, although the scan may have missed it.
 func (c *Comparison) Differences(ctx context.Context, list iter.Seq2[Record, error]) iter.Seq2[Difference, error] {
+	return c.differences(ctx, byteMatcher(c.Value), list)
+}
+
+func (c *Comparison) differences(ctx context.Context, m matcher, list iter.Seq2[Record, error]) iter.Seq2[Difference, error] {
 	return func(yield func(Difference, error) bool) {
-		err := c.compare(ctx, list, yield)
+		err := c.compare(ctx, m, list, yield)
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(Difference{}, err)
 		}
@@ -75,7 +78,7 @@ func (c *Comparison) Differences(ctx context.Context, list iter.Seq2[Record, err
 // errStopped means that the caller wants no more differences.
 var errStopped = errors.New("stopped")
 
-func (c *Comparison) compare(ctx context.Context, list iter.Seq2[Record, error], yield func(Difference, error) bool) error {
+func (c *Comparison) compare(ctx context.Context, m matcher, list iter.Seq2[Record, error], yield func(Difference, error) bool) error {
 	memory := cmp.Or(c.Memory, defaultMemory) / 2 // each for the list and for the records of a slot
 	there := newSorter(memory, c.Dir)
 	defer there.close()
@@ -93,8 +96,8 @@ func (c *Comparison) compare(ctx context.Context, list iter.Seq2[Record, error],
 	}
 	here := newSorter(memory, c.Dir)
 	defer here.close()
-	doubts := doubts{Comparison: c, yield: yield}
-	if err := merge(ctx, c.records(ctx, here), there.sorted(), &doubts); err != nil {
+	doubts := doubts{Comparison: c, matcher: m, yield: yield}
+	if err := merge(ctx, c.records(ctx, m, here), there.sorted(), &doubts); err != nil {
 		return err
 	}
 	return doubts.resolve(ctx)
@@ -112,7 +115,7 @@ func (c *Comparison) check(key string) error {
 }
 
 // records ranges over the records of the cluster, in the order of sorters. A scan goes slot by slot, so s sorts one slot at a time.
-func (c *Comparison) records(ctx context.Context, s *sorter) iter.Seq2[Record, error] {
+func (c *Comparison) records(ctx context.Context, m matcher, s *sorter) iter.Seq2[Record, error] {
 	opts := []client.ReadOption{client.WithValues()}
 	if c.KeysOnly {
 		opts = nil
@@ -139,7 +142,7 @@ func (c *Comparison) records(ctx context.Context, s *sorter) iter.Seq2[Record, e
 				err = op.Invalid("prefix", "%.64q is a collection, which has no value to compare", e.Key)
 			}
 			if err == nil {
-				err = s.add(e.Key, c.value(e.Bytes))
+				err = s.add(e.Key, c.value(m, e.Bytes))
 			}
 			if err != nil {
 				yield(Record{}, fmt.Errorf("scanning %q: %w", c.Prefix, err))
@@ -152,14 +155,11 @@ func (c *Comparison) records(ctx context.Context, s *sorter) iter.Seq2[Record, e
 }
 
 // value returns what to compare of a record's value.
-func (c *Comparison) value(value []byte) []byte {
-	switch {
-	case c.KeysOnly:
+func (c *Comparison) value(m matcher, value []byte) []byte {
+	if c.KeysOnly {
 		return nil
-	case c.Value == nil:
-		return value
 	}
-	return c.Value(value)
+	return m.reduce(value)
 }
 
 // merge goes through both sides at once, and hands to doubts what is not on both.
@@ -184,8 +184,10 @@ func merge(ctx context.Context, here, there iter.Seq2[Record, error], doubts *do
 			order, err = -1, doubts.add(ctx, doubt{key: ours.Key})
 		case !more || ours.Key != theirs.Key:
 			order, err = 1, doubts.add(ctx, doubt{key: theirs.Key, value: theirs.Value, listed: true})
-		case !bytes.Equal(ours.Value, theirs.Value):
-			err = doubts.add(ctx, doubt{key: theirs.Key, value: theirs.Value, listed: true})
+		default:
+			if same, _ := doubts.equal(ours.Value, theirs.Value); !same { // an error comes again with the latest value
+				err = doubts.add(ctx, doubt{key: theirs.Key, value: theirs.Value, listed: true})
+			}
 		}
 		if err != nil {
 			return err

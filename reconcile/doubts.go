@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
@@ -25,7 +24,8 @@ const (
 // doubts collects keys, and reads the latest values of many at a time.
 type doubts struct {
 	*Comparison
-	yield func(Difference, error) bool
+	matcher matcher
+	yield   func(Difference, error) bool
 
 	waiting []doubt
 	bytes   int
@@ -50,7 +50,10 @@ func (d *doubts) resolve(ctx context.Context) error {
 		return fmt.Errorf("reading the records that differ: %w", err)
 	}
 	for i, w := range d.waiting {
-		found, differs := d.judge(w, results[i])
+		found, differs, err := d.judge(w, results[i])
+		if err != nil {
+			return fmt.Errorf("reading the list: %w", err)
+		}
 		if differs && !d.yield(found, nil) {
 			return errStopped
 		}
@@ -60,24 +63,35 @@ func (d *doubts) resolve(ctx context.Context) error {
 }
 
 // judge compares an element of the list with the latest value of the record.
-func (d *doubts) judge(w doubt, latest client.Result) (found Difference, differs bool) {
+func (d *doubts) judge(w doubt, latest client.Result) (found Difference, differs bool, err error) {
 	found = Difference{Key: w.key, Kind: Different}
-	if w.listed && !d.KeysOnly {
-		found.There = append([]byte{}, w.value...)
-	}
+	var here []byte
 	if latest.Existed && !d.KeysOnly {
-		found.Here = append([]byte{}, d.value(latest.Value.Bytes)...)
+		here = d.matcher.reduce(latest.Value.Bytes)
+		found.Here = append([]byte{}, d.matcher.showHere(here)...)
+	}
+	if w.listed && !d.KeysOnly {
+		found.There = append([]byte{}, d.matcher.showThere(here, w.value)...)
 	}
 	switch {
 	case w.repeated:
 		found.Kind = Repeated
 	case !latest.Existed:
 		found.Kind = MissingHere
-		return found, w.listed
+		return found, w.listed, nil
 	case !w.listed:
 		found.Kind = MissingThere
 	default:
-		return found, !bytes.Equal(found.Here, found.There)
+		same, err := d.equal(here, w.value)
+		return found, !same, err
 	}
-	return found, true
+	return found, true, nil
+}
+
+// equal compares the reduced value of a record with that of the list.
+func (d *doubts) equal(reduced, listed []byte) (bool, error) {
+	if d.KeysOnly {
+		return true, nil
+	}
+	return d.matcher.equal(reduced, listed)
 }

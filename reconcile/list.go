@@ -1,30 +1,45 @@
 package reconcile
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/base64"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"slices"
-	"strings"
+	"unicode/utf8"
 
+	"github.com/ringraft/ringraft/internal/textfile"
 	"github.com/ringraft/ringraft/op"
 )
 
 // Format says what the lines of a list mean. The zero value reads the column key, which has whole keys, and the column value.
+// Names of columns may differ from those in the list in letter case and spaces.
 type Format struct {
 	Key    string  // the column with the key. "" means "key"
 	Prefix string  // what the list leaves out of the keys
 	Fields []Field // what to compare. Empty: the column "value", with the whole value of a record
 	// KeysOnly reads no values.
 	KeysOnly bool
-	Comma    rune // between the columns of CSV. 0 means ','
+	// Encoding names that of a file without a byte order mark, such as "windows-1250". "" means UTF-8, or else Windows-1252.
+	Encoding string
+
+	// These are for CSV.
+	Comma     rune     // between the columns. 0 means a comma, semicolon, tab or |, as the header shows
+	Skip      int      // lines at the top that are not looked at. Title rows are left out without it
+	Columns   []string // names of the columns, for a file without a header
+	Footer    int      // rows at the end that are left out, such as totals
+	ShortRows bool     // cells that a row lacks at its end are empty
+
+	// These decide what 1,234 and 01/02/2026 mean, for [Comparison.WithCSV] and [Comparison.WithJSON]. Without them, the rest of the column does.
+	Decimal rune      // '.' or ','
+	Dates   DateOrder // DayFirst or MonthFirst
+
+	// Note is told what was assumed about the file. It may be nil.
+	Note func(string)
 }
 
 // Field is a column of the list, and the field of the record's value, a JSON object, that should equal it.
@@ -33,210 +48,233 @@ type Field struct{ Here, There string }
 // maxLine bounds a line, in bytes. The largest value fits, also as base64.
 const maxLine = 2 * op.MaxPayload
 
-var errLongLine = fmt.Errorf("the line is longer than %d bytes", maxLine)
+// CSV ranges over the records of a CSV file. An error is the last element. To compare them, prefer [Comparison.WithCSV], which also
+// understands numbers such as 1.234,50.
+func CSV(in io.Reader, f Format) iter.Seq2[Record, error] { return f.records(newList(in, f).csvRows) }
 
-// CSV ranges over the records of a CSV file. Its first line has the names of the columns. An error is the last element.
-func CSV(in io.Reader, f Format) iter.Seq2[Record, error] {
-	return func(yield func(Record, error) bool) {
-		limited := &lineLimit{in: in, left: maxLine}
-		r := csv.NewReader(limited)
-		r.ReuseRecord = true
-		r.Comma = cmp.Or(f.Comma, ',')
-		head, err := r.Read()
-		if err != nil {
-			yield(Record{}, fmt.Errorf("line 1, the names of the columns: %w", err))
-			return
-		}
-		head = slices.Clone(head)
-		head[0] = strings.TrimPrefix(head[0], "\ufeff") // as some programs begin a file
-		if err := f.missing(head); err != nil {
-			yield(Record{}, err)
-			return
-		}
-		number := 1 // of the last line that was read
-		for {
-			limited.left = maxLine
-			line, err := r.Read()
-			if errors.Is(err, io.EOF) {
-				return
-			}
-			if err != nil {
-				yield(Record{}, fmt.Errorf("after line %d: %w", number, err))
-				return
-			}
-			number, _ = r.FieldPos(0)
-			record, err := f.record(func(column string) (string, bool) {
-				i := slices.Index(head, column)
-				if i < 0 {
-					return "", false
-				}
-				return line[i], true
-			})
-			if err != nil {
-				err = fmt.Errorf("line %d: %w", number, err)
-			}
-			if !yield(record, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
-// missing returns an error if a column is not there.
-func (f Format) missing(head []string) error {
-	need := []string{f.keyColumn()}
-	for _, field := range f.Fields {
-		need = append(need, field.There)
-	}
-	if len(f.Fields) == 0 && !f.KeysOnly {
-		need = append(need, "value")
-	}
-	for _, column := range need {
-		if !slices.Contains(head, column) && !slices.Contains(head, column+"_base64") {
-			return op.Invalid("list", "has no column %q, only %.200q", column, head)
-		}
-	}
-	return nil
-}
-
-// JSONLines ranges over the records of a file with a JSON object per line, such as ringraft export prints it. An error is the last element.
+// JSONLines ranges over the records of a file with JSON objects, such as ringraft export prints it. They may also span lines, or be in a
+// list. An error is the last element. To compare them, prefer [Comparison.WithJSON].
 func JSONLines(in io.Reader, f Format) iter.Seq2[Record, error] {
+	return f.records(newList(in, f).jsonRows)
+}
+
+// records gives each row the value that [Format.Value] returns for an equal record.
+func (f Format) records(rows iter.Seq2[row, error]) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		lines := bufio.NewScanner(in)
-		lines.Buffer(nil, maxLine)
-		for n := 1; lines.Scan(); n++ {
-			if len(bytes.TrimSpace(lines.Bytes())) == 0 {
-				continue
+		for r, err := range rows {
+			record := Record{Key: r.key}
+			switch {
+			case err != nil, f.KeysOnly:
+			case len(f.Fields) > 0:
+				record.Value = f.picture(func(i int) string { return amount(r.cells[i].text) })
+			default:
+				record.Value = []byte(r.cells[0].text)
 			}
-			object, err := fieldsOf(lines.Bytes())
-			var record Record
-			if err == nil {
-				record, err = f.record(func(field string) (string, bool) { return textOf(object[field]) })
-			}
-			if err != nil {
-				err = fmt.Errorf("line %d: %w", n, err)
-			}
-			if !yield(record, err) || err != nil {
+			if !yield(record, err) {
 				return
 			}
 		}
-		err := lines.Err()
-		if errors.Is(err, bufio.ErrTooLong) {
-			err = errLongLine
-		}
-		if err != nil {
-			yield(Record{}, err)
-		}
+	}
+}
+
+// list is a file that is being read.
+type list struct {
+	Format
+	text      *textfile.Reader
+	separator rune // 0 for JSON
+	noted     map[string]bool
+}
+
+// row is a record of a list.
+type row struct {
+	line      int64
+	key       string
+	binaryKey bool   // it was in base64
+	cells     []cell // of the fields, or of the whole value
+}
+
+// cell is a value in a row, or a field of a record.
+type cell struct {
+	text string
+	kind cellKind
+}
+
+type cellKind byte
+
+const (
+	noCell    cellKind = iota // missing, or null
+	textCell                  // all cells of CSV, and the strings of JSON
+	typedCell                 // other JSON, such as a number
+	bytesCell                 // it was in base64
+)
+
+func newList(in io.Reader, f Format) *list {
+	return &list{Format: f, text: textfile.NewReader(in, f.Encoding, f.Note), noted: map[string]bool{}}
+}
+
+// note tells the user about the first of all things with the same topic.
+func (l *list) note(topic, format string, args ...any) {
+	if l.Note != nil && !l.noted[topic] {
+		l.noted[topic] = true
+		l.Note(fmt.Sprintf(format, args...))
 	}
 }
 
 func (f Format) keyColumn() string { return cmp.Or(f.Key, "key") }
 
-// record makes a record of a line. column returns the text of a column.
-func (f Format) record(column func(name string) (string, bool)) (r Record, err error) {
-	key, err := plain(column, f.keyColumn())
-	if err != nil {
-		return r, err
+// wanted returns the columns that a list must have, each with the names that it may have. The key is the first.
+func (f Format) wanted() [][]string {
+	wanted := [][]string{{f.keyColumn(), f.keyColumn() + "_base64"}}
+	for _, field := range f.Fields {
+		wanted = append(wanted, []string{field.There})
 	}
-	if key == "" {
-		return r, op.Invalid(f.keyColumn(), "is empty")
-	}
-	r.Key = f.Prefix + key
 	switch {
 	case f.KeysOnly:
-	case len(f.Fields) > 0:
-		r.Value = f.picture(func(field Field) (string, bool) { return column(field.There) })
-	default:
-		var value string
-		value, err = plain(column, "value")
-		r.Value = []byte(value)
+		return wanted[:1]
+	case len(f.Fields) == 0:
+		return append(wanted, []string{"value", "value_base64"})
 	}
-	return r, err
+	return wanted
 }
 
-// plain returns the text of a column, or what the column with _base64 behind its name stands for.
-func plain(column func(name string) (string, bool), name string) (string, error) {
-	if text, ok := column(name); ok {
-		return text, nil
+const namingAdvice = "--key-column and --fields choose what to read"
+
+// csvRows ranges over the rows of CSV. An error is the last element.
+func (l *list) csvRows(yield func(row, error) bool) {
+	wanted := l.wanted()
+	layout := textfile.Layout{
+		Separator: l.Comma, Skip: l.Skip, Columns: l.Columns, Footer: l.Footer, ShortRows: l.ShortRows, MaxRow: maxLine, Advice: namingAdvice,
 	}
-	encoded, ok := column(name + "_base64")
-	if !ok {
-		return "", op.Invalid(name, "is missing")
-	}
-	b, err := base64.StdEncoding.DecodeString(encoded)
+	table, err := textfile.OpenTable(l.text, layout, wanted...)
 	if err != nil {
-		return "", op.Invalid(name+"_base64", "is %.64q, which is not standard base64", encoded)
+		yield(row{}, err)
+		return
 	}
-	return string(b), nil
-}
-
-// Value returns what the list should have as the value of a record: the fields to compare. It is for [Comparison].
-func (f Format) Value(value []byte) []byte {
-	if len(f.Fields) == 0 {
-		return value
+	if l.separator = table.Separator(); table.Titles > 0 {
+		l.note("titles", "lines above the header, which are left out: %d", table.Titles)
 	}
-	object, err := fieldsOf(value)
-	if err != nil {
-		return value // it differs from every line, and shows why
-	}
-	return f.picture(func(field Field) (string, bool) { return textOf(object[field.Here]) })
-}
-
-// picture returns the fields to compare as a JSON object. Empty ones are left out, since CSV cannot tell them from missing ones.
-func (f Format) picture(text func(Field) (string, bool)) []byte {
-	object := map[string]string{}
-	for _, field := range f.Fields {
-		if t, ok := text(field); ok && t != "" {
-			object[field.Here] = amount(t)
+	columns, names := make([]int, len(wanted)), make([]string, len(wanted))
+	for i := range wanted {
+		columns[i], names[i] = table.Column(wanted[i]...)
+		if slices.Contains(table.Names()[columns[i]+1:], table.Names()[columns[i]]) {
+			l.note(names[i], "several columns are called %.64q, and the first is compared; to choose another, use --skip and --columns", names[i])
 		}
 	}
-	b, _ := json.Marshal(object) // texts can always be written; the names are sorted
-	return b
-}
-
-// amount writes 12.50 and 12.5 alike, and 12.00 and 12. Other texts stay as they are.
-func amount(text string) string {
-	whole, part, point := strings.Cut(text, ".")
-	digits := func(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
-	if !point || !digits(strings.TrimPrefix(whole, "-")) || !digits(part) {
-		return text
+	for line, err := range table.Rows() {
+		if err == nil && line.Err == nil && len(l.Fields) > 0 && slices.EqualFunc(line.Cells, table.Names(), textfile.SameName) {
+			continue // the header of a file that was appended
+		}
+		var r row
+		if err = cmp.Or(err, line.Err); err == nil {
+			r, err = l.newRow(line.Line, wanted, func(i int) (cell, string) { return cell{line.Cells[columns[i]], textCell}, names[i] })
+		}
+		if errors.As(err, new(*textfile.ShortRowError)) || err != nil && line.Cells != nil && line.Err == nil && line.Cells[columns[0]] == "" {
+			err = fmt.Errorf("%w; %s", err, textfile.FooterAdvice)
+		}
+		if !yield(r, atLine(line.Line, err)) || err != nil {
+			return
+		}
 	}
-	return strings.TrimSuffix(whole+"."+strings.TrimRight(part, "0"), ".")
 }
 
-func fieldsOf(text []byte) (map[string]any, error) {
-	var object map[string]any
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber() // so that no digit is lost
-	if err := d.Decode(&object); err != nil || object == nil || d.More() {
-		return nil, op.Invalid("line", "%.64q is no JSON object", text)
+// jsonRows ranges over the objects of JSON. An error is the last element.
+func (l *list) jsonRows(yield func(row, error) bool) {
+	wanted := l.wanted()
+	found := make([]bool, len(wanted)) // in any object
+	var first object
+	for line, err := range textfile.Objects(l.text, maxLine) {
+		if err = cmp.Or(err, line.Err); err == nil && len(bytes.TrimSpace(line.Text)) == 0 {
+			continue
+		}
+		var r row
+		var fields object
+		if err == nil {
+			fields, err = l.objectOf(line.Text, wanted)
+		}
+		if err == nil {
+			r, err = l.newRow(line.Line, wanted, func(i int) (cell, string) {
+				value, name := fields.find(wanted[i])
+				found[i] = found[i] || name != ""
+				return value, name
+			})
+			if err != nil && first == nil && slices.Contains(found[:min(2, len(found))], false) {
+				err = fmt.Errorf("%w; the line has %s, and %s", err, fields.names(), namingAdvice)
+			}
+		}
+		if !yield(r, atLine(line.Line, err)) || err != nil {
+			return
+		}
+		if first == nil {
+			first = fields
+		}
 	}
-	return object, nil
-}
-
-// textOf returns a value of JSON as text. null counts as missing.
-func textOf(value any) (text string, ok bool) {
-	switch value := value.(type) {
-	case nil:
-		return "", false
-	case string:
-		return value, true
+	if i := slices.Index(found, false); i >= 0 && first != nil {
+		yield(row{}, op.Invalid("file", "has no line with the field %q; the first one has %s", wanted[i][0], first.names()))
 	}
-	b, err := json.Marshal(value)
-	return string(b), err == nil
 }
 
-// lineLimit ends a file in which a line does not end, for example because of a quote that is not closed.
-type lineLimit struct {
-	in   io.Reader
-	left int // bytes until the line is too long
-}
-
-func (l *lineLimit) Read(b []byte) (int, error) {
-	if l.left <= 0 {
-		return 0, errLongLine
+// objectOf returns the fields of a line. It refuses what package json would read in one of several ways.
+func (l *list) objectOf(text []byte, wanted [][]string) (object, error) {
+	fields, err := fieldsOf(text)
+	if err != nil {
+		return nil, err
 	}
-	n, err := l.in.Read(b)
-	l.left -= n
-	return n, err
+	for _, names := range wanted {
+		value, name := fields.find(names)
+		if !utf8.Valid(text) && bytes.ContainsRune([]byte(value.text), utf8.RuneError) {
+			return nil, op.Invalid(name, "is not UTF-8; %s", textfile.EncodingAdvice)
+		}
+		if name != "" && hasTwice(text, name) {
+			return nil, op.Invalid(name, "is given twice")
+		}
+	}
+	return fields, nil
+}
+
+// hasTwice reports whether a valid JSON object has two fields with that name.
+func hasTwice(text []byte, name string) bool {
+	if bytes.Count(bytes.ToLower(text), bytes.ToLower([]byte(`"`+name+`"`))) < 2 {
+		return false
+	}
+	d, seen := json.NewDecoder(bytes.NewReader(text)), map[string]bool{}
+	for _, err := d.Token(); err == nil && d.More(); err = d.Decode(new(json.RawMessage)) {
+		token, _ := d.Token()
+		if has, _ := token.(string); textfile.SameName(has, name) {
+			if seen[has] {
+				return true
+			}
+			seen[has] = true
+		}
+	}
+	return len(seen) > 1 && !seen[name]
+}
+
+func atLine(line int64, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// newRow makes a row of a line. column returns the cell of a wanted column, and which of its names it has.
+func (l *list) newRow(line int64, wanted [][]string, column func(i int) (cell, string)) (row, error) {
+	cells := make([]cell, len(wanted))
+	for i, names := range wanted {
+		c, name := column(i)
+		switch optional := len(names) == 1; {
+		case c.kind == noCell && !optional:
+			return row{}, op.Invalid(names[0], "is missing")
+		case name != names[0] && !optional:
+			b, err := base64.StdEncoding.DecodeString(c.text)
+			if err != nil {
+				return row{}, op.Invalid(name, "is %.64q, which is not standard base64", c.text)
+			}
+			c = cell{string(b), bytesCell}
+		}
+		cells[i] = c
+	}
+	if cells[0].text == "" {
+		return row{}, op.Invalid(l.keyColumn(), "is empty")
+	}
+	return row{line: line, key: l.Prefix + cells[0].text, binaryKey: cells[0].kind == bytesCell, cells: cells[1:]}, nil
 }

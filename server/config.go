@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"math"
 	"net"
 	"net/url"
 	"slices"
@@ -79,7 +78,7 @@ type Config struct {
 	HTTPHosts []string
 
 	// Log is the kind of the log in Data: shared or bolt. "" means the kind that Data already has,
-	// or shared for a new directory.
+	// or shared for a new directory. The former kind wal means shared, and such logs are converted.
 	Log storage.LogKind
 	// MinFree is how many bytes must be free on the disk. With less, the node takes no writes. 0
 	// means 64 MiB.
@@ -156,7 +155,9 @@ func (c *Config) check() error {
 		return invalid("Insecure", c.Insecure, "there are certificates, so it allows nothing more; leave it out")
 	}
 	if c.AdvertiseRedis != "" && c.Redis == "" {
-		return invalid("AdvertiseRedis", c.AdvertiseRedis, "it needs Redis")
+		refusal := invalid("AdvertiseRedis", c.AdvertiseRedis, "the node does not listen for Redis clients: leave it out")
+		refusal.Allow = "Redis"
+		return refusal
 	}
 	if _, _, err := readlevel.Parse(c.RedisRead); err != nil {
 		return invalid("RedisRead", c.RedisRead, "%s", err.Message)
@@ -198,16 +199,23 @@ func (c *Config) checkNumbers() error {
 	return cmp.Or(
 		within("Groups", c.Groups, 1, placement.MaxGroups),
 		within("Replicas", c.Replicas, 1, placement.MaxReplicas),
-		within("MinFree", c.MinFree, 1, math.MaxInt64),
-		within("ClientMemory", c.ClientMemory, minClientMemory, math.MaxInt64),
-		within("Memory", c.Memory, 0, math.MaxInt64),
+		atLeast("MinFree", c.MinFree, 1),
+		atLeast("ClientMemory", c.ClientMemory, minClientMemory),
+		atLeast("Memory", c.Memory, 0),
 		within("Heartbeat", c.Heartbeat, 50*time.Millisecond, time.Minute),
 		within("StallAfter", c.StallAfter, 100*time.Millisecond, time.Hour),
 		within("StopTimeout", c.StopTimeout, 100*time.Millisecond, time.Hour),
 	)
 }
 
-func within[T int | int64 | time.Duration](field string, value, low, high T) error {
+func atLeast(field string, bytes, least int64) error {
+	if bytes < least {
+		return invalid(field, bytes, "it must be at least %s", placement.FormatSize(least))
+	}
+	return nil
+}
+
+func within[T int | time.Duration](field string, value, low, high T) error {
 	if value < low || value > high {
 		return invalid(field, value, "it must lie between %v and %v", low, high)
 	}
@@ -243,6 +251,9 @@ func (c *Config) checkInit() error {
 		return invalid("Zone", c.Zone, "it must have 1 to 64 of the characters A-Z, a-z, 0-9, '.', '_' and '-'")
 	}
 	for _, address := range c.Join {
+		if address == "" {
+			return invalid("Join", address, "it must be HOST:PORT")
+		}
 		if err := checkAdvertised("Join", address); err != nil {
 			return err
 		}

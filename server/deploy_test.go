@@ -75,7 +75,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 	text := scraped(t)
 	for where, expr := range exprs {
 		names := namesOfMetrics.FindAllString(expr, -1)
-		if len(names) == 0 && !strings.HasPrefix(expr, "up{") {
+		if len(names) == 0 && !strings.Contains(expr, "up{") {
 			t.Errorf("%s names no metric: %s", where, expr)
 		}
 		for _, name := range names {
@@ -125,6 +125,39 @@ func TestEachProblemHasAnAlert(t *testing.T) {
 			if part = strings.TrimSpace(part); !strings.Contains(found[0].Annotations["description"], part) {
 				t.Errorf("%s: the description lacks %q, which cluster status says", found[0].Alert, part)
 			}
+		}
+	}
+}
+
+// TestACriticalAlertNeedsNoNode: if all nodes are down, none reports a problem, and Prometheus may have no targets.
+func TestACriticalAlertNeedsNoNode(t *testing.T) {
+	t.Parallel()
+	for _, a := range readAlerts(t) {
+		if a.Labels["severity"] == "critical" && !namesOfMetrics.MatchString(a.Expr) && strings.Contains(a.Expr, "== 0 or absent(up{") {
+			return
+		}
+	}
+	t.Error("each critical alert depends on what a node reports")
+}
+
+func TestServiceAndImageHaveWhatANodeNeeds(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		file, line string
+		want       bool
+		why        string
+	}{
+		{"packages/ringraft.service", `ProcSubset=pid`, false, "it hides the boot id"},
+		{"packages/ringraft.service", `Restart=on-failure`, true, "a removed node exits with 0, and must stay down"},
+		{"docker/compose.yaml", ` *restart: on-failure`, true, "a removed node exits with 0, and must stay down"},
+		{"docker/Dockerfile", `COPY .* /etc/ssl/certs/ca-certificates.crt`, true, "relays verify their targets"},
+	} {
+		text, err := os.ReadFile("../deploy/" + c.file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if has := regexp.MustCompile(`(?m)^` + c.line).Match(text); has != c.want {
+			t.Errorf("%s has %q: %v; want %v, because %s", c.file, c.line, has, c.want, c.why)
 		}
 	}
 }

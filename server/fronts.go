@@ -48,12 +48,12 @@ func (n *Node) openFronts() error {
 		}},
 		{"HTTP", func(l net.Listener) (front, error) {
 			return httpapi.NewServer(httpapi.Config{
-				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
+				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
 			})
 		}},
 		{"Admin", func(l net.Listener) (front, error) {
 			dashboard := web.New(web.Config{Cluster: n.caller, State: n.dashboard})
-			return admin.NewServer(admin.Config{Listener: l, Dashboard: dashboard, Ready: n.shard.Ready, Metrics: n.metrics(), Logger: n.log, Users: n.shard.Users(), Hosts: n.cfg.knownHosts(), Requests: n.requests, HotKeys: n.hotKeys}), nil
+			return admin.NewServer(admin.Config{Listener: l, Dashboard: dashboard, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.MayStop, Metrics: n.metrics(), Logger: n.log, Users: n.shard.Users(), Hosts: n.cfg.knownHosts(), Requests: n.requests, HotKeys: n.hotKeys}), nil
 		}},
 	} {
 		l := n.listeners[f.field]

@@ -52,7 +52,7 @@ func histogram(name, help string, labels ...string) metric { return newMetric(na
 
 // Labels have few values: fronts, operations, groups of this node, kinds that the code lists, and nodes.
 var (
-	ready    = gauge("ready", "1 if the node takes requests for all its groups.")
+	ready    = gauge("ready", "1 if the node has all its replicas, and takes requests for them.")
 	problems = gauge("problems", "States that need a person, as this node sees them, by cause.", "kind")
 
 	requests      = counter("requests", "Requests of clients that were answered.", "front", "operation")

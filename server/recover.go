@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/dial"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -44,6 +46,8 @@ const silencePatience = 2 * time.Second
 
 // checkSilent returns an error if something listens at the address of a lost node.
 func checkSilent(m placement.Map) error {
+	dialer := dial.New()
+	defer dialer.Close()
 	var asking sync.WaitGroup
 	answers := make([]string, len(m.Nodes))
 	for i, n := range m.Nodes {
@@ -51,8 +55,7 @@ func checkSilent(m placement.Map) error {
 			continue
 		}
 		asking.Go(func() {
-			if conn, err := net.DialTimeout("tcp", n.Peer, silencePatience); err == nil {
-				conn.Close()
+			if listens(dialer, n.Peer) {
 				answers[i] = n.ID + " at " + n.Peer
 			}
 		})
@@ -62,4 +65,18 @@ func checkSilent(m placement.Map) error {
 		return fmt.Errorf("not lost, because they answer: %s; start this node again, and see ringraft cluster status; if a node is left of a cluster without majority, name it in --others", strings.Join(answers, ", "))
 	}
 	return nil
+}
+
+// listens reports whether an address takes a connection. The time for that begins when its name is resolved: a slow name server must not
+// make a running node look lost.
+func listens(dialer *dial.Dialer, address string) bool {
+	host, _, _ := net.SplitHostPort(address)          // the map has been checked
+	_, _ = dialer.Resolve(context.Background(), host) // it has a time limit of its own; DialContext meets the same error
+	ctx, cancel := context.WithTimeout(context.Background(), silencePatience)
+	defer cancel()
+	conn, err := dialer.DialContext(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
 }

@@ -75,6 +75,7 @@ func (c *peerClient) handOver(ctx context.Context, r *consensus.Replica, nodes [
 // handOverTo makes the replica on another node the leader. Unfinished writes end first, and new ones
 // wait. So no write has an unknown outcome, unless a slow disk would keep the next leader waiting for long.
 func (g *group) handOverTo(ctx context.Context, node string) error {
+	g.resume(g.paused.Load()) // the backup tries again
 	if !g.moving.TryLock() {
 		return errors.New("another handover is in progress")
 	}

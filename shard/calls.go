@@ -42,7 +42,7 @@ const (
 	callJoin    callKind = 15 // to join the cluster: an application → welcome; also for non-members
 	callGroup   callKind = 16 // the id of a group, for the meta leader → what the newest map says of it
 	callMap     callKind = 18 // the epoch of the caller's map → a newer one, or nothing
-	callCopy    callKind = 19 // copy a group for a backup: a copying → whether it is being written
+	callBackup  callKind = 30 // for a group's leader: a backupCall → backupAnswer. Release 1.0.0 has 19 instead
 	callSaved   callKind = 20 // an op.ReadSaved for this node → savedPart
 	callSeed    callKind = 23 // create a replica of a new group: a seeding → childReplica
 	callInherit callKind = 24 // entries for a new group, and how far is it? An inheritance → childReplica
@@ -66,7 +66,8 @@ type proposal struct {
 	Leader string `codec:"leader"` // of a transfer: the new leader
 	// Restored is the last restore that is done.
 	Restored uint64  `codec:"restored,omitempty"`
-	Kind     op.Kind `codec:"kind"` // of the error, 0 if there was none
+	Kind     op.Kind `codec:"kind"`            // of the error, 0 if there was none
+	Unmet    bool    `codec:"unmet,omitempty"` // see metaCommand.unmet
 	Field    string  `codec:"field"`
 	Text     string  `codec:"text"`
 }
@@ -78,7 +79,9 @@ func (p proposal) err() *op.Error {
 	return &op.Error{Kind: p.Kind, Field: p.Field, Message: p.Text}
 }
 
-func (p proposal) result() op.Result { return op.Result{Err: p.err(), Version: p.Epoch} }
+func (p proposal) result() op.Result {
+	return op.Result{Err: p.err(), Version: p.Epoch, Unmet: p.Unmet}
+}
 
 func failedProposal(err *op.Error) proposal {
 	return proposal{Kind: err.Kind, Field: err.Field, Text: err.Message}
@@ -92,6 +95,17 @@ var errNoFront = errors.New("this node does not serve such clients")
 
 // errShortCall refuses a call that ends too early.
 var errShortCall = errors.New("the call is shorter than it says")
+
+// startingError refuses a call that arrives before Start has ended.
+type startingError string
+
+func (e startingError) Error() string { return string(e) }
+
+// Refused tells the network that the call has had no effect.
+func (startingError) Refused() bool { return true }
+
+// NotHandled tells callers on this node the same.
+func (startingError) NotHandled() bool { return true }
 
 // HandleCall answers a call from another node.
 func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]byte, error) {
@@ -107,6 +121,9 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	}
 	if !from.Member {
 		return nil, errStranger
+	}
+	if n.meta.Load() == nil && kind != callStatus && kind != callMap { // these two need nothing that Start sets up
+		return nil, startingError(n.awaited())
 	}
 	switch kind {
 	case callConfirm, callLease, callConfirmed, callRecall:
@@ -134,13 +151,13 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	case callHotKeys:
 		return op.EncodeDetail(n.hotKeys()), nil
 	case callPropose:
-		return answer(body, func(c metaCommand) proposal { return n.proposeHere(ctx, c) })
+		return answer(body, func(c metaCommand) proposal { return n.meta.Load().propose(ctx, c) })
 	case callGroup:
 		return answer(body, func(id uint64) placement.Group { return n.latestGroup(ctx, id) })
 	case callMap:
 		return answer(body, n.newerMap)
-	case callCopy:
-		return answer(body, func(c copying) bool { return n.copyHere(ctx, c) })
+	case callBackup:
+		return answer(body, func(c backupCall) backupAnswer { return n.takeBackupStep(ctx, c) })
 	case callSaved:
 		return answer(body, func(o op.ReadSaved) savedPart { return n.readCopy(ctx, o) })
 	case callSeed:
@@ -152,8 +169,11 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	case callTransfer:
 		return answer(body, func(o op.Transfer) proposal { return n.transferHere(ctx, o) })
 	}
-	return nil, fmt.Errorf("call kind %d is unknown here", kind)
+	return nil, fmt.Errorf("call kind %d %s", kind, unknownCall)
 }
+
+// unknownCall is in the error that every version has for a call of a later one.
+const unknownCall = "is unknown here"
 
 // answer decodes the document of a call, passes it to handle, and encodes the result.
 func answer[Q, A any](body []byte, handle func(Q) A) ([]byte, error) {

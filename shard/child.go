@@ -96,9 +96,6 @@ func (n *Node) inherit(ctx context.Context, q inheritance) childReplica {
 
 // seed creates the replica here in the background, if it is not there. The caller asks again until the replica runs.
 func (n *Node) seed(s seeding) childReplica {
-	if n.meta.Load() == nil { // the node still reads its logs
-		return childReplica{}
-	}
 	c, wanted := n.Map().Child(s.Group)
 	if !wanted || c.Replicas[0].Generation != s.Generation || n.cfg.Store.Born(s.Group, s.Generation) || !n.seeding.CompareAndSwap(0, s.Generation) {
 		return childReplica{}

@@ -141,7 +141,7 @@ func (c *Config) check() error {
 	c.SnapshotAfter = cmp.Or(c.SnapshotAfter, 16384)
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 30*time.Second)
 	c.Heartbeat = cmp.Or(c.Heartbeat, 500*time.Millisecond)
-	c.Features = cmp.Or(c.Features, Features{Oldest: op.OldestFeatures, Newest: op.NewestFeatures})
+	c.Features = cmp.Or(c.Features, Features{Newest: op.NewestFeatures})
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	switch {
 	case c.Groups < 1 || c.Groups > placement.MaxGroups:

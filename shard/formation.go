@@ -239,7 +239,7 @@ func (n *Node) checkIdentity() error {
 		n.log.Info("--init is ignored: this node already belongs to a cluster", "cluster", id.Cluster)
 	}
 	if id.Cluster == "" && len(n.cfg.Init) == 0 && len(n.cfg.Join) == 0 {
-		return op.Invalid("init", "or join is needed: the data directory belongs to no cluster yet")
+		return op.Invalid("init", "is needed for a new cluster, or --join for one that exists: the data directory belongs to no cluster yet")
 	}
 	return nil
 }

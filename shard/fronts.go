@@ -17,7 +17,7 @@ func (n *Node) Others() []string {
 }
 
 // Reachable reports whether another node has answered recently.
-func (n *Node) Reachable(node string) bool { return n.peers.Reachable(node) }
+func (n *Node) Reachable(node string) bool { return n.meta.Load() != nil && n.peers.Reachable(node) }
 
 // Leader returns the node that leads the group of a slot, as far as this node knows, or "". The context ends when the group gets another
 // leader.
@@ -31,8 +31,11 @@ func (n *Node) Leader(slot uint16) (node string, reign context.Context) {
 }
 
 // Tell sends a message to the same front of another node, and returns its answer. An older node, or one without that front, does not
-// answer it. Tell may be called after Start.
+// answer it. Before Start has ended, Tell sends nothing.
 func (n *Node) Tell(ctx context.Context, node string, message []byte) ([]byte, error) {
+	if n.meta.Load() == nil {
+		return nil, startingError(n.awaited())
+	}
 	return n.peers.Call(ctx, node, append([]byte{byte(callFront)}, message...))
 }
 

@@ -2,11 +2,15 @@ package shard
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/storage"
+	"github.com/ringraft/ringraft/transport/peer"
 )
 
 // fuzzedMap returns a map of three nodes and two groups.
@@ -27,6 +31,7 @@ func seedDocuments(f *testing.F) {
 		greeting{Node: "n1", Incarnation: "a", Members: map[string]string{"n1": "a"}, Init: []string{"n1"}},
 		digestQuestion{}, digestAnswer{}, touchRequest{Group: 1, Keys: [][]byte{[]byte("k")}},
 		proposal{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, op.Transfer{Group: 1, To: "n2"}, op.NodeStatus{},
+		backupCall{Step: backupCapture, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},
 		m, metaCommand{Init: &m}, metaCommand{Node: &m.Nodes[0]},
 		metaCommand{Setting: &setting{"max-bytes", "9MiB"}}, metaCommand{Prefer: &preference{1, "n2"}},
 	} {
@@ -36,8 +41,8 @@ func seedDocuments(f *testing.F) {
 	f.Add([]byte{0x81, 0xa4, 'k', 'e', 'y', 's', 0xdd, 0xff, 0xff, 0xff, 0xff})
 }
 
-// FuzzHandleCall: whatever a node sends, known or not, is answered or refused by one
-// that is just starting, and never takes it down.
+// FuzzHandleCall: whatever a node sends, known or not, is answered or refused, and never
+// takes this one down. FuzzMetaCommand has the changes of the map.
 func FuzzHandleCall(f *testing.F) {
 	seedDocuments(f)
 	f.Add(appendPart(nil, (&op.Request{Op: op.Delete{Key: []byte("k")}}).AppendTo(nil))) // a bundle
@@ -45,14 +50,28 @@ func FuzzHandleCall(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	n, err := New(Config{ID: "n1", Native: "n1:1", Peer: "n1:2", Store: store, Init: []Member{{"n1", "n1:2"}}})
+	n, err := New(Config{ID: "n1", Native: "n1:1", Peer: "n1:2", Store: store, Groups: 1, Replicas: 1, Init: []Member{{"n1", "n1:2"}}})
 	if err != nil {
 		f.Fatal(err)
 	}
+	net, err := peer.NewFabric().Network(peer.Config{Self: peer.Identity{Node: "n1", Incarnation: store.Identity().Incarnation}})
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Cleanup(func() { _ = errors.Join(n.Close(), net.Close(), store.Close()) })
+	refuse := func(context.Context, op.Op, *bool) op.Result { return op.Fail(op.Unavailable("there is no caller")) }
+	if err := n.Start(f.Context(), noPeers{net}, refuse); err != nil {
+		f.Fatal(err)
+	}
 	f.Fuzz(func(t *testing.T, document []byte) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond) // some calls wait
+		defer cancel()
 		for kind := range callKind(32) {
+			if kind == callPropose || kind == callJoin {
+				continue
+			}
 			for _, member := range []bool{false, true} {
-				b, err := n.HandleCall(t.Context(), Caller{Node: "n2", Member: member}, append([]byte{byte(kind)}, document...))
+				b, err := n.HandleCall(ctx, Caller{Node: "n2", Member: member}, append([]byte{byte(kind)}, document...))
 				if b != nil && err != nil {
 					t.Fatalf("kind %d: answer %v, err %v; want only one of them", kind, b, err)
 				}

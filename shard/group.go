@@ -66,7 +66,9 @@ type group struct {
 	// received is the index of the last entry that the replica here has received, and unmarked that of the last one without marks.
 	received, unmarked atomic.Uint64
 
-	moving      sync.Mutex   // held during a handover
+	paused atomic.Pointer[pause] // the last one for a backup, or nil
+
+	moving      sync.Mutex   // held during a handover or a pause
 	progress    progress     // of the group's change
 	copied      parentCopy   // for a split
 	restoring   restoreWatch // upkeep owns it
@@ -80,6 +82,8 @@ type group struct {
 	requeuing   atomic.Bool  // an op.Requeue has no outcome yet
 	changing    atomic.Bool  // the group's change is being carried out
 	ending      atomic.Bool  // an op.EndSplit, or an entry for a restore, has no outcome yet
+	synced      atomic.Bool  // see upToDate
+	syncing     atomic.Bool  // the leader is being asked for that
 	resolving   atomic.Bool  // transactions past their deadline are being finished
 
 	waiting tasks.Group // reads that wait for a transaction

@@ -14,7 +14,7 @@ import (
 
 // The states of a cluster.
 const (
-	Healthy     = "healthy"
+	Healthy     = "healthy"     // nothing needs a person, and any one node may stop
 	Degraded    = "degraded"    // all requests are served, but something needs a person
 	Unavailable = "unavailable" // a group takes no writes
 )
@@ -31,6 +31,7 @@ func (n *Node) Neighbours() []string {
 type Health struct {
 	Problems      []Problem // the worst first
 	nodes, groups int
+	single        bool                  // see unreplicated
 	silent        map[string]op.Silence // by node
 }
 
@@ -48,10 +49,14 @@ func (h Health) State() string {
 
 // String returns the state and, in one sentence, the worst problem.
 func (h Health) String() string {
-	if len(h.Problems) == 0 {
-		return fmt.Sprintf("%s: %s, %s", Healthy, count(h.nodes, "node"), count(h.groups, "group"))
+	if len(h.Problems) > 0 {
+		return h.State() + ": " + h.Now(h.Problems[0])
 	}
-	return h.State() + ": " + h.Now(h.Problems[0])
+	text := fmt.Sprintf("%s: %s, %s", Healthy, count(h.nodes, "node"), count(h.groups, "group"))
+	if h.single {
+		text += "; one replica per group, so stopping a node causes an outage"
+	}
+	return text
 }
 
 // diagnosis collects the problems of a cluster.
@@ -62,18 +67,24 @@ type diagnosis struct {
 	found  []Problem
 }
 
+func newDiagnosis(m placement.Map, answers []op.NodeStatus) *diagnosis {
+	d := &diagnosis{groups: map[uint64][]string{metaGroup: m.Voters()}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
+	for _, g := range m.Groups {
+		d.groups[g.ID] = nodesOf(g)
+	}
+	for _, a := range answers {
+		d.nodes[a.Node] = a
+	}
+	return d
+}
+
 // Diagnose finds out what is wrong with a cluster, from the status of its nodes. If a node is
 // missing in answers, it was not asked. Then Diagnose does not judge it, nor the groups in which it
 // votes. If a node was asked and did not answer, it is down.
 func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
-	d := diagnosis{groups: map[uint64][]string{}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
-	d.groups[metaGroup] = m.Voters()
-	for _, g := range m.Groups {
-		d.groups[g.ID] = nodesOf(g)
-	}
+	d := newDiagnosis(m, answers)
 	silent := map[string]op.Silence{}
 	for _, a := range answers {
-		d.nodes[a.Node] = a
 		for _, s := range a.Silent {
 			silent[s.Node] = s
 		}
@@ -99,9 +110,14 @@ func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
 	for _, id := range m.Lost() {
 		d.add(DataLost, noGroup, id)
 	}
+	for _, id := range sortedKeys(d.groups) {
+		if d.voters(id) < wantedVoters(m, id) && len(m.Lost()) == 0 { // otherwise DataLost says it
+			d.add(FewCopies, id)
+		}
+	}
 	d.judgeClocks(answers)
-	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause, b.Cause) })
-	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), silent: silent}
+	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause.rank(), b.Cause.rank()) })
+	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent}
 }
 
 // nodeIDs returns a cluster's nodes, sorted.
@@ -126,16 +142,12 @@ func nodesOf(g placement.Group) []string {
 // judgeGroup checks whether a group takes writes, and whether its replicas are up to date.
 func (d *diagnosis) judgeGroup(group uint64, voters []string) {
 	var silent, serving, full, behind []string
-	var commit uint64
-	led := false
 	for _, node := range voters {
 		s, asked := d.nodes[node]
 		if !asked {
 			return
 		}
 		r := replicaIn(s, group)
-		commit = max(commit, r.Commit)
-		led = led || r.Role == roleLeader
 		switch {
 		case s.State == stateDown:
 			silent = append(silent, node)
@@ -147,8 +159,9 @@ func (d *diagnosis) judgeGroup(group uint64, voters []string) {
 		}
 		serving = append(serving, node)
 	}
+	leader := d.leader(group)
 	for _, node := range serving {
-		if r := replicaIn(d.nodes[node], group); r.Role == roleStarting || r.Applied+closeBehind < commit {
+		if !follows(replicaIn(d.nodes[node], group), leader) {
 			behind = append(behind, node)
 		}
 	}
@@ -156,13 +169,50 @@ func (d *diagnosis) judgeGroup(group uint64, voters []string) {
 	case len(voters) == 0:
 	case len(serving) <= len(voters)/2:
 		d.add(NoMajority, group, silent...)
-	case !led:
+	case leader.Role == "":
 		d.add(NoLeader, group, serving...)
 	case len(full) == len(serving):
 		d.add(NoSpace, group, full...)
 	case len(behind) > 0:
 		d.add(Behind, group, behind...)
 	}
+}
+
+// leader returns the status of a group's newest leader. Its role is "" if there is none.
+func (d *diagnosis) leader(group uint64) (leader op.ReplicaStatus) {
+	for _, node := range d.groups[group] {
+		if r := replicaIn(d.nodes[node], group); r.Role == roleLeader && r.Term >= leader.Term {
+			leader = r
+		}
+	}
+	return leader
+}
+
+// follows reports whether a replica is the leader, or hears from it and is close behind.
+func follows(r, leader op.ReplicaStatus) bool {
+	return (r.Role == roleLeader || r.Role == roleFollower) && r.Term >= leader.Term && r.Applied+closeBehind >= leader.Commit
+}
+
+// voters returns how many replicas of a group vote. The cluster map can be ahead of the leader in that.
+func (d *diagnosis) voters(group uint64) int {
+	listed := len(d.groups[group])
+	return min(listed, cmp.Or(d.leader(group).Voters, listed))
+}
+
+// wantedVoters returns how many replicas of a group should vote, at least.
+func wantedVoters(m placement.Map, group uint64) int {
+	switch {
+	case unreplicated(m):
+		return 1
+	case group == metaGroup:
+		return min(m.WantedCopies(), 3)
+	}
+	return m.WantedCopies()
+}
+
+// unreplicated reports whether a cluster is meant to have one replica per group: by --replicas 1, or because it has always had one node.
+func unreplicated(m placement.Map) bool {
+	return m.WantedCopies() == 1 || len(m.Nodes) == 1 && len(m.Deciders) == 0 // other voters would have left a list
 }
 
 // replicaIn returns the status of a group's replica from the status of its node.
@@ -197,6 +247,8 @@ func (d *diagnosis) judgeNode(s op.NodeStatus) {
 		d.add(DiskFull, noGroup, s.Node)
 	case s.State == stateSlow:
 		d.add(DiskSlow, noGroup, s.Node)
+	case s.State == stateDraining:
+		d.add(Stopping, noGroup, s.Node)
 	}
 	for _, r := range s.Replicas {
 		switch {

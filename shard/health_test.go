@@ -59,6 +59,21 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"two disks are full": {func(n []op.NodeStatus) { n[0].State, n[2].State = stateFull, stateFull }, []string{
 			"degraded: disk full on n1 and n3: free space there, or lower --min-free",
 		}},
+		"a node is stopping": {func(n []op.NodeStatus) { n[1].State = stateDraining }, []string{
+			"degraded: n2 is stopping: stop no other node until it is back",
+		}},
+		"a follower does not hear its leader": {func(n []op.NodeStatus) { n[1].Replicas[1].Role = roleCandidate }, []string{
+			"degraded: n2 has not caught up with group 1 yet: stop no other node",
+		}},
+		"a node does not know of its replica": {func(n []op.NodeStatus) {
+			for i := range n {
+				n[i].Replicas[2].Commit = 1
+			}
+			n[1].Replicas = n[1].Replicas[:2]
+		}, []string{"degraded: n2 has not caught up with group 2 yet: stop no other node"}},
+		"a node has no vote yet": {func(n []op.NodeStatus) { n[0].Replicas[0].Voters = 2 }, []string{
+			"degraded: the meta group has too few replicas: stop no node until they are copied; if there are too few nodes, add some",
+		}},
 		"a disk is slow": {func(n []op.NodeStatus) { n[1].State = stateSlow }, []string{
 			"degraded: disk slow on n2: other nodes lead until it is well for a minute; check the disk",
 		}},

@@ -19,8 +19,8 @@ type hosting struct {
 	joins       bool // it catches up, and serves nobody yet
 }
 
-// errRemoved ends a node that is not in the cluster any more.
-var errRemoved = errors.New("this node was removed from the cluster; to add it again, start it with an empty data directory and --join")
+// ErrRemoved ends a node that is not in the cluster any more.
+var ErrRemoved = errors.New("this node was removed from the cluster; to add it again, start it with an empty data directory and --join")
 
 // expelledLooks is how often in a row, once in a second, most voters of the meta group must refuse a node until it ends. A node
 // that has just joined is refused for a moment, too.
@@ -32,7 +32,7 @@ func (n *Node) lookExpelled() {
 	for _, node := range voters {
 		why := n.peers.Refusal(node)
 		if strings.Contains(why, givenUp) { // also if most voters do not know it: see recover.go
-			n.fail(errRemoved)
+			n.fail(ErrRemoved)
 			return
 		}
 		if strings.Contains(why, noMember) {
@@ -42,7 +42,7 @@ func (n *Node) lookExpelled() {
 	if refusing <= len(voters)/2 {
 		n.refused = 0
 	} else if n.refused++; n.refused == expelledLooks {
-		n.fail(errRemoved)
+		n.fail(ErrRemoved)
 	}
 }
 
@@ -66,7 +66,7 @@ func (n *Node) hostReplicas(m placement.Map) error {
 		return nil // it gets all maps, from the first one on, and an old one may name a node with its id that had other data
 	}
 	if _, known := m.Node(n.cfg.ID); !known && m.FeatureLevel >= op.Elastic {
-		return errRemoved
+		return ErrRemoved
 	}
 	wanted := n.wanted(m)
 	n.hosting.Lock()

@@ -80,9 +80,9 @@ func (n *Node) admitNode(ctx context.Context, from Caller, a application) welcom
 		return welcome{Busy: n.awaited()}
 	case m.FeatureLevel < op.Elastic:
 		return welcome{Refusal: "the cluster is at an older feature level, at which no node can join: update all nodes, then run ringraft cluster upgrade"}
-	case a.Features.Newest < m.FeatureLevel || a.Features.Oldest > m.FeatureLevel:
-		return welcome{Refusal: fmt.Sprintf("the cluster is at feature level %d, and this version knows %d to %d: install the version of the other nodes",
-			m.FeatureLevel, a.Features.Oldest, a.Features.Newest)}
+	case a.Features.Newest < m.FeatureLevel:
+		return welcome{Refusal: fmt.Sprintf("the cluster is at feature level %d, and this version knows levels up to %d: install the version of the other nodes",
+			m.FeatureLevel, a.Features.Newest)}
 	case a.Peer == "" || a.Native == "":
 		return welcome{Refusal: "the node names no addresses"}
 	}

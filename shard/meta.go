@@ -174,6 +174,9 @@ func repeatChange(ctx context.Context, c metaCommand, change func(context.Contex
 		done()
 		doubted = doubted || p.err().Is(op.ErrUnknownOutcome)
 		if p.err().Next() != op.AskLater || doubted && once || pauses.Pause(ctx, try) != nil {
+			if doubted && p.Unmet { // perhaps because of the earlier try
+				p = failedProposal(op.UnknownOutcome("the leader of the meta group did not answer, and the user has changed since"))
+			}
 			if doubted && p.Kind != 0 {
 				p.Kind = op.KindUnknown
 			}

@@ -38,6 +38,8 @@ type metaCommand struct {
 	User     *access.Account `codec:"user,omitempty"`
 	Revoke   bool            `codec:"revoke,omitempty"`
 	LoseUser string          `codec:"lose_user,omitempty"`
+	// UserBefore is the condition of these, see op.ChangeUser. It needs feature level op.UserChanges.
+	UserBefore *access.Account `codec:"user_before,omitempty"`
 	// Distrust needs feature level op.Revocation.
 	Distrust *placement.Certificate `codec:"distrust,omitempty"`
 	// Used needs feature level op.NodeCertificates.
@@ -86,6 +88,15 @@ type setting struct {
 type preference struct {
 	Group uint64 `codec:"group"`
 	Node  string `codec:"node"`
+}
+
+// unmet reports whether the command has a condition that does not hold in a map.
+func (c metaCommand) unmet(m placement.Map) bool {
+	name := c.LoseUser
+	if c.User != nil {
+		name = c.User.Name
+	}
+	return c.UserBefore != nil && !access.Find(m.Users, name).Same(*c.UserBefore)
 }
 
 func (c metaCommand) apply(m placement.Map) (placement.Map, error) {
@@ -194,6 +205,9 @@ func (s *metaState) Apply(command []byte) any {
 	var c metaCommand
 	next := s.current
 	err := op.DecodeDetail(command, &c)
+	if err == nil && c.unmet(next) {
+		return proposal{Epoch: next.Epoch, Unmet: true}
+	}
 	if err == nil {
 		next, err = c.apply(next)
 	}

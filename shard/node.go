@@ -37,6 +37,7 @@ type Node struct {
 	users    *access.Directory // follows current
 	draining atomic.Bool
 	started  atomic.Bool // see Starting
+	filled   atomic.Bool // it has had all replicas that it waits for, see Ready
 	health   *monitor
 	failed   chan error      // see Failed
 	host     *consensus.Host // of all replicas here
@@ -49,29 +50,32 @@ type Node struct {
 	joining      map[uint64]*group       // replicas that catch up, and serve nobody yet
 	remotes      map[uint64]*remoteReads // by group
 	outOfService map[uint64]string       // by group: why its replica here is in quarantine
-	lastEntries  map[uint64]lastEntry    // of replicas that are in quarantine since their last writes may be missing
+	lastEntries  map[uint64]op.LastEntry // of replicas that are in quarantine since their last writes may be missing
 	closed       bool
 
-	clusterOps tasks.Group
-	refusal    atomic.Int64 // ns since the Unix epoch: when a refused change was last logged
-	forwarded  atomic.Int64 // requests of other nodes that are being served
-	txns       tasks.Group  // the transactions that this node coordinates
-	bundles    bundles
-	ended      *tasks.Rounds[op.EndedTxn]
-	lookups    sync.Pool    // of *raftfsm.Lookups, for reuse
-	news       tasks.Signal // the map has changed
-	outdated   tasks.Signal // somebody may have a newer map
-	flusher    *flusher
-	marks      marks
-	arrivals   arrivals
-	seeds      atomic.Value                                                      // map[string]string: the addresses that the node has joined by
-	seeding    atomic.Uint64                                                     // the generation of the replica that is being created, see seed
-	received   atomic.Int64                                                      // bytes of its copy
-	told       atomic.Pointer[func(from string, message []byte) ([]byte, error)] // see OnTold
-	refused    int                                                               // see lookExpelled
-	ctx        context.Context
-	stop       context.CancelFunc
-	background tasks.Group
+	clusterOps  tasks.Group
+	refusal     atomic.Int64 // ns since the Unix epoch: when a refused change was last logged
+	forwarded   atomic.Int64 // requests of other nodes that are being served
+	txns        tasks.Group  // the transactions that this node coordinates
+	fenceChecks tasks.Group  // see checkFence
+	writing     sync.Map     // by name: the context.CancelFunc of each copy that is being written
+	bundles     bundles
+	ended       *tasks.Rounds[op.EndedTxn]
+	lookups     sync.Pool    // of *raftfsm.Lookups, for reuse
+	news        tasks.Signal // the map has changed
+	outdated    tasks.Signal // somebody may have a newer map
+	flusher     *flusher
+	stopCheck   stopCheck
+	marks       marks
+	arrivals    arrivals
+	seeds       atomic.Value                                                      // map[string]string: the addresses that the node has joined by
+	seeding     atomic.Uint64                                                     // the generation of the replica that is being created, see seed
+	received    atomic.Int64                                                      // bytes of its copy
+	told        atomic.Pointer[func(from string, message []byte) ([]byte, error)] // see OnTold
+	refused     int                                                               // see lookExpelled
+	ctx         context.Context
+	stop        context.CancelFunc
+	background  tasks.Group
 }
 
 // keptMemory is how many bytes of memory are kept from one answer for the next.
@@ -91,10 +95,11 @@ func New(cfg Config) (*Node, error) {
 		joining:      map[uint64]*group{},
 		remotes:      map[uint64]*remoteReads{},
 		outOfService: map[uint64]string{},
-		lastEntries:  map[uint64]lastEntry{},
+		lastEntries:  map[uint64]op.LastEntry{},
 		bundles:      bundles{open: map[destination]*bundle{}},
 		clusterOps:   tasks.Group{Max: maxClusterOps},
 		txns:         tasks.Group{Max: maxTxns},
+		fenceChecks:  tasks.Group{Max: maxFenceChecks},
 		lookups:      sync.Pool{New: func() any { return new(raftfsm.Lookups) }},
 		news:         tasks.NewSignal(),
 		outdated:     tasks.NewSignal(),
@@ -362,7 +367,7 @@ func (n *Node) Close() error {
 	for range groups {
 		all = errors.Join(all, <-errs)
 	}
-	for _, work := range []*tasks.Group{&n.clusterOps, &n.txns, &n.background} {
+	for _, work := range []*tasks.Group{&n.clusterOps, &n.txns, &n.fenceChecks, &n.background} {
 		all = errors.Join(all, work.Close(context.Background()))
 	}
 	return all

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -213,5 +214,24 @@ func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
 	cancel()
 	if err := n.join(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("err = %v, want %v", err, context.Canceled)
+	}
+}
+
+// TestAStartingNodeRefusesCalls, so that the caller knows that nothing has happened. A transaction would need what Start sets up.
+func TestAStartingNodeRefusesCalls(t *testing.T) {
+	t.Parallel()
+	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, _ := newAlone(t, store)
+	m, _ := cast(t)
+	n.current.Store(&m)
+	txn := op.Request{Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("a")}}, ID: make([]byte, op.TxnIDSize)}}
+	for kind := range callKind(64) {
+		_, err := n.HandleCall(t.Context(), Caller{Node: "n2", Member: true}, txn.AppendTo([]byte{byte(kind)}))
+		if answered := []callKind{callGreet, callJoin, callStatus, callMap}; !slices.Contains(answered, kind) && !notHandled(err) {
+			t.Errorf("call %d ends with %v, want a refusal", kind, err)
+		}
 	}
 }

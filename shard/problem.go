@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"slices"
 	"strings"
 	"time"
 )
@@ -11,7 +12,7 @@ import (
 // Cause is the kind of a problem.
 type Cause int
 
-// The causes, the worst first. From the first to NoSpace, a group takes no writes.
+// The causes. From the first to NoSpace, a group takes no writes. [Causes] has their order.
 const (
 	Unformed Cause = iota // the first node of a new cluster waits for the others
 	NoMajority
@@ -31,29 +32,38 @@ const (
 	MuchProtected
 	ManySessions
 	Behind
-	HotKey // gets most requests of a node; see [Health.State]
+	HotKey    // gets most requests of a node; see [Health.State]
+	FewCopies // a group has fewer replicas than it should have
+	Stopping
 )
 
 var causeNames = [...]string{
 	Unformed: "unformed", NoMajority: "no_majority", NoLeader: "no_leader", NoSpace: "no_space", Quarantine: "quarantine", DataLost: "data_lost",
 	DiskFails: "disk_fails", DiskFull: "disk_full", DiskSlow: "disk_slow", BadCertificate: "bad_certificate", Silent: "silent", ClocksDiffer: "clocks_differ",
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
-	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind",
+	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
+}
+
+var worstFirst = [len(causeNames)]Cause{
+	Unformed, NoMajority, NoLeader, NoSpace, Quarantine, DataLost, FewCopies, DiskFails, DiskFull, DiskSlow, BadCertificate, Silent, Stopping,
+	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, HotKey,
 }
 
 // Causes returns all causes, the worst first.
-func Causes() []Cause {
-	all := make([]Cause, len(causeNames))
-	for i := range all {
-		all[i] = Cause(i)
-	}
-	return all
-}
+func Causes() []Cause { return slices.Clone(worstFirst[:]) }
+
+// rank is lower for worse causes.
+func (c Cause) rank() int { return slices.Index(worstFirst[:], c) }
 
 // Name returns the name of the cause in metrics.
 func (c Cause) Name() string { return causeNames[c] }
 
 func (c Cause) stopsWrites() bool { return c <= NoSpace }
+
+// costsCopies reports whether a group has fewer working replicas while the problem lasts.
+func (c Cause) costsCopies() bool {
+	return c.rank() <= DiskFull.rank() || c == Silent || c == Stopping || c == Behind
+}
 
 // level is the level of the problem in the log.
 func (c Cause) level() slog.Level {
@@ -68,7 +78,7 @@ func (c Cause) patience() time.Duration {
 	switch c {
 	case NoMajority, NoSpace, DiskFull:
 		return 2 * time.Second
-	case Behind:
+	case Behind, Stopping:
 		return time.Minute
 	}
 	return 10 * time.Second
@@ -107,6 +117,10 @@ func (p Problem) String() string {
 		return groupsHave + " a replica in quarantine on " + nodes + ": keep the other nodes running"
 	case DataLost:
 		return "the data of " + nodes + " is lost: other nodes copy it from the remaining replicas; if there are too few nodes, add one"
+	case FewCopies:
+		return groupsHave + " too few replicas: stop no node until they are copied; if there are too few nodes, add some"
+	case Stopping:
+		return nodes + plural(len(p.Nodes), " is", " are") + " stopping: stop no other node until " + plural(len(p.Nodes), "it is", "they are") + " back"
 	case DiskFails:
 		return "the last write to disk failed on " + nodes + ": check the disk"
 	case DiskSlow:

@@ -1,6 +1,16 @@
 package shard
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// What probes ask a node: does it serve, is it ready, may it stop? See docs/decisions/0087-health.md.
 
 // Starting returns why the node takes no requests yet, or nil. While a node reads its data, the
 // other nodes serve requests.
@@ -23,8 +33,8 @@ func (n *Node) awaited() string {
 	return n.cfg.ID + " is starting: it reads its data"
 }
 
-// Ready returns nil if the node takes requests for all groups that it holds. Otherwise the error
-// gives the reason in one sentence.
+// Ready returns nil if the node has the replicas that it should have, and takes requests for them. So if all nodes are ready, any one
+// of them may stop. Otherwise the error gives the reason in one sentence.
 func (n *Node) Ready() error {
 	if err := n.Starting(); err != nil {
 		return err
@@ -35,7 +45,141 @@ func (n *Node) Ready() error {
 	if why := n.unready(); why != "" {
 		return op.Unavailable("%s", why)
 	}
+	for _, id := range n.Map().Replicas(n.cfg.ID) {
+		_, out := n.quarantined(id)
+		switch g := n.group(id); {
+		case out && n.health.problemOf(id) != "":
+			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
+		case out:
+			return op.Unavailable("%s", Problem{Quarantine, []uint64{id}, []string{n.cfg.ID}})
+		case g == nil || !g.upToDate():
+			return op.Unavailable("%s", Problem{Behind, []uint64{id}, []string{n.cfg.ID}})
+		}
+	}
+	if !n.filled.Load() {
+		if groups := awaitedBy(n.cfg.ID, n.Map(), n.meta.Load().replica.Voters()); len(groups) > 0 {
+			return op.Unavailable("%s is new, and waits until %s enough replicas", n.cfg.ID, groupNames(groups)+plural(len(groups), " has", " have"))
+		}
+		n.filled.Store(true)
+	}
 	return nil
+}
+
+// upToDate reports whether the replica has had all that its leader has committed, at some time since its start. If that is not known yet,
+// it asks the leader in the background.
+func (g *group) upToDate() bool {
+	if g.synced.Load() {
+		return true
+	}
+	if g.replica.Leads() {
+		g.synced.Store(true)
+		return true
+	}
+	if leader := g.replica.Leader(); leader != "" && leader != g.self {
+		inBackground(&g.chores, &g.syncing, func() {
+			ctx, cancel := context.WithTimeout(g.ctx, readTimeout)
+			defer cancel()
+			if index, err := g.askIndex(ctx, leader); err == nil && g.fsm.Wait(ctx, index) == nil {
+				g.synced.Store(true)
+			}
+		})
+	}
+	return false
+}
+
+// awaitedBy returns the groups that have too few replicas, and none on a new node. Only the nodes that have joined last are new, as many
+// as a group can lack. So a large cluster keeps most of its nodes ready, whenever they start.
+func awaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint64) {
+	here, _ := m.Node(self)
+	later := 0
+	for _, other := range m.Nodes {
+		if other.Joined > here.Joined {
+			later++
+		}
+	}
+	if here.Joined == 0 || later >= m.WantedCopies()-1 {
+		return nil
+	}
+	possible, held := m.PossibleCopies(), m.Replicas(self)
+	if len(metaVoters) < min(possible, wantedVoters(m, metaGroup)) && !slices.Contains(metaVoters, self) {
+		groups = append(groups, metaGroup)
+	}
+	for _, g := range m.Groups {
+		if m.Copied(g) < possible && !slices.Contains(held, g.ID) {
+			groups = append(groups, g.ID)
+		}
+	}
+	return groups
+}
+
+// Shortage says why the cluster has fewer working replicas than it should have, as far as this node knows, or returns "".
+func (n *Node) Shortage() string {
+	for _, p := range n.Health().Problems {
+		if p.Cause.costsCopies() {
+			return p.String()
+		}
+	}
+	return ""
+}
+
+// stopCheck is the last answer of MayStop. Anybody may ask for it, so other nodes are asked at most once in stopCheckAge.
+type stopCheck struct {
+	mu  sync.Mutex // not held while others are asked
+	at  time.Time
+	err error
+}
+
+const stopCheckAge = 250 * time.Millisecond
+
+// MayStop returns nil if each group keeps a working majority without this node. Otherwise the error gives the reason in one sentence.
+// It also returns nil where waiting cannot help: for a group with one wanted replica, and in a cluster of fewer than three nodes.
+func (n *Node) MayStop(ctx context.Context) error {
+	if n.meta.Load() == nil || n.MapEpoch() == 0 {
+		return nil // it serves no group yet
+	}
+	c := &n.stopCheck
+	c.mu.Lock()
+	if time.Since(c.at) < stopCheckAge {
+		defer c.mu.Unlock()
+		return c.err
+	}
+	c.at, c.err = time.Now(), op.Unavailable("%s is asking the other nodes; try again", n.cfg.ID)
+	c.mu.Unlock()
+
+	var err error
+	answers := n.statuses(ctx, neighboursOf(n.cfg.ID, n.Map()))
+	if groups := needing(n.cfg.ID, n.Map(), answers); len(groups) > 0 {
+		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", n.cfg.ID, groupNames(groups))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.at, c.err = time.Now(), err
+	return err
+}
+
+// needing returns the groups that have no working majority without a node.
+func needing(self string, m placement.Map, answers []op.NodeStatus) (groups []uint64) {
+	if len(m.Nodes) < 3 {
+		return nil
+	}
+	d, held := newDiagnosis(m, answers), append(m.Replicas(self), metaGroup)
+	for _, id := range sortedKeys(d.groups) {
+		voters, leader, working := d.groups[id], d.leader(id), 0
+		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != metaGroup && m.WantedCopies() == 1 {
+			continue
+		}
+		for _, node := range voters {
+			s := d.nodes[node]
+			if r := replicaIn(s, id); node != self && (s.State == stateUp || s.State == stateSlow) && follows(r, leader) && r.Reason == "" {
+				working++
+			}
+		}
+		working -= len(voters) - d.voters(id) // those may have no vote yet
+		if leader.Role == "" || working <= max(len(voters), leader.Voters)/2 {
+			groups = append(groups, id)
+		}
+	}
+	return groups
 }
 
 // unready says which group on this node takes no requests, and why. It returns "" if all do.

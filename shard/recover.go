@@ -58,7 +58,7 @@ func (n *Node) revive(placed placement.Group) error {
 		return err
 	}
 	n.log.Info("the group goes on from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()).UTC())
-	state, first, err := fsm.Revive()
+	state, first, err := fsm.ReviveAt(n.cfg.Clock(), n.Map().FeatureLevel)
 	if err != nil {
 		return err
 	}
@@ -118,15 +118,11 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 	}
 	for _, id := range revived {
 		g, _ := r.Map.Group(id)
-		last, err := consensus.LastCommand(store, id, g.Revived.Generation)
+		last, err := lastEntryOf(store, id, g.Revived.Generation)
 		if err != nil {
 			return r, nil, err
 		}
-		entry, err := op.DecodeEntry(last.Data)
-		if err != nil && len(last.Data) > 0 {
-			return r, nil, fmt.Errorf("the last entry of group %d: %w", id, err)
-		}
-		r.Revived = append(r.Revived, Revived{id, time.UnixMilli(entry.Time)})
+		r.Revived = append(r.Revived, Revived{id, time.UnixMilli(last.Time)})
 	}
 	return r, func() error {
 		if r.Map.FeatureLevel >= op.ClusterEvents {
@@ -144,3 +140,32 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 
 // recoveredIndexes is how many entries the lost voters may have that the survivor does not know.
 const recoveredIndexes = 1 << 20
+
+// lastEntryOf returns the newest entry of a replica that does not run.
+func lastEntryOf(store consensus.Store, group, generation uint64) (op.LastEntry, error) {
+	command, err := consensus.LastCommand(store, group, generation)
+	last := op.LastEntry{Term: command.Term, Index: command.Index}
+	switch {
+	case err != nil:
+	case len(command.Data) > 0:
+		var entry op.Entry
+		entry, err = op.DecodeEntry(command.Data)
+		last.Time = entry.Time
+	case command.Index > 0:
+		err = consensus.ReadSnapshot(store, group, generation, func(snapshot io.Reader) (err error) {
+			last.Time, err = raftfsm.TimeOf(snapshot)
+			return err
+		})
+	}
+	if err != nil {
+		return last, fmt.Errorf("the last entry of group %d: %w", group, err)
+	}
+	return last, nil
+}
+
+// lastEntry returns the newest entry of a running replica. After a restart, it applies its log only when a leader tells it to.
+func (g *group) lastEntry() op.LastEntry {
+	command, _ := g.replica.LastCommand()    // after an error, the state is all that is known
+	entry, _ := op.DecodeEntry(command.Data) // there is none if the snapshot has all
+	return op.LastEntry{Term: command.Term, Index: max(command.Index, g.fsm.Applied()), Time: max(entry.Time, g.fsm.Time())}
+}

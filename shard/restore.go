@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -28,6 +29,10 @@ const (
 	// Then the restore is given up.
 	restorePatience = 2 * time.Minute
 	suspendPatience = 5 * time.Second
+	// holdTime is how long transactions wait at most if this node dies meanwhile, in ms.
+	holdTime = 3000
+	// holdPause is the time between two looks at the open transactions.
+	holdPause = 5 * time.Millisecond
 )
 
 // restore begins or ends a restore.
@@ -65,6 +70,52 @@ func (n *Node) restore(ctx context.Context, o op.Restore) op.Result {
 }
 
 var errGivenUp = op.Invalid("restore", "was given up; begin it again")
+
+// awaitTxns keeps new transactions out of all groups, and waits until the open ones have ended.
+func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op.Error {
+	for first := true; ; first = false {
+		open, lasted, failed := n.holdAll(ctx, m, hold)
+		if failed != nil {
+			return failed
+		}
+		if !open && lasted && !first { // otherwise a transaction may have come in before all groups were closed
+			return nil
+		}
+		if open && !tasks.Pause(ctx, holdPause) {
+			return op.Unavailable("transactions over several groups do not end; try again")
+		}
+	}
+}
+
+// holdAll keeps new transactions out of all groups. It returns whether transactions are open.
+// lasted is whether none was let in since the last call.
+func (n *Node) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (open, lasted bool, failed *op.Error) {
+	results := n.inAllGroups(m, func(slot uint16) op.Result {
+		hold := hold // one for each group
+		hold.OnSlot = slot
+		return n.do(ctx, hold, nil)
+	})
+	lasted = true
+	for _, res := range results {
+		if res.Err != nil {
+			return false, false, res.Err
+		}
+		if res.Unmet {
+			return false, false, op.Unavailable("another restore is ending; try again")
+		}
+		open, lasted = open || res.Number > 0, lasted && res.Found
+	}
+	return open, lasted, nil
+}
+
+// inAllGroups calls ask with a slot of each group, with all at once, and returns the answers.
+func (n *Node) inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []op.Result {
+	results := make([]op.Result, len(m.Groups))
+	inParallel(m.Groups, func(i int, g placement.Group) {
+		results[i] = ask(uint16(slices.Index(m.Slots, g.ID))) // each group has a slot
+	})
+	return results
+}
 
 // suspendAll lets all groups stop serving. The result is that of a group that does not.
 func (n *Node) suspendAll(ctx context.Context, m placement.Map, o op.Suspend) op.Result {
@@ -111,7 +162,7 @@ func (n *Node) followRestore(g *group) {
 	case line.Coming == 0: // so the group knows when the restore has begun
 		g.proposeStep(op.Refill{Restore: m.Restoring, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.id))}})
 	case line.Coming != m.Restoring:
-		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming})
+		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		inBackground(&g.chores, &g.ending, func() {
 			n.log.Warn("the restore is given up: its client has stopped; begin it again")

@@ -29,7 +29,9 @@ func (n *Node) Serve(req op.Request, reply op.Replier) {
 		reply.Reply(op.Fail(op.Invalid("code", "%s is between nodes only", req.Op.Code())))
 		return
 	}
-	if req.Level == op.Fresh { // this node may ask another one for the client
+	if req.Untrusted {
+		n.checkFence(req, req.Op.(op.Fenced), reply)
+	} else if req.Level == op.Fresh { // this node may ask another one for the client
 		n.Answer(req, reply)
 	} else {
 		n.serve(req, reply)
@@ -184,10 +186,6 @@ func (n *Node) servedBy(m *placement.Map, id uint64) *op.Error {
 
 // serveCluster answers a cluster operation, on a goroutine of its own unless it takes no time.
 func (n *Node) serveCluster(req op.Request, reply op.Replier) {
-	if n.meta.Load() == nil { // another node has sent the request before Start
-		reply.Reply(op.Fail(op.Unavailable("%s", n.awaited())))
-		return
-	}
 	if op.Has(req.Op, op.AtOnce) {
 		reply.Reply(n.clusterOp(n.ctx, req.Op))
 		return
@@ -237,7 +235,9 @@ func (n *Node) clusterOp(ctx context.Context, o op.Op) op.Result {
 	case op.Restore:
 		return n.restore(ctx, o)
 	case op.SetUser:
-		return n.setUser(ctx, o)
+		return n.setUser(ctx, o, nil)
+	case op.ChangeUser:
+		return n.setUser(ctx, o.SetUser, &o.Before)
 	case op.Invite:
 		return n.invite(ctx, o)
 	case op.Accept:
@@ -270,15 +270,6 @@ func (n *Node) hello(o op.Hello) op.Result {
 		return op.Fail(op.Invalid("cluster", "this node belongs to cluster %q, not to %q", cluster, o.Cluster))
 	}
 	return op.Result{Detail: op.EncodeDetail(op.Greeting{Cluster: cluster, Node: n.cfg.ID, Epoch: n.Map().Epoch})}
-}
-
-// proposeHere makes a change that another node has sent, if this node leads the meta group.
-func (n *Node) proposeHere(ctx context.Context, c metaCommand) proposal {
-	m := n.meta.Load()
-	if m == nil {
-		return failedProposal(op.Unavailable("%s", n.awaited()))
-	}
-	return m.propose(ctx, c)
 }
 
 // routeTransfer sends a transfer to the leader of the group.

@@ -1,230 +1,211 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
-	"github.com/ringraft/ringraft/shard/storage"
 )
 
-// A backup has the state of all groups at nearly the same moment, and each transaction over several groups completely or not
-// at all. For that, the node that makes it
+// A backup has the state of all groups at one instant. The node that makes it takes three steps, each with all leaders at once:
 //
-//  1. keeps new transactions out of all groups, see op.Hold;
-//  2. waits until the open ones have ended in all groups, and notes how far the logs are then;
-//  3. lets a replica of each group that is so far capture its state, which takes no time, and write it to disk beside its other work;
-//  4. makes sure that no group has let transactions in since, and then lets them in again.
+//  1. Probe: each group has a leader that can be copied. So a group that is down pauses no other one.
+//  2. Pause: each leader makes new writes wait, and names the transactions that it has committed but not seen finished. When all have
+//     answered, no group is changing: that is the instant.
+//  3. Capture: each leader finishes its parts of these transactions, captures its state, and takes writes again.
 //
-// See docs/decisions/0047-backups.md.
+// A transaction that is not committed at the instant has changed no record, so nobody waits for it. If a pause ends early, the backup
+// is discarded. See docs/decisions/0047-backups.md.
+
+// backupStep is what a leader is asked to do.
+type backupStep int
 
 const (
-	// holdTime is how long transactions wait at most if this node dies meanwhile, in ms.
-	holdTime = 3000
-	// holdPause is the time between two looks at the open transactions.
-	holdPause = 5 * time.Millisecond
-	// copyPart is the length of the longest part of a copy that is read at once. Longer ones would keep a processor busy for
-	// milliseconds, here and where the part is compressed, and writes would wait.
-	copyPart = 256 << 10
-	// copyPause is the time between two looks at a copy that is being written.
-	copyPause = 10 * time.Millisecond
+	backupProbe backupStep = iota + 1
+	backupPause
+	backupCapture
+	backupDiscard
 )
 
-// copying asks a node to copy a group whose state shows an index.
-type copying struct {
-	Group uint64 `codec:"group"`
-	Index uint64 `codec:"index"`
-	Name  string `codec:"name"`
-	Epoch uint64 `codec:"epoch"` // the backup knows of no split or restore that began later
+// backupCall is a step for one group.
+type backupCall struct {
+	Step      backupStep  `codec:"step"`
+	Group     uint64      `codec:"group"`
+	Name      string      `codec:"name"`                // of the copy
+	Epoch     uint64      `codec:"epoch"`               // the backup knows of no split or restore that began later
+	Committed []op.Finish `codec:"committed,omitempty"` // for backupCapture: parts that this group may have
+}
+
+// backupAnswer is the outcome of a step.
+type backupAnswer struct {
+	Err       string      `codec:"err,omitempty"`
+	Follows   bool        `codec:"follows,omitempty"`   // the node does not lead the group
+	Committed []op.Finish `codec:"committed,omitempty"` // of backupPause: parts in other groups
+}
+
+// groupBackup is the part of a backup in one group.
+type groupBackup struct {
+	backupCall
+	nodes  []string // that may lead, the likeliest first
+	leader string
+	parts  []op.Finish // in other groups, see backupAnswer
 }
 
 // save makes a backup of the groups in m, and says where its parts are.
 func (n *Node) save(ctx context.Context, m placement.Map) op.Result {
-	ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
-	defer cancel()
-	hold := op.Hold{TTL: holdTime, Backup: rand.Uint64()}
-	defer n.background.Start(func() { n.holdAll(n.ctx, m, op.Hold{Backup: hold.Backup}) })
-	if err := n.awaitTxns(ctx, m, hold); err != nil {
+	id := fmt.Sprintf("%d-%08x", n.cfg.Clock(), rand.Uint32())
+	groups, byID := make([]*groupBackup, len(m.Groups)), map[uint64]*groupBackup{}
+	for i, g := range m.Groups {
+		b := &groupBackup{backupCall: backupCall{Group: g.ID, Name: fmt.Sprintf("%s-%d", id, g.ID), Epoch: m.Epoch}, nodes: nodesOf(g)}
+		if g.Dividing() {
+			b.Epoch = g.Change.ID - 1 // m still expects all slots in this group
+		}
+		if leader := n.host.Leader(g.ID); leader != "" {
+			b.nodes = slices.Insert(slices.DeleteFunc(b.nodes, func(node string) bool { return node == leader }), 0, leader)
+		}
+		groups[i], byID[g.ID] = b, b
+	}
+	if err := n.stepAll(ctx, groups, backupProbe); err != nil {
 		return op.Fail(err)
 	}
-	// A transaction may have ended after its first group was looked at. So the copies must show a later state.
-	indexes, _, lasted, failed := n.holdAll(ctx, m, hold)
-	if failed != nil || !lasted {
-		return op.Fail(op.Unavailable("the backup took too long to begin; try again"))
-	}
-	saved := op.Saved{Cluster: m.Cluster, Time: n.cfg.Clock(), Groups: make([]op.SavedGroup, len(m.Groups))}
-	id := fmt.Sprintf("%d-%08x", saved.Time, rand.Uint32())
-	inParallel(m.Groups, func(i int, g placement.Group) {
-		c := copying{g.ID, indexes[i], fmt.Sprintf("%s-%d", id, g.ID), m.Epoch}
-		if g.Dividing() {
-			c.Epoch = g.Change.ID - 1 // m still expects all slots in this group
+	began := time.Now()
+	err := n.stepAll(ctx, groups, backupPause)
+	saved := op.Saved{Cluster: m.Cluster, Time: n.cfg.Clock()}
+	for _, b := range groups {
+		saved.Groups = append(saved.Groups, op.SavedGroup{Group: b.Group, Node: b.leader, Name: b.Name})
+		for _, part := range b.parts {
+			other := byID[m.GroupOf(part.OnSlot)]
+			other.Committed = append(other.Committed, part)
 		}
-		saved.Groups[i] = op.SavedGroup{Group: g.ID, Node: n.copyAnywhere(ctx, g, c), Name: c.Name}
-	})
-	if i := slices.IndexFunc(saved.Groups, func(g op.SavedGroup) bool { return g.Node == "" }); i >= 0 {
-		return op.Fail(op.Unavailable("no replica of group %d can be copied now; try again", saved.Groups[i].Group))
 	}
-	if _, _, lasted, failed = n.holdAll(ctx, m, hold); failed != nil || !lasted {
-		return op.Fail(op.Unavailable("the backup took too long to begin; try again"))
+	if err == nil {
+		err = n.stepAll(ctx, groups, backupCapture)
+	}
+	if err != nil {
+		paused := min(time.Since(began), pauseLimit)
+		_ = n.stepAll(n.ctx, groups, backupDiscard) // otherwise pauses and copies end by themselves
+		tasks.Pause(ctx, paused)                    // so writes get half of the time if the client keeps trying
+		return op.Fail(err)
 	}
 	return op.Result{Detail: op.EncodeDetail(saved)}
 }
 
-// awaitTxns keeps new transactions out of all groups, and waits until the open ones have ended.
-func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op.Error {
-	for first := true; ; first = false {
-		_, open, lasted, failed := n.holdAll(ctx, m, hold)
-		if failed != nil {
-			return failed
+// stepAll takes a step in all groups at once, and returns the first error.
+func (n *Node) stepAll(ctx context.Context, groups []*groupBackup, step backupStep) *op.Error {
+	patience := pauseLimit
+	if step == backupProbe || step == backupCapture { // these also ask a majority, while writes go on
+		patience += readTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	failures := make([]*op.Error, len(groups))
+	inParallel(groups, func(i int, b *groupBackup) {
+		if err := n.step(ctx, b, step); err != nil {
+			failures[i] = op.Unavailable("group %d cannot be copied now: %v", b.Group, err)
 		}
-		if !open && lasted && !first { // otherwise a transaction may have come in before all groups were closed
+	})
+	return cmp.Or(failures...)
+}
+
+// step takes a step in one group. The first one finds its leader.
+func (n *Node) step(ctx context.Context, b *groupBackup, step backupStep) error {
+	b.Step = step
+	why := n.health.trouble(b.Group)
+	for _, node := range b.nodes {
+		if step == backupProbe && node != n.cfg.ID && len(b.nodes) > 1 && n.isSilent(node) {
+			continue
+		}
+		var a backupAnswer
+		switch err := n.askAny(ctx, node, callBackup, b.backupCall, &a); {
+		case err != nil && strings.Contains(err.Error(), unknownCall):
+			why = node + " runs an older version, which cannot copy it at one instant; update that node"
+		case err != nil:
+			why = fmt.Sprintf("%s does not answer: %v", node, err)
+		case a.Follows:
+		case a.Err != "":
+			return fmt.Errorf("%s: %s", node, a.Err)
+		default:
+			b.leader, b.nodes, b.parts = node, []string{node}, a.Committed
 			return nil
 		}
-		if open && !tasks.Pause(ctx, holdPause) {
-			return op.Unavailable("transactions over several groups do not end; try again")
-		}
 	}
+	return errors.New(why)
 }
 
-// holdAll keeps new transactions out of all groups. It returns the index of that in each group's log, and whether
-// transactions are open. lasted is whether none was let in since the last call.
-func (n *Node) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (indexes []uint64, open, lasted bool, failed *op.Error) {
-	results := n.inAllGroups(m, func(slot uint16) op.Result {
-		hold := hold // one for each group
-		hold.OnSlot = slot
-		return n.do(ctx, hold, nil)
+// isSilent reports whether the last diagnosis has found a node silent, and it still is.
+func (n *Node) isSilent(node string) bool {
+	return !n.peers.Reachable(node) && slices.ContainsFunc(n.Health().Problems, func(p Problem) bool {
+		return (p.Cause == Silent || p.Cause == NoMajority) && slices.Contains(p.Nodes, node)
 	})
-	lasted = true
-	for _, res := range results {
-		if res.Err != nil {
-			return nil, false, false, res.Err
+}
+
+// takeBackupStep does what another node asks for its backup.
+func (n *Node) takeBackupStep(ctx context.Context, c backupCall) (a backupAnswer) {
+	var err error
+	switch g := n.group(c.Group); {
+	case c.Step == backupDiscard:
+		if g != nil {
+			g.resume(g.pauseOf(c.Name))
 		}
-		if res.Unmet {
-			return nil, false, false, op.Unavailable("another backup is beginning; try again")
+		err = n.discardCopy(c.Name)
+	case g == nil || !g.replica.Leads():
+		a.Follows = true
+	case c.Step == backupProbe:
+		err = g.probeBackup(ctx, c)
+	case c.Step == backupPause:
+		if err = g.pauseWrites(ctx, c.Name); err == nil {
+			a.Committed = g.fsm.Committed()
 		}
-		indexes = append(indexes, res.Index)
-		open, lasted = open || res.Number > 0, lasted && res.Found
+	case c.Step == backupCapture:
+		err = g.copyPaused(ctx, c)
+	default:
+		err = fmt.Errorf("step %d is unknown", c.Step)
 	}
-	return indexes, open, lasted, nil
-}
-
-// inAllGroups calls ask with a slot of each group, with all at once, and returns the answers.
-func (n *Node) inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []op.Result {
-	results := make([]op.Result, len(m.Groups))
-	inParallel(m.Groups, func(i int, g placement.Group) {
-		results[i] = ask(uint16(slices.Index(m.Slots, g.ID))) // each group has a slot
-	})
-	return results
-}
-
-// copyAnywhere lets a replica of a group copy it, a follower if possible, and returns its node, or "".
-func (n *Node) copyAnywhere(ctx context.Context, g placement.Group, c copying) string {
-	for _, node := range slices.Backward(nodesOf(g)) {
-		var yes bool
-		if n.askAny(ctx, node, callCopy, c, &yes) == nil && yes {
-			return node
-		}
+	if err != nil {
+		a.Err = err.Error()
 	}
-	return ""
+	return a
 }
 
-// copyHere captures the state of the replica here, and writes it to disk in the background.
-func (n *Node) copyHere(ctx context.Context, c copying) bool {
-	g := n.group(c.Group)
-	if g == nil || g.fsm.Wait(ctx, c.Index) != nil {
-		return false
+// probeBackup returns why the later steps would fail, as far as that can be foreseen.
+func (g *group) probeBackup(ctx context.Context, c backupCall) error {
+	if err := cmp.Or(g.full(), g.checkSlots(c.Epoch)); err != nil {
+		return err
 	}
 	state, err := g.fsm.Capture()
 	if err != nil {
-		return false // it writes a snapshot
+		return err
 	}
-	if line := g.fsm.Lineage(); line.Open || line.Split > c.Epoch { // slots have left that the backup expects here
-		state.Release()
-		return false
-	}
-	if err := n.writeCopy(c.Name, state); err != nil {
-		n.log.Error("the group cannot be copied for a backup; check the disk", "group", c.Group, "err", err)
-		return false
-	}
-	return true
+	state.Release()
+	_, err = g.replica.AwaitReadIndex(ctx)
+	return err
 }
 
-// writeCopy writes a state to disk in the background.
-func (n *Node) writeCopy(name string, state consensus.Captured) error {
-	file, err := n.cfg.Store.CreateCopy(name)
+// copyPaused captures the state of a paused group, and writes it to disk in the background.
+func (g *group) copyPaused(ctx context.Context, c backupCall) error {
+	state, err := g.capturePaused(ctx, c.Name, c.Committed)
 	if err != nil {
+		return err
+	}
+	if err := g.checkSlots(c.Epoch); err != nil {
 		state.Release()
 		return err
 	}
-	started := n.background.Start(func() {
-		defer state.Release()
-		if err := n.host.Copy(n.ctx, state, copySink{file}); err != nil {
-			n.log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
-		}
-		n.dropCopies(n.Map()) // the split may be over
-	})
-	if !started {
-		state.Release()
-		return errors.Join(tasks.ErrClosed, file.Cancel())
+	return g.copyTo(c.Name, state)
+}
+
+// checkSlots returns an error if slots may have left that a backup by the map of an epoch expects here.
+func (g *group) checkSlots(epoch uint64) error {
+	if line := g.fsm.Lineage(); line.Open || line.Split > epoch {
+		return errors.New("it is being divided or restored")
 	}
 	return nil
-}
-
-// copySink is a copy as the target of a snapshot.
-type copySink struct{ storage.Copy }
-
-func (copySink) ID() string { return "" }
-
-// savedPart is a part of a copy.
-type savedPart struct {
-	Bytes []byte `codec:"bytes"`
-	Last  bool   `codec:"last"`
-	Err   string `codec:"err"`
-}
-
-// fetchCopy reads a part of a copy on any node.
-func (n *Node) fetchCopy(ctx context.Context, o op.ReadSaved) (part savedPart, err error) {
-	if o.Node == n.cfg.ID {
-		return n.readCopy(ctx, o), nil
-	}
-	part.Bytes = make([]byte, 0, copyPart) // without room for all, the decoder copies the part many times
-	err = n.peers.ask(ctx, o.Node, callSaved, o, &part)
-	return part, err
-}
-
-// readCopy reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
-// asked for.
-func (n *Node) readCopy(ctx context.Context, o op.ReadSaved) savedPart {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout/2)
-	defer cancel()
-	for part := make([]byte, 0, copyPart); ; {
-		more, last, err := n.cfg.Store.ReadCopy(o.Name, part[len(part):copyPart], o.Offset+int64(len(part)))
-		if errors.Is(err, fs.ErrNotExist) {
-			return savedPart{Err: "the node has it no longer"}
-		}
-		if err != nil {
-			return savedPart{Err: err.Error()}
-		}
-		if part = part[:len(part)+more]; last || len(part) == copyPart {
-			return savedPart{Bytes: part, Last: last}
-		}
-		if !tasks.Pause(ctx, copyPause) {
-			return savedPart{Bytes: part}
-		}
-	}
-}
-
-func (p savedPart) result() op.Result {
-	if p.Err != "" {
-		return op.Fail(op.Invalid("name", "cannot be read: %s", p.Err))
-	}
-	return op.Result{Value: p.Bytes, Found: p.Last}
 }

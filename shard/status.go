@@ -70,9 +70,9 @@ func (n *Node) replicaStatus(id uint64) op.ReplicaStatus {
 		if reason == storage.Outdated {
 			s.Role = roleOutdated
 			n.mu.RLock()
-			last := n.lastEntries[id]
+			s.Last = n.lastEntries[id]
 			n.mu.RUnlock()
-			s.Applied, s.Time = last.index, last.time
+			s.Applied, s.Time = s.Last.Index, s.Last.Time
 		}
 	}
 	return s
@@ -82,7 +82,7 @@ func (n *Node) replicaStatus(id uint64) op.ReplicaStatus {
 func inQuarantine(role string) bool { return role == roleQuarantined || role == roleOutdated }
 
 func replicaStatus(group uint64, r consensus.Status) op.ReplicaStatus {
-	s := op.ReplicaStatus{Group: group, Role: r.Role, Term: r.Term, Commit: r.Commit, Applied: r.Applied}
+	s := op.ReplicaStatus{Group: group, Role: r.Role, Term: r.Term, Commit: r.Commit, Applied: r.Applied, Voters: r.Voters}
 	if r.WriteError != nil {
 		s.Reason = "its last write failed: " + r.WriteError.Error()
 	}
@@ -99,6 +99,9 @@ func (g *group) status() op.ReplicaStatus {
 	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits
 	s.Limit, s.Evicted, s.Expired = stats.Settings.MaxBytes, stats.Evicted, stats.Expired
 	s.MemoryUsed, s.MemoryHeld = stats.MemoryUsed, stats.MemoryHeld
+	if g.replica.Leader() == "" {
+		s.Last = g.lastEntry()
+	}
 	switch c := g.placed().Change; {
 	case c == nil || s.Role != roleLeader:
 	case c.Child == nil:

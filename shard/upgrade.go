@@ -8,8 +8,11 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// Features are the feature levels that a node supports.
-type Features struct{ Oldest, Newest uint64 }
+// Features are the feature levels that a node supports: all up to Newest.
+type Features struct {
+	Oldest uint64 // has no effect
+	Newest uint64
+}
 
 // upgrade raises the cluster's feature level to the newest that all nodes support. All nodes must
 // answer. A node that is down may run a version that cannot read the new format.
@@ -40,13 +43,10 @@ func (n *Node) upgrade(ctx context.Context) op.Result {
 	return op.Result{Err: p.err(), Number: int64(common)}
 }
 
-// checkFeatures returns an error if this version does not know the cluster's feature level.
+// checkFeatures returns an error if this version does not know the cluster's feature level. It knows all earlier ones.
 func (c *Config) checkFeatures(m placement.Map) error {
-	switch {
-	case m.FeatureLevel > c.Features.Newest:
+	if m.FeatureLevel > c.Features.Newest {
 		return fmt.Errorf("the cluster is at feature level %d, and version %s knows levels up to %d: run a newer version on this node", m.FeatureLevel, c.Version, c.Features.Newest)
-	case m.FeatureLevel < c.Features.Oldest:
-		return fmt.Errorf("the cluster is at feature level %d, and version %s knows levels from %d: run the release before it on all nodes, then ringraft cluster upgrade", m.FeatureLevel, c.Version, c.Features.Oldest)
 	}
 	return nil
 }

@@ -31,6 +31,7 @@ func (n *Node) upkeep() {
 		}
 		for _, g := range n.hosted() {
 			g.maintain()
+			g.upToDate() // so that the first probe finds the answer
 			g.waits.dropAbandoned()
 			n.followRestore(g)
 			if beat%balanceBeats == 0 {

@@ -14,10 +14,11 @@ import (
 // Users returns the directory of the cluster's users. It follows the cluster map.
 func (n *Node) Users() *access.Directory { return n.users }
 
-func (n *Node) setUser(ctx context.Context, o op.SetUser) op.Result {
-	c := metaCommand{User: &o.Account, Revoke: o.Revoke}
+// setUser changes a user. before is what the user must be like, or nil; see op.ChangeUser.
+func (n *Node) setUser(ctx context.Context, o op.SetUser, before *access.Account) op.Result {
+	c := metaCommand{User: &o.Account, Revoke: o.Revoke, UserBefore: before}
 	if o.Remove {
-		c = metaCommand{LoseUser: o.Account.Name}
+		c = metaCommand{LoseUser: o.Account.Name, UserBefore: before}
 	}
 	if level := n.Map().FeatureLevel; (o.Account.Limits != access.Limits{}) && level < op.Revocation || o.Account.Scripts != 0 && level < op.ScriptTime {
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
@@ -28,7 +29,7 @@ func (n *Node) setUser(ctx context.Context, o op.SetUser) op.Result {
 // spread changes who is trusted, and waits until the other nodes know it.
 func (n *Node) spread(ctx context.Context, c metaCommand) op.Result {
 	p := n.meta.Load().changeRepeatedly(ctx, c)
-	if p.err() == nil {
+	if p.err() == nil { // also if it is unmet: the caller then reads the user again
 		n.awaitMap(ctx, p.Epoch)
 	}
 	return p.result()

@@ -29,6 +29,9 @@ func (c *serverConn) asClient(req *op.Request) *op.Error {
 		req.Op = o
 		req.Raw = op.AppendCommand(nil, req.Command())
 	}
+	if o, fenced := req.Op.(op.Fenced); fenced {
+		req.Untrusted = o.Since != 0 && !c.user.Writes(o.Name)
+	}
 	if err := op.CheckClient(req.Op); err != nil {
 		return err
 	}

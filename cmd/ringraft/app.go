@@ -25,6 +25,7 @@ type console struct {
 // run executes the command line args, with the program name first. It prints an error, and returns
 // the exit code.
 func (con *console) run(ctx context.Context, args []string) int {
+	defer con.guardTerminals()()
 	err := con.execute(ctx, args)
 	if err != nil && !errors.As(err, new(verdict)) {
 		fmt.Fprintln(con.err, "ringraft:", err)

@@ -45,6 +45,10 @@ func flagChoices(flag string) []string {
 		return []string{"1", "3", "5", "7"}
 	case "may":
 		return []string{"scan", "script", "protect", "admin"}
+	case "decimal":
+		return []string{"point", "comma"}
+	case "dates":
+		return []string{"dmy", "mdy"}
 	case "format":
 		return []string{"csv", "jsonl"}
 	}

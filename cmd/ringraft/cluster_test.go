@@ -31,7 +31,10 @@ func TestStatusJoinsTheMapAndTheNodesAnswers(t *testing.T) {
 		}},
 		{Node: "n3", State: "down"},
 	}))
-	want := `{"state":"degraded","summary":"degraded: n3 does not answer; start it again","problems":["n3 does not answer; start it again"],` +
+	const few = "group 2 has too few replicas: stop no node until they are copied; if there are too few nodes, add some"
+	want := `{"state":"degraded","summary":"degraded: ` + few + `","problems":["` + few + `","n3 does not answer; start it again",` +
+		`"n2 is stopping: stop no other node until it is back","n2 has not caught up with the meta group yet: stop no other node",` +
+		`"n1 has not caught up with group 1 yet: stop no other node"],` +
 		`"cluster_id":"c","epoch":9,"nodes":[` +
 		`{"id":"n1","native":"h:1","peer":"h:11","state":"up","version":"v1"},` +
 		`{"id":"n2","native":"h:2","peer":"h:12","redis":"h:22","state":"draining"},` +

@@ -140,7 +140,7 @@ func (con *console) redraw() func(lines []string) error {
 			up = fmt.Sprintf("\x1b[%dA", drawn)
 		}
 		drawn = len(lines)
-		_, err := fmt.Fprint(con.out, up+clear+noWrap+strings.Join(lines, "\n")+"\n"+wrap)
+		_, err := fmt.Fprint(unguarded(con.out), up+clear+noWrap+string(visible([]byte(strings.Join(lines, "\n"))))+"\n"+wrap)
 		return err
 	}
 }

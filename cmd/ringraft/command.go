@@ -39,7 +39,7 @@ func (con *console) command(least, most int, do action) cli.ActionFunc {
 			return cmd.mistake
 		}
 		defer cmd.close()
-		return errors.Join(do(c.Context, cmd, args), cmd.keepToken())
+		return errors.Join(withFlagName(c.Command, do(c.Context, cmd, args)), cmd.keepToken())
 	}
 }
 

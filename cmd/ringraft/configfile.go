@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/ringraft/ringraft/internal/textfile"
 )
 
 // maxConfigFile bounds a file of flags, in bytes.
@@ -65,12 +68,18 @@ func readFile(path string, limit int64) ([]byte, error) {
 }
 
 func parseConfigFile(text []byte) ([]fileSetting, error) {
-	var doc yaml.Node
-	if err := yaml.Unmarshal(text, &doc); err != nil {
+	var doc, next yaml.Node
+	documents := yaml.NewDecoder(textfile.NewReader(bytes.NewReader(text), "", nil))
+	if err := documents.Decode(&doc); errors.Is(err, io.EOF) {
+		return nil, nil
+	} else if err != nil {
 		return nil, err
 	}
-	if doc.Kind == 0 {
-		return nil, nil
+	for !errors.Is(documents.Decode(&next), io.EOF) {
+		if len(next.Content) == 0 || next.Content[0].ShortTag() != "!!null" { // a last --- begins an empty document
+			return nil, errors.New("the file has a second YAML document, whose settings would be ignored; remove the --- between them")
+		}
+		next = yaml.Node{}
 	}
 	root := doc.Content[0]
 	if root.Kind != yaml.MappingNode {
@@ -95,6 +104,9 @@ func parseConfigFile(text []byte) ([]fileSetting, error) {
 func scalarOf(node *yaml.Node) (string, error) {
 	switch node.Kind {
 	case yaml.ScalarNode:
+		if node.ShortTag() == "!!null" && node.Value != "" {
+			return "", errors.New("is null; give it a value, or leave it out")
+		}
 		return node.Value, nil
 	case yaml.SequenceNode:
 		var parts []string

@@ -120,8 +120,8 @@ func logKindFlag() cli.Flag {
 
 // logKind returns the kind that --log asks for, "" for none.
 func (f *flags) logKind() storage.LogKind {
-	if f.c.String("log") == "" {
-		return ""
+	if kind := storage.LogKind(f.c.String("log")); kind == "" || kind == storage.LogWAL { // old command lines have wal
+		return kind
 	}
 	return storage.LogKind(f.choice("log"))
 }

@@ -1,6 +1,9 @@
 package main
 
-import "runtime/metrics"
+import (
+	"runtime/debug"
+	"runtime/metrics"
+)
 
 // Go keeps the memory of garbage for new objects. So after a large import, a node would keep up to --client-memory that it does not use. A
 // node that has become quiet returns it to the system. That is cheap, because the collector does not look at records.
@@ -38,4 +41,15 @@ func allocatedBytes() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
+}
+
+// limitMemory tells the Go runtime how many bytes the node should have: for its data, and for
+// what clients may make it hold. By default the heap may grow to twice what is alive, so that
+// a node would need memory for its data twice. A small change is left out: each one stops the
+// program for a moment.
+func limitMemory(want int64) {
+	set := debug.SetMemoryLimit(-1)
+	if change := want - set; change > set/16 || -change > set/16 {
+		debug.SetMemoryLimit(want)
+	}
 }

@@ -12,7 +12,8 @@ func (con *console) getCommand() *cli.Command {
 		Name:      "get",
 		Usage:     "print the value of a key",
 		ArgsUsage: "KEY",
-		Description: `Prints the value byte for byte. On a terminal a newline follows.
+		Description: `Prints the value byte for byte. On a terminal, control characters are escaped and a newline
+follows.
 JSON: {"key","value","version","ttl_ms"}. ttl_ms is null if the key does not expire.
 key_base64 and value_base64 replace key and value that are not UTF-8.
 Exit code 3: the key does not exist.

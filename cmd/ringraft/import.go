@@ -1,12 +1,16 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/internal/textfile"
 )
 
 func (con *console) importCommand() *cli.Command {
@@ -22,6 +26,8 @@ func (con *console) importCommand() *cli.Command {
   ttl                       without it, the record does not expire
   media_type                HTTP returns it with the value
 
+The objects may also span lines, or be in a list. A file of CSV has these fields as columns.
+
 If a key comes twice, the last value wins. A line that cannot be stored is reported on
 standard error, with its number and the reason. The import continues, and ends with exit
 code 1.
@@ -32,9 +38,13 @@ after that may be stored twice, which does no harm.
 
 Examples:
   ringraft import records.jsonl
+  ringraft import prices.csv --encoding windows-1250
   ringraft export | ringraft --endpoints other:7401 import -`,
 		Flags: withClientFlags(
 			&cli.Int64Flag{Name: "skip", Usage: "skip the first `NUMBER` lines, which an earlier import has done"},
+			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv if the file's name ends so, or else jsonl"},
+			encodingFlag(), separatorFlag(), columnsFlag(), footerFlag(), shortRowsFlag(),
+			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "leave out columns of CSV that are no fields of a record"},
 		),
 		Action: con.command(1, 1, importFile),
 	}
@@ -52,6 +62,10 @@ func importFile(ctx context.Context, cmd *command, args []string) error {
 	if skip < 0 {
 		return usagef("--skip is %d; it must be 0 or more", skip)
 	}
+	kind, encoding, layout := cmd.fileFormat(args[0]), cmd.encoding(), cmd.layout()
+	if cmd.mistake != nil {
+		return cmd.mistake
+	}
 	in, size, err := cmd.openInput(args[0])
 	if err != nil {
 		return err
@@ -61,22 +75,36 @@ func importFile(ctx context.Context, cmd *command, args []string) error {
 		return err
 	}
 	bar := cmd.newProgress(size, "importing", true)
-	im := newImporter(cmd.client, skip, func(line int64, err error) {
+	var noting sync.Mutex
+	note := func(text string) {
+		noting.Lock()
+		defer noting.Unlock()
 		_ = bar.Clear() // a bar that cannot be drawn is no reason to stop
-		cmd.note("line %d: %v", line, err)
-	})
-	failure := im.run(ctx, io.TeeReader(in, bar))
+		cmd.note("%s", text)
+	}
+	im := newImporter(cmd.client, skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
+	file := bufio.NewReader(io.TeeReader(in, bar))
+	text := textfile.NewReader(file, encoding, note)
+	entries := jsonEntries(text)
+	if kind == formatCSV && (cmd.c.IsSet("format") || !beginsAsJSON(file)) {
+		entries = csvEntries(text, layout, cmd.c.Bool("ignore-other-columns"), note)
+	}
+	failure := im.run(ctx, entries)
 	_ = bar.Finish()
 	counts := im.counts()
-	text := fmt.Sprintf("%d lines done, %d records stored, %d lines failed", counts.Lines, counts.Stored, counts.Failed)
-	if err := cmd.show(counts, text); err != nil {
+	summary := fmt.Sprintf("%d lines done, %d records stored, %d lines failed", counts.Lines, counts.Stored, counts.Failed)
+	if err := cmd.show(counts, summary); err != nil {
 		return err
 	}
 	switch {
 	case failure != nil && ctx.Err() != nil:
 		return fmt.Errorf("interrupted; to continue, use --skip %d", counts.Lines)
+	case failure != nil && counts.Lines == 0:
+		return fmt.Errorf("importing: %w", failure)
 	case failure != nil:
 		return fmt.Errorf("importing: %w; to continue, use --skip %d", failure, counts.Lines)
+	case counts.Failed > 0 && counts.Stored == 0 && kind == "":
+		return fmt.Errorf("%d lines were not stored; if the file is CSV, add --format csv", counts.Failed)
 	case counts.Failed > 0:
 		return fmt.Errorf("%d lines were not stored", counts.Failed)
 	}

@@ -198,7 +198,7 @@ func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
 	t.Parallel()
 	s := &tableStore{values: map[string]string{}}
 	im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
-	if err := im.run(t.Context(), strings.NewReader(linesOf(5000, 10))); err != nil {
+	if err := im.run(t.Context(), jsonEntries(strings.NewReader(linesOf(5000, 10)))); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 10 {
@@ -239,7 +239,7 @@ func TestImportOutlivesAFailover(t *testing.T) {
 			return nil
 		}}
 		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
-		if err := im.run(t.Context(), strings.NewReader(linesOf(100, 100))); err != nil {
+		if err := im.run(t.Context(), jsonEntries(strings.NewReader(linesOf(100, 100)))); err != nil {
 			t.Fatal(err)
 		}
 		if got, want := im.counts(), (importCounts{Lines: 100, Stored: 100}); got != want {
@@ -276,7 +276,7 @@ func TestImportStopsAtWhatMayYetBeDone(t *testing.T) {
 			return new(client.UnknownOutcomeError)
 		}}
 		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
-		if err := im.run(t.Context(), strings.NewReader(linesOf(100, 1))); !errors.Is(err, op.ErrUnknownOutcome) {
+		if err := im.run(t.Context(), jsonEntries(strings.NewReader(linesOf(100, 1)))); !errors.Is(err, op.ErrUnknownOutcome) {
 			t.Fatalf("err = %v, want unknown", err)
 		}
 		if sets != 1 || im.counts().Stored != 0 {
@@ -295,7 +295,7 @@ func TestImportThatStopsSaysWhereToGoOn(t *testing.T) {
 			return nil
 		}}
 		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
-		err := im.run(t.Context(), strings.NewReader(linesOf(1000, 1000)))
+		err := im.run(t.Context(), jsonEntries(strings.NewReader(linesOf(1000, 1000))))
 		if !errors.Is(err, op.ErrUnavailable) {
 			t.Fatalf("err = %v, want unavailable", err)
 		}
@@ -305,7 +305,7 @@ func TestImportThatStopsSaysWhereToGoOn(t *testing.T) {
 		}
 		s.fail = nil
 		again := newImporter(s, reached, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
-		if err := again.run(t.Context(), strings.NewReader(linesOf(1000, 1000))); err != nil {
+		if err := again.run(t.Context(), jsonEntries(strings.NewReader(linesOf(1000, 1000)))); err != nil {
 			t.Fatal(err)
 		}
 		if len(s.values) != 1000 || again.counts().Lines != 1000 {
@@ -322,7 +322,7 @@ func TestImportEndsWhenItIsInterrupted(t *testing.T) {
 	defer w.Close()
 	ended := make(chan error)
 	im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
-	go func() { ended <- im.run(ctx, r) }()
+	go func() { ended <- im.run(ctx, jsonEntries(r)) }()
 	if _, err := io.WriteString(w, linesOf(10, 10)); err != nil {
 		t.Fatal(err)
 	}
@@ -341,9 +341,13 @@ func TestWatermarkIsTheEndOfTheFirstRunOfLines(t *testing.T) {
 			lines[i] = int64(first + 1 + i)
 		}
 		w := newWatermark(first)
+		for _, line := range lines {
+			w.hold(line)
+			w.pass(line)
+		}
 		marked := map[int64]bool{}
 		for _, line := range rapid.Permutation(lines).Draw(t, "order") {
-			w.mark(line)
+			w.release(line)
 			marked[line] = true
 			want := int64(first)
 			for marked[want+1] {
@@ -353,8 +357,8 @@ func TestWatermarkIsTheEndOfTheFirstRunOfLines(t *testing.T) {
 				t.Fatalf("reached %d, want %d", w.reached, want)
 			}
 		}
-		if len(w.ahead) != 0 {
-			t.Fatalf("%d lines are still remembered", len(w.ahead))
+		if len(w.open) != 0 {
+			t.Fatalf("%d lines are still remembered", len(w.open))
 		}
 	})
 }

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"hash/maphash"
-	"io"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -66,13 +64,13 @@ func (im *importer) counts() importCounts {
 	return importCounts{Lines: im.done.reached, Stored: im.stored, Failed: im.failed}
 }
 
-// run imports the lines of r. It ends with r, with ctx, or if the cluster cannot be written to, and
+// run imports the entries of a file. It ends with the file, with ctx, or if the cluster cannot be written to, and
 // returns that error. A line that fails alone is only reported.
-func (im *importer) run(ctx context.Context, r io.Reader) error {
+func (im *importer) run(ctx context.Context, file iter.Seq2[fileEntry, error]) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	ended := make(chan error, 1)
-	go func() { ended <- im.read(ctx, r) }() // a read of r that blocks outlasts ctx
+	go func() { ended <- im.read(ctx, file) }() // a read of the file that blocks outlasts ctx
 	var wg sync.WaitGroup
 	for _, lane := range im.lanes {
 		wg.Go(func() {
@@ -88,42 +86,43 @@ func (im *importer) run(ctx context.Context, r io.Reader) error {
 	return <-ended
 }
 
-// read parses the lines and hands them to the lanes. At the end it closes the lanes.
-func (im *importer) read(ctx context.Context, r io.Reader) error {
+// read hands the entries to the lanes. At the end it closes the lanes.
+func (im *importer) read(ctx context.Context, file iter.Seq2[fileEntry, error]) error {
 	defer func() {
 		for _, lane := range im.lanes {
 			close(lane)
 		}
 	}()
 	seed := maphash.MakeSeed()
-	in := bufio.NewReaderSize(r, 64<<10)
-	for line := int64(1); ; line++ {
-		text, err := readLine(in, maxLine)
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil && !errors.Is(err, errLongLine):
-			return fmt.Errorf("reading line %d: %w", line, err)
-		case line <= im.skip:
-			continue
-		case len(text) == 0 && err == nil:
-			im.finish(line, 0, nil)
-			continue
-		}
-		p := numberedPair{line: line}
-		if err == nil {
-			p.pair, err = parsePair(text)
-		}
+	for e, err := range file {
 		if err != nil {
-			im.finish(line, 0, err)
-			continue
+			return err
 		}
-		select {
-		case im.lanes[maphash.String(seed, p.key)%importLanes] <- p:
-		case <-ctx.Done():
-			return ctx.Err()
+		wanted := e.line > im.skip && (e.key != "" || e.err != nil)
+		im.begin(e, wanted)
+		switch {
+		case !wanted:
+		case e.err != nil:
+			im.finish(e.line, 0, e.err)
+		default:
+			select {
+			case im.lanes[maphash.String(seed, e.key)%importLanes] <- e.numberedPair:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
 		}
 	}
+	return nil
+}
+
+// begin notes how far the file has been read. If the entry is wanted, its line is not done until finish.
+func (im *importer) begin(e fileEntry, wanted bool) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	if wanted {
+		im.done.hold(e.line)
+	}
+	im.done.pass(e.lines)
 }
 
 // drain stores the pairs of a lane until the lane is closed or ctx ends. A batch has one time to live,
@@ -262,7 +261,7 @@ func (im *importer) set(ctx context.Context, batch []numberedPair) []error {
 func (im *importer) finish(line, stored int64, err error) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	im.done.mark(line)
+	im.done.release(line)
 	im.stored += stored
 	if err != nil {
 		im.failed++
@@ -270,18 +269,26 @@ func (im *importer) finish(line, stored int64, err error) {
 	}
 }
 
-// watermark knows up to which line all lines are done. Lines can be done in any order.
+// watermark knows up to which line all lines are done. A line can have several pairs, and they can be done in any order.
 type watermark struct {
 	reached int64
-	ahead   map[int64]bool // done, but after one that is not
+	read    int64         // lines in which no more pairs begin
+	open    map[int64]int // for each line, its pairs that are not done
 }
 
-func newWatermark(reached int64) watermark { return watermark{reached, map[int64]bool{}} }
+func newWatermark(reached int64) watermark { return watermark{reached, reached, map[int64]int{}} }
 
-func (w *watermark) mark(line int64) {
-	w.ahead[line] = true
-	for w.ahead[w.reached+1] {
+func (w *watermark) hold(line int64) { w.open[line]++ }
+
+func (w *watermark) release(line int64) {
+	if w.open[line]--; w.open[line] <= 0 {
+		delete(w.open, line)
+	}
+	w.pass(w.read)
+}
+
+func (w *watermark) pass(lines int64) {
+	for w.read = max(w.read, lines); w.reached < w.read && w.open[w.reached+1] == 0; {
 		w.reached++
-		delete(w.ahead, w.reached)
 	}
 }

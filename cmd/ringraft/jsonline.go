@@ -1,24 +1,18 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/strictjson"
 	"github.com/ringraft/ringraft/op"
 )
 
 // maxLine bounds a line of an import, in bytes: the largest key and value with every
 // byte escaped as \u00XX, and the field names.
 const maxLine = 6*op.MaxPayload + 1<<10
-
-var errLongLine = fmt.Errorf("the line is longer than %d bytes", maxLine)
 
 // pair is a line of an import or export:
 // {"key"|"key_base64", "value"|"value_base64", "ttl": "30s", "media_type": "text/html"}.
@@ -39,9 +33,13 @@ type pairLine struct {
 // parsePair returns the pair in line. Its errors name the field.
 func parsePair(line []byte) (pair, error) {
 	var l pairLine
-	if err := strictjson.Decode(line, &l); err != nil {
+	if err := decodeFile(line, &l); err != nil {
 		return pair{}, fmt.Errorf("no JSON object of the fields key, value, ttl and media_type: %w", err)
 	}
+	return l.pair()
+}
+
+func (l pairLine) pair() (pair, error) {
 	p := pair{mediaType: l.MediaType}
 	key, invalid := l.KeyBytes()
 	switch {
@@ -74,28 +72,4 @@ func writePair(w io.Writer, p pair) error {
 		l.TTL = p.ttl.String()
 	}
 	return writeJSON(w, l)
-}
-
-// readLine returns the next line without its end. A line over limit bytes is
-// skipped to its end and reported as errLongLine. Memory grows as bytes arrive.
-func readLine(r *bufio.Reader, limit int) ([]byte, error) {
-	var line []byte
-	long := false
-	for {
-		part, err := r.ReadSlice('\n')
-		if long = long || len(line)+len(part) > limit; long {
-			line = nil
-		} else {
-			line = append(line, part...)
-		}
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
-			continue
-		case err != nil && (!errors.Is(err, io.EOF) || len(line) == 0 && !long):
-			return nil, err
-		case long:
-			return nil, errLongLine
-		}
-		return bytes.TrimRight(line, "\r\n"), nil
-	}
 }

@@ -1,10 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -106,38 +103,4 @@ func FuzzParsePair(f *testing.F) {
 			t.Errorf("%q parses as %+v, which is written as %q and parses as %+v, %v", line, p, again.Bytes(), q, err)
 		}
 	})
-}
-
-func TestReadLine(t *testing.T) {
-	t.Parallel()
-	type line struct {
-		text string
-		err  error
-	}
-	for _, c := range []struct {
-		name, in string
-		want     []line
-	}{
-		{"nothing", "", nil},
-		{"lines", "a\nb\n", []line{{"a", nil}, {"b", nil}}},
-		{"no newline at the end", "a\nb", []line{{"a", nil}, {"b", nil}}},
-		{"empty lines", "\n\n", []line{{"", nil}, {"", nil}}},
-		{"DOS lines", "a\r\n", []line{{"a", nil}}},
-		{"a long line is skipped", strings.Repeat("x", 200) + "\nb\n", []line{{"", errLongLine}, {"b", nil}}},
-		{"a long last line", "a\n" + strings.Repeat("x", 200), []line{{"a", nil}, {"", errLongLine}}},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			r := bufio.NewReaderSize(strings.NewReader(c.in), 16)
-			for i, want := range c.want {
-				text, err := readLine(r, 100)
-				if string(text) != want.text || !errors.Is(err, want.err) {
-					t.Errorf("line %d = %q, %v; want %q, %v", i, text, err, want.text, want.err)
-				}
-			}
-			if text, err := readLine(r, 100); !errors.Is(err, io.EOF) {
-				t.Errorf("after the last line: %q, %v; want the end", text, err)
-			}
-		})
-	}
 }

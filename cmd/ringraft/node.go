@@ -12,9 +12,9 @@ import (
 )
 
 // runNode runs a node until ctx ends or the node fails, and closes it. Meanwhile it does what
-// concerns the whole process: it keeps the garbage collector's limit, and has the node take
-// snapshots when SIGUSR1 comes.
-func runNode(ctx context.Context, cfg server.Config) error {
+// concerns the whole process: it keeps the garbage collector's limit if ownLimit is set, and has the
+// node take snapshots when SIGUSR1 comes.
+func runNode(ctx context.Context, cfg server.Config, ownLimit bool) error {
 	node, err := server.New(cfg)
 	if err != nil {
 		return inFlags(err)
@@ -32,23 +32,14 @@ func runNode(ctx context.Context, cfg server.Config) error {
 		case <-node.Done():
 			return node.Close()
 		case <-beat.C:
-			limitMemory(node.MemoryHeld() + cfg.ClientMemory)
+			if ownLimit {
+				limitMemory(node.MemoryHeld() + cfg.ClientMemory)
+			}
 			if unused.due(allocatedBytes()) {
 				debug.FreeOSMemory()
 			}
 		case <-compact:
 			node.Compact()
 		}
-	}
-}
-
-// limitMemory tells the Go runtime how many bytes the node should have: for its data, and for
-// what clients may make it hold. By default the heap may grow to twice what is alive, so that
-// a node would need memory for its data twice. A small change is left out: each one stops the
-// program for a moment.
-func limitMemory(want int64) {
-	set := debug.SetMemoryLimit(-1)
-	if change := want - set; change > set/16 || -change > set/16 {
-		debug.SetMemoryLimit(want)
 	}
 }

@@ -52,7 +52,7 @@ func once(ctx context.Context, cmd *command, args []string) error {
 	if w.Again {
 		cmd.note("ringraft: the command was begun before, and did not end")
 	}
-	output := &recorder{out: cmd.out}
+	output := &recorder{out: unguarded(cmd.out)}
 	if err := cmd.runRecorded(ctx, w.Lock(), output, args[1:]); err != nil {
 		return errors.Join(err, cmd.unlock(ctx, args[0], w.Fail))
 	}

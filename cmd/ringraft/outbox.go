@@ -62,6 +62,8 @@ func (con *console) relayCommand() *cli.Command {
 		Name: "relay", Usage: "relay events to another system", ArgsUsage: "OUTBOX [-- COMMAND…]",
 		Description: `Runs until it is interrupted. Any number of relays of one group share the work. An event that
 is refused is tried again, after pauses that grow up to a minute. Its id stays the same.
+An event that the target can never take, for example because it is too large, is copied to the
+outbox of --aside. Its id and the reason go to the outbox with that name plus ".reasons".
 
   --to https://…            posts the event. An answer 2xx means that it has arrived. With
                             RINGRAFT_WEBHOOK_SECRET, as "whsec_" and base64, requests are signed
@@ -73,11 +75,24 @@ is refused is tried again, after pauses that grow up to a minute. Its id stays t
   --stream -- COMMAND…      runs COMMAND once. It gets each event as a line, and prints the id of
                             each that it has handled.
 
+Other users of a machine can see command lines. So put a URL with a secret into RINGRAFT_TO, and
+the password of --to-user into RINGRAFT_TO_PASSWORD.
+
 Examples:
   ringraft outbox relay orders --to https://example.com/hooks
-  ringraft outbox relay orders --group mail -- ./send-mail.sh`,
+  ringraft outbox relay orders --group mail -- ./send-mail.sh
+  ringraft outbox relay orders --to kafka://broker:9093/orders --to-tls`,
 		Flags: withClientFlags(
-			&cli.StringFlag{Name: "to", Usage: "`URL` of a webhook, a subject of NATS, or a topic of Kafka"},
+			&cli.StringFlag{Name: "to", Usage: "`URL` of a webhook, a subject of NATS, or a topic of Kafka [$RINGRAFT_TO]"},
+			&cli.DurationFlag{Name: "to-timeout", Usage: "`TIME` that the target has for an event", DefaultText: "15s, but none for a COMMAND"},
+			&cli.BoolFlag{Name: "to-tls", Usage: "connect to NATS or Kafka with TLS; --to-ca and --to-cert imply it"},
+			&cli.StringFlag{Name: "to-ca", Usage: "`FILE` with the CAs of the target, in PEM", DefaultText: "those of the system"},
+			&cli.StringFlag{Name: "to-cert", Usage: "`FILE` with a client certificate for the target, in PEM"},
+			&cli.StringFlag{Name: "to-key", Usage: "`FILE` with the key of --to-cert", DefaultText: "the same file"},
+			&cli.StringFlag{Name: "to-user", Usage: "`NAME` to log in to the target with; the password is $RINGRAFT_TO_PASSWORD"},
+			&cli.StringFlag{Name: "to-sasl", Usage: "`MECHANISM` of a login to Kafka: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"},
+			&cli.StringFlag{Name: "aside", Usage: "`OUTBOX` for events that cannot be delivered", DefaultText: "OUTBOX.GROUP.aside"},
+			&cli.IntFlag{Name: "attempts", Usage: "`NUMBER` of failures after which any event goes aside", DefaultText: "no limit"},
 			&cli.StringFlag{Name: "group", Usage: "`NAME` of the group of consumers", Value: "relay"},
 			&cli.BoolFlag{Name: "stream", Usage: "keep COMMAND running"},
 			&cli.BoolFlag{Name: "until-empty", Usage: "end when all events are handled"},

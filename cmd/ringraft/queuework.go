@@ -115,7 +115,7 @@ func (cmd *command) runJob(ctx context.Context, name string, a *queue.Attempt, a
 	c.Cancel = func() error { return endTree(c.Process) }
 	c.WaitDelay = killWait
 	last := &outputEnd{}
-	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(a.Body), cmd.out, io.MultiWriter(cmd.err, last)
+	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(a.Body), unguarded(cmd.out), io.MultiWriter(unguarded(cmd.err), last)
 	c.Env = append(os.Environ(), "RINGRAFT_QUEUE="+name, "RINGRAFT_JOB="+a.Key(),
 		"RINGRAFT_ATTEMPT="+strconv.Itoa(a.Attempts), "RINGRAFT_TOKEN="+strconv.FormatUint(a.Token, 10))
 	err := c.Run()

@@ -1,14 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"fmt"
-	"io"
-	"iter"
-	"path/filepath"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
@@ -21,14 +18,18 @@ func (con *console) reconcileCommand() *cli.Command {
 		Name:      "reconcile",
 		Usage:     "compare the records under a prefix with another list",
 		ArgsUsage: "PREFIX",
-		Description: `Reads the list from a file: CSV whose first line names the columns, or a JSON object per
-line. Prints a line per difference: its kind, the key, the value here, and the value there.
+		Description: `Reads the list from a file: CSV with a header, or JSON objects. Prints a line per
+difference: its kind, the key, the value here, and the value there.
 The kinds are: missing here, missing there, different, and repeated (twice in the list).
 
 The list has the keys without PREFIX, in the column --key-column. --fields are the columns to compare
 with the fields of the same name in the records' values, which are JSON objects then.
-GROSS=amount compares the column GROSS with the field amount. 12.50 equals 12.5. Without
---fields, the column value is compared with the whole value.
+GROSS=amount compares the column GROSS with the field amount. Without --fields, the column
+value is compared with the whole value.
+
+The file shows its encoding, its separator and its header. Where a record has a number or a
+date, the list may write it in another way: 1.234,50 equals 1234.5, and 31/12/2026 equals
+2026-12-31. If a cell can mean two things, the comparison stops and names the flag that decides.
 
 Both sides can be larger than the memory. The list is sorted in $TMPDIR, which needs as much
 room as the list. Others may write meanwhile. A record that equals the list by then is not reported.
@@ -49,7 +50,7 @@ Examples:
     --run stock --owner warehouse`,
 		Flags: withClientFlags(
 			&cli.StringFlag{Name: "with", Usage: "`FILE` with the list, or - for standard input"},
-			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the list: csv or jsonl", DefaultText: "as the file's name ends"},
+			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the list: csv or jsonl", DefaultText: "as the file's name ends, or else as it begins"},
 			&cli.StringFlag{Name: "key-column", Aliases: []string{"id"}, Usage: "`COLUMN` with the key", Value: "key"},
 			&cli.StringFlag{Name: "fields", Usage: "`COLUMN,…` to compare with fields of the values"},
 			&cli.BoolFlag{Name: "keys-only", Usage: "compare no values"},
@@ -57,14 +58,17 @@ Examples:
 			&cli.StringFlag{Name: "queue", Usage: "`NAME` of the queue that gets a job for each difference"},
 			&cli.StringFlag{Name: "run", Usage: "`NAME` of the comparison. A difference that is found again gets no second job", DefaultText: "PREFIX"},
 			&cli.StringFlag{Name: "owner", Usage: "`NAME` of the team that should do the jobs"},
-			&cli.StringFlag{Name: "separator", Usage: "`CHARACTER` between the columns of CSV", Value: ","},
+			encodingFlag(), separatorFlag(), columnsFlag(), footerFlag(), shortRowsFlag(),
+			&cli.IntFlag{Name: "skip", Usage: "do not look at the first `NUMBER` lines of CSV"},
+			&cli.StringFlag{Name: "decimal", Usage: "decimal `MARK` of numbers such as 1,234: point or comma", DefaultText: "as the rest of the column shows"},
+			&cli.StringFlag{Name: "dates", Usage: "`ORDER` of dates such as 01/02/2026: dmy or mdy", DefaultText: "as the rest of the column shows"},
 		),
 		Action: con.command(1, 1, reconcileList),
 	}
 }
 
 func reconcileList(ctx context.Context, cmd *command, args []string) error {
-	format, read := cmd.listFormat(args[0])
+	format, kind := cmd.listFormat(args[0]), cmd.fileFormat(cmd.c.String("with"))
 	if cmd.mistake != nil {
 		return cmd.mistake
 	}
@@ -76,17 +80,19 @@ func reconcileList(ctx context.Context, cmd *command, args []string) error {
 	if err := cmd.connect(); err != nil {
 		return err
 	}
-	list := read(in, format)
-	if cmd.c.Bool("whole-keys") {
-		list = only(list, func(r reconcile.Record) bool { return strings.HasPrefix(r.Key, args[0]) })
+	format.Note = func(text string) { cmd.note("%s", text) }
+	file := bufio.NewReader(in)
+	comparison := reconcile.Comparison{Client: cmd.client, Prefix: args[0]}
+	compare := comparison.WithCSV
+	if kind == formatJSON || kind == "" && beginsAsJSON(file) {
+		compare = comparison.WithJSON
 	}
-	comparison := reconcile.Comparison{Client: cmd.client, Prefix: args[0], Value: format.Value, KeysOnly: format.KeysOnly}
 	found, opened := 0, 0
 	print := func(d reconcile.Difference) error {
 		found++
 		return cmd.printDifference(d)
 	}
-	differences := comparison.Differences(ctx, list)
+	differences := compare(ctx, file, format)
 	if name := cmd.c.String("queue"); name != "" {
 		opened, err = reconcile.Open(ctx, queue.New(cmd.client, name), cmp.Or(cmd.c.String("run"), args[0]), cmd.c.String("owner"), differences, print)
 	} else {
@@ -112,24 +118,26 @@ func reconcileList(ctx context.Context, cmd *command, args []string) error {
 	return nil
 }
 
-type listReader = func(io.Reader, reconcile.Format) iter.Seq2[reconcile.Record, error]
-
 // listFormat returns what the flags say about the list.
-func (f *flags) listFormat(prefix string) (reconcile.Format, listReader) {
-	file := f.c.String("with")
-	if file == "" {
+func (f *flags) listFormat(prefix string) reconcile.Format {
+	if f.c.String("with") == "" {
 		f.refuse(usagef("--with is missing; it names the file to compare with"))
 	}
-	kind := cmp.Or(f.c.String("format"), strings.TrimPrefix(filepath.Ext(file), "."))
-	readers := map[string]listReader{"csv": reconcile.CSV, "jsonl": reconcile.JSONLines}
-	if readers[kind] == nil {
-		f.refuse(usagef("--format is %q; it must be csv or jsonl", kind))
+	layout := f.layout()
+	format := reconcile.Format{
+		Key: f.c.String("key-column"), KeysOnly: f.c.Bool("keys-only"), Encoding: f.encoding(),
+		Comma: layout.Separator, Skip: f.c.Int("skip"), Columns: layout.Columns, Footer: layout.Footer, ShortRows: layout.ShortRows,
+		Decimal: map[string]rune{"point": '.', ".": '.', "comma": ',', ",": ','}[strings.ToLower(f.c.String("decimal"))],
+		Dates:   reconcile.DateOrder(strings.ToLower(f.c.String("dates"))),
 	}
-	comma, size := utf8.DecodeRuneInString(f.c.String("separator"))
-	if size == 0 || size != len(f.c.String("separator")) || strings.ContainsRune("\"\r\n\ufffd", comma) {
-		f.refuse(usagef("--separator is %q; it must be one character, such as ; or a tab", f.c.String("separator")))
+	switch {
+	case format.Skip < 0:
+		f.refuse(usagef("--skip is %d; it must be 0 or more", format.Skip))
+	case format.Decimal == 0 && f.c.IsSet("decimal"):
+		f.refuse(usagef("--decimal is %q; it must be point or comma", f.c.String("decimal")))
+	case format.Dates != reconcile.DayFirst && format.Dates != reconcile.MonthFirst && f.c.IsSet("dates"):
+		f.refuse(usagef("--dates is %q; it must be dmy or mdy", f.c.String("dates")))
 	}
-	format := reconcile.Format{Key: f.c.String("key-column"), KeysOnly: f.c.Bool("keys-only"), Comma: comma}
 	if !f.c.Bool("whole-keys") {
 		format.Prefix = prefix
 	}
@@ -148,7 +156,7 @@ func (f *flags) listFormat(prefix string) (reconcile.Format, listReader) {
 			format.Fields = append(format.Fields, reconcile.Field{Here: here, There: there})
 		}
 	}
-	return format, readers[kind]
+	return format
 }
 
 func (cmd *command) printDifference(d reconcile.Difference) error {

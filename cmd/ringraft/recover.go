@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,8 +29,8 @@ nodes can be started again, do that instead: then nothing is lost.
 Stop the node that has the newest data, and run this on its data directory. It prints what is
 there, and asks before it changes anything. Then start the node, and new ones with --join.
 
-The cluster drops all nodes that you do not name. Writes that only they had are lost. If they come back, they
-are refused. --others names other nodes that still have their data: start them afterwards. For
+The cluster drops all nodes that you do not name. Writes that only they had are lost, so transactions
+over several groups may be torn. If the nodes come back, they are refused. --others names other nodes that still have their data: start them afterwards. For
 groups of which only they have a replica, run ringraft cluster recover.
 
 Examples:
@@ -55,11 +56,12 @@ func recoverCluster(ctx context.Context, cmd *command, _ []string) error {
 			}
 		}
 		for _, g := range r.Revived {
-			cmd.note("group %d goes on from here, as it was at %s; later writes are lost", g.Group, g.Until.UTC().Format(time.DateTime))
+			cmd.note("group %d goes on from here, %s; later writes are lost", g.Group, asItWas(lastWrite(g.Until)))
 		}
 		for _, g := range r.Lost {
 			cmd.note("group %d is lost: no node that is left has a replica", g)
 		}
+		cmd.warnOfRecovery(r.Map)
 		return cmd.confirm(ctx, id)
 	})
 }
@@ -72,7 +74,7 @@ func (con *console) clusterRecoverCommand() *cli.Command {
 		Description: `Without GROUP, lists the groups that have lost their majority, and their remaining replicas. If the
 lost nodes can be started again, do that instead: then nothing is lost.
 
-With GROUP, asks for confirmation, and restarts the group from the most complete replica that answers. Writes that only the other replicas had are lost. If those replicas come back, their data is deleted. If the meta group has no majority, see
+With GROUP, asks for confirmation, and restarts the group from the most complete replica that answers. Writes that only the other replicas had are lost, so transactions over several groups may be torn. If those replicas come back, their data is deleted. If the meta group has no majority, see
 ringraft recover.
 
 Examples:
@@ -80,7 +82,7 @@ Examples:
   ringraft cluster recover 3`,
 		Flags: clientFlags(),
 		Action: con.connected(0, placement.MaxGroups, func(ctx context.Context, cmd *command, args []string) error {
-			left, err := cmd.minorities(ctx)
+			m, left, err := cmd.minorities(ctx)
 			if err != nil {
 				return err
 			}
@@ -96,6 +98,7 @@ Examples:
 				chosen[i] = left[at]
 				cmd.note("%s; later writes are lost", left[at])
 			}
+			cmd.warnOfRecovery(m)
 			if err := cmd.confirm(ctx, strings.Join(args, " ")); err != nil {
 				return err
 			}
@@ -113,16 +116,47 @@ Examples:
 type minority struct {
 	Group  uint64   `json:"group"`
 	Node   string   `json:"node"`
-	Until  string   `json:"until"`            // the time of its last write
+	Until  string   `json:"until"`            // the time of its last write, in UTC; "" if it has none
 	Silent []string `json:"silent,omitempty"` // nodes whose replicas do not answer or still start: they may have more
 }
 
 func (m minority) String() string {
-	s := fmt.Sprintf("group %d can go on from %s, as it was at %s", m.Group, m.Node, m.Until)
+	s := fmt.Sprintf("group %d can go on from %s, %s", m.Group, m.Node, asItWas(m.Until))
 	if len(m.Silent) > 0 {
 		s += " (no answer from " + shorten(m.Silent) + ")"
 	}
 	return s
+}
+
+// lastWrite returns the time of a replica's last write for people, or "" if it has none.
+func lastWrite(t time.Time) string {
+	if t.UnixMilli() == 0 {
+		return ""
+	}
+	return t.UTC().Format(time.DateTime)
+}
+
+func asItWas(lastWrite string) string {
+	if lastWrite == "" {
+		return "without any write"
+	}
+	return "as it was at " + lastWrite + " UTC"
+}
+
+// warnOfRecovery says what a recovery can do besides losing writes.
+func (cmd *command) warnOfRecovery(m placement.Map) {
+	if len(m.Groups) > 1 {
+		cmd.note("transactions over several groups may be torn: one group can keep its part while another one loses it. " +
+			"Check such data afterwards, or restore a backup")
+	}
+	cmd.warnOfRepeatedIDs(m)
+}
+
+// warnOfRepeatedIDs is for a restore or a recovery.
+func (cmd *command) warnOfRepeatedIDs(m placement.Map) {
+	if m.FeatureLevel < op.FreshIDs {
+		cmd.note("new events can get the ids of lost ones, because the cluster is at feature level %d; ringraft cluster upgrade prevents that", m.FeatureLevel)
+	}
 }
 
 func (cmd *command) showMinorities(left []minority) error {
@@ -138,22 +172,22 @@ func (cmd *command) showMinorities(left []minority) error {
 }
 
 // minorities returns the groups that have lost their majority, and of which there is a replica.
-func (cmd *command) minorities(ctx context.Context) (left []minority, err error) {
+func (cmd *command) minorities(ctx context.Context) (m placement.Map, left []minority, err error) {
 	m, answers, err := survey(ctx, cmd.client)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the status: %w", err)
+		return m, nil, fmt.Errorf("asking for the status: %w", err)
 	}
 	for _, g := range m.Groups {
 		if best, lost := minorityOf(g, answers); lost {
 			left = append(left, best)
 		}
 	}
-	return left, nil
+	return m, left, nil
 }
 
 // minorityOf returns the most complete replica of a group, and whether the group needs it.
 func minorityOf(g placement.Group, answers []op.NodeStatus) (m minority, lost bool) {
-	var applied uint64
+	var best op.LastEntry
 	serving := 0
 	for _, a := range answers {
 		if _, member := g.Member(a.Node); !member {
@@ -166,12 +200,13 @@ func minorityOf(g placement.Group, answers []op.NodeStatus) (m minority, lost bo
 		if !slices.Contains([]string{"", "quarantined", "reader", "outdated"}, r.Role) {
 			serving++
 		}
+		last := cmp.Or(r.Last, op.LastEntry{Term: r.Term, Index: r.Applied, Time: r.Time}) // it still knows a leader, or runs an older version
 		switch {
 		case a.State == "down" || r.Role == "starting":
 			m.Silent = append(m.Silent, a.Node)
 		case r.Role == "" || r.Role == "quarantined":
-		case m.Node == "" || r.Applied > applied:
-			m.Node, m.Until, applied = a.Node, time.UnixMilli(r.Time).UTC().Format(time.DateTime), r.Applied
+		case m.Node == "" || cmp.Or(cmp.Compare(last.Term, best.Term), cmp.Compare(last.Index, best.Index)) > 0: // as in an election
+			m.Node, m.Until, best = a.Node, lastWrite(time.UnixMilli(last.Time)), last
 		}
 	}
 	m.Group = g.ID

@@ -52,6 +52,7 @@ func restoreSnapshot(ctx context.Context, cmd *command, args []string) error {
 	if err := room(m, nodes, slots); err != nil {
 		return fmt.Errorf("restoring: %w", err)
 	}
+	cmd.warnOfRepeatedIDs(m)
 	if replace {
 		cmd.note("all records of cluster %s will be replaced", m.Cluster)
 		if err := cmd.confirm(ctx, m.Cluster); err != nil {

@@ -42,7 +42,7 @@ const killWait = 200 * time.Millisecond
 // lost, and when this process is told to end.
 func (cmd *command) runWhile(ctx context.Context, l *client.Lock, out io.Writer, args []string) error {
 	c := exec.Command(args[0], args[1:]...)
-	c.Stdin, c.Stdout, c.Stderr = cmd.in, out, cmd.err
+	c.Stdin, c.Stdout, c.Stderr = cmd.in, unguarded(out), unguarded(cmd.err)
 	c.Env = append(os.Environ(), "RINGRAFT_LOCK="+l.Name(), "RINGRAFT_TOKEN="+strconv.FormatUint(l.Token(), 10))
 	c.WaitDelay = killWait // for the output of what it has left running
 	if err := c.Start(); err != nil {

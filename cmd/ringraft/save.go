@@ -179,17 +179,29 @@ func (cmd *command) saveTo(ctx context.Context, w *backupWriter) error {
 	return nil
 }
 
+// beginPatience is how long a backup may take to begin, without --timeout.
+const beginPatience = 30 * time.Second
+
 // beginCopies asks the nodes to copy their groups. That changes no record, so an unknown outcome only means that there is no backup.
-func (cmd *command) beginCopies(ctx context.Context) (saved op.Saved, err error) {
-	for range 6 {
-		if saved, err = cmd.client.Save(ctx); errors.Is(err, client.ErrUnknownOutcome) {
+func (cmd *command) beginCopies(ctx context.Context) (op.Saved, error) {
+	patience := beginPatience
+	if cmd.c.IsSet("timeout") {
+		patience = cmd.c.Duration("timeout")
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		saved, err := cmd.client.Save(ctx)
+		if errors.Is(err, client.ErrUnknownOutcome) {
 			err = fmt.Errorf("%w: %v", client.ErrUnavailable, err)
 		}
 		if !errors.Is(err, client.ErrUnavailable) {
-			break
+			return saved, err
+		}
+		if !tasks.Pause(ctx, 100*time.Millisecond) {
+			return saved, fmt.Errorf("it did not begin within %v (--timeout): %w", patience, err)
 		}
 	}
-	return saved, err
 }
 
 // copyPatience is how long to wait for more of a copy.

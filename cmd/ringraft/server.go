@@ -24,7 +24,7 @@ the YAML file --config, whose keys are the names of the flags. A flag wins over 
 environment, and the environment wins over the file.
 
 SIGTERM or SIGINT hands leaderships over, and then stops the node. A second signal
-ends it at once.
+ends it at once. A node that was removed from the cluster exits with code 0.
 
 Examples:
   ringraft server --id n1 --data /var/lib/ringraft \
@@ -57,6 +57,8 @@ Examples:
 			&cli.StringFlag{Name: "memory", Usage: "`SIZE` of the memory for records. Nodes get replicas in proportion to it, and fill at most 85 % of it", Value: "0", DefaultText: "as much as others, without a limit"},
 			logKindFlag(),
 			&cli.DurationFlag{Name: "stop-timeout", Usage: "`TIME` that a stopping node may take to hand leaderships over", Value: 10 * time.Second},
+			&cli.DurationFlag{Name: "stop-delay", Usage: "`TIME` to keep serving after SIGTERM, so that a load balancer can take the node out first"},
+			&cli.BoolFlag{Name: "idle-if-removed", Usage: "a node that was removed from the cluster answers health checks at --admin and does not exit. For Kubernetes, which would restart it"},
 			&cli.StringFlag{Name: "log-level", Usage: "lowest `LEVEL` that is logged: debug, info, warn or error", Value: "info"},
 			&cli.StringFlag{Name: "log-format", Usage: "`FORMAT` of the log on standard error: text or json", Value: "text"},
 			&cli.StringFlag{Name: "config", Usage: "YAML `FILE` with flags"},
@@ -87,7 +89,7 @@ func runServer(ctx context.Context, cmd *command, _ []string) error {
 		}()
 	}
 	cfg.Logger = cmd.logger(cmd.c.String("log-level"), cmd.c.String("log-format"))
-	return runNode(ctx, cfg)
+	return cmd.superviseNode(ctx, cfg)
 }
 
 func (con *console) logger(level, format string) *slog.Logger {

@@ -82,6 +82,8 @@ func TestServerRefusesFiles(t *testing.T) {
 		{"a bad value", "groups: many\n", "groups"},
 		{"a mapping as a value", "init: {n1: a}\n", "init"},
 		{"a list of lists", "init: [[a]]\n", "init"},
+		{"a null", "zone: null\n", "line 1: zone: is null"},
+		{"two documents", "id: n1\n---\nzone: a\n", "second YAML document"},
 		{"no mapping", "- id\n", "no mapping"},
 		{"no YAML", "id: [\n", "line"},
 		{"another file", "config: other.yaml\n", `"config"`},
@@ -98,6 +100,17 @@ func TestServerRefusesFiles(t *testing.T) {
 	}
 	if _, err := parseServer(t, nil, "--config", "/no/such/file"); exitCode(err) != exitUsage {
 		t.Errorf("a file that is not there: err = %v", err)
+	}
+}
+
+func TestAConfigFileMayBeSavedByAnyEditor(t *testing.T) {
+	t.Parallel()
+	for name, text := range map[string]string{
+		"BOM and CRLF": "\ufeffid: n1\r\n", "Windows-1252": "# Gr\xf6\xdfe\nid: n1\n", "UTF-16": "\xff\xfei\x00d\x00:\x00 \x00n\x001\x00", "markers": "---\nid: n1\n---\n",
+	} {
+		if got, err := parseConfigFile([]byte(text)); err != nil || len(got) != 1 || got[0].flag != "id" || got[0].value != "n1" {
+			t.Errorf("%s: %+v, %v; want the id n1", name, got, err)
+		}
 	}
 }
 

@@ -185,10 +185,10 @@ func TestABackupHasNoUnknownOutcome(t *testing.T) {
 		}
 		return &proxy.Fault{Cut: true}
 	})
-	lost.Store(1000)
-	s.run(t, "snapshot", "save", file).check(t, exitUnavailable, "", "saving the cluster")
-	lost.Store(1)
+	lost.Store(1 << 30)
+	s.run(t, "snapshot", "save", file, "--timeout", "1s").check(t, exitUnavailable, "", "did not begin within 1s")
+	lost.Store(10)
 	if o := s.run(t, "snapshot", "save", file); o.code != exitDone {
-		t.Errorf("after one lost answer: %+v", o)
+		t.Errorf("after ten lost answers: %+v", o)
 	}
 }

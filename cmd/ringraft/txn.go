@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/strictjson"
+	"github.com/ringraft/ringraft/internal/textfile"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -44,7 +44,8 @@ A command is a Redis command on a hash, list, set, sorted set or stream, see rin
   {"key", "command": {"name": "hget", "args": ["city"]}, "value": "Oslo"}
   {"key", "command": {"name": "llen"}, "at_least": 1, "at_most": 99}
 
-key_base64, value_base64 and args_base64 replace what is not UTF-8.
+key_base64, value_base64 and args_base64 replace what is not UTF-8. A null is refused where it
+would drop a condition or a bound, or stand for a default such as the delta 1.
 
 Prints {"met","results":[{"key","found","version"}]}, with number for add, with value and
 ttl_ms for get, and with number, value or list for a command. If the compares do not hold and there is no "else", it prints
@@ -55,7 +56,7 @@ Exit code 4: the compares do not hold, or an operation is not possible.
 Examples:
   ringraft txn transfer.json
   ringraft txn -o json < transfer.json`,
-		Flags:  withClientFlags(tokenFlag()),
+		Flags:  withClientFlags(tokenFlag(), encodingFlag()),
 		Action: con.command(0, 1, txn),
 	}
 }
@@ -87,12 +88,16 @@ func (cmd *command) printTxn(outcome txnOutcome) error {
 
 // readTxn returns the transaction in the file, or on standard input for "-".
 func (cmd *command) readTxn(path string) (op.Txn, error) {
+	encoding := cmd.encoding()
+	if cmd.mistake != nil {
+		return op.Txn{}, cmd.mistake
+	}
 	in, _, err := cmd.openInput(path)
 	if err != nil {
 		return op.Txn{}, err
 	}
 	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, maxLine+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(in, encoding, func(text string) { cmd.note("%s", text) }), maxLine+1))
 	switch {
 	case err != nil:
 		return op.Txn{}, fmt.Errorf("reading the transaction: %w", err)
@@ -100,7 +105,7 @@ func (cmd *command) readTxn(path string) (op.Txn, error) {
 		return op.Txn{}, usagef("the transaction is longer than %d bytes", maxLine)
 	}
 	var doc document.Transaction
-	if err := strictjson.Decode(text, &doc); err != nil {
+	if err := decodeFile(text, &doc); err != nil {
 		return op.Txn{}, usagef("the transaction: no JSON object of the fields if, then and else: %w", err)
 	}
 	txn, invalid := doc.Txn()

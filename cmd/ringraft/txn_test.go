@@ -78,7 +78,7 @@ func TestTxnDocumentsAreRefused(t *testing.T) {
 		{`{"then": [{"get": {"key": "a"}}]} {}`, "follows"},
 		{`{"then": [{"get": {"key": "a"}}]} ]`, "follows"},
 		{`{"then": [{"get": {"key": "a"}}], "then": [{"get": {"key": "b"}}]}`, "then is given twice"},
-		{`{"then": [{"get": {"key": "a"}}], "Then": [{"get": {"key": "b"}}]}`, "Then is unknown"},
+		{`{"then": [{"get": {"key": "a"}}], "Then": [{"get": {"key": "b"}}]}`, "then is given twice"},
 		{`{"then": [{"get": {"key": "a"}}, {"set": {"key": "b", "value": "1", "value": "2"}}]}`, "then[1].set.value is given twice"},
 		{`{"then": [{"get": {"key": "a"}, "get": {"key": "b"}}]}`, "then[0].get is given twice"},
 		{`{"if": [{"key": "a"}]}`, "if[0].cond: must be exactly one"},
@@ -100,7 +100,7 @@ func TestTxnDocumentsAreRefused(t *testing.T) {
 		{`{"else": [{"expire": {"key": "a"}}]}`, "else[0].ttl: is missing"},
 		{`{"then": [{"set": {"key": "a", "value": "b"}}, {"delete": {"key": "a"}}]}`, "twice"},
 		{`{"then": [{"set": {"key": "a", "value": "\ud800"}}]}`, "surrogate"},
-		{"{\"then\": [{\"get\": {\"key\": \"\xff\"}}]}", "UTF-8"},
+		{"{\"then\": [{\"get\": {\"key\": \"\x81\"}}]}", "UTF-8"},
 		{`{"then": [{"get": {"key": "a"}}, {"get": {"key": "b"}}, {"get": {"key": "c"}}], "else": [{"get": {"key": "d"}}]}`, "{tag}"},
 	} {
 		s.runWith(t, c.doc, "txn").check(t, exitUsage, "", c.message)

@@ -119,13 +119,12 @@ func addUser(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	switch _, err := cmd.findUser(ctx, a.Name); {
-	case err == nil:
-		return fmt.Errorf("the user %s exists; see ringraft user set: %w", quoted(a.Name), client.ErrConditionNotMet)
-	case !errors.Is(err, client.ErrNotFound):
-		return err
-	}
-	return cmd.storeWithSecret(ctx, op.SetUser{Account: a})
+	return cmd.storeWithSecret(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
+		if old.Name != "" {
+			return op.SetUser{}, fmt.Errorf("the user %s exists; see ringraft user set: %w", quoted(a.Name), client.ErrConditionNotMet)
+		}
+		return op.SetUser{Account: a}, nil
+	})
 }
 
 func changeUser(ctx context.Context, cmd *command, args []string) error {
@@ -133,45 +132,40 @@ func changeUser(ctx context.Context, cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if !cmd.c.Bool("create") {
-		if _, err := cmd.findUser(ctx, a.Name); err != nil {
-			return err
+	return cmd.client.ChangeUser(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
+		if old.Name == "" && !cmd.c.Bool("create") {
+			return op.SetUser{}, noUser(a.Name)
 		}
-	}
-	return cmd.client.SetUser(ctx, op.SetUser{Account: a})
+		return op.SetUser{Account: a}, nil
+	})
 }
 
 func renewSecret(ctx context.Context, cmd *command, args []string) error {
-	a, err := cmd.findUser(ctx, args[0])
-	if err != nil {
-		return err
-	}
-	return cmd.storeWithSecret(ctx, op.SetUser{Account: a, Revoke: cmd.c.Bool("revoke")})
+	return cmd.storeWithSecret(ctx, args[0], func(old access.Account) (op.SetUser, error) {
+		if old.Name == "" {
+			return op.SetUser{}, noUser(args[0])
+		}
+		return op.SetUser{Account: old, Revoke: cmd.c.Bool("revoke")}, nil
+	})
 }
 
-// findUser returns the user with a name, or ErrNotFound.
-func (cmd *command) findUser(ctx context.Context, name string) (a access.Account, err error) {
-	all, err := cmd.client.Users(ctx)
-	if err != nil {
-		return a, fmt.Errorf("asking for the users: %w", err)
-	}
-	i := slices.IndexFunc(all, func(a access.Account) bool { return a.Name == name })
-	if i < 0 {
-		return a, fmt.Errorf("the user %s: %w", quoted(name), client.ErrNotFound)
-	}
-	return all[i], nil
+func noUser(name string) error {
+	return fmt.Errorf("the user %s: %w", quoted(name), client.ErrNotFound)
 }
 
 // storeWithSecret makes a secret, which only this command knows, and prints it. It does so also if the outcome is unknown:
 // the secret may be the only one with which an administrator can log in.
-func (cmd *command) storeWithSecret(ctx context.Context, o op.SetUser) error {
+func (cmd *command) storeWithSecret(ctx context.Context, name string, change func(access.Account) (op.SetUser, error)) error {
 	text, kept := access.NewSecret()
-	o.Account.Secrets = []access.Secret{kept}
-	err := cmd.client.SetUser(ctx, o)
+	err := cmd.client.ChangeUser(ctx, name, func(old access.Account) (op.SetUser, error) {
+		o, err := change(old)
+		o.Account.Secrets = []access.Secret{kept}
+		return o, err
+	})
 	if err != nil && !errors.Is(err, client.ErrUnknownOutcome) {
 		return err
 	}
-	return errors.Join(err, cmd.show(map[string]string{"user": o.Account.Name, "secret": text}, text))
+	return errors.Join(err, cmd.show(map[string]string{"user": name, "secret": text}, text))
 }
 
 func listUsers(ctx context.Context, cmd *command, _ []string) error {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/proxy"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
@@ -36,7 +37,8 @@ func TestUsersDoWhatTheyMay(t *testing.T) {
 	}
 	ops := s.as("ops", secret(s, "add", "ops", "--may", "admin"))
 	s.run(t, "get", "shop:1").check(t, exitFailed, "", "log in first")
-	s.as("ops", "rr_wrong").run(t, "get", "shop:1").check(t, exitFailed, "", "wrong name or secret")
+	wrong, _ := access.NewSecret() // a password would need the slow hash
+	s.as("ops", wrong).run(t, "get", "shop:1").check(t, exitFailed, "", "wrong name or secret")
 	first := secret(ops, "add", "shop", "--writes", "shop:", "--reads", "news:", "--may", "scan")
 	shop := s.as("shop", first)
 	shop.run(t, "get", "shop:1").check(t, exitDone, "x", "")
@@ -86,7 +88,7 @@ func TestAStrayCommaDoesNotGrantAllKeys(t *testing.T) {
 func TestASecretThatMayBeValidIsPrinted(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
-	s.disturb(op.CodeSetUser, proxy.Fault{Err: op.UnknownOutcome("who knows")})
+	s.disturb(op.CodeChangeUser, proxy.Fault{Err: op.UnknownOutcome("who knows")})
 	if o := s.run(t, "user", "add", "ops", "--may", "admin"); o.code != exitUnknown || !strings.HasPrefix(o.out, "rr_") {
 		t.Errorf("%+v; want an unknown outcome, and the secret", o)
 	}

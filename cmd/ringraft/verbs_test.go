@@ -232,7 +232,7 @@ func TestBadFlagsNameThemselves(t *testing.T) {
 		{"scan --limit -1", "--limit"},
 		{"import f --skip -1", "--skip"},
 		{"reconcile pay/", "--with"},
-		{"reconcile pay/ --with f", "--format"},
+		{"reconcile pay/ --with f --format xml", "--format"},
 		{"reconcile pay/ --with f.csv --separator ab", "--separator"},
 		{"reconcile pay/ --with f.csv --fields a,,b", "--fields"},
 		{"reconcile pay/ --with f.csv --fields a --keys-only", "--keys-only"},

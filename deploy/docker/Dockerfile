@@ -4,10 +4,14 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags=-s -o /ringraft ./cmd/ringraft && mkdir -m 0700 /data
+RUN CGO_ENABLED=0 go build -trimpath -ldflags=-s -o /ringraft ./cmd/ringraft && mkdir -m 0700 /data && mkdir -p -m 1777 /rootfs/tmp
 
 FROM scratch
 COPY --from=build /ringraft /ringraft
+# For relays to webhooks, NATS and Kafka over TLS.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
+# ringraft reconcile sorts in /tmp.
+COPY --from=build /rootfs /
 COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
 VOLUME /data

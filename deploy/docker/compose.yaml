@@ -3,7 +3,7 @@
 x-node: &node
   image: ringraft
   build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
-  restart: on-failure
+  restart: on-failure # a removed node exits with 0
   stop_grace_period: 30s
 x-environment: &environment
   RINGRAFT_INIT: n1=n1:7411,n2=n2:7411,n3=n3:7411

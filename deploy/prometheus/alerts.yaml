@@ -48,6 +48,20 @@ groups:
         annotations:
           summary: The data of a node is lost and not copied yet
           description: Keep the other nodes running, because other nodes copy it from the remaining replicas; if there are too few nodes, add one.
+      - alert: RingraftFewCopies
+        expr: max(ringraft_problems{kind="few_copies"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A group has fewer replicas than it should have
+          description: The cluster adds replicas by itself, so stop no node until they are copied; if there are too few nodes, add some.
+      - alert: RingraftNodeStopping
+        expr: max(ringraft_problems{kind="stopping"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Nodes take long to stop
+          description: Read their logs, and stop no other node until they are back.
       - alert: RingraftDiskFails
         expr: max(ringraft_problems{kind="disk_fails"}) > 0
         for: 15s
@@ -142,6 +156,14 @@ groups:
 
   - name: ringraft-trends
     rules:
+      # The other critical alerts need a node that reports. Kubernetes also removes the targets of pods that are gone.
+      - alert: RingraftAllNodesDown
+        expr: max by (namespace, service) (up{job="ringraft"}) == 0 or absent(up{job="ringraft"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus reaches no node of the cluster
+          description: Look whether the processes run, and start them again. If they run, check --admin, the network, and that the job is called ringraft.
       - alert: RingraftNodeDown
         expr: up{job="ringraft"} == 0
         for: 1m

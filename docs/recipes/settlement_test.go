@@ -34,9 +34,9 @@ func settle(ctx context.Context, c *client.Client, day string, file io.Reader) (
 		Key: "payment", Prefix: "pay/" + day + "/",
 		Fields: []reconcile.Field{{Here: "amount", There: "gross"}},
 	}
-	comparison := reconcile.Comparison{Client: c, Prefix: format.Prefix, Value: format.Value}
+	comparison := reconcile.Comparison{Client: c, Prefix: format.Prefix}
 	return reconcile.Open(ctx, queue.New(c, "differences"), "settlement", "accounting",
-		comparison.Differences(ctx, reconcile.CSV(file, format)), func(reconcile.Difference) error { return nil })
+		comparison.WithCSV(ctx, file, format), func(reconcile.Difference) error { return nil })
 }
 
 func TestSettlement(t *testing.T) {

@@ -102,12 +102,20 @@ var memberFaults = []fault{
 
 	// Backups.
 	{
-		name: "halfsaved", what: "New transactions over several groups begin while a backup captures one group after the other.",
-		edits: []edit{{"if heldBack(s) {", "if false {"}},
+		name: "halfsaved", what: "A backup lacks the prepared parts of transactions that were committed.",
+		edits: []edit{{"if g.fsm.Prepared(finish.Attempt) {", "if false {"}},
+		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}, {"TestSimABackupWaitsForNoOpenTransaction"}},
+	},
+	{
+		name: "noinstant", what: "Groups go on taking writes while a backup captures one after the other.",
+		edits: []edit{{"err := g.batcher.hold(ctx)\n", "err := ctx.Err()\n"}},
 		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}},
 	},
-
-	// Backups.
+	{
+		name: "oldevents", what: "After a restore, new events get the ids of lost ones.",
+		edits: []edit{{"case p.next <= floor:", "case p.next <= floor && false:"}},
+		nets:  []net{{"TestNoIDIsGivenOutTwice"}},
+	},
 	{
 		name: "serveduringrestore", what: "Groups go on serving while a restore ends, so clients see old records after new ones.",
 		edits: []edit{{`next.Leaving[i], next.Gone[i] = ^next.Gone[i], ^uint64(0)`, `next.Leaving[i] = ^next.Gone[i]`}},
@@ -115,7 +123,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "oldversions", what: "After a restore, versions and tokens are given out again.",
-		edits: []edit{{`next.RaiseEra(slot, op.EraBits)`, ``}},
+		edits: []edit{{`next.RaiseEra(slot, op.EraBits)`, ``}, {`s.Raise(slot, floor)`, `_ = slot`}},
 		nets:  []net{{"TestRestoreIsSeenAtItsEnd"}, {"TestABackupRestoresEverything"}},
 	},
 }

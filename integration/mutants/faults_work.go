@@ -118,8 +118,8 @@ var workFaults = []fault{
 	},
 	{
 		name: "believescan", what: "What has changed during a comparison is a difference.",
-		edits: []edit{{`return found, w.listed
-	case`, `return found, true
+		edits: []edit{{`return found, w.listed, nil
+	case`, `return found, true, nil
 	case`}},
 		nets: []net{{"TestChangesDuringAComparisonAreNoDifferences"}},
 	},

@@ -10,8 +10,8 @@ import (
 
 // Transaction is a transaction as JSON.
 type Transaction struct {
-	If   []Compare   `json:"if"`
-	Then []Operation `json:"then"`
+	If   []Compare   `json:"if" null:"refused"`
+	Then []Operation `json:"then" null:"refused"`
 	Else []Operation `json:"else"`
 }
 
@@ -24,8 +24,8 @@ type Compare struct {
 	Present bool     `json:"present"`
 	Version *uint64  `json:"version"`
 	Command *Command `json:"command"`
-	AtLeast *int64   `json:"at_least"`
-	AtMost  *int64   `json:"at_most"`
+	AtLeast *int64   `json:"at_least" null:"refused"`
+	AtMost  *int64   `json:"at_most" null:"refused"`
 	Show    bool     `json:"show"`
 }
 
@@ -45,15 +45,15 @@ type NamedEvent struct {
 	KeyField
 	ValueField
 	Outbox string  `json:"outbox"`
-	Keep   *string `json:"keep" form:"a time such as \"30s\" or \"24h\""`
+	Keep   *string `json:"keep" null:"refused" form:"a time such as \"30s\" or \"24h\""`
 }
 
 // Record is a value, and how long it lives.
 type Record struct {
 	ValueField
 	TTL     *string `json:"ttl" form:"a time such as \"30s\" or \"1h30m\""`
-	KeepTTL bool    `json:"keep_ttl"`
-	Protect bool    `json:"protect"`
+	KeepTTL bool    `json:"keep_ttl" null:"refused"`
+	Protect bool    `json:"protect" null:"refused"`
 }
 
 // Pair is a key and its record.
@@ -64,10 +64,10 @@ type Pair struct {
 
 // Add adds to a number.
 type Add struct {
-	Delta   *int64  `json:"delta"` // 1 if it is left out
-	AtLeast *int64  `json:"at_least"`
-	AtMost  *int64  `json:"at_most"`
-	Clamp   bool    `json:"clamp"`
+	Delta   *int64  `json:"delta" null:"refused"` // 1 if it is left out
+	AtLeast *int64  `json:"at_least" null:"refused"`
+	AtMost  *int64  `json:"at_most" null:"refused"`
+	Clamp   bool    `json:"clamp" null:"refused"`
 	TTL     *string `json:"ttl" form:"a time such as \"30s\" or \"1h30m\""`
 }
 

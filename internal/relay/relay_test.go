@@ -5,11 +5,14 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -37,7 +40,7 @@ func TestWebhooksAreSigned(t *testing.T) {
 		http.Redirect(out, r, "/elsewhere", status)
 	}))
 	defer hook.Close()
-	w, err := NewWebhook(hook.URL, "my.orders", "whsec_"+base64.StdEncoding.EncodeToString(secret))
+	w, err := NewWebhook(Remote{URL: hook.URL, Outbox: "my.orders", Secret: "whsec_" + base64.StdEncoding.EncodeToString(secret)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,11 +65,11 @@ func TestTargetsRefuseBadInput(t *testing.T) {
 		{"example.com/hook", "", "no URL of a webhook"}, {"ftp://example.com", "", "no URL of a webhook"},
 		{"https://example.com", "secret", "whsec_"}, {"https://example.com", "whsec_AAAA", "24 bytes"}, {"https://example.com", "whsec_!", "base64"},
 	} {
-		if _, err := NewWebhook(bad.url, "orders", bad.secret); err == nil || !strings.Contains(err.Error(), bad.want) {
+		if _, err := NewWebhook(Remote{URL: bad.url, Secret: bad.secret}); err == nil || !strings.Contains(err.Error(), bad.want) {
 			t.Errorf("%s with secret %q: %v, want %q", bad.url, bad.secret, err, bad.want)
 		}
 	}
-	if _, err := NewNATS("nats://localhost:4222", "orders"); err == nil || !strings.Contains(err.Error(), "subject") {
+	if _, err := NewNATS(Remote{URL: "nats://localhost:4222"}); err == nil || !strings.Contains(err.Error(), "subject") {
 		t.Errorf("NATS without a subject: %v", err)
 	}
 }
@@ -75,10 +78,10 @@ func TestCommandsGetEventsAsLines(t *testing.T) {
 	t.Parallel()
 	const line = `{"id":"15-2","outbox":"orders","key":"order:7/ä","value":"{\"paid\":true}","time":"2027-01-15T08:00:00.123Z"}` + "\n"
 	var out strings.Builder
-	if err := NewCommand("orders", []string{"cat"}, &out).Send(t.Context(), event); err != nil || out.String() != line {
+	if err := NewCommand(local(&out, "cat")).Send(t.Context(), event); err != nil || out.String() != line {
 		t.Errorf("the command got %s, %v; want %s", out.String(), err, line)
 	}
-	if err := NewCommand("orders", []string{"false"}, &out).Send(t.Context(), event); err == nil {
+	if err := NewCommand(local(&out, "false")).Send(t.Context(), event); err == nil {
 		t.Error("exit code 1 counts as done")
 	}
 }
@@ -86,7 +89,7 @@ func TestCommandsGetEventsAsLines(t *testing.T) {
 // TestAStreamTellsWhatItHasHandled: the program answers the second event only, and ends before it answers the third one.
 func TestAStreamTellsWhatItHasHandled(t *testing.T) {
 	t.Parallel()
-	s := NewStream("orders", []string{"sh", "-c", `read a; read b; echo unknown; echo 2; read c; exit 3`}, io.Discard)
+	s := NewStream(local(io.Discard, "sh", "-c", `read a; read b; echo unknown; echo 2; read c; exit 3`))
 	send := func(ctx context.Context, id string) error { return s.Send(ctx, client.OutboxEvent{ID: id}) }
 	first := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -109,7 +112,7 @@ func TestAStreamTellsWhatItHasHandled(t *testing.T) {
 
 func TestAStreamMayPrintLongLines(t *testing.T) {
 	t.Parallel()
-	s := NewStream("orders", []string{"sh", "-c", `read a; printf '%200000s\n' x; echo 15-2`}, io.Discard)
+	s := NewStream(local(io.Discard, "sh", "-c", `read a; printf '%200000s\n' x; echo 15-2`))
 	defer s.Close()
 	if err := s.Send(t.Context(), event); err != nil {
 		t.Error(err)
@@ -118,7 +121,8 @@ func TestAStreamMayPrintLongLines(t *testing.T) {
 
 func TestAStreamThatDoesNotEndIsKilled(t *testing.T) {
 	t.Parallel()
-	s := NewStream("orders", []string{"sh", "-c", `read a; echo 15-2; exec sleep 1000`}, io.Discard)
+	s := NewStream(local(io.Discard, "sh", "-c", `read a; echo 15-2; exec sleep 1000`))
+	s.(*stream).grace = 50 * time.Millisecond
 	defer s.Close()
 	if err := s.Send(t.Context(), event); err != nil {
 		t.Error(err)
@@ -128,7 +132,7 @@ func TestAStreamThatDoesNotEndIsKilled(t *testing.T) {
 func TestErrorsDoNotShowTheSecretsInAURL(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.NotFoundHandler())
-	w, err := NewWebhook("http://ann:secret@"+hook.Listener.Addr().String()+"/secret?token=secret", "orders", "")
+	w, err := NewWebhook(Remote{URL: "http://ann:secret@" + hook.Listener.Addr().String() + "/secret?token=secret"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,5 +142,92 @@ func TestErrorsDoNotShowTheSecretsInAURL(t *testing.T) {
 			t.Errorf("got %v, want an error without the secret", err)
 		}
 		hook.Close()
+	}
+	for _, open := range []func(Remote) (Target, error){NewWebhook, NewNATS, NewKafka} {
+		if _, err := open(Remote{URL: "kafka://ann:secret@host"}); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("a bad URL: %v, want an error without the secret", err)
+		}
+	}
+}
+
+func local(out io.Writer, args ...string) Local {
+	return Local{Args: args, Outbox: "orders", Output: out, End: (*os.Process).Kill, Slow: func(error) {}}
+}
+
+// opened returns a target that is closed at the end of the test.
+func opened(t *testing.T, open func(Remote) (Target, error), r Remote) Target {
+	t.Helper()
+	target, err := open(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = target.Close() })
+	return target
+}
+
+func isUnfit(err error) bool {
+	_, ok := errors.AsType[unfit](err)
+	return ok
+}
+
+func wantError(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) || isUnfit(err) {
+		t.Errorf("got %v, want an error with %q after which the event comes again", err, want)
+	}
+}
+
+// sendUntilDelivered tries an event again and again, as a relay does.
+func sendUntilDelivered(t *testing.T, target Target) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for err := target.Send(ctx, event); err != nil; err = target.Send(ctx, event) {
+		select {
+		case <-ctx.Done():
+			t.Fatalf("the event is not delivered: %v", err)
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
+
+func TestACommandMayLeaveAProcessRunning(t *testing.T) {
+	t.Parallel()
+	// The process keeps the output open, and ends when that is closed.
+	if err := NewCommand(local(io.Discard, "sh", "-c", "(while echo; do sleep 0.1; done) &")).Send(t.Context(), event); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestProgramsThatHangRunOutOfTime(t *testing.T) {
+	t.Parallel()
+	l := local(io.Discard, "sh", "-c", "exec sleep 1000")
+	l.Timeout = 50 * time.Millisecond
+	wantError(t, NewCommand(l).Send(t.Context(), event), "no answer within 50ms")
+	l.Args[2] = "exec cat"
+	s := NewStream(l)
+	defer s.Close()
+	wantError(t, s.Send(t.Context(), event), "no answer within 50ms")
+}
+
+func TestAnEventThatTakesLongIsReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var said []string
+		l := Local{Args: []string{"mail"}, Slow: func(err error) { said = append(said, err.Error()) }}
+		err := l.attempt(t.Context(), event, func(context.Context, client.OutboxEvent) error { time.Sleep(2 * time.Minute); return nil })
+		if got, want := strings.Join(said, "; "), "event 15-2: mail has not answered for 15s; event 15-2: mail has not answered for 1m15s"; err != nil || got != want {
+			t.Errorf("%q, %v; want %q", got, err, want)
+		}
+	})
+}
+
+func TestAStreamThatClosesItsInputIsStartedAgain(t *testing.T) {
+	t.Parallel()
+	s := NewStream(local(io.Discard, "sh", "-c", `read a; exec <&-; echo 15-2; exec sleep 1000`))
+	s.(*stream).grace = 50 * time.Millisecond
+	defer s.Close()
+	for range 2 {
+		sendUntilDelivered(t, s)
 	}
 }

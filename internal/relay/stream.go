@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"sync"
 	"time"
@@ -14,12 +15,14 @@ import (
 	"github.com/ringraft/ringraft/client"
 )
 
+// endTime is how long a program has to end after its input was closed.
+const endTime = 5 * time.Second
+
 // stream writes events to the standard input of a program that goes on running, as lines of JSON. The program writes the id of each event that it
 // has handled, on a line. If it ends, it is started again for the next event.
 type stream struct {
-	outbox string
-	args   []string
-	errs   io.Writer
+	local Local
+	grace time.Duration // endTime, but in tests
 
 	mu      sync.Mutex
 	program *program // nil: none runs
@@ -28,7 +31,7 @@ type stream struct {
 // program is a run of the command.
 type program struct {
 	in    io.WriteCloser
-	stop  context.CancelFunc // closes in, and kills the program after endTime
+	stop  context.CancelFunc // closes in, and ends the program after endTime
 	ended chan struct{}      // closed when it has ended, with err
 	err   error
 
@@ -38,12 +41,14 @@ type program struct {
 	waits map[string]chan struct{}
 }
 
-// NewStream returns the target that writes events to a program. errs gets its standard error.
-func NewStream(outbox string, args []string, errs io.Writer) Target {
-	return &stream{outbox: outbox, args: args, errs: errs}
-}
+// NewStream returns the target that writes events to a program. Output gets only its standard error.
+func NewStream(l Local) Target { return &stream{local: l, grace: endTime} }
 
 func (s *stream) Send(ctx context.Context, e client.OutboxEvent) error {
+	return s.local.attempt(ctx, e, s.send)
+}
+
+func (s *stream) send(ctx context.Context, e client.OutboxEvent) error {
 	p, err := s.running()
 	if err != nil {
 		return err
@@ -53,20 +58,24 @@ func (s *stream) Send(ctx context.Context, e client.OutboxEvent) error {
 	p.waits[e.ID] = handled
 	p.mu.Unlock()
 	defer p.forget(e.ID)
-	if err := p.write(ctx, Line(s.outbox, e)); err != nil {
-		return fmt.Errorf("event %s: %s: %w", e.ID, s.args[0], p.whyClosed(ctx, err))
+	if err := p.write(ctx, Line(s.local.Outbox, e)); err != nil {
+		defer p.stop() // it may run on without its input
+		return p.whyClosed(ctx, err)
 	}
 	select {
 	case <-handled:
 	case <-p.ended: // perhaps right after its answer
 	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // it hangs, so the next event starts it again
+			p.stop()
+		}
 		return ctx.Err()
 	}
 	select {
 	case <-handled:
 		return nil
 	default:
-		return fmt.Errorf("event %s: %s has ended without an answer: %w", e.ID, s.args[0], p.err)
+		return fmt.Errorf("ended without an answer: %w", p.err)
 	}
 }
 
@@ -81,25 +90,41 @@ func (s *stream) running() (*program, error) {
 		}
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, s.args[0], s.args[1:]...)
+	cmd := exec.Command(s.local.Args[0], s.local.Args[1:]...)
 	p := &program{stop: stop, ended: make(chan struct{}), waits: map[string]chan struct{}{}}
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &answers{program: p}, s.errs, endTime
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &answers{program: p}, s.local.Output, outputTime
 	var err error
 	if p.in, err = cmd.StdinPipe(); err == nil {
-		cmd.Cancel = p.in.Close
 		err = cmd.Start()
 	}
 	if err != nil {
 		stop()
-		return nil, fmt.Errorf("running %s: %w", s.args[0], err)
+		return nil, err
 	}
 	s.program = p
-	go func() {
-		p.err = cmp.Or(cmd.Wait(), errors.New("exit status 0"))
-		_, _ = io.WriteString(cmd.Stdout, "\n") // ends the last line
-		close(p.ended)
-	}()
+	go p.watch(ctx, cmd, s.grace, s.local.End)
 	return p, nil
+}
+
+// watch waits until the program has ended. When ctx ends, it closes the program's input, and calls end if that does not suffice.
+func (p *program) watch(ctx context.Context, cmd *exec.Cmd, grace time.Duration, end func(*os.Process) error) {
+	exited := make(chan struct{})
+	var ending sync.WaitGroup
+	ending.Go(func() {
+		<-ctx.Done()
+		_ = p.in.Close() // Wait may have closed it
+		select {
+		case <-exited:
+		case <-time.After(grace):
+			_ = end(cmd.Process) // it may have ended just now
+		}
+	})
+	p.err = cmp.Or(ignoreLeftovers(cmd.Wait()), errors.New("exit status 0"))
+	close(exited)
+	p.stop()
+	ending.Wait()
+	_, _ = io.WriteString(cmd.Stdout, "\n") // ends the last line
+	close(p.ended)
 }
 
 // answers takes the output of a program. Lines that are no ids are ignored.

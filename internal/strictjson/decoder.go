@@ -15,6 +15,8 @@ type decoder struct {
 	text  []byte
 	at    int
 	depth int // lists and objects that have begun
+
+	inFile bool // see [DecodeFile]
 }
 
 // value reads the next value into v. form says what belongs there, "" if v's type does. A
@@ -41,6 +43,9 @@ func (d *decoder) value(v reflect.Value, form string) error {
 	return d.scalar(is, v, form)
 }
 
+// exactDigits is how many digits of a floating-point number are certain.
+const exactDigits = 15
+
 // scalar reads a string, a number or a boolean into v.
 func (d *decoder) scalar(is kind, v reflect.Value, form string) error {
 	if is == text {
@@ -64,6 +69,9 @@ func (d *decoder) scalar(is kind, v reflect.Value, form string) error {
 	if err != nil {
 		return err
 	}
+	if whole, part, ok := strings.Cut(word, "."); ok && d.inFile && strings.Trim(part, "0") == "" && len(whole) <= exactDigits {
+		word = whole
+	}
 	if json.Unmarshal([]byte(word), v.Addr().Interface()) != nil {
 		return &FieldError{Reason: fmt.Sprintf("is %.32s; it must be %s", word, formOf(v, form))}
 	}
@@ -81,11 +89,11 @@ func (d *decoder) object(v reflect.Value) error {
 		if err != nil {
 			return err
 		}
-		name := string(b)
-		field, form, known := fieldOf(v, name)
+		field, tag, known := fieldOf(v, string(b))
+		name := nameOf(tag)
 		switch {
 		case !known:
-			return &FieldError{fmt.Sprintf("%.64s", name), "is unknown; the fields are " + strings.Join(names(v.Type()), ", ")}
+			return &FieldError{fmt.Sprintf("%.64s", b), "is unknown; the fields are " + strings.Join(names(v.Type()), ", ")}
 		case slices.Contains(seen, name):
 			return &FieldError{name, "is given twice"}
 		case d.peek() != ':':
@@ -93,7 +101,10 @@ func (d *decoder) object(v reflect.Value) error {
 		}
 		seen = append(seen, name)
 		d.at++
-		return within(name, d.value(field, form))
+		if d.inFile && tag.Get("null") == "refused" && kindOf(d.peek()) == null {
+			return within(name, d.refuseNull("is null; give it a value, or leave it out"))
+		}
+		return within(name, d.value(field, tag.Get("form")))
 	})
 }
 
@@ -104,8 +115,20 @@ func (d *decoder) list(v reflect.Value) error {
 			return &FieldError{Reason: fmt.Sprintf("has more than %d elements", MaxList)}
 		}
 		v.Set(reflect.Append(v, reflect.Zero(v.Type().Elem())))
-		return within("["+strconv.Itoa(i)+"]", d.value(v.Index(i), ""))
+		place := "[" + strconv.Itoa(i) + "]"
+		if kindOf(d.peek()) == null {
+			return within(place, d.refuseNull("is null; it must be "+formOf(v.Index(i), "")))
+		}
+		return within(place, d.value(v.Index(i), ""))
 	})
+}
+
+// refuseNull reports the null that follows.
+func (d *decoder) refuseNull(reason string) error {
+	if _, err := d.word(); err != nil {
+		return err
+	}
+	return &FieldError{Reason: reason}
 }
 
 // each reads what stands between an opening bracket and its end, with commas between.

@@ -71,16 +71,16 @@ func formOf(v reflect.Value, form string) string {
 	return string(kindFor(v))
 }
 
-// fieldOf returns the field of a structure, or of one embedded in it, that has a name in JSON.
-func fieldOf(v reflect.Value, name string) (field reflect.Value, form string, known bool) {
+// fieldOf returns the field of a structure, or of one embedded in it, that has a name in JSON. Letter case does not count.
+func fieldOf(v reflect.Value, name string) (field reflect.Value, tag reflect.StructTag, known bool) {
 	for i := range v.NumField() {
 		f := v.Type().Field(i)
 		if f.Anonymous {
-			if field, form, known = fieldOf(v.Field(i), name); known {
-				return field, form, true
+			if field, tag, known = fieldOf(v.Field(i), name); known {
+				return field, tag, true
 			}
-		} else if nameOf(f) == name {
-			return v.Field(i), f.Tag.Get("form"), true
+		} else if strings.EqualFold(nameOf(f.Tag), name) {
+			return v.Field(i), f.Tag, true
 		}
 	}
 	return reflect.Value{}, "", false
@@ -89,13 +89,13 @@ func fieldOf(v reflect.Value, name string) (field reflect.Value, form string, kn
 func names(t reflect.Type) (all []string) {
 	for _, f := range reflect.VisibleFields(t) {
 		if !f.Anonymous {
-			all = append(all, nameOf(f))
+			all = append(all, nameOf(f.Tag))
 		}
 	}
 	return all
 }
 
-func nameOf(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+func nameOf(tag reflect.StructTag) string {
+	name, _, _ := strings.Cut(tag.Get("json"), ",")
 	return name
 }

@@ -1,5 +1,5 @@
 // Package strictjson decodes JSON documents, and refuses what encoding/json accepts silently:
-// unknown fields, fields given twice, invalid text, and anything after the document.
+// unknown fields, fields given twice, null in a list, invalid text, and anything after the document.
 //
 // It reads a document once, from front to back, and stops at the first error. Lists and nesting
 // have limits. So the cost of a document depends only on its length.
@@ -38,15 +38,21 @@ func (e *FieldError) Error() string {
 // Decode fills v from text. v points to a structure of strings, bytes (base64 in the document),
 // whole numbers, booleans, structures, lists of these, and pointers to them. The tag "form" of a
 // field describes its value for error messages. The error is a [SyntaxError] or a [FieldError].
-func Decode(text []byte, v any) error {
-	if !utf8.Valid(text) {
+// Names of fields may have any letter case. A field that is null counts as left out.
+func Decode(text []byte, v any) error { return decode(decoder{text: text}, v) }
+
+// DecodeFile is Decode for what a script has written. There a null is often a variable that was not set. So it refuses null
+// for fields with the tag null:"refused", whose default would change what happens. And it takes 5.0 for 5.
+func DecodeFile(text []byte, v any) error { return decode(decoder{text: text, inFile: true}, v) }
+
+func decode(d decoder, v any) error {
+	if !utf8.Valid(d.text) {
 		return &SyntaxError{"it is not valid UTF-8"}
 	}
-	d := decoder{text: text}
 	if err := d.value(reflect.ValueOf(v).Elem(), ""); err != nil {
 		return err
 	}
-	if d.peek(); d.at < len(text) {
+	if d.peek(); d.at < len(d.text) {
 		return &SyntaxError{"something follows the JSON document"}
 	}
 	return nil

@@ -30,7 +30,7 @@ func TestWhatIsTaken(t *testing.T) {
 	for _, good := range []string{
 		`{}`, ` {"text":"a"} `, `{"list":[{"text":"\ud83d\ude00"},{"text":"\\ud800"}]}`, `{"text":"\ufffd"}`, `null`,
 		`{"text":null,"list":null,"ttl":null,"delta":null}`, "{\"data\":\"AP8=\",\n\t\"delta\":-9223372036854775808,\"version\":18446744073709551615,\"on\":true}",
-		`{"ttl":"30s","list":[],"data":""}`, `{"te\u0078t":"\"\/\n"}`,
+		`{"ttl":"30s","list":[],"data":""}`, `{"te\u0078t":"\"\/\n"}`, `{"Text":"a","LIST":[{"Ttl":"1s"}]}`,
 	} {
 		var got, want document
 		if err := strictjson.Decode([]byte(good), &got); err != nil {
@@ -73,7 +73,8 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 		`{"version":-1}`:                     {"version", "is -1; it must be a whole number from 0 to 2^64-1"},
 		`{"on":"true"}`:                      {"on", "is a string; it must be true or false"},
 		`{"list":[{"texts":""}]}`:            {"list[0].texts", "is unknown; the fields are text, list, ttl, data, delta, version, on"},
-		`{"TEXT":""}`:                        {"TEXT", "is unknown; the fields are text, list, ttl, data, delta, version, on"},
+		`{"text":"","TEXT":""}`:              {"text", "is given twice"},
+		`{"list":[{},null]}`:                 {"list[1]", "is null; it must be an object"},
 		`{"":""}`:                            {"", "is unknown; the fields are text, list, ttl, data, delta, version, on"},
 		`{"text":"","text":""}`:              {"text", "is given twice"},
 		`{"list":[{"ttl":"","t\u0074l":""}]`: {"list[0].ttl", "is given twice"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"unicode/utf8"
 )
 
 // peek skips spaces and returns the byte that follows, which stays unread; 0 at the end.
@@ -25,7 +26,12 @@ func (d *decoder) syntaxError() error {
 	if d.at >= len(d.text) {
 		return &SyntaxError{"it is no JSON document: it ends too early"}
 	}
-	return &SyntaxError{fmt.Sprintf("it is no JSON document: byte %d, %q, does not belong there", d.at+1, d.text[d.at])}
+	place := fmt.Sprintf("byte %d", d.at+1)
+	if lines := bytes.Count(d.text[:d.at], []byte("\n")); lines > 0 {
+		place += fmt.Sprintf(" (in its line %d)", lines+1)
+	}
+	c, _ := utf8.DecodeRune(d.text[d.at:])
+	return &SyntaxError{fmt.Sprintf("it is no JSON document: %s, %q, does not belong there", place, c)}
 }
 
 // word reads a number, true, false or null.

@@ -309,8 +309,7 @@ func newReleasedTransport(ctx context.Context, t raft.Transport, logs *aheadLogs
 
 // AppendEntries sends a request of Raft.
 func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
-	end := request.PrevLogEntry + uint64(len(request.Entries))
-	if end == 0 { // a heartbeat
+	if isHeartbeat(request) {
 		return t.Transport.AppendEntries(id, addr, request, answer)
 	}
 	if removesEarly(request, id) {
@@ -320,6 +319,7 @@ func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddre
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable(), t.holders.released())
 	err := t.Transport.AppendEntries(id, addr, request, answer)
 	if err == nil && answer.Success {
+		end := request.PrevLogEntry + uint64(len(request.Entries)) // the transport cuts a long request to what it has sent
 		t.holders.acknowledged(id, request.Term, end)
 		t.logs.transfers.reached(id, end)
 	}

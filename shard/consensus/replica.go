@@ -178,7 +178,8 @@ func (r *Replica) start(c Config) error {
 	if r.stateBytes != nil {
 		m = &r.host.moves
 	}
-	r.raft, err = newRaft(conf, fsm, r.logs, r.store.Stable, snapshots, newReleasedTransport(r.ctx, transport, r.logs, r.holders, m))
+	outgoing := replicationTransport{newReleasedTransport(r.ctx, transport, r.logs, r.holders, m), admission.term}
+	r.raft, err = newRaft(conf, fsm, r.logs, r.store.Stable, snapshots, outgoing)
 	if err != nil {
 		r.stop()
 		return fmt.Errorf("start Raft of group %d: %w", r.group, cmp.Or(snapshots.damage(), err))

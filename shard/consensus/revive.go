@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/hashicorp/raft"
 
@@ -23,13 +24,21 @@ func Revive(store Store, group, generation uint64, m Machine) (last uint64, err 
 	return last, nil
 }
 
-// LastCommand returns the last command in the log of a closed replica. If the log has none, the entry has no data. Its index
-// is then that of the snapshot, or 0 without a snapshot.
+// LastCommand returns the last command in the log of a closed replica. If the log has none behind the snapshot, the entry has no
+// data. Its index and term are then those of the snapshot, or 0 without a snapshot.
 func LastCommand(store Store, group, generation uint64) (entry raft.Log, err error) {
 	st, err := store.OpenReplica(group, generation)
 	if err != nil {
 		return entry, fmt.Errorf("open the replica of group %d: %w", group, err)
 	}
+	entry, err = lastCommand(st)
+	return entry, errors.Join(err, st.Close())
+}
+
+// LastCommand is the function of that name for a running replica.
+func (r *Replica) LastCommand() (raft.Log, error) { return lastCommand(r.store) }
+
+func lastCommand(st *storage.Replica) (entry raft.Log, err error) {
 	first, err := st.Logs.FirstIndex()
 	last, lastErr := st.Logs.LastIndex()
 	err = errors.Join(err, lastErr)
@@ -40,10 +49,26 @@ func LastCommand(store Store, group, generation uint64) (entry raft.Log, err err
 		entry = raft.Log{}
 	}
 	snapshots, listErr := st.Snapshots.List()
-	if entry.Index == 0 && len(snapshots) > 0 {
-		entry.Index = snapshots[0].Index
+	if len(snapshots) > 0 && (entry.Index < snapshots[0].Index || entry.Term < snapshots[0].Term) {
+		entry = raft.Log{Index: snapshots[0].Index, Term: snapshots[0].Term}
 	}
-	return entry, errors.Join(err, listErr, st.Close())
+	return entry, errors.Join(err, listErr)
+}
+
+// ReadSnapshot passes the newest snapshot of a closed replica to read. It does nothing if there is none.
+func ReadSnapshot(store Store, group, generation uint64, read func(io.Reader) error) error {
+	st, err := store.OpenReplica(group, generation)
+	if err != nil {
+		return fmt.Errorf("open the replica of group %d: %w", group, err)
+	}
+	metas, err := st.Snapshots.List()
+	if err == nil && len(metas) > 0 {
+		var state io.ReadCloser
+		if _, state, err = st.Snapshots.Open(metas[0].ID); err == nil {
+			err = errors.Join(read(state), state.Close())
+		}
+	}
+	return errors.Join(err, st.Close())
 }
 
 func replay(st *storage.Replica, m Machine) (last uint64, err error) {

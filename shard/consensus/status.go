@@ -15,17 +15,18 @@ type Status struct {
 	Term       uint64
 	Commit     uint64 // the last index that is committed, as far as this replica knows
 	Applied    uint64 // the last index that the state shows
+	Voters     int    // of the group; only a leader tells
 	WriteError error  // of the last write to disk
 }
 
 // Status returns the state of this replica.
 func (r *Replica) Status() Status {
-	role := Follower
+	role, voters := Follower, 0
 	switch r.raft.State() {
 	case raft.Leader:
-		role = Leader
+		role, voters = Leader, len(r.voters())
 	case raft.Candidate:
 		role = Candidate
 	}
-	return Status{Role: role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), WriteError: r.store.WriteError()}
+	return Status{Role: role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters, WriteError: r.store.WriteError()}
 }

@@ -46,6 +46,9 @@ func (c Config) withDefaults() (Config, error) {
 	if c.OnStall == nil {
 		c.OnStall = func(string, time.Time) {}
 	}
+	if c.Log == LogWAL {
+		c.Log = LogShared
+	}
 	if c.Log != "" && !c.Log.known() {
 		return c, fmt.Errorf("storage: Log is %q; it is one of %q", c.Log, LogKinds())
 	}

@@ -88,18 +88,21 @@ func (d *Dir) load() (err error) {
 	return err
 }
 
-// ReadLogs reads what the logs of all replicas share, unless that was done before. Call Close only after it has returned. If ctx ends
-// first, it returns the cause.
+// ReadLogs reads what the logs of all replicas share, unless that was done before. It converts logs of the kind wal first. Call Close
+// only after it has returned. If ctx ends first, it returns the cause.
 func (d *Dir) ReadLogs(ctx context.Context) (err error) {
 	if d.logs != nil {
 		return nil
 	}
 	lost, err := d.entriesLost()
 	if err == nil {
-		d.logs, err = openLogs(ctx, d.path, d.identity.Log, d.cfg, lost, d.noteLoss)
+		err = d.convertWAL(ctx)
 	}
 	if err == nil {
-		err = errors.Join(mkdirSynced(filepath.Join(d.path, groupsDir)), d.sweepCopies())
+		d.logs, err = openLogs(ctx, d.path, d.Identity().Log, d.cfg, lost, d.noteLoss)
+	}
+	if err == nil {
+		err = errors.Join(mkdirSynced(filepath.Join(d.path, groupsDir)), d.sweepCopies(), d.sweepWALs())
 	}
 	if err == nil && lost {
 		err = d.quarantineOutdated()

@@ -49,8 +49,6 @@ func TestOpenRefuses(t *testing.T) {
 		"an oversized file":        {identity(strings.Repeat(" ", maxIdentity+1)), ErrDamaged, "more than"},
 		"format 0":                 {identity(`{"node": "n1", ` + incarnation + `}`), ErrDamaged, "format is 0"},
 		"an unknown log":           {identity(`{"format": 1, "node": "n1", "log": "tape", ` + incarnation + `}`), ErrDamaged, "log is"},
-		"logs of the kind wal":     {identity(`{"format": 1, "node": "n1", "log": "wal", ` + incarnation + `}`), nil, "run ringraft v0.0.0-"},
-		"no kind of log":           {identity(`{"format": 1, "node": "n1", ` + incarnation + `}`), nil, "run ringraft v0.0.0-"},
 		"an unknown field":         {identity(`{"format": 1, "node": "n1", "x": 1, ` + incarnation + `}`), ErrDamaged, "unknown field"},
 		"a short incarnation":      {identity(`{"format": 1, "node": "n1", "incarnation": "00"}`), ErrDamaged, "incarnation"},
 		"a cluster of nobody":      {identity(`{"format": 1, "node": "n1", "cluster": "c", ` + incarnation + `}`), ErrDamaged, "members"},

@@ -14,6 +14,7 @@
 //	    7.1/               the replica of group 7, generation 1
 //	      stable.db        term and vote (bolt)
 //	      log.db           LogBolt: the log
+//	      log/             LogWAL: the log, until it is converted
 //	      snapshots/       the newest snapshot
 //
 // A thing that is missing or damaged is refused with what to do about it. Nothing

@@ -21,8 +21,6 @@ const (
 	maxIdentity = 1 << 20
 	// incarnationBytes is the length of an incarnation before it is printed in hex.
 	incarnationBytes = 16
-	// lastWithWAL is the last version that reads logs of the kind wal.
-	lastWithWAL = "v0.0.0-20261217120004-df5680677d62"
 )
 
 // Identity is who a node is. It is written when the data directory is made, and once more when the
@@ -31,7 +29,7 @@ type Identity struct {
 	Format      int    `json:"format"`
 	Node        string `json:"node"`
 	Incarnation string `json:"incarnation"` // 128 random bits in hex: a wiped directory gets others
-	// Log is the kind of all logs in the directory, for good.
+	// Log is the kind of all logs in the directory. It changes only from wal to shared.
 	Log LogKind `json:"log,omitempty"`
 
 	Cluster string            `json:"cluster,omitempty"` // "" until formed
@@ -64,12 +62,12 @@ func loadIdentity(dir, node string, log LogKind) (Identity, error) {
 	if id.Node != node {
 		return Identity{}, fmt.Errorf("%w: %s; start that node with it, or choose another --data", ErrForeign, id.Node)
 	}
+	has := id.Log
 	if id.hasWAL() {
-		return Identity{}, fmt.Errorf("its logs are of the kind wal, which this version cannot read; run ringraft %s, the last version that can, "+
-			"export the records there, and import them into a new cluster", lastWithWAL)
+		has = LogShared // see convertWAL
 	}
-	if log != "" && log != id.Log {
-		return Identity{}, fmt.Errorf("--log is %s, but its logs are of the kind %s; say --log %[2]s, or choose another --data", log, id.Log)
+	if log != "" && log != has {
+		return Identity{}, fmt.Errorf("--log is %s, but its logs are of the kind %s; say --log %[2]s, or choose another --data", log, cmp.Or(id.Log, LogWAL))
 	}
 	return id, nil
 }
@@ -111,9 +109,9 @@ func decodeIdentity(b []byte) (Identity, error) {
 	return id, nil
 }
 
-// hasWAL reports whether the logs are of the kind wal, which is gone. Directories that do not
+// hasWAL reports whether the logs are of the kind wal. Directories that do not
 // say their kind were made when there was no other.
-func (id Identity) hasWAL() bool { return id.Log == "" || id.Log == "wal" }
+func (id Identity) hasWAL() bool { return id.Log == "" || id.Log == LogWAL }
 
 // check refuses what this package would not have written.
 func (id Identity) check() error {

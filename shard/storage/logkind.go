@@ -14,9 +14,11 @@ const (
 	LogShared LogKind = "shared"
 	// LogBolt: each replica has a bolt database.
 	LogBolt LogKind = "bolt"
+	// LogWAL was a kind before 1.0.0. Such logs become LogShared when they are opened, and in a [Config] it means LogShared.
+	LogWAL LogKind = "wal"
 )
 
-// LogKinds returns all kinds.
+// LogKinds returns the kinds that a new directory can have.
 func LogKinds() []LogKind { return []LogKind{LogShared, LogBolt} }
 
 func (k LogKind) known() bool { return slices.Contains(LogKinds(), k) }

@@ -38,12 +38,16 @@ const (
 	idleTimeout   = 2 * time.Minute  // without a request
 )
 
-// Config configures a server, see [NewServer]. All fields but Hosts are required.
+// Config configures a server, see [NewServer]. All fields but Shortage, MayStop and Hosts are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	// Ready returns nil if the node takes requests for all groups. Otherwise its error gives the
 	// reason in one sentence.
-	Ready   func() error
+	Ready func() error
+	// Shortage says why the cluster has too few working replicas, or returns "".
+	Shortage func() string
+	// MayStop returns nil if the cluster can do without this node now.
+	MayStop func(context.Context) error
 	Metrics prometheus.Gatherer
 	Logger  *slog.Logger
 	// Users are those of the cluster. If there are some, metrics are for all of them, and profiles for administrators.
@@ -75,7 +79,7 @@ func NewServer(cfg Config) *httpserver.Server {
 	mux.HandleFunc("/", forUsers(cfg.Users, 0, cfg.Dashboard.ServeHTTP))
 	all := http.NewServeMux()
 	all.HandleFunc("GET /healthz", func(out http.ResponseWriter, _ *http.Request) { answer(out, nil) })
-	all.HandleFunc("GET /readyz", func(out http.ResponseWriter, _ *http.Request) { answer(out, cfg.Ready()) })
+	all.HandleFunc("GET /readyz", readiness(cfg))
 	all.HandleFunc("/", make(places, maxServed).limit(mux.ServeHTTP))
 	ctx, stop := context.WithCancel(context.Background())
 	conns := &conns{waits: map[net.Conn]time.Time{}}

@@ -203,6 +203,8 @@ func (n remoteNode) ask(ctx context.Context, until time.Time, a *call) (op.Resul
 		return res, nil
 	case ctx.Err() != nil:
 		return op.Result{}, unanswered(a, n.id, ctx.Err())
+	case !time.Now().Before(until): // the other node's timer was faster. This must count as silence, or no attempt would get more time
+		return op.Result{}, unanswered(a, n.id, context.DeadlineExceeded)
 	}
 	return op.Result{}, res.Err
 }

@@ -68,6 +68,7 @@ func (s *Server) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	c.client.enter(answering)
 	h := out.Header()
 	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Security-Policy", "sandbox") // a stored page must not act as the origin of the API
 	if c.mustClose() {
 		h.Set("Connection", "close")
 	}

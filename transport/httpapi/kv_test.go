@@ -203,6 +203,30 @@ func TestMethods(t *testing.T) {
 	}
 }
 
+// TestFieldNamesMayHaveAnyLetterCase: a Go struct without tags is sent with capitals.
+func TestFieldNamesMayHaveAnyLetterCase(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{})
+	f.send("POST", "/a", `{"Value":"x","TTL":null}`, jsonHeader).want(t, 201, `{"version":1}`)
+	f.send("GET", "/a", "").want(t, 200, `{"value":"x"}`)
+}
+
+// TestAStoredPageRunsNoScripts, also if the browser has it in its cache.
+func TestAStoredPageRunsNoScripts(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{})
+	for _, media := range []string{"text/html", "image/svg+xml", "application/xhtml+xml", "text/xml", "text/plain"} {
+		f.send("PUT", "/page", "<script>", "Content-Type: "+media)
+		page := f.send("GET", "/page", "", "Accept: "+media).want(t, 200, "<script>")
+		cached := f.send("GET", "/page", "", "Accept: "+media, "If-None-Match: "+page.header.Get("ETag")).want(t, 304, "")
+		for _, r := range []reply{page, cached, f.send("GET", "/%3Cscript%3E", "", "Accept: "+media)} {
+			if r.header.Get("Content-Security-Policy") != "sandbox" || r.header.Get("X-Content-Type-Options") != "nosniff" {
+				t.Errorf("%s, status %d: the headers are %v", media, r.status, r.header)
+			}
+		}
+	}
+}
+
 func TestMediaTypeIsKept(t *testing.T) {
 	t.Parallel()
 	f := startFront(t, Config{})

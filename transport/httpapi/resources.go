@@ -89,7 +89,8 @@ func nodeResources() []resource {
 			{method: http.MethodGet, id: "describe", summary: "This document.", gives: "Document", alone: true, statuses: []int{200}, serve: (*call).describe},
 		}},
 		{path: "/-/health", actions: probe("health", "200 while the process serves HTTP.", []int{200}, (*call).health)},
-		{path: "/-/ready", actions: probe("ready", "200 if the node takes requests for all groups, else 503 with the reason.", []int{200, 503}, (*call).ready)},
+		{path: "/-/ready", actions: probe("ready", "200 if the node takes requests for all groups, else 503 with the reason.", []int{200, 503}, (*call).ready,
+			parameter{"stop", "without a value: 200 only if this node may stop now"})},
 	}
 }
 

@@ -6,7 +6,7 @@ import "maps"
 func schemas() object {
 	return object{
 		"Document":    object{"type": "object"},
-		"State":       fields(object{"status": text("ok")}),
+		"State":       fields(object{"status": text("ok"), "warning": text("why the cluster has too few working replicas")}),
 		"Set":         fields(valueFields(), lifeFields()),
 		"Value":       fields(valueFields()),
 		"Version":     fields(object{"version": number()}),

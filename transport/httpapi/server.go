@@ -27,8 +27,12 @@ type Config struct {
 	Cluster  *caller.Caller // from within a node
 	// Ready returns nil if the node takes requests for all groups. Otherwise its error gives the
 	// reason in one sentence.
-	Ready  func() error
-	Logger *slog.Logger // nil: slog.Default
+	Ready func() error
+	// Shortage says why the cluster has too few working replicas, or returns "".
+	Shortage func() string
+	// MayStop returns nil if the cluster can do without this node now.
+	MayStop func(context.Context) error
+	Logger  *slog.Logger // nil: slog.Default
 	// Memory limits the memory of all clients of the node together. nil is no limit.
 	Memory *budget.Budget
 

@@ -33,7 +33,8 @@ func (n *Network) Call(ctx context.Context, node string, request []byte) ([]byte
 func callOf(ctx context.Context, request []byte) func([]byte) []byte {
 	return func(b []byte) []byte {
 		deadline, _ := ctx.Deadline()
-		return append(binary.AppendUvarint(b, uint64(max(1, time.Until(deadline).Milliseconds()))), request...)
+		ms := (time.Until(deadline) + time.Millisecond - 1).Milliseconds() // rounded up, so that the handler never gives up first
+		return append(binary.AppendUvarint(b, uint64(max(1, ms))), request...)
 	}
 }
 
@@ -99,7 +100,9 @@ func (c *inbound) handle(f frame, timeout time.Duration, request []byte) {
 	if err == nil {
 		err = c.out.put(ctx, kindReply, f.id, "", func(b []byte) []byte { return append(b, reply...) })
 	}
-	if err != nil {
+	if refusal, ok := err.(interface{ Refused() bool }); ok && refusal.Refused() { // not a wrapped one: the call may have done something
+		c.out.post(kindRefused, f.id, appendText(err.Error()))
+	} else if err != nil {
 		c.failed(f.id, err)
 	}
 }

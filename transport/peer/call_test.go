@@ -233,3 +233,26 @@ func TestConfigIsValidated(t *testing.T) {
 		t.Error("no listener: no error")
 	}
 }
+
+type refusal struct{ error }
+
+func (refusal) Refused() bool { return true }
+
+// TestAHandlerCanRefuseACall. A refusal that it has only met on its way says nothing about the call.
+func TestAHandlerCanRefuseACall(t *testing.T) {
+	t.Parallel()
+	w := newTown()
+	w.node(t, Config{Self: in("b"), Handle: func(_ context.Context, _ From, request []byte) ([]byte, error) {
+		err := error(refusal{errors.New("b is starting")})
+		if len(request) > 0 {
+			err = fmt.Errorf("halfway: %w", err)
+		}
+		return nil, err
+	}})
+	a := w.node(t, Config{Self: in("a")})
+	for request, refused := range map[string]bool{"": true, "wrapped": false} {
+		if _, err := a.Call(t.Context(), "b", []byte(request)); errors.Is(err, ErrUnreachable) != refused || !strings.Contains(err.Error(), "b is starting") {
+			t.Errorf("request %q: %v, want refused %v", request, err, refused)
+		}
+	}
+}

@@ -16,7 +16,7 @@ import (
 
 // How long a node waits for others.
 const (
-	dialTimeout    = time.Second            // to open a connection
+	dialTimeout    = time.Second            // to open a connection; the lookup of a name can outlast it, see package dial
 	pingInterval   = 500 * time.Millisecond // after so long without a message in one direction, a connection is pinged
 	reconnectWait  = 500 * time.Millisecond // how long AppendEntries and Call wait for a lost connection
 	appendTimeout  = 5 * time.Second        // for AppendEntries in all
@@ -48,7 +48,7 @@ type Config struct {
 	// Handle answers a call from another node. It runs on at most MaxCalls goroutines, and must
 	// return soon after ctx ends, because Close waits for it. It may keep the request. The caller
 	// gets the text of an error. Calls of a node that is not a member run one after the other. nil
-	// refuses calls.
+	// refuses calls. If an error has a method Refused that returns true, the caller gets ErrUnreachable.
 	Handle func(ctx context.Context, from From, request []byte) ([]byte, error)
 
 	// Departed is called with gone true when the process of a node has ended: its connections have
@@ -92,9 +92,6 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if err := c.Self.validate(); err != nil {
 		return c, err
-	}
-	if c.dial == nil {
-		c.dial = new(net.Dialer).DialContext
 	}
 	if c.Verify == nil {
 		c.Verify = func(Identity) error { return nil }

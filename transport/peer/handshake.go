@@ -103,6 +103,12 @@ func (n *Network) greet(s *stream, node string, p purpose) error {
 		return fmt.Errorf("introducing ourselves: %w", err)
 	}
 	remote, err := readIntroduction(s, kindWelcome)
+	if err == nil && strings.HasPrefix(remote.refusal, oldVersionRefusal) {
+		err = versionError(s.version)
+	}
+	if errors.Is(err, errVersion) {
+		return &refusedError{remote: Identity{Node: node}, reason: err}
+	}
 	if err != nil {
 		return fmt.Errorf("waiting for the introduction: %w", err)
 	}
@@ -235,13 +241,24 @@ func readIntroduction(s *stream, want kind) (introduction, error) {
 		return introduction{}, fmt.Errorf("frame of kind %d where an introduction, %d, belongs", f.kind, want)
 	}
 	i, err := decodeIntroduction(f.payload)
-	if err == nil && (i.purpose < forTraffic || i.purpose > forFarewell) {
+	refusal := want == kindWelcome && i.refusal != "" // has no purpose if the other node could not read ours
+	if err == nil && !refusal && (i.purpose < forTraffic || i.purpose > forFarewell) {
 		err = fmt.Errorf("%w: purpose %d", fields.ErrMalformed, i.purpose)
 	}
 	return i, err
 }
 
-var errVersion = errors.New("protocol versions differ")
+var errVersion = errors.New("the versions do not fit")
+
+// oldVersionRefusal is how builds before 1.0.0 refuse another version. Some of them speak version 3 and still refuse ours, because
+// they read both bytes of the preamble as one number.
+const oldVersionRefusal = "protocol versions differ"
+
+// versionError is for a node whose newest version is theirs. That node may log it, too.
+func versionError(theirs byte) error {
+	return fmt.Errorf("%w: one node speaks protocol %d, the other %d; they cannot run side by side: stop all nodes, then start all of them "+
+		"with the newer version", errVersion, min(theirs, protocolVersion), max(theirs, protocolVersion))
+}
 
 // readPreamble returns the newest version that the other node speaks.
 func readPreamble(r *bufio.Reader) (newest byte, err error) {
@@ -257,7 +274,7 @@ func readPreamble(r *bufio.Reader) (newest byte, err error) {
 	}
 	newest, older := b[len(magic)], b[len(magic)+1]
 	if newest < oldestVersion || int(newest)-int(older) > protocolVersion {
-		return 0, fmt.Errorf("%w: %d there, %d here", errVersion, newest, protocolVersion)
+		return 0, versionError(newest)
 	}
 	return newest, nil
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -173,7 +174,7 @@ func TestStrangersAreNamedAndClosed(t *testing.T) {
 		"HTTP":               {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP"},
 		"garbage":            {"\x00\xff\x00\xff\x00\xff\x00\xff\x00\xff", "not a peer"},
 		"almost the magic":   {"ringpool and more", "not a peer"},
-		"another version":    {version(protocolVersion+1) + string(hello), "versions differ"},
+		"another version":    {version(protocolVersion+1) + string(hello), "versions do not fit"},
 		"large introduction": {version(protocolVersion) + "\xff\xff\xff\x7f\x00\x00\x00\x00", "want 10 to 8192"},
 		"damaged":            {version(protocolVersion) + string(hello[:len(hello)-1]) + "x", "damaged"},
 		"wrong frame":        {version(protocolVersion) + string(appendFrame(nil, kindPing, 0, "", nil)), "where an introduction"},
@@ -244,7 +245,7 @@ func TestAnotherVersionIsTold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if i, err := decodeIntroduction(f.payload); err != nil || i.refusal != "protocol versions differ: 99 there, 4 here" {
+	if i, err := decodeIntroduction(f.payload); err != nil || !strings.HasPrefix(i.refusal, "the versions do not fit: one node speaks protocol 4, the other 99;") {
 		t.Errorf("told %+v, %v", i, err)
 	}
 }
@@ -292,4 +293,39 @@ func TestSkippedLogLinesAreCounted(t *testing.T) {
 			t.Errorf("log: %s", &book.text)
 		}
 	})
+}
+
+// TestDialerSaysThatVersionsDoNotFit: it logs an error, and the caller learns the reason.
+func TestDialerSaysThatVersionsDoNotFit(t *testing.T) {
+	t.Parallel()
+	refusal := introduction{identity: in("b"), refusal: "protocol versions differ: 260 there, 3 here"}
+	for name, answer := range map[string][]byte{
+		"15f3881a":        appendFrame([]byte(magic+"\x03\x00"), kindWelcome, 0, "", func(b []byte) []byte { return appendIntroduction(b, refusal) }),
+		"an older one":    []byte(magic + "\x02\x00"),
+		"a far newer one": []byte(magic + "\x63\x01"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var other sync.WaitGroup
+			t.Cleanup(func() { l.Close(); other.Wait() })
+			other.Go(func() {
+				for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+					_, _ = conn.Write(answer) // the test fails without it
+					_, _ = io.Copy(io.Discard, conn)
+					conn.Close()
+				}
+			})
+			w, book := newTown(), newLogBook()
+			w.addrs["b"] = l.Addr().String()
+			a := w.node(t, Config{Self: in("a"), Logger: book.logger(), handshakeTimeout: time.Minute})
+			if _, err := a.Call(t.Context(), "b", nil); err == nil || !strings.Contains(err.Error(), "the versions do not fit") || !strings.Contains(err.Error(), "stop all nodes") {
+				t.Fatalf("got %v; want to hear that the versions do not fit, and to stop all nodes", err)
+			}
+			book.wait(t, `level=ERROR msg="no connection to peer"`)
+		})
+	}
 }

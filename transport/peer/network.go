@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/dial"
 	secured "github.com/ringraft/ringraft/internal/stream"
 )
 
@@ -46,6 +47,7 @@ type Network struct {
 	noise  limiter        // log lines that strangers cause
 	alarms limiter        // log lines about members that are not who they were
 
+	dialer    *dial.Dialer
 	tls       *secured.TLS // nil: connections are plain
 	strangers strangers
 	room      *room
@@ -85,6 +87,9 @@ func New(cfg Config) (*Network, error) {
 		quiets:   make(map[string]*stream),
 		replicas: make(map[raft.ServerID]*replica),
 	}
+	if n.dialer = dial.New(); cfg.dial == nil {
+		n.cfg.dial = n.dialer.DialContext
+	}
 	if cfg.Certs != nil {
 		n.tls = &secured.TLS{Config: cfg.Certs.Peers(), Logger: n.log, Trust: cfg.Certs}
 	}
@@ -104,6 +109,7 @@ func (n *Network) Close() error {
 	err := n.cfg.Listener.Close()
 	n.dropAll()
 	n.wg.Wait()
+	n.dialer.Close()
 	n.room.memory.Close()
 	if errors.Is(err, net.ErrClosed) {
 		return nil

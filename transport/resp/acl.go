@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // ACL changes users in the words of Redis. Rights are simpler here: prefixes of keys that a user may read or write, and a few
@@ -140,23 +141,26 @@ func (c *conn) accounts() ([]access.Account, error) {
 }
 
 func aclSetUser(c *conn, q query, r *reply) error {
-	all, err := c.accounts()
-	if err != nil {
-		return err
-	}
-	rules := aclRules{Account: access.Account{Name: string(q.args[1]), Off: true}}
-	if i := slices.IndexFunc(all, func(a access.Account) bool { return a.Name == rules.Name }); i >= 0 {
-		rules = rulesOf(all[i])
-	}
-	for _, word := range q.args[2:] {
-		if wrong := rules.apply(string(word)); wrong != "" {
-			return failure("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 64)]) + "': " + wrong)
+	name := string(q.args[1])
+	change := func(old access.Account) (op.SetUser, error) {
+		rules := rulesOf(old)
+		if old.Name == "" {
+			rules.Name, rules.Off = name, true
 		}
+		for _, word := range q.args[2:] {
+			if wrong := rules.apply(string(word)); wrong != "" {
+				return op.SetUser{}, failure("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 64)]) + "': " + wrong)
+			}
+		}
+		return op.SetUser{Account: rules.account(), Revoke: rules.revoke}, nil
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
 	r.ok()
-	return errorOf(c.do(ctx, op.SetUser{Account: rules.account(), Revoke: rules.revoke}))
+	return caller.ChangeUser(name, change, func(o op.Op) (op.Result, error) {
+		res := c.do(ctx, o)
+		return res, errorOf(res)
+	})
 }
 
 func aclDelUser(c *conn, q query, r *reply) error {

@@ -20,13 +20,13 @@ func channelCommands() []command {
 	list := []command{
 		{name: "publish", arity: 3, flags: "pubsub stale fast may_replicate", serve: publish(false), steps: stepsPublish(false), summary: "Posts a message to a channel."},
 		{name: "spublish", arity: 3, flags: "pubsub stale fast may_replicate", serve: publish(true), steps: stepsPublish(true), summary: "Posts a message to a shard channel."},
-		{name: "pubsub", arity: -2, flags: "pubsub stale", serve: container("pubsub", []subcommand{
+		{name: "pubsub", arity: -2, flags: "pubsub stale", subcommands: []subcommand{
 			{"channels", -2, channelList(false)},
 			{"numpat", 2, patternCount},
 			{"numsub", -2, subscriberCounts(false)},
 			{"shardchannels", -2, channelList(true)},
 			{"shardnumsub", -2, subscriberCounts(true)},
-		}), summary: "Tells of channels and their subscribers."},
+		}, summary: "Tells of channels and their subscribers."},
 	}
 	for kind, what := range [topicKinds]string{"channels", "channels that match patterns", "shard channels"} {
 		list = append(list,

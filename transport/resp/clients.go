@@ -59,6 +59,8 @@ func (c *conn) user() string {
 	return cmp.Or(l.user, certs.UserAt(c.conn.Conn), defaultUser)
 }
 
+const errClientPause = failure("ERR CLIENT PAUSE is not supported: other nodes would go on. Stop the clients instead")
+
 func clientCommands() []subcommand {
 	return []subcommand{
 		{"id", 2, func(c *conn, _ query, r *reply) error { r.integer(c.id); return nil }},
@@ -70,7 +72,7 @@ func clientCommands() []subcommand {
 		{"kill", -3, forAdmins(clientKill)},
 		{"reply", 3, clientReply},
 		{"unblock", -3, forAdmins(clientUnblock)},
-		{"pause", -3, failWith("ERR CLIENT PAUSE is not supported: other nodes would go on. Stop the clients instead")},
+		{"pause", -3, failWith(errClientPause)},
 		{"tracking", -3, clientTracking},
 		{"caching", 3, clientCaching},
 		{"getredir", 2, func(c *conn, _ query, r *reply) error { r.integer(c.label.tracking.redirection()); return nil }},

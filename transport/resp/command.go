@@ -23,6 +23,8 @@ type command struct {
 	summary string
 	usage   *usage.Counts
 
+	subcommands []subcommand // of a container, such as CLIENT. Unless serve is set, it calls them
+
 	// plan returns the operation for the command, or nil if it needs several.
 	plan func(q query) (op.Op, render, error)
 	// steps executes a command that needs several operations, as one transaction. It may run
@@ -147,6 +149,16 @@ type failure string
 
 func (f failure) Error() string { return string(f) }
 
+// overstep is the failure of a command that exceeds a limit which Redis does not have.
+type overstep string
+
+func (o overstep) Error() string { return string(o) }
+
+// isTemporary reports whether a command has failed because of the state of the node or the cluster.
+func isTemporary(err error) bool {
+	return strings.HasPrefix(err.Error(), "TRYAGAIN ") || strings.HasPrefix(err.Error(), "CLUSTERDOWN ")
+}
+
 // Errors of many commands, with the texts of Redis.
 const (
 	errSyntax     = failure("ERR syntax error")
@@ -155,7 +167,7 @@ const (
 	errOverflow   = failure("ERR increment or decrement would overflow")
 	errNoSuchKey  = failure("ERR no such key")
 	errOffset     = failure("ERR offset is out of range")
-	errTooLong    = failure("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+	errTooLong    = overstep("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
 	errLongAnswer = failure("ERR the answer would be too long")
 )
 

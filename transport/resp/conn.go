@@ -283,6 +283,9 @@ func (c *conn) execute(args [][]byte) {
 		return
 	}
 	q := query{command: cmd, args: args[1:], db: c.label.db, maxValue: c.server.maxValue(), begun: time.Since(c.server.started)}
+	if c.multi.open {
+		q.db = c.multi.db
+	}
 	q.enter()
 	if err := q.checkKeys(c.session.User); err != nil {
 		reason, object := q.refused(c.session.User)

@@ -13,26 +13,37 @@ type subcommand struct {
 	serve handler
 }
 
-// container serves a command whose first argument is the name of a subcommand.
-func container(name string, table []subcommand) handler {
-	return func(c *conn, q query, r *reply) error {
-		wanted := strings.ToLower(string(q.args[0]))
-		i := slices.IndexFunc(table, func(s subcommand) bool { return s.name == wanted })
-		switch {
-		case wanted == "help" && len(q.args) == 1:
-			r.array(len(table) + 1)
-			r.simple(strings.ToUpper(name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
-			for _, s := range table {
-				r.simple(strings.ToUpper(s.name) + " (" + strconv.Itoa(s.arity) + ")")
-			}
-			return nil
-		case i < 0:
-			return failure("ERR unknown subcommand '" + excerpt(q.args[0]) + "'. Try " + strings.ToUpper(name) + " HELP.")
-		case !fits(table[i].arity, 1+len(q.args)):
-			return errArity(name + "|" + wanted)
-		}
-		return table[i].serve(c, q, r)
+// serveSubcommand serves a command whose first argument is the name of a subcommand.
+func serveSubcommand(c *conn, q query, r *reply) error {
+	serve, why := q.subcommand()
+	if why != "" {
+		return why
 	}
+	return serve(c, q, r)
+}
+
+// subcommand returns what serves the subcommand of a query, or why there is none.
+func (q query) subcommand() (handler, failure) {
+	wanted := strings.ToLower(string(q.args[0]))
+	i := slices.IndexFunc(q.subcommands, func(s subcommand) bool { return s.name == wanted })
+	switch {
+	case wanted == "help" && len(q.args) == 1:
+		return listSubcommands, ""
+	case i < 0:
+		return nil, failure("ERR unknown subcommand '" + excerpt(q.args[0]) + "'. Try " + strings.ToUpper(q.name) + " HELP.")
+	case !fits(q.subcommands[i].arity, 1+len(q.args)):
+		return nil, errArity(q.name + "|" + wanted)
+	}
+	return q.subcommands[i].serve, ""
+}
+
+func listSubcommands(_ *conn, q query, r *reply) error {
+	r.array(len(q.subcommands) + 1)
+	r.simple(strings.ToUpper(q.name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
+	for _, s := range q.subcommands {
+		r.simple(strings.ToUpper(s.name) + " (" + strconv.Itoa(s.arity) + ")")
+	}
+	return nil
 }
 
 // fullName returns the name of a command, with that of its subcommand.

@@ -19,11 +19,13 @@ const numDatabases = 16
 // errDBIndex is the error for a database that does not exist.
 const errDBIndex = failure("ERR DB index is out of range")
 
+const errSwapDB = failure("ERR SWAPDB is not supported: it would rename all keys. Let the clients select the other database")
+
 func databaseCommands() []command {
 	return []command{
 		{name: "select", arity: 2, flags: "loading stale fast", serve: selectDB, steps: stepsSelect, summary: "Selects a database."},
 		{name: "move", arity: 3, flags: "write fast", keys: oneKey, steps: stepsMoveKey, summary: "Moves a key to another database."},
-		{name: "swapdb", arity: 3, flags: "write fast", serve: failWith("ERR SWAPDB is not supported: it would rename all keys. Let the clients select the other database"), summary: "Is not supported."},
+		{name: "swapdb", arity: 3, flags: "write fast", serve: failWith(errSwapDB), summary: "Is not supported."},
 	}
 }
 
@@ -109,14 +111,20 @@ func selectDB(c *conn, q query, r *reply) error {
 	return err
 }
 
-// stepsSelect is SELECT within a transaction or script, whose keys are known by then.
+// stepsSelect only answers a SELECT in a transaction or script. Those give the following commands their database: see conn.queue and
+// scriptHost.Call.
 func stepsSelect(_ *attempt, q query, r *reply) error {
-	db, err := parseDatabase(q.args[0])
-	if err == nil && db != q.db {
-		return failure("ERR SELECT of another database is not allowed in transactions and scripts")
-	}
+	_, err := parseDatabase(q.args[0])
 	r.ok()
 	return err
+}
+
+// nextDatabase returns the database of the command that follows q.
+func (q query) nextDatabase() (database, error) {
+	if q.name == "select" {
+		return parseDatabase(q.args[0])
+	}
+	return q.db, nil
 }
 
 func stepsMoveKey(t *attempt, q query, r *reply) error {

@@ -158,6 +158,9 @@ func (w work) sendable(s *Server, slot uint16) bool {
 	}
 	m := s.cfg.Cluster.Map()
 	for _, q := range w.commands {
+		if q.name == "select" { // an errand has one database for all commands of a client
+			return false
+		}
 		if q.plan == nil && q.steps == nil || strings.HasPrefix(q.name, "evalsha") && s.scripts.find(string(q.args[0])) == nil {
 			return false
 		}

@@ -180,8 +180,8 @@ func TestWhatStaysOfAScript(t *testing.T) {
 	c.want("SET before 1", "+QUEUED")
 	c.wantEval("+QUEUED", write+`while true do end`, "1", "within")
 	c.want("SET after 1", "+QUEUED")
-	c.want("EXEC", "[+OK -ERR the script takes too many steps +OK]")
-	c.want("MGET before within after", "[1 nil 1]")
+	c.want("EXEC", "-EXECABORT Transaction discarded because of: the script takes too many steps")
+	c.want("MGET before within after", "[nil nil nil]")
 }
 
 // TestAScriptSeesWhatItWrote before anyone else does.

@@ -19,7 +19,7 @@ func functionCommands() []command {
 	return []command{
 		{name: "fcall", arity: -3, flags: "noscript stale skip_monitor no_mandatory_keys movablekeys", counted: 2, steps: stepsCallFunction, summary: "Calls a function."},
 		{name: "fcall_ro", arity: -3, flags: "readonly noscript stale skip_monitor no_mandatory_keys movablekeys", counted: 2, steps: stepsCallFunction, summary: "Calls a function that does not write."},
-		{name: "function", arity: -2, flags: "noscript", serve: container("function", []subcommand{
+		{name: "function", arity: -2, flags: "noscript", subcommands: []subcommand{
 			{"load", -3, forAdmins(functionLoad)},
 			{"delete", 3, forAdmins(functionDelete)},
 			{"flush", -2, forAdmins(functionFlush)},
@@ -28,7 +28,7 @@ func functionCommands() []command {
 			{"list", -2, functionList},
 			{"stats", 2, functionStats},
 			{"kill", 2, failWith("NOTBUSY No scripts in execution right now.")},
-		}), summary: "Keeps libraries of functions."},
+		}, summary: "Keeps libraries of functions."},
 	}
 }
 
@@ -357,7 +357,7 @@ func stepsCallFunction(t *attempt, q query, r *reply) error {
 		return failure("ERR Can not execute a script with write flag using *_ro command.")
 	}
 	in.Meter = t.conn.session.User.SpendScript
-	return t.runScript(f.ReadOnly(), r, func(host script.Host) (script.Value, error) {
+	return t.runScript(q.db, f.ReadOnly(), r, func(host script.Host) (script.Value, error) {
 		return t.conn.server.scripts.pool.Call(t.ctx, lib, f.Name, in, host)
 	})
 }

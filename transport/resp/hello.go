@@ -25,7 +25,7 @@ func connectionCommands() []command {
 		{name: "readmode", arity: -1, flags: "noscript loading stale fast", serve: setReadMode, summary: "Says how old the answers to reads may be."},
 		{name: "readonly", arity: 1, flags: "loading stale fast", serve: agree, summary: "Every node serves reads: does nothing."},
 		{name: "readwrite", arity: 1, flags: "loading stale fast", serve: agree, summary: "Every node serves reads: does nothing."},
-		{name: "client", arity: -2, flags: "noscript loading stale", serve: container("client", clientCommands()), summary: "Tells of connections."},
+		{name: "client", arity: -2, flags: "noscript loading stale", subcommands: clientCommands(), summary: "Tells of connections."},
 	}
 }
 

@@ -53,7 +53,7 @@ func stepsLCS(t *attempt, q query, r *reply) error {
 		return err
 	}
 	if len(a.Value)*len(b.Value) > maxCells {
-		return failure("ERR the strings are too long: the product of their lengths can be 16777216")
+		return overstep("ERR the strings are too long: the product of their lengths can be 16777216")
 	}
 	memory := t.conn.newPart()
 	defer memory.Set(0)

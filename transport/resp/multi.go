@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -31,6 +32,7 @@ type multi struct {
 	open    bool // after MULTI
 	spoiled bool // a command was refused, so EXEC will fail
 	queue   []query
+	db      database          // of the next command to be queued. The connection gets it if EXEC succeeds
 	bytes   int               // memory of the queue and the watched keys
 	watches int               // number of keys that the client watches
 	watched map[string]uint64 // versions by key; 0 if there was no record. Only the reader uses it
@@ -62,16 +64,36 @@ func (c *conn) queue(q query) {
 	for _, a := range q.args {
 		m.bytes += len(a) + argCost
 	}
-	switch {
-	case len(m.queue) == maxQueued || m.bytes > maxQueuedBytes:
-		c.refuse("ERR the transaction is too long")
-	case notInMulti(q.name):
-		c.refuse("ERR Command not allowed inside a transaction")
+	db, err := q.nextDatabase()
+	switch why := m.refusal(q); {
+	case why != "":
+		c.refuse(why)
+	case err != nil: // Redis would go on, and write into the database before
+		c.refuse(failure(err.Error()))
 	default:
-		m.queue = append(m.queue, q)
+		m.queue, m.db = append(m.queue, q), db
 		c.setMulti(m)
 		c.answer(func(r *reply) { r.simple("QUEUED") })
 	}
+}
+
+// refusal returns why a command cannot be queued, or "". A command that is sure to fail must not wait for EXEC, where the others would run
+// without it.
+func (m *multi) refusal(q query) failure {
+	switch {
+	case len(m.queue) == maxQueued || m.bytes > maxQueuedBytes:
+		return "ERR the transaction is too long"
+	case notInMulti(q.name):
+		return "ERR Command not allowed inside a transaction"
+	case q.name == "swapdb":
+		return errSwapDB
+	case q.fullName() == "client|pause":
+		return errClientPause
+	case q.subcommands != nil && len(q.args) > 0:
+		_, why := q.subcommand()
+		return why
+	}
+	return ""
 }
 
 // notInMulti reports whether a command cannot be part of a transaction, because it cannot be
@@ -94,12 +116,23 @@ func (m *multi) mayFail() bool {
 	return len(m.watched) > 0 || slices.ContainsFunc(m.queue, func(q query) bool { return q.plan != nil || q.steps != nil })
 }
 
+// tracksTooLate reports whether the transaction turns on the tracking of keys, and then reads. Those reads would not be tracked.
+func (m *multi) tracksTooLate() bool {
+	on := slices.IndexFunc(m.queue, func(q query) bool {
+		has := func(word string) bool {
+			return slices.ContainsFunc(q.args, func(arg []byte) bool { return strings.EqualFold(string(arg), word) })
+		}
+		return q.fullName() == "client|tracking" && has("on") && !has("bcast")
+	})
+	return on >= 0 && slices.ContainsFunc(m.queue[on:], func(q query) bool { return q.has("readonly") || q.has("no_mandatory_keys") })
+}
+
 func beginMulti(c *conn, _ query, r *reply) error {
 	m := c.multi
 	if m.open {
 		return failure("ERR MULTI calls can not be nested")
 	}
-	m.open = true
+	m.open, m.db = true, c.label.db
 	c.setMulti(m)
 	r.ok()
 	return nil
@@ -180,7 +213,10 @@ func exec(c *conn, _ query, r *reply) error {
 		return failure("EXECABORT Transaction discarded because of previous errors.")
 	}
 	if i := slices.IndexFunc(m.queue, administers); i >= 0 && m.mayFail() {
-		return failure("EXECABORT Transaction discarded because of: '" + m.queue[i].fullName() + "' cannot be undone; send it outside of the transaction")
+		return discarded("'" + m.queue[i].fullName() + "' cannot be undone; send it outside of the transaction")
+	}
+	if c.tracking == nil && m.tracksTooLate() {
+		return discarded("its reads would not be tracked; send CLIENT TRACKING before MULTI")
 	}
 	now := c.server.cfg.Node.Now()
 	for i := range m.queue {
@@ -192,12 +228,19 @@ func exec(c *conn, _ query, r *reply) error {
 			q.usage.Calls.Add(1)
 		}
 	}
+	if m.db != c.label.db && (err == nil || strings.HasPrefix(err.Error(), "UNKNOWN")) {
+		c.relabel(func(l *label) { l.db = m.db })
+	}
 	if err == errWatch {
 		r.b = r.b[:0] // drop the answer of an attempt that did not succeed
 		r.nullArray()
 		return nil
 	}
 	return err
+}
+
+func discarded(why string) failure {
+	return failure("EXECABORT Transaction discarded because of: " + why)
 }
 
 // execQueued executes a transaction. If its operations are known without reading, it sends them at
@@ -271,6 +314,9 @@ func (c *conn) runIn(t *attempt, q query, r *reply) {
 	if err := c.stepIn(t, q, r); err != nil {
 		r.b = r.b[:start]
 		r.fail(err.Error())
+		if _, limit := errors.AsType[overstep](err); limit || isTemporary(err) {
+			t.unable = err
+		}
 	}
 }
 
@@ -282,7 +328,7 @@ func (c *conn) stepIn(t *attempt, q query, r *reply) error {
 		}
 		if o != nil {
 			if err := o.Check(op.Limits{MaxValue: op.MaxValueLimit}); err != nil {
-				return failureOf(err)
+				return overstep(failureOf(err))
 			}
 			render(r, t.run(o))
 			return nil

@@ -171,15 +171,15 @@ func TestAValueChangedInPlaceEndsWhenItDid(t *testing.T) {
 	}
 }
 
-// TestACommandThatIsRefusedDoesNotStopTheOthers, as in Redis, also one that breaks a limit.
+// TestACommandThatIsRefusedDoesNotStopTheOthers, as in Redis.
 func TestACommandThatIsRefusedDoesNotStopTheOthers(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))
 	c.want("SET word x", "+OK")
-	for _, line := range []string{"MULTI", "SET a 1", "SET  v", "INCR word", "SET b 2"} {
+	for _, line := range []string{"MULTI", "SET a 1", "INCR word", "SET b 2"} {
 		c.do(line)
 	}
-	c.want("EXEC", "[+OK -ERR key: is empty; a key has 1 to 4096 bytes -ERR value is not an integer or out of range +OK]")
+	c.want("EXEC", "[+OK -ERR value is not an integer or out of range +OK]")
 	c.want("MGET a b", "[1 2]")
 }
 

@@ -63,6 +63,8 @@ func (s *scripts) load(ctx context.Context, text string, u *access.User) (*scrip
 		return nil, errLate
 	case errors.Is(err, access.ErrLimit):
 		return nil, overLimit(err)
+	case len(text) > script.MaxText:
+		return nil, overstep(err.Error())
 	case err != nil:
 		return nil, failure(err.Error())
 	}

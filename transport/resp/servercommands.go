@@ -5,15 +5,15 @@ import "github.com/ringraft/ringraft/internal/number"
 func serverCommands() []command {
 	return []command{
 		{name: "info", arity: -1, flags: "loading stale", serve: serverInfo, summary: "Tells of the server."},
-		{name: "config", arity: -2, flags: "admin noscript loading stale", serve: container("config", configCommands()), summary: "Tells or changes settings."},
+		{name: "config", arity: -2, flags: "admin noscript loading stale", subcommands: configCommands(), summary: "Tells or changes settings."},
 		{name: "time", arity: 1, flags: "loading stale fast", serve: timeNow, summary: "Returns the time of the server."},
 		{name: "role", arity: 1, flags: "noscript loading stale fast", serve: role, summary: "Returns the role of the server."},
 		{name: "wait", arity: 3, flags: "noscript", serve: wait, summary: "Tells how many replicas have the writes."},
 		{name: "waitaof", arity: 4, flags: "noscript", serve: waitAOF, summary: "Tells on how many disks the writes are."},
-		{name: "slowlog", arity: -2, flags: "admin loading stale", serve: container("slowlog", slowLogCommands()), summary: "Tells of commands that took long."},
-		{name: "hotkeys", arity: -2, flags: "admin noscript loading stale", serve: container("hotkeys", hotKeysCommands()), summary: "Finds the keys that cause most traffic at this node."},
-		{name: "latency", arity: -2, flags: "admin noscript loading stale", serve: container("latency", latencyCommands()), summary: "Has no entries."},
-		{name: "acl", arity: -2, flags: "noscript loading stale", serve: container("acl", aclCommands()), summary: "Tells of users."},
+		{name: "slowlog", arity: -2, flags: "admin loading stale", subcommands: slowLogCommands(), summary: "Tells of commands that took long."},
+		{name: "hotkeys", arity: -2, flags: "admin noscript loading stale", subcommands: hotKeysCommands(), summary: "Finds the keys that cause most traffic at this node."},
+		{name: "latency", arity: -2, flags: "admin noscript loading stale", subcommands: latencyCommands(), summary: "Has no entries."},
+		{name: "acl", arity: -2, flags: "noscript loading stale", subcommands: aclCommands(), summary: "Tells of users."},
 	}
 }
 

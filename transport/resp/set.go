@@ -83,7 +83,7 @@ func deadlineOf(q query, name string, amount []byte, least int64) (int64, error)
 		ttl = max(ttl, 0) - q.now
 	}
 	if ttl > op.MaxTTL {
-		return 0, errExpire(q.name)
+		return 0, overstep(errExpire(q.name))
 	}
 	return q.now + ttl, nil
 }

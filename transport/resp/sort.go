@@ -17,6 +17,7 @@ const maxSorted = 1 << 20
 
 // sorting is SORT with its options.
 type sorting struct {
+	db    database
 	by    []byte   // pattern of the keys to sort by; nil: by the elements
 	gets  [][]byte // patterns of what to answer with, instead of the elements
 	store []byte
@@ -77,6 +78,7 @@ func stepsSort(t *attempt, q query, r *reply) error {
 	if err != nil {
 		return err
 	}
+	s.db = q.db
 	if s.store != nil {
 		s.store = q.db.key(s.store)
 		if err := t.allows(s.store, true); err != nil {
@@ -106,7 +108,7 @@ func stepsSort(t *attempt, q query, r *reply) error {
 			found = append(found, element)
 		}
 		for _, pattern := range s.gets {
-			value, err := t.byPattern(pattern, element)
+			value, err := t.byPattern(s.db, pattern, element)
 			if err != nil {
 				return err
 			}
@@ -154,7 +156,7 @@ func (s *sorting) sorted(t *attempt, list [][]byte) ([][]byte, error) {
 		text := element
 		if s.by != nil {
 			var err error
-			if text, err = t.byPattern(s.by, element); err != nil {
+			if text, err = t.byPattern(s.db, s.by, element); err != nil {
 				return nil, err
 			}
 		}
@@ -184,7 +186,7 @@ func (s *sorting) sorted(t *attempt, list [][]byte) ([][]byte, error) {
 
 // byPattern returns the value at the key that a pattern makes of an element, or in a field of the hash there. It is nil if there is
 // none. The pattern # means the element itself.
-func (t *attempt) byPattern(pattern, element []byte) ([]byte, error) {
+func (t *attempt) byPattern(db database, pattern, element []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return element, nil
 	}
@@ -199,7 +201,7 @@ func (t *attempt) byPattern(pattern, element []byte) ([]byte, error) {
 	if inHash && len(field) == 0 {
 		after, inHash = append(slices.Clone(after), "->"...), false
 	}
-	key := t.conn.label.db.key(slices.Concat(before, element, after))
+	key := db.key(slices.Concat(before, element, after))
 	if err := t.allows(key, false); err != nil {
 		return nil, err
 	}

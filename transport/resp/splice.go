@@ -15,7 +15,7 @@ func (q query) splice(at int64, part, mask []byte) (op.Op, error) {
 	case at > maxArg || end > maxArg:
 		return nil, errTooLong
 	case end > q.maxValue:
-		return nil, failure(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", q.maxValue))
+		return nil, overstep(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", q.maxValue))
 	}
 	return op.Splice{Key: q.args[0], At: at, Part: part, Mask: mask, Max: q.maxValue}, nil
 }

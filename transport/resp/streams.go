@@ -14,8 +14,8 @@ func streamCommands() []command {
 	return []command{
 		{name: "xread", arity: -4, flags: "readonly blocking movablekeys", keys: streamKeys, plan: planStreams, serve: awaitStreams, steps: stepsStreams, summary: "Reads new entries of streams."},
 		{name: "xreadgroup", arity: -7, flags: "write blocking movablekeys", keys: streamKeys, plan: planStreams, serve: awaitStreams, steps: stepsStreams, summary: "Reads entries of streams as a member of a consumer group."},
-		{name: "xgroup", arity: -2, flags: "write denyoom", keys: keyRange{2, 2, 1}, plan: planSubcommand, serve: container("xgroup", subcommandsOf("xgroup")), summary: "Changes the consumer groups of a stream."},
-		{name: "xinfo", arity: -2, flags: "readonly", keys: keyRange{2, 2, 1}, plan: planSubcommand, serve: container("xinfo", subcommandsOf("xinfo")), summary: "Tells of a stream and its consumer groups."},
+		{name: "xgroup", arity: -2, flags: "write denyoom", keys: keyRange{2, 2, 1}, plan: planSubcommand, subcommands: subcommandsOf("xgroup"), summary: "Changes the consumer groups of a stream."},
+		{name: "xinfo", arity: -2, flags: "readonly", keys: keyRange{2, 2, 1}, plan: planSubcommand, subcommands: subcommandsOf("xinfo"), summary: "Tells of a stream and its consumer groups."},
 	}
 }
 

@@ -1,7 +1,7 @@
 # The image that deploy/docker/Dockerfile makes.
 image:
   repository: ringraft
-  tag: latest
+  tag: latest # put a number such as "1.10" in quotes
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -33,9 +33,18 @@ storage:
   size: 10Gi
   className: "" # that of the cluster
 
+# The chart derives --memory and --client-memory from the memory limit, or else from the request.
 resources:
   requests: {cpu: "1", memory: 2Gi}
-  limits: {memory: 2Gi}
+  limits: {memory: 3Gi}
+# The cluster's setting max-bytes, for that calculation. To change the setting itself, use "ringraft cluster config set".
+maxBytes: 256MiB
+
+# A pod that is told to stop keeps running while a group would lose its majority without it, for at most this time.
+terminationGracePeriodSeconds: 86400
+
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
 
 zones:
   # Replicas of a group are in different zones. The zone of a node is this label of its pod. Kubernetes

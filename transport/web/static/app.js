@@ -7,12 +7,15 @@ const longest = 300; // of them
 let before = null; // the last state
 let shown = null; // the record that is shown: {key, version}, without a version until its value has come
 
+// visible escapes control characters, and those that change the direction of text. With these, one key could look like another.
+export const visible = (text) => text.replace(/(?![\t\n])[\p{Cc}\p{Bidi_Control}]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
 // make returns an element with children, which may be text.
 export function make(name, attributes, ...children) {
   const svg = ["path", "circle", "text", "title"].includes(name);
   const e = svg ? document.createElementNS("http://www.w3.org/2000/svg", name) : document.createElement(name);
   for (const [k, v] of Object.entries(attributes ?? {})) e.setAttribute(k, v);
-  e.append(...children);
+  e.append(...children.map((c) => typeof c === "string" ? visible(c) : c));
   return e;
 }
 
@@ -182,7 +185,7 @@ async function show(key, button) {
   button?.setAttribute("aria-current", "true");
   const article = $("record");
   article.hidden = false;
-  article.querySelector("h3").textContent = key;
+  article.querySelector("h3").textContent = visible(key);
   $("outcome").textContent = "";
   article.querySelector("p").textContent = "";
   $("value").value = "";
@@ -210,7 +213,7 @@ async function change(options, done) {
     if (shown === mine) await done();
     if (shown.key === mine.key) $("outcome").textContent = "Done";
   } catch (e) {
-    $("outcome").textContent = shown === mine ? e.message : `${mine.key}: ${e.message}`;
+    $("outcome").textContent = shown === mine ? e.message : `${visible(mine.key)}: ${e.message}`;
   }
 }
 
@@ -218,7 +221,7 @@ $("search").onsubmit = (e) => { e.preventDefault(); search(""); };
 $("more").onclick = () => search(cursor);
 $("save").onclick = () => change({ method: "PUT", body: $("value").value }, () => show(shown.key));
 $("delete").onclick = () => {
-  if (shown?.version && confirm(`Delete ${shown.key}?`)) change({ method: "DELETE" }, async () => { $("value").value = ""; await search(""); });
+  if (shown?.version && confirm(`Delete ${visible(shown.key)}?`)) change({ method: "DELETE" }, async () => { $("value").value = ""; await search(""); });
 };
 
 connect();

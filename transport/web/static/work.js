@@ -1,6 +1,6 @@
 // The part of the page about queues, outboxes and sagas. What it shows comes with the rights of the user, so each page asks for itself.
 
-import { ask, count, make, plural, rows } from "./app.js";
+import { ask, count, make, plural, rows, visible } from "./app.js";
 
 const $ = (id) => document.getElementById(id);
 const pause = 5000; // ms between two questions
@@ -18,12 +18,12 @@ function act(text, what, method, path, parameters, question) {
   const button = make("button", { type: "button", "aria-label": `${text} ${what}`, "data-act": [method, path, parameters.queue, parameters.job, parameters.saga, parameters.id].join(" ") }, text);
   button.disabled = Object.values(parameters).some((p) => p.includes("\ufffd"));
   button.onclick = async () => {
-    if (question && !confirm(question)) return;
+    if (question && !confirm(visible(question))) return;
     try {
       await ask(path, parameters, { method, headers: { "Ringraft-Dashboard": "1" } });
-      $("acted").textContent = `${text} ${what}: done`;
+      $("acted").textContent = `${text} ${visible(what)}: done`;
     } catch (e) {
-      $("acted").textContent = `${text} ${what}: ${e.message}`;
+      $("acted").textContent = visible(`${text} ${what}: ${e.message}`);
     }
     load();
   };

@@ -27,3 +27,56 @@ capabilities: {drop: [ALL]}
 {{- define "domain" -}}
 {{ include "name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
+
+{{- /* "helm upgrade --reuse-values" leaves out the defaults of values that the last chart did not have. So templates repeat them. */}}
+{{- define "clusterDomain" -}}
+{{ .Values.clusterDomain | default "cluster.local" }}
+{{- end }}
+
+{{- /* A value as text. Helm reads numbers as floats, and would print 20261226 as 2.0261226e+07. */}}
+{{- define "text" -}}
+{{ if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else if not (kindIs "invalid" .) }}{{ . }}{{ end }}
+{{- end }}
+
+{{- define "image" -}}
+{{ .Values.image.repository }}:{{ include "text" .Values.image.tag }}
+{{- end }}
+
+{{- /* The MiB of a Kubernetes quantity, such as 2Gi or 1500M. */}}
+{{- define "quantityMiB" -}}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
+{{- $bytes := get (dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776) $unit }}
+{{- if not $bytes }}{{ fail (printf "%v is no size; write it as 512Mi or 3Gi" .) }}{{ end }}
+{{- divf (mulf (trimSuffix $unit (toString .)) $bytes) 1048576 | int64 }}
+{{- end }}
+
+{{- /* The MiB of a size of Ringraft, such as 256MiB or 1g. Its units are always powers of 1024. */}}
+{{- define "sizeMiB" -}}
+{{- include "quantityMiB" (regexReplaceAll "([KMGT])I?$" (include "text" . | upper | trimSuffix "B") "${1}i") }}
+{{- end }}
+
+{{- /*
+How a pod's memory is divided, in MiB, as YAML. It is empty without a limit and a request. The sum is that of "Memory of a node" in
+docs/operations.md. "needed" is the limit at which full groups take 85 % of --memory, which is as far as a node is filled.
+*/}}
+{{- define "memory" -}}
+{{- $resources := .Values.resources | default dict }}
+{{- with get ($resources.limits | default dict) "memory" | default (get ($resources.requests | default dict) "memory") }}
+{{- $limit := include "quantityMiB" . | int64 }}
+{{- $group := include "sizeMiB" ($.Values.maxBytes | default "256MiB") | int64 }}
+{{- $clients := ternary 512 (div $limit 8) (ge $limit 3072) }}
+{{- with get ($.Values.environment | default dict) "RINGRAFT_CLIENT_MEMORY" }}{{ $clients = include "sizeMiB" . | int64 }}{{ end }}
+{{- $others := add $clients 64 $group }}
+{{- $nodes := max $.Values.nodes 1 }}
+{{- $groups := divf (mul $.Values.groups (min $.Values.replicas $nodes)) $nodes | ceil | int64 }}
+limit: "{{ $limit }}"
+clients: "{{ $clients }}"
+records: "{{ max (div (mul (sub $limit $others) 5) 6) (div $limit 4) }}"
+needed: "{{ add (div (mul $groups $group 120) 85) $others 1 }}"
+{{- end }}
+{{- end }}
+
+{{- /* Ordinals for which the pods have a directory of certificates. There are spare ones, because a change restarts all pods. */}}
+{{- define "certOrdinals" -}}
+{{ mul (div (add (max .Values.nodes 1) 15) 16) 16 }}
+{{- end }}

@@ -15,6 +15,8 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
+  # The alerts and the dashboard look for the job ringraft.
+  jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
       {{- include "selector" . | nindent 6 }}

@@ -1,5 +1,9 @@
 {{- $name := include "name" . }}
 {{- $domain := include "domain" . }}
+{{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
+{{- $pod := printf "$(RINGRAFT_ID).%s" $domain }}
+{{- $dns := include "clusterDomain" . }}
+{{- $scheme := ternary "HTTP" "HTTPS" .Values.insecure }}
 {{- $initial := int .Values.initialNodes }}
 {{- if and .Release.IsInstall (lt (int .Values.nodes) $initial) }}
 {{- fail (printf "nodes is %v; a new cluster needs all of its initialNodes, %v" .Values.nodes $initial) }}
@@ -25,7 +29,8 @@ spec:
   # A cluster forms only when all of its first nodes run.
   podManagementPolicy: Parallel
   # An upgrade goes on to the next node when the last one has caught up.
-  updateStrategy: {type: RollingUpdate}
+  # With a partition, a broken pod that is deleted meanwhile comes back in the new version.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   minReadySeconds: 5
   template:
     metadata:
@@ -36,8 +41,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # The node hands its leaderships over first.
-      terminationGracePeriodSeconds: 60
+      # It includes the time that preStop waits.
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 86400 | int64 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -64,7 +69,7 @@ spec:
         {{- end }}
       containers:
         - name: ringraft
-          image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+          image: {{ include "image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [server]
           env:
@@ -79,18 +84,24 @@ spec:
               "RINGRAFT_RESP" "0.0.0.0:6379"
               "RINGRAFT_HTTP" "0.0.0.0:7431"
               "RINGRAFT_ADMIN" "0.0.0.0:7441"
-              "RINGRAFT_ADVERTISE_NATIVE" (printf "$(RINGRAFT_ID).%s:7401" $domain)
-              "RINGRAFT_ADVERTISE_PEER" (printf "$(RINGRAFT_ID).%s:7411" $domain)
-              "RINGRAFT_HTTP_HOSTS" (printf "%s,%s.%s,%s.%s.svc" $name $name .Release.Namespace $name .Release.Namespace)
+              "RINGRAFT_ADVERTISE_NATIVE" (printf "%s:7401" $pod)
+              "RINGRAFT_ADVERTISE_PEER" (printf "%s:7411" $pod)
+              "RINGRAFT_HTTP_HOSTS" (join "," (list $name (printf "%s.%s" $name .Release.Namespace) $service (printf "%s.%s" $service $dns) (printf "%s.%s" $pod $dns)))
+              "RINGRAFT_STOP_DELAY" "5s"
+              "RINGRAFT_IDLE_IF_REMOVED" "true"
               "RINGRAFT_JOIN" (join "," $join)
               "RINGRAFT_REPLICAS" .Values.replicas
               "RINGRAFT_GROUPS" .Values.groups }}
+            {{- with include "memory" . | fromYaml }}
+            {{- $_ := set $env "RINGRAFT_MEMORY" (printf "%sMiB" .records) }}
+            {{- $_ := set $env "RINGRAFT_CLIENT_MEMORY" (printf "%sMiB" .clients) }}
+            {{- end }}
             {{- if $init }}
             {{- $_ := set $env "RINGRAFT_INIT" (join "," $init) }}
             {{- end }}
-            {{- $_ := set $env (ternary "RINGRAFT_INSECURE" "RINGRAFT_CERTS" .Values.insecure) (ternary "true" "/certs" .Values.insecure) }}
+            {{- $_ := set $env (ternary "RINGRAFT_INSECURE" "RINGRAFT_CERTS" .Values.insecure) (ternary "true" "/certs/$(RINGRAFT_ID)" .Values.insecure) }}
             {{- range $key, $value := mergeOverwrite $env .Values.environment }}
-            - {name: {{ $key }}, value: {{ $value | quote }}}
+            - {name: {{ $key }}, value: {{ include "text" $value | quote }}}
             {{- end }}
           ports:
             - {name: native, containerPort: 7401}
@@ -99,31 +110,50 @@ spec:
             - {name: http, containerPort: 7431}
             - {name: admin, containerPort: 7441}
           readinessProbe:
-            httpGet: {path: /readyz, port: admin, scheme: {{ ternary "HTTP" "HTTPS" .Values.insecure }}}
+            httpGet: {path: /readyz, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 2
             timeoutSeconds: 2
           livenessProbe:
-            httpGet: {path: /healthz, port: admin, scheme: {{ ternary "HTTP" "HTTPS" .Values.insecure }}}
+            httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+            # A node that hangs would not answer preStop either.
+            terminationGracePeriodSeconds: 60
           lifecycle:
-            # New clients go to other nodes before this one hands its leaderships over, as it does at SIGTERM.
-            preStop: {sleep: {seconds: 5}}
+            # With the policy Parallel, an upgrade deletes a pod even if one with a lower number is down. This hook keeps the node
+            # running until no group needs it. After that, --stop-delay lets new clients go to other nodes.
+            preStop:
+              httpGet: {path: "/readyz?stop=wait", port: admin, scheme: {{ $scheme }}}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext: {{- include "security" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
             {{- if not .Values.insecure }}
-            # A node sees only its own key.
-            - {name: certs, mountPath: /certs/ca.crt, subPath: ca.crt, readOnly: true}
-            - {name: certs, mountPath: /certs/tls.crt, subPathExpr: $(RINGRAFT_ID).crt, readOnly: true}
-            - {name: certs, mountPath: /certs/tls.key, subPathExpr: $(RINGRAFT_ID).key, readOnly: true}
+            # Kubernetes updates the files of a secret only if the whole volume is mounted.
+            - {name: node-certs, mountPath: /certs, readOnly: true}
             {{- end }}
       {{- if not .Values.insecure }}
       volumes:
-        - name: certs
-          secret: {secretName: {{ include "certs" . }}, defaultMode: 0440}
+        {{- $ordinals := until (include "certOrdinals" . | int) }}
+        - name: node-certs
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret:
+                  name: {{ include "certs" . }}
+                  items:
+                    {{- range $ordinals }}
+                    - {key: ca.crt, path: {{ $name }}-{{ . }}/ca.crt}
+                    {{- end }}
+              - secret:
+                  name: {{ include "certs" . }}
+                  optional: true # it has no keys for the spare ordinals
+                  items:
+                    {{- range $ordinals }}
+                    - {key: {{ $name }}-{{ . }}.crt, path: {{ $name }}-{{ . }}/tls.crt}
+                    - {key: {{ $name }}-{{ . }}.key, path: {{ $name }}-{{ . }}/tls.key}
+                    {{- end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}

@@ -26,13 +26,13 @@ spec:
       {{- end }}
       {{- $steps := list }}
       {{- range $i, $user := .Values.users }}
-      {{- $args := list "user" "set" $user.name "--create" "--endpoints" (printf "%s:7401" (include "name" $)) "--certs" "/certs" "--timeout" "60s" }}
+      {{- $args := list "user" "set" (include "text" $user.name) "--create" "--endpoints" (printf "%s:7401" (include "name" $)) "--certs" "/certs" "--timeout" "60s" }}
       {{- range $flag := list "may" "reads" "writes" }}
-      {{- with get $user $flag }}{{ $args = concat $args (list (printf "--%s" $flag) .) }}{{ end }}
+      {{- with get $user $flag }}{{ $args = concat $args (list (printf "--%s" $flag) (include "text" .)) }}{{ end }}
       {{- end }}
       {{- $steps = append $steps (dict
         "name" (printf "user-%d" $i) "args" $args
-        "image" (printf "%s:%s" $.Values.image.repository $.Values.image.tag) "imagePullPolicy" $.Values.image.pullPolicy
+        "image" (include "image" $) "imagePullPolicy" $.Values.image.pullPolicy
         "securityContext" (include "security" $ | fromYaml)
         "volumeMounts" (list (dict "name" "certs" "mountPath" "/certs" "readOnly" true))) }}
       {{- end }}

@@ -1,0 +1,5 @@
+// The rules for new JavaScript files, see ../lint.
+import js from "@eslint/js";
+import globals from "globals";
+
+export default [js.configs.recommended, { languageOptions: { globals: { ...globals.browser, ...globals.node } } }];

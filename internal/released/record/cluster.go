@@ -1,0 +1,221 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/released"
+	"github.com/ringraft/ringraft/op"
+)
+
+// settle is enough time for a node to do one step.
+const settle = 300 * time.Millisecond
+
+// cluster is three processes of a release. Each group has one replica, so a stopped process holds a transaction up.
+type cluster struct {
+	dir     string
+	program string
+	nodes   map[string]*node
+	client  *client.Client
+	level   uint64
+	round   int // makes names that were not used before
+}
+
+type node struct {
+	native, peer, redis, http string
+	cmd                       *exec.Cmd
+}
+
+// freeAddresses returns different ones.
+func freeAddresses(n int) (all []string) {
+	for range n {
+		l := must(net.Listen("tcp", "127.0.0.1:0"))
+		defer l.Close()
+		all = append(all, l.Addr().String())
+	}
+	return all
+}
+
+func (c *cluster) start(ctx context.Context, program, log string) {
+	c.program, c.nodes = program, map[string]*node{}
+	var members, endpoints []string
+	free := freeAddresses(4 * len(released.Nodes()))
+	for i, id := range released.Nodes() {
+		n := &node{native: free[4*i], peer: free[4*i+1], redis: free[4*i+2], http: free[4*i+3]}
+		c.nodes[id], members, endpoints = n, append(members, id+"="+n.peer), append(endpoints, n.native)
+	}
+	for id, n := range c.nodes {
+		cmd := exec.Command(program, "server", "--id", id, "--data", filepath.Join(c.dir, id), "--native", n.native, "--peer", n.peer,
+			"--resp", n.redis, "--http", n.http, "--init", strings.Join(members, ","), "--groups", "3", "--replicas", "1", "--log", log,
+			"--log-level", "error", "--stop-with-stdin")
+		must(cmd.StdinPipe())
+		cmd.Stderr = os.Stderr
+		check(cmd.Start())
+		n.cmd = cmd
+	}
+	time.Sleep(3 * time.Second) // until the cluster has formed
+	cfg := client.Config{Endpoints: endpoints, Read: client.Linearizable, SessionTTL: day}
+	c.client = must(client.New(ctx, cfg))
+	if c.level = must(c.client.Map(ctx)).FeatureLevel; c.level >= op.Users {
+		c.addUser(ctx, released.Admin, access.Grant{Read: true, Write: true}, "scan", "script", "protect", "admin")
+		time.Sleep(settle)
+		cfg.User, cfg.Secret = released.Admin, released.Secret
+		c.client = must(client.New(ctx, cfg))
+	}
+}
+
+func (c *cluster) addUser(ctx context.Context, name string, grant access.Grant, may ...string) {
+	rights := access.Rights{Grants: []access.Grant{grant}, May: must(access.ParseAbilities(may))}
+	check(c.client.SetUser(ctx, op.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{access.KeepSecret(released.Secret)}, Rights: rights}}))
+}
+
+// kill ends the processes without a chance to finish anything.
+func (c *cluster) kill() {
+	for _, n := range c.nodes {
+		if n.cmd != nil {
+			_ = n.cmd.Process.Kill() // it may have ended already
+			_ = n.cmd.Wait()
+		}
+	}
+}
+
+func (c *cluster) remove() {
+	c.kill()
+	check(os.RemoveAll(c.dir))
+}
+
+func (c *cluster) signal(id string, signal syscall.Signal) {
+	_ = c.nodes[id].cmd.Process.Signal(signal) // it may have been killed
+}
+
+// run runs a command of the release, and returns its output.
+func (c *cluster) run(ctx context.Context, args ...string) []byte {
+	cmd := exec.CommandContext(ctx, c.program, args...)
+	cmd.Env = []string{"RINGRAFT_ENDPOINTS=" + c.nodes["n1"].native, "RINGRAFT_USER=" + released.Admin, "RINGRAFT_SECRET=" + released.Secret}
+	cmd.Stderr = os.Stderr
+	return must(cmd.Output())
+}
+
+// tag returns a hash tag for keys that a node holds. Their slots ascend from n3 to n1, so n3 is the home of a transaction.
+func (c *cluster) tag(ctx context.Context, id string) string {
+	m := must(c.client.Map(ctx))
+	third := map[string]int{"n3": 0, "n2": 1, "n1": 2}[id]
+	for i := range 100_000 {
+		tag := fmt.Sprintf("{%d}", i)
+		slot := op.SlotOf([]byte(tag))
+		for _, group := range m.Replicas(id) {
+			if m.GroupOf(slot) == group && int(slot)*3/op.Slots == third {
+				return tag
+			}
+		}
+	}
+	panic("no slot fits " + id)
+}
+
+// snapshot lets a node take snapshots, and adds what they hold.
+func (c *cluster) snapshot(found released.Kinds, id string) {
+	c.signal(id, syscall.SIGUSR1)
+	time.Sleep(settle)
+	for _, path := range must(filepath.Glob(filepath.Join(c.dir, id, "groups", "[1-9]*", "snapshots", "*", "state.bin"))) {
+		check(found.AddSnapshot(must(os.ReadFile(path))))
+	}
+}
+
+// snapshotMeta returns when all nodes have a snapshot of the meta group. No signal asks for that: its log must grow long.
+func (c *cluster) snapshotMeta(ctx context.Context) {
+	var writers sync.WaitGroup
+	value := fmt.Sprint(must(c.client.Map(ctx)).Settings.MaxBytes)
+	for range 4 {
+		writers.Go(func() {
+			for range 16384 / 4 {
+				check(c.client.SetConfig(ctx, "max-bytes", value))
+			}
+		})
+	}
+	writers.Wait()
+	for len(must(filepath.Glob(filepath.Join(c.dir, "*", "groups", "0.*", "snapshots", "*[0-9]")))) < len(c.nodes) {
+		check(ctx.Err())
+		time.Sleep(settle)
+	}
+}
+
+// split divides one group.
+func (c *cluster) split(ctx context.Context) {
+	want := len(must(c.client.Map(ctx)).Groups) + 1
+	check(c.client.SetGroups(ctx, want))
+	for len(must(c.client.Map(ctx)).Groups) < want {
+		time.Sleep(settle)
+	}
+	time.Sleep(2 * time.Second) // until each group has removed the other's records
+}
+
+// tear runs a transaction over n2 and n3 in steps. It calls prepared when n2 has prepared its part, and decided when n3 has committed, but
+// n2 does not know yet.
+func (c *cluster) tear(ctx context.Context, prefix string, prepared, decided func()) {
+	home, other := prefix+c.tag(ctx, "n3"), prefix+c.tag(ctx, "n2")
+	conn := c.dial("n1")
+	defer conn.Close()
+	c.signal("n3", syscall.SIGSTOP)
+	conn.send("MSET", home, "whole", other, "whole")
+	time.Sleep(settle)
+	prepared()
+	c.signal("n2", syscall.SIGSTOP)
+	c.signal("n3", syscall.SIGCONT)
+	time.Sleep(settle)
+	decided()
+	c.signal("n2", syscall.SIGCONT)
+	time.Sleep(2 * time.Second) // until the transaction has ended
+}
+
+// redisConn is a connection of a Redis client.
+type redisConn struct {
+	net.Conn
+	answers *bufio.Reader
+}
+
+func (c *cluster) dial(id string) redisConn {
+	conn := must(net.Dial("tcp", c.nodes[id].redis))
+	check(conn.SetDeadline(time.Now().Add(time.Minute)))
+	r := redisConn{conn, bufio.NewReader(conn)}
+	if c.level >= op.Users {
+		r.do("AUTH", released.Admin, released.Secret)
+	}
+	return r
+}
+
+func (r redisConn) send(args ...string) {
+	b := fmt.Appendf(nil, "*%d\r\n", len(args))
+	for _, arg := range args {
+		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(arg), arg)
+	}
+	must(r.Write(b))
+}
+
+// do runs a command. It drops the answer, unless that is an error.
+func (r redisConn) do(args ...string) {
+	r.send(args...)
+	for lines := 1; lines > 0; lines-- {
+		line, more := must(r.answers.ReadString('\n')), 0
+		switch _, _ = fmt.Sscan(line[1:], &more); line[0] {
+		case '-':
+			panic(fmt.Sprintf("%.60q: %s", args, line))
+		case '*':
+			lines += max(more, 0)
+		case '$':
+			if more >= 0 {
+				must(r.answers.Discard(more + 2))
+			}
+		}
+	}
+}

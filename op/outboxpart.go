@@ -1,0 +1,94 @@
+package op
+
+import (
+	"encoding/binary"
+	"iter"
+)
+
+// outboxPart is what a slot has of an outbox, beside the events.
+type outboxPart struct {
+	first uint64 // the number of the first event that there ever was; 0: there is no part
+	next  uint64 // the number of the next event
+	until int64  // when the last event ends. None ends after a later one
+	// gaps are the numbers that were skipped after a restore or a recovery, ascending. Each gap has two words: its first number, and the
+	// first one behind it.
+	gaps []byte
+	// groups are the names of the groups of consumers that have read it, each with its length. They are for people.
+	groups []byte
+}
+
+// The encoding of a part is first, next, until and groups. If first has the bit withGaps, a word with the length of gaps follows until,
+// and then gaps.
+const (
+	partSize = 3 * 8
+	withGaps = 1 << 63
+	gapSize  = 2 * 8
+)
+
+func partOf(v View, slot uint16, outbox []byte) outboxPart {
+	rec, _ := v.Lookup(outboxKey(slot, outbox))
+	return readPart(rec)
+}
+
+func readPart(rec Record) (p outboxPart) {
+	if len(rec.Value) < partSize {
+		return p
+	}
+	p.first, p.next, p.until, p.groups = wordAt(rec.Value, 0), wordAt(rec.Value, 1), int64(wordAt(rec.Value, 2)), rec.Value[partSize:]
+	if p.first&withGaps != 0 && len(p.groups) >= 8 {
+		rest := p.groups[8:]
+		n := min(wordAt(p.groups, 0), uint64(len(rest))) / gapSize * gapSize
+		p.first, p.gaps, p.groups = p.first&^withGaps, rest[:n:n], rest[n:]
+	}
+	return p
+}
+
+// size is the length of the part's encoding.
+func (p outboxPart) size() int {
+	if len(p.gaps) == 0 {
+		return partSize + len(p.groups)
+	}
+	return partSize + 8 + len(p.gaps) + len(p.groups)
+}
+
+// record is the part as it is stored. Its deadline is a whole day, since another one for each event would cost more.
+func (p outboxPart) record() Record {
+	value := make([]byte, 0, p.size())
+	for _, word := range [...]uint64{p.first, p.next, uint64(p.until)} {
+		value = binary.BigEndian.AppendUint64(value, word)
+	}
+	if len(p.gaps) > 0 {
+		binary.BigEndian.PutUint64(value, p.first|withGaps)
+		value = append(binary.BigEndian.AppendUint64(value, uint64(len(p.gaps))), p.gaps...)
+	}
+	return Record{Value: append(value, p.groups...), Deadline: (p.until + partTime) / day * day, Protected: true}
+}
+
+// skipTo gives the next event another number.
+func (p *outboxPart) skipTo(number uint64) {
+	p.gaps, p.next = append(p.gaps, words(p.next, number)...), number
+}
+
+// runs returns the numbers that events have got, from one number on. Each run is its first number, and the first one behind it.
+func (p outboxPart) runs(from uint64) iter.Seq2[uint64, uint64] {
+	return func(yield func(first, end uint64) bool) {
+		first := max(from, p.first)
+		for gaps := p.gaps; len(gaps) > 0; gaps = gaps[gapSize:] {
+			if end := wordAt(gaps, 0); first < end && !yield(first, end) {
+				return
+			}
+			first = max(first, wordAt(gaps, 1))
+		}
+		if first < p.next {
+			yield(first, p.next)
+		}
+	}
+}
+
+// count returns how many events have got a number from one on.
+func (p outboxPart) count(from uint64) (n uint64) {
+	for first, end := range p.runs(from) {
+		n += end - first
+	}
+	return n
+}

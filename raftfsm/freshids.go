@@ -1,0 +1,42 @@
+package raftfsm
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
+
+// raiseVersions lets all later versions be higher than those that the group may have forgotten, and returns their floor. now is in ms
+// since the Unix epoch.
+func (s *state) raiseVersions(now int64) (floor uint64) {
+	floor = op.FloorAbove(slices.Max(s.versions[:]), now)
+	for slot := range uint16(op.Slots) {
+		s.Raise(slot, floor)
+	}
+	return floor
+}
+
+// skipIDs does the same for the ids of events, jobs and entries of streams. It looks at all records of the group.
+func (s *state) skipIDs(now int64, floor uint64) {
+	var keys [][]byte
+	for slot := range uint16(op.Slots) {
+		for rank, more := uint64(0), !s.owned.Gone.has(slot); more; more = rank > 0 {
+			rank = s.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
+				if (r.Kind == uint8(op.TreeKind) || r.Kind == uint8(op.QueueKind)) && op.CountsIDs(r.Value) {
+					keys = append(keys, bytes.Clone(r.Key))
+				}
+			})
+		}
+	}
+	slices.SortFunc(keys, bytes.Compare) // the order of a walk differs between replicas
+	s.Begin()
+	op.SetFloor(s, floor)
+	for _, key := range keys {
+		if !s.Locked(key) { // a prepared transaction has its next pages already
+			s.Begin()
+			op.SkipIDs(s, key, now, floor)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package consensus
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/backoff"
+)
+
+// replicationTransport corrects two faults of the goroutines with which Raft replicates to each follower. See
+// docs/decisions/0009-raft-facts.md.
+//
+//   - They outlive their term, and read the log without a lock. So a deposed leader can build a request from entries that its
+//     successor has written, or from a mix of old and new ones. A follower that is still in the old term would store it.
+//   - They back off for up to ten seconds after repeated errors, and nothing wakes them. So an outage must count as one error.
+type replicationTransport struct {
+	releasedTransport
+	term func() uint64 // the replica's current term
+}
+
+var errDeposed = errors.New("the term of the request is over")
+
+// probePauses are the pauses between two probes of a follower that does not answer.
+var probePauses = backoff.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
+
+// AppendEntries sends a request of Raft. If that fails, it waits for the follower and sends it once more.
+func (t replicationTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
+	if isHeartbeat(request) { // it has nothing of the log, and its backoff is short
+		return t.releasedTransport.AppendEntries(id, addr, request, answer)
+	}
+	// Raft takes a new term before it changes the log. So if the term still holds, the request is of this leader's log.
+	if t.term() != request.Term {
+		return errDeposed
+	}
+	err := t.releasedTransport.AppendEntries(id, addr, request, answer)
+	if err != nil && t.awaitFollower(id, addr, request.RPCHeader, request.Term) {
+		err = t.releasedTransport.AppendEntries(id, addr, request, answer)
+	}
+	return err
+}
+
+// InstallSnapshot sends a snapshot. If that fails, it returns the error only when the follower answers again.
+func (t replicationTransport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, request *raft.InstallSnapshotRequest, answer *raft.InstallSnapshotResponse, state io.Reader) error {
+	if t.term() != request.Term {
+		return errDeposed
+	}
+	err := t.releasedTransport.InstallSnapshot(id, addr, request, answer, state)
+	if err != nil {
+		t.awaitFollower(id, addr, request.RPCHeader, request.Term)
+	}
+	return err
+}
+
+// awaitFollower reports true as soon as a follower answers. It gives up when the term ends, the follower leaves the group, or this
+// replica is closed.
+func (t replicationTransport) awaitFollower(id raft.ServerID, addr raft.ServerAddress, from raft.RPCHeader, term uint64) bool {
+	for try := 0; t.ctx.Err() == nil && t.term() == term && t.logs.leads() && hasID(t.holders.others(), id); try++ {
+		// Raft answers an append of term 0, and ignores it otherwise. With an index, it does not wait for the next heartbeats.
+		probe := raft.AppendEntriesRequest{RPCHeader: from, PrevLogEntry: 1}
+		if t.Transport.AppendEntries(id, addr, &probe, new(raft.AppendEntriesResponse)) == nil {
+			return true
+		}
+		_ = probePauses.Pause(t.ctx, try) // the loop looks at the context
+	}
+	return false
+}
+
+func isHeartbeat(request *raft.AppendEntriesRequest) bool {
+	return request.PrevLogEntry == 0 && len(request.Entries) == 0
+}

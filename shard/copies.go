@@ -1,0 +1,117 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/storage"
+)
+
+// A copy is a captured state on a node's disk. A backup or a new group reads it while it is written.
+
+const (
+	// copyPart is the length of the longest part of a copy that is read at once. Longer ones would keep a processor busy for
+	// milliseconds, here and where the part is compressed, and writes would wait.
+	copyPart = 256 << 10
+	// copyPause is the time between two looks at a copy that is being written.
+	copyPause = 10 * time.Millisecond
+)
+
+// writeCopy writes a state to disk in the background.
+func (n *Node) writeCopy(name string, state consensus.Captured) error {
+	file, err := n.cfg.Store.CreateCopy(name)
+	if err != nil {
+		state.Release()
+		return err
+	}
+	ctx, cancel := context.WithCancel(n.ctx)
+	n.writing.Store(name, cancel)
+	started := n.background.Start(func() {
+		defer cancel()
+		defer n.writing.Delete(name)
+		defer state.Release()
+		if err := n.host.Copy(ctx, state, copySink{file, ctx.Err}); err != nil && ctx.Err() == nil {
+			n.log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
+		}
+		n.dropCopies(n.Map()) // the split may be over
+	})
+	if !started {
+		state.Release()
+		return errors.Join(tasks.ErrClosed, file.Cancel())
+	}
+	return nil
+}
+
+// discardCopy deletes a copy, also one that is being written.
+func (n *Node) discardCopy(name string) error {
+	if cancel, writing := n.writing.Load(name); writing {
+		cancel.(context.CancelFunc)()
+	}
+	return n.cfg.Store.DropCopy(name)
+}
+
+// copySink is a copy as the target of a snapshot.
+type copySink struct {
+	storage.Copy
+	discarded func() error
+}
+
+func (copySink) ID() string { return "" }
+
+func (s copySink) Write(b []byte) (int, error) {
+	if err := s.discarded(); err != nil {
+		return 0, err
+	}
+	return s.Copy.Write(b)
+}
+
+// savedPart is a part of a copy.
+type savedPart struct {
+	Bytes []byte `codec:"bytes"`
+	Last  bool   `codec:"last"`
+	Err   string `codec:"err"`
+}
+
+// fetchCopy reads a part of a copy on any node.
+func (n *Node) fetchCopy(ctx context.Context, o op.ReadSaved) (part savedPart, err error) {
+	if o.Node == n.cfg.ID {
+		return n.readCopy(ctx, o), nil
+	}
+	part.Bytes = make([]byte, 0, copyPart) // without room for all, the decoder copies the part many times
+	err = n.peers.ask(ctx, o.Node, callSaved, o, &part)
+	return part, err
+}
+
+// readCopy reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
+// asked for.
+func (n *Node) readCopy(ctx context.Context, o op.ReadSaved) savedPart {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout/2)
+	defer cancel()
+	for part := make([]byte, 0, copyPart); ; {
+		more, last, err := n.cfg.Store.ReadCopy(o.Name, part[len(part):copyPart], o.Offset+int64(len(part)))
+		if errors.Is(err, fs.ErrNotExist) {
+			return savedPart{Err: "the node has it no longer"}
+		}
+		if err != nil {
+			return savedPart{Err: err.Error()}
+		}
+		if part = part[:len(part)+more]; last || len(part) == copyPart {
+			return savedPart{Bytes: part, Last: last}
+		}
+		if !tasks.Pause(ctx, copyPause) {
+			return savedPart{Bytes: part}
+		}
+	}
+}
+
+func (p savedPart) result() op.Result {
+	if p.Err != "" {
+		return op.Fail(op.Invalid("name", "cannot be read: %s", p.Err))
+	}
+	return op.Result{Value: p.Bytes, Found: p.Last}
+}

@@ -1,0 +1,33 @@
+package shard
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// maxFenceChecks is how many requests may wait for checkFence at the same time.
+const maxFenceChecks = 1024
+
+// checkFence serves a fenced write whose sender is not trusted to have looked at the lock. The node looks itself. Otherwise the
+// sender could have an invented token admitted, and keep the real holder out. See docs/decisions/0044-fencing.md.
+func (n *Node) checkFence(req op.Request, fenced op.Fenced, reply op.Replier) {
+	started := n.fenceChecks.Start(func() {
+		ctx, cancel := context.WithTimeout(n.ctx, readTimeout)
+		defer cancel()
+		switch err := n.do(ctx, op.Held{Name: fenced.Name, Token: fenced.Token}, nil).Err; {
+		case err.Is(op.ErrFenced): // the group still answers: the request may repeat one that it has applied
+			fenced.Since = 0
+			req.Op = fenced
+			req.Raw = op.AppendCommand(nil, req.Command())
+		case err != nil:
+			reply.Reply(op.Fail(op.Unavailable("the lock cannot be checked: %s", err.Message)))
+			return
+		}
+		req.Untrusted = false
+		n.Serve(req, reply)
+	})
+	if !started {
+		reply.Reply(op.Fail(op.Unavailable("%d locks are being checked, the limit, or the node is stopping", maxFenceChecks)))
+	}
+}

@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+)
+
+const (
+	maxStopWaits = 4              // requests that wait until the node may stop; more get status 503
+	stopPatience = 24 * time.Hour // how long each waits at most
+	stopPause    = 250 * time.Millisecond
+)
+
+// readiness answers /readyz. With the parameter stop, it answers whether the node may stop.
+func readiness(cfg Config) http.HandlerFunc {
+	wait := make(places, maxStopWaits).limit(awaitStop(cfg))
+	return func(out http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		switch mode := query.Get("stop"); {
+		case !query.Has("stop"):
+			err := cfg.Ready()
+			if answer(out, err); err == nil && cfg.Shortage != nil {
+				if why := cfg.Shortage(); why != "" {
+					fmt.Fprintln(out, "warning:", why)
+				}
+			}
+		case cfg.MayStop == nil:
+			http.NotFound(out, r)
+		case mode == "":
+			answer(out, cfg.MayStop(r.Context()))
+		case mode == "wait":
+			wait(out, r)
+		default:
+			http.Error(out, "stop takes no value, or the value wait", http.StatusBadRequest)
+		}
+	}
+}
+
+// awaitStop answers as soon as the node may stop.
+func awaitStop(cfg Config) http.HandlerFunc {
+	return func(out http.ResponseWriter, r *http.Request) {
+		ctx, end := r.Context(), time.Now().Add(stopPatience)
+		_ = http.NewResponseController(out).SetWriteDeadline(end.Add(answerTimeout)) // an error shows at the write
+		err := cfg.MayStop(ctx)
+		for err != nil && ctx.Err() == nil && time.Now().Before(end) {
+			select {
+			case <-time.After(stopPause):
+				err = cfg.MayStop(ctx)
+			case <-ctx.Done():
+			}
+		}
+		answer(out, err)
+	}
+}

@@ -1,0 +1,51 @@
+package caller
+
+import (
+	"fmt"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// userTries is how often ChangeUser begins. Each try that fails means that another change has succeeded.
+const userTries = 100
+
+// ChangeUser reads a user, and stores what change makes of it, so that no concurrent change is undone. change gets the zero Account if
+// there is no such user. do sends an operation to the cluster. Below the feature level [op.UserChanges], the last write wins.
+func ChangeUser(name string, change func(access.Account) (op.SetUser, error), do func(op.Op) (op.Result, error)) error {
+	var m placement.Map
+	if err := ask(do, op.ClusterMap{}, &m); err != nil {
+		return err
+	}
+	for range userTries {
+		var all []access.Account
+		if err := ask(do, op.ListUsers{}, &all); err != nil {
+			return err
+		}
+		set, err := change(access.Find(all, name))
+		if err != nil {
+			return err
+		}
+		o := op.Op(set)
+		if m.FeatureLevel >= op.UserChanges {
+			o = op.ChangeUser{SetUser: set, Before: access.Find(all, name)}
+		}
+		if res, err := do(o); err != nil || !res.Unmet {
+			return err
+		}
+	}
+	return op.Unavailable("others keep changing the user %.64q; try again", name)
+}
+
+// ask does an operation on the cluster, and decodes its answer.
+func ask(do func(op.Op) (op.Result, error), o op.Op, answer any) error {
+	res, err := do(o)
+	if err != nil {
+		return err
+	}
+	if err := op.DecodeDetail(res.Detail, answer); err != nil {
+		return fmt.Errorf("the answer to %s cannot be read: %w", o.Code(), err)
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package resp
+
+import (
+	"strings"
+	"testing"
+)
+
+// transaction sends commands between MULTI and EXEC, and returns the answer to EXEC.
+func (c *testClient) transaction(lines ...string) string {
+	c.t.Helper()
+	c.do("MULTI")
+	for _, line := range lines {
+		c.do(line)
+	}
+	return c.do("EXEC")
+}
+
+func TestSelectInATransactionHoldsForWhatFollows(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	leader, _ := startServer(t, ServerConfig{Node: node})
+	s, addr := startServer(t, ServerConfig{Node: &ledNode{node, func(message []byte) ([]byte, error) { return leader.told("n1", message) }}})
+	c := dial(t, addr)
+	s.openLane([]byte("{t}")) // so the leader is asked to do what it can
+	got := c.transaction("SET {t}k zero", "SELECT 3", "SET {t}k three", "EVAL return(redis.call('get',KEYS[1])) 1 {t}k")
+	if want := "[+OK +OK +OK three]"; got != want {
+		t.Errorf("EXEC: %s, want %s", got, want)
+	}
+	c.want("GET {t}k", "three")
+	c.want("EVAL redis.call('select',0);return(redis.call('get',KEYS[1])) 1 {t}k", "zero")
+	c.want("GET {t}k", "three")
+
+	c.do("WATCH {t}k")
+	c.do("SET {t}k changed")
+	if got := c.transaction("SELECT 0", "DEL {t}k"); got != "nil" {
+		t.Errorf("EXEC after a watched key has changed: %s, want nil", got)
+	}
+	c.want("GET {t}k", "changed")
+}
+
+func TestNothingRunsIfACommandCannotDoWhatRedisDoes(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.do("SETRANGE full 1048575 x")
+	for _, line := range []string{
+		"SELECT 16", "SELECT x", "SWAPDB 0 1", "CLIENT PAUSE 10", "CONFIG REWRITE", "SCRIPT LOAD", "CLIENT TRACKING ON",
+		"SET  emptykey", "SET k v EX 100000000000", "SETRANGE big 100000000 x", "SETBIT big 80000000 1", "APPEND full x", "LCS full full", "RPUSH list" + strings.Repeat(" x", 70_000),
+		"EVAL return(string.rep('x',1e9)) 0", "EVAL redis.pcall('flushdb') 0", "EVAL pcall(redis.call,'swapdb',0,1) 0",
+		"EVAL --" + strings.Repeat("x", 70_000) + " 0",
+	} {
+		if got := c.transaction("SET before 1", line, "SET after 1", "GET after"); !strings.HasPrefix(got, "-EXECABORT") {
+			t.Errorf("%.40s: EXEC answers %.200s, want EXECABORT", line, got)
+		}
+		c.want("DEL before after", ":0")
+	}
+	if got, want := c.transaction("LPUSH full x", "SET after 1"), "[-WRONGTYPE Operation against a key holding the wrong kind of value +OK]"; got != want {
+		t.Errorf("after an error that Redis has too: %s, want %s", got, want)
+	}
+}
+
+func TestCachingInATransactionTracksItsReads(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	c, other := tracker(t, addr, " OPTIN"), dial(t, addr)
+	other.do("SET k 1")
+	if got := c.transaction("CLIENT CACHING YES", "GET k"); got != "[+OK 1]" {
+		t.Fatalf("EXEC: %s", got)
+	}
+	other.do("SET k 2")
+	c.gets("[invalidate [k]]")
+}
