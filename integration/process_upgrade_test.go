@@ -25,7 +25,7 @@ const release, beforeLevels = "b84eec65", "15f3881a"
 
 // The older programs share few packages with this one, and compile faster without the race detector.
 var (
-	buildBefore       = sync.OnceValues(func() (string, error) { return buildAt(*beforeFlag, "before") })
+	buildBefore       = sync.OnceValues(func() (string, error) { return buildAt(*beforeFlag, "before", "-race=false") })
 	buildRelease      = sync.OnceValues(func() (string, error) { return buildAt(release, "release", "-race=false") })
 	buildBeforeLevels = sync.OnceValues(func() (string, error) { return buildAt(beforeLevels, "before-levels", "-race=false") })
 )
@@ -117,6 +117,10 @@ func rollAndBack(t *testing.T, before string) {
 		node.start()
 	}
 	c.connect()
+	// That is so after a commit that takes an unreleased level back. Released levels stay: TestClustersOfEarlierReleasesServe needs them.
+	if level := c.clusterMap().FeatureLevel; level > op.NewestFeatures {
+		t.Skipf("this is no upgrade: the earlier program forms a cluster at feature level %d, and this one knows levels up to %d", level, op.NewestFeatures)
+	}
 	n := newLiveNemesis(c)
 	loads := workloads()
 	stop := sync.OnceFunc(n.begin(loads, client.Config{}))
