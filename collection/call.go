@@ -43,6 +43,8 @@ type Call struct {
 	Most  int // elements that a read may answer with; 0: any number
 	// Uncorrected commands do what they did before feature level 37, as old logs and old replicas need it.
 	Uncorrected bool
+	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
+	AnyLayout bool
 	Answer
 
 	// For commands on a string, instead of Tree.
@@ -55,6 +57,7 @@ type Call struct {
 	changed bool
 	counted bool            // endings is known
 	later   []tree.Change   // of queues, see queuepairs.go
+	bulk    *bulk           // see inBulk
 	endings int             // see ending
 	omitted int             // bytes that the answer lacks, see bounded
 	place   func(n int) int // of the n-th pair among which random chooses; nil: they are the first ones
@@ -86,11 +89,18 @@ func (c *Call) cut(from, to int) {
 
 func (c *Call) put(key, value []byte) (old []byte, replaced bool) {
 	c.changed = true
+	if c.bulk != nil {
+		return c.gather(tree.Change{Key: key, Value: value})
+	}
 	return c.Put(key, value)
 }
 
 func (c *Call) remove(key []byte) (old []byte, existed bool) {
-	old, existed = c.Delete(key)
+	if c.bulk != nil {
+		old, existed = c.gather(tree.Change{Key: key, Remove: true})
+	} else {
+		old, existed = c.Delete(key)
+	}
 	c.changed = c.changed || existed
 	return old, existed
 }

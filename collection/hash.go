@@ -36,11 +36,13 @@ func hashVerbs() []Verb {
 
 // setFields returns how many fields are new.
 func setFields(c *Call, args [][]byte) (added int) {
-	for i := 0; i < len(args); i += 2 {
-		if !c.setField(args[i], args[i+1], false) {
-			added++
+	c.inBulk(len(args)/2, func() {
+		for i := 0; i < len(args); i += 2 {
+			if !c.setField(args[i], args[i+1], false) {
+				added++
+			}
 		}
-	}
+	})
 	return added
 }
 

@@ -46,10 +46,12 @@ func (c *Call) push(args [][]byte, left bool) {
 		copy(position[:], key[1:])
 		next = binary.BigEndian.Uint64(position[:]) + step
 	}
-	for _, element := range args {
-		c.put(positionKey(next), element)
-		next += step
-	}
+	c.inBulk(len(args), func() {
+		for _, element := range args {
+			c.put(positionKey(next), element)
+			next += step
+		}
+	})
 	c.number(c.Len())
 }
 

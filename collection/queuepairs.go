@@ -47,6 +47,9 @@ func (c *Call) Get(key []byte) (value []byte, found bool) {
 	if i, changed := c.findLater(key); changed {
 		return c.later[i].Value, !c.later[i].Remove
 	}
+	if change := c.bulk.find(key); change != nil {
+		return change.Value, !change.Remove
+	}
 	return c.Tree.Get(key)
 }
 

@@ -197,9 +197,11 @@ func parseCountSpan(by parseBound, cut bool) parser {
 			from, to := s.in(c)
 			if cut {
 				c.scored(Values, from, to, false, false)
-				for _, member := range c.List {
-					c.removeMember(member)
-				}
+				c.inBulk(2*len(c.List), func() {
+					for _, member := range c.List {
+						c.removeMember(member)
+					}
+				})
 			}
 			c.number(to - from)
 		}, err

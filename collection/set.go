@@ -18,13 +18,15 @@ func setVerbs() []Verb {
 
 func addMembers(c *Call, args [][]byte) {
 	added := 0
-	for _, member := range args {
-		key := memberKey(member)
-		if _, found := c.Get(key); !found {
-			c.put(key, nil)
-			added++
+	c.inBulk(len(args), func() {
+		for _, member := range args {
+			key := memberKey(member)
+			if _, found := c.Get(key); !found {
+				c.put(key, nil)
+				added++
+			}
 		}
-	}
+	})
 	c.number(added)
 }
 
@@ -50,9 +52,11 @@ func parsePopMembers(args [][]byte) (do, error) {
 		for key := range c.random(count, c.Len()) {
 			c.add(key[elementHead:])
 		}
-		for _, member := range c.List {
-			c.removeFromSet(member)
-		}
+		c.inBulk(len(c.List), func() {
+			for _, member := range c.List {
+				c.removeFromSet(member)
+			}
+		})
 		if len(args) == 0 {
 			c.single()
 		}

@@ -155,7 +155,7 @@ options:
 			return nil, ErrFloat
 		}
 	}
-	return func(c *Call) { c.addScored(o, scores, args) }, nil
+	return func(c *Call) { c.inBulk(len(args), func() { c.addScored(o, scores, args) }) }, nil
 }
 
 func (c *Call) addScored(o addOptions, scores []float64, args [][]byte) {
@@ -234,9 +234,11 @@ func parsePopScored(highest bool) parser {
 				shape = One
 			}
 			c.scored(shape, from, from+count, highest, true)
-			for i := 0; i < len(c.List); i += 2 {
-				c.removeMember(c.List[i])
-			}
+			c.inBulk(len(c.List), func() {
+				for i := 0; i < len(c.List); i += 2 {
+					c.removeMember(c.List[i])
+				}
+			})
 		}, err
 	}
 }

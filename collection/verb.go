@@ -201,11 +201,13 @@ func inPairs(run func(c *Call, args [][]byte)) parser {
 func removeEach(remove func(c *Call, name []byte) (existed bool)) parser {
 	return always(func(c *Call, args [][]byte) {
 		c.number(0)
-		for _, name := range args {
-			if remove(c, name) {
-				c.Number++
+		c.inBulk(len(args), func() {
+			for _, name := range args {
+				if remove(c, name) {
+					c.Number++
+				}
 			}
-		}
+		})
 	})
 }
 

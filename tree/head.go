@@ -38,3 +38,6 @@ func (t *Tree) AppendTo(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(t.Len()))
 	return append(b, t.root...)
 }
+
+// EncodedSize returns how many bytes AppendTo appends, at most.
+func (t *Tree) EncodedSize() int { return 2 + 2*binary.MaxVarintLen64 + len(t.root) }

@@ -1,0 +1,57 @@
+package collection
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringraft/ringraft/tree"
+)
+
+// A command that puts or removes one pair after the other copies several pages for each. With [Call.AnyLayout], it can gather its changes
+// instead, and write each page once.
+
+// bulkLeast is from how many elements on that is faster.
+const bulkLeast = 256
+
+// bulk are changes that the tree does not have yet.
+type bulk struct {
+	changes []tree.Change
+	places  map[string]int // in changes, by key
+}
+
+// inBulk calls change, which is for about n elements. It may use only Get, put and remove.
+func (c *Call) inBulk(n int, change func()) {
+	if !c.AnyLayout || n < bulkLeast || c.Type == Hash && c.ending() > 0 {
+		change()
+		return
+	}
+	b := &bulk{changes: make([]tree.Change, 0, n), places: make(map[string]int, n)}
+	c.bulk = b
+	change()
+	c.bulk = nil
+	slices.SortFunc(b.changes, func(a, b tree.Change) int { return bytes.Compare(a.Key, b.Key) })
+	c.Apply(b.changes)
+}
+
+// gather adds a change, and returns what was at its key.
+func (c *Call) gather(change tree.Change) (old []byte, existed bool) {
+	b := c.bulk
+	if i, again := b.places[string(change.Key)]; again {
+		old, existed, b.changes[i] = b.changes[i].Value, !b.changes[i].Remove, change
+		return old, existed
+	}
+	if old, existed = c.Tree.Get(change.Key); existed || !change.Remove {
+		b.places[string(change.Key)], b.changes = len(b.changes), append(b.changes, change)
+	}
+	return old, existed
+}
+
+// find returns the change at a key. b may be nil.
+func (b *bulk) find(key []byte) *tree.Change {
+	if b != nil {
+		if i, changed := b.places[string(key)]; changed {
+			return &b.changes[i]
+		}
+	}
+	return nil
+}
