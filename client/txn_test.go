@@ -92,7 +92,7 @@ func TestTransactionsOutOfBoundsAreRefused(t *testing.T) {
 	t.Parallel()
 	nodes, c := startLocal(t, server.LocalConfig{})
 	var many []client.Op
-	for i := range op.MaxTxnOps + 1 {
+	for i := range op.MaxTxnKeys + 1 {
 		many = append(many, client.SetOp(fmt.Sprintf("{t}%d", i), nil))
 	}
 	half := make([]byte, op.MaxPayload/2)

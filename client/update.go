@@ -149,8 +149,8 @@ func unchanged(version uint64) op.Cond {
 
 // oneSlot refuses lists of keys that no transaction could be sure to hold together.
 func oneSlot(keys []string) error {
-	if len(keys) == 0 || len(keys) > op.MaxTxnOps {
-		return op.Invalid("keys", "there are %d; one update takes 1 to %d", len(keys), op.MaxTxnOps)
+	if len(keys) == 0 || len(keys) > op.MaxTxnKeys {
+		return op.Invalid("keys", "there are %d; one update takes 1 to %d", len(keys), op.MaxTxnKeys)
 	}
 	for _, key := range keys {
 		if op.SlotOf([]byte(key)) != op.SlotOf([]byte(keys[0])) {

@@ -220,7 +220,7 @@ func TestUpdateManyRefusesWhatItCannotCheck(t *testing.T) {
 	}{
 		"no keys":                   {nil, write()},
 		"keys of different slots":   {[]string{"a", "b"}, write()},
-		"too many keys":             {make([]string, op.MaxTxnOps+1), write()},
+		"too many keys":             {make([]string, op.MaxTxnKeys+1), write()},
 		"a key twice":               {[]string{"a", "a"}, write(client.Pair{Key: "a"})},
 		"a key that was not read":   {[]string{"{t}a"}, write(client.Pair{Key: "{t}b"})},
 		"a key that is written two": {[]string{"a"}, write(client.Pair{Key: "a"}, client.Pair{Key: "a"})},

@@ -19,7 +19,7 @@ func TestSimContradictionsNeverReachTheLog(t *testing.T) {
 		cond := func(cond op.Cond) op.Request { o := write; o.Cond = cond; return op.Request{Op: o} }
 		txn := func(o op.Txn) op.Request { return op.Request{Op: o} }
 		when := func(kind op.CondKind) op.Compare { return op.Compare{Key: k, Cond: op.Cond{Kind: kind}} }
-		many := make([]op.Op, op.MaxTxnOps+1)
+		many := make([]op.Op, op.MaxTxnKeys+1)
 		for i := range many {
 			many[i] = op.Get{Key: k}
 		}

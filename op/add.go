@@ -70,7 +70,9 @@ func (r *reader) bound(field string) *int64 {
 	return new(r.int(field))
 }
 
-func (o Add) Apply(s State) Result {
+func (o Add) Apply(s State) Result { return o.apply(s) }
+
+func (o Add) apply(s Records) Result {
 	rec, found, res, ok := o.Cond.judge(s, o.Key)
 	if !ok {
 		return res

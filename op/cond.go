@@ -115,7 +115,7 @@ func (c Cond) bytes() int {
 }
 
 // holds judges what stands at a key.
-func (c Cond) holds(v View, key []byte, rec Record, found bool) bool {
+func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool {
 	switch c.Kind {
 	case CondAbsent:
 		return !found
@@ -133,7 +133,7 @@ func (c Cond) holds(v View, key []byte, rec Record, found bool) bool {
 
 // judge looks at key and returns what stands there. If the condition does not hold,
 // ok is false and res the answer.
-func (c Cond) judge(v View, key []byte) (rec Record, found bool, res Result, ok bool) {
+func (c Cond) judge(v recordReader, key []byte) (rec Record, found bool, res Result, ok bool) {
 	rec, found = v.Lookup(key)
 	if c.holds(v, key, rec, found) {
 		return rec, found, Result{}, true
@@ -143,7 +143,7 @@ func (c Cond) judge(v View, key []byte) (rec Record, found bool, res Result, ok 
 
 // judgeOneOf looks at one of many keys. If the condition does not hold, ok is false
 // and res the answer, whose only item names the key.
-func (c Cond) judgeOneOf(v View, key []byte) (res Result, ok bool) {
+func (c Cond) judgeOneOf(v recordReader, key []byte) (res Result, ok bool) {
 	if c.Kind == CondNone {
 		return Result{}, true
 	}

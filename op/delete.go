@@ -19,10 +19,14 @@ func (o Delete) Check(l Limits) *Error    { return cmp.Or(checkKey(o.Key), o.Con
 func (o Delete) AppendTo(b []byte) []byte { return o.Cond.appendTo(appendBytes(b, o.Key)) }
 func (r *reader) delete() Op              { return Delete{Key: r.bytes("key"), Cond: r.cond()} }
 
-func (o Delete) Apply(s State) Result {
+func (o Delete) Apply(s State) Result { return o.apply(s) }
+
+func (o Delete) apply(s Records) Result {
 	if _, _, res, ok := o.Cond.judge(s, o.Key); !ok {
 		return res
 	}
 	version, existed := s.Remove(o.Key)
 	return Result{Version: version, Found: existed}
 }
+
+func (o Delete) grows(State) (int64, bool) { return 0, o.Cond.Kind == CondNone }

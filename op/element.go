@@ -144,16 +144,36 @@ func checkCommand(name []byte, args [][]byte, writes bool, l Limits) *Error {
 	if len(args) > MaxArguments {
 		return Invalid("args", "are %d; the limit is %d. Send several commands", len(args), MaxArguments)
 	}
-	if err := l.takes(&Spec{Name: string(name), Since: since(verb)}); err != nil {
-		return err
+	if n := bytesOf(args); n > MaxValueLimit {
+		return Invalid("args", "have %d bytes; the limit is %d. Send several commands", n, MaxValueLimit)
 	}
-	if n := bytesOf(args); n > l.MaxValue {
-		return Invalid("args", "have %d bytes; the limit is %d (setting max-value-bytes)", n, l.MaxValue)
+	if err := checkArguments(verb, args, l); err != nil {
+		return err
 	}
 	if err := verb.Check(args); err != nil {
 		return failed(err)
 	}
 	return checkReach(verb, args, l.MaxValue)
+}
+
+// checkArguments checks the feature level of a command, and the size of each element. An entry of a stream is one element, and so is a job.
+func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
+	if err := l.takes(&Spec{Name: verb.Name, Since: since(verb)}); err != nil {
+		return err
+	}
+	n := bytesOf(args)
+	if n <= l.MaxValue {
+		return nil
+	}
+	if verb.Name == "xadd" || verb.Type == collection.Queue || !l.has(LargeTransactions) {
+		return Invalid("args", "have %d bytes; the limit is %d (setting max-value-bytes)", n, l.MaxValue)
+	}
+	for _, arg := range args {
+		if len(arg) > l.MaxValue {
+			return Invalid("args", "one has %d bytes; the limit is %d (setting max-value-bytes)", len(arg), l.MaxValue)
+		}
+	}
+	return nil
 }
 
 // failed returns the error of a command in the words of the command.
@@ -170,7 +190,9 @@ func failed(err error) *Error {
 // FieldElement is the field of an error that a command on elements has found. Its message is the one that Redis gives.
 const FieldElement = "element"
 
-func (o Elements) Read(v View) Result {
+func (o Elements) Read(v View) Result { return o.read(v) }
+
+func (o Elements) read(v recordReader) Result {
 	verb := collection.Find(o.Name)
 	if verb == nil {
 		return Fail(Invalid("name", "is unknown"))
@@ -187,7 +209,7 @@ func (o Elements) Read(v View) Result {
 	call.Type, call.Most = t.kind, maxElements
 	answer, _ := verb.Do(call, o.Args)
 	res := answerOf(answer, rec.Version, v)
-	switch _, writes := v.(State); {
+	switch _, writes := v.(Records); {
 	case res.Err != nil:
 	case verb.Type == collection.Any:
 		res.TTL = untilDeadline(rec.Deadline, v.Now())
@@ -197,25 +219,30 @@ func (o Elements) Read(v View) Result {
 	return res
 }
 
-func (o Element) call(t *tree.Tree, v View) *collection.Call {
+func (o Element) call(t *tree.Tree, v recordReader) *collection.Call {
 	return &collection.Call{Tree: t, Key: o.Key, Seed: o.Seed, Now: cmp.Or(o.Time, v.Now()), Uncorrected: uncorrected(v)}
 }
 
 // maxElements is how many elements a read answers with, at most. Each takes up to 100 bytes of memory while the answer is made.
 const maxElements = 1 << 20
 
-func answerOf(a collection.Answer, version uint64, v View) Result {
+func answerOf(a collection.Answer, version uint64, v recordReader) Result {
+	return answerWithin(MaxPayload, a, version, v)
+}
+
+// answerWithin encodes an answer, unless it has more than limit bytes.
+func answerWithin(limit int, a collection.Answer, version uint64, v recordReader) Result {
 	size := bytesOf(a.List) + len(a.Value)
 	if large, ok := a.Err.(interface{ Size() int }); ok { // the command has only counted the bytes
-		size = large.Size()
+		size, limit = large.Size(), MaxPayload
 	} else if a.Err != nil {
 		return Fail(failed(a.Err))
 	}
-	if size > MaxPayload {
-		return Fail(errAsksTooMuch(size))
+	if size > limit {
+		return Fail(errAsksTooMuch(size, limit))
 	}
 	res := Result{Found: a.Found, Number: a.Number, Value: a.Value, Version: version}
-	if _, writes := v.(State); writes { // the next change may move it
+	if _, writes := v.(Records); writes { // the next change may move it
 		res.Value = bytes.Clone(a.Value)
 	}
 	if a.Shape != collection.Number {
@@ -230,14 +257,14 @@ func answerOf(a collection.Answer, version uint64, v View) Result {
 			}
 		}
 	}
-	if size = res.Payload(); size > MaxPayload && !uncorrected(v) { // with the heads
-		return Fail(errAsksTooMuch(size))
+	if size = res.Payload(); size > limit && !uncorrected(v) { // with the heads
+		return Fail(errAsksTooMuch(size, limit))
 	}
 	return res
 }
 
-func errAsksTooMuch(size int) *Error {
-	return Invalid("args", "ask for %d bytes; an answer has %d at most. Ask for a part", size, MaxPayload)
+func errAsksTooMuch(size, limit int) *Error {
+	return Invalid("args", "ask for %d bytes; an answer has %d at most. Ask for a part", size, limit)
 }
 
 // maxShape is the greatest number of a shape. Documents, such as [Stages], begin with a greater one.

@@ -40,7 +40,9 @@ func (r *reader) expire() Op {
 	return o
 }
 
-func (o Expire) Apply(s State) Result {
+func (o Expire) Apply(s State) Result { return o.apply(s) }
+
+func (o Expire) apply(s Records) Result {
 	rec, found, res, ok := o.Cond.judge(s, o.Key)
 	if !ok {
 		return res

@@ -15,3 +15,6 @@ func Check(o Op, l Limits) *Error {
 	}
 	return o.Check(l)
 }
+
+// has reports whether all nodes know a feature level.
+func (l Limits) has(level uint64) bool { return l.Features == 0 || l.Features >= level }

@@ -95,7 +95,7 @@ func AppendEvent(b []byte, e *Event) []byte {
 	b = appendUint(b, uint64(e.Why))
 	b = appendUint(b, e.Version)
 	b = appendInt(b, e.Deadline)
-	if e.Why != WhySet || e.Large || len(e.Value) > EventValue {
+	if e.Why != WhySet || e.Large || len(e.Value) > EventValue && KindOf(e.Key) != NamesKind {
 		b = append(b, mpNil)
 	} else {
 		b = appendBytes(b, e.Value)
@@ -169,7 +169,7 @@ func (r *reader) follow() Op {
 // Matches reports whether the operation asks for the events of a key.
 func (o Follow) Matches(key []byte) bool {
 	if o.Prefix {
-		return bytes.HasPrefix(key, o.Key)
+		return bytes.HasPrefix(key, o.Key) && KindOf(key) == ValueKind || string(o.Key) == NamedChanges
 	}
 	return bytes.Equal(key, o.Key)
 }

@@ -1,10 +1,13 @@
 package op
 
+import "encoding/binary"
+
 // Get reads Key. Result: Found, Value, Version, TTL.
 type Get struct {
 	Key []byte
 	// Inspect asks for all that stands there, as Redis's APPEND and RENAME need, which write it
 	// back in another form or place. Number then tells how the record is kept from eviction.
+	// Next is the time from which TTL counts, in eight bytes. Release 1.0.0 leaves it out.
 	Inspect bool
 }
 
@@ -31,13 +34,18 @@ func (o Get) AppendTo(b []byte) []byte { return appendBytes(b, o.Key) }
 func (r *reader) get() Op              { return Get{Key: r.bytes("key")} }
 func (r *reader) inspect() Op          { return Get{Key: r.bytes("key"), Inspect: true} }
 
-func (o Get) Read(v View) Result {
+func (o Get) Read(v View) Result { return o.read(v) }
+
+func (o Get) read(v recordReader) Result {
 	rec, ok := v.Lookup(o.Key)
 	tree := rec.Tree
 	rec.Tree = tree && !o.Inspect
 	res := o.Answer(rec, ok, v.Now())
+	if !o.Inspect {
+		return res
+	}
+	res.Next = binary.BigEndian.AppendUint64(nil, uint64(v.Now()))
 	switch {
-	case !o.Inspect:
 	case tree:
 		res.Number = InspectedTree
 	case rec.Protected && !rec.Lock:

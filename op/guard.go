@@ -50,6 +50,9 @@ func forbids(o Op, u *asking) *Error {
 		}
 		return forbidsUnless(u.Reads(o.Prefix), u, "read", "all keys with this prefix")
 	case Follow:
+		if string(o.Key) == NamedChanges {
+			return lacksAbility(u, access.Admin)
+		}
 		return forbidsUnless(u.Reads(o.Key), u, "read", "the key")
 	case ReadEvents:
 		return forbidsUnless(u.Reads(o.Outbox), u, "read", "the outbox")

@@ -25,12 +25,12 @@ func TestContradictionsNameTheirField(t *testing.T) {
 	cond := func(c op.Cond) op.Op { return op.Set{Key: key, Cond: c} }
 	txn := func(compares []op.Compare, then ...op.Op) op.Txn { return op.Txn{Compares: compares, Then: then} }
 	get := op.Get{Key: key}
-	many := make([]op.Op, op.MaxTxnOps+1)
+	many := make([]op.Op, op.MaxTxnKeys+1)
 	for i := range many {
 		many[i] = get
 	}
 	var compares []op.Compare
-	for i := range op.MaxTxnOps + 1 {
+	for i := range op.MaxTxnKeys + 1 {
 		compares = append(compares, op.Compare{Key: fmt.Appendf(nil, "k%d", i), Cond: op.Cond{Kind: op.CondAbsent}})
 	}
 	large := bytes.Repeat([]byte("v"), op.MaxPayload/2+1)
@@ -71,13 +71,13 @@ func TestContradictionsNameTheirField(t *testing.T) {
 		"deciding a contradiction":     {op.Decide{Attempt: samples.Attempt(1), Compares: []op.Compare{{Key: key}}}, "compares[0].cond", "nothing"},
 		"finishing without an id":      {op.Finish{}, "id", "16"},
 		"forgetting without an id":     {op.Forget{}, "id", "16"},
-		"too many compares":            {txn(compares), "compares", "256"},
+		"too many compares":            {txn(compares), "compares", "200000"},
 		"a key compared twice":         {txn([]op.Compare{{Key: key, Cond: ifVersion(1)}, {Key: key, Cond: ifVersion(2)}}), "compares", `"k" stands there twice`},
 		"a compare with nothing":       {txn([]op.Compare{{Key: key}}), "compares[0].cond", "nothing"},
 		"a compare's contradiction":    {txn([]op.Compare{compares[0], {Key: key, Cond: ifVersion(0)}}), "compares[1].cond", "absent"},
 		"a compare without a key":      {txn([]op.Compare{{Cond: ifVersion(1)}}), "compares[0].key", "4096"},
-		"too many operations":          {txn(nil, many...), "then", "256"},
-		"too many others":              {op.Txn{Else: many}, "else", "256"},
+		"too many operations":          {txn(nil, many...), "then", "200000"},
+		"too many others":              {op.Txn{Else: many}, "else", "200000"},
 		"a key written twice":          {txn(nil, op.Set{Key: key}, get, op.Delete{Key: key}), "then", `"k" twice`},
 		"a key changed twice, else":    {op.Txn{Else: []op.Op{op.Add{Key: key}, op.Expire{Key: key}}}, "else", `"k" twice`},
 		"an operation of many keys":    {txn(nil, op.MDelete{Keys: [][]byte{key}}), "then", "mdelete"},
@@ -244,7 +244,7 @@ func TestDecodingRefusesMalformedTransactions(t *testing.T) {
 	odd[2] = 0x91 // one compare's key without its condition
 	kind := bytes.Clone(valid)
 	kind[bytes.IndexByte(kind, byte(op.CondVersion))] = 9
-	many := make([]op.Op, op.MaxTxnCommands+1)
+	many := make([]op.Op, 4*op.MaxTxnKeys+1)
 	for i := range many {
 		many[i] = op.Get{Key: key}
 	}
@@ -293,12 +293,12 @@ func TestCommandsOnElementsOfAKeyCountAsOne(t *testing.T) {
 		level        uint64
 		wrong        string
 	}{
-		{op.MaxTxnCommands, 0, 0, ""},
-		{op.MaxTxnCommands + 1, 0, 0, "there are 4097 operations"},
-		{1000, op.MaxTxnOps - 1, 0, ""},
-		{1000, op.MaxTxnOps, 0, "there are 257 operations"},
+		{op.MaxTxnCommands, 0, op.LongTransactions, ""},
+		{op.MaxTxnCommands + 1, 0, op.LongTransactions, "there are 4097 operations"},
+		{1000, op.MaxTxnOps - 1, op.LongTransactions, ""},
+		{1000, op.MaxTxnOps, op.LongTransactions, "there are 257;"},
 		{op.MaxTxnOps, 0, op.LongTransactions - 1, ""},
-		{op.MaxTxnOps + 1, 0, op.LongTransactions - 1, "there are 257 operations"},
+		{op.MaxTxnOps + 1, 0, op.LongTransactions - 1, "there are 257;"},
 	} {
 		ops := slices.Repeat([]op.Op{push}, tc.pushes)
 		ops = append(ops, slices.Repeat([]op.Op{op.Get{Key: []byte("k")}}, tc.gets)...)

@@ -196,7 +196,9 @@ func rehearse(s *overlay, ops []Op) ([]Result, *Error) {
 	for i, o := range ops {
 		res := run(s, o)
 		results[i] = res
-		size += res.Payload()
+		if size += res.Payload(); i >= MaxTxnCommands && i < MaxTxnKeys {
+			size += partCost
+		}
 		switch {
 		case res.Err != nil:
 			return nil, res.Err

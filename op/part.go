@@ -48,8 +48,8 @@ func (p Part) Writes(key []byte) bool {
 	return slices.ContainsFunc(p.Effects, func(e Effect) bool { return bytes.Equal(e.Key, key) })
 }
 
-// maxEffects is more than the records that the operations of a part can write. Collections have several each.
-const maxEffects = 1 << 20
+// maxEffects is how many keys and pages a transaction can name.
+const maxEffects = 1 << 21
 
 // AppendTo appends [attempt, finished, [key…], [[key, removes, value, deadline, protected]…], answer].
 func (p Part) AppendTo(b []byte) []byte {
@@ -67,8 +67,8 @@ func (p Part) AppendTo(b []byte) []byte {
 func DecodePart(b []byte) (Part, error) {
 	r := newReader(b)
 	r.tuple("part", 5)
-	p := Part{Attempt: r.attempt(), Finished: r.bool("finished"), Keys: r.keys()}
-	for range r.list("effects", maxEffects) {
+	p := Part{Attempt: r.attempt(), Finished: r.bool("finished"), Keys: r.keysUpTo(2 * maxTxnList)}
+	for n := r.array("effects"); n > 0 && r.err == nil; n-- {
 		p.Effects = append(p.Effects, r.effect())
 	}
 	p.Answer = r.result(true)
@@ -115,7 +115,7 @@ func appendSlots(b []byte, slots []uint16) []byte {
 }
 
 func (r *reader) participants() (slots []uint16) {
-	for range r.list("participants", 2*MaxTxnOps) {
+	for range r.list("participants", Slots) {
 		slots = append(slots, r.slot("participant"))
 	}
 	return slots

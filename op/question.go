@@ -44,8 +44,8 @@ func (r *reader) question() *Question {
 }
 
 // has reports whether the answer is as wanted. A key of another type has none.
-func (q *Question) has(v View, key, want []byte) bool {
-	res := Elements{Key: key, Name: q.Name, Args: q.Args}.Read(v)
+func (q *Question) has(v recordReader, key, want []byte) bool {
+	res := Elements{Key: key, Name: q.Name, Args: q.Args}.read(v)
 	a, err := res.Elements()
 	if err != nil || a.Shape != collection.Number && !a.Found {
 		return false

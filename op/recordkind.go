@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"strings"
 )
 
@@ -29,7 +30,7 @@ const (
 	ClaimKind  // of idempotency keys: who does the request
 	AnswerKind // of idempotency keys: what it came to
 	WatchKind  // see WatchKey
-	TicketKind // of the order in which nodes take turns at a key
+	TicketKind // see UnderReservation. Release 1.0.0 also stores records of this kind
 	LockKind   // see lock.go
 	GuardKind  // see Fenced
 	LimitKind  // see Take
@@ -47,6 +48,8 @@ const (
 	DeliveryKind // of elements on their way to a client, see Pop
 	QueueKind    // see queue.go
 	EvictedKind  // of the lists of keys that S3-FIFO has evicted
+	PieceKind    // see Staged
+	NamesKind    // see EventNames
 	otherKind    // of a letter that this version does not know
 )
 
@@ -87,6 +90,8 @@ var kindTraits = [...]KindTraits{
 	OutboxKind:     Restorable,
 	ReaderKind:     Restorable,
 	EvictedKind:    0,
+	PieceKind:      0,
+	NamesKind:      0,
 	otherKind:      Rationed | Restorable,
 }
 
@@ -94,7 +99,7 @@ var kindTraits = [...]KindTraits{
 func (k RecordKind) Has(all KindTraits) bool { return kindTraits[k]&all == all }
 
 // kindLetters are the letters of the kinds from MediaKind on. Each stands for one kind for ever.
-const kindLetters = "tcawolgrmpxifenudqv"
+const kindLetters = "tcawolgrmpxifenudqvsk"
 
 // attachedPrefix is what the keys of attached records start with. The slot, big-endian, the
 // kind's letter and the name follow.
@@ -176,6 +181,10 @@ func checkNamed(o Op) *Error {
 			}
 		}
 		return cmp.Or(checkAllNamed(o.Then), checkAllNamed(o.Else))
+	case Once:
+		if slices.ContainsFunc(slices.Concat(o.Txn.Then, o.Txn.Else), func(part Op) bool { return Has(part, NodesOnly) }) {
+			return Invalid("code", "an operation is for nodes only")
+		}
 	case Series:
 		return checkAllNamed(o.Ops)
 	case Fenced:
@@ -201,7 +210,7 @@ func checkNamed(o Op) *Error {
 
 func checkAllNamed(ops []Op) *Error {
 	for _, o := range ops {
-		if err := checkNamed(o); err != nil {
+		if err := CheckClient(o); err != nil {
 			return err
 		}
 	}

@@ -149,7 +149,7 @@ func (r *reader) result(outer bool) (res Result) {
 		case 10:
 			res.Detail = r.bytes("detail")
 		case 11:
-			for range r.list("results", MaxTxnCommands) {
+			for n := r.list("results", maxTxnList); n > 0 && r.err == nil; n-- {
 				res.Results = append(res.Results, r.result(false))
 			}
 		}
@@ -158,7 +158,8 @@ func (r *reader) result(outer bool) (res Result) {
 }
 
 func (r *reader) items() []Item {
-	n := r.list("items", MaxKeys)
+	const least = 6 // bytes of an item
+	n := r.list("items", len(r.b)/least)
 	if n == 0 {
 		return nil
 	}

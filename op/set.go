@@ -119,7 +119,9 @@ func (r *reader) protection() uint64 {
 }
 
 // Apply stores the value. Most sets need not know what stands there.
-func (o Set) Apply(s State) Result {
+func (o Set) Apply(s State) Result { return o.apply(s) }
+
+func (o Set) apply(s Records) Result {
 	if o.Cond.Kind == CondNone && !o.KeepTTL && !o.KeepProtection {
 		return o.store(s, afterTTL(o.TTL, s.Now()))
 	}
@@ -141,7 +143,7 @@ func (o Set) grows(s State) (int64, bool) {
 	return s.Cost(len(o.Key), len(o.Value)), o.Cond.Kind == CondNone && !o.KeepProtection && !o.Rationed && !o.Lock
 }
 
-func (o Set) store(s State, deadline int64) Result {
+func (o Set) store(s Records, deadline int64) Result {
 	if o.early() {
 		if err := roomForEarly(s, o.Key, o.Value); err != nil {
 			return Fail(err)
@@ -157,7 +159,7 @@ func (o Set) store(s State, deadline int64) Result {
 }
 
 // roomForEarly fails if a new lock would find no room when it gets its end.
-func roomForEarly(s State, key, value []byte) *Error {
+func roomForEarly(s Records, key, value []byte) *Error {
 	if _, found := s.Peek(key); found || len(value) > MaxLockToken {
 		return nil
 	}

@@ -47,7 +47,9 @@ func (r *reader) splice() Op {
 }
 
 // Apply checks the operation once more: a log must not hold a position that no value can have.
-func (o Splice) Apply(s State) Result {
+func (o Splice) Apply(s State) Result { return o.apply(s) }
+
+func (o Splice) apply(s Records) Result {
 	if err := o.Check(Limits{MaxValue: MaxValueLimit}); err != nil {
 		return Fail(err)
 	}

@@ -12,7 +12,9 @@ func (o Stat) Check(Limits) *Error      { return checkKey(o.Key) }
 func (o Stat) AppendTo(b []byte) []byte { return appendBytes(b, o.Key) }
 func (r *reader) stat() Op              { return Stat{Key: r.bytes("key")} }
 
-func (o Stat) Read(v View) Result {
+func (o Stat) Read(v View) Result { return o.read(v) }
+
+func (o Stat) read(v recordReader) Result {
 	rec, found := v.Lookup(o.Key)
 	res := Result{Found: found, Version: rec.Version, TTL: untilDeadline(rec.Deadline, v.Now()), Number: int64(len(rec.Value))}
 	if rec.Tree {

@@ -126,7 +126,7 @@ type State interface {
 }
 
 // store puts rec at key, and returns res with the new version. If there is no room, it returns the refusal instead.
-func store(s State, key []byte, rec Record, res Result) Result {
+func store(s Records, key []byte, rec Record, res Result) Result {
 	if res.Version, _, res.Err = s.Store(key, rec); res.Err != nil {
 		return Fail(res.Err)
 	}
@@ -134,8 +134,8 @@ func store(s State, key []byte, rec Record, res Result) Result {
 }
 
 // uncorrected reports whether an operation on v must do what it did before the feature level Corrections. Reads outside the log need not.
-func uncorrected(v View) bool {
-	s, writes := v.(State)
+func uncorrected(v recordReader) bool {
+	s, writes := v.(Records)
 	return writes && !s.Corrected()
 }
 

@@ -7,7 +7,7 @@ import "github.com/ringraft/ringraft/collection"
 
 // onText does a command on the string at Key. It returns the record that is to be there. draft is that of State; without it, somebody
 // only asks whether the string would change.
-func (o Element) onText(v View, verb *collection.Verb, draft func(key, value []byte, from, size int) []byte) (res Result, rec Record, changed bool) {
+func (o Element) onText(v recordReader, verb *collection.Verb, draft func(key, value []byte, from, size int) []byte) (res Result, rec Record, changed bool) {
 	rec, found := v.Lookup(o.Key)
 	if rec.Tree {
 		return Fail(ErrWrongType), rec, false
@@ -23,7 +23,7 @@ func (o Element) onText(v View, verb *collection.Verb, draft func(key, value []b
 }
 
 // applyToText checks the length once more: a log must not hold a position that no value can have.
-func (o Element) applyToText(s State, verb *collection.Verb) Result {
+func (o Element) applyToText(s Records, verb *collection.Verb) Result {
 	if err := checkReach(verb, o.Args, MaxValueLimit); err != nil {
 		return Fail(err)
 	}

@@ -73,6 +73,9 @@ func (f *feed) add(e *op.Event) {
 	e.At = f.next
 	last := len(f.chunks) - 1
 	most := 4 + 64 + len(e.Key) + min(len(e.Value), op.EventValue) // bytes
+	if op.KindOf(e.Key) == op.NamesKind {
+		most += len(e.Value)
+	}
 	if last < 0 || cap(f.chunks[last].data)-len(f.chunks[last].data) < most {
 		last = f.grow(most)
 	}

@@ -35,6 +35,12 @@ func (s *state) Events(op.Follow) op.Events { panic("raftfsm: an operation asks 
 // Store puts a copy of r at key. To make room, it first removes expired records, even protected
 // ones. Then it evicts the least recently used records.
 func (s *state) Store(key []byte, r op.Record) (version uint64, replaced bool, err *op.Error) {
+	kind := op.KindOf(key)
+	if kind == op.NamesKind {
+		s.feed.add(&op.Event{Why: op.WhySet, Key: key, Value: r.Value})
+		s.feed.waits.changed(key, 0)
+		return 0, false, nil
+	}
 	old, length := s.live(key), s.cache.Len()
 	renewLock(&old, &r)
 	r.Judge(s.time)
@@ -44,7 +50,6 @@ func (s *state) Store(key []byte, r op.Record) (version uint64, replaced bool, e
 	if s.cache.Len() < length {
 		old.Item, _ = s.cache.Seek(old.Slot, key) // a removal may have moved the value
 	}
-	kind := op.KindOf(key)
 	switch {
 	case kind != op.ValueKind:
 	case r.Tree:

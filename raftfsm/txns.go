@@ -6,7 +6,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-func (s *state) Locked(key []byte) bool { return s.txns.locks[string(key)] != nil }
+func (s *state) Locked(key []byte) bool { return s.txns.locked(key) }
 
 func (s *state) NumLocked() int { return len(s.txns.locks) }
 
@@ -31,8 +31,8 @@ func (s *state) hides(o op.Read) bool {
 		return false
 	}
 	if scan, ok := o.(op.Scan); ok {
-		for key, r := range s.txns.locks { // any order: one that is found is enough
-			if scan.Covers([]byte(key)) && r.part.Writes([]byte(key)) {
+		for key, writes := range s.txns.locks { // any order: one that is found is enough
+			if writes && scan.Covers([]byte(key)) {
 				return true
 			}
 		}
@@ -41,10 +41,7 @@ func (s *state) hides(o op.Read) bool {
 }
 
 // hidesKey is hides for a read of one key.
-func (s *state) hidesKey(key []byte) bool {
-	r := s.txns.locks[string(key)]
-	return r != nil && r.part.Writes(key)
-}
+func (s *state) hidesKey(key []byte) bool { return s.txns.locks[string(key)] }
 
 func (s *state) Part(a op.Attempt) (op.Part, bool) {
 	r, ok := s.txns.byKey[partKey(a)]
@@ -161,13 +158,19 @@ type Unresolved struct {
 
 // Unresolved returns up to limit attempts whose deadline is past by clock, in ms since
 // the Unix epoch, and that are not finished here.
-func (f *FSM) Unresolved(clock int64, limit int) (left []Unresolved) {
+func (f *FSM) Unresolved(clock int64, limit int) []Unresolved { return f.Abandoned(clock, limit, nil) }
+
+// Abandoned is Unresolved, and adds attempts before their deadline whose coordinator is gone. gone may be nil.
+func (f *FSM) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (left []Unresolved) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	now := max(f.state.time, clock)
 	for _, r := range f.state.txns.open {
-		if r.due > now || len(left) == limit {
+		if r.due > now && gone == nil || len(left) == limit {
 			break
+		}
+		if r.due > now && !gone(r.attempt) {
+			continue
 		}
 		if r.part != nil {
 			left = append(left, Unresolved{Attempt: r.attempt, Part: true, Slot: op.SlotOf(r.part.Keys[0])})

@@ -11,7 +11,7 @@ import (
 // see txns.go.
 type txnTable struct {
 	byKey map[string]*txnRecord
-	locks map[string]*txnRecord // by the key locked
+	locks map[string]bool // the keys that are locked, and whether their part may change them
 
 	// Each record is in one of these.
 	open      txnQueue
@@ -27,7 +27,7 @@ type txnTable struct {
 }
 
 func newTxnTable() txnTable {
-	return txnTable{byKey: map[string]*txnRecord{}, locks: map[string]*txnRecord{}, ended: endedTxns{outcomes: map[txnID]op.Outcome{}}}
+	return txnTable{byKey: map[string]*txnRecord{}, locks: map[string]bool{}, ended: endedTxns{outcomes: map[txnID]op.Outcome{}}}
 }
 
 func (t *txnTable) queue(r *txnRecord) *txnQueue {
@@ -53,10 +53,20 @@ func (t *txnTable) put(r *txnRecord) {
 	}
 	t.byKey[r.key] = r
 	for _, key := range r.locks {
-		t.locks[string(key)] = r
+		t.locks[string(key)] = false
+	}
+	for i := 0; r.part != nil && i < len(r.part.Effects); i++ {
+		if key := r.part.Effects[i].Key; t.locked(key) {
+			t.locks[string(key)] = true
+		}
 	}
 	t.queue(r).add(r)
 	t.count(r, 1)
+}
+
+func (t *txnTable) locked(key []byte) bool {
+	_, locked := t.locks[string(key)]
+	return locked
 }
 
 func (t *txnTable) remove(r *txnRecord) {

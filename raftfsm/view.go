@@ -98,6 +98,25 @@ func (f *FSM) ReadAt(index uint64, o op.Read, clock int64, hint func(key []byte)
 	return res, true
 }
 
+// View calls read with the current state, if it serves key. read must not block, and must not keep values. If a prepared transaction may
+// change key, View does not call it. The caller can try again when released is closed.
+func (f *FSM) View(key []byte, clock int64, hint func(key []byte), read func(op.View)) (ok bool, released <-chan struct{}) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if !f.state.owned.serves(op.SlotOf(key)) {
+		return false, nil
+	}
+	if f.state.hidesKey(key) {
+		return false, f.released
+	}
+	v := f.views.Get().(*view)
+	*v = view{state: f.state, now: f.nowLocked(clock), hint: hint}
+	read(v)
+	*v = view{}
+	f.views.Put(v)
+	return true, nil
+}
+
 // Await reads o as [FSM.ReadInto] does. If it has nothing to tell yet, ready is false, and wake is called once
 // after a change that o waits for, unless cancel is called before. wake must not block. After most, unless
 // that is 0, o should be asked again.

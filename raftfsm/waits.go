@@ -26,7 +26,12 @@ type waits struct {
 // longer prefixes look once more than they need to, now and then.
 const prefixBytes = 64
 
-func watchedPrefix(c op.Change) string { return string(c.Key[:min(len(c.Key), prefixBytes)]) }
+func watchedPrefix(c op.Change) string {
+	if string(c.Key) == op.NamedChanges {
+		return ""
+	}
+	return string(c.Key[:min(len(c.Key), prefixBytes)])
+}
 
 // waited is a key, by its hash, or a token of the lock with that key. Two of them may be equal. Then a read looks
 // once more than it needs to.

@@ -27,7 +27,7 @@ Examples:
   ringraft reserve cancel seat:A15 17`,
 		Flags: withClientFlags(append(unitFlags(), ownerFlag(),
 			&cli.DurationFlag{Name: "hold", Usage: "`TIME` after which the reservation ends", Value: 10 * time.Minute})...),
-		Action: con.command(1, op.MaxTxnOps, reserve),
+		Action: con.command(1, op.MaxTxnKeys, reserve),
 		Subcommands: []*cli.Command{
 			{
 				Name: "confirm", Usage: "make a reservation permanent", ArgsUsage: "NAME TOKEN",

@@ -248,7 +248,7 @@ func (a *call) complete() {
 	case a.caller.Served(op.Fresh) == op.Fresh:
 		a.req.Level = op.Fresh
 	}
-	if a.caller.inside != nil && !a.readOnly { // a node copies the encoded command into its log
+	if a.caller.inside != nil && !a.readOnly && !spans(a.req.Op) { // a node copies the encoded command into its log
 		a.raw = op.AppendCommand(a.raw[:0], a.req.Command())
 		a.req.Raw = a.raw
 	}
@@ -312,7 +312,7 @@ func (a *call) final(res *op.Result) bool {
 	case op.SpecOf(a.req.Op.Code()).Class == op.ClassPart:
 		return res.Err.Is(op.ErrLocked)
 	}
-	return a.opts.Once && spans(a.req.Op)
+	return a.opts.Once && (spans(a.req.Op) || res.Err.Is(op.ErrLocked))
 }
 
 // accept makes res the outcome of the call, and notes what it says of the group.

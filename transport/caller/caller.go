@@ -59,7 +59,7 @@ type Options struct {
 	// The answer is noted there. It may be nil for other levels.
 	Seen *Seen
 	// Once makes a single attempt at a transaction over several groups. It then fails if a key is
-	// locked or a group cannot be reached.
+	// locked or a group cannot be reached. Other operations fail if a key is locked.
 	Once bool
 	// Harmless says that the operation does no harm if it is applied twice. It is then repeated
 	// even if it has no session. It is set to true if an attempt before the last may have been
@@ -110,6 +110,9 @@ func (c *Caller) doOne(ctx context.Context, o op.Op, opts Options) op.Result {
 	}
 	if opts.Fence != nil {
 		return c.doFenced(ctx, o, opts)
+	}
+	if c.stages(o) {
+		return c.doStaged(ctx, o.(op.Write), opts)
 	}
 	return c.do(ctx, o, opts)
 }

@@ -58,8 +58,8 @@ func (c *Caller) doSpanningFenced(ctx context.Context, o op.Txn, opts Options) o
 			then = append(then, op.Admit{OnSlot: slot, Name: fence.Name, Token: fence.Token})
 		}
 	}
-	if len(then) > op.MaxTxnOps {
-		return op.Fail(op.Invalid("then", "has %d operations; under a lock, the limit is %d with one more for each slot", wanted, op.MaxTxnOps-1))
+	if len(then) > op.MaxTxnKeys {
+		return op.Fail(op.Invalid("then", "has %d operations; under a lock, the limit is %d with one more for each slot", wanted, op.MaxTxnKeys-1))
 	}
 	o.Then = then
 	res := c.doSpanning(ctx, o, opts)

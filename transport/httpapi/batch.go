@@ -134,7 +134,7 @@ type deletedDocument struct {
 
 // deleteMany removes several records in one transaction.
 func (c *call) deleteMany(doc keysDocument) (answer, *problem) {
-	keys, p := doc.keys(op.MaxTxnOps)
+	keys, p := doc.keys(op.MaxTxnKeys)
 	if p != nil {
 		return answer{}, p
 	}
@@ -157,8 +157,8 @@ func (c *call) deleteMany(doc keysDocument) (answer, *problem) {
 
 // changeMany executes a transaction that only writes, and returns the result for each key.
 func (c *call) changeMany(list string, txn op.Txn) ([]writtenDocument, *problem) {
-	if len(txn.Then) == 0 || len(txn.Then) > op.MaxTxnOps {
-		return nil, invalid(list, "there are %d; one request takes 1 to %d", len(txn.Then), op.MaxTxnOps)
+	if len(txn.Then) == 0 || len(txn.Then) > op.MaxTxnKeys {
+		return nil, invalid(list, "there are %d; one request takes 1 to %d", len(txn.Then), op.MaxTxnKeys)
 	}
 	res := c.changeAll(txn)
 	if res.Err != nil {

@@ -89,7 +89,7 @@ func TestListsHaveLimits(t *testing.T) {
 		status       int
 	}{
 		{"/-/get", many(op.MaxKeys), 200}, {"/-/get", many(op.MaxKeys + 1), 422}, {"/-/get", `{"keys":[]}`, 422}, {"/-/get", `{}`, 422}, {"/-/get", `{"keys":[""]}`, 422},
-		{"/-/delete", many(op.MaxTxnOps + 1), 422}, {"/-/set", `{"items":[]}`, 422}, {"/-/set", `{"items":[{"value":"v"}]}`, 422},
+		{"/-/delete", many(op.MaxTxnKeys + 1), 422}, {"/-/set", `{"items":[]}`, 422}, {"/-/set", `{"items":[{"value":"v"}]}`, 422},
 		{"/-/set", `{"items":[{"key":"a","key_base64":"YQ==","value":"v"}]}`, 422}, {"/-/set", `{"items":[{"key":"a","value":"v","ttl":"0s"}]}`, 422},
 	} {
 		if r := f.send("POST", test.target, test.body); r.status != test.status {

@@ -1,0 +1,40 @@
+package op
+
+// Attach stores a protected record of the nodes: a piece of a [Staged] operation, a delivery, or the names of keyspace events. The setting
+// max-value-bytes does not bound it. Only a piece needs room. The elements of a delivery had theirs before, and names are not kept.
+type Attach struct {
+	Key   []byte
+	Value []byte
+}
+
+func (Attach) Code() Code         { return CodeAttach }
+func (Attach) NumSlots() int      { return 1 }
+func (o Attach) Slot(int) uint16  { return SlotOf(o.Key) }
+func (o Attach) KeyAt(int) []byte { return o.Key }
+func (o Attach) valueBytes() int  { return len(o.Value) }
+
+func (o Attach) Check(Limits) *Error {
+	if kind := KindOf(o.Key); kind != PieceKind && kind != DeliveryKind && kind != NamesKind {
+		return Invalid("key", "is not that of a piece, a delivery or names of events")
+	}
+	return checkKey(o.Key)
+}
+
+func (o Attach) AppendTo(b []byte) []byte { return appendBytes(appendBytes(b, o.Key), o.Value) }
+func (r *reader) attach() Op              { return Attach{Key: r.bytes("key"), Value: r.bytes("value")} }
+
+func (o Attach) grows(s State) (int64, bool) {
+	return s.Cost(len(o.Key), len(o.Value)), o.Check(Limits{}) == nil
+}
+
+func (o Attach) Apply(s State) Result {
+	if err := o.Check(Limits{}); err != nil {
+		return Fail(err) // a log must not hold it
+	}
+	rec := Record{Value: o.Value, Protected: true}
+	if KindOf(o.Key) == PieceKind {
+		rec.Deadline = s.Now() + pieceTTL
+		return store(s, o.Key, rec, Result{})
+	}
+	return Fail(s.Surely(0, func() { _, _, _ = s.Store(o.Key, rec) }))
+}

@@ -1,0 +1,76 @@
+package op
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/tree"
+)
+
+// A node can run a command on a collection outside the log, on pages that it has read. A [Rewrite] then stores the result.
+
+// CheckOnPages is Check for [Element.OnPages]. The command is in no message, so it can have any number of arguments.
+func (o Element) CheckOnPages(l Limits) *Error {
+	verb := collection.Find(o.Name)
+	if verb == nil || verb.Type == collection.Queue || verb.Type == collection.Any {
+		return Invalid("name", "%.40q is no such command", o.Name)
+	}
+	return cmp.Or(checkKey(o.Key), checkArguments(verb, o.Args, l), checkReach(verb, o.Args, l.MaxValue))
+}
+
+// OnPages runs a command that reads or writes on the collection with the root rec, and with its other pages in p. If found is false, the
+// collection is empty. r gives the time and the settings.
+//
+// If the command has changed something, it has also changed p, and next is the new root. Its Value is nil if no element is left.
+func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
+	verb, drafts := collection.Find(o.Name), &pages{outside: p}
+	t, ok := openTree(rec, drafts)
+	switch {
+	case !found:
+		t = treeRecord{Tree: tree.New(drafts), kind: verb.Type, pages: drafts}
+	case !ok || t.kind != verb.Type:
+		if err := verb.Check(o.Args); err != nil { // Redis looks at the arguments first
+			return Fail(failed(err)), rec, false
+		}
+		return Fail(ErrWrongType), rec, false
+	}
+	call, end := o.call(t.Tree, r), int64(0)
+	if call.Type, call.AnyLayout = t.kind, true; verb.Writes() {
+		end = t.lastEnd()
+	} else {
+		call.Most = 2 * maxElements // a million members with their scores
+	}
+	answer, changed := verb.Do(call, o.Args)
+	if res = answerWithin(MaxTxnBytes, answer, rec.Version, r); !changed || res.Err != nil {
+		return res, rec, false
+	}
+	if t.Len() == 0 {
+		return res, Record{}, true
+	}
+	next = Record{Value: t.encode(), Deadline: rec.Deadline, Protected: true, Tree: true}
+	if rec.Deadline == 0 || rec.Deadline == end { // nobody has set another one
+		next.Deadline = t.lastEnd()
+	}
+	for _, number := range drafts.changed {
+		if page := drafts.drafts[number]; page != nil {
+			p.SetPage(number, page)
+		} else {
+			p.RemovePage(number)
+		}
+	}
+	return res, next, true
+}
+
+// PageKey returns the key of a page of the collection at key, whose record is root.
+func PageKey(key []byte, root Record, number uint64) []byte {
+	p := pages{slot: SlotOf(key), id: binary.BigEndian.Uint64(root.Value[1:])}
+	return p.key(number)
+}
+
+// EachPage calls visit for each page of a collection but its root.
+func EachPage(root Record, p tree.Pages, visit func(number uint64, page []byte)) {
+	if t, ok := openTree(root, &pages{outside: p}); ok {
+		t.EachPage(visit)
+	}
+}

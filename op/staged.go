@@ -1,0 +1,125 @@
+package op
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// Staged applies a [Txn], [Prepare] or [Decide] that is too large for one entry. The sender has stored its encoding before, in pieces. So
+// no entry keeps Raft from its heartbeats, and the operation still takes effect at one instant. The pieces are removed in any case.
+//
+// Result: Value is the encoded result of the operation. That is final even if it is a refusal, since the pieces are gone.
+type Staged struct {
+	OnSlot uint16 // one of the operation's
+	ID     uint64 // random
+	Pieces uint64
+}
+
+const (
+	// pieceBytes is the size of a piece.
+	pieceBytes = 1 << 20
+	// maxPieces is how many pieces an operation can have.
+	maxPieces = 2 * maxStagedBytes / pieceBytes
+	// pieceTTL is how long the pieces of a sender that has died stay, in ms.
+	pieceTTL = 60_000
+	// maxStagedBytes bounds a transaction that is staged, by [Txn.Size]. Copies of collections can exceed MaxTxnBytes.
+	maxStagedBytes = 1 << 30
+)
+
+// NeedsStaging reports whether an operation on one group is better sent in pieces.
+func NeedsStaging(o Op) bool {
+	t, ok := txnOf(o)
+	return ok && t.Size() > MaxPayload/2
+}
+
+// txnOf returns the compares and operations of a transaction in one group, or of a group's part in one.
+func txnOf(o Op) (t Txn, ok bool) {
+	switch o := o.(type) {
+	case Txn:
+		return o, !o.Spans()
+	case Prepare:
+		return o.part(), true
+	case Decide:
+		return o.part(), true
+	}
+	return t, false
+}
+
+// Stage returns the pieces of an operation that [NeedsStaging], and the operation that applies them. The leader does not see what the
+// pieces hold. So Stage checks the limits.
+func Stage(o Write, id uint64, l Limits) (pieces []Attach, last Staged, err *Error) {
+	t, _ := txnOf(o)
+	if err := t.check(l, maxStagedBytes); err != nil {
+		return nil, last, err
+	}
+	last = Staged{OnSlot: o.Slot(0), ID: id}
+	for value := range slices.Chunk(Append(make([]byte, 0, t.Size()+pieceBytes), o), pieceBytes) {
+		pieces = append(pieces, Attach{Key: last.pieceKey(last.Pieces), Value: value})
+		last.Pieces++
+	}
+	return pieces, last, nil
+}
+
+func (o Staged) pieceKey(i uint64) []byte {
+	return AttachedKey(o.OnSlot, PieceKind, binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, o.ID), i))
+}
+
+func (Staged) Code() Code        { return CodeStaged }
+func (Staged) NumSlots() int     { return 1 }
+func (o Staged) Slot(int) uint16 { return o.OnSlot }
+
+func (o Staged) Check(Limits) *Error {
+	if o.Pieces > maxPieces {
+		return Invalid("pieces", "are %d; the limit is %d", o.Pieces, maxPieces)
+	}
+	return nil
+}
+
+func (o Staged) AppendTo(b []byte) []byte {
+	return appendUint(appendUint(appendUint(b, uint64(o.OnSlot)), o.ID), o.Pieces)
+}
+
+func (r *reader) staged() Op {
+	return Staged{OnSlot: r.slot("slot"), ID: r.uint("id"), Pieces: r.uint("pieces")}
+}
+
+// stagingState is a State that can apply an operation as if it were a command of the entry.
+type stagingState interface {
+	// ApplyStaged applies o, unless its slots have moved or its keys are locked.
+	ApplyStaged(o Write) Result
+}
+
+func (o Staged) Apply(s State) Result {
+	if err := o.Check(Limits{}); err != nil {
+		return Fail(err) // a log must not hold it
+	}
+	res := Fail(Unavailable("pieces of the transaction are missing"))
+	state, stages := s.(stagingState)
+	if inner, ok := o.assemble(s); ok && stages {
+		res = state.ApplyStaged(inner)
+	}
+	return Result{Value: res.AppendTo(nil)}
+}
+
+// assemble removes the pieces, and decodes them.
+func (o Staged) assemble(s State) (inner Write, ok bool) {
+	size, whole := 0, true
+	for i := range o.Pieces {
+		rec, found := s.Peek(o.pieceKey(i))
+		size, whole = size+len(rec.Value), whole && found
+	}
+	encoded := make([]byte, 0, size)
+	for i := range o.Pieces {
+		rec, _ := s.Peek(o.pieceKey(i))
+		encoded = append(encoded, rec.Value...)
+		s.Remove(o.pieceKey(i))
+	}
+	if !whole {
+		return nil, false
+	}
+	decoded, err := Decode(encoded)
+	if _, ok = txnOf(decoded); err != nil || !ok {
+		return nil, false
+	}
+	return decoded.(Write), true
+}

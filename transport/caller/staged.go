@@ -1,0 +1,76 @@
+package caller
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// A node sends a transaction that is too large for one entry in pieces, see [op.Staged].
+
+// piecesInFlight is how many pieces of an operation are on their way at once. Other writes of the group wait behind them.
+const piecesInFlight = 2
+
+// stages reports whether o is sent in pieces.
+func (c *Caller) stages(o op.Op) bool {
+	return c.inside != nil && op.NeedsStaging(o) && c.Map().FeatureLevel >= op.LargeTransactions
+}
+
+// doStaged is do for an operation that is sent in pieces.
+func (c *Caller) doStaged(ctx context.Context, o op.Write, opts Options) op.Result {
+	if !c.InOneGroup(o) {
+		return op.Fail(errSplit)
+	}
+	m := c.Map()
+	pieces, last, err := op.Stage(o, rand.Uint64(), op.Limits{MaxValue: int(m.Settings.MaxValueBytes), Features: m.FeatureLevel})
+	if err != nil {
+		return op.Fail(err)
+	}
+	if err := c.storePieces(ctx, pieces); err != nil {
+		c.removePieces(ctx, pieces)
+		if err.Is(op.ErrUnknownOutcome) { // pieces alone have no effect
+			err = op.Unavailable("%v", err)
+		}
+		return op.Fail(err)
+	}
+	outer := c.do(ctx, last, opts)
+	if outer.Err != nil {
+		return outer
+	}
+	res, malformed := op.DecodeResult(outer.Value)
+	if malformed != nil {
+		return op.Fail(op.UnknownOutcome("the answer is malformed: %v", malformed))
+	}
+	res.Index = outer.Index
+	return res
+}
+
+// storePieces stops at the first error.
+func (c *Caller) storePieces(ctx context.Context, pieces []op.Attach) *op.Error {
+	var failed atomic.Pointer[op.Error]
+	var senders sync.WaitGroup
+	for first := range piecesInFlight {
+		senders.Go(func() {
+			for i := first; i < len(pieces) && failed.Load() == nil; i += piecesInFlight {
+				failed.CompareAndSwap(nil, c.do(ctx, pieces[i], Options{}).Err)
+			}
+		})
+	}
+	senders.Wait()
+	return failed.Load()
+}
+
+// removePieces frees their memory. If that fails, they expire.
+func (c *Caller) removePieces(ctx context.Context, pieces []op.Attach) {
+	for some := range slices.Chunk(pieces, op.MaxKeys) {
+		var o op.MDelete
+		for _, piece := range some {
+			o.Keys = append(o.Keys, piece.Key)
+		}
+		c.do(ctx, o, Options{})
+	}
+}
