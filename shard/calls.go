@@ -29,6 +29,8 @@ const (
 	callFront    callKind = 25 // a message from a front to the same front of another node → its answer
 	callHotKeys  callKind = 28 // nothing → op.NodeHotKeys
 	callBundle   callKind = 29 // several op.Request → an op.Result for each; see bundles.go
+	callReserve  callKind = 31 // for a group's leader: a reservationCall → reservationAnswer
+	callAnnounce callKind = 32 // the id of a group, for its leader: tell my replica now what is committed → whether there is a replica
 
 	// These and callConfirm consist of claims: a group and a term each. The number of the sender's quiet
 	// connection to this node can follow. All numbers have eight bytes.
@@ -138,6 +140,16 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 		return n.serveCall(ctx, body)
 	case callBundle:
 		return n.serveBundle(ctx, body)
+	case callReserve:
+		return answer(body, func(c reservationCall) reservationAnswer { return n.group(c.Group).reserve(ctx, from.Node, c) })
+	case callAnnounce:
+		return answer(body, func(id uint64) bool {
+			g := n.group(id)
+			if g != nil {
+				g.replica.Announce(from.Node)
+			}
+			return g != nil
+		})
 	case callReport:
 		return nil, n.host.HearReport(from.Node, body)
 	case callDigest:

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -69,6 +68,11 @@ type coordinator struct {
 	// ended tells the home group later that the transaction has ended everywhere. It is nil if a node does not know op.EndTxns yet.
 	ended func(op.EndedTxn) bool
 
+	self string // this node
+	// reserved is set if an executor has computed the transaction. It gets one attempt, whose number is that of the reservation.
+	reserved bool
+	extra    time.Duration // for each step of a large transaction
+
 	attempt op.Attempt
 	home    *txnPart
 	others  []*txnPart
@@ -96,7 +100,14 @@ type txnPart struct {
 func (n *Node) newCoordinator(m *placement.Map, o op.Txn) *coordinator {
 	c := &coordinator{
 		ask: n.do, current: n.current.Load, work: &n.background, ops: len(o.Then),
-		attempt: op.Attempt{ID: o.ID, Number: rand.Uint64(), Home: o.Home(), Deadline: n.cfg.Clock() + op.TxnPatience},
+		attempt: op.Attempt{ID: o.ID, Number: numberOf(n.cfg.ID), Home: o.Home(), Deadline: n.cfg.Clock() + op.TxnPatience},
+	}
+	if id := op.ReservationOf(o.Compares); id != 0 {
+		c.attempt.Number, c.reserved = id, true
+	}
+	if c.self = n.cfg.ID; m.FeatureLevel >= op.LargeTransactions {
+		c.attempt.Deadline += o.ExtraTime()
+		c.extra = time.Duration(o.ExtraTime()) * time.Millisecond
 	}
 	if m.FeatureLevel >= op.EndedTxns {
 		c.ended = n.ended.Add
@@ -131,18 +142,18 @@ func (c *coordinator) part(m *placement.Map, slot uint16) *txnPart {
 
 // run returns the outcome. While other transactions have locked its keys, it tries again.
 func (c *coordinator) run(ctx context.Context) op.Result {
-	trying, giveUp := context.WithTimeout(ctx, txnWork)
+	trying, giveUp := context.WithTimeout(ctx, txnWork+c.extra)
 	defer giveUp()
 	for try := 0; ; try++ {
 		res := c.try(ctx, trying)
 		if !res.Err.Is(op.ErrLocked) || c.home.doubted {
 			return res
 		}
-		if lockedPauses.Pause(trying, try) != nil {
+		if c.reserved || lockedPauses.Pause(trying, try) != nil {
 			c.drop(ctx)
 			return res
 		}
-		c.attempt.Number, c.indexes = rand.Uint64(), nil
+		c.attempt.Number, c.indexes = numberOf(c.self), nil
 	}
 }
 
@@ -278,7 +289,7 @@ func (c *coordinator) finish(ctx context.Context, commit bool) bool {
 
 // do sends o to the group of the part, and waits for up to patience.
 func (c *coordinator) do(ctx context.Context, patience time.Duration, p *txnPart, o op.Op) op.Result {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, patience+c.extra)
 	defer cancel()
 	res := c.ask(ctx, o, &p.doubted)
 	group := c.current().GroupAt(p.slot, res.Index)
@@ -300,8 +311,12 @@ func (c *coordinator) answer() op.Result {
 	if len(c.home.results) == len(c.home.ops) {
 		results = make([]op.Result, c.ops)
 		for _, p := range append(c.others, c.home) {
+			versions := make(map[string]uint64, len(p.versions))
+			for _, it := range p.versions {
+				versions[string(it.Key)] = it.Version
+			}
 			for i, place := range p.places {
-				results[place] = versioned(p.results[i], p.ops[i], p.versions)
+				results[place] = versioned(p.results[i], p.ops[i], versions)
 			}
 		}
 	}
@@ -312,13 +327,9 @@ func (c *coordinator) answer() op.Result {
 
 // versioned returns the result of a prepared operation, with the version that its key got at the
 // end.
-func versioned(res op.Result, o op.Op, versions []op.Item) op.Result {
-	_, writes := o.(op.Write)
-	key := op.Keys(o)[0]
-	for _, it := range versions {
-		if res.Version == 0 && (writes || res.Found) && string(it.Key) == string(key) {
-			res.Version = it.Version
-		}
+func versioned(res op.Result, o op.Op, versions map[string]uint64) op.Result {
+	if _, writes := o.(op.Write); res.Version == 0 && (writes || res.Found) {
+		res.Version = versions[string(o.(op.Keyful).KeyAt(0))]
 	}
 	return res
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/reserve"
 )
 
 // groupConfig is what a group needs from its node.
@@ -52,13 +53,15 @@ type groupConfig struct {
 // levels.go. What a leader does from time to time is in upkeep.go.
 type group struct {
 	groupConfig
-	fsm     *raftfsm.FSM
-	replica *consensus.Replica
-	batcher *batcher
-	touches *touches
-	hint    func(key []byte) // touches.add
-	values  sync.Pool        // of *[]byte; each is memory for the values of one answer
-	waits   waitList         // reads that wait, see await
+	fsm          *raftfsm.FSM
+	replica      *consensus.Replica
+	batcher      *batcher
+	touches      *touches
+	hint         func(key []byte) // touches.add
+	values       sync.Pool        // of *[]byte; each is memory for the values of one answer
+	waits        waitList         // reads that wait, see await
+	reservations reserve.Table    // of this leader
+
 	// ahead is when this node last found the time of the group ahead of its clock; nil if it never did.
 	ahead atomic.Pointer[moment]
 	// leaderAhead is what to add to this node's clock for the leader's, in ms.
@@ -157,17 +160,21 @@ func (g *group) write(req op.Request, reply op.Replier) {
 	if o, ok := req.Op.(op.Release); ok && o.Broken {
 		reply = breaking{reply, g, brokenLock{string(o.Name[:min(len(o.Name), longestReason)]), o.Token}}
 	}
-	g.propose(req.Op, req.Raw, reply)
+	g.proposeInOrder(req, reply)
 }
 
 // propose queues an encoded operation, with its marks if all nodes know them.
 func (g *group) propose(o op.Op, raw []byte, reply op.Replier) {
 	var few [8]byte
-	var marks []byte
-	if g.current().FeatureLevel >= op.ReadLeases {
-		marks = op.AppendMarks(few[:0], o)
+	g.batcher.add(raw, g.appendMarks(few[:0], o), reply)
+}
+
+// appendMarks returns nil unless all nodes know marks.
+func (g *group) appendMarks(b []byte, o op.Op) []byte {
+	if g.current().FeatureLevel < op.ReadLeases {
+		return nil
 	}
-	g.batcher.add(raw, marks, reply)
+	return op.AppendMarks(b, o)
 }
 
 // noSpace says which nodes have a full disk. This node has one.
@@ -246,6 +253,7 @@ func (g *group) close() error {
 		_ = g.waiting.Close(context.Background()) // g.ctx has ended, and with it all waiting
 		_ = g.chores.Close(context.Background())
 		g.batcher.close()
+		g.reservations.ReleaseFunc(func(uint64) bool { return true }) // the writes that wait are refused
 		err = g.replica.Close()
 	})
 	return err

@@ -17,7 +17,7 @@ type peerClient struct{ Peers }
 // ask sends a document to node and decodes the answer into a, a pointer.
 func (c *peerClient) ask(ctx context.Context, node string, kind callKind, q, a any) error {
 	timeout := callTimeout
-	if kind == callPropose || kind == callTransfer || kind == callBackup { // these wait for a quorum
+	if kind == callPropose || kind == callTransfer || kind == callBackup || kind == callReserve { // these wait for a quorum
 		timeout = writeTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

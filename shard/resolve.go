@@ -2,6 +2,10 @@ package shard
 
 import (
 	"context"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -10,10 +14,17 @@ import (
 // maxResolved is how many transactions a group's leader resolves at a time.
 const maxResolved = 64
 
-// resolve finishes transactions that their coordinators have left open past the deadline. Only the
-// leader does this.
+// resolve finishes transactions that their coordinators have left open past the deadline. If a coordinator cannot be reached, it does not
+// wait for that, and also ends its reservations. That is safe if the coordinator runs after all: the first decision stands. Only the leader
+// does this.
 func (g *group) resolve() {
-	left := g.fsm.Unresolved(g.stamp(), maxResolved)
+	var abandoned func(op.Attempt) bool
+	if gone := g.unreachable(); len(gone) > 0 {
+		ofGone := func(number uint64) bool { return slices.Contains(gone, uint32(number>>32)) }
+		abandoned = func(a op.Attempt) bool { return ofGone(a.Number) }
+		g.reservations.ReleaseFunc(ofGone)
+	}
+	left := g.fsm.Abandoned(g.stamp(), maxResolved, abandoned)
 	if len(left) == 0 {
 		return
 	}
@@ -51,4 +62,19 @@ func (g *group) resolveOne(ctx context.Context, u raftfsm.Unresolved) {
 	if !u.Part {
 		g.do(ctx, op.Forget{Attempt: u.Attempt}, nil)
 	}
+}
+
+// numberOf returns a number for an attempt or a reservation of a node. Its upper half is the hash of the node's id. The rest is random.
+func numberOf(node string) uint64 { return uint64(hashNode(node))<<32 | uint64(rand.Uint32()|1) }
+
+func hashNode(node string) uint32 { return uint32(xxhash.Sum64String(node)) }
+
+// unreachable returns the hashes of the nodes that do not answer this one.
+func (g *group) unreachable() (hashes []uint32) {
+	for _, n := range g.current().Nodes {
+		if n.ID != g.self && !g.peers.Reachable(n.ID) {
+			hashes = append(hashes, hashNode(n.ID))
+		}
+	}
+	return hashes
 }

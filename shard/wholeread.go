@@ -28,6 +28,7 @@ func (g *group) readWhole(o op.Read, reply op.Replier) {
 func (g *group) awaitWhole(o op.Read, released <-chan struct{}) op.Result {
 	ctx, cancel := context.WithTimeout(g.ctx, readTimeout)
 	defer cancel()
+	g.resolve() // its coordinator may have died
 	for {
 		select {
 		case <-released:

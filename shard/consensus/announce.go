@@ -90,6 +90,19 @@ func (n *announcer) sendLocked() {
 	}
 }
 
+// Announce tells the replica on a node now what is committed, because somebody waits for that there.
+func (r *Replica) Announce(node string) {
+	n := r.announcer
+	n.mu.Lock()
+	last := n.last
+	n.mu.Unlock()
+	for _, s := range n.others() {
+		if nodeOf(s.ID) == node && last.index != 0 {
+			n.work.Start(func() { n.refused(s, last) })
+		}
+	}
+}
+
 // send sends an announcement, within the transport's time limits. If it is lost, Raft tells the
 // follower later.
 func (n *announcer) send(to raft.Server, e entryID) {

@@ -1,0 +1,120 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// Replicas is what an executor needs from its node: the memory of the replicas here, and reservations at their leaders.
+// See docs/decisions/0089-executor.md.
+type Replicas struct {
+	node    *Node
+	leaders sync.Map // by group: the node that last granted a reservation, or was named as the leader
+}
+
+// Replicas returns the access for an executor.
+func (n *Node) Replicas() *Replicas { return &Replicas{node: n} }
+
+// viewPatience is how long View waits for entries. After that, it is faster to ask the leader.
+const viewPatience = 30 * time.Millisecond
+
+// Applied returns the last index that this node's replica of a group shows, or 0 if there is no replica.
+func (r *Replicas) Applied(group uint64) uint64 {
+	if g := r.node.group(group); g != nil {
+		return g.fsm.Applied()
+	}
+	return 0
+}
+
+// View calls read with the state of this node's replica of a group. That shows the changes of key up to the index bound, unless the
+// replica has just started. clock is this node's time. read must not block, and must not keep values. View returns false if there is no
+// replica, if it is behind, or if a transaction keeps the key locked.
+func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+	g := r.node.group(group)
+	if g == nil || !g.replica.CaughtUp() {
+		return false
+	}
+	if g.fsm.Applied() < bound && g.received.Load() >= bound {
+		bound = min(bound, g.mustShow(op.SlotOf(key), key))
+	}
+	clock = g.leaderClock(clock)
+	if g.fsm.Applied() >= bound {
+		if ok, _ := g.fsm.View(key, clock, g.hint, read); ok {
+			return true
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, viewPatience)
+	defer cancel()
+	if leader := g.replica.Leader(); leader != "" && leader != g.self {
+		_ = g.peers.ask(ctx, leader, callAnnounce, group, new(bool)) // without it, the announcement comes some ms later
+	}
+	for g.fsm.Wait(ctx, bound) == nil {
+		ok, released := g.fsm.View(key, clock, g.hint, read)
+		if released == nil {
+			return ok
+		}
+		select {
+		case <-released:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return false
+}
+
+// NewReservation returns the id for a reservation.
+func (r *Replicas) NewReservation() uint64 { return numberOf(r.node.cfg.ID) }
+
+// Reserve asks the leader of a group to let others wait at keys, for lease at most. It returns the index that shows all earlier writes of
+// them, or 0 if they were not granted before the deadline of ctx. waited reports whether others wanted them, too.
+func (r *Replicas) Reserve(ctx context.Context, group, id uint64, keys [][]byte, lease time.Duration) (index uint64, waited bool) {
+	deadline, _ := ctx.Deadline()
+	c := reservationCall{Group: group, ID: id, Keys: hashKeys(keys), Wait: time.Until(deadline), Lease: lease}
+	a := r.ask(ctx, c)
+	if a.Leader != "" {
+		a = r.ask(ctx, c)
+	}
+	if g := r.node.group(group); g != nil && a.Index != 0 {
+		g.leaderAhead.Store(a.Now - g.clock())
+	}
+	return a.Index, a.Waited
+}
+
+// Release ends a reservation in the background. A transaction that reaches the log ends its reservation by itself.
+func (r *Replicas) Release(group, id uint64) {
+	r.node.background.Start(func() { r.ask(r.node.ctx, reservationCall{Group: group, ID: id}) }) // else its lease ends it
+}
+
+// ask sends a call to the node that is believed to lead. The answer is empty if there is none.
+func (r *Replicas) ask(ctx context.Context, c reservationCall) (a reservationAnswer) {
+	n, g, leader := r.node, r.node.group(c.Group), ""
+	if g != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(g.replica.LeaderContext(), cancel)()
+		leader = g.replica.Leader()
+	} else if known, ok := r.leaders.Load(c.Group); ok {
+		leader = known.(string)
+	} else if nodes := nodesOf(placedIn(n.current.Load(), c.Group)); len(nodes) > 0 {
+		leader = nodes[rand.IntN(len(nodes))]
+	}
+	if leader == n.cfg.ID {
+		a = g.reserve(ctx, leader, c)
+	} else if n.Reachable(leader) {
+		_ = n.peers.ask(ctx, leader, callReserve, c, &a) // release 1.0.0 does not know the call
+	}
+	switch {
+	case g != nil, len(c.Keys) == 0:
+	case a == reservationAnswer{}:
+		r.leaders.Delete(c.Group)
+	default:
+		r.leaders.Store(c.Group, cmp.Or(a.Leader, leader))
+	}
+	return a
+}
