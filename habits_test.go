@@ -26,7 +26,7 @@ func TestGlossaryIsShort(t *testing.T) {
 }
 
 // judgeKinds are the files that may branch on the kind of an error: they choose a status code, an exit code or a word for it.
-var judgeKinds = []string{"transport/resp/command.go", "transport/httpapi/problem.go", "transport/httpapi/watch.go", "cmd/ringraft/exit.go"}
+var judgeKinds = []string{"transport/resp/internal/wire/errors.go", "transport/httpapi/problem.go", "transport/httpapi/watch.go", "cmd/ringraft/exit.go"}
 
 // TestErrorsAreJudgedByTheirOutcome: all others ask an error what it is, with errors.Is, and whom to ask next. So a new kind of error
 // needs one line in op.

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // ACL changes users in the words of Redis. Rights are simpler here: prefixes of keys that a user may read or write, and a few
@@ -134,13 +135,13 @@ func (c *conn) accounts() ([]access.Account, error) {
 	defer cancel()
 	res := c.do(ctx, op.ListUsers{})
 	if res.Err != nil {
-		return nil, failureOf(res.Err)
+		return nil, wire.ErrorOf(res.Err)
 	}
 	var all []access.Account
 	return all, op.DecodeDetail(res.Detail, &all)
 }
 
-func aclSetUser(c *conn, q query, r *reply) error {
+func aclSetUser(c *conn, q query, r *wire.Reply) error {
 	name := string(q.args[1])
 	change := func(old access.Account) (op.SetUser, error) {
 		rules := rulesOf(old)
@@ -149,39 +150,39 @@ func aclSetUser(c *conn, q query, r *reply) error {
 		}
 		for _, word := range q.args[2:] {
 			if wrong := rules.apply(string(word)); wrong != "" {
-				return op.SetUser{}, failure("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 64)]) + "': " + wrong)
+				return op.SetUser{}, wire.Error("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 64)]) + "': " + wrong)
 			}
 		}
 		return op.SetUser{Account: rules.account(), Revoke: rules.revoke}, nil
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	r.ok()
+	r.OK()
 	return caller.ChangeUser(name, change, func(o op.Op) (op.Result, error) {
 		res := c.do(ctx, o)
-		return res, errorOf(res)
+		return res, wire.ResultError(res)
 	})
 }
 
-func aclDelUser(c *conn, q query, r *reply) error {
+func aclDelUser(c *conn, q query, r *wire.Reply) error {
 	ctx, cancel := c.limited() // one time limit for all
 	defer cancel()
 	for _, name := range q.args[1:] {
-		if err := errorOf(c.do(ctx, op.SetUser{Account: access.Account{Name: string(name)}, Remove: true})); err != nil {
+		if err := wire.ResultError(c.do(ctx, op.SetUser{Account: access.Account{Name: string(name)}, Remove: true})); err != nil {
 			return err
 		}
 	}
-	r.integer(int64(len(q.args) - 1))
+	r.Integer(int64(len(q.args) - 1))
 	return nil
 }
 
 // aclList answers with a text for each user.
 func aclList(describe func(access.Account) string) handler {
-	return func(c *conn, _ query, r *reply) error {
+	return func(c *conn, _ query, r *wire.Reply) error {
 		all, err := c.accounts()
-		r.array(len(all))
+		r.Array(len(all))
 		for _, a := range all {
-			r.text(describe(a))
+			r.Text(describe(a))
 		}
 		return err
 	}
@@ -212,22 +213,22 @@ func describeUser(a access.Account) string {
 	return strings.Join(words, " ")
 }
 
-func aclGenPass(_ *conn, _ query, r *reply) error {
+func aclGenPass(_ *conn, _ query, r *wire.Reply) error {
 	text, _ := access.NewSecret()
-	r.text(text)
+	r.Text(text)
 	return nil
 }
 
-func aclWhoAmI(c *conn, _ query, r *reply) error {
-	r.text(cmp.Or(c.session.User.Name(), defaultUser))
+func aclWhoAmI(c *conn, _ query, r *wire.Reply) error {
+	r.Text(cmp.Or(c.session.User.Name(), defaultUser))
 	return nil
 }
 
-func aclCategories(_ *conn, q query, r *reply) error {
+func aclCategories(_ *conn, q query, r *wire.Reply) error {
 	if len(q.args) > 1 {
-		return failure("ERR ACL CAT lists the categories only")
+		return wire.Error("ERR ACL CAT lists the categories only")
 	}
-	r.array(len(categories))
-	r.texts(slices.Sorted(maps.Keys(categories))...)
+	r.Array(len(categories))
+	r.Texts(slices.Sorted(maps.Keys(categories))...)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // ACL LOG shows which clients of this node were refused last, and why.
@@ -57,7 +58,7 @@ func (d *denials) add(c *conn, reason, user, object string) {
 }
 
 // deny refuses a command, and notes that if the user lacks a right.
-func (c *conn) deny(reason, object string, why failure) {
+func (c *conn) deny(reason, object string, why wire.Error) {
 	if strings.HasPrefix(string(why), "NOPERM") {
 		c.server.denials.add(c, reason, c.session.User.Name(), object)
 	}
@@ -74,31 +75,31 @@ func (q query) refused(u *access.User) (reason, object string) {
 }
 
 // aclLog takes the number of denials, or RESET.
-func aclLog(c *conn, q query, r *reply) error {
+func aclLog(c *conn, q query, r *wire.Reply) error {
 	d, most := &c.server.denials, int64(10)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(q.args) == 2 {
 		if strings.EqualFold(string(q.args[1]), "reset") {
 			d.list = nil
-			r.ok()
+			r.OK()
 			return nil
 		}
 		var ok bool
 		if most, ok = number.ParseInteger(q.args[1]); !ok || most < 0 {
-			return errNotInteger
+			return wire.ErrNotInteger
 		}
 	}
 	last := d.list[:min(int64(len(d.list)), most)]
-	r.array(len(last))
+	r.Array(len(last))
 	for _, x := range last {
-		r.dict(10)
-		r.field("count", x.count)
-		r.texts("reason", x.reason, "context", "toplevel", "object", x.object, "username", x.user)
-		r.texts("age-seconds", strconv.FormatFloat(time.Since(x.first).Seconds(), 'f', 3, 64), "client-info", x.client)
-		r.field("entry-id", x.id)
-		r.field("timestamp-created", x.first.UnixMilli())
-		r.field("timestamp-last-updated", x.last.UnixMilli())
+		r.Dict(10)
+		r.Field("count", x.count)
+		r.Texts("reason", x.reason, "context", "toplevel", "object", x.object, "username", x.user)
+		r.Texts("age-seconds", strconv.FormatFloat(time.Since(x.first).Seconds(), 'f', 3, 64), "client-info", x.client)
+		r.Field("entry-id", x.id)
+		r.Field("timestamp-created", x.first.UnixMilli())
+		r.Field("timestamp-last-updated", x.last.UnixMilli())
 	}
 	return nil
 }

@@ -7,10 +7,12 @@ import (
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // render writes the answer to a command from the result of its operation.
-type render func(r *reply, res op.Result)
+type render func(r *wire.Reply, res op.Result)
 
 // answers sends the answers of a connection in the order of its commands. They may become ready in
 // any order.
@@ -24,7 +26,7 @@ type answers struct {
 	row     []*answer // in order; answers from head on are waiting, and the first of them is not ready
 	head    int
 	box     stream.Outbox // answers for the writer
-	out     reply         // its last piece, while an answer is written; has the protocol for new answers
+	out     wire.Reply    // its last piece, while an answer is written; has the protocol for new answers
 	mute    bool          // the client wants no answers
 	skip    int           // nor this many of the next answers
 	held    int           // bytes of the requests in row, and of ready answers that wait
@@ -42,7 +44,7 @@ type answers struct {
 const maxPending = 1024
 
 func newAnswers(socket *stream.Socket, cfg *ServerConfig, account *budget.Account, pieces *stream.Pieces) *answers {
-	a := &answers{mostBytes: cfg.MaxUnsent, out: reply{proto: 2}}
+	a := &answers{mostBytes: cfg.MaxUnsent, out: wire.Reply{Proto: 2}}
 	a.changed.L = &a.mu
 	a.box = stream.Outbox{Memory: budget.Part{Account: account}, Pieces: pieces}
 	a.memory.Account = account
@@ -59,11 +61,11 @@ type answer struct {
 	reads  bool
 	size   int // of the request, in bytes
 
-	tracking *tracking // who keeps track of what the answer shows; nil: nobody
-	saw      sight     // with tracking: what that is
+	tracking *tracking.Client // who keeps track of what the answer shows; nil: nobody
+	saw      tracking.Read    // with tracking: what that is
 
 	// Under the lock of answers.
-	text  reply
+	text  wire.Reply
 	given bool // text is ready, but others before it are not
 }
 
@@ -88,9 +90,9 @@ func (a *answers) later(place *answer) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.muted() {
-		place.render = func(*reply, op.Result) {}
+		place.render = func(*wire.Reply, op.Result) {}
 	}
-	place.text.proto = a.out.proto
+	place.text.Proto = a.out.Proto
 	a.hold(place.size)
 	a.row = append(a.row, place)
 	a.weigh()
@@ -134,15 +136,15 @@ func (a *answers) fill(p *answer, res op.Result) (tracked []*answer) {
 		if !a.sealed {
 			p.render(&p.text, res)
 		}
-		a.hold(len(p.text.b))
+		a.hold(len(p.text.B))
 		p.given = true
 		a.weigh()
 		return nil
 	}
 	if !a.sealed {
-		a.out.b = a.box.Borrow(len(res.Value))
+		a.out.B = a.box.Borrow(len(res.Value))
 		p.render(&a.out, res)
-		a.box.Return(a.out.b)
+		a.box.Return(a.out.B)
 	}
 	if p.tracking != nil {
 		tracked = append(tracked, p)
@@ -151,8 +153,8 @@ func (a *answers) fill(p *answer, res op.Result) (tracked []*answer) {
 		if next := a.row[a.head]; next.tracking != nil {
 			tracked = append(tracked, next)
 		}
-		text := a.row[a.head].text.b
-		a.row[a.head].text.b = nil
+		text := a.row[a.head].text.B
+		a.row[a.head].text.B = nil
 		a.hold(-len(text))
 		if !a.sealed {
 			a.box.Add(text)
@@ -227,7 +229,7 @@ func (a *answers) end(b []byte, waits bool) {
 		a.box.Add(b)
 	default:
 		a.hold(len(b))
-		a.row = append(a.row, &answer{text: reply{b: b}, given: true})
+		a.row = append(a.row, &answer{text: wire.Reply{B: b}, given: true})
 	}
 	a.weigh()
 }
@@ -297,14 +299,14 @@ func (a *answers) sealLocked() {
 }
 
 // push sends a message that is no answer. It returns its size. ok is false if too much is waiting.
-func (a *answers) push(p *push) (size int, ok bool) {
+func (a *answers) push(p *wire.Push) (size int, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.sealed || a.box.Size() > a.mostBytes {
 		return 0, a.sealed
 	}
 	a.pushes = true
-	text := p.in(a.out.proto)
+	text := p.In(a.out.Proto)
 	a.box.Share(text)
 	a.weigh()
 	a.writer.Signal()
@@ -324,9 +326,9 @@ func (a *answers) cut(reason string) {
 	} else {
 		reason = "ERR " + reason
 	}
-	var r reply
-	r.fail(reason)
-	a.box.Add(r.b)
+	var r wire.Reply
+	r.Fail(reason)
+	a.box.Add(r.B)
 	a.sealLocked()
 }
 
@@ -370,12 +372,12 @@ func (a *answers) idle() bool {
 func (a *answers) setProto(version int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.out.proto = version
+	a.out.Proto = version
 }
 
 // waiting returns the number of waiting answers, and their bytes. proto is the protocol version.
 func (a *answers) waiting() (n, bytes, proto int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.count(), a.held + a.box.Size(), a.out.proto
+	return a.count(), a.held + a.box.Size(), a.out.Proto
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // TestACollectionThatChangesWhileItIsReadIsReadAgain: another client removes its first pages before they are read.
@@ -158,8 +159,8 @@ func TestLongComputationsEndWithTheirTime(t *testing.T) {
 		a.run(op.Element{Key: []byte("l"), Name: []byte("rpush"), Args: [][]byte{[]byte("k")}})
 		cancel()
 		args := bytes.Fields([]byte(command))
-		if err := a.conn.stepIn(a, query{command: s.find(args[0]), args: args[1:]}, new(reply)); err != errLate {
-			t.Errorf("%s: %v, want %v", command, err, errLate)
+		if err := a.conn.stepIn(a, query{command: s.find(args[0]), args: args[1:]}, new(wire.Reply)); err != wire.ErrLate {
+			t.Errorf("%s: %v, want %v", command, err, wire.ErrLate)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Clients that wait for elements. Those that wait at the same key of the same node form a queue. Only its first one tries to take
@@ -78,14 +79,14 @@ func (a *queues) enter(w *waiter) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(w.keys) > op.MaxTxnOps {
-		return failureOf(op.Invalid("keys", "are %d; a command can wait at %d", len(w.keys), op.MaxTxnOps))
+		return wire.ErrorOf(op.Invalid("keys", "are %d; a command can wait at %d", len(w.keys), op.MaxTxnOps))
 	}
 	most := maxAwaitedKeys
 	if len(w.keys) > fewAwaitedKeys {
 		most /= 2
 	}
 	if len(a.byKey)+len(w.keys) > most {
-		return failure("TRYAGAIN the clients of this node wait at too many keys")
+		return wire.Error("TRYAGAIN the clients of this node wait at too many keys")
 	}
 	if a.byKey == nil {
 		a.byKey = map[queueName]*queue{}
@@ -222,7 +223,7 @@ func (a *queues) wanted(name queueName, q *queue) bool {
 }
 
 // waitIn calls try until it has found something at some of the keys, and answered. After the timeout, the answer is null.
-func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *reply, try func(w *waiter, keys [][]byte) (found bool, err error)) error {
+func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *wire.Reply, try func(w *waiter, keys [][]byte) (found bool, err error)) error {
 	w := &waiter{line: l, keys: keys, wake: make(chan bool, 1), told: make(chan bool, 1)}
 	if err := c.server.queues.enter(w); err != nil {
 		return err
@@ -243,7 +244,7 @@ func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *reply, tr
 		if mine := c.server.queues.turns(w); len(mine) > 0 {
 			switch found, err := try(w, mine); {
 			case temporary(err):
-				r.b = r.b[:0] // the answer of an attempt that did not succeed
+				r.B = r.B[:0] // the answer of an attempt that did not succeed
 				time.AfterFunc(awayPause, func() { w.look(false) })
 			case found || err != nil:
 				return err
@@ -252,7 +253,7 @@ func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *reply, tr
 		c.server.follow(w)
 		if over, err := c.sleep(w, ends); over || err != nil {
 			if err == nil {
-				r.nullArray()
+				r.NullArray()
 			}
 			return err
 		}
@@ -260,9 +261,9 @@ func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *reply, tr
 }
 
 const (
-	errGone = failure("ERR the client has left")
+	errGone = wire.Error("ERR the client has left")
 	// errAway is for a try that no node could serve in time. The client does not learn of it: the worker of a job library would end.
-	errAway = failure("TRYAGAIN no node could serve this")
+	errAway = wire.Error("TRYAGAIN no node could serve this")
 	// awayPause is how long after that the next try begins.
 	awayPause = 100 * time.Millisecond
 )
@@ -289,11 +290,11 @@ func (c *conn) sleep(w *waiter, ends time.Time) (over bool, err error) {
 		return false, nil
 	case failing := <-w.told:
 		if failing {
-			return true, failure("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+			return true, wire.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 		}
 		return true, nil
 	case <-c.server.patience.Done():
-		return true, failureOf(op.Unavailable("this node is stopping; ask another one"))
+		return true, wire.ErrorOf(op.Unavailable("this node is stopping; ask another one"))
 	case <-ctx.Done():
 		return true, nil
 	}
@@ -316,7 +317,7 @@ func (c *conn) unblock(failing bool) bool {
 // awaitPop pops by an operation on one key, so that many clients do not get in each other's way. A client asks for the length first, since
 // this node can often tell it. But if an element arrives, it pops at once: the pop comes behind the element in the log, so it need not wait
 // until the element is committed.
-func awaitPop(c *conn, q query, r *reply) error {
+func awaitPop(c *conn, q query, r *wire.Reply) error {
 	x, err := parsePop(q)
 	if err != nil {
 		return err
@@ -350,13 +351,13 @@ func awaitPop(c *conn, q query, r *reply) error {
 	})
 }
 
-func awaitMove(c *conn, q query, r *reply) error {
+func awaitMove(c *conn, q query, r *wire.Reply) error {
 	x, err := parseMove(q)
 	if err != nil {
 		return err
 	}
 	return c.waitIn(line{}, q.args[:1], x.timeout, r, func(w *waiter, _ [][]byte) (found bool, err error) {
-		err = c.transact(work{commands: []query{q}, body: func(t *attempt, r *reply) (err error) {
+		err = c.transact(work{commands: []query{q}, body: func(t *attempt, r *wire.Reply) (err error) {
 			if w.again { // it does not mind if there is something else now
 				if _, wrong := t.typed(x.from, "list"); wrong != nil {
 					found = false

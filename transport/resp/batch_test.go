@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
@@ -124,7 +125,7 @@ func TestNoCommandOfABatchWaitsForALongOneBehindIt(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			l, _ := newLane(t, time.Millisecond)
 			s := l.conn.server
-			do := func(steps ...func(*attempt, query, *reply) error) *turn {
+			do := func(steps ...func(*attempt, query, *wire.Reply) error) *turn {
 				c := &conn{server: s, session: newSession(s.read, access.System), ctx: s.ctx}
 				ctx, cancel := context.WithTimeout(s.ctx, s.cfg.CommandTimeout)
 				defer cancel()
@@ -132,12 +133,12 @@ func TestNoCommandOfABatchWaitsForALongOneBehindIt(t *testing.T) {
 				for _, do := range steps {
 					w.commands = append(w.commands, query{command: &command{keys: oneKey, steps: do}, args: [][]byte{[]byte(key)}})
 				}
-				x := newTurn(ctx, c, new(reply), w)
+				x := newTurn(ctx, c, new(wire.Reply), w)
 				c.settle(ctx, x, nil)
 				return x
 			}
-			short := func(t *attempt, _ query, r *reply) error { r.ok(); return write(t, r) }
-			endless := func(t *attempt, _ query, _ *reply) error { <-t.ctx.Done(); return errLate }
+			short := func(t *attempt, _ query, r *wire.Reply) error { r.OK(); return write(t, r) }
+			endless := func(t *attempt, _ query, _ *wire.Reply) error { <-t.ctx.Done(); return wire.ErrLate }
 			start := time.Now()
 			if x := do(short, short, endless, short); x.err != nil || len(x.answers()) != 2 || time.Since(start) > turnTime {
 				t.Errorf("%s: after %v: %d answers, error %v; want the first two within %v", key, time.Since(start), len(x.answers()), x.err, turnTime)
@@ -152,7 +153,7 @@ func TestNoCommandOfABatchWaitsForALongOneBehindIt(t *testing.T) {
 // TestALostBatchIsNotDoneAgain: an attempt at its first command has failed, then all were sent to the leader, and nobody knows more.
 func TestALostBatchIsNotDoneAgain(t *testing.T) {
 	t.Parallel()
-	x := &turn{reply: new(reply), work: work{apart: true, commands: make([]query, 3)}, ends: []int{0}}
+	x := &turn{reply: new(wire.Reply), work: work{apart: true, commands: make([]query, 3)}, ends: []int{0}}
 	new(lane).lose([]*turn{x})
 	if n := len(x.answers()); n != 3 {
 		t.Errorf("%d commands have an answer, want all 3", n)

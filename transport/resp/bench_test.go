@@ -29,7 +29,7 @@ func BenchmarkRequestReader(b *testing.B) {
 			b.ReportAllocs()
 			r := newTestReader(&endless{b: bytes.Repeat([]byte(sent), 1000)})
 			for b.Loop() {
-				if _, err := r.next(); err != nil {
+				if _, err := r.Next(); err != nil {
 					b.Fatal(err)
 				}
 			}

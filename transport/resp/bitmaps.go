@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Commands on the bits of several strings. Those on one string are in package collection.
@@ -17,7 +18,7 @@ func bitmapCommands() []command {
 	}
 }
 
-func stepsBitOp(t *attempt, q query, r *reply) error {
+func stepsBitOp(t *attempt, q query, r *wire.Reply) error {
 	combine := map[string]func(a, b uint64) uint64{
 		"and": func(a, b uint64) uint64 { return a & b },
 		"or":  func(a, b uint64) uint64 { return a | b },
@@ -27,10 +28,10 @@ func stepsBitOp(t *attempt, q query, r *reply) error {
 	sources := q.args[2:]
 	switch {
 	case combine == nil:
-		return errSyntax
+		return wire.ErrSyntax
 	case strings.EqualFold(string(q.args[0]), "not"):
 		if len(sources) > 1 {
-			return failure("ERR BITOP NOT must be called with a single source key.")
+			return wire.Error("ERR BITOP NOT must be called with a single source key.")
 		}
 		sources = append(sources[:1:1], sources[0])
 	}
@@ -42,7 +43,7 @@ func stepsBitOp(t *attempt, q query, r *reply) error {
 		}
 		texts[i], size = rec.Value, max(size, len(rec.Value))
 	}
-	r.integer(int64(size))
+	r.Integer(int64(size))
 	if size == 0 {
 		t.Remove(q.args[1])
 		return nil
@@ -51,7 +52,7 @@ func stepsBitOp(t *attempt, q query, r *reply) error {
 	copy(result, texts[0])
 	for _, text := range texts[1:] {
 		if t.ctx.Err() != nil {
-			return errLate
+			return wire.ErrLate
 		}
 		for at := 0; at < size; at += 8 {
 			word := result[at:]
@@ -76,12 +77,12 @@ func (t *attempt) merged(keys [][]byte) (s *collection.Sketch, err error) {
 	s = new(collection.Sketch)
 	for _, key := range keys {
 		if t.ctx.Err() != nil {
-			return nil, errLate
+			return nil, wire.ErrLate
 		}
 		rec, found, err := t.text(key)
 		if err == nil && found {
 			if bad := s.Merge(rec.Value); bad != nil {
-				err = failure(bad.Error()[1:])
+				err = wire.Error(bad.Error()[1:])
 			}
 		}
 		if err != nil {
@@ -91,14 +92,14 @@ func (t *attempt) merged(keys [][]byte) (s *collection.Sketch, err error) {
 	return s, nil
 }
 
-func stepsMergeSketches(t *attempt, q query, r *reply) error {
+func stepsMergeSketches(t *attempt, q query, r *wire.Reply) error {
 	s, err := t.merged(q.args)
 	if err != nil {
 		return err
 	}
 	rec, _ := t.Lookup(q.args[0])
 	rec.Value = s.Text()
-	r.ok()
+	r.OK()
 	return t.put(q.args[0], rec)
 }
 
@@ -110,10 +111,10 @@ func planCountDistinct(q query) (op.Op, render, error) {
 	return planElements(q)
 }
 
-func stepsCountDistinct(t *attempt, q query, r *reply) error {
+func stepsCountDistinct(t *attempt, q query, r *wire.Reply) error {
 	s, err := t.merged(q.args)
 	if err == nil {
-		r.integer(s.Count())
+		r.Integer(s.Count())
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // TestNothingIsDoneForWhoIsGone: of what was read from a client, nothing more is carried out
@@ -146,7 +147,7 @@ func TestATransactionEndsWithItsTime(t *testing.T) {
 		defer conn.Close()
 		go io.WriteString(conn, bulks("MULTI")+strings.Repeat(bulks("OBJECT", "ENCODING", "k"), 100)+bulks("EXEC")+bulks("QUIT"))
 		answer, err := io.ReadAll(conn)
-		if want := "-" + string(errLate) + "\r\n+OK\r\n"; err != nil || !strings.HasSuffix(string(answer), want) {
+		if want := "-" + string(wire.ErrLate) + "\r\n+OK\r\n"; err != nil || !strings.HasSuffix(string(answer), want) {
 			t.Errorf("EXEC: %q, %v; want %q", answer[max(len(answer)-100, 0):], err, want)
 		}
 		if took := time.Since(start); took > 5*time.Second+stream.LingerTimeout {
@@ -200,14 +201,14 @@ func TestALongCommandEndsWithItsClient(t *testing.T) {
 // TestAnswersTakeNoMoreThanTheirBound, also where one key is named again and again.
 func TestAnswersTakeNoMoreThanTheirBound(t *testing.T) {
 	t.Parallel()
-	r := reply{proto: 2, most: 100_000}
+	r := wire.Reply{Proto: 2, Most: 100_000}
 	for range 1000 {
-		r.bulk(make([]byte, 1000))
-		r.text("x")
-		r.integer(1)
+		r.Bulk(make([]byte, 1000))
+		r.Text("x")
+		r.Integer(1)
 	}
-	if !r.over || cap(r.b) > r.most+headSize {
-		t.Errorf("over %v, with %d bytes of memory for %d", r.over, cap(r.b), r.most)
+	if !r.Over || cap(r.B) > r.Most+wire.HeadSize {
+		t.Errorf("over %v, with %d bytes of memory for %d", r.Over, cap(r.B), r.Most)
 	}
 	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), MaxAnswer: 100_000})
 	c := dial(t, addr)
@@ -215,8 +216,8 @@ func TestAnswersTakeNoMoreThanTheirBound(t *testing.T) {
 	c.want("MULTI", "+OK")
 	c.want("SET new x", "+QUEUED")
 	c.want("MGET"+strings.Repeat(" k", 5000), "+QUEUED")
-	c.want("EXEC", "-"+string(errLongAnswer))
-	c.wantEval("-"+string(errLongAnswer), `redis.call("set", "new", "x") local t = {} for i = 1, 5000 do t[i] = "k" end return #redis.call("MGET", unpack(t))`, "0")
+	c.want("EXEC", "-"+string(wire.ErrLongAnswer))
+	c.wantEval("-"+string(wire.ErrLongAnswer), `redis.call("set", "new", "x") local t = {} for i = 1, 5000 do t[i] = "k" end return #redis.call("MGET", unpack(t))`, "0")
 	c.wantEval(":1", `return #redis.call("MGET", "k")`, "0")
 }
 

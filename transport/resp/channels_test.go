@@ -18,7 +18,8 @@ import (
 	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // party is nodes that can reach each other.
@@ -132,7 +133,7 @@ func TestANodeThatHangsDelaysOnePublisher(t *testing.T) {
 		p.hanging = "n2"
 		publisher, far := dials[0](), dials[2]()
 		far.want("SUBSCRIBE news", "[subscribe news :1]")
-		for i, want := range []time.Duration{tallyWait, time.Millisecond, time.Millisecond} {
+		for i, want := range []time.Duration{pubsub.Patience, time.Millisecond, time.Millisecond} {
 			begun := time.Now()
 			publisher.want("PUBLISH news "+strconv.Itoa(i), ":1")
 			if took := time.Since(begun); took > want {
@@ -144,25 +145,6 @@ func TestANodeThatHangsDelaysOnePublisher(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 	})
-}
-
-// TestNoticesThatWereOvertakenAreDropped, so that no message comes after a later one. A node that has started again begins anew.
-func TestNoticesThatWereOvertakenAreDropped(t *testing.T) {
-	t.Parallel()
-	h := newHub(&standIn{}, nil)
-	for _, tt := range []struct {
-		start  int64
-		number uint64
-		taken  bool
-	}{{5, 1, true}, {5, 3, true}, {5, 2, false}, {5, 3, false}, {5, 4, true}, {4, 1, true}, {4, 1, false}} {
-		answer, err := h.told("n2", op.EncodeDetail(delivery{Start: tt.start, Number: tt.number, Notices: []notice{{}}}))
-		if taken := err == nil && len(answer) > 0; taken != tt.taken {
-			t.Errorf("call %d of run %d: taken %v, want %v", tt.number, tt.start, taken, tt.taken)
-		}
-	}
-	if _, err := h.told("n2", []byte{0xc1}); err == nil {
-		t.Error("a malformed call was taken")
-	}
 }
 
 // TestASubscriberThatDoesNotReadIsEnded and told why. Publishers do not wait for it, and others go on.
@@ -277,9 +259,9 @@ func TestMessagesKeepTheirOrderWhileReadsAreAnswered(t *testing.T) {
 	defer end.Close()
 	defer conn.Close()
 	a := newAnswers(stream.NewSocket(conn), &ServerConfig{MaxUnsent: 1 << 20}, budget.New(1<<20).Open(nil), new(stream.Pieces))
-	a.push(newPush(1))
+	a.push(wire.NewPush(1))
 	b, waits, ok := a.begin(10)
-	a.push(newPush(2))
+	a.push(wire.NewPush(2))
 	a.end(append(b, "+OK\r\n"...), waits)
 	var got string
 	for part, _ := a.take(nil); len(part) > 0; part, _ = a.take(nil) {

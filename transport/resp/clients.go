@@ -12,6 +12,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // The subcommands of CLIENT.
@@ -22,15 +24,15 @@ type label struct {
 	user   string // who has logged in, "" if nobody has
 	lib    string // name and version of the client's library
 	ver    string
-	last   time.Time       // time of the last read
-	idle   bool            // no command had begun by then
-	topics [topicKinds]int // number of its subscriptions
-	db     database        // the selected one
+	last   time.Time              // time of the last read
+	idle   bool                   // no command had begun by then
+	topics [pubsub.TopicKinds]int // number of its subscriptions
+	db     database               // the selected one
 
 	tracking trackingLabel
 }
 
-func (l *label) listens() bool { return l.topics != [topicKinds]int{} }
+func (l *label) listens() bool { return l.topics != [pubsub.TopicKinds]int{} }
 
 func (c *conn) relabel(change func(l *label)) {
 	c.mu.Lock()
@@ -59,15 +61,15 @@ func (c *conn) user() string {
 	return cmp.Or(l.user, certs.UserAt(c.conn.Conn), defaultUser)
 }
 
-const errClientPause = failure("ERR CLIENT PAUSE is not supported: other nodes would go on. Stop the clients instead")
+const errClientPause = wire.Error("ERR CLIENT PAUSE is not supported: other nodes would go on. Stop the clients instead")
 
 func clientCommands() []subcommand {
 	return []subcommand{
-		{"id", 2, func(c *conn, _ query, r *reply) error { r.integer(c.id); return nil }},
+		{"id", 2, func(c *conn, _ query, r *wire.Reply) error { r.Integer(c.id); return nil }},
 		{"getname", 2, clientName},
 		{"setname", 3, clientSetName},
 		{"setinfo", 4, clientSetInfo},
-		{"info", 2, func(c *conn, _ query, r *reply) error { r.verbatim(c.describe() + "\n"); return nil }},
+		{"info", 2, func(c *conn, _ query, r *wire.Reply) error { r.Verbatim(c.describe() + "\n"); return nil }},
 		{"list", -2, forAdmins(clientList)},
 		{"kill", -3, forAdmins(clientKill)},
 		{"reply", 3, clientReply},
@@ -75,32 +77,32 @@ func clientCommands() []subcommand {
 		{"pause", -3, failWith(errClientPause)},
 		{"tracking", -3, clientTracking},
 		{"caching", 3, clientCaching},
-		{"getredir", 2, func(c *conn, _ query, r *reply) error { r.integer(c.label.tracking.redirection()); return nil }},
+		{"getredir", 2, func(c *conn, _ query, r *wire.Reply) error { r.Integer(c.label.tracking.redirection()); return nil }},
 		{"trackinginfo", 2, clientTrackingInfo},
 		{"no-evict", 3, clientSwitch},
 		{"no-touch", 3, clientSwitch},
 	}
 }
 
-func clientName(c *conn, _ query, r *reply) error {
-	r.record([]byte(c.label.name), c.label.name != "")
+func clientName(c *conn, _ query, r *wire.Reply) error {
+	r.Record([]byte(c.label.name), c.label.name != "")
 	return nil
 }
 
-func clientSetName(c *conn, q query, r *reply) error {
+func clientSetName(c *conn, q query, r *wire.Reply) error {
 	if err := checkName(q.args[1]); err != nil {
 		return err
 	}
 	c.relabel(func(l *label) { l.name = string(q.args[1]) })
-	r.ok()
+	r.OK()
 	return nil
 }
 
-func clientSetInfo(c *conn, q query, r *reply) error {
+func clientSetInfo(c *conn, q query, r *wire.Reply) error {
 	if err := checkName(q.args[2]); err == errLongName {
 		return err
 	} else if err != nil {
-		return failure("ERR " + strings.ToLower(string(q.args[1])) + " cannot contain spaces, newlines or special characters.")
+		return wire.Error("ERR " + strings.ToLower(string(q.args[1])) + " cannot contain spaces, newlines or special characters.")
 	}
 	value := string(q.args[2])
 	switch strings.ToUpper(string(q.args[1])) {
@@ -109,9 +111,9 @@ func clientSetInfo(c *conn, q query, r *reply) error {
 	case "LIB-VER":
 		c.relabel(func(l *label) { l.ver = value })
 	default:
-		return failure("ERR Unrecognized option '" + string(q.args[1]) + "'")
+		return wire.Error("ERR Unrecognized option '" + string(q.args[1]) + "'")
 	}
-	r.ok()
+	r.OK()
 	return nil
 }
 
@@ -136,7 +138,7 @@ func (c *conn) describe() string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
 		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=%d oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.conn.RemoteAddr(), c.conn.LocalAddr(), descriptor(c.conn.Conn), l.name, int(time.Since(c.since).Seconds()), int(time.Since(l.last).Seconds()),
-		flags, l.db, l.topics[channelTopic], l.topics[patternTopic], l.topics[shardTopic], queued, m.watches, m.bytes, bytes, waiting, bytes, c.account.Held(), cmd, c.user(), l.tracking.redirection(), proto, l.lib, l.ver)
+		flags, l.db, l.topics[pubsub.ChannelTopic], l.topics[pubsub.PatternTopic], l.topics[pubsub.ShardTopic], queued, m.watches, m.bytes, bytes, waiting, bytes, c.account.Held(), cmd, c.user(), l.tracking.redirection(), proto, l.lib, l.ver)
 }
 
 // descriptor returns the file descriptor of a connection, or -1.
@@ -152,7 +154,7 @@ func descriptor(c net.Conn) int {
 }
 
 // clientList supports TYPE and ID.
-func clientList(c *conn, q query, r *reply) error {
+func clientList(c *conn, q query, r *wire.Reply) error {
 	wanted, err := parseClientList(q.args[1:])
 	if err != nil {
 		return err
@@ -165,7 +167,7 @@ func clientList(c *conn, q query, r *reply) error {
 			text.WriteString(x.describe() + "\n")
 		}
 	}
-	r.verbatim(text.String())
+	r.Verbatim(text.String())
 	return nil
 }
 
@@ -182,25 +184,25 @@ func parseClientList(args [][]byte) (wanted func(*conn) bool, err error) {
 	case option == "TYPE" && len(args) == 2:
 		return ofType(string(args[1]))
 	case option == "ID" && len(args) > maxIDs:
-		return nil, failure("ERR CLIENT LIST takes " + strconv.Itoa(maxIDs) + " ids at most")
+		return nil, wire.Error("ERR CLIENT LIST takes " + strconv.Itoa(maxIDs) + " ids at most")
 	case option == "ID" && len(args) > 1:
 		var ids []int64
 		for _, a := range args[1:] {
 			id, ok := number.ParseInteger(a)
 			if !ok {
-				return nil, failure("ERR Invalid client ID")
+				return nil, wire.Error("ERR Invalid client ID")
 			}
 			ids = append(ids, id)
 		}
 		return func(x *conn) bool { return slices.Contains(ids, x.id) }, nil
 	}
-	return nil, errSyntax
+	return nil, wire.ErrSyntax
 }
 
 // ofType returns which connections have a type of Redis: normal or pubsub.
 func ofType(name string) (func(*conn) bool, error) {
 	if !slices.Contains([]string{"normal", "master", "replica", "slave", "pubsub"}, strings.ToLower(name)) {
-		return nil, failure("ERR Unknown client type '" + name + "'")
+		return nil, wire.Error("ERR Unknown client type '" + name + "'")
 	}
 	return func(x *conn) bool {
 		l, _ := x.shown()
@@ -209,16 +211,16 @@ func ofType(name string) (func(*conn) bool, error) {
 }
 
 // clientKill takes the address of a connection, or filters. A connection must match all filters.
-func clientKill(c *conn, q query, r *reply) error {
+func clientKill(c *conn, q query, r *wire.Reply) error {
 	if len(q.args) == 2 {
 		for _, x := range c.server.conns() {
 			if x.conn.RemoteAddr().String() == string(q.args[1]) {
 				c.end(x)
-				r.ok()
+				r.OK()
 				return nil
 			}
 		}
-		return failure("ERR No such client")
+		return wire.Error("ERR No such client")
 	}
 	filters, skipMe, err := c.parseClientKill(q.args[1:])
 	if err != nil {
@@ -232,22 +234,22 @@ func clientKill(c *conn, q query, r *reply) error {
 		c.end(x)
 		killed++
 	}
-	r.integer(killed)
+	r.Integer(killed)
 	return nil
 }
 
-func clientUnblock(c *conn, q query, r *reply) error {
+func clientUnblock(c *conn, q query, r *wire.Reply) error {
 	failing := len(q.args) > 2 && strings.EqualFold(string(q.args[2]), "error")
 	id, ok := number.ParseInteger(q.args[1])
 	switch {
 	case len(q.args) > 3:
-		return errSyntax
+		return wire.ErrSyntax
 	case len(q.args) > 2 && !failing && !strings.EqualFold(string(q.args[2]), "timeout"):
-		return failure("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+		return wire.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 	case !ok:
-		return errNotInteger
+		return wire.ErrNotInteger
 	}
-	r.flag(slices.ContainsFunc(c.server.conns(), func(x *conn) bool { return x.id == id && x.unblock(failing) }))
+	r.Flag(slices.ContainsFunc(c.server.conns(), func(x *conn) bool { return x.id == id && x.unblock(failing) }))
 	return nil
 }
 
@@ -263,19 +265,19 @@ func (c *conn) end(x *conn) {
 func (c *conn) parseClientKill(args [][]byte) (filters []func(*conn) bool, skipMe bool, err error) {
 	const maxFilters = 16 // each is compared with all connections
 	if len(args) > 2*maxFilters {
-		return nil, false, errSyntax
+		return nil, false, wire.ErrSyntax
 	}
 	skipMe = true
 	for ; len(args) > 0; args = args[2:] {
 		if len(args) == 1 {
-			return nil, false, errSyntax
+			return nil, false, wire.ErrSyntax
 		}
 		value := string(args[1])
 		switch strings.ToUpper(string(args[0])) {
 		case "ID":
 			id, ok := number.ParseInteger(args[1])
 			if !ok || id < 1 {
-				return nil, false, failure("ERR client-id should be greater than 0")
+				return nil, false, wire.Error("ERR client-id should be greater than 0")
 			}
 			filters = append(filters, func(x *conn) bool { return x.id == id })
 		case "ADDR":
@@ -290,44 +292,44 @@ func (c *conn) parseClientKill(args [][]byte) (filters []func(*conn) bool, skipM
 			filters = append(filters, passes)
 		case "USER":
 			if value != defaultUser && !c.server.cfg.Users.Has(value) {
-				return nil, false, failure("ERR No such user '" + value + "'")
+				return nil, false, wire.Error("ERR No such user '" + value + "'")
 			}
 			filters = append(filters, func(x *conn) bool { return x.user() == value })
 		case "SKIPME":
 			skipMe = strings.EqualFold(value, "yes")
 			if !skipMe && !strings.EqualFold(value, "no") {
-				return nil, false, errSyntax
+				return nil, false, wire.ErrSyntax
 			}
 		default:
-			return nil, false, errSyntax
+			return nil, false, wire.ErrSyntax
 		}
 	}
 	return filters, skipMe, nil
 }
 
-func clientReply(c *conn, q query, r *reply) error {
+func clientReply(c *conn, q query, r *wire.Reply) error {
 	switch strings.ToUpper(string(q.args[1])) {
 	case "ON":
 		c.out.silence(false)
-		r.ok()
+		r.OK()
 	case "OFF":
 		c.out.silence(true)
 	case "SKIP":
 		c.out.skipNext(2) // this answer, and the next one
 	default:
-		return errSyntax
+		return wire.ErrSyntax
 	}
 	return nil
 }
 
 // clientSwitch accepts ON and OFF for options that have no effect here.
-func clientSwitch(_ *conn, q query, r *reply) error {
+func clientSwitch(_ *conn, q query, r *wire.Reply) error {
 	switch strings.ToUpper(string(q.args[1])) {
 	case "ON", "OFF":
-		r.ok()
+		r.OK()
 		return nil
 	}
-	return errSyntax
+	return wire.ErrSyntax
 }
 
 // majority returns how many replicas, besides the leader, have every acknowledged write. It is the

@@ -5,23 +5,24 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
 func clusterCommands() []subcommand {
 	return []subcommand{
 		{"info", 2, ofView(clusterInfo)},
-		{"myid", 2, func(c *conn, _ query, r *reply) error { r.text(idOf(c.server.cfg.Node.ID())); return nil }},
+		{"myid", 2, func(c *conn, _ query, r *wire.Reply) error { r.Text(idOf(c.server.cfg.Node.ID())); return nil }},
 		{"nodes", 2, ofView(clusterNodes)},
 		{"slots", 2, ofView(clusterSlots)},
 		{"shards", 2, ofView(clusterShards)},
-		{"keyslot", 3, func(_ *conn, q query, r *reply) error { r.integer(int64(redisSlot(q.args[1]))); return nil }},
+		{"keyslot", 3, func(_ *conn, q query, r *wire.Reply) error { r.Integer(int64(redisSlot(q.args[1]))); return nil }},
 	}
 }
 
 // ofView serves a command that describes the cluster as it is now. self is this node.
-func ofView(tell func(v view, self string, r *reply)) handler {
-	return func(c *conn, _ query, r *reply) error {
+func ofView(tell func(v view, self string, r *wire.Reply)) handler {
+	return func(c *conn, _ query, r *wire.Reply) error {
 		v, err := c.server.look()
 		if err == nil {
 			tell(v, c.server.cfg.Node.ID(), r)
@@ -33,7 +34,7 @@ func ofView(tell func(v view, self string, r *reply)) handler {
 // idOf returns the id of a node in the form of Redis: 40 hexadecimal digits.
 func idOf(node string) string { return script.SHA(node) }
 
-func clusterInfo(v view, _ string, r *reply) {
+func clusterInfo(v view, _ string, r *wire.Reply) {
 	state, led := "ok", 0
 	for _, s := range v.shares {
 		if s.led {
@@ -43,14 +44,14 @@ func clusterInfo(v view, _ string, r *reply) {
 	if led < redisSlots {
 		state = "fail"
 	}
-	r.verbatim(fmt.Sprintf("cluster_enabled:1\r\ncluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\n"+
+	r.Verbatim(fmt.Sprintf("cluster_enabled:1\r\ncluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\n"+
 		"cluster_slots_pfail:0\r\ncluster_slots_fail:%d\r\ncluster_known_nodes:%d\r\ncluster_size:%d\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n",
 		state, redisSlots, led, redisSlots-led, len(v.members), len(v.leaders())))
 }
 
 // clusterNodes answers with a line per node. If a node leads nothing, it appears as a replica of
 // the first node that leads one of its groups.
-func clusterNodes(v view, self string, r *reply) {
+func clusterNodes(v view, self string, r *wire.Reply) {
 	var text strings.Builder
 	for _, m := range v.members {
 		role, master, ranges := "master", "-", ""
@@ -65,51 +66,51 @@ func clusterNodes(v view, self string, r *reply) {
 		}
 		fmt.Fprintf(&text, "%s %s:%d@%d %s %s 0 0 1 connected%s\n", idOf(m.node), m.host, m.port, m.port, role, master, ranges)
 	}
-	r.verbatim(text.String())
+	r.Verbatim(text.String())
 }
 
-func clusterSlots(v view, _ string, r *reply) {
-	r.array(len(v.shares))
+func clusterSlots(v view, _ string, r *wire.Reply) {
+	r.Array(len(v.shares))
 	for _, s := range v.shares {
-		r.array(2 + len(s.nodes))
-		r.integer(int64(s.first))
-		r.integer(int64(s.last))
+		r.Array(2 + len(s.nodes))
+		r.Integer(int64(s.first))
+		r.Integer(int64(s.last))
 		for _, m := range s.nodes {
-			r.array(4)
-			r.text(m.host)
-			r.integer(int64(m.port))
-			r.text(idOf(m.node))
-			r.array(0)
+			r.Array(4)
+			r.Text(m.host)
+			r.Integer(int64(m.port))
+			r.Text(idOf(m.node))
+			r.Array(0)
 		}
 	}
 }
 
 // clusterShards answers with each node that leads: its slots, the node, and its replicas.
-func clusterShards(v view, _ string, r *reply) {
+func clusterShards(v view, _ string, r *wire.Reply) {
 	leaders := v.leaders()
-	r.array(len(leaders))
+	r.Array(len(leaders))
 	for _, leader := range leaders {
 		led, nodes := v.ledBy(leader), []member{leader}
-		r.dict(2)
-		r.text("slots")
-		r.array(2 * len(led))
+		r.Dict(2)
+		r.Text("slots")
+		r.Array(2 * len(led))
 		for _, s := range led {
-			r.integer(int64(s.first))
-			r.integer(int64(s.last))
+			r.Integer(int64(s.first))
+			r.Integer(int64(s.last))
 			for _, m := range s.nodes {
 				if !slices.Contains(nodes, m) {
 					nodes = append(nodes, m)
 				}
 			}
 		}
-		r.text("nodes")
-		r.array(len(nodes))
+		r.Text("nodes")
+		r.Array(len(nodes))
 		role := "master"
 		for _, m := range nodes {
-			r.dict(7)
-			r.texts("id", idOf(m.node), "ip", m.host, "endpoint", m.host, "role", role, "health", "online")
-			r.field("port", int64(m.port))
-			r.field("replication-offset", 0)
+			r.Dict(7)
+			r.Texts("id", idOf(m.node), "ip", m.host, "endpoint", m.host, "role", role, "health", "online")
+			r.Field("port", int64(m.port))
+			r.Field("replication-offset", 0)
 			role = "replica"
 		}
 	}

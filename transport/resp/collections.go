@@ -10,6 +10,8 @@ import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // collectionCommands are those on the elements of one hash, set, sorted set, list or stream, or on the bits of one string. Each is a
@@ -71,7 +73,7 @@ func searches(name string) bool { return name == "lrem" || name == "linsert" || 
 // planScan is for HSCAN, SSCAN and ZSCAN. The pattern is applied here.
 func planScan(q query) (op.Op, render, error) {
 	verb := collection.Find([]byte(q.name))
-	count, pattern, bare := []byte("10"), (*glob)(nil), false
+	count, pattern, bare := []byte("10"), (*glob.Pattern)(nil), false
 	for args := q.args[2:]; len(args) > 0; args = args[1:] {
 		option := strings.ToLower(string(args[0]))
 		if option == "novalues" && q.name == "hscan" {
@@ -79,167 +81,113 @@ func planScan(q query) (op.Op, render, error) {
 			continue
 		}
 		if len(args) < 2 {
-			return nil, nil, errSyntax
+			return nil, nil, wire.ErrSyntax
 		}
 		args = args[1:]
 		switch option {
 		case "match":
-			pattern = newGlob(args[0])
+			pattern = glob.Compile(args[0])
 		case "count":
 			if n, ok := number.ParseInteger(args[0]); ok && n < 1 {
-				return nil, nil, errSyntax
+				return nil, nil, wire.ErrSyntax
 			}
 			count = args[0]
 		default:
-			return nil, nil, errSyntax
+			return nil, nil, wire.ErrSyntax
 		}
 	}
 	step := 2 // a name and a value
 	if q.name == "sscan" {
 		step = 1
 	}
-	return elements(verb, q.args[0], [][]byte{q.args[1], count}), func(r *reply, res op.Result) {
+	return elements(verb, q.args[0], [][]byte{q.args[1], count}), func(r *wire.Reply, res op.Result) {
 		a, err := res.Elements()
 		if err != nil {
-			r.fail(string(failureOf(err)))
+			r.Fail(string(wire.ErrorOf(err)))
 			return
 		}
 		found := [][]byte{}
 		for i := 0; i+step <= len(a.List); i += step {
 			switch {
-			case pattern != nil && !pattern.match(a.List[i]):
+			case pattern != nil && !pattern.Match(a.List[i]):
 			case bare:
 				found = append(found, a.List[i])
 			default:
 				found = append(found, a.List[i:i+step]...)
 			}
 		}
-		r.array(2)
-		r.text(strconv.FormatInt(a.Number, 10))
-		r.bulks(found)
+		r.Array(2)
+		r.Text(strconv.FormatInt(a.Number, 10))
+		r.Bulks(found)
 	}, nil
 }
 
-func renderElements(r *reply, res op.Result) {
+func renderElements(r *wire.Reply, res op.Result) {
 	a, err := res.ElementsHere()
 	if err != nil {
-		r.fail(string(failureOf(err)))
+		r.Fail(string(wire.ErrorOf(err)))
 		return
 	}
-	r.answer(a)
+	writeAnswer(r, a)
 }
 
-// answer appends the answer of a command on elements.
-func (r *reply) answer(a collection.Answer) {
+// writeAnswer appends the answer of a command on elements.
+func writeAnswer(r *wire.Reply, a collection.Answer) {
 	switch a.Shape {
 	case collection.Done:
-		r.ok()
+		r.OK()
 	case collection.Number:
-		r.integer(a.Number)
+		r.Integer(a.Number)
 	case collection.Place:
 		if a.Found {
-			r.integer(a.Number)
+			r.Integer(a.Number)
 		} else {
-			r.null()
+			r.Null()
 		}
 	case collection.Value:
-		r.record(a.Value, a.Found)
+		r.Record(a.Value, a.Found)
 	case collection.Score:
 		if a.Found {
-			r.score(a.Value)
+			r.Score(a.Value)
 		} else {
-			r.null()
+			r.Null()
 		}
 	case collection.Nested:
 		if a.Found {
-			r.nested(a.Value)
+			writeNested(r, a.Value)
 		} else {
-			r.nullArray()
+			r.NullArray()
 		}
 	case collection.Popped, collection.Ranked:
 		switch {
 		case !a.Found:
-			r.nullArray()
+			r.NullArray()
 		case a.Shape == collection.Popped:
-			r.bulks(a.List)
+			r.Bulks(a.List)
 		default:
-			r.array(2)
-			r.integer(a.Number)
-			r.score(a.List[0])
+			r.Array(2)
+			r.Integer(a.Number)
+			r.Score(a.List[0])
 		}
 	case collection.Dict:
-		r.dict(len(a.List) / 2)
-		r.each(a.List, r.bulk)
+		r.Dict(len(a.List) / 2)
+		r.Each(a.List, r.Bulk)
 	case collection.One:
-		r.array(len(a.List))
-		r.element(a.List)
+		r.Array(len(a.List))
+		r.Element(a.List)
 	case collection.Members:
-		r.set(len(a.List))
-		r.each(a.List, r.bulk)
+		r.Set(len(a.List))
+		r.Each(a.List, r.Bulk)
 	case collection.Pairs:
-		r.pairs(a.List, r.bulk)
+		r.Pairs(a.List, r.Bulk)
 	case collection.Scored:
-		r.pairs(a.List, r.score)
+		r.Pairs(a.List, r.Score)
 	default:
-		r.array(len(a.List))
-		r.each(a.List, map[collection.Shape]func([]byte){
-			collection.Flags: func(v []byte) { r.flag(v != nil) }, collection.Scores: r.score, collection.Numbers: r.digits,
+		r.Array(len(a.List))
+		r.Each(a.List, map[collection.Shape]func([]byte){
+			collection.Flags: func(v []byte) { r.Flag(v != nil) }, collection.Scores: r.Score, collection.Numbers: r.Digits,
 		}[a.Shape])
 	}
-}
-
-// each appends the elements of a list. Those that are absent are null, but for flags.
-func (r *reply) each(list [][]byte, add func([]byte)) {
-	if add == nil {
-		add = func(v []byte) { r.record(v, v != nil) }
-	}
-	for _, v := range list {
-		add(v)
-	}
-}
-
-// element appends an element, and its score if it has one.
-func (r *reply) element(parts [][]byte) {
-	if len(parts) > 0 {
-		r.bulk(parts[0])
-		r.each(parts[1:], r.score)
-	}
-}
-
-// pairs appends names with values. In RESP3 each pair is an array.
-func (r *reply) pairs(list [][]byte, second func([]byte)) {
-	if r.proto < 3 {
-		r.array(len(list))
-	} else {
-		r.array(len(list) / 2)
-	}
-	for i := 0; i+1 < len(list); i += 2 {
-		if r.proto > 2 {
-			r.array(2)
-		}
-		r.bulk(list[i])
-		second(list[i+1])
-	}
-}
-
-// score appends a number that is given as text, or null.
-func (r *reply) score(text []byte) {
-	switch {
-	case text == nil:
-		r.null()
-	case r.proto < 3:
-		r.bulk(text)
-	default:
-		r.b = append(append(append(r.b, ','), text...), "\r\n"...)
-	}
-}
-
-func (r *reply) digits(text []byte) {
-	if text == nil {
-		r.null()
-		return
-	}
-	r.b = append(append(append(r.b, ':'), text...), "\r\n"...)
 }
 
 // transfers says how to read all of a collection, and how to write it elsewhere.
@@ -253,7 +201,7 @@ func (t *attempt) list(key []byte, name string, args ...[]byte) ([][]byte, error
 	res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
 	a, err := res.Elements()
 	if err != nil {
-		return nil, failureOf(err)
+		return nil, wire.ErrorOf(err)
 	}
 	return a.List, nil
 }
@@ -304,7 +252,7 @@ func (t *attempt) fill(to []byte, write string, all [][]byte) error {
 			n++
 		}
 		if res := t.run(op.Element{Key: to, Name: []byte(write), Args: all[:n], Seed: rand.Uint64()}); res.Err != nil {
-			return failureOf(res.Err)
+			return wire.ErrorOf(res.Err)
 		}
 		all = all[n:]
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Unions, intersections and differences of sets and sorted sets. They read whole sets, and store the result as one transaction.
@@ -58,7 +59,7 @@ func (cmd *command) kindOf() string {
 	return strings.TrimSuffix(strings.TrimSuffix(cmd.name[1:], "store"), "card")
 }
 
-func stepsSets(t *attempt, q query, r *reply) error {
+func stepsSets(t *attempt, q query, r *wire.Reply) error {
 	x := combination{kind: q.kindOf(), keys: q.args, aggregate: leastScore}
 	stores := strings.HasSuffix(q.name, "store")
 	if stores {
@@ -75,25 +76,25 @@ func stepsSets(t *attempt, q query, r *reply) error {
 	if stores {
 		return t.replace(q.args[0], "sadd", members, len(members), r)
 	}
-	r.set(len(members))
-	r.each(members, r.bulk)
+	r.Set(len(members))
+	r.Each(members, r.Bulk)
 	return nil
 }
 
-const errLimitNegative = failure("ERR LIMIT can't be negative")
+const errLimitNegative = wire.Error("ERR LIMIT can't be negative")
 
-func stepsSetCard(t *attempt, q query, r *reply) error {
+func stepsSetCard(t *attempt, q query, r *wire.Reply) error {
 	n, ok := number.ParseInteger(q.args[0])
 	switch {
 	case !ok || n < 1:
 		return errNumKeys
 	case n > int64(len(q.args)-1):
-		return failure("ERR Number of keys can't be greater than number of args")
+		return wire.Error("ERR Number of keys can't be greater than number of args")
 	}
 	x := combination{kind: "inter", keys: q.args[1 : 1+n], aggregate: leastScore}
 	for rest := q.args[1+n:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) < 2 || !strings.EqualFold(string(rest[0]), "limit") {
-			return errSyntax
+			return wire.ErrSyntax
 		}
 		if x.limit, ok = number.ParseInteger(rest[1]); !ok || x.limit < 0 {
 			return errLimitNegative
@@ -104,24 +105,24 @@ func stepsSetCard(t *attempt, q query, r *reply) error {
 	return err
 }
 
-func (x *combination) count(r *reply, found []scored) {
+func (x *combination) count(r *wire.Reply, found []scored) {
 	n := int64(len(found))
 	if x.limit > 0 {
 		n = min(n, x.limit)
 	}
-	r.integer(n)
+	r.Integer(n)
 }
 
-func stepsSorted(t *attempt, q query, r *reply) error {
+func stepsSorted(t *attempt, q query, r *wire.Reply) error {
 	args := q.args[q.counted-1:]
 	n, ok := number.ParseInteger(args[0])
 	switch {
 	case !ok:
-		return errNotInteger
+		return wire.ErrNotInteger
 	case n < 1:
-		return failure("ERR at least 1 input key is needed for '" + q.name + "' command")
+		return wire.Error("ERR at least 1 input key is needed for '" + q.name + "' command")
 	case n > int64(len(args)-1):
-		return errSyntax
+		return wire.ErrSyntax
 	}
 	x := combination{kind: q.kindOf(), keys: args[1 : 1+n], aggregate: addScores}
 	if err := x.options(q, args[1+n:]); err != nil {
@@ -145,11 +146,11 @@ func stepsSorted(t *attempt, q query, r *reply) error {
 		for _, e := range found {
 			list = append(list, e.member, number.AppendScore(nil, e.score))
 		}
-		r.pairs(list, r.score)
+		r.Pairs(list, r.Score)
 	default:
-		r.array(len(found))
+		r.Array(len(found))
 		for _, e := range found {
-			r.bulk(e.member)
+			r.Bulk(e.member)
 		}
 	}
 	return nil
@@ -166,14 +167,14 @@ func (x *combination) options(q query, rest [][]byte) error {
 			for i := range x.weights {
 				var ok bool
 				if x.weights[i], ok = number.ParseScore(rest[i]); !ok {
-					return failure("ERR weight value is not a float")
+					return wire.Error("ERR weight value is not a float")
 				}
 			}
 			rest = rest[len(x.keys):]
 		case option == "aggregate" && merges && len(rest) > 0:
 			x.aggregate = map[string]func(a, b float64) float64{"sum": addScores, "min": leastScore, "max": greatestScore}[strings.ToLower(string(rest[0]))]
 			if x.aggregate == nil {
-				return errSyntax
+				return wire.ErrSyntax
 			}
 			rest = rest[1:]
 		case option == "withscores" && !counts && q.counted == 1:
@@ -185,7 +186,7 @@ func (x *combination) options(q query, rest [][]byte) error {
 			}
 			rest = rest[1:]
 		default:
-			return errSyntax
+			return wire.ErrSyntax
 		}
 	}
 	return nil
@@ -227,8 +228,8 @@ func (x *combination) in(t *attempt, sorted bool) ([]scored, error) {
 			return nil, err
 		}
 		size += scoredCost * len(sets[i])
-		if memory.Set(size); size > largeAnswer && !memory.Account.Await() {
-			return nil, errLongAnswer // the connection is being closed
+		if memory.Set(size); size > wire.LargeAnswer && !memory.Account.Await() {
+			return nil, wire.ErrLongAnswer // the connection is being closed
 		}
 		for j := range sets[i] {
 			if x.weights != nil {
@@ -282,7 +283,7 @@ func (t *attempt) members(key []byte, sorted bool) ([]scored, error) {
 		if err == nil {
 			return scoredOf(a.List), nil
 		} else if err.Field != op.FieldType {
-			return nil, failureOf(err)
+			return nil, wire.ErrorOf(err)
 		}
 	}
 	list, err := t.list(key, "smembers")
@@ -307,19 +308,19 @@ func scoredOf(list [][]byte) []scored {
 func (t *attempt) typed(key []byte, types ...string) (found bool, err error) {
 	rec, found := t.Lookup(key)
 	if found && !slices.Contains(types, op.TypeOf(rec)) {
-		return found, failureOf(op.ErrWrongType)
+		return found, wire.ErrorOf(op.ErrWrongType)
 	}
 	return found, nil
 }
 
 // replace puts a new collection of n elements at key, and answers with n.
-func (t *attempt) replace(key []byte, write string, all [][]byte, n int, r *reply) error {
+func (t *attempt) replace(key []byte, write string, all [][]byte, n int, r *wire.Reply) error {
 	t.Remove(key)
-	r.integer(int64(n))
+	r.Integer(int64(n))
 	return t.fill(key, write, all)
 }
 
-func (t *attempt) replaceSorted(key []byte, set []scored, r *reply) error {
+func (t *attempt) replaceSorted(key []byte, set []scored, r *wire.Reply) error {
 	list := make([][]byte, 0, 2*len(set))
 	for _, e := range set {
 		list = append(list, number.AppendScore(nil, e.score), e.member)
@@ -328,12 +329,12 @@ func (t *attempt) replaceSorted(key []byte, set []scored, r *reply) error {
 }
 
 // stepsRangeStore is ZRANGESTORE.
-func stepsRangeStore(t *attempt, q query, r *reply) error {
+func stepsRangeStore(t *attempt, q query, r *wire.Reply) error {
 	args := slices.Clone(q.args[2:])
 	byMember := false
 	for _, option := range args[2:] {
 		if byMember = byMember || strings.EqualFold(string(option), "bylex"); strings.EqualFold(string(option), "withscores") {
-			return errSyntax
+			return wire.ErrSyntax
 		}
 	}
 	if !byMember {

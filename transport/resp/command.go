@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // command is a line in the table of commands. It has functions that execute the command. The first
@@ -29,15 +30,15 @@ type command struct {
 	plan func(q query) (op.Op, render, error)
 	// steps executes a command that needs several operations, as one transaction. It may run
 	// several times, and writes a new answer each time.
-	steps func(t *attempt, q query, r *reply) error
+	steps func(t *attempt, q query, r *wire.Reply) error
 	// serve executes a command that cannot be part of another operation. It waits for the result.
 	serve handler
 }
 
-type handler func(c *conn, q query, r *reply) error
+type handler func(c *conn, q query, r *wire.Reply) error
 
 // failWith serves a command that always fails.
-func failWith(why failure) handler { return func(*conn, query, *reply) error { return why } }
+func failWith(why wire.Error) handler { return func(*conn, query, *wire.Reply) error { return why } }
 
 // keyRange says which arguments are keys: from first to last, every step-th one. A negative last
 // counts from the end. The zero value means no keys.
@@ -143,95 +144,6 @@ func (q query) refusedKey(u *access.User) (key []byte, refused bool) {
 
 // fits reports whether a command with this arity can have n arguments.
 func fits(arity, n int) bool { return n == arity || arity < 0 && n >= -arity }
-
-// failure is an error for the client. Its first word is for programs.
-type failure string
-
-func (f failure) Error() string { return string(f) }
-
-// overstep is the failure of a command that exceeds a limit which Redis does not have.
-type overstep string
-
-func (o overstep) Error() string { return string(o) }
-
-// isTemporary reports whether a command has failed because of the state of the node or the cluster.
-func isTemporary(err error) bool {
-	return strings.HasPrefix(err.Error(), "TRYAGAIN ") || strings.HasPrefix(err.Error(), "CLUSTERDOWN ")
-}
-
-// Errors of many commands, with the texts of Redis.
-const (
-	errSyntax     = failure("ERR syntax error")
-	errNotInteger = failure("ERR value is not an integer or out of range")
-	errNotFloat   = failure("ERR value is not a valid float")
-	errOverflow   = failure("ERR increment or decrement would overflow")
-	errNoSuchKey  = failure("ERR no such key")
-	errOffset     = failure("ERR offset is out of range")
-	errTooLong    = overstep("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
-	errLongAnswer = failure("ERR the answer would be too long")
-)
-
-// excerpt returns as much of an argument as an error repeats.
-func excerpt(arg []byte) string { return string(arg[:min(len(arg), 128)]) }
-
-func errArity(name string) failure {
-	return failure("ERR wrong number of arguments for '" + name + "' command")
-}
-
-func errExpire(name string) failure {
-	return failure("ERR invalid expire time in '" + name + "' command")
-}
-
-// failureOf converts the error of an operation into one of the Redis protocol.
-func failureOf(err *op.Error) failure {
-	switch err.Kind {
-	case op.KindOutOfMemory:
-		return "OOM command not allowed when used memory > 'maxmemory'. " + failure(err.Error())
-	case op.KindWrongNode, op.KindUnavailable:
-		return "CLUSTERDOWN " + failure(err.Error())
-	case op.KindLocked:
-		return "TRYAGAIN " + failure(err.Error())
-	case op.KindUnknown:
-		return "UNKNOWN the outcome is not known: " + failure(err.Error())
-	case op.KindForbidden:
-		return "NOPERM " + failure(err.Error())
-	case op.KindFenced:
-		return "FENCED " + failure(err.Error())
-	case op.KindConflict:
-		switch err.Field {
-		case op.FieldType:
-			return "WRONGTYPE " + failure(err.Message)
-		case op.FieldElement:
-			if text, ok := strings.CutPrefix(err.Message, "-"); ok { // it has a first word of its own
-				return failure(text)
-			}
-			return "ERR " + failure(err.Message)
-		case "delta":
-			return errOverflow
-		case "owner", "of", "name": // of a lock
-			return "ERR " + failure(err.Error())
-		}
-		return errNotInteger
-	}
-	return "ERR " + failure(err.Error())
-}
-
-// errorOf returns the error of a result for a client, or nil.
-func errorOf(res op.Result) error {
-	if res.Err == nil {
-		return nil
-	}
-	return failureOf(res.Err)
-}
-
-// check answers with the error of res, if there is one. It returns true if there is none.
-func check(r *reply, res op.Result) bool {
-	if res.Err != nil {
-		r.fail(string(failureOf(res.Err)))
-		return false
-	}
-	return true
-}
 
 // has reports whether a command has a flag. No flag is a part of another one.
 func (cmd *command) has(flag string) bool { return strings.Contains(cmd.flags, flag) }

@@ -12,15 +12,17 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 func configCommands() []subcommand {
 	return []subcommand{
 		{"get", -3, configGet},
 		{"set", -4, configSet},
-		{"resetstat", 2, func(c *conn, _ query, r *reply) error {
+		{"resetstat", 2, func(c *conn, _ query, r *wire.Reply) error {
 			c.server.resetStats()
-			r.ok()
+			r.OK()
 			return nil
 		}},
 	}
@@ -33,7 +35,7 @@ func (s *Server) settings() map[string]string {
 		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(numDatabases),
 		"maxmemory-policy": "allkeys-lru", "cluster-enabled": "yes", "requirepass": "",
 		"maxclients":         strconv.Itoa(s.cfg.Places.Limit()),
-		"proto-max-bulk-len": strconv.Itoa(maxArg),
+		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
 		"tcp-keepalive":      strconv.Itoa(int(keepAliveIdle.Seconds())),
 	}
 	for name, own := range s.ownSettings() {
@@ -77,31 +79,31 @@ func (s *Server) ownSettings() map[string]ownSetting {
 	}
 }
 
-func configGet(c *conn, q query, r *reply) error {
+func configGet(c *conn, q query, r *wire.Reply) error {
 	const maxPatterns = 1024
 	if len(q.args)-1 > maxPatterns {
-		return failure("ERR CONFIG GET takes " + strconv.Itoa(maxPatterns) + " patterns at most")
+		return wire.Error("ERR CONFIG GET takes " + strconv.Itoa(maxPatterns) + " patterns at most")
 	}
-	var patterns []*glob
+	var patterns []*glob.Pattern
 	for _, p := range q.args[1:] {
-		patterns = append(patterns, newGlob(bytes.ToLower(p)))
+		patterns = append(patterns, glob.Compile(bytes.ToLower(p)))
 	}
 	all := c.server.settings()
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool {
-		return !slices.ContainsFunc(patterns, func(p *glob) bool { return p.match([]byte(name)) })
+		return !slices.ContainsFunc(patterns, func(p *glob.Pattern) bool { return p.Match([]byte(name)) })
 	})
-	r.dict(len(names))
+	r.Dict(len(names))
 	for _, name := range names {
-		r.texts(name, all[name])
+		r.Texts(name, all[name])
 	}
 	return nil
 }
 
 // configSet changes settings of this node and of the cluster, one by one.
-func configSet(c *conn, q query, r *reply) error {
+func configSet(c *conn, q query, r *wire.Reply) error {
 	args := q.args[1:]
 	if len(args)%2 != 0 {
-		return errArity("config|set")
+		return wire.ErrArity("config|set")
 	}
 	own, shared := c.server.ownSettings(), c.server.clusterSettings()
 	for i := 0; i < len(args); i += 2 {
@@ -111,10 +113,10 @@ func configSet(c *conn, q query, r *reply) error {
 		}
 		setting, known := own[name]
 		if !known {
-			return failure("ERR Unknown option or number of arguments for CONFIG SET - '" + excerpt(args[i]) + "'")
+			return wire.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + wire.Excerpt(args[i]) + "'")
 		}
 		if err := setting.check(args[i+1]); err != "" {
-			return failure("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err)
+			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err)
 		}
 	}
 	ctx, cancel := c.limited()
@@ -128,9 +130,9 @@ func configSet(c *conn, q query, r *reply) error {
 		}
 		res := c.server.cfg.Cluster.Do(ctx, op.SetConfig{Name: name, Value: string(args[i+1])}, c.session)
 		if res.Err != nil {
-			return failure("ERR CONFIG SET failed - " + res.Err.Error())
+			return wire.Error("ERR CONFIG SET failed - " + res.Err.Error())
 		}
 	}
-	r.ok()
+	r.OK()
 	return nil
 }

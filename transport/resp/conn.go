@@ -17,6 +17,8 @@ import (
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // conn is a connection and its session. One goroutine reads the commands and executes them in
@@ -27,24 +29,24 @@ type conn struct {
 	id     int64
 	since  time.Time
 	log    *slog.Logger
-	in     requestReader
+	in     wire.Reader
 	out    *answers
 	ctx    context.Context // ends with the connection
 	stop   context.CancelFunc
 
-	session       caller.Options  // used only by the reader: the options of its reads, and what it has seen
-	proto         int             // used only by the reader; answers has a copy
-	lookups       *lookups        // used only by the reader
-	samples       reqlog.Samples  // used only by the reader
-	account       *budget.Account // memory that the node holds for this connection
-	queued        budget.Part     // used only by the reader: the memory of multi
-	subscriptions subscriptions   // used only by the reader
-	subscribed    budget.Part     // used only by the reader: the memory of subscriptions
-	tracking      *tracking       // used only by the reader; nil: CLIENT TRACKING is off
-	sights        *sights         // of the present command. Used by the reader, or by whoever executes the command for it
-	behind        atomic.Bool     // the connection ends because the client does not read its messages
-	underWay      underWay        // used only by the reader
-	batch         batch           // used only by the reader
+	session       caller.Options   // used only by the reader: the options of its reads, and what it has seen
+	proto         int              // used only by the reader; answers has a copy
+	lookups       *lookups         // used only by the reader
+	samples       reqlog.Samples   // used only by the reader
+	account       *budget.Account  // memory that the node holds for this connection
+	queued        budget.Part      // used only by the reader: the memory of multi
+	subscriptions subscriptions    // used only by the reader
+	subscribed    budget.Part      // used only by the reader: the memory of subscriptions
+	tracking      *tracking.Client // used only by the reader; nil: CLIENT TRACKING is off
+	sights        *sights          // of the present command. Used by the reader, or by whoever executes the command for it
+	behind        atomic.Bool      // the connection ends because the client does not read its messages
+	underWay      underWay         // used only by the reader
+	batch         batch            // used only by the reader
 	last          atomic.Pointer[command]
 	ahead         int                    // used only by the reader: see readsOn
 	working       bool                   // used only by the reader: it has told answers that it is working
@@ -147,11 +149,11 @@ func (c *conn) read() {
 // next returns the next command. It first answers GETs that come before it.
 func (c *conn) next() ([][]byte, error) {
 	for {
-		if err := c.in.wait(); err != nil {
+		if err := c.in.Wait(); err != nil {
 			return nil, err
 		}
 		if !c.lookUp() {
-			return c.in.next()
+			return c.in.Next()
 		}
 		if !c.makeRoom() {
 			return nil, net.ErrClosed
@@ -171,9 +173,9 @@ func (c *conn) makeRoom() bool {
 
 // judge tells the client why the server stops reading.
 func (c *conn) judge(err error) {
-	switch breach, ok := errors.AsType[failure](err); {
+	switch breach, ok := errors.AsType[wire.Error](err); {
 	case ok:
-		c.answer(func(r *reply) { r.fail(string(breach)) })
+		c.answer(func(r *wire.Reply) { r.Fail(string(breach)) })
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
 	default:
 		c.log.Debug("connection ended", "err", err)
@@ -271,11 +273,11 @@ func (c *conn) execute(args [][]byte) {
 		return
 	case !fits(cmd.arity, len(args)):
 		cmd.usage.Rejected.Add(1)
-		c.refuse(errArity(cmd.name))
+		c.refuse(wire.ErrArity(cmd.name))
 		return
 	}
 	if err := c.server.cfg.Node.Starting(); err != nil && !cmd.has("loading") {
-		c.refuse("LOADING " + failure(err.Error()))
+		c.refuse("LOADING " + wire.Error(err.Error()))
 		return
 	}
 	if why := c.barred(cmd); why != "" {
@@ -289,7 +291,7 @@ func (c *conn) execute(args [][]byte) {
 	q.enter()
 	if err := q.checkKeys(c.session.User); err != nil {
 		reason, object := q.refused(c.session.User)
-		c.deny(reason, object, failureOf(err))
+		c.deny(reason, object, wire.ErrorOf(err))
 		return
 	}
 	if why := c.deaf(q); why != "" {
@@ -307,7 +309,7 @@ func (c *conn) execute(args [][]byte) {
 	}
 	c.carryOut(q)
 	if c.tracking != nil && !c.multi.open && cmd.name != "client" {
-		c.tracking.caching = false
+		c.tracking.Caching = false
 	}
 }
 
@@ -319,7 +321,7 @@ func fromWebPage(name []byte) bool {
 
 // refuse answers a command with an error before it is executed. After MULTI, the transaction then
 // fails.
-func (c *conn) refuse(why failure) {
+func (c *conn) refuse(why wire.Error) {
 	if m := c.multi; m.open {
 		m.spoiled = true
 		c.setMulti(m)
@@ -327,17 +329,17 @@ func (c *conn) refuse(why failure) {
 	c.fail(why)
 }
 
-func (c *conn) fail(why failure) {
+func (c *conn) fail(why wire.Error) {
 	c.server.errors.add(string(why))
-	c.answer(func(r *reply) { r.fail(string(why)) })
+	c.answer(func(r *wire.Reply) { r.Fail(string(why)) })
 }
 
 // answer gives an answer that is known at once, after those to earlier commands.
-func (c *conn) answer(write func(r *reply)) {
+func (c *conn) answer(write func(r *wire.Reply)) {
 	c.await()
-	r := reply{proto: c.proto}
+	r := wire.Reply{Proto: c.proto}
 	write(&r)
-	c.out.whole(r.b)
+	c.out.whole(r.B)
 }
 
 // find returns the command with this name in upper or lower case, or nil.
@@ -356,7 +358,7 @@ func (s *Server) find(name []byte) *command {
 }
 
 // errUnknownCommand names the command and how its arguments begin, as Redis does.
-func errUnknownCommand(args [][]byte) failure {
+func errUnknownCommand(args [][]byte) wire.Error {
 	const shown = 128
 	var b strings.Builder
 	for _, a := range args[1:] {
@@ -367,5 +369,5 @@ func errUnknownCommand(args [][]byte) failure {
 		b.Write(a[:min(len(a), shown-b.Len())])
 		b.WriteString("' ")
 	}
-	return failure("ERR unknown command '" + string(args[0][:min(len(args[0]), shown)]) + "', with args beginning with: " + b.String())
+	return wire.Error("ERR unknown command '" + string(args[0][:min(len(args[0]), shown)]) + "', with args beginning with: " + b.String())
 }

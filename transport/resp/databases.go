@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // A database other than 0 is the keys with its prefix. Its clients name them without it. So all other parts of the program know a
@@ -17,9 +18,9 @@ type database int
 const numDatabases = 16
 
 // errDBIndex is the error for a database that does not exist.
-const errDBIndex = failure("ERR DB index is out of range")
+const errDBIndex = wire.Error("ERR DB index is out of range")
 
-const errSwapDB = failure("ERR SWAPDB is not supported: it would rename all keys. Let the clients select the other database")
+const errSwapDB = wire.Error("ERR SWAPDB is not supported: it would rename all keys. Let the clients select the other database")
 
 func databaseCommands() []command {
 	return []command{
@@ -33,7 +34,7 @@ func parseDatabase(arg []byte) (database, error) {
 	n, ok := number.ParseInteger(arg)
 	switch {
 	case !ok:
-		return 0, errNotInteger
+		return 0, wire.ErrNotInteger
 	case n < 0 || n >= numDatabases:
 		return 0, errDBIndex
 	}
@@ -102,20 +103,20 @@ func (q query) enter() {
 	}
 }
 
-func selectDB(c *conn, q query, r *reply) error {
+func selectDB(c *conn, q query, r *wire.Reply) error {
 	db, err := parseDatabase(q.args[0])
 	if err == nil {
 		c.relabel(func(l *label) { l.db = db })
-		r.ok()
+		r.OK()
 	}
 	return err
 }
 
 // stepsSelect only answers a SELECT in a transaction or script. Those give the following commands their database: see conn.queue and
 // scriptHost.Call.
-func stepsSelect(_ *attempt, q query, r *reply) error {
+func stepsSelect(_ *attempt, q query, r *wire.Reply) error {
 	_, err := parseDatabase(q.args[0])
-	r.ok()
+	r.OK()
 	return err
 }
 
@@ -127,7 +128,7 @@ func (q query) nextDatabase() (database, error) {
 	return q.db, nil
 }
 
-func stepsMoveKey(t *attempt, q query, r *reply) error {
+func stepsMoveKey(t *attempt, q query, r *wire.Reply) error {
 	db, err := parseDatabase(q.args[1])
 	switch {
 	case err != nil:
@@ -140,7 +141,7 @@ func stepsMoveKey(t *attempt, q query, r *reply) error {
 	if copied {
 		t.Remove(q.args[0])
 	}
-	r.flag(copied)
+	r.Flag(copied)
 	return err
 }
 

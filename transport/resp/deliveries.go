@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Elements that are popped for a client are lost if this node dies before the client has them. So the cluster keeps them in a delivery,
@@ -73,7 +74,7 @@ func (c *conn) popsAlone(q query) bool {
 	return q.serve != nil && op.Delivers(q.name) && len(c.in.Unread()) == 0 && len(c.underWay.open) == 0 && c.server.delivers()
 }
 
-func servePop(c *conn, q query, r *reply) error {
+func servePop(c *conn, q query, r *wire.Reply) error {
 	o, render, err := q.plan(q)
 	if err != nil {
 		return err

@@ -3,6 +3,8 @@ package resp
 import (
 	"encoding/binary"
 	"hash/crc64"
+
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // FUNCTION DUMP and RESTORE use the format of Redis, so libraries can be carried between the two: for each library a byte and its text,
@@ -14,7 +16,7 @@ const (
 	dumpVersion = 10
 	dumpEnd     = 2 + 8 // bytes of version and checksum
 
-	errDump = failure("ERR DUMP payload version or checksum are wrong")
+	errDump = wire.Error("ERR DUMP payload version or checksum are wrong")
 )
 
 // checksum is the CRC-64 of Redis: the polynomial of Jones, without the inversions of package crc64.
@@ -39,11 +41,11 @@ func restoreLibraries(b []byte) (texts []string, err error) {
 	b = b[:len(b)-dumpEnd]
 	for len(b) > 0 {
 		if b[0] != dumpedLibrary {
-			return nil, failure("ERR given type is not a function")
+			return nil, wire.Error("ERR given type is not a function")
 		}
 		text, rest, ok := dumpedText(b[1:])
 		if !ok {
-			return nil, failure("ERR Failed loading library data")
+			return nil, wire.Error("ERR Failed loading library data")
 		}
 		texts, b = append(texts, string(text)), rest
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Arguments that Redis judges in another way than the operations on elements do. The operations must stay as they are, since replicas of
@@ -58,7 +59,7 @@ func judgeScore(arg *[]byte) error {
 	n, err := strconv.ParseFloat(text, 64)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		return errNotFloat
+		return wire.ErrNotFloat
 	case err == nil && hexadecimal:
 		*arg = number.AppendScore(nil, n)
 	}
@@ -70,19 +71,19 @@ func judgeRandom(args [][]byte) error {
 	n, ok := number.ParseInteger(args[0])
 	switch {
 	case ok && n == math.MinInt64:
-		return failure("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
+		return wire.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 	case ok && len(args) > 1 && (n > math.MaxInt64/2 || n < -math.MaxInt64/2):
-		return failure("ERR value is out of range")
+		return wire.Error("ERR value is out of range")
 	}
 	return nil
 }
 
 // renderAdded is for XADD, whose arguments only the operation counts.
-func renderAdded(r *reply, res op.Result) {
-	start := len(r.b)
+func renderAdded(r *wire.Reply, res op.Result) {
+	start := len(r.B)
 	renderElements(r, res)
-	if string(r.b[start:]) == "-ERR wrong number of arguments\r\n" {
-		r.b = r.b[:start]
-		r.fail(string(errArity("xadd")))
+	if string(r.B[start:]) == "-ERR wrong number of arguments\r\n" {
+		r.B = r.B[:start]
+		r.Fail(string(wire.ErrArity("xadd")))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Commands of a lane are fastest where their records are, at the leader of the slot's group. So another node sends it all commands that
@@ -143,7 +144,7 @@ func (x *turn) pack() (parts []entrusted, size int) {
 		last := &parts[len(parts)-1]
 		last.Commands = append(last.Commands, append([][]byte{[]byte(q.name)}, q.args...))
 		for _, arg := range q.args {
-			size += len(arg) + argCost
+			size += len(arg) + wire.ArgCost
 		}
 	}
 	return parts, size
@@ -200,10 +201,10 @@ func (l *lane) deliver(turns []*turn, res errandResult) (over int) {
 
 // accept takes its answers from the first of a list, and returns how many. A batch may get fewer than it has commands.
 func (x *turn) accept(list [][]byte) (n int) {
-	x.reply.b, x.reply.over, x.err, x.ends = x.reply.b[:x.start], false, nil, x.ends[:0]
+	x.reply.B, x.reply.Over, x.err, x.ends = x.reply.B[:x.start], false, nil, x.ends[:0]
 	for n == 0 || x.work.apart && n < min(len(x.work.commands), len(list)) {
-		x.reply.b = append(x.reply.b, list[n]...)
-		x.ends = append(x.ends, len(x.reply.b))
+		x.reply.B = append(x.reply.B, list[n]...)
+		x.ends = append(x.ends, len(x.reply.B))
 		n++
 	}
 	return n
@@ -250,7 +251,7 @@ func (l *lane) recover(turns []*turn) (over int) {
 func (l *lane) lose(turns []*turn) (over int) {
 	l.errands.receipt = 0
 	for _, x := range turns {
-		x.err, x.ends = failureOf(op.UnknownOutcome("the leader of the group did not answer")), nil // of a batch, all were sent
+		x.err, x.ends = wire.ErrorOf(op.UnknownOutcome("the leader of the group did not answer")), nil // of a batch, all were sent
 	}
 	return len(turns)
 }

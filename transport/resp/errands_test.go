@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // ledNode is a node of a cluster that another one leads. Both have the same records.
@@ -114,7 +115,7 @@ func TestALateErrandIsNotDoneWithTheNextOne(t *testing.T) {
 	var turns []*turn
 	for _, version := range []uint64{1, 2} {
 		own := &ownErrand{key: receiptKey(0, "n1"), version: version}
-		turns = append(turns, &turn{conn: c, deadline: time.Now().Add(time.Hour), reply: new(reply), work: work{body: own.run}, errand: own})
+		turns = append(turns, &turn{conn: c, deadline: time.Now().Add(time.Hour), reply: new(wire.Reply), work: work{body: own.run}, errand: own})
 	}
 	a := c.newAttempt(t.Context(), true, new(budget.Part))
 	done := a.runAll(turns)

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
@@ -174,7 +175,7 @@ func TestWhatStaysOfAScript(t *testing.T) {
 	c.wantEval("-ERR transaction: reads or writes more than 256 keys", write+`for i = 1, 1000 do redis.call("set", i, i) end`, "1", "many")
 	c.wantEval("-ERR transaction: reads or writes more than 256 keys", write+`for i = 1, 1000 do redis.call("exists", i) end`, "1", "many")
 	c.wantEval("-ERR transaction: reads and writes more than", write+`for i = 1, 99 do redis.call("setrange", i, 1000000, "x") end`, "1", "long")
-	c.wantEval(string("-"+errLongAnswer), write+`return string.rep("x", 2e6)`, "1", "answered")
+	c.wantEval(string("-"+wire.ErrLongAnswer), write+`return string.rep("x", 2e6)`, "1", "answered")
 	c.want("MGET failed endless huge many long answered", "[1 nil nil nil nil nil]")
 	c.want("MULTI", "+OK")
 	c.want("SET before 1", "+QUEUED")
@@ -278,9 +279,9 @@ func BenchmarkLock(b *testing.B) {
 	q := query{command: server.find([]byte("eval")), args: [][]byte{[]byte(takeBack), []byte("1"), []byte("lock"), []byte("mine")}}
 	b.ReportAllocs()
 	for b.Loop() {
-		r := reply{proto: 2}
-		if err := c.transact(work{commands: []query{q}}, nil, &r); err != nil || string(r.b) != ":1\r\n" {
-			b.Fatalf("%q, %v", r.b, err)
+		r := wire.Reply{Proto: 2}
+		if err := c.transact(work{commands: []query{q}}, nil, &r); err != nil || string(r.B) != ":1\r\n" {
+			b.Fatalf("%q, %v", r.B, err)
 		}
 	}
 }

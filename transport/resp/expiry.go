@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 func expiryCommands() []command {
@@ -27,15 +28,15 @@ func parseExpireFlags(args [][]byte) (expireFlags, error) {
 	for _, a := range args {
 		name := strings.ToLower(string(a))
 		if !slices.Contains([]string{"nx", "xx", "gt", "lt"}, name) {
-			return nil, failure("ERR Unsupported option " + string(a))
+			return nil, wire.Error("ERR Unsupported option " + string(a))
 		}
 		f[name] = true
 	}
 	switch {
 	case f["nx"] && len(f) > 1:
-		return nil, failure("ERR NX and XX, GT or LT options at the same time are not compatible")
+		return nil, wire.Error("ERR NX and XX, GT or LT options at the same time are not compatible")
 	case f["gt"] && f["lt"]:
-		return nil, failure("ERR GT and LT options at the same time are not compatible")
+		return nil, wire.Error("ERR GT and LT options at the same time are not compatible")
 	}
 	return f, nil
 }
@@ -71,7 +72,7 @@ func planExpire(q query) (op.Op, render, error) {
 	return op.Expire{Key: q.args[0], TTL: ttlOf(deadline, q.now), Lock: true}, renderFound, nil
 }
 
-func stepsExpire(t *attempt, q query, r *reply) error {
+func stepsExpire(t *attempt, q query, r *wire.Reply) error {
 	f, deadline, err := parseExpire(q)
 	if err != nil {
 		return err
@@ -81,36 +82,36 @@ func stepsExpire(t *attempt, q query, r *reply) error {
 	if changed {
 		t.endAt(q.args[0], deadline)
 	}
-	r.flag(changed)
+	r.Flag(changed)
 	return nil
 }
 
-func stepsPersist(t *attempt, q query, r *reply) error {
+func stepsPersist(t *attempt, q query, r *wire.Reply) error {
 	rec, found := t.Lookup(q.args[0])
 	if found && rec.Deadline != 0 {
 		t.Amend(q.args[0], 0, false)
 	}
-	r.flag(found && rec.Deadline != 0)
+	r.Flag(found && rec.Deadline != 0)
 	return nil
 }
 
 // planTTL answers -2 if there is no record, and -1 if the record has no deadline.
 func planTTL(q query) (op.Op, render, error) {
-	return op.Stat{Key: q.args[0]}, func(r *reply, res op.Result) {
+	return op.Stat{Key: q.args[0]}, func(r *wire.Reply, res op.Result) {
 		switch {
-		case !check(r, res):
+		case !wire.Check(r, res):
 		case !res.Found:
-			r.integer(-2)
+			r.Integer(-2)
 		case res.TTL == 0:
-			r.integer(-1)
+			r.Integer(-1)
 		case q.name == "ttl":
-			r.integer((res.TTL + 500) / 1000)
+			r.Integer((res.TTL + 500) / 1000)
 		case q.name == "pttl":
-			r.integer(res.TTL)
+			r.Integer(res.TTL)
 		case q.name == "expiretime":
-			r.integer((res.TTL + q.now + 500) / 1000)
+			r.Integer((res.TTL + q.now + 500) / 1000)
 		default:
-			r.integer(res.TTL + q.now)
+			r.Integer(res.TTL + q.now)
 		}
 	}, nil
 }

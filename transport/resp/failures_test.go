@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // TestEachCommandHasOneAnswer in a pipeline, whatever becomes of it.
@@ -34,7 +35,7 @@ func TestEachCommandHasOneAnswer(t *testing.T) {
 		{bulks("GETSET", "leaderless", "x"), "-UNKNOWN the outcome is not known: first line  +OK  second line"},
 		{bulks("SET", "p", "3", "NX", "XX"), "-ERR syntax error"},
 		{bulks(strings.Repeat("F\r\n+OK\r\n", 1<<17)), "-ERR unknown command '" + strings.Repeat("F  +OK  ", 16) + "', with args beginning with: "},
-		{bulks("EXPIRE", "p", "10", strings.Repeat("x", 1<<20)), "-" + ("ERR Unsupported option " + strings.Repeat("x", maxFailure))[:maxFailure]},
+		{bulks("EXPIRE", "p", "10", strings.Repeat("x", 1<<20)), "-" + ("ERR Unsupported option " + strings.Repeat("x", wire.MaxError))[:wire.MaxError]},
 		{bulks("MGET", "p", "q", "long"), "[1 2 nil]"},
 		{bulks("PING"), "+PONG"},
 	} {

@@ -6,12 +6,13 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // flush removes all keys, or those of the selected database, page by page. Keys that are written meanwhile may remain.
-func flush(c *conn, q query, r *reply) error {
+func flush(c *conn, q query, r *wire.Reply) error {
 	if !isFlushMode(q.args) {
-		return errSyntax
+		return wire.ErrSyntax
 	}
 	ctx, cancel := c.within(10 * c.server.cfg.CommandTimeout)
 	defer cancel()
@@ -35,7 +36,7 @@ func flush(c *conn, q query, r *reply) error {
 		err = node.flushAttached(ctx, q, c.session.User)
 	}
 	if err == nil {
-		r.ok()
+		r.OK()
 	}
 	return err
 }
@@ -70,7 +71,7 @@ func (c *conn) flushAttached(ctx context.Context, q query, u *access.User) error
 			case kind == op.DeliveryKind:
 				res := c.do(ctx, op.Get{Key: it.Key})
 				if res.Err != nil {
-					return failureOf(res.Err)
+					return wire.ErrorOf(res.Err)
 				}
 				back, ok := op.RequeueOf(it.Key, res.Value)
 				if db, _ := databaseOf(back.Key); ok && (all || db == q.db) && u.Writes(back.Key) {
@@ -85,7 +86,7 @@ func (c *conn) flushAttached(ctx context.Context, q query, u *access.User) error
 			page.Err = c.do(ctx, txn).Err
 		}
 		if page.Err != nil {
-			return failureOf(page.Err)
+			return wire.ErrorOf(page.Err)
 		}
 		at = page.Next
 	}

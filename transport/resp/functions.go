@@ -9,6 +9,8 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
@@ -64,12 +66,12 @@ func (s *Server) libraries(ctx context.Context) (*libraries, error) {
 		res = s.cfg.Cluster.Do(ctx, op.Get{Key: librariesKey()}, opts)
 	}
 	if res.Err != nil {
-		return nil, failureOf(res.Err)
+		return nil, wire.ErrorOf(res.Err)
 	}
 	var texts []string
 	if res.Found {
 		if err := op.DecodeDetail(res.Value, &texts); err != nil {
-			return nil, failure("ERR the libraries are damaged: " + err.Error())
+			return nil, wire.Error("ERR the libraries are damaged: " + err.Error())
 		}
 	}
 	all, err := s.load(ctx, texts)
@@ -90,9 +92,9 @@ func (s *Server) load(ctx context.Context, texts []string) (*libraries, error) {
 		lib, err := s.scripts.pool.Load(ctx, text)
 		switch {
 		case ctx.Err() != nil:
-			return nil, errLate
+			return nil, wire.ErrLate
 		case err != nil:
-			return nil, failure(err.Error())
+			return nil, wire.Error(err.Error())
 		}
 		if err := l.add(lib, text); err != nil {
 			return nil, err
@@ -109,11 +111,11 @@ func (l *libraries) find(name string) (i int, found bool) {
 func (l *libraries) add(lib *script.Library, text string) error {
 	i, found := l.find(lib.Name)
 	if found {
-		return failure("ERR Library '" + lib.Name + "' already exists")
+		return wire.Error("ERR Library '" + lib.Name + "' already exists")
 	}
 	for _, f := range lib.Functions {
 		if _, other := l.function(f.Name); other != nil {
-			return failure("ERR Function " + f.Name + " already exists")
+			return wire.Error("ERR Function " + f.Name + " already exists")
 		}
 	}
 	l.all, l.texts = slices.Insert(l.all, i, lib), slices.Insert(l.texts, i, text)
@@ -139,7 +141,7 @@ func (l *libraries) function(name string) (*script.Library, *script.Function) {
 // changeLibraries lets change a copy of the libraries, and stores it. If others are faster, it begins again.
 func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) error) error {
 	if c.server.cfg.Cluster.Map().FeatureLevel < op.Functions {
-		return failure("ERR functions need a newer feature level: update all nodes, then run ringraft cluster upgrade")
+		return wire.Error("ERR functions need a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
@@ -156,7 +158,7 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 		res := c.server.cfg.Cluster.Do(ctx, op.Set{Key: librariesKey(), Value: op.EncodeDetail(l.texts), Protect: true, Cond: cond}, caller.Options{User: access.System})
 		switch {
 		case res.Err != nil:
-			return failureOf(res.Err)
+			return wire.ErrorOf(res.Err)
 		case !res.Unmet:
 			return nil
 		case pauses.Pause(ctx, try) != nil:
@@ -165,10 +167,10 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 	}
 }
 
-func functionLoad(c *conn, q query, r *reply) error {
+func functionLoad(c *conn, q query, r *wire.Reply) error {
 	replace := len(q.args) == 3 && strings.EqualFold(string(q.args[1]), "replace")
 	if len(q.args) > 2 && !replace {
-		return failure("ERR Unknown option given: " + excerpt(q.args[1]))
+		return wire.Error("ERR Unknown option given: " + wire.Excerpt(q.args[1]))
 	}
 	policy := "append"
 	if replace {
@@ -176,57 +178,57 @@ func functionLoad(c *conn, q query, r *reply) error {
 	}
 	added, err := c.addLibraries([]string{string(q.args[len(q.args)-1])}, policy)
 	if err == nil {
-		r.text(added.all[0].Name)
+		r.Text(added.all[0].Name)
 	}
 	return err
 }
 
-func functionDelete(c *conn, q query, r *reply) error {
-	r.ok()
+func functionDelete(c *conn, q query, r *wire.Reply) error {
+	r.OK()
 	return c.changeLibraries(func(_ context.Context, l *libraries) error {
 		i, found := l.find(string(q.args[1]))
 		if !found {
-			return failure("ERR Library not found")
+			return wire.Error("ERR Library not found")
 		}
 		l.remove(i)
 		return nil
 	})
 }
 
-func functionFlush(c *conn, q query, r *reply) error {
+func functionFlush(c *conn, q query, r *wire.Reply) error {
 	if !isFlushMode(q.args[1:]) {
-		return failure("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
+		return wire.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
-	r.ok()
+	r.OK()
 	return c.changeLibraries(func(_ context.Context, l *libraries) error {
 		*l = libraries{}
 		return nil
 	})
 }
 
-func functionDump(c *conn, _ query, r *reply) error {
+func functionDump(c *conn, _ query, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	l, err := c.server.libraries(ctx)
 	if err == nil {
-		r.bulk(dumpLibraries(l.texts))
+		r.Bulk(dumpLibraries(l.texts))
 	}
 	return err
 }
 
-func functionRestore(c *conn, q query, r *reply) error {
+func functionRestore(c *conn, q query, r *wire.Reply) error {
 	policy := "append"
 	if len(q.args) == 3 {
 		policy = strings.ToLower(string(q.args[2]))
 	}
 	if len(q.args) > 3 || policy != "append" && policy != "replace" && policy != "flush" {
-		return failure("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
+		return wire.Error("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 	}
 	texts, err := restoreLibraries(q.args[1])
 	if err != nil {
 		return err
 	}
-	r.ok()
+	r.OK()
 	_, err = c.addLibraries(texts, policy)
 	return err
 }
@@ -256,18 +258,18 @@ func (c *conn) addLibraries(texts []string, policy string) (added *libraries, er
 }
 
 // functionList is FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
-func functionList(c *conn, q query, r *reply) error {
-	pattern, withCode := (*glob)(nil), false
+func functionList(c *conn, q query, r *wire.Reply) error {
+	pattern, withCode := (*glob.Pattern)(nil), false
 	for args := q.args[1:]; len(args) > 0; args = args[1:] {
 		switch option := strings.ToLower(string(args[0])); {
 		case option == "withcode" && !withCode:
 			withCode = true
 		case option == "libraryname" && pattern == nil && len(args) > 1:
-			pattern, args = newGlob(args[1]), args[1:]
+			pattern, args = glob.Compile(args[1]), args[1:]
 		case option == "libraryname" && pattern == nil:
-			return failure("ERR library name argument was not given")
+			return wire.Error("ERR library name argument was not given")
 		default:
-			return failure("ERR Unknown argument " + excerpt(args[0]))
+			return wire.Error("ERR Unknown argument " + wire.Excerpt(args[0]))
 		}
 	}
 	ctx, cancel := c.limited()
@@ -278,42 +280,42 @@ func functionList(c *conn, q query, r *reply) error {
 	}
 	var shown []int
 	for i, lib := range l.all {
-		if pattern == nil || pattern.match([]byte(lib.Name)) {
+		if pattern == nil || pattern.Match([]byte(lib.Name)) {
 			shown = append(shown, i)
 		}
 	}
-	r.array(len(shown))
+	r.Array(len(shown))
 	for _, i := range shown {
 		if withCode {
-			r.dict(4)
+			r.Dict(4)
 		} else {
-			r.dict(3)
+			r.Dict(3)
 		}
-		r.library(l.all[i])
+		writeLibrary(r, l.all[i])
 		if withCode {
-			r.texts("library_code", l.texts[i])
+			r.Texts("library_code", l.texts[i])
 		}
 	}
 	return nil
 }
 
-// library appends three pairs that tell of a library.
-func (r *reply) library(lib *script.Library) {
-	r.texts("library_name", lib.Name, "engine", "LUA", "functions")
-	r.array(len(lib.Functions))
+// writeLibrary appends three pairs that tell of a library.
+func writeLibrary(r *wire.Reply, lib *script.Library) {
+	r.Texts("library_name", lib.Name, "engine", "LUA", "functions")
+	r.Array(len(lib.Functions))
 	for _, f := range lib.Functions {
-		r.dict(3)
-		r.texts("name", f.Name, "description")
-		r.record([]byte(f.Description), f.Description != "")
-		r.text("flags")
-		r.set(len(f.Flags))
+		r.Dict(3)
+		r.Texts("name", f.Name, "description")
+		r.Record([]byte(f.Description), f.Description != "")
+		r.Text("flags")
+		r.Set(len(f.Flags))
 		for _, flag := range f.Flags {
-			r.simple(flag)
+			r.Simple(flag)
 		}
 	}
 }
 
-func functionStats(c *conn, _ query, r *reply) error {
+func functionStats(c *conn, _ query, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	l, err := c.server.libraries(ctx)
@@ -324,37 +326,37 @@ func functionStats(c *conn, _ query, r *reply) error {
 	for _, lib := range l.all {
 		n += len(lib.Functions)
 	}
-	r.dict(2)
-	r.text("running_script")
-	r.null()
-	r.text("engines")
-	r.dict(1)
-	r.text("LUA")
-	r.dict(2)
-	r.field("libraries_count", int64(len(l.all)))
-	r.field("functions_count", int64(n))
+	r.Dict(2)
+	r.Text("running_script")
+	r.Null()
+	r.Text("engines")
+	r.Dict(1)
+	r.Text("LUA")
+	r.Dict(2)
+	r.Field("libraries_count", int64(len(l.all)))
+	r.Field("functions_count", int64(n))
 	return nil
 }
 
 // stepsCallFunction is FCALL and FCALL_RO.
-func stepsCallFunction(t *attempt, q query, r *reply) error {
+func stepsCallFunction(t *attempt, q query, r *wire.Reply) error {
 	l, err := t.conn.server.libraries(t.ctx)
 	if err != nil {
 		return err
 	}
 	lib, f := l.function(string(q.args[0]))
 	if f == nil {
-		return failure("ERR Function not found")
+		return wire.Error("ERR Function not found")
 	}
 	in, err := parseInvocation(q.args[1:])
 	switch {
-	case err == errNotInteger:
-		return failure("ERR Bad number of keys provided")
+	case err == wire.ErrNotInteger:
+		return wire.Error("ERR Bad number of keys provided")
 	case err != nil:
 		return err
 	}
 	if strings.HasSuffix(q.name, "_ro") && !f.ReadOnly() {
-		return failure("ERR Can not execute a script with write flag using *_ro command.")
+		return wire.Error("ERR Can not execute a script with write flag using *_ro command.")
 	}
 	in.Meter = t.conn.session.User.SpendScript
 	return t.runScript(q.db, f.ReadOnly(), r, func(host script.Host) (script.Value, error) {

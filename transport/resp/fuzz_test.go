@@ -22,8 +22,8 @@ func FuzzCommand(f *testing.F) {
 	}
 	_, addr := startServer(f, ServerConfig{Node: newTestNode(f)})
 	f.Fuzz(func(t *testing.T, line []byte) {
-		args, ok := splitArgs(line)
-		if !ok || len(args) == 0 {
+		args, err := newTestReader(strings.NewReader(string(line) + "\n")).Next()
+		if err != nil {
 			return
 		}
 		words := make([]string, len(args))

@@ -10,9 +10,10 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/readlevel"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-const errLongName = failure("ERR a name may have 256 bytes at most")
+const errLongName = wire.Error("ERR a name may have 256 bytes at most")
 
 func connectionCommands() []command {
 	return []command{
@@ -30,39 +31,39 @@ func connectionCommands() []command {
 }
 
 // agree answers OK to a command that has nothing to do here.
-func agree(_ *conn, _ query, r *reply) error {
-	r.ok()
+func agree(_ *conn, _ query, r *wire.Reply) error {
+	r.OK()
 	return nil
 }
 
-func ping(c *conn, q query, r *reply) error {
+func ping(c *conn, q query, r *wire.Reply) error {
 	switch n := len(q.args); {
 	case n > 1:
-		return errArity(q.name)
+		return wire.ErrArity(q.name)
 	case c.listens():
-		r.array(2)
-		r.text("pong")
-		r.bulk(slices.Concat(q.args...))
+		r.Array(2)
+		r.Text("pong")
+		r.Bulk(slices.Concat(q.args...))
 	case n == 0:
-		r.simple("PONG")
+		r.Simple("PONG")
 	default:
-		r.bulk(q.args[0])
+		r.Bulk(q.args[0])
 	}
 	return nil
 }
 
-func echo(_ *conn, q query, r *reply) error {
-	r.bulk(q.args[0])
+func echo(_ *conn, q query, r *wire.Reply) error {
+	r.Bulk(q.args[0])
 	return nil
 }
 
-func quit(c *conn, _ query, r *reply) error {
+func quit(c *conn, _ query, r *wire.Reply) error {
 	c.closing = true
-	r.ok()
+	r.OK()
 	return nil
 }
 
-func reset(c *conn, _ query, r *reply) error {
+func reset(c *conn, _ query, r *wire.Reply) error {
 	c.setMulti(multi{})
 	c.unsubscribeAll()
 	c.endTracking()
@@ -71,21 +72,21 @@ func reset(c *conn, _ query, r *reply) error {
 	c.setProto(2)
 	c.relabel(func(l *label) { l.name, l.user, l.db = "", "", 0 })
 	c.out.silence(false)
-	r.proto = 2
-	r.simple("RESET")
+	r.Proto = 2
+	r.Simple("RESET")
 	return nil
 }
 
 // hello is [version [AUTH user password] [SETNAME name]].
-func hello(c *conn, q query, r *reply) error {
+func hello(c *conn, q query, r *wire.Reply) error {
 	version, args := int64(c.proto), q.args
 	if len(args) > 0 {
 		n, ok := number.ParseInteger(args[0])
 		switch {
 		case !ok:
-			return failure("ERR Protocol version is not an integer or out of range")
+			return wire.Error("ERR Protocol version is not an integer or out of range")
 		case n < 2 || n > 3:
-			return failure("NOPROTO unsupported protocol version")
+			return wire.Error("NOPROTO unsupported protocol version")
 		}
 		version, args = n, args[1:]
 	}
@@ -93,7 +94,7 @@ func hello(c *conn, q query, r *reply) error {
 	for len(args) > 0 {
 		switch option := strings.ToUpper(string(args[0])); {
 		case option == "AUTH" && len(args) > 2:
-			if err := auth(c, query{args: args[1:3]}, new(reply)); err != nil {
+			if err := auth(c, query{args: args[1:3]}, new(wire.Reply)); err != nil {
 				return err
 			}
 			args = args[3:]
@@ -103,20 +104,20 @@ func hello(c *conn, q query, r *reply) error {
 			}
 			name, args = args[1], args[2:]
 		default:
-			return failure("ERR Syntax error in HELLO option '" + excerpt(args[0]) + "'")
+			return wire.Error("ERR Syntax error in HELLO option '" + wire.Excerpt(args[0]) + "'")
 		}
 	}
 	if name != nil {
 		c.relabel(func(l *label) { l.name = string(name) })
 	}
 	c.setProto(int(version))
-	r.proto = c.proto
-	r.dict(7)
-	r.texts("server", "redis", "version", likeRedis)
-	r.field("proto", int64(c.proto))
-	r.field("id", c.id)
-	r.texts("mode", "cluster", "role", "master", "modules")
-	r.array(0)
+	r.Proto = c.proto
+	r.Dict(7)
+	r.Texts("server", "redis", "version", likeRedis)
+	r.Field("proto", int64(c.proto))
+	r.Field("id", c.id)
+	r.Texts("mode", "cluster", "role", "master", "modules")
+	r.Array(0)
 	return nil
 }
 
@@ -135,19 +136,19 @@ func checkName(name []byte) error {
 		return errLongName
 	}
 	if bytes.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return failure("ERR Client names cannot contain spaces, newlines or special characters.")
+		return wire.Error("ERR Client names cannot contain spaces, newlines or special characters.")
 	}
 	return nil
 }
 
 // setReadMode changes the read level of the connection, or answers with it.
-func setReadMode(c *conn, q query, r *reply) error {
+func setReadMode(c *conn, q query, r *wire.Reply) error {
 	if len(q.args) == 0 {
 		mode := c.session.Level.String()
 		if c.session.Level == op.Bounded {
 			mode += " " + strconv.FormatUint(c.session.Age, 10)
 		}
-		r.text(mode)
+		r.Text(mode)
 		return nil
 	}
 	name := strings.ToLower(string(q.args[0]))
@@ -155,22 +156,22 @@ func setReadMode(c *conn, q query, r *reply) error {
 	if name == op.Bounded.String() && len(q.args) == 2 {
 		ms, ok := number.ParseInteger(q.args[1])
 		if !ok || ms < 1 || ms > op.MaxBound {
-			return failure("ERR READMODE bounded takes 1 to " + strconv.Itoa(op.MaxBound) + " ms")
+			return wire.Error("ERR READMODE bounded takes 1 to " + strconv.Itoa(op.MaxBound) + " ms")
 		}
 		level, age = op.Bounded, uint64(ms)
 	} else if invalid != nil || len(q.args) > 1 {
-		return failure("ERR READMODE is linearizable, session, local, bounded <ms> or bounded=<age>")
+		return wire.Error("ERR READMODE is linearizable, session, local, bounded <ms> or bounded=<age>")
 	}
 	c.session.Level, c.session.Age = level, age
-	r.ok()
+	r.OK()
 	return nil
 }
 
 // timeNow is the command TIME.
-func timeNow(_ *conn, _ query, r *reply) error {
+func timeNow(_ *conn, _ query, r *wire.Reply) error {
 	now := time.Now()
-	r.array(2)
-	r.text(strconv.FormatInt(now.Unix(), 10))
-	r.text(strconv.Itoa(now.Nanosecond() / 1000))
+	r.Array(2)
+	r.Text(strconv.FormatInt(now.Unix(), 10))
+	r.Text(strconv.Itoa(now.Nanosecond() / 1000))
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // traffic is a session of HOTKEYS. It finds the keys that keep this node busy, and those that cause most bytes between it and its Redis clients.
@@ -110,29 +111,29 @@ func hotKeysCommands() []subcommand {
 	return []subcommand{
 		{"start", -2, hotKeysStart},
 		{"get", 2, hotKeysGet},
-		{"stop", 2, func(c *conn, _ query, r *reply) error {
+		{"stop", 2, func(c *conn, _ query, r *wire.Reply) error {
 			if t := c.server.traffic.Load(); t != nil && t.stop() {
-				r.ok()
+				r.OK()
 			} else {
-				r.null()
+				r.Null()
 			}
 			return nil
 		}},
-		{"reset", 2, func(c *conn, _ query, r *reply) error {
+		{"reset", 2, func(c *conn, _ query, r *wire.Reply) error {
 			if c.server.traffic.Load().runs() {
-				return failure("ERR hotkey tracking session in progress, stop tracking first")
+				return wire.Error("ERR hotkey tracking session in progress, stop tracking first")
 			}
 			c.server.traffic.Store(nil)
-			r.ok()
+			r.OK()
 			return nil
 		}},
 	}
 }
 
-func hotKeysStart(c *conn, q query, r *reply) error {
+func hotKeysStart(c *conn, q query, r *wire.Reply) error {
 	before := c.server.traffic.Load()
 	if before.runs() {
-		return failure("ERR hotkey tracking session already in progress")
+		return wire.Error("ERR hotkey tracking session already in progress")
 	}
 	t := &traffic{count: 10, ratio: 1}
 	options, err := t.parseMetrics(q.args[1:])
@@ -142,34 +143,34 @@ func hotKeysStart(c *conn, q query, r *reply) error {
 	for len(options) > 0 {
 		name := strings.ToLower(string(options[0]))
 		if len(options) == 1 {
-			return errSyntax
+			return wire.ErrSyntax
 		}
 		n, ok := number.ParseInteger(options[1])
 		options = options[2:]
 		switch {
 		case name == "count" && (!ok || n < 1 || n > 64):
-			return failure("ERR COUNT must be between 1 and 64")
+			return wire.Error("ERR COUNT must be between 1 and 64")
 		case name == "count":
 			t.count = int(n)
 		case name == "duration" && (!ok || n < 0 || n > 1_000_000):
-			return failure("ERR DURATION must be between 0 and 1000000")
+			return wire.Error("ERR DURATION must be between 0 and 1000000")
 		case name == "duration":
 			t.limit = time.Duration(n) * time.Second
 		case name == "sample" && (!ok || n < 1 || n > math.MaxInt32):
-			return failure("ERR SAMPLE ratio must be positive")
+			return wire.Error("ERR SAMPLE ratio must be positive")
 		case name == "sample":
 			t.ratio = int(n)
 		case name == "slots" && (!ok || n < 1 || n > redisSlots):
-			return failure("ERR SLOTS count must be between 1 and 16384")
+			return wire.Error("ERR SLOTS count must be between 1 and 16384")
 		case name == "slots" && int(n) > len(options):
-			return failure("ERR not enough slot numbers provided")
+			return wire.Error("ERR not enough slot numbers provided")
 		case name == "slots":
 			if t.slots, err = parseSlots(options[:n]); err != nil {
 				return err
 			}
 			options = options[n:]
 		default:
-			return errSyntax
+			return wire.ErrSyntax
 		}
 	}
 	t.begun = time.Now()
@@ -177,26 +178,26 @@ func hotKeysStart(c *conn, q query, r *reply) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !c.server.traffic.CompareAndSwap(before, t) {
-		return failure("ERR hotkey tracking session already in progress")
+		return wire.Error("ERR hotkey tracking session already in progress")
 	}
 	if t.limit > 0 {
 		t.timer = time.AfterFunc(t.limit, func() { t.stop() })
 	}
-	r.ok()
+	r.OK()
 	return nil
 }
 
 // parseMetrics reads what METRICS selects, and returns the arguments behind it.
 func (t *traffic) parseMetrics(args [][]byte) (rest [][]byte, err error) {
 	if len(args) < 2 || !strings.EqualFold(string(args[0]), "metrics") {
-		return nil, failure("ERR METRICS parameter is required")
+		return nil, wire.Error("ERR METRICS parameter is required")
 	}
 	n, ok := number.ParseInteger(args[1])
 	switch {
 	case !ok || n < 1 || n > 2:
-		return nil, failure("ERR METRICS count must be > 0 and <= 2")
+		return nil, wire.Error("ERR METRICS count must be > 0 and <= 2")
 	case int(n) > len(args)-2:
-		return nil, failure("ERR METRICS count does not match number of metric types provided")
+		return nil, wire.Error("ERR METRICS count does not match number of metric types provided")
 	}
 	for _, metric := range args[2 : 2+n] {
 		chosen := &t.sizes
@@ -205,10 +206,10 @@ func (t *traffic) parseMetrics(args [][]byte) (rest [][]byte, err error) {
 		case "cpu":
 			chosen = &t.times
 		default:
-			return nil, failure("ERR METRICS no valid metrics passed. Supported: CPU, NET")
+			return nil, wire.Error("ERR METRICS no valid metrics passed. Supported: CPU, NET")
 		}
 		if *chosen {
-			return nil, failure("ERR METRICS " + strings.ToUpper(string(metric)) + " defined more than once!")
+			return nil, wire.Error("ERR METRICS " + strings.ToUpper(string(metric)) + " defined more than once!")
 		}
 		*chosen = true
 	}
@@ -219,21 +220,21 @@ func parseSlots(args [][]byte) (slots []uint16, err error) {
 	for _, arg := range args {
 		n, ok := number.ParseInteger(arg)
 		if !ok || n < 0 || n >= redisSlots {
-			return nil, failure("ERR Invalid or out of range slot")
+			return nil, wire.Error("ERR Invalid or out of range slot")
 		}
 		slots = append(slots, uint16(n))
 	}
 	slices.Sort(slots)
 	if len(slices.Compact(slices.Clone(slots))) < len(slots) {
-		return nil, failure("ERR duplicate slot number")
+		return nil, wire.Error("ERR duplicate slot number")
 	}
 	return slots, nil
 }
 
-func hotKeysGet(c *conn, _ query, r *reply) error {
+func hotKeysGet(c *conn, _ query, r *wire.Reply) error {
 	t := c.server.traffic.Load()
 	if t == nil {
-		r.null()
+		r.Null()
 		return nil
 	}
 	t.mu.Lock()
@@ -253,48 +254,48 @@ func hotKeysGet(c *conn, _ query, r *reply) error {
 	if t.sizes {
 		fields += 2
 	}
-	r.array(1)
-	r.dict(fields)
-	r.text("tracking-active")
-	r.flag(runs)
-	r.field("sample-ratio", int64(t.ratio))
-	r.text("selected-slots")
+	r.Array(1)
+	r.Dict(fields)
+	r.Text("tracking-active")
+	r.Flag(runs)
+	r.Field("sample-ratio", int64(t.ratio))
+	r.Text("selected-slots")
 	t.appendSlots(r)
 	if t.slots != nil {
-		r.field("all-commands-selected-slots-us", t.selected.took.Microseconds())
+		r.Field("all-commands-selected-slots-us", t.selected.took.Microseconds())
 	}
-	r.field("all-commands-all-slots-us", t.all.took.Microseconds())
+	r.Field("all-commands-all-slots-us", t.all.took.Microseconds())
 	if t.slots != nil {
-		r.field("net-bytes-all-commands-selected-slots", t.selected.size)
+		r.Field("net-bytes-all-commands-selected-slots", t.selected.size)
 	}
-	r.field("net-bytes-all-commands-all-slots", t.all.size)
-	r.field("collection-start-time-unix-ms", t.begun.UnixMilli())
-	r.field("collection-duration-ms", took.Milliseconds())
+	r.Field("net-bytes-all-commands-all-slots", t.all.size)
+	r.Field("collection-start-time-unix-ms", t.begun.UnixMilli())
+	r.Field("collection-duration-ms", took.Milliseconds())
 	if t.times {
-		r.field("total-cpu-time-user-ms", (t.user[1] - t.user[0]).Milliseconds())
-		r.field("total-cpu-time-sys-ms", (t.system[1] - t.system[0]).Milliseconds())
-		r.text("by-cpu-time-us")
+		r.Field("total-cpu-time-user-ms", (t.user[1] - t.user[0]).Milliseconds())
+		r.Field("total-cpu-time-sys-ms", (t.system[1] - t.system[0]).Milliseconds())
+		r.Text("by-cpu-time-us")
 		t.appendTop(r, &t.byTime)
 	}
 	if t.sizes {
-		r.field("total-net-bytes", int64(t.bySize.Total()))
-		r.text("by-net-bytes")
+		r.Field("total-net-bytes", int64(t.bySize.Total()))
+		r.Text("by-net-bytes")
 		t.appendTop(r, &t.bySize)
 	}
 	return nil
 }
 
-func (t *traffic) appendTop(r *reply, counted *reqlog.Sketch) {
+func (t *traffic) appendTop(r *wire.Reply, counted *reqlog.Sketch) {
 	top := counted.Top(t.count)
-	r.array(2 * len(top))
+	r.Array(2 * len(top))
 	for _, x := range top {
-		r.bulk(x.Key)
-		r.integer(int64(x.Count))
+		r.Bulk(x.Key)
+		r.Integer(int64(x.Count))
 	}
 }
 
 // appendSlots appends the slots whose keys are counted. Neighbours are one range.
-func (t *traffic) appendSlots(r *reply) {
+func (t *traffic) appendSlots(r *wire.Reply) {
 	ranges := [][]uint16{{0, redisSlots - 1}}
 	if t.slots != nil {
 		ranges = nil
@@ -307,11 +308,11 @@ func (t *traffic) appendSlots(r *reply) {
 			ranges = append(ranges, []uint16{slot})
 		}
 	}
-	r.array(len(ranges))
+	r.Array(len(ranges))
 	for _, bounds := range ranges {
-		r.array(len(bounds))
+		r.Array(len(bounds))
 		for _, slot := range bounds {
-			r.integer(int64(slot))
+			r.Integer(int64(slot))
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
@@ -54,7 +56,7 @@ func (s section) in(args [][]byte) bool {
 }
 
 // serverInfo omits sections that are not available now, for example while the cluster forms.
-func serverInfo(c *conn, q query, r *reply) error {
+func serverInfo(c *conn, q query, r *wire.Reply) error {
 	var text strings.Builder
 	for _, section := range infoSections() {
 		if !section.in(q.args) {
@@ -72,7 +74,7 @@ func serverInfo(c *conn, q query, r *reply) error {
 			text.WriteString(line + "\r\n")
 		}
 	}
-	r.verbatim(text.String())
+	r.Verbatim(text.String())
 	return nil
 }
 
@@ -103,7 +105,7 @@ func infoClients(c *conn) ([]string, error) {
 	return []string{
 		fmt.Sprintf("connected_clients:%d", len(c.server.conns())),
 		fmt.Sprintf("maxclients:%d", c.server.cfg.Places.Limit()), fmt.Sprintf("blocked_clients:%d", blocked),
-		fmt.Sprintf("tracking_clients:%d", c.server.tracked.size()),
+		fmt.Sprintf("tracking_clients:%d", c.server.tracked.Size()),
 	}, nil
 }
 
@@ -185,8 +187,8 @@ func infoStats(c *conn) ([]string, error) {
 		fmt.Sprintf("expired_keys:%d", expired), fmt.Sprintf("evicted_keys:%d", evicted),
 		fmt.Sprintf("keyspace_hits:%d", c.server.hits.Load()), fmt.Sprintf("keyspace_misses:%d", c.server.misses.Load()),
 		fmt.Sprintf("total_error_replies:%d", c.server.errors.total.Load()),
-		fmt.Sprintf("pubsub_channels:%d", c.server.hub.size(channelTopic)), fmt.Sprintf("pubsub_patterns:%d", c.server.hub.size(patternTopic)),
-		fmt.Sprintf("pubsubshard_channels:%d", c.server.hub.size(shardTopic)),
+		fmt.Sprintf("pubsub_channels:%d", c.server.hub.Size(pubsub.ChannelTopic)), fmt.Sprintf("pubsub_patterns:%d", c.server.hub.Size(pubsub.PatternTopic)),
+		fmt.Sprintf("pubsubshard_channels:%d", c.server.hub.Size(pubsub.ShardTopic)),
 	}, nil
 }
 

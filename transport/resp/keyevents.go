@@ -8,6 +8,8 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 )
 
 // Keyspace events are messages about changes of keys. As long as a client of this node listens to their channels, the node follows the
@@ -28,12 +30,12 @@ type keyEvents struct {
 const settingPause = time.Second
 
 // aboutKeys reports whether messages about keys can come to a channel or pattern.
-func aboutKeys(kind topicKind, name []byte) bool {
-	if kind == patternTopic {
-		name = literalPrefix(name)
+func aboutKeys(kind pubsub.TopicKind, name []byte) bool {
+	if kind == pubsub.PatternTopic {
+		name = glob.LiteralPrefix(name)
 	}
 	n := min(len(name), len(keyEventChannels))
-	return kind != shardTopic && string(name[:n]) == keyEventChannels[:n] && (n == len(keyEventChannels) || kind == patternTopic)
+	return kind != pubsub.ShardTopic && string(name[:n]) == keyEventChannels[:n] && (n == len(keyEventChannels) || kind == pubsub.PatternTopic)
 }
 
 // listenToKeys counts a subscriber. It returns when the changes are followed, if there are to be messages about them.
@@ -132,12 +134,12 @@ func (s *Server) tellOf(change client.Event) {
 	}
 	db, name := databaseOf([]byte(change.Key))
 	at := "@" + strconv.Itoa(int(db)) + "__:"
-	var list []notice
+	var list []pubsub.Message
 	if settings.TellsOf("K") {
-		list = append(list, notice{Channel: []byte("__keyspace" + at + string(name)), Message: []byte(event.name)})
+		list = append(list, pubsub.Message{Channel: []byte("__keyspace" + at + string(name)), Message: []byte(event.name)})
 	}
 	if settings.TellsOf("E") {
-		list = append(list, notice{Channel: []byte("__keyevent" + at + event.name), Message: name})
+		list = append(list, pubsub.Message{Channel: []byte("__keyevent" + at + event.name), Message: name})
 	}
-	s.hub.hear(list)
+	s.hub.Deliver(list)
 }

@@ -5,22 +5,23 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 func latencyCommands() []subcommand {
-	nothing := func(_ *conn, _ query, r *reply) error { r.array(0); return nil }
+	nothing := func(_ *conn, _ query, r *wire.Reply) error { r.Array(0); return nil }
 	return []subcommand{
 		{"histogram", -2, latencyHistogram},
 		{"latest", 2, nothing},
 		{"history", 3, nothing},
-		{"reset", -2, func(_ *conn, _ query, r *reply) error { r.integer(0); return nil }},
-		{"doctor", 2, func(_ *conn, _ query, r *reply) error { r.verbatim("Nothing is recorded."); return nil }},
+		{"reset", -2, func(_ *conn, _ query, r *wire.Reply) error { r.Integer(0); return nil }},
+		{"doctor", 2, func(_ *conn, _ query, r *wire.Reply) error { r.Verbatim("Nothing is recorded."); return nil }},
 	}
 }
 
 // latencyHistogram tells how long commands took: how many calls took at most 1, 2, 4, 8 … µs. It
 // covers the named commands, or all that were called.
-func latencyHistogram(c *conn, q query, r *reply) error {
+func latencyHistogram(c *conn, q query, r *wire.Reply) error {
 	var names []string
 	var all [][]bucket
 	for _, cmd := range c.server.sorted {
@@ -29,16 +30,16 @@ func latencyHistogram(c *conn, q query, r *reply) error {
 			names, all = append(names, cmd.name), append(all, buckets)
 		}
 	}
-	r.dict(len(all))
+	r.Dict(len(all))
 	for i, buckets := range all {
-		r.text(names[i])
-		r.dict(2)
-		r.field("calls", buckets[len(buckets)-1].calls)
-		r.text("histogram_usec")
-		r.dict(len(buckets))
+		r.Text(names[i])
+		r.Dict(2)
+		r.Field("calls", buckets[len(buckets)-1].calls)
+		r.Text("histogram_usec")
+		r.Dict(len(buckets))
 		for _, b := range buckets {
-			r.integer(b.most)
-			r.integer(b.calls)
+			r.Integer(b.most)
+			r.Integer(b.calls)
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // LCS finds the longest text that two strings have in common, not necessarily in one piece.
@@ -29,31 +30,31 @@ func parseLCS(args [][]byte) (o lcsOptions, err error) {
 		case option == "minmatchlen" && len(args) > 1:
 			n, ok := number.ParseInteger(args[1])
 			if !ok {
-				return o, errNotInteger
+				return o, wire.ErrNotInteger
 			}
 			o.least, args = n, args[1:]
 		default:
-			return o, errSyntax
+			return o, wire.ErrSyntax
 		}
 	}
 	if o.length && o.ranges {
-		return o, failure("ERR If you want both the length and indexes, please just use IDX.")
+		return o, wire.Error("ERR If you want both the length and indexes, please just use IDX.")
 	}
 	return o, nil
 }
 
-func stepsLCS(t *attempt, q query, r *reply) error {
+func stepsLCS(t *attempt, q query, r *wire.Reply) error {
 	a, _ := t.Lookup(q.args[0])
 	b, _ := t.Lookup(q.args[1])
 	if a.Tree || b.Tree {
-		return failure("ERR The specified keys must contain string values")
+		return wire.Error("ERR The specified keys must contain string values")
 	}
 	o, err := parseLCS(q.args[2:])
 	if err != nil {
 		return err
 	}
 	if len(a.Value)*len(b.Value) > maxCells {
-		return overstep("ERR the strings are too long: the product of their lengths can be 16777216")
+		return wire.LimitError("ERR the strings are too long: the product of their lengths can be 16777216")
 	}
 	memory := t.conn.newPart()
 	defer memory.Set(0)
@@ -61,11 +62,11 @@ func stepsLCS(t *attempt, q query, r *reply) error {
 	common := newCommonText(a.Value, b.Value)
 	switch text, matches := common.trace(); {
 	case o.length:
-		r.integer(int64(common.at(len(a.Value), len(b.Value))))
+		r.Integer(int64(common.at(len(a.Value), len(b.Value))))
 	case o.ranges:
-		r.matches(o, matches, len(text))
+		writeMatches(r, o, matches, len(text))
 	default:
-		r.bulk(text)
+		r.Bulk(text)
 	}
 	return nil
 }
@@ -119,25 +120,25 @@ func (c *commonText) trace() (text []byte, matches []match) {
 	return text, matches
 }
 
-func (r *reply) matches(o lcsOptions, all []match, length int) {
+func writeMatches(r *wire.Reply, o lcsOptions, all []match, length int) {
 	all = slices.DeleteFunc(all, func(m match) bool { return int64(m.length) < o.least })
-	r.dict(2)
-	r.text("matches")
-	r.array(len(all))
+	r.Dict(2)
+	r.Text("matches")
+	r.Array(len(all))
 	for _, m := range all {
 		parts := 2
 		if o.withLength {
 			parts = 3
 		}
-		r.array(parts)
+		r.Array(parts)
 		for _, first := range []int{m.a, m.b} {
-			r.array(2)
-			r.integer(int64(first))
-			r.integer(int64(first + m.length - 1))
+			r.Array(2)
+			r.Integer(int64(first))
+			r.Integer(int64(first + m.length - 1))
 		}
 		if o.withLength {
-			r.integer(int64(m.length))
+			r.Integer(int64(m.length))
 		}
 	}
-	r.field("len", int64(length))
+	r.Field("len", int64(length))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Locks whose tokens the cluster checks. Redis has no such commands.
@@ -34,9 +35,9 @@ func millisecondsOf(field string, arg []byte, least int64) (time.Duration, error
 	ms, ok := number.ParseInteger(arg)
 	switch {
 	case !ok:
-		return 0, errNotInteger
+		return 0, wire.ErrNotInteger
 	case ms < least || ms > op.MaxLease:
-		return 0, failureOf(op.Invalid(field, "is %d ms; it must lie between %d and %d", ms, least, int64(op.MaxLease)))
+		return 0, wire.ErrorOf(op.Invalid(field, "is %d ms; it must lie between %d and %d", ms, least, int64(op.MaxLease)))
 	}
 	return time.Duration(ms) * time.Millisecond, nil
 }
@@ -44,13 +45,13 @@ func millisecondsOf(field string, arg []byte, least int64) (time.Duration, error
 func tokenOf(arg []byte) (uint64, error) {
 	token, err := strconv.ParseUint(string(arg), 10, 64)
 	if err != nil || token == 0 {
-		return 0, failure("ERR the token is the number that RR.LOCK has returned")
+		return 0, wire.Error("ERR the token is the number that RR.LOCK has returned")
 	}
 	return token, nil
 }
 
 // takeLock is RR.LOCK name ms [WAIT ms] [SHARED]. The answer is null if the lock is busy.
-func takeLock(c *conn, q query, r *reply) error {
+func takeLock(c *conn, q query, r *wire.Reply) error {
 	ttl, err := millisecondsOf("ttl", q.args[1], op.MinLease)
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func takeLock(c *conn, q query, r *reply) error {
 		case option == "shared":
 			opts, rest = append(opts, client.Shared()), rest[1:]
 		default:
-			return errSyntax
+			return wire.ErrSyntax
 		}
 	}
 	ctx, cancel := c.within(c.server.cfg.CommandTimeout + wait)
@@ -83,27 +84,27 @@ func takeLock(c *conn, q query, r *reply) error {
 	g, err := c.locks().Acquire(ctx, string(q.args[0]), append(opts, client.LockWait(wait))...)
 	switch {
 	case errors.Is(err, client.ErrBusy):
-		r.null()
+		r.Null()
 	case err != nil && wait > 0 && c.server.patience.Err() != nil:
-		return failureOf(op.Unavailable("this node is stopping; ask another one for the lock"))
+		return wire.ErrorOf(op.Unavailable("this node is stopping; ask another one for the lock"))
 	case err != nil:
 		return failureIn(err)
 	default:
-		r.integer(int64(g.Token))
+		r.Integer(int64(g.Token))
 	}
 	return nil
 }
 
 // held answers 1, or 0 if err says that the lock is not held.
-func held(r *reply, err error) error {
+func held(r *wire.Reply, err error) error {
 	if err != nil && !errors.Is(err, client.ErrFenced) {
 		return failureIn(err)
 	}
-	r.flag(err == nil)
+	r.Flag(err == nil)
 	return nil
 }
 
-func extendLock(c *conn, q query, r *reply) error {
+func extendLock(c *conn, q query, r *wire.Reply) error {
 	token, err := tokenOf(q.args[1])
 	if err != nil {
 		return err
@@ -117,7 +118,7 @@ func extendLock(c *conn, q query, r *reply) error {
 	return held(r, c.locks().Renew(ctx, string(q.args[0]), token, ttl))
 }
 
-func releaseLock(c *conn, q query, r *reply) error {
+func releaseLock(c *conn, q query, r *wire.Reply) error {
 	token, err := tokenOf(q.args[1])
 	if err != nil {
 		return err
@@ -128,7 +129,7 @@ func releaseLock(c *conn, q query, r *reply) error {
 }
 
 // fenced is RR.FENCED name token COMMAND …, for commands that are one operation.
-func fenced(c *conn, q query, r *reply) error {
+func fenced(c *conn, q query, r *wire.Reply) error {
 	token, err := tokenOf(q.args[1])
 	if err != nil {
 		return err
@@ -136,13 +137,13 @@ func fenced(c *conn, q query, r *reply) error {
 	inner := query{command: c.server.find(q.args[2]), args: q.args[3:], db: q.db, now: q.now, maxValue: q.maxValue}
 	switch {
 	case inner.command == nil:
-		return failure("ERR unknown command after the token")
+		return wire.Error("ERR unknown command after the token")
 	case !fits(inner.arity, 1+len(inner.args)):
-		return errArity(inner.name)
+		return wire.ErrArity(inner.name)
 	}
 	inner.enter()
 	if err := inner.checkKeys(c.session.User); err != nil {
-		return failureOf(err)
+		return wire.ErrorOf(err)
 	}
 	var o op.Op
 	var render render
@@ -152,7 +153,7 @@ func fenced(c *conn, q query, r *reply) error {
 		}
 	}
 	if o == nil {
-		return failure("ERR this command cannot be executed under a lock; use commands that change one key, such as SET, DEL and INCR")
+		return wire.Error("ERR this command cannot be executed under a lock; use commands that change one key, such as SET, DEL and INCR")
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
@@ -165,7 +166,7 @@ func fenced(c *conn, q query, r *reply) error {
 // failureIn converts an error of the Go client.
 func failureIn(err error) error {
 	if refused, ok := errors.AsType[*op.Error](err); ok {
-		return failureOf(refused)
+		return wire.ErrorOf(refused)
 	}
-	return failureOf(op.Unavailable("%v", err))
+	return wire.ErrorOf(op.Unavailable("%v", err))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 const (
@@ -28,7 +29,7 @@ type lookups struct {
 	words   [][]byte        // for reads
 	ends    []int           // the end of each GET, in the bytes from the client
 	seen    []op.GroupIndex // the log index that each answer shows
-	out     reply
+	out     wire.Reply
 	start   int // where they begin in out
 	last    int // size of the answers to the last burst
 	bursts  int
@@ -76,16 +77,16 @@ func (c *conn) lookUp() bool {
 	if l.bursts++; l.bursts%usage.Measured == 0 {
 		begun = time.Now()
 	}
-	n, size := l.run(reply{b: out, proto: c.proto})
+	n, size := l.run(wire.Reply{B: out, Proto: c.proto})
 	c.in.Skip(size)
 	c.burst(n, l.missed, begun)
 	for _, at := range l.seen[:n] {
 		c.session.Seen.Note(at.Group, at.Index)
 	}
 	if n > 0 || !waits {
-		c.out.end(l.out.b, waits)
+		c.out.end(l.out.B, waits)
 	}
-	l.out.b = nil
+	l.out.B = nil
 	return n > 0
 }
 
@@ -236,13 +237,13 @@ func (l *lookups) bind(s *caller.Options, level op.Level) {
 
 // run answers the GETs, and appends the answers to out. It returns how many GETs it has answered,
 // and the size of their requests.
-func (l *lookups) run(out reply) (n, size int) {
-	l.out, l.start, l.missed, l.traffic = out, len(out.b), 0, l.server.traffic.Load()
+func (l *lookups) run(out wire.Reply) (n, size int) {
+	l.out, l.start, l.missed, l.traffic = out, len(out.B), 0, l.server.traffic.Load()
 	if l.traffic != nil {
 		l.noted = time.Now()
 	}
 	n = l.server.cfg.Node.LookUp(l.asked, l.answer)
-	l.last = len(l.out.b) - l.start
+	l.last = len(l.out.B) - l.start
 	if n == 0 {
 		return 0, 0
 	}
@@ -272,5 +273,5 @@ func (l *lookups) render(i int, res *op.Result) (more bool) {
 	} else {
 		renderElements(&l.out, *res)
 	}
-	return len(l.out.b)-l.start < lookupBytes
+	return len(l.out.B)-l.start < lookupBytes
 }

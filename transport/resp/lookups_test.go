@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // TestGetsAreLookedUpTogether, in their turn, with what the connection has seen for a bound.
@@ -166,7 +167,7 @@ func FuzzParseGet(f *testing.F) {
 		if !ok {
 			return
 		}
-		args, err := newTestReader(bytes.NewReader(sent[:size])).next()
+		args, err := newTestReader(bytes.NewReader(sent[:size])).Next()
 		if err != nil || len(args) != 2 || !strings.EqualFold(string(args[0]), "get") || !bytes.Equal(args[1], key) {
 			t.Fatalf("%q is taken for a GET of %q; it is %q, %v", sent, key, args, err)
 		}
@@ -190,7 +191,7 @@ func FuzzParseRead(f *testing.F) {
 		if cmd == nil {
 			return
 		}
-		args, err := newTestReader(bytes.NewReader(sent[:size])).next()
+		args, err := newTestReader(bytes.NewReader(sent[:size])).Next()
 		read := l.reads[0]
 		if err != nil || !strings.EqualFold(string(args[0]), cmd.name) || !slices.EqualFunc(args[1:], append([][]byte{read.Key}, read.Args...), bytes.Equal) {
 			t.Fatalf("%q is taken for %s %q %q; it is %q, %v", sent, cmd.name, read.Key, read.Args, args, err)
@@ -216,9 +217,9 @@ func (n *lookNode) LookUp(asked []op.Lookup, answer func(i int, res *op.Result) 
 // asking returns a function that asks a server of its own for 16 keys and reads the answers.
 func asking(t testing.TB, node Node) func() error {
 	t.Helper()
-	r := reply{proto: 2}
+	r := wire.Reply{Proto: 2}
 	renderValue(&r, op.Result{Found: true, Value: make([]byte, 128)})
-	return exchanging(t, node, strings.Repeat(bulks("GET", "key:000000000042"), 16), 16*len(r.b))
+	return exchanging(t, node, strings.Repeat(bulks("GET", "key:000000000042"), 16), 16*len(r.B))
 }
 
 // exchanging returns a function that sends commands to a server of its own, and reads so many bytes of

@@ -18,8 +18,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringraft/ringraft/internal/onenode"
+	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -254,4 +256,17 @@ func (c *testClient) ended() {
 	if b, err := c.in.ReadByte(); err != io.EOF {
 		c.t.Errorf("read %q, %v; want the end of the connection", b, err)
 	}
+}
+
+func bulks(args ...string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "*%d\r\n", len(args))
+	for _, a := range args {
+		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(a), a)
+	}
+	return b.String()
+}
+
+func newTestReader(src io.Reader) *wire.Reader {
+	return &wire.Reader{Reader: stream.Reader{Src: src, Arm: func(bool) error { return nil }}}
 }

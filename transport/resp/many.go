@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 func deleteKey(key []byte) op.Op { return op.Delete{Key: key} }
@@ -22,24 +23,24 @@ func planEach(of func(key []byte) op.Op) func(query) (op.Op, render, error) {
 	}
 }
 
-func stepsEach(of func(key []byte) op.Op) func(*attempt, query, *reply) error {
-	return func(t *attempt, q query, r *reply) error {
+func stepsEach(of func(key []byte) op.Op) func(*attempt, query, *wire.Reply) error {
+	return func(t *attempt, q query, r *wire.Reply) error {
 		n := int64(0)
 		for _, key := range q.args {
 			if t.run(of(key)).Found {
 				n++
 			}
 		}
-		r.integer(n)
+		r.Integer(n)
 		return nil
 	}
 }
 
-func del(c *conn, q query, r *reply) error {
+func del(c *conn, q query, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	n, err := c.deleteAll(ctx, q.args)
-	r.integer(n)
+	r.Integer(n)
 	return err
 }
 
@@ -63,7 +64,7 @@ func (c *conn) doMany(ctx context.Context, keys [][]byte, newOp func([]op.Pair) 
 	}
 	c.server.cfg.Cluster.DoMany(ctx, caller.Many{Pairs: pairs, Op: newOp, Parallel: parallel, Options: c.session, Done: func(batch []int, res *op.Result) bool {
 		if res.Err != nil {
-			err = failureOf(res.Err)
+			err = wire.ErrorOf(res.Err)
 		} else {
 			c.sights.noteItems(res)
 			err = done(batch, res)
@@ -73,7 +74,7 @@ func (c *conn) doMany(ctx context.Context, keys [][]byte, newOp func([]op.Pair) 
 	return err
 }
 
-func exists(c *conn, q query, r *reply) error {
+func exists(c *conn, q query, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	n := int64(0)
@@ -82,7 +83,7 @@ func exists(c *conn, q query, r *reply) error {
 			n++
 		}
 	})
-	r.integer(n)
+	r.Integer(n)
 	return err
 }
 
@@ -98,7 +99,7 @@ func (c *conn) stats(ctx context.Context, keys [][]byte, tell func(key []byte, r
 		asked.Wait()
 		for i, res := range results {
 			if res.Err != nil {
-				return failureOf(res.Err)
+				return wire.ErrorOf(res.Err)
 			}
 			tell(chunk[i], res)
 		}
@@ -113,7 +114,7 @@ const partsTogether = 8
 // itemCost is the memory of a result in bytes, without its key and value.
 const itemCost = 80
 
-func mget(c *conn, q query, r *reply) error {
+func mget(c *conn, q query, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	memory := c.newPart()
@@ -123,9 +124,9 @@ func mget(c *conn, q query, r *reply) error {
 	get := func(batch []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(batch)} }
 	if err := c.doMany(ctx, q.args, get, partsTogether, func(batch []int, res *op.Result) error {
 		if size += res.Payload(); size > c.server.cfg.MaxAnswer {
-			return errLongAnswer
+			return wire.ErrLongAnswer
 		}
-		memory.Set(size + len(q.args)*(argCost+itemCost))
+		memory.Set(size + len(q.args)*(wire.ArgCost+itemCost))
 		for n, i := range batch {
 			items[i] = &res.Items[n]
 		}
@@ -133,31 +134,31 @@ func mget(c *conn, q query, r *reply) error {
 	}); err != nil {
 		return err
 	}
-	r.fits(size) // reserve the memory once, instead of in steps
-	r.array(len(items))
+	r.Fits(size) // reserve the memory once, instead of in steps
+	r.Array(len(items))
 	for _, it := range items {
-		r.record(it.Value, it.Found)
+		r.Record(it.Value, it.Found)
 		it.Value = nil // the answer has a copy
 	}
 	return nil
 }
 
-func stepsMGet(t *attempt, q query, r *reply) error {
-	r.array(len(q.args))
+func stepsMGet(t *attempt, q query, r *wire.Reply) error {
+	r.Array(len(q.args))
 	for _, key := range q.args {
 		rec, found := t.Lookup(key)
-		r.record(rec.Value, found && !rec.Tree)
+		r.Record(rec.Value, found && !rec.Tree)
 	}
 	return nil
 }
 
-func stepsMSet(t *attempt, q query, r *reply) error {
+func stepsMSet(t *attempt, q query, r *wire.Reply) error {
 	if len(q.args)%2 != 0 {
-		return errArity(q.name)
+		return wire.ErrArity(q.name)
 	}
 	for i := 0; q.name == "msetnx" && i < len(q.args); i += 2 {
 		if _, found := t.Lookup(q.args[i]); found {
-			r.flag(false)
+			r.Flag(false)
 			return nil
 		}
 	}
@@ -167,9 +168,9 @@ func stepsMSet(t *attempt, q query, r *reply) error {
 		}
 	}
 	if q.name == "msetnx" {
-		r.flag(true)
+		r.Flag(true)
 	} else {
-		r.ok()
+		r.OK()
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH.
@@ -16,7 +17,7 @@ const (
 	// Limits of a transaction: maxQueued commands, maxQueuedBytes of arguments, and maxWatched
 	// watched keys.
 	maxQueued      = 16384
-	maxQueuedBytes = maxRequest
+	maxQueuedBytes = wire.MaxRequest
 	maxWatched     = op.MaxTxnOps
 	// queuedCost is the memory of a queued command in bytes, without its arguments.
 	queuedCost = 64
@@ -25,7 +26,7 @@ const (
 	watchTime = 10 * time.Minute
 )
 
-const errAnswersLost = failure("UNKNOWN the transaction was carried out, but its answers are lost")
+const errAnswersLost = wire.Error("UNKNOWN the transaction was carried out, but its answers are lost")
 
 // multi is the transaction of a connection, from MULTI to EXEC.
 type multi struct {
@@ -62,24 +63,24 @@ func (c *conn) queue(q query) {
 	m := c.multi
 	m.bytes += queuedCost
 	for _, a := range q.args {
-		m.bytes += len(a) + argCost
+		m.bytes += len(a) + wire.ArgCost
 	}
 	db, err := q.nextDatabase()
 	switch why := m.refusal(q); {
 	case why != "":
 		c.refuse(why)
 	case err != nil: // Redis would go on, and write into the database before
-		c.refuse(failure(err.Error()))
+		c.refuse(wire.Error(err.Error()))
 	default:
 		m.queue, m.db = append(m.queue, q), db
 		c.setMulti(m)
-		c.answer(func(r *reply) { r.simple("QUEUED") })
+		c.answer(func(r *wire.Reply) { r.Simple("QUEUED") })
 	}
 }
 
 // refusal returns why a command cannot be queued, or "". A command that is sure to fail must not wait for EXEC, where the others would run
 // without it.
-func (m *multi) refusal(q query) failure {
+func (m *multi) refusal(q query) wire.Error {
 	switch {
 	case len(m.queue) == maxQueued || m.bytes > maxQueuedBytes:
 		return "ERR the transaction is too long"
@@ -127,34 +128,34 @@ func (m *multi) tracksTooLate() bool {
 	return on >= 0 && slices.ContainsFunc(m.queue[on:], func(q query) bool { return q.has("readonly") || q.has("no_mandatory_keys") })
 }
 
-func beginMulti(c *conn, _ query, r *reply) error {
+func beginMulti(c *conn, _ query, r *wire.Reply) error {
 	m := c.multi
 	if m.open {
-		return failure("ERR MULTI calls can not be nested")
+		return wire.Error("ERR MULTI calls can not be nested")
 	}
 	m.open, m.db = true, c.label.db
 	c.setMulti(m)
-	r.ok()
+	r.OK()
 	return nil
 }
 
-func discard(c *conn, _ query, r *reply) error {
+func discard(c *conn, _ query, r *wire.Reply) error {
 	if !c.multi.open {
-		return failure("ERR DISCARD without MULTI")
+		return wire.Error("ERR DISCARD without MULTI")
 	}
 	return unwatch(c, query{}, r)
 }
 
-func unwatch(c *conn, _ query, r *reply) error {
+func unwatch(c *conn, _ query, r *wire.Reply) error {
 	c.setMulti(multi{})
-	r.ok()
+	r.OK()
 	return nil
 }
 
-func watch(c *conn, q query, r *reply) error {
+func watch(c *conn, q query, r *wire.Reply) error {
 	m := c.multi
 	if m.open {
-		return failure("ERR WATCH inside MULTI is not allowed")
+		return wire.Error("ERR WATCH inside MULTI is not allowed")
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
@@ -167,15 +168,15 @@ func watch(c *conn, q query, r *reply) error {
 			continue
 		}
 		if len(m.watched)+2 > maxWatched { // an absent key needs two entries
-			return failure("ERR too many keys are watched")
+			return wire.Error("ERR too many keys are watched")
 		}
 		if err := c.watchKey(ctx, key, m.watched); err != nil {
-			return failureOf(err)
+			return wire.ErrorOf(err)
 		}
 		m.watches++
 		m.bytes += 2 * (len(key) + queuedCost)
 	}
-	r.ok()
+	r.OK()
 	return nil
 }
 
@@ -203,14 +204,14 @@ func (c *conn) watchKey(ctx context.Context, key []byte, watched map[string]uint
 	return nil
 }
 
-func exec(c *conn, _ query, r *reply) error {
+func exec(c *conn, _ query, r *wire.Reply) error {
 	m := c.multi
 	if !m.open {
-		return failure("ERR EXEC without MULTI")
+		return wire.Error("ERR EXEC without MULTI")
 	}
 	c.setMulti(multi{})
 	if m.spoiled {
-		return failure("EXECABORT Transaction discarded because of previous errors.")
+		return wire.Error("EXECABORT Transaction discarded because of previous errors.")
 	}
 	if i := slices.IndexFunc(m.queue, administers); i >= 0 && m.mayFail() {
 		return discarded("'" + m.queue[i].fullName() + "' cannot be undone; send it outside of the transaction")
@@ -232,20 +233,20 @@ func exec(c *conn, _ query, r *reply) error {
 		c.relabel(func(l *label) { l.db = m.db })
 	}
 	if err == errWatch {
-		r.b = r.b[:0] // drop the answer of an attempt that did not succeed
-		r.nullArray()
+		r.B = r.B[:0] // drop the answer of an attempt that did not succeed
+		r.NullArray()
 		return nil
 	}
 	return err
 }
 
-func discarded(why string) failure {
-	return failure("EXECABORT Transaction discarded because of: " + why)
+func discarded(why string) wire.Error {
+	return wire.Error("EXECABORT Transaction discarded because of: " + why)
 }
 
 // execQueued executes a transaction. If its operations are known without reading, it sends them at
 // once. Otherwise it makes attempts.
-func (c *conn) execQueued(m multi, r *reply) error {
+func (c *conn) execQueued(m multi, r *wire.Reply) error {
 	if txn, renders, ok := m.direct(); ok {
 		if done, err := c.execDirect(txn, renders, r); done {
 			return err
@@ -284,7 +285,7 @@ func (m *multi) direct() (txn op.Txn, renders []render, ok bool) {
 
 // execDirect sends the transaction. If one operation was refused, all were. Then the commands run
 // again, so that each gets its own answer.
-func (c *conn) execDirect(txn op.Txn, renders []render, r *reply) (done bool, err error) {
+func (c *conn) execDirect(txn op.Txn, renders []render, r *wire.Reply) (done bool, err error) {
 	ctx, cancel := c.limited()
 	defer cancel()
 	res := c.commit(ctx, txn)
@@ -292,35 +293,35 @@ func (c *conn) execDirect(txn op.Txn, renders []render, r *reply) (done bool, er
 	case res.Err != nil && !res.Err.Is(op.ErrUnknownOutcome) && ctx.Err() == nil:
 		return false, nil
 	case res.Err != nil:
-		return true, failureOf(res.Err)
+		return true, wire.ErrorOf(res.Err)
 	case res.Unmet:
 		return true, errWatch
 	case len(res.Results) != len(renders):
 		return true, errAnswersLost
 	}
-	r.array(len(renders))
+	r.Array(len(renders))
 	for i, render := range renders {
 		render(r, res.Results[i])
 	}
-	if r.over && slices.ContainsFunc(txn.Then, func(o op.Op) bool { return !op.Has(o, op.ReadOnly) }) {
+	if r.Over && slices.ContainsFunc(txn.Then, func(o op.Op) bool { return !op.Has(o, op.ReadOnly) }) {
 		return true, errAnswersLost
 	}
 	return true, nil
 }
 
 // runIn executes a command as part of a transaction. If it fails, the error is its answer.
-func (c *conn) runIn(t *attempt, q query, r *reply) {
-	start := len(r.b)
+func (c *conn) runIn(t *attempt, q query, r *wire.Reply) {
+	start := len(r.B)
 	if err := c.stepIn(t, q, r); err != nil {
-		r.b = r.b[:start]
-		r.fail(err.Error())
-		if _, limit := errors.AsType[overstep](err); limit || isTemporary(err) {
+		r.B = r.B[:start]
+		r.Fail(err.Error())
+		if _, limit := errors.AsType[wire.LimitError](err); limit || wire.IsTemporary(err) {
 			t.unable = err
 		}
 	}
 }
 
-func (c *conn) stepIn(t *attempt, q query, r *reply) error {
+func (c *conn) stepIn(t *attempt, q query, r *wire.Reply) error {
 	if q.plan != nil {
 		o, render, err := q.plan(q)
 		if err != nil {
@@ -328,7 +329,7 @@ func (c *conn) stepIn(t *attempt, q query, r *reply) error {
 		}
 		if o != nil {
 			if err := o.Check(op.Limits{MaxValue: op.MaxValueLimit}); err != nil {
-				return overstep(failureOf(err))
+				return wire.LimitError(wire.ErrorOf(err))
 			}
 			render(r, t.run(o))
 			return nil

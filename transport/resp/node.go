@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 )
 
 // Node is what this package needs from its node, besides the caller.
@@ -30,10 +31,4 @@ type Node interface {
 }
 
 // neighbours are the other nodes of the cluster.
-type neighbours interface {
-	Others() []string
-	// Reachable reports whether a node has answered recently.
-	Reachable(node string) bool
-	// Tell sends a message to this package on another node, and returns the answer.
-	Tell(ctx context.Context, node string, message []byte) ([]byte, error)
-}
+type neighbours interface{ pubsub.Peers }

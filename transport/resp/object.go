@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // recordCost is the cost of a record in logical bytes, without its key and value.
@@ -13,31 +14,31 @@ const recordCost = 64
 
 func objectCommands() []subcommand {
 	return []subcommand{
-		{"encoding", 3, objectOf(func(r *reply, res op.Result) { r.text(encodingOf(res)) })},
-		{"refcount", 3, objectOf(func(r *reply, _ op.Result) { r.integer(1) })},
-		{"idletime", 3, objectOf(func(r *reply, _ op.Result) { r.integer(0) })},
+		{"encoding", 3, objectOf(func(r *wire.Reply, res op.Result) { r.Text(encodingOf(res)) })},
+		{"refcount", 3, objectOf(func(r *wire.Reply, _ op.Result) { r.Integer(1) })},
+		{"idletime", 3, objectOf(func(r *wire.Reply, _ op.Result) { r.Integer(0) })},
 		{"freq", 3, failWith("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")},
 	}
 }
 
 // objectOf answers with what tell returns for the record at the key. The answer is null if there is
 // none.
-func objectOf(tell func(r *reply, res op.Result)) handler {
-	return func(c *conn, q query, r *reply) error {
+func objectOf(tell func(r *wire.Reply, res op.Result)) handler {
+	return func(c *conn, q query, r *wire.Reply) error {
 		return c.found(op.Get{Key: q.args[1], Inspect: true}, r, func(res op.Result) { tell(r, res) })
 	}
 }
 
 // found executes o. If there is a record at its key, tell writes the answer.
-func (c *conn) found(o op.Routed, r *reply, tell func(op.Result)) error {
+func (c *conn) found(o op.Routed, r *wire.Reply, tell func(op.Result)) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	res := c.do(ctx, o)
 	switch {
 	case res.Err != nil:
-		return failureOf(res.Err)
+		return wire.ErrorOf(res.Err)
 	case !res.Found:
-		r.null()
+		r.Null()
 	default:
 		tell(res)
 	}
@@ -66,21 +67,21 @@ func encodingOf(res op.Result) string {
 
 func memoryCommands() []subcommand {
 	return []subcommand{
-		{"usage", -3, func(c *conn, q query, r *reply) error {
+		{"usage", -3, func(c *conn, q query, r *wire.Reply) error {
 			if n := len(q.args); n != 2 && (n != 4 || !strings.EqualFold(string(q.args[2]), "samples")) {
-				return errSyntax
+				return wire.ErrSyntax
 			}
 			return c.found(op.Stat{Key: q.args[1]}, r, func(res op.Result) {
-				r.integer(int64(len(q.args[1])) + res.Number + recordCost)
+				r.Integer(int64(len(q.args[1])) + res.Number + recordCost)
 			})
 		}},
-		{"doctor", 2, func(_ *conn, _ query, r *reply) error { r.verbatim("Nothing to say."); return nil }},
+		{"doctor", 2, func(_ *conn, _ query, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
 	}
 }
 
-func dbSize(c *conn, q query, r *reply) error {
+func dbSize(c *conn, q query, r *wire.Reply) error {
 	n, err := c.countNames(q.db)
-	r.integer(n)
+	r.Integer(n)
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Commands that take elements out of one of several collections, or move them to another one. Those that begin with b can wait, see
@@ -35,7 +36,7 @@ func popCommands() []command {
 	}
 }
 
-const errNumKeys = failure("ERR numkeys should be greater than 0")
+const errNumKeys = wire.Error("ERR numkeys should be greater than 0")
 
 // pop is a command that takes elements out of the first of its collections that has any.
 type pop struct {
@@ -60,7 +61,7 @@ func parsePop(q query) (x pop, err error) {
 		return x, errNumKeys
 	}
 	if n > int64(len(args)-2) {
-		return x, errSyntax
+		return x, wire.ErrSyntax
 	}
 	x = pop{db: q.db, keys: args[1 : 1+n], count: []byte("1"), grouped: true}
 	where := strings.ToLower(string(args[1+n]))
@@ -71,16 +72,16 @@ func parsePop(q query) (x pop, err error) {
 	}
 	rest := args[2+n:]
 	if x.verb == "" || len(rest) != 0 && (len(rest) < 2 || !strings.EqualFold(string(rest[0]), "count")) {
-		return x, errSyntax
+		return x, wire.ErrSyntax
 	}
 	if len(rest) > 0 {
 		if count, ok := number.ParseInteger(rest[1]); !ok || count < 1 {
-			return x, failure("ERR count should be greater than 0")
+			return x, wire.Error("ERR count should be greater than 0")
 		}
 		x.count = rest[1]
 	}
 	if len(rest) > 2 {
-		return x, errSyntax
+		return x, wire.ErrSyntax
 	}
 	if q.counted == 2 {
 		x.timeout, err = parseTimeout(q.args[0])
@@ -94,25 +95,25 @@ func parseTimeout(arg []byte) (time.Duration, error) {
 	ms := math.Ceil(seconds * 1000)
 	switch {
 	case !ok:
-		return 0, failure("ERR timeout is not a float or out of range")
+		return 0, wire.Error("ERR timeout is not a float or out of range")
 	case ms < 0:
-		return 0, failure("ERR timeout is negative")
+		return 0, wire.Error("ERR timeout is negative")
 	case ms >= math.MaxInt64:
-		return 0, failure("ERR timeout is out of range")
+		return 0, wire.Error("ERR timeout is out of range")
 	}
 	return time.Duration(min(ms, float64(forEver/time.Millisecond))) * time.Millisecond, nil
 }
 
 // from takes elements out of the first of some keys that has any, and answers with them. do does a command on elements. A client that
 // waits does not mind keys of other types.
-func (x *pop) from(keys [][]byte, do func(op.Element) op.Result, waits bool, r *reply) (found bool, err error) {
+func (x *pop) from(keys [][]byte, do func(op.Element) op.Result, waits bool, r *wire.Reply) (found bool, err error) {
 	for _, key := range keys {
 		res := do(op.Element{Key: key, Name: []byte(x.verb), Args: [][]byte{x.count}})
 		a, bad := res.Elements()
 		switch {
 		case bad != nil && waits && bad.Field == op.FieldType:
 		case bad != nil:
-			return false, failureOf(bad)
+			return false, wire.ErrorOf(bad)
 		case len(a.List) > 0:
 			x.answer(r, key, a)
 			return true, nil
@@ -121,35 +122,35 @@ func (x *pop) from(keys [][]byte, do func(op.Element) op.Result, waits bool, r *
 	return false, nil
 }
 
-func (x *pop) answer(r *reply, key []byte, a collection.Answer) {
+func (x *pop) answer(r *wire.Reply, key []byte, a collection.Answer) {
 	key, _ = x.db.name(key)
 	if !x.grouped {
-		r.array(1 + len(a.List))
-		r.bulk(key)
-		r.element(a.List)
+		r.Array(1 + len(a.List))
+		r.Bulk(key)
+		r.Element(a.List)
 		return
 	}
-	r.array(2)
-	r.bulk(key)
+	r.Array(2)
+	r.Bulk(key)
 	if a.Shape != collection.Scored {
-		r.bulks(a.List)
+		r.Bulks(a.List)
 		return
 	}
-	r.array(len(a.List) / 2)
+	r.Array(len(a.List) / 2)
 	for pair := range slices.Chunk(a.List, 2) {
-		r.array(2)
-		r.element(pair)
+		r.Array(2)
+		r.Element(pair)
 	}
 }
 
-func stepsPop(t *attempt, q query, r *reply) error {
+func stepsPop(t *attempt, q query, r *wire.Reply) error {
 	x, err := parsePop(q)
 	if err != nil {
 		return err
 	}
 	found, err := x.from(x.keys, func(o op.Element) op.Result { return t.run(o) }, false, r)
 	if err == nil && !found {
-		r.nullArray()
+		r.NullArray()
 	}
 	return err
 }
@@ -168,7 +169,7 @@ func parseMove(q query) (x move, err error) {
 		sides := [2]string{strings.ToLower(string(q.args[2])), strings.ToLower(string(q.args[3]))}
 		for _, side := range sides {
 			if side != "left" && side != "right" {
-				return x, errSyntax
+				return x, wire.ErrSyntax
 			}
 		}
 		if sides[0] == "left" {
@@ -184,19 +185,19 @@ func parseMove(q query) (x move, err error) {
 	return x, err
 }
 
-func stepsMove(t *attempt, q query, r *reply) error {
+func stepsMove(t *attempt, q query, r *wire.Reply) error {
 	x, err := parseMove(q)
 	if err != nil {
 		return err
 	}
 	found, err := x.in(t, r)
 	if err == nil && !found {
-		r.null()
+		r.Null()
 	}
 	return err
 }
 
-func (x *move) in(t *attempt, r *reply) (found bool, err error) {
+func (x *move) in(t *attempt, r *wire.Reply) (found bool, err error) {
 	if found, err = t.typed(x.from, "list"); !found || err != nil {
 		return false, err
 	}
@@ -205,43 +206,43 @@ func (x *move) in(t *attempt, r *reply) (found bool, err error) {
 	}
 	res := t.run(op.Elements{Key: x.from, Name: []byte("lindex"), Args: [][]byte{[]byte(x.end)}})
 	if res.Err != nil || !res.Found {
-		return false, errorOf(res)
+		return false, wire.ResultError(res)
 	}
 	// It is pushed first, so that a list whose only element moves within it stays, with its time to live.
 	push := op.Element{Key: x.to, Name: []byte(x.push), Args: [][]byte{res.Value}, Seed: rand.Uint64()}
 	pop := op.Element{Key: x.from, Name: []byte(x.pop)}
 	same := string(x.from) == string(x.to)
 	if same && (x.pop == "lpop") == (x.push == "lpush") {
-		r.bulk(res.Value) // it stays where it is
+		r.Bulk(res.Value) // it stays where it is
 		return true, nil
 	}
 	for _, o := range []op.Element{push, pop} {
 		if res := t.run(o); res.Err != nil {
-			return false, errorOf(res)
+			return false, wire.ResultError(res)
 		}
 	}
-	r.bulk(res.Value)
+	r.Bulk(res.Value)
 	return true, nil
 }
 
 // stepsMoveMember is SMOVE.
-func stepsMoveMember(t *attempt, q query, r *reply) error {
+func stepsMoveMember(t *attempt, q query, r *wire.Reply) error {
 	found, err := t.typed(q.args[0], "set")
 	if found && err == nil {
 		_, err = t.typed(q.args[1], "set")
 	}
 	if !found || err != nil {
-		r.flag(false)
+		r.Flag(false)
 		return err
 	}
 	member := slices.Clone(q.args[2:3])
 	res := t.run(op.Elements{Key: q.args[0], Name: []byte("sismember"), Args: member})
-	if r.flag(res.Number == 1); res.Number != 1 || string(q.args[0]) == string(q.args[1]) {
-		return errorOf(res)
+	if r.Flag(res.Number == 1); res.Number != 1 || string(q.args[0]) == string(q.args[1]) {
+		return wire.ResultError(res)
 	}
 	for _, o := range []op.Element{{Key: q.args[0], Name: []byte("srem"), Args: member}, {Key: q.args[1], Name: []byte("sadd"), Args: member, Seed: rand.Uint64()}} {
 		if res := t.run(o); res.Err != nil {
-			return errorOf(res)
+			return wire.ResultError(res)
 		}
 	}
 	return nil

@@ -13,6 +13,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // A cursor is a position in an order of all keys. This order never changes, and all nodes know it:
@@ -46,14 +48,14 @@ func (c *conn) page(ctx context.Context, prefix []byte, at cursor, count int) (k
 	if at.offset() == 0 {
 		res := c.scan(ctx, op.Scan{Prefix: prefix, Cursor: op.ScanCursor(at.slot(), nil), Last: op.Slots - 1, Limit: min(max(count, 1), op.MaxKeys)})
 		if res.Err != nil {
-			return nil, at, failureOf(res.Err)
+			return nil, at, wire.ErrorOf(res.Err)
 		}
 		if len(res.Next) == 0 {
 			return keysOf(res.Items, op.Slots), 0, nil
 		}
 		slot, within, bad := op.SplitCursor(res.Next)
 		if bad != nil {
-			return nil, at, failureOf(bad)
+			return nil, at, wire.ErrorOf(bad)
 		}
 		if len(within) == 0 || slot > at.slot() {
 			return keysOf(res.Items, slot), cursorAt(slot, 0), nil
@@ -97,7 +99,7 @@ func (c *conn) part(ctx context.Context, prefix []byte, at cursor, count int) (k
 	for from := op.ScanCursor(at.slot(), nil); len(from) > 0; {
 		res := c.scan(ctx, op.Scan{Prefix: prefix, Cursor: from, Last: at.slot(), Limit: op.MaxKeys})
 		if res.Err != nil {
-			return nil, at, failureOf(res.Err)
+			return nil, at, wire.ErrorOf(res.Err)
 		}
 		for _, it := range res.Items {
 			if offset := xxhash.Sum64(it.Key) & maxOffset; offset >= at.offset() && offset < cut {
@@ -125,15 +127,15 @@ func (c *conn) part(ctx context.Context, prefix []byte, at cursor, count int) (k
 
 func sizeOf(found []hashed) (n int) {
 	for i := range found {
-		n += len(found[i].key) + argCost
+		n += len(found[i].key) + wire.ArgCost
 	}
 	return n
 }
 
 // scanOptions are the options of SCAN.
 type scanOptions struct {
-	pattern *glob  // nil: all keys
-	prefix  []byte // the text with which every match begins
+	pattern *glob.Pattern // nil: all keys
+	prefix  []byte        // the text with which every match begins
 	count   int
 	kind    string // the type; empty: all
 	nothing bool   // no key can match
@@ -143,38 +145,38 @@ func parseScan(args [][]byte) (o scanOptions, err error) {
 	o.count = 10
 	for ; len(args) > 0; args = args[2:] {
 		if len(args) == 1 {
-			return o, errSyntax
+			return o, wire.ErrSyntax
 		}
 		switch strings.ToUpper(string(args[0])) {
 		case "MATCH":
-			o.pattern, o.prefix = newGlob(args[1]), literalPrefix(args[1])
-			o.nothing = o.nothing || o.pattern.never
+			o.pattern, o.prefix = glob.Compile(args[1]), glob.LiteralPrefix(args[1])
+			o.nothing = o.nothing || o.pattern.Never
 		case "TYPE":
 			o.kind = strings.ToLower(string(args[1]))
 		case "COUNT":
 			n, ok := number.ParseInteger(args[1])
 			switch {
 			case !ok:
-				return o, errNotInteger
+				return o, wire.ErrNotInteger
 			case n < 1:
-				return o, errSyntax
+				return o, wire.ErrSyntax
 			}
 			o.count = int(min(n, 10*op.MaxKeys))
 		default:
-			return o, errSyntax
+			return o, wire.ErrSyntax
 		}
 	}
 	return o, nil
 }
 
 func (o *scanOptions) want(key []byte) bool {
-	return o.pattern == nil || o.pattern.match(key)
+	return o.pattern == nil || o.pattern.Match(key)
 }
 
-func scan(c *conn, q query, r *reply) error {
+func scan(c *conn, q query, r *wire.Reply) error {
 	n, err := strconv.ParseUint(string(q.args[0]), 10, 64)
 	if err != nil {
-		return failure("ERR invalid cursor")
+		return wire.Error("ERR invalid cursor")
 	}
 	o, err := parseScan(q.args[1:])
 	if err != nil {
@@ -183,7 +185,7 @@ func scan(c *conn, q query, r *reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	wanted := c.gather()
-	defer wanted.memory.Set(0)
+	defer wanted.Memory.Set(0)
 	o.prefix = q.db.key(o.prefix)
 	at, seen := cursor(min(n, math.MaxInt64)), 0
 	if o.nothing {
@@ -200,14 +202,14 @@ func scan(c *conn, q query, r *reply) error {
 				return err
 			}
 		}
-		wanted.add(q.db.names(keys), o.want)
+		wanted.Add(q.db.names(keys), o.want)
 		if at = next; at == 0 {
 			break
 		}
 	}
-	r.array(2)
-	r.text(strconv.FormatUint(uint64(at), 10))
-	r.gathered(wanted)
+	r.Array(2)
+	r.Text(strconv.FormatUint(uint64(at), 10))
+	r.Gathered(wanted)
 	return nil
 }
 
@@ -235,28 +237,28 @@ func (c *conn) each(ctx context.Context, prefix []byte, f func(keys [][]byte) er
 	}
 }
 
-func keys(c *conn, q query, r *reply) error {
+func keys(c *conn, q query, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
-	pattern := newGlob(q.args[0])
+	pattern := glob.Compile(q.args[0])
 	wanted := c.gather()
-	defer wanted.memory.Set(0)
-	if !pattern.never {
-		if err := c.each(ctx, q.db.key(literalPrefix(q.args[0])), func(keys [][]byte) error {
-			if wanted.add(q.db.names(keys), pattern.match); wanted.over {
-				return errLongAnswer
+	defer wanted.Memory.Set(0)
+	if !pattern.Never {
+		if err := c.each(ctx, q.db.key(glob.LiteralPrefix(q.args[0])), func(keys [][]byte) error {
+			if wanted.Add(q.db.names(keys), pattern.Match); wanted.Over {
+				return wire.ErrLongAnswer
 			}
 			return nil
 		}); err != nil {
 			return err
 		}
 	}
-	r.gathered(wanted)
+	r.Gathered(wanted)
 	return nil
 }
 
 // randomKey answers with one of the first keys after a random slot.
-func randomKey(c *conn, q query, r *reply) error {
+func randomKey(c *conn, q query, r *wire.Reply) error {
 	const choice = 64
 	ctx, cancel := c.limited()
 	defer cancel()
@@ -267,7 +269,7 @@ func randomKey(c *conn, q query, r *reply) error {
 				return err
 			}
 			if names := q.db.names(keys); len(names) > 0 {
-				r.bulk(names[rand.N(len(names))])
+				r.Bulk(names[rand.N(len(names))])
 				return nil
 			}
 			if at = next; at == 0 {
@@ -275,6 +277,6 @@ func randomKey(c *conn, q query, r *reply) error {
 			}
 		}
 	}
-	r.null()
+	r.Null()
 	return nil
 }

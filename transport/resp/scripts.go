@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
@@ -60,13 +61,13 @@ func (s *scripts) load(ctx context.Context, text string, u *access.User) (*scrip
 	made, err := s.pool.Compile(ctx, text, u.SpendScript)
 	switch {
 	case ctx.Err() != nil:
-		return nil, errLate
+		return nil, wire.ErrLate
 	case errors.Is(err, access.ErrLimit):
-		return nil, overLimit(err)
+		return nil, wire.OverLimit(err)
 	case len(text) > script.MaxText:
-		return nil, overstep(err.Error())
+		return nil, wire.LimitError(err.Error())
 	case err != nil:
-		return nil, failure(err.Error())
+		return nil, wire.Error(err.Error())
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -4,51 +4,44 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
-// value appends the result of a script.
-func (r *reply) value(v script.Value) {
+// writeValue appends the result of a script.
+func writeValue(r *wire.Reply, v script.Value) {
 	switch v := v.(type) {
 	case nil:
-		r.null()
+		r.Null()
 	case int64:
-		r.integer(v)
+		r.Integer(v)
 	case string:
-		r.text(v)
+		r.Text(v)
 	case bool:
-		r.boolean(v)
+		r.Boolean(v)
 	case script.Status:
-		r.simple(oneLine.Replace(string(v)))
+		r.Status(string(v))
 	case script.Failure:
-		r.fail(string(v))
+		r.Fail(string(v))
 	case script.Double:
-		r.score(bytes.ToLower(bytes.TrimPrefix(strconv.AppendFloat(nil, float64(v), 'g', 17, 64), []byte("+"))))
+		r.Score(bytes.ToLower(bytes.TrimPrefix(strconv.AppendFloat(nil, float64(v), 'g', 17, 64), []byte("+"))))
 	case script.Array:
-		r.array(len(v))
-		r.values(v)
+		r.Array(len(v))
+		writeValues(r, v)
 	case script.Set:
-		r.set(len(v))
-		r.values(v)
+		r.Set(len(v))
+		writeValues(r, v)
 	case script.Map:
-		r.dict(len(v))
+		r.Dict(len(v))
 		for _, p := range v {
-			r.value(p.Key)
-			r.value(p.Value)
+			writeValue(r, p.Key)
+			writeValue(r, p.Value)
 		}
 	}
 }
 
-func (r *reply) values(list []script.Value) {
+func writeValues(r *wire.Reply, list []script.Value) {
 	for _, v := range list {
-		r.value(v)
-	}
-}
-
-func (r *reply) boolean(yes bool) {
-	if yes {
-		r.either(":1", "#t")
-	} else {
-		r.either(":0", "#f")
+		writeValue(r, v)
 	}
 }

@@ -92,12 +92,12 @@ func (c *conn) begin(o op.Op, q query, render render) {
 	if len(s.ops) > 0 {
 		place = new(answer)
 	}
-	place.query, place.render, place.from, place.reads, place.size = q, render, c, reads, c.in.size
+	place.query, place.render, place.from, place.reads, place.size = q, render, c, reads, c.in.Size
 	if c.tracking != nil {
 		place.attend(c.tracking, q.key())
 	}
 	c.out.later(place)
-	s.ops, s.places, s.size = append(s.ops, o), append(s.places, place), s.size+c.in.size
+	s.ops, s.places, s.size = append(s.ops, o), append(s.places, place), s.size+c.in.Size
 	if alone {
 		s.leave()
 	}
@@ -201,8 +201,8 @@ func (s *series) answer(n int, result func(i int) op.Result) {
 		res := result(i)
 		if place.tracking != nil {
 			place.saw = sightOf(s.ops[i].(op.Keyful), res.Index, &res)
-			if place.saw.hash && s.group != 0 { // as part of a write, it does not say when fields end
-				place.saw.index = 0
+			if place.saw.Hash && s.group != 0 { // as part of a write, it does not say when fields end
+				place.saw.Index = 0
 			}
 		}
 		place.Reply(res)

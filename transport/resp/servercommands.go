@@ -1,6 +1,9 @@
 package resp
 
-import "github.com/ringraft/ringraft/internal/number"
+import (
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
 
 func serverCommands() []command {
 	return []command{
@@ -18,38 +21,38 @@ func serverCommands() []command {
 }
 
 // role answers as a Redis master without replicas, because every node takes all commands.
-func role(_ *conn, _ query, r *reply) error {
-	r.array(3)
-	r.text("master")
-	r.integer(0)
-	r.array(0)
+func role(_ *conn, _ query, r *wire.Reply) error {
+	r.Array(3)
+	r.Text("master")
+	r.Integer(0)
+	r.Array(0)
 	return nil
 }
 
 // wait answers at once, because every answered write is on the disks of a majority.
-func wait(c *conn, q query, r *reply) error {
+func wait(c *conn, q query, r *wire.Reply) error {
 	_, ok1 := number.ParseInteger(q.args[0])
 	timeout, ok2 := number.ParseInteger(q.args[1])
 	switch {
 	case !ok1:
-		return errNotInteger
+		return wire.ErrNotInteger
 	case !ok2:
-		return failure("ERR timeout is not an integer or out of range")
+		return wire.Error("ERR timeout is not an integer or out of range")
 	case timeout < 0:
-		return failure("ERR timeout is negative")
+		return wire.Error("ERR timeout is negative")
 	}
-	r.integer(c.majority())
+	r.Integer(c.majority())
 	return nil
 }
 
-func waitAOF(c *conn, q query, r *reply) error {
+func waitAOF(c *conn, q query, r *wire.Reply) error {
 	for _, a := range q.args {
 		if n, ok := number.ParseInteger(a); !ok || n < 0 {
-			return errNotInteger
+			return wire.ErrNotInteger
 		}
 	}
-	r.array(2)
-	r.integer(1)
-	r.integer(c.majority())
+	r.Array(2)
+	r.Integer(1)
+	r.Integer(c.majority())
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // SET and its relatives, with their options.
@@ -25,7 +26,7 @@ func (o *setOptions) parse(args [][]byte, allowed ...string) error {
 	for len(args) > 0 {
 		name := strings.ToLower(string(args[0]))
 		if !slices.Contains(allowed, name) {
-			return errSyntax
+			return wire.ErrSyntax
 		}
 		args = args[1:]
 		given, value := &o.expiry, (*[]byte)(nil)
@@ -41,14 +42,14 @@ func (o *setOptions) parse(args [][]byte, allowed ...string) error {
 			value = &o.amount
 		}
 		if *given != "" && (*given != name || value == &o.value) {
-			return errSyntax
+			return wire.ErrSyntax
 		}
 		*given = name
 		if value == nil {
 			continue
 		}
 		if len(args) == 0 {
-			return errSyntax
+			return wire.ErrSyntax
 		}
 		*value, args = args[0], args[1:]
 	}
@@ -69,21 +70,21 @@ func (o *setOptions) deadline(q query) (int64, error) {
 func deadlineOf(q query, name string, amount []byte, least int64) (int64, error) {
 	n, ok := number.ParseInteger(amount)
 	if !ok {
-		return 0, errNotInteger
+		return 0, wire.ErrNotInteger
 	}
 	unit := int64(1000)
 	if name[0] == 'p' {
 		unit = 1
 	}
 	if n < max(least, math.MinInt64/unit) || n > math.MaxInt64/unit {
-		return 0, errExpire(q.name)
+		return 0, wire.ErrExpire(q.name)
 	}
 	ttl := n * unit
 	if strings.HasSuffix(name, "at") {
 		ttl = max(ttl, 0) - q.now
 	}
 	if ttl > op.MaxTTL {
-		return 0, overstep(errExpire(q.name))
+		return 0, wire.LimitError(wire.ErrExpire(q.name))
 	}
 	return q.now + ttl, nil
 }
@@ -131,17 +132,17 @@ func ttlOf(deadline, now int64) int64 {
 	return max(deadline-now, 1)
 }
 
-func renderSet(r *reply, res op.Result) {
+func renderSet(r *wire.Reply, res op.Result) {
 	switch {
-	case !check(r, res):
+	case !wire.Check(r, res):
 	case res.Unmet:
-		r.null()
+		r.Null()
 	default:
-		r.ok()
+		r.OK()
 	}
 }
 
-func stepsSet(t *attempt, q query, r *reply) error {
+func stepsSet(t *attempt, q query, r *wire.Reply) error {
 	o, deadline, err := parseSet(q)
 	if err != nil {
 		return err
@@ -150,13 +151,13 @@ func stepsSet(t *attempt, q query, r *reply) error {
 	refused := o.refuses(rec, found)
 	switch {
 	case o.get && rec.Tree:
-		return failureOf(op.ErrWrongType)
+		return wire.ErrorOf(op.ErrWrongType)
 	case o.get:
-		r.record(rec.Value, found)
+		r.Record(rec.Value, found)
 	case refused:
-		r.null()
+		r.Null()
 	default:
-		r.ok()
+		r.OK()
 	}
 	if refused {
 		return nil
@@ -189,9 +190,9 @@ func (o *setOptions) refuses(rec op.Record, found bool) bool {
 }
 
 func planSetNX(q query) (op.Op, render, error) {
-	return op.Set{Key: q.args[0], Value: q.args[1], Lock: true, Cond: op.Cond{Kind: op.CondAbsent}}, func(r *reply, res op.Result) {
-		if check(r, res) {
-			r.flag(!res.Unmet)
+	return op.Set{Key: q.args[0], Value: q.args[1], Lock: true, Cond: op.Cond{Kind: op.CondAbsent}}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Flag(!res.Unmet)
 		}
 	}, nil
 }
@@ -204,7 +205,7 @@ func planSetEX(q query) (op.Op, render, error) {
 	return op.Set{Key: q.args[0], Value: q.args[2], TTL: ttlOf(deadline, q.now)}, renderSet, nil
 }
 
-func stepsGetEX(t *attempt, q query, r *reply) error {
+func stepsGetEX(t *attempt, q query, r *wire.Reply) error {
 	var o setOptions
 	if err := o.parse(q.args[1:], "persist", "ex", "px", "exat", "pxat"); err != nil {
 		return err
@@ -213,7 +214,7 @@ func stepsGetEX(t *attempt, q query, r *reply) error {
 	if err != nil {
 		return err
 	}
-	r.record(rec.Value, found)
+	r.Record(rec.Value, found)
 	if !found {
 		return nil
 	}

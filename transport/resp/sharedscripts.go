@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
@@ -31,7 +32,7 @@ func (s *Server) tellScripts(ctx context.Context, news scriptNews) string {
 	default:
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, tallyWait)
+	ctx, cancel := context.WithTimeout(ctx, pubsub.Patience)
 	defer cancel()
 	message := append([]byte{scriptMark}, op.EncodeDetail(news)...)
 	others := s.cfg.Node.Others()
@@ -63,7 +64,7 @@ func (s *Server) toldOfScripts(message []byte) (text []byte, err error) {
 	case news.Flush:
 		s.scripts.clear()
 	case news.Loaded != "":
-		ctx, cancel := context.WithTimeout(s.ctx, tallyWait)
+		ctx, cancel := context.WithTimeout(s.ctx, pubsub.Patience)
 		defer cancel()
 		_, err = s.scripts.load(ctx, news.Loaded, access.System)
 	default:

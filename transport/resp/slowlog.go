@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // noteSlow adds a command to the node's slow log if it took long. log and apply are the parts of the time that are known.
@@ -29,30 +30,30 @@ func (c *conn) noteSlow(q query, took, log, apply time.Duration) {
 func slowLogCommands() []subcommand {
 	return []subcommand{
 		{"get", -2, slowLogGet},
-		{"len", 2, func(c *conn, _ query, r *reply) error { r.integer(int64(c.server.cfg.Requests.Len())); return nil }},
-		{"reset", 2, func(c *conn, _ query, r *reply) error {
+		{"len", 2, func(c *conn, _ query, r *wire.Reply) error { r.Integer(int64(c.server.cfg.Requests.Len())); return nil }},
+		{"reset", 2, func(c *conn, _ query, r *wire.Reply) error {
 			c.server.cfg.Requests.Reset()
-			r.ok()
+			r.OK()
 			return nil
 		}},
 	}
 }
 
 // slowLogGet takes the number of entries. -1 means all.
-func slowLogGet(c *conn, q query, r *reply) error {
+func slowLogGet(c *conn, q query, r *wire.Reply) error {
 	wanted := int64(10)
 	if len(q.args) > 2 {
-		return failure("ERR unknown subcommand or wrong number of arguments for '" + string(q.args[0]) + "'. Try SLOWLOG HELP.")
+		return wire.Error("ERR unknown subcommand or wrong number of arguments for '" + string(q.args[0]) + "'. Try SLOWLOG HELP.")
 	}
 	if len(q.args) == 2 {
 		n, ok := number.ParseInteger(q.args[1])
 		if !ok || n < -1 {
-			return failure("ERR count should be greater than or equal to -1")
+			return wire.Error("ERR count should be greater than or equal to -1")
 		}
 		wanted = min(n, reqlog.Most)
 	}
 	last := c.server.cfg.Requests.Last(int(wanted))
-	r.array(len(last))
+	r.Array(len(last))
 	for _, slow := range last {
 		describeSlow(r, slow)
 	}
@@ -61,16 +62,16 @@ func slowLogGet(c *conn, q query, r *reply) error {
 
 // describeSlow writes an entry as Redis does. Clients refuse more fields. So the last argument of the command says where the time
 // went, if that is known.
-func describeSlow(r *reply, slow reqlog.Request) {
+func describeSlow(r *wire.Reply, slow reqlog.Request) {
 	words := slow.Words
 	if slow.Log+slow.Apply > 0 {
 		words = append(words[:len(words):len(words)], fmt.Sprintf("... (waited %d µs, log %d µs, applied %d µs)", slow.Waited().Microseconds(), slow.Log.Microseconds(), slow.Apply.Microseconds()))
 	}
-	r.array(6)
-	r.integer(slow.ID)
-	r.integer(slow.At.Unix())
-	r.integer(slow.Took.Microseconds())
-	r.array(len(words))
-	r.texts(words...)
-	r.texts(slow.Client, slow.Name)
+	r.Array(6)
+	r.Integer(slow.ID)
+	r.Integer(slow.At.Unix())
+	r.Integer(slow.Took.Microseconds())
+	r.Array(len(words))
+	r.Texts(words...)
+	r.Texts(slow.Client, slow.Name)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // maxSorted is how many values the GET options of a SORT may return.
@@ -49,7 +50,7 @@ func parseSort(q query) (s sorting, err error) {
 			s.skip, ok1 = number.ParseInteger(rest[1])
 			s.count, ok2 = number.ParseInteger(rest[2])
 			if !ok1 || !ok2 {
-				return s, errNotInteger
+				return s, wire.ErrNotInteger
 			}
 			rest = rest[2:]
 		case option == "store" && q.name == "sort" && len(rest) > 1:
@@ -60,7 +61,7 @@ func parseSort(q query) (s sorting, err error) {
 		case option == "get" && len(rest) > 1:
 			s.gets, rest = append(s.gets, rest[1]), rest[1:]
 		default:
-			return s, errSyntax
+			return s, wire.ErrSyntax
 		}
 	}
 	return s, nil
@@ -73,7 +74,7 @@ type sortable struct {
 	text    []byte // nil if there is none
 }
 
-func stepsSort(t *attempt, q query, r *reply) error {
+func stepsSort(t *attempt, q query, r *wire.Reply) error {
 	s, err := parseSort(q)
 	if err != nil {
 		return err
@@ -100,7 +101,7 @@ func stepsSort(t *attempt, q query, r *reply) error {
 		to = from + min(s.count, to-from)
 	}
 	if (to-from)*int64(len(s.gets)) > maxSorted {
-		return errLongAnswer
+		return wire.ErrLongAnswer
 	}
 	var found [][]byte
 	for _, element := range list[from:to] {
@@ -121,8 +122,8 @@ func stepsSort(t *attempt, q query, r *reply) error {
 	if s.store != nil {
 		return t.replace(s.store, "rpush", found, len(found), r)
 	}
-	r.array(len(found))
-	r.each(found, nil)
+	r.Array(len(found))
+	r.Each(found, nil)
 	return nil
 }
 
@@ -141,7 +142,7 @@ func (s *sorting) elements(t *attempt, key []byte) ([][]byte, error) {
 		}
 	case "lrange", "zrange":
 	default:
-		return nil, failureOf(op.ErrWrongType)
+		return nil, wire.ErrorOf(op.ErrWrongType)
 	}
 	list, err := t.list(key, how, all...)
 	if s.unsorted && s.descending {
@@ -164,7 +165,7 @@ func (s *sorting) sorted(t *attempt, list [][]byte) ([][]byte, error) {
 		if !s.alphabetic && len(text) > 0 {
 			var err error
 			if all[i].score, err = strconv.ParseFloat(string(text), 64); err != nil || math.IsNaN(all[i].score) {
-				return nil, failure("ERR One or more scores can't be converted into double")
+				return nil, wire.Error("ERR One or more scores can't be converted into double")
 			}
 		}
 	}
@@ -191,7 +192,7 @@ func (t *attempt) byPattern(db database, pattern, element []byte) ([]byte, error
 		return element, nil
 	}
 	if t.ctx.Err() != nil {
-		return nil, errLate
+		return nil, wire.ErrLate
 	}
 	before, after, found := bytes.Cut(pattern, []byte("*"))
 	if !found {
@@ -209,7 +210,7 @@ func (t *attempt) byPattern(db database, pattern, element []byte) ([]byte, error
 		res := t.run(op.Elements{Key: key, Name: []byte("hget"), Args: [][]byte{field}})
 		switch {
 		case res.Err != nil && res.Err.Field != op.FieldType:
-			return nil, failureOf(res.Err)
+			return nil, wire.ErrorOf(res.Err)
 		case res.Err != nil || !res.Found:
 			return nil, nil
 		}
@@ -217,7 +218,7 @@ func (t *attempt) byPattern(db database, pattern, element []byte) ([]byte, error
 	}
 	rec, found := t.Lookup(key)
 	if !t.hold(rec.Value) { // each element gets a copy
-		return nil, failureOf(t.err)
+		return nil, wire.ErrorOf(t.err)
 	}
 	if !found || rec.Tree {
 		return nil, nil
@@ -232,7 +233,7 @@ func (t *attempt) allows(key []byte, writes bool) error {
 		cmd.flags = "write"
 	}
 	if err := (query{command: &cmd, args: [][]byte{key}}).checkKeys(t.conn.session.User); err != nil {
-		return failureOf(err)
+		return wire.ErrorOf(err)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Commands that write a part of a value. Only that part goes through the log.
@@ -12,10 +13,10 @@ import (
 // splice returns the operation that writes part at a position, or at the end.
 func (q query) splice(at int64, part, mask []byte) (op.Op, error) {
 	switch end := at + int64(len(part)); {
-	case at > maxArg || end > maxArg:
-		return nil, errTooLong
+	case at > wire.MaxArg || end > wire.MaxArg:
+		return nil, wire.ErrTooLong
 	case end > q.maxValue:
-		return nil, overstep(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", q.maxValue))
+		return nil, wire.LimitError(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", q.maxValue))
 	}
 	return op.Splice{Key: q.args[0], At: at, Part: part, Mask: mask, Max: q.maxValue}, nil
 }
@@ -29,9 +30,9 @@ func planSetRange(q query) (op.Op, render, error) {
 	offset, ok := number.ParseInteger(q.args[1])
 	switch {
 	case !ok:
-		return nil, nil, errNotInteger
+		return nil, nil, wire.ErrNotInteger
 	case offset < 0:
-		return nil, nil, errOffset
+		return nil, nil, wire.ErrOffset
 	case len(q.args[2]) == 0: // nothing changes
 		return planStrlen(q)
 	}
@@ -40,8 +41,8 @@ func planSetRange(q query) (op.Op, render, error) {
 }
 
 const (
-	errBitOffset = failure("ERR bit offset is not an integer or out of range")
-	errBit       = failure("ERR bit is not an integer or out of range")
+	errBitOffset = wire.Error("ERR bit offset is not an integer or out of range")
+	errBit       = wire.Error("ERR bit is not an integer or out of range")
 	// maxBits is the number of bits that Redis addresses.
 	maxBits = 1 << 32
 )
@@ -65,9 +66,9 @@ func planSetBit(q query) (op.Op, render, error) {
 		return nil, nil, errBit
 	}
 	o, err := q.splice(at, []byte{mask * byte(bit)}, []byte{mask})
-	return o, func(r *reply, res op.Result) {
-		if check(r, res) {
-			r.flag(res.Value[0]&mask != 0)
+	return o, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Flag(res.Value[0]&mask != 0)
 		}
 	}, err
 }
@@ -77,9 +78,9 @@ func planGetBit(q query) (op.Op, render, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return op.Get{Key: q.args[0]}, func(r *reply, res op.Result) {
-		if check(r, res) {
-			r.flag(at < int64(len(res.Value)) && res.Value[at]&mask != 0)
+	return op.Get{Key: q.args[0]}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Flag(at < int64(len(res.Value)) && res.Value[at]&mask != 0)
 		}
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // streamCommands are those on streams whose first argument is not a key. For the others see collectionCommands.
@@ -86,19 +87,19 @@ func parseStreams(name string, args [][]byte) (q streamsQuery, err error) {
 			ms, ok := number.ParseInteger(args[i])
 			switch {
 			case !ok:
-				return q, failure("ERR timeout is not an integer or out of range")
+				return q, wire.Error("ERR timeout is not an integer or out of range")
 			case ms < 0:
-				return q, failure("ERR timeout is negative")
+				return q, wire.Error("ERR timeout is negative")
 			}
 			q.waits, q.timeout = true, time.Duration(min(ms, int64(forEver/time.Millisecond)))*time.Millisecond
 		case option == "count" && more > 0:
 			i++
 			if _, ok := number.ParseInteger(args[i]); !ok {
-				return q, errNotInteger
+				return q, wire.ErrNotInteger
 			}
 			q.count = args[i]
 		case name == "xread" && (option == "group" && more > 1 || option == "noack"):
-			return q, failure("ERR The " + strings.ToUpper(option) + " option is only supported by XREADGROUP. You called XREAD instead.")
+			return q, wire.Error("ERR The " + strings.ToUpper(option) + " option is only supported by XREADGROUP. You called XREAD instead.")
 		case option == "group" && more > 1:
 			q.group, q.consumer = args[i+1], args[i+2]
 			i += 2
@@ -108,18 +109,18 @@ func parseStreams(name string, args [][]byte) (q streamsQuery, err error) {
 			rest := args[i+1:]
 			if len(rest)%2 != 0 {
 				newest := map[bool]string{true: "$", false: ">"}[name == "xread"]
-				return q, failure("ERR Unbalanced '" + name + "' list of streams: for each stream key an ID or '" + newest + "' must be specified.")
+				return q, wire.Error("ERR Unbalanced '" + name + "' list of streams: for each stream key an ID or '" + newest + "' must be specified.")
 			}
 			if name == "xreadgroup" && q.group == nil {
-				return q, failure("ERR Missing GROUP option for XREADGROUP")
+				return q, wire.Error("ERR Missing GROUP option for XREADGROUP")
 			}
 			q.keys, q.ids = rest[:len(rest)/2], rest[len(rest)/2:]
 			return q, nil
 		default:
-			return q, errSyntax
+			return q, wire.ErrSyntax
 		}
 	}
-	return q, errSyntax
+	return q, wire.ErrSyntax
 }
 
 // op returns the operation on one of the streams.
@@ -145,9 +146,9 @@ func planStreams(q query) (op.Op, render, error) {
 	if err != nil || len(s.keys) > 1 || s.waits {
 		return nil, nil, err
 	}
-	return s.op(0), func(r *reply, res op.Result) {
+	return s.op(0), func(r *wire.Reply, res op.Result) {
 		if err := s.answer(r, func(op.Op) op.Result { return res }); err != nil {
-			r.fail(err.Error())
+			r.Fail(err.Error())
 		}
 	}, nil
 }
@@ -168,7 +169,7 @@ func (q *streamsQuery) read(run func(op.Op) op.Result) (all []streamEntries, err
 		res := run(q.op(i))
 		a, err := res.Elements()
 		if err != nil {
-			return all, failureOf(err)
+			return all, wire.ErrorOf(err)
 		}
 		if a.Found {
 			name, _ := q.db.name(key)
@@ -179,34 +180,34 @@ func (q *streamsQuery) read(run func(op.Op) op.Result) (all []streamEntries, err
 	return all, nil
 }
 
-func (q *streamsQuery) answer(r *reply, run func(op.Op) op.Result) error {
+func (q *streamsQuery) answer(r *wire.Reply, run func(op.Op) op.Result) error {
 	all, err := q.read(run)
 	if err == nil {
-		r.streams(all)
+		writeStreams(r, all)
 	}
 	return err
 }
 
-func (r *reply) streams(all []streamEntries) {
+func writeStreams(r *wire.Reply, all []streamEntries) {
 	switch {
 	case len(all) == 0:
-		r.nullArray()
-	case r.proto < 3:
-		r.array(len(all))
+		r.NullArray()
+	case r.Proto < 3:
+		r.Array(len(all))
 	default:
-		r.dict(len(all))
+		r.Dict(len(all))
 	}
 	for _, s := range all {
-		if r.proto < 3 {
-			r.array(2)
+		if r.Proto < 3 {
+			r.Array(2)
 		}
-		r.bulk(s.name)
-		r.nested(s.entries)
+		r.Bulk(s.name)
+		writeNested(r, s.entries)
 	}
 }
 
 // stepsStreams is for several streams, and for one in a transaction. There nobody waits.
-func stepsStreams(t *attempt, q query, r *reply) error {
+func stepsStreams(t *attempt, q query, r *wire.Reply) error {
 	s, err := q.streams()
 	if err != nil {
 		return err
@@ -218,22 +219,22 @@ func stepsStreams(t *attempt, q query, r *reply) error {
 	return err
 }
 
-// nested appends an answer with lists in lists.
-func (r *reply) nested(b []byte) {
+// writeNested appends an answer with lists in lists.
+func writeNested(r *wire.Reply, b []byte) {
 	for p, rest, ok := collection.NextPart(b); ok; p, rest, ok = collection.NextPart(rest) {
 		switch p.Kind {
 		case collection.PartList:
-			r.array(int(p.Number))
+			r.Array(int(p.Number))
 		case collection.PartDict:
-			r.dict(int(p.Number))
+			r.Dict(int(p.Number))
 		case collection.PartText:
-			r.bulk(p.Text)
+			r.Bulk(p.Text)
 		case collection.PartInteger:
-			r.integer(p.Number)
+			r.Integer(p.Number)
 		case collection.PartNull:
-			r.null()
+			r.Null()
 		case collection.PartNoList:
-			r.nullArray()
+			r.NullArray()
 		}
 	}
 }

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // awaitStreams is XREAD and XREADGROUP of several streams, or of a client that waits. See waitIn.
 //
 // Each client with XREAD gets all entries. The members of a consumer group take them away from each other.
-func awaitStreams(c *conn, q query, r *reply) error {
+func awaitStreams(c *conn, q query, r *wire.Reply) error {
 	s, err := q.streams()
 	if err != nil {
 		return err
@@ -25,7 +26,7 @@ func awaitStreams(c *conn, q query, r *reply) error {
 	case !s.waits:
 		found, err := c.readStreams(s, false, r)
 		if !found && err == nil {
-			r.nullArray()
+			r.NullArray()
 		}
 		return err
 	}
@@ -46,7 +47,7 @@ func (q streamsQuery) only(keys [][]byte) streamsQuery {
 }
 
 // readStreams answers with what there is. If it finds nothing, there is no answer yet.
-func (c *conn) readStreams(s streamsQuery, again bool, r *reply) (found bool, err error) {
+func (c *conn) readStreams(s streamsQuery, again bool, r *wire.Reply) (found bool, err error) {
 	ctx, cancel := c.limited()
 	defer cancel()
 	all, err := s.read(func(o op.Op) op.Result {
@@ -63,7 +64,7 @@ func (c *conn) readStreams(s streamsQuery, again bool, r *reply) (found bool, er
 		return c.do(ctx, o)
 	})
 	if len(all) > 0 {
-		r.streams(all)
+		writeStreams(r, all)
 		return true, nil // an error comes again with the next command
 	}
 	return false, err
@@ -82,7 +83,7 @@ func (c *conn) beginAtNewest(s *streamsQuery) error {
 		}
 		res := c.ask(ctx, op.Elements{Key: s.keys[i], Name: []byte("stream|last")}, c.session.At(op.Fresh))
 		if res.Err != nil {
-			return failureOf(res.Err)
+			return wire.ErrorOf(res.Err)
 		}
 		s.ids[i] = res.Value
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 func stringCommands() []command {
@@ -36,21 +37,21 @@ func stringCommands() []command {
 
 func planGet(q query) (op.Op, render, error) { return op.Get{Key: q.args[0]}, renderValue, nil }
 
-func renderValue(r *reply, res op.Result) {
-	if check(r, res) {
-		r.record(res.Value, res.Found)
+func renderValue(r *wire.Reply, res op.Result) {
+	if wire.Check(r, res) {
+		r.Record(res.Value, res.Found)
 	}
 }
 
-func renderFound(r *reply, res op.Result) {
-	if check(r, res) {
-		r.flag(res.Found)
+func renderFound(r *wire.Reply, res op.Result) {
+	if wire.Check(r, res) {
+		r.Flag(res.Found)
 	}
 }
 
-func renderNumber(r *reply, res op.Result) {
-	if check(r, res) {
-		r.integer(res.Number)
+func renderNumber(r *wire.Reply, res op.Result) {
+	if wire.Check(r, res) {
+		r.Integer(res.Number)
 	}
 }
 
@@ -59,13 +60,13 @@ func planAdd(q query) (op.Op, render, error) {
 	if len(q.args) == 2 {
 		n, ok := number.ParseInteger(q.args[1])
 		if !ok {
-			return nil, nil, errNotInteger
+			return nil, nil, wire.ErrNotInteger
 		}
 		delta = n
 	}
 	if q.name == "decr" || q.name == "decrby" {
 		if delta == math.MinInt64 {
-			return nil, nil, failure("ERR decrement would overflow")
+			return nil, nil, wire.Error("ERR decrement would overflow")
 		}
 		delta = -delta
 	}
@@ -73,9 +74,9 @@ func planAdd(q query) (op.Op, render, error) {
 }
 
 func planStrlen(q query) (op.Op, render, error) {
-	return op.Stat{Key: q.args[0]}, func(r *reply, res op.Result) {
+	return op.Stat{Key: q.args[0]}, func(r *wire.Reply, res op.Result) {
 		if len(res.Value) > 0 {
-			r.fail(string(failureOf(op.ErrWrongType)))
+			r.Fail(string(wire.ErrorOf(op.ErrWrongType)))
 			return
 		}
 		renderNumber(r, res)
@@ -86,11 +87,11 @@ func planGetRange(q query) (op.Op, render, error) {
 	start, ok1 := number.ParseInteger(q.args[1])
 	end, ok2 := number.ParseInteger(q.args[2])
 	if !ok1 || !ok2 {
-		return nil, nil, errNotInteger
+		return nil, nil, wire.ErrNotInteger
 	}
-	return op.Get{Key: q.args[0]}, func(r *reply, res op.Result) {
-		if check(r, res) {
-			r.bulk(slice(res.Value, start, end))
+	return op.Get{Key: q.args[0]}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Bulk(slice(res.Value, start, end))
 		}
 	}, nil
 }
@@ -114,22 +115,22 @@ func slice(v []byte, start, end int64) []byte {
 	return v[start : end+1]
 }
 
-func stepsGetSet(t *attempt, q query, r *reply) error {
+func stepsGetSet(t *attempt, q query, r *wire.Reply) error {
 	q.args = append(slices.Clone(q.args), []byte("GET"))
 	return stepsSet(t, q, r)
 }
 
-func stepsGetDel(t *attempt, q query, r *reply) error {
+func stepsGetDel(t *attempt, q query, r *wire.Reply) error {
 	rec, found, err := t.text(q.args[0])
 	if err != nil {
 		return err
 	}
-	r.record(rec.Value, found)
+	r.Record(rec.Value, found)
 	t.Remove(q.args[0])
 	return nil
 }
 
-func stepsIncrByFloat(t *attempt, q query, r *reply) error {
+func stepsIncrByFloat(t *attempt, q query, r *wire.Reply) error {
 	rec, found, err := t.text(q.args[0])
 	if err != nil {
 		return err
@@ -140,13 +141,13 @@ func stepsIncrByFloat(t *attempt, q query, r *reply) error {
 	n, ok1 := number.ParseSum(rec.Value)
 	delta, ok2 := number.ParseFloat(q.args[1])
 	if !ok1 || !ok2 {
-		return errNotFloat
+		return wire.ErrNotFloat
 	}
 	sum, finite := number.AddFloats(n, delta)
 	if !finite {
-		return failure("ERR increment would produce NaN or Infinity")
+		return wire.Error("ERR increment would produce NaN or Infinity")
 	}
-	r.text(sum)
+	r.Text(sum)
 	rec.Value = []byte(sum)
 	return t.put(q.args[0], rec)
 }

@@ -229,24 +229,18 @@ func TestFieldsThatEndAreNotKept(t *testing.T) {
 	c.want("PING", "+PONG")
 }
 
-// TestAClientThatKeepsTooMuchMustDropAll, and the table has room again.
+// TestAClientThatKeepsTooMuchMustDropAll, and the table forgets its keys.
 func TestAClientThatKeepsTooMuchMustDropAll(t *testing.T) {
 	t.Parallel()
-	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: time.Hour})
 	c, other := tracker(t, addr, ""), dial(t, addr)
-	s.tracked.mu.Lock()
-	for x := range s.tracked.clients {
-		x.bytes = maxKept
-	}
-	s.tracked.mu.Unlock()
 	c.do("GET a")
-	c.gets("[invalidate nil]")
-	s.tracked.mu.Lock()
-	keys := len(s.tracked.keepers)
-	s.tracked.mu.Unlock()
-	if keys > 0 {
-		t.Errorf("%d keys are remembered", keys)
+	words := []string{"MGET"}
+	for i := range 8200 { // 32 MiB
+		words = append(words, fmt.Sprintf("%04000d", i))
 	}
+	c.do(strings.Join(words, " "))
+	c.gets("[invalidate nil]")
 	other.do("SET a 1")
 	c.want("PING", "+PONG")
 }

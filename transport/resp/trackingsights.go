@@ -5,28 +5,26 @@ import (
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
 )
 
 // sights are what the present command of a client with tracking has shown and written. Without tracking, there are none.
 type sights struct {
-	of *tracking // that it was when the command began: a transaction can change it
+	of *tracking.Client // that it was when the command began: a transaction can change it
 
-	mu      sync.Mutex       // some commands ask for many keys at once
-	read    map[string]sight // the keys that the client may keep
-	writes  [][]byte         // the keys that the client may write
-	written []sight
+	mu      sync.Mutex               // some commands ask for many keys at once
+	read    map[string]tracking.Read // the keys that the client may keep
+	writes  [][]byte                 // the keys that the client may write
+	written []tracking.Read
 }
 
-// keeps reports whether the client may keep what the next command reads.
-func (t *tracking) keeps() bool { return !(t.optIn && !t.caching || t.optOut && t.caching) }
-
 // sightOf returns what a read of one key has shown.
-func sightOf(o op.Keyful, index uint64, res *op.Result) sight {
-	s := sight{key: o.KeyAt(0), state: state{index, res.Version}}
+func sightOf(o op.Keyful, index uint64, res *op.Result) tracking.Read {
+	s := tracking.Read{Key: o.KeyAt(0), State: tracking.State{index, res.Version}}
 	if e, ok := o.(op.Elements); ok && collection.Find(e.Name).Type == collection.Hash {
-		s.hash = true
+		s.Hash = true
 		if res.TTL > 0 { // a field ends then, and nobody hears of that
-			s.index = 0
+			s.Index = 0
 		}
 	}
 	return s
@@ -37,7 +35,7 @@ func (c *conn) beginSights(q query) {
 	if c.tracking == nil {
 		return
 	}
-	c.sights = &sights{of: c.tracking, read: map[string]sight{}}
+	c.sights = &sights{of: c.tracking, read: map[string]tracking.Read{}}
 	commands := []query{q}
 	if q.name == "exec" {
 		commands = c.multi.queue
@@ -48,20 +46,20 @@ func (c *conn) beginSights(q query) {
 			c.sights.writes = append(c.sights.writes, q.keyArgs()...)
 		}
 	}
-	if len(c.sights.writes) > maxOwnWrites {
+	if len(c.sights.writes) > tracking.MaxOwnWrites {
 		c.sights.writes = nil
 	}
-	c.server.tracked.writing(c.tracking, c.sights.writes)
+	c.server.tracked.Writing(c.tracking, c.sights.writes)
 }
 
 // willRead is called before each command, also of transactions and scripts.
 func (c *conn) willRead(q query) {
-	if c.sights == nil || !c.sights.of.keeps() || !q.has("readonly") || q.has("no_mandatory_keys") {
+	if c.sights == nil || !c.sights.of.Keeps() || !q.has("readonly") || q.has("no_mandatory_keys") {
 		return
 	}
 	for _, key := range q.keyArgs() {
 		if _, known := c.sights.read[string(key)]; !known {
-			c.sights.read[string(key)] = sight{}
+			c.sights.read[string(key)] = tracking.Read{}
 		}
 	}
 }
@@ -73,27 +71,27 @@ func (c *conn) endSights() {
 		return
 	}
 	c.sights = nil
-	var seen []sight
+	var seen []tracking.Read
 	for key, x := range s.read {
-		x.key = []byte(key)
-		if x.hash && x.index != 0 {
+		x.Key = []byte(key)
+		if x.Hash && x.Index != 0 {
 			c.checkFields(&x)
 		}
 		seen = append(seen, x)
 	}
-	c.server.tracked.answered(s.of, seen)
+	c.server.tracked.Answered(s.of, seen)
 	if len(s.writes) > 0 {
-		c.server.tracked.wrote(s.of, s.writes, s.written)
+		c.server.tracked.Wrote(s.of, s.writes, s.written)
 	}
 }
 
 // checkFields finds out whether fields of a hash end: transactions do not tell.
-func (c *conn) checkFields(s *sight) {
+func (c *conn) checkFields(s *tracking.Read) {
 	ctx, cancel := c.limited()
 	defer cancel()
-	res := c.ask(ctx, op.Elements{Key: s.key, Name: []byte("hlen")}, c.session.At(op.Fresh))
-	if res.Err != nil || res.TTL > 0 || res.Version != s.version {
-		s.index = 0
+	res := c.ask(ctx, op.Elements{Key: s.Key, Name: []byte("hlen")}, c.session.At(op.Fresh))
+	if res.Err != nil || res.TTL > 0 || res.Version != s.Version {
+		s.Index = 0
 	}
 }
 
@@ -120,16 +118,16 @@ func (s *sights) add(o op.Op, index uint64, res *op.Result) {
 		return
 	}
 	if _, writes := o.(op.Write); writes {
-		s.written = append(s.written, sight{key: one.KeyAt(0), state: state{version: res.Version}})
+		s.written = append(s.written, tracking.Read{Key: one.KeyAt(0), State: tracking.State{Version: res.Version}})
 		return
 	}
 	s.show(sightOf(one, index, res))
 }
 
 // show keeps the first sight of a key. Later ones may be newer than a part of the answer.
-func (s *sights) show(x sight) {
-	if old, wanted := s.read[string(x.key)]; wanted && old.key == nil {
-		s.read[string(x.key)] = x
+func (s *sights) show(x tracking.Read) {
+	if old, wanted := s.read[string(x.Key)]; wanted && old.Key == nil {
+		s.read[string(x.Key)] = x
 	}
 }
 
@@ -141,26 +139,26 @@ func (s *sights) noteItems(res *op.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range res.Items {
-		s.show(sight{key: res.Items[i].Key, state: state{res.Index, res.Items[i].Version}})
+		s.show(tracking.Read{Key: res.Items[i].Key, State: tracking.State{res.Index, res.Items[i].Version}})
 	}
 }
 
 // attend prepares the place of an answer to a command on one key.
-func (p *answer) attend(t *tracking, key []byte) {
+func (p *answer) attend(t *tracking.Client, key []byte) {
 	if !p.reads {
-		t.conn.server.tracked.writing(t, [][]byte{key})
+		p.from.server.tracked.Writing(t, [][]byte{key})
 	}
-	if !p.reads || t.keeps() {
+	if !p.reads || t.Keeps() {
 		p.tracking = t
 	}
 }
 
 // sent is called when the answer is on its way.
 func (p *answer) sent() {
-	table := &p.from.server.tracked
+	table := p.from.server.tracked
 	if p.reads {
-		table.answered(p.tracking, []sight{p.saw})
+		table.Answered(p.tracking, []tracking.Read{p.saw})
 	} else {
-		table.wrote(p.tracking, [][]byte{p.saw.key}, []sight{p.saw})
+		table.Wrote(p.tracking, [][]byte{p.saw.Key}, []tracking.Read{p.saw})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // TestCommandsThatWaitShareATransaction: those that come while one is under way.
@@ -23,7 +24,7 @@ func TestCommandsThatWaitShareATransaction(t *testing.T) {
 		l, carryOut := newLane(t, time.Second)
 		ran := 0 // by one command at a time
 		for range 21 {
-			go carryOut(func(t *attempt, r *reply) error { ran++; return write(t, r) })
+			go carryOut(func(t *attempt, r *wire.Reply) error { ran++; return write(t, r) })
 			synctest.Wait()
 		}
 		time.Sleep(3 * time.Second)
@@ -82,8 +83,8 @@ func TestACommandThatFailsLeavesNothingInASharedTransaction(t *testing.T) {
 		l, carryOut := newLane(t, time.Second)
 		go carryOut(write) // the next two wait for it
 		synctest.Wait()
-		go carryOut(func(t *attempt, _ *reply) error {
-			return errors.Join(t.put([]byte("left over"), op.Record{}), errNotInteger)
+		go carryOut(func(t *attempt, _ *wire.Reply) error {
+			return errors.Join(t.put([]byte("left over"), op.Record{}), wire.ErrNotInteger)
 		})
 		synctest.Wait()
 		go carryOut(write)
@@ -115,7 +116,7 @@ func (n *turnNode) Answer(req op.Request, reply op.Replier) {
 
 // newLane returns the lane at a key of a node whose transactions take as long as delay, and what
 // carries a command out in it.
-func newLane(t *testing.T, delay time.Duration) (l *lane, carryOut func(body func(*attempt, *reply) error) *turn) {
+func newLane(t *testing.T, delay time.Duration) (l *lane, carryOut func(body func(*attempt, *wire.Reply) error) *turn) {
 	pipes := newPipes()
 	node := &turnNode{delay: delay}
 	s, err := NewServer(ServerConfig{Listener: pipes, Cluster: within(t, node), Node: node, CommandTimeout: 4 * time.Second})
@@ -124,17 +125,17 @@ func newLane(t *testing.T, delay time.Duration) (l *lane, carryOut func(body fun
 	}
 	t.Cleanup(func() { s.Close() })
 	l = s.openLane([]byte("k"))
-	return l, func(body func(*attempt, *reply) error) *turn {
+	return l, func(body func(*attempt, *wire.Reply) error) *turn {
 		c := s.newHelper(access.System)
 		ctx, cancel := context.WithTimeout(s.ctx, s.cfg.CommandTimeout)
 		defer cancel()
-		x := newTurn(ctx, c, new(reply), work{body: body})
+		x := newTurn(ctx, c, new(wire.Reply), work{body: body})
 		l.carryOut(ctx, x)
 		return x
 	}
 }
 
-func write(t *attempt, _ *reply) error { return t.put([]byte("k"), op.Record{}) }
+func write(t *attempt, _ *wire.Reply) error { return t.put([]byte("k"), op.Record{}) }
 
 // TestNobodyWaitsInALaneForLong: neither for a transaction without an answer nor for a command
 // without end.
@@ -160,7 +161,7 @@ func TestNobodyWaitsInALaneForLong(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		_, carryOut := newLane(t, time.Millisecond)
 		endless := make(chan *turn, 1)
-		go func() { endless <- carryOut(func(t *attempt, _ *reply) error { <-t.ctx.Done(); return nil }) }()
+		go func() { endless <- carryOut(func(t *attempt, _ *wire.Reply) error { <-t.ctx.Done(); return nil }) }()
 		synctest.Wait()
 		start := time.Now()
 		if x := carryOut(write); x.err != nil || x.alone || time.Since(start) > 2*turnTime {
@@ -180,8 +181,8 @@ func TestWhoHasLeftIsNotCarriedOut(t *testing.T) {
 		go carryOut(write)
 		synctest.Wait()
 		ctx, leave := context.WithTimeout(t.Context(), 4*time.Second)
-		gone := newTurn(ctx, &conn{server: l.conn.server, session: newSession(l.conn.server.read, access.System), ctx: ctx}, new(reply),
-			work{body: func(*attempt, *reply) error { t.Error("it was carried out"); return nil }})
+		gone := newTurn(ctx, &conn{server: l.conn.server, session: newSession(l.conn.server.read, access.System), ctx: ctx}, new(wire.Reply),
+			work{body: func(*attempt, *wire.Reply) error { t.Error("it was carried out"); return nil }})
 		done := make(chan struct{})
 		go func() { l.carryOut(ctx, gone); close(done) }()
 		synctest.Wait()
@@ -209,11 +210,11 @@ func TestALongCommandHasATurnInTheEnd(t *testing.T) {
 		commands := []query{{command: &command{keys: oneKey}, args: [][]byte{[]byte("k")}}}
 		change := func(takes time.Duration) error {
 			c := &conn{server: s, session: newSession(s.read, access.System), ctx: s.ctx, look: time.NewTimer(time.Hour)}
-			return c.transact(work{commands: commands, body: func(t *attempt, _ *reply) error {
+			return c.transact(work{commands: commands, body: func(t *attempt, _ *wire.Reply) error {
 				t.Lookup([]byte("k"))
 				time.Sleep(takes)
 				return t.put([]byte("k"), op.Record{})
-			}}, nil, new(reply))
+			}}, nil, new(wire.Reply))
 		}
 		long := make(chan error, 1)
 		go func() { long <- change(10 * turnTime) }()

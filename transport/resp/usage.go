@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Counts of commands for INFO. Pipelined GETs must cost little. So they are counted in bursts, and
@@ -101,7 +102,7 @@ func (p *answer) count(res *op.Result) {
 	var failed error
 	switch {
 	case res.Err != nil:
-		failed = failureOf(res.Err)
+		failed = wire.ErrorOf(res.Err)
 	case p.reads && res.Found:
 		p.from.server.hits.Add(1)
 	case p.reads:

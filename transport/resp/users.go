@@ -5,19 +5,20 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Users of Redis clients. What they may do is decided by op.Forbids, for all fronts. Here are only commands that use no keys.
 
 const (
-	errNoAuth    = failure("NOAUTH Authentication required.")
-	errWrongPass = failure("WRONGPASS invalid username-password pair or user is disabled.")
+	errNoAuth    = wire.Error("NOAUTH Authentication required.")
+	errWrongPass = wire.Error("WRONGPASS invalid username-password pair or user is disabled.")
 	// defaultUser is the name of a client that gives none.
 	defaultUser = "default"
 )
 
 // barred returns why the connection's user may not use a command, or "".
-func (c *conn) barred(cmd *command) failure {
+func (c *conn) barred(cmd *command) wire.Error {
 	u := c.server.cfg.Users.Recognized(c.session.User, func() string { return certs.UserAt(c.conn.Conn) })
 	if err := c.use(u); err != "" {
 		return err
@@ -26,14 +27,14 @@ func (c *conn) barred(cmd *command) failure {
 		return ""
 	}
 	if err := u.Spend(); err != nil {
-		return overLimit(err)
+		return wire.OverLimit(err)
 	}
 	switch cmd.name {
 	case "auth", "hello", "quit", "reset":
 		return ""
 	case "eval", "eval_ro", "evalsha", "evalsha_ro", "script", "fcall", "fcall_ro", "function":
 		if u.Name() != "" && !u.May(access.Script) {
-			return noPermission(access.Script)
+			return wire.NoPermission(access.Script)
 		}
 	}
 	switch {
@@ -44,65 +45,58 @@ func (c *conn) barred(cmd *command) failure {
 	case u.Name() == "":
 		return errNoAuth
 	case cmd.has("admin"):
-		return noPermission(access.Admin)
+		return wire.NoPermission(access.Admin)
 	}
 	return ""
 }
 
 // use lets a user have the connection, unless the user has too many.
-func (c *conn) use(u *access.User) failure {
+func (c *conn) use(u *access.User) wire.Error {
 	if u == c.session.User {
 		return ""
 	}
 	if err := u.Seat(c.account); err != nil {
-		return overLimit(err)
+		return wire.OverLimit(err)
 	}
 	c.session.User = u
 	c.relabel(func(l *label) { l.user = u.Name() })
 	return ""
 }
 
-// overLimit is an error after which clients try again.
-func overLimit(err error) failure { return failure("TRYAGAIN " + err.Error()) }
-
-func noPermission(a access.Ability) failure {
-	return failure("NOPERM this user lacks the ability " + a.Names()[0])
-}
-
 // forAdmins serves a subcommand for users who may do everything.
 func forAdmins(serve handler) handler {
-	return func(c *conn, q query, r *reply) error {
+	return func(c *conn, q query, r *wire.Reply) error {
 		if !c.session.User.MayAll() {
-			return noPermission(access.Admin)
+			return wire.NoPermission(access.Admin)
 		}
 		return serve(c, q, r)
 	}
 }
 
 // auth is [name] secret. As long as the cluster has no users, the user default needs none.
-func auth(c *conn, q query, r *reply) error {
+func auth(c *conn, q query, r *wire.Reply) error {
 	name, secret := defaultUser, q.args[0]
 	switch len(q.args) {
 	case 1:
 	case 2:
 		name, secret = string(q.args[0]), q.args[1]
 	default:
-		return errSyntax
+		return wire.ErrSyntax
 	}
 	if c.server.cfg.Users.Anybody().MayAll() {
 		switch {
 		case len(q.args) == 1:
-			return failure("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
+			return wire.Error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
 		case name != defaultUser:
 			return errWrongPass
 		}
-		r.ok()
+		r.OK()
 		return nil
 	}
 	u, err := c.server.cfg.Users.Login(name, string(secret))
 	switch {
 	case errors.Is(err, access.ErrBusy):
-		return failure("ERR " + err.Error())
+		return wire.Error("ERR " + err.Error())
 	case err != nil:
 		c.server.denials.add(c, "auth", name, "AUTH")
 		return errWrongPass
@@ -110,7 +104,7 @@ func auth(c *conn, q query, r *reply) error {
 	if err := c.use(u); err != "" {
 		return err
 	}
-	r.ok()
+	r.OK()
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Clients in cluster mode choose a node by Redis's slots. Ringraft has other slots, and any node
@@ -64,10 +65,10 @@ func (s *Server) look() (view, error) {
 func (s *Server) statuses(ctx context.Context, all bool) (nodes []op.NodeStatus, err error) {
 	res := s.cfg.Cluster.Do(ctx, op.Status{All: all}, caller.Options{User: access.System})
 	if res.Err != nil {
-		return nil, failureOf(res.Err)
+		return nil, wire.ErrorOf(res.Err)
 	}
 	if err := op.DecodeDetail(res.Detail, &nodes); err != nil {
-		return nil, failure("ERR the nodes' status is damaged: " + err.Error())
+		return nil, wire.Error("ERR the nodes' status is damaged: " + err.Error())
 	}
 	return nodes, nil
 }
@@ -106,7 +107,7 @@ func newView(nodes []op.NodeStatus, groups []uint64, self string) (view, error) 
 			s.nodes = v.named(self)
 		}
 		if len(s.nodes) == 0 {
-			return view{}, failure("CLUSTERDOWN this node does not know its own address")
+			return view{}, wire.Error("CLUSTERDOWN this node does not know its own address")
 		}
 		v.shares = append(v.shares, s)
 	}

@@ -1,4 +1,4 @@
-package resp
+package tracking
 
 import (
 	"context"
@@ -16,17 +16,17 @@ const maxDeaf = 5 * time.Second
 
 // listening is what a node hears of all groups as long as it has clients with CLIENT TRACKING.
 type listening struct {
-	table *trackingTable
+	table *Table
 	stop  context.CancelFunc
 	begun chan struct{}            // closed once it hears all groups
 	heard map[uint64]*caller.Heard // by group; under the table's lock
 }
 
-func (s *Server) listen(x *trackingTable) *listening {
-	ctx, stop := context.WithCancel(s.ctx)
+func (x *Table) listen() *listening {
+	ctx, stop := context.WithCancel(x.ctx)
 	l := &listening{table: x, stop: stop, begun: make(chan struct{}), heard: map[uint64]*caller.Heard{}}
 	x.followers.Go(func() {
-		s.cfg.Cluster.Listen(ctx, caller.Patience{Deaf: maxDeaf, User: access.System}, l, func() { close(l.begun) })
+		x.cluster.Listen(ctx, caller.Patience{Deaf: maxDeaf, User: access.System}, l, func() { close(l.begun) })
 	})
 	return l
 }
@@ -48,11 +48,11 @@ func (l *listening) Changed(group uint64, events []op.Event) {
 		x.mu.Unlock()
 		return
 	}
-	told := map[*tracking][][]byte{}
+	told := map[*Client][][]byte{}
 	for i := range events {
 		e := &events[i]
 		l.heard[group].Note(e)
-		names := namesOf(e.Key)
+		names := x.namesOf(e.Key)
 		for _, t := range slices.Clone(x.keepers[string(e.Key)]) {
 			if !t.keys[string(e.Key)].shows(e) && !t.holds(e) {
 				x.forget(t, string(e.Key))
@@ -79,16 +79,16 @@ func (l *listening) Miss(group uint64) {
 		return
 	}
 	delete(l.heard, group)
-	told := map[*tracking][][]byte{}
-	x.keepers = map[string][]*tracking{}
+	told := map[*Client][][]byte{}
+	x.keepers = map[string][]*Client{}
 	for t := range x.clients {
-		if len(t.keys) > 0 || t.broadcast {
+		if len(t.keys) > 0 || t.Broadcast {
 			told[t] = [][]byte{}
 		}
 		for key := range t.keys {
 			t.hold(-keptCost - len(key))
 		}
-		t.keys = map[string]state{}
+		t.keys = map[string]State{}
 	}
 	x.tell(told)
 }

@@ -1,4 +1,4 @@
-package resp
+package wire
 
 import (
 	"bytes"
@@ -13,8 +13,8 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-func newTestReader(src io.Reader) *requestReader {
-	return &requestReader{Reader: stream.Reader{Src: src, Arm: func(bool) error { return nil }}}
+func newTestReader(src io.Reader) *Reader {
+	return &Reader{Reader: stream.Reader{Src: src, Arm: func(bool) error { return nil }}}
 }
 
 func bulks(args ...string) string {
@@ -53,7 +53,7 @@ func TestCommandsAreReadHoweverTheyArrive(t *testing.T) {
 			r := newTestReader(src)
 			var got [][][]byte
 			for range want {
-				args, err := r.next()
+				args, err := r.Next()
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -64,7 +64,7 @@ func TestCommandsAreReadHoweverTheyArrive(t *testing.T) {
 					t.Errorf("command %d: %.80q, want %.80q", i, words(args), want[i])
 				}
 			}
-			if _, err := r.next(); err != io.EOF {
+			if _, err := r.Next(); err != io.EOF {
 				t.Errorf("after the last command: %v, want io.EOF", err)
 			}
 		})
@@ -81,7 +81,7 @@ func TestBreachesOfTheProtocolAreNamed(t *testing.T) {
 		"a line break for bulk": {"*1\r\n\n", `expected '$', got '\x0a'`},
 		"length is no number":   {"*1\r\n$x\r\n", "invalid bulk length"},
 		"length below 0":        {"*1\r\n$-1\r\n", "invalid bulk length"},
-		"length over the limit": {fmt.Sprintf("*1\r\n$%d\r\n", maxArg+1), "invalid bulk length"},
+		"length over the limit": {fmt.Sprintf("*1\r\n$%d\r\n", MaxArg+1), "invalid bulk length"},
 		"length without end":    {"*1\r\n$" + strings.Repeat("1", maxHead), "too big bulk count string"},
 		"bulk longer than said": {"*1\r\n$1\r\nab\r\n", "expected CRLF"},
 		"endless line":          {strings.Repeat("x", maxInline), "too big inline request"},
@@ -90,8 +90,8 @@ func TestBreachesOfTheProtocolAreNamed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := newTestReader(strings.NewReader(tc.sent)).next()
-			var breach failure
+			_, err := newTestReader(strings.NewReader(tc.sent)).Next()
+			var breach Error
 			if !errors.As(err, &breach) || !strings.HasPrefix(err.Error(), "ERR Protocol error: "+tc.want) {
 				t.Errorf("got %v, want a protocol error: %s", err, tc.want)
 			}
@@ -102,16 +102,16 @@ func TestBreachesOfTheProtocolAreNamed(t *testing.T) {
 // TestArgumentsAreBoundedTogether: each is within its limit.
 func TestArgumentsAreBoundedTogether(t *testing.T) {
 	t.Parallel()
-	arg := strings.Repeat("x", maxArg)
+	arg := strings.Repeat("x", MaxArg)
 	var readers []io.Reader
 	readers = append(readers, strings.NewReader("*5\r\n"))
 	for range 5 {
-		readers = append(readers, strings.NewReader(fmt.Sprintf("$%d\r\n", maxArg)), strings.NewReader(arg), strings.NewReader("\r\n"))
+		readers = append(readers, strings.NewReader(fmt.Sprintf("$%d\r\n", MaxArg)), strings.NewReader(arg), strings.NewReader("\r\n"))
 	}
-	_, err := newTestReader(io.MultiReader(readers...)).next()
-	var breach failure
+	_, err := newTestReader(io.MultiReader(readers...)).Next()
+	var breach Error
 	if !errors.As(err, &breach) {
-		t.Errorf("%d arguments of %d bytes: %v, want a protocol error", 5, maxArg, err)
+		t.Errorf("%d arguments of %d bytes: %v, want a protocol error", 5, MaxArg, err)
 	}
 }
 
@@ -142,7 +142,7 @@ func TestMemoryFollowsTheBytesThatCome(t *testing.T) {
 		fmt.Sprintf("*2\r\n$%d\r\n%s", op.MaxValueLimit, strings.Repeat("x", 100_000)),
 		fmt.Sprintf("*%d\r\n$1\r\nx\r\n", maxArgs),
 	} {
-		if _, err := newTestReader(&growing{t: t, left: []byte(sent)}).next(); !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, err := newTestReader(&growing{t: t, left: []byte(sent)}).Next(); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("a command that is cut off: %v, want %v", err, io.ErrUnexpectedEOF)
 		}
 	}
@@ -157,7 +157,7 @@ func FuzzRequestReader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		r := newTestReader(&growing{t: t, left: sent})
 		for {
-			args, err := r.next()
+			args, err := r.Next()
 			if err != nil {
 				return
 			}
@@ -165,7 +165,7 @@ func FuzzRequestReader(f *testing.F) {
 			for _, a := range args {
 				texts = append(texts, string(a))
 			}
-			again, err := newTestReader(strings.NewReader(bulks(texts...))).next()
+			again, err := newTestReader(strings.NewReader(bulks(texts...))).Next()
 			if err != nil || !bytes.Equal([]byte(words(again)), []byte(words(args))) {
 				t.Fatalf("%q reads as %q again, %v", words(args), words(again), err)
 			}

@@ -1,4 +1,4 @@
-package resp
+package wire
 
 import (
 	"bytes"
@@ -14,12 +14,12 @@ import (
 const (
 	// maxArgs is the maximum number of arguments of a command, with its name.
 	maxArgs = 1 << 20
-	// maxArg is the maximum size of an argument, in bytes.
-	maxArg = op.MaxValueLimit
-	// maxRequest is the maximum size of all arguments together, in bytes. Each one also counts
+	// MaxArg is the maximum size of an argument, in bytes.
+	MaxArg = op.MaxValueLimit
+	// MaxRequest is the maximum size of all arguments together, in bytes. Each one also counts
 	// argCost for its memory.
-	maxRequest = 4 * op.MaxValueLimit
-	argCost    = 24
+	MaxRequest = 4 * op.MaxValueLimit
+	ArgCost    = 24
 	// maxInline is the maximum length of a command that a person types on one line, in bytes.
 	maxInline = 8 << 10
 	// maxHead is the maximum length of a line with a count or a length, in bytes.
@@ -29,29 +29,29 @@ const (
 // breach is an error in the client's use of the protocol, with the text of Redis. The connection
 // must end after it.
 func breach(format string, args ...any) error {
-	return failure("ERR Protocol error: " + fmt.Sprintf(format, args...))
+	return Error("ERR Protocol error: " + fmt.Sprintf(format, args...))
 }
 
-// requestReader reads commands from a stream.
-type requestReader struct {
+// Reader reads commands from a stream.
+type Reader struct {
 	stream.Reader
-	size int // size of the present command's arguments, with their cost
+	Size int // size of the present command's arguments, with their cost
 }
 
-// wait waits for the first bytes of the next command. It returns errors of the stream.
-func (r *requestReader) wait() error {
+// Wait waits for the first bytes of the next command. It returns errors of the stream.
+func (r *Reader) Wait() error {
 	r.Begin()
 	_, err := r.Peek(1)
 	return err
 }
 
-// next returns the arguments of the next command, at least one. Their memory is not reused. The
+// Next returns the arguments of the next command, at least one. Their memory is not reused. The
 // error is a failure, or one of the stream.
-func (r *requestReader) next() ([][]byte, error) {
+func (r *Reader) Next() ([][]byte, error) {
 	for {
 		r.Begin()
 		r.Keep()
-		r.size = 0
+		r.Size = 0
 		first, err := r.Peek(1)
 		if err != nil {
 			return nil, err
@@ -69,7 +69,7 @@ func (r *requestReader) next() ([][]byte, error) {
 }
 
 // array reads a command in the form that programs send: an array of bulk strings.
-func (r *requestReader) array() ([][]byte, error) {
+func (r *Reader) array() ([][]byte, error) {
 	count, err := r.number("too big mbulk count string", "invalid multibulk length", maxArgs)
 	if err != nil || count <= 0 {
 		return nil, err
@@ -85,7 +85,7 @@ func (r *requestReader) array() ([][]byte, error) {
 	return args, nil
 }
 
-func (r *requestReader) bulk() ([]byte, error) {
+func (r *Reader) bulk() ([]byte, error) {
 	first, err := r.Peek(1)
 	if err != nil {
 		return nil, err
@@ -93,11 +93,11 @@ func (r *requestReader) bulk() ([]byte, error) {
 	if first[0] != '$' {
 		return nil, breach("expected '$', got '%s'", printable(first[0]))
 	}
-	n, err := r.number("too big bulk count string", "invalid bulk length", maxArg)
+	n, err := r.number("too big bulk count string", "invalid bulk length", MaxArg)
 	if err != nil {
 		return nil, err
 	}
-	if r.size += n + argCost; n < 0 || r.size > maxRequest {
+	if r.Size += n + ArgCost; n < 0 || r.Size > MaxRequest {
 		return nil, breach("invalid bulk length")
 	}
 	b, err := r.Take(n + 2)
@@ -112,7 +112,7 @@ func (r *requestReader) bulk() ([]byte, error) {
 
 // number reads a line with one byte and a number of at most limit. Otherwise the error is tooLong
 // or wrong. The caller must check for negative numbers.
-func (r *requestReader) number(tooLong, wrong string, limit int) (int, error) {
+func (r *Reader) number(tooLong, wrong string, limit int) (int, error) {
 	b, err := r.line(maxHead, tooLong)
 	if err != nil {
 		return 0, err
@@ -126,7 +126,7 @@ func (r *requestReader) number(tooLong, wrong string, limit int) (int, error) {
 
 // line reads a line and returns it without its end. The end is a line feed, with or without a
 // carriage return.
-func (r *requestReader) line(limit int, tooLong string) ([]byte, error) {
+func (r *Reader) line(limit int, tooLong string) ([]byte, error) {
 	for {
 		b := r.Unread()
 		if n := bytes.IndexByte(b[:min(len(b), limit)], '\n'); n >= 0 {
@@ -143,7 +143,7 @@ func (r *requestReader) line(limit int, tooLong string) ([]byte, error) {
 }
 
 // inline reads a command that a person has typed.
-func (r *requestReader) inline() ([][]byte, error) {
+func (r *Reader) inline() ([][]byte, error) {
 	line, err := r.line(maxInline, "too big inline request")
 	if err != nil {
 		return nil, err

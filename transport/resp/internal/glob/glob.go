@@ -1,4 +1,5 @@
-package resp
+// Package glob matches keys and channels with the patterns of Redis.
+package glob
 
 import (
 	"bytes"
@@ -6,7 +7,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// glob is a pattern of Redis:
+// Pattern is a pattern of Redis:
 //
 //   - `*` matches any bytes.
 //   - `?` matches one byte.
@@ -16,17 +17,17 @@ import (
 // The pattern has n items, each of which matches one byte, and stars between them. match follows
 // all possible positions at once: bit i of a set means that the first i items have matched. So each
 // byte takes one step per 64 items, whatever the pattern.
-type glob struct {
-	never bool          // it has more items than a key has bytes, so nothing matches
+type Pattern struct {
+	Never bool          // it has more items than a key has bytes, so nothing matches
 	n     int           // number of items
 	takes [256][]uint64 // by byte: bit i means that the i-th item matches it
 	stars []uint64      // bit i means that a star follows the first i items
 	at    []uint64      // the present positions
 }
 
-// newGlob parses a pattern. The time grows linearly with its length.
-func newGlob(pattern []byte) *glob {
-	g := &glob{}
+// Compile parses a pattern. The time grows linearly with its length.
+func Compile(pattern []byte) *Pattern {
+	g := &Pattern{}
 	words := min(len(pattern), op.MaxKey)/64 + 1 // enough for the most items that it can have
 	memory := make([]uint64, (len(g.takes)+2)*words)
 	for b := range g.takes {
@@ -40,7 +41,7 @@ func newGlob(pattern []byte) *glob {
 			continue
 		}
 		if g.n == op.MaxKey {
-			g.never = true
+			g.Never = true
 			return g
 		}
 		item, size := parseItem(pattern)
@@ -56,9 +57,9 @@ func newGlob(pattern []byte) *glob {
 	return g
 }
 
-// match reports whether s matches the pattern.
-func (g *glob) match(s []byte) bool {
-	if g.never {
+// Match reports whether s matches the pattern.
+func (g *Pattern) Match(s []byte) bool {
+	if g.Never {
 		return false
 	}
 	clear(g.at)
@@ -136,8 +137,8 @@ func parseByteSet(pattern []byte) (set byteSet, n int) {
 	return set, min(n+1, len(pattern))
 }
 
-// literalPrefix returns the text with which every match begins.
-func literalPrefix(pattern []byte) []byte {
+// LiteralPrefix returns the text with which every match begins.
+func LiteralPrefix(pattern []byte) []byte {
 	if n := bytes.IndexAny(pattern, `*?[\`); n >= 0 {
 		return pattern[:n]
 	}

@@ -1,4 +1,4 @@
-package resp
+package glob
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ func TestPatternsMatchAsThoseOfRedis(t *testing.T) {
 		{"[^", "x", true}, {"[^", "", false}, {strings.Repeat("?", 70) + "*", strings.Repeat("x", 70), true}, {strings.Repeat("?", 70), strings.Repeat("x", 69), false},
 		{"*aaaaaaaaaaaaaaaaaaaaaaaab", strings.Repeat("a", 100_000), false},
 	} {
-		if got := newGlob([]byte(tc.pattern)).match([]byte(tc.s)); got != tc.want {
+		if got := Compile([]byte(tc.pattern)).Match([]byte(tc.s)); got != tc.want {
 			t.Errorf("glob(%q, %.20q) = %v, want %v", tc.pattern, tc.s, got, tc.want)
 		}
 	}
@@ -38,17 +38,17 @@ func TestHostilePatternsAreCheap(t *testing.T) {
 		"*[" + strings.Repeat("b-c", op.MaxValueLimit/3) + "]",
 		strings.Repeat("*", op.MaxValueLimit) + "b",
 	} {
-		g := newGlob([]byte(pattern))
+		g := Compile([]byte(pattern))
 		if words := len(g.at); words > op.MaxKey/64+1 {
 			t.Errorf("%.20q takes %d words for each byte", pattern, words)
 		}
 		for range 100 {
-			if g.match(key) {
+			if g.Match(key) {
 				t.Errorf("%.20q matches", pattern)
 			}
 		}
 	}
-	if g := newGlob([]byte(strings.Repeat("?", op.MaxKey+1) + "*")); !g.never || g.match(key) {
+	if g := Compile([]byte(strings.Repeat("?", op.MaxKey+1) + "*")); !g.Never || g.Match(key) {
 		t.Error("a pattern that is longer than any key may match")
 	}
 }
@@ -62,7 +62,7 @@ func FuzzGlob(f *testing.F) {
 		if len(pattern) > 100 || len(s) > 1000 {
 			return
 		}
-		if got, want := newGlob([]byte(pattern)).match([]byte(s)), tried([]byte(pattern), []byte(s)); got != want {
+		if got, want := Compile([]byte(pattern)).Match([]byte(s)), tried([]byte(pattern), []byte(s)); got != want {
 			t.Errorf("%q and %q: %v, want %v", pattern, s, got, want)
 		}
 	})

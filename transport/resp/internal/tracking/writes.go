@@ -1,4 +1,4 @@
-package resp
+package tracking
 
 import (
 	"maps"
@@ -19,12 +19,12 @@ type ownWrite struct {
 
 // If a client has more own writes than these, it is told earlier, and of some of them in spite of NOLOOP.
 const (
-	maxOwnWrites   = 1024 // keys
+	MaxOwnWrites   = 1024 // keys
 	maxOwnVersions = 16   // of each
 )
 
 // holds reports whether the client must not be told of a change, or not yet.
-func (t *tracking) holds(e *op.Event) bool {
+func (t *Client) holds(e *op.Event) bool {
 	w := t.writes[string(e.Key)]
 	switch {
 	case w == nil:
@@ -38,11 +38,11 @@ func (t *tracking) holds(e *op.Event) bool {
 	return false
 }
 
-// writing is called before the client writes.
-func (x *trackingTable) writing(t *tracking, keys [][]byte) {
+// Writing is called before the client writes.
+func (x *Table) Writing(t *Client, keys [][]byte) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if len(t.writes)+len(keys) > maxOwnWrites {
+	if len(t.writes)+len(keys) > MaxOwnWrites {
 		maps.DeleteFunc(t.writes, func(key string, w *ownWrite) bool {
 			if w.open == 0 {
 				t.hold(-keptCost - len(key))
@@ -59,16 +59,16 @@ func (x *trackingTable) writing(t *tracking, keys [][]byte) {
 	}
 }
 
-// wrote is called when the answer is on its way. written has the versions of the writes, as far as they are known.
-func (x *trackingTable) wrote(t *tracking, keys [][]byte, written []sight) {
+// Wrote is called when the answer is on its way. written has the versions of the writes, as far as they are known.
+func (x *Table) Wrote(t *Client, keys [][]byte, written []Read) {
 	x.mu.Lock()
 	if _, on := x.clients[t]; !on {
 		x.mu.Unlock()
 		return
 	}
 	for _, s := range written {
-		if w := t.writes[string(s.key)]; w != nil && t.noLoop && s.version != 0 {
-			w.versions = append(w.versions[max(0, len(w.versions)-maxOwnVersions+1):], s.version)
+		if w := t.writes[string(s.Key)]; w != nil && t.NoLoop && s.Version != 0 {
+			w.versions = append(w.versions[max(0, len(w.versions)-maxOwnVersions+1):], s.Version)
 		}
 	}
 	var changed [][]byte
@@ -80,7 +80,7 @@ func (x *trackingTable) wrote(t *tracking, keys [][]byte, written []sight) {
 			continue
 		}
 		w.held = nil
-		changed = append(changed, namesOf(key)...)
+		changed = append(changed, x.namesOf(key)...)
 		x.forget(t, string(key))
 	}
 	m := t.message(changed)

@@ -1,0 +1,235 @@
+// Package tracking tells Redis clients with a cache which keys have changed.
+//
+// The rule: a client may keep a value as long as this node has heard of no change of the key after the log index that the value shows.
+// The table checks that as soon as the answer is on its way. If the key has changed meanwhile, the client is told so behind the answer.
+// Otherwise the table remembers the key, and the client is told of its next change. See docs/decisions/0067-client-tracking.md.
+package tracking
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"sync"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+)
+
+// Table has the keys that the clients of a node may keep, see CLIENT TRACKING.
+type Table struct {
+	ctx       context.Context // ends the followers
+	cluster   *caller.Caller
+	namesOf   func(key []byte) [][]byte
+	followers sync.WaitGroup
+
+	mu        sync.Mutex
+	clients   map[*Client]struct{}
+	keepers   map[string][]*Client            // by key
+	prefixes  map[string]map[*Client]struct{} // clients that are told of all keys with a prefix
+	lengths   map[int]int                     // how many of the prefixes have a length
+	listening *listening                      // nil without clients
+}
+
+// NewTable returns a table without clients. namesOf returns how clients name a key.
+func NewTable(ctx context.Context, cluster *caller.Caller, namesOf func(key []byte) [][]byte) *Table {
+	return &Table{ctx: ctx, cluster: cluster, namesOf: namesOf}
+}
+
+// Wait waits for the table's goroutines, after its context has ended.
+func (x *Table) Wait() { x.followers.Wait() }
+
+// NewClient returns a client for [Table.Set].
+func NewClient(user *access.User, memory *budget.Account) *Client {
+	return &Client{user: user, keys: map[string]State{}, writes: map[string]*ownWrite{}, memory: budget.Part{Account: memory}}
+}
+
+// Client is a client that has CLIENT TRACKING on.
+type Client struct {
+	user    *access.User // that it was when it began
+	Caching bool         // CLIENT CACHING came before the next command. Only the reader uses it
+
+	// The fields below are changed under the table's lock, and only by the reader.
+	Options
+
+	// Under the table's lock.
+	keys   map[string]State // that the table remembers, and what the client has seen of them
+	memory budget.Part
+	bytes  int                  // of keys, prefixes and writes
+	writes map[string]*ownWrite // by key
+}
+
+const (
+	// keptCost is the memory of a key that a client keeps, in bytes, without the key.
+	keptCost = 176
+	// maxKept is how much memory a client's keys may need. With more, it is told to drop all that it has, and begins anew.
+	maxKept = 32 << 20
+)
+
+// Read is what an answer has shown of a key.
+type Read struct {
+	Key []byte
+	State
+	Hash bool
+}
+
+// State is that of a record: its version, 0 if there is none, at a log index of its group. Index 0: nobody knows.
+type State struct{ Index, Version uint64 }
+
+// shows reports whether a change is a part of the state.
+func (s State) shows(e *op.Event) bool {
+	switch {
+	case e.At.Index != s.Index:
+		return e.At.Index < s.Index
+	case s.Version == 0:
+		return e.Why.Removes()
+	}
+	return e.Version != 0 && e.Version <= s.Version
+}
+
+// Answered is called when the client gets an answer that has shown keys.
+func (x *Table) Answered(t *Client, seen []Read) {
+	if len(seen) == 0 {
+		return
+	}
+	x.mu.Lock()
+	if _, on := x.clients[t]; !on {
+		x.mu.Unlock()
+		return
+	}
+	var changed [][]byte
+	groups := x.cluster.Map()
+	for _, s := range seen {
+		if t.bytes > maxKept {
+			break
+		}
+		switch {
+		case !x.listening.heard[groups.GroupOf(op.SlotOf(s.Key))].Current(s.Key, s.Index, s.Version):
+			changed = append(changed, x.namesOf(s.Key)...)
+		case !t.Broadcast:
+			x.keep(t, s)
+		}
+	}
+	if t.bytes > maxKept {
+		x.drop(t)
+		changed = [][]byte{}
+	}
+	m := t.message(changed)
+	x.mu.Unlock()
+	m.send()
+}
+
+func (x *Table) keep(t *Client, s Read) {
+	if _, known := t.keys[string(s.Key)]; known { // the client may have kept another part of an older state
+		return
+	}
+	name := string(s.Key)
+	t.keys[name] = s.State
+	x.keepers[name] = append(x.keepers[name], t)
+	t.hold(keptCost + len(name))
+}
+
+func (t *Client) hold(bytes int) {
+	t.bytes += bytes
+	t.memory.Set(t.bytes)
+}
+
+// forget removes a key of a client, if it is there.
+func (x *Table) forget(t *Client, key string) {
+	if _, known := t.keys[key]; !known {
+		return
+	}
+	delete(t.keys, key)
+	t.hold(-keptCost - len(key))
+	left := slices.DeleteFunc(x.keepers[key], func(other *Client) bool { return other == t })
+	if x.keepers[key] = left; len(left) == 0 {
+		delete(x.keepers, key)
+	}
+}
+
+// drop removes all keys of a client.
+func (x *Table) drop(t *Client) {
+	for key := range t.keys {
+		x.forget(t, key)
+	}
+}
+
+// listeners ranges over the clients that are told of all keys with a prefix of name.
+func (x *Table) listeners(name []byte) iter.Seq[*Client] {
+	return func(yield func(*Client) bool) {
+		for length := range x.lengths {
+			if length > len(name) {
+				continue
+			}
+			for t := range x.prefixes[string(name[:length])] {
+				if !yield(t) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// tell sends messages, and unlocks the table before.
+func (x *Table) tell(told map[*Client][][]byte) {
+	var list []invalidation
+	for t, keys := range told {
+		list = append(list, t.message(keys))
+	}
+	x.mu.Unlock()
+	for _, m := range list {
+		m.send()
+	}
+}
+
+// Set begins the tracking of a client, or changes its options.
+func (x *Table) Set(t *Client, o Options) (begun <-chan struct{}) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.listening == nil {
+		x.listening = x.listen()
+		x.clients, x.keepers = map[*Client]struct{}{}, map[string][]*Client{}
+		x.prefixes, x.lengths = map[string]map[*Client]struct{}{}, map[int]int{}
+	}
+	x.clients[t] = struct{}{}
+	o.Prefixes = slices.Concat(t.Prefixes, o.Prefixes)
+	for _, prefix := range o.Prefixes[len(t.Prefixes):] {
+		if x.prefixes[prefix] == nil {
+			x.prefixes[prefix] = map[*Client]struct{}{}
+			x.lengths[len(prefix)]++
+		}
+		x.prefixes[prefix][t] = struct{}{}
+		t.hold(keptCost + len(prefix))
+	}
+	t.Options = o
+	return x.listening.begun
+}
+
+// Leave ends the tracking of a client.
+func (x *Table) Leave(t *Client) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.drop(t)
+	for _, prefix := range t.Prefixes {
+		if delete(x.prefixes[prefix], t); len(x.prefixes[prefix]) > 0 {
+			continue
+		}
+		delete(x.prefixes, prefix)
+		if x.lengths[len(prefix)]--; x.lengths[len(prefix)] == 0 {
+			delete(x.lengths, len(prefix))
+		}
+	}
+	t.memory.Set(0)
+	if delete(x.clients, t); len(x.clients) == 0 {
+		x.listening.stop()
+		x.listening = nil
+	}
+}
+
+// Size returns how many clients have CLIENT TRACKING on.
+func (x *Table) Size() int {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return len(x.clients)
+}

@@ -1,0 +1,105 @@
+package wire
+
+import (
+	"strings"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/op"
+)
+
+// Error is an error for the client. Its first word is for programs.
+type Error string
+
+func (f Error) Error() string { return string(f) }
+
+// LimitError is the failure of a command that exceeds a limit which Redis does not have.
+type LimitError string
+
+func (o LimitError) Error() string { return string(o) }
+
+// IsTemporary reports whether a command has failed because of the state of the node or the cluster.
+func IsTemporary(err error) bool {
+	return strings.HasPrefix(err.Error(), "TRYAGAIN ") || strings.HasPrefix(err.Error(), "CLUSTERDOWN ")
+}
+
+// Errors of many commands, with the texts of Redis.
+const (
+	ErrSyntax     = Error("ERR syntax error")
+	ErrNotInteger = Error("ERR value is not an integer or out of range")
+	ErrNotFloat   = Error("ERR value is not a valid float")
+	ErrOverflow   = Error("ERR increment or decrement would overflow")
+	ErrNoSuchKey  = Error("ERR no such key")
+	ErrOffset     = Error("ERR offset is out of range")
+	ErrTooLong    = LimitError("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+	ErrLate       = Error("ERR the command was not done in time")
+	ErrLongAnswer = Error("ERR the answer would be too long")
+)
+
+// Excerpt returns as much of an argument as an error repeats.
+func Excerpt(arg []byte) string { return string(arg[:min(len(arg), 128)]) }
+
+func ErrArity(name string) Error {
+	return Error("ERR wrong number of arguments for '" + name + "' command")
+}
+
+func ErrExpire(name string) Error {
+	return Error("ERR invalid expire time in '" + name + "' command")
+}
+
+// ErrorOf converts the error of an operation into one of the Redis protocol.
+func ErrorOf(err *op.Error) Error {
+	switch err.Kind {
+	case op.KindOutOfMemory:
+		return "OOM command not allowed when used memory > 'maxmemory'. " + Error(err.Error())
+	case op.KindWrongNode, op.KindUnavailable:
+		return "CLUSTERDOWN " + Error(err.Error())
+	case op.KindLocked:
+		return "TRYAGAIN " + Error(err.Error())
+	case op.KindUnknown:
+		return "UNKNOWN the outcome is not known: " + Error(err.Error())
+	case op.KindForbidden:
+		return "NOPERM " + Error(err.Error())
+	case op.KindFenced:
+		return "FENCED " + Error(err.Error())
+	case op.KindConflict:
+		switch err.Field {
+		case op.FieldType:
+			return "WRONGTYPE " + Error(err.Message)
+		case op.FieldElement:
+			if text, ok := strings.CutPrefix(err.Message, "-"); ok { // it has a first word of its own
+				return Error(text)
+			}
+			return "ERR " + Error(err.Message)
+		case "delta":
+			return ErrOverflow
+		case "owner", "of", "name": // of a lock
+			return "ERR " + Error(err.Error())
+		}
+		return ErrNotInteger
+	}
+	return "ERR " + Error(err.Error())
+}
+
+// ResultError returns the error of a result for a client, or nil.
+func ResultError(res op.Result) error {
+	if res.Err == nil {
+		return nil
+	}
+	return ErrorOf(res.Err)
+}
+
+// Check answers with the error of res, if there is one. It returns true if there is none.
+func Check(r *Reply, res op.Result) bool {
+	if res.Err != nil {
+		r.Fail(string(ErrorOf(res.Err)))
+		return false
+	}
+	return true
+}
+
+// OverLimit is an error after which clients try again.
+func OverLimit(err error) Error { return Error("TRYAGAIN " + err.Error()) }
+
+func NoPermission(a access.Ability) Error {
+	return Error("NOPERM this user lacks the ability " + a.Names()[0])
+}

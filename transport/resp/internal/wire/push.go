@@ -1,0 +1,42 @@
+package wire
+
+// Push is an array that a client gets without having asked for it. Its parts are texts, numbers, lists of texts, and nil for nothing. Subscribers share
+// its memory.
+type Push struct {
+	parts []any
+	texts [4][]byte // by version of the protocol
+}
+
+func NewPush(parts ...any) *Push { return &Push{parts: parts} }
+
+// In returns the push in a version of the protocol.
+func (p *Push) In(proto int) []byte {
+	if p.texts[proto] != nil {
+		return p.texts[proto]
+	}
+	r := Reply{Proto: proto}
+	r.Array(len(p.parts))
+	if proto > 2 {
+		r.B[0] = '>'
+	}
+	for _, part := range p.parts {
+		switch part := part.(type) {
+		case string:
+			r.Text(part)
+		case []byte:
+			r.Bulk(part)
+		case int:
+			r.Integer(int64(part))
+		case [][]byte:
+			if part == nil {
+				r.Null()
+			} else {
+				r.Bulks(part)
+			}
+		default:
+			r.Null()
+		}
+	}
+	p.texts[proto] = r.B
+	return r.B
+}

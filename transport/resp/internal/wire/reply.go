@@ -1,0 +1,266 @@
+package wire
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+
+	"github.com/ringraft/ringraft/internal/budget"
+)
+
+// Reply builds an answer in the protocol version of its connection. Where RESP3 has a type of its
+// own, RESP2 gets strings and arrays.
+type Reply struct {
+	B      []byte
+	Proto  int         // 2 or 3
+	Most   int         // maximum size of b; 0: no limit
+	Over   bool        // the limit was exceeded, so the answer is incomplete
+	Memory budget.Part // counts the memory of b, if b has a limit
+}
+
+// Fits reports whether there is room for n more bytes. If not, it remembers that.
+func (r *Reply) Fits(n int) bool {
+	if r.Most == 0 {
+		return true
+	}
+	if n += len(r.B); n > r.Most {
+		r.Over = true
+	}
+	if n += HeadSize; n > cap(r.B) && !r.Over {
+		n = max(n, min(2*cap(r.B), r.Most+HeadSize))
+		r.Memory.Set(n)
+		if n > LargeAnswer && !r.Memory.Account.Await() {
+			r.Over = true // the connection is being closed
+			return false
+		}
+		r.B = append(make([]byte, 0, n), r.B...)
+	}
+	return !r.Over
+}
+
+// LargeAnswer is how many bytes an answer may take without waiting for memory.
+const LargeAnswer = 64 << 10
+
+// HeadSize is how many bytes an answer has at most besides its text: type, length and line ends.
+const HeadSize = 32
+
+func (r *Reply) Simple(s string) {
+	if r.Fits(len(s)) {
+		r.B = append(append(append(r.B, '+'), s...), "\r\n"...)
+	}
+}
+
+// Status is Simple for a text that may have line breaks.
+func (r *Reply) Status(s string) { r.Simple(oneLine.Replace(s)) }
+
+func (r *Reply) OK() { r.Simple("OK") }
+
+// MaxError is the maximum length of an error text. The text may repeat what the client has sent.
+const MaxError = 1 << 10
+
+// Fail appends an error: a first word for programs, and a text. Line breaks become spaces, because
+// they would end the answer.
+func (r *Reply) Fail(text string) {
+	r.B = append(r.B, '-')
+	r.B = append(r.B, oneLine.Replace(text[:min(len(text), MaxError)])...)
+	r.B = append(r.B, "\r\n"...)
+}
+
+// Failed returns the error in the answer, or nil.
+func (r *Reply) Failed() error {
+	if len(r.B) == 0 || r.B[0] != '-' {
+		return nil
+	}
+	text, _, _ := bytes.Cut(r.B[1:], []byte("\r"))
+	return Error(text)
+}
+
+var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
+
+func (r *Reply) Integer(n int64) { r.head(':', n) }
+
+func (r *Reply) Flag(yes bool) {
+	if yes {
+		r.Integer(1)
+	} else {
+		r.Integer(0)
+	}
+}
+
+func (r *Reply) Bulk(v []byte) { addBulk(r, v) }
+func (r *Reply) Text(s string) { addBulk(r, s) }
+
+func addBulk[Text string | []byte](r *Reply, text Text) {
+	if r.Fits(len(text)) {
+		r.head('$', int64(len(text)))
+		r.B = append(append(r.B, text...), "\r\n"...)
+	}
+}
+
+func (r *Reply) Texts(list ...string) {
+	for _, s := range list {
+		r.Text(s)
+	}
+}
+
+// Verbatim appends plain text for people.
+func (r *Reply) Verbatim(s string) {
+	if r.Proto < 3 {
+		r.Text(s)
+		return
+	}
+	if !r.Fits(len(s)) {
+		return
+	}
+	r.head('=', int64(len(s))+4)
+	r.B = append(append(append(r.B, "txt:"...), s...), "\r\n"...)
+}
+
+// Record appends the value at a key, or null if there is no record.
+func (r *Reply) Record(value []byte, found bool) {
+	if found {
+		r.Bulk(value)
+	} else {
+		r.Null()
+	}
+}
+
+// Null appends the answer "no value". nullArray does the same where an array is expected.
+func (r *Reply) Null()      { r.Either("$-1", "_") }
+func (r *Reply) NullArray() { r.Either("*-1", "_") }
+
+// Either appends a short answer, which depends on the protocol version.
+func (r *Reply) Either(resp2, resp3 string) {
+	if r.Proto < 3 {
+		resp3 = resp2
+	}
+	r.B = append(append(r.B, resp3...), "\r\n"...)
+}
+
+// Array appends the head of an array. Append its n elements next.
+func (r *Reply) Array(n int) { r.head('*', int64(n)) }
+
+// Dict appends the head of a map. Append its n pairs next, each a key and a value.
+func (r *Reply) Dict(n int) {
+	if r.Proto < 3 {
+		r.Array(2 * n)
+	} else {
+		r.head('%', int64(n))
+	}
+}
+
+// Field appends a pair of a map whose value is a number.
+func (r *Reply) Field(name string, n int64) {
+	r.Text(name)
+	r.Integer(n)
+}
+
+// Set appends the head of a set. Append its n elements next.
+func (r *Reply) Set(n int) {
+	if r.Proto < 3 {
+		r.Array(n)
+	} else {
+		r.head('~', int64(n))
+	}
+}
+
+func (r *Reply) head(kind byte, n int64) {
+	if !r.Fits(0) {
+		return
+	}
+	r.B = append(strconv.AppendInt(append(r.B, kind), n, 10), "\r\n"...)
+}
+
+// Bulks appends an array of byte strings.
+func (r *Reply) Bulks(list [][]byte) {
+	r.Array(len(list))
+	for _, v := range list {
+		r.Bulk(v)
+	}
+}
+
+// Gathered is an array whose length is known only at the end.
+type Gathered struct {
+	Reply
+	n int
+}
+
+// Add appends the wanted elements of all.
+func (l *Gathered) Add(all [][]byte, wanted func([]byte) bool) {
+	for _, v := range all {
+		if wanted(v) {
+			l.Bulk(v)
+			l.n++
+		}
+	}
+}
+
+// Gathered appends a complete array.
+func (r *Reply) Gathered(l *Gathered) {
+	r.Array(l.n)
+	if r.Over = r.Over || l.Over; r.Fits(len(l.B)) {
+		r.B = append(r.B, l.B...)
+	}
+}
+
+// Each appends the elements of a list. Those that are absent are null, but for flags.
+func (r *Reply) Each(list [][]byte, add func([]byte)) {
+	if add == nil {
+		add = func(v []byte) { r.Record(v, v != nil) }
+	}
+	for _, v := range list {
+		add(v)
+	}
+}
+
+// Element appends an element, and its score if it has one.
+func (r *Reply) Element(parts [][]byte) {
+	if len(parts) > 0 {
+		r.Bulk(parts[0])
+		r.Each(parts[1:], r.Score)
+	}
+}
+
+// Pairs appends names with values. In RESP3 each pair is an array.
+func (r *Reply) Pairs(list [][]byte, second func([]byte)) {
+	if r.Proto < 3 {
+		r.Array(len(list))
+	} else {
+		r.Array(len(list) / 2)
+	}
+	for i := 0; i+1 < len(list); i += 2 {
+		if r.Proto > 2 {
+			r.Array(2)
+		}
+		r.Bulk(list[i])
+		second(list[i+1])
+	}
+}
+
+// Score appends a number that is given as text, or null.
+func (r *Reply) Score(text []byte) {
+	switch {
+	case text == nil:
+		r.Null()
+	case r.Proto < 3:
+		r.Bulk(text)
+	default:
+		r.B = append(append(append(r.B, ','), text...), "\r\n"...)
+	}
+}
+
+func (r *Reply) Digits(text []byte) {
+	if text == nil {
+		r.Null()
+		return
+	}
+	r.B = append(append(append(r.B, ':'), text...), "\r\n"...)
+}
+
+func (r *Reply) Boolean(yes bool) {
+	if yes {
+		r.Either(":1", "#t")
+	} else {
+		r.Either(":0", "#f")
+	}
+}
