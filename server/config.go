@@ -70,6 +70,9 @@ type Config struct {
 	// RedisRead is the read level of Redis clients that ask for none: fresh, linearizable, session,
 	// local, or bounded=AGE, for example bounded=2s. "" means fresh.
 	RedisRead string
+	// RedisOrder is what keeps its order for Redis clients that send no WRITEORDER: all writes of a "connection", or only the commands on
+	// each "key". "" is the former.
+	RedisOrder string
 	// HTTPOrigins are the origins of web pages that may use HTTP on this node, for example
 	// https://app.example. "*" means all.
 	HTTPOrigins []string
@@ -158,6 +161,9 @@ func (c *Config) check() error {
 		refusal := invalid("AdvertiseRedis", c.AdvertiseRedis, "the node does not listen for Redis clients: leave it out")
 		refusal.Allow = "Redis"
 		return refusal
+	}
+	if c.RedisOrder != "" && c.RedisOrder != "connection" && c.RedisOrder != "key" {
+		return invalid("RedisOrder", c.RedisOrder, "must be connection or key")
 	}
 	if _, _, err := readlevel.Parse(c.RedisRead); err != nil {
 		return invalid("RedisRead", c.RedisRead, "%s", err.Message)

@@ -37,6 +37,7 @@ Examples:
 			&cli.StringFlag{Name: "native", Usage: "`HOST:PORT` to listen on for clients"},
 			&cli.StringFlag{Name: "peer", Usage: "`HOST:PORT` to listen on for other nodes"},
 			&cli.StringFlag{Name: "resp", Usage: "`HOST:PORT` to listen on for Redis clients", DefaultText: "none"},
+			&cli.StringFlag{Name: "resp-order", Usage: "`ORDER` of pipelined writes for Redis clients that send no WRITEORDER: connection (as in Redis) or key (faster over several groups)", Value: "connection"},
 			&cli.StringFlag{Name: "resp-read", Usage: "`LEVEL` of reads for Redis clients that send no READMODE: fresh (the latest), linearizable (the latest, without trust in clocks), bounded=2s (at most 2s old), session (at least what the connection has seen) or local (perhaps old)", Value: "fresh"},
 			&cli.StringFlag{Name: "http", Usage: "`HOST:PORT` to listen on for HTTP", DefaultText: "none"},
 			&cli.StringFlag{Name: "http-origins", Usage: "`ORIGINS` of web pages that may use HTTP, separated by commas, or * for all", DefaultText: "none"},

@@ -21,6 +21,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		Native:          c.String("native"),
 		Peer:            c.String("peer"),
 		Redis:           c.String("resp"),
+		RedisOrder:      c.String("resp-order"),
 		RedisRead:       c.String("resp-read"),
 		HTTP:            c.String("http"),
 		Admin:           c.String("admin"),
@@ -47,7 +48,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	f.require("id", "data", "native", "peer")
 	for flag, zero := range map[string]bool{
 		"groups": cfg.Groups == 0, "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
-		"resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
+		"resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
 	} {
 		if zero { // a [server.Config] would take its default
 			f.refuse(usagef("--%s is %v; leave it out for its default", flag, c.Value(flag)))

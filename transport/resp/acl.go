@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -141,14 +142,14 @@ func (c *conn) accounts() ([]access.Account, error) {
 	return all, op.DecodeDetail(res.Detail, &all)
 }
 
-func aclSetUser(c *conn, q query, r *wire.Reply) error {
-	name := string(q.args[1])
+func aclSetUser(c *conn, q command.Request, r *wire.Reply) error {
+	name := string(q.Args[1])
 	change := func(old access.Account) (op.SetUser, error) {
 		rules := rulesOf(old)
 		if old.Name == "" {
 			rules.Name, rules.Off = name, true
 		}
-		for _, word := range q.args[2:] {
+		for _, word := range q.Args[2:] {
 			if wrong := rules.apply(string(word)); wrong != "" {
 				return op.SetUser{}, wire.Error("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 64)]) + "': " + wrong)
 			}
@@ -164,21 +165,21 @@ func aclSetUser(c *conn, q query, r *wire.Reply) error {
 	})
 }
 
-func aclDelUser(c *conn, q query, r *wire.Reply) error {
+func aclDelUser(c *conn, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited() // one time limit for all
 	defer cancel()
-	for _, name := range q.args[1:] {
+	for _, name := range q.Args[1:] {
 		if err := wire.ResultError(c.do(ctx, op.SetUser{Account: access.Account{Name: string(name)}, Remove: true})); err != nil {
 			return err
 		}
 	}
-	r.Integer(int64(len(q.args) - 1))
+	r.Integer(int64(len(q.Args) - 1))
 	return nil
 }
 
 // aclList answers with a text for each user.
 func aclList(describe func(access.Account) string) handler {
-	return func(c *conn, _ query, r *wire.Reply) error {
+	return func(c *conn, _ command.Request, r *wire.Reply) error {
 		all, err := c.accounts()
 		r.Array(len(all))
 		for _, a := range all {
@@ -213,19 +214,19 @@ func describeUser(a access.Account) string {
 	return strings.Join(words, " ")
 }
 
-func aclGenPass(_ *conn, _ query, r *wire.Reply) error {
+func aclGenPass(_ *conn, _ command.Request, r *wire.Reply) error {
 	text, _ := access.NewSecret()
 	r.Text(text)
 	return nil
 }
 
-func aclWhoAmI(c *conn, _ query, r *wire.Reply) error {
+func aclWhoAmI(c *conn, _ command.Request, r *wire.Reply) error {
 	r.Text(cmp.Or(c.session.User.Name(), defaultUser))
 	return nil
 }
 
-func aclCategories(_ *conn, q query, r *wire.Reply) error {
-	if len(q.args) > 1 {
+func aclCategories(_ *conn, q command.Request, r *wire.Reply) error {
+	if len(q.Args) > 1 {
 		return wire.Error("ERR ACL CAT lists the categories only")
 	}
 	r.Array(len(categories))

@@ -90,17 +90,16 @@ func TestACLLogShowsWhoWasRefused(t *testing.T) {
 	admin.want("ACL LOG", "[]")
 }
 
-// TestALaneReadsNothingForAUserWhoMayOnlyWrite, although it reads with the rights of the node.
-func TestALaneReadsNothingForAUserWhoMayOnlyWrite(t *testing.T) {
+// TestTheExecutorReadsNothingForAUserWhoMayOnlyWrite, although it reads with the rights of the node.
+func TestTheExecutorReadsNothingForAUserWhoMayOnlyWrite(t *testing.T) {
 	t.Parallel()
 	users := access.NewDirectory()
 	secret, kept := access.NewSecret()
 	users.Set([]access.Account{{Name: "u", Secrets: []access.Secret{kept}, Rights: access.Rights{Grants: []access.Grant{{Prefix: "k", Write: true}}}}})
-	s, address := startServer(t, ServerConfig{Node: newTestNode(t), Users: users})
+	_, address := startServer(t, ServerConfig{Node: newTestNode(t), Users: users})
 	c := dial(t, address)
 	c.want("AUTH u "+secret, "+OK")
 	c.want("SET k hidden", "+OK")
-	s.openLane([]byte("k"))
 	c.want("SET k new GET", "-NOPERM the user u may not read the key")
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -66,27 +67,27 @@ func (c *conn) deny(reason, object string, why wire.Error) {
 }
 
 // refused returns what the user may not use: a key or a channel.
-func (q query) refused(u *access.User) (reason, object string) {
-	if q.has("pubsub") {
-		return "channel", string(q.args[0])
+func refused(q command.Request, u *access.User) (reason, object string) {
+	if q.Has(command.PubSub) {
+		return "channel", string(q.Args[0])
 	}
-	key, _ := q.refusedKey(u)
+	key, _ := q.RefusedKey(u)
 	return "key", string(key)
 }
 
 // aclLog takes the number of denials, or RESET.
-func aclLog(c *conn, q query, r *wire.Reply) error {
+func aclLog(c *conn, q command.Request, r *wire.Reply) error {
 	d, most := &c.server.denials, int64(10)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(q.args) == 2 {
-		if strings.EqualFold(string(q.args[1]), "reset") {
+	if len(q.Args) == 2 {
+		if strings.EqualFold(string(q.Args[1]), "reset") {
 			d.list = nil
 			r.OK()
 			return nil
 		}
 		var ok bool
-		if most, ok = number.ParseInteger(q.args[1]); !ok || most < 0 {
+		if most, ok = number.ParseInteger(q.Args[1]); !ok || most < 0 {
 			return wire.ErrNotInteger
 		}
 	}

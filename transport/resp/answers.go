@@ -7,12 +7,10 @@ import (
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
-
-// render writes the answer to a command from the result of its operation.
-type render func(r *wire.Reply, res op.Result)
 
 // answers sends the answers of a connection in the order of its commands. They may become ready in
 // any order.
@@ -55,9 +53,9 @@ func newAnswers(socket *stream.Socket, cfg *ServerConfig, account *budget.Accoun
 // answer is the place of one answer in row. Fields that are set before the request is sent do not change
 // later.
 type answer struct {
-	render render
+	render command.Render
 	from   *conn
-	query  query
+	query  command.Request
 	reads  bool
 	size   int // of the request, in bytes
 
@@ -69,11 +67,17 @@ type answer struct {
 	given bool // text is ready, but others before it are not
 }
 
-// whole gives a complete answer at once. The caller must not use text any more.
+// whole gives a complete answer, behind the earlier ones. The caller must not use text any more.
 func (a *answers) whole(text []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.muted() { // the reader has waited for all answers before it
+	switch {
+	case a.muted():
+	case a.count() > 0:
+		a.hold(len(text))
+		a.row = append(a.row, &answer{text: wire.Reply{B: text}, given: true})
+		a.weigh()
+	default:
 		a.box.Add(text)
 		a.tell()
 	}

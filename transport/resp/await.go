@@ -2,13 +2,14 @@ package resp
 
 import (
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -29,9 +30,16 @@ const (
 	// awaitedEvents is how many changes an answer has at most. With many, it would take much memory; with one, a busy key would
 	// keep its follower behind.
 	awaitedEvents = 16
-	// forEver is the time limit of those who have set none.
-	forEver time.Duration = 1 << 62
 )
+
+func popCommands() []row {
+	return []row{
+		serving("lpop", servePop), serving("rpop", servePop), serving("zpopmin", servePop), serving("zpopmax", servePop),
+		serving("blpop", awaitPop), serving("brpop", awaitPop), serving("blmpop", awaitPop),
+		serving("bzpopmin", awaitPop), serving("bzpopmax", awaitPop), serving("bzmpop", awaitPop),
+		serving("blmove", awaitMove), serving("brpoplpush", awaitMove),
+	}
+}
 
 // line says with whom a client stands in a queue. Those with the same name do. The zero value is of those who take elements.
 type line struct {
@@ -44,6 +52,7 @@ type queues struct {
 	mu        sync.Mutex
 	byKey     map[queueName]*queue
 	followers sync.WaitGroup
+	waiters   atomic.Int64
 }
 
 type queue struct {
@@ -60,6 +69,10 @@ type waiter struct {
 	again   bool                 // it has found nothing before
 	arrives bool                 // it looks again because something arrives, which may not be committed yet
 	seen    map[string]op.Cursor // the first changes of keys that it has not seen, if they are known
+
+	// Under the lock of the queues. Each pusher learns whether the waiter has left. The first ones came before its present try.
+	pushers []chan bool
+	early   int
 }
 
 // saw notes that the client has found nothing at key, in the state that an answer shows.
@@ -88,6 +101,7 @@ func (a *queues) enter(w *waiter) error {
 	if len(a.byKey)+len(w.keys) > most {
 		return wire.Error("TRYAGAIN the clients of this node wait at too many keys")
 	}
+	a.waiters.Add(1)
 	if a.byKey == nil {
 		a.byKey = map[queueName]*queue{}
 	}
@@ -108,6 +122,8 @@ func (a *queues) enter(w *waiter) error {
 func (a *queues) leave(w *waiter) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.waiters.Add(-1)
+	w.answerPushers(len(w.pushers), true)
 	for _, key := range w.keys {
 		q := a.byKey[w.at(key)]
 		if q == nil {
@@ -147,6 +163,7 @@ func (q *queue) wakeFirst(arrives bool) {
 func (a *queues) turns(w *waiter) (keys [][]byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	w.early = len(w.pushers)
 	for _, key := range w.keys {
 		if a.byKey[w.at(key)].waiters[0] == w || w.together {
 			keys = append(keys, key)
@@ -160,6 +177,7 @@ func (s *Server) follow(w *waiter) {
 	a := &s.queues
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	w.answerPushers(w.early, false)
 	for _, key := range w.keys {
 		if q := a.byKey[w.at(key)]; !q.followed {
 			q.followed = true
@@ -233,7 +251,7 @@ func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *wire.Repl
 	defer memory.Set(0)
 	memory.Set(len(keys) * awaitedCost)
 	if timeout == 0 {
-		timeout = forEver
+		timeout = command.ForEver
 	}
 	ends := time.Now().Add(timeout)
 	for ; ; w.again = true {
@@ -243,7 +261,7 @@ func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *wire.Repl
 		}
 		if mine := c.server.queues.turns(w); len(mine) > 0 {
 			switch found, err := try(w, mine); {
-			case temporary(err):
+			case err != nil && wire.IsTemporary(err):
 				r.B = r.B[:0] // the answer of an attempt that did not succeed
 				time.AfterFunc(awayPause, func() { w.look(false) })
 			case found || err != nil:
@@ -267,11 +285,6 @@ const (
 	// awayPause is how long after that the next try begins.
 	awayPause = 100 * time.Millisecond
 )
-
-// temporary reports whether an error says that nothing happened, and that a later try may succeed.
-func temporary(err error) bool {
-	return err != nil && (strings.HasPrefix(err.Error(), "TRYAGAIN ") || strings.HasPrefix(err.Error(), "CLUSTERDOWN "))
-}
 
 // sleep waits until w should look again. It returns true if the client waits no longer.
 func (c *conn) sleep(w *waiter, ends time.Time) (over bool, err error) {
@@ -317,21 +330,21 @@ func (c *conn) unblock(failing bool) bool {
 // awaitPop pops by an operation on one key, so that many clients do not get in each other's way. A client asks for the length first, since
 // this node can often tell it. But if an element arrives, it pops at once: the pop comes behind the element in the log, so it need not wait
 // until the element is committed.
-func awaitPop(c *conn, q query, r *wire.Reply) error {
-	x, err := parsePop(q)
+func awaitPop(c *conn, q command.Request, r *wire.Reply) error {
+	x, err := command.ParsePop(q)
 	if err != nil {
 		return err
 	}
 	c.out.follow()
 	size := []byte("llen")
-	if x.verb[0] == 'z' {
+	if x.Verb[0] == 'z' {
 		size = []byte("zcard")
 	}
-	return c.waitIn(line{}, x.keys, x.timeout, r, func(w *waiter, keys [][]byte) (bool, error) {
+	return c.waitIn(line{}, x.Keys, x.Timeout, r, func(w *waiter, keys [][]byte) (bool, error) {
 		ctx, cancel := c.limited()
 		defer cancel()
 		away := false
-		found, err := x.from(keys, func(o op.Element) (res op.Result) {
+		found, err := x.From(keys, func(o op.Element) (res op.Result) {
 			defer func() {
 				away = res.Err.Is(op.ErrUnavailable) || res.Err.Is(op.ErrUnknownOutcome) && c.server.delivers() // else an element may be lost
 			}()
@@ -351,23 +364,22 @@ func awaitPop(c *conn, q query, r *wire.Reply) error {
 	})
 }
 
-func awaitMove(c *conn, q query, r *wire.Reply) error {
-	x, err := parseMove(q)
+func awaitMove(c *conn, q command.Request, r *wire.Reply) error {
+	x, err := command.ParseMove(q)
 	if err != nil {
 		return err
 	}
-	return c.waitIn(line{}, q.args[:1], x.timeout, r, func(w *waiter, _ [][]byte) (found bool, err error) {
-		err = c.transact(work{commands: []query{q}, body: func(t *attempt, r *wire.Reply) (err error) {
+	return c.waitIn(line{}, q.Args[:1], x.Timeout, r, func(w *waiter, _ [][]byte) (found bool, err error) {
+		err = c.transact([]command.Request{q}, r, func(t *command.Tx) (err error) {
 			if w.again { // it does not mind if there is something else now
-				if _, wrong := t.typed(x.from, "list"); wrong != nil {
+				if _, wrong := t.Typed(x.From, "list"); wrong != nil {
 					found = false
 					return nil
 				}
 			}
-			found, err = x.in(t, r)
-			t.latest = t.latest || !found
+			found, err = x.In(t, r)
 			return err
-		}}, nil, r)
+		})
 		return found, err
 	})
 }

@@ -4,10 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/op"
 )
 
 // waiting waits until so many clients of s wait.
@@ -243,5 +247,48 @@ func TestClientsKeepWaitingWithoutALeader(t *testing.T) {
 	for _, command := range []string{"BLPOP q 0.01", "BLMOVE q done LEFT RIGHT 0.01", "XREAD BLOCK 10 STREAMS s $", "XREAD BLOCK 10 STREAMS s 0", "XREADGROUP GROUP g c BLOCK 10 STREAMS s >"} {
 		_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: time.Nanosecond}) // no try is in time
 		dial(t, addr).want(command, "nil")
+	}
+}
+
+// TestBlockedClientsAreServedBeforeThePushersNextCommand, also if that has arrived with the push.
+func TestBlockedClientsAreServedBeforeThePushersNextCommand(t *testing.T) {
+	t.Parallel()
+	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	pusher, mover, popper := dial(t, addr), dial(t, addr), dial(t, addr)
+	for _, push := range []string{"RPUSH wait a b", "EVAL return(redis.call('rpush',KEYS[1],'a','b')) 1 wait"} {
+		mover.send("BLMOVE wait active LEFT RIGHT 0")
+		popper.send("BLPOP wait 0")
+		for s.queues.waiters.Load() < 2 {
+			pusher.do("PING")
+		}
+		pusher.send(push, "LLEN wait")
+		if pushed, left := pusher.read(), pusher.read(); pushed != ":2" || left != ":0" {
+			t.Errorf("%s: %s, and %s are left; want :2 and :0", push, pushed, left)
+		}
+		mover.read()
+		popper.read()
+	}
+}
+
+func TestAReaderOfAStreamWaitsWhileItsKeyHasAnotherType(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	var refused atomic.Bool
+	node.bend = func(_ op.Request, res op.Result) *op.Error {
+		refused.CompareAndSwap(false, res.Err.Is(op.ErrConflict))
+		return nil
+	}
+	s, addr := startServer(t, ServerConfig{Node: node})
+	c, reader := dial(t, addr), dial(t, addr)
+	reader.send("XREAD BLOCK 0 STREAMS s $")
+	for !slices.ContainsFunc(s.conns(), func(c *conn) bool { return c.blocked.Load() != nil }) {
+		c.do("PING")
+	}
+	for !refused.Load() {
+		c.do("LPUSH s 1")
+	}
+	c.transaction("DEL s", "XADD s 1-1 f v")
+	if got, want := reader.read(), "[[s [[1-1 [f v]]]]]"; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

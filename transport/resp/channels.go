@@ -1,12 +1,14 @@
 package resp
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -14,90 +16,65 @@ import (
 
 // The commands for channels, see package pubsub.
 
-// maxChannel is the maximum length of the name of a channel, and of a pattern, in bytes.
-const maxChannel = op.MaxKey
-
-const errLongChannel = wire.Error("ERR a channel or pattern has 4096 bytes at most")
-
-func channelCommands() []command {
-	list := []command{
-		{name: "publish", arity: 3, flags: "pubsub stale fast may_replicate", serve: publish(false), steps: stepsPublish(false), summary: "Posts a message to a channel."},
-		{name: "spublish", arity: 3, flags: "pubsub stale fast may_replicate", serve: publish(true), steps: stepsPublish(true), summary: "Posts a message to a shard channel."},
-		{name: "pubsub", arity: -2, flags: "pubsub stale", subcommands: []subcommand{
+func channelCommands() []row {
+	list := []row{
+		serving("publish", publish(false)), serving("spublish", publish(true)),
+		{Spec: command.Spec{Name: "pubsub", Arity: -2, Flags: command.PubSub | command.Stale, Summary: "Tells of channels and their subscribers."}, subcommands: []subcommand{
 			{"channels", -2, channelList(false)},
 			{"numpat", 2, patternCount},
 			{"numsub", -2, subscriberCounts(false)},
 			{"shardchannels", -2, channelList(true)},
 			{"shardnumsub", -2, subscriberCounts(true)},
-		}, summary: "Tells of channels and their subscribers."},
+		}},
 	}
 	for kind, what := range [pubsub.TopicKinds]string{"channels", "channels that match patterns", "shard channels"} {
 		list = append(list,
-			command{name: verbs[kind].subscribe, arity: -2, flags: "pubsub noscript loading stale", serve: subscribe(pubsub.TopicKind(kind)), summary: "Listens for messages to " + what + "."},
-			command{name: verbs[kind].unsubscribe, arity: -1, flags: "pubsub noscript loading stale", serve: unsubscribe(pubsub.TopicKind(kind)), summary: "Stops listening for messages to " + what + "."},
+			row{Spec: command.Spec{Name: verbs[kind].subscribe, Arity: -2, Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.WhileSubscribed, Permits: maySubscribe(pubsub.TopicKind(kind)), Summary: "Listens for messages to " + what + "."}, serve: subscribe(pubsub.TopicKind(kind))},
+			row{Spec: command.Spec{Name: verbs[kind].unsubscribe, Arity: -1, Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.WhileSubscribed, Summary: "Stops listening for messages to " + what + "."}, serve: unsubscribe(pubsub.TopicKind(kind))},
 		)
 	}
 	return list
 }
 
-// checkChannels refuses channels that this user may not use. A pattern needs the right for all channels that it can match.
-func (q query) checkChannels(u *access.User) *op.Error {
-	allowed := true
-	switch q.name {
-	case "publish", "spublish":
-		allowed = u.Writes(q.args[0])
-	case "subscribe", "ssubscribe":
-		allowed = !slices.ContainsFunc(q.args, func(name []byte) bool { return !u.Reads(name) })
-	case "psubscribe":
-		allowed = !slices.ContainsFunc(q.args, func(pattern []byte) bool { return !u.Reads(glob.LiteralPrefix(pattern)) })
+// maySubscribe returns the check of a user's rights. A pattern needs the right for all channels that it can match.
+func maySubscribe(kind pubsub.TopicKind) func(*access.User, [][]byte) bool {
+	return func(u *access.User, names [][]byte) bool {
+		return !slices.ContainsFunc(names, func(name []byte) bool {
+			if kind == pubsub.PatternTopic {
+				name = glob.LiteralPrefix(name)
+			}
+			return !u.Reads(name)
+		})
 	}
-	if !allowed {
-		return &op.Error{Kind: op.KindForbidden, Message: "this user has no permissions to access one of the channels used as arguments"}
+}
+
+// publishAll sends the messages of a transaction that has succeeded.
+func (s *Server) publishAll(ctx context.Context, messages []exec.Message) {
+	list := make([]pubsub.Message, len(messages))
+	for i, m := range messages {
+		list[i] = pubsub.Message{Shard: m.Shard, Channel: m.Channel, Message: m.Message}
 	}
-	return nil
+	s.hub.Send(ctx, list...)
 }
 
 func publish(shard bool) handler {
-	return func(c *conn, q query, r *wire.Reply) error {
-		if len(q.args[0]) > maxChannel {
-			return errLongChannel
+	return func(c *conn, q command.Request, r *wire.Reply) error {
+		if len(q.Args[0]) > command.MaxChannel {
+			return command.ErrLongChannel
 		}
-		r.Integer(c.tellNodes(pubsub.Message{Shard: shard, Channel: q.args[0], Message: q.args[1]})[0].Count)
+		r.Integer(c.tellNodes(pubsub.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]})[0].Count)
 		return nil
-	}
-}
-
-// stepsPublish counts who would get the message now. The message leaves only after the transaction has succeeded.
-func stepsPublish(shard bool) func(*attempt, query, *wire.Reply) error {
-	return func(t *attempt, q query, r *wire.Reply) error {
-		if len(q.args[0]) > maxChannel {
-			return errLongChannel
-		}
-		n := pubsub.Message{Shard: shard, Channel: slices.Clone(q.args[0]), Message: slices.Clone(q.args[1])}
-		if !t.hold(n.Message) {
-			return wire.ErrorOf(t.err)
-		}
-		r.Integer(t.conn.server.hub.Send(t.ctx, pubsub.Message{Kind: pubsub.CountReceivers, Shard: shard, Channel: n.Channel})[0].Count)
-		t.notices = append(slices.Clip(t.notices), n)
-		return nil
-	}
-}
-
-// publish sends the messages of a transaction that has succeeded.
-func (t *attempt) publish() {
-	if len(t.notices) > 0 {
-		t.reader.server.hub.Send(t.ctx, t.notices...)
 	}
 }
 
 // subscribe answers with a push for each name. A message can follow at once.
 func subscribe(kind pubsub.TopicKind) handler {
-	return func(c *conn, q query, _ *wire.Reply) error {
-		if slices.ContainsFunc(q.args, func(name []byte) bool { return len(name) > maxChannel }) {
-			return errLongChannel
+	return func(c *conn, q command.Request, _ *wire.Reply) error {
+		if slices.ContainsFunc(q.Args, func(name []byte) bool { return len(name) > command.MaxChannel }) {
+			return command.ErrLongChannel
 		}
 		defer c.showSubscriptions()
-		for _, name := range q.args {
+		for _, name := range q.Args {
 			if c.account.Ended() {
 				return nil
 			}
@@ -125,9 +102,9 @@ func (c *conn) subscribe(kind pubsub.TopicKind, name []byte) {
 
 // unsubscribe ends all subscriptions of the kind if there are no names.
 func unsubscribe(kind pubsub.TopicKind) handler {
-	return func(c *conn, q query, _ *wire.Reply) error {
+	return func(c *conn, q command.Request, _ *wire.Reply) error {
 		defer c.showSubscriptions()
-		verb, names := verbs[kind].unsubscribe, q.args
+		verb, names := verbs[kind].unsubscribe, q.Args
 		if len(names) == 0 {
 			for _, name := range slices.Sorted(maps.Keys(c.subscriptions.names[kind])) {
 				names = append(names, []byte(name))
@@ -222,15 +199,11 @@ func (c *conn) showSubscriptions() {
 func (c *conn) listens() bool { return c.proto < 3 && !c.subscriptions.none() }
 
 // deaf returns why a connection that listens does not take a command, or "".
-func (c *conn) deaf(q query) wire.Error {
-	if !c.listens() {
+func (c *conn) deaf(q command.Request) wire.Error {
+	if !c.listens() || q.Has(command.WhileSubscribed) {
 		return ""
 	}
-	switch q.name {
-	case "subscribe", "unsubscribe", "psubscribe", "punsubscribe", "ssubscribe", "sunsubscribe", "ping", "quit", "reset":
-		return ""
-	}
-	return wire.Error("ERR Can't execute '" + q.fullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+	return wire.Error("ERR Can't execute '" + c.server.fullName(q) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 }
 
 // tellNodes passes notices to all nodes. The answers of those that cannot be reached are missing.
@@ -242,13 +215,13 @@ func (c *conn) tellNodes(list ...pubsub.Message) []pubsub.Answer {
 
 // channelList lists the channels that the user may read.
 func channelList(shard bool) handler {
-	return func(c *conn, q query, r *wire.Reply) error {
+	return func(c *conn, q command.Request, r *wire.Reply) error {
 		n := pubsub.Message{Kind: pubsub.ListChannels, Shard: shard}
 		switch {
-		case len(q.args) > 2:
-			return wire.Error("ERR unknown subcommand or wrong number of arguments for '" + string(q.args[0]) + "'. Try PUBSUB HELP.")
-		case len(q.args) == 2:
-			n.Channel = append([]byte{}, q.args[1]...)
+		case len(q.Args) > 2:
+			return wire.Error("ERR unknown subcommand or wrong number of arguments for '" + string(q.Args[0]) + "'. Try PUBSUB HELP.")
+		case len(q.Args) == 2:
+			n.Channel = append([]byte{}, q.Args[1]...)
 		}
 		found := c.tellNodes(n)[0]
 		if found.Over {
@@ -259,7 +232,7 @@ func channelList(shard bool) handler {
 	}
 }
 
-func patternCount(c *conn, _ query, r *wire.Reply) error {
+func patternCount(c *conn, _ command.Request, r *wire.Reply) error {
 	found := c.tellNodes(pubsub.Message{Kind: pubsub.ListPatterns})[0]
 	if found.Over {
 		return wire.ErrLongAnswer
@@ -269,9 +242,9 @@ func patternCount(c *conn, _ query, r *wire.Reply) error {
 }
 
 func subscriberCounts(shard bool) handler {
-	return func(c *conn, q query, r *wire.Reply) error {
+	return func(c *conn, q command.Request, r *wire.Reply) error {
 		var list []pubsub.Message
-		for _, name := range q.args[1:] {
+		for _, name := range q.Args[1:] {
 			if !c.session.User.Reads(name) {
 				return wire.Error("NOPERM this user has no permissions to access one of the channels used as arguments")
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -27,7 +28,7 @@ type label struct {
 	last   time.Time              // time of the last read
 	idle   bool                   // no command had begun by then
 	topics [pubsub.TopicKinds]int // number of its subscriptions
-	db     database               // the selected one
+	db     command.DB             // the selected one
 
 	tracking trackingLabel
 }
@@ -65,11 +66,11 @@ const errClientPause = wire.Error("ERR CLIENT PAUSE is not supported: other node
 
 func clientCommands() []subcommand {
 	return []subcommand{
-		{"id", 2, func(c *conn, _ query, r *wire.Reply) error { r.Integer(c.id); return nil }},
+		{"id", 2, func(c *conn, _ command.Request, r *wire.Reply) error { r.Integer(c.id); return nil }},
 		{"getname", 2, clientName},
 		{"setname", 3, clientSetName},
 		{"setinfo", 4, clientSetInfo},
-		{"info", 2, func(c *conn, _ query, r *wire.Reply) error { r.Verbatim(c.describe() + "\n"); return nil }},
+		{"info", 2, func(c *conn, _ command.Request, r *wire.Reply) error { r.Verbatim(c.describe() + "\n"); return nil }},
 		{"list", -2, forAdmins(clientList)},
 		{"kill", -3, forAdmins(clientKill)},
 		{"reply", 3, clientReply},
@@ -77,41 +78,44 @@ func clientCommands() []subcommand {
 		{"pause", -3, failWith(errClientPause)},
 		{"tracking", -3, clientTracking},
 		{"caching", 3, clientCaching},
-		{"getredir", 2, func(c *conn, _ query, r *wire.Reply) error { r.Integer(c.label.tracking.redirection()); return nil }},
+		{"getredir", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
+			r.Integer(c.label.tracking.redirection())
+			return nil
+		}},
 		{"trackinginfo", 2, clientTrackingInfo},
 		{"no-evict", 3, clientSwitch},
 		{"no-touch", 3, clientSwitch},
 	}
 }
 
-func clientName(c *conn, _ query, r *wire.Reply) error {
+func clientName(c *conn, _ command.Request, r *wire.Reply) error {
 	r.Record([]byte(c.label.name), c.label.name != "")
 	return nil
 }
 
-func clientSetName(c *conn, q query, r *wire.Reply) error {
-	if err := checkName(q.args[1]); err != nil {
+func clientSetName(c *conn, q command.Request, r *wire.Reply) error {
+	if err := checkName(q.Args[1]); err != nil {
 		return err
 	}
-	c.relabel(func(l *label) { l.name = string(q.args[1]) })
+	c.relabel(func(l *label) { l.name = string(q.Args[1]) })
 	r.OK()
 	return nil
 }
 
-func clientSetInfo(c *conn, q query, r *wire.Reply) error {
-	if err := checkName(q.args[2]); err == errLongName {
+func clientSetInfo(c *conn, q command.Request, r *wire.Reply) error {
+	if err := checkName(q.Args[2]); err == errLongName {
 		return err
 	} else if err != nil {
-		return wire.Error("ERR " + strings.ToLower(string(q.args[1])) + " cannot contain spaces, newlines or special characters.")
+		return wire.Error("ERR " + strings.ToLower(string(q.Args[1])) + " cannot contain spaces, newlines or special characters.")
 	}
-	value := string(q.args[2])
-	switch strings.ToUpper(string(q.args[1])) {
+	value := string(q.Args[2])
+	switch strings.ToUpper(string(q.Args[1])) {
 	case "LIB-NAME":
 		c.relabel(func(l *label) { l.lib = value })
 	case "LIB-VER":
 		c.relabel(func(l *label) { l.ver = value })
 	default:
-		return wire.Error("ERR Unrecognized option '" + string(q.args[1]) + "'")
+		return wire.Error("ERR Unrecognized option '" + string(q.Args[1]) + "'")
 	}
 	r.OK()
 	return nil
@@ -132,7 +136,7 @@ func (c *conn) describe() string {
 		flags = strings.TrimPrefix(flags, "N") + l.tracking.flags
 	}
 	if last := c.last.Load(); last != nil {
-		cmd = last.name
+		cmd = last.Name
 	}
 	waiting, bytes, proto := c.out.waiting()
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
@@ -154,8 +158,8 @@ func descriptor(c net.Conn) int {
 }
 
 // clientList supports TYPE and ID.
-func clientList(c *conn, q query, r *wire.Reply) error {
-	wanted, err := parseClientList(q.args[1:])
+func clientList(c *conn, q command.Request, r *wire.Reply) error {
+	wanted, err := parseClientList(q.Args[1:])
 	if err != nil {
 		return err
 	}
@@ -211,10 +215,10 @@ func ofType(name string) (func(*conn) bool, error) {
 }
 
 // clientKill takes the address of a connection, or filters. A connection must match all filters.
-func clientKill(c *conn, q query, r *wire.Reply) error {
-	if len(q.args) == 2 {
+func clientKill(c *conn, q command.Request, r *wire.Reply) error {
+	if len(q.Args) == 2 {
 		for _, x := range c.server.conns() {
-			if x.conn.RemoteAddr().String() == string(q.args[1]) {
+			if x.conn.RemoteAddr().String() == string(q.Args[1]) {
 				c.end(x)
 				r.OK()
 				return nil
@@ -222,7 +226,7 @@ func clientKill(c *conn, q query, r *wire.Reply) error {
 		}
 		return wire.Error("ERR No such client")
 	}
-	filters, skipMe, err := c.parseClientKill(q.args[1:])
+	filters, skipMe, err := c.parseClientKill(q.Args[1:])
 	if err != nil {
 		return err
 	}
@@ -238,13 +242,13 @@ func clientKill(c *conn, q query, r *wire.Reply) error {
 	return nil
 }
 
-func clientUnblock(c *conn, q query, r *wire.Reply) error {
-	failing := len(q.args) > 2 && strings.EqualFold(string(q.args[2]), "error")
-	id, ok := number.ParseInteger(q.args[1])
+func clientUnblock(c *conn, q command.Request, r *wire.Reply) error {
+	failing := len(q.Args) > 2 && strings.EqualFold(string(q.Args[2]), "error")
+	id, ok := number.ParseInteger(q.Args[1])
 	switch {
-	case len(q.args) > 3:
+	case len(q.Args) > 3:
 		return wire.ErrSyntax
-	case len(q.args) > 2 && !failing && !strings.EqualFold(string(q.args[2]), "timeout"):
+	case len(q.Args) > 2 && !failing && !strings.EqualFold(string(q.Args[2]), "timeout"):
 		return wire.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 	case !ok:
 		return wire.ErrNotInteger
@@ -307,8 +311,8 @@ func (c *conn) parseClientKill(args [][]byte) (filters []func(*conn) bool, skipM
 	return filters, skipMe, nil
 }
 
-func clientReply(c *conn, q query, r *wire.Reply) error {
-	switch strings.ToUpper(string(q.args[1])) {
+func clientReply(c *conn, q command.Request, r *wire.Reply) error {
+	switch strings.ToUpper(string(q.Args[1])) {
 	case "ON":
 		c.out.silence(false)
 		r.OK()
@@ -323,8 +327,8 @@ func clientReply(c *conn, q query, r *wire.Reply) error {
 }
 
 // clientSwitch accepts ON and OFF for options that have no effect here.
-func clientSwitch(_ *conn, q query, r *wire.Reply) error {
-	switch strings.ToUpper(string(q.args[1])) {
+func clientSwitch(_ *conn, q command.Request, r *wire.Reply) error {
+	switch strings.ToUpper(string(q.Args[1])) {
 	case "ON", "OFF":
 		r.OK()
 		return nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -12,17 +13,23 @@ import (
 func clusterCommands() []subcommand {
 	return []subcommand{
 		{"info", 2, ofView(clusterInfo)},
-		{"myid", 2, func(c *conn, _ query, r *wire.Reply) error { r.Text(idOf(c.server.cfg.Node.ID())); return nil }},
+		{"myid", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
+			r.Text(idOf(c.server.cfg.Node.ID()))
+			return nil
+		}},
 		{"nodes", 2, ofView(clusterNodes)},
 		{"slots", 2, ofView(clusterSlots)},
 		{"shards", 2, ofView(clusterShards)},
-		{"keyslot", 3, func(_ *conn, q query, r *wire.Reply) error { r.Integer(int64(redisSlot(q.args[1]))); return nil }},
+		{"keyslot", 3, func(_ *conn, q command.Request, r *wire.Reply) error {
+			r.Integer(int64(redisSlot(q.Args[1])))
+			return nil
+		}},
 	}
 }
 
 // ofView serves a command that describes the cluster as it is now. self is this node.
 func ofView(tell func(v view, self string, r *wire.Reply)) handler {
-	return func(c *conn, _ query, r *wire.Reply) error {
+	return func(c *conn, _ command.Request, r *wire.Reply) error {
 		v, err := c.server.look()
 		if err == nil {
 			tell(v, c.server.cfg.Node.ID(), r)

@@ -36,22 +36,3 @@ func TestCopiesKeepTheEndsOfFields(t *testing.T) {
 		c.want(step[0], step[1])
 	}
 }
-
-// TestAScriptCanChangeManyElements of a few keys, and no more than that.
-func TestAScriptCanChangeManyElements(t *testing.T) {
-	t.Parallel()
-	c := connect(t, newTestNode(t))
-	for _, step := range []struct{ script, want string }{
-		{"for i = 1, 200 do redis.call('rpush', KEYS[1], i) redis.call('hset', KEYS[2], i, i) end return redis.call('llen', KEYS[1])", ":200"},
-		{"return redis.call('hlen', KEYS[2])", ":200"},
-		{"for i = 1, 257 do redis.call('rpush', KEYS[1] .. i, i) end", "-ERR transaction: reads or writes more than 256 keys"},
-		{"return redis.call('llen', KEYS[1])", ":200"},
-	} {
-		if _, err := c.conn.Write([]byte(bulks("EVAL", step.script, "2", "list", "hash"))); err != nil {
-			t.Fatal(err)
-		}
-		if got := c.read(); got != step.want {
-			t.Errorf("%s: %s, want %s", step.script, got, step.want)
-		}
-	}
-}

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -20,7 +21,7 @@ func configCommands() []subcommand {
 	return []subcommand{
 		{"get", -3, configGet},
 		{"set", -4, configSet},
-		{"resetstat", 2, func(c *conn, _ query, r *wire.Reply) error {
+		{"resetstat", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
 			c.server.resetStats()
 			r.OK()
 			return nil
@@ -32,7 +33,7 @@ func configCommands() []subcommand {
 // and those of the cluster.
 func (s *Server) settings() map[string]string {
 	all := map[string]string{
-		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(numDatabases),
+		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(command.NumDBs),
 		"maxmemory-policy": "allkeys-lru", "cluster-enabled": "yes", "requirepass": "",
 		"maxclients":         strconv.Itoa(s.cfg.Places.Limit()),
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
@@ -79,13 +80,13 @@ func (s *Server) ownSettings() map[string]ownSetting {
 	}
 }
 
-func configGet(c *conn, q query, r *wire.Reply) error {
+func configGet(c *conn, q command.Request, r *wire.Reply) error {
 	const maxPatterns = 1024
-	if len(q.args)-1 > maxPatterns {
+	if len(q.Args)-1 > maxPatterns {
 		return wire.Error("ERR CONFIG GET takes " + strconv.Itoa(maxPatterns) + " patterns at most")
 	}
 	var patterns []*glob.Pattern
-	for _, p := range q.args[1:] {
+	for _, p := range q.Args[1:] {
 		patterns = append(patterns, glob.Compile(bytes.ToLower(p)))
 	}
 	all := c.server.settings()
@@ -100,8 +101,8 @@ func configGet(c *conn, q query, r *wire.Reply) error {
 }
 
 // configSet changes settings of this node and of the cluster, one by one.
-func configSet(c *conn, q query, r *wire.Reply) error {
-	args := q.args[1:]
+func configSet(c *conn, q command.Request, r *wire.Reply) error {
+	args := q.Args[1:]
 	if len(args)%2 != 0 {
 		return wire.ErrArity("config|set")
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -47,7 +48,10 @@ type conn struct {
 	behind        atomic.Bool      // the connection ends because the client does not read its messages
 	underWay      underWay         // used only by the reader
 	batch         batch            // used only by the reader
-	last          atomic.Pointer[command]
+	orderByKey    bool             // used only by the reader: see series.go
+	writing       bool             // used only by the reader: a series of batch may have no answer yet
+	pushed        [][]byte         // used only by the reader: see notePushes
+	last          atomic.Pointer[command.Spec]
 	ahead         int                    // used only by the reader: see readsOn
 	working       bool                   // used only by the reader: it has told answers that it is working
 	closing       bool                   // used only by the reader: it stops reading
@@ -70,6 +74,7 @@ func newConn(s *Server, c net.Conn) *conn {
 	socket := stream.NewSocket(c)
 	x := &conn{
 		server: s, conn: socket, id: s.lastID.Add(1), since: time.Now(), session: newSession(s.read, s.cfg.Users.Anybody()), proto: 2,
+		orderByKey: s.cfg.OrderByKey,
 	}
 	x.account = s.cfg.Memory.Open(x.evict)
 	x.queued.Account, x.subscribed.Account, x.batch.memory.Account = x.account, x.account, x.account
@@ -188,7 +193,7 @@ const mostAhead = 4
 // readsOn reports whether the reader reads the rest of a long pipeline before it sends the open series.
 // The number of such reads is limited. Otherwise a client that never pauses would get no answers.
 func (c *conn) readsOn() bool {
-	if len(c.underWay.open)+len(c.batch.queries) == 0 || c.ahead == mostAhead || !c.conn.Waiting() {
+	if len(c.underWay.open)+len(c.batch.items) == 0 || c.ahead == mostAhead || !c.conn.Waiting() {
 		return false
 	}
 	c.ahead++
@@ -267,30 +272,30 @@ func (c *conn) execute(args [][]byte) {
 	case cmd == nil:
 		c.refuse(errUnknownCommand(args))
 		return
-	case cmd.name == "exec" && !fits(cmd.arity, len(args)):
+	case cmd.Has(command.RunsQueue) && !command.Fits(cmd.Arity, len(args)):
 		c.setMulti(multi{})
 		c.fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
 		return
-	case !fits(cmd.arity, len(args)):
-		cmd.usage.Rejected.Add(1)
-		c.refuse(wire.ErrArity(cmd.name))
+	case !command.Fits(cmd.Arity, len(args)):
+		cmd.Usage.Rejected.Add(1)
+		c.refuse(wire.ErrArity(cmd.Name))
 		return
 	}
-	if err := c.server.cfg.Node.Starting(); err != nil && !cmd.has("loading") {
+	if err := c.server.cfg.Node.Starting(); err != nil && !cmd.Has(command.Loading) {
 		c.refuse("LOADING " + wire.Error(err.Error()))
 		return
 	}
 	if why := c.barred(cmd); why != "" {
-		c.deny("command", cmd.name, why)
+		c.deny("command", cmd.Name, why)
 		return
 	}
-	q := query{command: cmd, args: args[1:], db: c.label.db, maxValue: c.server.maxValue(), begun: time.Since(c.server.started)}
+	q := command.Request{Spec: cmd, Args: args[1:], DB: c.label.db, MaxValue: c.server.maxValue(), Begun: time.Since(c.server.started)}
 	if c.multi.open {
-		q.db = c.multi.db
+		q.DB = c.multi.db
 	}
-	q.enter()
-	if err := q.checkKeys(c.session.User); err != nil {
-		reason, object := q.refused(c.session.User)
+	q.Enter()
+	if err := q.CheckKeys(c.session.User); err != nil {
+		reason, object := refused(q, c.session.User)
 		c.deny(reason, object, wire.ErrorOf(err))
 		return
 	}
@@ -300,15 +305,17 @@ func (c *conn) execute(args [][]byte) {
 	}
 	c.last.Store(cmd)
 	c.sample(q)
-	if cmd.timed {
-		q.now = c.server.cfg.Node.Now()
+	if cmd.Has(command.Timed) {
+		q.Now = c.server.cfg.Node.Now()
 	}
-	if c.multi.open && !neverQueued(cmd.name) {
+	if c.multi.open && !cmd.Has(command.NotQueued) {
 		c.queue(q)
 		return
 	}
+	c.serveWaiters(q)
 	c.carryOut(q)
-	if c.tracking != nil && !c.multi.open && cmd.name != "client" {
+	c.notePushes(q)
+	if c.tracking != nil && !c.multi.open && !cmd.Has(command.KeepsCaching) {
 		c.tracking.Caching = false
 	}
 }
@@ -343,7 +350,7 @@ func (c *conn) answer(write func(r *wire.Reply)) {
 }
 
 // find returns the command with this name in upper or lower case, or nil.
-func (s *Server) find(name []byte) *command {
+func (s *Server) find(name []byte) *command.Spec {
 	var lower [32]byte
 	if len(name) > len(lower) {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -16,8 +17,8 @@ type subcommand struct {
 }
 
 // serveSubcommand serves a command whose first argument is the name of a subcommand.
-func serveSubcommand(c *conn, q query, r *wire.Reply) error {
-	serve, why := q.subcommand()
+func serveSubcommand(c *conn, q command.Request, r *wire.Reply) error {
+	serve, why := c.server.rowOf(q).subcommand(q)
 	if why != "" {
 		return why
 	}
@@ -25,36 +26,34 @@ func serveSubcommand(c *conn, q query, r *wire.Reply) error {
 }
 
 // subcommand returns what serves the subcommand of a query, or why there is none.
-func (q query) subcommand() (handler, wire.Error) {
-	wanted := strings.ToLower(string(q.args[0]))
-	i := slices.IndexFunc(q.subcommands, func(s subcommand) bool { return s.name == wanted })
+func (container *row) subcommand(q command.Request) (handler, wire.Error) {
+	wanted := strings.ToLower(string(q.Args[0]))
+	i := slices.IndexFunc(container.subcommands, func(s subcommand) bool { return s.name == wanted })
 	switch {
-	case wanted == "help" && len(q.args) == 1:
+	case wanted == "help" && len(q.Args) == 1:
 		return listSubcommands, ""
 	case i < 0:
-		return nil, wire.Error("ERR unknown subcommand '" + wire.Excerpt(q.args[0]) + "'. Try " + strings.ToUpper(q.name) + " HELP.")
-	case !fits(q.subcommands[i].arity, 1+len(q.args)):
-		return nil, wire.ErrArity(q.name + "|" + wanted)
+		return nil, wire.Error("ERR unknown subcommand '" + wire.Excerpt(q.Args[0]) + "'. Try " + strings.ToUpper(q.Name) + " HELP.")
+	case !command.Fits(container.subcommands[i].arity, 1+len(q.Args)):
+		return nil, wire.ErrArity(q.Name + "|" + wanted)
 	}
-	return q.subcommands[i].serve, ""
+	return container.subcommands[i].serve, ""
 }
 
-func listSubcommands(_ *conn, q query, r *wire.Reply) error {
-	r.Array(len(q.subcommands) + 1)
-	r.Simple(strings.ToUpper(q.name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
-	for _, s := range q.subcommands {
+func listSubcommands(c *conn, q command.Request, r *wire.Reply) error {
+	container := c.server.rowOf(q)
+	r.Array(len(container.subcommands) + 1)
+	r.Simple(strings.ToUpper(q.Name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
+	for _, s := range container.subcommands {
 		r.Simple(strings.ToUpper(s.name) + " (" + strconv.Itoa(s.arity) + ")")
 	}
 	return nil
 }
 
 // fullName returns the name of a command, with that of its subcommand.
-func (q query) fullName() string {
-	switch q.name {
-	case "acl", "client", "cluster", "command", "config", "function", "hotkeys", "latency", "memory", "object", "pubsub", "script", "slowlog":
-		if len(q.args) > 0 {
-			return q.name + "|" + strings.ToLower(wire.Excerpt(q.args[0]))
-		}
+func (s *Server) fullName(q command.Request) string {
+	if s.rowOf(q).subcommands != nil && len(q.Args) > 0 {
+		return q.Name + "|" + strings.ToLower(wire.Excerpt(q.Args[0]))
 	}
-	return q.name
+	return q.Name
 }

@@ -17,11 +17,7 @@ func (c *testClient) transaction(lines ...string) string {
 
 func TestSelectInATransactionHoldsForWhatFollows(t *testing.T) {
 	t.Parallel()
-	node := newTestNode(t)
-	leader, _ := startServer(t, ServerConfig{Node: node})
-	s, addr := startServer(t, ServerConfig{Node: &ledNode{node, func(message []byte) ([]byte, error) { return leader.told("n1", message) }}})
-	c := dial(t, addr)
-	s.openLane([]byte("{t}")) // so the leader is asked to do what it can
+	c := connect(t, newTestNode(t))
 	got := c.transaction("SET {t}k zero", "SELECT 3", "SET {t}k three", "EVAL return(redis.call('get',KEYS[1])) 1 {t}k")
 	if want := "[+OK +OK +OK three]"; got != want {
 		t.Errorf("EXEC: %s, want %s", got, want)
@@ -44,7 +40,7 @@ func TestNothingRunsIfACommandCannotDoWhatRedisDoes(t *testing.T) {
 	c.do("SETRANGE full 1048575 x")
 	for _, line := range []string{
 		"SELECT 16", "SELECT x", "SWAPDB 0 1", "CLIENT PAUSE 10", "CONFIG REWRITE", "SCRIPT LOAD", "CLIENT TRACKING ON",
-		"SET  emptykey", "SET k v EX 100000000000", "SETRANGE big 100000000 x", "SETBIT big 80000000 1", "APPEND full x", "LCS full full", "RPUSH list" + strings.Repeat(" x", 70_000),
+		"SET  emptykey", "SET k v EX 100000000000", "SETRANGE big 100000000 x", "SETBIT big 80000000 1", "APPEND full x", "LCS full full", "RPUSH list " + strings.Repeat("x", 1<<20+1),
 		"EVAL return(string.rep('x',1e9)) 0", "EVAL redis.pcall('flushdb') 0", "EVAL pcall(redis.call,'swapdb',0,1) 0",
 		"EVAL --" + strings.Repeat("x", 70_000) + " 0",
 	} {

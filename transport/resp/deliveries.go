@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -58,11 +59,11 @@ func (s *Server) delivers() bool { return s.cfg.Cluster.Map().FeatureLevel >= op
 // pop takes elements out of a collection. If the answer does not reach the client, they come back.
 func (c *conn) pop(ctx context.Context, o op.Element) op.Result {
 	if !c.server.delivers() {
-		return c.do(ctx, o)
+		return c.change(ctx, o, o)
 	}
 	pop := op.Pop{Element: o, Delivery: c.server.deliveries.source.Name(c.server.deliveries.last.Add(1))}
-	res := c.do(ctx, pop)
-	if a, err := res.Elements(); err == nil && (a.Found || len(a.List) > 0) {
+	res := c.change(ctx, o, pop)
+	if a, err := res.ElementsHere(); err == nil && (a.Found || len(a.List) > 0) {
 		c.popped = append(c.popped, op.DeliveryKey(o.Key, pop.Delivery))
 	}
 	return res
@@ -70,12 +71,12 @@ func (c *conn) pop(ctx context.Context, o op.Element) op.Result {
 
 // popsAlone reports whether a command such as LPOP has come without others. Then the connection has nothing to do but to wait for the answer.
 // Pops in a pipeline leave no deliveries: their answers wait for others.
-func (c *conn) popsAlone(q query) bool {
-	return q.serve != nil && op.Delivers(q.name) && len(c.in.Unread()) == 0 && len(c.underWay.open) == 0 && c.server.delivers()
+func (c *conn) popsAlone(q command.Request) bool {
+	return op.Delivers(q.Name) && len(c.in.Unread()) == 0 && len(c.underWay.open)+len(c.batch.items) == 0 && c.server.delivers()
 }
 
-func servePop(c *conn, q query, r *wire.Reply) error {
-	o, render, err := q.plan(q)
+func servePop(c *conn, q command.Request, r *wire.Reply) error {
+	o, render, err := q.Op(q)
 	if err != nil {
 		return err
 	}

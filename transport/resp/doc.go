@@ -1,7 +1,8 @@
-// Package resp lets Redis clients use the cluster, with versions 2 and 3 of the Redis protocol. It
-// translates commands into operations of package op, and stores no data.
+// Package resp lets Redis clients use the cluster, with versions 2 and 3 of the Redis protocol. It stores no data.
 //
-// A connection sees its own writes, and never an older state than before. Answers have the order of
-// the commands. Reads run at once. Writes of different keys run at the same time. If a command
-// depends on an earlier one, it waits for it.
+// This package has connections, pipelines, blocking, and the commands about servers and connections. The commands on data are in
+// internal/command, and internal/exec runs them.
+//
+// A connection sees its own writes, and never an older state than before. Answers have the order of the commands, and so have the effects
+// of writes, see batch.go.
 package resp

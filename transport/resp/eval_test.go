@@ -1,17 +1,20 @@
 package resp
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -132,8 +135,8 @@ func TestScriptsReadTheLatest(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	connect(t, node).want("SET lock mine", "+OK")
-	old := &olderNode{testNode: node}
-	_, addr := startServer(t, ServerConfig{Node: old, Read: "session"})
+	old := &olderReplicas{Replicas: node.Replicas()}
+	_, addr := startServer(t, ServerConfig{Node: node, Replicas: old, Read: "session"})
 	reader := dial(t, addr)
 	reader.wantEval("mine", `return redis.call("get", KEYS[1])`, "1", "lock")
 	if got := reader.eval("EVAL_RO", `return redis.call("get", KEYS[1])`, "1", "lock"); got != "mine" {
@@ -143,24 +146,33 @@ func TestScriptsReadTheLatest(t *testing.T) {
 	reader.wantEval("+QUEUED", takeBack, "1", "lock", "other")
 	reader.want("EXEC", "[:0]")
 	reader.wantEval(":1", takeBack, "1", "lock", "mine")
-	if old.served == 0 {
+	if old.served.Load() == 0 {
 		t.Error("nothing was read from the replica that is behind")
 	}
 }
 
-// olderNode has replicas that show nothing at all, but at level Linearizable.
-type olderNode struct {
-	*testNode
-	served int
+// olderReplicas show nothing at all until a leader has granted a reservation.
+type olderReplicas struct {
+	Replicas
+	served  atomic.Int64
+	granted atomic.Bool
 }
 
-func (n *olderNode) Answer(req op.Request, reply op.Replier) {
-	if _, reads := req.Op.(op.Get); reads && req.Level != op.Linearizable {
-		n.served++
-		reply.Reply(op.Result{})
-		return
+type emptyView struct{ op.View }
+
+func (emptyView) Lookup([]byte) (op.Record, bool) { return op.Record{}, false }
+
+func (r *olderReplicas) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+	if r.granted.Swap(false) {
+		return r.Replicas.View(ctx, group, key, bound, clock, read)
 	}
-	n.testNode.Answer(req, reply)
+	r.served.Add(1)
+	return r.Replicas.View(ctx, group, key, bound, clock, func(v op.View) { read(emptyView{v}) })
+}
+
+func (r *olderReplicas) Reserve(ctx context.Context, group, id uint64, keys [][]byte, lease time.Duration) (uint64, bool) {
+	r.granted.Store(true)
+	return r.Replicas.Reserve(ctx, group, id, keys, lease)
 }
 
 // TestWhatStaysOfAScript: of one that was ended nothing; what one did that failed by itself.
@@ -172,9 +184,9 @@ func TestWhatStaysOfAScript(t *testing.T) {
 	c.wantEval("-ERR user_script:1: boom", write+`error("boom")`, "1", "failed")
 	c.wantEval("-ERR the script takes too many steps", write+`while true do end`, "1", "endless")
 	c.wantEval("-ERR the script needs too much memory", write+`return string.rep("x", 1e10)`, "1", "huge")
-	c.wantEval("-ERR transaction: reads or writes more than 256 keys", write+`for i = 1, 1000 do redis.call("set", i, i) end`, "1", "many")
-	c.wantEval("-ERR transaction: reads or writes more than 256 keys", write+`for i = 1, 1000 do redis.call("exists", i) end`, "1", "many")
-	c.wantEval("-ERR transaction: reads and writes more than", write+`for i = 1, 99 do redis.call("setrange", i, 1000000, "x") end`, "1", "long")
+	c.want("MSET many 1"+numbers("%d 1", op.MaxTxnKeys), "-ERR transaction: reads or writes more than 200000 keys")
+	c.want("SETRANGE source 1000000 x", ":1000001")
+	c.wantEval("-ERR transaction: changes more than 100663296 bytes", write+`for i = 1, 101 do redis.call("copy", "source", i) end`, "1", "long")
 	c.wantEval(string("-"+wire.ErrLongAnswer), write+`return string.rep("x", 2e6)`, "1", "answered")
 	c.want("MGET failed endless huge many long answered", "[1 nil nil nil nil nil]")
 	c.want("MULTI", "+OK")
@@ -276,11 +288,11 @@ func BenchmarkLock(b *testing.B) {
 	defer far.Close()
 	c := newConn(server, near)
 	defer c.Close()
-	q := query{command: server.find([]byte("eval")), args: [][]byte{[]byte(takeBack), []byte("1"), []byte("lock"), []byte("mine")}}
+	q := command.Request{Spec: server.find([]byte("eval")), Args: [][]byte{[]byte(takeBack), []byte("1"), []byte("lock"), []byte("mine")}}
 	b.ReportAllocs()
 	for b.Loop() {
 		r := wire.Reply{Proto: 2}
-		if err := c.transact(work{commands: []query{q}}, nil, &r); err != nil || string(r.B) != ":1\r\n" {
+		if err := c.transact([]command.Request{q}, &r, func(t *command.Tx) error { return t.Execute(q, &r) }); err != nil || string(r.B) != ":1\r\n" {
 			b.Fatalf("%q, %v", r.B, err)
 		}
 	}

@@ -16,7 +16,7 @@ func TestEachCommandHasOneAnswer(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	node.bend = func(req op.Request, _ op.Result) *op.Error {
-		if o, ok := req.Op.(op.Txn); ok && string(o.Compares[0].Key) == "leaderless" {
+		if o, ok := req.Op.(op.Txn); ok && string(o.KeyAt(0)) == "leaderless" {
 			return op.UnknownOutcome("first line\r\n+OK\r\nsecond line")
 		}
 		return nil
@@ -32,6 +32,7 @@ func TestEachCommandHasOneAnswer(t *testing.T) {
 		{bulks("SET", "long", strings.Repeat("v", op.DefaultMaxValue+1)), "-ERR value: has " + strconv.Itoa(op.DefaultMaxValue+1) + " bytes; the limit is " + strconv.Itoa(op.DefaultMaxValue) + " (setting max-value-bytes)"},
 		{bulks("SET", "word", "abc"), "+OK"},
 		{bulks("INCR", "word"), "-ERR value is not an integer or out of range"},
+		{bulks("PING"), "+PONG"}, // it ends the batch, whose commands share their outcome
 		{bulks("GETSET", "leaderless", "x"), "-UNKNOWN the outcome is not known: first line  +OK  second line"},
 		{bulks("SET", "p", "3", "NX", "XX"), "-ERR syntax error"},
 		{bulks(strings.Repeat("F\r\n+OK\r\n", 1<<17)), "-ERR unknown command '" + strings.Repeat("F  +OK  ", 16) + "', with args beginning with: "},

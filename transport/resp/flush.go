@@ -6,34 +6,36 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // flush removes all keys, or those of the selected database, page by page. Keys that are written meanwhile may remain.
-func flush(c *conn, q query, r *wire.Reply) error {
-	if !isFlushMode(q.args) {
+func flush(c *conn, q command.Request, r *wire.Reply) error {
+	if !isFlushMode(q.Args) {
 		return wire.ErrSyntax
 	}
 	ctx, cancel := c.within(10 * c.server.cfg.CommandTimeout)
 	defer cancel()
-	prefix, one := q.db.prefix(), q.name == "flushdb"
+	prefix, one := q.DB.Prefix(), q.Name == "flushdb"
 	if !one {
 		prefix = nil
 	}
-	node := c.server.newHelper(access.System) // no prefix covers the keys of attached records
-	node.session.Seen = c.session.Seen
+	node := c.session
+	node.User = access.System // no prefix covers the keys of attached records
 	err := c.each(ctx, prefix, func(keys [][]byte) error {
-		if one && q.db == 0 {
-			keys = q.db.names(keys)
+		if one && q.DB == 0 {
+			keys = q.DB.Names(keys)
 		}
-		_, err := c.deleteAll(ctx, keys)
+		_, err := c.deleteAll(ctx, keys, c.session)
 		if err == nil && one {
-			_, err = node.deleteAll(ctx, mediaKeys(keys))
+			_, err = c.deleteAll(ctx, mediaKeys(keys), node)
 		}
 		return err
 	})
 	if err == nil {
-		err = node.flushAttached(ctx, q, c.session.User)
+		err = c.flushAttached(ctx, q, node)
 	}
 	if err == nil {
 		r.OK()
@@ -58,10 +60,11 @@ func mediaKeys(keys [][]byte) (media [][]byte) {
 const repeatsFor = 60_000
 
 // flushAttached removes what the fronts keep beside the keys. Locks and rate limits are no keys, so they stay.
-func (c *conn) flushAttached(ctx context.Context, q query, u *access.User) error {
-	all, mayAll := q.name == "flushall", u.Writes(nil)
+func (c *conn) flushAttached(ctx context.Context, q command.Request, node caller.Options) error {
+	u := c.session.User
+	all, mayAll := q.Name == "flushall", u.Writes(nil)
 	for at := op.ScanCursor(0, nil); len(at) > 0; {
-		page := c.scan(ctx, op.Scan{Cursor: at, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true})
+		page := c.server.cfg.Cluster.Scan(ctx, op.Scan{Cursor: at, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true}, node)
 		var txn op.Txn
 		for _, it := range page.Items {
 			switch kind := op.KindOf(it.Key); {
@@ -69,21 +72,21 @@ func (c *conn) flushAttached(ctx context.Context, q query, u *access.User) error
 			case all && mayAll && (kind == op.MediaKind || kind == op.DeliveryKind):
 				txn.Then = append(txn.Then, op.Delete{Key: it.Key})
 			case kind == op.DeliveryKind:
-				res := c.do(ctx, op.Get{Key: it.Key})
+				res := c.ask(ctx, op.Get{Key: it.Key}, node)
 				if res.Err != nil {
 					return wire.ErrorOf(res.Err)
 				}
 				back, ok := op.RequeueOf(it.Key, res.Value)
-				if db, _ := databaseOf(back.Key); ok && (all || db == q.db) && u.Writes(back.Key) {
+				if db, _ := command.DBOf(back.Key); ok && (all || db == q.DB) && u.Writes(back.Key) {
 					txn.Then = append(txn.Then, op.Delete{Key: it.Key})
 				}
 			case kind == op.MediaKind: // its name does not tell its database
-			case mayAll && (all || q.db == 0) && (it.TTL == 0 || it.TTL > repeatsFor):
+			case mayAll && (all || q.DB == 0) && (it.TTL == 0 || it.TTL > repeatsFor):
 				txn.Then = append(txn.Then, op.Expire{Key: it.Key, TTL: repeatsFor})
 			}
 		}
 		if page.Err == nil && len(txn.Then) > 0 {
-			page.Err = c.do(ctx, txn).Err
+			page.Err = c.ask(ctx, txn, node).Err
 		}
 		if page.Err != nil {
 			return wire.ErrorOf(page.Err)

@@ -9,19 +9,19 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
-// FUNCTION and FCALL. The texts of all libraries are one record of the cluster, so all nodes have the same, and the names of functions are
+// FUNCTION. The texts of all libraries are one record of the cluster, so all nodes have the same, and the names of functions are
 // unique. Each node keeps the libraries as it has compiled them, until the record has another version.
 
-func functionCommands() []command {
-	return []command{
-		{name: "fcall", arity: -3, flags: "noscript stale skip_monitor no_mandatory_keys movablekeys", counted: 2, steps: stepsCallFunction, summary: "Calls a function."},
-		{name: "fcall_ro", arity: -3, flags: "readonly noscript stale skip_monitor no_mandatory_keys movablekeys", counted: 2, steps: stepsCallFunction, summary: "Calls a function that does not write."},
-		{name: "function", arity: -2, flags: "noscript", subcommands: []subcommand{
+func functionCommands() []row {
+	return []row{
+		{Spec: command.Spec{Name: "function", Arity: -2, Flags: command.NoScript | command.ForScripts, Summary: "Keeps libraries of functions."}, subcommands: []subcommand{
 			{"load", -3, forAdmins(functionLoad)},
 			{"delete", 3, forAdmins(functionDelete)},
 			{"flush", -2, forAdmins(functionFlush)},
@@ -30,7 +30,7 @@ func functionCommands() []command {
 			{"list", -2, functionList},
 			{"stats", 2, functionStats},
 			{"kill", 2, failWith("NOTBUSY No scripts in execution right now.")},
-		}, summary: "Keeps libraries of functions."},
+		}},
 	}
 }
 
@@ -154,39 +154,39 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 		if err := change(ctx, l); err != nil {
 			return err
 		}
-		cond := hasVersion(latest.version)
+		cond := exec.HasVersion(latest.version)
 		res := c.server.cfg.Cluster.Do(ctx, op.Set{Key: librariesKey(), Value: op.EncodeDetail(l.texts), Protect: true, Cond: cond}, caller.Options{User: access.System})
 		switch {
 		case res.Err != nil:
 			return wire.ErrorOf(res.Err)
 		case !res.Unmet:
 			return nil
-		case pauses.Pause(ctx, try) != nil:
-			return errContention
+		case c.server.cfg.Cluster.Pause(ctx, try) != nil:
+			return wire.Error("TRYAGAIN others have changed the libraries each time this was tried")
 		}
 	}
 }
 
-func functionLoad(c *conn, q query, r *wire.Reply) error {
-	replace := len(q.args) == 3 && strings.EqualFold(string(q.args[1]), "replace")
-	if len(q.args) > 2 && !replace {
-		return wire.Error("ERR Unknown option given: " + wire.Excerpt(q.args[1]))
+func functionLoad(c *conn, q command.Request, r *wire.Reply) error {
+	replace := len(q.Args) == 3 && strings.EqualFold(string(q.Args[1]), "replace")
+	if len(q.Args) > 2 && !replace {
+		return wire.Error("ERR Unknown option given: " + wire.Excerpt(q.Args[1]))
 	}
 	policy := "append"
 	if replace {
 		policy = "replace"
 	}
-	added, err := c.addLibraries([]string{string(q.args[len(q.args)-1])}, policy)
+	added, err := c.addLibraries([]string{string(q.Args[len(q.Args)-1])}, policy)
 	if err == nil {
 		r.Text(added.all[0].Name)
 	}
 	return err
 }
 
-func functionDelete(c *conn, q query, r *wire.Reply) error {
+func functionDelete(c *conn, q command.Request, r *wire.Reply) error {
 	r.OK()
 	return c.changeLibraries(func(_ context.Context, l *libraries) error {
-		i, found := l.find(string(q.args[1]))
+		i, found := l.find(string(q.Args[1]))
 		if !found {
 			return wire.Error("ERR Library not found")
 		}
@@ -195,8 +195,8 @@ func functionDelete(c *conn, q query, r *wire.Reply) error {
 	})
 }
 
-func functionFlush(c *conn, q query, r *wire.Reply) error {
-	if !isFlushMode(q.args[1:]) {
+func functionFlush(c *conn, q command.Request, r *wire.Reply) error {
+	if !isFlushMode(q.Args[1:]) {
 		return wire.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
 	r.OK()
@@ -206,7 +206,7 @@ func functionFlush(c *conn, q query, r *wire.Reply) error {
 	})
 }
 
-func functionDump(c *conn, _ query, r *wire.Reply) error {
+func functionDump(c *conn, _ command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	l, err := c.server.libraries(ctx)
@@ -216,15 +216,15 @@ func functionDump(c *conn, _ query, r *wire.Reply) error {
 	return err
 }
 
-func functionRestore(c *conn, q query, r *wire.Reply) error {
+func functionRestore(c *conn, q command.Request, r *wire.Reply) error {
 	policy := "append"
-	if len(q.args) == 3 {
-		policy = strings.ToLower(string(q.args[2]))
+	if len(q.Args) == 3 {
+		policy = strings.ToLower(string(q.Args[2]))
 	}
-	if len(q.args) > 3 || policy != "append" && policy != "replace" && policy != "flush" {
+	if len(q.Args) > 3 || policy != "append" && policy != "replace" && policy != "flush" {
 		return wire.Error("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 	}
-	texts, err := restoreLibraries(q.args[1])
+	texts, err := restoreLibraries(q.Args[1])
 	if err != nil {
 		return err
 	}
@@ -258,9 +258,9 @@ func (c *conn) addLibraries(texts []string, policy string) (added *libraries, er
 }
 
 // functionList is FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
-func functionList(c *conn, q query, r *wire.Reply) error {
+func functionList(c *conn, q command.Request, r *wire.Reply) error {
 	pattern, withCode := (*glob.Pattern)(nil), false
-	for args := q.args[1:]; len(args) > 0; args = args[1:] {
+	for args := q.Args[1:]; len(args) > 0; args = args[1:] {
 		switch option := strings.ToLower(string(args[0])); {
 		case option == "withcode" && !withCode:
 			withCode = true
@@ -315,7 +315,7 @@ func writeLibrary(r *wire.Reply, lib *script.Library) {
 	}
 }
 
-func functionStats(c *conn, _ query, r *wire.Reply) error {
+func functionStats(c *conn, _ command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	l, err := c.server.libraries(ctx)
@@ -336,30 +336,4 @@ func functionStats(c *conn, _ query, r *wire.Reply) error {
 	r.Field("libraries_count", int64(len(l.all)))
 	r.Field("functions_count", int64(n))
 	return nil
-}
-
-// stepsCallFunction is FCALL and FCALL_RO.
-func stepsCallFunction(t *attempt, q query, r *wire.Reply) error {
-	l, err := t.conn.server.libraries(t.ctx)
-	if err != nil {
-		return err
-	}
-	lib, f := l.function(string(q.args[0]))
-	if f == nil {
-		return wire.Error("ERR Function not found")
-	}
-	in, err := parseInvocation(q.args[1:])
-	switch {
-	case err == wire.ErrNotInteger:
-		return wire.Error("ERR Bad number of keys provided")
-	case err != nil:
-		return err
-	}
-	if strings.HasSuffix(q.name, "_ro") && !f.ReadOnly() {
-		return wire.Error("ERR Can not execute a script with write flag using *_ro command.")
-	}
-	in.Meter = t.conn.session.User.SpendScript
-	return t.runScript(q.db, f.ReadOnly(), r, func(host script.Host) (script.Value, error) {
-		return t.conn.server.scripts.pool.Call(t.ctx, lib, f.Name, in, host)
-	})
 }

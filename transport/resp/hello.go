@@ -10,65 +10,68 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/readlevel"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 const errLongName = wire.Error("ERR a name may have 256 bytes at most")
 
-func connectionCommands() []command {
-	return []command{
-		{name: "ping", arity: -1, flags: "fast", serve: ping, summary: "Answers PONG, or what it was given."},
-		{name: "echo", arity: 2, flags: "loading stale fast", serve: echo, summary: "Answers what it was given."},
-		{name: "quit", arity: -1, flags: "noscript loading stale fast", serve: quit, summary: "Closes the connection."},
-		{name: "reset", arity: 1, flags: "noscript loading stale fast", serve: reset, summary: "Makes the connection as new."},
-		{name: "auth", arity: -2, flags: "noscript loading stale fast", serve: auth, summary: "Authenticates the connection."},
-		{name: "hello", arity: -1, flags: "noscript loading stale fast", serve: hello, summary: "Handshakes with the server."},
-		{name: "readmode", arity: -1, flags: "noscript loading stale fast", serve: setReadMode, summary: "Says how old the answers to reads may be."},
-		{name: "readonly", arity: 1, flags: "loading stale fast", serve: agree, summary: "Every node serves reads: does nothing."},
-		{name: "readwrite", arity: 1, flags: "loading stale fast", serve: agree, summary: "Every node serves reads: does nothing."},
-		{name: "client", arity: -2, flags: "noscript loading stale", subcommands: clientCommands(), summary: "Tells of connections."},
+func connectionCommands() []row {
+	return []row{
+		{Spec: command.Spec{Name: "ping", Arity: -1, Flags: command.Fast | command.WhileSubscribed, Summary: "Answers PONG, or what it was given."}, serve: ping},
+		{Spec: command.Spec{Name: "echo", Arity: 2, Flags: command.Loading | command.Stale | command.Fast, Summary: "Answers what it was given."}, serve: echo},
+		{Spec: command.Spec{Name: "quit", Arity: -1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Closes the connection."}, serve: quit},
+		{Spec: command.Spec{Name: "reset", Arity: 1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Makes the connection as new."}, serve: reset},
+		{Spec: command.Spec{Name: "auth", Arity: -2, Flags: ofConnection | command.NoAuth | command.NoSlowLog, Summary: "Authenticates the connection."}, serve: auth},
+		{Spec: command.Spec{Name: "hello", Arity: -1, Flags: ofConnection | command.NoAuth | command.NoSlowLog, Summary: "Handshakes with the server."}, serve: hello},
+		{Spec: command.Spec{Name: "readmode", Arity: -1, Flags: ofConnection, Summary: "Says how old the answers to reads may be."}, serve: setReadMode},
+		{Spec: command.Spec{Name: "writeorder", Arity: -1, Flags: ofConnection, Summary: "Says whether all writes keep their order, or only those of each key."}, serve: setWriteOrder},
+		{Spec: command.Spec{Name: "readonly", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, serve: agree},
+		{Spec: command.Spec{Name: "readwrite", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, serve: agree},
+		{Spec: command.Spec{Name: "client", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.KeepsCaching, Summary: "Tells of connections."}, subcommands: clientCommands()},
 	}
 }
 
 // agree answers OK to a command that has nothing to do here.
-func agree(_ *conn, _ query, r *wire.Reply) error {
+func agree(_ *conn, _ command.Request, r *wire.Reply) error {
 	r.OK()
 	return nil
 }
 
-func ping(c *conn, q query, r *wire.Reply) error {
-	switch n := len(q.args); {
+func ping(c *conn, q command.Request, r *wire.Reply) error {
+	switch n := len(q.Args); {
 	case n > 1:
-		return wire.ErrArity(q.name)
+		return wire.ErrArity(q.Name)
 	case c.listens():
 		r.Array(2)
 		r.Text("pong")
-		r.Bulk(slices.Concat(q.args...))
+		r.Bulk(slices.Concat(q.Args...))
 	case n == 0:
 		r.Simple("PONG")
 	default:
-		r.Bulk(q.args[0])
+		r.Bulk(q.Args[0])
 	}
 	return nil
 }
 
-func echo(_ *conn, q query, r *wire.Reply) error {
-	r.Bulk(q.args[0])
+func echo(_ *conn, q command.Request, r *wire.Reply) error {
+	r.Bulk(q.Args[0])
 	return nil
 }
 
-func quit(c *conn, _ query, r *wire.Reply) error {
+func quit(c *conn, _ command.Request, r *wire.Reply) error {
 	c.closing = true
 	r.OK()
 	return nil
 }
 
-func reset(c *conn, _ query, r *wire.Reply) error {
+func reset(c *conn, _ command.Request, r *wire.Reply) error {
 	c.setMulti(multi{})
 	c.unsubscribeAll()
 	c.endTracking()
 	c.session.Level, c.session.Age = c.server.read.Level, c.server.read.Age
 	_ = c.use(c.server.cfg.Users.Anybody()) // which has no limit
+	c.orderByKey = c.server.cfg.OrderByKey
 	c.setProto(2)
 	c.relabel(func(l *label) { l.name, l.user, l.db = "", "", 0 })
 	c.out.silence(false)
@@ -78,8 +81,8 @@ func reset(c *conn, _ query, r *wire.Reply) error {
 }
 
 // hello is [version [AUTH user password] [SETNAME name]].
-func hello(c *conn, q query, r *wire.Reply) error {
-	version, args := int64(c.proto), q.args
+func hello(c *conn, q command.Request, r *wire.Reply) error {
+	version, args := int64(c.proto), q.Args
 	if len(args) > 0 {
 		n, ok := number.ParseInteger(args[0])
 		switch {
@@ -94,7 +97,7 @@ func hello(c *conn, q query, r *wire.Reply) error {
 	for len(args) > 0 {
 		switch option := strings.ToUpper(string(args[0])); {
 		case option == "AUTH" && len(args) > 2:
-			if err := auth(c, query{args: args[1:3]}, new(wire.Reply)); err != nil {
+			if err := auth(c, command.Request{Args: args[1:3]}, new(wire.Reply)); err != nil {
 				return err
 			}
 			args = args[3:]
@@ -142,8 +145,8 @@ func checkName(name []byte) error {
 }
 
 // setReadMode changes the read level of the connection, or answers with it.
-func setReadMode(c *conn, q query, r *wire.Reply) error {
-	if len(q.args) == 0 {
+func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
+	if len(q.Args) == 0 {
 		mode := c.session.Level.String()
 		if c.session.Level == op.Bounded {
 			mode += " " + strconv.FormatUint(c.session.Age, 10)
@@ -151,15 +154,15 @@ func setReadMode(c *conn, q query, r *wire.Reply) error {
 		r.Text(mode)
 		return nil
 	}
-	name := strings.ToLower(string(q.args[0]))
+	name := strings.ToLower(string(q.Args[0]))
 	level, age, invalid := readlevel.Parse(name)
-	if name == op.Bounded.String() && len(q.args) == 2 {
-		ms, ok := number.ParseInteger(q.args[1])
+	if name == op.Bounded.String() && len(q.Args) == 2 {
+		ms, ok := number.ParseInteger(q.Args[1])
 		if !ok || ms < 1 || ms > op.MaxBound {
 			return wire.Error("ERR READMODE bounded takes 1 to " + strconv.Itoa(op.MaxBound) + " ms")
 		}
 		level, age = op.Bounded, uint64(ms)
-	} else if invalid != nil || len(q.args) > 1 {
+	} else if invalid != nil || len(q.Args) > 1 {
 		return wire.Error("ERR READMODE is linearizable, session, local, bounded <ms> or bounded=<age>")
 	}
 	c.session.Level, c.session.Age = level, age
@@ -167,8 +170,24 @@ func setReadMode(c *conn, q query, r *wire.Reply) error {
 	return nil
 }
 
+// setWriteOrder changes the order that the commands of the connection keep, or answers with it.
+func setWriteOrder(c *conn, q command.Request, r *wire.Reply) error {
+	switch order := strings.ToLower(string(bytes.Join(q.Args, []byte(" ")))); {
+	case len(q.Args) == 0 && c.orderByKey:
+		r.Text("key")
+	case len(q.Args) == 0:
+		r.Text("connection")
+	case order == "key" || order == "connection":
+		c.orderByKey = order == "key"
+		r.OK()
+	default:
+		return wire.Error("ERR WRITEORDER is connection or key")
+	}
+	return nil
+}
+
 // timeNow is the command TIME.
-func timeNow(_ *conn, _ query, r *wire.Reply) error {
+func timeNow(_ *conn, _ command.Request, r *wire.Reply) error {
 	now := time.Now()
 	r.Array(2)
 	r.Text(strconv.FormatInt(now.Unix(), 10))

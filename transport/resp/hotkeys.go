@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -111,7 +112,7 @@ func hotKeysCommands() []subcommand {
 	return []subcommand{
 		{"start", -2, hotKeysStart},
 		{"get", 2, hotKeysGet},
-		{"stop", 2, func(c *conn, _ query, r *wire.Reply) error {
+		{"stop", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
 			if t := c.server.traffic.Load(); t != nil && t.stop() {
 				r.OK()
 			} else {
@@ -119,7 +120,7 @@ func hotKeysCommands() []subcommand {
 			}
 			return nil
 		}},
-		{"reset", 2, func(c *conn, _ query, r *wire.Reply) error {
+		{"reset", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
 			if c.server.traffic.Load().runs() {
 				return wire.Error("ERR hotkey tracking session in progress, stop tracking first")
 			}
@@ -130,13 +131,13 @@ func hotKeysCommands() []subcommand {
 	}
 }
 
-func hotKeysStart(c *conn, q query, r *wire.Reply) error {
+func hotKeysStart(c *conn, q command.Request, r *wire.Reply) error {
 	before := c.server.traffic.Load()
 	if before.runs() {
 		return wire.Error("ERR hotkey tracking session already in progress")
 	}
 	t := &traffic{count: 10, ratio: 1}
-	options, err := t.parseMetrics(q.args[1:])
+	options, err := t.parseMetrics(q.Args[1:])
 	if err != nil {
 		return err
 	}
@@ -231,7 +232,7 @@ func parseSlots(args [][]byte) (slots []uint16, err error) {
 	return slots, nil
 }
 
-func hotKeysGet(c *conn, _ query, r *wire.Reply) error {
+func hotKeysGet(c *conn, _ command.Request, r *wire.Reply) error {
 	t := c.server.traffic.Load()
 	if t == nil {
 		r.Null()

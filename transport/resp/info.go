@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
@@ -56,10 +57,10 @@ func (s section) in(args [][]byte) bool {
 }
 
 // serverInfo omits sections that are not available now, for example while the cluster forms.
-func serverInfo(c *conn, q query, r *wire.Reply) error {
+func serverInfo(c *conn, q command.Request, r *wire.Reply) error {
 	var text strings.Builder
 	for _, section := range infoSections() {
-		if !section.in(q.args) {
+		if !section.in(q.Args) {
 			continue
 		}
 		lines, err := section.lines(c)
@@ -179,7 +180,7 @@ func infoStats(c *conn) ([]string, error) {
 	}
 	commands := int64(0)
 	for _, cmd := range c.server.commands {
-		commands += cmd.usage.Calls.Load()
+		commands += cmd.Usage.Calls.Load()
 	}
 	return []string{
 		fmt.Sprintf("total_connections_received:%d", c.server.taken.Load()),
@@ -196,11 +197,11 @@ func infoStats(c *conn) ([]string, error) {
 func infoCommands(c *conn) ([]string, error) {
 	var lines []string
 	for _, cmd := range c.server.sorted {
-		u := cmd.usage
+		u := cmd.Usage
 		calls, rejected, micros := u.Calls.Load(), u.Rejected.Load(), u.Took().Microseconds()
 		if calls+rejected > 0 {
 			lines = append(lines, fmt.Sprintf("cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-				cmd.name, calls, micros, float64(micros)/float64(max(calls, 1)), rejected, u.Failed.Load()))
+				cmd.Name, calls, micros, float64(micros)/float64(max(calls, 1)), rejected, u.Failed.Load()))
 		}
 	}
 	return lines, nil
@@ -209,9 +210,9 @@ func infoCommands(c *conn) ([]string, error) {
 func infoLatencies(c *conn) ([]string, error) {
 	var lines []string
 	for _, cmd := range c.server.sorted {
-		if u := cmd.usage; u.Timed() > 0 {
+		if u := cmd.Usage; u.Timed() > 0 {
 			lines = append(lines, fmt.Sprintf("latency_percentiles_usec_%s:p50=%d.000,p99=%d.000,p99.9=%d.000",
-				cmd.name, u.Percentile(50), u.Percentile(99), u.Percentile(99.9)))
+				cmd.Name, u.Percentile(50), u.Percentile(99), u.Percentile(99.9)))
 		}
 	}
 	return lines, nil
@@ -224,7 +225,7 @@ func (s *Server) resetStats() {
 	}
 	s.errors.reset()
 	for _, cmd := range s.commands {
-		cmd.usage.Reset()
+		cmd.Usage.Reset()
 	}
 }
 

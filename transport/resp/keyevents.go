@@ -7,7 +7,9 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 )
@@ -88,13 +90,14 @@ func (s *Server) followKeys() {
 			s.cfg.Cluster.Sleep(s.ctx, settingPause)
 			continue
 		}
-		_, from, err := changes.WatchBatch(s.ctx, "", 1, 0, client.WatchPrefix())
+		prefix, named := s.eventPrefix(), map[string]bool{}
+		_, from, err := changes.WatchBatch(s.ctx, prefix, 1, 0, client.WatchPrefix())
 		if err != nil {
 			_ = s.cfg.Cluster.Pause(s.ctx, failed) // the loop looks at the context
 			continue
 		}
 		s.keyEvents.show(true)
-		for event, err := range changes.Watch(s.ctx, "", client.WatchPrefix(), client.WatchFrom(from), hold) {
+		for event, err := range changes.Watch(s.ctx, prefix, client.WatchPrefix(), client.WatchFrom(from), hold) {
 			if err != nil {
 				break
 			}
@@ -102,7 +105,9 @@ func (s *Server) followKeys() {
 				return
 			}
 			failed = 0
-			s.tellOf(event)
+			if s.tellOf(event, named); prefix != s.eventPrefix() {
+				break
+			}
 		}
 	}
 }
@@ -123,23 +128,55 @@ func (e *keyEvents) show(followed bool) {
 	}
 }
 
-// tellOf sends the messages about a change to the clients of this node.
-func (s *Server) tellOf(change client.Event) {
-	event := map[string]struct{ name, letters string }{
-		"set": {"set", "$lshzt"}, "ttl": {"expire", "g"}, "deleted": {"del", "g"}, "expired": {"expired", "x"}, "evicted": {"evicted", "e"},
-	}[change.Why]
+// eventPrefix returns what to watch. Older nodes know no names of events.
+func (s *Server) eventPrefix() string {
+	if s.cfg.Cluster.Map().FeatureLevel < op.LargeTransactions {
+		return ""
+	}
+	return op.NamedChanges
+}
+
+// tellOf sends the messages about a change to the clients of this node. named has the keys whose next write was announced by its names.
+func (s *Server) tellOf(change client.Event, named map[string]bool) {
+	key := []byte(change.Key)
+	switch {
+	case op.KindOf(key) == op.NamesKind:
+		events, _ := op.DecodeEventNames(change.Value.Bytes) // a node has written them
+		for _, name := range events.Names {
+			s.notify(events.Key, string(name[:1]), string(name[1:]))
+		}
+		if events.Changed {
+			named[string(events.Key)] = true
+		}
+	case change.Why == "expired":
+		s.notify(key, "x", "expired")
+	case change.Why == "evicted":
+		s.notify(key, "e", "evicted")
+	case named[change.Key]:
+		delete(named, change.Key)
+	case change.Why == "set":
+		s.notify(key, "$lshzt", "set")
+	case change.Why == "ttl":
+		s.notify(key, "g", "expire")
+	case change.Why == "deleted":
+		s.notify(key, "g", "del")
+	}
+}
+
+// notify sends an event, if the setting has one of its classes.
+func (s *Server) notify(key []byte, classes, event string) {
 	settings := s.cfg.Cluster.Map().Settings
-	if !settings.TellsOf(event.letters) {
+	if !settings.TellsOf(classes) {
 		return
 	}
-	db, name := databaseOf([]byte(change.Key))
+	db, name := command.DBOf(key)
 	at := "@" + strconv.Itoa(int(db)) + "__:"
 	var list []pubsub.Message
 	if settings.TellsOf("K") {
-		list = append(list, pubsub.Message{Channel: []byte("__keyspace" + at + string(name)), Message: []byte(event.name)})
+		list = append(list, pubsub.Message{Channel: []byte("__keyspace" + at + string(name)), Message: []byte(event)})
 	}
 	if settings.TellsOf("E") {
-		list = append(list, pubsub.Message{Channel: []byte("__keyevent" + at + event.name), Message: name})
+		list = append(list, pubsub.Message{Channel: []byte("__keyevent" + at + event), Message: name})
 	}
 	s.hub.Deliver(list)
 }

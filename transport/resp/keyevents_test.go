@@ -1,8 +1,11 @@
 package resp
 
 import (
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/op"
 )
 
 // TestSubscribersHearOfKeys, of those kinds of changes that the setting names.
@@ -12,8 +15,8 @@ func TestSubscribersHearOfKeys(t *testing.T) {
 	_, addr := startServer(t, ServerConfig{Node: node})
 	c, listener := dial(t, addr), dial(t, addr)
 	listener.want("SUBSCRIBE __keyevent@0__:expired", "[subscribe __keyevent@0__:expired :1]") // before there are any messages
-	c.want("CONFIG SET notify-keyspace-events Kx$E", "+OK")
-	c.want("CONFIG GET notify-keyspace-events", "[notify-keyspace-events $xKE]")
+	c.want("CONFIG SET notify-keyspace-events Kx$hE", "+OK")
+	c.want("CONFIG GET notify-keyspace-events", "[notify-keyspace-events $hxKE]")
 	all := dial(t, addr)
 	all.want("PSUBSCRIBE __key*", "[psubscribe __key* :1]")
 	c.want("SET k v", "+OK")
@@ -22,7 +25,7 @@ func TestSubscribersHearOfKeys(t *testing.T) {
 	c.want("HSET h f v", ":1")
 	for _, want := range []string{
 		"[pmessage __key* __keyspace@0__:k set]", "[pmessage __key* __keyevent@0__:set k]",
-		"[pmessage __key* __keyspace@1__:h set]", "[pmessage __key* __keyevent@1__:set h]",
+		"[pmessage __key* __keyspace@1__:h hset]", "[pmessage __key* __keyevent@1__:hset h]",
 	} {
 		if got := all.read(); got != want {
 			t.Errorf("%s, want %s", got, want)
@@ -34,6 +37,27 @@ func TestSubscribersHearOfKeys(t *testing.T) {
 		node.Advance(time.Second)
 		if got = listener.read(); got != "[message __keyevent@0__:expired k]" {
 			t.Error(got)
+		}
+	}
+}
+
+// TestEachCommandHasItsEvents, also if the log has only their net result. A write of another protocol has one event.
+func TestEachCommandHasItsEvents(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	_, addr := startServer(t, ServerConfig{Node: node})
+	c, listener := dial(t, addr), dial(t, addr)
+	a, b := keysApart(node)
+	c.want("CONFIG SET notify-keyspace-events KA", "+OK")
+	listener.do("SUBSCRIBE __keyspace@0__:" + a)
+	c.transaction("SET a 1 EX 100", "INCR a", "DEL a", "RPUSH a x", "LMOVE a "+b+" LEFT LEFT")
+	node.Do(op.Request{Op: op.Set{Key: []byte(a)}})
+	c.do("RENAME " + b + " a")
+	c.wantEval("nil", `for i = 1, 1500 do redis.call("lpush", "a", i) end`, "0")
+	c.do("BRPOP a 1")
+	for i, event := range strings.Fields("set expire incrby del rpush lpop del set rename_to" + strings.Repeat(" lpush", 1500) + " rpop") {
+		if got, want := listener.read(), "[message __keyspace@0__:a "+event+"]"; got != want {
+			t.Fatalf("event %d: %s, want %s", i, got, want)
 		}
 	}
 }

@@ -5,29 +5,30 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 func latencyCommands() []subcommand {
-	nothing := func(_ *conn, _ query, r *wire.Reply) error { r.Array(0); return nil }
+	nothing := func(_ *conn, _ command.Request, r *wire.Reply) error { r.Array(0); return nil }
 	return []subcommand{
 		{"histogram", -2, latencyHistogram},
 		{"latest", 2, nothing},
 		{"history", 3, nothing},
-		{"reset", -2, func(_ *conn, _ query, r *wire.Reply) error { r.Integer(0); return nil }},
-		{"doctor", 2, func(_ *conn, _ query, r *wire.Reply) error { r.Verbatim("Nothing is recorded."); return nil }},
+		{"reset", -2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Integer(0); return nil }},
+		{"doctor", 2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Verbatim("Nothing is recorded."); return nil }},
 	}
 }
 
 // latencyHistogram tells how long commands took: how many calls took at most 1, 2, 4, 8 … µs. It
 // covers the named commands, or all that were called.
-func latencyHistogram(c *conn, q query, r *wire.Reply) error {
+func latencyHistogram(c *conn, q command.Request, r *wire.Reply) error {
 	var names []string
 	var all [][]bucket
 	for _, cmd := range c.server.sorted {
-		wanted := len(q.args) == 1 || slices.ContainsFunc(q.args[1:], func(a []byte) bool { return strings.EqualFold(string(a), cmd.name) })
-		if buckets := histogram(cmd.usage); wanted && buckets != nil {
-			names, all = append(names, cmd.name), append(all, buckets)
+		wanted := len(q.Args) == 1 || slices.ContainsFunc(q.Args[1:], func(a []byte) bool { return strings.EqualFold(string(a), cmd.Name) })
+		if buckets := histogram(cmd.Usage); wanted && buckets != nil {
+			names, all = append(names, cmd.Name), append(all, buckets)
 		}
 	}
 	r.Dict(len(all))

@@ -11,17 +11,18 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Locks whose tokens the cluster checks. Redis has no such commands.
 
-func lockCommands() []command {
-	return []command{
-		{name: "rr.lock", arity: -3, flags: "write", keys: oneKey, serve: takeLock, summary: "Takes a lock for some milliseconds, and returns its token."},
-		{name: "rr.extend", arity: 4, flags: "write", keys: oneKey, serve: extendLock, summary: "Extends a lock, if the token still holds it."},
-		{name: "rr.unlock", arity: 3, flags: "write", keys: oneKey, serve: releaseLock, summary: "Gives a lock back, if the token still holds it."},
-		{name: "rr.fenced", arity: -4, flags: "write", keys: oneKey, timed: true, serve: fenced, summary: "Executes a command on one key, unless the lock has a newer holder."},
+func lockCommands() []row {
+	return []row{
+		{Spec: command.Spec{Name: "rr.lock", Arity: -3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Takes a lock for some milliseconds, and returns its token."}, serve: takeLock},
+		{Spec: command.Spec{Name: "rr.extend", Arity: 4, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Extends a lock, if the token still holds it."}, serve: extendLock},
+		{Spec: command.Spec{Name: "rr.unlock", Arity: 3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Gives a lock back, if the token still holds it."}, serve: releaseLock},
+		{Spec: command.Spec{Name: "rr.fenced", Arity: -4, Flags: command.Write | command.Timed | command.NoMulti, Keys: command.OneKey, Summary: "Executes a command on one key, unless the lock has a newer holder."}, serve: fenced},
 	}
 }
 
@@ -51,14 +52,14 @@ func tokenOf(arg []byte) (uint64, error) {
 }
 
 // takeLock is RR.LOCK name ms [WAIT ms] [SHARED]. The answer is null if the lock is busy.
-func takeLock(c *conn, q query, r *wire.Reply) error {
-	ttl, err := millisecondsOf("ttl", q.args[1], op.MinLease)
+func takeLock(c *conn, q command.Request, r *wire.Reply) error {
+	ttl, err := millisecondsOf("ttl", q.Args[1], op.MinLease)
 	if err != nil {
 		return err
 	}
 	var wait time.Duration
 	opts := []client.LockOption{client.LockTTL(ttl)}
-	for rest := q.args[2:]; len(rest) > 0; {
+	for rest := q.Args[2:]; len(rest) > 0; {
 		switch option := strings.ToLower(string(rest[0])); {
 		case option == "wait" && len(rest) > 1:
 			if wait, err = millisecondsOf("wait", rest[1], 0); err != nil {
@@ -81,7 +82,7 @@ func takeLock(c *conn, q query, r *wire.Reply) error {
 		defer leave()
 		defer context.AfterFunc(c.server.patience, leave)()
 	}
-	g, err := c.locks().Acquire(ctx, string(q.args[0]), append(opts, client.LockWait(wait))...)
+	g, err := c.locks().Acquire(ctx, string(q.Args[0]), append(opts, client.LockWait(wait))...)
 	switch {
 	case errors.Is(err, client.ErrBusy):
 		r.Null()
@@ -104,51 +105,51 @@ func held(r *wire.Reply, err error) error {
 	return nil
 }
 
-func extendLock(c *conn, q query, r *wire.Reply) error {
-	token, err := tokenOf(q.args[1])
+func extendLock(c *conn, q command.Request, r *wire.Reply) error {
+	token, err := tokenOf(q.Args[1])
 	if err != nil {
 		return err
 	}
-	ttl, err := millisecondsOf("ttl", q.args[2], op.MinLease)
+	ttl, err := millisecondsOf("ttl", q.Args[2], op.MinLease)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	return held(r, c.locks().Renew(ctx, string(q.args[0]), token, ttl))
+	return held(r, c.locks().Renew(ctx, string(q.Args[0]), token, ttl))
 }
 
-func releaseLock(c *conn, q query, r *wire.Reply) error {
-	token, err := tokenOf(q.args[1])
+func releaseLock(c *conn, q command.Request, r *wire.Reply) error {
+	token, err := tokenOf(q.Args[1])
 	if err != nil {
 		return err
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	return held(r, c.locks().Release(ctx, string(q.args[0]), token))
+	return held(r, c.locks().Release(ctx, string(q.Args[0]), token))
 }
 
 // fenced is RR.FENCED name token COMMAND …, for commands that are one operation.
-func fenced(c *conn, q query, r *wire.Reply) error {
-	token, err := tokenOf(q.args[1])
+func fenced(c *conn, q command.Request, r *wire.Reply) error {
+	token, err := tokenOf(q.Args[1])
 	if err != nil {
 		return err
 	}
-	inner := query{command: c.server.find(q.args[2]), args: q.args[3:], db: q.db, now: q.now, maxValue: q.maxValue}
+	inner := command.Request{Spec: c.server.find(q.Args[2]), Args: q.Args[3:], DB: q.DB, Now: q.Now, MaxValue: q.MaxValue}
 	switch {
-	case inner.command == nil:
+	case inner.Spec == nil:
 		return wire.Error("ERR unknown command after the token")
-	case !fits(inner.arity, 1+len(inner.args)):
-		return wire.ErrArity(inner.name)
+	case !command.Fits(inner.Arity, 1+len(inner.Args)):
+		return wire.ErrArity(inner.Name)
 	}
-	inner.enter()
-	if err := inner.checkKeys(c.session.User); err != nil {
+	inner.Enter()
+	if err := inner.CheckKeys(c.session.User); err != nil {
 		return wire.ErrorOf(err)
 	}
 	var o op.Op
-	var render render
-	if inner.plan != nil {
-		if o, render, err = inner.plan(inner); err != nil {
+	var render command.Render
+	if inner.Op != nil {
+		if o, render, err = inner.Op(inner); err != nil {
 			return err
 		}
 	}
@@ -158,7 +159,7 @@ func fenced(c *conn, q query, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	opts := c.session
-	opts.Fence = &caller.Fence{Name: q.args[0], Token: token}
+	opts.Fence = &caller.Fence{Name: q.Args[0], Token: token}
 	render(r, c.ask(ctx, o, opts))
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -23,7 +24,7 @@ const (
 // command. Its memory is reused.
 type lookups struct {
 	server  *Server
-	cmd     *command
+	cmd     *command.Spec
 	asked   []op.Lookup
 	reads   []op.Elements   // for asked
 	words   [][]byte        // for reads
@@ -60,7 +61,7 @@ func (c *conn) lookUp() bool {
 	if len(c.underWay.byKey) > 0 && !c.out.idle() {
 		busy = &c.underWay
 	}
-	if len(c.batch.queries) > 0 || c.multi.open || c.tracking != nil || c.label.db != 0 || c.listens() || c.session.Level == op.Bounded || l.singly > 0 && l.oneSingly() || !l.gather(c.in.Unread(), busy, c.session.User) {
+	if len(c.batch.items)+len(c.pushed) > 0 || c.writing && !c.out.idle() || c.multi.open || c.tracking != nil || c.label.db != 0 || c.listens() || c.session.Level == op.Bounded || l.singly > 0 && l.oneSingly() || !l.gather(c.in.Unread(), busy, c.session.User) {
 		return false
 	}
 	level := c.server.cfg.Cluster.Served(c.session.Level)
@@ -172,7 +173,7 @@ func parseGet(b []byte) (key []byte, size int, ok bool) {
 
 // parseRead reads the command on elements at the beginning of b into l.reads, and returns its size. It returns nil if it is another
 // one, or not complete.
-func (l *lookups) parseRead(b []byte) (cmd *command, size int) {
+func (l *lookups) parseRead(b []byte) (cmd *command.Spec, size int) {
 	const head = len("*3\r\n")
 	if len(b) < head || b[0] != '*' || b[1] < '2' || b[1] > '0'+lookupWords || b[2] != '\r' || b[3] != '\n' {
 		return nil, 0
@@ -184,7 +185,7 @@ func (l *lookups) parseRead(b []byte) (cmd *command, size int) {
 			return nil, 0
 		}
 		if cmd == nil {
-			if cmd = l.server.find(word); cmd == nil || cmd.lookup == nil || !fits(cmd.arity, int(b[1]-'0')) {
+			if cmd = l.server.find(word); cmd == nil || cmd.Lookup == nil || !command.Fits(cmd.Arity, int(b[1]-'0')) {
 				return nil, 0
 			}
 		} else {
@@ -199,7 +200,7 @@ func (l *lookups) parseRead(b []byte) (cmd *command, size int) {
 	if l.reads == nil {
 		l.reads = make([]op.Elements, 0, lookupsAtOnce) // it never moves
 	}
-	l.reads = append(l.reads, op.Elements{Key: words[0], Name: cmd.lookup, Args: words[1:]})
+	l.reads = append(l.reads, op.Elements{Key: words[0], Name: cmd.Lookup, Args: words[1:]})
 	return cmd, at
 }
 
@@ -269,9 +270,9 @@ func (l *lookups) render(i int, res *op.Result) (more bool) {
 		l.noted = now
 	}
 	if l.asked[i].Elements == nil {
-		renderValue(&l.out, *res)
+		command.RenderValue(&l.out, *res)
 	} else {
-		renderElements(&l.out, *res)
+		command.RenderElements(&l.out, *res)
 	}
 	return len(l.out.B)-l.start < lookupBytes
 }

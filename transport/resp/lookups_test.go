@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -181,7 +182,7 @@ func FuzzParseRead(f *testing.F) {
 		f.Add([]byte(s), 0)
 		f.Add([]byte(s), 3)
 	}
-	l := lookups{server: &Server{commands: commandTable()}}
+	l := lookups{server: &Server{commands: byName(commandTable())}}
 	f.Fuzz(func(t *testing.T, sent []byte, cut int) {
 		if cut > 0 && cut < len(sent) {
 			sent = sent[:len(sent)-cut]
@@ -193,8 +194,8 @@ func FuzzParseRead(f *testing.F) {
 		}
 		args, err := newTestReader(bytes.NewReader(sent[:size])).Next()
 		read := l.reads[0]
-		if err != nil || !strings.EqualFold(string(args[0]), cmd.name) || !slices.EqualFunc(args[1:], append([][]byte{read.Key}, read.Args...), bytes.Equal) {
-			t.Fatalf("%q is taken for %s %q %q; it is %q, %v", sent, cmd.name, read.Key, read.Args, args, err)
+		if err != nil || !strings.EqualFold(string(args[0]), cmd.Name) || !slices.EqualFunc(args[1:], append([][]byte{read.Key}, read.Args...), bytes.Equal) {
+			t.Fatalf("%q is taken for %s %q %q; it is %q, %v", sent, cmd.Name, read.Key, read.Args, args, err)
 		}
 	})
 }
@@ -218,7 +219,7 @@ func (n *lookNode) LookUp(asked []op.Lookup, answer func(i int, res *op.Result) 
 func asking(t testing.TB, node Node) func() error {
 	t.Helper()
 	r := wire.Reply{Proto: 2}
-	renderValue(&r, op.Result{Found: true, Value: make([]byte, 128)})
+	command.RenderValue(&r, op.Result{Found: true, Value: make([]byte, 128)})
 	return exchanging(t, node, strings.Repeat(bulks("GET", "key:000000000042"), 16), 16*len(r.B))
 }
 

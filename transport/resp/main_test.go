@@ -39,6 +39,7 @@ type testNode struct {
 	look func(op.Lookup) bool                          // which lookups are answered at once; nil: none
 	kept chan struct{}                                 // gets a token for each that is kept
 
+	remote    bool         // the executor reads by requests, as on a node without replicas
 	refreshed atomic.Int64 // how often Refresh was called
 }
 
@@ -131,6 +132,9 @@ func startServer(t testing.TB, cfg ServerConfig) (*Server, string) {
 	}
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.Cluster = within(t, cfg.Node)
+	if node, ok := cfg.Node.(*testNode); ok && !node.remote && cfg.Replicas == nil {
+		cfg.Replicas = node.Replicas()
+	}
 	s, err := NewServer(cfg)
 	if err != nil {
 		t.Fatal(err)

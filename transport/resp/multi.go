@@ -2,12 +2,14 @@ package resp
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -16,9 +18,9 @@ import (
 const (
 	// Limits of a transaction: maxQueued commands, maxQueuedBytes of arguments, and maxWatched
 	// watched keys.
-	maxQueued      = 16384
+	maxQueued      = 1 << 20
 	maxQueuedBytes = wire.MaxRequest
-	maxWatched     = op.MaxTxnOps
+	maxWatched     = op.MaxTxnKeys
 	// queuedCost is the memory of a queued command in bytes, without its arguments.
 	queuedCost = 64
 	// watchTime is how long an absent key can be watched. After that, EXEC treats the key as
@@ -26,47 +28,41 @@ const (
 	watchTime = 10 * time.Minute
 )
 
+// errWatch is the error if a watched key has changed.
+const errWatch = wire.Error("a watched key has changed")
+
 const errAnswersLost = wire.Error("UNKNOWN the transaction was carried out, but its answers are lost")
 
 // multi is the transaction of a connection, from MULTI to EXEC.
 type multi struct {
 	open    bool // after MULTI
 	spoiled bool // a command was refused, so EXEC will fail
-	queue   []query
-	db      database          // of the next command to be queued. The connection gets it if EXEC succeeds
+	queue   []command.Request
+	db      command.DB        // of the next command to be queued. The connection gets it if EXEC succeeds
 	bytes   int               // memory of the queue and the watched keys
 	watches int               // number of keys that the client watches
 	watched map[string]uint64 // versions by key; 0 if there was no record. Only the reader uses it
 }
 
-func multiCommands() []command {
-	return []command{
-		{name: "multi", arity: 1, flags: "noscript loading stale fast", serve: beginMulti, summary: "Starts a transaction."},
-		{name: "exec", arity: 1, flags: "noscript loading stale", serve: exec, summary: "Executes all commands in a transaction."},
-		{name: "discard", arity: 1, flags: "noscript loading stale fast", serve: discard, summary: "Discards a transaction."},
-		{name: "watch", arity: -2, flags: "noscript loading stale fast", keys: allKeys, serve: watch, summary: "Monitors changes to keys to determine the execution of a transaction."},
-		{name: "unwatch", arity: 1, flags: "noscript loading stale fast", serve: unwatch, summary: "Forgets about watched keys of a transaction."},
+func multiCommands() []row {
+	return []row{
+		{Spec: command.Spec{Name: "multi", Arity: 1, Flags: ofConnection | command.NotQueued, Summary: "Starts a transaction."}, serve: beginMulti},
+		{Spec: command.Spec{Name: "exec", Arity: 1, Flags: command.NoScript | command.Loading | command.Stale | command.NotQueued | command.RunsQueue, Summary: "Executes all commands in a transaction."}, serve: execMulti},
+		{Spec: command.Spec{Name: "discard", Arity: 1, Flags: ofConnection | command.NotQueued, Summary: "Discards a transaction."}, serve: discard},
+		{Spec: command.Spec{Name: "watch", Arity: -2, Flags: ofConnection | command.NotQueued | command.ReadsKeys, Keys: command.AllKeys, Summary: "Monitors changes to keys to determine the execution of a transaction."}, serve: watch},
+		{Spec: command.Spec{Name: "unwatch", Arity: 1, Flags: ofConnection, Summary: "Forgets about watched keys of a transaction."}, serve: unwatch},
 	}
-}
-
-// neverQueued reports whether a command is executed at once, even after MULTI.
-func neverQueued(name string) bool {
-	switch name {
-	case "multi", "exec", "discard", "watch", "quit", "reset":
-		return true
-	}
-	return false
 }
 
 // queue stores a command for EXEC.
-func (c *conn) queue(q query) {
+func (c *conn) queue(q command.Request) {
 	m := c.multi
 	m.bytes += queuedCost
-	for _, a := range q.args {
+	for _, a := range q.Args {
 		m.bytes += len(a) + wire.ArgCost
 	}
-	db, err := q.nextDatabase()
-	switch why := m.refusal(q); {
+	db, err := q.NextDB()
+	switch why := c.server.refusal(&m, q); {
 	case why != "":
 		c.refuse(why)
 	case err != nil: // Redis would go on, and write into the database before
@@ -80,32 +76,26 @@ func (c *conn) queue(q query) {
 
 // refusal returns why a command cannot be queued, or "". A command that is sure to fail must not wait for EXEC, where the others would run
 // without it.
-func (m *multi) refusal(q query) wire.Error {
-	switch {
+func (s *Server) refusal(m *multi, q command.Request) wire.Error {
+	switch row := s.rowOf(q); {
 	case len(m.queue) == maxQueued || m.bytes > maxQueuedBytes:
-		return "ERR the transaction is too long"
-	case notInMulti(q.name):
+		return wire.Error(fmt.Sprintf("ERR the transaction is too long: the limits are %d commands and %d bytes", maxQueued, maxQueuedBytes))
+	case q.Has(command.NoMulti):
 		return "ERR Command not allowed inside a transaction"
-	case q.name == "swapdb":
-		return errSwapDB
-	case q.fullName() == "client|pause":
+	case row.unsupported:
+		return wire.Error(row.serve(nil, q, nil).Error())
+	case s.fullName(q) == "client|pause":
 		return errClientPause
-	case q.subcommands != nil && len(q.args) > 0:
-		_, why := q.subcommand()
+	case row.subcommands != nil && len(q.Args) > 0:
+		_, why := row.subcommand(q)
 		return why
 	}
 	return ""
 }
 
-// notInMulti reports whether a command cannot be part of a transaction, because it cannot be
-// undone.
-func notInMulti(name string) bool {
-	return strings.HasSuffix(name, "subscribe") || name == "flushall" || name == "flushdb" || strings.HasPrefix(name, "rr.")
-}
-
 // administers reports whether a command changes settings, users or functions. That takes effect at once, not with the commit.
-func administers(q query) bool {
-	switch q.fullName() {
+func (s *Server) administers(q command.Request) bool {
+	switch s.fullName(q) {
 	case "config|set", "acl|setuser", "acl|deluser", "function|load", "function|delete", "function|flush", "function|restore":
 		return true
 	}
@@ -114,21 +104,21 @@ func administers(q query) bool {
 
 // mayFail reports whether the transaction uses keys, so that an attempt may fail after its commands have run.
 func (m *multi) mayFail() bool {
-	return len(m.watched) > 0 || slices.ContainsFunc(m.queue, func(q query) bool { return q.plan != nil || q.steps != nil })
+	return len(m.watched) > 0 || slices.ContainsFunc(m.queue, func(q command.Request) bool { return q.Op != nil || q.Run != nil })
 }
 
 // tracksTooLate reports whether the transaction turns on the tracking of keys, and then reads. Those reads would not be tracked.
-func (m *multi) tracksTooLate() bool {
-	on := slices.IndexFunc(m.queue, func(q query) bool {
+func (s *Server) tracksTooLate(m *multi) bool {
+	on := slices.IndexFunc(m.queue, func(q command.Request) bool {
 		has := func(word string) bool {
-			return slices.ContainsFunc(q.args, func(arg []byte) bool { return strings.EqualFold(string(arg), word) })
+			return slices.ContainsFunc(q.Args, func(arg []byte) bool { return strings.EqualFold(string(arg), word) })
 		}
-		return q.fullName() == "client|tracking" && has("on") && !has("bcast")
+		return s.fullName(q) == "client|tracking" && has("on") && !has("bcast")
 	})
-	return on >= 0 && slices.ContainsFunc(m.queue[on:], func(q query) bool { return q.has("readonly") || q.has("no_mandatory_keys") })
+	return on >= 0 && slices.ContainsFunc(m.queue[on:], func(q command.Request) bool { return q.Has(command.ReadOnly) || q.Has(command.Script) })
 }
 
-func beginMulti(c *conn, _ query, r *wire.Reply) error {
+func beginMulti(c *conn, _ command.Request, r *wire.Reply) error {
 	m := c.multi
 	if m.open {
 		return wire.Error("ERR MULTI calls can not be nested")
@@ -139,20 +129,20 @@ func beginMulti(c *conn, _ query, r *wire.Reply) error {
 	return nil
 }
 
-func discard(c *conn, _ query, r *wire.Reply) error {
+func discard(c *conn, _ command.Request, r *wire.Reply) error {
 	if !c.multi.open {
 		return wire.Error("ERR DISCARD without MULTI")
 	}
-	return unwatch(c, query{}, r)
+	return unwatch(c, command.Request{}, r)
 }
 
-func unwatch(c *conn, _ query, r *wire.Reply) error {
+func unwatch(c *conn, _ command.Request, r *wire.Reply) error {
 	c.setMulti(multi{})
 	r.OK()
 	return nil
 }
 
-func watch(c *conn, q query, r *wire.Reply) error {
+func watch(c *conn, q command.Request, r *wire.Reply) error {
 	m := c.multi
 	if m.open {
 		return wire.Error("ERR WATCH inside MULTI is not allowed")
@@ -163,7 +153,7 @@ func watch(c *conn, q query, r *wire.Reply) error {
 		m.watched = map[string]uint64{}
 	}
 	defer func() { c.setMulti(m) }() // also after an error: some keys may be watched
-	for _, key := range q.args {
+	for _, key := range q.Args {
 		if _, known := m.watched[string(key)]; known {
 			continue
 		}
@@ -189,8 +179,8 @@ func (c *conn) watchKey(ctx context.Context, key []byte, watched map[string]uint
 		return res.Err
 	}
 	mark := op.Set{Key: op.WatchKey(key), TTL: watchTime.Milliseconds()}
-	nothing := map[string]uint64{string(key): 0, string(mark.Key): 0}
-	res = c.do(ctx, op.Txn{Compares: compares(nothing), Then: []op.Op{mark}})
+	nothing := []op.Compare{{Key: key, Cond: exec.HasVersion(0)}, {Key: mark.Key, Cond: exec.HasVersion(0)}}
+	res = c.do(ctx, op.Txn{Compares: nothing, Then: []op.Op{mark}})
 	switch {
 	case res.Err != nil:
 		return res.Err
@@ -204,7 +194,7 @@ func (c *conn) watchKey(ctx context.Context, key []byte, watched map[string]uint
 	return nil
 }
 
-func exec(c *conn, _ query, r *wire.Reply) error {
+func execMulti(c *conn, _ command.Request, r *wire.Reply) error {
 	m := c.multi
 	if !m.open {
 		return wire.Error("ERR EXEC without MULTI")
@@ -213,64 +203,68 @@ func exec(c *conn, _ query, r *wire.Reply) error {
 	if m.spoiled {
 		return wire.Error("EXECABORT Transaction discarded because of previous errors.")
 	}
-	if i := slices.IndexFunc(m.queue, administers); i >= 0 && m.mayFail() {
-		return discarded("'" + m.queue[i].fullName() + "' cannot be undone; send it outside of the transaction")
+	if i := slices.IndexFunc(m.queue, c.server.administers); i >= 0 && m.mayFail() {
+		return command.Discarded("'" + c.server.fullName(m.queue[i]) + "' cannot be undone; send it outside of the transaction")
 	}
-	if c.tracking == nil && m.tracksTooLate() {
-		return discarded("its reads would not be tracked; send CLIENT TRACKING before MULTI")
+	if c.tracking == nil && c.server.tracksTooLate(&m) {
+		return command.Discarded("its reads would not be tracked; send CLIENT TRACKING before MULTI")
 	}
 	now := c.server.cfg.Node.Now()
 	for i := range m.queue {
-		m.queue[i].now = now // times to live begin with EXEC
+		m.queue[i].Now = now // times to live begin with EXEC
 	}
 	err := c.execQueued(m, r)
 	if err == nil {
 		for _, q := range m.queue {
-			q.usage.Calls.Add(1)
+			q.Usage.Calls.Add(1)
+			c.notePushes(q)
 		}
 	}
 	if m.db != c.label.db && (err == nil || strings.HasPrefix(err.Error(), "UNKNOWN")) {
 		c.relabel(func(l *label) { l.db = m.db })
 	}
 	if err == errWatch {
-		r.B = r.B[:0] // drop the answer of an attempt that did not succeed
 		r.NullArray()
 		return nil
 	}
 	return err
 }
 
-func discarded(why string) wire.Error {
-	return wire.Error("EXECABORT Transaction discarded because of: " + why)
-}
-
 // execQueued executes a transaction. If its operations are known without reading, it sends them at
-// once. Otherwise it makes attempts.
+// once. Otherwise the executor runs it.
 func (c *conn) execQueued(m multi, r *wire.Reply) error {
-	if txn, renders, ok := m.direct(); ok {
+	if txn, renders, ok := c.server.directTxn(&m); ok {
 		if done, err := c.execDirect(txn, renders, r); done {
 			return err
 		}
 	}
-	return c.transact(work{commands: m.queue, listed: true}, m.watched, r)
+	lasting := slices.ContainsFunc(m.queue, c.server.administers)
+	return c.transact(m.queue, r, func(t *command.Tx) error {
+		for key, version := range m.watched {
+			if !t.Unchanged([]byte(key), version) {
+				return errWatch
+			}
+		}
+		return t.ExecuteAll(m.queue, lasting, r)
+	})
 }
 
-// direct returns the transaction for all commands, if each is a single operation, and no two of
-// them write the same key.
-func (m *multi) direct() (txn op.Txn, renders []render, ok bool) {
-	if len(m.queue) == 0 || len(m.queue) > op.MaxTxnOps {
+// directTxn returns the transaction for all commands, if each is a direct operation in the same group, and no two of them write the
+// same string.
+func (s *Server) directTxn(m *multi) (txn op.Txn, renders []command.Render, ok bool) {
+	if len(m.queue) == 0 || len(m.queue) > op.MaxTxnOps || len(m.watched) > 0 {
 		return txn, nil, false
 	}
 	written := map[string]bool{}
 	for _, q := range m.queue {
-		if q.plan == nil {
+		if q.Op == nil {
 			return txn, nil, false
 		}
-		o, render, err := q.plan(q)
-		if o == nil || err != nil {
+		o, render, err := q.Op(q)
+		if o = s.direct(q.Spec, o); o == nil || err != nil {
 			return txn, nil, false
 		}
-		key := string(q.key())
+		key := string(q.Key())
 		if _, writes := o.(op.Write); writes {
 			if _, element := o.(op.Element); written[key] && !element {
 				return txn, nil, false
@@ -279,23 +273,20 @@ func (m *multi) direct() (txn op.Txn, renders []render, ok bool) {
 		}
 		txn.Then, renders = append(txn.Then, o), append(renders, render)
 	}
-	txn.Compares = compares(m.watched)
-	return txn, renders, true
+	return txn, renders, s.cfg.Cluster.InOneGroup(txn)
 }
 
 // execDirect sends the transaction. If one operation was refused, all were. Then the commands run
 // again, so that each gets its own answer.
-func (c *conn) execDirect(txn op.Txn, renders []render, r *wire.Reply) (done bool, err error) {
+func (c *conn) execDirect(txn op.Txn, renders []command.Render, r *wire.Reply) (done bool, err error) {
 	ctx, cancel := c.limited()
 	defer cancel()
-	res := c.commit(ctx, txn)
+	res := c.do(ctx, txn)
 	switch {
 	case res.Err != nil && !res.Err.Is(op.ErrUnknownOutcome) && ctx.Err() == nil:
 		return false, nil
 	case res.Err != nil:
 		return true, wire.ErrorOf(res.Err)
-	case res.Unmet:
-		return true, errWatch
 	case len(res.Results) != len(renders):
 		return true, errAnswersLost
 	}
@@ -307,40 +298,4 @@ func (c *conn) execDirect(txn op.Txn, renders []render, r *wire.Reply) (done boo
 		return true, errAnswersLost
 	}
 	return true, nil
-}
-
-// runIn executes a command as part of a transaction. If it fails, the error is its answer.
-func (c *conn) runIn(t *attempt, q query, r *wire.Reply) {
-	start := len(r.B)
-	if err := c.stepIn(t, q, r); err != nil {
-		r.B = r.B[:start]
-		r.Fail(err.Error())
-		if _, limit := errors.AsType[wire.LimitError](err); limit || wire.IsTemporary(err) {
-			t.unable = err
-		}
-	}
-}
-
-func (c *conn) stepIn(t *attempt, q query, r *wire.Reply) error {
-	if q.plan != nil {
-		o, render, err := q.plan(q)
-		if err != nil {
-			return err
-		}
-		if o != nil {
-			if err := o.Check(op.Limits{MaxValue: op.MaxValueLimit}); err != nil {
-				return wire.LimitError(wire.ErrorOf(err))
-			}
-			render(r, t.run(o))
-			return nil
-		}
-	}
-	if q.steps != nil {
-		return q.steps(t, q, r)
-	}
-	if t.shared && !q.instant() {
-		t.err = op.Unavailable("%s may take long: others do not wait for it", q.name)
-		return t.err
-	}
-	return q.serve(c, q, r)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // twoKeys returns keys of different groups.
@@ -100,6 +101,7 @@ func TestATransactionReadsAtOneInstant(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	a, b := keysApart(node)
+	node.remote = true
 	changed := false
 	node.bend = func(req op.Request, _ op.Result) *op.Error {
 		if o, reads := req.Op.(op.Get); reads && string(o.Key) == a && !changed {
@@ -133,15 +135,11 @@ func TestATransactionTooLongIsRefused(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))
 	c.want("MULTI", "+OK")
-	for range maxQueued {
-		c.send("PING")
+	echo := "ECHO " + strings.Repeat("x", wire.MaxArg)
+	for range maxQueuedBytes/wire.MaxArg - 1 {
+		c.want(echo, "+QUEUED")
 	}
-	for range maxQueued {
-		if got := c.read(); got != "+QUEUED" {
-			t.Fatalf("PING: %q", got)
-		}
-	}
-	c.want("PING", "-ERR the transaction is too long")
+	c.want(echo, "-ERR the transaction is too long: the limits are 1048576 commands and 134217728 bytes")
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 )
 
@@ -32,3 +33,20 @@ type Node interface {
 
 // neighbours are the other nodes of the cluster.
 type neighbours interface{ pubsub.Peers }
+
+// Replicas is the memory of a node's replicas, and the reservations at their leaders.
+type Replicas = exec.Replicas
+
+// batchMark is the first byte of commands that a node with release 1.0.0 forwards to a leader. If the answer is empty, it runs them itself.
+const batchMark = 'e'
+
+// handle answers a message from another node.
+func (s *Server) handle(from string, message []byte) ([]byte, error) {
+	switch {
+	case len(message) > 0 && message[0] == scriptMark:
+		return s.toldOfScripts(message[1:])
+	case len(message) > 0 && message[0] == batchMark:
+		return op.EncodeDetail(struct{}{}), nil
+	}
+	return s.hub.Handle(from, message)
+}

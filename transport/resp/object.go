@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -24,8 +25,8 @@ func objectCommands() []subcommand {
 // objectOf answers with what tell returns for the record at the key. The answer is null if there is
 // none.
 func objectOf(tell func(r *wire.Reply, res op.Result)) handler {
-	return func(c *conn, q query, r *wire.Reply) error {
-		return c.found(op.Get{Key: q.args[1], Inspect: true}, r, func(res op.Result) { tell(r, res) })
+	return func(c *conn, q command.Request, r *wire.Reply) error {
+		return c.found(op.Get{Key: q.Args[1], Inspect: true}, r, func(res op.Result) { tell(r, res) })
 	}
 }
 
@@ -67,20 +68,20 @@ func encodingOf(res op.Result) string {
 
 func memoryCommands() []subcommand {
 	return []subcommand{
-		{"usage", -3, func(c *conn, q query, r *wire.Reply) error {
-			if n := len(q.args); n != 2 && (n != 4 || !strings.EqualFold(string(q.args[2]), "samples")) {
+		{"usage", -3, func(c *conn, q command.Request, r *wire.Reply) error {
+			if n := len(q.Args); n != 2 && (n != 4 || !strings.EqualFold(string(q.Args[2]), "samples")) {
 				return wire.ErrSyntax
 			}
-			return c.found(op.Stat{Key: q.args[1]}, r, func(res op.Result) {
-				r.Integer(int64(len(q.args[1])) + res.Number + recordCost)
+			return c.found(op.Stat{Key: q.Args[1]}, r, func(res op.Result) {
+				r.Integer(int64(len(q.Args[1])) + res.Number + recordCost)
 			})
 		}},
-		{"doctor", 2, func(_ *conn, _ query, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
+		{"doctor", 2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
 	}
 }
 
-func dbSize(c *conn, q query, r *wire.Reply) error {
-	n, err := c.countNames(q.db)
+func dbSize(c *conn, q command.Request, r *wire.Reply) error {
+	n, err := c.countNames(q.DB)
 	r.Integer(n)
 	return err
 }

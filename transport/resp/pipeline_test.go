@@ -27,6 +27,7 @@ func TestPipelinesAnswerAsOneByOne(t *testing.T) {
 				node.look = func(op.Lookup) bool { return rand.N(4) > 0 }
 			}
 			c := connect(t, node)
+			c.want("WRITEORDER "+[]string{"connection", "key"}[seed/2], "+OK")
 			random := rand.New(rand.NewPCG(seed, 0))
 			model := map[string]string{}
 			for range 10 {
@@ -120,6 +121,7 @@ func TestCommandsThatArriveTogetherAreASeries(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	c := connectWithSessions(t, node, "{t}a")
+	c.want("WRITEORDER key", "+OK")
 	kept := holdWrites(node)
 	c.send("SET {t}a 1", "GET {t}b", "INCR {t}n", "APPEND {t}a 2", "GET {t}a", "STRLEN {t}c")
 	series, ok := (<-kept).(op.Series)
@@ -191,6 +193,7 @@ func TestTheNextCommandOnAKeyWaitsForTheLast(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	c := connectWithSessions(t, node, "{t}a")
+	c.want("WRITEORDER key", "+OK")
 	kept := holdWrites(node)
 	c.send("INCR {t}a")
 	<-kept

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
 
 // protection tells how what stands at key is kept from eviction.
@@ -186,15 +187,13 @@ func TestFlushFreesTheNodesRecordsToo(t *testing.T) {
 	}
 }
 
-// TestJobsAreNumberedWithoutTheAbilityToProtect, alone and in a lane. A protected copy needs that ability.
+// TestJobsAreNumberedWithoutTheAbilityToProtect, with and without a replica here. A protected copy needs that ability.
 func TestJobsAreNumberedWithoutTheAbilityToProtect(t *testing.T) {
 	t.Parallel()
-	for _, inLane := range []bool{false, true} {
+	for _, remote := range []bool{false, true} {
 		n := newTestNode(t)
-		s, c := connectShop(t, n)
-		if inLane {
-			s.openLane([]byte("shop:id"))
-		}
+		n.remote = remote
+		_, c := connectShop(t, n)
 		for _, want := range []string{":1", ":2"} {
 			c.wantEval(want, `return redis.call("rpush", "shop:jobs", redis.call("incr", KEYS[1]))`, "1", "shop:id")
 		}
@@ -208,12 +207,12 @@ func TestJobsAreNumberedWithoutTheAbilityToProtect(t *testing.T) {
 
 func TestFlushDBRemovesDeliveriesAndMediaTypesOfItsDatabase(t *testing.T) {
 	t.Parallel()
-	for flushed := range database(2) {
+	for flushed := range command.DB(2) {
 		n := newTestNode(t)
 		c := connect(t, n)
-		attached := map[string]database{}
-		for db := range database(2) {
-			key, name := db.key([]byte("k")), op.DeliverySource{}.Name(uint64(db))
+		attached := map[string]command.DB{}
+		for db := range command.DB(2) {
+			key, name := db.Key([]byte("k")), op.DeliverySource{}.Name(uint64(db))
 			c.want("RPUSH "+string(key)+" a b", ":2")
 			n.Do(op.Request{Op: op.Pop{Element: op.Element{Key: key, Name: []byte("lpop")}, Delivery: name}})
 			n.Do(op.Request{Op: op.Set{Key: op.MediaKey(key)}})

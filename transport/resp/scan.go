@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -173,12 +174,12 @@ func (o *scanOptions) want(key []byte) bool {
 	return o.pattern == nil || o.pattern.Match(key)
 }
 
-func scan(c *conn, q query, r *wire.Reply) error {
-	n, err := strconv.ParseUint(string(q.args[0]), 10, 64)
+func scan(c *conn, q command.Request, r *wire.Reply) error {
+	n, err := strconv.ParseUint(string(q.Args[0]), 10, 64)
 	if err != nil {
 		return wire.Error("ERR invalid cursor")
 	}
-	o, err := parseScan(q.args[1:])
+	o, err := parseScan(q.Args[1:])
 	if err != nil {
 		return err
 	}
@@ -186,7 +187,7 @@ func scan(c *conn, q query, r *wire.Reply) error {
 	defer cancel()
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
-	o.prefix = q.db.key(o.prefix)
+	o.prefix = q.DB.Key(o.prefix)
 	at, seen := cursor(min(n, math.MaxInt64)), 0
 	if o.nothing {
 		at, o.count = 0, 0
@@ -202,7 +203,7 @@ func scan(c *conn, q query, r *wire.Reply) error {
 				return err
 			}
 		}
-		wanted.Add(q.db.names(keys), o.want)
+		wanted.Add(q.DB.Names(keys), o.want)
 		if at = next; at == 0 {
 			break
 		}
@@ -216,7 +217,7 @@ func scan(c *conn, q query, r *wire.Reply) error {
 // ofType returns the keys whose values have a type.
 func (c *conn) ofType(ctx context.Context, keys [][]byte, kind string) (found [][]byte, err error) {
 	err = c.stats(ctx, keys, func(key []byte, res op.Result) {
-		if res.Found && typeOf(res) == kind {
+		if res.Found && command.TypeOf(res) == kind {
 			found = append(found, key)
 		}
 	})
@@ -237,15 +238,15 @@ func (c *conn) each(ctx context.Context, prefix []byte, f func(keys [][]byte) er
 	}
 }
 
-func keys(c *conn, q query, r *wire.Reply) error {
+func keys(c *conn, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
-	pattern := glob.Compile(q.args[0])
+	pattern := glob.Compile(q.Args[0])
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
 	if !pattern.Never {
-		if err := c.each(ctx, q.db.key(glob.LiteralPrefix(q.args[0])), func(keys [][]byte) error {
-			if wanted.Add(q.db.names(keys), pattern.Match); wanted.Over {
+		if err := c.each(ctx, q.DB.Key(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
+			if wanted.Add(q.DB.Names(keys), pattern.Match); wanted.Over {
 				return wire.ErrLongAnswer
 			}
 			return nil
@@ -258,17 +259,17 @@ func keys(c *conn, q query, r *wire.Reply) error {
 }
 
 // randomKey answers with one of the first keys after a random slot.
-func randomKey(c *conn, q query, r *wire.Reply) error {
+func randomKey(c *conn, q command.Request, r *wire.Reply) error {
 	const choice = 64
 	ctx, cancel := c.limited()
 	defer cancel()
 	for _, at := range []cursor{cursorAt(uint16(rand.N(op.Slots)), 0), 0} {
 		for {
-			keys, next, err := c.page(ctx, q.db.prefix(), at, choice)
+			keys, next, err := c.page(ctx, q.DB.Prefix(), at, choice)
 			if err != nil {
 				return err
 			}
-			if names := q.db.names(keys); len(names) > 0 {
+			if names := q.DB.Names(keys); len(names) > 0 {
 				r.Bulk(names[rand.N(len(names))])
 				return nil
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -89,4 +90,48 @@ func (s *scripts) clear() {
 	clear(s.bySHA)
 	s.used.Init()
 	s.bytes = 0
+}
+
+const errNoScript = wire.Error("NOSCRIPT No matching script. Please use EVAL.")
+
+func scriptCommands() []row {
+	return []row{
+		{Spec: command.Spec{Name: "script", Arity: -2, Flags: command.NoScript | command.ForScripts, Summary: "Keeps Lua scripts."}, subcommands: []subcommand{
+			{"exists", -3, scriptExists},
+			{"flush", -2, scriptFlush},
+			{"kill", 2, failWith("NOTBUSY No scripts in execution right now.")},
+			{"load", 3, scriptLoad},
+		}},
+	}
+}
+
+func scriptExists(c *conn, q command.Request, r *wire.Reply) error {
+	r.Array(len(q.Args) - 1)
+	for _, sha := range q.Args[1:] {
+		r.Flag(c.server.scripts.find(string(sha)) != nil)
+	}
+	return nil
+}
+
+func scriptFlush(c *conn, q command.Request, r *wire.Reply) error {
+	if !isFlushMode(q.Args[1:]) {
+		return wire.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
+	}
+	c.server.scripts.clear()
+	ctx, cancel := c.limited()
+	defer cancel()
+	c.server.tellScripts(ctx, scriptNews{Flush: true})
+	r.OK()
+	return nil
+}
+
+func scriptLoad(c *conn, q command.Request, r *wire.Reply) error {
+	ctx, cancel := c.limited()
+	defer cancel()
+	s, err := c.server.scripts.load(ctx, string(q.Args[1]), c.session.User)
+	if err == nil {
+		c.server.tellScripts(ctx, scriptNews{Loaded: s.Text})
+		r.Text(s.SHA)
+	}
+	return err
 }

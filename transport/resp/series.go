@@ -6,19 +6,16 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
 
-// Many callers may share a connection without knowing of each other. So this is the order of its
-// commands:
+// A series is operations that go to their group together. This file also has the order of connections with WRITEORDER key:
 //
-//   - Answers come in the order of the commands.
 //   - Commands on the same key take effect in their order.
-//   - Commands on different keys may take effect in any order, unless one was sent after the answer to
-//     the other.
+//   - Commands on different keys may take effect in any order, unless one was sent after the answer to the other.
 //
-// Reads are answered at once from this node's memory if possible. Writes that have arrived together go to
-// their group as one series. The next command on a key joins the key's series. If that has left, the
-// command waits for it.
+// Reads are then answered at once from this node's memory if possible, and all groups work at the same time. The next command on a key
+// joins the key's series. If that has left, the command waits for it.
 
 // seriesBytes is how many bytes of arguments a series has at most, unless the last one is large.
 const seriesBytes = 64 << 10
@@ -68,10 +65,9 @@ func (u *underWay) add(key op.Mark, s *series) {
 }
 
 // begin starts an operation on one key, or adds it to a series.
-func (c *conn) begin(o op.Op, q query, render render) {
-	c.runBatch()
-	slot := op.SlotOf(q.key())
-	key := op.MarkOf(slot, q.key())
+func (c *conn) begin(it *item) {
+	slot := op.SlotOf(it.Key())
+	key := op.MarkOf(slot, it.Key())
 	s := c.underWay.of(key)
 	if s != nil && s.left {
 		c.leave()
@@ -80,24 +76,14 @@ func (c *conn) begin(o op.Op, q query, render render) {
 		}
 		s = nil
 	}
-	_, reads := o.(op.Read)
-	alone := reads && s == nil
+	alone := it.reads && s == nil
 	switch {
 	case alone:
 		s = c.newSeries(0)
 	case s == nil:
 		s = c.seriesOf(c.server.cfg.Cluster.Map().GroupOf(slot))
 	}
-	place := &s.first
-	if len(s.ops) > 0 {
-		place = new(answer)
-	}
-	place.query, place.render, place.from, place.reads, place.size = q, render, c, reads, c.in.Size
-	if c.tracking != nil {
-		place.attend(c.tracking, q.key())
-	}
-	c.out.later(place)
-	s.ops, s.places, s.size = append(s.ops, o), append(s.places, place), s.size+c.in.Size
+	s.add(it)
 	if alone {
 		s.leave()
 	}
@@ -111,9 +97,28 @@ func (c *conn) begin(o op.Op, q query, render render) {
 		// this one has seen.
 		c.leave()
 		c.out.waitUntil(s.over.Load)
-	case !alone && (s.size >= seriesBytes || len(s.ops) >= c.mostInSeries() || searches(q.name)):
+	case !alone && (s.size >= seriesBytes || len(s.ops) >= c.mostInSeries() || it.Has(command.Searches)):
 		c.leave()
 	}
+}
+
+// add appends the operation of a command, and reserves the place of its answer.
+func (s *series) add(it *item) {
+	place := &s.first
+	if len(s.ops) > 0 {
+		place = new(answer)
+	}
+	s.conn.reserve(place, it)
+	s.ops, s.places, s.size = append(s.ops, it.op), append(s.places, place), s.size+it.size
+}
+
+// reserve makes place that of the next answer.
+func (c *conn) reserve(place *answer, it *item) {
+	place.query, place.render, place.from, place.reads, place.size = it.Request, it.render, c, it.reads, it.size
+	if c.tracking != nil {
+		place.attend(c.tracking, it.Key())
+	}
+	c.out.later(place)
 }
 
 // mostInSeries returns how many operations a series may have.

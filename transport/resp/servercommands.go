@@ -2,26 +2,29 @@ package resp
 
 import (
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-func serverCommands() []command {
-	return []command{
-		{name: "info", arity: -1, flags: "loading stale", serve: serverInfo, summary: "Tells of the server."},
-		{name: "config", arity: -2, flags: "admin noscript loading stale", subcommands: configCommands(), summary: "Tells or changes settings."},
-		{name: "time", arity: 1, flags: "loading stale fast", serve: timeNow, summary: "Returns the time of the server."},
-		{name: "role", arity: 1, flags: "noscript loading stale fast", serve: role, summary: "Returns the role of the server."},
-		{name: "wait", arity: 3, flags: "noscript", serve: wait, summary: "Tells how many replicas have the writes."},
-		{name: "waitaof", arity: 4, flags: "noscript", serve: waitAOF, summary: "Tells on how many disks the writes are."},
-		{name: "slowlog", arity: -2, flags: "admin loading stale", subcommands: slowLogCommands(), summary: "Tells of commands that took long."},
-		{name: "hotkeys", arity: -2, flags: "admin noscript loading stale", subcommands: hotKeysCommands(), summary: "Finds the keys that cause most traffic at this node."},
-		{name: "latency", arity: -2, flags: "admin noscript loading stale", subcommands: latencyCommands(), summary: "Has no entries."},
-		{name: "acl", arity: -2, flags: "noscript loading stale", subcommands: aclCommands(), summary: "Tells of users."},
+func serverCommands() []row {
+	return []row{
+		{Spec: command.Spec{Name: "info", Arity: -1, Flags: command.Loading | command.Stale, Summary: "Tells of the server."}, serve: serverInfo},
+		{Spec: command.Spec{Name: "config", Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Summary: "Tells or changes settings."}, subcommands: configCommands()},
+		{Spec: command.Spec{Name: "time", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Returns the time of the server."}, serve: timeNow},
+		{Spec: command.Spec{Name: "role", Arity: 1, Flags: ofConnection, Summary: "Returns the role of the server."}, serve: role},
+		{Spec: command.Spec{Name: "wait", Arity: 3, Flags: command.NoScript, Summary: "Tells how many replicas have the writes."}, serve: wait},
+		{Spec: command.Spec{Name: "waitaof", Arity: 4, Flags: command.NoScript, Summary: "Tells on how many disks the writes are."}, serve: waitAOF},
+		{Spec: command.Spec{Name: "slowlog", Arity: -2, Flags: command.Admin | command.Loading | command.Stale | command.NoSlowLog, Summary: "Tells of commands that took long."}, subcommands: slowLogCommands()},
+		{Spec: command.Spec{Name: "hotkeys", Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Summary: "Finds the keys that cause most traffic at this node."}, subcommands: hotKeysCommands()},
+		{Spec: command.Spec{Name: "latency", Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Summary: "Has no entries."}, subcommands: latencyCommands()},
+		{Spec: command.Spec{Name: "cluster", Arity: -2, Flags: command.Loading | command.Stale, Summary: "Tells of the cluster, to clients in cluster mode."}, subcommands: clusterCommands()},
+		{Spec: command.Spec{Name: "command", Arity: -1, Flags: command.Loading | command.Stale, Summary: "Tells of commands."}, serve: commandInfo, subcommands: commandCommands()},
+		{Spec: command.Spec{Name: "acl", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.NoSlowLog, Summary: "Tells of users."}, subcommands: aclCommands()},
 	}
 }
 
 // role answers as a Redis master without replicas, because every node takes all commands.
-func role(_ *conn, _ query, r *wire.Reply) error {
+func role(_ *conn, _ command.Request, r *wire.Reply) error {
 	r.Array(3)
 	r.Text("master")
 	r.Integer(0)
@@ -30,9 +33,9 @@ func role(_ *conn, _ query, r *wire.Reply) error {
 }
 
 // wait answers at once, because every answered write is on the disks of a majority.
-func wait(c *conn, q query, r *wire.Reply) error {
-	_, ok1 := number.ParseInteger(q.args[0])
-	timeout, ok2 := number.ParseInteger(q.args[1])
+func wait(c *conn, q command.Request, r *wire.Reply) error {
+	_, ok1 := number.ParseInteger(q.Args[0])
+	timeout, ok2 := number.ParseInteger(q.Args[1])
 	switch {
 	case !ok1:
 		return wire.ErrNotInteger
@@ -45,8 +48,8 @@ func wait(c *conn, q query, r *wire.Reply) error {
 	return nil
 }
 
-func waitAOF(c *conn, q query, r *wire.Reply) error {
-	for _, a := range q.args {
+func waitAOF(c *conn, q command.Request, r *wire.Reply) error {
+	for _, a := range q.Args {
 		if n, ok := number.ParseInteger(a); !ok || n < 0 {
 			return wire.ErrNotInteger
 		}

@@ -2,7 +2,6 @@ package resp
 
 import (
 	"context"
-	"strings"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
@@ -16,6 +15,9 @@ import (
 // scriptMark is the first byte of what nodes tell each other about scripts.
 const scriptMark = 's'
 
+// maxScriptCalls is how many such messages a node sends at once.
+const maxScriptCalls = 8
+
 // scriptNews is one of three things.
 type scriptNews struct {
 	Loaded string `codec:"loaded,omitempty"` // the text of a script
@@ -27,8 +29,8 @@ type scriptNews struct {
 // much is being told already.
 func (s *Server) tellScripts(ctx context.Context, news scriptNews) string {
 	select {
-	case s.errandPlaces <- struct{}{}:
-		defer func() { <-s.errandPlaces }()
+	case s.scriptCalls <- struct{}{}:
+		defer func() { <-s.scriptCalls }()
 	default:
 		return ""
 	}
@@ -75,17 +77,13 @@ func (s *Server) toldOfScripts(message []byte) (text []byte, err error) {
 	return text, err
 }
 
-// scriptOf returns the script of EVAL or EVALSHA.
-func (s *Server) scriptOf(ctx context.Context, q query, u *access.User) (*script.Script, error) {
-	first := string(q.args[0])
-	if !strings.HasPrefix(q.name, "evalsha") {
-		return s.scripts.load(ctx, first, u)
-	}
-	if known := s.scripts.find(first); known != nil {
+// scriptOf returns the script with a SHA-1.
+func (s *Server) scriptOf(ctx context.Context, sha string, u *access.User) (*script.Script, error) {
+	if known := s.scripts.find(sha); known != nil {
 		return known, nil
 	}
-	if len(first) == len(script.SHA("")) {
-		if text := s.tellScripts(ctx, scriptNews{Wanted: first}); text != "" {
+	if len(sha) == len(script.SHA("")) {
+		if text := s.tellScripts(ctx, scriptNews{Wanted: sha}); text != "" {
 			return s.scripts.load(ctx, text, u)
 		}
 	}

@@ -6,32 +6,30 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // noteSlow adds a command to the node's slow log if it took long. log and apply are the parts of the time that are known.
 // Redis does not count the disks and the other nodes.
-func (c *conn) noteSlow(q query, took, log, apply time.Duration) {
-	switch q.name {
-	case "slowlog", "auth", "hello", "acl": // all but the first can have a secret
-		return
-	}
-	if !c.server.cfg.Requests.Wants(took) {
+func (c *conn) noteSlow(q command.Request, took, log, apply time.Duration) {
+	if q.Has(command.NoSlowLog) || !c.server.cfg.Requests.Wants(took) {
 		return
 	}
 	shown, _ := c.shown()
-	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.name, q.args...), Name: shown.name, Took: took, Log: log, Apply: apply}
-	if c.conn != nil {
-		r.Client = c.conn.RemoteAddr().String()
-	}
+	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, q.Args...), Name: shown.name, Took: took, Log: log, Apply: apply}
+	r.Client = c.conn.RemoteAddr().String()
 	c.server.cfg.Requests.Add(r)
 }
 
 func slowLogCommands() []subcommand {
 	return []subcommand{
 		{"get", -2, slowLogGet},
-		{"len", 2, func(c *conn, _ query, r *wire.Reply) error { r.Integer(int64(c.server.cfg.Requests.Len())); return nil }},
-		{"reset", 2, func(c *conn, _ query, r *wire.Reply) error {
+		{"len", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
+			r.Integer(int64(c.server.cfg.Requests.Len()))
+			return nil
+		}},
+		{"reset", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
 			c.server.cfg.Requests.Reset()
 			r.OK()
 			return nil
@@ -40,13 +38,13 @@ func slowLogCommands() []subcommand {
 }
 
 // slowLogGet takes the number of entries. -1 means all.
-func slowLogGet(c *conn, q query, r *wire.Reply) error {
+func slowLogGet(c *conn, q command.Request, r *wire.Reply) error {
 	wanted := int64(10)
-	if len(q.args) > 2 {
-		return wire.Error("ERR unknown subcommand or wrong number of arguments for '" + string(q.args[0]) + "'. Try SLOWLOG HELP.")
+	if len(q.Args) > 2 {
+		return wire.Error("ERR unknown subcommand or wrong number of arguments for '" + string(q.Args[0]) + "'. Try SLOWLOG HELP.")
 	}
-	if len(q.args) == 2 {
-		n, ok := number.ParseInteger(q.args[1])
+	if len(q.Args) == 2 {
+		n, ok := number.ParseInteger(q.Args[1])
 		if !ok || n < -1 {
 			return wire.Error("ERR count should be greater than or equal to -1")
 		}

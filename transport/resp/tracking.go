@@ -7,18 +7,19 @@ import (
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // CLIENT TRACKING and its relatives, and what the commands of such clients have shown. See package tracking.
 
-func clientTracking(c *conn, q query, r *wire.Reply) error {
-	o, err := c.parseTracking(q.args[2:])
+func clientTracking(c *conn, q command.Request, r *wire.Reply) error {
+	o, err := c.parseTracking(q.Args[2:])
 	if err != nil {
 		return err
 	}
-	switch strings.ToLower(string(q.args[1])) {
+	switch strings.ToLower(string(q.Args[1])) {
 	case "on":
 	case "off":
 		c.endTracking()
@@ -120,12 +121,12 @@ func (c *conn) endTracking() {
 	}
 }
 
-func clientCaching(c *conn, q query, r *wire.Reply) error {
+func clientCaching(c *conn, q command.Request, r *wire.Reply) error {
 	t := c.tracking
 	if t == nil {
 		return wire.Error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
 	}
-	switch strings.ToLower(string(q.args[1])) {
+	switch strings.ToLower(string(q.Args[1])) {
 	case "yes":
 		if !t.OptIn {
 			return wire.Error("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
@@ -150,7 +151,7 @@ func (l trackingLabel) redirection() int64 {
 	return l.redirect
 }
 
-func clientTrackingInfo(c *conn, _ query, r *wire.Reply) error {
+func clientTrackingInfo(c *conn, _ command.Request, r *wire.Reply) error {
 	flags, prefixes := []string{"off"}, []string(nil)
 	if t := c.tracking; t != nil {
 		flags, prefixes = []string{"on"}, slices.Sorted(slices.Values(t.Prefixes))
@@ -182,7 +183,7 @@ func clientTrackingInfo(c *conn, _ query, r *wire.Reply) error {
 
 // namesOf returns how clients name a key. One of another database than 0 has two names.
 func namesOf(key []byte) [][]byte {
-	if db, name := databaseOf(key); db != 0 {
+	if db, name := command.DBOf(key); db != 0 {
 		return [][]byte{name, key}
 	}
 	return [][]byte{key}

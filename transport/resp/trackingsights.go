@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
 )
 
@@ -27,23 +28,22 @@ func sightOf(o op.Keyful, index uint64, res *op.Result) tracking.Read {
 			s.Index = 0
 		}
 	}
+	if get, ok := o.(op.Get); ok && get.Inspect && res.Number == op.InspectedTree {
+		s.Hash = collection.Type(res.Value[0]) == collection.Hash
+	}
 	return s
 }
 
 // beginSights is called before a command that waits for its answer.
-func (c *conn) beginSights(q query) {
+func (c *conn) beginSights(commands ...command.Request) {
 	if c.tracking == nil {
 		return
 	}
 	c.sights = &sights{of: c.tracking, read: map[string]tracking.Read{}}
-	commands := []query{q}
-	if q.name == "exec" {
-		commands = c.multi.queue
-	}
 	for _, q := range commands {
 		c.willRead(q)
-		if !q.has("readonly") {
-			c.sights.writes = append(c.sights.writes, q.keyArgs()...)
+		if !q.Has(command.ReadOnly) {
+			c.sights.writes = append(c.sights.writes, q.KeyArgs()...)
 		}
 	}
 	if len(c.sights.writes) > tracking.MaxOwnWrites {
@@ -53,11 +53,11 @@ func (c *conn) beginSights(q query) {
 }
 
 // willRead is called before each command, also of transactions and scripts.
-func (c *conn) willRead(q query) {
-	if c.sights == nil || !c.sights.of.Keeps() || !q.has("readonly") || q.has("no_mandatory_keys") {
+func (c *conn) willRead(q command.Request) {
+	if c.sights == nil || !c.sights.of.Keeps() || !q.Has(command.ReadOnly) || q.Has(command.Script) {
 		return
 	}
-	for _, key := range q.keyArgs() {
+	for _, key := range q.KeyArgs() {
 		if _, known := c.sights.read[string(key)]; !known {
 			c.sights.read[string(key)] = tracking.Read{}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -25,7 +26,7 @@ func (c *conn) burst(n, missed int, begun time.Time) {
 	c.last.Store(cmd)
 	c.server.hits.Add(int64(n - missed))
 	c.server.misses.Add(int64(missed))
-	cmd.usage.AddBurst(n, begun)
+	cmd.Usage.AddBurst(n, begun)
 	if n > 0 && c.samples.Reads.Passed(n) {
 		c.samples.Reads.Count(c.lookups.asked[rand.IntN(n)].Key, 1)
 	}
@@ -70,29 +71,29 @@ func (e *errorCounts) reset() {
 
 // finished counts a command that was carried out. failed is its error, nil for none.
 // size is that of the command and its answer in bytes. log and apply are how long it was known to be in the log and in the state machine.
-func (c *conn) finished(q query, failed error, size int, log, apply time.Duration) {
-	took := time.Since(c.server.started) - q.begun // cheaper than two times of day
-	q.usage.Add(took)
+func (c *conn) finished(q command.Request, failed error, size int, log, apply time.Duration) {
+	took := time.Since(c.server.started) - q.Begun // cheaper than two times of day
+	q.Usage.Add(took)
 	if failed != nil {
-		q.usage.Failed.Add(1)
+		q.Usage.Failed.Add(1)
 		c.server.errors.add(failed.Error())
 	}
 	c.noteSlow(q, took, log, apply)
 	if t := c.server.traffic.Load(); t != nil {
-		t.note(effort{took - log, int64(size)}, q.keyArgs()...)
+		t.note(effort{took - log, int64(size)}, q.KeyArgs()...)
 	}
 }
 
 // sample counts one of many commands, for those who look for hot keys.
-func (c *conn) sample(q query) {
+func (c *conn) sample(q command.Request) {
 	s := &c.samples.Reads
-	if q.has("write") {
+	if q.Has(command.Write) {
 		s = &c.samples.Writes
 	}
 	if !s.Passed(1) {
 		return
 	}
-	if keys := q.keyArgs(); len(keys) > 0 {
+	if keys := q.KeyArgs(); len(keys) > 0 {
 		s.Count(keys[rand.IntN(len(keys))], len(keys))
 	}
 }
@@ -110,13 +111,13 @@ func (p *answer) count(res *op.Result) {
 	}
 	stages := op.StagesOf(res)
 	p.from.finished(p.query, failed, p.size+res.Payload(), time.Duration(stages.Log)*time.Microsecond, time.Duration(stages.Apply)*time.Microsecond)
-	p.query = query{} // the place may be kept, but not the arguments
+	p.query = command.Request{} // the place may be kept, but not the arguments
 }
 
 // Usage ranges over the commands of clients. A command counts from its arrival to its answer.
 func (s *Server) Usage(yield func(command string, counts *usage.Counts) bool) {
 	for _, cmd := range s.sorted {
-		if !yield(cmd.name, cmd.usage) {
+		if !yield(cmd.Name, cmd.Usage) {
 			return
 		}
 	}

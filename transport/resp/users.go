@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -18,7 +19,7 @@ const (
 )
 
 // barred returns why the connection's user may not use a command, or "".
-func (c *conn) barred(cmd *command) wire.Error {
+func (c *conn) barred(cmd *command.Spec) wire.Error {
 	u := c.server.cfg.Users.Recognized(c.session.User, func() string { return certs.UserAt(c.conn.Conn) })
 	if err := c.use(u); err != "" {
 		return err
@@ -29,22 +30,18 @@ func (c *conn) barred(cmd *command) wire.Error {
 	if err := u.Spend(); err != nil {
 		return wire.OverLimit(err)
 	}
-	switch cmd.name {
-	case "auth", "hello", "quit", "reset":
-		return ""
-	case "eval", "eval_ro", "evalsha", "evalsha_ro", "script", "fcall", "fcall_ro", "function":
-		if u.Name() != "" && !u.May(access.Script) {
-			return wire.NoPermission(access.Script)
-		}
-	}
 	switch {
-	case u.Unknown() && !cmd.has("admin"):
+	case cmd.Has(command.NoAuth):
+		return ""
+	case cmd.Has(command.Script|command.ForScripts) && u.Name() != "" && !u.May(access.Script):
+		return wire.NoPermission(access.Script)
+	case u.Unknown() && !cmd.Has(command.Admin):
 		return ""
 	case u.Unknown():
 		return "LOADING this node does not know the users of the cluster yet"
 	case u.Name() == "":
 		return errNoAuth
-	case cmd.has("admin"):
+	case cmd.Has(command.Admin):
 		return wire.NoPermission(access.Admin)
 	}
 	return ""
@@ -65,7 +62,7 @@ func (c *conn) use(u *access.User) wire.Error {
 
 // forAdmins serves a subcommand for users who may do everything.
 func forAdmins(serve handler) handler {
-	return func(c *conn, q query, r *wire.Reply) error {
+	return func(c *conn, q command.Request, r *wire.Reply) error {
 		if !c.session.User.MayAll() {
 			return wire.NoPermission(access.Admin)
 		}
@@ -74,18 +71,18 @@ func forAdmins(serve handler) handler {
 }
 
 // auth is [name] secret. As long as the cluster has no users, the user default needs none.
-func auth(c *conn, q query, r *wire.Reply) error {
-	name, secret := defaultUser, q.args[0]
-	switch len(q.args) {
+func auth(c *conn, q command.Request, r *wire.Reply) error {
+	name, secret := defaultUser, q.Args[0]
+	switch len(q.Args) {
 	case 1:
 	case 2:
-		name, secret = string(q.args[0]), q.args[1]
+		name, secret = string(q.Args[0]), q.Args[1]
 	default:
 		return wire.ErrSyntax
 	}
 	if c.server.cfg.Users.Anybody().MayAll() {
 		switch {
-		case len(q.args) == 1:
+		case len(q.Args) == 1:
 			return wire.Error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
 		case name != defaultUser:
 			return errWrongPass

@@ -203,11 +203,8 @@ func (r *Reply) Gathered(l *Gathered) {
 	}
 }
 
-// Each appends the elements of a list. Those that are absent are null, but for flags.
+// Each appends the elements of a list.
 func (r *Reply) Each(list [][]byte, add func([]byte)) {
-	if add == nil {
-		add = func(v []byte) { r.Record(v, v != nil) }
-	}
 	for _, v := range list {
 		add(v)
 	}

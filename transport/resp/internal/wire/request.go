@@ -12,13 +12,13 @@ import (
 // The parser of Redis commands. It checks each length before it takes memory for it.
 
 const (
-	// maxArgs is the maximum number of arguments of a command, with its name.
-	maxArgs = 1 << 20
+	// maxArgs is the maximum number of arguments of a command, with its name: a million pairs, and options.
+	maxArgs = 1<<21 + 16
 	// MaxArg is the maximum size of an argument, in bytes.
 	MaxArg = op.MaxValueLimit
 	// MaxRequest is the maximum size of all arguments together, in bytes. Each one also counts
 	// argCost for its memory.
-	MaxRequest = 4 * op.MaxValueLimit
+	MaxRequest = 8 * op.MaxValueLimit
 	ArgCost    = 24
 	// maxInline is the maximum length of a command that a person types on one line, in bytes.
 	maxInline = 8 << 10

@@ -1,4 +1,4 @@
-package resp
+package command
 
 import (
 	"slices"
@@ -43,20 +43,20 @@ func parseLCS(args [][]byte) (o lcsOptions, err error) {
 	return o, nil
 }
 
-func stepsLCS(t *attempt, q query, r *wire.Reply) error {
-	a, _ := t.Lookup(q.args[0])
-	b, _ := t.Lookup(q.args[1])
+func runLCS(t *Tx, q Request, r *wire.Reply) error {
+	a, _ := t.Lookup(q.Args[0])
+	b, _ := t.Lookup(q.Args[1])
 	if a.Tree || b.Tree {
 		return wire.Error("ERR The specified keys must contain string values")
 	}
-	o, err := parseLCS(q.args[2:])
+	o, err := parseLCS(q.Args[2:])
 	if err != nil {
 		return err
 	}
 	if len(a.Value)*len(b.Value) > maxCells {
 		return wire.LimitError("ERR the strings are too long: the product of their lengths can be 16777216")
 	}
-	memory := t.conn.newPart()
+	memory := t.client.NewReply(0).Memory
 	defer memory.Set(0)
 	memory.Set(2 * (len(a.Value) + 1) * (len(b.Value) + 1))
 	common := newCommonText(a.Value, b.Value)

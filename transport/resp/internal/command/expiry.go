@@ -1,4 +1,4 @@
-package resp
+package command
 
 import (
 	"math"
@@ -9,15 +9,15 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-func expiryCommands() []command {
-	var list []command
+func expiryCommands() []Spec {
+	var list []Spec
 	for _, name := range []string{"expire", "pexpire", "expireat", "pexpireat"} {
-		list = append(list, command{name: name, arity: -3, flags: "write fast", keys: oneKey, timed: true, plan: planExpire, steps: stepsExpire, summary: "Sets the expiration time of a key."})
+		list = append(list, Spec{Name: name, Arity: -3, Flags: Write | Fast | Timed, Keys: OneKey, Op: opExpire, Run: runExpire, Summary: "Sets the expiration time of a key."})
 	}
 	for _, name := range []string{"ttl", "pttl", "expiretime", "pexpiretime"} {
-		list = append(list, command{name: name, arity: 2, flags: "readonly fast", keys: oneKey, timed: true, plan: planTTL, summary: "Returns the expiration time of a key."})
+		list = append(list, Spec{Name: name, Arity: 2, Flags: ReadOnly | Fast | Timed, Keys: OneKey, Op: opTTL, Summary: "Returns the expiration time of a key."})
 	}
-	return append(list, command{name: "persist", arity: 2, flags: "write fast", keys: oneKey, steps: stepsPersist, summary: "Removes the expiration time of a key."})
+	return append(list, Spec{Name: "persist", Arity: 2, Flags: Write | Fast, Keys: OneKey, Run: runPersist, Summary: "Removes the expiration time of a key."})
 }
 
 // expireFlags are the conditions of EXPIRE that are given: nx, xx, gt and lt.
@@ -54,64 +54,64 @@ func (f expireFlags) allow(old, deadline int64) bool {
 	return true
 }
 
-func parseExpire(q query) (f expireFlags, deadline int64, err error) {
-	if f, err = parseExpireFlags(q.args[2:]); err == nil {
-		deadline, err = deadlineOf(q, q.name, q.args[1], math.MinInt64)
+func parseExpire(q Request) (f expireFlags, deadline int64, err error) {
+	if f, err = parseExpireFlags(q.Args[2:]); err == nil {
+		deadline, err = deadlineOf(q, q.Name, q.Args[1], math.MinInt64)
 	}
 	return f, deadline, err
 }
 
-func planExpire(q query) (op.Op, render, error) {
+func opExpire(q Request) (op.Op, Render, error) {
 	f, deadline, err := parseExpire(q)
 	switch {
 	case err != nil || len(f) > 0:
 		return nil, nil, err
-	case deadline <= q.now:
-		return op.Delete{Key: q.args[0]}, renderFound, nil
+	case deadline <= q.Now:
+		return op.Delete{Key: q.Args[0]}, renderFound, nil
 	}
-	return op.Expire{Key: q.args[0], TTL: ttlOf(deadline, q.now), Lock: true}, renderFound, nil
+	return op.Expire{Key: q.Args[0], TTL: ttlOf(deadline, q.Now), Lock: true}, renderFound, nil
 }
 
-func stepsExpire(t *attempt, q query, r *wire.Reply) error {
+func runExpire(t *Tx, q Request, r *wire.Reply) error {
 	f, deadline, err := parseExpire(q)
 	if err != nil {
 		return err
 	}
-	rec, found := t.Lookup(q.args[0])
+	rec, found := t.Lookup(q.Args[0])
 	changed := found && f.allow(rec.Deadline, deadline)
 	if changed {
-		t.endAt(q.args[0], deadline)
+		t.endAt(q.Args[0], deadline)
 	}
 	r.Flag(changed)
 	return nil
 }
 
-func stepsPersist(t *attempt, q query, r *wire.Reply) error {
-	rec, found := t.Lookup(q.args[0])
+func runPersist(t *Tx, q Request, r *wire.Reply) error {
+	rec, found := t.Lookup(q.Args[0])
 	if found && rec.Deadline != 0 {
-		t.Amend(q.args[0], 0, false)
+		t.persist(q.Args[0])
 	}
 	r.Flag(found && rec.Deadline != 0)
 	return nil
 }
 
-// planTTL answers -2 if there is no record, and -1 if the record has no deadline.
-func planTTL(q query) (op.Op, render, error) {
-	return op.Stat{Key: q.args[0]}, func(r *wire.Reply, res op.Result) {
+// opTTL answers -2 if there is no record, and -1 if the record has no deadline.
+func opTTL(q Request) (op.Op, Render, error) {
+	return op.Stat{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
 		switch {
 		case !wire.Check(r, res):
 		case !res.Found:
 			r.Integer(-2)
 		case res.TTL == 0:
 			r.Integer(-1)
-		case q.name == "ttl":
+		case q.Name == "ttl":
 			r.Integer((res.TTL + 500) / 1000)
-		case q.name == "pttl":
+		case q.Name == "pttl":
 			r.Integer(res.TTL)
-		case q.name == "expiretime":
-			r.Integer((res.TTL + q.now + 500) / 1000)
+		case q.Name == "expiretime":
+			r.Integer((res.TTL + q.Now + 500) / 1000)
 		default:
-			r.Integer(res.TTL + q.now)
+			r.Integer(res.TTL + q.Now)
 		}
 	}, nil
 }

@@ -1,4 +1,4 @@
-package resp
+package command
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ const maxSorted = 1 << 20
 
 // sorting is SORT with its options.
 type sorting struct {
-	db    database
+	db    DB
 	by    []byte   // pattern of the keys to sort by; nil: by the elements
 	gets  [][]byte // patterns of what to answer with, instead of the elements
 	store []byte
@@ -28,16 +28,16 @@ type sorting struct {
 	descending, alphabetic, unsorted bool
 }
 
-func sortCommands() []command {
-	return []command{
-		{name: "sort", arity: -2, flags: "write denyoom movablekeys", keys: oneKey, steps: stepsSort, summary: "Sorts the elements of a list, set or sorted set, and may store the result."},
-		{name: "sort_ro", arity: -2, flags: "readonly movablekeys", keys: oneKey, steps: stepsSort, summary: "Sorts the elements of a list, set or sorted set."},
+func sortCommands() []Spec {
+	return []Spec{
+		{Name: "sort", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set, and may store the result."},
+		{Name: "sort_ro", Arity: -2, Flags: ReadOnly | MovableKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set."},
 	}
 }
 
-func parseSort(q query) (s sorting, err error) {
+func parseSort(q Request) (s sorting, err error) {
 	s.count = -1
-	for rest := q.args[1:]; len(rest) > 0; rest = rest[1:] {
+	for rest := q.Args[1:]; len(rest) > 0; rest = rest[1:] {
 		switch option := strings.ToLower(string(rest[0])); {
 		case option == "asc":
 			s.descending = false
@@ -53,7 +53,7 @@ func parseSort(q query) (s sorting, err error) {
 				return s, wire.ErrNotInteger
 			}
 			rest = rest[2:]
-		case option == "store" && q.name == "sort" && len(rest) > 1:
+		case option == "store" && q.Name == "sort" && len(rest) > 1:
 			s.store, rest = rest[1], rest[1:]
 		case option == "by" && len(rest) > 1:
 			s.by, rest = rest[1], rest[1:]
@@ -74,19 +74,19 @@ type sortable struct {
 	text    []byte // nil if there is none
 }
 
-func stepsSort(t *attempt, q query, r *wire.Reply) error {
+func runSort(t *Tx, q Request, r *wire.Reply) error {
 	s, err := parseSort(q)
 	if err != nil {
 		return err
 	}
-	s.db = q.db
+	s.db = q.DB
 	if s.store != nil {
-		s.store = q.db.key(s.store)
+		s.store = q.DB.Key(s.store)
 		if err := t.allows(s.store, true); err != nil {
 			return err
 		}
 	}
-	list, err := s.elements(t, q.args[0])
+	list, err := s.elements(t, q.Args[0])
 	if err != nil {
 		return err
 	}
@@ -120,15 +120,15 @@ func stepsSort(t *attempt, q query, r *wire.Reply) error {
 		}
 	}
 	if s.store != nil {
-		return t.replace(s.store, "rpush", found, len(found), r)
+		return t.replace(s.store, "sortstore", "rpush", found, len(found), r)
 	}
 	r.Array(len(found))
-	r.Each(found, nil)
+	r.Each(found, func(v []byte) { r.Record(v, v != nil) })
 	return nil
 }
 
 // elements returns those of the collection, in its order if it has one.
-func (s *sorting) elements(t *attempt, key []byte) ([][]byte, error) {
+func (s *sorting) elements(t *Tx, key []byte) ([][]byte, error) {
 	rec, found := t.Lookup(key)
 	if !found {
 		return nil, nil
@@ -151,7 +151,7 @@ func (s *sorting) elements(t *attempt, key []byte) ([][]byte, error) {
 	return list, err
 }
 
-func (s *sorting) sorted(t *attempt, list [][]byte) ([][]byte, error) {
+func (s *sorting) sorted(t *Tx, list [][]byte) ([][]byte, error) {
 	all := make([]sortable, len(list))
 	for i, element := range list {
 		text := element
@@ -187,11 +187,11 @@ func (s *sorting) sorted(t *attempt, list [][]byte) ([][]byte, error) {
 
 // byPattern returns the value at the key that a pattern makes of an element, or in a field of the hash there. It is nil if there is
 // none. The pattern # means the element itself.
-func (t *attempt) byPattern(db database, pattern, element []byte) ([]byte, error) {
+func (t *Tx) byPattern(db DB, pattern, element []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return element, nil
 	}
-	if t.ctx.Err() != nil {
+	if t.Context().Err() != nil {
 		return nil, wire.ErrLate
 	}
 	before, after, found := bytes.Cut(pattern, []byte("*"))
@@ -202,7 +202,7 @@ func (t *attempt) byPattern(db database, pattern, element []byte) ([]byte, error
 	if inHash && len(field) == 0 {
 		after, inHash = append(slices.Clone(after), "->"...), false
 	}
-	key := db.key(slices.Concat(before, element, after))
+	key := db.Key(slices.Concat(before, element, after))
 	if err := t.allows(key, false); err != nil {
 		return nil, err
 	}
@@ -217,23 +217,11 @@ func (t *attempt) byPattern(db database, pattern, element []byte) ([]byte, error
 		return append([]byte{}, res.Value...), nil
 	}
 	rec, found := t.Lookup(key)
-	if !t.hold(rec.Value) { // each element gets a copy
-		return nil, wire.ErrorOf(t.err)
+	if !t.Hold(len(rec.Value)) { // each element gets a copy
+		return nil, wire.ErrorOf(t.Err())
 	}
 	if !found || rec.Tree {
 		return nil, nil
 	}
 	return append([]byte{}, rec.Value...), nil
-}
-
-// allows returns why the client may not use a key that does not stand among its arguments, or nil.
-func (t *attempt) allows(key []byte, writes bool) error {
-	cmd := command{flags: "readonly", keys: oneKey}
-	if writes {
-		cmd.flags = "write"
-	}
-	if err := (query{command: &cmd, args: [][]byte{key}}).checkKeys(t.conn.session.User); err != nil {
-		return wire.ErrorOf(err)
-	}
-	return nil
 }

@@ -1,0 +1,170 @@
+package command
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// Commands on the bits of strings, and HyperLogLogs.
+
+func bitmapCommands() []Spec {
+	return withElements(collection.Text, []Spec{
+		{Name: "bitfield", Event: "setbit"},
+		{Name: "pfcount", Arity: -2, Keys: AllKeys, Op: opCountDistinct, Run: runCountDistinct},
+		{Name: "setbit", Arity: 4, Flags: Write | DenyOOM, Keys: OneKey, Op: opSetBit, Summary: "Sets or clears the bit at an offset of the string value."},
+		{Name: "getbit", Arity: 3, Flags: ReadOnly | Fast, Keys: OneKey, Op: opGetBit, Summary: "Returns a bit at an offset of the string value."},
+		{Name: "bitop", Arity: -4, Flags: Write | DenyOOM, Keys: KeyRange{2, -1, 1}, Run: runBitOp, Summary: "Stores what a bitwise operation makes of strings."},
+		{Name: "pfmerge", Arity: -2, Flags: Write | DenyOOM, Keys: AllKeys, Run: runMergeSketches, Summary: "Merges HyperLogLogs into the first one."},
+	})
+}
+
+func runBitOp(t *Tx, q Request, r *wire.Reply) error {
+	combine := map[string]func(a, b uint64) uint64{
+		"and": func(a, b uint64) uint64 { return a & b },
+		"or":  func(a, b uint64) uint64 { return a | b },
+		"xor": func(a, b uint64) uint64 { return a ^ b },
+		"not": func(a, _ uint64) uint64 { return ^a },
+	}[strings.ToLower(string(q.Args[0]))]
+	sources := q.Args[2:]
+	switch {
+	case combine == nil:
+		return wire.ErrSyntax
+	case strings.EqualFold(string(q.Args[0]), "not"):
+		if len(sources) > 1 {
+			return wire.Error("ERR BITOP NOT must be called with a single source key.")
+		}
+		sources = append(sources[:1:1], sources[0])
+	}
+	texts, size := make([][]byte, len(sources)), 0
+	for i, key := range sources {
+		rec, _, err := t.text(key)
+		if err != nil {
+			return err
+		}
+		texts[i], size = rec.Value, max(size, len(rec.Value))
+	}
+	r.Integer(int64(size))
+	if size == 0 {
+		t.delete(q.Args[1])
+		return nil
+	}
+	result := make([]byte, size+8)
+	copy(result, texts[0])
+	for _, text := range texts[1:] {
+		if t.Context().Err() != nil {
+			return wire.ErrLate
+		}
+		for at := 0; at < size; at += 8 {
+			word := result[at:]
+			binary.NativeEndian.PutUint64(word, combine(binary.NativeEndian.Uint64(word), wordAt(text, at)))
+		}
+	}
+	return t.put(q.Args[1], op.Record{Value: result[:size]}, "set")
+}
+
+// wordAt returns 8 bytes of a string, as if zeros followed it.
+func wordAt(text []byte, at int) uint64 {
+	if at+8 <= len(text) {
+		return binary.NativeEndian.Uint64(text[at:])
+	}
+	var word [8]byte
+	copy(word[:], text[min(at, len(text)):])
+	return binary.NativeEndian.Uint64(word[:])
+}
+
+// merged returns what HyperLogLogs have seen together.
+func (t *Tx) merged(keys [][]byte) (s *collection.Sketch, err error) {
+	s = new(collection.Sketch)
+	for _, key := range keys {
+		if t.Context().Err() != nil {
+			return nil, wire.ErrLate
+		}
+		rec, found, err := t.text(key)
+		if err == nil && found {
+			if bad := s.Merge(rec.Value); bad != nil {
+				err = wire.Error(bad.Error()[1:])
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+func runMergeSketches(t *Tx, q Request, r *wire.Reply) error {
+	s, err := t.merged(q.Args)
+	if err != nil {
+		return err
+	}
+	rec, _ := t.Lookup(q.Args[0])
+	rec.Value = s.Text()
+	r.OK()
+	return t.put(q.Args[0], rec, "pfadd")
+}
+
+// opCountDistinct is PFCOUNT of one key, and runCountDistinct of several.
+func opCountDistinct(q Request) (op.Op, Render, error) {
+	if len(q.Args) > 1 {
+		return nil, nil, nil
+	}
+	return opElements(q)
+}
+
+func runCountDistinct(t *Tx, q Request, r *wire.Reply) error {
+	s, err := t.merged(q.Args)
+	if err == nil {
+		r.Integer(s.Count())
+	}
+	return err
+}
+
+const (
+	errBitOffset = wire.Error("ERR bit offset is not an integer or out of range")
+	errBit       = wire.Error("ERR bit is not an integer or out of range")
+	// maxBits is the number of bits that Redis addresses.
+	maxBits = 1 << 32
+)
+
+// bitAt returns the position of a bit: the byte, and the mask within it.
+func (q Request) bitAt() (at int64, mask byte, err error) {
+	offset, ok := number.ParseInteger(q.Args[1])
+	if !ok || offset < 0 || offset >= maxBits {
+		return 0, 0, errBitOffset
+	}
+	return offset / 8, 0x80 >> (offset % 8), nil
+}
+
+func opSetBit(q Request) (op.Op, Render, error) {
+	at, mask, err := q.bitAt()
+	if err != nil {
+		return nil, nil, err
+	}
+	bit, ok := number.ParseInteger(q.Args[2])
+	if !ok || bit < 0 || bit > 1 {
+		return nil, nil, errBit
+	}
+	o, err := q.splice(at, []byte{mask * byte(bit)}, []byte{mask})
+	return o, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Flag(res.Value[0]&mask != 0)
+		}
+	}, err
+}
+
+func opGetBit(q Request) (op.Op, Render, error) {
+	at, mask, err := q.bitAt()
+	if err != nil {
+		return nil, nil, err
+	}
+	return op.Get{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Flag(at < int64(len(res.Value)) && res.Value[at]&mask != 0)
+		}
+	}, nil
+}

@@ -1,0 +1,135 @@
+package command
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// A database other than 0 is the keys with its prefix. Its clients name them without it. So all other parts of the program know a
+// single key space. See docs/decisions/0066-databases.md.
+
+// DB is the number of a database.
+type DB int
+
+// NumDBs is how many there are. Database 0 has all keys without a prefix.
+const NumDBs = 16
+
+// errDBIndex is the error for a database that does not exist.
+const errDBIndex = wire.Error("ERR DB index is out of range")
+
+func databaseCommands() []Spec {
+	return []Spec{
+		{Name: "select", Arity: 2, Flags: Loading | Stale | Fast, Run: runSelect, Summary: "Selects a database."},
+		{Name: "move", Arity: 3, Flags: Write | Fast, Keys: OneKey, Run: runMoveKey, Summary: "Moves a key to another database."},
+	}
+}
+
+func ParseDB(arg []byte) (DB, error) {
+	n, ok := number.ParseInteger(arg)
+	switch {
+	case !ok:
+		return 0, wire.ErrNotInteger
+	case n < 0 || n >= NumDBs:
+		return 0, errDBIndex
+	}
+	return DB(n), nil
+}
+
+const databasePrefix = "@db"
+
+func (d DB) Prefix() []byte {
+	if d == 0 {
+		return nil
+	}
+	return append(strconv.AppendInt([]byte(databasePrefix), int64(d), 10), ':')
+}
+
+// Key returns the key that has a name in the database.
+func (d DB) Key(name []byte) []byte {
+	if d == 0 {
+		return name
+	}
+	return append(d.Prefix(), name...)
+}
+
+// Name returns the name of a key in the database. It returns false if the key belongs to another one.
+func (d DB) Name(key []byte) (name []byte, ok bool) {
+	if d != 0 {
+		return bytes.CutPrefix(key, d.Prefix())
+	}
+	other, _ := DBOf(key)
+	return key, other == 0
+}
+
+// DBOf returns the database of a key, and its name there.
+func DBOf(key []byte) (d DB, name []byte) {
+	for d = 1; d < NumDBs && bytes.HasPrefix(key, []byte(databasePrefix)); d++ {
+		if name, ok := bytes.CutPrefix(key, d.Prefix()); ok {
+			return d, name
+		}
+	}
+	return 0, key
+}
+
+// Names returns those of the keys that belong to the database.
+func (d DB) Names(keys [][]byte) (names [][]byte) {
+	for _, key := range keys {
+		if name, ok := d.Name(key); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Enter puts the keys of the selected database in the place of the names that the client has sent.
+func (q Request) Enter() {
+	if q.DB == 0 || q.Has(PubSub) {
+		return
+	}
+	for key := range q.Keys.of(q.Args) {
+		*key = q.DB.Key(*key)
+	}
+	if q.Counted > 0 && !q.Has(Script) { // those of scripts are only arguments
+		in, _ := parseInvocation(q.Args[q.Counted-1:])
+		for i, key := range in.Keys {
+			in.Keys[i] = q.DB.Key(key)
+		}
+	}
+}
+
+// runSelect only answers a SELECT in a transaction or script. Those give the following commands their database, see NextDB.
+func runSelect(_ *Tx, q Request, r *wire.Reply) error {
+	_, err := ParseDB(q.Args[0])
+	r.OK()
+	return err
+}
+
+// NextDB returns the database of the command that follows q.
+func (q Request) NextDB() (DB, error) {
+	if q.Name == "select" {
+		return ParseDB(q.Args[0])
+	}
+	return q.DB, nil
+}
+
+func runMoveKey(t *Tx, q Request, r *wire.Reply) error {
+	db, err := ParseDB(q.Args[1])
+	switch {
+	case err != nil:
+		return err
+	case db == q.DB:
+		return errSameObject
+	}
+	name, _ := q.DB.Name(q.Args[0])
+	copied, err := t.copyKey(db.Key(name), q.Args[0], false)
+	if copied {
+		t.Remove(q.Args[0])
+		t.Notify(q.Args[0], genericEvents, "move_from")
+		t.Notify(db.Key(name), genericEvents, "move_to")
+	}
+	r.Flag(copied)
+	return err
+}

@@ -1,0 +1,276 @@
+package command
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// This file has what the commands on all types of collections share. Package collection has the meaning of those on one key.
+
+// withElements completes the rows of a type. Each command that package collection has for it gets a row, and the given rows need only say
+// what is special.
+func withElements(kind collection.Type, rows []Spec, lookups ...string) []Spec {
+	for _, name := range collection.Names() {
+		verb := collection.Find([]byte(name))
+		if verb.Type != kind || strings.Contains(name, "|") {
+			continue
+		}
+		i := slices.IndexFunc(rows, func(row Spec) bool { return row.Name == name })
+		if i < 0 {
+			i, rows = len(rows), append(rows, Spec{Name: name})
+		}
+		row := &rows[i]
+		if row.Summary != "" { // it is complete
+			continue
+		}
+		row.Arity, row.Keys, row.Summary = cmp.Or(row.Arity, verb.Arity()), cmp.Or(row.Keys, OneKey), verb.Doc()
+		switch {
+		case verb.OnlyRemoves():
+			row.Flags |= Write | Fast
+		case verb.Writes():
+			row.Flags |= Write | DenyOOM
+		default:
+			row.Flags |= ReadOnly
+		}
+		if row.Op == nil {
+			row.Op = opElements
+		}
+		if verb.Tells() || slices.Contains(lookups, name) { // these look at no more than they answer with
+			row.Lookup = []byte(name)
+		}
+	}
+	return rows
+}
+
+func opElements(q Request) (op.Op, Render, error) {
+	return elements(collection.Find([]byte(q.Name)), q.Args[0], q.Args[1:]), RenderElements, nil
+}
+
+// checked is opElements after a look at the arguments behind the key. That refuses what Redis refuses, or replaces arguments by others
+// that mean the same. Package collection cannot do so: old logs must keep their results.
+func checked(check func(args [][]byte) error) func(Request) (op.Op, Render, error) {
+	return func(q Request) (op.Op, Render, error) {
+		if err := check(q.Args[1:]); err != nil {
+			return nil, nil, err
+		}
+		return opElements(q)
+	}
+}
+
+// Elements returns about how many elements the operation of a command names or removes. A KiB of arguments counts as one.
+func (cmd *Spec) Elements(o op.Op) int64 {
+	var args [][]byte
+	switch o := o.(type) {
+	case op.Element:
+		args = o.Args
+	case op.Elements:
+		args = o.Args
+	}
+	if cmd.Has(TakesCount) && len(args) == 1 {
+		count, _ := number.ParseInteger(args[0])
+		return count
+	}
+	size := 0
+	for _, arg := range args {
+		size += len(arg)
+	}
+	return int64(max(len(args), size>>10))
+}
+
+// checkRandom refuses numbers of random elements that Redis refuses.
+func checkRandom(args [][]byte) error {
+	if len(args) == 0 {
+		return nil
+	}
+	n, ok := number.ParseInteger(args[0])
+	switch {
+	case ok && n == math.MinInt64:
+		return wire.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
+	case ok && len(args) > 1 && (n > math.MaxInt64/2 || n < -math.MaxInt64/2):
+		return wire.Error("ERR value is out of range")
+	}
+	return nil
+}
+
+func elements(verb *collection.Verb, key []byte, args [][]byte) op.Op {
+	o := op.Element{Key: key, Name: []byte(verb.Name), Args: args, Seed: rand.Uint64()}
+	if verb.Writes() {
+		return o
+	}
+	return op.Elements(o)
+}
+
+// opScan is for HSCAN, SSCAN and ZSCAN. The pattern is applied here.
+func opScan(q Request) (op.Op, Render, error) {
+	verb := collection.Find([]byte(q.Name))
+	count, pattern, bare := []byte("10"), (*glob.Pattern)(nil), false
+	for args := q.Args[2:]; len(args) > 0; args = args[1:] {
+		option := strings.ToLower(string(args[0]))
+		if option == "novalues" && q.Name == "hscan" {
+			bare = true
+			continue
+		}
+		if len(args) < 2 {
+			return nil, nil, wire.ErrSyntax
+		}
+		args = args[1:]
+		switch option {
+		case "match":
+			pattern = glob.Compile(args[0])
+		case "count":
+			if n, ok := number.ParseInteger(args[0]); ok && n < 1 {
+				return nil, nil, wire.ErrSyntax
+			}
+			count = args[0]
+		default:
+			return nil, nil, wire.ErrSyntax
+		}
+	}
+	step := 2 // a name and a value
+	if q.Name == "sscan" {
+		step = 1
+	}
+	return elements(verb, q.Args[0], [][]byte{q.Args[1], count}), func(r *wire.Reply, res op.Result) {
+		a, err := res.Elements()
+		if err != nil {
+			r.Fail(string(wire.ErrorOf(err)))
+			return
+		}
+		found := [][]byte{}
+		for i := 0; i+step <= len(a.List); i += step {
+			switch {
+			case pattern != nil && !pattern.Match(a.List[i]):
+			case bare:
+				found = append(found, a.List[i])
+			default:
+				found = append(found, a.List[i:i+step]...)
+			}
+		}
+		r.Array(2)
+		r.Text(strconv.FormatInt(a.Number, 10))
+		r.Bulks(found)
+	}, nil
+}
+
+func RenderElements(r *wire.Reply, res op.Result) {
+	a, err := res.ElementsHere()
+	if err != nil {
+		r.Fail(string(wire.ErrorOf(err)))
+		return
+	}
+	writeAnswer(r, a)
+}
+
+// writeAnswer appends the answer of a command on elements.
+func writeAnswer(r *wire.Reply, a collection.Answer) {
+	switch a.Shape {
+	case collection.Done:
+		r.OK()
+	case collection.Number:
+		r.Integer(a.Number)
+	case collection.Place:
+		if a.Found {
+			r.Integer(a.Number)
+		} else {
+			r.Null()
+		}
+	case collection.Value:
+		r.Record(a.Value, a.Found)
+	case collection.Score:
+		if a.Found {
+			r.Score(a.Value)
+		} else {
+			r.Null()
+		}
+	case collection.Nested:
+		if a.Found {
+			writeNested(r, a.Value)
+		} else {
+			r.NullArray()
+		}
+	case collection.Popped, collection.Ranked:
+		switch {
+		case !a.Found:
+			r.NullArray()
+		case a.Shape == collection.Popped:
+			r.Bulks(a.List)
+		default:
+			r.Array(2)
+			r.Integer(a.Number)
+			r.Score(a.List[0])
+		}
+	case collection.Dict:
+		r.Dict(len(a.List) / 2)
+		r.Each(a.List, r.Bulk)
+	case collection.One:
+		r.Array(len(a.List))
+		r.Element(a.List)
+	case collection.Members:
+		r.Set(len(a.List))
+		r.Each(a.List, r.Bulk)
+	case collection.Pairs:
+		r.Pairs(a.List, r.Bulk)
+	case collection.Scored:
+		r.Pairs(a.List, r.Score)
+	default:
+		r.Array(len(a.List))
+		writeValuesOf(r, a)
+	}
+}
+
+func writeValuesOf(r *wire.Reply, a collection.Answer) {
+	for _, v := range a.List {
+		switch a.Shape {
+		case collection.Flags:
+			r.Flag(v != nil)
+		case collection.Scores:
+			r.Score(v)
+		case collection.Numbers:
+			r.Digits(v)
+		default:
+			r.Record(v, v != nil)
+		}
+	}
+}
+
+// list executes a read that answers with a list of elements.
+func (t *Tx) list(key []byte, name string, args ...[]byte) ([][]byte, error) {
+	res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
+	a, err := res.ElementsHere()
+	if t.Hold(len(res.Detail)); cmp.Or(err, t.Err()) != nil {
+		return nil, wire.ErrorOf(cmp.Or(err, t.Err()))
+	}
+	return a.List, nil
+}
+
+// transferBytes is how many bytes of elements one operation of a copy writes, at least, unless there are fewer.
+const transferBytes = 256 << 10
+
+// fill writes elements. If the log gets the commands, it takes several for large ones.
+func (t *Tx) fill(to []byte, write string, all [][]byte) error {
+	for len(all) > 0 {
+		n, size := 0, 0
+		if t.CopiesCollections() {
+			n = len(all)
+		}
+		for n < len(all) && (size < transferBytes && n < op.MaxArguments || n%2 != 0) {
+			size += len(all[n])
+			n++
+		}
+		if res := t.run(op.Element{Key: to, Name: []byte(write), Args: all[:n], Seed: rand.Uint64()}); res.Err != nil {
+			return wire.ErrorOf(res.Err)
+		}
+		all = all[n:]
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package command
+
+import (
+	"cmp"
+
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file gives operations the keyspace events that Redis has for their commands.
+
+// The classes of events, as in the setting notify-keyspace-events. Hashes, lists, sets and sorted sets have the letters of their types.
+const (
+	genericEvents = 'g'
+	stringEvents  = '$'
+	streamEvents  = 't'
+)
+
+// classOf returns the class of the events of a command on elements.
+func classOf(verb []byte) byte {
+	switch kind := collection.Find(verb).Type; kind {
+	case collection.Text:
+		return stringEvents
+	case collection.Stream:
+		return streamEvents
+	default:
+		return byte(kind)
+	}
+}
+
+// Apply executes the operation of a command, with its keyspace events.
+func (t *Tx) Apply(cmd *Spec, o op.Op) op.Result {
+	if !t.Notifies() || op.Has(o, op.ReadOnly) {
+		return t.run(o)
+	}
+	switch e := o.(type) {
+	case op.Element:
+		return t.applyToElements(cmd, e, o)
+	case op.Pop:
+		return t.applyToElements(cmd, e.Element, o)
+	}
+	key, before := o.(op.Keyful).KeyAt(0), t.Writes()
+	res := t.run(o)
+	if t.Writes() == before {
+		return res
+	}
+	switch o := o.(type) {
+	case op.Delete:
+		t.Notify(key, genericEvents, "del")
+	case op.Expire:
+		t.Notify(key, genericEvents, "expire")
+	case op.Set:
+		if t.Notify(key, stringEvents, "set"); o.TTL != 0 {
+			t.Notify(key, genericEvents, "expire")
+		}
+	default:
+		t.Notify(key, stringEvents, cmp.Or(cmd.Event, cmd.Name))
+	}
+	return res
+}
+
+func (t *Tx) applyToElements(cmd *Spec, e op.Element, o op.Op) op.Result {
+	notify := func(_ op.Result, changed bool) { t.notifyIf(changed, e, cmp.Or(cmd.Event, cmd.Name)) }
+	if cmd.Notify != nil {
+		notify = cmd.Notify(t, e)
+	}
+	before := t.Writes()
+	res := t.run(o)
+	if changed := t.Writes() != before; res.Err == nil {
+		if notify(res, changed); changed && !t.Exists(e.Key) {
+			t.Notify(e.Key, genericEvents, "del")
+		}
+	}
+	return res
+}
+
+func (t *Tx) notifyIf(happened bool, e op.Element, event string) {
+	if happened {
+		t.Notify(e.Key, classOf(e.Name), event)
+	}
+}
+
+// change executes a command on elements as a part of another command.
+func (t *Tx) change(e op.Element) op.Result { return t.Apply(t.client.Find(e.Name), e) }

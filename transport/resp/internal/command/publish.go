@@ -1,0 +1,34 @@
+package command
+
+import (
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+func publishCommands() []Spec {
+	return []Spec{
+		{Name: "publish", Arity: 3, Flags: PubSub | Stale | Fast | MayReplicate, Permits: mayPublish, Run: runPublish(false), Summary: "Posts a message to a channel."},
+		{Name: "spublish", Arity: 3, Flags: PubSub | Stale | Fast | MayReplicate, Permits: mayPublish, Run: runPublish(true), Summary: "Posts a message to a shard channel."},
+	}
+}
+
+// MaxChannel is the maximum length of the name of a channel, and of a pattern, in bytes.
+const MaxChannel = op.MaxKey
+
+const ErrLongChannel = wire.Error("ERR a channel or pattern has 4096 bytes at most")
+
+func mayPublish(u *access.User, args [][]byte) bool { return u.Writes(args[0]) }
+
+// runPublish counts the receivers now. The message leaves once the transaction has succeeded.
+func runPublish(shard bool) func(*Tx, Request, *wire.Reply) error {
+	return func(t *Tx, q Request, r *wire.Reply) error {
+		if len(q.Args[0]) > MaxChannel {
+			return ErrLongChannel
+		}
+		t.Publish(exec.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]})
+		r.Integer(t.client.Receivers(t.Context(), shard, q.Args[0]))
+		return nil
+	}
+}

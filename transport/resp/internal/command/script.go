@@ -1,0 +1,213 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+	"github.com/ringraft/ringraft/transport/resp/script"
+)
+
+// Scripts and functions. See docs/decisions/0021-scripts.md.
+
+func scriptCommands() []Spec {
+	return []Spec{
+		{Name: "eval", Arity: -3, Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfText), Summary: "Executes a Lua script."},
+		{Name: "eval_ro", Arity: -3, Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfText), Summary: "Executes a Lua script that does not write."},
+		{Name: "evalsha", Arity: -3, Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfSHA), Summary: "Executes a Lua script by its SHA-1."},
+		{Name: "evalsha_ro", Arity: -3, Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfSHA), Summary: "Executes a Lua script by its SHA-1 that does not write."},
+		{Name: "fcall", Arity: -3, Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: runCallFunction, Summary: "Calls a function."},
+		{Name: "fcall_ro", Arity: -3, Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: runCallFunction, Summary: "Calls a function that does not write."},
+	}
+}
+
+// evalBy runs the script that find returns for the first argument.
+func evalBy(find func(Client, context.Context, string) (*script.Script, error)) func(*Tx, Request, *wire.Reply) error {
+	return func(t *Tx, q Request, r *wire.Reply) error {
+		in, err := parseInvocation(q.Args[1:])
+		if err != nil {
+			return err
+		}
+		s, err := find(t.client, t.Context(), string(q.Args[0]))
+		if err != nil {
+			return err
+		}
+		in.Meter = t.client.User().SpendScript
+		return t.runScript(q.DB, s.ReadOnly || q.Has(ReadOnly), r, func(host script.Host) (script.Value, error) {
+			return t.client.Pool().Run(t.Context(), s, in, host)
+		})
+	}
+}
+
+// runCallFunction is FCALL and FCALL_RO.
+func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
+	lib, f, err := t.client.Function(t.Context(), string(q.Args[0]))
+	if err != nil {
+		return err
+	}
+	if f == nil {
+		return wire.Error("ERR Function not found")
+	}
+	in, err := parseInvocation(q.Args[1:])
+	switch {
+	case err == wire.ErrNotInteger:
+		return wire.Error("ERR Bad number of keys provided")
+	case err != nil:
+		return err
+	}
+	if q.Has(ReadOnly) && !f.ReadOnly() {
+		return wire.Error("ERR Can not execute a script with write flag using *_ro command.")
+	}
+	in.Meter = t.client.User().SpendScript
+	return t.runScript(q.DB, f.ReadOnly(), r, func(host script.Host) (script.Value, error) {
+		return t.client.Pool().Call(t.Context(), lib, f.Name, in, host)
+	})
+}
+
+// runScript keeps the earlier changes of a script that raises an error, as Redis does. If the script hits a limit, nothing remains.
+func (t *Tx) runScript(db DB, readOnly bool, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
+	host := &scriptHost{Tx: t, db: db, readOnly: readOnly, reply: t.client.NewReply(2)}
+	defer host.reply.Memory.Set(0)
+	before := t.Savepoint()
+	answer, err := run(host)
+	switch {
+	case t.Err() != nil:
+		return wire.ErrorOf(t.Err())
+	case t.Context().Err() != nil:
+		return wire.ErrLate
+	case errors.Is(err, script.ErrBusy), errors.Is(err, access.ErrLimit):
+		t.Rollback(before)
+		t.unable = wire.OverLimit(err)
+		r.Fail(t.unable.Error())
+	case err != nil:
+		t.Rollback(before)
+		t.unable = wire.Error("ERR " + err.Error())
+		r.Fail(t.unable.Error())
+	default:
+		t.Protect(true)
+		writeValue(r, answer)
+	}
+	return nil
+}
+
+// parseInvocation reads the number of keys, the keys, and the other arguments.
+func parseInvocation(args [][]byte) (in script.Invocation, err error) {
+	n, ok := number.ParseInteger(args[0])
+	switch {
+	case !ok:
+		return in, wire.ErrNotInteger
+	case n < 0:
+		return in, wire.Error("ERR Number of keys can't be negative")
+	case n > int64(len(args)-1):
+		return in, wire.Error("ERR Number of keys can't be greater than number of args")
+	}
+	return script.Invocation{Keys: args[1 : 1+n], Args: args[1+n:]}, nil
+}
+
+// scriptHost executes the commands of a script in its transaction.
+type scriptHost struct {
+	*Tx
+	db       DB // SELECT changes it until the script ends
+	readOnly bool
+	reply    wire.Reply // to the last command. The script has copied it before it calls the next one
+}
+
+func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
+	r := &h.reply
+	r.B, r.Proto, r.Over = r.B[:0], proto, false
+	cmd := h.client.Find(args[0])
+	q := Request{Spec: cmd, Args: args[1:], DB: h.db, MaxValue: int64(h.Limits().MaxValue)}
+	switch {
+	case cmd == nil:
+		r.Fail("ERR Unknown Redis command called from script")
+	case !Fits(cmd.Arity, len(args)):
+		r.Fail("ERR Wrong number of args calling Redis command from script")
+	case cmd.Has(EndsScript):
+		return nil, wire.Error("This Redis command is not allowed from script: " + cmd.Name)
+	case cmd.Has(NoScript | NoMulti):
+		r.Fail("ERR This Redis command is not allowed from script")
+	case cmd.Has(Admin) && !h.client.User().MayAll():
+		r.Fail(string(wire.NoPermission(access.Admin)))
+	case waitsForStreams(q):
+		r.Fail("ERR " + cmd.Name + " command is not allowed with BLOCK option from scripts")
+	case h.readOnly && cmd.Has(Write|MayReplicate):
+		r.Fail("ERR Write commands are not allowed from read-only scripts.")
+	default:
+		q.Enter()
+		if err := q.CheckKeys(h.client.User()); err != nil {
+			r.Fail(string(wire.ErrorOf(err)))
+		} else {
+			h.call(q, r)
+		}
+		if db, err := q.NextDB(); err == nil {
+			h.db = db
+		}
+	}
+	if h.Err() != nil {
+		return nil, h.Err()
+	}
+	if r.Over {
+		return []byte("-" + wire.ErrLongAnswer), nil
+	}
+	return r.B, nil
+}
+
+// Permits answers redis.acl_check_cmd.
+func (h *scriptHost) Permits(args [][]byte) (bool, error) {
+	cmd, u := h.client.Find(args[0]), h.client.User()
+	switch {
+	case cmd == nil:
+		return false, wire.Error("ERR Invalid command passed to redis.acl_check_cmd()")
+	case !Fits(cmd.Arity, len(args)):
+		return false, wire.Error("ERR Wrong number of args for redis.acl_check_cmd()")
+	case cmd.Has(Admin):
+		return u.MayAll(), nil
+	case cmd.Has(Scans):
+		return u.May(access.Scan), nil
+	}
+	q := Request{Spec: cmd, Args: args[1:], DB: h.db}
+	q.Enter()
+	return q.CheckKeys(u) == nil, nil
+}
+
+// writeValue appends the result of a script.
+func writeValue(r *wire.Reply, v script.Value) {
+	switch v := v.(type) {
+	case nil:
+		r.Null()
+	case int64:
+		r.Integer(v)
+	case string:
+		r.Text(v)
+	case bool:
+		r.Boolean(v)
+	case script.Status:
+		r.Status(string(v))
+	case script.Failure:
+		r.Fail(string(v))
+	case script.Double:
+		r.Score(bytes.ToLower(bytes.TrimPrefix(strconv.AppendFloat(nil, float64(v), 'g', 17, 64), []byte("+"))))
+	case script.Array:
+		r.Array(len(v))
+		writeValues(r, v)
+	case script.Set:
+		r.Set(len(v))
+		writeValues(r, v)
+	case script.Map:
+		r.Dict(len(v))
+		for _, p := range v {
+			writeValue(r, p.Key)
+			writeValue(r, p.Value)
+		}
+	}
+}
+
+func writeValues(r *wire.Reply, list []script.Value) {
+	for _, v := range list {
+		writeValue(r, v)
+	}
+}

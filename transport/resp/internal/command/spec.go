@@ -1,0 +1,117 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// Spec is a row in the table of commands. Op is tried first, then Run.
+type Spec struct {
+	Name    string // in lower case
+	Arity   int    // number of arguments with the name; negative: the minimum
+	Flags   Flags
+	Keys    KeyRange
+	Counted int // which argument is the number of keys; they follow it. 0: none
+	Summary string
+
+	// Op returns the operation for the command, or nil if one is not enough. A small one may go to the log as it is.
+	Op func(q Request) (op.Op, Render, error)
+	// Event names the keyspace event of that operation. "" is the command's name.
+	Event string
+	// Notify takes the place of Event if the events depend on more. It is called before the operation, and its result after a success.
+	Notify func(t *Tx, o op.Element) func(res op.Result, changed bool)
+	// Run executes the command in a transaction. It may run several times, and writes a new reply each time.
+	Run func(t *Tx, q Request, r *wire.Reply) error
+	// Permits reports whether a user may use the channels in the arguments. It may be nil.
+	Permits func(u *access.User, args [][]byte) bool
+	// Lookup is the name if the command can be answered in bursts, as GET is.
+	Lookup []byte
+
+	// The server sets these.
+	ID    int // position in its table
+	Usage *usage.Counts
+}
+
+// Render writes the reply to a command from the result of its operation.
+type Render func(r *wire.Reply, res op.Result)
+
+// Flags are the traits of a command.
+type Flags uint32
+
+// The flags. Redis knows the first ones, see redisFlags.
+const (
+	Write Flags = 1 << iota
+	ReadOnly
+	DenyOOM
+	Admin
+	PubSub
+	NoScript
+	Blocking
+	Loading
+	Stale
+	SkipMonitor
+	Fast
+	MayReplicate
+	Script // it runs a script, for which its keys are only arguments
+	MovableKeys
+
+	Timed           // it needs Request.Now
+	NoMulti         // it cannot be undone, so it is refused in transactions and scripts
+	EndsScript      // Redis would do it in a script, so the script must not continue without it
+	NotQueued       // it runs at once, even after MULTI
+	RunsQueue       // it runs what was queued after MULTI
+	NoAuth          // it needs no login
+	ForScripts      // it needs the ability script
+	Scans           // it needs the ability scan
+	ReadsKeys       // it needs only the right to read, though it is not ReadOnly
+	WhileSubscribed // a subscriber may send it in RESP2
+	KeepsCaching    // it is not the command that CLIENT CACHING means
+	NoSlowLog       // its arguments can have a secret, or it reads that log
+	Searches        // it may look at all elements of a collection
+	TakesCount      // its second argument is how many elements it removes
+	Unbounded       // its arguments do not tell how many elements it removes
+)
+
+const redisFlags = "write readonly denyoom admin pubsub noscript blocking loading stale skip_monitor fast may_replicate no_mandatory_keys movablekeys"
+
+// Has reports whether a command has one of the flags.
+func (cmd *Spec) Has(some Flags) bool { return cmd.Flags&some != 0 }
+
+// HasKeys reports whether some arguments are keys.
+func (cmd *Spec) HasKeys() bool { return cmd.Keys.step != 0 || cmd.Counted != 0 }
+
+// Table returns the rows of all commands on data.
+func Table() []Spec {
+	return slices.Concat(stringCommands(), bitmapCommands(), keyCommands(), expiryCommands(), databaseCommands(), sortCommands(),
+		hashCommands(), listCommands(), setCommands(), sortedCommands(), streamCommands(), scriptCommands(), publishCommands())
+}
+
+// Describe appends the description of a command: name, arity, flags and keys. Categories, tips, key
+// specifications and subcommands are empty.
+func (cmd *Spec) Describe(r *wire.Reply) {
+	var flags []string
+	for bit, name := range strings.Fields(redisFlags) {
+		if cmd.Has(1 << bit) {
+			flags = append(flags, name)
+		}
+	}
+	r.Array(10)
+	r.Text(cmd.Name)
+	r.Integer(int64(cmd.Arity))
+	r.Set(len(flags))
+	for _, f := range flags {
+		r.Simple(f)
+	}
+	r.Integer(int64(cmd.Keys.first))
+	r.Integer(int64(cmd.Keys.last))
+	r.Integer(int64(max(cmd.Keys.step, 0)))
+	r.Set(0)
+	r.Array(0)
+	r.Array(0)
+	r.Array(0)
+}

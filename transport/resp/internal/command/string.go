@@ -1,0 +1,443 @@
+package command
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+func stringCommands() []Spec {
+	return []Spec{
+		{Name: "get", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opGet, Summary: "Returns the string value of a key."},
+		{Name: "set", Arity: -3, Flags: Write | DenyOOM | Timed, Keys: OneKey, Op: opSet, Run: runSet, Summary: "Sets the string value of a key."},
+		{Name: "setnx", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opSetNX, Summary: "Sets the value of a key only when there is none."},
+		{Name: "setex", Arity: 4, Flags: Write | DenyOOM | Timed, Keys: OneKey, Op: opSetEX, Summary: "Sets the value and expiration time of a key."},
+		{Name: "psetex", Arity: 4, Flags: Write | DenyOOM | Timed, Keys: OneKey, Op: opSetEX, Summary: "Sets the value and expiration time in milliseconds of a key."},
+		{Name: "getset", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Run: runGetSet, Summary: "Returns the previous value of a key after setting a new one."},
+		{Name: "getdel", Arity: 2, Flags: Write | Fast, Keys: OneKey, Run: runGetDel, Summary: "Returns the value of a key after deleting it."},
+		{Name: "getex", Arity: -2, Flags: Write | Fast | Timed, Keys: OneKey, Run: runGetEX, Summary: "Returns the value of a key after setting its expiration time."},
+		{Name: "incr", Arity: 2, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opAdd, Event: "incrby", Summary: "Increments the integer value of a key by one."},
+		{Name: "decr", Arity: 2, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opAdd, Event: "incrby", Summary: "Decrements the integer value of a key by one."},
+		{Name: "incrby", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opAdd, Event: "incrby", Summary: "Increments the integer value of a key by a number."},
+		{Name: "decrby", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opAdd, Event: "incrby", Summary: "Decrements the integer value of a key by a number."},
+		{Name: "incrbyfloat", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Run: runIncrByFloat, Summary: "Increments the number at a key by a floating point number."},
+		{Name: "append", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opAppend, Summary: "Appends a string to the value of a key."},
+		{Name: "strlen", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opStrlen, Summary: "Returns the length of a string value."},
+		{Name: "getrange", Arity: 4, Flags: ReadOnly, Keys: OneKey, Op: opGetRange, Summary: "Returns a part of the string at a key."},
+		{Name: "substr", Arity: 4, Flags: ReadOnly, Keys: OneKey, Op: opGetRange, Summary: "Returns a part of the string at a key."},
+		{Name: "lcs", Arity: -3, Flags: ReadOnly, Keys: twoKeys, Run: runLCS, Summary: "Finds the longest common text of two strings."},
+		{Name: "setrange", Arity: 4, Flags: Write | DenyOOM, Keys: OneKey, Op: opSetRange, Summary: "Overwrites a part of a string value."},
+		{Name: "mget", Arity: -2, Flags: ReadOnly | Fast, Keys: AllKeys, Run: runMGet, Summary: "Returns the values of keys."},
+		{Name: "mset", Arity: -3, Flags: Write | DenyOOM, Keys: pairs, Run: runMSet, Summary: "Sets the values of keys, all or none."},
+		{Name: "msetnx", Arity: -3, Flags: Write | DenyOOM, Keys: pairs, Run: runMSet, Summary: "Sets the values of keys when none exists."},
+	}
+}
+
+func opGet(q Request) (op.Op, Render, error) { return op.Get{Key: q.Args[0]}, RenderValue, nil }
+
+func RenderValue(r *wire.Reply, res op.Result) {
+	if wire.Check(r, res) {
+		r.Record(res.Value, res.Found)
+	}
+}
+
+func renderFound(r *wire.Reply, res op.Result) {
+	if wire.Check(r, res) {
+		r.Flag(res.Found)
+	}
+}
+
+func renderNumber(r *wire.Reply, res op.Result) {
+	if wire.Check(r, res) {
+		r.Integer(res.Number)
+	}
+}
+
+func opAdd(q Request) (op.Op, Render, error) {
+	delta := int64(1)
+	if len(q.Args) == 2 {
+		n, ok := number.ParseInteger(q.Args[1])
+		if !ok {
+			return nil, nil, wire.ErrNotInteger
+		}
+		delta = n
+	}
+	if q.Name == "decr" || q.Name == "decrby" {
+		if delta == math.MinInt64 {
+			return nil, nil, wire.Error("ERR decrement would overflow")
+		}
+		delta = -delta
+	}
+	return op.Add{Key: q.Args[0], Delta: delta}, renderNumber, nil
+}
+
+func opStrlen(q Request) (op.Op, Render, error) {
+	return op.Stat{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
+		if len(res.Value) > 0 {
+			r.Fail(string(wire.ErrorOf(op.ErrWrongType)))
+			return
+		}
+		renderNumber(r, res)
+	}, nil
+}
+
+func opGetRange(q Request) (op.Op, Render, error) {
+	start, ok1 := number.ParseInteger(q.Args[1])
+	end, ok2 := number.ParseInteger(q.Args[2])
+	if !ok1 || !ok2 {
+		return nil, nil, wire.ErrNotInteger
+	}
+	return op.Get{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Bulk(slice(res.Value, start, end))
+		}
+	}, nil
+}
+
+// slice returns the bytes from start to end, both included. Negative positions count from the end
+// of v.
+func slice(v []byte, start, end int64) []byte {
+	n := int64(len(v))
+	if start < 0 && end < 0 && start > end {
+		return nil
+	}
+	if start < 0 {
+		start = max(start+n, 0)
+	}
+	if end < 0 {
+		end = max(end+n, 0)
+	}
+	if end = min(end, n-1); start > end {
+		return nil
+	}
+	return v[start : end+1]
+}
+
+func runGetSet(t *Tx, q Request, r *wire.Reply) error {
+	q.Args = append(slices.Clone(q.Args), []byte("GET"))
+	return runSet(t, q, r)
+}
+
+func runGetDel(t *Tx, q Request, r *wire.Reply) error {
+	rec, found, err := t.text(q.Args[0])
+	if err != nil {
+		return err
+	}
+	r.Record(rec.Value, found)
+	t.delete(q.Args[0])
+	return nil
+}
+
+func runIncrByFloat(t *Tx, q Request, r *wire.Reply) error {
+	rec, found, err := t.text(q.Args[0])
+	if err != nil {
+		return err
+	}
+	if !found {
+		rec.Value = []byte("0")
+	}
+	n, ok1 := number.ParseSum(rec.Value)
+	delta, ok2 := number.ParseFloat(q.Args[1])
+	if !ok1 || !ok2 {
+		return wire.ErrNotFloat
+	}
+	sum, finite := number.AddFloats(n, delta)
+	if !finite {
+		return wire.Error("ERR increment would produce NaN or Infinity")
+	}
+	r.Text(sum)
+	rec.Value = []byte(sum)
+	return t.put(q.Args[0], rec, q.Name)
+}
+
+// SET and its relatives, with their options.
+
+// setOptions are the options of SET and GETEX. Their names are in lower case.
+type setOptions struct {
+	get    bool
+	cond   string // nx, xx, ifeq, ifne, or "" for none
+	value  []byte // of ifeq and ifne
+	expiry string // ex, px, exat, pxat, keepttl, persist, or "" for none
+	amount []byte // of the first four
+}
+
+// parse parses options. Only those in allowed are valid.
+func (o *setOptions) parse(args [][]byte, allowed ...string) error {
+	for len(args) > 0 {
+		name := strings.ToLower(string(args[0]))
+		if !slices.Contains(allowed, name) {
+			return wire.ErrSyntax
+		}
+		args = args[1:]
+		given, value := &o.expiry, (*[]byte)(nil)
+		switch name {
+		case "get":
+			o.get = true
+			continue
+		case "nx", "xx":
+			given = &o.cond
+		case "ifeq", "ifne":
+			given, value = &o.cond, &o.value
+		case "ex", "px", "exat", "pxat":
+			value = &o.amount
+		}
+		if *given != "" && (*given != name || value == &o.value) {
+			return wire.ErrSyntax
+		}
+		*given = name
+		if value == nil {
+			continue
+		}
+		if len(args) == 0 {
+			return wire.ErrSyntax
+		}
+		*value, args = args[0], args[1:]
+	}
+	return nil
+}
+
+// deadline returns the deadline that the options set, or 0 for none.
+func (o *setOptions) deadline(q Request) (int64, error) {
+	if o.amount == nil {
+		return 0, nil
+	}
+	return deadlineOf(q, o.expiry, o.amount, 1)
+}
+
+// deadlineOf returns a deadline in ms since the Unix epoch. It may be in the past. name is the
+// command or option that sets it, for example pexpireat: with p at its beginning, the amount is in
+// ms instead of s, and with at at its end, it is a time instead of a duration.
+func deadlineOf(q Request, name string, amount []byte, least int64) (int64, error) {
+	n, ok := number.ParseInteger(amount)
+	if !ok {
+		return 0, wire.ErrNotInteger
+	}
+	unit := int64(1000)
+	if name[0] == 'p' {
+		unit = 1
+	}
+	if n < max(least, math.MinInt64/unit) || n > math.MaxInt64/unit {
+		return 0, wire.ErrExpire(q.Name)
+	}
+	ttl := n * unit
+	if strings.HasSuffix(name, "at") {
+		ttl = max(ttl, 0) - q.Now
+	}
+	if ttl > op.MaxTTL {
+		return 0, wire.LimitError(wire.ErrExpire(q.Name))
+	}
+	return q.Now + ttl, nil
+}
+
+func parseSet(q Request) (o setOptions, deadline int64, err error) {
+	if err = o.parse(q.Args[2:], "nx", "xx", "ifeq", "ifne", "get", "keepttl", "ex", "px", "exat", "pxat"); err == nil {
+		deadline, err = o.deadline(q)
+	}
+	return o, deadline, err
+}
+
+// opSet returns no operation if the command needs the old value. Then runSet executes it.
+func opSet(q Request) (op.Op, Render, error) {
+	if len(q.Args) == 2 {
+		return op.Set{Key: q.Args[0], Value: q.Args[1]}, renderSet, nil
+	}
+	o, deadline, err := parseSet(q)
+	if err != nil || o.get || o.cond == "ifne" {
+		return nil, nil, err
+	}
+	var cond op.Cond
+	switch o.cond {
+	case "nx":
+		cond.Kind = op.CondAbsent
+	case "xx":
+		cond.Kind = op.CondPresent
+	case "ifeq":
+		cond = op.Cond{Kind: op.CondValue, Value: o.value}
+	}
+	if deadline != 0 && deadline <= q.Now {
+		return op.Delete{Key: q.Args[0], Cond: cond}, renderSet, nil
+	}
+	keep := o.expiry == "keepttl"
+	return op.Set{
+		Key: q.Args[0], Value: q.Args[1], TTL: ttlOf(deadline, q.Now), KeepTTL: keep, KeepProtection: keep, Lock: o.locks(), Cond: cond,
+	}, renderSet, nil
+}
+
+// ttlOf returns the time to live in ms. It is 0 if there is no deadline. The deadline must be in
+// the future.
+func ttlOf(deadline, now int64) int64 {
+	if deadline == 0 {
+		return 0
+	}
+	return max(deadline-now, 1)
+}
+
+func renderSet(r *wire.Reply, res op.Result) {
+	switch {
+	case !wire.Check(r, res):
+	case res.Unmet:
+		r.Null()
+	default:
+		r.OK()
+	}
+}
+
+func runSet(t *Tx, q Request, r *wire.Reply) error {
+	o, deadline, err := parseSet(q)
+	if err != nil {
+		return err
+	}
+	rec, found := t.Lookup(q.Args[0])
+	refused := o.refuses(rec, found)
+	switch {
+	case o.get && rec.Tree:
+		return wire.ErrorOf(op.ErrWrongType)
+	case o.get:
+		r.Record(rec.Value, found)
+	case refused:
+		r.Null()
+	default:
+		r.OK()
+	}
+	if refused {
+		return nil
+	}
+	if o.expiry != "keepttl" {
+		rec = op.Record{Deadline: deadline}
+	}
+	rec.Value, rec.Sticky = q.Args[1], rec.Sticky || o.locks()
+	rec.Protected, rec.Tree = rec.Protected && !rec.Tree, false
+	if err = t.put(q.Args[0], rec, "set"); err == nil && deadline > t.Now() {
+		t.Notify(q.Args[0], genericEvents, "expire")
+	}
+	return err
+}
+
+// locks reports whether the key may be a lock: the command creates it only if it does not exist.
+// See docs/decisions/0030-locks-of-redis-clients.md.
+func (o *setOptions) locks() bool { return o.cond == "nx" }
+
+// refuses reports whether the present record does not meet the condition of the command.
+func (o *setOptions) refuses(rec op.Record, found bool) bool {
+	switch o.cond {
+	case "nx":
+		return found
+	case "xx":
+		return !found
+	case "ifeq":
+		return !found || string(rec.Value) != string(o.value)
+	case "ifne":
+		return found && string(rec.Value) == string(o.value)
+	}
+	return false
+}
+
+func opSetNX(q Request) (op.Op, Render, error) {
+	return op.Set{Key: q.Args[0], Value: q.Args[1], Lock: true, Cond: op.Cond{Kind: op.CondAbsent}}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Flag(!res.Unmet)
+		}
+	}, nil
+}
+
+func opSetEX(q Request) (op.Op, Render, error) {
+	deadline, err := deadlineOf(q, q.Name, q.Args[1], 1)
+	if err != nil {
+		return nil, nil, err
+	}
+	return op.Set{Key: q.Args[0], Value: q.Args[2], TTL: ttlOf(deadline, q.Now)}, renderSet, nil
+}
+
+func runGetEX(t *Tx, q Request, r *wire.Reply) error {
+	var o setOptions
+	if err := o.parse(q.Args[1:], "persist", "ex", "px", "exat", "pxat"); err != nil {
+		return err
+	}
+	rec, found, err := t.text(q.Args[0])
+	if err != nil {
+		return err
+	}
+	r.Record(rec.Value, found)
+	if !found {
+		return nil
+	}
+	deadline, err := o.deadline(q)
+	switch {
+	case err != nil:
+		return err
+	case deadline != 0:
+		t.endAt(q.Args[0], deadline)
+	case o.expiry == "persist" && rec.Deadline != 0:
+		t.persist(q.Args[0])
+	}
+	return nil
+}
+
+// Commands that write a part of a value. Only that part goes through the log.
+
+// splice returns the operation that writes part at a position, or at the end.
+func (q Request) splice(at int64, part, mask []byte) (op.Op, error) {
+	switch end := at + int64(len(part)); {
+	case at > wire.MaxArg || end > wire.MaxArg:
+		return nil, wire.ErrTooLong
+	case end > q.MaxValue:
+		return nil, wire.LimitError(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", q.MaxValue))
+	}
+	return op.Splice{Key: q.Args[0], At: at, Part: part, Mask: mask, Max: q.MaxValue}, nil
+}
+
+func opAppend(q Request) (op.Op, Render, error) {
+	o, err := q.splice(op.AtEnd, q.Args[1], nil)
+	return o, renderNumber, err
+}
+
+func opSetRange(q Request) (op.Op, Render, error) {
+	offset, ok := number.ParseInteger(q.Args[1])
+	switch {
+	case !ok:
+		return nil, nil, wire.ErrNotInteger
+	case offset < 0:
+		return nil, nil, wire.ErrOffset
+	case len(q.Args[2]) == 0: // nothing changes
+		return opStrlen(q)
+	}
+	o, err := q.splice(offset, q.Args[2], nil)
+	return o, renderNumber, err
+}
+
+func runMGet(t *Tx, q Request, r *wire.Reply) error {
+	r.Array(len(q.Args))
+	for _, key := range q.Args {
+		rec, found := t.Lookup(key)
+		r.Record(rec.Value, found && !rec.Tree)
+	}
+	return nil
+}
+
+func runMSet(t *Tx, q Request, r *wire.Reply) error {
+	if len(q.Args)%2 != 0 {
+		return wire.ErrArity(q.Name)
+	}
+	for i := 0; q.Name == "msetnx" && i < len(q.Args); i += 2 {
+		if _, found := t.Lookup(q.Args[i]); found {
+			r.Flag(false)
+			return nil
+		}
+	}
+	for i := 0; i < len(q.Args); i += 2 {
+		if err := t.put(q.Args[i], op.Record{Value: q.Args[i+1], Sticky: q.Name == "msetnx"}, "set"); err != nil {
+			return err
+		}
+	}
+	if q.Name == "msetnx" {
+		r.Flag(true)
+	} else {
+		r.OK()
+	}
+	return nil
+}

@@ -1,0 +1,186 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+	"github.com/ringraft/ringraft/transport/resp/script"
+)
+
+// Client is all that a command may know of its sender, and of the sender's node.
+type Client interface {
+	User() *access.User
+	// NewReply returns an empty reply whose memory counts for the client.
+	NewReply(proto int) wire.Reply
+	// Find returns the command with a name in any letter case, or nil.
+	Find(name []byte) *Spec
+	// Serve executes a command that needs the connection.
+	Serve(q Request, r *wire.Reply) error
+	// WillRead is called before each command of a transaction or script, for CLIENT TRACKING.
+	WillRead(q Request)
+	// Receivers counts those who would get a message.
+	Receivers(ctx context.Context, shard bool, channel []byte) int64
+
+	Pool() *script.Pool
+	ScriptOfText(ctx context.Context, text string) (*script.Script, error)
+	ScriptOfSHA(ctx context.Context, sha string) (*script.Script, error)
+	// Function returns nil if there is none with this name.
+	Function(ctx context.Context, name string) (*script.Library, *script.Function, error)
+}
+
+// Tx is a transaction, for the commands of one client.
+type Tx struct {
+	*exec.Tx
+	client Client
+	unable error // a command has failed where it would not in Redis, so EXEC must not run the others
+}
+
+// NewTx returns t for the commands of a client.
+func NewTx(t *exec.Tx, c Client) *Tx { return &Tx{Tx: t, client: c} }
+
+// Execute runs a command, and appends its reply. After an error, the caller must drop what the command has written and appended.
+func (t *Tx) Execute(q Request, r *wire.Reply) error {
+	q.Now = t.Now()
+	if q.Op != nil {
+		o, render, err := q.Op(q)
+		if err != nil {
+			return err
+		}
+		if o != nil {
+			render(r, t.Apply(q.Spec, o))
+			return nil
+		}
+	}
+	if q.Run != nil {
+		return q.Run(t, q, r)
+	}
+	if asks := !q.Has(Fast) || q.Has(ReadOnly); asks && !t.Alone() { // it waits for other nodes
+		return t.Err()
+	}
+	return t.client.Serve(q, r)
+}
+
+// call executes a command of a script, or between MULTI and EXEC. If it fails, the error is its reply.
+func (t *Tx) call(q Request, r *wire.Reply) {
+	t.client.WillRead(q)
+	start := len(r.B)
+	if err := t.Execute(q, r); err != nil {
+		r.B = r.B[:start]
+		r.Fail(err.Error())
+		if _, limit := errors.AsType[wire.LimitError](err); limit || wire.IsTemporary(err) {
+			t.unable = err
+		}
+	}
+}
+
+// ExecuteAll runs the commands between MULTI and EXEC. If one fails where it would not in Redis, all fail, unless what they have done is
+// lasting.
+func (t *Tx) ExecuteAll(queue []Request, lasting bool, r *wire.Reply) error {
+	r.Array(len(queue))
+	for _, q := range queue {
+		switch t.call(q, r); {
+		case r.Over || t.Err() != nil:
+			return nil // the caller looks at them
+		case t.Context().Err() != nil:
+			return wire.ErrLate
+		case t.unable == nil || lasting:
+		case wire.IsTemporary(t.unable):
+			return t.unable
+		default:
+			return Discarded(strings.TrimPrefix(t.unable.Error(), "ERR "))
+		}
+	}
+	t.Protect(false)
+	return nil
+}
+
+// Discarded returns the error of an EXEC that has done nothing.
+func Discarded(why string) wire.Error {
+	return wire.Error("EXECABORT Transaction discarded because of: " + why)
+}
+
+// run executes an operation without keyspace events.
+func (t *Tx) run(o op.Op) op.Result {
+	res := t.Run(o)
+	if res.Err.Is(op.ErrRefused) && !res.Err.Is(op.ErrConflict) { // errors that Redis has too are conflicts
+		t.unable = wire.ErrorOf(res.Err)
+	}
+	return res
+}
+
+// text is Lookup for commands that need a string.
+func (t *Tx) text(key []byte) (rec op.Record, found bool, err error) {
+	rec, found = t.Lookup(key)
+	if rec.Tree {
+		return rec, found, wire.ErrorOf(op.ErrWrongType)
+	}
+	return rec, found, nil
+}
+
+// put writes a string with its event, or "" for none. If its deadline has passed, it removes the key. To change only a part of a record, pass
+// the rest as Lookup has returned it.
+func (t *Tx) put(key []byte, rec op.Record, event string) error {
+	if rec.Deadline != 0 && rec.Deadline <= t.Now() {
+		t.delete(key)
+		return nil
+	}
+	if err := t.Put(key, rec); err != nil {
+		return wire.LimitError(wire.ErrorOf(err))
+	}
+	if event != "" {
+		t.Notify(key, stringEvents, event)
+	}
+	return nil
+}
+
+// delete removes a key with its event, and reports whether it existed.
+func (t *Tx) delete(key []byte) bool {
+	existed := t.Remove(key)
+	if existed {
+		t.Notify(key, genericEvents, "del")
+	}
+	return existed
+}
+
+// endAt changes the deadline of the record at key. It removes the record if the deadline has passed.
+func (t *Tx) endAt(key []byte, deadline int64) {
+	if deadline <= t.Now() {
+		t.delete(key)
+		return
+	}
+	t.SetDeadline(key, deadline)
+	t.Notify(key, genericEvents, "expire")
+}
+
+// persist removes the deadline of the record at key.
+func (t *Tx) persist(key []byte) {
+	t.SetDeadline(key, 0)
+	t.Notify(key, genericEvents, "persist")
+}
+
+// Typed reports whether there is a record at key. The error says that it has none of the types.
+func (t *Tx) Typed(key []byte, types ...string) (found bool, err error) {
+	rec, found := t.Lookup(key)
+	if found && !slices.Contains(types, op.TypeOf(rec)) {
+		return found, wire.ErrorOf(op.ErrWrongType)
+	}
+	return found, nil
+}
+
+// allows returns why the client may not use a key that does not stand among its arguments, or nil.
+func (t *Tx) allows(key []byte, writes bool) error {
+	cmd := Spec{Flags: ReadOnly, Keys: OneKey}
+	if writes {
+		cmd.Flags = Write
+	}
+	if err := (Request{Spec: &cmd, Args: [][]byte{key}}).CheckKeys(t.client.User()); err != nil {
+		return wire.ErrorOf(err)
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+package exec
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file turns a Tx into the transaction that goes to the log.
+
+const (
+	// spliceBytes is the length of a string from which on only its changed part is logged.
+	spliceBytes = 4 << 10
+	// namesAtOnce is how many keyspace events one operation has.
+	namesAtOnce = 1024
+)
+
+// changes returns a transaction that stores what t has written, if all that it has read is unchanged.
+func (t *Tx) changes() (txn op.Txn) {
+	txn.Compares = make([]op.Compare, 0, len(t.entries)+4)
+	for _, e := range t.entries {
+		if e.read {
+			txn.Compares = append(txn.Compares, op.Compare{Key: e.key, Cond: HasVersion(e.stored.Version)})
+		}
+		if txn.Then = t.appendEvents(txn.Then, e); e.written {
+			txn.Then = t.appendChange(txn.Then, e)
+		}
+	}
+	txn.Then = append(txn.Then, t.attached...)
+	return txn
+}
+
+// HasVersion returns the condition that a key has a version. Version 0 means that there is no record.
+func HasVersion(version uint64) op.Cond {
+	if version == 0 {
+		return op.Cond{Kind: op.CondAbsent}
+	}
+	return op.Cond{Kind: op.CondVersion, Version: version}
+}
+
+// wasAbsent reports whether the commit finds no record at the key.
+func (e *entry) wasAbsent() bool { return e.read && e.stored.Version == 0 }
+
+// appendEvents names the change of a key, even if it has no events. Otherwise listeners would take it for a write of another protocol.
+func (t *Tx) appendEvents(ops []op.Op, e *entry) []op.Op {
+	for rest, more := e.events, t.named && (e.written || e.events != nil); more; more = len(rest) > 0 {
+		n := min(len(rest), namesAtOnce)
+		names := op.EventNames{Key: e.key, Names: rest[:n], Changed: e.written && (e.present || !e.wasAbsent())}
+		ops, rest = append(ops, names.Attach(len(ops))), rest[n:]
+	}
+	return ops
+}
+
+func (t *Tx) appendChange(ops []op.Op, e *entry) []op.Op {
+	switch {
+	case !e.present && e.wasAbsent(): // it was created meanwhile, and WATCH must notice that
+		return append(ops, op.Delete{Key: op.WatchKey(e.key)})
+	case !e.present && !e.read && t.logsPages(): // perhaps so
+		return append(ops, op.Delete{Key: op.WatchKey(e.key)}, op.Delete{Key: e.key})
+	case !e.present:
+		return append(ops, op.Delete{Key: e.key})
+	case !e.valued:
+		return append(ops, op.Lowered(op.Expire{Key: e.key, TTL: t.ttl(e.Deadline), Lock: true}, t.limits.Features))
+	case !e.Tree:
+		return append(ops, op.Lowered(t.stringChange(e), t.limits.Features))
+	case t.logsPages():
+		return append(ops, t.rewrite(e))
+	case e.replaces && !e.wasAbsent():
+		ops = append(ops, op.Delete{Key: e.key})
+	}
+	return append(ops, e.commands...)
+}
+
+// stringChange logs a time to live instead of a deadline, since the leader's clock may differ from that of this node.
+func (t *Tx) stringChange(e *entry) op.Op {
+	old := &e.stored
+	sameDeadline := e.read && old.Deadline == e.Deadline
+	if sameDeadline && !old.Tree && len(old.Value) >= spliceBytes && len(e.Value) >= len(old.Value) &&
+		old.Protected == e.Protected && old.Sticky == e.Sticky && t.limits.Features >= op.SeriesAndSplices {
+		p := op.NewPatch(0, old.Value, e.Value)
+		if len(e.Value) > len(old.Value) {
+			p.Middle = e.Value[p.Head:]
+		}
+		return op.Splice{Key: e.key, At: int64(p.Head), Part: p.Middle, Max: int64(len(e.Value))}
+	}
+	lock := e.Lock || e.Sticky
+	o := op.Set{Key: e.key, Value: e.Value, TTL: t.ttl(e.Deadline), Protect: e.Protected && !lock, Lock: lock}
+	if sameDeadline && e.Deadline != 0 {
+		o.TTL, o.KeepTTL = 0, true
+	}
+	return o
+}
+
+func (t *Tx) rewrite(e *entry) op.Rewrite {
+	o := op.Rewrite{Key: e.key, Root: op.Patch{Middle: e.Value}}
+	var stored map[uint64][]byte
+	if !e.replaces {
+		o.Base, o.Root, stored = e.stored.Version, op.NewPatch(0, e.stored.Value, e.Value), e.storedPages
+	}
+	for number, p := range e.pages {
+		if p.bytes != nil || !e.replaces {
+			o.Pages = append(o.Pages, op.NewPatch(number, stored[number], p.bytes))
+		}
+	}
+	slices.SortFunc(o.Pages, func(a, b op.Patch) int { return cmp.Compare(a.Number, b.Number) })
+	if e.timed {
+		o.TTL = t.ttl(e.Deadline)
+	} else { // it must stay exact: a hash ends with its last field only if their deadlines are equal
+		o.Deadline = shifted(e.Deadline, e.shift)
+	}
+	return o
+}

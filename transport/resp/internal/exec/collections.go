@@ -1,0 +1,180 @@
+package exec
+
+import (
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file runs commands on the pages of collections. An entry is the tree.Pages of its key.
+
+// sharedArguments is how many arguments a command on a collection may have while other jobs wait.
+const sharedArguments = 8192
+
+// stopped is the panic that ends a command when a page cannot be read. Package tree has no errors.
+type stopped struct{}
+
+func recoverStopped() {
+	if v := recover(); v != nil && v != (stopped{}) {
+		panic(v)
+	}
+}
+
+// onCollection returns an operation as a command on a collection, if it is one.
+func onCollection(o op.Op) (e op.Element, ok bool) {
+	switch o := o.(type) {
+	case op.Element:
+		e = o
+	case op.Elements:
+		e = op.Element(o)
+	default:
+		return e, false
+	}
+	verb := collection.Find(e.Name)
+	return e, verb != nil && verb.Type != collection.Text
+}
+
+func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
+	if err := o.CheckOnPages(t.limits); err != nil {
+		return op.Fail(err)
+	}
+	e := t.load(o.Key)
+	if len(o.Args) > sharedArguments {
+		t.Alone()
+	}
+	if t.err != nil {
+		return res
+	}
+	o.Time = t.Now() + e.shift
+	if !writes && !e.valued && len(o.Args) <= sharedArguments && t.source.remote(e.key) && e.HasPages() { // one call instead of one per page
+		res, err := t.source.elements(t.ctx, op.Elements(o), e.stored.Version)
+		if t.fail(err); res.Err == nil { // a refusal has no version, so it is computed here
+			return res
+		}
+	}
+	defer recoverStopped()
+	root := e.Record
+	root.Deadline = shifted(root.Deadline, e.shift)
+	res, next, changed := o.OnPages((*records)(t), root, e.present, e)
+	switch {
+	case !changed:
+	case next.Value == nil:
+		t.replace(e, op.Record{}, false)
+	case t.changeCollection(e):
+		t.grow(len(next.Value) - e.valueBytes())
+		next.Deadline = shifted(next.Deadline, -e.shift)
+		e.Record, e.valued, e.timed = next, true, e.timed && next.Deadline == e.Deadline
+		if !t.logsPages() {
+			e.commands = append(e.commands, o)
+		}
+	}
+	return res
+}
+
+func shifted(deadline, by int64) int64 {
+	if deadline == 0 {
+		return 0
+	}
+	return deadline + by
+}
+
+// changeCollection is change for a collection. It begins a new one if the key has none.
+func (t *Tx) changeCollection(e *entry) bool {
+	if !e.present {
+		t.replace(e, op.Record{Tree: true}, true)
+	}
+	return t.change(e)
+}
+
+// Page returns a page as the transaction leaves it.
+func (e *entry) Page(number uint64) []byte {
+	if p, changed := e.pages[number]; changed || e.replaces {
+		return p.bytes
+	}
+	stored, known := e.storedPages[number]
+	if known {
+		return stored
+	}
+	if stored = e.fetchPage(number); !e.tx.Hold(len(stored)) {
+		panic(stopped{})
+	}
+	if e.storedPages == nil {
+		e.storedPages = map[uint64][]byte{}
+	}
+	e.storedPages[number] = stored
+	return stored
+}
+
+func (e *entry) fetchPage(number uint64) []byte {
+	t := e.tx
+	if t.err == nil {
+		stored, err := t.source.page(t.ctx, e.key, e.stored, number)
+		if t.fail(err); err == nil {
+			return stored
+		}
+	}
+	panic(stopped{})
+}
+
+func (e *entry) SetPage(number uint64, bytes []byte) {
+	t := e.tx
+	if !t.changeCollection(e) {
+		return
+	}
+	if e.pages == nil {
+		e.pages = map[uint64]page{}
+	}
+	old := e.pages[number]
+	if old.epoch != t.epoch {
+		t.undo = append(t.undo, undo{pages: e.pages, number: number, page: old})
+	}
+	e.pages[number] = page{bytes, t.epoch}
+	t.grow(len(bytes) - len(old.bytes))
+}
+
+func (e *entry) RemovePage(number uint64) { e.SetPage(number, nil) }
+
+// CopiesCollections reports whether [Tx.CopyCollection] can be used.
+func (t *Tx) CopiesCollections() bool { return t.logsPages() }
+
+// CopyCollection replaces whatever is at to by the collection at from. The first copy of a transaction does not count towards its limits:
+// it is no larger than what the group holds already.
+func (t *Tx) CopyCollection(to, from []byte) {
+	defer recoverStopped()
+	root, _ := t.Lookup(from)
+	source, pages, size := t.load(from), map[uint64]page{}, 0
+	op.EachPage(root, uncached{source}, func(number uint64, bytes []byte) {
+		pages[number] = page{bytes, t.epoch}
+		if size += len(bytes); t.shared || t.copied {
+			t.grow(len(bytes))
+		}
+	})
+	t.copied = t.copied || size > 0
+	e := t.load(to)
+	root.Deadline = shifted(root.Deadline, source.shift-e.shift)
+	if t.replace(e, root, true); t.err == nil {
+		e.pages, e.timed = pages, source.timed
+	}
+}
+
+// uncached are the pages of an entry, for a reader that needs each once.
+type uncached struct{ *entry }
+
+func (u uncached) Page(number uint64) []byte {
+	if p, changed := u.pages[number]; changed || u.replaces {
+		return p.bytes
+	}
+	return u.fetchPage(number)
+}
+
+// pop executes a pop, and stores its delivery.
+func (t *Tx) pop(o op.Pop) op.Result {
+	e := t.load(o.Key)
+	ends := shifted(e.Deadline, e.shift)
+	res := t.Run(o.Element)
+	if a, err := res.ElementsHere(); err == nil && (a.Found || len(a.List) > 0) {
+		delivery := o.Attach(a, t.Now()+e.shift, ends)
+		t.grow(len(delivery.Value))
+		t.attached = append(t.attached, delivery)
+	}
+	return res
+}

@@ -1,0 +1,16 @@
+// Package exec runs Redis commands once, on this node, and commits the records that they have changed.
+//
+// Commands run in a [Tx]. It reads the memory of this node's replicas, and keeps its writes to itself. Jobs that wait at the same time
+// share one. The commit is an op.Txn that compares the version of each key that was read. After a conflict, the [Executor] reserves the
+// keys at their leaders, and runs the jobs again.
+//
+// Invariants:
+//
+//   - Nothing that a run has computed leaves the node before its commit has succeeded. A replica may be behind, so that includes reads.
+//   - A job runs again only if its last commit has certainly had no effect.
+//   - A page is used only if its collection still had the version of the root when the page was read.
+//   - The commit has the rights of the node. So a Tx checks those of the user at each read and write.
+//   - Safety does not depend on reservations.
+//
+// See docs/decisions/0089-executor.md.
+package exec

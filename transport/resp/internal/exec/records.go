@@ -1,0 +1,159 @@
+package exec
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file has what commands can do with the records of a transaction.
+
+// Run executes an operation on one key. It keeps the operation's memory.
+func (t *Tx) Run(o op.Op) (res op.Result) {
+	if err := op.Forbids(o, t.user); err != nil {
+		return op.Fail(err)
+	}
+	if p, ok := o.(op.Pop); ok {
+		res = t.pop(p)
+	} else if e, ok := onCollection(o); ok {
+		res = t.runOnCollection(e, o.Code() == op.CodeElement)
+	} else if res.Err = o.Check(t.limits); res.Err == nil {
+		res = op.RunOn((*records)(t), o)
+	}
+	if t.err != nil {
+		return op.Fail(t.err)
+	}
+	return res
+}
+
+// Lookup returns the record at key. If the user may not read it, the run ends.
+func (t *Tx) Lookup(key []byte) (op.Record, bool) {
+	if !t.user.MayAll() {
+		t.fail(op.Forbids(op.Get{Key: key}, t.user))
+	}
+	return (*records)(t).Lookup(key)
+}
+
+// Exists reports whether there is a record at key. It needs no right to read: most writes tell that much.
+func (t *Tx) Exists(key []byte) bool { return t.load(key).present }
+
+// Put writes a string, and keeps its memory. It does not depend on what the key had.
+func (t *Tx) Put(key []byte, rec op.Record) *op.Error {
+	if err := (op.Set{Key: key, Value: rec.Value}).Check(t.limits); err != nil {
+		return err
+	}
+	e := t.entryOf(key)
+	if t.named {
+		t.fetch(e) // see op.EventNames.Changed
+	}
+	t.replace(e, rec, true)
+	return nil
+}
+
+// Remove reports whether there was a record at key.
+func (t *Tx) Remove(key []byte) bool {
+	e := t.load(key)
+	existed := e.present
+	if existed {
+		t.replace(e, op.Record{}, false)
+	}
+	return existed
+}
+
+// SetDeadline changes the deadline of the record at key, if there is one. 0 is none.
+func (t *Tx) SetDeadline(key []byte, deadline int64) {
+	e := t.load(key)
+	if !e.present || !t.change(e) {
+		return
+	}
+	e.Deadline, e.timed = deadline, true
+	if e.Tree && !t.logsPages() {
+		e.commands = append(e.commands, op.Expire{Key: e.key, TTL: t.ttl(deadline)})
+	}
+}
+
+// Unchanged reports whether a key has a version, and nobody has written it in this transaction. Version 0 is no record.
+func (t *Tx) Unchanged(key []byte, version uint64) bool {
+	e := t.load(key)
+	return !e.written && e.stored.Version == version
+}
+
+// Notifies reports whether [Tx.Notify] has an effect.
+func (t *Tx) Notifies() bool { return t.named }
+
+// Notify adds a keyspace event to a key that the transaction has used. class is a letter of the setting notify-keyspace-events.
+func (t *Tx) Notify(key []byte, class byte, name string) {
+	if !t.named {
+		return
+	}
+	if e := t.entryOf(key); t.err == nil {
+		t.save(e)
+		e.events = append(e.events, append([]byte{class}, name...))
+		t.grow(len(name))
+	}
+}
+
+// Protect keeps records from eviction that the unit has written, and that programs cannot do without. A script or transaction calls it
+// at its end.
+//
+//   - A lock is a record with a time to live that was written after its key was found absent.
+//   - A counter is a number without a time to live that was changed together with a collection. BullMQ numbers its jobs so. If it were
+//     evicted, a new job would get the number of an old one. With blind, it need not have been read.
+func (t *Tx) Protect(blind bool) {
+	collections := slices.ContainsFunc(t.written, func(e *entry) bool { return e.written && e.Tree })
+	for _, e := range t.written {
+		if !e.valued || !e.present || e.Tree || e.Protected {
+			continue
+		}
+		_, counts := number.ParseInteger(e.Value)
+		counter := counts && collections && e.Deadline == 0 && (blind || e.readIn == t.unit)
+		if lock := e.Deadline != 0 && e.absentIn == t.unit; (lock || counter) && t.change(e) {
+			e.Sticky, e.Protected = e.Sticky || lock, counter
+		}
+	}
+}
+
+// ttl returns the time to live for a deadline, in ms. Both are 0 for none.
+func (t *Tx) ttl(deadline int64) int64 {
+	if deadline == 0 {
+		return 0
+	}
+	return max(deadline-t.Now(), 1)
+}
+
+// records is a Tx as operations see it. Records get their versions with the commit, which also finds out whether there is room.
+type records Tx
+
+var _ op.Records = (*records)(nil)
+
+func (r *records) Now() int64                        { return r.source.now }
+func (r *records) Corrected() bool                   { return r.limits.Features >= op.Corrections }
+func (r *records) Cost(int, int) int64               { return 0 }
+func (r *records) Room(int64, op.Ration) *op.Error   { return nil }
+func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }
+func (r *records) Remove(key []byte) (uint64, bool)  { return 0, (*Tx)(r).Remove(key) }
+
+func (r *records) Lookup(key []byte) (op.Record, bool) {
+	if e := (*Tx)(r).load(key); r.err == nil {
+		return e.Record, e.present
+	}
+	return op.Record{}, false
+}
+
+// Store does not tell whether it has replaced a record. Otherwise each write would have to read first.
+func (r *records) Store(key []byte, rec op.Record) (version uint64, replaced bool, err *op.Error) {
+	return 0, false, (*Tx)(r).Put(key, rec)
+}
+
+func (r *records) Draft(_, value []byte, _, size int) []byte {
+	draft := make([]byte, size)
+	copy(draft, value)
+	return draft
+}
+
+// Amend changes only the deadline. The commit decides whether the record becomes a lock.
+func (r *records) Amend(key []byte, deadline int64, _ bool) uint64 {
+	(*Tx)(r).SetDeadline(key, deadline)
+	return 0
+}

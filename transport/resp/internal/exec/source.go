@@ -1,0 +1,147 @@
+package exec
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/caller"
+)
+
+// source is where one run reads: the memory of this node's replicas, or else other nodes.
+type source struct {
+	*Executor
+	groups *placement.Map
+	now    int64
+	// fresh sends all reads through the caller, which shows the latest state. job is set with it.
+	fresh  bool
+	job    *Job
+	missed []uint64 // groups whose replica here could not answer
+
+	// The present read of a replica. The function is made once, since it escapes.
+	key, pageKey []byte
+	found        found
+	look         func(op.View)
+}
+
+// found is a record as a replica has it. Its version is 0 if there is none.
+type found struct {
+	op.Record
+	now    int64 // of the replica
+	copied int   // bytes of memory that it takes here
+}
+
+func (x *Executor) newSource() *source {
+	s := &source{Executor: x, groups: x.cfg.Cluster.Map(), now: x.cfg.Clock()}
+	s.look = s.lookIn
+	return s
+}
+
+// remote reports whether a key is read through the caller.
+func (s *source) remote(key []byte) bool {
+	return s.fresh || len(s.missed) > 0 && slices.Contains(s.missed, s.groups.GroupOf(op.SlotOf(key)))
+}
+
+// here reads a record into s.found. With a pageKey, the value is that of the page.
+func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
+	if s.remote(key) || ctx.Err() != nil {
+		return false
+	}
+	group := s.groups.GroupOf(op.SlotOf(key))
+	s.key, s.pageKey = key, pageKey
+	if s.cfg.Replicas.View(ctx, group, key, s.seen.Newest(group), s.now, s.look) {
+		return true
+	}
+	s.missed = append(s.missed, group)
+	return false
+}
+
+func (s *source) lookIn(v op.View) {
+	s.found = found{now: v.Now()}
+	if s.found.Record, _ = v.Lookup(s.key); s.pageKey != nil {
+		page, _ := v.Lookup(s.pageKey)
+		s.found.Value = page.Value
+	}
+	if n := len(s.found.Value); n <= lru.Lasting { // larger values never move
+		s.found.Value, s.found.copied = bytes.Clone(s.found.Value), n
+	}
+}
+
+// ask reads the latest state through the caller.
+func (s *source) ask(ctx context.Context, o op.Routed) op.Result {
+	if ctx.Err() != nil {
+		return op.Fail(errOverdue())
+	}
+	opts := caller.Options{User: access.System, Level: op.Fresh}
+	if s.job != nil {
+		if opts.Seen = s.job.Seen; s.job.Linearizable {
+			opts.Level = op.Linearizable
+		}
+	}
+	res := s.cfg.Cluster.Do(ctx, o, opts)
+	if s.job != nil && s.job.Observe != nil {
+		s.job.Observe(o, &res)
+	}
+	// A long run returns to the replica here once that has caught up.
+	if group := s.groups.GroupOf(o.Slot(0)); res.Err == nil && s.cfg.Replicas.Applied(group) >= max(res.Index, 1) {
+		s.missed = slices.DeleteFunc(s.missed, func(g uint64) bool { return g == group })
+	}
+	return res
+}
+
+func (s *source) record(ctx context.Context, key []byte) (found, *op.Error) {
+	if s.here(ctx, key, nil) {
+		return s.found, nil
+	}
+	res := s.ask(ctx, op.Get{Key: key, Inspect: true})
+	f := found{now: s.now, copied: len(res.Value), Record: op.Record{
+		Value: res.Value, Version: res.Version, Sticky: res.Number == op.InspectedSticky,
+		Tree: res.Number == op.InspectedTree, Protected: res.Number == op.InspectedProtected || res.Number == op.InspectedTree,
+	}}
+	if len(res.Next) == 8 {
+		f.now = int64(binary.BigEndian.Uint64(res.Next))
+	}
+	f.Deadline = shifted(res.TTL, f.now)
+	return f, res.Err
+}
+
+// page returns a page of the collection at key, if that still has the version of root. Both are read at one instant.
+func (s *source) page(ctx context.Context, key []byte, root op.Record, number uint64) ([]byte, *op.Error) {
+	pageKey := op.PageKey(key, root, number)
+	if !s.here(ctx, key, pageKey) || s.found.Version < root.Version { // the root may have come from the leader
+		res := s.ask(ctx, op.Txn{Compares: []op.Compare{{Key: key, Cond: HasVersion(root.Version)}}, Then: []op.Op{op.Get{Key: pageKey}}})
+		switch {
+		case res.Err != nil: // it has only read, whatever the outcome is
+			return nil, op.Unavailable("%v", res.Err)
+		case res.Unmet:
+			return nil, errChanged
+		}
+		s.found.Version, s.found.Value = root.Version, res.Results[0].Value
+	}
+	switch {
+	case s.found.Version != root.Version:
+		return nil, errChanged
+	case len(s.found.Value) == 0:
+		return nil, op.Invalid("key", "has a damaged collection: page %d is missing", number)
+	}
+	return s.found.Value, nil
+}
+
+// elements lets another replica run a read, on a version of a collection. The result may be a refusal.
+func (s *source) elements(ctx context.Context, o op.Elements, version uint64) (op.Result, *op.Error) {
+	res := s.ask(ctx, o)
+	switch {
+	case res.Err.Is(op.ErrRefused):
+		return res, nil
+	case res.Err == nil && res.Version != version:
+		return res, errChanged
+	}
+	return res, res.Err
+}
+
+func errOverdue() *op.Error { return op.Unavailable("the command was not done in time") }

@@ -1,0 +1,326 @@
+package exec
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file has the read set and the write set of a transaction, with savepoints.
+
+const (
+	// maxHeld is how many bytes a transaction may read and write together.
+	maxHeld = 2 * op.MaxTxnBytes
+	// entryCost is the memory of a key in a transaction, in bytes, without the key and its value.
+	entryCost = 320
+	// A transaction of several jobs takes no further unit beyond sharedBytes. A unit that takes it to twice as much runs alone.
+	sharedBytes = 2 << 20
+)
+
+var (
+	// errChanged ends a run whose commit could not succeed.
+	errChanged = op.Unavailable("a collection has changed while it was read")
+	// errAlone ends a run that would keep other jobs waiting.
+	errAlone = op.Unavailable("the command takes long")
+)
+
+// Tx is one run of some jobs. After its first error, reads find nothing and writes do nothing. Only one goroutine may use it.
+type Tx struct {
+	source *source
+	limits op.Limits
+	named  bool // keyspace events are on
+	shared bool // other jobs wait for it
+
+	byKey    map[string]*entry
+	entries  []*entry // in the order of their first use
+	spare    []entry
+	undo     []undo
+	epoch    int // changes with each savepoint
+	messages []Message
+	attached []op.Op
+	writes   int
+	copied   bool // see CopyCollection
+	usage
+	memory budget.Part // counts held
+
+	// Of the running unit.
+	ctx     context.Context
+	user    *access.User
+	unit    int      // from 1 on
+	written []*entry // may have a key twice
+	err     *op.Error
+}
+
+// usage is what counts towards the limits of a transaction.
+type usage struct {
+	keys    int // of clients
+	held    int // bytes that were read or written
+	changed int // bytes that were written
+}
+
+// entry is what a transaction knows of a key. Its deadlines are in the time of the transaction.
+type entry struct {
+	tx  *Tx
+	key []byte
+
+	read        bool // the commit compares the version of stored
+	stored      op.Record
+	storedPages map[uint64][]byte // those that were read
+	shift       int64             // what to add to the time of the transaction for that of the group, in ms
+
+	readIn, absentIn int // the last unit that has looked at the key, and the last one that found nothing there
+	epoch            int // in which draft was last saved
+	draft
+}
+
+// draft is a key as the transaction leaves it.
+type draft struct {
+	op.Record
+	present bool
+	written bool
+	valued  bool // the value was written, not only the deadline
+	timed   bool // a command has set the deadline
+	events  [][]byte
+
+	// Of a collection.
+	replaces bool // it shares no page with the stored one
+	pages    map[uint64]page
+	commands []op.Op // that make it, below the feature level LargeTransactions
+}
+
+// page is a changed page. Without bytes it is removed.
+type page struct {
+	bytes []byte
+	epoch int // in which it was last saved; 0: it is not changed
+}
+
+// undo takes back a change of an entry, or else of a page.
+type undo struct {
+	entry *entry
+	draft *draft // nil if the key was not written before
+
+	pages  map[uint64]page // not those of the entry: its collection may have been replaced since
+	number uint64
+	page   page
+}
+
+// Message is published once its transaction has succeeded.
+type Message struct {
+	Shard            bool
+	Channel, Message []byte
+}
+
+// Context ends when the running command must stop.
+func (t *Tx) Context() context.Context { return t.ctx }
+
+// Now returns the time of the transaction, in ms since the Unix epoch.
+func (t *Tx) Now() int64 { return t.source.now }
+
+// Limits returns those of the cluster.
+func (t *Tx) Limits() op.Limits { return t.limits }
+
+// Err returns why the run cannot be committed, or nil.
+func (t *Tx) Err() *op.Error { return t.err }
+
+func (t *Tx) fail(err *op.Error) {
+	if t.err == nil {
+		t.err = err
+	}
+}
+
+// logsPages reports whether all nodes know op.Rewrite. Otherwise the commit repeats the commands, within the limits of release 1.0.0.
+func (t *Tx) logsPages() bool { return t.limits.Features >= op.LargeTransactions }
+
+// Alone must be called before anything that may take long. If it returns false, the run has ended, and the unit runs again by itself.
+func (t *Tx) Alone() bool {
+	if t.shared {
+		t.fail(errAlone)
+	}
+	return t.err == nil
+}
+
+// Hold counts n bytes of memory until the end of the transaction. It returns false if the run has ended.
+func (t *Tx) Hold(n int) bool {
+	const step = 64 << 10 // the budget is shared by all clients, so it is not told of each byte
+	before := t.held
+	if t.held += n; before/step != t.held/step {
+		t.memory.Set(t.held)
+	}
+	switch {
+	case t.shared && t.held > 2*sharedBytes:
+		t.fail(errAlone)
+	case t.held > maxHeld:
+		t.fail(op.Invalid("transaction", "reads and writes more than %d bytes", maxHeld))
+	}
+	return t.err == nil
+}
+
+// grow counts n more bytes of changes.
+func (t *Tx) grow(n int) {
+	if t.changed += n; t.changed > op.MaxTxnBytes {
+		t.fail(op.Invalid("transaction", "changes more than %d bytes", op.MaxTxnBytes))
+	}
+	t.Hold(n)
+}
+
+// Publish adds a message. It keeps its memory.
+func (t *Tx) Publish(m Message) {
+	if t.Hold(len(m.Channel) + len(m.Message) + entryCost) {
+		t.messages = append(t.messages, m)
+	}
+}
+
+// entryOf returns the entry of a key, without reading it. It keeps the memory of key.
+func (t *Tx) entryOf(key []byte) *entry {
+	if e := t.byKey[string(key)]; e != nil {
+		return e
+	}
+	if op.KindOf(key) == op.ValueKind {
+		t.keys++
+	}
+	switch {
+	case !t.logsPages() && len(t.entries) == op.MaxTxnOps:
+		t.fail(op.Invalid("transaction", "reads or writes more than %d keys, the limit until you run ringraft cluster upgrade", op.MaxTxnOps))
+	case t.keys > op.MaxTxnKeys:
+		t.fail(op.Invalid("transaction", "reads or writes more than %d keys", op.MaxTxnKeys))
+	default:
+		t.fail(op.Get{Key: key}.Check(t.limits))
+	}
+	if !t.Hold(entryCost + len(key)) {
+		return &entry{tx: t}
+	}
+	if len(t.spare) == 0 {
+		t.spare = make([]entry, min(len(t.entries)+2, 64))
+	}
+	e := &t.spare[0]
+	e.tx, e.key, t.spare = t, key, t.spare[1:]
+	t.byKey[string(key)], t.entries = e, append(t.entries, e)
+	return e
+}
+
+// load returns the entry of a key, with the record that the transaction sees there.
+func (t *Tx) load(key []byte) *entry {
+	e := t.entryOf(key)
+	t.fetch(e)
+	if e.readIn = t.unit; !e.present && !e.written {
+		e.absentIn = t.unit
+	}
+	return e
+}
+
+// fetch reads the stored record, unless the transaction knows what is at the key.
+func (t *Tx) fetch(e *entry) {
+	if e.read || e.written || t.err != nil {
+		return
+	}
+	found, err := t.source.record(t.ctx, e.key)
+	if t.fail(err); !t.Hold(found.copied) {
+		return
+	}
+	e.read, e.stored, e.shift = true, found.Record, found.now-t.Now()
+	if e.stored.Deadline != 0 {
+		e.stored.Deadline -= e.shift
+	}
+	if e.stored.Lock { // the commit makes it a lock again, if it is within the limits
+		e.stored.Lock, e.stored.Protected, e.stored.Sticky = false, false, true
+	}
+	e.reset()
+}
+
+// reset makes the draft the stored record.
+func (e *entry) reset() { e.draft = draft{Record: e.stored, present: e.stored.Version != 0} }
+
+// change must be called before each change of a draft. It returns false if the run has ended.
+func (t *Tx) change(e *entry) bool {
+	if !t.user.MayAll() {
+		t.fail(op.Forbids(op.Delete{Key: e.key}, t.user))
+	}
+	if t.err != nil {
+		return false
+	}
+	t.save(e)
+	e.written = true
+	t.writes++
+	return true
+}
+
+// Writes returns a number that grows with each change.
+func (t *Tx) Writes() int { return t.writes }
+
+// save keeps a draft for Rollback, once per savepoint.
+func (t *Tx) save(e *entry) {
+	if e.epoch != t.epoch {
+		u := undo{entry: e}
+		if e.written || e.events != nil {
+			u.draft = new(e.draft)
+		}
+		e.epoch, t.undo, t.written = t.epoch, append(t.undo, u), append(t.written, e)
+	}
+}
+
+// replace puts rec in the place of whatever the key has.
+func (t *Tx) replace(e *entry, rec op.Record, present bool) {
+	if !t.change(e) {
+		return
+	}
+	t.grow(len(rec.Value) - e.valueBytes())
+	e.draft = draft{Record: rec, present: present, written: true, valued: true, events: e.events, replaces: rec.Tree}
+}
+
+// valueBytes returns what the value counts among the changes.
+func (d *draft) valueBytes() int {
+	if d.valued {
+		return len(d.Value)
+	}
+	return 0
+}
+
+// Savepoint is a state of a transaction.
+type Savepoint struct {
+	entries, undo, messages, attached int
+	usage
+}
+
+// Savepoint returns the present state. It is valid until the end of the unit.
+func (t *Tx) Savepoint() Savepoint {
+	t.epoch++
+	return Savepoint{len(t.entries), len(t.undo), len(t.messages), len(t.attached), t.usage}
+}
+
+// Rollback takes back all writes since a savepoint. The reads stay, since a reply may depend on them.
+func (t *Tx) Rollback(to Savepoint) {
+	for _, u := range slices.Backward(t.undo[to.undo:]) {
+		switch {
+		case u.draft != nil:
+			u.entry.draft = *u.draft
+		case u.entry != nil:
+			u.entry.reset()
+		case u.page.epoch == 0:
+			delete(u.pages, u.number)
+		default:
+			u.pages[u.number] = u.page
+		}
+	}
+	t.undo, t.messages, t.attached, t.changed = t.undo[:to.undo], t.messages[:to.messages], t.attached[:to.attached], to.changed
+	t.epoch++
+}
+
+// discard takes back a unit with its reads and its error, as if it had not run.
+func (t *Tx) discard(to Savepoint) {
+	t.Rollback(to)
+	for _, e := range t.entries[to.entries:] {
+		delete(t.byKey, string(e.key))
+	}
+	t.entries, t.usage, t.err = t.entries[:to.entries], to.usage, nil
+}
+
+// beginUnit returns the state before a unit.
+func (t *Tx) beginUnit(ctx context.Context, user *access.User) Savepoint {
+	clear(t.undo)
+	t.ctx, t.user, t.undo, t.written = ctx, user, t.undo[:0], t.written[:0]
+	t.unit++
+	return t.Savepoint()
+}
