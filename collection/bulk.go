@@ -13,6 +13,8 @@ import (
 // bulkLeast is from how many elements on that is faster.
 const bulkLeast = 256
 
+func (c *Call) bulky(elements int) bool { return c.AnyLayout && elements >= bulkLeast }
+
 // bulk are changes that the tree does not have yet.
 type bulk struct {
 	changes []tree.Change
@@ -21,7 +23,7 @@ type bulk struct {
 
 // inBulk calls change, which is for about n elements. It may use only Get, put and remove.
 func (c *Call) inBulk(n int, change func()) {
-	if !c.AnyLayout || n < bulkLeast || c.Type == Hash && c.ending() > 0 {
+	if !c.bulky(n) || c.Type == Hash && c.ending() > 0 {
 		change()
 		return
 	}
@@ -29,8 +31,7 @@ func (c *Call) inBulk(n int, change func()) {
 	c.bulk = b
 	change()
 	c.bulk = nil
-	slices.SortFunc(b.changes, func(a, b tree.Change) int { return bytes.Compare(a.Key, b.Key) })
-	c.Apply(b.changes)
+	c.applyUnsorted(b.changes)
 }
 
 // gather adds a change, and returns what was at its key.
@@ -54,4 +55,45 @@ func (b *bulk) find(key []byte) *tree.Change {
 		}
 	}
 	return nil
+}
+
+// atRanks yields the pairs at different ranks below most, in the order of the tree.
+func (c *Call) atRanks(ranks []int, most int, yield func(key, value []byte) bool) {
+	wanted := make([]bool, most)
+	for _, rank := range ranks {
+		wanted[rank] = true
+	}
+	for key, value := range c.Range(0, most) {
+		if wanted[0] && !yield(key, value) {
+			return
+		}
+		wanted = wanted[1:]
+	}
+}
+
+// removeAll removes n pairs that exist, each once.
+func (c *Call) removeAll(n int, keyOf func(i int) []byte) {
+	changes := make([]tree.Change, n)
+	for i := range changes {
+		changes[i] = tree.Change{Key: keyOf(i), Remove: true}
+	}
+	c.changed = true
+	c.applyUnsorted(changes)
+}
+
+func (c *Call) applyUnsorted(changes []tree.Change) {
+	slices.SortFunc(changes, func(a, b tree.Change) int { return bytes.Compare(a.Key, b.Key) })
+	c.Apply(changes)
+}
+
+// removeRanked removes the members of a sorted set from rank from up to rank to. The answer has them at each step-th place.
+func (c *Call) removeRanked(from, to, step int) {
+	if !c.bulky(to - from) {
+		for i := 0; i < len(c.List); i += step {
+			c.removeMember(c.List[i])
+		}
+		return
+	}
+	c.cut(c.members()+from, c.members()+to)
+	c.removeAll(to-from, func(i int) []byte { return memberKey(c.List[i*step]) })
 }

@@ -47,7 +47,12 @@ func (c *Call) random(count int64, most int) iter.Seq2[[]byte, []byte] {
 		if most == 0 {
 			return
 		}
-		for _, rank := range choose(c.Seed, count, most) {
+		ranks := choose(c.Seed, count, most)
+		if c.bulky(len(ranks)) && c.place == nil && count > 0 && len(ranks) > most/16 { // one pass is faster than a search for each
+			c.atRanks(ranks, most, yield)
+			return
+		}
+		for _, rank := range ranks {
 			if c.place != nil {
 				rank = c.place(rank)
 			}

@@ -197,11 +197,7 @@ func parseCountSpan(by parseBound, cut bool) parser {
 			from, to := s.in(c)
 			if cut {
 				c.scored(Values, from, to, false, false)
-				c.inBulk(2*len(c.List), func() {
-					for _, member := range c.List {
-						c.removeMember(member)
-					}
-				})
+				c.removeRanked(from, to, 1)
 			}
 			c.number(to - from)
 		}, err

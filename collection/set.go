@@ -52,11 +52,13 @@ func parsePopMembers(args [][]byte) (do, error) {
 		for key := range c.random(count, c.Len()) {
 			c.add(key[elementHead:])
 		}
-		c.inBulk(len(c.List), func() {
-			for _, member := range c.List {
-				c.removeFromSet(member)
-			}
-		})
+		if c.bulky(len(c.List)) {
+			c.removeAll(len(c.List), func(i int) []byte { return memberKey(c.List[i]) })
+			return
+		}
+		for _, member := range c.List {
+			c.removeFromSet(member)
+		}
 		if len(args) == 0 {
 			c.single()
 		}

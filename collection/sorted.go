@@ -234,11 +234,7 @@ func parsePopScored(highest bool) parser {
 				shape = One
 			}
 			c.scored(shape, from, from+count, highest, true)
-			c.inBulk(len(c.List), func() {
-				for i := 0; i < len(c.List); i += 2 {
-					c.removeMember(c.List[i])
-				}
-			})
+			c.removeRanked(from, from+count, 2)
 		}, err
 	}
 }

@@ -1,5 +1,10 @@
 package op
 
+import (
+	"bytes"
+	"encoding/binary"
+)
+
 // Attach stores a protected record of the nodes: a piece of a [Staged] operation, a delivery, or the names of keyspace events. The setting
 // max-value-bytes does not bound it. Only a piece needs room. The elements of a delivery had theirs before, and names are not kept.
 type Attach struct {
@@ -32,7 +37,11 @@ func (o Attach) Apply(s State) Result {
 		return Fail(err) // a log must not hold it
 	}
 	rec := Record{Value: o.Value, Protected: true}
-	if KindOf(o.Key) == PieceKind {
+	switch kind := KindOf(o.Key); {
+	case kind == DeliveryKind && len(o.Value) >= 8: // its time begins now, however long the pop has taken
+		rec.Value = bytes.Clone(o.Value)
+		binary.BigEndian.PutUint64(rec.Value, uint64(s.Now()+DeliveryTime))
+	case kind == PieceKind:
 		rec.Deadline = s.Now() + pieceTTL
 		return store(s, o.Key, rec, Result{})
 	}

@@ -102,13 +102,7 @@ func (o Decide) commit(s State) Result {
 	if res, ok := o.part().open(s); !ok {
 		return res
 	}
-	rehearsal := newOverlay(s)
-	rehearsal.grown = decisionRoom
-	rehearsed, err := rehearse(rehearsal, o.Ops)
-	if err == nil && o.Payload+int64((&Result{Results: rehearsed}).Payload()) > MaxPayload {
-		err = errAnswerTooLarge()
-	}
-	if err != nil {
+	if err := o.rehearse(s); err != nil {
 		return Fail(err)
 	}
 	d := Decision{Attempt: o.Attempt, Outcome: Committed, Participants: o.Participants}
@@ -118,11 +112,25 @@ func (o Decide) commit(s State) Result {
 	if err := s.Decide(d); err != nil {
 		return Fail(err)
 	}
-	d.Answer = Result{Results: runTogether(s, o.Ops)}
+	d.Answer = Result{Results: runTogether(s, o.Ops, quiet(o.Compares))}
 	if err := s.Decide(d); err != nil {
 		return Fail(err) // never: a decision that is there already is not refused
 	}
 	return d.answer(o.Attempt)
+}
+
+// rehearse returns why the group's own part would fail, or nil.
+func (o Decide) rehearse(s State) *Error {
+	if quiet(o.Compares) && succeed(s, o.Ops, decisionRoom) {
+		return nil
+	}
+	rehearsal := newOverlay(s)
+	rehearsal.grown = decisionRoom
+	rehearsed, err := rehearse(rehearsal, o.Ops)
+	if err == nil && o.Payload+int64((&Result{Results: rehearsed}).Payload()) > MaxPayload {
+		err = errAnswerTooLarge()
+	}
+	return err
 }
 
 // decisionRoom is more bytes than a decision takes beside its answer.

@@ -1,5 +1,7 @@
 package op
 
+import "slices"
+
 // Keys returns the keys that o names, in their order; a scan names none, see
 // [Scan.Covers].
 func Keys(o Op) [][]byte { return AppendKeys(nil, o) }
@@ -10,6 +12,7 @@ func AppendKeys(keys [][]byte, o Op) [][]byte {
 	if !ok {
 		return keys
 	}
+	keys = slices.Grow(keys, named.NumSlots())
 	for i := range named.NumSlots() {
 		if key := named.KeyAt(i); key != nil {
 			keys = append(keys, key)
@@ -21,6 +24,7 @@ func AppendKeys(keys [][]byte, o Op) [][]byte {
 // distinct returns each of keys once.
 func distinct(keys [][]byte) (once [][]byte) {
 	seen := make(map[string]bool, len(keys))
+	once = slices.Grow(once, len(keys))
 	for _, key := range keys {
 		if !seen[string(key)] {
 			seen[string(key)] = true

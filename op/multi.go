@@ -96,7 +96,7 @@ func (o MSet) Apply(s State) Result {
 		}
 		writes[i] = Set{Key: p.Key, Value: p.Value, TTL: o.TTL, Protect: o.Protect}
 	}
-	results, err := applyAll(s, writes)
+	results, err := applyAll(s, writes, false)
 	if err != nil {
 		return Fail(err)
 	}

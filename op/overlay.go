@@ -16,6 +16,7 @@ type overlay struct {
 	raised  map[uint16]uint64  // versions by slot, see Raise
 	// brief rehearsals only find out whether there is room for events. No part of a transaction reads them, so they are not kept.
 	brief bool
+	quiet bool // nobody needs the results
 }
 
 func newOverlay(s State) *overlay {
@@ -143,23 +144,27 @@ func (o *overlay) Fits(grow int64) bool { return o.State.Fits(o.grown + grow) }
 // applyAll runs the operations in order, all of them or none: it rehearses them
 // first. The error is that of the first one that would be refused; one whose
 // condition does not hold counts as refused, since it is part of a whole.
-func applyAll(s State, ops []Op) ([]Result, *Error) {
-	if !succeed(s, ops) {
+func applyAll(s State, ops []Op, quiet bool) ([]Result, *Error) {
+	if !succeed(s, ops, 0) {
 		rehearsal := newOverlay(s)
-		rehearsal.brief = true
+		rehearsal.brief, rehearsal.quiet = true, true
 		if _, err := rehearse(rehearsal, ops); err != nil {
 			return nil, err
 		}
 	}
-	return runTogether(s, ops), nil
+	return runTogether(s, ops, quiet), nil
 }
 
-// runTogether runs operations that are known to succeed.
-func runTogether(s State, ops []Op) []Result {
-	results := make([]Result, len(ops))
+// runTogether runs operations that are known to succeed. If it is quiet, it returns no results.
+func runTogether(s State, ops []Op, quiet bool) (results []Result) {
+	if !quiet {
+		results = make([]Result, len(ops))
+	}
 	s.Together(func() {
 		for i, o := range ops {
-			results[i] = run(s, o)
+			if res := run(s, o); !quiet {
+				results[i] = res
+			}
 		}
 	})
 	return results
@@ -171,9 +176,9 @@ type sure interface {
 	grows(s State) (int64, bool)
 }
 
-// succeed reports whether the operations cannot fail, as far as that can be seen at once.
-func succeed(s State, ops []Op) bool {
-	var all int64
+// succeed reports whether the operations cannot fail, as far as that can be seen at once. They must leave spare bytes.
+func succeed(s State, ops []Op, spare int64) bool {
+	all := spare
 	for _, o := range ops {
 		x, ok := o.(sure)
 		if !ok {
@@ -190,12 +195,16 @@ func succeed(s State, ops []Op) bool {
 
 // rehearse returns the results that the operations would have, or why they, or an
 // answer that holds all their results, would fail.
-func rehearse(s *overlay, ops []Op) ([]Result, *Error) {
-	results := make([]Result, len(ops))
+func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
+	if !s.quiet {
+		results = make([]Result, len(ops))
+	}
 	size := 0
 	for i, o := range ops {
 		res := run(s, o)
-		results[i] = res
+		if !s.quiet {
+			results[i] = res
+		}
 		if size += res.Payload(); i >= MaxTxnCommands && i < MaxTxnKeys {
 			size += partCost
 		}

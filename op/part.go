@@ -53,6 +53,11 @@ const maxEffects = 1 << 21
 
 // AppendTo appends [attempt, finished, [key…], [[key, removes, value, deadline, protected]…], answer].
 func (p Part) AppendTo(b []byte) []byte {
+	size := bytesOf(p.Keys) + 3*len(p.Keys)
+	for i := range p.Effects {
+		size += len(p.Effects[i].Key) + len(p.Effects[i].Record.Value) + partCost/2
+	}
+	b = slices.Grow(b, size)
 	b = appendBool(p.Attempt.appendTo(appendArray(b, 5)), p.Finished)
 	b = appendArray(appendKeys(b, p.Keys), len(p.Effects))
 	for _, e := range p.Effects {
@@ -68,7 +73,9 @@ func DecodePart(b []byte) (Part, error) {
 	r := newReader(b)
 	r.tuple("part", 5)
 	p := Part{Attempt: r.attempt(), Finished: r.bool("finished"), Keys: r.keysUpTo(2 * maxTxnList)}
-	for n := r.array("effects"); n > 0 && r.err == nil; n-- {
+	const least = 8 // bytes of an effect
+	n := r.array("effects")
+	for p.Effects = slices.Grow(p.Effects, min(n, len(r.b)/least)); n > 0 && r.err == nil; n-- {
 		p.Effects = append(p.Effects, r.effect())
 	}
 	p.Answer = r.result(true)

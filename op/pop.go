@@ -99,9 +99,9 @@ func (o Pop) Apply(s State) Result {
 	return res
 }
 
-// Attach returns the delivery for a pop that a node has run outside the log. now is the group's time, and ends the collection's deadline.
-func (o Pop) Attach(popped collection.Answer, now, ends int64) Attach {
-	return Attach{Key: DeliveryKey(o.Key, o.Delivery), Value: delivery{due: now + DeliveryTime, ends: ends, back: o.back(popped)}.encode()}
+// Attach returns the delivery for a pop that a node has run outside the log. ends is the collection's deadline.
+func (o Pop) Attach(popped collection.Answer, ends int64) Attach {
+	return Attach{Key: DeliveryKey(o.Key, o.Delivery), Value: delivery{ends: ends, back: o.back(popped)}.encode()}
 }
 
 // back returns what puts elements back to where they were.

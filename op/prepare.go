@@ -1,6 +1,9 @@
 package op
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // Prepare locks the keys of a group's part in an attempt, judges the compares, and
 // keeps what the operations will leave. Result: Results are those of the operations,
@@ -59,12 +62,13 @@ func (o Prepare) Apply(s State) Result {
 
 // rehearse runs the operations without changing a record, and returns the part.
 func (o Prepare) rehearse(s State) (Part, *Error) {
-	rehearsal := newOverlay(s)
+	rehearsal := &overlay{State: s, changed: make(map[string]*Record, len(o.Ops)), order: make([]string, 0, len(o.Ops)), quiet: quiet(o.Compares)}
 	results, err := rehearse(rehearsal, o.Ops)
 	if err != nil {
 		return Part{}, err
 	}
 	p := Part{Attempt: o.Attempt, Keys: distinct(Keys(o)), Answer: Result{Results: results}}
+	p.Effects = slices.Grow(p.Effects, len(rehearsal.order))
 	for _, key := range rehearsal.order { // more than the operations name: also pages of collections
 		rec := rehearsal.changed[key]
 		e := Effect{Key: []byte(key), Removes: rec == nil}
@@ -80,8 +84,8 @@ func (o Prepare) rehearse(s State) (Part, *Error) {
 // open judges the compares of a transaction without other operations to choose. If it
 // can't go on, ok is false and res the answer.
 func (o Txn) open(s State) (res Result, ok bool) {
-	for _, key := range Keys(o) {
-		if s.Locked(key) {
+	for i := 0; i < o.NumSlots() && s.NumLocked() > 0; i++ {
+		if key := o.KeyAt(i); s.Locked(key) {
 			return Fail(Locked(key)), false
 		}
 	}

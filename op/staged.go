@@ -26,10 +26,11 @@ const (
 	maxStagedBytes = 1 << 30
 )
 
-// NeedsStaging reports whether an operation on one group is better sent in pieces.
+// NeedsStaging reports whether an operation on one group is better sent in pieces. A slow one is sent again, and then only its
+// last, short entry is repeated.
 func NeedsStaging(o Op) bool {
 	t, ok := txnOf(o)
-	return ok && t.Size() > MaxPayload/2
+	return ok && (t.NumSlots() > 4*MaxTxnCommands || t.Size() > MaxPayload/2)
 }
 
 // txnOf returns the compares and operations of a transaction in one group, or of a group's part in one.

@@ -81,7 +81,7 @@ func (s *state) Finish(a op.Attempt, commit, forget bool) []op.Item {
 	var items []op.Item
 	if commit {
 		s.promised = true
-		s.Together(func() { items = s.carryOut(r.part.Effects) })
+		s.Together(func() { items = s.carryOut(r.part) })
 		s.promised = false
 	}
 	if !forget {
@@ -91,17 +91,24 @@ func (s *state) Finish(a op.Attempt, commit, forget bool) []op.Item {
 	return items
 }
 
-func (s *state) carryOut(effects []op.Effect) []op.Item {
-	items := make([]op.Item, len(effects))
-	for i, e := range effects {
-		items[i].Key = e.Key
+// carryOut returns the versions of what a part has written, unless it has no results that could show them.
+func (s *state) carryOut(p *op.Part) (items []op.Item) {
+	quiet := len(p.Answer.Results) == 0 && len(p.Effects) > 0
+	if !quiet {
+		items = make([]op.Item, len(p.Effects))
+	}
+	for i, e := range p.Effects {
+		it := op.Item{Key: e.Key}
 		if e.Record.Tree {
 			s.prolong(e.Key)
 		}
 		if e.Removes {
-			items[i].Version, _ = s.Remove(e.Key)
+			it.Version, _ = s.Remove(e.Key)
 		} else {
-			items[i].Version, _, _ = s.Store(e.Key, e.Record) // promised: it is not refused
+			it.Version, _, _ = s.Store(e.Key, e.Record) // promised: it is not refused
+		}
+		if !quiet {
+			items[i] = it
 		}
 	}
 	return items

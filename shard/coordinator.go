@@ -305,12 +305,13 @@ func (c *coordinator) do(ctx context.Context, patience time.Duration, p *txnPart
 }
 
 // answer joins the results of all parts. If the results of the home group are lost, there are none:
-// the home group does not store them.
+// the home group does not store them. A quiet transaction has none either.
 func (c *coordinator) answer() op.Result {
 	var results []op.Result
-	if len(c.home.results) == len(c.home.ops) {
+	parts := append(c.others, c.home)
+	if !slices.ContainsFunc(parts, func(p *txnPart) bool { return len(p.results) != len(p.ops) }) {
 		results = make([]op.Result, c.ops)
-		for _, p := range append(c.others, c.home) {
+		for _, p := range parts {
 			versions := make(map[string]uint64, len(p.versions))
 			for _, it := range p.versions {
 				versions[string(it.Key)] = it.Version

@@ -81,7 +81,7 @@ func servePop(c *conn, q command.Request, r *wire.Reply) error {
 		return err
 	}
 	c.out.follow()
-	ctx, cancel := c.limited()
+	ctx, cancel := c.limitedFor(q.Elements(o) > longElements)
 	defer cancel()
 	render(r, c.pop(ctx, o.(op.Element)))
 	return nil

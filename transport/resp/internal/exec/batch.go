@@ -162,7 +162,7 @@ func (b *batch) newTx() *Tx {
 	if first.ReadOnly || first.Observe != nil {
 		s.fresh, s.job = true, first
 	}
-	t := &Tx{source: s, shared: b.shared(), byKey: map[string]*entry{}}
+	t := &Tx{source: s, shared: b.shared(), byKey: make(map[string]*entry, min(len(first.Keys), op.MaxTxnKeys))}
 	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel}
 	t.named, t.memory.Account = t.logsPages() && s.groups.Settings.KeyEvents != 0, first.Memory
 	return t
@@ -226,7 +226,7 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 	if !b.shared() && errors.Is(first.ctx.Err(), context.Canceled) {
 		return op.Fail(errOverdue())
 	}
-	groups := r.name(&txn, t.source.groups)
+	groups := r.name(&txn, t.source.groups, t.logsPages() && first.Observe == nil)
 	deadline, _ := jobs[len(jobs)-1].ctx.Deadline()
 	ctx, cancel := context.WithTimeout(b.ctx, max(time.Until(deadline), b.cfg.Timeout/2)+4*time.Duration(txn.ExtraTime())*time.Millisecond)
 	defer cancel()

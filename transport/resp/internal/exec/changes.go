@@ -18,7 +18,7 @@ const (
 
 // changes returns a transaction that stores what t has written, if all that it has read is unchanged.
 func (t *Tx) changes() (txn op.Txn) {
-	txn.Compares = make([]op.Compare, 0, len(t.entries)+4)
+	txn.Compares, txn.Then = make([]op.Compare, 0, t.reads+4), make([]op.Op, 0, min(t.writes, len(t.entries)))
 	for _, e := range t.entries {
 		if e.read {
 			txn.Compares = append(txn.Compares, op.Compare{Key: e.key, Cond: HasVersion(e.stored.Version)})

@@ -172,7 +172,7 @@ func (t *Tx) pop(o op.Pop) op.Result {
 	ends := shifted(e.Deadline, e.shift)
 	res := t.Run(o.Element)
 	if a, err := res.ElementsHere(); err == nil && (a.Found || len(a.List) > 0) {
-		delivery := o.Attach(a, t.Now()+e.shift, ends)
+		delivery := o.Attach(a, ends)
 		t.grow(len(delivery.Value))
 		t.attached = append(t.attached, delivery)
 	}

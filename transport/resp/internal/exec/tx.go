@@ -34,15 +34,15 @@ type Tx struct {
 	named  bool // keyspace events are on
 	shared bool // other jobs wait for it
 
-	byKey    map[string]*entry
-	entries  []*entry // in the order of their first use
-	spare    []entry
-	undo     []undo
-	epoch    int // changes with each savepoint
-	messages []Message
-	attached []op.Op
-	writes   int
-	copied   bool // see CopyCollection
+	byKey         map[string]*entry
+	entries       []*entry // in the order of their first use
+	spare         []entry
+	undo          []undo
+	epoch         int // changes with each savepoint
+	messages      []Message
+	attached      []op.Op
+	reads, writes int
+	copied        bool // see CopyCollection
 	usage
 	memory budget.Part // counts held
 
@@ -220,6 +220,7 @@ func (t *Tx) fetch(e *entry) {
 	if t.fail(err); !t.Hold(found.copied) {
 		return
 	}
+	t.reads++
 	e.read, e.stored, e.shift = true, found.Record, found.now-t.Now()
 	if e.stored.Deadline != 0 {
 		e.stored.Deadline -= e.shift
