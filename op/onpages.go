@@ -74,3 +74,12 @@ func EachPage(root Record, p tree.Pages, visit func(number uint64, page []byte))
 		t.EachPage(visit)
 	}
 }
+
+// ElementOf returns the command of an [Element] or of [Elements].
+func ElementOf(o Op) (e Element, ok bool) {
+	if read, ok := o.(Elements); ok {
+		return Element(read), true
+	}
+	e, ok = o.(Element)
+	return e, ok
+}

@@ -7,25 +7,36 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 // Replicas is what an executor needs from its node: the memory of the replicas here, and reservations at their leaders.
 // See docs/decisions/0089-executor.md.
 type Replicas struct {
-	node    *Node
+	self      string
+	ctx       context.Context        // ends with the node
+	group     func(id uint64) *group // nil if there is no replica here
+	current   func() *placement.Map
+	reachable func(node string) bool
+	peers     *peerClient
+	work      *tasks.Group
+
 	leaders sync.Map // by group: the node that last granted a reservation, or was named as the leader
 }
 
 // Replicas returns the access for an executor.
-func (n *Node) Replicas() *Replicas { return &Replicas{node: n} }
+func (n *Node) Replicas() *Replicas {
+	return &Replicas{self: n.cfg.ID, ctx: n.ctx, group: n.group, current: n.current.Load, reachable: n.Reachable, peers: n.peers, work: &n.background}
+}
 
 // viewPatience is how long View waits for entries. After that, it is faster to ask the leader.
 const viewPatience = 30 * time.Millisecond
 
 // Applied returns the last index that this node's replica of a group shows, or 0 if there is no replica.
 func (r *Replicas) Applied(group uint64) uint64 {
-	if g := r.node.group(group); g != nil {
+	if g := r.group(group); g != nil {
 		return g.fsm.Applied()
 	}
 	return 0
@@ -35,7 +46,7 @@ func (r *Replicas) Applied(group uint64) uint64 {
 // replica has just started. clock is this node's time. read must not block, and must not keep values. View returns false if there is no
 // replica, if it is behind, or if a transaction keeps the key locked.
 func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
-	g := r.node.group(group)
+	g := r.group(group)
 	if g == nil || !g.replica.CaughtUp() {
 		return false
 	}
@@ -68,7 +79,7 @@ func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uin
 }
 
 // NewReservation returns the id for a reservation.
-func (r *Replicas) NewReservation() uint64 { return numberOf(r.node.cfg.ID) }
+func (r *Replicas) NewReservation() uint64 { return numberOf(r.self) }
 
 // Reserve asks the leader of a group to let others wait at keys, for lease at most. It returns the index that shows all earlier writes of
 // them, or 0 if they were not granted before the deadline of ctx. waited reports whether others wanted them, too.
@@ -79,7 +90,7 @@ func (r *Replicas) Reserve(ctx context.Context, group, id uint64, keys [][]byte,
 	if a.Leader != "" {
 		a = r.ask(ctx, c)
 	}
-	if g := r.node.group(group); g != nil && a.Index != 0 {
+	if g := r.group(group); g != nil && a.Index != 0 {
 		g.leaderAhead.Store(a.Now - g.clock())
 	}
 	return a.Index, a.Waited
@@ -87,12 +98,12 @@ func (r *Replicas) Reserve(ctx context.Context, group, id uint64, keys [][]byte,
 
 // Release ends a reservation in the background. A transaction that reaches the log ends its reservation by itself.
 func (r *Replicas) Release(group, id uint64) {
-	r.node.background.Start(func() { r.ask(r.node.ctx, reservationCall{Group: group, ID: id}) }) // else its lease ends it
+	r.work.Start(func() { r.ask(r.ctx, reservationCall{Group: group, ID: id}) }) // else its lease ends it
 }
 
 // ask sends a call to the node that is believed to lead. The answer is empty if there is none.
 func (r *Replicas) ask(ctx context.Context, c reservationCall) (a reservationAnswer) {
-	n, g, leader := r.node, r.node.group(c.Group), ""
+	g, leader := r.group(c.Group), ""
 	if g != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
@@ -101,13 +112,13 @@ func (r *Replicas) ask(ctx context.Context, c reservationCall) (a reservationAns
 		leader = g.replica.Leader()
 	} else if known, ok := r.leaders.Load(c.Group); ok {
 		leader = known.(string)
-	} else if nodes := nodesOf(placedIn(n.current.Load(), c.Group)); len(nodes) > 0 {
+	} else if nodes := nodesOf(placedIn(r.current(), c.Group)); len(nodes) > 0 {
 		leader = nodes[rand.IntN(len(nodes))]
 	}
-	if leader == n.cfg.ID {
+	if leader == r.self {
 		a = g.reserve(ctx, leader, c)
-	} else if n.Reachable(leader) {
-		_ = n.peers.ask(ctx, leader, callReserve, c, &a) // release 1.0.0 does not know the call
+	} else if r.reachable(leader) {
+		_ = r.peers.ask(ctx, leader, callReserve, c, &a) // release 1.0.0 does not know the call
 	}
 	switch {
 	case g != nil, len(c.Keys) == 0:

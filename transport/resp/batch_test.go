@@ -75,7 +75,6 @@ func batchStep(random *rand.Rand, scripts []string) []string {
 
 // TestScriptsThatArriveTogetherShareATransaction, also over several groups.
 func TestScriptsThatArriveTogetherShareATransaction(t *testing.T) {
-	t.Parallel()
 	node := newTestNode(t)
 	here, elsewhere := keysApart(node)
 	c := connectWithSessions(t, node, here, elsewhere)

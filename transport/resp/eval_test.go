@@ -177,7 +177,6 @@ func (r *olderReplicas) Reserve(ctx context.Context, group, id uint64, keys [][]
 
 // TestWhatStaysOfAScript: of one that was ended nothing; what one did that failed by itself.
 func TestWhatStaysOfAScript(t *testing.T) {
-	t.Parallel()
 	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: time.Hour, MaxAnswer: 1 << 20}) // steps are counted
 	c := dial(t, addr)
 	const write = `redis.call("set", KEYS[1], "1") `

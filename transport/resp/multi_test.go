@@ -132,7 +132,6 @@ func TestALostWatchIsAnsweredOnce(t *testing.T) {
 }
 
 func TestATransactionTooLongIsRefused(t *testing.T) {
-	t.Parallel()
 	c := connect(t, newTestNode(t))
 	c.want("MULTI", "+OK")
 	echo := "ECHO " + strings.Repeat("x", wire.MaxArg)

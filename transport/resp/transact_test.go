@@ -42,7 +42,6 @@ func TestATransactionWithoutReadsRunsOnce(t *testing.T) {
 
 // TestRepeatedArgumentsTakeBoundedMemory: a short command can name the same large value many times.
 func TestRepeatedArgumentsTakeBoundedMemory(t *testing.T) {
-	t.Parallel()
 	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: time.Hour})
 	c := dial(t, addr)
 	large := strings.Repeat("v", 2*op.MaxTxnBytes/1000)
@@ -198,7 +197,6 @@ func TestAScriptOverALimitLeavesNothing(t *testing.T) {
 
 // TestLargeTransactions have more keys, pages and bytes than a message of release 1.0.0, in one group and over all.
 func TestLargeTransactions(t *testing.T) {
-	t.Parallel()
 	for _, tag := range []string{"{t}", ""} {
 		_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: answerPatience / 2})
 		c := dial(t, addr)

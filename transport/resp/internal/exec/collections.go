@@ -21,12 +21,7 @@ func recoverStopped() {
 
 // onCollection returns an operation as a command on a collection, if it is one.
 func onCollection(o op.Op) (e op.Element, ok bool) {
-	switch o := o.(type) {
-	case op.Element:
-		e = o
-	case op.Elements:
-		e = op.Element(o)
-	default:
+	if e, ok = op.ElementOf(o); !ok {
 		return e, false
 	}
 	verb := collection.Find(e.Name)
