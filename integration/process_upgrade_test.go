@@ -1,10 +1,12 @@
 package integration
 
 import (
+	"bufio"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/op"
@@ -125,6 +128,15 @@ func rollAndBack(t *testing.T, before string) {
 	loads := workloads()
 	stop := sync.OnceFunc(n.begin(loads, client.Config{}))
 	defer stop()
+	journal, dial := newRedisJournal(t, "{journal}"), func(random *rand.Rand) *redisConn {
+		conn, err := c.nodes[random.IntN(len(c.nodes))].dialRedis()
+		if err != nil {
+			return nil
+		}
+		return &redisConn{conn, bufio.NewReader(conn)}
+	}
+	stopRedis := journal.begin(1, 4, 40*time.Millisecond, dial)
+	defer stopRedis()
 	for _, program := range []string{program(t), before} {
 		for _, node := range c.nodes {
 			n.awaitOperations(200)
@@ -137,7 +149,9 @@ func rollAndBack(t *testing.T, before string) {
 	}
 	n.awaitOperations(200)
 	stop()
+	stopRedis()
 	n.judge(loads)
+	journal.check(dialRedis(t, c.nodes[0].resp))
 	t.Log(n.tally)
 }
 

@@ -33,10 +33,23 @@ func (l *simFront) Accept() (net.Conn, error) {
 func (l *simFront) Close() error   { close(l.ended); return nil }
 func (l *simFront) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
 
+// dial returns nil if the front has ended.
+func (l *simFront) dial() *redisConn {
+	near, far := net.Pipe()
+	select {
+	case l.conns <- far:
+		return &redisConn{near, bufio.NewReader(near)}
+	case <-l.ended:
+		return nil
+	}
+}
+
 // serveRedis starts the front of a running node, which ends with the node.
 func (c *simCluster) serveRedis(id string) *simFront {
 	s, l := c.nodes[id], &simFront{make(chan net.Conn), make(chan struct{})}
-	front, err := resp.NewServer(resp.ServerConfig{Listener: l, Cluster: s.caller, Node: s.node, Logger: slog.New(slog.DiscardHandler)})
+	front, err := resp.NewServer(resp.ServerConfig{
+		Listener: l, Cluster: s.caller, Node: s.node, Replicas: s.node.Replicas(), Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -64,14 +77,9 @@ type cachingClient struct {
 
 // newCachingClient returns nil if the node does not answer.
 func newCachingClient(l *simFront) *cachingClient {
-	near, far := net.Pipe()
-	select {
-	case l.conns <- far:
-	case <-l.ended:
+	c := &cachingClient{conn: l.dial(), answers: make(chan string, 1), ended: make(chan struct{}), values: map[string]string{}}
+	if c.conn == nil {
 		return nil
-	}
-	c := &cachingClient{
-		conn: &redisConn{near, bufio.NewReader(near)}, answers: make(chan string, 1), ended: make(chan struct{}), values: map[string]string{},
 	}
 	go c.receive()
 	for _, line := range []string{"HELLO 3", "CLIENT TRACKING ON"} {

@@ -24,21 +24,37 @@ var workFaults = []fault{
 		nets:  []net{{"TestEventsMakeRoomTheOldestFirst"}},
 	},
 
-	// Scripts and other commands of a pipeline that share a transaction.
+	// The executor, and the order of pipelines.
 	{
-		name: "lostbatch", what: "The end of a batch is executed again, though nobody knows whether the leader has done it.",
-		edits: []edit{{`x.err, x.ends = failureOf(op.UnknownOutcome("the leader of the group did not answer")), nil`, `x.err = failureOf(op.UnknownOutcome("the leader of the group did not answer"))`}},
-		nets:  []net{{"TestALostBatchIsNotDoneAgain"}},
+		name: "noguard", what: "A script is committed though a string that it has read has changed.",
+		edits: []edit{{"if e.read {\n\t\t\ttxn.Compares", "if e.read && e.Tree {\n\t\t\ttxn.Compares"}},
+		nets:  []net{{"TestSimRedisProgramsHold"}},
 	},
 	{
-		name: "refusedbatch", what: "If one command of a batch is refused, all are.",
-		edits: []edit{{`if x.refused && len(queries) > 1 {`, `if x.refused && len(queries) > 1 && false {`}},
-		nets:  []net{{"TestARefusedScriptHarmsNoOtherInItsBatch"}},
+		name: "earlyreply", what: "A script is answered before its commit.",
+		edits: []edit{{`res := b.cfg.Cluster.Do(ctx, txn, caller.Options{User: access.System, Seen: first.Seen, Once: true})`,
+			`var res op.Result; go b.cfg.Cluster.Do(context.WithoutCancel(ctx), txn, caller.Options{User: access.System, Once: true})`}},
+		nets: []net{{"TestSimRedisProgramsHold"}},
 	},
 	{
-		name: "longbatch", what: "A command waits for a long one that comes after it.",
-		edits: []edit{{`t.ctx = others // the first one does not wait for a long one behind it`, `_ = others`}},
-		nets:  []net{{"TestNoCommandOfABatchWaitsForALongOneBehindIt"}},
+		name: "lostbatch", what: "A batch runs again, though nobody knows whether its commit has succeeded.",
+		edits: []edit{{"case res.Err.Is(op.ErrUnavailable):\n\t\tb.lost", "case res.Err.Is(op.ErrUnavailable), res.Err.Is(op.ErrUnknownOutcome):\n\t\tb.lost"}},
+		nets:  []net{{"TestSimRedisProgramsHold", "TestAWriteOfUnknownOutcomeSaysSo"}},
+	},
+	{
+		name: "uncheckedrun", what: "The executor reads with the rights of the node.",
+		edits: []edit{{`t.ctx, t.user, t.undo, t.written = ctx, user,`, `t.ctx, t.user, t.undo, t.written = ctx, access.System,`}},
+		nets:  []net{{"TestTheExecutorReadsNothingForAUserWhoMayOnlyWrite"}},
+	},
+	{
+		name: "twoversions", what: "A script reads pages of two versions of a collection.",
+		edits: []edit{{`case s.found.Version != root.Version:`, `case false:`}},
+		nets:  []net{{"TestACollectionThatChangesWhileItIsReadIsReadAgain"}},
+	},
+	{
+		name: "orderbykey", what: "A write overtakes an earlier one of its connection in another group.",
+		edits: []edit{{`if it.op != nil && (c.orderByKey ||`, `if it.op != nil && (true ||`}},
+		nets:  []net{{"TestSimRedisProgramsHold"}, {"TestNothingOvertakesAWrite"}},
 	},
 
 	// Queues.

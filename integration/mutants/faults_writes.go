@@ -5,7 +5,7 @@ var writeFaults = []fault{
 	// The order of writes, within one group.
 	{
 		name: "skipcondition", what: "Every condition holds.",
-		edits: []edit{{`func (c Cond) holds(v View, key []byte, rec Record, found bool) bool {`, `func (c Cond) holds(v View, key []byte, rec Record, found bool) bool { return true`}},
+		edits: []edit{{`func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool {`, `func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool { return true`}},
 		nets:  []net{order, {"TestConditions"}},
 	},
 	{
@@ -47,11 +47,11 @@ var writeFaults = []fault{
 	// Operations on many keys.
 	{
 		name: "halfbatch", what: "A batch stores the records that fit, and is refused for the others.",
-		edits: []edit{{`results, err := applyAll(s, writes)
+		edits: []edit{{`results, err := applyAll(s, writes, false)
 	if err != nil {
 		return Fail(err)
 	}
-	items := make([]Item, len(o.Pairs))`, `results := runTogether(s, writes)
+	items := make([]Item, len(o.Pairs))`, `results := runTogether(s, writes, false)
 	for _, res := range results {
 		if res.Err != nil {
 			return res
@@ -100,7 +100,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "halfvisible", what: "A linearizable read does not wait for a transaction that is prepared.",
-		edits: []edit{{`func (s *state) hidesKey(key []byte) bool {`, `func (s *state) hidesKey(key []byte) bool { return false`}},
+		edits: []edit{{`func (s *state) hidesKey(key []byte) bool {`, `func (s *state) hidesKey(key []byte) bool { return false;`}},
 		nets:  []net{{"TestSimTransfersKeepTheTotal"}, {"TestPreparedKeysAreLocked"}},
 	},
 	{
@@ -145,15 +145,5 @@ var writeFaults = []fault{
 		name: "keepwatch", what: "A key that was watched while it was absent is created, and the watch does not notice.",
 		edits: []edit{{`case why == stored && old.Stamp == 0 && s.attached.watches > 0:`, `case false:`}},
 		nets:  []net{{"TestAWatchEndsWhenSomethingIsCreated"}, {"TestAWatchedKeyThatWasAbsentHasToBeSoAllTheTime"}},
-	},
-	{
-		name: "twoversions", what: "A script reads one version of a collection, and changes a newer one.",
-		edits: []edit{{`if again && first != res.Version &&`, `if false && again && first != res.Version &&`}},
-		nets:  []net{{"TestAScriptSeesOneVersionOfACollection"}, {"TestOrderHoldsForScripts"}},
-	},
-	{
-		name: "sharedfailure", what: "Scripts that wait for one key share a transaction. One that fails leaves its effects there.",
-		edits: []edit{{"if x.err != nil {\n\t\t\tt.rewind(before)", `if false {`}},
-		nets:  []net{{"TestACommandThatFailsLeavesNothingInASharedTransaction"}},
 	},
 }

@@ -1,0 +1,112 @@
+package integration
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard"
+)
+
+// simFronts are the Redis fronts of all nodes.
+type simFronts struct {
+	cluster *simCluster
+	byNode  sync.Map
+}
+
+// serve starts a front at each running node that has none.
+func (f *simFronts) serve() {
+	for id, s := range f.cluster.nodes {
+		if s.node != nil && s.ending == nil {
+			f.byNode.Store(id, f.cluster.serveRedis(id))
+		}
+	}
+}
+
+func (f *simFronts) dial(id string) *redisConn {
+	front, _ := f.byNode.Load(id)
+	return front.(*simFront).dial()
+}
+
+func (f *simFronts) dialAny(random *rand.Rand) *redisConn {
+	return f.dial(f.cluster.init[random.IntN(len(f.cluster.init))].ID)
+}
+
+// TestSimRedisProgramsHold under all faults, within a group and over several.
+func TestSimRedisProgramsHold(t *testing.T) {
+	simulateSeeds(t, 3, func(t *testing.T, seed uint64) (counts *tally) {
+		inFakeTime(t, func(t *testing.T) { counts = holdRedisPrograms(t, newSimScene(seed)) })
+		return counts
+	})
+}
+
+func holdRedisPrograms(t *testing.T, scene simScene) *tally {
+	t.Logf("%+v", scene)
+	c := newUnformedCluster(t, scene.nodes, scene.groups)
+	c.tune = func(cfg *shard.Config) {
+		if scene.tune(cfg); scene.seed%4 == 1 { // the log has commands instead of pages
+			cfg.Features.Newest = op.LargeTransactions - 1
+		}
+	}
+	nemesis, fronts := newSimNemesis(c, newDice(scene.seed, 0), scene.disks), &simFronts{cluster: c}
+	c.form()
+	nemesis.open()
+	fronts.serve()
+	one, several := newRedisJournal(t, "{one}"), newRedisJournal(t, "several:")
+	stopOne, stopSeveral := one.begin(scene.seed, 4, 2*scene.thinking, fronts.dialAny), several.begin(^scene.seed, 6, 2*scene.thinking, fronts.dialAny)
+	time.Sleep(time.Second)
+	for turn, end := uint64(1), time.Now().Add(simTrouble); time.Now().Before(end); turn++ {
+		nemesis.random.turn(turn)
+		time.Sleep(time.Duration(nemesis.random.Int64N(int64(scene.strikes))))
+		nemesis.strike()
+		fronts.serve()
+	}
+	stopOne()
+	stopSeveral()
+	nemesis.recover(t)
+	fronts.serve()
+	nemesis.awaitRenewed()
+	conn := fronts.dial("n1")
+	defer conn.conn.Close()
+	one.check(conn)
+	several.check(conn)
+	c.checkDigests()
+	return nemesis.service.tally
+}
+
+// TestSimADeadNodeLeavesNoKeyLocked, though it was running scripts over several groups. With five nodes, some have no replica of a group.
+func TestSimADeadNodeLeavesNoKeyLocked(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c := newSimCluster(t, 5, 4)
+		fronts, j, disk := &simFronts{cluster: c}, newRedisJournal(t, "several:"), slowDisk(1, 2*time.Millisecond)
+		for _, s := range c.nodes {
+			s.fault.Store(&disk)
+		}
+		for i, victim := range c.init {
+			fronts.serve()
+			busy, other := fronts.dial(victim.ID), fronts.dial(c.without(victim.ID)[0])
+			var writer sync.WaitGroup
+			writer.Go(func() {
+				for n := 0; j.add(busy, fmt.Sprint(i, "-", n)); n++ {
+				}
+			})
+			time.Sleep(200 * time.Millisecond)
+			if err := c.nodes[victim.ID].net.Close(); err != nil { // before its front can finish anything
+				t.Fatal(err)
+			}
+			died := time.Now()
+			if done := j.add(other, fmt.Sprint("after-", i)); !done || time.Since(died) > 300*time.Millisecond {
+				t.Errorf("a script ends %v after the death of %s; done: %v", time.Since(died), victim.ID, done)
+			}
+			c.halt(victim.ID)
+			writer.Wait()
+			j.check(other)
+			c.restart(victim.ID)
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
