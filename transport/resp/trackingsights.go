@@ -21,7 +21,7 @@ type sights struct {
 
 // sightOf returns what a read of one key has shown.
 func sightOf(o op.Keyful, index uint64, res *op.Result) tracking.Read {
-	s := tracking.Read{Key: o.KeyAt(0), State: tracking.State{index, res.Version}}
+	s := tracking.Read{Key: o.KeyAt(0), State: tracking.State{Index: index, Version: res.Version}}
 	if e, ok := o.(op.Elements); ok && collection.Find(e.Name).Type == collection.Hash {
 		s.Hash = true
 		if res.TTL > 0 { // a field ends then, and nobody hears of that
@@ -139,7 +139,7 @@ func (s *sights) noteItems(res *op.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range res.Items {
-		s.show(tracking.Read{Key: res.Items[i].Key, State: tracking.State{res.Index, res.Items[i].Version}})
+		s.show(tracking.Read{Key: res.Items[i].Key, State: tracking.State{Index: res.Index, Version: res.Items[i].Version}})
 	}
 }
 
