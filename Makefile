@@ -140,7 +140,7 @@ TIME ?= 3s
 STEADY ?= 10s
 ENTRIES ?= 500000
 RESTARTS ?= 3
-PEER_ROWS = writes,groups,reads,fresh,shared,ioredis,linearizable,locks,queues,types,typesmemory,failover
+PEER_ROWS = writes,groups,reads,fresh,shared,ioredis,bullmq,linearizable,locks,queues,types,typesmemory,failover
 MEASURE = exec bin/peers -runs $(RUNS) -time $(TIME) -steady $(STEADY) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
 bench: build bench-build
 	@$(MEASURE) -systems ringraft,echo,bare -rows "$(ROWS)" -out "$(or $(OUT),bench-out/bench.json)"

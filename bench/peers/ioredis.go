@@ -5,10 +5,6 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 )
 
 // One connection of ioredis, as most programs in JavaScript have it. Needs Node.js and npm.
@@ -51,18 +47,12 @@ type ioredisResult struct {
 }
 
 func (c *cluster) byIoredis(ctx context.Context, load string) (r ioredisResult, err error) {
-	dir, err := c.lab.installIoredis(ctx)
-	if err != nil {
-		return r, err
-	}
-	_, port, err := net.SplitHostPort(c.respAddresses()[0])
-	if err != nil {
-		return r, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, c.lab.duration+loadSlack)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", "ioredis.js", port, load, fmt.Sprint(c.lab.duration.Seconds()))
-	cmd.Dir, cmd.Stderr = dir, os.Stderr
+	cmd, err := c.nodeJS(ctx, ioredisScript, load)
+	if err != nil {
+		return r, err
+	}
 	meanwhile := watchBusy()
 	out, err := cmd.Output()
 	if err != nil {
@@ -70,31 +60,4 @@ func (c *cluster) byIoredis(ctx context.Context, load string) (r ioredisResult, 
 	}
 	r.busy = meanwhile()
 	return r, json.Unmarshal(out, &r)
-}
-
-// npmPackages is the directory with the versions that the tests of Redis clients use, seen from this module.
-const npmPackages = "../../integration/redisclients/testdata/libraries/npm"
-
-// installIoredis installs these packages once, and returns their directory.
-func (l *lab) installIoredis(ctx context.Context) (dir string, err error) {
-	dir = filepath.Join(l.root, "ioredis")
-	script := filepath.Join(dir, "ioredis.js")
-	if _, err := os.Stat(script); err == nil {
-		return dir, nil
-	}
-	for _, program := range []string{"node", "npm"} {
-		if _, err := exec.LookPath(program); err != nil {
-			return "", skipped{program + " is not installed"}
-		}
-	}
-	packages := os.DirFS(filepath.Join(l.module, npmPackages))
-	if err := os.CopyFS(dir, packages); err != nil {
-		return "", err
-	}
-	cmd := exec.CommandContext(ctx, "npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts")
-	cmd.Dir = dir
-	if _, err := outputOf("npm ci", cmd); err != nil {
-		return "", err
-	}
-	return dir, os.WriteFile(script, ioredisScript, 0o600)
 }

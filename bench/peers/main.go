@@ -10,7 +10,7 @@
 //	process.go  its processes; lab.go what is left of it all: nothing
 //	tally.go    the figures, their medians and ratios; plot.go draws them
 //	busy.go     how busy the machine was meanwhile
-//	ioredis.js  the load that a program in JavaScript makes
+//	nodejs.go   runs the loads in JavaScript: ioredis.js and bullmq.js
 //	load/       the load on etcd, NATS and Asynq, a process of its own
 //	echo/       what a server costs that only reads and writes
 //	bare/       what entries cost that are only sent and stored

@@ -17,6 +17,7 @@ const (
 	rowFresh        = "fresh"
 	rowShared       = "shared"
 	rowIoredis      = "ioredis"
+	rowBullMQ       = "bullmq"
 	rowLinearizable = "linearizable"
 	rowTxns         = "transactions"
 	rowLocks        = "locks"
@@ -42,7 +43,7 @@ const (
 )
 
 func rowNames() []string {
-	return []string{rowWrites, rowGroups, rowReads, rowFresh, rowShared, rowIoredis, rowLinearizable, rowTxns, rowLocks, rowCounters, rowHot, rowQueues, rowDurability, rowEviction, rowSecure, rowMixed, rowKill, rowFailover, rowRestart, rowSilence, rowSteady, rowSnapshot, rowElastic, rowMemory, rowTypes, rowTypeMemory, rowIdle, rowBare}
+	return []string{rowWrites, rowGroups, rowReads, rowFresh, rowShared, rowIoredis, rowBullMQ, rowLinearizable, rowTxns, rowLocks, rowCounters, rowHot, rowQueues, rowDurability, rowEviction, rowSecure, rowMixed, rowKill, rowFailover, rowRestart, rowSilence, rowSteady, rowSnapshot, rowElastic, rowMemory, rowTypes, rowTypeMemory, rowIdle, rowBare}
 }
 
 func systemNames() []string { return []string{ringraft, etcd, nats, redis, valkey, echo, bare} }
@@ -139,6 +140,9 @@ func scenarios() []scenario {
 		{rowShared, redis, "one server", startRedis, sharedConnection()},
 		{rowIoredis, ringraft, "4 groups", startRingraft(4, false), ioredisLoads()},
 		{rowIoredis, redis, "one server", startRedis, ioredisLoads()},
+		{rowBullMQ, ringraft, "3 nodes", startRingraft(1, false), []measure{bullMQ(bullOneGroup, "bull")}},
+		{rowBullMQ, redis, "2 replicas", startReplicated, []measure{bullMQ(bullOneGroup, "bull")}},
+		{rowBullMQ, ringraft, "3 nodes", startRingraft(4, false), []measure{bullMQ(bullTagged, "{bull}"), bullMQ(bullSpread, "bull")}},
 		{rowLinearizable, ringraft, "4 groups", startRingraft(4, false), append(nodeReads(byRESP, respReads("linearizable")), linearizable(256))},
 		{rowLinearizable, etcd, "", startEtcd, []measure{linearizable(256)}},
 		{rowTxns, ringraft, "4 groups", startRingraft(4, false), transactions()},
@@ -364,7 +368,7 @@ func targets() []target {
 	for _, p := range pipelines() {
 		list = append(list, target{"one connection, " + p.name + ", to redis", shared(p.name, ringraft), shared(p.name, redis), 0})
 	}
-	list = slices.Concat(list, ioredisTargets(), typeTargets())
+	list = slices.Concat(list, ioredisTargets(), bullMQTargets(), typeTargets())
 	for _, n := range []int{64, 256} {
 		list = append(list,
 			target{fmt.Sprintf("lock and unlock, %d clients, to etcd", n), pairs(n, ringraft), pairs(n, etcd), 8},
