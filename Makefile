@@ -31,15 +31,15 @@ endif
 
 # Under the race detector, fake time holds a test program to one processor, see internal/bubble. So the simulations run in a
 # program of their own, beside all other tests, and only those in which everything happens. All of them run without it,
-# and so do the commands of the documents.
+# and so do the commands of the documents and the random programs for Redis.
 RACED = OrderHolds|NoLateHolderWrites|CrashPoints|MembersChangeUnderFaults|GroupsSplit
 race-simulations:
 	go test -vet=off -race -timeout 60m -run '^TestSim($(RACED))' ./integration
-	go test -vet=off -timeout 60m -run '^Test(Sim|CommandsInDocuments)' ./integration
+	go test -vet=off -timeout 60m -run '^Test(Sim|CommandsInDocuments|RedisRandom)' ./integration
 race-packages:
 	go test -vet=off -race -timeout 60m $$(go list ./... | grep -vE '/ringraft/($(subst $() ,|,$(SEQUENTIAL) integration))$$')
 race-processes:
-	go test -vet=off -race -timeout 60m -skip '^Test(Sim|CommandsInDocuments)' ./integration
+	go test -vet=off -race -timeout 60m -skip '^Test(Sim|CommandsInDocuments|RedisRandom)' ./integration
 
 # check is what every commit must pass: format, vet, staticcheck, the import diagram, and check-release.
 check:
@@ -83,7 +83,7 @@ mutants:
 # beside it. SOAKS chooses the tests, and COPIES runs each of them several times at once. LOG=bolt gives the nodes that log on disk.
 # TestEverythingAtOnce needs root and the command ip.
 SOAK ?= 10m
-SOAKS ?= EverythingAtOnce|SimOrderHolds
+SOAKS ?= EverythingAtOnce|SimOrderHolds|RedisRandom
 COPIES ?= 1
 soak:
 	@mkdir -p soak-out && rm -f soak-out/*.log

@@ -1,0 +1,215 @@
+package integration
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A real Redis is the oracle for random programs. Replicas copy what their leader has computed, so digests cannot see a wrong result.
+// These tests can. A program that fails is shrunk, and printed with its seed.
+
+// redisNodes is the size of the cluster. Each node has one connection, and the last one speaks RESP3.
+const redisNodes = 3
+
+// TestRedisRandomReplies compares every reply, and the data in the end.
+func TestRedisRandomReplies(t *testing.T) {
+	t.Parallel()
+	besideRedis(t, 1, false)
+}
+
+// TestRedisRandomEvents also compares the keyspace events of each key.
+func TestRedisRandomEvents(t *testing.T) {
+	t.Parallel()
+	besideRedis(t, 1001, true)
+}
+
+// redisCheck runs a program on empty servers, and returns the first difference.
+type redisCheck func(*testing.T, []programStep) error
+
+func besideRedis(t *testing.T, firstSeed uint64, events bool) {
+	if raceEnabled && *seedFlag == 0 {
+		t.Skip("under the race detector, large commands can exceed their time limit")
+	}
+	for _, groups := range []int{1, 4} {
+		t.Run(fmt.Sprint("groups ", groups), func(t *testing.T) {
+			t.Parallel()
+			p := startRedisPair(t, groups)
+			check := redisCheck(p.checkReplies)
+			if events {
+				check = listenToPair(t, p).check
+			}
+			first, more := firstSeed+100*uint64(groups), func(done int) bool { return done < orLong(2, 20) }
+			if end := time.Now().Add(*soakFlag); *seedFlag != 0 {
+				first, more = *seedFlag, func(done int) bool { return done < 1 }
+			} else if *soakFlag != 0 {
+				first, more = 1+rand.Uint64N(1<<40), func(int) bool { return time.Now().Before(end) }
+			}
+			done := 0
+			for ; more(done); done++ {
+				check.seed(t, first+uint64(done), events)
+			}
+			t.Logf("%d programs from seed %d ran as in Redis", done, first)
+		})
+	}
+}
+
+// seed checks the program of a seed, and shrinks it if it fails.
+func (check redisCheck) seed(t *testing.T, seed uint64, events bool) {
+	steps := randomRedisProgram(t, seed, events)
+	err := check(t, steps)
+	if err == nil {
+		return
+	}
+	t.Errorf("-seed %d: %v", seed, err)
+	end := time.Now().Add(30 * time.Second)
+	fails := func(shorter []programStep) bool {
+		if time.Now().After(end) {
+			return false
+		}
+		found := check(t, shorter)
+		if found != nil {
+			steps, err = shorter, found
+		}
+		return found != nil
+	}
+	shrinkList(steps, fails)
+	for i := range steps {
+		shrinkList(steps[i].commands, func(commands [][]string) bool {
+			shorter := slices.Clone(steps)
+			shorter[i].commands = commands
+			return fails(shorter)
+		})
+	}
+	shrinkList(steps, fails)
+	var text strings.Builder
+	for _, s := range steps {
+		fmt.Fprintln(&text, s)
+	}
+	t.Fatalf("the shortest program found:\n%sits difference: %v", &text, err)
+}
+
+// shrinkList removes ever smaller parts of a list, as long as the rest fails.
+func shrinkList[T any](list []T, fails func([]T) bool) {
+	for size := len(list) / 2; size > 0; size /= 2 {
+		for end := len(list); end > 0; end -= size {
+			if rest := slices.Concat(list[:max(0, end-size)], list[end:]); len(rest) > 0 && fails(rest) {
+				list = rest
+			}
+		}
+	}
+}
+
+// redisPair has the same connections to Ringraft and to Redis.
+type redisPair struct{ ours, theirs [redisNodes]*redisConn }
+
+func startRedisPair(t *testing.T, groups int) *redisPair {
+	p, redis := &redisPair{}, startRedisServer(t).conn.RemoteAddr().String()
+	c := startCluster(t, redisNodes, "--groups", strconv.Itoa(groups))
+	c.waitCaughtUp()
+	for i, node := range c.nodes {
+		p.ours[i], p.theirs[i] = dialRedis(t, node.resp), dialRedis(t, redis)
+	}
+	p.ours[redisNodes-1].must(t, "HELLO", "3")
+	p.theirs[redisNodes-1].must(t, "HELLO", "3")
+	p.must(t, commandStep(0, "FUNCTION", "LOAD", luaLibrary))
+	return p
+}
+
+func commandStep(node int, args ...string) programStep {
+	return programStep{node: node, form: sentAlone, commands: [][]string{args}, pipelined: true}
+}
+
+// run sends steps to both. It returns the last reply of each step, or the first difference.
+func (p *redisPair) run(t *testing.T, steps ...programStep) (replies []redisReply, err error) {
+	for len(steps) > 0 {
+		node, n := steps[0].node, 1
+		for n < len(steps) && steps[n-1].pipelined && steps[n].node == node {
+			n++
+		}
+		want, err := p.theirs[node].exchange(steps[:n])
+		if err != nil {
+			t.Fatalf("Redis: %v", err)
+		}
+		got, err := p.ours[node].exchange(steps[:n])
+		if err != nil {
+			t.Fatalf("Ringraft: %v", err)
+		}
+		for i, r := range want {
+			if err := got[i].compare(r); err != nil {
+				return nil, fmt.Errorf("%v: %w", steps[i], err)
+			}
+			replies = append(replies, r.items[len(r.items)-1])
+		}
+		steps = steps[n:]
+	}
+	return replies, nil
+}
+
+func (p *redisPair) must(t *testing.T, steps ...programStep) {
+	t.Helper()
+	if _, err := p.run(t, steps...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (p *redisPair) clear(t *testing.T) {
+	for node := range redisNodes {
+		p.must(t, commandStep(node, "UNWATCH"))
+	}
+	p.must(t, commandStep(0, "FLUSHALL"))
+}
+
+func (p *redisPair) checkReplies(t *testing.T, steps []programStep) error {
+	p.clear(t)
+	return p.compare(t, steps)
+}
+
+func (p *redisPair) compare(t *testing.T, steps []programStep) error {
+	if _, err := p.run(t, steps...); err != nil {
+		return err
+	}
+	for node := range redisNodes {
+		if err := p.compareData(t, node); err != nil {
+			return fmt.Errorf("the final data: %w", err)
+		}
+	}
+	return nil
+}
+
+// redisDumps are the commands that read all of a key, by its type. The key is inserted as their first argument.
+var redisDumps = map[string][]string{
+	"string": {"TTL", "GET"},
+	"hash":   {"TTL", "HLEN", "HGETALL"},
+	"list":   {"TTL", "LLEN", "LRANGE 0 -1"},
+	"set":    {"TTL", "SCARD", "SMEMBERS"},
+	"zset":   {"TTL", "ZCARD", "ZRANGE 0 -1 WITHSCORES"},
+	"stream": {"TTL", "XLEN", "XRANGE - +", "XPENDING g1 - + 100000", "XPENDING g2 - + 100000"},
+}
+
+func (p *redisPair) compareData(t *testing.T, node int) error {
+	listed, err := p.run(t, commandStep(node, "KEYS", "*"))
+	if err != nil {
+		return err
+	}
+	var asks, reads []programStep
+	keys := listed[0].items
+	for _, key := range keys {
+		asks = append(asks, commandStep(node, "TYPE", key.content()))
+	}
+	types, err := p.run(t, asks...)
+	if err != nil {
+		return err
+	}
+	for i, key := range keys {
+		for _, dump := range redisDumps[strings.Trim(types[i].text, "+\r\n")] {
+			reads = append(reads, commandStep(node, slices.Insert(strings.Fields(dump), 1, key.content())...))
+		}
+	}
+	_, err = p.run(t, reads...)
+	return err
+}
