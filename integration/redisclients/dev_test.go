@@ -182,6 +182,14 @@ var processLine = regexp.MustCompile(`\nn(\d)\b.*\bpid (\d+)`)
 // kill ends a node's process as a power cut would. dev starts it again after seconds.
 func (d *dev) kill(t *testing.T, node int) {
 	t.Helper()
+	if err := syscall.Kill(d.pid(t, node), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// pid returns the id of a node's latest process.
+func (d *dev) pid(t *testing.T, node int) int {
+	t.Helper()
 	pid := 0
 	for _, m := range processLine.FindAllStringSubmatch(d.text(), -1) {
 		if m[1] == strconv.Itoa(node) {
@@ -191,9 +199,7 @@ func (d *dev) kill(t *testing.T, node int) {
 	if pid == 0 {
 		t.Fatalf("dev named no process of node %d", node)
 	}
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	return pid
 }
 
 // allLead waits until every node is there and leads some group.

@@ -76,3 +76,14 @@ def keep_running(*command):
             worker = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=sys.stderr)
     threading.Thread(target=run, daemon=True).start()
     return lambda: worker.kill()
+
+
+def step(name):
+    """Announce an action of an operator, and wait until the test lets it begin."""
+    print(name, flush=True)
+    sys.stdin.readline()
+
+
+def expect(got, want):
+    """Fail unless these are the wanted jobs, in any order."""
+    assert sorted(got) == sorted(want), f"got {len(got)} jobs, {len(set(got))} different ones; want {len(want)}"
