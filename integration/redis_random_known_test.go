@@ -17,8 +17,6 @@ func (d *redisDice) leftOut(s programStep, command []string) bool {
 		return true // A change of a consumer group aborts the transaction only in Ringraft.
 	case (d.watching || d.events) && is("SETBIT BITFIELD"):
 		return true // If the bits stay the same, only Ringraft aborts the transaction, and sends an event.
-	case d.events && is("XACK"):
-		return true // Only Ringraft sends an event.
 	case d.watching && (is("LTRIM") || is("LMOVE BLMOVE RPOPLPUSH") && command[1] == command[2]):
 		return true // If the list stays the same, only Redis aborts the transaction.
 	}

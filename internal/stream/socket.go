@@ -146,6 +146,18 @@ func (s *Socket) HungUp() bool {
 	return err == nil && n == 0 || err != nil && err != syscall.EAGAIN
 }
 
+// Ending is like HungUp, but on Linux it is also true if bytes are left to read.
+func (s *Socket) Ending() (ending bool) {
+	below := s
+	if s.secured != nil {
+		below = s.secured.wire.Socket
+	}
+	if below.raw != nil {
+		_ = below.raw.Control(func(fd uintptr) { ending = shutDown(fd) }) // HungUp gets the same error
+	}
+	return ending || s.HungUp()
+}
+
 // Waiting reports whether a Read would return bytes at once.
 func (s *Socket) Waiting() bool {
 	n, _ := s.peek(make([]byte, 1))

@@ -255,7 +255,7 @@ func (c *conn) waitIn(l line, keys [][]byte, timeout time.Duration, r *wire.Repl
 	}
 	ends := time.Now().Add(timeout)
 	for ; ; w.again = true {
-		if w.again && c.conn.HungUp() {
+		if w.again && c.conn.Ending() {
 			c.Close()
 			return errGone
 		}

@@ -153,6 +153,9 @@ func TestWhoeverHasLeftGetsNoElement(t *testing.T) {
 	waiting(t, s, 1)
 	next.send("BLPOP q 0")
 	waiting(t, s, 2)
+	if runtime.GOOS == "linux" {
+		gone.send("BLPOP q 0") // it stays unread, in front of the end of the connection
+	}
 	gone.conn.Close()
 	c.want("RPUSH q x", ":1")
 	if got := next.read(); got != "[q x]" {

@@ -74,6 +74,8 @@ func (t *Tx) applyToElements(cmd *Spec, e op.Element, o op.Op) op.Result {
 	return res
 }
 
+func notifyNothing(*Tx, op.Element) func(op.Result, bool) { return func(op.Result, bool) {} }
+
 func (t *Tx) notifyIf(happened bool, e op.Element, event string) {
 	if happened {
 		t.Notify(e.Key, classOf(e.Name), event)

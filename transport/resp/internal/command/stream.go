@@ -13,6 +13,7 @@ import (
 func streamCommands() []Spec {
 	return withElements(collection.Stream, []Spec{
 		{Name: "xadd", Op: opAddEntry, Notify: notifyEntry},
+		{Name: "xack", Notify: notifyNothing},
 		{Name: "xclaim", Notify: notifyConsumer},
 		{Name: "xautoclaim", Notify: notifyConsumer},
 		{Name: "xread", Arity: -4, Flags: ReadOnly | Blocking | MovableKeys, Keys: streamKeys, Op: opStreams, Run: runStreams, Summary: "Reads new entries of streams."},
