@@ -21,12 +21,18 @@ func (k Kinds) Missing(want []string) []string {
 	return slices.DeleteFunc(slices.Clone(want), func(kind string) bool { return k[kind] })
 }
 
-// KindsAt returns all that a group's state can hold at a feature level. Level 1 is that of 15f3881a.
+// KindsAt returns all that a release stores in a group, by its feature level. Level 1 is that of 15f3881a.
 func KindsAt(level uint64) []string {
 	kinds := []string{"value", "media", "claim", "answer", "protected", "deadline", "session", "prepared transaction", "decision"}
 	if level >= op.Corrections {
-		kinds = append(kinds, "tree", "client lock", "watch", "ticket", "lock", "guard", "limit", "term", "page", "ghost", "invite", "function",
+		kinds = append(kinds, "tree", "client lock", "watch", "lock", "guard", "limit", "term", "page", "ghost", "invite", "function",
 			"event", "outbox", "reader", "delivery", "queue", "evicted", "sticky", "ended transaction")
+	}
+	switch {
+	case level >= op.LargeTransactions:
+		kinds = append(kinds, "piece")
+	case level >= op.Corrections:
+		kinds = append(kinds, "ticket")
 	}
 	return kinds
 }
@@ -38,7 +44,7 @@ func kindName(kind op.RecordKind) string {
 		op.AnswerKind: "answer", op.WatchKind: "watch", op.TicketKind: "ticket", op.LockKind: "lock", op.GuardKind: "guard",
 		op.LimitKind: "limit", op.TermKind: "term", op.PageKind: "page", op.GhostKind: "ghost", op.InviteKind: "invite",
 		op.FunctionKind: "function", op.EventKind: "event", op.OutboxKind: "outbox", op.ReaderKind: "reader",
-		op.DeliveryKind: "delivery", op.QueueKind: "queue", op.EvictedKind: "evicted",
+		op.DeliveryKind: "delivery", op.QueueKind: "queue", op.EvictedKind: "evicted", op.PieceKind: "piece",
 	}[kind]
 }
 

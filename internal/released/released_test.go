@@ -108,7 +108,8 @@ func TestEveryKindOfRecordIsAskedFor(t *testing.T) {
 	key := op.AttachedKey(0, op.MediaKind, nil)
 	key[len(key)-1] = '?'
 	for kind := range op.KindOf(key) { // the unknown kind is the last one
-		if !slices.Contains(KindsAt(op.NewestFeatures), kindName(kind)) {
+		stored := kind != op.NamesKind // these go only to the feed
+		if stored && !slices.Contains(append(KindsAt(op.NewestFeatures), KindsAt(op.Corrections)...), kindName(kind)) {
 			t.Errorf("kind %d: name it in kindName, add it to KindsAt at its feature level, and let ./record write one", kind)
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync"
@@ -171,9 +172,24 @@ func (c *cluster) churn(ctx context.Context, meanwhile func()) {
 		}
 	}
 	contending.Wait()
+	if c.level >= op.LargeTransactions {
+		defer c.stage(name)()
+	}
 	conn.do(append([]string{"RPUSH", name + "list"}, elements(1000)...)...)
 	conn.do("LPOP", name+"list") // a delivery
 	conn.do("WATCH", name+"absent")
 	conn.do("DEL", name+"list") // a ghost
 	meanwhile()
+}
+
+// stage begins a script that reads so many keys that its commit is stored in pieces. It returns at a random moment of that.
+func (c *cluster) stage(name string) (wait func()) {
+	var running sync.WaitGroup
+	running.Go(func() {
+		conn := c.dial("n2")
+		defer conn.Close()
+		conn.do("EVAL", "for i = 1, 17000 do redis.call('GET', KEYS[1] .. i) end return redis.call('INCR', KEYS[1])", "1", name+"staged")
+	})
+	time.Sleep(rand.N(150 * time.Millisecond))
+	return running.Wait
 }
