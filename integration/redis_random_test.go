@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// A real Redis is the oracle for random programs. Replicas copy what their leader has computed, so digests cannot see a wrong result.
+// A real Redis is the oracle for random programs. Replicas copy what one node has computed, so digests cannot see a wrong result.
 // These tests can. A program that fails is shrunk, and printed with its seed.
 
 // redisNodes is the size of the cluster. Each node has one connection, and the last one speaks RESP3.
