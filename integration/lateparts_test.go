@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 type lateParts struct {
 	mu     sync.Mutex
 	random *rand.Rand // nil: all goes well
+
+	loseFinish atomic.Bool // the next request to finish does not arrive
 }
 
 func (l *lateParts) begin(seed uint64) { l.set(rand.New(rand.NewPCG(seed, 7))) }
@@ -39,6 +42,9 @@ func (l *lateParts) copyAfter() (after time.Duration, copied bool) {
 
 func (l *lateParts) wrap(do shard.Do) shard.Do {
 	return func(ctx context.Context, o op.Op, doubted *bool) op.Result {
+		if o.Code() == op.CodeFinish && l.loseFinish.Swap(false) {
+			return op.Fail(op.Unavailable("the group has no leader"))
+		}
 		if after, copied := l.copyAfter(); copied && doubted != nil {
 			*doubted = true // as after an attempt without an answer
 			go func() {
@@ -77,5 +83,22 @@ func TestSimLateRequestsLockNothing(t *testing.T) {
 				t.Errorf("a key of group %d shows %s of 20 transactions", g.ID, got)
 			}
 		}
+	})
+}
+
+// TestSimAGroupThatMissesTheDecisionIsToldAgain, long before the deadline of the transaction.
+func TestSimAGroupThatMissesTheDecisionIsToldAgain(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, c *simCluster) {
+		var ids txnIDs
+		m, o := c.clusterMap(), op.Txn{ID: ids.next()}
+		for _, g := range m.Groups {
+			o.Then = append(o.Then, op.Add{Key: keyOf(m, g.ID), Delta: 1})
+		}
+		c.late.loseFinish.Store(true)
+		if res := c.at("n1", o, op.Local); res.Err != nil || c.late.loseFinish.Load() {
+			t.Fatalf("the transaction has not reached its last step: %v", res.Err)
+		}
+		time.Sleep(200 * time.Millisecond)
+		c.noLocks()
 	})
 }

@@ -43,10 +43,11 @@ func freshReads(c *liveCluster, readers int) feature {
 	for i := range w.shown {
 		w.gets = appendCommand(w.gets, "GET", w.key(i))
 	}
-	return feature{activities: append(c.atEachNode(1, w.count), c.atEachNode(readers, w.read)...), check: func() {
-		c.t.Logf("%d fresh reads", w.reads.Load())
-		if w.reads.Load() == 0 {
-			c.t.Error("nothing was read")
+	return feature{activities: append(c.atEachNode(1, w.count), c.atEachNode(readers, w.read)...), healed: func() {
+		before := w.reads.Load()
+		c.t.Logf("%d fresh reads", before)
+		if !comesTrue(patience, func() bool { return w.reads.Load() > before }) { // a paused coordinator can lock counters for seconds
+			c.t.Error("nothing is read after the faults")
 		}
 	}}
 }

@@ -263,15 +263,20 @@ func (c *coordinator) end(ctx context.Context) {
 	if c.ended != nil && c.ended(op.EndedTxn{ID: c.attempt.ID, Home: c.attempt.Home, Outcome: op.Committed}) {
 		return
 	}
+	c.sendLater(ctx, op.Forget{Attempt: c.attempt})
+}
+
+// sendLater sends o in the background. If that fails, the groups' leaders do its work after the deadline.
+func (c *coordinator) sendLater(ctx context.Context, o op.Op) {
 	c.work.Start(func() {
 		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 		defer cancel()
-		c.ask(ctx, op.Forget{Attempt: c.attempt}, nil)
+		c.ask(ctx, o, nil)
 	})
 }
 
-// finish tells the other groups the decision, and reports whether all have answered. Groups that it does not reach find out after the
-// deadline.
+// finish tells the other groups the decision, and reports whether all have answered. It keeps trying the others in the background: an
+// election can take longer than it waits, and their keys would stay locked until the deadline.
 func (c *coordinator) finish(ctx context.Context, commit bool) bool {
 	var missed atomic.Bool
 	c.eachOther(func(p *txnPart) {
@@ -282,6 +287,7 @@ func (c *coordinator) finish(ctx context.Context, commit bool) bool {
 		res := c.do(ctx, callTimeout, p, op.Finish{Attempt: c.attempt, OnSlot: p.slot, Commit: commit, Forget: forget})
 		if p.versions = res.Items; res.Err != nil {
 			missed.Store(true)
+			c.sendLater(ctx, op.Finish{Attempt: c.attempt, OnSlot: p.slot, Commit: commit})
 		}
 	})
 	return !missed.Load()
