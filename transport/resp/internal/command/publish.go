@@ -27,8 +27,9 @@ func runPublish(shard bool) func(*Tx, Request, *wire.Reply) error {
 		if len(q.Args[0]) > MaxChannel {
 			return ErrLongChannel
 		}
-		t.Publish(exec.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]})
-		r.Integer(t.client.Receivers(t.Context(), shard, q.Args[0]))
+		m := exec.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]}
+		t.Publish(m)
+		r.Integer(t.Receivers(m, t.client.Receivers))
 		return nil
 	}
 }

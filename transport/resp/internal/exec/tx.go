@@ -40,6 +40,7 @@ type Tx struct {
 	undo          []undo
 	epoch         int // changes with each savepoint
 	messages      []Message
+	receivers     map[channel]int64
 	attached      []op.Op
 	reads, writes int
 	copied        bool // see CopyCollection
@@ -107,12 +108,6 @@ type undo struct {
 	page   page
 }
 
-// Message is published once its transaction has succeeded.
-type Message struct {
-	Shard            bool
-	Channel, Message []byte
-}
-
 // Context ends when the running command must stop.
 func (t *Tx) Context() context.Context { return t.ctx }
 
@@ -164,13 +159,6 @@ func (t *Tx) grow(n int) {
 		t.fail(op.Invalid("transaction", "changes more than %d bytes", op.MaxTxnBytes))
 	}
 	t.Hold(n)
-}
-
-// Publish adds a message. It keeps its memory.
-func (t *Tx) Publish(m Message) {
-	if t.Hold(len(m.Channel) + len(m.Message) + entryCost) {
-		t.messages = append(t.messages, m)
-	}
 }
 
 // entryOf returns the entry of a key, without reading it. It keeps the memory of key.
