@@ -13,8 +13,17 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 )
 
-// HandOver makes the voter on another node the leader. It tries this once per target and term. If
-// the first try hangs in Raft, a second one would make Raft refuse all entries.
+// handOverPause is the time between two handovers to one target in one term. While the first hangs in Raft, a second one would make Raft
+// refuse all entries.
+const handOverPause = 20 * time.Second
+
+// handover is a try to transfer the leadership.
+type handover struct {
+	term uint64
+	at   time.Time
+}
+
+// HandOver makes the voter on another node the leader. After a failure, it refuses that target for a while.
 func (r *Replica) HandOver(ctx context.Context, node string) error {
 	term := r.readyTerm()
 	if term == 0 {
@@ -27,12 +36,16 @@ func (r *Replica) HandOver(ctx context.Context, node string) error {
 	}
 	to := voters[i]
 	r.mu.Lock()
-	maps.DeleteFunc(r.handed, func(_ raft.ServerID, last uint64) bool { return last != term })
-	tried := r.handed[to.ID] == term
-	r.handed[to.ID] = term
+	maps.DeleteFunc(r.handed, func(_ raft.ServerID, last handover) bool {
+		return last.term != term || time.Since(last.at) > handOverPause
+	})
+	_, tried := r.handed[to.ID]
+	if !tried {
+		r.handed[to.ID] = handover{term, time.Now()}
+	}
 	r.mu.Unlock()
 	if tried {
-		return fmt.Errorf("a handover of group %d to %s was already tried in this term", r.group, to.ID)
+		return fmt.Errorf("a handover of group %d to %s was already tried in the last %v", r.group, to.ID, handOverPause)
 	}
 	failed, err := tasks.Await(ctx, &r.calls, func() error {
 		return r.raft.LeadershipTransferToServer(to.ID, to.Address).Error()

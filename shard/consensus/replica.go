@@ -92,9 +92,9 @@ type Replica struct {
 	applying      applying
 
 	mu     sync.Mutex
-	handed map[raft.ServerID]uint64 // the last term in which a transfer to a replica was tried, see HandOver
-	since  time.Time                // when ready was set
-	moved  time.Time                // when this leader last changed the members
+	handed map[raft.ServerID]handover // the last one to each replica, see HandOver
+	since  time.Time                  // when ready was set
+	moved  time.Time                  // when this leader last changed the members
 
 	applied    appliedLog // see compact
 	compactAt  time.Time  // when a long log may be compacted; zero before the first look; used by maintain alone
@@ -119,7 +119,7 @@ func (h *Host) Open(c Config) (*Replica, error) {
 		log: h.cfg.Log.With("group", c.Group), store: st,
 		machine: c.Machine, blank: c.Blank, first: c.First, stateBytes: c.StateBytes, askIndex: c.AskIndex,
 		confirmations: confirmations{older: time.Now()}, // before a restart it may have confirmed any term
-		handed:        map[raft.ServerID]uint64{}, look: tasks.NewSignal(),
+		handed:        map[raft.ServerID]handover{}, look: tasks.NewSignal(),
 	}
 	if r.first == nil {
 		r.first = r.blank
