@@ -181,7 +181,7 @@ func TestWhatStaysOfAScript(t *testing.T) {
 	c := dial(t, addr)
 	const write = `redis.call("set", KEYS[1], "1") `
 	c.wantEval("-ERR user_script:1: boom", write+`error("boom")`, "1", "failed")
-	c.wantEval("-ERR the script takes too many steps", write+`while true do end`, "1", "endless")
+	c.wantEval("-ERR the script takes too many steps", write+`local s = string.rep("x", 1e6) while true do string.find(s, "y", 1, true) end`, "1", "endless")
 	c.wantEval("-ERR the script needs too much memory", write+`return string.rep("x", 1e10)`, "1", "huge")
 	c.want("MSET many 1"+numbers("%d 1", op.MaxTxnKeys), "-ERR transaction: reads or writes more than 200000 keys")
 	c.want("SETRANGE source 1000000 x", ":1000001")
@@ -190,9 +190,9 @@ func TestWhatStaysOfAScript(t *testing.T) {
 	c.want("MGET failed endless huge many long answered", "[1 nil nil nil nil nil]")
 	c.want("MULTI", "+OK")
 	c.want("SET before 1", "+QUEUED")
-	c.wantEval("+QUEUED", write+`while true do end`, "1", "within")
+	c.wantEval("+QUEUED", write+`return string.rep("x", 1e10)`, "1", "within")
 	c.want("SET after 1", "+QUEUED")
-	c.want("EXEC", "-EXECABORT Transaction discarded because of: the script takes too many steps")
+	c.want("EXEC", "-EXECABORT Transaction discarded because of: the script needs too much memory")
 	c.want("MGET before within after", "[nil nil nil]")
 }
 

@@ -9,10 +9,10 @@ import (
 
 const (
 	// maxSteps is the maximum number of instructions of a run. Slow functions count as several.
-	maxSteps = 10_000_000
+	maxSteps = 50_000_000
 	// maxMemory is how many bytes a run may ask for. Memory that it no longer uses still counts.
 	// Numbers are not counted. They take at most 8 B for each step.
-	maxMemory = 64 << 20
+	maxMemory = maxTogether / 4 * 3
 	// patience is the number of steps between two looks at the clock.
 	patience = 256
 	// slice is how long a run may take before others have their turn.

@@ -10,17 +10,19 @@ import (
 // lua returns what a script gets of the first answer in b, and the answers after it.
 func (c call) lua(b []byte) (v lua.LValue, rest []byte) {
 	line, rest, _ := bytes.Cut(b, []byte("\r\n"))
-	kind, text := line[0], string(line[1:])
-	n, _ := strconv.Atoi(text) // 0 if there is no number
+	kind, text := line[0], line[1:]
+	switch kind {
+	case '+':
+		return c.status(text), rest
+	case '-':
+		return c.failure(string(text)), rest
+	}
+	n, _ := strconv.Atoi(string(text)) // 0 if there is no number
 	switch {
-	case kind == '+':
-		return c.field("ok", c.text(text)), rest
-	case kind == '-':
-		return c.failure(text), rest
 	case kind == ':':
 		return lua.LNumber(n), rest
 	case kind == ',':
-		f, _ := parseNumber(text) // the host has written it
+		f, _ := parseNumber(string(text)) // the host has written it
 		return c.field("double", lua.LNumber(f)), rest
 	case kind == '_' || n < 0:
 		if c.proto == 3 {
@@ -32,7 +34,7 @@ func (c call) lua(b []byte) (v lua.LValue, rest []byte) {
 	case kind == '=':
 		return c.text(string(rest[len("txt:"):n])), rest[n+2:]
 	case kind == '*':
-		list := c.newTable(n, 0)
+		list := c.newList(n)
 		for i := range n {
 			v, rest = c.lua(rest)
 			list.RawSetInt(i+1, v)
@@ -55,6 +57,21 @@ func (c call) lua(b []byte) (v lua.LValue, rest []byte) {
 	return c.field("set", t), rest
 }
 
+// status returns the table of a status reply. Equal replies in a row share one, unless the script has changed it. Otherwise a loop of
+// SET would use up the memory.
+func (c call) status(text []byte) *lua.LTable {
+	if t := c.lastStatus; t != nil && t.Metatable == lua.LNil {
+		key, value := t.Next(lua.LNil)
+		if old, isText := value.(lua.LString); isText && string(old) == string(text) && key == lua.LString("ok") {
+			if next, _ := t.Next(key); next == lua.LNil {
+				return t
+			}
+		}
+	}
+	c.lastStatus = c.field("ok", c.text(string(text)))
+	return c.lastStatus
+}
+
 // field makes a table of one field.
 func (c call) field(name string, v lua.LValue) *lua.LTable {
 	t := c.newTable(0, 1)
@@ -71,7 +88,7 @@ const errTooNested = Failure("ERR reached lua stack limit")
 // value converts the result of a script. It asks for memory again, because a table may be in the
 // result many times.
 func (s *sandbox) value(v lua.LValue, depth int) Value {
-	if !s.budget.take(keyCost) || !s.budget.spend(1) {
+	if !s.budget.take(slotCost) || !s.budget.spend(1) {
 		return nil
 	}
 	switch v := v.(type) {
@@ -118,19 +135,22 @@ func (s *sandbox) tableValue(t *lua.LTable, depth int) Value {
 	}
 	if pairs, ok := t.RawGetString("map").(*lua.LTable); ok {
 		m := Map{}
-		for key, v := pairs.Next(lua.LNil); key != lua.LNil && s.budget.over == nil; key, v = pairs.Next(key) {
+		for key, v := pairs.Next(lua.LNil); key != lua.LNil && s.budget.take(keyCost); key, v = pairs.Next(key) {
 			m = append(m, Pair{s.value(key, depth), s.value(v, depth)})
 		}
 		return m
 	}
 	if members, ok := t.RawGetString("set").(*lua.LTable); ok {
 		set := Set{}
-		for key, _ := members.Next(lua.LNil); key != lua.LNil && s.budget.over == nil; key, _ = members.Next(key) {
+		for key, _ := members.Next(lua.LNil); key != lua.LNil && s.budget.take(keyCost); key, _ = members.Next(key) {
 			set = append(set, s.value(key, depth))
 		}
 		return set
 	}
 	list := Array{}
+	if n := t.Len(); s.budget.take(stringCost + n*slotCost) {
+		list = make(Array, 0, n)
+	}
 	for i := 1; s.budget.over == nil; i++ {
 		v := t.RawGet(lua.LNumber(i))
 		if v == lua.LNil {

@@ -11,21 +11,18 @@ const maxChain = 100
 
 // join is the operator .. with all its operands.
 func join(c call) int {
-	args := c.args(1)
-	size := 0
-	for _, v := range args {
+	c.work(c.L.GetTop())
+	size, texts := 0, make([]string, 0, 8)
+	for i := range c.L.GetTop() {
+		v := c.L.Get(i + 1)
 		if !lua.LVCanConvToString(v) {
-			return c.push(c.joinPairs(args))
+			return c.push(c.joinPairs(c.args(1)))
 		}
-		size += len(c.display(v))
+		texts = append(texts, c.display(v))
+		size += len(texts[i])
 	}
 	c.demand(size)
-	var b strings.Builder
-	b.Grow(size)
-	for _, v := range args {
-		b.WriteString(c.display(v))
-	}
-	return c.push(lua.LString(b.String()))
+	return c.push(lua.LString(strings.Join(texts, "")))
 }
 
 // joinPairs joins from the right, and uses __concat of operands that have it.

@@ -13,6 +13,7 @@ const (
 	tableCost    = 1024 // one that has been prepared for its first items
 	growthCost   = 2560 // more, for the first key or item of one that was not
 	itemCost     = 96   // an item at the end of a list
+	slotCost     = 16   // an item of a list that does not grow
 	gapCost      = 48   // an item that is skipped
 	keyCost      = 448  // another key
 	functionCost = 256
@@ -45,6 +46,12 @@ func (c call) text(text string) lua.LString {
 func (c call) newTable(items, keys int) *lua.LTable {
 	c.demand(tableCost + items*itemCost + keys*keyCost)
 	return c.L.CreateTable(max(items, 1), max(keys, 1))
+}
+
+// newList makes a table for exactly n items. It asks for the memory of its first growth, too.
+func (c call) newList(n int) *lua.LTable {
+	c.demand(tableCost + n*2*slotCost)
+	return c.L.CreateTable(max(n, 1), 1)
 }
 
 // isIndex reports whether the machine keeps a key in the list part of a table.

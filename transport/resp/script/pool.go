@@ -60,6 +60,11 @@ type Pool struct {
 type places chan struct{}
 
 func (p places) take(ctx context.Context) error {
+	select { // much faster than one with two channels
+	case p <- struct{}{}:
+		return nil
+	default:
+	}
 	select {
 	case p <- struct{}{}:
 		return nil
@@ -92,10 +97,10 @@ func (s *shared) give(n int64) {
 }
 
 // Share limits the memory of all running scripts together, in bytes. It calls charge for what they
-// take and return. Call it before the first run.
+// take and return. One script gets three quarters. Call it before the first run.
 func (p *Pool) Share(memory int64, charge func(n int64)) {
 	p.shared.left.Store(memory)
-	p.shared.charge = charge
+	p.shared.charge, p.memory = charge, min(maxMemory, memory/4*3)
 }
 
 // NewPool returns an empty pool.

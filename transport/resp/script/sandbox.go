@@ -31,11 +31,12 @@ type sandbox struct {
 	step    *lua.LFunction       // of ipairs
 	helpers []*lua.LFunction     // of the rewritten text
 
-	budget budget
-	script *Script // that runs
-	host   Host
-	proto  int // of the answers to the script's commands
-	random drand48
+	budget     budget
+	script     *Script // that runs
+	host       Host
+	proto      int // of the answers to the script's commands
+	random     drand48
+	lastStatus *lua.LTable // see status
 
 	registry *registry // while a library registers its functions
 }
@@ -67,7 +68,7 @@ func (s *sandbox) run(b budget, script *Script, in Invocation, host Host) (answe
 		}
 		s.budget.pause()
 		s.budget.returnShared()
-		s.host, s.budget.Context, s.registry = nil, nil, nil
+		s.host, s.budget.Context, s.registry, s.lastStatus = nil, nil, nil, nil
 		s.global.RawSetString("KEYS", lua.LNil)
 		s.global.RawSetString("ARGV", lua.LNil)
 	}()
@@ -169,7 +170,7 @@ const (
 
 // list returns a list of strings, or nil if there is no memory for them.
 func (s *sandbox) list(list [][]byte) lua.LValue {
-	size := tableCost + len(list)*(stringCost+itemCost)
+	size := tableCost + len(list)*(stringCost+gapCost)
 	for _, b := range list {
 		size += len(b)
 	}
