@@ -3,7 +3,10 @@ package integration
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -108,5 +111,82 @@ func TestSimADeadNodeLeavesNoKeyLocked(t *testing.T) {
 			c.restart(victim.ID)
 			time.Sleep(10 * time.Second)
 		}
+	})
+}
+
+// TestSimClientsOfOtherNodesAreServedBeforeThePushersNextCommand, which deletes the key.
+func TestSimClientsOfOtherNodesAreServedBeforeThePushersNextCommand(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		fronts := &simFronts{cluster: newSimCluster(t, 3, 4)}
+		fronts.serve()
+		pusher, blocked := fronts.dial("n1"), fronts.dial("n2")
+		for i, c := range []struct{ before, wait, push string }{
+			{"PING", "BLPOP a 60", "RPUSH a element"},
+			{"PING", "BLMOVE b done LEFT RIGHT 60", "RPUSH b element"},
+			{"PING", "XREAD BLOCK 60000 STREAMS c $", "XADD c * f element"},
+			{"XGROUP CREATE d g $ MKSTREAM", "XREADGROUP GROUP g me BLOCK 60000 STREAMS d >", "XADD d * f element"},
+		} {
+			pusher.must(t, strings.Fields(c.before)...)
+			fmt.Fprintf(blocked.conn, "%s\r\n", c.wait)
+			time.Sleep(20*time.Millisecond + time.Duration(i%2)*10*time.Second)
+			fmt.Fprintf(pusher.conn, "%s\r\nDEL %s\r\n", c.push, strings.Fields(c.push)[1])
+			if got, err := blocked.read(); !strings.Contains(got, "element") {
+				t.Errorf("%s: %q, %v; want the element", c.wait, got, err)
+			}
+			for range 2 {
+				if _, err := pusher.read(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	})
+}
+
+// TestSimReadsOfManyKeysShowWritesInOrder: a writer counts up one key after the other, and the groups answer at different speeds.
+func TestSimReadsOfManyKeysShowWritesInOrder(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c := newSimCluster(t, 3, 4)
+		fronts, keys := &simFronts{cluster: c}, strings.Fields("a b c d e f")
+		for i, n := range c.init {
+			disk := slowDisk(uint64(i), 2*time.Millisecond)
+			c.nodes[n.ID].fault.Store(&disk)
+		}
+		fronts.serve()
+		writer := fronts.dial("n1")
+		var readers sync.WaitGroup
+		var over atomic.Bool
+		for request, replies := range map[string]int{"MGET f e d c b a\r\n": 1, "GET f\r\nGET e\r\nGET d\r\nGET c\r\nGET b\r\nGET a\r\n": 6} {
+			reader := fronts.dial("n2")
+			readers.Go(func() {
+				for ; !over.Load(); time.Sleep(time.Millisecond) {
+					fmt.Fprint(reader.conn, request)
+					var counts []int
+					for range replies {
+						reply, _ := reader.read()
+						for line := range strings.FieldsSeq(strings.ReplaceAll(reply, "$-1", "0")) {
+							if n, ok := integerIn(line); ok {
+								counts = append(counts, n)
+							}
+						}
+					}
+					if len(counts) != len(keys) || !slices.IsSorted(counts) {
+						t.Errorf("%q shows %v: a later write without an earlier one", request, counts)
+						return
+					}
+				}
+			})
+		}
+		for range 60 {
+			fmt.Fprintf(writer.conn, "INCR %s\r\n", strings.Join(keys, "\r\nINCR "))
+			for range keys {
+				if reply, err := writer.read(); !strings.HasPrefix(reply, ":") {
+					t.Errorf("INCR: %q, %v", reply, err)
+				}
+			}
+		}
+		over.Store(true)
+		readers.Wait()
 	})
 }

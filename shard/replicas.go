@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
@@ -22,13 +24,18 @@ type Replicas struct {
 	reachable func(node string) bool
 	peers     *peerClient
 	work      *tasks.Group
+	commits   *commitSignals
+	received  *atomic.Uint64
 
 	leaders sync.Map // by group: the node that last granted a reservation, or was named as the leader
 }
 
 // Replicas returns the access for an executor.
 func (n *Node) Replicas() *Replicas {
-	return &Replicas{self: n.cfg.ID, ctx: n.ctx, group: n.group, current: n.current.Load, reachable: n.Reachable, peers: n.peers, work: &n.background}
+	return &Replicas{
+		self: n.cfg.ID, ctx: n.ctx, group: n.group, current: n.current.Load, reachable: n.Reachable, peers: n.peers, work: &n.background,
+		commits: &n.commits, received: &n.arrivals.entries,
+	}
 }
 
 // viewPatience is how long View waits for entries. After that, it is faster to ask the leader.
@@ -76,6 +83,51 @@ func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uin
 		}
 	}
 	return false
+}
+
+// Received counts the entries that this node has received. While it stays the same, fresh reads from memory show one instant.
+func (r *Replicas) Received() uint64 { return r.received.Load() }
+
+// Stamp returns a number that grows with each write of the keys. It is 0 unless the replicas here are known to show all earlier writes.
+func (r *Replicas) Stamp(keys [][]byte) uint64 {
+	m, stamp := r.current(), uint64(1)
+	groups := make([]*group, 0, 8)
+	for _, key := range keys {
+		slot := op.SlotOf(key)
+		g := r.group(m.GroupOf(slot))
+		if g == nil {
+			return 0
+		}
+		if !slices.Contains(groups, g) {
+			if index, leased := g.fresh(time.Now(), 0); !leased || g.fsm.Applied() < index {
+				return 0
+			}
+			groups = append(groups, g)
+		}
+		written := g.mustShow(slot, key)
+		if g.fsm.Applied() < written {
+			return 0
+		}
+		stamp += written
+	}
+	return stamp
+}
+
+// Committed returns a channel that is closed when this node has committed the transaction of a reservation over several groups. Its keys
+// are still locked then, so only fresh and linearizable reads are sure to see it. Call cancel in any case.
+func (r *Replicas) Committed(id uint64) (committed <-chan struct{}, cancel func()) {
+	signal := make(chan struct{})
+	r.commits.byID.Store(id, signal)
+	return signal, func() { r.commits.byID.Delete(id) }
+}
+
+// commitSignals has the channels of [Replicas.Committed].
+type commitSignals struct{ byID sync.Map }
+
+func (s *commitSignals) announce(id uint64) {
+	if signal, wanted := s.byID.LoadAndDelete(id); wanted {
+		close(signal.(chan struct{}))
+	}
 }
 
 // NewReservation returns the id for a reservation.

@@ -32,8 +32,8 @@ var workFaults = []fault{
 	},
 	{
 		name: "earlyreply", what: "A script is answered before its commit.",
-		edits: []edit{{`res := b.cfg.Cluster.Do(ctx, txn, caller.Options{User: access.System, Seen: first.Seen, Once: true})`,
-			`var res op.Result; go b.cfg.Cluster.Do(context.WithoutCancel(ctx), txn, caller.Options{User: access.System, Once: true})`}},
+		edits: []edit{{`res := c.cfg.Cluster.Do(ctx, txn, caller.Options{User: access.System, Seen: c.clients[0], Once: true})`,
+			`var res op.Result; go c.cfg.Cluster.Do(context.WithoutCancel(ctx), txn, caller.Options{User: access.System, Once: true})`}},
 		nets: []net{{"TestSimRedisProgramsHold"}},
 	},
 	{
@@ -49,7 +49,7 @@ var workFaults = []fault{
 	{
 		name: "twoversions", what: "A script reads pages of two versions of a collection.",
 		edits: []edit{{`case s.found.Version != root.Version:`, `case false:`}},
-		nets:  []net{{"TestACollectionThatChangesWhileItIsReadIsReadAgain"}},
+		nets:  []net{{"TestACollectionThatShrinksWhileItIsReadIsNotDamaged"}},
 	},
 	{
 		name: "orderbykey", what: "A write overtakes an earlier one of its connection in another group.",
@@ -57,6 +57,21 @@ var workFaults = []fault{
 		nets:  []net{{"TestSimRedisProgramsHold"}, {"TestNothingOvertakesAWrite"}},
 	},
 
+	{
+		name: "tornmget", what: "MGET shows a later write without an earlier one.",
+		edits: []edit{{`versions == nil || slices.Equal(versions, last)`, `len(last) == 0`}},
+		nets:  []net{{"TestSimReadsOfManyKeysShowWritesInOrder"}},
+	},
+	{
+		name: "racingreads", what: "Pipelined reads show a later write without an earlier one.",
+		edits: []edit{{` || c.readsInOrder(slot)`, ``}},
+		nets:  []net{{"TestSimReadsOfManyKeysShowWritesInOrder"}},
+	},
+	{
+		name: "remotewaiter", what: "A pusher does not wait for the blocked clients of other nodes.",
+		edits: []edit{{`a.others.learn(from, m)`, ``}},
+		nets:  []net{{"TestSimClientsOfOtherNodesAreServedBeforeThePushersNextCommand"}},
+	},
 	// Queues.
 	{
 		name: "anyoutcome", what: "A worker that has lost a job can settle it.",

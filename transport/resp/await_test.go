@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -14,8 +13,8 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// waiting waits until so many clients of s wait.
-func waiting(t *testing.T, s *Server, clients int) {
+// awaitBlocked waits until so many clients of s wait.
+func awaitBlocked(t *testing.T, s *Server, clients int) {
 	t.Helper()
 	for {
 		n := 0
@@ -47,14 +46,14 @@ func TestOneElementWakesOneClient(t *testing.T) {
 		if got := clients[i].read(); got != "+PONG" { // it does not wait with the second one
 			t.Errorf("PING: %s", got)
 		}
-		waiting(t, s, i+1)
+		awaitBlocked(t, s, i+1)
 	}
 	for i, want := range []string{"[q 0]", "[q 1]", "[q [2]]", "3", "4"} {
 		c.want(fmt.Sprintf("RPUSH q %d", i), ":1")
 		if got := clients[i].read(); got != want {
 			t.Errorf("client %d got %s, want %s", i, got, want)
 		}
-		waiting(t, s, len(clients)-i-1)
+		awaitBlocked(t, s, len(clients)-i-1)
 	}
 	c.want("LRANGE done 0 -1", "[4 3]")
 	c.want("EXISTS q", ":0")
@@ -69,7 +68,7 @@ func TestSeveralElementsWakeSeveralClients(t *testing.T) {
 	for i := range clients {
 		clients[i] = dial(t, addr)
 		clients[i].send("BZPOPMIN z 0")
-		waiting(t, s, i+1)
+		awaitBlocked(t, s, i+1)
 	}
 	c.want("RPUSH z x", ":1")
 	c.want("DEL z", ":1")
@@ -79,7 +78,7 @@ func TestSeveralElementsWakeSeveralClients(t *testing.T) {
 			t.Errorf("client %d got %s, want %s", i, got, want)
 		}
 	}
-	waiting(t, s, 1)
+	awaitBlocked(t, s, 1)
 	id := clientID(s)
 	c.want(fmt.Sprintf("CLIENT UNBLOCK %d ERROR", id), ":1")
 	if got := clients[2].read(); got != "-UNBLOCKED client unblocked via CLIENT UNBLOCK" {
@@ -150,9 +149,9 @@ func TestWhoeverHasLeftGetsNoElement(t *testing.T) {
 	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
 	gone, next, c := dial(t, addr), dial(t, addr), dial(t, addr)
 	gone.send("BLPOP q 0")
-	waiting(t, s, 1)
+	awaitBlocked(t, s, 1)
 	next.send("BLPOP q 0")
-	waiting(t, s, 2)
+	awaitBlocked(t, s, 2)
 	if runtime.GOOS == "linux" {
 		gone.send("BLPOP q 0") // it stays unread, in front of the end of the connection
 	}
@@ -168,79 +167,12 @@ func TestWhoeverWaitsForAnElementIsToldOfTheStop(t *testing.T) {
 	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
 	c := dial(t, addr)
 	c.send("BLPOP q 0")
-	waiting(t, s, 1)
+	awaitBlocked(t, s, 1)
 	if err := s.Shutdown(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if got := c.read(); !strings.HasPrefix(got, "-CLUSTERDOWN this node is stopping") {
 		t.Errorf("the client was told %q", got)
-	}
-}
-
-// TestANewcomerDoesNotOvertake those who wait at the same key. At its other keys it may try.
-func TestANewcomerDoesNotOvertake(t *testing.T) {
-	t.Parallel()
-	var a queues
-	first, second := &waiter{keys: [][]byte{[]byte("a")}}, &waiter{keys: [][]byte{[]byte("a"), []byte("b"), []byte("a")}}
-	if err := errors.Join(a.enter(first), a.enter(second)); err != nil {
-		t.Fatal(err)
-	}
-	if got := a.turns(second); len(got) != 1 || string(got[0]) != "b" {
-		t.Errorf("the newcomer tries at %q, want b", got)
-	}
-	a.leave(second)
-	if got := a.turns(first); len(a.byKey) != 1 || len(got) != 1 {
-		t.Errorf("the first one tries at %q of %d keys, want a", got, len(a.byKey))
-	}
-}
-
-// TestWaitingIsBounded in the keys of a command, and of all clients of a node together.
-func TestWaitingIsBounded(t *testing.T) {
-	t.Parallel()
-	var a queues
-	keys := func(from, n int) (list [][]byte) {
-		for i := range n {
-			list = append(list, fmt.Append(nil, from+i))
-		}
-		return list
-	}
-	if err := a.enter(&waiter{keys: keys(0, 257)}); err == nil {
-		t.Error("a command waits at 257 keys")
-	}
-	var all []*waiter
-	for first := 0; first < maxAwaitedKeys; {
-		n := 256
-		if first >= maxAwaitedKeys/2 {
-			if err := a.enter(&waiter{keys: keys(first, fewAwaitedKeys+1)}); err == nil {
-				t.Fatalf("whoever waits at many keys gets more than half of all places")
-			}
-			n = fewAwaitedKeys
-		}
-		w := &waiter{keys: keys(first, n)}
-		if err := a.enter(w); err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, w)
-		first += n
-	}
-	if err := a.enter(&waiter{keys: keys(-1, 1)}); err == nil {
-		t.Errorf("clients wait at more than %d keys", maxAwaitedKeys)
-	}
-	for _, w := range all {
-		a.leave(w)
-	}
-	if len(a.byKey) != 0 {
-		t.Errorf("%d keys are left", len(a.byKey))
-	}
-}
-
-func TestNamesWithSpacesShareNoQueue(t *testing.T) {
-	t.Parallel()
-	var a queues
-	first := &waiter{line: line{name: "group a"}, keys: [][]byte{[]byte("b c")}}
-	second := &waiter{line: line{name: "group a b"}, keys: [][]byte{[]byte("c")}}
-	if err := errors.Join(a.enter(first), a.enter(second)); err != nil || len(a.turns(second)) != 1 {
-		t.Errorf("the second client waits behind a client of another stream (%v)", err)
 	}
 }
 
@@ -261,7 +193,7 @@ func TestBlockedClientsAreServedBeforeThePushersNextCommand(t *testing.T) {
 	for _, push := range []string{"RPUSH wait a b", "EVAL return(redis.call('rpush',KEYS[1],'a','b')) 1 wait"} {
 		mover.send("BLMOVE wait active LEFT RIGHT 0")
 		popper.send("BLPOP wait 0")
-		for s.queues.waiters.Load() < 2 {
+		for len(slices.DeleteFunc(s.conns(), func(c *conn) bool { return c.blocked.Load() == nil })) < 2 {
 			pusher.do("PING")
 		}
 		pusher.send(push, "LLEN wait")

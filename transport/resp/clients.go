@@ -253,7 +253,7 @@ func clientUnblock(c *conn, q command.Request, r *wire.Reply) error {
 	case !ok:
 		return wire.ErrNotInteger
 	}
-	r.Flag(slices.ContainsFunc(c.server.conns(), func(x *conn) bool { return x.id == id && x.unblock(failing) }))
+	r.Flag(slices.ContainsFunc(c.server.conns(), func(x *conn) bool { return x.id == id && x.blocked.Load().Unblock(failing) }))
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
+	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -52,13 +53,13 @@ type conn struct {
 	writing       bool             // used only by the reader: a series of batch may have no answer yet
 	pushed        [][]byte         // used only by the reader: see notePushes
 	last          atomic.Pointer[command.Spec]
-	ahead         int                    // used only by the reader: see readsOn
-	working       bool                   // used only by the reader: it has told answers that it is working
-	closing       bool                   // used only by the reader: it stops reading
-	look          *time.Timer            // calls lookForClient during long commands
-	waited        time.Duration          // used only by the reader: how long the present command has waited for others
-	blocked       atomic.Pointer[waiter] // while it waits, see waitIn
-	popped        [][]byte               // used only by the reader: the deliveries of the present command
+	ahead         int                            // used only by the reader: see readsOn
+	working       bool                           // used only by the reader: it has told answers that it is working
+	closing       bool                           // used only by the reader: it stops reading
+	look          *time.Timer                    // calls lookForClient during long commands
+	waited        time.Duration                  // used only by the reader: how long the present command has waited for others
+	blocked       atomic.Pointer[waiting.Waiter] // while it waits, see waitIn
+	popped        [][]byte                       // used only by the reader: the deliveries of the present command
 
 	mu       sync.Mutex
 	label    label           // for CLIENT LIST, so other connections read it; only the reader changes it

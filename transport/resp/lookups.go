@@ -23,22 +23,23 @@ const (
 // lookups are GETs of one connection that can be answered at once, or reads of elements. Most reads in a pipeline can. All are the same
 // command. Its memory is reused.
 type lookups struct {
-	server  *Server
-	cmd     *command.Spec
-	asked   []op.Lookup
-	reads   []op.Elements   // for asked
-	words   [][]byte        // for reads
-	ends    []int           // the end of each GET, in the bytes from the client
-	seen    []op.GroupIndex // the log index that each answer shows
-	out     wire.Reply
-	start   int // where they begin in out
-	last    int // size of the answers to the last burst
-	bursts  int
-	missed  int // how many of them found nothing
-	answer  func(i int, res *op.Result) (more bool)
-	traffic *traffic  // counts what they cost; usually nil
-	noted   time.Time // until when it has counted
-	singly  int       // how many of the next GETs are executed one by one, see refresh
+	server   *Server
+	cmd      *command.Spec
+	asked    []op.Lookup
+	reads    []op.Elements   // for asked
+	words    [][]byte        // for reads
+	ends     []int           // the end of each GET, in the bytes from the client
+	seen     []op.GroupIndex // the log index that each answer shows
+	out      wire.Reply
+	start    int // where they begin in out
+	last     int // size of the answers to the last burst
+	bursts   int
+	missed   int // how many of them found nothing
+	answer   func(i int, res *op.Result) (more bool)
+	traffic  *traffic  // counts what they cost; usually nil
+	noted    time.Time // until when it has counted
+	received uint64    // Replicas.Received before the burst
+	singly   int       // how many of the next GETs are executed one by one, see refresh
 }
 
 func newLookups(s *Server) *lookups {
@@ -243,6 +244,7 @@ func (l *lookups) run(out wire.Reply) (n, size int) {
 	if l.traffic != nil {
 		l.noted = time.Now()
 	}
+	l.received = l.server.cfg.Replicas.Received()
 	n = l.server.cfg.Node.LookUp(l.asked, l.answer)
 	l.last = len(l.out.B) - l.start
 	if n == 0 {
@@ -274,5 +276,6 @@ func (l *lookups) render(i int, res *op.Result) (more bool) {
 	} else {
 		command.RenderElements(&l.out, *res)
 	}
-	return len(l.out.B)-l.start < lookupBytes
+	// If this read may show a write from after the start of the burst, the next one must also show those before that write.
+	return len(l.out.B)-l.start < lookupBytes && (!l.asked[i].Fresh || l.server.cfg.Replicas.Received() == l.received)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
 )
 
 // Node is what this package needs from its node, besides the caller.
@@ -40,13 +41,46 @@ type Replicas = exec.Replicas
 // batchMark is the first byte of commands that a node with release 1.0.0 forwards to a leader. If the answer is empty, it runs them itself.
 const batchMark = 'e'
 
+// finishedMark is a message that is answered when the leaders have applied all writes that the node has acknowledged.
+const finishedMark = 'f'
+
 // handle answers a message from another node.
 func (s *Server) handle(from string, message []byte) ([]byte, error) {
 	switch {
 	case len(message) > 0 && message[0] == scriptMark:
 		return s.toldOfScripts(message[1:])
+	case len(message) > 0 && message[0] == waiting.Mark:
+		return nil, s.queues.Handle(from, message[1:])
+	case len(message) > 0 && message[0] == finishedMark:
+		ctx, cancel := context.WithTimeout(s.ctx, pubsub.Patience)
+		defer cancel()
+		s.executor.AwaitFinished(ctx)
+		return nil, nil
 	case len(message) > 0 && message[0] == batchMark:
 		return op.EncodeDetail(struct{}{}), nil
 	}
 	return s.hub.Handle(from, message)
+}
+
+// askOthers sends a message to all nodes that can be reached. It returns the first answer that is not empty, and "" without one.
+func (s *Server) askOthers(ctx context.Context, message []byte) string {
+	ctx, cancel := context.WithTimeout(ctx, pubsub.Patience)
+	defer cancel()
+	others := s.cfg.Node.Others()
+	answers, asked := make(chan []byte, len(others)), 0
+	for _, node := range others {
+		if s.cfg.Node.Reachable(node) {
+			asked++
+			go func() {
+				answer, _ := s.cfg.Node.Tell(ctx, node, message) // none if it fails
+				answers <- answer
+			}()
+		}
+	}
+	for range asked {
+		if answer := <-answers; len(answer) > 0 {
+			return string(answer)
+		}
+	}
+	return ""
 }

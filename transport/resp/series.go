@@ -92,7 +92,7 @@ func (c *conn) begin(it *item) {
 	}
 	c.underWay.add(key, s)
 	switch {
-	case alone && c.session.Level == op.Session:
+	case alone && (c.session.Level == op.Session || c.readsInOrder(slot)):
 		// Another replica may answer, and show more than this node's. So the next read must know what
 		// this one has seen.
 		c.leave()
@@ -100,6 +100,12 @@ func (c *conn) begin(it *item) {
 	case !alone && (s.size >= seriesBytes || len(s.ops) >= c.mostInSeries() || it.Has(command.Searches)):
 		c.leave()
 	}
+}
+
+// readsInOrder reports whether later reads must wait for one of a slot. Where each read takes a round trip, they run at the same time.
+func (c *conn) readsInOrder(slot uint16) bool {
+	cfg := &c.server.cfg
+	return !c.orderByKey && cfg.Cluster.Served(c.session.Level) == op.Fresh && cfg.Replicas.Applied(cfg.Cluster.Map().GroupOf(slot)) > 0
 }
 
 // add appends the operation of a command, and reserves the place of its answer.

@@ -34,26 +34,7 @@ func (s *Server) tellScripts(ctx context.Context, news scriptNews) string {
 	default:
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, pubsub.Patience)
-	defer cancel()
-	message := append([]byte{scriptMark}, op.EncodeDetail(news)...)
-	others := s.cfg.Node.Others()
-	answers, waiting := make(chan []byte, len(others)), 0
-	for _, node := range others {
-		if s.cfg.Node.Reachable(node) {
-			waiting++
-			go func() {
-				answer, _ := s.cfg.Node.Tell(ctx, node, message) // none if it fails
-				answers <- answer
-			}()
-		}
-	}
-	for range waiting {
-		if answer := <-answers; len(answer) > 0 {
-			return string(answer)
-		}
-	}
-	return ""
+	return s.askOthers(ctx, append([]byte{scriptMark}, op.EncodeDetail(news)...))
 }
 
 // toldOfScripts answers tellScripts.

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -45,8 +46,8 @@ func awaitStreams(c *conn, q command.Request, r *wire.Reply) error {
 	case s.Group != nil && (old || !s.Waits): // nobody waits for what a consumer has got before
 		return c.transact([]command.Request{q}, r, func(t *command.Tx) error { return t.Execute(q, r) })
 	case s.Group != nil:
-		return c.waitIn(line{name: "group " + string(s.Group)}, s.Keys, s.Timeout, r, func(w *waiter, keys [][]byte) (bool, error) {
-			return c.readStreams(only(s, keys), w.again, r)
+		return c.waitIn(waiting.Consumers(s.Group), s.Keys, s.Timeout, r, func(w *waiting.Waiter, keys [][]byte) (bool, error) {
+			return c.readStreams(only(s, keys), w.Again, r)
 		})
 	case !s.Waits:
 		found, err := c.readStreams(s, false, r)
@@ -55,13 +56,13 @@ func awaitStreams(c *conn, q command.Request, r *wire.Reply) error {
 		}
 		return err
 	}
-	return c.waitIn(line{name: "readers", together: true}, s.Keys, s.Timeout, r, func(w *waiter, _ [][]byte) (bool, error) {
+	return c.waitIn(waiting.Readers, s.Keys, s.Timeout, r, func(w *waiting.Waiter, _ [][]byte) (bool, error) {
 		if slices.ContainsFunc(s.IDs, isNewest) {
 			if err := c.beginAtNewest(&s); err != nil {
 				return false, err
 			}
 		}
-		return c.readStreams(s, w.again, r)
+		return c.readStreams(s, w.Again, r)
 	})
 }
 

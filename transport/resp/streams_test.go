@@ -22,7 +22,7 @@ func TestReadersOfStreamsWait(t *testing.T) {
 	} {
 		clients[i] = dial(t, addr)
 		clients[i].send(command)
-		waiting(t, s, i+1)
+		awaitBlocked(t, s, i+1)
 	}
 	want := func(client int, answer string) {
 		t.Helper()
@@ -34,12 +34,12 @@ func TestReadersOfStreamsWait(t *testing.T) {
 	for _, i := range []int{1, 2, 3, 5} {
 		want(i, "[[s [[2-1 [f v]]]]]")
 	}
-	waiting(t, s, 2)
+	awaitBlocked(t, s, 2)
 	c.want("XADD s 8-1 f w", "8-1")
 	want(0, "[[s [[8-1 [f w]]]]]")
 	want(4, "[[s [[8-1 [f w]]]]]")
 	clients[0].send("XREADGROUP GROUP g c BLOCK 0 STREAMS s >")
-	waiting(t, s, 1)
+	awaitBlocked(t, s, 1)
 	c.want("XGROUP DESTROY s g", ":1")
 	if got := clients[0].read(); !strings.HasPrefix(got, "-NOGROUP") {
 		t.Errorf("the group is gone: %s", got)

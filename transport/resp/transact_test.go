@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/onenode"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
@@ -115,6 +117,67 @@ func TestACollectionThatChangesWhileItIsReadIsReadAgain(t *testing.T) {
 		c := dial(t, addr)
 		c.want("LMPOP 1 k LEFT COUNT 2", "[k [990 991]]")
 		c.want("LLEN k", ":8")
+	}
+}
+
+// TestACollectionThatShrinksWhileItIsReadIsNotDamaged: its pages go after its root was read.
+func TestACollectionThatShrinksWhileItIsReadIsNotDamaged(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	var left atomic.Int64
+	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Replicas(), func() {
+		if left.Add(-1) == 0 {
+			node.Do(op.Request{Op: op.Element{Key: []byte("k"), Name: []byte("lpop"), Args: [][]byte{[]byte("999")}}})
+		}
+	}}})
+	c := dial(t, addr)
+	c.want("RPUSH k"+numbers("%d", 1000), ":1000")
+	left.Store(2)
+	c.wantEval("999", `return redis.call("lpop", "k")`, "0") // without declared keys, an error is not tried again
+}
+
+// TestTransactionsGrowInProportion counts the memory that all parts of a node allocate, so it must not run beside other tests.
+func TestTransactionsGrowInProportion(t *testing.T) {
+	allocated := func(keys int) (bytes, objects float64) {
+		_, addr := startServer(t, ServerConfig{Node: newTestNode(t), CommandTimeout: time.Hour})
+		c, line := dial(t, addr), "MSETNX"+numbers("{one}%d v", keys)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		c.want(line, ":1")
+		runtime.ReadMemStats(&after)
+		return float64(after.TotalAlloc - before.TotalAlloc), float64(after.Mallocs - before.Mallocs)
+	}
+	smallBytes, smallObjects := allocated(10_000)
+	bytes, objects := allocated(100_000)
+	if bytes > 15*smallBytes || objects > 15*smallObjects {
+		t.Errorf("ten times the keys take %.1f times the bytes and %.1f times the objects", bytes/smallBytes, objects/smallObjects)
+	}
+}
+
+// TestAReplyLeavesAfterTheDecision, while a group has not finished. Reads wait for that group.
+func TestAReplyLeavesAfterTheDecision(t *testing.T) {
+	t.Parallel()
+	for read, want := range map[string]string{"DBSIZE": ":2", "MGET A B": "[1 2]", "READMODE session,MGET A B": "[1 2]"} {
+		node := &testNode{Node: onenode.New(t), kept: make(chan struct{}, 1000)}
+		node.Start(within(t, node).DoPart)
+		a, b := keysApart(node)
+		var held atomic.Bool
+		node.setHold(func(req op.Request) bool { return req.Op.Code() == op.CodeFinish && !held.Swap(true) })
+		c := connect(t, node)
+		c.want("MSET "+a+" 1 "+b+" 2", "+OK")
+		<-node.kept
+		lines := strings.Split(strings.Replace(read, "A B", a+" "+b, 1), ",")
+		c.send(lines...)
+		for other, i := connect(t, node), 0; i < 20; i++ {
+			other.do("PING")
+		}
+		node.release(0)
+		for range lines[1:] {
+			c.read()
+		}
+		if got := c.read(); got != want {
+			t.Errorf("%s: %s, want %s", read, got, want)
+		}
 	}
 }
 

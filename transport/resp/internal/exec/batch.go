@@ -3,22 +3,19 @@ package exec
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/backoff"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // This file runs jobs in one transaction, until they are committed or must take another step.
 
 const (
-	// A shared run starts no further unit after runTime. A unit that is not done after twice as long runs alone.
-	runTime = 25 * time.Millisecond
+	// A shared run starts no further unit after runTime. A unit that is not done after shortTime runs alone.
+	runTime   = 50 * time.Millisecond
+	shortTime = 75 * time.Millisecond
 	// reserveTime is how long the batch of a group waits for its keys.
 	reserveTime = 100 * time.Millisecond
 	// firstLease is how long keys are reserved for a short run. It doubles with each further one.
@@ -94,6 +91,7 @@ func (b *batch) release(j *Job, next step, err *op.Error) {
 
 // attempt runs and commits the jobs. If it returns false, nothing has happened, and b.lost says why.
 func (b *batch) attempt(try int) (settled bool) {
+	b.awaitKeys()
 	r := b.newReservation()
 	defer r.release()
 	if !b.reserve(r, try) {
@@ -143,7 +141,8 @@ func (b *batch) reserve(r *reservation, try int) bool {
 	}
 	ctx, lease := first.ctx, min(firstLease<<min(try, 8), b.cfg.Timeout)
 	if first.Long {
-		lease = 2 * b.cfg.Timeout // for the run and the commit
+		deadline, _ := first.whole.Deadline()
+		lease = time.Until(deadline) + b.cfg.Timeout // for the run and the commit
 	}
 	if b.step == withGroup {
 		var cancel context.CancelFunc
@@ -171,7 +170,7 @@ func (b *batch) newTx() *Tx {
 // run executes the first jobs, and returns how many.
 func (b *batch) run(t *Tx) (n int) {
 	begun := time.Now()
-	short, cancel := context.WithTimeout(b.ctx, 2*runTime)
+	short, cancel := context.WithTimeout(b.ctx, shortTime)
 	defer cancel()
 	full := func() bool { return t.unit > 0 && (t.held > sharedBytes || time.Since(begun) > runTime) }
 	for n < len(b.jobs) && !full() {
@@ -179,7 +178,10 @@ func (b *batch) run(t *Tx) (n int) {
 		err := b.runJob(short, t, j, full)
 		switch {
 		case !b.shared():
-			j.Long = j.Long || time.Since(begun) > 2*runTime
+			j.Long = j.Long || time.Since(begun) > shortTime
+			if t.err == nil && time.Since(begun) > b.cfg.Timeout/4 {
+				j.ctx = j.whole // there must be time for another run
+			}
 			return 1
 		case t.err != nil:
 			return n
@@ -205,7 +207,7 @@ func (b *batch) runJob(short context.Context, t *Tx, j *Job, full func() bool) *
 	for j.done = 0; more && j.done < j.Units && (j.done == 0 || !full()); j.done++ {
 		ctx := short
 		if t.shared = b.shared() || j.done > 0; !t.shared {
-			ctx = j.ctx
+			ctx = j.whole
 		}
 		before := t.beginUnit(ctx, j.User)
 		more = j.Run(t, j.done) && t.err == nil
@@ -215,48 +217,6 @@ func (b *batch) runJob(short context.Context, t *Tx, j *Job, full func() bool) *
 		}
 	}
 	return nil
-}
-
-// commit stores what jobs have done. Its time does not end with theirs, so that they learn the true outcome.
-func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
-	txn, first := t.changes(), jobs[0]
-	if txn.NumSlots() == 0 || len(txn.Then) == 0 && len(txn.Compares) == 1 && t.source.fresh { // one read of the latest state
-		return op.Result{}
-	}
-	if !b.shared() && errors.Is(first.ctx.Err(), context.Canceled) {
-		return op.Fail(errOverdue())
-	}
-	groups := r.name(&txn, t.source.groups, t.logsPages() && first.Observe == nil)
-	deadline, _ := jobs[len(jobs)-1].ctx.Deadline()
-	ctx, cancel := context.WithTimeout(b.ctx, max(time.Until(deadline), b.cfg.Timeout/2)+4*time.Duration(txn.ExtraTime())*time.Millisecond)
-	defer cancel()
-	res := b.cfg.Cluster.Do(ctx, txn, caller.Options{User: access.System, Seen: first.Seen, Once: true})
-	if res.Err == nil && !res.Unmet && len(txn.Then) > 0 && !op.NeedsStaging(txn) {
-		r.endedIn(groups)
-	}
-	if first.Observe != nil {
-		first.Observe(txn, &res)
-	}
-	for _, group := range append(groups, b.splitFrom(t.source.groups)...) {
-		index := first.Seen.Newest(group)
-		b.seen.Note(group, index)
-		for _, j := range jobs[1:] {
-			j.Seen.Note(group, index)
-		}
-	}
-	return res
-}
-
-// splitFrom returns the groups that were made after a map.
-func (x *Executor) splitFrom(old *placement.Map) (groups []uint64) {
-	if m := x.cfg.Cluster.Map(); m.Epoch != old.Epoch {
-		for _, g := range m.Groups {
-			if _, known := old.Group(g.ID); !known {
-				groups = append(groups, g.ID)
-			}
-		}
-	}
-	return groups
 }
 
 func (t *Tx) usedKeys() [][]byte {

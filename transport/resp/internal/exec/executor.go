@@ -30,6 +30,9 @@ const (
 type Replicas interface {
 	Applied(group uint64) uint64
 	View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool
+	Received() uint64
+	Stamp(keys [][]byte) uint64
+	Committed(id uint64) (committed <-chan struct{}, cancel func())
 	NewReservation() uint64
 	Reserve(ctx context.Context, group, id uint64, keys [][]byte, lease time.Duration) (index uint64, waited bool)
 	Release(group, id uint64)
@@ -38,27 +41,25 @@ type Replicas interface {
 // Config configures an [Executor].
 type Config struct {
 	Cluster  *caller.Caller
-	Replicas Replicas      // nil: all reads go through Cluster, and nothing is reserved
+	Replicas Replicas
 	Clock    func() int64  // ms since the Unix epoch
 	Timeout  time.Duration // of a command
 	Publish  func(ctx context.Context, messages []Message)
 }
 
-// Executor runs the jobs of a node. It has no goroutines.
+// Executor runs the jobs of a node.
 type Executor struct {
 	cfg  Config
 	ctx  context.Context // of commits, which do not end with one of their clients
 	seen caller.Seen     // by all jobs together
 
-	mu     sync.Mutex
-	queues map[queueName]*queue
+	mu        sync.Mutex
+	queues    map[queueName]*queue
+	finishing []*finishing // replaced, never changed
 }
 
 // New returns an executor. Its commits end with ctx.
 func New(ctx context.Context, cfg Config) *Executor {
-	if cfg.Replicas == nil {
-		cfg.Replicas = noReplicas{}
-	}
 	return &Executor{cfg: cfg, ctx: ctx, queues: map[queueName]*queue{}}
 }
 
@@ -70,16 +71,18 @@ type Job struct {
 	Run  func(t *Tx, unit int) (more bool)
 	Keys [][]byte // that it is known to use
 
-	User         *access.User
-	Seen         *caller.Seen
-	Memory       *budget.Account // nil: not counted
-	ReadOnly     bool            // it is not expected to write
-	Linearizable bool            // its reads must not rely on clocks
-	Long         bool            // it is known to take long
+	User      *access.User
+	Seen      *caller.Seen
+	Memory    *budget.Account // nil: not counted
+	ReadOnly  bool            // it is not expected to write
+	Level     op.Level        // at which its client reads
+	Long      bool            // it is known to take long
+	MayBeLong bool            // it gets all the time of its context only if it computes, and otherwise Config.Timeout
 	// Observe gets each read and the commit, with their results. It may be nil.
 	Observe func(o op.Op, res *op.Result)
 
-	ctx   context.Context
+	ctx   context.Context // bounds its waits
+	whole context.Context // bounds a run by itself
 	next  step
 	done  int // units of the last run
 	err   *op.Error
@@ -103,6 +106,11 @@ func (x *Executor) Do(ctx context.Context, j *Job) (done int, err *op.Error) {
 	x.seen.Join(j.Seen)
 	group, local := x.groupOf(j.Keys)
 	j.ctx, j.done, j.err, j.next = ctx, j.Units, nil, withGroup
+	if j.whole = ctx; j.MayBeLong && !j.Long {
+		var cancel context.CancelFunc
+		j.ctx, cancel = context.WithTimeout(ctx, x.cfg.Timeout)
+		defer cancel()
+	}
 	switch {
 	case j.Long || j.ReadOnly || j.Observe != nil:
 		j.next = alone
@@ -257,17 +265,20 @@ func errQueue() *op.Error {
 	return &op.Error{Kind: op.KindLocked, Message: "the commands before this one on the same keys took too long; nothing happened"}
 }
 
-// noReplicas is a node without replicas, whose leaders grant nothing.
-type noReplicas struct{}
+// NoReplicas is a node without replicas, whose leaders grant nothing.
+type NoReplicas struct{}
 
-func (noReplicas) Applied(uint64) uint64  { return 0 }
-func (noReplicas) NewReservation() uint64 { return 0 }
-func (noReplicas) Release(_, _ uint64)    {}
+func (NoReplicas) Applied(uint64) uint64                      { return 0 }
+func (NoReplicas) NewReservation() uint64                     { return 0 }
+func (NoReplicas) Received() uint64                           { return 0 }
+func (NoReplicas) Stamp([][]byte) uint64                      { return 0 }
+func (NoReplicas) Committed(uint64) (<-chan struct{}, func()) { return nil, func() {} }
+func (NoReplicas) Release(_, _ uint64)                        {}
 
-func (noReplicas) View(context.Context, uint64, []byte, uint64, int64, func(op.View)) bool {
+func (NoReplicas) View(context.Context, uint64, []byte, uint64, int64, func(op.View)) bool {
 	return false
 }
 
-func (noReplicas) Reserve(context.Context, uint64, uint64, [][]byte, time.Duration) (uint64, bool) {
+func (NoReplicas) Reserve(context.Context, uint64, uint64, [][]byte, time.Duration) (uint64, bool) {
 	return 0, false
 }

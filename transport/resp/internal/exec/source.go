@@ -77,9 +77,11 @@ func (s *source) ask(ctx context.Context, o op.Routed) op.Result {
 	if ctx.Err() != nil {
 		return op.Fail(errOverdue())
 	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
 	opts := caller.Options{User: access.System, Level: op.Fresh}
 	if s.job != nil {
-		if opts.Seen = s.job.Seen; s.job.Linearizable {
+		if opts.Seen = s.job.Seen; s.job.Level == op.Linearizable {
 			opts.Level = op.Linearizable
 		}
 	}

@@ -1,0 +1,120 @@
+package resp
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// MGET and EXISTS ask each group by itself, and still show one instant. See docs/decisions/0090-order-of-pipelines.md.
+
+// readRounds is how often the keys are read before a transaction does it.
+const readRounds = 3
+
+// manyRead writes the reply to a command, and returns the versions of its keys, or nil if one operation has read them all.
+type manyRead func(ctx context.Context, c *conn, q command.Request, r *wire.Reply) (versions []uint64, err error)
+
+// atOneInstant accepts a reply if the node has received no write of the keys meanwhile, or if the round before had the same versions.
+func atOneInstant(read manyRead) handler {
+	return func(c *conn, q command.Request, r *wire.Reply) error {
+		ctx, cancel := c.limitedFor(len(q.Args) > longElements)
+		defer cancel()
+		cfg, most := &c.server.cfg, op.MaxTxnKeys
+		if cfg.Cluster.Map().FeatureLevel < op.LargeTransactions {
+			most = op.MaxTxnOps
+		}
+		if c.orderByKey || c.session.Level < op.Linearizable || len(q.Args) == 1 || len(q.Args) > most {
+			_, err := read(ctx, c, q, r)
+			return err
+		}
+		var last []uint64
+		for range readRounds {
+			before := cfg.Replicas.Stamp(q.Args)
+			versions, err := read(ctx, c, q, r)
+			if err != nil || versions == nil || slices.Equal(versions, last) {
+				return err
+			}
+			if c.session.Level == op.Fresh && before != 0 && cfg.Replicas.Stamp(q.Args) == before {
+				return nil
+			}
+			last, r.B = versions, r.B[:0]
+		}
+		return c.transact([]command.Request{q}, r, func(t *command.Tx) error { return t.Execute(q, r) })
+	}
+}
+
+func exists(ctx context.Context, c *conn, q command.Request, r *wire.Reply) (versions []uint64, err error) {
+	n := int64(0)
+	err = c.stats(ctx, q.Args, func(_ []byte, res op.Result) {
+		if versions = append(versions, res.Version); res.Found {
+			n++
+		}
+	})
+	r.Integer(n)
+	return versions, err
+}
+
+// stats calls tell with what there is at each key, in their order.
+func (c *conn) stats(ctx context.Context, keys [][]byte, tell func(key []byte, res op.Result)) error {
+	const together = 128
+	for chunk := range slices.Chunk(keys, together) {
+		var asked sync.WaitGroup
+		results := make([]op.Result, len(chunk))
+		for i, key := range chunk {
+			asked.Go(func() { results[i] = c.do(ctx, op.Stat{Key: key}) })
+		}
+		asked.Wait()
+		for i, res := range results {
+			if res.Err != nil {
+				return wire.ErrorOf(res.Err)
+			}
+			tell(chunk[i], res)
+		}
+	}
+	return nil
+}
+
+// partsTogether is how many parts of an MGET run at the same time. Each has up to op.MaxPayload
+// bytes.
+const partsTogether = 8
+
+// itemCost is the memory of a result in bytes, without its key and value.
+const itemCost = 80
+
+func mget(ctx context.Context, c *conn, q command.Request, r *wire.Reply) ([]uint64, error) {
+	memory := c.newPart()
+	defer memory.Set(0)
+	size, batches := 0, 0
+	items := make([]*op.Item, len(q.Args))
+	get := func(batch []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(batch)} }
+	if err := c.doMany(ctx, q.Args, c.session, get, partsTogether, func(batch []int, res *op.Result) error {
+		if size += res.Payload(); size > c.server.cfg.MaxAnswer {
+			return wire.ErrLongAnswer
+		}
+		batches++
+		memory.Set(size + len(q.Args)*(wire.ArgCost+itemCost))
+		for n, i := range batch {
+			items[i] = &res.Items[n]
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	r.Fits(size) // reserve the memory once, instead of in steps
+	r.Array(len(items))
+	versions := make([]uint64, len(items))
+	for i, it := range items {
+		versions[i] = it.Version
+		r.Record(it.Value, it.Found)
+		it.Value = nil // the answer has a copy
+	}
+	if batches == 1 {
+		return nil, nil
+	}
+	return versions, nil
+}
