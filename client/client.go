@@ -89,8 +89,10 @@ func (c *Client) EndSessions(ctx context.Context) error { return c.caller.EndSes
 
 // do does an operation. level is that of a read.
 func (c *Client) do(ctx context.Context, o op.Op, level Level) (op.Result, error) {
-	if err := o.Check(caller.Limits); err != nil {
-		return op.Result{}, err
+	if txn, ok := o.(op.Txn); !ok || !c.caller.Oversized(txn) { // else its coordinator checks it
+		if err := o.Check(caller.Limits); err != nil {
+			return op.Result{}, err
+		}
 	}
 	if err := level.check(); err != nil {
 		return op.Result{}, err

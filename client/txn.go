@@ -16,7 +16,8 @@ import (
 // Else the same {tag}. A transaction over several groups takes longer, and locks its keys meanwhile. If others keep
 // the keys locked until ctx ends, it fails with ErrUnavailable. Keys with the same {tag} are in one group.
 //
-// Each list has at most 200,000 elements. All keys and values together have at most 16 MiB. A key may occur once in If,
+// Each list has at most 200,000 elements. All keys and values together have at most 96 MiB, or 16 MiB with Else.
+// The results have at most 16 MiB. A key may occur once in If,
 // and be written once in a list. Only commands on a collection may follow each other on one key. They count as one
 // element, and a list has at most 4,096 of them.
 type Txn struct {

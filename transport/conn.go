@@ -215,8 +215,8 @@ func (c *Conn) take(b []byte) (burst []byte, more bool) {
 func (c *Conn) send(b []byte, cl *call) []byte {
 	start := len(b)
 	b = cl.req.AppendTo(begin(b))
-	if size := len(b) - start - headerSize; size > op.MaxMessage {
-		cl.complete(op.Result{}, op.Invalid("request", "has %d bytes; the limit is %d", size, op.MaxMessage))
+	if err := checkSize(cl.req.Op, len(b)-start-headerSize); err != nil {
+		cl.complete(op.Result{}, err)
 		return b[:start]
 	}
 	cl.id = c.nextID(op.PatienceOf(cl.req.Op) > 0)

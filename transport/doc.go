@@ -7,7 +7,7 @@
 // A connection carries frames in both directions. All numbers are big-endian.
 //
 //	offset size field
-//	     0    4 length    of all that follows, 12 to 12 + op.MaxMessage
+//	     0    4 length    of all that follows, 12 to 12 + op.MaxMessage; 97 MiB for a txn with an id
 //	     4    1 version   1, the newest that the sender speaks
 //	     5    1 type      1 request, 2 response, 3 goodbye
 //	     6    1 older     how many older versions the client speaks, too; 0 from a node

@@ -14,8 +14,21 @@ const (
 	lengthSize    = 4  // bytes of the length field; the length does not include them
 	headerSize    = 16 // bytes before the body
 	minLength     = headerSize - lengthSize
-	maxLength     = minLength + op.MaxMessage
+	maxLength     = minLength + maxRequest
+	maxRequest    = op.MaxTxnBytes + 1<<20 // bytes of a body, see checkSize
 )
+
+// checkSize refuses a request of too many bytes. Only a transaction with an id can exceed a log entry: its coordinator divides it.
+func checkSize(o op.Op, size int) *op.Error {
+	most := op.MaxMessage
+	if txn, ok := o.(op.Txn); ok && txn.Spans() {
+		most = maxRequest
+	}
+	if size > most {
+		return op.Invalid("request", "has %d bytes; the limit is %d", size, most)
+	}
+	return nil
+}
 
 type kind uint8
 
@@ -52,7 +65,7 @@ func begin(b []byte) []byte {
 	return append(b, room[:]...)
 }
 
-// seal completes a frame that was started with begin. The body may have at most op.MaxMessage
+// seal completes a frame that was started with begin. The body may have at most maxRequest
 // bytes.
 func seal(f []byte, k kind, id uint32) {
 	binary.BigEndian.PutUint32(f, uint32(len(f)-lengthSize))

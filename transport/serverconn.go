@@ -168,6 +168,10 @@ func (c *serverConn) serve(f frame) {
 		c.answer(f, 0).Reply(op.Fail(badRequest(err)))
 		return
 	}
+	if err := checkSize(req.Op, len(f.body)); err != nil {
+		c.answer(f, 0).Reply(op.Fail(err))
+		return
+	}
 	if o, ok := req.Op.(op.Login); ok {
 		c.answer(f, 0).Reply(c.login(o))
 		return

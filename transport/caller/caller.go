@@ -89,11 +89,14 @@ func (o Options) At(level op.Level) Options {
 // A transaction may have keys of several groups. Other operations must not: use [Caller.DoMany] and
 // [Caller.Scan] for them.
 func (c *Caller) Do(ctx context.Context, o op.Op, opts Options) op.Result {
-	res := c.doOne(ctx, o, opts)
-	if res.Err != errSplit {
-		return res
-	}
 	txn, ok := o.(op.Txn)
+	if !ok || !c.Oversized(txn) || op.ReservationOf(txn.Compares) != 0 { // an executor's transaction is staged directly
+		if res := c.doOne(ctx, o, opts); res.Err != errSplit {
+			return res
+		}
+	} else if err := c.checkOversized(txn, &opts); err != nil {
+		return op.Fail(err)
+	}
 	switch {
 	case !ok:
 		return op.Fail(errSeveralGroups())

@@ -102,8 +102,13 @@ func (a *call) why() error {
 	return a.reason
 }
 
-// patienceOf returns how long the answer to o may take on purpose.
-func patienceOf(o op.Op) time.Duration { return time.Duration(op.PatienceOf(o)) * time.Millisecond }
+// patienceOf returns how long the answer to o may take on purpose, or because of its size.
+func patienceOf(o op.Op) time.Duration {
+	if txn, ok := o.(op.Txn); ok {
+		return 3 * time.Duration(txn.ExtraTime()) * time.Millisecond // for each step of two-phase commit
+	}
+	return time.Duration(op.PatienceOf(o)) * time.Millisecond
+}
 
 // limit returns the time limit of a call that begins now.
 func (a *call) limit(ctx context.Context, now time.Time) time.Time {

@@ -15,6 +15,13 @@ type Fence struct {
 	Other *Fence
 }
 
+func (f *Fence) checkSingle() *op.Error {
+	if f.Other == nil {
+		return nil
+	}
+	return op.Invalid("lock", "there are two, %.64q and %.64q; an operation can be done under one lock", f.Other.Name, f.Name)
+}
+
 // admissions is how often an operation looks whether the lock is held. Once is enough, unless it takes seconds.
 const admissions = 4
 
@@ -24,7 +31,7 @@ func (c *Caller) doFenced(ctx context.Context, o op.Op, opts Options) op.Result 
 	opts.Fence = nil
 	switch {
 	case fence.Other != nil:
-		return op.Fail(op.Invalid("lock", "there are two, %.64q and %.64q; an operation can be done under one lock", fence.Other.Name, fence.Name))
+		return op.Fail(fence.checkSingle())
 	case !op.Has(o, op.InTxn) && !op.Has(o, op.Numbered):
 		return op.Fail(errNotFenced(o))
 	}

@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -73,4 +74,19 @@ func (c *Caller) removePieces(ctx context.Context, pieces []op.Attach) {
 		}
 		c.do(ctx, o, Options{})
 	}
+}
+
+// Oversized reports whether a transaction is too large for one entry, so that it goes to a coordinator, like one over several groups.
+func (c *Caller) Oversized(o op.Txn) bool {
+	return len(o.Else) == 0 && o.Size() > op.MaxPayload && c.Map().FeatureLevel >= op.LargeTransactions
+}
+
+func (c *Caller) checkOversized(o op.Txn, opts *Options) *op.Error {
+	if size := o.Size(); size > op.MaxTxnBytes {
+		return op.Invalid("txn", "has %d bytes; the limit is %d", size, op.MaxTxnBytes)
+	}
+	if f := opts.Fence; f != nil {
+		return cmp.Or(f.checkSingle(), c.forbids(op.Fenced{Name: f.Name, Token: f.Token, Op: o}, opts))
+	}
+	return c.forbids(o, opts)
 }

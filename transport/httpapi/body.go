@@ -19,6 +19,9 @@ const firstRead = 4 << 10
 // Otherwise many large bodies would block the processor.
 const maxRead = 64 << 10
 
+// largeBodies is how many times MaxBody a transaction may have. By default, 64 MiB of values fit in base64.
+const largeBodies = 4
+
 // takeBody reads the request's body, if the action takes one. If the request names no media type,
 // the action's own is assumed.
 func (c *call) takeBody() *problem {
@@ -47,6 +50,8 @@ func (c *call) readBody() ([]byte, *problem) {
 	limit, length := c.server.cfg.MaxBody, c.request.ContentLength
 	if c.action.takes == bytesType {
 		limit = min(limit, op.MaxValueLimit)
+	} else if c.action.large {
+		limit *= largeBodies
 	}
 	switch {
 	case length > limit:

@@ -162,11 +162,19 @@ func (c *call) serve() (answer, *problem) {
 	return c.serveInCluster()
 }
 
+// mebibyteTime is how much longer a large transaction may take for each MiB of its body.
+const mebibyteTime = time.Second
+
 // serveInCluster serves a complete request, unless too many are being served.
 func (c *call) serveInCluster() (answer, *problem) {
 	limit := c.server.cfg.RequestTimeout
-	if c.action.waits {
+	switch {
+	case c.action.waits:
 		limit = streamTime
+	case c.action.large:
+		limit += time.Duration(len(c.body)>>20) * mebibyteTime
+	}
+	if limit != c.server.cfg.RequestTimeout {
 		// The server's own deadline would come too early. An error shows at the next write.
 		_ = http.NewResponseController(c.out).SetWriteDeadline(time.Now().Add(limit + c.server.cfg.WriteTimeout))
 	}

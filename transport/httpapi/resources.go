@@ -27,6 +27,7 @@ type action struct {
 	method  string
 	id      string // of the operation in the OpenAPI document
 	summary string
+	large   bool // its body may have largeBodies times MaxBody
 	query   []parameter
 	headers []parameter
 	takes   string // the schema of the JSON body, bytesType for any bytes, "" for none
@@ -121,7 +122,7 @@ func severalKeys() []resource {
 		{path: "/-/transactions", actions: []action{
 			{
 				method: http.MethodPost, id: "transact", summary: "Compare and change several keys in one step.",
-				headers: writeHeaders(), writes: true, takes: "Transaction", gives: "Outcome",
+				headers: writeHeaders(), writes: true, takes: "Transaction", gives: "Outcome", large: true,
 				statuses: writeStatuses(200), serve: withDocument((*call).transact),
 			},
 		}},

@@ -49,7 +49,7 @@ type Config struct {
 	// with a reason. nil is 4,096 connections of this server alone.
 	Places      *stream.Places
 	MaxRequests int   // served at the same time, after they have arrived; more get status 429. 0: 1,024
-	MaxBody     int64 // bytes of a request's body; more get status 413. 0: 32 MiB
+	MaxBody     int64 // bytes of a request's body, four times as many for a transaction; more get status 413. 0: 32 MiB
 
 	// Users are those of the cluster. nil: everybody may do everything.
 	Users *access.Directory

@@ -72,7 +72,7 @@ func newResultDocument(o op.Op, res op.Result) resultDocument {
 
 // changeAll executes a transaction. If the request has an idempotency key, it is applied once.
 func (c *call) changeAll(txn op.Txn) op.Result {
-	if c.once == nil || len(txn.Else) > 0 || c.server.cfg.Cluster.InOneGroup(txn) {
+	if c.once == nil || len(txn.Else) > 0 || c.server.cfg.Cluster.InOneGroup(txn) && !c.server.cfg.Cluster.Oversized(txn) {
 		return c.change(txn)
 	}
 	slot := txn.Slot(0)
