@@ -6,12 +6,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // BullMQ, whose every step is a script over many keys. A job counts when it is added and completed. Needs Node.js and npm.
 
 //go:embed bullmq.js
 var bullMQScript []byte
+
+//go:embed bullmqgap.js
+var bullMQGapScript []byte
 
 const jobsPerS = "jobs/s"
 
@@ -73,4 +77,50 @@ func (c *cluster) readBullMQ(lines *json.Decoder) ([]reading, error) {
 	after, err := c.usage()
 	spent, b := float64((after.cpu - before.cpu).Microseconds()), meanwhile()
 	return []reading{{jobsPerS, done.Jobs / done.Seconds, b}, {cpuOfEach, spent / done.Jobs, b}}, err
+}
+
+// bullMQGaps kills each node in turn, while all of them run scripts of one queue.
+func bullMQGaps() measure {
+	return measure{"SIGKILL, default prefix", []string{gap}, func(ctx context.Context, c *cluster) (readings []reading, err error) {
+		for node := range c.nodes {
+			if err := c.await(ctx, c.inPlace); err != nil {
+				return nil, err
+			}
+			meanwhile := watchBusy()
+			ms, err := c.bullMQGap(ctx, node)
+			if err != nil {
+				return nil, fmt.Errorf("the load by BullMQ: %w", err)
+			}
+			readings = append(readings, reading{gap, ms, meanwhile()})
+			if err := c.restart(ctx, node); err != nil {
+				return nil, err
+			}
+		}
+		return readings, c.await(ctx, c.inPlace)
+	}}
+}
+
+func (c *cluster) bullMQGap(ctx context.Context, victim int) (ms float64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, loadSlack)
+	defer cancel()
+	var ports []string
+	for _, address := range c.respAddresses() {
+		ports = append(ports, address[strings.LastIndexByte(address, ':')+1:])
+	}
+	cmd, err := c.nodeJS(ctx, bullMQGapScript, strings.Join(ports, ","))
+	if err != nil {
+		return 0, err
+	}
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return 0, err
+	}
+	if _, err = fmt.Fscan(out, &ms); err == nil {
+		c.nodes[victim].kill()
+		_, err = fmt.Fscan(out, &ms)
+	}
+	return ms, errors.Join(err, cmd.Wait())
 }

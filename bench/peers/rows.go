@@ -142,7 +142,7 @@ func scenarios() []scenario {
 		{rowIoredis, redis, "one server", startRedis, ioredisLoads()},
 		{rowBullMQ, ringraft, "3 nodes", startRingraft(1, false), []measure{bullMQ(bullOneGroup, "bull")}},
 		{rowBullMQ, redis, "2 replicas", startReplicated, []measure{bullMQ(bullOneGroup, "bull")}},
-		{rowBullMQ, ringraft, "3 nodes", startRingraft(4, false), []measure{bullMQ(bullTagged, "{bull}"), bullMQ(bullSpread, "bull")}},
+		{rowBullMQ, ringraft, "3 nodes", startRingraft(4, false), []measure{bullMQ(bullTagged, "{bull}"), bullMQ(bullSpread, "bull"), bullMQGaps()}},
 		{rowLinearizable, ringraft, "4 groups", startRingraft(4, false), append(nodeReads(byRESP, respReads("linearizable")), linearizable(256))},
 		{rowLinearizable, etcd, "", startEtcd, []measure{linearizable(256)}},
 		{rowTxns, ringraft, "4 groups", startRingraft(4, false), transactions()},
