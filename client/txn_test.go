@@ -3,6 +3,7 @@ package client_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -106,7 +107,8 @@ func TestTransactionsOutOfBoundsAreRefused(t *testing.T) {
 		"empty":                      {client.Txn{}, "txn: "},
 		"several groups and an else": {client.Txn{Then: ops{client.SetOp("a", nil), client.SetOp("b", nil)}, Else: ops{client.SetOp("c", nil), client.SetOp("d", nil)}}, "{tag}"},
 		"too many":                   {client.Txn{Else: many}, "else: "},
-		"too large":                  {client.Txn{Then: ops{client.SetOp("{t}a", half), client.SetOp("{t}b", half), client.SetOp("{t}c", half)}}, "txn: "},
+		"too large":                  {client.Txn{Then: slices.Repeat(ops{client.SetOp("{t}a", half)}, 13)}, "txn: "},
+		"too large for an else":      {client.Txn{Else: ops{client.SetOp("{t}a", half), client.SetOp("{t}b", half), client.SetOp("{t}c", half)}}, "txn: "},
 		"compared with nothing":      {client.Txn{If: compares{client.When("a")}}, "compares"},
 		"compared by a wrong option": {client.Txn{If: compares{client.When("a", client.KeepTTL())}}, "if[0].KeepTTL"},
 		"compared twice":             {client.Txn{If: compares{client.When("a", present), client.When("a", present)}}, "compares: "},

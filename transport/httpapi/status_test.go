@@ -130,7 +130,7 @@ func provoke(t *testing.T, r resource, a action, status int) {
 	case 412:
 		headers = append(headers, `If-Match: "4711"`)
 	case 413:
-		body = strings.Repeat(" ", 5000)
+		body = strings.Repeat(" ", 5000*largeBodies)
 	case 414:
 		target += strings.Repeat("k", op.MaxKey)
 	case 415:

@@ -80,9 +80,9 @@ func TestTheSlowLogTellsWhereTheTimeWent(t *testing.T) {
 	c := connect(t, node)
 	c.want("CONFIG SET slowlog-log-slower-than 0", "+OK")
 	c.want("SET k v", "+OK")
-	c.want("MSETNX a 1 b 2", ":1")
+	c.want("MSETNX a 1 {a}b 2", ":1")
 	c.want("GET k", "v")
-	for name, want := range map[string]bool{"set k v": true, "msetnx a 1 b 2": true, "get k": false} {
+	for name, want := range map[string]bool{"set k v": true, "msetnx a 1 {a}b 2": true, "get k": false} {
 		got := c.do("SLOWLOG GET -1")
 		if !strings.Contains(got, "["+name) || strings.Contains(got, "["+name+" ... (waited 0 µs, log 3600000000 µs, applied 2 µs)]") != want {
 			t.Errorf("%s: want the stages: %v, in %s", name, want, got)

@@ -151,7 +151,7 @@ func TestARunEndsWithItsContext(t *testing.T) {
 func TestScriptsShareMemory(t *testing.T) {
 	t.Parallel()
 	p := NewPool()
-	p.Share(4<<20, func(int64) {})
+	p.Share(5<<20, func(int64) {})
 	hold, err := Compile(`local s = string.rep("x", 3e6) redis.call("begin") return #s`)
 	if err != nil {
 		t.Fatal(err)
@@ -173,7 +173,7 @@ func TestScriptsShareMemory(t *testing.T) {
 	if _, err := run(t, p, `return #string.rep("x", 3e6)`, Invocation{}); err != nil {
 		t.Errorf("a third script: %v", err)
 	}
-	if left := p.shared.left.Load(); left != 4<<20 {
+	if left := p.shared.left.Load(); left != 5<<20 {
 		t.Errorf("%d bytes are left, want all", left)
 	}
 }
