@@ -201,10 +201,10 @@ func TestAScriptSeesWhatItWrote(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	a, b := keysApart(node)
-	writes := 0
+	var writes atomic.Int64
 	node.bend = func(req op.Request, res op.Result) *op.Error {
 		if _, ok := req.Op.(op.Write); ok && res.Err == nil {
-			writes++
+			writes.Add(1)
 		}
 		return nil
 	}
@@ -219,8 +219,9 @@ func TestAScriptSeesWhatItWrote(t *testing.T) {
 		out[5], out[6] = redis.call("get", KEYS[2]), redis.call("exists", KEYS[2])
 		return out`, "2", a, b)
 	c.want("MGET "+a+" "+b, "[15 nil]")
-	if writes != 1 {
-		t.Errorf("%d writes were sent, want one", writes)
+	c.want("DBSIZE", ":1") // waits for the end of the commit
+	if n := writes.Load(); n != 1 {
+		t.Errorf("%d writes were sent, want one", n)
 	}
 }
 
