@@ -69,8 +69,6 @@ type coordinator struct {
 	ended func(op.EndedTxn) bool
 
 	self string // this node
-	// committed is called with the number of the attempt, before the other groups finish. It may be nil.
-	committed func(number uint64)
 	// reserved is set if an executor has computed the transaction. It gets one attempt, whose number is that of the reservation.
 	reserved bool
 	extra    time.Duration // for each step of a large transaction
@@ -105,7 +103,7 @@ func (n *Node) newCoordinator(m *placement.Map, o op.Txn) *coordinator {
 		attempt: op.Attempt{ID: o.ID, Number: numberOf(n.cfg.ID), Home: o.Home(), Deadline: n.cfg.Clock() + op.TxnPatience},
 	}
 	if id := op.ReservationOf(o.Compares); id != 0 {
-		c.attempt.Number, c.reserved, c.committed = id, true, n.commits.announce
+		c.attempt.Number, c.reserved = id, true
 	}
 	if c.self = n.cfg.ID; m.FeatureLevel >= op.LargeTransactions {
 		c.attempt.Deadline += o.ExtraTime()
@@ -175,9 +173,7 @@ func (c *coordinator) try(ctx, trying context.Context) op.Result {
 		}
 		return res
 	}
-	if c.home.results = res.Results; c.committed != nil {
-		c.committed(c.attempt.Number)
-	}
+	c.home.results = res.Results
 	if c.finish(ctx, true) {
 		c.end(ctx)
 	}

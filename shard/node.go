@@ -68,7 +68,6 @@ type Node struct {
 	stopCheck   stopCheck
 	marks       marks
 	arrivals    arrivals
-	commits     commitSignals
 	seeds       atomic.Value                                                      // map[string]string: the addresses that the node has joined by
 	seeding     atomic.Uint64                                                     // the generation of the replica that is being created, see seed
 	received    atomic.Int64                                                      // bytes of its copy

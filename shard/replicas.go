@@ -24,7 +24,6 @@ type Replicas struct {
 	reachable func(node string) bool
 	peers     *peerClient
 	work      *tasks.Group
-	commits   *commitSignals
 	received  *atomic.Uint64
 
 	leaders sync.Map // by group: the node that last granted a reservation, or was named as the leader
@@ -34,7 +33,7 @@ type Replicas struct {
 func (n *Node) Replicas() *Replicas {
 	return &Replicas{
 		self: n.cfg.ID, ctx: n.ctx, group: n.group, current: n.current.Load, reachable: n.Reachable, peers: n.peers, work: &n.background,
-		commits: &n.commits, received: &n.arrivals.entries,
+		received: &n.arrivals.entries,
 	}
 }
 
@@ -111,23 +110,6 @@ func (r *Replicas) Stamp(keys [][]byte) uint64 {
 		stamp += written
 	}
 	return stamp
-}
-
-// Committed returns a channel that is closed when this node has committed the transaction of a reservation over several groups. Its keys
-// are still locked then, so only fresh and linearizable reads are sure to see it. Call cancel in any case.
-func (r *Replicas) Committed(id uint64) (committed <-chan struct{}, cancel func()) {
-	signal := make(chan struct{})
-	r.commits.byID.Store(id, signal)
-	return signal, func() { r.commits.byID.Delete(id) }
-}
-
-// commitSignals has the channels of [Replicas.Committed].
-type commitSignals struct{ byID sync.Map }
-
-func (s *commitSignals) announce(id uint64) {
-	if signal, wanted := s.byID.LoadAndDelete(id); wanted {
-		close(signal.(chan struct{}))
-	}
 }
 
 // NewReservation returns the id for a reservation.

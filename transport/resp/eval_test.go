@@ -219,7 +219,6 @@ func TestAScriptSeesWhatItWrote(t *testing.T) {
 		out[5], out[6] = redis.call("get", KEYS[2]), redis.call("exists", KEYS[2])
 		return out`, "2", a, b)
 	c.want("MGET "+a+" "+b, "[15 nil]")
-	c.want("DBSIZE", ":1") // waits for the end of the commit
 	if n := writes.Load(); n != 1 {
 		t.Errorf("%d writes were sent, want one", n)
 	}

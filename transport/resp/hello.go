@@ -69,7 +69,7 @@ func reset(c *conn, _ command.Request, r *wire.Reply) error {
 	c.setMulti(multi{})
 	c.unsubscribeAll()
 	c.endTracking()
-	c.readAt(c.server.read.Level, c.server.read.Age)
+	c.session.Level, c.session.Age = c.server.read.Level, c.server.read.Age
 	_ = c.use(c.server.cfg.Users.Anybody()) // which has no limit
 	c.orderByKey = c.server.cfg.OrderByKey
 	c.setProto(2)
@@ -165,16 +165,9 @@ func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
 	} else if invalid != nil || len(q.Args) > 1 {
 		return wire.Error("ERR READMODE is linearizable, session, local, bounded <ms> or bounded=<age>")
 	}
-	c.readAt(level, age)
+	c.session.Level, c.session.Age = level, age
 	r.OK()
 	return nil
-}
-
-func (c *conn) readAt(level op.Level, age uint64) {
-	if level < op.Linearizable {
-		c.server.executor.AwaitFinished(c.ctx)
-	}
-	c.session.Level, c.session.Age = level, age
 }
 
 // setWriteOrder changes the order that the commands of the connection keep, or answers with it.

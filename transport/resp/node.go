@@ -41,9 +41,6 @@ type Replicas = exec.Replicas
 // batchMark is the first byte of commands that a node with release 1.0.0 forwards to a leader. If the answer is empty, it runs them itself.
 const batchMark = 'e'
 
-// finishedMark is a message that is answered when the leaders have applied all writes that the node has acknowledged.
-const finishedMark = 'f'
-
 // handle answers a message from another node.
 func (s *Server) handle(from string, message []byte) ([]byte, error) {
 	switch {
@@ -51,11 +48,6 @@ func (s *Server) handle(from string, message []byte) ([]byte, error) {
 		return s.toldOfScripts(message[1:])
 	case len(message) > 0 && message[0] == waiting.Mark:
 		return nil, s.queues.Handle(from, message[1:])
-	case len(message) > 0 && message[0] == finishedMark:
-		ctx, cancel := context.WithTimeout(s.ctx, pubsub.Patience)
-		defer cancel()
-		s.executor.AwaitFinished(ctx)
-		return nil, nil
 	case len(message) > 0 && message[0] == batchMark:
 		return op.EncodeDetail(struct{}{}), nil
 	}

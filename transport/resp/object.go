@@ -88,7 +88,6 @@ func dbSize(c *conn, q command.Request, r *wire.Reply) error {
 
 // countKeys adds up the counts of the groups' first replicas.
 func (c *conn) countKeys(ctx context.Context) (n, expiring int64, err error) {
-	c.server.executor.AwaitFinished(ctx)
 	nodes, err := c.server.statuses(ctx, true)
 	if err != nil {
 		return 0, 0, err

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/onenode"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
@@ -151,33 +150,6 @@ func TestTransactionsGrowInProportion(t *testing.T) {
 	bytes, objects := allocated(100_000)
 	if bytes > 15*smallBytes || objects > 15*smallObjects {
 		t.Errorf("ten times the keys take %.1f times the bytes and %.1f times the objects", bytes/smallBytes, objects/smallObjects)
-	}
-}
-
-// TestAReplyLeavesAfterTheDecision, while a group has not finished. Reads wait for that group.
-func TestAReplyLeavesAfterTheDecision(t *testing.T) {
-	t.Parallel()
-	for read, want := range map[string]string{"DBSIZE": ":2", "MGET A B": "[1 2]", "READMODE session,MGET A B": "[1 2]"} {
-		node := &testNode{Node: onenode.New(t), kept: make(chan struct{}, 1000)}
-		node.Start(within(t, node).DoPart)
-		a, b := keysApart(node)
-		var held atomic.Bool
-		node.setHold(func(req op.Request) bool { return req.Op.Code() == op.CodeFinish && !held.Swap(true) })
-		c := connect(t, node)
-		c.want("MSET "+a+" 1 "+b+" 2", "+OK")
-		<-node.kept
-		lines := strings.Split(strings.Replace(read, "A B", a+" "+b, 1), ",")
-		c.send(lines...)
-		for other, i := connect(t, node), 0; i < 20; i++ {
-			other.do("PING")
-		}
-		node.release(0)
-		for range lines[1:] {
-			c.read()
-		}
-		if got := c.read(); got != want {
-			t.Errorf("%s: %s, want %s", read, got, want)
-		}
 	}
 }
 

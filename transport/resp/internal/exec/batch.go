@@ -91,7 +91,6 @@ func (b *batch) release(j *Job, next step, err *op.Error) {
 
 // attempt runs and commits the jobs. If it returns false, nothing has happened, and b.lost says why.
 func (b *batch) attempt(try int) (settled bool) {
-	b.awaitKeys()
 	r := b.newReservation()
 	defer r.release()
 	if !b.reserve(r, try) {

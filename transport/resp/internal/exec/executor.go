@@ -32,7 +32,6 @@ type Replicas interface {
 	View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool
 	Received() uint64
 	Stamp(keys [][]byte) uint64
-	Committed(id uint64) (committed <-chan struct{}, cancel func())
 	NewReservation() uint64
 	Reserve(ctx context.Context, group, id uint64, keys [][]byte, lease time.Duration) (index uint64, waited bool)
 	Release(group, id uint64)
@@ -53,9 +52,8 @@ type Executor struct {
 	ctx  context.Context // of commits, which do not end with one of their clients
 	seen caller.Seen     // by all jobs together
 
-	mu        sync.Mutex
-	queues    map[queueName]*queue
-	finishing []*finishing // replaced, never changed
+	mu     sync.Mutex
+	queues map[queueName]*queue
 }
 
 // New returns an executor. Its commits end with ctx.
@@ -268,12 +266,11 @@ func errQueue() *op.Error {
 // NoReplicas is a node without replicas, whose leaders grant nothing.
 type NoReplicas struct{}
 
-func (NoReplicas) Applied(uint64) uint64                      { return 0 }
-func (NoReplicas) NewReservation() uint64                     { return 0 }
-func (NoReplicas) Received() uint64                           { return 0 }
-func (NoReplicas) Stamp([][]byte) uint64                      { return 0 }
-func (NoReplicas) Committed(uint64) (<-chan struct{}, func()) { return nil, func() {} }
-func (NoReplicas) Release(_, _ uint64)                        {}
+func (NoReplicas) Applied(uint64) uint64  { return 0 }
+func (NoReplicas) NewReservation() uint64 { return 0 }
+func (NoReplicas) Received() uint64       { return 0 }
+func (NoReplicas) Stamp([][]byte) uint64  { return 0 }
+func (NoReplicas) Release(_, _ uint64)    {}
 
 func (NoReplicas) View(context.Context, uint64, []byte, uint64, int64, func(op.View)) bool {
 	return false
