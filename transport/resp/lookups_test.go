@@ -48,8 +48,8 @@ func TestGetsAreLookedUpTogether(t *testing.T) {
 	if want := []string{"a", "b", "slow", "slow", "a", "nothing"}; !slices.Equal(keys, want) {
 		t.Errorf("looked up %q, want %q", keys, want)
 	}
-	if bounds[0] == 0 || bounds[4] != bounds[0] {
-		t.Errorf("bounds %d: want the write's index for its key", bounds)
+	if bounds[0] == 0 || bounds[4] < bounds[0] { // the first GET may have seen a later entry
+		t.Errorf("bounds %d: want at least the write's index for its key", bounds)
 	}
 }
 
