@@ -9,6 +9,7 @@
 //	list.go     lists
 //	stream.go   streams: streamadd.go XADD, streamread.go XRANGE and XREAD, trim.go what removes old entries
 //	group.go    consumer groups: consumer.go consumers, readgroup.go XREADGROUP, pending.go and claim.go what is not acknowledged
+//	            references.go removes entries with regard to the groups
 //	queue.go    queues: job.go jobs, queuework.go push, claim and settle, queueschedule.go schedules
 //	contents.go pages of any collection; scan.go those of HSCAN, SSCAN and ZSCAN
 //	nested.go   answers with lists in lists

@@ -258,15 +258,15 @@ func (c *Call) numberFields(fields [][]byte, of func(c *Call, field []byte) int6
 	}
 }
 
-// maxEnd is the latest deadline of a field, in ms since the Unix epoch: that of Redis.
-const maxEnd = 1<<46 - 2
+// MaxFieldEnd is the latest deadline of a field, in ms since the Unix epoch: that of Redis.
+const MaxFieldEnd = 1<<46 - 2
 
 func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (do, error) {
 	time, err := parseAtLeast(args[0], 0, errNegativeTime)
 	switch {
 	case err != nil:
 		return nil, err
-	case time > maxEnd/unit:
+	case time > MaxFieldEnd/unit:
 		return nil, refusalf("invalid expire time in '%s' command", name)
 	}
 	condition := lower(args[1])
@@ -281,7 +281,7 @@ func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (d
 	return func(c *Call) {
 		deadline := time * unit
 		if !absolute {
-			deadline = min(deadline+c.Now, maxEnd)
+			deadline = min(deadline+c.Now, MaxFieldEnd)
 		}
 		c.numberFields(fields, func(c *Call, field []byte) int64 { return c.expireField(field, deadline, condition) })
 	}, err
@@ -318,7 +318,7 @@ func parseEnds(args [][]byte) (do, error) {
 		return nil, ErrArguments
 	}
 	for i := 0; i < len(args); i += 2 {
-		if n, ok := number.ParseInteger(args[i]); !ok || n < 1 || n > maxEnd {
+		if n, ok := number.ParseInteger(args[i]); !ok || n < 1 || n > MaxFieldEnd {
 			return nil, ErrInteger
 		}
 	}

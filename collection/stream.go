@@ -14,12 +14,12 @@ import "encoding/binary"
 // Groups and consumers have numbers. Entries come last, since what grows at the end of a tree leaves full pages behind.
 func streamVerbs() []Verb {
 	return append([]Verb{
-		{"xadd", Stream, writes, 3, -1, parseAddEntry},
+		{"xadd", Stream, writes, 3, -1, keepReferences.parseAddEntry},
 		{"xlen", Stream, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.entries()) })},
 		{"xrange", Stream, reads, 2, -1, parseEntries(false)},
 		{"xrevrange", Stream, reads, 2, -1, parseEntries(true)},
 		{"xdel", Stream, removes, 1, -1, parseDeleteEntries},
-		{"xtrim", Stream, removes, 2, -1, parseTrimStream},
+		{"xtrim", Stream, removes, 2, -1, keepReferences.parseTrimStream},
 		{"xsetid", Stream, writes, 1, 5, parseSetID},
 		{"xread", Stream, reads, 1, 2, parseReadStream},
 		{"xinfo|stream", Stream, reads, 0, 3, parseStreamInfo},

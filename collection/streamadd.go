@@ -22,8 +22,8 @@ type addition struct {
 	fields  nested
 }
 
-func parseAddEntry(args [][]byte) (do, error) {
-	var a addition
+func (refs references) parseAddEntry(args [][]byte) (do, error) {
+	a := addition{trim: trim{refs: refs}}
 	for found := false; !found; {
 		if len(args) == 0 {
 			return nil, ErrArguments

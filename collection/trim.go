@@ -19,6 +19,7 @@ type trim struct {
 	roughly bool  // only whole blocks
 	limit   int64 // of entries; 0: none
 	limited bool  // LIMIT was among the options
+	refs    references
 }
 
 // blockSize is how many entries Redis keeps together, unless they are large. With ~ it removes only whole blocks.
@@ -85,12 +86,22 @@ func (c *Call) trim(t trim) int {
 			n -= n % blockSize
 		}
 	}
+	switch {
+	case n == 0:
+	case t.refs == onlyAcknowledged && t.by == "maxlen" && !t.roughly: // later entries go instead of those that must stay
+		return c.cutAcknowledged(from, c.Len(), n)
+	case t.refs == onlyAcknowledged:
+		return c.cutAcknowledged(from, from+n, n)
+	case t.refs == deleteReferences:
+		c.removePendingUpTo(c.idOf(from + n - 1))
+		from = c.entriesFrom(entryID{})
+	}
 	c.cut(from, from+n)
 	return n
 }
 
-func parseTrimStream(args [][]byte) (do, error) {
-	var t trim
+func (refs references) parseTrimStream(args [][]byte) (do, error) {
+	t := trim{refs: refs}
 	for len(args) > 0 {
 		rest, err := t.parse(args)
 		if err != nil || rest == nil {

@@ -79,10 +79,13 @@ var (
 	ErrLongAnswer  = errors.New("the answer would have too many elements. Ask for a part, or use SCAN, HSCAN, SSCAN or ZSCAN")
 )
 
-var verbs = table(hashVerbs(), setVerbs(), sortedVerbs(), listVerbs(), streamVerbs(), textVerbs(), endVerbs(), anyVerbs(), queueVerbs())
+var verbs = table(hashVerbs(), setVerbs(), sortedVerbs(), listVerbs(), streamVerbs(), textVerbs(), endVerbs(), anyVerbs(), queueVerbs(), referenceVerbs())
 
 // ends are the commands on the deadlines of fields.
 var ends = table(endVerbs())
+
+// heedGroups are the commands of references.go.
+var heedGroups = table(referenceVerbs())
 
 func table(lists ...[]Verb) map[string]*Verb {
 	t := map[string]*Verb{}
@@ -181,6 +184,9 @@ func (v *Verb) Tells() bool {
 
 // EndsFields reports whether the command is one of those on the deadlines of fields, which came later than the others.
 func (v *Verb) EndsFields() bool { return ends[v.Name] != nil }
+
+// HeedsGroups reports whether the command removes entries of a stream with regard to its consumer groups. These came later, too.
+func (v *Verb) HeedsGroups() bool { return v.Type == Stream && heedGroups[v.Name] != nil }
 
 // always is for commands whose arguments are all right whatever they are.
 func always(run func(c *Call, args [][]byte)) parser {

@@ -122,6 +122,8 @@ func since(verb *collection.Verb) uint64 {
 		return Bitmaps
 	case verb.EndsFields():
 		return FieldEnds
+	case verb.HeedsGroups():
+		return LikeRedis
 	}
 	return Collections
 }
@@ -165,7 +167,7 @@ func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
 	if n <= l.MaxValue {
 		return nil
 	}
-	if verb.Name == "xadd" || verb.Type == collection.Queue || !l.has(LargeTransactions) {
+	if verb.Name == "xadd" || verb.Name == "stream|add" || verb.Type == collection.Queue || !l.has(LargeTransactions) {
 		return Invalid("args", "have %d bytes; the limit is %d (setting max-value-bytes)", n, l.MaxValue)
 	}
 	for _, arg := range args {

@@ -16,6 +16,9 @@ func (o Element) CheckOnPages(l Limits) *Error {
 	if verb == nil || verb.Type == collection.Queue || verb.Type == collection.Any {
 		return Invalid("name", "%.40q is no such command", o.Name)
 	}
+	if l.has(LargeTransactions) && verb.Writes() { // no other node sees the command
+		l.Features = NewestFeatures
+	}
 	return cmp.Or(checkKey(o.Key), checkArguments(verb, o.Args, l), checkReach(verb, o.Args, l.MaxValue))
 }
 

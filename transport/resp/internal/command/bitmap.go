@@ -23,22 +23,39 @@ func bitmapCommands() []Spec {
 	})
 }
 
+// bitTally is what BITOP needs to know of one word of its sources.
+type bitTally struct {
+	first, others uint64 // the bits of the first source, and those in any other one
+	all, odd      uint64 // the bits in all sources, and in an odd number of them
+	several       uint64 // the bits in more than one
+}
+
+func (b *bitTally) add(word uint64) {
+	b.several |= (b.first | b.others) & word
+	b.others, b.all, b.odd = b.others|word, b.all&word, b.odd^word
+}
+
+var bitOperations = map[string]func(b bitTally) uint64{
+	"AND":   func(b bitTally) uint64 { return b.all },
+	"OR":    func(b bitTally) uint64 { return b.first | b.others },
+	"XOR":   func(b bitTally) uint64 { return b.odd },
+	"NOT":   func(b bitTally) uint64 { return ^b.first },
+	"DIFF":  func(b bitTally) uint64 { return b.first &^ b.others },
+	"DIFF1": func(b bitTally) uint64 { return b.others &^ b.first },
+	"ANDOR": func(b bitTally) uint64 { return b.first & b.others },
+	"ONE":   func(b bitTally) uint64 { return b.odd &^ b.several },
+}
+
 func runBitOp(t *Tx, q Request, r *wire.Reply) error {
-	combine := map[string]func(a, b uint64) uint64{
-		"and": func(a, b uint64) uint64 { return a & b },
-		"or":  func(a, b uint64) uint64 { return a | b },
-		"xor": func(a, b uint64) uint64 { return a ^ b },
-		"not": func(a, _ uint64) uint64 { return ^a },
-	}[strings.ToLower(string(q.Args[0]))]
-	sources := q.Args[2:]
+	name, sources := strings.ToUpper(string(q.Args[0])), q.Args[2:]
+	combine := bitOperations[name]
 	switch {
 	case combine == nil:
 		return wire.ErrSyntax
-	case strings.EqualFold(string(q.Args[0]), "not"):
-		if len(sources) > 1 {
-			return wire.Error("ERR BITOP NOT must be called with a single source key.")
-		}
-		sources = append(sources[:1:1], sources[0])
+	case name == "NOT" && len(sources) > 1:
+		return wire.Error("ERR BITOP NOT must be called with a single source key.")
+	case is(q.Args[0], "diff", "diff1", "andor") && len(sources) < 2:
+		return wire.Error("ERR BITOP " + name + " must be called with at least two source keys.")
 	}
 	texts, size := make([][]byte, len(sources)), 0
 	for i, key := range sources {
@@ -54,15 +71,16 @@ func runBitOp(t *Tx, q Request, r *wire.Reply) error {
 		return nil
 	}
 	result := make([]byte, size+8)
-	copy(result, texts[0])
-	for _, text := range texts[1:] {
-		if t.Context().Err() != nil {
+	for at := 0; at < size; at += 8 {
+		if at%512 == 0 && t.Context().Err() != nil {
 			return wire.ErrLate
 		}
-		for at := 0; at < size; at += 8 {
-			word := result[at:]
-			binary.NativeEndian.PutUint64(word, combine(binary.NativeEndian.Uint64(word), wordAt(text, at)))
+		first := wordAt(texts[0], at)
+		tally := bitTally{first: first, all: first, odd: first}
+		for _, text := range texts[1:] {
+			tally.add(wordAt(text, at))
 		}
+		binary.NativeEndian.PutUint64(result[at:], combine(tally))
 	}
 	return t.put(q.Args[1], op.Record{Value: result[:size]}, "set")
 }

@@ -56,6 +56,12 @@ func opElements(q Request) (op.Op, Render, error) {
 	return elements(collection.Find([]byte(q.Name)), q.Args[0], q.Args[1:]), RenderElements, nil
 }
 
+// runElements is opElements for a write that must stay out of the log, since older replicas do not know it.
+func runElements(t *Tx, q Request, r *wire.Reply) error {
+	RenderElements(r, t.Apply(q.Spec, element(q.Args[0], q.Name, q.Args[1:])))
+	return nil
+}
+
 // checked is opElements after a look at the arguments behind the key. That refuses what Redis refuses, or replaces arguments by others
 // that mean the same. Package collection cannot do so: old logs must keep their results.
 func checked(check func(args [][]byte) error) func(Request) (op.Op, Render, error) {
@@ -97,8 +103,12 @@ func checkRandom(args [][]byte) error {
 	return nil
 }
 
+func element(key []byte, verb string, args [][]byte) op.Element {
+	return op.Element{Key: key, Name: []byte(verb), Args: args, Seed: rand.Uint64()}
+}
+
 func elements(verb *collection.Verb, key []byte, args [][]byte) op.Op {
-	o := op.Element{Key: key, Name: []byte(verb.Name), Args: args, Seed: rand.Uint64()}
+	o := element(key, verb.Name, args)
 	if verb.Writes() {
 		return o
 	}

@@ -2,6 +2,8 @@ package command
 
 import (
 	"iter"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
@@ -24,7 +26,11 @@ var (
 func (k KeyRange) of(args [][]byte) iter.Seq[*[]byte] {
 	return func(yield func(key *[]byte) bool) {
 		k, args := k, args
-		if k.step == behindStreams {
+		switch k.step {
+		case behindCount:
+			k = pairs
+			args, _, _ = cutCountedPairs(args) // if the number is wrong, there are no keys
+		case behindStreams:
 			q, _ := parseStreams("", args) // if the options are wrong, there are no keys
 			k, args = AllKeys, q.Keys
 		}
@@ -128,3 +134,17 @@ func (q Request) RefusedKey(u *access.User) (key []byte, refused bool) {
 
 // Fits reports whether a command with this arity can have n arguments.
 func Fits(arity, n int) bool { return n == arity || arity < 0 && n >= -arity }
+
+// is reports whether an argument is one of the options, in any letter case.
+func is(arg []byte, options ...string) bool {
+	return slices.ContainsFunc(options, func(option string) bool { return len(arg) == len(option) && strings.EqualFold(string(arg), option) })
+}
+
+// words returns texts as arguments.
+func words(texts ...string) [][]byte {
+	args := make([][]byte, len(texts))
+	for i, text := range texts {
+		args[i] = []byte(text)
+	}
+	return args
+}

@@ -88,7 +88,7 @@ func (cmd *Spec) HasKeys() bool { return cmd.Keys.step != 0 || cmd.Counted != 0 
 // Table returns the rows of all commands on data.
 func Table() []Spec {
 	return slices.Concat(stringCommands(), bitmapCommands(), keyCommands(), expiryCommands(), databaseCommands(), sortCommands(),
-		hashCommands(), listCommands(), setCommands(), sortedCommands(), streamCommands(), scriptCommands(), publishCommands())
+		hashCommands(), listCommands(), setCommands(), sortedCommands(), geoCommands(), streamCommands(), scriptCommands(), publishCommands())
 }
 
 // Describe appends the description of a command: name, arity, flags and keys. Categories, tips, key

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +13,10 @@ import (
 
 func streamCommands() []Spec {
 	return withElements(collection.Stream, []Spec{
-		{Name: "xadd", Op: opAddEntry, Notify: notifyEntry},
+		{Name: "xadd", Op: opTrimming(renderAdded), Run: runTrimming("stream|add", renderAdded), Notify: notifyEntry},
+		{Name: "xtrim", Op: opTrimming(RenderElements), Run: runTrimming("stream|trim", RenderElements)},
+		{Name: "xdelex", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runElements, Notify: notifyDeleted, Summary: "Deletes entries of a stream, with regard to its consumer groups."},
+		{Name: "xackdel", Arity: -6, Flags: Write | Fast, Keys: OneKey, Run: runElements, Notify: notifyDeleted, Summary: "Acknowledges entries of a stream, and deletes them."},
 		{Name: "xack", Notify: notifyNothing},
 		{Name: "xclaim", Notify: notifyConsumer},
 		{Name: "xautoclaim", Notify: notifyConsumer},
@@ -23,9 +27,57 @@ func streamCommands() []Spec {
 	})
 }
 
-func opAddEntry(q Request) (op.Op, Render, error) {
-	o, _, err := opElements(q)
-	return o, renderAdded, err
+// cutTrimOptions takes the options out of the arguments of XADD or XTRIM that their operations do not know:
+//
+//   - KEEPREF, DELREF or ACKED. It returns the last two as refs.
+//   - LIMIT with an explicit =. Redis sends that to its replicas, which must ignore the limit.
+func cutTrimOptions(args [][]byte) (rest [][]byte, refs []byte) {
+	limit, exact := -1, false
+options:
+	for i := 0; i < len(args); {
+		switch option := args[i]; {
+		case refs == nil && is(option, "keepref", "delref", "acked"):
+			refs, args = option, slices.Concat(args[:i], args[i+1:])
+		case is(option, "nomkstream"):
+			i++
+		case is(option, "limit") && i+1 < len(args):
+			limit, i = i, i+2
+		case !is(option, "maxlen", "minid"):
+			break options
+		case i+2 < len(args) && is(args[i+1], "=", "~"):
+			exact, i = is(args[i+1], "="), i+3
+		default:
+			i += 2
+		}
+	}
+	if exact && limit >= 0 {
+		if n, ok := number.ParseInteger(args[limit+1]); ok && n >= 0 {
+			args = slices.Concat(args[:limit], args[limit+2:])
+		}
+	}
+	if is(refs, "keepref") {
+		return args, nil
+	}
+	return args, refs
+}
+
+// opTrimming is for XADD and XTRIM, and runTrimming for those that regard the consumer groups.
+func opTrimming(render Render) func(Request) (op.Op, Render, error) {
+	return func(q Request) (op.Op, Render, error) {
+		args, refs := cutTrimOptions(q.Args[1:])
+		if refs != nil {
+			return nil, nil, nil
+		}
+		return elements(collection.Find([]byte(q.Name)), q.Args[0], args), render, nil
+	}
+}
+
+func runTrimming(verb string, render Render) func(*Tx, Request, *wire.Reply) error {
+	return func(t *Tx, q Request, r *wire.Reply) error {
+		args, refs := cutTrimOptions(q.Args[1:])
+		render(r, t.Apply(q.Spec, element(q.Args[0], verb, append([][]byte{refs}, args...))))
+		return nil
+	}
 }
 
 // renderAdded is for XADD, whose arguments only the operation counts.
@@ -46,6 +98,13 @@ func notifyEntry(t *Tx, o op.Element) func(op.Result, bool) {
 		t.notifyIf(changed, o, "xadd")
 		t.notifyIf(changed && t.Run(length).Number <= before, o, "xtrim")
 	}
+}
+
+// notifyDeleted is for commands that may change only the consumer groups.
+func notifyDeleted(t *Tx, o op.Element) func(op.Result, bool) {
+	length := op.Elements{Key: o.Key, Name: []byte("xlen")}
+	before := t.Run(length).Number
+	return func(op.Result, bool) { t.notifyIf(t.Run(length).Number < before, o, "xdel") }
 }
 
 // notifyGroup is for the subcommands of XGROUP.
@@ -144,6 +203,9 @@ func parseStreams(name string, args [][]byte) (q StreamsRead, err error) {
 				return q, wire.Error("ERR Missing GROUP option for XREADGROUP")
 			}
 			q.Keys, q.IDs = rest[:len(rest)/2], rest[len(rest)/2:]
+			if name == "xreadgroup" && slices.ContainsFunc(q.IDs, isLast) {
+				return q, errLastOfGroup
+			}
 			return q, nil
 		default:
 			return q, wire.ErrSyntax
@@ -152,8 +214,17 @@ func parseStreams(name string, args [][]byte) (q StreamsRead, err error) {
 	return q, wire.ErrSyntax
 }
 
+// isLast reports whether an id asks for the last entry.
+func isLast(id []byte) bool { return string(id) == "+" }
+
+const errLastOfGroup = wire.Error("ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by " +
+	"specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.")
+
 // op returns the operation on one of the streams.
 func (q *StreamsRead) op(i int) op.Op {
+	if isLast(q.IDs[i]) {
+		return op.Elements{Key: q.Keys[i], Name: []byte("xrevrange"), Args: words("+", "-", "count", "1")}
+	}
 	args := [][]byte{q.IDs[i]}
 	if q.Group != nil {
 		args = [][]byte{q.Group, q.consumer, q.IDs[i]}
@@ -200,7 +271,7 @@ func (q *StreamsRead) Read(run func(op.Op) op.Result) (all []streamEntries, err 
 		if err != nil {
 			return all, wire.ErrorOf(err)
 		}
-		if a.Found {
+		if entries, _, _ := collection.NextPart(a.Value); a.Found && (entries.Number > 0 || !isLast(q.IDs[i])) {
 			name, _ := q.db.Name(key)
 			all = append(all, streamEntries{name, a.Value})
 			size += len(a.Value)

@@ -1,10 +1,14 @@
 package command
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
@@ -35,6 +39,10 @@ func stringCommands() []Spec {
 		{Name: "mget", Arity: -2, Flags: ReadOnly | Fast, Keys: AllKeys, Run: runMGet, Summary: "Returns the values of keys."},
 		{Name: "mset", Arity: -3, Flags: Write | DenyOOM, Keys: pairs, Run: runMSet, Summary: "Sets the values of keys, all or none."},
 		{Name: "msetnx", Arity: -3, Flags: Write | DenyOOM, Keys: pairs, Run: runMSet, Summary: "Sets the values of keys when none exists."},
+		{Name: "msetex", Arity: -4, Flags: Write | DenyOOM | MovableKeys, Keys: countedPairs, Run: runMSetEX, Summary: "Sets the values and the expiration time of keys, all or none."},
+		{Name: "delex", Arity: -2, Flags: Write | Fast, Keys: OneKey, Run: runDelEX, Summary: "Deletes a key if its value or digest meets a condition."},
+		{Name: "delifeq", Arity: 3, Flags: Write | Fast, Keys: OneKey, Run: runDelIfEqual, Summary: "Deletes a key if it has a value."},
+		{Name: "digest", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opDigest, Summary: "Returns the XXH3 hash of a string value."},
 	}
 }
 
@@ -160,8 +168,8 @@ func runIncrByFloat(t *Tx, q Request, r *wire.Reply) error {
 // setOptions are the options of SET and GETEX. Their names are in lower case.
 type setOptions struct {
 	get    bool
-	cond   string // nx, xx, ifeq, ifne, or "" for none
-	value  []byte // of ifeq and ifne
+	cond   string // nx, xx, ifeq, ifne, ifdeq, ifdne, or "" for none
+	value  []byte // of the last four
 	expiry string // ex, px, exat, pxat, keepttl, persist, or "" for none
 	amount []byte // of the first four
 }
@@ -181,7 +189,7 @@ func (o *setOptions) parse(args [][]byte, allowed ...string) error {
 			continue
 		case "nx", "xx":
 			given = &o.cond
-		case "ifeq", "ifne":
+		case "ifeq", "ifne", "ifdeq", "ifdne":
 			given, value = &o.cond, &o.value
 		case "ex", "px", "exat", "pxat":
 			value = &o.amount
@@ -235,7 +243,7 @@ func deadlineOf(q Request, name string, amount []byte, least int64) (int64, erro
 }
 
 func parseSet(q Request) (o setOptions, deadline int64, err error) {
-	if err = o.parse(q.Args[2:], "nx", "xx", "ifeq", "ifne", "get", "keepttl", "ex", "px", "exat", "pxat"); err == nil {
+	if err = o.parse(q.Args[2:], "nx", "xx", "ifeq", "ifne", "ifdeq", "ifdne", "get", "keepttl", "ex", "px", "exat", "pxat"); err == nil {
 		deadline, err = o.deadline(q)
 	}
 	return o, deadline, err
@@ -247,7 +255,7 @@ func opSet(q Request) (op.Op, Render, error) {
 		return op.Set{Key: q.Args[0], Value: q.Args[1]}, renderSet, nil
 	}
 	o, deadline, err := parseSet(q)
-	if err != nil || o.get || o.cond == "ifne" {
+	if err != nil || o.get || o.compares() && o.cond != "ifeq" {
 		return nil, nil, err
 	}
 	var cond op.Cond
@@ -293,8 +301,10 @@ func runSet(t *Tx, q Request, r *wire.Reply) error {
 		return err
 	}
 	rec, found := t.Lookup(q.Args[0])
-	refused := o.refuses(rec, found)
+	refused, err := o.refuses(rec, found)
 	switch {
+	case err != nil:
+		return err
 	case o.get && rec.Tree:
 		return wire.ErrorOf(op.ErrWrongType)
 	case o.get:
@@ -307,13 +317,19 @@ func runSet(t *Tx, q Request, r *wire.Reply) error {
 	if refused {
 		return nil
 	}
-	if o.expiry != "keepttl" {
-		rec = op.Record{Deadline: deadline}
+	return o.store(t, q.Args[0], q.Args[1], deadline)
+}
+
+// store writes a value whose condition is met.
+func (o *setOptions) store(t *Tx, key, value []byte, deadline int64) (err error) {
+	rec := op.Record{Deadline: deadline}
+	if o.expiry == "keepttl" {
+		rec, _ = t.Lookup(key)
 	}
-	rec.Value, rec.Sticky = q.Args[1], rec.Sticky || o.locks()
+	rec.Value, rec.Sticky = value, rec.Sticky || o.locks()
 	rec.Protected, rec.Tree = rec.Protected && !rec.Tree, false
-	if err = t.put(q.Args[0], rec, "set"); err == nil && deadline > t.Now() {
-		t.Notify(q.Args[0], genericEvents, "expire")
+	if err = t.put(key, rec, "set"); err == nil && deadline > t.Now() {
+		t.Notify(key, genericEvents, "expire")
 	}
 	return err
 }
@@ -322,19 +338,62 @@ func runSet(t *Tx, q Request, r *wire.Reply) error {
 // See docs/decisions/0030-locks-of-redis-clients.md.
 func (o *setOptions) locks() bool { return o.cond == "nx" }
 
+// compares reports whether the condition is about the old value.
+func (o *setOptions) compares() bool { return strings.HasPrefix(o.cond, "if") }
+
 // refuses reports whether the present record does not meet the condition of the command.
-func (o *setOptions) refuses(rec op.Record, found bool) bool {
-	switch o.cond {
-	case "nx":
-		return found
-	case "xx":
-		return !found
-	case "ifeq":
-		return !found || string(rec.Value) != string(o.value)
-	case "ifne":
-		return found && string(rec.Value) == string(o.value)
+func (o *setOptions) refuses(rec op.Record, found bool) (bool, error) {
+	wantsEqual := strings.HasSuffix(o.cond, "eq")
+	switch {
+	case !o.compares():
+		return o.cond == "nx" && found || o.cond == "xx" && !found, nil
+	case !found:
+		return wantsEqual, nil
+	case rec.Tree:
+		return true, wire.ErrorOf(op.ErrWrongType)
+	case o.cond == "ifeq" || o.cond == "ifne":
+		return bytes.Equal(rec.Value, o.value) != wantsEqual, nil
+	case len(o.value) != digestLength:
+		return true, wire.Error("ERR must be exactly 16 hexadecimal characters")
 	}
-	return false
+	return bytes.EqualFold(digestOf(rec.Value), o.value) != wantsEqual, nil
+}
+
+const digestLength = 16
+
+func digestOf(value []byte) []byte { return fmt.Appendf(nil, "%0*x", digestLength, xxh3.Hash(value)) }
+
+func opDigest(q Request) (op.Op, Render, error) {
+	return op.Get{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			r.Record(digestOf(res.Value), res.Found)
+		}
+	}, nil
+}
+
+func runDelEX(t *Tx, q Request, r *wire.Reply) error {
+	if len(q.Args) != 1 && len(q.Args) != 3 {
+		return wire.ErrArity(q.Name)
+	}
+	var o setOptions
+	switch rec, found := t.Lookup(q.Args[0]); {
+	case !found || len(q.Args) == 1:
+	case rec.Tree:
+		return wire.Error("ERR Key should be of string type if conditions are specified")
+	case o.parse(q.Args[1:], "ifeq", "ifne", "ifdeq", "ifdne") != nil:
+		return wire.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE")
+	}
+	return t.deleteIf(q.Args[0], o, r)
+}
+
+func runDelIfEqual(t *Tx, q Request, r *wire.Reply) error {
+	return t.deleteIf(q.Args[0], setOptions{cond: "ifeq", value: q.Args[1]}, r)
+}
+
+func (t *Tx) deleteIf(key []byte, o setOptions, r *wire.Reply) error {
+	refused, err := o.refuses(t.Lookup(key))
+	r.Flag(!refused && t.delete(key))
+	return err
 }
 
 func opSetNX(q Request) (op.Op, Render, error) {
@@ -439,5 +498,48 @@ func runMSet(t *Tx, q Request, r *wire.Reply) error {
 	} else {
 		r.OK()
 	}
+	return nil
+}
+
+// countedPairs are keys with their values, behind their number.
+var countedPairs = KeyRange{step: behindCount}
+
+const behindCount = -2
+
+func cutCountedPairs(args [][]byte) (list, rest [][]byte, err error) {
+	n, ok := number.ParseInteger(args[0])
+	switch {
+	case !ok || n < 1:
+		return nil, nil, wire.Error("ERR invalid numkeys value")
+	case n > int64(len(args)-1)/2:
+		return nil, nil, wire.Error("ERR wrong number of key-value pairs")
+	}
+	return args[1 : 1+2*n], args[1+2*n:], nil
+}
+
+func runMSetEX(t *Tx, q Request, r *wire.Reply) error {
+	var o setOptions
+	list, rest, err := cutCountedPairs(q.Args)
+	if err := cmp.Or(err, o.parse(rest, "nx", "xx", "keepttl", "ex", "px", "exat", "pxat")); err != nil {
+		return err
+	}
+	deadline, err := o.deadline(q)
+	if err != nil {
+		return err
+	}
+	for pair := range slices.Chunk(list, 2) {
+		if o.cond != "" && t.Exists(pair[0]) != (o.cond == "xx") {
+			r.Flag(false)
+			return nil
+		}
+	}
+	before := t.Savepoint()
+	for pair := range slices.Chunk(list, 2) {
+		if err := o.store(t, pair[0], pair[1], deadline); err != nil {
+			t.Rollback(before) // a script may catch the error
+			return err
+		}
+	}
+	r.Flag(true)
 	return nil
 }

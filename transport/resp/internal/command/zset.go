@@ -89,6 +89,14 @@ func checkScore(arg *[]byte) error {
 	return nil
 }
 
+// parseScore reads a number in all forms that Redis takes.
+func parseScore(arg []byte) (float64, bool) {
+	if checkScore(&arg) != nil {
+		return 0, false
+	}
+	return number.ParseScore(arg)
+}
+
 func runSorted(t *Tx, q Request, r *wire.Reply) error {
 	args := q.Args[q.Counted-1:]
 	n, ok := number.ParseInteger(args[0])

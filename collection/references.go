@@ -1,0 +1,172 @@
+package collection
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/number"
+)
+
+// Commands that remove entries of a stream with regard to its consumer groups, as in Redis 8.2. A group refers to an entry until it has
+// read and acknowledged it.
+
+func referenceVerbs() []Verb {
+	return []Verb{
+		{"xdelex", Stream, removes, 3, -1, parseDeleteReferenced},
+		{"xackdel", Stream, removes, 4, -1, parseAcknowledgeAndDelete},
+		// XADD and XTRIM with the option in front. Those verbs cannot take it: older replicas would refuse the entry.
+		{"stream|add", Stream, writes, 1, -1, withReferences(references.parseAddEntry)},
+		{"stream|trim", Stream, removes, 1, -1, withReferences(references.parseTrimStream)},
+	}
+}
+
+// references says what happens if a group refers to an entry that is to be removed.
+type references uint8
+
+const (
+	keepReferences   references = iota // the entry goes, and its id stays pending
+	deleteReferences                   // both go
+	onlyAcknowledged                   // both stay
+)
+
+func parseReferences(option []byte) (refs references, ok bool) {
+	i := slices.Index([]string{"keepref", "delref", "acked"}, lower(option))
+	return references(i), i >= 0
+}
+
+func withReferences(parse func(references, [][]byte) (do, error)) parser {
+	return func(args [][]byte) (do, error) {
+		refs, ok := parseReferences(args[0])
+		if !ok {
+			return nil, ErrSyntax
+		}
+		return parse(refs, args[1:])
+	}
+}
+
+const (
+	errIDNumber  = refusal("Number of IDs must be a positive integer")
+	errIDsDiffer = refusal("The `numids` parameter must match the number of arguments")
+)
+
+// parseDeletion reads IDS with their number, and an option before or behind them.
+func parseDeletion(args [][]byte) (refs references, ids []entryID, err error) {
+	var named [][]byte
+	for given := false; len(args) > 0; {
+		if option, ok := parseReferences(args[0]); ok && !given {
+			refs, given, args = option, true, args[1:]
+			continue
+		}
+		if len(args) < 2 || lower(args[0]) != "ids" {
+			return refs, nil, ErrSyntax
+		}
+		n, ok := number.ParseInteger(args[1])
+		switch {
+		case !ok || n < 1:
+			return refs, nil, errIDNumber
+		case n > int64(len(args)-2):
+			return refs, nil, errIDsDiffer
+		}
+		named, args = args[2:2+n], args[2+n:]
+	}
+	ids, err = parseIDs(named)
+	return refs, ids, err
+}
+
+// The answers for an id.
+const (
+	entryAbsent  = "-1"
+	entryDeleted = "1"
+	entryKept    = "2"
+)
+
+func parseDeleteReferenced(args [][]byte) (do, error) {
+	refs, ids, err := parseDeletion(args)
+	return func(c *Call) {
+		groups := c.groups()
+		c.values(Numbers, nil)
+		for _, id := range ids {
+			c.add([]byte(c.deleteEntry(id, refs, groups)))
+		}
+	}, err
+}
+
+func parseAcknowledgeAndDelete(args [][]byte) (do, error) {
+	refs, ids, err := parseDeletion(args[1:])
+	return func(c *Call) {
+		groups := c.groups()
+		g, found := c.group(args[0])
+		c.values(Numbers, nil)
+		for _, id := range ids {
+			switch {
+			case !found || !c.removePending(g, id):
+				c.add([]byte(entryAbsent))
+			case c.deleteEntry(id, refs, groups) == entryKept:
+				c.add([]byte(entryKept))
+			default: // also if only the id was left
+				c.add([]byte(entryDeleted))
+			}
+		}
+	}, err
+}
+
+func (c *Call) deleteEntry(id entryID, refs references, groups []group) (answer string) {
+	switch {
+	case refs == onlyAcknowledged && (isUnread(id, groups) || c.isPending(id, groups)):
+		return entryKept
+	case refs == deleteReferences:
+		for _, g := range groups {
+			c.removePending(g, id)
+		}
+	}
+	if _, found := c.remove(entryKey(id)); !found {
+		return entryAbsent
+	}
+	if s := c.about(); id.compare(s.deleted) > 0 {
+		s.deleted = id
+		c.setAbout(s)
+	}
+	return entryDeleted
+}
+
+func isUnread(id entryID, groups []group) bool {
+	return slices.ContainsFunc(groups, func(g group) bool { return g.last.compare(id) < 0 })
+}
+
+func (c *Call) isPending(id entryID, groups []group) bool {
+	return slices.ContainsFunc(groups, func(g group) bool { _, found := c.pending(g, id); return found })
+}
+
+// cutAcknowledged removes up to most entries between two ranks to which no group refers. It returns how many.
+func (c *Call) cutAcknowledged(from, to, most int) (n int) {
+	type run struct{ from, to int }
+	groups, runs := c.groups(), []run{{from, from}}
+	for key := range c.Range(from, to) {
+		id, last := idAt(key[1:]), &runs[len(runs)-1]
+		if n == most || isUnread(id, groups) {
+			break
+		}
+		if c.isPending(id, groups) {
+			runs = append(runs, run{last.to + 1, last.to + 1})
+		} else {
+			last.to++
+			n++
+		}
+	}
+	for _, r := range slices.Backward(runs) {
+		c.cut(r.from, r.to)
+	}
+	return n
+}
+
+// removePendingUpTo acknowledges the entries up to an id in all groups. Ids whose entries are gone already stay pending.
+func (c *Call) removePendingUpTo(last entryID) {
+	for _, g := range c.groups() {
+		from, _ := c.pendingFrom('p', g.number, c.firstID())
+		to, _ := c.pendingFrom('p', g.number, last)
+		for _, id := range append(c.pendingIDs(from, to), last) {
+			if _, found := c.entry(id); found {
+				c.removePending(g, id)
+			}
+		}
+	}
+}
