@@ -70,9 +70,16 @@ func countBits(c *Call, args [][]byte) {
 		c.fail(ErrSyntax)
 	case err != nil:
 		c.fail(err)
+	case c.LikeRedis && len(args) > 1 && backward(args[0], args[1]):
 	case from < to:
 		c.number(onesBefore(c.Text, to) - onesBefore(c.Text, from))
 	}
+}
+
+// backward reports whether two positions from the end are in the wrong order. That does not show if both lie before the start.
+func backward(start, end []byte) bool {
+	first, last, _ := parseTwo(start, end)
+	return last < first && first < 0
 }
 
 // onesBefore counts the bits that are 1, up to a position.

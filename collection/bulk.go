@@ -13,7 +13,7 @@ import (
 // bulkLeast is from how many elements on that is faster.
 const bulkLeast = 256
 
-func (c *Call) bulky(elements int) bool { return c.AnyLayout && elements >= bulkLeast }
+func (c *Call) bulky(elements int) bool { return c.AnyLayout && elements >= bulkLeast && !c.ordered() }
 
 // bulk are changes that the tree does not have yet.
 type bulk struct {

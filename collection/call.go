@@ -43,6 +43,8 @@ type Call struct {
 	Most  int // elements that a read may answer with; 0: any number
 	// Uncorrected commands do what they did before feature level 37, as old logs and old replicas need it.
 	Uncorrected bool
+	// LikeRedis turns on the fixes of feature level 41. New hashes and sets then have a format that older replicas cannot read.
+	LikeRedis bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool
 	Answer

@@ -4,7 +4,7 @@
 //
 //	verb.go     what a command is, and the table of all; call.go what it gets and answers
 //	hash.go     hashes; fieldend.go the deadlines of their fields
-//	set.go      sets
+//	set.go      sets; order.go the order of small hashes and sets
 //	sorted.go   sorted sets; ranges.go what ZRANGE and its relatives ask for
 //	list.go     lists
 //	stream.go   streams: streamadd.go XADD, streamread.go XRANGE and XREAD, trim.go what removes old entries

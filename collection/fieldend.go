@@ -104,22 +104,20 @@ func (c *Call) setField(field, value []byte, same bool) (replaced bool) {
 		if _, replaced = c.field(field); !replaced || !same {
 			c.setEnd(field, 0)
 		}
-		c.put(fieldKey(field), value)
+		c.putElement(fieldKey(field), value, smallHash)
 		return replaced
 	}
-	_, replaced = c.put(fieldKey(field), value)
-	return replaced
+	return c.putElement(fieldKey(field), value, smallHash)
 }
 
 func (c *Call) removeField(field []byte) (existed bool) {
 	if c.ending() > 0 {
 		_, existed = c.field(field)
 		c.setEnd(field, 0)
-		c.remove(fieldKey(field))
+		c.removeElement(fieldKey(field))
 		return existed
 	}
-	_, existed = c.remove(fieldKey(field))
-	return existed
+	return c.removeElement(fieldKey(field))
 }
 
 // setEnd changes the deadline of a field. 0 removes it.
@@ -146,7 +144,7 @@ func (c *Call) removeEnded() {
 	}
 	for _, field := range fields {
 		c.setEnd(field, 0)
-		c.remove(fieldKey(field))
+		c.removeElement(fieldKey(field))
 	}
 }
 

@@ -26,7 +26,7 @@ func hashVerbs() []Verb {
 		{"hincrby", Hash, writes, 2, 2, parseAddToField},
 		{"hincrbyfloat", Hash, writes, 2, 2, parseAddFloatToField},
 		{"hrandfield", Hash, reads, 0, 2, parseRandom("withvalues", Pairs, (*Call).livingFields, present)},
-		{"hscan", Hash, reads, 2, 2, parsePage('f', func(c *Call, field, value []byte) {
+		{"hscan", Hash, reads, 2, 2, parsePage('f', wholeHash, func(c *Call, field, value []byte) {
 			if c.ending() == 0 || !c.hasEnded(field) {
 				c.add(field, value)
 			}
@@ -36,7 +36,7 @@ func hashVerbs() []Verb {
 
 // setFields returns how many fields are new.
 func setFields(c *Call, args [][]byte) (added int) {
-	c.inBulk(len(args)/2, func() {
+	c.addInBulk(len(args)/2, smallHash, func() {
 		for i := 0; i < len(args); i += 2 {
 			if !c.setField(args[i], args[i+1], false) {
 				added++
@@ -74,8 +74,8 @@ func present(value []byte) []byte {
 
 func allFields(c *Call, shape Shape, fields, values bool) {
 	c.Answer = Answer{Shape: shape}
-	from, ended := c.ending(), c.ended() > 0
-	for key, value := range c.Range(from, c.Len()-from) {
+	ended := c.ended() > 0
+	for key, value := range c.inOrder() {
 		if ended && c.hasEnded(key[elementHead:]) {
 			continue
 		}

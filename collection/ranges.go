@@ -1,8 +1,10 @@
 package collection
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
+	"sort"
 
 	"github.com/ringraft/ringraft/internal/number"
 )
@@ -50,7 +52,7 @@ func parseScoreBound(text []byte, upper bool) (bound, error) {
 	return func(c *Call) int { return c.rankOf(binary.BigEndian.AppendUint64([]byte{'s'}, ordered)) }, nil
 }
 
-// parseMemberBound is for sets whose members all have one score.
+// parseMemberBound is for sets whose members are in the order of their bytes. Usually they all have one score.
 func parseMemberBound(text []byte, upper bool) (bound, error) {
 	switch {
 	case string(text) == "-":
@@ -65,11 +67,23 @@ func parseMemberBound(text []byte, upper bool) (bound, error) {
 		member = append(member, 0) // the next member that there can be
 	}
 	return func(c *Call) int {
+		if c.LikeRedis && c.scoresDiffer() {
+			return sort.Search(c.members(), func(rank int) bool {
+				key, _ := c.at(c.members() + rank)
+				return bytes.Compare(key[min(scoredHead, len(key)):], member) >= 0
+			})
+		}
 		for key := range c.Range(c.members(), c.members()+1) {
 			return c.rankOf(append(key[:scoredHead:scoredHead], member...))
 		}
 		return 0
 	}, nil
+}
+
+func (c *Call) scoresDiffer() bool {
+	first, _ := c.at(c.members())
+	last, _ := c.at(c.Len() - 1)
+	return !bytes.HasPrefix(last, first[:min(scoredHead, len(first))])
 }
 
 func (c *Call) rankOf(key []byte) int {

@@ -2,6 +2,7 @@ package collection
 
 import (
 	"encoding/binary"
+	"slices"
 	"strconv"
 
 	"github.com/cespare/xxhash/v2"
@@ -19,14 +20,19 @@ func elementKey(letter byte, name []byte) []byte {
 }
 
 // parsePage reads a cursor and a number of elements. Cursors are hashes; the end of the collection comes after the last.
-func parsePage(letter byte, add func(c *Call, name, value []byte)) parser {
+func parsePage(letter byte, whole func(c *Call) bool, add func(c *Call, name, value []byte)) parser {
 	return func(args [][]byte) (do, error) {
 		from, err := strconv.ParseUint(string(args[0]), 10, 64)
 		count, ok := number.ParseInteger(args[1])
 		if err != nil || !ok || count < 1 {
 			return nil, ErrInteger
 		}
-		return func(c *Call) { c.page(from, int(min(count, maxPage)), letter, add) }, nil
+		return func(c *Call) {
+			long := func(element []byte) bool { return len(element) > smallElement }
+			if from != 0 || !c.LikeRedis || !whole(c) || slices.ContainsFunc(c.List, long) {
+				c.page(from, int(min(count, maxPage)), letter, add)
+			}
+		}, nil
 	}
 }
 

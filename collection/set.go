@@ -9,20 +9,20 @@ func setVerbs() []Verb {
 		{"scard", Set, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.Len()) })},
 		{"sismember", Set, reads, 1, 1, always(func(c *Call, args [][]byte) { _, found := c.Get(memberKey(args[0])); c.flag(found) })},
 		{"smismember", Set, reads, 1, -1, always(hasMembers)},
-		{"smembers", Set, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Members, true, false) })},
+		{"smembers", Set, reads, 0, 0, always(allMembers)},
 		{"srandmember", Set, reads, 0, 1, parseRandom("", Values, (*Call).Len, nil)},
 		{"spop", Set, removes, 0, 1, parsePopMembers},
-		{"sscan", Set, reads, 2, 2, parsePage('m', func(c *Call, member, _ []byte) { c.add(member) })},
+		{"sscan", Set, reads, 2, 2, parsePage('m', wholeSet, func(c *Call, member, _ []byte) { c.add(member) })},
 	}
 }
 
 func addMembers(c *Call, args [][]byte) {
 	added := 0
-	c.inBulk(len(args), func() {
+	c.addInBulk(len(args), smallSet, func() {
 		for _, member := range args {
 			key := memberKey(member)
 			if _, found := c.Get(key); !found {
-				c.put(key, nil)
+				c.putElement(key, nil, smallSet)
 				added++
 			}
 		}
@@ -31,8 +31,7 @@ func addMembers(c *Call, args [][]byte) {
 }
 
 func (c *Call) removeFromSet(member []byte) (existed bool) {
-	_, existed = c.remove(memberKey(member))
-	return existed
+	return c.removeElement(memberKey(member))
 }
 
 func hasMembers(c *Call, args [][]byte) {

@@ -24,7 +24,7 @@ func sortedVerbs() []Verb {
 		{"zpopmin", Sorted, removes, 0, -1, parsePopScored(false)},
 		{"zpopmax", Sorted, removes, 0, -1, parsePopScored(true)},
 		{"zrandmember", Sorted, reads, 0, 2, parseRandom("withscores", Scored, (*Call).members, func(v []byte) []byte { return appendScore(scoreOf(v)) })},
-		{"zscan", Sorted, reads, 2, 2, parsePage('m', func(c *Call, member, score []byte) { c.add(member, appendScore(scoreOf(score))) })},
+		{"zscan", Sorted, reads, 2, 2, parsePage('m', wholeSorted, func(c *Call, member, score []byte) { c.add(member, appendScore(scoreOf(score))) })},
 		{"zcount", Sorted, reads, 2, 2, parseCountSpan(parseScoreBound, false)},
 		{"zlexcount", Sorted, reads, 2, 2, parseCountSpan(parseMemberBound, false)},
 		{"zrange", Sorted, reads, 2, -1, parseRange(span{}, true)},

@@ -222,7 +222,7 @@ func (o Elements) read(v recordReader) Result {
 }
 
 func (o Element) call(t *tree.Tree, v recordReader) *collection.Call {
-	return &collection.Call{Tree: t, Key: o.Key, Seed: o.Seed, Now: cmp.Or(o.Time, v.Now()), Uncorrected: uncorrected(v)}
+	return &collection.Call{Tree: t, Key: o.Key, Seed: o.Seed, Now: cmp.Or(o.Time, v.Now()), Uncorrected: uncorrected(v), LikeRedis: likeRedis(v)}
 }
 
 // maxElements is how many elements a read answers with, at most. Each takes up to 100 bytes of memory while the answer is made.

@@ -9,6 +9,8 @@ type recordReader interface {
 }
 
 // Records is the part of a [State] that an operation on one string uses. A node implements it to run operations outside the log.
+//
+// It may also have a method LikeRedis() bool for [GroupSettings.LikeRedis]. Without one, that setting is off.
 type Records interface {
 	Now() int64
 	Lookup(key []byte) (Record, bool)

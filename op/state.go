@@ -139,6 +139,15 @@ func uncorrected(v recordReader) bool {
 	return writes && !s.Corrected()
 }
 
+// likeRedis returns the setting of this name, see [Records]. Reads outside the log always have it.
+func likeRedis(v recordReader) bool {
+	if _, writes := v.(Records); !writes {
+		return true
+	}
+	s, ok := v.(interface{ LikeRedis() bool })
+	return ok && s.LikeRedis()
+}
+
 // GroupSettings are the settings that a group's state machine uses. They change only through its
 // log.
 type GroupSettings struct {
@@ -150,6 +159,8 @@ type GroupSettings struct {
 	Eviction Eviction
 	// Corrected turns on fixes that change states or results. docs/decisions/0035-feature-levels.md lists them.
 	Corrected bool
+	// LikeRedis turns on the fixes of the feature level of this name. See docs/decisions/0092-order-of-small-collections.md.
+	LikeRedis bool
 }
 
 // Eviction is a policy of eviction. The numbers are those of lru.Policy.
@@ -162,18 +173,22 @@ const (
 	EvictS3FIFO
 )
 
-// Where [GroupSettings.Packed] has the policy, and Corrected.
+// Where [GroupSettings.Packed] has the policy, LikeRedis and Corrected.
 const (
 	evictionShift = 56
+	likeRedisBit  = 1 << 61
 	correctedBit  = 1 << 62
 )
 
-// Packed returns the byte limit with Eviction and Corrected above it. Entries, snapshots and digests have this word. It is the limit
-// alone if both are zero. So they are as they were before there were such settings.
+// Packed returns the byte limit with the other settings above it. Entries, snapshots and digests have this word. It is the limit
+// alone if they are zero. So they are as they were before there were such settings.
 func (s GroupSettings) Packed() int64 {
 	packed := s.MaxBytes | int64(s.Eviction)<<evictionShift
 	if s.Corrected {
 		packed |= correctedBit
+	}
+	if s.LikeRedis {
+		packed |= likeRedisBit
 	}
 	return packed
 }
@@ -184,7 +199,11 @@ func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
 	if corrected {
 		packed -= correctedBit
 	}
-	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected}
+	like := packed >= likeRedisBit
+	if like {
+		packed -= likeRedisBit
+	}
+	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like}
 	if policy := packed >> evictionShift; policy > 0 {
 		if policy > int64(EvictS3FIFO) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)

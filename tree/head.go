@@ -8,7 +8,17 @@ type head struct {
 	levels int    // of inner pages
 	next   uint64 // the last number that a page got; they are never used again
 	count  int    // of pairs
+	note   []byte
 }
+
+// hasNote is a bit in the first byte of an encoded head. Without a note, the head is as older releases know it.
+const hasNote = 0x80
+
+// Note returns what SetNote has stored. Do not change it.
+func (t *Tree) Note() []byte { return t.note }
+
+// SetNote stores a few bytes beside the root page. The tree keeps their memory, and does not look at them.
+func (t *Tree) SetNote(note []byte) { t.note = note }
 
 // pageSize is the size of new trees: pages of 1 KiB. Larger ones take longer to write.
 const pageSize = 10
@@ -24,20 +34,30 @@ func Open(encoded []byte, pages Pages) *Tree {
 	if len(encoded) < 2 {
 		return t
 	}
-	t.size, t.levels = min(encoded[0], 20), int(encoded[1])
+	noted := encoded[0]&hasNote != 0
+	t.size, t.levels = min(encoded[0]&^hasNote, 20), int(encoded[1])
 	next, n := binary.Uvarint(encoded[2:])
 	encoded = encoded[2+max(n, 0):]
 	_, n = binary.Uvarint(encoded)
 	t.next, t.uncounted, t.root = next, true, encoded[max(n, 0):]
+	if noted {
+		t.note, n = t.root.bytes(0)
+		t.root = t.root[n:]
+	}
 	return t
 }
 
 // AppendTo appends the head and the root page.
 func (t *Tree) AppendTo(b []byte) []byte {
+	start := len(b)
 	b = binary.AppendUvarint(append(b, t.size, byte(t.levels)), t.next)
 	b = binary.AppendUvarint(b, uint64(t.Len()))
+	if len(t.note) > 0 {
+		b[start] |= hasNote
+		b = append(binary.AppendUvarint(b, uint64(len(t.note))), t.note...)
+	}
 	return append(b, t.root...)
 }
 
 // EncodedSize returns how many bytes AppendTo appends, at most.
-func (t *Tree) EncodedSize() int { return 2 + 2*binary.MaxVarintLen64 + len(t.root) }
+func (t *Tree) EncodedSize() int { return 2 + 3*binary.MaxVarintLen64 + len(t.note) + len(t.root) }

@@ -64,6 +64,7 @@ func runSets(t *Tx, q Request, r *wire.Reply) error {
 	for i, e := range found {
 		members[i] = e.member
 	}
+	collection.SortIntegers(members)
 	if stores {
 		return t.replace(q.Args[0], q.Name, "sadd", members, len(members), r)
 	}
