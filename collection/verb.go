@@ -130,8 +130,11 @@ func (v *Verb) Check(args [][]byte) error {
 	return err
 }
 
+// Takes reports whether the command can have n arguments behind its key.
+func (v *Verb) Takes(n int) bool { return n >= v.least && (v.most < 0 || n <= v.most) }
+
 func (v *Verb) ready(args [][]byte) (do, error) {
-	if len(args) < v.least || v.most >= 0 && len(args) > v.most {
+	if !v.Takes(len(args)) {
 		return nil, ErrArguments
 	}
 	return v.parse(args)

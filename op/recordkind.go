@@ -105,6 +105,10 @@ const kindLetters = "tcawolgrmpxifenudqvsk"
 // kind's letter and the name follow.
 const attachedPrefix = "\x00ringraft\x00"
 
+// EmptyKey stores what Redis clients have at the empty key of database 0, since operations take no empty key. It names no slot, so it
+// is a client's own record.
+const EmptyKey = attachedPrefix + "empty"
+
 // attachedHead is the length of such a key without the name.
 const attachedHead = len(attachedPrefix) + 3
 

@@ -189,6 +189,8 @@ func (l *lookups) parseRead(b []byte) (cmd *command.Spec, size int) {
 			if cmd = l.server.find(word); cmd == nil || cmd.Lookup == nil || !command.Fits(cmd.Arity, int(b[1]-'0')) {
 				return nil, 0
 			}
+		} else if len(word) > command.LongNumber && len(l.words) > first {
+			return nil, 0
 		} else {
 			l.words = append(l.words, word)
 		}

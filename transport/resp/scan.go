@@ -187,7 +187,7 @@ func scan(c *conn, q command.Request, r *wire.Reply) error {
 	defer cancel()
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
-	o.prefix = q.DB.Key(o.prefix)
+	o.prefix = q.DB.Under(o.prefix)
 	at, seen := cursor(min(n, math.MaxInt64)), 0
 	if o.nothing {
 		at, o.count = 0, 0
@@ -245,7 +245,7 @@ func keys(c *conn, q command.Request, r *wire.Reply) error {
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
 	if !pattern.Never {
-		if err := c.each(ctx, q.DB.Key(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
+		if err := c.each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
 			if wanted.Add(q.DB.Names(keys), pattern.Match); wanted.Over {
 				return wire.ErrLongAnswer
 			}

@@ -183,7 +183,7 @@ func clientTrackingInfo(c *conn, _ command.Request, r *wire.Reply) error {
 
 // namesOf returns how clients name a key. One of another database than 0 has two names.
 func namesOf(key []byte) [][]byte {
-	if db, name := command.DBOf(key); db != 0 {
+	if _, name := command.DBOf(key); len(name) != len(key) {
 		return [][]byte{name, key}
 	}
 	return [][]byte{key}

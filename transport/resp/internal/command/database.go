@@ -2,9 +2,11 @@ package command
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -49,6 +51,14 @@ func (d DB) Prefix() []byte {
 
 // Key returns the key that has a name in the database.
 func (d DB) Key(name []byte) []byte {
+	if d == 0 && len(name) == 0 {
+		return []byte(op.EmptyKey)
+	}
+	return d.Under(name)
+}
+
+// Under returns the prefix of the keys whose names begin with name.
+func (d DB) Under(name []byte) []byte {
 	if d == 0 {
 		return name
 	}
@@ -60,12 +70,15 @@ func (d DB) Name(key []byte) (name []byte, ok bool) {
 	if d != 0 {
 		return bytes.CutPrefix(key, d.Prefix())
 	}
-	other, _ := DBOf(key)
-	return key, other == 0
+	other, name := DBOf(key)
+	return name, other == 0
 }
 
 // DBOf returns the database of a key, and its name there.
 func DBOf(key []byte) (d DB, name []byte) {
+	if string(key) == op.EmptyKey {
+		return 0, []byte{}
+	}
 	for d = 1; d < NumDBs && bytes.HasPrefix(key, []byte(databasePrefix)); d++ {
 		if name, ok := bytes.CutPrefix(key, d.Prefix()); ok {
 			return d, name
@@ -86,7 +99,7 @@ func (d DB) Names(keys [][]byte) (names [][]byte) {
 
 // Enter puts the keys of the selected database in the place of the names that the client has sent.
 func (q Request) Enter() {
-	if q.DB == 0 || q.Has(PubSub) {
+	if q.DB == 0 && !slices.ContainsFunc(q.Args, func(arg []byte) bool { return len(arg) == 0 }) || q.Has(PubSub) {
 		return
 	}
 	for key := range q.Keys.of(q.Args) {

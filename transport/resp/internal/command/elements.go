@@ -53,7 +53,11 @@ func withElements(kind collection.Type, rows []Spec, lookups ...string) []Spec {
 }
 
 func opElements(q Request) (op.Op, Render, error) {
-	return elements(collection.Find([]byte(q.Name)), q.Args[0], q.Args[1:]), RenderElements, nil
+	verb := collection.Find([]byte(q.Name))
+	if !verb.Takes(len(q.Args) - 1) { // the row has checked that there are enough
+		return nil, nil, wire.ErrSyntax
+	}
+	return elements(verb, q.Args[0], q.Args[1:]), RenderElements, nil
 }
 
 // runElements is opElements for a write that must stay out of the log, since older replicas do not know it.
@@ -86,6 +90,16 @@ func (cmd *Spec) Elements(o op.Op) int64 {
 		size += len(arg)
 	}
 	return int64(max(len(args), size>>10))
+}
+
+// atMost is for commands that have an error of their own for too many arguments.
+func atMost(n int, tooMany error) func(args [][]byte) error {
+	return func(args [][]byte) error {
+		if len(args) > n {
+			return tooMany
+		}
+		return nil
+	}
 }
 
 // checkRandom refuses numbers of random elements that Redis refuses.

@@ -14,7 +14,9 @@ import (
 
 func hashCommands() []Spec {
 	return withElements(collection.Hash, []Spec{
-		{Name: "hmset", Event: "hset"},
+		{Name: "hset", Op: opPairs},
+		{Name: "hmset", Op: opPairs, Event: "hset"},
+		{Name: "hincrbyfloat", Op: checked(shortenIncrement)},
 		{Name: "hsetnx", Event: "hset"},
 		{Name: "hexpire", Op: opExpireFields, Notify: notifyFieldEnds},
 		{Name: "hpexpire", Op: opExpireFields, Notify: notifyFieldEnds},
@@ -26,6 +28,23 @@ func hashCommands() []Spec {
 		{Name: "hgetex", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runGetFields, Summary: "Returns fields of a hash, and sets their expiration time."},
 		{Name: "hgetdel", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runTakeFields, Summary: "Returns fields of a hash, and deletes them."},
 	}, "hmget", "hgetall", "hkeys", "hvals")
+}
+
+func opPairs(q Request) (op.Op, Render, error) {
+	if len(q.Args)%2 == 0 {
+		return nil, nil, wire.ErrArity(q.Name)
+	}
+	return opElements(q)
+}
+
+// shortenIncrement is for HINCRBYFLOAT, see LongNumber.
+func shortenIncrement(args [][]byte) error {
+	if len(args[1]) > LongNumber {
+		if n, ok := number.ParseSum(args[1]); ok {
+			args[1] = n.Append(nil, 'e', 24) // more digits than an 80-bit float has
+		}
+	}
+	return nil
 }
 
 // notifyFieldEnds is for HEXPIRE and its relatives. They answer 1 for a field with a new deadline, and 2 for one that they have deleted.

@@ -78,7 +78,7 @@ func ParsePop(q Request) (x Pop, err error) {
 
 // parseTimeout reads how long to wait. 0 is for ever.
 func parseTimeout(arg []byte) (time.Duration, error) {
-	seconds, ok := number.ParseScore(arg)
+	seconds, ok := parseScore(arg)
 	ms := math.Ceil(seconds * 1000)
 	switch {
 	case !ok:

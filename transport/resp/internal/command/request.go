@@ -86,7 +86,7 @@ func (q Request) appendKeyArgs(list [][]byte) [][]byte {
 func (q Request) AppendUsedKeys(list [][]byte) [][]byte {
 	first := len(list)
 	list = q.appendKeyArgs(list)
-	for i := first; q.DB != 0 && q.Has(Script) && i < len(list); i++ {
+	for i := first; q.Has(Script) && i < len(list); i++ {
 		list[i] = q.DB.Key(list[i])
 	}
 	return list

@@ -150,7 +150,7 @@ func runIncrByFloat(t *Tx, q Request, r *wire.Reply) error {
 		rec.Value = []byte("0")
 	}
 	n, ok1 := number.ParseSum(rec.Value)
-	delta, ok2 := number.ParseFloat(q.Args[1])
+	delta, ok2 := number.ParseSum(q.Args[1])
 	if !ok1 || !ok2 {
 		return wire.ErrNotFloat
 	}
@@ -236,10 +236,10 @@ func deadlineOf(q Request, name string, amount []byte, least int64) (int64, erro
 	if strings.HasSuffix(name, "at") {
 		ttl = max(ttl, 0) - q.Now
 	}
-	if ttl > op.MaxTTL {
-		return 0, wire.LimitError(wire.ErrExpire(q.Name))
+	if ttl > math.MaxInt64-q.Now {
+		return 0, wire.ErrExpire(q.Name)
 	}
-	return q.Now + ttl, nil
+	return q.Now + min(ttl, op.MaxTTL), nil // a longer time means forever, and 292 years will do
 }
 
 func parseSet(q Request) (o setOptions, deadline int64, err error) {

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +21,13 @@ func sortedCommands() []Spec {
 		{Name: "zpopmin", Flags: TakesCount},
 		{Name: "zpopmax", Flags: TakesCount},
 		{Name: "zremrangebyrank", Flags: Unbounded},
-		{Name: "zremrangebyscore", Flags: Unbounded},
+		{Name: "zremrangebyscore", Flags: Unbounded, Op: checked(shortenBounds)},
+		{Name: "zcount", Op: checked(shortenBounds)},
+		{Name: "zrangebyscore", Op: checked(shortenBounds)},
+		{Name: "zrevrangebyscore", Op: checked(shortenBounds)},
+		{Name: "zrange", Op: checked(shortenRange)},
+		{Name: "zrank", Op: checked(atMost(2, wire.ErrArity("zrank")))},
+		{Name: "zrevrank", Op: checked(atMost(2, wire.ErrArity("zrevrank")))},
 		{Name: "zremrangebylex", Flags: Unbounded},
 		{Name: "zrandmember", Op: checked(checkRandom)},
 		{Name: "zscan", Arity: -3, Op: opScan},
@@ -68,11 +75,36 @@ func isOptionOfAdd(arg []byte) bool {
 	return false
 }
 
-// checkScore refuses numbers that are too large, and writes hexadecimal ones as others.
+// LongNumber is the length in bytes beyond which operations read no number. The rows of their commands shorten it first.
+const LongNumber = 256
+
+// shortenBounds is for commands whose first two arguments are a range of scores.
+func shortenBounds(args [][]byte) error {
+	for i, bound := range args[:2] {
+		if len(bound) <= LongNumber {
+			continue
+		}
+		digits := bytes.TrimPrefix(bound, []byte("("))
+		if n, ok := parseScore(digits); ok {
+			args[i] = number.AppendScore(bytes.Clone(bound[:len(bound)-len(digits)]), n)
+		}
+	}
+	return nil
+}
+
+// shortenRange is for ZRANGE.
+func shortenRange(args [][]byte) error {
+	if slices.ContainsFunc(args[2:], func(option []byte) bool { return is(option, "byscore") }) {
+		return shortenBounds(args)
+	}
+	return nil
+}
+
+// checkScore refuses numbers that are too large, and writes hexadecimal and long ones as others.
 func checkScore(arg *[]byte) error {
 	digits := bytes.ToLower(bytes.TrimLeft(*arg, "+-"))
 	hexadecimal := bytes.HasPrefix(digits, []byte("0x"))
-	if !hexadecimal && len(digits) < 300 && !bytes.Contains(digits, []byte("e")) {
+	if !hexadecimal && len(*arg) <= LongNumber && !bytes.Contains(digits, []byte("e")) {
 		return nil
 	}
 	text := string(*arg)
@@ -83,7 +115,7 @@ func checkScore(arg *[]byte) error {
 	switch {
 	case errors.Is(err, strconv.ErrRange):
 		return wire.ErrNotFloat
-	case err == nil && hexadecimal:
+	case err == nil && !math.IsNaN(n) && (hexadecimal || len(text) > LongNumber):
 		*arg = number.AppendScore(nil, n)
 	}
 	return nil
@@ -150,7 +182,7 @@ func (x *combination) options(q Request, rest [][]byte) error {
 			x.weights = make([]float64, len(x.keys))
 			for i := range x.weights {
 				var ok bool
-				if x.weights[i], ok = number.ParseScore(rest[i]); !ok {
+				if x.weights[i], ok = parseScore(rest[i]); !ok {
 					return wire.Error("ERR weight value is not a float")
 				}
 			}
@@ -187,6 +219,9 @@ func (t *Tx) replaceSorted(q Request, set []scored, r *wire.Reply) error {
 // runRangeStore is ZRANGESTORE.
 func runRangeStore(t *Tx, q Request, r *wire.Reply) error {
 	args := slices.Clone(q.Args[2:])
+	if err := shortenRange(args); err != nil {
+		return err
+	}
 	byMember := false
 	for _, option := range args[2:] {
 		if byMember = byMember || strings.EqualFold(string(option), "bylex"); strings.EqualFold(string(option), "withscores") {

@@ -119,7 +119,7 @@ func (t *Tx) ttl(deadline int64) int64 {
 	if deadline == 0 {
 		return 0
 	}
-	return max(deadline-t.Now(), 1)
+	return min(max(deadline-t.Now(), 1), op.MaxTTL)
 }
 
 // records is a Tx as operations see it. Records get their versions with the commit, which also finds out whether there is room.
