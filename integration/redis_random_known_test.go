@@ -12,7 +12,7 @@ func (d *redisDice) leftOut(s programStep, command []string) bool {
 	is := func(names string) bool { return slices.Contains(strings.Fields(names), command[0]) }
 	switch {
 	case s.inLua() && is("BLPOP BRPOP BLMOVE BZPOPMIN BZPOPMAX"):
-		return true // Redis 7.0 and Ringraft refuse these. Redis 8 runs them.
+		return true // Redis 7.0 refuses these. Redis 7.2 and Ringraft run them.
 	case d.watching && is("XGROUP XREADGROUP XACK XCLAIM XAUTOCLAIM"):
 		return true // A change of a consumer group aborts the transaction only in Ringraft.
 	case (d.watching || d.events) && is("SETBIT BITFIELD"):

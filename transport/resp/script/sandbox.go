@@ -164,8 +164,8 @@ func (s *sandbox) constants() {
 
 const (
 	// LikeRedis is the version of Redis whose behaviour is ours.
-	LikeRedis       = "7.0.15"
-	likeRedisNumber = 0x07000f // 0xMMmmpp
+	LikeRedis       = "7.2.4"
+	likeRedisNumber = 0x070204 // 0xMMmmpp
 )
 
 // list returns a list of strings, or nil if there is no memory for them.

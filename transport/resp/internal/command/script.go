@@ -132,8 +132,6 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 		r.Fail("ERR This Redis command is not allowed from script")
 	case cmd.Has(Admin) && !h.client.User().MayAll():
 		r.Fail(string(wire.NoPermission(access.Admin)))
-	case waitsForStreams(q):
-		r.Fail("ERR " + cmd.Name + " command is not allowed with BLOCK option from scripts")
 	case h.readOnly && cmd.Has(Write|MayReplicate):
 		r.Fail("ERR Write commands are not allowed from read-only scripts.")
 	default:

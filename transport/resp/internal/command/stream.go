@@ -156,15 +156,6 @@ func (q Request) Streams() (s StreamsRead, err error) {
 	return s, err
 }
 
-// waitsForStreams reports whether a command is an XREAD or XREADGROUP with BLOCK.
-func waitsForStreams(q Request) bool {
-	if q.Keys.step != behindStreams {
-		return false
-	}
-	s, err := q.Streams()
-	return err == nil && s.Waits
-}
-
 func parseStreams(name string, args [][]byte) (q StreamsRead, err error) {
 	q.verb = collection.Find([]byte(name))
 	for i := 0; i < len(args); i++ {
