@@ -50,11 +50,17 @@ func maySubscribe(kind pubsub.TopicKind) func(*access.User, [][]byte) bool {
 
 // publishAll sends the messages of a transaction that has succeeded.
 func (s *Server) publishAll(ctx context.Context, messages []exec.Message) {
-	list := make([]pubsub.Message, len(messages))
-	for i, m := range messages {
-		list[i] = pubsub.Message{Shard: m.Shard, Channel: m.Channel, Message: m.Message}
+	list := make([]pubsub.Message, 0, len(messages))
+	for _, m := range messages {
+		if m.Monitors {
+			s.monitors.show(m.Message)
+		} else {
+			list = append(list, pubsub.Message{Shard: m.Shard, Channel: m.Channel, Message: m.Message})
+		}
 	}
-	s.hub.Send(ctx, list...)
+	if len(list) > 0 {
+		s.hub.Send(ctx, list...)
+	}
 }
 
 func publish(shard bool) handler {
@@ -135,8 +141,9 @@ func (c *conn) unsubscribe(kind pubsub.TopicKind, name string, confirm func()) {
 	c.subscribed.Set(s.bytes)
 }
 
-// unsubscribeAll ends all subscriptions without an answer.
+// unsubscribeAll ends all subscriptions, and MONITOR, without an answer.
 func (c *conn) unsubscribeAll() {
+	c.server.monitors.remove(c)
 	if c.subscriptions.none() {
 		return
 	}

@@ -31,6 +31,7 @@ type label struct {
 	db     command.DB             // the selected one
 
 	tracking trackingLabel
+	monitors bool
 }
 
 func (l *label) listens() bool { return l.topics != [pubsub.TopicKinds]int{} }
@@ -127,6 +128,8 @@ func (c *conn) describe() string {
 	l, m := c.shown()
 	flags, queued, cmd := "N", -1, "NULL"
 	switch {
+	case l.monitors:
+		flags = "O"
 	case l.listens():
 		flags = "P"
 	case m.open:

@@ -294,6 +294,9 @@ func (c *conn) execute(args [][]byte) {
 	if c.multi.open {
 		q.DB = c.multi.db
 	}
+	if c.server.monitors.any() {
+		c.server.monitors.show(cmd.MonitorLine(q.DB, c.conn.RemoteAddr().String(), args))
+	}
 	q.Enter()
 	if err := q.CheckKeys(c.session.User); err != nil {
 		reason, object := refused(q, c.session.User)

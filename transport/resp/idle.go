@@ -21,9 +21,9 @@ func keepAlive(c net.Conn) {
 	}
 }
 
-// waitLocked sets the time limit for the connection's next command. Subscribers may be silent.
+// waitLocked sets the time limit for the connection's next command. Subscribers and monitors may be silent.
 func (c *conn) waitLocked(now time.Time) error {
-	if c.label.listens() {
+	if c.label.listens() || c.label.monitors {
 		return c.conn.WaitAtMost(0, now)
 	}
 	return c.conn.WaitAtMost(time.Duration(c.server.idle.Load())*time.Second, now)

@@ -57,6 +57,9 @@ func newLookups(s *Server) *lookups {
 // lookUp answers the GETs that come next, up to one whose key is under way. It returns false if there
 // were none.
 func (c *conn) lookUp() bool {
+	if c.server.monitors.any() {
+		return false
+	}
 	l := c.lookups
 	var busy *underWay
 	if len(c.underWay.byKey) > 0 && !c.out.idle() {

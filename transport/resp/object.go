@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"runtime"
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/number"
@@ -66,6 +67,28 @@ func encodingOf(res op.Result) string {
 	return "raw"
 }
 
+// memoryStats has those fields of Redis that mean something for this node.
+func memoryStats(c *conn, _ command.Request, r *wire.Reply) error {
+	here, err := c.replicasHere()
+	var keys, dataset int64
+	for _, replica := range here {
+		keys, dataset = keys+replica.Keys, dataset+replica.Bytes
+	}
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	total := max(int64(m.Sys-m.HeapReleased), dataset)
+	r.Dict(7)
+	r.Field("peak.allocated", max(int64(m.Sys), total))
+	r.Field("total.allocated", total)
+	r.Field("overhead.total", total-dataset)
+	r.Field("keys.count", keys)
+	r.Field("keys.bytes-per-key", min(keys, 1)*dataset/max(keys, 1))
+	r.Field("dataset.bytes", dataset)
+	r.Text("dataset.percentage")
+	r.Score(number.AppendScore(nil, 100*float64(dataset)/float64(total)))
+	return err
+}
+
 func memoryCommands() []subcommand {
 	return []subcommand{
 		{"usage", -3, func(c *conn, q command.Request, r *wire.Reply) error {
@@ -76,6 +99,7 @@ func memoryCommands() []subcommand {
 				r.Integer(int64(len(q.Args[1])) + res.Number + recordCost)
 			})
 		}},
+		{"stats", 2, memoryStats},
 		{"doctor", 2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
 	}
 }

@@ -1,6 +1,9 @@
 package resp
 
 import (
+	"strings"
+	"time"
+
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -14,6 +17,10 @@ func serverCommands() []row {
 		{Spec: command.Spec{Name: "role", Arity: 1, Flags: ofConnection, Summary: "Returns the role of the server."}, serve: role},
 		{Spec: command.Spec{Name: "wait", Arity: 3, Flags: command.NoScript, Summary: "Tells how many replicas have the writes."}, serve: wait},
 		{Spec: command.Spec{Name: "waitaof", Arity: 4, Flags: command.NoScript, Summary: "Tells on how many disks the writes are."}, serve: waitAOF},
+		{Spec: command.Spec{Name: "bgsave", Arity: -1, Flags: command.Admin | command.NoScript, Summary: "Succeeds if all writes are on disk."}, serve: backgroundSave},
+		{Spec: command.Spec{Name: "lastsave", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Tells up to when all writes are on disk."}, serve: lastSave},
+		{Spec: command.Spec{Name: "module", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale, Summary: "Tells that there are no modules."}, subcommands: []subcommand{{"list", 2, listModules}}},
+		{Spec: command.Spec{Name: "monitor", Arity: 1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti, Summary: "Shows the commands that this node gets."}, serve: monitor},
 		{Spec: command.Spec{Name: "slowlog", Arity: -2, Flags: command.Admin | command.Loading | command.Stale | command.NoSlowLog, Summary: "Tells of commands that took long."}, subcommands: slowLogCommands()},
 		{Spec: command.Spec{Name: "hotkeys", Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Summary: "Finds the keys that cause most traffic at this node."}, subcommands: hotKeysCommands()},
 		{Spec: command.Spec{Name: "latency", Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Summary: "Has no entries."}, subcommands: latencyCommands()},
@@ -57,5 +64,34 @@ func waitAOF(c *conn, q command.Request, r *wire.Reply) error {
 	r.Array(2)
 	r.Integer(1)
 	r.Integer(c.majority())
+	return nil
+}
+
+// savesEachWrite reports whether the setting durability is disk.
+func (s *Server) savesEachWrite() bool { return s.cfg.Cluster.Map().Settings.Durability == 0 }
+
+// backgroundSave has nothing left to do. Programs then wait for a later LASTSAVE.
+func backgroundSave(c *conn, q command.Request, r *wire.Reply) error {
+	switch {
+	case len(q.Args) > 1 || len(q.Args) == 1 && !strings.EqualFold(string(q.Args[0]), "schedule"):
+		return wire.ErrSyntax
+	case !c.server.savesEachWrite():
+		return wire.Error("ERR BGSAVE needs the setting durability disk. For a copy of the data, use ringraft backup")
+	}
+	r.Simple("Background saving started")
+	return nil
+}
+
+func lastSave(c *conn, _ command.Request, r *wire.Reply) error {
+	saved := c.server.started // as in a Redis that has never saved
+	if c.server.savesEachWrite() {
+		saved = time.Now()
+	}
+	r.Integer(saved.Unix())
+	return nil
+}
+
+func listModules(_ *conn, _ command.Request, r *wire.Reply) error {
+	r.Array(0)
 	return nil
 }

@@ -113,6 +113,7 @@ type scriptHost struct {
 	*Tx
 	db       DB // SELECT changes it until the script ends
 	readOnly bool
+	shown    int        // bytes of lines for MONITOR
 	reply    wire.Reply // to the last command. The script has copied it before it calls the next one
 }
 
@@ -135,6 +136,7 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 	case h.readOnly && cmd.Has(Write|MayReplicate):
 		r.Fail("ERR Write commands are not allowed from read-only scripts.")
 	default:
+		h.show(cmd, args)
 		q.Enter()
 		if err := q.CheckKeys(h.client.User()); err != nil {
 			r.Fail(string(wire.ErrorOf(err)))

@@ -26,6 +26,8 @@ type Client interface {
 	WillRead(q Request)
 	// Receivers counts those who would get a message.
 	Receivers(ctx context.Context, shard bool, channel []byte) int64
+	// Monitored reports whether a client of the node has sent MONITOR.
+	Monitored() bool
 
 	Pool() *script.Pool
 	ScriptOfText(ctx context.Context, text string) (*script.Script, error)

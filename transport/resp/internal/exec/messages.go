@@ -6,6 +6,7 @@ import "context"
 type Message struct {
 	Shard            bool
 	Channel, Message []byte
+	Monitors         bool // it is a line for MONITOR, and has no channel
 }
 
 // Publish adds a message. It keeps its memory.

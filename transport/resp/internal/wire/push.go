@@ -9,6 +9,12 @@ type Push struct {
 
 func NewPush(parts ...any) *Push { return &Push{parts: parts} }
 
+// NewStatusPush returns a push that is a status reply. line must have no line break.
+func NewStatusPush(line string) *Push {
+	text := []byte("+" + line + "\r\n")
+	return &Push{texts: [4][]byte{2: text, 3: text}}
+}
+
 // In returns the push in a version of the protocol.
 func (p *Push) In(proto int) []byte {
 	if p.texts[proto] != nil {
