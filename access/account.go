@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,8 +11,9 @@ import (
 // Account is a user as the cluster map has it. The zero rights are none.
 type Account struct {
 	Name    string   `codec:"name" json:"name"`
-	Off     bool     `codec:"off,omitempty" json:"off,omitempty"` // cannot log in, and may do nothing
-	Secrets []Secret `codec:"secrets,omitempty" json:"-"`         // any of them is valid; the newest is the last
+	Off     bool     `codec:"off,omitempty" json:"off,omitempty"`       // cannot log in, and may do nothing
+	Secrets []Secret `codec:"secrets,omitempty" json:"-"`               // any of them is valid; the newest is the last
+	NoPass  bool     `codec:"nopass,omitempty" json:"nopass,omitempty"` // any secret is valid
 	Rights
 	Limits
 }
@@ -20,6 +22,12 @@ type Account struct {
 type Rights struct {
 	Grants []Grant `codec:"grants,omitempty" json:"grants,omitempty"`
 	May    Ability `codec:"may,omitempty" json:"-"`
+	// Commands are rules of Redis's ACL, such as +@read and -keys. The last one that matches decides. A user who has any can use only the
+	// Redis protocol, see [User.ForRedis].
+	Commands []string `codec:"commands,omitempty" json:"commands,omitempty"`
+	// Channels are names, or prefixes with a *. They count only with OwnChannels. Otherwise Grants also cover channels.
+	Channels    []string `codec:"channels,omitempty" json:"channels,omitempty"`
+	OwnChannels bool     `codec:"own_channels,omitempty" json:"own_channels,omitempty"`
 }
 
 // Grant allows a user to use keys that start with a prefix, and locks and limits whose names do.
@@ -90,12 +98,13 @@ func (a Account) Check() error {
 			return fmt.Errorf("a prefix of %d bytes is over the limit, %d", len(g.Prefix), maxPrefix)
 		}
 	}
-	return a.Limits.check()
+	return cmp.Or(a.checkRules(), a.Limits.check())
 }
 
 // Same reports whether two accounts are equal, apart from their secrets.
 func (a Account) Same(b Account) bool {
-	return a.Name == b.Name && a.Off == b.Off && a.May == b.May && a.Limits == b.Limits && slices.Equal(a.Grants, b.Grants)
+	return a.Name == b.Name && a.Off == b.Off && a.May == b.May && a.Limits == b.Limits && slices.Equal(a.Grants, b.Grants) &&
+		a.NoPass == b.NoPass && a.OwnChannels == b.OwnChannels && slices.Equal(a.Channels, b.Channels) && slices.Equal(a.Commands, b.Commands)
 }
 
 // Find returns the account with a name, or the zero Account.
@@ -106,8 +115,8 @@ func Find(all []Account, name string) Account {
 	return Account{}
 }
 
-// Administers reports whether the account can change users.
-func (a Account) Administers() bool { return !a.Off && a.May&Admin != 0 }
+// Administers reports whether the account can change users, by any protocol.
+func (a Account) Administers() bool { return !a.Off && a.May&Admin != 0 && len(a.Commands) == 0 }
 
 func hasPrefix(key []byte, prefix string) bool {
 	return len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix

@@ -27,13 +27,14 @@ type User struct {
 	rights  atomic.Pointer[rights]
 	clients *budget.Budget // all connections of the user, and their memory; nil: they are not counted
 
-	requests, scripts ration
+	requests, scripts *ration
+	redis             *User // the same user at the Redis port; nil: this one
 }
 
 type rights struct {
 	Rights
 	Limits
-	all bool // everything is allowed
+	all bool // everything is allowed, apart from Commands and Channels
 }
 
 var (
@@ -41,21 +42,27 @@ var (
 	// unknown is for everybody until the node knows the users.
 	unknown = &rights{}
 	all     = &rights{all: true}
+	// onlyRedis is what a user with rules for commands may do by other protocols.
+	onlyRedis = &rights{}
 	// System is the node itself.
 	System = newUser("", all)
 )
 
 func newUser(name string, r *rights) *User {
 	begun := time.Now().Add(-time.Second) // so the rations are full
-	u := &User{name: name, requests: ration{begun: begun}, scripts: ration{begun: begun}}
+	u := &User{name: name, requests: &ration{begun: begun}, scripts: &ration{begun: begun}}
 	u.rights.Store(r)
 	return u
 }
 
 // grant changes what a user who has logged in may do.
 func (u *User) grant(r *rights) {
-	u.rights.Store(r)
 	u.clients.SetLimits(r.Memory, r.Conns)
+	u.ForRedis().rights.Store(r)
+	if len(r.Commands) > 0 {
+		r = onlyRedis
+	}
+	u.rights.Store(r)
 }
 
 // Name returns the user's name. It is empty for somebody who has not logged in.
@@ -78,7 +85,7 @@ func (u *User) Unknown() bool { return u.current() == unknown }
 // May reports whether the user has all of these abilities.
 func (u *User) May(a Ability) bool {
 	r := u.current()
-	return r.all || u != nil && r.May&a == a
+	return r.all || u != nil && r != onlyRedis && r.May&a == a
 }
 
 // Reads reports whether the user may read a key.
@@ -158,13 +165,10 @@ func (d *Directory) Set(accounts []Account) {
 
 func (d *Directory) rightsLocked(name string) *rights {
 	a, found := d.findLocked(name)
-	switch {
-	case !found || a.Off:
+	if !found || a.Off {
 		return none
-	case a.May&Admin != 0:
-		return all
 	}
-	return &rights{Rights: a.Rights, Limits: a.Limits}
+	return &rights{Rights: a.Rights, Limits: a.Limits, all: a.May&Admin != 0}
 }
 
 // Has reports whether there is a user with this name.
@@ -208,6 +212,7 @@ func (d *Directory) userLocked(name string) *User {
 		u = newUser(name, none)
 		u.clients = budget.New(0)
 		u.clients.Whose = "the clients of user " + name
+		u.redis = &User{name: name, clients: u.clients, requests: u.requests, scripts: u.scripts}
 		u.grant(d.rightsLocked(name))
 		d.users[name] = u
 	}
@@ -221,7 +226,7 @@ func (d *Directory) Login(name, secret string) (*User, error) {
 	p := proof{name, sha256.Sum256([]byte(secret))}
 	proved := d.proved[p]
 	d.mu.Unlock()
-	if !proved {
+	if !proved && !a.NoPass {
 		if right, err := d.verify(a, secret); err != nil || !right {
 			return nil, cmp.Or(err, ErrLogin)
 		}
@@ -239,7 +244,7 @@ func (d *Directory) Login(name, secret string) (*User, error) {
 }
 
 func sameSecrets(a, b Account) bool {
-	return slices.EqualFunc(a.Secrets, b.Secrets, func(x, y Secret) bool { return slices.Equal(x.Hash, y.Hash) })
+	return a.NoPass == b.NoPass && slices.EqualFunc(a.Secrets, b.Secrets, func(x, y Secret) bool { return slices.Equal(x.Hash, y.Hash) })
 }
 
 // verify reports whether a secret is one of the account. Slow hashes are computed one after the other.
@@ -264,9 +269,7 @@ func (d *Directory) verify(a Account, secret string) (right bool, err error) {
 	}
 	tried := false
 	for _, s := range a.Secrets {
-		if len(s.Salt) > 0 {
-			right, tried = s.is(secret) || right, true
-		}
+		right, tried = s.is(secret) || right, tried || len(s.Salt) > 0
 	}
 	if !tried {
 		slowHash(secret, make([]byte, saltBytes)) // so the time does not tell whether there is such a user

@@ -13,7 +13,7 @@ import (
 type Secret struct {
 	Hash []byte `codec:"hash"`
 	// Salt is for passwords that people have chosen. Their hash is slow. Without salt, it is a secret that [NewSecret] has
-	// made: nobody can guess that.
+	// made, which nobody can guess, or the SHA-256 of a password from Redis.
 	Salt []byte `codec:"salt,omitempty"`
 }
 

@@ -20,6 +20,8 @@ type asking struct {
 
 func forbids(o Op, u *asking) *Error {
 	switch {
+	case u.OnlyRedis() && !Has(o, ForStrangers):
+		return forbidden(u, "use", "other protocols than that of Redis: it has ACL rules for commands")
 	case Has(o, ForStrangers), Has(o, ForAll) && (u.Unknown() || u.User != nil && u.Name() != ""):
 		return nil
 	case u.Unknown():

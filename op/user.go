@@ -28,9 +28,12 @@ const maxAccount = 128 << 10
 func (o SetUser) String() string { return o.Account.Name }
 
 func (SetUser) Code() Code { return CodeSetUser }
-func (o SetUser) Check(Limits) *Error {
+func (o SetUser) Check(l Limits) *Error {
 	if err := o.Account.Check(); err != nil {
 		return Invalid("user", "%v", err)
+	}
+	if o.Account.HasRules() { // older nodes would drop them
+		return l.takes(&Spec{Name: "a user with these ACL rules", Since: LikeRedis})
 	}
 	return nil
 }

@@ -159,7 +159,7 @@ func (cmd *command) storeWithSecret(ctx context.Context, name string, change fun
 	text, kept := access.NewSecret()
 	err := cmd.client.ChangeUser(ctx, name, func(old access.Account) (op.SetUser, error) {
 		o, err := change(old)
-		o.Account.Secrets = []access.Secret{kept}
+		o.Account.Secrets, o.Account.NoPass = []access.Secret{kept}, false
 		return o, err
 	})
 	if err != nil && !errors.Is(err, client.ErrUnknownOutcome) {
@@ -194,6 +194,12 @@ func listUsers(ctx context.Context, cmd *command, _ []string) error {
 		name := u.Name
 		if u.Off {
 			name += " (off)"
+		}
+		if u.NoPass {
+			name += " (no secret)"
+		}
+		if len(u.Commands) > 0 {
+			u.May = []string{"only Redis: " + strings.Join(u.Commands, " ")}
 		}
 		reads, writes := prefixes(u.Grants, func(g access.Grant) bool { return g.Read }), prefixes(u.Grants, func(g access.Grant) bool { return g.Write })
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", name, strings.Join(u.May, ","), reads, writes, limitsText(u.Limits))

@@ -2,9 +2,7 @@ package resp
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
@@ -14,122 +12,7 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// ACL changes users in the words of Redis. Rights are simpler here: prefixes of keys that a user may read or write, and a few
-// abilities. So a pattern must end with its only *, and there are categories of commands, but no single ones.
-
-// aclRules are the rights of a user while they change.
-type aclRules struct {
-	access.Account
-	reads, writes bool     // commands; keys are in Grants
-	passwords     []string // the newest ones. Their hashes are slow, so they are computed at the end
-	revoke        bool
-}
-
-var categories = map[string]func(r *aclRules, on bool){
-	"read":      func(r *aclRules, on bool) { r.reads = on },
-	"write":     func(r *aclRules, on bool) { r.writes = on },
-	"keyspace":  func(r *aclRules, on bool) { r.set(access.Scan, on) },
-	"scripting": func(r *aclRules, on bool) { r.set(access.Script, on) },
-	"dangerous": func(r *aclRules, on bool) { r.set(access.Admin, on) },
-	"admin":     func(r *aclRules, on bool) { r.set(access.Admin, on) },
-	"all": func(r *aclRules, on bool) {
-		r.reads, r.writes = on, on
-		r.set(access.Scan|access.Script|access.Protect|access.Admin, on)
-	},
-}
-
-func (r *aclRules) set(a access.Ability, on bool) {
-	r.May &^= a
-	if on {
-		r.May |= a
-	}
-}
-
-// apply changes the rules by one word of ACL SETUSER. It returns what is wrong, or "".
-func (r *aclRules) apply(word string) string {
-	rest := word[min(1, len(word)):]
-	switch {
-	case word == "on", word == "off":
-		r.Off = word == "off"
-	case word == "reset":
-		*r = aclRules{Account: access.Account{Name: r.Name, Off: true}, revoke: true}
-	case word == "resetpass":
-		r.revoke, r.passwords = true, nil
-	case word == "resetkeys":
-		r.Grants = nil
-	case word == "allkeys":
-		return r.apply("~*")
-	case word == "allcommands":
-		return r.apply("+@all")
-	case word == "nocommands":
-		return r.apply("-@all")
-	case word == "nopass":
-		return "a user needs a secret"
-	case strings.HasPrefix(word, ">"):
-		if len(rest) < access.MinPassword || len(rest) > access.MaxPassword {
-			return "a password has 12 to 512 bytes; ACL GENPASS makes a secret"
-		}
-		r.passwords = append(r.passwords[max(0, len(r.passwords)+1-access.MaxSecrets):], rest)
-	case strings.HasPrefix(word, "~"):
-		return r.grant(rest, true, true)
-	case strings.HasPrefix(word, "%"):
-		flags, pattern, found := strings.Cut(rest, "~")
-		flags = strings.ToUpper(flags)
-		if !found || flags != "R" && flags != "W" && flags != "RW" && flags != "WR" {
-			return "a key pattern begins with ~, %R~, %W~ or %RW~"
-		}
-		return r.grant(pattern, strings.Contains(flags, "R"), strings.Contains(flags, "W"))
-	case strings.HasPrefix(word, "+@"), strings.HasPrefix(word, "-@"):
-		change := categories[strings.ToLower(rest[1:])]
-		if change == nil {
-			return "see ACL CAT for the categories"
-		}
-		change(r, word[0] == '+')
-	default:
-		return "there are on, off, >password, resetpass, ~prefix*, %R~prefix*, %W~prefix*, resetkeys, +@category, -@category and reset"
-	}
-	return ""
-}
-
-func (r *aclRules) grant(pattern string, reads, writes bool) string {
-	prefix, all := strings.CutSuffix(pattern, "*")
-	if !all || strings.ContainsAny(prefix, `*?[\`) {
-		return "a key pattern must be a prefix and one *, such as ~app:*"
-	}
-	i := slices.IndexFunc(r.Grants, func(g access.Grant) bool { return g.Prefix == prefix })
-	switch {
-	case i < 0 && len(r.Grants) == access.MaxGrants:
-		return "a user has " + strconv.Itoa(access.MaxGrants) + " patterns at most"
-	case i < 0:
-		r.Grants, i = append(r.Grants, access.Grant{Prefix: prefix}), len(r.Grants)
-	}
-	r.Grants[i].Read, r.Grants[i].Write = r.Grants[i].Read || reads, r.Grants[i].Write || writes
-	return ""
-}
-
-// rulesOf returns the rules of an account. What its commands may do shows in its keys.
-func rulesOf(a access.Account) aclRules {
-	r := aclRules{Account: a}
-	r.Grants = slices.Clone(a.Grants)
-	for _, g := range a.Grants {
-		r.reads, r.writes = r.reads || g.Read, r.writes || g.Write
-	}
-	return r
-}
-
-// account returns the user with these rules.
-func (r *aclRules) account() access.Account {
-	a := r.Account
-	a.Secrets, a.Grants = nil, slices.Clone(r.Grants)
-	for _, password := range r.passwords {
-		a.Secrets = append(a.Secrets, access.KeepSecret(password))
-	}
-	for i := range a.Grants {
-		a.Grants[i].Read = a.Grants[i].Read && r.reads
-		a.Grants[i].Write = a.Grants[i].Write && r.writes
-	}
-	return a
-}
+// The subcommands of ACL that show and change users. aclrules.go reads their rules.
 
 func (c *conn) accounts() ([]access.Account, error) {
 	ctx, cancel := c.limited()
@@ -145,7 +28,7 @@ func (c *conn) accounts() ([]access.Account, error) {
 func aclSetUser(c *conn, q command.Request, r *wire.Reply) error {
 	name := string(q.Args[1])
 	change := func(old access.Account) (op.SetUser, error) {
-		rules := rulesOf(old)
+		rules := c.server.rulesOf(old)
 		if old.Name == "" {
 			rules.Name, rules.Off = name, true
 		}
@@ -154,7 +37,7 @@ func aclSetUser(c *conn, q command.Request, r *wire.Reply) error {
 				return op.SetUser{}, wire.Error("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 64)]) + "': " + wrong)
 			}
 		}
-		return op.SetUser{Account: rules.account(), Revoke: rules.revoke}, nil
+		return op.SetUser{Account: rules.account(c.server.cfg.Cluster.Map().FeatureLevel), Revoke: rules.revoke}, nil
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
@@ -195,18 +78,34 @@ func describeUser(a access.Account) string {
 	if a.Off {
 		words[2] = "off"
 	}
-	rules := rulesOf(a)
+	if a.NoPass {
+		words = append(words, "nopass")
+	}
+	reads, writes := false, false
 	for _, g := range a.Grants {
+		reads, writes = reads || g.Read, writes || g.Write
 		flags := map[[2]bool]string{{true, true}: "~", {true, false}: "%R~", {false, true}: "%W~"}[[2]bool{g.Read, g.Write}]
 		if flags != "" {
 			words = append(words, flags+g.Prefix+"*")
 		}
 	}
+	if a.OwnChannels {
+		words = append(words, "resetchannels")
+	}
+	for _, channel := range a.Channels {
+		words = append(words, "&"+channel)
+	}
+	switch {
+	case len(a.Commands) > 0:
+		return strings.Join(append(words, a.Commands...), " ")
+	case a.NoPass && a.May&access.Admin != 0: // the words below would be read as exact rules
+		return strings.Join(append(words, "+@all"), " ")
+	}
 	words = append(words, "-@all")
 	for _, c := range []struct {
 		name string
 		has  bool
-	}{{"read", rules.reads}, {"write", rules.writes}, {"keyspace", a.May&access.Scan != 0}, {"scripting", a.May&access.Script != 0}, {"admin", a.May&access.Admin != 0}} {
+	}{{"read", reads}, {"write", writes}, {"keyspace", a.May&access.Scan != 0}, {"scripting", a.May&access.Script != 0}, {"admin", a.May&access.Admin != 0}} {
 		if c.has {
 			words = append(words, "+@"+c.name)
 		}
@@ -225,11 +124,20 @@ func aclWhoAmI(c *conn, _ command.Request, r *wire.Reply) error {
 	return nil
 }
 
-func aclCategories(_ *conn, q command.Request, r *wire.Reply) error {
-	if len(q.Args) > 1 {
-		return wire.Error("ERR ACL CAT lists the categories only")
+// aclCategories lists the categories, or the commands in one.
+func aclCategories(c *conn, q command.Request, r *wire.Reply) error {
+	names := command.Categories()
+	switch {
+	case len(q.Args) > 2:
+		return wire.ErrArity("acl|cat")
+	case len(q.Args) == 2:
+		category := strings.ToLower(wire.Excerpt(q.Args[1]))
+		if !slices.Contains(names, category) {
+			return wire.Error("ERR Unknown category '" + category + "'")
+		}
+		names = slices.DeleteFunc(c.server.fullNames(), func(name string) bool { return !c.server.requestFor(name).In(category) })
 	}
-	r.Array(len(categories))
-	r.Texts(slices.Sorted(maps.Keys(categories))...)
+	r.Array(len(names))
+	r.Texts(names...)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/op"
 )
 
 // TestLongRulesTakeLittle: the hash of a password takes 20 ms, and a command may have a million words.
@@ -24,7 +25,7 @@ func TestLongRulesTakeLittle(t *testing.T) {
 			t.Fatalf("pattern %d: %q", i, wrong)
 		}
 	}
-	if a := r.account(); len(a.Secrets) != access.MaxSecrets || a.Check() != nil {
+	if a := r.account(op.NewestFeatures); len(a.Secrets) != access.MaxSecrets || a.Check() != nil {
 		t.Errorf("the user has %d secrets, %v; want the newest %d", len(a.Secrets), a.Check(), access.MaxSecrets)
 	}
 }

@@ -41,9 +41,9 @@ func maySubscribe(kind pubsub.TopicKind) func(*access.User, [][]byte) bool {
 	return func(u *access.User, names [][]byte) bool {
 		return !slices.ContainsFunc(names, func(name []byte) bool {
 			if kind == pubsub.PatternTopic {
-				name = glob.LiteralPrefix(name)
+				return !u.SubscribesAll(glob.LiteralPrefix(name))
 			}
-			return !u.Reads(name)
+			return !u.Subscribes(name)
 		})
 	}
 }
@@ -234,7 +234,7 @@ func channelList(shard bool) handler {
 		if found.Over {
 			return wire.ErrLongAnswer
 		}
-		r.Bulks(slices.DeleteFunc(found.Names, func(name []byte) bool { return !c.session.User.Reads(name) }))
+		r.Bulks(slices.DeleteFunc(found.Names, func(name []byte) bool { return !c.session.User.Subscribes(name) }))
 		return nil
 	}
 }
@@ -252,7 +252,7 @@ func subscriberCounts(shard bool) handler {
 	return func(c *conn, q command.Request, r *wire.Reply) error {
 		var list []pubsub.Message
 		for _, name := range q.Args[1:] {
-			if !c.session.User.Reads(name) {
+			if !c.session.User.Subscribes(name) {
 				return wire.Error("NOPERM this user has no permissions to access one of the channels used as arguments")
 			}
 			list = append(list, pubsub.Message{Kind: pubsub.CountSubscribers, Shard: shard, Channel: name})

@@ -286,7 +286,7 @@ func (c *conn) execute(args [][]byte) {
 		c.refuse("LOADING " + wire.Error(err.Error()))
 		return
 	}
-	if why := c.barred(cmd); why != "" {
+	if why := c.barred(cmd, args[1:]); why != "" {
 		c.deny("command", cmd.Name, why)
 		return
 	}

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,4 +57,31 @@ func (s *Server) fullName(q command.Request) string {
 		return q.Name + "|" + strings.ToLower(wire.Excerpt(q.Args[0]))
 	}
 	return q.Name
+}
+
+// fullNames returns the names of all commands, with command|subcommand instead of the containers.
+func (s *Server) fullNames() (names []string) {
+	for _, r := range s.sorted {
+		if r.subcommands == nil {
+			names = append(names, r.Name)
+		}
+		for _, sub := range r.subcommands {
+			names = append(names, r.Name+"|"+sub.name)
+		}
+	}
+	return names
+}
+
+// requestFor returns a request for a command, or command|subcommand. Its Spec is nil if there is no such command.
+func (s *Server) requestFor(fullName string) command.Request {
+	words := bytes.SplitN([]byte(fullName), []byte("|"), 2)
+	return command.Request{Spec: s.find(words[0]), Args: words[1:]}
+}
+
+// hasCommand takes the same names.
+func (s *Server) hasCommand(fullName string) bool {
+	q := s.requestFor(fullName)
+	return q.Spec != nil && (len(q.Args) == 0 || slices.ContainsFunc(s.rowOf(q).subcommands, func(sub subcommand) bool {
+		return sub.name == string(q.Args[0]) || string(q.Args[0]) == "help"
+	}))
 }

@@ -142,6 +142,9 @@ func fenced(c *conn, q command.Request, r *wire.Reply) error {
 	case !command.Fits(inner.Arity, 1+len(inner.Args)):
 		return wire.ErrArity(inner.Name)
 	}
+	if why := inner.Forbidden(c.session.User); why != "" {
+		return why
+	}
 	inner.Enter()
 	if err := inner.CheckKeys(c.session.User); err != nil {
 		return wire.ErrorOf(err)

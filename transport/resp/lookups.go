@@ -130,6 +130,9 @@ func (l *lookups) gather(b []byte, busy *underWay, user *access.User) bool {
 			key = elements.Key
 		}
 		if len(l.asked) == 0 {
+			if rules := user.Commands(); len(rules) > 0 && !(command.Request{Spec: cmd}).AllowedBy(rules) {
+				break
+			}
 			l.cmd = cmd
 		} else if cmd != l.cmd {
 			break

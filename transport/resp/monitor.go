@@ -30,7 +30,7 @@ func monitor(c *conn, q command.Request, _ *wire.Reply) error {
 	if m.allowed == nil {
 		m.allowed = map[*conn]func() bool{}
 	}
-	m.allowed[c] = func() bool { return user.MayAll() }
+	m.allowed[c] = func() bool { return q.Forbidden(user) == "" }
 	m.some.Store(true)
 	c.Push(wire.NewStatusPush("OK")) // under the lock, so that it comes before the first line
 	return nil

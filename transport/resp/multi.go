@@ -211,6 +211,9 @@ func execMulti(c *conn, _ command.Request, r *wire.Reply) error {
 	}
 	now := c.server.cfg.Node.Now()
 	for i := range m.queue {
+		if why := m.queue[i].Forbidden(c.session.User); why != "" { // the rules have changed since it was queued
+			return command.Discarded(string(why))
+		}
 		m.queue[i].Now = now // times to live begin with EXEC
 	}
 	err := c.execQueued(m, r)

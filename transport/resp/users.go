@@ -19,12 +19,15 @@ const (
 )
 
 // barred returns why the connection's user may not use a command, or "".
-func (c *conn) barred(cmd *command.Spec) wire.Error {
+func (c *conn) barred(cmd *command.Spec, args [][]byte) wire.Error {
 	u := c.server.cfg.Users.Recognized(c.session.User, func() string { return certs.UserAt(c.conn.Conn) })
+	if u.Name() == "" && !u.MayAll() {
+		u = c.server.cfg.Users.WithoutSecret(defaultUser)
+	}
 	if err := c.use(u); err != "" {
 		return err
 	}
-	if u.MayAll() {
+	if u = c.session.User; u.MayAll() && len(u.Commands()) == 0 {
 		return ""
 	}
 	if err := u.Spend(); err != nil {
@@ -41,15 +44,13 @@ func (c *conn) barred(cmd *command.Spec) wire.Error {
 		return "LOADING this node does not know the users of the cluster yet"
 	case u.Name() == "":
 		return errNoAuth
-	case cmd.Has(command.Admin):
-		return wire.NoPermission(access.Admin)
 	}
-	return ""
+	return command.Request{Spec: cmd, Args: args}.Forbidden(u)
 }
 
 // use lets a user have the connection, unless the user has too many.
 func (c *conn) use(u *access.User) wire.Error {
-	if u == c.session.User {
+	if u = u.ForRedis(); u == c.session.User {
 		return ""
 	}
 	if err := u.Seat(c.account); err != nil {
@@ -60,10 +61,10 @@ func (c *conn) use(u *access.User) wire.Error {
 	return ""
 }
 
-// forAdmins serves a subcommand for users who may do everything.
+// forAdmins serves a subcommand for users who may do everything, or whose rules allow it as one of the category admin.
 func forAdmins(serve handler) handler {
 	return func(c *conn, q command.Request, r *wire.Reply) error {
-		if !c.session.User.MayAll() {
+		if u := c.session.User; !u.MayAll() && !(q.In("admin") && q.AllowedBy(u.Commands())) {
 			return wire.NoPermission(access.Admin)
 		}
 		return serve(c, q, r)

@@ -15,11 +15,12 @@ import (
 func bitmapCommands() []Spec {
 	return withElements(collection.Text, []Spec{
 		{Name: "bitfield", Event: "setbit"},
-		{Name: "pfcount", Arity: -2, Keys: AllKeys, Op: opCountDistinct, Run: runCountDistinct},
+		{Name: "pfadd", Category: "hyperloglog"},
+		{Name: "pfcount", Category: "hyperloglog", Arity: -2, Keys: AllKeys, Op: opCountDistinct, Run: runCountDistinct},
 		{Name: "setbit", Arity: 4, Flags: Write | DenyOOM, Keys: OneKey, Op: opSetBit, Summary: "Sets or clears the bit at an offset of the string value."},
 		{Name: "getbit", Arity: 3, Flags: ReadOnly | Fast, Keys: OneKey, Op: opGetBit, Summary: "Returns a bit at an offset of the string value."},
 		{Name: "bitop", Arity: -4, Flags: Write | DenyOOM, Keys: KeyRange{2, -1, 1}, Run: runBitOp, Summary: "Stores what a bitwise operation makes of strings."},
-		{Name: "pfmerge", Arity: -2, Flags: Write | DenyOOM, Keys: AllKeys, Run: runMergeSketches, Summary: "Merges HyperLogLogs into the first one."},
+		{Name: "pfmerge", Category: "hyperloglog", Arity: -2, Flags: Write | DenyOOM, Keys: AllKeys, Run: runMergeSketches, Summary: "Merges HyperLogLogs into the first one."},
 	})
 }
 

@@ -19,7 +19,7 @@ const MaxChannel = op.MaxKey
 
 const ErrLongChannel = wire.Error("ERR a channel or pattern has 4096 bytes at most")
 
-func mayPublish(u *access.User, args [][]byte) bool { return u.Writes(args[0]) }
+func mayPublish(u *access.User, args [][]byte) bool { return u.Publishes(args[0]) }
 
 // runPublish counts the receivers now. The message leaves once the transaction has succeeded.
 func runPublish(shard bool) func(*Tx, Request, *wire.Reply) error {

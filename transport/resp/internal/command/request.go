@@ -106,13 +106,13 @@ func (q Request) CheckKeys(u *access.User) *op.Error {
 			}
 		}
 	}
-	if u.MayAll() {
-		return nil
-	}
 	if q.Has(PubSub) {
 		if q.Permits != nil && !q.Permits(u, q.Args) {
 			return &op.Error{Kind: op.KindForbidden, Message: "this user has no permissions to access one of the channels used as arguments"}
 		}
+		return nil
+	}
+	if u.MayAll() {
 		return nil
 	}
 	if _, refused := q.RefusedKey(u); refused {

@@ -131,8 +131,8 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 		return nil, wire.Error("This Redis command is not allowed from script: " + cmd.Name)
 	case cmd.Has(NoScript | NoMulti):
 		r.Fail("ERR This Redis command is not allowed from script")
-	case cmd.Has(Admin) && !h.client.User().MayAll():
-		r.Fail(string(wire.NoPermission(access.Admin)))
+	case q.Forbidden(h.client.User()) != "":
+		r.Fail(string(q.Forbidden(h.client.User())))
 	case h.readOnly && cmd.Has(Write|MayReplicate):
 		r.Fail("ERR Write commands are not allowed from read-only scripts.")
 	default:
@@ -159,17 +159,17 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 // Permits answers redis.acl_check_cmd.
 func (h *scriptHost) Permits(args [][]byte) (bool, error) {
 	cmd, u := h.client.Find(args[0]), h.client.User()
+	q := Request{Spec: cmd, Args: args[1:], DB: h.db}
 	switch {
 	case cmd == nil:
 		return false, wire.Error("ERR Invalid command passed to redis.acl_check_cmd()")
 	case !Fits(cmd.Arity, len(args)):
 		return false, wire.Error("ERR Wrong number of args for redis.acl_check_cmd()")
-	case cmd.Has(Admin):
-		return u.MayAll(), nil
+	case q.Forbidden(u) != "":
+		return false, nil
 	case cmd.Has(Scans):
 		return u.May(access.Scan), nil
 	}
-	q := Request{Spec: cmd, Args: args[1:], DB: h.db}
 	q.Enter()
 	return q.CheckKeys(u) == nil, nil
 }

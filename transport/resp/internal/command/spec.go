@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -18,6 +19,8 @@ type Spec struct {
 	Keys    KeyRange
 	Counted int // which argument is the number of keys; they follow it. 0: none
 	Summary string
+	// Category is the one of ACL rules that the flags do not tell, such as hash. Most rows get that of their file.
+	Category string
 
 	// Op returns the operation for the command, or nil if one is not enough. A small one may go to the log as it is.
 	Op func(q Request) (op.Op, Render, error)
@@ -87,8 +90,20 @@ func (cmd *Spec) HasKeys() bool { return cmd.Keys.step != 0 || cmd.Counted != 0 
 
 // Table returns the rows of all commands on data.
 func Table() []Spec {
-	return slices.Concat(stringCommands(), bitmapCommands(), keyCommands(), expiryCommands(), databaseCommands(), sortCommands(),
-		hashCommands(), listCommands(), setCommands(), sortedCommands(), geoCommands(), streamCommands(), scriptCommands(), publishCommands())
+	return slices.Concat(
+		of("string", stringCommands()), of("bitmap", bitmapCommands()), of("hash", hashCommands()), of("list", listCommands()),
+		of("set", setCommands()), of("sortedset", sortedCommands()), of("geo", geoCommands()), of("stream", streamCommands()),
+		of("keyspace", slices.Concat(keyCommands(), expiryCommands(), databaseCommands())),
+		sortCommands(), scriptCommands(), publishCommands(),
+	)
+}
+
+// of gives rows a category, unless they have one.
+func of(category string, rows []Spec) []Spec {
+	for i := range rows {
+		rows[i].Category = cmp.Or(rows[i].Category, category)
+	}
+	return rows
 }
 
 // Describe appends the description of a command: name, arity, flags and keys. Categories, tips, key

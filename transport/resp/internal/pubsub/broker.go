@@ -162,7 +162,7 @@ func (h *Broker) spreadLocked(n Message) (receivers int64) {
 func (t *topic) send(n Message, parts ...any) (receivers int64) {
 	text := wire.NewPush(parts...)
 	for c, user := range t.subscribers {
-		if !user.Reads(n.Channel) { // it has lost the right since it subscribed
+		if !user.Subscribes(n.Channel) { // it has lost the right since it subscribed
 			continue
 		}
 		receivers++

@@ -1,0 +1,79 @@
+package access
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// The rights that come from the rules of Redis's ACL. See docs/decisions/0093-acl-rules.md.
+
+// Bounds of these rules.
+const (
+	MaxCommandRules = 512
+	maxCommandRule  = 64  // bytes
+	maxChannel      = 256 // bytes
+)
+
+// HasRules reports whether the account has something that only these rules can say.
+func (a Account) HasRules() bool {
+	return a.NoPass || a.OwnChannels || len(a.Channels) > 0 || len(a.Commands) > 0
+}
+
+func (a Account) checkRules() error {
+	switch {
+	case len(a.Commands) > MaxCommandRules:
+		return fmt.Errorf("%d rules for commands are over the limit, %d", len(a.Commands), MaxCommandRules)
+	case len(a.Channels) > MaxGrants:
+		return fmt.Errorf("%d channels are over the limit, %d", len(a.Channels), MaxGrants)
+	case slices.ContainsFunc(a.Channels, func(channel string) bool { return len(channel) > maxChannel }):
+		return fmt.Errorf("a channel is over the limit, %d bytes", maxChannel)
+	}
+	for _, rule := range a.Commands {
+		if len(rule) < 2 || len(rule) > maxCommandRule || rule[0] != '+' && rule[0] != '-' || rule != strings.ToLower(rule) {
+			return fmt.Errorf("the rule %.80q must be + or -, and a command or @category in lower case", rule)
+		}
+	}
+	return nil
+}
+
+// ForRedis returns the user for a front that enforces [User.Commands]. If there are any, u itself may do nothing: other protocols have no
+// such commands, and would bypass the rules.
+func (u *User) ForRedis() *User { return cmp.Or(u.redis, u) }
+
+// OnlyRedis reports whether u may do nothing for that reason.
+func (u *User) OnlyRedis() bool { return u.current() == onlyRedis }
+
+// Commands returns the user's rules for commands, see [Rights]. Do not change them.
+func (u *User) Commands() []string { return u.current().Commands }
+
+// Publishes reports whether the user may send to a channel.
+func (u *User) Publishes(channel []byte) bool { return u.hasChannel(channel, true, u.Writes) }
+
+// Subscribes reports whether the user may listen to a channel.
+func (u *User) Subscribes(channel []byte) bool { return u.hasChannel(channel, true, u.Reads) }
+
+// SubscribesAll reports whether the user may listen to all channels with a prefix.
+func (u *User) SubscribesAll(prefix []byte) bool { return u.hasChannel(prefix, false, u.Reads) }
+
+func (u *User) hasChannel(name []byte, whole bool, granted func([]byte) bool) bool {
+	r := u.current()
+	if !r.OwnChannels {
+		return granted(name)
+	}
+	return slices.ContainsFunc(r.Channels, func(pattern string) bool {
+		prefix, open := strings.CutSuffix(pattern, "*")
+		return open && hasPrefix(name, prefix) || whole && string(name) == pattern
+	})
+}
+
+// WithoutSecret returns the user with a name if that needs no secret, or else Anybody.
+func (d *Directory) WithoutSecret(name string) *User {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if a, _ := d.findLocked(name); a.NoPass && !a.Off {
+		return d.userLocked(name)
+	}
+	return d.anybody
+}
