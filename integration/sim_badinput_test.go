@@ -41,7 +41,7 @@ func TestSimContradictionsNeverReachTheLog(t *testing.T) {
 			"a key compared in two ways":     {txn(op.Txn{Compares: []op.Compare{when(op.CondAbsent), when(op.CondPresent)}, Then: []op.Op{write}}), "compares"},
 			"a key written in two ways":      {txn(op.Txn{Then: []op.Op{write, op.Delete{Key: k}}}), "then"},
 			"a compare with nothing":         {txn(op.Txn{Compares: []op.Compare{when(op.CondNone)}, Then: []op.Op{write}}), "compares[0].cond"},
-			"more bytes than one may have":   {txn(op.Txn{Then: []op.Op{op.Set{Key: k, Value: make([]byte, op.DefaultMaxValue+1)}}}), "then[0].value"},
+			"more bytes than one may have":   {txn(op.Txn{Then: []op.Op{op.Set{Key: k, Value: make([]byte, op.MaxValueLimit+1)}}}), "then[0].value"},
 			"an id and a second list":        {txn(op.Txn{ID: make([]byte, op.TxnIDSize), Then: []op.Op{write}, Else: []op.Op{write}}), "else"},
 			"an id of another length":        {txn(op.Txn{ID: make([]byte, op.TxnIDSize-1), Then: []op.Op{write}}), "id"},
 			"a sequence without a session":   {op.Request{Op: write, Sequence: 1}, "session"},

@@ -5,9 +5,9 @@ import "math"
 const (
 	// MaxKey is the length of the longest key, in bytes. The shortest key has one byte.
 	MaxKey = 4 << 10
-	// MaxValueLimit is the highest value of the setting max-value-bytes.
+	// MaxValueLimit is the highest value of the setting max-value-bytes, and that of a new cluster.
 	MaxValueLimit = 16 << 20
-	// DefaultMaxValue is the setting max-value-bytes of a new cluster.
+	// DefaultMaxValue is the setting max-value-bytes of a cluster that release 1.0.0 has formed.
 	DefaultMaxValue = 1 << 20
 	// DefaultMaxBytes is the setting max-bytes of a new cluster, which limits the logical bytes of
 	// a group's records. MinMaxBytes is its lowest value.

@@ -157,7 +157,7 @@ func (n *Node) firstMap() (placement.Map, error) {
 		nodes = append(nodes, placement.Node{ID: name, Incarnation: id.Members[name], Peer: addr})
 	}
 	first, err := placement.New(id.Cluster, nodes, n.cfg.Groups, n.cfg.Replicas,
-		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.DefaultMaxValue})
+		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit})
 	first.FeatureLevel = n.cfg.Features.Newest
 	return first, err
 }

@@ -199,7 +199,7 @@ func TestClusterConfig(t *testing.T) {
 	s.run(t, "cluster", "config", "get", "max-bytes", "-o", "json").check(t, exitDone, `{"max-bytes":"1GiB"}`+"\n", "")
 	var all map[string]string
 	s.run(t, "cluster", "config", "get", "-o", "json").parse(t, &all)
-	if all["max-bytes"] != "1GiB" || all["max-value-bytes"] != "1MiB" {
+	if all["max-bytes"] != "1GiB" || all["max-value-bytes"] != "16MiB" {
 		t.Errorf("settings %v", all)
 	}
 	s.run(t, "cluster", "config", "get", "max-bites").check(t, exitNotFound, "", "max-bites")

@@ -28,7 +28,7 @@ func TestValuesComeBackByteForByte(t *testing.T) {
 		every[i] = byte(i)
 	}
 	for name, value := range map[string]string{
-		"empty": "", "newline": "a\n", "nul": "a\x00b", "every byte": string(every), "a dash": "-", "crlf": "\r\n", "largest": strings.Repeat("v", op.DefaultMaxValue),
+		"empty": "", "newline": "a\n", "nul": "a\x00b", "every byte": string(every), "a dash": "-", "crlf": "\r\n", "large": strings.Repeat("v", op.DefaultMaxValue),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -49,7 +49,7 @@ func TestValuesComeBackByteForByte(t *testing.T) {
 			}
 		})
 	}
-	s.runWith(t, strings.Repeat("v", op.DefaultMaxValue+1), "set", "larger", "-").check(t, exitUsage, "", "max-value-bytes")
+	s.runWith(t, strings.Repeat("v", op.MaxValueLimit+1), "set", "larger", "-").check(t, exitUsage, "", "max-value-bytes")
 }
 
 func TestArgumentsThatLookLikeFlags(t *testing.T) {

@@ -62,7 +62,8 @@ func (n *Node) open() error {
 	return nil
 }
 
-// Start starts the node, and returns once it takes requests. do is its way to the cluster.
+// Start starts the node, and returns once it takes requests. do is its way to the cluster. Values have op.DefaultMaxValue bytes at most,
+// so that tests reach that limit quickly, and before those of the protocols.
 func (n *Node) Start(do shard.Do) {
 	n.t.Helper()
 	if err := n.Node.Start(context.Background(), peers{n.network}, do); err != nil {
@@ -74,6 +75,10 @@ func (n *Node) Start(do shard.Do) {
 			n.t.Fatal(err)
 		case <-time.After(time.Millisecond):
 		}
+	}
+	limit := op.SetConfig{Name: "max-value-bytes", Value: strconv.Itoa(op.DefaultMaxValue)}
+	if err := n.Do(op.Request{Op: limit}).Err; err != nil {
+		n.t.Fatalf("lower max-value-bytes: %v", err)
 	}
 }
 
