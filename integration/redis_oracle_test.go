@@ -78,7 +78,6 @@ func TestRedisDifferences(t *testing.T) {
 	t.Parallel()
 	c := dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].resp)
 	for _, tc := range []struct{ line, want string }{
-		{`SET "" v`, "-ERR key: is empty"},
 		{"SWAPDB 0 1", "-ERR SWAPDB is not supported"},
 		{"SELECT 1", "+OK"},
 		{"SET k v", "+OK"},
@@ -86,8 +85,10 @@ func TestRedisDifferences(t *testing.T) {
 		{"GET @db1:k", "$1\r\nv"}, // as other clients name it
 		{"KEYS *", "*0"},
 		{"DBSIZE", ":1"},
-		{"GEOADD l 1 1 a", "-ERR unknown command 'GEOADD'"},
-		{"SET k v PXAT 9223372036854775807", "-ERR invalid expire time in 'set' command"},
+		{"LOLWUT", "-ERR unknown command 'LOLWUT'"},
+		{"SET k v PXAT 9223372036854775807", "+OK"},
+		{"TTL k", ":922337"}, // 292 years
+		{"SETRANGE k 16777215 x", ":16777216"},
 		{"SET k v", "+OK"},
 		{"SET k w IFEQ x", "$-1"},
 		{"SET k w IFEQ v", "+OK"},
@@ -118,7 +119,7 @@ func TestRedisDifferences(t *testing.T) {
 		{`EVAL "return coroutine" 0`, "-ERR user_script:1: Script attempted to access nonexistent global variable 'coroutine'"},
 		{`EVAL "return 1 +" 0`, "-ERR Error compiling script (new function): user_script:1: syntax error near '<eof>'"},
 		{`EVAL "return redis.call('flushall')" 0`, "-ERR This Redis command is not allowed from script"},
-		{`EVAL "return redis.call('geoadd', 'l', 1, 1, 'a')" 0`, "-ERR Unknown Redis command called from script"},
+		{`EVAL "return redis.call('lolwut')" 0`, "-ERR Unknown Redis command called from script"},
 		{`EVAL "redis.call('set', 'partial', 1) return string.rep('x', 1e9)" 0`, "-ERR the script needs too much memory"},
 		{`EXISTS partial`, ":0"},
 	} {

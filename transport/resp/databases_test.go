@@ -40,7 +40,7 @@ func TestNothingRunsIfACommandCannotDoWhatRedisDoes(t *testing.T) {
 	c.do("SETRANGE full 1048575 x")
 	for _, line := range []string{
 		"SELECT 16", "SELECT x", "SWAPDB 0 1", "CLIENT PAUSE 10", "CONFIG REWRITE", "SCRIPT LOAD", "CLIENT TRACKING ON",
-		"SET  emptykey", "SET k v EX 100000000000", "SETRANGE big 100000000 x", "SETBIT big 80000000 1", "APPEND full x", "LCS full full", "RPUSH list " + strings.Repeat("x", 1<<20+1),
+		"SET " + strings.Repeat("k", 5000) + " v", "SETRANGE big 100000000 x", "SETBIT big 80000000 1", "APPEND full x", "LCS full full", "RPUSH list " + strings.Repeat("x", 1<<20+1),
 		"EVAL return(string.rep('x',1e9)) 0", "EVAL redis.pcall('flushdb') 0", "EVAL pcall(redis.call,'swapdb',0,1) 0",
 		"EVAL --" + strings.Repeat("x", 70_000) + " 0",
 	} {

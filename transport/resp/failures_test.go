@@ -28,7 +28,7 @@ func TestEachCommandHasOneAnswer(t *testing.T) {
 		{bulks("SET", "p", "1"), "+OK"},
 		{bulks("INCR"), "-ERR wrong number of arguments for 'incr' command"},
 		{bulks("SET", "q", "2"), "+OK"},
-		{bulks("GEOHASH", "p", "x"), "-ERR unknown command 'GEOHASH', with args beginning with: 'p' 'x' "},
+		{bulks("MIGRATE", "p", "x"), "-ERR unknown command 'MIGRATE', with args beginning with: 'p' 'x' "},
 		{bulks("SET", "long", strings.Repeat("v", op.DefaultMaxValue+1)), "-ERR value: has " + strconv.Itoa(op.DefaultMaxValue+1) + " bytes; the limit is " + strconv.Itoa(op.DefaultMaxValue) + " (setting max-value-bytes)"},
 		{bulks("SET", "word", "abc"), "+OK"},
 		{bulks("INCR", "word"), "-ERR value is not an integer or out of range"},

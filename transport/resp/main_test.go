@@ -245,6 +245,13 @@ func (c *testClient) want(line, want string) {
 	}
 }
 
+func (c *testClient) wantPrefix(line, want string) {
+	c.t.Helper()
+	if got := c.do(line); !strings.HasPrefix(got, want) {
+		c.t.Errorf("%s: %q, want %q…", line, got, want)
+	}
+}
+
 // wantHours checks a time to live. It rounds, since time passes while the test runs.
 func (c *testClient) wantHours(key string, hours int) {
 	c.t.Helper()

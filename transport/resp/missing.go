@@ -6,8 +6,14 @@ import (
 )
 
 // missingCommands are those of Redis 7.4 that this server lacks. Rules from its ACL may name them, as in -debug. Tests compare them
-// with the list in docs/redis.md, and that with Redis.
-const missingCommands = `debug`
+// with the list in docs/redis.md, and with Redis.
+const missingCommands = `
+	acl|dryrun acl|getuser acl|load acl|save asking bgrewriteaof client|unpause cluster|addslots cluster|addslotsrange
+	cluster|bumpepoch cluster|count-failure-reports cluster|countkeysinslot cluster|delslots cluster|delslotsrange
+	cluster|failover cluster|flushslots cluster|forget cluster|getkeysinslot cluster|links cluster|meet cluster|replicas
+	cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves
+	command|getkeysandflags config|rewrite debug failover latency|graph lolwut memory|malloc-stats memory|purge migrate
+	module|load module|loadex module|unload pfdebug pfselftest psync replicaof restore-asking save script|debug shutdown slaveof`
 
 func isMissing(fullName string) bool {
 	return slices.Contains(strings.Fields(missingCommands), fullName)

@@ -17,6 +17,12 @@ import (
 
 // This file has what the commands on all types of collections share. Package collection has the meaning of those on one key.
 
+// slowVerbs are those that lack the flag fast in Redis.
+var slowVerbs = strings.Fields(`
+	bitcount bitfield bitpos hgetall hkeys hrandfield hscan hvals lindex linsert lpos lrange lrem lset ltrim pfcount smembers
+	srandmember sscan xpending xrange xrevrange xtrim zrandmember zrange zrangebylex zrangebyscore zremrangebylex zremrangebyrank
+	zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zscan`)
+
 // withElements completes the rows of a type. Each command that package collection has for it gets a row, and the given rows need only say
 // what is special.
 func withElements(kind collection.Type, rows []Spec, lookups ...string) []Spec {
@@ -36,11 +42,14 @@ func withElements(kind collection.Type, rows []Spec, lookups ...string) []Spec {
 		row.Arity, row.Keys, row.Summary = cmp.Or(row.Arity, verb.Arity()), cmp.Or(row.Keys, OneKey), verb.Doc()
 		switch {
 		case verb.OnlyRemoves():
-			row.Flags |= Write | Fast
+			row.Flags |= Write
 		case verb.Writes():
 			row.Flags |= Write | DenyOOM
 		default:
 			row.Flags |= ReadOnly
+		}
+		if !slices.Contains(slowVerbs, name) {
+			row.Flags |= Fast
 		}
 		if row.Op == nil {
 			row.Op = opElements

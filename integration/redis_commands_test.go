@@ -1,0 +1,36 @@
+package integration
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// newerCommands came with Redis 7.2 and 7.4. The Redis of the tests has all older ones.
+const newerCommands = `waitaof client|no-touch client|setinfo cluster|myshardid
+	hexpire hpexpire hexpireat hpexpireat httl hpttl hexpiretime hpexpiretime hpersist`
+
+// TestRedisCommandsExistOrAreListedAsMissing, and are in the ACL categories that Redis has them in.
+func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
+	t.Parallel()
+	theirs, ours := startRedisServer(t), dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].resp)
+	names := func(c *redisConn, args ...string) []string {
+		return slices.DeleteFunc(strings.Fields(c.must(t, args...)), func(line string) bool { return line[0] == '*' || line[0] == '$' })
+	}
+	all := names(theirs, "COMMAND", "LIST")
+	for _, name := range append(strings.Fields(newerCommands), all...) {
+		// A rule can name the commands that exist, and those of the list. The last word fails, so no user is made.
+		if got := ours.must(t, "ACL", "SETUSER", "u", "-"+name, "stop"); !strings.Contains(got, "'stop'") {
+			t.Errorf("%s: add it to the missing commands in docs/redis.md and transport/resp/missing.go: %q", name, got)
+		}
+	}
+	served := append(names(ours, "ACL", "CAT", "fast"), names(ours, "ACL", "CAT", "slow")...)
+	for _, category := range names(theirs, "ACL", "CAT") {
+		here, there := names(ours, "ACL", "CAT", category), names(theirs, "ACL", "CAT", category)
+		for _, name := range served {
+			if got, want := slices.Contains(here, name), slices.Contains(there, name); got != want && slices.Contains(all, name) {
+				t.Errorf("%s is in @%s: %v, in Redis: %v", name, category, got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package raftfsm
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+func TestEntriesKeepTheirResultsUntilTheSettingLikeRedis(t *testing.T) {
+	t.Parallel()
+	f := New(Config{})
+	list := func(key, name string) string {
+		res := readInLog(t, f, key, name)
+		a, _ := res.Elements()
+		return string(bytes.Join(a.List, []byte(" ")))
+	}
+	for _, like := range []bool{false, true} {
+		k := fmt.Sprint(like)
+		do(t, f, 1, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: f.Stats().Settings.Epoch + 1, Corrected: true, LikeRedis: like}})
+		const fields = "hset a 1 b 2 c 3 d 4 e 5"
+		do(t, f, 1, element(k+"h", fields), element(k+"s", "sadd 5 3 10 1 7"), element(k+"z", "zadd 1 a 2 b"), set(k, "abcd"))
+		do(t, f, 1, op.Prepare{Attempt: attemptOf(k[0], 1), Ops: []op.Op{element(k+"t", fields)}}, op.Finish{Attempt: attemptOf(k[0], 1), Commit: true})
+		for what, holds := range map[string]bool{
+			"order of fields":  list(k+"h", "hvals") == "1 2 3 4 5",
+			"in a transaction": list(k+"t", "hvals") == "1 2 3 4 5",
+			"order of numbers": list(k+"s", "smembers") == "1 3 5 7 10",
+			"lexical range":    do(t, f, 1, element(k+"z", "zremrangebylex [a [z"))[0].Number == 2,
+			"range of bits":    readInLog(t, f, k, "bitcount -6 -7").Number == 0,
+		} {
+			if holds != like {
+				t.Errorf("%s as in Redis: %v, want %v", what, holds, like)
+			}
+		}
+	}
+	do(t, f, 1, element("falseh", "hset f 6"), element("falseh", "hdel a"))
+	if got := slices.Sorted(strings.FieldsSeq(list("falseh", "hvals"))); fmt.Sprint(got) != "[2 3 4 5 6]" {
+		t.Errorf("an older hash has %s, want 2 to 6", got)
+	}
+}

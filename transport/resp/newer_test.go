@@ -1,0 +1,117 @@
+package resp
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// eachNewer calls check for each line of testdata/newer.txt.
+func eachNewer(t *testing.T, check func(command, answer string, events []string)) {
+	text, err := os.ReadFile("testdata/newer.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if parts := append(strings.Split(strings.TrimSpace(line), " => "), ""); line[0] != '#' {
+			check(parts[0], parts[1], strings.Fields(parts[2]))
+		}
+	}
+}
+
+func TestNewerCommandsHaveTheAnswersAndEventsOfRedis(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	c, listener := dial(t, addr), dial(t, addr)
+	c.want("CONFIG SET notify-keyspace-events KA", "+OK")
+	listener.do("PSUBSCRIBE __keyspace*")
+	eachNewer(t, func(command, answer string, want []string) {
+		c.want(command, answer)
+		var got []string
+		for range want {
+			got = append(got, strings.Fields(strings.Trim(listener.read(), "[]"))[3])
+		}
+		slices.Sort(got) // those of different keys have no order
+		if slices.Sort(want); !slices.Equal(got, want) {
+			t.Fatalf("%s: events %q, want %q", command, got, want)
+		}
+	})
+}
+
+func TestNewerCommandsWorkInTransactionsAndOtherDatabases(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("SELECT 3", "+OK")
+	eachNewer(t, func(command, answer string, _ []string) {
+		if got := c.transaction(command); got != "["+answer+"]" {
+			t.Errorf("%s: %s, want [%s]", command, got, answer)
+		}
+	})
+	c.want("SELECT 0", "+OK")
+	c.want("KEYS *", "[]")
+}
+
+func TestAReaderWaitsForTheLastEntryOfAnEmptyStream(t *testing.T) {
+	t.Parallel()
+	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	reader := dial(t, addr)
+	reader.send("XREAD BLOCK 0 STREAMS s +")
+	awaitBlocked(t, s, 1)
+	dial(t, addr).want("XADD s 1 f v", "1-0")
+	if got, want := reader.read(), "[[s [[1-0 [f v]]]]]"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+func TestASearchReadsAllPagesOfACell(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("GEOADD g"+numbers("10.00%04[1]d 50 %[1]d", 2500), ":2500")
+	c.want("GEOSEARCHSTORE to g FROMLONLAT 10 50 BYRADIUS 100 km", ":2500")
+}
+
+func TestSavingSucceedsOnlyIfWritesAreOnDisk(t *testing.T) {
+	t.Parallel()
+	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	c := dial(t, addr)
+	c.want("BGSAVE SCHEDULE", "+Background saving started")
+	c.want("CONFIG SET durability os", "+OK")
+	c.wantPrefix("BGSAVE", "-ERR BGSAVE needs the setting durability disk")
+	c.want("LASTSAVE", fmt.Sprintf(":%d", s.started.Unix()))
+}
+
+func TestMemoryStatsCountKeys(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("SET a 1", "+OK")
+	if got := c.do("MEMORY STATS"); !strings.Contains(got, "keys.count :1 ") {
+		t.Errorf("%s, want one key", got)
+	}
+}
+
+func TestRulesCanNameTheMissingCommandsOfTheDocs(t *testing.T) {
+	t.Parallel()
+	doc, err := os.ReadFile("../../docs/redis.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(strings.ToLower(string(doc)), "### missing commands\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	var listed []string
+	for _, row := range regexp.MustCompile("(?m)^\\| (?:`(.+)`|[^|]+) \\| (.+) \\|$").FindAllStringSubmatch(section, -1) {
+		for name := range strings.FieldsSeq(row[2]) {
+			listed = append(listed, strings.TrimPrefix(row[1]+"|"+name, "|"))
+		}
+	}
+	if slices.Sort(listed); !slices.Equal(listed, strings.Fields(missingCommands)) {
+		t.Errorf("docs/redis.md lists %s, but missing.go %s", listed, missingCommands)
+	}
+	s := &Server{sorted: commandTable()}
+	s.commands = byName(s.sorted)
+	if i := slices.IndexFunc(listed, s.hasCommand); i >= 0 {
+		t.Errorf("%s is not missing: take it from docs/redis.md and missing.go", listed[i])
+	}
+}
