@@ -49,7 +49,7 @@ func TestValuesComeBackByteForByte(t *testing.T) {
 			}
 		})
 	}
-	s.runWith(t, strings.Repeat("v", op.MaxValueLimit+1), "set", "larger", "-").check(t, exitUsage, "", "max-value-bytes")
+	s.runWith(t, strings.Repeat("v", op.MaxValueLimit+1), "set", "larger", "-").check(t, exitUsage, "", "the most that any cluster accepts")
 }
 
 func TestArgumentsThatLookLikeFlags(t *testing.T) {
