@@ -23,7 +23,7 @@ func TestCollectionsInJSON(t *testing.T) {
 		{"POST", h, `{"name":"hget","args":["city"]}`, 200, `{"found":true,"version":2,"value":"Oslo"}`},
 		{"POST", h, `{"name":"hget","args":["x"]}`, 200, `{"found":false,"version":2}`},
 		{"POST", h, `{"name":"hmget","args":["x","city"]}`, 200, `{"found":true,"version":2,"list":[null,"Oslo"]}`},
-		{"POST", h, `{"name":"hgetall"}`, 200, `{"found":true,"version":2,"list":[["city","Oslo"],["name","ann"]]}`},
+		{"POST", h, `{"name":"hgetall"}`, 200, `{"found":true,"version":2,"list":[["name","ann"],["city","Oslo"]]}`},
 		{"POST", "/-/collections/b", `{"name":"sadd","args_base64":["/w=="]}`, 200, ""},
 		{"GET", "/-/collections/b", "", 200, `{"type":"set","list_base64":["/w=="]}`},
 		{"POST", "/-/collections/b", `{"name":"smismember","args":["x"]}`, 200, `{"found":true,"version":1,"list":[false]}`},
@@ -40,7 +40,7 @@ func TestCollectionsInJSON(t *testing.T) {
 		{
 			"POST", txn, `{"if":[{"key":"h","command":{"name":"hget","args":["city"]},"value":"Oslo"},{"key":"h","command":{"name":"hlen"},"at_most":9}],
 				"then":[{"command":{"key":"h","name":"hincrby","args":["n","3"]}},{"set":{"key":"other","value":"v"}},{"command":{"key":"h","name":"hkeys"}}]}`,
-			200, `{"met":true,"results":[{"key":"h","found":true,"version":3,"number":3},{"key":"other","found":false,"version":1},{"key":"h","found":true,"version":3,"list":["n","city","name"]}]}`,
+			200, `{"met":true,"results":[{"key":"h","found":true,"version":3,"number":3},{"key":"other","found":false,"version":1},{"key":"h","found":true,"version":3,"list":["name","city","n"]}]}`,
 		},
 		{"POST", txn, `{"if":[{"key":"h","command":{"name":"hget","args":["city"]},"value":"Rome"}],"then":[{"delete":{"key":"h"}}]}`, 200, `{"met":false,"standing":[{"key":"h","found":true,"version":3,"ttl_ms":`},
 		{"POST", txn, `{"if":[{"key":"h","command":{"name":"hget","args":["city"]}}]}`, 422, ""},
