@@ -85,7 +85,7 @@ func TestNewFillsTheMap(t *testing.T) {
 	if m.Cluster != "c1" || m.Epoch != 1 || m.FeatureLevel != 1 {
 		t.Errorf("cluster %q, epoch %d, feature level %d; want c1, 1, 1", m.Cluster, m.Epoch, m.FeatureLevel)
 	}
-	if want := (placement.Settings{MaxBytes: 256 << 20, MaxValueBytes: 1 << 20}); m.Settings != want {
+	if want := (placement.Settings{MaxBytes: 256 << 20, MaxValueBytes: 16 << 20}); m.Settings != want {
 		t.Errorf("settings %+v, want the defaults %+v", m.Settings, want)
 	}
 	if !slices.Equal(m.Nodes, testNodes(3)) {

@@ -83,7 +83,7 @@ func settings() []setting {
 		},
 		{
 			name: "max-value-bytes", meaning: "bytes of the longest value",
-			least: 1, most: 16 << 20, usual: 1 << 20,
+			least: 1, most: 16 << 20, usual: 16 << 20,
 			field: func(s *Settings) *int64 { return &s.MaxValueBytes },
 		},
 		{

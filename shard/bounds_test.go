@@ -19,8 +19,8 @@ func TestPlacementAgreesWithTheVocabulary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := m.Settings; s.MaxBytes != op.DefaultMaxBytes || s.MaxValueBytes != op.DefaultMaxValue {
-		t.Errorf("default settings %+v, want %d and %d", s, op.DefaultMaxBytes, op.DefaultMaxValue)
+	if s := m.Settings; s.MaxBytes != op.DefaultMaxBytes || s.MaxValueBytes != op.MaxValueLimit {
+		t.Errorf("default settings %+v, want %d and %d", s, op.DefaultMaxBytes, op.MaxValueLimit)
 	}
 	for name, bound := range map[string]struct{ good, bad int64 }{
 		"max-bytes":       {op.MinMaxBytes, op.MinMaxBytes - 1},

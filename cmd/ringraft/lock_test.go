@@ -102,7 +102,7 @@ func TestNoExitCodeSaysThatACommandDidNotRun(t *testing.T) {
 	s := newShell(t)
 	s.disturb(op.CodeRelease, proxy.Fault{Err: op.Unavailable("nobody leads")})
 	s.run(t, "lock", "l", "--", "true").check(t, exitDone, "", "unlocking")
-	if o := s.run(t, "once", "n", "--", "head", "-c", "3000000", "/dev/zero"); o.code != exitFailed || len(o.out) != 3000000 {
+	if o := s.run(t, "once", "n", "--", "head", "-c", "17000000", "/dev/zero"); o.code != exitFailed || len(o.out) != 17000000 {
 		t.Errorf("too much output to store: exit code %d, %d bytes, %s", o.code, len(o.out), o.err)
 	}
 }
