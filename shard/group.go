@@ -81,6 +81,7 @@ type group struct {
 	audited     uint64       // the last index at which all replicas had the same digest
 	balancing   atomic.Bool  // a check for a better leader is running
 	configuring atomic.Bool  // an op.Configure has no outcome yet
+	written     atomic.Bool  // this replica has taken a write
 	sweeping    atomic.Bool  // an op.Sweep has no outcome yet
 	requeuing   atomic.Bool  // an op.Requeue has no outcome yet
 	changing    atomic.Bool  // the group's change is being carried out
@@ -159,6 +160,9 @@ func (g *group) write(req op.Request, reply op.Replier) {
 	}
 	if o, ok := req.Op.(op.Release); ok && o.Broken {
 		reply = breaking{reply, g, brokenLock{string(o.Name[:min(len(o.Name), longestReason)]), o.Token}}
+	}
+	if !g.written.Load() && !g.written.Swap(true) && g.fsm.Lineage().Follows == 0 {
+		g.configure() // the first write of a new cluster may come before the first beat
 	}
 	g.proposeInOrder(req, reply)
 }

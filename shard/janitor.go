@@ -36,6 +36,7 @@ func (g *group) sweep() {
 func (g *group) configure() {
 	m := g.current()
 	want := op.GroupSettings{MaxBytes: m.Settings.MaxBytes, Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Eviction), Corrected: m.FeatureLevel >= op.Corrections}
+	want.LikeRedis = m.FeatureLevel >= op.LikeRedis
 	have := g.fsm.Stats().Settings
 	if want.Packed() == have.Packed() || want.Epoch <= have.Epoch || !g.configuring.CompareAndSwap(false, true) {
 		return

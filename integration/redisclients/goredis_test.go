@@ -154,7 +154,7 @@ func goRedisErrors(t *testing.T, d *dev) {
 		wanted{c.Do(ctx, "SET", a), "ERR wrong number of arguments for 'set' command"},
 		wanted{c.Do(ctx, "SET", a, "1", "FOR", "ever"), "ERR syntax error"},
 	)
-	if err := c.GeoAdd(ctx, "errors:place", &redis.GeoLocation{Name: "x"}).Err(); err == nil || !strings.HasPrefix(err.Error(), "ERR unknown command") {
+	if err := c.Do(ctx, "LOLWUT").Err(); err == nil || !strings.HasPrefix(err.Error(), "ERR unknown command") {
 		t.Errorf("%v; want an unknown command", err)
 	}
 }

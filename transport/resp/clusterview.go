@@ -17,6 +17,10 @@ func clusterCommands() []subcommand {
 			r.Text(idOf(c.server.cfg.Node.ID()))
 			return nil
 		}},
+		{"myshardid", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
+			r.Text(idOf("shard of " + c.server.cfg.Node.ID()))
+			return nil
+		}},
 		{"nodes", 2, ofView(clusterNodes)},
 		{"slots", 2, ofView(clusterSlots)},
 		{"shards", 2, ofView(clusterShards)},
