@@ -60,6 +60,11 @@ type NodeStatus struct {
 	// BadCertificate says that the node's certificate has ended or ends soon.
 	BadCertificate bool          `codec:"bad_certificate,omitempty"`
 	Slow           []SlowRequest `codec:"slow,omitempty"` // the last ones, the newest first
+
+	Sentinel   string `codec:"sentinel,omitempty"`   // host:port where it answers as a Redis Sentinel, or ""
+	Standalone bool   `codec:"standalone,omitempty"` // as the master, it leads all groups that it holds
+	// CountsDatabases says that its replicas report Databases. Release 1.0.0 does not.
+	CountsDatabases bool `codec:"counts_databases,omitempty"`
 }
 
 // Usage is how much is used of something, and may be.
@@ -103,6 +108,8 @@ type ReplicaStatus struct {
 	Reason  string `codec:"reason"` // why it is quarantined, or should not lead
 
 	Expiring int64 `codec:"expiring,omitempty"` // the part of Keys with a time to live
+	// Databases divides Keys and Expiring. It is nil if all keys are in database 0.
+	Databases *DatabaseCounts `codec:"databases,omitempty"`
 
 	Protected    int64 `codec:"protected"`     // the part of Bytes that is never evicted
 	Sessions     int64 `codec:"sessions"`      // with those that have ended but are not yet removed
@@ -123,6 +130,15 @@ type ReplicaStatus struct {
 	Progress *Progress `codec:"progress,omitempty"` // from a leader whose group changes its replicas
 	Voters   int       `codec:"voters,omitempty"`   // from a leader: how many replicas vote
 	Last     LastEntry `codec:"last,omitempty"`     // from a replica that knows no leader
+}
+
+// DatabaseCounts has the number of keys in each database of Redis clients.
+type DatabaseCounts [16]KeyCount
+
+// KeyCount is a number of keys.
+type KeyCount struct {
+	Keys     int64 `codec:"keys,omitempty"`
+	Expiring int64 `codec:"expiring,omitempty"` // the part of Keys with a time to live
 }
 
 // LastEntry is the newest entry that a replica has on disk, applied or not. A recovery would go on from there.

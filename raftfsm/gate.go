@@ -48,6 +48,7 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 	if old.Stamp != 0 {
 		s.sum -= itemTerms(old.Slot, hash, s.hash.of(old.Value), old.Item)
 		s.attached.add(old.Key, &old.Item, -1)
+		s.databases.add(old.Key, &old.Item, -1)
 	}
 	s.tell(why, old, hash, &next)
 	var ghost []byte
@@ -70,6 +71,7 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 		s.hash.forget(old.Value)
 	}
 	s.attached.add(old.Key, &next, 1)
+	s.databases.add(old.Key, &next, 1)
 	s.leavePages(old.Slot, ghost)
 	return version
 }

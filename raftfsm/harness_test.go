@@ -117,6 +117,7 @@ func dump(f *FSM) string {
 		}
 	}
 	fmt.Fprintf(&b, "attached records %+v\n", s.attached)
+	fmt.Fprintf(&b, "databases %v\n", s.databases)
 	fmt.Fprintf(&b, "sessions %d of %d, %d bytes\n", s.sessions.len(), s.sessions.opened, s.sessions.bytes)
 	for _, x := range s.sessions.copies() {
 		fmt.Fprintf(&b, "  %d of %d ttl %d d%d floor %d %x\n", x.id, x.owner, x.ttl, x.deadline, x.floor, x.answers.list())

@@ -139,6 +139,7 @@ func (r *restorer) items(yield func(lru.Ref, error) bool) {
 	err := r.blocks(r.header.Slots, blockHead+uint64(r.header.Bytes), func(encoded []byte) error {
 		b, err := r.count.block(encoded, func(b *block) bool {
 			r.state.attached.add(b.key, &b.item, 1)
+			r.state.databases.add(b.key, &b.item, 1)
 			more = yield(lru.Ref{Slot: b.slot, Key: b.key, Item: b.item}, nil)
 			return more
 		})

@@ -20,6 +20,7 @@ type Stats struct {
 	MemoryUsed     int64  // bytes of memory that records use, see lru.Footprint
 	MemoryHeld     int64  // bytes of memory that are reserved for records
 	Settings       op.GroupSettings
+	Databases      op.DatabaseCounts // Keys and Expiring, by the database of Redis clients
 }
 
 // Stats returns the current sizes and counts.
@@ -27,9 +28,11 @@ func (f *FSM) Stats() Stats {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s, footprint := f.state, f.state.cache.Footprint()
+	total := op.KeyCount{Keys: s.records(), Expiring: int64(s.cache.Expiring()) - s.attached.expiring}
 	return Stats{
-		Keys:           s.records(),
-		Expiring:       int64(s.cache.Expiring()) - s.attached.expiring,
+		Keys:           total.Keys,
+		Expiring:       total.Expiring,
+		Databases:      s.databases.divide(total),
 		Sessions:       int64(s.sessions.len()),
 		Locks:          int64(len(s.txns.locks)),
 		NamedLocks:     s.attached.locks,
