@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -35,11 +34,10 @@ func (g *group) mayHandOver() bool {
 	if placed.Dividing() {
 		return false // the next leader would begin the split again
 	}
-	best := len(placed.Replicas) > 0 && placed.Replicas[0].Node == g.self
-	return !best || g.full() != nil || g.slow()
+	return len(g.master.better(placed, g.self)) > 0 || g.full() != nil || g.slow()
 }
 
-// balance hands the leadership to a better replica, if one can take it. Better are those that come
+// balance hands the leadership to a better replica, if one can take it. Better are the master or those that come
 // before this one in the cluster map or, if the disk here is full or slow, all others.
 func (g *group) balance() {
 	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
@@ -99,12 +97,12 @@ func (g *group) handOverTo(ctx context.Context, node string) error {
 	return nil
 }
 
-// handOverToBest makes the first eligible replica in the cluster map the leader, and returns its
-// node. If preferred is true, it must come before this replica.
+// handOverToBest makes the best eligible replica the leader, and returns its
+// node. If preferred is true, it must be better than this replica.
 func (g *group) handOverToBest(ctx context.Context, preferred bool) (string, error) {
-	nodes := nodesOf(g.placed())
+	nodes := g.master.successors(g.placed())
 	if preferred {
-		nodes = nodes[:max(slices.Index(nodes, g.self), 0)]
+		nodes = g.master.better(g.placed(), g.self)
 	}
 	return g.peers.handOver(ctx, g.replica, nodes, g.handOverTo)
 }
@@ -129,13 +127,15 @@ func (n *Node) transferHere(ctx context.Context, o op.Transfer) proposal {
 	if n.meta.Load().replica.Leader() == "" { // the meta group must store the preferred leader
 		return failedProposal(op.Unavailable("%s", n.health.trouble(metaGroup)))
 	}
-	to, err := g.transfer(ctx, o.To)
+	to, err := g.transfer(ctx, n.master.target(o))
 	if err != nil {
 		return failedProposal(op.Unavailable("group %d was not handed over: %v", o.Group, err))
 	}
 	p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Prefer: &preference{Group: o.Group, Node: to}})
 	if p.Kind != 0 {
 		p = failedProposal(op.UnknownOutcome("%s leads group %d now, but this may not last: %s", to, o.Group, p.Text))
+	} else if err := n.master.yield(ctx, to); err != nil {
+		p = failedProposal(op.UnknownOutcome("%s leads group %d now, but it returns to the master, which has not changed: %v", to, o.Group, err))
 	}
 	p.Leader = to
 	return p

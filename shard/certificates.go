@@ -9,6 +9,9 @@ import (
 
 // heed follows the cluster map in who is trusted, and which keys are pinned.
 func (n *Node) heed(m placement.Map) {
+	if len(m.Users) == 0 {
+		m.Users = n.cfg.Users
+	}
 	if m.Epoch >= n.joined { // a node that joins gets all older maps, and the first ones let anybody in
 		n.users.Set(m.Users)
 	}

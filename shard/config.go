@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
@@ -81,6 +82,14 @@ type Config struct {
 	Zone   string // the replicas of a group are in different zones, if possible
 	Memory int64  // for the records of its replicas, in bytes; 0: it is not known
 	Store  Store
+
+	Sentinel   string // host:port that clients of Redis Sentinel are told, or ""
+	Standalone bool   // the master leads all groups that it holds, see [Master]
+
+	// Users are those of a new cluster. They also guard this node while its cluster has none.
+	Users []access.Account
+	// Capacity is that of a new cluster, see placement.Map.Capacity. 0 means the default of max-bytes for each group.
+	Capacity int64
 
 	// Revoke gets the revoked certificates of each new cluster map. It must not block. nil ignores them.
 	Revoke func([]placement.Certificate)

@@ -159,6 +159,10 @@ func (n *Node) firstMap() (placement.Map, error) {
 	first, err := placement.New(id.Cluster, nodes, n.cfg.Groups, n.cfg.Replicas,
 		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit})
 	first.FeatureLevel = n.cfg.Features.Newest
+	first.Users = n.cfg.Users
+	if n.cfg.Capacity > 0 {
+		first.Settings.MaxBytes = first.MaxBytesFor(n.cfg.Capacity)
+	}
 	return first, err
 }
 

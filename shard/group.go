@@ -29,6 +29,7 @@ type groupConfig struct {
 	slow    func() bool  // whether the disk is slow
 	leaving func() bool  // whether the node should not lead any more
 	health  *monitor
+	master  *Master
 	peers   *peerClient
 	flusher *flusher
 	marks   *marks // of the node

@@ -39,6 +39,7 @@ type Node struct {
 	started  atomic.Bool // see Starting
 	filled   atomic.Bool // it has had all replicas that it waits for, see Ready
 	health   *monitor
+	master   *Master
 	failed   chan error      // see Failed
 	host     *consensus.Host // of all replicas here
 
@@ -122,6 +123,7 @@ func New(cfg Config) (*Node, error) {
 	n.current.Store(new(placement.Map))
 	n.seeds.Store(map[string]string{})
 	n.peers = new(peerClient)
+	n.master = newMaster(cfg.Standalone, n.meta.Load)
 	n.host = n.newHost()
 	n.health = n.newMonitor()
 	n.ctx, n.stop = context.WithCancel(context.Background())
@@ -196,6 +198,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	n.background.Start(n.followMap)
 	n.background.Start(n.upkeep)
 	n.background.Start(n.learnMap)
+	n.background.Start(func() { n.master.run(n.ctx) })
 	n.background.Start(func() { n.health.run(n.ctx) })
 	n.news.Send()
 	return nil

@@ -32,6 +32,7 @@ func (n *Node) Status() op.NodeStatus {
 	s := op.NodeStatus{
 		Node: n.cfg.ID, State: stateUp, Redis: n.cfg.Redis, Time: n.cfg.Clock(),
 		Version: n.cfg.Version, Features: n.cfg.Features.Newest, Memory: n.cfg.Memory,
+		Sentinel: n.cfg.Sentinel, Standalone: n.cfg.Standalone, CountsDatabases: true,
 	}
 	if n.cfg.Describe != nil {
 		n.cfg.Describe(&s)
@@ -94,6 +95,9 @@ func (g *group) status() op.ReplicaStatus {
 	mark, stats := g.fsm.Mark(), g.fsm.Stats()
 	s.Applied, s.Digest = mark.Index, mark.Digest
 	s.Keys, s.Expiring, s.Bytes, s.Time = stats.Keys, stats.Expiring, stats.Bytes, g.fsm.Time()
+	if stats.Databases[0].Keys != stats.Keys {
+		s.Databases = new(stats.Databases)
+	}
 	s.Protected = stats.ProtectedBytes
 	s.Sessions, s.SessionBytes, s.Locks = stats.Sessions, stats.SessionBytes, stats.Locks
 	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits

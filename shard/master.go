@@ -1,0 +1,155 @@
+package shard
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// In standalone mode, the leader of the meta group is the master, and the other groups hand their leadership to it. Every node is a
+// member of the meta group, so all name the same master. That group has no preferred leader, so a node that returns changes nothing.
+// Only speed depends on the master: every node still serves every key. See docs/decisions/0091-sentinel.md.
+
+// candidateLife is how long a node's addresses count without a new question, while the node stays reachable.
+const candidateLife = 10 * time.Second
+
+// Candidate is a node that can be the master: it votes in the meta group.
+type Candidate struct {
+	ID              string
+	Redis, Sentinel string // host:port, or ""
+	Down            bool   // this node does not reach it
+
+	standalone bool
+	asked      time.Time // zero: it may have restarted with other flags
+}
+
+// Master knows which node is the master. It knows none without [Config.Standalone]. Any goroutine may use it.
+type Master struct {
+	standalone bool
+	meta       func() *meta // nil until the node has started
+	known      atomic.Pointer[map[string]Candidate]
+}
+
+func newMaster(standalone bool, meta func() *meta) *Master {
+	m := &Master{standalone: standalone, meta: meta}
+	m.known.Store(new(map[string]Candidate))
+	return m
+}
+
+// Master returns the part of the node that knows the master.
+func (n *Node) Master() *Master { return n.master }
+
+// Current returns the master, and the term in which it was elected. The ID is "" while this node reaches none. The channel is closed
+// when the meta group has another leader. It is nil before the node has started.
+func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
+	g := m.meta()
+	if g == nil {
+		return Candidate{}, 0, nil
+	}
+	changed = g.replica.LeaderContext().Done() // before the leader: it may change meanwhile
+	leader, known := (*m.known.Load())[g.replica.Leader()]
+	if !known || !g.reaches(leader.ID) {
+		return Candidate{}, 0, changed
+	}
+	return leader, g.replica.Term(), changed
+}
+
+// Candidates returns those that have answered since this node's start, by id.
+func (m *Master) Candidates() (all []Candidate) {
+	known := *m.known.Load()
+	for _, id := range sortedKeys(known) {
+		c := known[id]
+		c.Down = !m.meta().reaches(id)
+		all = append(all, c)
+	}
+	return all
+}
+
+// run keeps the addresses of the candidates up to date, so that they are known before a failover.
+func (m *Master) run(ctx context.Context) {
+	for running := m.standalone; running; running = tasks.Pause(ctx, consensus.UntilNext(maintainPeriod)) {
+		m.survey(ctx, m.meta())
+	}
+}
+
+func (m *Master) survey(ctx context.Context, g *meta) {
+	voters, next := g.replica.Voters(), map[string]Candidate{}
+	maps.Copy(next, *m.known.Load())
+	maps.DeleteFunc(next, func(id string, _ Candidate) bool { return !slices.Contains(voters, id) })
+	var due []string
+	for _, id := range voters {
+		switch c, known := next[id]; {
+		case g.reaches(id) && time.Since(c.asked) > candidateLife:
+			due = append(due, id)
+		case known && !g.reaches(id):
+			c.asked = time.Time{}
+			next[id] = c
+		}
+	}
+	for _, s := range g.statuses(ctx, due) {
+		if s.State != stateDown {
+			next[s.Node] = Candidate{ID: s.Node, Redis: s.Redis, Sentinel: s.Sentinel, standalone: s.Standalone, asked: time.Now()}
+		}
+	}
+	m.known.Store(&next)
+}
+
+// better returns the nodes that should lead a group instead of self, the best first.
+func (m *Master) better(placed placement.Group, self string) []string {
+	nodes := nodesOf(placed)
+	if m.standalone {
+		switch master, _, _ := m.Current(); {
+		case master.ID == "" || master.ID == self:
+			return nil
+		case master.standalone && slices.Contains(nodes, master.ID): // a node in cluster mode would hand the group on
+			return []string{master.ID}
+		}
+	}
+	return nodes[:max(slices.Index(nodes, self), 0)]
+}
+
+// inOrder sorts the voters of a group for an election. In standalone mode all groups have one order, so they tend to elect the same node.
+func (m *Master) inOrder(voters []string) []string {
+	if m.standalone {
+		return slices.Sorted(slices.Values(voters))
+	}
+	return voters
+}
+
+// successors returns the nodes to which a leader may hand a group, the best first.
+func (m *Master) successors(placed placement.Group) []string {
+	nodes := m.inOrder(nodesOf(placed))
+	master, _, _ := m.Current()
+	if i := slices.Index(nodes, master.ID); i > 0 {
+		nodes[0], nodes[i] = nodes[i], nodes[0]
+	}
+	return nodes
+}
+
+// target returns the node for an operator's transfer of a group that this node leads, or "" for the best other one. A node that has
+// just become the master keeps the group: it has followed an earlier transfer of the same drain.
+func (m *Master) target(o op.Transfer) string {
+	if g := m.meta(); o.To == "" && m.standalone && g.replica.Leads() && !g.replica.LedFor(minLead) {
+		return g.self.ID
+	}
+	return o.To
+}
+
+// yield makes node the master, if this one is. Otherwise a group that was handed to node would come back.
+func (m *Master) yield(ctx context.Context, node string) error {
+	g := m.meta()
+	if !m.standalone || !g.replica.Leads() || node == g.self.ID {
+		return nil
+	}
+	if !slices.Contains(g.replica.Voters(), node) {
+		return g.handOver(ctx)
+	}
+	return g.replica.HandOver(ctx, node)
+}
