@@ -10,8 +10,34 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
+// mode is how a server describes itself. Some clients choose their own mode by it.
+type mode struct {
+	name             string
+	inInfo, inConfig string // whether the cluster is enabled
+}
+
+func (s *Server) mode() mode {
+	if s.cfg.Standalone {
+		return mode{"standalone", "0", "no"}
+	}
+	return mode{"cluster", "1", "yes"}
+}
+
+// inClusterMode lets a standalone server refuse subcommands, in the words of Redis.
+func inClusterMode(all []subcommand) []subcommand {
+	for i, sub := range all {
+		all[i].serve = func(c *conn, q command.Request, r *wire.Reply) error {
+			if c.server.cfg.Standalone {
+				return wire.Error("ERR This instance has cluster support disabled")
+			}
+			return sub.serve(c, q, r)
+		}
+	}
+	return all
+}
+
 func clusterCommands() []subcommand {
-	return []subcommand{
+	return inClusterMode([]subcommand{
 		{"info", 2, ofView(clusterInfo)},
 		{"myid", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
 			r.Text(idOf(c.server.cfg.Node.ID()))
@@ -28,7 +54,7 @@ func clusterCommands() []subcommand {
 			r.Integer(int64(redisSlot(q.Args[1])))
 			return nil
 		}},
-	}
+	})
 }
 
 // ofView serves a command that describes the cluster as it is now. self is this node.

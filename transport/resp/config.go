@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -34,7 +35,7 @@ func configCommands() []subcommand {
 func (s *Server) settings() map[string]string {
 	all := map[string]string{
 		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(command.NumDBs),
-		"maxmemory-policy": "allkeys-lru", "cluster-enabled": "yes", "requirepass": "",
+		"maxmemory-policy": "allkeys-lru", "cluster-enabled": s.mode().inConfig, "requirepass": "",
 		"maxclients":         strconv.Itoa(s.cfg.Places.Limit()),
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
 		"tcp-keepalive":      strconv.Itoa(int(keepAliveIdle.Seconds())),
@@ -48,7 +49,7 @@ func (s *Server) settings() map[string]string {
 
 // clusterSettings are the settings that all nodes share.
 func (s *Server) clusterSettings() map[string]string {
-	all := map[string]string{}
+	all := map[string]string{"maxmemory": strconv.FormatInt(s.cfg.Cluster.Map().Capacity(), 10)}
 	for _, setting := range s.cfg.Cluster.Map().Settings.List() {
 		all[setting.Name] = setting.Value
 	}
@@ -129,11 +130,24 @@ func configSet(c *conn, q command.Request, r *wire.Reply) error {
 			setting.set(n)
 			continue
 		}
-		res := c.server.cfg.Cluster.Do(ctx, op.SetConfig{Name: name, Value: string(args[i+1])}, c.session)
+		change, err := clusterChange(c.server.cfg.Cluster.Map(), name, string(args[i+1]))
+		if err != nil {
+			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err.Error())
+		}
+		res := c.server.cfg.Cluster.Do(ctx, change, c.session)
 		if res.Err != nil {
 			return wire.Error("ERR CONFIG SET failed - " + res.Err.Error())
 		}
 	}
 	r.OK()
 	return nil
+}
+
+// clusterChange returns the operation that changes a setting of the cluster. maxmemory stands for max-bytes of all groups together.
+func clusterChange(m *placement.Map, name, value string) (op.SetConfig, error) {
+	if name != "maxmemory" {
+		return op.SetConfig{Name: name, Value: value}, nil
+	}
+	capacity, err := placement.ParseCapacity(value)
+	return op.SetConfig{Name: "max-bytes", Value: placement.FormatSize(m.MaxBytesFor(capacity))}, err
 }

@@ -83,7 +83,7 @@ func infoServer(c *conn) ([]string, error) {
 	uptime := int(time.Since(c.server.started).Seconds())
 	_, port, _ := net.SplitHostPort(c.conn.LocalAddr().String()) // "" for a listener of another kind
 	return []string{
-		"redis_version:" + likeRedis, "redis_mode:cluster", "ringraft_version:" + c.server.cfg.Version,
+		"redis_version:" + likeRedis, "redis_mode:" + c.server.mode().name, "ringraft_version:" + c.server.cfg.Version,
 		"ringraft_node:" + c.server.cfg.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),
 		"server_time_usec:" + strconv.FormatInt(time.Now().UnixMicro(), 10),
 		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + idOf(c.server.cfg.Node.ID()), "tcp_port:" + port,
@@ -233,8 +233,9 @@ func infoReplication(c *conn) ([]string, error) {
 	return []string{"role:master", "connected_slaves:0", fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", c.majority())}, nil
 }
 
-// infoCluster must agree with CONFIG GET cluster-enabled and with the mode in HELLO.
-func infoCluster(*conn) ([]string, error) { return []string{"cluster_enabled:1"}, nil }
+func infoCluster(c *conn) ([]string, error) {
+	return []string{"cluster_enabled:" + c.server.mode().inInfo}, nil
+}
 
 func infoKeyspace(c *conn) ([]string, error) {
 	if c.server.cfg.Node.Starting() != nil {
@@ -242,9 +243,12 @@ func infoKeyspace(c *conn) ([]string, error) {
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	n, expiring, err := c.countKeys(ctx)
-	if err != nil || n == 0 {
-		return nil, err
+	counts, _, err := c.server.countDatabases(ctx)
+	var lines []string
+	for db, n := range counts {
+		if n.Keys > 0 {
+			lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0", db, n.Keys, n.Expiring))
+		}
 	}
-	return []string{fmt.Sprintf("db0:keys=%d,expires=%d,avg_ttl=0", n, expiring)}, nil
+	return lines, err
 }

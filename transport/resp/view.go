@@ -117,7 +117,8 @@ func newView(nodes []op.NodeStatus, groups []uint64, self string) (view, error) 
 // replica is the status of a replica, with its node.
 type replica struct {
 	op.ReplicaStatus
-	node string
+	node            string
+	countsDatabases bool
 }
 
 // firstReplicas returns the leader of each group. If a group has none, it returns the most recent
@@ -127,7 +128,7 @@ func firstReplicas(nodes []op.NodeStatus) map[uint64]replica {
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			if old, known := first[r.Group]; !known || ahead(r, old.ReplicaStatus) {
-				first[r.Group] = replica{r, n.Node}
+				first[r.Group] = replica{r, n.Node, n.CountsDatabases}
 			}
 		}
 	}
