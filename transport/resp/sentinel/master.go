@@ -1,0 +1,136 @@
+package sentinel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+	"github.com/ringraft/ringraft/transport/resp/script"
+)
+
+// The commands that describe the master: SENTINEL, INFO and ROLE. Valkey says primary for master.
+
+func (s *Server) sentinel(q request, r *wire.Reply) error {
+	switch q = newRequest(q.args); q.name {
+	case "masters", "primaries":
+		r.Array(1)
+		return s.master(r)
+	case "myid":
+		r.Text(Instance{Node: s.cfg.Node}.runID())
+		return nil
+	case "get-master-addr-by-name", "get-primary-addr-by-name":
+		if len(q.args) == 1 && q.args[0] != s.cfg.Name {
+			r.NullArray()
+			return nil
+		}
+		return s.byName(q, r, s.address)
+	case "master", "primary":
+		return s.byName(q, r, s.master)
+	case "sentinels":
+		return s.byName(q, r, s.sentinels)
+	case "replicas", "slaves": // clients would demand the role slave of them
+		return s.byName(q, r, func(r *wire.Reply) error { r.Array(0); return nil })
+	case "ckquorum":
+		return s.byName(q, r, s.checkQuorum)
+	case "failover":
+		return wire.Error("ERR SENTINEL FAILOVER is not supported: use ringraft cluster drain --leaders NODE")
+	}
+	return wire.Error("ERR unknown subcommand '" + q.name + "'. There are GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, SENTINELS, REPLICAS, CKQUORUM and MYID.")
+}
+
+// byName serves a subcommand whose argument is the name of the master.
+func (s *Server) byName(q request, r *wire.Reply, serve func(*wire.Reply) error) error {
+	switch {
+	case len(q.args) != 1:
+		return wire.ErrArity("sentinel|" + q.name)
+	case q.args[0] != s.cfg.Name:
+		return wire.Error("ERR No such master with that name")
+	}
+	return serve(r)
+}
+
+// address hangs up if there is no master. Only that makes all clients ask the next Sentinel: some raise an error reply, and some
+// take a null for the default address.
+func (s *Server) address(r *wire.Reply) error {
+	v := s.awaitMaster()
+	if !v.hasMaster() {
+		return errHangUp
+	}
+	r.Array(2)
+	r.Texts(v.Master.hostPort())
+	return nil
+}
+
+func (s *Server) master(r *wire.Reply) error {
+	v := s.awaitMaster()
+	v.Master.Down = !v.hasMaster()
+	describe(r, s.cfg.Name, "master", v.Master, "role-reported", "master", "config-epoch", strconv.FormatUint(v.Epoch, 10),
+		"num-slaves", "0", "num-other-sentinels", strconv.Itoa(len(v.Sentinels)), "quorum", strconv.Itoa(v.Quorum))
+	return nil
+}
+
+func (s *Server) sentinels(r *wire.Reply) error {
+	others := s.cfg.View().Sentinels
+	r.Array(len(others))
+	for _, other := range others {
+		describe(r, other.runID(), "sentinel", other)
+	}
+	return nil
+}
+
+// describe adds the entry of an instance. Predis reads the first five fields by their position.
+func describe(r *wire.Reply, name, flags string, i Instance, more ...string) {
+	if i.Down {
+		flags = "s_down," + flags + ",disconnected"
+	}
+	host, port := i.hostPort()
+	r.Dict(5 + len(more)/2)
+	r.Texts("name", name, "ip", host, "port", cmp.Or(port, "0"), "runid", i.runID(), "flags", flags)
+	r.Texts(more...)
+}
+
+func (s *Server) checkQuorum(r *wire.Reply) error {
+	v, usable := s.awaitMaster(), 1
+	for _, other := range v.Sentinels {
+		if !other.Down {
+			usable++
+		}
+	}
+	if !v.hasMaster() {
+		return wire.Error(fmt.Sprintf("NOQUORUM %d usable Sentinels. This node reaches no master: see ringraft cluster status", usable))
+	}
+	r.Simple(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", usable))
+	return nil
+}
+
+func (s *Server) role(_ request, r *wire.Reply) error {
+	r.Array(2)
+	r.Text("sentinel")
+	r.Array(1)
+	r.Text(s.cfg.Name)
+	return nil
+}
+
+func (s *Server) info(q request, r *wire.Reply) error {
+	v, status := s.cfg.View(), "ok"
+	if !v.hasMaster() {
+		status = "sdown"
+	}
+	var sections []string
+	add := func(name string, lines ...string) {
+		includes := func(arg string) bool {
+			return slices.Contains([]string{strings.ToLower(name), "all", "default", "everything"}, strings.ToLower(arg))
+		}
+		if len(q.args) == 0 || slices.ContainsFunc(q.args, includes) {
+			sections = append(sections, "# "+name+"\r\n"+strings.Join(lines, "\r\n")+"\r\n")
+		}
+	}
+	add("Server", "redis_version:"+script.LikeRedis, "redis_mode:sentinel", "run_id:"+Instance{Node: s.cfg.Node}.runID())
+	add("Sentinel", "sentinel_masters:1", "sentinel_tilt:0",
+		fmt.Sprintf("master0:name=%s,status=%s,address=%s,slaves=0,sentinels=%d", s.cfg.Name, status, v.Master.Address, len(v.Sentinels)+1))
+	r.Verbatim(strings.Join(sections, "\r\n"))
+	return nil
+}

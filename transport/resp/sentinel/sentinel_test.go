@@ -1,0 +1,144 @@
+package sentinel
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/stream"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func ledBy(node string) *View {
+	return &View{Master: Instance{Node: node, Address: node + ":6379"}, Sentinels: []Instance{{"c", "c:26379", true}}}
+}
+
+// start returns the address of a server whose cluster has the user app.
+func start(t *testing.T, view *View) (address string) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, users := slog.New(slog.DiscardHandler), access.NewDirectory()
+	users.Set([]access.Account{{Name: "app", Secrets: []access.Secret{access.KeepSecret("right")}}})
+	s := NewServer(Config{
+		Listener: l, Name: "cache", Node: "b", View: func() View { return *view }, Isolated: func() {},
+		Users: users, Places: stream.NewPlaces(100, log), Memory: budget.New(64 << 20), Logger: log,
+	})
+	served := make(chan error)
+	go func() { served <- s.Serve() }()
+	t.Cleanup(func() {
+		if closing, serving := s.Close(), <-served; closing != nil || serving != nil {
+			t.Errorf("Close: %v; Serve: %v", closing, serving)
+		}
+	})
+	return l.Addr().String()
+}
+
+// ask returns all replies to some lines, with spaces for line ends.
+func ask(t *testing.T, address, lines string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, lines, "\nQUIT\n")
+	replies, err := io.ReadAll(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(string(replies), "\r\n", " ")
+}
+
+func TestReplies(t *testing.T) {
+	t.Parallel()
+	address := start(t, ledBy("a"))
+	tooMany := "SUBSCRIBE"
+	for i := range maxSubscriptions + 1 {
+		tooMany += fmt.Sprint(" c", i)
+	}
+	for _, c := range []struct{ lines, want string }{
+		{"SENTINEL get-master-addr-by-name cache", "*2 $1 a $4 6379 "},
+		{"SENTINEL GET-PRIMARY-ADDR-BY-NAME other", "*-1 "},
+		{"SENTINEL masters", "*1 *20 $4 name $5 cache $2 ip $1 a $4 port $4 6379 "},
+		{"HELLO 3\nSENTINEL master cache", "$4 mode $8 sentinel $7 modules *0 %10 $4 name"},
+		{"SENTINEL sentinels cache", "s_down,sentinel"},
+		{"SENTINEL slaves cache", "*0 "},
+		{"SENTINEL ckquorum cache", "+OK 1 usable"},
+		{"SENTINEL master other", "-ERR No such master"},
+		{"SENTINEL master", "-ERR wrong number"},
+		{"SENTINEL", "-ERR wrong number"},
+		{"SENTINEL failover cache", "drain --leaders"},
+		{"INFO", "redis_mode:sentinel"},
+		{"INFO sentinel", "name=cache,status=ok,address=a:6379"},
+		{"ROLE", "*2 $8 sentinel *1 $5 cache"},
+		{"GET k", "this is a Sentinel"},
+		{"AUTH app right", "+OK +OK"},
+		{"AUTH right", "-WRONGPASS"},
+		{"HELLO 3 AUTH app wrong", "-WRONGPASS"},
+		{"HELLO 3 AUTH app", "-ERR Syntax"},
+		{"HELLO 4", "-NOPROTO"},
+		{"CLIENT SETNAME shop\nCLIENT GETNAME", "+OK $4 shop"},
+		{"SUBSCRIBE a a\nPING\nUNSUBSCRIBE\nPING", ":1 *2 $4 pong $0  *3 $11 unsubscribe $1 a :0 +PONG"},
+		{tooMany, ":64 -ERR a Sentinel takes 64"},
+		{"*1\r\n$9000000\r\n" + strings.Repeat("x", 2*maxRequest), "32 KiB"},
+		{"*1\r\n?", "-ERR Protocol error"},
+	} {
+		if got := ask(t, address, c.lines); !strings.Contains(got, c.want) {
+			t.Errorf("%.50q: got %q, want %q in it", c.lines, got, c.want)
+		}
+	}
+}
+
+func TestWithoutAMasterClientsAreSentOn(t *testing.T) {
+	t.Parallel()
+	address := start(t, new(View))
+	if got := ask(t, address, "SENTINEL masters\nPING\nSENTINEL get-master-addr-by-name cache"); !strings.Contains(got, "s_down,master") || !strings.HasSuffix(got, "+PONG ") {
+		t.Errorf("got %q; want a master that is down, and no reply after PING", got)
+	}
+}
+
+func TestAQuestionWaitsForTheElection(t *testing.T) {
+	t.Parallel()
+	views := []*View{{}, ledBy("b")}
+	s := Server{ctx: t.Context(), cfg: Config{View: func() (v View) { v, views = *views[0], views[1:]; return v }}}
+	if got := s.awaitMaster().Master.Node; got != "b" {
+		t.Errorf("the master is %q, want b", got)
+	}
+}
+
+func TestChangesAreAnnouncedOnce(t *testing.T) {
+	t.Parallel()
+	var got string
+	w := watcher{
+		cfg:     &Config{Name: "cache", Logger: slog.New(slog.DiscardHandler), Isolated: func() { got += "isolated" }},
+		publish: func(e event) { got += e.channel + " " + e.text + ";" },
+	}
+	back, now := ledBy("b"), time.Now()
+	back.Sentinels[0].Down = false
+	for i, step := range []struct {
+		view *View
+		want string
+	}{
+		{new(View), ""}, {ledBy("a"), ""}, {new(View), ""}, {ledBy("a"), ""}, {new(View), ""},
+		{ledBy("b"), "+sdown master cache a 6379;+switch-master cache a 6379 b 6379;"},
+		{back, "+sentinel sentinel " + back.Sentinels[0].runID() + " c 26379 @ cache b 6379;"}, {back, ""},
+		{new(View), ""}, {new(View), "isolated"}, {new(View), ""},
+	} {
+		got, now = "", now.Add(isolatedAfter/2)
+		if w.note(*step.view, now); got != step.want {
+			t.Errorf("step %d: got %q, want %q", i, got, step.want)
+		}
+	}
+}
