@@ -16,6 +16,9 @@ COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
 VOLUME /data
 ENV RINGRAFT_DATA=/data/node
+# Without RINGRAFT_ID, the node is one Redis on port 6379. It then needs RINGRAFT_REQUIREPASS, certificates or --insecure.
+ENV RINGRAFT_BIND=0.0.0.0
+EXPOSE 6379
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/ringraft"]
 CMD ["server"]

@@ -29,6 +29,11 @@ users: []
 # Secret with ca.crt, tls.crt and tls.key of the first user. By default NAME-admin.
 adminSecret: ""
 
+# Each node answers as a Redis Sentinel on port 26379, and appears as one Redis. Clients in cluster mode need false.
+sentinel:
+  enabled: null # true for a new install; an upgrade keeps what the release has
+  name: mymaster
+
 storage:
   size: 10Gi
   className: "" # that of the cluster

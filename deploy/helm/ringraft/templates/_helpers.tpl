@@ -80,3 +80,16 @@ needed: "{{ add (div (mul $groups $group 120) 85) $others 1 }}"
 {{- define "certOrdinals" -}}
 {{ mul (div (add (max .Values.nodes 1) 15) 16) 16 }}
 {{- end }}
+
+{{- /* The name of the master if the nodes are Sentinels, or nothing. An upgrade must not change the mode that clients see. */}}
+{{- define "sentinel" -}}
+{{- $values := .Values.sentinel | default dict }}
+{{- $enabled := $values.enabled }}
+{{- if kindIs "invalid" $enabled }}
+{{- $enabled = .Release.IsInstall }}
+{{- range dig "spec" "ports" list (lookup "v1" "Service" .Release.Namespace (include "name" .)) }}
+{{- if eq .name "sentinel" }}{{ $enabled = true }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if $enabled }}{{ include "text" ($values.name | default "mymaster") }}{{ end }}
+{{- end }}

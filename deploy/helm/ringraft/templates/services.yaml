@@ -10,6 +10,9 @@ spec:
   ports:
     - {name: native, port: 7401, targetPort: native}
     - {name: redis, port: 6379, targetPort: redis}
+    {{- if include "sentinel" . }}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}
     - {name: http, port: 7431, targetPort: http}
 ---
 # The names of the nodes. They find each other before they are ready.

@@ -96,6 +96,10 @@ spec:
             {{- $_ := set $env "RINGRAFT_MEMORY" (printf "%sMiB" .records) }}
             {{- $_ := set $env "RINGRAFT_CLIENT_MEMORY" (printf "%sMiB" .clients) }}
             {{- end }}
+            {{- with include "sentinel" . }}
+            {{- $_ := set $env "RINGRAFT_SENTINEL" "0.0.0.0:26379" }}
+            {{- $_ := set $env "RINGRAFT_SENTINEL_NAME" . }}
+            {{- end }}
             {{- if $init }}
             {{- $_ := set $env "RINGRAFT_INIT" (join "," $init) }}
             {{- end }}
@@ -107,6 +111,9 @@ spec:
             - {name: native, containerPort: 7401}
             - {name: peer, containerPort: 7411}
             - {name: redis, containerPort: 6379}
+            {{- if include "sentinel" . }}
+            - {name: sentinel, containerPort: 26379}
+            {{- end }}
             - {name: http, containerPort: 7431}
             - {name: admin, containerPort: 7441}
           readinessProbe:
