@@ -67,6 +67,21 @@ type Config struct {
 	// authentication: everybody who reaches the ports can read and change all data.
 	Insecure bool
 
+	// Sentinel is the address on which the node answers as a Redis Sentinel, or "". It needs Redis, and implies the RedisMode standalone.
+	// AdvertiseSentinel is where other machines reach it. If it listens on all interfaces, they get the host of AdvertiseRedis.
+	Sentinel, AdvertiseSentinel string
+	// SentinelName is the name by which clients ask for the master. "" means mymaster.
+	SentinelName string
+	// RedisMode is how the node appears to Redis clients: as a node of a "cluster", or "standalone". "" is the former, unless there is a
+	// Sentinel. Among standalone nodes, one leads all groups that it holds. It should be the same on all nodes.
+	RedisMode string
+	// RequirePass becomes the password of the user "default" in the whole cluster. If that user is new, it is an administrator. Redis and
+	// Sentinel may then listen on any address without Certs. "" changes nothing.
+	RequirePass string
+	// MaxMemory is how many bytes of records the whole cluster holds, without their copies. The node derives the setting max-bytes from it
+	// when it starts. 0 changes nothing.
+	MaxMemory int64
+
 	// RedisRead is the read level of Redis clients that ask for none: fresh, linearizable, session,
 	// local, or bounded=AGE, for example bounded=2s. "" means fresh.
 	RedisRead string
@@ -138,6 +153,9 @@ func (c Config) withDefaults() (Config, error) {
 	c.ID = cmp.Or(c.ID, "n1")
 	c.Native, c.Peer = cmp.Or(c.Native, anyPort), cmp.Or(c.Peer, anyPort)
 	c.Groups, c.Replicas = cmp.Or(c.Groups, 4), cmp.Or(c.Replicas, 3)
+	if c.Sentinel != "" {
+		c.SentinelName = cmp.Or(c.SentinelName, "mymaster")
+	}
 	c.RedisRead = cmp.Or(c.RedisRead, "fresh")
 	c.MinFree, c.ClientMemory = cmp.Or(c.MinFree, 64<<20), cmp.Or(c.ClientMemory, 512<<20)
 	c.StopTimeout = cmp.Or(c.StopTimeout, 10*time.Second)
@@ -168,12 +186,12 @@ func (c *Config) check() error {
 	if _, _, err := readlevel.Parse(c.RedisRead); err != nil {
 		return invalid("RedisRead", c.RedisRead, "%s", err.Message)
 	}
-	return cmp.Or(c.checkAddresses(), c.checkNumbers(), c.checkHTTP(), c.checkInit())
+	return cmp.Or(c.checkAddresses(), c.checkRedis(), c.checkNumbers(), c.checkHTTP(), c.checkInit())
 }
 
 func (c *Config) checkAddresses() error {
 	return cmp.Or(
-		c.checkListen("Native", c.Native), c.checkListen("Peer", c.Peer), c.checkListen("Redis", c.Redis), c.checkListen("HTTP", c.HTTP), c.checkListen("Admin", c.Admin),
+		c.checkListen("Native", c.Native), c.checkListen("Peer", c.Peer), c.checkListen("HTTP", c.HTTP), c.checkListen("Admin", c.Admin),
 		checkAdvertised("AdvertiseNative", cmp.Or(c.AdvertiseNative, c.Native)),
 		checkAdvertised("AdvertisePeer", cmp.Or(c.AdvertisePeer, c.Peer)),
 		checkAdvertised("AdvertiseRedis", c.AdvertiseRedis),

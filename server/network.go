@@ -16,7 +16,7 @@ func (n *Node) listen(forPeers bool) error {
 		field   string
 		address *string
 	}{
-		{"Peer", &c.Peer}, {"Native", &c.Native}, {"Redis", &c.Redis}, {"HTTP", &c.HTTP}, {"Admin", &c.Admin},
+		{"Peer", &c.Peer}, {"Native", &c.Native}, {"Redis", &c.Redis}, {"Sentinel", &c.Sentinel}, {"HTTP", &c.HTTP}, {"Admin", &c.Admin},
 	} {
 		if *a.address == "" || a.field == "Peer" && !forPeers {
 			continue
@@ -31,6 +31,7 @@ func (n *Node) listen(forPeers bool) error {
 	c.AdvertiseNative = cmp.Or(c.AdvertiseNative, c.Native)
 	c.AdvertisePeer = cmp.Or(c.AdvertisePeer, c.Peer)
 	c.AdvertiseRedis = cmp.Or(c.AdvertiseRedis, atHostOf(c.AdvertiseNative, c.Redis))
+	c.AdvertiseSentinel = cmp.Or(c.AdvertiseSentinel, atHostOf(c.AdvertiseRedis, c.Sentinel))
 	return nil
 }
 

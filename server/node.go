@@ -114,7 +114,7 @@ func open(cfg Config, given parts) (*Node, error) {
 	n.ctx, n.end = context.WithCancelCause(n.hung)
 	if cfg.Insecure {
 		n.log.Warn("running insecurely: no encryption, no authentication; everybody who reaches the ports can read and change all data",
-			"addresses", slices.DeleteFunc([]string{cfg.Native, cfg.Peer, cfg.Redis, cfg.HTTP, cfg.Admin}, func(a string) bool { return a == "" }))
+			"addresses", slices.DeleteFunc([]string{cfg.Native, cfg.Peer, cfg.Redis, cfg.Sentinel, cfg.HTTP, cfg.Admin}, func(a string) bool { return a == "" }))
 	}
 	if err := n.open(given); err != nil {
 		n.end(err)
@@ -127,6 +127,11 @@ func open(cfg Config, given parts) (*Node, error) {
 func (n *Node) start() {
 	n.log.Info("node is starting")
 	n.running.Go(n.run)
+	n.running.Go(func() {
+		if err := n.applyConfig(); err != nil {
+			n.end(fmt.Errorf("applying requirepass and maxmemory: %w", err))
+		}
+	})
 	if n.certs != nil {
 		n.running.Go(func() { n.certs.Watch(n.ctx) })
 	}
@@ -157,6 +162,7 @@ func (n *Node) open(given parts) (err error) {
 		ID: n.cfg.ID, Native: n.cfg.AdvertiseNative, Peer: n.cfg.AdvertisePeer, Redis: n.cfg.AdvertiseRedis, Store: n.store,
 		Init: n.cfg.Init, Join: n.cfg.Join, Zone: n.cfg.Zone, Groups: n.cfg.Groups, Replicas: n.cfg.Replicas, Version: Version(), Logger: n.log,
 		Clock: n.cfg.Clock, Heartbeat: n.cfg.Heartbeat, Memory: n.cfg.Memory, Describe: n.describe, HotKeys: n.requests.HotKeys, Pin: n.requests.Pin, Revoke: revoke, Certificate: own,
+		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), Capacity: n.cfg.MaxMemory,
 	})
 	if err != nil {
 		return err
