@@ -25,7 +25,7 @@ Examples:
   ringraft cert ca
   ringraft cert node n1 10.0.0.1 n1.example
   ringraft cert user app`,
-		Subcommands: []*cli.Command{con.certCACommand(), con.certNodeCommand(), con.certUserCommand(), con.certInviteCommand(), con.certAcceptCommand(), con.certRevokeCommand()},
+		Subcommands: []*cli.Command{certClusterCommand(con), con.certCACommand(), con.certNodeCommand(), con.certUserCommand(), con.certInviteCommand(), con.certAcceptCommand(), con.certRevokeCommand()},
 	}
 }
 

@@ -80,3 +80,12 @@ func TestCommandsTalkTLS(t *testing.T) {
 	}
 	invocation{env: env}.run(t, "get", "k").check(t, exitDone, "v", "")
 }
+
+func TestCertClusterWritesNothingAfterAMistake(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for arg, message := range map[string]string{"n2": "ID=HOST", "n2=b:7411": "without a port", "n2=b,n3=c": "ID=HOST", "../n2=b": "ID=HOST", "n1=b": "twice"} {
+		invocation{}.run(t, "cert", "cluster", "--dir", dir, "n1=a", arg).check(t, exitUsage, "", message)
+	}
+	invocation{}.run(t, "cert", "cluster", "--dir", dir, "n1=a", "n2=b,::1").check(t, exitDone, dir+"/node-n1\n"+dir+"/node-n2\n", "")
+}

@@ -31,6 +31,7 @@ Redis clients find the nodes on ports 6379, 6380 and so on.
 Examples:
   ringraft dev
   ringraft dev --nodes 5 --base-port 9000 --data ./five
+  ringraft dev --sentinel-port 26379
   ringraft dev --secure`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes, 1 to 9", Value: 3},
@@ -41,6 +42,7 @@ Examples:
 			&cli.StringFlag{Name: "data", Usage: "`DIR` for the data and logs of the nodes", Value: "./.ringraft"},
 			&cli.IntFlag{Name: "base-port", Usage: "`PORT`: node i listens for clients on PORT+i, for other nodes on PORT+10+i, for HTTP on PORT+30+i, for health checks and metrics on PORT+40+i", Value: 7400},
 			&cli.IntFlag{Name: "resp-port", Usage: "`PORT`: node i listens for Redis clients on PORT+i-1; 0 means none", DefaultText: "6379, or --base-port + 21"},
+			&cli.IntFlag{Name: "sentinel-port", Usage: "`PORT`: node i answers as a Redis Sentinel on PORT+i-1, and the nodes are in standalone mode", DefaultText: "none"},
 		},
 		Action: con.command(0, 0, dev),
 	}
@@ -82,6 +84,7 @@ func dev(ctx context.Context, cmd *command, _ []string) error {
 func newDevCluster(cmd *command) (*devCluster, error) {
 	nodes, groups, kind := cmd.number("nodes", 1, 9), cmd.number("groups", 1, 1024), cmd.logKind()
 	replicas, resp, base := cmd.choice("replicas"), cmd.respPort(), cmd.number("base-port", 1, 65535-49)
+	sentinel := cmd.number("sentinel-port", 0, 65535-8)
 	if cmd.mistake != nil {
 		return nil, cmd.mistake
 	}
@@ -126,7 +129,11 @@ func newDevCluster(cmd *command) (*devCluster, error) {
 			return nil, err
 		}
 	}
-	return cluster, cluster.openToRedis(resp, cmd.c.IsSet("resp-port"))
+	if err := cluster.openToRedis(resp, cmd.c.IsSet("resp-port")); err != nil {
+		return nil, err
+	}
+	cluster.openSentinels(sentinel)
+	return cluster, nil
 }
 
 func loopbackAt(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
@@ -163,6 +170,28 @@ func (d *devCluster) openToRedis(first int, asked bool) error {
 		n.args = append(n.args, "--resp", n.resp)
 	}
 	return nil
+}
+
+// openSentinels lets the nodes answer as Sentinels, from the port first on; 0 is none. If they cannot, it prints why: make run must also
+// work on a machine where Redis runs.
+func (d *devCluster) openSentinels(first int) {
+	if first == 0 {
+		return
+	}
+	for i, n := range d.nodes {
+		switch address := loopbackAt(first + i); {
+		case n.resp == "":
+			d.say("no node is a Sentinel, because none listens for Redis clients")
+			return
+		case free(address) != nil:
+			d.say("no node is a Sentinel, because %s is taken; choose another port with --sentinel-port", address)
+			return
+		}
+	}
+	for i, n := range d.nodes {
+		n.sentinel = loopbackAt(first + i)
+		n.args = append(n.args, "--sentinel", n.sentinel)
+	}
 }
 
 // free returns nil if nobody listens on addr.

@@ -33,6 +33,7 @@ type devNode struct {
 	id           string
 	native, peer string // addresses
 	resp         string // for Redis clients, "" if there is none
+	sentinel     string // "" if there is none
 	http         string
 	admin        string // for health checks and metrics
 	log          string // path
@@ -72,6 +73,9 @@ func (n *devNode) start(ctx context.Context) error {
 func (n *devNode) redisColumn() string {
 	if n.resp == "" {
 		return ""
+	}
+	if n.sentinel != "" {
+		return "redis " + n.resp + "  sentinel " + n.sentinel + "  "
 	}
 	return "redis " + n.resp + "  "
 }

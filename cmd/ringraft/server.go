@@ -16,7 +16,10 @@ func (con *console) serverCommand() *cli.Command {
 	return &cli.Command{
 		Name:  serverName,
 		Usage: "run one node",
-		Description: `A node keeps its data in --data. The first start of a new cluster names all members
+		Description: `Without --id, --init and --join, the node is a cluster by itself. It serves Redis clients on
+127.0.0.1:6379 in standalone mode, and keeps its data in ./ringraft-data.
+
+Any other node needs --id, --data, --native and --peer. The first start of a new cluster names all members
 in --init. Later starts do not need it.
 
 Each flag can also come from the environment (--native from RINGRAFT_NATIVE), or from
@@ -27,6 +30,8 @@ SIGTERM or SIGINT hands leaderships over, and then stops the node. A second sign
 ends it at once. A node that was removed from the cluster exits with code 0.
 
 Examples:
+  ringraft server
+  ringraft server --bind 0.0.0.0 --requirepass "$PASSWORD" --maxmemory 2gb
   ringraft server --id n1 --data /var/lib/ringraft \
     --native 127.0.0.1:7401 --peer 127.0.0.1:7411 \
     --init n1=127.0.0.1:7411,n2=127.0.0.1:7412,n3=127.0.0.1:7413
@@ -37,6 +42,12 @@ Examples:
 			&cli.StringFlag{Name: "native", Usage: "`HOST:PORT` to listen on for clients"},
 			&cli.StringFlag{Name: "peer", Usage: "`HOST:PORT` to listen on for other nodes"},
 			&cli.StringFlag{Name: "resp", Usage: "`HOST:PORT` to listen on for Redis clients", DefaultText: "none"},
+			&cli.StringFlag{Name: "resp-mode", Usage: "`MODE` that Redis clients see: cluster or standalone. Among standalone nodes, one leads all groups that it holds", DefaultText: "cluster; standalone with --sentinel or without --id"},
+			&cli.StringFlag{Name: "sentinel", Usage: "`HOST:PORT` to answer on as a Redis Sentinel, usually port 26379", DefaultText: "none"},
+			&cli.StringFlag{Name: "sentinel-name", Usage: "`NAME` by which clients ask the Sentinel for the master", DefaultText: "mymaster"},
+			&cli.StringFlag{Name: "bind", Usage: "`HOST` on whose port 6379 a node without --id and --resp listens for Redis clients", Value: "127.0.0.1"},
+			&cli.StringFlag{Name: "requirepass", Usage: "`PASSWORD` of the user default, in the whole cluster. It allows --resp and --sentinel on any address. Other users of the machine can see flags, so prefer $RINGRAFT_REQUIREPASS"},
+			&cli.StringFlag{Name: "maxmemory", Usage: "`SIZE` of all records of the cluster, as in redis.conf: 100mb, 2gb, or 0 for no limit. It sets max-bytes at each start. A new cluster whose nodes hold all data then has one group, unless --groups is given"},
 			&cli.StringFlag{Name: "resp-order", Usage: "`ORDER` of pipelined writes for Redis clients that send no WRITEORDER: connection (as in Redis) or key (faster over several groups)", Value: "connection"},
 			&cli.StringFlag{Name: "resp-read", Usage: "`LEVEL` of reads for Redis clients that send no READMODE: fresh (the latest), linearizable (the latest, without trust in clocks), bounded=2s (at most 2s old), session (at least what the connection has seen) or local (perhaps old)", Value: "fresh"},
 			&cli.StringFlag{Name: "http", Usage: "`HOST:PORT` to listen on for HTTP", DefaultText: "none"},
@@ -46,6 +57,7 @@ Examples:
 			&cli.StringFlag{Name: "advertise-native", Usage: "`HOST:PORT` where clients find this node", DefaultText: "--native"},
 			&cli.StringFlag{Name: "advertise-peer", Usage: "`HOST:PORT` where other nodes find this node", DefaultText: "--peer"},
 			&cli.StringFlag{Name: "advertise-resp", Usage: "`HOST:PORT` where Redis clients find this node", DefaultText: "--resp; if that is all interfaces, the host of --advertise-native"},
+			&cli.StringFlag{Name: "advertise-sentinel", Usage: "`HOST:PORT` where clients find this Sentinel", DefaultText: "--sentinel; if that is all interfaces, the host of --advertise-resp"},
 			&cli.StringFlag{Name: "zone", Usage: "`NAME` of the rack or building. Replicas of a group are in different ones, if possible"},
 			&cli.StringFlag{Name: "join", Usage: "join the cluster of the nodes at these addresses: `PEER,PEER,…`. A node that has data, or is in --init, ignores it"},
 			&cli.StringFlag{Name: "init", Usage: "members of the new cluster: `ID=PEER,ID=PEER,…`. A node that has data ignores it"},

@@ -74,6 +74,23 @@ init:
 	}
 }
 
+func TestServerWithoutFlagsIsOneRedis(t *testing.T) {
+	t.Parallel()
+	got, err := parseServer(t, nil)
+	if err != nil || got.Redis != "127.0.0.1:6379" || got.RedisMode != "standalone" || got.Data == "" || !slices.Equal(got.Init, []server.Member{{ID: got.ID, Peer: got.Peer}}) {
+		t.Errorf("without flags: %+v, %v", got, err)
+	}
+	image := map[string]string{"RINGRAFT_DATA": "/data/node", "RINGRAFT_BIND": "0.0.0.0"}
+	got, err = parseServer(t, image, "--maxmemory", "2gb")
+	if err != nil || got.Redis != "0.0.0.0:6379" || got.Peer != "127.0.0.1:7411" || got.Data != "/data/node" || got.MaxMemory != 2<<30 || got.Groups != 1 {
+		t.Errorf("in the image: %+v, %v", got, err)
+	}
+	got, err = parseServer(t, image, "--id", "n1", "--native", "127.0.0.1:1", "--peer", "127.0.0.1:2")
+	if err != nil || got.Redis != "" || got.RedisMode != "" || got.Init != nil {
+		t.Errorf("in the image, with an id: %+v, %v", got, err)
+	}
+}
+
 func TestServerRefusesFiles(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, text, message string }{
@@ -146,7 +163,18 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		t.Errorf("without their flags there are fronts at %q and %q", cfg.Redis, cfg.HTTP)
 	}
 	for _, c := range []struct{ args, message string }{
-		{"", "--id, --data, --native, --peer are required"},
+		{"--join 127.0.0.1:1", "--id, --data, --native, --peer are required"},
+		{"--bind 0.0.0.0", "requirepass"},
+		{good + " --requirepass secret --http 0.0.0.0:1", "--insecure"},
+		{good + " --requirepass " + strings.Repeat("x", 513), "--requirepass (not shown)"},
+		{good + " --maxmemory 1.5gb", "--maxmemory"},
+		{good + " --resp-mode sentinel", "--resp-mode"},
+		{good + " --sentinel 127.0.0.1:3", "add --resp"},
+		{good + " --sentinel-name cache", "add --sentinel"},
+		{good + " --resp 127.0.0.1:3 --sentinel 26379", "--sentinel 26379"},
+		{good + " --resp 127.0.0.1:3 --sentinel 0.0.0.0:4", "--insecure"},
+		{good + " --resp 127.0.0.1:3 --sentinel 127.0.0.1:4 --resp-mode cluster", "--resp-mode"},
+		{good + " --resp 127.0.0.1:3 --sentinel 127.0.0.1:4 --sentinel-name a,b", "--sentinel-name"},
 		{"--id n1 --native 127.0.0.1:1 --peer 127.0.0.1:2", "--data is required"},
 		{"--id a/b --data /d --native 127.0.0.1:1 --peer 127.0.0.1:2", "--id"},
 		{"--id n1 --data /d --peer 127.0.0.1:2 --native 127.0.0.1", "--native"},

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"unicode"
 
@@ -44,8 +46,22 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		StopTimeout:     c.Duration("stop-timeout"),
 		Heartbeat:       c.Duration("heartbeat"),
 		StallAfter:      c.Duration("stall-after"),
+
+		RedisMode:         c.String("resp-mode"),
+		Sentinel:          c.String("sentinel"),
+		SentinelName:      c.String("sentinel-name"),
+		AdvertiseSentinel: c.String("advertise-sentinel"),
+		RequirePass:       c.String("requirepass"),
+		MaxMemory:         f.capacity("maxmemory"),
 	}
-	f.require("id", "data", "native", "peer")
+	if !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join") {
+		cfg = singleNode(cfg, c.String("bind"))
+	} else {
+		f.require("id", "data", "native", "peer")
+	}
+	if cfg.MaxMemory != 0 && !c.IsSet("groups") && len(cfg.Init) <= cfg.Replicas {
+		cfg.Groups = 1 // as in Redis, one key or hash tag can then use all the memory
+	}
 	for flag, zero := range map[string]bool{
 		"groups": cfg.Groups == 0, "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
 		"resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
@@ -57,6 +73,28 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	f.choice("log-level")
 	f.choice("log-format")
 	return cfg, f.mistake
+}
+
+// singleNode fills in what a node needs to be a cluster by itself. Its id is not n1, so that it refuses the data directory of a larger
+// cluster's node whose flags were forgotten.
+func singleNode(cfg server.Config, redisHost string) server.Config {
+	cfg.ID, cfg.Data = "single", cmp.Or(cfg.Data, "ringraft-data")
+	cfg.Native, cfg.Peer = cmp.Or(cfg.Native, loopbackAt(7401)), cmp.Or(cfg.Peer, loopbackAt(7411))
+	cfg.Redis, cfg.RedisMode = cmp.Or(cfg.Redis, net.JoinHostPort(redisHost, "6379")), cmp.Or(cfg.RedisMode, "standalone")
+	cfg.Init = []server.Member{{ID: cfg.ID, Peer: cmp.Or(cfg.AdvertisePeer, cfg.Peer)}}
+	return cfg
+}
+
+// capacity returns the bytes that a flag gives in the units of Redis, or 0 without the flag.
+func (f *flags) capacity(name string) int64 {
+	if !f.c.IsSet(name) {
+		return 0
+	}
+	size, err := placement.ParseCapacity(f.c.String(name))
+	if err != nil {
+		f.refuse(usagef("--%s: %w", name, err))
+	}
+	return size
 }
 
 // require refuses a command line without these flags.
@@ -128,5 +166,5 @@ func flagOf(field string) string {
 		}
 		flag += strings.ToLower(field[i : i+1])
 	}
-	return strings.ReplaceAll(flag, "redis", "resp")
+	return strings.NewReplacer("redis", "resp", "require-pass", "requirepass", "max-memory", "maxmemory").Replace(flag)
 }
