@@ -30,12 +30,13 @@ const nodes = 3 // of most clusters
 
 // dev is a running ringraft dev, which starts killed nodes again.
 type dev struct {
-	t     testing.TB
-	nodes int
-	base  int    // port
-	data  string // directory
-	cmd   *exec.Cmd
-	ended chan struct{} // closed when it has, and its nodes with it
+	t        testing.TB
+	nodes    int
+	base     int    // port
+	data     string // directory
+	sentinel bool   // the nodes are Sentinels, too
+	cmd      *exec.Cmd
+	ended    chan struct{} // closed when it has, and its nodes with it
 
 	mu   sync.Mutex
 	said strings.Builder
@@ -54,12 +55,23 @@ func start(t *testing.T) *dev {
 
 func startNodes(t *testing.T, nodes int) *dev {
 	t.Helper()
+	return startDev(t, nodes, false)
+}
+
+// startWithSentinels is start for a cluster in standalone mode.
+func startWithSentinels(t *testing.T) *dev {
+	t.Helper()
+	return startDev(t, nodes, true)
+}
+
+func startDev(t *testing.T, nodes int, sentinel bool) *dev {
+	t.Helper()
 	for {
 		block := (os.Getpid() + int(clusters.Add(1))) % 400
-		d := &dev{t: t, nodes: nodes, base: 10_000 + 50*block, data: filepath.Join(t.TempDir(), "data"), ended: make(chan struct{})}
+		d := &dev{t: t, nodes: nodes, sentinel: sentinel, base: 10_000 + 50*block, data: filepath.Join(t.TempDir(), "data"), ended: make(chan struct{})}
 		d.run()
 		t.Cleanup(d.stop)
-		if d.ready() && !strings.Contains(d.text(), "address already in use") {
+		if d.ready() && !strings.Contains(d.text(), " is taken") && !strings.Contains(d.text(), "address already in use") {
 			return d
 		}
 		d.stop()
@@ -73,6 +85,9 @@ func (d *dev) run() {
 		d.t.Fatalf("building the program: %v", err)
 	}
 	d.cmd = exec.Command(program, "dev", "--nodes", strconv.Itoa(d.nodes), "--base-port", strconv.Itoa(d.base), "--data", d.data)
+	if d.sentinel {
+		d.cmd.Args = append(d.cmd.Args, "--sentinel-port", d.port(d.nodes+1))
+	}
 	d.cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGRAFT_") })
 	out, err := d.cmd.StdoutPipe()
 	if err != nil {
@@ -148,6 +163,14 @@ func (d *dev) port(node int) string { return strconv.Itoa(d.base + 20 + node) }
 func (d *dev) addresses() (list []string) {
 	for i := range d.nodes {
 		list = append(list, d.address(i+1))
+	}
+	return list
+}
+
+// sentinels returns their addresses. The ports follow those for Redis.
+func (d *dev) sentinels() (list []string) {
+	for i := range d.nodes {
+		list = append(list, d.address(d.nodes+i+1))
 	}
 	return list
 }

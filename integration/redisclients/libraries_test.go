@@ -43,7 +43,7 @@ func TestLibraries(t *testing.T) {
 	address := d.balance(t)
 	var jobs []*job
 	for _, l := range all {
-		if l.needs != "" && exec.Command("dpkg", "-s", l.needs).Run() != nil {
+		if !installed(l.needs) {
 			t.Logf("%s is left out: Debian's package %s is not installed", l.name, l.needs)
 			continue
 		}
@@ -88,6 +88,7 @@ func TestLibraries(t *testing.T) {
 type job struct {
 	library
 	done, lost atomic.Int64 // parts
+	pauses     pauses       // between parts
 	end        context.CancelFunc
 	said       string        // file with what its processes say
 	ended      chan struct{} // closed when it has
@@ -99,6 +100,7 @@ func (j *job) report(event string) {
 	if event == "lost" {
 		j.lost.Add(1)
 	} else {
+		j.pauses.end()
 		j.done.Add(1)
 	}
 }

@@ -61,12 +61,12 @@ func npmLibraries(t *testing.T) []library {
 }
 
 // nodeJS returns the work of a program in testdata/libraries/npm.
-func nodeJS(program string) work {
+func nodeJS(program string, args ...string) work {
 	return func(until context.Context, address string, j *job) error {
 		dir, err := packages()
 		if err != nil {
 			return err
 		}
-		return script("node", filepath.Join(dir, program))(until, address, j)
+		return script(append([]string{"node", filepath.Join(dir, program)}, args...)...)(until, address, j)
 	}
 }

@@ -20,6 +20,26 @@ var backlog = flag.Int("backlog", 0, "run TestOperators with so many jobs")
 // operator works on whole queues of one library, and checks the results. It calls step before each action. A node dies soon after.
 type operator func(t *testing.T, address string, step func(name string))
 
+// operated is a library with its operator.
+type operated struct {
+	name    string
+	needs   string // packages of Debian
+	anyNode bool   // may die
+	operate operator
+}
+
+// installed reports whether there are all these packages of Debian, which are separated by spaces.
+func installed(packages string) bool {
+	return packages == "" || exec.Command("dpkg", strings.Fields("-s "+packages)...).Run() == nil
+}
+
+func needDebian(t *testing.T, packages string) {
+	t.Helper()
+	if !installed(packages) {
+		t.Skipf("needs these packages of Debian: %s", packages)
+	}
+}
+
 // TestOperators does to long queues what operators do. One command, transaction or script then changes thousands of keys or elements.
 //
 // BullMQ's actions can all be repeated, so any node may die. In the other libraries, a lost reply loses or delays a job, also with Redis.
@@ -28,12 +48,7 @@ func TestOperators(t *testing.T) {
 	if *backlog == 0 {
 		t.Skip("takes minutes: run it with -backlog 5000")
 	}
-	for _, l := range []struct {
-		name    string
-		needs   string // package of Debian
-		anyNode bool
-		operate operator
-	}{
+	for _, l := range append([]operated{
 		{name: "BullMQ", anyNode: true, operate: nodeOperator("bullmq", "bull")},
 		{name: "BullMQ with a tag", anyNode: true, operate: nodeOperator("bullmq", "{bull}")},
 		{name: "Bull", operate: nodeOperator("bull", "bull")},
@@ -41,11 +56,9 @@ func TestOperators(t *testing.T) {
 		{name: "Sidekiq", needs: "ruby-sidekiq", operate: scriptOperator("ruby", "sidekiq_operator.rb")},
 		{name: "RQ", needs: "python3-rq", operate: scriptOperator("/usr/bin/python3", "rq_operator.py")},
 		{name: "Celery", needs: "python3-celery", operate: scriptOperator("/usr/bin/python3", "celery_operator.py")},
-	} {
+	}, batchScripts...) {
 		t.Run(l.name, func(t *testing.T) {
-			if l.needs != "" && exec.Command("dpkg", "-s", l.needs).Run() != nil {
-				t.Skipf("Debian's package %s is not installed", l.needs)
-			}
+			needDebian(t, l.needs)
 			if d := start(t); l.anyNode {
 				l.operate(t, d.balance(t), d.killInSteps(t, 1, 2, 3))
 			} else {
@@ -88,7 +101,7 @@ func scriptOperator(command ...string) operator {
 		defer cancel()
 		cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 		cmd.Dir = filepath.Join("testdata", "libraries")
-		cmd.Env = append(os.Environ(), "ADDRESS="+address, fmt.Sprint("JOBS=", *backlog), "PYTHONDONTWRITEBYTECODE=1")
+		cmd.Env = append(os.Environ(), "ADDRESS="+address, fmt.Sprint("JOBS=", batchSize()), "PYTHONDONTWRITEBYTECODE=1")
 		cmd.Stderr = os.Stderr
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // with its workers

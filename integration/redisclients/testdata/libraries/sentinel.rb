@@ -1,0 +1,24 @@
+# A writer that knows only Sentinels, see sentinel_test.go. It uses the connections of Sidekiq.
+require "sidekiq"
+
+Sidekiq.logger.level = Logger::FATAL # each line of output counts as a write
+
+sentinels = ENV.fetch("ADDRESS").split(",").map do |address|
+  host, port = address.split(":")
+  { host: host, port: Integer(port) }
+end
+Sidekiq.configure_client { |config| config.redis = { url: "redis://mymaster", name: "mymaster", sentinels: sentinels, role: :master } }
+
+told = Thread.new { $stdin.read }
+$stdout.sync = true
+i = 0
+while told.alive?
+  begin
+    Sidekiq.redis { |conn| conn.sadd("Sidekiq:#{i % 8}", [i]) }
+    puts "done"
+    i += 1
+  rescue StandardError => e
+    warn e.inspect
+  end
+  sleep 0.02
+end
