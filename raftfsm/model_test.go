@@ -409,6 +409,7 @@ func (m *model) check(t *rapid.T, f *FSM) {
 			want.Expiring++
 		}
 	}
+	want.Databases[0] = op.KeyCount{Keys: want.Keys, Expiring: want.Expiring}
 	want.Evicted, want.Expired = stats.Evicted, stats.Expired
 	want.MemoryUsed, want.MemoryHeld = stats.MemoryUsed, stats.MemoryHeld
 	if stats != want {
