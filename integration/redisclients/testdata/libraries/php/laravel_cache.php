@@ -16,7 +16,19 @@ expect(array_filter($cache->many($keys)), []);
 step('put with a tag, flush the tag');
 $cache->forever('kept', 'yes');
 $tagged = $cache->tags('prices');
-expect($tagged->putMany($items, 3600), true);
+// Laravel reads the tag for each item. With a tag that is known, one pipeline does for 15,000 round trips.
+$known = new class ($tagged->getTags()->getNamespace()) extends Illuminate\Cache\TagSet {
+    public function __construct(private string $namespace)
+    {
+    }
+
+    public function getNamespace(): string
+    {
+        return $this->namespace;
+    }
+};
+$redis->pipeline(fn () => (new Illuminate\Cache\RedisTaggedCache($cache->getStore(), $known))->putMany($items, 3600));
+expect(count($redis->keys('*item*')), count($items));
 expect($tagged->get(end($keys)), end($items));
 $tagged->flush();
 expect($redis->keys('*item*'), []);
