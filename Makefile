@@ -10,7 +10,7 @@ FUZZTIME ?= 30000x
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft.
 run: build
-	@exec bin/ringraft dev
+	@exec bin/ringraft dev --sentinel-port 26379
 
 build:
 	go build -trimpath -o bin/ringraft ./cmd/ringraft

@@ -222,8 +222,8 @@ func newPods(t *testing.T, spec podSpec) *pods {
 		t.Fatal(err)
 	}
 	for i := range 4 {
-		addresses := freeAddresses(t, 5)
-		for j, port := range []string{"7401", "7411", "6379", "7431", "7441"} {
+		addresses := freeAddresses(t, 6)
+		for j, port := range []string{"7401", "7411", "6379", "26379", "7431", "7441"} {
 			p.addresses[fmt.Sprintf("ringraft-%d.ringraft-nodes.default.svc:%s", i, port)] = addresses[j]
 		}
 	}

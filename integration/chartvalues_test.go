@@ -12,6 +12,9 @@ import (
 func checkChartValues(t *testing.T) {
 	t.Parallel()
 	const memory, clients = "RINGRAFT_MEMORY, value: ", "RINGRAFT_CLIENT_MEMORY, value: "
+	if out, err := exec.Command("helm", "template", "../deploy/helm/ringraft", "--is-upgrade").CombinedOutput(); err != nil || strings.Contains(string(out), "26379") {
+		t.Errorf("an upgrade must not add Sentinels: %v\n%s", err, out)
+	}
 	for name, c := range map[string]struct {
 		values    string
 		has, lack []string
@@ -36,6 +39,8 @@ func checkChartValues(t *testing.T) {
 			"environment: {RINGRAFT_CLIENT_MEMORY: 1GiB, RINGRAFT_MIN_FREE: 100000000, GOMEMLIMIT: 2GiB}",
 			[]string{memory + `"1440MiB"`, clients + `"1GiB"`, `value: "100000000"`, `GOMEMLIMIT, value: "2GiB"`}, nil,
 		},
+		"a new install":   {"", []string{`RINGRAFT_SENTINEL_NAME, value: "mymaster"`, "port: 26379"}, nil},
+		"no Sentinel":     {"sentinel: {enabled: false}", nil, []string{"26379"}},
 		"own --memory":    {"environment: {RINGRAFT_MEMORY: 1GiB}", []string{memory + `"1GiB"`}, nil},
 		"digits":          {"{image: {tag: 20261226}, users: [{name: 7, may: admin}]}", []string{`"ringraft:20261226"`, "image: ringraft:20261226", `- "7"`}, nil},
 		"metrics":         {"serviceMonitor: {enabled: true}", []string{"jobLabel: app.kubernetes.io/name"}, nil},

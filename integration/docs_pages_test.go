@@ -52,7 +52,7 @@ const (
 
 var pageHints = map[string][]hint{
 	"README.md": {
-		{at: "make run", anew: true, as: `grep -om1 'go build .*' "$REPO/Makefile"; ringraft dev | tee dev.out &`, varies: `pid \d+`},
+		{at: "make run", anew: true, as: `grep -om1 'go build .*' "$REPO/Makefile"; ringraft dev --sentinel-port $((BASE + 25)) | tee dev.out &`, varies: `pid \d+`},
 		{at: "ttl code", varies: `^\d{1,5}$`},
 		// Leaders, terms, bytes and indexes vary.
 		{at: "cluster status", repeat: true, varies: anyCluster + `|\bn\d \d+ |(\d+ n\d )?(leader|follower) \d+`},
@@ -146,6 +146,14 @@ var pageHints = map[string][]hint{
 		{at: "saga show", program: workOnSaga("order"), varies: anyTime},
 	},
 	"docs/scale.md": {{at: "cluster plan", anew: true}},
+	"docs/sentinel.md": {
+		{at: "ringraft server", anew: true, as: `"$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7411 &`, until: "redis-cli set a 1 | grep OK"},
+		{at: "cert cluster", anew: true, before: []string{"PASSWORD=secret"}},
+		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
+		{at: "server --id n2", as: "%s &"},
+		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
+		{at: "get-master-addr-by-name", repeat: true, varies: `"[\d.]+"`},
+	},
 	"docs/security.md": {
 		{at: "dev --secure", anew: true, as: "%s >dev.out &", until: `grep ^ready dev.out && (eval "$(grep export dev.out)"; ringraft set greeting hello)`},
 		{at: "cert ca", anew: true},

@@ -76,7 +76,7 @@ var (
 	shellFence   = regexp.MustCompile("^ *```(console|sh|shell|bash)$")
 	redisPrompt  = regexp.MustCompile(`^[\d.:]+> `)
 	commandTail  = regexp.MustCompile(` +# .*| \.\.\.$`)
-	pageAddress  = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|10\.0\.0\.(\d)):(\d{4})\b|-p (\d{4})\b`)
+	pageAddress  = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|10\.0\.0\.(\d)):(2?\d{4})\b|-p (2?\d{4})\b`)
 	pagePath     = regexp.MustCompile(` (/var/|/etc/|/backups)`)
 	pageSecret   = regexp.MustCompile(`\b(r[rj]_)…`)
 	columnSpaces = regexp.MustCompile(` +`)
@@ -210,6 +210,8 @@ func (term *terminal) localize(text string) string {
 		port, _ := strconv.Atoi(m[2] + m[3])
 		if port < 7400 {
 			port += 7421 - 6379
+		} else if port >= 26379 {
+			port += 7425 - 26379
 		}
 		local := strconv.Itoa(term.base + port - 7400 + machine - 1)
 		if m[3] != "" {

@@ -30,9 +30,9 @@ func TestDebianPackage(t *testing.T) {
 	root.asked("daemon-reload", "try-restart ringraft.service")
 	root.verifyUnit()
 
-	addresses := freeAddresses(t, 5)
+	addresses := freeAddresses(t, 6)
 	settings := root.read("/etc/ringraft/ringraft.env")
-	for i, old := range []string{"127.0.0.1:7401", "127.0.0.1:7411", "127.0.0.1:6379", "127.0.0.1:7431", "127.0.0.1:7441"} {
+	for i, old := range []string{"127.0.0.1:7401", "127.0.0.1:7411", "127.0.0.1:6379", "127.0.0.1:7431", "127.0.0.1:7441", "127.0.0.1:26379"} {
 		settings = strings.ReplaceAll(settings, old, addresses[i])
 	}
 	root.write("/etc/ringraft/ringraft.env", settings)

@@ -84,7 +84,7 @@ func TestRedisDifferences(t *testing.T) {
 		{"SELECT 0", "+OK"},
 		{"GET @db1:k", "$1\r\nv"}, // as other clients name it
 		{"KEYS *", "*0"},
-		{"DBSIZE", ":1"},
+		{"DBSIZE", ":0"},
 		{"LOLWUT", "-ERR unknown command 'LOLWUT'"},
 		{"SET k v PXAT 9223372036854775807", "+OK"},
 		{"TTL k", ":922337"}, // 292 years

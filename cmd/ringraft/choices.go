@@ -33,6 +33,8 @@ func flagChoices(flag string) []string {
 	switch flag {
 	case "output", "o", "log-format":
 		return []string{"text", "json"}
+	case "resp-mode":
+		return []string{"cluster", "standalone"}
 	case "resp-order":
 		return []string{"connection", "key"}
 	case "read", "resp-read":

@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"context"
 	"runtime"
 	"strings"
 
@@ -108,19 +107,4 @@ func dbSize(c *conn, q command.Request, r *wire.Reply) error {
 	n, err := c.countNames(q.DB)
 	r.Integer(n)
 	return err
-}
-
-// countKeys adds up the counts of the groups' first replicas.
-func (c *conn) countKeys(ctx context.Context) (n, expiring int64, err error) {
-	nodes, err := c.server.statuses(ctx, true)
-	if err != nil {
-		return 0, 0, err
-	}
-	for group, first := range firstReplicas(nodes) {
-		if group != 0 {
-			n += first.Keys
-			expiring += first.Expiring
-		}
-	}
-	return n, expiring, nil
 }
