@@ -30,14 +30,31 @@ func TestLargestTransactionsPassAllFronts(t *testing.T) {
 	if res, err := native.Txn(t.Context(), client.Txn{Then: txn.Then[:64]}); err != nil || !res.Met {
 		t.Errorf("64 MiB: %v", err)
 	}
-	body, _ := json.Marshal(map[string]any{"then": then[:64]})
-	res, err := http.Post("http://"+web[0]+"/-/transactions", "application/json", bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
+	post := func(path, body string) string {
+		res, err := http.Post("http://"+web[0]+path, "application/json", strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer res.Body.Close()
+		answer, _ := io.ReadAll(res.Body)
+		if res.StatusCode != http.StatusOK {
+			t.Errorf("%d bytes to %s: %s %.300s", len(body), path, res.Status, answer)
+		}
+		return string(answer)
 	}
-	defer res.Body.Close()
-	if answer, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusOK {
-		t.Errorf("64 MiB over HTTP: %s %.300s", res.Status, answer)
+	body, _ := json.Marshal(map[string]any{"then": then[:64]})
+	post("/-/transactions", string(body))
+	many := func(list, element string) string {
+		elements := make([]string, op.MaxTxnKeys)
+		for i := range elements {
+			elements[i] = fmt.Sprintf(element, i)
+		}
+		return `{"` + list + `":[` + strings.Join(elements, ",") + "]}"
+	}
+	post("/-/transactions", many("then", `{"set":{"key":"k%d","value":"1"}}`))
+	post("/-/set", many("items", `{"key":"k%d","value":"2"}`))
+	if answer := post("/-/delete", many("keys", `"k%d"`)); !strings.Contains(answer, `"deleted":200000`) {
+		t.Errorf("deleting 200,000 keys over HTTP: %.100s", answer)
 	}
 	conn := dialRedis(t, c.nodes[0].resp)
 	for _, step := range [][2]string{

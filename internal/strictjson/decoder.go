@@ -16,7 +16,9 @@ type decoder struct {
 	at    int
 	depth int // lists and objects that have begun
 
-	inFile bool // see [DecodeFile]
+	inFile   bool                 // see [DecodeFile]
+	room     func(bytes int) bool // see [DecodeWithin]; nil: there is enough
+	elements int                  // of all lists
 }
 
 // value reads the next value into v. form says what belongs there, "" if v's type does. A
@@ -55,6 +57,12 @@ func (d *decoder) scalar(is kind, v reflect.Value, form string) error {
 		}
 		if v.Kind() == reflect.String {
 			v.SetString(string(s))
+			return nil
+		}
+		if u, ok := textOf(v); ok {
+			if err := u.UnmarshalText(s); err != nil {
+				return &FieldError{Reason: "is wrong: " + err.Error()}
+			}
 			return nil
 		}
 		b := make([]byte, base64.StdEncoding.DecodedLen(len(s)))
@@ -111,10 +119,14 @@ func (d *decoder) object(v reflect.Value) error {
 func (d *decoder) list(v reflect.Value) error {
 	return d.each(']', func() error {
 		i := v.Len()
-		if i == MaxList {
+		if i == MaxList && !d.inFile {
 			return &FieldError{Reason: fmt.Sprintf("has more than %d elements", MaxList)}
 		}
-		v.Set(reflect.Append(v, reflect.Zero(v.Type().Elem())))
+		if d.elements++; d.elements%roomStep == 0 && d.room != nil && !d.room(roomStep*elementCost) {
+			return ErrNoRoom
+		}
+		v.Grow(1)
+		v.SetLen(i + 1)
 		place := "[" + strconv.Itoa(i) + "]"
 		if kindOf(d.peek()) == null {
 			return within(place, d.refuseNull("is null; it must be "+formOf(v.Index(i), "")))

@@ -1,6 +1,7 @@
 package strictjson
 
 import (
+	"encoding"
 	"reflect"
 	"strings"
 )
@@ -39,7 +40,9 @@ func kindOf(c byte) kind {
 
 // kindFor returns the kind that v takes.
 func kindFor(v reflect.Value) kind {
-	switch {
+	switch _, parses := textOf(v); {
+	case parses:
+		return text
 	case v.Kind() == reflect.Struct:
 		return object
 	case v.Kind() == reflect.String || isBytes(v):
@@ -50,6 +53,11 @@ func kindFor(v reflect.Value) kind {
 		return boolean
 	}
 	return number
+}
+
+// textOf returns v if it reads itself from a string.
+func textOf(v reflect.Value) (u encoding.TextUnmarshaler, ok bool) {
+	return reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr())
 }
 
 func isBytes(v reflect.Value) bool {

@@ -82,7 +82,7 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 		`{"text":"\ud83dx"}`:                 {"text", "has half a surrogate pair, which stands for no character"},
 		`{"text":"\ude00\ud83d"}`:            {"text", "has half a surrogate pair, which stands for no character"},
 		`{"text":"\ud83d\n"}`:                {"text", "has half a surrogate pair, which stands for no character"},
-		`{"list":[{}` + strings.Repeat(",{}", strictjson.MaxList) + "]}": {"list", "has more than 1000 elements"},
+		`{"list":[{}` + strings.Repeat(",{}", strictjson.MaxList) + "]}": {"list", "has more than 200000 elements"},
 	} {
 		err := strictjson.Decode([]byte(text), new(document))
 		var wrong *strictjson.FieldError
@@ -142,4 +142,17 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("%q is taken for %+v, and by encoding/json for %+v", text, doc, same)
 		}
 	})
+}
+
+func TestLongListsAskForRoom(t *testing.T) {
+	text := []byte(`{"list":[{}` + strings.Repeat(",{}", strictjson.MaxList) + "]}")
+	var doc, file document
+	left := 1 << 20
+	err := strictjson.DecodeWithin(text, &doc, func(bytes int) bool { left -= bytes; return left > 0 })
+	if !errors.Is(err, strictjson.ErrNoRoom) || len(doc.List) > 3000 {
+		t.Errorf("%v after %d elements, want an early end", err, len(doc.List))
+	}
+	if err := strictjson.DecodeFile(text, &file); err != nil || len(file.List) != strictjson.MaxList+1 {
+		t.Errorf("a file: %v, %d elements", err, len(file.List))
+	}
 }

@@ -17,9 +17,11 @@ import (
 func withDocument[T any](serve func(c *call, doc T) (answer, *problem)) func(*call) (answer, *problem) {
 	return func(c *call) (answer, *problem) {
 		var doc T
-		err := strictjson.Decode(c.body, &doc)
+		err := strictjson.DecodeWithin(c.body, &doc, c.hold)
 		if wrong, ok := errors.AsType[*strictjson.FieldError](err); ok {
 			return answer{}, invalid(cmp.Or(wrong.Field, "body"), "%s", wrong.Reason)
+		} else if errors.Is(err, strictjson.ErrNoRoom) {
+			return answer{}, errNoMemory()
 		} else if err != nil {
 			return answer{}, badRequest("body", "%v", err)
 		}
