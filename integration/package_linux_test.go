@@ -49,7 +49,7 @@ func TestDebianPackage(t *testing.T) {
 	service.start()
 	eventually(t, "the service takes a write", cli("set", "k", "v"))
 
-	root.dpkg("--install", newerPackage(t, *debFlag))
+	root.dpkg("--install", otherPackage(t, *debFlag, "1000.", func(s string) string { return s + "# newer\n" }))
 	root.asked("daemon-reload", "try-restart ringraft.service")
 	service.stop()
 	service.start()
@@ -66,16 +66,23 @@ func TestDebianPackage(t *testing.T) {
 	root.dpkg("--purge", "ringraft")
 	root.has("/etc/ringraft/ringraft.env", false)
 	root.has("/var/lib/ringraft/data", true)
+
+	sentinel := regexp.MustCompile(`(?m)^RINGRAFT_SENTINEL=.*`)
+	root.dpkg("--install", otherPackage(t, *debFlag, "0.", func(s string) string { return sentinel.ReplaceAllString(s, "") }))
+	root.dpkg("--install", *debFlag)
+	if got := root.read("/etc/ringraft/ringraft.env"); sentinel.MatchString(got) || !sentinel.MatchString(settings) {
+		t.Errorf("want Sentinel after an install, and not after an upgrade without it:\n%s\n%s", settings, got)
+	}
 }
 
-// newerPackage returns the same package with a higher version, and with other settings in its configuration file.
-func newerPackage(t *testing.T, deb string) string {
+// otherPackage returns the same package with a prefix before its version, and with other settings in its configuration file.
+func otherPackage(t *testing.T, deb, prefix string, settings func(string) string) string {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "newer")
+	dir := filepath.Join(t.TempDir(), "other")
 	command(t, "dpkg-deb", "--raw-extract", deb, dir)
 	for name, change := range map[string]func(string) string{
-		"DEBIAN/control":            func(s string) string { return regexp.MustCompile(`(?m)^Version: `).ReplaceAllString(s, "${0}1000.") },
-		"etc/ringraft/ringraft.env": func(s string) string { return s + "# newer\n" },
+		"DEBIAN/control":            func(s string) string { return regexp.MustCompile(`(?m)^Version: `).ReplaceAllString(s, "${0}"+prefix) },
+		"etc/ringraft/ringraft.env": settings,
 	} {
 		path := filepath.Join(dir, name)
 		text, err := os.ReadFile(path)
@@ -117,7 +124,7 @@ func newRoot(t *testing.T) systemRoot {
 	r.write("/etc/passwd", "root:x:0:0:root:/:/bin/sh\n")
 	r.write("/etc/group", "root:x:0:\n")
 	r.program("/usr/bin/systemctl", "#!/bin/sh\necho \"$*\" >>/asked\n")
-	for _, name := range []string{"sh", "chgrp", "chown", "getent", "useradd", "systemd-sysusers"} {
+	for _, name := range []string{"sh", "grep", "sed", "rm", "chgrp", "chown", "getent", "useradd", "systemd-sysusers"} {
 		path, err := exec.LookPath(name)
 		if err != nil {
 			continue // the scripts call useradd if there is no systemd-sysusers

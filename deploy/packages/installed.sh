@@ -6,6 +6,10 @@ if command -v systemd-sysusers >/dev/null; then
 elif ! getent passwd ringraft >/dev/null; then
 	useradd --system --home-dir /var/lib/ringraft --shell /usr/sbin/nologin ringraft
 fi
+if [ -f /etc/ringraft/.without-sentinel ]; then # see installing.sh
+	sed -i --follow-symlinks 's/^RINGRAFT_SENTINEL=/#&/' /etc/ringraft/ringraft.env
+	rm /etc/ringraft/.without-sentinel
+fi
 chgrp ringraft /etc/ringraft/ringraft.env
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload

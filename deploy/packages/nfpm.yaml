@@ -38,5 +38,6 @@ contents:
   - src: LICENSE
     dst: /usr/share/doc/ringraft/copyright
 scripts:
+  preinstall: deploy/packages/installing.sh
   postinstall: deploy/packages/installed.sh
   preremove: deploy/packages/remove.sh
