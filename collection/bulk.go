@@ -10,10 +10,15 @@ import (
 // A command that puts or removes one pair after the other copies several pages for each. With [Call.AnyLayout], it can gather its changes
 // instead, and write each page once.
 
-// bulkLeast is from how many elements on that is faster.
-const bulkLeast = 256
+// That is faster from bulkLeast elements on, or from bulkLeastNew in a new collection.
+const (
+	bulkLeast    = 256
+	bulkLeastNew = 4
+)
 
-func (c *Call) bulky(elements int) bool { return c.AnyLayout && elements >= bulkLeast && !c.ordered() }
+func (c *Call) bulky(elements int) bool {
+	return c.AnyLayout && !c.ordered() && (elements >= bulkLeast || elements >= bulkLeastNew && c.Len() == 0)
+}
 
 // bulk are changes that the tree does not have yet.
 type bulk struct {
@@ -27,11 +32,17 @@ func (c *Call) inBulk(n int, change func()) {
 		change()
 		return
 	}
+	c.applyGathered(n, change)
+}
+
+// applyGathered returns the changes sorted. Their places still tell in which order they came.
+func (c *Call) applyGathered(n int, change func()) *bulk {
 	b := &bulk{changes: make([]tree.Change, 0, n), places: make(map[string]int, n)}
 	c.bulk = b
 	change()
 	c.bulk = nil
 	c.applyUnsorted(b.changes)
+	return b
 }
 
 // gather adds a change, and returns what was at its key.

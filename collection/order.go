@@ -29,8 +29,13 @@ func (c *Call) ordered() bool { return len(c.Note()) > 0 }
 
 // addInBulk is inBulk for a command that adds up to n elements to a collection that is small up to most.
 func (c *Call) addInBulk(n, most int, add func()) {
-	if n <= most && c.beginsOrder() {
-		add()
+	if n <= most && c.beginsOrder() && c.bulky(n) {
+		b := c.applyGathered(n, add)
+		note := make([]byte, len(b.changes)*rankSize)
+		for rank, change := range b.changes {
+			binary.BigEndian.PutUint16(note[b.places[string(change.Key)]*rankSize:], uint16(rank))
+		}
+		c.SetNote(note)
 		return
 	}
 	if n > most {

@@ -21,6 +21,8 @@ const (
 	maxQueued      = 1 << 20
 	maxQueuedBytes = wire.MaxRequest
 	maxWatched     = op.MaxTxnKeys
+	// A transaction with more than sharedQueuedBytes does not try to share a commit: that run would be too long, and wasted.
+	sharedQueuedBytes = 512 << 10
 	// queuedCost is the memory of a queued command in bytes, without its arguments.
 	queuedCost = 64
 	// watchTime is how long an absent key can be watched. After that, EXEC treats the key as
@@ -243,6 +245,9 @@ func (c *conn) execQueued(m multi, r *wire.Reply) error {
 	}
 	lasting := slices.ContainsFunc(m.queue, c.server.administers)
 	return c.transact(m.queue, r, func(t *command.Tx) error {
+		if m.bytes > sharedQueuedBytes && !t.Alone() {
+			return nil
+		}
 		for key, version := range m.watched {
 			if !t.Unchanged([]byte(key), version) {
 				return errWatch
