@@ -20,9 +20,11 @@ func parsePairs(args [][]byte) (do, error) {
 		}
 	}
 	return func(c *Call) {
-		for i := 0; i < len(args); i += 2 {
-			c.put(args[i], args[i+1])
-		}
+		c.inBulk(len(args), func() {
+			for i := 0; i < len(args); i += 2 {
+				c.put(args[i], args[i+1])
+			}
+		})
 		c.done()
 	}, nil
 }

@@ -6,6 +6,7 @@ package integration
 import (
 	"context"
 	"errors"
+	"os/exec"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
@@ -78,6 +79,12 @@ var pageHints = map[string][]hint{
 	"docs/http.md": {
 		{at: "curl -i localhost", varies: anyTime},
 		{at: "curl -N", as: "%s | tee events &", until: "grep follow events && { ringraft get orders/17 || " + paysAnOrder + "; }"},
+	},
+	"docs/migrate.md": {
+		{at: "migrate check", program: needRealRedis, before: []string{
+			"real_redis $((BASE + 49)) &", "REDIS=redis://127.0.0.1:$((BASE + 49))", "redis-cli -u $REDIS hset user:7 name ann", "redis-cli -u $REDIS set greeting hello",
+		}},
+		{at: "migrate back", varies: `\d+ keys`},
 	},
 	"docs/operations.md": {
 		{at: "INIT=", anew: true, before: []string{
@@ -169,6 +176,12 @@ var pageHints = map[string][]hint{
 	"docs/recipes/settlement.md": {
 		{at: "reconcile", before: []string{`printf 'payment,gross\nch_17,12.50\n' >settled.csv`}, exit: 4},
 	},
+}
+
+func needRealRedis(term *terminal) {
+	if _, err := exec.LookPath("redis-check-rdb"); err != nil {
+		term.t.Skip("Debian's package redis-tools is not installed")
+	}
 }
 
 // workOnSaga starts the saga 17 if it is new, and works until it is done, or stuck at its step pay.

@@ -13,7 +13,7 @@ import (
 // CheckOnPages is Check for [Element.OnPages]. The command is in no message, so it can have any number of arguments.
 func (o Element) CheckOnPages(l Limits) *Error {
 	verb := collection.Find(o.Name)
-	if verb == nil || verb.Type == collection.Queue || verb.Type == collection.Any {
+	if verb == nil || verb.Type == collection.Queue {
 		return Invalid("name", "%.40q is no such command", o.Name)
 	}
 	if l.has(LargeTransactions) && verb.Writes() { // no other node sees the command
@@ -32,7 +32,7 @@ func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res R
 	switch {
 	case !found:
 		t = treeRecord{Tree: tree.New(drafts), kind: verb.Type, pages: drafts}
-	case !ok || t.kind != verb.Type:
+	case !ok || t.kind != verb.Type && verb.Type != collection.Any:
 		if err := verb.Check(o.Args); err != nil { // Redis looks at the arguments first
 			return Fail(failed(err)), rec, false
 		}

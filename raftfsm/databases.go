@@ -1,8 +1,7 @@
 package raftfsm
 
 import (
-	"bytes"
-
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -13,7 +12,7 @@ type databases op.DatabaseCounts
 
 // add counts a record. The sign is 1 for a new record and -1 for a removed one.
 func (d *databases) add(key []byte, it *lru.Item, sign int64) {
-	if db := databaseOf(key); db != 0 {
+	if db, _ := database.Split(key); db != 0 {
 		d[db].Keys += sign
 		if it.Deadline != 0 {
 			d[db].Expiring += sign
@@ -30,16 +29,4 @@ func (d *databases) divide(total op.KeyCount) op.DatabaseCounts {
 	}
 	all[0] = total
 	return all
-}
-
-func databaseOf(key []byte) int {
-	rest, found := bytes.CutPrefix(key, []byte("@db"))
-	switch {
-	case !found:
-	case len(rest) > 1 && rest[1] == ':' && '1' <= rest[0] && rest[0] <= '9':
-		return int(rest[0] - '0')
-	case len(rest) > 2 && rest[2] == ':' && rest[0] == '1' && '0' <= rest[1] && rest[1] <= '5':
-		return 10 + int(rest[1]-'0')
-	}
-	return 0
 }

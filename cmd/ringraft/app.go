@@ -81,7 +81,7 @@ Exit codes:
 			category("Keys",
 				con.getCommand(), con.setCommand(), con.delCommand(), con.existsCommand(), con.expireCommand(),
 				con.ttlCommand(), con.incrCommand(), con.txnCommand(), con.resolveCommand(), con.redisCommand(),
-				con.elementsCommand(), con.scanCommand(), con.watchCommand(), con.importCommand(), con.exportCommand(),
+				con.elementsCommand(), con.scanCommand(), con.watchCommand(), con.importCommand(), con.exportCommand(), migrateCommand(con),
 			),
 			category("Locks and work",
 				con.lockCommand(), con.reserveCommand(), con.onceCommand(), con.electCommand(), con.limitCommand(),

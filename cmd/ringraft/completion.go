@@ -80,6 +80,9 @@ func completions(app *cli.App, before []string, word string) []string {
 	a := newArranger(app)
 	switch err := a.takeAll(before); {
 	case a.lacking != "":
+		if a.verb.Name == "export" && a.lacking == "format" {
+			return []string{"jsonl", "rdb"}
+		}
 		return flagChoices(a.lacking)
 	case err != nil, slices.Contains(before, "--"):
 		return nil

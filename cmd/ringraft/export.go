@@ -5,11 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/media"
+	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -21,36 +25,92 @@ func (con *console) exportCommand() *cli.Command {
 key_base64 and value_base64 replace key and value that are not UTF-8. ttl is missing if
 the record does not expire. media_type is there if HTTP stored the value with one.
 
-Keys that others write during the export may be missing. Protection is not exported,
-and neither are hashes, lists, sets, sorted sets and streams of Redis clients.
+Keys that others write during the export may be missing. Protection is not exported.
+
+A collection has "type" and "elements" instead of a value; docs/migrate.md has the fields.
+
+--format rdb writes a dump of one instant, with functions, that Redis 7 and Valkey load.
 
 Examples:
   ringraft export > records.jsonl
+  ringraft export --format rdb > dump.rdb
   ringraft export --prefix user:`,
-		Flags:  withClientFlags(&cli.StringFlag{Name: "prefix", Usage: "only keys that start with `TEXT`"}, readFlag(), tokenFlag()),
-		Action: con.connected(0, 0, export),
+		Flags: withClientFlags(
+			&cli.StringFlag{Name: "prefix", Usage: "only keys that start with `TEXT`"},
+			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the output: jsonl or rdb", Value: formatJSON},
+			&cli.StringFlag{Name: "for", Usage: "`SERVER` that loads the dump: redis7.0, redis7.4, redis8.8 or valkey9. The command says if that matters", Value: "redis7.4"},
+			readFlag(), tokenFlag(),
+		),
+		Action: con.command(0, 0, export),
 	}
 }
 
 func export(ctx context.Context, cmd *command, _ []string) error {
+	format := strings.ToLower(cmd.c.String("format"))
+	dialect, known := map[string]rdb.Dialect{"redis7.0": rdb.Plain, "redis7.4": rdb.Redis, "redis8.8": rdb.Redis88, "valkey9": rdb.Valkey}[cmd.c.String("for")]
+	switch {
+	case format != "rdb" && format != "json" && format != "jsonl":
+		return usagef("--format is %q; it must be jsonl or rdb", format)
+	case !known:
+		return usagef("--for is %q; it must be redis7.0, redis7.4, redis8.8 or valkey9", cmd.c.String("for"))
+	case format == "rdb" && cmd.outTerminal:
+		return usagef("a dump is not text; add > dump.rdb")
+	}
+	if err := cmd.connect(); err != nil {
+		return err
+	}
+	if format == "rdb" {
+		return exportDump(ctx, cmd, dialect)
+	}
+	return exportJSON(ctx, cmd)
+}
+
+func exportDump(ctx context.Context, cmd *command, dialect rdb.Dialect) error {
+	saved, err := cmd.beginCopies(ctx)
+	if err != nil {
+		return fmt.Errorf("exporting: %w", err)
+	}
+	bar := cmd.newProgress(-1, "exporting", true)
+	found, err := dump.Export(ctx, cmd.client, saved, cmd.c.String("prefix"), rdb.NewWriter(io.MultiWriter(cmd.out, bar), dialect))
+	if _ = bar.Finish(); err != nil {
+		return err
+	}
+	cmd.note("%d keys", found.Keys)
+	if found.Expiring > 0 && dialect == rdb.Redis {
+		cmd.note("%d hashes have fields that expire, so the dump needs Redis 7.4; see --for", found.Expiring)
+	}
+	if found.Expiring > 0 && dialect == rdb.Plain {
+		cmd.note("the fields of %d hashes have lost their deadlines, which Redis 7.0 lacks", found.Expiring)
+	}
+	if found.Disputed > 0 && !cmd.c.IsSet("for") {
+		cmd.note("%d streams have a field whose length Redis 8.8 and Valkey 9 encode differently; for them, export again with --for", found.Disputed)
+	}
+	if found.Native > 0 {
+		cmd.note("Ringraft's own locks, queues and outboxes are left out; ringraft snapshot save has them")
+	}
+	return nil
+}
+
+func exportJSON(ctx context.Context, cmd *command) error {
 	bar := cmd.newProgress(-1, "exporting", false)
 	out := bufio.NewWriterSize(cmd.out, 64<<10)
-	count, collections := 0, 0
+	count := 0
 	_, err := cmd.eachPage(ctx, cmd.c.String("prefix"), "", 0, func(page []client.Entry) error {
 		types, err := mediaTypes(ctx, cmd.client, page)
 		if err != nil {
 			return err
 		}
 		for i, e := range page {
-			if e.Collection {
-				collections++
-				continue
-			}
 			p := pair{key: e.Key, value: e.Bytes, ttl: e.TTL}
 			if t := media.Of(types[i].Value.Bytes, e.Bytes); t != media.Bytes {
 				p.mediaType = t
 			}
-			if err := writePair(out, p); err != nil {
+			if e.Collection {
+				err = writeCollection(ctx, cmd, out, e)
+			} else {
+				err = writePair(out, p)
+			}
+			if err != nil {
 				return err
 			}
 			count++
@@ -67,9 +127,6 @@ func export(ctx context.Context, cmd *command, _ []string) error {
 		return err
 	}
 	cmd.note("%d records", count)
-	if collections > 0 {
-		cmd.note("%d collections of Redis clients are left out; ringraft snapshot save has them, too", collections)
-	}
 	return nil
 }
 

@@ -3,22 +3,32 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/internal/migrate"
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/internal/textfile"
 )
 
 func (con *console) importCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "import",
-		Usage:     "store the records of a file",
+		Usage:     "store the records of a file, or a dump of Redis",
 		ArgsUsage: "FILE|-",
-		Description: `The file has a JSON object per line:
+		Description: `Files of Redis and Valkey are recognized by their content: RDB, AOF (also a directory), and
+commands as for redis-cli --pipe. They are checked first, and need an empty cluster, --merge
+or --replace. After an interruption, repeat the command.
+
+Any other file has a JSON object per line, as export writes them:
 
   {"key": "a", "value": "b", "ttl": "30s", "media_type": "text/html"}
 
@@ -37,13 +47,16 @@ lines, from the first of the file, that are done. To continue, use --skip LINES.
 after that may be stored twice, which does no harm.
 
 Examples:
+  ringraft import dump.rdb
   ringraft import records.jsonl
   ringraft import prices.csv --encoding windows-1250
   ringraft export | ringraft --endpoints other:7401 import -`,
 		Flags: withClientFlags(
 			&cli.Int64Flag{Name: "skip", Usage: "skip the first `NUMBER` lines, which an earlier import has done"},
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv if the file's name ends so, or else jsonl"},
-			encodingFlag(), separatorFlag(), columnsFlag(), footerFlag(), shortRowsFlag(),
+			&cli.BoolFlag{Name: "merge", Usage: "add a file of Redis to the cluster's keys; it overwrites those with the same name"},
+			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a file of Redis is stored"},
+			respFlag(), encodingFlag(), separatorFlag(), columnsFlag(), footerFlag(), shortRowsFlag(),
 			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "leave out columns of CSV that are no fields of a record"},
 		),
 		Action: con.command(1, 1, importFile),
@@ -66,11 +79,33 @@ func importFile(ctx context.Context, cmd *command, args []string) error {
 	if cmd.mistake != nil {
 		return cmd.mistake
 	}
+	paths, err := migrate.FilesAt(args[0])
+	switch {
+	case args[0] == "-" || errors.Is(err, fs.ErrNotExist): // openInput judges these
+	case err != nil:
+		return err
+	case paths[0] != args[0]:
+		return importRedis(ctx, cmd, migrate.Import{Paths: paths})
+	}
 	in, size, err := cmd.openInput(args[0])
 	if err != nil {
 		return err
 	}
 	defer in.Close()
+	unread := bufio.NewReader(in)
+	head, err := tasks.Await(ctx, new(tasks.Group), func() []byte { return peekRedis(unread) })
+	switch ending := strings.ToLower(filepath.Ext(args[0])); {
+	case err != nil:
+		return fmt.Errorf("interrupted; to continue, use --skip %d", skip)
+	case head != nil && size < 0:
+		return importRedis(ctx, cmd, migrate.Import{Stream: unread, Head: head})
+	case head != nil:
+		return importRedis(ctx, cmd, migrate.Import{Paths: paths})
+	case (ending == ".rdb" || ending == ".gz") && !beginsAsJSON(unread):
+		return fmt.Errorf("%s does not begin as a dump of Redis does; if it is compressed, unpack it first", quoted(args[0]))
+	case cmd.c.Bool("replace"):
+		return usagef("--replace is for files of Redis, and this is none")
+	}
 	if err := cmd.connect(); err != nil {
 		return err
 	}
@@ -83,7 +118,7 @@ func importFile(ctx context.Context, cmd *command, args []string) error {
 		cmd.note("%s", text)
 	}
 	im := newImporter(cmd.client, skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
-	file := bufio.NewReader(io.TeeReader(in, bar))
+	file := bufio.NewReader(io.TeeReader(unread, bar))
 	text := textfile.NewReader(file, encoding, note)
 	entries := jsonEntries(text)
 	if kind == formatCSV && (cmd.c.IsSet("format") || !beginsAsJSON(file)) {

@@ -158,6 +158,7 @@ func TestImportBlamesTheLineAtFault(t *testing.T) {
 
 // table is a store that fails as it is told.
 type tableStore struct {
+	setter // nil: it has no collections
 	mu     sync.Mutex
 	values map[string]string
 	fail   func(pairs []client.Pair) error

@@ -28,6 +28,7 @@ const (
 // setter is the part of a client that an importer needs.
 type setter interface {
 	SetMany(ctx context.Context, pairs []client.Pair, opts ...client.WriteOption) ([]client.Result, error)
+	Txn(ctx context.Context, t client.Txn) (client.TxnResult, error)
 	Resolve(ctx context.Context, ticket client.Ticket) (client.Resolution, error)
 }
 
@@ -125,8 +126,8 @@ func (im *importer) begin(e fileEntry, wanted bool) {
 	im.done.pass(e.lines)
 }
 
-// drain stores the pairs of a lane until the lane is closed or ctx ends. A batch has one time to live,
-// and waits for no further pair.
+// drain stores the pairs of a lane until the lane is closed or ctx ends. A batch
+// waits for no further pair.
 func (im *importer) drain(ctx context.Context, lane <-chan numberedPair) error {
 	var batch []numberedPair
 	size := 0
@@ -141,13 +142,15 @@ func (im *importer) drain(ctx context.Context, lane <-chan numberedPair) error {
 			if !ok {
 				return nil
 			}
-			if len(batch) > 0 && p.ttl != batch[0].ttl {
+			if len(batch) > 0 && !p.joins(batch[0].pair) {
 				if err := put(); err != nil {
 					return err
 				}
 			}
 			batch = append(batch, p)
-			size += len(p.value)
+			if size += len(p.value); p.part != nil {
+				size += p.part.Size()
+			}
 		case <-ctx.Done():
 			return nil
 		}
@@ -157,6 +160,15 @@ func (im *importer) drain(ctx context.Context, lane <-chan numberedPair) error {
 			}
 		}
 	}
+}
+
+// joins reports whether a line fits into a batch: collections, or strings with one time to live. The later lines of a collection begin a
+// batch, since they must wait for the earlier ones.
+func (p pair) joins(first pair) bool {
+	if p.part != nil {
+		return first.part != nil && p.part.From == 0
+	}
+	return first.part == nil && p.ttl == first.ttl
 }
 
 // put stores the batch and finishes its lines. It repeats what the cluster could not do for now. It
@@ -233,6 +245,9 @@ func (im *importer) askAgain(ctx context.Context, err error, known map[error]err
 // set stores the batch, and the media types of its values. It returns the error of each pair. If the
 // media type of a pair was not stored, the pair counts as not stored.
 func (im *importer) set(ctx context.Context, batch []numberedPair) []error {
+	if batch[0].part != nil {
+		return storeCollections(ctx, im.to, batch)
+	}
 	var pairs []client.Pair
 	var places []int // of their lines in the batch
 	for i, p := range batch {

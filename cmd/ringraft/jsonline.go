@@ -3,10 +3,13 @@ package main
 import (
 	"fmt"
 	"io"
+	"reflect"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/media"
+	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -21,6 +24,7 @@ type pair struct {
 	value     []byte
 	ttl       time.Duration // 0: none
 	mediaType string        // "": none is known
+	part      *rdb.Part     // of a collection, instead of a value
 }
 
 type pairLine struct {
@@ -28,6 +32,7 @@ type pairLine struct {
 	document.ValueField
 	TTL       string `json:"ttl,omitempty" form:"a time such as \"30s\" or \"1h30m\""` // as time.Duration writes it
 	MediaType string `json:"media_type,omitempty"`
+	dump.Line
 }
 
 // parsePair returns the pair in line. Its errors name the field.
@@ -49,7 +54,15 @@ func (l pairLine) pair() (pair, error) {
 		return p, op.Invalid("key", "has %d bytes; it must have 1 to %d", len(key), op.MaxKey)
 	}
 	p.key = string(key)
-	if p.value, invalid = l.ValueBytes(); invalid != nil {
+	switch {
+	case reflect.ValueOf(l.Line).IsZero():
+		p.value, invalid = l.ValueBytes()
+	case l.Value != nil || l.ValueBase64 != nil || l.MediaType != "":
+		invalid = op.Invalid("value", "is for strings; they have neither type nor elements")
+	default:
+		p.part, invalid = l.Part()
+	}
+	if invalid != nil {
 		return p, invalid
 	}
 	if l.MediaType != "" {
@@ -68,6 +81,9 @@ func (l pairLine) pair() (pair, error) {
 // writePair writes p as a line that parsePair reads.
 func writePair(w io.Writer, p pair) error {
 	l := pairLine{KeyField: newKey(p.key), ValueField: *newValue(p.value), MediaType: p.mediaType}
+	if p.part != nil {
+		l.ValueField, l.Line = document.ValueField{}, dump.LineOf(p.part)
+	}
 	if p.ttl > 0 {
 		l.TTL = p.ttl.String()
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -96,7 +97,7 @@ func (cmd *command) save(ctx context.Context, name string, resume bool) error {
 	if err = cmd.saveTo(ctx, w); err == nil {
 		err = f.Sync()
 	}
-	gone := errors.Is(err, errCopyGone)
+	gone := errors.Is(err, backup.ErrCopyGone)
 	switch {
 	case err == nil:
 		return renameSynced(part, name)
@@ -172,7 +173,11 @@ func (cmd *command) saveTo(ctx context.Context, w *backupWriter) error {
 	}
 	for w.group < len(w.Groups) {
 		g := w.Groups[w.group]
-		if err := cmd.saveGroup(ctx, w, g); err != nil {
+		err := backup.Download(ctx, cmd.client, g, w.offset, w.part)
+		if err == nil {
+			err = w.part(nil)
+		}
+		if err != nil {
 			return fmt.Errorf("saving group %d from %s: %w", g.Group, g.Node, err)
 		}
 	}
@@ -200,39 +205,6 @@ func (cmd *command) beginCopies(ctx context.Context) (op.Saved, error) {
 		}
 		if !tasks.Pause(ctx, 100*time.Millisecond) {
 			return saved, fmt.Errorf("it did not begin within %v (--timeout): %w", patience, err)
-		}
-	}
-}
-
-// copyPatience is how long to wait for more of a copy.
-const copyPatience = 2 * time.Minute
-
-// errCopyGone means that a backup can never be completed.
-var errCopyGone = fmt.Errorf("the node has no copy of it any more, because it was restarted, its disk was full, or an hour has passed; begin a new backup: %w", client.ErrUnavailable)
-
-// saveGroup writes what a backup lacks of a group.
-func (cmd *command) saveGroup(ctx context.Context, w *backupWriter, g op.SavedGroup) error {
-	grown := time.Now()
-	for failures := 0; ; {
-		b, last, err := cmd.client.ReadSaved(ctx, g, w.offset)
-		switch {
-		case errors.Is(err, client.ErrRefused) && !errors.Is(err, op.ErrForbidden):
-			return errCopyGone
-		case err != nil && (ctx.Err() != nil || !errors.Is(err, client.ErrUnavailable) || failures == 10):
-			return err
-		case err != nil:
-			failures++
-			continue
-		case len(b) == 0 && !last && time.Since(grown) > copyPatience:
-			return op.Unavailable("the node has stopped writing its part of the backup; try again")
-		case len(b) > 0:
-			if err := w.part(b); err != nil {
-				return err
-			}
-			grown, failures = time.Now(), 0
-		}
-		if last {
-			return w.part(nil)
 		}
 	}
 }

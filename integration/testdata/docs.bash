@@ -16,6 +16,9 @@ ringraft() {
 redis-cli() { command redis-cli --no-raw --show-pushes yes -p $((BASE + 21)) "$@"; }
 curl() { command curl --silent --show-error --noproxy '*' "$@"; }
 
+# real_redis PORT runs the server that Debian's redis-tools has under another name.
+real_redis() { (exec -a redis-server redis-check-rdb --bind 127.0.0.1 --port "$1" --save '' --dbfilename redis.rdb --repl-diskless-sync-delay 0); }
+
 # node NUMBER FLAG… runs a node.
 node() { ringraft server --id "n$1" $(place "$1") "${@:2}"; }
 

@@ -55,6 +55,7 @@ type conn struct {
 	last          atomic.Pointer[command.Spec]
 	ahead         int                            // used only by the reader: see readsOn
 	working       bool                           // used only by the reader: it has told answers that it is working
+	dumpOnly      bool                           // used only by the reader: see replConf
 	closing       bool                           // used only by the reader: it stops reading
 	look          *time.Timer                    // calls lookForClient during long commands
 	waited        time.Duration                  // used only by the reader: how long the present command has waited for others

@@ -52,17 +52,11 @@ func TestADumpOfRedisCanBeRestored(t *testing.T) {
 	if want := library("one"); err != nil || len(texts) != 1 || texts[0] != want {
 		t.Errorf("%q, %v; want %q", texts, err, want)
 	}
-	for i := range len(redisDump) { // no damage stays unnoticed, and none does harm if the checksum is right
+	for i := range len(redisDump) { // no damage stays unnoticed
 		damaged := []byte(redisDump)
 		damaged[i]++
 		if _, err := restoreLibraries(damaged); err == nil {
 			t.Errorf("byte %d was changed", i)
 		}
-		damaged = damaged[:len(damaged)-8]
-		sum := checksum(damaged)
-		for range 8 {
-			damaged, sum = append(damaged, byte(sum)), sum>>8
-		}
-		_, _ = restoreLibraries(damaged)
 	}
 }

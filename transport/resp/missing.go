@@ -13,7 +13,7 @@ const missingCommands = `
 	cluster|failover cluster|flushslots cluster|forget cluster|getkeysinslot cluster|links cluster|meet cluster|replicas
 	cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves
 	command|getkeysandflags config|rewrite debug failover latency|graph lolwut memory|malloc-stats memory|purge migrate
-	module|load module|loadex module|unload pfdebug pfselftest psync replicaof restore-asking save script|debug shutdown slaveof`
+	module|load module|loadex module|unload pfdebug pfselftest psync replicaof save script|debug shutdown slaveof`
 
 func isMissing(fullName string) bool {
 	return slices.Contains(strings.Fields(missingCommands), fullName)

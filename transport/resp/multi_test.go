@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // twoKeys returns keys of different groups.
@@ -134,8 +133,8 @@ func TestALostWatchIsAnsweredOnce(t *testing.T) {
 func TestATransactionTooLongIsRefused(t *testing.T) {
 	c := connect(t, newTestNode(t))
 	c.want("MULTI", "+OK")
-	echo := "ECHO " + strings.Repeat("x", wire.MaxArg)
-	for range maxQueuedBytes/wire.MaxArg - 1 {
+	echo := "ECHO " + strings.Repeat("x", op.MaxValueLimit)
+	for range maxQueuedBytes/op.MaxValueLimit - 1 {
 		c.want(echo, "+QUEUED")
 	}
 	c.want(echo, "-ERR the transaction is too long: the limits are 1048576 commands and 134217728 bytes")

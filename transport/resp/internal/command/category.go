@@ -26,7 +26,7 @@ var categories = map[string]category{
 	"list":        {0, strings.Fields("sort sort_ro")},
 	"set":         {0, strings.Fields("sort sort_ro")},
 	"sortedset":   {0, strings.Fields("sort sort_ro")},
-	"keyspace":    {Scans, strings.Fields("dbsize flushall flushdb swapdb object dump restore")},
+	"keyspace":    {Scans, strings.Fields("dbsize flushall flushdb swapdb object")},
 	"connection":  {NoAuth, strings.Fields("ping echo client command wait waitaof readonly readwrite readmode writeorder")},
 	"transaction": {0, strings.Fields("multi exec discard watch unwatch")},
 	"read":        {0, strings.Fields("memory|usage")},
@@ -36,7 +36,7 @@ var categories = map[string]category{
 	"fast":        {flags: Fast},
 	"scripting":   {Script | ForScripts, strings.Fields("function")},
 	"admin":       {Admin, strings.Fields(adminCommands)},
-	"dangerous":   {Admin, strings.Fields(adminCommands + " flushall flushdb swapdb keys info sort sort_ro restore")},
+	"dangerous":   {Admin, strings.Fields(adminCommands + " flushall flushdb swapdb keys info sort sort_ro restore restore-asking")},
 }
 
 // Categories returns the names of all, sorted.

@@ -1,12 +1,10 @@
 package command
 
 import (
-	"bytes"
 	"slices"
-	"strconv"
 
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -17,7 +15,7 @@ import (
 type DB int
 
 // NumDBs is how many there are. Database 0 has all keys without a prefix.
-const NumDBs = 16
+const NumDBs = database.Count
 
 // errDBIndex is the error for a database that does not exist.
 const errDBIndex = wire.Error("ERR DB index is out of range")
@@ -34,28 +32,16 @@ func ParseDB(arg []byte) (DB, error) {
 	switch {
 	case !ok:
 		return 0, wire.ErrNotInteger
-	case n < 0 || n >= NumDBs:
+	case n < 0 || n >= int64(NumDBs):
 		return 0, errDBIndex
 	}
 	return DB(n), nil
 }
 
-const databasePrefix = "@db"
-
-func (d DB) Prefix() []byte {
-	if d == 0 {
-		return nil
-	}
-	return append(strconv.AppendInt([]byte(databasePrefix), int64(d), 10), ':')
-}
+func (d DB) Prefix() []byte { return database.Prefix(int(d)) }
 
 // Key returns the key that has a name in the database.
-func (d DB) Key(name []byte) []byte {
-	if d == 0 && len(name) == 0 {
-		return []byte(op.EmptyKey)
-	}
-	return d.Under(name)
-}
+func (d DB) Key(name []byte) []byte { return database.Key(int(d), name) }
 
 // Under returns the prefix of the keys whose names begin with name.
 func (d DB) Under(name []byte) []byte {
@@ -67,24 +53,14 @@ func (d DB) Under(name []byte) []byte {
 
 // Name returns the name of a key in the database. It returns false if the key belongs to another one.
 func (d DB) Name(key []byte) (name []byte, ok bool) {
-	if d != 0 {
-		return bytes.CutPrefix(key, d.Prefix())
-	}
-	other, name := DBOf(key)
-	return name, other == 0
+	its, name := DBOf(key)
+	return name, its == d
 }
 
 // DBOf returns the database of a key, and its name there.
-func DBOf(key []byte) (d DB, name []byte) {
-	if string(key) == op.EmptyKey {
-		return 0, []byte{}
-	}
-	for d = 1; d < NumDBs && bytes.HasPrefix(key, []byte(databasePrefix)); d++ {
-		if name, ok := bytes.CutPrefix(key, d.Prefix()); ok {
-			return d, name
-		}
-	}
-	return 0, key
+func DBOf(key []byte) (DB, []byte) {
+	db, name := database.Split(key)
+	return DB(db), name
 }
 
 // Names returns those of the keys that belong to the database.

@@ -93,7 +93,7 @@ func Table() []Spec {
 	return slices.Concat(
 		of("string", stringCommands()), of("bitmap", bitmapCommands()), of("hash", hashCommands()), of("list", listCommands()),
 		of("set", setCommands()), of("sortedset", sortedCommands()), of("geo", geoCommands()), of("stream", streamCommands()),
-		of("keyspace", slices.Concat(keyCommands(), expiryCommands(), databaseCommands())),
+		of("keyspace", slices.Concat(keyCommands(), expiryCommands(), databaseCommands(), dumpCommands())),
 		sortCommands(), scriptCommands(), publishCommands(),
 	)
 }

@@ -14,8 +14,8 @@ import (
 const (
 	// maxArgs is the maximum number of arguments of a command, with its name: a million pairs, and options.
 	maxArgs = 1<<21 + 16
-	// MaxArg is the maximum size of an argument, in bytes.
-	MaxArg = op.MaxValueLimit
+	// MaxArg is the maximum size of an argument, in bytes. That of RESTORE has a whole collection.
+	MaxArg = 64 << 20
 	// MaxRequest is the maximum size of all arguments together, in bytes. Each one also counts
 	// argCost for its memory.
 	MaxRequest = 8 * op.MaxValueLimit

@@ -104,14 +104,14 @@ func TestArgumentsAreBoundedTogether(t *testing.T) {
 	t.Parallel()
 	arg := strings.Repeat("x", MaxArg)
 	var readers []io.Reader
-	readers = append(readers, strings.NewReader("*9\r\n"))
-	for range 9 {
+	readers = append(readers, strings.NewReader("*2\r\n"))
+	for range 2 {
 		readers = append(readers, strings.NewReader(fmt.Sprintf("$%d\r\n", MaxArg)), strings.NewReader(arg), strings.NewReader("\r\n"))
 	}
 	_, err := newTestReader(io.MultiReader(readers...)).Next()
 	var breach Error
 	if !errors.As(err, &breach) {
-		t.Errorf("%d arguments of %d bytes: %v, want a protocol error", 9, MaxArg, err)
+		t.Errorf("%d arguments of %d bytes: %v, want a protocol error", 2, MaxArg, err)
 	}
 }
 

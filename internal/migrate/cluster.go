@@ -1,0 +1,171 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// Cluster is the side of Ringraft.
+type Cluster struct {
+	client  *client.Client
+	login   Server
+	note    func(string)
+	placed  placement.Map
+	fronts  []string // the nodes' addresses for Redis clients
+	dialed  atomic.Int64
+	evicted map[replica]uint64 // at the last look
+	looked  time.Time
+}
+
+type replica struct {
+	node  string
+	group uint64
+}
+
+// OpenCluster finds the nodes' ports for Redis clients, unless login has an address. note gets messages for the user, from any goroutine.
+func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func(string)) (*Cluster, error) {
+	c := &Cluster{client: cl, login: login, note: note, evicted: map[replica]uint64{}}
+	nodes, err := cl.Status(ctx)
+	if err == nil {
+		c.placed, err = cl.Map(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c.placed.FeatureLevel < op.LikeRedis {
+		return nil, errors.New("this needs a newer feature level: update all nodes, then run ringraft cluster upgrade")
+	}
+	for _, n := range nodes {
+		if n.Redis != "" {
+			c.fronts = append(c.fronts, n.Redis)
+		}
+	}
+	if login.Address != "" {
+		c.fronts = []string{login.Address}
+	}
+	c.evictions(nodes)
+	err = errors.New("no node has --resp")
+	for range c.fronts {
+		var conn redis.Conn
+		if conn, err = c.dial(ctx); err == nil {
+			return c, conn.Close()
+		}
+	}
+	return nil, fmt.Errorf("this needs the cluster's port for Redis clients, which --resp can name: %w", err)
+}
+
+// dial tries the next node.
+func (c *Cluster) dial(ctx context.Context) (redis.Conn, error) {
+	node := c.login
+	node.Address = c.fronts[int(c.dialed.Add(1))%len(c.fronts)]
+	conn, _, err := node.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.Do("READMODE", "fresh"); err != nil { // nodes may have a weaker default
+		conn.Close()
+		return nil, fmt.Errorf("%s does not answer as a node of Ringraft: %w", node.Address, err)
+	}
+	return conn, nil
+}
+
+func (c *Cluster) keyspace() *keyspace { return &keyspace{link: link{dial: c.dial}, cluster: c} }
+
+// scan visits the keys of users in pages.
+func (c *Cluster) scan(ctx context.Context, visit func([]client.Entry) error) error {
+	for cursor, more := "", true; more; more = cursor != "" {
+		var page []client.Entry
+		from := cursor
+		err := retry(ctx, func() (err error) {
+			page, cursor, err = c.client.ScanPage(ctx, "", from, op.MaxKeys)
+			return err
+		})
+		if page = slices.DeleteFunc(page, func(e client.Entry) bool { return keyOf(e.Key).isOwn() }); err == nil && len(page) > 0 {
+			err = visit(page)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) checkEmpty(ctx context.Context, advice string) error {
+	return c.scan(ctx, func(page []client.Entry) error {
+		return fmt.Errorf("the cluster is not empty: it has %v; %s", keyOf(page[0].Key), advice)
+	})
+}
+
+// laneID names a part of a group's keys. A cluster has at least leastLanes, so that batches overlap even with one group.
+type laneID struct {
+	group uint64
+	part  int
+}
+
+const leastLanes = 4
+
+func (c *Cluster) lanesPerGroup() int { return (leastLanes-1)/len(c.placed.Groups) + 1 }
+
+// laneKeys returns a key of this package in each lane.
+func (c *Cluster) laneKeys() map[laneID]Key {
+	keys := map[laneID]Key{}
+	for i := 0; len(keys) < len(c.placed.Groups)*c.lanesPerGroup() && i < 20*op.Slots; i++ {
+		key := Key{journalDB, fmt.Sprint(journalName, ":", i)}
+		keys[c.laneOf(key)] = key
+	}
+	return keys
+}
+
+func (c *Cluster) laneOf(k Key) laneID {
+	slot := op.SlotOf([]byte(k.native()))
+	return laneID{c.placed.GroupOf(slot), int(slot) % c.lanesPerGroup()}
+}
+
+const moreRoom = "give the nodes more memory, or run ringraft cluster config set max-bytes SIZE, and try again"
+
+// checkRoom refuses data of more bytes than the empty cluster can hold.
+func (c *Cluster) checkRoom(need int64) error {
+	if groups, each := int64(len(c.placed.Groups)), int64(c.placed.Settings.MaxBytes); need > groups*each {
+		return fmt.Errorf("the cluster is too small: the data needs about %d MiB, and its %d groups hold %d MiB each; %s", need>>20+1, groups, each>>20, moreRoom)
+	}
+	return nil
+}
+
+// evictions returns a group that has evicted records since the last call, or 0.
+func (c *Cluster) evictions(nodes []op.NodeStatus) (group uint64) {
+	for _, n := range nodes {
+		for _, r := range n.Replicas {
+			at := replica{n.Node, r.Group}
+			if before, known := c.evicted[at]; known && r.Evicted > before {
+				group = r.Group
+			}
+			c.evicted[at] = max(c.evicted[at], r.Evicted) // a node that restarts counts those in its log again
+		}
+	}
+	return group
+}
+
+// checkEvictions fails if a full group has dropped keys, which no reply shows. It does nothing within pause after the last look.
+func (c *Cluster) checkEvictions(ctx context.Context, pause time.Duration) error {
+	if time.Since(c.looked) < pause {
+		return nil
+	}
+	return retry(ctx, func() error {
+		nodes, err := c.client.Status(ctx)
+		c.looked = time.Now()
+		if group := c.evictions(nodes); group != 0 {
+			return &divergedError{fmt.Errorf("the cluster is too small: group %d is full, and has evicted keys; %s", group, moreRoom)}
+		}
+		return err
+	})
+}

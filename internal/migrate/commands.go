@@ -1,0 +1,131 @@
+package migrate
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+)
+
+// This file reads a stream of commands: an append-only file, or what a master sends to its replicas.
+
+// maxUnit is how many bytes a command or a transaction may have, as at a node.
+const maxUnit = 128 << 20
+
+// batch is whole commands and transactions.
+type batch struct {
+	commands []command
+	end      int64 // the offset behind them
+	db       int   // that is selected there
+	bytes    int
+}
+
+type commandReader struct {
+	in     *bufio.Reader
+	offset int64
+	db     int
+}
+
+// batch reads until the batch is full, or nothing more has arrived. It leaves out commands that change no data. The error is io.EOF if the
+// input ends between two batches.
+func (r *commandReader) batch() (b batch, err error) {
+	for open := false; ; {
+		start := r.offset
+		c, err := r.command()
+		if err == io.EOF && (open || r.offset > start) {
+			err = io.ErrUnexpectedEOF
+		}
+		if err == io.EOF {
+			return b, err
+		} else if err != nil {
+			return b, fmt.Errorf("offset %d: %w", start, err)
+		}
+		switch name := c.name(); name {
+		case "", "PING", "ECHO", "REPLCONF", "PUBLISH", "SPUBLISH":
+		case "MULTI", "EXEC":
+			open = name == "MULTI"
+		case "DISCARD", "WATCH", "QUIT", "RESET", "HELLO", "AUTH", "CLIENT", "CONFIG", "ACL":
+			return b, fmt.Errorf("offset %d: %s is no command on data; remove it", start, name)
+		case "SELECT":
+			if r.db, err = strconv.Atoi(string(c.args[len(c.args)-1])); err != nil {
+				return b, fmt.Errorf("offset %d: %w: SELECT has no number", start, errNoCommand)
+			}
+		default:
+			b.commands, b.bytes = append(b.commands, c), b.bytes+c.size()
+		}
+		switch b.end, b.db = r.offset, r.db; {
+		case b.bytes > maxUnit:
+			return b, fmt.Errorf("offset %d: a transaction has more than %d bytes, the limit", start, maxUnit)
+		case !open && (r.in.Buffered() == 0 || len(b.commands) >= batchCommands || b.bytes >= batchBytes):
+			return b, nil
+		}
+	}
+}
+
+var errNoCommand = errors.New("this is no command of the Redis protocol")
+
+// command returns one without a name for an empty line or a comment.
+func (r *commandReader) command() (command, error) {
+	line, err := r.line()
+	if line = bytes.TrimPrefix(line, []byte(byteOrderMark)); err != nil || len(line) == 0 || line[0] == '#' {
+		return newCommand(r.db, ""), err
+	}
+	n, err := lengthIn(line, '*')
+	c, left := command{db: r.db}, maxUnit-24*n
+	for err == nil && len(c.args) < n {
+		var arg []byte
+		arg, err = r.argument(left)
+		c.args, left = append(c.args, arg), left-len(arg)
+	}
+	if err != nil || n == 0 {
+		return newCommand(r.db, ""), err
+	}
+	c.args[0], c.end = bytes.ToUpper(c.args[0]), r.offset
+	return c, nil
+}
+
+func (r *commandReader) argument(most int) ([]byte, error) {
+	line, err := r.line()
+	if err != nil {
+		return nil, err
+	}
+	n, err := lengthIn(line, '$')
+	if err != nil || n > most {
+		return nil, cmp.Or(err, fmt.Errorf("a command has more than %d bytes, the limit", maxUnit))
+	}
+	arg := []byte{}
+	for len(arg) < n { // memory is taken as the bytes arrive
+		step := min(n-len(arg), max(len(arg), 64<<10))
+		arg = append(arg, make([]byte, step)...)
+		if _, err := io.ReadFull(r.in, arg[len(arg)-step:]); err != nil {
+			return nil, err
+		}
+	}
+	r.offset += int64(n)
+	if line, err = r.line(); err == io.EOF && len(line) == 0 { // the last line may lack its end
+		err = nil
+	} else if err == nil && len(line) > 0 {
+		err = fmt.Errorf("%w: an argument has more than the %d bytes that it announces", errNoCommand, n)
+	}
+	return arg, err
+}
+
+func lengthIn(line []byte, kind byte) (int, error) {
+	digits, ok := bytes.CutPrefix(line, []byte{kind})
+	n, err := strconv.ParseUint(string(digits), 10, 31)
+	if !ok || err != nil {
+		return 0, fmt.Errorf("%w: %.40q stands where %c and a length belong", errNoCommand, line, kind)
+	}
+	return int(n), nil
+}
+
+func (r *commandReader) line() ([]byte, error) {
+	line, err := r.in.ReadSlice('\n')
+	if r.offset += int64(len(line)); err == bufio.ErrBufferFull {
+		err = errNoCommand
+	}
+	return bytes.TrimRight(line, " \t\r\n"), err
+}

@@ -1,0 +1,11 @@
+// Package migrate moves data between Redis and a cluster: it imports files, follows a server, compares, and copies back.
+//
+// Invariants:
+//
+//   - Each batch of writes to the cluster commits together with a record of its progress. So it happens exactly once.
+//   - While commands are replayed, no key expires in the cluster: a later command may extend it.
+//   - Whatever cannot be stored ends the work with an error that names the key or the offset.
+//   - Only [Back] writes to Redis.
+//
+// See docs/decisions/0094-migration.md.
+package migrate

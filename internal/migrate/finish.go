@@ -1,0 +1,71 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+)
+
+// finishPatience is how long Finish waits for a follower that is silent, or whose source gets writes.
+const finishPatience = 15 * time.Second
+
+// Finish waits until the running [Follow] has all of the source's data, and ends it. Then it lets keys expire, and removes the progress.
+// With force, it takes the data as it is.
+func Finish(ctx context.Context, c *Cluster, force bool) error {
+	j := c.journal(journalName)
+	defer j.close()
+	switch err := j.load(ctx); {
+	case err != nil:
+		return err
+	case j.Phase == "":
+		return errors.New("no migration is under way in this cluster")
+	case force:
+		if err := j.claim(ctx, func() error { j.Phase, j.Fields = complete, j.Fields || j.Phase == copying; return nil }); err != nil {
+			return err
+		}
+	case j.Phase != complete:
+		if err := j.awaitFollower(ctx); err != nil {
+			withdrawing, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialTimeout)
+			defer cancel()
+			_, failed := j.do(withdrawing, journalDB, "HDEL", journalName, "finish")
+			return errors.Join(err, failed)
+		}
+	}
+	if err := j.release(ctx); err != nil {
+		return fmt.Errorf("%w; keys do not expire until you run the command again", err)
+	}
+	return j.remove(ctx)
+}
+
+func (j *journal) awaitFollower(ctx context.Context) error {
+	for moved, quiet, step := time.Now(), time.Now(), j.Step; j.Phase != complete; step = j.Step {
+		switch {
+		case j.Failed != "":
+			return j.failure()
+		case j.Phase != replaying:
+			return fmt.Errorf("the copy of %s is not complete; wait until ringraft migrate follow shows that it follows", j.Source)
+		case time.Since(moved) > finishPatience:
+			return errors.New("ringraft migrate follow is not running, or cannot reach the source; start it, or add --force to take the data as it is")
+		case time.Since(quiet) > finishPatience:
+			return fmt.Errorf("writes still come from %s; stop its clients, wait until there is no lag, and try again", j.Source)
+		case !j.finish:
+			if _, err := j.do(ctx, journalDB, "HSET", journalName, "finish", 1); err != nil {
+				return err
+			}
+		}
+		tasks.Pause(ctx, beat/5)
+		if err := j.load(ctx); err != nil {
+			return err
+		}
+		if j.Step != step {
+			moved = time.Now()
+		}
+		if !j.Busy {
+			quiet = time.Now()
+		}
+	}
+	return nil
+}

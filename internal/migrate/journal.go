@@ -1,0 +1,214 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file makes batches of commands happen exactly once. A batch is a transaction that watches and updates a hash with its number.
+
+// The hash is an ordinary key. So it is in backups, and FLUSHALL removes it with the data that it describes.
+const (
+	journalDB   = database.Count - 1
+	journalName = "ringraft:migration"
+)
+
+// The phases of a migration.
+const (
+	copying   = "copying"
+	replaying = "following"
+	complete  = "complete" // only the deadlines are left to release
+)
+
+// progress is how far a migration has come.
+type progress struct {
+	Owner string `json:"owner"` // random for each process
+	Step  int64  `json:"step"`
+
+	Source  string `json:"source,omitempty"` // the address of a server, or the fingerprint of files
+	Phase   string `json:"phase,omitempty"`
+	History string `json:"history,omitempty"` // the source's replication id; with Scans, its run id
+	Offset  int64  `json:"offset,omitempty"`  // up to which the commands are done
+	DB      int    `json:"db,omitempty"`      // that is selected there
+	Scans   bool   `json:"scans,omitempty"`   // it follows without PSYNC
+	Busy    bool   `json:"busy,omitempty"`    // the source has had writes lately
+	Fields  bool   `json:"fields,omitempty"`  // deadlines of hash fields are held
+	Failed  string `json:"failed,omitempty"`  // why the data is incomplete
+}
+
+// divergedError means that the cluster lacks something from before the stored offset.
+type divergedError struct{ error }
+
+var errTakenOver = errors.New("another migration has begun or finished in the cluster, or it was flushed; this one stops")
+
+// journal commits batches. Only one goroutine may use it.
+type journal struct {
+	link
+	progress // of the next commit
+	cluster  *Cluster
+	name     string
+	stored   progress
+	finish   bool // somebody asks for the end, see Finish
+}
+
+func (c *Cluster) journal(name string) *journal {
+	return &journal{link: link{dial: c.dial}, cluster: c, name: name}
+}
+
+// watch reads the stored progress. The next EXEC fails if that has changed.
+func (j *journal) watch(conn redis.Conn) (p progress, err error) {
+	commands := withSelects([]command{
+		newCommand(journalDB, "UNWATCH"), newCommand(journalDB, "WATCH", j.name), newCommand(journalDB, "HMGET", j.name, "progress", "finish"),
+	})
+	replies, err := exchange(conn, commands...)
+	if err = cmp.Or(err, firstRefusal(commands, replies)); err != nil {
+		return p, err
+	}
+	fields, err := redis.ByteSlices(replies[3], nil)
+	if err != nil || fields[0] == nil {
+		return p, err
+	}
+	j.finish = fields[1] != nil
+	err = json.Unmarshal(fields[0], &p)
+	return p, err
+}
+
+// load reads the stored progress.
+func (j *journal) load(ctx context.Context) error {
+	return j.use(ctx, func(conn redis.Conn) (err error) {
+		j.stored, err = j.watch(conn)
+		j.progress = j.stored
+		return err
+	})
+}
+
+// claim lets decide change the stored progress, and takes it over. Batches of the process before cannot commit any more.
+func (j *journal) claim(ctx context.Context, decide func() error) (err error) {
+	for range 5 {
+		if err = j.load(ctx); err == nil {
+			err = decide()
+		}
+		if j.Owner = rand.Text(); err == nil {
+			err = j.commit(ctx, newCommand(journalDB, "HDEL", j.name, "finish"))
+		}
+		if j.finish = false; err != errTakenOver {
+			break
+		}
+	}
+	return err
+}
+
+// commit runs commands, and stores the progress with them.
+func (j *journal) commit(ctx context.Context, commands ...command) error {
+	j.Step++
+	text, _ := json.Marshal(j.progress) // strings and numbers
+	queued := withSelects(append(slices.Clip(commands), newCommand(journalDB, "HSET", j.name, "progress", text)))
+	return j.use(ctx, func(conn redis.Conn) error {
+		switch stored, err := j.watch(conn); {
+		case err != nil:
+			return err
+		case stored.Owner == j.Owner && stored.Step == j.Step: // only the reply was lost
+			j.stored = j.progress
+			return nil
+		case stored.Owner != j.stored.Owner || stored.Step != j.stored.Step:
+			return errTakenOver
+		}
+		return j.exec(conn, queued)
+	})
+}
+
+func (j *journal) exec(conn redis.Conn, queued []command) error {
+	all := slices.Concat([]command{newCommand(0, "MULTI")}, queued, []command{newCommand(0, "EXEC")})
+	replies, err := exchange(conn, all...)
+	if err != nil {
+		return err
+	}
+	if err := firstRefusal(all, replies[:len(all)-1]); err != nil {
+		return fmt.Errorf("the cluster refuses %w; docs/redis.md lists its commands and limits", err)
+	}
+	switch result := replies[len(all)-1].(type) {
+	case []any:
+		j.stored = j.progress
+		if err := firstRefusal(queued, result); err != nil {
+			return &divergedError{fmt.Errorf("the cluster could not do %w", err)}
+		}
+		return nil
+	case redis.Error:
+		if strings.HasPrefix(string(result), "OOM") {
+			return fmt.Errorf("the cluster is too small: it has no room for %v; %s", queued[1], moreRoom)
+		}
+		return fmt.Errorf("the cluster refuses the batch that begins with %v: %w", queued[1], result)
+	}
+	return op.Unavailable("the progress was changed meanwhile")
+}
+
+// noteFailure keeps a later process from resuming on incomplete data. It returns err.
+func (j *journal) noteFailure(ctx context.Context, err error) error {
+	if j.progress = j.stored; errors.As(err, new(*divergedError)) && j.Phase != copying {
+		j.Failed = err.Error()
+		return errors.Join(err, j.commit(ctx))
+	}
+	return err
+}
+
+// failure returns why the migration cannot resume, or nil.
+func (p progress) failure() error {
+	if p.Failed == "" {
+		return nil
+	}
+	return fmt.Errorf("the cluster's copy is incomplete, so begin again with --replace. The cause: %s", p.Failed)
+}
+
+// allDatabases is for clear.
+const allDatabases = -1
+
+// clear deletes the keys of a database.
+func (j *journal) clear(ctx context.Context, db int) error {
+	return j.cluster.scan(ctx, func(page []client.Entry) error {
+		del := newCommand(0, "DEL")
+		for _, e := range page {
+			if db == allDatabases || keyOf(e.Key).DB == db {
+				del.args = append(del.args, []byte(e.Key))
+			}
+		}
+		if len(del.args) == 1 {
+			return nil
+		}
+		if db != allDatabases || j.Phase == replaying {
+			return j.commit(ctx, del)
+		}
+		_, err := j.doAll(ctx, del) // a full group has no room for a transaction
+		return err
+	})
+}
+
+// reset deletes all keys and functions.
+func (j *journal) reset(ctx context.Context) error {
+	if err := j.clear(ctx, allDatabases); err != nil {
+		return err
+	}
+	_, err := j.do(ctx, 0, "FUNCTION", "FLUSH")
+	return err
+}
+
+// remove deletes the progress, also that of a loader that was interrupted.
+func (j *journal) remove(ctx context.Context) error {
+	args := []any{"DEL", journalName}
+	for _, key := range j.cluster.laneKeys() {
+		args = append(args, key.Name)
+	}
+	_, err := j.do(ctx, journalDB, args...)
+	return err
+}

@@ -1,0 +1,68 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+// replay runs the commands of a batch that are behind the stored offset.
+func (j *journal) replay(ctx context.Context, b batch) error {
+	var queued []command
+	for _, c := range b.commands {
+		if c.end <= j.Offset {
+			continue
+		}
+		if c.flushes() || c.name() == "FUNCTION" { // no transaction can have these, but they may be repeated
+			if err := j.commit(ctx, queued...); err != nil {
+				return err
+			}
+			if err := j.runAlone(ctx, c); err != nil {
+				return err
+			}
+			queued = nil
+		} else if err := j.holdCommand(&c, time.Now().UnixMilli()); err != nil {
+			return fmt.Errorf("%v: %w", c, err)
+		} else {
+			queued = append(queued, c)
+		}
+		j.Offset, j.DB = c.end, c.db
+	}
+	if b.end < j.Offset {
+		return nil
+	}
+	j.Offset, j.DB = b.end, b.db
+	if err := j.commit(ctx, queued...); err != nil {
+		return err
+	}
+	return j.cluster.checkEvictions(ctx, time.Second)
+}
+
+func (c command) flushes() bool { return c.name() == "FLUSHALL" || c.name() == "FLUSHDB" }
+
+func (c command) has(i int, word string) bool {
+	return i < len(c.args) && strings.EqualFold(string(c.args[i]), word)
+}
+
+func (j *journal) runAlone(ctx context.Context, c command) error {
+	switch {
+	case c.name() == "FLUSHALL":
+		return j.clear(ctx, allDatabases)
+	case c.name() == "FLUSHDB":
+		return j.clear(ctx, c.db)
+	case c.has(1, "load") && len(c.args) == 3:
+		c.args = slices.Insert(c.args, 2, []byte("REPLACE"))
+	case c.has(1, "restore") && len(c.args) >= 3 && !c.has(3, "flush"):
+		c.args = append(c.args[:3], []byte("REPLACE"))
+	}
+	_, err := j.doAll(ctx, c)
+	if c.has(1, "delete") && errors.Is(err, redis.Error("ERR Library not found")) {
+		return nil
+	}
+	return err
+}

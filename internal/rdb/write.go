@@ -1,0 +1,154 @@
+package rdb
+
+import (
+	"cmp"
+	"encoding/binary"
+	"io"
+	"math"
+	"slices"
+)
+
+// Dialect says for which servers a dump is written. They differ in the deadlines of hash fields, and see [Part.Disputed].
+type Dialect int
+
+const (
+	Redis   Dialect = iota // Redis 7 and every Valkey. A hash whose fields expire needs Redis 7.4
+	Redis88                // Redis 8.8
+	Valkey                 // Valkey 9
+	Plain                  // Redis 7 and every Valkey, without the deadlines of fields
+	Redis5                 // only for payloads: Plain, without the counters of streams
+)
+
+func (d Dialect) typeOf(p *Part) byte {
+	switch {
+	case p.Type == String:
+		return typeString
+	case p.Type == List:
+		return typeList
+	case p.Type == Set:
+		return typeSet
+	case p.Type == Sorted:
+		return typeSorted
+	case p.Type == Library:
+		return opLibrary
+	case p.Type == Stream && d == Redis5:
+		return typeStream
+	case p.Type == Stream:
+		return typeStreamCounted
+	case d >= Plain || !p.HasFieldDeadlines():
+		return typeHash
+	case d == Valkey:
+		return typeHashValkey
+	}
+	return typeHashExpiring
+}
+
+// Payload returns what DUMP returns for a part, or FUNCTION DUMP for libraries. It has the lowest version that fits, from 9 on.
+func (d Dialect) Payload(parts ...*Part) (b []byte) {
+	version := uint16(10)
+	for _, p := range parts {
+		code := d.typeOf(p)
+		b = d.appendValue(append(slices.Grow(b, p.Size()+10*p.Len()+16), code), p, code)
+		switch {
+		case code <= typeStream:
+			version = 9
+		case code == typeHashExpiring:
+			version = 12
+		case code == typeHashValkey:
+			version = valkeyVersion
+		}
+	}
+	b = binary.LittleEndian.AppendUint16(b, version)
+	return binary.LittleEndian.AppendUint64(b, checksum(0, b))
+}
+
+func appendLength[N int | int64 | uint64](b []byte, length N) []byte {
+	switch n := uint64(length); {
+	case n < 1<<6:
+		return append(b, byte(n))
+	case n < 1<<14:
+		return append(b, 0x40|byte(n>>8), byte(n))
+	case n < 1<<32:
+		return binary.BigEndian.AppendUint32(append(b, 0x80), uint32(n))
+	default:
+		return binary.BigEndian.AppendUint64(append(b, 0x81), n)
+	}
+}
+
+func appendString(b, s []byte) []byte      { return append(appendLength(b, len(s)), s...) }
+func appendTime(b []byte, ms int64) []byte { return binary.LittleEndian.AppendUint64(b, uint64(ms)) }
+
+func (d Dialect) appendValue(b []byte, p *Part, code byte) []byte {
+	least := int64(math.MaxInt64)
+	switch code {
+	case typeString, opLibrary:
+		return appendString(b, p.Value)
+	case typeStream, typeStreamCounted:
+		return d.appendStream(b, p, code)
+	case typeHashExpiring:
+		for _, e := range p.Elements {
+			least = min(least, cmp.Or(e.Deadline, least))
+		}
+		b = appendTime(b, least)
+	}
+	b = appendLength(b, len(p.Elements))
+	for _, e := range p.Elements {
+		if code == typeHashExpiring {
+			b = appendLength(b, max(e.Deadline-least+1, 0))
+		}
+		switch b = appendString(b, e.Name); code {
+		case typeSorted:
+			b = binary.LittleEndian.AppendUint64(b, math.Float64bits(e.Score))
+		case typeHash, typeHashExpiring:
+			b = appendString(b, e.Value)
+		case typeHashValkey:
+			b = appendTime(appendString(b, e.Value), cmp.Or(e.Deadline, -1))
+		}
+	}
+	return b
+}
+
+// Writer writes a file.
+type Writer struct {
+	to      io.Writer
+	dialect Dialect
+	unsent  []byte
+	crc     uint64 // of what was sent
+	db      int
+}
+
+// NewWriter begins a file.
+func NewWriter(to io.Writer, d Dialect) *Writer {
+	header := "REDIS0010"
+	if d == Valkey {
+		header = "VALKEY080"
+	}
+	return &Writer{to: to, dialect: d, unsent: []byte(header), db: -1}
+}
+
+// Write adds a whole key, or a library. Databases may come in any order.
+func (w *Writer) Write(p *Part) error {
+	b, code := w.unsent, w.dialect.typeOf(p)
+	if p.DB != w.db {
+		b, w.db = appendLength(append(b, opDatabase), p.DB), p.DB
+	}
+	if p.Deadline != 0 {
+		b = appendTime(append(b, opDeadline), p.Deadline)
+	}
+	if b = append(b, code); p.Type != Library {
+		b = appendString(b, p.Key)
+	}
+	if w.unsent = w.dialect.appendValue(b, p, code); len(w.unsent) < 64<<10 {
+		return nil
+	}
+	_, err := w.to.Write(w.unsent)
+	w.crc, w.unsent = checksum(w.crc, w.unsent), w.unsent[:0]
+	return err
+}
+
+// Close ends the file.
+func (w *Writer) Close() error {
+	b := append(w.unsent, opEnd)
+	_, err := w.to.Write(binary.LittleEndian.AppendUint64(b, checksum(w.crc, b)))
+	return err
+}

@@ -1,0 +1,156 @@
+package command
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/dump"
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// DUMP and RESTORE, in the format of Redis.
+
+const (
+	// ErrDump is the error for a payload that does not end as it must.
+	ErrDump = wire.Error("ERR DUMP payload version or checksum are wrong")
+
+	errBadDump = wire.Error("ERR Bad data format")
+)
+
+func dumpCommands() []Spec {
+	return []Spec{
+		{Name: "dump", Arity: 2, Flags: ReadOnly, Keys: OneKey, Run: runDump, Summary: "Returns the serialized value of a key."},
+		{Name: "restore", Arity: -4, Flags: Write | DenyOOM, Keys: OneKey, Run: runRestore, Summary: "Creates a key from its serialized value."},
+		{Name: "restore-asking", Arity: -4, Flags: Write | DenyOOM, Keys: OneKey, Run: runRestore, Summary: "Is RESTORE, as a node of Redis Cluster sends it."},
+	}
+}
+
+func runDump(t *Tx, q Request, r *wire.Reply) error {
+	rec, found := t.Lookup(q.Args[0])
+	p, err := dump.Whole(rec, dump.Collection{Now: t.Now, Do: func(name string, args ...[]byte) (collection.Answer, error) {
+		res := t.run(op.Elements{Key: q.Args[0], Name: []byte(name), Args: args})
+		a, err := res.ElementsHere()
+		if t.Hold(2 * len(a.Value)); cmp.Or(err, t.Err()) != nil {
+			return a, wire.ErrorOf(cmp.Or(err, t.Err()))
+		}
+		return a, nil
+	}})
+	if found && p != nil {
+		r.Bulk(rdb.Redis.Payload(p))
+	} else {
+		r.Null()
+	}
+	return err
+}
+
+// restoring has the options of RESTORE.
+type restoring struct {
+	deadline int64
+	replace  bool
+	appends  bool // APPEND is Ringraft's own: the elements are added to the key. So a key of any size can come in parts
+}
+
+func parseRestore(q Request) (o restoring, err error) {
+	from, hinted := q.Now, ""
+	for args := q.Args[3:]; len(args) > 0; args = args[1:] {
+		switch option := strings.ToUpper(string(args[0])); {
+		case option == "REPLACE":
+			o.replace = true
+		case option == "APPEND":
+			o.appends = true
+		case option == "ABSTTL":
+			from = 0
+		case (option == "IDLETIME" || option == "FREQ") && len(args) > 1 && cmp.Or(hinted, option) == option:
+			if err := checkEvictionHint(option, args[1]); err != nil {
+				return o, err
+			}
+			hinted, args = option, args[1:]
+		default:
+			return o, wire.ErrSyntax
+		}
+	}
+	switch ttl, ok := number.ParseInteger(q.Args[1]); {
+	case !ok:
+		return o, wire.ErrNotInteger
+	case ttl < 0:
+		return o, wire.Error("ERR Invalid TTL value, must be >= 0")
+	case ttl > 0:
+		o.deadline = from + min(ttl, q.Now-from+op.MaxTTL)
+	}
+	return o, nil
+}
+
+func checkEvictionHint(option string, arg []byte) error {
+	switch n, ok := number.ParseInteger(arg); {
+	case !ok:
+		return wire.ErrNotInteger
+	case option == "FREQ" && (n < 0 || n > 255):
+		return wire.Error("ERR Invalid FREQ value, must be >= 0 and <= 255")
+	case n < 0:
+		return wire.Error("ERR Invalid IDLETIME value, must be >= 0")
+	}
+	return nil
+}
+
+func runRestore(t *Tx, q Request, r *wire.Reply) error {
+	o, err := parseRestore(q)
+	if err != nil {
+		return err
+	}
+	if !o.replace && !o.appends && t.Exists(q.Args[0]) {
+		return wire.Error("BUSYKEY Target key name already exists.")
+	}
+	before, stored := t.Savepoint(), error(errBadDump)
+	err = rdb.ReadPayload(q.Args[2], rdb.Part{Key: q.Args[0], Deadline: o.deadline}, func(p *rdb.Part) error {
+		stored = t.restorePart(p, p.From == 0 && !o.appends)
+		return stored
+	})
+	switch {
+	case err == nil && stored == nil:
+		r.OK()
+		return nil
+	case err == rdb.ErrChecksum:
+		stored = ErrDump
+	case errors.Is(err, rdb.ErrDamaged):
+		stored = errBadDump
+	case err != nil && err != stored:
+		stored = errBadDump + ": " + wire.Error(err.Error())
+	}
+	t.Rollback(before)
+	return stored
+}
+
+func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
+	switch {
+	case p.Type != rdb.String && p.Len() == 0 && p.State == nil:
+		return errBadDump
+	case t.Context().Err() != nil:
+		return wire.ErrLate
+	case p.Deadline != 0 && p.Deadline <= t.Now():
+		t.delete(p.Key)
+		return nil
+	case p.Type == rdb.String:
+		err := t.put(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
+		t.Notify(p.Key, genericEvents, "restore")
+		return err
+	case replace:
+		t.Remove(p.Key)
+	}
+	for _, o := range dump.Commands(p.Key, p) {
+		if res := t.run(o); res.Err != nil {
+			return wire.ErrorOf(res.Err)
+		}
+	}
+	if !p.More {
+		if p.Deadline != 0 {
+			t.SetDeadline(p.Key, p.Deadline)
+		}
+		t.Notify(p.Key, genericEvents, "restore")
+	}
+	return nil
+}

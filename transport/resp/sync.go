@@ -1,0 +1,88 @@
+package resp
+
+import (
+	"bytes"
+	"crypto/rand"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/dump"
+	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// redis-cli --rdb asks for a dump as a replica would. A real replica is refused, since no commands would follow the dump.
+
+const errNoReplicas = wire.Error("ERR Ringraft feeds no Redis replicas. Use redis-cli --rdb (6.2 or later) for a dump, or ringraft migrate back")
+
+func syncCommands() []row {
+	const flags = command.Admin | command.NoScript | command.NoMulti
+	return []row{
+		{Spec: command.Spec{Name: "replconf", Arity: -3, Flags: flags, Summary: "Prepares SYNC for redis-cli --rdb."}, serve: replConf},
+		{Spec: command.Spec{Name: "sync", Arity: 1, Flags: flags, Summary: "Sends a dump to redis-cli --rdb."}, serve: sendDump},
+	}
+}
+
+func replConf(c *conn, q command.Request, r *wire.Reply) error {
+	switch strings.ToLower(string(q.Args[0])) {
+	case "capa":
+	case "rdb-only":
+		c.dumpOnly = string(q.Args[1]) == "1"
+	default:
+		return errNoReplicas
+	}
+	r.OK()
+	return nil
+}
+
+// sendDump sends the dump between two copies of a random mark, and ends the connection. After a failure, the second one is missing.
+func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
+	if !c.dumpOnly {
+		return errNoReplicas
+	}
+	cluster := client.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User)
+	ctx, cancel := c.limitedFor(true)
+	saved, err := cluster.Save(ctx)
+	if cancel(); err != nil {
+		return wire.Error("ERR the dump did not begin: " + err.Error())
+	}
+	mark := (rand.Text() + rand.Text())[:40]
+	c.closing = true
+	c.out.whole([]byte("$EOF:" + mark + "\r\n"))
+	if _, err := dump.Export(c.ctx, cluster, saved, "", rdb.NewWriter(rawReplies{c.out}, rdb.Redis)); err != nil {
+		c.log.Warn("a dump for redis-cli is incomplete; try again", "err", err)
+		return nil
+	}
+	r.B = append(r.B, mark...)
+	return nil
+}
+
+// rawReplies sends bytes as fast as the client reads them.
+type rawReplies struct{ out *answers }
+
+func (w rawReplies) Write(b []byte) (int, error) {
+	for piece := range slices.Chunk(b, 1<<20) {
+		w.out.whole(bytes.Clone(piece))
+		if w.out.rest(); !w.out.makeRoom() {
+			return 0, net.ErrClosed
+		}
+	}
+	return len(b), nil
+}
+
+// Commands returns the names of all supported commands. A subcommand has a name such as "client|list".
+func Commands() (names []string) {
+	for _, r := range commandTable() {
+		if !r.unsupported {
+			names = append(names, r.Name)
+		}
+		for _, sub := range r.subcommands {
+			names = append(names, r.Name+"|"+sub.name)
+		}
+	}
+	return names
+}
