@@ -17,7 +17,7 @@ build:
 
 # test runs all tests. They are vetted by check. RACE=1 runs them under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
-SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel internal/released
+SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel internal/released internal/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
 test:
 ifdef RACE

@@ -16,7 +16,7 @@ func TestEveryFaultIsFound(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.rule+"/"+f.what, func(t *testing.T) {
 			if slices.Contains(farFaults, f.fault) && !*longFlag {
-				t.Skip("many states are before it: run it with -long, as .ci/run does")
+				t.Skip("many states are before it: run it with -long, as .ci/run thorough does")
 			}
 			r := f.world.search(f.fault, most)
 			if r.Wrong == "" {
