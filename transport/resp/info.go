@@ -19,7 +19,7 @@ import (
 )
 
 // likeRedis is the version of Redis that this front imitates.
-const likeRedis = script.LikeRedis
+const likeRedis = script.RedisVersion
 
 // section is a part of INFO: a headline, and lines of the form name:value.
 type section struct {

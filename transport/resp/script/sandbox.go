@@ -158,14 +158,19 @@ func (s *sandbox) constants() {
 	set("redis", "REPL_SLAVE", lua.LNumber(2))
 	set("redis", "REPL_REPLICA", lua.LNumber(2))
 	set("redis", "REPL_ALL", lua.LNumber(3))
-	set("redis", "REDIS_VERSION", lua.LString(LikeRedis))
+	set("redis", "REDIS_VERSION", lua.LString(RedisVersion))
 	set("redis", "REDIS_VERSION_NUM", lua.LNumber(likeRedisNumber))
 }
 
 const (
-	// LikeRedis is the version of Redis whose behaviour is ours.
-	LikeRedis       = "7.2.4"
+	// RedisVersion is the version of Redis whose behaviour is ours.
+	RedisVersion    = "7.2.4"
 	likeRedisNumber = 0x070204 // 0xMMmmpp
+
+	// LikeRedis is the RedisVersion of release 1.0.0.
+	//
+	// Deprecated: Use RedisVersion.
+	LikeRedis = "7.0.15"
 )
 
 // list returns a list of strings, or nil if there is no memory for them.

@@ -128,7 +128,7 @@ func (s *Server) info(q request, r *wire.Reply) error {
 			sections = append(sections, "# "+name+"\r\n"+strings.Join(lines, "\r\n")+"\r\n")
 		}
 	}
-	add("Server", "redis_version:"+script.LikeRedis, "redis_mode:sentinel", "run_id:"+Instance{Node: s.cfg.Node}.runID())
+	add("Server", "redis_version:"+script.RedisVersion, "redis_mode:sentinel", "run_id:"+Instance{Node: s.cfg.Node}.runID())
 	add("Sentinel", "sentinel_masters:1", "sentinel_tilt:0",
 		fmt.Sprintf("master0:name=%s,status=%s,address=%s,slaves=0,sentinels=%d", s.cfg.Name, status, v.Master.Address, len(v.Sentinels)+1))
 	r.Verbatim(strings.Join(sections, "\r\n"))

@@ -108,7 +108,7 @@ func (s *session) hello(q request, r *wire.Reply) (err error) {
 	}
 	s.proto, r.Proto = proto, proto
 	r.Dict(6)
-	r.Texts("server", "redis", "version", script.LikeRedis)
+	r.Texts("server", "redis", "version", script.RedisVersion)
 	r.Field("proto", int64(proto))
 	r.Field("id", s.id)
 	r.Texts("mode", "sentinel", "modules")
