@@ -30,7 +30,8 @@ func TestLargestValuesPassThroughEverything(t *testing.T) {
 	c := startCluster(t, 3, "--groups", "1")
 	writes, want := largestWrites()
 	late := c.others(c.leader(1))[0]
-	c.raiseValueLimit(writes[0].(op.Set))
+	set := writes[0].(op.Set)
+	eventually(t, "a new cluster takes the largest value", func() error { return c.setUntilDone(t.Context(), string(set.Key), set.Value) })
 	late.stop()
 	for _, o := range writes[1:] {
 		c.setPairs(o.(op.MSet).Pairs)
@@ -56,19 +57,6 @@ func TestLargestValuesPassThroughEverything(t *testing.T) {
 	wantEqualDigests(t, c.waitCaughtUp())
 	c.wantLargest(want)
 	c.wantLargestOnTheCommandLine(want)
-}
-
-// raiseValueLimit allows the largest values there can be, and stores the first.
-func (c *liveCluster) raiseValueLimit(o op.Set) {
-	c.t.Helper()
-	eventually(c.t, "a value over the default limit is refused", func() error { // on a slow machine a node may not answer in time
-		_, err := c.client.Set(c.t.Context(), string(o.Key), o.Value)
-		return wantErrRefused(err)
-	})
-	if err := c.client.SetConfig(c.t.Context(), "max-value-bytes", "16MiB"); err != nil {
-		c.t.Fatal(err)
-	}
-	eventually(c.t, "the new limit holds", func() error { return c.setUntilDone(c.t.Context(), string(o.Key), o.Value) })
 }
 
 // setPairs writes pairs that are the caller's alone until the write is acknowledged: on

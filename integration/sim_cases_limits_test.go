@@ -59,6 +59,8 @@ func overLimit() []op.Op {
 func TestSimLargestWritesReachEveryReplica(t *testing.T) {
 	simulateShortLogs(t, 1, func(t *testing.T, c *simCluster) {
 		writes, want := largestWrites()
+		c.do(op.SetConfig{Name: "max-value-bytes", Value: "1MiB"}, op.Local)
+		time.Sleep(time.Second)
 		if _, err := c.try(writes[0], op.Local); !errors.Is(err, op.ErrRefused) {
 			t.Errorf("the largest value before the limit is raised: %v, want it refused", err)
 		}

@@ -136,7 +136,7 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 
 func maxValue(m *placement.Map) int {
 	if m.Epoch == 0 {
-		return op.DefaultMaxValue
+		return op.MaxValueLimit
 	}
 	return int(m.Settings.MaxValueBytes)
 }

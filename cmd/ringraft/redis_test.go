@@ -40,5 +40,5 @@ func TestRedisCommandsOnCollections(t *testing.T) {
 	s.run(t, "redis", "lrange", "jobs", "0", "x").check(t, exitCondition, "", "not an integer")
 	s.run(t, "redis", "get", "jobs").check(t, exitUsage, "", "no command")
 	s.run(t, "get", "jobs").check(t, exitCondition, "", "wrong kind")
-	s.run(t, "export").check(t, exitDone, "", "2 collections")
+	s.run(t, "export", "--prefix", "jobs").check(t, exitDone, `{"key":"jobs","type":"list","elements":[["one"],["two"]]}`+"\n", "1 records")
 }

@@ -138,7 +138,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "keepslowleader", what: "A leader on a slow disk stays, and its clients wait for that disk.",
-		edits: []edit{{`return !best || g.full() != nil || g.slow()`, `return !best || g.full() != nil`}},
+		edits: []edit{{`> 0 || g.full() != nil || g.slow()`, `> 0 || g.full() != nil`}},
 		nets:  []net{{"TestSimLeaderOnASlowDiskHandsOver"}},
 	},
 	{
