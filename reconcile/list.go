@@ -191,6 +191,9 @@ func (l *list) jsonRows(yield func(row, error) bool) {
 		if err == nil {
 			fields, err = l.objectOf(line.Text, wanted)
 		}
+		if err == nil && l.skipsCollection(fields) {
+			continue
+		}
 		if err == nil {
 			r, err = l.newRow(line.Line, wanted, func(i int) (cell, string) {
 				value, name := fields.find(wanted[i])
@@ -211,6 +214,23 @@ func (l *list) jsonRows(yield func(row, error) bool) {
 	if i := slices.Index(found, false); i >= 0 && first != nil {
 		yield(row{}, op.Invalid("file", "has no line with the field %q; the first one has %s", wanted[i][0], first.names()))
 	}
+}
+
+// skipsCollection reports whether a line is from a collection in an export, and has nothing to compare. Only its first line stands for the key.
+func (l *list) skipsCollection(fields object) bool {
+	has := func(names ...string) bool { _, name := fields.find(names); return name != "" }
+	if len(l.Fields) > 0 || has("value", "value_base64") {
+		return false
+	}
+	kind, _ := fields.find([]string{"type"})
+	if !slices.Contains([]string{"hash", "list", "set", "zset", "stream"}, kind.text) || !has("elements", "elements_base64", "stream", "from") {
+		return false
+	}
+	if l.KeysOnly {
+		return has("from")
+	}
+	l.note("collections", "collections in the list are left out, because they have no value to compare")
+	return true
 }
 
 // objectOf returns the fields of a line. It refuses what package json would read in one of several ways.

@@ -33,7 +33,9 @@ func TestReconcile(t *testing.T) {
 	if o.code != exitCondition || !slices.Equal(lines, want) || !strings.Contains(o.err, "differences: 4; records here: 3, there: 4") {
 		t.Errorf("exit code %d, messages %q, output\n%s\nwant\n%s", o.code, o.err, strings.Join(lines, "\n"), strings.Join(want, "\n"))
 	}
+	s.run(t, append([]string{"redis", "rpush", "log"}, slices.Repeat([]string{"x"}, 1500)...)...).check(t, exitDone, "1500\n", "") // two lines
 	list := s.run(t, "export").out
+	s.runWith(t, list, "reconcile", "log", "--with", "-", "--whole-keys", "--keys-only").check(t, exitDone, "", "differences: 0; records here: 1, there: 1")
 	s.runWith(t, list, "reconcile", "pay/", "--with", "-", "--format", "jsonl", "--whole-keys").check(t, exitDone, "", "differences: 0; records here: 3, there: 3")
 	s.put(t, "", "pay/2", "\xff")
 	s.runWith(t, list, "reconcile", "pay/", "--with", "-", "--format", "jsonl", "--whole-keys", "-o", "json").
