@@ -124,6 +124,11 @@ type ReplicaStatus struct {
 	Evicted uint64 `codec:"evicted"` // records that this replica has evicted since its node's start
 	Expired uint64 `codec:"expired"` // records that it has removed past their deadline
 
+	// EvictedPersistent is the part of Evicted that had no time to live, and no rule with a policy or a quota.
+	EvictedPersistent uint64 `codec:"evicted_persistent,omitempty"`
+	// Rules is nil in release 1.0.0. See [RuleStatuses].
+	Rules *RuleReport `codec:"rules,omitempty"`
+
 	MemoryUsed int64 `codec:"memory_used"` // bytes that the records take in memory
 	MemoryHeld int64 `codec:"memory_held"` // bytes of the memory that they lie in, with what is free there
 

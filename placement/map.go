@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // Bounds of a cluster.
@@ -49,6 +50,8 @@ type Map struct {
 	Readers []ZoneReaders `codec:"readers,omitempty"`
 	// Pinned are the keys whose reads clients always spread over all nodes, ascending.
 	Pinned [][]byte `codec:"pinned,omitempty"`
+	// Rules are ascending by prefix.
+	Rules []rule.Rule `codec:"rules,omitempty"`
 }
 
 // Node is a node of the cluster.

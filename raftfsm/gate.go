@@ -98,6 +98,9 @@ func (s *state) tell(why cause, old *lru.Ref, hash uint64, next *lru.Item) {
 		s.counts.expired++
 	case why == evicted:
 		s.counts.evicted++
+		if old.Deadline == 0 && old.Kind <= lru.OwnKinds {
+			s.counts.evictedPersistent++
+		}
 	case why == stored && old.Stamp == 0 && s.attached.watches > 0:
 		s.unwatch(old.Key)
 	}

@@ -21,6 +21,8 @@ type Stats struct {
 	MemoryHeld     int64  // bytes of memory that are reserved for records
 	Settings       op.GroupSettings
 	Databases      op.DatabaseCounts // Keys and Expiring, by the database of Redis clients
+
+	EvictedPersistent uint64 // see op.ReplicaStatus
 }
 
 // Stats returns the current sizes and counts.
@@ -45,6 +47,8 @@ func (f *FSM) Stats() Stats {
 		MemoryUsed:     footprint.Used,
 		MemoryHeld:     footprint.Held,
 		Settings:       s.settings,
+
+		EvictedPersistent: s.counts.evictedPersistent,
 	}
 }
 

@@ -1,0 +1,73 @@
+// Package rule describes eviction policies, and rules that give a key prefix its own policy, a quota, or protection from FLUSHALL.
+//
+// A key has at most one rule: the one with the longest prefix in the key's database. Rules inherit nothing from each other. See
+// docs/memory.md.
+package rule
+
+import (
+	"fmt"
+	"strings"
+)
+
+// The limits of rules.
+const (
+	MaxRules  = 256
+	MaxPrefix = 256     // bytes
+	MinQuota  = 1 << 20 // bytes
+)
+
+// Rule applies to the keys that start with Prefix.
+type Rule struct {
+	// Prefix starts with @db1: to @db15: for these databases of Redis clients. The empty prefix is all of database 0.
+	Prefix string `codec:"prefix"`
+	// Evict is a name that [ParsePolicy] takes. "" is the cluster's maxmemory-policy.
+	Evict string `codec:"evict,omitempty"`
+	// MaxBytes is the quota in logical bytes. 0 is none.
+	MaxBytes int64 `codec:"max_bytes,omitempty"`
+	// NoFlush keys survive FLUSHALL and FLUSHDB.
+	NoFlush bool `codec:"no_flush,omitempty"`
+}
+
+// Policy returns the policy of a valid rule in a cluster with the given one.
+func (r Rule) Policy(cluster Policy) Policy {
+	if r.Evict == "" {
+		return cluster
+	}
+	p, _ := ParsePolicy(r.Evict)
+	return p
+}
+
+// Check returns why the rule is not valid, or nil.
+func (r Rule) Check() error {
+	switch {
+	case len(r.Prefix) > MaxPrefix:
+		return fmt.Errorf("the prefix has %d bytes; the limit is %d", len(r.Prefix), MaxPrefix)
+	case r.MaxBytes != 0 && r.MaxBytes < MinQuota:
+		return fmt.Errorf("the quota is %d bytes; it must be at least 1MiB, or 0 for none", r.MaxBytes)
+	case r.Evict == "":
+		return nil
+	}
+	_, err := ParsePolicy(r.Evict)
+	return err
+}
+
+// ComparePrefix orders rules by their prefixes, for a binary search.
+func ComparePrefix(r Rule, prefix string) int { return strings.Compare(r.Prefix, prefix) }
+
+// Usage counts the keys of one rule.
+type Usage struct {
+	Keys  int64 `codec:"keys,omitempty" json:"keys"`
+	Bytes int64 `codec:"bytes,omitempty" json:"bytes"` // logical, with all elements of collections
+	// Each replica counts the rest from its start, or from the creation of the rule.
+	Hits    uint64 `codec:"hits,omitempty" json:"hits"`
+	Misses  uint64 `codec:"misses,omitempty" json:"misses"`
+	Evicted uint64 `codec:"evicted,omitempty" json:"evicted"`
+}
+
+// Status is a rule with its usage.
+type Status struct {
+	Rule
+	Usage
+	// Default marks the keys without a rule.
+	Default bool `codec:"default,omitempty"`
+}
