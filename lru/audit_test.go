@@ -14,7 +14,7 @@ func audit(t fataler, c *Cache) {
 	if len(nodes) != c.length {
 		t.Fatalf("%d nodes in the table, want %d", len(nodes), c.length)
 	}
-	if in := inUse(c.numbers) - roots; in != c.length {
+	if in := inUse(c.numbers) - 1; in != c.length {
 		t.Fatalf("%d numbers of nodes, want one for each of %d items", in, c.length)
 	}
 	cells := map[[2]uint32]bool{}

@@ -1,7 +1,7 @@
-// Package lru holds the records of a group, here called items: a hash table per slot, four lists in
+// Package lru holds the records of a group, here called items: a hash table per slot, lists in
 // order of use, and an order of expiry, all over all slots. It counts bytes but has no limit, and
-// orders deadlines but has no clock. The caller evicts and expires items, with [Cache.Oldest],
-// [Cache.OldestSticky], [Cache.OldestEvent] and [Cache.NextDeadline].
+// orders deadlines but has no clock. The caller evicts and expires items, with [Cache.VictimOf],
+// [Cache.OldestEvent] and [Cache.NextDeadline].
 //
 // It has no clock, lock, goroutine or random numbers. Two caches that saw the same calls are equal.
 // After [Restore], the layout of memory differs: only [Cache.Walk], [Cache.Page] and [Cache.Footprint] show that.
@@ -26,7 +26,7 @@ type Item struct {
 	Version   uint64
 	Deadline  int64  // when it ends, in the caller's unit; 0 is never
 	Kind      uint8  // what it is for, 0 to MaxKind; see [Cache.Page]
-	Protected bool   // kept out of the lists, so that it cannot be evicted
+	Protected bool   // not evicted, unless a [Classifier] says so
 	Sticky    bool   // in a list of its own; stays so until the item is removed
 	Used      bool   // used again after it came, see [Cache.Oldest]
 	Stamp     uint64 // the cache's count of moves when this one last moved; from 1 on, unique
@@ -49,15 +49,18 @@ type Cache struct {
 	entries   int64  // of directories, beside the first of each
 
 	nodes   vector[node]
-	numbers dense // of nodes, with the roots
+	numbers dense // of nodes, with number 0
 	cells   cells
-	plain   order
-	sticky  order
-	events  order
-	used    order
 	expiry  expiry
 	eras    sparse // the upper bits of versions, see [Cache.version]
 	hints   hints
+
+	classifier Classifier
+	partitions []partition
+	ttlPlaces  *sparse // of nodes in the deadlines of their partitions
+	kept       order   // not evictable now, but perhaps under the next classifier
+	events     order
+	backlog    backlog
 
 	length         int
 	bytes          int64
@@ -73,11 +76,12 @@ type Cache struct {
 func New() *Cache { return newCache(hashOf) }
 
 func newCache(hash func(key []byte) uint64) *Cache {
-	c := &Cache{hash: hash, cells: newCells(), numbers: dense{length: roots}}
+	c := &Cache{hash: hash, cells: newCells(), numbers: dense{length: 1}}
 	c.nodes.perPiece, c.expiry.heap.perPiece = nodeChunks, dueChunks
-	c.nodes.fit(roots)
-	c.plain, c.sticky = newOrder(&c.nodes, rootOfPlain), newOrder(&c.nodes, rootOfSticky)
-	c.events, c.used = newOrder(&c.nodes, rootOfEvents), newOrder(&c.nodes, rootOfUsed)
+	c.nodes.fit(1)
+	c.expiry.places, c.events.nodes = new(sparse), &c.nodes
+	c.backlog = backlog{nodes: &c.nodes, places: map[uint32]int{}}
+	c.divide(undivided{})
 	return c
 }
 
@@ -88,10 +92,10 @@ func (c *Cache) Len() int { return c.length }
 func (c *Cache) Expiring() int { return int(c.expiry.length) }
 
 // Bytes returns the logical bytes of all items, ProtectedBytes those of the protected ones,
-// StickyBytes and EventBytes those in these two lists.
+// StickyBytes those of the sticky ones in partition 0, and EventBytes those of events.
 func (c *Cache) Bytes() int64          { return c.bytes }
 func (c *Cache) ProtectedBytes() int64 { return c.protectedBytes }
-func (c *Cache) StickyBytes() int64    { return c.sticky.bytes }
+func (c *Cache) StickyBytes() int64    { return c.partitions[0].sticky.bytes }
 func (c *Cache) EventBytes() int64     { return c.events.bytes }
 
 // Stamp returns the last stamp, which is the number of uses so far.
@@ -159,8 +163,16 @@ func (c *Cache) Amend(slot uint16, key []byte, it Item) (Item, bool) {
 // Touch moves the item at key to the recently used end of its list if it is old, and returns it as
 // it was before and after. Otherwise it does nothing. used is [Item.Used] from then on.
 func (c *Cache) Touch(slot uint16, key []byte, used bool) (before, after Item, moved bool) {
+	if !c.Old(slot, key) {
+		return Item{}, Item{}, false
+	}
+	return c.Use(slot, key, used)
+}
+
+// Use is Touch for an item that need not be old.
+func (c *Cache) Use(slot uint16, key []byte, used bool) (before, after Item, moved bool) {
 	n := c.find(slot, key)
-	if n == 0 || !c.nodes.at(n).is(flagOld) {
+	if n == 0 {
 		return Item{}, Item{}, false
 	}
 	before = c.item(n)
@@ -182,11 +194,10 @@ func (c *Cache) Remove(slot uint16, key []byte) bool {
 }
 
 // OldestSticky and OldestEvent return the item with the least stamp of each of these lists. Protected items are in none.
-func (c *Cache) OldestSticky() (Ref, bool) { return c.oldest(&c.sticky) }
-func (c *Cache) OldestEvent() (Ref, bool)  { return c.oldest(&c.events) }
+func (c *Cache) OldestSticky() (Ref, bool) { return c.refIfAny(c.partitions[0].sticky.oldest) }
+func (c *Cache) OldestEvent() (Ref, bool)  { return c.refIfAny(c.events.oldest) }
 
-func (c *Cache) oldest(o *order) (Ref, bool) {
-	n := o.oldest()
+func (c *Cache) refIfAny(n uint32) (Ref, bool) {
 	if n == 0 {
 		return Ref{}, false
 	}
@@ -206,8 +217,10 @@ func (c *Cache) NextDeadline() (Ref, bool) {
 // down.
 func (c *Cache) Old(slot uint16, key []byte) bool {
 	n := c.find(slot, key)
-	return n != 0 && c.nodes.at(n).is(flagOld)
+	return n != 0 && c.old(c.nodes.at(n))
 }
+
+func (c *Cache) old(n *node) bool { return n.is(flagOld) && !c.backlog.has(n) }
 
 // renew gives a detached node the next stamp, changes what may change beside its value,
 // and attaches it.
@@ -229,43 +242,4 @@ func (n *node) describe(it *Item) {
 	if it.Sticky {
 		n.mark(flagSticky, true)
 	}
-}
-
-// attach counts the node's bytes and puts it at the young end of its list, unless
-// it is protected. No attached node may have a higher stamp.
-func (c *Cache) attach(i uint32) {
-	n := c.nodes.at(i)
-	c.bytes += n.cost()
-	if !n.listed() {
-		c.protectedBytes += n.cost()
-		return
-	}
-	list := c.listOf(n)
-	list.bytes += n.cost()
-	list.add(i)
-}
-
-func (c *Cache) listOf(n *node) *order {
-	switch {
-	case n.kind() == EventKind:
-		return &c.events
-	case n.has(flagSticky):
-		return &c.sticky
-	case n.has(flagUsed):
-		return &c.used
-	}
-	return &c.plain
-}
-
-// detach undoes attach. It comes before any change to what attach looked at.
-func (c *Cache) detach(i uint32) {
-	n := c.nodes.at(i)
-	c.bytes -= n.cost()
-	if !n.listed() {
-		c.protectedBytes -= n.cost()
-		return
-	}
-	list := c.listOf(n)
-	list.bytes -= n.cost()
-	list.remove(i)
 }

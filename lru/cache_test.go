@@ -242,7 +242,7 @@ func TestOneReaderGetsTheHint(t *testing.T) {
 					runtime.Gosched()
 				}
 				now := uint32(1 + round*HintExpiry)
-				for n := c.nodes.at(c.plain.oldest()); n.is(flagOld); n = c.nodes.at(n.younger) {
+				for n := c.nodes.at(c.partitions[0].plain.oldest); n.is(flagOld); n = c.nodes.at(n.younger) {
 					if c.hints.take(n.moved(), now) {
 						hints[round].Add(1)
 					}

@@ -11,7 +11,7 @@ import (
 type expiry struct {
 	heap   vector[due]
 	length uint32
-	places sparse // of each node in the heap
+	places *sparse // of each node in the heap
 }
 
 const heapFan = 4
@@ -50,39 +50,36 @@ func (c *Cache) setDeadline(n uint32, deadline int64) {
 	switch before := c.deadline(n); {
 	case before == deadline:
 	case before == 0:
-		c.expire(due{deadline, n})
+		c.nodes.at(n).mark(flagExpires, true)
+		c.pushDue(&c.expiry, due{deadline, n})
 	case deadline == 0:
-		c.persist(n)
+		c.nodes.at(n).mark(flagExpires, false)
+		c.removeDue(&c.expiry, n)
 	default:
-		c.putDue(c.expiry.places.get(n), due{deadline, n})
+		c.putDue(&c.expiry, c.expiry.places.get(n), due{deadline, n})
 	}
 }
 
-// expire puts a node into the heap.
-func (c *Cache) expire(d due) {
-	c.nodes.at(d.node).mark(flagExpires, true)
-	last := c.expiry.length
-	c.expiry.length++
-	c.expiry.heap.fit(c.expiry.length)
-	c.putDue(last, d)
+// pushDue puts a node into a heap.
+func (c *Cache) pushDue(e *expiry, d due) {
+	e.length++
+	e.heap.fit(e.length)
+	c.putDue(e, e.length-1, d)
 }
 
-// persist takes a node out of the heap.
-func (c *Cache) persist(n uint32) {
-	e := &c.expiry
-	c.nodes.at(n).mark(flagExpires, false)
+// removeDue takes a node out of a heap.
+func (c *Cache) removeDue(e *expiry, n uint32) {
 	at := e.places.get(n)
 	e.length--
 	if at != e.length {
-		c.putDue(at, *e.heap.at(e.length))
+		c.putDue(e, at, *e.heap.at(e.length))
 	}
 	e.heap.fit(e.length)
 }
 
 // putDue puts d where it belongs, given that the place at is free: what ends later moves
 // down to make way, or what ends earlier up.
-func (c *Cache) putDue(at uint32, d due) {
-	e := &c.expiry
+func (c *Cache) putDue(e *expiry, at uint32, d due) {
 	for at > 0 {
 		above := *e.heap.at((at - 1) / heapFan)
 		if !c.endsBefore(d, above) {
@@ -92,7 +89,7 @@ func (c *Cache) putDue(at uint32, d due) {
 		at = (at - 1) / heapFan
 	}
 	for {
-		next := c.firstBelow(at)
+		next := c.firstBelow(e, at)
 		if next == 0 || !c.endsBefore(*e.heap.at(next), d) {
 			break
 		}
@@ -103,8 +100,7 @@ func (c *Cache) putDue(at uint32, d due) {
 }
 
 // firstBelow returns the place below at that ends first, 0 if there is none.
-func (c *Cache) firstBelow(at uint32) uint32 {
-	e := &c.expiry
+func (c *Cache) firstBelow(e *expiry, at uint32) uint32 {
 	low := uint64(at)*heapFan + 1
 	high := min(low+heapFan, uint64(e.length))
 	if low >= high {

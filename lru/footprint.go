@@ -31,6 +31,12 @@ func (c *Cache) Footprint() Footprint {
 	payload := c.bytes - int64(c.length)*Overhead
 	each := int64(cellHead + nodeSize + entrySize)
 	table := c.leaves.held()*leafSize + c.entries*numberSize + int64(len(c.slots))*directorySize
+	table += c.ttlPlaces.held() * numberSize
+	for i := range c.partitions {
+		if e := c.partitions[i].deadlines; e != nil {
+			table += e.heap.held() * dueSize
+		}
+	}
 	return Footprint{
 		Used:  payload + int64(c.length)*each + int64(c.expiry.length)*(dueSize+numberSize),
 		Held:  c.nodes.held()*nodeSize + table + c.cells.held() + c.expiry.held() + c.eras.held()*numberSize + hintSize*hintsKept,

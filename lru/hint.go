@@ -12,7 +12,7 @@ const HintExpiry = 4
 //
 // Hints are this replica's own. They are no part of the state that replicas agree on.
 func (s *Search) Hint(now uint32) bool {
-	return s.node.is(flagOld) && s.cache.hints.take(s.node.moved(), now)
+	return s.cache.old(s.node) && s.cache.hints.take(s.node.moved(), now)
 }
 
 // hints are the latest hints, each at the place that its item's stamp gives: the rest of the stamp, and 28 bits of the second.

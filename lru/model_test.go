@@ -17,6 +17,9 @@ type model struct {
 	stamp uint64
 	refs  []Ref
 	hints map[at]uint32 // the second of the last hint
+
+	by           Classifier
+	unclassified map[at]bool
 }
 
 type at struct {
@@ -52,34 +55,41 @@ func (m *model) remove(slot uint16, key []byte) (Item, bool) {
 		i := m.index(slot, key)
 		m.refs = slices.Delete(m.refs, i, i+1)
 		delete(m.hints, at{slot, string(key)})
+		delete(m.unclassified, at{slot, string(key)})
 	}
 	return it, ok
 }
 
-// lists names the three lists.
+// The lists of partition 0. Those of the next one follow.
 const (
 	plainList = iota
 	stickyList
 	eventList
 	usedList
+	listsEach
+
+	noList = -1
 )
 
-func listOf(it Item) int {
+func (m *model) listOf(r Ref) int {
+	partition, evictable := m.by.Classify(r.Key, r.Kind, r.Protected, r.Deadline != 0)
 	switch {
-	case it.Kind == EventKind:
+	case r.Kind == EventKind && !r.Protected:
 		return eventList
-	case it.Sticky:
-		return stickyList
-	case it.Used:
-		return usedList
+	case !classifiable(r) || !evictable || m.unclassified[at{r.Slot, string(r.Key)}]:
+		return noList
+	case r.Sticky:
+		return partition*listsEach + stickyList
+	case r.Used:
+		return partition*listsEach + usedList
 	}
-	return plainList
+	return partition*listsEach + plainList
 }
 
 func (m *model) list(which int) []Ref {
 	var list []Ref
 	for _, r := range m.refs {
-		if !r.Protected && listOf(r.Item) == which {
+		if m.listOf(r) == which {
 			list = append(list, r)
 		}
 	}
@@ -88,9 +98,10 @@ func (m *model) list(which int) []Ref {
 
 func (m *model) old(slot uint16, key []byte) bool {
 	it, _ := m.get(slot, key)
-	list := m.list(listOf(it))
+	which := m.listOf(Ref{slot, key, it})
+	list := m.list(which)
 	rank := slices.IndexFunc(list, func(r Ref) bool { return r.Slot == slot && bytes.Equal(r.Key, key) })
-	return rank >= 0 && rank < 3*len(list)/4
+	return which != noList && rank >= 0 && rank < 3*len(list)/4
 }
 
 func (m *model) hint(slot uint16, key []byte, now uint32) bool {
@@ -103,9 +114,11 @@ func (m *model) hint(slot uint16, key []byte, now uint32) bool {
 	return true
 }
 
-// oldest returns the item that a policy evicts next. crowded says that items which were not used again have more than their share.
-func (m *model) oldest(policy Policy, began uint64, crowded bool) Ref {
-	either := slices.Concat(m.list(plainList), m.list(usedList))
+// oldest returns the item that a policy evicts next.
+func (m *model) oldest(partition int, policy Policy, began uint64) Ref {
+	plain := m.list(partition*listsEach + plainList)
+	either := slices.Concat(plain, m.list(partition*listsEach+usedList))
+	crowded := 10*costOf(plain) > costOf(either)
 	slices.SortFunc(either, func(a, b Ref) int { return cmp.Compare(a.Stamp, b.Stamp) })
 	if len(either) == 0 {
 		return Ref{}
@@ -165,18 +178,14 @@ func sameRef(a, b Ref) bool {
 // check compares all that can be seen of the cache with the model.
 func (m *model) check(t *rapid.T, c *Cache) {
 	var all, protected int64
-	var lists [4]int64
 	for _, r := range m.refs {
 		cost := Cost(len(r.Key), len(r.Value))
 		all += cost
-		switch {
-		case r.Protected:
+		if r.Protected {
 			protected += cost
-		default:
-			lists[listOf(r.Item)] += cost
 		}
 	}
-	if sticky, events := lists[stickyList], lists[eventList]; c.StickyBytes() != sticky || c.EventBytes() != events {
+	if sticky, events := costOf(m.list(stickyList)), costOf(m.list(eventList)); c.StickyBytes() != sticky || c.EventBytes() != events {
 		t.Fatalf("%d bytes are sticky, and %d of events; want %d and %d", c.StickyBytes(), c.EventBytes(), sticky, events)
 	}
 	if c.Len() != len(m.refs) || c.Bytes() != all || c.ProtectedBytes() != protected || c.Stamp() != m.stamp {
@@ -192,7 +201,7 @@ func (m *model) check(t *rapid.T, c *Cache) {
 			t.Fatalf("Get(%d, %q) = %v, %v, want %v", r.Slot, r.Key, got, ok, r.Item)
 		}
 		if got, want := c.Old(r.Slot, key), m.old(r.Slot, key); got != want {
-			t.Fatalf("Old(%d, %q) = %v, want %v; list %v", r.Slot, r.Key, got, want, m.list(listOf(r.Item)))
+			t.Fatalf("Old(%d, %q) = %v, want %v; list %v", r.Slot, r.Key, got, want, m.list(m.listOf(r)))
 		}
 	}
 	for which, next := range map[int]func() (Ref, bool){stickyList: c.OldestSticky, eventList: c.OldestEvent} {
@@ -206,8 +215,9 @@ func (m *model) check(t *rapid.T, c *Cache) {
 		}
 	}
 	for _, began := range []uint64{0, m.stamp / 2, m.stamp} {
+		m.checkVictims(t, c, began)
 		for _, policy := range []Policy{LRU, S3FIFO} {
-			want := m.oldest(policy, began, 10*lists[plainList] > lists[plainList]+lists[usedList])
+			want := m.oldest(0, policy, began)
 			if got, _ := c.Oldest(policy, began); !sameRef(got, want) {
 				t.Fatalf("Oldest(%d, %d) is %v, want %v", policy, began, got, want)
 			}
@@ -275,7 +285,7 @@ var (
 func TestCacheIsItsModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		c, m := New(), &model{hash: hashOf, hints: map[at]uint32{}}
+		c, m := New(), &model{hash: hashOf, hints: map[at]uint32{}, by: undivided{}}
 		put := func(t *rapid.T) {
 			slot, key, it := anySlot.Draw(t, "slot"), anyKey.Draw(t, "key"), anyItem.Draw(t, "item")
 			if got, want := c.Put(slot, key, it), m.put(slot, key, it); !sameItem(got, want) {
@@ -297,7 +307,9 @@ func TestCacheIsItsModel(t *testing.T) {
 					}
 				}
 			},
-			"put": put,
+			"put":        put,
+			"reclassify": func(t *rapid.T) { m.reclassify(t, c) },
+			"classify":   func(t *rapid.T) { m.classify(t, c) },
 			"get": func(t *rapid.T) {
 				slot, key := anySlot.Draw(t, "slot"), anyKey.Draw(t, "key")
 				got, ok := c.Get(slot, key)
@@ -424,7 +436,7 @@ func TestCacheIsItsModel(t *testing.T) {
 			},
 			"restore": func(t *rapid.T) {
 				items := rapid.Permutation(snapshot(c)).Draw(t, "items")
-				restored, err := Restore(c.Stamp(), whole(items))
+				restored, err := RestoreClassified(c.Stamp(), m.by, c.Unclassified(), whole(items))
 				if err != nil {
 					t.Fatalf("Restore: %v", err)
 				}

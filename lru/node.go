@@ -31,11 +31,11 @@ func check(slot uint16, key, value []byte) error {
 }
 
 // node is the part of an item that has a fixed size. The rest is in its cell: a head, the key and the
-// value. A node is in its slot's table. It is in one of the lists if it is not protected, and in the
+// value. A node is in its slot's table. It is in one of the lists if it is listed, and in the
 // order of expiry if it has a deadline.
 //
 // Nodes refer to each other by number, so the garbage collector never looks at them. A node keeps its
-// number until another node is removed, see [Cache.destroy]. The first numbers are the roots of the lists.
+// number until another node is removed, see [Cache.destroy]. Number 0 is no node.
 type node struct {
 	version, stamp uint32 // the lower 32 bits
 	older, younger uint32 // nodes; of a node in a list
@@ -53,7 +53,7 @@ func (n *node) setMoved(stamp uint64) { n.stamp, n.stampHigh = uint32(stamp), ui
 // Flags beside the size, and the kind behind them.
 const (
 	flagProtected uint32 = 1 << (31 - iota)
-	flagOld              // changed by order only
+	flagOld              // changed by order and backlog only
 
 	kindShift = 25
 	kindMask  = MaxKind << kindShift
@@ -98,7 +98,7 @@ func (n *node) setBytes(size int) { n.size = n.size&^sizeMask | uint32(size) }
 func (n *node) cost() int64       { return Cost(0, n.bytes()) }
 
 // listed reports whether the node, if attached, is in a list.
-func (n *node) listed() bool { return !n.is(flagProtected) }
+func (n *node) listed() bool { return !n.is(flagProtected) || n.kind() <= OwnKinds }
 
 // head is the first part of a cell: the length of the key, and the slot.
 type head uint32

@@ -1,51 +1,37 @@
 package lru
 
-// order is a list of nodes from the old end to the young end, which is by ascending stamp. There
-// are four, of nodes that are not protected: one of events, one of sticky nodes, one of those that were used
-// again ([Item.Used]), and one of all others. Each marks its oldest
-// three quarters, so that reads need to report the use of those only: an item in the young quarter
-// is far from eviction anyway.
+// order is a list of nodes by ascending stamp, from the old end to the young end. Node 0 stands for none.
 //
-// A ring: the root, a node without an item, stands before the old end and behind the young end.
+// A list of evictable items marks its oldest three quarters, so that reads need to report the use of those only: an item in the
+// young quarter is far from eviction anyway.
 type order struct {
-	nodes  *vector[node]
-	root   uint32
-	mark   uint32 // the youngest old node; the root if there is none
-	length int
-	olds   int // nodes from the old end up to the mark
-	bytes  int64
+	nodes            *vector[node]
+	oldest, youngest uint32
+	recent           uint32 // the oldest node that is younger than all unclassified ones
+	mark             uint32 // the youngest old node
+	unmarked         bool   // no node is old
+	length           int
+	olds             int // nodes from the old end up to the mark
+	bytes            int64
 }
 
-// The roots of the lists are the first nodes.
-const (
-	rootOfPlain = iota
-	rootOfSticky
-	rootOfEvents
-	rootOfUsed
-	roots
-)
-
-func newOrder(nodes *vector[node], root uint32) order {
-	n := nodes.at(root)
-	n.older, n.younger = root, root
-	return order{nodes: nodes, root: root, mark: root}
-}
-
-// oldest returns the node at the old end, or 0.
-func (o *order) oldest() uint32 {
-	if o.length == 0 {
-		return 0
+// add inserts a node. A recent one goes to the young end, and another one just before the recent ones.
+func (o *order) add(i uint32, recent bool) {
+	older, younger := o.youngest, uint32(0)
+	switch {
+	case recent && o.recent == 0:
+		o.recent = i
+	case !recent && o.recent != 0:
+		older, younger = o.nodes.at(o.recent).older, o.recent
 	}
-	return o.nodes.at(o.root).younger
-}
-
-// add puts a node at the young end.
-func (o *order) add(i uint32) {
-	n, root := o.nodes.at(i), o.nodes.at(o.root)
-	n.older, n.younger = root.older, o.root
-	o.nodes.at(n.older).younger = i
-	root.older = i
+	o.link(older, i)
+	o.link(i, younger)
+	n, old := o.nodes.at(i), younger != 0 && o.nodes.at(younger).is(flagOld)
+	if n.set(flagOld, old); old {
+		o.olds++
+	}
 	o.length++
+	o.bytes += n.cost()
 	o.moveMark()
 }
 
@@ -54,30 +40,56 @@ func (o *order) remove(i uint32) {
 	if i == o.mark {
 		o.mark = n.older
 	}
+	if i == o.recent {
+		o.recent = n.younger
+	}
 	if n.is(flagOld) {
 		n.set(flagOld, false)
 		o.olds--
 	}
-	o.nodes.at(n.older).younger, o.nodes.at(n.younger).older = n.younger, n.older
+	o.link(n.older, n.younger)
 	o.length--
+	o.bytes -= n.cost()
 	o.moveMark()
+}
+
+// link makes two nodes neighbours.
+func (o *order) link(older, younger uint32) {
+	if older == 0 {
+		o.oldest = younger
+	} else {
+		o.nodes.at(older).younger = younger
+	}
+	if younger == 0 {
+		o.youngest = older
+	} else {
+		o.nodes.at(younger).older = older
+	}
 }
 
 // rename gives the place of the node from to its copy, the node to.
 func (o *order) rename(from, to uint32) {
 	n := o.nodes.at(to)
-	o.nodes.at(n.older).younger, o.nodes.at(n.younger).older = to, to
+	o.link(n.older, to)
+	o.link(to, n.younger)
 	if o.mark == from {
 		o.mark = to
 	}
+	if o.recent == from {
+		o.recent = to
+	}
 }
 
-// moveMark moves the mark to its place, one step away at most. The last node is
-// never old, so the mark never runs into the root from behind.
+// moveMark moves the mark to its place, one step away at most.
 func (o *order) moveMark() {
 	switch want := o.length * 3 / 4; {
+	case o.unmarked:
 	case o.olds < want:
-		o.mark = o.nodes.at(o.mark).younger
+		if o.mark == 0 {
+			o.mark = o.oldest
+		} else {
+			o.mark = o.nodes.at(o.mark).younger
+		}
 		o.nodes.at(o.mark).set(flagOld, true)
 		o.olds++
 	case o.olds > want:

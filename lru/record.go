@@ -58,6 +58,7 @@ func (c *Cache) destroy(i uint32) {
 	}
 	c.nodes.fit(c.numbers.length)
 	c.expiry.places.cut(c.numbers.length)
+	c.ttlPlaces.cut(c.numbers.length)
 	c.eras.cut(c.numbers.length)
 }
 
@@ -91,9 +92,7 @@ func (c *Cache) rename(from, to uint32) {
 	c.setVersion(to, c.version(from))
 	cell := c.cell(n)
 	c.renameEntry(from, to, headOf(cell).slot(), keyIn(cell))
-	if n.listed() {
-		c.listOf(n).rename(from, to)
-	}
+	c.relist(from, to)
 	if n.has(flagExpires) {
 		c.expiry.rename(from, to)
 	}

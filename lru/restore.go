@@ -14,11 +14,17 @@ import (
 // key that comes twice in a slot or has, or whose value has, more bytes than a cache
 // takes, and on a stamp that is zero, given twice or over the cache's. That is [MaxStamp] at most.
 func Restore(stamp uint64, items iter.Seq2[Ref, error]) (*Cache, error) {
+	return RestoreClassified(stamp, undivided{}, Stamps{}, items)
+}
+
+// RestoreClassified is Restore for a cache that had a classifier. See [Cache.Unclassified].
+func RestoreClassified(stamp uint64, by Classifier, unclassified Stamps, items iter.Seq2[Ref, error]) (*Cache, error) {
 	if stamp > MaxStamp {
 		return nil, fmt.Errorf("restore: stamp %d is over %d", stamp, uint64(MaxStamp))
 	}
 	c := New()
-	c.stamp = stamp
+	c.stamp, c.backlog.Stamps = stamp, unclassified
+	c.divide(by)
 	var moves []move
 	for r, err := range items {
 		if err != nil {
@@ -31,13 +37,23 @@ func Restore(stamp uint64, items iter.Seq2[Ref, error]) (*Cache, error) {
 		moves = append(moves, move{r.Stamp, n})
 	}
 	slices.SortFunc(moves, func(a, b move) int { return cmp.Compare(a.stamp, b.stamp) })
+	waiting := order{nodes: &c.nodes, unmarked: true}
 	for i, m := range moves {
 		if i > 0 && m.stamp == moves[i-1].stamp {
 			a, b := c.ref(moves[i-1].node), c.ref(m.node)
 			return nil, fmt.Errorf("restore: keys %q of slot %d and %q of slot %d both have stamp %d", a.Key, a.Slot, b.Key, b.Slot, m.stamp)
 		}
-		c.attach(m.node)
+		if n := c.nodes.at(m.node); c.backlog.has(n) {
+			c.count(n, 1)
+			waiting.add(m.node, true)
+		} else {
+			c.attach(m.node)
+		}
 	}
+	if unclassified.Through > stamp || waiting.length == 0 && unclassified != (Stamps{}) {
+		return nil, fmt.Errorf("restore: the unclassified stamps %v do not fit the items", unclassified)
+	}
+	c.backlog.take(waiting.oldest)
 	return c, nil
 }
 

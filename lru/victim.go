@@ -10,25 +10,73 @@ const (
 	// the bytes. Otherwise it is the oldest of the others. So items that are asked for only once do not displace
 	// the others. See also [Trace]. (Yang, Zhang, Qiu, Yue, Rashmi: SOSP 2023.)
 	S3FIFO
+	// TTL is the item that expires first.
+	TTL
 )
 
 // newShare: items that were not used again may have one in so many bytes.
 const newShare = 10
 
-// Oldest returns the item to evict next, of those that are neither protected nor sticky nor events. Items with
+// Oldest returns the item of partition 0 to evict next, of those that are neither protected nor sticky nor events. Items with
 // stamps over began come last.
 func (c *Cache) Oldest(p Policy, began uint64) (Ref, bool) {
-	list := &c.plain
-	if fresh, used := c.plain.oldest(), c.used.oldest(); fresh == 0 || used != 0 && c.prefersUsed(p, began, fresh, used) {
-		list = &c.used
-	}
-	return c.oldest(list)
+	return c.refIfAny(c.leastUsed(&c.partitions[0], p, began))
 }
 
-func (c *Cache) prefersUsed(p Policy, began uint64, fresh, used uint32) bool {
-	a, b := c.nodes.at(fresh).moved(), c.nodes.at(used).moved()
-	if p == LRU || a > began || b > began {
-		return b < a
-	}
-	return c.plain.bytes <= (c.plain.bytes+c.used.bytes)/newShare
+// VictimOf returns the item of a partition to evict next. It is a sticky one if these have more bytes than the others. Items with
+// stamps over began come last. Under TTL, only the first of them is passed over.
+func (c *Cache) VictimOf(partition int, p Policy, began uint64) (Ref, bool) {
+	return c.refIfAny(c.victim(&c.partitions[partition], p, began))
 }
+
+// Coldest returns the partition whose next victim was used least recently. It is 0 if nothing can be evicted.
+func (c *Cache) Coldest(began uint64) (partition int) {
+	if len(c.partitions) == 1 {
+		return 0
+	}
+	least := uint64(MaxStamp + 1)
+	for i := range c.partitions {
+		if n := c.victim(&c.partitions[i], c.classifier.Policy(i), began); n != 0 && c.stampOf(n) < least {
+			partition, least = i, c.stampOf(n)
+		}
+	}
+	return partition
+}
+
+func (c *Cache) victim(of *partition, p Policy, began uint64) uint32 {
+	if e := of.deadlines; p == TTL && e != nil && e.length > 0 {
+		if first := e.heap.at(0).node; c.stampOf(first) <= began {
+			return first
+		}
+		return e.heap.at(c.firstBelow(e, 0)).node
+	}
+	switch other, sticky := c.leastUsed(of, p, began), of.sticky.oldest; {
+	case sticky == 0:
+		return other
+	case other == 0 || c.stampOf(other) > began:
+		return sticky
+	case c.stampOf(sticky) > began || of.sticky.bytes <= of.plain.bytes+of.used.bytes:
+		return other
+	default:
+		return sticky
+	}
+}
+
+// leastUsed chooses among the items that are not sticky.
+func (c *Cache) leastUsed(of *partition, p Policy, began uint64) uint32 {
+	fresh, used := of.plain.oldest, of.used.oldest
+	if fresh == 0 || used == 0 {
+		return max(fresh, used)
+	}
+	a, b := c.stampOf(fresh), c.stampOf(used)
+	prefersUsed := b < a
+	if p == S3FIFO && max(a, b) <= began {
+		prefersUsed = of.plain.bytes <= (of.plain.bytes+of.used.bytes)/newShare
+	}
+	if prefersUsed {
+		return used
+	}
+	return fresh
+}
+
+func (c *Cache) stampOf(n uint32) uint64 { return c.nodes.at(n).moved() }

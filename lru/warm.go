@@ -32,7 +32,7 @@ func (c *Cache) warm(places []Place) {
 		searches[i].Begin(c, p.Slot, p.Key)
 	}
 	approach(searches)
-	mark := c.plain.mark
+	mark := c.partitions[0].plain.mark
 	for i := range searches {
 		s := &searches[i]
 		if s.node != nil && s.node.listed() { // its neighbours in the list change with it
