@@ -124,7 +124,7 @@ type ReplicaStatus struct {
 	Evicted uint64 `codec:"evicted"` // records that this replica has evicted since its node's start
 	Expired uint64 `codec:"expired"` // records that it has removed past their deadline
 
-	// EvictedPersistent is the part of Evicted that had no time to live, and no rule with a policy or a quota.
+	// EvictedPersistent is the part of Evicted that had no time to live, and no rule.
 	EvictedPersistent uint64 `codec:"evicted_persistent,omitempty"`
 	// Rules is nil in release 1.0.0. See [RuleStatuses].
 	Rules *RuleReport `codec:"rules,omitempty"`

@@ -121,6 +121,9 @@ func (o Decide) commit(s State) Result {
 
 // rehearse returns why the group's own part would fail, or nil.
 func (o Decide) rehearse(s State) *Error {
+	if err := withinQuotas(s, o.Ops); err != nil {
+		return err
+	}
 	if quiet(o.Compares) && succeed(s, o.Ops, decisionRoom) {
 		return nil
 	}

@@ -118,7 +118,7 @@ func (o Fenced) Apply(s State) Result {
 		}
 	}
 	s.Begin()
-	return run(s, o.Op)
+	return runAlone(s, o.Op)
 }
 
 // newestAdmitted returns the newest token of a lock that was admitted to a slot, 0 if there is no guard.

@@ -22,11 +22,21 @@ func (Configure) Code() Code      { return CodeConfigure }
 func (Configure) NumSlots() int   { return 0 }
 func (Configure) Slot(int) uint16 { return 0 }
 func (o Configure) AppendTo(b []byte) []byte {
-	return appendUint(appendInt(b, o.Settings.Packed()), o.Settings.Epoch)
+	if b = appendInt(b, o.Settings.Packed()); o.Settings.Rules == "" {
+		return appendUint(b, o.Settings.Epoch)
+	}
+	return appendBytes(appendUint(appendArray(b, 2), o.Settings.Epoch), []byte(o.Settings.Rules))
 }
 
 func (r *reader) configure() Op {
-	s, err := UnpackSettings(r.int("max_bytes"), r.uint("epoch"))
+	packed, hasRules := r.int("max_bytes"), r.wrapped()
+	if hasRules {
+		r.tuple("epoch", 2)
+	}
+	s, err := UnpackSettings(packed, r.uint("epoch"))
+	if hasRules {
+		s.Rules = r.groupRules()
+	}
 	if err != nil {
 		r.fail("%v", err)
 	}

@@ -100,7 +100,7 @@ func (o Once) Apply(s State) Result {
 		return Fail(err)
 	}
 	res := Result{Unmet: unmet, Results: make([]Result, len(branch))}
-	s.Together(func() {
+	together(s, func() {
 		for i, o := range branch {
 			res.Results[i] = run(s, o)
 		}
@@ -114,6 +114,9 @@ func (o Once) Apply(s State) Result {
 // branch would fail. The answer's versions are not known yet: the rehearsal takes them
 // for the longest there are.
 func (o Once) rehearse(s State, branch []Op) (Set, *Error) {
+	if err := withinQuotas(s, branch); err != nil {
+		return Set{}, err
+	}
 	results, err := rehearse(newOverlay(s), branch)
 	if err != nil {
 		return Set{}, err

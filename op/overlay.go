@@ -17,6 +17,9 @@ type overlay struct {
 	// brief rehearsals only find out whether there is room for events. No part of a transaction reads them, so they are not kept.
 	brief bool
 	quiet bool // nobody needs the results
+
+	ops   []Op // that are rehearsed; nil once frees is known
+	frees bool // see the function
 }
 
 func newOverlay(s State) *overlay {
@@ -138,7 +141,16 @@ func (o *overlay) reserve(grow int64) *Error {
 func (o *overlay) fits() *Error { return o.Room(0, Ration{}) }
 
 func (o *overlay) Room(grow int64, r Ration) *Error {
-	return o.State.Room(o.grown+grow, o.ration.plus(r))
+	if !o.frees {
+		err := o.State.Room(o.grown+grow, o.ration.plus(r))
+		if err == nil {
+			return nil
+		}
+		if o.frees, o.ops = frees(o.State, o.ops), nil; !o.frees {
+			return err
+		}
+	}
+	return o.State.Room(0, o.ration.plus(r))
 }
 
 func (o *overlay) Fits(grow int64) bool { return o.State.Fits(o.grown + grow) }
@@ -147,6 +159,9 @@ func (o *overlay) Fits(grow int64) bool { return o.State.Fits(o.grown + grow) }
 // first. The error is that of the first one that would be refused; one whose
 // condition does not hold counts as refused, since it is part of a whole.
 func applyAll(s State, ops []Op, quiet bool) ([]Result, *Error) {
+	if err := withinQuotas(s, ops); err != nil {
+		return nil, err
+	}
 	if !succeed(s, ops, 0) {
 		rehearsal := newOverlay(s)
 		rehearsal.brief, rehearsal.quiet = true, true
@@ -162,7 +177,7 @@ func runTogether(s State, ops []Op, quiet bool) (results []Result) {
 	if !quiet {
 		results = make([]Result, len(ops))
 	}
-	s.Together(func() {
+	together(s, func() {
 		for i, o := range ops {
 			if res := run(s, o); !quiet {
 				results[i] = res
@@ -202,6 +217,7 @@ func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
 		results = make([]Result, len(ops))
 	}
 	size := 0
+	s.ops = ops
 	for i, o := range ops {
 		res := run(s, o)
 		if !s.quiet {

@@ -62,6 +62,9 @@ func (o Prepare) Apply(s State) Result {
 
 // rehearse runs the operations without changing a record, and returns the part.
 func (o Prepare) rehearse(s State) (Part, *Error) {
+	if err := withinQuotas(s, o.Ops); err != nil {
+		return Part{}, err
+	}
 	rehearsal := &overlay{State: s, changed: make(map[string]*Record, len(o.Ops)), order: make([]string, 0, len(o.Ops)), quiet: quiet(o.Compares)}
 	results, err := rehearse(rehearsal, o.Ops)
 	if err != nil {

@@ -1,75 +1,127 @@
 package op
 
 import (
-	"slices"
+	"bytes"
 
 	"github.com/ringraft/ringraft/rule"
 )
 
-// RuleStatuses sums up what the replicas report. It returns the rules in their order, and then the keys without a rule. Evict is
-// always the name of the policy that applies.
-func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []rule.Status {
-	all := make([]rule.Status, len(rules), len(rules)+1)
-	for i, r := range rules {
-		r.Evict = r.Policy(cluster).String()
-		all[i].Rule = r
-	}
-	all = append(all, rule.Status{Rule: rule.Rule{Evict: cluster.String()}, Default: true})
-	for _, replicas := range byGroup(nodes) {
-		evicted := make([]uint64, len(all)) // all replicas evict the same keys, but some started later
-		for n, replica := range replicas {
-			for _, s := range replica.Rules.All() {
-				i, known := slices.BinarySearchFunc(rules, s.Prefix, rule.ComparePrefix)
-				if s.Default || !known {
-					i = len(rules)
-				}
-				if n == 0 {
-					all[i].Keys += s.Keys
-					all[i].Bytes += s.Bytes
-				}
-				all[i].Hits += s.Hits
-				all[i].Misses += s.Misses
-				evicted[i] = max(evicted[i], s.Evicted)
-			}
-		}
-		for i, n := range evicted {
-			all[i].Evicted += n
-		}
-	}
-	return all
+// SetRule adds or replaces the rule for a prefix. With Remove, it removes that rule. Version is the map's new epoch.
+type SetRule struct {
+	Rule   rule.Rule `codec:"rule"`
+	Remove bool      `codec:"remove,omitempty"`
 }
 
-// byGroup returns the replicas of each group. The first one has applied the most entries.
-func byGroup(nodes []NodeStatus) (groups [][]*ReplicaStatus) {
-	places := map[uint64]int{}
-	for _, node := range nodes {
-		for i := range node.Replicas {
-			r := &node.Replicas[i]
-			switch at, known := places[r.Group]; {
-			case !known:
-				places[r.Group] = len(groups)
-				groups = append(groups, []*ReplicaStatus{r})
-			case r.Applied > groups[at][0].Applied:
-				groups[at] = slices.Insert(groups[at], 0, r)
-			default:
-				groups[at] = append(groups[at], r)
-			}
-		}
+func (SetRule) Code() Code                 { return CodeSetRule }
+func (o SetRule) AppendTo(b []byte) []byte { return appendBool(appendRule(b, o.Rule), o.Remove) }
+func (r *reader) setRule() Op              { return SetRule{Rule: r.rule(), Remove: r.bool("remove")} }
+
+func (o SetRule) Check(Limits) *Error {
+	if err := o.Rule.Check(); err != nil {
+		return Invalid("rule", "%v", err)
 	}
-	return groups
+	return nil
 }
 
-// RuleReport is what a replica reports about rules.
-type RuleReport struct {
-	Rules []rule.Status `codec:"rules"` // of a rule, only the prefix is set
-	// Applying says that existing keys are still being assigned to changed rules. The counts are too low meanwhile.
-	Applying bool `codec:"applying,omitempty"`
+func appendRule(b []byte, r rule.Rule) []byte {
+	b = appendString(appendBytes(appendArray(b, 4), []byte(r.Prefix)), r.Evict)
+	return appendBool(appendInt(b, r.MaxBytes), r.NoFlush)
 }
 
-// All returns the rules. r may be nil.
-func (r *RuleReport) All() []rule.Status {
-	if r == nil {
-		return nil
+func (r *reader) rule() rule.Rule {
+	r.tuple("rule", 4)
+	return rule.Rule{Prefix: string(r.bytes("prefix")), Evict: string(r.bytes("evict")), MaxBytes: r.int("max_bytes"), NoFlush: r.bool("no_flush")}
+}
+
+// GroupRules are the cluster's rules and the number of a group's slots, encoded. "" means no rules.
+type GroupRules string
+
+// NewGroupRules encodes valid rules.
+func NewGroupRules(rules []rule.Rule, slots int) GroupRules {
+	if len(rules) == 0 {
+		return ""
 	}
-	return r.Rules
+	return GroupRules(appendList(appendUint(nil, uint64(slots)), rules, appendRule))
+}
+
+// Decode is the inverse of [NewGroupRules].
+func (g GroupRules) Decode() (rules []rule.Rule, slots int, err error) {
+	if g == "" {
+		return nil, 0, nil
+	}
+	r := reader{b: []byte(g)}
+	slots = int(min(r.uint("slots"), Slots))
+	for range r.list("rules", rule.MaxRules) {
+		rules = append(rules, r.rule())
+	}
+	if err := r.done(); err != nil {
+		return nil, 0, err
+	}
+	return rules, slots, rule.CheckAll(rules)
+}
+
+func (r *reader) groupRules() GroupRules {
+	g := GroupRules(r.bytes("rules"))
+	if _, _, err := g.Decode(); err != nil {
+		r.fail("rules: %v", err)
+	}
+	return g
+}
+
+// QuotaShare returns the part of a rule's quota for a group with so many slots. A prefix with a hash tag has all its keys in one
+// group, so its quota is not divided.
+func QuotaShare(r rule.Rule, slots int) int64 {
+	if prefix := []byte(r.Prefix); !bytes.Equal(hashTag(prefix), prefix) {
+		return r.MaxBytes
+	}
+	return r.MaxBytes * int64(slots) / Slots
+}
+
+// MeasureRule counts the logical bytes that a rule would have in a group, a few thousand records at a time. Result: Number is
+// the bytes. Next is the Cursor for the rest, and empty at the end.
+type MeasureRule struct {
+	OnSlot uint16 // one of the group's
+	Rules  GroupRules
+	Index  int // of the rule in Rules
+	Cursor []byte
+}
+
+func (MeasureRule) Code() Code            { return CodeMeasureRule }
+func (MeasureRule) NumSlots() int         { return 1 }
+func (o MeasureRule) Slot(int) uint16     { return o.OnSlot }
+func (o MeasureRule) Check(Limits) *Error { return checkAtLeast("index", int64(o.Index), 0) }
+
+func (o MeasureRule) AppendTo(b []byte) []byte {
+	b = appendBytes(appendUint(b, uint64(o.OnSlot)), []byte(o.Rules))
+	return appendBytes(appendInt(b, int64(o.Index)), o.Cursor)
+}
+
+func (r *reader) measureRule() Op {
+	return MeasureRule{OnSlot: r.slot("slot"), Rules: r.groupRules(), Index: int(r.int("index")), Cursor: r.bytes("cursor")}
+}
+
+func (o MeasureRule) Read(v View) Result {
+	if group, ok := v.(interface{ MeasureRule(MeasureRule) Result }); ok {
+		return group.MeasureRule(o)
+	}
+	return Fail(Invalid("code", "%s needs the state of a group", o.Code()))
+}
+
+// BeginFlush adds a flush to the events of the cluster. Detail: the []rule.Rule that the flush must obey, with all changes that
+// were acknowledged before.
+type BeginFlush struct {
+	Command string `codec:"command"` // such as FLUSHDB 3
+	User    string `codec:"user"`
+	Client  string `codec:"client"` // its host
+}
+
+func (BeginFlush) Code() Code          { return CodeBeginFlush }
+func (BeginFlush) Check(Limits) *Error { return nil }
+
+func (o BeginFlush) AppendTo(b []byte) []byte {
+	return appendString(appendString(appendString(b, o.Command), o.User), o.Client)
+}
+
+func (r *reader) beginFlush() Op {
+	return BeginFlush{Command: string(r.bytes("command")), User: string(r.bytes("user")), Client: string(r.bytes("client"))}
 }

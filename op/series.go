@@ -38,7 +38,7 @@ func (o Series) Apply(s State) Result {
 		}
 		s.Pause()
 		s.Begin()
-		res := run(s, part)
+		res := runAlone(s, part)
 		results = append(results, res)
 		size += res.Payload()
 		if res.Err != nil {

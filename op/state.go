@@ -1,6 +1,10 @@
 package op
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/ringraft/ringraft/rule"
+)
 
 // Record is what stands at a key.
 type Record struct {
@@ -161,9 +165,11 @@ type GroupSettings struct {
 	Corrected bool
 	// LikeRedis turns on the fixes of the feature level of this name. See docs/decisions/0092-order-of-small-collections.md.
 	LikeRedis bool
+	// Rules need the feature level MemoryRules. Packed does not have them.
+	Rules GroupRules
 }
 
-// Eviction is a policy of eviction. The numbers are those of lru.Policy.
+// Eviction is a policy of eviction. The numbers are those of [rule.Policy].
 type Eviction uint8
 
 const (
@@ -205,7 +211,7 @@ func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
 	}
 	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like}
 	if policy := packed >> evictionShift; policy > 0 {
-		if policy > int64(EvictS3FIFO) {
+		if policy > int64(rule.NoEviction) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)
 		}
 		s.Eviction, s.MaxBytes = Eviction(policy), packed&(1<<evictionShift-1)

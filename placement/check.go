@@ -25,6 +25,9 @@ func (m Map) Check() error {
 	if err := m.checkZones(); err != nil {
 		return err
 	}
+	if err := m.checkRules(); err != nil {
+		return err
+	}
 	if err := m.checkPinned(); err != nil {
 		return err
 	}

@@ -18,6 +18,9 @@ type Event struct {
 	Value   string `codec:"value,omitempty" json:"value,omitempty"` // of the setting, the new feature level, or the number of nodes
 	Lock    string `codec:"lock,omitempty" json:"lock,omitempty"`   // its name, perhaps cut off
 	Token   uint64 `codec:"token,omitempty" json:"token,omitempty"` // of the lock's holder
+
+	User   string `codec:"user,omitempty" json:"user,omitempty"`     // who flushed
+	Client string `codec:"client,omitempty" json:"client,omitempty"` // from which host
 }
 
 // EventKind is the kind of an event.
@@ -42,6 +45,10 @@ const (
 	RestoreDone    EventKind = "restore-done"
 	RestoreGivenUp EventKind = "restore-given-up"
 	LockBroken     EventKind = "lock-broken" // an operator has taken it from its holder
+
+	RuleSet     EventKind = "rule-set" // for the prefix in Setting
+	RuleRemoved EventKind = "rule-removed"
+	Flushed     EventKind = "flushed" // by the command in Value
 )
 
 // String returns a sentence.
@@ -78,6 +85,12 @@ func (e Event) String() string {
 		return "the backup is not restored; no record has changed"
 	case LockBroken:
 		return fmt.Sprintf("the lock %q was taken from its holder, token %d", e.Lock, e.Token)
+	case RuleSet:
+		return fmt.Sprintf("rule for %q set: %s", e.Setting, e.Value)
+	case RuleRemoved:
+		return fmt.Sprintf("rule for %q removed", e.Setting)
+	case Flushed:
+		return fmt.Sprintf("%s by user %q from %s", e.Value, e.User, e.Client)
 	case NodeLost:
 		text = e.Node + " is given up"
 	case ChangeGivenUp:
@@ -114,7 +127,7 @@ func EventsBetween(before, after Map, why string) []Event {
 	if before.Settings != after.Settings {
 		old := before.Settings.List()
 		for i, s := range after.Settings.List() {
-			if s.Value != old[i].Value {
+			if s.Value != old[i].Value && (s.Name != policySetting || after.FeatureLevel >= rulesLevel) {
 				events = append(events, Event{Kind: SettingChanged, Setting: s.Name, Value: s.Value})
 			}
 		}
@@ -125,7 +138,7 @@ func EventsBetween(before, after Map, why string) []Event {
 			events = append(events, e)
 		}
 	}
-	return append(events, restoreEvents(before, after)...)
+	return slices.Concat(events, restoreEvents(before, after), ruleEvents(before, after))
 }
 
 func restoreEvents(before, after Map) (events []Event) {

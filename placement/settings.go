@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ringraft/ringraft/rule"
 )
 
 // Settings are what an operator can change while the cluster runs. In [New], zero fields mean the
@@ -29,6 +31,8 @@ type Settings struct {
 	Durability int64 `codec:"durability,omitempty"`
 	// Eviction says which records a full group evicts first. It is an op.Eviction.
 	Eviction int64 `codec:"eviction,omitempty"`
+	// MaxMemoryPolicy is a rule.Policy. Eviction chooses between its LRU and LFU forms, see [Settings.Policy].
+	MaxMemoryPolicy int64 `codec:"maxmemory_policy,omitempty"`
 }
 
 // TellsOf reports whether Redis clients hear of one of the kinds of changes, each a letter of notify-keyspace-events.
@@ -117,9 +121,14 @@ func settings() []setting {
 			field: func(s *Settings) *int64 { return &s.Durability },
 		},
 		{
-			name: "eviction", meaning: "which records a full group evicts first",
+			name: "eviction", meaning: "whether maxmemory-policy uses LRU or LFU",
 			words: []string{"lru", "s3-fifo"}, most: 1, since: 32,
 			field: func(s *Settings) *int64 { return &s.Eviction },
+		},
+		{
+			name: policySetting, meaning: "which keys a full cluster evicts, unless they have a rule",
+			words: rule.PolicyNames(), most: int64(rule.NoEviction), since: rulesLevel,
+			field: func(s *Settings) *int64 { return &s.MaxMemoryPolicy },
 		},
 	}
 }
@@ -127,6 +136,7 @@ func settings() []setting {
 // List returns the settings in a fixed order.
 func (s Settings) List() []Setting {
 	var list []Setting
+	s.MaxMemoryPolicy = int64(s.Policy())
 	for _, d := range settings() {
 		list = append(list, Setting{
 			Name:    d.name,
@@ -141,6 +151,9 @@ func (s Settings) List() []Setting {
 // Set returns s with a changed setting. A [FieldError] refuses unknown names, and values out of
 // bounds.
 func (s Settings) Set(name, value string) (Settings, error) {
+	if name == policySetting {
+		return s.withPolicy(value)
+	}
 	var names []string
 	for _, d := range settings() {
 		if d.name != name {

@@ -14,6 +14,7 @@ type attachedRecords struct {
 	expiring int64 // those with a deadline
 	watches  int64 // see unwatch
 	locks    int64
+	media    int64
 	evicted  int64     // logical bytes of the lists of evicted keys
 	rationed op.Ration // logical bytes
 
@@ -42,6 +43,8 @@ func (n *attachedRecords) count(key []byte, it *lru.Item, sign int64) {
 	switch op.RecordKind(it.Kind) {
 	case op.WatchKind:
 		n.watches += sign
+	case op.MediaKind:
+		n.media += sign
 	case op.LockKind:
 		n.locks += sign
 	case op.EvictedKind:

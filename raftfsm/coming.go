@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // coming is the state that a group gets when a restore ends. It fills up beside the state that serves, and is in
@@ -34,12 +35,22 @@ func (s *state) expect(restore uint64) *coming {
 		return nil
 	}
 	if s.coming == nil || s.coming.Restore != restore {
-		s.coming = &coming{comingHead{Restore: restore}, newState(s.settings)}
+		s.coming = &coming{comingHead{Restore: restore}, newState(s.refillSettings())}
 	}
 	c := s.coming
 	c.Refills++
-	c.state.time, c.state.settings = s.time, s.settings
+	c.state.time = s.time
+	c.state.setSettings(s.refillSettings())
 	return c
+}
+
+// refillSettings are those of the state that a restore fills. Under rules it evicts nothing: collections arrive page by page.
+func (s *state) refillSettings() op.GroupSettings {
+	settings := s.settings
+	if s.partitions.ruled {
+		settings.Eviction, settings.Rules = op.Eviction(rule.NoEviction), ""
+	}
+	return settings
 }
 
 func (s *state) Refill(o op.Refill) op.Result {
@@ -47,6 +58,7 @@ func (s *state) Refill(o op.Refill) op.Result {
 	if c == nil {
 		return op.Result{Unmet: true}
 	}
+	defer c.state.endCommand()
 	return o.Adopt.Apply(c.state)
 }
 
@@ -110,7 +122,9 @@ func (s *state) succeedBy(next *state, freshIDs bool) *state {
 	}
 	next.sum += s.owned.term()
 	next.owned, next.sessions, next.txns = s.owned, s.sessions, s.txns
-	next.time, next.before, next.settings = s.time, s.before, s.settings
+	next.time, next.before = s.time, s.before
+	next.setSettings(s.settings)
+	next.partitions.keepTraffic(s.partitions.list)
 	next.feed, next.counts = s.feed, s.counts
 	if freshIDs {
 		next.skipIDs(next.time, next.raiseVersions(next.time))

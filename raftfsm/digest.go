@@ -27,6 +27,7 @@ const (
 	termOwnership            // kind | open, cleared, follows, from, copy, split, both sets of slots
 	termComing               // kind, restore, number of refills, digest of the records to come, 0…
 	termEnded                // kind | outcome, both halves of a transaction's id, time, 0, 0
+	termRules                // kind, encoded rules, both bounds of the unclassified stamps, 0, 0
 )
 
 // salts are odd numbers with irregular bits. They come from wyhash.
@@ -115,4 +116,12 @@ func slotTerm(slot uint16, version uint64) uint64 {
 
 func groupTerm(s op.GroupSettings, time int64, stamp, opened uint64) uint64 {
 	return term(termGroup, uint64(s.Packed()), uint64(time), stamp, opened, s.Epoch)
+}
+
+// rulesTerm is 0 for a group without rules and unclassified records.
+func rulesTerm(rules uint64, unclassified lru.Stamps) uint64 {
+	if rules == 0 && unclassified == (lru.Stamps{}) {
+		return 0
+	}
+	return term(termRules, rules, unclassified.After, unclassified.Through, 0, 0)
 }

@@ -83,7 +83,7 @@ func (s *state) EndTxn(t op.EndedTxn) {
 		return
 	case decided && r.decision.Outcome == t.Outcome:
 		s.txns.remove(r)
-	case decided, t.Outcome == op.Committed, s.endedFull(), s.Room(endedCost, op.Ration{}) != nil:
+	case decided, t.Outcome == op.Committed, s.endedFull(), s.roomToWork(endedCost) != nil:
 		return
 	}
 	s.txns.end(endedTxn{txnID(t.ID), s.time, t.Outcome})

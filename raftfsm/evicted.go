@@ -15,7 +15,7 @@ import (
 
 // evictRecord evicts a record, and remembers its key if the policy wants that.
 func (s *state) evictRecord(victim *lru.Ref) {
-	if s.settings.Eviction != op.EvictS3FIFO || victim.Used || victim.Sticky || victim.Kind == lru.EventKind {
+	if !s.partitions.lfu(victim.Key) || victim.Used || victim.Sticky || victim.Kind == lru.EventKind {
 		s.change(evicted, victim, lru.Item{})
 		return
 	}
@@ -27,7 +27,7 @@ func (s *state) evictRecord(victim *lru.Ref) {
 
 // usedAgain reports whether a record that is being stored goes to the queue of used records. hash is that of its key.
 func (s *state) usedAgain(old *lru.Ref, hash uint64) bool {
-	if s.settings.Eviction != op.EvictS3FIFO {
+	if !s.partitions.lfu(old.Key) {
 		return false
 	}
 	trace := s.cache.Trace(old.Slot, hash)

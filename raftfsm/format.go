@@ -11,6 +11,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -31,6 +32,8 @@ const (
 	// formatComing has an ownership. Behind the trailer come the records that a restore is bringing: a comingHead, and a whole
 	// snapshot.
 	formatComing = 7
+	// formatRules has an ownership, then a rulesHead, and a frame with the op.GroupRules.
+	formatRules = 8
 	// formatBefore has neither sticky records nor owners of sessions. It is read, too.
 	formatBefore = 4
 
@@ -83,6 +86,15 @@ func (h header) settings() op.GroupSettings {
 	s, _ := op.UnpackSettings(h.MaxBytes, h.Epoch)
 	return s
 }
+
+// rulesHead is in front of the rules.
+type rulesHead struct {
+	Unclassified lru.Stamps
+	Coming       bool // records of a restore follow, as in formatComing
+}
+
+// maxRules is more than the bytes of all encoded rules.
+const maxRules = 1 << 20
 
 // trailer is what a reader compares with its own count.
 type trailer struct {
@@ -151,8 +163,8 @@ func (r *frameReader) preamble() error {
 	case string(b[:len(magic)]) != magic:
 		return fmt.Errorf("it starts with %q where a snapshot has %q", b[:len(magic)], magic)
 	}
-	if r.format = binary.BigEndian.Uint32(b[len(magic):]); r.format < formatBefore || r.format > formatComing {
-		return fmt.Errorf("it has format %d; this program reads formats %d to %d", r.format, formatBefore, formatComing)
+	if r.format = binary.BigEndian.Uint32(b[len(magic):]); r.format < formatBefore || r.format > formatRules {
+		return fmt.Errorf("it has format %d; this program reads formats %d to %d", r.format, formatBefore, formatRules)
 	}
 	return nil
 }

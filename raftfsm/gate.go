@@ -20,6 +20,7 @@ const (
 	unwatched              // a watch whose key was created, see [op.WatchKey]
 	moved                  // to another group
 	noted                  // a list of evicted keys has one more
+	orphaned               // the media type of a value that is gone
 )
 
 // whys are the causes as the feed tells them.
@@ -47,8 +48,7 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 	}
 	if old.Stamp != 0 {
 		s.sum -= itemTerms(old.Slot, hash, s.hash.of(old.Value), old.Item)
-		s.attached.add(old.Key, &old.Item, -1)
-		s.databases.add(old.Key, &old.Item, -1)
+		s.noteGrowth(s.count(old.Slot, old.Key, &old.Item, s.cache.Unclassified(), -1))
 	}
 	s.tell(why, old, hash, &next)
 	var ghost []byte
@@ -61,7 +61,9 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 	case amended:
 		next, _ = s.cache.Amend(old.Slot, old.Key, next)
 	default:
+		media := s.mediaOf(why, old)
 		s.cache.Remove(old.Slot, old.Key)
+		s.removeMedia(old.Slot, media)
 		s.leavePages(old.Slot, ghost)
 		s.hash.forget(old.Value)
 		return version
@@ -70,10 +72,33 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 	if len(next.Value) <= lru.Lasting {
 		s.hash.forget(old.Value)
 	}
-	s.attached.add(old.Key, &next, 1)
-	s.databases.add(old.Key, &next, 1)
+	s.noteGrowth(s.count(old.Slot, old.Key, &next, lru.Stamps{}, 1))
 	s.leavePages(old.Slot, ghost)
 	return version
+}
+
+// count updates all counts for a record, see [partitions.add].
+func (s *state) count(slot uint16, key []byte, it *lru.Item, unclassified lru.Stamps, sign int64) (partition int, grown int64) {
+	s.attached.add(key, it, sign)
+	s.databases.add(key, it, sign)
+	return s.partitions.add(slot, key, it, unclassified, sign)
+}
+
+// mediaOf returns the key of the media type that must go with a record, or nil. Under rules, media types are not evicted alone.
+func (s *state) mediaOf(why cause, old *lru.Ref) []byte {
+	if s.attached.media == 0 || !s.partitions.ruled || old.Kind > lru.OwnKinds || why != evicted && why != removed {
+		return nil
+	}
+	return op.MediaKey(old.Key)
+}
+
+func (s *state) removeMedia(slot uint16, key []byte) {
+	if key == nil {
+		return
+	}
+	if media := s.ref(slot, key); media.Stamp != 0 {
+		s.change(orphaned, &media, lru.Item{})
+	}
 }
 
 // tell informs those who wait for this change, and the feed. The cache has not changed yet, so old can still
@@ -97,10 +122,7 @@ func (s *state) tell(why cause, old *lru.Ref, hash uint64, next *lru.Item) {
 	case why == expired:
 		s.counts.expired++
 	case why == evicted:
-		s.counts.evicted++
-		if old.Deadline == 0 && old.Kind <= lru.OwnKinds {
-			s.counts.evictedPersistent++
-		}
+		s.countEvicted(old)
 	case why == stored && old.Stamp == 0 && s.attached.watches > 0:
 		s.unwatch(old.Key)
 	}
@@ -117,12 +139,15 @@ func (s *state) unwatch(key []byte) {
 
 // touch moves an old record to the young end. The record stays as it is, so nobody waits for that.
 func (s *state) touch(key []byte) {
-	slot := op.SlotOf(key)
-	if !s.cache.Old(slot, key) {
-		return
+	if slot := op.SlotOf(key); s.cache.Old(slot, key) {
+		s.use(slot, key)
 	}
+}
+
+// use does so with any classified record.
+func (s *state) use(slot uint16, key []byte) {
 	s.preserve(slot, key)
-	before, after, _ := s.cache.Touch(slot, key, s.settings.Eviction == op.EvictS3FIFO)
+	before, after, _ := s.cache.Use(slot, key, s.partitions.lfu(key))
 	k := xxhash.Sum64(key)
 	s.sum += orderTerm(k, after) - orderTerm(k, before)
 }

@@ -47,10 +47,10 @@ func (s *state) makeWay() {
 // too much of the group, the largest ones end early. For a session without an owner no other
 // session ends: such sessions come from old logs, which must have the same result as before.
 func (s *state) roomFor(owner uint64, held, grow int64) *op.Error {
-	err := s.Room(grow, op.Ration{})
+	err := s.roomToWork(grow)
 	if err != nil && owner != 0 && s.sessions.bytes > s.settings.MaxBytes/crowdedShare {
 		s.freeAnswers(held)
-		err = s.Room(grow, op.Ration{})
+		err = s.roomToWork(grow)
 	}
 	return err
 }

@@ -411,6 +411,7 @@ func (m *model) check(t *rapid.T, f *FSM) {
 	}
 	want.Databases[0] = op.KeyCount{Keys: want.Keys, Expiring: want.Expiring}
 	want.Evicted, want.Expired = stats.Evicted, stats.Expired
+	want.EvictedPersistent = stats.EvictedPersistent
 	want.MemoryUsed, want.MemoryHeld = stats.MemoryUsed, stats.MemoryHeld
 	if stats != want {
 		t.Fatalf("stats %+v, want %+v", stats, want)

@@ -69,7 +69,7 @@ func (s *state) first(x *session, c *op.Command) (res op.Result) {
 	}
 	before := s.sum
 	s.reserved = answerRoom
-	res = c.Op.(op.Write).Apply(s)
+	res = op.ApplyWrite(s, c.Op.(op.Write))
 	s.reserved = 0
 	if full != nil && s.sum == before {
 		return op.Fail(full) // nothing has changed

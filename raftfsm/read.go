@@ -16,6 +16,8 @@ type Contents struct {
 	Records uint64
 	Bytes   int64   // logical
 	Slots   []int64 // the part of Bytes of each slot
+
+	Settings op.GroupSettings
 }
 
 // Read reads a snapshot to its end, and checks all of it. It calls visit with the records of each slot, in the order of their
@@ -25,7 +27,7 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 	if err := r.head(); err != nil {
 		return Contents{}, err
 	}
-	contents := Contents{Applied: r.header.Applied, Time: r.header.Time, Slots: make([]int64, op.Slots)}
+	contents := Contents{Applied: r.header.Applied, Time: r.header.Time, Slots: make([]int64, op.Slots), Settings: r.state.settings}
 	var records []op.Adopted
 	slots := func(encoded []byte) error {
 		records = records[:0]

@@ -43,6 +43,7 @@ func (f *FSM) install(next *state, h header) error {
 	f.mu.Lock()
 	next.counts, next.released, next.feed = f.state.counts, true, f.state.feed
 	next.feed.reset()
+	next.partitions.keepTraffic(f.state.partitions.list)
 	f.state = next
 	f.history = history{}
 	f.arrive(h.Applied)
@@ -60,6 +61,7 @@ func (f *FSM) install(next *state, h header) error {
 type restorer struct {
 	frames   *frameReader
 	header   header
+	rules    rulesHead
 	state    *state
 	count    tally
 	incoming *atomic.Int64 // told the bytes that the records will take
@@ -68,7 +70,7 @@ type restorer struct {
 // whole reads all of a snapshot.
 func (r *restorer) whole() (*state, error) {
 	s, err := r.restore()
-	if err == nil && r.frames.format == formatComing {
+	if err == nil && (r.frames.format == formatComing || r.rules.Coming) {
 		s.coming = new(coming)
 		if err = r.frames.fields(&s.coming.comingHead); err == nil {
 			more := restorer{frames: newFrameReader(r.frames.in), incoming: r.incoming}
@@ -86,7 +88,7 @@ func (r *restorer) restore() (*state, error) {
 		return nil, err
 	}
 	r.incoming.Add(r.header.Bytes)
-	cache, err := lru.Restore(r.header.Stamp, r.items)
+	cache, err := lru.RestoreClassified(r.header.Stamp, &r.state.partitions, r.rules.Unclassified, r.items)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +118,30 @@ func (r *restorer) head() error {
 	}
 	r.state.owned = newOwned(o)
 	r.count.sum += r.state.owned.term()
+	if r.frames.format < formatRules {
+		return nil
+	}
+	if err := r.readRules(); err != nil {
+		return fmt.Errorf("rules: %w", err)
+	}
+	return nil
+}
+
+func (r *restorer) readRules() error {
+	if err := r.frames.fields(&r.rules); err != nil {
+		return err
+	}
+	encoded, err := r.frames.frame(maxRules)
+	if err != nil {
+		return err
+	}
+	settings := r.state.settings
+	settings.Rules = op.GroupRules(encoded)
+	if _, _, err := settings.Rules.Decode(); err != nil {
+		return err
+	}
+	r.state.setSettings(settings)
+	r.count.rules = rulesTerm(r.state.rulesHash, r.rules.Unclassified)
 	return nil
 }
 
@@ -138,8 +164,7 @@ func (r *restorer) items(yield func(lru.Ref, error) bool) {
 	more := true
 	err := r.blocks(r.header.Slots, blockHead+uint64(r.header.Bytes), func(encoded []byte) error {
 		b, err := r.count.block(encoded, func(b *block) bool {
-			r.state.attached.add(b.key, &b.item, 1)
-			r.state.databases.add(b.key, &b.item, 1)
+			r.state.count(b.slot, b.key, &b.item, r.rules.Unclassified, 1)
 			more = yield(lru.Ref{Slot: b.slot, Key: b.key, Item: b.item}, nil)
 			return more
 		})

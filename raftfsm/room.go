@@ -9,10 +9,10 @@ import (
 
 // Sweep removes records that have moved to another group, then records past their deadline, then
 // sessions that have ended, then what is kept of transactions past its end; the earliest first. Then
-// it evicts what a lowered limit has left.
+// it classifies records under changed rules, and evicts what a lowered limit has left.
 func (s *state) Sweep(limit int) int {
 	n := s.removeForeign(limit)
-	for n < limit && (s.removeEnded() || s.overdue() && s.evictNext()) {
+	for n < limit && (s.removeEnded() || s.classifySome() || s.evictOverdue()) {
 		n++
 	}
 	return n
@@ -24,13 +24,30 @@ func (s *state) bytes() int64 {
 	return s.cache.Bytes() - s.attached.evicted + s.sessions.bytes + s.txns.bytes
 }
 
-func (s *state) fixed() int64 {
-	return s.cache.ProtectedBytes() - s.attached.evicted + s.sessions.bytes + s.txns.bytes + s.reserved
+func (s *state) fixed() int64 { return s.bytes() - s.evictable() + s.reserved }
+
+// marginShare: under rules, a group may exceed its limit by one in so many bytes, see limit and roomToWork.
+const marginShare = 32
+
+// limit is the group's limit. It has a margin while records are unclassified, so that writes need not wait for that to end.
+func (s *state) limit() int64 {
+	if s.classifying() {
+		return s.settings.MaxBytes + s.settings.MaxBytes/marginShare
+	}
+	return s.settings.MaxBytes
+}
+
+// roomToWork is Room for sessions and transactions. Under rules they have a margin, so that a full group can still delete.
+func (s *state) roomToWork(grow int64) *op.Error {
+	if s.partitions.ruled {
+		return s.room(grow, s.settings.MaxBytes/marginShare)
+	}
+	return s.room(grow, 0)
 }
 
 func (s *state) Cost(key, value int) int64 { return lru.Cost(key, value) }
 
-func (s *state) Fits(grow int64) bool { return s.promised || s.fixed()+grow <= s.settings.MaxBytes }
+func (s *state) Fits(grow int64) bool { return s.promised || s.fixed()+grow <= s.limit() }
 
 // Room removes what is past its deadline, and then decisions carried out long ago, until
 // grow more bytes fit beside what is never evicted. It removes nothing else, so a failure
@@ -39,8 +56,21 @@ func (s *state) Room(grow int64, rationed op.Ration) *op.Error {
 	if err := s.roomForRationed(rationed); err != nil {
 		return err
 	}
-	for !s.Fits(grow) {
-		if !s.removeEnded() && !s.forgetDecision() && !s.txns.forgetEnded(s.time-askedFor) {
+	if grow <= 0 && s.partitions.ruled {
+		return nil
+	}
+	return s.room(grow, 0)
+}
+
+func (s *state) room(grow, margin int64) *op.Error {
+	for !s.Fits(grow - margin) {
+		switch {
+		case s.removeEnded(), s.classifySome(), s.forgetDecision(), s.txns.forgetEnded(s.time - askedFor):
+		case s.partitions.ruled:
+			return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
+				"%d bytes do not fit beside the %d that maxmemory-policy %s and the rules keep; the group's limit is %d (setting max-bytes)",
+				grow, s.fixed(), s.partitions.list[0].policy, s.settings.MaxBytes)}
+		default: // sessions store this answer, so its words must not change
 			return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
 				"%d bytes do not fit beside the %d that are never evicted, of protected records, sessions and transactions; the group's limit is %d (setting max-bytes)",
 				grow, s.fixed(), s.settings.MaxBytes)}
@@ -57,7 +87,7 @@ func (s *state) makeRoom(old *lru.Ref, r op.Record) *op.Error {
 	if old.Stamp != 0 {
 		freed = lru.Cost(len(old.Key), len(old.Value))
 	}
-	if old.Protected {
+	if _, evictable := s.partitions.Classify(old.Key, old.Kind, old.Protected, old.Deadline != 0); !evictable {
 		freedFixed = freed
 	}
 	s.reclaim(cost - freed)
@@ -82,7 +112,7 @@ func (s *state) reclaim(grow int64) {
 // over reports whether something must go to keep to the limit. With what a command adds,
 // that is so at once; what a lowered limit has left goes bit by bit.
 func (s *state) over(bytes int64) bool {
-	if bytes <= s.settings.MaxBytes {
+	if bytes <= s.limit() {
 		return false
 	}
 	if bytes <= s.found {
@@ -92,76 +122,7 @@ func (s *state) over(bytes int64) bool {
 	return true
 }
 
-// overdue reports whether a lowered limit has left something to be evicted.
-func (s *state) overdue() bool {
-	_, evictable := s.victim()
-	return evictable && s.bytes() > s.settings.MaxBytes
-}
-
 func (s *state) removeEnded() bool { return s.expireNext() || s.endNext() || s.forgetNext() }
-
-// fillsUp reports whether so much is used that the order of eviction soon matters.
-func (s *state) fillsUp() bool { return s.bytes() > s.settings.MaxBytes/2 }
-
-// evict removes records from the old end until the limit holds, as over has it, or none
-// is left in the list. After a Store that is before the record just written: makeRoom has
-// seen that it fits beside what is never evicted.
-func (s *state) evict() {
-	if s.together {
-		return
-	}
-	for s.over(s.bytes()) && s.evictNext() {
-	}
-}
-
-// eventsShare: events of outboxes may have one in so many bytes of the group. What they have beyond that goes first when the group is
-// full, the oldest first.
-const eventsShare = 4
-
-var (
-	_ = [1]struct{}{}[uint8(op.EventKind)-lru.EventKind]
-	_ = [1]struct{}{}[uint8(op.EvictS3FIFO)-uint8(lru.S3FIFO)]
-)
-
-// victim returns the next record to evict: an event, if there is nothing else or events have more than their share.
-func (s *state) victim() (lru.Ref, bool) {
-	event, anyEvent := s.cache.OldestEvent()
-	if anyEvent && event.Stamp <= s.began && s.cache.EventBytes() > s.settings.MaxBytes/eventsShare {
-		return event, true
-	}
-	if other, anyOther := s.victimOfClients(); anyOther && (other.Stamp <= s.began || !anyEvent || event.Stamp > s.began) {
-		return other, true
-	}
-	return event, anyEvent
-}
-
-// victimOfClients returns the next record of a client to evict: the least recently used one of the sticky records, if
-// these have more bytes than the others that can be evicted. Else the policy chooses one of the others. Records that the
-// current command has written come last, since room was made for them.
-func (s *state) victimOfClients() (lru.Ref, bool) {
-	other, anyOther := s.cache.Oldest(lru.Policy(s.settings.Eviction), s.began)
-	if s.cache.StickyBytes() == 0 {
-		return other, anyOther
-	}
-	sticky, _ := s.cache.OldestSticky()
-	others := s.cache.Bytes() - s.cache.ProtectedBytes() - s.cache.StickyBytes() - s.cache.EventBytes()
-	switch {
-	case !anyOther || other.Stamp > s.began:
-		return sticky, true
-	case sticky.Stamp > s.began || s.cache.StickyBytes() <= others:
-		return other, true
-	}
-	return sticky, true
-}
-
-func (s *state) evictNext() bool {
-	victim, ok := s.victim()
-	if !ok {
-		return false
-	}
-	s.evictRecord(&victim)
-	return true
-}
 
 // expireNext removes the record that ends first, if it is past its deadline.
 func (s *state) expireNext() bool {

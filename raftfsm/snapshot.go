@@ -29,6 +29,9 @@ type snapshot struct {
 	txns     []*txnRecord
 	versions [op.Slots]uint64
 
+	rules        op.GroupRules
+	unclassified lru.Stamps
+
 	comingHead
 	coming *snapshot // of the records that a restore is bringing, or nil
 
@@ -66,6 +69,7 @@ func newSnapshot(f *FSM, s *state) *snapshot {
 		fsm:      f,
 		state:    s,
 	}
+	snap.rules, snap.unclassified = s.settings.Rules, s.cache.Unclassified()
 	snap.header.Txns = uint64(len(snap.txns))
 	for _, version := range s.versions {
 		if version > 0 {
@@ -199,13 +203,20 @@ func (s *snapshot) write(sink io.Writer) error {
 func (s *snapshot) writeHead(w *frameWriter, count *tally) error {
 	version := uint32(formatOwned)
 	switch {
+	case s.rules != "" || s.unclassified != lru.Stamps{}:
+		version = formatRules
 	case s.coming != nil:
 		version = formatComing
 	case s.owned.ownership == (ownership{}):
 		return errors.Join(w.preamble(format), w.fields(s.header))
 	}
 	count.sum += s.owned.term()
-	return errors.Join(w.preamble(version), w.fields(s.header), w.fields(s.owned.ownership))
+	err := errors.Join(w.preamble(version), w.fields(s.header), w.fields(s.owned.ownership))
+	if version != formatRules {
+		return err
+	}
+	count.rules = rulesTerm(hashRules(s.rules), s.unclassified)
+	return errors.Join(err, w.fields(rulesHead{s.unclassified, s.coming != nil}), w.frame([]byte(s.rules)))
 }
 
 // Release lets the state go on without the snapshot.

@@ -90,7 +90,7 @@ func (f *FSM) SweepDue(clock int64) bool {
 		return false
 	}
 	next, _ := s.cache.NextDeadline()
-	if s.foreign() || past(next.Deadline, now) || s.overdue() || s.sessions.due(now) != nil || s.txns.due(now) != nil {
+	if s.foreign() || s.classifying() || past(next.Deadline, now) || s.overdue() || s.sessions.due(now) != nil || s.txns.due(now) != nil {
 		return true
 	}
 	ended := s.txns.ended.queue

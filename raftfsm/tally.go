@@ -12,7 +12,8 @@ import (
 // tally counts again, from blocks, what a state counts as it changes.
 type tally struct {
 	header        // how much there is; its other fields are 0
-	sum    uint64 // the digest but for the group's term
+	sum    uint64 // the digest but for the group's term and rules
+	rules  uint64 // see rulesTerm
 
 	lastSlot    uint16
 	lastSession uint64
@@ -79,7 +80,7 @@ func (t *tally) txn(block []byte) (*txnRecord, error) {
 
 // digest is that of the state with the header h and the blocks counted.
 func (t *tally) digest(h header) uint64 {
-	return t.sum + groupTerm(h.settings(), h.Time, h.Stamp, h.Opened)
+	return t.sum + t.rules + groupTerm(h.settings(), h.Time, h.Stamp, h.Opened)
 }
 
 // verify compares a count of blocks with the header of the state they come from and

@@ -132,7 +132,7 @@ func (s *state) Decide(d op.Decision) *op.Error {
 }
 
 func (s *state) admit(r *txnRecord) *op.Error {
-	if err := s.Room(r.bytes, op.Ration{}); err != nil {
+	if err := s.roomToWork(r.bytes); err != nil {
 		return err
 	}
 	s.txns.put(r)

@@ -144,10 +144,17 @@ func past(deadline, now int64) bool { return deadline != 0 && deadline <= now }
 // records may soon be evicted, it gives a hint. Events are evicted in their own order, whoever reads them.
 func (s *state) read(search *lru.Search, now int64, key []byte, hint func(key []byte)) (op.Record, bool) {
 	it, ok := search.Item()
+	p, own := &s.partitions.list[s.partitions.of(key)], op.KindOf(key) == op.ValueKind
 	if !ok || past(it.Deadline, now) {
+		if own {
+			p.misses.Add(1)
+		}
 		return op.Record{}, false
 	}
-	if hint != nil && it.Kind != lru.EventKind && s.fillsUp() && search.Hint(uint32(now/1000)) {
+	if own {
+		p.hits.Add(1)
+	}
+	if hint != nil && it.Kind != lru.EventKind && s.fillsUp(p) && search.Hint(uint32(now/1000)) {
 		hint(key)
 	}
 	return record(it), true

@@ -71,3 +71,15 @@ func (p Policy) Evicts(collection, expires bool) bool {
 
 // LFU reports whether the policy uses S3-FIFO.
 func (p Policy) LFU() bool { return p == StringsLFU || p == AllKeysLFU || p == VolatileLFU }
+
+// WithLFU returns the LFU or LRU policy for the same keys. VolatileTTL and NoEviction stay as they are.
+func (p Policy) WithLFU(lfu bool) Policy {
+	switch {
+	case p >= VolatileTTL || p.LFU() == lfu:
+		return p
+	case lfu:
+		return p + 1
+	default:
+		return p - 1
+	}
+}

@@ -5,6 +5,7 @@
 package rule
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -14,6 +15,7 @@ const (
 	MaxRules  = 256
 	MaxPrefix = 256     // bytes
 	MinQuota  = 1 << 20 // bytes
+	MaxQuota  = 1 << 50
 )
 
 // Rule applies to the keys that start with Prefix.
@@ -44,11 +46,29 @@ func (r Rule) Check() error {
 		return fmt.Errorf("the prefix has %d bytes; the limit is %d", len(r.Prefix), MaxPrefix)
 	case r.MaxBytes != 0 && r.MaxBytes < MinQuota:
 		return fmt.Errorf("the quota is %d bytes; it must be at least 1MiB, or 0 for none", r.MaxBytes)
+	case r.MaxBytes > MaxQuota:
+		return fmt.Errorf("the quota is %d bytes; the limit is 1PiB", r.MaxBytes)
 	case r.Evict == "":
 		return nil
 	}
 	_, err := ParsePolicy(r.Evict)
 	return err
+}
+
+// CheckAll returns why a list of rules is not valid, or nil. Their prefixes must ascend.
+func CheckAll(rules []Rule) error {
+	if len(rules) > MaxRules {
+		return fmt.Errorf("a cluster can have %d rules; remove one first", MaxRules)
+	}
+	for i, r := range rules {
+		if i > 0 && rules[i-1].Prefix >= r.Prefix {
+			return errors.New("the prefixes do not ascend")
+		}
+		if err := r.Check(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ComparePrefix orders rules by their prefixes, for a binary search.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard/consensus"
 )
 
@@ -72,6 +73,8 @@ type proposal struct {
 	Unmet    bool    `codec:"unmet,omitempty"` // see metaCommand.unmet
 	Field    string  `codec:"field"`
 	Text     string  `codec:"text"`
+
+	Rules []rule.Rule `codec:"rules,omitempty"` // for a flush
 }
 
 func (p proposal) err() *op.Error {

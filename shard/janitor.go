@@ -30,19 +30,3 @@ func (g *group) sweep() {
 		}
 	}))
 }
-
-// configure proposes the settings of the cluster map if the group has older ones. Only the leader
-// does this. So the settings change at the same index on all replicas.
-func (g *group) configure() {
-	m := g.current()
-	want := op.GroupSettings{MaxBytes: m.Settings.MaxBytes, Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Eviction), Corrected: m.FeatureLevel >= op.Corrections}
-	want.LikeRedis = m.FeatureLevel >= op.LikeRedis
-	have := g.fsm.Stats().Settings
-	if want.Packed() == have.Packed() || want.Epoch <= have.Epoch || !g.configuring.CompareAndSwap(false, true) {
-		return
-	}
-	configure := op.Configure{Settings: want}
-	g.propose(configure, commandOf(configure), replyFunc(func(op.Result) {
-		g.configuring.Store(false)
-	}))
-}

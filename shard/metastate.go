@@ -50,6 +50,10 @@ type metaCommand struct {
 	// Pin needs feature level op.Pins.
 	Pin *pin `codec:"pin,omitempty"`
 
+	// These need feature level op.MemoryRules. Flush changes only the history.
+	Rule  *op.SetRule    `codec:"rule,omitempty"`
+	Flush *op.BeginFlush `codec:"flush,omitempty"`
+
 	// These need feature level op.ClusterEvents. The leader removes them below that.
 	Time int64  `codec:"time,omitempty"` // of the leader, in ms since the Unix epoch
 	Why  string `codec:"why,omitempty"`  // why a node or a change is given up
@@ -156,6 +160,10 @@ func (c metaCommand) applyOther(m placement.Map) (placement.Map, error) {
 		m = m.WithChild(c.End.Group, c.End.ID, c.End.Done, c.End.At)
 	case c.Readers != nil:
 		m, err = m.WithReaders(c.Readers.Zone, c.Readers.Count)
+	case c.Rule != nil && c.Rule.Remove:
+		m = m.WithoutRule(c.Rule.Rule.Prefix)
+	case c.Rule != nil:
+		m, err = m.WithRule(c.Rule.Rule)
 	case c.Pin != nil:
 		m, err = m.WithPinned(c.Pin.Key, c.Pin.End)
 	case c.User != nil:
@@ -224,6 +232,10 @@ func (s *metaState) Apply(command []byte) any {
 	}
 	if b := c.Broken; b != nil {
 		s.history.addOnce(placement.Event{Kind: placement.LockBroken, Lock: b.Name, Token: b.Token}, c.Time)
+	}
+	if c.Flush != nil {
+		s.history.addFlush(*c.Flush, c.Time)
+		return proposal{Epoch: next.Epoch, Rules: next.Rules}
 	}
 	return proposal{Epoch: next.Epoch, Restored: next.Restored}
 }

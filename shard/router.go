@@ -258,8 +258,17 @@ func (n *Node) clusterOp(ctx context.Context, o op.Op) op.Result {
 		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}}).result()
 	case op.Pin:
 		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Pin: &pin{o.Key, o.End}}).result()
+	case op.SetRule:
+		return awaitSettings(ctx, n, n.meta.Load().changeRepeatedly(ctx, metaCommand{Rule: &o}))
+	case op.BeginFlush:
+		p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Flush: &o})
+		return op.Result{Err: p.err(), Detail: op.EncodeDetail(p.Rules)}
 	case op.SetConfig:
-		return n.meta.Load().change(ctx, metaCommand{Setting: &setting{Name: o.Name, Value: o.Value}}).result()
+		p := n.meta.Load().change(ctx, metaCommand{Setting: &setting{Name: o.Name, Value: o.Value}})
+		if o.Name == "maxmemory-policy" {
+			return awaitSettings(ctx, n, p)
+		}
+		return p.result()
 	}
 	return op.Fail(op.Invalid("code", "%s is not served", o.Code()))
 }

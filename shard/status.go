@@ -102,7 +102,8 @@ func (g *group) status() op.ReplicaStatus {
 	s.Sessions, s.SessionBytes, s.Locks = stats.Sessions, stats.SessionBytes, stats.Locks
 	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits
 	s.Limit, s.Evicted, s.Expired = stats.Settings.MaxBytes, stats.Evicted, stats.Expired
-	s.EvictedPersistent = stats.EvictedPersistent
+	s.EvictedPersistent, s.Rules = stats.EvictedPersistent, g.fsm.Rules()
+	s.Rules.Epoch = g.settingsEpoch()
 	s.MemoryUsed, s.MemoryHeld = stats.MemoryUsed, stats.MemoryHeld
 	if g.replica.Leader() == "" {
 		s.Last = g.lastEntry()

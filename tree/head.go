@@ -47,6 +47,9 @@ func Open(encoded []byte, pages Pages) *Tree {
 	return t
 }
 
+// Paged is [Tree.HasPages] for an encoded tree.
+func Paged(encoded []byte) bool { return len(encoded) >= 2 && encoded[1] > 0 }
+
 // AppendTo appends the head and the root page.
 func (t *Tree) AppendTo(b []byte) []byte {
 	start := len(b)

@@ -89,7 +89,7 @@ Exit codes:
 			),
 			category("Run a cluster",
 				con.devCommand(), con.serverCommand(), con.clusterCommand(), con.certCommand(), con.userCommand(),
-				con.snapshotCommand(), con.recoverCommand(),
+				ruleCommand(con), con.snapshotCommand(), con.recoverCommand(),
 			),
 			category("Look at a cluster",
 				con.topCommand(), con.hotKeysCommand(), con.doctorCommand(), con.benchCommand(),

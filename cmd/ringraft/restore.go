@@ -28,7 +28,11 @@ const (
 
 func restoreSnapshot(ctx context.Context, cmd *command, args []string) error {
 	slots := make([]int64, op.Slots)
+	var saved op.GroupSettings
 	_, err := cmd.readBackup(args[0], func(_ uint64, c raftfsm.Contents) {
+		if c.Settings.Epoch >= saved.Epoch {
+			saved = c.Settings
+		}
 		for slot, size := range c.Slots {
 			slots[slot] += size
 		}
@@ -51,6 +55,10 @@ func restoreSnapshot(ctx context.Context, cmd *command, args []string) error {
 	}
 	if err := room(m, nodes, slots); err != nil {
 		return fmt.Errorf("restoring: %w", err)
+	}
+	rules, err := planRules(cmd, m, saved)
+	if err != nil {
+		return fmt.Errorf("restoring the rules: %w", err)
 	}
 	cmd.warnOfRepeatedIDs(m)
 	if replace {
@@ -77,6 +85,9 @@ func restoreSnapshot(ctx context.Context, cmd *command, args []string) error {
 		defer cancel()
 		_ = cmd.client.EndRestore(ctx, op.Restore{ID: id}) // otherwise the cluster gives it up after two minutes
 		return fmt.Errorf("restoring %s: %w", args[0], err)
+	}
+	if err := rules.apply(ctx, cmd.client); err != nil {
+		return fmt.Errorf("the records are restored, but not all rules; restore again with --replace: %w", err)
 	}
 	return cmd.show(map[string]int{"records": restored}, fmt.Sprintf("%d records restored", restored))
 }

@@ -15,7 +15,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "onequeue", what: "A read does not count where new records are evicted first.",
-		edits: []edit{{`s.cache.Touch(slot, key, s.settings.Eviction == op.EvictS3FIFO)`, `s.cache.Touch(slot, key, false)`}},
+		edits: []edit{{`s.cache.Use(slot, key, s.partitions.lfu(key))`, `s.cache.Use(slot, key, false)`}},
 		nets:  []net{{"TestWhatIsReadOnceDisplacesNothingElse"}, {"TestStateIsThatOfAPlainMap"}},
 	},
 	{

@@ -99,8 +99,8 @@ func (r *Report) checkSettings(ctx context.Context, source *keyspace, user strin
 		r.note("settings were not checked: %v", err)
 		return
 	}
-	if policy := config["maxmemory-policy"]; config["maxmemory"] != "0" {
-		r.note("maxmemory-policy is %s; a full Ringraft evicts strings, with or without a TTL, and never collections", policy)
+	if policy := config["maxmemory-policy"]; policy != "" {
+		r.note("maxmemory-policy is %s, and Ringraft's default evicts strings; set the same with CONFIG SET before the move", policy)
 	}
 	if events := config["notify-keyspace-events"]; events != "" {
 		r.note("notify-keyspace-events is %s; set the same with CONFIG SET after the move", events)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // KeyEnd is what the keys of samples end with, and nothing else of them.
@@ -15,6 +16,7 @@ const KeyEnd = "\x00\xff"
 // Operations returns one operation of every code in the table.
 func Operations() []op.Op {
 	key, other, value := []byte("k"+KeyEnd), []byte("b"+KeyEnd), bytes.Repeat([]byte{'v'}, 300)
+	cache := rule.Rule{Prefix: "cache:", Evict: "lru", MaxBytes: 1 << 20, NoFlush: true}
 	return []op.Op{
 		op.Get{Key: key}, op.Stat{Key: key}, op.Get{Key: key, Inspect: true}, op.MGet{Keys: [][]byte{key, other}},
 		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Values: true},
@@ -75,6 +77,9 @@ func Operations() []op.Op {
 		op.ReadEvents{Outbox: []byte("orders"), Group: []byte("mail"), First: 7, Last: 4095, From: 9, Limit: 10, Wait: 100},
 		op.ShowOutbox{Outbox: []byte("orders"), First: 7, Last: 4095},
 		op.TakeEvents{Outbox: []byte("orders"), Group: key, Parts: []op.EventReader{{OnSlot: 7, Token: 9, Next: 1 << 40, Lease: 30_000, Failures: 2, Done: true}}},
+		op.SetRule{Rule: cache}, op.BeginFlush{Command: "FLUSHDB 3", User: "shop", Client: "192.0.2.1"},
+		op.MeasureRule{OnSlot: 7, Rules: op.NewGroupRules([]rule.Rule{cache}, 1024), Cursor: []byte("0123456789")},
+		op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 301, Eviction: op.Eviction(rule.NoEviction), Rules: op.NewGroupRules([]rule.Rule{cache}, 1024)}},
 		op.Sweep{Limit: 512}, op.Lead{}, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 300, Eviction: op.EvictS3FIFO}},
 	}
 }

@@ -35,7 +35,7 @@ func configCommands() []subcommand {
 func (s *Server) settings() map[string]string {
 	all := map[string]string{
 		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(command.NumDBs),
-		"maxmemory-policy": "allkeys-lru", "cluster-enabled": s.mode().inConfig, "requirepass": "",
+		"cluster-enabled": s.mode().inConfig, "requirepass": "",
 		"maxclients":         strconv.Itoa(s.cfg.Places.Limit()),
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
 		"tcp-keepalive":      strconv.Itoa(int(keepAliveIdle.Seconds())),

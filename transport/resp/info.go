@@ -129,7 +129,7 @@ func infoMemory(c *conn) ([]string, error) {
 		fmt.Sprintf("used_memory_rss:%d", m.Sys-m.HeapReleased), "used_memory_rss_human:" + human(int64(m.Sys-m.HeapReleased)),
 		fmt.Sprintf("used_memory_dataset:%d", used),
 		fmt.Sprintf("maxmemory:%d", limit), "maxmemory_human:" + human(limit),
-		"maxmemory_policy:noeviction", // queue libraries ask for their collections, which are never evicted
+		"maxmemory_policy:" + c.server.cfg.Cluster.Map().Settings.Policy().String(),
 		"mem_allocator:go",
 	}, nil
 }

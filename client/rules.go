@@ -1,0 +1,91 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/rulematch"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
+)
+
+// Rules returns all rules with their usage, and last the keys without a rule.
+func (c *Client) Rules(ctx context.Context) ([]rule.Status, error) {
+	m, err := c.Map(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes), nil
+}
+
+// SetRule adds or replaces the rule for a prefix. It also applies to existing keys. If these exceed the quota, SetRule refuses,
+// unless force is set. That check reads all keys of the cluster.
+func (c *Client) SetRule(ctx context.Context, r rule.Rule, force bool) error {
+	m, err := c.Map(ctx)
+	if err != nil {
+		return err
+	}
+	if next, err := m.WithRule(r); err == nil && next.Epoch != m.Epoch && !force { // the cluster refuses an invalid rule
+		if err := c.checkQuota(ctx, next, r.Prefix); err != nil {
+			return err
+		}
+	}
+	return c.change(ctx, op.SetRule{Rule: r})
+}
+
+// RemoveRule removes the rule for a prefix, and reports whether there was one. Its keys pass to the rule with the next shorter
+// prefix. force is as in [Client.SetRule], for the quota of that rule.
+func (c *Client) RemoveRule(ctx context.Context, prefix string, force bool) (existed bool, err error) {
+	m, err := c.Map(ctx)
+	if err != nil {
+		return false, err
+	}
+	if _, existed = m.Rule(prefix); existed && !force {
+		if err := c.checkQuota(ctx, m.WithoutRule(prefix), prefix); err != nil {
+			return true, err
+		}
+	}
+	return existed, c.change(ctx, op.SetRule{Rule: rule.Rule{Prefix: prefix}, Remove: true})
+}
+
+// checkQuota refuses a map in which the rule that covers a prefix would be over its quota.
+func (c *Client) checkQuota(ctx context.Context, m placement.Map, prefix string) error {
+	i := rulematch.New(m.Rules).Match([]byte(prefix))
+	if i == rulematch.None || m.Rules[i].MaxBytes == 0 {
+		return nil
+	}
+	r := m.Rules[i]
+	var total, excess int64
+	for _, g := range m.Groups {
+		slots := m.NumSlots(g.ID)
+		used, err := c.measure(ctx, op.MeasureRule{OnSlot: uint16(slices.Index(m.Slots, g.ID)), Rules: op.NewGroupRules(m.Rules, slots), Index: i})
+		if err != nil {
+			return err
+		}
+		total, excess = total+used, excess+max(0, used-op.QuotaShare(r, slots))
+	}
+	if excess == 0 {
+		return nil
+	}
+	effect := "keys would be evicted"
+	if r.Policy(m.Settings.Policy()) == rule.NoEviction {
+		effect = "writes would fail"
+	}
+	return op.Invalid("rule", "%s at once: the prefix %q has %.1f MiB, of which %.1f MiB exceed the groups' shares of its quota, %s; raise the quota, or use --force",
+		effect, r.Prefix, float64(total)/(1<<20), float64(excess)/(1<<20), placement.FormatSize(r.MaxBytes))
+}
+
+func (c *Client) measure(ctx context.Context, o op.MeasureRule) (bytes int64, err error) {
+	for {
+		res, err := c.do(ctx, o, Fresh)
+		if bytes += res.Number; err != nil || len(res.Next) == 0 {
+			return bytes, err
+		}
+		o.Cursor = res.Next
+	}
+}

@@ -1,0 +1,77 @@
+// Package rulematch finds the rule of a key.
+package rulematch
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/rule"
+)
+
+// None is the result for a key without a rule.
+const None = -1
+
+// Matcher is a radix tree of prefixes. It never changes, so goroutines may share it.
+type Matcher struct{ root node }
+
+type node struct {
+	prefix   string
+	rule     int    // of the keys with this prefix that no child has
+	labels   []byte // the byte of each child after the prefix
+	children []node
+}
+
+// New returns a matcher for rules that ascend by prefix.
+func New(rules []rule.Rule) *Matcher {
+	var prefixes []string
+	numbers := map[string]int{}
+	for i, r := range rules {
+		prefixes, numbers[r.Prefix] = append(prefixes, r.Prefix), i
+	}
+	for db := 1; db < database.Count && len(rules) > 0; db++ { // rules of database 0 end here
+		prefix := string(database.Prefix(db))
+		if _, ruled := numbers[prefix]; !ruled {
+			prefixes, numbers[prefix] = append(prefixes, prefix), None
+		}
+	}
+	slices.Sort(prefixes)
+	return &Matcher{build("", None, prefixes, numbers)}
+}
+
+// build returns the node for sorted prefixes that all begin with common.
+func build(common string, inherited int, prefixes []string, numbers map[string]int) node {
+	n, at := node{prefix: common, rule: inherited}, len(common)
+	if len(prefixes) > 0 && prefixes[0] == common {
+		n.rule, prefixes = numbers[common], prefixes[1:]
+	}
+	for len(prefixes) > 0 {
+		first, count, shared := prefixes[0], 1, at
+		for count < len(prefixes) && prefixes[count][at] == first[at] {
+			count++
+		}
+		for shared < len(first) && first[shared] == prefixes[count-1][shared] {
+			shared++
+		}
+		n.labels = append(n.labels, first[at])
+		n.children = append(n.children, build(first[:shared], n.rule, prefixes[:count], numbers))
+		prefixes = prefixes[count:]
+	}
+	return n
+}
+
+// Match returns the index of the rule with the longest prefix of key, or None.
+func (m *Matcher) Match(key []byte) int {
+	n := &m.root
+	for len(key) > len(n.prefix) {
+		i := slices.Index(n.labels, key[len(n.prefix)])
+		if i < 0 {
+			break
+		}
+		child := &n.children[i]
+		if len(key) < len(child.prefix) || string(key[:len(child.prefix)]) != child.prefix {
+			break
+		}
+		n = child
+	}
+	return n.rule
+}

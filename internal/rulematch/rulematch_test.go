@@ -1,0 +1,36 @@
+package rulematch
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/rule"
+)
+
+func TestLongestPrefixInTheDatabaseWins(t *testing.T) {
+	part := rapid.SampledFrom([]string{"a", "b", "ab", "\xff", "@", "@db1", ":", "@db1:", "@db12:"})
+	text := rapid.Map(rapid.SliceOfN(part, 0, 4), func(parts []string) string { return strings.Join(parts, "") })
+	rapid.Check(t, func(t *rapid.T) {
+		var rules []rule.Rule
+		for _, prefix := range slices.Sorted(slices.Values(rapid.SliceOfDistinct(text, rapid.ID).Draw(t, "prefixes"))) {
+			rules = append(rules, rule.Rule{Prefix: prefix})
+		}
+		m := New(rules)
+		for _, key := range rapid.SliceOfN(text, 30, 30).Draw(t, "keys") {
+			want := None
+			db, _ := database.Split([]byte(key))
+			for i, r := range rules {
+				if of, _ := database.Split([]byte(r.Prefix)); of == db && strings.HasPrefix(key, r.Prefix) {
+					want = i
+				}
+			}
+			if got := m.Match([]byte(key)); got != want {
+				t.Fatalf("Match(%q) = %d, want %d", key, got, want)
+			}
+		}
+	})
+}

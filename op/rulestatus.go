@@ -1,0 +1,82 @@
+package op
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/rule"
+)
+
+// RuleStatuses sums up what the replicas report. It returns the rules in their order, and then the keys without a rule. Evict is
+// always the name of the policy that applies.
+func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []rule.Status {
+	all := make([]rule.Status, len(rules), len(rules)+1)
+	for i, r := range rules {
+		r.Evict = r.Policy(cluster).String()
+		all[i].Rule = r
+	}
+	all = append(all, rule.Status{Rule: rule.Rule{Evict: cluster.String()}, Default: true})
+	for _, replicas := range byGroup(nodes) {
+		evicted := make([]uint64, len(all)) // all replicas evict the same keys, but some started later
+		for n, replica := range replicas {
+			for _, s := range replica.Rules.All() {
+				i, known := slices.BinarySearchFunc(rules, s.Prefix, rule.ComparePrefix)
+				if s.Default || !known {
+					i = len(rules)
+				}
+				if n == 0 {
+					all[i].Keys += s.Keys
+					all[i].Bytes += s.Bytes
+				}
+				all[i].Hits += s.Hits
+				all[i].Misses += s.Misses
+				evicted[i] = max(evicted[i], s.Evicted)
+			}
+		}
+		for i, n := range evicted {
+			all[i].Evicted += n
+		}
+	}
+	return all
+}
+
+// byGroup returns the replicas of each group. The first one has applied the most entries.
+func byGroup(nodes []NodeStatus) (groups [][]*ReplicaStatus) {
+	places := map[uint64]int{}
+	for _, node := range nodes {
+		for i := range node.Replicas {
+			r := &node.Replicas[i]
+			switch at, known := places[r.Group]; {
+			case !known:
+				places[r.Group] = len(groups)
+				groups = append(groups, []*ReplicaStatus{r})
+			case r.Applied > groups[at][0].Applied:
+				groups[at] = slices.Insert(groups[at], 0, r)
+			default:
+				groups[at] = append(groups[at], r)
+			}
+		}
+	}
+	return groups
+}
+
+// RuleReport is what a replica reports about rules.
+type RuleReport struct {
+	Rules []rule.Status `codec:"rules"` // with the policy that applies, and the group's share of the quota
+	// Epoch is that of a cluster map whose settings and rules the replica has.
+	Epoch uint64 `codec:"epoch,omitempty"`
+	// Applying says that existing keys are still being assigned to changed rules. The counts are too low meanwhile.
+	Applying bool `codec:"applying,omitempty"`
+}
+
+// All returns the rules. r may be nil.
+func (r *RuleReport) All() []rule.Status {
+	if r == nil {
+		return nil
+	}
+	return r.Rules
+}
+
+// ApplyingRules reports whether a replica is still assigning existing keys to changed rules.
+func ApplyingRules(nodes []NodeStatus) bool {
+	return slices.ContainsFunc(byGroup(nodes), func(of []*ReplicaStatus) bool { return of[0].Rules != nil && of[0].Rules.Applying })
+}

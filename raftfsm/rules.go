@@ -1,0 +1,123 @@
+package raftfsm
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringraft/ringraft/internal/rulematch"
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file applies changed rules to a group, and answers questions about them.
+
+var _ op.Quotas = (*state)(nil)
+
+// setSettings does not evict. Sweeps assign the existing records to changed rules.
+func (s *state) setSettings(settings op.GroupSettings) {
+	s.settings, s.rulesHash, s.grown = settings, hashRules(settings.Rules), s.grown[:0]
+	if s.partitions.configure(settings) {
+		s.cache.Reclassify(&s.partitions)
+	}
+}
+
+func hashRules(rules op.GroupRules) uint64 {
+	if rules == "" {
+		return 0
+	}
+	return xxhash.Sum64String(string(rules))
+}
+
+func (s *state) classifying() bool { return s.cache.Unclassified().Through != 0 }
+
+// classifiedTogether is how many records take about as long to classify as one takes to remove.
+const classifiedTogether = 8
+
+// classifySome classifies the oldest unclassified records. It reports whether there were any.
+func (s *state) classifySome() bool {
+	for i := range classifiedTogether {
+		r, ok := s.cache.ClassifyNext()
+		if !ok {
+			return i > 0
+		}
+		s.partitions.add(r.Slot, r.Key, &r.Item, lru.Stamps{}, 1)
+	}
+	return true
+}
+
+func (s *state) Ruled() bool { return s.partitions.ruled || s.classifying() }
+
+// quota returns the limit of a partition, 0 for none. After a split, the group still has the records of the other half.
+func (s *state) quota(partition int) int64 {
+	if s.owned.Open != 0 || s.foreign() {
+		return 2 * s.partitions.list[partition].quota
+	}
+	return s.partitions.list[partition].quota
+}
+
+func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
+	i := s.partitions.of(key)
+	if s.partitions.list[i].quota == 0 {
+		return 0, 0
+	}
+	return i, s.quota(i) - s.partitions.list[i].kept
+}
+
+func (s *state) OverQuota(quota int, grow int64) *op.Error {
+	p := &s.partitions.list[quota]
+	return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
+		"the prefix %q is at its quota: %d more bytes do not fit beside the %d that %s keeps, and this group's share is %d; delete keys, or raise it with ringraft rule set",
+		p.prefix, grow, p.kept, p.policy, p.quota)}
+}
+
+func (s *state) SizeOf(key []byte) int64 {
+	if r := s.ref(op.SlotOf(key), key); r.Stamp != 0 {
+		return s.partitions.sizeOf(&r)
+	}
+	return 0
+}
+
+// Settings returns the group's settings.
+func (f *FSM) Settings() op.GroupSettings {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.state.settings
+}
+
+// Rules returns the usage of each rule.
+func (f *FSM) Rules() *op.RuleReport {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return &op.RuleReport{Rules: f.state.partitions.statuses(), Applying: f.state.classifying()}
+}
+
+// measuredTogether is about how many records one [op.MeasureRule] looks at. Writes wait meanwhile.
+const measuredTogether = 8192
+
+// MeasureRule answers the operation. Its cursor is a slot and a rank.
+func (v *view) MeasureRule(o op.MeasureRule) (res op.Result) {
+	rules, _, err := o.Rules.Decode()
+	if err != nil {
+		return op.Fail(op.Invalid("rules", "%v", err))
+	}
+	var cursor [10]byte
+	copy(cursor[:], o.Cursor)
+	slot, rank := binary.BigEndian.Uint16(cursor[:]), binary.BigEndian.Uint64(cursor[2:])
+	s, matcher, looked := v.state, rulematch.New(rules), 0
+	for slot < op.Slots && looked < measuredTogether {
+		rank = s.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
+			if looked++; r.Kind <= lru.OwnKinds && s.owned.serves(slot) && !past(r.Deadline, v.now) && matcher.Match(r.Key) == o.Index {
+				res.Number += s.partitions.sizeOf(&r)
+			}
+		})
+		if rank == 0 {
+			slot++
+		}
+	}
+	if slot < op.Slots {
+		res.Next = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint16(nil, slot), rank)
+	}
+	return res
+}

@@ -1,0 +1,160 @@
+package raftfsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+)
+
+func withRules(limit int64, policy rule.Policy, rules ...rule.Rule) op.Configure {
+	return op.Configure{Settings: op.GroupSettings{
+		MaxBytes: limit, Eviction: op.Eviction(policy), Corrected: true, LikeRedis: true, Rules: op.NewGroupRules(rules, op.Slots),
+	}}
+}
+
+func kilo(prefix string, i int) op.Set { return set(fmt.Sprint(prefix, i), strings.Repeat("v", 1000)) }
+
+func pushKilos(key string, n int) op.Element {
+	return op.Element{Key: []byte(key), Name: []byte("rpush"), Args: slices.Repeat([][]byte{make([]byte, 1000)}, n)}
+}
+
+// fillUp writes keys until one is refused.
+func fillUp(t *testing.T, f *FSM, prefix string) {
+	t.Helper()
+	for i := 0; do(t, f, 1, kilo(prefix, i))[0].Err == nil; i++ {
+		if i > 2000 {
+			t.Fatal("no write is refused")
+		}
+	}
+}
+
+func TestEveryKindOfWriteKeepsToAQuota(t *testing.T) {
+	t.Parallel()
+	more := kilo("job:more", 0)
+	both := []op.Op{set("other", "v"), more}
+	for name, o := range map[string]op.Write{
+		"set": more, "push": pushKilos("job:list", 2), "append": op.Splice{Key: []byte("job:0"), At: op.AtEnd, Part: make([]byte, 2000), Max: 1 << 20},
+		"gap":     op.Splice{Key: []byte("job:0"), At: 9000, Part: []byte("v"), Max: 1 << 20},
+		"mset":    op.MSet{Pairs: []op.Pair{{Key: []byte("other")}, {Key: more.Key, Value: more.Value}}},
+		"rewrite": op.Rewrite{Key: more.Key, Root: op.Patch{Middle: make([]byte, 2000)}},
+		"txn":     op.Txn{Then: both}, "once": op.Once{Key: []byte("once"), Txn: op.Txn{Then: both}}, "series": op.Series{Ops: []op.Op{more}},
+		"prepare": op.Prepare{Attempt: attemptOf(1, 1), Ops: both}, "decide": op.Decide{Attempt: attemptOf(1, 1), Commit: true, Ops: both},
+	} {
+		f := limited(1)
+		do(t, f, 1, withRules(8<<20, rule.AllKeysLRU, rule.Rule{Prefix: "job:", Evict: "never", MaxBytes: 1 << 20}))
+		fillUp(t, f, "job:")
+		before := f.Mark().Digest
+		res := do(t, f, 1, o)[0]
+		if name == "series" {
+			res = res.Results[0]
+		}
+		if kindOf(res) != op.KindOutOfMemory || !strings.Contains(res.Err.Message, `"job:"`) || f.Mark().Digest != before {
+			t.Errorf("%s: got %v, want a refusal that names the prefix and changes nothing", name, res.Err)
+		}
+	}
+}
+
+func TestWritesThatAddNothingPassWhenFull(t *testing.T) {
+	t.Parallel()
+	for name, settings := range map[string]op.Configure{
+		"group": withRules(1<<20, rule.NoEviction),
+		"quota": withRules(8<<20, rule.NoEviction, rule.Rule{Prefix: "job:", MaxBytes: 1 << 20}),
+	} {
+		f := limited(1)
+		do(t, f, 1, settings)
+		fillUp(t, f, "job:1000")
+		session := open(t, f, 1)
+		move := func(i int) []op.Op { return []op.Op{kilo("job:", i), op.Delete{Key: kilo("job:1000", i).Key}} }
+		for i, o := range []op.Write{
+			kilo("job:1000", 0), op.Expire{Key: []byte("job:10000"), TTL: 5000}, op.Txn{Then: move(1)},
+			op.Prepare{Attempt: attemptOf(1, 1), Ops: move(2)}, op.Decide{Attempt: attemptOf(2, 1), Commit: true, Ops: move(3)},
+		} {
+			if res := run(t, f, 1, op.Command{Op: o, Session: session, Sequence: uint64(i + 1)}); res.Err != nil {
+				t.Errorf("%s, %s: %v", name, o.Code(), res.Err)
+			}
+		}
+	}
+}
+
+func TestAPrefixOverItsQuotaTakesNothingFromOthers(t *testing.T) {
+	t.Parallel()
+	f := limited(1)
+	do(t, f, 1, withRules(2<<20, rule.AllKeysLRU, rule.Rule{Prefix: "cache:", MaxBytes: 1 << 20}))
+	for i := range 975 { // nearly all of the other MiB
+		do(t, f, 1, kilo("old:", i))
+	}
+	for i := range 500 {
+		do(t, f, 1, pushKilos(fmt.Sprint("cache:", i), 20), kilo("cache:s", i))
+	}
+	if got := f.Rules().Rules; got[0].Keys != 975 || got[1].Bytes > 1<<20 || got[1].Bytes < 1000<<10 {
+		t.Errorf("got %+v, want all old keys and a full cache", got)
+	}
+}
+
+func TestALargeCollectionIsEvictedInSmallSteps(t *testing.T) {
+	t.Parallel()
+	f := limited(1)
+	do(t, f, 1, withRules(8<<20, rule.AllKeysLRU))
+	for range 60 {
+		do(t, f, 1, pushKilos("large", 100))
+	}
+	for i := range 7000 {
+		before := f.state.cache.Len()
+		if do(t, f, 1, kilo("k", i)); before-f.state.cache.Len() > 2*ghostPages {
+			t.Fatalf("one write removed %d records", before-f.state.cache.Len())
+		}
+	}
+	if got := f.Stats(); got.Keys != 7000 || got.Evicted != 1 || got.Bytes > 8<<20 {
+		t.Errorf("got %+v, want only the collection evicted", got)
+	}
+}
+
+func TestLocksAndProtectedKeysStayUnderEveryPolicy(t *testing.T) {
+	t.Parallel()
+	for policy := range rule.NoEviction + 1 {
+		f := limited(1)
+		do(t, f, 1, withRules(1<<20, policy), op.Set{Key: []byte("lock"), Value: []byte("token"), TTL: 100, Lock: true},
+			op.Set{Key: []byte("protected"), TTL: 100, Protect: true}, op.Acquire{Name: []byte("named"), Units: 1, Of: 1, TTL: 1000})
+		for i := range 3000 {
+			o := kilo("k", i)
+			o.TTL = 60_000
+			do(t, f, 1, o)
+		}
+		if got := f.Stats(); !get(f, "lock", 0).Found || !get(f, "protected", 0).Found || got.NamedLocks != 1 || (got.Evicted == 0) != (policy == rule.NoEviction) {
+			t.Errorf("%s: %+v", policy, got)
+		}
+	}
+}
+
+func TestAMediaTypeLivesAsLongAsItsValue(t *testing.T) {
+	t.Parallel()
+	f := limited(1)
+	do(t, f, 1, withRules(1<<20, rule.AllKeysLRU, rule.Rule{Prefix: "kept", Evict: "never"}))
+	for _, key := range []string{"kept", "cached"} {
+		do(t, f, 1, set(key, "{}"), op.Set{Key: op.MediaKey([]byte(key)), Value: []byte("type")})
+	}
+	for i := range 2000 {
+		do(t, f, 1, kilo("k", i))
+	}
+	if !get(f, string(op.MediaKey([]byte("kept"))), 0).Found || f.state.attached.media != 1 {
+		t.Errorf("%d media types are left, want that of the kept key", f.state.attached.media)
+	}
+}
+
+func TestAMeasurementContinuesAtItsCursor(t *testing.T) {
+	t.Parallel()
+	f := limited(1 << 30)
+	fill(t, f, 20_000, 10)
+	o, sum, calls := op.MeasureRule{Rules: op.NewGroupRules([]rule.Rule{{Prefix: "k"}}, op.Slots)}, int64(0), 0
+	for ; calls == 0 || len(o.Cursor) > 0; calls++ {
+		res := f.Read(o, 0, nil)
+		sum, o.Cursor = sum+res.Number, res.Next
+	}
+	if want := f.Stats().Bytes; sum != want || calls != 3 {
+		t.Errorf("%d bytes in %d calls, want %d in 3", sum, calls, want)
+	}
+}

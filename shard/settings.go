@@ -1,0 +1,66 @@
+package shard
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// Settings and rules go from the cluster map into the log of each group. So they change at the same index on all replicas.
+
+// newSettings returns the settings of the cluster map, and whether the group has older ones that differ.
+func (g *group) newSettings() (want op.GroupSettings, differ bool) {
+	m := g.current()
+	want = op.GroupSettings{
+		MaxBytes: m.Settings.MaxBytes, Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
+		Corrected: m.FeatureLevel >= op.Corrections, LikeRedis: m.FeatureLevel >= op.LikeRedis,
+	}
+	have := g.fsm.Settings()
+	if want.Epoch <= have.Epoch {
+		return have, false
+	}
+	if len(m.Rules) > 0 {
+		want.Rules = op.NewGroupRules(m.Rules, m.NumSlots(g.id))
+	}
+	return want, want.Packed() != have.Packed() || want.Rules != have.Rules
+}
+
+// configure proposes new settings. Only the leader does this.
+func (g *group) configure() {
+	want, differ := g.newSettings()
+	if !differ || !g.configuring.CompareAndSwap(false, true) {
+		return
+	}
+	configure := op.Configure{Settings: want}
+	g.propose(configure, commandOf(configure), replyFunc(func(op.Result) {
+		g.configuring.Store(false)
+	}))
+}
+
+// settingsEpoch returns the epoch of a map whose settings the replica has.
+func (g *group) settingsEpoch() uint64 {
+	if want, differ := g.newSettings(); !differ {
+		return want.Epoch
+	}
+	return g.fsm.Settings().Epoch
+}
+
+// awaitSettings returns the result of a change of the map once all leaders obey it, or after spreadTime.
+func awaitSettings(ctx context.Context, n *Node, p proposal) op.Result {
+	if p.err() != nil {
+		return p.result()
+	}
+	ctx, cancel := context.WithTimeout(ctx, spreadTime)
+	defer cancel()
+	n.awaitMap(ctx, p.Epoch)
+	nodes := slices.DeleteFunc(nodeIDs(n.Map()), func(id string) bool { return id != n.cfg.ID && !n.peers.Reachable(id) })
+	behind := func(s op.NodeStatus) bool {
+		return slices.ContainsFunc(s.Replicas, func(r op.ReplicaStatus) bool {
+			return r.Role == roleLeader && r.Rules != nil && r.Rules.Epoch < p.Epoch
+		})
+	}
+	for try := 0; slices.ContainsFunc(n.statuses(ctx, nodes), behind) && pauses.Pause(ctx, try) == nil; try++ {
+	}
+	return p.result()
+}
