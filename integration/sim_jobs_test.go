@@ -213,3 +213,29 @@ func TestSimElementsComeBackFromDeadNodes(t *testing.T) {
 		}
 	}
 }
+
+// TestSimElementsComeBackAfterAnEarlierDeath: a worker that was idle learns of a dead node only when it registers its next job there.
+func TestSimElementsComeBackAfterAnEarlierDeath(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, c *simCluster) {
+		front := c.serveRedis("n1")
+		connect := func() *redisConn {
+			near, far := net.Pipe()
+			front.conns <- far
+			return &redisConn{near, bufio.NewReader(near)}
+		}
+		last := func(conn *redisConn, want string, args ...string) {
+			t.Helper()
+			defer conn.conn.Close()
+			if got, err := conn.do(args...); !strings.Contains(got, want) {
+				t.Errorf("%q: got %q, %v, want %q", args, got, err, want)
+			}
+		}
+		worker := connect()
+		last(connect(), ":1", "LPUSH", "q", "job")
+		c.halt("n3")
+		time.Sleep(5 * time.Second)
+		last(worker, "job", "BRPOP", "q", "15")
+		last(connect(), "job", "BRPOP", "q", "15") // this client came after the death, so it keeps the job
+		last(connect(), "*-1", "BRPOP", "q", "15")
+	})
+}

@@ -61,6 +61,7 @@ type conn struct {
 	waited        time.Duration                  // used only by the reader: how long the present command has waited for others
 	blocked       atomic.Pointer[waiting.Waiter] // while it waits, see waitIn
 	popped        [][]byte                       // used only by the reader: the deliveries of the present command
+	absentNodes   absentNodes                    // guarded by the mutex of the server's deliveries
 
 	mu       sync.Mutex
 	label    label           // for CLIENT LIST, so other connections read it; only the reader changes it
@@ -76,7 +77,7 @@ func newConn(s *Server, c net.Conn) *conn {
 	socket := stream.NewSocket(c)
 	x := &conn{
 		server: s, conn: socket, id: s.lastID.Add(1), since: time.Now(), session: newSession(s.read, s.cfg.Users.Anybody()), proto: 2,
-		orderByKey: s.cfg.OrderByKey,
+		orderByKey: s.cfg.OrderByKey, absentNodes: absentNodes{away: s.away()},
 	}
 	x.account = s.cfg.Memory.Open(x.evict)
 	x.queued.Account, x.subscribed.Account, x.batch.memory.Account = x.account, x.account, x.account

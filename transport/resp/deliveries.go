@@ -21,8 +21,8 @@ import (
 //
 //   - the client pops again. Before that, a library registers the job that it has got. If it cannot, since its node has died, it forgets the
 //     job. Or
-//   - two seconds have passed. But if the client has closed the connection, and another node has died at that time, the elements come back:
-//     Celery registers jobs at any node, and closes all connections if that fails.
+//   - two seconds have passed. But if the client has closed the connection, and another node has died or returned since its previous pop, the
+//     elements come back: Celery registers jobs at any node, and closes all connections if that fails.
 //
 // See docs/decisions/0072-deliveries.md.
 
@@ -51,6 +51,20 @@ type undelivered struct {
 	sent     time.Time
 	followed bool // the client has popped again
 	closed   bool // the answer has arrived, and then the connection was closed
+}
+
+// absentNodes is which other nodes were away when a connection was opened, or last had a delivery.
+type absentNodes struct {
+	away    []string
+	changed time.Time
+}
+
+// lastChange returns when a node was last found to have died or returned. One that returns answers LOADING at first.
+func (n *absentNodes) lastChange(away []string) time.Time {
+	if !slices.Equal(away, n.away) {
+		n.away, n.changed = away, time.Now()
+	}
+	return n.changed
 }
 
 // delivers reports whether all nodes of the cluster know deliveries.
@@ -138,8 +152,8 @@ func (a *answers) arrived(socket *stream.Socket) int {
 	return written - inTransit
 }
 
-// delivered returns the keys of the deliveries that are to be removed, and whether there are others. died is when a node has last died.
-func (a *answers) delivered(socket *stream.Socket, died time.Time) (keys [][]byte, more bool) {
+// delivered returns the keys of the deliveries that are to be removed, and whether there are others. changed is from lastChange.
+func (a *answers) delivered(socket *stream.Socket, changed time.Time) (keys [][]byte, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	arrived := a.arrived(socket)
@@ -149,7 +163,7 @@ func (a *answers) delivered(socket *stream.Socket, died time.Time) (keys [][]byt
 			return arrived < 0
 		case !u.followed && time.Since(u.sent) < registerTime:
 			return false
-		case u.followed || !u.closed || died.Add(registerTime).Before(u.sent):
+		case u.followed || !u.closed || changed.Add(registerTime).Before(u.sent):
 			keys = append(keys, u.key)
 		}
 		return true
@@ -169,19 +183,13 @@ func (d *deliveries) add(c *conn) {
 
 // confirmDeliveries removes deliveries until there are none.
 func (s *Server) confirmDeliveries() {
-	var died time.Time
-	away := s.away()
 	for pause := soonestConfirmation; ; {
 		select {
 		case <-time.After(pause):
 		case <-s.ctx.Done(): // a process that is killed could not do more, either
 			return
 		}
-		before := away
-		if away = s.away(); slices.ContainsFunc(away, func(node string) bool { return !slices.Contains(before, node) }) {
-			died = time.Now()
-		}
-		delivered, more := s.deliveries.delivered(died)
+		delivered, more := s.deliveries.delivered(s.away())
 		if pause = min(2*pause, latestConfirmation); len(delivered) > 0 {
 			pause = soonestConfirmation
 			s.removeDeliveries(delivered)
@@ -193,11 +201,11 @@ func (s *Server) confirmDeliveries() {
 }
 
 // delivered returns the keys of the deliveries that are to be removed, and whether there are others.
-func (d *deliveries) delivered(died time.Time) (keys [][]byte, more bool) {
+func (d *deliveries) delivered(away []string) (keys [][]byte, more bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for c := range d.open {
-		of, others := c.out.delivered(c.conn, died)
+		of, others := c.out.delivered(c.conn, c.absentNodes.lastChange(away))
 		if keys = append(keys, of...); !others {
 			delete(d.open, c)
 		}

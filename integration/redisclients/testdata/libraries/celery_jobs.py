@@ -11,6 +11,8 @@ import work
 
 address = os.environ["ADDRESS"]
 app = celery.Celery("celery_jobs", broker=f"redis://{address}/0", backend=f"redis://{address}/1")
+# A job that a worker has registered, but not begun, returns after this time. The default is an hour.
+app.conf.broker_transport_options = {"visibility_timeout": 10, "unacked_mutex_expire": 5}
 client = redis.Redis.from_url(f"redis://{address}/0")
 
 
@@ -36,7 +38,7 @@ def main():
     work.jobs(
         send=lambda i: work.insist(square.delay, i),
         done=done,
-        waits=lambda: client.llen("celery") > 0,
+        waits=lambda: client.exists("celery", "unacked") > 0,
         restart=restart,
     )
 
