@@ -158,3 +158,35 @@ func TestAMeasurementContinuesAtItsCursor(t *testing.T) {
 		t.Errorf("%d bytes in %d calls, want %d in 3", sum, calls, want)
 	}
 }
+
+func TestALockedCollectionIsNotEvicted(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []rule.Policy{rule.AllKeysLRU, rule.AllKeysLFU, rule.VolatileTTL} {
+		f := limited(1)
+		do(t, f, 1, withRules(1<<20, policy), pushKilos("list", 10), op.Expire{Key: []byte("list"), TTL: 1000},
+			op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{pushKilos("list", 1)}})
+		for i := range 3000 {
+			o := kilo("k", i)
+			o.TTL = 60_000
+			do(t, f, 1, o)
+		}
+		if got := f.Stats().Bytes; got > 1<<20 || !f.Read(op.Stat{Key: []byte("list")}, 0, nil).Found {
+			t.Errorf("%s: %d bytes; want the list kept, and other keys evicted", policy, got)
+		}
+	}
+}
+
+func TestASnapshotHasRulesAndARestoreUnderWay(t *testing.T) {
+	t.Parallel()
+	f, key := limited(1), []byte("cache:1")
+	do(t, f, 1, withRules(8<<20, rule.NoEviction, rule.Rule{Prefix: "cache:", Evict: "lru"}),
+		op.Refill{Restore: 5, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}})
+	other := restored(t, persist(t, takeSnapshot(t, f)))
+	for _, o := range []op.Write{op.Suspend{Restore: 5}, op.EndRestore{Restore: 5, Done: true, FreshIDs: true}, op.Sweep{Limit: 9}} {
+		do(t, f, 2, o)
+		do(t, other, 2, o)
+	}
+	if got := other.Rules().Rules; f.Mark() != other.Mark() || got[1].Keys != 1 {
+		t.Errorf("marks %v and %v, rules %+v; want equal marks, and the key under its rule", f.Mark(), other.Mark(), got)
+	}
+}

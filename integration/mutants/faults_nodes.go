@@ -67,7 +67,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictunmoved", what: "A record that was read keeps its place in the order of eviction.",
-		edits: []edit{{`if !s.cache.Old(slot, key) {`, `if true {`}},
+		edits: []edit{{`; s.cache.Old(slot, key) {`, `; false {`}},
 		nets:  []net{{"TestStateIsThatOfAPlainMap"}},
 	},
 	{
@@ -77,7 +77,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictprotected", what: "Protected records are in the list of what may be evicted.",
-		edits: []edit{{`func (n *node) listed() bool { return !n.is(flagProtected) }`, `func (n *node) listed() bool { return true }`}},
+		edits: []edit{{`if !p.ruled {`, `if protected = false; !p.ruled {`}},
 		nets:  []net{{"TestSimProtectedRecordsAreNeverEvicted"}, {"TestStateScenarios"}},
 	},
 	{
@@ -87,8 +87,23 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictsticky", what: "What SETNX has created is evicted as any record is.",
-		edits: []edit{{`s.cache.StickyBytes() <= others:`, `others >= 0 && other.Stamp < sticky.Stamp:`}},
+		edits: []edit{{`of.sticky.bytes <= of.plain.bytes+of.used.bytes:`, `c.stampOf(other) < c.stampOf(sticky):`}},
 		nets:  []net{{"TestStickyRecordsAreEvictedAfterOthers"}},
+	},
+	{
+		name: "evictprepared", what: "A collection is evicted while a transaction has prepared changes of its pages.",
+		edits: []edit{{`case ok && s.pinned(&r):`, `case false:`}},
+		nets:  []net{{"TestALockedCollectionIsNotEvicted"}},
+	},
+	{
+		name: "pageless", what: "The pages of a collection stay in the count of its rule.",
+		edits: []edit{{`grown += sign * sum.bytes`, `grown += max(sign, 0) * sum.bytes`}},
+		nets:  []net{{"TestEvictionsFollowPoliciesAndRules"}},
+	},
+	{
+		name: "noquota", what: "A prefix over its quota evicts the keys of others.",
+		edits: []edit{{`for s.grown[i].bytes > 0 &&`, `for i < 0 &&`}},
+		nets:  []net{{"TestAPrefixOverItsQuotaTakesNothingFromOthers"}},
 	},
 
 	// What is kept on disk.

@@ -20,7 +20,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "evictevents", what: "Events are evicted like cached values.",
-		edits: []edit{{`case n.kind() == EventKind:`, `case n.kind() == EventKind && false:`}},
+		edits: []edit{{`if n.kind() == EventKind {`, `if false {`}},
 		nets:  []net{{"TestEventsMakeRoomTheOldestFirst"}},
 	},
 

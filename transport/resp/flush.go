@@ -29,6 +29,8 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 	if !one {
 		prefix = nil
 	}
+	defer func(level op.Level) { c.session.Level = level }(c.session.Level)
+	c.session.Level = op.Linearizable // a replica that lags would hide keys
 	node := c.session
 	node.User = access.System // no prefix covers the keys of attached records
 	kept, err := beginFlush(ctx, c, q, node)

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// listedRules waits until the counts are complete.
+func listedRules(t *testing.T, s *shell) (all []ruleDocument) {
+	t.Helper()
+	o := s.run(t, "rule", "list", "-o", "json")
+	for strings.Contains(o.err, "incomplete") {
+		o = s.run(t, "rule", "list", "-o", "json")
+	}
+	for line := range strings.Lines(o.out) {
+		var doc ruleDocument
+		if err := json.Unmarshal([]byte(line), &doc); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, doc)
+	}
+	return all
+}
+
+func importKilos(t *testing.T, s *shell, prefix string, n int) {
+	t.Helper()
+	var records strings.Builder
+	for i := range n {
+		fmt.Fprintf(&records, "{\"key\":\"%s%d\",\"value\":\"%01000d\"}\n", prefix, i, i)
+	}
+	if o := s.runWith(t, records.String(), "import", "-"); o.code != exitDone {
+		t.Fatalf("import: %+v", o)
+	}
+}
+
+func TestRulesThatWouldEvictNeedForce(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	importKilos(t, s, "cache:page:", 2000)
+	for line, want := range map[string]string{
+		"cache: --evict lru --max-bytes 1MiB": "evicted at once", "cache: --evict never --max-bytes 1MiB": "would fail at once",
+		"cache: --evict fifo": "not a policy", "cache: --max-bytes 1PiB": "above the cluster's memory", "cache: --max-bytes much": "no size",
+		"cache:* --no-flush": "not a pattern", "--db 16": "between 0 and 15", "--no-flush": "name a PREFIX",
+	} {
+		s.run(t, strings.Fields("rule set "+line)...).check(t, exitUsage, "", want)
+	}
+	s.run(t, "rule", "remove", "cache:").check(t, exitNotFound, "", "cache:")
+	s.run(t, "rule", "set", "cache:page:", "--no-flush").check(t, exitDone, "", "no flush")
+	s.run(t, "rule", "set", "cache:page:", "--evict", "never").check(t, exitDone, "", "noeviction, no flush")
+	s.run(t, "rule", "set", "cache:", "--max-bytes", "1MiB").check(t, exitDone, "", "quota 1MiB")
+	s.run(t, "rule", "remove", "cache:page:").check(t, exitUsage, "", "evicted at once")
+	s.run(t, "get", "cache:page:1")
+	s.run(t, "get", "cache:other")
+	if got := listedRules(t, s); len(got) != 3 || got[0].Keys != 0 || got[0].Misses != 1 || got[1].Keys != 2000 || got[1].Hits != 1 {
+		t.Fatalf("got %+v, want all keys under the longer prefix", got)
+	}
+	s.run(t, "rule", "remove", "cache:page:", "--force").check(t, exitDone, "", "")
+	got := listedRules(t, s)[0]
+	for got.Bytes > 1<<20 {
+		got = listedRules(t, s)[0]
+	}
+	if got.Keys < 960 || got.Keys+int64(got.Evicted) != 2000 {
+		t.Errorf("got %+v, want a full quota, and the other keys evicted", got)
+	}
+}
+
+func TestRulesSurviveSplitsAndRestores(t *testing.T) {
+	t.Parallel()
+	s, other, file := newShell(t), newShell(t), filepath.Join(t.TempDir(), "backup")
+	s.run(t, "rule", "set", "--db", "3", "--evict", "lru", "--max-bytes", "4MiB", "--no-flush").check(t, exitDone, "", "@db3:")
+	s.run(t, "cluster", "config", "set", "maxmemory-policy", "noeviction")
+	importKilos(t, s, "@db3:", 3000) // over half of the quota, so that a split could evict
+	want := listedRules(t, s)
+	for _, line := range []string{"cluster groups 5", "cluster watch --until-settled", "snapshot save " + file} {
+		if o := s.run(t, strings.Fields(line)...); o.code != exitDone {
+			t.Fatalf("%s: %+v", line, o)
+		}
+	}
+	other.run(t, "snapshot", "restore", file).check(t, exitDone, "3000 records restored\n", "")
+	if got := listedRules(t, other); len(got) != 2 || got[0] != want[0] || got[1].Evict != "noeviction" {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	importKilos(t, s, "@db3:more", 3000)
+	got := listedRules(t, s)[0]
+	for got.Bytes > 4<<20 { // until the groups have their new shares
+		got = listedRules(t, s)[0]
+	}
+	if got.Bytes < 4000<<10 {
+		t.Errorf("got %+v after the splits, want a full quota", got)
+	}
+}

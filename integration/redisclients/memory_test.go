@@ -1,0 +1,131 @@
+package redisclients
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// TestCacheSessionsAndJobsShareACluster lets a cache overflow the memory ten times, while each node is killed and somebody flushes.
+// The first half is bounded by its quota, and the second half by the groups' limits.
+func TestCacheSessionsAndJobsShareACluster(t *testing.T) {
+	t.Parallel()
+	const sessions, memory, entry, rounds = 1000, 8 << 20, 8 << 10, 4
+	needPackages(t)
+	d, ctx := start(t), t.Context()
+	for _, line := range []string{
+		"cluster config set max-bytes 2MiB", "cluster config set maxmemory-policy allkeys-lru", "rule set cache: --evict lru --max-bytes 4MiB",
+		"rule set --db 1 --evict never --no-flush", "rule set {bullmq}: --evict never --no-flush",
+	} {
+		d.ringraft(t, strings.Fields(line)...).ends(0)
+	}
+	address := d.balance(t)
+	cache, logins := open(t, redis.NewClient(&redis.Options{Addr: address})), open(t, redis.NewClient(&redis.Options{Addr: address, DB: 1}))
+	writeAll(t, logins, sessions, func(p redis.Pipeliner, i int) { p.Do(ctx, "SET", fmt.Sprint("session:", i), i, "EX", 3600) })
+	jobs := library{name: "BullMQ", work: nodeJS("bullmq.js")}.begin(t, address)
+	within(t, 3*patience, "BullMQ works", jobs.proceeds(t))
+	body := strings.Repeat("x", entry/4)
+	for round := range rounds {
+		if round == rounds/2 {
+			eventually(t, "a flush succeeds", func() error { return cache.FlushAll(ctx).Err() })
+			if left, err := cache.Keys(ctx, "cache:*").Result(); len(left) > 0 || err != nil {
+				t.Fatalf("%d cached keys after the flush, %v", len(left), err)
+			}
+			d.ringraft(t, "rule", "set", "cache:", "--max-bytes", "0").ends(0)
+		}
+		if round > 0 {
+			d.allLead(t)
+			d.kill(t, round)
+		}
+		writeAll(t, cache, 10*memory/entry/rounds, func(p redis.Pipeliner, i int) {
+			p.HSet(ctx, fmt.Sprint("cache:", round, ":", i), "a", body, "b", body, "c", body, "d", body)
+		})
+		within(t, 3*patience, "BullMQ works", jobs.proceeds(t))
+	}
+	jobs.end()
+	if <-jobs.ended; jobs.err != nil {
+		t.Errorf("BullMQ: %v", jobs.err)
+	}
+	d.allLead(t)
+	if left, err := logins.Keys(ctx, "session:*").Result(); len(left) != sessions {
+		t.Errorf("%d sessions, %v; want %d", len(left), err, sessions)
+	}
+	if left, err := cache.Keys(ctx, "cache:*").Result(); len(left) <= memory/2/entry || len(left) > memory/entry {
+		t.Errorf("%d cached keys, %v; want the memory full", len(left), err)
+	}
+	d.ringraft(t, "cluster", "events").ends(0, `FLUSHALL by user "default" from 127.`)
+}
+
+// writeAll sends n writes in pipelines, and repeats those that fail for other reasons than memory.
+func writeAll(t *testing.T, c *redis.Client, n int, write func(p redis.Pipeliner, i int)) {
+	t.Helper()
+	const batch = 50
+	for first := 0; first < n; first += batch {
+		eventually(t, "a pipeline succeeds", func() error {
+			p := c.Pipeline()
+			for i := first; i < min(first+batch, n); i++ {
+				write(p, i)
+			}
+			_, err := p.Exec(t.Context())
+			if redis.HasErrorPrefix(err, "OOM") {
+				t.Fatal(err)
+			}
+			return err
+		})
+	}
+}
+
+var traceLength = flag.Int("trace", 0, "TestHitRate replays so many `requests`")
+
+// TestHitRate replays one skewed trace on a cache of hashes in Redis, and in a cluster that holds as many keys.
+func TestHitRate(t *testing.T) {
+	if *traceLength == 0 {
+		t.Skip("needs -trace")
+	}
+	const keyBytes = 64 + len("page:0000000") + 234 // logical
+	for _, policy := range []string{"allkeys-lru", "allkeys-lfu"} {
+		t.Run(policy, func(t *testing.T) {
+			theirs, keys := replayTrace(t, startRedis(t, "maxmemory 12mb\nhash-max-listpack-value 256\nmaxmemory-policy "+policy).Client)
+			c := start(t).client(t, 1)
+			if err := c.Do(t.Context(), "CONFIG", "SET", "maxmemory", keys*int64(keyBytes), "maxmemory-policy", policy).Err(); err != nil {
+				t.Fatal(err)
+			}
+			ours, held := replayTrace(t, c)
+			t.Logf("hits: Ringraft %.2f %% with %d keys, Redis %.2f %% with %d keys", ours, held, theirs, keys)
+			if held > keys || policy == "allkeys-lru" && ours < theirs {
+				t.Error("want at least the hit rate of Redis, with no more keys")
+			}
+		})
+	}
+}
+
+// replayTrace reads keys, and writes those that it misses. It returns the hit rate of the second half in percent.
+func replayTrace(t *testing.T, c *redis.Client) (rate float64, keys int64) {
+	const batch = 200
+	ctx, zipf, hits := t.Context(), rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.01, 10, 1e6), 0
+	for done := 0; done < *traceLength; done += batch {
+		reads, writes := c.Pipeline(), c.Pipeline()
+		for range batch {
+			reads.HGetAll(ctx, fmt.Sprintf("page:%07d", zipf.Uint64()))
+		}
+		replies, err := reads.Exec(ctx)
+		for _, reply := range replies {
+			if len(reply.(*redis.MapStringStringCmd).Val()) == 0 {
+				writes.Do(ctx, "HSET", reply.Args()[1], "body", strings.Repeat("x", 200))
+			} else if done >= *traceLength/2 {
+				hits++
+			}
+		}
+		if err == nil {
+			_, err = writes.Exec(ctx)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return 200 * float64(hits) / float64(*traceLength), c.DBSize(ctx).Val()
+}
