@@ -28,7 +28,7 @@ const (
 func NewWire(nodes []string, level client.Level, timeout time.Duration) (*Sockets, error) {
 	read := op.Request{Level: op.Local}
 	switch {
-	case level == client.Session || level == client.Linearizable:
+	case level == client.Session || level == client.Linearizable || level == client.Available:
 		return nil, op.Invalid("read", "is %v; bare connections read at the levels fresh, local and bounded", level)
 	case level == client.Fresh:
 		read = op.Request{Level: op.Fresh}

@@ -1,14 +1,16 @@
 package client
 
 import (
+	"context"
 	"math"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/readlevel"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// Level says how old the answer to a read may be: Fresh, Linearizable, Session, Local or Bounded. The
+// Level says how old the answer to a read may be: Fresh, Available, Linearizable, Session, Local or Bounded. The
 // zero Level is Fresh.
 type Level int64
 
@@ -25,6 +27,9 @@ const (
 	// Local shows some committed value, perhaps an old one. It may miss the client's own last
 	// write. Any replica can answer.
 	Local Level = -2
+	// Available is Fresh if that can be proven, and otherwise Local, for example without a majority. When an outage begins, reads wait
+	// for half a second, or for [Config].AttemptTimeout if that is longer. Later ones do not wait. [TrackStale] tells which level answered.
+	Available Level = -4
 
 	tooShort Level = math.MinInt64 // a bound that no Level stands for
 )
@@ -38,14 +43,24 @@ func Bounded(age time.Duration) Level {
 	return Level(age.Milliseconds())
 }
 
-// ParseLevel returns the level with that name: fresh, linearizable, session, local, or bounded=AGE with a
+// TrackStale returns a context for reads at level [Available]. stale reports whether any read with that context was answered at level
+// [Local]. Its answer may then be out of date, also if it was ErrNotFound.
+//
+//	ctx, stale := client.TrackStale(ctx)
+//	v, err := c.Get(ctx, "price:17", client.At(client.Available))
+//	if stale() { ... }
+func TrackStale(ctx context.Context) (_ context.Context, stale func() bool) {
+	return caller.TrackStale(ctx)
+}
+
+// ParseLevel returns the level with that name: fresh, available, linearizable, session, local, or bounded=AGE with a
 // duration such as 2s.
 func ParseLevel(text string) (Level, error) {
 	level, bound, err := readlevel.Parse(text)
 	if err != nil {
 		return 0, err
 	}
-	for _, l := range []Level{Fresh, Linearizable, Session, Local} {
+	for _, l := range []Level{Fresh, Available, Linearizable, Session, Local} {
 		if l.wire() == level {
 			return l, nil
 		}
@@ -69,6 +84,8 @@ func (l Level) wire() op.Level {
 		return op.Session
 	case Linearizable:
 		return op.Linearizable
+	case Available:
+		return op.Available
 	case Fresh:
 		return op.Fresh
 	}

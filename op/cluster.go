@@ -119,6 +119,8 @@ type ReplicaStatus struct {
 	NamedLocks int64 `codec:"named_locks,omitempty"` // locks of clients
 	Waits      int64 `codec:"waits,omitempty"`       // reads that wait for a change: watches, and clients that wait for a lock
 
+	Fallbacks uint64 `codec:"fallbacks,omitempty"` // reads at level [Fallback] since the replica started
+
 	Time    int64  `codec:"time"`    // of the state, in ms since the Unix epoch
 	Limit   int64  `codec:"limit"`   // of Bytes
 	Evicted uint64 `codec:"evicted"` // records that this replica has evicted since its node's start

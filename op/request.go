@@ -17,9 +17,17 @@ const (
 	// Fresh shows the same as Linearizable. A replica with a lease answers from its own memory, and asks
 	// nobody. That is right as long as the clocks of the nodes run at the same speed, within 5 %.
 	Fresh Level = 4
+	// Fallback is Local for a read that could not be answered at level Fresh. Replicas count these reads. It needs the feature level
+	// [MemoryRules].
+	Fallback Level = 5
+	// Available is Fresh if that can be proven in time, and otherwise Local. No request has this level: callers send Fresh, and then
+	// Fallback.
+	Available Level = 6
 )
 
-var levelNames = [...]string{Local: "local", Session: "session", Bounded: "bounded", Linearizable: "linearizable", Fresh: "fresh"}
+var levelNames = [...]string{
+	Local: "local", Session: "session", Bounded: "bounded", Linearizable: "linearizable", Fresh: "fresh", Fallback: "fallback", Available: "available",
+}
 
 // String returns the level's name as the command line spells it.
 func (l Level) String() string {
@@ -80,7 +88,7 @@ func DecodeRequest(b []byte) (Request, error) {
 	var req Request
 	req.Epoch = r.uint("epoch")
 	level := r.uint("level")
-	if level > uint64(Fresh) {
+	if level > uint64(Fallback) {
 		r.fail("level: %d is no read level", level)
 	}
 	req.Level = Level(level)

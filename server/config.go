@@ -82,7 +82,7 @@ type Config struct {
 	// when it starts. 0 changes nothing.
 	MaxMemory int64
 
-	// RedisRead is the read level of Redis clients that ask for none: fresh, linearizable, session,
+	// RedisRead is the read level of Redis clients that ask for none: fresh, available, linearizable, session,
 	// local, or bounded=AGE, for example bounded=2s. "" means fresh.
 	RedisRead string
 	// RedisOrder is what keeps its order for Redis clients that send no WRITEORDER: all writes of a "connection", or only the commands on

@@ -91,6 +91,7 @@ var replicaMetrics = []replicaMetric{
 	{gauge("replica_limit_bytes", "The setting max-bytes. At the limit, records are evicted.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Limit) }},
 	{counter("replica_evicted", "Records that were evicted to make room.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Evicted) }},
 	{counter("replica_expired", "Records that were removed after their deadline.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Expired) }},
+	{counter("replica_fallback_reads", "Reads at level available that were answered at level local, so perhaps with old data.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Fallbacks) }},
 	{gauge("replica_sessions", "Sessions of clients.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Sessions) }},
 	{gauge("replica_locks", "Locks of clients.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.NamedLocks) }},
 	{gauge("replica_waits", "Reads that wait for a change: watches, and clients that wait for a lock.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Waits) }},

@@ -67,6 +67,8 @@ type group struct {
 	ahead atomic.Pointer[moment]
 	// leaderAhead is what to add to this node's clock for the leader's, in ms.
 	leaderAhead atomic.Int64
+	// fallbacks counts the answered reads at level Fallback.
+	fallbacks atomic.Uint64
 	// received is the index of the last entry that the replica here has received, and unmarked that of the last one without marks.
 	received, unmarked atomic.Uint64
 

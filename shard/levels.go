@@ -23,6 +23,11 @@ func (g *group) read(o op.Read, level op.Level, bound uint64, reply op.Replier) 
 		if !g.readFresh(o, reply) {
 			g.read(o, op.Linearizable, 0, reply)
 		}
+	case op.Fallback:
+		if g.answers(0) {
+			g.fallbacks.Add(1)
+		}
+		g.read(o, op.Local, 0, reply)
 	case op.Linearizable:
 		if !g.replica.Leads() {
 			reply.Reply(op.Fail(g.elsewhere()))
@@ -50,6 +55,9 @@ func (g *group) read(o op.Read, level op.Level, bound uint64, reply op.Replier) 
 		}
 	}
 }
+
+// showsLatest reports whether a read at a level must show all acknowledged writes.
+func showsLatest(level op.Level) bool { return level == op.Linearizable || level == op.Fresh }
 
 // answers reports whether a read at level Local or Session can be answered at once. bound is the
 // index that it must show, or 0.

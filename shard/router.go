@@ -47,7 +47,7 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 	}
 	o, reads := req.Op.(op.Read)
 	m := n.current.Load()
-	if !reads || req.Level < op.Linearizable || m.Epoch == 0 || admit(m, req) != nil {
+	if !reads || !showsLatest(req.Level) || m.Epoch == 0 || admit(m, req) != nil {
 		n.serve(req, reply)
 		return
 	}
@@ -113,7 +113,7 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 			g.read(o, req.Level, req.Bound, reply)
 			return
 		}
-		if err.Next() == op.AskElsewhere && req.Level < op.Linearizable {
+		if err.Next() == op.AskElsewhere && !showsLatest(req.Level) {
 			err.Node = cmp.Or(n.neighbour(m, m.GroupOf(o.Slot(0))), err.Node)
 		}
 		reply.Reply(op.Fail(err))

@@ -137,7 +137,7 @@ func (b *benchRun) readWork(f *flags) {
 	}
 	b.level = f.level()
 	d := &b.described
-	if d.Target == onWire && (reads < 1 || b.level == client.Linearizable || b.level == client.Session) {
+	if d.Target == onWire && (reads < 1 || b.level == client.Linearizable || b.level == client.Session || b.level == client.Available) {
 		f.refuse(usagef("--wire needs --op get, and --read fresh, local or bounded=AGE"))
 	}
 	if reads == 0 && f.c.IsSet("no-fill") {

@@ -38,7 +38,7 @@ func flagChoices(flag string) []string {
 	case "resp-order":
 		return []string{"connection", "key"}
 	case "read", "resp-read":
-		return []string{"fresh", "linearizable", "bounded=2s", "session", "local"}
+		return []string{"fresh", "available", "linearizable", "bounded=2s", "session", "local"}
 	case "log":
 		return []string{string(storage.LogShared), string(storage.LogBolt)}
 	case "log-level":

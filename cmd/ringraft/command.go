@@ -39,7 +39,12 @@ func (con *console) command(least, most int, do action) cli.ActionFunc {
 			return cmd.mistake
 		}
 		defer cmd.close()
-		return errors.Join(withFlagName(c.Command, do(c.Context, cmd, args)), cmd.keepToken())
+		ctx, stale := client.TrackStale(c.Context)
+		err := do(ctx, cmd, args)
+		if stale() {
+			con.note("ringraft: the answer may be out of date: no majority has confirmed it")
+		}
+		return errors.Join(withFlagName(c.Command, err), cmd.keepToken())
 	}
 }
 

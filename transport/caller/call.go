@@ -76,7 +76,7 @@ func (c *Caller) call(o op.Op, opts Options) *call {
 	if o, ok := o.(op.ReadSaved); ok {
 		a.walk.named = c.newest().nodes[o.Node] // others would only pass the bytes on
 	}
-	if a.spread = c.spreads(o, opts.Level); a.spread {
+	if a.spread = !opts.fallback && c.spreads(o, opts.Level); a.spread {
 		a.walk.named = c.newest().anyNode()
 	}
 	a.walk.nearFirst = c.cfg.Zone != "" && a.readOnly && c.Served(opts.Level) == op.Fresh && !op.Has(o, op.LeaderFirst)
@@ -109,6 +109,9 @@ func (a *call) attempt(ctx context.Context, res *op.Result) (over bool) {
 	if err := a.prepare(ctx); err != nil {
 		*res = op.Fail(a.outcome(err))
 		return true
+	}
+	if a.opts.fallback && a.made == 0 {
+		a.walk.named = a.caller.outages.survivor(a.group.id)
 	}
 	if a.node = a.walk.next(a.group); a.node == nil {
 		return a.wait(ctx, op.AskLater, res)
@@ -270,13 +273,18 @@ func (c *Caller) atLevel(req *op.Request, opts Options, g *group) (seen uint64) 
 		}
 	case opts.Level == op.Bounded:
 		req.Bound = opts.Age
+	case opts.fallback && c.Map().FeatureLevel >= op.MemoryRules:
+		req.Level = op.Fallback
 	}
 	return seen
 }
 
 // Served returns the level at which the cluster serves reads of a level. If replicas get no leases, Fresh
-// is served as Linearizable.
+// is served as Linearizable. For Available, it returns the level of the first attempt.
 func (c *Caller) Served(level op.Level) op.Level {
+	if level == op.Available {
+		level = op.Fresh
+	}
 	if m := &c.newest().cluster; level == op.Fresh && (m.FeatureLevel < op.ReadLeases || m.Settings.NoLeases == 1) {
 		return op.Linearizable
 	}
@@ -337,6 +345,9 @@ func (a *call) accept(res *op.Result, broken error) {
 	}
 	if a.walk.byLeader && (res.Err == nil || res.Index != 0) {
 		a.group.line.serves(a.now)
+	}
+	if res.Err == nil {
+		a.caller.outages.answered(a)
 	}
 	a.doubtful = false
 }

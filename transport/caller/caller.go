@@ -26,6 +26,7 @@ type Caller struct {
 	stop    context.CancelFunc
 	table   atomic.Pointer[table]
 	spread  spread
+	outages outages
 	spare   sync.Pool // of *call
 	// spareReads are *firstRead.
 	spareReads sync.Pool
@@ -45,6 +46,7 @@ type network interface {
 func newCaller(cfg Config) *Caller {
 	c := &Caller{cfg: cfg, over: failure(ErrClosed), sessions: map[uint64]*sessions{}}
 	c.ctx, c.stop = context.WithCancel(context.Background())
+	c.outages.caller, c.outages.byGroup = c, map[uint64]*outage{}
 	return c
 }
 
@@ -74,6 +76,8 @@ type Options struct {
 	// op.ErrOutOfMemory. It is not called after Do has returned. If it is nil, every answer is
 	// accepted.
 	Hold func(bytes int) bool
+
+	fallback bool // Level is Local, and was Available
 }
 
 // At returns the options for a read at another level.
@@ -151,6 +155,9 @@ func (c *Caller) DoPart(ctx context.Context, o op.Op, doubted *bool) op.Result {
 
 // do is doOne for an operation without a fence.
 func (c *Caller) do(ctx context.Context, o op.Op, opts Options) op.Result {
+	if opts.Level == op.Available && mayFallBack(o) {
+		return c.doAvailable(ctx, o, opts)
+	}
 	a := c.call(o, opts)
 	if c.inside != nil {
 		var cancel context.CancelFunc
@@ -249,6 +256,7 @@ func (c *Caller) Close() error {
 	c.mu.Unlock()
 	c.stop()
 	c.network.close()
+	c.outages.close()
 	return nil
 }
 

@@ -145,6 +145,10 @@ func (c *Caller) startRead(o op.Op, opts Options, reply op.Replier) {
 		reply.Reply(op.Fail(errSeveralGroups()))
 		return
 	}
+	if opts.Level == op.Available && mayFallBack(o) {
+		(&availableRead{caller: c, op: o, opts: opts, group: g.id, reply: reply}).start()
+		return
+	}
 	r, ok := c.spareReads.Get().(*firstRead)
 	if !ok {
 		r = new(firstRead)

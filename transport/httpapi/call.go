@@ -34,6 +34,7 @@ type call struct {
 	query    url.Values
 
 	reads        caller.Options // at the request's level
+	stale        func() bool    // whether a read has fallen back; nil unless the level is available
 	precondition precondition
 	seen         caller.Seen
 	once         *idempotency  // nil without an idempotency key
@@ -74,6 +75,9 @@ func (s *Server) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	}
 	if !c.seen.Empty() {
 		h.Set(sessionHeader, c.seen.Token(c.server.cfg.Cluster.Cluster()))
+	}
+	if c.stale != nil && c.stale() {
+		h.Set(staleHeader, "true")
 	}
 	if c.once != nil && c.once.replayed {
 		h.Set(replayedHeader, "true")
@@ -184,6 +188,9 @@ func (c *call) serveInCluster() (answer, *problem) {
 	defer func() { <-c.place }()
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithTimeout(c.request.Context(), limit)
+	if c.reads.Level == op.Available {
+		c.ctx, c.stale = caller.TrackStale(c.ctx)
+	}
 	defer cancel()
 	p := c.readFence()
 	if p != nil {

@@ -11,6 +11,7 @@ import (
 const (
 	levelHeader   = "Read-Consistency"
 	sessionHeader = "Ringraft-Session"
+	staleHeader   = "Ringraft-Stale"
 )
 
 // readLevel reads the level from the query or the header. Without one, the level is fresh, even if

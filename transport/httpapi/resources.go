@@ -222,7 +222,7 @@ func keyActions(suffix string) []action {
 }
 
 func readParameters() []parameter {
-	return []parameter{{"read", "how old the answer may be: fresh, linearizable, session, bounded=AGE or local. Without it fresh"}}
+	return []parameter{{"read", "how old the answer may be: fresh, available, linearizable, session, bounded=AGE or local. Without it fresh"}}
 }
 
 func readHeaders() []parameter {

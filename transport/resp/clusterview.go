@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
@@ -38,7 +39,7 @@ func inClusterMode(all []subcommand) []subcommand {
 
 func clusterCommands() []subcommand {
 	return inClusterMode([]subcommand{
-		{"info", 2, ofView(clusterInfo)},
+		{"info", 2, clusterInfo},
 		{"myid", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
 			r.Text(idOf(c.server.cfg.Node.ID()))
 			return nil
@@ -71,19 +72,25 @@ func ofView(tell func(v view, self string, r *wire.Reply)) handler {
 // idOf returns the id of a node in the form of Redis: 40 hexadecimal digits.
 func idOf(node string) string { return script.SHA(node) }
 
-func clusterInfo(v view, _ string, r *wire.Reply) {
+// clusterInfo reports the state "fail" if a group has no leader. Some clients refuse to connect then, so at level Available it is "ok".
+func clusterInfo(c *conn, _ command.Request, r *wire.Reply) error {
+	v, err := c.server.look()
+	if err != nil {
+		return err
+	}
 	state, led := "ok", 0
 	for _, s := range v.shares {
 		if s.led {
 			led += s.last - s.first + 1
 		}
 	}
-	if led < redisSlots {
+	if led < redisSlots && c.session.Level != op.Available {
 		state = "fail"
 	}
 	r.Verbatim(fmt.Sprintf("cluster_enabled:1\r\ncluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\n"+
 		"cluster_slots_pfail:0\r\ncluster_slots_fail:%d\r\ncluster_known_nodes:%d\r\ncluster_size:%d\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n",
 		state, redisSlots, led, redisSlots-led, len(v.members), len(v.leaders())))
+	return nil
 }
 
 // clusterNodes answers with a line per node. If a node leads nothing, it appears as a replica of

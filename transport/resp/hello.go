@@ -163,7 +163,7 @@ func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
 		}
 		level, age = op.Bounded, uint64(ms)
 	} else if invalid != nil || len(q.Args) > 1 {
-		return wire.Error("ERR READMODE is linearizable, session, local, bounded <ms> or bounded=<age>")
+		return wire.Error("ERR READMODE is fresh, available, linearizable, session, local, bounded <ms> or bounded=<age>")
 	}
 	c.session.Level, c.session.Age = level, age
 	r.OK()

@@ -69,8 +69,8 @@ func (c *conn) lookUp() bool {
 		return false
 	}
 	level := c.server.cfg.Cluster.Served(c.session.Level)
-	l.bind(&c.session, level) // before refresh: a split in between must stop the lookups
-	if level == op.Linearizable && (!c.out.idle() || !c.refresh()) {
+	l.bind(&c.session, level)                                                                           // before refresh: a split in between must stop the lookups
+	if level == op.Linearizable && (c.session.Level == op.Available || !c.out.idle() || !c.refresh()) { // refresh waits for a leader
 		return false
 	}
 	out, waits, ok := c.out.begin(l.last)

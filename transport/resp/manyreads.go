@@ -20,6 +20,7 @@ const readRounds = 3
 type manyRead func(ctx context.Context, c *conn, q command.Request, r *wire.Reply) (versions []uint64, err error)
 
 // atOneInstant accepts a reply if the node has received no write of the keys meanwhile, or if the round before had the same versions.
+// A reply at level Local promises no instant.
 func atOneInstant(read manyRead) handler {
 	return func(c *conn, q command.Request, r *wire.Reply) error {
 		ctx, cancel := c.limitedFor(len(q.Args) > longElements)
@@ -32,14 +33,18 @@ func atOneInstant(read manyRead) handler {
 			_, err := read(ctx, c, q, r)
 			return err
 		}
+		stale := func() bool { return false }
+		if c.session.Level == op.Available {
+			ctx, stale = caller.TrackStale(ctx)
+		}
 		var last []uint64
 		for range readRounds {
 			before := cfg.Replicas.Stamp(q.Args)
 			versions, err := read(ctx, c, q, r)
-			if err != nil || versions == nil || slices.Equal(versions, last) {
+			if err != nil || versions == nil || stale() || slices.Equal(versions, last) {
 				return err
 			}
-			if c.session.Level == op.Fresh && before != 0 && cfg.Replicas.Stamp(q.Args) == before {
+			if c.session.Level != op.Linearizable && before != 0 && cfg.Replicas.Stamp(q.Args) == before {
 				return nil
 			}
 			last, r.B = versions, r.B[:0]

@@ -89,7 +89,11 @@ func (c *conn) endSights() {
 func (c *conn) checkFields(s *tracking.Read) {
 	ctx, cancel := c.limited()
 	defer cancel()
-	res := c.ask(ctx, op.Elements{Key: s.Key, Name: []byte("hlen")}, c.session.At(op.Fresh))
+	opts := c.session
+	if opts.Level != op.Available {
+		opts.Level = op.Fresh
+	}
+	res := c.ask(ctx, op.Elements{Key: s.Key, Name: []byte("hlen")}, opts)
 	if res.Err != nil || res.TTL > 0 || res.Version != s.Version {
 		s.Index = 0
 	}

@@ -13,10 +13,16 @@ import (
 
 // This file sends a transaction to its groups.
 
+// confirmTime is how long reads at level Available wait for the proof that they show one instant.
+const confirmTime = 500 * time.Millisecond
+
 // commit stores what jobs have done. Its time does not end with theirs, so that they learn the true outcome.
 func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 	txn, first := t.changes(), jobs[0]
 	if txn.NumSlots() == 0 || len(txn.Then) == 0 && len(txn.Compares) == 1 && t.source.fresh { // one read of the latest state
+		return op.Result{}
+	}
+	if t.source.stale && len(txn.Then) == 0 { // reads at level Local promise no instant
 		return op.Result{}
 	}
 	if !b.shared() && errors.Is(first.whole.Err(), context.Canceled) {
@@ -30,7 +36,14 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 	for _, j := range jobs {
 		c.clients = append(c.clients, j.Seen)
 	}
+	optional := first.MayBeStale && len(txn.Then) == 0
+	if optional {
+		c.timeout = confirmTime
+	}
 	res := c.send(txn)
+	if optional && !res.Err.Is(op.ErrLocked) && (res.Err.Is(op.ErrUnavailable) || res.Err.Is(op.ErrUnknownOutcome)) {
+		return op.Result{} // each read was fresh, and then an outage began
+	}
 	if res.Err == nil && !res.Unmet && len(txn.Then) > 0 && !op.NeedsStaging(txn) {
 		r.endedIn(c.groups)
 	}

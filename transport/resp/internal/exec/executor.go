@@ -76,6 +76,8 @@ type Job struct {
 	Level     op.Level        // at which its client reads
 	Long      bool            // it is known to take long
 	MayBeLong bool            // it gets all the time of its context only if it computes, and otherwise Config.Timeout
+	// MayBeStale lets a ReadOnly job read at level Available. It must not be set for a script or for MULTI.
+	MayBeStale bool
 	// Observe gets each read and the commit, with their results. It may be nil.
 	Observe func(o op.Op, res *op.Result)
 

@@ -21,6 +21,7 @@ type source struct {
 	// fresh sends all reads through the caller, which shows the latest state. job is set with it.
 	fresh  bool
 	job    *Job
+	stale  bool     // a read has fallen back to level Local, see Job.MayBeStale
 	missed []uint64 // groups whose replica here could not answer
 
 	// The present read of a replica. The function is made once, since it escapes.
@@ -49,12 +50,17 @@ func (s *source) remote(key []byte) bool {
 
 // here reads a record into s.found. With a pageKey, the value is that of the page.
 func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
-	if s.remote(key) || ctx.Err() != nil {
+	stalePage := s.stale && pageKey != nil // other nodes return pages only in a transaction, which needs a majority
+	if s.remote(key) && !stalePage || ctx.Err() != nil {
 		return false
 	}
 	group := s.groups.GroupOf(op.SlotOf(key))
 	s.key, s.pageKey = key, pageKey
-	if s.cfg.Replicas.View(ctx, group, key, s.seen.Newest(group), s.now, s.look) {
+	bound := s.seen.Newest(group)
+	if stalePage {
+		bound = 0
+	}
+	if s.cfg.Replicas.View(ctx, group, key, bound, s.now, s.look) {
 		return true
 	}
 	s.missed = append(s.missed, group)
@@ -85,7 +91,7 @@ func (s *source) ask(ctx context.Context, o op.Routed) op.Result {
 			opts.Level = op.Linearizable
 		}
 	}
-	res := s.cfg.Cluster.Do(ctx, o, opts)
+	res := s.do(ctx, o, opts)
 	if s.job != nil && s.job.Observe != nil {
 		s.job.Observe(o, &res)
 	}
@@ -93,6 +99,17 @@ func (s *source) ask(ctx context.Context, o op.Routed) op.Result {
 	if group := s.groups.GroupOf(o.Slot(0)); res.Err == nil && s.cfg.Replicas.Applied(group) >= max(res.Index, 1) {
 		s.missed = slices.DeleteFunc(s.missed, func(g uint64) bool { return g == group })
 	}
+	return res
+}
+
+// do reads at level Available if the job allows it.
+func (s *source) do(ctx context.Context, o op.Op, opts caller.Options) op.Result {
+	if s.job == nil || !s.job.MayBeStale {
+		return s.cfg.Cluster.Do(ctx, o, opts)
+	}
+	ctx, stale := caller.TrackStale(ctx)
+	res := s.cfg.Cluster.Do(ctx, o, opts.At(op.Available))
+	s.stale = s.stale || stale()
 	return res
 }
 
