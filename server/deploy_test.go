@@ -3,12 +3,14 @@ package server
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -72,7 +74,10 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 			exprs["panel "+p.Title] += " " + target.Expr
 		}
 	}
-	text := scraped(t)
+	text := scraped(t, func(n *Node, c *client.Client) {
+		makeBacklogs(t, c)
+		awaitSums(t, []*Node{n}, map[string]float64{`sagas_unfinished{saga="order"}`: 40})
+	})
 	for where, expr := range exprs {
 		names := namesOfMetrics.FindAllString(expr, -1)
 		if len(names) == 0 && !strings.Contains(expr, "up{") {
@@ -100,6 +105,16 @@ func TestAlertsSayWhatToDo(t *testing.T) {
 		if severity := a.Labels["severity"]; severity != "critical" && severity != "warning" {
 			t.Errorf("%s has the severity %q", a.Alert, severity)
 		}
+	}
+}
+
+func TestAlertsFireWhenTheyShould(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("promtool is not installed; it comes with Prometheus")
+	}
+	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", "testdata/alerts_test.yaml").CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
 	}
 }
 

@@ -109,7 +109,7 @@ func allMetrics() []metric {
 	for _, m := range replicaMetrics {
 		all = append(all, m.metric)
 	}
-	return all
+	return append(all, backlogMetrics...)
 }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
@@ -137,7 +137,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	s.tell(hottest, writes, "write")
 	s.tell(clientsLimit, float64(n.places.Limit()))
 	s.disk(n.store)
-	s.replicas(n.shard.Status())
+	status := n.shard.Status()
+	s.replicas(status)
+	s.backlogs(n.backlogs.Report(ledGroups(status)))
 	s.tell(memory, float64(n.memory.Used()), "clients")
 	s.tell(clientMemory, float64(n.memory.Limit()))
 	for _, peer := range n.shard.Neighbours() {

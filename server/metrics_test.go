@@ -18,7 +18,7 @@ import (
 )
 
 // scraped returns the metrics of a node that has served requests of every kind of client.
-func scraped(t *testing.T) string {
+func scraped(t *testing.T, more ...func(*Node, *client.Client)) string {
 	t.Helper()
 	n, err := New(Config{Data: t.TempDir(), Init: []Member{{ID: "n1", Peer: "127.0.0.1:1"}}, Redis: anyPort, HTTP: anyPort, Admin: anyPort})
 	if err != nil {
@@ -61,6 +61,9 @@ func scraped(t *testing.T) string {
 	}
 	if _, err := conn.Read(make([]byte, 64)); err != nil {
 		t.Fatal(err)
+	}
+	for _, prepare := range more {
+		prepare(n, cl)
 	}
 	status, text := fetch(t, "http://"+n.Admin()+"/metrics")
 	if status != http.StatusOK {

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/backlog"
 	"github.com/ringraft/ringraft/internal/backoff"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/certs"
@@ -39,6 +40,7 @@ type Node struct {
 	network   *peer.Network
 	self      peer.Identity  // as it was at the start
 	caller    *caller.Caller // asks the cluster, for the fronts and for the node
+	backlogs  *backlog.Monitor
 	fronts    fronts
 	counted   map[string]counted // the fronts of clients, by name
 	opened    atomic.Bool        // counted does not change any more
@@ -167,6 +169,7 @@ func (n *Node) open(given parts) (err error) {
 	if err != nil {
 		return err
 	}
+	n.backlogs = backlog.NewMonitor(backlog.Config{Replicas: n.shard.Replicas(), Map: n.shard.Map, Clock: n.cfg.Clock})
 	n.caller = caller.Within(n.shard, requestTimeout)
 	if n.network, err = n.joinNetwork(given.fabric); err != nil {
 		return err
@@ -298,6 +301,9 @@ func (n *Node) kill() error {
 // closeParts closes what is open, in the reverse order of its start.
 func (n *Node) closeParts() error {
 	errs := []error{n.fronts.end(front.Close)}
+	if n.backlogs != nil {
+		n.backlogs.Close()
+	}
 	if n.caller != nil {
 		errs = append(errs, n.caller.Close())
 	}

@@ -208,3 +208,60 @@ groups:
         annotations:
           summary: One of 20 requests at {{ $labels.instance }} ({{ $labels.front }}) gets an error
           description: The dashboard shows which operations fail. If no other alert is there, clients send wrong requests. Read their logs.
+      - alert: RingraftStaleReads
+        expr: sum by (instance) (rate(ringraft_replica_fallback_reads_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Reads at {{ $labels.instance }} may return old data
+          description: Reads at level available get no fresh answer in time. Run `ringraft cluster status`, and check the network and the load of this node.
+
+  - name: ringraft-backlogs
+    # Each node reports the groups that it leads. Adjust the ages to what your workers should achieve.
+    rules:
+      - alert: RingraftQueueStalls
+        expr: max by (queue) (ringraft_queue_oldest_age_seconds) > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Jobs of queue {{ $labels.queue }} wait for over 15 minutes
+          description: Check that its workers run and can reach the cluster. If they are busy, add workers.
+      - alert: RingraftDeadJobs
+        expr: sum by (queue) (ringraft_queue_jobs{state="dead"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} has jobs that failed too often
+          description: Read the reasons with `ringraft queue dead`. Fix the cause, then use `ringraft queue retry` or `ringraft queue remove`.
+      - alert: RingraftOutboxStalls
+        expr: max by (outbox, consumer) (ringraft_outbox_pending_age_seconds) > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.consumer }} is over 15 minutes behind in outbox {{ $labels.outbox }}
+          description: Check that the consumer or relay runs, and read its log. An event that keeps failing blocks later ones. `ringraft outbox status` shows the backlog.
+      # Dropped events can count for weeks, so this alert compares the last half hour with the hour before it.
+      - alert: RingraftEventsDropped
+        expr: |
+          max_over_time(sum by (outbox, consumer) (ringraft_outbox_dropped_events)[30m:15s]) > 0
+            unless max_over_time(sum by (outbox, consumer) (ringraft_outbox_dropped_events)[30m:15s])
+              <= max_over_time(sum by (outbox, consumer) (ringraft_outbox_dropped_events)[1h:15s] offset 30m)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.consumer }} has lost events of outbox {{ $labels.outbox }}
+          description: They expired or were evicted unread. Repair the target with `ringraft reconcile`. Then speed up the consumer, keep events longer, or add memory.
+      - alert: RingraftDeadLetters
+        expr: sum by (outbox) (ringraft_outbox_dead_letters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A relay has set events aside in outbox {{ $labels.outbox }}
+          description: Use `ringraft outbox read` on the outbox of the same name plus .reasons. Fix the cause, then relay the events again.
+      - alert: RingraftSagasStuck
+        expr: sum by (saga) (ringraft_sagas_stuck) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Sagas named {{ $labels.saga }} need a person
+          description: Check that their workers run. `ringraft saga list --stuck` shows the steps and the reasons. Fix the cause, then retry or undo each saga.

@@ -1,0 +1,31 @@
+# For promtool, see TestAlertsFireWhenTheyShould. Only the series named "bad" may cause an alert.
+rule_files: [../../deploy/prometheus/alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="ringraft"}', values: 1+0x120}
+      - {series: 'ringraft_replica_fallback_reads_total{instance="bad"}', values: 0+5x120}
+      - {series: 'ringraft_replica_fallback_reads_total{instance="election"}', values: 0+0x117 9 9 9}
+      # Another node takes over the lead.
+      - {series: 'ringraft_queue_oldest_age_seconds{queue="bad",instance="n1"}', values: 0+60x117 stale}
+      - {series: 'ringraft_queue_oldest_age_seconds{queue="bad",instance="n2"}', values: _x118 7080+60x2}
+      - {series: 'ringraft_queue_oldest_age_seconds{queue="busy"}', values: 30+0x120}
+      - {series: 'ringraft_queue_jobs{queue="bad",state="dead"}', values: 1+0x120}
+      - {series: 'ringraft_queue_jobs{queue="busy",state="ready"}', values: 999+0x120}
+      - {series: 'ringraft_outbox_pending_age_seconds{outbox="bad"}', values: 0+60x120}
+      - {series: 'ringraft_outbox_dropped_events{outbox="bad"}', values: 0+0x100 7 0+0x20}
+      - {series: 'ringraft_outbox_dropped_events{outbox="long ago"}', values: 7+0x100 stale 7+0x20}
+      - {series: 'ringraft_outbox_dead_letters{outbox="bad"}', values: 1+0x120}
+      - {series: 'ringraft_sagas_stuck{saga="bad"}', values: 1+0x120}
+      - {series: 'ringraft_sagas_stuck{saga="corrected"}', values: 1+0x100 0+0x20}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="RingraftStaleReads",instance="bad"}', value: 1}
+          - {labels: '{alertname="RingraftQueueStalls",queue="bad"}', value: 1}
+          - {labels: '{alertname="RingraftDeadJobs",queue="bad"}', value: 1}
+          - {labels: '{alertname="RingraftOutboxStalls",outbox="bad"}', value: 1}
+          - {labels: '{alertname="RingraftEventsDropped",outbox="bad"}', value: 1}
+          - {labels: '{alertname="RingraftDeadLetters",outbox="bad"}', value: 1}
+          - {labels: '{alertname="RingraftSagasStuck",saga="bad"}', value: 1}
