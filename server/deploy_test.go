@@ -76,6 +76,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 	}
 	text := scraped(t, func(n *Node, c *client.Client) {
 		makeBacklogs(t, c)
+		makeRule(t, c, n)
 		awaitSums(t, []*Node{n}, map[string]float64{`sagas_unfinished{saga="order"}`: 40})
 	})
 	for where, expr := range exprs {

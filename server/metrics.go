@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,7 +24,7 @@ type counted interface {
 // metrics returns the metrics of the node, and those of its process.
 func (n *Node) metrics() prometheus.Gatherer {
 	r := prometheus.NewPedanticRegistry()
-	r.MustRegister(collector{n}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(collector{n, new(ruleTotals)}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
 
@@ -99,7 +100,10 @@ var replicaMetrics = []replicaMetric{
 }
 
 // collector reads the metrics of a node at each scrape.
-type collector struct{ node *Node }
+type collector struct {
+	node  *Node
+	rules *ruleTotals
+}
 
 // allMetrics returns the table of metrics.
 func allMetrics() []metric {
@@ -109,7 +113,7 @@ func allMetrics() []metric {
 	for _, m := range replicaMetrics {
 		all = append(all, m.metric)
 	}
-	return append(all, backlogMetrics...)
+	return slices.Concat(all, ruleMetrics, backlogMetrics)
 }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
@@ -139,6 +143,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	s.disk(n.store)
 	status := n.shard.Status()
 	s.replicas(status)
+	s.rules(c.rules.update(n.shard.Status))
 	s.backlogs(n.backlogs.Report(ledGroups(status)))
 	s.tell(memory, float64(n.memory.Used()), "clients")
 	s.tell(clientMemory, float64(n.memory.Limit()))

@@ -265,3 +265,13 @@ groups:
         annotations:
           summary: Sagas named {{ $labels.saga }} need a person
           description: Check that their workers run. `ringraft saga list --stuck` shows the steps and the reasons. Fix the cause, then retry or undo each saga.
+
+  - name: ringraft-rules
+    rules:
+      - alert: RingraftRuleNearQuota
+        expr: max by (rule) (ringraft_rule_quota_used_ratio{policy="noeviction"}) > 0.9
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The rule {{ $labels.rule }} cannot evict and is near its quota
+          description: Its writes soon fail with OOM. Delete keys, or raise --max-bytes with `ringraft rule set`. Each group has a share of the quota, so one can be full before the others.

@@ -18,6 +18,9 @@ tests:
       - {series: 'ringraft_outbox_dead_letters{outbox="bad"}', values: 1+0x120}
       - {series: 'ringraft_sagas_stuck{saga="bad"}', values: 1+0x120}
       - {series: 'ringraft_sagas_stuck{saga="corrected"}', values: 1+0x100 0+0x20}
+      - {series: 'ringraft_rule_quota_used_ratio{rule="bad",policy="noeviction"}', values: 0.95+0x120}
+      - {series: 'ringraft_rule_quota_used_ratio{rule="roomy",policy="noeviction"}', values: 0.5+0x120}
+      - {series: 'ringraft_rule_quota_used_ratio{rule="cache",policy="allkeys-lru"}', values: 1+0x120}
     promql_expr_test:
       - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
         eval_time: 2h
@@ -29,3 +32,4 @@ tests:
           - {labels: '{alertname="RingraftEventsDropped",outbox="bad"}', value: 1}
           - {labels: '{alertname="RingraftDeadLetters",outbox="bad"}', value: 1}
           - {labels: '{alertname="RingraftSagasStuck",saga="bad"}', value: 1}
+          - {labels: '{alertname="RingraftRuleNearQuota",rule="bad"}', value: 1}

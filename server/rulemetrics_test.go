@@ -1,0 +1,69 @@
+package server
+
+import (
+	"errors"
+	"strconv"
+	"testing"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+)
+
+func TestCountersOfRulesDoNotJumpWhenGroupsMove(t *testing.T) {
+	t.Parallel()
+	replica := func(group uint64, role string, count uint64) op.ReplicaStatus {
+		return op.ReplicaStatus{Group: group, Role: role, Rules: &op.RuleReport{Rules: []rule.Status{
+			{Rule: rule.Rule{Prefix: "a"}, Usage: rule.Usage{Keys: 1, Hits: count, Evicted: count}},
+		}}}
+	}
+	var totals ruleTotals
+	for _, step := range []struct {
+		name     string
+		replicas []op.ReplicaStatus
+		want     rule.Usage
+	}{
+		{"start", []op.ReplicaStatus{replica(1, "leader", 10), replica(2, "follower", 100)}, rule.Usage{Keys: 1, Hits: 110, Evicted: 10}},
+		{"it leads both", []op.ReplicaStatus{replica(1, "leader", 10), replica(2, "leader", 101)}, rule.Usage{Keys: 2, Hits: 111, Evicted: 11}},
+		{"a replica leaves", []op.ReplicaStatus{replica(1, "leader", 10)}, rule.Usage{Keys: 1, Hits: 111, Evicted: 11}},
+		{"a replica starts again", []op.ReplicaStatus{replica(1, "follower", 2)}, rule.Usage{Hits: 113, Evicted: 11}},
+	} {
+		if got := totals.update(func() op.NodeStatus { return op.NodeStatus{Replicas: step.replicas} })["a"].Usage; got != step.want {
+			t.Errorf("%s: %+v, want %+v", step.name, got, step.want)
+		}
+	}
+}
+
+// makeRule adds a rule with a quota, and waits until all groups have it.
+func makeRule(t *testing.T, c *client.Client, nodes ...*Node) {
+	t.Helper()
+	if err := c.SetRule(t.Context(), rule.Rule{Prefix: "jobs:", Evict: "never", MaxBytes: 64 << 20}, false); err != nil {
+		t.Fatal(err)
+	}
+	awaitSums(t, nodes, map[string]float64{`rule_quota_bytes{rule="jobs:"}`: 64 << 20})
+}
+
+func TestNodesTogetherReportEachRuleOnce(t *testing.T) {
+	t.Parallel()
+	cluster := NewLocal(t, LocalConfig{Nodes: 3})
+	c, err := client.New(t.Context(), client.Config{Endpoints: cluster.Endpoints(), AttemptTimeout: localPatience})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	makeRule(t, c, cluster.runningLocked()...)
+	for i := range 10 {
+		key := "jobs:" + strconv.Itoa(i)
+		_, set := c.Set(t.Context(), key, nil)
+		_, hit := c.Get(t.Context(), key)
+		if _, miss := c.Get(t.Context(), key+"x"); set != nil || hit != nil || !errors.Is(miss, client.ErrNotFound) {
+			t.Fatal(set, hit, miss)
+		}
+	}
+	text := awaitSums(t, cluster.runningLocked(), map[string]float64{
+		`rule_keys{rule="jobs:"}`: 10, `rule_hits_total{rule="jobs:"}`: 10, `rule_misses_total{rule="jobs:"}`: 10, `rule_keys{rule="(default)"}`: 0,
+	})
+	if got := sumOfSeries(t, text, `rule_quota_used_ratio{policy="noeviction",rule="jobs:"}`); got <= 0 || got > 0.01 {
+		t.Errorf("the rule uses %v of its quota, want a little", got)
+	}
+}
