@@ -20,7 +20,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "onlylimits", what: "A group does not hear of another policy of eviction.",
-		edits: []edit{{`want.Packed() == have.Packed()`, `want.MaxBytes == have.MaxBytes`}},
+		edits: []edit{{`want.Packed() != have.Packed()`, `want.MaxBytes != have.MaxBytes`}},
 		nets:  []net{{"TestSimWhatIsReadOnceDisplacesNothingElse"}},
 	},
 	{
@@ -57,12 +57,12 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "localtouch", what: "A read moves the record on its own replica instead of telling the leader.",
-		edits: []edit{{`if hint != nil && it.Kind != lru.EventKind && s.fillsUp() && search.Hint(uint32(now/1000)) {`, `if hint != nil && search.Hint(uint32(now/1000)) { s.touch(key)`}},
+		edits: []edit{{`if hint != nil && it.Kind != lru.EventKind && s.fillsUp(p) && search.Hint(uint32(now/1000)) {`, `if hint != nil && search.Hint(uint32(now/1000)) { s.touch(key)`}},
 		nets:  []net{order, {"TestReadsHintAtOldKeys"}},
 	},
 	{
 		name: "staletouch", what: "A touch moves a record that is not old any more, as that of a leader of before would.",
-		edits: []edit{{`if n == 0 || !c.nodes.at(n).is(flagOld) {`, `if n == 0 {`}},
+		edits: []edit{{`if !c.Old(slot, key) {`, `if false {`}},
 		nets:  []net{{"TestCacheIsItsModel"}},
 	},
 	{

@@ -59,7 +59,7 @@ var workFaults = []fault{
 
 	{
 		name: "tornmget", what: "MGET shows a later write without an earlier one.",
-		edits: []edit{{`versions == nil || slices.Equal(versions, last)`, `len(last) == 0`}},
+		edits: []edit{{`slices.Equal(versions, last)`, `len(last) == 0`}},
 		nets:  []net{{"TestSimReadsOfManyKeysShowWritesInOrder"}},
 	},
 	{

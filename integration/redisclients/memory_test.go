@@ -4,8 +4,12 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -79,12 +83,12 @@ func writeAll(t *testing.T, c *redis.Client, n int, write func(p redis.Pipeliner
 	}
 }
 
-var traceLength = flag.Int("trace", 0, "TestHitRate replays so many `requests`")
+var traceLength = flag.Int("hit-requests", 0, "TestHitRate replays so many `requests`")
 
 // TestHitRate replays one skewed trace on a cache of hashes in Redis, and in a cluster that holds as many keys.
 func TestHitRate(t *testing.T) {
 	if *traceLength == 0 {
-		t.Skip("needs -trace")
+		t.Skip("needs -hit-requests")
 	}
 	const keyBytes = 64 + len("page:0000000") + 234 // logical
 	for _, policy := range []string{"allkeys-lru", "allkeys-lfu"} {
@@ -128,4 +132,49 @@ func replayTrace(t *testing.T, c *redis.Client) (rate float64, keys int64) {
 		}
 	}
 	return 200 * float64(hits) / float64(*traceLength), c.DBSize(ctx).Val()
+}
+
+var ruleRounds = flag.Int("rule-rounds", 0, "TestRuleSpeed measures so many `rounds`")
+
+// TestRuleSpeed measures a cluster with ten rules and one without, in turn. It reports the median ratio of their rates.
+func TestRuleSpeed(t *testing.T) {
+	if *ruleRounds == 0 {
+		t.Skip("needs -rule-rounds")
+	}
+	clusters := [2]*dev{start(t), start(t)}
+	for _, prefix := range strings.Fields("bull: cache: cache:page: cache:user: cart: lock: queue: rate: session: stat:") {
+		clusters[1].ringraft(t, "rule", "set", prefix, "--evict", "lru", "--max-bytes", "100MiB").ends(0)
+	}
+	value := strings.Repeat("v", 128)
+	for _, load := range []string{"-n 30000 SET cache:page:__rand_int__ " + value, "-n 20000 HSET cache:user:__rand_int__ f " + value, "-n 400000 -P 16 GET cache:page:__rand_int__"} {
+		var ratios []float64
+		var cpu [2]time.Duration
+		args := strings.Fields(load)
+		for round := range *ruleRounds {
+			var took [2]time.Duration
+			for _, i := range []int{round % 2, 1 - round%2} {
+				began, before := time.Now(), clusters[i].cpu(t)
+				startProcess(t, exec.Command("redis-benchmark", append([]string{"-p", clusters[i].port(1 + round%nodes), "-c", "256", "-r", "100000", "-q"}, args...)...)).ends(0)
+				took[i], cpu[i] = time.Since(began), cpu[i]+clusters[i].cpu(t)-before
+			}
+			ratios = append(ratios, took[0].Seconds()/took[1].Seconds())
+		}
+		slices.Sort(ratios)
+		each, _ := strconv.Atoi(args[1])
+		n := len(ratios)
+		t.Logf("%.24s: %.3f of the rate (quartiles %.2f, %.2f); CPU per command %v with rules, %v without",
+			load, ratios[n/2], ratios[n/4], ratios[n*3/4], cpu[1]/time.Duration(n*each), cpu[0]/time.Duration(n*each))
+	}
+}
+
+// cpu returns the processor time of all nodes.
+func (d *dev) cpu(t *testing.T) (sum time.Duration) {
+	const userAndSystem, tick = 13, 10 * time.Millisecond
+	for node := 1; node <= d.nodes; node++ {
+		for _, field := range strings.Fields(string(readFile(t, "/proc", strconv.Itoa(d.pid(t, node)), "stat")))[userAndSystem:][:2] {
+			ticks, _ := strconv.Atoi(field)
+			sum += time.Duration(ticks) * tick
+		}
+	}
+	return sum
 }

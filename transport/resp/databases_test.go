@@ -3,6 +3,11 @@ package resp
 import (
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // transaction sends commands between MULTI and EXEC, and returns the answer to EXEC.
@@ -64,4 +69,20 @@ func TestCachingInATransactionTracksItsReads(t *testing.T) {
 	}
 	other.do("SET k 2")
 	c.gets("[invalidate [k]]")
+}
+
+func TestFlushesKeepWhatRulesProtect(t *testing.T) {
+	t.Parallel()
+	for flush, want := range map[string]string{"FLUSHALL": "[nil v nil v nil]", "FLUSHDB": "[nil v nil v v]"} {
+		node := newTestNode(t)
+		for _, r := range []rule.Rule{{Prefix: "job:", NoFlush: true}, {Prefix: "job:log:"}, {Prefix: "@db1:", NoFlush: true}} {
+			if res := within(t, node.Node).Do(t.Context(), op.SetRule{Rule: r}, caller.Options{User: access.System}); res.Err != nil {
+				t.Fatal(res.Err)
+			}
+		}
+		c := connect(t, node)
+		c.want(`MSET  v job:1 v job:log:1 v @db1:k v @db2:job:1 v`, "+OK")
+		c.want(flush, "+OK")
+		c.want(`MGET  job:1 job:log:1 @db1:k @db2:job:1`, want) // the first key is empty
+	}
 }

@@ -18,83 +18,87 @@ import (
 )
 
 // flush removes all keys, or those of the selected database, page by page. Keys that are written meanwhile may remain, and so do
-// those with a no-flush rule.
+// those with a no-flush rule. Each page has its own time limit, so there is none on the number of keys.
 func flush(c *conn, q command.Request, r *wire.Reply) error {
 	if !isFlushMode(q.Args) {
 		return wire.ErrSyntax
 	}
-	ctx, cancel := c.within(10 * c.server.cfg.CommandTimeout)
-	defer cancel()
-	prefix, one := q.DB.Prefix(), q.Name == "flushdb"
-	if !one {
-		prefix = nil
-	}
 	defer func(level op.Level) { c.session.Level = level }(c.session.Level)
 	c.session.Level = op.Linearizable // a replica that lags would hide keys
-	node := c.session
-	node.User = access.System // no prefix covers the keys of attached records
-	kept, err := beginFlush(ctx, c, q, node)
-	if err != nil {
-		return err
-	}
-	err = c.each(ctx, prefix, func(keys [][]byte) error {
-		keys = slices.DeleteFunc(keys, kept.has)
-		if one && q.DB == 0 {
-			keys = q.DB.Names(keys)
+	f := flusher{conn: c, all: q.Name == "flushall", db: q.DB, node: c.session, attached: op.ScanCursor(0, nil)}
+	f.node.User = access.System // no prefix covers the keys of attached records
+	for _, step := range []func(context.Context) (bool, error){f.begin, f.removeKeys, f.removeAttached} {
+		for done := false; !done; {
+			ctx, cancel := c.within(10 * c.server.cfg.CommandTimeout)
+			var err error
+			done, err = step(ctx)
+			if cancel(); err != nil {
+				return err
+			}
 		}
-		_, err := c.deleteAll(ctx, keys, c.session)
-		if err == nil && one && len(kept.rules) == 0 { // under rules, media types go with their values
-			_, err = c.deleteAll(ctx, mediaKeys(keys), node)
-		}
-		return err
-	})
-	if err == nil {
-		err = c.flushAttached(ctx, q, node, kept)
 	}
-	if err == nil {
-		r.OK()
-	}
-	return err
+	r.OK()
+	return nil
 }
 
-// noFlush tells which keys a flush leaves.
-type noFlush struct {
-	rules   []rule.Rule
-	matcher *rulematch.Matcher
+// flusher is one FLUSHALL or FLUSHDB.
+type flusher struct {
+	conn *conn
+	all  bool
+	db   command.DB
+	node caller.Options
+
+	rules    []rule.Rule
+	matcher  *rulematch.Matcher
+	keys     cursor
+	attached []byte // the cursor among attached records
 }
 
-func (n noFlush) has(key []byte) bool {
-	i := n.matcher.Match(key)
-	return i != rulematch.None && n.rules[i].NoFlush
-}
-
-func (n noFlush) any() bool {
-	return slices.ContainsFunc(n.rules, func(r rule.Rule) bool { return r.NoFlush })
-}
-
-// beginFlush records who flushes. The rules come from the meta group, since this node's map may be old.
-func beginFlush(ctx context.Context, c *conn, q command.Request, node caller.Options) (noFlush, error) {
-	var rules []rule.Rule
-	if cluster := c.server.cfg.Cluster; cluster.Map().FeatureLevel >= op.MemoryRules {
-		if !c.session.User.May(access.Scan) { // a refused flush is no event
-			return noFlush{}, wire.ErrorOf(op.Forbids(op.Scan{}, c.session.User))
+// begin records who flushes. The rules come from the meta group, since this node's map may be old.
+func (f *flusher) begin(ctx context.Context) (done bool, err error) {
+	if cluster, user := f.conn.server.cfg.Cluster, f.conn.session.User; cluster.Map().FeatureLevel >= op.MemoryRules {
+		if !user.May(access.Scan) { // a refused flush is no event
+			return false, wire.ErrorOf(op.Forbids(op.Scan{}, user))
 		}
-		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(c.session.User.Name(), "default"), Client: c.conn.RemoteAddr().String()}
-		if q.Name == "flushdb" {
-			o.Command = fmt.Sprint("FLUSHDB ", int(q.DB))
+		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(user.Name(), "default"), Client: f.conn.conn.RemoteAddr().String()}
+		if !f.all {
+			o.Command = fmt.Sprint("FLUSHDB ", int(f.db))
 		}
 		if host, _, err := net.SplitHostPort(o.Client); err == nil {
 			o.Client = host
 		}
-		res := cluster.Do(ctx, o, node)
+		res := cluster.Do(ctx, o, f.node)
 		if res.Err != nil {
-			return noFlush{}, wire.ErrorOf(res.Err)
+			return false, wire.ErrorOf(res.Err)
 		}
-		if err := op.DecodeDetail(res.Detail, &rules); err != nil {
-			return noFlush{}, err
-		}
+		err = op.DecodeDetail(res.Detail, &f.rules)
 	}
-	return noFlush{rules, rulematch.New(rules)}, nil
+	f.matcher = rulematch.New(f.rules)
+	return true, err
+}
+
+func (f *flusher) keeps(key []byte) bool {
+	i := f.matcher.Match(key)
+	return i != rulematch.None && f.rules[i].NoFlush
+}
+
+// removeKeys removes the next page of keys.
+func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
+	var prefix []byte
+	if !f.all {
+		prefix = f.db.Prefix()
+	}
+	keys, next, err := f.conn.page(ctx, prefix, f.keys, op.MaxKeys)
+	if f.keys, keys = next, slices.DeleteFunc(keys, f.keeps); !f.all && f.db == 0 {
+		keys = slices.DeleteFunc(keys, func(key []byte) bool { db, _ := command.DBOf(key); return db != 0 })
+	}
+	if err == nil {
+		_, err = f.conn.deleteAll(ctx, keys, f.conn.session)
+	}
+	if err == nil && !f.all && len(f.rules) == 0 { // under rules, media types go with their values
+		_, err = f.conn.deleteAll(ctx, mediaKeys(keys), f.node)
+	}
+	return next == 0, err
 }
 
 // isFlushMode reports whether the arguments are SYNC, ASYNC or nothing.
@@ -113,39 +117,37 @@ func mediaKeys(keys [][]byte) (media [][]byte) {
 // is repeated meanwhile is not applied twice.
 const repeatsFor = 60_000
 
-// flushAttached removes what the fronts keep beside the keys. Locks and rate limits are no keys, so they stay.
-func (c *conn) flushAttached(ctx context.Context, q command.Request, node caller.Options, kept noFlush) error {
-	u := c.session.User
-	all, mayAll := q.Name == "flushall", u.Writes(nil)
-	for at := op.ScanCursor(0, nil); len(at) > 0; {
-		page := c.server.cfg.Cluster.Scan(ctx, op.Scan{Cursor: at, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true}, node)
-		var txn op.Txn
-		for _, it := range page.Items {
-			switch kind := op.KindOf(it.Key); {
-			case !kind.Has(op.OfFronts):
-			case all && mayAll && !kept.any() && (kind == op.MediaKind || kind == op.DeliveryKind):
-				txn.Then = append(txn.Then, op.Delete{Key: it.Key})
-			case kind == op.DeliveryKind:
-				res := c.ask(ctx, op.Get{Key: it.Key}, node)
-				if res.Err != nil {
-					return wire.ErrorOf(res.Err)
-				}
-				back, ok := op.RequeueOf(it.Key, res.Value)
-				if db, _ := command.DBOf(back.Key); ok && (all || db == q.DB) && u.Writes(back.Key) && !kept.has(back.Key) {
-					txn.Then = append(txn.Then, op.Delete{Key: it.Key})
-				}
-			case kind == op.MediaKind: // its name does not tell its database
-			case mayAll && !kept.any() && (all || q.DB == 0) && (it.TTL == 0 || it.TTL > repeatsFor):
-				txn.Then = append(txn.Then, op.Expire{Key: it.Key, TTL: repeatsFor})
+// removeAttached removes the next page of what the fronts keep beside the keys. Locks and rate limits are no keys, so they stay.
+func (f *flusher) removeAttached(ctx context.Context) (done bool, err error) {
+	c, u := f.conn, f.conn.session.User
+	anyKey := u.Writes(nil) && !slices.ContainsFunc(f.rules, func(r rule.Rule) bool { return r.NoFlush })
+	page := c.server.cfg.Cluster.Scan(ctx, op.Scan{Cursor: f.attached, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true}, f.node)
+	var txn op.Txn
+	for _, it := range page.Items {
+		switch kind := op.KindOf(it.Key); {
+		case !kind.Has(op.OfFronts):
+		case f.all && anyKey && (kind == op.MediaKind || kind == op.DeliveryKind):
+			txn.Then = append(txn.Then, op.Delete{Key: it.Key})
+		case kind == op.DeliveryKind:
+			res := c.ask(ctx, op.Get{Key: it.Key}, f.node)
+			if res.Err != nil {
+				return false, wire.ErrorOf(res.Err)
 			}
+			back, ok := op.RequeueOf(it.Key, res.Value)
+			if db, _ := command.DBOf(back.Key); ok && (f.all || db == f.db) && u.Writes(back.Key) && !f.keeps(back.Key) {
+				txn.Then = append(txn.Then, op.Delete{Key: it.Key})
+			}
+		case kind == op.MediaKind: // its name does not tell its database
+		case anyKey && (f.all || f.db == 0) && (it.TTL == 0 || it.TTL > repeatsFor):
+			txn.Then = append(txn.Then, op.Expire{Key: it.Key, TTL: repeatsFor})
 		}
-		if page.Err == nil && len(txn.Then) > 0 {
-			page.Err = c.ask(ctx, txn, node).Err
-		}
-		if page.Err != nil {
-			return wire.ErrorOf(page.Err)
-		}
-		at = page.Next
 	}
-	return nil
+	if page.Err == nil && len(txn.Then) > 0 {
+		page.Err = c.ask(ctx, txn, f.node).Err
+	}
+	if page.Err != nil {
+		return false, wire.ErrorOf(page.Err)
+	}
+	f.attached = page.Next
+	return len(page.Next) == 0, nil
 }
