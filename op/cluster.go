@@ -52,6 +52,11 @@ type NodeStatus struct {
 	Requests []int64 `codec:"requests,omitempty"`
 	Memory   int64   `codec:"memory,omitempty"` // bytes that it has for records; 0 if that is not known
 
+	// Answered is the exact number of Requests, of which only some are measured. Durations divides them into four classes for each
+	// power of two. Release 1.0.0 reports neither.
+	Answered  int64   `codec:"answered,omitempty"`
+	Durations []int64 `codec:"durations,omitempty"`
+
 	// What the clients of the node use, and may use: connections, and bytes of memory besides the records.
 	Clients      Usage `codec:"clients,omitempty"`
 	ClientMemory Usage `codec:"client_memory,omitempty"`

@@ -90,11 +90,13 @@ func (c *Counts) Percentile(hundredths float64) uint64 {
 func (c *Counts) Powers() (calls [64]int64) {
 	for i := range c.times {
 		if n := c.times[i].Load(); n > 0 {
-			calls[bits.Len64(max(longest(i), 1)-1)] += n
+			calls[powerOf(i)] += n
 		}
 	}
 	return calls
 }
+
+func powerOf(class int) int { return bits.Len64(max(longest(class), 1) - 1) }
 
 // Reset sets all counts to 0.
 func (c *Counts) Reset() {
