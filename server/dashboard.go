@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/shard"
 )
 
-// This file makes the document that the dashboard shows. See transport/web/static/app.js.
+// This file makes the document that the dashboard shows. See transport/web/static/js/live.js.
 
 // shownEvents is how many of the last events there are.
 const shownEvents = 50
@@ -28,6 +28,7 @@ type dashboardState struct {
 	Changes  []dashboardMove  `json:"changes"`
 	Events   []dashboardEvent `json:"events"`
 	Slow     []dashboardSlow  `json:"slow"`
+	Memory   dashboardMemory  `json:"memory"`
 }
 
 type dashboardNode struct {
@@ -40,6 +41,9 @@ type dashboardNode struct {
 	Limit    int64   `json:"limit"`  // 0: not known
 	Lag      uint64  `json:"lag"`    // entries, of the replica that is furthest behind
 	Requests []int64 `json:"requests"`
+	Clients  int64   `json:"clients"`
+	Version  string  `json:"version"`
+	Down     bool    `json:"down"` // it does not answer, whatever State the map gives it
 }
 
 type dashboardGroup struct {
@@ -78,7 +82,7 @@ func (n *Node) dashboard(ctx context.Context) any {
 	_ = n.ask(ctx, op.Status{All: true}, &answers) // without answers, all nodes are shown as down
 	health := shard.Diagnose(m, answers)
 	doc := dashboardState{
-		Time: n.shard.Now(), Node: n.cfg.ID, Cluster: m.Cluster, State: health.State(), Summary: health.String(),
+		Time: n.shard.Now(), Node: n.cfg.ID, Cluster: m.Cluster, State: health.State(), Summary: health.String(), Memory: newDashboardMemory(m, answers),
 		Problems: []string{}, Nodes: []dashboardNode{}, Groups: []dashboardGroup{}, Slots: runsOf(m), Changes: []dashboardMove{}, Events: []dashboardEvent{}, Slow: slowest(answers),
 	}
 	for _, p := range health.Problems {
@@ -125,6 +129,7 @@ func (n *Node) dashboard(ctx context.Context) any {
 		shown := dashboardNode{
 			ID: node.ID, State: cmp.Or(string(node.State), a.State, "down"), Zone: node.Zone, Leads: leads[node.ID], Replicas: len(m.Replicas(node.ID)),
 			Limit: a.Memory, Lag: lags[node.ID], Requests: append([]int64{}, a.Requests...),
+			Clients: a.Clients.Used, Version: a.Version, Down: cmp.Or(a.State, "down") == "down",
 		}
 		for _, r := range a.Replicas {
 			shown.Memory += r.MemoryHeld

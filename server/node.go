@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/backoff"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/loadhistory"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/usage"
@@ -44,6 +45,8 @@ type Node struct {
 	fronts    fronts
 	counted   map[string]counted // the fronts of clients, by name
 	opened    atomic.Bool        // counted does not change any more
+
+	load loadhistory.History // empty without a dashboard
 
 	hung    context.Context // ends if the disk hangs; its cause is a StallError
 	hang    context.CancelCauseFunc
@@ -129,6 +132,9 @@ func open(cfg Config, given parts) (*Node, error) {
 func (n *Node) start() {
 	n.log.Info("node is starting")
 	n.running.Go(n.run)
+	if n.cfg.Admin != "" {
+		n.running.Go(n.recordLoad)
+	}
 	n.running.Go(func() {
 		if err := n.applyConfig(); err != nil {
 			n.end(fmt.Errorf("applying requirepass and maxmemory: %w", err))

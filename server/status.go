@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -14,7 +15,7 @@ const shownSlow = 10
 
 // describe adds what the node knows of its clients to its status.
 func (n *Node) describe(s *op.NodeStatus) {
-	s.Requests = n.answered()
+	n.countRequests(s)
 	s.Clients = op.Usage{Used: int64(n.places.Taken()), Limit: int64(n.places.Limit())}
 	s.ClientMemory = op.Usage{Used: n.memory.Used(), Limit: n.memory.Limit()}
 	s.BadCertificate = n.certs != nil && n.certs.EndsSoon()
@@ -45,22 +46,19 @@ func (n *Node) ask(ctx context.Context, o op.Op, detail any) error {
 	return op.DecodeDetail(res.Detail, detail)
 }
 
-// answered returns how many requests of clients this node has answered, by their duration: at most 1, 2, 4 … µs.
-func (n *Node) answered() (total []int64) {
+// countRequests adds the requests of clients that this node has answered to its status.
+func (n *Node) countRequests(s *op.NodeStatus) {
 	if !n.opened.Load() {
-		return nil
+		return
 	}
+	var durations usage.Histogram
 	for _, front := range n.counted {
 		for _, counts := range front.Usage {
-			for i, calls := range counts.Powers() {
-				for calls > 0 && len(total) <= i {
-					total = append(total, 0)
-				}
-				if calls > 0 {
-					total[i] += calls
-				}
+			if calls := counts.Calls.Load(); calls > 0 {
+				s.Answered += calls
+				counts.AddTo(&durations)
 			}
 		}
 	}
-	return total
+	s.Requests, s.Durations = durations.Powers(), durations
 }

@@ -3,19 +3,17 @@
 package web
 
 import (
-	"bytes"
 	"context"
 	"embed"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
+	"math"
 	"net/http"
-	"strconv"
+	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
@@ -35,25 +33,25 @@ const (
 	lifeTime = 10 * time.Minute
 	// asksAtOnce is how many requests for keys, values and work are served at the same time. So their memory is limited.
 	asksAtOnce = 4
-	// keysAtOnce is how many keys a page of the browser has.
-	keysAtOnce = 100
-	// shownBytes is how much of a value is shown, and maxValue how long a value may be that is written here.
-	shownBytes = 64 << 10
-	maxValue   = 1 << 20
+	// maxValue is how many bytes the body of a write may have.
+	maxValue = 1 << 20
 )
 
-// Config configures a [Dashboard]. All fields are required.
+// Config configures a [Dashboard]. All fields but History are required.
 type Config struct {
 	Cluster *caller.Caller
 	// State returns what the page shows, as a document for JSON.
 	State func(ctx context.Context) any
+	// History returns the samples for the charts after a time in ms since the Unix epoch, as a list for JSON.
+	History func(after int64) any
 }
 
 // Dashboard serves the page and its data. The user of a request is in its context, see [access.With].
 type Dashboard struct {
-	cfg  Config
-	mux  *http.ServeMux
-	asks chan struct{} // has an element for each request that asks the cluster
+	cfg   Config
+	mux   *http.ServeMux
+	asks  chan struct{} // has an element for each request that asks the cluster
+	scans int           // scansAtOnce, or fewer in tests
 
 	mu    sync.Mutex // held while the cluster is asked, so many pages cost as much as one
 	asked time.Time
@@ -62,17 +60,25 @@ type Dashboard struct {
 
 // New returns a dashboard.
 func New(cfg Config) *Dashboard {
-	d := &Dashboard{cfg: cfg, mux: http.NewServeMux(), asks: make(chan struct{}, asksAtOnce)}
+	d := &Dashboard{cfg: cfg, mux: http.NewServeMux(), asks: make(chan struct{}, asksAtOnce), scans: scansAtOnce}
 	files, err := fs.Sub(static, "static")
 	if err != nil {
 		panic(err) // the directory is part of the program
 	}
 	d.mux.Handle("GET /", http.FileServerFS(files))
 	d.mux.HandleFunc("GET /live", d.live)
+	d.mux.HandleFunc("GET /history", d.history)
 	d.mux.HandleFunc("GET /keys", d.keys)
+	d.mux.HandleFunc("GET /keys/sorted", d.sortedKeys)
 	d.mux.HandleFunc("GET /value", d.value)
 	d.mux.HandleFunc("PUT /value", writes(d.put))
 	d.mux.HandleFunc("DELETE /value", writes(d.remove))
+	d.mux.HandleFunc("POST /value", writes(d.create))
+	d.mux.HandleFunc("PUT /ttl", writes(d.expire))
+	d.mux.HandleFunc("GET /element", d.cell)
+	d.mux.HandleFunc("POST /element", writes(d.addElement))
+	d.mux.HandleFunc("PUT /element", writes(d.putElement))
+	d.mux.HandleFunc("DELETE /element", writes(d.removeElement))
 	d.mux.HandleFunc("GET /work", d.work)
 	d.mux.HandleFunc("PUT /queue", writes(d.pause))
 	d.mux.HandleFunc("POST /jobs", writes(d.retryJobs))
@@ -149,83 +155,34 @@ func (d *Dashboard) ask(out http.ResponseWriter, r *http.Request, limit time.Dur
 		defer func() { <-d.asks }() // others need not wait until the answer is read
 		return do(ctx, client.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)))
 	}()
+	answer(out, doc, err)
+}
+
+func answer(out http.ResponseWriter, doc any, err error) {
 	if err != nil {
-		http.Error(out, err.Error(), statusOf(err))
+		http.Error(out, messageOf(err), statusOf(err))
 		return
 	}
 	out.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(out).Encode(doc) // if it fails, the client is gone
 }
 
-// text is a key or a value for the page. Bytes that are no text come as base64.
-type text struct {
-	Text  string `json:"text,omitempty"`
-	Bytes []byte `json:"bytes,omitempty"`
-}
-
-func textOf(b []byte) text {
-	if utf8.Valid(b) {
-		return text{Text: string(b)}
+// history answers with the samples of the load after a time.
+func (d *Dashboard) history(out http.ResponseWriter, r *http.Request) {
+	after, err := number(r, "after", int64(math.MaxInt64))
+	var samples any = []any{}
+	if d.cfg.History != nil {
+		samples = d.cfg.History(after)
 	}
-	return text{Bytes: b}
+	answer(out, samples, err)
 }
 
-func (d *Dashboard) keys(out http.ResponseWriter, r *http.Request) {
-	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
-		page, next, err := c.ScanPage(ctx, r.FormValue("prefix"), r.FormValue("cursor"), keysAtOnce)
-		doc := struct {
-			Keys []text `json:"keys"`
-			Next string `json:"next"`
-		}{[]text{}, next}
-		for _, e := range page {
-			doc.Keys = append(doc.Keys, textOf([]byte(e.Key)))
-		}
-		return doc, err
-	})
-}
-
-func (d *Dashboard) value(out http.ResponseWriter, r *http.Request) {
-	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
-		v, err := c.Get(ctx, r.FormValue("key"))
-		shown := bytes.Clone(v.Bytes[:min(len(v.Bytes), shownBytes)]) // the rest is freed before the answer is sent
-		return struct {
-			text
-			Size    int    `json:"size"`
-			Version string `json:"version"` // a number beyond those of JavaScript
-			TTL     int64  `json:"ttl_ms"`
-		}{textOf(shown), len(v.Bytes), strconv.FormatUint(v.Version, 10), v.TTL.Milliseconds()}, err
-	})
-}
-
-func (d *Dashboard) put(out http.ResponseWriter, r *http.Request) {
-	var value bytes.Buffer
-	if _, err := io.Copy(&value, http.MaxBytesReader(out, r.Body, maxValue)); err != nil {
-		http.Error(out, err.Error(), http.StatusRequestEntityTooLarge)
-		return
+// messageOf leaves out the place in a transaction, since the user has written none.
+func messageOf(err error) string {
+	if e, ok := errors.AsType[*op.Error](err); ok && strings.HasPrefix(e.Field, "then[") {
+		return e.Message
 	}
-	d.changeShown(out, r, func(ctx context.Context, c *client.Client, unchanged client.WriteOption) error {
-		_, err := c.Set(ctx, r.FormValue("key"), value.Bytes(), unchanged, client.KeepTTL())
-		return err
-	})
-}
-
-func (d *Dashboard) remove(out http.ResponseWriter, r *http.Request) {
-	d.changeShown(out, r, func(ctx context.Context, c *client.Client, unchanged client.WriteOption) error {
-		_, err := c.Delete(ctx, r.FormValue("key"), unchanged)
-		return err
-	})
-}
-
-// changeShown calls write with the condition that the key still has the version that the page shows.
-func (d *Dashboard) changeShown(out http.ResponseWriter, r *http.Request, write func(context.Context, *client.Client, client.WriteOption) error) {
-	version, err := strconv.ParseUint(r.FormValue("version"), 10, 64)
-	if err != nil {
-		http.Error(out, "version: a number is needed", http.StatusBadRequest)
-		return
-	}
-	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
-		return struct{}{}, write(ctx, c, client.IfVersion(version))
-	})
+	return err.Error()
 }
 
 func statusOf(err error) int {
@@ -234,7 +191,7 @@ func statusOf(err error) int {
 		return http.StatusNotFound
 	case errors.Is(err, op.ErrForbidden):
 		return http.StatusForbidden
-	case errors.Is(err, client.ErrConditionNotMet), errors.Is(err, op.ErrConflict), errors.Is(err, client.ErrBusy):
+	case errors.Is(err, client.ErrConditionNotMet), errors.Is(err, op.ErrConflict), errors.Is(err, client.ErrBusy), errors.Is(err, errChanged), errors.Is(err, errExists):
 		return http.StatusConflict
 	case errors.Is(err, op.ErrUnavailable):
 		return http.StatusServiceUnavailable

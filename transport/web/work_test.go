@@ -39,11 +39,15 @@ func newBoard(t *testing.T) *board {
 // ask sends a request as the page does, and returns the status and the body of the answer.
 func (b *board) ask(method, path string, parameters ...string) (status int, body string) {
 	b.Helper()
+	return b.send(method, path, "", parameters...)
+}
+
+func (b *board) send(method, path, content string, parameters ...string) (status int, body string) {
 	query := url.Values{}
 	for i := 0; i < len(parameters); i += 2 {
 		query.Set(parameters[i], parameters[i+1])
 	}
-	r := httptest.NewRequestWithContext(access.With(b.Context(), b.user), method, path+"?"+query.Encode(), nil)
+	r := httptest.NewRequestWithContext(access.With(b.Context(), b.user), method, path+"?"+query.Encode(), strings.NewReader(content))
 	if method != "GET" {
 		r.Header.Set("Ringraft-Dashboard", "1")
 	}

@@ -1,0 +1,57 @@
+package server
+
+import (
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
+)
+
+// dashboardMemory says what fills the cluster. It counts logical bytes of one replica of each group.
+type dashboardMemory struct {
+	Bytes     int64                 `json:"bytes"`
+	Capacity  int64                 `json:"capacity"`
+	Databases [database.Count]int64 `json:"databases"` // keys in each
+	Rules     []dashboardRule       `json:"rules"`
+	Applying  bool                  `json:"applying"` // see op.RuleReport
+}
+
+type dashboardRule struct {
+	Prefix   string `json:"prefix"`
+	Default  bool   `json:"default"` // the keys without a rule
+	Evict    string `json:"evict"`
+	MaxBytes int64  `json:"max_bytes"` // 0: no quota
+	NoFlush  bool   `json:"no_flush"`
+	rule.Usage
+}
+
+func newDashboardMemory(m placement.Map, nodes []op.NodeStatus) dashboardMemory {
+	doc := dashboardMemory{Capacity: m.Capacity()}
+	for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
+		doc.Rules = append(doc.Rules, dashboardRule{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.Usage})
+	}
+	newest := map[uint64]op.ReplicaStatus{} // by group, which may have no leader
+	for _, node := range nodes {
+		for _, r := range node.Replicas {
+			if r.Applied >= newest[r.Group].Applied {
+				newest[r.Group] = r
+			}
+		}
+	}
+	for _, r := range newest {
+		doc.add(r)
+	}
+	return doc
+}
+
+func (d *dashboardMemory) add(r op.ReplicaStatus) {
+	d.Bytes += r.Bytes
+	d.Applying = d.Applying || r.Rules != nil && r.Rules.Applying
+	if r.Databases == nil {
+		d.Databases[0] += r.Keys
+		return
+	}
+	for db, count := range r.Databases {
+		d.Databases[db] += count.Keys
+	}
+}
