@@ -24,6 +24,7 @@ func TestNoticeHasTheLicencesOfAllLinkedModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	modules := strings.Split(strings.TrimSpace(string(out)), "\n")
+	modules = append(modules, "github.com/leeoniya/uPlot transport/web/static/third_party/uplot") // embedded in the dashboard
 	slices.Sort(modules)
 	var notice bytes.Buffer
 	notice.WriteString("Ringraft contains the modules below. These are their terms.\nWritten by: go test . -run Notice -update\n")

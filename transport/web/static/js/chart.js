@@ -1,0 +1,97 @@
+// A chart over time, drawn by uPlot. Its legend shows the values under the pointer, or else the newest ones.
+
+import { $, make, say, update } from "./dom.js";
+import { clock } from "./format.js";
+
+/** @import Plot from "../third_party/uplot/uPlot.js" */
+/** @typedef {{label: string, values: (number | null)[], limit?: boolean}} Line */
+
+/** @type {typeof Plot} */
+const uPlot = Reflect.get(window, "uPlot");
+const height = 170;
+
+/** Returns the CSS variable with the colour of a line or node. @param {number} i */
+export const colorOf = (i) => `--color-${i % 8}`;
+
+/** A canvas knows no CSS variables. @param {string} variable */
+const resolve = (variable) => () => getComputedStyle(document.body).getPropertyValue(variable);
+
+/** @param {Line} line @param {number} i */
+const colorOfLine = (line, i) => line.limit ? "--quiet" : colorOf(i);
+
+/** @param {string} variable */
+export function swatch(variable) {
+  const spot = make("span", { class: "swatch" });
+  spot.style.background = `var(${variable})`;
+  return spot;
+}
+
+export class Chart {
+  #canvas = make("div", { class: "plot" });
+  #legend = make("ul", { class: "legend" });
+  #time = make("time", { class: "quiet" });
+  /** @type {Line[]} */
+  #lines = [];
+  /** @type {Plot | undefined} */
+  #plot;
+  #axis;
+
+  /** @param {string} id of a figure @param {{format: (value: number) => string, max?: number, steps?: number[]}} axis */
+  constructor(id, axis) {
+    this.#axis = axis;
+    $(id).firstElementChild?.append(this.#time);
+    $(id).append(this.#canvas, this.#legend);
+    new ResizeObserver(() => {
+      if (this.#canvas.clientWidth) this.#plot?.setSize({ width: this.#canvas.clientWidth, height });
+    }).observe(this.#canvas);
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.#plot?.redraw());
+  }
+
+  /** @param {number[]} times in ms @param {Line[]} lines */
+  draw(times, lines) {
+    const same = String(lines.map((l) => l.label)) === String(this.#lines.map((l) => l.label));
+    /** @type {Plot.AlignedData} */
+    const data = [times, ...lines.map((l) => l.values)];
+    this.#lines = lines;
+    if (same && this.#plot) return this.#plot.setData(data);
+    this.#plot?.destroy();
+    this.#plot = new uPlot(this.#options(), data, this.#canvas);
+  }
+
+  /** @returns {Plot.Options} */
+  #options() {
+    const { format, max, steps } = this.#axis;
+    const axis = { stroke: resolve("--quiet"), font: "11px system-ui, sans-serif", grid: { stroke: resolve("--line"), width: 1 }, ticks: { show: false } };
+    return {
+      width: this.#canvas.clientWidth, height, ms: 1, padding: [10, 24, 0, 0],
+      legend: { show: false },
+      cursor: { y: false, drag: { x: false, y: false }, sync: { key: "time" } },
+      scales: {
+        x: { range: (plot) => { const last = plot.data[0][plot.data[0].length - 1] ?? Date.now(); return [Math.min(plot.data[0][0] ?? last, last - 60000), last]; } },
+        y: { range: (_plot, _lowest, highest) => [0, max ?? Math.max(1, 1.08 * highest)] },
+      },
+      axes: [
+        { ...axis, size: 26, space: 70, values: (_plot, times, _axis, _space, step) => times.map((t) => clock(t).slice(0, step < 60000 ? 8 : 5)) },
+        { ...axis, size: 62, space: 26, values: (_plot, values) => values.map(format), ...(steps && { incrs: steps }) },
+      ],
+      series: [{}, ...this.#lines.map((line, i) => ({
+        stroke: resolve(colorOfLine(line, i)), width: 1.5, dash: line.limit ? [5, 4] : [],
+        points: { show: false, size: 4, filter: () => isolated(this.#lines[i].values) },
+      }))],
+      hooks: { setCursor: [(plot) => this.#drawLegend(plot)], draw: [(plot) => this.#drawLegend(plot)] },
+    };
+  }
+
+  /** @param {Plot} plot */
+  #drawLegend(plot) {
+    const at = plot.cursor.idx ?? plot.data[0].length - 1;
+    say(this.#time, plot.cursor.idx == null || !plot.data[0][at] ? "" : clock(plot.data[0][at]));
+    update(this.#legend, this.#lines.map((line, i) => {
+      const value = line.values[at];
+      return make("li", {}, swatch(colorOfLine(line, i)), `${line.label} `, make("b", {}, value == null ? "–" : this.#axis.format(value)));
+    }));
+  }
+}
+
+/** Returns the indexes of values between two gaps. No line shows them. @param {Line["values"]} values */
+const isolated = (values) => values.flatMap((value, i) => value !== null && values[i - 1] == null && values[i + 1] == null ? [i] : []);

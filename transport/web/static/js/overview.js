@@ -1,0 +1,63 @@
+// The overview page: nodes, memory by rule, load, hot keys and slow requests.
+
+import { ask, poll } from "./api.js";
+import { decode, escaped, fromText } from "./bytes.js";
+import { nodeMemory, nodeState } from "./cluster.js";
+import { $, bar, control, make, rows, say, tag, update } from "./dom.js";
+import { clock, count, latency, percent, plural, size, sum } from "./format.js";
+import { followLoad, hitRate } from "./load.js";
+import { link, searchFor, splitDatabase } from "./route.js";
+
+/** @import { Rule, State } from "./live.js" */
+
+/** @param {URLSearchParams} parameters @param {AbortSignal} left */
+export function open(parameters, left) {
+  const range = control("range");
+  range.value = parameters.get("minutes") ?? "";
+  range.value ||= "60";
+  range.onchange = () => location.assign(link("overview", { minutes: range.value }));
+  followLoad(Number(range.value), left);
+  poll(left, loadHotKeys);
+}
+
+/** @param {State} state */
+export function draw({ nodes, memory, slow }) {
+  update($("node-cards"), nodes.map((n) => make("li", {}, make("b", {}, n.id), nodeState(n), make("span", { class: "quiet" }, n.down ? "does not answer" : nodeMemory(n)))));
+  say($("memory"), size(memory.bytes));
+  say($("capacity"), `${percent(memory.bytes / (memory.capacity || 1))} of ${size(memory.capacity)}`);
+  update($("memory-bar"), [bar(memory.bytes, memory.capacity)]);
+  say($("key-count"), count(sum(memory.databases)));
+  say($("database-count"), `in ${plural(memory.databases.filter(Boolean).length, "database")}`);
+  say($("clients"), plural(sum(nodes.map((n) => n.clients)), "connection"));
+  rows("rules", memory.rules.map((r) => ruleRow(r, memory)));
+  $("applying").hidden = !memory.applying;
+  $("slow").hidden = slow.length === 0;
+  rows("slowest", slow.map((r) => [`${r.front} ${r.operation}`, clock(r.time), r.node, ...[r.total_us, r.waiting_us, r.log_us, r.applying_us].map(latency)]));
+}
+
+/** @param {Rule} rule @param {State["memory"]} memory */
+function ruleRow(rule, memory) {
+  const { db, name } = splitDatabase(escaped(fromText(rule.prefix)));
+  const limit = rule.max_bytes || memory.capacity, hits = hitRate(rule);
+  const refusesSoon = rule.evict === "noeviction" && rule.bytes > 0.9 * limit; // a full cache is normal
+  const rest = memory.rules.length > 1 ? "All other keys" : "All keys";
+  return [
+    rule.default ? rest : make("a", { class: "code", href: link("keys", { db, q: searchFor(name) }) }, rule.prefix || "(database 0)"),
+    make("span", {}, tag(rule.evict), " ", rule.no_flush ? tag("no flush") : ""),
+    make("span", { class: "usage" }, bar(rule.bytes, limit, refusesSoon ? "bad" : ""), `${size(rule.bytes)} of ${size(limit)}${rule.max_bytes ? "" : " shared"}`),
+    count(rule.keys), hits === null ? "–" : percent(hits), count(rule.evicted),
+  ];
+}
+
+/** Only administrators get an answer, since names of keys can be secrets. */
+async function loadHotKeys() {
+  /** @type {{keys: {key?: string, key_base64?: string, reads_per_s: number, writes_per_s: number, nodes: {node: string}[]}[]} | null} */
+  const hot = await ask("debug/hotkeys", {}).catch(() => null);
+  $("hot").hidden = !hot?.keys.length;
+  if (!hot) return 60000;
+  rows("hottest", hot.keys.map((k) => {
+    const key = escaped(decode({ text: k.key, bytes: k.key_base64 })), { db, name } = splitDatabase(key);
+    return [make("a", { class: "code", href: link("keys", { db, key: name }) }, key), k.nodes.map((n) => n.node).join(", "), count(k.reads_per_s), count(k.writes_per_s)];
+  }));
+  return 2000;
+}
