@@ -100,7 +100,7 @@ func (p *page) hear(messages iter.Seq2[chromedp.ConsoleMessage, error]) {
 		if err != nil {
 			return
 		}
-		if m.Type == "error" || m.IsException() {
+		if m.Type == "error" && !strings.Contains(m.String(), "409 (Conflict)") || m.IsException() { // tests provoke conflicts
 			p.mu.Lock()
 			p.errors = append(p.errors, m.String())
 			p.mu.Unlock()
