@@ -9,6 +9,13 @@ import { clock } from "./format.js";
 /** @type {typeof Plot} */
 const uPlot = Reflect.get(window, "uPlot");
 const height = 170;
+const timeSteps = [15, 30, 60, 120, 300, 600, 900, 1800].map((seconds) => 1000 * seconds);
+const powersOfTen = Array.from({ length: 14 }, (_, i) => 10 ** (i - 1));
+
+/** @type {Plot.Scale} */
+const logScale = { distr: 3, range: (_plot, lowest, highest) => [10 ** Math.floor(Math.log10(lowest || 10)), 10 ** Math.floor(Math.log10(highest || 100) + 1)] };
+/** @type {Plot.Axis} */
+const logAxis = { splits: (_plot, _axis, min, max) => powersOfTen.filter((n) => min <= n && n <= max), filter: (_plot, splits) => splits };
 
 /** Returns the CSS variable with the colour of a line or node. @param {number} i */
 export const colorOf = (i) => `--color-${i % 8}`;
@@ -36,7 +43,7 @@ export class Chart {
   #plot;
   #axis;
 
-  /** @param {string} id of a figure @param {{format: (value: number) => string, max?: number, steps?: number[]}} axis */
+  /** @param {string} id of a figure @param {{format: (value: number) => string, max?: number, steps?: number[], logarithmic?: boolean}} axis */
   constructor(id, axis) {
     this.#axis = axis;
     $(id).firstElementChild?.append(this.#time);
@@ -60,7 +67,7 @@ export class Chart {
 
   /** @returns {Plot.Options} */
   #options() {
-    const { format, max, steps } = this.#axis;
+    const { format, max, steps, logarithmic } = this.#axis;
     const axis = { stroke: resolve("--quiet"), font: "11px system-ui, sans-serif", grid: { stroke: resolve("--line"), width: 1 }, ticks: { show: false } };
     return {
       width: this.#canvas.clientWidth, height, ms: 1, padding: [10, 24, 0, 0],
@@ -68,11 +75,11 @@ export class Chart {
       cursor: { y: false, drag: { x: false, y: false }, sync: { key: "time" } },
       scales: {
         x: { range: (plot) => { const last = plot.data[0][plot.data[0].length - 1] ?? Date.now(); return [Math.min(plot.data[0][0] ?? last, last - 60000), last]; } },
-        y: { range: (_plot, _lowest, highest) => [0, max ?? Math.max(1, 1.08 * highest)] },
+        y: logarithmic ? logScale : { range: (_plot, _lowest, highest) => [0, max ?? Math.max(1, 1.08 * highest)] },
       },
       axes: [
-        { ...axis, size: 26, space: 70, values: (_plot, times, _axis, _space, step) => times.map((t) => clock(t).slice(0, step < 60000 ? 8 : 5)) },
-        { ...axis, size: 62, space: 26, values: (_plot, values) => values.map(format), ...(steps && { incrs: steps }) },
+        { ...axis, size: 28, gap: 8, space: 64, incrs: timeSteps, values: (_plot, times, _axis, _space, step) => times.map((t) => clock(t).slice(0, step < 60000 ? 8 : 5)) },
+        { ...axis, size: 62, space: 26, values: (_plot, values) => values.map(format), ...(steps && { incrs: steps }), ...(logarithmic && logAxis) },
       ],
       series: [{}, ...this.#lines.map((line, i) => ({
         stroke: resolve(colorOfLine(line, i)), width: 1.5, dash: line.limit ? [5, 4] : [],

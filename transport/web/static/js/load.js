@@ -12,7 +12,7 @@ import { count, latency, percent, size, sum } from "./format.js";
 
 const charts = {
   requests: new Chart("requests-chart", { format: count }),
-  latency: new Chart("latency-chart", { format: latency }),
+  latency: new Chart("latency-chart", { format: latency, logarithmic: true }),
   memory: new Chart("memory-chart", { format: size, steps: Array.from({ length: 51 }, (_, i) => 2 ** i) }),
   hits: new Chart("hits-chart", { format: percent, max: 1 }),
   removals: new Chart("removals-chart", { format: count }),
