@@ -10,29 +10,28 @@ import (
 
 // recordLoad samples the cluster until the node ends. So a dashboard shows the last hour when it is opened, also of nodes that have died.
 func (n *Node) recordLoad() {
-	if n.await(n.ctx, n.sampleLoad) != nil {
+	if n.await(n.ctx, n.shard.Starting) != nil {
 		return
 	}
 	steps := time.NewTicker(loadhistory.Step)
 	defer steps.Stop()
 	for {
+		n.sampleLoad()
 		select {
 		case <-steps.C:
-			_ = n.sampleLoad() // the next sample covers this step too
 		case <-n.ctx.Done():
 			return
 		}
 	}
 }
 
-func (n *Node) sampleLoad() error {
+func (n *Node) sampleLoad() {
 	ctx, cancel := context.WithTimeout(n.ctx, loadhistory.Step)
 	defer cancel()
 	asked := time.Now() // nodes answer at once, but one that is down delays the result
 	var nodes []op.NodeStatus
 	if err := n.ask(ctx, op.Status{All: true}, &nodes); err != nil {
-		return err
+		return // the next sample covers this step too
 	}
 	n.load.Record(asked, n.shard.Map().Capacity(), nodes)
-	return nil
 }
