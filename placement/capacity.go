@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// The capacity of a cluster is what Redis calls maxmemory: the logical bytes of all records, without their copies. Keys spread
-// evenly over the slots, so the cluster is full when the group with the most slots is.
+// The capacity of a cluster is the logical bytes of all records, without their copies. Keys spread evenly over the slots, so the
+// cluster is full when the group with the most slots is.
 
 // The bounds of a capacity, in bytes. They are those of the setting max-bytes.
 const (
@@ -17,24 +17,32 @@ const (
 
 // Capacity returns how many bytes of records the cluster holds before it evicts.
 func (m Map) Capacity() int64 {
-	part, whole := m.largestShare()
-	return m.Settings.MaxBytes * whole / part
+	_, largest := m.slotCounts()
+	return m.Settings.MaxBytes * max(int64(len(m.Slots)), 1) / largest
 }
 
-// MaxBytesFor returns the least value of the setting max-bytes that gives a capacity, which is at most MaxCapacity.
-func (m Map) MaxBytesFor(capacity int64) int64 {
-	part, whole := m.largestShare()
-	return max((capacity*part+whole-1)/whole, MinCapacity)
-}
-
-// largestShare returns the most slots that one group has, and the number of all. Neither is 0.
-func (m Map) largestShare() (part, whole int64) {
-	slots := map[uint64]int64{}
+// slotCounts returns how many slots each group has, and the most that one has. That is at least 1.
+func (m Map) slotCounts() (slots map[uint64]int64, largest int64) {
+	slots, largest = map[uint64]int64{}, 1
 	for _, group := range m.Slots {
 		slots[group]++
-		part = max(part, slots[group])
+		largest = max(largest, slots[group])
 	}
-	return max(part, 1), max(int64(len(m.Slots)), 1)
+	return slots, largest
+}
+
+// MaxMemoryChange returns the setting that gives each node so many bytes of records, and its value. Before feature level 42, that is
+// max-bytes. changes is false if the setting has that value.
+func (m Map) MaxMemoryChange(bytes int64) (name, value string, changes bool) {
+	if m.FeatureLevel >= rulesLevel {
+		return "maxmemory", FormatSize(bytes), bytes != m.Settings.MaxMemory
+	}
+	replicas := 1
+	for _, n := range m.Nodes {
+		replicas = max(replicas, len(m.Replicas(n.ID)))
+	}
+	each := max(bytes/int64(replicas), MinCapacity)
+	return "max-bytes", FormatSize(each), each != m.Settings.MaxBytes
 }
 
 // ParseCapacity reads a size as in redis.conf: k, m and g are powers of 1000, and kb, mb and gb are powers of 1024. It also takes

@@ -17,8 +17,8 @@ func TestCapacityHasTheUnitsOfRedis(t *testing.T) {
 func TestTheLargestGroupHasRoomForItsShare(t *testing.T) {
 	t.Parallel()
 	m := Map{Slots: []uint64{1, 2, 1, 3}}
-	m.Settings.MaxBytes = m.MaxBytesFor(1 << 30)
-	if m.Settings.MaxBytes != 1<<29 || m.Capacity() != 1<<30 {
+	m.Settings.MaxBytes = 1 << 29
+	if m.Capacity() != 1<<30 {
 		t.Errorf("max-bytes is %d, and the capacity %d; want half a GiB, and one", m.Settings.MaxBytes, m.Capacity())
 	}
 }

@@ -50,6 +50,11 @@ func (m Map) WithSetting(name, value string) (Map, error) {
 	if err != nil || s == m.Settings {
 		return m, err
 	}
+	if name == "max-bytes" && s.Automatic {
+		if err := m.checkAutomatic(); err != nil {
+			return m, err
+		}
+	}
 	m.Settings = s
 	m.Epoch++
 	return m, nil

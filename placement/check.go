@@ -44,6 +44,8 @@ func checkNodes(nodes []Node) error {
 			return err
 		}
 		switch {
+		case n.Room < 0 || n.Room > MaxCapacity:
+			return refuse("nodes", "%s has room for %d bytes; it must lie between 0 and 1PiB", n.ID, n.Room)
 		case i > 0 && n.ID == nodes[i-1].ID:
 			return refuse("nodes", "%s is there twice", n.ID)
 		case i > 0 && n.ID < nodes[i-1].ID:

@@ -64,6 +64,8 @@ type Node struct {
 	Joined uint64    `codec:"joined,omitempty"`
 	Zone   string    `codec:"zone,omitempty"` // what fails together: a rack or a building; "" is none
 	State  NodeState `codec:"state,omitempty"`
+	// Room is how many logical bytes of records fit into its memory. 0: it has not told.
+	Room int64 `codec:"room,omitempty"`
 }
 
 // NodeState is what a node is to the cluster.

@@ -96,7 +96,9 @@ func (p *planner) best(g *hostedGroup, from int, patient bool) int {
 		if _, reads := g.reader(n.ID); reads { // it needs no copy
 			load -= g.weight
 		}
-		load /= n.size
+		if load /= n.size; p.space != nil {
+			load = -float64(p.space.limitWith(i, g.ID))
+		}
 		if near := p.neighbours(g, n.Zone, from); best < 0 || near < fewest || near == fewest && load < lowest {
 			best, fewest, lowest = i, near, load
 		}
@@ -120,6 +122,9 @@ func (p *planner) suits(g *hostedGroup, node int) bool {
 	}
 	if reader, reads := g.reader(n.ID); len(g.Readers) > 0 && reads {
 		return !p.gone(reader) && !p.Broken[Site{g.ID, n.ID}]
+	}
+	if p.space != nil {
+		return p.space.fits(node, g.ID)
 	}
 	return n.memory <= 0 || n.bytes+g.bytes <= n.memory/100*Fullest
 }

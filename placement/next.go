@@ -15,6 +15,8 @@ type Report struct {
 	// as equal to the others.
 	Bytes  map[uint64]int64
 	Memory map[string]int64
+	// Logical is the logical bytes of each group. It takes the place of Bytes and Memory while limits are automatic.
+	Logical map[uint64]int64
 }
 
 // Site names the replica of a group on a node.
@@ -49,15 +51,19 @@ func (m Map) Next(r Report) []Proposal {
 		for p.divide() {
 		}
 	}
-	if len(p.found) == 0 && !p.waiting && balanced {
+	switch {
+	case len(p.found) > 0 || p.waiting || !balanced:
+	case p.space != nil:
+		p.widen()
+	default:
 		p.level()
 	}
-	return append(p.found, m.nextReaders(r, p.found)...)
+	return append(p.found, m.nextReaders(r, p.space, p.found)...)
 }
 
 // Foresee returns all changes that [Map.Next] will propose after those in progress, and the map after them.
 func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
-	r.Broken, r.Bytes = maps.Clone(r.Broken), maps.Clone(r.Bytes)
+	r.Broken, r.Bytes, r.Logical = maps.Clone(r.Broken), maps.Clone(r.Bytes), maps.Clone(r.Logical)
 	for _, g := range m.Groups {
 		if g.Change != nil {
 			r.divide(m, g.ID)
@@ -83,9 +89,12 @@ func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 
 // divide notes how many bytes a group and its child have after a split in progress.
 func (r Report) divide(m Map, group uint64) {
-	if g, _ := m.Group(group); g.Dividing() && r.Bytes[group] > 0 {
-		r.Bytes[group] /= 2
-		r.Bytes[g.Change.Child.Group] = r.Bytes[group]
+	g, _ := m.Group(group)
+	for _, sizes := range []map[uint64]int64{r.Bytes, r.Logical} {
+		if g.Dividing() && sizes[group] > 0 {
+			sizes[group] /= 2
+			sizes[g.Change.Child.Group] = sizes[group]
+		}
 	}
 }
 

@@ -4,13 +4,14 @@ package placement
 type readerPlanner struct {
 	Map
 	Report
-	busy map[string]bool // nodes that get a replica
-	has  map[string]int  // replicas, with or without a vote
+	space *space          // nil unless limits are automatic
+	busy  map[string]bool // nodes that get a replica
+	has   map[string]int  // replicas, with or without a vote
 }
 
 // nextReaders returns the changes of readers that should begin now, beside others.
-func (m Map) nextReaders(r Report, others []Proposal) (found []Proposal) {
-	p := readerPlanner{m, r, map[string]bool{}, map[string]int{}}
+func (m Map) nextReaders(r Report, s *space, others []Proposal) (found []Proposal) {
+	p := readerPlanner{m, r, s, map[string]bool{}, map[string]int{}}
 	changing := map[uint64]bool{}
 	begin := func(group uint64, c Change) {
 		changing[group] = true
@@ -118,9 +119,10 @@ func (p *readerPlanner) lacking(g Group, zone string) int {
 
 // best returns the node of a zone that can get a reader of a group and has the fewest replicas, or "".
 func (p *readerPlanner) best(g Group, zone string) (best string) {
-	for _, n := range p.Nodes {
+	for i, n := range p.Nodes {
 		_, has := g.Member(n.ID)
-		if n.Zone == zone && p.takesReplicas(n) && !has && (best == "" || p.has[n.ID] < p.has[best]) {
+		fits := p.space == nil || p.space.fits(i, g.ID)
+		if n.Zone == zone && p.takesReplicas(n) && !has && fits && (best == "" || p.has[n.ID] < p.has[best]) {
 			best = n.ID
 		}
 	}

@@ -10,6 +10,7 @@ type planner struct {
 	Map
 	Report
 	votes   func(Node) bool // see Map.voting
+	space   *space          // nil unless limits are automatic
 	hosts   []host
 	hosted  []hostedGroup
 	wanted  int  // replicas that each group can have
@@ -53,7 +54,7 @@ type move struct {
 }
 
 func newPlanner(m Map, r Report) *planner {
-	p := &planner{Map: m, Report: r, votes: m.voting(), hosts: make([]host, len(m.Nodes)), hosted: make([]hostedGroup, len(m.Groups)), room: max(1, len(m.Groups)/4)}
+	p := &planner{Map: m, Report: r, votes: m.voting(), space: newSpace(m, r), hosts: make([]host, len(m.Nodes)), hosted: make([]hostedGroup, len(m.Groups)), room: max(1, len(m.Groups)/4)}
 	usual, fit := usualMemory(m, r), 0
 	for i, n := range m.Nodes {
 		p.hosts[i] = host{Node: n, fit: r.takesReplicas(n) && p.votes(n), memory: r.Memory[n.ID], size: cmp.Or(float64(r.Memory[n.ID]), usual)}

@@ -13,8 +13,13 @@ import (
 // Settings are what an operator can change while the cluster runs. In [New], zero fields mean the
 // defaults. A field that came with a feature level is 0 in older maps, so that is always its default.
 type Settings struct {
-	// MaxBytes is the limit of each group's records, in logical bytes.
+	// MaxBytes is the limit of each group's records, in logical bytes. If it is Automatic, groups with fewer slots than the largest have
+	// less, see [Map.MaxBytesOf].
 	MaxBytes int64 `codec:"max_bytes"`
+	// Automatic says that MaxBytes follows from the nodes' memory and from MaxMemory.
+	Automatic bool `codec:"automatic,omitempty"`
+	// MaxMemory is how many logical bytes each node holds at most while MaxBytes is Automatic. 0 leaves that to its memory.
+	MaxMemory int64 `codec:"max_memory,omitempty"`
 	// MaxValueBytes is the longest value that a client may write.
 	MaxValueBytes int64 `codec:"max_value_bytes"`
 	// NoLeases is 1 if replicas get no leases for reads. Then writes never wait for readers.
@@ -81,9 +86,14 @@ type setting struct {
 func settings() []setting {
 	return []setting{
 		{
-			name: "max-bytes", meaning: "logical bytes of records that each group holds before it evicts",
+			name: "max-bytes", meaning: "logical bytes of records that each group holds before it evicts, or auto to follow the nodes' memory",
 			least: 1 << 20, most: 1 << 50, usual: 256 << 20,
 			field: func(s *Settings) *int64 { return &s.MaxBytes },
+		},
+		{
+			name: "maxmemory", meaning: "logical bytes of records that each node holds, or 0 to leave that to --memory; a size makes max-bytes auto",
+			least: MinCapacity, most: MaxCapacity, since: rulesLevel,
+			field: func(s *Settings) *int64 { return &s.MaxMemory },
 		},
 		{
 			name: "max-value-bytes", meaning: "bytes of the longest value",
@@ -144,6 +154,9 @@ func (s Settings) List() []Setting {
 			Help:    d.meaning + ", " + d.bounds() + ", default " + cmp.Or(d.format(d.usual), "empty"),
 			Choices: d.words,
 		})
+		if d.field(&s) == &s.MaxBytes && s.Automatic {
+			list[len(list)-1].Value = automatic
+		}
 	}
 	return list
 }
@@ -153,6 +166,10 @@ func (s Settings) List() []Setting {
 func (s Settings) Set(name, value string) (Settings, error) {
 	if name == policySetting {
 		return s.withPolicy(value)
+	}
+	if name == "max-bytes" && value == automatic {
+		s.Automatic = true
+		return s, nil
 	}
 	var names []string
 	for _, d := range settings() {
@@ -171,6 +188,7 @@ func (s Settings) Set(name, value string) (Settings, error) {
 			n = 0
 		}
 		*d.field(&s) = n
+		s.Automatic = s.Automatic && name != "max-bytes" || name == "maxmemory" && n > 0
 		return s, nil
 	}
 	return s, refuse("setting", "%.40q is not known; there are %s", name, strings.Join(names, ", "))
@@ -201,7 +219,7 @@ func (d setting) check(n int64) error {
 	switch {
 	case d.isTime && n > d.most:
 		return refuse(d.name, "is %s; it must lie %s", d.format(n), d.bounds())
-	case n < d.least || n > d.most:
+	case n != d.usual && (n < d.least || n > d.most):
 		return refuse(d.name, "is %d bytes; it must lie %s", n, d.bounds())
 	}
 	return nil

@@ -167,13 +167,19 @@ func (p *planner) divide() bool {
 		}
 	}
 	switch {
-	case p.FeatureLevel < levelSplits || groups >= MaxGroups || p.room <= 0 || p.Restoring != 0:
-		return false
 	case groups < p.Wanted:
 		why = fmt.Sprintf("the cluster is to have %d groups", p.Wanted)
 	case groups*p.WantedCopies() < members:
 		why = "a node would have no replica"
 	default:
+		return false
+	}
+	return p.split(why)
+}
+
+// split proposes to divide the largest group. It returns false if that is not possible now.
+func (p *planner) split(why string) bool {
+	if p.FeatureLevel < levelSplits || p.numGroups()+len(p.found) >= MaxGroups || p.room <= 0 || p.Restoring != 0 {
 		return false
 	}
 	parent := p.largest()
@@ -185,8 +191,8 @@ func (p *planner) divide() bool {
 		return false
 	}
 	child := &hostedGroup{bytes: parent.bytes, weight: parent.weight / 2} // it begins with all of the parent's data
-	for range parent.Replicas {
-		if to := p.best(child, -1, true); to >= 0 {
+	for _, home := range parent.nodes {
+		if to := p.birthplace(parent, child, home); to >= 0 {
 			child.nodes = append(child.nodes, to)
 		}
 	}
@@ -201,6 +207,18 @@ func (p *planner) divide() bool {
 	p.found = append(p.found, Proposal{parent.ID, c})
 	p.startSplit(parent, child.nodes)
 	return true
+}
+
+// birthplace returns the node for a replica of a child, or -1. With automatic limits, it is home, a node of the parent. So no node gets more
+// slots, and no limit falls. The child may move later.
+func (p *planner) birthplace(parent, child *hostedGroup, home int) int {
+	switch n := &p.hosts[home]; {
+	case p.space == nil:
+		return p.best(child, -1, true)
+	case n.fit && !n.takes && p.space.canCopy(home, parent.ID):
+		return home
+	}
+	return -1
 }
 
 // startSplit counts a split as done. But its nodes have work with it.

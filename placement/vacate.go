@@ -17,9 +17,14 @@ func (m Map) Vacate(node string, s NodeState, r Report) ([]Proposal, error) {
 	if len(after.namedOn(node)) == 0 {
 		return moves, nil
 	}
-	r.Memory = nil
-	if _, after := next.Foresee(r); len(after.namedOn(node)) > 0 {
+	r.Memory, r.Logical = nil, nil
+	_, emptied := next.Foresee(r)
+	if len(emptied.namedOn(node)) > 0 {
 		return nil, refuse("node", "no other node can take its replicas")
+	}
+	if m.sized() {
+		return nil, refuse("node", "the other nodes have no room for its records, unless you delete some, or set max-bytes to %s until it has left",
+			FormatSize(max(emptied.WithLimits().Capacity()/int64(len(m.Groups))>>20<<20, MinCapacity)))
 	}
 	bytes := int64(0)
 	for _, g := range m.namedOn(node) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/readlevel"
+	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -78,8 +79,8 @@ type Config struct {
 	// RequirePass becomes the password of the user "default" in the whole cluster. If that user is new, it is an administrator. Redis and
 	// Sentinel may then listen on any address without Certs. "" changes nothing.
 	RequirePass string
-	// MaxMemory is how many bytes of records the whole cluster holds, without their copies. The node derives the setting max-bytes from it
-	// when it starts. 0 changes nothing.
+	// MaxMemory is how many logical bytes of records each node holds at most, as in Redis. It becomes the cluster's setting maxmemory when
+	// the node starts. 0 changes nothing.
 	MaxMemory int64
 
 	// RedisRead is the read level of Redis clients that ask for none: fresh, available, linearizable, session,
@@ -102,13 +103,16 @@ type Config struct {
 	// means 64 MiB.
 	MinFree int64
 	// ClientMemory limits the memory for the requests and answers of all clients, in bytes. It must
-	// be at least 64 MiB. 0 means 512 MiB. If clients need more, the node closes the connections
+	// be at least 64 MiB. 0 means 512 MiB, or an eighth of ProcessMemory if that is less. If clients need more, the node closes the connections
 	// that use most.
 	ClientMemory int64
 
 	// Memory is how many bytes the node has for the records of its replicas. Nodes get replicas in proportion to it, and fill at
-	// most 85 % of it. 0 means as much as other nodes, without a limit.
+	// most 85 % of it. 0 means the records' share of ProcessMemory or, without that, as much as other nodes. It applies unless max-bytes is auto.
 	Memory int64
+	// ProcessMemory is how many bytes the whole node may use. A new cluster then has max-bytes auto: the groups' limits follow from the
+	// memory of the nodes. The caller sets Go's memory limit, see [Node.MemoryHeld]. 0 means that it is not known.
+	ProcessMemory int64
 
 	// StopTimeout is how long Close waits for other nodes and for clients. 0 means 10 s.
 	StopTimeout time.Duration
@@ -157,7 +161,8 @@ func (c Config) withDefaults() (Config, error) {
 		c.SentinelName = cmp.Or(c.SentinelName, "mymaster")
 	}
 	c.RedisRead = cmp.Or(c.RedisRead, "fresh")
-	c.MinFree, c.ClientMemory = cmp.Or(c.MinFree, 64<<20), cmp.Or(c.ClientMemory, 512<<20)
+	c.MinFree, c.ClientMemory = cmp.Or(c.MinFree, 64<<20), c.shares().Clients
+	c.Memory = cmp.Or(c.Memory, c.shares().Records)
 	c.StopTimeout = cmp.Or(c.StopTimeout, 10*time.Second)
 	c.Heartbeat = cmp.Or(c.Heartbeat, 500*time.Millisecond)
 	c.StallAfter = cmp.Or(c.StallAfter, 10*time.Second)
@@ -166,6 +171,10 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	err := c.check() // it changes c: Init or Join is dropped
 	return c, err
+}
+
+func (c *Config) shares() sizing.Shares {
+	return sizing.Divide(min(c.ProcessMemory, placement.MaxCapacity), c.ClientMemory)
 }
 
 func (c *Config) check() error {
@@ -226,6 +235,7 @@ func (c *Config) checkNumbers() error {
 		atLeast("MinFree", c.MinFree, 1),
 		atLeast("ClientMemory", c.ClientMemory, minClientMemory),
 		atLeast("Memory", c.Memory, 0),
+		atLeast("ProcessMemory", c.ProcessMemory, 0),
 		within("Heartbeat", c.Heartbeat, 50*time.Millisecond, time.Minute),
 		within("StallAfter", c.StallAfter, 100*time.Millisecond, time.Hour),
 		within("StopTimeout", c.StopTimeout, 100*time.Millisecond, time.Hour),

@@ -89,8 +89,8 @@ func (c *Config) changesTo(m placement.Map) (changes []op.Op) {
 			changes = append(changes, op.SetUser{Account: c.withPassword(access.Find(m.Users, defaultUser)), Revoke: true})
 		}
 	}
-	if limit := m.MaxBytesFor(c.MaxMemory); c.MaxMemory != 0 && limit != m.Settings.MaxBytes {
-		changes = append(changes, op.SetConfig{Name: "max-bytes", Value: placement.FormatSize(limit)})
+	if name, value, differs := m.MaxMemoryChange(c.MaxMemory); c.MaxMemory != 0 && differs {
+		changes = append(changes, op.SetConfig{Name: name, Value: value})
 	}
 	return changes
 }

@@ -88,8 +88,9 @@ type Config struct {
 
 	// Users are those of a new cluster. They also guard this node while its cluster has none.
 	Users []access.Account
-	// Capacity is that of a new cluster, see placement.Map.Capacity. 0 means the default of max-bytes for each group.
-	Capacity int64
+	// MaxMemory is the setting maxmemory of a new cluster. Room is that of this node, see placement.Node. With either, a new cluster has
+	// automatic limits.
+	MaxMemory, Room int64
 
 	// Revoke gets the revoked certificates of each new cluster map. It must not block. nil ignores them.
 	Revoke func([]placement.Certificate)

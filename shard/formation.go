@@ -160,8 +160,11 @@ func (n *Node) firstMap() (placement.Map, error) {
 		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit})
 	first.FeatureLevel = n.cfg.Features.Newest
 	first.Users = n.cfg.Users
-	if n.cfg.Capacity > 0 {
-		first.Settings.MaxBytes = first.MaxBytesFor(n.cfg.Capacity)
+	if first.FeatureLevel >= op.MemoryRules && (n.cfg.Room > 0 || n.cfg.MaxMemory > 0) {
+		first.Settings.Automatic, first.Settings.MaxMemory = true, n.cfg.MaxMemory
+		for i := range first.Nodes {
+			first.Nodes[i].Room = n.cfg.Room // until each node tells its own
+		}
 	}
 	return first, err
 }

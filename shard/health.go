@@ -263,7 +263,7 @@ func (d *diagnosis) judgeNode(s op.NodeStatus) {
 		if r.Sessions > op.MaxSessions/10*9 {
 			d.add(ManySessions, r.Group)
 		}
-		if d.most > 0 && r.Protected > d.most/10*9 {
+		if most := cmp.Or(r.Limit, d.most); most > 0 && r.Protected > most/10*9 {
 			d.add(MuchProtected, r.Group)
 		}
 	}

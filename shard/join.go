@@ -19,6 +19,7 @@ type application struct {
 	Native   string   `codec:"native"`
 	Peer     string   `codec:"peer"`
 	Zone     string   `codec:"zone"`
+	Room     int64    `codec:"room,omitempty"`
 	Features Features `codec:"features"`
 }
 
@@ -39,7 +40,7 @@ const joinPause = 500 * time.Millisecond
 // until ctx ends.
 func (n *Node) join(ctx context.Context) error {
 	self := n.cfg.Store.Identity()
-	request := append([]byte{byte(callJoin)}, op.EncodeDetail(application{n.cfg.Native, n.cfg.Peer, n.cfg.Zone, n.cfg.Features})...)
+	request := append([]byte{byte(callJoin)}, op.EncodeDetail(application{n.cfg.Native, n.cfg.Peer, n.cfg.Zone, n.cfg.Room, n.cfg.Features})...)
 	for {
 		last := ""
 		for _, address := range n.cfg.Join {
@@ -86,7 +87,7 @@ func (n *Node) admitNode(ctx context.Context, from Caller, a application) welcom
 	case a.Peer == "" || a.Native == "":
 		return welcome{Refusal: "the node names no addresses"}
 	}
-	joined := placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone}
+	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room}, n.current.Load())
 	if err := n.meta.Load().changeRepeatedly(ctx, metaCommand{Join: &joined}).err(); err.Is(op.ErrRefused) {
 		return welcome{Refusal: err.Message}
 	} else if err != nil {

@@ -63,7 +63,7 @@ func (m *meta) plan(ctx context.Context) {
 
 // lastReport returns the sizes that the last survey found, and the nodes that are silent now.
 func (m *meta) lastReport(cluster placement.Map) placement.Report {
-	return placement.Report{Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory}
+	return placement.Report{Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical}
 }
 
 // setNode changes what a node is to the cluster. A node can only leave if the others can take its replicas.

@@ -108,7 +108,8 @@ func (m *meta) maintain() error {
 		}
 		return asError(m.propose(m.ctx, metaCommand{Init: &first}).err())
 	}
-	if known, ok := current.Node(m.self.ID); ok && (known.Incarnation != m.self.Incarnation || known.Native != m.self.Native || known.Zone != m.self.Zone || known.Peer != m.self.Peer) {
+	if known, ok := current.Node(m.self.ID); ok && (known.Incarnation != m.self.Incarnation || known.Native != m.self.Native || known.Zone != m.self.Zone || known.Peer != m.self.Peer ||
+		known.Room != atLevel(m.self, current).Room) {
 		return asError(m.introduce().err())
 	}
 	if c := m.cert(); c.Ends > m.clock() && current.FeatureLevel >= op.NodeCertificates && !current.Uses(c) {
@@ -121,7 +122,7 @@ func (m *meta) maintain() error {
 // ones, and so cannot reach this node. Then this node does not know who leads. So it asks all nodes
 // that it can reach. It does no harm if the change is made twice.
 func (m *meta) introduce() proposal {
-	c := metaCommand{Node: &m.self}
+	c := metaCommand{Node: new(atLevel(m.self, m.current()))}
 	p := m.change(m.ctx, c)
 	for _, n := range m.current().Nodes {
 		if p.err().Is(op.ErrUnavailable) && n.ID != m.self.ID && m.peers.Reachable(n.ID) {
@@ -129,6 +130,14 @@ func (m *meta) introduce() proposal {
 		}
 	}
 	return p
+}
+
+// atLevel returns a node without what older versions in the cluster would drop. Otherwise their maps would differ.
+func atLevel(n placement.Node, cluster *placement.Map) placement.Node {
+	if cluster.FeatureLevel < op.MemoryRules {
+		n.Room = 0
+	}
+	return n
 }
 
 func asError(err *op.Error) error {

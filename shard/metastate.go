@@ -135,7 +135,10 @@ func (c metaCommand) apply(m placement.Map) (placement.Map, error) {
 			return m, err
 		}
 	}
-	return c.applyOther(m)
+	if m, err = c.applyOther(m); err != nil {
+		return m, err
+	}
+	return m.WithLimits(), nil
 }
 
 // applyOther makes one of the remaining kinds of changes, and checks the map.

@@ -13,7 +13,7 @@ import (
 func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 	m := g.current()
 	want = op.GroupSettings{
-		MaxBytes: m.Settings.MaxBytes, Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
+		MaxBytes: m.MaxBytesOf(g.id), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
 		Corrected: m.FeatureLevel >= op.Corrections, LikeRedis: m.FeatureLevel >= op.LikeRedis,
 	}
 	have := g.fsm.Settings()

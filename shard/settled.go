@@ -26,11 +26,12 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 
 // NewReport returns what [placement.Map.Next] has to know, from the status of all nodes.
 func NewReport(answers []op.NodeStatus) placement.Report {
-	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}}
+	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}, Logical: map[uint64]int64{}}
 	for _, s := range answers {
 		report.Silent[s.Node], report.Unfit[s.Node], report.Memory[s.Node] = s.State == stateDown, s.State != stateUp, s.Memory
 		for _, r := range s.Replicas {
 			report.Bytes[r.Group] = max(report.Bytes[r.Group], r.MemoryUsed)
+			report.Logical[r.Group] = max(report.Logical[r.Group], r.Bytes)
 			if inQuarantine(r.Role) {
 				site := placement.Site{Group: r.Group, Node: s.Node}
 				report.Broken[site], report.Outdated[site] = true, r.Role == roleOutdated

@@ -52,7 +52,7 @@ func (g *group) maintain() {
 	}
 	g.endSplit()
 	g.sweep()
-	g.configure()
+	g.configureUnlessShedding()
 	g.resolve()
 	g.requeue()
 }

@@ -50,7 +50,7 @@ func (n *Node) openMeta() (*meta, error) {
 	id := n.cfg.Store.Identity()
 	return openMeta(metaConfig{
 		joined:  id.Joined,
-		self:    placement.Node{ID: n.cfg.ID, Incarnation: id.Incarnation, Native: n.cfg.Native, Peer: n.cfg.Peer, Zone: n.cfg.Zone},
+		self:    placement.Node{ID: n.cfg.ID, Incarnation: id.Incarnation, Native: n.cfg.Native, Peer: n.cfg.Peer, Zone: n.cfg.Zone, Room: n.cfg.Room},
 		members: id.Members, firstMap: n.firstMap, log: n.log, clock: n.cfg.Clock,
 		current: n.current.Load, changed: n.mapChanged, cert: n.cfg.Certificate, slow: n.cfg.Store.Slow, statuses: n.statuses, health: n.health, peers: n.peers,
 	}, n.host)

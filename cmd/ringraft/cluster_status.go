@@ -30,7 +30,10 @@ Exit codes:
 
 JSON:
   {"state","summary","problems":[...],"cluster_id","epoch","risk",
-   "nodes":[{"id","native","peer","redis","state","zone","version"}],
+   "nodes":[{"id","native","peer","redis","state","zone","version",
+     "used_bytes","limit_bytes"}],
+   "memory":{"used_bytes","limit_bytes","available_bytes","automatic",
+     "evicted_without_ttl","notes":[...]},
    "groups":[{"id","leader","term","keys","bytes","sessions","session_bytes",
      "locks","replicas":[{"node","role","applied","lag",
        "memory_used","memory_held","reason"}]}],
@@ -39,6 +42,8 @@ JSON:
      "sent_bytes","total_bytes","left_ms"}]}
 
   risk           what acknowledged writes do not survive, if the setting durability is not disk
+  memory         logical bytes of all records, without their copies
+  automatic      whether the limit follows from the nodes' memory
   leader         "" if the group has none
   session_bytes  the part of bytes for clients' sessions and their answers
   locks          keys that transactions have locked
@@ -152,6 +157,9 @@ func writeStatus(w io.Writer, doc statusDocument) error {
 	fmt.Fprintf(w, "cluster %s  epoch %d\n", doc.ClusterID, doc.Epoch)
 	if doc.Risk != "" {
 		fmt.Fprintln(w, doc.Risk)
+	}
+	if doc.Memory != nil {
+		doc.Memory.write(w)
 	}
 	fmt.Fprintln(w)
 	if err := writeNodes(w, doc.Nodes); err != nil {

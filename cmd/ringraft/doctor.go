@@ -95,16 +95,17 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 			found = append(found, slowness(n))
 		}
 	}
+	found = append(found, overcommitted(m)...)
 	evicted := map[uint64]bool{}
 	for _, n := range answer {
 		for _, r := range n.Replicas {
 			switch {
 			case r.Role != "leader" || r.Limit == 0:
 			case r.Protected > r.Limit/100*nearlyFull:
-				tell("group %d will soon take no writes: %s of %s are never evicted; raise max-bytes, or store fewer protected records", r.Group, bytesText(float64(r.Protected)), bytesText(float64(r.Limit)))
+				tell("group %d will soon take no writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, bytesText(float64(r.Protected)), bytesText(float64(r.Limit)), moreRoom(m))
 			case r.Evicted > 0 && !evicted[r.Group]:
 				evicted[r.Group] = true
-				tell("group %d evicts records, because it is full: if you need them, raise max-bytes, or add nodes", r.Group)
+				tell("group %d evicts records, because it is full: if you need them, %s", r.Group, moreRoom(m))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -15,6 +16,10 @@ import (
 // concerns the whole process: it keeps the garbage collector's limit if ownLimit is set, and has the
 // node take snapshots when SIGUSR1 comes.
 func runNode(ctx context.Context, cfg server.Config, ownLimit bool) error {
+	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory)
+	if ownLimit && shares.Total > 0 {
+		debug.SetMemoryLimit(shares.Ceiling()) // for loading the data
+	}
 	node, err := server.New(cfg)
 	if err != nil {
 		return inFlags(err)
@@ -33,7 +38,7 @@ func runNode(ctx context.Context, cfg server.Config, ownLimit bool) error {
 			return node.Close()
 		case <-beat.C:
 			if ownLimit {
-				limitMemory(node.MemoryHeld() + cfg.ClientMemory)
+				limitMemory(shares.HeapLimit(node.MemoryHeld()))
 			}
 			if unused.due(allocatedBytes()) {
 				debug.FreeOSMemory()

@@ -100,6 +100,10 @@ func room(m placement.Map, nodes []op.NodeStatus, slots []int64) error {
 		groups[m.GroupOf(uint16(slot))] += size
 	}
 	for _, g := range m.Groups {
+		if limit := m.MaxBytesOf(g.ID); m.Settings.Automatic && groups[g.ID] > limit {
+			return fmt.Errorf("group %d would get %s, and has room for %s; %s: %w",
+				g.ID, bytesText(float64(groups[g.ID])), bytesText(float64(limit)), moreRoom(m), client.ErrConditionNotMet)
+		}
 		if groups[g.ID] > m.Settings.MaxBytes {
 			return fmt.Errorf("group %d would get %s, and the setting max-bytes is %s; raise it, or let the cluster have more groups: %w",
 				g.ID, bytesText(float64(groups[g.ID])), placement.FormatSize(m.Settings.MaxBytes), client.ErrConditionNotMet)
@@ -109,6 +113,9 @@ func room(m placement.Map, nodes []op.NodeStatus, slots []int64) error {
 		needs := int64(0)
 		for _, r := range n.Replicas {
 			needs += r.MemoryUsed + groups[r.Group]
+		}
+		if placed, _ := m.Node(n.Node); m.Settings.Automatic && placed.Room > 0 {
+			n.Memory = placed.Room
 		}
 		if n.Memory > 0 && needs > n.Memory {
 			return fmt.Errorf("%s has %s for records, and needs %s for the old and the new ones; add nodes, or use a new cluster: %w",

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"unicode"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
 )
@@ -42,7 +44,6 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		Log:             f.logKind(),
 		MinFree:         f.size("min-free"),
 		ClientMemory:    f.size("client-memory"),
-		Memory:          f.size("memory"),
 		StopTimeout:     c.Duration("stop-timeout"),
 		Heartbeat:       c.Duration("heartbeat"),
 		StallAfter:      c.Duration("stall-after"),
@@ -54,7 +55,9 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		RequirePass:       c.String("requirepass"),
 		MaxMemory:         f.capacity("maxmemory"),
 	}
-	if !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join") {
+	single := !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join")
+	f.divideMemory(&cfg, single && cfg.MaxMemory == 0)
+	if single {
 		cfg = singleNode(cfg, c.String("bind"))
 	} else {
 		f.require("id", "data", "native", "peer")
@@ -73,6 +76,21 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	f.choice("log-level")
 	f.choice("log-format")
 	return cfg, f.mistake
+}
+
+// divideMemory reads --memory. detect says whether its default is auto.
+func (f *flags) divideMemory(cfg *server.Config, detect bool) {
+	if given := f.c.IsSet("memory"); f.c.String("memory") == "auto" || detect && !given {
+		if cfg.ProcessMemory = sizing.Available(os.DirFS("/")); cfg.ProcessMemory == 0 && given {
+			f.refuse(usagef("--memory is auto, but this system does not tell how much it has; give a size such as 4GiB"))
+		}
+	} else {
+		cfg.ProcessMemory = f.size("memory")
+		cfg.Memory = cfg.ProcessMemory // a cluster with a fixed max-bytes places replicas by the whole size
+	}
+	if !f.c.IsSet("client-memory") {
+		cfg.ClientMemory = sizing.Divide(cfg.ProcessMemory, 0).Clients
+	}
 }
 
 // singleNode fills in what a node needs to be a cluster by itself. Its id is not n1, so that it refuses the data directory of a larger

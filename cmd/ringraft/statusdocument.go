@@ -20,6 +20,8 @@ type statusDocument struct {
 	Nodes     []nodeStatus  `json:"nodes"`
 	Groups    []groupStatus `json:"groups"`
 	Meta      groupStatus   `json:"meta"`
+	// Memory is nil if no node answers.
+	Memory *memoryStatus `json:"memory,omitempty"`
 	// Changes are in progress.
 	Changes []changeDocument `json:"changes,omitempty"`
 
@@ -36,6 +38,9 @@ type nodeStatus struct {
 	Zone   string `json:"zone,omitempty"`
 	// Version is that of the program, "" if the node does not answer.
 	Version string `json:"version,omitempty"`
+	// Used is the logical bytes of its replicas, and Limit the sum of their limits. Both are 0 if the node does not answer.
+	Used  int64 `json:"used_bytes,omitempty"`
+	Limit int64 `json:"limit_bytes,omitempty"`
 }
 
 type groupStatus struct {
@@ -80,11 +85,14 @@ func newStatusDocument(m placement.Map, answers []op.NodeStatus) statusDocument 
 		doc.Problems = append(doc.Problems, health.Now(p))
 	}
 	doc.ClusterID, doc.Epoch, doc.Risk = m.Cluster, m.Epoch, m.Settings.Risk()
+	doc.Memory = newMemoryStatus(m, answers)
 	var ids []string
 	for _, n := range m.Nodes {
 		answer := byNode[n.ID]
+		memory := recordsOn(answer)
 		doc.Nodes = append(doc.Nodes, nodeStatus{
 			ID: n.ID, Native: n.Native, Peer: n.Peer, Redis: answer.Redis, State: cmp.Or(string(n.State), answer.State, down), Zone: n.Zone, Version: answer.Version,
+			Used: memory.Used, Limit: memory.Limit,
 		})
 		ids = append(ids, n.ID)
 	}

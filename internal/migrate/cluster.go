@@ -135,7 +135,7 @@ const moreRoom = "give the nodes more memory, or run ringraft cluster config set
 
 // checkRoom refuses data of more bytes than the empty cluster can hold.
 func (c *Cluster) checkRoom(need int64) error {
-	if groups, each := int64(len(c.placed.Groups)), int64(c.placed.Settings.MaxBytes); need > groups*each {
+	if groups, each := int64(len(c.placed.Groups)), int64(c.placed.Settings.MaxBytes); need > c.placed.Capacity() {
 		return fmt.Errorf("the cluster is too small: the data needs about %d MiB, and its %d groups hold %d MiB each; %s", need>>20+1, groups, each>>20, moreRoom)
 	}
 	return nil

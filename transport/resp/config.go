@@ -49,10 +49,11 @@ func (s *Server) settings() map[string]string {
 
 // clusterSettings are the settings that all nodes share.
 func (s *Server) clusterSettings() map[string]string {
-	all := map[string]string{"maxmemory": strconv.FormatInt(s.cfg.Cluster.Map().Capacity(), 10)}
+	all := map[string]string{}
 	for _, setting := range s.cfg.Cluster.Map().Settings.List() {
 		all[setting.Name] = setting.Value
 	}
+	all["maxmemory"] = strconv.FormatInt(s.cfg.Cluster.Map().MaxMemory(), 10) // the one in effect
 	return all
 }
 
@@ -143,11 +144,12 @@ func configSet(c *conn, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
-// clusterChange returns the operation that changes a setting of the cluster. maxmemory stands for max-bytes of all groups together.
+// clusterChange returns the operation that changes a setting of the cluster. maxmemory has the units of Redis.
 func clusterChange(m *placement.Map, name, value string) (op.SetConfig, error) {
 	if name != "maxmemory" {
 		return op.SetConfig{Name: name, Value: value}, nil
 	}
 	capacity, err := placement.ParseCapacity(value)
-	return op.SetConfig{Name: "max-bytes", Value: placement.FormatSize(m.MaxBytesFor(capacity))}, err
+	name, value, _ = m.MaxMemoryChange(capacity)
+	return op.SetConfig{Name: name, Value: value}, err
 }

@@ -1,0 +1,58 @@
+package sizing
+
+import (
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Available returns how many bytes of memory this process should use, or 0 if the system does not tell. That is the limit of its cgroup.
+// Without one, it is three quarters of the machine's memory. root is the root directory.
+func Available(root fs.FS) int64 {
+	machine := machineMemory(root)
+	if limits := cgroupLimits(root); len(limits) > 0 && slices.Min(limits) < machine {
+		return slices.Min(limits)
+	}
+	// Machines of one type differ by some pages. They should count as equal, so that one can replace another.
+	const step = 64 * mib
+	return machine / 4 * 3 / step * step
+}
+
+// cgroupLimits returns the limits of the process's cgroup and of those above it, in versions 1 and 2. A container may see only the top one.
+func cgroupLimits(root fs.FS) (limits []int64) {
+	for line := range strings.Lines(read(root, "proc/self/cgroup")) {
+		_, line, _ = strings.Cut(strings.TrimSpace(line), ":")
+		controllers, group, _ := strings.Cut(line, ":")
+		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
+		if slices.Contains(strings.Split(controllers, ","), "memory") {
+			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
+		} else if controllers != "" {
+			continue
+		}
+		for dir := path.Join(mount, path.Clean("/"+group)); len(dir) >= len(mount); dir = path.Dir(dir) {
+			for _, file := range files {
+				if n, err := strconv.ParseInt(read(root, path.Join(dir, file)), 10, 64); err == nil && n > 0 {
+					limits = append(limits, n)
+				}
+			}
+		}
+	}
+	return limits
+}
+
+func machineMemory(root fs.FS) int64 {
+	_, rest, _ := strings.Cut(read(root, "proc/meminfo"), "MemTotal:")
+	number, _, _ := strings.Cut(rest, "kB")
+	if kib, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64); err == nil {
+		return kib << 10
+	}
+	return memoryWithoutProc()
+}
+
+// read returns the text of a file, or "" if the system does not have it.
+func read(root fs.FS, name string) string {
+	b, _ := fs.ReadFile(root, name)
+	return strings.TrimSpace(string(b))
+}

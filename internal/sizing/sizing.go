@@ -1,0 +1,49 @@
+// Package sizing finds out how much memory a node's process has, and divides it. See docs/sizing.md.
+package sizing
+
+const mib = 1 << 20
+
+// Shares divide the memory of a process. All are in bytes.
+type Shares struct {
+	Total     int64 // 0 if it is not known. Then only Clients is set
+	Clients   int64 // for requests and answers
+	Snapshots int64 // for the old versions of records that change while a snapshot is written
+	Working   int64 // for the program, log entries, watches and garbage
+	Records   int64 // the rest
+}
+
+// Divide divides total bytes, of which clients get so many. 0 gives them their usual share.
+func Divide(total, clients int64) Shares {
+	if clients == 0 {
+		clients = 512 * mib
+		if total > 0 {
+			clients = min(max(total/8, 64*mib), clients)
+		}
+	}
+	if total <= 0 {
+		return Shares{Clients: clients}
+	}
+	s := Shares{Total: total, Clients: clients, Snapshots: max(total/16, 16*mib), Working: 192*mib + total/16}
+	s.Records = max(total-s.Clients-s.Snapshots-s.Working, total/8)
+	return s
+}
+
+// Room returns how many logical bytes fit into Records. Go rounds a value up by at most a quarter: one of 32 KiB takes 40.
+func (s Shares) Room() int64 { return s.Records / 5 * 4 }
+
+// Ceiling returns how much memory the Go runtime may have. The rest of Total is for the program's code, and for what is allocated
+// during a collection.
+func (s Shares) Ceiling() int64 { return max(s.Total-s.Total/16-96*mib, s.Total/2) }
+
+// HeapLimit returns Go's soft memory limit for a node whose records take held bytes. It is above the Ceiling only if the records are too
+// many for Total, because of a max-bytes that was set by hand. Endless collections would not help then.
+func (s Shares) HeapLimit(held int64) int64 {
+	if s.Total == 0 {
+		return held + s.Clients
+	}
+	wanted := held + held/4 + s.Clients + s.Snapshots + s.Working
+	if held > s.Records+s.Snapshots {
+		return max(s.Ceiling(), held+s.Clients+s.Working)
+	}
+	return min(wanted, s.Ceiling())
+}

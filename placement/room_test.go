@@ -1,0 +1,154 @@
+package placement
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// sizedMap returns a cluster with automatic limits, whose nodes have so many MiB of room.
+func sizedMap(t rapid.TB, groups int, rooms ...int64) Map {
+	var nodes []Node
+	for i, room := range rooms {
+		nodes = append(nodes, Node{ID: fmt.Sprint("n", i+1), Room: room << 20})
+	}
+	m, err := New("c", nodes, groups, 3, Settings{Automatic: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.FeatureLevel = rulesLevel
+	return m.WithLimits()
+}
+
+// filled reports that all groups are so many percent full.
+func filled(m Map, percent int64) Report {
+	r := Report{Logical: map[uint64]int64{}}
+	slots, largest := m.slotCounts()
+	for id, n := range slots {
+		r.Logical[id] = m.Settings.MaxBytes * n / largest * percent / 100
+	}
+	return r
+}
+
+// grown adds a node to a cache that is always full, and makes all changes. No step may cost capacity, or overfill a node.
+func grown(t rapid.TB, m Map, room int64) Map {
+	step := func(next Map, err error) {
+		if next = next.WithLimits(); err != nil || next.Capacity() < m.Capacity()-Slots { // rounding costs a byte per group
+			t.Fatalf("the capacity goes from %d to %d: %v", m.Capacity(), next.Capacity(), err)
+		}
+		m = next
+		full := filled(m, 100).Logical
+		for _, n := range m.Nodes {
+			bytes := m.Settings.MaxBytes
+			for _, g := range m.Replicas(n.ID) {
+				if bytes += full[g]; n.Room > 0 && bytes > n.Room {
+					t.Fatalf("%s may get %d bytes, and has room for %d", n.ID, bytes, n.Room)
+				}
+			}
+		}
+	}
+	step(m.WithJoined(Node{ID: fmt.Sprint("n", len(m.Nodes)+1), Room: room << 20}))
+	for range 1000 {
+		for _, p := range m.Next(filled(m, 100)) {
+			step(m.WithChange(p.Group, p.Change))
+		}
+		epoch := m.Epoch
+		for _, g := range m.Groups {
+			if g.Change != nil && m.Epoch == epoch {
+				step(m.WithoutChange(g.ID, g.Change.ID, true), nil)
+			}
+		}
+		if m.Epoch == epoch {
+			return m
+		}
+	}
+	t.Fatal("the changes do not end")
+	return m
+}
+
+func TestEachNodeThatJoinsAddsRoom(t *testing.T) {
+	t.Parallel()
+	redis, _ := sizedMap(t, 1, 0, 0, 0).WithSetting("maxmemory", "1000MiB")
+	for name, c := range map[string]struct {
+		m     Map
+		joins []int64
+	}{
+		"equal":            {sizedMap(t, 4, 1000, 1000, 1000), []int64{1000, 1000, 1000, 1000, 1000, 1000, 1000, 1000, 1000}},
+		"smaller":          {sizedMap(t, 4, 1000, 1000, 1000), []int64{500, 250, 500}},
+		"larger":           {sizedMap(t, 4, 1000, 1000, 1000), []int64{4000, 4000, 2000}},
+		"without --memory": {sizedMap(t, 4, 1000, 1000, 1000), []int64{0, 0}},
+		"maxmemory":        {redis.WithLimits(), []int64{0, 0, 0}},
+	} {
+		for _, room := range c.joins {
+			before := c.m.Capacity()
+			c.m = grown(t, c.m, room)
+			t.Logf("%s: %d nodes, %d groups, from %d to %d MiB", name, len(c.m.Nodes), len(c.m.Groups), before>>20, c.m.Capacity()>>20)
+			if c.m.Capacity() < before+before/50 {
+				t.Errorf("%s: node %d adds no room", name, len(c.m.Nodes))
+			}
+		}
+	}
+}
+
+func TestGrowthNeverEvictsOrOverfills(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		room := rapid.Int64Range(200, 4000)
+		m := sizedMap(t, rapid.IntRange(1, 7).Draw(t, "groups"), rapid.SliceOfN(room, 3, 5).Draw(t, "rooms")...)
+		grown(t, m, room.Draw(t, "room"))
+	})
+}
+
+func TestNodesGoOnlyIfTheRecordsStillFit(t *testing.T) {
+	t.Parallel()
+	m := sizedMap(t, 4, 1000, 1000, 1000, 1000)
+	if _, err := m.Vacate("n4", Leaving, filled(m, 79)); err != nil {
+		t.Errorf("with room: %v", err)
+	}
+	full := filled(m, 81)
+	if _, err := m.Vacate("n4", Leaving, full); err == nil || !strings.Contains(err.Error(), "set max-bytes to 200MiB") {
+		t.Errorf("without room: %v", err)
+	}
+	full.Silent = map[string]bool{"n4": true}
+	if m.CheckSilent("n4", full) == nil || len(m.Next(full)) > 0 {
+		t.Error("a silent node is replaced, although that evicts")
+	}
+	lost, _ := m.WithState("n4", Lost)
+	if !lost.LacksRoom(full) || lost.LacksRoom(filled(m, 50)) || m.LacksRoom(full) {
+		t.Error("LacksRoom must hold only for the full cluster that has lost a node")
+	}
+	if replaced := grown(t, lost, 1000); len(replaced.Lost()) > 0 || len(replaced.Groups) != 4 {
+		t.Errorf("after a replacement: lost %v, %d groups", replaced.Lost(), len(replaced.Groups))
+	}
+}
+
+func TestLimitsAreAutomaticUntilSetByHand(t *testing.T) {
+	t.Parallel()
+	m := sizedMap(t, 4, 1000, 1000, 1000)
+	for _, c := range []struct {
+		name, value, shown string
+		perNode            int64
+	}{
+		{"max-bytes", "10MiB", "10MiB", 40 << 20},
+		{"maxmemory", "0", "10MiB", 40 << 20},
+		{"max-bytes", "auto", "auto", 800 << 20},
+		{"max-bytes", "200MiB", "200MiB", 800 << 20},
+		{"maxmemory", "100000001", "auto", 100000001},
+		{"maxmemory", "1PiB", "auto", 800 << 20},
+	} {
+		next, err := m.WithSetting(c.name, c.value)
+		m = next.WithLimits()
+		if shown := m.Settings.List()[0].Value; err != nil || shown != c.shown || m.MaxMemory() != c.perNode {
+			t.Errorf("%+v: max-bytes %s, %d bytes per node, %v", c, shown, m.MaxMemory(), err)
+		}
+	}
+	m, _ = sizedMap(t, 4, 1000, 0, 1000).WithSetting("max-bytes", "1GiB")
+	for level, want := range map[uint64]string{rulesLevel: "restart n2 with --memory", rulesLevel - 1: "cluster upgrade"} {
+		m.FeatureLevel = level
+		if _, err := m.WithSetting("max-bytes", "auto"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("auto at level %d: %v, want %q", level, err, want)
+		}
+	}
+}
