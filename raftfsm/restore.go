@@ -41,6 +41,9 @@ func (f *FSM) install(next *state, h header) error {
 		return f.halted
 	}
 	f.mu.Lock()
+	for _, s := range f.state.saving { // they alone keep the old state from now on
+		s.preserved.Add(f.state.cache.Footprint().Held)
+	}
 	next.counts, next.released, next.feed = f.state.counts, true, f.state.feed
 	next.feed.reset()
 	next.partitions.keepTraffic(f.state.partitions.list)
@@ -153,7 +156,7 @@ func (r *restorer) blocks(n, limit uint64, take func(encoded []byte) error) erro
 			return err
 		}
 		if err := take(encoded); err != nil {
-			return fmt.Errorf("block before byte %d: %w", r.frames.offset, err)
+			return r.frames.inBlock(err)
 		}
 	}
 	return nil
@@ -162,19 +165,19 @@ func (r *restorer) blocks(n, limit uint64, take func(encoded []byte) error) erro
 // items yields the records of all slots, on their way to lru.
 func (r *restorer) items(yield func(lru.Ref, error) bool) {
 	more := true
-	err := r.blocks(r.header.Slots, blockHead+uint64(r.header.Bytes), func(encoded []byte) error {
-		b, err := r.count.block(encoded, func(b *block) bool {
+	for range r.header.Slots {
+		b, err := r.frames.readBlock(blockHead+uint64(r.header.Bytes), &r.count, func(b *block) bool {
 			r.state.count(b.slot, b.key, &b.item, r.rules.Unclassified, 1)
 			more = yield(lru.Ref{Slot: b.slot, Key: b.key, Item: b.item}, nil)
 			return more
 		})
-		if err == nil {
-			r.state.versions[b.slot] = b.version
+		if err != nil {
+			if more {
+				yield(lru.Ref{}, err)
+			}
+			return
 		}
-		return err
-	})
-	if err != nil && more {
-		yield(lru.Ref{}, err)
+		r.state.versions[b.slot] = b.version
 	}
 }
 

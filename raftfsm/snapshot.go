@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -35,17 +36,46 @@ type snapshot struct {
 	comingHead
 	coming *snapshot // of the records that a restore is bringing, or nil
 
+	preserved atomic.Int64 // bytes of memory in saved
+
 	fsm   *FSM // its mu guards the fields below
 	state *state
 	slot  int                // that Persist takes now; what stands in earlier ones is written
 	rank  uint64             // in the slot, see lru.Cache.Walk: what stands before it is written
 	saved [op.Slots]*changes // of what is not written; nil where there are none
+
+	measured measurement
 }
 
 // changes are the records of a slot that have changed since the snapshot's moment.
 type changes struct {
 	keys    map[string]struct{} // of all of them
-	records []byte              // as they were, encoded; without those that did not exist
+	records [][]byte            // as they were, encoded; without those that did not exist. Each slice has whole records
+	memory  int64               // bytes that keys and records take
+}
+
+// keyMemory is what a key takes in changes beside its bytes.
+const keyMemory = 48
+
+// add saves a record. A slice grows only while it is short, so that Apply copies little.
+func (c *changes) add(r lru.Ref) {
+	if n := len(c.records); n == 0 || len(c.records[n-1]) >= pieceBytes {
+		c.records = append(c.records, nil)
+	}
+	last := &c.records[len(c.records)-1]
+	before := cap(*last)
+	*last = appendRecord(*last, r)
+	c.memory += int64(cap(*last) - before)
+}
+
+// length returns the bytes of the records. c may be nil.
+func (c *changes) length() (n int64) {
+	if c != nil {
+		for _, part := range c.records {
+			n += int64(len(part))
+		}
+	}
+	return n
 }
 
 // pieceBytes are the logical bytes of records that Persist takes in one go, 100 to 200
@@ -94,27 +124,23 @@ func (s *snapshot) preserve(slot uint16, key []byte) {
 		return
 	}
 	c.keys[string(key)] = struct{}{}
+	before := c.memory
+	c.memory += keyMemory + int64(len(key))
 	if it, ok := s.state.cache.Get(slot, key); ok {
-		c.records = appendRecord(c.records, lru.Ref{Slot: slot, Key: key, Item: it})
+		c.add(lru.Ref{Slot: slot, Key: key, Item: it})
+		if int(slot) == s.slot && s.state.cache.Rank(key) < s.measured.rank {
+			s.measured.length -= int64(recordHead + len(key) + len(it.Value))
+		}
 	}
+	s.preserved.Add(c.memory - before)
 }
+
+// Preserved returns how many bytes of memory the snapshot keeps beside the present state.
+func (s *snapshot) Preserved() int64 { return s.preserved.Load() }
 
 // written reports whether Persist has taken what stands at key.
 func (s *snapshot) written(slot uint16, key []byte) bool {
 	return int(slot) < s.slot || int(slot) == s.slot && s.rank > 0 && s.state.cache.Rank(key) < s.rank
-}
-
-// take appends the slot's block to b. Persist calls it, once per slot and in their order.
-func (s *snapshot) take(b []byte, slot uint16) []byte {
-	b = appendBlockHead(b, slot, s.versions[slot])
-	var changed *changes
-	for done := false; !done; {
-		b, changed, done = s.piece(b, slot)
-	}
-	if changed != nil {
-		b = append(b, changed.records...)
-	}
-	return b
 }
 
 // piece appends the slot's next records that have not changed. With the last of them come
@@ -167,9 +193,8 @@ func (s *snapshot) write(sink io.Writer) error {
 		if version == 0 {
 			continue
 		}
-		encoded = s.take(encoded[:0], uint16(slot))
-		_, err := count.block(encoded, nil)
-		if err = errors.Join(err, w.frame(encoded)); err != nil {
+		var err error
+		if encoded, err = s.writeBlock(w, &count, encoded[:0], uint16(slot)); err != nil {
 			return err
 		}
 	}

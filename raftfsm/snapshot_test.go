@@ -147,11 +147,18 @@ func TestPiecesAreOfTheSnapshotsMoment(t *testing.T) {
 			applyEntry(t, f, entryOf(now, rapid.SliceOfN(anyKey, 0, 9).Draw(t, "touches"), ops...))
 		}
 		change()
+		snap.slot = int(slot)
+		for done := false; !done; change() {
+			var length int64
+			if length, done = snap.measurePiece(slot); done && blockHead+length != int64(len(want)) {
+				t.Fatalf("the records were measured at %d bytes, want %d", length, len(want)-blockHead)
+			}
+		}
 		got, pieces := appendBlockHead(nil, slot, snap.versions[slot]), 0
 		for done := false; !done; pieces++ {
 			var changed *changes
 			if got, changed, done = snap.piece(got, slot); changed != nil {
-				got = append(got, changed.records...)
+				got = append(got, slices.Concat(changed.records...)...)
 			}
 			change()
 		}

@@ -35,15 +35,20 @@ func (t *tally) block(encoded []byte, visit func(*block) (more bool)) (*block, e
 	t.Slots++
 	t.lastSlot = b.slot
 	t.sum += slotTerm(b.slot, b.version)
-	for b.next() {
+	return b, t.records(b, b.rest, visit)
+}
+
+// records adds more records of a block.
+func (t *tally) records(b *block, encoded []byte, visit func(*block) (more bool)) error {
+	for b.rest = encoded; b.next(); {
 		t.Records++
 		t.Bytes += lru.Cost(len(b.key), len(b.item.Value))
 		t.sum += itemTerms(b.slot, xxhash.Sum64(b.key), xxhash.Sum64(b.item.Value), b.item)
 		if visit != nil && !visit(b) {
-			return nil, errors.New("a record was refused")
+			return errors.New("a record was refused")
 		}
 	}
-	return b, b.err
+	return b.err
 }
 
 // session adds a session block and returns what it holds.

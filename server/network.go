@@ -73,6 +73,9 @@ func (n *Node) joinNetwork(fabric *peer.Fabric) (*peer.Network, error) {
 		Memory:        n.memory,
 		Logger:        n.log,
 	}
+	if n.cfg.ProcessMemory > 0 {
+		cfg.MaxArriving = 1 // a node keeps room for one more group
+	}
 	if fabric != nil {
 		cfg.Address = nil // the id of a node is its address there
 		return fabric.Network(cfg)

@@ -91,6 +91,8 @@ type Config struct {
 	// MaxMemory is the setting maxmemory of a new cluster. Room is that of this node, see placement.Node. With either, a new cluster has
 	// automatic limits.
 	MaxMemory, Room int64
+	// SnapshotMemory is that of consensus.HostConfig, in bytes.
+	SnapshotMemory int64
 
 	// Revoke gets the revoked certificates of each new cluster map. It must not block. nil ignores them.
 	Revoke func([]placement.Certificate)

@@ -165,7 +165,7 @@ func (g *group) write(req op.Request, reply op.Replier) {
 		reply = breaking{reply, g, brokenLock{string(o.Name[:min(len(o.Name), longestReason)]), o.Token}}
 	}
 	if !g.written.Load() && !g.written.Swap(true) && g.fsm.Lineage().Follows == 0 {
-		g.configureUnlessShedding() // the first write of a new cluster may come before the first beat
+		g.configure() // the first write of a new cluster may come before the first beat
 	}
 	g.proposeInOrder(req, reply)
 }

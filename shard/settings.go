@@ -26,10 +26,11 @@ func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 	return want, want.Packed() != have.Packed() || want.Rules != have.Rules
 }
 
-// configure proposes new settings. Only the leader does this.
+// configure proposes new settings. Only the leader does this. A split halves automatic limits and quotas. So new settings wait until the
+// records of the other half are gone, or the group would evict its own.
 func (g *group) configure() {
 	want, differ := g.newSettings()
-	if !differ || !g.configuring.CompareAndSwap(false, true) {
+	if !differ || g.fsm.Shedding() || !g.configuring.CompareAndSwap(false, true) {
 		return
 	}
 	configure := op.Configure{Settings: want}

@@ -298,11 +298,3 @@ func endOfSplit(line raftfsm.Lineage, m *placement.Map, group uint64) (end op.En
 	}
 	return end, true
 }
-
-// configureUnlessShedding holds new settings back until the records of a split's other half are gone. A split halves an automatic limit,
-// so the group would evict its own records before that.
-func (g *group) configureUnlessShedding() {
-	if !g.current().Settings.Automatic || !g.fsm.Shedding() {
-		g.configure()
-	}
-}

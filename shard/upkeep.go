@@ -52,7 +52,7 @@ func (g *group) maintain() {
 	}
 	g.endSplit()
 	g.sweep()
-	g.configureUnlessShedding()
+	g.configure()
 	g.resolve()
 	g.requeue()
 }

@@ -11,7 +11,7 @@ import (
 func (n *Node) newHost() *consensus.Host {
 	return consensus.NewHost(consensus.HostConfig{
 		Node: n.cfg.ID, Store: n.cfg.Store, Log: n.log,
-		Heartbeat: n.cfg.Heartbeat, SnapshotAfter: n.cfg.SnapshotAfter, SnapshotInterval: n.cfg.SnapshotInterval,
+		Heartbeat: n.cfg.Heartbeat, SnapshotAfter: n.cfg.SnapshotAfter, SnapshotInterval: n.cfg.SnapshotInterval, SnapshotMemory: n.cfg.SnapshotMemory,
 		MoveRate:  func() int64 { return n.Map().Settings.Speed() },
 		Member:    func(node string) bool { _, known := n.Map().Node(node); return known },
 		Preferred: func(group uint64) []string { return n.master.inOrder(nodesOf(placedIn(n.current.Load(), group))) },

@@ -46,6 +46,10 @@ type HostConfig struct {
 	SnapshotAfter    uint64        // a log grows by this many entries before the next snapshot
 	SnapshotInterval time.Duration // at least, between two snapshots because of SnapshotAfter; see compact
 
+	// SnapshotMemory is how many bytes the snapshots that are being written may keep, see preserved. 0 means that the node has no memory
+	// limit. Otherwise it also reads its logs lazily, see lazyLogs.
+	SnapshotMemory int64
+
 	// MoveRate returns how many bytes per second go to replicas that join.
 	MoveRate func() int64
 	// Member reports whether a node belongs to the cluster.
@@ -95,6 +99,7 @@ type Store interface {
 func NewHost(cfg HostConfig) *Host {
 	h := &Host{cfg: cfg, replicas: replicas{open: map[uint64]*Replica{}}, moves: moves{perSecond: cfg.MoveRate, turn: make(chan struct{}, 1)}}
 	h.ctx, h.stop = context.WithCancel(context.Background())
+	h.snapshots.preserved.limit = cfg.SnapshotMemory
 	h.elections = newElections(h)
 	return h
 }

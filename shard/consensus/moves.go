@@ -50,7 +50,7 @@ const copyCost = 3
 // Copy writes a state for a backup or a new group, which read it at the same time. So copies are written at a third of the speed of the
 // setting move-rate, or slower beside moves.
 func (h *Host) Copy(ctx context.Context, s Captured, sink raft.SnapshotSink) error {
-	return s.Persist(pacedSink{sink, func(n int) { h.moves.pace.Wait(ctx, copyCost*n, float64(h.moves.perSecond())) }})
+	return h.snapshots.preserved.persist(s, sink, func(n int) { h.moves.pace.Wait(ctx, copyCost*n, float64(h.moves.perSecond())) })
 }
 
 // pacedReader calls wait with the number of bytes that were read. An error of that ends the reading.

@@ -179,7 +179,11 @@ func (r *Replica) start(c Config) error {
 		m = &r.host.moves
 	}
 	outgoing := replicationTransport{newReleasedTransport(r.ctx, transport, r.logs, r.holders, m), admission.term}
-	r.raft, err = newRaft(conf, fsm, r.logs, r.store.Stable, snapshots, outgoing)
+	var logs raft.LogStore = r.logs
+	if r.host.cfg.SnapshotMemory > 0 {
+		logs = lazyLogs{logs}
+	}
+	r.raft, err = newRaft(conf, fsm, logs, r.store.Stable, snapshots, outgoing)
 	if err != nil {
 		r.stop()
 		return fmt.Errorf("start Raft of group %d: %w", r.group, cmp.Or(snapshots.damage(), err))

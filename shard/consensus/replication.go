@@ -31,11 +31,16 @@ func (t replicationTransport) AppendEntries(id raft.ServerID, addr raft.ServerAd
 	if isHeartbeat(request) { // it has nothing of the log, and its backoff is short
 		return t.releasedTransport.AppendEntries(id, addr, request, answer)
 	}
+	entries, err := loadEntries(t.logs, request.Entries)
+	if err != nil {
+		return err
+	}
+	request.Entries = entries // Raft goes by the request for what was sent
 	// Raft takes a new term before it changes the log. So if the term still holds, the request is of this leader's log.
 	if t.term() != request.Term {
 		return errDeposed
 	}
-	err := t.releasedTransport.AppendEntries(id, addr, request, answer)
+	err = t.releasedTransport.AppendEntries(id, addr, request, answer)
 	if err != nil && t.awaitFollower(id, addr, request.RPCHeader, request.Term) {
 		err = t.releasedTransport.AppendEntries(id, addr, request, answer)
 	}

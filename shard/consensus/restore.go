@@ -36,11 +36,31 @@ type replicaFSM struct {
 // errNotApplied is the answer to committed entries that were not applied here.
 var errNotApplied = errors.New("the replica is stopping")
 
-func (f *replicaFSM) ApplyBatch(logs []*raft.Log) []any {
+func (f *replicaFSM) ApplyBatch(logs []*raft.Log) (results []any) {
+	for len(results) < len(logs) {
+		part, err := loadEntries(f.replica.logs, logs[len(results):])
+		if err != nil && f.replica.ctx.Err() == nil {
+			panic(err) // as Raft does when it cannot read a committed entry
+		}
+		if err != nil {
+			f.behind, part = true, logs[len(results):]
+		}
+		if len(part) == len(logs) {
+			return f.apply(part)
+		}
+		results = append(results, f.apply(part)...)
+	}
+	return results
+}
+
+func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	last := logs[len(logs)-1]
 	if f.behind || !f.replica.logs.onDisk(last.Index) || !f.replica.holders.await(last.Index) {
 		f.behind = true
 		return slices.Repeat([]any{errNotApplied}, len(logs))
+	}
+	if r := f.replica; r.stateBytes != nil {
+		r.host.snapshots.preserved.await(r.ctx)
 	}
 	f.replica.applied.add(logs)
 	begun := time.Now()

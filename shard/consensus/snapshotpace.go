@@ -14,6 +14,8 @@ import (
 // the processor and the disk. It allows leastPace bytes per second, or more if a snapshot would
 // otherwise take longer than longestWriting. The zero value is ready to use.
 type snapshotPace struct {
+	preserved preserved
+
 	pace   pace.Pace
 	mu     sync.Mutex
 	states int64 // total size of the states that are being written
@@ -29,7 +31,7 @@ const (
 func (p *snapshotPace) persist(ctx context.Context, s raft.FSMSnapshot, state int64, sink raft.SnapshotSink) error {
 	p.count(state)
 	defer p.count(-state)
-	return s.Persist(pacedSink{sink, func(n int) { p.wait(ctx, n) }})
+	return p.preserved.persist(s, sink, func(n int) { p.wait(ctx, n) })
 }
 
 func (p *snapshotPace) count(state int64) {

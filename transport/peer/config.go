@@ -65,6 +65,8 @@ type Config struct {
 	// Memory counts the memory for messages of other nodes, together with that of clients. No
 	// connection between nodes is closed for it. nil counts nothing.
 	Memory *budget.Budget
+	// MaxArriving is how many snapshots may arrive at once. Each is in memory beside the state that it replaces. 0 means 2.
+	MaxArriving uint
 
 	Logger *slog.Logger // nil: slog.Default()
 

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -80,7 +81,7 @@ func New(cfg Config) (*Network, error) {
 		calls:    make(chan struct{}, cfg.MaxCalls),
 		accepted: make(chan struct{}, cfg.MaxConns),
 		sending:  make(chan struct{}, cfg.maxSnapshots),
-		taking:   make(chan struct{}, cfg.maxSnapshots),
+		taking:   make(chan struct{}, cmp.Or(int(cfg.MaxArriving), cfg.maxSnapshots)),
 		self:     cfg.Self,
 		conns:    make(map[net.Conn]struct{}),
 		links:    make(map[string]*link),

@@ -1,0 +1,152 @@
+package raftfsm
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+
+	"github.com/ringraft/ringraft/lru"
+)
+
+// One slot can hold most of a group: a large collection, or the keys of one hash tag. Its block is then written and read in parts, so that it
+// is not in memory twice. The format is the same.
+
+// partBytes is the length from which a block has several parts. A part ends with a record.
+const partBytes = 256 << 10
+
+// writeBlock writes the block of a slot. It returns b, whose memory it uses. Persist calls it, once per slot and in their order.
+func (s *snapshot) writeBlock(w *frameWriter, count *tally, b []byte, slot uint16) ([]byte, error) {
+	b, changed, done := s.part(appendBlockHead(b, slot, s.versions[slot]), slot)
+	left := int64(len(b)) + changed.length()
+	if !done {
+		left += s.measure(slot)
+	}
+	block, err := count.block(b[:blockHead], nil)
+	if err != nil {
+		return b, err
+	}
+	_ = w.write(binary.BigEndian.AppendUint64(nil, uint64(left))) // the next write has the same error
+	var sum uint32
+	write := func(part []byte, head int) error {
+		left, sum = left-int64(len(part)), extendCRC(sum, part)
+		return errors.Join(count.records(block, part[head:], nil), w.write(part))
+	}
+	for err = write(b, blockHead); err == nil && !done; err = write(b, 0) {
+		b, changed, done = s.part(b[:0], slot)
+	}
+	if changed != nil {
+		defer s.preserved.Add(-changed.memory)
+		for i := 0; i < len(changed.records) && err == nil; i++ {
+			err = write(changed.records[i], 0)
+		}
+	}
+	if err == nil && left != 0 {
+		err = fmt.Errorf("slot %d: its block is %d bytes shorter than announced", slot, left)
+	}
+	return b, errors.Join(err, w.write(binary.BigEndian.AppendUint32(nil, sum)))
+}
+
+// part appends pieces until b has partBytes. Its results are those of the last piece.
+func (s *snapshot) part(b []byte, slot uint16) (_ []byte, changed *changes, done bool) {
+	for !done && len(b) < partBytes {
+		b, changed, done = s.piece(b, slot)
+	}
+	return b, changed, done
+}
+
+// measure returns the encoded length of a slot's records that are not written yet. Like Persist, it lets Apply in between pieces.
+func (s *snapshot) measure(slot uint16) int64 {
+	for {
+		if length, done := s.measurePiece(slot); done {
+			return length
+		}
+	}
+}
+
+func (s *snapshot) measurePiece(slot uint16) (length int64, done bool) {
+	s.fsm.mu.RLock()
+	defer s.fsm.mu.RUnlock()
+	changed, m := s.saved[slot], &s.measured
+	m.rank = s.state.cache.Walk(slot, max(m.rank, s.rank), pieceBytes, func(r lru.Ref) {
+		if !changed.has(r.Key) {
+			m.length += int64(recordHead + len(r.Key) + len(r.Value))
+		}
+	})
+	if m.rank > 0 {
+		return 0, false
+	}
+	length, m.length = m.length+changed.length(), 0
+	return length, true
+}
+
+// measurement is how far measure is in the slot that Persist takes.
+type measurement struct {
+	rank   uint64 // records before it are counted
+	length int64  // of those among them that have not changed
+}
+
+func extendCRC(sum uint32, b []byte) uint32 {
+	return crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b)
+}
+
+// readBlock reads the next block, which has at most limit bytes. See tally.block for visit. The records of a long block are visited before
+// its checksum is known.
+func (r *frameReader) readBlock(limit uint64, count *tally, visit func(*block) bool) (*block, error) {
+	if head, _ := r.in.Peek(8); len(head) == 8 {
+		if size := binary.BigEndian.Uint64(head); size > partBytes && size <= min(limit, maxFrame) {
+			b, err := r.readLongBlock(size, count, visit)
+			return b, r.inBlock(err)
+		}
+	}
+	encoded, err := r.frame(limit)
+	if err != nil {
+		return nil, err
+	}
+	b, err := count.block(encoded, visit)
+	return b, r.inBlock(err)
+}
+
+func (r *frameReader) inBlock(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("block before byte %d: %w", r.offset, err)
+}
+
+func (r *frameReader) readLongBlock(size uint64, count *tally, visit func(*block) bool) (*block, error) {
+	part, err := r.take(8 + blockHead)
+	if err != nil {
+		return nil, err
+	}
+	sum := castagnoli(part[8:])
+	b, err := count.block(part[8:], nil)
+	for left := size - blockHead; left > 0 && err == nil; left -= uint64(len(part)) {
+		if part, err = r.takeRecords(left); err == nil {
+			sum, err = extendCRC(sum, part), count.records(b, part, visit)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if part, err = r.take(4); err == nil && binary.BigEndian.Uint32(part) != sum {
+		err = fmt.Errorf("it is damaged: its CRC-32C is %08x, want %08x", sum, part)
+	}
+	return b, err
+}
+
+// takeRecords takes the records whose heads are in the buffer, at least one, but no more than most bytes.
+func (r *frameReader) takeRecords(most uint64) ([]byte, error) {
+	if _, err := r.in.Peek(recordHead); errors.Is(err, io.EOF) {
+		return r.take(most) // says where it is cut off
+	} else if err != nil {
+		return nil, err
+	}
+	ahead, _ := r.in.Peek(r.in.Buffered()) // cannot fail
+	var n uint64
+	for n < most && n+recordHead <= uint64(len(ahead)) {
+		n += recordHead + uint64(binary.BigEndian.Uint32(ahead[n:])) + uint64(binary.BigEndian.Uint32(ahead[n+4:]))
+	}
+	return r.take(min(n, most))
+}
