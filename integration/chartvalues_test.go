@@ -20,24 +20,24 @@ func checkChartValues(t *testing.T) {
 		has, lack []string
 	}{
 		"defaults": {"", []string{
-			memory + `"1866MiB"`, clients + `"512MiB"`, "ringraft.default.svc.cluster.local,",
+			memory + `"3072MiB"`, clients + `"512MiB"`, "ringraft.default.svc.cluster.local,",
 			// Kubernetes refuses an upgrade that changes one of these.
 			"podManagementPolicy: Parallel", "serviceName: ringraft-nodes", "- metadata: {name: data}", "resources: {requests: {storage: 10Gi}}",
 		}, []string{"subPath", "WARNING"}},
 		"the values of 1.0.0, reused": {
 			"{resources: {limits: {memory: 2Gi}}, maxBytes: null, clusterDomain: null, terminationGracePeriodSeconds: null}",
-			[]string{memory + `"1226MiB"`, clients + `"256MiB"`, "svc.cluster.local,", "terminationGracePeriodSeconds: 86400"}, []string{"WARNING"},
+			[]string{memory + `"2048MiB"`, clients + `"256MiB"`, "svc.cluster.local,", "terminationGracePeriodSeconds: 86400"}, []string{"WARNING"},
 		},
-		"too little memory": {"resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}", []string{memory + `"480MiB"`, "needs 1894Mi"}, nil},
-		"larger groups":     {"maxBytes: 1GB", []string{memory + `"1226MiB"`, "WARNING"}, nil},
+		"too little memory": {"{maxBytes: 256MiB, resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}}", []string{memory + `"1024MiB"`, "needs 1828Mi"}, nil},
+		"larger groups":     {"maxBytes: 1GB", []string{memory + `"3072MiB"`, "WARNING"}, nil},
 		"more nodes":        {"{maxBytes: 512m, nodes: 17}", []string{"ringraft-16/tls.key"}, []string{"WARNING"}},
-		"other units":       {"resources: {limits: {memory: 4.5G}}", []string{memory + `"2882MiB"`}, nil},
-		"bytes":             {"resources: {limits: {memory: 4294967296}}", []string{memory + `"2720MiB"`}, nil},
-		"only a request":    {"resources: {limits: null}", []string{memory + `"1226MiB"`}, nil},
+		"other units":       {"resources: {limits: {memory: 4.5G}}", []string{memory + `"4291MiB"`}, nil},
+		"bytes":             {"resources: {limits: {memory: 4294967296}}", []string{memory + `"4096MiB"`}, nil},
+		"only a request":    {"resources: {limits: null}", []string{memory + `"2048MiB"`}, nil},
 		"no resources":      {"resources: null", nil, []string{memory}},
 		"own flags": {
 			"environment: {RINGRAFT_CLIENT_MEMORY: 1GiB, RINGRAFT_MIN_FREE: 100000000, GOMEMLIMIT: 2GiB}",
-			[]string{memory + `"1440MiB"`, clients + `"1GiB"`, `value: "100000000"`, `GOMEMLIMIT, value: "2GiB"`}, nil,
+			[]string{memory + `"3072MiB"`, clients + `"1GiB"`, `value: "100000000"`, `GOMEMLIMIT, value: "2GiB"`}, nil,
 		},
 		"a new install":   {"", []string{`RINGRAFT_SENTINEL_NAME, value: "mymaster"`, "port: 26379"}, nil},
 		"no Sentinel":     {"sentinel: {enabled: false}", nil, []string{"26379"}},

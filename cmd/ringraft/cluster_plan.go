@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -52,16 +53,14 @@ type load struct {
 
 // Measured figures.
 const (
-	recordMemory = 40         // bytes of a record beside key and value
-	heapShare    = 1.24       // memory of the process per byte of records
-	writeTime    = 14e-6      // CPU seconds of all nodes for a write, with 16 groups
-	readTime     = 5e-6       // for a read
-	logShare     = 1.2        // bytes in the log per byte written
-	diskSpeed    = 200 << 20  // bytes/s that a disk should write at most
-	linkSpeed    = 1000 << 20 // bytes/s of a network of 10 Gbit/s
-	busy         = 0.5        // share of the processors that should be used at most
-	otherMemory  = 1 << 30    // for clients, changes and the program
-	groupBytes   = 4 << 30    // of the largest group that is restored in seconds
+	writeTime   = 14e-6      // CPU seconds of all nodes for a write, with 16 groups
+	readTime    = 5e-6       // for a read
+	logShare    = 1.2        // bytes in the log per byte written
+	diskSpeed   = 200 << 20  // bytes/s that a disk should write at most
+	linkSpeed   = 1000 << 20 // bytes/s of a network of 10 Gbit/s
+	busy        = 0.5        // share of the processors that should be used at most
+	otherMemory = 1 << 30    // for the operating system
+	groupBytes  = 4 << 30    // of the largest group that is restored in seconds
 )
 
 // needs is how much of a resource a load takes.
@@ -88,9 +87,10 @@ func (l load) plan() planDocument {
 	written := l.rate * l.writes * (l.key + l.value)
 	logical := records * (l.key + l.value + 64)
 	groups := max(4, math.Ceil(logical*1.25/groupBytes))
-	memory := max(l.ram-otherMemory-logical/groups, 0) // a node that receives a group holds it twice for a moment
-	doc := planDocument{Memory: int64(memory/heapShare) >> 20 << 20, Resources: []needs{
-		{Name: "memory", Needs: records * (l.key + l.value + recordMemory) * l.copies * heapShare, PerNode: memory * placement.Fullest / 100, unit: bytesText},
+	memory := int64(min(max(l.ram-otherMemory, l.ram*3/4), placement.MaxCapacity)) >> 20 << 20
+	room := max(float64(sizing.Divide(memory, 0).Room())-logical/groups, 0) // a node that receives a group holds it twice for a moment
+	doc := planDocument{Memory: memory, Resources: []needs{
+		{Name: "memory", Needs: logical * l.copies, PerNode: room * placement.Fullest / 100, unit: bytesText},
 		{Name: "processors", Needs: l.rate * (l.writes*writeTime + (1-l.writes)*readTime), PerNode: l.cores * busy, unit: func(x float64) string { return fmt.Sprintf("%.1f", x) }},
 		{Name: "disk", Needs: written * l.copies * logShare, PerNode: diskSpeed, unit: speedText},
 		{Name: "network", Needs: written*l.copies + l.rate*(1-l.writes)*(l.key+l.value), PerNode: linkSpeed, unit: speedText},
@@ -151,7 +151,7 @@ func planCluster(_ context.Context, cmd *command, _ []string) error {
 		if err := t.Flush(); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.out, "\nStart the nodes with --groups %d --memory %s, and set max-bytes to %s.\n", doc.Groups, placement.FormatSize(doc.Memory), placement.FormatSize(doc.MaxBytes))
+		fmt.Fprintf(cmd.out, "\nStart the nodes with --groups %d --memory %s.\n", doc.Groups, placement.FormatSize(doc.Memory))
 	}
 	switch {
 	case doc.Nodes > placement.MaxNodes:

@@ -37,7 +37,7 @@ func TestScaleDocumentHasWhatThePlanPrints(t *testing.T) {
 	if want := "$ ringraft " + args + "\n" + (invocation{}).run(t, strings.Fields(args)...).out + "```"; err != nil || !strings.Contains(string(doc), want) {
 		t.Errorf("docs/scale.md lacks this, %v:\n%s", err, want)
 	}
-	for ram, nodes := range map[string]string{"64GiB": "71 with 64 GiB", "128GiB": "35 with 128 GiB", "256GiB": "17 with 256 GiB"} {
+	for ram, nodes := range map[string]string{"64GiB": "87 with 64 GiB", "128GiB": "41 with 128 GiB", "256GiB": "20 with 256 GiB"} {
 		printed, _, _ := strings.Cut((invocation{}).run(t, append(strings.Fields(args), "--ram", ram)...).out, " ")
 		if !strings.HasPrefix(nodes, printed+" ") || !strings.Contains(string(doc), nodes) {
 			t.Errorf("with %s it takes %s nodes; docs/scale.md should say so", ram, printed)

@@ -38,12 +38,12 @@ storage:
   size: 10Gi
   className: "" # that of the cluster
 
-# The chart derives --memory and --client-memory from the memory limit, or else from the request.
+# The chart passes the memory limit, or else the request, as --memory.
 resources:
   requests: {cpu: "1", memory: 2Gi}
   limits: {memory: 3Gi}
-# The cluster's setting max-bytes, for that calculation. To change the setting itself, use "ringraft cluster config set".
-maxBytes: 256MiB
+# The limits of a new cluster follow from that memory. If yours has a fixed max-bytes, give it here to be warned of too little memory.
+maxBytes: ""
 
 # A pod that is told to stop keeps running while a group would lose its majority without it, for at most this time.
 terminationGracePeriodSeconds: 86400

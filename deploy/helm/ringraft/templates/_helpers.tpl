@@ -56,8 +56,8 @@ capabilities: {drop: [ALL]}
 {{- end }}
 
 {{- /*
-How a pod's memory is divided, in MiB, as YAML. It is empty without a limit and a request. The sum is that of "Memory of a node" in
-docs/operations.md. "needed" is the limit at which full groups take 85 % of --memory, which is as far as a node is filled.
+How a pod's memory is divided, in MiB, as YAML. It is empty without a limit and a request.
+"needed" is the limit at which full groups of a fixed maxBytes fit, see docs/sizing.md.
 */}}
 {{- define "memory" -}}
 {{- $resources := .Values.resources | default dict }}
@@ -66,13 +66,12 @@ docs/operations.md. "needed" is the limit at which full groups take 85 % of --me
 {{- $group := include "sizeMiB" ($.Values.maxBytes | default "256MiB") | int64 }}
 {{- $clients := ternary 512 (div $limit 8) (ge $limit 3072) }}
 {{- with get ($.Values.environment | default dict) "RINGRAFT_CLIENT_MEMORY" }}{{ $clients = include "sizeMiB" . | int64 }}{{ end }}
-{{- $others := add $clients 64 $group }}
+{{- $others := add $clients 192 }}
 {{- $nodes := max $.Values.nodes 1 }}
 {{- $groups := divf (mul $.Values.groups (min $.Values.replicas $nodes)) $nodes | ceil | int64 }}
 limit: "{{ $limit }}"
 clients: "{{ $clients }}"
-records: "{{ max (div (mul (sub $limit $others) 5) 6) (div $limit 4) }}"
-needed: "{{ add (div (mul $groups $group 120) 85) $others 1 }}"
+needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 4) $others) 8) 7 }}{{ else }}0{{ end }}"
 {{- end }}
 {{- end }}
 

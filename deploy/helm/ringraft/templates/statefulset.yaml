@@ -93,7 +93,7 @@ spec:
               "RINGRAFT_REPLICAS" .Values.replicas
               "RINGRAFT_GROUPS" .Values.groups }}
             {{- with include "memory" . | fromYaml }}
-            {{- $_ := set $env "RINGRAFT_MEMORY" (printf "%sMiB" .records) }}
+            {{- $_ := set $env "RINGRAFT_MEMORY" (printf "%sMiB" .limit) }}
             {{- $_ := set $env "RINGRAFT_CLIENT_MEMORY" (printf "%sMiB" .clients) }}
             {{- end }}
             {{- with include "sentinel" . }}

@@ -1,0 +1,45 @@
+package sizing
+
+import (
+	"testing"
+	"testing/fstest"
+)
+
+func TestAvailableIsTheLowestLimit(t *testing.T) {
+	t.Parallel()
+	const gib = "1073741824\n"
+	for name, c := range map[string]struct {
+		cgroup, file, text string
+		want               int64
+	}{
+		"no cgroup":            {"", "none", "", 6144},
+		"no limit":             {"0::/\n", "memory.max", "max\n", 6144},
+		"container":            {"0::/\n", "memory.max", gib, 1024},
+		"slice of a service":   {"0::/a.slice/b.service\n", "a.slice/memory.high", gib, 1024},
+		"another service":      {"0::/a\n", "b/memory.max", gib, 6144},
+		"version 1, container": {"5:cpu:/\n4:memory:/docker/1\n", "memory/memory.limit_in_bytes", gib, 1024},
+		"version 1, no limit":  {"4:memory:/\n", "memory/memory.limit_in_bytes", "9223372036854771712", 6144},
+	} {
+		got := Available(fstest.MapFS{
+			"proc/meminfo":            {Data: []byte("MemTotal:        8388700 kB\nMemFree: 1 kB\n")},
+			"proc/self/cgroup":        {Data: []byte(c.cgroup)},
+			"sys/fs/cgroup/" + c.file: {Data: []byte(c.text)},
+		})
+		if got != c.want*mib {
+			t.Errorf("%s: %d bytes, want %d MiB", name, got, c.want)
+		}
+	}
+}
+
+func TestHeapLimitLiesBetweenRecordsAndTotal(t *testing.T) {
+	t.Parallel()
+	for total := int64(512 * mib); total < 1<<40; total *= 2 {
+		s := Divide(total, 0)
+		if limit := s.HeapLimit(s.Records); limit >= total || limit < s.Records+s.Clients+s.Snapshots {
+			t.Errorf("%+v: the limit is %d", s, limit)
+		}
+		if limit := s.HeapLimit(total); limit < total+s.Clients {
+			t.Errorf("%+v: with too many records, the limit of %d leaves no room for garbage", s, limit)
+		}
+	}
+}
