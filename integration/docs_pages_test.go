@@ -45,7 +45,7 @@ type hint struct {
 const (
 	anyTime     = `\d{4}-[\d-]+T[\d:]+Z|\b\d[\dhm.]*m?s\b`
 	anyOwner    = `\S+:\d+(/\d+)?`
-	anyCluster  = `cluster \w+ epoch \d+|\bv\d\S+`
+	anyCluster  = `cluster \w+ epoch \d+|\bv\d\S+|memory: .* available`
 	anyJob      = `\d{16}`
 	isHealthy   = "ringraft cluster health"
 	paysAnOrder = "ringraft set orders/17 paid"

@@ -49,7 +49,7 @@ func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
 		fill(16)
 		held := int64(0)
 		for _, g := range c.clusterMap().Groups {
-			held += c.replicaStatus(c.leader(g.ID), g.ID).Keys
+			held += c.replicaStatus(g.Replicas[0].Node, g.ID).Keys
 		}
 		if held != int64(keys) {
 			t.Errorf("%d of %d keys are left", held, keys)

@@ -36,15 +36,16 @@ func TestStatusJoinsTheMapAndTheNodesAnswers(t *testing.T) {
 		`"n2 is stopping: stop no other node until it is back","n2 has not caught up with the meta group yet: stop no other node",` +
 		`"n1 has not caught up with group 1 yet: stop no other node"],` +
 		`"cluster_id":"c","epoch":9,"nodes":[` +
-		`{"id":"n1","native":"h:1","peer":"h:11","state":"up","version":"v1"},` +
-		`{"id":"n2","native":"h:2","peer":"h:12","redis":"h:22","state":"draining"},` +
+		`{"id":"n1","native":"h:1","peer":"h:11","state":"up","version":"v1","used_bytes":400},` +
+		`{"id":"n2","native":"h:2","peer":"h:12","redis":"h:22","state":"draining","used_bytes":500},` +
 		`{"id":"n3","native":"h:3","peer":"h:13","state":"down"}],` +
 		`"groups":[{"id":1,"leader":"n2","term":7,"keys":5,"bytes":500,"sessions":2,"session_bytes":300,"locks":1,"replicas":[` +
 		`{"node":"n2","role":"leader","applied":98,"lag":2,"memory_used":600,"memory_held":700},` +
 		`{"node":"n1","role":"leader","applied":90,"lag":10,"memory_used":0,"memory_held":0},` +
 		`{"node":"n3","role":"down","applied":0,"lag":100,"memory_used":0,"memory_held":0}]},` +
 		`{"id":2,"leader":"","term":0,"keys":0,"bytes":0,"sessions":0,"session_bytes":0,"locks":0,"replicas":[]}],` +
-		`"meta":{"id":0,"leader":"n1","term":3,"keys":0,"bytes":0,"sessions":0,"session_bytes":0,"locks":0,"replicas":[{"node":"n1","role":"leader","applied":5,"lag":0,"memory_used":0,"memory_held":0}]}}`
+		`"meta":{"id":0,"leader":"n1","term":3,"keys":0,"bytes":0,"sessions":0,"session_bytes":0,"locks":0,"replicas":[{"node":"n1","role":"leader","applied":5,"lag":0,"memory_used":0,"memory_held":0}]},` +
+		`"memory":{"used_bytes":500,"limit_bytes":0,"available_bytes":0,"automatic":false,"evicted_without_ttl":0}}`
 	if err != nil || string(got) != want {
 		t.Errorf("document\n%s, %v\nwant\n%s", got, err, want)
 	}

@@ -184,5 +184,5 @@ func flagOf(field string) string {
 		}
 		flag += strings.ToLower(field[i : i+1])
 	}
-	return strings.NewReplacer("redis", "resp", "require-pass", "requirepass", "max-memory", "maxmemory").Replace(flag)
+	return strings.NewReplacer("redis", "resp", "require-pass", "requirepass", "max-memory", "maxmemory", "process-memory", "memory").Replace(flag)
 }
