@@ -110,12 +110,12 @@ func (l *Lookups) answer(i int, clock int64, answer func(i int, res *op.Result) 
 	}
 	now := a.fsm.nowLocked(clock)
 	if a.elements != nil {
-		l.view = view{state: a.fsm.state, now: now, hint: a.hint}
+		l.view = view{state: a.fsm.state, now: now, hint: a.hint, counted: true}
 		l.result = a.elements.Read(&l.view)
 		l.result.Index = a.fsm.shown.Load()
 		return l.result.Err == nil, l.result.Err == nil && answer(i, &l.result)
 	}
-	rec, found := a.fsm.state.read(&l.searches[i], now, a.key, a.hint)
+	rec, found := a.fsm.state.read(&l.searches[i], now, a.key, a.hint, true)
 	l.result = op.Get{}.Answer(rec, found, now)
 	l.result.Index = a.fsm.shown.Load()
 	return true, answer(i, &l.result)

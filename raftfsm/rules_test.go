@@ -190,3 +190,17 @@ func TestASnapshotHasRulesAndARestoreUnderWay(t *testing.T) {
 		t.Errorf("marks %v and %v, rules %+v; want equal marks, and the key under its rule", f.Mark(), other.Mark(), got)
 	}
 }
+
+func TestOnlyReadsOfValuesAreHitsAndMisses(t *testing.T) {
+	t.Parallel()
+	f := limited(1 << 20)
+	do(t, f, 1, pushKilos("list", 10))
+	for _, key := range [][]byte{[]byte("list"), []byte("absent")} {
+		f.Read(op.Elements{Key: key, Name: []byte("lindex"), Args: [][]byte{[]byte("5")}}, 0, nil)
+		f.Read(op.Stat{Key: key}, 0, nil)
+		f.View(key, 0, nil, func(v op.View) { v.Lookup(key) })
+	}
+	if got := f.Rules().Rules[0]; got.Hits != 1 || got.Misses != 1 {
+		t.Errorf("%d hits and %d misses, want 1 of each", got.Hits, got.Misses)
+	}
+}

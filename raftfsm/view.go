@@ -13,6 +13,8 @@ type view struct {
 	state *state
 	now   int64
 	hint  func(key []byte) // nil: no hints
+	// counted says that lookups are hits and misses. Those for writes, and those that read no value, are not.
+	counted bool
 }
 
 func (v *view) Now() int64 { return v.now }
@@ -20,7 +22,7 @@ func (v *view) Now() int64 { return v.now }
 func (v *view) Lookup(key []byte) (op.Record, bool) {
 	var search lru.Search
 	search.Begin(v.state.cache, op.SlotOf(key), key)
-	return v.state.read(&search, v.now, key, v.hint)
+	return v.state.read(&search, v.now, key, v.hint, v.counted)
 }
 
 func (v *view) Events(o op.Follow) op.Events {
@@ -60,13 +62,18 @@ func (f *FSM) readLocked(b []byte, o op.Read, clock int64, hint func(key []byte)
 		}
 	}
 	v := f.views.Get().(*view)
-	*v = view{state: f.state, now: f.nowLocked(clock), hint: hint}
+	*v = view{state: f.state, now: f.nowLocked(clock), hint: hint, counted: readsValues(o)}
 	res := o.Read(v)
 	*v = view{}
 	f.views.Put(v)
 	res.Index = f.shown.Load()
 	(*values)(&b).ownAll(&res)
 	return res, b
+}
+
+func readsValues(o op.Read) bool {
+	code := o.Code()
+	return code == op.CodeGet || code == op.CodeMGet || code == op.CodeElements
 }
 
 // nowLocked returns the time of a read: group time, or the node's clock if that is later.
@@ -142,9 +149,9 @@ func past(deadline, now int64) bool { return deadline != 0 && deadline <= now }
 
 // read returns the record that search has found for key, if it has not expired. If the key is old, and
 // records may soon be evicted, it gives a hint. Events are evicted in their own order, whoever reads them.
-func (s *state) read(search *lru.Search, now int64, key []byte, hint func(key []byte)) (op.Record, bool) {
+func (s *state) read(search *lru.Search, now int64, key []byte, hint func(key []byte), counted bool) (op.Record, bool) {
 	it, ok := search.Item()
-	p, own := &s.partitions.list[s.partitions.of(key)], op.KindOf(key) == op.ValueKind
+	p, own := &s.partitions.list[s.partitions.of(key)], counted && op.KindOf(key) == op.ValueKind
 	if !ok || past(it.Deadline, now) {
 		if own {
 			p.misses.Add(1)
