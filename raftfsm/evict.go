@@ -65,7 +65,7 @@ func (s *state) endCommand() {
 // overQuota reports whether a partition has something to evict for its quota.
 func (s *state) overQuota(partition int) bool {
 	p := &s.partitions.list[partition]
-	return p.quota != 0 && p.bytes > max(p.kept, s.quota(partition))
+	return p.quota != 0 && p.bytes > max(p.kept, p.quota)
 }
 
 // overdue reports whether a lowered limit has left something to be evicted.

@@ -145,6 +145,13 @@ func (s *state) foreign() bool {
 	return s.owned.Split != 0 && s.owned.Open == 0 && s.owned.Cleared < op.Slots
 }
 
+// Shedding reports whether the state may still have records that a split gives to another group.
+func (f *FSM) Shedding() bool {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.state.follows() || f.state.owned.Open != 0 || f.state.foreign()
+}
+
 // removeForeign removes up to limit records of slots that are gone. Nobody is told, since the records go on elsewhere.
 func (s *state) removeForeign(limit int) (n int) {
 	if !s.foreign() {

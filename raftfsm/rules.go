@@ -49,20 +49,12 @@ func (s *state) classifySome() bool {
 
 func (s *state) Ruled() bool { return s.partitions.ruled || s.classifying() }
 
-// quota returns the limit of a partition, 0 for none. After a split, the group still has the records of the other half.
-func (s *state) quota(partition int) int64 {
-	if s.owned.Open != 0 || s.foreign() {
-		return 2 * s.partitions.list[partition].quota
-	}
-	return s.partitions.list[partition].quota
-}
-
 func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
 	i := s.partitions.of(key)
 	if s.partitions.list[i].quota == 0 {
 		return 0, 0
 	}
-	return i, s.quota(i) - s.partitions.list[i].kept
+	return i, s.partitions.list[i].quota - s.partitions.list[i].kept
 }
 
 func (s *state) OverQuota(quota int, grow int64) *op.Error {
