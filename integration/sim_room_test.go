@@ -22,7 +22,13 @@ func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
 		fill := func(capacity int64) {
 			t.Helper()
 			c.settle(fmt.Sprint("room for ", capacity), func(m placement.Map) bool { return m.Capacity()/mib == capacity && len(m.Lost()) == 0 })
-			time.Sleep(time.Second)
+			time.Sleep(3 * time.Second)
+			m := c.clusterMap()
+			for _, r := range c.statusOf("n1").Replicas[1:] {
+				if r.Limit != m.MaxBytesOf(r.Group) {
+					t.Fatalf("group %d has the limit %d, want %d", r.Group, r.Limit, m.MaxBytesOf(r.Group))
+				}
+			}
 			for ; int64(keys)*4096 < capacity*mib*85/100; keys++ {
 				if _, err := cl.Set(t.Context(), fmt.Sprint("key ", keys), make([]byte, 4024)); err != nil {
 					t.Fatal(err)
@@ -49,7 +55,9 @@ func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
 		fill(16)
 		held := int64(0)
 		for _, g := range c.clusterMap().Groups {
-			held += c.replicaStatus(g.Replicas[0].Node, g.ID).Keys
+			r := c.replicaStatus(g.Replicas[0].Node, g.ID)
+			t.Logf("group %d, %s: %d keys, %d evicted, limit %d", g.ID, r.Role, r.Keys, r.Evicted, r.Limit)
+			held += r.Keys
 		}
 		if held != int64(keys) {
 			t.Errorf("%d of %d keys are left", held, keys)
