@@ -91,11 +91,6 @@ func settings() []setting {
 			field: func(s *Settings) *int64 { return &s.MaxBytes },
 		},
 		{
-			name: "maxmemory", meaning: "logical bytes of records that each node holds, or 0 to leave that to --memory; a size makes max-bytes auto",
-			least: MinCapacity, most: MaxCapacity, since: rulesLevel,
-			field: func(s *Settings) *int64 { return &s.MaxMemory },
-		},
-		{
 			name: "max-value-bytes", meaning: "bytes of the longest value",
 			least: 1, most: 16 << 20, usual: 16 << 20,
 			field: func(s *Settings) *int64 { return &s.MaxValueBytes },
@@ -139,6 +134,11 @@ func settings() []setting {
 			name: policySetting, meaning: "which keys a full cluster evicts, unless they have a rule",
 			words: rule.PolicyNames(), most: int64(rule.NoEviction), since: rulesLevel,
 			field: func(s *Settings) *int64 { return &s.MaxMemoryPolicy },
+		},
+		{
+			name: "maxmemory", meaning: "logical bytes of records that each node holds, or 0 to leave that to --memory; a size makes max-bytes auto",
+			least: MinCapacity, most: MaxCapacity, since: rulesLevel,
+			field: func(s *Settings) *int64 { return &s.MaxMemory },
 		},
 	}
 }

@@ -118,7 +118,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"protected records and sessions are many": {func(n []op.NodeStatus) {
 			n[0].Replicas[1].Protected, n[0].Replicas[1].Sessions = 1<<20, op.MaxSessions
 		}, []string{
-			"degraded: protected records nearly fill group 1: delete some, or raise max-bytes or, if that is auto, the memory",
+			"degraded: protected records nearly fill group 1: delete some, or raise max-bytes or --memory",
 			"group 1 has room for few more sessions: let programs share a client, and end its sessions",
 		}},
 	} {

@@ -140,7 +140,7 @@ func (p Problem) String() string {
 	case HotKey:
 		return "one key of " + groups + " gets most requests to " + nodes + ": keep its value in the clients for a moment, or spread it over several keys; ringraft hotkeys names it"
 	case MuchProtected:
-		return "protected records nearly fill " + groups + ": delete some, or raise max-bytes or, if that is auto, the memory"
+		return "protected records nearly fill " + groups + ": delete some, or raise max-bytes or --memory"
 	case ManySessions:
 		return groupsHave + " room for few more sessions: let programs share a client, and end its sessions"
 	}

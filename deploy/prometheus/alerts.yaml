@@ -103,7 +103,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Protected records nearly fill a group
-          description: Writes of protected records fail soon. There are too many of them, so delete some, or raise max-bytes.
+          description: Writes of protected records fail soon. There are too many of them, so delete some, or raise max-bytes or --memory.
       - alert: RingraftManySessions
         expr: max(ringraft_problems{kind="many_sessions"}) > 0
         for: 1m
