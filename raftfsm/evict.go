@@ -25,7 +25,7 @@ func (s *state) evict() {
 	switch {
 	case s.Ruled():
 		s.evictionDue = true
-	case !s.together:
+	case !s.together && !s.freeing:
 		for s.over(s.bytes()) && s.evictNext() {
 		}
 	}

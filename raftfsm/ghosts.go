@@ -26,7 +26,10 @@ func (s *state) leavePages(slot uint16, ghost []byte) {
 // removePages removes some pages of a ghost, and the ghost with the last of them.
 func (s *state) removePages(ghost lru.Ref) {
 	key := bytes.Clone(ghost.Key)
+	// Inner pages shrink. To make room for them would come back to this ghost, without end. Older levels must still replay as they did.
+	s.freeing = s.LikeRedis()
 	left := op.RemovePages(s, ghost.Slot, bytes.Clone(ghost.Value), ghostPages)
+	s.freeing = false
 	s.setGhost(ghost.Slot, key, left)
 }
 

@@ -204,3 +204,26 @@ func TestOnlyReadsOfValuesAreHitsAndMisses(t *testing.T) {
 		t.Errorf("%d hits and %d misses, want 1 of each", got.Hits, got.Misses)
 	}
 }
+
+func TestPagesAreFreedWhileAGroupIsOverItsLimit(t *testing.T) {
+	t.Parallel()
+	large, remove := op.Set{Key: []byte("large"), Value: make([]byte, 1<<20)}, op.Delete{Key: []byte("list")}
+	for name, c := range map[string]struct {
+		policy rule.Policy
+		writes []op.Write
+	}{
+		"eviction":    {rule.AllKeysLRU, []op.Write{large}},
+		"lower limit": {rule.AllKeysLRU, []op.Write{withRules(1<<20, rule.AllKeysLRU)}},
+		"transaction": {rule.StringsLRU, []op.Write{op.Txn{Then: []op.Op{large, remove, set("small", "v")}}}},
+		"delete":      {rule.StringsLRU, []op.Write{withRules(1<<20, rule.StringsLRU), remove}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := limited(1)
+			do(t, f, 1, withRules(8<<20, c.policy), pushKilos("list", 2500), pushKilos("list", 2000), set("other", strings.Repeat("v", 3<<20)))
+			do(t, f, 1, append(c.writes, op.Sweep{Limit: 10_000})...)
+			if left := f.state.attached.records; left != 0 {
+				t.Errorf("%d pages are left", left)
+			}
+		})
+	}
+}
