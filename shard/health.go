@@ -263,7 +263,8 @@ func (d *diagnosis) judgeNode(s op.NodeStatus) {
 		if r.Sessions > op.MaxSessions/10*9 {
 			d.add(ManySessions, r.Group)
 		}
-		if most := cmp.Or(r.Limit, d.most); most > 0 && r.Protected > most/10*9 {
+		applying := r.Rules != nil && r.Rules.Applying // unclassified records count as protected
+		if most := cmp.Or(r.Limit, d.most); !applying && most > 0 && r.Protected > most/10*9 {
 			d.add(MuchProtected, r.Group)
 		}
 	}
