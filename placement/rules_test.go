@@ -41,7 +41,7 @@ func TestBadRulesChangeNothing(t *testing.T) {
 func TestEvictionIsAPartOfThePolicy(t *testing.T) {
 	var s placement.Settings
 	for _, step := range [][3]string{
-		{"eviction", "s3-fifo", "strings-lfu"}, {"maxmemory-policy", "Volatile-LRU", "volatile-lru"}, {"eviction", "s3-fifo", "volatile-lfu"},
+		{"eviction", "s3-fifo", "volatile-allstrings-lfu"}, {"maxmemory-policy", "Volatile-LRU", "volatile-lru"}, {"eviction", "s3-fifo", "volatile-lfu"},
 		{"maxmemory-policy", "noeviction", "noeviction"}, {"eviction", "s3-fifo", "noeviction"},
 		{"maxmemory-policy", "allkeys-lfu", "allkeys-lfu"}, {"eviction", "lru", "allkeys-lru"},
 	} {

@@ -104,7 +104,7 @@ func (m *rulesModel) quota(i int) int64 {
 
 func (m *rulesModel) evictable(key string) bool {
 	k := m.keys[key]
-	scope, _, _ := strings.Cut(m.policy(key), "-")
+	scope, _, _ := strings.Cut(strings.TrimPrefix(m.policy(key), "volatile-all"), "-")
 	return !k.protected && (scope == "allkeys" || scope == "strings" && !k.list || scope == "volatile" && k.ttl != 0)
 }
 

@@ -21,9 +21,10 @@ const (
 	NoEviction
 )
 
-// PolicyNames returns the names of all policies, in the order of their numbers.
+// PolicyNames returns the names of all policies, in the order of their numbers. The first two must start with "volatile-": Symfony
+// checks that, to know that its sets of tags are not evicted.
 func PolicyNames() []string {
-	return []string{"strings-lru", "strings-lfu", "allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu", "volatile-ttl", "noeviction"}
+	return []string{"volatile-allstrings-lru", "volatile-allstrings-lfu", "allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu", "volatile-ttl", "noeviction"}
 }
 
 // ParsePolicy takes one of [PolicyNames] in any letter case, or a short name: lru, lfu, ttl or never. The random policies of Redis
