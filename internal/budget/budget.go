@@ -261,12 +261,15 @@ func (b *Budget) makeRoom() {
 func (b *Budget) endLargest() (largest *Account, held int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	left := b.used.Load()
+	// Not b.used: it still counts what an ended account is returning at this moment.
+	var left int64
 	for a := range b.accounts {
-		switch n := a.held.Load(); {
-		case a.ended.Load():
-			left -= n
-		case a.end != nil && n > held:
+		if a.ended.Load() {
+			continue
+		}
+		n := a.held.Load()
+		left += n
+		if a.end != nil && n > held {
 			largest, held = a, n
 		}
 	}

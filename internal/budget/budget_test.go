@@ -260,3 +260,16 @@ func TestAnEndedConnectionDoesNotWaitForTheCollector(t *testing.T) {
 		}
 	})
 }
+
+func TestMemoryThatIsBeingReturnedEndsNobodyElse(t *testing.T) {
+	t.Parallel()
+	b := New(100)
+	large, small := b.Open(func(string) {}), b.Open(func(string) {})
+	large.Add(90)
+	small.Add(20)
+	large.held.Store(0) // as in the middle of Close
+	small.Add(20)
+	if !large.Ended() || small.Ended() {
+		t.Errorf("ended: large %v, small %v; want only the large one", large.Ended(), small.Ended())
+	}
+}
