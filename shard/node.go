@@ -127,6 +127,8 @@ func New(cfg Config) (*Node, error) {
 	n.host = n.newHost()
 	n.health = n.newMonitor()
 	n.ctx, n.stop = context.WithCancel(context.Background())
+	workers := tasks.NewWorkers(n.ctx)
+	n.background.Workers, n.txns.Workers = workers, workers
 	n.ended = tasks.NewRounds(n.endTxns)
 	if err := n.loadMap(); err != nil {
 		return nil, err

@@ -167,6 +167,7 @@ func (r *Replica) start(c Config) error {
 		started := admission.running.Load() // r.raft is set only after its main loop has started
 		return started != nil && started.State() == raft.Leader
 	}, r.nudge)
+	r.logs.writers.Workers, r.calls.Workers = r.host.workers, r.host.workers
 	snapshots := &provenSnapshots{SnapshotStore: r.store.Snapshots, logs: r.logs, load: c.Machine.Load, log: r.log}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.newLeaderContext()
