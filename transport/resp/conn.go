@@ -81,7 +81,7 @@ func newConn(s *Server, c net.Conn) *conn {
 	}
 	x.account = s.cfg.Memory.Open(x.evict)
 	x.queued.Account, x.subscribed.Account, x.batch.memory.Account = x.account, x.account, x.account
-	x.out = newAnswers(socket, &s.cfg, x.account, &s.pieces)
+	x.out = newAnswers(socket, &s.cfg, x.account, &s.pieces, &s.flusher)
 	s.taken.Add(1)
 	keepAlive(c)
 	x.log = s.cfg.Logger.With("remote", c.RemoteAddr(), "conn", x.id)

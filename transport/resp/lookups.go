@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
@@ -68,22 +69,57 @@ func (c *conn) lookUp() bool {
 	if len(c.batch.items)+len(c.pushed) > 0 || c.writing && !c.out.idle() || c.multi.open || c.tracking != nil || c.label.db != 0 || c.listens() || c.session.Level == op.Bounded || l.singly > 0 && l.oneSingly() || !l.gather(c.in.Unread(), busy, c.session.User) {
 		return false
 	}
+	n, size := c.answerLookups()
+	if n == 0 {
+		return false
+	}
+	c.in.Skip(size)
+	if c.samples.Reads.Passed(n) {
+		c.samples.Reads.Count(l.asked[rand.IntN(n)].Key, 1)
+	}
+	return true
+}
+
+// lookUpItems answers the first of some reads that a batch has put behind its writes, and returns how many.
+func (c *conn) lookUpItems(items []item) int {
+	l := c.lookups
+	if c.tracking != nil || c.session.Level == op.Bounded || c.session.User.Rationed() || l.singly > 0 || !c.out.idle() {
+		return 0
+	}
+	l.cmd, l.asked, l.ends = l.server.get, l.asked[:0], l.ends[:0]
+	for i, end := 0, 0; i < min(len(items), lookupsAtOnce); i++ {
+		it := &items[i]
+		if !it.later || it.Spec != l.cmd || it.op.Check(op.Limits{}) != nil || !c.session.User.Reads(it.Key()) {
+			break
+		}
+		end += it.size
+		l.asked, l.ends = append(l.asked, op.Lookup{Key: it.Key(), Slot: op.SlotOf(it.Key())}), append(l.ends, end)
+	}
+	if len(l.asked) == 0 {
+		return 0
+	}
+	n, _ := c.answerLookups()
+	return n
+}
+
+// answerLookups answers the first of the gathered reads. It returns how many, and the size of their requests.
+func (c *conn) answerLookups() (n, size int) {
+	l := c.lookups
 	level := c.server.cfg.Cluster.Served(c.session.Level)
 	l.bind(&c.session, level)                                                                           // before refresh: a split in between must stop the lookups
 	if level == op.Linearizable && (c.session.Level == op.Available || !c.out.idle() || !c.refresh()) { // refresh waits for a leader
-		return false
+		return 0, 0
 	}
 	out, waits, ok := c.out.begin(l.last)
 	if !ok {
-		return false
+		return 0, 0
 	}
 	c.working = true
 	var begun time.Time
 	if l.bursts++; l.bursts%usage.Measured == 0 {
 		begun = time.Now()
 	}
-	n, size := l.run(wire.Reply{B: out, Proto: c.proto})
-	c.in.Skip(size)
+	n, size = l.run(wire.Reply{B: out, Proto: c.proto})
 	c.burst(n, l.missed, begun)
 	for _, at := range l.seen[:n] {
 		c.session.Seen.Note(at.Group, at.Index)
@@ -92,7 +128,7 @@ func (c *conn) lookUp() bool {
 		c.out.end(l.out.B, waits)
 	}
 	l.out.B = nil
-	return n > 0
+	return n, size
 }
 
 // refresh makes sure that the GETs return the latest values. If this node's replica is behind, it
