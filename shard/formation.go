@@ -158,6 +158,12 @@ func (n *Node) firstMap() (placement.Map, error) {
 	}
 	first, err := placement.New(id.Cluster, nodes, n.cfg.Groups, n.cfg.Replicas,
 		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit})
+	if n.cfg.OneLeader {
+		first = first.WithOneLeader()
+	}
+	if n.cfg.Standalone && n.cfg.Groups == 1 {
+		first.Settings.MaxBytes *= defaultGroups // the cluster holds as much as in cluster mode
+	}
 	first.FeatureLevel = n.cfg.Features.Newest
 	first.Users = n.cfg.Users
 	if first.FeatureLevel >= op.MemoryRules && (n.cfg.Room > 0 || n.cfg.MaxMemory > 0) {
