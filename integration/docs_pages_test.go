@@ -102,7 +102,7 @@ var pageHints = map[string][]hint{
 		{at: "cluster replace", anew: true, before: []string{"cluster 3 1 &", isHealthy, "lose n3", "node 4 --join 127.0.0.1:7411 &"}},
 		{at: "cluster recover", anew: true, before: []string{
 			"cluster 5 3 &", isHealthy, "lost=$(replicas 3 | tail -2)", "lose $lost",
-		}, as: "%s | grep 'group 3 can go on'", repeat: true},
+		}, as: "%s | grep 'group 3 can recover'", repeat: true},
 		{at: "cluster recover 3", as: "echo 3 | %s"},
 		{at: "ringraft recover", before: []string{"lose n1 n2 n3 n4 n5"}, as: "echo n1 | %s"},
 		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy, "ringraft set greeting hello"}},

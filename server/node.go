@@ -118,7 +118,7 @@ func open(cfg Config, given parts) (*Node, error) {
 	n.hung, n.hang = context.WithCancelCause(context.Background())
 	n.ctx, n.end = context.WithCancelCause(n.hung)
 	if cfg.Insecure {
-		n.log.Warn("running insecurely: no encryption, no authentication; everybody who reaches the ports can read and change all data",
+		n.log.Warn("running insecurely: no encryption, no authentication; anyone who reaches the ports can read and change all data",
 			"addresses", slices.DeleteFunc([]string{cfg.Native, cfg.Peer, cfg.Redis, cfg.Sentinel, cfg.HTTP, cfg.Admin}, func(a string) bool { return a == "" }))
 	}
 	if err := n.open(given); err != nil {

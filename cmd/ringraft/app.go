@@ -68,7 +68,7 @@ Exit codes:
   4  a condition does not hold
   5  unavailable: nothing happened
   6  unknown outcome: it may have happened
-  7  the cluster needs a person`,
+  7  the cluster needs attention`,
 		Version:        server.Version(),
 		HideVersion:    true,
 		HideHelp:       true,

@@ -27,7 +27,7 @@ Examples:
 		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			n, err := strconv.Atoi(args[0])
 			if err != nil {
-				return usagef("%s is no number of groups", quoted(args[0]))
+				return usagef("%s is not a number of groups", quoted(args[0]))
 			}
 			return cmd.divide(ctx, n)
 		}),

@@ -26,7 +26,7 @@ each replica that moves.
 Exit codes:
   0  healthy
   5  unavailable: a group takes no writes, or no node answers
-  7  degraded: all requests are served, but something needs a person
+  7  degraded: all requests are served, but something needs attention
 
 JSON:
   {"state","summary","problems":[...],"cluster_id","epoch","risk",

@@ -116,7 +116,7 @@ func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument 
 		doc.Summary += "update " + strings.Join(old, ", ") + " to the version of the others"
 	default:
 		doc.Ready = true
-		doc.Summary += fmt.Sprintf("all nodes know level %d; ringraft cluster upgrade raises it, and there is no way back", common)
+		doc.Summary += fmt.Sprintf("all nodes know level %d; ringraft cluster upgrade raises it, and this cannot be undone", common)
 	}
 	return doc
 }

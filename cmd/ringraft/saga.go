@@ -27,13 +27,13 @@ Examples:
 			{
 				Name: "list", Usage: "print sagas", ArgsUsage: "[NAME]",
 				Description: `STATUS is doing, undoing, unknown (the step may have happened; the next attempt finds
-out), stuck (it needs a person), done or undone. JSON: {"name","id","status","started",
+out), stuck (it needs attention), done or undone. JSON: {"name","id","status","started",
 "state","reason"}, a line each.
 
 Examples:
   ringraft saga list
   ringraft saga list order --stuck`,
-				Flags:  withClientFlags(&cli.BoolFlag{Name: "stuck", Usage: "only those that need a person"}),
+				Flags:  withClientFlags(&cli.BoolFlag{Name: "stuck", Usage: "only those that need attention"}),
 				Action: con.connected(0, 1, listSagas),
 			},
 			{
@@ -115,7 +115,7 @@ func correctSaga(what saga.Correction) action {
 	return func(ctx context.Context, cmd *command, args []string) error {
 		why := cmd.c.String("why")
 		if why == "" && what != saga.Retry {
-			return usagef("--why is missing; whoever looks at the saga later wants to know")
+			return usagef("--why is missing; the saga's history needs a reason")
 		}
 		user, _ := cmd.lookupEnv("USER")
 		if err := cmd.connect(); err != nil {

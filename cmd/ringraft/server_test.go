@@ -118,7 +118,7 @@ func TestServerRefusesFiles(t *testing.T) {
 		{"a list of lists", "init: [[a]]\n", "init"},
 		{"a null", "zone: null\n", "line 1: zone: is null"},
 		{"two documents", "id: n1\n---\nzone: a\n", "second YAML document"},
-		{"no mapping", "- id\n", "no mapping"},
+		{"not a mapping", "- id\n", "not a mapping"},
 		{"no YAML", "id: [\n", "line"},
 		{"another file", "config: other.yaml\n", `"config"`},
 		{"a file too long", strings.Repeat("#", maxConfigFile+1), "longer"},

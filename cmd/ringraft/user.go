@@ -19,7 +19,7 @@ func (con *console) userCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "user",
 		Usage: "manage users and their rights",
-		Description: `As long as a cluster has no users, everybody who reaches a port may do everything. The first user
+		Description: `As long as a cluster has no users, anyone who reaches a port may do everything. The first user
 must be an administrator. From then on, everybody must log in.
 
 Commands take the name from --user or $RINGRAFT_USER, and the secret from $RINGRAFT_SECRET.

@@ -183,7 +183,7 @@ func (c *conn) Push(p *wire.Push) {
 	switch {
 	case !ok:
 		if c.server.hanging.Allow() {
-			c.log.Warn("connection closed: the client does not read the messages of its channels; look whether it hangs")
+			c.log.Warn("connection closed: the client does not read the messages of its channels; check whether it hangs")
 		}
 		c.behind.Store(true)
 		c.out.cut(fmt.Sprintf("this client does not read the messages of its channels: more than %d bytes wait", c.server.cfg.MaxUnsent))

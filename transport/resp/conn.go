@@ -130,7 +130,7 @@ func (c *conn) write() {
 	case !errors.Is(err, os.ErrDeadlineExceeded):
 		c.log.Debug("connection lost", "err", err)
 	case c.server.hanging.Allow():
-		c.log.Warn("connection closed: the client does not read its answers; look whether it hangs", "write_timeout", c.server.cfg.WriteTimeout)
+		c.log.Warn("connection closed: the client does not read its replies; check whether it hangs", "write_timeout", c.server.cfg.WriteTimeout)
 	}
 	c.Close()
 }
@@ -256,7 +256,7 @@ func (c *conn) Close() {
 // evict closes the connection, because the node needs its memory.
 func (c *conn) evict(reason string) {
 	if c.server.evictions.Allow() {
-		c.log.Warn("connection closed to free memory; look what this client does, or raise --client-memory", "reason", reason)
+		c.log.Warn("connection closed to free memory; check this client, or raise --client-memory", "reason", reason)
 	}
 	c.out.cut(reason)
 	c.GiveUp()

@@ -76,7 +76,7 @@ func backgroundSave(c *conn, q command.Request, r *wire.Reply) error {
 	case len(q.Args) > 1 || len(q.Args) == 1 && !strings.EqualFold(string(q.Args[0]), "schedule"):
 		return wire.ErrSyntax
 	case !c.server.savesEachWrite():
-		return wire.Error("ERR BGSAVE needs the setting durability disk. For a copy of the data, use ringraft backup")
+		return wire.Error("ERR BGSAVE needs the setting durability disk. For a copy of the data, use ringraft snapshot save")
 	}
 	r.Simple("Background saving started")
 	return nil
