@@ -16,9 +16,9 @@ func (con *console) clusterGroupsCommand() *cli.Command {
 		Usage:     "split groups until there are NUMBER",
 		ArgsUsage: "NUMBER",
 		Description: `More groups use more nodes and processors. Each split gives half of a group's slots to a new
-group, while the cluster serves. These slots take no requests for some milliseconds.
+group, while the cluster serves. These slots take no requests for a few milliseconds.
 
-Each group may hold max-bytes, also the new ones. Groups cannot be merged again.
+With a fixed max-bytes, each new group may hold that much too. Groups cannot be merged again.
 
 Examples:
   ringraft cluster groups 8 --dry-run

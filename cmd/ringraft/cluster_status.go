@@ -20,7 +20,7 @@ func (con *console) clusterStatusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
 		Usage: "print the state of nodes, groups and replicas",
-		Description: `The first line says how the cluster is, what to do, and what happens next. A line follows for
+		Description: `The first line gives the cluster's health, what to do, and what happens next. A line follows for
 each replica that moves.
 
 Exit codes:

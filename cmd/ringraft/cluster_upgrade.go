@@ -19,8 +19,8 @@ func (con *console) clusterUpgradeCommand() *cli.Command {
 		Description: `Raises the feature level of the cluster to the newest that all nodes know, and prints it.
 Every node must answer.
 
-There is no way back: older versions no longer start. Until the upgrade, any node may go
-back to the version before.
+This cannot be undone: older versions no longer start. Until the upgrade, any node can be
+downgraded.
 
 Exit codes: 2 the level would not rise, 5 a node does not answer.
 

@@ -22,7 +22,7 @@ func (con *console) devCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "dev",
 		Usage: "run a cluster on this machine, to try things out",
-		Description: `Each node is a process of its own. Its process id is printed. Kill it with kill -9,
+		Description: `Each node is a separate process. Its process id is printed. Kill it with kill -9,
 and watch: it is started again after a few seconds.
 
 Ctrl-C stops all nodes. Their data and logs stay in --data.

@@ -46,7 +46,7 @@ Examples:
 			},
 			{
 				Name: "retry", Usage: "retry the current step now", ArgsUsage: "NAME ID",
-				Description: `Exit code 4: a worker has the saga, or it is at its end.
+				Description: `Exit code 4: a worker has the saga, or it has finished.
 
 Examples:
   ringraft saga retry order 17 --why 'the gateway is back'`,
@@ -55,8 +55,8 @@ Examples:
 			{
 				Name: "undo", Usage: "undo the completed steps of a saga", ArgsUsage: "NAME ID",
 				Description: `Needs --why. Workers undo the steps that are done. If it is unknown whether a step has
-happened, they find out first. Exit code 4: a worker has the saga, or there is no way
-back any more.
+happened, they find out first. Exit code 4: a worker has the saga, or its pivot
+is done.
 
 Examples:
   ringraft saga undo order 17 --why 'the customer has called'`,
@@ -64,7 +64,7 @@ Examples:
 			},
 			{
 				Name: "resolve", Usage: "say whether a step has happened", ArgsUsage: "NAME ID happened|not-happened",
-				Description: `Needs --why. Use it for a step that is stuck because its outcome is unknown. Check with the other system first. Exit code 4: a worker has the saga, or it is at its end.
+				Description: `Needs --why. Use it for a step that is stuck because its outcome is unknown. Check with the other system first. Exit code 4: a worker has the saga, or it has finished.
 
 Examples:
   ringraft saga resolve order 17 happened --why 'the payment is in their list'`,

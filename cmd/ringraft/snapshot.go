@@ -17,7 +17,7 @@ import (
 func (con *console) snapshotCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "snapshot",
-		Usage: "save the whole cluster to a file, and restore it",
+		Usage: "back up and restore the cluster",
 		Description: `Examples:
   ringraft snapshot save monday.ringraft
   ringraft snapshot verify monday.ringraft

@@ -19,7 +19,7 @@ import (
 func channelCommands() []row {
 	list := []row{
 		serving("publish", publish(false)), serving("spublish", publish(true)),
-		{Spec: command.Spec{Name: "pubsub", Arity: -2, Flags: command.PubSub | command.Stale, Summary: "Tells of channels and their subscribers."}, subcommands: []subcommand{
+		{Spec: command.Spec{Name: "pubsub", Arity: -2, Flags: command.PubSub | command.Stale, Summary: "Describes channels and their subscribers."}, subcommands: []subcommand{
 			{"channels", -2, channelList(false)},
 			{"numpat", 2, patternCount},
 			{"numsub", -2, subscriberCounts(false)},
