@@ -32,7 +32,7 @@ type Settings struct {
 	KeyEvents int64 `codec:"key_events,omitempty"`
 	// Unbalanced is 1 if no replica moves just to make loads even, or to be in another zone than the others.
 	Unbalanced int64 `codec:"unbalanced,omitempty"`
-	// Durability is what acknowledged writes survive, see docs/decisions/0085-durability.md. 0 is power cuts.
+	// Durability is what acknowledged writes survive, see docs/decisions/0016-log.md. 0 is power cuts.
 	Durability int64 `codec:"durability,omitempty"`
 	// Eviction says which records a full group evicts first. It is an op.Eviction.
 	Eviction int64 `codec:"eviction,omitempty"`

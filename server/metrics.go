@@ -13,7 +13,7 @@ import (
 )
 
 // The metrics of a node. A scrape reads counters that the parts of the node have anyway. See
-// docs/decisions/0052-metrics.md.
+// docs/decisions/0026-one-diagnosis.md.
 
 // counted is a front that counts its clients and their requests.
 type counted interface {

@@ -16,7 +16,7 @@ import (
 )
 
 // A group that has lost the majority of its replicas for good can go on from one that is left. Writes that only the others had
-// are lost. So this never happens by itself. See docs/decisions/0049-recovery.md.
+// are lost. So this never happens by itself. See docs/decisions/0047-backups.md.
 
 // recoverGroup lets a group go on from its replica on one node, if the group has no majority.
 func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {

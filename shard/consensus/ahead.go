@@ -24,7 +24,7 @@ import (
 //   - the state machine does not apply them, see onDisk, and
 //   - followers are not told that they are committed, see releasedTransport.
 //
-// Nothing else depends on the commit of a command. Decision 0025 explains why this is safe.
+// Nothing else depends on the commit of a command. Decision 0016 explains why this is safe.
 //
 // The log also delays the removal of entries, see tail.go.
 type aheadLogs struct {
