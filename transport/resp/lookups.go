@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -27,10 +28,11 @@ type lookups struct {
 	server   *Server
 	cmd      *command.Spec
 	asked    []op.Lookup
-	reads    []op.Elements   // for asked
-	words    [][]byte        // for reads
-	ends     []int           // the end of each GET, in the bytes from the client
-	seen     []op.GroupIndex // the log index that each answer shows
+	reads    []op.Elements     // for asked
+	words    [][]byte          // for reads
+	elements collection.Answer // of the read that is being rendered
+	ends     []int             // the end of each GET, in the bytes from the client
+	seen     []op.GroupIndex   // the log index that each answer shows
 	out      wire.Reply
 	start    int // where they begin in out
 	last     int // size of the answers to the last burst
@@ -181,7 +183,7 @@ func (l *lookups) gather(b []byte, busy *underWay, user *access.User) bool {
 		if busy != nil && busy.of(op.MarkOf(slot, key)) != nil {
 			break
 		}
-		l.asked = append(l.asked, op.Lookup{Key: key, Slot: slot, Elements: elements})
+		l.asked = append(l.asked, op.Lookup{Key: key, Slot: slot, Elements: elements, Answer: &l.elements})
 		l.ends = append(l.ends, at)
 	}
 	return len(l.asked) > 0
@@ -290,7 +292,7 @@ func (l *lookups) run(out wire.Reply) (n, size int) {
 	}
 	l.received = l.server.cfg.Replicas.Received()
 	n = l.server.cfg.Node.LookUp(l.asked, l.answer)
-	l.last = len(l.out.B) - l.start
+	l.last, l.elements = len(l.out.B)-l.start, collection.Answer{}
 	if n == 0 {
 		return 0, 0
 	}
@@ -310,15 +312,17 @@ func (l *lookups) render(i int, res *op.Result) (more bool) {
 	if !res.Found {
 		l.missed++
 	}
-	if l.traffic != nil {
-		now := time.Now()
-		l.traffic.note(effort{now.Sub(l.noted), int64(l.sizeOf(i) + res.Payload())}, l.asked[i].Key)
-		l.noted = now
-	}
-	if l.asked[i].Elements == nil {
+	size := len(res.Value)
+	if before := len(l.out.B); l.asked[i].Elements == nil {
 		command.RenderValue(&l.out, *res)
 	} else {
-		command.RenderElements(&l.out, *res)
+		command.RenderAnswer(&l.out, l.elements)
+		size = len(l.out.B) - before
+	}
+	if l.traffic != nil {
+		now := time.Now()
+		l.traffic.note(effort{now.Sub(l.noted), int64(l.sizeOf(i) + size)}, l.asked[i].Key)
+		l.noted = now
 	}
 	// If this read may show a write from after the start of the burst, the next one must also show those before that write.
 	return len(l.out.B)-l.start < lookupBytes && (!l.asked[i].Fresh || l.server.cfg.Replicas.Received() == l.received)
