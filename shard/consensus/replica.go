@@ -180,10 +180,7 @@ func (r *Replica) start(c Config) error {
 		m = &r.host.moves
 	}
 	outgoing := replicationTransport{newReleasedTransport(r.ctx, transport, r.logs, r.holders, m), admission.term}
-	var logs raft.LogStore = r.logs
-	if r.host.cfg.SnapshotMemory > 0 {
-		logs = lazyLogs{logs}
-	}
+	logs := lazyLogs{LogStore: r.logs, end: r.end, recovered: r.store.RecoveredCommand, all: r.host.cfg.SnapshotMemory > 0}
 	r.raft, err = newRaft(conf, fsm, logs, r.store.Stable, snapshots, outgoing)
 	if err != nil {
 		r.stop()
