@@ -1,7 +1,6 @@
 package op
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 
@@ -29,7 +28,7 @@ func (o Element) CheckOnPages(l Limits) *Error {
 // If the command has changed something, it has also changed p, and next is the new root. Its Value is nil if no element is left.
 func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
 	verb := collection.Find(o.Name)
-	w, shared := workspaceOf(r)
+	w := new(Workspace) // p keeps its pages
 	w.pages.outside = p
 	t, wrong := w.openRoot(&rec, found, verb.Type)
 	if wrong != nil {
@@ -51,19 +50,13 @@ func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res R
 	if t.Len() == 0 {
 		return res, Record{}, true
 	}
-	keep := func(b []byte) []byte {
-		if shared {
-			return bytes.Clone(b)
-		}
-		return b
-	}
-	next = Record{Value: keep(t.encode()), Deadline: rec.Deadline, Protected: true, Tree: true}
+	next = Record{Value: t.encode(), Deadline: rec.Deadline, Protected: true, Tree: true}
 	if rec.Deadline == 0 || rec.Deadline == end { // nobody has set another one
 		next.Deadline = t.lastEnd(call)
 	}
 	for _, d := range w.pages.drafts {
 		if d.page != nil {
-			p.SetPage(d.number, keep(d.page))
+			p.SetPage(d.number, d.page)
 		} else {
 			p.RemovePage(d.number)
 		}

@@ -7,7 +7,7 @@ import (
 
 // Workspace is the memory in which one command on a collection runs after the other. The zero value works.
 //
-// A [View], [State] or [Records] can offer one with a method Workspace() *Workspace. Such a State must copy the values that it stores.
+// A [View] or [State] can offer one with a method Workspace() *Workspace. Such a State must copy the values that it stores.
 type Workspace struct {
 	tree  tree.Tree
 	pages pages
