@@ -136,7 +136,7 @@ ENTRIES ?= 1000000
 RESTARTS ?= 3
 MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
 bench: build bench-build
-	@$(MEASURE) -systems ringraft -out "$(or $(OUT),bench-out/bench.json)"
+	@$(MEASURE) -systems ringraft,standalone -out "$(or $(OUT),bench-out/bench.json)"
 
 # bench-micro runs the micro-benchmarks of codec, memory, state machine and batcher, COUNT
 # times, and compares them with docs/baselines. Those are of one machine: to compare two

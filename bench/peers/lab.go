@@ -118,7 +118,7 @@ func (l *lab) build(ctx context.Context, chosen []scenario) error {
 				return err
 			}
 		}
-		if s.system != ringraft && slices.Contains([]string{rowGoClient, rowFailover, rowLocks, rowQueues}, s.row) {
+		if s.system != ringraft && s.system != standalone && slices.Contains([]string{rowGoClient, rowFailover, rowLocks, rowQueues}, s.row) {
 			if err := l.goBuild(ctx, loadTool, "./load"); err != nil {
 				return err
 			}

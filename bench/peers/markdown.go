@@ -33,14 +33,14 @@ func (t *tally) cells(row string) [][]string {
 	figures := slices.DeleteFunc(slices.Clone(t.Figures), func(f *figure) bool { return f.Row != row })
 	units := distinct(figures, func(f *figure) string { return f.Unit })
 	alone := !slices.ContainsFunc(figures, func(f *figure) bool { return f.System != ringraft })
-	lines := [][]string{append([]string{"case", "system", units[0], "Ringraft ÷ system"}, units[1:]...)}
+	lines := [][]string{append([]string{"case", "system", units[0], "Ringraft ÷ system", "standalone ÷ system"}, units[1:]...)}
 	for _, name := range distinct(figures, func(f *figure) string { return f.Case }) {
 		label := name
 		for _, f := range figures {
 			if f.Case != name || f.Unit != units[0] {
 				continue
 			}
-			line := []string{label, properName(f.System), withRange(f.Values), withRange(t.ratios(f))}
+			line := []string{label, properName(f.System), withRange(f.Values), withRange(t.ratios(ringraft, f)), withRange(t.ratios(standalone, f))}
 			if label = ""; alone {
 				line[1] = ""
 			}

@@ -41,7 +41,7 @@ func mixed(p protocol) measure {
 	}}
 }
 
-// overload finds the highest rate of writes, and offers twice as many. Up to 32,768 are in flight. Requests that a server holds back
+// overload finds the highest rate of writes, and offers twice as many. Up to 8,192 are in flight. Requests that a server holds back
 // beyond these stay unsent.
 func overload(p protocol) measure {
 	units := []string{served, highest, ofHighest, p99, refused, refusalP99, unanswered, unsent, leaderCPU, followerCPU}
@@ -55,7 +55,7 @@ func overload(p protocol) measure {
 			}
 			peak = max(peak, r.OpsPerS)
 		}
-		r, err := p.load(ctx, c, 3*c.lab.duration, fmt.Sprintf("%s 512 --rate %.0f", writes, 2*peak))
+		r, err := p.load(ctx, c, 3*c.lab.duration, fmt.Sprintf("%s 128 --rate %.0f", writes, 2*peak))
 		percent := func(n int64) float64 { return 100 * float64(n) / float64(r.OK+r.Errors+r.Unknown+r.Unsent) }
 		return append([]reading{
 			r.read(served, r.OpsPerS), r.read(highest, peak), r.read(ofHighest, r.OpsPerS/peak), r.read(p99, r.P99),

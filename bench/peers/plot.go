@@ -13,7 +13,7 @@ import (
 const (
 	plotWidth  = 760
 	plotTop    = 88 // above the first bar
-	plotLine   = 26
+	plotLine   = 18
 	plotLeft   = 290 // before the bars
 	longestBar = 410
 )
@@ -26,8 +26,9 @@ const plotStyle = `<style>
 `
 
 type bar struct {
-	label string
-	ratio float64
+	label      string
+	ratio      float64
+	standalone bool
 }
 
 // draw reads the figures at path, and writes redis.svg into dir.
@@ -49,12 +50,14 @@ func draw(path, dir string) error {
 
 func (t *tally) barsToRedis() (bars []bar) {
 	for _, f := range t.Figures {
-		switch ratios := t.ratios(f); {
-		case f.System != redis || len(ratios) == 0:
-		case f.Row == rowCommands && f.Unit == opsPerS:
-			bars = append(bars, bar{f.Case, median(ratios)})
-		case f.Row == rowBullMQ && f.Unit == jobsPerS:
-			bars = append(bars, bar{"BullMQ, " + f.Case, median(ratios)})
+		for _, mode := range []string{standalone, ringraft} {
+			switch ratios := t.ratios(mode, f); {
+			case f.System != redis || len(ratios) == 0:
+			case f.Row == rowCommands && f.Unit == opsPerS:
+				bars = append(bars, bar{f.Case, median(ratios), mode == standalone})
+			case f.Row == rowBullMQ && f.Unit == jobsPerS:
+				bars = append(bars, bar{"BullMQ, " + f.Case, median(ratios), mode == standalone})
+			}
 		}
 	}
 	return bars
@@ -71,13 +74,19 @@ func chart(bars []bar, cores int) string {
 	line(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="system-ui, sans-serif" font-size="14">`, plotWidth, height)
 	b.WriteString(plotStyle)
 	line(`<rect class="page" width="%d" height="%d" rx="6"/>`, plotWidth, height)
-	line(`<text class="text" x="16" y="28" font-size="17" font-weight="600">Throughput of Ringraft relative to Redis</text>`)
+	line(`<text class="text" x="16" y="28" font-size="17" font-weight="600">Throughput relative to Redis: <tspan class="bar">standalone mode</tspan>, <tspan class="note">cluster mode</tspan></text>`)
 	line(`<text class="note" x="16" y="50" font-size="13">Three servers each, on %d shared cores. Both sync every write. Only Ringraft waits for a replica.</text>`, cores)
 	for i, bar := range bars {
 		y := plotTop + plotLine*i
-		line(`<text class="text" x="16" y="%d">%s</text>`, y+14, html.EscapeString(bar.label))
-		line(`<rect class="bar" x="%d" y="%d" width="%.0f" height="18" rx="3"/>`, plotLeft, y, scale*bar.ratio)
-		line(`<text class="text" x="%d" y="%d" font-weight="600" text-anchor="end">%.2f</text>`, plotWidth-16, y+14, bar.ratio)
+		if i == 0 || bars[i-1].label != bar.label {
+			line(`<text class="text" x="16" y="%d">%s</text>`, y+14, html.EscapeString(bar.label))
+		}
+		class := "note"
+		if bar.standalone {
+			class, y = "bar", y+3 // next to the other bar of its case
+		}
+		line(`<rect class="%s" x="%d" y="%d" width="%.0f" height="14" rx="3"/>`, class, plotLeft, y, scale*bar.ratio)
+		line(`<text class="text" x="%d" y="%d" font-weight="600" text-anchor="end">%.2f</text>`, plotWidth-16, y+12, bar.ratio)
 	}
 	line(`<rect class="text" x="%.0f" y="%d" width="1" height="%d"/>`, plotLeft+scale, plotTop-6, plotLine*len(bars)+4)
 	line(`<text class="note" x="%.0f" y="%d" font-size="13" text-anchor="middle">Redis = 1</text>`, plotLeft+scale, plotTop-12)

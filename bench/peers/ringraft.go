@@ -10,7 +10,11 @@ import (
 	"strings"
 )
 
-const ringraft = "ringraft"
+// Ringraft counts as two systems, since its modes have different defaults.
+const (
+	ringraft   = "ringraft"
+	standalone = "standalone"
+)
 
 // defaultGroups leaves the number of groups to the nodes.
 const defaultGroups = 0
@@ -33,6 +37,9 @@ func (l *lab) formNodes(ctx context.Context, nodes, groups int) (*cluster, error
 	var members []member
 	for i := range nodes {
 		members = append(members, member{tool: ringraft, native: addresses[i], peer: addresses[nodes+i], resp: addresses[2*nodes+i]})
+	}
+	if l.system == standalone {
+		return l.form(ctx, groups, members, "--resp-mode", "standalone")
 	}
 	return l.form(ctx, groups, members)
 }
@@ -112,6 +119,7 @@ type status struct {
 	Cluster string            `json:"cluster_id"`
 	State   string            `json:"state"`
 	Summary string            `json:"summary"`
+	Meta    groupStatus       `json:"meta"`
 	Groups  []groupStatus     `json:"groups"`
 	Changes []json.RawMessage `json:"changes"` // of groups, in progress
 }
@@ -162,6 +170,9 @@ func (c *cluster) inPlace(ctx context.Context) error {
 			c.leader = i
 		}
 	}
+	if c.lab.system == standalone { // groups follow the master, whichever node that is
+		return errors.Join(err, s.atMaster())
+	}
 	return errors.Join(err, s.inPlace())
 }
 
@@ -172,6 +183,13 @@ func (s status) ledBy(node string) (groups int) {
 		}
 	}
 	return groups
+}
+
+func (s status) atMaster() error {
+	if s.State != "healthy" || s.ledBy(s.Meta.Leader) < len(s.Groups) {
+		return fmt.Errorf("the master %q does not lead all groups: %s", s.Meta.Leader, s.Summary)
+	}
+	return nil
 }
 
 func (s status) inPlace() error {

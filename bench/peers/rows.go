@@ -32,7 +32,7 @@ func startsOnce(row string) bool {
 	return slices.Contains([]string{rowOverload, rowMemory, rowGrowth, rowRestart, rowFailover}, row)
 }
 
-func systemNames() []string { return []string{ringraft, redis, valkey, etcd, nats} }
+func systemNames() []string { return []string{ringraft, standalone, redis, valkey, etcd, nats} }
 
 // The units of what is read.
 const (
@@ -101,16 +101,20 @@ type reading struct {
 func scenarios() []scenario {
 	return []scenario{
 		{rowCommands, ringraft, withCommandData(startDefault), commands()},
+		{rowCommands, standalone, withCommandData(startDefault), commands()},
 		{rowCommands, redis, withCommandData(startReplicated), commands()},
 		{rowCommands, valkey, withCommandData(startReplicated), commands()},
 		{rowMixed, ringraft, startDefault, []measure{mixed(redisProtocol), mixed(goClient)}},
+		{rowMixed, standalone, startDefault, []measure{mixed(redisProtocol), mixed(goClient)}},
 		{rowMixed, redis, startReplicated, []measure{mixed(redisProtocol)}},
 		{rowOverload, ringraft, startDefault, []measure{overload(redisProtocol), overload(goClient)}},
 		{rowOverload, redis, startReplicated, []measure{overload(redisProtocol)}},
 		{rowGoClient, ringraft, startDefault, writers()},
+		{rowGoClient, standalone, startDefault, writers()},
 		{rowGoClient, etcd, startEtcd, writers()},
 		{rowGoClient, nats, startNATS, writers()},
 		{rowBullMQ, ringraft, startDefault, bullMQLoads()},
+		{rowBullMQ, standalone, startDefault, bullMQLoads()},
 		{rowBullMQ, redis, startReplicated, bullMQLoads()},
 		{rowMemory, ringraft, startSingle, elementSizes()},
 		{rowMemory, redis, startRedis, elementSizes()},

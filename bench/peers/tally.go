@@ -121,11 +121,11 @@ func (t *tally) write(path string) error {
 	return os.WriteFile(path, append(b, '\n'), 0o644)
 }
 
-// ratios divides Ringraft's values by those of a peer, run by run. If their numbers differ, it divides the medians.
-func (t *tally) ratios(peer *figure) (list []float64) {
-	ours := t.figure(key{peer.Row, peer.Case, ringraft, peer.Unit})
+// ratios divides the values of one of Ringraft's modes by those of a peer, run by run. If their numbers differ, it divides the medians.
+func (t *tally) ratios(mode string, peer *figure) (list []float64) {
+	ours := t.figure(key{peer.Row, peer.Case, mode, peer.Unit})
 	switch {
-	case ours == nil || ours == peer || peer.Min <= 0:
+	case ours == nil || peer.System == ringraft || peer.System == standalone || peer.Min <= 0:
 		return nil
 	case len(ours.Values) != len(peer.Values):
 		return []float64{ours.Median / peer.Median}
