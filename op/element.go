@@ -230,7 +230,7 @@ func (o *Elements) ReadAnswer(v View, a *collection.Answer) bool {
 }
 
 func (o *Elements) run(v recordReader, verb *collection.Verb, a *collection.Answer) (*collection.Call, Record, *Error) {
-	w, _ := workspaceOf(v)
+	w := workspaceOf(v)
 	t, rec, err := w.open(v, o.Key, verb.Type, 0)
 	if err != nil {
 		return nil, rec, err
@@ -351,7 +351,7 @@ func (o Element) Apply(s State) (res Result) {
 		return o.applyToText(s, verb)
 	}
 	id := o.newID(s)
-	w, _ := workspaceOf(s)
+	w := workspaceOf(s)
 	t, rec, err := w.open(s, o.Key, verb.Type, id)
 	if err != nil {
 		return Fail(err)

@@ -22,16 +22,17 @@ type Workspace struct {
 const shortAnswer = 16
 
 // workspaceOf returns an empty workspace.
-func workspaceOf(v recordReader) (w *Workspace, shared bool) {
+func workspaceOf(v recordReader) *Workspace {
 	owner, shared := v.(interface{ Workspace() *Workspace })
 	if !shared {
-		return new(Workspace), false
+		return new(Workspace)
 	}
-	if w = owner.Workspace(); w.list == nil {
+	w := owner.Workspace()
+	if w.list == nil {
 		w.list = make([][]byte, shortAnswer)
 	}
 	w.pages.reset()
-	return w, true
+	return w
 }
 
 // Release lets go of the arguments, pages and answer of the last command.
