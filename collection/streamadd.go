@@ -54,7 +54,10 @@ func (refs references) parseAddEntry(args [][]byte) (do, error) {
 	if !a.newID && !a.newSeq && a.id.isZero() {
 		return nil, errZeroID
 	}
-	a.fields = entryOf(args)
+	a.fields.list(len(args))
+	for _, arg := range args {
+		a.fields.text(arg)
+	}
 	if len(a.fields) > maxEntry {
 		return nil, errLargeEntry
 	}

@@ -27,19 +27,20 @@ func (o Element) CheckOnPages(l Limits) *Error {
 //
 // If the command has changed something, it has also changed p, and next is the new root. Its Value is nil if no element is left.
 func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
-	verb := collection.Find(o.Name)
-	w := new(Workspace) // p keeps its pages
-	w.pages.outside = p
-	t, wrong := w.openRoot(&rec, found, verb.Type)
-	if wrong != nil {
+	verb, drafts := collection.Find(o.Name), &pages{outside: p}
+	t, ok := openTree(rec, drafts)
+	switch {
+	case !found:
+		t = treeRecord{Tree: tree.New(drafts), kind: verb.Type, pages: drafts}
+	case !ok || t.kind != verb.Type && verb.Type != collection.Any:
 		if err := verb.Check(o.Args); err != nil { // Redis looks at the arguments first
 			return Fail(failed(err)), rec, false
 		}
 		return Fail(ErrWrongType), rec, false
 	}
-	call, end := w.begin(&o, r), int64(0)
+	call, end := o.call(t.Tree, r), int64(0)
 	if call.Type, call.AnyLayout = t.kind, true; verb.Writes() {
-		end = t.lastEnd(call)
+		end = t.lastEnd()
 	} else {
 		call.Most = 2 * maxElements // a million members with their scores
 	}
@@ -52,13 +53,13 @@ func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res R
 	}
 	next = Record{Value: t.encode(), Deadline: rec.Deadline, Protected: true, Tree: true}
 	if rec.Deadline == 0 || rec.Deadline == end { // nobody has set another one
-		next.Deadline = t.lastEnd(call)
+		next.Deadline = t.lastEnd()
 	}
-	for _, d := range w.pages.drafts {
-		if d.page != nil {
-			p.SetPage(d.number, d.page)
+	for _, number := range drafts.changed {
+		if page := drafts.drafts[number]; page != nil {
+			p.SetPage(number, page)
 		} else {
-			p.RemovePage(d.number)
+			p.RemovePage(number)
 		}
 	}
 	return res, next, true

@@ -15,17 +15,6 @@ type view struct {
 	hint  func(key []byte) // nil: no hints
 	// counted says that lookups are hits and misses. Those for writes, and those that read no value, are not.
 	counted bool
-
-	workspace op.Workspace
-}
-
-func (v *view) open(s *state, now int64, hint func(key []byte), counted bool) {
-	v.state, v.now, v.hint, v.counted = s, now, hint, counted
-}
-
-func (v *view) close() {
-	v.state, v.hint = nil, nil
-	v.workspace.Release()
 }
 
 func (v *view) Now() int64 { return v.now }
@@ -73,9 +62,9 @@ func (f *FSM) readLocked(b []byte, o op.Read, clock int64, hint func(key []byte)
 		}
 	}
 	v := f.views.Get().(*view)
-	v.open(f.state, f.nowLocked(clock), hint, readsValues(o))
+	*v = view{state: f.state, now: f.nowLocked(clock), hint: hint, counted: readsValues(o)}
 	res := o.Read(v)
-	v.close()
+	*v = view{}
 	f.views.Put(v)
 	res.Index = f.shown.Load()
 	(*values)(&b).ownAll(&res)
@@ -128,9 +117,9 @@ func (f *FSM) View(key []byte, clock int64, hint func(key []byte), read func(op.
 		return false, f.released
 	}
 	v := f.views.Get().(*view)
-	v.open(f.state, f.nowLocked(clock), hint, false)
+	*v = view{state: f.state, now: f.nowLocked(clock), hint: hint}
 	read(v)
-	v.close()
+	*v = view{}
 	f.views.Put(v)
 	return true, nil
 }

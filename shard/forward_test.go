@@ -86,7 +86,6 @@ func newOutsider(t *testing.T, peers Peers) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.stop)
 	n.peers.Peers = peers
 	n.meta.Store(new(meta)) // it has started
 	return n

@@ -5,7 +5,7 @@ import "github.com/urfave/cli/v2"
 func (con *console) clusterCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cluster",
-		Usage: "inspect and manage the cluster",
+		Usage: "show the cluster, and change it",
 		Description: `Examples:
   ringraft cluster status
   ringraft cluster transfer 2 --to n3

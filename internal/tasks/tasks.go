@@ -13,8 +13,7 @@ var ErrClosed = errors.New("it is stopping")
 
 // Group is the goroutines of one owner, which others start. The zero value is ready.
 type Group struct {
-	Max     int      // how many may run at once; 0 is no limit
-	Workers *Workers // nil: each function gets a new goroutine
+	Max int // how many may run at once; 0 is no limit
 
 	mu      sync.Mutex
 	running int
@@ -30,10 +29,10 @@ func (t *Group) Start(f func()) bool {
 		return false
 	}
 	t.running++
-	t.Workers.Go(func() {
+	go func() {
 		defer t.end()
 		f()
-	})
+	}()
 	return true
 }
 

@@ -84,9 +84,7 @@ func (c *inbound) call(f frame) error {
 	default:
 		return errBusy
 	}
-	c.wg.Add(1)
-	c.net.workers.Go(func() {
-		defer c.wg.Done()
+	c.wg.Go(func() {
 		defer func() { <-c.net.calls }()
 		c.handle(f, timeout, request)
 	})

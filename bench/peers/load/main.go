@@ -75,7 +75,6 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Leader = leader
 	return json.NewEncoder(os.Stdout).Encode(r)
 }
 
