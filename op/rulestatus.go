@@ -15,7 +15,7 @@ func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []
 		all[i].Rule = r
 	}
 	all = append(all, rule.Status{Rule: rule.Rule{Evict: cluster.String()}, Default: true})
-	for _, replicas := range byGroup(nodes) {
+	for _, replicas := range ReplicasByGroup(nodes) {
 		evicted := make([]uint64, len(all)) // all replicas evict the same keys, but some started later
 		for n, replica := range replicas {
 			for _, s := range replica.Rules.All() {
@@ -39,8 +39,8 @@ func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []
 	return all
 }
 
-// byGroup returns the replicas of each group. The first one has applied the most entries.
-func byGroup(nodes []NodeStatus) (groups [][]*ReplicaStatus) {
+// ReplicasByGroup returns the replicas of each group. The first one has applied the most entries.
+func ReplicasByGroup(nodes []NodeStatus) (groups [][]*ReplicaStatus) {
 	places := map[uint64]int{}
 	for _, node := range nodes {
 		for i := range node.Replicas {
@@ -78,5 +78,5 @@ func (r *RuleReport) All() []rule.Status {
 
 // ApplyingRules reports whether a replica is still assigning existing keys to changed rules.
 func ApplyingRules(nodes []NodeStatus) bool {
-	return slices.ContainsFunc(byGroup(nodes), func(of []*ReplicaStatus) bool { return of[0].Rules != nil && of[0].Rules.Applying })
+	return slices.ContainsFunc(ReplicasByGroup(nodes), func(of []*ReplicaStatus) bool { return of[0].Rules != nil && of[0].Rules.Applying })
 }

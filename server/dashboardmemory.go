@@ -30,21 +30,13 @@ func newDashboardMemory(m placement.Map, nodes []op.NodeStatus) dashboardMemory 
 	for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
 		doc.Rules = append(doc.Rules, dashboardRule{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.Usage})
 	}
-	newest := map[uint64]op.ReplicaStatus{} // by group, which may have no leader
-	for _, node := range nodes {
-		for _, r := range node.Replicas {
-			if r.Applied >= newest[r.Group].Applied {
-				newest[r.Group] = r
-			}
-		}
-	}
-	for _, r := range newest {
-		doc.add(r)
+	for _, replicas := range op.ReplicasByGroup(nodes) {
+		doc.add(replicas[0])
 	}
 	return doc
 }
 
-func (d *dashboardMemory) add(r op.ReplicaStatus) {
+func (d *dashboardMemory) add(r *op.ReplicaStatus) {
 	d.Bytes += r.Bytes
 	d.Applying = d.Applying || r.Rules != nil && r.Rules.Applying
 	if r.Databases == nil {

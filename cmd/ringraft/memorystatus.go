@@ -22,18 +22,16 @@ type memoryStatus struct {
 }
 
 func newMemoryStatus(m placement.Map, answers []op.NodeStatus) *memoryStatus {
-	newest, evicted := map[uint64]op.ReplicaStatus{}, map[uint64]uint64{}
-	for _, n := range answers {
-		for _, r := range n.Replicas {
-			if r.Applied >= newest[r.Group].Applied {
-				newest[r.Group] = r
-			}
+	bytes, evicted := map[uint64]int64{}, map[uint64]uint64{}
+	for _, replicas := range op.ReplicasByGroup(answers) {
+		bytes[replicas[0].Group] = replicas[0].Bytes
+		for _, r := range replicas {
 			evicted[r.Group] = max(evicted[r.Group], r.EvictedPersistent)
 		}
 	}
 	s, evicting := &memoryStatus{Automatic: m.Settings.Automatic}, false
 	for _, g := range m.Groups {
-		used, limit := newest[g.ID].Bytes, m.MaxBytesOf(g.ID)
+		used, limit := bytes[g.ID], m.MaxBytesOf(g.ID)
 		s.Used += used
 		s.Limit += limit
 		s.Available += max(limit-used, 0)

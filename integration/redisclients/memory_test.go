@@ -14,15 +14,19 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+var sharedMiB = flag.Int("shared-mib", 8, "the cluster of TestCacheSessionsAndJobsShareACluster holds so many `MiB`")
+
 // TestCacheSessionsAndJobsShareACluster lets a cache overflow the memory ten times, while each node is killed and somebody flushes.
 // The first half is bounded by its quota, and the second half by the groups' limits.
 func TestCacheSessionsAndJobsShareACluster(t *testing.T) {
 	t.Parallel()
-	const sessions, memory, entry, rounds = 1000, 8 << 20, 8 << 10, 4
+	const entry, rounds = 8 << 10, 4
+	sessions, memory := *sharedMiB*125, *sharedMiB<<20
 	needPackages(t)
 	d, ctx := start(t), t.Context()
 	for _, line := range []string{
-		"cluster config set max-bytes 2MiB", "cluster config set maxmemory-policy allkeys-lru", "rule set cache: --evict lru --max-bytes 4MiB",
+		fmt.Sprint("cluster config set max-bytes ", memory/4), "cluster config set maxmemory-policy allkeys-lru",
+		fmt.Sprint("rule set cache: --evict lru --max-bytes ", memory/2),
 		"rule set --db 1 --evict never --no-flush", "rule set {bullmq}: --evict never --no-flush",
 	} {
 		d.ringraft(t, strings.Fields(line)...).ends(0)
