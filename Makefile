@@ -128,22 +128,15 @@ demo-jobs:
 	@command -v npm >/dev/null || { echo "npm is missing: install Node.js 20 or later"; exit 1; }
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
-# bench measures clusters of its own, of three nodes on this machine: writes, reads, the
-# gap after a node's death, idleness. ROWS="writes,kill" measures only these rows; the
-# figures are medians of RUNS runs, with TIME for each load, and go to OUT as JSON. STEADY
-# is for how long elections under full load are counted, ENTRIES the records of the
-# cluster of which snapshots are taken, which moves, and in the memory that is measured.
-# RESTARTS is how often a node is restarted in each run of the row elastic. CASES="HGET" measures only the cases that match it.
-# OLD=DIR measures the checkout in DIR in turn with this one.
+# bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/benchmarks.md explains the rows and options.
+ROWS ?= commands,mixed,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
-TIME ?= 3s
-STEADY ?= 10s
-ENTRIES ?= 500000
+TIME ?= 1500ms
+ENTRIES ?= 1000000
 RESTARTS ?= 3
-PEER_ROWS = writes,groups,reads,fresh,shared,ioredis,bullmq,linearizable,locks,queues,types,typesmemory,failover
-MEASURE = exec bin/peers -runs $(RUNS) -time $(TIME) -steady $(STEADY) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
+MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
 bench: build bench-build
-	@$(MEASURE) -systems ringraft,echo,bare -rows "$(ROWS)" -out "$(or $(OUT),bench-out/bench.json)"
+	@$(MEASURE) -systems ringraft,standalone -out "$(or $(OUT),bench-out/bench.json)"
 
 # bench-micro runs the micro-benchmarks of codec, memory, state machine and batcher, COUNT
 # times, and compares them with docs/baselines. Those are of one machine: to compare two
@@ -161,13 +154,11 @@ bench-micro:
 		$(if $(BASELINE),echo "$$out",go run $(BENCHSTAT) docs/baselines/$$pkg.txt $$out); \
 	done
 
-# bench-peers does the same with etcd, NATS and Redis beside it. It builds the first two
-# from the module bench/peers, and installs Redis from Debian's packages where it is missing.
-# Valkey is measured if valkey-server is in the PATH. SYSTEMS="ringraft,etcd" measures only these.
+# bench-peers is bench with Redis, Valkey, etcd and NATS in turn. It installs or builds them into bin.
 bench-peers: build bench-build
-	@$(MEASURE) -systems "$(SYSTEMS)" -rows "$(if $(ROWS),$(ROWS),$(PEER_ROWS))" -out "$(or $(OUT),bench-out/peers.json)"
+	@$(MEASURE) -systems "$(SYSTEMS)" -out "$(or $(OUT),bench-out/peers.json)"
 
-# plots draws the figures in OUT.
+# plots draws the ratios to Redis in OUT as docs/plots/redis.svg.
 plots: bench-build
 	@bin/peers -plot "$(or $(OUT),bench-out/peers.json)" -plots docs/plots
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// operations has the table of the fields that log lines may have.
-const operations = "docs/operations.md"
+// monitoring has the table of the fields that log lines may have.
+const monitoring = "docs/monitoring.md"
 
 // logCalls are the methods that log, with the number of arguments before the first field.
 var logCalls = map[string]int{"Debug": 1, "Info": 1, "Warn": 1, "Error": 1, "With": 0, "Log": 3, "log": 3}
@@ -20,7 +20,7 @@ var logCalls = map[string]int{"Debug": 1, "Info": 1, "Warn": 1, "Error": 1, "Wit
 // add one.
 func TestLogFieldsAreListed(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile(operations)
+	doc, err := os.ReadFile(monitoring)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestLogFieldsAreListed(t *testing.T) {
 		ast.Inspect(s.file, func(n ast.Node) bool {
 			for _, field := range logFields(n) {
 				if _, known := listed[field]; !known {
-					t.Errorf("%s logs the field %q, which is not in the table of %s: use a name from there, or add it", s.name, field, operations)
+					t.Errorf("%s logs the field %q, which is not in the table of %s: use a name from there, or add it", s.name, field, monitoring)
 				}
 				listed[field] = true
 			}
@@ -48,7 +48,7 @@ func TestLogFieldsAreListed(t *testing.T) {
 	}
 	for field, used := range listed {
 		if !used {
-			t.Errorf("%s lists the field %q, which no line has", operations, field)
+			t.Errorf("%s lists the field %q, which no line has", monitoring, field)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func ParseAbilities(names []string) (a Ability, err error) {
 	for _, name := range names {
 		i := slices.Index(abilityNames, name)
 		if i < 0 {
-			return 0, fmt.Errorf("%.40q is no ability; there are %s", name, strings.Join(abilityNames, ", "))
+			return 0, fmt.Errorf("%.40q is not an ability; choose from %s", name, strings.Join(abilityNames, ", "))
 		}
 		a |= 1 << i
 	}

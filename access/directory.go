@@ -130,7 +130,7 @@ const (
 
 var (
 	// ErrLogin is the answer to a wrong name or secret. It does not say which of them is wrong.
-	ErrLogin = errors.New("wrong name or secret, or the user is off")
+	ErrLogin = errors.New("wrong name or secret, or the user is disabled")
 	// ErrBusy means that too many try passwords. Secrets that the cluster has made are not concerned.
 	ErrBusy = errors.New("too many logins with passwords at once; try again")
 )

@@ -126,6 +126,7 @@ func (l *Load) call(running context.Context, m *meter, p pace, n int) {
 		for i := range taken {
 			requests.draw(&taken[i])
 		}
+		sent := m.elapsed()
 		caller.Do(ctx, taken)
 		now := m.elapsed()
 		if l.Rate == 0 && now > l.Duration {
@@ -133,6 +134,7 @@ func (l *Load) call(running context.Context, m *meter, p pace, n int) {
 			return
 		}
 		m.record(n, now, taken, l.Store.Group)
+		m.refusals.record(taken, now-sent)
 		if l.Rate == 0 && firstError(taken) != nil {
 			tasks.Pause(running, errorPause)
 		}

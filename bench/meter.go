@@ -21,11 +21,12 @@ const (
 // meter measures requests from its birth on. Callers are spread over shards, which cut
 // collects, point by point.
 type meter struct {
-	start   time.Time
-	silence stillness   // of the whole store
-	groups  []stillness // of its parts, if there are several
-	failure atomic.Pointer[error]
-	shards  []meterShard // one for each processor: more would only take more of its cache
+	start    time.Time
+	silence  stillness   // of the whole store
+	groups   []stillness // of its parts, if there are several
+	failure  atomic.Pointer[error]
+	refusals refusals
+	shards   []meterShard // one for each processor: more would only take more of its cache
 
 	// What was cut; the watcher's.
 	all    *hdrhistogram.Histogram // µs
@@ -49,6 +50,22 @@ type meterShard struct {
 	counts    counts
 }
 
+// refusals measures how soon a store says no.
+type refusals struct {
+	mu        sync.Mutex
+	latencies *hdrhistogram.Histogram // µs
+}
+
+func (r *refusals) record(batch []Request, took time.Duration) {
+	for i := range batch {
+		if err := batch[i].Err; err != nil && !errors.Is(err, op.ErrUnknownOutcome) {
+			r.mu.Lock()
+			_ = r.latencies.RecordValue(min(took.Microseconds(), maxLatency)) // in range
+			r.mu.Unlock()
+		}
+	}
+}
+
 // stillness finds the longest time between two answers.
 type stillness struct {
 	last    atomic.Int64 // ns from the start
@@ -68,6 +85,7 @@ func (s *stillness) end(now time.Duration) {
 
 func newMeter(groups int) *meter {
 	m := &meter{start: time.Now(), all: newHistogram(), part: newHistogram()}
+	m.refusals.latencies = newHistogram()
 	m.shards = make([]meterShard, min(maxShards, runtime.GOMAXPROCS(0)))
 	if groups > 1 {
 		m.groups = make([]stillness, groups)

@@ -69,3 +69,13 @@ func BenchmarkMeter(b *testing.B) {
 		m.record(1, 300*time.Microsecond, batch, nowhere)
 	}
 }
+
+func TestOnlyRefusalsCountInTheLatencyOfErrors(t *testing.T) {
+	t.Parallel()
+	m := newMeter(1)
+	m.refusals.record([]Request{{}, {Err: op.UnknownOutcome("no answer")}}, time.Second)
+	m.refusals.record([]Request{{Err: op.Unavailable("busy")}}, 2*time.Millisecond)
+	if got := m.result().ErrorP99; got != 2 {
+		t.Errorf("got %v ms, want 2", got)
+	}
+}

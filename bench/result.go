@@ -25,6 +25,9 @@ type Result struct {
 	Unknown int64 `json:"unknown"` // writes that may have happened
 	Unsent  int64 `json:"unsent"`  // of an open loop: given up before they were sent
 
+	// ErrorP99 is the p99 of the time from sending a batch until it ends with one of Errors.
+	ErrorP99 float64 `json:"error_p99_ms,omitempty"`
+
 	// EventsPerS is what all watchers together were told.
 	EventsPerS float64 `json:"events_per_s,omitempty"`
 
@@ -80,12 +83,13 @@ func newPoint(at, took time.Duration, c counts, latencies *hdrhistogram.Histogra
 func (m *meter) result() Result {
 	r := Result{
 		P50: quantile(m.all, 50), P99: quantile(m.all, 99), P999: quantile(m.all, 99.9), Max: quantile(m.all, 100),
-		MaxGap:  milliseconds(m.silence.longest.Load()),
-		OK:      m.counts.ok,
-		Errors:  m.counts.errors,
-		Unknown: m.counts.unknown,
-		Seconds: rounded(m.cutAt.Seconds()),
-		Series:  m.series,
+		MaxGap:   milliseconds(m.silence.longest.Load()),
+		ErrorP99: quantile(m.refusals.latencies, 99),
+		OK:       m.counts.ok,
+		Errors:   m.counts.errors,
+		Unknown:  m.counts.unknown,
+		Seconds:  rounded(m.cutAt.Seconds()),
+		Series:   m.series,
 	}
 	if err := m.failure.Load(); err != nil {
 		r.FirstError = *err

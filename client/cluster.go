@@ -123,7 +123,7 @@ func (c *Client) BeginRestore(ctx context.Context) (id uint64, err error) {
 func (c *Client) Refill(ctx context.Context, o op.Refill) error {
 	res, err := c.do(ctx, o, Local)
 	if err == nil && res.Unmet {
-		err = op.Invalid("restore", "was given up, because it stood still for too long, or a later one has begun")
+		err = op.Invalid("restore", "was aborted because it stalled, or a later one started")
 	}
 	return err
 }
@@ -132,7 +132,7 @@ func (c *Client) Refill(ctx context.Context, o op.Refill) error {
 func (c *Client) EndRestore(ctx context.Context, o op.Restore) error {
 	res, err := c.do(ctx, o, Local)
 	if err == nil && res.Unmet {
-		err = fmt.Errorf("%w: the cluster has got records meanwhile", ErrConditionNotMet)
+		err = fmt.Errorf("%w: the cluster is no longer empty", ErrConditionNotMet)
 	}
 	return err
 }

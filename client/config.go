@@ -72,7 +72,7 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	for _, e := range c.Endpoints {
 		if _, _, err := net.SplitHostPort(e); err != nil {
-			return c, op.Invalid("Endpoints", "%q is no host:port: %v", e, err)
+			return c, op.Invalid("Endpoints", "%q is not host:port: %v", e, err)
 		}
 	}
 	if c.Zone != "" && placement.CheckNodeID(c.Zone) != nil {

@@ -14,7 +14,7 @@ import (
 // [Client.Counter].
 //
 // While one request is in flight, the client collects the additions of all callers for the next one. So a thousand
-// callers cost the cluster little more than one. See docs/decisions/0081-counters.md.
+// callers cost the cluster little more than one. See docs/decisions/0012-sessions.md.
 type Counter struct {
 	client     *Client
 	name       string

@@ -172,7 +172,7 @@ func newWriteOptions(allowed option, opts []WriteOption) (writeOptions, *op.Erro
 	case o.err != nil:
 		return o, o.err
 	case extra != 0:
-		return o, op.Invalid(extra.String(), "is no option of this call")
+		return o, op.Invalid(extra.String(), "is not an option of this call")
 	case o.has(showValue) && !o.has(conditions|bounds):
 		return o, op.Invalid("ShowValue", "needs a condition")
 	}

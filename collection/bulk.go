@@ -106,5 +106,5 @@ func (c *Call) removeRanked(from, to, step int) {
 		return
 	}
 	c.cut(c.members()+from, c.members()+to)
-	c.removeAll(to-from, func(i int) []byte { return memberKey(c.List[i*step]) })
+	c.removeAll(to-from, func(i int) []byte { return c.memberKey(c.List[i*step]) })
 }

@@ -47,6 +47,8 @@ type Call struct {
 	LikeRedis bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool
+	// Spare is memory that the list of the answer may use.
+	Spare [][]byte
 	Answer
 
 	// For commands on a string, instead of Tree.
@@ -130,7 +132,14 @@ func (c *Call) single() {
 }
 
 // roomFor returns an empty list with room for n elements, or for the first of many.
-func roomFor(n int) [][]byte { return slices.Grow([][]byte(nil), max(0, min(n, 64))) }
+func (c *Call) roomFor(n int) [][]byte {
+	if n <= 0 {
+		return nil
+	}
+	list := c.Spare[:0]
+	c.Spare = nil
+	return slices.Grow(list, min(n, 64))
+}
 
 func (c *Call) done() { c.Answer = Answer{Shape: Done} }
 

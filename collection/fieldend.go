@@ -15,7 +15,7 @@ import (
 // mostEnded is how many of them a command removes.
 const mostEnded = 64
 
-func endKey(field []byte) []byte { return elementKey('t', field) }
+func (c *Call) endKey(field []byte) []byte { return c.elementKey('t', field) }
 
 func endingKey(deadline int64, field []byte) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{'d'}, uint64(deadline)), field...)
@@ -79,7 +79,7 @@ func (c *Call) livingFields() int {
 
 // end returns the deadline of a field, or 0 if it has none.
 func (c *Call) end(field []byte) int64 {
-	if deadline, found := c.Get(endKey(field)); found {
+	if deadline, found := c.Get(c.endKey(field)); found {
 		return int64(binary.BigEndian.Uint64(deadline))
 	}
 	return 0
@@ -92,7 +92,7 @@ func (c *Call) hasEnded(field []byte) bool {
 
 // field returns the value of a field.
 func (c *Call) field(field []byte) (value []byte, found bool) {
-	if value, found = c.Get(fieldKey(field)); found && c.ending() > 0 && c.hasEnded(field) {
+	if value, found = c.Get(c.fieldKey(field)); found && c.ending() > 0 && c.hasEnded(field) {
 		return nil, false
 	}
 	return value, found
@@ -104,20 +104,20 @@ func (c *Call) setField(field, value []byte, same bool) (replaced bool) {
 		if _, replaced = c.field(field); !replaced || !same {
 			c.setEnd(field, 0)
 		}
-		c.putElement(fieldKey(field), value, smallHash)
+		c.putElement(c.fieldKey(field), value, smallHash)
 		return replaced
 	}
-	return c.putElement(fieldKey(field), value, smallHash)
+	return c.putElement(c.fieldKey(field), value, smallHash)
 }
 
 func (c *Call) removeField(field []byte) (existed bool) {
 	if c.ending() > 0 {
 		_, existed = c.field(field)
 		c.setEnd(field, 0)
-		c.removeElement(fieldKey(field))
+		c.removeElement(c.fieldKey(field))
 		return existed
 	}
-	return c.removeElement(fieldKey(field))
+	return c.removeElement(c.fieldKey(field))
 }
 
 // setEnd changes the deadline of a field. 0 removes it.
@@ -125,11 +125,11 @@ func (c *Call) setEnd(field []byte, deadline int64) {
 	c.counted = false
 	if old := c.end(field); old != 0 {
 		c.remove(endingKey(old, field))
-		c.remove(endKey(field))
+		c.remove(c.endKey(field))
 	}
 	if deadline != 0 {
 		c.put(endingKey(deadline, field), nil)
-		c.put(endKey(field), binary.BigEndian.AppendUint64(nil, uint64(deadline)))
+		c.put(c.endKey(field), binary.BigEndian.AppendUint64(nil, uint64(deadline)))
 	}
 }
 
@@ -144,17 +144,20 @@ func (c *Call) removeEnded() {
 	}
 	for _, field := range fields {
 		c.setEnd(field, 0)
-		c.removeElement(fieldKey(field))
+		c.removeElement(c.fieldKey(field))
 	}
 }
 
 // LastEnd returns when the last field of a hash ends, and the hash with it. It is 0 if some field has no deadline.
-func LastEnd(t *tree.Tree) (deadline int64) {
-	n := endingIn(t)
-	if n == 0 || t.Len() != 3*n {
+func LastEnd(t *tree.Tree) (deadline int64) { return (&Call{Tree: t}).LastEnd() }
+
+// LastEnd is the function of that name. It needs no search if the command has made one.
+func (c *Call) LastEnd() (deadline int64) {
+	n := c.ending()
+	if n == 0 || c.Len() != 3*n {
 		return 0
 	}
-	for key := range t.Range(n-1, n) {
+	for key := range c.Range(n-1, n) {
 		deadline = int64(binary.BigEndian.Uint64(key[1:]))
 	}
 	return deadline

@@ -7,7 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 )
 
-func fieldKey(field []byte) []byte { return elementKey('f', field) }
+func (c *Call) fieldKey(field []byte) []byte { return c.elementKey('f', field) }
 
 func hashVerbs() []Verb {
 	return []Verb{

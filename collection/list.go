@@ -33,7 +33,9 @@ func listVerbs() []Verb {
 const middle = 1 << 63
 
 // positionKey returns the key of a pushed element. An inserted element can have a longer or a shorter key, see keyBetween.
-func positionKey(position uint64) []byte { return binary.BigEndian.AppendUint64([]byte{'e'}, position) }
+func (c *Call) positionKey(position uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(c.Scratch(1+8), 'e'), position)
+}
 
 func (c *Call) push(args [][]byte, left bool) {
 	next, end, step := uint64(middle), c.Len()-1, uint64(1)
@@ -48,7 +50,7 @@ func (c *Call) push(args [][]byte, left bool) {
 	}
 	c.inBulk(len(args), func() {
 		for _, element := range args {
-			c.put(positionKey(next), element)
+			c.put(c.positionKey(next), element)
 			next += step
 		}
 	})
@@ -68,14 +70,12 @@ func parsePop(left bool) parser {
 		count, err := parsePopCount(args)
 		return func(c *Call) {
 			count := int(min(count, int64(c.Len())))
-			from, pairs := c.Len()-count, c.Backward
+			from := c.Len() - count
 			if left {
-				from, pairs = 0, c.Range
+				from = 0
 			}
-			c.Answer = Answer{Shape: Popped, Found: c.Len() > 0, List: [][]byte{}}
-			for _, element := range pairs(from, from+count) {
-				c.add(element)
-			}
+			c.Answer = Answer{Shape: Popped, Found: c.Len() > 0, List: c.roomFor(max(count, 1))}
+			c.Each(from, from+count, !left, func(_, element []byte) { c.add(element) })
 			c.cut(from, from+count)
 			if len(args) == 0 {
 				c.single()
@@ -127,7 +127,7 @@ func parseListRange(args [][]byte) (do, error) {
 	first, last, err := parseTwo(args[0], args[1])
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
-		c.values(Values, roomFor(to-from))
+		c.values(Values, c.roomFor(to-from))
 		for _, element := range c.Range(from, to) {
 			c.add(element)
 		}

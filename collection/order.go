@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 )
 
-// Small hashes and sets answer in the order that Redis has for them. See docs/decisions/0092-order-of-small-collections.md.
+// Small hashes and sets answer in the order that Redis has for them. See docs/decisions/0060-collections.md.
 //
 // The note of their tree lists the ranks of all elements in the order of their arrival, in two bytes each. A collection has that note from
 // its first element on, until it grows too large.

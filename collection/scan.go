@@ -13,8 +13,8 @@ import (
 // Elements are pairs whose keys begin with a letter, and a hash of 32 bits.
 const elementHead = 1 + 4
 
-func elementKey(letter byte, name []byte) []byte {
-	key := make([]byte, 0, elementHead+len(name))
+func (c *Call) elementKey(letter byte, name []byte) []byte {
+	key := c.Scratch(elementHead + len(name))
 	key = binary.BigEndian.AppendUint32(append(key, letter), uint32(xxhash.Sum64(name)>>32))
 	return append(key, name...)
 }

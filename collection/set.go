@@ -1,13 +1,13 @@
 package collection
 
-func memberKey(member []byte) []byte { return elementKey('m', member) }
+func (c *Call) memberKey(member []byte) []byte { return c.elementKey('m', member) }
 
 func setVerbs() []Verb {
 	return []Verb{
 		{"sadd", Set, writes, 1, -1, always(addMembers)},
 		{"srem", Set, removes, 1, -1, removeEach((*Call).removeFromSet)},
 		{"scard", Set, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.Len()) })},
-		{"sismember", Set, reads, 1, 1, always(func(c *Call, args [][]byte) { _, found := c.Get(memberKey(args[0])); c.flag(found) })},
+		{"sismember", Set, reads, 1, 1, always(func(c *Call, args [][]byte) { _, found := c.Get(c.memberKey(args[0])); c.flag(found) })},
 		{"smismember", Set, reads, 1, -1, always(hasMembers)},
 		{"smembers", Set, reads, 0, 0, always(allMembers)},
 		{"srandmember", Set, reads, 0, 1, parseRandom("", Values, (*Call).Len, nil)},
@@ -20,7 +20,7 @@ func addMembers(c *Call, args [][]byte) {
 	added := 0
 	c.addInBulk(len(args), smallSet, func() {
 		for _, member := range args {
-			key := memberKey(member)
+			key := c.memberKey(member)
 			if _, found := c.Get(key); !found {
 				c.putElement(key, nil, smallSet)
 				added++
@@ -31,13 +31,13 @@ func addMembers(c *Call, args [][]byte) {
 }
 
 func (c *Call) removeFromSet(member []byte) (existed bool) {
-	return c.removeElement(memberKey(member))
+	return c.removeElement(c.memberKey(member))
 }
 
 func hasMembers(c *Call, args [][]byte) {
 	list := make([][]byte, len(args))
 	for i, member := range args {
-		if _, found := c.Get(memberKey(member)); found {
+		if _, found := c.Get(c.memberKey(member)); found {
 			list[i] = []byte{}
 		}
 	}
@@ -52,7 +52,7 @@ func parsePopMembers(args [][]byte) (do, error) {
 			c.add(key[elementHead:])
 		}
 		if c.bulky(len(c.List)) {
-			c.removeAll(len(c.List), func(i int) []byte { return memberKey(c.List[i]) })
+			c.removeAll(len(c.List), func(i int) []byte { return c.memberKey(c.List[i]) })
 			return
 		}
 		for _, member := range c.List {

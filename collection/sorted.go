@@ -66,29 +66,29 @@ func scoreOf(ordered []byte) float64 {
 
 const scoredHead = 1 + 8
 
-func scoredKey(score, member []byte) []byte {
-	return append(append(append(make([]byte, 0, scoredHead+len(member)), 's'), score...), member...)
+func (c *Call) scoredKey(score, member []byte) []byte {
+	return append(append(append(c.Scratch(scoredHead+len(member)), 's'), score...), member...)
 }
 
 func appendScore(score float64) []byte { return number.AppendScore(nil, score) }
 
 func (c *Call) score(member []byte) (score float64, found bool) {
-	value, found := c.Get(memberKey(member))
+	value, found := c.Get(c.memberKey(member))
 	return scoreOf(value), found
 }
 
 func (c *Call) setScore(member []byte, score float64) {
 	ordered := orderedScore(score)
-	if old, replaced := c.put(memberKey(member), ordered); replaced {
-		c.remove(scoredKey(old, member))
+	if old, replaced := c.put(c.memberKey(member), ordered); replaced {
+		c.remove(c.scoredKey(old, member))
 	}
-	c.put(scoredKey(ordered, member), nil)
+	c.put(c.scoredKey(ordered, member), nil)
 }
 
 func (c *Call) removeMember(member []byte) (existed bool) {
-	old, existed := c.remove(memberKey(member))
+	old, existed := c.remove(c.memberKey(member))
 	if existed {
-		c.remove(scoredKey(old, member))
+		c.remove(c.scoredKey(old, member))
 	}
 	return existed
 }
@@ -205,7 +205,7 @@ func parseRank(reverse bool) parser {
 			if !found {
 				return
 			}
-			rank := c.rankOf(scoredKey(orderedScore(score), args[0]))
+			rank := c.rankOf(c.scoredKey(orderedScore(score), args[0]))
 			if reverse {
 				rank = c.members() - 1 - rank
 			}
@@ -241,14 +241,10 @@ func parsePopScored(highest bool) parser {
 
 // scored answers with the members from rank from to rank to in the order of scores.
 func (c *Call) scored(shape Shape, from, to int, reverse, scores bool) {
-	c.values(shape, roomFor(to-from))
-	pairs, n := c.Range, c.members()
-	if reverse {
-		pairs = c.Backward
-	}
-	for key := range pairs(n+from, n+to) {
+	c.values(shape, c.roomFor(to-from))
+	c.Each(c.members()+from, c.members()+to, reverse, func(key, _ []byte) {
 		if c.add(key[scoredHead:]); scores {
 			c.add(appendScore(scoreOf(key[1:])))
 		}
-	}
+	})
 }

@@ -81,6 +81,20 @@ const entryHead = 1 + 16
 
 func entryKey(id entryID) []byte { return id.appendTo(append(make([]byte, 0, entryHead), 's')) }
 
+// entryOf encodes names and values, which take turns.
+func entryOf(fields [][]byte) nested {
+	size := binary.MaxVarintLen32
+	for _, field := range fields {
+		size += len(field) + binary.MaxVarintLen32
+	}
+	value := make(nested, 0, size)
+	value.list(len(fields))
+	for _, field := range fields {
+		value.text(field)
+	}
+	return value
+}
+
 // entriesFrom returns the rank of the first entry whose id is not less than id.
 func (c *Call) entriesFrom(id entryID) int {
 	rank, _ := c.Rank(entryKey(id))

@@ -54,10 +54,7 @@ func (refs references) parseAddEntry(args [][]byte) (do, error) {
 	if !a.newID && !a.newSeq && a.id.isZero() {
 		return nil, errZeroID
 	}
-	a.fields.list(len(args))
-	for _, arg := range args {
-		a.fields.text(arg)
-	}
+	a.fields = entryOf(args)
 	if len(a.fields) > maxEntry {
 		return nil, errLargeEntry
 	}

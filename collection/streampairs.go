@@ -18,16 +18,7 @@ func appendWords(b []byte, list ...uint64) []byte {
 
 // Entry adds an entry with names and values in turn.
 func (s *StreamPairs) Entry(id [2]uint64, fields [][]byte) {
-	size := binary.MaxVarintLen32
-	for _, field := range fields {
-		size += len(field) + binary.MaxVarintLen32
-	}
-	value := make(nested, 0, size)
-	value.list(len(fields))
-	for _, field := range fields {
-		value.text(field)
-	}
-	s.Args = append(s.Args, entryKey(entryID{id[0], id[1]}), value)
+	s.Args = append(s.Args, entryKey(entryID{id[0], id[1]}), entryOf(fields))
 }
 
 // Group adds a consumer group.

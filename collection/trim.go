@@ -70,6 +70,9 @@ func (t *trim) check(must bool) error {
 
 // trim removes entries, and returns how many.
 func (c *Call) trim(t trim) int {
+	if t.by == "" {
+		return 0
+	}
 	from := c.entriesFrom(entryID{})
 	n := 0
 	switch t.by {

@@ -79,7 +79,7 @@ func TestNodeServesTenThousandConnections(t *testing.T) {
 		t.Errorf("an older client: %q, %v", v.Bytes, err)
 	}
 
-	if _, err := c.dial(client.Config{}); err == nil || !strings.Contains(err.Error(), "takes no more connections") {
+	if _, err := c.dial(client.Config{}); err == nil || !strings.Contains(err.Error(), "too many connections") {
 		t.Errorf("another Go client is told: %v", err)
 	}
 	web, err := net.Dial("tcp", n.http)

@@ -16,14 +16,15 @@ import (
 
 // notRun has the beginnings of the commands that cannot run here.
 var notRun = []string{
-	"make demo-jobs", // takes minutes; it runs TestNoJobIsLost
-	"apt install",    // changes the machine; see TestDebianPackage
-	"systemctl",      // changes the machine; see TestDebianPackage
-	"editor",         // needs a person
-	"scp",            // needs another machine
-	"docker",         // needs a daemon and a registry
-	"kubectl",        // needs Kubernetes
-	"helm",           // needs Kubernetes; see TestChart
+	"go install",  // changes the machine
+	"make test",   // runs this test
+	"apt install", // changes the machine; see TestDebianPackage
+	"systemctl",   // changes the machine; see TestDebianPackage
+	"editor",      // needs a person
+	"scp",         // needs another machine
+	"docker",      // needs a daemon and a registry
+	"kubectl",     // needs Kubernetes
+	"helm",        // needs Kubernetes; see TestChart
 
 	"ringraft outbox relay orders --to nats:",  // needs NATS; see TestNATSStoresARepeatedEventOnce
 	"ringraft outbox relay orders --to kafka:", // needs Kafka; see TestKafkaGetsTheEventsOfAKeyInTheirOrder
@@ -45,7 +46,6 @@ type hint struct {
 const (
 	anyTime     = `\d{4}-[\d-]+T[\d:]+Z|\b\d[\dhm.]*m?s\b`
 	anyOwner    = `\S+:\d+(/\d+)?`
-	anyCluster  = `cluster \w+ epoch \d+|\bv\d\S+|memory: .* available`
 	anyJob      = `\d{16}`
 	isHealthy   = "ringraft cluster health"
 	paysAnOrder = "ringraft set orders/17 paid"
@@ -53,20 +53,18 @@ const (
 
 var pageHints = map[string][]hint{
 	"README.md": {
-		{at: "make run", anew: true, as: `grep -om1 'go build .*' "$REPO/Makefile"; ringraft dev --sentinel-port $((BASE + 25)) | tee dev.out &`, varies: `pid \d+`},
-		{at: "ttl code", varies: `^\d{1,5}$`},
-		// Leaders, terms, bytes and indexes vary.
-		{at: "cluster status", repeat: true, varies: anyCluster + `|\bn\d \d+ |(\d+ n\d )?(leader|follower) \d+`},
-		// dev is paused, so that n2 stays away until the status has shown it.
-		{at: "kill -9", as: `kill -STOP $(cat dev.pid) && kill -9 $(awk '$1 == "n2" {print $3}' dev.out)`},
-		{at: "cluster status | head", repeat: true, varies: anyCluster},
-		{at: "# n2 (pid", before: []string{"kill -CONT $(cat dev.pid)", isHealthy}, as: "tail -2 dev.out", repeat: true, varies: `pid \d+`},
-		{at: "curl -T", before: []string{`cp "$REPO/LICENSE" .`}},
-		{at: "./report.sh", before: []string{"stub report.sh"}},
-		{at: "watch orders/", as: "%s | { next set; cat >/dev/null; } &", until: paysAnOrder},
-		{at: "outbox relay", as: "%s --until-empty"},
-		{at: "queue push", varies: anyJob},
-		{at: "queue work", before: []string{"stub send.sh 'cat >sent'"}, as: "%s &", until: "grep 'user 7' sent"},
+		{at: "make run", anew: true, as: "ringraft dev --sentinel-port $((BASE + 25)) >dev.out &", until: "grep ^ready dev.out"},
+		{at: "kill -9", as: "! type -P redis-cli >/dev/null || %s"}, // without redis-cli, the other commands are skipped too
+		{at: "get greeting", repeat: true},
+	},
+	"docs/backup.md": {
+		{at: "snapshot save", anew: true, before: []string{"cluster 1 2 &", isHealthy, "ringraft set greeting hello"}},
+		{at: "--resume", before: []string{"head -c $(($(wc -c <monday.ringraft) - 1)) monday.ringraft >monday.ringraft.part && rm monday.ringraft"}},
+		{at: "--every", before: []string{"mkdir /backups"}, as: "%s &", until: "ls /backups/*.ringraft"},
+		{at: "snapshot restore", before: []string{
+			"lose n1", "rm -r /var/lib/ringraft", "cluster 1 1 &", isHealthy,
+		}, as: "%s && ringraft get greeting"},
+		{at: "--replace", as: `ringraft cluster status | awk '$1 == "cluster" {print $2}' | %s`},
 	},
 	"docs/coordination.md": {
 		{at: "lock deploy", before: []string{"stub make 'touch deploying; exec tail -f /dev/null'", "PATH=$PWD:$PATH"}, until: "ls deploying"},
@@ -86,35 +84,19 @@ var pageHints = map[string][]hint{
 		}},
 		{at: "migrate back", varies: `\d+ keys`},
 	},
+	"docs/monitoring.md": {
+		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
+	},
 	"docs/operations.md": {
-		{at: "INIT=", anew: true, before: []string{
+		{at: "server --id n4", anew: true, before: []string{
 			"ringraft cert ca && ringraft cert user ops && RINGRAFT_CERTS=certs/user-ops",
 			"for n in n1 n2 n3 n4; do ringraft cert node $n --out /etc/ringraft/node-$n; done",
-			"RINGRAFT_GROUPS=2", // each move takes a second or more
-		}},
-		{at: "server --id n1", as: "%s &"},
-		{at: "server --id n2", as: "%s &"},
-		{at: "server --id n3", as: "%s &", until: isHealthy},
-		{at: "cluster upgrade-check"},
-		{at: "cluster upgrade", as: "%s 2>&1 | grep 'nothing to upgrade'"}, // a new cluster has the highest level; see TestRollingUpgradeAndBack
-		{at: "server --id n4", as: "%s &", until: "ringraft cluster status | grep '^n4 *up'"},
+			"cluster 3 2 &", isHealthy, // few groups, because each move takes a second or more
+		}, as: "%s &", until: "ringraft cluster status | grep '^n4 *up'"},
 		{at: "cluster groups", anew: true, before: []string{"cluster 1 7 &", isHealthy}},
 		{at: "cluster replace", anew: true, before: []string{"cluster 3 1 &", isHealthy, "lose n3", "node 4 --join 127.0.0.1:7411 &"}},
-		{at: "cluster recover", anew: true, before: []string{
-			"cluster 5 3 &", isHealthy, "lost=$(replicas 3 | tail -2)", "lose $lost",
-		}, as: "%s | grep 'group 3 can go on'", repeat: true},
-		{at: "cluster recover 3", as: "echo 3 | %s"},
-		{at: "ringraft recover", before: []string{"lose n1 n2 n3 n4 n5"}, as: "echo n1 | %s"},
-		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy, "ringraft set greeting hello"}},
-		{at: "--resume", before: []string{"head -c $(($(wc -c <monday.ringraft) - 1)) monday.ringraft >monday.ringraft.part && rm monday.ringraft"}},
-		{at: "--every", before: []string{"mkdir /backups"}, as: "%s &", until: "ls /backups/*.ringraft"},
-		{at: "snapshot restore", before: []string{
-			"lose n1", "rm -r /var/lib/ringraft", "cluster 1 1 &", isHealthy,
-		}, as: "%s && ringraft get greeting"},
-		{at: "--replace", as: `ringraft cluster status | awk '$1 == "cluster" {print $2}' | %s`},
-		{at: "cluster status | head", varies: `(?s)^(healthy|degraded): .*`}, // the page shows a large cluster in trouble
 		{at: "--no-wait", anew: true, before: []string{"cluster 4 2 &", isHealthy}},
-		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
+		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy}},
 	},
 	"docs/outbox.md": {
 		{at: "--to https:", as: "%s --until-empty"},
@@ -125,6 +107,13 @@ var pageHints = map[string][]hint{
 			"ringraft outbox emit orders order:7 4",
 		}, as: "%s &", until: "grep order:7 sent"},
 		{at: "outbox status", repeat: true, varies: anyTime},
+	},
+	"docs/production.md": {
+		{at: "cert cluster", anew: true, before: []string{"PASSWORD=secret"}},
+		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
+		{at: "server --id n2", as: "%s &"},
+		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
+		{at: "get-master-addr-by-name", repeat: true, varies: `"[\d.]+"`},
 	},
 	"docs/queues.md": {
 		{at: "queue push", varies: anyJob},
@@ -153,14 +142,6 @@ var pageHints = map[string][]hint{
 		{at: "saga show", program: workOnSaga("order"), varies: anyTime},
 	},
 	"docs/scale.md": {{at: "cluster plan", anew: true}},
-	"docs/sentinel.md": {
-		{at: "ringraft server", anew: true, as: `"$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7411 &`, until: "redis-cli set a 1 | grep OK"},
-		{at: "cert cluster", anew: true, before: []string{"PASSWORD=secret"}},
-		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
-		{at: "server --id n2", as: "%s &"},
-		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
-		{at: "get-master-addr-by-name", repeat: true, varies: `"[\d.]+"`},
-	},
 	"docs/security.md": {
 		{at: "dev --secure", anew: true, as: "%s >dev.out &", until: `grep ^ready dev.out && (eval "$(grep export dev.out)"; ringraft set greeting hello)`},
 		{at: "cert ca", anew: true},
@@ -169,6 +150,27 @@ var pageHints = map[string][]hint{
 			"node 2 --init $(members 3) &", "node 3 --init $(members 3) &",
 		}, as: "%s --data n1 --init $(members 3) &", until: isHealthy},
 		{at: "server --id n4", as: "%s $(place 4) &", until: "ringraft cluster status | grep '^n4 *up'"},
+	},
+	"docs/settings.md": {
+		{at: "ringraft server", anew: true, as: `"$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7411 &`, until: "redis-cli set a 1 | grep OK"},
+	},
+	"docs/start.md": {
+		{at: "make run", anew: true, as: `grep -om1 'go build .*' "$REPO/Makefile"; ringraft dev --sentinel-port $((BASE + 25)) | tee dev.out &`, varies: `pid \d+`},
+		{at: "ttl code", varies: `^\d{1,5}$`},
+		{at: "cluster status", repeat: true},
+		{at: "curl -T", before: []string{`cp "$REPO/LICENSE" .`}},
+	},
+	"docs/troubleshooting.md": {
+		{at: "cluster status | head", varies: `(?s)^(healthy|degraded): .*`}, // the page shows a large cluster in trouble
+		{at: "cluster recover", anew: true, before: []string{
+			"cluster 5 3 &", isHealthy, "lost=$(replicas 3 | tail -2)", "lose $lost",
+		}, as: "%s | grep 'group 3 can recover'", repeat: true},
+		{at: "cluster recover 3", as: "echo 3 | %s"},
+		{at: "ringraft recover", before: []string{"lose n1 n2 n3 n4 n5"}, as: "echo n1 | %s"},
+	},
+	"docs/upgrade.md": {
+		{at: "cluster upgrade-check"},
+		{at: "cluster upgrade", as: "%s 2>&1 | grep 'nothing to upgrade'"}, // a new cluster has the highest level; see TestRollingUpgradeAndBack
 	},
 	"docs/recipes/cron.md":    {{at: "./report.sh", before: []string{"stub report.sh"}}},
 	"docs/recipes/fencing.md": {{at: "psql", before: []string{`stub psql 'test $2 = fence=1'`, "PATH=$PWD:$PATH"}}},

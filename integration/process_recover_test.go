@@ -15,7 +15,7 @@ func TestOneNodeGoesOnAfterTheOthersAreLost(t *testing.T) {
 	recovers := func(answer, want string) {
 		t.Helper()
 		_, said, code := ringraft.run([]byte(answer+"\n"), "recover", "--id", left.id, "--data", left.data)
-		if !strings.Contains(said, want) || (code == 0) != (want == "is given up") {
+		if !strings.Contains(said, want) || (code == 0) != (want == "is declared lost") {
 			t.Fatalf("recover: exit code %d, %s; want %q", code, said, want)
 		}
 	}
@@ -25,7 +25,7 @@ func TestOneNodeGoesOnAfterTheOthersAreLost(t *testing.T) {
 	c.nodes[1].kill()
 	c.nodes[2].kill()
 	recovers("no", "nothing was changed")
-	recovers("n1", "is given up")
+	recovers("n1", "is declared lost")
 	recovers("n1", "has not lost its majority")
 	left.start()
 	eventually(t, "n1 goes on alone", func() error {

@@ -328,7 +328,7 @@ func TestSimNoMajorityIsGivenUp(t *testing.T) {
 		c.halt("n2")
 		time.Sleep(time.Second)
 		if _, err := c.try(op.SetNode{Node: "n3", State: "lost"}, op.Local); err == nil || !strings.Contains(err.Error(), "has no majority without it; start the other nodes again") {
-			t.Errorf("n3 is given up while n2 is down: %v", err)
+			t.Errorf("n3 is declared lost while n2 is down: %v", err)
 		}
 		c.setNode("n2", "lost")
 	})

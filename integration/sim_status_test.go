@@ -145,7 +145,7 @@ func TestSimSettledMeansThatANodeCanBeRemoved(t *testing.T) {
 	})
 }
 
-// TestSimStatusNamesFaults of nodes, one after the other, and says what to do. They are those in docs/operations.md. For those of clients
+// TestSimStatusNamesFaults of nodes, one after the other, and says what to do. They are those in docs/troubleshooting.md. For those of clients
 // and certificates, see package server.
 func TestSimStatusNamesFaults(t *testing.T) {
 	t.Parallel()
@@ -169,9 +169,9 @@ func TestSimStatusNamesFaults(t *testing.T) {
 			{"a dead node", func() { c.halt("n3") }, func() { c.restart("n3") }, "degraded: n3 does not answer; start it again"},
 			{"a full disk", func() { n3.store.SetFull(errors.New("5 bytes are free")) }, func() { n3.store.SetFull(nil) }, "degraded: disk full on n3: free space there"},
 			{"no majority", func() { c.halt("n2"); c.halt("n3") }, func() { c.restart("n2"); c.restart("n3") }, "unavailable: groups 1 and meta have no majority: n2 and n3 do not answer; start them again"},
-			{"a slow disk", func() { n3.fault.Store(&slow) }, func() { n3.fault.Store(nil) }, "degraded: disk slow on n3: other nodes lead until it is well for a minute; check the disk"},
+			{"a slow disk", func() { n3.fault.Store(&slow) }, func() { n3.fault.Store(nil) }, "degraded: disk slow on n3: other nodes lead until it has been healthy for a minute; check the disk"},
 			{"a lagging replica", func() { c.halt("n3"); write(1000); n3.fault.Store(&slow); c.restart("n3") }, func() { n3.fault.Store(nil) }, "degraded: n3 has not caught up with group 1 yet: stop no other node"},
-			{"clocks apart", func() { ahead.Store(4000) }, func() { ahead.Store(0) }, "degraded: the clocks of n1 and n3 differ by seconds: set them right, by NTP"},
+			{"clocks apart", func() { ahead.Store(4000) }, func() { ahead.Store(0) }, "degraded: the clocks of n1 and n3 differ by seconds: synchronize them with NTP"},
 		} {
 			shows := func(want string) {
 				t.Helper()

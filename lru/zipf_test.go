@@ -127,7 +127,7 @@ func TestHintsComeCloseToExactLRU(t *testing.T) {
 	}
 }
 
-// TestS3FIFOHitsMoreOften compares the policies, with hints that come late. The table is in docs/decisions/0083-s3-fifo.md.
+// TestS3FIFOHitsMoreOften compares the policies, with hints that come late. See docs/decisions/0095-eviction-rules.md.
 func TestS3FIFOHitsMoreOften(t *testing.T) {
 	t.Parallel()
 	const keys, warmUp, reads = 40_000, 40_000, 120_000

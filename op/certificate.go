@@ -2,7 +2,7 @@ package op
 
 import "cmp"
 
-// Operations for certificates. See docs/decisions/0055-invitations.md.
+// Operations for certificates. See docs/decisions/0029-peer-port.md.
 
 // Invite lets the cluster keep the sealed certificate of a new node for TTL ms, until somebody accepts it.
 type Invite struct {

@@ -10,7 +10,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/tree"
 )
 
 // Element does a command on the elements of a collection, or on the bits of a string: see package collection. Result: see [Result.Elements]. Version is the collection's, if it has changed.
@@ -203,13 +202,11 @@ func (o Elements) read(v recordReader) Result {
 		res, _, _ := Element(o).onText(v, verb, nil)
 		return res
 	}
-	t, rec, err := collectionAt(v, o.Key, verb.Type, 0)
+	var answer collection.Answer
+	call, rec, err := o.run(v, verb, &answer)
 	if err != nil {
 		return Fail(err)
 	}
-	call := Element(o).call(t.Tree, v)
-	call.Type, call.Most = t.kind, maxElements
-	answer, _ := verb.Do(call, o.Args)
 	res := answerOf(answer, rec.Version, v)
 	switch _, writes := v.(Records); {
 	case res.Err != nil:
@@ -221,9 +218,37 @@ func (o Elements) read(v recordReader) Result {
 	return res
 }
 
-func (o Element) call(t *tree.Tree, v recordReader) *collection.Call {
-	return &collection.Call{Tree: t, Key: o.Key, Seed: o.Seed, Now: cmp.Or(o.Time, v.Now()), Uncorrected: uncorrected(v), LikeRedis: likeRedis(v)}
+// ReadAnswer is Read without the encoding, for a command on a collection. It reports false if Read might fail. The answer is valid as
+// long as the view, and until the next command in its [Workspace].
+func (o *Elements) ReadAnswer(v View, a *collection.Answer) bool {
+	verb := collection.Find(o.Name)
+	if verb == nil || verb.Type == collection.Text {
+		return false
+	}
+	_, _, err := o.run(v, verb, a)
+	return err == nil && a.Err == nil && len(a.Value)+bytesOf(a.List)+listHeads(a.List) <= MaxPayload
 }
+
+func (o *Elements) run(v recordReader, verb *collection.Verb, a *collection.Answer) (*collection.Call, Record, *Error) {
+	w := workspaceOf(v)
+	t, rec, err := w.open(v, o.Key, verb.Type, 0)
+	if err != nil {
+		return nil, rec, err
+	}
+	call := w.begin((*Element)(o), v)
+	call.Type, call.Most = t.kind, maxElements
+	*a, _ = verb.Do(call, o.Args)
+	return call, rec, nil
+}
+
+// prepare completes the call of a command, and returns it.
+func (o *Element) prepare(c *collection.Call, v recordReader) *collection.Call {
+	c.Key, c.Seed, c.Now, c.Uncorrected, c.LikeRedis = o.Key, o.Seed, cmp.Or(o.Time, v.Now()), uncorrected(v), likeRedis(v)
+	return c
+}
+
+// listHeads is how many bytes the encoding adds to a list, at most.
+func listHeads(list [][]byte) int { return 1 + 5*(1+len(list)) }
 
 // maxElements is how many elements a read answers with, at most. Each takes up to 100 bytes of memory while the answer is made.
 const maxElements = 1 << 20
@@ -248,8 +273,7 @@ func answerWithin(limit int, a collection.Answer, version uint64, v recordReader
 		res.Value = bytes.Clone(a.Value)
 	}
 	if a.Shape != collection.Number {
-		const heads = 5 // bytes in front of an element, at most
-		b := make([]byte, 0, 1+heads+bytesOf(a.List)+heads*len(a.List))
+		b := make([]byte, 0, bytesOf(a.List)+listHeads(a.List))
 		res.Detail = appendArray(append(b, byte(a.Shape)), len(a.List))
 		for _, e := range a.List {
 			if e == nil {
@@ -327,37 +351,56 @@ func (o Element) Apply(s State) (res Result) {
 		return o.applyToText(s, verb)
 	}
 	id := o.newID(s)
-	t, rec, err := collectionAt(s, o.Key, verb.Type, id)
+	w := workspaceOf(s)
+	t, rec, err := w.open(s, o.Key, verb.Type, id)
 	if err != nil {
 		return Fail(err)
 	}
-	call, grow := o.call(t.Tree, s), int64(0)
+	call, grow := w.begin(&o, s), int64(0)
 	if !verb.OnlyRemoves() {
 		grow = int64(2*bytesOf(o.Args)+64*len(o.Args)+verb.Grows(call, o.Args)) + splitRoom
 	}
-	end := t.lastEnd()
-	err = s.Surely(grow, func() {
-		call.Token = s.LastVersion(SlotOf(o.Key)) + 1
-		answer, changed := verb.Do(call, o.Args)
-		if res = answerOf(answer, rec.Version, s); !changed || res.Err != nil {
-			return
-		}
-		root, last := t.encode(), t.lastEnd() // saving may move what the tree refers to
-		t.pages.save(s)
-		if t.Len() == 0 {
-			res.Version, _ = s.Remove(o.Key)
-			return
-		}
-		if rec.Deadline == 0 || rec.Deadline == end { // nobody has set another one
-			rec.Deadline = last
-		}
-		res.Version, _, _ = s.Store(o.Key, Record{Value: root, Deadline: rec.Deadline, Protected: true, Tree: true})
-		if !rec.Tree && s.Corrected() {
-			s.Raise(SlotOf(o.Key), id) // in a rehearsal, Store takes no version, but a Prepare keeps the id
-		}
-	})
-	if err != nil {
+	w.write = elementWrite{state: s, verb: verb, args: o.Args, tree: t, old: rec, call: call}
+	if rec.Deadline != 0 && rec.Deadline != t.lastEnd(call) {
+		w.write.deadline = rec.Deadline
+	}
+	if w.runWrite == nil {
+		w.runWrite = w.write.run
+	}
+	if err := s.Surely(grow, w.runWrite); err != nil {
 		return Fail(err)
 	}
-	return res
+	return w.write.result
+}
+
+// elementWrite is the part of an [Element] that runs when there is room.
+type elementWrite struct {
+	state    State
+	verb     *collection.Verb
+	args     [][]byte
+	call     *collection.Call
+	tree     treeRecord
+	old      Record
+	deadline int64 // that somebody has set, or 0
+	result   Result
+}
+
+func (e *elementWrite) run() {
+	s, t, key, res := e.state, &e.tree, e.call.Key, &e.result
+	e.call.Token = s.LastVersion(t.pages.slot) + 1
+	answer, changed := e.verb.Do(e.call, e.args)
+	if *res = answerOf(answer, e.old.Version, s); !changed || res.Err != nil {
+		return
+	}
+	// Saving may move what the tree refers to.
+	next := Record{Value: t.encode(), Deadline: cmp.Or(e.deadline, t.lastEnd(e.call)), Protected: true, Tree: true}
+	t.pages.save(s)
+	if t.Len() == 0 {
+		res.Version, _ = s.Remove(key)
+		return
+	}
+	res.Version, _, _ = s.Store(key, next)
+	if !e.old.Tree && s.Corrected() {
+		s.Raise(t.pages.slot, t.pages.id) // in a rehearsal, Store takes no version, but a Prepare keeps the id
+	}
 }

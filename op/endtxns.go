@@ -1,7 +1,7 @@
 package op
 
 // EndTxns tells a home group that transactions have ended in all their groups. Of each, the group only remembers the outcome, for clients
-// that have lost the answer. See docs/decisions/0084-many-transactions.md.
+// that have lost the answer. See docs/decisions/0011-cross-group-transactions.md.
 type EndTxns struct{ Txns []EndedTxn }
 
 // EndedTxn is a transaction that no group has to do anything for.

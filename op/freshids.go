@@ -7,7 +7,7 @@ import (
 )
 
 // After a restore or a recovery, a group has forgotten numbers that it gave out, but others still know them. So all of its counters skip
-// to a floor above them. See docs/decisions/0088-fresh-ids.md.
+// to a floor above them. See docs/decisions/0047-backups.md.
 
 // floorKey is the key of a record that each group has after its first restore or recovery, whatever slots it owns.
 var floorKey = AttachedKey(0, TermKind, []byte("floor"))

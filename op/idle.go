@@ -44,8 +44,9 @@ func (o Element) Idle(v View) (Result, bool) {
 	if rec, found := v.Lookup(o.Key); found {
 		return Fail(ErrWrongType), !rec.Tree
 	}
-	t, _, _ := collectionAt(v, o.Key, verb.Type, 0)
-	answer, changed := verb.Do(o.call(t.Tree, v), o.Args)
+	var w Workspace
+	_, _ = w.openRoot(nil, false, verb.Type) // it is empty, so it has no wrong type
+	answer, changed := verb.Do(w.begin(&o, v), o.Args)
 	return answerOf(answer, 0, v), !changed
 }
 

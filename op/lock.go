@@ -11,7 +11,7 @@ import (
 // happen when a lease ends. The record ends some time after the last lease.
 //
 // A lock has units. An exclusive lock takes all of them, a shared one takes one. So a semaphore is a lock
-// with few units. See docs/decisions/0043-locks.md.
+// with few units. See docs/decisions/0044-fencing.md.
 
 const (
 	// MinLease and MaxLease are the shortest and the longest lease of a lock, in ms.

@@ -1,5 +1,7 @@
 package op
 
+import "github.com/ringraft/ringraft/collection"
+
 // Lookup is a [Get], or a command on the elements at a key, for those who answer many at a time. Its level is Local, Session or Fresh, or
 // Linearizable if the state is known to show the latest.
 type Lookup struct {
@@ -7,10 +9,12 @@ type Lookup struct {
 	Slot uint16 // of the key
 	// Elements is the command on the elements. nil is a Get.
 	Elements *Elements
-	Epoch    uint64 // of the caller's map, as in a Request
-	Bound    uint64 // the log index that the answer shows at least; 0 is any, as at level Local
-	Fresh    bool   // the level is Fresh, without a Bound
-	Now      int64  // the time by which deadlines are judged at level Linearizable, in ms since the Unix epoch; 0 at other levels
+	// Answer gets the answer of Elements, unless it is nil. The result then has only Index and Found. Both are valid equally long.
+	Answer *collection.Answer
+	Epoch  uint64 // of the caller's map, as in a Request
+	Bound  uint64 // the log index that the answer shows at least; 0 is any, as at level Local
+	Fresh  bool   // the level is Fresh, without a Bound
+	Now    int64  // the time by which deadlines are judged at level Linearizable, in ms since the Unix epoch; 0 at other levels
 }
 
 // Looker answers simple reads at once, many at a time.

@@ -27,20 +27,19 @@ func (o Element) CheckOnPages(l Limits) *Error {
 //
 // If the command has changed something, it has also changed p, and next is the new root. Its Value is nil if no element is left.
 func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
-	verb, drafts := collection.Find(o.Name), &pages{outside: p}
-	t, ok := openTree(rec, drafts)
-	switch {
-	case !found:
-		t = treeRecord{Tree: tree.New(drafts), kind: verb.Type, pages: drafts}
-	case !ok || t.kind != verb.Type && verb.Type != collection.Any:
+	verb := collection.Find(o.Name)
+	w := new(Workspace) // p keeps its pages
+	w.pages.outside = p
+	t, wrong := w.openRoot(&rec, found, verb.Type)
+	if wrong != nil {
 		if err := verb.Check(o.Args); err != nil { // Redis looks at the arguments first
 			return Fail(failed(err)), rec, false
 		}
 		return Fail(ErrWrongType), rec, false
 	}
-	call, end := o.call(t.Tree, r), int64(0)
+	call, end := w.begin(&o, r), int64(0)
 	if call.Type, call.AnyLayout = t.kind, true; verb.Writes() {
-		end = t.lastEnd()
+		end = t.lastEnd(call)
 	} else {
 		call.Most = 2 * maxElements // a million members with their scores
 	}
@@ -53,13 +52,13 @@ func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res R
 	}
 	next = Record{Value: t.encode(), Deadline: rec.Deadline, Protected: true, Tree: true}
 	if rec.Deadline == 0 || rec.Deadline == end { // nobody has set another one
-		next.Deadline = t.lastEnd()
+		next.Deadline = t.lastEnd(call)
 	}
-	for _, number := range drafts.changed {
-		if page := drafts.drafts[number]; page != nil {
-			p.SetPage(number, page)
+	for _, d := range w.pages.drafts {
+		if d.page != nil {
+			p.SetPage(d.number, d.page)
 		} else {
-			p.RemovePage(number)
+			p.RemovePage(d.number)
 		}
 	}
 	return res, next, true

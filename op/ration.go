@@ -31,7 +31,7 @@ func RationOf(r *Record, grown int64) Ration {
 
 // A lock of a Redis client is a short value that ends soon, and was set only because its key did not exist. A cached value may look the
 // same. Therefore locks have these limits. All replicas must have the same ones, so another limit needs a new feature level. See
-// docs/decisions/0030-locks-of-redis-clients.md.
+// docs/decisions/0095-eviction-rules.md.
 const (
 	// MaxLockToken is the length of the longest value of such a lock, in bytes.
 	MaxLockToken = 128

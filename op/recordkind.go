@@ -114,9 +114,12 @@ const attachedHead = len(attachedPrefix) + 3
 
 // AttachedKey returns the key of the attached record of a kind and name in slot.
 func AttachedKey(slot uint16, kind RecordKind, name []byte) []byte {
-	b := make([]byte, 0, attachedHead+len(name))
+	return append(appendAttachedHead(make([]byte, 0, attachedHead+len(name)), slot, kind), name...)
+}
+
+func appendAttachedHead(b []byte, slot uint16, kind RecordKind) []byte {
 	b = binary.BigEndian.AppendUint16(append(b, attachedPrefix...), slot)
-	return append(append(b, kindLetters[kind-MediaKind]), name...)
+	return append(b, kindLetters[kind-MediaKind])
 }
 
 // MediaKey returns the key of the record that holds the media type of the value at key.

@@ -144,13 +144,12 @@ func (o Rewrite) Apply(s State) (res Result) {
 	res.Err = s.Surely(grow, func() {
 		for i := range o.Pages {
 			p := &o.Pages[i]
-			key := at.key(p.Number)
-			if p.size() == 0 {
-				s.Remove(key)
-				continue
+			var page []byte
+			if p.size() > 0 {
+				old, _ := s.Peek(at.key(p.Number))
+				page = p.of(old.Value)
 			}
-			old, _ := s.Peek(key)
-			_, _, _ = s.Store(key, Record{Value: p.of(old.Value), Protected: true}) // there is room
+			at.store(s, p.Number, page)
 		}
 		old, _ := s.Peek(o.Key)
 		root := o.Root.of(old.Value)

@@ -163,7 +163,7 @@ type GroupSettings struct {
 	Eviction Eviction
 	// Corrected turns on fixes that change states or results. docs/decisions/0035-feature-levels.md lists them.
 	Corrected bool
-	// LikeRedis turns on the fixes of the feature level of this name. See docs/decisions/0092-order-of-small-collections.md.
+	// LikeRedis turns on the fixes of the feature level of this name. See docs/decisions/0060-collections.md.
 	LikeRedis bool
 	// Rules need the feature level MemoryRules. Packed does not have them.
 	Rules GroupRules
@@ -175,7 +175,7 @@ type Eviction uint8
 const (
 	// EvictLRU evicts the least recently used record.
 	EvictLRU Eviction = iota
-	// EvictS3FIFO evicts records that are asked for only once before others. See docs/decisions/0083-s3-fifo.md.
+	// EvictS3FIFO evicts records that are asked for only once before others. See docs/decisions/0095-eviction-rules.md.
 	EvictS3FIFO
 )
 

@@ -12,7 +12,7 @@ func (o Element) onText(v recordReader, verb *collection.Verb, draft func(key, v
 	if rec.Tree {
 		return Fail(ErrWrongType), rec, false
 	}
-	c := o.call(nil, v)
+	c := o.prepare(new(collection.Call), v)
 	c.Text, c.Exists = rec.Value, found
 	if draft != nil {
 		c.Draft = func(from, size int) []byte { return draft(o.Key, rec.Value, from, size) }

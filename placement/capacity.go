@@ -54,7 +54,7 @@ func ParseCapacity(s string) (int64, error) {
 	}[strings.ToLower(s[len(digits):])]
 	switch n, err := strconv.ParseUint(digits, 10, 64); {
 	case err != nil || unit == 0:
-		return 0, fmt.Errorf("%.40q is no size: write a whole number of bytes, or one with a unit, as 100mb or 2gb", s)
+		return 0, fmt.Errorf("%.40q is not a size: write a whole number of bytes, or one with a unit, as 100mb or 2gb", s)
 	case n == 0:
 		return MaxCapacity, nil
 	case n > MaxCapacity/unit || n*unit < MinCapacity:

@@ -19,6 +19,19 @@ func (m Map) WithNode(n Node) Map {
 	return m
 }
 
+// WithOneLeader gives all groups of a first map the same order of preference, if each is on all nodes. Their entries then share
+// messages and syncs. See docs/decisions/0098-one-leader.md.
+func (m Map) WithOneLeader() Map {
+	if len(m.Nodes) > m.Copies {
+		return m
+	}
+	m.Groups = slices.Clone(m.Groups)
+	for i := range m.Groups {
+		m.Groups[i].Replicas = slices.Clone(m.Groups[0].Replicas)
+	}
+	return m
+}
+
 // WithPreferred makes node the preferred leader of group. The other replicas keep their order. It
 // refuses unknown groups, and nodes without a vote in the group.
 func (m Map) WithPreferred(group uint64, node string) (Map, error) {

@@ -62,7 +62,7 @@ func (e Event) String() string {
 	case NodeLeaving:
 		return e.Node + " is leaving"
 	case NodeStaying:
-		return e.Node + " stays after all"
+		return e.Node + " is no longer leaving"
 	case NodeRemoved:
 		return e.Node + " was removed"
 	case ChangeBegun:
@@ -70,7 +70,7 @@ func (e Event) String() string {
 	case ChangeDone:
 		return "done: " + e.GroupChange.String()
 	case GroupRecovered:
-		return fmt.Sprintf("group %d goes on from its replica on %s, since the others were lost", e.Group, e.Node)
+		return fmt.Sprintf("group %d recovers from its replica on %s, since the others were lost", e.Group, e.Node)
 	case LevelRaised:
 		return "the feature level is " + e.Value + " now"
 	case SettingChanged:
@@ -92,12 +92,12 @@ func (e Event) String() string {
 	case Flushed:
 		return fmt.Sprintf("%s by user %q from %s", e.Value, e.User, e.Client)
 	case NodeLost:
-		text = e.Node + " is given up"
+		text = e.Node + " is declared lost"
 	case ChangeGivenUp:
-		text = fmt.Sprintf("group %d: the new replica on %s is given up", e.Group, e.To)
+		text = fmt.Sprintf("group %d: the new replica on %s is abandoned", e.Group, e.To)
 		switch {
 		case len(e.Nodes) > 0:
-			text = fmt.Sprintf("group %d is not divided now", e.Group)
+			text = fmt.Sprintf("split of group %d aborted", e.Group)
 		case e.To == "":
 			text = fmt.Sprintf("group %d: the reader on %s stays for now", e.Group, e.From)
 		}

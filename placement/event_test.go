@@ -25,7 +25,7 @@ func TestEventsSayWhatHasChanged(t *testing.T) {
 	restoring := must(first.WithRestore())
 	child := Child{Replicas: []Replica{{Node: "n1"}, {Node: "n2"}, {Node: "n4"}}}
 	dividing := must(first.WithChange(1, Change{Child: &child, Why: "a node would have no replica"}))
-	division := "group 1 gives half of its slots to a new group on n1, n2, n4, because a node would have no replica"
+	division := "splitting group 1 onto n1, n2, n4 (a node would have no replica)"
 	move := "group 1: the replica on " + from.Node + ", which is leaving, moves to n4"
 	for name, test := range map[string]struct {
 		before, after Map
@@ -37,20 +37,20 @@ func TestEventsSayWhatHasChanged(t *testing.T) {
 		"a preferred leader":             {first, must(first.WithPreferred(1, group.Replicas[1].Node)), "", nil},
 		"a new node":                     {first, must(first.WithJoined(Node{ID: "n5"})), "", []string{"n5 has joined"}},
 		"a node that leaves":             {first, must(first.WithState("n2", Leaving)), "", []string{"n2 is leaving"}},
-		"a node that stays":              {must(first.WithState("n2", Leaving)), must(must(first.WithState("n2", Leaving)).WithState("n2", Member)), "", []string{"n2 stays after all"}},
-		"a silent node":                  {first, must(first.WithState("n2", Lost)), "it has been silent for 10 min", []string{"n2 is given up: it has been silent for 10 min"}},
-		"a node that an operator lost":   {first, must(first.WithState("n2", Lost)), "", []string{"n2 is given up"}},
+		"a node that stays":              {must(first.WithState("n2", Leaving)), must(must(first.WithState("n2", Leaving)).WithState("n2", Member)), "", []string{"n2 is no longer leaving"}},
+		"a silent node":                  {first, must(first.WithState("n2", Lost)), "it has been silent for 10 min", []string{"n2 is declared lost: it has been silent for 10 min"}},
+		"a node that an operator lost":   {first, must(first.WithState("n2", Lost)), "", []string{"n2 is declared lost"}},
 		"a new node with an old name":    {must(first.WithState("n2", Lost)), must(must(first.WithState("n2", Lost)).WithJoined(Node{ID: "n2", Incarnation: "b"})), "", []string{"n2 has joined"}},
 		"a node that is gone":            {must(first.WithJoined(Node{ID: "n5"})), first, "", []string{"n5 was removed"}},
 		"a change that begins":           {first, moving, "", []string{move}},
 		"a change that is done":          {moving, moving.WithoutChange(1, change, true), "", []string{"done: " + move}},
-		"a change without progress":      {moving, moving.WithoutChange(1, change, false), "it made no progress for 5 min", []string{"group 1: the new replica on n4 is given up: it made no progress for 5 min"}},
-		"a change to a node that leaves": {moving, must(moving.WithState("n4", Leaving)), "", []string{"n4 is leaving", "group 1: the new replica on n4 is given up: n4 is leaving"}},
+		"a change without progress":      {moving, moving.WithoutChange(1, change, false), "it made no progress for 5 min", []string{"group 1: the new replica on n4 is abandoned: it made no progress for 5 min"}},
+		"a change to a node that leaves": {moving, must(moving.WithState("n4", Leaving)), "", []string{"n4 is leaving", "group 1: the new replica on n4 is abandoned: n4 is leaving"}},
 		"a split that begins":            {first, dividing, "", []string{division}},
 		"a split that is done":           {dividing, dividing.WithChild(1, change, true, 9), "", []string{"done: " + division}},
-		"a split that is given up":       {dividing, dividing.WithChild(1, change, false, 0), "the new group does not answer", []string{"group 1 is not divided now: the new group does not answer"}},
-		"a split to a node that leaves":  {dividing, must(dividing.WithState("n4", Leaving)), "", []string{"n4 is leaving", "group 1 is not divided now: n4 is leaving"}},
-		"a recovered group":              {first, must(first.WithRecovered(1, from.Node)), "", []string{"group 1 goes on from its replica on " + from.Node + ", since the others were lost"}},
+		"a split that is given up":       {dividing, dividing.WithChild(1, change, false, 0), "the new group does not answer", []string{"split of group 1 aborted: the new group does not answer"}},
+		"a split to a node that leaves":  {dividing, must(dividing.WithState("n4", Leaving)), "", []string{"n4 is leaving", "split of group 1 aborted: n4 is leaving"}},
+		"a recovered group":              {first, must(first.WithRecovered(1, from.Node)), "", []string{"group 1 recovers from its replica on " + from.Node + ", since the others were lost"}},
 		"a restore":                      {first, restoring, "", []string{"a backup is being restored"}},
 		"a restore that is done":         {restoring, restoring.WithoutRestore(restoring.Epoch, true), "", []string{"done: all records are those of the backup"}},
 		"a restore that is given up":     {restoring, restoring.WithoutRestore(restoring.Epoch, false), "", []string{"the backup is not restored; no record has changed"}},

@@ -41,13 +41,13 @@ func (c GroupChange) String() string {
 	what := cmp.Or(c.What, "replica")
 	switch {
 	case len(c.Nodes) > 0:
-		return fmt.Sprintf("group %d gives half of its slots to a new group on %s, because %s", c.Group, strings.Join(c.Nodes, ", "), c.Why)
+		return fmt.Sprintf("splitting group %d onto %s (%s)", c.Group, strings.Join(c.Nodes, ", "), c.Why)
 	case c.From == "":
 		return fmt.Sprintf("group %d, which %s, gets one on %s", c.Group, c.Why, c.To)
 	case c.From == c.To:
-		return fmt.Sprintf("group %d: the %s on %s, which %s, is made anew", c.Group, what, c.From, c.Why)
+		return fmt.Sprintf("group %d: the %s on %s, which %s, is rebuilt", c.Group, what, c.From, c.Why)
 	case c.To == "":
-		return fmt.Sprintf("group %d: the %s on %s, which %s, goes", c.Group, what, c.From, c.Why)
+		return fmt.Sprintf("group %d: the %s on %s, which %s, is removed", c.Group, what, c.From, c.Why)
 	}
 	return fmt.Sprintf("group %d: the %s on %s, which %s, moves to %s", c.Group, what, c.From, c.Why, c.To)
 }

@@ -48,7 +48,7 @@ func (m Map) WithJoined(n Node) (Map, error) {
 	case found && m.Nodes[i].Incarnation == n.Incarnation && m.Nodes[i].State != Lost:
 		return m, nil // it asks again
 	case found && m.Nodes[i].State != Lost:
-		return m, refuse("id", "%s is in the cluster with another data directory; if that is gone, type ringraft cluster replace %s", n.ID, n.ID)
+		return m, refuse("id", "%s is in the cluster with another data directory; if that is gone, run ringraft cluster replace %s", n.ID, n.ID)
 	case found && m.Nodes[i].Incarnation == n.Incarnation:
 		return m, refuse("id", "%s was replaced; it must come back with an empty data directory", n.ID)
 	case !found && len(m.Nodes) >= MaxNodes:
@@ -69,7 +69,7 @@ func (m Map) WithState(node string, s NodeState) (Map, error) {
 	case m.Nodes[i].State == s:
 		return m, nil
 	case m.Nodes[i].State == Lost:
-		return m, refuse("node", "%s is being replaced; start it with an empty data directory and --join, or type ringraft cluster remove %s", node, node)
+		return m, refuse("node", "%s is being replaced; start it with an empty data directory and --join, or run ringraft cluster remove %s", node, node)
 	}
 	m.Nodes = slices.Clone(m.Nodes)
 	m.Nodes[i].State = s
@@ -90,11 +90,11 @@ func (m Map) WithoutNode(node string) (Map, error) {
 	}
 	for _, g := range m.Groups {
 		if _, found := g.Member(node); found || g.Change.adds(node) {
-			return m, refuse("node", "%s still has a replica of group %d: type ringraft cluster drain %s first, or replace if it is lost", node, g.ID, node)
+			return m, refuse("node", "%s still has a replica of group %d: run ringraft cluster drain %s first, or replace if it is lost", node, g.ID, node)
 		}
 	}
 	if slices.Contains(m.Voters(), node) {
-		return m, refuse("node", "%s still votes in the meta group: type ringraft cluster drain %s first, or replace if it is lost", node, node)
+		return m, refuse("node", "%s still votes in the meta group: run ringraft cluster drain %s first, or replace if it is lost", node, node)
 	}
 	m.Nodes = slices.Delete(slices.Clone(m.Nodes), i, i+1)
 	m.Epoch++

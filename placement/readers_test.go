@@ -105,9 +105,9 @@ func TestEventsOfReaders(t *testing.T) {
 		"readers of each group in zone far: 0":                                                {wished, first},
 		"group 1, which has too few readers in zone far, gets one on b":                       {wished, adding},
 		"done: group 1, which has too few readers in zone far, gets one on b":                 {adding, added},
-		"group 1: the new replica on b is given up":                                           {adding, adding.WithoutChange(1, adding.Epoch, false)},
-		"group 1: the reader on b, which is one too many in its zone, goes":                   {added, dropping},
-		"done: group 1: the reader on b, which is one too many in its zone, goes":             {dropping, dropping.WithoutChange(1, dropping.Epoch, true)},
+		"group 1: the new replica on b is abandoned":                                          {adding, adding.WithoutChange(1, adding.Epoch, false)},
+		"group 1: the reader on b, which is one too many in its zone, is removed":             {added, dropping},
+		"done: group 1: the reader on b, which is one too many in its zone, is removed":       {dropping, dropping.WithoutChange(1, dropping.Epoch, true)},
 		"group 1: the reader on b stays for now":                                              {dropping, dropping.WithoutChange(1, dropping.Epoch, false)},
 		"group 1: the vote on " + voter.Node + ", which is in a zone for readers, moves to c": {first, keeping},
 	} {

@@ -5,7 +5,7 @@ import "slices"
 // WithRestore begins a restore, whose id is the new epoch. An earlier one that has not ended is given up.
 func (m Map) WithRestore() (Map, error) {
 	if slices.ContainsFunc(m.Groups, Group.Dividing) {
-		return m, refuse("restore", "cannot begin while a group is being divided; try again when cluster status says that it is done")
+		return m, refuse("restore", "cannot begin while a group is being split; try again when cluster status says that it is done")
 	}
 	m.Epoch++
 	m.Restoring = m.Epoch

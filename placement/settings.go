@@ -32,7 +32,7 @@ type Settings struct {
 	KeyEvents int64 `codec:"key_events,omitempty"`
 	// Unbalanced is 1 if no replica moves just to make loads even, or to be in another zone than the others.
 	Unbalanced int64 `codec:"unbalanced,omitempty"`
-	// Durability is what acknowledged writes survive, see docs/decisions/0085-durability.md. 0 is power cuts.
+	// Durability is what acknowledged writes survive, see docs/decisions/0016-log.md. 0 is power cuts.
 	Durability int64 `codec:"durability,omitempty"`
 	// Eviction says which records a full group evicts first. It is an op.Eviction.
 	Eviction int64 `codec:"eviction,omitempty"`
@@ -91,12 +91,12 @@ func settings() []setting {
 			field: func(s *Settings) *int64 { return &s.MaxBytes },
 		},
 		{
-			name: "max-value-bytes", meaning: "bytes of the longest value",
+			name: "max-value-bytes", meaning: "maximum value size",
 			least: 1, most: 16 << 20, usual: 16 << 20,
 			field: func(s *Settings) *int64 { return &s.MaxValueBytes },
 		},
 		{
-			name: "read-leases", meaning: "whether replicas may answer the latest from memory; writes then wait for replicas that are read from",
+			name: "read-leases", meaning: "whether followers serve fresh reads under a lease; writes then wait for them",
 			words: []string{"on", "off"}, most: 1, since: 2,
 			field: func(s *Settings) *int64 { return &s.NoLeases },
 		},
@@ -111,7 +111,7 @@ func settings() []setting {
 			field: func(s *Settings) *int64 { return &s.MoveRate },
 		},
 		{
-			name: "notify-keyspace-events", meaning: "the changes of keys that Redis clients are notified of",
+			name: "notify-keyspace-events", meaning: "keyspace notifications for Redis clients",
 			isLetters: true, most: 1<<len(keyEventLetters) - 1, since: 21,
 			field: func(s *Settings) *int64 { return &s.KeyEvents },
 		},
@@ -121,7 +121,7 @@ func settings() []setting {
 			field: func(s *Settings) *int64 { return &s.Unbalanced },
 		},
 		{
-			name: "durability", meaning: "what acknowledged writes survive: power cuts (disk), the end of all processes (os), or that of a minority (memory)",
+			name: "durability", meaning: "what acknowledged writes survive: power cuts (disk), a crash of all processes (os), or of a minority (memory)",
 			words: []string{"disk", "os", "memory"}, most: 2, since: 31,
 			field: func(s *Settings) *int64 { return &s.Durability },
 		},

@@ -39,7 +39,7 @@ func TestSetRefuses(t *testing.T) {
 	tests := []struct{ name, value, field, bound string }{
 		{"max-bytes", "1048575", "max-bytes", "between 1MiB and 1PiB"},
 		{"max-bytes", "1125899906842625", "max-bytes", "between 1MiB and 1PiB"},
-		{"max-bytes", "plenty", "max-bytes", "no size"},
+		{"max-bytes", "plenty", "max-bytes", "not a size"},
 		{"max-value-bytes", "0", "max-value-bytes", "between 1 and 16MiB"},
 		{"max-value-bytes", "16777217", "max-value-bytes", "between 1 and 16MiB"},
 		{"replace-after", "721h", "replace-after", "is 721h0m0s; it must lie between 1m and 720h"},

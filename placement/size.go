@@ -22,7 +22,7 @@ func ParseSize(s string) (int64, error) {
 	n, err := strconv.ParseUint(digits, 10, 64)
 	switch {
 	case !known, err != nil && !errors.Is(err, strconv.ErrRange):
-		return 0, fmt.Errorf("%.40q is no size: write a whole number of bytes, or one with a unit (powers of 1024), as 64k, 256MiB or 1GiB", s)
+		return 0, fmt.Errorf("%.40q is not a size: write a whole number of bytes, or one with a unit (powers of 1024), as 64k, 256MiB or 1GiB", s)
 	case err != nil, n > math.MaxInt64>>shift:
 		return 0, fmt.Errorf("%.40q is over the limit of a signed 64-bit number of bytes", s)
 	}

@@ -27,11 +27,11 @@ func TestParseSize(t *testing.T) {
 func TestParseSizeRefuses(t *testing.T) {
 	t.Parallel()
 	tests := map[string]string{
-		"": "no size", "k": "no size", "GiB": "no size", "-1": "no size", "+1": "no size", "1.5GiB": "no size",
-		"1 GiB": "no size", " 1": "no size", "1e6": "no size", "0x10": "no size", "1_000": "no size", "١": "no size",
-		"1MB": "no size", "1kB": "no size", "1E": "no size", "1ib": "no size", "1KiBs": "no size", "1Kii": "no size", "1BB": "no size",
+		"": "not a size", "k": "not a size", "GiB": "not a size", "-1": "not a size", "+1": "not a size", "1.5GiB": "not a size",
+		"1 GiB": "not a size", " 1": "not a size", "1e6": "not a size", "0x10": "not a size", "1_000": "not a size", "١": "not a size",
+		"1MB": "not a size", "1kB": "not a size", "1E": "not a size", "1ib": "not a size", "1KiBs": "not a size", "1Kii": "not a size", "1BB": "not a size",
 		"9223372036854775808": "over the limit", "18446744073709551616": "over the limit", "8192P": "over the limit", "99999999999999999999k": "over the limit",
-		"99999999999999999999MB": "no size",
+		"99999999999999999999MB": "not a size",
 	}
 	for s, want := range tests {
 		if got, err := placement.ParseSize(s); err == nil || got != 0 || !strings.Contains(err.Error(), want) {

@@ -168,7 +168,7 @@ func (p *planner) divide() bool {
 	}
 	switch {
 	case groups < p.Wanted:
-		why = fmt.Sprintf("the cluster is to have %d groups", p.Wanted)
+		why = fmt.Sprintf("target: %d groups", p.Wanted)
 	case groups*p.WantedCopies() < members:
 		why = "a node would have no replica"
 	default:

@@ -112,7 +112,7 @@ func (m Map) Risks(changes []Proposal, r Report) (risks []string) {
 		}
 	}
 	if len(stuck) > 0 {
-		risks = append(risks, "no majority, so no change before that is mended: groups "+strings.Join(stuck, ", "))
+		risks = append(risks, "no majority, so no change until that is fixed: groups "+strings.Join(stuck, ", "))
 	}
 	if len(bare) > 0 {
 		risks = append(risks, "no writes if one more node fails before the end: groups "+strings.Join(bare, ", "))

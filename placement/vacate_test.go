@@ -73,7 +73,7 @@ func TestRisksOfChanges(t *testing.T) {
 	}{
 		{nil, nil},
 		{[]string{in[0].Node}, []string{"no writes if one more node fails before the end: groups 1"}},
-		{[]string{in[0].Node, in[1].Node}, []string{"no majority, so no change before that is mended: groups 1"}},
+		{[]string{in[0].Node, in[1].Node}, []string{"no majority, so no change until that is fixed: groups 1"}},
 		{[]string{to}, []string{"not ready for replicas now, see ringraft cluster status: " + to}},
 	} {
 		r := placement.Report{Silent: map[string]bool{}}

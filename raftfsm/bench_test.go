@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -220,10 +221,10 @@ func BenchmarkElements(b *testing.B) {
 		args       [][]byte
 	}{{"hset", "hget", [][]byte{[]byte("1")}}, {"rpush", "lrange", [][]byte{[]byte("0"), []byte("9")}}, {"zadd", "zrange", [][]byte{[]byte("0"), []byte("9")}}} {
 		b.Run(bc.name, func(b *testing.B) {
-			asked := make([]op.Lookup, collections)
+			asked, a := make([]op.Lookup, collections), new(collection.Answer)
 			for i := range asked {
 				key := fmt.Append(nil, bc.made, i)
-				asked[i] = op.Lookup{Key: key, Slot: op.SlotOf(key), Elements: &op.Elements{Key: key, Name: []byte(bc.name), Args: bc.args}}
+				asked[i] = op.Lookup{Key: key, Slot: op.SlotOf(key), Elements: &op.Elements{Key: key, Name: []byte(bc.name), Args: bc.args}, Answer: a}
 			}
 			var l Lookups
 			b.ReportAllocs()
@@ -233,7 +234,7 @@ func BenchmarkElements(b *testing.B) {
 					l.Add(f, &asked[n*7919%collections], nil)
 					n++
 				}
-				if l.Read(1, func(_ int, res *op.Result) bool { return len(res.Detail) > 0 }) != together {
+				if l.Read(1, func(int, *op.Result) bool { return a.Found || len(a.List) > 0 }) != together {
 					b.Fatal("some have no answer")
 				}
 			}

@@ -6,7 +6,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// databases counts the keys with the prefixes @db1: to @db15:, see docs/decisions/0066-databases.md. The counts follow from the
+// databases counts the keys with the prefixes @db1: to @db15:, see docs/decisions/0089-executor.md. The counts follow from the
 // records, so neither snapshots nor digests have them.
 type databases op.DatabaseCounts
 

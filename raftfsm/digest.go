@@ -75,6 +75,22 @@ func itemTerms(slot uint16, key, value uint64, it lru.Item) uint64 {
 type valueHash struct {
 	value  []byte // the last large one, or nil
 	digest xxhash.Digest
+	recent [256]struct{ stamp, hash uint64 } // of the last stored records. No two changes have the same stamp
+}
+
+// remember notes the hash of the value that was stored with a stamp, and returns it.
+func (h *valueHash) remember(stamp, hash uint64) uint64 {
+	r := &h.recent[uint8(stamp)]
+	r.stamp, r.hash = stamp, hash
+	return hash
+}
+
+// ofStored is of for the value of an existing record.
+func (h *valueHash) ofStored(it *lru.Item) uint64 {
+	if r := &h.recent[uint8(it.Stamp)]; r.stamp == it.Stamp {
+		return r.hash
+	}
+	return h.of(it.Value)
 }
 
 func (h *valueHash) of(value []byte) uint64 {

@@ -9,7 +9,7 @@ import (
 )
 
 // What a group keeps of transactions that have ended in all their groups, for clients that have lost the answer. There can be hundreds of
-// thousands of them. So they take little memory, and have no pointers. See docs/decisions/0084-many-transactions.md.
+// thousands of them. So they take little memory, and have no pointers. See docs/decisions/0011-cross-group-transactions.md.
 
 const (
 	// endedCost is what an ended transaction costs in logical bytes: about what it takes in memory.

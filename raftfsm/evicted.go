@@ -11,7 +11,7 @@ import (
 
 // With S3-FIFO, a group remembers which new records it has evicted. If such a key comes back, its record counts as used. The lists of
 // these keys are attached records, so snapshots, digests and splits need nothing new. They do not count for max-bytes: otherwise an eviction
-// could need room. See docs/decisions/0083-s3-fifo.md.
+// could need room. See docs/decisions/0095-eviction-rules.md.
 
 // evictRecord evicts a record, and remembers its key if the policy wants that.
 func (s *state) evictRecord(victim *lru.Ref) {

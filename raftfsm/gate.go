@@ -1,6 +1,8 @@
 package raftfsm
 
 import (
+	"bytes"
+
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/lru"
@@ -26,7 +28,7 @@ const (
 // whys are the causes as the feed tells them.
 var whys = [...]op.Why{stored: op.WhySet, amended: op.WhyTTL, removed: op.WhyDeleted, expired: op.WhyExpired, evicted: op.WhyEvicted}
 
-// change is the gate: every change of any record goes through here. So only this function updates
+// change is the gate: every change of any record goes through here, or through changePage. So only they update
 // what depends on records: the slot's version, the snapshot that is being written, the digest, the
 // counts, and waiters. See docs/decisions/0034-kinds-and-the-gate.md.
 //
@@ -47,7 +49,7 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 		next.Used = old.Used
 	}
 	if old.Stamp != 0 {
-		s.sum -= itemTerms(old.Slot, hash, s.hash.of(old.Value), old.Item)
+		s.sum -= itemTerms(old.Slot, hash, s.hash.ofStored(&old.Item), old.Item)
 		s.noteGrowth(s.count(old.Slot, old.Key, &old.Item, s.cache.Unclassified(), -1))
 	}
 	s.tell(why, old, hash, &next)
@@ -68,13 +70,29 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 		s.hash.forget(old.Value)
 		return version
 	}
-	s.sum += itemTerms(old.Slot, hash, s.hash.of(next.Value), next)
+	s.sum += itemTerms(old.Slot, hash, s.hash.remember(next.Stamp, s.hash.of(next.Value)), next)
 	if len(next.Value) <= lru.Lasting {
 		s.hash.forget(old.Value)
 	}
 	s.noteGrowth(s.count(old.Slot, old.Key, &next, lru.Stamps{}, 1))
 	s.leavePages(old.Slot, ghost)
 	return version
+}
+
+// changePage is change for a page that only gets another value. Nobody waits for a page, and only its bytes are counted.
+func (s *state) changePage(at *lru.Search, slot uint16, key []byte, it *lru.Item, page []byte) {
+	s.preserve(slot, key)
+	hash, value := xxhash.Sum64(key), s.hash.ofStored(it)
+	s.sum -= itemTerms(slot, hash, value, *it)
+	if !bytes.Equal(page, it.Value) { // the pages above a replaced element stay the same
+		value = xxhash.Sum64(page)
+	}
+	if grown := int64(len(page) - len(it.Value)); grown != 0 || s.partitions.ruled {
+		s.noteGrowth(s.partitions.addPage(collectionID{uint64(slot), op.PageOwner(key)}, grown), grown)
+	}
+	it.Version = s.nextVersion(slot)
+	it.Stamp = at.Replace(page, it.Version)
+	s.sum += itemTerms(slot, hash, s.hash.remember(it.Stamp, value), *it)
 }
 
 // count updates all counts for a record, see [partitions.add].

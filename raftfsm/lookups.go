@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -23,6 +24,7 @@ type lookup struct {
 	slot     uint16
 	key      []byte
 	elements *op.Elements
+	answer   *collection.Answer
 	bound    uint64 // this and now are as of op.Lookup
 	now      int64
 	hint     func(key []byte)
@@ -30,7 +32,7 @@ type lookup struct {
 
 // Add adds a lookup of f. See [FSM.ReadInto] for hint.
 func (l *Lookups) Add(f *FSM, a *op.Lookup, hint func(key []byte)) {
-	l.asked = append(l.asked, lookup{fsm: f, slot: a.Slot, key: a.Key, elements: a.Elements, bound: a.Bound, now: a.Now, hint: hint})
+	l.asked = append(l.asked, lookup{fsm: f, slot: a.Slot, key: a.Key, elements: a.Elements, answer: a.Answer, bound: a.Bound, now: a.Now, hint: hint})
 	l.searches = append(l.searches, lru.Search{})
 }
 
@@ -58,7 +60,8 @@ func (l *Lookups) Read(clock int64, answer func(i int, res *op.Result) (more boo
 			break
 		}
 	}
-	l.result, l.view = op.Result{}, view{}
+	l.result = op.Result{}
+	l.view.close()
 	l.unlock()
 	clear(l.asked)
 	clear(l.searches)
@@ -110,10 +113,16 @@ func (l *Lookups) answer(i int, clock int64, answer func(i int, res *op.Result) 
 	}
 	now := a.fsm.nowLocked(clock)
 	if a.elements != nil {
-		l.view = view{state: a.fsm.state, now: now, hint: a.hint, counted: true}
-		l.result = a.elements.Read(&l.view)
+		l.view.open(a.fsm.state, now, a.hint, true)
+		if a.answer != nil {
+			answered = a.elements.ReadAnswer(&l.view, a.answer)
+			l.result = op.Result{Found: a.answer.Found}
+		} else {
+			l.result = a.elements.Read(&l.view)
+			answered = l.result.Err == nil
+		}
 		l.result.Index = a.fsm.shown.Load()
-		return l.result.Err == nil, l.result.Err == nil && answer(i, &l.result)
+		return answered, answered && answer(i, &l.result)
 	}
 	rec, found := a.fsm.state.read(&l.searches[i], now, a.key, a.hint, true)
 	l.result = op.Get{}.Answer(rec, found, now)

@@ -15,6 +15,17 @@ type view struct {
 	hint  func(key []byte) // nil: no hints
 	// counted says that lookups are hits and misses. Those for writes, and those that read no value, are not.
 	counted bool
+
+	workspace op.Workspace
+}
+
+func (v *view) open(s *state, now int64, hint func(key []byte), counted bool) {
+	v.state, v.now, v.hint, v.counted = s, now, hint, counted
+}
+
+func (v *view) close() {
+	v.state, v.hint = nil, nil
+	v.workspace.Release()
 }
 
 func (v *view) Now() int64 { return v.now }
@@ -62,9 +73,9 @@ func (f *FSM) readLocked(b []byte, o op.Read, clock int64, hint func(key []byte)
 		}
 	}
 	v := f.views.Get().(*view)
-	*v = view{state: f.state, now: f.nowLocked(clock), hint: hint, counted: readsValues(o)}
+	v.open(f.state, f.nowLocked(clock), hint, readsValues(o))
 	res := o.Read(v)
-	*v = view{}
+	v.close()
 	f.views.Put(v)
 	res.Index = f.shown.Load()
 	(*values)(&b).ownAll(&res)
@@ -117,9 +128,9 @@ func (f *FSM) View(key []byte, clock int64, hint func(key []byte), read func(op.
 		return false, f.released
 	}
 	v := f.views.Get().(*view)
-	*v = view{state: f.state, now: f.nowLocked(clock), hint: hint}
+	v.open(f.state, f.nowLocked(clock), hint, false)
 	read(v)
-	*v = view{}
+	v.close()
 	f.views.Put(v)
 	return true, nil
 }

@@ -149,7 +149,7 @@ func Correct(ctx context.Context, c *client.Client, name, id string, what Correc
 	case !slices.Contains([]Correction{Retry, Undo, Happened, NotHappened}, what):
 		return op.Invalid("correction", "is %.40q; it must be retry, undo, happened or not-happened", what)
 	case why == "" && what != Retry:
-		return op.Invalid("why", "is missing; whoever looks at the saga later wants to know")
+		return op.Invalid("why", "is missing; the saga's history needs a reason")
 	}
 	now, err := Find(ctx, c, name, id)
 	if err == nil {

@@ -24,7 +24,7 @@ var (
 	consumerDropped = gauge("outbox_dropped_events", "Events that expired or were evicted before a consumer group handled them. They count until it reads past them.", "outbox", "consumer")
 
 	sagasUnfinished = gauge("sagas_unfinished", "Sagas that are neither done nor undone, including stuck ones.", "saga")
-	sagasStuck      = gauge("sagas_stuck", "Sagas that need a person.", "saga")
+	sagasStuck      = gauge("sagas_stuck", "Sagas that need attention.", "saga")
 	sagasOldest     = gauge("sagas_oldest_age_seconds", "Age of the oldest unfinished saga that has attempts left.", "saga")
 
 	surveyAge = gauge("backlog_survey_age_seconds", "Age of the figures of queues, outboxes and sagas.")

@@ -56,7 +56,7 @@ func TestStatusNamesClientsThatLeakConnections(t *testing.T) {
 		}
 		leaked = append(leaked, conn)
 	}
-	n.shows(t, "degraded: clients use most connections of n1: look for clients that open connections and do not close them")
+	n.shows(t, "degraded: connection limit nearly reached on n1: look for connection leaks")
 	for _, conn := range leaked {
 		conn.Close()
 	}
@@ -81,7 +81,7 @@ func TestStatusNamesMemoryNearItsBound(t *testing.T) {
 	n := alone(t, Config{ClientMemory: 64 << 20, Memory: 1 << 30}, parts{})
 	client := n.memory.Open(func(string) {})
 	client.Add(n.memory.Limit() / 10 * 9)
-	n.shows(t, "degraded: clients use most of their memory on n1: look for clients that do not read their answers, or raise --client-memory")
+	n.shows(t, "degraded: client memory nearly full on n1: look for clients that do not read their replies, or raise --client-memory")
 	client.Close()
 	n.shows(t, "healthy")
 	n = alone(t, Config{Memory: 4 << 20}, parts{})
@@ -193,7 +193,7 @@ func TestStatusNamesACertificateThatHasEnded(t *testing.T) {
 	m := issuer.New(t)
 	for life, want := range map[time.Duration]string{
 		time.Hour:    "healthy",
-		-time.Minute: "degraded: the certificate of n1 has ended or ends soon: make another one with ringraft cert node, and copy it there",
+		-time.Minute: "degraded: the certificate of n1 has expired or expires soon: issue a new one with ringraft cert node, and copy it there",
 	} {
 		if got := alone(t, Config{Certs: m.Issue(certs.Name{Node: "n1"}, life)}, parts{}).summary(t); !strings.HasPrefix(got, want) {
 			t.Errorf("a life of %v: %q, want %q", life, got, want)

@@ -13,7 +13,7 @@ import (
 )
 
 // The metrics of a node. A scrape reads counters that the parts of the node have anyway. See
-// docs/decisions/0052-metrics.md.
+// docs/decisions/0026-one-diagnosis.md.
 
 // counted is a front that counts its clients and their requests.
 type counted interface {
@@ -54,16 +54,16 @@ func histogram(name, help string, labels ...string) metric { return newMetric(na
 // Labels have few values: fronts, operations, groups of this node, kinds that the code lists, and nodes.
 var (
 	ready    = gauge("ready", "1 if the node has all its replicas, and takes requests for them.")
-	problems = gauge("problems", "States that need a person, as this node sees them, by cause.", "kind")
+	problems = gauge("problems", "Problems that need attention, as this node sees them, by cause.", "kind")
 
-	requests      = counter("requests", "Requests of clients that were answered.", "front", "operation")
-	requestErrors = counter("request_errors", "Requests that were answered with an error. Of HTTP, those with status 500 and more.", "front", "operation")
-	requestTimes  = histogram("request_duration_seconds", "Time from the arrival of a request to its answer. Of native requests and of simple reads, one of 16 is measured, and counts 16 times.", "front", "operation")
-	hottest       = gauge("hottest_key_requests", "Requests per second of this node's clients for the key that gets most of a kind: read or write. ringraft hotkeys has its name.", "kind")
-	clients       = gauge("clients", "Open connections of clients.", "front")
-	clientsLimit  = gauge("clients_limit", "Connections that all clients together may have.")
+	requests      = counter("requests", "Completed client requests.", "front", "operation")
+	requestErrors = counter("request_errors", "Failed requests. For HTTP, those with status 500 or higher.", "front", "operation")
+	requestTimes  = histogram("request_duration_seconds", "Request latency in the node. Native requests and simple reads are sampled 1 in 16, and weighted accordingly.", "front", "operation")
+	hottest       = gauge("hottest_key_requests", "Reads or writes per second of this node's hottest key. ringraft hotkeys shows its name.", "kind")
+	clients       = gauge("clients", "Open client connections.", "front")
+	clientsLimit  = gauge("clients_limit", "Maximum number of client connections.")
 
-	memory       = gauge("memory_bytes", "Memory by what it is for: records, free room for records, clients.", "kind")
+	memory       = gauge("memory_bytes", "Memory by use: records, free record space, clients.", "kind")
 	clientMemory = gauge("client_memory_limit_bytes", "Memory that all clients together may use.")
 
 	diskTimes = histogram("disk_write_duration_seconds", "Time of a write to the log, or of a term and vote.")
@@ -72,7 +72,7 @@ var (
 	diskSlow  = gauge("disk_slow", "1 if other nodes should lead, because the disk is slow.")
 
 	peerReachable = gauge("peer_reachable", "1 if the other node has answered recently.", "peer")
-	changes       = gauge("changes", "Groups of the cluster that get other replicas (move) or are divided (split) now.", "kind")
+	changes       = gauge("changes", "Replica moves and group splits in progress.", "kind")
 )
 
 // replicaMetric is a metric of each replica of this node.
@@ -86,15 +86,15 @@ var replicaMetrics = []replicaMetric{
 	{gauge("replica_term", "Raft's term. It grows with each election.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Term) }},
 	{gauge("replica_commit_index", "Last log index that the replica knows to be committed.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Commit) }},
 	{gauge("replica_applied_index", "Last log index that the replica has applied.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Applied) }},
-	{gauge("replica_keys", "Records of clients.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Keys) }},
+	{gauge("replica_keys", "Number of keys.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Keys) }},
 	{gauge("replica_bytes", "Logical bytes of records, sessions and transactions.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Bytes) }},
 	{gauge("replica_protected_bytes", "The part of the bytes that is never evicted.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Protected) }},
 	{gauge("replica_limit_bytes", "The setting max-bytes. At the limit, records are evicted.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Limit) }},
 	{counter("replica_evicted", "Records that were evicted to make room.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Evicted) }},
 	{counter("replica_expired", "Records that were removed after their deadline.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Expired) }},
 	{counter("replica_fallback_reads", "Reads at level available that were answered at level local, so perhaps with old data.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Fallbacks) }},
-	{gauge("replica_sessions", "Sessions of clients.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Sessions) }},
-	{gauge("replica_locks", "Locks of clients.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.NamedLocks) }},
+	{gauge("replica_sessions", "Client sessions.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Sessions) }},
+	{gauge("replica_locks", "Client locks.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.NamedLocks) }},
 	{gauge("replica_waits", "Reads that wait for a change: watches, and clients that wait for a lock.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Waits) }},
 	{gauge("replica_locked_keys", "Keys that transactions over several groups have locked.", "group"), func(r op.ReplicaStatus) float64 { return float64(r.Locks) }},
 }

@@ -118,7 +118,7 @@ func open(cfg Config, given parts) (*Node, error) {
 	n.hung, n.hang = context.WithCancelCause(context.Background())
 	n.ctx, n.end = context.WithCancelCause(n.hung)
 	if cfg.Insecure {
-		n.log.Warn("running insecurely: no encryption, no authentication; everybody who reaches the ports can read and change all data",
+		n.log.Warn("running insecurely: no encryption, no authentication; anyone who reaches the ports can read and change all data",
 			"addresses", slices.DeleteFunc([]string{cfg.Native, cfg.Peer, cfg.Redis, cfg.Sentinel, cfg.HTTP, cfg.Admin}, func(a string) bool { return a == "" }))
 	}
 	if err := n.open(given); err != nil {
@@ -168,7 +168,7 @@ func (n *Node) open(given parts) (err error) {
 	}
 	n.shard, err = shard.New(shard.Config{
 		ID: n.cfg.ID, Native: n.cfg.AdvertiseNative, Peer: n.cfg.AdvertisePeer, Redis: n.cfg.AdvertiseRedis, Store: n.store,
-		Init: n.cfg.Init, Join: n.cfg.Join, Zone: n.cfg.Zone, Groups: n.cfg.Groups, Replicas: n.cfg.Replicas, Version: Version(), Logger: n.log,
+		Init: n.cfg.Init, Join: n.cfg.Join, Zone: n.cfg.Zone, Groups: n.cfg.Groups, OneLeader: n.cfg.Leaders == "together", Replicas: n.cfg.Replicas, Version: Version(), Logger: n.log,
 		Clock: n.cfg.Clock, Heartbeat: n.cfg.Heartbeat, Memory: n.cfg.Memory, Describe: n.describe, HotKeys: n.requests.HotKeys, Pin: n.requests.Pin, Revoke: revoke, Certificate: own,
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
 	})

@@ -40,9 +40,9 @@ func (c *Config) checkRedis() error {
 	case c.Sentinel != "" && c.Redis == "":
 		return needs("Sentinel", c.Sentinel, "Redis", "the node does not listen for Redis clients")
 	case c.Sentinel == "" && c.SentinelName != "":
-		return needs("SentinelName", c.SentinelName, "Sentinel", "the node is no Sentinel")
+		return needs("SentinelName", c.SentinelName, "Sentinel", "the node is not a Sentinel")
 	case c.Sentinel == "" && c.AdvertiseSentinel != "":
-		return needs("AdvertiseSentinel", c.AdvertiseSentinel, "Sentinel", "the node is no Sentinel")
+		return needs("AdvertiseSentinel", c.AdvertiseSentinel, "Sentinel", "the node is not a Sentinel")
 	case c.Sentinel != "" && placement.CheckNodeID(c.SentinelName) != nil:
 		return invalid("SentinelName", c.SentinelName, "it must have 1 to 64 of the characters A-Z, a-z, 0-9, '.', '_' and '-'")
 	case len(c.RequirePass) > access.MaxPassword:

@@ -13,7 +13,7 @@ const arrivalBytes = 64 << 10
 
 // arrivals are those who want to know of a command that may add something at a key as soon as this node's replica has received it. That
 // is before it is committed, so it may never be. But whatever they then send to the leader comes behind it in the log. So a client that
-// waits for an element can have it one commit earlier. See docs/decisions/0073-early-pops.md.
+// waits for an element can have it one commit earlier. See docs/decisions/0072-deliveries.md.
 type arrivals struct {
 	entries atomic.Uint64 // that the node has received, of all groups
 	number  atomic.Int64

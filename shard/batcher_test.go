@@ -183,10 +183,10 @@ func TestBatchesAreUsedAgain(t *testing.T) {
 				}
 			}
 			if first == nil {
-				first = b.spare
+				first = b.spares[0]
 			}
-			if b.spare == nil || b.spare != first {
-				t.Errorf("the next batch is %p, want %p, which was used before", b.spare, first)
+			if len(b.spares) == 0 || b.spares[0] != first {
+				t.Errorf("the next batch is %p, want %p, which was used before", b.spares[0], first)
 			}
 		}
 	})
@@ -209,7 +209,7 @@ func TestBatchesWhoseTimerHasGoneOffAreNotUsedAgain(t *testing.T) {
 		b.giveUp(late)
 		r.finish(nil)
 		synctest.Wait()
-		if b.spare != nil {
+		if len(b.spares) > 0 {
 			t.Error("the batch is used again")
 		}
 		b.giveUp(late)
@@ -226,7 +226,7 @@ func TestMemoryOfLargeBatchesIsNotKept(t *testing.T) {
 		synctest.Wait()
 		r.finish(nil)
 		synctest.Wait()
-		if b.spare != nil {
+		if len(b.spares) > 0 {
 			t.Errorf("the memory of %d bytes and more is kept, want no more than %d", keptBytes, keptBytes)
 		}
 	})

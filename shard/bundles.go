@@ -11,7 +11,7 @@ import (
 )
 
 // Redis clients send writes to any node, which forwards them to the leader. Writes that arrive at the same time share one call, a
-// bundle. So a write needs no goroutine and no timer at either node. See docs/decisions/0086-bundles.md.
+// bundle. So a write needs no goroutine and no timer at either node. See docs/decisions/0090-order-of-pipelines.md.
 
 const (
 	// bundleWrites is the maximum number of writes in a bundle.

@@ -37,7 +37,7 @@ func (n *Node) accept(ctx context.Context, o op.Accept) op.Result {
 	case res.Err != nil:
 		return op.Fail(res.Err)
 	case !res.Found:
-		return op.Fail(&op.Error{Kind: op.KindForbidden, Message: "the token was used already, or has ended: ask for another one"})
+		return op.Fail(&op.Error{Kind: op.KindForbidden, Message: "the token was already used, or has expired: ask for another one"})
 	}
 	return op.Result{Value: res.Value}
 }

@@ -179,6 +179,6 @@ func (n *Node) dropCopies(m placement.Map) {
 		}
 	}
 	if err != nil {
-		n.log.Warn("copies of groups that were divided cannot be deleted; check the disk", "err", err)
+		n.log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
 	}
 }

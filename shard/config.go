@@ -114,6 +114,8 @@ type Config struct {
 	// Groups and Replicas are the number of groups and of replicas per group in a new cluster. 0
 	// means 4 and 3.
 	Groups, Replicas int
+	// OneLeader is for a new cluster, too: see [placement.Map.WithOneLeader].
+	OneLeader bool
 	// SnapshotAfter is how many entries a group's log may grow before the next snapshot. After it,
 	// a quarter as many stay in the log. 0 means 16,384.
 	SnapshotAfter uint64
@@ -148,7 +150,7 @@ const (
 // check fills in defaults, and checks the values for the first cluster map. After the cluster has
 // formed, it would be too late.
 func (c *Config) check() error {
-	c.Groups, c.Replicas = cmp.Or(c.Groups, 4), cmp.Or(c.Replicas, 3)
+	c.Groups, c.Replicas = cmp.Or(c.Groups, defaultGroups), cmp.Or(c.Replicas, 3)
 	c.FeedBytes = cmp.Or(c.FeedBytes, 64<<20)
 	c.SnapshotAfter = cmp.Or(c.SnapshotAfter, 16384)
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 30*time.Second)
@@ -184,3 +186,6 @@ func (c *Config) checkInit() error {
 	}
 	return nil
 }
+
+// defaultGroups is what a Config.Groups of 0 means.
+const defaultGroups = 4

@@ -13,8 +13,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// Transactions over several groups, in two phases. See docs/decisions/0011-cross-group-transactions.md, and for those that meet
-// 0084-many-transactions.md.
+// Transactions over several groups, in two phases. See docs/decisions/0011-cross-group-transactions.md.
 
 const (
 	// maxTxns is how many transactions a node coordinates at once.

@@ -61,7 +61,7 @@ func (n *Node) greet(from Caller) greeting {
 		g.Refusal = fmt.Sprintf("%s belongs to a cluster of which this node is no member; --init forms new clusters only", id.Node)
 	case remembered != from.Incarnation:
 		g.Refusal = fmt.Sprintf("%s belongs to a cluster and knows %s with another data directory; "+
-			"an emptied node must not come back under its old id: restore its directory as it was or, if that is gone, type ringraft cluster replace %s, and start it with --join instead of --init",
+			"an emptied node must not come back under its old id: restore its directory as it was or, if that is gone, run ringraft cluster replace %s, and start it with --join instead of --init",
 			id.Node, from.Node, from.Node)
 	default:
 		g.Incarnation, g.Cluster, g.Members = id.Incarnation, id.Cluster, id.Members
@@ -158,6 +158,12 @@ func (n *Node) firstMap() (placement.Map, error) {
 	}
 	first, err := placement.New(id.Cluster, nodes, n.cfg.Groups, n.cfg.Replicas,
 		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit})
+	if n.cfg.OneLeader {
+		first = first.WithOneLeader()
+	}
+	if n.cfg.Standalone && n.cfg.Groups == 1 {
+		first.Settings.MaxBytes *= defaultGroups // the cluster holds as much as in cluster mode
+	}
 	first.FeatureLevel = n.cfg.Features.Newest
 	first.Users = n.cfg.Users
 	if first.FeatureLevel >= op.MemoryRules && (n.cfg.Room > 0 || n.cfg.MaxMemory > 0) {
@@ -214,7 +220,7 @@ func (n *Node) verify(node, incarnation string) error {
 const (
 	// noMember is in what a node tells one that is not in its cluster.
 	noMember = "is no member of this cluster"
-	// givenUp is in what it tells one whose data directory is not in the cluster any more. That stays so.
+	// givenUp is in what it tells one whose data directory is not in the cluster any more. That stays so. Nodes of earlier releases match both texts.
 	givenUp = "it was given up"
 )
 

@@ -86,6 +86,7 @@ func newOutsider(t *testing.T, peers Peers) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(n.stop)
 	n.peers.Peers = peers
 	n.meta.Store(new(meta)) // it has started
 	return n

@@ -32,7 +32,8 @@ type groupConfig struct {
 	master  *Master
 	peers   *peerClient
 	flusher *flusher
-	marks   *marks // of the node
+	marks   *marks         // of the node
+	opening *openingStates // of the node
 	arrived func(entry []byte)
 
 	feedBytes int // see raftfsm.Config
@@ -119,6 +120,7 @@ func openGroup(c groupConfig, host *consensus.Host) (*group, error) {
 		Group: strconv.FormatUint(c.id, 10), Logger: c.log, FeedBytes: c.feedBytes,
 		OnHalt: func(err error) { c.quarantine("the state machine halted: " + err.Error()) },
 	})
+	defer c.opening.add(g.fsm)()
 	r, err := host.Open(consensus.Config{
 		Group: c.id, Generation: c.replicaHere.Generation, Members: first, Joining: c.joins,
 		Machine: g.fsm, Received: g.receive, Readable: op.CheckEntry, Blank: g.emptyEntry, First: g.firstEntry,

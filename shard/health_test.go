@@ -75,7 +75,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 			"degraded: the meta group has too few replicas: stop no node until they are copied; if there are too few nodes, add some",
 		}},
 		"a disk is slow": {func(n []op.NodeStatus) { n[1].State = stateSlow }, []string{
-			"degraded: disk slow on n2: other nodes lead until it is well for a minute; check the disk",
+			"degraded: disk slow on n2: other nodes lead until it has been healthy for a minute; check the disk",
 		}},
 		"a replica is in quarantine": {func(n []op.NodeStatus) { n[2].Replicas[1].Role = roleQuarantined }, []string{
 			"degraded: group 1 has a replica in quarantine on n3: keep the other nodes running",
@@ -94,32 +94,32 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 			"degraded: n2 has not caught up with groups 1 and 2 yet: stop no other node",
 		}},
 		"a clock is ahead": {func(n []op.NodeStatus) { n[2].Time += clockSkew }, []string{
-			"degraded: the clocks of n1 and n3 differ by seconds: set them right, by NTP",
+			"degraded: the clocks of n1 and n3 differ by seconds: synchronize them with NTP",
 		}},
 		"a certificate ends soon": {func(n []op.NodeStatus) { n[1].BadCertificate = true }, []string{
-			"degraded: the certificate of n2 has ended or ends soon: make another one with ringraft cert node, and copy it there",
+			"degraded: the certificate of n2 has expired or expires soon: issue a new one with ringraft cert node, and copy it there",
 		}},
 		"a node is down because of its certificate": {func(n []op.NodeStatus) { down(&n[1]); n[1].BadCertificate = true }, []string{
-			"degraded: the certificate of n2 has ended or ends soon: make another one",
+			"degraded: the certificate of n2 has expired or expires soon: issue a new one",
 		}},
 		"clients open many connections": {func(n []op.NodeStatus) { n[2].Clients = op.Usage{Used: 81, Limit: 100} }, []string{
-			"degraded: clients use most connections of n3: look for clients that open connections and do not close them",
+			"degraded: connection limit nearly reached on n3: look for connection leaks",
 		}},
 		"clients need much memory": {func(n []op.NodeStatus) { n[2].ClientMemory = op.Usage{Used: 81, Limit: 100} }, []string{
-			"degraded: clients use most of their memory on n3: look for clients that do not read their answers, or raise --client-memory",
+			"degraded: client memory nearly full on n3: look for clients that do not read their replies, or raise --client-memory",
 		}},
 		"clients use what they may": {func(n []op.NodeStatus) { n[2].Clients = op.Usage{Used: 80, Limit: 100} }, []string{"healthy: 3 nodes, 2 groups"}},
 		"a node has little memory left": {func(n []op.NodeStatus) { n[0].Memory, n[0].Replicas[1].MemoryHeld = 100, 91 }, []string{
 			"degraded: records nearly fill the memory of n1: add nodes, lower max-bytes, or raise --memory if the machine has more",
 		}},
 		"a key is hot on two nodes": {func(n []op.NodeStatus) { n[0].HotSlots, n[1].HotSlots = []uint16{0}, []uint16{0} }, []string{
-			"healthy: one key of group 2 gets most requests to n1 and n2: keep its value in the clients for a moment",
+			"healthy: one key of group 2 gets most requests to n1 and n2: cache its value in the clients",
 		}},
 		"protected records and sessions are many": {func(n []op.NodeStatus) {
 			n[0].Replicas[1].Protected, n[0].Replicas[1].Sessions = 1<<20, op.MaxSessions
 		}, []string{
 			"degraded: protected records nearly fill group 1: delete some, or raise max-bytes or --memory",
-			"group 1 has room for few more sessions: let programs share a client, and end its sessions",
+			"group 1 has nearly reached the session limit: let programs share a client, and end its sessions",
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -83,15 +83,21 @@ func (n *Node) hostReplicas(m placement.Map) error {
 		n.dropUnwanted(m, wanted)
 		n.dropCopies(m)
 	}
+	open := func(id uint64) error { return n.openLocked(id, wanted[id]) }
+	var stored []uint64
 	for _, id := range sortedKeys(wanted) {
-		if _, child := m.Child(id); child && !n.cfg.Store.Born(id, wanted[id].replicaHere.Generation) {
+		if n.cfg.Store.Born(id, wanted[id].replicaHere.Generation) {
+			stored = append(stored, id)
+			continue
+		}
+		if _, child := m.Child(id); child {
 			continue // it has no state yet, see seed
 		}
-		if err := n.openLocked(id, wanted[id]); err != nil {
+		if err := open(id); err != nil {
 			return err
 		}
 	}
-	return nil
+	return openTogether(stored, open)
 }
 
 // dropUnwanted closes the replicas that the map no longer names, and deletes their files. A replica that is newer than the

@@ -54,10 +54,10 @@ func (m *meta) plan(ctx context.Context) {
 	m.surveyed, m.report = time.Now(), NewReport(m.statuses(ctx, nodeIDs(cluster)))
 	for _, p := range cluster.Next(m.report) {
 		if err := m.propose(ctx, metaCommand{Begin: &p}).err(); err != nil {
-			m.log.Debug("a group's change cannot begin", "group", p.Group, "err", err)
+			m.log.Debug("membership change cannot start", "group", p.Group, "err", err)
 			return
 		}
-		m.log.Info("a group gets other replicas", "group", p.Group, "peer", p.Change.Add.Node, "reason", p.Change.Why)
+		m.log.Info("membership change started", "group", p.Group, "peer", p.Change.Add.Node, "reason", p.Change.Why)
 	}
 }
 
@@ -81,7 +81,7 @@ func (n *Node) setNode(ctx context.Context, o op.SetNode) op.Result {
 	if o.State == "lost" {
 		m := n.Map()
 		if err := m.CheckMajorities(o.Node, placement.Report{Silent: n.meta.Load().unreachable(m)}); err != nil {
-			return op.Fail(op.Unavailable("%s cannot be given up: %s; start the other nodes again or, if they are lost for good, see ringraft cluster recover",
+			return op.Fail(op.Unavailable("%s cannot be replaced: %s; start the other nodes again or, if they are lost for good, see ringraft cluster recover",
 				o.Node, refusal(err).Message))
 		}
 	}

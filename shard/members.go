@@ -172,7 +172,7 @@ func (g *group) change() {
 		}
 		err := g.take(ctx, placed, next)
 		if err != nil && !errors.Is(err, consensus.ErrTooSoon) {
-			g.log.Debug("the group's change has to wait", "err", err)
+			g.log.Debug("membership change is waiting", "err", err)
 			return
 		}
 		if err == nil && next.do != stepAwait {
@@ -223,7 +223,7 @@ var errUnwanted = errors.New("the meta group does not confirm that the change is
 // take does a step.
 func (g *group) take(ctx context.Context, placed placement.Group, s step) error {
 	if c := placed.Change; c != nil && time.Since(g.progress.since) > changePatience && s.do != stepEnd {
-		g.log.Info("the change of the group is given up: it makes no progress", "peer", c.Add.Node, "reason", c.Why)
+		g.log.Info("membership change aborted: it makes no progress", "peer", c.Add.Node, "reason", c.Why)
 		return g.end(ctx, changeEnd{Group: g.id, ID: c.ID, why: "it made no progress for " + Roughly(changePatience.Milliseconds())})
 	}
 	if (s.do == stepVote || s.do == stepExpel) && !g.confirms(ctx, placed) {
@@ -243,7 +243,7 @@ func (g *group) take(ctx context.Context, placed placement.Group, s step) error 
 		}
 		return err
 	case stepEnd:
-		g.log.Info("the group has other replicas", "peer", s.replica.Node, "reason", placed.Change.Why)
+		g.log.Info("membership change finished", "peer", s.replica.Node, "reason", placed.Change.Why)
 		return g.end(ctx, changeEnd{Group: g.id, ID: placed.Change.ID, Done: true})
 	}
 	return nil

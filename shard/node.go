@@ -45,6 +45,7 @@ type Node struct {
 
 	updating sync.Mutex // held while current changes: maps come from the log and from learnMap
 	hosting  sync.Mutex // held while a replica is opened, or closed to be opened again
+	opening  openingStates
 
 	mu           sync.RWMutex
 	groups       map[uint64]*group
@@ -127,6 +128,8 @@ func New(cfg Config) (*Node, error) {
 	n.host = n.newHost()
 	n.health = n.newMonitor()
 	n.ctx, n.stop = context.WithCancel(context.Background())
+	workers := tasks.NewWorkers(n.ctx)
+	n.background.Workers, n.txns.Workers = workers, workers
 	n.ended = tasks.NewRounds(n.endTxns)
 	if err := n.loadMap(); err != nil {
 		return nil, err
@@ -334,7 +337,8 @@ func (n *Node) Compact() {
 
 // MemoryHeld returns how many bytes of memory are reserved for the records of all replicas on this
 // node.
-func (n *Node) MemoryHeld() (bytes int64) {
+func (n *Node) MemoryHeld() int64 {
+	bytes := n.opening.memoryHeld()
 	for _, g := range n.hosted() {
 		bytes += g.fsm.MemoryHeld()
 	}

@@ -6,7 +6,7 @@ import (
 
 // If the setting durability is not disk, a replica can lose writes that it has acknowledged. It never votes again, and is replaced.
 // If a group has lost its majority that way, a person lets it go on from the replica with the most writes.
-// See docs/decisions/0085-durability.md.
+// See docs/decisions/0016-log.md.
 
 // lookAtAllOutdated must run before other nodes can ask for the status. Until then, the status shows outdated replicas as empty.
 // A recovery would not choose them.

@@ -124,25 +124,25 @@ func (p Problem) String() string {
 	case DiskFails:
 		return "the last write to disk failed on " + nodes + ": check the disk"
 	case DiskSlow:
-		return "disk slow on " + nodes + ": other nodes lead until it is well for a minute; check the disk"
+		return "disk slow on " + nodes + ": other nodes lead until it has been healthy for a minute; check the disk"
 	case BadCertificate:
-		return "the certificate of " + nodes + " has ended or ends soon: make another one with ringraft cert node, and copy it there"
+		return "the certificate of " + nodes + " has expired or expires soon: issue a new one with ringraft cert node, and copy it there"
 	case Silent:
 		return silence
 	case ClocksDiffer:
-		return "the clocks of " + nodes + " differ by seconds: set them right, by NTP"
+		return "the clocks of " + nodes + " differ by seconds: synchronize them with NTP"
 	case RecordMemory:
 		return "records nearly fill the memory of " + nodes + ": add nodes, lower max-bytes, or raise --memory if the machine has more"
 	case ClientMemory:
-		return "clients use most of their memory on " + nodes + ": look for clients that do not read their answers, or raise --client-memory"
+		return "client memory nearly full on " + nodes + ": look for clients that do not read their replies, or raise --client-memory"
 	case ManyClients:
-		return "clients use most connections of " + nodes + ": look for clients that open connections and do not close them, or let the process open more files (ulimit -n)"
+		return "connection limit nearly reached on " + nodes + ": look for connection leaks, or raise ulimit -n"
 	case HotKey:
-		return "one key of " + groups + " gets most requests to " + nodes + ": keep its value in the clients for a moment, or spread it over several keys; ringraft hotkeys names it"
+		return "one key of " + groups + " gets most requests to " + nodes + ": cache its value in the clients, or spread it over several keys; ringraft hotkeys names it"
 	case MuchProtected:
 		return "protected records nearly fill " + groups + ": delete some, or raise max-bytes or --memory"
 	case ManySessions:
-		return groupsHave + " room for few more sessions: let programs share a client, and end its sessions"
+		return groupsHave + " nearly reached the session limit: let programs share a client, and end its sessions"
 	}
 	return nodes + plural(len(p.Nodes), " has", " have") + " not caught up with " + groups + " yet: stop no other node"
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// What probes ask a node: does it serve, is it ready, may it stop? See docs/decisions/0087-health.md.
+// What probes ask a node: does it serve, is it ready, may it stop? See docs/decisions/0026-one-diagnosis.md.
 
 // Starting returns why the node takes no requests yet, or nil. While a node reads its data, the
 // other nodes serve requests.

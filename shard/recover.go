@@ -16,7 +16,7 @@ import (
 )
 
 // A group that has lost the majority of its replicas for good can go on from one that is left. Writes that only the others had
-// are lost. So this never happens by itself. See docs/decisions/0049-recovery.md.
+// are lost. So this never happens by itself. See docs/decisions/0047-backups.md.
 
 // recoverGroup lets a group go on from its replica on one node, if the group has no majority.
 func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
@@ -37,11 +37,11 @@ func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 	}
 	switch {
 	case 2*left > len(placed.Replicas):
-		return op.Fail(op.Invalid("group", "%d has %d of %d replicas: it goes on by itself", o.Group, left, len(placed.Replicas)))
+		return op.Fail(op.Invalid("group", "%d has %d of %d replicas: it recovers by itself", o.Group, left, len(placed.Replicas)))
 	case !from:
 		return op.Fail(op.Invalid("node", "%.100q has no replica of group %d that answers", o.Node, o.Group))
 	}
-	n.log.Info("a group goes on from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
+	n.log.Info("a group recovers from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
 	return n.meta.Load().change(ctx, metaCommand{Recover: &o}).result()
 }
 
@@ -57,7 +57,7 @@ func (n *Node) revive(placed placement.Group) error {
 	if _, err := consensus.Revive(n.cfg.Store, placed.ID, old.Generation, fsm); err != nil {
 		return err
 	}
-	n.log.Info("the group goes on from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()).UTC())
+	n.log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()).UTC())
 	state, first, err := fsm.ReviveAt(n.cfg.Clock(), n.Map().FeatureLevel)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 		}
 	}
 	if voting := slices.DeleteFunc(slices.Clone(now.Voters()), func(v string) bool { return !slices.Contains(survivors, v) }); 2*len(voting) > len(now.Voters()) {
-		return r, nil, op.Invalid("cluster", "has not lost its majority: start %s, and it goes on by itself", strings.Join(voting, " and "))
+		return r, nil, op.Invalid("cluster", "has not lost its majority: start %s, and it recovers by itself", strings.Join(voting, " and "))
 	}
 	var revived []uint64
 	r.Map, revived, r.Lost = now.WithSurvivors(survivors)

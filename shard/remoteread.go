@@ -16,7 +16,7 @@ import (
 // All waiting reads of a group go to the leader's node in one call. The call says which index the
 // replica here has applied. If the leader's replica is no further, this node answers the reads
 // itself. Otherwise the leader's node answers them in the same call. See
-// docs/decisions/0027-fresh-reads.md.
+// docs/decisions/0041-fresh-reads-from-memory.md.
 
 const (
 	// questionBytes limits the requests of one call, and answerBytes the answers. One request and

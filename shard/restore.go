@@ -69,7 +69,7 @@ func (n *Node) restore(ctx context.Context, o op.Restore) op.Result {
 	return op.Fail(errGivenUp)
 }
 
-var errGivenUp = op.Invalid("restore", "was given up; begin it again")
+var errGivenUp = op.Invalid("restore", "was aborted; run it again")
 
 // awaitTxns keeps new transactions out of all groups, and waits until the open ones have ended.
 func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op.Error {
@@ -165,7 +165,7 @@ func (n *Node) followRestore(g *group) {
 		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		inBackground(&g.chores, &g.ending, func() {
-			n.log.Warn("the restore is given up: its client has stopped; begin it again")
+			n.log.Warn("the restore was aborted because its client stopped; run it again")
 			n.meta.Load().changeRepeatedly(g.ctx, metaCommand{Restore: &restoreStep{End: line.Coming}})
 		})
 	}

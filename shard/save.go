@@ -205,7 +205,7 @@ func (g *group) copyPaused(ctx context.Context, c backupCall) error {
 // checkSlots returns an error if slots may have left that a backup by the map of an epoch expects here.
 func (g *group) checkSlots(epoch uint64) error {
 	if line := g.fsm.Lineage(); line.Open || line.Split > epoch {
-		return errors.New("it is being divided or restored")
+		return errors.New("it is being split or restored")
 	}
 	return nil
 }

@@ -63,9 +63,9 @@ func (m *meta) giveUpSilent(ctx context.Context) {
 	if due == "" {
 		return
 	}
-	m.log.Info("a node is given up: it has been silent for too long, and others get its replicas", "peer", due, "since", m.silent.known[due].since)
+	m.log.Info("a node is declared lost: it has been silent for too long, and others get its replicas", "peer", due, "since", m.silent.known[due].since)
 	if err := m.propose(ctx, metaCommand{State: &nodeState{due, "lost"}, Why: "it has been silent for " + Roughly(patience.Milliseconds())}).err(); err != nil {
-		m.log.Debug("the node cannot be given up now", "peer", due, "err", err)
+		m.log.Debug("the node cannot be replaced now", "peer", due, "err", err)
 	}
 }
 

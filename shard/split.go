@@ -64,9 +64,9 @@ func (g *group) goOnDividing(ctx context.Context, placed placement.Group) {
 	}
 	g.log.Debug("the split has to wait", "err", err)
 	if errors.Is(err, errRestartSplit) || time.Since(g.progress.since) > changePatience && g.fsm.Lineage().Split != c.ID {
-		g.log.Info("the split is given up", "child", c.Child.Group, "err", err)
+		g.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
 		if err := g.end(ctx, changeEnd{Group: g.id, ID: c.ID, why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
-			g.log.Debug("the split cannot be given up now", "err", err)
+			g.log.Debug("the split cannot be aborted now", "err", err)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (g *group) handOverSlots(ctx context.Context, c *placement.Change, leader *
 			leader = nil // it may be another one by now
 		}
 		if !done && pauses.Pause(limited, try) != nil {
-			g.log.Info("the split is given up: the new group does not answer", "child", c.Child.Group)
+			g.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
 			break
 		}
 	}

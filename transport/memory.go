@@ -23,7 +23,7 @@ func (c *serverConn) hold(n int) {
 // evict ends the connection because the node needs the memory that it holds.
 func (c *serverConn) evict(reason string) {
 	if c.server.evictions.Allow() {
-		c.log.Warn("connection closed to free memory; look what this client does, or raise --client-memory", "reason", reason)
+		c.log.Warn("connection closed to free memory; check this client, or raise --client-memory", "reason", reason)
 	}
 	c.mu.Lock()
 	c.evicted = true

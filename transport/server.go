@@ -110,7 +110,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	s.Listener, s.Places, s.Logger = cfg.Listener, cfg.Places, cfg.Logger
 	s.New = func(conn net.Conn) stream.Served { return newServerConn(s, conn) }
 	s.Refuse = func(conn net.Conn) {
-		res := op.Fail(op.Unavailable("the node takes no more connections of clients; the limit is %d", cfg.Places.Limit()))
+		res := op.Fail(op.Unavailable("too many connections; the limit is %d", cfg.Places.Limit()))
 		// A client that is gone has no use for the reason.
 		_, _ = conn.Write(appendResult(nil, kindGoodbye, 0, &res))
 	}

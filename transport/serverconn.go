@@ -286,7 +286,7 @@ func (c *serverConn) judge(err error) *op.Error {
 			return op.Invalid("protocol", "this port speaks Ringraft's native protocol; what came looks like %s", looks)
 		}
 		if warn {
-			c.log.Warn("connection closed: the client sent a malformed frame; look what it is", "err", err)
+			c.log.Warn("connection closed: the client sent a malformed frame; check which program it is", "err", err)
 		}
 		return op.Invalid(bad.field, "%s", bad.message)
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.frames.Started():
@@ -356,7 +356,7 @@ func (c *serverConn) write() {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		c.log.Debug("connection lost", "err", err)
 	} else if c.server.hanging.Allow() {
-		c.log.Warn("connection closed: the client does not read its answers; look whether it hangs", "write_timeout", c.cfg.WriteTimeout)
+		c.log.Warn("connection closed: the client does not read its replies; check whether it hangs", "write_timeout", c.cfg.WriteTimeout)
 	}
 	c.Close()
 }

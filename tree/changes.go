@@ -13,28 +13,37 @@ type Change struct {
 
 // Apply makes changes, whose keys are in order and different. Each leaf is written once. Put and Delete write it for each pair.
 func (t *Tree) Apply(changes []Change) {
+	var steps [usualLevels]step
 	for len(changes) > 0 {
-		t.changeLeaf(changes[0].Key, func(p page, end []byte) []page {
-			n := len(changes)
-			if end != nil {
-				n, _ = slices.BinarySearchFunc(changes, end, func(c Change, end []byte) int { return bytes.Compare(c.Key, end) })
-				n = max(n, 1) // of damaged pages
-			}
-			next, last := p.apply(changes[:n])
-			t.grown = next.len() - p.len()
-			changes = changes[n:]
-			return next.fill(t.bound(), last)
-		})
+		path, p := t.descend(steps[:0], changes[0].Key)
+		n := len(changes)
+		if end := keyBehind(path); end != nil {
+			n, _ = slices.BinarySearchFunc(changes, end, func(c Change, end []byte) int { return bytes.Compare(c.Key, end) })
+			n = max(n, 1) // of damaged pages
+		}
+		next, last := p.apply(changes[:n], &t.scratch)
+		t.setLeaves(path, next.fill(t.bound(), last), next.count(0)-p.count(0))
+		changes = changes[n:]
 	}
 }
 
+// keyBehind returns the first key of the leaf after that of a path, nil if there is none.
+func keyBehind(path []step) []byte {
+	for _, at := range slices.Backward(path) {
+		if next := at.page.read(at.from).to; next < len(at.page) {
+			return at.page.read(next).key
+		}
+	}
+	return nil
+}
+
 // apply returns the page with the changes, and where the last new pair ends.
-func (p page) apply(changes []Change) (next page, last int) {
+func (p page) apply(changes []Change, memory *scratch) (next page, last int) {
 	size := len(p)
 	for _, c := range changes {
 		size += len(c.Key) + len(c.Value) + 4
 	}
-	next = make(page, 0, size)
+	next = memory.take(size)
 	copied, at := 0, 0
 	for _, c := range changes {
 		var r pair

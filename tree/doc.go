@@ -2,6 +2,8 @@
 // streams are such trees: a change of one element writes a few small pages, however many elements there are.
 //
 //	page.go     a page: pairs, one after the other
+//	search.go   searches in a page
+//	scratch.go  memory for changed pages
 //	tree.go     the tree: find, put, delete
 //	changes.go  many changes at once
 //	ranks.go    pairs by their position

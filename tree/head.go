@@ -30,9 +30,18 @@ func New(pages Pages) *Tree { return &Tree{head: head{size: pageSize}, pages: pa
 
 // Open returns the tree that AppendTo has encoded. It refers to the memory of encoded.
 func Open(encoded []byte, pages Pages) *Tree {
-	t := New(pages)
+	t := new(Tree)
+	t.Reopen(encoded, pages)
+	return t
+}
+
+// Reopen is Open into an existing tree, whose memory it uses again. So all keys, values and pages that the tree has made become invalid,
+// also those that it has given to SetPage. If encoded is empty, the tree has no pairs.
+func (t *Tree) Reopen(encoded []byte, pages Pages) {
+	t.scratch.reset()
+	t.head, t.root, t.pages, t.uncounted, t.parts = head{size: pageSize}, nil, pages, false, [2]page{}
 	if len(encoded) < 2 {
-		return t
+		return
 	}
 	noted := encoded[0]&hasNote != 0
 	t.size, t.levels = min(encoded[0]&^hasNote, 20), int(encoded[1])
@@ -44,7 +53,6 @@ func Open(encoded []byte, pages Pages) *Tree {
 		t.note, n = t.root.bytes(0)
 		t.root = t.root[n:]
 	}
-	return t
 }
 
 // Paged is [Tree.HasPages] for an encoded tree.

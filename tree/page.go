@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"bytes"
 	"encoding/binary"
 	"iter"
 )
@@ -25,19 +24,18 @@ func appendPair(p page, key, value []byte) page {
 }
 
 // read returns the pair that begins at from. Of a damaged page it returns what there is.
-func (p page) read(from int) (r pair) {
-	r.from = from
-	r.key, r.to = p.bytes(from)
-	r.value, r.to = p.bytes(r.to)
-	return r
+func (p page) read(from int) pair {
+	if from < len(p) {
+		if keyEnd, to := p.short(from); to > 0 {
+			return pair{p[from+1 : keyEnd : keyEnd], p[keyEnd+1 : to : to], from, to}
+		}
+	}
+	key, to := p.bytes(from)
+	value, to := p.bytes(to)
+	return pair{key, value, from, to}
 }
 
 func (p page) bytes(from int) (b []byte, to int) {
-	if from < len(p) && p[from] < 0x80 { // most lengths are a single byte
-		if to = from + 1 + int(p[from]); to <= len(p) {
-			return p[from+1 : to : to], to
-		}
-	}
 	length, n := binary.Uvarint(p[from:])
 	if n <= 0 || length > uint64(len(p)-from-n) {
 		return nil, len(p)
@@ -59,47 +57,24 @@ func (p page) pairs() iter.Seq[pair] {
 	}
 }
 
-// seek returns the first pair whose key is not less than key, and the number of pairs in front of it. If there is
-// none, the pair is empty and lies at the end of the page.
-func (p page) seek(key []byte) (r pair, before int, found bool) {
-	for r = range p.pairs() {
-		if c := bytes.Compare(r.key, key); c >= 0 {
-			return r, before, c == 0
-		}
-		before++
-	}
-	return pair{from: len(p), to: len(p)}, before, false
-}
-
-// replace returns the page with other bytes from from to to.
-func (p page) replace(from, to int, by page) page {
-	next := make(page, 0, len(p)-(to-from)+len(by))
-	return append(append(append(next, p[:from]...), by...), p[to:]...)
-}
-
-func (p page) len() (n int) {
-	for range p.pairs() {
-		n++
-	}
-	return n
-}
-
 // split divides a page of over bound bytes into parts that have at least least pairs. changed is where a pair was put
 // last, or -1. What grows at one end, as lists and streams do, leaves full pages behind. A pair is never divided.
-func (p page) split(bound, changed, least int) []page {
-	if len(p) <= bound {
-		return []page{p}
+// It appends them to parts. An empty page has none.
+func (p page) split(parts []page, bound, changed, least int) []page {
+	if len(p) == 0 {
+		return parts
 	}
-	cut := p.cut(changed, least)
-	if cut == 0 {
-		return []page{p}
+	if len(p) > bound {
+		if cut := p.cut(changed, least); cut > 0 {
+			return p[cut:].split(p[:cut:cut].split(parts, bound, -1, least), bound, -1, least)
+		}
 	}
-	return append(p[:cut:cut].split(bound, -1, least), p[cut:].split(bound, -1, least)...)
+	return append(parts, p)
 }
 
 // cut returns where the pair begins at which a page is divided, 0 if it has too few.
 func (p page) cut(changed, least int) int {
-	var starts []int
+	starts := make([]int, 0, 128)
 	for r := range p.pairs() {
 		starts = append(starts, r.from)
 	}

@@ -1,8 +1,8 @@
 package tree
 
 import (
-	"bytes"
 	"encoding/binary"
+	"math"
 )
 
 // Pages keeps the pages of a tree but for the root. What Page returns must stay as it is for as long as the tree is used,
@@ -18,9 +18,11 @@ type Tree struct {
 	head
 	root  page
 	pages Pages
-	grown int // by how many pairs the present change makes the tree larger
 
 	uncounted bool // count is unknown: most reads do not need it
+
+	scratch scratch
+	parts   [2]page // memory for the pages that take the place of a changed one
 }
 
 // Len returns the number of pairs.
@@ -35,7 +37,7 @@ func (t *Tree) Len() int {
 func (t *Tree) First() []byte {
 	p := t.root
 	for range t.levels {
-		p = t.pages.Page(readChild(p.read(0)).number)
+		p = t.pages.Page(numberIn(p.read(0).value))
 	}
 	return p.read(0).key
 }
@@ -44,7 +46,7 @@ func (t *Tree) First() []byte {
 func (t *Tree) Get(key []byte) (value []byte, found bool) {
 	p := t.root
 	for range t.levels {
-		p = t.pages.Page(readChild(p.under(key)).number)
+		p = t.pages.Page(numberIn(p.under(key).value))
 	}
 	r, _, found := p.seek(key)
 	if !found {
@@ -55,29 +57,28 @@ func (t *Tree) Get(key []byte) (value []byte, found bool) {
 
 // Put stores a value at key, and returns the old one.
 func (t *Tree) Put(key, value []byte) (old []byte, replaced bool) {
-	t.change(key, func(p page) (next page, changed int) {
-		r, _, found := p.seek(key)
-		if replaced = found; !found {
-			r.to, r.value = r.from, nil
-			t.grown = 1
-		}
-		old = r.value
-		return p.replace(r.from, r.to, appendPair(nil, key, value)), r.from
-	})
-	return old, replaced
+	var steps [usualLevels]step
+	path, p := t.descend(steps[:0], key)
+	r, _, replaced := p.seek(key)
+	grown := 0
+	if !replaced {
+		r.to, r.value, grown = r.from, nil, 1
+	}
+	next := t.Scratch(len(p) - (r.to - r.from) + len(key) + len(value) + 2*binary.MaxVarintLen32)
+	t.setLeaf(path, append(appendPair(append(next, p[:r.from]...), key, value), p[r.to:]...), r.from, grown)
+	return r.value, replaced
 }
 
 // Delete removes the pair at key, and returns its value.
 func (t *Tree) Delete(key []byte) (old []byte, existed bool) {
-	if old, existed = t.Get(key); !existed {
+	var steps [usualLevels]step
+	path, p := t.descend(steps[:0], key)
+	r, _, found := p.seek(key)
+	if !found {
 		return nil, false
 	}
-	t.change(key, func(p page) (page, int) {
-		r, _, _ := p.seek(key)
-		t.grown = -1
-		return p.replace(r.from, r.to, nil), -1
-	})
-	return old, true
+	t.setLeaf(path, t.scratch.replace(p, r.from, r.to, nil), -1, -1)
+	return r.value, true
 }
 
 // leastChildren is the least number of pages below an inner one after it was divided, even if their keys are long: with one,
@@ -92,9 +93,12 @@ type child struct {
 }
 
 func readChild(r pair) child {
-	number, n := binary.Uvarint(r.value)
-	count, _ := binary.Uvarint(r.value[max(n, 0):])
-	return child{r, number, int(count)}
+	return child{r, numberIn(r.value), countIn(r.value)}
+}
+
+func numberIn(value []byte) uint64 {
+	number, _ := binary.Uvarint(value)
+	return number
 }
 
 func appendChild(p page, key []byte, number uint64, count int) page {
@@ -102,75 +106,57 @@ func appendChild(p page, key []byte, number uint64, count int) page {
 	return appendPair(p, key, binary.AppendUvarint(binary.AppendUvarint(value[:0], number), uint64(count)))
 }
 
-// child returns the page below that has key, or would have it, and the number of pairs in the leaves in front of it.
-func (p page) child(key []byte) (c child, before int) {
-	for r := range p.pairs() {
-		if r.from > 0 {
-			if bytes.Compare(r.key, key) > 0 {
-				break
-			}
-			before += c.count
-		}
-		c = readChild(r)
-	}
-	return c, before
-}
-
-// under returns the pair that tells of the same page. It is faster, since it does not count.
-func (p page) under(key []byte) (r pair) {
-	r = p.read(0)
-	for r.to < len(p) {
-		next := p.read(r.to)
-		if bytes.Compare(next.key, key) > 0 {
-			break
-		}
-		r = next
-	}
-	return r
-}
-
 // count returns the number of pairs in the leaves of a page at a level; that of leaves is 0.
 func (p page) count(level int) (n int) {
-	if level == 0 {
-		return p.len()
-	}
-	for r := range p.pairs() {
-		n += readChild(r).count
-	}
+	_, n = p.skip(level, math.MaxInt)
 	return n
 }
 
-// change edits the leaf that has key, or would have it, and whatever stands above it. edit sets grown.
-func (t *Tree) change(key []byte, edit func(page) (next page, changed int)) {
-	t.changeLeaf(key, func(p page, _ []byte) []page {
-		next, changed := edit(p)
-		if len(next) == 0 {
-			return nil
-		}
-		return next.split(t.bound(), changed, 1)
-	})
+// step is an inner page on the path from the root to a leaf.
+type step struct {
+	page  page
+	from  int // where it tells of the next page
+	below int // bytes of the next page
 }
 
-// changeLeaf does the same. edit also gets the first key of the next leaf, nil if there is none. It returns the pages that take the
-// place of the leaf.
-func (t *Tree) changeLeaf(key []byte, edit func(p page, end []byte) []page) {
-	t.grown = 0
-	before := t.Len()
-	parts := t.edit(t.root, t.levels, key, nil, edit)
+// usualLevels is how long a path can be without an allocation.
+const usualLevels = 6
+
+// descend returns the leaf that has key, or would have it. It appends the pages above it to path.
+func (t *Tree) descend(path []step, key []byte) (_ []step, leaf page) {
+	p := t.root
+	for range t.levels {
+		r := p.under(key)
+		below := t.pages.Page(numberIn(r.value))
+		path, p = append(path, step{p, r.from, len(below)}), below
+	}
+	return path, p
+}
+
+// setLeaf replaces the leaf at the end of a path by one with grown more pairs. For changed, see [page.split].
+func (t *Tree) setLeaf(path []step, leaf page, changed, grown int) {
+	t.setLeaves(path, leaf.split(t.parts[:0], t.bound(), changed, 1), grown)
+}
+
+// setLeaves replaces it by any number of leaves, and changes the pages above.
+func (t *Tree) setLeaves(path []step, parts []page, grown int) {
+	t.count = t.Len() + grown
+	for level := 1; level <= len(path); level++ {
+		parts = t.setBelow(&path[len(path)-level], level, parts, grown)
+	}
 	for len(parts) > 1 { // a new root above them
 		t.root = nil
 		for _, p := range parts {
 			t.root = appendChild(t.root, p.read(0).key, t.add(p), p.count(t.levels))
 		}
 		t.levels++
-		parts = t.root.split(t.bound(), -1, leastChildren)
+		parts = t.root.split(t.parts[:0], t.bound(), -1, leastChildren)
 	}
 	t.root = nil
 	if len(parts) == 1 {
 		t.root = parts[0]
 	}
 	t.lower()
-	t.count = before + t.grown
 }
 
 // lower takes levels away that have a single page, and nothing above it.
@@ -192,21 +178,12 @@ func (t *Tree) add(p page) (number uint64) {
 	return t.next
 }
 
-// edit changes a leaf below a page, or the page itself if it is one. It returns the pages that take its place: none if
+// setBelow stores parts in place of the page below a step. It returns the pages that take the place of the step's own page: none if
 // nothing is left, several if it has grown too large.
-func (t *Tree) edit(p page, level int, key, end []byte, leaf func(p page, end []byte) []page) []page {
-	if level == 0 {
-		return leaf(p, end)
-	}
-	c := readChild(p.under(key))
-	if c.to < len(p) {
-		end = p.read(c.to).key
-	}
-	var by page
-	before := page(t.pages.Page(c.number))
-	parts := t.edit(before, level-1, key, end, leaf)
+func (t *Tree) setBelow(at *step, level int, parts []page, grown int) []page {
+	c, by := readChild(at.page.read(at.from)), make(page, 0, 128)
 	for i, part := range parts {
-		number, first, count := c.number, c.key, c.count+t.grown
+		number, first, count := c.number, c.key, c.count+grown
 		if len(parts) > 1 {
 			count = part.count(level - 1)
 		}
@@ -220,14 +197,11 @@ func (t *Tree) edit(p page, level int, key, end []byte, leaf func(p page, end []
 	if len(by) == 0 {
 		t.pages.RemovePage(c.number)
 	}
-	p = p.replace(c.from, c.to, by)
-	if len(p) == 0 {
-		return nil
-	}
-	if len(parts) == 1 && len(parts[0]) < min(len(before), t.bound()/4) {
+	p := t.scratch.replace(at.page, c.from, c.to, by)
+	if len(parts) == 1 && len(parts[0]) < min(at.below, t.bound()/4) {
 		p = t.join(p, level, c.from)
 	}
-	return p.split(t.bound(), c.from, leastChildren)
+	return p.split(t.parts[:0], t.bound(), c.from, leastChildren)
 }
 
 // join puts the page of which p tells at from, which has become small, and a neighbour into one page if they fit.
@@ -237,11 +211,7 @@ func (t *Tree) join(p page, level, from int) page {
 	if small.to < len(p) {
 		right = readChild(p.read(small.to))
 	} else {
-		for r := range p.pairs() {
-			if r.to == small.from {
-				left = readChild(r)
-			}
-		}
+		left = readChild(p.read(p[:from].last()))
 	}
 	if left.number == right.number {
 		return p
@@ -249,15 +219,15 @@ func (t *Tree) join(p page, level, from int) page {
 	first, second := page(t.pages.Page(left.number)), page(t.pages.Page(right.number))
 	if level > 1 { // the first key of an inner page counts for nothing there, but does in the middle of one
 		c := readChild(second.read(0))
-		second = second.replace(c.from, c.to, appendChild(nil, right.key, c.number, c.count))
+		second = t.scratch.replace(second, c.from, c.to, appendChild(nil, right.key, c.number, c.count))
 	}
 	if len(first)+len(second) > t.bound()/4*3 {
 		return p
 	}
-	joined := first.replace(len(first), len(first), second)
+	joined := t.scratch.replace(first, len(first), len(first), second)
 	t.pages.SetPage(left.number, joined)
 	t.pages.RemovePage(right.number)
-	return p.replace(left.from, right.to, appendChild(nil, left.key, left.number, left.count+right.count))
+	return t.scratch.replace(p, left.from, right.to, appendChild(nil, left.key, left.number, left.count+right.count))
 }
 
 // HasPages reports whether there are pages beside the root.
@@ -265,8 +235,6 @@ func (t *Tree) HasPages() bool { return t.levels > 0 }
 
 // DropFirst removes all pairs of the first leaf.
 func (t *Tree) DropFirst() {
-	t.change(nil, func(p page) (page, int) {
-		t.grown = -p.len()
-		return nil, -1
-	})
+	path, p := t.descend(nil, nil)
+	t.setLeaves(path, nil, -p.count(0))
 }

@@ -71,7 +71,7 @@ func TestTreeIsASortedMap(t *testing.T) {
 					delete(want, k)
 				}
 			},
-			"reopen": func(t *rapid.T) { tree = Open(tree.AppendTo(nil), m) },
+			"reopen": func(t *rapid.T) { tree.Reopen(tree.AppendTo(nil), m) },
 			"": func(t *rapid.T) {
 				keys := slices.Sorted(maps.Keys(want))
 				if tree.Len() != len(want) {

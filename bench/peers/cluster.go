@@ -19,7 +19,7 @@ const (
 	readyWait  = 60 * time.Second       // for a system to serve
 	readyPoll  = 200 * time.Millisecond // between looks
 	loadSlack  = 10 * time.Minute       // that a load process may take over its own time: it puts keys first
-	warmup     = time.Second            // of a load
+	warmup     = 500 * time.Millisecond // of a load
 	loadStarts = 500 * time.Millisecond // that a load takes to connect
 	idleSettle = 3 * time.Second        // after a start, before idleness is measured
 	idleLeast  = 30 * time.Second       // that it is measured for: what a node does now and then counts
@@ -32,10 +32,11 @@ type cluster struct {
 	nodes    []*process
 	loader   string   // the tool that puts load on it
 	loadArgs []string // that always go to the loader
-	env      []string // of the loader and of commands; nil: that of this process
+	leader   int      // index of the node that leads the most groups, or of the primary
 	peers    string   // of Ringraft: where its first nodes listen for one that joins
 	wire     *wire    // between the nodes; nil where they are all on loopback
-	resp     []string // of Ringraft: where its nodes speak RESP
+	larger   *cluster // runs beside this one with ten times its keys, in the row growth
+	resp     []string // where the nodes speak RESP
 }
 
 // start starts a tool as a node, which runs in a directory of its own.
@@ -74,8 +75,8 @@ func (c *cluster) awaitWithin(ctx context.Context, most, between time.Duration, 
 // loadResult is what bench prints, as far as it is of use here. Times are in ms.
 type loadResult struct {
 	OpsPerS     float64 `json:"ops_per_s"`
-	EventsPerS  float64 `json:"events_per_s"`
-	P50         float64 `json:"p50_ms"`
+	ErrorP99    float64 `json:"error_p99_ms"`
+	Leader      int     `json:"leader"` // only etcd's and NATS's load prints it
 	P99         float64 `json:"p99_ms"`
 	Max         float64 `json:"max_ms"`
 	MaxGroupGap float64 `json:"max_group_gap_ms"`
@@ -85,15 +86,15 @@ type loadResult struct {
 	Unknown     int64   `json:"unknown"`
 	Unsent      int64   `json:"unsent"`
 
-	busy *busy // while it was measured
+	busy *busy    // while it was measured
+	cpu  cpuTimes // in one second of the measurement
 }
 
 // read is what was read of the load.
 func (r loadResult) read(unit string, value float64) reading { return reading{unit, value, r.busy} }
 
-func (r loadResult) answered() float64 {
-	return 100 * float64(r.OK) / float64(max(1, r.OK+r.Errors+r.Unknown+r.Unsent))
-}
+// cost returns the CPU time per answered request.
+func (r loadResult) cost() []reading { return r.cpu.perOperation(r.Leader, r.OpsPerS) }
 
 // load puts a load on the cluster for so long, by a process of its own.
 func (c *cluster) load(ctx context.Context, duration, warmup time.Duration, args ...string) (loadResult, error) {
@@ -106,7 +107,6 @@ func (c *cluster) loadUntil(ctx context.Context, end <-chan struct{}, duration, 
 	defer cancel()
 	all := slices.Concat(c.loadArgs, []string{"--duration", duration.String(), "--warmup", warmup.String()}, args)
 	cmd := exec.CommandContext(ctx, c.lab.tools[c.loader].program, all...)
-	cmd.Env = c.env
 	var out, said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Start(); err != nil {
@@ -117,8 +117,12 @@ func (c *cluster) loadUntil(ctx context.Context, end <-chan struct{}, duration, 
 	tick := time.NewTicker(max(shortestLook, duration/1000))
 	defer tick.Stop()
 	var w watch
+	var samples cpuSamples
 	for interrupted, running := false, true; running; {
 		w.look()
+		if end == nil && !interrupted { // otherwise nodes may come and go meanwhile
+			samples.take(c)
+		}
 		select {
 		case err = <-ended:
 			running = false
@@ -134,11 +138,15 @@ func (c *cluster) loadUntil(ctx context.Context, end <-chan struct{}, duration, 
 	if err != nil {
 		return r, errors.Join(fmt.Errorf("the load: %w: %s", err, said.Bytes()), context.Cause(ctx), c.lab.lastWords())
 	}
+	if len(samples) > 0 {
+		r.Leader = c.leader
+	}
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
 		return r, fmt.Errorf("what the load printed: %w", err)
 	}
 	w.look()
-	r.busy = w.last(time.Duration(r.Seconds * float64(time.Second)))
+	measured := time.Duration(r.Seconds * float64(time.Second))
+	r.busy, r.cpu = w.last(measured), samples.perSecond(measured)
 	return r, nil
 }
 

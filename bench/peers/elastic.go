@@ -68,32 +68,6 @@ func memberChanges() []measure {
 	}
 }
 
-// fullGroup is how many records a group has of which figures count, of 1 KiB each.
-const fullGroup = 1_000_000
-
-func elasticLimits() []limit {
-	of := func(name, unit string) key { return key{rowElastic, name, ringraft, unit} }
-	five := []least{{times, 5}}
-	full := append([]least{{entries, fullGroup}}, five...)
-	list := []limit{{name: "failed calls while nodes restart, worst", of: of(nodesRestart, failures), worst: true, takes: []least{{restarts, 200}}}}
-	for _, name := range []string{nodeJoins, nodeReplaced, nodeLeaves} {
-		list = append(list,
-			limit{name: "failed calls while " + name + ", worst", of: of(name, failures), worst: true, takes: five},
-			limit{name: "gap ms while " + name + ", median", of: of(name, gap), most: 250, takes: five},
-			limit{name: "p99 of writes while " + name + " to that before", of: of(name, ratioOfP99), most: 3, takes: five})
-	}
-	for _, name := range []string{backupMade, backupRestored} {
-		list = append(list,
-			limit{name: "s until " + name, of: of(name, seconds), most: 60, takes: full},
-			limit{name: "p99 of writes while " + name + " to that before", of: of(name, ratioOfP99), most: 2, takes: full})
-	}
-	return append(list,
-		limit{name: "ms that the moved slots stand still, median", of: of(groupDivided, standstill), most: 100, takes: full},
-		limit{name: "ms that the moved slots stand still, worst", of: of(groupDivided, standstill), worst: true, most: 300, takes: full},
-		limit{name: "s until a new replica is level", of: of(replicaMade, secondsToEnd), most: 10, takes: full},
-		limit{name: "snapshots that a new replica gets, worst", of: of(replicaMade, snapshotsSent), worst: true, most: 1, takes: full})
-}
-
 // restartInTurn stops one node after the other, as for a new version, and starts it again.
 func restartInTurn(ctx context.Context, c *cluster) error {
 	for i := range c.lab.restarts {

@@ -6,10 +6,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -23,7 +26,7 @@ const (
 )
 
 func stateChanges() []measure {
-	all := func(c *cluster) []string { return records(c, elasticValue) }
+	all := func(c *cluster) []string { return records(c.lab.entries) }
 	few := func(*cluster) []string { return []string{"--keys", "1000", "--value-size", elasticValue} }
 	backup := func(c *cluster) string { return filepath.Join(c.lab.root, "backup") }
 	save := func(ctx context.Context, c *cluster) error { return c.tell(ctx, "snapshot", "save", backup(c)) }
@@ -38,7 +41,7 @@ func stateChanges() []measure {
 	into := restore.measure
 	restore.measure = func(ctx context.Context, c *cluster) ([]reading, error) {
 		c.lab.clear()
-		empty, err := startLarge(ctx, c.lab, 4)
+		empty, err := startRoomy(ctx, c.lab)
 		if err != nil {
 			return nil, err
 		}
@@ -147,4 +150,49 @@ func parseTransfer(log []byte) (t transfer, err error) {
 	}
 	t.rate = size / (1 << 20) / t.ended.Sub(began).Seconds()
 	return t, nil
+}
+
+const (
+	snapshotsWait  = 5 * time.Minute
+	snapshotSettle = 2 * time.Second // for the disk, and for a snapshot just ordered to begin
+	unfinishedEnd  = ".tmp"          // of a snapshot's name while it is written
+)
+
+// snapshotsWritten has all nodes take snapshots, so that none is due soon, and waits until
+// they are written.
+func (c *cluster) snapshotsWritten(ctx context.Context) error {
+	if err := c.orderSnapshots(); err != nil {
+		return err
+	}
+	return c.awaitSnapshots(ctx)
+}
+
+// awaitSnapshots waits until no node is writing a snapshot.
+func (c *cluster) awaitSnapshots(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, snapshotsWait)
+	defer cancel()
+	for pause(ctx, snapshotSettle) {
+		if !slices.ContainsFunc(c.snapshots(), func(path string) bool { return strings.HasSuffix(path, unfinishedEnd) }) {
+			return nil
+		}
+	}
+	return fmt.Errorf("waiting for snapshots: %w", ctx.Err())
+}
+
+func (c *cluster) orderSnapshots() error {
+	for _, n := range c.nodes {
+		if err := n.signal(syscall.SIGUSR1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// snapshots are those on the nodes' disks, finished or not.
+func (c *cluster) snapshots() (all []string) {
+	for _, n := range c.nodes {
+		found, _ := filepath.Glob(filepath.Join(n.dir, "data", "groups", "*", "snapshots", "*")) // the pattern is a good one
+		all = append(all, found...)
+	}
+	return all
 }

@@ -17,7 +17,7 @@ func leaderKilled() []measure {
 		for _, node := range c.nodes {
 			pids = append(pids, strconv.Itoa(node.cmd.Process.Pid))
 		}
-		r, err := c.load(ctx, time.Minute, 2*warmup, "--kill", strings.Join(pids, ","))
+		r, err := c.load(ctx, time.Minute, 2*time.Second, "--kill", strings.Join(pids, ","))
 		return []reading{{unit: gap, value: r.MaxGroupGap}}, err
 	}}}
 }
@@ -41,7 +41,7 @@ func startSentinels(ctx context.Context, l *lab) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	primary := strings.Replace(c.respAddresses()[0], ":", " ", 1)
+	primary := strings.Replace(c.primary(), ":", " ", 1)
 	c.loader, c.loadArgs = loadTool, []string{"--system", "sentinel", "--endpoints", addresses[0]}
 	for _, address := range addresses {
 		host, port, _ := strings.Cut(address, ":")

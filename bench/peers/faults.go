@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -14,28 +16,24 @@ const (
 	silenceLoad  = 7 * time.Second
 )
 
-// killed kills each node in turn while others write, and reads the longest gap in the
+// killed kills the leader while others write, and reads the longest gap in the
 // acknowledgements of the group for which it is longest.
 func killed(ctx context.Context, c *cluster) ([]reading, error) {
-	return c.eachFault(ctx, 0, killLoad, func(node int) error { c.nodes[node].kill(); return nil }, c.restart)
+	return c.eachFault(ctx, killLoad, func(node int) error { c.nodes[node].kill(); return nil }, c.restart)
 }
 
-// stopped does the same with nodes that stand still, and keep their connections. The nodes before the first one are spared.
-func stopped(first int) func(context.Context, *cluster) ([]reading, error) {
-	return func(ctx context.Context, c *cluster) ([]reading, error) {
-		stop := func(node int) error { return c.nodes[node].signal(syscall.SIGSTOP) }
-		return c.eachFault(ctx, first, silenceLoad, stop, func(_ context.Context, node int) error {
-			return c.nodes[node].signal(syscall.SIGCONT)
-		})
-	}
+// stopped does the same with a node that stands still, and keeps its connections.
+func stopped(ctx context.Context, c *cluster) ([]reading, error) {
+	stop := func(node int) error { return c.nodes[node].signal(syscall.SIGSTOP) }
+	return c.eachFault(ctx, silenceLoad, stop, func(_ context.Context, node int) error {
+		return c.nodes[node].signal(syscall.SIGCONT)
+	})
 }
 
 // gaps is a case whose faults make gaps.
 func gaps(name string, fault func(context.Context, *cluster) ([]reading, error)) measure {
 	return measure{name, []string{gap, failures}, fault}
 }
-
-const silentFollower = "SIGSTOP of a follower"
 
 // cuts are the ways in which a node's link is cut.
 func cuts() []measure {
@@ -49,20 +47,19 @@ func cuts() []measure {
 func cutAway(how cut) func(context.Context, *cluster) ([]reading, error) {
 	return func(ctx context.Context, c *cluster) ([]reading, error) {
 		fault := func(node int) error { return c.wire.cut(ctx, how, node, len(c.nodes)) }
-		return c.eachFault(ctx, 0, silenceLoad, fault, func(ctx context.Context, _ int) error { return c.wire.heal(ctx) })
+		return c.eachFault(ctx, silenceLoad, fault, func(ctx context.Context, _ int) error { return c.wire.heal(ctx) })
 	}
 }
 
-// eachFault brings a fault upon a node, as often as the flags say, and mends it. The nodes before the first one are spared.
-func (c *cluster) eachFault(ctx context.Context, first int, duration time.Duration, fault func(node int) error, mend func(context.Context, int) error) ([]reading, error) {
+// eachFault brings a fault upon the leader, as often as the flags say, and mends it.
+func (c *cluster) eachFault(ctx context.Context, duration time.Duration, fault func(node int) error, mend func(context.Context, int) error) ([]reading, error) {
 	var readings []reading
-	for i := range c.lab.kills {
-		node := first + i%(len(c.nodes)-first)
+	for range c.lab.kills {
 		if err := c.await(ctx, c.inPlace); err != nil {
 			return nil, err
 		}
-		failed := make(chan error, 1)
-		stop := c.readEverywhere(ctx, "fresh")                       // so that all replicas have leases
+		node, failed := c.leader, make(chan error, 1)
+		stop := c.readEverywhere(ctx)                                // so that all replicas have leases
 		time.AfterFunc(faultAfter, func() { failed <- fault(node) }) // in the midst of the load
 		r, err := c.load(ctx, duration, 0, "--op", "set", "--clients", faultClients)
 		_ = stop() // readers of a node that is gone fail
@@ -77,28 +74,22 @@ func (c *cluster) eachFault(ctx context.Context, first int, duration time.Durati
 	return readings, c.await(ctx, c.inPlace)
 }
 
-const steadyClients = "256"
-
-func steadyLoad(groups int) []measure {
-	return []measure{{groupsCase(groups), []string{elections, opsPerS, p99, seconds}, steady}}
-}
-
-// steady puts on as many writes as the processor takes, for long, and counts elections:
-// by how much the groups' terms have grown, the meta group's too.
-func steady(ctx context.Context, c *cluster) ([]reading, error) {
-	if err := c.await(ctx, c.inPlace); err != nil {
-		return nil, err
+// readEverywhere reads 200 times per second at each node, until stop is called. At level fresh, all
+// replicas then have leases.
+func (c *cluster) readEverywhere(ctx context.Context) (stop func() error) {
+	end := make(chan struct{})
+	nodes := strings.Split(c.loadArgs[2], ",")
+	failed := make([]error, len(nodes))
+	var readers sync.WaitGroup
+	for i, node := range nodes {
+		readers.Go(func() {
+			_, failed[i] = c.loadUntil(ctx, end, time.Hour, 0,
+				"--wire", "--endpoints", node, "--op", "get", "--no-fill", "--clients", "4", "--rate", "200")
+		})
 	}
-	before, err := c.terms(ctx)
-	if err != nil {
-		return nil, err
+	return func() error {
+		close(end)
+		readers.Wait()
+		return errors.Join(failed...)
 	}
-	r, err := c.load(ctx, c.lab.steady, warmup, "--op", "set", "--clients", steadyClients)
-	if err != nil {
-		return nil, err
-	}
-	after, err := c.terms(ctx)
-	return []reading{
-		r.read(elections, float64(after-before)), r.read(opsPerS, r.OpsPerS), r.read(p99, r.P99), r.read(seconds, r.Seconds),
-	}, err
 }

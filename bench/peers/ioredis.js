@@ -1,5 +1,5 @@
 // One connection of ioredis, which all callers of a program share. Arguments: port, load, seconds. Prints the commands
-// per second, and the median time of a SET in ms.
+// per second.
 import Redis from "ioredis";
 
 const [port, load, seconds] = process.argv.slice(2);
@@ -9,18 +9,11 @@ const value = "v".repeat(32);
 const anyKey = () => `key:${Math.floor(Math.random() * 10_000)}`;
 
 let done = 0;
-let times = [];
-
-async function set() {
-  const sent = performance.now();
-  await redis.set(anyKey(), value);
-  times.push(performance.now() - sent);
-}
 
 // Each call sends commands, and returns their number once they are answered.
 const loads = {
   "64 callers, 10 % writes": async () => {
-    await (Math.random() < 0.1 ? set() : redis.get(anyKey()));
+    await (Math.random() < 0.1 ? redis.set(anyKey(), value) : redis.get(anyKey()));
     return 1;
   },
   "1,000 INCR of one key": () => pipeline(1000, (all) => all.incr("counter")),
@@ -40,7 +33,7 @@ async function pipeline(n, add) {
 
 const begin = performance.now() + warmup;
 const end = begin + 1000 * Number(seconds);
-setTimeout(() => { done = 0; times = []; }, warmup);
+setTimeout(() => { done = 0; }, warmup);
 await Promise.all(Array.from({ length: load.startsWith("64 callers") ? 64 : 1 }, async () => {
   while (performance.now() < end) {
     const answered = await loads[load]();
@@ -48,6 +41,5 @@ await Promise.all(Array.from({ length: load.startsWith("64 callers") ? 64 : 1 },
   }
 }));
 const took = (performance.now() - begin) / 1000;
-times.sort((a, b) => a - b);
-console.log(JSON.stringify({ ops_per_s: done / took, set_ms: times[times.length >> 1] ?? 0 }));
+console.log(JSON.stringify({ ops_per_s: done / took }));
 redis.disconnect();

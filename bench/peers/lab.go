@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -103,8 +102,8 @@ func freeAddresses(n int) ([]string, error) {
 	return list, nil
 }
 
-// build finds or makes the programs of the chosen systems.
-func (l *lab) build(ctx context.Context) error {
+// build finds or makes the programs of the chosen scenarios.
+func (l *lab) build(ctx context.Context, chosen []scenario) error {
 	path, err := filepath.Abs(l.ringraft)
 	if err != nil {
 		return err
@@ -113,25 +112,19 @@ func (l *lab) build(ctx context.Context) error {
 		return fmt.Errorf("finding the ringraft program: %w", err)
 	}
 	l.tools[ringraft] = command{program: path}
-	for _, p := range []struct{ system, tool, pkg string }{
-		{etcd, etcd, "go.etcd.io/etcd/server/v3"}, {etcd, loadTool, "./load"},
-		{nats, nats, "github.com/nats-io/nats-server/v2"}, {nats, loadTool, "./load"},
-		{redis, loadTool, "./load"}, {valkey, loadTool, "./load"},
-		{echo, echo, "./echo"}, {bare, bare, "./bare"},
-	} {
-		if !slices.Contains(l.systems, p.system) {
-			continue
+	for _, s := range chosen {
+		if pkg, ok := map[string]string{etcd: "go.etcd.io/etcd/server/v3", nats: "github.com/nats-io/nats-server/v2"}[s.system]; ok {
+			if err := l.goBuild(ctx, s.system, pkg); err != nil {
+				return err
+			}
 		}
-		if err := l.goBuild(ctx, p.tool, p.pkg); err != nil {
-			return err
+		if s.system != ringraft && s.system != standalone && slices.Contains([]string{rowGoClient, rowFailover, rowLocks, rowQueues}, s.row) {
+			if err := l.goBuild(ctx, loadTool, "./load"); err != nil {
+				return err
+			}
 		}
 	}
-	if path, err := exec.LookPath("valkey-server"); err == nil && slices.Contains(l.systems, valkey) {
-		l.tools[valkey] = command{program: path}
-	}
-	if slices.Contains(l.systems, redis) {
-		return l.findRedis(ctx)
-	}
+	l.findRedis(ctx, chosen)
 	return nil
 }
 
@@ -141,7 +134,10 @@ func (l *lab) goBuild(ctx context.Context, tool, pkg string) error {
 		return nil
 	}
 	fmt.Fprintf(os.Stderr, "building %s\n", tool)
-	path := filepath.Join(l.root, tool)
+	path := filepath.Join(l.bin(), tool)
 	l.tools[tool] = command{program: path}
 	return runProgram(ctx, "building "+pkg, "go", "build", "-C", l.module, "-o", path, pkg)
 }
+
+// bin is the directory of the ringraft program. Other programs stay there between runs.
+func (l *lab) bin() string { return filepath.Dir(l.tools[ringraft].program) }

@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"sync"
+	"time"
 )
 
-// Locks: taking one and giving it back, and passing one on from holder to holder. And watches, with what they cost
-// writers.
+// Locks: taking one and giving it back, and passing one on from holder to holder.
 
 const contended = "100 clients, one lock"
 
@@ -29,7 +32,7 @@ func passedOn() measure { return loaded(contended, "--op", "lock", "--clients", 
 func redisLocks() []measure {
 	var list []measure
 	for _, n := range []int{64, 256} {
-		list = append(list, measure{lockPairs(n), []string{opsPerS}, func(ctx context.Context, c *cluster) ([]reading, error) {
+		list = append(list, measure{lockPairs(n), []string{opsPerS, p99}, func(ctx context.Context, c *cluster) ([]reading, error) {
 			return c.lockAsRedisDoes(ctx, n)
 		}})
 	}
@@ -39,7 +42,7 @@ func redisLocks() []measure {
 const deleteIfMine = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
 
 func (c *cluster) lockAsRedisDoes(ctx context.Context, clients int) ([]reading, error) {
-	readings, err := c.repeat(ctx, clients, c.respAddresses(), func(conn *respConn, client, n int) (int, error) {
+	return c.repeat(ctx, clients, func(conn *respConn, client, n int) (int, error) {
 		key, token := fmt.Sprintf("lock:%d:%d", client, n%1000), strconv.Itoa(n)
 		take := append(encode("SET", key, token, "NX", "PX", "30000"), encode("WAIT", "1", "0")...)
 		give := append(encode("EVAL", deleteIfMine, "1", key, token), encode("WAIT", "1", "0")...)
@@ -49,18 +52,45 @@ func (c *cluster) lockAsRedisDoes(ctx context.Context, clients int) ([]reading, 
 		_, err := conn.exchange(give, 2)
 		return 1, err
 	})
-	return readings[:min(1, len(readings))], err
 }
 
-// watched is writes beside so many watches of all keys.
-func watched() []measure {
-	var list []measure
-	for _, n := range []int{0, 1, 10, 100} {
-		m := loaded(fmt.Sprintf("64 writers beside %d watches", n), "--op", "set", "--clients", "64", "--watchers", strconv.Itoa(n))
-		if n > 0 {
-			m.units = append(m.units, eventsPerS)
+// repeat lets clients do something again and again, one thing after the other. once returns how many operations it was.
+func (c *cluster) repeat(ctx context.Context, clients int, once func(conn *respConn, client, n int) (int, error)) ([]reading, error) {
+	var all sync.WaitGroup
+	done, times, failed := make([]int, clients), make([][]float64, clients), make([]error, clients)
+	conns := make([]*respConn, clients)
+	for i := range conns {
+		var err error
+		if conns[i], err = c.dial(ctx, c.primary()); err != nil {
+			return nil, err
 		}
-		list = append(list, m)
+		defer conns[i].Close()
 	}
-	return list
+	start := time.Now().Add(warmup)
+	end := start.Add(c.lab.duration)
+	meanwhile := watchBusy()
+	for i, conn := range conns {
+		all.Go(func() {
+			for n := 0; time.Now().Before(end) && failed[i] == nil; n++ {
+				sent := time.Now()
+				var ops int
+				if ops, failed[i] = once(conn, i, n); sent.After(start) {
+					done[i] += ops
+					times[i] = append(times[i], time.Since(sent).Seconds()*1000)
+				}
+			}
+		})
+	}
+	all.Wait()
+	b := meanwhile()
+	total := 0
+	for _, n := range done {
+		total += n
+	}
+	sorted := slices.Concat(times...)
+	if err := errors.Join(failed...); err != nil || len(sorted) == 0 {
+		return nil, errors.Join(err, ctx.Err(), errors.New("the load did not run to its end"))
+	}
+	slices.Sort(sorted)
+	return []reading{{opsPerS, float64(total) / c.lab.duration.Seconds(), b}, {p99, sorted[len(sorted)*99/100], b}}, nil
 }

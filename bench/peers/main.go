@@ -1,19 +1,18 @@
 // Peers measures Ringraft, and the systems that people would use in its place, side by
 // side on one machine. It builds them, starts them one after another on free ports in
-// directories of its own, puts the same load on each, and prints a table of ratios.
+// directories of its own, puts the same load on each, and prints Markdown tables.
 //
 // It is a module of its own, so that what the others are made of never comes near the
 // product's go.mod, and it knows Ringraft only by its command line:
 //
-//	rows.go     what is measured, of whom, and what is to be reached
+//	rows.go     what is measured, and of whom; a file for each row
 //	cluster.go  a system that runs, and the load on it; a file for each system
-//	process.go  its processes; lab.go what is left of it all: nothing
-//	tally.go    the figures, their medians and ratios; plot.go draws them
-//	busy.go     how busy the machine was meanwhile
+//	process.go  its processes; lab.go removes them and their files
+//	install.go  finds or installs Redis and Valkey
+//	tally.go    the figures and their ratios; markdown.go prints them, plot.go draws them
+//	cpu.go      CPU time per operation; busy.go how busy the machine was meanwhile
 //	nodejs.go   runs the loads in JavaScript: ioredis.js and bullmq.js
 //	load/       the load on etcd, NATS and Asynq, a process of its own
-//	echo/       what a server costs that only reads and writes
-//	bare/       what entries cost that are only sent and stored
 package main
 
 import (
@@ -45,9 +44,8 @@ type options struct {
 	cases         *regexp.Regexp
 	runs, kills   int
 	restarts      int           // in each run
-	entries       int           // of the cluster of which snapshots are taken, and in the memory that is measured
+	entries       int           // scales the rows with much data
 	duration      time.Duration // of one load
-	steady        time.Duration // of the load under which elections are counted
 	ringraft      string        // path of the program
 	old           string        // directory of an earlier checkout, or ""
 	module        string        // directory of this module
@@ -66,9 +64,8 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.runs, "runs", 3, "`NUMBER` of runs, 1 to 100, of whose figures the median counts")
 	f.IntVar(&o.kills, "kills", 3, "`NUMBER` of nodes that are killed or stopped in each run, 1 to 100")
 	f.IntVar(&o.restarts, "restarts", 3, "`NUMBER` of restarts under load in each run, 1 to 500")
-	f.IntVar(&o.entries, "entries", 500_000, "`NUMBER` of records, 1,000 to 100 million, of which snapshots are taken, which move, and whose memory is measured")
-	f.DurationVar(&o.steady, "steady", 10*time.Second, "`TIME` of the load under which elections are counted, 1s to 24h")
-	f.DurationVar(&o.duration, "time", 3*time.Second, "`TIME` of one load, 1s to 1h")
+	f.IntVar(&o.entries, "entries", 1_000_000, "`NUMBER` of records, 1,000 to 100 million, that scales the rows memory, growth, restart and elastic")
+	f.DurationVar(&o.duration, "time", 1500*time.Millisecond, "`TIME` of one load, 300ms to 1h")
 	f.StringVar(&o.ringraft, "ringraft", "bin/ringraft", "`PATH` of the program")
 	f.StringVar(&o.old, "old", "", "`DIR` with a checkout of another commit, whose nodes are measured in turn with these")
 	f.StringVar(&o.module, "module", "bench/peers", "`DIR` of this program's source, which the peers are built by")
@@ -100,10 +97,8 @@ func parse(args []string) (options, error) {
 		return o, fmt.Errorf("-restarts is %d; it must lie between 1 and 500", o.restarts)
 	case o.entries < 1000 || o.entries > 100_000_000:
 		return o, fmt.Errorf("-entries is %d; it must lie between 1000 and 100000000", o.entries)
-	case o.steady < time.Second || o.steady > 24*time.Hour:
-		return o, fmt.Errorf("-steady is %v; it must lie between 1s and 24h", o.steady)
-	case o.duration < time.Second || o.duration > time.Hour:
-		return o, fmt.Errorf("-time is %v; it must lie between 1s and 1h", o.duration)
+	case o.duration < 300*time.Millisecond || o.duration > time.Hour:
+		return o, fmt.Errorf("-time is %v; it must lie between 300ms and 1h", o.duration)
 	}
 	return o, nil
 }
@@ -130,7 +125,7 @@ func run(ctx context.Context, args []string) error {
 	case err != nil:
 		return err
 	case o.plot != "":
-		return drawAll(o.plot, o.plots)
+		return draw(o.plot, o.plots)
 	}
 	l, err := openLab(o)
 	if err != nil {
@@ -142,7 +137,8 @@ func run(ctx context.Context, args []string) error {
 	}
 	err = errors.Join(err, l.close())
 	if len(t.Figures) > 0 { // also what was measured before a failure
-		err = errors.Join(err, t.print(os.Stdout), t.write(o.out))
+		fmt.Print(t.markdown())
+		err = errors.Join(err, t.write(o.out))
 	}
 	return err
 }
@@ -161,7 +157,7 @@ func (l *lab) measureAll(ctx context.Context) (*tally, error) {
 	if len(chosen) == 0 {
 		return t, fmt.Errorf("none of the rows %s has a measure of %s", strings.Join(l.rows, ", "), strings.Join(l.systems, ", "))
 	}
-	if err := l.build(ctx); err != nil {
+	if err := l.build(ctx, chosen); err != nil {
 		return t, err
 	}
 	if l.old != "" {
@@ -174,20 +170,22 @@ func (l *lab) measureAll(ctx context.Context) (*tally, error) {
 	if t.Versions, err = l.versions(ctx); err != nil {
 		return t, err
 	}
+	var failed error
 	for n := 1; n <= l.runs; n++ {
 		for _, s := range chosen {
-			fmt.Fprintf(os.Stderr, "run %d of %d: %s, %s\n", n, l.runs, s.row, strings.TrimSpace(s.system+" "+s.setup))
-			err := l.measure(ctx, s, t)
-			if missing, ok := errors.AsType[skipped](err); ok && ctx.Err() == nil {
-				t.skip(fmt.Sprintf("%s, %s: %v", s.row, s.setup, missing))
+			if ctx.Err() != nil || n > 1 && startsOnce(s.row) {
 				continue
 			}
-			if err != nil {
-				return t, fmt.Errorf("%s of %s: %w", s.row, s.system, err)
+			fmt.Fprintf(os.Stderr, "%v: run %d of %d: %s, %s\n", time.Since(t.Started).Round(time.Second), n, l.runs, s.row, s.system)
+			err := l.measure(ctx, s, t)
+			if missing, ok := errors.AsType[skipped](err); ok {
+				t.skip(fmt.Sprintf("%s, %s: %v", s.row, s.system, missing))
+			} else if err != nil { // the other rows are still worth their time
+				failed = errors.Join(failed, fmt.Errorf("%s of %s: %w", s.row, s.system, err))
 			}
 		}
 	}
-	return t, nil
+	return t, failed
 }
 
 // measure starts the scenario's system, measures its cases and stops it.

@@ -2,47 +2,52 @@ package main
 
 import (
 	"context"
-	"os/exec"
-	"slices"
 	"strconv"
-	"strings"
+	"time"
 )
 
-const memoryCase = "records of 152 B"
+const (
+	bytesOfEach  = "bytes each"
+	memorySettle = 8 * time.Second // a quiet node returns its garbage after 5 s
+)
 
-// startNothing is for what is measured in a process of its own.
-func startNothing(_ context.Context, l *lab) (*cluster, error) { return &cluster{lab: l}, nil }
-
-// memoryOfRecords runs the product's own benchmark of its records.
-func memoryOfRecords(ctx context.Context, c *cluster) ([]reading, error) {
-	ctx, cancel := context.WithTimeout(ctx, loadSlack)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "go", "test", "-C", c.lab.source(), "./lru", "-run", "^$",
-		"-bench", "^BenchmarkFiveMillion$", "-benchtime", "1x", "-items", strconv.Itoa(c.lab.entries))
-	meanwhile := watchBusy()
-	out, err := outputOf("the benchmark", cmd)
-	if err != nil {
-		return nil, err
-	}
-	over, collection, err := parseMemory(string(out))
-	if err != nil {
-		return nil, err
-	}
-	b := meanwhile()
-	return []reading{{bytesOver, over, b}, {collectionCPU, collection, b}, {entries, float64(c.lab.entries), b}}, nil
+// startSingle starts one node. Each replica needs the same memory, so more nodes would only take longer.
+func startSingle(ctx context.Context, l *lab) (*cluster, error) {
+	return l.formRoomy(ctx, 1, defaultGroups)
 }
 
-// parseMemory finds both figures in what the benchmark printed.
-func parseMemory(out string) (over, collection float64, err error) {
-	words := strings.Fields(out)
-	for unit, value := range map[string]*float64{"B-over/item": &over, "ms-of-CPU/collection": &collection} {
-		i := slices.Index(words, unit)
-		if i < 1 {
-			return 0, 0, skipped{"the benchmark, which needs Linux, did not print " + unit}
-		}
-		if *value, err = strconv.ParseFloat(words[i-1], 64); err != nil {
-			return 0, 0, err
-		}
+func elementSizes() []measure {
+	element := func(n int) []string { return []string{"element:" + strconv.Itoa(n)} }
+	user := func(n int) []string {
+		id := strconv.Itoa(n)
+		return []string{"user:" + id, "name", "name " + id, "mail", id + "@example.com", "city", "Berlin", "age", "42", "visits", id}
 	}
-	return over, collection, nil
+	return []measure{
+		marginalSize("element of a list", 4, filling{[]string{"RPUSH", "{large}:list"}, 100, element}),
+		marginalSize("entry of a stream", 1, filling{[]string{"XADD", "{large}:stream", "*", "event"}, 1, element}),
+		marginalSize("hash of five fields", 0.5, filling{[]string{"HSET"}, 1, user}),
+	}
+}
+
+// marginalSize stores scale times -entries elements twice, and measures how much the process grows the second time. The first time
+// fills the buffers of fixed size.
+func marginalSize(name string, scale float64, f filling) measure {
+	return measure{name, []string{bytesOfEach}, func(ctx context.Context, c *cluster) ([]reading, error) {
+		n := int(scale * float64(c.lab.entries))
+		var resident [2]int64
+		for step := range resident {
+			if err := c.fill(ctx, step*n, (step+1)*n, f); err != nil {
+				return nil, err
+			}
+			if c.lab.system != redis && c.lab.system != valkey {
+				pause(ctx, memorySettle)
+			}
+			u, err := c.usage()
+			if err != nil {
+				return nil, err
+			}
+			resident[step] = u.rss
+		}
+		return []reading{{unit: bytesOfEach, value: float64(resident[1]-resident[0]) / float64(n)}}, ctx.Err()
+	}}
 }

@@ -12,13 +12,13 @@ import (
 // npmPackages is the directory with the versions that the tests of Redis clients use, seen from this module.
 const npmPackages = "../../integration/redisclients/testdata/libraries/npm"
 
-// nodeJS returns the command for a load in JavaScript. The script's arguments are the port of the first node, arg, and the seconds to run.
+// nodeJS returns the command for a load in JavaScript. The script's arguments are the port of the leader, arg, and the seconds to run.
 func (c *cluster) nodeJS(ctx context.Context, script []byte, arg string) (*exec.Cmd, error) {
 	dir, err := c.lab.installPackages(ctx)
 	if err != nil {
 		return nil, err
 	}
-	_, port, err := net.SplitHostPort(c.respAddresses()[0])
+	_, port, err := net.SplitHostPort(c.primary())
 	if err != nil {
 		return nil, err
 	}

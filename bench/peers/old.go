@@ -25,11 +25,3 @@ func (l *lab) buildOld(ctx context.Context) error {
 	l.tools[old] = command{program: path}
 	return runProgram(ctx, "building the checkout in "+l.old, "go", "build", "-C", l.old, "-trimpath", "-o", path, "./cmd/ringraft")
 }
-
-// source returns the checkout of the version that is being measured.
-func (l *lab) source() string {
-	if l.system == old {
-		return l.old
-	}
-	return filepath.Join(l.module, "..", "..")
-}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,173 +21,22 @@ import (
 func TestFlagsOutOfBoundsAreRefused(t *testing.T) {
 	t.Parallel()
 	for args, message := range map[string]string{
-		"-systems mysql":    `-systems has "mysql"`,
-		"-rows writes,fast": `-rows has "fast"`,
-		"-runs 0":           "-runs is 0; it must lie between 1 and 100",
-		"-kills 101":        "-kills is 101",
-		"-restarts 0":       "-restarts is 0",
-		"-time 10ms":        "-time is 10ms",
-		"-steady 10ms":      "-steady is 10ms",
-		"-entries 10":       "-entries is 10",
-		"writes":            `got "writes"`,
+		"-systems mysql":   `-systems has "mysql"`,
+		"-rows mixed,fast": `-rows has "fast"`,
+		"-runs 0":          "-runs is 0; it must lie between 1 and 100",
+		"-kills 101":       "-kills is 101",
+		"-restarts 0":      "-restarts is 0",
+		"-time 10ms":       "-time is 10ms",
+		"-entries 10":      "-entries is 10",
+		"writes":           `got "writes"`,
 	} {
 		if _, err := parse(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), message) {
 			t.Errorf("%s: err = %v, want %q in it", args, err, message)
 		}
 	}
-	o, err := parse(strings.Fields("-systems etcd,redis -rows reads -runs 5"))
-	if err != nil || !slices.Equal(o.systems, []string{etcd, redis}) || !slices.Equal(o.rows, []string{rowReads}) || o.runs != 5 {
+	o, err := parse(strings.Fields("-systems etcd,redis -rows mixed -runs 5"))
+	if err != nil || !slices.Equal(o.systems, []string{etcd, redis}) || !slices.Equal(o.rows, []string{rowMixed}) || o.runs != 5 {
 		t.Errorf("options %+v, %v", o, err)
-	}
-}
-
-// Every ratio is of figures that some scenario gives, and every row has one.
-func TestTargetsAreMeasured(t *testing.T) {
-	t.Parallel()
-	measured := map[key]bool{}
-	rows := map[string]bool{}
-	for _, s := range scenarios() {
-		rows[s.row] = true
-		if !slices.Contains(systemNames(), s.system) || color(s.system) == "" {
-			t.Errorf("the system %q is not known", s.system)
-		}
-		for _, m := range s.cases {
-			for _, unit := range m.units {
-				k := key{s.row, m.name, s.system, unit}
-				if measured[k] {
-					t.Errorf("%v is measured twice", k)
-				}
-				measured[k] = true
-			}
-		}
-	}
-	for _, goal := range targets() {
-		if !measured[goal.of] || !measured[goal.by] {
-			t.Errorf("%+v is not measured", goal)
-		}
-	}
-	for _, l := range limits() {
-		if !measured[l.of] {
-			t.Errorf("%q is not measured", l.name)
-		}
-		for _, other := range slices.Concat(l.held, l.takes) {
-			if k := (key{l.of.row, l.of.name, l.of.system, other.unit}); !measured[k] && other.unit != times {
-				t.Errorf("%q: %q is not measured", l.name, other.unit)
-			}
-		}
-	}
-	for _, row := range rowNames() {
-		if !rows[row] {
-			t.Errorf("nothing belongs to the row %s", row)
-		}
-	}
-}
-
-// measured is a tally of two systems over three runs.
-func measured() *tally {
-	t := newTally(options{runs: 3, duration: time.Second})
-	for _, f := range []struct {
-		system string
-		values []float64
-	}{{ringraft, []float64{30_000, 90_000, 60_000}}, {etcd, []float64{9_000, 11_000, 10_000}}} {
-		for _, v := range f.values {
-			t.add(scenario{row: rowWrites, system: f.system, setup: "1 group"}, "64 clients", reading{unit: opsPerS, value: v})
-		}
-	}
-	return t
-}
-
-func TestTallyTakesMedians(t *testing.T) {
-	t.Parallel()
-	tl := measured()
-	f := tl.figure(key{rowWrites, "64 clients", ringraft, opsPerS})
-	if f.Median != 60_000 || f.Min != 30_000 || f.Max != 90_000 || len(f.Values) != 3 {
-		t.Errorf("figure %+v", f)
-	}
-	want := []ratio{{Name: "writes, 1 group, 64 clients, to etcd", Ratio: 6, Reach: 6, Verdict: reached}}
-	if !slices.Equal(tl.Ratios, want) {
-		t.Errorf("ratios %+v, want %+v", tl.Ratios, want)
-	}
-	if m := median([]float64{1, 2, 4, 9}); m != 3 {
-		t.Errorf("the median of four is %v, want 3", m)
-	}
-	tl.add(scenario{row: rowWrites, system: etcd}, "64 clients", reading{unit: opsPerS, value: 50_000})
-	if tl.Ratios[0].Verdict != missed {
-		t.Errorf("ratio %+v after a faster run, want a lower one", tl.Ratios[0])
-	}
-	var b strings.Builder
-	if err := tl.print(&b); err != nil || !strings.Contains(b.String(), "missed") || !strings.Contains(b.String(), "60000") {
-		t.Errorf("%v:\n%s", err, b.String())
-	}
-}
-
-func TestFiguresHaveBounds(t *testing.T) {
-	t.Parallel()
-	tl := newTally(options{runs: 3, duration: time.Second})
-	for _, v := range []float64{40, 70, 140} {
-		tl.add(scenario{row: rowKill, system: ringraft}, "SIGKILL", reading{unit: gap, value: v})
-	}
-	want := []bound{
-		{Name: "gap ms after SIGKILL, median", Value: 70, Most: 60, Verdict: missed},
-		{Name: "gap ms after SIGKILL, worst", Value: 140, Most: 150, Verdict: unproven, Why: "3 times, of 30"},
-	}
-	if !slices.Equal(tl.Bounds, want) {
-		t.Errorf("bounds %+v, want %+v", tl.Bounds, want)
-	}
-	tl.skip("no namespaces")
-	tl.skip("no namespaces")
-	var b strings.Builder
-	if err := tl.print(&b); err != nil || strings.Count(b.String(), "no namespaces") != 1 || !strings.Contains(b.String(), "missed") {
-		t.Errorf("%v:\n%s", err, b.String())
-	}
-}
-
-// A figure within its limit tells nothing where what it rests on was not held, and is no
-// proof where too little was measured.
-func TestVerdictsWantWhatAFigureRestsOn(t *testing.T) {
-	t.Parallel()
-	verdict := func(row, name, unit string, others map[string]float64, values ...float64) string {
-		tl := newTally(options{runs: 1})
-		for other, v := range others {
-			tl.add(scenario{row: row, system: ringraft}, name, reading{unit: other, value: v})
-		}
-		for _, v := range values {
-			tl.add(scenario{row: row, system: ringraft}, name, reading{unit: unit, value: v})
-		}
-		return tl.Bounds[len(tl.Bounds)-1].Verdict
-	}
-	full := mixedCase(mixedRate)
-	for name, c := range map[string]struct{ got, want string }{
-		"rate held":        {verdict(rowMixed, full, p99, map[string]float64{ofRate: 99, answered: 99.9}, 5), reached},
-		"rate not held":    {verdict(rowMixed, full, p99, map[string]float64{ofRate: 98.9, answered: 100}, 5), missed},
-		"requests lost":    {verdict(rowMixed, full, p99, map[string]float64{ofRate: 100, answered: 99.8}, 5), missed},
-		"rate not known":   {verdict(rowMixed, full, p99, nil, 5), missed},
-		"ten minutes":      {verdict(rowSteady, groupsCase(4), elections, map[string]float64{seconds: 600}, 0), reached},
-		"ten seconds":      {verdict(rowSteady, groupsCase(4), elections, map[string]float64{seconds: 10}, 0), unproven},
-		"an election":      {verdict(rowSteady, groupsCase(4), elections, map[string]float64{seconds: 10}, 1), missed},
-		"five million":     {verdict(rowMemory, memoryCase, bytesOver, map[string]float64{entries: 5e6}, 39), reached},
-		"half a million":   {verdict(rowMemory, memoryCase, bytesOver, map[string]float64{entries: 5e5}, 39), unproven},
-		"beside snapshots": {verdict(rowSnapshot, closedCase, ratioOfP99, map[string]float64{entries: 5e5}, 1.5), unproven},
-		"thirty kills":     {verdict(rowKill, "SIGKILL", gap, nil, slices.Repeat([]float64{20}, 30)...), reached},
-		"enough commands":  {verdict(rowIoredis, fewWrites, opsPerS, nil, 30_000), reached},
-		"too few commands": {verdict(rowIoredis, fewWrites, opsPerS, nil, 29_999), missed},
-		"29 kills":         {verdict(rowKill, "SIGKILL", gap, nil, slices.Repeat([]float64{20}, 29)...), unproven},
-	} {
-		if c.got != c.want {
-			t.Errorf("%s: %s, want %s", name, c.got, c.want)
-		}
-	}
-}
-
-func TestRatiosOfFewRunsProveNothing(t *testing.T) {
-	t.Parallel()
-	tl := newTally(options{runs: 2})
-	for range leastRuns - 1 {
-		tl.add(scenario{row: rowWrites, system: ringraft}, "64 clients", reading{unit: opsPerS, value: 70_000})
-		tl.add(scenario{row: rowWrites, system: etcd}, "64 clients", reading{unit: opsPerS, value: 10_000})
-	}
-	if tl.Ratios[0].Verdict != unproven {
-		t.Errorf("ratio %+v of two runs", tl.Ratios[0])
 	}
 }
 
@@ -238,10 +88,6 @@ func TestWatchLooksAtTheMeasurementOnly(t *testing.T) {
 	if err != nil || !strings.Contains(string(b), `"idle":[25],"steal":[5]`) {
 		t.Errorf("%s, %v", b, err)
 	}
-	var printed strings.Builder
-	if err := tl.print(&printed); err != nil || !strings.Contains(printed.String(), "25      5") {
-		t.Errorf("%v: %s", err, printed.String())
-	}
 }
 
 func TestIdlenessIsMeasuredForHalfAMinute(t *testing.T) {
@@ -262,63 +108,6 @@ func TestIdlenessIsMeasuredForHalfAMinute(t *testing.T) {
 	})
 }
 
-func TestSnapshotsAreOrderedUntilAllAreFinished(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		for name, c := range map[string]struct {
-			least, finished, want time.Duration
-			err                   string
-		}{
-			"slow": {time.Second, 70 * time.Second, 70 * time.Second, ""}, "quick": {4 * time.Second, time.Second, 4 * time.Second, ""},
-			"never": {time.Second, time.Hour, snapshotsBound, "no snapshot was finished within 3m0s by n1 of 2.1"},
-		} {
-			start := time.Now()
-			orders := 0
-			err := orderSnapshots(t.Context(), c.least, func() error { orders++; return nil }, func() []string {
-				if time.Since(start) < c.finished {
-					return []string{"n1 of 2.1"}
-				}
-				return nil
-			})
-			if (err == nil) != (c.err == "") || err != nil && err.Error() != c.err || time.Since(start) != c.want || orders != int(c.want/snapshotEvery) {
-				t.Errorf("%s: %v after %v and %d orders", name, err, time.Since(start), orders)
-			}
-		}
-		refused := errors.New("it has ended")
-		if err := orderSnapshots(t.Context(), 0, func() error { return refused }, nil); !errors.Is(err, refused) {
-			t.Errorf("err = %v, want %v", err, refused)
-		}
-	})
-}
-
-func TestSnapshotsCountThatBeganAndEndedMeanwhile(t *testing.T) {
-	t.Parallel()
-	c := &cluster{nodes: []*process{{name: "n1", dir: t.TempDir()}}}
-	put := func(path string) {
-		if err := os.MkdirAll(filepath.Join(c.nodes[0].dir, "data", "groups", path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
-	put("0.1/snapshots/old")
-	put("1.1/snapshots/old")
-	put("2.1/snapshots/begun.tmp")
-	before := c.snapshots()
-	put("2.1/snapshots/begun") // as if it had got its name now
-	for _, step := range []struct {
-		put  string
-		want []string
-	}{
-		{"1.1/snapshots/new.tmp", []string{"n1 of 1.1", "n1 of 2.1"}},
-		{"1.1/snapshots/new", []string{"n1 of 2.1"}},
-		{"2.1/snapshots/new", nil},
-	} {
-		put(step.put)
-		if got := c.withoutSnapshot(before); !slices.Equal(got, step.want) {
-			t.Errorf("after %s: %q, want %q", step.put, got, step.want)
-		}
-	}
-}
-
 func TestLoadTellsWhatItMeasuredUntilItsEnd(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, loadTool, command{program: "sh"})
@@ -336,21 +125,6 @@ func TestLoadTellsWhatItMeasuredUntilItsEnd(t *testing.T) {
 	}()
 	if r, err := c.loadUntil(t.Context(), end, time.Hour, 0); err != nil || r.OK != 3 {
 		t.Errorf("%+v, %v", r, err)
-	}
-}
-
-func TestMemoryIsReadFromTheBenchmark(t *testing.T) {
-	t.Parallel()
-	const out = "BenchmarkFiveMillion-2 \t 1\t 8e9 ns/op\t 51.38 B-over/item\t 1.01 held/used\t 4.9 ms-of-CPU/collection\nPASS"
-	if over, collection, err := parseMemory(out); err != nil || over != 51.38 || collection != 4.9 {
-		t.Errorf("%v, %v, %v", over, collection, err)
-	}
-	var missing skipped
-	if _, _, err := parseMemory("PASS"); !errors.As(err, &missing) {
-		t.Errorf("err = %v of a benchmark that is not there, want skipped", err)
-	}
-	if _, _, err := parseMemory("x B-over/item"); err == nil {
-		t.Error("nonsense is read")
 	}
 }
 
@@ -416,12 +190,12 @@ func TestCutsAreSilent(t *testing.T) {
 
 func TestUsageIsReadFromProc(t *testing.T) {
 	t.Parallel()
-	const stat = "42 (a (b) c) S 1 42 42 0 -1 4194560 1 0 0 0 150 50 0 0 20 0 5 0 1 2 3"
+	const stat = "42 (a (b) c) S 1 42 42 0 -1 4194560 1 0 0 0 100 50 30 20 20 0 5 0 1 2 3"
 	u, err := parseUsage(stat, "100 25 10 1 0 5 0")
 	if err != nil || u.cpu != 2*time.Second || u.rss != int64(25*os.Getpagesize()) {
 		t.Errorf("usage %+v, %v", u, err)
 	}
-	for _, bad := range [][2]string{{"", ""}, {"1 (a) S 2", "1 2"}, {stat, "1"}, {strings.Replace(stat, "150", "x", 1), "1 2"}} {
+	for _, bad := range [][2]string{{"", ""}, {"1 (a) S 2", "1 2"}, {stat, "1"}, {strings.Replace(stat, "100", "x", 1), "1 2"}} {
 		if _, err := parseUsage(bad[0], bad[1]); err == nil {
 			t.Errorf("%q is read", bad)
 		}
@@ -433,5 +207,82 @@ func TestMachineIsDescribed(t *testing.T) {
 	b, err := json.Marshal(thisMachine())
 	if err != nil || !strings.Contains(string(b), `"cores"`) {
 		t.Errorf("%s, %v", b, err)
+	}
+}
+
+func TestNoCaseIsMeasuredTwice(t *testing.T) {
+	t.Parallel()
+	seen := map[key]bool{}
+	for _, s := range scenarios() {
+		for _, m := range s.cases {
+			k := key{row: s.row, name: m.name, system: s.system}
+			if seen[k] {
+				t.Errorf("%v is measured twice", k)
+			}
+			seen[k] = true
+		}
+	}
+}
+
+// measured is a tally of two systems over three runs. The ratio of its medians is 3, but that of no run is.
+func measured() *tally {
+	t := newTally(options{runs: 3, duration: time.Second})
+	for _, run := range [][2]float64{{30_000, 20_000}, {90_040, 45_020}, {60_000, 10_000}} {
+		t.add(scenario{row: rowCommands, system: ringraft}, "SET", reading{unit: opsPerS, value: run[0]})
+		t.add(scenario{row: rowCommands, system: ringraft}, "SET", reading{unit: leaderCPU, value: 12.34})
+		t.add(scenario{row: rowCommands, system: redis}, "SET", reading{unit: opsPerS, value: run[1]})
+	}
+	t.add(scenario{row: rowRestart, system: ringraft}, "the leader", reading{unit: seconds, value: 7})
+	return t
+}
+
+func TestTablesHaveRatiosWithinRuns(t *testing.T) {
+	t.Parallel()
+	const want = `### commands
+
+| case | system | ops/s | Ringraft ÷ system | leader µs |
+|---|---|---|---|---|
+| SET | Ringraft | 60,000 (30,000–90,000) |  | 12.3 |
+|  | Redis | 20,000 (10,000–45,000) | 2.00 (1.50–6.00) |  |
+
+### restart
+
+| case | s |
+|---|---|
+| the leader | 7.00 |
+`
+	if got := measured().markdown(); !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestRateIsReadFromRedisBenchmark(t *testing.T) {
+	t.Parallel()
+	const head = "WARNING: Could not fetch server CONFIG\n" + `"test","rps","avg_latency_ms"` + "\n"
+	if got, err := parseRate(head + `"MSET (10 keys)","1234.50","0.3"`); got != 1234.5 || err != nil {
+		t.Errorf("got %v, %v; want 1234.5", got, err)
+	}
+	if _, err := parseRate(head); err == nil {
+		t.Error("a heading has a rate")
+	}
+}
+
+func TestCPUPerOperationLeavesOutTheWarmUp(t *testing.T) {
+	t.Parallel()
+	const s = time.Second
+	start := time.Now()
+	samples := cpuSamples{{start, cpuTimes{0, 0, 0}}, {start.Add(9 * s), cpuTimes{s, s, s}}, {start.Add(11 * s), cpuTimes{2 * s, 5 * s, 3 * s}}}
+	want := []reading{{unit: leaderCPU, value: 2000}, {unit: followerCPU, value: 1000}}
+	if got := samples.perSecond(2*s).perOperation(1, 1000); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestFillingStoresEachElementOnce(t *testing.T) {
+	t.Parallel()
+	f := filling{[]string{"RPUSH", "k"}, 2, func(n int) []string { return []string{numbered("e", n)} }}
+	want := append(encode("RPUSH", "k", "e:000000000004", "e:000000000005"), encode("RPUSH", "k", "e:000000000006")...)
+	if got, commands := f.encode(4, 7); commands != 2 || !bytes.Equal(got, want) {
+		t.Errorf("got %d commands %q, want %q", commands, got, want)
 	}
 }

@@ -138,10 +138,10 @@ func (p *process) usage() (usage, error) {
 func parseUsage(stat, statm string) (u usage, err error) {
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // the name may hold anything
 	pages := strings.Fields(statm)
-	if len(fields) < 13 || len(pages) < 2 {
+	if len(fields) < 15 || len(pages) < 2 {
 		return u, fmt.Errorf("/proc has another form: %q, %q", stat, statm)
 	}
-	for _, text := range fields[11:13] { // in user mode, in the kernel
+	for _, text := range fields[11:15] { // user and kernel mode, also of children that have ended: Redis forks to rewrite its log
 		ticks, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
 			return u, fmt.Errorf("/proc has another form: %w", err)

@@ -38,12 +38,6 @@ const (
 	inCalls    = ", 16 in a call"
 )
 
-const halfRate = "10,000 jobs/s offered"
-
-func pacedJobs() []measure {
-	return []measure{loaded(halfRate, "--op", "job", "--clients", "512", "--rate", "10000")}
-}
-
 // startAsynq starts one server that syncs every write. Asynq waits for no replicas.
 func startAsynq(_ context.Context, l *lab) (*cluster, error) {
 	addresses, err := freeAddresses(1)
@@ -52,17 +46,4 @@ func startAsynq(_ context.Context, l *lab) (*cluster, error) {
 	}
 	c := &cluster{lab: l, loader: loadTool, loadArgs: []string{"--system", "asynq", "--endpoints", addresses[0]}}
 	return c, c.startServer(addresses[0], "--appendonly", "yes", "--appendfsync", "always")
-}
-
-func queueTargets() []target {
-	var list []target
-	for _, n := range jobsInFlight() {
-		for _, system := range []string{nats, redis} {
-			for _, calls := range []string{"", inCalls} {
-				of := key{rowQueues, queueCase(n) + calls, ringraft, opsPerS}
-				list = append(list, target{of.name + ", to " + system, of, key{rowQueues, queueCase(n), system, opsPerS}, 2})
-			}
-		}
-	}
-	return list
 }

@@ -10,14 +10,6 @@ import (
 	"strings"
 )
 
-// respAddresses are where the nodes listen, or the Redis server that takes writes.
-func (c *cluster) respAddresses() []string {
-	if len(c.resp) > 0 {
-		return c.resp
-	}
-	return []string{c.loadArgs[2]}
-}
-
 // respConn is a connection to a server that speaks the Redis protocol.
 type respConn struct {
 	net.Conn
@@ -87,3 +79,6 @@ func encode(words ...string) []byte {
 	}
 	return b
 }
+
+// primary is the Redis port of the node that leads.
+func (c *cluster) primary() string { return c.resp[c.leader] }

@@ -2,63 +2,44 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
 
-// This file measures how soon nodes with much data are back after SIGKILL.
+// restartScale makes 3 GB of the default of -entries.
+const restartScale = 3
 
-const (
-	oneKilled      = "one node"
-	allKilled      = "all nodes"
-	afterSnapshots = ", after snapshots"
-)
+const nodeCPU = "s of its CPU"
 
-// comebacks are measured right after the records were written, when the logs are long, and again when snapshots have all records.
-func comebacks() []measure {
-	var list []measure
-	for _, when := range []string{"", afterSnapshots} {
-		list = append(list, comeback(oneKilled, when, 1, (*cluster).caughtUp), comeback(allKilled, when, 3, (*cluster).serves))
-	}
-	return list
-}
+// comebacks kill the leader right after the records were written, when its log is long. Then they kill a follower.
+func comebacks() []measure { return []measure{comeback("the leader", 0), comeback("a follower", 1)} }
 
-func comebackLimits() (list []limit) {
-	full := []least{{entries, fullGroup}}
-	for _, when := range []string{"", afterSnapshots} {
-		list = append(list,
-			limit{name: "s until a killed node has caught up" + when, of: key{rowRestart, oneKilled + when, ringraft, seconds}, most: 3, takes: full},
-			limit{name: "s until a killed cluster serves" + when, of: key{rowRestart, allKilled + when, ringraft, seconds}, most: 6, takes: full})
-	}
-	return list
-}
-
-// comeback kills some nodes and starts them again. It measures the time until back returns nil.
-func comeback(name, when string, nodes int, back func(*cluster, context.Context) error) measure {
-	return measure{name + when, []string{seconds}, func(ctx context.Context, c *cluster) ([]reading, error) {
-		if err := c.await(ctx, c.caughtUp); err != nil {
+// comeback measures the time from the start of a killed node until the cluster is healthy. The node is counted from the leader.
+func comeback(name string, offset int) measure {
+	return measure{name, []string{seconds, nodeCPU, memory}, func(ctx context.Context, c *cluster) ([]reading, error) {
+		if err := c.awaitWithin(ctx, changeWait, readyPoll, c.caughtUp); err != nil {
 			return nil, err
 		}
-		if when == afterSnapshots && name == oneKilled { // the next case finds them, too
-			if err := c.snapshotsWritten(ctx); err != nil {
-				return nil, err
-			}
+		if err := c.await(ctx, c.inPlace); err != nil {
+			return nil, err
 		}
-		for _, node := range c.nodes[:nodes] {
-			node.kill()
-		}
+		node := (c.leader + offset) % len(c.nodes)
+		c.nodes[node].kill()
 		start := time.Now()
-		for node := range nodes {
-			if err := c.startAgain(node); err != nil {
-				return nil, err
-			}
+		if err := c.startAgain(node); err != nil {
+			return nil, err
 		}
-		err := c.await(ctx, func(ctx context.Context) error { return back(c, ctx) })
-		return []reading{{unit: seconds, value: time.Since(start).Seconds()}}, err
-	}}.with(entries, func(c *cluster) float64 { return float64(c.lab.entries) })
+		if err := c.awaitWithin(ctx, changeWait, readyPoll, c.caughtUp); err != nil {
+			return nil, err
+		}
+		took := time.Since(start)
+		u, err := c.nodes[node].usage()
+		return []reading{{unit: seconds, value: took.Seconds()}, {unit: nodeCPU, value: u.cpu.Seconds()}, {unit: memory, value: float64(u.rss) / 1e6}}, err
+	}}
 }
 
-// caughtUp returns nil if all replicas have applied what their leaders have.
+// caughtUp returns nil if the cluster is healthy, and all replicas have applied what their leaders have.
 func (c *cluster) caughtUp(ctx context.Context) error {
 	s, err := c.status(ctx)
 	for _, g := range s.Groups {
@@ -68,14 +49,8 @@ func (c *cluster) caughtUp(ctx context.Context) error {
 			}
 		}
 	}
-	return err
-}
-
-// serves returns nil if the latest values of keys in all groups can be read.
-func (c *cluster) serves(ctx context.Context) error {
-	args := []string{"exists", "--timeout", "500ms"}
-	for i := range 100 {
-		args = append(args, fmt.Sprint("bench:", i))
+	if err == nil && s.State != "healthy" {
+		return errors.New(s.Summary)
 	}
-	return c.tell(ctx, args...)
+	return err
 }

@@ -57,18 +57,18 @@ func (con *console) app() *cli.App {
 	app := &cli.App{
 		Name:  "ringraft",
 		Usage: "a distributed cache that loses no acknowledged write when a node dies",
-		Description: `Flags may stand before or after the arguments. -- ends the flags.
+		Description: `Flags may come before or after the arguments. -- ends the flags.
 Results go to standard output, messages to standard error.
 
 Exit codes:
   0  done
-  1  failed
-  2  wrong command line
+  1  failed, for example out of memory
+  2  invalid arguments, configuration or request
   3  not found
-  4  a condition does not hold
+  4  failed condition, wrong type of value, or a busy or lost lock
   5  unavailable: nothing happened
   6  unknown outcome: it may have happened
-  7  the cluster needs a person`,
+  7  the cluster needs attention`,
 		Version:        server.Version(),
 		HideVersion:    true,
 		HideHelp:       true,
@@ -91,7 +91,7 @@ Exit codes:
 				con.devCommand(), con.serverCommand(), con.clusterCommand(), con.certCommand(), con.userCommand(),
 				ruleCommand(con), con.snapshotCommand(), con.recoverCommand(),
 			),
-			category("Look at a cluster",
+			category("Monitor a cluster",
 				con.topCommand(), con.hotKeysCommand(), con.doctorCommand(), con.benchCommand(),
 			),
 			category("This program",

@@ -85,7 +85,7 @@ type backupReader struct {
 	end  bool // of the present group
 }
 
-var errNoBackup = errors.New("this is no backup of ringraft")
+var errNoBackup = errors.New("not a Ringraft backup")
 
 func newBackupReader(source io.Reader) (*backupReader, error) {
 	in := bufio.NewReader(source)

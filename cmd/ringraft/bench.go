@@ -19,7 +19,7 @@ const benchName = "bench"
 func (con *console) benchCommand() *cli.Command {
 	return &cli.Command{
 		Name:  benchName,
-		Usage: "measure how fast the cluster is",
+		Usage: "benchmark a cluster",
 		Description: `Puts a load on the cluster, and prints what it measured. An interrupt ends the measurement
 early.
 

@@ -287,7 +287,7 @@ func TestBenchCompares(t *testing.T) {
 func TestBenchComparesResultsOnly(t *testing.T) {
 	t.Parallel()
 	good := writeResult(t, bench.Result{OpsPerS: 1000, Seconds: 1})
-	for content, message := range map[string]string{"nonsense": "is no result of bench", "{}": "is no result of bench", "": "is no result of bench"} {
+	for content, message := range map[string]string{"nonsense": "is not a bench result", "{}": "is not a bench result", "": "is not a bench result"} {
 		path := filepath.Join(t.TempDir(), "bad.json")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)

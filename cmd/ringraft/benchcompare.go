@@ -69,10 +69,10 @@ func readResult(path string) (r bench.Result, err error) {
 	defer f.Close()
 	decoder := json.NewDecoder(io.LimitReader(f, maxResult))
 	if err := decoder.Decode(&r); err != nil {
-		return r, fmt.Errorf("%s is no result of bench: %w", path, err)
+		return r, fmt.Errorf("%s is not a bench result: %w", path, err)
 	}
 	if r.Seconds == 0 {
-		return r, fmt.Errorf("%s is no result of bench: it has no seconds", path)
+		return r, fmt.Errorf("%s is not a bench result: it has no seconds", path)
 	}
 	return r, nil
 }

@@ -34,12 +34,12 @@ const (
 
 func benchFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "op", Usage: "`OPERATION`: set, get, mixed, txn: set two keys in a transaction, lock: take a lock and give it back, count: add 1 to a counter, incr: the same in a write of its own, or job: push a job, which 64 workers claim and settle", Value: opSet},
+		&cli.StringFlag{Name: "op", Usage: "`OPERATION`: set, get, mixed, txn: set two keys in a transaction, lock: acquire and release a lock, count: add 1 to a counter, incr: the same in a write of its own, or job: push a job, which 64 workers claim and settle", Value: opSet},
 		&cli.StringFlag{Name: "reads", Usage: "`PERCENT` of reads among the operations, for example 90%; implies --op mixed", DefaultText: "50% of mixed"},
 		&cli.IntFlag{Name: "clients", Usage: "`NUMBER` of clients, 1 to 65536", Value: 64},
 		&cli.IntFlag{Name: "pipeline", Usage: "`NUMBER` of requests that each client has in flight, 1 to 1024", Value: 1},
 		&cli.IntFlag{Name: "connections", Usage: "`NUMBER` of connections to each node, shared by all clients, 1 to 64", Value: 2},
-		&cli.Float64Flag{Name: "rate", Usage: "`REQUESTS` per second that are due", DefaultText: "as fast as answers come"},
+		&cli.Float64Flag{Name: "rate", Usage: "target `REQUESTS` per second", DefaultText: "unlimited"},
 		&cli.IntFlag{Name: "backlog", Usage: "with --rate: `REQUESTS` that may wait for a free client", DefaultText: "one second of --rate"},
 		&cli.IntFlag{Name: "keys", Usage: "`NUMBER` of keys, 1 to 100000000", Value: 100_000},
 		&cli.BoolFlag{Name: "no-fill", Usage: "do not store the keys before reading them"},

@@ -17,7 +17,7 @@ import (
 func (con *console) certCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cert",
-		Usage: "make the certificates of a cluster",
+		Usage: "manage TLS certificates",
 		Description: `Nodes and clients use them for TLS. Make the CA once for each cluster, then a certificate for
 each node, and for each user who wants one.
 
@@ -39,7 +39,7 @@ func certFlags(days int) []cli.Flag {
 
 // issueFlags are certFlags for what the CA signs.
 func issueFlags() []cli.Flag {
-	return append(certFlags(365), &cli.StringFlag{Name: "out", Usage: "new `DIR` for the certificate", DefaultText: "in the one of the CA"})
+	return append(certFlags(365), &cli.StringFlag{Name: "out", Usage: "new `DIR` for the certificate", DefaultText: "inside the CA's directory"})
 }
 
 // life returns how long a new certificate is valid.

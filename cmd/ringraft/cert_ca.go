@@ -11,7 +11,7 @@ import (
 func (con *console) certCACommand() *cli.Command {
 	return &cli.Command{
 		Name:  "ca",
-		Usage: "make the CA of a new cluster",
+		Usage: "create the CA for a new cluster",
 		Description: `Writes ca.crt and ca.key into --dir. Anyone with ca.key can make a certificate for any node and
 user. So keep it away from the nodes, and back it up. Use a CA for one cluster only.
 

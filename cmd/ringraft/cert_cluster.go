@@ -17,7 +17,7 @@ import (
 func certClusterCommand(con *console) *cli.Command {
 	return &cli.Command{
 		Name:      "cluster",
-		Usage:     "make a CA and the certificates of all nodes",
+		Usage:     "create a CA and all node certificates",
 		ArgsUsage: "ID=HOST…",
 		Description: `Does cert ca, and then cert node for each node. Separate several hosts of a node by commas.
 The command prints the new directories. Copy each to its node, and keep ca.key away from them.

@@ -15,11 +15,11 @@ import (
 func (con *console) certInviteCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "invite",
-		Usage:     "make a token for a new node's certificate",
+		Usage:     "create a token for a new node's certificate",
 		ArgsUsage: "ID [HOST…]",
 		Description: `Makes a certificate like cert node, and gives it to the cluster, sealed. The token works once, and expires after --valid. So nobody has to copy a key from one machine to another.
 
-Run this on the machine with the CA. It needs the ability admin in the cluster.
+Run this on the machine with the CA. It needs the admin ability in the cluster.
 
 Examples:
   ringraft cert invite n4 10.0.0.4 --endpoints 10.0.0.1:7401 \

@@ -37,7 +37,7 @@ func TestNewNodeGetsItsCertificateWithAToken(t *testing.T) {
 	accept(token[:len(token)-1], own).check(t, exitUsage, "", "the token is wrong")
 	accept(token, ca).check(t, exitFailed, "", "is there already") // and the token still works
 	accept(token, own).check(t, exitDone, own+"\n", "")
-	accept(token, own+"-again").check(t, exitFailed, "", "was used already")
+	accept(token, own+"-again").check(t, exitFailed, "", "was already used")
 
 	startNode(t, server.Config{ID: "n2", Certs: own, Join: []string{peerOf(t, n1, filepath.Join(ca, "user-ops"))}})
 

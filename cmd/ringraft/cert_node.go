@@ -11,13 +11,13 @@ import (
 func (con *console) certNodeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "node",
-		Usage:     "make the certificate of a node",
+		Usage:     "issue a node certificate",
 		ArgsUsage: "ID [HOST…]",
-		Description: `Each HOST is a name or an IP address by which clients reach the node. localhost is always one.
+		Description: `Each HOST is a name or an IP address by which clients reach the node. localhost is always included.
 The command prints the new directory. Copy it to the node, and start the node with --certs.
 
 To renew a certificate, make one with another --out, and copy its files over the old ones. The
-node reads them by itself.
+node reloads them automatically.
 
 Examples:
   ringraft cert node n1 10.0.0.1 n1.example

@@ -16,10 +16,10 @@ func (con *console) certRevokeCommand() *cli.Command {
 		Usage:     "revoke a certificate",
 		ArgsUsage: "FILE",
 		Description: `FILE is the certificate of a node or user, tls.crt, or its directory. The key is not needed. All
-nodes end the connections with that certificate at once, and refuse new ones. To let the node or
+nodes close the connections with that certificate at once, and refuse new ones. To let the node or
 user come back, make another certificate.
 
-It needs the ability admin.
+It needs the admin ability.
 
 Examples:
   ringraft cert revoke certs/user-app`,

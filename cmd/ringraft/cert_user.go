@@ -11,7 +11,7 @@ import (
 func (con *console) certUserCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "user",
-		Usage:     "make the certificate of a user",
+		Usage:     "issue a user certificate",
 		ArgsUsage: "NAME",
 		Description: `The command prints the new directory. Programs connect with the files in it.
 

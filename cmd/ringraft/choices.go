@@ -35,6 +35,8 @@ func flagChoices(flag string) []string {
 		return []string{"text", "json"}
 	case "resp-mode":
 		return []string{"cluster", "standalone"}
+	case "leaders":
+		return []string{"together", "spread"}
 	case "resp-order":
 		return []string{"connection", "key"}
 	case "read", "resp-read":

@@ -5,7 +5,7 @@ import "github.com/urfave/cli/v2"
 func (con *console) clusterCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cluster",
-		Usage: "show the cluster, and change it",
+		Usage: "inspect and manage the cluster",
 		Description: `Examples:
   ringraft cluster status
   ringraft cluster transfer 2 --to n3

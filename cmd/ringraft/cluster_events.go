@@ -13,8 +13,8 @@ import (
 func (con *console) clusterEventsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "events",
-		Usage: "print what has happened to the cluster",
-		Description: `Nodes that joined, left or were given up, replicas that moved, changed settings, upgrades,
+		Usage: "print the cluster's event log",
+		Description: `Nodes that joined, left or were declared lost, replicas that moved, changed settings, upgrades,
 locks that were broken: the last 1,000 events, the oldest first. Needs feature level 7.
 
 JSON: a line per event, {"number","time","event",...}. time is in ms since the Unix epoch.
@@ -27,7 +27,7 @@ lock, token.
 Examples:
   ringraft cluster events
   ringraft cluster events --follow -o json`,
-		Flags:  withClientFlags(&cli.BoolFlag{Name: "follow", Usage: "print also what happens from now on, until interrupted"}),
+		Flags:  withClientFlags(&cli.BoolFlag{Name: "follow", Usage: "keep printing new events, until interrupted"}),
 		Action: con.connected(0, 0, printEvents),
 	}
 }

@@ -45,7 +45,7 @@ func (cmd *command) follow(ctx context.Context, progress func(placement.Map) (le
 			next = min(next, time.Until(end))
 		}
 		if next <= 0 {
-			return fmt.Errorf("not done after %s, and going on: %s: %w", cmd.c.Duration("wait"), text, client.ErrUnavailable)
+			return fmt.Errorf("not done after %s, still running: %s: %w", cmd.c.Duration("wait"), text, client.ErrUnavailable)
 		}
 		if !tasks.Pause(ctx, next) {
 			return fmt.Errorf("interrupted; the cluster continues the work: %s", text)

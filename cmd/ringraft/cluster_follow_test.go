@@ -51,7 +51,7 @@ func TestWaitingHasAnEnd(t *testing.T) {
 	s.cluster.Intercept(nil)
 	s.run(t, "cluster", "groups", "5").check(t, 0, "", "5 of 5 groups")
 	s.run(t, "cluster", "groups", "4").check(t, exitUsage, "", "cannot be merged")
-	s.run(t, "cluster", "groups", "many").check(t, exitUsage, "", "no number")
+	s.run(t, "cluster", "groups", "many").check(t, exitUsage, "", "not a number")
 }
 
 // TestADrainInTimeOrWithWhatIsLeft: the exit code tells scripts that the node cannot be removed yet.

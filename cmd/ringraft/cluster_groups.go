@@ -16,9 +16,9 @@ func (con *console) clusterGroupsCommand() *cli.Command {
 		Usage:     "split groups until there are NUMBER",
 		ArgsUsage: "NUMBER",
 		Description: `More groups use more nodes and processors. Each split gives half of a group's slots to a new
-group, while the cluster serves. These slots take no requests for some milliseconds.
+group, while the cluster serves. These slots take no requests for a few milliseconds.
 
-Each group may hold max-bytes, also the new ones. Groups cannot be merged again.
+With a fixed max-bytes, each new group may hold that much too. Groups cannot be merged again.
 
 Examples:
   ringraft cluster groups 8 --dry-run
@@ -27,7 +27,7 @@ Examples:
 		Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 			n, err := strconv.Atoi(args[0])
 			if err != nil {
-				return usagef("%s is no number of groups", quoted(args[0]))
+				return usagef("%s is not a number of groups", quoted(args[0]))
 			}
 			return cmd.divide(ctx, n)
 		}),

@@ -20,7 +20,7 @@ func (con *console) clusterDrainCommand() *cli.Command {
 		Usage:     "move all replicas away from a node",
 		ArgsUsage: "NODE",
 		Description: `Moves the replicas of NODE to other nodes, while the cluster serves. Waits until that is done.
-An interrupt ends only the waiting. Afterwards, remove the node, or cancel the drain with undrain. To restart a node, just stop it: that needs no drain.
+Ctrl-C stops waiting, but not the drain. Afterwards, remove the node, or cancel the drain with undrain. To restart a node, just stop it: that needs no drain.
 
 With --leaders, only the leaderships move, and the node stays. So clients notice less if the node
 is slow or about to be disturbed.
@@ -65,7 +65,7 @@ Examples:
 func (con *console) clusterUndrainCommand() *cli.Command {
 	return &cli.Command{
 		Name: "undrain", Usage: "cancel the drain of a node", ArgsUsage: "NODE",
-		Description: `Replicas move back to the node, as far as it has fewer than others.
+		Description: `Replicas move back to the node, until the load is balanced.
 
 Examples:
   ringraft cluster undrain n2`,
@@ -77,7 +77,7 @@ Examples:
 func (con *console) clusterRemoveCommand() *cli.Command {
 	return &cli.Command{
 		Name: "remove", Usage: "take a node out of the cluster", ArgsUsage: "NODE",
-		Description: `The node must have no replicas: see drain and replace. If it still runs, it ends.
+		Description: `The node must have no replicas: see drain and replace. If it is still running, it exits.
 The certificates that it has used are revoked. To let it come back, make another one.
 Exit code 2: it still has some replicas.
 

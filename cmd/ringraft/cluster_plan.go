@@ -18,7 +18,7 @@ func (con *console) clusterPlanCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "plan",
 		Usage: "compute how many nodes a load needs",
-		Description: `Asks no cluster. It assumes 14 µs of CPU per write and 5 µs per read.
+		Description: `Needs no cluster. It assumes 14 µs of CPU per write and 5 µs per read.
 Sizes are 1KB (1000) or 1KiB (1024), rates 100k.
 JSON: {"nodes","limit","groups","max_bytes","memory","resources":[{"name","needs","per_node","nodes"}]}.
 Exit code 4: --nodes are too few.
@@ -28,14 +28,14 @@ Examples:
   ringraft cluster plan --nodes 50 --data 1TB --value-size 1KB \
     --rps 100k --ram 32GiB`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "data", Usage: "`SIZE` of all keys and values, once", Value: "10GB"},
+			&cli.StringFlag{Name: "data", Usage: "`SIZE` of all keys and values, before replication", Value: "10GB"},
 			&cli.StringFlag{Name: "value-size", Usage: "`SIZE` of a value", Value: "1KB"},
 			&cli.StringFlag{Name: "key-size", Usage: "`SIZE` of a key", Value: "32"},
 			&cli.StringFlag{Name: "rps", Usage: "`NUMBER` of requests per second", Value: "10k"},
 			&cli.IntFlag{Name: "writes", Usage: "`PERCENT` of the requests that write", Value: 10},
 			&cli.IntFlag{Name: "replicas", Aliases: []string{"copies"}, Usage: "`NUMBER` of replicas of each group", Value: 3},
 			&cli.StringFlag{Name: "ram", Usage: "`SIZE` of a node's memory", Value: "16GiB"},
-			&cli.IntFlag{Name: "cores", Usage: "`NUMBER` of a node's processors", Value: 4},
+			&cli.IntFlag{Name: "cores", Usage: "`NUMBER` of CPU cores per node", Value: 4},
 			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes that you have"},
 			outputFlag("text"),
 		},

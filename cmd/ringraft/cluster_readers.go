@@ -15,7 +15,7 @@ func (con *console) clusterReadersCommand() *cli.Command {
 		Name:      "readers",
 		Usage:     "keep non-voting replicas in a zone",
 		ArgsUsage: "ZONE N",
-		Description: `Gives each group N replicas in ZONE that have no vote. 0 ends it. A zone in which the group has
+		Description: `Gives each group N non-voting replicas in ZONE. 0 removes them. A zone in which the group has
 a voter needs none. The nodes of the zone get votes only if the others are too few, or if the
 groups could not survive the loss of a zone otherwise.
 

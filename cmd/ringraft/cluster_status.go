@@ -20,13 +20,13 @@ func (con *console) clusterStatusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
 		Usage: "print the state of nodes, groups and replicas",
-		Description: `The first line says how the cluster is, what to do, and what happens next. A line follows for
+		Description: `The first line gives the cluster's health, what to do, and what happens next. A line follows for
 each replica that moves.
 
 Exit codes:
   0  healthy
   5  unavailable: a group takes no writes, or no node answers
-  7  degraded: all requests are served, but something needs a person
+  7  degraded: all requests are served, but something needs attention
 
 JSON:
   {"state","summary","problems":[...],"cluster_id","epoch","risk",

@@ -72,12 +72,12 @@ func TestStatusSaysHowFarMovesAre(t *testing.T) {
 		"the log is enough": {
 			placement.Change{Add: placement.Replica{Node: "n7"}, Drop: &placement.Replica{Node: "n7"}, Why: "is in quarantine"},
 			&op.Progress{Step: "finishing"},
-			"group 12: the replica on n7, which is in quarantine, is made anew: finishing",
+			"group 12: the replica on n7, which is in quarantine, is rebuilt: finishing",
 		},
 		"a group is divided": {
 			placement.Change{Child: &placement.Child{Group: 13, Replicas: []placement.Replica{{Node: "n1"}, {Node: "n4"}}}, Why: "a node would have no replica"},
 			&op.Progress{Step: "copying"},
-			"group 12 gives half of its slots to a new group on n1, n4, because a node would have no replica: copying",
+			"splitting group 12 onto n1, n4 (a node would have no replica): copying",
 		},
 		"nobody leads": {
 			placement.Change{Add: placement.Replica{Node: "n51"}, Drop: &placement.Replica{Node: "n7"}, Why: "has lost its data"}, nil,

@@ -29,7 +29,7 @@ those of cluster status. settled: nothing moves, and nothing is about to.
 Examples:
   ringraft cluster watch
   ringraft cluster drain n2 --no-wait && ringraft cluster watch --until-settled`,
-		Flags:  withClientFlags(&cli.BoolFlag{Name: "until-settled", Usage: "end when nothing moves, and nothing is about to"}),
+		Flags:  withClientFlags(&cli.BoolFlag{Name: "until-settled", Usage: "exit when no move is running or pending"}),
 		Action: con.command(0, 0, watchCluster),
 	}
 }

@@ -83,7 +83,7 @@ func parseConfigFile(text []byte) ([]fileSetting, error) {
 	}
 	root := doc.Content[0]
 	if root.Kind != yaml.MappingNode {
-		return nil, errors.New("the file is no mapping of settings to values")
+		return nil, errors.New("the file is not a mapping of settings to values")
 	}
 	settings := make([]fileSetting, 0, len(root.Content)/2)
 	for pair := range slices.Chunk(root.Content, 2) {
@@ -118,5 +118,5 @@ func scalarOf(node *yaml.Node) (string, error) {
 		}
 		return strings.Join(parts, ","), nil
 	}
-	return "", errors.New("is no plain value and no list of them")
+	return "", errors.New("must be a scalar or a list of scalars")
 }

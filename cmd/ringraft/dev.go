@@ -22,7 +22,7 @@ func (con *console) devCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "dev",
 		Usage: "run a cluster on this machine, to try things out",
-		Description: `Each node is a process of its own. Its process id is printed. Kill it with kill -9,
+		Description: `Each node is a separate process. Its process id is printed. Kill it with kill -9,
 and watch: it is started again after a few seconds.
 
 Ctrl-C stops all nodes. Their data and logs stay in --data.
@@ -35,7 +35,7 @@ Examples:
   ringraft dev --secure`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes, 1 to 9", Value: 3},
-			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4},
+			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; with --sentinel-port 1, if all nodes hold all data"},
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
 			&cli.BoolFlag{Name: "secure", Usage: "use TLS everywhere, with certificates in --data"},
 			logKindFlag(),
@@ -118,7 +118,10 @@ func newDevCluster(cmd *command) (*devCluster, error) {
 		n.args = []string{
 			serverName, "--id", n.id, "--data", filepath.Join(cluster.data, n.id),
 			"--native", n.native, "--peer", n.peer, "--http", n.http, "--admin", n.admin, "--init", strings.Join(members, ","),
-			"--groups", strconv.Itoa(groups), "--replicas", replicas, "--stop-with-stdin",
+			"--replicas", replicas, "--stop-with-stdin",
+		}
+		if cmd.c.IsSet("groups") {
+			n.args = append(n.args, "--groups", strconv.Itoa(groups))
 		}
 		if kind != "" {
 			n.args = append(n.args, "--log", string(kind))

@@ -85,7 +85,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 	if len(versions) > 1 {
 		tell("the nodes run different versions: see ringraft cluster upgrade-check")
 	} else if len(answer) == len(m.Nodes) && level > m.FeatureLevel {
-		tell("all nodes know more than the cluster may use: ringraft cluster upgrade allows it, and there is no way back")
+		tell("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
 	}
 	if first, last := span(answer); last.Time-first.Time > clocksApart {
 		tell("the clock of %s is %d s ahead of that of %s: synchronize them, because times to live depend on them", last.Node, (last.Time-first.Time)/1000, first.Node)

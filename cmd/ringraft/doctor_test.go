@@ -29,7 +29,7 @@ func TestTheDoctorFinds(t *testing.T) {
 		"a node is down": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[2] = op.NodeStatus{Node: "n3", State: down} }, ""},
 		"two nodes":      {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes = m.Nodes[:2] }, "the cluster has fewer than three nodes"},
 		"two versions":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Version = "v2" }, "the nodes run different versions"},
-		"an old level":   {func(m *placement.Map, _ []op.NodeStatus) { m.FeatureLevel = 8 }, "all nodes know more"},
+		"an old level":   {func(m *placement.Map, _ []op.NodeStatus) { m.FeatureLevel = 8 }, "all nodes support a newer"},
 		"clocks apart":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Time = 6000 }, "the clock of n2 is 5 s ahead of that of n1"},
 		"slow disks": {func(_ *placement.Map, nodes []op.NodeStatus) {
 			nodes[1].Slow = []op.SlowRequest{{Operation: "get", Total: 20_000, Waiting: 20_000}, {Operation: "set", Total: 90_000, Waiting: 1000, Log: 89_000}}

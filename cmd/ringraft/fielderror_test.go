@@ -18,7 +18,7 @@ func TestErrorsNameFlagsNotFields(t *testing.T) {
 		node + " --advertise-resp host:1":     "ringraft: --advertise-resp host:1: the node does not listen for Redis clients: leave it out, or add --resp",
 		node + " --client-memory 1MiB":        "ringraft: --client-memory 1048576: it must be at least 64MiB",
 		"recover --id n1 --data DIR":          "ringraft: --data is of no cluster yet",
-		"get key --endpoints nowhere":         `ringraft: --endpoints "nowhere" is no host:port`,
+		"get key --endpoints nowhere":         `ringraft: --endpoints "nowhere" is not host:port`,
 		"get key --endpoints n1:0 --zone a/b": `ringraft: --zone is "a/b"`,
 	} {
 		t.Run(args, func(t *testing.T) {

@@ -109,7 +109,7 @@ func outputFlag(format string) cli.Flag {
 func readFlag() cli.Flag {
 	return &cli.StringFlag{
 		Name:  "read",
-		Usage: "`LEVEL`: fresh (the latest), available (fresh, or local during an outage), linearizable (the latest, without trust in clocks), bounded=2s (at most 2s old), session (at least what --session-token has seen) or local (perhaps old)",
+		Usage: "`LEVEL`: fresh (the latest), available (fresh, or local during an outage), linearizable (the latest, without relying on clocks), bounded=2s (at most 2s old), session (at least what --session-token has seen) or local (possibly stale)",
 		Value: client.Fresh.String(),
 	}
 }

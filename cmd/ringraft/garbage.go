@@ -15,6 +15,8 @@ const (
 	quietSeconds = 5
 	// leastGarbage is how many bytes must have been allocated since the last time.
 	leastGarbage = 64 << 20
+	// mostLimitLag is by how many bytes the heap's limit may be too low. The room for garbage does not grow with the data.
+	mostLimitLag = 32 << 20
 )
 
 // garbage decides when to return unused memory. Its numbers are results of allocatedBytes.
@@ -49,7 +51,7 @@ func allocatedBytes() uint64 {
 // program for a moment.
 func limitMemory(want int64) {
 	set := debug.SetMemoryLimit(-1)
-	if change := want - set; change > set/16 || -change > set/16 {
+	if change := want - set; change > min(set/16, mostLimitLag) || -change > set/16 {
 		debug.SetMemoryLimit(want)
 	}
 }

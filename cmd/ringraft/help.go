@@ -50,7 +50,7 @@ func printHelp(w io.Writer, cmd *cli.Command, name string) error {
 	heading := "\nFlags:\n"
 	for _, f := range cmd.VisibleFlags() {
 		if f.Names()[0] == "endpoints" {
-			heading = "\nFlags of all commands that ask a cluster:\n"
+			heading = "\nClient flags:\n"
 		}
 		names, usual, usage := describeFlag(f)
 		h.WriteString(heading + wrap(strings.TrimRight("  "+names+"  "+usual, " "), 6) + wrap("      "+usage, 6))

@@ -116,6 +116,7 @@ func TestShownCommandsExist(t *testing.T) {
 			texts[file] = string(text)
 		}
 	}
+	delete(texts, "../../docs/commands.md") // generated from the help, which is checked itself
 	app, lines := (&console{}).app(), 0
 	for place, text := range texts {
 		for _, found := range shownCommand.FindAllStringSubmatch(strings.ReplaceAll(text, "\\\n", ""), -1) {

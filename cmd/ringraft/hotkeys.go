@@ -13,7 +13,7 @@ import (
 func (con *console) hotKeysCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "hotkeys",
-		Usage: "show which keys clients read and write most",
+		Usage: "show the most read and written keys",
 		Description: `Prints the keys that got the most requests in the last second, and which nodes clients asked for
 them. A key is shown if it gets a hundredth of a node's reads or writes, and about 500 reads or
 130 writes per second. The numbers are estimated from samples. For administrators, since names of
@@ -41,7 +41,7 @@ Examples:
 			},
 			{
 				Name: "unpin", Usage: "spread reads of a key only while it is hot", ArgsUsage: "KEY",
-				Description: `Undoes pin within some seconds.
+				Description: `Undoes pin within a few seconds.
 
 Examples:
   ringraft hotkeys unpin product:42`,

@@ -22,9 +22,9 @@ import (
 func (con *console) importCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "import",
-		Usage:     "store the records of a file, or a dump of Redis",
+		Usage:     "import JSON, CSV or a Redis dump",
 		ArgsUsage: "FILE|-",
-		Description: `Files of Redis and Valkey are recognized by their content: RDB, AOF (also a directory), and
+		Description: `Redis and Valkey files are recognized by their content: RDB, AOF (also a directory), and
 commands as for redis-cli --pipe. They are checked first, and need an empty cluster, --merge
 or --replace. After an interruption, repeat the command.
 
@@ -36,7 +36,7 @@ Any other file has a JSON object per line, as export writes them:
   ttl                       without it, the record does not expire
   media_type                HTTP returns it with the value
 
-The objects may also span lines, or be in a list. A file of CSV has these fields as columns.
+The objects may also span lines, or be in a list. A CSV file has these fields as columns.
 
 If a key comes twice, the last value wins. A line that cannot be stored is reported on
 standard error, with its number and the reason. The import continues, and ends with exit
@@ -53,11 +53,11 @@ Examples:
   ringraft export | ringraft --endpoints other:7401 import -`,
 		Flags: withClientFlags(
 			&cli.Int64Flag{Name: "skip", Usage: "skip the first `NUMBER` lines, which an earlier import has done"},
-			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv if the file's name ends so, or else jsonl"},
-			&cli.BoolFlag{Name: "merge", Usage: "add a file of Redis to the cluster's keys; it overwrites those with the same name"},
-			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a file of Redis is stored"},
+			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv for a .csv file, otherwise jsonl"},
+			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
+			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored"},
 			respFlag(), encodingFlag(), separatorFlag(), columnsFlag(), footerFlag(), shortRowsFlag(),
-			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "leave out columns of CSV that are no fields of a record"},
+			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "ignore CSV columns that are not record fields"},
 		),
 		Action: con.command(1, 1, importFile),
 	}
@@ -102,9 +102,9 @@ func importFile(ctx context.Context, cmd *command, args []string) error {
 	case head != nil:
 		return importRedis(ctx, cmd, migrate.Import{Paths: paths})
 	case (ending == ".rdb" || ending == ".gz") && !beginsAsJSON(unread):
-		return fmt.Errorf("%s does not begin as a dump of Redis does; if it is compressed, unpack it first", quoted(args[0]))
+		return fmt.Errorf("%s is not a Redis dump; if it is compressed, unpack it first", quoted(args[0]))
 	case cmd.c.Bool("replace"):
-		return usagef("--replace is for files of Redis, and this is none")
+		return usagef("--replace is for Redis files only")
 	}
 	if err := cmd.connect(); err != nil {
 		return err

@@ -37,7 +37,7 @@ func importRedis(ctx context.Context, cmd *command, im migrate.Import) error {
 	case im.Replace && im.Merge:
 		return usagef("--replace deletes the cluster's keys, and --merge keeps them; choose one")
 	case cmd.c.IsSet("skip"):
-		return usagef("--skip is not for files of Redis; repeat the command without it")
+		return usagef("--skip is not for Redis files; repeat the command without it")
 	}
 	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {

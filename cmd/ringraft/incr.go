@@ -13,7 +13,7 @@ import (
 func (con *console) incrCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "incr",
-		Usage:     "add to the integer of a key",
+		Usage:     "increment an integer",
 		ArgsUsage: "KEY [N]",
 		Description: `Adds N, by default 1, to the 64-bit integer of the key, and prints the sum. A key that
 does not exist counts as 0. The time to live stays, unless you give --ttl.

@@ -23,7 +23,7 @@ func (con *console) lockCommand() *cli.Command {
 Waiters get the lock in the order of their arrival.
 
 COMMAND finds the lock's name in RINGRAFT_LOCK and its token in RINGRAFT_TOKEN. Each holder
-has a higher token than the one before. If the lock is lost, COMMAND is ended.
+has a higher token than the one before. If the lock is lost, COMMAND is terminated.
 Exit code 4: the lock is busy, or was lost, or COMMAND asks for it again. NAME cannot be
 list, show or break.
 
@@ -69,8 +69,8 @@ Examples:
 // lockFlags are the flags of the verb lock. Others have some of them.
 func lockFlags() []cli.Flag {
 	return append([]cli.Flag{
-		&cli.StringFlag{Name: "wait", Usage: "`TIME` to wait for the lock; 0s is not at all", DefaultText: "for ever"},
-		&cli.BoolFlag{Name: "shared", Usage: "hold the lock together with others who share it"},
+		&cli.StringFlag{Name: "wait", Usage: "`TIME` to wait for the lock; 0s fails at once", DefaultText: "for ever"},
+		&cli.BoolFlag{Name: "shared", Usage: "take a shared lock"},
 		leaseFlag(), ownerFlag(),
 	}, unitFlags()...)
 }
@@ -86,7 +86,7 @@ func ownerFlag() cli.Flag {
 func unitFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.Int64Flag{Name: "units", Usage: "take `NUMBER` units of a lock that has --of units", DefaultText: "all"},
-		&cli.Int64Flag{Name: "of", Usage: "`NUMBER` of units that the lock has; the same for all", DefaultText: "as many as you like"},
+		&cli.Int64Flag{Name: "of", Usage: "`NUMBER` of units that the lock has; the same for all", DefaultText: "unlimited"},
 	}
 }
 

@@ -12,7 +12,7 @@ func TestManualPages(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "man1")
 	invocation{}.run(t, "man", dir).check(t, exitDone, "", "")
 	for page, want := range map[string][]string{
-		"ringraft.1":                {`.BR ringraft\-cluster (1)`, "\n  7  the cluster needs a person\n.fi\n"},
+		"ringraft.1":                {`.BR ringraft\-cluster (1)`, "\n  7  the cluster needs attention\n.fi\n"},
 		"ringraft-set.1":            {"\nKEY [VALUE] [OPTIONS]\n", ".nf\n  ringraft set greeting hello", ".B \\-\\-ttl TIME\nremove the key"},
 		"ringraft-cluster-status.1": {".SH NAME\nringraft\\-cluster\\-status \\- print"},
 	} {

@@ -30,7 +30,7 @@ Examples:
   ringraft migrate finish`,
 		Subcommands: []*cli.Command{
 			{
-				Name: "check", Usage: "say what would not work, and how much memory is needed", ArgsUsage: "URL",
+				Name: "check", Usage: "check compatibility and estimate memory", ArgsUsage: "URL",
 				Description: `Reads the server's statistics, settings and a sample of its keys. It changes nothing, and
 needs no cluster. Exit code 4: something would not work.
 ` + urlHelp + `
@@ -41,7 +41,7 @@ Examples:
 				Action: con.command(1, 1, migrateCheck),
 			},
 			{
-				Name: "follow", Usage: "copy a Redis, and then repeat its writes", ArgsUsage: "URL",
+				Name: "follow", Usage: "replicate a running Redis into the cluster", ArgsUsage: "URL",
 				Description: `Runs as a replica of the server, and prints its lag, until ringraft migrate finish ends it.
 After an interruption, the same command resumes. Until the end, keys do not expire in the
 cluster, and nobody else may write there. $TMPDIR needs room for the server's dump.
@@ -58,7 +58,7 @@ Examples:
 			},
 			{
 				Name: "verify", Usage: "compare all keys, values and deadlines", ArgsUsage: "URL",
-				Description: `Prints each difference. Writes may go on, while follow or back runs. A key that changes all
+				Description: `Prints each difference. Writes may continue while follow or back runs. A key that changes all
 the time cannot be compared, and is named, too. Exit code 4: there are differences.
 ` + urlHelp + `
 
@@ -67,7 +67,7 @@ Examples:
 				Flags: withMigrateFlags(), Action: con.command(1, 1, migrateVerify),
 			},
 			{
-				Name: "finish", Usage: "end follow, once the cluster has everything",
+				Name: "finish", Usage: "complete the migration",
 				Description: `Stop the clients of Redis first. The command waits for the last writes, ends follow, and lets
 keys expire. Then clients can use the cluster.
 

@@ -17,7 +17,7 @@ import (
 
 func redisTLSFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "redis-cacert", Usage: "`FILE` with the authority of Redis's certificate", DefaultText: "those of the system"},
+		&cli.StringFlag{Name: "redis-cacert", Usage: "`FILE` with the CA of the Redis server", DefaultText: "the system's CAs"},
 		&cli.StringFlag{Name: "redis-cert", Usage: "`FILE` with a client certificate for Redis"},
 		&cli.StringFlag{Name: "redis-key", Usage: "`FILE` with its private key"},
 	}

@@ -17,7 +17,7 @@ func (con *console) outboxCommand() *cli.Command {
 		Name:  "outbox",
 		Usage: "emit events, and relay them to other systems",
 		Description: `An event is emitted in the transaction that makes the change: both happen, or none. See ringraft txn --help.
-Groups of consumers get every event at least once, and those of one key
+Consumer groups get every event at least once, and those of one key
 in order.
 
 Examples:
@@ -36,7 +36,7 @@ Examples:
 				Action: con.command(3, 3, emitEvent),
 			},
 			{
-				Name: "read", Usage: "print the events that an outbox has", ArgsUsage: "OUTBOX",
+				Name: "read", Usage: "print an outbox's events", ArgsUsage: "OUTBOX",
 				Description: `Prints a line of JSON for each event, including handled ones:
 {"id","outbox","key","value","time"}
 
@@ -65,11 +65,11 @@ is refused is tried again, after pauses that grow up to a minute. Its id stays t
 An event that the target can never take, for example because it is too large, is copied to the
 outbox of --aside. Its id and the reason go to the outbox with that name plus ".reasons".
 
-  --to https://…            posts the event. An answer 2xx means that it has arrived. With
+  --to https://…            posts the event. A 2xx response means that it has arrived. With
                             RINGRAFT_WEBHOOK_SECRET, as "whsec_" and base64, requests are signed
                             as standardwebhooks.com says.
-  --to nats://HOST/SUBJECT  publishes to a subject that a stream of JetStream stores.
-  --to kafka://HOST/TOPIC   produces a record to a topic of Kafka, with the event's key.
+  --to nats://HOST/SUBJECT  publishes to a subject that a JetStream stream stores.
+  --to kafka://HOST/TOPIC   produces a record to a Kafka topic, with the event's key.
   -- COMMAND…               runs COMMAND with the event as a line of JSON on its standard input.
                             Exit code 0 means that it was handled.
   --stream -- COMMAND…      runs COMMAND once. It gets each event as a line, and prints the id of
@@ -83,19 +83,19 @@ Examples:
   ringraft outbox relay orders --group mail -- ./send-mail.sh
   ringraft outbox relay orders --to kafka://broker:9093/orders --to-tls`,
 		Flags: withClientFlags(
-			&cli.StringFlag{Name: "to", Usage: "`URL` of a webhook, a subject of NATS, or a topic of Kafka [$RINGRAFT_TO]"},
+			&cli.StringFlag{Name: "to", Usage: "`URL` of a webhook, a NATS subject, or a Kafka topic [$RINGRAFT_TO]"},
 			&cli.DurationFlag{Name: "to-timeout", Usage: "`TIME` that the target has for an event", DefaultText: "15s, but none for a COMMAND"},
 			&cli.BoolFlag{Name: "to-tls", Usage: "connect to NATS or Kafka with TLS; --to-ca and --to-cert imply it"},
-			&cli.StringFlag{Name: "to-ca", Usage: "`FILE` with the CAs of the target, in PEM", DefaultText: "those of the system"},
+			&cli.StringFlag{Name: "to-ca", Usage: "`FILE` with the CAs of the target, in PEM", DefaultText: "the system's CAs"},
 			&cli.StringFlag{Name: "to-cert", Usage: "`FILE` with a client certificate for the target, in PEM"},
 			&cli.StringFlag{Name: "to-key", Usage: "`FILE` with the key of --to-cert", DefaultText: "the same file"},
 			&cli.StringFlag{Name: "to-user", Usage: "`NAME` to log in to the target with; the password is $RINGRAFT_TO_PASSWORD"},
 			&cli.StringFlag{Name: "to-sasl", Usage: "`MECHANISM` of a login to Kafka: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"},
 			&cli.StringFlag{Name: "aside", Usage: "`OUTBOX` for events that cannot be delivered", DefaultText: "OUTBOX.GROUP.aside"},
-			&cli.IntFlag{Name: "attempts", Usage: "`NUMBER` of failures after which any event goes aside", DefaultText: "no limit"},
-			&cli.StringFlag{Name: "group", Usage: "`NAME` of the group of consumers", Value: "relay"},
+			&cli.IntFlag{Name: "attempts", Usage: "`NUMBER` of failures after which any event is set aside", DefaultText: "no limit"},
+			&cli.StringFlag{Name: "group", Usage: "`NAME` of the consumer group", Value: "relay"},
 			&cli.BoolFlag{Name: "stream", Usage: "keep COMMAND running"},
-			&cli.BoolFlag{Name: "until-empty", Usage: "end when all events are handled"},
+			&cli.BoolFlag{Name: "until-empty", Usage: "exit when all events are handled"},
 			&cli.IntFlag{Name: "workers", Usage: "`NUMBER` of events that are relayed at the same time", Value: 16},
 			&cli.DurationFlag{Name: "lease", Usage: "`TIME` after which others get the events if this process dies", Value: 30 * time.Second},
 		),

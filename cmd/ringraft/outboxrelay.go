@@ -64,7 +64,7 @@ func (cmd *command) target(outbox string, run []string) (relay.Target, error) {
 	}
 	switch {
 	case (to == "") == (len(run) == 0):
-		return nil, usagef("the events need one place to go: --to URL, or -- COMMAND")
+		return nil, usagef("give exactly one target: --to URL, or -- COMMAND")
 	case cmd.c.Bool("stream") && len(run) == 0:
 		return nil, usagef("--stream is for a COMMAND")
 	case len(run) > 0:

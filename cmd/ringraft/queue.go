@@ -37,13 +37,13 @@ Examples:
 			verb("work", "run a command for each job", "NAME -- COMMAND…", `COMMAND has the body of the job as its standard input. If it returns 0, the job is done.
 Otherwise there is another attempt after a pause, until the job is dead.
 
-COMMAND finds RINGRAFT_QUEUE, RINGRAFT_JOB (the queue and the number of the job: a key
-for other systems that do things once), RINGRAFT_ATTEMPT and RINGRAFT_TOKEN.
+COMMAND finds RINGRAFT_QUEUE, RINGRAFT_JOB (the queue and the number of the job: an
+idempotency key for other systems), RINGRAFT_ATTEMPT and RINGRAFT_TOKEN.
 
 Examples:
   ringraft queue work mail -- ./send.sh
   ringraft queue work mail --workers 8 --until-empty -- ./send.sh`, con.command(2, anyNumber, workOnJobs), workFlags()...),
-			verb("status", "print how many jobs queues have", "[NAME]", `Without NAME it lists all queues. JSON: {"name","ready","delayed","claimed","behind","dead","done","paused"}, a line each.
+			verb("status", "print job counts per queue", "[NAME]", `Without NAME it lists all queues. JSON: {"name","ready","delayed","claimed","behind","dead","done","paused"}, a line each.
 
 Examples:
   ringraft queue status`, con.connected(0, 1, showQueues)),
@@ -68,9 +68,9 @@ Examples:
 
 Examples:
   ringraft queue pause mail`, con.connected(1, 1, pauseQueue(queue.Queue.Pause))),
-			verb("resume", "end a pause", "NAME", `Examples:
+			verb("resume", "resume a paused queue", "NAME", `Examples:
   ringraft queue resume mail`, con.connected(1, 1, pauseQueue(queue.Queue.Resume))),
-			verb("unschedule", "end a schedule", "NAME SCHEDULE", `Exit code 3: there is none with this name.
+			verb("unschedule", "remove a schedule", "NAME SCHEDULE", `Exit code 3: there is none with this name.
 
 Examples:
   ringraft queue unschedule reports nightly`, con.connected(2, 2, unschedule)),

@@ -20,15 +20,15 @@ import (
 func pushFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "value-file", Usage: "read the body from `FILE`, or from standard input if that is -"},
-		&cli.StringFlag{Name: "id", Usage: "push no job if there is one with this `ID`, also a dead one"},
+		&cli.StringFlag{Name: "id", Usage: "skip the push if a job with this `ID` exists, even a dead one"},
 		&cli.StringFlag{Name: "order", Usage: "`KEY` of jobs that are done one after the other"},
 		&cli.IntFlag{Name: "priority", Usage: "`NUMBER` from -100 to 100; higher ones come first"},
 		&cli.DurationFlag{Name: "delay", Usage: "`TIME` until the job begins"},
 		&cli.TimestampFlag{Name: "at", Layout: time.RFC3339, Usage: "`DATE` at which the job begins, such as 2027-01-02T03:04:05Z"},
-		&cli.IntFlag{Name: "attempts", Usage: "`NUMBER` of attempts after which the job is dead; -1 is any", Value: queue.DefaultAttempts},
+		&cli.IntFlag{Name: "attempts", Usage: "`NUMBER` of attempts after which the job is dead; -1 is unlimited", Value: queue.DefaultAttempts},
 		&cli.DurationFlag{Name: "keep", Usage: "`TIME` for which the job can be read after it is done"},
 		&cli.IntFlag{Name: "max-jobs", Aliases: []string{"limit"}, Usage: "refuse the job if the queue has `NUMBER` jobs", DefaultText: "none"},
-		&cli.StringFlag{Name: "schedule", Usage: "push the job again and again: `NAME=EXPRESSION`, with an expression of cron, or @every 10m"},
+		&cli.StringFlag{Name: "schedule", Usage: "make the job recur: `NAME=EXPRESSION`, with a cron expression or @every 10m"},
 	}
 }
 
@@ -78,7 +78,7 @@ func workFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "lease", Usage: "`TIME` after which others get the jobs if this process dies", Value: 30 * time.Second},
 		&cli.DurationFlag{Name: "pause", Usage: "`TIME` to wait after a failed attempt", DefaultText: "a second at first, then longer"},
 		&cli.DurationFlag{Name: "grace", Usage: "`TIME` that commands have to end after SIGTERM to this process", Value: 10 * time.Second},
-		&cli.BoolFlag{Name: "until-empty", Usage: "end when no job is ready"},
+		&cli.BoolFlag{Name: "until-empty", Usage: "exit when no job is ready"},
 	}
 }
 

@@ -27,7 +27,7 @@ with the fields of the same name in the records' values, which are JSON objects 
 GROSS=amount compares the column GROSS with the field amount. Without --fields, the column
 value is compared with the whole value.
 
-The file shows its encoding, its separator and its header. Where a record has a number or a
+The encoding, separator and header are detected. Where a record has a number or a
 date, the list may write it in another way: 1.234,50 equals 1234.5, and 31/12/2026 equals
 2026-12-31. If a cell can mean two things, the comparison stops and names the flag that decides.
 
@@ -50,7 +50,7 @@ Examples:
     --run stock --owner warehouse`,
 		Flags: withClientFlags(
 			&cli.StringFlag{Name: "with", Usage: "`FILE` with the list, or - for standard input"},
-			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the list: csv or jsonl", DefaultText: "as the file's name ends, or else as it begins"},
+			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the list: csv or jsonl", DefaultText: "detected from the name or content"},
 			&cli.StringFlag{Name: "key-column", Aliases: []string{"id"}, Usage: "`COLUMN` with the key", Value: "key"},
 			&cli.StringFlag{Name: "fields", Usage: "`COLUMN,…` to compare with fields of the values"},
 			&cli.BoolFlag{Name: "keys-only", Usage: "compare no values"},
@@ -59,9 +59,9 @@ Examples:
 			&cli.StringFlag{Name: "run", Usage: "`NAME` of the comparison. A difference that is found again gets no second job", DefaultText: "PREFIX"},
 			&cli.StringFlag{Name: "owner", Usage: "`NAME` of the team that should do the jobs"},
 			encodingFlag(), separatorFlag(), columnsFlag(), footerFlag(), shortRowsFlag(),
-			&cli.IntFlag{Name: "skip", Usage: "do not look at the first `NUMBER` lines of CSV"},
-			&cli.StringFlag{Name: "decimal", Usage: "decimal `MARK` of numbers such as 1,234: point or comma", DefaultText: "as the rest of the column shows"},
-			&cli.StringFlag{Name: "dates", Usage: "`ORDER` of dates such as 01/02/2026: dmy or mdy", DefaultText: "as the rest of the column shows"},
+			&cli.IntFlag{Name: "skip", Usage: "skip the first `NUMBER` lines of CSV"},
+			&cli.StringFlag{Name: "decimal", Usage: "decimal `MARK` of numbers such as 1,234: point or comma", DefaultText: "detected from the column"},
+			&cli.StringFlag{Name: "dates", Usage: "`ORDER` of dates such as 01/02/2026: dmy or mdy", DefaultText: "detected from the column"},
 		),
 		Action: con.command(1, 1, reconcileList),
 	}

@@ -52,11 +52,11 @@ func recoverCluster(ctx context.Context, cmd *command, _ []string) error {
 	return server.Recover(id, data, list(cmd.c.String("others")), func(r shard.Recovery) error {
 		for _, n := range r.Map.Nodes {
 			if n.State == "lost" {
-				cmd.note("%s is given up", n.ID)
+				cmd.note("%s is declared lost", n.ID)
 			}
 		}
 		for _, g := range r.Revived {
-			cmd.note("group %d goes on from here, %s; later writes are lost", g.Group, asItWas(lastWrite(g.Until)))
+			cmd.note("group %d recovers from here, %s; later writes are lost", g.Group, asItWas(lastWrite(g.Until)))
 		}
 		for _, g := range r.Lost {
 			cmd.note("group %d is lost: no node that is left has a replica", g)
@@ -121,7 +121,7 @@ type minority struct {
 }
 
 func (m minority) String() string {
-	s := fmt.Sprintf("group %d can go on from %s, %s", m.Group, m.Node, asItWas(m.Until))
+	s := fmt.Sprintf("group %d can recover from %s, %s", m.Group, m.Node, asItWas(m.Until))
 	if len(m.Silent) > 0 {
 		s += " (no answer from " + shorten(m.Silent) + ")"
 	}
@@ -218,7 +218,7 @@ func (cmd *command) confirm(ctx context.Context, word string) error {
 	if cmd.c.String("confirm") == word {
 		return nil
 	}
-	fmt.Fprintf(cmd.err, "There is no way back. Type %s to go on: ", word)
+	fmt.Fprintf(cmd.err, "This cannot be undone. Type %s to continue: ", word)
 	typed := make(chan string, 1)
 	go func() { // a read cannot be interrupted, so this may last until the process ends
 		line, _ := bufio.NewReader(cmd.in).ReadString('\n') // an error comes with a shorter line

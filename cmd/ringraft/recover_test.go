@@ -25,11 +25,11 @@ func TestRecoveryTakesTheMostCompleteReplicaAndNamesTheSilentOnes(t *testing.T) 
 		answers []op.NodeStatus
 		want    string // empty if there is nothing to recover
 	}{
-		{[]op.NodeStatus{has("n1", "outdated", 5), has("n2", "outdated", 7), has("n3", "quarantined", 9), down("n4")}, "group 1 can go on from n2, as it was at 1970-01-01 00:00:07 UTC"},
-		{[]op.NodeStatus{has("n1", "starting", 0), down("n2"), has("n3", "outdated", 5)}, "group 1 can go on from n3, as it was at 1970-01-01 00:00:05 UTC (no answer from n1, n2)"},
-		{[]op.NodeStatus{has("n1", "outdated", 5), restarted("n2", 0, 8), has("n3", "outdated", 6)}, "group 1 can go on from n2, as it was at 1970-01-01 00:00:08 UTC"},
-		{[]op.NodeStatus{has("n1", "outdated", 5), restarted("n2", 2, 4), has("n3", "outdated", 6)}, "group 1 can go on from n2, as it was at 1970-01-01 00:00:04 UTC"},
-		{[]op.NodeStatus{restarted("n1", 0, 0), has("n2", "quarantined", 9), has("n3", "quarantined", 9)}, "group 1 can go on from n1, without any write"},
+		{[]op.NodeStatus{has("n1", "outdated", 5), has("n2", "outdated", 7), has("n3", "quarantined", 9), down("n4")}, "group 1 can recover from n2, as it was at 1970-01-01 00:00:07 UTC"},
+		{[]op.NodeStatus{has("n1", "starting", 0), down("n2"), has("n3", "outdated", 5)}, "group 1 can recover from n3, as it was at 1970-01-01 00:00:05 UTC (no answer from n1, n2)"},
+		{[]op.NodeStatus{has("n1", "outdated", 5), restarted("n2", 0, 8), has("n3", "outdated", 6)}, "group 1 can recover from n2, as it was at 1970-01-01 00:00:08 UTC"},
+		{[]op.NodeStatus{has("n1", "outdated", 5), restarted("n2", 2, 4), has("n3", "outdated", 6)}, "group 1 can recover from n2, as it was at 1970-01-01 00:00:04 UTC"},
+		{[]op.NodeStatus{restarted("n1", 0, 0), has("n2", "quarantined", 9), has("n3", "quarantined", 9)}, "group 1 can recover from n1, without any write"},
 		{[]op.NodeStatus{has("n1", "starting", 0), down("n2"), down("n3")}, ""},
 		{[]op.NodeStatus{has("n1", "starting", 0), has("n2", "candidate", 5), down("n3")}, ""},
 	} {

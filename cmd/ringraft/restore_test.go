@@ -53,7 +53,7 @@ func TestAnInterruptEndsAQuestion(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	out := writerFunc(func(b []byte) (int, error) {
-		if strings.Contains(string(b), "no way back") {
+		if strings.Contains(string(b), "cannot be undone") {
 			interrupt()
 		}
 		return len(b), nil

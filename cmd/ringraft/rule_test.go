@@ -42,7 +42,7 @@ func TestRulesThatWouldEvictNeedForce(t *testing.T) {
 	importKilos(t, s, "cache:page:", 2000)
 	for line, want := range map[string]string{
 		"cache: --evict lru --max-bytes 1MiB": "evicted at once", "cache: --evict never --max-bytes 1MiB": "would fail at once",
-		"cache: --evict fifo": "not a policy", "cache: --max-bytes 1PiB": "above the cluster's memory", "cache: --max-bytes much": "no size",
+		"cache: --evict fifo": "not a policy", "cache: --max-bytes 1PiB": "above the cluster's memory", "cache: --max-bytes much": "not a size",
 		"cache:* --no-flush": "not a pattern", "--db 16": "between 0 and 15", "--no-flush": "name a PREFIX",
 	} {
 		s.run(t, strings.Fields("rule set "+line)...).check(t, exitUsage, "", want)

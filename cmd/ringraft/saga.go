@@ -27,13 +27,13 @@ Examples:
 			{
 				Name: "list", Usage: "print sagas", ArgsUsage: "[NAME]",
 				Description: `STATUS is doing, undoing, unknown (the step may have happened; the next attempt finds
-out), stuck (it needs a person), done or undone. JSON: {"name","id","status","started",
+out), stuck (it needs attention), done or undone. JSON: {"name","id","status","started",
 "state","reason"}, a line each.
 
 Examples:
   ringraft saga list
   ringraft saga list order --stuck`,
-				Flags:  withClientFlags(&cli.BoolFlag{Name: "stuck", Usage: "only those that need a person"}),
+				Flags:  withClientFlags(&cli.BoolFlag{Name: "stuck", Usage: "only those that need attention"}),
 				Action: con.connected(0, 1, listSagas),
 			},
 			{
@@ -46,7 +46,7 @@ Examples:
 			},
 			{
 				Name: "retry", Usage: "retry the current step now", ArgsUsage: "NAME ID",
-				Description: `Exit code 4: a worker has the saga, or it is at its end.
+				Description: `Exit code 4: a worker has the saga, or it has finished.
 
 Examples:
   ringraft saga retry order 17 --why 'the gateway is back'`,
@@ -55,8 +55,8 @@ Examples:
 			{
 				Name: "undo", Usage: "undo the completed steps of a saga", ArgsUsage: "NAME ID",
 				Description: `Needs --why. Workers undo the steps that are done. If it is unknown whether a step has
-happened, they find out first. Exit code 4: a worker has the saga, or there is no way
-back any more.
+happened, they find out first. Exit code 4: a worker has the saga, or its pivot
+is done.
 
 Examples:
   ringraft saga undo order 17 --why 'the customer has called'`,
@@ -64,7 +64,7 @@ Examples:
 			},
 			{
 				Name: "resolve", Usage: "say whether a step has happened", ArgsUsage: "NAME ID happened|not-happened",
-				Description: `Needs --why. Use it for a step that is stuck because its outcome is unknown. Check with the other system first. Exit code 4: a worker has the saga, or it is at its end.
+				Description: `Needs --why. Use it for a step that is stuck because its outcome is unknown. Check with the other system first. Exit code 4: a worker has the saga, or it has finished.
 
 Examples:
   ringraft saga resolve order 17 happened --why 'the payment is in their list'`,
@@ -115,7 +115,7 @@ func correctSaga(what saga.Correction) action {
 	return func(ctx context.Context, cmd *command, args []string) error {
 		why := cmd.c.String("why")
 		if why == "" && what != saga.Retry {
-			return usagef("--why is missing; whoever looks at the saga later wants to know")
+			return usagef("--why is missing; the saga's history needs a reason")
 		}
 		user, _ := cmd.lookupEnv("USER")
 		if err := cmd.connect(); err != nil {

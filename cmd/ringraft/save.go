@@ -41,7 +41,7 @@ func saveSnapshots(ctx context.Context, cmd *command, args []string) error {
 		return cmd.save(ctx, args[0], resume)
 	}
 	if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
-		return usagef("%s is no directory; --every needs one", quoted(args[0]))
+		return usagef("%s is not a directory; --every needs one", quoted(args[0]))
 	}
 	for {
 		name := filepath.Join(args[0], time.Now().UTC().Format(snapshotTime)+snapshotEnd)
@@ -106,7 +106,7 @@ func (cmd *command) save(ctx context.Context, name string, resume bool) error {
 	case gone || w.Groups == nil || cmd.c.IsSet("every"):
 		return errors.Join(err, os.Remove(part))
 	}
-	cmd.note("%s is unfinished; repeat the command with --resume within an hour, and it goes on", quoted(part))
+	cmd.note("%s is unfinished; repeat the command with --resume within an hour to continue", quoted(part))
 	return err
 }
 

@@ -53,7 +53,7 @@ func TestInterruptedBackupsGoOn(t *testing.T) {
 		}
 		s.run(t, "snapshot", "save", file, "--resume").check(t, exitUsage, "", "nothing to resume")
 	}
-	s.run(t, "snapshot", "save", interrupt("short", 9), "--resume").check(t, exitFailed, "", "no backup")
+	s.run(t, "snapshot", "save", interrupt("short", 9), "--resume").check(t, exitFailed, "", "not a Ringraft backup")
 
 	file := interrupt("elsewhere", len(b)/2)
 	newShell(t).run(t, "snapshot", "save", file, "--resume").check(t, exitUnavailable, "", "begin a new backup")

@@ -121,7 +121,7 @@ func (p *scanPrinter) item(e client.Entry) {
 func (p *scanPrinter) end(next string) error {
 	if !p.inJSON {
 		if next != "" {
-			p.note("there is more: go on with --cursor %s", next)
+			p.note("there is more: continue with --cursor %s", next)
 		}
 		return nil
 	}

@@ -23,8 +23,8 @@ Any other node needs --id, --data, --native and --peer. The first start of a new
 in --init. Later starts do not need it.
 
 Each flag can also come from the environment (--native from RINGRAFT_NATIVE), or from
-the YAML file --config, whose keys are the names of the flags. A flag wins over the
-environment, and the environment wins over the file.
+the YAML file --config, whose keys are the names of the flags. Flags override the
+environment, which overrides the file.
 
 SIGTERM or SIGINT hands leaderships over, and then stops the node. A second signal
 ends it at once. A node that was removed from the cluster exits with code 0.
@@ -49,7 +49,7 @@ Examples:
 			&cli.StringFlag{Name: "requirepass", Usage: "`PASSWORD` of the user default, in the whole cluster. It allows --resp and --sentinel on any address. Other users of the machine can see flags, so prefer $RINGRAFT_REQUIREPASS"},
 			&cli.StringFlag{Name: "maxmemory", Usage: "`SIZE` of the records on each node, as in redis.conf: 100mb, 2gb, or 0 for no limit. It becomes the cluster's setting maxmemory. A new cluster whose nodes hold all data then has one group, unless --groups is given"},
 			&cli.StringFlag{Name: "resp-order", Usage: "`ORDER` of pipelined writes for Redis clients that send no WRITEORDER: connection (as in Redis) or key (faster over several groups)", Value: "connection"},
-			&cli.StringFlag{Name: "resp-read", Usage: "`LEVEL` of reads for Redis clients that send no READMODE: fresh (the latest), available (fresh, or local during an outage), linearizable (the latest, without trust in clocks), bounded=2s (at most 2s old), session (at least what the connection has seen) or local (perhaps old)", Value: "fresh"},
+			&cli.StringFlag{Name: "resp-read", Usage: "`LEVEL` of reads for Redis clients that send no READMODE: fresh (the latest), available (fresh, or local during an outage), linearizable (the latest, without relying on clocks), bounded=2s (at most 2s old), session (at least what the connection has seen) or local (possibly stale)", Value: "fresh"},
 			&cli.StringFlag{Name: "http", Usage: "`HOST:PORT` to listen on for HTTP", DefaultText: "none"},
 			&cli.StringFlag{Name: "http-origins", Usage: "`ORIGINS` of web pages that may use HTTP, separated by commas, or * for all", DefaultText: "none"},
 			&cli.StringFlag{Name: "http-hosts", Usage: "more host `NAMES` for this node in HTTP requests, separated by commas, or * for any. Addresses, localhost and the advertised hosts are always allowed", DefaultText: "none"},
@@ -61,12 +61,13 @@ Examples:
 			&cli.StringFlag{Name: "zone", Usage: "`NAME` of the rack or building. Replicas of a group are in different ones, if possible"},
 			&cli.StringFlag{Name: "join", Usage: "join the cluster of the nodes at these addresses: `PEER,PEER,…`. A node that has data, or is in --init, ignores it"},
 			&cli.StringFlag{Name: "init", Usage: "members of the new cluster: `ID=PEER,ID=PEER,…`. A node that has data ignores it"},
-			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4},
+			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; in standalone mode 1, if all nodes hold all data"},
+			&cli.StringFlag{Name: "leaders", Usage: "`PLACEMENT` of the leaders in a new cluster whose nodes hold all data: together (on one node, which takes the least CPU) or spread (over all nodes)", Value: "together"},
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
 			&cli.StringFlag{Name: "certs", Usage: "`DIR` with the certificates of the node, as cert node makes it. All ports then use TLS. Needed for addresses other than loopback", DefaultText: "no TLS"},
 			&cli.BoolFlag{Name: "insecure", Usage: "allow addresses other than loopback without --certs: no encryption, and no authentication"},
-			&cli.StringFlag{Name: "min-free", Usage: "the node takes writes only while `SIZE` is free on the disk; reads still work", Value: "64MiB"},
-			&cli.StringFlag{Name: "client-memory", Usage: "memory for all clients together, besides the data: requests, queued commands, answers not read yet. If they need more than `SIZE`, the node closes the connection that holds most", Value: "512MiB", DefaultText: "512MiB, or an eighth of --memory if that is less"},
+			&cli.StringFlag{Name: "min-free", Usage: "refuse writes with less than `SIZE` of free disk space; reads still work", Value: "64MiB"},
+			&cli.StringFlag{Name: "client-memory", Usage: "memory for all clients together, besides the data: requests, queued commands, unread replies. If they need more than `SIZE`, the node closes the connection that holds most", Value: "512MiB", DefaultText: "512MiB, or an eighth of --memory if that is less"},
 			&cli.StringFlag{Name: "memory", Usage: "`SIZE` of the memory for the whole process, or auto: the limit of its cgroup, or else 3/4 of the machine. The limits of a new cluster follow from it", Value: "0", DefaultText: "auto without --id and --maxmemory; otherwise as much as other nodes"},
 			logKindFlag(),
 			&cli.DurationFlag{Name: "stop-timeout", Usage: "`TIME` that a stopping node may take to hand leaderships over", Value: 10 * time.Second},

@@ -66,7 +66,7 @@ init:
 	want := server.Config{
 		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
 		Init:   []server.Member{{ID: "from-flag", Peer: "127.0.0.1:2"}, {ID: "n2", Peer: "127.0.0.1:3"}},
-		Groups: 7, Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
+		Groups: 7, Leaders: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
 		Heartbeat: 500 * time.Millisecond, StallAfter: 10 * time.Second,
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
@@ -91,6 +91,23 @@ func TestServerWithoutFlagsIsOneRedis(t *testing.T) {
 	}
 }
 
+func TestSmallStandaloneClustersHaveOneGroup(t *testing.T) {
+	t.Parallel()
+	const three = "--id a --data /d --native 127.0.0.1:1 --peer 127.0.0.1:2 --resp 127.0.0.1:3 --init a=127.0.0.1:2,b=127.0.0.1:4,c=127.0.0.1:5"
+	for flags, want := range map[string]int{
+		"":                                1,
+		three:                             4,
+		three + " --sentinel 127.0.0.1:6": 1,
+		three + " --resp-mode standalone": 1,
+		three + " --resp-mode standalone --groups 4":    4,
+		three + ",d=127.0.0.1:6 --resp-mode standalone": 4,
+	} {
+		if got, err := parseServer(t, nil, strings.Fields(flags)...); err != nil || got.Groups != want {
+			t.Errorf("%s: %d groups, %v; want %d", flags, got.Groups, err, want)
+		}
+	}
+}
+
 func TestServerRefusesFiles(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, text, message string }{
@@ -101,7 +118,7 @@ func TestServerRefusesFiles(t *testing.T) {
 		{"a list of lists", "init: [[a]]\n", "init"},
 		{"a null", "zone: null\n", "line 1: zone: is null"},
 		{"two documents", "id: n1\n---\nzone: a\n", "second YAML document"},
-		{"no mapping", "- id\n", "no mapping"},
+		{"not a mapping", "- id\n", "not a mapping"},
 		{"no YAML", "id: [\n", "line"},
 		{"another file", "config: other.yaml\n", `"config"`},
 		{"a file too long", strings.Repeat("#", maxConfigFile+1), "longer"},
@@ -196,6 +213,7 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --init n1", "--init"},
 		{good + " --init n1=127.0.0.1", "--init"},
 		{good + " --init a/b=127.0.0.1:1", "--init"},
+		{good + " --leaders one", "--leaders"},
 		{good + " --groups 0", "--groups"},
 		{good + " --log tape", "--log"},
 		{good + " --replicas 8", "--replicas"},

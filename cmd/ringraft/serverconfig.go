@@ -34,6 +34,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		AdvertiseNative: c.String("advertise-native"),
 		AdvertisePeer:   c.String("advertise-peer"),
 		AdvertiseRedis:  c.String("advertise-resp"),
+		Leaders:         c.String("leaders"),
 		Groups:          c.Int("groups"),
 		Replicas:        c.Int("replicas"),
 		Certs:           c.String("certs"),
@@ -62,11 +63,12 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	} else {
 		f.require("id", "data", "native", "peer")
 	}
-	if cfg.MaxMemory != 0 && !c.IsSet("groups") && len(cfg.Init) <= cfg.Replicas {
-		cfg.Groups = 1 // as in Redis, one key or hash tag can then use all the memory
+	likeRedis := cfg.MaxMemory != 0 || cfg.Sentinel != "" || cfg.RedisMode == "standalone"
+	if likeRedis && !c.IsSet("groups") && len(cfg.Init) <= cfg.Replicas {
+		cfg.Groups = 1 // pipelines and scripts then need one commit, and one key can use all the memory
 	}
 	for flag, zero := range map[string]bool{
-		"groups": cfg.Groups == 0, "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
+		"groups": cfg.Groups == 0, "leaders": cfg.Leaders == "", "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
 		"resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
 	} {
 		if zero { // a [server.Config] would take its default

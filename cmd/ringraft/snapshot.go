@@ -17,7 +17,7 @@ import (
 func (con *console) snapshotCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "snapshot",
-		Usage: "save the whole cluster to a file, and restore it",
+		Usage: "back up and restore the cluster",
 		Description: `Examples:
   ringraft snapshot save monday.ringraft
   ringraft snapshot verify monday.ringraft
@@ -85,7 +85,7 @@ Examples:
 // openBackup opens a file. It must be one that can be read again: a restore checks all of it before it sends anything.
 func (cmd *command) openBackup(name string) (*backupReader, io.Closer, error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return nil, nil, usagef("reading the backup: %s is no regular file; save the backup to one first", quoted(name))
+		return nil, nil, usagef("reading the backup: %s is not a regular file; save the backup to one first", quoted(name))
 	}
 	f, err := os.Open(name)
 	if err != nil {

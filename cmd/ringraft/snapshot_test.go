@@ -136,20 +136,20 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 	}
 	other := newShell(t)
 	newer := bytes.Replace(good, []byte(backupMagic+backupFormat), []byte(backupMagic+"2\n"), 1)
-	for message, content := range map[string][]byte{"damaged or cut off": good[:len(good)-9], "newer format": newer, "no backup": nil} {
+	for message, content := range map[string][]byte{"damaged or cut off": good[:len(good)-9], "newer format": newer, "not a Ringraft backup": nil} {
 		bad := filepath.Join(t.TempDir(), "bad")
 		if err := os.WriteFile(bad, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		other.run(t, "snapshot", "restore", bad).check(t, exitFailed, "", message)
 	}
-	other.run(t, "snapshot", "restore", t.TempDir()).check(t, exitUsage, "", "no regular file")
-	other.run(t, "snapshot", "restore", os.DevNull).check(t, exitUsage, "", "no regular file")
+	other.run(t, "snapshot", "restore", t.TempDir()).check(t, exitUsage, "", "not a regular file")
+	other.run(t, "snapshot", "restore", os.DevNull).check(t, exitUsage, "", "not a regular file")
 	if o := other.run(t, "scan", ""); o.out != "" {
 		t.Errorf("a damaged backup has left %s", o.out)
 	}
 	s.run(t, "snapshot", "save", filepath.Join(t.TempDir(), "no", "such")).check(t, exitUsage, "", "no such")
-	s.run(t, "snapshot", "save", file, "--every", "1h").check(t, exitUsage, "", "no directory")
+	s.run(t, "snapshot", "save", file, "--every", "1h").check(t, exitUsage, "", "not a directory")
 }
 
 // TestOnlyTheNewestBackupsAreKept: backups that a person has named neither count nor are deleted.

@@ -16,7 +16,7 @@ import (
 func (con *console) txnCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "txn",
-		Usage:     "compare and change several keys, all or none",
+		Usage:     "run a transaction",
 		ArgsUsage: "[FILE|-]",
 		Description: `Reads a JSON document from FILE or standard input. If all compares in "if" hold, the
 operations in "then" are applied, else those in "else". All of them, or none.

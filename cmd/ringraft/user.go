@@ -18,8 +18,8 @@ import (
 func (con *console) userCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "user",
-		Usage: "manage users and their rights",
-		Description: `As long as a cluster has no users, everybody who reaches a port may do everything. The first user
+		Usage: "manage users and permissions",
+		Description: `As long as a cluster has no users, anyone who reaches a port may do everything. The first user
 must be an administrator. From then on, everybody must log in.
 
 Commands take the name from --user or $RINGRAFT_USER, and the secret from $RINGRAFT_SECRET.
@@ -50,23 +50,23 @@ Examples:
   ringraft user set shop --writes shop: --off
   ringraft user set shop --writes shop: --create`,
 				Flags: withClientFlags(append(rightsFlags(),
-					&cli.BoolFlag{Name: "off", Usage: "let the user do nothing"},
+					&cli.BoolFlag{Name: "off", Usage: "disable the user"},
 					&cli.BoolFlag{Name: "create", Usage: "add the user if there is none with this name"})...),
 				Action: con.connected(1, 1, changeUser),
 			},
 			{
-				Name: "secret", Usage: "give a user another secret, and print it", ArgsUsage: "NAME",
-				Description: `The old secret stays valid, so that programs can change over one by one. A third secret ends the
-first one. With --revoke, all older ones end at once.
+				Name: "secret", Usage: "rotate a user's secret", ArgsUsage: "NAME",
+				Description: `The old secret stays valid, so that programs can change over one by one. A third secret revokes the
+first one. With --revoke, all older ones are revoked at once.
 
 Examples:
   ringraft user secret shop`,
-				Flags:  withClientFlags(&cli.BoolFlag{Name: "revoke", Usage: "end all older secrets"}),
+				Flags:  withClientFlags(&cli.BoolFlag{Name: "revoke", Usage: "revoke all older secrets"}),
 				Action: con.connected(1, 1, renewSecret),
 			},
 			{
 				Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
-				Description: "Open connections may do nothing from then on.\n\nExamples:\n  ringraft user remove shop",
+				Description: "Its open connections lose all permissions.\n\nExamples:\n  ringraft user remove shop",
 				Flags:       clientFlags(),
 				Action: con.connected(1, 1, func(ctx context.Context, cmd *command, args []string) error {
 					return cmd.client.SetUser(ctx, op.SetUser{Account: access.Account{Name: args[0]}, Remove: true})

@@ -17,11 +17,11 @@ import (
 // This file has the flags and checks that the commands share which read a user's file. Package textfile does the reading.
 
 func encodingFlag() cli.Flag {
-	return &cli.StringFlag{Name: "encoding", Usage: "`NAME` of the file's encoding, such as windows-1250", DefaultText: "UTF-8, UTF-16 or Windows-1252, as the file shows"}
+	return &cli.StringFlag{Name: "encoding", Usage: "`NAME` of the file's encoding, such as windows-1250", DefaultText: "UTF-8, UTF-16 or Windows-1252, detected"}
 }
 
 func separatorFlag() cli.Flag {
-	return &cli.StringFlag{Name: "separator", Usage: "`CHARACTER` between the columns of CSV, or the word tab", DefaultText: "as the header shows"}
+	return &cli.StringFlag{Name: "separator", Usage: "`CHARACTER` between the columns of CSV, or the word tab", DefaultText: "detected from the header"}
 }
 
 func columnsFlag() cli.Flag {

@@ -14,10 +14,10 @@ import (
 func (con *console) watchCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "watch",
-		Usage:     "print the changes of keys as they happen",
+		Usage:     "stream key changes",
 		ArgsUsage: "PREFIX",
 		Description: `Prints a line for each change of a key that starts with PREFIX, until it is interrupted.
-No change is missing. The changes of one key are in order.
+No change is missed. The changes of one key are in order.
 
 JSON: {"event","key","value","version","ttl_ms","cursor"}. event is set, ttl, deleted,
 expired or evicted. Values of more than 1 KiB are left out, with "large":true.

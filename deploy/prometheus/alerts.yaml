@@ -12,7 +12,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A new cluster has not formed
-          description: A node waits for others to form the cluster. Find out which does not run, start it, and check --init.
+          description: A node is waiting for others to form the cluster. Find the one that is down, start it, and check --init.
       - alert: RingraftNoMajority
         expr: max(ringraft_problems{kind="no_majority"}) > 0
         for: 15s
@@ -33,7 +33,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A group takes no writes, because the disks of its nodes are full
-          description: Look which disks are full, free space there, or lower --min-free.
+          description: Find the full disks, free space there, or lower --min-free.
       - alert: RingraftQuarantine
         expr: max(ringraft_problems{kind="quarantine"}) > 0
         for: 1m
@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The disk of a node is slow
-          description: The other nodes lead until it is well for a minute; check the disk, and what else uses it.
+          description: The other nodes lead until it has been healthy for a minute; check the disk, and what else uses it.
       - alert: RingraftNodeSilent
         expr: max(ringraft_problems{kind="silent"}) > 0
         for: 30s
@@ -96,56 +96,56 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clocks of nodes differ by seconds
-          description: Transactions over several groups fail soon. Find the wrong clocks with `date`, and set them right, by NTP.
+          description: Transactions over several groups will soon fail. Find the wrong clocks with `date`, and synchronize them with NTP.
       - alert: RingraftMuchProtected
         expr: max(ringraft_problems{kind="much_protected"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: Protected records nearly fill a group
-          description: Writes of protected records fail soon. There are too many of them, so delete some, or raise max-bytes or --memory.
+          description: Writes of protected records will soon fail. There are too many of them, so delete some, or raise max-bytes or --memory.
       - alert: RingraftManySessions
         expr: max(ringraft_problems{kind="many_sessions"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A group has room for few more sessions
-          description: New clients cannot write soon. Look for programs that make a client per request, let programs share a client, and end its sessions.
+          summary: A group has nearly reached the session limit
+          description: New clients will soon be unable to write. Look for programs that make a client per request, let programs share a client, and end its sessions.
       - alert: RingraftBadCertificate
         expr: max(ringraft_problems{kind="bad_certificate"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The certificate of a node has ended or ends soon
-          description: Other nodes and clients refuse the node after that. Look at the certificates of all nodes, make another one with ringraft cert node, and copy it there. The node needs no restart.
+          summary: The certificate of a node has expired or expires soon
+          description: Other nodes and clients refuse the node after that. Look at the certificates of all nodes, issue a new one with ringraft cert node, and copy it there. The node needs no restart.
       - alert: RingraftRecordMemoryNearlyUsed
         expr: max(ringraft_problems{kind="record_memory"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Records nearly fill the memory of a node
-          description: The system may soon end the process. To prevent that, add nodes, lower max-bytes, or raise --memory if the machine has more.
+          description: The system may soon kill the process. To prevent that, add nodes, lower max-bytes, or raise --memory if the machine has more.
       - alert: RingraftClientMemoryNearlyUsed
         expr: max by (instance) (ringraft_problems{kind="client_memory"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Clients use most of the memory that they may use
-          description: At the limit, the node closes the connections that hold most. So look for clients that do not read their answers, or raise --client-memory.
+          summary: Client memory is nearly full
+          description: At the limit, the node closes the connections that hold most. So look for clients that do not read their replies, or raise --client-memory.
       - alert: RingraftConnectionsNearlyUsed
         expr: max by (instance) (ringraft_problems{kind="many_clients"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A node takes few more connections of clients
-          description: New clients are refused soon, so look for clients that open connections and do not close them, or let the process open more files (ulimit -n).
+          summary: A node is near its connection limit
+          description: New clients will soon be refused, so look for connection leaks, or raise ulimit -n.
       - alert: RingraftHotKey
         expr: max(ringraft_problems{kind="hot_key"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: One key gets most requests to a node
-          description: The group that has it cannot be spread over more nodes. You can keep its value in the clients for a moment, or spread it over several keys; ringraft hotkeys names it.
+          description: The group that has it cannot be spread over more nodes. You can cache its value in the clients, or spread it over several keys; ringraft hotkeys names it.
       - alert: RingraftBehind
         expr: max(ringraft_problems{kind="behind"}) > 0
         for: 5m
@@ -163,42 +163,42 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus reaches no node of the cluster
-          description: Look whether the processes run, and start them again. If they run, check --admin, the network, and that the job is called ringraft.
+          description: Restart the processes if they are down. Otherwise check --admin, the network, and that the job is called ringraft.
       - alert: RingraftNodeDown
         expr: up{job="ringraft"} == 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: Prometheus cannot reach {{ $labels.instance }}
-          description: Look whether the process runs, and start it again. If it runs, check --admin and the network.
+          description: Restart the process if it is down. Otherwise check --admin and the network.
       - alert: RingraftNotReady
         expr: ringraft_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not take requests for all its groups"
-          description: The path /readyz of this address says why. If another alert is there, do first what it says.
+          description: The path /readyz of this address says why. Handle any other alert first.
       - alert: RingraftDiskFillsUp
         expr: ringraft_disk_free_bytes < 20e9 and predict_linear(ringraft_disk_free_bytes[6h], 86400) < 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} is full within a day
+          summary: The disk of {{ $labels.instance }} will be full within a day
           description: Find out what grows on the disk of --data, and free space there, or give the node a larger disk.
       - alert: RingraftDiskWritesTakeLong
         expr: histogram_quantile(0.99, rate(ringraft_disk_write_duration_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: One of 100 disk writes of {{ $labels.instance }} takes more than 0.1 s
-          description: Writes of clients take as long. Check the disk, and move other programs away that use it.
+          summary: The p99 disk write latency of {{ $labels.instance }} is over 0.1 s
+          description: Client writes take at least as long. Check the disk, and move other workloads off it.
       - alert: RingraftLeadersKeepChanging
         expr: delta(ringraft_replica_term[15m]) > 5
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Group {{ $labels.group }} elects a new leader every few minutes
-          description: Each election stops writes for a moment. Look for a node that restarts, a slow network, or a machine with too little processor time.
+          description: Each election stops writes for a moment. Look for a node that restarts, a slow network, or a machine with too little CPU.
       - alert: RingraftRequestsFail
         expr: |
           sum by (instance, front) (rate(ringraft_request_errors_total[5m]))
@@ -207,7 +207,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: One of 20 requests at {{ $labels.instance }} ({{ $labels.front }}) gets an error
-          description: The dashboard shows which operations fail. If no other alert is there, clients send wrong requests. Read their logs.
+          description: The dashboard shows which operations fail. If no other alert is firing, clients are sending invalid requests. Read their logs.
       - alert: RingraftStaleReads
         expr: sum by (instance) (rate(ringraft_replica_fallback_reads_total[2m])) > 0
         for: 5m
@@ -263,7 +263,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Sagas named {{ $labels.saga }} need a person
+          summary: Sagas named {{ $labels.saga }} need attention
           description: Check that their workers run. `ringraft saga list --stuck` shows the steps and the reasons. Fix the cause, then retry or undo each saga.
 
   - name: ringraft-rules

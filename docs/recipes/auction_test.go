@@ -26,7 +26,7 @@ func bidNaively(ctx context.Context, c *client.Client, bid int, think func()) er
 
 var errTooLow = errors.New("the bid is too low")
 
-// bidHigher replaces the highest bid by a higher one. If another bid comes in between, it looks again.
+// bidHigher replaces the highest bid by a higher one. It retries after a concurrent bid.
 func bidHigher(ctx context.Context, c *client.Client, bid int) error {
 	_, _, err := c.Update(ctx, "bid", func(old client.Value, found bool) ([]byte, error) {
 		highest, _ := strconv.Atoi(string(old.Bytes))

@@ -23,8 +23,8 @@ func reportNaively(ctx context.Context, c *client.Client, machine string, work f
 	return err
 }
 
-// report runs on one machine. If that machine stands still for longer than its lease, another one takes over, and the
-// cluster refuses what the first one still writes.
+// report runs on one machine. If that machine pauses for longer than its lease, another one takes over, and the
+// cluster rejects the first one's late writes.
 func report(ctx context.Context, c *client.Client, machine string, work func()) error {
 	err := c.WithLock(ctx, "report", func(ctx context.Context, l *client.Lock) error {
 		work()

@@ -27,7 +27,7 @@ const (
 	toPay  = 10 * time.Minute
 )
 
-// holdPiece holds a piece for as long as a customer has to pay. Then it is free again, by itself.
+// holdPiece reserves an item while the customer pays. The hold expires automatically.
 func holdPiece(ctx context.Context, c *client.Client) (r client.Reservation, held bool, err error) {
 	r, err = c.Reserve(ctx, "sale", toPay, client.Units(1, pieces))
 	if errors.Is(err, client.ErrBusy) {
@@ -36,7 +36,7 @@ func holdPiece(ctx context.Context, c *client.Client) (r client.Reservation, hel
 	return r, err == nil, err
 }
 
-// pay turns the piece that is held into an order, if there was time for that.
+// pay turns the hold into an order, unless it has expired.
 func pay(ctx context.Context, c *client.Client, r client.Reservation, order string) error {
 	return c.Confirm(ctx, []client.Reservation{r}, client.SetOp(order, []byte("paid"), client.Protected()))
 }

@@ -31,7 +31,7 @@ func open(ctx context.Context, c *client.Client, account string) error {
 	return err
 }
 
-// transfer moves money once, however often it is called with the same id. It also writes down what was moved.
+// transfer moves money once, however often it is called with the same id. It also records a ledger entry.
 func transfer(ctx context.Context, c *client.Client, id, from, to string, amount int64) error {
 	entry := fmt.Sprintf("%s %s %d", from, to, amount)
 	_, err := c.Once(ctx, "transfers", id, 30*24*time.Hour, client.Txn{Then: []client.Op{
@@ -59,7 +59,7 @@ func sum(ctx context.Context, c *client.Client, accounts []string) (total int64,
 	return total, err
 }
 
-// entries adds up what was written down, as a list that the balances must equal.
+// entries adds up the ledger entries, as a list that the balances must equal.
 func entries(ctx context.Context, c *client.Client) iter.Seq2[reconcile.Record, error] {
 	return func(yield func(reconcile.Record, error) bool) {
 		totals := map[string]int64{}

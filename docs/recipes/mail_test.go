@@ -22,13 +22,13 @@ func welcomeNaively(ctx context.Context, c *client.Client, customer string, send
 	return err
 }
 
-// welcome has a mail sent. There is one job for each customer, however often this is called within a year.
+// welcome queues a mail. There is one job for each customer, however often this is called within a year.
 func welcome(ctx context.Context, c *client.Client, customer string) error {
 	_, err := queue.New(c, "mail").Push(ctx, queue.Job{ID: "welcome/" + customer, Body: []byte(customer), Keep: 365 * 24 * time.Hour})
 	return err
 }
 
-// sendMails does these jobs. If a worker dies, another one gets its job, and uses the same key. So the mail service recognizes a repeat.
+// sendMails runs these jobs. If a worker dies, another one gets its job, and uses the same key. So the mail service recognizes a repeat.
 func sendMails(ctx context.Context, c *client.Client, send func(key, customer string) error, opts queue.Options) error {
 	return queue.New(c, "mail").Work(ctx, func(_ context.Context, a *queue.Attempt) error {
 		return send(a.Key(), string(a.Body))

@@ -26,7 +26,7 @@ func leaveNaively(ctx context.Context, c *client.Client, me, other string, think
 	return err
 }
 
-// leave does the same. It fails, and looks again, if anybody's state has changed since it looked.
+// leave takes me off call if someone else stays on. It retries if any state changes meanwhile.
 func leave(ctx context.Context, c *client.Client, me string) error {
 	_, _, err := c.UpdateMany(ctx, rota, func(old map[string]client.Value) ([]client.Pair, error) {
 		for who, state := range old {

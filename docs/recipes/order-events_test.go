@@ -25,7 +25,7 @@ func save(ctx context.Context, c *client.Client, id string) error {
 	return err
 }
 
-// passOn gives each event to the warehouse, those of one order in their order. An event comes again if deliver fails, or if this process
+// passOn sends each event to the warehouse, in sequence per order. An event is redelivered if deliver fails, or if this process
 // dies before the cluster knows the outcome.
 func passOn(ctx context.Context, c *client.Client, deliver func(context.Context, client.OutboxEvent) error) error {
 	return c.OutboxAt("orders").Consume(ctx, "warehouse", deliver, client.UntilEmpty())

@@ -21,16 +21,16 @@ func buyAnywhere(ctx context.Context, c *client.Client, random *rand.Rand) (boug
 	return err == nil, err
 }
 
-// ticketsSold is how many are sold. It needs no preparation.
+// ticketsSold counts sold tickets. It needs no setup.
 func ticketsSold(c *client.Client) client.Counter {
 	return c.Counter("concert/sold", client.AtMost(1000), client.Parts(8))
 }
 
-// buyTickets buys n tickets, if there are so many.
+// buyTickets buys n tickets, if enough are left.
 func buyTickets(ctx context.Context, c *client.Client, n int64) (bought bool, err error) {
 	err = ticketsSold(c).Add(ctx, n)
 	if errors.Is(err, client.ErrConditionNotMet) {
-		return false, nil // there are fewer in all parts together
+		return false, nil // too few are left in total
 	}
 	return err == nil, err
 }

@@ -30,7 +30,7 @@ func book(ctx context.Context, c *client.Client, id string) error {
 	return err
 }
 
-// sendMail does something outside of the cluster for a message. The next one who handles it is told if that may have
+// sendMail does something outside of the cluster for a message. The next handler is told if that may have
 // happened already.
 func sendMail(ctx context.Context, c *client.Client, id string, send func(id string) error) error {
 	w, err := c.Begin(ctx, "mail/"+id, nil, 7*24*time.Hour)

@@ -19,7 +19,7 @@ func readPage(url string) (text, etag string, err error) {
 	return string(b), res.Header.Get("ETag"), err
 }
 
-// savePage writes a page, unless somebody has changed it since it had the tag.
+// savePage writes a page, unless its ETag has changed.
 func savePage(url, text, etag string) (saved bool, err error) {
 	req, err := http.NewRequest(http.MethodPut, url, strings.NewReader(text))
 	if err != nil {

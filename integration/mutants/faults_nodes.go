@@ -72,7 +72,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictcollection", what: "A hash, a list or the like is evicted as any record is.",
-		edits: []edit{{`Deadline: rec.Deadline, Protected: true, Tree: true})`, `Deadline: rec.Deadline, Tree: true})`}},
+		edits: []edit{{`t.lastEnd(e.call)), Protected: true, Tree: true}`, `t.lastEnd(e.call)), Tree: true}`}},
 		nets:  []net{{"TestCollectionsAreNeverEvicted"}},
 	},
 	{

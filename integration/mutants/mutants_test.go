@@ -53,7 +53,7 @@ func TestPromisesNameFaults(t *testing.T) {
 	named := 0
 	for line := range strings.Lines(table) {
 		cells := strings.Split(line, "|")
-		if len(cells) != 6 {
+		if len(cells) != 5 {
 			continue
 		}
 		for _, m := range regexp.MustCompile("`([a-z]+)`").FindAllStringSubmatch(cells[3], -1) {

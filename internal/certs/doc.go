@@ -2,7 +2,7 @@
 //
 // A cluster has a certificate authority (CA) of its own. The CA signs a certificate for each node and
 // user. The certificate has the name as a URI: ringraft:///node/n2 or ringraft:///user/app. The name
-// has no cluster in it, because the CA says which cluster it is. See decision 0051.
+// has no cluster in it, because the CA says which cluster it is. See decision 0029.
 //
 // The certificates of a node or user are in a directory, in files with the names that Kubernetes and
 // cert-manager use:

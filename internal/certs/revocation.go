@@ -14,7 +14,7 @@ import (
 )
 
 // ErrRevoked is why nodes refuse a certificate that is in the cluster map.
-var ErrRevoked = errors.New("the certificate was revoked: make another one with ringraft cert")
+var ErrRevoked = errors.New("the certificate was revoked: issue a new one with ringraft cert")
 
 // revocations are the certificates that are refused, and the open connections of all others.
 type revocations struct {

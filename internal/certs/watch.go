@@ -26,10 +26,10 @@ func (d *Directory) Watch(ctx context.Context) {
 		switch left := time.Until(end); {
 		case left <= 0 && !over.Equal(end):
 			over = end
-			d.log.Error("the certificate has ended, so others refuse new connections: make another one with ringraft cert, and copy it here", "certs", d.path, "ended", end)
+			d.log.Error("the certificate has expired, so others refuse new connections: issue a new one with ringraft cert, and copy it here", "certs", d.path, "ended", end)
 		case left > 0 && left <= warnBefore && !soon.Equal(end):
 			soon = end
-			d.log.Warn("the certificate ends soon: make another one with ringraft cert, and copy it here", "certs", d.path, "ends", end)
+			d.log.Warn("the certificate expires soon: issue a new one with ringraft cert, and copy it here", "certs", d.path, "ends", end)
 		}
 		select {
 		case <-ctx.Done():

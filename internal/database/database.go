@@ -1,4 +1,4 @@
-// Package database maps the databases of Redis to prefixes of keys. See docs/decisions/0066-databases.md.
+// Package database maps the databases of Redis to prefixes of keys. See docs/decisions/0089-executor.md.
 package database
 
 import (

@@ -1,5 +1,5 @@
 // Package loadhistory keeps the last hour of a cluster's load, for the charts of the dashboard. It derives rates from the counters
-// that nodes report in their status. See docs/decisions/0054-dashboard.md.
+// that nodes report in their status. See docs/decisions/0026-one-diagnosis.md.
 package loadhistory
 
 import (

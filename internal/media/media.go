@@ -1,7 +1,7 @@
 // Package media keeps the media type that came with a value. It stands in an attached
 // record, written in the value's own entry, and holds a checksum of the value that it
 // describes: if others have written the key since, without a word about types, it no
-// longer counts. See docs/decisions/0019-media-types.md.
+// longer counts. See docs/decisions/0034-kinds-and-the-gate.md.
 package media
 
 import (

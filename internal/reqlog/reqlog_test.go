@@ -2,10 +2,13 @@ package reqlog
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/bubble"
 )
 
 func TestTheLogKeepsTheLastSlowRequests(t *testing.T) {
@@ -33,4 +36,25 @@ func TestTheLogKeepsTheLastSlowRequests(t *testing.T) {
 	if l.Len() != 0 {
 		t.Error("requests are left after Reset")
 	}
+}
+
+func TestAFloodOfSlowRequestsIsSampled(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := New()
+		wanted := func(took time.Duration) (n int) {
+			for range 1000 {
+				if l.Wants(took) {
+					n++
+				}
+			}
+			return n
+		}
+		got := []int{wanted(time.Second), wanted(time.Minute)}
+		time.Sleep(floodWindow)
+		got = append(got, wanted(time.Second))
+		l.SetThreshold(0)
+		if got, want := append(got, wanted(0)), []int{128, 1, 128, 1000}; !slices.Equal(got, want) {
+			t.Errorf("of a flood, a slower one, the next window, and with threshold 0, the log takes %v; want %v", got, want)
+		}
+	})
 }

@@ -54,7 +54,8 @@ func (r Request) Waited() time.Duration { return max(0, r.Took-r.Log-r.Apply) }
 
 // Log is what a node notes. Use New.
 type Log struct {
-	keys *keys
+	keys  *keys
+	flood flood
 
 	threshold atomic.Int64 // µs; negative: log nothing
 	most      atomic.Int64 // maximum number of requests
@@ -72,10 +73,41 @@ func New() *Log {
 	return l
 }
 
-// Wants reports whether a request that took so long belongs into the log.
+// Wants reports whether a request that took so long belongs into the log. Call it once per request. A threshold of 0 takes all.
 func (l *Log) Wants(took time.Duration) bool {
 	limit := l.threshold.Load()
-	return limit >= 0 && took.Microseconds() >= limit
+	return limit == 0 || limit > 0 && took.Microseconds() >= limit && l.flood.admits(took, l.most.Load())
+}
+
+// floodWindow is the time in which the log is overwritten about once at most.
+const floodWindow = time.Second
+
+// flood limits the work for the log when all requests are slow, which is when the node has no time for it.
+type flood struct {
+	mu      sync.Mutex
+	begun   time.Time // of the window
+	taken   int64
+	slowest time.Duration
+}
+
+// admits takes the first requests of a window, and then only those that are clearly slower than all of these.
+func (f *flood) admits(took time.Duration, first int64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.begun) >= floodWindow {
+		f.begun, f.taken, f.slowest = time.Now(), 0, 0
+	}
+	if f.taken >= first && took <= f.slowest+f.slowest/16 {
+		return false
+	}
+	f.taken, f.slowest = f.taken+1, max(f.slowest, took)
+	return true
+}
+
+func (f *flood) reset() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.taken, f.slowest = 0, 0
 }
 
 // Add adds a request, now. It sets the request's ID and time.
@@ -121,6 +153,7 @@ func (l *Log) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.requests = nil
+	l.flood.reset()
 }
 
 // Threshold returns from how many µs on a request is slow. A negative number means that none is.

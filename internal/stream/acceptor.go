@@ -67,7 +67,7 @@ func (a *Acceptor) Serve() error {
 		}
 		pause = min(max(2*pause, 5*time.Millisecond), maxPause)
 		if warnings.Allow() {
-			a.Logger.Warn("connections of clients cannot be accepted; let the process open more files", "err", err)
+			a.Logger.Warn("cannot accept client connections; raise ulimit -n", "err", err)
 		}
 		time.Sleep(pause)
 	}

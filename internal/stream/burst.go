@@ -4,9 +4,11 @@ package stream
 
 import (
 	"errors"
+	"math"
 	"os"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,6 +23,7 @@ type BurstWriter struct {
 	timeout time.Duration // for a write that makes no progress
 	take    Take
 	wake    chan struct{} // holds one token, see Signal
+	listed  atomic.Bool   // it waits in a Flusher
 
 	turn  sync.Mutex // held while bytes are taken and written
 	left  []byte     // taken, and not yet written
@@ -65,15 +68,23 @@ func (w *BurstWriter) Run() error {
 
 // Flush writes what the socket accepts at once, on the goroutine of the caller, which saves waking
 // the goroutine of Run. Run writes the rest. Flush does not block.
-func (w *BurstWriter) Flush() {
+func (w *BurstWriter) Flush() { w.flush(math.MaxInt) }
+
+// flushOnce is Flush with one write, so that a long answer does not delay other connections.
+func (w *BurstWriter) flushOnce() { w.flush(1) }
+
+func (w *BurstWriter) flush(writes int) {
 	if !w.turn.TryLock() {
 		w.Signal()
 		return
 	}
 	defer w.turn.Unlock()
-	for w.err == nil && len(w.left) == 0 {
+	for ; w.err == nil && len(w.left) == 0; writes-- {
 		if w.next(); len(w.left) == 0 {
 			return
+		}
+		if writes == 0 {
+			break
 		}
 		w.left = w.left[w.socket.WriteNow(w.left):]
 	}

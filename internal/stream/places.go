@@ -53,7 +53,7 @@ func (p *Places) Take(g Holder) bool {
 		idle := p.idlestLocked()
 		if !p.full {
 			p.full = true
-			p.logger.Warn("all places for clients are taken: idle connections are closed, others refused. Look for clients that open too many, or let the process open more files", "places", p.limit)
+			p.logger.Warn("too many connections: closing idle ones and refusing new ones. Look for connection leaks, or raise ulimit -n", "places", p.limit)
 		}
 		if idle == nil {
 			return false
@@ -72,7 +72,7 @@ func (p *Places) Leave(g Holder) {
 	delete(p.taken, g)
 	if p.full && len(p.taken) <= p.limit*7/8 { // not at the first one: the log would have a line for each client
 		p.full = false
-		p.logger.Info("there are places for clients again", "places", p.limit, "taken", len(p.taken))
+		p.logger.Info("accepting connections again", "places", p.limit, "taken", len(p.taken))
 	}
 }
 

@@ -13,7 +13,8 @@ var ErrClosed = errors.New("it is stopping")
 
 // Group is the goroutines of one owner, which others start. The zero value is ready.
 type Group struct {
-	Max int // how many may run at once; 0 is no limit
+	Max     int      // how many may run at once; 0 is no limit
+	Workers *Workers // nil: each function gets a new goroutine
 
 	mu      sync.Mutex
 	running int
@@ -29,10 +30,10 @@ func (t *Group) Start(f func()) bool {
 		return false
 	}
 	t.running++
-	go func() {
+	t.Workers.Go(func() {
 		defer t.end()
 		f()
-	}()
+	})
 	return true
 }
 

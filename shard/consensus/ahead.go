@@ -1,12 +1,15 @@
 package consensus
 
 import (
+	"context"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // aheadLogs lets the leader's disk write at the same time as the disks of its followers.
@@ -21,7 +24,7 @@ import (
 //   - the state machine does not apply them, see onDisk, and
 //   - followers are not told that they are committed, see releasedTransport.
 //
-// Nothing else depends on the commit of a command. Decision 0025 explains why this is safe.
+// Nothing else depends on the commit of a command. Decision 0016 explains why this is safe.
 //
 // The log also delays the removal of entries, see tail.go.
 type aheadLogs struct {
@@ -30,9 +33,9 @@ type aheadLogs struct {
 	leads    func() bool                        // reports whether this replica leads; Raft's main loop calls the log
 	alarm    func()                             // called when the tail cannot be written
 
-	writing chan struct{}  // is full while a goroutine writes at the end of the store
-	writers sync.WaitGroup // of the tail
-	retry   *time.Timer    // starts a writer after a failure
+	writing chan struct{} // is full while a goroutine writes at the end of the store
+	writers tasks.Group   // of the tail
+	retry   *time.Timer   // starts a writer after a failure
 
 	mu      sync.Mutex
 	changed *sync.Cond // signals a shorter tail, or closed
@@ -89,7 +92,7 @@ func (l *aheadLogs) take(entries []*raft.Log) bool {
 		return false
 	}
 	l.tail, l.ahead = slices.Concat(l.tail, entries), true
-	l.writers.Go(l.write)
+	l.writers.Start(l.write)
 	return true
 }
 
@@ -97,7 +100,7 @@ func (l *aheadLogs) start() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.closed {
-		l.writers.Go(l.write)
+		l.writers.Start(l.write)
 	}
 }
 
@@ -185,4 +188,4 @@ func (l *aheadLogs) close() {
 	l.changed.Broadcast()
 }
 
-func (l *aheadLogs) wait() { l.writers.Wait() }
+func (l *aheadLogs) wait() { _ = l.writers.Close(context.Background()) }

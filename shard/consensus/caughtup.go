@@ -18,7 +18,8 @@ func (r *Replica) CaughtUp() bool {
 	if r.caughtUp.Load() {
 		return true
 	}
-	mark, err := lastShown(r.store.Logs, min(r.end, r.raft.LastIndex()))
+	logs := lazyLogs{LogStore: r.store.Logs, end: r.end, recovered: r.store.RecoveredCommand}
+	mark, err := lastShown(logs, min(r.end, r.raft.LastIndex()))
 	if err != nil {
 		r.log.Debug("not known to have caught up", "err", err)
 		return false

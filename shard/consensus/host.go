@@ -31,9 +31,10 @@ type Host struct {
 	snapshots snapshotPace
 	moves     moves
 
-	work tasks.Group
-	ctx  context.Context
-	stop context.CancelFunc
+	work    tasks.Group
+	workers *tasks.Workers // for the goroutines that each entry needs
+	ctx     context.Context
+	stop    context.CancelFunc
 }
 
 // HostConfig is what a host needs from its node. All fields are required.
@@ -99,6 +100,7 @@ type Store interface {
 func NewHost(cfg HostConfig) *Host {
 	h := &Host{cfg: cfg, replicas: replicas{open: map[uint64]*Replica{}}, moves: moves{perSecond: cfg.MoveRate, turn: make(chan struct{}, 1)}}
 	h.ctx, h.stop = context.WithCancel(context.Background())
+	h.workers = tasks.NewWorkers(h.ctx)
 	h.snapshots.preserved.limit = cfg.SnapshotMemory
 	h.elections = newElections(h)
 	return h

@@ -7,8 +7,8 @@ import (
 )
 
 // Raft limits what it reads from the log by entries, not by bytes: 64 for a follower that is behind, and 8,192 for a state machine that is.
-// So a replay would have the whole log in memory. On a node with a memory limit, Raft gets long commands without their data. The state
-// machine and the transport read it when they need it.
+// So a replay would have the whole log in memory. Therefore Raft gets long commands without their data: those from before
+// the start, and on a node with a memory limit all of them. The state machine and the transport read the data when they need it.
 
 const (
 	// longCommand is the length from which the data of a command is left out.
@@ -20,11 +20,23 @@ const (
 )
 
 // lazyLogs is a log whose long commands have no data. See loadEntries.
-type lazyLogs struct{ raft.LogStore }
+type lazyLogs struct {
+	raft.LogStore
+	end       uint64                                    // the last index at the start
+	recovered func(index uint64) (term uint64, ok bool) // see storage.Replica.RecoveredCommand
+	all       bool                                      // also commands after end
+}
 
 func (l lazyLogs) GetLog(index uint64, entry *raft.Log) error {
+	old := index <= l.end
+	if old {
+		if term, ok := l.recovered(index); ok {
+			*entry = raft.Log{Index: index, Term: term, Type: raft.LogCommand, Extensions: []byte(leftOut)}
+			return nil
+		}
+	}
 	err := l.LogStore.GetLog(index, entry)
-	if err == nil && entry.Type == raft.LogCommand && len(entry.Data) >= longCommand {
+	if err == nil && (old || l.all) && entry.Type == raft.LogCommand && len(entry.Data) >= longCommand {
 		entry.Data, entry.Extensions = nil, []byte(leftOut)
 	}
 	return err

@@ -138,7 +138,7 @@ func (r *Replica) Term() uint64 { return r.raft.CurrentTerm() }
 
 // pace makes a leader send its next heartbeats now, or as soon as the last ones are answered. Raft
 // does that to verify its leadership. The result is ignored, because no answer may depend on it:
-// see decision 0006.
+// see decision 0041.
 func (r *Replica) pace() {
 	if r.readyTerm() != 0 {
 		r.raft.VerifyLeader()

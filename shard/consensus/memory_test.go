@@ -16,7 +16,7 @@ func TestLongCommandsAreLoadedInParts(t *testing.T) {
 	store, entries := raft.NewInmemStore(), []*raft.Log{{}, {}, {}}
 	for i, e := range entries {
 		stored := &raft.Log{Index: uint64(i + 1), Term: 1, Data: make([]byte, loadBytes/2)}
-		if err := errors.Join(store.StoreLog(stored), lazyLogs{store}.GetLog(stored.Index, e)); err != nil {
+		if err := errors.Join(store.StoreLog(stored), lazyLogs{LogStore: store, all: true}.GetLog(stored.Index, e)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -27,6 +27,24 @@ func TestLongCommandsAreLoadedInParts(t *testing.T) {
 	entries[0].Term = 2
 	if _, err := loadEntries(store, entries); err == nil {
 		t.Error("an entry got the data of another term")
+	}
+}
+
+func TestCommandsFromBeforeTheStartAreReadWhenNeeded(t *testing.T) {
+	t.Parallel()
+	store, entries := raft.NewInmemStore(), []*raft.Log{{}, {}, {}}
+	logs := lazyLogs{LogStore: store, end: 2, recovered: func(index uint64) (uint64, bool) { return 7, index == 1 }}
+	if err := logs.GetLog(1, entries[0]); err != nil {
+		t.Fatalf("a recovered command was read from the store: %v", err)
+	}
+	for i, e := range entries {
+		stored := &raft.Log{Index: uint64(i + 1), Term: 7, Data: make([]byte, longCommand)}
+		if err := errors.Join(store.StoreLog(stored), logs.GetLog(stored.Index, e)); err != nil || (e.Data == nil) != (stored.Index <= logs.end) {
+			t.Fatalf("entry %d has %d bytes, %v; want data only after the start", stored.Index, len(e.Data), err)
+		}
+	}
+	if loaded, err := loadEntries(store, entries); err != nil || len(loaded[0].Data) != longCommand || len(loaded[1].Data) != longCommand {
+		t.Errorf("the data was not loaded: %v", err)
 	}
 }
 

@@ -55,7 +55,7 @@ type Result struct {
 // replica is closed, then may never be called. Commands are applied in the order of the calls.
 func (r *Replica) Propose(command []byte, then func(Result)) {
 	future := r.raft.Apply(command, WriteTimeout)
-	go func() { then(r.result(future)) }()
+	r.host.workers.Go(func() { then(r.result(future)) })
 }
 
 func (r *Replica) result(future raft.ApplyFuture) Result {

@@ -167,6 +167,7 @@ func (r *Replica) start(c Config) error {
 		started := admission.running.Load() // r.raft is set only after its main loop has started
 		return started != nil && started.State() == raft.Leader
 	}, r.nudge)
+	r.logs.writers.Workers, r.calls.Workers = r.host.workers, r.host.workers
 	snapshots := &provenSnapshots{SnapshotStore: r.store.Snapshots, logs: r.logs, load: c.Machine.Load, log: r.log}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.newLeaderContext()
@@ -179,10 +180,7 @@ func (r *Replica) start(c Config) error {
 		m = &r.host.moves
 	}
 	outgoing := replicationTransport{newReleasedTransport(r.ctx, transport, r.logs, r.holders, m), admission.term}
-	var logs raft.LogStore = r.logs
-	if r.host.cfg.SnapshotMemory > 0 {
-		logs = lazyLogs{logs}
-	}
+	logs := lazyLogs{LogStore: r.logs, end: r.end, recovered: r.store.RecoveredCommand, all: r.host.cfg.SnapshotMemory > 0}
 	r.raft, err = newRaft(conf, fsm, logs, r.store.Stable, snapshots, outgoing)
 	if err != nil {
 		r.stop()

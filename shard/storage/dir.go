@@ -20,7 +20,7 @@ const (
 	maxReason = 4 << 10
 
 	adviseRestore = "check the disk, and put the directory back exactly as it was; or leave this node stopped: " +
-		"the others go on, and the cluster refuses a node that was emptied"
+		"the others keep serving, and the cluster refuses a node that was emptied"
 )
 
 // Dir is a node's data directory, locked while it is open. Several goroutines may call its methods.

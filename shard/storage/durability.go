@@ -11,7 +11,7 @@ import (
 )
 
 // Durability is what the entries of replicas survive once they are stored. Those of the meta group are always on disk, and so are
-// votes and snapshots. See docs/decisions/0085-durability.md.
+// votes and snapshots. See docs/decisions/0016-log.md.
 type Durability = sharedlog.Durability
 
 // The kinds of durability.

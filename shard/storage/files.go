@@ -81,7 +81,11 @@ func (d *Dir) openFiles(id ReplicaID) (r *Replica, err error) {
 	}
 	cached := newCachedLogs(logs, d.caches)
 	open = append(open, cached)
-	return d.newReplica(id, cached, stable, snapshots, open.Close), nil
+	replica := d.newReplica(id, cached, stable, snapshots, open.Close)
+	if view, ok := logs.(sharedView); ok {
+		replica.shared = view.View
+	}
+	return replica, nil
 }
 
 // checkCovered refuses a log whose beginning is gone while no snapshot holds it.

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/shard/storage/sharedlog"
 )
 
 // ReplicaID names a replica of this node.
@@ -19,6 +21,7 @@ type Replica struct {
 	Stable    raft.StableStore
 	Snapshots SnapshotStore
 
+	shared              *sharedlog.View // nil with other kinds of log
 	logGate, stableGate *gate
 	close               func() error // has an effect only once
 }
@@ -50,6 +53,14 @@ func (n *node) newReplica(id ReplicaID, logs logStore, stable raft.StableStore, 
 			return nil
 		}),
 	}
+}
+
+// RecoveredCommand is [sharedlog.View.RecoveredCommand]. Other kinds of log report false.
+func (r *Replica) RecoveredCommand(index uint64) (term uint64, ok bool) {
+	if r.shared == nil {
+		return 0, false
+	}
+	return r.shared.RecoveredCommand(index)
 }
 
 // WriteError returns the error of the last write to the log or the stable store, or nil if it

@@ -10,7 +10,7 @@ import (
 )
 
 // A read at level Available is a fresh read with a short time limit, and then a local one: the fallback. During an outage of its group,
-// it is only the fallback. See docs/decisions/0097-available-reads.md.
+// it is only the fallback. See docs/decisions/0041-fresh-reads-from-memory.md.
 
 // staleKey finds a staleNote in a context.
 type staleKey struct{}

@@ -31,8 +31,9 @@ type call struct {
 	node  node
 
 	// number is the write's number in one of sessions. If sessions is nil, the write has no number.
-	sessions *sessions
-	number   number
+	sessions  *sessions
+	number    number
+	admission *admission // that the write has entered, or nil
 	// doubtful means that an attempt may have been applied, and no answer has said so.
 	doubtful bool
 	// unanswered is doubtful for a repeatable change of the cluster. Any final answer is its outcome.
@@ -101,6 +102,10 @@ func (a *call) run(ctx context.Context) (res op.Result) {
 	for !a.attempt(ctx, &res) {
 	}
 	a.returnNumber()
+	if a.admission != nil {
+		a.admission.leave()
+		a.admission = nil
+	}
 	return res
 }
 

@@ -242,6 +242,8 @@ func (c *Caller) sessionsLocked(group uint64) *sessions {
 		s = &sessions{group: group, most: 1}
 		if c.inside != nil {
 			s.most = mostSessions
+		} else {
+			s.admission = newAdmission()
 		}
 		c.sessions[group] = s
 	}

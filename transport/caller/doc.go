@@ -11,5 +11,5 @@
 // answers.
 //
 // A call without an error was done. Otherwise the error's kind says whether nothing happened, or
-// whether the outcome is unknown. See docs/decisions/0012-sessions.md and 0036-one-caller.md.
+// whether the outcome is unknown. See docs/decisions/0012-sessions.md.
 package caller

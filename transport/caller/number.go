@@ -10,6 +10,9 @@ import (
 
 // takeNumber takes a number in a session with the group. If there is none now, it pauses.
 func (a *call) takeNumber(ctx context.Context) *op.Error {
+	if err := a.admit(ctx); err != nil {
+		return err
+	}
 	n, err := a.newNumber(ctx)
 	switch {
 	case errors.Is(err, errNoSession), errors.Is(err, op.ErrOutOfMemory) && op.Has(a.req.Op, op.MakesRoom):

@@ -24,7 +24,7 @@ func (n *connections) refresh() {
 		}
 		err := n.refreshOnce()
 		if err != nil && !failing && c.ctx.Err() == nil {
-			n.cfg.Logger.Warn("the cluster map cannot be refreshed; look whether the nodes run", "epoch", c.Map().Epoch, "err", err)
+			n.cfg.Logger.Warn("the cluster map cannot be refreshed; check whether the nodes run", "epoch", c.Map().Epoch, "err", err)
 		}
 		failing = err != nil
 		c.Sleep(c.ctx, n.cfg.Backoff.Max)

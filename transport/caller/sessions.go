@@ -22,8 +22,9 @@ const refusedFor = time.Second
 // if no session has a free number. It forgets sessions that have ended. Sessions stay when the
 // cluster map changes.
 type sessions struct {
-	group uint64
-	most  int // the maximum number of sessions
+	group     uint64
+	most      int        // the maximum number of sessions
+	admission *admission // nil within a node, where each connection has its own bound
 
 	mu      sync.Mutex
 	current []*session

@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// Reads of a hot key go to all nodes. Nodes tell in their answers which keys are hot. See docs/decisions/0080-hot-reads.md.
+// Reads of a hot key go to all nodes. Nodes tell in their answers which keys are hot. See docs/decisions/0041-fresh-reads-from-memory.md.
 
 const (
 	// spreadTime is how long reads of a key are spread after the last answer that has asked for it.

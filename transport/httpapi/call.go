@@ -258,7 +258,7 @@ func (c *call) checkQuery() *problem {
 	for name, values := range c.query {
 		switch {
 		case !slices.ContainsFunc(c.action.query, func(q parameter) bool { return q.name == name }):
-			return badRequest(name, "is no parameter of this request")
+			return badRequest(name, "is not a parameter of this request")
 		case len(values) > 1:
 			return badRequest(name, "is given twice")
 		}

@@ -180,7 +180,7 @@ func (c *client) GiveWay() {
 	switch c.stage {
 	case serving, streaming: // a request has just arrived: it is served, although this is one connection too many
 	case heading, receiving:
-		turnAway(c.Conn, crowded("the request came too slowly, and others need the connection's place"))
+		turnAway(c.Conn, crowded("the request was too slow, and the node is at its connection limit"))
 	default:
 		_ = c.Close()
 	}

@@ -20,7 +20,7 @@ import (
 //   - The claim says which request the key belongs to. It is found by the key alone.
 //   - The answer is stored beside the written record, in the same entry of the log.
 //
-// See docs/decisions/0020-idempotency-keys.md.
+// See docs/decisions/0012-sessions.md.
 
 const (
 	keyHeader      = "Idempotency-Key"

@@ -22,15 +22,15 @@ func queueResources() []resource {
 		{path: "/-/queues/{key}", actions: []action{
 			{method: http.MethodPost, id: "push", summary: "Put a job into a queue.", takes: "Job", gives: "Pushed", statuses: coordinationStatuses(), serve: withDocument((*call).push)},
 			{method: http.MethodGet, id: "showQueue", summary: "How many jobs a queue has.", gives: "Queue", statuses: []int{200, 414, 500, 503}, serve: (*call).showQueue},
-			{method: http.MethodPut, id: "pauseQueue", summary: "Let workers claim no more jobs, or let them again.", takes: "Pause", gives: "Pause", statuses: coordinationStatuses(), serve: withDocument((*call).pauseQueue)},
+			{method: http.MethodPut, id: "pauseQueue", summary: "Pause or resume a queue.", takes: "Pause", gives: "Pause", statuses: coordinationStatuses(), serve: withDocument((*call).pauseQueue)},
 			{method: http.MethodDelete, id: "dropQueue", summary: "Remove a queue with all its jobs.", statuses: []int{204, 404, 414, 500, 503, 504}, serve: (*call).dropQueue},
 		}},
 		{path: "/-/claims/{key}", actions: []action{
 			{method: http.MethodPost, id: "claim", summary: "Claim jobs of a queue, and wait for them if asked.", takes: "Claim", gives: "Jobs", waits: true, statuses: coordinationStatuses(), serve: withDocument((*call).claimJobs)},
-			{method: http.MethodPut, id: "settle", summary: "Say what becomes of a claimed job, and do the effects in the same step.", takes: "Settlement", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).settle)},
+			{method: http.MethodPut, id: "settle", summary: "Settle a claimed job, and apply the effects atomically.", takes: "Settlement", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).settle)},
 		}},
 		{path: "/-/jobs/{key}", actions: []action{
-			{method: http.MethodGet, id: "listJobs", summary: "A page of the jobs in a state.", query: []parameter{{"state", "ready, delayed, claimed, behind, dead or done; without it dead"}, {"cursor", "the next of the page before"}, {"limit", "jobs in the page, 1 to 1000; without it 100"}}, gives: "JobPage", statuses: []int{200, 414, 500, 503}, serve: (*call).listJobs},
+			{method: http.MethodGet, id: "listJobs", summary: "A page of the jobs in a state.", query: []parameter{{"state", "ready, delayed, claimed, behind, dead or done; default: dead"}, {"cursor", "the cursor from the previous page"}, {"limit", "jobs in the page, 1 to 1000; default: 100"}}, gives: "JobPage", statuses: []int{200, 414, 500, 503}, serve: (*call).listJobs},
 			{method: http.MethodPost, id: "changeJobs", summary: "Let dead or delayed jobs begin at once, or remove jobs.", takes: "JobChange", gives: "Count", statuses: coordinationStatuses(), serve: withDocument((*call).changeJobs)},
 		}},
 	}

@@ -69,11 +69,11 @@ func resources() []resource {
 		{path: "/-/collections/{key}", actions: []action{
 			{
 				method: http.MethodGet, id: "elements", summary: "A page of the elements of a hash, list, set, sorted set or stream.",
-				query:   append(readParameters(), parameter{"cursor", "the next of the page before"}, parameter{"limit", "elements in the page, 1 to 1000; without it 100"}),
+				query:   append(readParameters(), parameter{"cursor", "the cursor from the previous page"}, parameter{"limit", "elements in the page, 1 to 1000; default: 100"}),
 				headers: conditionalHeaders(readHeaders()), gives: "Elements", statuses: []int{200, 304, 404, 409, 412, 414, 500, 503}, serve: (*call).elements,
 			},
 			{
-				method: http.MethodPost, id: "command", summary: "Do a command of Redis on a hash, list, set, sorted set or stream.",
+				method: http.MethodPost, id: "command", summary: "Run a Redis command on a hash, list, set, sorted set or stream.",
 				headers: conditionalHeaders(writeHeaders()), writes: true, takes: "Command", gives: "Answer",
 				statuses: writeStatuses(200, 412, 414), serve: withDocument((*call).command),
 			},
@@ -128,9 +128,9 @@ func severalKeys() []resource {
 		}},
 		{path: "/-/scan", actions: []action{
 			{
-				method: http.MethodGet, id: "scan", summary: "A page of the keys with a prefix, in no order that means something.",
-				query: append(readParameters(), parameter{"prefix", "of the keys"}, parameter{"cursor", "the next of the page before"},
-					parameter{"limit", "keys in the page, 1 to 1000; without it 100"}, parameter{"values", "true: with the values"}),
+				method: http.MethodGet, id: "scan", summary: "A page of the keys with a prefix, in no particular order.",
+				query: append(readParameters(), parameter{"prefix", "of the keys"}, parameter{"cursor", "the cursor from the previous page"},
+					parameter{"limit", "keys in the page, 1 to 1000; default: 100"}, parameter{"values", "true: with the values"}),
 				headers: readHeaders(), gives: "Page", statuses: []int{200, 500, 503}, serve: (*call).scan,
 			},
 		}},
@@ -154,26 +154,26 @@ func coordination() []resource {
 			{method: http.MethodPost, id: "lock", summary: "Take a lock, and wait for it if asked.", takes: "Ask", gives: "Grant", waits: true, statuses: coordinationStatuses(), serve: withDocument((*call).lock)},
 			{method: http.MethodPut, id: "renewLock", summary: "Extend the lease of a lock.", takes: "Lease", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).renewLock)},
 			{method: http.MethodGet, id: "showLock", summary: "Who holds a lock, and who waits for it.", gives: "Places", statuses: []int{200, 414, 500, 503}, serve: (*call).showLock},
-			{method: http.MethodDelete, id: "unlock", summary: "Give a lock back.", query: tokenParameter(), statuses: releaseStatuses(), serve: (*call).unlock},
+			{method: http.MethodDelete, id: "unlock", summary: "Release a lock.", query: tokenParameter(), statuses: releaseStatuses(), serve: (*call).unlock},
 		}},
 		{path: "/-/reservations/{key}", actions: []action{
-			{method: http.MethodPost, id: "reserve", summary: "Hold something for a while.", headers: fenceParameter(), takes: "Hold", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).reserve)},
-			{method: http.MethodPut, id: "confirm", summary: "Keep a reservation for good, and do the effects in the same step.", headers: fenceParameter(), takes: "Confirmation", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).confirm)},
+			{method: http.MethodPost, id: "reserve", summary: "Create a reservation.", headers: fenceParameter(), takes: "Hold", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).reserve)},
+			{method: http.MethodPut, id: "confirm", summary: "Confirm a reservation, and apply the effects atomically.", headers: fenceParameter(), takes: "Confirmation", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).confirm)},
 			{method: http.MethodGet, id: "showReservation", summary: "Who holds it.", gives: "Places", statuses: []int{200, 414, 500, 503}, serve: (*call).showLock},
-			{method: http.MethodDelete, id: "cancel", summary: "Give a reservation back.", query: tokenParameter(), statuses: releaseStatuses(), serve: (*call).unlock},
+			{method: http.MethodDelete, id: "cancel", summary: "Cancel a reservation.", query: tokenParameter(), statuses: releaseStatuses(), serve: (*call).unlock},
 		}},
 		{path: "/-/idempotency/{key}", actions: []action{
-			{method: http.MethodPost, id: "begin", summary: "Begin a work that is to be done once.", takes: "Beginning", gives: "Work", statuses: coordinationStatuses(), serve: withDocument((*call).begin)},
-			{method: http.MethodPut, id: "complete", summary: "Store the result of a work, and do its effects in the same step.", headers: fenceParameter(), takes: "Completion", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).complete)},
-			{method: http.MethodDelete, id: "fail", summary: "Let others try a work.", query: tokenParameter(), statuses: releaseStatuses(), serve: (*call).fail},
+			{method: http.MethodPost, id: "begin", summary: "Begin idempotent work.", takes: "Beginning", gives: "Work", statuses: coordinationStatuses(), serve: withDocument((*call).begin)},
+			{method: http.MethodPut, id: "complete", summary: "Store the work's result, and apply its effects atomically.", headers: fenceParameter(), takes: "Completion", gives: "Grant", statuses: coordinationStatuses(), serve: withDocument((*call).complete)},
+			{method: http.MethodDelete, id: "fail", summary: "Release the work for another attempt.", query: tokenParameter(), statuses: releaseStatuses(), serve: (*call).fail},
 		}},
 		{path: "/-/outboxes", actions: []action{
 			{method: http.MethodGet, id: "listOutboxes", summary: "The names of the outboxes, up to 1000.", query: []parameter{{"prefix", "of the names"}}, gives: "Outboxes", statuses: []int{200, 500, 503}, serve: (*call).listOutboxes},
 		}},
 		{path: "/-/outboxes/{key}", actions: []action{
-			{method: http.MethodPost, id: "takeEvents", summary: "Take events of an outbox for a group of consumers, and wait for them if asked.", takes: "EventsAsk", gives: "EventsTaken", waits: true, statuses: []int{200, 409, 413, 414, 415, 422, 500, 503, 507}, serve: withDocument((*call).takeEvents)},
-			{method: http.MethodPut, id: "settleEvents", summary: "Say which events were handled.", takes: "EventsSettled", statuses: writeStatuses(204, 414), serve: withDocument((*call).settleEvents)},
-			{method: http.MethodGet, id: "showOutbox", summary: "How many events there are, and how far the groups of consumers have come.", gives: "Outbox", statuses: []int{200, 414, 500, 503}, serve: (*call).showOutbox},
+			{method: http.MethodPost, id: "takeEvents", summary: "Take events of an outbox for a consumer group, and wait for them if asked.", takes: "EventsAsk", gives: "EventsTaken", waits: true, statuses: []int{200, 409, 413, 414, 415, 422, 500, 503, 507}, serve: withDocument((*call).takeEvents)},
+			{method: http.MethodPut, id: "settleEvents", summary: "Acknowledge events.", takes: "EventsSettled", statuses: writeStatuses(204, 414), serve: withDocument((*call).settleEvents)},
+			{method: http.MethodGet, id: "showOutbox", summary: "The number of events, and each consumer group's backlog.", gives: "Outbox", statuses: []int{200, 414, 500, 503}, serve: (*call).showOutbox},
 		}},
 		{path: "/-/limits/{key}", actions: []action{
 			{method: http.MethodPost, id: "take", summary: "Take units from a rate limit.", headers: fenceParameter(), takes: "Take", gives: "Taken", statuses: coordinationStatuses(), serve: withDocument((*call).take)},
@@ -207,7 +207,7 @@ func keyActions(suffix string) []action {
 		{
 			method: http.MethodPut, id: "put" + suffix, summary: "Put a value, given as it is; its media type is kept.",
 			query: []parameter{
-				{"ttl", "how long it lives, as 30s or 1h30m; without it for ever"}, {"keep_ttl", "true: as long as the value that it replaces"},
+				{"ttl", "how long it lives, as 30s or 1h30m; default: no expiry"}, {"keep_ttl", "true: as long as the value that it replaces"},
 				{"protect", "true: it is never evicted"},
 			},
 			headers: conditionalHeaders(writeHeaders()), writes: true, takes: bytesType, gives: "Version",
@@ -222,7 +222,7 @@ func keyActions(suffix string) []action {
 }
 
 func readParameters() []parameter {
-	return []parameter{{"read", "how old the answer may be: fresh, available, linearizable, session, bounded=AGE or local. Without it fresh"}}
+	return []parameter{{"read", "how old the answer may be: fresh, available, linearizable, session, bounded=AGE or local. Default: fresh"}}
 }
 
 func readHeaders() []parameter {
@@ -231,7 +231,7 @@ func readHeaders() []parameter {
 
 func writeHeaders() []parameter {
 	return append(fenceParameter(), sessionParameter(), parameter{keyHeader, "a name for this request, under which it is done once"},
-		parameter{expiresHeader, "how long the name is remembered, as 1h; without it 24h"})
+		parameter{expiresHeader, "how long the name is remembered, as 1h; default: 24h"})
 }
 
 func fenceParameter() []parameter {

@@ -15,10 +15,10 @@ import (
 func sagaResources() []resource {
 	return []resource{
 		{path: "/-/sagas", actions: []action{
-			{method: http.MethodGet, id: "listSagas", summary: "Sagas, up to 1000.", query: []parameter{{"name", "of the sagas; without it all"}, {"stuck", "true: only those that need a person"}}, gives: "Sagas", statuses: []int{200, 500, 503}, serve: (*call).listSagas},
+			{method: http.MethodGet, id: "listSagas", summary: "Sagas, up to 1000.", query: []parameter{{"name", "of the sagas; default: all"}, {"stuck", "true: only those that need attention"}}, gives: "Sagas", statuses: []int{200, 500, 503}, serve: (*call).listSagas},
 		}},
 		{path: "/-/sagas/{key}", actions: []action{
-			{method: http.MethodGet, id: "showSaga", summary: "What has become of a saga, and who did it.", query: []parameter{{"id", "of the saga"}}, gives: "Saga", statuses: []int{200, 404, 414, 500, 503}, serve: (*call).showSaga},
+			{method: http.MethodGet, id: "showSaga", summary: "A saga's state and history.", query: []parameter{{"id", "of the saga"}}, gives: "Saga", statuses: []int{200, 404, 414, 500, 503}, serve: (*call).showSaga},
 			{method: http.MethodPost, id: "correctSaga", summary: "Tell workers what to do with a saga.", takes: "Correction", statuses: writeStatuses(204, 404, 414), serve: withDocument((*call).correctSaga)},
 		}},
 	}

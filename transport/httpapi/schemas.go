@@ -23,21 +23,21 @@ func schemas() object {
 			"set": fields(keyFields(), valueFields(), lifeFields()), "add": fields(keyFields(), additionFields()),
 			"expire": fields(keyFields(), object{"ttl": text("a time, or never")}),
 			"delete": fields(keyFields()), "get": fields(keyFields()), "command": fields(keyFields(), commandFields()),
-			"emit": fields(keyFields(), valueFields(), object{"outbox": text(""), "keep": text("how long the event is kept, as 24h; without it 7 days")}),
+			"emit": fields(keyFields(), valueFields(), object{"outbox": text(""), "keep": text("how long the event is kept, as 24h; default: 7 days")}),
 		}),
-		"Command":  fields(commandFields(), object{"ttl": text("of the whole collection, as 30s; without it as before")}),
+		"Command":  fields(commandFields(), object{"ttl": text("of the whole collection, as 30s; default: unchanged")}),
 		"Answer":   fields(valueFields(), listFields(), object{"found": flag(), "version": number(), "number": number()}),
 		"Elements": fields(listFields(), object{"type": text("hash, list, set, zset or stream"), "next": text("the cursor of the next page; missing at the end")}),
 		"Outcome":  fields(object{"met": flag(), "results": list(fields(itemFields(), listFields(), object{"number": number(), "id": text("of an event")})), "standing": list(fields(itemFields()))}),
 		"Events": fields(object{"events": list(fields(keyFields(), valueFields(), object{
 			"event": text("set, ttl, deleted, expired or evicted"), "large": flag(), "version": number(), "ttl_ms": number(),
-		})), "next": text("the cursor to go on from")}),
+		})), "next": text("the cursor to resume from")}),
 		"Ask": fields(object{
-			"owner": text("for people who look"), "ttl": text("of the lease, as 30s"), "wait": text("for the lock; without it not at all"),
+			"owner": text("shown in lists and errors"), "ttl": text("of the lease, as 30s"), "wait": text("for the lock; default: no wait"),
 			"shared": flag(), "units": number(), "of": number(),
 		}),
 		"Grant":        fields(object{"token": number()}),
-		"Lease":        fields(object{"token": number(), "ttl": text("as 30s; without it as before")}),
+		"Lease":        fields(object{"token": number(), "ttl": text("as 30s; default: unchanged")}),
 		"Places":       fields(object{"places": list(fields(placeFields()))}),
 		"Locks":        fields(object{"locks": list(fields(keyFields(), placeFields()))}),
 		"Hold":         fields(object{"owner": text(""), "hold": text("how long, as 10m"), "units": number(), "of": number()}),
@@ -47,7 +47,7 @@ func schemas() object {
 		"Completion":   fields(valueFields(), object{"token": number(), "request": text("as it began"), "keep": text("as 24h"), "effects": list(reference("Operation"))}),
 		"Take":         fields(object{"units": number(), "rate": number(), "per": text("as 1m"), "burst": number()}),
 		"Taken":        fields(object{"left": number()}),
-		"EventsAsk":    fields(object{"group": text("of consumers"), "limit": number(), "wait": text("for the first event; without it not at all"), "lease": text("as 30s")}),
+		"EventsAsk":    fields(object{"group": text("of consumers"), "limit": number(), "wait": text("for the first event; default: no wait"), "lease": text("as 30s")}),
 		"EventsTaken": fields(object{"events": list(fields(keyFields(), valueFields(), object{
 			"id": text("the same whenever the event comes"), "time": text("when it was emitted"), "missed": number(), "failures": number(),
 		})), "receipt": text("")}),
@@ -64,7 +64,7 @@ func schemas() object {
 		"Queue":      fields(queueFields()),
 		"Queues":     fields(object{"queues": list(fields(queueFields()))}),
 		"Pause":      fields(object{"paused": flag()}),
-		"Claim":      fields(object{"jobs": number(), "lease": text("as 30s"), "wait": text("for a job; without it not at all"), "worker": text("for people who look")}),
+		"Claim":      fields(object{"jobs": number(), "lease": text("as 30s"), "wait": text("for a job; default: no wait"), "worker": text("shown in lists and errors")}),
 		"Jobs":       fields(object{"jobs": list(fields(claimedFields()))}),
 		"Settlement": fields(valueFields(), object{"job": number(), "token": number(), "outcome": text("done, again, next, dead or extend"), "reason": text(""), "time": text("until the next attempt, or of the lease"), "effects": list(reference("Operation"))}),
 		"JobPage":    fields(object{"jobs": list(fields(claimedFields(), object{"due": text("a date"), "worker": text("")})), "next": text("the cursor of the next page; missing at the end")}),
@@ -87,7 +87,7 @@ func valueFields() object {
 }
 
 func lifeFields() object {
-	return object{"ttl": text("as 30s or 1h30m, in whole milliseconds; without it for ever"), "keep_ttl": flag(), "protect": flag()}
+	return object{"ttl": text("as 30s or 1h30m, in whole milliseconds; default: no expiry"), "keep_ttl": flag(), "protect": flag()}
 }
 
 func itemFields() object {
@@ -133,7 +133,7 @@ func compareFields() object {
 }
 
 func commandFields() object {
-	return object{"name": text("of a command of Redis, as hset"), "args": list(text("")), "args_base64": list(bytes64())}
+	return object{"name": text("of a Redis command, such as hset"), "args": list(text("")), "args_base64": list(bytes64())}
 }
 
 func listFields() object {

@@ -148,7 +148,7 @@ func (c *call) stream(key, from string, opts []api.WatchOption) (answer, *proble
 // watchParameters are the parameters of a watch.
 func watchParameters() []parameter {
 	return []parameter{
-		{"prefix", "of the keys to watch"}, {"key", "to watch alone, instead of a prefix"}, {"from", "the next of an earlier answer; without it from now on"},
+		{"prefix", "of the keys to watch"}, {"key", "to watch alone, instead of a prefix"}, {"from", "the next of an earlier answer; default: now"},
 		{"wait", "how long to wait for the first change, up to " + strconv.Itoa(int(longestWait/time.Second)) + "s"},
 	}
 }

@@ -84,7 +84,9 @@ func (c *inbound) call(f frame) error {
 	default:
 		return errBusy
 	}
-	c.wg.Go(func() {
+	c.wg.Add(1)
+	c.net.workers.Go(func() {
+		defer c.wg.Done()
 		defer func() { <-c.net.calls }()
 		c.handle(f, timeout, request)
 	})

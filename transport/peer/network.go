@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/dial"
 	secured "github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 var (
@@ -53,10 +54,11 @@ type Network struct {
 	strangers strangers
 	room      *room
 
-	calls    chan struct{} // a token per running call
-	accepted chan struct{} // per accepted connection of a member
-	sending  chan struct{} // per outgoing snapshot
-	taking   chan struct{} // per incoming snapshot
+	calls    chan struct{}  // a token per running call
+	workers  *tasks.Workers // handle the calls
+	accepted chan struct{}  // per accepted connection of a member
+	sending  chan struct{}  // per outgoing snapshot
+	taking   chan struct{}  // per incoming snapshot
 
 	mu       sync.RWMutex
 	self     Identity
@@ -96,6 +98,7 @@ func New(cfg Config) (*Network, error) {
 	}
 	n.strangers.limit = cfg.MaxConns
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
+	n.workers = tasks.NewWorkers(n.ctx)
 	n.wg.Go(n.accept)
 	return n, nil
 }

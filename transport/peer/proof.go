@@ -10,7 +10,7 @@ import (
 	secured "github.com/ringraft/ringraft/internal/stream"
 )
 
-// proof is what the certificate at the other end of a connection proves. See decision 0051.
+// proof is what the certificate at the other end of a connection proves. See decision 0029.
 type proof struct {
 	secured bool   // there is one; otherwise nothing is proved, and everything believed
 	node    string // the id of the node in the certificate

@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	secured "github.com/ringraft/ringraft/internal/stream"
 )
 
 // writePiece is how many bytes share one write deadline. So a large frame on a slow line only has
@@ -15,19 +17,20 @@ const writePiece = 1 << 20
 // goroutine reads, one writes.
 type stream struct {
 	net.Conn
-	reader   *bufio.Reader // of what arrives
-	member   bool          // both ends are members of one cluster
-	version  byte          // the newest that the other end speaks
-	number   uint64        // of a quiet connection, chosen by the node that opens it
-	patience time.Duration // for a read or a piece of a write; set before it is shared
-	until    time.Time     // if set, no deadline lies behind it; for the handshake
+	socket   *secured.Socket // Conn, with cheaper system calls
+	reader   *bufio.Reader   // of what arrives
+	member   bool            // both ends are members of one cluster
+	version  byte            // the newest that the other end speaks
+	number   uint64          // of a quiet connection, chosen by the node that opens it
+	patience time.Duration   // for a read or a piece of a write; set before it is shared
+	until    time.Time       // if set, no deadline lies behind it; for the handshake
 	opened   time.Time
 	heard    atomic.Int64 // ns after opened at which something last arrived
 	wrote    atomic.Bool  // since outbound.ping last looked
 }
 
 func newStream(c net.Conn, patience time.Duration) *stream {
-	s := &stream{Conn: c, patience: patience, opened: time.Now()}
+	s := &stream{Conn: c, socket: secured.NewSocket(c), patience: patience, opened: time.Now()}
 	s.reader = bufio.NewReader(s)
 	return s
 }
@@ -47,7 +50,7 @@ func (s *stream) Read(b []byte) (int, error) {
 	if err := s.SetReadDeadline(s.deadline()); err != nil {
 		return 0, err
 	}
-	n, err := s.Conn.Read(b)
+	n, err := s.socket.Read(b)
 	if n > 0 {
 		s.heard.Store(int64(time.Since(s.opened)))
 	}
@@ -57,16 +60,20 @@ func (s *stream) Read(b []byte) (int, error) {
 func (s *stream) Write(b []byte) (int, error) {
 	s.wrote.Store(true)
 	written := 0
-	for {
+	if _, tls := s.Conn.(*secured.Secured); !tls {
+		written = s.socket.WriteNow(b[:min(len(b), writePiece)]) // usually all, and it needs no deadline
+	}
+	for written < len(b) {
 		if err := s.SetWriteDeadline(s.deadline()); err != nil {
 			return written, err
 		}
 		n, err := s.Conn.Write(b[written:min(len(b), written+writePiece)])
 		written += n
-		if err != nil || written == len(b) {
+		if err != nil {
 			return written, err
 		}
 	}
+	return written, nil
 }
 
 // quiet returns how long nothing has arrived.

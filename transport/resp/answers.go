@@ -16,6 +16,7 @@ import (
 // any order.
 type answers struct {
 	writer    *stream.BurstWriter
+	flusher   *stream.Flusher
 	mostBytes int         // maximum bytes of waiting answers and requests
 	stop      atomic.Bool // the reader must check before it continues: too much is waiting, or sealed is set
 
@@ -31,6 +32,7 @@ type answers struct {
 	memory  budget.Part   // counts held
 	pushes  bool          // the client gets messages that are no answers
 	busy    bool          // the reader is executing commands, and flushes at the end
+	corked  bool          // more answers follow at once, see cork
 	sealed  bool          // no more answers are accepted
 	left    bool          // the connection has ended: after the last answer its account is closed
 
@@ -41,8 +43,8 @@ type answers struct {
 // stops reading from it. row keeps as many finished answers before its memory is reused.
 const maxPending = 1024
 
-func newAnswers(socket *stream.Socket, cfg *ServerConfig, account *budget.Account, pieces *stream.Pieces) *answers {
-	a := &answers{mostBytes: cfg.MaxUnsent, out: wire.Reply{Proto: 2}}
+func newAnswers(socket *stream.Socket, cfg *ServerConfig, account *budget.Account, pieces *stream.Pieces, flusher *stream.Flusher) *answers {
+	a := &answers{flusher: flusher, mostBytes: cfg.MaxUnsent, out: wire.Reply{Proto: 2}}
 	a.changed.L = &a.mu
 	a.box = stream.Outbox{Memory: budget.Part{Account: account}, Pieces: pieces}
 	a.memory.Account = account
@@ -183,8 +185,8 @@ func (a *answers) advance() {
 // tell wakes all goroutines that wait for answers, or for the room that they free.
 func (a *answers) tell() {
 	a.weigh()
-	if !a.busy {
-		a.writer.Signal()
+	if !a.busy && !a.corked {
+		a.flusher.Add(a.writer)
 	}
 	a.changed.Signal()
 }
@@ -252,6 +254,15 @@ func (a *answers) rest() {
 // drain waits until all answers are ready.
 func (a *answers) drain() { a.waitUntil(func() bool { return a.count() == 0 }) }
 
+// collect is drain, but sends nothing meanwhile. The answers leave with those to the rest of their batch.
+func (a *answers) collect() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for a.count() > 0 && !a.sealed {
+		a.changed.Wait()
+	}
+}
+
 // makeRoom waits until there is room for one more answer. It returns false if no more answers are
 // wanted.
 func (a *answers) makeRoom() bool {
@@ -281,11 +292,19 @@ func (a *answers) waitUntil(done func() bool) bool {
 	return done()
 }
 
-// wake lets the reader check again what it waits for.
-func (a *answers) wake() {
+// cork holds answers back until uncork, so that they leave with one write.
+func (a *answers) cork() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.changed.Signal()
+	a.corked = true
+}
+
+// uncork sends the answers, and lets the reader check again what it waits for.
+func (a *answers) uncork() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.corked = false
+	a.tell()
 }
 
 // seal lets the writer end after the present answers. No further command is executed.

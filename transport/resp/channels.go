@@ -19,7 +19,7 @@ import (
 func channelCommands() []row {
 	list := []row{
 		serving("publish", publish(false)), serving("spublish", publish(true)),
-		{Spec: command.Spec{Name: "pubsub", Arity: -2, Flags: command.PubSub | command.Stale, Summary: "Tells of channels and their subscribers."}, subcommands: []subcommand{
+		{Spec: command.Spec{Name: "pubsub", Arity: -2, Flags: command.PubSub | command.Stale, Summary: "Describes channels and their subscribers."}, subcommands: []subcommand{
 			{"channels", -2, channelList(false)},
 			{"numpat", 2, patternCount},
 			{"numsub", -2, subscriberCounts(false)},
@@ -183,7 +183,7 @@ func (c *conn) Push(p *wire.Push) {
 	switch {
 	case !ok:
 		if c.server.hanging.Allow() {
-			c.log.Warn("connection closed: the client does not read the messages of its channels; look whether it hangs")
+			c.log.Warn("connection closed: the client does not read the messages of its channels; check whether it hangs")
 		}
 		c.behind.Store(true)
 		c.out.cut(fmt.Sprintf("this client does not read the messages of its channels: more than %d bytes wait", c.server.cfg.MaxUnsent))

@@ -63,7 +63,7 @@ func (c *conn) user() string {
 	return cmp.Or(l.user, certs.UserAt(c.conn.Conn), defaultUser)
 }
 
-const errClientPause = wire.Error("ERR CLIENT PAUSE is not supported: other nodes would go on. Stop the clients instead")
+const errClientPause = wire.Error("ERR CLIENT PAUSE is not supported: other nodes would keep serving. Stop the clients instead")
 
 func clientCommands() []subcommand {
 	return []subcommand{

@@ -81,7 +81,7 @@ func newConn(s *Server, c net.Conn) *conn {
 	}
 	x.account = s.cfg.Memory.Open(x.evict)
 	x.queued.Account, x.subscribed.Account, x.batch.memory.Account = x.account, x.account, x.account
-	x.out = newAnswers(socket, &s.cfg, x.account, &s.pieces)
+	x.out = newAnswers(socket, &s.cfg, x.account, &s.pieces, &s.flusher)
 	s.taken.Add(1)
 	keepAlive(c)
 	x.log = s.cfg.Logger.With("remote", c.RemoteAddr(), "conn", x.id)
@@ -130,7 +130,7 @@ func (c *conn) write() {
 	case !errors.Is(err, os.ErrDeadlineExceeded):
 		c.log.Debug("connection lost", "err", err)
 	case c.server.hanging.Allow():
-		c.log.Warn("connection closed: the client does not read its answers; look whether it hangs", "write_timeout", c.server.cfg.WriteTimeout)
+		c.log.Warn("connection closed: the client does not read its replies; check whether it hangs", "write_timeout", c.server.cfg.WriteTimeout)
 	}
 	c.Close()
 }
@@ -256,7 +256,7 @@ func (c *conn) Close() {
 // evict closes the connection, because the node needs its memory.
 func (c *conn) evict(reason string) {
 	if c.server.evictions.Allow() {
-		c.log.Warn("connection closed to free memory; look what this client does, or raise --client-memory", "reason", reason)
+		c.log.Warn("connection closed to free memory; check this client, or raise --client-memory", "reason", reason)
 	}
 	c.out.cut(reason)
 	c.GiveUp()

@@ -21,14 +21,14 @@ func connectionCommands() []row {
 		{Spec: command.Spec{Name: "ping", Arity: -1, Flags: command.Fast | command.WhileSubscribed, Summary: "Answers PONG, or what it was given."}, serve: ping},
 		{Spec: command.Spec{Name: "echo", Arity: 2, Flags: command.Loading | command.Stale | command.Fast, Summary: "Answers what it was given."}, serve: echo},
 		{Spec: command.Spec{Name: "quit", Arity: -1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Closes the connection."}, serve: quit},
-		{Spec: command.Spec{Name: "reset", Arity: 1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Makes the connection as new."}, serve: reset},
+		{Spec: command.Spec{Name: "reset", Arity: 1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Resets the connection."}, serve: reset},
 		{Spec: command.Spec{Name: "auth", Arity: -2, Flags: ofConnection | command.NoAuth | command.NoSlowLog, Summary: "Authenticates the connection."}, serve: auth},
 		{Spec: command.Spec{Name: "hello", Arity: -1, Flags: ofConnection | command.NoAuth | command.NoSlowLog, Summary: "Handshakes with the server."}, serve: hello},
-		{Spec: command.Spec{Name: "readmode", Arity: -1, Flags: ofConnection, Summary: "Says how old the answers to reads may be."}, serve: setReadMode},
+		{Spec: command.Spec{Name: "readmode", Arity: -1, Flags: ofConnection, Summary: "Gets or sets the read level."}, serve: setReadMode},
 		{Spec: command.Spec{Name: "writeorder", Arity: -1, Flags: ofConnection, Summary: "Says whether all writes keep their order, or only those of each key."}, serve: setWriteOrder},
 		{Spec: command.Spec{Name: "readonly", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, serve: agree},
 		{Spec: command.Spec{Name: "readwrite", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, serve: agree},
-		{Spec: command.Spec{Name: "client", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.KeepsCaching, Summary: "Tells of connections."}, subcommands: clientCommands()},
+		{Spec: command.Spec{Name: "client", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.KeepsCaching, Summary: "Describes connections."}, subcommands: clientCommands()},
 	}
 }
 

@@ -19,9 +19,9 @@ import (
 
 func lockCommands() []row {
 	return []row{
-		{Spec: command.Spec{Name: "rr.lock", Arity: -3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Takes a lock for some milliseconds, and returns its token."}, serve: takeLock},
+		{Spec: command.Spec{Name: "rr.lock", Arity: -3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Takes a lock for a few milliseconds, and returns its token."}, serve: takeLock},
 		{Spec: command.Spec{Name: "rr.extend", Arity: 4, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Extends a lock, if the token still holds it."}, serve: extendLock},
-		{Spec: command.Spec{Name: "rr.unlock", Arity: 3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Gives a lock back, if the token still holds it."}, serve: releaseLock},
+		{Spec: command.Spec{Name: "rr.unlock", Arity: 3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Releases a lock, if the token still holds it."}, serve: releaseLock},
 		{Spec: command.Spec{Name: "rr.fenced", Arity: -4, Flags: command.Write | command.Timed | command.NoMulti, Keys: command.OneKey, Summary: "Executes a command on one key, unless the lock has a newer holder."}, serve: fenced},
 	}
 }

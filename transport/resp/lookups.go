@@ -1,9 +1,11 @@
 package resp
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -26,10 +28,11 @@ type lookups struct {
 	server   *Server
 	cmd      *command.Spec
 	asked    []op.Lookup
-	reads    []op.Elements   // for asked
-	words    [][]byte        // for reads
-	ends     []int           // the end of each GET, in the bytes from the client
-	seen     []op.GroupIndex // the log index that each answer shows
+	reads    []op.Elements     // for asked
+	words    [][]byte          // for reads
+	elements collection.Answer // of the read that is being rendered
+	ends     []int             // the end of each GET, in the bytes from the client
+	seen     []op.GroupIndex   // the log index that each answer shows
 	out      wire.Reply
 	start    int // where they begin in out
 	last     int // size of the answers to the last burst
@@ -68,22 +71,57 @@ func (c *conn) lookUp() bool {
 	if len(c.batch.items)+len(c.pushed) > 0 || c.writing && !c.out.idle() || c.multi.open || c.tracking != nil || c.label.db != 0 || c.listens() || c.session.Level == op.Bounded || l.singly > 0 && l.oneSingly() || !l.gather(c.in.Unread(), busy, c.session.User) {
 		return false
 	}
+	n, size := c.answerLookups()
+	if n == 0 {
+		return false
+	}
+	c.in.Skip(size)
+	if c.samples.Reads.Passed(n) {
+		c.samples.Reads.Count(l.asked[rand.IntN(n)].Key, 1)
+	}
+	return true
+}
+
+// lookUpItems answers the first of some reads that a batch has put behind its writes, and returns how many.
+func (c *conn) lookUpItems(items []item) int {
+	l := c.lookups
+	if c.tracking != nil || c.session.Level == op.Bounded || c.session.User.Rationed() || l.singly > 0 || !c.out.idle() {
+		return 0
+	}
+	l.cmd, l.asked, l.ends = l.server.get, l.asked[:0], l.ends[:0]
+	for i, end := 0, 0; i < min(len(items), lookupsAtOnce); i++ {
+		it := &items[i]
+		if !it.later || it.Spec != l.cmd || it.op.Check(op.Limits{}) != nil || !c.session.User.Reads(it.Key()) {
+			break
+		}
+		end += it.size
+		l.asked, l.ends = append(l.asked, op.Lookup{Key: it.Key(), Slot: op.SlotOf(it.Key())}), append(l.ends, end)
+	}
+	if len(l.asked) == 0 {
+		return 0
+	}
+	n, _ := c.answerLookups()
+	return n
+}
+
+// answerLookups answers the first of the gathered reads. It returns how many, and the size of their requests.
+func (c *conn) answerLookups() (n, size int) {
+	l := c.lookups
 	level := c.server.cfg.Cluster.Served(c.session.Level)
 	l.bind(&c.session, level)                                                                           // before refresh: a split in between must stop the lookups
 	if level == op.Linearizable && (c.session.Level == op.Available || !c.out.idle() || !c.refresh()) { // refresh waits for a leader
-		return false
+		return 0, 0
 	}
 	out, waits, ok := c.out.begin(l.last)
 	if !ok {
-		return false
+		return 0, 0
 	}
 	c.working = true
 	var begun time.Time
 	if l.bursts++; l.bursts%usage.Measured == 0 {
 		begun = time.Now()
 	}
-	n, size := l.run(wire.Reply{B: out, Proto: c.proto})
-	c.in.Skip(size)
+	n, size = l.run(wire.Reply{B: out, Proto: c.proto})
 	c.burst(n, l.missed, begun)
 	for _, at := range l.seen[:n] {
 		c.session.Seen.Note(at.Group, at.Index)
@@ -92,7 +130,7 @@ func (c *conn) lookUp() bool {
 		c.out.end(l.out.B, waits)
 	}
 	l.out.B = nil
-	return n > 0
+	return n, size
 }
 
 // refresh makes sure that the GETs return the latest values. If this node's replica is behind, it
@@ -145,7 +183,7 @@ func (l *lookups) gather(b []byte, busy *underWay, user *access.User) bool {
 		if busy != nil && busy.of(op.MarkOf(slot, key)) != nil {
 			break
 		}
-		l.asked = append(l.asked, op.Lookup{Key: key, Slot: slot, Elements: elements})
+		l.asked = append(l.asked, op.Lookup{Key: key, Slot: slot, Elements: elements, Answer: &l.elements})
 		l.ends = append(l.ends, at)
 	}
 	return len(l.asked) > 0
@@ -254,7 +292,7 @@ func (l *lookups) run(out wire.Reply) (n, size int) {
 	}
 	l.received = l.server.cfg.Replicas.Received()
 	n = l.server.cfg.Node.LookUp(l.asked, l.answer)
-	l.last = len(l.out.B) - l.start
+	l.last, l.elements = len(l.out.B)-l.start, collection.Answer{}
 	if n == 0 {
 		return 0, 0
 	}
@@ -274,15 +312,17 @@ func (l *lookups) render(i int, res *op.Result) (more bool) {
 	if !res.Found {
 		l.missed++
 	}
-	if l.traffic != nil {
-		now := time.Now()
-		l.traffic.note(effort{now.Sub(l.noted), int64(l.sizeOf(i) + res.Payload())}, l.asked[i].Key)
-		l.noted = now
-	}
-	if l.asked[i].Elements == nil {
+	size := len(res.Value)
+	if before := len(l.out.B); l.asked[i].Elements == nil {
 		command.RenderValue(&l.out, *res)
 	} else {
-		command.RenderElements(&l.out, *res)
+		command.RenderAnswer(&l.out, l.elements)
+		size = len(l.out.B) - before
+	}
+	if l.traffic != nil {
+		now := time.Now()
+		l.traffic.note(effort{now.Sub(l.noted), int64(l.sizeOf(i) + size)}, l.asked[i].Key)
+		l.noted = now
 	}
 	// If this read may show a write from after the start of the burst, the next one must also show those before that write.
 	return len(l.out.B)-l.start < lookupBytes && (!l.asked[i].Fresh || l.server.cfg.Replicas.Received() == l.received)

@@ -36,6 +36,7 @@ type series struct {
 	firstOp    [1]op.Op
 	firstPlace [1]*answer
 	first      answer
+	spare      []answer // for the next ones, see grow
 }
 
 // underWay are the series of a connection that may have no answers yet. Only the reader uses them.
@@ -108,10 +109,21 @@ func (c *conn) readsInOrder(slot uint16) bool {
 	return !c.orderByKey && cfg.Cluster.Served(c.session.Level) == op.Fresh && cfg.Replicas.Applied(cfg.Cluster.Map().GroupOf(slot)) > 0
 }
 
+// grow allocates the memory for n operations at once. The series must be empty.
+func (s *series) grow(n int) {
+	if n > 1 {
+		s.ops, s.places, s.spare = make([]op.Op, 0, n), make([]*answer, 0, n), make([]answer, n-1)
+	}
+}
+
 // add appends the operation of a command, and reserves the place of its answer.
 func (s *series) add(it *item) {
 	place := &s.first
-	if len(s.ops) > 0 {
+	switch {
+	case len(s.ops) == 0:
+	case len(s.spare) > 0:
+		place, s.spare = &s.spare[0], s.spare[1:]
+	default:
 		place = new(answer)
 	}
 	s.conn.reserve(place, it)
@@ -179,6 +191,7 @@ func (s *series) send() {
 
 // Reply gives the commands their answers. If some have none yet, it sends their operations again.
 func (s *series) Reply(res op.Result) {
+	s.conn.out.cork()
 	switch {
 	case len(s.ops) == 1 || s.singly:
 		s.answer(1, func(int) op.Result { return res })
@@ -198,12 +211,13 @@ func (s *series) Reply(res op.Result) {
 		})
 	}
 	if len(s.ops) > 0 {
+		s.conn.out.uncork()
 		s.send()
 		return
 	}
 	s.ops, s.places = nil, nil
 	s.over.Store(true)
-	s.conn.out.wake()
+	s.conn.out.uncork()
 }
 
 // answer answers the first n commands.

@@ -27,9 +27,6 @@ func (c *conn) burst(n, missed int, begun time.Time) {
 	c.server.hits.Add(int64(n - missed))
 	c.server.misses.Add(int64(missed))
 	cmd.Usage.AddBurst(n, begun)
-	if n > 0 && c.samples.Reads.Passed(n) {
-		c.samples.Reads.Count(c.lookups.asked[rand.IntN(n)].Key, 1)
-	}
 }
 
 // maxErrorKinds bounds the kinds of errors that are counted. Redis has the same limit.

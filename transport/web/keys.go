@@ -17,7 +17,7 @@ import (
 )
 
 // This file lists keys. Groups keep them in no order. So one request scans a bounded part of the cluster and returns the lowest names
-// there, and the page merges the parts. See docs/decisions/0054-dashboard.md.
+// there, and the page merges the parts. See docs/decisions/0026-one-diagnosis.md.
 
 const (
 	// keysAtOnce is how many keys an answer has.

@@ -148,7 +148,7 @@ func (d *Dashboard) ask(out http.ResponseWriter, r *http.Request, limit time.Dur
 	select {
 	case d.asks <- struct{}{}:
 	case <-ctx.Done():
-		http.Error(out, "too many ask at once; try again", http.StatusServiceUnavailable)
+		http.Error(out, "too many concurrent requests; try again", http.StatusServiceUnavailable)
 		return
 	}
 	doc, err := func() (any, error) {

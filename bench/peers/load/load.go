@@ -39,6 +39,7 @@ type result struct {
 	OK      int64   `json:"ok"`
 	Errors  int64   `json:"errors"`
 	Seconds float64 `json:"seconds"`
+	Leader  int     `json:"leader"` // index of its endpoint
 }
 
 func (l *load) check(connections int) error {

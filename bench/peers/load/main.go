@@ -75,6 +75,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.Leader = leader
 	return json.NewEncoder(os.Stdout).Encode(r)
 }
 

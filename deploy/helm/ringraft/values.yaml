@@ -12,7 +12,7 @@ nodes: 3
 initialNodes: 3
 # Replicas of each group, and groups. They count only when the cluster forms.
 replicas: 3
-groups: 4
+groups: null # 1 with Sentinel if all nodes hold all data, otherwise 4. With maxBytes always 4
 
 certs:
   # Secret with the certificates: ca.crt, and POD.crt and POD.key for each pod. By default NAME-certs.

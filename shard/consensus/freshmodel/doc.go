@@ -1,6 +1,6 @@
 // Package freshmodel is a model of reads that every replica answers from its own memory, and that
 // show all that was acknowledged before them. Its test follows all runs of the protocol in small
-// worlds, and looks for an answer that is too old. The package has no code for a node. Decision 0040
+// worlds, and looks for an answer that is too old. The package has no code for a node. Decision 0041
 // explains it.
 //
 // # The protocol

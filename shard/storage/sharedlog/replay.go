@@ -32,21 +32,27 @@ type replay struct {
 	log   *Log
 	torn  bool   // see [Config]
 	most  uint64 // entries that the files can hold
+	buf   []byte // passed from segment to segment
 	reach        // of the newest segment
 }
 
 // read replays a segment, the newest one if next is zero.
 func (r *replay) read(f *found, next segmentHeader) error {
-	at, err := f.scan(int64(next.prevEnd), r.apply)
+	terms := recoveredTerms{}
+	f.buf = r.buf
+	at, err := f.scan(int64(next.prevEnd), func(p placed) error {
+		terms.note(p)
+		return r.apply(p)
+	})
 	if err != nil {
 		return err
 	}
 	if next.number != 0 && (at.end != int64(next.prevEnd) || at.flush+1 != next.flush) {
 		return fmt.Errorf("%w: %s at %d", ErrCorrupt, segmentName(f.number), at.end)
 	}
-	r.log.chain.add(&segment{number: f.number, size: f.size, file: f.file, end: at.end})
+	r.log.chain.add(&segment{number: f.number, size: f.size, file: f.file, end: at.end, recovered: terms})
 	r.reach = at
-	f.file, f.buf = nil, nil // the buffers of all segments together can be as large as the log
+	r.buf, f.file, f.buf = f.buf, nil, nil
 	return nil
 }
 

@@ -22,6 +22,8 @@ type segment struct {
 	size   int64  // bytes of the file
 	file   file
 
+	recovered recoveredTerms // never changes
+
 	end  int64        // where the flushes end; the writer's
 	lax  bool         // not all of them are on disk; the writer's
 	live atomic.Int64 // bytes of entries that views need

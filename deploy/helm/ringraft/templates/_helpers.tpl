@@ -68,7 +68,7 @@ How a pod's memory is divided, in MiB, as YAML. It is empty without a limit and 
 {{- with get ($.Values.environment | default dict) "RINGRAFT_CLIENT_MEMORY" }}{{ $clients = include "sizeMiB" . | int64 }}{{ end }}
 {{- $others := add $clients 192 }}
 {{- $nodes := max $.Values.nodes 1 }}
-{{- $groups := divf (mul $.Values.groups (min $.Values.replicas $nodes)) $nodes | ceil | int64 }}
+{{- $groups := divf (mul ($.Values.groups | default 4) (min $.Values.replicas $nodes)) $nodes | ceil | int64 }}
 limit: "{{ $limit }}"
 clients: "{{ $clients }}"
 needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 4) $others) 8) 7 }}{{ else }}0{{ end }}"

@@ -90,8 +90,10 @@ spec:
               "RINGRAFT_STOP_DELAY" "5s"
               "RINGRAFT_IDLE_IF_REMOVED" "true"
               "RINGRAFT_JOIN" (join "," $join)
-              "RINGRAFT_REPLICAS" .Values.replicas
-              "RINGRAFT_GROUPS" .Values.groups }}
+              "RINGRAFT_REPLICAS" .Values.replicas }}
+            {{- if or .Values.groups .Values.maxBytes }}
+            {{- $_ := set $env "RINGRAFT_GROUPS" (.Values.groups | default 4) }}
+            {{- end }}
             {{- with include "memory" . | fromYaml }}
             {{- $_ := set $env "RINGRAFT_MEMORY" (printf "%sMiB" .limit) }}
             {{- $_ := set $env "RINGRAFT_CLIENT_MEMORY" (printf "%sMiB" .clients) }}

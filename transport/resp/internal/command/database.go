@@ -9,7 +9,7 @@ import (
 )
 
 // A database other than 0 is the keys with its prefix. Its clients name them without it. So all other parts of the program know a
-// single key space. See docs/decisions/0066-databases.md.
+// single key space. See docs/decisions/0089-executor.md.
 
 // DB is the number of a database.
 type DB int

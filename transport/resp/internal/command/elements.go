@@ -196,11 +196,11 @@ func RenderElements(r *wire.Reply, res op.Result) {
 		r.Fail(string(wire.ErrorOf(err)))
 		return
 	}
-	writeAnswer(r, a)
+	RenderAnswer(r, a)
 }
 
-// writeAnswer appends the answer of a command on elements.
-func writeAnswer(r *wire.Reply, a collection.Answer) {
+// RenderAnswer appends the answer of a command on elements.
+func RenderAnswer(r *wire.Reply, a collection.Answer) {
 	switch a.Shape {
 	case collection.Done:
 		r.OK()

@@ -23,7 +23,7 @@ func streamCommands() []Spec {
 		{Name: "xread", Arity: -4, Flags: ReadOnly | Blocking | MovableKeys, Keys: streamKeys, Op: opStreams, Run: runStreams, Summary: "Reads new entries of streams."},
 		{Name: "xreadgroup", Arity: -7, Flags: Write | Blocking | MovableKeys, Keys: streamKeys, Op: opStreams, Notify: notifyConsumer, Run: runStreams, Summary: "Reads entries of streams as a member of a consumer group."},
 		{Name: "xgroup", Arity: -2, Flags: Write | DenyOOM, Keys: SecondKey, Op: opSubcommand, Notify: notifyGroup, Summary: "Changes the consumer groups of a stream."},
-		{Name: "xinfo", Arity: -2, Flags: ReadOnly, Keys: SecondKey, Op: opSubcommand, Summary: "Tells of a stream and its consumer groups."},
+		{Name: "xinfo", Arity: -2, Flags: ReadOnly, Keys: SecondKey, Op: opSubcommand, Summary: "Describes a stream and its consumer groups."},
 	})
 }
 

@@ -335,7 +335,7 @@ func (o *setOptions) store(t *Tx, key, value []byte, deadline int64) (err error)
 }
 
 // locks reports whether the key may be a lock: the command creates it only if it does not exist.
-// See docs/decisions/0030-locks-of-redis-clients.md.
+// See docs/decisions/0095-eviction-rules.md.
 func (o *setOptions) locks() bool { return o.cond == "nx" }
 
 // compares reports whether the condition is about the old value.

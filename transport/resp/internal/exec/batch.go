@@ -160,7 +160,12 @@ func (b *batch) newTx() *Tx {
 	if first.ReadOnly || first.Observe != nil {
 		s.fresh, s.job = true, first
 	}
-	t := &Tx{source: s, shared: b.shared(), byKey: make(map[string]*entry, min(len(first.Keys), op.MaxTxnKeys))}
+	keys := 0
+	for _, j := range b.jobs {
+		keys += len(j.Keys)
+	}
+	keys = max(min(len(first.Keys), op.MaxTxnKeys), min(keys, op.MaxKeys)) // jobs may share keys, and not all may fit
+	t := &Tx{source: s, shared: b.shared(), byKey: make(map[string]*entry, keys)}
 	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel}
 	t.named, t.memory.Account = t.logsPages() && s.groups.Settings.KeyEvents != 0, first.Memory
 	return t

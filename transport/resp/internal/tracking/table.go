@@ -2,7 +2,7 @@
 //
 // The rule: a client may keep a value as long as this node has heard of no change of the key after the log index that the value shows.
 // The table checks that as soon as the answer is on its way. If the key has changed meanwhile, the client is told so behind the answer.
-// Otherwise the table remembers the key, and the client is told of its next change. See docs/decisions/0067-client-tracking.md.
+// Otherwise the table remembers the key, and the client is told of its next change. See docs/decisions/0045-feed.md.
 package tracking
 
 import (

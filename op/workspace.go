@@ -1,0 +1,81 @@
+package op
+
+import (
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/tree"
+)
+
+// Workspace is the memory in which one command on a collection runs after the other. The zero value works.
+//
+// A [View] or [State] can offer one with a method Workspace() *Workspace. Such a State must copy the values that it stores.
+type Workspace struct {
+	tree  tree.Tree
+	pages pages
+	call  collection.Call
+	list  [][]byte // for short answers
+
+	write    elementWrite
+	runWrite func() // write.run, which would allocate each time
+}
+
+// shortAnswer is how many elements an answer can have without an allocation.
+const shortAnswer = 16
+
+// workspaceOf returns an empty workspace.
+func workspaceOf(v recordReader) *Workspace {
+	owner, shared := v.(interface{ Workspace() *Workspace })
+	if !shared {
+		return new(Workspace)
+	}
+	w := owner.Workspace()
+	if w.list == nil {
+		w.list = make([][]byte, shortAnswer)
+	}
+	w.pages.reset()
+	return w
+}
+
+// Release lets go of the arguments, pages and answer of the last command.
+func (w *Workspace) Release() {
+	if w.call.Tree != nil {
+		w.tree.Reopen(nil, nil)
+		w.pages.reset()
+		w.call, w.write = collection.Call{}, elementWrite{}
+		clear(w.list)
+	}
+}
+
+// open returns the collection at key. If there is none, it returns an empty one with the given id.
+func (w *Workspace) open(v recordReader, key []byte, kind collection.Type, id uint64) (t treeRecord, rec Record, err *Error) {
+	p := &w.pages
+	p.slot, p.id = SlotOf(key), id
+	switch v := v.(type) {
+	case PageReader:
+		p.reader = v
+	case Records:
+		p.lookup = v.Peek // nothing changes before save. A search would copy the whole collection
+	default:
+		p.lookup = v.Lookup
+	}
+	rec, found := v.Lookup(key)
+	t, err = w.openRoot(&rec, found, kind)
+	return t, rec, err
+}
+
+func (w *Workspace) openRoot(rec *Record, found bool, kind collection.Type) (treeRecord, *Error) {
+	var encoded []byte
+	if found {
+		if !rec.Tree || len(rec.Value) < treeHead || collection.Type(rec.Value[0]) != kind && kind != collection.Any {
+			return treeRecord{}, ErrWrongType
+		}
+		kind, w.pages.id, encoded = splitRoot(rec.Value)
+	}
+	w.tree.Reopen(encoded, &w.pages)
+	return treeRecord{Tree: &w.tree, kind: kind, pages: &w.pages}, nil
+}
+
+// begin returns the call of a command on the open collection.
+func (w *Workspace) begin(o *Element, v recordReader) *collection.Call {
+	w.call = collection.Call{Tree: &w.tree, Spare: w.list}
+	return o.prepare(&w.call, v)
+}

@@ -1,0 +1,35 @@
+package raftfsm
+
+import (
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
+
+// A command on a large collection reads and stores several pages. These methods do what Peek and Store do, but leave out what cannot
+// concern a page. See docs/decisions/0099-pages.md.
+
+var (
+	_ op.PageReader = (*view)(nil)
+	_ op.PageReader = (*state)(nil)
+	_ op.PageWriter = (*state)(nil)
+)
+
+func (v *view) Workspace() *op.Workspace  { return &v.workspace }
+func (s *state) Workspace() *op.Workspace { return &s.workspace }
+
+func (v *view) ReadPage(slot uint16, key []byte) []byte { return v.state.ReadPage(slot, key) }
+
+func (s *state) ReadPage(slot uint16, key []byte) []byte { return s.cache.Value(slot, key) }
+
+func (s *state) StorePage(slot uint16, key, page []byte) {
+	var at lru.Search
+	at.Begin(s.cache, slot, key)
+	old, _ := at.Item()
+	plain := old.Protected && old.Deadline == 0 && old.Used == s.partitions.lfu(key) && max(len(old.Value), len(page)) <= lru.Lasting
+	if plain && s.promised && s.bytes()+int64(len(page)-len(old.Value)) <= s.limit() {
+		s.changePage(&at, slot, key, &old, page)
+		s.evict()
+		return
+	}
+	_, _, _ = s.Store(key, op.Record{Value: page, Protected: true}) // the caller has asked for room
+}

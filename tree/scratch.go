@@ -1,0 +1,34 @@
+package tree
+
+// scratch is memory that a tree uses again after [Tree.Reopen]. Without it, each change would allocate a page per level.
+type scratch struct {
+	block []byte
+	asked int // bytes since the last reset, also those that did not fit
+}
+
+// maxScratch is how many bytes a tree keeps.
+const maxScratch = 64 << 10
+
+// take returns an empty slice with room for n bytes.
+func (s *scratch) take(n int) []byte {
+	from := s.asked
+	if s.asked = min(from+n, maxScratch+1); s.asked > len(s.block) {
+		return make([]byte, 0, n)
+	}
+	return s.block[from:from:s.asked]
+}
+
+func (s *scratch) reset() {
+	if len(s.block) < min(s.asked, maxScratch) {
+		s.block = make([]byte, min(2*s.asked, maxScratch))
+	}
+	s.asked = 0
+}
+
+// Scratch returns an empty slice with room for n bytes. It is valid until [Tree.Reopen].
+func (t *Tree) Scratch(n int) []byte { return t.scratch.take(n) }
+
+// replace returns a copy of a page with other bytes from from to to.
+func (s *scratch) replace(p page, from, to int, by page) page {
+	return append(append(append(s.take(len(p)-(to-from)+len(by)), p[:from]...), by...), p[to:]...)
+}
