@@ -47,9 +47,9 @@ type Config struct {
 	Join []string
 	// Groups is the number of groups in a new cluster, from 1 to 1,024. 0 means 4.
 	Groups int
-	// Leaders places the leaders of a new cluster whose nodes hold all groups: "together" on one node, where writes then cost less, or
+	// LeaderPlacement places the leaders of a new cluster whose nodes hold all groups: "together" on one node, where writes then cost less, or
 	// "spread". "" means "spread".
-	Leaders string
+	LeaderPlacement string
 	// Replicas is the number of replicas per group in a new cluster: 1, 3, 5 or 7, and at most the
 	// number of nodes. 0 means 3.
 	Replicas int
@@ -337,8 +337,8 @@ func loopback(host string) bool { return host == "localhost" || net.ParseIP(host
 func everyInterface(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
 func (c *Config) checkLeaders() error {
-	if c.Leaders != "" && c.Leaders != "together" && c.Leaders != "spread" {
-		return invalid("Leaders", c.Leaders, "must be together or spread")
+	if c.LeaderPlacement != "" && c.LeaderPlacement != "together" && c.LeaderPlacement != "spread" {
+		return invalid("LeaderPlacement", c.LeaderPlacement, "must be together or spread")
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func flagChoices(flag string) []string {
 		return []string{"text", "json"}
 	case "resp-mode":
 		return []string{"cluster", "standalone"}
-	case "leaders":
+	case "leader-placement":
 		return []string{"together", "spread"}
 	case "resp-order":
 		return []string{"connection", "key"}

@@ -42,7 +42,7 @@ func TestOutbox(t *testing.T) {
 		t.Errorf("the status is %s", o.out)
 	}
 	for want, args := range map[string][]string{
-		"exactly one target":        {"relay", "orders"},
+		"exactly one target":     {"relay", "orders"},
 		"no URL of a webhook":    {"relay", "orders", "--to", "here"},
 		"--stream is for":        {"relay", "orders", "--to", hook.URL, "--stream"},
 		"--workers is 0":         {"relay", "orders", "--to", hook.URL, "--workers", "0"},

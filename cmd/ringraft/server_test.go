@@ -213,7 +213,7 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --init n1", "--init"},
 		{good + " --init n1=127.0.0.1", "--init"},
 		{good + " --init a/b=127.0.0.1:1", "--init"},
-		{good + " --leaders one", "--leaders"},
+		{good + " --leader-placement one", "--leader-placement"},
 		{good + " --groups 0", "--groups"},
 		{good + " --log tape", "--log"},
 		{good + " --replicas 8", "--replicas"},

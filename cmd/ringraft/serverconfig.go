@@ -34,7 +34,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		AdvertiseNative: c.String("advertise-native"),
 		AdvertisePeer:   c.String("advertise-peer"),
 		AdvertiseRedis:  c.String("advertise-resp"),
-		Leaders:         c.String("leaders"),
+		LeaderPlacement: c.String("leader-placement"),
 		Groups:          c.Int("groups"),
 		Replicas:        c.Int("replicas"),
 		Certs:           c.String("certs"),
@@ -68,7 +68,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		cfg.Groups = 1 // pipelines and scripts then need one commit, and one key can use all the memory
 	}
 	for flag, zero := range map[string]bool{
-		"groups": cfg.Groups == 0, "leaders": cfg.Leaders == "", "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
+		"groups": cfg.Groups == 0, "leader-placement": cfg.LeaderPlacement == "", "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
 		"resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
 	} {
 		if zero { // a [server.Config] would take its default
