@@ -29,7 +29,7 @@ else
 	go test -vet=off -timeout 60m ./...
 endif
 
-# Under the race detector, fake time holds a test program to one processor, see internal/bubble. So the simulations run in a
+# Under the race detector, fake time holds a test program to one processor, see internal/testkit/bubble. So the simulations run in a
 # program of their own, beside all other tests, and only those in which everything happens. All of them run without it,
 # and so do the commands of the documents and the random programs for Redis.
 RACED = OrderHolds|NoLateHolderWrites|CrashPoints|MembersChangeUnderFaults|GroupsSplit

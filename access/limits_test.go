@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // TestUserSendsSoManyRequestsPerSecond, and after a pause no more than those of one second at once.

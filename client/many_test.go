@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/issuer"
+	"github.com/ringraft/ringraft/internal/testkit/issuer"
 )
 
 // TestEverythingAtOnce uses all features on one cluster of four nodes, with TLS and users. Meanwhile

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/issuer"
+	"github.com/ringraft/ringraft/internal/testkit/issuer"
 )
 
 // startSecuredCluster is startCluster with certificates. issue makes another one for a node, in a new directory.

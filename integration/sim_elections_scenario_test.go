@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/scenario"
+	"github.com/ringraft/ringraft/internal/testkit/scenario"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 )

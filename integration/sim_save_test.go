@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/samples"
+	"github.com/ringraft/ringraft/internal/testkit/samples"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/internal/samples"
+	"github.com/ringraft/ringraft/internal/testkit/samples"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -3,7 +3,7 @@ package op
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/search"
+	"github.com/ringraft/ringraft/internal/testkit/search"
 )
 
 // A model of the protocol of [Fenced] for a lock in another group than the data. The test searches all states in

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/samples"
+	"github.com/ringraft/ringraft/internal/testkit/samples"
 	"github.com/ringraft/ringraft/op"
 )
 

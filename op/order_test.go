@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/samples"
+	"github.com/ringraft/ringraft/internal/testkit/samples"
 	"github.com/ringraft/ringraft/op"
 )
 

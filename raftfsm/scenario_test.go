@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/scenario"
+	"github.com/ringraft/ringraft/internal/testkit/scenario"
 	"github.com/ringraft/ringraft/op"
 )
 

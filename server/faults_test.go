@@ -11,7 +11,7 @@ import (
 
 	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/issuer"
+	"github.com/ringraft/ringraft/internal/testkit/issuer"
 	"github.com/ringraft/ringraft/op"
 )
 

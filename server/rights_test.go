@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/samples"
+	"github.com/ringraft/ringraft/internal/testkit/samples"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"

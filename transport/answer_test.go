@@ -3,7 +3,7 @@ package transport
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 )
 

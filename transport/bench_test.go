@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/onenode"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/internal/testkit/onenode"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 )

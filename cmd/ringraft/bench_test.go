@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/bench"
-	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

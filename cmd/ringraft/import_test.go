@@ -16,9 +16,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
 )
 

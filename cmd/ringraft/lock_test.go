@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/proxy"
 	"github.com/ringraft/ringraft/internal/sealed"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
 )
 

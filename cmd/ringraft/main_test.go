@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )

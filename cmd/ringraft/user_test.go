@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )

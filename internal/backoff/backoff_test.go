@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 func TestPausesDoubleUpToTheLongest(t *testing.T) {

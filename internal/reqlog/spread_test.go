@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // TestReadsAreSpreadWhileAKeyIsHot: within two seconds, and not for much longer. Those of pinned keys are always spread.

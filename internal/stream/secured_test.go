@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/issuer"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/issuer"
 )
 
 // newTLS returns what both ends of a connection between two nodes need.

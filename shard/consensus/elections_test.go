@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // TestVotersWithoutAPreferenceStandLast: the cluster map may not name a new voter yet.

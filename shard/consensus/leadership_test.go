@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // TestFollowersAreBroughtUpToDateWhenTheyAreHeardOfAgain, though nobody writes any more,

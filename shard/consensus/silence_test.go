@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // listening is a node of one follower in a trio, whose silence a test looks for.

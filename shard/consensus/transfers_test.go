@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // TestTheLogKeepsWhatAReceiverNeeds behind a snapshot, until the receiver has caught up or is silent for long. The last entry of a snapshot always stays.

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 func TestStalledWriteIsReportedOnceAndNotGivenUp(t *testing.T) {

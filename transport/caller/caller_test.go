@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/onenode"
+	"github.com/ringraft/ringraft/internal/testkit/onenode"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/onenode"
+	"github.com/ringraft/ringraft/internal/testkit/onenode"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"

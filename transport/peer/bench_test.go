@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/issuer"
+	"github.com/ringraft/ringraft/internal/testkit/issuer"
 )
 
 // BenchmarkAppendEntries measures round trips of one entry of 1 KiB over loopback, for

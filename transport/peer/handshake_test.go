@@ -16,7 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 func TestMembership(t *testing.T) {

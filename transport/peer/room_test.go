@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/bubble"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // TestMessagesWithoutRoomAreRefusedAndConnectionsStay: Raft and a call hold what there is, so

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/onenode"
+	"github.com/ringraft/ringraft/internal/testkit/onenode"
 )
 
 // endless gives the same bytes again and again.

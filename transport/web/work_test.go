@@ -13,7 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/onenode"
+	"github.com/ringraft/ringraft/internal/testkit/onenode"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/reconcile"
 	"github.com/ringraft/ringraft/saga"

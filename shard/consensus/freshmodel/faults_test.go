@@ -1,6 +1,6 @@
 package freshmodel
 
-import "github.com/ringraft/ringraft/internal/search"
+import "github.com/ringraft/ringraft/internal/testkit/search"
 
 // fault is a change of the protocol that breaks one rule. The table says what it does.
 type fault int

@@ -3,7 +3,7 @@ package freshmodel
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/search"
+	"github.com/ringraft/ringraft/internal/testkit/search"
 )
 
 // group is the model of one Raft group with three replicas, A, B and C. At first A leads. A replica

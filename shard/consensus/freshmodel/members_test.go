@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/search"
+	"github.com/ringraft/ringraft/internal/testkit/search"
 )
 
 // members is the model of changes of membership, with four replicas. Those without a vote get the log,
