@@ -46,7 +46,7 @@ check:
 	@files=$$(gofmt -l .); if [ -n "$$files" ]; then echo "not formatted: $$files"; exit 1; fi
 	go vet ./...
 	go run $(STATICCHECK) ./...
-	go test .
+	go test ./integration/rules
 	@$(MAKE) --no-print-directory check-release
 
 # check-release fails if something is gone that a release has: exported Go names, commands, flags, routes, Redis commands, JSON fields.

@@ -1,4 +1,4 @@
-package ringraft_test
+package rules_test
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ func TestNoticeHasTheLicencesOfAllLinkedModules(t *testing.T) {
 	modules = append(modules, "github.com/leeoniya/uPlot transport/web/static/third_party/uplot") // embedded in the dashboard
 	slices.Sort(modules)
 	var notice bytes.Buffer
-	notice.WriteString("Ringraft contains the modules below. These are their terms.\nWritten by: go test . -run Notice -update\n")
+	notice.WriteString("Ringraft contains the modules below. These are their terms.\nWritten by: go test ./integration/rules -run Notice -update\n")
 	for _, line := range slices.Compact(modules) {
 		path, dir, found := strings.Cut(line, " ")
 		if !found {
@@ -59,6 +59,6 @@ func TestNoticeHasTheLicencesOfAllLinkedModules(t *testing.T) {
 		}
 	}
 	if old, err := os.ReadFile("NOTICE"); err != nil || !bytes.Equal(old, notice.Bytes()) {
-		t.Errorf("NOTICE is out of date: run go test . -run Notice -update")
+		t.Errorf("NOTICE is out of date: run go test ./integration/rules -run Notice -update")
 	}
 }

@@ -1,6 +1,6 @@
-// Package ringraft_test holds the checks of the whole tree: who may import whom,
+// Package rules_test holds the checks of the whole tree: who may import whom,
 // and what the packages that run inside Apply may not do.
-package ringraft_test
+package rules_test
 
 import (
 	"go/ast"
@@ -90,7 +90,7 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 	t.Parallel()
 	layers := readLayers(t)
 	for _, s := range sources(t) {
-		if strings.HasPrefix(s.folder(), "integration") || s.folder() == "." {
+		if strings.HasPrefix(s.folder(), "integration") {
 			continue
 		}
 		allowed, listed := layers[s.folder()]

@@ -1,4 +1,4 @@
-package ringraft_test
+package rules_test
 
 import (
 	"flag"
@@ -14,7 +14,7 @@ import (
 var update = flag.Bool("update", false, "draw the packages in docs/architecture.md anew")
 
 const (
-	pictureStart = "<!-- packages: go test . -run Packages -update -->\n"
+	pictureStart = "<!-- packages: go test ./integration/rules -run Packages -update -->\n"
 	pictureEnd   = "<!-- end of packages -->\n"
 )
 
@@ -75,7 +75,7 @@ func TestPackagesAreDrawnFromTheirTable(t *testing.T) {
 			t.Fatal(err)
 		}
 	case string(doc) != want:
-		t.Errorf("the picture in %s differs from its table: run go test . -run Packages -update", architecture)
+		t.Errorf("the picture in %s differs from its table: run go test ./integration/rules -run Packages -update", architecture)
 	}
 }
 

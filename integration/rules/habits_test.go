@@ -1,4 +1,4 @@
-package ringraft_test
+package rules_test
 
 import (
 	"go/ast"
