@@ -142,7 +142,7 @@ func openAlone(t *testing.T, store Store, state SmallState, snapshotAfter uint64
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { net.Close() })
-	r, err := newTestHost("n1", store, net, snapshotAfter).Open(Config{
+	r, err := newTestHost(t, "n1", store, net, snapshotAfter).Open(Config{
 		Group: 1, Generation: 1, Members: membersOn("n1"), Machine: SmallMachine(state), Blank: blank,
 	})
 	if err != nil {

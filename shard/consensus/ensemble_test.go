@@ -70,7 +70,7 @@ func membersOn(nodes ...string) (m Members) {
 const testHeartbeat = 500 * time.Millisecond
 
 // newTestHost returns a host on a network. Other nodes' hosts confirm all and hear no reports.
-func newTestHost(node string, store Store, network Network, snapshotAfter uint64) *Host {
+func newTestHost(t testing.TB, node string, store Store, network Network, snapshotAfter uint64) *Host {
 	h := NewHost(HostConfig{
 		Node: node, Store: store, Log: slog.New(slog.DiscardHandler),
 		Heartbeat: testHeartbeat, SnapshotAfter: snapshotAfter, SnapshotInterval: 30 * time.Second,
@@ -87,6 +87,7 @@ func newTestHost(node string, store Store, network Network, snapshotAfter uint64
 		Report:    func(context.Context, string, []byte) error { return nil },
 	})
 	h.network = network
+	t.Cleanup(h.stop)
 	return h
 }
 
@@ -156,7 +157,7 @@ func (g *ensemble) start(id string) {
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	h := newTestHost(id, store, wrappedNetwork{net, g.staging.wrap}, g.staging.snapshotAfter)
+	h := newTestHost(g.t, id, store, wrappedNetwork{net, g.staging.wrap}, g.staging.snapshotAfter)
 	r, err := h.Open(Config{Group: 1, Generation: 1, Members: g.members, Joining: !slices.Contains(g.members.Voters, membersOn(id).Voters[0]), Machine: g.staging.machine(id), Blank: blank})
 	if err != nil {
 		g.t.Fatal(errors.Join(err, net.Close(), store.Close()))

@@ -149,7 +149,7 @@ func installOnce(t *testing.T, base, term uint64, stray func(*testing.T, *storag
 			t.Fatal(err)
 		}
 		machines[id] = &restoreCounter{Machine: SmallMachine(new(tally))}
-		r, err := newTestHost(id, store, net, 16384).Open(Config{Group: 1, Generation: 1, Machine: machines[id], Blank: blank})
+		r, err := newTestHost(t, id, store, net, 16384).Open(Config{Group: 1, Generation: 1, Machine: machines[id], Blank: blank})
 		if err != nil {
 			t.Fatal(err)
 		}
