@@ -37,6 +37,7 @@ Examples:
 			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes, 1 to 9", Value: 3},
 			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; with --sentinel-port 1, if all nodes hold all data"},
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
+			leaderPlacementFlag(),
 			&cli.BoolFlag{Name: "secure", Usage: "use TLS everywhere, with certificates in --data"},
 			logKindFlag(),
 			&cli.StringFlag{Name: "data", Usage: "`DIR` for the data and logs of the nodes", Value: "./.ringraft"},
@@ -84,7 +85,7 @@ func dev(ctx context.Context, cmd *command, _ []string) error {
 func newDevCluster(cmd *command) (*devCluster, error) {
 	nodes, groups, kind := cmd.number("nodes", 1, 9), cmd.number("groups", 1, 1024), cmd.logKind()
 	replicas, resp, base := cmd.choice("replicas"), cmd.respPort(), cmd.number("base-port", 1, 65535-49)
-	sentinel := cmd.number("sentinel-port", 0, 65535-8)
+	sentinel, leaders := cmd.number("sentinel-port", 0, 65535-8), cmd.choice("leader-placement")
 	if cmd.mistake != nil {
 		return nil, cmd.mistake
 	}
@@ -118,7 +119,7 @@ func newDevCluster(cmd *command) (*devCluster, error) {
 		n.args = []string{
 			serverName, "--id", n.id, "--data", filepath.Join(cluster.data, n.id),
 			"--native", n.native, "--peer", n.peer, "--http", n.http, "--admin", n.admin, "--init", strings.Join(members, ","),
-			"--replicas", replicas, "--stop-with-stdin",
+			"--replicas", replicas, "--leader-placement", leaders, "--stop-with-stdin",
 		}
 		if cmd.c.IsSet("groups") {
 			n.args = append(n.args, "--groups", strconv.Itoa(groups))

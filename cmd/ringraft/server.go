@@ -62,7 +62,7 @@ Examples:
 			&cli.StringFlag{Name: "join", Usage: "join the cluster of the nodes at these addresses: `PEER,PEER,…`. A node that has data, or is in --init, ignores it"},
 			&cli.StringFlag{Name: "init", Usage: "members of the new cluster: `ID=PEER,ID=PEER,…`. A node that has data ignores it"},
 			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; in standalone mode 1, if all nodes hold all data"},
-			&cli.StringFlag{Name: "leader-placement", Usage: "`PLACEMENT` of the leaders in a new cluster whose nodes hold all data: together (on one node, which takes the least CPU) or spread (over all nodes)", Value: "together"},
+			leaderPlacementFlag(),
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
 			&cli.StringFlag{Name: "certs", Usage: "`DIR` with the certificates of the node, as cert node makes it. All ports then use TLS. Needed for addresses other than loopback", DefaultText: "no TLS"},
 			&cli.BoolFlag{Name: "insecure", Usage: "allow addresses other than loopback without --certs: no encryption, and no authentication"},
@@ -114,4 +114,8 @@ func (con *console) logger(level, format string) *slog.Logger {
 		return slog.New(slog.NewJSONHandler(con.err, opts))
 	}
 	return slog.New(slog.NewTextHandler(con.err, opts))
+}
+
+func leaderPlacementFlag() cli.Flag {
+	return &cli.StringFlag{Name: "leader-placement", Usage: "`PLACEMENT` of the leaders in a new cluster whose nodes hold all data: together (on one node, which takes the least CPU) or spread (over all nodes)", Value: "together"}
 }
