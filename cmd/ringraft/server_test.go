@@ -66,7 +66,7 @@ init:
 	want := server.Config{
 		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
 		Init:   []server.Member{{ID: "from-flag", Peer: "127.0.0.1:2"}, {ID: "n2", Peer: "127.0.0.1:3"}},
-		Groups: 7, Leaders: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
+		Groups: 7, LeaderPlacement: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
 		Heartbeat: 500 * time.Millisecond, StallAfter: 10 * time.Second,
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
