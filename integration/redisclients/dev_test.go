@@ -3,6 +3,7 @@ package redisclients
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -35,6 +36,7 @@ type dev struct {
 	base     int    // port
 	data     string // directory
 	sentinel bool   // the nodes are Sentinels, too
+	flags    []string
 	cmd      *exec.Cmd
 	ended    chan struct{} // closed when it has, and its nodes with it
 
@@ -53,6 +55,12 @@ func start(t *testing.T) *dev {
 	return startNodes(t, nodes)
 }
 
+// startSpread is start for a cluster in which every node leads.
+func startSpread(t *testing.T) *dev {
+	t.Helper()
+	return startDev(t, nodes, false, "--leader-placement", "spread")
+}
+
 func startNodes(t *testing.T, nodes int) *dev {
 	t.Helper()
 	return startDev(t, nodes, false)
@@ -64,11 +72,11 @@ func startWithSentinels(t *testing.T) *dev {
 	return startDev(t, nodes, true)
 }
 
-func startDev(t *testing.T, nodes int, sentinel bool) *dev {
+func startDev(t *testing.T, nodes int, sentinel bool, flags ...string) *dev {
 	t.Helper()
 	for {
 		block := (os.Getpid() + int(clusters.Add(1))) % 400
-		d := &dev{t: t, nodes: nodes, sentinel: sentinel, base: 10_000 + 50*block, data: filepath.Join(t.TempDir(), "data"), ended: make(chan struct{})}
+		d := &dev{t: t, nodes: nodes, sentinel: sentinel, flags: flags, base: 10_000 + 50*block, data: filepath.Join(t.TempDir(), "data"), ended: make(chan struct{})}
 		d.run()
 		t.Cleanup(d.stop)
 		if d.ready() && !strings.Contains(d.text(), " is taken") && !strings.Contains(d.text(), "address already in use") {
@@ -85,6 +93,7 @@ func (d *dev) run() {
 		d.t.Fatalf("building the program: %v", err)
 	}
 	d.cmd = exec.Command(program, "dev", "--nodes", strconv.Itoa(d.nodes), "--base-port", strconv.Itoa(d.base), "--data", d.data)
+	d.cmd.Args = append(d.cmd.Args, d.flags...)
 	if d.sentinel {
 		d.cmd.Args = append(d.cmd.Args, "--sentinel-port", d.port(d.nodes+1))
 	}
@@ -223,6 +232,29 @@ func (d *dev) pid(t *testing.T, node int) int {
 		t.Fatalf("dev named no process of node %d", node)
 	}
 	return pid
+}
+
+// leader waits until the cluster is healthy and one node leads all groups, and returns that node.
+func (d *dev) leader(t *testing.T) (node int) {
+	t.Helper()
+	eventually(t, "one node leads all groups", func() (err error) {
+		node, err = d.soleLeader(1)
+		return err
+	})
+	return node
+}
+
+// soleLeader asks a node for the leader of all groups. It fails unless the cluster is healthy.
+func (d *dev) soleLeader(asked int) (int, error) {
+	out, err := exec.Command(d.cmd.Path, "cluster", "status", "-o", "json", "--endpoints", fmt.Sprint("127.0.0.1:", d.base+asked)).Output()
+	var status struct {
+		State  string
+		Groups []struct{ Leader string }
+	}
+	if err != nil || json.Unmarshal(out, &status) != nil || status.State != "healthy" || len(slices.Compact(status.Groups)) != 1 {
+		return 0, fmt.Errorf("the status is %s, %v", out, err)
+	}
+	return strconv.Atoi(strings.TrimPrefix(status.Groups[0].Leader, "n"))
 }
 
 // allLead waits until every node is there and leads some group.

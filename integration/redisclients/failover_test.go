@@ -13,7 +13,7 @@ import (
 // cluster, one kind after the other.
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	d := start(t)
+	d := startSpread(t)
 	for _, test := range []struct {
 		name   string
 		killed int // node

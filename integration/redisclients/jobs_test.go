@@ -44,7 +44,7 @@ func TestNoJobIsLost(t *testing.T) {
 	}
 	put := 0
 	for kill := range *numKills {
-		d.allLead(t)
+		node := d.leader(t)
 		part := *numJobs*(kill+1) / *numKills - put
 		for _, q := range queues {
 			q.put(put, put+part)
@@ -53,7 +53,9 @@ func TestNoJobIsLost(t *testing.T) {
 		for _, q := range queues {
 			q.await(t, put-part/2, show)
 		}
-		node := 1 + rand.IntN(nodes)
+		if kill%2 == 1 { // a follower
+			node = 1 + (node+rand.IntN(nodes-1))%nodes
+		}
 		d.kill(t, node)
 		show(fmt.Sprintf("n%d is killed", node))
 	}

@@ -63,7 +63,7 @@ func TestLibraries(t *testing.T) {
 	}
 	goOn("in the beginning")
 	for node := 1; node <= nodes; node++ {
-		d.allLead(t)
+		d.leader(t)
 		d.kill(t, node)
 		goOn(fmt.Sprintf("after the death of node %d", node))
 	}

@@ -39,7 +39,7 @@ var program = sync.OnceValues(func() (path string, err error) {
 // of its own.
 func TestClients(t *testing.T) {
 	t.Parallel()
-	d := start(t)
+	d := startSpread(t)
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, *dev)

@@ -46,7 +46,7 @@ func TestCacheSessionsAndJobsShareACluster(t *testing.T) {
 			d.ringraft(t, "rule", "set", "cache:", "--max-bytes", "0").ends(0)
 		}
 		if round > 0 {
-			d.allLead(t)
+			d.leader(t)
 			d.kill(t, round)
 		}
 		writeAll(t, cache, 10*memory/entry/rounds, func(p redis.Pipeliner, i int) {
@@ -58,7 +58,7 @@ func TestCacheSessionsAndJobsShareACluster(t *testing.T) {
 	if <-jobs.ended; jobs.err != nil {
 		t.Errorf("BullMQ: %v", jobs.err)
 	}
-	d.allLead(t)
+	d.leader(t)
 	if left, err := logins.Keys(ctx, "session:*").Result(); len(left) != sessions {
 		t.Errorf("%d sessions, %v; want %d", len(left), err, sessions)
 	}

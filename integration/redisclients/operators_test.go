@@ -82,7 +82,7 @@ func (d *dev) killInSteps(t *testing.T, victims ...int) (step func(name string))
 			c := d.client(t, node)
 			eventually(t, "each node serves", func() error { return c.DBSize(t.Context()).Err() })
 		}
-		d.allLead(t)
+		d.leader(t)
 		// Some actions take milliseconds, and others seconds.
 		node, delay := victims[kills%len(victims)], time.Millisecond<<rand.IntN(11)
 		kills++

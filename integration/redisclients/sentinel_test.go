@@ -2,11 +2,9 @@ package redisclients
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"net"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -151,15 +149,8 @@ func (d *dev) master(t *testing.T) (node int) {
 			return err
 		}
 		node = slices.Index(d.addresses(), address) + 1
-		out, err := exec.Command(d.cmd.Path, "cluster", "status", "-o", "json", "--endpoints", fmt.Sprint("127.0.0.1:", d.base+node)).Output()
-		type group struct{ Leader string }
-		var status struct {
-			State  string
-			Groups []group
-		}
-		if err != nil || json.Unmarshal(out, &status) != nil || status.State != "healthy" ||
-			!slices.Equal(slices.Compact(status.Groups), []group{{fmt.Sprint("n", node)}}) {
-			return fmt.Errorf("the master is n%d, and the status %s, %v", node, out, err)
+		if leader, err := d.soleLeader(node); err != nil || leader != node {
+			return fmt.Errorf("the master is n%d, and the leader n%d: %v", node, leader, err)
 		}
 		return nil
 	})
