@@ -14,6 +14,9 @@ const (
 	// zeroStep is how much is zeroed between two syncs, in bytes: syncs of others wait
 	// for no more than that.
 	zeroStep = 1 << 20
+	// zeroPiece is the size of one write of zeros. Linux caches a file in folios as large as the writes that filled it, and each
+	// later sync walks through a whole folio.
+	zeroPiece = 16 << 10
 	// maxRetired bounds the files that are kept to be used again.
 	maxRetired = 2
 )
@@ -150,10 +153,13 @@ func zero(f file, size int64) error {
 	if err := f.reserve(size); err != nil {
 		return err
 	}
-	zeros := make([]byte, min(size, zeroStep))
-	for off := int64(0); off < size; off += zeroStep {
-		if _, err := f.WriteAt(zeros[:min(size-off, zeroStep)], off); err != nil {
+	zeros := make([]byte, min(size, zeroPiece))
+	for off := int64(0); off < size; off += zeroPiece {
+		if _, err := f.WriteAt(zeros[:min(size-off, zeroPiece)], off); err != nil {
 			return err
+		}
+		if end := off + zeroPiece; end%zeroStep != 0 && end < size {
+			continue
 		}
 		if err := f.sync(); err != nil {
 			return err
