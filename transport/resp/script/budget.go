@@ -36,9 +36,10 @@ type budget struct {
 	turns  places
 	ours   bool // the turn
 	steps  int64
-	next   int64        // at how many steps left the run looks again
-	late   *atomic.Bool // the context has ended: the run looks at once, since a step can take long
-	began  time.Time    // the slice
+	next   int64         // at how many steps left the run looks again
+	late   *atomic.Bool  // the context has ended: the run looks at once, since a step can take long
+	origin time.Time     // of clock
+	began  time.Duration // the slice, by clock
 	meter  Meter
 	barred error // of the meter: there is no other turn
 	memory int64 // bytes
@@ -64,7 +65,7 @@ func (b *budget) Err() error { return b.over }
 // others run first.
 func (b *budget) look() {
 	b.next = max(b.steps-patience, -1)
-	if time.Since(b.began) > slice && b.over == nil {
+	if b.clock()-b.began > slice && b.over == nil {
 		b.pause()
 		b.resume()
 	}
@@ -81,7 +82,7 @@ func (b *budget) pause() {
 	if b.ours {
 		b.turns.give()
 		b.ours = false
-		b.barred = b.meter.add(time.Since(b.began))
+		b.barred = b.meter.add(b.clock() - b.began)
 	}
 }
 
@@ -93,8 +94,11 @@ func (b *budget) resume() {
 	} else {
 		b.ours = true
 	}
-	b.began = time.Now()
+	b.began = b.clock()
 }
+
+// clock reads only the monotonic clock, which costs half of time.Now. Each command of a script needs it twice.
+func (b *budget) clock() time.Duration { return time.Since(b.origin) }
 
 // end stops the machine before the next instruction. So a script cannot catch the error.
 func (b *budget) end(why error) {

@@ -89,10 +89,29 @@ func (r *rewriter) block(stmts []ast.Stmt) (list []ast.Stmt) {
 	if !r.enter() {
 		return nil
 	}
-	for _, stmt := range stmts {
-		list = append(list, r.stmt(stmt)...)
+	for len(stmts) > 0 {
+		// Job libraries begin their scripts with dozens of local functions. One call asks for the memory of all, before the statements,
+		// so that each function knows its own name.
+		n, cost := 0, 0
+		for ; n < len(stmts) && localFunction(stmts[n]) != nil; n++ {
+			cost += r.function(localFunction(stmts[n]))
+		}
+		if first := stmts[0]; n == 0 {
+			list = append(list, r.stmt(first)...)
+		} else {
+			list = append(append(list, callStmt(first, reserveName, number(first, cost))), stmts[:n]...)
+		}
+		stmts = stmts[max(n, 1):]
 	}
 	return list
+}
+
+// localFunction returns the function that a statement declares as a local, or nil.
+func localFunction(stmt ast.Stmt) (f *ast.FunctionExpr) {
+	if s, ok := stmt.(*ast.LocalAssignStmt); ok && len(s.Names) == 1 && len(s.Exprs) == 1 {
+		f, _ = s.Exprs[0].(*ast.FunctionExpr)
+	}
+	return f
 }
 
 // stmt returns the statements that replace one.
@@ -101,7 +120,7 @@ func (r *rewriter) stmt(stmt ast.Stmt) []ast.Stmt {
 	case *ast.AssignStmt:
 		return r.assign(s)
 	case *ast.LocalAssignStmt:
-		return r.local(s)
+		s.Exprs = r.exprs(s.Exprs)
 	case *ast.FuncDefStmt:
 		return r.define(s)
 	case *ast.FuncCallStmt:
@@ -135,19 +154,6 @@ func (r *rewriter) bound(e ast.Expr, what string) ast.Expr {
 		return r.expr(e)
 	}
 	return callOf(e, boundName, r.expr(e), at(e, &ast.StringExpr{Value: what}))
-}
-
-// local rewrites a local. It asks for the memory of a function before the statement, so that the
-// function knows its own name.
-func (r *rewriter) local(s *ast.LocalAssignStmt) []ast.Stmt {
-	if len(s.Names) == 1 && len(s.Exprs) == 1 {
-		if f, ok := s.Exprs[0].(*ast.FunctionExpr); ok {
-			cost := r.function(f)
-			return []ast.Stmt{callStmt(f, reserveName, number(f, cost)), s}
-		}
-	}
-	s.Exprs = r.exprs(s.Exprs)
-	return []ast.Stmt{s}
 }
 
 // define turns function a.b:c() end into an assignment.

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	lua "github.com/yuin/gopher-lua"
 )
@@ -73,7 +74,7 @@ func (s *sandbox) run(b budget, script *Script, in Invocation, host Host) (answe
 		s.global.RawSetString("ARGV", lua.LNil)
 	}()
 	s.budget, s.script, s.host, s.proto = b, script, host, 2
-	s.budget.next = b.steps - patience
+	s.budget.next, s.budget.origin = b.steps-patience, time.Now()
 	late := new(atomic.Bool)
 	s.budget.late = late
 	defer context.AfterFunc(b.Context, func() { late.Store(true) })()
