@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 )
 
 func TestArrangePutsFlagsBeforeArguments(t *testing.T) {
@@ -30,9 +33,9 @@ func TestArrangePutsFlagsBeforeArguments(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			got, err := arrange((&console{}).app(), append([]string{"ringraft"}, strings.Fields(c.typed)...))
+			got, err := console.Arrange((&console.Console{Commands: commands}).App(), append([]string{"ringraft"}, strings.Fields(c.typed)...))
 			want := append([]string{"ringraft"}, strings.Fields(c.want)...)
-			if err != nil || !slices.Equal(got.line(), want) {
+			if err != nil || !slices.Equal(got.Line(), want) {
 				t.Errorf("arrange(%q) = %+v, %v; want %q", c.typed, got, err, want)
 			}
 		})
@@ -41,8 +44,8 @@ func TestArrangePutsFlagsBeforeArguments(t *testing.T) {
 
 func TestArrangeKeepsEmptyArguments(t *testing.T) {
 	t.Parallel()
-	got, err := arrange((&console{}).app(), []string{"ringraft", "set", "", "", "--protect"})
-	if want := []string{"ringraft", "set", "--protect", "--", "", ""}; err != nil || !slices.Equal(got.line(), want) {
+	got, err := console.Arrange((&console.Console{Commands: commands}).App(), []string{"ringraft", "set", "", "", "--protect"})
+	if want := []string{"ringraft", "set", "--protect", "--", "", ""}; err != nil || !slices.Equal(got.Line(), want) {
 		t.Errorf("got %+v, %v; want %q", got, err, want)
 	}
 }
@@ -61,7 +64,7 @@ func TestArrangeRefuses(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			invocation{}.run(t, strings.Fields(c.typed)...).check(t, exitUsage, "", c.message)
+			clitest.Invocation{}.Run(t, strings.Fields(c.typed)...).Check(t, console.ExitUsage, "", c.message)
 		})
 	}
 }

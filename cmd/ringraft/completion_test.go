@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 )
 
 func TestCompletion(t *testing.T) {
@@ -33,9 +36,9 @@ func TestCompletion(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			words := append(strings.Fields(c.before), c.cursor)
-			o := invocation{}.run(t, append([]string{completionFlag}, words...)...)
-			if o.code != exitDone || !strings.Contains(o.out, c.has) || strings.Contains(o.out, c.hasNot) {
-				t.Errorf("exit code %d, completions %q; want %q and not %q", o.code, o.out, c.has, c.hasNot)
+			o := clitest.Invocation{}.Run(t, append([]string{console.CompletionFlag}, words...)...)
+			if o.Code != console.ExitDone || !strings.Contains(o.Out, c.has) || strings.Contains(o.Out, c.hasNot) {
+				t.Errorf("exit code %d, completions %q; want %q and not %q", o.Code, o.Out, c.has, c.hasNot)
 			}
 		})
 	}
@@ -44,21 +47,21 @@ func TestCompletion(t *testing.T) {
 // TestCompletionRunsNothing: whatever stands on the line that a shell completes.
 func TestCompletionRunsNothing(t *testing.T) {
 	t.Parallel()
-	s := newShell(t)
-	s.put(t, "", "k", "v")
+	s := clitest.NewShell(t)
+	s.Put(t, "", "k", "v")
 	for _, line := range [][]string{
 		{"set", "k", "--", ""}, {"set", "k", "w", "--", "--"}, {"del", "--", "k", ""}, {"del", "k", "--"}, {"incr", "k"},
 	} {
-		s.run(t, append([]string{completionFlag}, line...)...)
+		s.Run(t, append([]string{console.CompletionFlag}, line...)...)
 	}
-	s.run(t, "get", "k", "-o", "json").check(t, exitDone, `{"key":"k","value":"v","version":1,"ttl_ms":null}`+"\n", "")
+	s.Run(t, "get", "k", "-o", "json").Check(t, console.ExitDone, `{"key":"k","value":"v","version":1,"ttl_ms":null}`+"\n", "")
 }
 
 func TestCompletionFlagIsAValueAfterDashes(t *testing.T) {
 	t.Parallel()
-	s := newShell(t)
-	s.put(t, "", "k", "--", completionFlag)
-	s.run(t, "get", "k").check(t, exitDone, completionFlag, "")
+	s := clitest.NewShell(t)
+	s.Put(t, "", "k", "--", console.CompletionFlag)
+	s.Run(t, "get", "k").Check(t, console.ExitDone, console.CompletionFlag, "")
 }
 
 // TestBashCompletes sources the script into a real shell, with this test program as
@@ -81,7 +84,7 @@ func TestBashCompletes(t *testing.T) {
 		"set k v --tt":   "--ttl",
 		"get k -- --":    "",
 	} {
-		script := bashCompletion + `COMP_WORDS=(ringraft "$@"); COMP_CWORD=$#; _ringraft; echo "${COMPREPLY[*]}"`
+		script := console.BashCompletion + `COMP_WORDS=(ringraft "$@"); COMP_CWORD=$#; _ringraft; echo "${COMPREPLY[*]}"`
 		cmd := exec.Command(bash, append([]string{"-c", script, "bash"}, strings.Fields(line)...)...)
 		cmd.Env = append(os.Environ(), "PATH="+dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 		out, err := cmd.CombinedOutput()
@@ -98,4 +101,24 @@ func testProgram(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+func TestVersionAndCompletion(t *testing.T) {
+	t.Parallel()
+	o := clitest.Invocation{}.Run(t, "version")
+	if o.Code != console.ExitDone || !strings.HasPrefix(o.Out, "ringraft ") {
+		t.Errorf("version: exit code %d, output %q", o.Code, o.Out)
+	}
+	clitest.Invocation{}.Run(t, "--version").Check(t, console.ExitDone, o.Out, "")
+	var doc map[string]string
+	clitest.Invocation{}.Run(t, "version", "-o", "json").Parse(t, &doc)
+	if doc["version"] == "" || doc["go"] == "" {
+		t.Errorf("version in JSON: %v", doc)
+	}
+	for _, name := range []string{"bash", "zsh", "fish"} {
+		o := clitest.Invocation{}.Run(t, "completion", name)
+		if o.Code != console.ExitDone || !strings.Contains(o.Out, console.CompletionFlag) {
+			t.Errorf("completion %s: exit code %d, output %q", name, o.Code, o.Out)
+		}
+	}
 }

@@ -1,7 +1,5 @@
 // Ringraft is the command line: it runs nodes, and it talks to them.
 //
-// Every verb is a file. What all of them share: app.go puts the verbs together,
-// arrange.go lets flags stand behind arguments, flags.go holds the common flags,
-// exit.go gives every error its exit code. Data goes to standard output, messages
-// to standard error.
+// This package only lists the commands. They are in the packages below internal, and internal/console has what they share:
+// flags, help, output and exit codes. The tests here are those that span several packages.
 package main

@@ -8,7 +8,17 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/benchmark"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/jobs"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/keys"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/node"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/transfer"
 )
 
 func main() {
@@ -18,13 +28,23 @@ func main() {
 	os.Exit(mainCode())
 }
 
+// commands lists the commands under their headings in the help.
+func commands(con *console.Console) []*cli.Command {
+	return slices.Concat(
+		console.Category("Keys", keys.Commands(con), transfer.Commands(con)),
+		console.Category("Locks and work", jobs.Commands(con)),
+		console.Category("Run a cluster", node.Commands(con), admin.Commands(con), recovery.Commands(con)),
+		console.Category("Monitor a cluster", admin.MonitorCommands(con), benchmark.Commands(con)),
+	)
+}
+
 // mayWakeLate reports whether the command computes much and waits for no moment that a
 // millisecond matters to: a node, and a load whose requests are not due at a rate.
 func mayWakeLate(args []string) bool {
 	if len(args) == 0 {
 		return false
 	}
-	return args[0] == serverName || args[0] == benchName && !slices.ContainsFunc(args, func(arg string) bool {
+	return args[0] == console.ServerCommand || args[0] == benchmark.CommandName && !slices.ContainsFunc(args, func(arg string) bool {
 		return strings.HasPrefix(strings.TrimLeft(arg, "-"), "rate")
 	})
 }
@@ -35,13 +55,14 @@ func mainCode() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	con := &console{
-		in:          os.Stdin,
-		out:         os.Stdout,
-		err:         os.Stderr,
-		lookupEnv:   os.LookupEnv,
-		outTerminal: term.IsTerminal(int(os.Stdout.Fd())),
-		errTerminal: term.IsTerminal(int(os.Stderr.Fd())),
+	con := &console.Console{
+		Commands:    commands,
+		Stdin:       os.Stdin,
+		Stdout:      os.Stdout,
+		Stderr:      os.Stderr,
+		LookupEnv:   os.LookupEnv,
+		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
+		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 	}
-	return con.run(ctx, os.Args)
+	return con.Run(ctx, os.Args)
 }

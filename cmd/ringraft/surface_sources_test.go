@@ -16,8 +16,8 @@ import (
 
 // surfaceFolders have the routes, and the types that become JSON for users.
 var surfaceFolders = []string{
-	"access", "bench", "cmd/ringraft", "internal/document", "internal/relay", "internal/reqlog", "op", "placement", "reconcile", "saga", "server",
-	"transport/admin", "transport/httpapi", "transport/web",
+	"access", "bench", "cmd/ringraft", "internal/document", "internal/recordfile", "internal/relay", "internal/reqlog", "op", "placement", "reconcile",
+	"saga", "server", "transport/admin", "transport/httpapi", "transport/web",
 }
 
 var (
@@ -29,8 +29,12 @@ var (
 func (s surface) addSources(t *testing.T) {
 	for _, folder := range surfaceFolders {
 		names, _ := filepath.Glob(filepath.Join("../..", folder, "*.go")) // the pattern is valid
+		if folder == "cmd/ringraft" {                                     // its packages count as one, so that a command can move
+			parts, _ := filepath.Glob("internal/*/*.go")
+			names = append(names, parts...)
+		}
 		for _, name := range names {
-			if strings.HasSuffix(name, "_test.go") {
+			if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "clitest") {
 				continue
 			}
 			file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
@@ -107,7 +111,7 @@ func jsonTag(f *ast.Field) string {
 
 // addShownMap adds the keys of a map that a command prints.
 func (s surface) addShownMap(place string, call *ast.CallExpr) {
-	if name := types.ExprString(call.Fun); name != "cmd.show" && name != "cmd.printJSON" {
+	if name := types.ExprString(call.Fun); name != "cmd.Show" && name != "cmd.PrintJSON" {
 		return
 	}
 	doc, ok := call.Args[0].(*ast.CompositeLit)

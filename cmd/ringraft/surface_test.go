@@ -20,6 +20,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -45,7 +47,7 @@ func TestSurfaceOfReleasesStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := surface{}
-	now.addCommand("ringraft", rootCommand(new(console).app()))
+	now.addCommand("ringraft", console.RootCommand((&console.Console{Commands: commands}).App()))
 	now.addOutput(t, node.Native())
 	now.addHTTP(t, node.HTTP())
 	now.addRedis(t, node.Redis())
@@ -82,10 +84,10 @@ func (s surface) addCommand(line string, cmd *cli.Command) {
 			s.add("flag %s --%s%s", line, name, value)
 		}
 		name := f.Names()[0]
-		if fromEnv(name, cmd.Name) && cmd.Action != nil {
-			s.add("env %s $%s", line, envName(name))
+		if console.FromEnv(name, cmd.Name) && cmd.Action != nil {
+			s.add("env %s $%s", line, console.EnvName(name))
 		}
-		for _, choice := range flagChoices(name) {
+		for _, choice := range console.FlagChoices(name) {
 			s.add("value --%s %s", name, choice)
 		}
 	}
@@ -104,7 +106,7 @@ func (s surface) addOutput(t *testing.T, endpoint string) {
 		"incr n -o json", "redis hset h f v -o json", "elements h -o json", "cluster config get -o json",
 	} {
 		var doc any
-		invocation{env: env}.run(t, strings.Fields(line)...).parse(t, &doc)
+		clitest.Invocation{Env: env}.Run(t, strings.Fields(line)...).Parse(t, &doc)
 		s.addFields("output "+line+": ", doc)
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 )
 
 // savedByPowerShell returns text as the operator > of Windows PowerShell writes it.
@@ -21,7 +24,7 @@ func savedByPowerShell(t *testing.T, text string) string {
 
 func TestCommandsReadFilesAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
-	s := newShell(t)
+	s := clitest.NewShell(t)
 	file := func(name, content string) string {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
@@ -30,31 +33,31 @@ func TestCommandsReadFilesAsPeopleSaveThem(t *testing.T) {
 		return path
 	}
 	list := file("list.json", savedByPowerShell(t, "[\n  {\n    \"Key\": \"n/a\",\n    \"Value\": \"Söder\"\n  },\n  {\n    \"Key\": \"n/b\",\n    \"Value\": \"\"\n  }\n]\n"))
-	s.run(t, "import", list).check(t, exitDone, "10 lines done, 2 records stored, 0 lines failed\n", "")
-	s.run(t, "import", list, "--skip", "5").check(t, exitDone, "10 lines done, 1 records stored, 0 lines failed\n", "")
-	s.run(t, "get", "n/a").check(t, exitDone, "Söder", "")
+	s.Run(t, "import", list).Check(t, console.ExitDone, "10 lines done, 2 records stored, 0 lines failed\n", "")
+	s.Run(t, "import", list, "--skip", "5").Check(t, console.ExitDone, "10 lines done, 1 records stored, 0 lines failed\n", "")
+	s.Run(t, "get", "n/a").Check(t, console.ExitDone, "Söder", "")
 	for _, with := range []string{list, file("LIST.CSV", "Key;Value\rn/a;S\xf6der\rn/b;\r"), file("list.txt", "key\tvalue\nn/a\tSöder\nn/b\t\n")} {
-		s.run(t, "reconcile", "n/", "--whole-keys", "--with", with).check(t, exitDone, "", "differences: 0; records here: 2, there: 2")
+		s.Run(t, "reconcile", "n/", "--whole-keys", "--with", with).Check(t, console.ExitDone, "", "differences: 0; records here: 2, there: 2")
 	}
-	s.runWith(t, savedByPowerShell(t, `{"key":"a","value":"Söder"}`), "reconcile", "n/", "--with", "-").check(t, exitCondition, "missing there\tn/b\t\t-\n", "differences: 1")
+	s.RunWith(t, savedByPowerShell(t, `{"key":"a","value":"Söder"}`), "reconcile", "n/", "--with", "-").Check(t, console.ExitCondition, "missing there\tn/b\t\t-\n", "differences: 1")
 
 	table := file("prices.csv", "sep=;\nKey;Value;TTL\np/a;1234;1h\np/b;\xa35;\nThe end\n")
-	s.run(t, "import", table).check(t, exitFailed, "5 lines done, 2 records stored, 1 lines failed\n", "--footer")
-	s.run(t, "import", table, "--footer", "1").check(t, exitDone, "4 lines done, 2 records stored, 0 lines failed\n", "line 4 is not UTF-8")
-	s.run(t, "get", "p/b").check(t, exitDone, "£5", "")
-	s.run(t, "import", file("a.csv", "key,value,tll\n")).check(t, exitUsage, "0 lines done, 0 records stored, 0 lines failed\n", `has the column "tll"`)
-	s.run(t, "import", file("a.csv", "key,note,value\nk,x,v\n"), "--ignore-other-columns").check(t, exitDone, "2 lines done, 1 records stored, 0 lines failed\n", "")
-	s.run(t, "import", file("json.csv", `{"key":"j","value":""}`)).check(t, exitDone, "1 lines done, 1 records stored, 0 lines failed\n", "")
-	s.runWith(t, "key,value\n", "import", "-").check(t, exitFailed, "1 lines done, 0 records stored, 1 lines failed\n", "--format csv")
+	s.Run(t, "import", table).Check(t, console.ExitFailed, "5 lines done, 2 records stored, 1 lines failed\n", "--footer")
+	s.Run(t, "import", table, "--footer", "1").Check(t, console.ExitDone, "4 lines done, 2 records stored, 0 lines failed\n", "line 4 is not UTF-8")
+	s.Run(t, "get", "p/b").Check(t, console.ExitDone, "£5", "")
+	s.Run(t, "import", file("a.csv", "key,value,tll\n")).Check(t, console.ExitUsage, "0 lines done, 0 records stored, 0 lines failed\n", `has the column "tll"`)
+	s.Run(t, "import", file("a.csv", "key,note,value\nk,x,v\n"), "--ignore-other-columns").Check(t, console.ExitDone, "2 lines done, 1 records stored, 0 lines failed\n", "")
+	s.Run(t, "import", file("json.csv", `{"key":"j","value":""}`)).Check(t, console.ExitDone, "1 lines done, 1 records stored, 0 lines failed\n", "")
+	s.RunWith(t, "key,value\n", "import", "-").Check(t, console.ExitFailed, "1 lines done, 0 records stored, 1 lines failed\n", "--format csv")
 	bank := []string{"reconcile", "p/a", "--with", file("bank", "Account\np/a|1.234\n"), "--whole-keys", "--skip", "1", "--columns", "key,value"}
-	s.run(t, bank...).check(t, exitUsage, "", `line 2: value: is "1.234"`)
-	s.run(t, append(bank, "--decimal", "comma")...).check(t, exitDone, "", "differences: 0")
+	s.Run(t, bank...).Check(t, console.ExitUsage, "", `line 2: value: is "1.234"`)
+	s.Run(t, append(bank, "--decimal", "comma")...).Check(t, console.ExitDone, "", "differences: 0")
 
-	if o := s.runWith(t, savedByPowerShell(t, "{\n\"Then\": [{\"Set\": {\"Key\": \"t\", \"Value\": \"ö\"}}, {\"Add\": {\"Key\": \"n\", \"Delta\": 5.0}}]\n}\n"), "txn"); o.code != exitDone {
-		t.Errorf("txn: exit code %d: %s", o.code, o.err)
+	if o := s.RunWith(t, savedByPowerShell(t, "{\n\"Then\": [{\"Set\": {\"Key\": \"t\", \"Value\": \"ö\"}}, {\"Add\": {\"Key\": \"n\", \"Delta\": 5.0}}]\n}\n"), "txn"); o.Code != console.ExitDone {
+		t.Errorf("txn: exit code %d: %s", o.Code, o.Err)
 	}
-	s.run(t, "get", "t").check(t, exitDone, "ö", "")
-	s.run(t, "get", "n").check(t, exitDone, "5", "")
+	s.Run(t, "get", "t").Check(t, console.ExitDone, "ö", "")
+	s.Run(t, "get", "n").Check(t, console.ExitDone, "5", "")
 }
 
 func TestTransactionsInFilesAreRefusedWithTheirCause(t *testing.T) {
@@ -68,21 +71,7 @@ func TestTransactionsInFilesAreRefusedWithTheirCause(t *testing.T) {
 		"{\"then\":[{\"get\":{\"key\":\"\xc8\xe2\xe0\xed\"}}]}":           "--encoding",
 		"{\n“then”: []}": "line 2), '“'",
 	} {
-		invocation{stdin: text}.run(t, "txn").check(t, exitUsage, "", want)
+		clitest.Invocation{Stdin: text}.Run(t, "txn").Check(t, console.ExitUsage, "", want)
 	}
-	invocation{}.run(t, "txn", "--encoding", "klingon").check(t, exitUsage, "", `--encoding is "klingon"`)
-}
-
-// TestALineIsDoneWithItsLastPair: --skip must not pass the rest of a list that is in one line.
-func TestALineIsDoneWithItsLastPair(t *testing.T) {
-	t.Parallel()
-	w := newWatermark(0)
-	w.hold(1)
-	w.hold(1)
-	w.pass(2)
-	for _, want := range []int64{0, 2} {
-		if w.release(1); w.reached != want {
-			t.Errorf("%d lines are done, want %d", w.reached, want)
-		}
-	}
+	clitest.Invocation{}.Run(t, "txn", "--encoding", "klingon").Check(t, console.ExitUsage, "", `--encoding is "klingon"`)
 }

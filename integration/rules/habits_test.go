@@ -26,7 +26,7 @@ func TestGlossaryIsShort(t *testing.T) {
 }
 
 // judgeKinds are the files that may branch on the kind of an error: they choose a status code, an exit code or a word for it.
-var judgeKinds = []string{"transport/resp/internal/wire/errors.go", "transport/httpapi/problem.go", "transport/httpapi/watch.go", "cmd/ringraft/exit.go"}
+var judgeKinds = []string{"transport/resp/internal/wire/errors.go", "transport/httpapi/problem.go", "transport/httpapi/watch.go", "cmd/ringraft/internal/console/errors.go"}
 
 // TestErrorsAreJudgedByTheirOutcome: all others ask an error what it is, with errors.Is, and whom to ask next. So a new kind of error
 // needs one line in op.
@@ -73,7 +73,7 @@ func compared(n ast.Node) []ast.Expr {
 
 // meetOperations are the files outside op that may switch over operations: one calls what answers each operation of the cluster,
 // one follows a reservation through the steps of its transaction, one names keyspace events, and one prints.
-var meetOperations = []string{"shard/router.go", "shard/reservations.go", "transport/resp/internal/command/events.go", "cmd/ringraft/resolve.go"}
+var meetOperations = []string{"shard/router.go", "shard/reservations.go", "transport/resp/internal/command/events.go", "cmd/ringraft/internal/keys/resolve.go"}
 
 // TestTheTableSaysAllAboutAnOperation: others ask it, with op.Has. So a new operation needs one line in op.
 func TestTheTableSaysAllAboutAnOperation(t *testing.T) {

@@ -23,7 +23,7 @@ const module = "github.com/ringraft/ringraft/"
 const architecture = "docs/architecture.md"
 
 // forTests are packages that only tests, and the integration folder, may import.
-var forTests = []string{"internal/testkit/onenode", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/samples", "internal/released"}
+var forTests = []string{"internal/testkit/onenode", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/samples", "cmd/ringraft/internal/clitest", "internal/released"}
 
 type source struct {
 	name string // path from the module's root
@@ -112,8 +112,11 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 }
 
 // testMayImport lets a package be tested over the network it runs on, and what clients use with a
-// cluster.
+// cluster. The command line is the top layer, so its tests may use any package.
 func testMayImport(folder, imported string) bool {
+	if strings.HasPrefix(folder, "cmd/ringraft") {
+		return true
+	}
 	switch imported {
 	case "transport/peer":
 		return folder == "shard" || folder == "shard/consensus"
@@ -121,8 +124,6 @@ func testMayImport(folder, imported string) bool {
 		return strings.HasPrefix(folder, "transport/")
 	case "internal/certs":
 		return folder == "internal/stream"
-	case "transport":
-		return folder == "cmd/ringraft"
 	case "server":
 		return slices.Contains([]string{"client", "bench", "queue", "reconcile", "saga"}, folder)
 	case "client":

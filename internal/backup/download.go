@@ -1,4 +1,10 @@
-// Package backup fetches the copies that nodes make of their groups. See docs/decisions/0047-backups.md.
+// Package backup reads and writes backup files, and fetches the copies that nodes make of their groups.
+// See docs/decisions/0047-backups.md.
+//
+// Invariants:
+//   - The backups of every release stay readable. A newer format is refused.
+//   - [Reader.Each] reports a file that is damaged, truncated, or followed by other data.
+//   - A truncated file can be resumed after its last complete part.
 package backup
 
 import (

@@ -1,0 +1,92 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+func clusterConfigCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "config",
+		Usage: "read and change the cluster's settings",
+		Description: `Examples:
+  ringraft cluster config get
+  ringraft cluster config set max-bytes 1GiB`,
+		Subcommands: []*cli.Command{
+			{
+				Name:      "get",
+				Usage:     "print one setting, or all",
+				ArgsUsage: "[SETTING]",
+				Description: `JSON: {SETTING: VALUE, ...}.
+
+Examples:
+  ringraft cluster config get
+  ringraft cluster config get max-bytes`,
+				Flags:  console.ClientFlags(),
+				Action: con.ConnectedAction(0, 1, getConfig),
+			},
+			{
+				Name:      "set",
+				Usage:     "change a setting on all nodes",
+				ArgsUsage: "SETTING VALUE",
+				Description: "Settings:\n" + settingsHelp() + `
+Examples:
+  ringraft cluster config set max-bytes 1GiB`,
+				Flags:  console.ClientFlags(),
+				Action: con.ConnectedAction(2, 2, setConfig),
+			},
+		},
+	}
+}
+
+func settingsHelp() string {
+	text := ""
+	for _, s := range (placement.Settings{}).List() {
+		text += "  " + s.Name + "\n" + console.Wrap("      "+console.ZeroUnits.ReplaceAllString(s.Help, "$1"), 6)
+	}
+	return text
+}
+
+func getConfig(ctx context.Context, cmd *console.Invocation, args []string) error {
+	m, err := cmd.Client.Map(ctx)
+	if err != nil {
+		return fmt.Errorf("asking for the settings: %w", err)
+	}
+	chosen := slices.DeleteFunc(m.Settings.List(), func(s placement.Setting) bool { return len(args) == 1 && s.Name != args[0] })
+	if len(chosen) == 0 {
+		return fmt.Errorf("setting %q: %w", args[0], op.ErrNotFound)
+	}
+	if cmd.JSON {
+		return cmd.PrintJSON(settingValues(chosen))
+	}
+	if len(args) == 1 {
+		return cmd.Print(chosen[0].Value)
+	}
+	t := console.NewTable(cmd.Stdout)
+	for _, setting := range chosen {
+		fmt.Fprintf(t, "%s\t%s\t%s\n", setting.Name, setting.Value, setting.Help)
+	}
+	return t.Flush()
+}
+
+func settingValues(settings []placement.Setting) map[string]string {
+	values := map[string]string{}
+	for _, s := range settings {
+		values[s.Name] = s.Value
+	}
+	return values
+}
+
+func setConfig(ctx context.Context, cmd *console.Invocation, args []string) error {
+	if err := cmd.Client.SetConfig(ctx, args[0], args[1]); err != nil {
+		return fmt.Errorf("changing %s: %w", args[0], err)
+	}
+	return cmd.Show(map[string]string{args[0]: args[1]})
+}

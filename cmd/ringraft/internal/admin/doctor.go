@@ -1,0 +1,140 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server"
+)
+
+func doctorCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "doctor",
+		Usage: "check the cluster, and write a report for support",
+		Description: `Prints findings, the worst first, each with what to do. With -o json, the report has the state of
+all nodes, the settings and the last events, too. It has no keys, no values and no secrets, so you
+can show it to others.
+
+JSON: {"findings":[...],"version","time","status":{...},"nodes":[...],"settings":{...},"events":[...]}
+
+Examples:
+  ringraft doctor
+  ringraft doctor -o json > report.json`,
+		Flags:  console.ClientFlags(),
+		Action: con.ConnectedAction(0, 0, examine),
+	}
+}
+
+// report is what doctor prints in JSON.
+type report struct {
+	Findings []string          `json:"findings"`
+	Version  string            `json:"version"` // of this program
+	Time     int64             `json:"time"`    // ms since the Unix epoch
+	Status   StatusDocument    `json:"status"`
+	Nodes    []op.NodeStatus   `json:"nodes"`
+	Settings map[string]string `json:"settings"`
+	Events   []placement.Event `json:"events"`
+}
+
+func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	m, nodes, err := Survey(ctx, cmd.Client)
+	if err != nil {
+		return fmt.Errorf("asking for the status: %w", err)
+	}
+	r := report{Version: server.Version(), Time: time.Now().UnixMilli(), Status: NewStatusDocument(m, nodes), Nodes: nodes, Settings: settingValues(m.Settings.List())}
+	if r.Events, err = cmd.Client.History(ctx, 0); err != nil {
+		cmd.Note("there are no events: %v", err)
+	}
+	r.Findings = append(slices.Clone(r.Status.Problems), findings(m, nodes)...)
+	if cmd.JSON {
+		return cmd.PrintJSON(r)
+	}
+	if len(r.Findings) == 0 {
+		return cmd.Print("nothing to improve")
+	}
+	return cmd.Print("- " + strings.Join(r.Findings, "\n- "))
+}
+
+const (
+	// clocksApart is how much the clocks of two nodes may differ, in ms. Times to live then end early or late.
+	clocksApart = 2000
+	// nearlyFull is how full a group may be, in percent of max-bytes.
+	nearlyFull = 90
+)
+
+// findings returns what is no problem yet, but could become one.
+func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
+	tell := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
+	answer := slices.DeleteFunc(slices.Clone(nodes), func(n op.NodeStatus) bool { return n.State == down })
+	if len(m.Nodes) < 3 {
+		tell("the cluster has fewer than three nodes, so it cannot survive the loss of one: add nodes with ringraft server --join")
+	}
+	versions := map[string]bool{}
+	level := ^uint64(0)
+	for _, n := range answer {
+		versions[n.Version], level = true, min(level, n.Features)
+	}
+	if len(versions) > 1 {
+		tell("the nodes run different versions: see ringraft cluster upgrade-check")
+	} else if len(answer) == len(m.Nodes) && level > m.FeatureLevel {
+		tell("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
+	}
+	if first, last := span(answer); last.Time-first.Time > clocksApart {
+		tell("the clock of %s is %d s ahead of that of %s: synchronize them, because times to live depend on them", last.Node, (last.Time-first.Time)/1000, first.Node)
+	}
+	for _, n := range answer {
+		if len(n.Slow) > 0 {
+			found = append(found, slowness(n))
+		}
+	}
+	found = append(found, overcommitted(m)...)
+	evicted := map[uint64]bool{}
+	for _, n := range answer {
+		for _, r := range n.Replicas {
+			switch {
+			case r.Role != "leader" || r.Limit == 0:
+			case r.Protected > r.Limit/100*nearlyFull:
+				tell("group %d will soon take no writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), CapacityAdvice(m))
+			case r.Evicted > 0 && !evicted[r.Group]:
+				evicted[r.Group] = true
+				tell("group %d evicts records, because it is full: if you need them, %s", r.Group, CapacityAdvice(m))
+			}
+		}
+	}
+	return found
+}
+
+// slowness says where the time of a node's last slow requests went.
+func slowness(n op.NodeStatus) string {
+	worst := slices.MaxFunc(n.Slow, func(a, b op.SlowRequest) int { return cmp.Compare(a.Total, b.Total) })
+	var waiting, log, applying int64
+	for _, r := range n.Slow {
+		waiting, log, applying = waiting+r.Waiting, log+r.Log, applying+r.Applying
+	}
+	text := fmt.Sprintf("%s has answered requests slowly, the slowest of the last %d in %s (%s): ", n.Node, len(n.Slow), micros(worst.Total), worst.Operation)
+	switch max(waiting, log, applying) {
+	case log:
+		return text + "most of the time they were in the log, so check the disks, and the network between the nodes"
+	case applying:
+		return text + "most of the time they were being applied, so look for large values and operations on many keys"
+	}
+	return text + "most of the time they waited, so look for transactions on the same keys, and for changes of leaders"
+}
+
+// span returns the nodes with the earliest and the latest clock.
+func span(nodes []op.NodeStatus) (first, last op.NodeStatus) {
+	if len(nodes) == 0 {
+		return first, last
+	}
+	byClock := func(a, b op.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
+	return slices.MinFunc(nodes, byClock), slices.MaxFunc(nodes, byClock)
+}

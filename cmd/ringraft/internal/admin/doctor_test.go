@@ -1,0 +1,64 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// TestTheDoctorFinds what is no problem yet, and nothing in a good cluster.
+func TestTheDoctorFinds(t *testing.T) {
+	t.Parallel()
+	good := func() (placement.Map, []op.NodeStatus) {
+		m := placement.Map{FeatureLevel: 9, Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}}
+		var nodes []op.NodeStatus
+		for _, n := range m.Nodes {
+			nodes = append(nodes, op.NodeStatus{Node: n.ID, State: "up", Version: "v1", Features: 9, Time: 1000, Replicas: []op.ReplicaStatus{{Group: 1, Role: "follower", Limit: 1000}}})
+		}
+		nodes[0].Replicas[0].Role = "leader"
+		return m, nodes
+	}
+	for name, tt := range map[string]struct {
+		change func(m *placement.Map, nodes []op.NodeStatus)
+		want   string // the only finding begins with it, or there is none
+	}{
+		"a good cluster": {func(*placement.Map, []op.NodeStatus) {}, ""},
+		"a node is down": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[2] = op.NodeStatus{Node: "n3", State: down} }, ""},
+		"two nodes":      {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes = m.Nodes[:2] }, "the cluster has fewer than three nodes"},
+		"two versions":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Version = "v2" }, "the nodes run different versions"},
+		"an old level":   {func(m *placement.Map, _ []op.NodeStatus) { m.FeatureLevel = 8 }, "all nodes support a newer"},
+		"clocks apart":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Time = 6000 }, "the clock of n2 is 5 s ahead of that of n1"},
+		"slow disks": {func(_ *placement.Map, nodes []op.NodeStatus) {
+			nodes[1].Slow = []op.SlowRequest{{Operation: "get", Total: 20_000, Waiting: 20_000}, {Operation: "set", Total: 90_000, Waiting: 1000, Log: 89_000}}
+		}, "n2 has answered requests slowly, the slowest of the last 2 in 90ms (set): most of the time they were in the log, so check the disks"},
+		"evictions":        {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Evicted = 5 }, "group 1 evicts records"},
+		"protected memory": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Protected = 950 }, "group 1 will soon take no writes"},
+	} {
+		m, nodes := good()
+		tt.change(&m, nodes)
+		got := findings(m, nodes)
+		if tt.want == "" && len(got) > 0 || tt.want != "" && (len(got) != 1 || !strings.HasPrefix(got[0], tt.want)) {
+			t.Errorf("%s: %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+// TestTheReportHasNoSecrets: people show it to others.
+func TestTheReportHasNoSecrets(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	s.Put(t, "", "very private", "indeed")
+	var r report
+	o := s.Run(t, "doctor", "-o", "json")
+	o.Parse(t, &r)
+	if len(r.Nodes) != 1 || len(r.Events) == 0 || r.Settings["max-bytes"] == "" || !slices.ContainsFunc(r.Findings, func(f string) bool { return strings.Contains(f, "fewer than three") }) {
+		t.Errorf("%+v", r)
+	}
+	if strings.Contains(o.Out, "private") || strings.Contains(o.Out, "indeed") {
+		t.Errorf("the report has keys or values: %s", o.Out)
+	}
+}

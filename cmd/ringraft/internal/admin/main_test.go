@@ -1,0 +1,15 @@
+package admin_test
+
+import (
+	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/keys"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/transfer"
+)
+
+func TestMain(m *testing.M) {
+	clitest.Main(m, keys.Commands, transfer.Commands, admin.Commands, admin.MonitorCommands, recovery.Commands)
+}

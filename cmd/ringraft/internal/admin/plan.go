@@ -1,0 +1,175 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/placement"
+)
+
+func clusterPlanCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "plan",
+		Usage: "compute how many nodes a load needs",
+		Description: `Needs no cluster. It assumes 14 µs of CPU per write and 5 µs per read.
+Sizes are 1KB (1000) or 1KiB (1024), rates 100k.
+JSON: {"nodes","limit","groups","max_bytes","memory","resources":[{"name","needs","per_node","nodes"}]}.
+Exit code 4: --nodes are too few.
+
+Examples:
+  ringraft cluster plan --data 1TB --value-size 1KB --rps 100k --ram 32GiB
+  ringraft cluster plan --nodes 50 --data 1TB --value-size 1KB \
+    --rps 100k --ram 32GiB`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "data", Usage: "`SIZE` of all keys and values, before replication", Value: "10GB"},
+			&cli.StringFlag{Name: "value-size", Usage: "`SIZE` of a value", Value: "1KB"},
+			&cli.StringFlag{Name: "key-size", Usage: "`SIZE` of a key", Value: "32"},
+			&cli.StringFlag{Name: "rps", Usage: "`NUMBER` of requests per second", Value: "10k"},
+			&cli.IntFlag{Name: "writes", Usage: "`PERCENT` of the requests that write", Value: 10},
+			&cli.IntFlag{Name: "replicas", Aliases: []string{"copies"}, Usage: "`NUMBER` of replicas of each group", Value: 3},
+			&cli.StringFlag{Name: "ram", Usage: "`SIZE` of a node's memory", Value: "16GiB"},
+			&cli.IntFlag{Name: "cores", Usage: "`NUMBER` of CPU cores per node", Value: 4},
+			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes that you have"},
+			console.OutputFlag("text"),
+		},
+		Action: con.Action(0, 0, planCluster),
+	}
+}
+
+// load is what a cluster is to carry.
+type load struct {
+	data, value, key float64 // bytes
+	rate, writes     float64 // requests/s, and the share of writes
+	copies           float64
+	ram, cores       float64 // of a node
+}
+
+// Measured figures.
+const (
+	writeTime   = 14e-6      // CPU seconds of all nodes for a write, with 16 groups
+	readTime    = 5e-6       // for a read
+	logShare    = 1.2        // bytes in the log per byte written
+	diskSpeed   = 200 << 20  // bytes/s that a disk should write at most
+	linkSpeed   = 1000 << 20 // bytes/s of a network of 10 Gbit/s
+	busy        = 0.5        // share of the processors that should be used at most
+	otherMemory = 1 << 30    // for the operating system
+	groupBytes  = 4 << 30    // of the largest group that is restored in seconds
+)
+
+// needs is how much of a resource a load takes.
+type needs struct {
+	Name    string  `json:"name"`
+	Needs   float64 `json:"needs"`    // of all nodes together
+	PerNode float64 `json:"per_node"` // what a node has
+	Nodes   int     `json:"nodes"`
+	unit    func(float64) string
+}
+
+type planDocument struct {
+	Nodes     int     `json:"nodes"`
+	Limit     string  `json:"limit"` // the resource that needs so many
+	Groups    int     `json:"groups"`
+	MaxBytes  int64   `json:"max_bytes"`
+	Memory    int64   `json:"memory"` // the flag of the nodes
+	Resources []needs `json:"resources"`
+}
+
+// plan computes what a load needs.
+func (l load) plan() planDocument {
+	records := l.data / (l.key + l.value)
+	written := l.rate * l.writes * (l.key + l.value)
+	logical := records * (l.key + l.value + 64)
+	groups := max(4, math.Ceil(logical*1.25/groupBytes))
+	memory := int64(min(max(l.ram-otherMemory, l.ram*3/4), placement.MaxCapacity)) >> 20 << 20
+	room := max(float64(sizing.Divide(memory, 0).Room())-logical/groups, 0) // a node that receives a group holds it twice for a moment
+	doc := planDocument{Memory: memory, Resources: []needs{
+		{Name: "memory", Needs: logical * l.copies, PerNode: room * placement.Fullest / 100, unit: console.FormatBytes},
+		{Name: "processors", Needs: l.rate * (l.writes*writeTime + (1-l.writes)*readTime), PerNode: l.cores * busy, unit: func(x float64) string { return fmt.Sprintf("%.1f", x) }},
+		{Name: "disk", Needs: written * l.copies * logShare, PerNode: diskSpeed, unit: speedText},
+		{Name: "network", Needs: written*l.copies + l.rate*(1-l.writes)*(l.key+l.value), PerNode: linkSpeed, unit: speedText},
+	}}
+	for i := range doc.Resources {
+		r := &doc.Resources[i]
+		if r.Nodes = math.MaxInt32; r.PerNode > 0 {
+			r.Nodes = int(min(math.Ceil(r.Needs/r.PerNode), math.MaxInt32))
+		}
+		if r.Nodes > doc.Nodes {
+			doc.Nodes, doc.Limit = r.Nodes, r.Name
+		}
+	}
+	if least := int(l.copies); doc.Nodes < least {
+		doc.Nodes, doc.Limit = least, "copies"
+	}
+	doc.Groups = int(max(groups, float64(min(doc.Nodes, placement.MaxGroups))))
+	doc.MaxBytes = int64(math.Ceil(logical*1.25/float64(doc.Groups)/(1<<20))) << 20
+	return doc
+}
+
+func speedText(x float64) string { return console.FormatBytes(x) + "/s" }
+
+func planCluster(_ context.Context, cmd *console.Invocation, _ []string) error {
+	l := load{
+		data: amount(&cmd.Flags, "data"), value: amount(&cmd.Flags, "value-size"), key: amount(&cmd.Flags, "key-size"), rate: amount(&cmd.Flags, "rps"),
+		writes: float64(cmd.Int("writes", 0, 100)) / 100, copies: float64(cmd.Int("replicas", 1, placement.MaxReplicas)),
+		ram: amount(&cmd.Flags, "ram"), cores: float64(cmd.Int("cores", 1, 1024)),
+	}
+	have := cmd.Int("nodes", 0, 1<<20)
+	if cmd.UsageErr != nil {
+		return cmd.UsageErr
+	}
+	doc := l.plan()
+	if cmd.JSON {
+		if err := cmd.PrintJSON(doc); err != nil {
+			return err
+		}
+	} else {
+		fmt.Fprintf(cmd.Stdout, "%d nodes: %s is the limit\n\n", doc.Nodes, doc.Limit)
+		t := console.NewTable(cmd.Stdout)
+		fmt.Fprintln(t, "RESOURCE\tNEEDS\tA NODE HAS\tNODES")
+		for _, r := range doc.Resources {
+			fmt.Fprintf(t, "%s\t%s\t%s\t%d\n", r.Name, r.unit(r.Needs), r.unit(r.PerNode), r.Nodes)
+		}
+		if err := t.Flush(); err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.Stdout, "\nStart the nodes with --groups %d --memory %s.\n", doc.Groups, placement.FormatSize(doc.Memory))
+	}
+	switch {
+	case doc.Nodes > placement.MaxNodes:
+		cmd.Note("ringraft: a cluster has at most %d nodes", placement.MaxNodes)
+		return console.ExitStatus(console.ExitCondition)
+	case have > 0 && have < doc.Nodes:
+		cmd.Note("ringraft: %d nodes are too few", have)
+		return console.ExitStatus(console.ExitCondition)
+	}
+	return nil
+}
+
+var amountForm = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?)([kKMGT]?)(i?)B?$`)
+
+// amount returns the value of a flag such as 1TB, 32GiB or 100k.
+func amount(f *console.Flags, name string) float64 {
+	parts := amountForm.FindStringSubmatch(f.CLI.String(name))
+	if parts == nil {
+		f.Reject(console.Usagef("--%s is %q; it must be a number such as 100k, 1TB or 32GiB", name, f.CLI.String(name)))
+		return 1
+	}
+	base := 1000.0
+	if parts[3] != "" {
+		base = 1024
+	}
+	n, _ := strconv.ParseFloat(parts[1], 64) // the form allows only numbers
+	n *= math.Pow(base, float64(strings.Index(" KMGT", strings.ToUpper(parts[2] + " ")[:1])))
+	if n < 1 {
+		f.Reject(console.Usagef("--%s is %q; it must be at least 1", name, f.CLI.String(name)))
+	}
+	return n
+}

@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+)
+
+func TestPlanNamesTheResourceThatBinds(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"--data 1TB --value-size 1KB --rps 100k --ram 32GiB":                "memory",
+		"--data 1GB --value-size 100 --rps 3M --cores 2 --ram 64GiB":        "processors",
+		"--data 1GB --value-size 64KiB --rps 200k --writes 100 --ram 64GiB": "disk",
+		"--data 1GB --rps 1k": "copies",
+		"--data 1GB --value-size 10KB --rps 900k --writes 0 --cores 512": "network",
+	} {
+		var doc planDocument
+		clitest.Invocation{}.Run(t, append([]string{"cluster", "plan", "-o", "json"}, strings.Fields(args)...)...).Parse(t, &doc)
+		if doc.Limit != want || doc.Nodes < 3 || doc.Groups < 4 || doc.MaxBytes < 1<<20 {
+			t.Errorf("%s: %+v; want %s to be the limit", args, doc, want)
+		}
+	}
+	if o := (clitest.Invocation{}).Run(t, strings.Fields("cluster plan --nodes 50 --data 1TB --value-size 1KB --rps 100k --ram 32GiB")...); o.Code != console.ExitCondition || !strings.Contains(o.Err, "50 nodes are too few") {
+		t.Errorf("50 nodes for 1 TB: %+v", o)
+	}
+	for args, field := range map[string]string{"--data x": "--data", "--ram 0": "--ram", "--writes 101": "--writes", "--replicas 9": "--replicas", "--rps -1": "--rps"} {
+		clitest.Invocation{}.Run(t, append([]string{"cluster", "plan"}, strings.Fields(args)...)...).Check(t, console.ExitUsage, "", field)
+	}
+}
+
+// TestScaleDocumentHasWhatThePlanPrints for its example.
+func TestScaleDocumentHasWhatThePlanPrints(t *testing.T) {
+	t.Parallel()
+	const args = "cluster plan --data 1TB --value-size 1KB --rps 100k --ram 32GiB"
+	doc, err := os.ReadFile("../../../../docs/scale.md")
+	if want := "$ ringraft " + args + "\n" + (clitest.Invocation{}).Run(t, strings.Fields(args)...).Out + "```"; err != nil || !strings.Contains(string(doc), want) {
+		t.Errorf("docs/scale.md lacks this, %v:\n%s", err, want)
+	}
+	for ram, nodes := range map[string]string{"64GiB": "87 with 64 GiB", "128GiB": "41 with 128 GiB", "256GiB": "20 with 256 GiB"} {
+		printed, _, _ := strings.Cut((clitest.Invocation{}).Run(t, append(strings.Fields(args), "--ram", ram)...).Out, " ")
+		if !strings.HasPrefix(nodes, printed+" ") || !strings.Contains(string(doc), nodes) {
+			t.Errorf("with %s it takes %s nodes; docs/scale.md should say so", ram, printed)
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
+)
+
+func ruleCommand(con *console.Console) *cli.Command {
+	flags := func(more ...cli.Flag) []cli.Flag {
+		return console.WithClientFlags(append(more,
+			&cli.StringFlag{Name: "db", Usage: "the Redis database `N` of the prefix; without a prefix, all of it"},
+			&cli.BoolFlag{Name: "force", Usage: "go ahead even if existing keys exceed a quota"},
+		)...)
+	}
+	return &cli.Command{
+		Name:  "rule",
+		Usage: "give a key prefix its own eviction policy and quota",
+		Description: `A key follows the rule with the longest matching prefix in its database. Other keys follow the
+setting maxmemory-policy. A cluster can have 256 rules. Needs feature level 42.
+
+Examples:
+  ringraft rule set cache: --evict lru --max-bytes 64MiB
+  ringraft rule set bull: --evict never --no-flush
+  ringraft rule list`,
+		Subcommands: []*cli.Command{
+			{
+				Name: "set", Usage: "add or change a rule", ArgsUsage: "[PREFIX]",
+				Description: `The rule also applies to existing keys. Options that you leave out keep their values.
+A prefix at its quota evicts its own keys. If it cannot, its writes fail with OOM.
+
+Examples:
+  ringraft rule set cache: --evict lru --max-bytes 64MiB
+  ringraft rule set --db 2 --evict never --no-flush
+  ringraft rule set bull: --no-flush=false`,
+				Flags: flags(
+					&cli.StringFlag{Name: "evict", Usage: "`POLICY`: lru, lfu, ttl, never, default, or a value of maxmemory-policy"},
+					&cli.StringFlag{Name: "max-bytes", Usage: "the quota, a `SIZE` such as 4GiB, or 0 for none"},
+					&cli.BoolFlag{Name: "no-flush", Usage: "keep the keys in FLUSHALL and FLUSHDB"},
+				),
+				Action: con.Action(0, 1, setRule),
+			},
+			{
+				Name: "list", Usage: "show the rules and their usage",
+				Description: `The last row has the keys without a rule. Hits, misses and evictions count from the start of each node.
+
+JSON: {"prefix","default","evict","max_bytes","no_flush","keys","bytes","hits","misses","evicted"}
+for each row.
+
+Examples:
+  ringraft rule list`,
+				Flags: console.ClientFlags(), Action: con.ConnectedAction(0, 0, listRules),
+			},
+			{
+				Name: "remove", Usage: "remove a rule, and keep its keys", ArgsUsage: "[PREFIX]",
+				Description: `The keys then follow the rule with the next shorter prefix, or maxmemory-policy.
+
+Examples:
+  ringraft rule remove cache:`,
+				Flags: flags(), Action: con.Action(0, 1, removeRule),
+			},
+		},
+	}
+}
+
+// rulePrefix returns the prefix that the argument and --db name.
+func rulePrefix(cmd *console.Invocation, args []string) string {
+	prefix := strings.Join(args, "")
+	if !cmd.CLI.IsSet("db") {
+		if prefix == "" {
+			cmd.Reject(console.Usagef("name a PREFIX, or a database with --db"))
+		}
+		return prefix
+	}
+	db := cmd.ParseInt("--db", cmd.CLI.String("db"))
+	if db < 0 || db >= int64(database.Count) {
+		cmd.Reject(console.Usagef("--db is %d; it must be between 0 and %d", db, database.Count-1))
+	}
+	return string(database.Prefix(int(db))) + prefix
+}
+
+// withRuleFlags returns r with the options that the command line has.
+func withRuleFlags(cmd *console.Invocation, r rule.Rule) rule.Rule {
+	if evict := cmd.CLI.String("evict"); evict == "default" {
+		r.Evict = ""
+	} else if cmd.CLI.IsSet("evict") {
+		policy, err := rule.ParsePolicy(evict)
+		if r.Evict = policy.String(); err != nil {
+			cmd.Reject(console.Usagef("--evict: %w, or lru, lfu, ttl, never, default", err))
+		}
+	}
+	if cmd.CLI.IsSet("max-bytes") {
+		var err error
+		if r.MaxBytes, err = placement.ParseSize(cmd.CLI.String("max-bytes")); err != nil {
+			cmd.Reject(console.Usagef("--max-bytes: %w", err))
+		}
+	}
+	if cmd.CLI.IsSet("no-flush") {
+		r.NoFlush = cmd.CLI.Bool("no-flush")
+	}
+	return r
+}
+
+func setRule(ctx context.Context, cmd *console.Invocation, args []string) error {
+	r, force := withRuleFlags(cmd, rule.Rule{Prefix: rulePrefix(cmd, args)}), cmd.CLI.Bool("force")
+	if strings.HasSuffix(r.Prefix, "*") && !force {
+		cmd.Reject(console.Usagef("PREFIX is not a pattern: leave out the *, or use --force if your keys contain it"))
+	}
+	if err := cmd.Connect(); err != nil {
+		return err
+	}
+	m, err := cmd.Client.Map(ctx)
+	if old, known := m.Rule(r.Prefix); known {
+		r = withRuleFlags(cmd, old)
+	}
+	if err == nil {
+		err = cmd.Client.SetRule(ctx, r, force)
+	}
+	if err != nil {
+		return fmt.Errorf("setting the rule for %s: %w", console.Quoted(r.Prefix), err)
+	}
+	cmd.Note("rule for %s: %s", console.Quoted(r.Prefix), placement.FormatRule(r))
+	return nil
+}
+
+func removeRule(ctx context.Context, cmd *console.Invocation, args []string) error {
+	prefix := rulePrefix(cmd, args)
+	if err := cmd.Connect(); err != nil {
+		return err
+	}
+	existed, err := cmd.Client.RemoveRule(ctx, prefix, cmd.CLI.Bool("force"))
+	if err == nil && !existed {
+		err = client.ErrNotFound
+	}
+	return console.Wrapf(err, "removing the rule for %s", console.Quoted(prefix))
+}
+
+type ruleDocument struct {
+	Prefix   string `json:"prefix"`
+	Default  bool   `json:"default"`
+	Evict    string `json:"evict"`
+	MaxBytes int64  `json:"max_bytes"`
+	NoFlush  bool   `json:"no_flush"`
+	rule.Usage
+}
+
+func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	m, nodes, err := Survey(ctx, cmd.Client)
+	if err != nil {
+		return fmt.Errorf("listing the rules: %w", err)
+	}
+	if op.ApplyingRules(nodes) {
+		cmd.Note("the rules are still being applied to existing keys, so the counts are incomplete")
+	}
+	all := func(yield func(rule.Status, error) bool) {
+		for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
+			if !yield(s, nil) {
+				return
+			}
+		}
+	}
+	doc := func(s rule.Status) any {
+		return ruleDocument{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.Usage}
+	}
+	return console.PrintEach(cmd, "listing the rules", all, doc, "PREFIX\tEVICT\tQUOTA\tFLUSH\tKEYS\tBYTES\tHITS\tMISSES\tEVICTED", ruleRow)
+}
+
+func ruleRow(s rule.Status) string {
+	prefix, quota, flush := console.Escape(s.Prefix), "-", "yes"
+	switch {
+	case s.Default:
+		prefix = "(no rule)"
+	case s.Prefix == "":
+		prefix = "(database 0)"
+	}
+	if s.MaxBytes != 0 {
+		quota = console.FormatBytes(float64(s.MaxBytes))
+	}
+	if s.NoFlush {
+		flush = "no"
+	}
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%d\t%d\t%d", prefix, s.Evict, quota, flush, s.Keys, console.FormatBytes(float64(s.Bytes)), s.Hits, s.Misses, s.Evicted)
+}

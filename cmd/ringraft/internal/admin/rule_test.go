@@ -1,0 +1,97 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+)
+
+// listedRules waits until the counts are complete.
+func listedRules(t *testing.T, s *clitest.Shell) (all []ruleDocument) {
+	t.Helper()
+	o := s.Run(t, "rule", "list", "-o", "json")
+	for strings.Contains(o.Err, "incomplete") {
+		o = s.Run(t, "rule", "list", "-o", "json")
+	}
+	for line := range strings.Lines(o.Out) {
+		var doc ruleDocument
+		if err := json.Unmarshal([]byte(line), &doc); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, doc)
+	}
+	return all
+}
+
+func importKilos(t *testing.T, s *clitest.Shell, prefix string, n int) {
+	t.Helper()
+	var records strings.Builder
+	for i := range n {
+		fmt.Fprintf(&records, "{\"key\":\"%s%d\",\"value\":\"%01000d\"}\n", prefix, i, i)
+	}
+	if o := s.RunWith(t, records.String(), "import", "-"); o.Code != console.ExitDone {
+		t.Fatalf("import: %+v", o)
+	}
+}
+
+func TestRulesThatWouldEvictNeedForce(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	importKilos(t, s, "cache:page:", 2000)
+	for line, want := range map[string]string{
+		"cache: --evict lru --max-bytes 1MiB": "evicted at once", "cache: --evict never --max-bytes 1MiB": "would fail at once",
+		"cache: --evict fifo": "not a policy", "cache: --max-bytes 1PiB": "above the cluster's memory", "cache: --max-bytes much": "not a size",
+		"cache:* --no-flush": "not a pattern", "--db 16": "between 0 and 15", "--no-flush": "name a PREFIX",
+	} {
+		s.Run(t, strings.Fields("rule set "+line)...).Check(t, console.ExitUsage, "", want)
+	}
+	s.Run(t, "rule", "remove", "cache:").Check(t, console.ExitNotFound, "", "cache:")
+	s.Run(t, "rule", "set", "cache:page:", "--no-flush").Check(t, console.ExitDone, "", "no flush")
+	s.Run(t, "rule", "set", "cache:page:", "--evict", "never").Check(t, console.ExitDone, "", "noeviction, no flush")
+	s.Run(t, "rule", "set", "cache:", "--max-bytes", "1MiB").Check(t, console.ExitDone, "", "quota 1MiB")
+	s.Run(t, "rule", "remove", "cache:page:").Check(t, console.ExitUsage, "", "evicted at once")
+	s.Run(t, "get", "cache:page:1")
+	s.Run(t, "get", "cache:other")
+	if got := listedRules(t, s); len(got) != 3 || got[0].Keys != 0 || got[0].Misses != 1 || got[1].Keys != 2000 || got[1].Hits != 1 {
+		t.Fatalf("got %+v, want all keys under the longer prefix", got)
+	}
+	s.Run(t, "rule", "remove", "cache:page:", "--force").Check(t, console.ExitDone, "", "")
+	got := listedRules(t, s)[0]
+	for got.Bytes > 1<<20 {
+		got = listedRules(t, s)[0]
+	}
+	if got.Keys < 960 || got.Keys+int64(got.Evicted) != 2000 {
+		t.Errorf("got %+v, want a full quota, and the other keys evicted", got)
+	}
+}
+
+func TestRulesSurviveSplitsAndRestores(t *testing.T) {
+	t.Parallel()
+	s, other, file := clitest.NewShell(t), clitest.NewShell(t), filepath.Join(t.TempDir(), "backup")
+	s.Run(t, "rule", "set", "--db", "3", "--evict", "lru", "--max-bytes", "4MiB", "--no-flush").Check(t, console.ExitDone, "", "@db3:")
+	s.Run(t, "cluster", "config", "set", "maxmemory-policy", "noeviction")
+	importKilos(t, s, "@db3:", 3000) // over half of the quota, so that a split could evict
+	want := listedRules(t, s)
+	for _, line := range []string{"cluster groups 5", "cluster watch --until-settled", "snapshot save " + file} {
+		if o := s.Run(t, strings.Fields(line)...); o.Code != console.ExitDone {
+			t.Fatalf("%s: %+v", line, o)
+		}
+	}
+	other.Run(t, "snapshot", "restore", file).Check(t, console.ExitDone, "3000 records restored\n", "")
+	if got := listedRules(t, other); len(got) != 2 || got[0] != want[0] || got[1].Evict != "noeviction" {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	importKilos(t, s, "@db3:more", 3000)
+	got := listedRules(t, s)[0]
+	for got.Bytes > 4<<20 { // until the groups have their new shares
+		got = listedRules(t, s)[0]
+	}
+	if got.Bytes < 4000<<10 {
+		t.Errorf("got %+v after the splits, want a full quota", got)
+	}
+}

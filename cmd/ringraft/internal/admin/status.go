@@ -1,0 +1,231 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard"
+)
+
+func clusterStatusCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "status",
+		Usage: "print the state of nodes, groups and replicas",
+		Description: `The first line gives the cluster's health, what to do, and what happens next. A line follows for
+each replica that moves.
+
+Exit codes:
+  0  healthy
+  5  unavailable: a group takes no writes, or no node answers
+  7  degraded: all requests are served, but something needs attention
+
+JSON:
+  {"state","summary","problems":[...],"cluster_id","epoch","risk",
+   "nodes":[{"id","native","peer","redis","state","zone","version",
+     "used_bytes","limit_bytes"}],
+   "memory":{"used_bytes","limit_bytes","available_bytes","automatic",
+     "evicted_without_ttl","notes":[...]},
+   "groups":[{"id","leader","term","keys","bytes","sessions","session_bytes",
+     "locks","replicas":[{"node","role","applied","lag",
+       "memory_used","memory_held","reason"}]}],
+   "meta":{...},
+   "changes":[{"group","what","from","to","nodes","why","step",
+     "sent_bytes","total_bytes","left_ms"}]}
+
+  risk           what acknowledged writes do not survive, if the setting durability is not disk
+  memory         logical bytes of all records, without their copies
+  automatic      whether the limit follows from the nodes' memory
+  leader         "" if the group has none
+  session_bytes  the part of bytes for clients' sessions and their answers
+  locks          keys that transactions have locked
+  role           leader, follower, reader (has no vote), candidate, starting, quarantined, outdated or down
+  lag            log entries behind the commit index
+  memory_used    bytes of memory that the records take
+  memory_held    bytes of memory that are reserved for them
+  meta           the group that owns the cluster map
+  changes        what moves now: replicas or, with nodes, slots to a new group
+  what           reader, or vote: the old replica stays as a reader
+  total_bytes    of the snapshot that is being sent, or 0
+  left_ms        until it has arrived, or 0 if that is not known
+
+Examples:
+  ringraft cluster status
+  ringraft cluster status -o json`,
+		Flags:  console.ClientFlags(),
+		Action: con.Action(0, 0, printStatus),
+	}
+}
+
+func clusterHealthCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "health",
+		Usage: "print the cluster's health in one line",
+		Description: `Prints the first line of cluster status, and has its exit codes: 0 healthy, 5 unavailable,
+7 degraded.
+
+Examples:
+  ringraft cluster health || page-somebody`,
+		Flags: console.ClientFlags(),
+		Action: con.Action(0, 0, func(ctx context.Context, cmd *console.Invocation, _ []string) error {
+			doc, err := diagnosed(ctx, cmd)
+			if err != nil {
+				return err
+			}
+			return errors.Join(cmd.Show(map[string]any{"state": doc.State, "summary": doc.Summary}, doc.Summary), codeOf(doc))
+		}),
+	}
+}
+
+// codeOf returns the exit code for a status, or nil if the cluster is healthy.
+func codeOf(doc StatusDocument) error {
+	switch doc.State {
+	case shard.Degraded:
+		return console.ExitStatus(console.ExitDegraded)
+	case shard.Unavailable:
+		return console.ExitStatus(console.ExitUnavailable)
+	}
+	return nil
+}
+
+func printStatus(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	doc, err := diagnosed(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	if cmd.JSON {
+		err = cmd.PrintJSON(doc)
+	} else {
+		err = writeStatus(cmd.Stdout, doc)
+	}
+	return errors.Join(err, codeOf(doc))
+}
+
+// diagnosed returns the status of the cluster. If no node answers, that is a status, too.
+func diagnosed(ctx context.Context, cmd *console.Invocation) (StatusDocument, error) {
+	var err error
+	var doc StatusDocument
+	if cmd.Client == nil {
+		err = cmd.Connect()
+	}
+	if err == nil {
+		doc, err = ClusterStatus(ctx, cmd.Client)
+	}
+	if errors.Is(err, client.ErrUnavailable) {
+		why := strings.TrimPrefix(err.Error(), shard.Unavailable+": ")
+		doc, err = newVerdict(shard.Unavailable, shard.Unavailable+": "+why), nil
+		doc.Problems = []string{why}
+	}
+	return doc, console.Wrapf(err, "asking for the status")
+}
+
+// ClusterStatus fetches what "cluster status" prints.
+func ClusterStatus(ctx context.Context, cl *client.Client) (StatusDocument, error) {
+	m, nodes, err := Survey(ctx, cl)
+	if err != nil {
+		return StatusDocument{}, err
+	}
+	return NewStatusDocument(m, nodes), nil
+}
+
+// Survey asks the cluster for its nodes' view of their replicas, and then for its map.
+func Survey(ctx context.Context, cl *client.Client) (m placement.Map, nodes []op.NodeStatus, err error) {
+	if nodes, err = cl.Status(ctx); err == nil {
+		m, err = cl.Map(ctx)
+	}
+	return m, nodes, err
+}
+
+func writeStatus(w io.Writer, doc StatusDocument) error {
+	fmt.Fprintln(w, doc.Summary)
+	if doc.ClusterID == "" {
+		return nil
+	}
+	for _, p := range doc.Problems[min(1, len(doc.Problems)):] {
+		fmt.Fprintln(w, "also:", p)
+	}
+	for _, c := range doc.Changes {
+		fmt.Fprintln(w, "now:", c)
+	}
+	fmt.Fprintf(w, "cluster %s  epoch %d\n", doc.ClusterID, doc.Epoch)
+	if doc.Risk != "" {
+		fmt.Fprintln(w, doc.Risk)
+	}
+	if doc.Memory != nil {
+		doc.Memory.write(w)
+	}
+	fmt.Fprintln(w)
+	if err := writeNodes(w, doc.Nodes); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	t := console.NewTable(w)
+	fmt.Fprintln(t, "GROUP\tLEADER\tTERM\tKEYS\tBYTES\tREPLICA\tROLE\tAPPLIED\tLAG")
+	writeGroup(t, "meta", doc.Meta)
+	for _, g := range doc.Groups {
+		writeGroup(t, fmt.Sprint(g.ID), g)
+	}
+	return t.Flush()
+}
+
+// writeGroup writes a line per replica; what is the group's stands in the first.
+func writeGroup(w io.Writer, name string, g groupStatus) {
+	head := fmt.Sprintf("%s\t%s\t%d\t%d\t%d", name, cmp.Or(g.Leader, "none"), g.Term, g.Keys, g.Bytes)
+	for _, r := range g.Replicas {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\n", head, r.Node, r.Role, r.Applied, r.Lag)
+		head = "\t\t\t\t"
+	}
+}
+
+func clusterMembersCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "members",
+		Usage: "print the nodes and their addresses",
+		Description: `JSON: {"nodes":[{"id","native","peer","redis","state","zone","version"}]}. state is up, draining, full,
+slow, down, leaving or lost.
+
+Examples:
+  ringraft cluster members`,
+		Flags:  console.ClientFlags(),
+		Action: con.ConnectedAction(0, 0, printMembers),
+	}
+}
+
+func printMembers(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	doc, err := ClusterStatus(ctx, cmd.Client)
+	if err != nil {
+		return fmt.Errorf("asking for the members: %w", err)
+	}
+	if cmd.JSON {
+		return cmd.PrintJSON(map[string]any{"nodes": doc.Nodes})
+	}
+	return writeNodes(cmd.Stdout, doc.Nodes)
+}
+
+// writeNodes prints a table of nodes, with their zones if they have some.
+func writeNodes(w io.Writer, nodes []nodeStatus) error {
+	t := console.NewTable(w)
+	zoned := slices.ContainsFunc(nodes, func(n nodeStatus) bool { return n.Zone != "" })
+	line := func(id, state, native, peer, zone, version string) {
+		cells := []string{id, state, native, peer}
+		if zoned {
+			cells = append(cells, zone)
+		}
+		fmt.Fprintln(t, strings.Join(append(cells, version), "\t"))
+	}
+	line("NODE", "STATE", "NATIVE", "PEER", "ZONE", "VERSION")
+	for _, n := range nodes {
+		line(n.ID, n.State, n.Native, n.Peer, n.Zone, n.Version)
+	}
+	return t.Flush()
+}

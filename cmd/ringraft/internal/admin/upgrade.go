@@ -1,0 +1,123 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+func clusterUpgradeCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "upgrade",
+		Usage: "enable the features of a new version",
+		Description: `Raises the feature level of the cluster to the newest that all nodes know, and prints it.
+Every node must answer.
+
+This cannot be undone: older versions no longer start. Until the upgrade, any node can be
+downgraded.
+
+Exit codes: 2 the level would not rise, 5 a node does not answer.
+
+Examples:
+  ringraft cluster upgrade-check
+  ringraft cluster upgrade`,
+		Flags:  console.ClientFlags(),
+		Action: con.ConnectedAction(0, 0, upgrade),
+	}
+}
+
+func upgrade(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	level, err := cmd.Client.Upgrade(ctx)
+	if err != nil {
+		return fmt.Errorf("upgrading the cluster: %w", err)
+	}
+	return cmd.Show(map[string]uint64{"feature_level": level}, fmt.Sprintf("feature level %d", level))
+}
+
+func clusterUpgradeCheckCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "upgrade-check",
+		Usage: "check whether an upgrade is possible",
+		Description: `Changes nothing. The first line says what to do next. The level of a node is the newest
+that its version knows.
+
+JSON: {"summary","ready","feature_level","nodes":[{"id","state","version","feature_level"}]}.
+
+Examples:
+  ringraft cluster upgrade-check`,
+		Flags:  console.ClientFlags(),
+		Action: con.ConnectedAction(0, 0, checkUpgrade),
+	}
+}
+
+// upgradeDocument is what cluster upgrade-check prints in JSON.
+type upgradeDocument struct {
+	Summary string        `json:"summary"`
+	Ready   bool          `json:"ready"`         // cluster upgrade would be done
+	Level   uint64        `json:"feature_level"` // of the cluster
+	Nodes   []nodeVersion `json:"nodes"`
+}
+
+type nodeVersion struct {
+	ID      string `json:"id"`
+	State   string `json:"state"`
+	Version string `json:"version,omitempty"`       // "" if the node does not answer, or is older than feature levels
+	Level   uint64 `json:"feature_level,omitempty"` // the newest that the node knows
+}
+
+func checkUpgrade(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	m, nodes, err := Survey(ctx, cmd.Client)
+	if err != nil {
+		return fmt.Errorf("asking for the nodes' versions: %w", err)
+	}
+	doc := newUpgradeDocument(m, nodes)
+	if cmd.JSON {
+		return cmd.PrintJSON(doc)
+	}
+	fmt.Fprintf(cmd.Stdout, "%s\n\n", doc.Summary)
+	t := console.NewTable(cmd.Stdout)
+	fmt.Fprintln(t, "NODE\tSTATE\tVERSION\tLEVEL")
+	for _, n := range doc.Nodes {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\n", n.ID, n.State, n.Version, n.Level)
+	}
+	return t.Flush()
+}
+
+func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument {
+	doc := upgradeDocument{Level: m.FeatureLevel}
+	var silent, old []string
+	newest, common := m.FeatureLevel, uint64(math.MaxUint64) // that some node knows, and that all know
+	for _, n := range nodes {
+		v := nodeVersion{ID: n.Node, State: n.State, Version: n.Version, Level: n.Features}
+		if n.State == down {
+			silent = append(silent, n.Node)
+		} else {
+			v.Level = max(v.Level, op.FirstFeatures)
+			newest, common = max(newest, v.Level), min(common, v.Level)
+			if v.Level <= m.FeatureLevel {
+				old = append(old, n.Node)
+			}
+		}
+		doc.Nodes = append(doc.Nodes, v)
+	}
+	doc.Summary = fmt.Sprintf("feature level %d: ", m.FeatureLevel)
+	switch {
+	case len(silent) > 0:
+		doc.Summary += "start " + strings.Join(silent, ", ") + ", whose version is not known"
+	case newest == m.FeatureLevel:
+		doc.Summary += "the newest that the nodes know, nothing to do"
+	case len(old) > 0:
+		doc.Summary += "update " + strings.Join(old, ", ") + " to the version of the others"
+	default:
+		doc.Ready = true
+		doc.Summary += fmt.Sprintf("all nodes know level %d; ringraft cluster upgrade raises it, and this cannot be undone", common)
+	}
+	return doc
+}

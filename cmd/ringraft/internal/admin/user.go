@@ -1,0 +1,236 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+func userCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "user",
+		Usage: "manage users and permissions",
+		Description: `As long as a cluster has no users, anyone who reaches a port may do everything. The first user
+must be an administrator. From then on, everybody must log in.
+
+Commands take the name from --user or $RINGRAFT_USER, and the secret from $RINGRAFT_SECRET.
+
+Examples:
+  ringraft user add ops --may admin
+  ringraft user add shop --writes shop: --reads prices: --may scan
+  ringraft user list`,
+		Subcommands: []*cli.Command{
+			{
+				Name: "add", Usage: "add a user, and print a new secret", ArgsUsage: "NAME",
+				Description: `The secret is printed once. The cluster keeps only its hash.
+
+Examples:
+  ringraft user add shop --writes shop: --reads prices:,news: --may scan
+  ringraft user add batch --reads shop: --max-connections 20 --max-rate 500`,
+				Flags: console.WithClientFlags(rightsFlags()...), Action: con.ConnectedAction(1, 1, addUser),
+			},
+			{
+				Name: "set", Usage: "change what a user may do", ArgsUsage: "NAME",
+				Description: `The given rights and limits replace all that the user had. The secrets stay. With --off, the user may do
+nothing and cannot log in. It takes effect at once, also on open connections.
+
+With --create, a new user gets no secret, and logs in with a certificate. So scripts can repeat
+the command.
+
+Examples:
+  ringraft user set shop --writes shop: --off
+  ringraft user set shop --writes shop: --create`,
+				Flags: console.WithClientFlags(append(rightsFlags(),
+					&cli.BoolFlag{Name: "off", Usage: "disable the user"},
+					&cli.BoolFlag{Name: "create", Usage: "add the user if there is none with this name"})...),
+				Action: con.ConnectedAction(1, 1, changeUser),
+			},
+			{
+				Name: "secret", Usage: "rotate a user's secret", ArgsUsage: "NAME",
+				Description: `The old secret stays valid, so that programs can change over one by one. A third secret revokes the
+first one. With --revoke, all older ones are revoked at once.
+
+Examples:
+  ringraft user secret shop`,
+				Flags:  console.WithClientFlags(&cli.BoolFlag{Name: "revoke", Usage: "revoke all older secrets"}),
+				Action: con.ConnectedAction(1, 1, renewSecret),
+			},
+			{
+				Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
+				Description: "Its open connections lose all permissions.\n\nExamples:\n  ringraft user remove shop",
+				Flags:       console.ClientFlags(),
+				Action: con.ConnectedAction(1, 1, func(ctx context.Context, cmd *console.Invocation, args []string) error {
+					return cmd.Client.SetUser(ctx, op.SetUser{Account: access.Account{Name: args[0]}, Remove: true})
+				}),
+			},
+			{
+				Name: "list", Usage: "list all users", Description: "Examples:\n  ringraft user list -o json",
+				Flags: console.ClientFlags(), Action: con.ConnectedAction(0, 0, listUsers),
+			},
+		},
+	}
+}
+
+func rightsFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "reads", Usage: "`PREFIXES` of keys, and of names of locks, that the user may read"},
+		&cli.StringFlag{Name: "writes", Usage: "`PREFIXES` that the user may read and write. * is all keys"},
+		&cli.StringFlag{Name: "may", Usage: "`ABILITIES`: scan, script, protect, admin"},
+		&cli.IntFlag{Name: "max-connections", Usage: "`NUMBER` of connections that the user may have to each node", DefaultText: "no limit"},
+		&cli.StringFlag{Name: "max-memory", Usage: "`SIZE` of the requests and answers that each node may hold for the user", Value: "0", DefaultText: "no limit"},
+		&cli.IntFlag{Name: "max-rate", Usage: "`NUMBER` of requests per second that the user may send to each node", DefaultText: "no limit"},
+		&cli.IntFlag{Name: "max-script-ms", Usage: "`NUMBER` of ms per second for which the user's scripts may use a processor of each node", DefaultText: "no limit"},
+	}
+}
+
+// account returns the user that the command line describes.
+func account(cmd *console.Invocation, name string) (a access.Account, err error) {
+	a.Name, a.Off = name, cmd.CLI.Bool("off")
+	a.Limits = access.Limits{Conns: cmd.CLI.Int("max-connections"), Memory: cmd.Size("max-memory"), Rate: cmd.CLI.Int("max-rate"), Scripts: cmd.CLI.Int("max-script-ms")}
+	if cmd.UsageErr != nil {
+		return a, cmd.UsageErr
+	}
+	for flag, writes := range map[string]bool{"reads": false, "writes": true} {
+		for _, prefix := range console.SplitList(cmd.CLI.String(flag)) {
+			if prefix == "" {
+				return a, console.Usagef("--%s has an empty prefix; write * for all keys", flag)
+			}
+			a.Grants = append(a.Grants, access.Grant{Prefix: strings.TrimSuffix(prefix, "*"), Read: true, Write: writes})
+		}
+	}
+	slices.SortFunc(a.Grants, func(a, b access.Grant) int { return strings.Compare(a.Prefix, b.Prefix) })
+	if a.May, err = access.ParseAbilities(console.SplitList(cmd.CLI.String("may"))); err != nil {
+		return a, console.Usagef("--may: %w", err)
+	}
+	return a, nil
+}
+
+func addUser(ctx context.Context, cmd *console.Invocation, args []string) error {
+	a, err := account(cmd, args[0])
+	if err != nil {
+		return err
+	}
+	return storeWithSecret(ctx, cmd, a.Name, func(old access.Account) (op.SetUser, error) {
+		if old.Name != "" {
+			return op.SetUser{}, fmt.Errorf("the user %s exists; see ringraft user set: %w", console.Quoted(a.Name), client.ErrConditionNotMet)
+		}
+		return op.SetUser{Account: a}, nil
+	})
+}
+
+func changeUser(ctx context.Context, cmd *console.Invocation, args []string) error {
+	a, err := account(cmd, args[0])
+	if err != nil {
+		return err
+	}
+	return cmd.Client.ChangeUser(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
+		if old.Name == "" && !cmd.CLI.Bool("create") {
+			return op.SetUser{}, noUser(a.Name)
+		}
+		return op.SetUser{Account: a}, nil
+	})
+}
+
+func renewSecret(ctx context.Context, cmd *console.Invocation, args []string) error {
+	return storeWithSecret(ctx, cmd, args[0], func(old access.Account) (op.SetUser, error) {
+		if old.Name == "" {
+			return op.SetUser{}, noUser(args[0])
+		}
+		return op.SetUser{Account: old, Revoke: cmd.CLI.Bool("revoke")}, nil
+	})
+}
+
+func noUser(name string) error {
+	return fmt.Errorf("the user %s: %w", console.Quoted(name), client.ErrNotFound)
+}
+
+// storeWithSecret makes a secret, which only this command knows, and prints it. It does so also if the outcome is unknown:
+// the secret may be the only one with which an administrator can log in.
+func storeWithSecret(ctx context.Context, cmd *console.Invocation, name string, change func(access.Account) (op.SetUser, error)) error {
+	text, kept := access.NewSecret()
+	err := cmd.Client.ChangeUser(ctx, name, func(old access.Account) (op.SetUser, error) {
+		o, err := change(old)
+		o.Account.Secrets, o.Account.NoPass = []access.Secret{kept}, false
+		return o, err
+	})
+	if err != nil && !errors.Is(err, client.ErrUnknownOutcome) {
+		return err
+	}
+	return errors.Join(err, cmd.Show(map[string]string{"user": name, "secret": text}, text))
+}
+
+func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	all, err := cmd.Client.Users(ctx)
+	if err != nil {
+		return fmt.Errorf("asking for the users: %w", err)
+	}
+	type user struct {
+		access.Account
+		May []string `json:"may,omitempty"`
+	}
+	users := make([]user, len(all))
+	for i, a := range all {
+		users[i] = user{a, a.May.Names()}
+	}
+	if cmd.JSON {
+		return cmd.PrintJSON(users)
+	}
+	if len(users) == 0 {
+		cmd.Note("there are no users: everybody may do everything")
+		return nil
+	}
+	t := console.NewTable(cmd.Stdout)
+	fmt.Fprintln(t, "USER\tMAY\tREADS\tWRITES\tLIMITS")
+	for _, u := range users {
+		name := u.Name
+		if u.Off {
+			name += " (off)"
+		}
+		if u.NoPass {
+			name += " (no secret)"
+		}
+		if len(u.Commands) > 0 {
+			u.May = []string{"only Redis: " + strings.Join(u.Commands, " ")}
+		}
+		reads, writes := prefixes(u.Grants, func(g access.Grant) bool { return g.Read }), prefixes(u.Grants, func(g access.Grant) bool { return g.Write })
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", name, strings.Join(u.May, ","), reads, writes, limitsText(u.Limits))
+	}
+	return t.Flush()
+}
+
+func limitsText(l access.Limits) string {
+	var all []string
+	if l.Conns > 0 {
+		all = append(all, fmt.Sprint(l.Conns, " connections"))
+	}
+	if l.Memory > 0 {
+		all = append(all, placement.FormatSize(l.Memory))
+	}
+	if l.Rate > 0 {
+		all = append(all, fmt.Sprint(l.Rate, "/s"))
+	}
+	if l.Scripts > 0 {
+		all = append(all, fmt.Sprint("scripts ", l.Scripts, " ms/s"))
+	}
+	return strings.Join(all, ", ")
+}
+
+func prefixes(grants []access.Grant, of func(access.Grant) bool) string {
+	var all []string
+	for _, g := range grants {
+		if of(g) {
+			all = append(all, console.Quoted(g.Prefix)+"*")
+		}
+	}
+	return strings.Join(all, " ")
+}

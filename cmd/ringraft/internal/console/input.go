@@ -1,0 +1,185 @@
+package console
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/textfile"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file reads a user's input: files, values and confirmations. Package textfile decodes the files.
+
+// EncodingFlag returns --encoding, for [Flags.Encoding].
+func EncodingFlag() cli.Flag {
+	return &cli.StringFlag{Name: "encoding", Usage: "`NAME` of the file's encoding, such as windows-1250", DefaultText: "UTF-8, UTF-16 or Windows-1252, detected"}
+}
+
+// SeparatorFlag returns --separator, for [Flags.Layout].
+func SeparatorFlag() cli.Flag {
+	return &cli.StringFlag{Name: "separator", Usage: "`CHARACTER` between the columns of CSV, or the word tab", DefaultText: "detected from the header"}
+}
+
+// ColumnsFlag returns --columns, for [Flags.Layout].
+func ColumnsFlag() cli.Flag {
+	return &cli.StringFlag{Name: "columns", Usage: "`NAME,…` of the columns, for CSV without a header"}
+}
+
+// FooterFlag returns --footer, for [Flags.Layout].
+func FooterFlag() cli.Flag {
+	return &cli.IntFlag{Name: "footer", Usage: "leave out the last `ROWS` rows of CSV, such as totals"}
+}
+
+// ShortRowsFlag returns --short-rows, for [Flags.Layout].
+func ShortRowsFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "short-rows", Usage: "cells that a row of CSV lacks at its end are empty"}
+}
+
+const (
+	FormatCSV  = "csv"
+	FormatJSON = "jsonl"
+)
+
+// FileFormat returns the format that --format or the file's name says, or "".
+func (f *Flags) FileFormat(path string) string {
+	formats := map[string]string{"csv": FormatCSV, "tsv": FormatCSV, "jsonl": FormatJSON, "json": FormatJSON, "ndjson": FormatJSON}
+	given := f.CLI.String("format")
+	if given == "" {
+		return formats[strings.ToLower(strings.TrimPrefix(filepath.Ext(path), "."))]
+	}
+	format := formats[strings.ToLower(given)]
+	if format == "" {
+		f.Reject(Usagef("--format is %q; it must be csv or jsonl", given))
+	}
+	return format
+}
+
+// Encoding returns --encoding, or "" if the encoding is to be detected.
+func (f *Flags) Encoding() string {
+	if err := textfile.CheckEncoding(f.CLI.String("encoding")); err != nil {
+		f.Reject(Usagef("%w", err))
+	}
+	return f.CLI.String("encoding")
+}
+
+// maxFooter bounds --footer, because so many rows wait in memory.
+const maxFooter = 100
+
+// Layout returns what the flags say about CSV.
+func (f *Flags) Layout() textfile.Layout {
+	layout := textfile.Layout{Footer: f.CLI.Int("footer"), ShortRows: f.CLI.Bool("short-rows"), MaxRow: recordfile.MaxLine}
+	if layout.Footer < 0 || layout.Footer > maxFooter {
+		f.Reject(Usagef("--footer is %d; it must be 0 to %d", layout.Footer, maxFooter))
+	}
+	if f.CLI.IsSet("columns") {
+		layout.Columns = strings.Split(f.CLI.String("columns"), ",")
+	}
+	switch text := f.CLI.String("separator"); {
+	case !f.CLI.IsSet("separator"):
+	case strings.EqualFold(text, "tab"), text == `\t`:
+		layout.Separator = '\t'
+	case utf8.RuneCountInString(text) != 1 || strings.ContainsAny(text, "\"\r\n\x00\ufffd"):
+		f.Reject(Usagef("--separator is %q; it must be one character, such as ; or the word tab", text))
+	default:
+		layout.Separator, _ = utf8.DecodeRuneInString(text)
+	}
+	return layout
+}
+
+// Value returns the value that the argument or --value-file names.
+func (cmd *Invocation) Value(args []string) ([]byte, error) {
+	path, inFile := cmd.CLI.String("value-file"), cmd.CLI.IsSet("value-file")
+	switch {
+	case inFile && len(args) > 0:
+		return nil, Usagef("both VALUE and --value-file are given")
+	case !inFile && len(args) == 0:
+		return nil, Usagef("the value is missing: give VALUE, - for standard input, or --value-file")
+	case !inFile && args[0] != "-":
+		return []byte(args[0]), nil
+	case !inFile:
+		path = "-"
+	}
+	in, _, err := cmd.OpenInput(path)
+	if err != nil {
+		return nil, fmt.Errorf("--value-file: %w", err)
+	}
+	defer in.Close()
+	name := path
+	if path == "-" {
+		name = "standard input"
+	}
+	value, err := io.ReadAll(io.LimitReader(in, op.MaxValueLimit+1)) // no more than any cluster takes
+	if err != nil {
+		return nil, fmt.Errorf("reading the value from %s: %w", name, err)
+	}
+	if len(value) > op.MaxValueLimit {
+		return nil, Usagef("the value in %s has more than %d bytes, the most that any cluster accepts", name, op.MaxValueLimit)
+	}
+	return value, nil
+}
+
+// Confirm asks a person to type a word.
+func (cmd *Invocation) Confirm(ctx context.Context, word string) error {
+	if cmd.CLI.String("confirm") == word {
+		return nil
+	}
+	fmt.Fprintf(cmd.Stderr, "This cannot be undone. Type %s to continue: ", word)
+	typed := make(chan string, 1)
+	go func() { // a read cannot be interrupted, so this may last until the process ends
+		line, _ := bufio.NewReader(cmd.Stdin).ReadString('\n') // an error comes with a shorter line
+		typed <- line
+	}()
+	select {
+	case <-ctx.Done():
+		return Usagef("nothing was changed: interrupted")
+	case line := <-typed:
+		if strings.TrimSpace(line) != word {
+			return Usagef("nothing was changed: the answer is not %s", word)
+		}
+		return nil
+	}
+}
+
+// OpenInput opens the file, or standard input for "-", and returns its size in
+// bytes, -1 if that is not known.
+func (con *Console) OpenInput(path string) (io.ReadCloser, int64, error) {
+	if path == "-" {
+		return io.NopCloser(con.Stdin), -1, nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, 0, err
+	}
+	stat, err := f.Stat()
+	switch {
+	case err != nil:
+		f.Close()
+		return nil, 0, err
+	case stat.Mode().IsRegular():
+		return f, stat.Size(), nil
+	}
+	return f, -1, nil
+}
+
+// ReadFile returns the content of a file, which may have at most limit bytes.
+func ReadFile(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, limit+1))
+	if err == nil && int64(len(text)) > limit {
+		err = fmt.Errorf("the file is longer than %d bytes", limit)
+	}
+	return text, err
+}

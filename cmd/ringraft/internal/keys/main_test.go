@@ -1,0 +1,13 @@
+package keys_test
+
+import (
+	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/keys"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/transfer"
+)
+
+func TestMain(m *testing.M) {
+	clitest.Main(m, keys.Commands, transfer.Commands)
+}

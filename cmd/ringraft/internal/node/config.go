@@ -1,0 +1,207 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/configfile"
+	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server"
+)
+
+// newServerConfig returns what the flags of a server say. Package server checks it.
+func newServerConfig(c *cli.Context) (server.Config, error) {
+	f := &console.Flags{CLI: c}
+	cfg := server.Config{
+		ID:              c.String("id"),
+		Data:            c.String("data"),
+		Native:          c.String("native"),
+		Peer:            c.String("peer"),
+		Redis:           c.String("resp"),
+		RedisOrder:      c.String("resp-order"),
+		RedisRead:       c.String("resp-read"),
+		HTTP:            c.String("http"),
+		Admin:           c.String("admin"),
+		HTTPOrigins:     console.SplitList(c.String("http-origins")),
+		HTTPHosts:       console.SplitList(c.String("http-hosts")),
+		AdvertiseNative: c.String("advertise-native"),
+		AdvertisePeer:   c.String("advertise-peer"),
+		AdvertiseRedis:  c.String("advertise-resp"),
+		LeaderPlacement: c.String("leader-placement"),
+		Groups:          c.Int("groups"),
+		Replicas:        c.Int("replicas"),
+		Certs:           c.String("certs"),
+		Insecure:        c.Bool("insecure"),
+		Zone:            c.String("zone"),
+		Init:            members(f),
+		Join:            console.SplitList(c.String("join")),
+		Log:             logKind(f),
+		MinFree:         f.Size("min-free"),
+		ClientMemory:    f.Size("client-memory"),
+		StopTimeout:     c.Duration("stop-timeout"),
+		Heartbeat:       c.Duration("heartbeat"),
+		StallAfter:      c.Duration("stall-after"),
+
+		RedisMode:         c.String("resp-mode"),
+		Sentinel:          c.String("sentinel"),
+		SentinelName:      c.String("sentinel-name"),
+		AdvertiseSentinel: c.String("advertise-sentinel"),
+		RequirePass:       c.String("requirepass"),
+		MaxMemory:         capacity(f, "maxmemory"),
+	}
+	single := !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join")
+	divideMemory(f, &cfg, single && cfg.MaxMemory == 0)
+	if single {
+		cfg = singleNode(cfg, c.String("bind"))
+	} else {
+		require(f, "id", "data", "native", "peer")
+	}
+	likeRedis := cfg.MaxMemory != 0 || cfg.Sentinel != "" || cfg.RedisMode == "standalone"
+	if likeRedis && !c.IsSet("groups") && len(cfg.Init) <= cfg.Replicas {
+		cfg.Groups = 1 // pipelines and scripts then need one commit, and one key can use all the memory
+	}
+	for flag, zero := range map[string]bool{
+		"groups": cfg.Groups == 0, "leader-placement": cfg.LeaderPlacement == "", "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
+		"resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
+	} {
+		if zero { // a [server.Config] would take its default
+			f.Reject(console.Usagef("--%s is %v; leave it out for its default", flag, c.Value(flag)))
+		}
+	}
+	f.Choice("log-level")
+	f.Choice("log-format")
+	return cfg, f.UsageErr
+}
+
+// divideMemory reads --memory. detect says whether its default is auto.
+func divideMemory(f *console.Flags, cfg *server.Config, detect bool) {
+	if given := f.CLI.IsSet("memory"); f.CLI.String("memory") == "auto" || detect && !given {
+		if cfg.ProcessMemory = sizing.Available(os.DirFS("/")); cfg.ProcessMemory == 0 && given {
+			f.Reject(console.Usagef("--memory is auto, but this system does not tell how much it has; give a size such as 4GiB"))
+		}
+	} else {
+		cfg.ProcessMemory = f.Size("memory")
+		cfg.Memory = cfg.ProcessMemory // a cluster with a fixed max-bytes places replicas by the whole size
+	}
+	if !f.CLI.IsSet("client-memory") {
+		cfg.ClientMemory = sizing.Divide(cfg.ProcessMemory, 0).Clients
+	}
+}
+
+// singleNode fills in what a node needs to be a cluster by itself. Its id is not n1, so that it refuses the data directory of a larger
+// cluster's node whose flags were forgotten.
+func singleNode(cfg server.Config, redisHost string) server.Config {
+	cfg.ID, cfg.Data = "single", cmp.Or(cfg.Data, "ringraft-data")
+	cfg.Native, cfg.Peer = cmp.Or(cfg.Native, loopbackAt(7401)), cmp.Or(cfg.Peer, loopbackAt(7411))
+	cfg.Redis, cfg.RedisMode = cmp.Or(cfg.Redis, net.JoinHostPort(redisHost, "6379")), cmp.Or(cfg.RedisMode, "standalone")
+	cfg.Init = []server.Member{{ID: cfg.ID, Peer: cmp.Or(cfg.AdvertisePeer, cfg.Peer)}}
+	return cfg
+}
+
+// capacity returns the bytes that a flag gives in the units of Redis, or 0 without the flag.
+func capacity(f *console.Flags, name string) int64 {
+	if !f.CLI.IsSet(name) {
+		return 0
+	}
+	size, err := placement.ParseCapacity(f.CLI.String(name))
+	if err != nil {
+		f.Reject(console.Usagef("--%s: %w", name, err))
+	}
+	return size
+}
+
+// require refuses a command line without these flags.
+func require(f *console.Flags, names ...string) {
+	var missing []string
+	for _, name := range names {
+		if f.CLI.String(name) == "" {
+			missing = append(missing, "--"+name)
+		}
+	}
+	switch len(missing) {
+	case 0:
+	case 1:
+		f.Reject(console.Usagef("%s is required; see ringraft server --help", missing[0]))
+	default:
+		f.Reject(console.Usagef("%s are required; see ringraft server --help", strings.Join(missing, ", ")))
+	}
+}
+
+// members returns those that --init lists as ID=PEER,ID=PEER,…
+func members(f *console.Flags) []server.Member {
+	var members []server.Member
+	for _, part := range console.SplitList(f.CLI.String("init")) {
+		id, peer, ok := strings.Cut(strings.TrimSpace(part), "=")
+		if !ok {
+			f.Reject(console.Usagef("--init has %q; it must be a list ID=HOST:PORT,ID=HOST:PORT,…", part))
+		}
+		members = append(members, server.Member{ID: id, Peer: peer})
+	}
+	return members
+}
+
+// inFlags names the flag at fault where package server names a field of its configuration.
+func inFlags(err error) error {
+	field, ok := errors.AsType[*server.ConfigError](err)
+	if !ok {
+		return err
+	}
+	err = fmt.Errorf("%s %v: %w", flagOf(field.Field), field.Value, field.Problem)
+	if field.Allow != "" {
+		err = fmt.Errorf("%w, or add %s", err, flagOf(field.Allow))
+	}
+	return err
+}
+
+// flagOf returns the flag for a field of [server.Config]: --http-hosts for HTTPHosts.
+func flagOf(field string) string {
+	lower := func(i int) bool { return i < len(field) && unicode.IsLower(rune(field[i])) }
+	flag := "--"
+	for i := range len(field) {
+		if i > 0 && !lower(i) && (lower(i-1) || lower(i+1)) {
+			flag += "-"
+		}
+		flag += strings.ToLower(field[i : i+1])
+	}
+	return strings.NewReplacer("redis", "resp", "require-pass", "requirepass", "max-memory", "maxmemory", "process-memory", "memory").Replace(flag)
+}
+
+// fillFromFile sets the flags that are still unset from the file --config, if it is
+// given. Its keys are the flags' names, its values scalars or lists of them.
+func fillFromFile(c *cli.Context) error {
+	path := c.String("config")
+	if path == "" {
+		return nil
+	}
+	var settings []configfile.Setting
+	text, err := console.ReadFile(path, configfile.MaxSize)
+	if err == nil {
+		settings, err = configfile.Parse(text)
+	}
+	if err != nil {
+		return console.Usagef("--config %s: %w", path, err)
+	}
+	for _, s := range settings {
+		settable := func(f cli.Flag) bool { return f.Names()[0] == s.Flag && s.Flag != "config" && s.Flag != "help" }
+		if !slices.ContainsFunc(c.Command.Flags, settable) {
+			return console.Usagef("--config %s: line %d: %q is not a flag of ringraft server", path, s.Line, s.Flag)
+		}
+		if c.IsSet(s.Flag) {
+			continue
+		}
+		if err := c.Set(s.Flag, s.Value); err != nil {
+			return console.Usagef("--config %s: line %d: %s is %q: %w", path, s.Line, s.Flag, s.Value, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/shard"
+)
+
+// runNode runs a node until ctx ends or the node fails, and closes it. Meanwhile it does what
+// concerns the whole process: it keeps the garbage collector's limit if ownLimit is set, and has the
+// node take snapshots when SIGUSR1 comes.
+func runNode(ctx context.Context, cfg server.Config, ownLimit bool) error {
+	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory)
+	if ownLimit && shares.Total > 0 {
+		debug.SetMemoryLimit(shares.Ceiling()) // for loading the data
+	}
+	node, err := server.New(cfg)
+	if err != nil {
+		return inFlags(err)
+	}
+	compact := make(chan os.Signal, 1)
+	signal.Notify(compact, syscall.SIGUSR1)
+	defer signal.Stop(compact)
+	beat := time.NewTicker(time.Second)
+	defer beat.Stop()
+	var unused garbage
+	for {
+		select {
+		case <-ctx.Done():
+			return node.Close()
+		case <-node.Done():
+			return node.Close()
+		case <-beat.C:
+			if ownLimit {
+				limitMemory(shares.HeapLimit(node.MemoryHeld()))
+			}
+			if unused.due(allocatedBytes()) {
+				debug.FreeOSMemory()
+			}
+		case <-compact:
+			node.Compact()
+		}
+	}
+}
+
+// Go keeps the memory of garbage for new objects. So after a large import, a node would keep up to --client-memory that it does not use. A
+// node that has become quiet returns it to the system. That is cheap, because the collector does not look at records.
+
+const (
+	// quietBytes is how much a quiet node allocates in a second, at most.
+	quietBytes = 1 << 20
+	// quietSeconds is how long it must be quiet. Memory that was returned is slow at its next use.
+	quietSeconds = 5
+	// leastGarbage is how many bytes must have been allocated since the last time.
+	leastGarbage = 64 << 20
+	// mostLimitLag is by how many bytes the heap's limit may be too low. The room for garbage does not grow with the data.
+	mostLimitLag = 32 << 20
+)
+
+// garbage decides when to return unused memory. Its numbers are results of allocatedBytes.
+type garbage struct {
+	last, returned uint64
+	quiet          int // seconds
+}
+
+// due is called once a second.
+func (g *garbage) due(allocated uint64) bool {
+	if g.quiet++; allocated-g.last > quietBytes {
+		g.quiet = 0
+	}
+	g.last = allocated
+	if g.quiet < quietSeconds || allocated-g.returned < leastGarbage {
+		return false
+	}
+	g.returned = allocated
+	return true
+}
+
+// allocatedBytes returns how much the process has allocated since its start.
+func allocatedBytes() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+// limitMemory tells the Go runtime how many bytes the node should have: for its data, and for
+// what clients may make it hold. By default the heap may grow to twice what is alive, so that
+// a node would need memory for its data twice. A small change is left out: each one stops the
+// program for a moment.
+func limitMemory(want int64) {
+	set := debug.SetMemoryLimit(-1)
+	if change := want - set; change > min(set/16, mostLimitLag) || -change > set/16 {
+		debug.SetMemoryLimit(want)
+	}
+}
+
+// The rest of this file has what systemd, Docker and Kubernetes need of a node's process: its memory limit, a late stop, and no endless restarts.
+
+// superviseNode runs a node until --stop-delay after ctx has ended. A node that was removed has not failed, so nobody should restart it.
+func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Config) error {
+	delay := cmd.CLI.Duration("stop-delay")
+	if delay < 0 {
+		return console.Usagef("--stop-delay is %v; it must be 0 or more", delay)
+	}
+	late, stop := delayed(ctx, delay)
+	defer stop()
+	limit, _ := cmd.LookupEnv("GOMEMLIMIT") // the runtime has applied it
+	err := runNode(late, cfg, limit == "")
+	if !errors.Is(err, shard.ErrRemoved) {
+		return err
+	}
+	cfg.Logger.Error("the node has stopped for good", "node", cfg.ID, "err", err)
+	if !cmd.CLI.Bool("idle-if-removed") {
+		return nil
+	}
+	return console.Wrapf(idle(ctx, cfg), "idling after the removal")
+}
+
+// delayed returns a context that ends some time after ctx.
+func delayed(ctx context.Context, delay time.Duration) (_ context.Context, stop func()) {
+	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		defer cancel()
+		select {
+		case <-ctx.Done():
+			tasks.Pause(late, delay)
+		case <-late.Done():
+		}
+	})
+	return late, func() { cancel(); waiting.Wait() }
+}
+
+// probeTimeout bounds a health check of a removed node.
+const probeTimeout = 5 * time.Second
+
+// idle answers the health checks of a removed node until ctx ends: it is alive, it is not ready, and it may stop.
+func idle(ctx context.Context, cfg server.Config) error {
+	if cfg.Admin == "" {
+		<-ctx.Done()
+		return nil
+	}
+	l, err := net.Listen("tcp", cfg.Admin)
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	if cfg.Certs != "" {
+		dir, err := certs.Open(cfg.Certs, cfg.Logger)
+		if err != nil {
+			return err
+		}
+		l = tls.NewListener(l, dir.Server())
+	}
+	probes := &http.Server{
+		Handler: http.HandlerFunc(answerRemoved), ReadTimeout: probeTimeout, WriteTimeout: probeTimeout, MaxHeaderBytes: 16 << 10,
+		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
+	}
+	defer context.AfterFunc(ctx, func() { _ = probes.Close() })() // Serve reports the end
+	if err := probes.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+func answerRemoved(out http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/healthz" || r.URL.Path == "/readyz" && r.URL.Query().Has("stop") {
+		fmt.Fprintln(out, "ok")
+		return
+	}
+	http.Error(out, shard.ErrRemoved.Error(), http.StatusServiceUnavailable)
+}

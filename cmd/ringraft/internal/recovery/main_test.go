@@ -1,0 +1,16 @@
+package recovery_test
+
+import (
+	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/jobs"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/keys"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/transfer"
+)
+
+func TestMain(m *testing.M) {
+	clitest.Main(m, keys.Commands, transfer.Commands, jobs.Commands, admin.Commands, recovery.Commands)
+}

@@ -1,0 +1,67 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// TestABackupWithoutRoomIsRefused before anything is sent: no record is evicted, and no node needs more memory than it has.
+func TestABackupWithoutRoomIsRefused(t *testing.T) {
+	t.Parallel()
+	m, err := placement.New("c", []placement.Node{{ID: "n1"}}, 2, 1, placement.Settings{MaxBytes: 1 << 30})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, tt := range []struct {
+		size, used, memory int64 // of the backup, of what each group has, and of the node
+		want               string
+	}{
+		{1 << 30, 0, 0, ""},
+		{2 << 30, 0, 0, ""},
+		{3 << 30, 0, 0, "group 1 would get 1.5 GiB, and the setting max-bytes is 1GiB"},
+		{1 << 30, 1 << 30, 3 << 30, ""},
+		{1 << 30, 1 << 30, 2 << 30, "n1 has 2.0 GiB for records, and needs 3.0 GiB"},
+	} {
+		slots := make([]int64, op.Slots)
+		for slot := range slots {
+			slots[slot] = tt.size / op.Slots
+		}
+		node := op.NodeStatus{Node: "n1", Memory: tt.memory, Replicas: []op.ReplicaStatus{{Group: 1, MemoryUsed: tt.used}, {Group: 2, MemoryUsed: tt.used}}}
+		err := checkCapacity(m, []op.NodeStatus{node}, slots)
+		if text := fmt.Sprint(err); tt.want == "" && err != nil || tt.want != "" && (!strings.Contains(text, tt.want) || !errors.Is(err, client.ErrConditionNotMet)) {
+			t.Errorf("case %d: %v, want %q", i, err, tt.want)
+		}
+	}
+}
+
+func TestAnInterruptEndsAQuestion(t *testing.T) {
+	t.Parallel()
+	s, file := clitest.NewShell(t), filepath.Join(t.TempDir(), "backup")
+	s.Put(t, "", "k", "v")
+	s.Run(t, "snapshot", "save", file)
+	in, keyboard := io.Pipe()
+	defer keyboard.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	out := clitest.WriterFunc(func(b []byte) (int, error) {
+		if strings.Contains(string(b), "cannot be undone") {
+			interrupt()
+		}
+		return len(b), nil
+	})
+	con := &console.Console{Stdin: in, Stdout: out, Stderr: out, LookupEnv: func(name string) (string, bool) { v, ok := s.Env[name]; return v, ok }}
+	if code := clitest.RunOn(ctx, con, []string{"ringraft", "snapshot", "restore", file, "--replace"}); code != console.ExitUsage || ctx.Err() == nil {
+		t.Errorf("exit code %d, interrupt: %v", code, ctx.Err())
+	}
+}

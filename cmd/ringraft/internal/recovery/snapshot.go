@@ -1,0 +1,144 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/backup"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
+)
+
+func snapshotCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:  "snapshot",
+		Usage: "back up and restore the cluster",
+		Description: `Examples:
+  ringraft snapshot save monday.ringraft
+  ringraft snapshot verify monday.ringraft
+  ringraft snapshot restore monday.ringraft`,
+		Subcommands: []*cli.Command{
+			{
+				Name: "save", Usage: "save a point-in-time backup", ArgsUsage: "FILE",
+				Description: `FILE is compressed. - is the standard output. Transactions over several groups are in it
+completely or not at all.
+
+Until the backup is complete, the file's name ends with .part. After an interruption, --resume continues it within an hour. It still shows the instant at which it began.
+
+With --every, FILE is a directory. It gets a file each time, and keeps the newest ones.
+
+Examples:
+  ringraft snapshot save monday.ringraft
+  ringraft snapshot save monday.ringraft --resume
+  ringraft snapshot save - | ssh backup@host 'cat > monday.ringraft'
+  ringraft snapshot save /backups --every 1h --keep-files 24`,
+				Flags: console.WithClientFlags(
+					&cli.BoolFlag{Name: "resume", Usage: "continue an interrupted backup"},
+					&cli.DurationFlag{Name: "every", Usage: "save again after each `TIME`, until interrupted"},
+					&cli.IntFlag{Name: "keep-files", Aliases: []string{"keep"}, Usage: "`NUMBER` of files to keep, with --every", Value: 24},
+				),
+				Action: con.Action(1, 1, saveSnapshots),
+			},
+			{
+				Name: "inspect", Usage: "print what a backup contains", ArgsUsage: "FILE",
+				Description: `Reads and checks all of it. JSON: {"cluster","time","groups":[{"group","records","bytes"}]}.
+
+Examples:
+  ringraft snapshot inspect monday.ringraft`,
+				Flags: []cli.Flag{console.OutputFlag("text")}, Action: con.Action(1, 1, inspectSnapshot),
+			},
+			{
+				Name: "verify", Usage: "check that a file can be restored", ArgsUsage: "FILE",
+				Description: `Exit code 1: it is damaged, and the message says where.
+
+Examples:
+  ringraft snapshot verify monday.ringraft`,
+				Flags: []cli.Flag{console.OutputFlag("text")}, Action: con.Action(1, 1, verifySnapshot),
+			},
+			{
+				Name: "restore", Usage: "restore a file into an empty cluster", ArgsUsage: "FILE",
+				Description: `The cluster may have other numbers of nodes and groups. Before anything is written, the
+whole file is checked. Keys keep their versions, and times to live end when they would have
+ended. All later versions and lock tokens are higher than all that were ever given out.
+
+Clients see all records at once, at the end. With --replace, the cluster may have records. Clients
+see these until then. A restore that is interrupted changes nothing. Exit code 4: the cluster has
+records.
+
+Examples:
+  ringraft snapshot restore monday.ringraft`,
+				Flags: console.WithClientFlags(
+					&cli.BoolFlag{Name: "replace", Usage: "replace all records of the cluster, after asking"},
+					&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`: --replace does not ask then"},
+				),
+				Action: con.Action(1, 1, restoreSnapshot),
+			},
+		},
+	}
+}
+
+// openBackup opens a file. It must be one that can be read again: a restore checks all of it before it sends anything.
+func openBackup(cmd *console.Invocation, name string) (*backup.Reader, io.Closer, error) {
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return nil, nil, console.Usagef("reading the backup: %s is not a regular file; save the backup to one first", console.Quoted(name))
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, nil, console.Usagef("reading the backup: %w", err)
+	}
+	r, err := backup.NewReader(f)
+	if err != nil {
+		return nil, nil, errors.Join(fmt.Errorf("%s: %w", name, err), f.Close())
+	}
+	return r, f, nil
+}
+
+func inspectSnapshot(_ context.Context, cmd *console.Invocation, args []string) error {
+	type group struct {
+		Group   uint64 `json:"group"`
+		Records uint64 `json:"records"`
+		Bytes   int64  `json:"bytes"`
+	}
+	var groups []group
+	r, err := readBackup(cmd, args[0], func(id uint64, c raftfsm.Contents) { groups = append(groups, group{id, c.Records, c.Bytes}) })
+	if err != nil {
+		return err
+	}
+	if cmd.JSON {
+		return cmd.PrintJSON(map[string]any{"cluster": r.Cluster, "time": r.Time, "groups": groups})
+	}
+	fmt.Fprintf(cmd.Stdout, "cluster %s, saved %s\n\n", r.Cluster, time.UnixMilli(r.Time).UTC().Format(time.RFC3339))
+	t := console.NewTable(cmd.Stdout)
+	fmt.Fprintln(t, "GROUP\tRECORDS\tBYTES")
+	for _, g := range groups {
+		fmt.Fprintf(t, "%d\t%d\t%d\n", g.Group, g.Records, g.Bytes)
+	}
+	return t.Flush()
+}
+
+func verifySnapshot(_ context.Context, cmd *console.Invocation, args []string) error {
+	if _, err := readBackup(cmd, args[0], nil); err != nil {
+		return err
+	}
+	return cmd.Show(map[string]bool{"ok": true}, "ok")
+}
+
+// readBackup reads and checks all of a file. It calls told after each group, unless that is nil.
+func readBackup(cmd *console.Invocation, name string, told func(group uint64, c raftfsm.Contents)) (op.Saved, error) {
+	r, f, err := openBackup(cmd, name)
+	if err != nil {
+		return op.Saved{}, err
+	}
+	defer f.Close()
+	if err := r.Each(nil, told); err != nil {
+		return op.Saved{}, fmt.Errorf("%s: %w", name, err)
+	}
+	return r.Saved, nil
+}

@@ -1,0 +1,207 @@
+package transfer
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/migrate"
+	"github.com/ringraft/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/textfile"
+)
+
+func importCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name:      "import",
+		Usage:     "import JSON, CSV or a Redis dump",
+		ArgsUsage: "FILE|-",
+		Description: `Redis and Valkey files are recognized by their content: RDB, AOF (also a directory), and
+commands as for redis-cli --pipe. They are checked first, and need an empty cluster, --merge
+or --replace. After an interruption, repeat the command.
+
+Any other file has a JSON object per line, as export writes them:
+
+  {"key": "a", "value": "b", "ttl": "30s", "media_type": "text/html"}
+
+  key_base64, value_base64  replace key and value that are not UTF-8
+  ttl                       without it, the record does not expire
+  media_type                HTTP returns it with the value
+
+The objects may also span lines, or be in a list. A CSV file has these fields as columns.
+
+If a key comes twice, the last value wins. A line that cannot be stored is reported on
+standard error, with its number and the reason. The import continues, and ends with exit
+code 1.
+
+At its end the import prints counts, also if it was interrupted. lines is the number of
+lines, from the first of the file, that are done. To continue, use --skip LINES. Some lines
+after that may be stored twice, which does no harm.
+
+Examples:
+  ringraft import dump.rdb
+  ringraft import records.jsonl
+  ringraft import prices.csv --encoding windows-1250
+  ringraft export | ringraft --endpoints other:7401 import -`,
+		Flags: console.WithClientFlags(
+			&cli.Int64Flag{Name: "skip", Usage: "skip the first `NUMBER` lines, which an earlier import has done"},
+			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv for a .csv file, otherwise jsonl"},
+			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
+			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored"},
+			respFlag(), console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
+			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "ignore CSV columns that are not record fields"},
+		),
+		Action: con.Action(1, 1, importFile),
+	}
+}
+
+// importCounts is what an import prints at its end.
+type importCounts struct {
+	Lines  int64 `json:"lines"`  // from the first of the file, without a gap, that are done
+	Stored int64 `json:"stored"` // records
+	Failed int64 `json:"failed"` // lines
+}
+
+func importFile(ctx context.Context, cmd *console.Invocation, args []string) error {
+	skip := cmd.CLI.Int64("skip")
+	if skip < 0 {
+		return console.Usagef("--skip is %d; it must be 0 or more", skip)
+	}
+	kind, encoding, layout := cmd.FileFormat(args[0]), cmd.Encoding(), cmd.Layout()
+	if cmd.UsageErr != nil {
+		return cmd.UsageErr
+	}
+	paths, err := migrate.FilesAt(args[0])
+	switch {
+	case args[0] == "-" || errors.Is(err, fs.ErrNotExist): // OpenInput judges these
+	case err != nil:
+		return err
+	case paths[0] != args[0]:
+		return importRedis(ctx, cmd, migrate.Import{Paths: paths})
+	}
+	in, size, err := cmd.OpenInput(args[0])
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	unread := bufio.NewReader(in)
+	head, err := tasks.Await(ctx, new(tasks.Group), func() []byte { return peekRedis(unread) })
+	switch ending := strings.ToLower(filepath.Ext(args[0])); {
+	case err != nil:
+		return fmt.Errorf("interrupted; to continue, use --skip %d", skip)
+	case head != nil && size < 0:
+		return importRedis(ctx, cmd, migrate.Import{Stream: unread, Head: head})
+	case head != nil:
+		return importRedis(ctx, cmd, migrate.Import{Paths: paths})
+	case (ending == ".rdb" || ending == ".gz") && !recordfile.BeginsAsJSON(unread):
+		return fmt.Errorf("%s is not a Redis dump; if it is compressed, unpack it first", console.Quoted(args[0]))
+	case cmd.CLI.Bool("replace"):
+		return console.Usagef("--replace is for Redis files only")
+	}
+	if err := cmd.Connect(); err != nil {
+		return err
+	}
+	bar := cmd.NewProgress(size, "importing", true)
+	var noting sync.Mutex
+	note := func(text string) {
+		noting.Lock()
+		defer noting.Unlock()
+		_ = bar.Clear() // a bar that cannot be drawn is no reason to stop
+		cmd.Note("%s", text)
+	}
+	im := newImporter(cmd.Client, skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
+	file := bufio.NewReader(io.TeeReader(unread, bar))
+	text := textfile.NewReader(file, encoding, note)
+	entries := recordfile.JSONEntries(text)
+	if kind == console.FormatCSV && (cmd.CLI.IsSet("format") || !recordfile.BeginsAsJSON(file)) {
+		entries = recordfile.CSVEntries(text, layout, cmd.CLI.Bool("ignore-other-columns"), note)
+	}
+	failure := im.run(ctx, entries)
+	_ = bar.Finish()
+	counts := im.counts()
+	summary := fmt.Sprintf("%d lines done, %d records stored, %d lines failed", counts.Lines, counts.Stored, counts.Failed)
+	if err := cmd.Show(counts, summary); err != nil {
+		return err
+	}
+	switch {
+	case failure != nil && ctx.Err() != nil:
+		return fmt.Errorf("interrupted; to continue, use --skip %d", counts.Lines)
+	case failure != nil && counts.Lines == 0:
+		return fmt.Errorf("importing: %w", failure)
+	case failure != nil:
+		return fmt.Errorf("importing: %w; to continue, use --skip %d", failure, counts.Lines)
+	case counts.Failed > 0 && counts.Stored == 0 && kind == "":
+		return fmt.Errorf("%d lines were not stored; if the file is CSV, add --format csv", counts.Failed)
+	case counts.Failed > 0:
+		return fmt.Errorf("%d lines were not stored", counts.Failed)
+	}
+	return nil
+}
+
+// redisHead is how many bytes show whether a file is one of Redis.
+const redisHead = 4 << 10
+
+// importMemory is the soft limit of an import's memory, in bytes.
+const importMemory = 144 << 20
+
+// peekRedis returns the beginning of a file of Redis, or nil for another one. A pipe of JSON is not held up.
+func peekRedis(file *bufio.Reader) []byte {
+	if first, _ := file.Peek(1); len(first) == 0 || first[0] == '{' { // an error comes again
+		return nil
+	}
+	if head, _ := file.Peek(redisHead); migrate.Recognizes(head) {
+		return bytes.Clone(head)
+	}
+	return nil
+}
+
+func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import) error {
+	im.Replace, im.Merge = cmd.CLI.Bool("replace"), cmd.CLI.Bool("merge")
+	switch {
+	case im.Replace && im.Merge:
+		return console.Usagef("--replace deletes the cluster's keys, and --merge keeps them; choose one")
+	case cmd.CLI.IsSet("skip"):
+		return console.Usagef("--skip is not for Redis files; repeat the command without it")
+	}
+	cluster, err := migrationCluster(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	// The import makes much garbage and keeps little, so the default would collect all the time.
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(min(importMemory, debug.SetMemoryLimit(-1))))
+	size := int64(0)
+	for _, path := range im.Paths {
+		if stat, err := os.Stat(path); err == nil { // else the import says why
+			size += stat.Size()
+		}
+	}
+	bar := cmd.NewProgress(cmp.Or(size, -1), "importing", true)
+	im.Progress = func(phase string) io.Writer {
+		bar.Reset()
+		bar.Describe(phase)
+		return bar
+	}
+	counts, err := im.Run(ctx, cluster)
+	_ = bar.Finish()
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return errors.New("interrupted; to continue, repeat the command")
+	case err != nil:
+		return err
+	}
+	return cmd.Show(counts, fmt.Sprintf("%d keys stored, %d had expired, %d commands replayed", counts.Keys, counts.Expired, counts.Commands))
+}

@@ -1,0 +1,382 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/media"
+	"github.com/ringraft/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/proxy"
+	"github.com/ringraft/ringraft/op"
+)
+
+func TestImportOfAnExportRestoresEverything(t *testing.T) {
+	t.Parallel()
+	from, to := clitest.NewShell(t), clitest.NewShell(t)
+	for i := range 20 {
+		from.Put(t, "", fmt.Sprint("k", i), fmt.Sprint("v", i))
+	}
+	from.Put(t, "\x00\xff\n", "--key-base64", "/w==", "-")
+	from.Put(t, "", "empty", "")
+	from.Put(t, "", "short", "lived", "--ttl", "1h")
+	exported := from.Run(t, "export")
+	if exported.Code != console.ExitDone {
+		t.Fatalf("export: exit code %d: %s", exported.Code, exported.Err)
+	}
+	to.RunWith(t, exported.Out, "import", "-", "-o", "json").Check(t, console.ExitDone, `{"lines":23,"stored":23,"failed":0}`+"\n", "")
+	to.Run(t, "get", "k7").Check(t, console.ExitDone, "v7", "")
+	to.Run(t, "get", "empty").Check(t, console.ExitDone, "", "")
+	to.Run(t, "get", "--key-base64", "/w==").Check(t, console.ExitDone, "\x00\xff\n", "")
+	if o := to.Run(t, "ttl", "short"); o.Code != console.ExitDone || o.Out == "none\n" {
+		t.Errorf("ttl of the record that expires: exit code %d, %q", o.Code, o.Out)
+	}
+	if o := from.Run(t, "export", "--prefix", "k1"); strings.Count(o.Out, "\n") != 11 {
+		t.Errorf("export --prefix k1 prints %q; want 11 records", o.Out)
+	}
+}
+
+// TestImportOfAnExportKeepsMediaTypes, but not one that was of an earlier value.
+func TestImportOfAnExportKeepsMediaTypes(t *testing.T) {
+	t.Parallel()
+	from, to := clitest.NewShell(t), clitest.NewShell(t)
+	for key, of := range map[string]string{"page": "<p>", "changed": "what stood there before"} {
+		from.Put(t, "", key, "<p>", "--ttl", "1h")
+		record := op.Set{Key: op.MediaKey([]byte(key)), Value: media.Record("text/html; charset=utf-8", []byte(of))}
+		if res := from.Cluster.Do(t.Context(), op.Request{Op: record}); res.Err != nil {
+			t.Fatal(res.Err)
+		}
+	}
+	exported := from.Run(t, "export")
+	if n := strings.Count(exported.Out, `"media_type":"text/html; charset=utf-8"`); n != 1 {
+		t.Errorf("the export has %d media types, want 1: %s", n, exported.Out)
+	}
+	to.RunWith(t, exported.Out, "import", "-", "-o", "json").Check(t, console.ExitDone, `{"lines":2,"stored":2,"failed":0}`+"\n", "")
+	for key, want := range map[string]string{"page": "text/html; charset=utf-8", "changed": media.Bytes} {
+		kept := to.Cluster.Do(t.Context(), op.Request{Op: op.Get{Key: op.MediaKey([]byte(key))}})
+		if got := media.Of(kept.Value, []byte("<p>")); got != want || kept.Found && kept.TTL == 0 {
+			t.Errorf("%s is %s with %d ms to live, want %s for as long as its value", key, got, kept.TTL, want)
+		}
+	}
+	to.RunWith(t, `{"key":"a","value":"b","media_type":"no type"}`, "import", "-").
+		Check(t, console.ExitFailed, "1 lines done, 0 records stored, 1 lines failed\n", "line 1: media_type: is")
+}
+
+// refusing refuses one key, as the results of a batch tell it.
+type refusing struct {
+	*tableStore
+	key string
+	err error
+}
+
+func (s refusing) SetMany(_ context.Context, pairs []client.Pair, _ ...client.WriteOption) ([]client.Result, error) {
+	results := make([]client.Result, len(pairs))
+	for i, p := range pairs {
+		if p.Key == s.key {
+			results[i].Err = s.err
+		}
+	}
+	return results, nil
+}
+
+// TestAPairIsPutWithItsMediaType or has failed.
+func TestAPairIsPutWithItsMediaType(t *testing.T) {
+	t.Parallel()
+	batch := []recordfile.NumberedRecord{{Record: recordfile.Record{Key: "a"}}, {Record: recordfile.Record{Key: "b", MediaType: "x/y"}}, {Record: recordfile.Record{Key: "c", MediaType: "x/y"}}}
+	bad := errors.New("bad")
+	im := newImporter(refusing{nil, string(op.MediaKey([]byte("c"))), bad}, 0, nil)
+	if got := im.set(t.Context(), batch); !slices.Equal(got, []error{nil, nil, bad}) {
+		t.Errorf("errors %v; want the third to have failed", got)
+	}
+}
+
+func TestImportReportsBadLinesAndGoesOn(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	path := filepath.Join(t.TempDir(), "records")
+	lines := `{"key":"a","value":"1"}
+nonsense
+{"key":"b","value":"2"}
+
+{"key":"","value":"3"}
+`
+	if err := os.WriteFile(path, []byte(lines), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o := s.Run(t, "import", path, "-o", "json")
+	o.Check(t, console.ExitFailed, `{"lines":5,"stored":2,"failed":2}`+"\n", "line 2: no JSON object")
+	if !strings.Contains(o.Err, "line 5: key: has 0 bytes") {
+		t.Errorf("messages %q; want line 5 in them", o.Err)
+	}
+	s.Run(t, "import", path, "--skip", "3").Check(t, console.ExitFailed, "5 lines done, 0 records stored, 1 lines failed\n", "line 5")
+	s.Run(t, "import", path+"-absent").Check(t, console.ExitFailed, "", "no such file")
+}
+
+// TestImportTakesNoRecordsOfTheNodes: no client may write these.
+func TestImportTakesNoRecordsOfTheNodes(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	s.RunWith(t, `{"key":"\u0000ringraft\u0000\u0000\u0005answer","value":"v"}`, "import", "-", "-o", "json").
+		Check(t, console.ExitFailed, `{"lines":1,"stored":0,"failed":1}`+"\n", "choose another key")
+}
+
+func TestImportBlamesTheLineAtFault(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	s.Cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
+		if set, ok := req.Op.(op.MSet); ok {
+			for _, p := range set.Pairs {
+				if string(p.Value) == "bad" {
+					return &proxy.Fault{Err: op.Invalid("value", "is bad")}
+				}
+			}
+		}
+		return nil
+	})
+	var in strings.Builder
+	for i := range 40 {
+		value := "good"
+		if i == 20 {
+			value = "bad"
+		}
+		fmt.Fprintf(&in, "{\"key\":\"k%d\",\"value\":%q}\n", i, value)
+	}
+	s.RunWith(t, in.String(), "import", "-", "-o", "json").
+		Check(t, console.ExitFailed, `{"lines":40,"stored":39,"failed":1}`+"\n", "line 21: value: is bad")
+}
+
+// table is a store that fails as it is told.
+type tableStore struct {
+	setter // nil: it has no collections
+	mu     sync.Mutex
+	values map[string]string
+	fail   func(pairs []client.Pair) error
+}
+
+func (s *tableStore) SetMany(_ context.Context, pairs []client.Pair, _ ...client.WriteOption) ([]client.Result, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.fail != nil {
+		if err := s.fail(pairs); err != nil {
+			results := make([]client.Result, len(pairs))
+			for i := range results {
+				results[i].Err = err
+			}
+			return results, err
+		}
+	}
+	for _, p := range pairs {
+		s.values[p.Key] = string(p.Value)
+	}
+	return make([]client.Result, len(pairs)), nil
+}
+
+// Resolve tells nothing.
+func (s *tableStore) Resolve(context.Context, client.Ticket) (client.Resolution, error) {
+	return client.Resolution{}, new(client.UnknownOutcomeError)
+}
+
+func linesOf(pairs int, keys int) string {
+	var b strings.Builder
+	for i := range pairs {
+		fmt.Fprintf(&b, "{\"key\":\"k%d\",\"value\":\"%d\"}\n", i%keys, i)
+	}
+	return b.String()
+}
+
+func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
+	t.Parallel()
+	s := &tableStore{values: map[string]string{}}
+	im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+	if err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(5000, 10)))); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 10 {
+		if got, want := s.values[fmt.Sprint("k", i)], fmt.Sprint(4990+i); got != want {
+			t.Errorf("k%d = %s, want %s", i, got, want)
+		}
+	}
+	if got, want := im.counts(), (importCounts{Lines: 5000, Stored: 5000}); got != want {
+		t.Errorf("counts %+v, want %+v", got, want)
+	}
+}
+
+func TestARepeatedLineDoesNotOvertakeALaterOne(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		failures := []error{op.Invalid("value", "is bad"), op.Unavailable("nobody leads")} // of the batch, and of its first line alone
+		s := &tableStore{values: map[string]string{}, fail: func([]client.Pair) (err error) {
+			if len(failures) > 0 {
+				err, failures = failures[0], failures[1:]
+			}
+			return err
+		}}
+		batch := []recordfile.NumberedRecord{{Record: recordfile.Record{Key: "k", Value: []byte("old")}, Line: 1}, {Record: recordfile.Record{Key: "k", Value: []byte("new")}, Line: 2}}
+		if err := newImporter(s, 0, nil).put(t.Context(), batch); err != nil || s.values["k"] != "new" {
+			t.Errorf("k = %q, %v; want new", s.values["k"], err)
+		}
+	})
+}
+
+func TestImportOutlivesAFailover(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		failures := 3
+		s := &tableStore{values: map[string]string{}, fail: func([]client.Pair) error {
+			if failures--; failures >= 0 {
+				return op.UnknownOutcome("the leader is gone")
+			}
+			return nil
+		}}
+		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		if err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(100, 100)))); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := im.counts(), (importCounts{Lines: 100, Stored: 100}); got != want {
+			t.Errorf("counts %+v, want %+v", got, want)
+		}
+	})
+}
+
+// TestImportAsksForLostAnswers before it goes on to later lines of a key: each line is
+// stored once, so the versions count the lines.
+func TestImportAsksForLostAnswers(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	var first sync.Once
+	var heal time.Time // longer after the first attempt than a call lasts
+	s.Cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
+		first.Do(func() { heal = time.Now().Add(3 * time.Second) })
+		if req.Op.Code() == op.CodeMSet && time.Now().Before(heal) {
+			return &proxy.Fault{Cut: true}
+		}
+		return nil
+	})
+	s.RunWith(t, linesOf(10, 1), "import", "-", "--timeout", "2s").Check(t, console.ExitDone, "10 lines done, 10 records stored, 0 lines failed\n", "")
+	s.Run(t, "get", "k0", "-o", "json").Check(t, console.ExitDone, `{"key":"k0","value":"9","version":10,"ttl_ms":null}`+"\n", "")
+}
+
+// TestImportStopsAtWhatMayYetBeDone, where asking again tells nothing.
+func TestImportStopsAtWhatMayYetBeDone(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		sets := 0
+		s := &tableStore{values: map[string]string{}, fail: func([]client.Pair) error {
+			sets++
+			return new(client.UnknownOutcomeError)
+		}}
+		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		if err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(100, 1)))); !errors.Is(err, op.ErrUnknownOutcome) {
+			t.Fatalf("err = %v, want unknown", err)
+		}
+		if sets != 1 || im.counts().Stored != 0 {
+			t.Errorf("put %d times, counts %+v; want one try", sets, im.counts())
+		}
+	})
+}
+
+func TestImportThatStopsSaysWhereToGoOn(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := &tableStore{values: map[string]string{}, fail: func(pairs []client.Pair) error {
+			if slices.ContainsFunc(pairs, func(p client.Pair) bool { return string(p.Value) == "300" }) {
+				return op.Unavailable("nobody leads")
+			}
+			return nil
+		}}
+		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(1000, 1000))))
+		if !errors.Is(err, op.ErrUnavailable) {
+			t.Fatalf("err = %v, want unavailable", err)
+		}
+		reached := im.counts().Lines
+		if reached > 300 {
+			t.Errorf("%d lines are called done; line 301 is not", reached)
+		}
+		s.fail = nil
+		again := newImporter(s, reached, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		if err := again.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(1000, 1000)))); err != nil {
+			t.Fatal(err)
+		}
+		if len(s.values) != 1000 || again.counts().Lines != 1000 {
+			t.Errorf("%d records, counts %+v; want 1000", len(s.values), again.counts())
+		}
+	})
+}
+
+func TestImportEndsWhenItIsInterrupted(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	s := &tableStore{values: map[string]string{}}
+	r, w := io.Pipe() // its reader blocks until the end of the test
+	defer w.Close()
+	ended := make(chan error)
+	im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+	go func() { ended <- im.run(ctx, recordfile.JSONEntries(r)) }()
+	if _, err := io.WriteString(w, linesOf(10, 10)); err != nil {
+		t.Fatal(err)
+	}
+	interrupt()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("err = %v, want canceled", err)
+	}
+}
+
+func TestWatermarkIsTheEndOfTheFirstRunOfLines(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		const first, count = 5, 30
+		lines := make([]int64, count)
+		for i := range lines {
+			lines[i] = int64(first + 1 + i)
+		}
+		w := newWatermark(first)
+		for _, line := range lines {
+			w.hold(line)
+			w.pass(line)
+		}
+		marked := map[int64]bool{}
+		for _, line := range rapid.Permutation(lines).Draw(t, "order") {
+			w.release(line)
+			marked[line] = true
+			want := int64(first)
+			for marked[want+1] {
+				want++
+			}
+			if w.reached != want {
+				t.Fatalf("reached %d, want %d", w.reached, want)
+			}
+		}
+		if len(w.open) != 0 {
+			t.Fatalf("%d lines are still remembered", len(w.open))
+		}
+	})
+}
+
+// TestALineIsDoneWithItsLastPair: --skip must not pass the rest of a list that is in one line.
+func TestALineIsDoneWithItsLastPair(t *testing.T) {
+	t.Parallel()
+	w := newWatermark(0)
+	w.hold(1)
+	w.hold(1)
+	w.pass(2)
+	for _, want := range []int64{0, 2} {
+		if w.release(1); w.reached != want {
+			t.Errorf("%d lines are done, want %d", w.reached, want)
+		}
+	}
+}
