@@ -21,7 +21,7 @@ import (
 const copyPatience = 2 * time.Minute
 
 // ErrCopyGone means that a backup can never be completed.
-var ErrCopyGone = fmt.Errorf("the node has no copy of it any more, because it was restarted, its disk was full, or an hour has passed; begin a new backup: %w", client.ErrUnavailable)
+var ErrCopyGone = fmt.Errorf("the node no longer has its copy, because it was restarted, its disk was full, or an hour has passed; begin a new backup: %w", client.ErrUnavailable)
 
 // Download passes the copy of a group to write, from an offset on.
 func Download(ctx context.Context, c *client.Client, g op.SavedGroup, offset int64, write func([]byte) error) error {

@@ -55,7 +55,7 @@ func CSVEntries(text io.Reader, layout textfile.Layout, ignoreOthers bool, note 
 			return
 		}
 		if table.Titles > 0 {
-			note(fmt.Sprintf("lines above the header, which are left out: %d", table.Titles))
+			note(fmt.Sprintf("lines skipped above the header: %d", table.Titles))
 		}
 		for row, err := range table.Rows() {
 			e := Entry{NumberedRecord: NumberedRecord{Line: row.Line}, Err: row.Err, Lines: row.Lines}

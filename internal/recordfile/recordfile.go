@@ -50,7 +50,7 @@ type recordLine struct {
 func parse(line []byte) (Record, error) {
 	var l recordLine
 	if err := DecodeJSON(line, &l); err != nil {
-		return Record{}, fmt.Errorf("no JSON object of the fields key, value, ttl and media_type: %w", err)
+		return Record{}, fmt.Errorf("expected a JSON object with the fields key, value, ttl and media_type: %w", err)
 	}
 	return l.record()
 }
@@ -110,7 +110,7 @@ func ParseTTL(name, text string) (time.Duration, error) {
 	case err != nil:
 		return 0, fmt.Errorf("%s is %q; it must be a time between 1ms and %v, such as 30s or 1h30m", name, text, document.LongestTTL)
 	case ttl < time.Millisecond || ttl > document.LongestTTL:
-		return 0, fmt.Errorf("%s is %v; it must lie between 1ms and %v", name, ttl, document.LongestTTL)
+		return 0, fmt.Errorf("%s is %v; it must be between 1ms and %v", name, ttl, document.LongestTTL)
 	case ttl%time.Millisecond != 0:
 		return 0, fmt.Errorf("%s is %v; it must be a whole number of milliseconds", name, ttl)
 	}

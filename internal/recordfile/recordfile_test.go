@@ -36,9 +36,9 @@ func TestParsePair(t *testing.T) {
 func TestParsePairRefuses(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, line, message string }{
-		{"no JSON", `key=value`, "no JSON object"},
+		{"no JSON", `key=value`, "expected a JSON object"},
 		{"no object", `[1]`, "is a list; it must be an object"},
-		{"half an object", `{"key":"a"`, "no JSON object"},
+		{"half an object", `{"key":"a"`, "expected a JSON object"},
 		{"something behind it", `{"key":"a","value":"b"} {}`, "follows"},
 		{"no key", `{"value":"b"}`, "key: is missing"},
 		{"no value", `{"key":"a"}`, "value: is missing"},

@@ -25,7 +25,7 @@ func certCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "cert",
 		Usage: "manage TLS certificates",
-		Description: `Nodes and clients use them for TLS. Make the CA once for each cluster, then a certificate for
+		Description: `Nodes and clients use them for TLS. Create the CA once for each cluster, then a certificate for
 each node, and for each user who wants one.
 
 Examples:
@@ -85,7 +85,7 @@ func certCACommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "ca",
 		Usage: "create the CA for a new cluster",
-		Description: `Writes ca.crt and ca.key into --dir. Anyone with ca.key can make a certificate for any node and
+		Description: `Writes ca.crt and ca.key into --dir. Anyone with ca.key can issue a certificate for any node and
 user. So keep it away from the nodes, and back it up. Use a CA for one cluster only.
 
 Examples:
@@ -112,7 +112,7 @@ func certNodeCommand(con *console.Console) *cli.Command {
 		Description: `Each HOST is a name or an IP address by which clients reach the node. localhost is always included.
 The command prints the new directory. Copy it to the node, and start the node with --certs.
 
-To renew a certificate, make one with another --out, and copy its files over the old ones. The
+To renew a certificate, issue one with another --out, and copy its files over the old ones. The
 node reloads them automatically.
 
 Examples:
@@ -150,7 +150,7 @@ func certClusterCommand(con *console.Console) *cli.Command {
 		Name:      "cluster",
 		Usage:     "create a CA and all node certificates",
 		ArgsUsage: "ID=HOST…",
-		Description: `Does cert ca, and then cert node for each node. Separate several hosts of a node by commas.
+		Description: `Runs cert ca, and then cert node for each node. Separate several hosts of a node by commas.
 The command prints the new directories. Copy each to its node, and keep ca.key away from them.
 
 Examples:
@@ -215,9 +215,9 @@ func certInviteCommand(con *console.Console) *cli.Command {
 		Name:      "invite",
 		Usage:     "create a token for a new node's certificate",
 		ArgsUsage: "ID [HOST…]",
-		Description: `Makes a certificate like cert node, and gives it to the cluster, sealed. The token works once, and expires after --valid. So nobody has to copy a key from one machine to another.
+		Description: `Issues a certificate like cert node, and stores it encrypted in the cluster. The token works once, and expires after --valid. So nobody has to copy a key from one machine to another.
 
-Run this on the machine with the CA. It needs the admin ability in the cluster.
+Run this on the machine with the CA. It needs the admin permission in the cluster.
 
 Examples:
   ringraft cert invite n4 10.0.0.4 --endpoints 10.0.0.1:7401 \
@@ -290,10 +290,10 @@ func certRevokeCommand(con *console.Console) *cli.Command {
 		Usage:     "revoke a certificate",
 		ArgsUsage: "FILE",
 		Description: `FILE is the certificate of a node or user, tls.crt, or its directory. The key is not needed. All
-nodes close the connections with that certificate at once, and refuse new ones. To let the node or
-user come back, make another certificate.
+nodes close the connections with that certificate at once, and refuse new ones. To restore access,
+issue a new certificate.
 
-It needs the admin ability.
+It needs the admin permission.
 
 Examples:
   ringraft cert revoke certs/user-app`,

@@ -47,8 +47,8 @@ func clusterGroupsCommand(con *console.Console) *cli.Command {
 		Name:      "groups",
 		Usage:     "split groups until there are NUMBER",
 		ArgsUsage: "NUMBER",
-		Description: `More groups use more nodes and processors. Each split gives half of a group's slots to a new
-group, while the cluster serves. These slots take no requests for a few milliseconds.
+		Description: `More groups use more nodes and processors. Each split moves half of a group's slots to a new
+group, while the cluster stays online. Requests for these slots pause for a few milliseconds.
 
 With a fixed max-bytes, each new group may hold that much too. Groups cannot be merged again.
 
@@ -116,7 +116,7 @@ func clusterReadersCommand(con *console.Console) *cli.Command {
 		Usage:     "keep non-voting replicas in a zone",
 		ArgsUsage: "ZONE N",
 		Description: `Gives each group N non-voting replicas in ZONE. 0 removes them. A zone in which the group has
-a voter needs none. The nodes of the zone get votes only if the others are too few, or if the
+a voter needs none. The nodes of the zone become voters only if there are too few other nodes, or if the
 groups could not survive the loss of a zone otherwise.
 
 Returns at once. cluster status shows the readers, and the moves. Clients use them with --zone.

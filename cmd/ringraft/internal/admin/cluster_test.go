@@ -239,7 +239,7 @@ func TestClusterReaders(t *testing.T) {
 	if m := s.Cluster.Map(); len(m.Readers) != 1 || m.Readers[0] != (placement.ZoneReaders{Zone: "far", Count: 1}) {
 		t.Errorf("the map has readers %+v", m.Readers)
 	}
-	s.Run(t, "cluster", "readers", "far", "17").Check(t, console.ExitUsage, "", "must lie between 0 and 16")
+	s.Run(t, "cluster", "readers", "far", "17").Check(t, console.ExitUsage, "", "between 0 and 16")
 	s.Run(t, "cluster", "readers", "no/zone", "1").Check(t, console.ExitUsage, "", "zone: is")
 	s.Run(t, "cluster", "readers", "far", "many").Check(t, console.ExitUsage, "", "N is")
 	s.Run(t, "cluster", "readers", "far", "0").Check(t, console.ExitDone, "", "")

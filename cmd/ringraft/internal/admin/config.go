@@ -57,7 +57,7 @@ func settingsHelp() string {
 func getConfig(ctx context.Context, cmd *console.Invocation, args []string) error {
 	m, err := cmd.Client.Map(ctx)
 	if err != nil {
-		return fmt.Errorf("asking for the settings: %w", err)
+		return fmt.Errorf("fetching the settings: %w", err)
 	}
 	chosen := slices.DeleteFunc(m.Settings.List(), func(s placement.Setting) bool { return len(args) == 1 && s.Name != args[0] })
 	if len(chosen) == 0 {

@@ -21,8 +21,8 @@ func doctorCommand(con *console.Console) *cli.Command {
 		Name:  "doctor",
 		Usage: "check the cluster, and write a report for support",
 		Description: `Prints findings, the worst first, each with what to do. With -o json, the report has the state of
-all nodes, the settings and the last events, too. It has no keys, no values and no secrets, so you
-can show it to others.
+all nodes, the settings and the last events, too. It has no keys, no values and no secrets, so it
+is safe to share.
 
 JSON: {"findings":[...],"version","time","status":{...},"nodes":[...],"settings":{...},"events":[...]}
 
@@ -48,7 +48,7 @@ type report struct {
 func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	m, nodes, err := Survey(ctx, cmd.Client)
 	if err != nil {
-		return fmt.Errorf("asking for the status: %w", err)
+		return fmt.Errorf("fetching the status: %w", err)
 	}
 	r := report{Version: server.Version(), Time: time.Now().UnixMilli(), Status: NewStatusDocument(m, nodes), Nodes: nodes, Settings: settingValues(m.Settings.List())}
 	if r.Events, err = cmd.Client.History(ctx, 0); err != nil {
@@ -89,7 +89,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 		tell("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
 	}
 	if first, last := span(answer); last.Time-first.Time > clocksApart {
-		tell("the clock of %s is %d s ahead of that of %s: synchronize them, because times to live depend on them", last.Node, (last.Time-first.Time)/1000, first.Node)
+		tell("the clock of %s is %d s ahead of %s: synchronize them, because times to live depend on them", last.Node, (last.Time-first.Time)/1000, first.Node)
 	}
 	for _, n := range answer {
 		if len(n.Slow) > 0 {
@@ -103,10 +103,10 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 			switch {
 			case r.Role != "leader" || r.Limit == 0:
 			case r.Protected > r.Limit/100*nearlyFull:
-				tell("group %d will soon take no writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), CapacityAdvice(m))
+				tell("group %d will soon reject writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), CapacityAdvice(m))
 			case r.Evicted > 0 && !evicted[r.Group]:
 				evicted[r.Group] = true
-				tell("group %d evicts records, because it is full: if you need them, %s", r.Group, CapacityAdvice(m))
+				tell("group %d is full and is evicting records: if you need them, %s", r.Group, CapacityAdvice(m))
 			}
 		}
 	}
@@ -123,11 +123,11 @@ func slowness(n op.NodeStatus) string {
 	text := fmt.Sprintf("%s has answered requests slowly, the slowest of the last %d in %s (%s): ", n.Node, len(n.Slow), micros(worst.Total), worst.Operation)
 	switch max(waiting, log, applying) {
 	case log:
-		return text + "most of the time they were in the log, so check the disks, and the network between the nodes"
+		return text + "most of the time went to replication, so check the disks, and the network between the nodes"
 	case applying:
-		return text + "most of the time they were being applied, so look for large values and operations on many keys"
+		return text + "most of the time went to applying them, so look for large values and operations on many keys"
 	}
-	return text + "most of the time they waited, so look for transactions on the same keys, and for changes of leaders"
+	return text + "most of the time went to waiting, so look for transactions on the same keys, and for leader changes"
 }
 
 // span returns the nodes with the earliest and the latest clock.

@@ -31,12 +31,12 @@ func TestTheDoctorFinds(t *testing.T) {
 		"two nodes":      {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes = m.Nodes[:2] }, "the cluster has fewer than three nodes"},
 		"two versions":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Version = "v2" }, "the nodes run different versions"},
 		"an old level":   {func(m *placement.Map, _ []op.NodeStatus) { m.FeatureLevel = 8 }, "all nodes support a newer"},
-		"clocks apart":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Time = 6000 }, "the clock of n2 is 5 s ahead of that of n1"},
+		"clocks apart":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Time = 6000 }, "the clock of n2 is 5 s ahead of n1"},
 		"slow disks": {func(_ *placement.Map, nodes []op.NodeStatus) {
 			nodes[1].Slow = []op.SlowRequest{{Operation: "get", Total: 20_000, Waiting: 20_000}, {Operation: "set", Total: 90_000, Waiting: 1000, Log: 89_000}}
-		}, "n2 has answered requests slowly, the slowest of the last 2 in 90ms (set): most of the time they were in the log, so check the disks"},
-		"evictions":        {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Evicted = 5 }, "group 1 evicts records"},
-		"protected memory": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Protected = 950 }, "group 1 will soon take no writes"},
+		}, "n2 has answered requests slowly, the slowest of the last 2 in 90ms (set): most of the time went to replication, so check the disks"},
+		"evictions":        {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Evicted = 5 }, "group 1 is full and is evicting records"},
+		"protected memory": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Protected = 950 }, "group 1 will soon reject writes"},
 	} {
 		m, nodes := good()
 		tt.change(&m, nodes)

@@ -32,7 +32,7 @@ func follow(ctx context.Context, cmd *console.Invocation, progress func(placemen
 	for last := ""; !cmd.CLI.Bool("no-wait"); {
 		m, err := cmd.Client.Map(ctx)
 		if err != nil {
-			return fmt.Errorf("asking for the cluster map: %w", err)
+			return fmt.Errorf("fetching the cluster map: %w", err)
 		}
 		left, text := progress(m)
 		if text != last {
@@ -49,7 +49,7 @@ func follow(ctx context.Context, cmd *console.Invocation, progress func(placemen
 			return fmt.Errorf("not done after %s, still running: %s: %w", cmd.CLI.Duration("wait"), text, client.ErrUnavailable)
 		}
 		if !tasks.Pause(ctx, next) {
-			return fmt.Errorf("interrupted; the cluster continues the work: %s", text)
+			return fmt.Errorf("interrupted; the change continues in the background: %s", text)
 		}
 	}
 	return nil
@@ -62,7 +62,7 @@ func moveLeaders(ctx context.Context, cmd *console.Invocation, node string) erro
 	for {
 		status, err := ClusterStatus(ctx, cmd.Client)
 		if err != nil {
-			return fmt.Errorf("asking for the status: %w", err)
+			return fmt.Errorf("fetching the status: %w", err)
 		}
 		if !slices.ContainsFunc(status.Nodes, func(n nodeStatus) bool { return n.ID == node }) {
 			return console.Usagef("there is no node %s; see ringraft cluster members", console.Quoted(node))
@@ -103,7 +103,7 @@ func dryRunChange(ctx context.Context, cmd *console.Invocation, change func(plac
 func dryRun(ctx context.Context, cmd *console.Invocation, plan func(placement.Map, placement.Report) ([]placement.Proposal, error)) error {
 	m, answers, err := Survey(ctx, cmd.Client)
 	if err != nil {
-		return fmt.Errorf("asking for the sizes of the groups: %w", err)
+		return fmt.Errorf("fetching the sizes of the groups: %w", err)
 	}
 	report := shard.NewReport(answers)
 	now := report

@@ -16,11 +16,11 @@ func hotKeysCommand(con *console.Console) *cli.Command {
 		Name:  "hotkeys",
 		Usage: "show the most read and written keys",
 		Description: `Prints the keys that got the most requests in the last second, and which nodes clients asked for
-them. A key is shown if it gets a hundredth of a node's reads or writes, and about 500 reads or
-130 writes per second. The numbers are estimated from samples. For administrators, since names of
-keys can be secrets. Needs feature level 33.
+them. A key is shown if it gets 1% of a node's reads or writes, and about 500 reads or
+130 writes per second. The numbers are estimated from samples. Only administrators may run it,
+because key names can be sensitive. Needs feature level 33.
 
-Go clients spread their reads of a hot key over all nodes by themselves.
+Go clients spread their reads of a hot key over all nodes automatically.
 
 JSON: {"reads_per_s","writes_per_s","nodes":[{"node","reads_per_s","writes_per_s"}],
 "keys":[{"key","reads_per_s","writes_per_s","pinned","nodes"}]}
@@ -57,13 +57,13 @@ func pinKey(ctx context.Context, cmd *console.Invocation, args []string) error {
 }
 
 func unpinKey(ctx context.Context, cmd *console.Invocation, args []string) error {
-	return console.Wrapf(cmd.Client.UnpinKey(ctx, args[0]), "ending the pin of %s", console.Quoted(args[0]))
+	return console.Wrapf(cmd.Client.UnpinKey(ctx, args[0]), "unpinning %s", console.Quoted(args[0]))
 }
 
 func showHotKeys(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	nodes, err := cmd.Client.HotKeys(ctx)
 	if err != nil {
-		return fmt.Errorf("asking for the hot keys: %w", err)
+		return fmt.Errorf("fetching the hot keys: %w", err)
 	}
 	doc := document.NewHotKeys(nodes)
 	if cmd.JSON {

@@ -20,11 +20,11 @@ func clusterDrainCommand(con *console.Console) *cli.Command {
 		Name:      "drain",
 		Usage:     "move all replicas away from a node",
 		ArgsUsage: "NODE",
-		Description: `Moves the replicas of NODE to other nodes, while the cluster serves. Waits until that is done.
+		Description: `Moves the replicas of NODE to other nodes, while the cluster stays online. Waits until that is done.
 Ctrl-C stops waiting, but not the drain. Afterwards, remove the node, or cancel the drain with undrain. To restart a node, just stop it: that needs no drain.
 
-With --leaders, only the leaderships move, and the node stays. So clients notice less if the node
-is slow or about to be disturbed.
+With --leaders, only the leaderships move, and the node stays. Use it for a slow node, or before
+maintenance.
 
 Exit code 2: the other nodes cannot take the replicas. 5: it was not done within --wait.
 
@@ -48,7 +48,7 @@ func clusterReplaceCommand(con *console.Console) *cli.Command {
 		Name:      "replace",
 		Usage:     "replace a node whose data is lost",
 		ArgsUsage: "NODE",
-		Description: `Makes new copies of everything that NODE had, on other nodes. If there are too few, start a
+		Description: `Rebuilds all replicas of NODE on other nodes. If there are too few, start a
 new node with --join. It can have the same name, and must have an empty data directory.
 
 The cluster never accepts the old data of NODE again. So use this only if that data is lost.
@@ -79,12 +79,12 @@ func clusterRemoveCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name: "remove", Usage: "take a node out of the cluster", ArgsUsage: "NODE",
 		Description: `The node must have no replicas: see drain and replace. If it is still running, it exits.
-The certificates that it has used are revoked. To let it come back, make another one.
+The certificates that it has used are revoked. To add the node again, issue a new one.
 Exit code 2: it still has some replicas.
 
 Examples:
   ringraft cluster remove n2`,
-		Flags:  console.WithClientFlags(&cli.BoolFlag{Name: "dry-run", Usage: "say whether the node can be removed, and change nothing"}),
+		Flags:  console.WithClientFlags(&cli.BoolFlag{Name: "dry-run", Usage: "check whether the node can be removed, and change nothing"}),
 		Action: nodeStateAction(con, "removed", placement.Map.WithoutNode),
 	}
 }

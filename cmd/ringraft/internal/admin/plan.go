@@ -22,7 +22,7 @@ func clusterPlanCommand(con *console.Console) *cli.Command {
 		Description: `Needs no cluster. It assumes 14 µs of CPU per write and 5 µs per read.
 Sizes are 1KB (1000) or 1KiB (1024), rates 100k.
 JSON: {"nodes","limit","groups","max_bytes","memory","resources":[{"name","needs","per_node","nodes"}]}.
-Exit code 4: --nodes are too few.
+Exit code 4: the load needs more nodes than --nodes.
 
 Examples:
   ringraft cluster plan --data 1TB --value-size 1KB --rps 100k --ram 32GiB

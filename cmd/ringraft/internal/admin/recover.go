@@ -18,12 +18,12 @@ import (
 func clusterRecoverCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:      "recover",
-		Usage:     "recover a group that has lost most replicas",
+		Usage:     "recover a group that has lost its majority",
 		ArgsUsage: "[GROUP…]",
 		Description: `Without GROUP, lists the groups that have lost their majority, and their remaining replicas. If the
 lost nodes can be started again, do that instead: then nothing is lost.
 
-With GROUP, asks for confirmation, and restarts the group from the most complete replica that answers. Writes that only the other replicas had are lost, so transactions over several groups may be torn. If those replicas come back, their data is deleted. If the meta group has no majority, see
+With GROUP, asks for confirmation, and restarts the group from the most complete replica that answers. Writes that only the other replicas had are lost, so transactions over several groups may be partly applied. If those replicas come back, their data is deleted. If the meta group has no majority, see
 ringraft recover.
 
 Examples:
@@ -96,7 +96,7 @@ func AsItWas(lastWrite string) string {
 // WarnOfRecovery says what a recovery can do besides losing writes.
 func WarnOfRecovery(cmd *console.Invocation, m placement.Map) {
 	if len(m.Groups) > 1 {
-		cmd.Note("transactions over several groups may be torn: one group can keep its part while another one loses it. " +
+		cmd.Note("transactions over several groups may be partly applied: one group can keep its part while another one loses it. " +
 			"Check such data afterwards, or restore a backup")
 	}
 	WarnOfRepeatedIDs(cmd, m)
@@ -125,7 +125,7 @@ func showMinorities(cmd *console.Invocation, left []minority) error {
 func minorities(ctx context.Context, cmd *console.Invocation) (m placement.Map, left []minority, err error) {
 	m, answers, err := Survey(ctx, cmd.Client)
 	if err != nil {
-		return m, nil, fmt.Errorf("asking for the status: %w", err)
+		return m, nil, fmt.Errorf("fetching the status: %w", err)
 	}
 	for _, g := range m.Groups {
 		if best, lost := minorityOf(g, answers); lost {

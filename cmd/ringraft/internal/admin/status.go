@@ -27,7 +27,7 @@ each replica that moves.
 
 Exit codes:
   0  healthy
-  5  unavailable: a group takes no writes, or no node answers
+  5  unavailable: a group accepts no writes, or no node answers
   7  degraded: all requests are served, but something needs attention
 
 JSON:
@@ -54,7 +54,7 @@ JSON:
   memory_used    bytes of memory that the records take
   memory_held    bytes of memory that are reserved for them
   meta           the group that owns the cluster map
-  changes        what moves now: replicas or, with nodes, slots to a new group
+  changes        running moves: replicas or, with nodes, slots to a new group
   what           reader, or vote: the old replica stays as a reader
   total_bytes    of the snapshot that is being sent, or 0
   left_ms        until it has arrived, or 0 if that is not known
@@ -126,7 +126,7 @@ func diagnosed(ctx context.Context, cmd *console.Invocation) (StatusDocument, er
 		doc, err = newVerdict(shard.Unavailable, shard.Unavailable+": "+why), nil
 		doc.Problems = []string{why}
 	}
-	return doc, console.Wrapf(err, "asking for the status")
+	return doc, console.Wrapf(err, "fetching the status")
 }
 
 // ClusterStatus fetches what "cluster status" prints.
@@ -204,7 +204,7 @@ Examples:
 func printMembers(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	doc, err := ClusterStatus(ctx, cmd.Client)
 	if err != nil {
-		return fmt.Errorf("asking for the members: %w", err)
+		return fmt.Errorf("fetching the members: %w", err)
 	}
 	if cmd.JSON {
 		return cmd.PrintJSON(map[string]any{"nodes": doc.Nodes})

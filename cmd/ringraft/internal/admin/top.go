@@ -55,7 +55,7 @@ func showTop(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	for first := true; ; first = false {
 		m, answers, err := Survey(ctx, cmd.Client)
 		if err != nil && ctx.Err() == nil {
-			return fmt.Errorf("asking for the status: %w", err)
+			return fmt.Errorf("fetching the status: %w", err)
 		}
 		if ctx.Err() != nil {
 			return nil // an interrupt is how it ends

@@ -17,7 +17,7 @@ func clusterUpgradeCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "upgrade",
 		Usage: "enable the features of a new version",
-		Description: `Raises the feature level of the cluster to the newest that all nodes know, and prints it.
+		Description: `Raises the feature level of the cluster to the newest that all nodes support, and prints it.
 Every node must answer.
 
 This cannot be undone: older versions no longer start. Until the upgrade, any node can be
@@ -46,7 +46,7 @@ func clusterUpgradeCheckCommand(con *console.Console) *cli.Command {
 		Name:  "upgrade-check",
 		Usage: "check whether an upgrade is possible",
 		Description: `Changes nothing. The first line says what to do next. The level of a node is the newest
-that its version knows.
+that its version supports.
 
 JSON: {"summary","ready","feature_level","nodes":[{"id","state","version","feature_level"}]}.
 
@@ -75,7 +75,7 @@ type nodeVersion struct {
 func checkUpgrade(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	m, nodes, err := Survey(ctx, cmd.Client)
 	if err != nil {
-		return fmt.Errorf("asking for the nodes' versions: %w", err)
+		return fmt.Errorf("fetching the nodes' versions: %w", err)
 	}
 	doc := newUpgradeDocument(m, nodes)
 	if cmd.JSON {
@@ -112,12 +112,12 @@ func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument 
 	case len(silent) > 0:
 		doc.Summary += "start " + strings.Join(silent, ", ") + ", whose version is not known"
 	case newest == m.FeatureLevel:
-		doc.Summary += "the newest that the nodes know, nothing to do"
+		doc.Summary += "the newest that the nodes support, nothing to do"
 	case len(old) > 0:
 		doc.Summary += "update " + strings.Join(old, ", ") + " to the version of the others"
 	default:
 		doc.Ready = true
-		doc.Summary += fmt.Sprintf("all nodes know level %d; ringraft cluster upgrade raises it, and this cannot be undone", common)
+		doc.Summary += fmt.Sprintf("all nodes support level %d; ringraft cluster upgrade raises it, and this cannot be undone", common)
 	}
 	return doc
 }

@@ -20,7 +20,7 @@ func userCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "user",
 		Usage: "manage users and permissions",
-		Description: `As long as a cluster has no users, anyone who reaches a port may do everything. The first user
+		Description: `Until a cluster has users, anyone who can reach a port has full access. The first user
 must be an administrator. From then on, everybody must log in.
 
 Commands take the name from --user or $RINGRAFT_USER, and the secret from $RINGRAFT_SECRET.
@@ -40,9 +40,9 @@ Examples:
 				Flags: console.WithClientFlags(rightsFlags()...), Action: con.ConnectedAction(1, 1, addUser),
 			},
 			{
-				Name: "set", Usage: "change what a user may do", ArgsUsage: "NAME",
-				Description: `The given rights and limits replace all that the user had. The secrets stay. With --off, the user may do
-nothing and cannot log in. It takes effect at once, also on open connections.
+				Name: "set", Usage: "change a user's permissions", ArgsUsage: "NAME",
+				Description: `The given rights and limits replace the previous ones. The secrets stay. With --off, the user is
+disabled and cannot log in. It takes effect at once, even on open connections.
 
 With --create, a new user gets no secret, and logs in with a certificate. So scripts can repeat
 the command.
@@ -57,7 +57,7 @@ Examples:
 			},
 			{
 				Name: "secret", Usage: "rotate a user's secret", ArgsUsage: "NAME",
-				Description: `The old secret stays valid, so that programs can change over one by one. A third secret revokes the
+				Description: `The old secret stays valid, so that programs can switch one by one. A third secret revokes the
 first one. With --revoke, all older ones are revoked at once.
 
 Examples:
@@ -89,7 +89,7 @@ func rightsFlags() []cli.Flag {
 		&cli.IntFlag{Name: "max-connections", Usage: "`NUMBER` of connections that the user may have to each node", DefaultText: "no limit"},
 		&cli.StringFlag{Name: "max-memory", Usage: "`SIZE` of the requests and answers that each node may hold for the user", Value: "0", DefaultText: "no limit"},
 		&cli.IntFlag{Name: "max-rate", Usage: "`NUMBER` of requests per second that the user may send to each node", DefaultText: "no limit"},
-		&cli.IntFlag{Name: "max-script-ms", Usage: "`NUMBER` of ms per second for which the user's scripts may use a processor of each node", DefaultText: "no limit"},
+		&cli.IntFlag{Name: "max-script-ms", Usage: "`NUMBER` of CPU milliseconds per second that the user's scripts may use on each node", DefaultText: "no limit"},
 	}
 }
 
@@ -172,7 +172,7 @@ func storeWithSecret(ctx context.Context, cmd *console.Invocation, name string, 
 func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	all, err := cmd.Client.Users(ctx)
 	if err != nil {
-		return fmt.Errorf("asking for the users: %w", err)
+		return fmt.Errorf("fetching the users: %w", err)
 	}
 	type user struct {
 		access.Account
@@ -186,7 +186,7 @@ func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		return cmd.PrintJSON(users)
 	}
 	if len(users) == 0 {
-		cmd.Note("there are no users: everybody may do everything")
+		cmd.Note("there are no users: everyone has full access")
 		return nil
 	}
 	t := console.NewTable(cmd.Stdout)

@@ -20,12 +20,12 @@ func clusterWatchCommand(con *console.Console) *cli.Command {
 		Name:  "watch",
 		Usage: "follow the cluster's state and its moves",
 		Description: `On a terminal: the first line of cluster status and a bar for each replica that moves, until
-interrupted. Elsewhere: a line when the state changes, and when a move begins or is over.
+interrupted. Elsewhere: a line when the state changes, and when a move starts or ends.
 
 JSON: a line when anything changes, {"state","summary","settled","changes":[...]}. changes are
-those of cluster status. settled: nothing moves, and nothing is about to.
+those of cluster status. settled: no move is running or pending.
 
---until-settled ends with exit code 0 once that is so. An interrupt before that is exit code 1.
+--until-settled exits with code 0 once the cluster has settled. An interrupt before that is exit code 1.
 
 Examples:
   ringraft cluster watch
@@ -61,7 +61,7 @@ func watchCluster(ctx context.Context, cmd *console.Invocation, _ []string) erro
 		}
 	}
 	if until {
-		return errors.New("interrupted before the cluster has settled")
+		return errors.New("interrupted before the cluster settled")
 	}
 	return nil // an interrupt is how it ends
 }
@@ -163,7 +163,7 @@ func printEvents(ctx context.Context, cmd *console.Invocation, _ []string) error
 			return nil // an interrupt is how it ends
 		}
 		if err != nil {
-			return fmt.Errorf("asking for the events: %w", err)
+			return fmt.Errorf("fetching the events: %w", err)
 		}
 		for _, e := range events {
 			last = e.Number

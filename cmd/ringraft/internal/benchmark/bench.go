@@ -22,7 +22,7 @@ func benchCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  CommandName,
 		Usage: "benchmark a cluster",
-		Description: `Puts a load on the cluster, and prints what it measured. An interrupt ends the measurement
+		Description: `Runs a load test against the cluster, and prints the results. An interrupt ends the measurement
 early.
 
 How requests are sent:

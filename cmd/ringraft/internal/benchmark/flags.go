@@ -35,7 +35,7 @@ const (
 
 func benchFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "op", Usage: "`OPERATION`: set, get, mixed, txn: set two keys in a transaction, lock: acquire and release a lock, count: add 1 to a counter, incr: the same in a write of its own, or job: push a job, which 64 workers claim and settle", Value: opSet},
+		&cli.StringFlag{Name: "op", Usage: "`OPERATION`: set, get, mixed, txn: set two keys in a transaction, lock: acquire and release a lock, count: add 1 to a counter, incr: the same in a write of its own, or job: push a job, which 64 workers claim and complete", Value: opSet},
 		&cli.StringFlag{Name: "reads", Usage: "`PERCENT` of reads among the operations, for example 90%; implies --op mixed", DefaultText: "50% of mixed"},
 		&cli.IntFlag{Name: "clients", Usage: "`NUMBER` of clients, 1 to 65536", Value: 64},
 		&cli.IntFlag{Name: "pipeline", Usage: "`NUMBER` of requests that each client has in flight, 1 to 1024", Value: 1},
@@ -46,14 +46,14 @@ func benchFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-fill", Usage: "do not store the keys before reading them"},
 		&cli.Float64Flag{Name: "zipf", Usage: "`EXPONENT` of the distribution of keys, 0 to 5: with 0 all keys are equally likely, 0.99 is typical for caches"},
 		&cli.StringFlag{Name: "value-size", Usage: "`BYTES` of a value: a length, a range such as 64-1024, or a list with weights such as 100:9,4096:1", Value: "128"},
-		&cli.StringFlag{Name: "ttl", Usage: "`TIME` to live of the records, at least 1ms", DefaultText: "for ever"},
+		&cli.StringFlag{Name: "ttl", Usage: "`TIME` to live of the records, at least 1ms", DefaultText: "forever"},
 		&cli.DurationFlag{Name: "duration", Usage: "`TIME` to measure for", Value: defaultRun},
 		&cli.Int64Flag{Name: "requests", Usage: "stop after `NUMBER` requests. Without --duration there is no other limit", DefaultText: "no limit"},
 		&cli.DurationFlag{Name: "warmup", Usage: "`TIME` to run before measuring", Value: 2 * time.Second},
 		&cli.BoolFlag{Name: "wire", Usage: "use a plain connection per client instead of the Go client"},
 		&cli.StringFlag{Name: "resp", Usage: "measure the Redis servers, or Redis ports of Ringraft, at `HOST:PORT,…`. --read works with Ringraft only"},
 		&cli.IntFlag{Name: "resp-wait", Usage: "after each write, WAIT for `NUMBER` replicas, 0 to 64"},
-		&cli.IntFlag{Name: "watchers", Usage: "`NUMBER` of watches of all keys meanwhile, 0 to 1000"},
+		&cli.IntFlag{Name: "watchers", Usage: "`NUMBER` of concurrent watches on all keys, 0 to 1000"},
 		&cli.StringFlag{Name: "report", Usage: "write an HTML page with throughput and latency over time to `FILE`"},
 	}
 }
@@ -174,11 +174,11 @@ func (b *benchRun) readPace(f *console.Flags) {
 	rate, backlog, requests := f.CLI.Float64("rate"), f.CLI.Int("backlog"), f.CLI.Int64("requests")
 	switch {
 	case !(rate >= 0 && rate <= maxRate) || rate > 0 && rate < 0.1:
-		f.Reject(console.Usagef("--rate is %v; it must lie between 0.1 and %d, or be 0", rate, maxRate))
+		f.Reject(console.Usagef("--rate is %v; it must be between 0.1 and %d, or be 0", rate, maxRate))
 	case rate == 0 && f.CLI.IsSet("backlog"):
 		f.Reject(console.Usagef("--backlog needs --rate"))
 	case f.CLI.IsSet("requests") && (requests < 1 || requests > maxRequests):
-		f.Reject(console.Usagef("--requests is %d; it must lie between 1 and %d", requests, int64(maxRequests)))
+		f.Reject(console.Usagef("--requests is %d; it must be between 1 and %d", requests, int64(maxRequests)))
 	}
 	if !f.CLI.IsSet("backlog") {
 		backlog = max(1, int(rate))

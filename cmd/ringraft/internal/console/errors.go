@@ -123,7 +123,7 @@ func (con *Console) printTickets(err error) {
 		}
 		path, err := saveTicket(text)
 		if err != nil {
-			con.Note("ringraft: the ticket to ask for the outcome with was not saved: %v", err)
+			con.Note("ringraft: cannot save the ticket for ringraft resolve: %v", err)
 			continue
 		}
 		con.Note("ringraft: to ask for the outcome: ringraft resolve - < %s", path)

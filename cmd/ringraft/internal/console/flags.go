@@ -65,7 +65,7 @@ func ClientFlags() []cli.Flag {
 
 // EndpointsFlag returns --endpoints, for [Flags.Endpoints].
 func EndpointsFlag() cli.Flag {
-	return &cli.StringFlag{Name: "endpoints", Usage: "`HOST:PORT,…` of some nodes [$RINGRAFT_ENDPOINTS]", Value: DefaultEndpoints, DefaultText: "127.0.0.1, ports 7401 to 7403"}
+	return &cli.StringFlag{Name: "endpoints", Usage: "`HOST:PORT,…` of one or more nodes [$RINGRAFT_ENDPOINTS]", Value: DefaultEndpoints, DefaultText: "127.0.0.1, ports 7401 to 7403"}
 }
 
 // UserFlag returns --user, for [Invocation.Connect].
@@ -75,7 +75,7 @@ func UserFlag() cli.Flag {
 
 // CertsFlag returns --certs, for [Flags.TLS].
 func CertsFlag() cli.Flag {
-	return &cli.StringFlag{Name: "certs", Usage: "`DIR` with the certificates for TLS, as cert user makes it [$RINGRAFT_CERTS]", DefaultText: "no TLS"}
+	return &cli.StringFlag{Name: "certs", Usage: "`DIR` with TLS certificates, as created by cert user [$RINGRAFT_CERTS]", DefaultText: "no TLS"}
 }
 
 // TLS returns the configuration for --certs, nil for none.
@@ -186,7 +186,7 @@ func (f *Flags) arguments(least, most int) []string {
 // Within returns an error that names the flag unless low ≤ value ≤ high.
 func Within[T int | time.Duration](flag string, value, low, high T) error {
 	if value < low || value > high {
-		return Usagef("--%s is %v; it must lie between %v and %v", flag, value, low, high)
+		return Usagef("--%s is %v; it must be between %v and %v", flag, value, low, high)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func FooterFlag() cli.Flag {
 
 // ShortRowsFlag returns --short-rows, for [Flags.Layout].
 func ShortRowsFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "short-rows", Usage: "cells that a row of CSV lacks at its end are empty"}
+	return &cli.BoolFlag{Name: "short-rows", Usage: "treat missing cells at the end of a CSV row as empty"}
 }
 
 const (

@@ -14,7 +14,7 @@ func (con *Console) manCommand() *cli.Command {
 		Name:      "man",
 		Usage:     "write the manual pages",
 		ArgsUsage: "DIR",
-		Description: `Writes a page for each command into DIR. Packages have them already.
+		Description: `Writes a page for each command into DIR. The packages already include them.
 
 Examples:
   ringraft man ~/.local/share/man/man1 && man ringraft-set`,

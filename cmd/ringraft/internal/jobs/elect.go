@@ -17,7 +17,7 @@ func electCommand(con *console.Console) *cli.Command {
 		Name:      "elect",
 		Usage:     "run a command on one of several machines",
 		ArgsUsage: "ELECTION -- COMMAND…",
-		Description: `Waits until this process leads the election, and runs COMMAND. When COMMAND ends or this
+		Description: `Waits until this process wins the election, and runs COMMAND. When COMMAND ends or this
 process dies, the next candidate leads. Each leader has a higher token than the one before,
 in RINGRAFT_TOKEN.
 
@@ -30,8 +30,8 @@ Examples:
 		),
 		Action: con.Action(2, console.AnyNumber, elect),
 		Subcommands: []*cli.Command{{
-			Name: "show", Usage: "print who leads", ArgsUsage: "ELECTION",
-			Description: `JSON: {"owner","token","holds","ttl_ms"}. Exit code 3: nobody leads.
+			Name: "show", Usage: "print the current leader", ArgsUsage: "ELECTION",
+			Description: `JSON: {"owner","token","holds","ttl_ms"}. Exit code 3: there is no leader.
 
 Examples:
   ringraft elect show scheduler --follow`,

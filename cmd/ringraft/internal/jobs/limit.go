@@ -20,14 +20,14 @@ func limitCommand(con *console.Console) *cli.Command {
 		Description: `Takes one unit, or --take. RATE is a number and a time, such as 100/1m. Prints how many
 units are left.
 JSON: {"ok","left","retry_ms"}.
-Exit code 4: there are too few units. The message says when there are enough.
+Exit code 4: there are too few units. The message says when to retry.
 
 Examples:
   ringraft limit login:alice 5/1m
   ringraft limit mails 1000/1h --take 20 --burst 100`,
 		Flags: console.WithClientFlags(
 			&cli.Int64Flag{Name: "take", Usage: "take `NUMBER` units", Value: 1},
-			&cli.Int64Flag{Name: "burst", Usage: "`NUMBER` of units that can be taken at once", DefaultText: "the number of RATE"},
+			&cli.Int64Flag{Name: "burst", Usage: "`NUMBER` of units that can be taken at once", DefaultText: "the count in RATE"},
 		),
 		Action: con.Action(2, 2, limit),
 	}
@@ -64,5 +64,5 @@ func rate(f *console.Flags, text string) client.Rate {
 	if err != nil || d <= 0 {
 		f.Reject(console.Usagef("RATE is %q; it must be a number and a time, such as 100/1m", text))
 	}
-	return client.Rate{Units: f.ParseInt("the number of RATE", number), Per: d, Burst: f.CLI.Int64("burst")}
+	return client.Rate{Units: f.ParseInt("the count in RATE", number), Per: d, Burst: f.CLI.Int64("burst")}
 }

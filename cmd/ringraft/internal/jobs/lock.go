@@ -19,7 +19,7 @@ func lockCommand(con *console.Console) *cli.Command {
 		Usage:     "run a command while holding a lock",
 		ArgsUsage: "NAME -- COMMAND…",
 		Description: `Waits for the lock, runs COMMAND, and releases the lock. The exit code is that of COMMAND.
-Waiters get the lock in the order of their arrival.
+Waiters get the lock in arrival order.
 
 COMMAND finds the lock's name in RINGRAFT_LOCK and its token in RINGRAFT_TOKEN. Each holder
 has a higher token than the one before. If the lock is lost, COMMAND is terminated.
@@ -38,7 +38,7 @@ Examples:
 		Subcommands: []*cli.Command{
 			{
 				Name: "list", Usage: "print the locks that are held", ArgsUsage: "[PREFIX]",
-				Description: `JSON: {"name","owner","token","ttl_ms"} for each lock, a line each.
+				Description: `JSON: {"name","owner","token","ttl_ms"} for each lock, one per line.
 
 Examples:
   ringraft lock list jobs/`,
@@ -53,8 +53,8 @@ Examples:
 				Flags: console.ClientFlags(), Action: con.ConnectedAction(1, 1, showLock),
 			},
 			{
-				Name: "break", Usage: "take a lock away from its holders", ArgsUsage: "NAME",
-				Description: `The next one in the queue gets the lock. Later writes of the old holder under the lock are refused. The cluster records an event. Only administrators may do this. Exit code 3:
+				Name: "break", Usage: "force the release of a lock", ArgsUsage: "NAME",
+				Description: `The next waiter gets the lock. Later writes of the old holder under the lock are refused. The cluster records an event. Only administrators may do this. Exit code 3:
 nobody holds it.
 
 Examples:
@@ -68,7 +68,7 @@ Examples:
 // lockFlags are the flags of the command lock. Others have some of them.
 func lockFlags() []cli.Flag {
 	return append([]cli.Flag{
-		&cli.StringFlag{Name: "wait", Usage: "`TIME` to wait for the lock; 0s fails at once", DefaultText: "for ever"},
+		&cli.StringFlag{Name: "wait", Usage: "`TIME` to wait for the lock; 0s fails at once", DefaultText: "forever"},
 		&cli.BoolFlag{Name: "shared", Usage: "take a shared lock"},
 		leaseFlag(), ownerFlag(),
 	}, unitFlags()...)
@@ -85,7 +85,7 @@ func ownerFlag() cli.Flag {
 func unitFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.Int64Flag{Name: "units", Usage: "take `NUMBER` units of a lock that has --of units", DefaultText: "all"},
-		&cli.Int64Flag{Name: "of", Usage: "`NUMBER` of units that the lock has; the same for all", DefaultText: "unlimited"},
+		&cli.Int64Flag{Name: "of", Usage: "`NUMBER` of units in the lock; all holders must give the same number", DefaultText: "unlimited"},
 	}
 }
 
@@ -104,7 +104,7 @@ func lockOptions(f *console.Flags) []client.LockOption {
 	units, of := f.CLI.IsSet("units"), f.CLI.IsSet("of")
 	switch {
 	case units != of:
-		f.Reject(console.Usagef("--units and --of belong together"))
+		f.Reject(console.Usagef("--units and --of must be used together"))
 	case units && f.CLI.Bool("shared"):
 		f.Reject(console.Usagef("--shared and --units cannot be used together"))
 	case units:
@@ -171,7 +171,7 @@ func newPlace(h client.Holder) placeDocument {
 }
 
 func placeRow(first string, h client.Holder) string {
-	ttl := "for ever"
+	ttl := "forever"
 	if h.TTL > 0 {
 		ttl = h.TTL.String()
 	}
@@ -181,7 +181,7 @@ func placeRow(first string, h client.Holder) string {
 func showLock(ctx context.Context, cmd *console.Invocation, args []string) error {
 	places, err := cmd.Client.Holders(ctx, args[0])
 	if err != nil {
-		return fmt.Errorf("asking for the lock %s: %w", console.Quoted(args[0]), err)
+		return fmt.Errorf("fetching the lock %s: %w", console.Quoted(args[0]), err)
 	}
 	if cmd.JSON {
 		doc := struct {
@@ -211,7 +211,7 @@ func showLock(ctx context.Context, cmd *console.Invocation, args []string) error
 func breakLock(ctx context.Context, cmd *console.Invocation, args []string) error {
 	places, err := cmd.Client.Holders(ctx, args[0])
 	if err != nil {
-		return fmt.Errorf("asking for the lock %s: %w", console.Quoted(args[0]), err)
+		return fmt.Errorf("fetching the lock %s: %w", console.Quoted(args[0]), err)
 	}
 	broken := 0
 	for _, h := range places {

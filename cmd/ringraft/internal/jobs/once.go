@@ -51,7 +51,7 @@ func once(ctx context.Context, cmd *console.Invocation, args []string) error {
 		return err
 	}
 	if w.Again {
-		cmd.Note("ringraft: the command was begun before, and did not end")
+		cmd.Note("ringraft: an earlier run of the command did not finish")
 	}
 	output := &recorder{out: console.Unguarded(cmd.Stdout)}
 	if err := runRecorded(ctx, cmd, w.Lock(), output, args[1:]); err != nil {

@@ -66,9 +66,9 @@ Examples:
 func relayCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name: "relay", Usage: "relay events to another system", ArgsUsage: "OUTBOX [-- COMMAND…]",
-		Description: `Runs until it is interrupted. Any number of relays of one group share the work. An event that
-is refused is tried again, after pauses that grow up to a minute. Its id stays the same.
-An event that the target can never take, for example because it is too large, is copied to the
+		Description: `Runs until it is interrupted. Any number of relays of one group share the work. A rejected
+event is retried, with a backoff of up to a minute. Its id stays the same.
+An event that the target can never accept, for example because it is too large, is copied to the
 outbox of --aside. Its id and the reason go to the outbox with that name plus ".reasons".
 
   --to https://…            posts the event. A 2xx response means that it has arrived. With
@@ -90,7 +90,7 @@ Examples:
   ringraft outbox relay orders --to kafka://broker:9093/orders --to-tls`,
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "to", Usage: "`URL` of a webhook, a NATS subject, or a Kafka topic [$RINGRAFT_TO]"},
-			&cli.DurationFlag{Name: "to-timeout", Usage: "`TIME` that the target has for an event", DefaultText: "15s, but none for a COMMAND"},
+			&cli.DurationFlag{Name: "to-timeout", Usage: "`TIME` limit for delivering an event", DefaultText: "15s, but none for a COMMAND"},
 			&cli.BoolFlag{Name: "to-tls", Usage: "connect to NATS or Kafka with TLS; --to-ca and --to-cert imply it"},
 			&cli.StringFlag{Name: "to-ca", Usage: "`FILE` with the CAs of the target, in PEM", DefaultText: "the system's CAs"},
 			&cli.StringFlag{Name: "to-cert", Usage: "`FILE` with a client certificate for the target, in PEM"},
@@ -154,7 +154,7 @@ type lagDocument struct {
 func showOutbox(ctx context.Context, cmd *console.Invocation, args []string) error {
 	s, err := cmd.Client.OutboxAt(args[0]).Status(ctx)
 	if err != nil {
-		return fmt.Errorf("asking for the outbox %s: %w", console.Quoted(args[0]), err)
+		return fmt.Errorf("fetching the outbox %s: %w", console.Quoted(args[0]), err)
 	}
 	doc := outboxDocument{Outbox: args[0], Events: s.Events, Oldest: s.Oldest.Milliseconds(), Groups: []lagDocument{}}
 	t := console.NewTable(cmd.Stdout)

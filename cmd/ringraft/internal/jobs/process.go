@@ -35,7 +35,7 @@ func unlock(ctx context.Context, cmd *console.Invocation, name string, release f
 	case errors.Is(err, client.ErrFenced):
 		return fmt.Errorf("unlocking %s: %w", console.Quoted(name), err)
 	case err != nil:
-		cmd.Note("ringraft: unlocking %s: %v; the lock ends after --ttl", console.Quoted(name), err)
+		cmd.Note("ringraft: unlocking %s: %v; the lock expires after --ttl", console.Quoted(name), err)
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func runWhile(ctx context.Context, cmd *console.Invocation, l *client.Lock, out 
 	}
 	_ = endTree(c.Process) // it may have ended by itself
 	<-ended
-	return fmt.Errorf("the lock %s was lost, so the command was ended: %w", console.Quoted(l.Name()), client.ErrFenced)
+	return fmt.Errorf("the lock %s was lost, so the command was terminated: %w", console.Quoted(l.Name()), client.ErrFenced)
 }
 
 // exitOf returns the outcome of a program as that of this one.

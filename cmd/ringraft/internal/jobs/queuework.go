@@ -22,7 +22,7 @@ func pushFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "value-file", Usage: "read the body from `FILE`, or from standard input if that is -"},
 		&cli.StringFlag{Name: "id", Usage: "skip the push if a job with this `ID` exists, even a dead one"},
-		&cli.StringFlag{Name: "order", Usage: "`KEY` of jobs that are done one after the other"},
+		&cli.StringFlag{Name: "order", Usage: "`KEY` shared by jobs that must run in order"},
 		&cli.IntFlag{Name: "priority", Usage: "`NUMBER` from -100 to 100; higher ones come first"},
 		&cli.DurationFlag{Name: "delay", Usage: "`TIME` until the job begins"},
 		&cli.TimestampFlag{Name: "at", Layout: time.RFC3339, Usage: "`DATE` at which the job begins, such as 2027-01-02T03:04:05Z"},
@@ -66,7 +66,7 @@ func pushJob(ctx context.Context, cmd *console.Invocation, args []string) error 
 // PrintPushed prints the result of "queue push".
 func PrintPushed(cmd *console.Invocation, pushed queue.Pushed) error {
 	if pushed.Existed {
-		cmd.Note("ringraft: there is a job with this id already")
+		cmd.Note("ringraft: a job with this id already exists")
 	}
 	return cmd.Show(struct {
 		Number  uint64 `json:"number"`
@@ -79,7 +79,7 @@ func workFlags() []cli.Flag {
 		&cli.IntFlag{Name: "workers", Usage: "`NUMBER` of commands that run at the same time", Value: 1},
 		&cli.DurationFlag{Name: "lease", Usage: "`TIME` after which others get the jobs if this process dies", Value: 30 * time.Second},
 		&cli.DurationFlag{Name: "pause", Usage: "`TIME` to wait after a failed attempt", DefaultText: "a second at first, then longer"},
-		&cli.DurationFlag{Name: "grace", Usage: "`TIME` that commands have to end after SIGTERM to this process", Value: 10 * time.Second},
+		&cli.DurationFlag{Name: "grace", Usage: "`TIME` for running commands to finish after this process gets SIGTERM", Value: 10 * time.Second},
 		&cli.BoolFlag{Name: "until-empty", Usage: "exit when no job is ready"},
 	}
 }

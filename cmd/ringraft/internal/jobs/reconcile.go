@@ -25,21 +25,21 @@ difference: its kind, the key, the value here, and the value there.
 The kinds are: missing here, missing there, different, and repeated (twice in the list).
 
 The list has the keys without PREFIX, in the column --key-column. --fields are the columns to compare
-with the fields of the same name in the records' values, which are JSON objects then.
+with the fields of the same name in the records' values, which must be JSON objects.
 GROSS=amount compares the column GROSS with the field amount. Without --fields, the column
 value is compared with the whole value.
 
 The encoding, separator and header are detected. Where a record has a number or a
 date, the list may write it in another way: 1.234,50 equals 1234.5, and 31/12/2026 equals
-2026-12-31. If a cell can mean two things, the comparison stops and names the flag that decides.
+2026-12-31. If a cell is ambiguous, the comparison stops and names the flag that decides.
 
-Both sides can be larger than the memory. The list is sorted in $TMPDIR, which needs as much
-room as the list. Others may write meanwhile. A record that equals the list by then is not reported.
+Both sides can be larger than memory. The list is sorted in $TMPDIR, which needs as much
+space as the list. Others may write meanwhile. A record that equals the list by then is not reported.
 
 With --queue, each difference also becomes a job, with the id RUN/KEY. The queue shows how
 old it is: see ringraft queue.
 
-JSON: {"kind","key","here","there"}, a line each.
+JSON: {"kind","key","here","there"}, one per line.
 Exit code 4: there are differences.
 
 Examples:
@@ -55,7 +55,7 @@ Examples:
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the list: csv or jsonl", DefaultText: "detected from the name or content"},
 			&cli.StringFlag{Name: "key-column", Aliases: []string{"id"}, Usage: "`COLUMN` with the key", Value: "key"},
 			&cli.StringFlag{Name: "fields", Usage: "`COLUMN,…` to compare with fields of the values"},
-			&cli.BoolFlag{Name: "keys-only", Usage: "compare no values"},
+			&cli.BoolFlag{Name: "keys-only", Usage: "compare only the keys"},
 			&cli.BoolFlag{Name: "whole-keys", Usage: "the list has keys with PREFIX, as export writes them. Other keys are left out"},
 			&cli.StringFlag{Name: "queue", Usage: "`NAME` of the queue that gets a job for each difference"},
 			&cli.StringFlag{Name: "run", Usage: "`NAME` of the comparison. A difference that is found again gets no second job", DefaultText: "PREFIX"},

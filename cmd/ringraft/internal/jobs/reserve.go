@@ -18,7 +18,7 @@ func reserveCommand(con *console.Console) *cli.Command {
 		Usage:     "reserve names for a limited time",
 		ArgsUsage: "NAME…",
 		Description: `Holds all names, or none. Prints a token for each name. You need it to confirm or cancel the reservation. A reservation expires unless it is confirmed in time.
-JSON: {"name","token"}, a line each.
+JSON: {"name","token"}, one per line.
 Exit code 4: one of them is taken.
 
 Examples:
@@ -32,7 +32,7 @@ Examples:
 		Subcommands: []*cli.Command{
 			{
 				Name: "confirm", Usage: "make a reservation permanent", ArgsUsage: "NAME TOKEN",
-				Description: `Exit code 4: it has ended.
+				Description: `Exit code 4: the reservation has already ended.
 
 Examples:
   ringraft reserve confirm seat:A15 17`, Flags: console.ClientFlags(),
@@ -42,7 +42,7 @@ Examples:
 			},
 			{
 				Name: "cancel", Usage: "release a reservation, even a confirmed one", ArgsUsage: "NAME TOKEN",
-				Description: `Exit code 4: it has ended before.
+				Description: `Exit code 4: the reservation has already ended.
 
 Examples:
   ringraft reserve cancel seat:A15 17`, Flags: console.ClientFlags(),
@@ -85,7 +85,7 @@ func reservationAction(con *console.Console, do func(context.Context, *client.Cl
 	return con.Action(2, 2, func(ctx context.Context, cmd *console.Invocation, args []string) error {
 		token := cmd.ParseInt("TOKEN", args[1])
 		if token < 1 {
-			cmd.Reject(console.Usagef("TOKEN is %q; it is the number that reserve has printed", args[1]))
+			cmd.Reject(console.Usagef("TOKEN is %q; it must be the number that reserve printed", args[1]))
 		}
 		if err := cmd.Connect(); err != nil {
 			return err

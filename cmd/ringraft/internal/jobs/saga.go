@@ -19,7 +19,7 @@ func sagaCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "saga",
 		Usage: "inspect and correct sagas",
-		Description: `Programs start sagas, and do their steps, with the Go package saga.
+		Description: `Programs start sagas, and run their steps, with the Go package saga.
 
 Examples:
   ringraft saga list --stuck
@@ -30,7 +30,7 @@ Examples:
 				Name: "list", Usage: "print sagas", ArgsUsage: "[NAME]",
 				Description: `STATUS is doing, undoing, unknown (the step may have happened; the next attempt finds
 out), stuck (it needs attention), done or undone. JSON: {"name","id","status","started",
-"state","reason"}, a line each.
+"state","reason"}, one per line.
 
 Examples:
   ringraft saga list
@@ -40,7 +40,7 @@ Examples:
 			},
 			{
 				Name: "show", Usage: "print the state and history of a saga", ArgsUsage: "NAME ID",
-				Description: `JSON: as that of list.
+				Description: `JSON: the same as for saga list.
 
 Examples:
   ringraft saga show order 17`,
@@ -48,7 +48,7 @@ Examples:
 			},
 			{
 				Name: "retry", Usage: "retry the current step now", ArgsUsage: "NAME ID",
-				Description: `Exit code 4: a worker has the saga, or it has finished.
+				Description: `Exit code 4: a worker is running the saga, or it has finished.
 
 Examples:
   ringraft saga retry order 17 --why 'the gateway is back'`,
@@ -57,7 +57,7 @@ Examples:
 			{
 				Name: "undo", Usage: "undo the completed steps of a saga", ArgsUsage: "NAME ID",
 				Description: `Needs --why. Workers undo the steps that are done. If it is unknown whether a step has
-happened, they find out first. Exit code 4: a worker has the saga, or its pivot
+happened, they find out first. Exit code 4: a worker is running the saga, or its pivot
 is done.
 
 Examples:
@@ -65,8 +65,8 @@ Examples:
 				Flags: console.WithClientFlags(why, by), Action: con.Action(2, 2, correctSaga(saga.Undo)),
 			},
 			{
-				Name: "resolve", Usage: "say whether a step has happened", ArgsUsage: "NAME ID happened|not-happened",
-				Description: `Needs --why. Use it for a step that is stuck because its outcome is unknown. Check with the other system first. Exit code 4: a worker has the saga, or it has finished.
+				Name: "resolve", Usage: "record whether a step took effect", ArgsUsage: "NAME ID happened|not-happened",
+				Description: `Needs --why. Use it for a step that is stuck because its outcome is unknown. Check with the other system first. Exit code 4: a worker is running the saga, or it has finished.
 
 Examples:
   ringraft saga resolve order 17 happened --why 'the payment is in their list'`,
@@ -90,7 +90,7 @@ func listSagas(ctx context.Context, cmd *console.Invocation, args []string) erro
 func showSaga(ctx context.Context, cmd *console.Invocation, args []string) error {
 	r, err := saga.Find(ctx, cmd.Client, args[0], args[1])
 	if err != nil {
-		return fmt.Errorf("asking for the saga %s %s: %w", console.Quoted(args[0]), console.Quoted(args[1]), err)
+		return fmt.Errorf("fetching the saga %s %s: %w", console.Quoted(args[0]), console.Quoted(args[1]), err)
 	}
 	if cmd.JSON {
 		return cmd.PrintJSON(r.Document())

@@ -14,7 +14,7 @@ import (
 
 const conditionHelp = `
 If a condition does not hold, nothing changes. The exit code is 4. The message shows
-what the key has now, with --show also the value.
+the key's current state, and with --show its value.
 JSON: {"key","met":false,"found","version","ttl_ms"}.
 `
 
@@ -24,7 +24,7 @@ func conditionFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "if-present", Usage: "only if the key exists"},
 		&cli.StringFlag{Name: "if-version", Usage: "only if the key has version `NUMBER`"},
 		&cli.StringFlag{Name: "if-value", Usage: "only if the key has the value `TEXT`"},
-		&cli.BoolFlag{Name: "show", Usage: "if the condition does not hold, show the value that the key has"},
+		&cli.BoolFlag{Name: "show", Usage: "if the condition does not hold, show the current value"},
 	}
 }
 

@@ -110,14 +110,14 @@ func elementsCommand(con *console.Console) *cli.Command {
 		Name:      "elements",
 		Usage:     "print all elements of a collection",
 		ArgsUsage: "KEY",
-		Description: `Prints a line per element, also of a very large collection. In a hash, an element is a
+		Description: `Prints a line per element, even for a very large collection. In a hash, an element is a
 field and its value, with a tab between them. In a sorted set it is a member and its
 score, and in a stream an id, and fields and values in turn.
 Bytes that cannot be printed, and backslashes, are escaped as in a Go string.
 
-JSON: a line {"list":["field","value"]} per element, with list_base64 for what is not
-UTF-8.
-Exit code 3: the key does not exist. Exit code 4: it has a value, and no elements.
+JSON: a line {"list":["field","value"]} per element, with list_base64 for data that is
+not UTF-8.
+Exit code 3: the key does not exist. Exit code 4: it is not a collection.
 
 To change or search a collection, see ringraft redis --help.
 

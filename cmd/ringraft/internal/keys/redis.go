@@ -16,7 +16,7 @@ func redisCommand(con *console.Console) *cli.Command {
 		Name:      "redis",
 		Usage:     "run a Redis command on a collection or bitmap",
 		ArgsUsage: "COMMAND KEY [ARGUMENT…]",
-		Description: `Prints the answer, one line per element. docs/redis.md lists all commands. The most common ones are:
+		Description: `Prints the reply, one line per element. docs/redis.md lists all commands. The most common ones are:
 
   hashes       hset hget hgetall hincrby hdel hlen
   lists        rpush lpush lpop rpop lrange llen
@@ -24,8 +24,8 @@ func redisCommand(con *console.Console) *cli.Command {
   sorted sets  zadd zrem zscore zrange zpopmin zcard
   streams      xadd xrange xlen xtrim
 
-JSON: {"key","found","version"}, with "number", "value" or "list", as the command answers.
-value_base64 and list_base64 replace what is not UTF-8.
+JSON: {"key","found","version"}, with "number", "value" or "list", depending on the reply.
+value_base64 and list_base64 replace data that is not UTF-8.
 Exit code 3: there is no such element. Exit code 4: the key has another type.
 ` + conditionHelp + `
 Examples:

@@ -21,7 +21,7 @@ func resolveCommand(con *console.Console) *cli.Command {
 		Usage:     "find out whether a write happened",
 		ArgsUsage: "TICKET|TRANSACTION|-",
 		Description: `A command that ends with exit code 6 prints a ticket. Pass the ticket to resolve to find
-out what became of the write. - reads the ticket from standard input.
+out whether the write was applied. - reads the ticket from standard input.
 
   - If the write was applied, resolve prints its answer, as the first command would have.
   - If the write never arrived, resolve applies it now.
@@ -30,7 +30,7 @@ out what became of the write. - reads the ticket from standard input.
 A transaction over several groups is not repeated. Exit code 5 means that it was aborted.
 
 The cluster remembers answers for five minutes, or for twice the --timeout of the write if
-that is longer. After that, resolve ends with exit code 6. Read the key to see.
+that is longer. After that, resolve ends with exit code 6. Read the key instead.
 
 TRANSACTION is the id of a transaction over several groups, from the message. resolve then
 prints committed, aborted or undecided. A forgotten transaction is undecided, too.
@@ -73,7 +73,7 @@ func resolve(ctx context.Context, cmd *console.Invocation, args []string) error 
 	}
 	r, err := cmd.Client.Resolve(ctx, ticket)
 	if err != nil {
-		return writeError(cmd, "asking for the outcome of "+o.Code().String(), keyOf(o), err)
+		return writeError(cmd, "resolving the outcome of "+o.Code().String(), keyOf(o), err)
 	}
 	return printResolution(cmd, o, r)
 }
@@ -97,7 +97,7 @@ func resolveID(ctx context.Context, cmd *console.Invocation, text string) error 
 	}
 	outcome, err := cmd.Client.GetTxn(ctx, id)
 	if err != nil {
-		return fmt.Errorf("asking for transaction %v: %w", id, err)
+		return fmt.Errorf("fetching transaction %v: %w", id, err)
 	}
 	return cmd.Show(map[string]string{"id": id.String(), "outcome": outcome.String()}, outcome)
 }

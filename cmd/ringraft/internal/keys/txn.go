@@ -20,8 +20,8 @@ func txnCommand(con *console.Console) *cli.Command {
 		Name:      "txn",
 		Usage:     "run a transaction",
 		ArgsUsage: "[FILE|-]",
-		Description: `Reads a JSON document from FILE or standard input. If all compares in "if" hold, the
-operations in "then" are applied, else those in "else". All of them, or none.
+		Description: `Reads a JSON document from FILE or standard input. If all conditions in "if" hold, the
+operations in "then" are applied, otherwise those in "else". They are applied atomically.
 
 Keys with the same {tag}, for example {a}x and {a}y, are in one group. Other keys may be
 in several groups. Such a transaction takes longer, and cannot have an "else".
@@ -46,14 +46,14 @@ A command is a Redis command on a hash, list, set, sorted set or stream, see rin
   {"key", "command": {"name": "hget", "args": ["city"]}, "value": "Oslo"}
   {"key", "command": {"name": "llen"}, "at_least": 1, "at_most": 99}
 
-key_base64, value_base64 and args_base64 replace what is not UTF-8. A null is refused where it
+key_base64, value_base64 and args_base64 replace data that is not UTF-8. A null is refused where it
 would drop a condition or a bound, or stand for a default such as the delta 1.
 
 Prints {"met","results":[{"key","found","version"}]}, with number for add, with value and
-ttl_ms for get, and with number, value or list for a command. If the compares do not hold and there is no "else", it prints
-{"met":false,"standing":[...]}: what the compared keys have now, with the value if show is
+ttl_ms for get, and with number, value or list for a command. If the conditions do not hold and there is no "else", it prints
+{"met":false,"standing":[...]}: the current state of the compared keys, with the value if show is
 true.
-Exit code 4: the compares do not hold, or an operation is not possible.
+Exit code 4: the conditions do not hold, or an operation is not possible.
 
 Examples:
   ringraft txn transfer.json
@@ -108,7 +108,7 @@ func readTxn(cmd *console.Invocation, path string) (op.Txn, error) {
 	}
 	var doc document.Transaction
 	if err := recordfile.DecodeJSON(text, &doc); err != nil {
-		return op.Txn{}, console.Usagef("the transaction: no JSON object of the fields if, then and else: %w", err)
+		return op.Txn{}, console.Usagef("the transaction: expected a JSON object with the fields if, then and else: %w", err)
 	}
 	txn, invalid := doc.Txn()
 	if invalid != nil {

@@ -74,8 +74,8 @@ func TestTxnDocumentsAreRefused(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewShell(t)
 	for _, c := range []struct{ doc, message string }{
-		{``, "no JSON object"},
-		{`[]`, "no JSON object"},
+		{``, "expected a JSON object"},
+		{`[]`, "expected a JSON object"},
 		{`{}`, "neither compares nor operations"},
 		{`{"than": []}`, "than"},
 		{`{"then": [{"get": {"key": "a"}}]} {}`, "follows"},

@@ -30,7 +30,7 @@ Examples:
   ringraft watch --exact greeting -o json`,
 		Flags: console.WithClientFlags(
 			&cli.BoolFlag{Name: "exact", Usage: "watch only the key PREFIX"},
-			&cli.StringFlag{Name: "from", Usage: "`CURSOR` of the last event that is known"},
+			&cli.StringFlag{Name: "from", Usage: "`CURSOR` of the last event received"},
 			console.KeyFlag(),
 		),
 		Action: con.Action(1, 1, watch),

@@ -156,7 +156,7 @@ func incrCommand(con *console.Console) *cli.Command {
 		Name:      "incr",
 		Usage:     "increment an integer",
 		ArgsUsage: "KEY [N]",
-		Description: `Adds N, by default 1, to the 64-bit integer of the key, and prints the sum. A key that
+		Description: `Adds N, by default 1, to the 64-bit integer stored at the key, and prints the sum. A key that
 does not exist counts as 0. The time to live stays, unless you give --ttl.
 Exit code 4: the value is not an integer, or the sum is outside 64 bits, --at-least or
 --at-most. With --clamp, the nearer bound is stored instead.

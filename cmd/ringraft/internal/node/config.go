@@ -87,7 +87,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 func divideMemory(f *console.Flags, cfg *server.Config, detect bool) {
 	if given := f.CLI.IsSet("memory"); f.CLI.String("memory") == "auto" || detect && !given {
 		if cfg.ProcessMemory = sizing.Available(os.DirFS("/")); cfg.ProcessMemory == 0 && given {
-			f.Reject(console.Usagef("--memory is auto, but this system does not tell how much it has; give a size such as 4GiB"))
+			f.Reject(console.Usagef("--memory is auto, but the system's memory size cannot be detected; give a size such as 4GiB"))
 		}
 	} else {
 		cfg.ProcessMemory = f.Size("memory")

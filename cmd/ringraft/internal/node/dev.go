@@ -27,7 +27,7 @@ func devCommand(con *console.Console) *cli.Command {
 		Name:  "dev",
 		Usage: "run a cluster on this machine, to try things out",
 		Description: `Each node is a separate process. Its process id is printed. Kill it with kill -9,
-and watch: it is started again after a few seconds.
+and it restarts after a few seconds.
 
 Ctrl-C stops all nodes. Their data and logs stay in --data.
 Redis clients find the nodes on ports 6379, 6380 and so on.
@@ -237,7 +237,7 @@ func (d *devCluster) lockData() error {
 	case err != nil:
 		return fmt.Errorf("--data: %w", err)
 	case !held:
-		return fmt.Errorf("a cluster runs in --data %s already: stop it, or choose another directory", d.data)
+		return fmt.Errorf("a cluster is already running in --data %s: stop it, or choose another directory", d.data)
 	}
 	return nil
 }

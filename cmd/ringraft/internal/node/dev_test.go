@@ -145,7 +145,7 @@ func TestDevRefusesTheDataOfARunningCluster(t *testing.T) {
 	}
 	defer running.Close()
 	clitest.Invocation{}.Run(t, "dev", "--nodes", "1", "--data", dir, "--resp-port", "0").
-		Check(t, console.ExitFailed, "", "runs in --data "+dir+" already")
+		Check(t, console.ExitFailed, "", "already running in --data "+dir)
 }
 
 func TestDevNodesDoNotSeeTheEnvironment(t *testing.T) {

@@ -96,7 +96,7 @@ func (n *devNode) keep(ctx context.Context) {
 			}
 			return
 		}
-		n.say("%s (pid %d) ended: %s; it is started again in %v", n.id, n.pid.Load(), n.reason(err), n.away)
+		n.say("%s (pid %d) ended: %s; restarting in %v", n.id, n.pid.Load(), n.reason(err), n.away)
 		if !n.restart(ctx) {
 			return
 		}

@@ -24,15 +24,15 @@ Stop the node that has the newest data, and run this on its data directory. It p
 there, and asks before it changes anything. Then start the node, and new ones with --join.
 
 The cluster drops all nodes that you do not name. Writes that only they had are lost, so transactions
-over several groups may be torn. If the nodes come back, they are refused. --others names other nodes that still have their data: start them afterwards. For
+over several groups may be partly applied. If the nodes come back, they are refused. --others names other nodes that still have their data: start them afterwards. For
 groups of which only they have a replica, run ringraft cluster recover.
 
 Examples:
   ringraft recover --id n1 --data /var/lib/ringraft/n1`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "id", Usage: "the node's `ID`"},
-			&cli.StringFlag{Name: "data", Usage: "`DIR` with the data of the node, which must not run"},
-			&cli.StringFlag{Name: "others", Aliases: []string{"with"}, Usage: "other `NODES` that are left, separated by commas", DefaultText: "none"},
+			&cli.StringFlag{Name: "data", Usage: "`DIR` with the data of the node, which must be stopped"},
+			&cli.StringFlag{Name: "others", Aliases: []string{"with"}, Usage: "other surviving `NODES`, separated by commas", DefaultText: "none"},
 		},
 		Action: con.Action(0, 0, recoverCluster),
 	}
@@ -41,7 +41,7 @@ Examples:
 func recoverCluster(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	id, data := cmd.CLI.String("id"), cmd.CLI.String("data")
 	if id == "" || data == "" {
-		return console.Usagef("--id and --data are needed")
+		return console.Usagef("--id and --data are required")
 	}
 	return server.Recover(id, data, console.SplitList(cmd.CLI.String("others")), func(r shard.Recovery) error {
 		for _, n := range r.Map.Nodes {
@@ -53,7 +53,7 @@ func recoverCluster(ctx context.Context, cmd *console.Invocation, _ []string) er
 			cmd.Note("group %d recovers from here, %s; later writes are lost", g.Group, admin.AsItWas(admin.LastWrite(g.Until)))
 		}
 		for _, g := range r.Lost {
-			cmd.Note("group %d is lost: no node that is left has a replica", g)
+			cmd.Note("group %d is lost: no surviving node has a replica", g)
 		}
 		admin.WarnOfRecovery(cmd, r.Map)
 		return cmd.Confirm(ctx, id)

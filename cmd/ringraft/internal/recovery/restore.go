@@ -49,7 +49,7 @@ func restoreSnapshot(ctx context.Context, cmd *console.Invocation, args []string
 	}
 	m, nodes, err := admin.Survey(ctx, cmd.Client)
 	if err != nil {
-		return fmt.Errorf("asking for the status: %w", err)
+		return fmt.Errorf("fetching the status: %w", err)
 	}
 	replace := cmd.CLI.Bool("replace")
 	for _, g := range admin.NewStatusDocument(m, nodes).Groups {
@@ -109,7 +109,7 @@ func checkCapacity(m placement.Map, nodes []op.NodeStatus, slots []int64) error 
 				g.ID, console.FormatBytes(float64(groups[g.ID])), console.FormatBytes(float64(limit)), admin.CapacityAdvice(m), client.ErrConditionNotMet)
 		}
 		if groups[g.ID] > m.Settings.MaxBytes {
-			return fmt.Errorf("group %d would get %s, and the setting max-bytes is %s; raise it, or let the cluster have more groups: %w",
+			return fmt.Errorf("group %d would get %s, and the setting max-bytes is %s; raise it, or add groups: %w",
 				g.ID, console.FormatBytes(float64(groups[g.ID])), placement.FormatSize(m.Settings.MaxBytes), client.ErrConditionNotMet)
 		}
 	}

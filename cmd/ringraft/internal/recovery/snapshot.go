@@ -27,12 +27,12 @@ func snapshotCommand(con *console.Console) *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "save", Usage: "save a point-in-time backup", ArgsUsage: "FILE",
-				Description: `FILE is compressed. - is the standard output. Transactions over several groups are in it
+				Description: `FILE is compressed. - is the standard output. Transactions over several groups are included
 completely or not at all.
 
-Until the backup is complete, the file's name ends with .part. After an interruption, --resume continues it within an hour. It still shows the instant at which it began.
+Until the backup is complete, the file's name ends with .part. After an interruption, --resume continues it within an hour. It keeps its original point in time.
 
-With --every, FILE is a directory. It gets a file each time, and keeps the newest ones.
+With --every, FILE is a directory. Each backup is a new file there, and only the newest are kept.
 
 Examples:
   ringraft snapshot save monday.ringraft
@@ -48,7 +48,7 @@ Examples:
 			},
 			{
 				Name: "inspect", Usage: "print what a backup contains", ArgsUsage: "FILE",
-				Description: `Reads and checks all of it. JSON: {"cluster","time","groups":[{"group","records","bytes"}]}.
+				Description: `Reads and checks the whole file. JSON: {"cluster","time","groups":[{"group","records","bytes"}]}.
 
 Examples:
   ringraft snapshot inspect monday.ringraft`,
@@ -64,9 +64,9 @@ Examples:
 			},
 			{
 				Name: "restore", Usage: "restore a file into an empty cluster", ArgsUsage: "FILE",
-				Description: `The cluster may have other numbers of nodes and groups. Before anything is written, the
-whole file is checked. Keys keep their versions, and times to live end when they would have
-ended. All later versions and lock tokens are higher than all that were ever given out.
+				Description: `The cluster may have a different number of nodes and groups. Before anything is written, the
+whole file is checked. Keys keep their versions, and expire at their original
+times. All later versions and lock tokens are higher than any issued before.
 
 Clients see all records at once, at the end. With --replace, the cluster may have records. Clients
 see these until then. A restore that is interrupted changes nothing. Exit code 4: the cluster has
@@ -76,7 +76,7 @@ Examples:
   ringraft snapshot restore monday.ringraft`,
 				Flags: console.WithClientFlags(
 					&cli.BoolFlag{Name: "replace", Usage: "replace all records of the cluster, after asking"},
-					&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`: --replace does not ask then"},
+					&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt of --replace"},
 				),
 				Action: con.Action(1, 1, restoreSnapshot),
 			},

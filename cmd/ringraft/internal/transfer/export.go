@@ -33,7 +33,7 @@ Keys that others write during the export may be missing. Protection is not expor
 
 A collection has "type" and "elements" instead of a value; docs/migrate.md has the fields.
 
---format rdb writes a dump of one instant, with functions, that Redis 7 and Valkey load.
+--format rdb writes a point-in-time dump, with functions, that Redis 7 and Valkey load.
 
 Examples:
   ringraft export > records.jsonl
@@ -84,7 +84,7 @@ func exportDump(ctx context.Context, cmd *console.Invocation, dialect rdb.Dialec
 		cmd.Note("%d hashes have fields that expire, so the dump needs Redis 7.4; see --for", found.Expiring)
 	}
 	if found.Expiring > 0 && dialect == rdb.Plain {
-		cmd.Note("the fields of %d hashes have lost their deadlines, which Redis 7.0 lacks", found.Expiring)
+		cmd.Note("the fields of %d hashes lost their expiry times, which Redis 7.0 does not support", found.Expiring)
 	}
 	if found.Disputed > 0 && !cmd.CLI.IsSet("for") {
 		cmd.Note("%d streams have a field whose length Redis 8.8 and Valkey 9 encode differently; for them, export again with --for", found.Disputed)

@@ -43,12 +43,12 @@ Any other file has a JSON object per line, as export writes them:
 
 The objects may also span lines, or be in a list. A CSV file has these fields as columns.
 
-If a key comes twice, the last value wins. A line that cannot be stored is reported on
+If a key appears twice, the last value wins. A line that cannot be stored is reported on
 standard error, with its number and the reason. The import continues, and ends with exit
 code 1.
 
-At its end the import prints counts, also if it was interrupted. lines is the number of
-lines, from the first of the file, that are done. To continue, use --skip LINES. Some lines
+The import ends by printing counts, even if it was interrupted. lines is the number of
+lines, from the start of the file, that are done. To continue, use --skip LINES. Some lines
 after that may be stored twice, which does no harm.
 
 Examples:

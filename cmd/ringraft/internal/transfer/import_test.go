@@ -118,7 +118,7 @@ nonsense
 		t.Fatal(err)
 	}
 	o := s.Run(t, "import", path, "-o", "json")
-	o.Check(t, console.ExitFailed, `{"lines":5,"stored":2,"failed":2}`+"\n", "line 2: no JSON object")
+	o.Check(t, console.ExitFailed, `{"lines":5,"stored":2,"failed":2}`+"\n", "line 2: expected a JSON object")
 	if !strings.Contains(o.Err, "line 5: key: has 0 bytes") {
 		t.Errorf("messages %q; want line 5 in them", o.Err)
 	}

@@ -56,16 +56,16 @@ cluster, and nobody else may write there. $TMPDIR needs room for the server's du
 Examples:
   ringraft migrate follow redis://old:6379`,
 				Flags: withMigrateFlags(
-					&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster, and begin again"},
+					&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster, and start over"},
 					&cli.BoolFlag{Name: "scan", Usage: "use SCAN, DUMP and notifications, even if PSYNC is allowed"},
 					&cli.StringFlag{Name: "psync", Usage: "`NAME` of the command PSYNC, if the provider has renamed it", Value: "PSYNC"},
 				),
 				Action: con.Action(1, 1, migrateFollow),
 			},
 			{
-				Name: "verify", Usage: "compare all keys, values and deadlines", ArgsUsage: "URL",
+				Name: "verify", Usage: "compare all keys, values and expiry times", ArgsUsage: "URL",
 				Description: `Prints each difference. Writes may continue while follow or back runs. A key that changes all
-the time cannot be compared, and is named, too. Exit code 4: there are differences.
+the time cannot be compared, and is listed too. Exit code 4: there are differences.
 ` + urlHelp + `
 
 Examples:
