@@ -27,18 +27,24 @@ func LoadCerts(dir string, logger *slog.Logger) (*tls.Config, error) {
 	return d.Client(), nil
 }
 
-// Invite lets the cluster keep the sealed certificate of a new node, see op.Invite. `ringraft cert invite` makes one.
+// Invite lets the cluster keep the sealed certificate of a new node, see op.Invite.
+//
+// For the command line: see "ringraft cert invite".
 func (c *Client) Invite(ctx context.Context, o op.Invite) error {
 	return c.change(ctx, o)
 }
 
 // Revoke lets all nodes refuse a certificate, and ends its connections, see op.Revoke.
+//
+// For the command line: see "ringraft cert revoke".
 func (c *Client) Revoke(ctx context.Context, o op.Revoke) error {
 	return c.change(ctx, o)
 }
 
 // Accept returns the sealed certificate of an invitation from one of the endpoints, once. It needs no CA and no login, since the
 // certificate is sealed. Give ctx a deadline.
+//
+// For the command line: see "ringraft cert accept".
 func Accept(ctx context.Context, endpoints []string, id []byte) (sealed []byte, err error) {
 	var failures []error
 	for _, address := range endpoints {

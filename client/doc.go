@@ -4,6 +4,27 @@
 // same time. It learns the cluster map from any node, and sends each call straight to a
 // node that can serve it.
 //
+//	c, err := client.New(ctx, client.Config{Endpoints: []string{"127.0.0.1:7401"}})
+//	if err != nil {
+//		return err
+//	}
+//	defer c.Close()
+//	if _, err := c.Set(ctx, "session/42", []byte("alice"), client.WithTTL(time.Hour)); err != nil {
+//		return err
+//	}
+//	v, err := c.Get(ctx, "session/42") // v.Bytes is "alice"
+//
+// Most applications need only these:
+//
+//   - One key: [Client.Get], [Client.Set], [Client.Delete], [Client.Expire], [Client.Add].
+//   - Many keys: [Client.GetMany], [Client.SetMany], [Client.DeleteMany], [Client.Scan].
+//   - Caching: [Client.GetOrLoad], [Client.Near].
+//   - Collections: [Client.HashAt], [Client.ListAt], [Client.SetAt], [Client.SortedSetAt], [Client.StreamAt].
+//   - Atomic changes: [Client.Update], [Client.Txn].
+//   - Coordination: [Client.WithLock], [Client.Once], [Client.Take], [Client.Watch].
+//
+// Methods marked "For the command line" administer the cluster. Applications do not need them.
+//
 // # Keys
 //
 // The hash of a key chooses one of 4,096 slots. Each slot belongs to a group of replicas. If a
