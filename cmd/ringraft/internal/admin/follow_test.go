@@ -81,9 +81,9 @@ func TestADrainInTimeOrWithWhatIsLeft(t *testing.T) {
 // operations on many keys find both.
 func TestClientsFollowADividedGroup(t *testing.T) {
 	t.Parallel()
-	s := clitest.NewShell(t)
+	s := clitest.NewDirectShell(t)
 	ctx := t.Context()
-	old, err := client.New(ctx, client.Config{Endpoints: s.Cluster.Endpoints(), RequestTimeout: time.Minute})
+	old, err := client.New(ctx, client.Config{Endpoints: []string{s.Env["RINGRAFT_ENDPOINTS"]}, RequestTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

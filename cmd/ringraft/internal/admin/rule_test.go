@@ -72,7 +72,7 @@ func TestRulesThatWouldEvictNeedForce(t *testing.T) {
 
 func TestRulesSurviveSplitsAndRestores(t *testing.T) {
 	t.Parallel()
-	s, other, file := clitest.NewShell(t), clitest.NewShell(t), filepath.Join(t.TempDir(), "backup")
+	s, other, file := clitest.NewDirectShell(t), clitest.NewShell(t), filepath.Join(t.TempDir(), "backup")
 	s.Run(t, "rule", "set", "--db", "3", "--evict", "lru", "--max-bytes", "4MiB", "--no-flush").Check(t, console.ExitDone, "", "@db3:")
 	s.Run(t, "cluster", "config", "set", "maxmemory-policy", "noeviction")
 	importKilos(t, s, "@db3:", 3000) // over half of the quota, so that a split could evict

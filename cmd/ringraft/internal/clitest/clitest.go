@@ -125,6 +125,14 @@ func NewShellOf(t *testing.T, nodes int) *Shell {
 	}}
 }
 
+// NewDirectShell is NewShell without proxies, so Cluster is nil. Its node has a short election timeout, which a new group
+// waits for. Use it in tests that split groups.
+func NewDirectShell(t *testing.T) *Shell {
+	t.Helper()
+	node := StartNode(t, server.Config{Groups: 4})
+	return &Shell{Env: map[string]string{"RINGRAFT_ENDPOINTS": node.Native(), "RINGRAFT_TIMEOUT": "2m"}}
+}
+
 // Run runs a command, and waits for it.
 func (s *Shell) Run(t *testing.T, args ...string) Outcome {
 	t.Helper()
