@@ -73,10 +73,10 @@ const (
 
 // findings returns what is no problem yet, but could become one.
 func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
-	tell := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
+	add := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
 	answer := slices.DeleteFunc(slices.Clone(nodes), func(n op.NodeStatus) bool { return n.State == down })
 	if len(m.Nodes) < 3 {
-		tell("the cluster has fewer than three nodes, so it cannot survive the loss of one: add nodes with ringraft server --join")
+		add("the cluster has fewer than three nodes, so it cannot survive the loss of one: add nodes with ringraft server --join")
 	}
 	versions := map[string]bool{}
 	level := ^uint64(0)
@@ -84,12 +84,12 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 		versions[n.Version], level = true, min(level, n.Features)
 	}
 	if len(versions) > 1 {
-		tell("the nodes run different versions: see ringraft cluster upgrade-check")
+		add("the nodes run different versions: see ringraft cluster upgrade-check")
 	} else if len(answer) == len(m.Nodes) && level > m.FeatureLevel {
-		tell("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
+		add("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
 	}
 	if first, last := span(answer); last.Time-first.Time > clocksApart {
-		tell("the clock of %s is %d s ahead of %s: synchronize them, because times to live depend on them", last.Node, (last.Time-first.Time)/1000, first.Node)
+		add("the clock of %s is %d s ahead of %s: synchronize them, because times to live depend on them", last.Node, (last.Time-first.Time)/1000, first.Node)
 	}
 	for _, n := range answer {
 		if len(n.Slow) > 0 {
@@ -103,10 +103,10 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 			switch {
 			case r.Role != "leader" || r.Limit == 0:
 			case r.Protected > r.Limit/100*nearlyFull:
-				tell("group %d will soon reject writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), CapacityAdvice(m))
+				add("group %d will soon reject writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), CapacityAdvice(m))
 			case r.Evicted > 0 && !evicted[r.Group]:
 				evicted[r.Group] = true
-				tell("group %d is full and is evicting records: if you need them, %s", r.Group, CapacityAdvice(m))
+				add("group %d is full and is evicting records: if you need them, %s", r.Group, CapacityAdvice(m))
 			}
 		}
 	}

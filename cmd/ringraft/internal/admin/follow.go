@@ -89,7 +89,7 @@ func moveLeaders(ctx context.Context, cmd *console.Invocation, node string) erro
 	}
 }
 
-// dryRunChange is foresee for the moves that follow from a change of the map.
+// dryRunChange is dryRun for the moves that follow from a change of the map.
 func dryRunChange(ctx context.Context, cmd *console.Invocation, change func(placement.Map) (placement.Map, error)) error {
 	return dryRun(ctx, cmd, func(m placement.Map, r placement.Report) (moves []placement.Proposal, err error) {
 		if m, err = change(m); err == nil {

@@ -15,7 +15,7 @@ import (
 )
 
 func queueCommand(con *console.Console) *cli.Command {
-	verb := func(name, usage, args, description string, do cli.ActionFunc, flags ...cli.Flag) *cli.Command {
+	subcommand := func(name, usage, args, description string, do cli.ActionFunc, flags ...cli.Flag) *cli.Command {
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: args, Description: description, Flags: console.WithClientFlags(flags...), Action: do}
 	}
 	return &cli.Command{
@@ -28,14 +28,14 @@ Examples:
   ringraft queue work mail -- ./send.sh
   ringraft queue status`,
 		Subcommands: []*cli.Command{
-			verb("push", "put a job into a queue", "NAME [BODY]", `The job's payload is BODY, the content of --value-file, or standard input if BODY is a dash.
+			subcommand("push", "put a job into a queue", "NAME [BODY]", `The job's payload is BODY, the content of --value-file, or standard input if BODY is a dash.
 Prints the number of the job.
 
 Examples:
   ringraft queue push mail 'user 7'
   ringraft queue push mail 'user 7' --delay 10m --id welcome-7
   ringraft queue push reports nightly --schedule nightly='0 3 * * *'`, con.Action(1, 2, pushJob), pushFlags()...),
-			verb("work", "run a command for each job", "NAME -- COMMAND…", `COMMAND gets the job's body on standard input. If it exits with 0, the job is done.
+			subcommand("work", "run a command for each job", "NAME -- COMMAND…", `COMMAND gets the job's body on standard input. If it exits with 0, the job is done.
 Otherwise the job is retried after a delay, until it runs out of attempts.
 
 COMMAND finds RINGRAFT_QUEUE, RINGRAFT_JOB (the queue and the number of the job: an
@@ -44,38 +44,38 @@ idempotency key for other systems), RINGRAFT_ATTEMPT and RINGRAFT_TOKEN.
 Examples:
   ringraft queue work mail -- ./send.sh
   ringraft queue work mail --workers 8 --until-empty -- ./send.sh`, con.Action(2, console.AnyNumber, workOnJobs), workFlags()...),
-			verb("status", "print job counts per queue", "[NAME]", `Without NAME it lists all queues. JSON: {"name","ready","delayed","claimed","behind","dead","done","paused"}, one per line.
+			subcommand("status", "print job counts per queue", "[NAME]", `Without NAME it lists all queues. JSON: {"name","ready","delayed","claimed","behind","dead","done","paused"}, one per line.
 
 Examples:
   ringraft queue status`, con.ConnectedAction(0, 1, showQueues)),
-			verb("jobs", "print the jobs in a state", "NAME [ready|delayed|claimed|behind|dead|done]", `The default state is ready. JSON: {"number","state","id","order","priority","attempts","reason","worker","schedule","value","due"}, one per line.
+			subcommand("jobs", "print the jobs in a state", "NAME [ready|delayed|claimed|behind|dead|done]", `The default state is ready. JSON: {"number","state","id","order","priority","attempts","reason","worker","schedule","value","due"}, one per line.
 
 Examples:
   ringraft queue jobs mail delayed`, con.Action(1, 2, listJobs)),
-			verb("dead", "print the jobs that have failed too often", "NAME", `Examples:
+			subcommand("dead", "print the jobs that have failed too often", "NAME", `Examples:
   ringraft queue dead mail`, con.Action(1, 1, func(ctx context.Context, cmd *console.Invocation, args []string) error {
 				return listJobs(ctx, cmd, []string{args[0], queue.StateDead.String()})
 			})),
-			verb("retry", "run dead jobs again", "NAME [JOB…]", `Without JOB, it retries all dead jobs. A delayed JOB begins at once. Exit code 3: there is no such job.
+			subcommand("retry", "run dead jobs again", "NAME [JOB…]", `Without JOB, it retries all dead jobs. A delayed JOB begins at once. Exit code 3: there is no such job.
 
 Examples:
   ringraft queue retry mail
   ringraft queue retry mail 1766586851000000`, con.Action(1, queue.MaxJobs, retryJobs)),
-			verb("remove", "remove jobs", "NAME JOB…", `Exit code 3: there is no such job.
+			subcommand("remove", "remove jobs", "NAME JOB…", `Exit code 3: there is no such job.
 
 Examples:
   ringraft queue remove mail 1766586851000000`, con.Action(2, queue.MaxJobs, removeJobs)),
-			verb("pause", "stop workers from claiming jobs", "NAME", `Running jobs continue.
+			subcommand("pause", "stop workers from claiming jobs", "NAME", `Running jobs continue.
 
 Examples:
   ringraft queue pause mail`, con.ConnectedAction(1, 1, pauseQueue(queue.Queue.Pause))),
-			verb("resume", "resume a paused queue", "NAME", `Examples:
+			subcommand("resume", "resume a paused queue", "NAME", `Examples:
   ringraft queue resume mail`, con.ConnectedAction(1, 1, pauseQueue(queue.Queue.Resume))),
-			verb("unschedule", "remove a schedule", "NAME SCHEDULE", `Exit code 3: there is no such schedule.
+			subcommand("unschedule", "remove a schedule", "NAME SCHEDULE", `Exit code 3: there is no such schedule.
 
 Examples:
   ringraft queue unschedule reports nightly`, con.ConnectedAction(2, 2, unschedule)),
-			verb("drop", "remove a queue with all its jobs", "NAME", `Exit code 3: there is no such queue.
+			subcommand("drop", "remove a queue with all its jobs", "NAME", `Exit code 3: there is no such queue.
 
 Examples:
   ringraft queue drop mail`, con.ConnectedAction(1, 1, dropQueue)),

@@ -304,9 +304,9 @@ func (d *devCluster) endpoints() []string {
 
 // tour says what to type next.
 func (d *devCluster) tour() string {
-	verb, curl, setup := d.typed, "curl http://", ""
+	program, curl, setup := d.typed, "curl http://", ""
 	if list := strings.Join(d.endpoints(), ","); list != console.DefaultEndpoints {
-		verb += " --endpoints " + list
+		program += " --endpoints " + list
 	}
 	if d.certs != "" {
 		setup = "  export RINGRAFT_CERTS=" + d.certs + "\n"
@@ -321,7 +321,7 @@ func (d *devCluster) tour() string {
   %[1]s get greeting
   %[1]s cluster status
 
-Ctrl-C stops the cluster; the data stays in %[4]s.`, verb, d.nodes[0].pid.Load(), d.nodes[0].id, d.data, d.nodes[0].http, curl, setup)
+Ctrl-C stops the cluster; the data stays in %[4]s.`, program, d.nodes[0].pid.Load(), d.nodes[0].id, d.data, d.nodes[0].http, curl, setup)
 }
 
 // devCertLife is how long the certificates of a cluster for trying things out are valid.

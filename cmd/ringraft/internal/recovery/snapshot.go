@@ -130,14 +130,14 @@ func verifySnapshot(_ context.Context, cmd *console.Invocation, args []string) e
 	return cmd.Show(map[string]bool{"ok": true}, "ok")
 }
 
-// readBackup reads and checks all of a file. It calls told after each group, unless that is nil.
-func readBackup(cmd *console.Invocation, name string, told func(group uint64, c raftfsm.Contents)) (op.Saved, error) {
+// readBackup reads and checks all of a file. It calls groupDone after each group, unless that is nil.
+func readBackup(cmd *console.Invocation, name string, groupDone func(group uint64, c raftfsm.Contents)) (op.Saved, error) {
 	r, f, err := openBackup(cmd, name)
 	if err != nil {
 		return op.Saved{}, err
 	}
 	defer f.Close()
-	if err := r.Each(nil, told); err != nil {
+	if err := r.Each(nil, groupDone); err != nil {
 		return op.Saved{}, fmt.Errorf("%s: %w", name, err)
 	}
 	return r.Saved, nil
