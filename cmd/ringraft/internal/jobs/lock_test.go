@@ -39,8 +39,8 @@ func heldLock(ctx context.Context, t *testing.T, s *clitest.Shell, args ...strin
 		ended <- clitest.Invocation{Env: s.Env}.RunIn(ctx, t, append(append([]string{"lock", "l", "--owner", "ann"}, args...), "--", "sleep", "1000")...)
 	}()
 	for !strings.Contains(s.Run(t, "lock", "show", "l").Out, "holds  ann") {
-		if t.Context().Err() != nil {
-			t.Fatal("nobody took the lock")
+		if len(ended) > 0 {
+			t.Fatalf("the command ended early: %+v", <-ended)
 		}
 	}
 	return ended
@@ -70,7 +70,7 @@ func TestABusyLock(t *testing.T) {
 func TestACommandEndsWithItsLock(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewShell(t)
-	ended := heldLock(t.Context(), t, s, "--ttl", "300ms")
+	ended := heldLock(t.Context(), t, s, "--ttl", "3s")
 	if o := s.Run(t, "lock", "break", "l"); o.Code != 0 || !strings.HasPrefix(o.Out, "taken from ann, token ") {
 		t.Errorf("breaking the lock: %+v", o)
 	}
