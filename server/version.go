@@ -1,6 +1,9 @@
 package server
 
-import "runtime/debug"
+import (
+	"regexp"
+	"runtime/debug"
+)
 
 // release is the version of this source. The Makefile reads it from here.
 const release = "v1.0.0"
@@ -23,6 +26,10 @@ func versionOf(build *debug.BuildInfo) string {
 		if s.Key == "vcs.revision" {
 			return release + "+" + s.Value[:min(len(s.Value), 8)]
 		}
+	}
+	// go install with @commit records only a pseudo-version, which ends with a time and the commit.
+	if m := regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{8})[0-9a-f]{4}$`).FindStringSubmatch(build.Main.Version); m != nil {
+		return release + "+" + m[1]
 	}
 	return release
 }

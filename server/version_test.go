@@ -15,6 +15,7 @@ func TestVersionNamesTheCommitUnlessItIsTheRelease(t *testing.T) {
 	}{
 		"the tag":            {debug.BuildInfo{Main: debug.Module{Path: own, Version: release}, Settings: commit}, release},
 		"another commit":     {debug.BuildInfo{Main: debug.Module{Path: own, Version: "v0.0.0-20261225130546-3f2a9c1b77d0"}, Settings: commit}, release + "+3f2a9c1b"},
+		"go install":         {debug.BuildInfo{Main: debug.Module{Path: own, Version: "v1.0.1-0.20261225130546-3f2a9c1b77d0"}}, release + "+3f2a9c1b"},
 		"source without git": {debug.BuildInfo{Main: debug.Module{Path: own, Version: "(devel)"}}, release},
 		"a user's program":   {debug.BuildInfo{Main: debug.Module{Path: "example.com/shop"}, Settings: commit}, release},
 	} {
