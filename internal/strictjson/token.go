@@ -24,14 +24,14 @@ func (d *decoder) peek() byte {
 
 func (d *decoder) syntaxError() error {
 	if d.at >= len(d.text) {
-		return &SyntaxError{"it is no JSON document: it ends too early"}
+		return &SyntaxError{"it is not valid JSON: it ends too early"}
 	}
 	place := fmt.Sprintf("byte %d", d.at+1)
 	if lines := bytes.Count(d.text[:d.at], []byte("\n")); lines > 0 {
 		place += fmt.Sprintf(" (in its line %d)", lines+1)
 	}
 	c, _ := utf8.DecodeRune(d.text[d.at:])
-	return &SyntaxError{fmt.Sprintf("it is no JSON document: %s, %q, does not belong there", place, c)}
+	return &SyntaxError{fmt.Sprintf("it is not valid JSON: %s, %q, does not belong there", place, c)}
 }
 
 // word reads a number, true, false or null.
@@ -72,7 +72,7 @@ func (d *decoder) string() ([]byte, error) {
 func unescape(quoted []byte) ([]byte, error) {
 	var s string
 	if err := json.Unmarshal(quoted, &s); err != nil {
-		return nil, &SyntaxError{"it is no JSON document: " + err.Error()}
+		return nil, &SyntaxError{"it is not valid JSON: " + err.Error()}
 	}
 	if halfPair(quoted, s) {
 		return nil, &FieldError{Reason: "has half a surrogate pair, which stands for no character"}

@@ -99,7 +99,7 @@ func (o Outcome) Parse(t *testing.T, v any) {
 		t.Fatalf("exit code %d: %s", o.Code, o.Err)
 	}
 	if err := json.Unmarshal([]byte(o.Out), v); err != nil {
-		t.Fatalf("output %q is no JSON document: %v", o.Out, err)
+		t.Fatalf("output %q is not valid JSON: %v", o.Out, err)
 	}
 }
 
