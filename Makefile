@@ -15,7 +15,7 @@ run: build
 build:
 	go build -trimpath -o bin/ringraft ./cmd/ringraft
 
-# test runs all tests. They are vetted by check. RACE=1 runs them under the race detector, except in packages whose tests are
+# test runs the short form of the tests, and FULL=1 all of them. They are vetted by check. RACE=1 runs all under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
 SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel internal/released internal/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
@@ -25,8 +25,10 @@ ifdef RACE
 	go test -vet=off -race -run '$(CONCURRENT)' ./lru ./raftfsm ./transport/resp/script
 	go build -race ./...
 	@$(MAKE) --no-print-directory -k -j2 race-simulations race-packages race-processes
-else
+else ifdef FULL
 	go test -vet=off -timeout 60m ./...
+else
+	@.ci/short
 endif
 
 # Under the race detector, fake time holds a test program to one processor, see internal/testkit/bubble. So the simulations run in a

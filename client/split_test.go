@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/server"
 )
 
 // TestTransactionsSurviveSplits: a coordinator divides a transaction by its map. After a split, a part can belong to two groups, or
 // get its answer from the new group. The client must not take the log index in that answer for one of the old group.
 func TestTransactionsSurviveSplits(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const groups = 4
 	c := connectTo(t, server.NewLocal(t, server.LocalConfig{Groups: 2}), client.Config{})
@@ -48,6 +50,7 @@ func TestTransactionsSurviveSplits(t *testing.T) {
 // TestAnIdleClientReadsAfterASplit: nodes answer simple reads on a short path. That must also refuse a map that is too old.
 // Otherwise the client takes a log index of the new group for one of the old group.
 func TestAnIdleClientReadsAfterASplit(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	cluster := server.NewLocal(t, server.LocalConfig{Groups: 1})
 	idle, operator := connectTo(t, cluster, client.Config{}), connectTo(t, cluster, client.Config{})

@@ -19,9 +19,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 func TestCommandsInDocuments(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for _, pattern := range []string{"../README.md", "../docs/*.md", "../docs/recipes/*.md"} {
 		files, _ := filepath.Glob(pattern)

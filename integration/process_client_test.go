@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -91,6 +92,7 @@ func (c *counted) more(t *testing.T, n int64) {
 // a moment and until its session has ended. When it wakes it repeats the write, which
 // is not done twice; in the session that has ended nobody can tell.
 func TestPausedClientCountsOnce(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3, "--groups", "1")
 	cmd := exec.Command(os.Args[0])

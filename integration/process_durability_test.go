@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -64,6 +65,7 @@ func (n *liveNemesis) cutPower(node *liveNode) {
 // TestDurabilityOfTheSystem: killed processes lose nothing. If a machine loses its power, its replicas are replaced. If all do, each
 // group can go on from the replica with the most writes.
 func TestDurabilityOfTheSystem(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	ringraft := c.commandLine()

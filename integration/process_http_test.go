@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -228,6 +229,7 @@ func TestKeyedWritesCountOnceAlthoughTheLeaderDies(t *testing.T) {
 // TestHTTPWithoutAMajority: the answer comes in time, and says that it can be tried again.
 // Once there is a majority, a repeat under the same key is done.
 func TestHTTPWithoutAMajority(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c, nodes := startHTTPCluster(t)
 	if a := nodes[0].post("/k", `{"value":"v"}`); a.status != 201 {

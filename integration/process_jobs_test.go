@@ -8,10 +8,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // TestNoJobIsLostWhenNodesDie has workers take jobs out of a list with BLPOP, while each node is killed once.
 func TestNoJobIsLostWhenNodesDie(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const workers, batch = 12, 300
 	c := startCluster(t, 3)

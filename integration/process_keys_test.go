@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // webTo sends requests to a node's HTTP front, their targets as they are given.
@@ -123,6 +124,7 @@ func TestAKeyIsTheSameThroughEveryFront(t *testing.T) {
 // TestAPipelineStaysInStepThroughAKill: a thousand commands are under way on one
 // connection when a leader is killed; each answer belongs to its command, before and after.
 func TestAPipelineStaysInStepThroughAKill(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	victim := c.leader(1)

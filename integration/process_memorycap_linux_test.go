@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -23,6 +24,7 @@ var memoryCapFlag = flag.String("memory-cap", "", "run all cases of TestNodesSta
 // TestNodesStayWithinTheirMemory fills a cache, and has it take snapshots during large writes. Then a node is killed and starts again. Alone, it
 // replays its log. In a cluster, it gets snapshots while it still has its old records.
 func TestNodesStayWithinTheirMemory(t *testing.T) {
+	short.Skip(t)
 	const wasteful = 32 << 10 // Go rounds this size up most
 	cases := []cappedLoad{
 		{name: "large", nodes: 1, value: wasteful},

@@ -7,12 +7,15 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // TestNodesGoOnAfterAPause stops processes under writes for longer than a write to the disk
 // may take: all at once, a majority, and a leader. They go on by themselves. Not every pause
 // finds a write on its way to the disk, so there are several.
 func TestNodesGoOnAfterAPause(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const pause = 6 * time.Second
 	c := startCluster(t, 3, "--groups", "4", "--stall-after", "5s") // a busy disk takes half a second at times

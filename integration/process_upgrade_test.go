@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -104,6 +105,7 @@ func git(args ...string) (string, error) {
 // by node, and back, while all workloads run. Each program starts from what the other one has
 // written: log, snapshot and cluster map.
 func TestRollingUpgradeAndBack(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for commit, build := range map[string]func() (string, error){*beforeFlag: buildBefore, release: buildRelease} {
 		t.Run(commit, func(t *testing.T) {
@@ -198,6 +200,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 
 // TestDevServesWhatTheReleaseWrote goes the way of the README's tour in a directory of the release's ringraft dev.
 func TestDevServesWhatTheReleaseWrote(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	old := startDevOf(t, oldProgram(t, release, buildRelease))
 	cl := old.connect()

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // python is the interpreter that has Debian's python3-redis.
@@ -13,6 +15,7 @@ const python = "/usr/bin/python3"
 // TestRedisClientInPython uses three nodes through redis-py: strings, pipelines,
 // transactions, and its mode for clusters.
 func TestRedisClientInPython(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	if err := exec.Command(python, "-c", "import redis.cluster").Run(); err != nil {
 		t.Skipf("there is no redis-py; Debian's python3-redis has it: %v", err)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // A real Redis is the oracle for random programs. Replicas copy what one node has computed, so digests cannot see a wrong result.
@@ -24,6 +26,7 @@ func TestRedisRandomReplies(t *testing.T) {
 
 // TestRedisRandomEvents also compares the keyspace events of each key.
 func TestRedisRandomEvents(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	besideRedis(t, 1001, true)
 }

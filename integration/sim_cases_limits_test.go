@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -57,6 +58,7 @@ func overLimit() []op.Op {
 
 // TestSimLargestWritesReachEveryReplica, by the log, by a snapshot and after a restart.
 func TestSimLargestWritesReachEveryReplica(t *testing.T) {
+	short.Skip(t)
 	simulateShortLogs(t, 1, func(t *testing.T, c *simCluster) {
 		writes, want := largestWrites()
 		c.do(op.SetConfig{Name: "max-value-bytes", Value: "1MiB"}, op.Local)

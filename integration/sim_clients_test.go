@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // clientAct is one thing that a client does, again and again.
@@ -67,6 +68,7 @@ func simulateClients(t *testing.T, prepare func(t *testing.T) (acts []clientAct,
 // TestSimEveryJobIsDoneOnce: workers are paused for longer than their leases and die, while nodes fail. The effects of each job happen
 // once, or the job is dead; and those with the same order key are done in their order.
 func TestSimEveryJobIsDoneOnce(t *testing.T) {
+	short.Skip(t)
 	simulateClients(t, func(t *testing.T) ([]clientAct, func(*client.Client, bool) (int, int)) {
 		l := newJobLedger(t, 3, 3)
 		return []clientAct{l.push, l.work}, func(cl *client.Client, agreed bool) (int, int) {
@@ -79,6 +81,7 @@ func TestSimEveryJobIsDoneOnce(t *testing.T) {
 // TestSimNoEventIsLost: nodes fail, and consumers hang, fail and stop. Each event is delivered, and none before those that its key had earlier
 // were handled.
 func TestSimNoEventIsLost(t *testing.T) {
+	short.Skip(t)
 	simulateClients(t, func(t *testing.T) ([]clientAct, func(*client.Client, bool) (int, int)) {
 		w := newOutboxWatch(t, 12)
 		return []clientAct{w.emit, w.consume}, func(cl *client.Client, _ bool) (int, int) { return w.check(cl), 0 }
@@ -88,6 +91,7 @@ func TestSimNoEventIsLost(t *testing.T) {
 // TestSimSagasEndWholeOrUndone: nodes fail, workers are slow and stop, answers of a partner get lost, and people undo sagas. Each saga ends whole
 // or undone, and no effect happens twice.
 func TestSimSagasEndWholeOrUndone(t *testing.T) {
+	short.Skip(t)
 	simulateClients(t, func(t *testing.T) ([]clientAct, func(*client.Client, bool) (int, int)) {
 		l := newSagaLedger(t)
 		return []clientAct{l.start, l.work, l.undo}, func(cl *client.Client, _ bool) (int, int) { return l.finish(cl), 0 }

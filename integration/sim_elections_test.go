@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport/peer"
@@ -188,6 +189,7 @@ func TestSimFailingLinksElectNobody(t *testing.T) {
 // many links of a leader fail at once, for long where a majority hears it, and all of them
 // for less than heartbeats may.
 func TestSimFailingLinksOfALeaderElectNobody(t *testing.T) {
+	short.Skip(t)
 	for _, nodes := range []int{3, 5, 7} {
 		if raceEnabled && nodes > 3 {
 			continue // the same code, for minutes

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -24,6 +25,7 @@ func TestSimNodesLeaveNoTraces(t *testing.T) {
 // TestSimSplitsThatAreGivenUpLeaveNoTraces: a group is divided, and a node of the new group is cut off. With -long that
 // happens 100 times.
 func TestSimSplitsThatAreGivenUpLeaveNoTraces(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	changeAgain(t, 1, 2, 20, 5, (*lastingCluster).failToSplit)
 }

@@ -45,6 +45,8 @@ func simulateSeeds(t *testing.T, usual int, simulation func(*testing.T, uint64) 
 	case *soakFlag != 0:
 		end := time.Now().Add(*soakFlag)
 		runSeeds(t, simulation, 1+rand.Uint64N(1<<40), func(int) bool { return time.Now().Before(end) && !t.Failed() })
+	case testing.Short():
+		runSeeds(t, simulation, 1, func(n int) bool { return n < 1 })
 	default:
 		runSeeds(t, simulation, 1, func(n int) bool { return n < usual })
 	}

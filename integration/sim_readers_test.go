@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -15,6 +16,7 @@ import (
 // while n4 loses its votes, dies and comes back, has a reader that differs, and gets votes for a while because another node leaves.
 // A group that is made later gets a reader, too.
 func TestSimReadersAnswerInAZoneWithoutVotes(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	loads := map[string]crowd{"levels": {newLevels(), 8}, "registers": {newRegisters(), 3}, "counters": {newCounters(), 2}}
 	var nemesis *simNemesis

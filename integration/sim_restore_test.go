@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
 // TestSimRestoresAreOneInstant: backup after backup is restored, while nodes fail. Each has its number in all records, in all groups. Once a
 // reader has seen a number, nobody reads a lower one, and nobody ever reads the number of a restore that was given up.
 func TestSimRestoresAreOneInstant(t *testing.T) {
+	short.Skip(t)
 	for seed := range uint64(fewSeeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			simulate(t, 4, func(t *testing.T, c *simCluster) { restoreUnderFaults(t, c, seed) })

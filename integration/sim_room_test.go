@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -13,6 +14,7 @@ import (
 
 // TestSimLimitsFollowTheNodesMemory: a nearly full cache loses no key to splits, moves, an outage or a replacement.
 func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	inFakeTime(t, func(t *testing.T) {
 		c := newUnformedCluster(t, 3, 4)

@@ -4,11 +4,14 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // TestSimNoTicketIsSoldTwice: buyers at all nodes buy and return tickets, while nodes die, groups are divided, and links are cut. The counter never
 // leaves its bounds, it has what buyers were told, and nobody is refused while there is room.
 func TestSimNoTicketIsSoldTwice(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	simulateSeeds(t, 1, sellTickets)
 }

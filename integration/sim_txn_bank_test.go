@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -255,6 +256,7 @@ func (c *simCluster) slowDisks(seed uint64) {
 }
 
 func TestSimTransfersKeepTheTotal(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for name, nemesis := range map[string]func(b *bank, r *rand.Rand){
 		"nobody disturbs": func(*bank, *rand.Rand) { time.Sleep(time.Second) },

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // budget is a cache that evicts down to a limit of logical bytes, as a group does.
@@ -32,6 +34,7 @@ func (b *budget) fill(random *rand.Rand, size int, limits float64) {
 // TestMemoryFollowsTheItems shifts the sizes of items to and fro, which leaves memory that
 // is cut for one size full of holes: what is held stays near what is used.
 func TestMemoryFollowsTheItems(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const limit = 16 << 20
 	// A class in use has a chunk that is not full; half full is what to expect.
@@ -100,6 +103,7 @@ func TestUpdatesOfSizesLeaveNoHoles(t *testing.T) {
 // TestNoCallMovesMuch bounds what one call does beside its own item, whatever came before:
 // no call waits for the table to grow or for memory to be put in order.
 func TestNoCallMovesMuch(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ slots, items int }{
 		"one slot": {1, 60_000}, "many slots": {1024, 60_000},

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // zipf draws ranks from 0 on, rank k with a probability in proportion to
@@ -129,6 +131,7 @@ func TestHintsComeCloseToExactLRU(t *testing.T) {
 
 // TestS3FIFOHitsMoreOften compares the policies, with hints that come late. See docs/decisions/0095-eviction-rules.md.
 func TestS3FIFOHitsMoreOften(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const keys, warmUp, reads = 40_000, 40_000, 120_000
 	even, flat, steep := newZipf(0.7, keys), newZipf(0.9, keys), newZipf(1.1, keys)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -32,6 +33,7 @@ func onlyIfCorrected(t *testing.T, maxBytes int64, holds func(f *FSM) bool) {
 }
 
 func TestALongBacklogNeedsNoRoom(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	onlyIfCorrected(t, 12<<20, func(f *FSM) bool {
 		do(t, f, 1, element("s", "xgroup|create", "g", "0", "mkstream"))

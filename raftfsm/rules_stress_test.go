@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 
 // TestDeepTreesLeaveNothingBehind mixes large values and collections with inner pages in a full group, under changing rules.
 func TestDeepTreesLeaveNothingBehind(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const keys = 12
 	for seed := range uint64(2) {

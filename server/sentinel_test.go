@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
@@ -85,6 +86,7 @@ func agreedMaster(t *testing.T, nodes ...*Node) (master *Node, others []*Node) {
 }
 
 func TestAllSentinelsNameTheNodeThatLeads(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	fabric, members := peer.NewFabric(), []Member{{ID: "n1", Peer: anyPort}, {ID: "n2", Peer: anyPort}, {ID: "n3", Peer: anyPort}}
 	var nodes []*Node

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -49,6 +50,7 @@ func TestReplicasAgreeWhateverBecomesOfTheirDisks(t *testing.T) {
 
 // TestReplicasAgreeOnEveryLog is the same on disks, where each start recovers the log.
 func TestReplicasAgreeOnEveryLog(t *testing.T) {
+	short.Skip(t)
 	for _, kind := range storage.LogKinds() {
 		for seed := range often(2) {
 			snapshotAfter := []uint64{1 << 20, 40}[seed%2]

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/sealed"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/saga"
 )
@@ -43,6 +44,7 @@ func (f *front) tokenOf(r resource) string {
 // so the OpenAPI document, lists for it. That no other one is answered is checked by all
 // tests, see checkListed.
 func TestEveryListedStatusIsAnswered(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for _, r := range resources() {
 		for _, a := range r.actions {

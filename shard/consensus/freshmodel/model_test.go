@@ -4,6 +4,8 @@ import (
 	"flag"
 	"slices"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // longFlag is for the larger worlds. They need up to two minutes and 3 GB each.
@@ -28,6 +30,7 @@ func TestEveryFaultIsFound(t *testing.T) {
 }
 
 func TestTheProtocolHolds(t *testing.T) {
+	short.Skip(t)
 	for _, w := range worlds {
 		t.Run(w.name, func(t *testing.T) {
 			if w.long && !*longFlag {

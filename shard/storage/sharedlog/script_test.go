@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // act is a step of a script: it changes a view by what it holds. It does nothing if that is not
@@ -130,6 +132,7 @@ func perform(t *testing.T, d *fakeDisk, models []*model, steps []step) (on bool)
 // machine goes off, or the step fails. Each view then holds all that it took and nothing else, save
 // what was refused or not answered since, and the log goes on.
 func TestScriptSurvivesEveryFault(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const tears = 6 // of what was not synced, for each step
 	whole := newFakeDisk(0)

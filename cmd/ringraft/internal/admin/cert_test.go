@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -94,6 +95,7 @@ func peerOf(t *testing.T, n *server.Node, certs string) string {
 // TestNodeJoinsWithAnyCertificateOfTheCluster, without a token. When it is removed, the certificate is revoked, and the node ends. It
 // comes back with another one.
 func TestNodeJoinsWithAnyCertificateOfTheCluster(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	ca := t.TempDir()
 	again := filepath.Join(ca, "again")
