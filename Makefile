@@ -144,16 +144,16 @@ bench: build bench-build
 # times, and compares them with docs/baselines. Those are of one machine: to compare two
 # commits on another, make the baselines there at the first, by BASELINE=1. PACKAGES="op lru"
 # runs only these, BENCH=Apply only what matches. Benchmarks of seconds are left out.
-PACKAGES ?= op lru raftfsm shard
+PACKAGES ?= op lru raftfsm shard shard/internal/batch
 BENCH ?= .
 COUNT ?= 10
 SLOW_BENCH = FiveMillion|BesideSnapshot
 bench-micro:
 	@mkdir -p bench-out docs/baselines
 	@set -e; for pkg in $(PACKAGES); do \
-		out=$(if $(BASELINE),docs/baselines,bench-out)/$$pkg.txt; \
+		out=$(if $(BASELINE),docs/baselines,bench-out)/$${pkg##*/}.txt; \
 		go test -run '^$$' -bench '$(BENCH)' -skip '$(SLOW_BENCH)' -benchtime 100ms -count $(COUNT) ./$$pkg >$$out; \
-		$(if $(BASELINE),echo "$$out",go run $(BENCHSTAT) docs/baselines/$$pkg.txt $$out); \
+		$(if $(BASELINE),echo "$$out",go run $(BENCHSTAT) docs/baselines/$${pkg##*/}.txt $$out); \
 	done
 
 # bench-peers is bench with Redis, Valkey, etcd and NATS in turn. It installs or builds them into bin.

@@ -80,14 +80,14 @@ func (g *group) handOverTo(ctx context.Context, node string) error {
 	defer g.moving.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	defer g.batcher.release()
+	defer g.batcher.Release()
 	slow, patience := g.slow(), writeTimeout
 	if slow {
 		patience = slowPatience
 	}
 	finishing, done := context.WithTimeout(ctx, patience)
 	defer done()
-	if err := g.batcher.hold(finishing); err != nil && !slow {
+	if err := g.batcher.Hold(finishing); err != nil && !slow {
 		return fmt.Errorf("waiting for unfinished writes: %w", err)
 	}
 	if err := g.replica.HandOver(ctx, node); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/reserve"
 )
 
@@ -31,7 +32,7 @@ type groupConfig struct {
 	health  *monitor
 	master  *Master
 	peers   *peerClient
-	flusher *flusher
+	flusher *batch.Flusher
 	marks   *marks         // of the node
 	opening *openingStates // of the node
 	arrived func(entry []byte)
@@ -57,7 +58,7 @@ type group struct {
 	groupConfig
 	fsm          *raftfsm.FSM
 	replica      *consensus.Replica
-	batcher      *batcher
+	batcher      *batch.Batcher
 	touches      *touches
 	hint         func(key []byte) // touches.add
 	values       sync.Pool        // of *[]byte; each is memory for the values of one answer
@@ -132,7 +133,7 @@ func openGroup(c groupConfig, host *consensus.Host) (*group, error) {
 	g.replica = r
 	g.touches = newTouches(g.fsm.Old, g.sendTouches)
 	g.hint = g.touches.add
-	g.batcher = newBatcher(c.flusher, r, g.stamp, g.touches.take, g.failure)
+	g.batcher = batch.New(c.flusher, r, g.stamp, g.touches.take, g.failure)
 	return g, nil
 }
 
@@ -175,7 +176,7 @@ func (g *group) write(req op.Request, reply op.Replier) {
 // propose queues an encoded operation, with its marks if all nodes know them.
 func (g *group) propose(o op.Op, raw []byte, reply op.Replier) {
 	var few [8]byte
-	g.batcher.add(raw, g.appendMarks(few[:0], o), reply)
+	g.batcher.Add(raw, g.appendMarks(few[:0], o), reply)
 }
 
 // appendMarks returns nil unless all nodes know marks.
@@ -261,7 +262,7 @@ func (g *group) close() error {
 		g.stop()
 		_ = g.waiting.Close(context.Background()) // g.ctx has ended, and with it all waiting
 		_ = g.chores.Close(context.Background())
-		g.batcher.close()
+		g.batcher.Close()
 		g.reservations.ReleaseFunc(func(uint64) bool { return true }) // the writes that wait are refused
 		err = g.replica.Close()
 	})

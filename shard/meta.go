@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/batch"
 )
 
 // The meta group owns the cluster map. Every change of the map goes through its leader.
@@ -211,7 +212,7 @@ func (m *meta) propose(ctx context.Context, c metaCommand) proposal {
 	defer cancel()
 	res := m.replica.Do(ctx, op.EncodeDetail(c))
 	if res.Err != nil {
-		return failedProposal(failure(res.Err))
+		return failedProposal(batch.Failure(res.Err))
 	}
 	return res.Answer.(proposal) // metaState always answers with a proposal
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -66,7 +67,7 @@ type Node struct {
 	lookups     sync.Pool    // of *raftfsm.Lookups, for reuse
 	news        tasks.Signal // the map has changed
 	outdated    tasks.Signal // somebody may have a newer map
-	flusher     *flusher
+	flusher     *batch.Flusher
 	stopCheck   stopCheck
 	marks       marks
 	arrivals    arrivals
@@ -105,7 +106,7 @@ func New(cfg Config) (*Node, error) {
 		lookups:      sync.Pool{New: func() any { return new(raftfsm.Lookups) }},
 		news:         tasks.NewSignal(),
 		outdated:     tasks.NewSignal(),
-		flusher:      newFlusher(),
+		flusher:      batch.NewFlusher(),
 		failed:       make(chan error, 1),
 		users:        access.NewDirectory(),
 	}
@@ -197,7 +198,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	if closed {
 		return errors.Join(tasks.ErrClosed, m.close())
 	}
-	n.background.Start(func() { n.flusher.run(n.ctx) })
+	n.background.Start(func() { n.flusher.Run(n.ctx) })
 	n.background.Start(n.followMap)
 	n.background.Start(n.upkeep)
 	n.background.Start(n.learnMap)

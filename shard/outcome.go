@@ -5,23 +5,16 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/batch"
 )
 
 // This file translates errors of package consensus into outcomes of operations.
-
-// failure is the outcome of a write if its entry failed with err.
-func failure(err error) *op.Error {
-	if consensus.Refused(err) {
-		return op.Unavailable("%v", err)
-	}
-	return op.UnknownOutcome("%v", err)
-}
 
 // failure is the outcome of a write if its entry failed with err. If another node leads, the error
 // names it.
 func (g *group) failure(err error) *op.Error {
 	if !consensus.Refused(err) {
-		return failure(err)
+		return batch.Failure(err)
 	}
 	if e := g.elsewhere(); e.Next() == op.AskElsewhere {
 		return e

@@ -40,7 +40,7 @@ func (g *group) pauseWrites(ctx context.Context, backup string) error {
 	}
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
-	err := g.batcher.hold(ctx)
+	err := g.batcher.Hold(ctx)
 	p.mu.Lock()
 	p.timer = time.AfterFunc(time.Until(end), func() { g.resume(p) })
 	p.mu.Unlock()
@@ -62,7 +62,7 @@ func (g *group) resume(p *pause) {
 	if !p.over {
 		p.over = true
 		p.timer.Stop()
-		g.batcher.release()
+		g.batcher.Release()
 		g.moving.Unlock()
 	}
 }

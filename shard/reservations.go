@@ -45,7 +45,7 @@ func (g *group) reserve(ctx context.Context, from string, c reservationCall) res
 	}
 	g.resolve()
 	granted := make(chan struct{})
-	waited, ok := g.reservations.Reserve(c.ID, c.Keys, c.Lease, func() { g.batcher.afterQueued(func() { close(granted) }) })
+	waited, ok := g.reservations.Reserve(c.ID, c.Keys, c.Lease, func() { g.batcher.AfterQueued(func() { close(granted) }) })
 	if !ok {
 		return reservationAnswer{}
 	}
@@ -121,13 +121,13 @@ func (g *group) queueWrite(req op.Request, reply op.Replier) {
 	switch {
 	case !g.reservations.Reserved(keys):
 		g.propose(req.Op, req.Raw, reply)
-	case !g.flusher.reserve(size):
+	case !g.flusher.Reserve(size):
 		reply.Reply(op.Fail(errReserved()))
 	default:
 		raw, marks := bytes.Clone(req.Raw), g.appendMarks([]byte{}, req.Op)
 		g.reservations.Queue(keys, func() {
-			g.flusher.taken(0, size)
-			g.batcher.add(raw, marks, reply)
+			g.flusher.Unreserve(size)
+			g.batcher.Add(raw, marks, reply)
 		})
 	}
 }

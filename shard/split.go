@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/internal/batch"
 )
 
 // A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
@@ -266,7 +267,7 @@ func (g *group) giveAway(ctx context.Context, placed placement.Group, to *childR
 func (g *group) proposeAlone(ctx context.Context, o op.Write) op.Result {
 	res := g.replica.Do(ctx, g.entryOf(o))
 	if res.Err != nil {
-		return op.Fail(failure(res.Err))
+		return op.Fail(batch.Failure(res.Err))
 	}
 	return res.Answer.([]op.Result)[0] // a state machine that has halted is an error
 }

@@ -108,7 +108,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "noinstant", what: "Groups go on taking writes while a backup captures one after the other.",
-		edits: []edit{{"err := g.batcher.hold(ctx)\n", "err := ctx.Err()\n"}},
+		edits: []edit{{"err := g.batcher.Hold(ctx)\n", "err := ctx.Err()\n"}},
 		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}},
 	},
 	{

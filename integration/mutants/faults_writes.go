@@ -25,7 +25,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "ackatpropose", what: "A write is acknowledged when Raft is given it, before a quorum has it.",
-		edits: []edit{{`first.tick, first.lapsed = t, !first.late.Reset(writeTimeout)`, `first.tick, first.lapsed = t, !first.late.Reset(writeTimeout); first.reply(func(int) op.Result { return op.Result{} })`}},
+		edits: []edit{{`first.commit, first.lapsed = t, !first.late.Reset(consensus.WriteTimeout)`, `first.commit, first.lapsed = t, !first.late.Reset(consensus.WriteTimeout); first.reply(func(int) op.Result { return op.Result{} })`}},
 		nets:  []net{order, {"TestAnEntryWithoutAnswerIsUnknownAndAnsweredOnce"}},
 	},
 	{

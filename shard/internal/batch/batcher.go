@@ -1,4 +1,4 @@
-package shard
+package batch
 
 import (
 	"context"
@@ -10,17 +10,13 @@ import (
 	"github.com/ringraft/ringraft/shard/consensus"
 )
 
-// A write waits here until it becomes part of an entry in its group's log:
-//
-//	group.write ─▶ batcher.add ─▶ batch ─▶ flusher: a tick ─▶ Replica.Propose ─▶ batcher.finish ─▶ answers
-
 const (
 	// A batch with entryBytes is full. It is larger only if it has a single large operation.
 	entryBytes = 1 << 20
 	// A batch with entryOps is full.
 	entryOps = 4096
-	// maxInFlight is how many entries of a group Raft may have at once: those of this tick, and
-	// those of earlier ticks that are not finished.
+	// maxInFlight is how many entries of a group Raft may have at once: those of this group commit, and
+	// those of earlier group commits that are not finished.
 	maxInFlight = 4
 	// maxInFlightBytes limits the size of these entries, unless there is only one. Raft writes
 	// everything that it has at once, and answers no heartbeat until that is on disk.
@@ -35,8 +31,8 @@ const (
 	maxSpares = 3
 )
 
-// proposer is what a batcher needs from a replica.
-type proposer interface {
+// Proposer is what a batcher needs from a replica.
+type Proposer interface {
 	// Propose passes an entry to Raft. See consensus.Replica.
 	Propose(entry []byte, then func(consensus.Result))
 }
@@ -46,11 +42,11 @@ type proposer interface {
 type batch struct {
 	entry   op.EntryBuilder
 	waiters []op.Replier
-	after   []func() // see afterQueued; under the batcher's lock
+	after   []func() // see AfterQueued; under the batcher's lock
 	size    int      // bytes of its operations, once proposed
 
 	begun  time.Time // when its first operation came
-	tick   *tick
+	commit *groupCommit
 	ended  func(consensus.Result) // called when the entry is finished
 	answer sync.Once
 	owed   *sync.WaitGroup // see batcher.owed
@@ -72,11 +68,11 @@ func (b *batch) fail(err *op.Error) {
 	b.reply(func(int) op.Result { return op.Fail(err) })
 }
 
-// batcher collects the writes of many callers to a group into entries. The node's flusher tells it
+// Batcher collects the writes of many callers to a group into entries. The node's flusher tells it
 // when to propose them.
-type batcher struct {
-	flusher *flusher
-	replica proposer
+type Batcher struct {
+	Flusher *Flusher
+	replica Proposer
 	stamp   func() int64              // the leader's clock; returns the time for a new entry
 	touches func(ops int) [][]byte    // returns the touches for an entry with so many operations
 	failure func(err error) *op.Error // returns the error for callers if an entry failed with err
@@ -95,23 +91,25 @@ type batcher struct {
 	closed        bool
 }
 
-func newBatcher(f *flusher, r proposer, stamp func() int64, touches func(int) [][]byte, failure func(error) *op.Error) *batcher {
-	b := &batcher{flusher: f, replica: r, stamp: stamp, touches: touches, failure: failure}
+// New returns the batcher of a group, and registers it with f. stamp gives each entry its time, and touches the keys that it marks as used.
+// failure turns the error of an entry into that of its callers, see [Failure].
+func New(f *Flusher, r Proposer, stamp func() int64, touches func(int) [][]byte, failure func(error) *op.Error) *Batcher {
+	b := &Batcher{Flusher: f, replica: r, stamp: stamp, touches: touches, failure: failure}
 	b.idle = sync.NewCond(&b.mu)
-	f.join(b)
+	f.register(b)
 	return b
 }
 
-// add copies an encoded operation into the next entry, with its marks.
-func (b *batcher) add(raw, marks []byte, w op.Replier) {
+// Add copies an encoded operation into the next entry, with its marks.
+func (b *Batcher) Add(raw, marks []byte, w op.Replier) {
 	if err := b.enqueue(raw, marks, w); err != nil {
 		w.Reply(op.Fail(err))
 		return
 	}
-	b.flusher.queued()
+	b.Flusher.queued()
 }
 
-func (b *batcher) enqueue(raw, marks []byte, w op.Replier) *op.Error {
+func (b *Batcher) enqueue(raw, marks []byte, w op.Replier) *op.Error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
@@ -119,7 +117,7 @@ func (b *batcher) enqueue(raw, marks []byte, w op.Replier) *op.Error {
 		return op.Unavailable("the replica is stopping")
 	case b.bytes+len(raw) > queueBytes || b.ops >= queueOps:
 		return op.Unavailable("overloaded: %d operations of %d bytes are waiting; the limits are %d and %d", b.ops, b.bytes, queueOps, queueBytes)
-	case !b.flusher.reserve(len(raw)):
+	case !b.Flusher.Reserve(len(raw)):
 		return op.Unavailable("overloaded: the operations that wait on this node would have more than %d bytes, the limit", nodeBytes)
 	}
 	open := b.open(len(raw))
@@ -130,8 +128,8 @@ func (b *batcher) enqueue(raw, marks []byte, w op.Replier) *op.Error {
 	return nil
 }
 
-// afterQueued calls then when the writes that wait or are in flight now have been applied. If they are late, it may never do so.
-func (b *batcher) afterQueued(then func()) {
+// AfterQueued calls then when the writes that wait or are in flight now have been applied. If they are late, it may never do so.
+func (b *Batcher) AfterQueued(then func()) {
 	b.mu.Lock()
 	newest := b.newest
 	if newest != nil {
@@ -144,7 +142,7 @@ func (b *batcher) afterQueued(then func()) {
 }
 
 // endLocked returns those who wait for the end of a batch. No others are added.
-func (b *batcher) endLocked(done *batch) []func() {
+func (b *Batcher) endLocked(done *batch) []func() {
 	if b.newest == done {
 		b.newest = nil
 	}
@@ -152,7 +150,7 @@ func (b *batcher) endLocked(done *batch) []func() {
 }
 
 // open returns the batch that has room for n more bytes.
-func (b *batcher) open(n int) *batch {
+func (b *Batcher) open(n int) *batch {
 	if len(b.queue) > 0 {
 		last := b.queue[len(b.queue)-1]
 		if last.entry.Size()+n <= entryBytes && last.entry.Len() < entryOps {
@@ -165,22 +163,22 @@ func (b *batcher) open(n int) *batch {
 	return fresh
 }
 
-func (b *batcher) fresh() *batch {
+func (b *Batcher) fresh() *batch {
 	if n := len(b.spares); n > 0 {
 		fresh := b.spares[n-1]
 		b.spares, fresh.begun = slices.Delete(b.spares, n-1, n), time.Now()
-		fresh.late.Reset(writeTimeout)
+		fresh.late.Reset(consensus.WriteTimeout)
 		return fresh
 	}
 	fresh := &batch{begun: time.Now(), owed: &b.owed}
-	fresh.late = time.AfterFunc(writeTimeout, func() { b.giveUp(fresh) })
+	fresh.late = time.AfterFunc(consensus.WriteTimeout, func() { b.expire(fresh) })
 	fresh.ended = func(res consensus.Result) { b.finish(fresh, res) }
 	return fresh
 }
 
 // recycle keeps a finished batch for reuse. Nobody else may use it any more. So its timer must
-// never have fired: giveUp might still be running.
-func (b *batcher) recycle(used *batch) {
+// never have fired: expire might still be running.
+func (b *Batcher) recycle(used *batch) {
 	if used.size > keptBytes {
 		return
 	}
@@ -193,9 +191,9 @@ func (b *batcher) recycle(used *batch) {
 	b.mu.Unlock()
 }
 
-// giveUp answers the callers of a batch that is late. If no quorum answers the entries in flight,
+// expire answers the callers of a batch that is late. If no quorum answers the entries in flight,
 // they keep their places. So a batch can be late before it was proposed.
-func (b *batcher) giveUp(late *batch) {
+func (b *Batcher) expire(late *batch) {
 	b.mu.Lock()
 	place := slices.Index(b.queue, late)
 	if place >= 0 {
@@ -203,24 +201,24 @@ func (b *batcher) giveUp(late *batch) {
 		b.queue = slices.Delete(b.queue, place, place+1)
 		b.bytes -= late.entry.Size()
 		b.ops -= late.entry.Len()
-		b.flusher.taken(late.entry.Len(), late.entry.Size())
+		b.Flusher.taken(late.entry.Len(), late.entry.Size())
 	}
 	b.mu.Unlock()
 	if place >= 0 {
-		late.fail(op.Unavailable("no quorum answered writes before this one within %v", writeTimeout))
+		late.fail(op.Unavailable("no quorum answered writes before this one within %v", consensus.WriteTimeout))
 	} else {
-		late.fail(op.UnknownOutcome("no quorum answered within %v", writeTimeout))
+		late.fail(op.UnknownOutcome("no quorum answered within %v", consensus.WriteTimeout))
 	}
 }
 
-// flush proposes batches as part of a tick, as many as may be in flight. It returns how many
+// flush proposes batches as part of a group commit, as many as may be in flight. It returns how many
 // operations they have.
-func (b *batcher) flush(t *tick) (ops int) {
+func (b *Batcher) flush(t *groupCommit) (ops int) {
 	for first := b.take(); first != nil; first = b.take() {
 		n := first.entry.Len()
 		ops += n
 		t.entryBegins()
-		first.tick, first.lapsed = t, !first.late.Reset(writeTimeout)
+		first.commit, first.lapsed = t, !first.late.Reset(consensus.WriteTimeout)
 		b.replica.Propose(first.entry.Build(b.stamp(), b.touches(n)), first.ended)
 	}
 	return ops
@@ -228,7 +226,7 @@ func (b *batcher) flush(t *tick) (ops int) {
 
 // take returns the first batch, if there is one and one more entry may be in flight. If there is no
 // place, the next finished entry wakes the flusher.
-func (b *batcher) take() *batch {
+func (b *Batcher) take() *batch {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.held || len(b.queue) == 0 || b.inFlight == maxInFlight {
@@ -243,14 +241,14 @@ func (b *batcher) take() *batch {
 	b.queue = b.queue[1:]
 	b.bytes -= first.size
 	b.ops -= first.entry.Len()
-	b.flusher.taken(first.entry.Len(), first.size)
+	b.Flusher.taken(first.entry.Len(), first.size)
 	b.inFlight++
 	b.inFlightBytes += first.size
 	return first
 }
 
 // finish gets the outcome of an entry.
-func (b *batcher) finish(done *batch, res consensus.Result) {
+func (b *Batcher) finish(done *batch, res consensus.Result) {
 	inTime := done.late.Stop() && !done.lapsed
 	b.mu.Lock()
 	b.inFlightBytes -= done.size
@@ -262,9 +260,9 @@ func (b *batcher) finish(done *batch, res consensus.Result) {
 	for _, then := range after {
 		then()
 	}
-	done.tick.entryEnded()
+	done.commit.entryEnded()
 	if more {
-		b.flusher.wake.Send() // others may have waited for this place in flight
+		b.Flusher.wake.Send() // others may have waited for this place in flight
 	}
 	b.answer(done, res)
 	if inTime {
@@ -273,7 +271,7 @@ func (b *batcher) finish(done *batch, res consensus.Result) {
 }
 
 // answer gives the callers of an entry their results.
-func (b *batcher) answer(done *batch, entry consensus.Result) {
+func (b *Batcher) answer(done *batch, entry consensus.Result) {
 	if entry.Err != nil {
 		done.fail(b.failure(entry.Err))
 		return
@@ -303,12 +301,12 @@ func (b *batch) stages(applying time.Duration) []byte {
 	if now.Sub(b.begun) < slowEntry {
 		return nil
 	}
-	return op.Stages{Queue: b.tick.begun.Sub(b.begun).Microseconds(), Log: (now.Sub(b.tick.begun) - applying).Microseconds(), Apply: applying.Microseconds()}.Encode()
+	return op.Stages{Queue: b.commit.begun.Sub(b.begun).Microseconds(), Log: (now.Sub(b.commit.begun) - applying).Microseconds(), Apply: applying.Microseconds()}.Encode()
 }
 
-// hold stops proposing, and waits until all entries in flight are finished, or ctx ends. New writes
-// wait until release.
-func (b *batcher) hold(ctx context.Context) error {
+// Hold stops proposing, and waits until all entries in flight are finished, or ctx ends. New writes
+// wait until Release.
+func (b *Batcher) Hold(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -327,30 +325,38 @@ func (b *batcher) hold(ctx context.Context) error {
 	return nil
 }
 
-// release allows entries to be proposed again.
-func (b *batcher) release() {
+// Release allows entries to be proposed again.
+func (b *Batcher) Release() {
 	b.mu.Lock()
 	b.held = false
 	b.mu.Unlock()
-	b.flusher.wake.Send()
+	b.Flusher.wake.Send()
 }
 
-// close refuses all writes that were not proposed, and waits for the others as long as an outcome
+// Close refuses all writes that were not proposed, and waits for the others as long as an outcome
 // may take. Raft is shut down next, and may then never answer.
-func (b *batcher) close() {
+func (b *Batcher) Close() {
 	b.mu.Lock()
 	b.closed = true
 	left := b.queue
-	b.flusher.taken(b.ops, b.bytes)
+	b.Flusher.taken(b.ops, b.bytes)
 	b.queue, b.bytes, b.ops = nil, 0, 0
 	b.mu.Unlock()
-	b.flusher.leave(b)
+	b.Flusher.unregister(b)
 	for _, waiting := range left {
 		waiting.late.Stop()
 		waiting.fail(op.Unavailable("the replica is stopping"))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), consensus.WriteTimeout)
 	defer cancel()
-	_ = b.hold(ctx) // after that, the callers get an unknown outcome
+	_ = b.Hold(ctx) // after that, the callers get an unknown outcome
 	b.owed.Wait()
+}
+
+// Failure is the outcome of a write if its entry failed with err.
+func Failure(err error) *op.Error {
+	if consensus.Refused(err) {
+		return op.Unavailable("%v", err)
+	}
+	return op.UnknownOutcome("%v", err)
 }

@@ -1,4 +1,4 @@
-package shard
+package batch
 
 import (
 	"context"
@@ -14,58 +14,59 @@ import (
 
 const (
 	// gatherFor is how long the flusher waits, at most, for new writes from the callers that the
-	// last tick has answered.
+	// last group commit has answered.
 	gatherFor = time.Millisecond
-	// If the last tick had fewer than gatherLeast operations, the flusher does not wait. So few
+	// If the last group commit had fewer than gatherLeast operations, the flusher does not wait. So few
 	// writes gain nothing from a shared entry.
 	gatherLeast = 8
-	// tickPatience is how long a tick waits for slow groups.
-	tickPatience = 20 * time.Millisecond
+	// commitTimeout is how long a group commit waits for slow groups.
+	commitTimeout = 20 * time.Millisecond
 	// nodeBytes limits the waiting writes of all groups of a node: as much as four groups may have.
 	nodeBytes = 4 * queueBytes
 )
 
-// flusher proposes the waiting writes of all groups on a node at the same moment. So their entries
-// share messages and fsyncs. That is a tick. There is only one tick at a time. Writes that arrive
+// Flusher proposes the waiting writes of all groups on a node at the same moment. So their entries
+// share messages and fsyncs. That is a group commit. There is only one group commit at a time. Writes that arrive
 // meanwhile wait for the next one. So the entries of a busy node become larger, and a single writer
 // waits for nobody.
-type flusher struct {
+type Flusher struct {
 	wake    tasks.Signal // there may be new writes
 	waiting atomic.Int64 // operations in the queues of all batchers
 	bytes   atomic.Int64 // of these operations
 	goal    atomic.Int64 // the number of waiting operations that wakes the flusher
 
 	mu       sync.Mutex
-	batchers []*batcher
+	batchers []*Batcher
 }
 
-func newFlusher() *flusher {
-	f := &flusher{wake: tasks.NewSignal()}
+// NewFlusher returns a flusher. It proposes nothing until Run is called.
+func NewFlusher() *Flusher {
+	f := &Flusher{wake: tasks.NewSignal()}
 	f.goal.Store(1)
 	return f
 }
 
-func (f *flusher) join(b *batcher) {
+func (f *Flusher) register(b *Batcher) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.batchers = append(slices.Clone(f.batchers), b)
 }
 
-func (f *flusher) leave(b *batcher) {
+func (f *Flusher) unregister(b *Batcher) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.batchers = slices.DeleteFunc(slices.Clone(f.batchers), func(x *batcher) bool { return x == b })
+	f.batchers = slices.DeleteFunc(slices.Clone(f.batchers), func(x *Batcher) bool { return x == b })
 }
 
 // all returns the batchers. The slice is never changed.
-func (f *flusher) all() []*batcher {
+func (f *Flusher) all() []*Batcher {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.batchers
 }
 
-// reserve counts n bytes for an operation, and reports whether there is room for them.
-func (f *flusher) reserve(n int) bool {
+// Reserve counts n bytes for an operation, and reports whether there is room for them.
+func (f *Flusher) Reserve(n int) bool {
 	if f.bytes.Add(int64(n)) > nodeBytes {
 		f.bytes.Add(-int64(n))
 		return false
@@ -73,23 +74,27 @@ func (f *flusher) reserve(n int) bool {
 	return true
 }
 
+// Unreserve returns the bytes of an operation that has waited outside a batcher.
+func (f *Flusher) Unreserve(n int) { f.taken(0, n) }
+
 // queued counts an operation that now waits. Its bytes were reserved before.
-func (f *flusher) queued() {
+func (f *Flusher) queued() {
 	if f.waiting.Add(1) >= f.goal.Load() {
 		f.wake.Send()
 	}
 }
 
 // taken subtracts operations that no longer wait.
-func (f *flusher) taken(ops, bytes int) {
+func (f *Flusher) taken(ops, bytes int) {
 	f.waiting.Add(-int64(ops))
 	f.bytes.Add(-int64(bytes))
 }
 
-func (f *flusher) run(ctx context.Context) {
+// Run makes group commits until ctx ends.
+func (f *Flusher) Run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	last := 0 // operations of the last tick
+	last := 0 // operations of the last group commit
 	for {
 		select {
 		case <-f.wake:
@@ -99,10 +104,10 @@ func (f *flusher) run(ctx context.Context) {
 		f.gather(ctx, timer, last)
 		runtime.Gosched() // connections that are being read can add to the batches
 		f.goal.Store(math.MaxInt64)
-		ops := f.tick(ctx, timer)
+		ops := f.commit(ctx, timer)
 		f.goal.Store(1)
 		if ops == 0 { // writes that came meanwhile have woken nobody
-			ops = f.tick(ctx, timer)
+			ops = f.commit(ctx, timer)
 		}
 		if ops == 0 {
 			continue
@@ -113,21 +118,21 @@ func (f *flusher) run(ctx context.Context) {
 	}
 }
 
-// tick proposes what waits, and returns how many operations that were, once they are finished.
-func (f *flusher) tick(ctx context.Context, timer *time.Timer) (ops int) {
-	t := newTick()
+// commit proposes what waits, and returns how many operations that were, once they are finished.
+func (f *Flusher) commit(ctx context.Context, timer *time.Timer) (ops int) {
+	t := newGroupCommit()
 	for _, b := range f.all() {
 		ops += b.flush(t)
 	}
-	t.entryEnded() // what newTick counted
+	t.entryEnded() // what newGroupCommit counted
 	if ops > 0 {
 		t.wait(ctx, timer)
 	}
 	return ops
 }
 
-// gather waits until three quarters as many operations wait as the last tick had, but not for long.
-func (f *flusher) gather(ctx context.Context, timer *time.Timer, last int) {
+// gather waits until three quarters as many operations wait as the last group commit had, but not for long.
+func (f *Flusher) gather(ctx context.Context, timer *time.Timer, last int) {
 	if last < gatherLeast {
 		return
 	}
@@ -145,30 +150,30 @@ func (f *flusher) gather(ctx context.Context, timer *time.Timer, last int) {
 	}
 }
 
-// tick is a set of entries that were proposed at the same moment.
-type tick struct {
+// groupCommit is a set of entries that were proposed at the same moment.
+type groupCommit struct {
 	begun time.Time
 	left  atomic.Int32 // entries in flight, and one while they are being proposed
 	ended chan struct{}
 }
 
-func newTick() *tick {
-	t := &tick{begun: time.Now(), ended: make(chan struct{})}
+func newGroupCommit() *groupCommit {
+	t := &groupCommit{begun: time.Now(), ended: make(chan struct{})}
 	t.left.Store(1)
 	return t
 }
 
-func (t *tick) entryBegins() { t.left.Add(1) }
+func (t *groupCommit) entryBegins() { t.left.Add(1) }
 
-func (t *tick) entryEnded() {
+func (t *groupCommit) entryEnded() {
 	if t.left.Add(-1) == 0 {
 		close(t.ended)
 	}
 }
 
-// wait returns when all entries are finished, or when tickPatience is over.
-func (t *tick) wait(ctx context.Context, timer *time.Timer) {
-	timer.Reset(tickPatience)
+// wait returns when all entries are finished, or when commitTimeout is over.
+func (t *groupCommit) wait(ctx context.Context, timer *time.Timer) {
+	timer.Reset(commitTimeout)
 	select {
 	case <-t.ended:
 	case <-timer.C:

@@ -1,4 +1,4 @@
-package shard
+package batch
 
 import (
 	"context"
@@ -27,26 +27,26 @@ type countdown struct{ sync.WaitGroup }
 func (c *countdown) Reply(op.Result) { c.Done() }
 
 // BenchmarkBatcher has so many writers write at once, each as soon as all have their answers, to a Raft that commits
-// at once: what remains is the way through batch and tick.
+// at once: what remains is the way through batch and group commit.
 func BenchmarkBatcher(b *testing.B) {
 	command := commandOf(op.Set{Key: []byte("bench:123456"), Value: make([]byte, 128)})
 	for _, writers := range []int{1, 64, 256, 1024} {
 		b.Run(fmt.Sprintf("writers=%d", writers), func(b *testing.B) {
-			f := newFlusher()
+			f := NewFlusher()
 			ctx, stop := context.WithCancel(context.Background())
 			var flushing sync.WaitGroup
-			flushing.Go(func() { f.run(ctx) })
+			flushing.Go(func() { f.Run(ctx) })
 			defer flushing.Wait()
 			defer stop()
-			batches := newBatcher(f, &instantReplica{make([]op.Result, entryOps)}, func() int64 { return 1 }, func(int) [][]byte { return nil }, failure)
-			defer batches.close()
+			batches := New(f, &instantReplica{make([]op.Result, entryOps)}, func() int64 { return 1 }, func(int) [][]byte { return nil }, Failure)
+			defer batches.Close()
 			b.ReportAllocs()
 			n := 0
 			for b.Loop() {
 				var answers countdown
 				answers.Add(writers)
 				for range writers {
-					batches.add(command, nil, &answers)
+					batches.Add(command, nil, &answers)
 				}
 				answers.Wait()
 				n += writers

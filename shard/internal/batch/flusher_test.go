@@ -1,4 +1,4 @@
-package shard
+package batch
 
 import (
 	"math"
@@ -12,7 +12,7 @@ import (
 
 // sizes returns how many operations each entry in flight has.
 func sizes(r *fakeReplica) (ops []int) {
-	for _, f := range r.flying() {
+	for _, f := range r.inFlight() {
 		ops = append(ops, f.entry.Len())
 	}
 	return ops
@@ -32,9 +32,9 @@ func wantSizes(t *testing.T, what string, r *fakeReplica, want ...int) {
 	}
 }
 
-func addMany(b *batcher, n int) {
+func addMany(b *Batcher, n int) {
 	for range n {
-		b.add(oneDelete, nil, new(answers))
+		b.Add(oneDelete, nil, new(answers))
 	}
 }
 
@@ -47,7 +47,7 @@ func TestGroupsProposeAtOneInstant(t *testing.T) {
 		wantSizes(t, "at first", ofA, 1)
 		addMany(a, 2)
 		addMany(b, 3)
-		wantSizes(t, "while a tick is in flight", ofB)
+		wantSizes(t, "while a group commit is in flight", ofB)
 		ofA.finish(nil)
 		wantSizes(t, "after it, in one group", ofA, 2)
 		wantSizes(t, "after it, in the other", ofB, 3)
@@ -63,9 +63,9 @@ func TestASlowGroupHoldsUpTheOthersForItsPatienceOnly(t *testing.T) {
 		wantSizes(t, "the slow group", ofSlow, 1)
 		addMany(quick, 1)
 		wantSizes(t, "behind the slow group", ofQuick)
-		time.Sleep(tickPatience)
+		time.Sleep(commitTimeout)
 		for range 3 {
-			wantSizes(t, "after the tick's patience", ofQuick, 1)
+			wantSizes(t, "after the group commit's patience", ofQuick, 1)
 			ofQuick.finish(nil)
 			addMany(quick, 1)
 		}
@@ -73,9 +73,9 @@ func TestASlowGroupHoldsUpTheOthersForItsPatienceOnly(t *testing.T) {
 	})
 }
 
-func TestATickWaitsForThoseThatTheLastOneAnswered(t *testing.T) {
+func TestAGroupCommitWaitsForThoseThatTheLastOneAnswered(t *testing.T) {
 	for name, tc := range map[string]struct {
-		last, come int // operations of the last tick, and that come soon after it
+		last, come int // operations of the last group commit, and that come soon after it
 		waits      time.Duration
 	}{
 		"most come":         {last: 100, come: 75, waits: 0},
@@ -89,16 +89,16 @@ func TestATickWaitsForThoseThatTheLastOneAnswered(t *testing.T) {
 				synctest.Wait()
 				addMany(b, tc.last)
 				r.finish(nil)
-				wantSizes(t, "the last tick", r, tc.last)
+				wantSizes(t, "the last group commit", r, tc.last)
 				r.finish(nil)
 				synctest.Wait()
 
 				start := time.Now()
 				addMany(b, tc.come)
-				for synctest.Wait(); len(r.flying()) == 0; synctest.Wait() {
+				for synctest.Wait(); len(r.inFlight()) == 0; synctest.Wait() {
 					time.Sleep(gatherFor / 10)
 				}
-				wantSizes(t, "the next tick", r, tc.come)
+				wantSizes(t, "the next group commit", r, tc.come)
 				if waited := time.Since(start); waited != tc.waits {
 					t.Errorf("it waited %v, want %v", waited, tc.waits)
 				}
@@ -114,7 +114,7 @@ func TestOperationsThatMayNotGoLeaveTheFlusherAsleep(t *testing.T) {
 		f := startFlusher(t)
 		held, ofHeld := startBatcher(t, f)
 		other, ofOther := startBatcher(t, f)
-		if err := held.hold(t.Context()); err != nil {
+		if err := held.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		addMany(held, 100)
@@ -124,13 +124,13 @@ func TestOperationsThatMayNotGoLeaveTheFlusherAsleep(t *testing.T) {
 			wantSizes(t, "beside a held group", ofOther, 1)
 			ofOther.finish(nil)
 		}
-		held.release()
+		held.Release()
 		wantSizes(t, "once released", ofHeld, 100)
 	})
 }
 
-// TestAWriteDuringAnEmptyTickDoesNotWait for the next one, which may never come.
-func TestAWriteDuringAnEmptyTickDoesNotWait(t *testing.T) {
+// TestAWriteDuringAnEmptyGroupCommitDoesNotWait for the next one, which may never come.
+func TestAWriteDuringAnEmptyGroupCommitDoesNotWait(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startFlusher(t)
 		a, ofA := startBatcher(t, f)
@@ -146,7 +146,7 @@ func TestAWriteDuringAnEmptyTickDoesNotWait(t *testing.T) {
 			}
 			addMany(a, 1)
 			b.mu.Unlock()
-			wantSizes(t, "after an empty tick", ofA, 1)
+			wantSizes(t, "after an empty group commit", ofA, 1)
 			ofA.finish(nil)
 			synctest.Wait()
 		}
@@ -157,11 +157,11 @@ func TestTheFlusherForgetsAClosedGroup(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startFlusher(t)
 		gone, _ := startBatcher(t, f)
-		if err := gone.hold(t.Context()); err != nil {
+		if err := gone.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		addMany(gone, 100)
-		gone.close()
+		gone.Close()
 		if n := f.waiting.Load(); n != 0 || len(f.all()) != 0 {
 			t.Errorf("%d operations of %d groups wait, want none of none", n, len(f.all()))
 		}

@@ -1,4 +1,4 @@
-package shard
+package batch
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
 )
 
 func TestBatchesAreBoundedInBytes(t *testing.T) {
@@ -21,13 +22,13 @@ func TestBatchesAreBoundedInBytes(t *testing.T) {
 		}
 		large := commandOf(op.Set{Key: []byte("k"), Value: make([]byte, entryBytes/2+1)})
 		for range 3 {
-			b.add(large, nil, new(answers))
+			b.Add(large, nil, new(answers))
 		}
 		for range maxInFlight {
 			r.finish(nil)
 		}
 		synctest.Wait()
-		for i, f := range r.flying() {
+		for i, f := range r.inFlight() {
 			if f.entry.Len() != 1 {
 				t.Errorf("entry %d has %d operations, want 1", i, f.entry.Len())
 			}
@@ -38,11 +39,11 @@ func TestBatchesAreBoundedInBytes(t *testing.T) {
 func TestBatchesAreBoundedInOperations(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
-		if err := b.hold(t.Context()); err != nil {
+		if err := b.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		addMany(b, entryOps+1)
-		b.release()
+		b.Release()
 		wantSizes(t, "at once", r, entryOps, 1)
 	})
 }
@@ -54,13 +55,13 @@ func TestLargeEntriesFlyAlone(t *testing.T) {
 		replies := new(answers)
 		large := commandOf(op.Set{Key: []byte("k"), Value: make([]byte, maxInFlightBytes)})
 		for _, raw := range [][]byte{oneDelete, large, large, oneDelete, oneDelete} {
-			b.add(raw, nil, replies)
+			b.Add(raw, nil, replies)
 			synctest.Wait()
 		}
 		for i, want := range []int{1, 1, 1, 2} { // operations of the entries, of which one flies at a time
-			flying := r.flying()
-			if len(flying) != 1 || flying[0].entry.Len() != want {
-				t.Fatalf("step %d: %d entries in flight, the first of %d operations; want one of %d", i, len(flying), flying[0].entry.Len(), want)
+			inFlight := r.inFlight()
+			if len(inFlight) != 1 || inFlight[0].entry.Len() != want {
+				t.Fatalf("step %d: %d entries in flight, the first of %d operations; want one of %d", i, len(inFlight), inFlight[0].entry.Len(), want)
 			}
 			r.finish(nil)
 			synctest.Wait()
@@ -75,11 +76,11 @@ func TestWritesUnderWayTakeNoGoroutines(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
 		before := runtime.NumGoroutine()
-		if err := b.hold(t.Context()); err != nil {
+		if err := b.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		addMany(b, 1000)
-		b.release()
+		b.Release()
 		wantSizes(t, "at once", r, 1000)
 		addMany(b, 1000) // that wait
 		synctest.Wait()
@@ -92,30 +93,30 @@ func TestWritesUnderWayTakeNoGoroutines(t *testing.T) {
 func TestQueueIsBounded(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, _ := startBatcher(t, startFlusher(t))
-		if err := b.hold(t.Context()); err != nil {
+		if err := b.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		replies := new(answers)
 		for range queueOps {
-			b.add(oneDelete, nil, replies)
+			b.Add(oneDelete, nil, replies)
 		}
 		if n := len(replies.all()); n != 0 {
 			t.Fatalf("%d replies before the queue is full", n)
 		}
-		b.add(oneDelete, nil, replies)
+		b.Add(oneDelete, nil, replies)
 		got := replies.all()
 		if len(got) != 1 || !errors.Is(got[0].Err, op.ErrUnavailable) {
 			t.Fatalf("the operation over the bound got %+v, want unavailable", got)
 		}
-		b.release()
+		b.Release()
 	})
 }
 
 // wantOverloaded fails unless an operation is refused with the words that name the limit.
-func wantOverloaded(t *testing.T, b *batcher, raw []byte, limit int) {
+func wantOverloaded(t *testing.T, b *Batcher, raw []byte, limit int) {
 	t.Helper()
 	replies := new(answers)
-	b.add(raw, nil, replies)
+	b.Add(raw, nil, replies)
 	got := replies.all()
 	if len(got) != 1 || !errors.Is(got[0].Err, op.ErrUnavailable) ||
 		!strings.Contains(got[0].Err.Message, "overloaded") || !strings.Contains(got[0].Err.Message, strconv.Itoa(limit)) {
@@ -126,19 +127,19 @@ func wantOverloaded(t *testing.T, b *batcher, raw []byte, limit int) {
 func TestQueueIsBoundedInBytes(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, _ := startBatcher(t, startFlusher(t))
-		if err := b.hold(t.Context()); err != nil {
+		if err := b.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		replies := new(answers)
 		large := commandOf(op.Set{Key: []byte("k"), Value: make([]byte, 1<<20)})
 		for range queueBytes / len(large) {
-			b.add(large, nil, replies)
+			b.Add(large, nil, replies)
 		}
 		if n := len(replies.all()); n != 0 {
 			t.Fatalf("%d replies before the queue is full", n)
 		}
 		wantOverloaded(t, b, large, queueBytes)
-		b.release()
+		b.Release()
 	})
 }
 
@@ -146,18 +147,18 @@ func TestQueueIsBoundedInBytes(t *testing.T) {
 func TestQueuesOfANodeAreBoundedTogether(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startFlusher(t)
-		f.reserve(nodeBytes - len(oneDelete)) // what waits in other groups
-		for way, leave := range map[string]func(b *batcher, r *fakeReplica){
-			"proposed": func(b *batcher, r *fakeReplica) { b.release(); synctest.Wait(); r.finish(nil) },
-			"given up": func(b *batcher, _ *fakeReplica) { time.Sleep(writeTimeout); synctest.Wait() },
-			"refused":  func(b *batcher, _ *fakeReplica) { b.close() },
+		f.Reserve(nodeBytes - len(oneDelete)) // what waits in other groups
+		for way, leave := range map[string]func(b *Batcher, r *fakeReplica){
+			"proposed": func(b *Batcher, r *fakeReplica) { b.Release(); synctest.Wait(); r.finish(nil) },
+			"given up": func(b *Batcher, _ *fakeReplica) { time.Sleep(consensus.WriteTimeout); synctest.Wait() },
+			"refused":  func(b *Batcher, _ *fakeReplica) { b.Close() },
 		} {
 			waits, r := startBatcher(t, f)
 			other, _ := startBatcher(t, f)
-			if err := waits.hold(t.Context()); err != nil {
+			if err := waits.Hold(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			waits.add(oneDelete, nil, new(answers))
+			waits.Add(oneDelete, nil, new(answers))
 			wantOverloaded(t, other, oneDelete, nodeBytes)
 			leave(waits, r)
 			if n := f.bytes.Load(); n != nodeBytes-int64(len(oneDelete)) {

@@ -1,4 +1,4 @@
-package shard
+package batch
 
 import (
 	"context"
@@ -35,7 +35,7 @@ func (r *fakeReplica) Propose(entry []byte, then func(consensus.Result)) {
 	r.pending = append(r.pending, &fakeProposal{e, then})
 }
 
-func (r *fakeReplica) flying() []*fakeProposal {
+func (r *fakeReplica) inFlight() []*fakeProposal {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return append([]*fakeProposal(nil), r.pending...)
@@ -43,7 +43,7 @@ func (r *fakeReplica) flying() []*fakeProposal {
 
 // finish ends the oldest entry; without err, each operation's result is its place.
 func (r *fakeReplica) finish(err error) {
-	results := make([]op.Result, r.flying()[0].entry.Len())
+	results := make([]op.Result, r.inFlight()[0].entry.Len())
 	for i := range results {
 		results[i].Number = int64(i)
 	}
@@ -78,33 +78,35 @@ func (a *answers) all() []op.Result {
 }
 
 // startFlusher runs a flusher, inside synctest, until the test ends.
-func startFlusher(t *testing.T) *flusher {
-	f := newFlusher()
+func startFlusher(t *testing.T) *Flusher {
+	f := NewFlusher()
 	ctx, stop := context.WithCancel(context.Background())
 	t.Cleanup(stop)
-	go f.run(ctx)
+	go f.Run(ctx)
 	return f
 }
 
 // startBatcher returns a batcher of f, and the Raft that it proposes to.
-func startBatcher(t *testing.T, f *flusher) (*batcher, *fakeReplica) {
+func startBatcher(t *testing.T, f *Flusher) (*Batcher, *fakeReplica) {
 	r := new(fakeReplica)
-	b := newBatcher(f, r, func() int64 { return 77 }, func(int) [][]byte { return nil }, failure)
+	b := New(f, r, func() int64 { return 77 }, func(int) [][]byte { return nil }, Failure)
 	t.Cleanup(func() {
-		for synctest.Wait(); len(r.flying()) > 0; synctest.Wait() {
+		for synctest.Wait(); len(r.inFlight()) > 0; synctest.Wait() {
 			r.finish(nil)
 		}
-		b.close()
+		b.Close()
 	})
 	return b, r
 }
 
-// addSlow adds an operation for an entry that outlasts its tick.
-func addSlow(b *batcher, replies *answers) {
-	b.add(oneDelete, nil, replies)
-	time.Sleep(tickPatience)
+// addSlow adds an operation for an entry that outlasts its group commit.
+func addSlow(b *Batcher, replies *answers) {
+	b.Add(oneDelete, nil, replies)
+	time.Sleep(commitTimeout)
 	synctest.Wait()
 }
+
+func commandOf(o op.Write) []byte { return op.AppendCommand(nil, op.Command{Op: o}) }
 
 var oneDelete = commandOf(op.Delete{Key: []byte("k")})
 
@@ -112,9 +114,9 @@ func TestLoneWriterWaitsForNobody(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
 		start := time.Now()
-		b.add(oneDelete, nil, new(answers))
+		b.Add(oneDelete, nil, new(answers))
 		synctest.Wait()
-		if n := len(r.flying()); n != 1 {
+		if n := len(r.inFlight()); n != 1 {
 			t.Fatalf("%d entries in flight, want 1", n)
 		}
 		if waited := time.Since(start); waited != 0 {
@@ -131,8 +133,8 @@ func TestNoWriteWaitsForEverForAPlaceInFlight(t *testing.T) {
 			addSlow(b, stuck)
 		}
 		time.Sleep(time.Second)
-		b.add(oneDelete, nil, waiting)
-		time.Sleep(writeTimeout)
+		b.Add(oneDelete, nil, waiting)
+		time.Sleep(consensus.WriteTimeout)
 		synctest.Wait()
 		for _, res := range stuck.all() {
 			if !errors.Is(res.Err, op.ErrUnknownOutcome) {
@@ -144,12 +146,12 @@ func TestNoWriteWaitsForEverForAPlaceInFlight(t *testing.T) {
 		}
 		r.finish(nil)
 		synctest.Wait()
-		if n := len(r.flying()); n != maxInFlight-1 {
+		if n := len(r.inFlight()); n != maxInFlight-1 {
 			t.Errorf("%d entries in flight, want %d: nobody waits for the refused write", n, maxInFlight-1)
 		}
 		next := new(answers)
-		b.add(oneDelete, nil, next)
-		for len(r.flying()) > 0 {
+		b.Add(oneDelete, nil, next)
+		for len(r.inFlight()) > 0 {
 			r.finish(nil)
 			synctest.Wait()
 		}
@@ -166,10 +168,10 @@ func TestBatchesAreUsedAgain(t *testing.T) {
 		for _, n := range []int{5, 2, 7, 1} {
 			replies := new(answers)
 			for range n {
-				b.add(oneDelete, nil, replies)
+				b.Add(oneDelete, nil, replies)
 			}
 			synctest.Wait()
-			for len(r.flying()) > 0 {
+			for len(r.inFlight()) > 0 {
 				r.finish(nil)
 				synctest.Wait()
 			}
@@ -197,22 +199,22 @@ func TestBatchesAreUsedAgain(t *testing.T) {
 func TestBatchesWhoseTimerHasGoneOffAreNotUsedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
-		if err := b.hold(t.Context()); err != nil {
+		if err := b.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		replies := new(answers)
-		b.add(oneDelete, nil, replies)
+		b.Add(oneDelete, nil, replies)
 		late := b.queue[0]
 		late.late.Stop() // as if it had gone off, and waited for the batcher
-		b.release()
+		b.Release()
 		synctest.Wait()
-		b.giveUp(late)
+		b.expire(late)
 		r.finish(nil)
 		synctest.Wait()
 		if len(b.spares) > 0 {
 			t.Error("the batch is used again")
 		}
-		b.giveUp(late)
+		b.expire(late)
 		if got := replies.all(); len(got) != 1 || !errors.Is(got[0].Err, op.ErrUnknownOutcome) {
 			t.Errorf("got %+v, want the outcome to be unknown, once", got)
 		}
@@ -222,7 +224,7 @@ func TestBatchesWhoseTimerHasGoneOffAreNotUsedAgain(t *testing.T) {
 func TestMemoryOfLargeBatchesIsNotKept(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
-		b.add(commandOf(op.Set{Key: []byte("k"), Value: make([]byte, keptBytes)}), nil, new(answers))
+		b.Add(commandOf(op.Set{Key: []byte("k"), Value: make([]byte, keptBytes)}), nil, new(answers))
 		synctest.Wait()
 		r.finish(nil)
 		synctest.Wait()
@@ -240,19 +242,19 @@ func TestOperationsGatherWhileEntriesAreInFlight(t *testing.T) {
 			addSlow(b, replies)
 		}
 		for range 100 {
-			b.add(oneDelete, nil, replies)
+			b.Add(oneDelete, nil, replies)
 		}
 		synctest.Wait()
-		if n := len(r.flying()); n != maxInFlight {
+		if n := len(r.inFlight()); n != maxInFlight {
 			t.Fatalf("%d entries in flight, want %d", n, maxInFlight)
 		}
 		r.finish(nil)
 		synctest.Wait()
-		flying := r.flying()
-		if n := flying[len(flying)-1].entry.Len(); n != 100 {
+		inFlight := r.inFlight()
+		if n := inFlight[len(inFlight)-1].entry.Len(); n != 100 {
 			t.Fatalf("the gathered entry has %d operations, want 100", n)
 		}
-		for len(r.flying()) > 0 {
+		for len(r.inFlight()) > 0 {
 			r.finish(nil)
 			synctest.Wait()
 		}
@@ -274,7 +276,7 @@ func TestOutcomesOfErrors(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			b, r := startBatcher(t, startFlusher(t))
 			replies := new(answers)
-			b.add(oneDelete, nil, replies)
+			b.Add(oneDelete, nil, replies)
 			synctest.Wait()
 			r.finish(tc.err)
 			synctest.Wait()
@@ -289,7 +291,7 @@ func TestAnEntryWithoutAnswerIsUnknownAndAnsweredOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
 		replies := new(answers)
-		b.add(oneDelete, nil, replies)
+		b.Add(oneDelete, nil, replies)
 		time.Sleep(6 * time.Second)
 		synctest.Wait()
 		if got := replies.all(); len(got) != 1 || !errors.Is(got[0].Err, op.ErrUnknownOutcome) {
@@ -306,25 +308,25 @@ func TestAnEntryWithoutAnswerIsUnknownAndAnsweredOnce(t *testing.T) {
 func TestHoldWaitsForEntriesInFlight(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
-		b.add(oneDelete, nil, new(answers))
+		b.Add(oneDelete, nil, new(answers))
 		synctest.Wait()
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := b.hold(short); !errors.Is(err, context.DeadlineExceeded) {
+		if err := b.Hold(short); !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("hold with an entry in flight: %v, want a deadline", err)
 		}
-		b.add(oneDelete, nil, new(answers))
+		b.Add(oneDelete, nil, new(answers))
 		r.finish(nil)
-		if err := b.hold(t.Context()); err != nil {
+		if err := b.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if n := len(r.flying()); n != 0 {
+		if n := len(r.inFlight()); n != 0 {
 			t.Fatalf("%d entries proposed while held", n)
 		}
-		b.release()
+		b.Release()
 		synctest.Wait()
-		if n := len(r.flying()); n != 1 {
+		if n := len(r.inFlight()); n != 1 {
 			t.Errorf("%d entries after release, want 1", n)
 		}
 	})
@@ -333,13 +335,13 @@ func TestHoldWaitsForEntriesInFlight(t *testing.T) {
 func TestCloseRefusesWhatWasNotProposed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, _ := startBatcher(t, startFlusher(t))
-		if err := b.hold(t.Context()); err != nil {
+		if err := b.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		replies := new(answers)
-		b.add(oneDelete, nil, replies)
-		b.close()
-		b.add(oneDelete, nil, replies)
+		b.Add(oneDelete, nil, replies)
+		b.Close()
+		b.Add(oneDelete, nil, replies)
 		for _, res := range replies.all() {
 			if !errors.Is(res.Err, op.ErrUnavailable) {
 				t.Errorf("got %+v, want unavailable", res)
@@ -363,14 +365,14 @@ func TestCloseWaitsForEntriesInFlightAndTheirAnswers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
 		replies := new(slowAnswers)
-		b.add(oneDelete, nil, replies)
+		b.Add(oneDelete, nil, replies)
 		synctest.Wait()
 		go func() {
 			time.Sleep(time.Second)
 			r.finish(nil)
 		}()
 		start := time.Now()
-		b.close()
+		b.Close()
 		if got := replies.all(); len(got) != 1 || got[0].Err != nil || time.Since(start) != 2*time.Second {
 			t.Errorf("closed after %v with %+v, want the entry done and answered after 2 s", time.Since(start), got)
 		}
@@ -381,10 +383,10 @@ func TestCloseDoesNotWaitLongerThanAnOutcomeMayTake(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, _ := startBatcher(t, startFlusher(t))
 		replies := new(answers)
-		b.add(oneDelete, nil, replies)
+		b.Add(oneDelete, nil, replies)
 		synctest.Wait()
 		start := time.Now()
-		b.close()
+		b.Close()
 		if got := replies.all(); len(got) != 1 || !errors.Is(got[0].Err, op.ErrUnknownOutcome) || time.Since(start) != 5*time.Second {
 			t.Errorf("closed after %v with %+v, want unknown after 5 s", time.Since(start), got)
 		}
@@ -395,7 +397,7 @@ func TestAnAnswerOfAnotherKindIsUnknown(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, r := startBatcher(t, startFlusher(t))
 		replies := new(answers)
-		b.add(oneDelete, nil, replies)
+		b.Add(oneDelete, nil, replies)
 		synctest.Wait()
 		r.answer(nil, nil)
 		synctest.Wait()
@@ -417,7 +419,7 @@ func TestSlowWritesTellWhereTheirTimeWent(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			b, r := startBatcher(t, startFlusher(t))
 			replies := new(answers)
-			b.add(oneDelete, nil, replies)
+			b.Add(oneDelete, nil, replies)
 			synctest.Wait()
 			time.Sleep(tt.took)
 			r.mu.Lock()
