@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 const (
@@ -119,23 +120,23 @@ func (g *group) unstick() {
 }
 
 // transferHere hands over a group's leadership, if this node leads the group.
-func (n *Node) transferHere(ctx context.Context, o op.Transfer) proposal {
+func (n *Node) transferHere(ctx context.Context, o op.Transfer) meta.Result {
 	g := n.group(o.Group)
 	if g == nil || !g.replica.Leads() {
-		return failedProposal(op.Unavailable("this node does not lead group %d", o.Group))
+		return meta.Failed(op.Unavailable("this node does not lead group %d", o.Group))
 	}
 	if n.meta.Load().replica.Leader() == "" { // the meta group must store the preferred leader
-		return failedProposal(op.Unavailable("%s", n.health.trouble(metaGroup)))
+		return meta.Failed(op.Unavailable("%s", n.health.trouble(meta.Group)))
 	}
 	to, err := g.transfer(ctx, n.master.target(o))
 	if err != nil {
-		return failedProposal(op.Unavailable("group %d was not handed over: %v", o.Group, err))
+		return meta.Failed(op.Unavailable("group %d was not handed over: %v", o.Group, err))
 	}
-	p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Prefer: &preference{Group: o.Group, Node: to}})
+	p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Prefer: &meta.Preference{Group: o.Group, Node: to}})
 	if p.Kind != 0 {
-		p = failedProposal(op.UnknownOutcome("%s leads group %d now, but this may not last: %s", to, o.Group, p.Text))
+		p = meta.Failed(op.UnknownOutcome("%s leads group %d now, but this may not last: %s", to, o.Group, p.Text))
 	} else if err := n.master.yield(ctx, to); err != nil {
-		p = failedProposal(op.UnknownOutcome("%s leads group %d now, but it returns to the master, which has not changed: %v", to, o.Group, err))
+		p = meta.Failed(op.UnknownOutcome("%s leads group %d now, but it returns to the master, which has not changed: %v", to, o.Group, err))
 	}
 	p.Leader = to
 	return p

@@ -5,19 +5,14 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
-
-// brokenLock is a lock that an operator has taken from its holder.
-type brokenLock struct {
-	Name  string `codec:"name"`
-	Token uint64 `codec:"token"`
-}
 
 // breaking notes that an operator has taken a lock away from its holder, in the log of the node and in the events of the cluster.
 type breaking struct {
 	op.Replier
 	group *group
-	lock  brokenLock
+	lock  meta.BrokenLock
 }
 
 func (b breaking) Reply(res op.Result) {
@@ -43,11 +38,11 @@ func (b breaking) Reply(res op.Result) {
 const noteTime = time.Second
 
 // noteBroken adds a broken lock to the events of the cluster.
-func (n *Node) noteBroken(ctx context.Context, b brokenLock) error {
+func (n *Node) noteBroken(ctx context.Context, b meta.BrokenLock) error {
 	if n.Map().FeatureLevel < op.BrokenLocks {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, noteTime)
 	defer cancel()
-	return asError(n.meta.Load().changeRepeatedly(ctx, metaCommand{Broken: &b}).err())
+	return asError(n.meta.Load().changeRepeatedly(ctx, meta.Command{Broken: &b}).Err())
 }

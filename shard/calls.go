@@ -8,8 +8,8 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // callKind is the kind of a request from another node. Requests and answers consist of a byte for
@@ -22,7 +22,7 @@ const (
 	callDigest   callKind = 3  // your digest at an index: digestQuestion → digestAnswer
 	callTouch    callKind = 4  // keys that reads used: touchRequest → nothing
 	callStatus   callKind = 5  // nothing → op.NodeStatus
-	callPropose  callKind = 6  // a metaCommand for the meta leader → proposal
+	callPropose  callKind = 6  // a meta.Command for the meta leader → proposal
 	callTransfer callKind = 7  // an op.Transfer for a group's leader → proposal
 	callLatest   callKind = 8  // a question and reads, for a group's leader → see remoteread.go
 	callServe    callKind = 9  // an op.Request → op.Result
@@ -61,35 +61,6 @@ type Caller struct {
 type touchRequest struct {
 	Group uint64   `codec:"group"`
 	Keys  [][]byte `codec:"keys"`
-}
-
-// proposal is the outcome of a change that was sent to another node.
-type proposal struct {
-	Epoch  uint64 `codec:"epoch"`
-	Leader string `codec:"leader"` // of a transfer: the new leader
-	// Restored is the last restore that is done.
-	Restored uint64  `codec:"restored,omitempty"`
-	Kind     op.Kind `codec:"kind"`            // of the error, 0 if there was none
-	Unmet    bool    `codec:"unmet,omitempty"` // see metaCommand.unmet
-	Field    string  `codec:"field"`
-	Text     string  `codec:"text"`
-
-	Rules []rule.Rule `codec:"rules,omitempty"` // for a flush
-}
-
-func (p proposal) err() *op.Error {
-	if p.Kind == 0 {
-		return nil
-	}
-	return &op.Error{Kind: p.Kind, Field: p.Field, Message: p.Text}
-}
-
-func (p proposal) result() op.Result {
-	return op.Result{Err: p.err(), Version: p.Epoch, Unmet: p.Unmet}
-}
-
-func failedProposal(err *op.Error) proposal {
-	return proposal{Kind: err.Kind, Field: err.Field, Text: err.Message}
 }
 
 // errStranger refuses a call from outside the cluster.
@@ -166,7 +137,7 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	case callHotKeys:
 		return op.EncodeDetail(n.hotKeys()), nil
 	case callPropose:
-		return answer(body, func(c metaCommand) proposal { return n.meta.Load().propose(ctx, c) })
+		return answer(body, func(c meta.Command) meta.Result { return n.meta.Load().propose(ctx, c) })
 	case callGroup:
 		return answer(body, func(id uint64) placement.Group { return n.latestGroup(ctx, id) })
 	case callMap:
@@ -182,7 +153,7 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	case callSettle:
 		return answer(body, n.settle)
 	case callTransfer:
-		return answer(body, func(o op.Transfer) proposal { return n.transferHere(ctx, o) })
+		return answer(body, func(o op.Transfer) meta.Result { return n.transferHere(ctx, o) })
 	}
 	return nil, fmt.Errorf("call kind %d %s", kind, unknownCall)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Transactions over several groups, in two phases. See docs/decisions/0011-cross-group-transactions.md.
@@ -31,7 +32,7 @@ var lockedPauses = backoff.Backoff{Min: 2 * time.Millisecond, Max: 32 * time.Mil
 // serveTxn coordinates a transaction that has an id. It runs on its own goroutine.
 func (n *Node) serveTxn(m *placement.Map, o op.Txn, reply op.Replier) {
 	if m.Epoch == 0 {
-		reply.Reply(op.Fail(op.Unavailable("%s", n.health.trouble(metaGroup))))
+		reply.Reply(op.Fail(op.Unavailable("%s", n.health.trouble(meta.Group))))
 		return
 	}
 	if why := n.lostGroup(m, o); why != "" {

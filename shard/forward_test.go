@@ -88,7 +88,7 @@ func newOutsider(t *testing.T, peers Peers) *Node {
 	}
 	t.Cleanup(n.stop)
 	n.peers.Peers = peers
-	n.meta.Store(new(meta)) // it has started
+	n.meta.Store(new(metaReplica)) // it has started
 	return n
 }
 

@@ -8,32 +8,18 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
 )
 
-// fuzzedMap returns a map of three nodes and two groups.
-func fuzzedMap(tb testing.TB) placement.Map {
-	tb.Helper()
-	nodes := []placement.Node{{ID: "n1", Incarnation: "a"}, {ID: "n2", Incarnation: "b"}, {ID: "n3", Incarnation: "c"}}
-	m, err := placement.New("c", nodes, 2, 3, placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.DefaultMaxValue})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return m
-}
-
-// seedDocuments adds the document of every kind of call, of the map and of its changes.
+// seedDocuments adds the document of every kind of call.
 func seedDocuments(f *testing.F) {
-	m := fuzzedMap(f)
 	for _, v := range []any{
 		greeting{Node: "n1", Incarnation: "a", Members: map[string]string{"n1": "a"}, Init: []string{"n1"}},
 		digestQuestion{}, digestAnswer{}, touchRequest{Group: 1, Keys: [][]byte{[]byte("k")}},
-		proposal{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, op.Transfer{Group: 1, To: "n2"}, op.NodeStatus{},
+		meta.Result{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, op.Transfer{Group: 1, To: "n2"}, op.NodeStatus{},
 		backupCall{Step: backupCapture, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},
-		m, metaCommand{Init: &m}, metaCommand{Node: &m.Nodes[0]},
-		metaCommand{Setting: &setting{"max-bytes", "9MiB"}}, metaCommand{Prefer: &preference{1, "n2"}},
 	} {
 		f.Add(op.EncodeDetail(v))
 	}
@@ -76,41 +62,6 @@ func FuzzHandleCall(f *testing.F) {
 					t.Fatalf("kind %d: answer %v, err %v; want only one of them", kind, b, err)
 				}
 			}
-		}
-	})
-}
-
-// FuzzMetaCommand: any entry of the meta group's log leaves a map that is valid, and
-// changes its epoch or nothing.
-func FuzzMetaCommand(f *testing.F) {
-	seedDocuments(f)
-	f.Fuzz(func(t *testing.T, entry []byte) {
-		state, first := &metaState{changed: func(placement.Map) {}}, fuzzedMap(t)
-		state.set(first)
-		state.Apply(entry)
-		after := state.current
-		if err := after.Check(); err != nil {
-			t.Fatalf("the map is %v", err)
-		}
-		if after.Epoch == first.Epoch && !bytes.Equal(op.EncodeDetail(after), op.EncodeDetail(first)) {
-			t.Fatal("the map changed, and its epoch did not")
-		}
-	})
-}
-
-// FuzzMetaSnapshot: a state that is encoded is a valid map or refused.
-func FuzzMetaSnapshot(f *testing.F) {
-	seedDocuments(f)
-	f.Fuzz(func(t *testing.T, encoded []byte) {
-		state := &metaState{changed: func(placement.Map) {}}
-		state.set(fuzzedMap(t))
-		install, err := state.Decode(encoded)
-		if err != nil {
-			return
-		}
-		install()
-		if m := state.current; m.Epoch != 0 && m.Check() != nil {
-			t.Fatalf("restored a map that is %v", m.Check())
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/reserve"
 )
 
@@ -45,11 +46,11 @@ type groupConfig struct {
 	copyTo func(name string, state consensus.Captured) error
 	// end notes that the group's change is over. confirms asks the meta leader whether the map still says the
 	// same of the group.
-	end        func(ctx context.Context, c changeEnd) error
+	end        func(ctx context.Context, c meta.ChangeEnd) error
 	confirms   func(ctx context.Context, placed placement.Group) bool
-	note       func(ctx context.Context, b brokenLock) error // adds it to the events of the cluster
-	quarantine func(reason string)                           // takes the replica out of service for good, in the background
-	reopen     func(*group)                                  // closes the replica and opens it again, in the background
+	note       func(ctx context.Context, b meta.BrokenLock) error // adds it to the events of the cluster
+	quarantine func(reason string)                                // takes the replica out of service for good, in the background
+	reopen     func(*group)                                       // closes the replica and opens it again, in the background
 }
 
 // group is a data group on this node. Writes go through its batcher, and reads are answered in
@@ -165,7 +166,7 @@ func (g *group) write(req op.Request, reply op.Replier) {
 		return
 	}
 	if o, ok := req.Op.(op.Release); ok && o.Broken {
-		reply = breaking{reply, g, brokenLock{string(o.Name[:min(len(o.Name), longestReason)]), o.Token}}
+		reply = breaking{reply, g, meta.BrokenLock{Name: string(o.Name[:min(len(o.Name), longestReason)]), Token: o.Token}}
 	}
 	if !g.written.Load() && !g.written.Swap(true) && g.fsm.Lineage().Follows == 0 {
 		g.configure() // the first write of a new cluster may come before the first beat

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // What is wrong with the cluster, for errors, the log and `ringraft cluster status`. See
@@ -68,9 +69,9 @@ type diagnosis struct {
 }
 
 func newDiagnosis(m placement.Map, answers []op.NodeStatus) *diagnosis {
-	d := &diagnosis{groups: map[uint64][]string{metaGroup: m.Voters()}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
+	d := &diagnosis{groups: map[uint64][]string{meta.Group: m.Voters()}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
 	for _, g := range m.Groups {
-		d.groups[g.ID] = nodesOf(g)
+		d.groups[g.ID] = meta.NodesOf(g)
 	}
 	for _, a := range answers {
 		d.nodes[a.Node] = a
@@ -118,25 +119,6 @@ func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
 	d.judgeClocks(answers)
 	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause.rank(), b.Cause.rank()) })
 	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent}
-}
-
-// nodeIDs returns a cluster's nodes, sorted.
-func nodeIDs(m placement.Map) []string {
-	ids := make([]string, len(m.Nodes))
-	for i, n := range m.Nodes {
-		ids[i] = n.ID
-	}
-	slices.Sort(ids)
-	return ids
-}
-
-// nodesOf returns the nodes with a replica of a group, in its order.
-func nodesOf(g placement.Group) []string {
-	ids := make([]string, len(g.Replicas))
-	for i, r := range g.Replicas {
-		ids[i] = r.Node
-	}
-	return ids
 }
 
 // judgeGroup checks whether a group takes writes, and whether its replicas are up to date.
@@ -204,7 +186,7 @@ func wantedVoters(m placement.Map, group uint64) int {
 	switch {
 	case unreplicated(m):
 		return 1
-	case group == metaGroup:
+	case group == meta.Group:
 		return min(m.WantedCopies(), 3)
 	}
 	return m.WantedCopies()

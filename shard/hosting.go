@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -108,7 +109,7 @@ func (n *Node) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
 		n.log.Warn("old replicas cannot be looked for; check the disk", "err", err)
 	}
 	for _, id := range stored {
-		if id.Group == metaGroup || id.Generation > m.Epoch || wanted[id.Group].replicaHere.Generation == id.Generation {
+		if id.Group == meta.Group || id.Generation > m.Epoch || wanted[id.Group].replicaHere.Generation == id.Generation {
 			continue
 		}
 		n.mu.Lock()

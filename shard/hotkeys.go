@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // hotKeys returns the keys that the clients of this node read and write most.
@@ -18,7 +19,7 @@ func (n *Node) hotKeys() (hot op.NodeHotKeys) {
 
 // allHotKeys asks all nodes. Those that do not answer are missing.
 func (n *Node) allHotKeys(ctx context.Context) []op.NodeHotKeys {
-	nodes := nodeIDs(n.Map())
+	nodes := meta.NodeIDs(n.Map())
 	all := make([]op.NodeHotKeys, len(nodes))
 	inParallel(nodes, func(i int, node string) {
 		var hot op.NodeHotKeys

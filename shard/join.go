@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A node joins a cluster by asking any of its nodes. The meta group adds it to the cluster map, and its leader sends the
@@ -88,7 +89,7 @@ func (n *Node) admitNode(ctx context.Context, from Caller, a application) welcom
 		return welcome{Refusal: "the node names no addresses"}
 	}
 	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room}, n.current.Load())
-	if err := n.meta.Load().changeRepeatedly(ctx, metaCommand{Join: &joined}).err(); err.Is(op.ErrRefused) {
+	if err := n.meta.Load().changeRepeatedly(ctx, meta.Command{Join: &joined}).Err(); err.Is(op.ErrRefused) {
 		return welcome{Refusal: err.Message}
 	} else if err != nil {
 		return welcome{Busy: err.Message}

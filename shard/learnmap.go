@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A node that was away may not know the node that leads the meta group now. Then it refuses that node, and does not get
@@ -29,7 +30,7 @@ func (n *Node) learnMap() {
 			if err := n.peers.ask(n.ctx, node.ID, callMap, n.MapEpoch(), &newer); err != nil || len(newer) == 0 {
 				continue
 			}
-			if m, err := decodeMap(newer); err == nil {
+			if m, err := meta.DecodeMap(newer); err == nil {
 				n.mapChanged(m)
 			}
 		}

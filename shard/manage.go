@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // The leader of the meta group decides which groups get other replicas, and who votes in the meta group.
@@ -23,7 +24,7 @@ type management struct {
 }
 
 // manage does that in the background, if this node leads the meta group.
-func (m *meta) manage() {
+func (m *metaReplica) manage() {
 	if m.current().FeatureLevel < op.Elastic || !m.replica.Leads() && m.silent.told.Load() == nil {
 		return
 	}
@@ -46,14 +47,14 @@ func (m *meta) manage() {
 }
 
 // plan begins the changes that groups need. It asks all nodes only if there may be some, and from time to time.
-func (m *meta) plan(ctx context.Context) {
+func (m *metaReplica) plan(ctx context.Context) {
 	cluster := *m.current()
 	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < calmPeriod {
 		return
 	}
-	m.surveyed, m.report = time.Now(), NewReport(m.statuses(ctx, nodeIDs(cluster)))
+	m.surveyed, m.report = time.Now(), NewReport(m.statuses(ctx, meta.NodeIDs(cluster)))
 	for _, p := range cluster.Next(m.report) {
-		if err := m.propose(ctx, metaCommand{Begin: &p}).err(); err != nil {
+		if err := m.propose(ctx, meta.Command{Begin: &p}).Err(); err != nil {
 			m.log.Debug("membership change cannot start", "group", p.Group, "err", err)
 			return
 		}
@@ -62,7 +63,7 @@ func (m *meta) plan(ctx context.Context) {
 }
 
 // lastReport returns the sizes that the last survey found, and the nodes that are silent now.
-func (m *meta) lastReport(cluster placement.Map) placement.Report {
+func (m *metaReplica) lastReport(cluster placement.Map) placement.Report {
 	return placement.Report{Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical}
 }
 
@@ -72,24 +73,24 @@ func (n *Node) setNode(ctx context.Context, o op.SetNode) op.Result {
 		return op.Fail(op.Invalid("node", "%.100q is not in the cluster", o.Node))
 	}
 	if o.State == "leaving" {
-		report := NewReport(n.statuses(ctx, nodeIDs(n.Map())))
+		report := NewReport(n.statuses(ctx, meta.NodeIDs(n.Map())))
 		report.Silent, report.Unfit = nil, nil // a node that is away for a moment can take replicas later
 		if _, err := n.Map().Vacate(o.Node, placement.Leaving, report); err != nil {
-			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first", o.Node, refusal(err).Message))
+			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first", o.Node, meta.Refusal(err).Message))
 		}
 	}
 	if o.State == "lost" {
 		m := n.Map()
 		if err := m.CheckMajorities(o.Node, placement.Report{Silent: n.meta.Load().unreachable(m)}); err != nil {
 			return op.Fail(op.Unavailable("%s cannot be replaced: %s; start the other nodes again or, if they are lost for good, see ringraft cluster recover",
-				o.Node, refusal(err).Message))
+				o.Node, meta.Refusal(err).Message))
 		}
 	}
-	return n.spread(ctx, metaCommand{State: &nodeState{o.Node, o.State}})
+	return n.spread(ctx, meta.Command{State: &meta.NodeState{Node: o.Node, State: o.State}})
 }
 
 // unreachable returns the nodes that this one does not reach.
-func (m *meta) unreachable(cluster placement.Map) map[string]bool {
+func (m *metaReplica) unreachable(cluster placement.Map) map[string]bool {
 	silent := map[string]bool{}
 	for _, node := range cluster.Nodes {
 		silent[node.ID] = !m.reaches(node.ID)
@@ -97,10 +98,10 @@ func (m *meta) unreachable(cluster placement.Map) map[string]bool {
 	return silent
 }
 
-func (m *meta) reaches(node string) bool { return node == m.self.ID || m.peers.Reachable(node) }
+func (m *metaReplica) reaches(node string) bool { return node == m.self.ID || m.peers.Reachable(node) }
 
 // arrangeVoters makes one step towards the members that the meta group should have: all nodes get the map, and some vote.
-func (m *meta) arrangeVoters(ctx context.Context) {
+func (m *metaReplica) arrangeVoters(ctx context.Context) {
 	cluster, members := *m.current(), m.replica.Members()
 	next := nextMetaStep(cluster, members, m.self.ID, m.reaches)
 	var err error
@@ -108,7 +109,7 @@ func (m *meta) arrangeVoters(ctx context.Context) {
 	case stepAdmit:
 		err = m.replica.Admit(ctx, consensus.Member{Replica: next.replica})
 	case stepVote:
-		if m.peers.settled(ctx, next.replica, settling{metaGroup, next.replica.Generation, m.replica.Applied()}) {
+		if m.peers.settled(ctx, next.replica, settling{meta.Group, next.replica.Generation, m.replica.Applied()}) {
 			err = m.replica.Admit(ctx, consensus.Member{Replica: next.replica, Votes: true})
 		}
 	case stepExpel:
@@ -118,7 +119,7 @@ func (m *meta) arrangeVoters(ctx context.Context) {
 	case stepNone:
 		if voters := m.replica.Voters(); len(voters) > 0 && !slices.Equal(slices.Sorted(slices.Values(voters)), cluster.Voters()) {
 			slices.Sort(voters)
-			err = asError(m.propose(ctx, metaCommand{Voters: voters}).err())
+			err = asError(m.propose(ctx, meta.Command{Voters: voters}).Err())
 		}
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // In standalone mode, the leader of the meta group is the master, and the other groups hand their leadership to it. Every node is a
@@ -33,11 +34,11 @@ type Candidate struct {
 // Master knows which node is the master. It knows none without [Config.Standalone]. Any goroutine may use it.
 type Master struct {
 	standalone bool
-	meta       func() *meta // nil until the node has started
+	meta       func() *metaReplica // nil until the node has started
 	known      atomic.Pointer[map[string]Candidate]
 }
 
-func newMaster(standalone bool, meta func() *meta) *Master {
+func newMaster(standalone bool, meta func() *metaReplica) *Master {
 	m := &Master{standalone: standalone, meta: meta}
 	m.known.Store(new(map[string]Candidate))
 	return m
@@ -79,7 +80,7 @@ func (m *Master) run(ctx context.Context) {
 	}
 }
 
-func (m *Master) survey(ctx context.Context, g *meta) {
+func (m *Master) survey(ctx context.Context, g *metaReplica) {
 	voters, next := g.replica.Voters(), map[string]Candidate{}
 	maps.Copy(next, *m.known.Load())
 	maps.DeleteFunc(next, func(id string, _ Candidate) bool { return !slices.Contains(voters, id) })
@@ -103,7 +104,7 @@ func (m *Master) survey(ctx context.Context, g *meta) {
 
 // better returns the nodes that should lead a group instead of self, the best first.
 func (m *Master) better(placed placement.Group, self string) []string {
-	nodes := nodesOf(placed)
+	nodes := meta.NodesOf(placed)
 	if m.standalone {
 		switch master, _, _ := m.Current(); {
 		case master.ID == "" || master.ID == self:
@@ -125,7 +126,7 @@ func (m *Master) inOrder(voters []string) []string {
 
 // successors returns the nodes to which a leader may hand a group, the best first.
 func (m *Master) successors(placed placement.Group) []string {
-	nodes := m.inOrder(nodesOf(placed))
+	nodes := m.inOrder(meta.NodesOf(placed))
 	master, _, _ := m.Current()
 	if i := slices.Index(nodes, master.ID); i > 0 {
 		nodes[0], nodes[i] = nodes[i], nodes[0]

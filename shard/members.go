@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // The leader of a group carries out the change that the cluster map has for it. It compares the change with Raft's
@@ -224,7 +225,7 @@ var errUnwanted = errors.New("the meta group does not confirm that the change is
 func (g *group) take(ctx context.Context, placed placement.Group, s step) error {
 	if c := placed.Change; c != nil && time.Since(g.progress.since) > changePatience && s.do != stepEnd {
 		g.log.Info("membership change aborted: it makes no progress", "peer", c.Add.Node, "reason", c.Why)
-		return g.end(ctx, changeEnd{Group: g.id, ID: c.ID, why: "it made no progress for " + Roughly(changePatience.Milliseconds())})
+		return g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Why: "it made no progress for " + Roughly(changePatience.Milliseconds())})
 	}
 	if (s.do == stepVote || s.do == stepExpel) && !g.confirms(ctx, placed) {
 		return errUnwanted
@@ -244,7 +245,7 @@ func (g *group) take(ctx context.Context, placed placement.Group, s step) error 
 		return err
 	case stepEnd:
 		g.log.Info("membership change finished", "peer", s.replica.Node, "reason", placed.Change.Why)
-		return g.end(ctx, changeEnd{Group: g.id, ID: placed.Change.ID, Done: true})
+		return g.end(ctx, meta.ChangeEnd{Group: g.id, ID: placed.Change.ID, Done: true})
 	}
 	return nil
 }
@@ -264,7 +265,7 @@ func (c *peerClient) settled(ctx context.Context, r placement.Replica, s settlin
 // settle answers.
 func (n *Node) settle(s settling) bool {
 	var r *consensus.Replica
-	if m := n.meta.Load(); s.Group == metaGroup && m != nil {
+	if m := n.meta.Load(); s.Group == meta.Group && m != nil {
 		r = m.replica
 	} else if g := n.replicaOf(s.Group, s.Generation); g != nil {
 		r = g.replica
@@ -280,8 +281,8 @@ func (n *Node) settle(s settling) bool {
 }
 
 // endChange tells the meta group that a change is over.
-func (n *Node) endChange(ctx context.Context, c changeEnd) error {
-	return asError(n.meta.Load().changeRepeatedly(ctx, metaCommand{End: &c, Why: c.why}).err())
+func (n *Node) endChange(ctx context.Context, c meta.ChangeEnd) error {
+	return asError(n.meta.Load().changeRepeatedly(ctx, meta.Command{End: &c, Why: c.Why}).Err())
 }
 
 // confirmsGroup asks the meta leader whether the newest map says the same of a group. Before each change of the voters, that

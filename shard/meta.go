@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // The meta group owns the cluster map. Every change of the map goes through its leader.
@@ -33,11 +34,11 @@ type metaConfig struct {
 	peers    *peerClient
 }
 
-// meta is this node's part of the meta group.
-type meta struct {
+// metaReplica is this node's part of the meta group.
+type metaReplica struct {
 	metaConfig
 	replica *consensus.Replica
-	state   *metaState
+	state   *meta.State
 	news    tasks.Signal // the map has changed
 	management
 
@@ -49,16 +50,16 @@ type meta struct {
 
 // openMeta starts this node's replica of the meta group. Its first members are the nodes that
 // formed the cluster.
-func openMeta(c metaConfig, host *consensus.Host) (*meta, error) {
-	state := &metaState{changed: c.changed}
+func openMeta(c metaConfig, host *consensus.Host) (*metaReplica, error) {
+	state := meta.NewState(c.changed)
 	r, err := host.Open(consensus.Config{
-		Group: metaGroup, Generation: max(c.joined, metaGeneration), Members: metaMembers(c.members), Joining: c.joined != 0,
-		Machine: consensus.SmallMachine(state), Blank: func() []byte { return op.EncodeDetail(metaCommand{}) },
+		Group: meta.Group, Generation: max(c.joined, metaGeneration), Members: metaMembers(c.members), Joining: c.joined != 0,
+		Machine: consensus.SmallMachine(state), Blank: func() []byte { return op.EncodeDetail(meta.Command{}) },
 	})
 	if err != nil {
 		return nil, err
 	}
-	m := &meta{metaConfig: c, replica: r, state: state, news: tasks.NewSignal()}
+	m := &metaReplica{metaConfig: c, replica: r, state: state, news: tasks.NewSignal()}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.wg.Go(m.upkeep)
 	return m, nil
@@ -81,7 +82,7 @@ func metaMembers(members map[string]string) consensus.Members {
 
 // upkeep proposes what is missing in the cluster map. The leader proposes the first map. Every node
 // proposes its own addresses and its certificate.
-func (m *meta) upkeep() {
+func (m *metaReplica) upkeep() {
 	for {
 		leader := m.replica.LeaderContext()
 		if err := m.maintain(); err != nil {
@@ -97,7 +98,7 @@ func (m *meta) upkeep() {
 	}
 }
 
-func (m *meta) maintain() error {
+func (m *metaReplica) maintain() error {
 	current := m.current() // perhaps from the data directory, because the log shows nothing until a leader has reached this node
 	if current.Epoch == 0 {
 		if !m.replica.Leads() {
@@ -107,14 +108,14 @@ func (m *meta) maintain() error {
 		if err != nil {
 			return err
 		}
-		return asError(m.propose(m.ctx, metaCommand{Init: &first}).err())
+		return asError(m.propose(m.ctx, meta.Command{Init: &first}).Err())
 	}
 	if known, ok := current.Node(m.self.ID); ok && (known.Incarnation != m.self.Incarnation || known.Native != m.self.Native || known.Zone != m.self.Zone || known.Peer != m.self.Peer ||
 		known.Room != atLevel(m.self, current).Room) {
-		return asError(m.introduce().err())
+		return asError(m.introduce().Err())
 	}
 	if c := m.cert(); c.Ends > m.clock() && current.FeatureLevel >= op.NodeCertificates && !current.Uses(c) {
-		return asError(m.change(m.ctx, metaCommand{Used: &c}).err())
+		return asError(m.change(m.ctx, meta.Command{Used: &c}).Err())
 	}
 	return nil
 }
@@ -122,11 +123,11 @@ func (m *meta) maintain() error {
 // introduce sends this node's new addresses to the meta group. The leader may know only the old
 // ones, and so cannot reach this node. Then this node does not know who leads. So it asks all nodes
 // that it can reach. It does no harm if the change is made twice.
-func (m *meta) introduce() proposal {
-	c := metaCommand{Node: new(atLevel(m.self, m.current()))}
+func (m *metaReplica) introduce() meta.Result {
+	c := meta.Command{Node: new(atLevel(m.self, m.current()))}
 	p := m.change(m.ctx, c)
 	for _, n := range m.current().Nodes {
-		if p.err().Is(op.ErrUnavailable) && n.ID != m.self.ID && m.peers.Reachable(n.ID) {
+		if p.Err().Is(op.ErrUnavailable) && n.ID != m.self.ID && m.peers.Reachable(n.ID) {
 			p = m.peers.change(m.ctx, n.ID, callPropose, c)
 		}
 	}
@@ -149,13 +150,13 @@ func asError(err *op.Error) error {
 }
 
 // change sends c to the leader of the meta group, on whatever node, and waits for the outcome.
-func (m *meta) change(ctx context.Context, c metaCommand) proposal {
+func (m *metaReplica) change(ctx context.Context, c meta.Command) meta.Result {
 	if m.replica.Leads() {
 		return m.propose(ctx, c)
 	}
 	leader := m.replica.Leader()
 	if leader == "" || leader == m.self.ID {
-		return failedProposal(op.Unavailable("%s", m.health.trouble(metaGroup)))
+		return meta.Failed(op.Unavailable("%s", m.health.trouble(meta.Group)))
 	}
 	return m.peers.change(ctx, leader, callPropose, c)
 }
@@ -165,12 +166,12 @@ var pauses = backoff.Backoff{Min: 10 * time.Millisecond, Max: 200 * time.Millise
 
 // changeRepeatedly is change, but tries again while the meta group has no leader, or the leader does not answer. So the change may
 // be made twice, unless it adds a secret.
-func (m *meta) changeRepeatedly(ctx context.Context, c metaCommand) proposal {
+func (m *metaReplica) changeRepeatedly(ctx context.Context, c meta.Command) meta.Result {
 	return repeatChange(ctx, c, m.change)
 }
 
 // repeatChange calls change until it has a final outcome. Once a try may have been applied, a later error is no refusal.
-func repeatChange(ctx context.Context, c metaCommand, change func(context.Context, metaCommand) proposal) proposal {
+func repeatChange(ctx context.Context, c meta.Command, change func(context.Context, meta.Command) meta.Result) meta.Result {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	once := c.User != nil && len(c.User.Secrets) > 0 && !c.Revoke // a secret that is added twice would displace the user's other one
@@ -182,10 +183,10 @@ func repeatChange(ctx context.Context, c metaCommand, change func(context.Contex
 		attempt, done := context.WithTimeout(ctx, patience)
 		p := change(attempt, c)
 		done()
-		doubted = doubted || p.err().Is(op.ErrUnknownOutcome)
-		if p.err().Next() != op.AskLater || doubted && once || pauses.Pause(ctx, try) != nil {
+		doubted = doubted || p.Err().Is(op.ErrUnknownOutcome)
+		if p.Err().Next() != op.AskLater || doubted && once || pauses.Pause(ctx, try) != nil {
 			if doubted && p.Unmet { // perhaps because of the earlier try
-				p = failedProposal(op.UnknownOutcome("the leader of the meta group did not answer, and the user has changed since"))
+				p = meta.Failed(op.UnknownOutcome("the leader of the meta group did not answer, and the user has changed since"))
 			}
 			if doubted && p.Kind != 0 {
 				p.Kind = op.KindUnknown
@@ -199,11 +200,11 @@ func repeatChange(ctx context.Context, c metaCommand, change func(context.Contex
 const longestReason = 300
 
 // propose makes a change. Only the leader of the meta group can do this.
-func (m *meta) propose(ctx context.Context, c metaCommand) proposal {
+func (m *metaReplica) propose(ctx context.Context, c meta.Command) meta.Result {
 	if !m.replica.Leads() {
-		return failedProposal(op.Unavailable("this node does not lead the meta group"))
+		return meta.Failed(op.Unavailable("this node does not lead the meta group"))
 	}
-	if next, _ := c.apply(*m.current()); next.FeatureLevel >= op.ClusterEvents {
+	if next, _ := c.Apply(*m.current()); next.FeatureLevel >= op.ClusterEvents {
 		c.Time, c.Why = m.clock(), c.Why[:min(len(c.Why), longestReason)]
 	} else {
 		c.Time, c.Why = 0, ""
@@ -212,18 +213,18 @@ func (m *meta) propose(ctx context.Context, c metaCommand) proposal {
 	defer cancel()
 	res := m.replica.Do(ctx, op.EncodeDetail(c))
 	if res.Err != nil {
-		return failedProposal(batch.Failure(res.Err))
+		return meta.Failed(batch.Failure(res.Err))
 	}
-	return res.Answer.(proposal) // metaState always answers with a proposal
+	return res.Answer.(meta.Result) // meta.State always answers with a Result
 }
 
 // handOver hands the leadership of the meta group to another voter.
-func (m *meta) handOver(ctx context.Context) error {
+func (m *metaReplica) handOver(ctx context.Context) error {
 	_, err := m.peers.handOver(ctx, m.replica, m.replica.Voters(), m.replica.HandOver)
 	return err
 }
 
-func (m *meta) close() error {
+func (m *metaReplica) close() error {
 	m.stop()
 	m.wg.Wait()
 	_ = m.chores.Close(context.Background()) // m.ctx has ended, and with it all waiting

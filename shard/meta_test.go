@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
 )
@@ -22,7 +23,7 @@ import (
 type oneWayPeers struct {
 	consensus.Network // without any other node
 
-	proposed []metaCommand
+	proposed []meta.Command
 	asked    []string
 	done     func()
 }
@@ -42,15 +43,15 @@ func (p *oneWayPeers) Call(_ context.Context, node string, request []byte) ([]by
 	}
 	p.asked = append(p.asked, node)
 	if node != "n3" {
-		return op.EncodeDetail(failedProposal(op.Unavailable("this node does not lead the meta group"))), nil
+		return op.EncodeDetail(meta.Failed(op.Unavailable("this node does not lead the meta group"))), nil
 	}
-	var c metaCommand
+	var c meta.Command
 	if err := op.DecodeDetail(request[1:], &c); err != nil {
 		return nil, err
 	}
 	p.proposed = append(p.proposed, c)
 	p.done()
-	return op.EncodeDetail(proposal{Epoch: 2}), nil
+	return op.EncodeDetail(meta.Result{Epoch: 2}), nil
 }
 
 type unsent struct{ error }
@@ -69,7 +70,7 @@ func TestChangeThatReachedNobodyDidNotHappen(t *testing.T) {
 		"an answer that is late":   {context.DeadlineExceeded, op.ErrUnknownOutcome},
 		"a refusal of the handler": {errStranger, op.ErrUnknownOutcome},
 	} {
-		if got := unanswered("n2", c.err).err(); !errors.Is(got, c.want) {
+		if got := unanswered("n2", c.err).Err(); !errors.Is(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
@@ -128,21 +129,21 @@ func TestNodeWithANewAddressMakesItKnownBeforeTheLeaderReachesIt(t *testing.T) {
 
 func TestChangeThatMayHaveHappenedIsNeitherRefusedNorDoubled(t *testing.T) {
 	t.Parallel()
-	secret := metaCommand{User: &access.Account{Name: "ann", Secrets: make([]access.Secret, 1)}}
+	secret := meta.Command{User: &access.Account{Name: "ann", Secrets: make([]access.Secret, 1)}}
 	for name, c := range map[string]struct {
-		command           metaCommand
+		command           meta.Command
 		first, then, want op.Kind
 	}{
-		"the repeat is done":              {metaCommand{Groups: 8}, op.KindUnknown, 0, 0},
-		"the repeat finds no leader":      {metaCommand{Groups: 8}, op.KindUnknown, op.KindUnavailable, op.KindUnknown},
-		"the repeat finds no user":        {metaCommand{LoseUser: "ann"}, op.KindUnknown, op.KindInvalid, op.KindUnknown},
-		"all tries are refused":           {metaCommand{LoseUser: "ann"}, op.KindUnavailable, op.KindInvalid, op.KindInvalid},
+		"the repeat is done":              {meta.Command{Groups: 8}, op.KindUnknown, 0, 0},
+		"the repeat finds no leader":      {meta.Command{Groups: 8}, op.KindUnknown, op.KindUnavailable, op.KindUnknown},
+		"the repeat finds no user":        {meta.Command{LoseUser: "ann"}, op.KindUnknown, op.KindInvalid, op.KindUnknown},
+		"all tries are refused":           {meta.Command{LoseUser: "ann"}, op.KindUnavailable, op.KindInvalid, op.KindInvalid},
 		"a secret may have been added":    {secret, op.KindUnknown, 0, op.KindUnknown},
 		"a secret has not been added yet": {secret, op.KindUnavailable, 0, 0},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			next := c.first
-			got := repeatChange(t.Context(), c.command, func(context.Context, metaCommand) (p proposal) {
+			got := repeatChange(t.Context(), c.command, func(context.Context, meta.Command) (p meta.Result) {
 				p.Kind, next = next, c.then
 				return p
 			})

@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -33,7 +34,7 @@ type Node struct {
 	do     Do
 	joined uint64 // the epoch at which this node has joined, or 0; fixed before meta is set
 
-	meta     atomic.Pointer[meta] // nil until Start has opened it
+	meta     atomic.Pointer[metaReplica] // nil until Start has opened it
 	current  atomic.Pointer[placement.Map]
 	users    *access.Directory // follows current
 	draining atomic.Bool
@@ -145,7 +146,7 @@ func (n *Node) loadMap() error {
 	if err != nil || b == nil {
 		return err
 	}
-	m, err := decodeMap(b)
+	m, err := meta.DecodeMap(b)
 	if err != nil {
 		return fmt.Errorf("the file cluster-map in the data directory is damaged: %w; "+
 			"delete it and start the node with --init, as the first time: it gets the map from the cluster", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
 )
@@ -69,7 +70,7 @@ func eventually(t *testing.T, what string, holds func() bool) {
 // beginChange gives group 1 a change.
 func beginChange(t *testing.T, n *Node, c placement.Change) {
 	t.Helper()
-	if err := n.meta.Load().change(t.Context(), metaCommand{Begin: &placement.Proposal{Group: 1, Change: c}}).err(); err != nil {
+	if err := n.meta.Load().change(t.Context(), meta.Command{Begin: &placement.Proposal{Group: 1, Change: c}}).Err(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -157,7 +158,7 @@ func TestJoinedNodeAdmitsNobodyByOlderMaps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.meta.Store(new(meta)) // it has started
+	n.meta.Store(new(metaReplica)) // it has started
 	for _, m.Epoch = range []uint64{1, joined - 1, joined} {
 		n.mapChanged(m)
 		open, serves := n.Users().Anybody().MayAll(), n.Starting() == nil
@@ -234,4 +235,15 @@ func TestAStartingNodeRefusesCalls(t *testing.T) {
 			t.Errorf("call %d ends with %v, want a refusal", kind, err)
 		}
 	}
+}
+
+// threeNodes returns a map of three nodes and two groups.
+func threeNodes(tb testing.TB) placement.Map {
+	tb.Helper()
+	nodes := []placement.Node{{ID: "n1", Incarnation: "a"}, {ID: "n2", Incarnation: "b"}, {ID: "n3", Incarnation: "c"}}
+	m, err := placement.New("c", nodes, 2, 3, placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.DefaultMaxValue})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return m
 }

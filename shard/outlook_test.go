@@ -49,7 +49,7 @@ func TestStatusSaysWhatHappensToSilentNodes(t *testing.T) {
 // not lose its replicas.
 func TestAPauseOfTheLeaderIsNoSilenceOfOthers(t *testing.T) {
 	t.Parallel()
-	var m meta
+	var m metaReplica
 	cluster, silent := placement.Map{Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}}}, map[string]bool{"n2": true}
 	now := time.Now()
 	for _, step := range []struct{ later, want time.Duration }{

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // peerClient calls HandleCall of other nodes.
@@ -42,7 +43,7 @@ func (n *Node) askAny(ctx context.Context, node string, kind callKind, q, a any)
 }
 
 // change sends a change to node, which refuses it if it does not lead.
-func (c *peerClient) change(ctx context.Context, node string, kind callKind, q any) (p proposal) {
+func (c *peerClient) change(ctx context.Context, node string, kind callKind, q any) (p meta.Result) {
 	if err := c.ask(ctx, node, kind, q, &p); err != nil {
 		return unanswered(node, err)
 	}
@@ -50,11 +51,11 @@ func (c *peerClient) change(ctx context.Context, node string, kind callKind, q a
 }
 
 // unanswered is the outcome of a change that was sent to node, if the call failed with err.
-func unanswered(node string, err error) proposal {
+func unanswered(node string, err error) meta.Result {
 	if notHandled(err) {
-		return failedProposal(op.Unavailable("node %s cannot be reached: %v", node, err))
+		return meta.Failed(op.Unavailable("node %s cannot be reached: %v", node, err))
 	}
-	return failedProposal(op.UnknownOutcome("node %s did not answer: %v", node, err))
+	return meta.Failed(op.UnknownOutcome("node %s did not answer: %v", node, err))
 }
 
 // notHandled reports whether a call that failed with err certainly had no effect.

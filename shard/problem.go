@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Cause is the kind of a problem.
@@ -158,7 +160,7 @@ func plural(n int, one, many string) string {
 func groupNames(groups []uint64) string {
 	var all []string
 	for _, id := range groups {
-		if id != metaGroup {
+		if id != meta.Group {
 			all = append(all, fmt.Sprint(id))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // TestReadersNeverVote follows random changes of a group that has readers, which are given up at any step. Voters become readers,
@@ -27,7 +28,7 @@ func TestReadersNeverVote(t *testing.T) {
 			c := placement.Change{Reader: rapid.Bool().Draw(t, "of a reader")}
 			free := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
 				_, found := g.Member(node)
-				return found && (c.Reader || slices.Contains(nodesOf(g), node))
+				return found && (c.Reader || slices.Contains(meta.NodesOf(g), node))
 			})
 			if len(free) > 0 {
 				c.Add.Node = rapid.SampledFrom(free).Draw(t, "to")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // What probes ask a node: does it serve, is it ready, may it stop? See docs/decisions/0026-one-diagnosis.md.
@@ -101,8 +102,8 @@ func awaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 		return nil
 	}
 	possible, held := m.PossibleCopies(), m.Replicas(self)
-	if len(metaVoters) < min(possible, wantedVoters(m, metaGroup)) && !slices.Contains(metaVoters, self) {
-		groups = append(groups, metaGroup)
+	if len(metaVoters) < min(possible, wantedVoters(m, meta.Group)) && !slices.Contains(metaVoters, self) {
+		groups = append(groups, meta.Group)
 	}
 	for _, g := range m.Groups {
 		if m.Copied(g) < possible && !slices.Contains(held, g.ID) {
@@ -162,10 +163,10 @@ func needing(self string, m placement.Map, answers []op.NodeStatus) (groups []ui
 	if len(m.Nodes) < 3 {
 		return nil
 	}
-	d, held := newDiagnosis(m, answers), append(m.Replicas(self), metaGroup)
+	d, held := newDiagnosis(m, answers), append(m.Replicas(self), meta.Group)
 	for _, id := range sortedKeys(d.groups) {
 		voters, leader, working := d.groups[id], d.leader(id), 0
-		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != metaGroup && m.WantedCopies() == 1 {
+		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != meta.Group && m.WantedCopies() == 1 {
 			continue
 		}
 		for _, node := range voters {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A group that has lost the majority of its replicas for good can go on from one that is left. Writes that only the others had
@@ -25,7 +26,7 @@ func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 		return op.Fail(op.Invalid("group", "%d does not exist", o.Group))
 	}
 	left, from := 0, false
-	for _, s := range n.statuses(ctx, nodeIDs(n.Map())) {
+	for _, s := range n.statuses(ctx, meta.NodeIDs(n.Map())) {
 		switch replicaIn(s, o.Group).Role {
 		case "", roleQuarantined:
 			continue
@@ -42,7 +43,7 @@ func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 		return op.Fail(op.Invalid("node", "%.100q has no replica of group %d that answers", o.Node, o.Group))
 	}
 	n.log.Info("a group recovers from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
-	return n.meta.Load().change(ctx, metaCommand{Recover: &o}).result()
+	return n.meta.Load().change(ctx, meta.Command{Recover: &o}).OpResult()
 }
 
 // revive creates the first replica of a group that has lost its majority, from the old one here.
@@ -95,13 +96,13 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 	if id.Cluster == "" {
 		return r, nil, op.Invalid("data", "is of no cluster yet")
 	}
-	meta := &metaState{changed: func(placement.Map) {}}
+	state := meta.NewState(func(placement.Map) {})
 	generation := max(id.Joined, metaGeneration)
-	last, err := consensus.Revive(store, metaGroup, generation, consensus.SmallMachine(meta))
+	last, err := consensus.Revive(store, meta.Group, generation, consensus.SmallMachine(state))
 	if err != nil {
 		return r, nil, err
 	}
-	now := meta.current
+	now := state.Map()
 	survivors = slices.Concat([]string{node}, slices.DeleteFunc(slices.Clone(survivors), func(s string) bool { return s == node }))
 	for _, s := range survivors {
 		if _, known := now.Node(s); !known {
@@ -125,13 +126,10 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 		r.Revived = append(r.Revived, Revived{id, time.UnixMilli(last.Time)})
 	}
 	return r, func() error {
-		if r.Map.FeatureLevel >= op.ClusterEvents {
-			meta.history.add(placement.EventsBetween(now, r.Map, "the others have lost their majority"), time.Now().UnixMilli())
-		}
-		meta.current = r.Map
+		state.Recover(r.Map, time.Now().UnixMilli())
 		self := placement.Replica{Node: node, Generation: generation}
-		seed := consensus.Seed{Group: metaGroup, Generation: generation, Members: consensus.Members{Voters: []placement.Replica{self}}, Index: last + recoveredIndexes}
-		if err := seed.StoreSmall(store, meta); err != nil {
+		seed := consensus.Seed{Group: meta.Group, Generation: generation, Members: consensus.Members{Voters: []placement.Replica{self}}, Index: last + recoveredIndexes}
+		if err := seed.StoreSmall(store, state); err != nil {
 			return err
 		}
 		return store.SaveMap(op.EncodeDetail(r.Map))

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Replicas is what an executor needs from its node: the memory of the replicas here, and reservations at their leaders.
@@ -146,7 +147,7 @@ func (r *Replicas) ask(ctx context.Context, c reservationCall) (a reservationAns
 		leader = g.replica.Leader()
 	} else if known, ok := r.leaders.Load(c.Group); ok {
 		leader = known.(string)
-	} else if nodes := nodesOf(placedIn(r.current(), c.Group)); len(nodes) > 0 {
+	} else if nodes := meta.NodesOf(placedIn(r.current(), c.Group)); len(nodes) > 0 {
 		leader = nodes[rand.IntN(len(nodes))]
 	}
 	if leader == r.self {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A restore gives all groups the records of a backup at one instant:
@@ -39,13 +40,13 @@ const (
 func (n *Node) restore(ctx context.Context, o op.Restore) op.Result {
 	m := n.Map()
 	if o.ID == 0 {
-		p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Restore: &restoreStep{}})
-		return op.Result{Err: p.err(), Number: int64(p.Epoch)}
+		p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Restore: &meta.RestoreStep{}})
+		return op.Result{Err: p.Err(), Number: int64(p.Epoch)}
 	}
 	if m.Epoch < o.ID {
 		return op.Fail(op.Unavailable("this node does not know of the restore yet"))
 	}
-	step, res := &restoreStep{End: o.ID}, op.Result{}
+	step, res := &meta.RestoreStep{End: o.ID}, op.Result{}
 	if o.Done && m.Restoring == o.ID {
 		ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
 		defer cancel()
@@ -57,10 +58,10 @@ func (n *Node) restore(ctx context.Context, o op.Restore) op.Result {
 		res = n.suspendAll(ctx, m, op.Suspend{Restore: o.ID, Blank: o.Blank})
 		step.Done = res.Err == nil && !res.Unmet
 	}
-	p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Restore: step})
+	p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Restore: step})
 	switch {
-	case p.err() != nil:
-		return op.Fail(p.err())
+	case p.Err() != nil:
+		return op.Fail(p.Err())
 	case !o.Done || p.Restored == o.ID:
 		return op.Result{}
 	case res.Err != nil || res.Unmet:
@@ -166,7 +167,7 @@ func (n *Node) followRestore(g *group) {
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		inBackground(&g.chores, &g.ending, func() {
 			n.log.Warn("the restore was aborted because its client stopped; run it again")
-			n.meta.Load().changeRepeatedly(g.ctx, metaCommand{Restore: &restoreStep{End: line.Coming}})
+			n.meta.Load().changeRepeatedly(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // This file decides who serves a request, by the class of its operation:
@@ -144,7 +145,7 @@ func maxValue(m *placement.Map) int {
 // route returns the group of an operation's slots, if this node serves it.
 func (n *Node) route(m *placement.Map, o op.Routed) (*group, *op.Error) {
 	if m.Epoch == 0 {
-		return nil, op.Unavailable("%s", n.health.trouble(metaGroup))
+		return nil, op.Unavailable("%s", n.health.trouble(meta.Group))
 	}
 	id, err := groupOf(m, o)
 	if err != nil {
@@ -214,14 +215,14 @@ func (n *Node) clusterOp(ctx context.Context, o op.Op) op.Result {
 	case op.Status:
 		nodes := []string{n.cfg.ID}
 		if o.All {
-			nodes = nodeIDs(n.Map())
+			nodes = meta.NodeIDs(n.Map())
 		}
 		return op.Result{Detail: op.EncodeDetail(n.statuses(ctx, nodes))}
 	case op.HotKeys:
 		return op.Result{Detail: op.EncodeDetail(n.allHotKeys(ctx))}
 	case op.Transfer:
 		p := n.routeTransfer(ctx, o)
-		return op.Result{Err: p.err(), Version: p.Epoch, Detail: op.EncodeDetail(p.Leader)}
+		return op.Result{Err: p.Err(), Version: p.Epoch, Detail: op.EncodeDetail(p.Leader)}
 	case op.Upgrade:
 		return n.upgrade(ctx)
 	case op.Save:
@@ -243,32 +244,32 @@ func (n *Node) clusterOp(ctx context.Context, o op.Op) op.Result {
 	case op.Accept:
 		return n.accept(ctx, o)
 	case op.Revoke:
-		return n.spread(ctx, metaCommand{Distrust: &placement.Certificate{Serial: o.Serial, Ends: o.Ends}})
+		return n.spread(ctx, meta.Command{Distrust: &placement.Certificate{Serial: o.Serial, Ends: o.Ends}})
 	case op.ListUsers:
 		return op.Result{Detail: op.EncodeDetail(accountsOf(n.Map()))}
 	case op.History:
-		return op.Result{Detail: op.EncodeDetail(n.meta.Load().state.history.after(o.After))}
+		return op.Result{Detail: op.EncodeDetail(n.meta.Load().state.EventsAfter(o.After))}
 	case op.SetNode:
 		return n.setNode(ctx, o)
 	case op.Recover:
 		return n.recoverGroup(ctx, o)
 	case op.SetGroups:
-		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Groups: o.Number}).result()
+		return n.meta.Load().changeRepeatedly(ctx, meta.Command{Groups: o.Number}).OpResult()
 	case op.SetReaders:
-		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}}).result()
+		return n.meta.Load().changeRepeatedly(ctx, meta.Command{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}}).OpResult()
 	case op.Pin:
-		return n.meta.Load().changeRepeatedly(ctx, metaCommand{Pin: &pin{o.Key, o.End}}).result()
+		return n.meta.Load().changeRepeatedly(ctx, meta.Command{Pin: &meta.Pin{Key: o.Key, End: o.End}}).OpResult()
 	case op.SetRule:
-		return awaitSettings(ctx, n, n.meta.Load().changeRepeatedly(ctx, metaCommand{Rule: &o}))
+		return awaitSettings(ctx, n, n.meta.Load().changeRepeatedly(ctx, meta.Command{Rule: &o}))
 	case op.BeginFlush:
-		p := n.meta.Load().changeRepeatedly(ctx, metaCommand{Flush: &o})
-		return op.Result{Err: p.err(), Detail: op.EncodeDetail(p.Rules)}
+		p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Flush: &o})
+		return op.Result{Err: p.Err(), Detail: op.EncodeDetail(p.Rules)}
 	case op.SetConfig:
-		p := n.meta.Load().change(ctx, metaCommand{Setting: &setting{Name: o.Name, Value: o.Value}})
+		p := n.meta.Load().change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
 		if o.Name == "maxmemory-policy" {
 			return awaitSettings(ctx, n, p)
 		}
-		return p.result()
+		return p.OpResult()
 	}
 	return op.Fail(op.Invalid("code", "%s is not served", o.Code()))
 }
@@ -282,21 +283,21 @@ func (n *Node) hello(o op.Hello) op.Result {
 }
 
 // routeTransfer sends a transfer to the leader of the group.
-func (n *Node) routeTransfer(ctx context.Context, o op.Transfer) proposal {
+func (n *Node) routeTransfer(ctx context.Context, o op.Transfer) meta.Result {
 	placed, ok := n.Map().Group(o.Group)
 	if !ok {
-		return failedProposal(op.Invalid("group", "%d does not exist", o.Group))
+		return meta.Failed(op.Invalid("group", "%d does not exist", o.Group))
 	}
-	if o.To != "" && !slices.Contains(nodesOf(placed), o.To) {
-		return failedProposal(op.Invalid("to", "%q has no vote in group %d", o.To, o.Group))
+	if o.To != "" && !slices.Contains(meta.NodesOf(placed), o.To) {
+		return meta.Failed(op.Invalid("to", "%q has no vote in group %d", o.To, o.Group))
 	}
 	if why := n.health.problemOf(o.Group); why != "" { // answer at once: the caller repeats the request while it has time
-		return failedProposal(op.Unavailable("%s", why))
+		return meta.Failed(op.Unavailable("%s", why))
 	}
 	leader := n.leaderOf(ctx, placed)
 	switch leader {
 	case "":
-		return failedProposal(op.Unavailable("%s", n.health.trouble(o.Group)))
+		return meta.Failed(op.Unavailable("%s", n.health.trouble(o.Group)))
 	case n.cfg.ID:
 		return n.transferHere(ctx, o)
 	}
@@ -308,7 +309,7 @@ func (n *Node) leaderOf(ctx context.Context, placed placement.Group) string {
 	if leader := n.host.Leader(placed.ID); leader != "" {
 		return leader
 	}
-	for _, status := range n.statuses(ctx, nodesOf(placed)) {
+	for _, status := range n.statuses(ctx, meta.NodesOf(placed)) {
 		if replicaIn(status, placed.ID).Role == roleLeader {
 			return status.Node
 		}

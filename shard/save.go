@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A backup has the state of all groups at one instant. The node that makes it takes three steps, each with all leaders at once:
@@ -64,7 +65,7 @@ func (n *Node) save(ctx context.Context, m placement.Map) op.Result {
 	id := fmt.Sprintf("%d-%08x", n.cfg.Clock(), rand.Uint32())
 	groups, byID := make([]*groupBackup, len(m.Groups)), map[uint64]*groupBackup{}
 	for i, g := range m.Groups {
-		b := &groupBackup{backupCall: backupCall{Group: g.ID, Name: fmt.Sprintf("%s-%d", id, g.ID), Epoch: m.Epoch}, nodes: nodesOf(g)}
+		b := &groupBackup{backupCall: backupCall{Group: g.ID, Name: fmt.Sprintf("%s-%d", id, g.ID), Epoch: m.Epoch}, nodes: meta.NodesOf(g)}
 		if g.Dividing() {
 			b.Epoch = g.Change.ID - 1 // m still expects all slots in this group
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Settings and rules go from the cluster map into the log of each group. So they change at the same index on all replicas.
@@ -48,14 +49,14 @@ func (g *group) settingsEpoch() uint64 {
 }
 
 // awaitSettings returns the result of a change of the map once all leaders obey it, or after spreadTime.
-func awaitSettings(ctx context.Context, n *Node, p proposal) op.Result {
-	if p.err() != nil {
-		return p.result()
+func awaitSettings(ctx context.Context, n *Node, p meta.Result) op.Result {
+	if p.Err() != nil {
+		return p.OpResult()
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadTime)
 	defer cancel()
 	n.awaitMap(ctx, p.Epoch)
-	nodes := slices.DeleteFunc(nodeIDs(n.Map()), func(id string) bool { return id != n.cfg.ID && !n.peers.Reachable(id) })
+	nodes := slices.DeleteFunc(meta.NodeIDs(n.Map()), func(id string) bool { return id != n.cfg.ID && !n.peers.Reachable(id) })
 	behind := func(s op.NodeStatus) bool {
 		return slices.ContainsFunc(s.Replicas, func(r op.ReplicaStatus) bool {
 			return r.Role == roleLeader && r.Rules != nil && r.Rules.Epoch < p.Epoch
@@ -63,5 +64,5 @@ func awaitSettings(ctx context.Context, n *Node, p proposal) op.Result {
 	}
 	for try := 0; slices.ContainsFunc(n.statuses(ctx, nodes), behind) && pauses.Pause(ctx, try) == nil; try++ {
 	}
-	return p.result()
+	return p.OpResult()
 }

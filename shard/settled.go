@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Settled reports whether nothing moves, and nothing is about to. The map must be newer than the answers, and these must be
@@ -47,10 +48,10 @@ func allKnowTheMap(answers []op.NodeStatus) bool {
 	var newest uint64
 	led := false
 	for _, s := range answers {
-		r := replicaIn(s, metaGroup)
+		r := replicaIn(s, meta.Group)
 		newest, led = max(newest, r.Commit), led || r.Role == roleLeader
 	}
 	return led && !slices.ContainsFunc(answers, func(s op.NodeStatus) bool {
-		return s.State != stateDown && replicaIn(s, metaGroup).Applied < newest
+		return s.State != stateDown && replicaIn(s, meta.Group).Applied < newest
 	})
 }

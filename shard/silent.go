@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // The meta leader gives up nodes that are silent for too long. Then other nodes get their replicas.
@@ -31,7 +32,7 @@ type silentNode struct {
 }
 
 // giveUpSilent gives up one node that has been silent for too long.
-func (m *meta) giveUpSilent(ctx context.Context) {
+func (m *metaReplica) giveUpSilent(ctx context.Context) {
 	cluster, now := *m.current(), time.Now()
 	report := m.lastReport(cluster)
 	m.noteSilent(cluster, report.Silent, now)
@@ -44,7 +45,7 @@ func (m *meta) giveUpSilent(ctx context.Context) {
 		if s.epoch != cluster.Epoch || now.Sub(s.checked) >= calmPeriod {
 			s.epoch, s.checked, s.kept = cluster.Epoch, now, ""
 			if err := cluster.CheckSilent(id, report); err != nil {
-				s.kept = refusal(err).Message
+				s.kept = meta.Refusal(err).Message
 			}
 		}
 		told := op.Silence{Node: id, For: now.Sub(s.since).Milliseconds(), Left: left.Milliseconds(), Kept: s.kept}
@@ -64,14 +65,14 @@ func (m *meta) giveUpSilent(ctx context.Context) {
 		return
 	}
 	m.log.Info("a node is declared lost: it has been silent for too long, and others get its replicas", "peer", due, "since", m.silent.known[due].since)
-	if err := m.propose(ctx, metaCommand{State: &nodeState{due, "lost"}, Why: "it has been silent for " + Roughly(patience.Milliseconds())}).err(); err != nil {
+	if err := m.propose(ctx, meta.Command{State: &meta.NodeState{Node: due, State: "lost"}, Why: "it has been silent for " + Roughly(patience.Milliseconds())}).Err(); err != nil {
 		m.log.Debug("the node cannot be replaced now", "peer", due, "err", err)
 	}
 }
 
 // noteSilent notes since when this node does not reach others. Time in which it stood still does not count, since all nodes may have
 // been paused together.
-func (m *meta) noteSilent(cluster placement.Map, unreachable map[string]bool, now time.Time) {
+func (m *metaReplica) noteSilent(cluster placement.Map, unreachable map[string]bool, now time.Time) {
 	if m.silent.known == nil {
 		m.silent.known = map[string]*silentNode{}
 	}

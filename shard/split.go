@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
@@ -66,7 +67,7 @@ func (g *group) goOnDividing(ctx context.Context, placed placement.Group) {
 	g.log.Debug("the split has to wait", "err", err)
 	if errors.Is(err, errRestartSplit) || time.Since(g.progress.since) > changePatience && g.fsm.Lineage().Split != c.ID {
 		g.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
-		if err := g.end(ctx, changeEnd{Group: g.id, ID: c.ID, why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
+		if err := g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
 			g.log.Debug("the split cannot be aborted now", "err", err)
 		}
 	}
@@ -137,7 +138,7 @@ func (g *group) handOverSlots(ctx context.Context, c *placement.Change, leader *
 			break
 		}
 	}
-	err := g.end(ctx, changeEnd{Group: g.id, ID: c.ID, Done: done, At: g.fsm.Lineage().Since, why: "the new group does not answer"})
+	err := g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Done: done, At: g.fsm.Lineage().Since, Why: "the new group does not answer"})
 	if err == nil && done {
 		g.log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
 		g.took("publish", c.Child.Replicas[0].Node)

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -30,10 +31,10 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var ended []changeEnd
+			var ended []meta.ChangeEnd
 			g := &group{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
 			g.log = slog.New(slog.DiscardHandler)
-			g.end = func(_ context.Context, c changeEnd) error { c.why = ""; ended = append(ended, c); return nil }
+			g.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
 			g.ask = func(_ context.Context, node string, kind callKind, _, a any) error {
 				if kind == callInherit {
 					*a.(*childReplica) = childReplica{Copy: test.copies[node[0]-'a']}
@@ -78,10 +79,10 @@ func TestANodeThatReadsItsLogsTakesNoNewGroup(t *testing.T) {
 // TestSlotsStayIfTheChildDoesNotAnswer, though the parent has given them up.
 func TestSlotsStayIfTheChildDoesNotAnswer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		var ended []changeEnd
+		var ended []meta.ChangeEnd
 		g := &group{fsm: raftfsm.New(raftfsm.Config{})}
 		g.log = slog.New(slog.DiscardHandler)
-		g.end = func(_ context.Context, c changeEnd) error { c.why = ""; ended = append(ended, c); return nil }
+		g.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
 		g.ask = func(context.Context, string, callKind, any, any) error { return op.ErrUnavailable }
 		c := &placement.Change{ID: 5, Child: &placement.Child{Group: 2, Replicas: []placement.Replica{{Node: "a"}}}}
 		if err := g.handOverSlots(t.Context(), c, nil, time.Now()); err != nil || len(ended) != 1 || ended[0].ID != 5 || ended[0].Done {

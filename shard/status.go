@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -49,7 +50,7 @@ func (n *Node) Status() op.NodeStatus {
 		if silent := m.silent.told.Load(); silent != nil {
 			s.Silent = *silent
 		}
-		s.Replicas = append(s.Replicas, replicaStatus(metaGroup, m.replica.Status()))
+		s.Replicas = append(s.Replicas, replicaStatus(meta.Group, m.replica.Status()))
 	}
 	for _, id := range n.Map().Replicas(n.cfg.ID) {
 		s.Replicas = append(s.Replicas, n.replicaStatus(id))

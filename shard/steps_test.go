@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // TestStepsKeepAMajority walks at random through what nextStep says, from any configuration. Nodes die and return, steps fail,
@@ -96,7 +97,7 @@ func (w *walk) begin(node string) {
 		return
 	}
 	drop := rapid.SampledFrom(w.group.Replicas).Draw(w.t, "drop")
-	if i := slices.Index(nodesOf(w.group), node); i >= 0 {
+	if i := slices.Index(meta.NodesOf(w.group), node); i >= 0 {
 		drop = w.group.Replicas[i]
 		if !w.breakOne(drop) {
 			return

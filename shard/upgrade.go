@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Features are the feature levels that a node supports: all up to Newest.
@@ -19,11 +20,11 @@ type Features struct {
 func (n *Node) upgrade(ctx context.Context) op.Result {
 	m := n.Map()
 	if m.Epoch == 0 {
-		return op.Fail(op.Unavailable("%s", n.health.trouble(metaGroup)))
+		return op.Fail(op.Unavailable("%s", n.health.trouble(meta.Group)))
 	}
 	var newest, common uint64 // newest: known to some node; common: known to all
 	var last string           // a node whose newest level is common
-	for _, s := range n.statuses(ctx, nodeIDs(m)) {
+	for _, s := range n.statuses(ctx, meta.NodeIDs(m)) {
 		if s.State == stateDown {
 			return op.Fail(op.Unavailable("%s does not answer, and may run an older version: start it, then upgrade", s.Node))
 		}
@@ -39,8 +40,8 @@ func (n *Node) upgrade(ctx context.Context) op.Result {
 	case common <= m.FeatureLevel:
 		return op.Fail(op.Invalid("feature level", "%d is unknown to %s: update that node, then upgrade", newest, last))
 	}
-	p := n.meta.Load().change(ctx, metaCommand{Features: common})
-	return op.Result{Err: p.err(), Number: int64(common)}
+	p := n.meta.Load().change(ctx, meta.Command{Features: common})
+	return op.Result{Err: p.Err(), Number: int64(common)}
 }
 
 // checkFeatures returns an error if this version does not know the cluster's feature level. It knows all earlier ones.

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Users returns the directory of the cluster's users. It follows the cluster map.
@@ -16,9 +17,9 @@ func (n *Node) Users() *access.Directory { return n.users }
 
 // setUser changes a user. before is what the user must be like, or nil; see op.ChangeUser.
 func (n *Node) setUser(ctx context.Context, o op.SetUser, before *access.Account) op.Result {
-	c := metaCommand{User: &o.Account, Revoke: o.Revoke, UserBefore: before}
+	c := meta.Command{User: &o.Account, Revoke: o.Revoke, UserBefore: before}
 	if o.Remove {
-		c = metaCommand{LoseUser: o.Account.Name, UserBefore: before}
+		c = meta.Command{LoseUser: o.Account.Name, UserBefore: before}
 	}
 	if level := n.Map().FeatureLevel; (o.Account.Limits != access.Limits{}) && level < op.Revocation || o.Account.Scripts != 0 && level < op.ScriptTime {
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
@@ -27,12 +28,12 @@ func (n *Node) setUser(ctx context.Context, o op.SetUser, before *access.Account
 }
 
 // spread changes who is trusted, and waits until the other nodes know it.
-func (n *Node) spread(ctx context.Context, c metaCommand) op.Result {
+func (n *Node) spread(ctx context.Context, c meta.Command) op.Result {
 	p := n.meta.Load().changeRepeatedly(ctx, c)
-	if p.err() == nil { // also if it is unmet: the caller then reads the user again
+	if p.Err() == nil { // also if it is unmet: the caller then reads the user again
 		n.awaitMap(ctx, p.Epoch)
 	}
-	return p.result()
+	return p.OpResult()
 }
 
 // spreadTime is how long to wait until all nodes that can be reached have a new map.

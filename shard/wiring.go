@@ -4,6 +4,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // This file connects the parts of a node. Each part gets the functions that it needs, not the node.
@@ -14,7 +15,7 @@ func (n *Node) newHost() *consensus.Host {
 		Heartbeat: n.cfg.Heartbeat, SnapshotAfter: n.cfg.SnapshotAfter, SnapshotInterval: n.cfg.SnapshotInterval, SnapshotMemory: n.cfg.SnapshotMemory,
 		MoveRate:  func() int64 { return n.Map().Settings.Speed() },
 		Member:    func(node string) bool { _, known := n.Map().Node(node); return known },
-		Preferred: func(group uint64) []string { return n.master.inOrder(nodesOf(placedIn(n.current.Load(), group))) },
+		Preferred: func(group uint64) []string { return n.master.inOrder(meta.NodesOf(placedIn(n.current.Load(), group))) },
 		Leaving:   n.draining.Load,
 		Confirm:   n.peers.confirm,
 		Lease:     n.askLeases,
@@ -46,7 +47,7 @@ func (n *Node) knownMap() placement.Map {
 }
 
 // openMeta starts the node's replica of the meta group.
-func (n *Node) openMeta() (*meta, error) {
+func (n *Node) openMeta() (*metaReplica, error) {
 	id := n.cfg.Store.Identity()
 	return openMeta(metaConfig{
 		joined:  id.Joined,

@@ -22,6 +22,8 @@ var deterministic = map[string][]string{
 	"lru":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"op":      {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm": {"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+
+	"shard/internal/meta": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 }
 
 func TestApplyTouchesNothingButItsArguments(t *testing.T) {

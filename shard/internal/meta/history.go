@@ -1,4 +1,4 @@
-package shard
+package meta
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// mostEvents is how many events the meta group keeps.
-const mostEvents = 1000
+// maxEvents is how many events the meta group keeps.
+const maxEvents = 1000
 
 // history is what has happened to the cluster. It is part of the meta group's state. One goroutine may change it, any may read
 // it.
@@ -43,7 +43,7 @@ func (h *history) add(events []placement.Event, time int64) {
 		}
 		all = append(all, e)
 	}
-	h.set(all[max(len(all)-mostEvents, 0):])
+	h.set(all[max(len(all)-maxEvents, 0):])
 }
 
 // addOnce adds the event of a broken lock, unless it is there: the proposal may come twice.

@@ -1,39 +1,34 @@
-package shard
+package meta
 
 import (
-	"errors"
-
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
 
-// metaGroup is the id of the group that owns the cluster map.
-const metaGroup = 0
-
-// metaCommand is an entry in the log of the meta group: one change of the cluster map, or no
+// Command is an entry in the log of the meta group: one change of the cluster map, or no
 // change, with which a leader begins its term.
-type metaCommand struct {
+type Command struct {
 	Init    *placement.Map  `codec:"init,omitempty"`
 	Node    *placement.Node `codec:"node,omitempty"`
-	Setting *setting        `codec:"setting,omitempty"`
-	Prefer  *preference     `codec:"prefer,omitempty"`
+	Setting *Setting        `codec:"setting,omitempty"`
+	Prefer  *Preference     `codec:"prefer,omitempty"`
 	// Features is the new feature level, 0 for no change. It may be proposed only if all nodes read
-	// this field, see Node.upgrade.
+	// this field, see op.Upgrade.
 	Features uint64 `codec:"features,omitempty"`
 
 	// These need feature level op.Elastic.
 	Join    *placement.Node     `codec:"join,omitempty"`
-	State   *nodeState          `codec:"state,omitempty"`
+	State   *NodeState          `codec:"state,omitempty"`
 	Voters  []string            `codec:"voters,omitempty"` // of the meta group, as they are now
 	Begin   *placement.Proposal `codec:"begin,omitempty"`
-	End     *changeEnd          `codec:"end,omitempty"`
+	End     *ChangeEnd          `codec:"end,omitempty"`
 	Recover *op.Recover         `codec:"recover,omitempty"`
 	Groups  int                 `codec:"groups,omitempty"` // how many there should be; needs feature level op.Splits
 	// Readers needs feature level op.Readers.
 	Readers *placement.ZoneReaders `codec:"readers,omitempty"`
 	// Restore needs feature level op.WholeRestores.
-	Restore *restoreStep `codec:"restore,omitempty"`
+	Restore *RestoreStep `codec:"restore,omitempty"`
 	// These need feature level op.Users.
 	User     *access.Account `codec:"user,omitempty"`
 	Revoke   bool            `codec:"revoke,omitempty"`
@@ -45,10 +40,10 @@ type metaCommand struct {
 	// Used needs feature level op.NodeCertificates.
 	Used *placement.Certificate `codec:"used,omitempty"`
 	// Broken needs feature level op.BrokenLocks. It changes only the history.
-	Broken *brokenLock `codec:"broken,omitempty"`
+	Broken *BrokenLock `codec:"broken,omitempty"`
 
 	// Pin needs feature level op.Pins.
-	Pin *pin `codec:"pin,omitempty"`
+	Pin *Pin `codec:"pin,omitempty"`
 
 	// These need feature level op.MemoryRules. Flush changes only the history.
 	Rule  *op.SetRule    `codec:"rule,omitempty"`
@@ -59,43 +54,53 @@ type metaCommand struct {
 	Why  string `codec:"why,omitempty"`  // why a node or a change is given up
 }
 
-type pin struct {
+// Pin pins a hot key, or unpins it.
+type Pin struct {
 	Key []byte `codec:"key"`
 	End bool   `codec:"end,omitempty"`
 }
 
-type nodeState struct {
+// NodeState changes what a node is to the cluster.
+type NodeState struct {
 	Node  string `codec:"node"`
 	State string `codec:"state"` // see op.SetNode
 }
 
-// changeEnd ends the change of a group.
-type changeEnd struct {
+// ChangeEnd ends the change of a group.
+type ChangeEnd struct {
 	Group uint64 `codec:"group"`
 	ID    uint64 `codec:"id"`
 	Done  bool   `codec:"done"`         // otherwise it is given up
 	At    uint64 `codec:"at,omitempty"` // of a split: the index of the parent's log at which the slots have left
-	why   string // it is given up, if it is; see metaCommand
+	Why   string `codec:"-"`            // the reason for an abort. The log has it in Command.Why
 }
 
-// restoreStep begins a restore, or ends one.
-type restoreStep struct {
+// RestoreStep begins a restore, or ends one.
+type RestoreStep struct {
 	End  uint64 `codec:"end,omitempty"` // the id of the one that ends, or 0
 	Done bool   `codec:"done,omitempty"`
 }
 
-type setting struct {
+// BrokenLock is a lock that an operator has taken from its holder.
+type BrokenLock struct {
+	Name  string `codec:"name"`
+	Token uint64 `codec:"token"`
+}
+
+// Setting changes one setting of the cluster.
+type Setting struct {
 	Name  string `codec:"name"`
 	Value string `codec:"value"`
 }
 
-type preference struct {
+// Preference names the preferred leader of a group.
+type Preference struct {
 	Group uint64 `codec:"group"`
 	Node  string `codec:"node"`
 }
 
 // unmet reports whether the command has a condition that does not hold in a map.
-func (c metaCommand) unmet(m placement.Map) bool {
+func (c Command) unmet(m placement.Map) bool {
 	name := c.LoseUser
 	if c.User != nil {
 		name = c.User.Name
@@ -103,7 +108,8 @@ func (c metaCommand) unmet(m placement.Map) bool {
 	return c.UserBefore != nil && !access.Find(m.Users, name).Same(*c.UserBefore)
 }
 
-func (c metaCommand) apply(m placement.Map) (placement.Map, error) {
+// Apply returns the map after the command. It does not change m.
+func (c Command) Apply(m placement.Map) (placement.Map, error) {
 	if c.Init != nil && m.Epoch == 0 {
 		if err := c.Init.Check(); err != nil {
 			return m, err
@@ -142,7 +148,7 @@ func (c metaCommand) apply(m placement.Map) (placement.Map, error) {
 }
 
 // applyOther makes one of the remaining kinds of changes, and checks the map.
-func (c metaCommand) applyOther(m placement.Map) (placement.Map, error) {
+func (c Command) applyOther(m placement.Map) (placement.Map, error) {
 	var err error
 	switch {
 	case c.Join != nil:
@@ -190,88 +196,3 @@ func (c metaCommand) applyOther(m placement.Map) (placement.Map, error) {
 
 // nodeStates are the states of a node, as op.SetNode names them.
 var nodeStates = map[string]placement.NodeState{"member": placement.Member, "leaving": placement.Leaving, "lost": placement.Lost}
-
-// metaState is the state of the meta group: the cluster map, and what has happened to the cluster. One goroutine uses it at a
-// time, but any may read the history.
-type metaState struct {
-	changed func(placement.Map) // called with each new map
-	current placement.Map       // its epoch is 0 if there is none yet
-	history history
-}
-
-// metaDocument is the encoded state. Before feature level op.ClusterEvents, it is the map alone.
-type metaDocument struct {
-	placement.Map
-	Events []placement.Event `codec:"events,omitempty"`
-}
-
-func (s *metaState) set(m placement.Map) {
-	s.current = m
-	s.changed(m)
-}
-
-// Apply applies a command and returns a proposal. If a command cannot be decoded, every replica
-// refuses it in the same way.
-func (s *metaState) Apply(command []byte) any {
-	var c metaCommand
-	next := s.current
-	err := op.DecodeDetail(command, &c)
-	if err == nil && c.unmet(next) {
-		return proposal{Epoch: next.Epoch, Unmet: true}
-	}
-	if err == nil {
-		next, err = c.apply(next)
-	}
-	if err != nil {
-		p := failedProposal(refusal(err))
-		p.Epoch = s.current.Epoch
-		return p
-	}
-	if next.Epoch != s.current.Epoch {
-		if next.FeatureLevel >= op.ClusterEvents {
-			s.history.add(placement.EventsBetween(s.current, next, c.Why), c.Time)
-		}
-		s.set(next)
-	}
-	if b := c.Broken; b != nil {
-		s.history.addOnce(placement.Event{Kind: placement.LockBroken, Lock: b.Name, Token: b.Token}, c.Time)
-	}
-	if c.Flush != nil {
-		s.history.addFlush(*c.Flush, c.Time)
-		return proposal{Epoch: next.Epoch, Rules: next.Rules}
-	}
-	return proposal{Epoch: next.Epoch, Restored: next.Restored}
-}
-
-// refusal is the error for a change that the map does not allow.
-func refusal(err error) *op.Error {
-	if field, ok := errors.AsType[*placement.FieldError](err); ok {
-		return &op.Error{Kind: op.KindInvalid, Field: field.Field, Message: field.Message}
-	}
-	return op.Invalid("command", "%v", err)
-}
-
-// Encode returns the state.
-func (s *metaState) Encode() []byte {
-	return op.EncodeDetail(metaDocument{s.current, s.history.all()})
-}
-
-// Decode decodes a state and checks it.
-func (s *metaState) Decode(encoded []byte) (install func(), err error) {
-	var d metaDocument
-	if err = op.DecodeDetail(encoded, &d); err == nil && d.Epoch != 0 {
-		err = d.Check()
-	}
-	return func() {
-		s.history.set(d.Events)
-		s.set(d.Map)
-	}, err
-}
-
-// decodeMap decodes a cluster map, which may be empty, and checks it.
-func decodeMap(encoded []byte) (m placement.Map, err error) {
-	if err = op.DecodeDetail(encoded, &m); err == nil && m.Epoch != 0 {
-		err = m.Check()
-	}
-	return m, err
-}

@@ -1,4 +1,4 @@
-package shard
+package meta
 
 import (
 	"bytes"
@@ -10,28 +10,28 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// newMetaState returns a state with the first map of a cluster at a feature level.
-func newMetaState(t *testing.T, level uint64) *metaState {
+// firstState returns a state with the first map of a cluster at a feature level.
+func firstState(t *testing.T, level uint64) *State {
 	t.Helper()
-	first, _ := cast(t)
+	first := threeNodes(t)
 	first.FeatureLevel = level
-	s := &metaState{changed: func(placement.Map) {}}
-	s.apply(t, metaCommand{Init: &first, Time: 1000})
+	s := NewState(func(placement.Map) {})
+	s.apply(t, Command{Init: &first, Time: 1000})
 	return s
 }
 
-func (s *metaState) apply(t *testing.T, c metaCommand) {
+func (s *State) apply(t *testing.T, c Command) {
 	t.Helper()
-	if p := s.Apply(op.EncodeDetail(c)).(proposal); p.Kind != 0 {
-		t.Fatal(p.err())
+	if p := s.Apply(op.EncodeDetail(c)).(Result); p.Kind != 0 {
+		t.Fatal(p.Err())
 	}
 }
 
 // TestHistoryIsTheSameOnAllReplicas, also on one that begins with a snapshot, and keeps the last events.
 func TestHistoryIsTheSameOnAllReplicas(t *testing.T) {
 	t.Parallel()
-	s, late := newMetaState(t, op.ClusterEvents), &metaState{changed: func(placement.Map) {}}
-	for i := range mostEvents + 500 {
+	s, late := firstState(t, op.ClusterEvents), NewState(func(placement.Map) {})
+	for i := range maxEvents + 500 {
 		if i == 700 {
 			install, err := late.Decode(s.Encode())
 			if err != nil {
@@ -39,15 +39,15 @@ func TestHistoryIsTheSameOnAllReplicas(t *testing.T) {
 			}
 			install()
 		}
-		c := metaCommand{Setting: &setting{"max-bytes", fmt.Sprintf("%dMiB", 100+i)}, Time: int64(2000 + i - i%7*3)} // by several clocks
+		c := Command{Setting: &Setting{Name: "max-bytes", Value: fmt.Sprintf("%dMiB", 100+i)}, Time: int64(2000 + i - i%7*3)} // by several clocks
 		s.apply(t, c)
 		if i >= 700 {
 			late.apply(t, c)
 		}
 	}
 	all := s.history.all()
-	if len(all) != mostEvents || !reflect.DeepEqual(all, late.history.all()) {
-		t.Fatalf("%d events, and %d on the late replica; want the same %d", len(all), len(late.history.all()), mostEvents)
+	if len(all) != maxEvents || !reflect.DeepEqual(all, late.history.all()) {
+		t.Fatalf("%d events, and %d on the late replica; want the same %d", len(all), len(late.history.all()), maxEvents)
 	}
 	for i, e := range all {
 		if want := uint64(502 + i); e.Number != want || i > 0 && e.Time < all[i-1].Time {
@@ -65,10 +65,10 @@ func TestHistoryIsTheSameOnAllReplicas(t *testing.T) {
 // TestABrokenLockIsOneEvent, also if its leader tells it twice. The cluster map stays as it is.
 func TestABrokenLockIsOneEvent(t *testing.T) {
 	t.Parallel()
-	s := newMetaState(t, op.BrokenLocks)
+	s := firstState(t, op.BrokenLocks)
 	epoch := s.current.Epoch
 	for _, token := range []uint64{7, 7, 8} {
-		s.apply(t, metaCommand{Broken: &brokenLock{"l", token}, Time: 5000})
+		s.apply(t, Command{Broken: &BrokenLock{"l", token}, Time: 5000})
 	}
 	if events := s.history.after(1); len(events) != 2 || events[0].Token != 7 || events[1].Token != 8 || s.current.Epoch != epoch {
 		t.Errorf("epoch %d, was %d; events %+v", s.current.Epoch, epoch, events)
@@ -78,13 +78,13 @@ func TestABrokenLockIsOneEvent(t *testing.T) {
 // TestOlderVersionsReadTheMetaState: until the level allows more, it is the map and nothing else.
 func TestOlderVersionsReadTheMetaState(t *testing.T) {
 	t.Parallel()
-	s := newMetaState(t, op.ClusterEvents-1)
-	s.apply(t, metaCommand{Setting: &setting{"max-bytes", "1GiB"}, Time: 5000, Why: "x"})
+	s := firstState(t, op.ClusterEvents-1)
+	s.apply(t, Command{Setting: &Setting{Name: "max-bytes", Value: "1GiB"}, Time: 5000, Why: "x"})
 	if got := s.Encode(); !bytes.Equal(got, op.EncodeDetail(s.current)) {
 		t.Errorf("the state is %q, not the map alone", got)
 	}
 	old := op.EncodeDetail(s.current)
-	s.apply(t, metaCommand{Features: op.ClusterEvents, Time: 6000})
+	s.apply(t, Command{Features: op.ClusterEvents, Time: 6000})
 	events := s.history.all()
 	if len(events) != 1 || events[0].String() != "the feature level is 7 now" || events[0].Time != 6000 {
 		t.Errorf("after the upgrade: %+v", events)
