@@ -12,8 +12,6 @@ import (
 )
 
 const (
-	// closeBehind is how many entries a replica may lack and still count as caught up.
-	closeBehind = 256
 	// minLead is how long a leader leads at least before it hands over by itself.
 	minLead = 3 * time.Second
 	// stuckLooks is how often in a row, once in a second, Raft may seem stuck. This takes longer than
@@ -126,7 +124,7 @@ func (n *Node) transferHere(ctx context.Context, o op.Transfer) meta.Result {
 		return meta.Failed(op.Unavailable("this node does not lead group %d", o.Group))
 	}
 	if n.meta.Load().replica.Leader() == "" { // the meta group must store the preferred leader
-		return meta.Failed(op.Unavailable("%s", n.health.trouble(meta.Group)))
+		return meta.Failed(op.Unavailable("%s", n.health.Trouble(meta.Group)))
 	}
 	to, err := g.transfer(ctx, n.master.target(o))
 	if err != nil {

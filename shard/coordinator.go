@@ -32,30 +32,16 @@ var lockedPauses = backoff.Backoff{Min: 2 * time.Millisecond, Max: 32 * time.Mil
 // serveTxn coordinates a transaction that has an id. It runs on its own goroutine.
 func (n *Node) serveTxn(m *placement.Map, o op.Txn, reply op.Replier) {
 	if m.Epoch == 0 {
-		reply.Reply(op.Fail(op.Unavailable("%s", n.health.trouble(meta.Group))))
+		reply.Reply(op.Fail(op.Unavailable("%s", n.health.Trouble(meta.Group))))
 		return
 	}
-	if why := n.lostGroup(m, o); why != "" {
+	if why := n.health.LostGroup(m, o); why != "" {
 		reply.Reply(op.Fail(op.Unavailable("%s", why)))
 		return
 	}
 	if !n.txns.Start(func() { reply.Reply(n.newCoordinator(m, o).run(n.ctx)) }) {
 		reply.Reply(op.Fail(op.Unavailable("%d transactions are in progress, the limit, or the node is stopping", maxTxns)))
 	}
-}
-
-// lostGroup says which group of a transaction has no majority, or returns "" if none is known. If
-// the transaction began anyway, it would lock keys in the other groups, and its outcome could be
-// unknown.
-func (n *Node) lostGroup(m *placement.Map, o op.Txn) string {
-	for _, p := range n.health.now.Load().Problems {
-		for i := 0; p.Cause == NoMajority && i < o.NumSlots(); i++ {
-			if group := m.GroupOf(o.Slot(i)); slices.Contains(p.Groups, group) && !n.health.isOver(p.Cause, group) {
-				return n.health.trouble(group)
-			}
-		}
-	}
-	return ""
 }
 
 // coordinator runs a transaction. If a key is locked, it makes another attempt. Before it asks the home group to commit, it may drop an

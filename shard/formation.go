@@ -124,7 +124,7 @@ func (n *Node) awaitMembers(heard map[string]string) {
 		}
 	}
 	if len(nodes) > 1 {
-		n.health.note(Health{Problems: []Problem{{Cause: Unformed, Nodes: nodes}}})
+		n.health.Set(Health{Problems: []Problem{{Cause: Unformed, Nodes: nodes}}})
 	}
 }
 

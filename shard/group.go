@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/reserve"
 )
@@ -30,7 +31,7 @@ type groupConfig struct {
 	full    func() error // why the disk takes no more writes, or nil
 	slow    func() bool  // whether the disk is slow
 	leaving func() bool  // whether the node should not lead any more
-	health  *monitor
+	health  *health.Monitor
 	master  *Master
 	peers   *peerClient
 	flusher *batch.Flusher
@@ -190,7 +191,7 @@ func (g *group) appendMarks(b []byte, o op.Op) []byte {
 
 // noSpace says which nodes have a full disk. This node has one.
 func (g *group) noSpace() string {
-	if why := g.health.problemOf(g.id); why != "" {
+	if why := g.health.ProblemOf(g.id); why != "" {
 		return why
 	}
 	return Problem{Cause: DiskFull, Nodes: []string{g.self}}.String()
@@ -235,7 +236,7 @@ func (g *group) elsewhere() *op.Error {
 	case g.self:
 		return op.Unavailable("the leader of group %d is taking over", g.id)
 	case "":
-		why = g.health.trouble(g.id)
+		why = g.health.Trouble(g.id)
 	}
 	return g.wrongNode(leader, why)
 }

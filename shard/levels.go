@@ -111,7 +111,7 @@ func (g *group) notReached(o op.Read, bound uint64, reply op.Replier) {
 // askIndex asks the leader, on another node, for its read index.
 func (g *group) askIndex(ctx context.Context, leader string) (uint64, error) {
 	if leader == "" {
-		return 0, op.Unavailable("%s", g.health.trouble(g.id))
+		return 0, op.Unavailable("%s", g.health.Trouble(g.id))
 	}
 	latest, _, err := g.peers.latest(ctx, leader, newQuestion(g.id, g), nil)
 	return latest.Index, asError(err)

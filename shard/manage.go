@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -49,7 +50,7 @@ func (m *metaReplica) manage() {
 // plan begins the changes that groups need. It asks all nodes only if there may be some, and from time to time.
 func (m *metaReplica) plan(ctx context.Context) {
 	cluster := *m.current()
-	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < calmPeriod {
+	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < health.CalmPeriod {
 		return
 	}
 	m.surveyed, m.report = time.Now(), NewReport(m.statuses(ctx, meta.NodeIDs(cluster)))

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -95,7 +96,7 @@ func (m *Master) survey(ctx context.Context, g *metaReplica) {
 		}
 	}
 	for _, s := range g.statuses(ctx, due) {
-		if s.State != stateDown {
+		if s.State != health.StateDown {
 			next[s.Node] = Candidate{ID: s.Node, Redis: s.Redis, Sentinel: s.Sentinel, standalone: s.Standalone, asked: time.Now()}
 		}
 	}

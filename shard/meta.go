@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -30,7 +31,7 @@ type metaConfig struct {
 	cert     func() placement.Certificate                              // that this node uses now
 	slow     func() bool                                               // whether the disk is slow
 	statuses func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
-	health   *monitor
+	health   *health.Monitor
 	peers    *peerClient
 }
 
@@ -156,7 +157,7 @@ func (m *metaReplica) change(ctx context.Context, c meta.Command) meta.Result {
 	}
 	leader := m.replica.Leader()
 	if leader == "" || leader == m.self.ID {
-		return meta.Failed(op.Unavailable("%s", m.health.trouble(meta.Group)))
+		return meta.Failed(op.Unavailable("%s", m.health.Trouble(meta.Group)))
 	}
 	return m.peers.change(ctx, leader, callPropose, c)
 }

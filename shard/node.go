@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -40,7 +41,7 @@ type Node struct {
 	draining atomic.Bool
 	started  atomic.Bool // see Starting
 	filled   atomic.Bool // it has had all replicas that it waits for, see Ready
-	health   *monitor
+	health   *health.Monitor
 	master   *Master
 	failed   chan error      // see Failed
 	host     *consensus.Host // of all replicas here
@@ -181,7 +182,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 			return err
 		}
 		n.joined = n.cfg.Store.Identity().Joined
-		n.health.note(Health{})
+		n.health.Set(Health{})
 		n.log.Info("this node belongs to a cluster now", "cluster", n.cfg.Store.Identity().Cluster)
 	}
 	peers.Join(n.cfg.Store.Identity().Cluster)
@@ -204,7 +205,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	n.background.Start(n.upkeep)
 	n.background.Start(n.learnMap)
 	n.background.Start(func() { n.master.run(n.ctx) })
-	n.background.Start(func() { n.health.run(n.ctx) })
+	n.background.Start(func() { n.health.Run(n.ctx) })
 	n.news.Send()
 	return nil
 }
@@ -219,7 +220,7 @@ func (n *Node) Failed() <-chan error { return n.failed }
 func (n *Node) Map() placement.Map { return *n.current.Load() }
 
 // Problem returns why a group takes no writes, as far as this node knows, or "".
-func (n *Node) Problem(group uint64) string { return n.health.problemOf(group) }
+func (n *Node) Problem(group uint64) string { return n.health.ProblemOf(group) }
 
 // MapEpoch returns the epoch of the newest cluster map that this node knows.
 func (n *Node) MapEpoch() uint64 { return n.current.Load().Epoch }

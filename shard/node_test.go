@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
@@ -114,8 +115,8 @@ func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
 		n.mu.Unlock()
 		n.quarantine(1, "its state differs")
 		n.promote(n.Map())
-		if role := n.replicaStatus(1).Role; role != roleQuarantined {
-			t.Errorf("its role is %s, want %s", role, roleQuarantined)
+		if role := n.replicaStatus(1).Role; role != health.RoleQuarantined {
+			t.Errorf("its role is %s, want %s", role, health.RoleQuarantined)
 		}
 	})
 }
@@ -149,7 +150,7 @@ func TestJoinedNodeAdmitsNobodyByOlderMaps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, _ := cast(t)
+	m := threeNodes(t)
 	const joined = 9
 	if err := errors.Join(store.Join("c", map[string]string{"n1": store.Identity().Incarnation}, joined), store.SaveMap(op.EncodeDetail(m))); err != nil {
 		t.Fatal(err)
@@ -226,7 +227,7 @@ func TestAStartingNodeRefusesCalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	n, _ := newAlone(t, store)
-	m, _ := cast(t)
+	m := threeNodes(t)
 	n.current.Store(&m)
 	txn := op.Request{Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("a")}}, ID: make([]byte, op.TxnIDSize)}}
 	for kind := range callKind(64) {

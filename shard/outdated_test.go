@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -29,10 +30,10 @@ func TestAnOutdatedReplicaNeverSeemsEmpty(t *testing.T) {
 		}
 		n, peers := newAlone(t, store)
 		var first op.ReplicaStatus
-		if err := n.Start(t.Context(), askingPeers{peers, func() { first = replicaIn(n.Status(), 1) }}, nil); err != nil {
+		if err := n.Start(t.Context(), askingPeers{peers, func() { first = health.ReplicaIn(n.Status(), 1) }}, nil); err != nil {
 			t.Fatal(err)
 		}
-		if first.Role != roleOutdated || written == 0 || first.Applied < written {
+		if first.Role != health.RoleOutdated || written == 0 || first.Applied < written {
 			t.Errorf("the first status is %+v, want an outdated replica with index %d", first, written)
 		}
 	})

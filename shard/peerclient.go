@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -162,9 +163,9 @@ func (c *peerClient) eligible(ctx context.Context, node string, r *consensus.Rep
 		return false
 	}
 	var status op.NodeStatus
-	if err := c.ask(ctx, node, callStatus, struct{}{}, &status); err != nil || status.State != stateUp {
+	if err := c.ask(ctx, node, callStatus, struct{}{}, &status); err != nil || status.State != health.StateUp {
 		return false
 	}
-	s := replicaIn(status, r.Group())
-	return s.Role == roleFollower && s.Reason == "" && s.Applied+closeBehind >= r.Applied()
+	s := health.ReplicaIn(status, r.Group())
+	return s.Role == health.RoleFollower && s.Reason == "" && s.Applied+health.CloseBehind >= r.Applied()
 }

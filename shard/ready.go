@@ -2,13 +2,11 @@ package shard
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
 // What probes ask a node: does it serve, is it ready, may it stop? See docs/decisions/0026-one-diagnosis.md.
@@ -28,7 +26,7 @@ func (n *Node) Starting() error {
 
 // awaited says what a starting node is waiting for.
 func (n *Node) awaited() string {
-	if found := n.health.now.Load().Problems; len(found) > 0 && n.Map().Epoch == 0 {
+	if found := n.health.Health().Problems; len(found) > 0 && n.Map().Epoch == 0 {
 		return found[0].String()
 	}
 	return n.cfg.ID + " is starting: it reads its data"
@@ -49,17 +47,17 @@ func (n *Node) Ready() error {
 	for _, id := range n.Map().Replicas(n.cfg.ID) {
 		_, out := n.quarantined(id)
 		switch g := n.group(id); {
-		case out && n.health.problemOf(id) != "":
+		case out && n.health.ProblemOf(id) != "":
 			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
 		case out:
-			return op.Unavailable("%s", Problem{Quarantine, []uint64{id}, []string{n.cfg.ID}})
+			return op.Unavailable("%s", Problem{Cause: Quarantine, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		case g == nil || !g.upToDate():
-			return op.Unavailable("%s", Problem{Behind, []uint64{id}, []string{n.cfg.ID}})
+			return op.Unavailable("%s", Problem{Cause: Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		}
 	}
 	if !n.filled.Load() {
-		if groups := awaitedBy(n.cfg.ID, n.Map(), n.meta.Load().replica.Voters()); len(groups) > 0 {
-			return op.Unavailable("%s is new, and waits until %s enough replicas", n.cfg.ID, groupNames(groups)+plural(len(groups), " has", " have"))
+		if groups := health.AwaitedBy(n.cfg.ID, n.Map(), n.meta.Load().replica.Voters()); len(groups) > 0 {
+			return op.Unavailable("%s is new, and waits until %s enough replicas", n.cfg.ID, health.GroupsHave(groups))
 		}
 		n.filled.Store(true)
 	}
@@ -88,41 +86,6 @@ func (g *group) upToDate() bool {
 	return false
 }
 
-// awaitedBy returns the groups that have too few replicas, and none on a new node. Only the nodes that have joined last are new, as many
-// as a group can lack. So a large cluster keeps most of its nodes ready, whenever they start.
-func awaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint64) {
-	here, _ := m.Node(self)
-	later := 0
-	for _, other := range m.Nodes {
-		if other.Joined > here.Joined {
-			later++
-		}
-	}
-	if here.Joined == 0 || later >= m.WantedCopies()-1 {
-		return nil
-	}
-	possible, held := m.PossibleCopies(), m.Replicas(self)
-	if len(metaVoters) < min(possible, wantedVoters(m, meta.Group)) && !slices.Contains(metaVoters, self) {
-		groups = append(groups, meta.Group)
-	}
-	for _, g := range m.Groups {
-		if m.Copied(g) < possible && !slices.Contains(held, g.ID) {
-			groups = append(groups, g.ID)
-		}
-	}
-	return groups
-}
-
-// Shortage says why the cluster has fewer working replicas than it should have, as far as this node knows, or returns "".
-func (n *Node) Shortage() string {
-	for _, p := range n.Health().Problems {
-		if p.Cause.costsCopies() {
-			return p.String()
-		}
-	}
-	return ""
-}
-
 // stopCheck is the last answer of MayStop. Anybody may ask for it, so other nodes are asked at most once in stopCheckAge.
 type stopCheck struct {
 	mu  sync.Mutex // not held while others are asked
@@ -148,39 +111,14 @@ func (n *Node) MayStop(ctx context.Context) error {
 	c.mu.Unlock()
 
 	var err error
-	answers := n.statuses(ctx, neighboursOf(n.cfg.ID, n.Map()))
-	if groups := needing(n.cfg.ID, n.Map(), answers); len(groups) > 0 {
-		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", n.cfg.ID, groupNames(groups))
+	answers := n.statuses(ctx, health.Neighbours(n.cfg.ID, n.Map()))
+	if groups := health.GroupsNeeding(n.cfg.ID, n.Map(), answers); len(groups) > 0 {
+		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", n.cfg.ID, health.GroupNames(groups))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.at, c.err = time.Now(), err
 	return err
-}
-
-// needing returns the groups that have no working majority without a node.
-func needing(self string, m placement.Map, answers []op.NodeStatus) (groups []uint64) {
-	if len(m.Nodes) < 3 {
-		return nil
-	}
-	d, held := newDiagnosis(m, answers), append(m.Replicas(self), meta.Group)
-	for _, id := range sortedKeys(d.groups) {
-		voters, leader, working := d.groups[id], d.leader(id), 0
-		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != meta.Group && m.WantedCopies() == 1 {
-			continue
-		}
-		for _, node := range voters {
-			s := d.nodes[node]
-			if r := replicaIn(s, id); node != self && (s.State == stateUp || s.State == stateSlow) && follows(r, leader) && r.Reason == "" {
-				working++
-			}
-		}
-		working -= len(voters) - d.voters(id) // those may have no vote yet
-		if leader.Role == "" || working <= max(len(voters), leader.Voters)/2 {
-			groups = append(groups, id)
-		}
-	}
-	return groups
 }
 
 // unready says which group on this node takes no requests, and why. It returns "" if all do.
@@ -195,9 +133,9 @@ func (n *Node) unready() string {
 		}
 		switch g := n.group(id); {
 		case g == nil || g.replica.Leader() != "" && !g.replica.CaughtUp():
-			return Problem{Behind, []uint64{id}, []string{n.cfg.ID}}.String()
+			return Problem{Cause: Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()
 		case g.replica.Leader() == "":
-			return n.health.trouble(id)
+			return n.health.Trouble(id)
 		}
 	}
 	return ""

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -27,10 +28,10 @@ func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 	}
 	left, from := 0, false
 	for _, s := range n.statuses(ctx, meta.NodeIDs(n.Map())) {
-		switch replicaIn(s, o.Group).Role {
-		case "", roleQuarantined:
+		switch health.ReplicaIn(s, o.Group).Role {
+		case "", health.RoleQuarantined:
 			continue
-		case roleReader, roleOutdated:
+		case health.RoleReader, health.RoleOutdated:
 		default:
 			left++
 		}

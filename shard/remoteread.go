@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
 // Linearizable reads of this node's clients, while another node leads the group.
@@ -40,7 +41,7 @@ type remoteReads struct {
 	self    string                    // the node's id
 	here    func(group uint64) *group // this node's replica of a group, or nil
 	current func() *placement.Map
-	health  *monitor
+	health  *health.Monitor
 	peers   *peerClient
 	// neighbour returns a node to ask for reads at level Fresh if there is no replica here, or "".
 	neighbour func() string
@@ -128,7 +129,7 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 	q := newQuestion(r.group, g)
 	leader := r.leader(g)
 	if leader == "" {
-		return 0, op.Unavailable("%s", r.health.trouble(r.group))
+		return 0, op.Unavailable("%s", r.health.Trouble(r.group))
 	}
 	latest, answers, err := r.peers.latest(ctx, leader, q, waiting)
 	if r.silent++; ctx.Err() == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -145,7 +146,7 @@ func maxValue(m *placement.Map) int {
 // route returns the group of an operation's slots, if this node serves it.
 func (n *Node) route(m *placement.Map, o op.Routed) (*group, *op.Error) {
 	if m.Epoch == 0 {
-		return nil, op.Unavailable("%s", n.health.trouble(meta.Group))
+		return nil, op.Unavailable("%s", n.health.Trouble(meta.Group))
 	}
 	id, err := groupOf(m, o)
 	if err != nil {
@@ -291,13 +292,13 @@ func (n *Node) routeTransfer(ctx context.Context, o op.Transfer) meta.Result {
 	if o.To != "" && !slices.Contains(meta.NodesOf(placed), o.To) {
 		return meta.Failed(op.Invalid("to", "%q has no vote in group %d", o.To, o.Group))
 	}
-	if why := n.health.problemOf(o.Group); why != "" { // answer at once: the caller repeats the request while it has time
+	if why := n.health.ProblemOf(o.Group); why != "" { // answer at once: the caller repeats the request while it has time
 		return meta.Failed(op.Unavailable("%s", why))
 	}
 	leader := n.leaderOf(ctx, placed)
 	switch leader {
 	case "":
-		return meta.Failed(op.Unavailable("%s", n.health.trouble(o.Group)))
+		return meta.Failed(op.Unavailable("%s", n.health.Trouble(o.Group)))
 	case n.cfg.ID:
 		return n.transferHere(ctx, o)
 	}
@@ -310,7 +311,7 @@ func (n *Node) leaderOf(ctx context.Context, placed placement.Group) string {
 		return leader
 	}
 	for _, status := range n.statuses(ctx, meta.NodesOf(placed)) {
-		if replicaIn(status, placed.ID).Role == roleLeader {
+		if health.ReplicaIn(status, placed.ID).Role == health.RoleLeader {
 			return status.Node
 		}
 	}

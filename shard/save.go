@@ -119,9 +119,9 @@ func (n *Node) stepAll(ctx context.Context, groups []*groupBackup, step backupSt
 // step takes a step in one group. The first one finds its leader.
 func (n *Node) step(ctx context.Context, b *groupBackup, step backupStep) error {
 	b.Step = step
-	why := n.health.trouble(b.Group)
+	why := n.health.Trouble(b.Group)
 	for _, node := range b.nodes {
-		if step == backupProbe && node != n.cfg.ID && len(b.nodes) > 1 && n.isSilent(node) {
+		if step == backupProbe && node != n.cfg.ID && len(b.nodes) > 1 && n.health.IsSilent(node) {
 			continue
 		}
 		var a backupAnswer
@@ -139,13 +139,6 @@ func (n *Node) step(ctx context.Context, b *groupBackup, step backupStep) error 
 		}
 	}
 	return errors.New(why)
-}
-
-// isSilent reports whether the last diagnosis has found a node silent, and it still is.
-func (n *Node) isSilent(node string) bool {
-	return !n.peers.Reachable(node) && slices.ContainsFunc(n.Health().Problems, func(p Problem) bool {
-		return (p.Cause == Silent || p.Cause == NoMajority) && slices.Contains(p.Nodes, node)
-	})
 }
 
 // takeBackupStep does what another node asks for its backup.

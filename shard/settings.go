@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -59,7 +60,7 @@ func awaitSettings(ctx context.Context, n *Node, p meta.Result) op.Result {
 	nodes := slices.DeleteFunc(meta.NodeIDs(n.Map()), func(id string) bool { return id != n.cfg.ID && !n.peers.Reachable(id) })
 	behind := func(s op.NodeStatus) bool {
 		return slices.ContainsFunc(s.Replicas, func(r op.ReplicaStatus) bool {
-			return r.Role == roleLeader && r.Rules != nil && r.Rules.Epoch < p.Epoch
+			return r.Role == health.RoleLeader && r.Rules != nil && r.Rules.Epoch < p.Epoch
 		})
 	}
 	for try := 0; slices.ContainsFunc(n.statuses(ctx, nodes), behind) && pauses.Pause(ctx, try) == nil; try++ {

@@ -2,12 +2,12 @@ package shard
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -42,7 +42,7 @@ func (m *metaReplica) giveUpSilent(ctx context.Context) {
 	for _, id := range sortedKeys(m.silent.known) {
 		s := m.silent.known[id]
 		left := max(patience-now.Sub(s.since), 0)
-		if s.epoch != cluster.Epoch || now.Sub(s.checked) >= calmPeriod {
+		if s.epoch != cluster.Epoch || now.Sub(s.checked) >= health.CalmPeriod {
 			s.epoch, s.checked, s.kept = cluster.Epoch, now, ""
 			if err := cluster.CheckSilent(id, report); err != nil {
 				s.kept = meta.Refusal(err).Message
@@ -92,9 +92,4 @@ func (m *metaReplica) noteSilent(cluster placement.Map, unreachable map[string]b
 			m.silent.known[node.ID] = &silentNode{since: now}
 		}
 	}
-}
-
-// has reports whether a map names a replica on a node.
-func has(m placement.Map, node string) bool {
-	return slices.ContainsFunc(m.Groups, func(g placement.Group) bool { _, found := g.Member(node); return found })
 }

@@ -61,7 +61,7 @@ func TestANodeThatReadsItsLogsTakesNoNewGroup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, _ := cast(t)
+	m := threeNodes(t)
 	replicas := []placement.Replica{{Node: "n1", Generation: 5}}
 	m.Groups[0].Change = &placement.Change{ID: 5, Child: &placement.Child{Group: 3, Replicas: replicas}}
 	n.current.Store(&m)

@@ -7,31 +7,15 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
-)
-
-// The states of a node, and the roles of a replica, as the status shows them.
-const (
-	stateUp       = "up"
-	stateDraining = "draining"
-	stateFull     = "full" // its disk is full: it takes no writes
-	stateSlow     = "slow" // its disk is slow: it should not lead
-	stateDown     = "down"
-
-	roleLeader      = consensus.Leader
-	roleFollower    = consensus.Follower
-	roleReader      = "reader" // it never votes nor leads
-	roleCandidate   = consensus.Candidate
-	roleQuarantined = "quarantined"
-	roleOutdated    = "outdated" // it is in quarantine since its last writes may be missing
-	roleStarting    = "starting"
 )
 
 // Status returns the status of this node and its replicas.
 func (n *Node) Status() op.NodeStatus {
 	s := op.NodeStatus{
-		Node: n.cfg.ID, State: stateUp, Redis: n.cfg.Redis, Time: n.cfg.Clock(),
+		Node: n.cfg.ID, State: health.StateUp, Redis: n.cfg.Redis, Time: n.cfg.Clock(),
 		Version: n.cfg.Version, Features: n.cfg.Features.Newest, Memory: n.cfg.Memory,
 		Sentinel: n.cfg.Sentinel, Standalone: n.cfg.Standalone, CountsDatabases: true,
 	}
@@ -40,11 +24,11 @@ func (n *Node) Status() op.NodeStatus {
 	}
 	switch {
 	case n.draining.Load():
-		s.State = stateDraining
+		s.State = health.StateDraining
 	case n.cfg.Store.Full() != nil:
-		s.State = stateFull
+		s.State = health.StateFull
 	case n.cfg.Store.Slow():
-		s.State = stateSlow
+		s.State = health.StateSlow
 	}
 	if m := n.meta.Load(); m != nil {
 		if silent := m.silent.told.Load(); silent != nil {
@@ -61,16 +45,16 @@ func (n *Node) Status() op.NodeStatus {
 func (n *Node) replicaStatus(id uint64) op.ReplicaStatus {
 	if g := n.group(id); g != nil {
 		s := g.status()
-		if s.Role == roleFollower && reads(g.placed(), g.replicaHere) {
-			s.Role = roleReader
+		if s.Role == health.RoleFollower && reads(g.placed(), g.replicaHere) {
+			s.Role = health.RoleReader
 		}
 		return s
 	}
-	s := op.ReplicaStatus{Group: id, Role: roleStarting}
+	s := op.ReplicaStatus{Group: id, Role: health.RoleStarting}
 	if reason, out := n.quarantined(id); out {
-		s.Role, s.Reason = roleQuarantined, reason
+		s.Role, s.Reason = health.RoleQuarantined, reason
 		if reason == storage.Outdated {
-			s.Role = roleOutdated
+			s.Role = health.RoleOutdated
 			n.mu.RLock()
 			s.Last = n.lastEntries[id]
 			n.mu.RUnlock()
@@ -79,9 +63,6 @@ func (n *Node) replicaStatus(id uint64) op.ReplicaStatus {
 	}
 	return s
 }
-
-// inQuarantine reports whether a replica with this role does not serve.
-func inQuarantine(role string) bool { return role == roleQuarantined || role == roleOutdated }
 
 func replicaStatus(group uint64, r consensus.Status) op.ReplicaStatus {
 	s := op.ReplicaStatus{Group: group, Role: r.Role, Term: r.Term, Commit: r.Commit, Applied: r.Applied, Voters: r.Voters}
@@ -111,7 +92,7 @@ func (g *group) status() op.ReplicaStatus {
 		s.Last = g.lastEntry()
 	}
 	switch c := g.placed().Change; {
-	case c == nil || s.Role != roleLeader:
+	case c == nil || s.Role != health.RoleLeader:
 	case c.Child == nil:
 		s.Progress = newProgress(c.Add, g.replica.Members(), g.replica.Sending(c.Add))
 	case g.fsm.Lineage().Split == c.ID:
@@ -148,7 +129,7 @@ func (n *Node) statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 		if node == n.cfg.ID {
 			out[i] = n.Status()
 		} else if err := n.peers.ask(ctx, node, callStatus, struct{}{}, &out[i]); err != nil {
-			out[i] = op.NodeStatus{Node: node, State: stateDown, BadCertificate: n.peers.Expired(node)}
+			out[i] = op.NodeStatus{Node: node, State: health.StateDown, BadCertificate: n.peers.Expired(node)}
 		}
 	})
 	return out

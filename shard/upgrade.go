@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -20,12 +21,12 @@ type Features struct {
 func (n *Node) upgrade(ctx context.Context) op.Result {
 	m := n.Map()
 	if m.Epoch == 0 {
-		return op.Fail(op.Unavailable("%s", n.health.trouble(meta.Group)))
+		return op.Fail(op.Unavailable("%s", n.health.Trouble(meta.Group)))
 	}
 	var newest, common uint64 // newest: known to some node; common: known to all
 	var last string           // a node whose newest level is common
 	for _, s := range n.statuses(ctx, meta.NodeIDs(m)) {
-		if s.State == stateDown {
+		if s.State == health.StateDown {
 			return op.Fail(op.Unavailable("%s does not answer, and may run an older version: start it, then upgrade", s.Node))
 		}
 		level := max(s.Features, op.FirstFeatures)

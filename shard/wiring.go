@@ -4,6 +4,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -25,14 +26,11 @@ func (n *Node) newHost() *consensus.Host {
 	})
 }
 
-func (n *Node) newMonitor() *monitor {
-	m := &monitor{
-		self: n.cfg.ID, full: n.cfg.Store.Full,
-		cluster: n.knownMap, host: n.host, peers: n.peers, statuses: n.statuses,
-	}
-	m.journal = newJournal(n.log, m.self, m.detail)
-	m.now.Store(new(Health))
-	return m
+func (n *Node) newMonitor() *health.Monitor {
+	return health.NewMonitor(health.Config{
+		Self: n.cfg.ID, Log: n.log, Cluster: n.knownMap, Full: n.cfg.Store.Full, Leader: n.host.Leader, Leaderless: n.host.Leaderless, Statuses: n.statuses,
+		Reachable: func(node string) bool { return n.peers.Reachable(node) }, // Start sets the network
+	})
 }
 
 // knownMap returns the cluster map or, if there is none yet, a map that has only the members.

@@ -1,4 +1,4 @@
-package shard
+package health
 
 import (
 	"strings"
@@ -8,18 +8,18 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// cast is a cluster of n1 to n3 with groups 1 and 2, which n1 leads, and in which all is well.
-func cast(t *testing.T) (placement.Map, []op.NodeStatus) {
+// healthyCluster is a cluster of n1 to n3 with groups 1 and 2, which n1 leads, and in which all is well.
+func healthyCluster(t *testing.T) (placement.Map, []op.NodeStatus) {
 	t.Helper()
 	var members []placement.Node
 	var nodes []op.NodeStatus
 	for _, id := range []string{"n1", "n2", "n3"} {
 		members = append(members, placement.Node{ID: id, Incarnation: id, Native: id, Peer: id})
-		s := op.NodeStatus{Node: id, State: stateUp, Time: 1_000_000}
+		s := op.NodeStatus{Node: id, State: StateUp, Time: 1_000_000}
 		for group := range uint64(3) {
-			r := op.ReplicaStatus{Group: group, Role: roleFollower, Commit: 5000, Applied: 5000}
+			r := op.ReplicaStatus{Group: group, Role: RoleFollower, Commit: 5000, Applied: 5000}
 			if id == "n1" {
-				r.Role = roleLeader
+				r.Role = RoleLeader
 			}
 			s.Replicas = append(s.Replicas, r)
 		}
@@ -36,7 +36,7 @@ func cast(t *testing.T) (placement.Map, []op.NodeStatus) {
 // status and in errors.
 func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 	t.Parallel()
-	down := func(s *op.NodeStatus) { *s = op.NodeStatus{Node: s.Node, State: stateDown} }
+	down := func(s *op.NodeStatus) { *s = op.NodeStatus{Node: s.Node, State: StateDown} }
 	for name, test := range map[string]struct {
 		change func(nodes []op.NodeStatus)
 		want   []string
@@ -48,21 +48,21 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"one node is down": {func(n []op.NodeStatus) { down(&n[1]) }, []string{
 			"degraded: n2 does not answer; start it again",
 		}},
-		"a group elects": {func(n []op.NodeStatus) { n[0].Replicas[2].Role = roleCandidate }, []string{
+		"a group elects": {func(n []op.NodeStatus) { n[0].Replicas[2].Role = RoleCandidate }, []string{
 			"unavailable: group 2 has no leader: an election takes a second; if it lasts, read the logs of ",
 		}},
 		"all disks are full": {func(n []op.NodeStatus) {
 			for i := range n {
-				n[i].State = stateFull
+				n[i].State = StateFull
 			}
 		}, []string{"unavailable: disk full on n1, n2 and n3: free space there, or lower --min-free"}},
-		"two disks are full": {func(n []op.NodeStatus) { n[0].State, n[2].State = stateFull, stateFull }, []string{
+		"two disks are full": {func(n []op.NodeStatus) { n[0].State, n[2].State = StateFull, StateFull }, []string{
 			"degraded: disk full on n1 and n3: free space there, or lower --min-free",
 		}},
-		"a node is stopping": {func(n []op.NodeStatus) { n[1].State = stateDraining }, []string{
+		"a node is stopping": {func(n []op.NodeStatus) { n[1].State = StateDraining }, []string{
 			"degraded: n2 is stopping: stop no other node until it is back",
 		}},
-		"a follower does not hear its leader": {func(n []op.NodeStatus) { n[1].Replicas[1].Role = roleCandidate }, []string{
+		"a follower does not hear its leader": {func(n []op.NodeStatus) { n[1].Replicas[1].Role = RoleCandidate }, []string{
 			"degraded: n2 has not caught up with group 1 yet: stop no other node",
 		}},
 		"a node does not know of its replica": {func(n []op.NodeStatus) {
@@ -74,14 +74,14 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"a node has no vote yet": {func(n []op.NodeStatus) { n[0].Replicas[0].Voters = 2 }, []string{
 			"degraded: the meta group has too few replicas: stop no node until they are copied; if there are too few nodes, add some",
 		}},
-		"a disk is slow": {func(n []op.NodeStatus) { n[1].State = stateSlow }, []string{
+		"a disk is slow": {func(n []op.NodeStatus) { n[1].State = StateSlow }, []string{
 			"degraded: disk slow on n2: other nodes lead until it has been healthy for a minute; check the disk",
 		}},
-		"a replica is in quarantine": {func(n []op.NodeStatus) { n[2].Replicas[1].Role = roleQuarantined }, []string{
+		"a replica is in quarantine": {func(n []op.NodeStatus) { n[2].Replicas[1].Role = RoleQuarantined }, []string{
 			"degraded: group 1 has a replica in quarantine on n3: keep the other nodes running",
 		}},
 		"with that, another node is one too many": {func(n []op.NodeStatus) {
-			n[2].Replicas[1].Role = roleQuarantined
+			n[2].Replicas[1].Role = RoleQuarantined
 			down(&n[1])
 		}, []string{
 			"unavailable: group 1 has no majority: n2 does not answer; start it again",
@@ -90,7 +90,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"a write to disk failed": {func(n []op.NodeStatus) { n[1].Replicas[0].Reason, n[1].Replicas[1].Reason = "EIO", "EIO" }, []string{
 			"degraded: the last write to disk failed on n2: check the disk",
 		}},
-		"a replica is behind": {func(n []op.NodeStatus) { n[1].Replicas[2].Applied = 1; n[1].Replicas[1].Role = roleStarting }, []string{
+		"a replica is behind": {func(n []op.NodeStatus) { n[1].Replicas[2].Applied = 1; n[1].Replicas[1].Role = RoleStarting }, []string{
 			"degraded: n2 has not caught up with groups 1 and 2 yet: stop no other node",
 		}},
 		"a clock is ahead": {func(n []op.NodeStatus) { n[2].Time += clockSkew }, []string{
@@ -124,7 +124,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m, nodes := cast(t)
+			m, nodes := healthyCluster(t)
 			test.change(nodes)
 			h := Diagnose(m, nodes)
 			got := []string{h.String()}
@@ -148,8 +148,8 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 // TestLostDataIsAProblemUntilItIsCopied, though the node itself is missed no more.
 func TestLostDataIsAProblemUntilItIsCopied(t *testing.T) {
 	t.Parallel()
-	m, nodes := cast(t)
-	nodes[2] = op.NodeStatus{Node: "n3", State: stateDown}
+	m, nodes := healthyCluster(t)
+	nodes[2] = op.NodeStatus{Node: "n3", State: StateDown}
 	m, err := m.WithState("n3", placement.Lost)
 	if err != nil {
 		t.Fatal(err)
@@ -160,10 +160,10 @@ func TestLostDataIsAProblemUntilItIsCopied(t *testing.T) {
 	}
 }
 
-// TestDiagnosisJudgesNoGroupByHalfOfItsNodes: who has asked one node knows nothing of the others.
-func TestDiagnosisJudgesNoGroupByHalfOfItsNodes(t *testing.T) {
+// TestDiagnosisChecksNoGroupByHalfOfItsNodes: who has asked one node knows nothing of the others.
+func TestDiagnosisChecksNoGroupByHalfOfItsNodes(t *testing.T) {
 	t.Parallel()
-	m, nodes := cast(t)
+	m, nodes := healthyCluster(t)
 	if h := Diagnose(m, nodes[1:2]); len(h.Problems) != 0 {
 		t.Errorf("problems %v, want none", h.Problems)
 	}
@@ -175,7 +175,7 @@ func TestLongListsOfNamesAreCut(t *testing.T) {
 	for id := range uint64(20) {
 		groups = append(groups, id+1)
 	}
-	if got, want := groupNames(groups), "groups 1, 2, 3, 4, 5, 6, 7, 8 and 12 more"; got != want {
+	if got, want := GroupNames(groups), "groups 1, 2, 3, 4, 5, 6, 7, 8 and 12 more"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -1,4 +1,4 @@
-package shard
+package health
 
 import (
 	"slices"
@@ -29,13 +29,13 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 func NewReport(answers []op.NodeStatus) placement.Report {
 	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}, Logical: map[uint64]int64{}}
 	for _, s := range answers {
-		report.Silent[s.Node], report.Unfit[s.Node], report.Memory[s.Node] = s.State == stateDown, s.State != stateUp, s.Memory
+		report.Silent[s.Node], report.Unfit[s.Node], report.Memory[s.Node] = s.State == StateDown, s.State != StateUp, s.Memory
 		for _, r := range s.Replicas {
 			report.Bytes[r.Group] = max(report.Bytes[r.Group], r.MemoryUsed)
 			report.Logical[r.Group] = max(report.Logical[r.Group], r.Bytes)
 			if inQuarantine(r.Role) {
 				site := placement.Site{Group: r.Group, Node: s.Node}
-				report.Broken[site], report.Outdated[site] = true, r.Role == roleOutdated
+				report.Broken[site], report.Outdated[site] = true, r.Role == RoleOutdated
 			}
 		}
 	}
@@ -48,10 +48,15 @@ func allKnowTheMap(answers []op.NodeStatus) bool {
 	var newest uint64
 	led := false
 	for _, s := range answers {
-		r := replicaIn(s, meta.Group)
-		newest, led = max(newest, r.Commit), led || r.Role == roleLeader
+		r := ReplicaIn(s, meta.Group)
+		newest, led = max(newest, r.Commit), led || r.Role == RoleLeader
 	}
 	return led && !slices.ContainsFunc(answers, func(s op.NodeStatus) bool {
-		return s.State != stateDown && replicaIn(s, meta.Group).Applied < newest
+		return s.State != StateDown && ReplicaIn(s, meta.Group).Applied < newest
 	})
+}
+
+// has reports whether a map names a replica on a node.
+func has(m placement.Map, node string) bool {
+	return slices.ContainsFunc(m.Groups, func(g placement.Group) bool { _, found := g.Member(node); return found })
 }

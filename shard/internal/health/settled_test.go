@@ -1,4 +1,4 @@
-package shard
+package health
 
 import (
 	"fmt"
@@ -16,12 +16,12 @@ func TestSettledMeansThatNothingMovesSoon(t *testing.T) {
 		want   bool
 	}{
 		"all is well":                   {func(*placement.Map, []op.NodeStatus) {}, true},
-		"a node stops for a moment":     {func(_ *placement.Map, n []op.NodeStatus) { n[2] = op.NodeStatus{Node: "n3", State: stateDown} }, true},
+		"a node stops for a moment":     {func(_ *placement.Map, n []op.NodeStatus) { n[2] = op.NodeStatus{Node: "n3", State: StateDown} }, true},
 		"a silent node is replaced":     {func(_ *placement.Map, n []op.NodeStatus) { n[0].Silent = []op.Silence{{Node: "n3", Left: 5}} }, false},
 		"a silent node is not replaced": {func(_ *placement.Map, n []op.NodeStatus) { n[0].Silent = []op.Silence{{Node: "n3", Kept: "x"}} }, true},
 		"a replica moves":               {func(m *placement.Map, _ []op.NodeStatus) { m.Groups[0].Change = &placement.Change{ID: 1} }, false},
 		"there are to be more groups":   {func(m *placement.Map, _ []op.NodeStatus) { m.Wanted = 3 }, false},
-		"a replica is in quarantine":    {func(_ *placement.Map, n []op.NodeStatus) { n[1].Replicas[1].Role = roleQuarantined }, false},
+		"a replica is in quarantine":    {func(_ *placement.Map, n []op.NodeStatus) { n[1].Replicas[1].Role = RoleQuarantined }, false},
 		"a node is leaving":             {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes[1].State = placement.Leaving }, false},
 		"data is lost":                  {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes[1].Joined = 2 }, false},
 		"a new node is empty": {func(m *placement.Map, _ []op.NodeStatus) {
@@ -35,9 +35,9 @@ func TestSettledMeansThatNothingMovesSoon(t *testing.T) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: "n4", State: placement.Leaving})
 		}, true},
 		"a node lacks the newest map":    {func(_ *placement.Map, n []op.NodeStatus) { n[1].Replicas[0].Applied-- }, false},
-		"nobody can tell the newest map": {func(_ *placement.Map, n []op.NodeStatus) { n[0].Replicas[0].Role = roleCandidate }, false},
+		"nobody can tell the newest map": {func(_ *placement.Map, n []op.NodeStatus) { n[0].Replicas[0].Role = RoleCandidate }, false},
 	} {
-		m, nodes := cast(t)
+		m, nodes := healthyCluster(t)
 		test.change(&m, nodes)
 		if got := Settled(m, nodes); got != test.want {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
@@ -53,19 +53,19 @@ func TestNoReplicaIsReplacedWithoutAMajority(t *testing.T) {
 		roles   []string
 		changes int
 	}{
-		{[]string{roleLeader, roleFollower, roleOutdated}, 1},
-		{[]string{roleFollower, roleOutdated, roleOutdated}, 0},
-		{[]string{roleOutdated, roleOutdated, roleOutdated}, 0},
-		{[]string{roleQuarantined, roleFollower, roleQuarantined}, 0},
-		{[]string{roleOutdated, roleLeader, roleQuarantined, roleFollower, roleFollower}, 1},
-		{[]string{roleOutdated, roleFollower, roleQuarantined, roleFollower, roleOutdated}, 0},
+		{[]string{RoleLeader, RoleFollower, RoleOutdated}, 1},
+		{[]string{RoleFollower, RoleOutdated, RoleOutdated}, 0},
+		{[]string{RoleOutdated, RoleOutdated, RoleOutdated}, 0},
+		{[]string{RoleQuarantined, RoleFollower, RoleQuarantined}, 0},
+		{[]string{RoleOutdated, RoleLeader, RoleQuarantined, RoleFollower, RoleFollower}, 1},
+		{[]string{RoleOutdated, RoleFollower, RoleQuarantined, RoleFollower, RoleOutdated}, 0},
 	} {
 		var nodes []placement.Node
 		var answers []op.NodeStatus
 		for i, role := range c.roles {
 			id := fmt.Sprint("n", i+1)
 			nodes = append(nodes, placement.Node{ID: id})
-			answers = append(answers, op.NodeStatus{Node: id, State: stateUp, Replicas: []op.ReplicaStatus{{Group: 1, Role: role}}})
+			answers = append(answers, op.NodeStatus{Node: id, State: StateUp, Replicas: []op.ReplicaStatus{{Group: 1, Role: role}}})
 		}
 		m, err := placement.New("c", nodes, 1, len(nodes), placement.Settings{})
 		if err != nil {

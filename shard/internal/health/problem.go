@@ -1,6 +1,7 @@
-package shard
+package health
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -99,8 +101,8 @@ type Problem struct {
 // String says in one sentence what is wrong and what to do. The sentence does not change while the
 // problem lasts.
 func (p Problem) String() string {
-	groups, nodes := groupNames(p.Groups), names(p.Nodes)
-	groupsHave := groups + plural(len(p.Groups), " has", " have")
+	groups, nodes := GroupNames(p.Groups), names(p.Nodes)
+	groupsHave := GroupsHave(p.Groups)
 	silence := nodes + plural(len(p.Nodes), " does not answer; start it again", " do not answer; start them again")
 	switch p.Cause {
 	case Unformed:
@@ -156,8 +158,8 @@ func plural(n int, one, many string) string {
 	return many
 }
 
-// groupNames returns "group 1", "groups 1, 2 and meta" or "the meta group".
-func groupNames(groups []uint64) string {
+// GroupNames returns "group 1", "groups 1, 2 and meta" or "the meta group".
+func GroupNames(groups []uint64) string {
 	var all []string
 	for _, id := range groups {
 		if id != meta.Group {
@@ -176,13 +178,18 @@ func groupNames(groups []uint64) string {
 	return "group " + names(all)
 }
 
-// mostNames is the maximum number of names in a sentence.
-const mostNames = 8
+// GroupsHave returns "group 1 has" or "groups 1 and 2 have".
+func GroupsHave(groups []uint64) string {
+	return GroupNames(groups) + plural(len(groups), " has", " have")
+}
+
+// maxNames is the maximum number of names in a sentence.
+const maxNames = 8
 
 // names returns "a, b and c".
 func names(all []string) string {
-	if len(all) > mostNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(all[:mostNames], ", "), len(all)-mostNames)
+	if len(all) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNames], ", "), len(all)-maxNames)
 	}
 	if len(all) < 2 {
 		return strings.Join(all, "")
@@ -193,3 +200,42 @@ func names(all []string) string {
 
 // count returns "1 node" or "3 nodes".
 func count(n int, what string) string { return fmt.Sprint(n, plural(n, " "+what, " "+what+"s")) }
+
+// shortSilence is how long a node may be silent before it matters when it is replaced, in ms.
+const shortSilence = 20_000
+
+// Now returns the sentence of a problem, with what happens next and when. Unlike [Problem.String], it changes while the problem
+// lasts.
+func (h Health) Now(p Problem) string {
+	var all []op.Silence
+	for _, node := range p.Nodes {
+		if s, known := h.silent[node]; known {
+			all = append(all, s)
+		}
+	}
+	if p.Cause != Silent || len(all) < len(p.Nodes) {
+		return p.String()
+	}
+	longest := slices.MaxFunc(all, func(a, b op.Silence) int { return cmp.Compare(a.For, b.For) })
+	if longest.For < shortSilence {
+		return p.String()
+	}
+	next := slices.MinFunc(all, func(a, b op.Silence) int { return cmp.Compare(a.Left, b.Left) })
+	text := names(p.Nodes) + plural(len(all), " has", " have") + " been silent for " + Roughly(longest.For) + ": start " + plural(len(all), "it", "them") + " again"
+	if next.Kept != "" {
+		return text + "; no replacement, because " + next.Kept
+	}
+	return text + ", or " + plural(len(all), "it", next.Node) + " is replaced in " + Roughly(next.Left)
+}
+
+// Roughly returns a time in ms for people, such as "40 s", "4 min" or "3 h".
+func Roughly(ms int64) string {
+	t := time.Duration(ms) * time.Millisecond
+	switch {
+	case t < 2*time.Minute:
+		return fmt.Sprintf("%d s", (t+time.Second-1)/time.Second)
+	case t < 2*time.Hour:
+		return fmt.Sprintf("%d min", t/time.Minute)
+	}
+	return fmt.Sprintf("%d h", t/time.Hour)
+}

@@ -1,11 +1,9 @@
-package shard
+package health
 
 import (
 	"testing"
-	"time"
 
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/placement"
 )
 
 // TestStatusSaysWhatHappensToSilentNodes, and when.
@@ -26,8 +24,8 @@ func TestStatusSaysWhatHappensToSilentNodes(t *testing.T) {
 			"degraded: n3 has been silent for 30 s: start it again; no replacement, because no other node can take its replicas",
 		},
 	} {
-		m, nodes := cast(t)
-		nodes[0].Silent, nodes[2] = test.silent, op.NodeStatus{Node: "n3", State: stateDown}
+		m, nodes := healthyCluster(t)
+		nodes[0].Silent, nodes[2] = test.silent, op.NodeStatus{Node: "n3", State: StateDown}
 		h := Diagnose(m, nodes)
 		if got := h.String(); got != test.want {
 			t.Errorf("got %q, want %q", got, test.want)
@@ -36,29 +34,11 @@ func TestStatusSaysWhatHappensToSilentNodes(t *testing.T) {
 			t.Errorf("the log has %q, want a sentence that stays the same", got)
 		}
 	}
-	m, nodes := cast(t)
+	m, nodes := healthyCluster(t)
 	nodes[0].Silent = []op.Silence{{Node: "n2", For: 4 * minute, Left: 6 * minute}, {Node: "n3", For: 3 * 60 * minute, Left: 7 * minute}}
 	h := Diagnose(m, nodes)
 	want := "n2 and n3 have been silent for 3 h: start them again, or n2 is replaced in 6 min"
 	if got := h.Now(Problem{Cause: Silent, Nodes: []string{"n2", "n3"}}); got != want {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-// TestAPauseOfTheLeaderIsNoSilenceOfOthers: after an hour in which all nodes were stopped, the one that was just being restarted must
-// not lose its replicas.
-func TestAPauseOfTheLeaderIsNoSilenceOfOthers(t *testing.T) {
-	t.Parallel()
-	var m metaReplica
-	cluster, silent := placement.Map{Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}}}, map[string]bool{"n2": true}
-	now := time.Now()
-	for _, step := range []struct{ later, want time.Duration }{
-		{0, 0}, {10 * time.Second, 10 * time.Second}, {time.Hour, 10 * time.Second}, {30 * time.Second, 40 * time.Second},
-	} {
-		now = now.Add(step.later)
-		m.noteSilent(cluster, silent, now)
-		if got := now.Sub(m.silent.known["n2"].since); got != step.want {
-			t.Errorf("%v later n2 has been silent for %v, want %v", step.later, got, step.want)
-		}
 	}
 }

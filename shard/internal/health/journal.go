@@ -1,4 +1,4 @@
-package shard
+package health
 
 import (
 	"context"
@@ -23,7 +23,7 @@ type journal struct {
 // lasting is the time during which a problem was seen.
 type lasting struct {
 	first, last time.Time
-	told        bool
+	logged      bool
 }
 
 func newJournal(log *slog.Logger, self string, detail func(Problem) []any) *journal {
@@ -32,7 +32,7 @@ func newJournal(log *slog.Logger, self string, detail func(Problem) []any) *jour
 
 func (j *journal) note(problems []Problem, now time.Time) {
 	for _, p := range problems {
-		if !j.tells(p) {
+		if !j.logs(p) {
 			continue
 		}
 		s := j.seen[p.String()]
@@ -41,25 +41,25 @@ func (j *journal) note(problems []Problem, now time.Time) {
 			j.seen[p.String()] = s
 		}
 		s.last = now
-		if !s.told && now.Sub(s.first) >= p.Cause.patience() {
-			s.told = true
+		if !s.logged && now.Sub(s.first) >= p.Cause.patience() {
+			s.logged = true
 			j.log.Log(context.Background(), p.Cause.level(), p.String(), j.detail(p)...)
 		}
 	}
 	for _, what := range sortedKeys(j.seen) {
 		if s := j.seen[what]; now.Sub(s.last) >= overAfter {
 			delete(j.seen, what)
-			if s.told {
+			if s.logged {
 				j.log.Info("over: " + what)
 			}
 		}
 	}
 }
 
-// tells reports whether this node logs a problem. If a problem concerns a single node, only that
+// logs reports whether this node logs a problem. If a problem concerns a single node, only that
 // node logs it. Failed writes, quarantines and certificates are logged
 // elsewhere.
-func (j *journal) tells(p Problem) bool {
+func (j *journal) logs(p Problem) bool {
 	switch p.Cause {
 	case DiskFails, Quarantine, BadCertificate:
 		return false

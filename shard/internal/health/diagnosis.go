@@ -1,0 +1,289 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// The states of a cluster.
+const (
+	Healthy     = "healthy"     // nothing needs a person, and any one node may stop
+	Degraded    = "degraded"    // all requests are served, but something needs a person
+	Unavailable = "unavailable" // a group takes no writes
+)
+
+// Health is the state of a cluster, from [Diagnose].
+type Health struct {
+	Problems      []Problem // the worst first
+	nodes, groups int
+	single        bool                  // see unreplicated
+	silent        map[string]op.Silence // by node
+}
+
+// State returns Healthy, Degraded or Unavailable. A hot key is worth knowing, but the cluster is healthy: scripts need not wait for
+// its end.
+func (h Health) State() string {
+	switch {
+	case len(h.Problems) == 0 || h.Problems[0].Cause == HotKey:
+		return Healthy
+	case h.Problems[0].Cause.stopsWrites():
+		return Unavailable
+	}
+	return Degraded
+}
+
+// String returns the state and, in one sentence, the worst problem.
+func (h Health) String() string {
+	if len(h.Problems) > 0 {
+		return h.State() + ": " + h.Now(h.Problems[0])
+	}
+	text := fmt.Sprintf("%s: %s, %s", Healthy, count(h.nodes, "node"), count(h.groups, "group"))
+	if h.single {
+		text += "; one replica per group, so stopping a node causes an outage"
+	}
+	return text
+}
+
+// diagnosis collects the problems of a cluster.
+type diagnosis struct {
+	groups map[uint64][]string // the nodes that vote in each group
+	nodes  map[string]op.NodeStatus
+	most   int64 // bytes that a group may hold
+	found  []Problem
+}
+
+func newDiagnosis(m placement.Map, answers []op.NodeStatus) *diagnosis {
+	d := &diagnosis{groups: map[uint64][]string{meta.Group: m.Voters()}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
+	for _, g := range m.Groups {
+		d.groups[g.ID] = meta.NodesOf(g)
+	}
+	for _, a := range answers {
+		d.nodes[a.Node] = a
+	}
+	return d
+}
+
+// Diagnose finds out what is wrong with a cluster, from the status of its nodes. If a node is
+// missing in answers, it was not asked. Then Diagnose does not judge it, nor the groups in which it
+// votes. If a node was asked and did not answer, it is down.
+func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
+	d := newDiagnosis(m, answers)
+	silent := map[string]op.Silence{}
+	for _, a := range answers {
+		for _, s := range a.Silent {
+			silent[s.Node] = s
+		}
+	}
+	for _, id := range sortedKeys(d.groups) {
+		d.checkGroup(id, d.groups[id])
+	}
+	for _, id := range sortedKeys(d.nodes) {
+		if n, _ := m.Node(id); n.State != placement.Lost {
+			d.checkNode(d.nodes[id])
+		}
+	}
+	hot := map[uint64][]string{} // nodes by group
+	for _, a := range answers {
+		for _, slot := range a.HotSlots {
+			group := m.GroupOf(slot % op.Slots)
+			hot[group] = append(hot[group], a.Node)
+		}
+	}
+	for _, group := range sortedKeys(hot) {
+		d.add(HotKey, group, hot[group]...)
+	}
+	for _, id := range m.Lost() {
+		d.add(DataLost, noGroup, id)
+	}
+	for _, id := range sortedKeys(d.groups) {
+		if d.voters(id) < wantedVoters(m, id) && len(m.Lost()) == 0 { // otherwise DataLost says it
+			d.add(FewCopies, id)
+		}
+	}
+	d.checkClocks(answers)
+	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause.rank(), b.Cause.rank()) })
+	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent}
+}
+
+// checkGroup checks whether a group takes writes, and whether its replicas are up to date.
+func (d *diagnosis) checkGroup(group uint64, voters []string) {
+	var silent, serving, full, behind []string
+	for _, node := range voters {
+		s, asked := d.nodes[node]
+		if !asked {
+			return
+		}
+		r := ReplicaIn(s, group)
+		switch {
+		case s.State == StateDown:
+			silent = append(silent, node)
+			continue
+		case inQuarantine(r.Role):
+			continue
+		case s.State == StateFull:
+			full = append(full, node)
+		}
+		serving = append(serving, node)
+	}
+	leader := d.leader(group)
+	for _, node := range serving {
+		if !follows(ReplicaIn(d.nodes[node], group), leader) {
+			behind = append(behind, node)
+		}
+	}
+	switch {
+	case len(voters) == 0:
+	case len(serving) <= len(voters)/2:
+		d.add(NoMajority, group, silent...)
+	case leader.Role == "":
+		d.add(NoLeader, group, serving...)
+	case len(full) == len(serving):
+		d.add(NoSpace, group, full...)
+	case len(behind) > 0:
+		d.add(Behind, group, behind...)
+	}
+}
+
+// leader returns the status of a group's newest leader. Its role is "" if there is none.
+func (d *diagnosis) leader(group uint64) (leader op.ReplicaStatus) {
+	for _, node := range d.groups[group] {
+		if r := ReplicaIn(d.nodes[node], group); r.Role == RoleLeader && r.Term >= leader.Term {
+			leader = r
+		}
+	}
+	return leader
+}
+
+// follows reports whether a replica is the leader, or hears from it and is close behind.
+func follows(r, leader op.ReplicaStatus) bool {
+	return (r.Role == RoleLeader || r.Role == RoleFollower) && r.Term >= leader.Term && r.Applied+CloseBehind >= leader.Commit
+}
+
+// voters returns how many replicas of a group vote. The cluster map can be ahead of the leader in that.
+func (d *diagnosis) voters(group uint64) int {
+	listed := len(d.groups[group])
+	return min(listed, cmp.Or(d.leader(group).Voters, listed))
+}
+
+// wantedVoters returns how many replicas of a group should vote, at least.
+func wantedVoters(m placement.Map, group uint64) int {
+	switch {
+	case unreplicated(m):
+		return 1
+	case group == meta.Group:
+		return min(m.WantedCopies(), 3)
+	}
+	return m.WantedCopies()
+}
+
+// unreplicated reports whether a cluster is meant to have one replica per group: by --replicas 1, or because it has always had one node.
+func unreplicated(m placement.Map) bool {
+	return m.WantedCopies() == 1 || len(m.Nodes) == 1 && len(m.Deciders) == 0 // other voters would have left a list
+}
+
+// checkNode checks what the status of a single node shows.
+func (d *diagnosis) checkNode(s op.NodeStatus) {
+	if s.BadCertificate {
+		d.add(BadCertificate, noGroup, s.Node)
+	}
+	if s.Clients.Nearly() {
+		d.add(ManyClients, noGroup, s.Node)
+	}
+	if s.ClientMemory.Nearly() {
+		d.add(ClientMemory, noGroup, s.Node)
+	}
+	if s.Memory > 0 && held(s) > s.Memory/10*9 { // placement fills up to placement.Fullest
+		d.add(RecordMemory, noGroup, s.Node)
+	}
+	switch {
+	case s.State == StateDown && s.BadCertificate: // a start would not help
+	case s.State == StateDown && !d.blamed(NoMajority, s.Node):
+		d.add(Silent, noGroup, s.Node)
+	case s.State == StateFull && !d.blamed(NoSpace, s.Node):
+		d.add(DiskFull, noGroup, s.Node)
+	case s.State == StateSlow:
+		d.add(DiskSlow, noGroup, s.Node)
+	case s.State == StateDraining:
+		d.add(Stopping, noGroup, s.Node)
+	}
+	for _, r := range s.Replicas {
+		switch {
+		case inQuarantine(r.Role):
+			d.add(Quarantine, r.Group, s.Node)
+		case r.Reason != "":
+			d.add(DiskFails, noGroup, s.Node)
+		}
+		if r.Role != RoleLeader {
+			continue
+		}
+		if r.Sessions > op.MaxSessions/10*9 {
+			d.add(ManySessions, r.Group)
+		}
+		applying := r.Rules != nil && r.Rules.Applying // unclassified records count as protected
+		if most := cmp.Or(r.Limit, d.most); !applying && most > 0 && r.Protected > most/10*9 {
+			d.add(MuchProtected, r.Group)
+		}
+	}
+}
+
+// held returns the memory that a node has for records.
+func held(s op.NodeStatus) (bytes int64) {
+	for _, r := range s.Replicas {
+		bytes += r.MemoryHeld
+	}
+	return bytes
+}
+
+// blamed reports whether a node is part of a problem of that cause.
+func (d *diagnosis) blamed(c Cause, node string) bool {
+	return slices.ContainsFunc(d.found, func(p Problem) bool { return p.Cause == c && slices.Contains(p.Nodes, node) })
+}
+
+// clockSkew is the smallest difference between clocks that counts as a problem, in ms. From
+// op.MaxTxnSkew on, transactions over several groups fail.
+const clockSkew = 3000
+
+// checkClocks compares the clocks of nodes that were asked within about a second.
+func (d *diagnosis) checkClocks(answers []op.NodeStatus) {
+	timed := slices.DeleteFunc(slices.Clone(answers), func(s op.NodeStatus) bool { return s.Time == 0 })
+	if len(timed) < 2 {
+		return
+	}
+	byTime := func(a, b op.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
+	if slow, fast := slices.MinFunc(timed, byTime), slices.MaxFunc(timed, byTime); fast.Time-slow.Time >= clockSkew {
+		d.add(ClocksDiffer, noGroup, slow.Node, fast.Node)
+	}
+}
+
+// add adds a problem. It joins problems with the same cause if they have the same nodes, or no
+// groups.
+func (d *diagnosis) add(c Cause, group uint64, nodes ...string) {
+	slices.Sort(nodes)
+	for i := range d.found {
+		p := &d.found[i]
+		switch {
+		case p.Cause != c:
+		case group == noGroup:
+			if !slices.Contains(p.Nodes, nodes[0]) {
+				p.Nodes = append(p.Nodes, nodes...)
+			}
+			return
+		case slices.Equal(p.Nodes, nodes):
+			p.Groups = append(p.Groups, group)
+			return
+		}
+	}
+	p := Problem{Cause: c, Nodes: nodes}
+	if group != noGroup {
+		p.Groups = []uint64{group}
+	}
+	d.found = append(d.found, p)
+}
+
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

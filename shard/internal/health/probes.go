@@ -1,0 +1,59 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// AwaitedBy returns the groups that have too few replicas, and none on a new node. Only the nodes that have joined last are new, as many
+// as a group can lack. So a large cluster keeps most of its nodes ready, whenever they start.
+func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint64) {
+	here, _ := m.Node(self)
+	later := 0
+	for _, other := range m.Nodes {
+		if other.Joined > here.Joined {
+			later++
+		}
+	}
+	if here.Joined == 0 || later >= m.WantedCopies()-1 {
+		return nil
+	}
+	possible, held := m.PossibleCopies(), m.Replicas(self)
+	if len(metaVoters) < min(possible, wantedVoters(m, meta.Group)) && !slices.Contains(metaVoters, self) {
+		groups = append(groups, meta.Group)
+	}
+	for _, g := range m.Groups {
+		if m.Copied(g) < possible && !slices.Contains(held, g.ID) {
+			groups = append(groups, g.ID)
+		}
+	}
+	return groups
+}
+
+// GroupsNeeding returns the groups that have no working majority without a node.
+func GroupsNeeding(self string, m placement.Map, answers []op.NodeStatus) (groups []uint64) {
+	if len(m.Nodes) < 3 {
+		return nil
+	}
+	d, held := newDiagnosis(m, answers), append(m.Replicas(self), meta.Group)
+	for _, id := range sortedKeys(d.groups) {
+		voters, leader, working := d.groups[id], d.leader(id), 0
+		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != meta.Group && m.WantedCopies() == 1 {
+			continue
+		}
+		for _, node := range voters {
+			s := d.nodes[node]
+			if r := ReplicaIn(s, id); node != self && (s.State == StateUp || s.State == StateSlow) && follows(r, leader) && r.Reason == "" {
+				working++
+			}
+		}
+		working -= len(voters) - d.voters(id) // those may have no vote yet
+		if leader.Role == "" || working <= max(len(voters), leader.Voters)/2 {
+			groups = append(groups, id)
+		}
+	}
+	return groups
+}
