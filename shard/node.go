@@ -21,6 +21,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/txn"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -65,7 +66,7 @@ type Node struct {
 	fenceChecks tasks.Group  // see checkFence
 	writing     sync.Map     // by name: the context.CancelFunc of each copy that is being written
 	bundles     bundles
-	ended       *tasks.Rounds[op.EndedTxn]
+	coordinator *txn.Coordinator
 	lookups     sync.Pool    // of *raftfsm.Lookups, for reuse
 	news        tasks.Signal // the map has changed
 	outdated    tasks.Signal // somebody may have a newer map
@@ -133,7 +134,7 @@ func New(cfg Config) (*Node, error) {
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	workers := tasks.NewWorkers(n.ctx)
 	n.background.Workers, n.txns.Workers = workers, workers
-	n.ended = tasks.NewRounds(n.endTxns)
+	n.coordinator = txn.New(n.ctx, txn.Config{Self: cfg.ID, Clock: n.cfg.Clock, Map: n.current.Load, Do: n.apply, Work: &n.background})
 	if err := n.loadMap(); err != nil {
 		return nil, err
 	}
@@ -362,7 +363,7 @@ func (n *Node) Close() error {
 	n.mu.Unlock()
 	n.stop()
 	_ = n.host.Close() // waits for what has ended by now
-	n.ended.Close()
+	n.coordinator.Close()
 	for _, r := range remotes {
 		r.rounds.Close()
 	}

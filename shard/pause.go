@@ -14,7 +14,7 @@ import (
 // This file has what the leader of a group does for a backup. save.go has the steps in their order.
 
 // pauseLimit is the longest time for which a backup keeps writes waiting. Reads of locked keys wait for readTimeout, and each step of a
-// transaction for txnWork. It is well below both.
+// transaction for half of op.TxnPatience. It is well below both.
 const pauseLimit = 1500 * time.Millisecond
 
 // pause is a time in which a leader proposes no writes of clients.

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/txn"
 )
 
 // Replicas is what an executor needs from its node: the memory of the replicas here, and reservations at their leaders.
@@ -114,7 +115,7 @@ func (r *Replicas) Stamp(keys [][]byte) uint64 {
 }
 
 // NewReservation returns the id for a reservation.
-func (r *Replicas) NewReservation() uint64 { return numberOf(r.self) }
+func (r *Replicas) NewReservation() uint64 { return txn.NumberOf(r.self) }
 
 // Reserve asks the leader of a group to let others wait at keys, for lease at most. It returns the index that shows all earlier writes of
 // them, or 0 if they were not granted before the deadline of ctx. waited reports whether others wanted them, too.

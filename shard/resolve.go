@@ -2,13 +2,11 @@ package shard
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/internal/txn"
 )
 
 // maxResolved is how many transactions a group's leader resolves at a time.
@@ -64,16 +62,11 @@ func (g *group) resolveOne(ctx context.Context, u raftfsm.Unresolved) {
 	}
 }
 
-// numberOf returns a number for an attempt or a reservation of a node. Its upper half is the hash of the node's id. The rest is random.
-func numberOf(node string) uint64 { return uint64(hashNode(node))<<32 | uint64(rand.Uint32()|1) }
-
-func hashNode(node string) uint32 { return uint32(xxhash.Sum64String(node)) }
-
 // unreachable returns the hashes of the nodes that do not answer this one.
 func (g *group) unreachable() (hashes []uint32) {
 	for _, n := range g.current().Nodes {
 		if n.ID != g.self && !g.peers.Reachable(n.ID) {
-			hashes = append(hashes, hashNode(n.ID))
+			hashes = append(hashes, txn.HashNode(n.ID))
 		}
 	}
 	return hashes

@@ -317,3 +317,21 @@ func (n *Node) leaderOf(ctx context.Context, placed placement.Group) string {
 	}
 	return ""
 }
+
+// maxTxns is how many transactions a node coordinates at once.
+const maxTxns = 1024
+
+// serveTxn coordinates a transaction that has an id. It runs on its own goroutine.
+func (n *Node) serveTxn(m *placement.Map, o op.Txn, reply op.Replier) {
+	if m.Epoch == 0 {
+		reply.Reply(op.Fail(op.Unavailable("%s", n.health.Trouble(meta.Group))))
+		return
+	}
+	if why := n.health.LostGroup(m, o); why != "" {
+		reply.Reply(op.Fail(op.Unavailable("%s", why)))
+		return
+	}
+	if !n.txns.Start(func() { reply.Reply(n.coordinator.Run(m, o)) }) {
+		reply.Reply(op.Fail(op.Unavailable("%d transactions are in progress, the limit, or the node is stopping", maxTxns)))
+	}
+}

@@ -1,7 +1,10 @@
 package shard
 
 import (
+	"context"
+
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
@@ -90,4 +93,9 @@ func (n *Node) newRemoteReads(group uint64) *remoteReads {
 	}
 	r.rounds = tasks.NewRounds(r.round)
 	return r
+}
+
+// apply is the Do of Start, for parts that are made before.
+func (n *Node) apply(ctx context.Context, o op.Op, doubted *bool) op.Result {
+	return n.do(ctx, o, doubted)
 }

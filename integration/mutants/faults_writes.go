@@ -105,17 +105,17 @@ var writeFaults = []fault{
 	},
 	{
 		name: "finishundecided", what: "The participants are told to commit before the home group has decided.",
-		edits: []edit{{`res = c.decide(ctx)`, `c.finish(ctx, true); res = c.decide(ctx)`}},
+		edits: []edit{{`res = t.decide(ctx)`, `t.finish(ctx, true); res = t.decide(ctx)`}},
 		nets:  []net{order},
 	},
 	{
 		name: "lateprepare", what: "A group forgets its part of a transaction, though a request to prepare it can still arrive.",
-		edits: []edit{{`forget := !p.doubted && c.ended != nil`, `forget := c.ended != nil`}},
+		edits: []edit{{`forget := !p.doubted && t.ended != nil`, `forget := t.ended != nil`}},
 		nets:  []net{{"TestSimLateRequestsLockNothing"}},
 	},
 	{
 		name: "lockedisfinal", what: "A transaction over several groups fails if it meets another one.",
-		edits: []edit{{`if !res.Err.Is(op.ErrLocked) || c.home.doubted {`, `if true {`}},
+		edits: []edit{{`if !res.Err.Is(op.ErrLocked) || t.home.doubted {`, `if true {`}},
 		nets:  []net{{"TestTransactionsOverGroupsWaitForEachOther"}},
 	},
 	{

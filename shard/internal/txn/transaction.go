@@ -1,4 +1,4 @@
-package shard
+package txn
 
 import (
 	"context"
@@ -11,16 +11,12 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/consensus"
 )
 
-// Transactions over several groups, in two phases. See docs/decisions/0011-cross-group-transactions.md.
-
 const (
-	// maxTxns is how many transactions a node coordinates at once.
-	maxTxns = 1024
-	// txnWork is how long a coordinator tries to prepare. The rest of its time is for the decision.
-	txnWork = op.TxnPatience / 2 * time.Millisecond
+	// stepTimeout is how long a coordinator tries to prepare. The rest of its time is for the decision.
+	stepTimeout = op.TxnPatience / 2 * time.Millisecond
 	// prepareDelay is how long the other groups may still answer after one has refused its part. A
 	// request to prepare that arrives after the one to abort would lock its keys for seconds.
 	prepareDelay = 100 * time.Millisecond
@@ -29,25 +25,9 @@ const (
 // lockedPauses are the pauses before another attempt if a key was locked. A transaction locks its keys for some milliseconds.
 var lockedPauses = backoff.Backoff{Min: 2 * time.Millisecond, Max: 32 * time.Millisecond}
 
-// serveTxn coordinates a transaction that has an id. It runs on its own goroutine.
-func (n *Node) serveTxn(m *placement.Map, o op.Txn, reply op.Replier) {
-	if m.Epoch == 0 {
-		reply.Reply(op.Fail(op.Unavailable("%s", n.health.Trouble(meta.Group))))
-		return
-	}
-	if why := n.health.LostGroup(m, o); why != "" {
-		reply.Reply(op.Fail(op.Unavailable("%s", why)))
-		return
-	}
-	if !n.txns.Start(func() { reply.Reply(n.newCoordinator(m, o).run(n.ctx)) }) {
-		reply.Reply(op.Fail(op.Unavailable("%d transactions are in progress, the limit, or the node is stopping", maxTxns)))
-	}
-}
-
-// coordinator runs a transaction. If a key is locked, it makes another attempt. Before it asks the home group to commit, it may drop an
-// attempt by itself. After that, only the answer of the home group counts. If the coordinator dies, the groups' leaders finish the attempt,
-// see resolve.
-type coordinator struct {
+// transaction is the state of one Run. If a key is locked, it makes another attempt. Before it asks the home group to commit, it may drop an
+// attempt by itself. After that, only the answer of the home group counts. If the coordinator dies, the groups' leaders finish the attempt.
+type transaction struct {
 	ask     Do                    // the groups
 	current func() *placement.Map // the newest map. The parts were made by an older one, perhaps
 	work    *tasks.Group          // work that continues after the answer
@@ -83,103 +63,76 @@ type txnPart struct {
 	doubted bool // a request of this attempt to prepare, or to commit, may still arrive
 }
 
-func (n *Node) newCoordinator(m *placement.Map, o op.Txn) *coordinator {
-	c := &coordinator{
-		ask: n.do, current: n.current.Load, work: &n.background, ops: len(o.Then),
-		attempt: op.Attempt{ID: o.ID, Number: numberOf(n.cfg.ID), Home: o.Home(), Deadline: n.cfg.Clock() + op.TxnPatience},
-	}
-	if id := op.ReservationOf(o.Compares); id != 0 {
-		c.attempt.Number, c.reserved = id, true
-	}
-	if c.self = n.cfg.ID; m.FeatureLevel >= op.LargeTransactions {
-		c.attempt.Deadline += o.ExtraTime()
-		c.extra = time.Duration(o.ExtraTime()) * time.Millisecond
-	}
-	if m.FeatureLevel >= op.EndedTxns {
-		c.ended = n.ended.Add
-	}
-	c.home = &txnPart{group: m.GroupOf(c.attempt.Home), slot: c.attempt.Home}
-	for i, compare := range o.Compares {
-		p := c.part(m, o.Slot(i))
-		p.compares = append(p.compares, compare)
-	}
-	for i, part := range o.Then {
-		p := c.part(m, o.Slot(len(o.Compares)+i))
-		p.ops, p.places = append(p.ops, part), append(p.places, i)
-	}
-	return c
-}
-
 // part returns the transaction's part in the group of slot.
-func (c *coordinator) part(m *placement.Map, slot uint16) *txnPart {
+func (t *transaction) part(m *placement.Map, slot uint16) *txnPart {
 	group := m.GroupOf(slot)
-	if group == c.home.group {
-		return c.home
+	if group == t.home.group {
+		return t.home
 	}
-	for _, p := range c.others {
+	for _, p := range t.others {
 		if p.group == group {
 			return p
 		}
 	}
 	p := &txnPart{group: group, slot: slot}
-	c.others = append(c.others, p)
+	t.others = append(t.others, p)
 	return p
 }
 
 // run returns the outcome. While other transactions have locked its keys, it tries again.
-func (c *coordinator) run(ctx context.Context) op.Result {
-	trying, giveUp := context.WithTimeout(ctx, txnWork+c.extra)
-	defer giveUp()
+func (t *transaction) run(ctx context.Context) op.Result {
+	trying, cancel := context.WithTimeout(ctx, stepTimeout+t.extra)
+	defer cancel()
 	for try := 0; ; try++ {
-		res := c.try(ctx, trying)
-		if !res.Err.Is(op.ErrLocked) || c.home.doubted {
+		res := t.try(ctx, trying)
+		if !res.Err.Is(op.ErrLocked) || t.home.doubted {
 			return res
 		}
-		if c.reserved || lockedPauses.Pause(trying, try) != nil {
-			c.drop(ctx)
+		if t.reserved || lockedPauses.Pause(trying, try) != nil {
+			t.drop(ctx)
 			return res
 		}
-		c.attempt.Number, c.indexes = numberOf(c.self), nil
+		t.attempt.Number, t.indexes = NumberOf(t.self), nil
 	}
 }
 
 // try makes one attempt. It has three steps. In each, it asks all groups at the same time, and each group writes an entry to its log.
-func (c *coordinator) try(ctx, trying context.Context) op.Result {
-	res, ok := c.prepare(trying)
+func (t *transaction) try(ctx, trying context.Context) op.Result {
+	res, ok := t.prepare(trying)
 	if ok {
-		res = c.decide(ctx)
+		res = t.decide(ctx)
 	}
 	switch {
 	case res.Err.Is(op.ErrUnknownOutcome):
 		return res // the groups' leaders will finish
 	case res.Err != nil || res.Unmet:
-		c.finish(ctx, false)
-		if !res.Err.Is(op.ErrLocked) && !c.home.doubted {
-			c.drop(ctx)
+		t.finish(ctx, false)
+		if !res.Err.Is(op.ErrLocked) && !t.home.doubted {
+			t.drop(ctx)
 		}
 		return res
 	}
-	c.home.results = res.Results
-	if c.finish(ctx, true) {
-		c.end(ctx)
+	t.home.results = res.Results
+	if t.finish(ctx, true) {
+		t.end(ctx)
 	}
-	return c.answer()
+	return t.answer()
 }
 
 // prepare locks the parts of the other groups. If one of them refuses, ok is false and refusal is
 // the reason.
-func (c *coordinator) prepare(ctx context.Context) (refusal op.Result, ok bool) {
-	ctx, giveUp := context.WithCancel(ctx)
-	defer giveUp()
+func (t *transaction) prepare(ctx context.Context) (refusal op.Result, ok bool) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var first sync.Once
 	var late *time.Timer
-	c.eachOther(func(p *txnPart) {
+	t.eachOther(func(p *txnPart) {
 		p.doubted = false
-		res := c.do(ctx, txnWork, p, op.Prepare{Attempt: c.attempt, Compares: p.compares, Ops: p.ops})
+		res := t.do(ctx, stepTimeout, p, op.Prepare{Attempt: t.attempt, Compares: p.compares, Ops: p.ops})
 		failed := res.Err != nil || res.Unmet
 		p.results, p.refused = res.Results, failed && !p.doubted
 		if failed {
-			first.Do(func() { refusal, late = res, time.AfterFunc(prepareDelay, giveUp) })
+			first.Do(func() { refusal, late = res, time.AfterFunc(prepareDelay, cancel) })
 		}
 	})
 	if late == nil {
@@ -195,10 +148,10 @@ func (c *coordinator) prepare(ctx context.Context) (refusal op.Result, ok bool) 
 
 // eachOther calls ask for the parts of all other groups at the same time, and waits. The last call runs on this goroutine, whose stack has
 // already grown.
-func (c *coordinator) eachOther(ask func(*txnPart)) {
+func (t *transaction) eachOther(ask func(*txnPart)) {
 	var asking sync.WaitGroup
-	for i, p := range c.others {
-		if i < len(c.others)-1 {
+	for i, p := range t.others {
+		if i < len(t.others)-1 {
 			asking.Go(func() { ask(p) })
 		} else {
 			ask(p)
@@ -209,20 +162,20 @@ func (c *coordinator) eachOther(ask func(*txnPart)) {
 
 // decide asks the home group to apply its part and commit. If that fails, and a request may still arrive, decide asks the group to abort.
 // The answer to that is final.
-func (c *coordinator) decide(ctx context.Context) op.Result {
-	commit := op.Decide{Attempt: c.attempt, Commit: true, Compares: c.home.compares, Ops: c.home.ops}
-	for _, p := range c.others {
+func (t *transaction) decide(ctx context.Context) op.Result {
+	commit := op.Decide{Attempt: t.attempt, Commit: true, Compares: t.home.compares, Ops: t.home.ops}
+	for _, p := range t.others {
 		commit.Participants = append(commit.Participants, p.slot)
 		commit.Payload += int64((&op.Result{Results: p.results}).Payload())
 	}
-	refusal := c.do(ctx, txnWork, c.home, commit)
+	refusal := t.do(ctx, stepTimeout, t.home, commit)
 	refused := refusal.Err != nil || refusal.Unmet
-	if refused && !c.home.doubted {
+	if refused && !t.home.doubted {
 		return refusal
 	}
 	res := refusal
 	if refused {
-		if res = c.do(ctx, writeTimeout, c.home, op.Decide{Attempt: c.attempt}); res.Err != nil {
+		if res = t.do(ctx, consensus.WriteTimeout, t.home, op.Decide{Attempt: t.attempt}); res.Err != nil {
 			return op.Fail(op.UnknownOutcome("the home group does not answer whether the transaction was committed: %v", res.Err))
 		}
 	}
@@ -238,57 +191,57 @@ func (c *coordinator) decide(ctx context.Context) op.Result {
 }
 
 // drop tells the home group that the transaction was aborted before it was asked to commit. A client that has lost the answer asks there.
-func (c *coordinator) drop(ctx context.Context) {
-	if c.ended == nil || !c.ended(op.EndedTxn{ID: c.attempt.ID, Home: c.attempt.Home, Outcome: op.Aborted}) {
-		c.do(ctx, callTimeout, c.home, op.Decide{Attempt: c.attempt})
+func (t *transaction) drop(ctx context.Context) {
+	if t.ended == nil || !t.ended(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Aborted}) {
+		t.do(ctx, consensus.CallTimeout, t.home, op.Decide{Attempt: t.attempt})
 	}
 }
 
 // end tells the home group that all groups have finished. That is not urgent.
-func (c *coordinator) end(ctx context.Context) {
-	if c.ended != nil && c.ended(op.EndedTxn{ID: c.attempt.ID, Home: c.attempt.Home, Outcome: op.Committed}) {
+func (t *transaction) end(ctx context.Context) {
+	if t.ended != nil && t.ended(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Committed}) {
 		return
 	}
-	c.sendLater(ctx, op.Forget{Attempt: c.attempt})
+	t.sendLater(ctx, op.Forget{Attempt: t.attempt})
 }
 
 // sendLater sends o in the background. If that fails, the groups' leaders do its work after the deadline.
-func (c *coordinator) sendLater(ctx context.Context, o op.Op) {
-	c.work.Start(func() {
-		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+func (t *transaction) sendLater(ctx context.Context, o op.Op) {
+	t.work.Start(func() {
+		ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 		defer cancel()
-		c.ask(ctx, o, nil)
+		t.ask(ctx, o, nil)
 	})
 }
 
 // finish tells the other groups the decision, and reports whether all have answered. It keeps trying the others in the background: an
 // election can take longer than it waits, and their keys would stay locked until the deadline.
-func (c *coordinator) finish(ctx context.Context, commit bool) bool {
+func (t *transaction) finish(ctx context.Context, commit bool) bool {
 	var missed atomic.Bool
-	c.eachOther(func(p *txnPart) {
+	t.eachOther(func(p *txnPart) {
 		if p.refused {
 			return
 		}
-		forget := !p.doubted && c.ended != nil
-		res := c.do(ctx, callTimeout, p, op.Finish{Attempt: c.attempt, OnSlot: p.slot, Commit: commit, Forget: forget})
+		forget := !p.doubted && t.ended != nil
+		res := t.do(ctx, consensus.CallTimeout, p, op.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit, Forget: forget})
 		if p.versions = res.Items; res.Err != nil {
 			missed.Store(true)
-			c.sendLater(ctx, op.Finish{Attempt: c.attempt, OnSlot: p.slot, Commit: commit})
+			t.sendLater(ctx, op.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit})
 		}
 	})
 	return !missed.Load()
 }
 
-// do sends o to the group of the part, and waits for up to patience.
-func (c *coordinator) do(ctx context.Context, patience time.Duration, p *txnPart, o op.Op) op.Result {
-	ctx, cancel := context.WithTimeout(ctx, patience+c.extra)
+// do sends o to the group of the part, and waits for up to timeout.
+func (t *transaction) do(ctx context.Context, timeout time.Duration, p *txnPart, o op.Op) op.Result {
+	ctx, cancel := context.WithTimeout(ctx, timeout+t.extra)
 	defer cancel()
-	res := c.ask(ctx, o, &p.doubted)
-	group := c.current().GroupAt(p.slot, res.Index)
+	res := t.ask(ctx, o, &p.doubted)
+	group := t.current().GroupAt(p.slot, res.Index)
 	if _, before := o.(op.Prepare); res.Err == nil && !before {
-		c.mu.Lock()
-		c.indexes = append(c.indexes, op.GroupIndex{Group: group, Index: res.Index})
-		c.mu.Unlock()
+		t.mu.Lock()
+		t.indexes = append(t.indexes, op.GroupIndex{Group: group, Index: res.Index})
+		t.mu.Unlock()
 	}
 	if group != p.group { // after a split, the client would take the index for one of the old group
 		res.Index = 0
@@ -298,11 +251,11 @@ func (c *coordinator) do(ctx context.Context, patience time.Duration, p *txnPart
 
 // answer joins the results of all parts. If the results of the home group are lost, there are none:
 // the home group does not store them. A quiet transaction has none either.
-func (c *coordinator) answer() op.Result {
+func (t *transaction) answer() op.Result {
 	var results []op.Result
-	parts := append(c.others, c.home)
+	parts := append(t.others, t.home)
 	if !slices.ContainsFunc(parts, func(p *txnPart) bool { return len(p.results) != len(p.ops) }) {
-		results = make([]op.Result, c.ops)
+		results = make([]op.Result, t.ops)
 		for _, p := range parts {
 			versions := make(map[string]uint64, len(p.versions))
 			for _, it := range p.versions {
@@ -313,9 +266,9 @@ func (c *coordinator) answer() op.Result {
 			}
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return op.Result{Results: results, Detail: op.EncodeDetail(c.indexes)}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return op.Result{Results: results, Detail: op.EncodeDetail(t.indexes)}
 }
 
 // versioned returns the result of a prepared operation, with the version that its key got at the

@@ -1,0 +1,103 @@
+package txn
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// Do applies an operation in its group. It sets doubted, if that is not nil, once a request got no answer and may still be applied.
+type Do func(ctx context.Context, o op.Op, doubted *bool) op.Result
+
+// Config is what a [Coordinator] needs from its node.
+type Config struct {
+	Self  string
+	Clock func() int64          // ms since the Unix epoch
+	Map   func() *placement.Map // the newest one
+	Do    Do
+	Work  *tasks.Group // for work that continues after the reply
+}
+
+// Coordinator runs the transactions that one node receives. Any goroutine may use it.
+type Coordinator struct {
+	cfg   Config
+	ctx   context.Context
+	ended *tasks.Rounds[op.EndedTxn]
+}
+
+// New returns a coordinator. Its transactions stop when ctx ends.
+func New(ctx context.Context, cfg Config) *Coordinator {
+	c := &Coordinator{cfg: cfg, ctx: ctx}
+	c.ended = tasks.NewRounds(c.endTxns)
+	return c
+}
+
+// Run divides a transaction among the groups of m, and returns its outcome.
+func (c *Coordinator) Run(m *placement.Map, o op.Txn) op.Result { return c.begin(m, o).run(c.ctx) }
+
+// Close stops reporting ended transactions. It may be called again.
+func (c *Coordinator) Close() { c.ended.Close() }
+
+func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
+	t := &transaction{
+		ask: c.cfg.Do, current: c.cfg.Map, work: c.cfg.Work, ops: len(o.Then),
+		attempt: op.Attempt{ID: o.ID, Number: NumberOf(c.cfg.Self), Home: o.Home(), Deadline: c.cfg.Clock() + op.TxnPatience},
+	}
+	if id := op.ReservationOf(o.Compares); id != 0 {
+		t.attempt.Number, t.reserved = id, true
+	}
+	if t.self = c.cfg.Self; m.FeatureLevel >= op.LargeTransactions {
+		t.attempt.Deadline += o.ExtraTime()
+		t.extra = time.Duration(o.ExtraTime()) * time.Millisecond
+	}
+	if m.FeatureLevel >= op.EndedTxns {
+		t.ended = c.ended.Add
+	}
+	t.home = &txnPart{group: m.GroupOf(t.attempt.Home), slot: t.attempt.Home}
+	for i, compare := range o.Compares {
+		p := t.part(m, o.Slot(i))
+		p.compares = append(p.compares, compare)
+	}
+	for i, part := range o.Then {
+		p := t.part(m, o.Slot(len(o.Compares)+i))
+		p.ops, p.places = append(p.ops, part), append(p.places, i)
+	}
+	return t
+}
+
+// endPause is how long the transactions that have ended gather. So one operation tells a home group of many of them.
+const endPause = 20 * time.Millisecond
+
+// endTxns tells the home groups of transactions that these have ended in all groups. If a group does not get to know it, its leader finds
+// out after the deadline.
+func (c *Coordinator) endTxns(ctx context.Context, ended []op.EndedTxn) {
+	byGroup := map[uint64][]op.EndedTxn{}
+	for _, t := range ended {
+		group := c.cfg.Map().GroupOf(t.Home)
+		byGroup[group] = append(byGroup[group], t)
+	}
+	for _, ended := range byGroup { // apart, since a group can be slow
+		c.cfg.Work.Start(func() {
+			ctx, cancel := context.WithTimeout(c.ctx, consensus.WriteTimeout)
+			defer cancel()
+			for part := range slices.Chunk(ended, op.MaxEndedTxns) {
+				c.cfg.Do(ctx, op.EndTxns{Txns: part}, nil)
+			}
+		})
+	}
+	tasks.Pause(ctx, endPause)
+}
+
+// NumberOf returns a number for an attempt or a reservation of a node. Its upper half is the hash of the node's id. The rest is random.
+func NumberOf(node string) uint64 { return uint64(HashNode(node))<<32 | uint64(rand.Uint32()|1) }
+
+// HashNode returns the upper half of the numbers of a node.
+func HashNode(node string) uint32 { return uint32(xxhash.Sum64String(node)) }

@@ -1,0 +1,102 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"go.uber.org/goleak"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// exchange is a request that the groups expect, and their reply.
+type exchange struct {
+	request string
+	reply   op.Result
+}
+
+func describe(o op.Op) string {
+	outcome := map[bool]string{true: "commit", false: "abort"}
+	switch o := o.(type) {
+	case op.Decide:
+		return outcome[o.Commit]
+	case op.Finish:
+		if o.Forget {
+			return "finish and forget " + outcome[o.Commit]
+		}
+		return "finish " + outcome[o.Commit]
+	case op.EndTxns:
+		return "end " + outcome[o.Txns[0].Outcome == op.Committed]
+	}
+	return o.Code().String()
+}
+
+// overTwoGroups returns a map, and a transaction with a key in each of its groups.
+func overTwoGroups(t *testing.T) (*placement.Map, op.Txn) {
+	t.Helper()
+	m, err := placement.New("c", []placement.Node{{ID: "n1"}}, 2, 1, placement.Settings{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.FeatureLevel = op.NewestFeatures
+	a, b := []byte("a"), []byte("b")
+	for m.GroupOf(op.SlotOf(a)) == m.GroupOf(op.SlotOf(b)) {
+		b[0]++
+	}
+	return &m, op.Txn{ID: make([]byte, op.TxnIDSize), Then: []op.Op{op.Delete{Key: a}, op.Delete{Key: b}}}
+}
+
+func TestStepsOfATransaction(t *testing.T) {
+	ok, committed := op.Result{}, op.Result{Number: int64(op.Committed)}
+	lost, locked := op.Fail(op.UnknownOutcome("no answer")), op.Fail(&op.Error{Kind: op.KindLocked})
+	for name, tc := range map[string]struct {
+		steps []exchange
+		want  op.Result
+	}{
+		"all groups agree":                {[]exchange{{"prepare", ok}, {"commit", committed}, {"finish and forget commit", ok}, {"end commit", ok}}, ok},
+		"a participant's condition fails": {[]exchange{{"prepare", op.Result{Unmet: true}}, {"end abort", ok}}, op.Result{Unmet: true}},
+		"the home group's condition fails": {
+			[]exchange{{"prepare", ok}, {"commit", op.Result{Unmet: true}}, {"finish and forget abort", ok}, {"end abort", ok}}, op.Result{Unmet: true},
+		},
+		"a key is locked at first": {
+			[]exchange{{"prepare", locked}, {"prepare", ok}, {"commit", committed}, {"finish and forget commit", ok}, {"end commit", ok}}, ok,
+		},
+		"a prepare may still arrive": {[]exchange{{"prepare", lost}, {"finish abort", ok}, {"end abort", ok}}, op.Fail(op.Unavailable("aborted"))},
+		"the reply to the commit is lost": {
+			[]exchange{{"prepare", ok}, {"commit", lost}, {"abort", committed}, {"finish and forget commit", ok}, {"end commit", ok}}, ok,
+		},
+		"the home group is silent": {[]exchange{{"prepare", ok}, {"commit", lost}, {"abort", lost}}, lost},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			m, o := overTwoGroups(t)
+			left := tc.steps
+			do := func(_ context.Context, o op.Op, doubted *bool) op.Result {
+				if len(left) == 0 || left[0].request != describe(o) {
+					t.Errorf("%s: step %d is %q", name, len(tc.steps)-len(left)+1, describe(o))
+					return lost
+				}
+				reply := left[0].reply
+				if left = left[1:]; reply.Err == lost.Err {
+					*doubted = true
+				}
+				return reply
+			}
+			c := New(t.Context(), Config{Self: "n1", Clock: func() int64 { return 1 }, Map: func() *placement.Map { return m }, Do: do, Work: new(tasks.Group)})
+			defer c.Close()
+			got := c.Run(m, o)
+			synctest.Wait()
+			if got.Unmet != tc.want.Unmet || kindOf(got) != kindOf(tc.want) || len(left) > 0 {
+				t.Errorf("%s: got %+v with %d steps left, want %+v", name, got, len(left), tc.want)
+			}
+		})
+	}
+}
+
+func kindOf(res op.Result) op.Kind { return cmp.Or(res.Err, new(op.Error)).Kind }

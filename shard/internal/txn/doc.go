@@ -1,0 +1,11 @@
+// Package txn coordinates transactions over several groups, by two-phase commit. The participants prepare their parts, the home group
+// decides, and the participants finish.
+//
+// Invariants:
+//   - The home group is asked to commit only after all participants have prepared.
+//   - From then on, only the home group's answer counts. Without it, the outcome is unknown and no participant is finished.
+//   - A participant may forget an attempt only if no request to prepare it can still arrive.
+//   - The coordinator stores nothing. If it dies, the groups' leaders finish its attempts.
+//
+// See docs/decisions/0011-cross-group-transactions.md.
+package txn
