@@ -37,16 +37,16 @@ func TestArrivalsWakeThoseWhoMayGain(t *testing.T) {
 			entry.AddMarked(op.AppendCommand(nil, op.Command{Op: o}), op.AppendMarks(nil, o))
 		}
 		b := entry.Build(1, nil)
-		n := new(Node)
+		var a arrivals
 		woken := make(chan struct{}, len(tc.ops))
-		cancel := n.Expect([]byte("q"), func() { woken <- struct{}{} })
-		n.arrivals.received(b)
+		cancel := a.expect([]byte("q"), func() { woken <- struct{}{} })
+		a.received(b)
 		for range tc.wakes {
 			<-woken
 		}
 		cancel()
-		n.arrivals.received(b)
-		if len(n.arrivals.byMark) > 0 || n.arrivals.number.Load() != 0 {
+		a.received(b)
+		if len(a.byMark) > 0 || a.number.Load() != 0 {
 			t.Errorf("%s: somebody is still expecting", name)
 		}
 		if len(woken) > 0 {

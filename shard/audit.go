@@ -99,8 +99,8 @@ func (g *group) reportDifference(index, mine uint64, others []ballot) {
 }
 
 // digestAt answers the question of another replica.
-func (n *Node) digestAt(q digestQuestion) digestAnswer {
-	g := n.group(q.Group)
+func (rs *replicaSet) digestAt(q digestQuestion) digestAnswer {
+	g := rs.group(q.Group)
 	if g == nil {
 		return digestAnswer{}
 	}
@@ -109,40 +109,40 @@ func (n *Node) digestAt(q digestQuestion) digestAnswer {
 }
 
 // quarantined reports whether this node's replica of a group is out of service, and why.
-func (n *Node) quarantined(group uint64) (reason string, out bool) {
-	n.mu.RLock()
-	reason, out = n.outOfService[group]
-	n.mu.RUnlock()
+func (rs *replicaSet) quarantined(group uint64) (reason string, out bool) {
+	rs.mu.RLock()
+	reason, out = rs.outOfService[group]
+	rs.mu.RUnlock()
 	if out {
 		return reason, true
 	}
-	return n.cfg.Store.Quarantined(group)
+	return rs.store.Quarantined(group)
 }
 
 // logQuarantined logs, once, that a replica was already in quarantine before the start.
-func (n *Node) logQuarantined(group uint64, reason string) {
-	n.mu.Lock()
-	_, known := n.outOfService[group]
-	n.outOfService[group] = reason
-	n.mu.Unlock()
+func (rs *replicaSet) logQuarantined(group uint64, reason string) {
+	rs.mu.Lock()
+	_, known := rs.outOfService[group]
+	rs.outOfService[group] = reason
+	rs.mu.Unlock()
 	if !known {
-		n.log.Error("replica stays in quarantine: this node does not serve the group; keep the other nodes running",
+		rs.log.Error("replica stays in quarantine: this node does not serve the group; keep the other nodes running",
 			"group", group, "reason", reason)
 	}
 }
 
 // quarantine takes this node's replica of a group out of service for good. The data directory
 // remembers it after a restart.
-func (n *Node) quarantine(group uint64, reason string) {
-	n.log.Error("replica goes into quarantine: this node no longer serves the group; keep the other nodes running",
+func (rs *replicaSet) quarantine(group uint64, reason string) {
+	rs.log.Error("replica goes into quarantine: this node no longer serves the group; keep the other nodes running",
 		"group", group, "reason", reason)
-	n.mu.Lock()
-	n.outOfService[group] = reason
-	n.mu.Unlock()
-	if err := n.cfg.Store.Quarantine(group, reason); err != nil {
-		n.log.Error("the quarantine cannot be saved, and would end with this process; check the disk", "group", group, "err", err)
+	rs.mu.Lock()
+	rs.outOfService[group] = reason
+	rs.mu.Unlock()
+	if err := rs.store.Quarantine(group, reason); err != nil {
+		rs.log.Error("the quarantine cannot be saved, and would end with this process; check the disk", "group", group, "err", err)
 	}
-	g := n.removeGroup(group)
+	g := rs.remove(group)
 	if g == nil {
 		return
 	}
@@ -150,10 +150,10 @@ func (n *Node) quarantine(group uint64, reason string) {
 		ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 		defer cancel()
 		if _, err := g.handOverToBest(ctx, false); err != nil {
-			n.log.Info("the leadership of a group cannot be handed over", "group", group, "err", err)
+			rs.log.Info("the leadership of a group cannot be handed over", "group", group, "err", err)
 		}
 	}
 	if err := g.close(); err != nil {
-		n.log.Info("a replica in quarantine cannot be closed", "group", group, "err", err)
+		rs.log.Info("a replica in quarantine cannot be closed", "group", group, "err", err)
 	}
 }

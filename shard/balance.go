@@ -118,22 +118,22 @@ func (g *group) unstick() {
 }
 
 // transferHere hands over a group's leadership, if this node leads the group.
-func (n *Node) transferHere(ctx context.Context, o op.Transfer) meta.Result {
-	g := n.group(o.Group)
+func (a *admin) transferHere(ctx context.Context, o op.Transfer) meta.Result {
+	g := a.group(o.Group)
 	if g == nil || !g.replica.Leads() {
 		return meta.Failed(op.Unavailable("this node does not lead group %d", o.Group))
 	}
-	if n.meta.Load().replica.Leader() == "" { // the meta group must store the preferred leader
-		return meta.Failed(op.Unavailable("%s", n.health.Trouble(meta.Group)))
+	if a.meta().replica.Leader() == "" { // the meta group must store the preferred leader
+		return meta.Failed(op.Unavailable("%s", a.health.Trouble(meta.Group)))
 	}
-	to, err := g.transfer(ctx, n.master.target(o))
+	to, err := g.transfer(ctx, a.master.target(o))
 	if err != nil {
 		return meta.Failed(op.Unavailable("group %d was not handed over: %v", o.Group, err))
 	}
-	p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Prefer: &meta.Preference{Group: o.Group, Node: to}})
+	p := a.changeMap(ctx, meta.Command{Prefer: &meta.Preference{Group: o.Group, Node: to}})
 	if p.Kind != 0 {
 		p = meta.Failed(op.UnknownOutcome("%s leads group %d now, but this may not last: %s", to, o.Group, p.Text))
-	} else if err := n.master.yield(ctx, to); err != nil {
+	} else if err := a.master.yield(ctx, to); err != nil {
 		p = meta.Failed(op.UnknownOutcome("%s leads group %d now, but it returns to the master, which has not changed: %v", to, o.Group, err))
 	}
 	p.Leader = to

@@ -38,11 +38,11 @@ func (b breaking) Reply(res op.Result) {
 const noteTime = time.Second
 
 // noteBroken adds a broken lock to the events of the cluster.
-func (n *Node) noteBroken(ctx context.Context, b meta.BrokenLock) error {
-	if n.Map().FeatureLevel < op.BrokenLocks {
+func (m *metaReplica) noteBroken(ctx context.Context, b meta.BrokenLock) error {
+	if m.current().FeatureLevel < op.BrokenLocks {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, noteTime)
 	defer cancel()
-	return asError(n.meta.Load().changeRepeatedly(ctx, meta.Command{Broken: &b}).Err())
+	return asError(m.changeRepeatedly(ctx, meta.Command{Broken: &b}).Err())
 }

@@ -44,16 +44,21 @@ type bundles struct {
 // Bundle is Forward for a write that may be repeated. It does not block, and it waits for the answer only for silentTime. If it returns
 // false, nothing was sent, and reply is not called.
 func (n *Node) Bundle(node string, group uint64, req op.Request, reply op.Replier) bool {
-	if len(req.Raw) > bundleBytes || n.current.Load().FeatureLevel < op.Bundles {
+	return n.forwarder.addToBatch(node, group, req, reply)
+}
+
+// addToBatch is [Node.Bundle].
+func (f *forwarder) addToBatch(node string, group uint64, req op.Request, reply op.Replier) bool {
+	if len(req.Raw) > bundleBytes || f.current().FeatureLevel < op.Bundles {
 		return false
 	}
-	to, all := destination{node, group}, &n.bundles
+	to, all := destination{node, group}, &f.batches
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	b := all.open[to]
 	if b == nil || b.full() {
 		next := &bundle{call: []byte{byte(callBundle)}}
-		if !n.background.Start(func() { n.sendBundle(to, next) }) {
+		if !f.background.Start(func() { f.sendBatch(to, next) }) {
 			return false
 		}
 		b, all.open[to] = next, next
@@ -72,11 +77,11 @@ func (all *bundles) seal(to destination, b *bundle) {
 	}
 }
 
-// sendBundle sends a bundle, and answers each of its writes.
-func (n *Node) sendBundle(to destination, b *bundle) {
+// sendBatch sends a bundle, and answers each of its writes.
+func (f *forwarder) sendBatch(to destination, b *bundle) {
 	runtime.Gosched() // connections that are being read can add their writes
-	n.bundles.seal(to, b)
-	answers, failed := n.exchangeBundle(to.node, b)
+	f.batches.seal(to, b)
+	answers, failed := f.exchangeBatch(to.node, b)
 	for i, reply := range b.replies {
 		if failed != nil {
 			reply.Reply(op.Fail(failed))
@@ -86,11 +91,11 @@ func (n *Node) sendBundle(to destination, b *bundle) {
 	}
 }
 
-// exchangeBundle returns the encoded result of each write, or the error of all.
-func (n *Node) exchangeBundle(node string, b *bundle) ([][]byte, *op.Error) {
-	ctx, cancel := context.WithTimeout(n.ctx, silentTime)
+// exchangeBatch returns the encoded result of each write, or the error of all.
+func (f *forwarder) exchangeBatch(node string, b *bundle) ([][]byte, *op.Error) {
+	ctx, cancel := context.WithTimeout(f.ctx, silentTime)
 	defer cancel()
-	answer, err := n.peers.Call(ctx, node, b.call)
+	answer, err := f.peers.Call(ctx, node, b.call)
 	if err != nil {
 		failed := noAnswer(op.KindUnknown, node, err)
 		failed.Cause = ctx.Err()
@@ -103,8 +108,8 @@ func (n *Node) exchangeBundle(node string, b *bundle) ([][]byte, *op.Error) {
 	return answers, nil
 }
 
-// serveBundle serves the writes of a bundle, and returns their results in the same order.
-func (n *Node) serveBundle(ctx context.Context, body []byte) ([]byte, error) {
+// serveBatch serves the writes of a bundle, and returns their results in the same order.
+func (f *forwarder) serveBatch(ctx context.Context, body []byte) ([]byte, error) {
 	if len(body) > 3*bundleBytes { // a bundle that is nearly full, a large write, and its header
 		return nil, fmt.Errorf("the bundle has %d bytes; the limit is %d", len(body), 3*bundleBytes)
 	}
@@ -115,14 +120,14 @@ func (n *Node) serveBundle(ctx context.Context, body []byte) ([]byte, error) {
 	if len(requests) == 0 || len(requests) > bundleWrites {
 		return nil, fmt.Errorf("the bundle has %d writes; it must have 1 to %d", len(requests), bundleWrites)
 	}
-	defer n.forwarded.Add(-1)
-	busy := n.forwarded.Add(1) > maxForwarded
+	defer f.serving.Add(-1)
+	busy := f.serving.Add(1) > maxForwarded
 	results := newBundleResults(len(requests))
 	for i, request := range requests {
 		if busy {
 			results.each[i].Reply(op.Fail(errTooManyForwarded()))
 		} else {
-			n.serveEncoded(request, &results.each[i])
+			f.serveEncoded(request, &results.each[i])
 		}
 	}
 	select {

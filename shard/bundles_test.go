@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 // bundlePeers answers bundles with a function of their writes.
@@ -26,10 +28,12 @@ func (p *bundlePeers) Call(ctx context.Context, _ string, request []byte) ([]byt
 	return p.answer(ctx, writes)
 }
 
-func newBundler(t *testing.T, answer func(context.Context, [][]byte) ([]byte, error)) *Node {
-	n := newOutsider(t, &bundlePeers{answer: answer})
-	n.current.Load().FeatureLevel = op.Bundles
-	return n
+func newForwarder(t *testing.T, answer func(context.Context, [][]byte) ([]byte, error)) *forwarder {
+	m := &placement.Map{FeatureLevel: op.Bundles}
+	return &forwarder{
+		ctx: t.Context(), peers: &peerClient{&bundlePeers{answer: answer}}, background: new(tasks.Group),
+		current: func() *placement.Map { return m }, batches: bundles{open: map[destination]*bundle{}},
+	}
 }
 
 func numbered(sequence int) op.Request {
@@ -40,7 +44,7 @@ func numbered(sequence int) op.Request {
 func TestEachWriteOfABundleGetsItsOwnResult(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		n := newBundler(t, func(ctx context.Context, writes [][]byte) (b []byte, err error) {
+		f := newForwarder(t, func(ctx context.Context, writes [][]byte) (b []byte, err error) {
 			if len(writes) > bundleWrites {
 				t.Errorf("a bundle has %d writes", len(writes))
 			}
@@ -57,7 +61,7 @@ func TestEachWriteOfABundleGetsItsOwnResult(t *testing.T) {
 		start := time.Now()
 		answers := map[int]told{}
 		for i := 1; i <= 10*bundleWrites; i++ {
-			if answers[i] = make(told, 1); !n.Bundle("n1", uint64(i%2), numbered(i), answers[i]) {
+			if answers[i] = make(told, 1); !f.addToBatch("n1", uint64(i%2), numbered(i), answers[i]) {
 				t.Fatalf("write %d was not sent", i)
 			}
 		}
@@ -87,9 +91,9 @@ func TestABundleSaysWhetherSomethingHappened(t *testing.T) {
 		"a garbled result": {[]byte{1, 1}, nil, op.ErrUnknownOutcome},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := newBundler(t, func(context.Context, [][]byte) ([]byte, error) { return tc.answer, tc.err })
+			f := newForwarder(t, func(context.Context, [][]byte) ([]byte, error) { return tc.answer, tc.err })
 			answer := make(told, 1)
-			n.Bundle("n1", 1, numbered(1), answer)
+			f.addToBatch("n1", 1, numbered(1), answer)
 			if res := <-answer; !res.Err.Is(tc.want) || res.Err.Node != "n1" {
 				t.Errorf("got %+v, want %v of n1", res, tc.want)
 			}
@@ -99,19 +103,19 @@ func TestABundleSaysWhetherSomethingHappened(t *testing.T) {
 
 func TestSomeWritesAreForwardedAlone(t *testing.T) {
 	t.Parallel()
-	n := newBundler(t, nil)
-	if n.Bundle("n1", 1, op.Request{Raw: make([]byte, bundleBytes+1)}, nil) {
+	f := newForwarder(t, nil)
+	if f.addToBatch("n1", 1, op.Request{Raw: make([]byte, bundleBytes+1)}, nil) {
 		t.Error("a large write is in a bundle")
 	}
-	n.current.Load().FeatureLevel--
-	if n.Bundle("n1", 1, numbered(1), nil) {
+	f.current().FeatureLevel--
+	if f.addToBatch("n1", 1, numbered(1), nil) {
 		t.Error("a bundle goes to a node that may not know bundles")
 	}
 }
 
 func TestBundlesOfOthersAreBounded(t *testing.T) {
 	t.Parallel()
-	n, req := newBundler(t, nil), numbered(1)
+	f, req := newForwarder(t, nil), numbered(1)
 	one := appendPart(nil, req.AppendTo(nil))
 	for want, body := range map[string][]byte{
 		"0 writes":   nil,
@@ -119,7 +123,7 @@ func TestBundlesOfOthersAreBounded(t *testing.T) {
 		"the limit":  make([]byte, 1<<20),
 		"shorter":    one[:4],
 	} {
-		if _, err := n.serveBundle(t.Context(), body); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := f.serveBatch(t.Context(), body); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}

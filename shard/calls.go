@@ -90,10 +90,10 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	}
 	kind, body := callKind(request[0]), request[1:]
 	if kind == callGreet {
-		return answer(body, func(greeting) greeting { return n.greet(from) })
+		return answer(body, func(greeting) greeting { return n.membership.greet(from) })
 	}
 	if kind == callJoin {
-		return answer(body, func(a application) welcome { return n.admitNode(ctx, from, a) })
+		return answer(body, func(a application) welcome { return n.membership.admit(ctx, from, a) })
 	}
 	if !from.Member {
 		return nil, errStranger
@@ -109,16 +109,16 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 		}
 		return n.answerClaims(ctx, from, kind, claims, quiet), nil
 	case callLatest:
-		return n.tellLatest(ctx, from, body)
+		return n.reader.handleLatest(ctx, from, body)
 	case callServe:
-		return n.serveCall(ctx, body)
+		return n.forwarder.serveCall(ctx, body)
 	case callBundle:
-		return n.serveBundle(ctx, body)
+		return n.forwarder.serveBatch(ctx, body)
 	case callReserve:
-		return answer(body, func(c reservationCall) reservationAnswer { return n.group(c.Group).reserve(ctx, from.Node, c) })
+		return answer(body, func(c reservationCall) reservationAnswer { return n.replicas.group(c.Group).reserve(ctx, from.Node, c) })
 	case callAnnounce:
 		return answer(body, func(id uint64) bool {
-			g := n.group(id)
+			g := n.replicas.group(id)
 			if g != nil {
 				g.replica.Announce(from.Node)
 			}
@@ -127,33 +127,33 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	case callReport:
 		return nil, n.host.HearReport(from.Node, body)
 	case callDigest:
-		return answer(body, n.digestAt)
+		return answer(body, n.replicas.digestAt)
 	case callTouch:
-		return answer(body, n.takeTouches)
+		return answer(body, n.replicas.takeTouches)
 	case callFront:
 		return n.hearFront(from.Node, body)
 	case callStatus:
 		return op.EncodeDetail(n.Status()), nil
 	case callHotKeys:
-		return op.EncodeDetail(n.hotKeys()), nil
+		return op.EncodeDetail(n.admin.hotKeys()), nil
 	case callPropose:
 		return answer(body, func(c meta.Command) meta.Result { return n.meta.Load().propose(ctx, c) })
 	case callGroup:
-		return answer(body, func(id uint64) placement.Group { return n.latestGroup(ctx, id) })
+		return answer(body, func(id uint64) placement.Group { return n.meta.Load().latestGroup(ctx, id) })
 	case callMap:
-		return answer(body, n.newerMap)
+		return answer(body, n.cluster.newerMap)
 	case callBackup:
-		return answer(body, func(c backupCall) backupAnswer { return n.takeBackupStep(ctx, c) })
+		return answer(body, func(c backupCall) backupAnswer { return n.backups.handleStep(ctx, c) })
 	case callSaved:
-		return answer(body, func(o op.ReadSaved) savedPart { return n.readCopy(ctx, o) })
+		return answer(body, func(o op.ReadSaved) savedPart { return n.copies.read(ctx, o) })
 	case callSeed:
-		return answer(body, n.seed)
+		return answer(body, n.children.seed)
 	case callInherit:
-		return answer(body, func(q inheritance) childReplica { return n.inherit(ctx, q) })
+		return answer(body, func(q inheritance) childReplica { return n.children.inherit(ctx, q) })
 	case callSettle:
 		return answer(body, n.settle)
 	case callTransfer:
-		return answer(body, func(o op.Transfer) meta.Result { return n.transferHere(ctx, o) })
+		return answer(body, func(o op.Transfer) meta.Result { return n.admin.transferHere(ctx, o) })
 	}
 	return nil, fmt.Errorf("call kind %d %s", kind, unknownCall)
 }
@@ -216,8 +216,8 @@ func yesOrNo(yes bool) byte {
 }
 
 // takeTouches queues touches from reads on another node.
-func (n *Node) takeTouches(t touchRequest) struct{} {
-	if g := n.group(t.Group); g != nil && g.replica.Leads() {
+func (rs *replicaSet) takeTouches(t touchRequest) struct{} {
+	if g := rs.group(t.Group); g != nil && g.replica.Leads() {
 		for _, key := range t.Keys {
 			g.touches.add(key)
 		}

@@ -7,30 +7,30 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// heed follows the cluster map in who is trusted, and which keys are pinned.
-func (n *Node) heed(m placement.Map) {
+// applyAccess follows the cluster map in who is trusted, and which keys are pinned.
+func (v *clusterView) applyAccess(m placement.Map) {
 	if len(m.Users) == 0 {
-		m.Users = n.cfg.Users
+		m.Users = v.cfg.Users
 	}
-	if m.Epoch >= n.joined { // a node that joins gets all older maps, and the first ones let anybody in
-		n.users.Set(m.Users)
+	if m.Epoch >= v.joined { // a node that joins gets all older maps, and the first ones let anybody in
+		v.users.Set(m.Users)
 	}
-	n.cfg.Revoke(m.Revoked)
-	n.cfg.Pin(m.Pinned)
+	v.cfg.Revoke(m.Revoked)
+	v.cfg.Pin(m.Pinned)
 }
 
 // An invitation is a record that ends by itself.
 func invitation(id []byte) []byte { return op.AttachedKey(op.SlotOf(id), op.InviteKind, id) }
 
-func (n *Node) invite(ctx context.Context, o op.Invite) op.Result {
-	return op.Result{Err: n.do(ctx, op.Set{Key: invitation(o.ID), Value: o.Sealed, TTL: o.TTL, Rationed: true}, nil).Err}
+func (a *admin) invite(ctx context.Context, o op.Invite) op.Result {
+	return op.Result{Err: a.do(ctx, op.Set{Key: invitation(o.ID), Value: o.Sealed, TTL: o.TTL, Rationed: true}, nil).Err}
 }
 
 // accept gives an invitation to the first who asks for it. It reads first: strangers must not be able to fill the log.
-func (n *Node) accept(ctx context.Context, o op.Accept) op.Result {
-	res := n.do(ctx, op.Get{Key: invitation(o.ID)}, nil)
+func (a *admin) accept(ctx context.Context, o op.Accept) op.Result {
+	res := a.do(ctx, op.Get{Key: invitation(o.ID)}, nil)
 	if res.Err == nil && res.Found {
-		removed := n.do(ctx, op.Delete{Key: invitation(o.ID)}, nil)
+		removed := a.do(ctx, op.Delete{Key: invitation(o.ID)}, nil)
 		res.Err, res.Found = removed.Err, removed.Found
 	}
 	switch {

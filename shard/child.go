@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -74,11 +75,26 @@ func (hs childReplicas) leader() *childReplica {
 	return nil
 }
 
+// childHost creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
+type childHost struct {
+	ctx        context.Context // ends with the node
+	log        *slog.Logger
+	store      Store
+	background *tasks.Group
+	news       tasks.Signal // makes the node follow the map again
+	current    func() *placement.Map
+	replicaOf  func(id, generation uint64) *group
+	fetchCopy  func(context.Context, op.ReadSaved) (savedPart, error)
+
+	seeding  atomic.Uint64 // the generation of the replica that is being created
+	received atomic.Int64  // bytes of its copy
+}
+
 // inherit gives the group entries of its parent, if the replica here leads it, and tells how far it is.
-func (n *Node) inherit(ctx context.Context, q inheritance) childReplica {
-	g := n.replicaOf(q.Group, q.Generation)
+func (ch *childHost) inherit(ctx context.Context, q inheritance) childReplica {
+	g := ch.replicaOf(q.Group, q.Generation)
 	if g == nil {
-		return childReplica{Received: n.received.Load()}
+		return childReplica{Received: ch.received.Load()}
 	}
 	if len(q.Entry) > 0 && g.replica.Leads() {
 		if res := g.replica.Do(ctx, q.Entry); res.Err != nil {
@@ -95,22 +111,22 @@ func (n *Node) inherit(ctx context.Context, q inheritance) childReplica {
 }
 
 // seed creates the replica here in the background, if it is not there. The caller asks again until the replica runs.
-func (n *Node) seed(s seeding) childReplica {
-	c, wanted := n.Map().Child(s.Group)
-	if !wanted || c.Replicas[0].Generation != s.Generation || n.cfg.Store.Born(s.Group, s.Generation) || !n.seeding.CompareAndSwap(0, s.Generation) {
+func (ch *childHost) seed(s seeding) childReplica {
+	c, wanted := ch.current().Child(s.Group)
+	if !wanted || c.Replicas[0].Generation != s.Generation || ch.store.Born(s.Group, s.Generation) || !ch.seeding.CompareAndSwap(0, s.Generation) {
 		return childReplica{}
 	}
-	started := n.background.Start(func() {
-		defer n.seeding.Store(0)
-		n.received.Store(0)
+	started := ch.background.Start(func() {
+		defer ch.seeding.Store(0)
+		ch.received.Store(0)
 		first := consensus.Seed{Group: s.Group, Generation: s.Generation, Members: consensus.Members{Voters: s.Replicas}, Index: s.Index}
-		if err := first.Store(n.cfg.Store, &copyReader{seeding: s, ctx: n.ctx, fetch: n.fetchCopy, received: &n.received, grown: time.Now()}); err != nil {
-			n.log.Info("the first state of a new group did not arrive", "group", s.Group, "err", err)
+		if err := first.Store(ch.store, &copyReader{seeding: s, ctx: ch.ctx, fetch: ch.fetchCopy, received: &ch.received, grown: time.Now()}); err != nil {
+			ch.log.Info("the first state of a new group did not arrive", "group", s.Group, "err", err)
 		}
-		n.news.Send() // opens the replica, or deletes what nobody wants any more
+		ch.news.Send() // opens the replica, or deletes what nobody wants any more
 	})
 	if !started {
-		n.seeding.Store(0)
+		ch.seeding.Store(0)
 	}
 	return childReplica{}
 }
@@ -166,19 +182,19 @@ func (r *copyReader) more() error {
 // splitCopy begins the name of a copy for a split. It has the id of the change.
 const splitCopy = "split-%d"
 
-// dropCopies deletes the copies for splits that are over.
-func (n *Node) dropCopies(m placement.Map) {
+// dropFinished deletes the copies for splits that are over.
+func (cs *copyStore) dropFinished(m placement.Map) {
 	open := func(change uint64) bool {
 		return change > m.Epoch || slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil && g.Change.ID == change })
 	}
-	names, err := n.cfg.Store.Copies()
+	names, err := cs.store.Copies()
 	for _, name := range names {
 		var change uint64
 		if _, other := fmt.Sscanf(name, splitCopy, &change); other == nil && !open(change) {
-			err = errors.Join(err, n.cfg.Store.DropCopy(name))
+			err = errors.Join(err, cs.store.DropCopy(name))
 		}
 	}
 	if err != nil {
-		n.log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
+		cs.log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
 	}
 }

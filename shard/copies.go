@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -22,23 +25,37 @@ const (
 	copyPause = 10 * time.Millisecond
 )
 
-// writeCopy writes a state to disk in the background.
-func (n *Node) writeCopy(name string, state consensus.Captured) error {
-	file, err := n.cfg.Store.CreateCopy(name)
+// copyStore writes and deletes the copies on this node, and reads those on any node.
+type copyStore struct {
+	self       string
+	ctx        context.Context // ends with the node
+	log        *slog.Logger
+	store      Store
+	peers      *peerClient
+	background *tasks.Group
+	current    func() *placement.Map
+	persist    func(context.Context, consensus.Captured, copySink) error
+
+	writing sync.Map // by name: the context.CancelFunc of each copy that is being written
+}
+
+// write writes a state to disk in the background.
+func (cs *copyStore) write(name string, state consensus.Captured) error {
+	file, err := cs.store.CreateCopy(name)
 	if err != nil {
 		state.Release()
 		return err
 	}
-	ctx, cancel := context.WithCancel(n.ctx)
-	n.writing.Store(name, cancel)
-	started := n.background.Start(func() {
+	ctx, cancel := context.WithCancel(cs.ctx)
+	cs.writing.Store(name, cancel)
+	started := cs.background.Start(func() {
 		defer cancel()
-		defer n.writing.Delete(name)
+		defer cs.writing.Delete(name)
 		defer state.Release()
-		if err := n.host.Copy(ctx, state, copySink{file, ctx.Err}); err != nil && ctx.Err() == nil {
-			n.log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
+		if err := cs.persist(ctx, state, copySink{file, ctx.Err}); err != nil && ctx.Err() == nil {
+			cs.log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
 		}
-		n.dropCopies(n.Map()) // the split may be over
+		cs.dropFinished(*cs.current()) // the split may be over
 	})
 	if !started {
 		state.Release()
@@ -47,12 +64,12 @@ func (n *Node) writeCopy(name string, state consensus.Captured) error {
 	return nil
 }
 
-// discardCopy deletes a copy, also one that is being written.
-func (n *Node) discardCopy(name string) error {
-	if cancel, writing := n.writing.Load(name); writing {
+// discard deletes a copy, also one that is being written.
+func (cs *copyStore) discard(name string) error {
+	if cancel, writing := cs.writing.Load(name); writing {
 		cancel.(context.CancelFunc)()
 	}
-	return n.cfg.Store.DropCopy(name)
+	return cs.store.DropCopy(name)
 }
 
 // copySink is a copy as the target of a snapshot.
@@ -77,23 +94,23 @@ type savedPart struct {
 	Err   string `codec:"err"`
 }
 
-// fetchCopy reads a part of a copy on any node.
-func (n *Node) fetchCopy(ctx context.Context, o op.ReadSaved) (part savedPart, err error) {
-	if o.Node == n.cfg.ID {
-		return n.readCopy(ctx, o), nil
+// fetch reads a part of a copy on any node.
+func (cs *copyStore) fetch(ctx context.Context, o op.ReadSaved) (part savedPart, err error) {
+	if o.Node == cs.self {
+		return cs.read(ctx, o), nil
 	}
 	part.Bytes = make([]byte, 0, copyPart) // without room for all, the decoder copies the part many times
-	err = n.peers.ask(ctx, o.Node, callSaved, o, &part)
+	err = cs.peers.ask(ctx, o.Node, callSaved, o, &part)
 	return part, err
 }
 
-// readCopy reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
+// read reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
 // asked for.
-func (n *Node) readCopy(ctx context.Context, o op.ReadSaved) savedPart {
+func (cs *copyStore) read(ctx context.Context, o op.ReadSaved) savedPart {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout/2)
 	defer cancel()
 	for part := make([]byte, 0, copyPart); ; {
-		more, last, err := n.cfg.Store.ReadCopy(o.Name, part[len(part):copyPart], o.Offset+int64(len(part)))
+		more, last, err := cs.store.ReadCopy(o.Name, part[len(part):copyPart], o.Offset+int64(len(part)))
 		if errors.Is(err, fs.ErrNotExist) {
 			return savedPart{Err: "the node has it no longer"}
 		}

@@ -13,7 +13,7 @@ import (
 // leaderships to it, but it may still win an election.
 func (n *Node) Drain(ctx context.Context) error {
 	n.draining.Store(true)
-	groups, errs := n.hosted(), make(chan error)
+	groups, errs := n.replicas.all(), make(chan error)
 	for _, g := range groups {
 		go func() {
 			errs <- drain(ctx, g.replica, func() error { _, err := g.handOverToBest(ctx, false); return err })

@@ -7,13 +7,17 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A cluster forms once, from the set of nodes that all of them are started with. Each node chooses
@@ -45,15 +49,31 @@ func formationError(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrFormation, fmt.Sprintf(format, args...))
 }
 
+// membership makes a node a member of its cluster, admits others, and knows who is a member.
+type membership struct {
+	cfg       *Config
+	started   func() bool // whether the meta group is open
+	log       *slog.Logger
+	peers     *peerClient
+	health    *health.Monitor
+	current   func() *placement.Map
+	changeMap func(context.Context, meta.Command) meta.Result
+	awaited   func() string // what a starting node waits for
+	fail      func(error)   // ends the node
+
+	seeds   atomic.Value // map[string]string: the addresses that the node has joined by
+	refused int          // checkExpelled owns it
+}
+
 // greet answers a node that wants to form a cluster, or to join the cluster that it belongs to. An
 // incarnation proves who a member is. So greet sends incarnations only to a node that proves its
 // own or, before the cluster has formed, is listed in Init.
-func (n *Node) greet(from Caller) greeting {
-	id, g := n.cfg.Store.Identity(), greeting{Node: n.cfg.ID}
+func (ms *membership) greet(from Caller) greeting {
+	id, g := ms.cfg.Store.Identity(), greeting{Node: ms.cfg.ID}
 	remembered, member := id.Members[from.Node]
 	switch {
 	case id.Cluster == "":
-		g.Init = initIDs(n.cfg.Init)
+		g.Init = initIDs(ms.cfg.Init)
 		if slices.Contains(g.Init, from.Node) {
 			g.Incarnation = id.Incarnation
 		}
@@ -80,68 +100,68 @@ func initIDs(init []Member) []string {
 
 // form makes this node a member of the cluster in Init. It waits until all members have answered,
 // or one that is already formed, or until ctx ends.
-func (n *Node) form(ctx context.Context) error {
-	self := n.cfg.Store.Identity()
+func (ms *membership) form(ctx context.Context) error {
+	self := ms.cfg.Store.Identity()
 	members := map[string]string{self.Node: self.Incarnation}
 	tick := time.NewTicker(greetPeriod)
 	defer tick.Stop()
 	for {
-		n.awaitMembers(members)
-		for _, m := range n.cfg.Init {
+		ms.awaitMembers(members)
+		for _, m := range ms.cfg.Init {
 			if _, known := members[m.ID]; known {
 				continue
 			}
 			var g greeting
-			if err := n.peers.ask(ctx, m.ID, callGreet, greeting{}, &g); err != nil {
-				n.log.Debug("member not heard yet", "peer", m.ID, "err", err)
+			if err := ms.peers.ask(ctx, m.ID, callGreet, greeting{}, &g); err != nil {
+				ms.log.Debug("member not heard yet", "peer", m.ID, "err", err)
 				continue
 			}
-			if err := n.checkGreeting(m.ID, g); err != nil {
+			if err := ms.checkGreeting(m.ID, g); err != nil {
 				return err
 			}
 			if g.Cluster != "" {
-				return n.cfg.Store.Form(g.Cluster, g.Members)
+				return ms.cfg.Store.Form(g.Cluster, g.Members)
 			}
 			members[m.ID] = g.Incarnation
 		}
-		if len(members) == len(n.cfg.Init) {
-			return n.cfg.Store.Form(clusterID(members), members)
+		if len(members) == len(ms.cfg.Init) {
+			return ms.cfg.Store.Form(clusterID(members), members)
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%s: %w", n.awaited(), ctx.Err())
+			return fmt.Errorf("%s: %w", ms.awaited(), ctx.Err())
 		case <-tick.C:
 		}
 	}
 }
 
 // awaitMembers tells clients and, after a while, the log which members are still missing.
-func (n *Node) awaitMembers(heard map[string]string) {
-	nodes := []string{n.cfg.ID}
-	for _, id := range initIDs(n.cfg.Init) {
+func (ms *membership) awaitMembers(heard map[string]string) {
+	nodes := []string{ms.cfg.ID}
+	for _, id := range initIDs(ms.cfg.Init) {
 		if _, known := heard[id]; !known {
 			nodes = append(nodes, id)
 		}
 	}
 	if len(nodes) > 1 {
-		n.health.Set(Health{Problems: []Problem{{Cause: Unformed, Nodes: nodes}}})
+		ms.health.Set(Health{Problems: []Problem{{Cause: Unformed, Nodes: nodes}}})
 	}
 }
 
 // checkGreeting checks whether this node can form a cluster with a member.
-func (n *Node) checkGreeting(id string, g greeting) error {
+func (ms *membership) checkGreeting(id string, g greeting) error {
 	switch {
 	case g.Node != id:
 		return formationError("the node at %s's address says it is %q; check --init", id, g.Node)
 	case g.Refusal != "":
 		return formationError("%s", g.Refusal)
-	case g.Cluster == "" && !slices.Equal(g.Init, initIDs(n.cfg.Init)):
-		return formationError("%s was given the members %v, this node %v; --init must be the same everywhere", id, g.Init, initIDs(n.cfg.Init))
+	case g.Cluster == "" && !slices.Equal(g.Init, initIDs(ms.cfg.Init)):
+		return formationError("%s was given the members %v, this node %v; --init must be the same everywhere", id, g.Init, initIDs(ms.cfg.Init))
 	case g.Cluster == "":
 		return nil
-	case !slices.Equal(sortedKeys(g.Members), initIDs(n.cfg.Init)):
+	case !slices.Equal(sortedKeys(g.Members), initIDs(ms.cfg.Init)):
 		return formationError("%s belongs to cluster %s of the members %v, this node was given %v; --init must be the same everywhere",
-			id, g.Cluster, sortedKeys(g.Members), initIDs(n.cfg.Init))
+			id, g.Cluster, sortedKeys(g.Members), initIDs(ms.cfg.Init))
 	case g.Cluster != clusterID(g.Members):
 		return formationError("%s names members that did not form its cluster, %s", id, g.Cluster)
 	}
@@ -149,27 +169,27 @@ func (n *Node) checkGreeting(id string, g greeting) error {
 }
 
 // firstMap plans a new cluster from the members that formed it.
-func (n *Node) firstMap() (placement.Map, error) {
-	id := n.cfg.Store.Identity()
+func (ms *membership) firstMap() (placement.Map, error) {
+	id := ms.cfg.Store.Identity()
 	var nodes []placement.Node
 	for _, name := range sortedKeys(id.Members) {
-		addr, _ := n.Address(name)
+		addr, _ := ms.address(name)
 		nodes = append(nodes, placement.Node{ID: name, Incarnation: id.Members[name], Peer: addr})
 	}
-	first, err := placement.New(id.Cluster, nodes, n.cfg.Groups, n.cfg.Replicas,
+	first, err := placement.New(id.Cluster, nodes, ms.cfg.Groups, ms.cfg.Replicas,
 		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit})
-	if n.cfg.OneLeader {
+	if ms.cfg.OneLeader {
 		first = first.WithOneLeader()
 	}
-	if n.cfg.Standalone && n.cfg.Groups == 1 {
+	if ms.cfg.Standalone && ms.cfg.Groups == 1 {
 		first.Settings.MaxBytes *= defaultGroups // the cluster holds as much as in cluster mode
 	}
-	first.FeatureLevel = n.cfg.Features.Newest
-	first.Users = n.cfg.Users
-	if first.FeatureLevel >= op.MemoryRules && (n.cfg.Room > 0 || n.cfg.MaxMemory > 0) {
-		first.Settings.Automatic, first.Settings.MaxMemory = true, n.cfg.MaxMemory
+	first.FeatureLevel = ms.cfg.Features.Newest
+	first.Users = ms.cfg.Users
+	if first.FeatureLevel >= op.MemoryRules && (ms.cfg.Room > 0 || ms.cfg.MaxMemory > 0) {
+		first.Settings.Automatic, first.Settings.MaxMemory = true, ms.cfg.MaxMemory
 		for i := range first.Nodes {
-			first.Nodes[i].Room = n.cfg.Room // until each node tells its own
+			first.Nodes[i].Room = ms.cfg.Room // until each node tells its own
 		}
 	}
 	return first, err
@@ -186,18 +206,18 @@ func clusterID(members map[string]string) string {
 
 // Verify checks a node that says it is a member of this cluster.
 func (n *Node) Verify(node, incarnation string) error {
-	err := n.verify(node, incarnation)
+	err := n.membership.verify(node, incarnation)
 	if err != nil && n.meta.Load() != nil { // it may have joined a moment ago
-		n.outdated.Send()
+		n.cluster.outdated.Send()
 		tasks.Pause(n.ctx, learnPause)
-		err = n.verify(node, incarnation)
+		err = n.membership.verify(node, incarnation)
 	}
 	return err
 }
 
-func (n *Node) verify(node, incarnation string) error {
-	known, ok := n.cfg.Store.Identity().Members[node]
-	if m := n.Map(); m.Epoch != 0 && m.Epoch >= n.cfg.Store.Identity().Joined {
+func (ms *membership) verify(node, incarnation string) error {
+	known, ok := ms.cfg.Store.Identity().Members[node]
+	if m := *ms.current(); m.Epoch != 0 && m.Epoch >= ms.cfg.Store.Identity().Joined {
 		entry, found := m.Node(node)
 		switch {
 		case found && entry.State == placement.Lost && entry.Incarnation == incarnation:
@@ -226,16 +246,19 @@ const (
 
 // Address returns where a node listens for other nodes. It takes the address from the cluster map,
 // or from Init if there is no map yet.
-func (n *Node) Address(node string) (string, bool) {
-	if seed, ok := n.seeds.Load().(map[string]string)[node]; ok && n.Map().Epoch < n.cfg.Store.Identity().Joined {
+func (n *Node) Address(node string) (string, bool) { return n.membership.address(node) }
+
+// address is [Node.Address].
+func (ms *membership) address(node string) (string, bool) {
+	if seed, ok := ms.seeds.Load().(map[string]string)[node]; ok && ms.current().Epoch < ms.cfg.Store.Identity().Joined {
 		return seed, true
 	}
-	now := n.Map()
+	now := *ms.current()
 	m, known := now.Node(node)
 	if m.Peer != "" || now.Epoch != 0 && !known {
 		return m.Peer, known
 	}
-	for _, m := range n.cfg.Init {
+	for _, m := range ms.cfg.Init {
 		if m.ID == node {
 			return m.Peer, true
 		}
@@ -246,12 +269,12 @@ func (n *Node) Address(node string) (string, bool) {
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 // checkIdentity checks before the start whether the node can run.
-func (n *Node) checkIdentity() error {
-	id := n.cfg.Store.Identity()
-	if id.Cluster != "" && len(n.cfg.Init) > 0 {
-		n.log.Info("--init is ignored: this node already belongs to a cluster", "cluster", id.Cluster)
+func (ms *membership) checkIdentity() error {
+	id := ms.cfg.Store.Identity()
+	if id.Cluster != "" && len(ms.cfg.Init) > 0 {
+		ms.log.Info("--init is ignored: this node already belongs to a cluster", "cluster", id.Cluster)
 	}
-	if id.Cluster == "" && len(n.cfg.Init) == 0 && len(n.cfg.Join) == 0 {
+	if id.Cluster == "" && len(ms.cfg.Init) == 0 && len(ms.cfg.Join) == 0 {
 		return op.Invalid("init", "is needed for a new cluster, or --join for one that exists: the data directory belongs to no cluster yet")
 	}
 	return nil

@@ -15,14 +15,11 @@ func TestIncarnationsAreToldToMembersOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	n, err := New(Config{ID: "n1", Native: "n1:1", Peer: "n1:2", Store: store, Init: []Member{{"n1", "n1:2"}, {"n2", "n2:2"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	ms := membership{cfg: &Config{ID: "n1", Native: "n1:1", Peer: "n1:2", Store: store, Init: []Member{{"n1", "n1:2"}, {"n2", "n2:2"}}}}
 	own := store.Identity().Incarnation
 	expect := func(from Caller, told bool, refusal string) {
 		t.Helper()
-		g := n.greet(from)
+		g := ms.greet(from)
 		if (g.Incarnation != "") != told || (g.Members != nil) != (told && store.Identity().Cluster != "") || !strings.Contains(g.Refusal, refusal) || g.Refusal != "" && refusal == "" {
 			t.Errorf("%+v is told %+v", from, g)
 		}

@@ -3,9 +3,12 @@ package shard
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 const (
@@ -21,18 +24,35 @@ const (
 // error is "unavailable". If there is no answer, the outcome of a write is unknown, and a read is
 // unavailable. Both errors name the node.
 func (n *Node) Forward(ctx context.Context, node string, req op.Request) op.Result {
-	ctx, cancel := context.WithTimeout(ctx, n.patience(req))
+	return n.forwarder.forward(ctx, node, req)
+}
+
+// forwarder sends requests to other nodes, and serves those that they send.
+type forwarder struct {
+	ctx        context.Context // ends with the node
+	peers      *peerClient
+	background *tasks.Group
+	current    func() *placement.Map
+	serve      func(op.Request, op.Replier) // on this node
+
+	serving atomic.Int64 // calls of other nodes
+	batches bundles
+}
+
+// forward is [Node.Forward].
+func (f *forwarder) forward(ctx context.Context, node string, req op.Request) op.Result {
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout(req))
 	defer cancel()
-	b, err := n.peers.Call(ctx, node, req.AppendTo([]byte{byte(callServe)}))
+	b, err := f.peers.Call(ctx, node, req.AppendTo([]byte{byte(callServe)}))
 	if err != nil {
 		return op.Fail(noAnswer(lostKind(req), node, err))
 	}
 	return decodeAnswer(lostKind(req), node, b)
 }
 
-// patience is how long to wait for an answer. If a repeat does no harm, it is short enough to try
+// forwardTimeout is how long to wait for an answer. If a repeat does no harm, it is short enough to try
 // another node afterwards.
-func (n *Node) patience(req op.Request) time.Duration {
+func forwardTimeout(req op.Request) time.Duration {
 	switch {
 	case op.Has(req.Op, op.ReadOnly):
 		return readTimeout + time.Duration(op.PatienceOf(req.Op))*time.Millisecond
@@ -43,13 +63,13 @@ func (n *Node) patience(req op.Request) time.Duration {
 }
 
 // serveCall serves a request that another node has forwarded, and returns the encoded result.
-func (n *Node) serveCall(ctx context.Context, request []byte) ([]byte, error) {
+func (f *forwarder) serveCall(ctx context.Context, request []byte) ([]byte, error) {
 	answer := make(encodedReply, 1)
-	defer n.forwarded.Add(-1)
-	if n.forwarded.Add(1) > maxForwarded {
+	defer f.serving.Add(-1)
+	if f.serving.Add(1) > maxForwarded {
 		answer.Reply(op.Fail(errTooManyForwarded()))
 	} else {
-		n.serveEncoded(request, answer)
+		f.serveEncoded(request, answer)
 	}
 	select {
 	case b := <-answer:
@@ -64,13 +84,13 @@ func errTooManyForwarded() *op.Error {
 }
 
 // serveEncoded serves a request of another node. It does not forward the request again.
-func (n *Node) serveEncoded(request []byte, reply op.Replier) {
+func (f *forwarder) serveEncoded(request []byte, reply op.Replier) {
 	req, err := op.DecodeRequest(request)
 	if err != nil {
 		reply.Reply(op.Fail(op.Invalid("request", "%v", err)))
 		return
 	}
-	n.serve(req, reply)
+	f.serve(req, reply)
 }
 
 // encodedReply encodes an answer at once, since it must not keep the answer's memory.

@@ -97,7 +97,7 @@ func TestLongClusterOperationsKeepNoClientOut(t *testing.T) {
 	t.Parallel()
 	n := newOutsider(t, &scriptedPeers{})
 	release := make(chan struct{})
-	for n.clusterOps.Start(func() { <-release }) {
+	for n.admin.running.Start(func() { <-release }) {
 	}
 	for _, tt := range []struct {
 		op   op.Op
@@ -110,7 +110,7 @@ func TestLongClusterOperationsKeepNoClientOut(t *testing.T) {
 		}
 	}
 	close(release)
-	if err := n.clusterOps.Close(t.Context()); err != nil {
+	if err := n.admin.running.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
@@ -119,7 +119,7 @@ func TestLongClusterOperationsKeepNoClientOut(t *testing.T) {
 func TestAJoiningNodeTellsNothingFromAnOlderMap(t *testing.T) {
 	t.Parallel()
 	n := newOutsider(t, &scriptedPeers{})
-	n.joined = n.MapEpoch() + 1
+	n.cluster.joined = n.MapEpoch() + 1
 	for _, o := range []op.Op{op.ClusterMap{}, op.SetNode{Node: "n4", State: "leaving"}} {
 		answer := make(told, 1)
 		n.Serve(op.Request{Op: o}, answer)
@@ -152,11 +152,11 @@ func TestForwardedRequestsAreBoundedAndForMembers(t *testing.T) {
 			t.Fatalf("one after the other: %+v, %v; want another node's name", res, err)
 		}
 	}
-	n.forwarded.Add(maxForwarded)
+	n.forwarder.serving.Add(maxForwarded)
 	if res, err := call(member, encoded); err != nil || res.Err == nil || res.Err.Kind != op.KindUnavailable {
 		t.Errorf("one too many at once: %+v, %v; want unavailable", res, err)
 	}
-	n.forwarded.Add(-maxForwarded)
+	n.forwarder.serving.Add(-maxForwarded)
 	if res, err := call(member, encoded[:3]); err != nil || res.Err == nil || res.Err.Kind != op.KindInvalid {
 		t.Errorf("half a request: %+v, %v; want a refusal", res, err)
 	}

@@ -8,7 +8,7 @@ import "context"
 // Others returns the ids of the other nodes of the cluster.
 func (n *Node) Others() []string {
 	var others []string
-	for _, m := range n.current.Load().Nodes {
+	for _, m := range n.cluster.current.Load().Nodes {
 		if m.ID != n.cfg.ID {
 			others = append(others, m.ID)
 		}
@@ -22,7 +22,7 @@ func (n *Node) Reachable(node string) bool { return n.meta.Load() != nil && n.pe
 // Leader returns the node that leads the group of a slot, as far as this node knows, or "". The context ends when the group gets another
 // leader.
 func (n *Node) Leader(slot uint16) (node string, reign context.Context) {
-	g := n.group(n.current.Load().GroupOf(slot))
+	g := n.replicas.group(n.cluster.current.Load().GroupOf(slot))
 	if g == nil {
 		return "", n.ctx
 	}
@@ -41,11 +41,11 @@ func (n *Node) Tell(ctx context.Context, node string, message []byte) ([]byte, e
 
 // OnTold sets who answers the messages of other nodes. It is called by several goroutines at once.
 func (n *Node) OnTold(answer func(from string, message []byte) ([]byte, error)) {
-	n.told.Store(&answer)
+	n.frontHandler.Store(&answer)
 }
 
 func (n *Node) hearFront(from string, message []byte) ([]byte, error) {
-	answer := n.told.Load()
+	answer := n.frontHandler.Load()
 	if answer == nil {
 		return nil, errNoFront
 	}

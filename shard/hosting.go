@@ -3,7 +3,11 @@ package shard
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -27,13 +31,13 @@ var ErrRemoved = errors.New("this node was removed from the cluster; to add it a
 // that has just joined is refused for a moment, too.
 const expelledLooks = 10
 
-// lookExpelled ends this node if it was removed while it was away. Then it gets no map that would tell it.
-func (n *Node) lookExpelled() {
-	voters, refusing := n.Map().Voters(), 0
+// checkExpelled ends this node if it was removed while it was away. Then it gets no map that would tell it.
+func (ms *membership) checkExpelled() {
+	voters, refusing := ms.current().Voters(), 0
 	for _, node := range voters {
-		why := n.peers.Refusal(node)
+		why := ms.peers.Refusal(node)
 		if strings.Contains(why, givenUp) { // also if most voters do not know it: see recover.go
-			n.fail(ErrRemoved)
+			ms.fail(ErrRemoved)
 			return
 		}
 		if strings.Contains(why, noMember) {
@@ -41,53 +45,74 @@ func (n *Node) lookExpelled() {
 		}
 	}
 	if refusing <= len(voters)/2 {
-		n.refused = 0
-	} else if n.refused++; n.refused == expelledLooks {
-		n.fail(ErrRemoved)
+		ms.refused = 0
+	} else if ms.refused++; ms.refused == expelledLooks {
+		ms.fail(ErrRemoved)
 	}
 }
 
+// replicaSet is the replicas of data groups on a node. It opens, closes and quarantines them.
+type replicaSet struct {
+	self       string
+	log        *slog.Logger
+	store      Store
+	clock      func() int64
+	current    func() *placement.Map
+	open       func(id uint64, h hosting, served <-chan struct{}) (*group, error)
+	dropCopies func(placement.Map)
+	fail       func(error) // ends the node
+
+	changing sync.Mutex // held while a replica is opened, or closed to be opened again. It is taken before mu
+
+	mu           sync.RWMutex
+	groups       map[uint64]*group
+	joining      map[uint64]*group       // replicas that catch up, and serve nobody yet
+	outOfService map[uint64]string       // by group: why its replica here is in quarantine
+	lastEntries  map[uint64]op.LastEntry // of replicas that are in quarantine since their last writes may be missing
+	closed       bool
+}
+
 // wanted returns the replicas that a map gives this node, by group.
-func (n *Node) wanted(m placement.Map) map[uint64]hosting {
+func (rs *replicaSet) wanted(m placement.Map) map[uint64]hosting {
 	wanted := map[uint64]hosting{}
-	for _, id := range m.Replicas(n.cfg.ID) {
+	for _, id := range m.Replicas(rs.self) {
 		g, _ := m.Group(id)
-		r, _ := g.Member(n.cfg.ID)
+		r, _ := g.Member(rs.self)
 		wanted[id] = hosting{replicaHere: r}
 	}
-	for id, r := range m.Joining(n.cfg.ID) { // it may replace one that is in quarantine here, or be a reader that gets a vote
+	for id, r := range m.Joining(rs.self) { // it may replace one that is in quarantine here, or be a reader that gets a vote
 		wanted[id] = hosting{r, wanted[id].replicaHere != r}
 	}
 	return wanted
 }
 
-// hostReplicas brings the replicas of this node in line with a map.
-func (n *Node) hostReplicas(m placement.Map) error {
-	if m.Epoch < n.cfg.Store.Identity().Joined {
+// follow brings the replicas of this node in line with a map.
+func (rs *replicaSet) follow(m placement.Map) error {
+	if m.Epoch < rs.store.Identity().Joined {
 		return nil // it gets all maps, from the first one on, and an old one may name a node with its id that had other data
 	}
-	if _, known := m.Node(n.cfg.ID); !known && m.FeatureLevel >= op.Elastic {
+	if _, known := m.Node(rs.self); !known && m.FeatureLevel >= op.Elastic {
 		return ErrRemoved
 	}
-	wanted := n.wanted(m)
-	n.hosting.Lock()
-	defer n.hosting.Unlock()
+	wanted := rs.wanted(m)
+	rs.changing.Lock()
+	defer rs.changing.Unlock()
 	for id, h := range wanted {
 		placed, _ := m.Group(id)
-		if old := placed.Revived; old != nil && h.replicaHere == placed.Replicas[0] && !h.joins && len(placed.Replicas) == 1 && !n.cfg.Store.Born(id, h.replicaHere.Generation) {
-			if err := n.revive(placed); err != nil {
+		if old := placed.Revived; old != nil && h.replicaHere == placed.Replicas[0] && !h.joins && len(placed.Replicas) == 1 && !rs.store.Born(id, h.replicaHere.Generation) {
+			if err := rs.revive(placed); err != nil {
 				return fmt.Errorf("recover group %d: %w", id, err)
 			}
 		}
 	}
 	if m.FeatureLevel >= op.Elastic {
-		n.dropUnwanted(m, wanted)
-		n.dropCopies(m)
+		rs.dropUnwanted(m, wanted)
+		rs.dropCopies(m)
 	}
-	open := func(id uint64) error { return n.openLocked(id, wanted[id]) }
+	open := func(id uint64) error { return rs.openLocked(id, wanted[id]) }
 	var stored []uint64
 	for _, id := range sortedKeys(wanted) {
-		if n.cfg.Store.Born(id, wanted[id].replicaHere.Generation) {
+		if rs.store.Born(id, wanted[id].replicaHere.Generation) {
 			stored = append(stored, id)
 			continue
 		}
@@ -103,65 +128,65 @@ func (n *Node) hostReplicas(m placement.Map) error {
 
 // dropUnwanted closes the replicas that the map no longer names, and deletes their files. A replica that is newer than the
 // map stays: the map may be the one that was saved before the last start.
-func (n *Node) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
-	stored, err := n.cfg.Store.Stored()
+func (rs *replicaSet) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
+	stored, err := rs.store.Stored()
 	if err != nil {
-		n.log.Warn("old replicas cannot be looked for; check the disk", "err", err)
+		rs.log.Warn("old replicas cannot be looked for; check the disk", "err", err)
 	}
 	for _, id := range stored {
 		if id.Group == meta.Group || id.Generation > m.Epoch || wanted[id.Group].replicaHere.Generation == id.Generation {
 			continue
 		}
-		n.mu.Lock()
-		delete(n.outOfService, id.Group)
-		delete(n.lastEntries, id.Group)
+		rs.mu.Lock()
+		delete(rs.outOfService, id.Group)
+		delete(rs.lastEntries, id.Group)
 		var old *group
-		for _, all := range []map[uint64]*group{n.groups, n.joining} {
+		for _, all := range []map[uint64]*group{rs.groups, rs.joining} {
 			if g := all[id.Group]; g != nil && g.replicaHere.Generation == id.Generation {
 				old = g
 				delete(all, id.Group)
 			}
 		}
-		n.mu.Unlock()
+		rs.mu.Unlock()
 		var err error
 		if old != nil {
 			err = old.close()
 		}
-		if err = errors.Join(err, n.cfg.Store.Drop(id.Group, id.Generation)); err != nil {
-			n.log.Warn("a replica that moved away cannot be deleted; check the disk", "group", id.Group, "err", err)
+		if err = errors.Join(err, rs.store.Drop(id.Group, id.Generation)); err != nil {
+			rs.log.Warn("a replica that moved away cannot be deleted; check the disk", "group", id.Group, "err", err)
 			continue
 		}
-		n.log.Info("the replica moved away from this node", "group", id.Group)
+		rs.log.Info("the replica moved away from this node", "group", id.Group)
 	}
 }
 
 // openLocked starts a replica, unless it runs or is in quarantine.
-func (n *Node) openLocked(id uint64, h hosting) error {
-	if reason, yes := n.quarantined(id); yes {
-		n.logQuarantined(id, reason)
+func (rs *replicaSet) openLocked(id uint64, h hosting) error {
+	if reason, yes := rs.quarantined(id); yes {
+		rs.logQuarantined(id, reason)
 		if reason == storage.Outdated {
-			n.lookAtOutdated(id, h.replicaHere.Generation)
+			rs.inspectOutdated(id, h.replicaHere.Generation)
 		}
 		return nil
 	}
-	if n.runs(id) {
+	if rs.runs(id) {
 		return nil
 	}
 	served := make(chan struct{})
-	g, err := n.openGroup(id, h, served)
+	g, err := rs.open(id, h, served)
 	if err != nil {
 		return fmt.Errorf("open the replica of group %d: %w", id, err)
 	}
-	n.mu.Lock()
-	closed := n.closed
+	rs.mu.Lock()
+	closed := rs.closed
 	switch {
 	case closed:
 	case h.joins:
-		n.joining[id] = g
+		rs.joining[id] = g
 	default:
-		n.groups[id] = g
+		rs.groups[id] = g
 	}
-	n.mu.Unlock()
+	rs.mu.Unlock()
 	close(served)
 	if closed {
 		return errors.Join(tasks.ErrClosed, g.close())
@@ -170,48 +195,65 @@ func (n *Node) openLocked(id uint64, h hosting) error {
 }
 
 // promote lets replicas serve that have just become one of their groups.
-func (n *Node) promote(m placement.Map) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for id, g := range n.joining {
+func (rs *replicaSet) promote(m placement.Map) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for id, g := range rs.joining {
 		placed, _ := m.Group(id)
-		if r, found := placed.Member(n.cfg.ID); found && r == g.replicaHere {
-			delete(n.joining, id)
-			n.groups[id] = g
+		if r, found := placed.Member(rs.self); found && r == g.replicaHere {
+			delete(rs.joining, id)
+			rs.groups[id] = g
 		}
 	}
 }
 
 // runs reports whether a replica of a group runs here.
-func (n *Node) runs(id uint64) bool {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.groups[id] != nil || n.joining[id] != nil
+func (rs *replicaSet) runs(id uint64) bool {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return rs.groups[id] != nil || rs.joining[id] != nil
 }
 
 // reopen closes the replica of a group, and opens it again from its data.
-func (n *Node) reopen(g *group) {
-	n.hosting.Lock()
-	defer n.hosting.Unlock()
-	if n.group(g.id) != g || n.removeGroup(g.id) != g {
+func (rs *replicaSet) reopen(g *group) {
+	rs.changing.Lock()
+	defer rs.changing.Unlock()
+	if rs.group(g.id) != g || rs.remove(g.id) != g {
 		return // it is being closed, or was restarted meanwhile
 	}
 	if err := g.close(); err != nil {
-		n.log.Info("a replica cannot be closed before its restart", "group", g.id, "err", err)
+		rs.log.Info("a replica cannot be closed before its restart", "group", g.id, "err", err)
 	}
-	if err := n.openLocked(g.id, hosting{replicaHere: g.replicaHere}); err != nil && !errors.Is(err, tasks.ErrClosed) {
-		n.fail(err)
+	if err := rs.openLocked(g.id, hosting{replicaHere: g.replicaHere}); err != nil && !errors.Is(err, tasks.ErrClosed) {
+		rs.fail(err)
 	}
 }
 
 // replicaOf returns the replica of a group with a generation, also if it only joins, or nil.
-func (n *Node) replicaOf(id, generation uint64) *group {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	for _, all := range []map[uint64]*group{n.groups, n.joining} {
+func (rs *replicaSet) replicaOf(id, generation uint64) *group {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	for _, all := range []map[uint64]*group{rs.groups, rs.joining} {
 		if g := all[id]; g != nil && g.replicaHere.Generation == generation {
 			return g
 		}
 	}
 	return nil
 }
+
+// removeAll takes all replicas out of service, for the caller to close. A replica that is opened later is closed at once.
+func (rs *replicaSet) removeAll() []*group {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	all := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.joining))
+	rs.groups, rs.joining, rs.closed = map[uint64]*group{}, map[uint64]*group{}, true
+	return all
+}
+
+// rlock returns the replicas that serve, by group. They stay the same until runlock. So a pipeline of reads takes the lock once.
+func (rs *replicaSet) rlock() map[uint64]*group {
+	rs.mu.RLock()
+	return rs.groups
+}
+
+func (rs *replicaSet) runlock() { rs.mu.RUnlock() }

@@ -9,21 +9,21 @@ import (
 )
 
 // hotKeys returns the keys that the clients of this node read and write most.
-func (n *Node) hotKeys() (hot op.NodeHotKeys) {
-	if n.cfg.HotKeys != nil {
-		hot = n.cfg.HotKeys()
+func (a *admin) hotKeys() (hot op.NodeHotKeys) {
+	if a.ownHotKeys != nil {
+		hot = a.ownHotKeys()
 	}
-	hot.Node = n.cfg.ID
+	hot.Node = a.self
 	return hot
 }
 
 // allHotKeys asks all nodes. Those that do not answer are missing.
-func (n *Node) allHotKeys(ctx context.Context) []op.NodeHotKeys {
-	nodes := meta.NodeIDs(n.Map())
+func (a *admin) allHotKeys(ctx context.Context) []op.NodeHotKeys {
+	nodes := meta.NodeIDs(*a.current())
 	all := make([]op.NodeHotKeys, len(nodes))
 	inParallel(nodes, func(i int, node string) {
 		var hot op.NodeHotKeys
-		if n.askAny(ctx, node, callHotKeys, struct{}{}, &hot) == nil {
+		if a.ask(ctx, node, callHotKeys, struct{}{}, &hot) == nil {
 			all[i] = hot
 		}
 	})

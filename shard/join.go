@@ -39,14 +39,14 @@ const joinPause = 500 * time.Millisecond
 
 // join makes this node a member of the cluster to which the nodes in Join belong. It waits until one of them answers, or
 // until ctx ends.
-func (n *Node) join(ctx context.Context) error {
-	self := n.cfg.Store.Identity()
-	request := append([]byte{byte(callJoin)}, op.EncodeDetail(application{n.cfg.Native, n.cfg.Peer, n.cfg.Zone, n.cfg.Room, n.cfg.Features})...)
+func (ms *membership) join(ctx context.Context) error {
+	self := ms.cfg.Store.Identity()
+	request := append([]byte{byte(callJoin)}, op.EncodeDetail(application{ms.cfg.Native, ms.cfg.Peer, ms.cfg.Zone, ms.cfg.Room, ms.cfg.Features})...)
 	for {
 		last := ""
-		for _, address := range n.cfg.Join {
+		for _, address := range ms.cfg.Join {
 			var w welcome
-			b, err := n.peers.CallAt(ctx, address, request)
+			b, err := ms.peers.CallAt(ctx, address, request)
 			if err == nil {
 				err = op.DecodeDetail(b, &w)
 			}
@@ -64,22 +64,22 @@ func (n *Node) join(ctx context.Context) error {
 				continue
 			}
 			w.Members[self.Node] = self.Incarnation
-			n.seeds.Store(w.Peers)
-			return n.cfg.Store.Join(w.Cluster, w.Members, w.Epoch)
+			ms.seeds.Store(w.Peers)
+			return ms.cfg.Store.Join(w.Cluster, w.Members, w.Epoch)
 		}
-		n.log.Info("waiting for the cluster to join", "reason", last)
+		ms.log.Info("waiting for the cluster to join", "reason", last)
 		if !tasks.Pause(ctx, joinPause) {
 			return fmt.Errorf("joining the cluster: %s: %w", last, ctx.Err())
 		}
 	}
 }
 
-// admitNode answers a node that wants to join.
-func (n *Node) admitNode(ctx context.Context, from Caller, a application) welcome {
-	id, m := n.cfg.Store.Identity(), n.Map()
+// admit answers a node that wants to join.
+func (ms *membership) admit(ctx context.Context, from Caller, a application) welcome {
+	id, m := ms.cfg.Store.Identity(), *ms.current()
 	switch {
-	case id.Cluster == "" || m.Epoch == 0 || n.meta.Load() == nil:
-		return welcome{Busy: n.awaited()}
+	case id.Cluster == "" || m.Epoch == 0 || !ms.started():
+		return welcome{Busy: ms.awaited()}
 	case m.FeatureLevel < op.Elastic:
 		return welcome{Refusal: "the cluster is at an older feature level, at which no node can join: update all nodes, then run ringraft cluster upgrade"}
 	case a.Features.Newest < m.FeatureLevel:
@@ -88,14 +88,14 @@ func (n *Node) admitNode(ctx context.Context, from Caller, a application) welcom
 	case a.Peer == "" || a.Native == "":
 		return welcome{Refusal: "the node names no addresses"}
 	}
-	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room}, n.current.Load())
-	if err := n.meta.Load().changeRepeatedly(ctx, meta.Command{Join: &joined}).Err(); err.Is(op.ErrRefused) {
+	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room}, ms.current())
+	if err := ms.changeMap(ctx, meta.Command{Join: &joined}).Err(); err.Is(op.ErrRefused) {
 		return welcome{Refusal: err.Message}
 	} else if err != nil {
 		return welcome{Busy: err.Message}
 	}
 	w := welcome{Cluster: id.Cluster, Members: map[string]string{}, Peers: map[string]string{}}
-	m = n.Map()
+	m = *ms.current()
 	now, known := m.Node(from.Node)
 	if !known || now.Incarnation != from.Incarnation {
 		return welcome{Busy: "this node has not heard of the new one yet"}

@@ -14,35 +14,35 @@ import (
 // learnPause is the time between two rounds of questions, at least.
 const learnPause = 300 * time.Millisecond
 
-// learnMap gets a newer map from other nodes when there may be one.
-func (n *Node) learnMap() {
+// learn gets a newer map from other nodes when there may be one.
+func (v *clusterView) learn() {
 	for {
 		select {
-		case <-n.ctx.Done():
+		case <-v.ctx.Done():
 			return
-		case <-n.outdated:
+		case <-v.outdated:
 		}
-		for _, node := range n.Map().Nodes {
-			if node.ID == n.cfg.ID || !n.peers.Reachable(node.ID) {
+		for _, node := range v.current.Load().Nodes {
+			if node.ID == v.cfg.ID || !v.peers.Reachable(node.ID) {
 				continue
 			}
 			var newer []byte
-			if err := n.peers.ask(n.ctx, node.ID, callMap, n.MapEpoch(), &newer); err != nil || len(newer) == 0 {
+			if err := v.peers.ask(v.ctx, node.ID, callMap, v.current.Load().Epoch, &newer); err != nil || len(newer) == 0 {
 				continue
 			}
 			if m, err := meta.DecodeMap(newer); err == nil {
-				n.mapChanged(m)
+				v.update(m)
 			}
 		}
-		if !tasks.Pause(n.ctx, learnPause) {
+		if !tasks.Pause(v.ctx, learnPause) {
 			return
 		}
 	}
 }
 
 // newerMap returns the map for a node that has one of an epoch, or nothing if this node has no newer one.
-func (n *Node) newerMap(epoch uint64) []byte {
-	if m := n.Map(); m.Epoch > epoch {
+func (v *clusterView) newerMap(epoch uint64) []byte {
+	if m := *v.current.Load(); m.Epoch > epoch {
 		return op.EncodeDetail(m)
 	}
 	return nil

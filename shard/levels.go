@@ -118,11 +118,11 @@ func (g *group) askIndex(ctx context.Context, leader string) (uint64, error) {
 }
 
 // askLeases asks another node for leases of groups that it leads.
-func (n *Node) askLeases(ctx context.Context, leader string, claims []consensus.Claim) []uint64 {
-	indexes, now := n.peers.lease(ctx, leader, claims)
+func (rd *reader) askLeases(ctx context.Context, leader string, claims []consensus.Claim) []uint64 {
+	indexes, now := rd.peers.lease(ctx, leader, claims)
 	for i := range indexes {
-		if g := n.group(claims[i].Group); g != nil {
-			g.leaderAhead.Store(now - n.cfg.Clock())
+		if g := rd.replicas.group(claims[i].Group); g != nil {
+			g.leaderAhead.Store(now - rd.clock())
 		}
 	}
 	return indexes

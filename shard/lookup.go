@@ -2,36 +2,60 @@ package shard
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
 // LookUp answers the reads in asked, in order. It stops at the first that cannot be answered at
 // once, or when answer returns false because there is no more room. It returns how many it has
 // answered. Pass the others to Serve. answer must not block, and must not keep memory of res.
 func (n *Node) LookUp(asked []op.Lookup, answer func(i int, res *op.Result) (more bool)) int {
-	l := n.lookups.Get().(*raftfsm.Lookups)
-	clock := n.cfg.Clock()
-	n.addLookups(l, asked, clock)
+	return n.reader.lookUp(asked, answer)
+}
+
+// reader serves the reads that involve several groups or another node.
+type reader struct {
+	replicas *replicaSet
+	self     string
+	peers    *peerClient
+	health   *health.Monitor
+	clock    func() int64
+	current  func() *placement.Map
+
+	lookups sync.Pool // of *raftfsm.Lookups, for reuse
+
+	mu      sync.RWMutex
+	remotes map[uint64]*remoteReads // by group
+	closed  bool
+}
+
+// lookUp is [Node.LookUp].
+func (rd *reader) lookUp(asked []op.Lookup, answer func(i int, res *op.Result) (more bool)) int {
+	l := rd.lookups.Get().(*raftfsm.Lookups)
+	clock := rd.clock()
+	rd.addLookups(l, asked, clock)
 	done := l.Read(clock, answer)
-	n.lookups.Put(l)
+	rd.lookups.Put(l)
 	return done
 }
 
 // addLookups adds the reads in asked, up to the first that cannot be answered here at once.
-func (n *Node) addLookups(l *raftfsm.Lookups, asked []op.Lookup, clock int64) {
-	m := n.current.Load()
-	n.mu.RLock()
-	defer n.mu.RUnlock()
+func (rd *reader) addLookups(l *raftfsm.Lookups, asked []op.Lookup, clock int64) {
+	m := rd.current()
+	groups := rd.replicas.rlock()
+	defer rd.replicas.runlock()
 	leases := leases{clock: clock}
 	for i := range asked {
 		a := &asked[i]
 		if movedSince(m, a.Epoch, a.Slot) {
 			return
 		}
-		g := n.groups[m.GroupOf(a.Slot)]
+		g := groups[m.GroupOf(a.Slot)]
 		if g != nil && a.Fresh {
 			l := leases.of(g)
 			if !l.valid {
@@ -89,18 +113,23 @@ func (l *leases) of(g *group) *lease {
 // Refresh makes sure that the next LookUp can answer asked at level Linearizable. It returns false
 // if that is not possible, because a replica on this node is behind its leader.
 func (n *Node) Refresh(ctx context.Context, asked []op.Lookup) bool {
+	return n.reader.refreshAll(ctx, asked)
+}
+
+// refreshAll is [Node.Refresh].
+func (rd *reader) refreshAll(ctx context.Context, asked []op.Lookup) bool {
 	type answer struct {
 		group  uint64
 		latest op.Result // see group.latest
 	}
-	m := n.current.Load()
+	m := rd.current()
 	latest := map[uint64]op.Result{} // by group
 	answers := make(chan answer, len(asked))
 	for i := range asked {
 		id := m.GroupOf(asked[i].Slot)
 		if _, waits := latest[id]; !waits {
 			latest[id] = op.Result{}
-			n.refresh(id, replyFunc(func(res op.Result) { answers <- answer{id, res} }))
+			rd.refresh(id, replyFunc(func(res op.Result) { answers <- answer{id, res} }))
 		}
 	}
 	for range len(latest) {
@@ -122,14 +151,14 @@ func (n *Node) Refresh(ctx context.Context, asked []op.Lookup) bool {
 }
 
 // refresh answers as group.latest does, if the state of the group here is the latest.
-func (n *Node) refresh(group uint64, reply op.Replier) {
-	switch g := n.group(group); {
+func (rd *reader) refresh(group uint64, reply op.Replier) {
+	switch g := rd.replicas.group(group); {
 	case g == nil:
 		reply.Reply(op.Fail(op.Unavailable("this node has no replica of group %d", group)))
 	case g.replica.Leads():
 		g.latest(reply)
 	default:
-		n.remote(group).add(remoteRead{reply: reply})
+		rd.remote(group).add(remoteRead{reply: reply})
 	}
 }
 

@@ -69,25 +69,25 @@ func (m *metaReplica) lastReport(cluster placement.Map) placement.Report {
 }
 
 // setNode changes what a node is to the cluster. A node can only leave if the others can take its replicas.
-func (n *Node) setNode(ctx context.Context, o op.SetNode) op.Result {
-	if _, known := n.Map().Node(o.Node); !known {
+func (a *admin) setNode(ctx context.Context, o op.SetNode) op.Result {
+	if _, known := a.current().Node(o.Node); !known {
 		return op.Fail(op.Invalid("node", "%.100q is not in the cluster", o.Node))
 	}
 	if o.State == "leaving" {
-		report := NewReport(n.statuses(ctx, meta.NodeIDs(n.Map())))
+		report := NewReport(a.statuses(ctx, meta.NodeIDs(*a.current())))
 		report.Silent, report.Unfit = nil, nil // a node that is away for a moment can take replicas later
-		if _, err := n.Map().Vacate(o.Node, placement.Leaving, report); err != nil {
+		if _, err := a.current().Vacate(o.Node, placement.Leaving, report); err != nil {
 			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first", o.Node, meta.Refusal(err).Message))
 		}
 	}
 	if o.State == "lost" {
-		m := n.Map()
-		if err := m.CheckMajorities(o.Node, placement.Report{Silent: n.meta.Load().unreachable(m)}); err != nil {
+		m := *a.current()
+		if err := m.CheckMajorities(o.Node, placement.Report{Silent: a.meta().unreachable(m)}); err != nil {
 			return op.Fail(op.Unavailable("%s cannot be replaced: %s; start the other nodes again or, if they are lost for good, see ringraft cluster recover",
 				o.Node, meta.Refusal(err).Message))
 		}
 	}
-	return n.spread(ctx, meta.Command{State: &meta.NodeState{Node: o.Node, State: o.State}})
+	return a.spread(ctx, meta.Command{State: &meta.NodeState{Node: o.Node, State: o.State}})
 }
 
 // unreachable returns the nodes that this one does not reach.

@@ -267,7 +267,7 @@ func (n *Node) settle(s settling) bool {
 	var r *consensus.Replica
 	if m := n.meta.Load(); s.Group == meta.Group && m != nil {
 		r = m.replica
-	} else if g := n.replicaOf(s.Group, s.Generation); g != nil {
+	} else if g := n.replicas.replicaOf(s.Group, s.Generation); g != nil {
 		r = g.replica
 	}
 	if r == nil {
@@ -281,29 +281,27 @@ func (n *Node) settle(s settling) bool {
 }
 
 // endChange tells the meta group that a change is over.
-func (n *Node) endChange(ctx context.Context, c meta.ChangeEnd) error {
-	return asError(n.meta.Load().changeRepeatedly(ctx, meta.Command{End: &c, Why: c.Why}).Err())
+func (m *metaReplica) endChange(ctx context.Context, c meta.ChangeEnd) error {
+	return asError(m.changeRepeatedly(ctx, meta.Command{End: &c, Why: c.Why}).Err())
 }
 
 // confirmsGroup asks the meta leader whether the newest map says the same of a group. Before each change of the voters, that
 // keeps a leader with an old map from undoing what others have done since.
-func (n *Node) confirmsGroup(ctx context.Context, placed placement.Group) bool {
-	leader := n.meta.Load().replica.Leader()
-	if leader == n.cfg.ID {
-		return n.latestGroup(ctx, placed.ID).Same(placed)
+func (m *metaReplica) confirmsGroup(ctx context.Context, placed placement.Group) bool {
+	leader := m.replica.Leader()
+	if leader == m.self.ID {
+		return m.latestGroup(ctx, placed.ID).Same(placed)
 	}
 	var now placement.Group
-	return leader != "" && n.peers.ask(ctx, leader, callGroup, placed.ID, &now) == nil && now.Same(placed)
+	return leader != "" && m.peers.ask(ctx, leader, callGroup, placed.ID, &now) == nil && now.Same(placed)
 }
 
 // latestGroup returns what the newest map says of a group, if this node leads the meta group.
-func (n *Node) latestGroup(ctx context.Context, id uint64) (g placement.Group) {
+func (m *metaReplica) latestGroup(ctx context.Context, id uint64) (g placement.Group) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	if m := n.meta.Load(); m != nil {
-		if _, err := m.replica.AwaitReadIndex(ctx); err == nil {
-			g, _ = n.Map().Group(id)
-		}
+	if _, err := m.replica.AwaitReadIndex(ctx); err == nil {
+		g, _ = m.current().Group(id)
 	}
 	return g
 }

@@ -11,14 +11,14 @@ import (
 // there first.
 
 // neighbour returns a neighbour with a replica of a group, or "".
-func (n *Node) neighbour(m *placement.Map, group uint64) string {
-	here, _ := m.Node(n.cfg.ID)
+func (rd *reader) neighbour(m *placement.Map, group uint64) string {
+	here, _ := m.Node(rd.self)
 	if here.Zone == "" {
 		return ""
 	}
 	g, _ := m.Group(group)
 	for _, r := range g.Members() {
-		if at, _ := m.Node(r.Node); at.Zone == here.Zone && r.Node != n.cfg.ID && n.peers.Reachable(r.Node) {
+		if at, _ := m.Node(r.Node); at.Zone == here.Zone && r.Node != rd.self && rd.peers.Reachable(r.Node) {
 			return r.Node
 		}
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/health"
@@ -29,59 +28,54 @@ import (
 // it to the other nodes, Drain and Close end it. Address, Verify, Departed and HandleCall may be
 // called right after New. The network needs them while it is created.
 type Node struct {
-	cfg    Config
-	clock  *clock // the source of cfg.Clock, if that was not set
-	log    *slog.Logger
-	peers  *peerClient // its Peers are set by Start
-	do     Do
-	joined uint64 // the epoch at which this node has joined, or 0; fixed before meta is set
+	cfg   Config
+	clock *clock // the source of cfg.Clock, if that was not set
+	log   *slog.Logger
+	peers *peerClient // its Peers are set by Start
+	do    Do
 
-	meta     atomic.Pointer[metaReplica] // nil until Start has opened it
-	current  atomic.Pointer[placement.Map]
-	users    *access.Directory // follows current
-	draining atomic.Bool
-	started  atomic.Bool // see Starting
-	filled   atomic.Bool // it has had all replicas that it waits for, see Ready
-	health   *health.Monitor
-	master   *Master
-	failed   chan error      // see Failed
-	host     *consensus.Host // of all replicas here
+	// What the node knows and holds. wiring.go connects all parts.
+	cluster    clusterView
+	membership membership
+	host       *consensus.Host             // of all replicas here
+	meta       atomic.Pointer[metaReplica] // nil until Start has opened it
+	replicas   replicaSet
+	opening    openingStates
+	health     *health.Monitor
+	master     *Master
 
-	updating sync.Mutex // held while current changes: maps come from the log and from learnMap
-	hosting  sync.Mutex // held while a replica is opened, or closed to be opened again
-	opening  openingStates
-
-	mu           sync.RWMutex
-	groups       map[uint64]*group
-	joining      map[uint64]*group       // replicas that catch up, and serve nobody yet
-	remotes      map[uint64]*remoteReads // by group
-	outOfService map[uint64]string       // by group: why its replica here is in quarantine
-	lastEntries  map[uint64]op.LastEntry // of replicas that are in quarantine since their last writes may be missing
-	closed       bool
-
-	clusterOps  tasks.Group
-	refusal     atomic.Int64 // ns since the Unix epoch: when a refused change was last logged
-	forwarded   atomic.Int64 // requests of other nodes that are being served
-	txns        tasks.Group  // the transactions that this node coordinates
-	fenceChecks tasks.Group  // see checkFence
-	writing     sync.Map     // by name: the context.CancelFunc of each copy that is being written
-	bundles     bundles
-	coordinator *txn.Coordinator
-	lookups     sync.Pool    // of *raftfsm.Lookups, for reuse
-	news        tasks.Signal // the map has changed
-	outdated    tasks.Signal // somebody may have a newer map
+	// The parts that serve reads and writes.
+	reader      reader
+	forwarder   forwarder
 	flusher     *batch.Flusher
-	stopCheck   stopCheck
+	coordinator *txn.Coordinator
 	marks       marks
 	arrivals    arrivals
-	seeds       atomic.Value                                                      // map[string]string: the addresses that the node has joined by
-	seeding     atomic.Uint64                                                     // the generation of the replica that is being created, see seed
-	received    atomic.Int64                                                      // bytes of its copy
-	told        atomic.Pointer[func(from string, message []byte) ([]byte, error)] // see OnTold
-	refused     int                                                               // see lookExpelled
+
+	// The parts for cluster operations and background work.
+	admin       admin
+	copies      copyStore
+	backups     backups
+	restores    restores
+	children    childHost
+	maintenance maintenance
+
+	draining  atomic.Bool
+	started   atomic.Bool // see Starting
+	filled    atomic.Bool // it has had all replicas that it waits for, see Ready
+	failed    chan error  // see Failed
+	stopCheck stopCheck
+
+	frontHandler atomic.Pointer[func(from string, message []byte) ([]byte, error)] // see OnTold
+
 	ctx         context.Context
 	stop        context.CancelFunc
+	txns        tasks.Group // the transactions that this node coordinates
+	fenceChecks tasks.Group // see checkFence
 	background  tasks.Group
+
+	mu     sync.Mutex // orders the end of Start and Close
+	closed bool
 }
 
 // keptMemory is how many bytes of memory are kept from one answer for the next.
@@ -96,22 +90,11 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		cfg: cfg, log: cfg.Logger, joined: cfg.Store.Identity().Joined,
-		groups:       map[uint64]*group{},
-		joining:      map[uint64]*group{},
-		remotes:      map[uint64]*remoteReads{},
-		outOfService: map[uint64]string{},
-		lastEntries:  map[uint64]op.LastEntry{},
-		bundles:      bundles{open: map[destination]*bundle{}},
-		clusterOps:   tasks.Group{Max: maxClusterOps},
-		txns:         tasks.Group{Max: maxTxns},
-		fenceChecks:  tasks.Group{Max: maxFenceChecks},
-		lookups:      sync.Pool{New: func() any { return new(raftfsm.Lookups) }},
-		news:         tasks.NewSignal(),
-		outdated:     tasks.NewSignal(),
-		flusher:      batch.NewFlusher(),
-		failed:       make(chan error, 1),
-		users:        access.NewDirectory(),
+		cfg: cfg, log: cfg.Logger,
+		txns:        tasks.Group{Max: maxTxns},
+		fenceChecks: tasks.Group{Max: maxFenceChecks},
+		flusher:     batch.NewFlusher(),
+		failed:      make(chan error, 1),
 	}
 	if n.cfg.Revoke == nil {
 		n.cfg.Revoke = func([]placement.Certificate) {}
@@ -125,8 +108,6 @@ func New(cfg Config) (*Node, error) {
 	if n.clock = newClock(asleep); n.cfg.Clock == nil {
 		n.cfg.Clock = n.clock.now
 	}
-	n.current.Store(new(placement.Map))
-	n.seeds.Store(map[string]string{})
 	n.peers = new(peerClient)
 	n.master = newMaster(cfg.Standalone, n.meta.Load)
 	n.host = n.newHost()
@@ -134,17 +115,34 @@ func New(cfg Config) (*Node, error) {
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	workers := tasks.NewWorkers(n.ctx)
 	n.background.Workers, n.txns.Workers = workers, workers
-	n.coordinator = txn.New(n.ctx, txn.Config{Self: cfg.ID, Clock: n.cfg.Clock, Map: n.current.Load, Do: n.apply, Work: &n.background})
-	if err := n.loadMap(); err != nil {
+	n.wireState()
+	n.wireRequests()
+	n.wireOperations()
+	if err := n.cluster.load(); err != nil {
 		return nil, err
 	}
-	return n, n.checkIdentity()
+	return n, n.membership.checkIdentity()
 }
 
-// loadMap reads the last known cluster map. With it, the node finds other nodes and starts its
+// clusterView is the newest cluster map that a node knows, and the users that follow from it.
+type clusterView struct {
+	cfg   *Config
+	ctx   context.Context // ends with the node
+	peers *peerClient
+
+	joined   uint64            // the epoch at which this node has joined, or 0; fixed before the meta group is opened
+	users    *access.Directory // follows current
+	news     tasks.Signal      // the map has changed
+	outdated tasks.Signal      // somebody may have a newer map
+
+	updating sync.Mutex                    // held while current changes: maps come from the log and from learn
+	current  atomic.Pointer[placement.Map] // never nil
+}
+
+// load reads the last known cluster map. With it, the node finds other nodes and starts its
 // replicas before the meta group has a leader.
-func (n *Node) loadMap() error {
-	b, err := n.cfg.Store.LoadMap()
+func (v *clusterView) load() error {
+	b, err := v.cfg.Store.LoadMap()
 	if err != nil || b == nil {
 		return err
 	}
@@ -153,11 +151,11 @@ func (n *Node) loadMap() error {
 		return fmt.Errorf("the file cluster-map in the data directory is damaged: %w; "+
 			"delete it and start the node with --init, as the first time: it gets the map from the cluster", err)
 	}
-	n.current.Store(&m)
+	v.current.Store(&m)
 	if m.Epoch > 0 {
-		n.heed(m)
+		v.applyAccess(m)
 	}
-	return n.cfg.checkFeatures(m)
+	return v.cfg.checkFeatures(m)
 }
 
 // Do applies an operation in its group and returns the outcome. Transactions over several groups
@@ -171,18 +169,18 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	if err := n.cfg.Store.ReadLogs(ctx); err != nil {
 		return err
 	}
-	if err := n.lookAtAllOutdated(); err != nil {
+	if err := n.replicas.inspectAllOutdated(); err != nil {
 		return err
 	}
 	if n.cfg.Store.Identity().Cluster == "" {
-		find := n.form
+		find := n.membership.form
 		if len(n.cfg.Join) > 0 {
-			find = n.join
+			find = n.membership.join
 		}
 		if err := find(ctx); err != nil {
 			return err
 		}
-		n.joined = n.cfg.Store.Identity().Joined
+		n.cluster.joined = n.cfg.Store.Identity().Joined
 		n.health.Set(Health{})
 		n.log.Info("this node belongs to a cluster now", "cluster", n.cfg.Store.Identity().Cluster)
 	}
@@ -203,11 +201,11 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	}
 	n.background.Start(func() { n.flusher.Run(n.ctx) })
 	n.background.Start(n.followMap)
-	n.background.Start(n.upkeep)
-	n.background.Start(n.learnMap)
+	n.background.Start(n.maintenance.run)
+	n.background.Start(n.cluster.learn)
 	n.background.Start(func() { n.master.run(n.ctx) })
 	n.background.Start(func() { n.health.Run(n.ctx) })
-	n.news.Send()
+	n.cluster.news.Send()
 	return nil
 }
 
@@ -218,21 +216,21 @@ func (n *Node) ID() string { return n.cfg.ID }
 func (n *Node) Failed() <-chan error { return n.failed }
 
 // Map returns the newest cluster map that this node knows. Its epoch is 0 if there is none yet.
-func (n *Node) Map() placement.Map { return *n.current.Load() }
+func (n *Node) Map() placement.Map { return *n.cluster.current.Load() }
 
 // Problem returns why a group takes no writes, as far as this node knows, or "".
 func (n *Node) Problem(group uint64) string { return n.health.ProblemOf(group) }
 
 // MapEpoch returns the epoch of the newest cluster map that this node knows.
-func (n *Node) MapEpoch() uint64 { return n.current.Load().Epoch }
+func (n *Node) MapEpoch() uint64 { return n.cluster.current.Load().Epoch }
 
 // GroupOf returns the group that owns slot, or 0 if there is no map yet.
-func (n *Node) GroupOf(slot uint16) uint64 { return n.current.Load().GroupOf(slot) }
+func (n *Node) GroupOf(slot uint16) uint64 { return n.cluster.current.Load().GroupOf(slot) }
 
 // Shown returns the last log index of a group that reads on this node can see, or 0. See
 // raftfsm.FSM.Shown.
 func (n *Node) Shown(group uint64) uint64 {
-	if g := n.group(group); g != nil {
+	if g := n.replicas.group(group); g != nil {
 		return g.fsm.Shown()
 	}
 	return 0
@@ -244,16 +242,16 @@ func (n *Node) Beat() time.Duration { return consensus.Beat(n.cfg.Heartbeat) }
 // Now returns the node's time, in ms since the Unix epoch.
 func (n *Node) Now() int64 { return n.cfg.Clock() }
 
-// mapChanged stores a new map. The meta group's Apply calls it, so it must not block.
-func (n *Node) mapChanged(m placement.Map) {
-	n.updating.Lock()
-	defer n.updating.Unlock()
-	if m.Epoch <= n.Map().Epoch {
+// update stores a new map. The meta group's Apply calls it, so it must not block.
+func (v *clusterView) update(m placement.Map) {
+	v.updating.Lock()
+	defer v.updating.Unlock()
+	if m.Epoch <= v.current.Load().Epoch {
 		return
 	}
-	n.heed(m)
-	n.current.Store(&m)
-	n.news.Send()
+	v.applyAccess(m)
+	v.current.Store(&m)
+	v.news.Send()
 }
 
 // followMap opens and closes replicas, as the cluster map says.
@@ -262,7 +260,7 @@ func (n *Node) followMap() {
 		select {
 		case <-n.ctx.Done():
 			return
-		case <-n.news:
+		case <-n.cluster.news:
 		}
 		m := n.Map()
 		if m.Epoch == 0 {
@@ -272,14 +270,14 @@ func (n *Node) followMap() {
 			n.fail(err)
 			return
 		}
-		n.promote(m)
+		n.replicas.promote(m)
 		if err := n.cfg.Store.SaveMap(op.EncodeDetail(m)); err != nil {
 			n.log.Error("the cluster map cannot be saved; check the disk", "epoch", m.Epoch, "err", err)
 		}
 		if err := n.cfg.Store.SetDurability(storage.Durability(m.Settings.Durability)); err != nil {
 			n.log.Error("the setting durability has no effect yet; check the disk", "err", err)
 		}
-		if err := n.hostReplicas(m); err != nil {
+		if err := n.replicas.follow(m); err != nil {
 			n.fail(err)
 			return
 		}
@@ -295,27 +293,27 @@ func (n *Node) fail(err error) {
 }
 
 // group returns this node's replica of a data group, or nil.
-func (n *Node) group(id uint64) *group {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.groups[id]
+func (rs *replicaSet) group(id uint64) *group {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return rs.groups[id]
 }
 
-// removeGroup takes a replica out of service, also one that only joins, and returns it or nil.
-func (n *Node) removeGroup(id uint64) *group {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	g := cmp.Or(n.groups[id], n.joining[id])
-	delete(n.groups, id)
-	delete(n.joining, id)
+// remove takes a replica out of service, also one that only joins, and returns it or nil.
+func (rs *replicaSet) remove(id uint64) *group {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	g := cmp.Or(rs.groups[id], rs.joining[id])
+	delete(rs.groups, id)
+	delete(rs.joining, id)
 	return g
 }
 
-// hosted returns the replicas on this node, also those that only join, by group.
-func (n *Node) hosted() []*group {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	gs := slices.AppendSeq(slices.Collect(maps.Values(n.groups)), maps.Values(n.joining))
+// all returns the replicas on this node, also those that only join, by group.
+func (rs *replicaSet) all() []*group {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	gs := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.joining))
 	slices.SortFunc(gs, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
 	return gs
 }
@@ -334,7 +332,7 @@ func (n *Node) DropLeases() { n.host.DropLeases() }
 // Compact takes a snapshot of each replica on this node, and shortens its log. The node still
 // serves requests.
 func (n *Node) Compact() {
-	for _, g := range n.hosted() {
+	for _, g := range n.replicas.all() {
 		g.replica.Snapshot()
 	}
 }
@@ -343,7 +341,7 @@ func (n *Node) Compact() {
 // node.
 func (n *Node) MemoryHeld() int64 {
 	bytes := n.opening.memoryHeld()
-	for _, g := range n.hosted() {
+	for _, g := range n.replicas.all() {
 		bytes += g.fsm.MemoryHeld()
 	}
 	return bytes
@@ -357,16 +355,12 @@ func (n *Node) Close() error {
 		return nil
 	}
 	n.closed = true
-	groups := slices.AppendSeq(slices.Collect(maps.Values(n.groups)), maps.Values(n.joining))
-	n.groups, n.joining = map[uint64]*group{}, map[uint64]*group{}
-	remotes := slices.Collect(maps.Values(n.remotes))
+	groups := n.replicas.removeAll()
 	n.mu.Unlock()
 	n.stop()
 	_ = n.host.Close() // waits for what has ended by now
 	n.coordinator.Close()
-	for _, r := range remotes {
-		r.rounds.Close()
-	}
+	n.reader.close()
 	errs := make(chan error)
 	for _, g := range groups {
 		go func() { errs <- g.close() }()
@@ -378,7 +372,7 @@ func (n *Node) Close() error {
 	for range groups {
 		all = errors.Join(all, <-errs)
 	}
-	for _, work := range []*tasks.Group{&n.clusterOps, &n.txns, &n.fenceChecks, &n.background} {
+	for _, work := range []*tasks.Group{&n.admin.running, &n.txns, &n.fenceChecks, &n.background} {
 		all = errors.Join(all, work.Close(context.Background()))
 	}
 	return all

@@ -54,7 +54,7 @@ func startAlone(t *testing.T, do Do) *Node {
 	if err := n.Start(t.Context(), peers, do); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the node leads", func() bool { return n.Ready() == nil && n.group(1).replica.Leads() })
+	eventually(t, "the node leads", func() bool { return n.Ready() == nil && n.replicas.group(1).replica.Leads() })
 	return n
 }
 
@@ -83,14 +83,14 @@ func TestBackupByAMapFromTheMiddleOfASplitIsRefused(t *testing.T) {
 		n := startAlone(t, func(context.Context, op.Op, *bool) op.Result { return op.Result{Found: true} })
 		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
 		during := n.Map()
-		if err := n.save(t.Context(), during).Err; err != nil {
+		if err := n.backups.save(t.Context(), during).Err; err != nil {
 			t.Errorf("before the slots have left: %v", err)
 		}
-		eventually(t, "the split is over", func() bool { return n.group(2) != nil && !n.group(1).fsm.Lineage().Open })
-		if err := n.save(t.Context(), during).Err; !err.Is(op.ErrUnavailable) {
+		eventually(t, "the split is over", func() bool { return n.replicas.group(2) != nil && !n.replicas.group(1).fsm.Lineage().Open })
+		if err := n.backups.save(t.Context(), during).Err; !err.Is(op.ErrUnavailable) {
 			t.Errorf("by the old map: %v, want %v", err, op.ErrUnavailable)
 		}
-		if err := n.save(t.Context(), n.Map()).Err; err != nil {
+		if err := n.backups.save(t.Context(), n.Map()).Err; err != nil {
 			t.Errorf("by the new map: %v", err)
 		}
 	})
@@ -110,12 +110,12 @@ func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		n := startAlone(t, nil)
-		n.mu.Lock()
-		n.groups, n.joining = n.joining, n.groups
-		n.mu.Unlock()
-		n.quarantine(1, "its state differs")
-		n.promote(n.Map())
-		if role := n.replicaStatus(1).Role; role != health.RoleQuarantined {
+		n.replicas.mu.Lock()
+		n.replicas.groups, n.replicas.joining = n.replicas.joining, n.replicas.groups
+		n.replicas.mu.Unlock()
+		n.replicas.quarantine(1, "its state differs")
+		n.replicas.promote(n.Map())
+		if role := n.replicas.status(1).Role; role != health.RoleQuarantined {
 			t.Errorf("its role is %s, want %s", role, health.RoleQuarantined)
 		}
 	})
@@ -130,13 +130,13 @@ func TestMapNeverGoesBack(t *testing.T) {
 	var other sync.WaitGroup
 	n.cfg.Pin = func(keys [][]byte) {
 		if len(keys) > 0 {
-			other.Go(func() { n.mapChanged(newer) })
+			other.Go(func() { n.cluster.update(newer) })
 			for range 100 {
 				runtime.Gosched()
 			}
 		}
 	}
-	n.mapChanged(older)
+	n.cluster.update(older)
 	other.Wait()
 	if got := n.MapEpoch(); got != newer.Epoch {
 		t.Errorf("epoch %d, want %d", got, newer.Epoch)
@@ -161,7 +161,7 @@ func TestJoinedNodeAdmitsNobodyByOlderMaps(t *testing.T) {
 	}
 	n.meta.Store(new(metaReplica)) // it has started
 	for _, m.Epoch = range []uint64{1, joined - 1, joined} {
-		n.mapChanged(m)
+		n.cluster.update(m)
 		open, serves := n.Users().Anybody().MayAll(), n.Starting() == nil
 		if want := m.Epoch == joined; open != want || serves != want {
 			t.Errorf("epoch %d: anybody may do all: %v, the node serves: %v; want %v", m.Epoch, open, serves, want)
@@ -175,10 +175,10 @@ func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var n *Node
 		do := func(ctx context.Context, o op.Op, _ *bool) op.Result {
-			return n.group(1).proposeAlone(ctx, o.(op.Write))
+			return n.replicas.group(1).proposeAlone(ctx, o.(op.Write))
 		}
 		n = startAlone(t, do)
-		id := uint64(n.restore(t.Context(), op.Restore{}).Number)
+		id := uint64(n.restores.restore(t.Context(), op.Restore{}).Number)
 		keys := bytes.Fields([]byte("a b c d e f g h"))
 		for _, key := range keys {
 			records := op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}
@@ -188,13 +188,13 @@ func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
 		}
 		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
 		time.Sleep(balanceBeats * maintainPeriod) // for the first step of the split
-		if err := n.restore(t.Context(), op.Restore{ID: id, Done: true}).Err; err != nil {
+		if err := n.restores.restore(t.Context(), op.Restore{ID: id, Done: true}).Err; err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the group is divided", func() bool { return len(n.Map().Groups) == 2 && n.group(2) != nil })
+		eventually(t, "the group is divided", func() bool { return len(n.Map().Groups) == 2 && n.replicas.group(2) != nil })
 		for _, key := range keys {
 			group := n.Map().GroupOf(op.SlotOf(key))
-			if res, _ := n.group(group).fsm.ReadInto(nil, op.Get{Key: key}, 0, func([]byte) {}); !res.Found {
+			if res, _ := n.replicas.group(group).fsm.ReadInto(nil, op.Get{Key: key}, 0, func([]byte) {}); !res.Found {
 				t.Errorf("group %d lacks %s: %v", group, key, res.Err)
 			}
 		}
@@ -214,7 +214,7 @@ func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
 	n.cfg.Join = []string{"n1:2"}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := n.join(ctx); !errors.Is(err, context.Canceled) {
+	if err := n.membership.join(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("err = %v, want %v", err, context.Canceled)
 	}
 }
@@ -228,7 +228,7 @@ func TestAStartingNodeRefusesCalls(t *testing.T) {
 	}
 	n, _ := newAlone(t, store)
 	m := threeNodes(t)
-	n.current.Store(&m)
+	n.cluster.current.Store(&m)
 	txn := op.Request{Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("a")}}, ID: make([]byte, op.TxnIDSize)}}
 	for kind := range callKind(64) {
 		_, err := n.HandleCall(t.Context(), Caller{Node: "n2", Member: true}, txn.AppendTo([]byte{byte(kind)}))

@@ -17,7 +17,7 @@ func (n *Node) Starting() error {
 	if n.started.Load() {
 		return nil
 	}
-	if n.meta.Load() != nil && n.Map().Epoch >= max(n.joined, 1) && (len(n.Map().Nodes) > 1 || n.unready() == "") {
+	if n.meta.Load() != nil && n.Map().Epoch >= max(n.cluster.joined, 1) && (len(n.Map().Nodes) > 1 || n.unready() == "") {
 		n.started.Store(true)
 		return nil
 	}
@@ -45,8 +45,8 @@ func (n *Node) Ready() error {
 		return op.Unavailable("%s", why)
 	}
 	for _, id := range n.Map().Replicas(n.cfg.ID) {
-		_, out := n.quarantined(id)
-		switch g := n.group(id); {
+		_, out := n.replicas.quarantined(id)
+		switch g := n.replicas.group(id); {
 		case out && n.health.ProblemOf(id) != "":
 			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
 		case out:
@@ -128,10 +128,10 @@ func (n *Node) unready() string {
 		return n.awaited()
 	}
 	for _, id := range m.Replicas(n.cfg.ID) {
-		if _, out := n.quarantined(id); out {
+		if _, out := n.replicas.quarantined(id); out {
 			continue
 		}
-		switch g := n.group(id); {
+		switch g := n.replicas.group(id); {
 		case g == nil || g.replica.Leader() != "" && !g.replica.CaughtUp():
 			return Problem{Cause: Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()
 		case g.replica.Leader() == "":

@@ -21,13 +21,13 @@ import (
 // are lost. So this never happens by itself. See docs/decisions/0047-backups.md.
 
 // recoverGroup lets a group go on from its replica on one node, if the group has no majority.
-func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
-	placed, known := n.Map().Group(o.Group)
+func (a *admin) recoverGroup(ctx context.Context, o op.Recover) op.Result {
+	placed, known := a.current().Group(o.Group)
 	if !known {
 		return op.Fail(op.Invalid("group", "%d does not exist", o.Group))
 	}
 	left, from := 0, false
-	for _, s := range n.statuses(ctx, meta.NodeIDs(n.Map())) {
+	for _, s := range a.statuses(ctx, meta.NodeIDs(*a.current())) {
 		switch health.ReplicaIn(s, o.Group).Role {
 		case "", health.RoleQuarantined:
 			continue
@@ -43,24 +43,24 @@ func (n *Node) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 	case !from:
 		return op.Fail(op.Invalid("node", "%.100q has no replica of group %d that answers", o.Node, o.Group))
 	}
-	n.log.Info("a group recovers from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
-	return n.meta.Load().change(ctx, meta.Command{Recover: &o}).OpResult()
+	a.log.Info("a group recovers from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
+	return a.meta().change(ctx, meta.Command{Recover: &o}).OpResult()
 }
 
 // revive creates the first replica of a group that has lost its majority, from the old one here.
-func (n *Node) revive(placed placement.Group) error {
+func (rs *replicaSet) revive(placed placement.Group) error {
 	next, old := placed.Replicas[0], placed.Revived
-	if running := n.removeGroup(placed.ID); running != nil {
+	if running := rs.remove(placed.ID); running != nil {
 		if err := running.close(); err != nil {
 			return err
 		}
 	}
-	fsm := raftfsm.New(raftfsm.Config{Group: fmt.Sprint(placed.ID), Logger: n.log})
-	if _, err := consensus.Revive(n.cfg.Store, placed.ID, old.Generation, fsm); err != nil {
+	fsm := raftfsm.New(raftfsm.Config{Group: fmt.Sprint(placed.ID), Logger: rs.log})
+	if _, err := consensus.Revive(rs.store, placed.ID, old.Generation, fsm); err != nil {
 		return err
 	}
-	n.log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()).UTC())
-	state, first, err := fsm.ReviveAt(n.cfg.Clock(), n.Map().FeatureLevel)
+	rs.log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()).UTC())
+	state, first, err := fsm.ReviveAt(rs.clock(), rs.current().FeatureLevel)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (n *Node) revive(placed placement.Group) error {
 	snapshot, write := io.Pipe()
 	go func() { _ = state.Persist(pipeSink{write}) }()
 	seed := consensus.Seed{Group: placed.ID, Generation: next.Generation, Members: consensus.Members{Voters: placed.Replicas}, Index: first}
-	return errors.Join(seed.Store(n.cfg.Store, snapshot), snapshot.Close())
+	return errors.Join(seed.Store(rs.store, snapshot), snapshot.Close())
 }
 
 // pipeSink lets a snapshot be read while it is written.

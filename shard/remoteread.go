@@ -3,6 +3,8 @@ package shard
 import (
 	"context"
 	"encoding/binary"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
@@ -60,23 +62,34 @@ type remoteRead struct {
 }
 
 // remote returns the remote reads of a group.
-func (n *Node) remote(group uint64) *remoteReads {
-	n.mu.RLock()
-	r := n.remotes[group]
-	n.mu.RUnlock()
+func (rd *reader) remote(group uint64) *remoteReads {
+	rd.mu.RLock()
+	r := rd.remotes[group]
+	rd.mu.RUnlock()
 	if r != nil {
 		return r
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if r = n.remotes[group]; r == nil {
-		r = n.newRemoteReads(group)
-		if n.closed {
+	rd.mu.Lock()
+	defer rd.mu.Unlock()
+	if r = rd.remotes[group]; r == nil {
+		r = rd.newRemoteReads(group)
+		if rd.closed {
 			r.rounds.Close()
 		}
-		n.remotes[group] = r
+		rd.remotes[group] = r
 	}
 	return r
+}
+
+// close ends the reads that wait for other nodes, and refuses later ones.
+func (rd *reader) close() {
+	rd.mu.Lock()
+	rd.closed = true
+	remotes := slices.Collect(maps.Values(rd.remotes))
+	rd.mu.Unlock()
+	for _, r := range remotes {
+		r.rounds.Close()
+	}
 }
 
 func (r *remoteReads) add(w remoteRead) {
@@ -217,8 +230,8 @@ func newQuestion(group uint64, g *group) question {
 	return question{group, g.replica.Vouch(), g.fsm.Applied()}
 }
 
-// tellLatest answers a question from another node.
-func (n *Node) tellLatest(ctx context.Context, from Caller, body []byte) ([]byte, error) {
+// handleLatest answers a question from another node.
+func (rd *reader) handleLatest(ctx context.Context, from Caller, body []byte) ([]byte, error) {
 	if len(body) < 24 {
 		return nil, errShortCall
 	}
@@ -227,9 +240,9 @@ func (n *Node) tellLatest(ctx context.Context, from Caller, body []byte) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	g := n.group(q.group)
+	g := rd.replicas.group(q.group)
 	if g == nil {
-		refused := op.Fail(n.servedBy(n.current.Load(), q.group))
+		refused := op.Fail(servedBy(rd.current(), q.group, rd.self))
 		return appendPart(nil, refused.AppendTo(nil)), nil
 	}
 	if answers, ok := g.tellFresh(requests); ok {
@@ -240,7 +253,7 @@ func (n *Node) tellLatest(ctx context.Context, from Caller, body []byte) ([]byte
 		refused := op.Fail(g.unread(err))
 		return appendPart(nil, refused.AppendTo(nil)), nil
 	}
-	latest := op.Result{Index: index, Number: n.cfg.Clock()}
+	latest := op.Result{Index: index, Number: rd.clock()}
 	b := appendPart(nil, latest.AppendTo(nil))
 	if q.applied >= index {
 		return b, nil

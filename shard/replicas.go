@@ -34,7 +34,7 @@ type Replicas struct {
 // Replicas returns the access for an executor.
 func (n *Node) Replicas() *Replicas {
 	return &Replicas{
-		self: n.cfg.ID, ctx: n.ctx, group: n.group, current: n.current.Load, reachable: n.Reachable, peers: n.peers, work: &n.background,
+		self: n.cfg.ID, ctx: n.ctx, group: n.replicas.group, current: n.cluster.current.Load, reachable: n.Reachable, peers: n.peers, work: &n.background,
 		received: &n.arrivals.entries,
 	}
 }

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -36,11 +37,21 @@ const (
 	holdPause = 5 * time.Millisecond
 )
 
+// restores begins and ends restores, and makes the groups here follow them.
+type restores struct {
+	ctx        context.Context // ends with the node
+	log        *slog.Logger
+	background *tasks.Group
+	do         Do
+	current    func() *placement.Map
+	changeMap  func(context.Context, meta.Command) meta.Result
+}
+
 // restore begins or ends a restore.
-func (n *Node) restore(ctx context.Context, o op.Restore) op.Result {
-	m := n.Map()
+func (r *restores) restore(ctx context.Context, o op.Restore) op.Result {
+	m := *r.current()
 	if o.ID == 0 {
-		p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Restore: &meta.RestoreStep{}})
+		p := r.changeMap(ctx, meta.Command{Restore: &meta.RestoreStep{}})
 		return op.Result{Err: p.Err(), Number: int64(p.Epoch)}
 	}
 	if m.Epoch < o.ID {
@@ -51,14 +62,14 @@ func (n *Node) restore(ctx context.Context, o op.Restore) op.Result {
 		ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
 		defer cancel()
 		hold := op.Hold{TTL: holdTime, Backup: rand.Uint64()}
-		defer n.background.Start(func() { n.holdAll(n.ctx, m, op.Hold{Backup: hold.Backup}) })
-		if err := n.awaitTxns(ctx, m, hold); err != nil {
+		defer r.background.Start(func() { r.holdAll(r.ctx, m, op.Hold{Backup: hold.Backup}) })
+		if err := r.awaitTxns(ctx, m, hold); err != nil {
 			return op.Fail(err) // the client can try again to end the restore
 		}
-		res = n.suspendAll(ctx, m, op.Suspend{Restore: o.ID, Blank: o.Blank})
+		res = r.suspendAll(ctx, m, op.Suspend{Restore: o.ID, Blank: o.Blank})
 		step.Done = res.Err == nil && !res.Unmet
 	}
-	p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Restore: step})
+	p := r.changeMap(ctx, meta.Command{Restore: step})
 	switch {
 	case p.Err() != nil:
 		return op.Fail(p.Err())
@@ -73,9 +84,9 @@ func (n *Node) restore(ctx context.Context, o op.Restore) op.Result {
 var errGivenUp = op.Invalid("restore", "was aborted; run it again")
 
 // awaitTxns keeps new transactions out of all groups, and waits until the open ones have ended.
-func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op.Error {
+func (r *restores) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op.Error {
 	for first := true; ; first = false {
-		open, lasted, failed := n.holdAll(ctx, m, hold)
+		open, lasted, failed := r.holdAll(ctx, m, hold)
 		if failed != nil {
 			return failed
 		}
@@ -90,11 +101,11 @@ func (n *Node) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold) *op
 
 // holdAll keeps new transactions out of all groups. It returns whether transactions are open.
 // lasted is whether none was let in since the last call.
-func (n *Node) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (open, lasted bool, failed *op.Error) {
-	results := n.inAllGroups(m, func(slot uint16) op.Result {
+func (r *restores) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (open, lasted bool, failed *op.Error) {
+	results := inAllGroups(m, func(slot uint16) op.Result {
 		hold := hold // one for each group
 		hold.OnSlot = slot
-		return n.do(ctx, hold, nil)
+		return r.do(ctx, hold, nil)
 	})
 	lasted = true
 	for _, res := range results {
@@ -110,7 +121,7 @@ func (n *Node) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (open
 }
 
 // inAllGroups calls ask with a slot of each group, with all at once, and returns the answers.
-func (n *Node) inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []op.Result {
+func inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []op.Result {
 	results := make([]op.Result, len(m.Groups))
 	inParallel(m.Groups, func(i int, g placement.Group) {
 		results[i] = ask(uint16(slices.Index(m.Slots, g.ID))) // each group has a slot
@@ -119,12 +130,12 @@ func (n *Node) inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []o
 }
 
 // suspendAll lets all groups stop serving. The result is that of a group that does not.
-func (n *Node) suspendAll(ctx context.Context, m placement.Map, o op.Suspend) op.Result {
-	results := n.inAllGroups(m, func(slot uint16) op.Result {
+func (r *restores) suspendAll(ctx context.Context, m placement.Map, o op.Suspend) op.Result {
+	results := inAllGroups(m, func(slot uint16) op.Result {
 		o := o
 		o.OnSlot = slot
 		for try := 0; ; try++ {
-			res := n.do(ctx, o, nil)
+			res := r.do(ctx, o, nil)
 			switch {
 			case !res.Unmet || res.Found:
 				return res
@@ -148,9 +159,9 @@ type restoreWatch struct {
 	since time.Time
 }
 
-// followRestore lets a group that this node leads do what the cluster map says of the restore.
-func (n *Node) followRestore(g *group) {
-	line, m := g.fsm.Lineage(), n.Map()
+// follow lets a group that this node leads do what the cluster map says of the restore.
+func (r *restores) follow(g *group) {
+	line, m := g.fsm.Lineage(), *r.current()
 	if line.Coming == 0 && m.Restoring == 0 || m.Epoch < line.Coming {
 		return
 	}
@@ -166,8 +177,8 @@ func (n *Node) followRestore(g *group) {
 		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		inBackground(&g.chores, &g.ending, func() {
-			n.log.Warn("the restore was aborted because its client stopped; run it again")
-			n.meta.Load().changeRepeatedly(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
+			r.log.Warn("the restore was aborted because its client stopped; run it again")
+			r.changeMap(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
 		})
 	}
 }

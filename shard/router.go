@@ -3,8 +3,11 @@ package shard
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
+	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/health"
@@ -23,7 +26,7 @@ import (
 // another goroutine gives it. Before Start it refuses all requests. So does a node that has joined
 // and is not in its own map yet: it would show clients an empty or old cluster.
 func (n *Node) Serve(req op.Request, reply op.Replier) {
-	if n.meta.Load() == nil || n.MapEpoch() < n.joined {
+	if n.meta.Load() == nil || n.MapEpoch() < n.cluster.joined {
 		reply.Reply(op.Fail(op.Unavailable("%s", n.awaited())))
 		return
 	}
@@ -48,7 +51,7 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 		return
 	}
 	o, reads := req.Op.(op.Read)
-	m := n.current.Load()
+	m := n.cluster.current.Load()
 	if !reads || !showsLatest(req.Level) || m.Epoch == 0 || admit(m, req) != nil {
 		n.serve(req, reply)
 		return
@@ -66,7 +69,7 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 	case err == nil && g.replica.Leads():
 		g.read(o, req.Level, req.Bound, reply)
 	case err == nil, err.Next() == op.AskElsewhere:
-		n.remote(m.GroupOf(o.Slot(0))).add(remoteRead{req: req, reply: reply})
+		n.reader.remote(m.GroupOf(o.Slot(0))).add(remoteRead{req: req, reply: reply})
 	default:
 		reply.Reply(op.Fail(err))
 	}
@@ -102,7 +105,7 @@ func movedSince(m *placement.Map, epoch uint64, slot uint16) bool {
 
 // serve is Serve, also for requests from other nodes.
 func (n *Node) serve(req op.Request, reply op.Replier) {
-	m := n.current.Load()
+	m := n.cluster.current.Load()
 	if err := admit(m, req); err != nil {
 		reply.Reply(op.Fail(err))
 		return
@@ -116,7 +119,7 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 			return
 		}
 		if err.Next() == op.AskElsewhere && !showsLatest(req.Level) {
-			err.Node = cmp.Or(n.neighbour(m, m.GroupOf(o.Slot(0))), err.Node)
+			err.Node = cmp.Or(n.reader.neighbour(m, m.GroupOf(o.Slot(0))), err.Node)
 		}
 		reply.Reply(op.Fail(err))
 	case op.ClassWrite, op.ClassPart:
@@ -130,7 +133,7 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 			g.write(req, reply)
 		}
 	case op.ClassCluster:
-		n.serveCluster(req, reply)
+		n.admin.serve(req, reply)
 	default:
 		reply.Reply(op.Fail(op.Invalid("code", "%s is for a group's leader only", req.Op.Code())))
 	}
@@ -152,10 +155,10 @@ func (n *Node) route(m *placement.Map, o op.Routed) (*group, *op.Error) {
 	if err != nil {
 		return nil, err
 	}
-	if g := n.group(id); g != nil {
+	if g := n.replicas.group(id); g != nil {
 		return g, nil
 	}
-	return nil, n.servedBy(m, id)
+	return nil, servedBy(m, id, n.cfg.ID)
 }
 
 // groupOf returns the group that owns all slots of an operation.
@@ -174,11 +177,11 @@ func groupOf(m *placement.Map, o op.Routed) (uint64, *op.Error) {
 }
 
 // servedBy returns the error for a group that this node does not serve. It names a node that does.
-func (n *Node) servedBy(m *placement.Map, id uint64) *op.Error {
+func servedBy(m *placement.Map, id uint64, self string) *op.Error {
 	err := &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "this node does not serve the key's group"}
 	g, _ := m.Group(id)
 	for _, r := range g.Replicas {
-		if r.Node != n.cfg.ID {
+		if r.Node != self {
 			err.Node = r.Node
 			break
 		}
@@ -186,17 +189,43 @@ func (n *Node) servedBy(m *placement.Map, id uint64) *op.Error {
 	return err
 }
 
-// serveCluster answers a cluster operation, on a goroutine of its own unless it takes no time.
-func (n *Node) serveCluster(req op.Request, reply op.Replier) {
+// admin serves cluster operations.
+type admin struct {
+	self       string
+	ctx        context.Context // ends with the node
+	log        *slog.Logger
+	store      Store
+	peers      *peerClient
+	health     *health.Monitor
+	master     *Master
+	do         Do
+	current    func() *placement.Map
+	meta       func() *metaReplica
+	group      func(id uint64) *group // nil if there is no replica here
+	leader     func(group uint64) string
+	changeMap  func(context.Context, meta.Command) meta.Result
+	statuses   func(ctx context.Context, nodes []string) []op.NodeStatus
+	ask        func(ctx context.Context, node string, kind callKind, q, a any) error
+	fetchCopy  func(context.Context, op.ReadSaved) (savedPart, error)
+	save       func(context.Context, placement.Map) op.Result
+	restore    func(context.Context, op.Restore) op.Result
+	ownHotKeys func() op.NodeHotKeys // may be nil
+
+	running tasks.Group
+	refusal atomic.Int64 // ns since the Unix epoch: when a refused change was last logged
+}
+
+// serve answers a cluster operation, on a goroutine of its own unless it takes no time.
+func (a *admin) serve(req op.Request, reply op.Replier) {
 	if op.Has(req.Op, op.AtOnce) {
-		reply.Reply(n.clusterOp(n.ctx, req.Op))
+		reply.Reply(a.run(a.ctx, req.Op))
 		return
 	}
-	started := n.clusterOps.Start(func() {
-		ctx, cancel := context.WithTimeout(n.ctx, 2*writeTimeout)
+	started := a.running.Start(func() {
+		ctx, cancel := context.WithTimeout(a.ctx, 2*writeTimeout)
 		defer cancel()
-		res := n.clusterOp(ctx, req.Op)
-		n.logChange(req, res.Err)
+		res := a.run(ctx, req.Op)
+		a.logChange(req, res.Err)
 		reply.Reply(res)
 	})
 	if !started {
@@ -204,113 +233,113 @@ func (n *Node) serveCluster(req op.Request, reply op.Replier) {
 	}
 }
 
-func (n *Node) clusterOp(ctx context.Context, o op.Op) op.Result {
+func (a *admin) run(ctx context.Context, o op.Op) op.Result {
 	switch o := o.(type) {
 	case op.Hello:
-		return n.hello(o)
+		return a.hello(o)
 	case op.ClusterMap:
-		if m := n.Map(); m.Epoch > o.Epoch {
+		if m := *a.current(); m.Epoch > o.Epoch {
 			return op.Result{Detail: op.EncodeDetail(m.Public())}
 		}
 		return op.Result{}
 	case op.Status:
-		nodes := []string{n.cfg.ID}
+		nodes := []string{a.self}
 		if o.All {
-			nodes = meta.NodeIDs(n.Map())
+			nodes = meta.NodeIDs(*a.current())
 		}
-		return op.Result{Detail: op.EncodeDetail(n.statuses(ctx, nodes))}
+		return op.Result{Detail: op.EncodeDetail(a.statuses(ctx, nodes))}
 	case op.HotKeys:
-		return op.Result{Detail: op.EncodeDetail(n.allHotKeys(ctx))}
+		return op.Result{Detail: op.EncodeDetail(a.allHotKeys(ctx))}
 	case op.Transfer:
-		p := n.routeTransfer(ctx, o)
+		p := a.routeTransfer(ctx, o)
 		return op.Result{Err: p.Err(), Version: p.Epoch, Detail: op.EncodeDetail(p.Leader)}
 	case op.Upgrade:
-		return n.upgrade(ctx)
+		return a.upgrade(ctx)
 	case op.Save:
-		return n.save(ctx, n.Map())
+		return a.save(ctx, *a.current())
 	case op.ReadSaved:
-		part, err := n.fetchCopy(ctx, o)
+		part, err := a.fetchCopy(ctx, o)
 		if err != nil {
 			return op.Fail(op.Unavailable("%s, which has this part of the backup, does not answer: %v", o.Node, err))
 		}
 		return part.result()
 	case op.Restore:
-		return n.restore(ctx, o)
+		return a.restore(ctx, o)
 	case op.SetUser:
-		return n.setUser(ctx, o, nil)
+		return a.setUser(ctx, o, nil)
 	case op.ChangeUser:
-		return n.setUser(ctx, o.SetUser, &o.Before)
+		return a.setUser(ctx, o.SetUser, &o.Before)
 	case op.Invite:
-		return n.invite(ctx, o)
+		return a.invite(ctx, o)
 	case op.Accept:
-		return n.accept(ctx, o)
+		return a.accept(ctx, o)
 	case op.Revoke:
-		return n.spread(ctx, meta.Command{Distrust: &placement.Certificate{Serial: o.Serial, Ends: o.Ends}})
+		return a.spread(ctx, meta.Command{Distrust: &placement.Certificate{Serial: o.Serial, Ends: o.Ends}})
 	case op.ListUsers:
-		return op.Result{Detail: op.EncodeDetail(accountsOf(n.Map()))}
+		return op.Result{Detail: op.EncodeDetail(accountsOf(*a.current()))}
 	case op.History:
-		return op.Result{Detail: op.EncodeDetail(n.meta.Load().state.EventsAfter(o.After))}
+		return op.Result{Detail: op.EncodeDetail(a.meta().state.EventsAfter(o.After))}
 	case op.SetNode:
-		return n.setNode(ctx, o)
+		return a.setNode(ctx, o)
 	case op.Recover:
-		return n.recoverGroup(ctx, o)
+		return a.recoverGroup(ctx, o)
 	case op.SetGroups:
-		return n.meta.Load().changeRepeatedly(ctx, meta.Command{Groups: o.Number}).OpResult()
+		return a.changeMap(ctx, meta.Command{Groups: o.Number}).OpResult()
 	case op.SetReaders:
-		return n.meta.Load().changeRepeatedly(ctx, meta.Command{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}}).OpResult()
+		return a.changeMap(ctx, meta.Command{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}}).OpResult()
 	case op.Pin:
-		return n.meta.Load().changeRepeatedly(ctx, meta.Command{Pin: &meta.Pin{Key: o.Key, End: o.End}}).OpResult()
+		return a.changeMap(ctx, meta.Command{Pin: &meta.Pin{Key: o.Key, End: o.End}}).OpResult()
 	case op.SetRule:
-		return awaitSettings(ctx, n, n.meta.Load().changeRepeatedly(ctx, meta.Command{Rule: &o}))
+		return a.awaitSettings(ctx, a.changeMap(ctx, meta.Command{Rule: &o}))
 	case op.BeginFlush:
-		p := n.meta.Load().changeRepeatedly(ctx, meta.Command{Flush: &o})
+		p := a.changeMap(ctx, meta.Command{Flush: &o})
 		return op.Result{Err: p.Err(), Detail: op.EncodeDetail(p.Rules)}
 	case op.SetConfig:
-		p := n.meta.Load().change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
+		p := a.meta().change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
 		if o.Name == "maxmemory-policy" {
-			return awaitSettings(ctx, n, p)
+			return a.awaitSettings(ctx, p)
 		}
 		return p.OpResult()
 	}
 	return op.Fail(op.Invalid("code", "%s is not served", o.Code()))
 }
 
-func (n *Node) hello(o op.Hello) op.Result {
-	cluster := n.cfg.Store.Identity().Cluster
+func (a *admin) hello(o op.Hello) op.Result {
+	cluster := a.store.Identity().Cluster
 	if o.Cluster != "" && o.Cluster != cluster {
 		return op.Fail(op.Invalid("cluster", "this node belongs to cluster %q, not to %q", cluster, o.Cluster))
 	}
-	return op.Result{Detail: op.EncodeDetail(op.Greeting{Cluster: cluster, Node: n.cfg.ID, Epoch: n.Map().Epoch})}
+	return op.Result{Detail: op.EncodeDetail(op.Greeting{Cluster: cluster, Node: a.self, Epoch: a.current().Epoch})}
 }
 
 // routeTransfer sends a transfer to the leader of the group.
-func (n *Node) routeTransfer(ctx context.Context, o op.Transfer) meta.Result {
-	placed, ok := n.Map().Group(o.Group)
+func (a *admin) routeTransfer(ctx context.Context, o op.Transfer) meta.Result {
+	placed, ok := a.current().Group(o.Group)
 	if !ok {
 		return meta.Failed(op.Invalid("group", "%d does not exist", o.Group))
 	}
 	if o.To != "" && !slices.Contains(meta.NodesOf(placed), o.To) {
 		return meta.Failed(op.Invalid("to", "%q has no vote in group %d", o.To, o.Group))
 	}
-	if why := n.health.ProblemOf(o.Group); why != "" { // answer at once: the caller repeats the request while it has time
+	if why := a.health.ProblemOf(o.Group); why != "" { // answer at once: the caller repeats the request while it has time
 		return meta.Failed(op.Unavailable("%s", why))
 	}
-	leader := n.leaderOf(ctx, placed)
+	leader := a.leaderOf(ctx, placed)
 	switch leader {
 	case "":
-		return meta.Failed(op.Unavailable("%s", n.health.Trouble(o.Group)))
-	case n.cfg.ID:
-		return n.transferHere(ctx, o)
+		return meta.Failed(op.Unavailable("%s", a.health.Trouble(o.Group)))
+	case a.self:
+		return a.transferHere(ctx, o)
 	}
-	return n.peers.change(ctx, leader, callTransfer, o)
+	return a.peers.change(ctx, leader, callTransfer, o)
 }
 
 // leaderOf returns the node that leads a group, as far as its replicas know.
-func (n *Node) leaderOf(ctx context.Context, placed placement.Group) string {
-	if leader := n.host.Leader(placed.ID); leader != "" {
+func (a *admin) leaderOf(ctx context.Context, placed placement.Group) string {
+	if leader := a.leader(placed.ID); leader != "" {
 		return leader
 	}
-	for _, status := range n.statuses(ctx, meta.NodesOf(placed)) {
+	for _, status := range a.statuses(ctx, meta.NodesOf(placed)) {
 		if health.ReplicaIn(status, placed.ID).Role == health.RoleLeader {
 			return status.Node
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -60,26 +61,38 @@ type groupBackup struct {
 	parts  []op.Finish // in other groups, see backupAnswer
 }
 
+// backups makes backups, and takes the steps that other nodes ask for theirs.
+type backups struct {
+	self        string
+	ctx         context.Context // ends with the node
+	health      *health.Monitor
+	clock       func() int64
+	group       func(id uint64) *group // nil if there is no replica here
+	leader      func(group uint64) string
+	ask         func(ctx context.Context, node string, kind callKind, q, a any) error
+	discardCopy func(name string) error
+}
+
 // save makes a backup of the groups in m, and says where its parts are.
-func (n *Node) save(ctx context.Context, m placement.Map) op.Result {
-	id := fmt.Sprintf("%d-%08x", n.cfg.Clock(), rand.Uint32())
+func (bk *backups) save(ctx context.Context, m placement.Map) op.Result {
+	id := fmt.Sprintf("%d-%08x", bk.clock(), rand.Uint32())
 	groups, byID := make([]*groupBackup, len(m.Groups)), map[uint64]*groupBackup{}
 	for i, g := range m.Groups {
 		b := &groupBackup{backupCall: backupCall{Group: g.ID, Name: fmt.Sprintf("%s-%d", id, g.ID), Epoch: m.Epoch}, nodes: meta.NodesOf(g)}
 		if g.Dividing() {
 			b.Epoch = g.Change.ID - 1 // m still expects all slots in this group
 		}
-		if leader := n.host.Leader(g.ID); leader != "" {
+		if leader := bk.leader(g.ID); leader != "" {
 			b.nodes = slices.Insert(slices.DeleteFunc(b.nodes, func(node string) bool { return node == leader }), 0, leader)
 		}
 		groups[i], byID[g.ID] = b, b
 	}
-	if err := n.stepAll(ctx, groups, backupProbe); err != nil {
+	if err := bk.stepAll(ctx, groups, backupProbe); err != nil {
 		return op.Fail(err)
 	}
 	began := time.Now()
-	err := n.stepAll(ctx, groups, backupPause)
-	saved := op.Saved{Cluster: m.Cluster, Time: n.cfg.Clock()}
+	err := bk.stepAll(ctx, groups, backupPause)
+	saved := op.Saved{Cluster: m.Cluster, Time: bk.clock()}
 	for _, b := range groups {
 		saved.Groups = append(saved.Groups, op.SavedGroup{Group: b.Group, Node: b.leader, Name: b.Name})
 		for _, part := range b.parts {
@@ -88,19 +101,19 @@ func (n *Node) save(ctx context.Context, m placement.Map) op.Result {
 		}
 	}
 	if err == nil {
-		err = n.stepAll(ctx, groups, backupCapture)
+		err = bk.stepAll(ctx, groups, backupCapture)
 	}
 	if err != nil {
 		paused := min(time.Since(began), pauseLimit)
-		_ = n.stepAll(n.ctx, groups, backupDiscard) // otherwise pauses and copies end by themselves
-		tasks.Pause(ctx, paused)                    // so writes get half of the time if the client keeps trying
+		_ = bk.stepAll(bk.ctx, groups, backupDiscard) // otherwise pauses and copies end by themselves
+		tasks.Pause(ctx, paused)                      // so writes get half of the time if the client keeps trying
 		return op.Fail(err)
 	}
 	return op.Result{Detail: op.EncodeDetail(saved)}
 }
 
 // stepAll takes a step in all groups at once, and returns the first error.
-func (n *Node) stepAll(ctx context.Context, groups []*groupBackup, step backupStep) *op.Error {
+func (bk *backups) stepAll(ctx context.Context, groups []*groupBackup, step backupStep) *op.Error {
 	patience := pauseLimit
 	if step == backupProbe || step == backupCapture { // these also ask a majority, while writes go on
 		patience += readTimeout
@@ -109,7 +122,7 @@ func (n *Node) stepAll(ctx context.Context, groups []*groupBackup, step backupSt
 	defer cancel()
 	failures := make([]*op.Error, len(groups))
 	inParallel(groups, func(i int, b *groupBackup) {
-		if err := n.step(ctx, b, step); err != nil {
+		if err := bk.step(ctx, b, step); err != nil {
 			failures[i] = op.Unavailable("group %d cannot be copied now: %v", b.Group, err)
 		}
 	})
@@ -117,15 +130,15 @@ func (n *Node) stepAll(ctx context.Context, groups []*groupBackup, step backupSt
 }
 
 // step takes a step in one group. The first one finds its leader.
-func (n *Node) step(ctx context.Context, b *groupBackup, step backupStep) error {
+func (bk *backups) step(ctx context.Context, b *groupBackup, step backupStep) error {
 	b.Step = step
-	why := n.health.Trouble(b.Group)
+	why := bk.health.Trouble(b.Group)
 	for _, node := range b.nodes {
-		if step == backupProbe && node != n.cfg.ID && len(b.nodes) > 1 && n.health.IsSilent(node) {
+		if step == backupProbe && node != bk.self && len(b.nodes) > 1 && bk.health.IsSilent(node) {
 			continue
 		}
 		var a backupAnswer
-		switch err := n.askAny(ctx, node, callBackup, b.backupCall, &a); {
+		switch err := bk.ask(ctx, node, callBackup, b.backupCall, &a); {
 		case err != nil && strings.Contains(err.Error(), unknownCall):
 			why = node + " runs an older version, which cannot copy it at one instant; update that node"
 		case err != nil:
@@ -141,15 +154,15 @@ func (n *Node) step(ctx context.Context, b *groupBackup, step backupStep) error 
 	return errors.New(why)
 }
 
-// takeBackupStep does what another node asks for its backup.
-func (n *Node) takeBackupStep(ctx context.Context, c backupCall) (a backupAnswer) {
+// handleStep does what another node asks for its backup.
+func (bk *backups) handleStep(ctx context.Context, c backupCall) (a backupAnswer) {
 	var err error
-	switch g := n.group(c.Group); {
+	switch g := bk.group(c.Group); {
 	case c.Step == backupDiscard:
 		if g != nil {
 			g.resume(g.pauseOf(c.Name))
 		}
-		err = n.discardCopy(c.Name)
+		err = bk.discardCopy(c.Name)
 	case g == nil || !g.replica.Leads():
 		a.Follows = true
 	case c.Step == backupProbe:

@@ -17,14 +17,14 @@ func TestReadersOfACopyWaitForMore(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := &Node{cfg: Config{ID: "n1", Store: store}}
+		copies := &copyStore{self: "n1", store: store}
 		c, err := store.CreateCopy("backup")
 		if err != nil {
 			t.Fatal(err)
 		}
 		read := func() savedPart {
 			start := time.Now()
-			part, err := n.fetchCopy(t.Context(), op.ReadSaved{Node: "n1", Name: "backup"})
+			part, err := copies.fetch(t.Context(), op.ReadSaved{Node: "n1", Name: "backup"})
 			if took := time.Since(start); err != nil || took >= callTimeout {
 				t.Errorf("%v after %v", err, took)
 			}

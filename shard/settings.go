@@ -50,20 +50,20 @@ func (g *group) settingsEpoch() uint64 {
 }
 
 // awaitSettings returns the result of a change of the map once all leaders obey it, or after spreadTime.
-func awaitSettings(ctx context.Context, n *Node, p meta.Result) op.Result {
+func (a *admin) awaitSettings(ctx context.Context, p meta.Result) op.Result {
 	if p.Err() != nil {
 		return p.OpResult()
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadTime)
 	defer cancel()
-	n.awaitMap(ctx, p.Epoch)
-	nodes := slices.DeleteFunc(meta.NodeIDs(n.Map()), func(id string) bool { return id != n.cfg.ID && !n.peers.Reachable(id) })
+	a.awaitMap(ctx, p.Epoch)
+	nodes := slices.DeleteFunc(meta.NodeIDs(*a.current()), func(id string) bool { return id != a.self && !a.peers.Reachable(id) })
 	behind := func(s op.NodeStatus) bool {
 		return slices.ContainsFunc(s.Replicas, func(r op.ReplicaStatus) bool {
 			return r.Role == health.RoleLeader && r.Rules != nil && r.Rules.Epoch < p.Epoch
 		})
 	}
-	for try := 0; slices.ContainsFunc(n.statuses(ctx, nodes), behind) && pauses.Pause(ctx, try) == nil; try++ {
+	for try := 0; slices.ContainsFunc(a.statuses(ctx, nodes), behind) && pauses.Pause(ctx, try) == nil; try++ {
 	}
 	return p.OpResult()
 }

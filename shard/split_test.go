@@ -64,7 +64,7 @@ func TestANodeThatReadsItsLogsTakesNoNewGroup(t *testing.T) {
 	m := threeNodes(t)
 	replicas := []placement.Replica{{Node: "n1", Generation: 5}}
 	m.Groups[0].Change = &placement.Change{ID: 5, Child: &placement.Child{Group: 3, Replicas: replicas}}
-	n.current.Store(&m)
+	n.cluster.current.Store(&m)
 	if err := n.askAny(t.Context(), "n1", callSeed, seeding{Group: 3, Generation: 5, Replicas: replicas, Index: 9, Node: "n2"}, new(childReplica)); !notHandled(err) {
 		t.Errorf("the call ends with %v, want a refusal", err)
 	}

@@ -37,13 +37,13 @@ func (n *Node) Status() op.NodeStatus {
 		s.Replicas = append(s.Replicas, replicaStatus(meta.Group, m.replica.Status()))
 	}
 	for _, id := range n.Map().Replicas(n.cfg.ID) {
-		s.Replicas = append(s.Replicas, n.replicaStatus(id))
+		s.Replicas = append(s.Replicas, n.replicas.status(id))
 	}
 	return s
 }
 
-func (n *Node) replicaStatus(id uint64) op.ReplicaStatus {
-	if g := n.group(id); g != nil {
+func (rs *replicaSet) status(id uint64) op.ReplicaStatus {
+	if g := rs.group(id); g != nil {
 		s := g.status()
 		if s.Role == health.RoleFollower && reads(g.placed(), g.replicaHere) {
 			s.Role = health.RoleReader
@@ -51,13 +51,13 @@ func (n *Node) replicaStatus(id uint64) op.ReplicaStatus {
 		return s
 	}
 	s := op.ReplicaStatus{Group: id, Role: health.RoleStarting}
-	if reason, out := n.quarantined(id); out {
+	if reason, out := rs.quarantined(id); out {
 		s.Role, s.Reason = health.RoleQuarantined, reason
 		if reason == storage.Outdated {
 			s.Role = health.RoleOutdated
-			n.mu.RLock()
-			s.Last = n.lastEntries[id]
-			n.mu.RUnlock()
+			rs.mu.RLock()
+			s.Last = rs.lastEntries[id]
+			rs.mu.RUnlock()
 			s.Applied, s.Time = s.Last.Index, s.Last.Time
 		}
 	}

@@ -18,14 +18,14 @@ type Features struct {
 
 // upgrade raises the cluster's feature level to the newest that all nodes support. All nodes must
 // answer. A node that is down may run a version that cannot read the new format.
-func (n *Node) upgrade(ctx context.Context) op.Result {
-	m := n.Map()
+func (a *admin) upgrade(ctx context.Context) op.Result {
+	m := *a.current()
 	if m.Epoch == 0 {
-		return op.Fail(op.Unavailable("%s", n.health.Trouble(meta.Group)))
+		return op.Fail(op.Unavailable("%s", a.health.Trouble(meta.Group)))
 	}
 	var newest, common uint64 // newest: known to some node; common: known to all
 	var last string           // a node whose newest level is common
-	for _, s := range n.statuses(ctx, meta.NodeIDs(m)) {
+	for _, s := range a.statuses(ctx, meta.NodeIDs(m)) {
 		if s.State == health.StateDown {
 			return op.Fail(op.Unavailable("%s does not answer, and may run an older version: start it, then upgrade", s.Node))
 		}
@@ -41,7 +41,7 @@ func (n *Node) upgrade(ctx context.Context) op.Result {
 	case common <= m.FeatureLevel:
 		return op.Fail(op.Invalid("feature level", "%d is unknown to %s: update that node, then upgrade", newest, last))
 	}
-	p := n.meta.Load().change(ctx, meta.Command{Features: common})
+	p := a.meta().change(ctx, meta.Command{Features: common})
 	return op.Result{Err: p.Err(), Number: int64(common)}
 }
 

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -17,23 +18,33 @@ const (
 	auditBeats   = 13
 )
 
-// upkeep does the periodic work of all groups in one goroutine. With a ticker per group, many idle
+// maintenance is a node's periodic work.
+type maintenance struct {
+	ctx           context.Context // ends with the node
+	meta          func() *metaReplica
+	groups        func() []*group
+	followRestore func(*group)
+	checkExpelled func()
+	checkClock    func()
+}
+
+// run does the periodic work of all groups in one goroutine. With a ticker per group, many idle
 // groups would cost a node more than everything else. Work that waits for other nodes runs beside
 // it.
-func (n *Node) upkeep() {
-	for beat := 1; tasks.Pause(n.ctx, consensus.UntilNext(maintainPeriod)); beat++ {
-		n.clock.look()
+func (mt *maintenance) run() {
+	for beat := 1; tasks.Pause(mt.ctx, consensus.UntilNext(maintainPeriod)); beat++ {
+		mt.checkClock()
 		if beat%balanceBeats == 0 {
-			if m := n.meta.Load(); m != nil {
+			if m := mt.meta(); m != nil {
 				m.manage()
 			}
-			n.lookExpelled()
+			mt.checkExpelled()
 		}
-		for _, g := range n.hosted() {
+		for _, g := range mt.groups() {
 			g.maintain()
 			g.upToDate() // so that the first probe finds the answer
 			g.waits.dropAbandoned()
-			n.followRestore(g)
+			mt.followRestore(g)
 			if beat%balanceBeats == 0 {
 				g.checkLeader()
 				g.checkMembers()

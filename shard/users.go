@@ -13,25 +13,25 @@ import (
 )
 
 // Users returns the directory of the cluster's users. It follows the cluster map.
-func (n *Node) Users() *access.Directory { return n.users }
+func (n *Node) Users() *access.Directory { return n.cluster.users }
 
 // setUser changes a user. before is what the user must be like, or nil; see op.ChangeUser.
-func (n *Node) setUser(ctx context.Context, o op.SetUser, before *access.Account) op.Result {
+func (a *admin) setUser(ctx context.Context, o op.SetUser, before *access.Account) op.Result {
 	c := meta.Command{User: &o.Account, Revoke: o.Revoke, UserBefore: before}
 	if o.Remove {
 		c = meta.Command{LoseUser: o.Account.Name, UserBefore: before}
 	}
-	if level := n.Map().FeatureLevel; (o.Account.Limits != access.Limits{}) && level < op.Revocation || o.Account.Scripts != 0 && level < op.ScriptTime {
+	if level := a.current().FeatureLevel; (o.Account.Limits != access.Limits{}) && level < op.Revocation || o.Account.Scripts != 0 && level < op.ScriptTime {
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
 	}
-	return n.spread(ctx, c)
+	return a.spread(ctx, c)
 }
 
 // spread changes who is trusted, and waits until the other nodes know it.
-func (n *Node) spread(ctx context.Context, c meta.Command) op.Result {
-	p := n.meta.Load().changeRepeatedly(ctx, c)
+func (a *admin) spread(ctx context.Context, c meta.Command) op.Result {
+	p := a.changeMap(ctx, c)
 	if p.Err() == nil { // also if it is unmet: the caller then reads the user again
-		n.awaitMap(ctx, p.Epoch)
+		a.awaitMap(ctx, p.Epoch)
 	}
 	return p.OpResult()
 }
@@ -40,13 +40,13 @@ func (n *Node) spread(ctx context.Context, c meta.Command) op.Result {
 const spreadTime = 2 * time.Second
 
 // awaitMap waits until they have that of an epoch, or a newer one. So a user who was removed has no rights anywhere when that is acknowledged.
-func (n *Node) awaitMap(ctx context.Context, epoch uint64) {
+func (a *admin) awaitMap(ctx context.Context, epoch uint64) {
 	ctx, cancel := context.WithTimeout(ctx, spreadTime)
 	defer cancel()
-	inParallel(n.Map().Nodes, func(_ int, node placement.Node) {
-		for try := 0; node.ID == n.cfg.ID || n.peers.Reachable(node.ID); try++ {
+	inParallel(a.current().Nodes, func(_ int, node placement.Node) {
+		for try := 0; node.ID == a.self || a.peers.Reachable(node.ID); try++ {
 			var newer []byte
-			if err := n.askAny(ctx, node.ID, callMap, epoch-1, &newer); err == nil && len(newer) > 0 || pauses.Pause(ctx, try) != nil {
+			if err := a.ask(ctx, node.ID, callMap, epoch-1, &newer); err == nil && len(newer) > 0 || pauses.Pause(ctx, try) != nil {
 				return
 			}
 		}
@@ -72,21 +72,21 @@ const (
 )
 
 // logChange logs who has changed the cluster or its users.
-func (n *Node) logChange(req op.Request, err *op.Error) {
+func (a *admin) logChange(req op.Request, err *op.Error) {
 	if op.Has(req.Op, op.ReadOnly) {
 		return
 	}
-	if last, now := n.refusal.Load(), time.Now().UnixNano(); err != nil && (now-last < int64(refusalPause) || !n.refusal.CompareAndSwap(last, now)) {
+	if last, now := a.refusal.Load(), time.Now().UnixNano(); err != nil && (now-last < int64(refusalPause) || !a.refusal.CompareAndSwap(last, now)) {
 		return
 	}
 	change := fmt.Sprintf("%.*s", shownChange, fmt.Sprintf("%+v", req.Op))
 	switch {
 	case err.Is(op.ErrUnknownOutcome):
-		n.log.Info("the cluster may have been changed", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
+		a.log.Info("the cluster may have been changed", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
 	case err != nil:
-		n.log.Info("a change of the cluster was refused", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
+		a.log.Info("a change of the cluster was refused", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
 	default:
-		n.log.Info("the cluster was changed", "user", req.By, "operation", req.Op.Code(), "change", change)
+		a.log.Info("the cluster was changed", "user", req.By, "operation", req.Op.Code(), "change", change)
 	}
 }
 

@@ -16,16 +16,16 @@ func TestRefusedChangesDoNotFillTheLog(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		var text bytes.Buffer
-		n := &Node{log: slog.New(slog.NewTextHandler(&text, nil))}
+		a := &admin{log: slog.New(slog.NewTextHandler(&text, nil))}
 		req := op.Request{Op: op.SetConfig{Name: "max-bytes", Value: strings.Repeat("9", 1<<20)}}
 		for range 3 {
 			for range 100 {
-				n.logChange(req, op.Invalid("value", "is wrong"))
+				a.logChange(req, op.Invalid("value", "is wrong"))
 			}
 			time.Sleep(refusalPause)
 		}
-		n.logChange(req, nil)
-		n.logChange(req, nil)
+		a.logChange(req, nil)
+		a.logChange(req, nil)
 		if lines := strings.Count(text.String(), "\n"); lines != 5 || text.Len() > 5*500 {
 			t.Errorf("%d lines with %d bytes; want one for each second of refusals, and one for each change", lines, text.Len())
 		}

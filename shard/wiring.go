@@ -2,27 +2,98 @@ package shard
 
 import (
 	"context"
+	"sync"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/txn"
 )
 
-// This file connects the parts of a node. Each part gets the functions that it needs, not the node.
+// This file connects the parts of a node. Each part gets the functions that it needs, not the node. Most parts are fields of
+// the node by value, so their methods can be passed around before they are set up.
+
+// wireState connects the parts that know the cluster and hold the replicas.
+func (n *Node) wireState() {
+	n.cluster = clusterView{
+		cfg: &n.cfg, ctx: n.ctx, peers: n.peers, joined: n.cfg.Store.Identity().Joined, users: access.NewDirectory(),
+		news: tasks.NewSignal(), outdated: tasks.NewSignal(),
+	}
+	n.cluster.current.Store(new(placement.Map))
+	n.membership = membership{
+		cfg: &n.cfg, started: func() bool { return n.meta.Load() != nil }, log: n.log, peers: n.peers, health: n.health,
+		current: n.cluster.current.Load, changeMap: n.changeMap, awaited: n.awaited, fail: n.fail,
+	}
+	n.membership.seeds.Store(map[string]string{})
+	n.replicas = replicaSet{
+		self: n.cfg.ID, log: n.log, store: n.cfg.Store, clock: n.cfg.Clock, current: n.cluster.current.Load, open: n.openGroup,
+		dropCopies: n.copies.dropFinished, fail: n.fail, groups: map[uint64]*group{}, joining: map[uint64]*group{},
+		outOfService: map[uint64]string{}, lastEntries: map[uint64]op.LastEntry{},
+	}
+}
+
+// wireRequests connects the parts that serve reads and writes.
+func (n *Node) wireRequests() {
+	n.reader = reader{
+		replicas: &n.replicas, self: n.cfg.ID, peers: n.peers, health: n.health, clock: n.cfg.Clock, current: n.cluster.current.Load,
+		lookups: sync.Pool{New: func() any { return new(raftfsm.Lookups) }}, remotes: map[uint64]*remoteReads{},
+	}
+	n.forwarder = forwarder{
+		ctx: n.ctx, peers: n.peers, background: &n.background, current: n.cluster.current.Load, serve: n.serve,
+		batches: bundles{open: map[destination]*bundle{}},
+	}
+	n.coordinator = txn.New(n.ctx, txn.Config{Self: n.cfg.ID, Clock: n.cfg.Clock, Map: n.cluster.current.Load, Do: n.apply, Work: &n.background})
+}
+
+// wireOperations connects the parts for cluster operations and background work.
+func (n *Node) wireOperations() {
+	n.copies = copyStore{
+		self: n.cfg.ID, ctx: n.ctx, log: n.log, store: n.cfg.Store, peers: n.peers, background: &n.background,
+		current: n.cluster.current.Load,
+		persist: func(ctx context.Context, state consensus.Captured, to copySink) error {
+			return n.host.Copy(ctx, state, to)
+		},
+	}
+	n.backups = backups{
+		self: n.cfg.ID, ctx: n.ctx, health: n.health, clock: n.cfg.Clock, group: n.replicas.group, leader: n.host.Leader,
+		ask: n.askAny, discardCopy: n.copies.discard,
+	}
+	n.restores = restores{
+		ctx: n.ctx, log: n.log, background: &n.background, do: n.apply, current: n.cluster.current.Load, changeMap: n.changeMap,
+	}
+	n.children = childHost{
+		ctx: n.ctx, log: n.log, store: n.cfg.Store, background: &n.background, news: n.cluster.news, current: n.cluster.current.Load,
+		replicaOf: n.replicas.replicaOf, fetchCopy: n.copies.fetch,
+	}
+	n.admin = admin{
+		self: n.cfg.ID, ctx: n.ctx, log: n.log, store: n.cfg.Store, peers: n.peers, health: n.health, master: n.master, do: n.apply,
+		current: n.cluster.current.Load, meta: n.meta.Load, group: n.replicas.group, leader: n.host.Leader, changeMap: n.changeMap,
+		statuses: n.statuses, ask: n.askAny, fetchCopy: n.copies.fetch, save: n.backups.save, restore: n.restores.restore,
+		ownHotKeys: n.cfg.HotKeys, running: tasks.Group{Max: maxClusterOps},
+	}
+	n.maintenance = maintenance{
+		ctx: n.ctx, meta: n.meta.Load, groups: n.replicas.all, followRestore: n.restores.follow,
+		checkExpelled: n.membership.checkExpelled, checkClock: n.clock.look,
+	}
+}
 
 func (n *Node) newHost() *consensus.Host {
 	return consensus.NewHost(consensus.HostConfig{
 		Node: n.cfg.ID, Store: n.cfg.Store, Log: n.log,
 		Heartbeat: n.cfg.Heartbeat, SnapshotAfter: n.cfg.SnapshotAfter, SnapshotInterval: n.cfg.SnapshotInterval, SnapshotMemory: n.cfg.SnapshotMemory,
-		MoveRate:  func() int64 { return n.Map().Settings.Speed() },
-		Member:    func(node string) bool { _, known := n.Map().Node(node); return known },
-		Preferred: func(group uint64) []string { return n.master.inOrder(meta.NodesOf(placedIn(n.current.Load(), group))) },
+		MoveRate: func() int64 { return n.Map().Settings.Speed() },
+		Member:   func(node string) bool { _, known := n.Map().Node(node); return known },
+		Preferred: func(group uint64) []string {
+			return n.master.inOrder(meta.NodesOf(placedIn(n.cluster.current.Load(), group)))
+		},
 		Leaving:   n.draining.Load,
 		Confirm:   n.peers.confirm,
-		Lease:     n.askLeases,
+		Lease:     n.reader.askLeases,
 		Confirmed: n.peers.confirmed,
 		Recall:    n.peers.recall,
 		Report:    n.peers.report,
@@ -31,16 +102,16 @@ func (n *Node) newHost() *consensus.Host {
 
 func (n *Node) newMonitor() *health.Monitor {
 	return health.NewMonitor(health.Config{
-		Self: n.cfg.ID, Log: n.log, Cluster: n.knownMap, Full: n.cfg.Store.Full, Leader: n.host.Leader, Leaderless: n.host.Leaderless, Statuses: n.statuses,
+		Self: n.cfg.ID, Log: n.log, Cluster: n.cluster.knownMap, Full: n.cfg.Store.Full, Leader: n.host.Leader, Leaderless: n.host.Leaderless, Statuses: n.statuses,
 		Reachable: func(node string) bool { return n.peers.Reachable(node) }, // Start sets the network
 	})
 }
 
 // knownMap returns the cluster map or, if there is none yet, a map that has only the members.
-func (n *Node) knownMap() placement.Map {
-	m := n.Map()
+func (v *clusterView) knownMap() placement.Map {
+	m := *v.current.Load()
 	if m.Epoch == 0 {
-		for _, id := range sortedKeys(n.cfg.Store.Identity().Members) {
+		for _, id := range sortedKeys(v.cfg.Store.Identity().Members) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: id})
 		}
 	}
@@ -53,8 +124,8 @@ func (n *Node) openMeta() (*metaReplica, error) {
 	return openMeta(metaConfig{
 		joined:  id.Joined,
 		self:    placement.Node{ID: n.cfg.ID, Incarnation: id.Incarnation, Native: n.cfg.Native, Peer: n.cfg.Peer, Zone: n.cfg.Zone, Room: n.cfg.Room},
-		members: id.Members, firstMap: n.firstMap, log: n.log, clock: n.cfg.Clock,
-		current: n.current.Load, changed: n.mapChanged, cert: n.cfg.Certificate, slow: n.cfg.Store.Slow, statuses: n.statuses, health: n.health, peers: n.peers,
+		members: id.Members, firstMap: n.membership.firstMap, log: n.log, clock: n.cfg.Clock,
+		current: n.cluster.current.Load, changed: n.cluster.update, cert: n.cfg.Certificate, slow: n.cfg.Store.Slow, statuses: n.statuses, health: n.health, peers: n.peers,
 	}, n.host)
 }
 
@@ -70,26 +141,27 @@ func (n *Node) openGroup(id uint64, h hosting, served <-chan struct{}) (*group, 
 			}
 		})
 	}
+	m := n.meta.Load() // Start opens it before any data group
 	return openGroup(groupConfig{
 		id: id, hosting: h, self: n.cfg.ID, log: n.log, clock: n.cfg.Clock,
-		current: n.current.Load, full: n.cfg.Store.Full, slow: n.cfg.Store.Slow, leaving: n.draining.Load, health: n.health, peers: n.peers, flusher: n.flusher, marks: &n.marks, arrived: n.arrivals.received,
+		current: n.cluster.current.Load, full: n.cfg.Store.Full, slow: n.cfg.Store.Slow, leaving: n.draining.Load, health: n.health, peers: n.peers, flusher: n.flusher, marks: &n.marks, arrived: n.arrivals.received,
 		feedBytes: n.cfg.FeedBytes / max(len(n.Map().Replicas(n.cfg.ID)), 1),
 		do:        n.do,
 		master:    n.master,
 		opening:   &n.opening,
-		ask:       n.askAny, copyTo: n.writeCopy,
-		end: n.endChange, confirms: n.confirmsGroup, note: n.noteBroken,
-		quarantine: func(reason string) { later(func() { n.quarantine(id, reason) }) },
-		reopen:     func(g *group) { later(func() { n.reopen(g) }) },
+		ask:       n.askAny, copyTo: n.copies.write,
+		end: m.endChange, confirms: m.confirmsGroup, note: m.noteBroken,
+		quarantine: func(reason string) { later(func() { n.replicas.quarantine(id, reason) }) },
+		reopen:     func(g *group) { later(func() { n.replicas.reopen(g) }) },
 	}, n.host)
 }
 
 // newRemoteReads returns the queue for reads of a group that other nodes lead.
-func (n *Node) newRemoteReads(group uint64) *remoteReads {
+func (rd *reader) newRemoteReads(group uint64) *remoteReads {
 	r := &remoteReads{
-		group: group, self: n.cfg.ID,
-		here: n.group, current: n.current.Load, health: n.health, peers: n.peers,
-		neighbour: func() string { return n.neighbour(n.current.Load(), group) },
+		group: group, self: rd.self,
+		here: rd.replicas.group, current: rd.current, health: rd.health, peers: rd.peers,
+		neighbour: func() string { return rd.neighbour(rd.current(), group) },
 	}
 	r.rounds = tasks.NewRounds(r.round)
 	return r
@@ -98,4 +170,9 @@ func (n *Node) newRemoteReads(group uint64) *remoteReads {
 // apply is the Do of Start, for parts that are made before.
 func (n *Node) apply(ctx context.Context, o op.Op, doubted *bool) op.Result {
 	return n.do(ctx, o, doubted)
+}
+
+// changeMap changes the cluster map, see changeRepeatedly. The node must have started.
+func (n *Node) changeMap(ctx context.Context, c meta.Command) meta.Result {
+	return n.meta.Load().changeRepeatedly(ctx, c)
 }

@@ -30,7 +30,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "dropforeign", what: "A node that has joined follows maps from before, which may name its predecessor.",
-		edits: []edit{{"if m.Epoch < n.cfg.Store.Identity().Joined {", "if false {"}},
+		edits: []edit{{"if m.Epoch < rs.store.Identity().Joined {", "if false {"}},
 		nets:  []net{{"TestWhoeverHasJoinedIgnoresOlderMaps"}},
 	},
 	{

@@ -18,7 +18,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "oldfollower", what: "A leader tells each follower that its state is the latest, so that it answers linearizable reads.",
-		edits: []edit{{`latest := op.Result{Index: index, Number: n.cfg.Clock()}`, `index = q.applied; latest := op.Result{Index: index, Number: n.cfg.Clock()}`}},
+		edits: []edit{{`latest := op.Result{Index: index, Number: rd.clock()}`, `index = q.applied; latest := op.Result{Index: index, Number: rd.clock()}`}},
 		nets:  []net{order, {"TestEveryNodeShowsWhatWasAcknowledged"}},
 	},
 	{
