@@ -3,9 +3,14 @@ package shard
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
+	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
 )
 
 // Replicas of a group compare the digests of their states. If one differs, it goes into quarantine. Readers compare theirs with
@@ -48,39 +53,57 @@ func outvoted(mine uint64, leader bool, others []ballot) bool {
 	return false
 }
 
+// auditor compares the digests of one replica with those of the others.
+type auditor struct {
+	id         uint64 // of the group
+	self       string
+	ctx        context.Context // ends with the replica
+	log        *slog.Logger
+	fsm        *raftfsm.FSM
+	replica    *consensus.Replica
+	peers      *peerClient
+	background *tasks.Group
+	placed     func() placement.Group
+	quarantine func(reason string)
+
+	running  atomic.Bool  // an audit is running; it owns the fields below
+	lastMark raftfsm.Mark // of the last audit
+	audited  uint64       // the last index at which all replicas had the same digest
+}
+
 // audit compares this replica's digest with those of the others. It asks about the index that it
 // had one period ago, which all others have reached unless they are behind. If all replicas agreed
 // at that index already, it does not ask again.
-func (g *group) audit() {
-	inBackground(&g.chores, &g.auditing, func() {
-		mark := g.lastMark
-		g.lastMark = g.fsm.Mark()
-		if mark.Index != 0 && mark.Index != g.audited {
-			g.compare(mark)
+func (au *auditor) audit() {
+	inBackground(au.background, &au.running, func() {
+		mark := au.lastMark
+		au.lastMark = au.fsm.Mark()
+		if mark.Index != 0 && mark.Index != au.audited {
+			au.compare(mark)
 		}
 	})
 }
 
-func (g *group) compare(mark raftfsm.Mark) {
-	others, all := g.ballots(mark.Index)
+func (au *auditor) compare(mark raftfsm.Mark) {
+	others, all := au.ballots(mark.Index)
 	if slices.ContainsFunc(others, func(b ballot) bool { return b.digest != mark.Digest }) {
-		g.reportDifference(mark.Index, mark.Digest, others)
+		au.reportDifference(mark.Index, mark.Digest, others)
 	} else if all {
-		g.audited = mark.Index
+		au.audited = mark.Index
 	}
 }
 
 // ballots asks the other replicas for their digests, and reports whether all have answered.
-func (g *group) ballots(index uint64) (others []ballot, all bool) {
-	placed := g.placed()
-	leader := g.replica.Leader()
+func (au *auditor) ballots(index uint64) (others []ballot, all bool) {
+	placed := au.placed()
+	leader := au.replica.Leader()
 	all = true
 	for _, r := range placed.Replicas {
-		if r.Node == g.self {
+		if r.Node == au.self {
 			continue
 		}
 		var a digestAnswer
-		err := g.peers.ask(g.ctx, r.Node, callDigest, digestQuestion{g.id, index}, &a)
+		err := au.peers.ask(au.ctx, r.Node, callDigest, digestQuestion{au.id, index}, &a)
 		if err != nil || !a.Known {
 			all = false
 			continue
@@ -90,11 +113,11 @@ func (g *group) ballots(index uint64) (others []ballot, all bool) {
 	return others, all
 }
 
-func (g *group) reportDifference(index, mine uint64, others []ballot) {
-	g.log.Error("replicas differ; keep all nodes running, so that the wrong one can be found", "index", index, "digest", fmt.Sprintf("%016x", mine), "others", fmt.Sprintf("%+v", others))
-	if outvoted(mine, g.replica.Leads(), others) {
+func (au *auditor) reportDifference(index, mine uint64, others []ballot) {
+	au.log.Error("replicas differ; keep all nodes running, so that the wrong one can be found", "index", index, "digest", fmt.Sprintf("%016x", mine), "others", fmt.Sprintf("%+v", others))
+	if outvoted(mine, au.replica.Leads(), others) {
 		reason := fmt.Sprintf("its state differs from the other replicas' at index %d", index)
-		g.quarantine(reason)
+		au.quarantine(reason)
 	}
 }
 

@@ -52,10 +52,10 @@ type childReplica struct {
 type childReplicas []childReplica
 
 // askChild asks the replicas of a new group how far they are.
-func (g *group) askChild(ctx context.Context, c *placement.Change) childReplicas {
+func (sp *splitter) askChild(ctx context.Context, c *placement.Change) childReplicas {
 	all := make(childReplicas, len(c.Child.Replicas))
 	for i, r := range c.Child.Replicas {
-		_ = g.ask(ctx, r.Node, callInherit, &inheritance{Group: c.Child.Group, Generation: c.ID}, &all[i]) // zero if there is no answer
+		_ = sp.ask(ctx, r.Node, callInherit, &inheritance{Group: c.Child.Group, Generation: c.ID}, &all[i]) // zero if there is no answer
 		all[i].node = r.Node
 	}
 	return all

@@ -66,6 +66,9 @@ type group struct {
 	values       sync.Pool        // of *[]byte; each is memory for the values of one answer
 	waits        waitList         // reads that wait, see await
 	reservations reserve.Table    // of this leader
+	members      memberChanges
+	splitter     splitter
+	auditor      auditor
 
 	// ahead is when this node last found the time of the group ahead of its clock; nil if it never did.
 	ahead atomic.Pointer[moment]
@@ -79,19 +82,13 @@ type group struct {
 	paused atomic.Pointer[pause] // the last one for a backup, or nil
 
 	moving      sync.Mutex   // held during a handover or a pause
-	progress    progress     // of the group's change
-	copied      parentCopy   // for a split
 	restoring   restoreWatch // upkeep owns it
 	relieved    time.Time    // when this leader last gave way because of a slow disk; balance owns it
-	lastMark    raftfsm.Mark // of the last audit
-	auditing    atomic.Bool  // an audit is running; it owns audited
-	audited     uint64       // the last index at which all replicas had the same digest
 	balancing   atomic.Bool  // a check for a better leader is running
 	configuring atomic.Bool  // an op.Configure has no outcome yet
 	written     atomic.Bool  // this replica has taken a write
 	sweeping    atomic.Bool  // an op.Sweep has no outcome yet
 	requeuing   atomic.Bool  // an op.Requeue has no outcome yet
-	changing    atomic.Bool  // the group's change is being carried out
 	ending      atomic.Bool  // an op.EndSplit, or an entry for a restore, has no outcome yet
 	synced      atomic.Bool  // see upToDate
 	syncing     atomic.Bool  // the leader is being asked for that
@@ -136,7 +133,25 @@ func openGroup(c groupConfig, host *consensus.Host) (*group, error) {
 	g.touches = newTouches(g.fsm.Old, g.sendTouches)
 	g.hint = g.touches.add
 	g.batcher = batch.New(c.flusher, r, g.stamp, g.touches.take, g.failure)
+	g.wire()
 	return g, nil
+}
+
+// wire connects the parts of a group, once its replica is open.
+func (g *group) wire() {
+	g.splitter = splitter{
+		id: g.id, self: g.self, log: g.log, fsm: g.fsm, replica: g.replica, current: g.current, ask: g.ask, copyTo: g.copyTo,
+		end: g.end, confirms: g.confirms, proposeAlone: g.proposeAlone,
+	}
+	g.members = memberChanges{
+		id: g.id, self: g.self, ctx: g.ctx, log: g.log, replica: g.replica, peers: g.peers, background: &g.chores, current: g.current,
+		placed: g.placed, end: g.end, confirms: g.confirms, handOverTo: g.handOverTo, handOverToBest: g.handOverToBest,
+		advanceSplit: g.splitter.advance,
+	}
+	g.auditor = auditor{
+		id: g.id, self: g.self, ctx: g.ctx, log: g.log, fsm: g.fsm, replica: g.replica, peers: g.peers, background: &g.chores,
+		placed: g.placed, quarantine: g.quarantine,
+	}
 }
 
 // placed returns the group's entry in the cluster map.

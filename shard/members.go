@@ -3,7 +3,9 @@ package shard
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
@@ -38,9 +40,9 @@ var stepNames = [...]string{
 	stepNone: "none", stepAdmit: "admit", stepAwait: "await", stepVote: "vote", stepLeave: "hand over", stepExpel: "expel", stepEnd: "end",
 }
 
-// took logs a step of the group's change. Simulations let nodes die at these points.
-func (g *group) took(step, peer string) {
-	g.log.Debug("the group's change has taken a step", "step", step, "peer", peer)
+// logStep logs a step of the group's change. Simulations let nodes die at these points.
+func logStep(log *slog.Logger, step, peer string) {
+	log.Debug("the group's change has taken a step", "step", step, "peer", peer)
 }
 
 // missing returns a replica that a group should get, and one that it should lose. Both can be nil. Beside the group's change,
@@ -146,42 +148,63 @@ const (
 	settlePause = 300 * time.Millisecond
 )
 
-// checkMembers goes on with the change of the group, if there is one.
-func (g *group) checkMembers() {
-	if !g.replica.Leads() || g.current().FeatureLevel < op.Elastic {
+// memberChanges carries out the changes of a group's members at its leader.
+type memberChanges struct {
+	id             uint64 // of the group
+	self           string
+	ctx            context.Context // ends with the replica
+	log            *slog.Logger
+	replica        *consensus.Replica
+	peers          *peerClient
+	background     *tasks.Group
+	current        func() *placement.Map
+	placed         func() placement.Group
+	end            func(context.Context, meta.ChangeEnd) error
+	confirms       func(context.Context, placement.Group) bool
+	handOverTo     func(ctx context.Context, node string) error
+	handOverToBest func(ctx context.Context, preferred bool) (string, error)
+	advanceSplit   func(context.Context, placement.Group)
+
+	running  atomic.Bool // a change is being carried out; it owns progress
+	progress progress
+}
+
+// check goes on with the change of the group, if there is one.
+func (mc *memberChanges) check() {
+	if !mc.replica.Leads() || mc.current().FeatureLevel < op.Elastic {
 		return
 	}
-	placed := g.placed()
-	if add, drop := missing(placed, g.replica.Members()); add != nil || drop != nil || placed.Change != nil {
-		inBackground(&g.chores, &g.changing, g.change)
+	placed := mc.placed()
+	if add, drop := missing(placed, mc.replica.Members()); add != nil || drop != nil || placed.Change != nil {
+		inBackground(mc.background, &mc.running, mc.change)
 	}
 }
 
 // change does steps until it has to wait.
-func (g *group) change() {
-	ctx, cancel := context.WithTimeout(g.ctx, 2*writeTimeout)
+func (mc *memberChanges) change() {
+	ctx, cancel := context.WithTimeout(mc.ctx, 2*writeTimeout)
 	defer cancel()
-	for ctx.Err() == nil && g.replica.Leads() {
-		placed := g.placed()
+	for ctx.Err() == nil && mc.replica.Leads() {
+		placed := mc.placed()
 		if placed.Dividing() {
-			g.goOnDividing(ctx, placed)
+			mc.advanceSplit(ctx, placed)
 			return
 		}
-		next := g.lookAhead(ctx, placed)
+		next := mc.lookAhead(ctx, placed)
 		if next.do == stepNone {
 			return
 		}
-		err := g.take(ctx, placed, next)
+		err := mc.take(ctx, placed, next)
 		if err != nil && !errors.Is(err, consensus.ErrTooSoon) {
-			g.log.Debug("membership change is waiting", "err", err)
+			mc.log.Debug("membership change is waiting", "err", err)
 			return
 		}
 		if err == nil && next.do != stepAwait {
-			g.took(stepNames[next.do], next.replica.Node)
+			logStep(mc.log, stepNames[next.do], next.replica.Node)
 		}
 		pause := stepPause
 		switch {
-		case next.do == stepEnd || next.do == stepLeave || next.do == stepAwait && g.replica.Sending(next.replica).Size > 0:
+		case next.do == stepEnd || next.do == stepLeave || next.do == stepAwait && mc.replica.Sending(next.replica).Size > 0:
 			return
 		case next.do == stepAwait:
 			pause = settlePause
@@ -191,30 +214,30 @@ func (g *group) change() {
 }
 
 // lookAhead returns the next step, and notes the progress.
-func (g *group) lookAhead(ctx context.Context, placed placement.Group) step {
-	members, caughtUp, alive := g.replica.Members(), false, false
+func (mc *memberChanges) lookAhead(ctx context.Context, placed placement.Group) step {
+	members, caughtUp, alive := mc.replica.Members(), false, false
 	var id uint64
 	if placed.Change != nil {
 		id = placed.Change.ID
 	}
 	add, drop := missing(placed, members)
 	settled := func(r placement.Replica) bool {
-		return g.peers.settled(ctx, r, settling{g.id, r.Generation, g.replica.Applied()})
+		return mc.peers.settled(ctx, r, settling{mc.id, r.Generation, mc.replica.Applied()})
 	}
 	if drop != nil {
-		alive = drop.Node == g.self || g.peers.Reachable(drop.Node) && settled(*drop) // it may be in quarantine
+		alive = drop.Node == mc.self || mc.peers.Reachable(drop.Node) && settled(*drop) // it may be in quarantine
 	}
 	if add != nil && slices.ContainsFunc(members, func(m consensus.Member) bool { return m.Replica == *add && !m.Votes }) {
 		caughtUp = settled(*add)
 	}
-	next := nextStep(placed, members, g.self, caughtUp, alive)
-	now := progress{id, next, 0, g.progress.since}
+	next := nextStep(placed, members, mc.self, caughtUp, alive)
+	now := progress{id, next, 0, mc.progress.since}
 	if add != nil {
-		now.sent = g.replica.Sending(*add).Sent
+		now.sent = mc.replica.Sending(*add).Sent
 	}
-	if now != g.progress {
+	if now != mc.progress {
 		now.since = time.Now()
-		g.progress = now
+		mc.progress = now
 	}
 	return next
 }
@@ -222,30 +245,30 @@ func (g *group) lookAhead(ctx context.Context, placed placement.Group) step {
 var errUnwanted = errors.New("the meta group does not confirm that the change is still wanted")
 
 // take does a step.
-func (g *group) take(ctx context.Context, placed placement.Group, s step) error {
-	if c := placed.Change; c != nil && time.Since(g.progress.since) > changePatience && s.do != stepEnd {
-		g.log.Info("membership change aborted: it makes no progress", "peer", c.Add.Node, "reason", c.Why)
-		return g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Why: "it made no progress for " + Roughly(changePatience.Milliseconds())})
+func (mc *memberChanges) take(ctx context.Context, placed placement.Group, s step) error {
+	if c := placed.Change; c != nil && time.Since(mc.progress.since) > changePatience && s.do != stepEnd {
+		mc.log.Info("membership change aborted: it makes no progress", "peer", c.Add.Node, "reason", c.Why)
+		return mc.end(ctx, meta.ChangeEnd{Group: mc.id, ID: c.ID, Why: "it made no progress for " + Roughly(changePatience.Milliseconds())})
 	}
-	if (s.do == stepVote || s.do == stepExpel) && !g.confirms(ctx, placed) {
+	if (s.do == stepVote || s.do == stepExpel) && !mc.confirms(ctx, placed) {
 		return errUnwanted
 	}
 	switch s.do {
 	case stepAdmit:
-		return g.replica.Admit(ctx, consensus.Member{Replica: s.replica})
+		return mc.replica.Admit(ctx, consensus.Member{Replica: s.replica})
 	case stepVote:
-		return g.replica.Admit(ctx, consensus.Member{Replica: s.replica, Votes: true})
+		return mc.replica.Admit(ctx, consensus.Member{Replica: s.replica, Votes: true})
 	case stepExpel:
-		return g.replica.Expel(ctx, s.replica)
+		return mc.replica.Expel(ctx, s.replica)
 	case stepLeave:
-		_, err := g.handOverToBest(ctx, false)
+		_, err := mc.handOverToBest(ctx, false)
 		if err != nil && placed.Change != nil { // there may be no other one
-			err = g.handOverTo(ctx, placed.Change.Add.Node)
+			err = mc.handOverTo(ctx, placed.Change.Add.Node)
 		}
 		return err
 	case stepEnd:
-		g.log.Info("membership change finished", "peer", s.replica.Node, "reason", placed.Change.Why)
-		return g.end(ctx, meta.ChangeEnd{Group: g.id, ID: placed.Change.ID, Done: true})
+		mc.log.Info("membership change finished", "peer", s.replica.Node, "reason", placed.Change.Why)
+		return mc.end(ctx, meta.ChangeEnd{Group: mc.id, ID: placed.Change.ID, Done: true})
 	}
 	return nil
 }

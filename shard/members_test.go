@@ -12,10 +12,10 @@ import (
 // TestVotersChangeOnlyIfTheNewestMapSaysSo. The group has no replica here, so that it could not take the step.
 func TestVotersChangeOnlyIfTheNewestMapSaysSo(t *testing.T) {
 	t.Parallel()
-	g := &group{}
-	g.confirms = func(context.Context, placement.Group) bool { return false }
+	mc := &memberChanges{}
+	mc.confirms = func(context.Context, placement.Group) bool { return false }
 	for _, do := range []stepKind{stepVote, stepExpel} {
-		if err := g.take(t.Context(), placement.Group{}, step{do: do}); !errors.Is(err, errUnwanted) {
+		if err := mc.take(t.Context(), placement.Group{}, step{do: do}); !errors.Is(err, errUnwanted) {
 			t.Errorf("step %d: %v, want %v", do, err, errUnwanted)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -54,105 +56,123 @@ type parentCopy struct {
 // errRestartSplit gives up a split that cannot go on. The next plan begins another one.
 var errRestartSplit = errors.New("the split must begin again")
 
-// goOnDividing goes on with a split, or gives it up if it makes no progress.
-func (g *group) goOnDividing(ctx context.Context, placed placement.Group) {
+// splitter carries out a split at the parent's leader. One goroutine uses it at a time.
+type splitter struct {
+	id           uint64 // of the group
+	self         string
+	log          *slog.Logger
+	fsm          *raftfsm.FSM
+	replica      *consensus.Replica
+	current      func() *placement.Map
+	ask          func(ctx context.Context, node string, kind callKind, q, a any) error
+	copyTo       func(name string, state consensus.Captured) error
+	end          func(context.Context, meta.ChangeEnd) error
+	confirms     func(context.Context, placement.Group) bool
+	proposeAlone func(context.Context, op.Write) op.Result
+
+	progress progress
+	copied   parentCopy
+}
+
+// advance goes on with a split, or gives it up if it makes no progress.
+func (sp *splitter) advance(ctx context.Context, placed placement.Group) {
 	c := placed.Change
-	if g.progress.change != c.ID {
-		g.progress = progress{change: c.ID, since: time.Now()}
+	if sp.progress.change != c.ID {
+		sp.progress = progress{change: c.ID, since: time.Now()}
 	}
-	err := g.divide(ctx, placed)
+	err := sp.divide(ctx, placed)
 	if err == nil {
 		return
 	}
-	g.log.Debug("the split has to wait", "err", err)
-	if errors.Is(err, errRestartSplit) || time.Since(g.progress.since) > changePatience && g.fsm.Lineage().Split != c.ID {
-		g.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
-		if err := g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
-			g.log.Debug("the split cannot be aborted now", "err", err)
+	sp.log.Debug("the split has to wait", "err", err)
+	if errors.Is(err, errRestartSplit) || time.Since(sp.progress.since) > changePatience && sp.fsm.Lineage().Split != c.ID {
+		sp.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
+		if err := sp.end(ctx, meta.ChangeEnd{Group: sp.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
+			sp.log.Debug("the split cannot be aborted now", "err", err)
 		}
 	}
 }
 
 // divide goes on with a split until it has to wait.
-func (g *group) divide(ctx context.Context, placed placement.Group) error {
+func (sp *splitter) divide(ctx context.Context, placed placement.Group) error {
 	c := placed.Change
-	if g.fsm.Lineage().Split == c.ID {
-		return g.handOverSlots(ctx, c, nil, time.Now())
+	if sp.fsm.Lineage().Split == c.ID {
+		return sp.handOverSlots(ctx, c, nil, time.Now())
 	}
-	if g.copied.change != c.ID {
-		g.copied = parentCopy{change: c.ID}
+	if sp.copied.change != c.ID {
+		sp.copied = parentCopy{change: c.ID}
 	}
-	child := g.askChild(ctx, c)
+	child := sp.askChild(ctx, c)
 	if child.incomplete() {
-		return g.seedChild(ctx, c, child)
+		return sp.seedChild(ctx, c, child)
 	}
 	leader := child.leader()
 	if leader == nil {
 		return errors.New("the new group has no leader yet")
 	}
-	if to := c.Child.Replicas[0].Node; leader.node != to && !g.copied.led {
-		return g.changeLeader(ctx, c, leader.node, to)
+	if to := c.Child.Replicas[0].Node; leader.node != to && !sp.copied.led {
+		return sp.changeLeader(ctx, c, leader.node, to)
 	}
-	if err := g.sendEntries(ctx, c, leader, closeEnough); err != nil {
+	if err := sp.sendEntries(ctx, c, leader, closeEnough); err != nil {
 		return err
 	}
-	g.took("follow", leader.node)
-	if !g.confirms(ctx, placed) {
+	logStep(sp.log, "follow", leader.node)
+	if !sp.confirms(ctx, placed) {
 		return errUnwanted
 	}
-	began, err := g.giveAway(ctx, placed, leader)
+	began, err := sp.giveAway(ctx, placed, leader)
 	if err != nil {
 		return err
 	}
-	g.took("give away", leader.node)
-	return g.handOverSlots(ctx, c, leader, began)
+	logStep(sp.log, "give away", leader.node)
+	return sp.handOverSlots(ctx, c, leader, began)
 }
 
 // changeLeader asks the leader of the child to let the preferred replica lead. Later, the clients of the slots would have to wait for that.
-func (g *group) changeLeader(ctx context.Context, c *placement.Change, from, to string) error {
-	g.copied.led = true // also if it fails: the group can go on without
+func (sp *splitter) changeLeader(ctx context.Context, c *placement.Change, from, to string) error {
+	sp.copied.led = true // also if it fails: the group can go on without
 	q := inheritance{Group: c.Child.Group, Generation: c.ID, Leader: to}
-	if err := g.ask(ctx, from, callInherit, &q, new(childReplica)); err != nil {
+	if err := sp.ask(ctx, from, callInherit, &q, new(childReplica)); err != nil {
 		return fmt.Errorf("the new group keeps its leader: %w", err)
 	}
-	g.took("hand over", to)
+	logStep(sp.log, "hand over", to)
 	return errors.New("the new group has changed its leader")
 }
 
 // handOverSlots gives the child the last entries, and then the slots. If that takes too long, the parent gets them back. leader leads
 // the child, if that is known. Nobody has served the slots since began.
-func (g *group) handOverSlots(ctx context.Context, c *placement.Change, leader *childReplica, began time.Time) error {
+func (sp *splitter) handOverSlots(ctx context.Context, c *placement.Change, leader *childReplica, began time.Time) error {
 	limited, cancel := context.WithTimeout(ctx, handoverPatience)
 	defer cancel()
 	done := false
 	for try := 0; !done; try++ {
 		if leader == nil {
-			leader = g.askChild(limited, c).leader()
+			leader = sp.askChild(limited, c).leader()
 		}
 		if leader != nil {
-			done = g.sendEntries(limited, c, leader, 0) == nil && leader.Done
+			done = sp.sendEntries(limited, c, leader, 0) == nil && leader.Done
 			leader = nil // it may be another one by now
 		}
 		if !done && pauses.Pause(limited, try) != nil {
-			g.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
+			sp.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
 			break
 		}
 	}
-	err := g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Done: done, At: g.fsm.Lineage().Since, Why: "the new group does not answer"})
+	err := sp.end(ctx, meta.ChangeEnd{Group: sp.id, ID: c.ID, Done: done, At: sp.fsm.Lineage().Since, Why: "the new group does not answer"})
 	if err == nil && done {
-		g.log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
-		g.took("publish", c.Child.Replicas[0].Node)
+		sp.log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
+		logStep(sp.log, "publish", c.Child.Replicas[0].Node)
 	}
 	return err
 }
 
 // seedChild gives a copy of the state here to the replicas of the child that have none.
-func (g *group) seedChild(ctx context.Context, c *placement.Change, child childReplicas) error {
-	if slices.ContainsFunc(child, func(h childReplica) bool { return h.Copy != 0 && h.Copy != g.copied.id }) {
+func (sp *splitter) seedChild(ctx context.Context, c *placement.Change, child childReplicas) error {
+	if slices.ContainsFunc(child, func(h childReplica) bool { return h.Copy != 0 && h.Copy != sp.copied.id }) {
 		return errRestartSplit // some replicas have the copy of another leader
 	}
-	if g.copied.id == 0 {
-		if err := g.copyForChild(c); err != nil {
+	if sp.copied.id == 0 {
+		if err := sp.copyForChild(c); err != nil {
 			return err
 		}
 	}
@@ -160,16 +180,16 @@ func (g *group) seedChild(ctx context.Context, c *placement.Change, child childR
 	for _, h := range child {
 		sent += h.Received
 	}
-	if sent > g.copied.sent {
-		g.copied.sent, g.progress.since = sent, time.Now()
-		g.replica.KeepAfter(g.copied.index)
+	if sent > sp.copied.sent {
+		sp.copied.sent, sp.progress.since = sent, time.Now()
+		sp.replica.KeepAfter(sp.copied.index)
 	}
 	for i, r := range c.Child.Replicas {
 		if child[i].Copy != 0 {
 			continue
 		}
 		var h childReplica
-		if err := g.ask(ctx, r.Node, callSeed, &g.copied.seeding, &h); err != nil {
+		if err := sp.ask(ctx, r.Node, callSeed, &sp.copied.seeding, &h); err != nil {
 			return fmt.Errorf("%s does not take its part of the new group: %w", r.Node, err)
 		}
 	}
@@ -178,36 +198,36 @@ func (g *group) seedChild(ctx context.Context, c *placement.Change, child childR
 
 // copyForChild captures the state here, and writes it to disk. It waits for the end of a restore, because the copy lacks
 // the records that a restore is bringing. No other restore can begin during the split.
-func (g *group) copyForChild(c *placement.Change) error {
-	if g.current().Restoring != 0 || g.fsm.Lineage().Coming != 0 {
+func (sp *splitter) copyForChild(c *placement.Change) error {
+	if sp.current().Restoring != 0 || sp.fsm.Lineage().Coming != 0 {
 		return errors.New("a restore is under way")
 	}
 	id := rand.Uint64() | 1
-	state, index, first, err := g.fsm.CaptureChild(c.ID, id)
+	state, index, first, err := sp.fsm.CaptureChild(c.ID, id)
 	if err != nil {
 		return err
 	}
-	s := seeding{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: g.self, Name: fmt.Sprintf(splitCopy+"-%016x", c.ID, id)}
-	g.replica.KeepAfter(index)
-	if err := g.copyTo(s.Name, state); err != nil {
+	s := seeding{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: sp.self, Name: fmt.Sprintf(splitCopy+"-%016x", c.ID, id)}
+	sp.replica.KeepAfter(index)
+	if err := sp.copyTo(s.Name, state); err != nil {
 		return err
 	}
-	g.copied = parentCopy{change: c.ID, id: id, index: index, seeding: s}
-	g.took("copy", c.Child.Replicas[0].Node)
+	sp.copied = parentCopy{change: c.ID, id: id, index: index, seeding: s}
+	logStep(sp.log, "copy", c.Child.Replicas[0].Node)
 	return nil
 }
 
 // sendEntries sends the child the entries that it lacks. If most is not 0, it ends when there are at most so many, and no fewer than
 // before.
-func (g *group) sendEntries(ctx context.Context, c *placement.Change, to *childReplica, most uint64) error {
+func (sp *splitter) sendEntries(ctx context.Context, c *placement.Change, to *childReplica, most uint64) error {
 	for lag := uint64(math.MaxUint64); ctx.Err() == nil; {
 		if to.Done {
 			return nil
 		}
-		g.replica.KeepAfter(to.From)
+		sp.replica.KeepAfter(to.From)
 		var entry op.EntryBuilder
 		after := to.From
-		err := g.replica.Entries(after, func(index uint64, command []byte) bool {
+		err := sp.replica.Entries(after, func(index uint64, command []byte) bool {
 			entry.Add(commandOf(op.Inherit{After: after, Index: index, Entry: command}))
 			after = index
 			return entry.Size() < inheritBytes
@@ -220,7 +240,7 @@ func (g *group) sendEntries(ctx context.Context, c *placement.Change, to *childR
 		}
 		q := inheritance{Group: c.Child.Group, Generation: c.ID, Entry: entry.Build(0, nil)}
 		var next childReplica
-		if err := g.ask(ctx, to.node, callInherit, &q, &next); err != nil {
+		if err := sp.ask(ctx, to.node, callInherit, &q, &next); err != nil {
 			return err
 		}
 		if next.From == to.From && !next.Done {
@@ -229,7 +249,7 @@ func (g *group) sendEntries(ctx context.Context, c *placement.Change, to *childR
 		next.node = to.node
 		*to = next
 		before := lag
-		if lag = g.replica.Applied() - to.From; lag <= most && lag >= before && !to.Done {
+		if lag = sp.replica.Applied() - to.From; lag <= most && lag >= before && !to.Done {
 			return nil
 		}
 	}
@@ -237,22 +257,22 @@ func (g *group) sendEntries(ctx context.Context, c *placement.Change, to *childR
 }
 
 // giveAway takes the slots away from this group. It returns when that began.
-func (g *group) giveAway(ctx context.Context, placed placement.Group, to *childReplica) (began time.Time, err error) {
+func (sp *splitter) giveAway(ctx context.Context, placed placement.Group, to *childReplica) (began time.Time, err error) {
 	c := placed.Change.Child
 	split := op.Split{Change: placed.Change.ID, Child: c.Group}
 	for _, run := range c.Slots {
 		split.Slots = append(split.Slots, op.SlotRun(run))
 	}
-	hold := op.Hold{OnSlot: g.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
+	hold := op.Hold{OnSlot: sp.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
 	for range splitTries {
-		if res := g.proposeAlone(ctx, hold); res.Err != nil {
+		if res := sp.proposeAlone(ctx, hold); res.Err != nil {
 			return began, res.Err
 		}
-		if err := g.sendEntries(ctx, placed.Change, to, closeEnough); err != nil {
+		if err := sp.sendEntries(ctx, placed.Change, to, closeEnough); err != nil {
 			return began, err
 		}
 		began = time.Now()
-		res := g.proposeAlone(ctx, split)
+		res := sp.proposeAlone(ctx, split)
 		if res.Err != nil {
 			return began, res.Err
 		}

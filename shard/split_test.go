@@ -32,16 +32,16 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var ended []meta.ChangeEnd
-			g := &group{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
-			g.log = slog.New(slog.DiscardHandler)
-			g.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
-			g.ask = func(_ context.Context, node string, kind callKind, _, a any) error {
+			sp := &splitter{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
+			sp.log = slog.New(slog.DiscardHandler)
+			sp.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
+			sp.ask = func(_ context.Context, node string, kind callKind, _, a any) error {
 				if kind == callInherit {
 					*a.(*childReplica) = childReplica{Copy: test.copies[node[0]-'a']}
 				}
 				return nil
 			}
-			g.goOnDividing(t.Context(), placement.Group{ID: 1, Change: change})
+			sp.advance(t.Context(), placement.Group{ID: 1, Change: change})
 			if got := len(ended) == 1 && ended[0].ID == 5 && !ended[0].Done; got != test.ends || len(ended) > 1 {
 				t.Errorf("ended: %+v, want it given up: %t", ended, test.ends)
 			}
@@ -80,12 +80,12 @@ func TestANodeThatReadsItsLogsTakesNoNewGroup(t *testing.T) {
 func TestSlotsStayIfTheChildDoesNotAnswer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var ended []meta.ChangeEnd
-		g := &group{fsm: raftfsm.New(raftfsm.Config{})}
-		g.log = slog.New(slog.DiscardHandler)
-		g.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
-		g.ask = func(context.Context, string, callKind, any, any) error { return op.ErrUnavailable }
+		sp := &splitter{fsm: raftfsm.New(raftfsm.Config{})}
+		sp.log = slog.New(slog.DiscardHandler)
+		sp.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
+		sp.ask = func(context.Context, string, callKind, any, any) error { return op.ErrUnavailable }
 		c := &placement.Change{ID: 5, Child: &placement.Child{Group: 2, Replicas: []placement.Replica{{Node: "a"}}}}
-		if err := g.handOverSlots(t.Context(), c, nil, time.Now()); err != nil || len(ended) != 1 || ended[0].ID != 5 || ended[0].Done {
+		if err := sp.handOverSlots(t.Context(), c, nil, time.Now()); err != nil || len(ended) != 1 || ended[0].ID != 5 || ended[0].Done {
 			t.Errorf("%v, ended: %+v, want it given up", err, ended)
 		}
 	})

@@ -47,10 +47,10 @@ func (mt *maintenance) run() {
 			mt.followRestore(g)
 			if beat%balanceBeats == 0 {
 				g.checkLeader()
-				g.checkMembers()
+				g.members.check()
 			}
 			if beat%auditBeats == 0 {
-				g.audit()
+				g.auditor.audit()
 			}
 		}
 	}

@@ -41,7 +41,7 @@ var memberFaults = []fault{
 
 	{
 		name: "oldmap", what: "A leader changes the voters by its own map, which may be old.",
-		edits: []edit{{"if (s.do == stepVote || s.do == stepExpel) && !g.confirms(ctx, placed) {", "if false {"}},
+		edits: []edit{{"if (s.do == stepVote || s.do == stepExpel) && !mc.confirms(ctx, placed) {", "if false {"}},
 		nets:  []net{{"TestVotersChangeOnlyIfTheNewestMapSaysSo"}},
 	},
 

@@ -109,7 +109,7 @@ var nodeFaults = []fault{
 	// What is kept on disk.
 	{
 		name: "keepdifferent", what: "A replica stays in service although its state differs from that of the others.",
-		edits: []edit{{`if outvoted(mine, g.replica.Leads(), others) {`, `if false {`}},
+		edits: []edit{{`if outvoted(mine, au.replica.Leads(), others) {`, `if false {`}},
 		nets:  []net{{"TestSimReplicaThatDiffersTakesItselfOut"}},
 	},
 	{
