@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
-	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 const (
@@ -115,29 +113,6 @@ func (g *group) unstick() {
 	}
 	g.log.Info("Raft is stuck in a leadership transfer; the replica is restarted")
 	g.reopen(g)
-}
-
-// transferHere hands over a group's leadership, if this node leads the group.
-func (a *admin) transferHere(ctx context.Context, o op.Transfer) meta.Result {
-	g := a.group(o.Group)
-	if g == nil || !g.replica.Leads() {
-		return meta.Failed(op.Unavailable("this node does not lead group %d", o.Group))
-	}
-	if a.meta().replica.Leader() == "" { // the meta group must store the preferred leader
-		return meta.Failed(op.Unavailable("%s", a.health.Trouble(meta.Group)))
-	}
-	to, err := g.transfer(ctx, a.master.target(o))
-	if err != nil {
-		return meta.Failed(op.Unavailable("group %d was not handed over: %v", o.Group, err))
-	}
-	p := a.changeMap(ctx, meta.Command{Prefer: &meta.Preference{Group: o.Group, Node: to}})
-	if p.Kind != 0 {
-		p = meta.Failed(op.UnknownOutcome("%s leads group %d now, but this may not last: %s", to, o.Group, p.Text))
-	} else if err := a.master.yield(ctx, to); err != nil {
-		p = meta.Failed(op.UnknownOutcome("%s leads group %d now, but it returns to the master, which has not changed: %v", to, o.Group, err))
-	}
-	p.Leader = to
-	return p
 }
 
 // transfer hands the leadership to node, or to the best replica if node is "".

@@ -29,7 +29,7 @@ func (b breaking) Reply(res op.Result) {
 		}
 		b.Replier.Reply(res)
 	}
-	if !b.group.chores.Start(note) {
+	if !b.group.background.Start(note) {
 		b.Replier.Reply(res) // the node is stopping
 	}
 }

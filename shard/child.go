@@ -51,16 +51,6 @@ type childReplica struct {
 // childReplicas are the replicas of a new group, in the order of the change.
 type childReplicas []childReplica
 
-// askChild asks the replicas of a new group how far they are.
-func (sp *splitter) askChild(ctx context.Context, c *placement.Change) childReplicas {
-	all := make(childReplicas, len(c.Child.Replicas))
-	for i, r := range c.Child.Replicas {
-		_ = sp.ask(ctx, r.Node, callInherit, &inheritance{Group: c.Child.Group, Generation: c.ID}, &all[i]) // zero if there is no answer
-		all[i].node = r.Node
-	}
-	return all
-}
-
 // incomplete reports whether a replica does not run, or has another copy than the first.
 func (hs childReplicas) incomplete() bool {
 	return slices.ContainsFunc(hs, func(h childReplica) bool { return h.Copy == 0 || h.Copy != hs[0].Copy })
@@ -177,24 +167,4 @@ func (r *copyReader) more() error {
 		return r.ctx.Err()
 	}
 	return nil
-}
-
-// splitCopy begins the name of a copy for a split. It has the id of the change.
-const splitCopy = "split-%d"
-
-// dropFinished deletes the copies for splits that are over.
-func (cs *copyStore) dropFinished(m placement.Map) {
-	open := func(change uint64) bool {
-		return change > m.Epoch || slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil && g.Change.ID == change })
-	}
-	names, err := cs.store.Copies()
-	for _, name := range names {
-		var change uint64
-		if _, other := fmt.Sscanf(name, splitCopy, &change); other == nil && !open(change) {
-			err = errors.Join(err, cs.store.DropCopy(name))
-		}
-	}
-	if err != nil {
-		cs.log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
-	}
 }

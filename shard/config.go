@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -189,3 +190,17 @@ func (c *Config) checkInit() error {
 
 // defaultGroups is what a Config.Groups of 0 means.
 const defaultGroups = 4
+
+// Features are the feature levels that a node supports: all up to Newest.
+type Features struct {
+	Oldest uint64 // has no effect
+	Newest uint64
+}
+
+// checkFeatures returns an error if this version does not know the cluster's feature level. It knows all earlier ones.
+func (c *Config) checkFeatures(m placement.Map) error {
+	if m.FeatureLevel > c.Features.Newest {
+		return fmt.Errorf("the cluster is at feature level %d, and version %s knows levels up to %d: run a newer version on this node", m.FeatureLevel, c.Version, c.Features.Newest)
+	}
+	return nil
+}

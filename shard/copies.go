@@ -3,8 +3,10 @@ package shard
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -131,4 +133,24 @@ func (p savedPart) result() op.Result {
 		return op.Fail(op.Invalid("name", "cannot be read: %s", p.Err))
 	}
 	return op.Result{Value: p.Bytes, Found: p.Last}
+}
+
+// splitCopy begins the name of a copy for a split. It has the id of the change.
+const splitCopy = "split-%d"
+
+// dropFinished deletes the copies for splits that are over.
+func (cs *copyStore) dropFinished(m placement.Map) {
+	open := func(change uint64) bool {
+		return change > m.Epoch || slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil && g.Change.ID == change })
+	}
+	names, err := cs.store.Copies()
+	for _, name := range names {
+		var change uint64
+		if _, other := fmt.Sscanf(name, splitCopy, &change); other == nil && !open(change) {
+			err = errors.Join(err, cs.store.DropCopy(name))
+		}
+	}
+	if err != nil {
+		cs.log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
+	}
 }

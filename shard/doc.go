@@ -8,6 +8,22 @@
 // Group 0 is the meta group. It owns the cluster map, which tells every node which groups it must
 // hold.
 //
+// A Node routes requests, and starts and stops its parts. No part holds the Node: wiring.go gives each what it needs.
+//
+//	clusterview.go           clusterView: the newest cluster map
+//	formation.go, join.go    membership: forming and joining a cluster
+//	hosting.go               replicaSet: opening and closing replicas
+//	group.go                 group: one replica, with its memberChanges, splitter and auditor
+//	meta.go, manage.go       metaReplica: changes of the map, and their planning
+//	read.go, remoteread.go   reader: pipelined reads, and reads at other nodes
+//	forward.go               forwarder: requests for and from other nodes
+//	admin.go                 admin: cluster operations
+//	save.go, restore.go      backups, restores
+//	copies.go, child.go      copyStore, childHost: copies of a state, and new groups that start from them
+//	maintenance.go           maintenance: periodic work
+//
+// The packages in internal have batching, reservations, two-phase commit, the meta group's state machine, and the diagnosis.
+//
 // The package opens no sockets. Clients' requests arrive through [Node.Serve], and those of other
 // nodes through [Node.HandleCall]. The package reaches other nodes through [Peers].
 package shard

@@ -3,6 +3,8 @@ package shard
 import (
 	"context"
 	"fmt"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +12,27 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
+
+// This file forwards requests to other nodes, and serves those that they forward. Writes for one group that arrive together share one
+// call, a write batch. So a write needs no goroutine and no timer at either node.
+//
+//   - A forwarded request is never forwarded again.
+//   - A write without an answer has an unknown outcome, unless it was certainly not delivered.
+//   - At most maxForwarded calls are served at once.
+//
+// See docs/decisions/0090-order-of-pipelines.md.
+
+// forwarder sends requests to other nodes, and serves those that they send.
+type forwarder struct {
+	ctx        context.Context // ends with the node
+	peers      *peerClient
+	background *tasks.Group
+	current    func() *placement.Map
+	serve      func(op.Request, op.Replier) // on this node
+
+	serving atomic.Int64 // calls of other nodes
+	batches openBatches
+}
 
 const (
 	// maxForwarded is how many requests of other nodes are served at the same time. The network
@@ -25,18 +48,6 @@ const (
 // unavailable. Both errors name the node.
 func (n *Node) Forward(ctx context.Context, node string, req op.Request) op.Result {
 	return n.forwarder.forward(ctx, node, req)
-}
-
-// forwarder sends requests to other nodes, and serves those that they send.
-type forwarder struct {
-	ctx        context.Context // ends with the node
-	peers      *peerClient
-	background *tasks.Group
-	current    func() *placement.Map
-	serve      func(op.Request, op.Replier) // on this node
-
-	serving atomic.Int64 // calls of other nodes
-	batches bundles
 }
 
 // forward is [Node.Forward].
@@ -124,4 +135,171 @@ func noAnswer(lost op.Kind, node string, err error) *op.Error {
 		return &op.Error{Kind: op.KindUnavailable, Node: node, Message: fmt.Sprintf("%s cannot be reached: %v", node, err)}
 	}
 	return &op.Error{Kind: lost, Node: node, Message: fmt.Sprintf("%s did not answer: %v", node, err)}
+}
+
+const (
+	// batchWrites is the maximum number of writes in a write batch.
+	batchWrites = 256
+	// batchBytes is the size at which a write batch is full. Larger writes are forwarded alone.
+	batchBytes = 64 << 10
+)
+
+// destination is where a write batch goes. Each group has its own write batches, so a slow group delays no other one.
+type destination struct {
+	node  string
+	group uint64
+}
+
+// writeBatch is a call with several writes.
+type writeBatch struct {
+	call    []byte
+	replies []op.Replier
+}
+
+func (b *writeBatch) full() bool { return len(b.replies) == batchWrites || len(b.call) >= batchBytes }
+
+// openBatches are the write batches of a node that still take writes.
+type openBatches struct {
+	mu      sync.Mutex
+	open    map[destination]*writeBatch
+	request []byte // reused to encode a write
+}
+
+// Bundle is Forward for a write that may be repeated. It does not block, and it waits for the answer only for silentTime. If it returns
+// false, nothing was sent, and reply is not called.
+func (n *Node) Bundle(node string, group uint64, req op.Request, reply op.Replier) bool {
+	return n.forwarder.addToBatch(node, group, req, reply)
+}
+
+// addToBatch is [Node.Bundle].
+func (f *forwarder) addToBatch(node string, group uint64, req op.Request, reply op.Replier) bool {
+	if len(req.Raw) > batchBytes || f.current().FeatureLevel < op.Bundles {
+		return false
+	}
+	to, all := destination{node, group}, &f.batches
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	b := all.open[to]
+	if b == nil || b.full() {
+		next := &writeBatch{call: []byte{byte(callBatch)}}
+		if !f.background.Start(func() { f.sendBatch(to, next) }) {
+			return false
+		}
+		b, all.open[to] = next, next
+	}
+	all.request = req.AppendTo(all.request[:0])
+	b.call, b.replies = appendPart(b.call, all.request), append(b.replies, reply)
+	return true
+}
+
+// seal lets a write batch take no more writes.
+func (all *openBatches) seal(to destination, b *writeBatch) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.open[to] == b {
+		delete(all.open, to)
+	}
+}
+
+// sendBatch sends a write batch, and answers each of its writes.
+func (f *forwarder) sendBatch(to destination, b *writeBatch) {
+	runtime.Gosched() // connections that are being read can add their writes
+	f.batches.seal(to, b)
+	answers, failed := f.exchangeBatch(to.node, b)
+	for i, reply := range b.replies {
+		if failed != nil {
+			reply.Reply(op.Fail(failed))
+		} else {
+			reply.Reply(decodeAnswer(op.KindUnknown, to.node, answers[i]))
+		}
+	}
+}
+
+// exchangeBatch returns the encoded result of each write, or the error of all.
+func (f *forwarder) exchangeBatch(node string, b *writeBatch) ([][]byte, *op.Error) {
+	ctx, cancel := context.WithTimeout(f.ctx, silentTime)
+	defer cancel()
+	answer, err := f.peers.Call(ctx, node, b.call)
+	if err != nil {
+		failed := noAnswer(op.KindUnknown, node, err)
+		failed.Cause = ctx.Err()
+		return nil, failed
+	}
+	answers, err := splitParts(answer)
+	if err != nil || len(answers) != len(b.replies) {
+		return nil, noAnswer(op.KindUnknown, node, errShortCall)
+	}
+	return answers, nil
+}
+
+// serveBatch serves the writes of a write batch, and returns their results in the same order.
+func (f *forwarder) serveBatch(ctx context.Context, body []byte) ([]byte, error) {
+	if len(body) > 3*batchBytes { // a write batch that is nearly full, a large write, and its header
+		return nil, fmt.Errorf("the bundle has %d bytes; the limit is %d", len(body), 3*batchBytes)
+	}
+	requests, err := splitParts(body)
+	if err != nil {
+		return nil, err
+	}
+	if len(requests) == 0 || len(requests) > batchWrites {
+		return nil, fmt.Errorf("the bundle has %d writes; it must have 1 to %d", len(requests), batchWrites)
+	}
+	defer f.serving.Add(-1)
+	busy := f.serving.Add(1) > maxForwarded
+	results := newBatchResults(len(requests))
+	for i, request := range requests {
+		if busy {
+			results.each[i].Reply(op.Fail(errTooManyForwarded()))
+		} else {
+			f.serveEncoded(request, &results.each[i])
+		}
+	}
+	select {
+	case <-results.complete:
+		return results.encode(), nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// batchResults collects the results of a write batch's writes.
+type batchResults struct {
+	each     []batchResult
+	missing  atomic.Int64
+	bytes    atomic.Int64  // of the results so far
+	complete chan struct{} // closed when none is missing
+}
+
+type batchResult struct {
+	all     *batchResults
+	encoded []byte
+}
+
+func newBatchResults(n int) *batchResults {
+	all := &batchResults{each: make([]batchResult, n), complete: make(chan struct{})}
+	all.missing.Store(int64(n))
+	for i := range all.each {
+		all.each[i].all = all
+	}
+	return all
+}
+
+// Reply keeps a result, if there is room in the answer. Otherwise the sender repeats the write alone, and gets the result from its session.
+func (r *batchResult) Reply(res op.Result) {
+	if size := int64(encodedSize(&res)); r.all.bytes.Add(size)-size > answerBytes { // one result always fits
+		r.all.bytes.Add(-size)
+		res = op.Fail(op.UnknownOutcome("the result is too large for a bundle"))
+	}
+	r.encoded = res.AppendTo(make([]byte, 0, encodedSize(&res)))
+	if r.all.missing.Add(-1) == 0 {
+		close(r.all.complete)
+	}
+}
+
+func (all *batchResults) encode() []byte {
+	b := make([]byte, 0, all.bytes.Load())
+	for _, r := range all.each {
+		b = appendPart(b, r.encoded)
+	}
+	return b
 }

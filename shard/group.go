@@ -55,7 +55,7 @@ type groupConfig struct {
 }
 
 // group is a data group on this node. Writes go through its batcher, and reads are answered in
-// levels.go. What a leader does from time to time is in upkeep.go.
+// read.go. What a leader does from time to time is in maintenance.go.
 type group struct {
 	groupConfig
 	fsm          *raftfsm.FSM
@@ -82,7 +82,7 @@ type group struct {
 	paused atomic.Pointer[pause] // the last one for a backup, or nil
 
 	moving      sync.Mutex   // held during a handover or a pause
-	restoring   restoreWatch // upkeep owns it
+	restoring   restoreWatch // maintenance owns it
 	relieved    time.Time    // when this leader last gave way because of a slow disk; balance owns it
 	balancing   atomic.Bool  // a check for a better leader is running
 	configuring atomic.Bool  // an op.Configure has no outcome yet
@@ -94,8 +94,8 @@ type group struct {
 	syncing     atomic.Bool  // the leader is being asked for that
 	resolving   atomic.Bool  // transactions past their deadline are being finished
 
-	waiting tasks.Group // reads that wait for a transaction
-	chores  tasks.Group // maintenance in the background
+	waiting    tasks.Group // reads that wait for a transaction
+	background tasks.Group // maintenance in the background
 
 	ctx    context.Context
 	stop   context.CancelFunc
@@ -144,12 +144,12 @@ func (g *group) wire() {
 		end: g.end, confirms: g.confirms, proposeAlone: g.proposeAlone,
 	}
 	g.members = memberChanges{
-		id: g.id, self: g.self, ctx: g.ctx, log: g.log, replica: g.replica, peers: g.peers, background: &g.chores, current: g.current,
+		id: g.id, self: g.self, ctx: g.ctx, log: g.log, replica: g.replica, peers: g.peers, background: &g.background, current: g.current,
 		placed: g.placed, end: g.end, confirms: g.confirms, handOverTo: g.handOverTo, handOverToBest: g.handOverToBest,
 		advanceSplit: g.splitter.advance,
 	}
 	g.auditor = auditor{
-		id: g.id, self: g.self, ctx: g.ctx, log: g.log, fsm: g.fsm, replica: g.replica, peers: g.peers, background: &g.chores,
+		id: g.id, self: g.self, ctx: g.ctx, log: g.log, fsm: g.fsm, replica: g.replica, peers: g.peers, background: &g.background,
 		placed: g.placed, quarantine: g.quarantine,
 	}
 }
@@ -188,6 +188,17 @@ func (g *group) write(req op.Request, reply op.Replier) {
 		g.configure() // the first write of a new cluster may come before the first beat
 	}
 	g.proposeInOrder(req, reply)
+}
+
+// ownsSession reports whether the session that a request uses or closes was opened by the same user. Otherwise one user could
+// answer the writes of another one.
+func (g *group) ownsSession(req op.Request) bool {
+	id := req.Session
+	if o, closes := req.Op.(op.CloseSession); closes {
+		id = o.Session
+	}
+	owner, known := g.fsm.SessionOwner(id)
+	return !known || owner == req.Owner
 }
 
 // propose queues an encoded operation, with its marks if all nodes know them.
@@ -278,7 +289,7 @@ func (g *group) close() error {
 	g.closed.Do(func() {
 		g.stop()
 		_ = g.waiting.Close(context.Background()) // g.ctx has ended, and with it all waiting
-		_ = g.chores.Close(context.Background())
+		_ = g.background.Close(context.Background())
 		g.batcher.Close()
 		g.reservations.ReleaseFunc(func(uint64) bool { return true }) // the writes that wait are refused
 		err = g.replica.Close()

@@ -1,12 +1,12 @@
 package shard
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/tasks"
@@ -22,33 +22,6 @@ import (
 type hosting struct {
 	replicaHere placement.Replica
 	joins       bool // it catches up, and serves nobody yet
-}
-
-// ErrRemoved ends a node that is not in the cluster any more.
-var ErrRemoved = errors.New("this node was removed from the cluster; to add it again, start it with an empty data directory and --join")
-
-// expelledLooks is how often in a row, once in a second, most voters of the meta group must refuse a node until it ends. A node
-// that has just joined is refused for a moment, too.
-const expelledLooks = 10
-
-// checkExpelled ends this node if it was removed while it was away. Then it gets no map that would tell it.
-func (ms *membership) checkExpelled() {
-	voters, refusing := ms.current().Voters(), 0
-	for _, node := range voters {
-		why := ms.peers.Refusal(node)
-		if strings.Contains(why, givenUp) { // also if most voters do not know it: see recover.go
-			ms.fail(ErrRemoved)
-			return
-		}
-		if strings.Contains(why, noMember) {
-			refusing++
-		}
-	}
-	if refusing <= len(voters)/2 {
-		ms.refused = 0
-	} else if ms.refused++; ms.refused == expelledLooks {
-		ms.fail(ErrRemoved)
-	}
 }
 
 // replicaSet is the replicas of data groups on a node. It opens, closes and quarantines them.
@@ -257,3 +230,29 @@ func (rs *replicaSet) rlock() map[uint64]*group {
 }
 
 func (rs *replicaSet) runlock() { rs.mu.RUnlock() }
+
+// group returns this node's replica of a data group, or nil.
+func (rs *replicaSet) group(id uint64) *group {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return rs.groups[id]
+}
+
+// remove takes a replica out of service, also one that only joins, and returns it or nil.
+func (rs *replicaSet) remove(id uint64) *group {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	g := cmp.Or(rs.groups[id], rs.joining[id])
+	delete(rs.groups, id)
+	delete(rs.joining, id)
+	return g
+}
+
+// all returns the replicas on this node, also those that only join, by group.
+func (rs *replicaSet) all() []*group {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	gs := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.joining))
+	slices.SortFunc(gs, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
+	return gs
+}

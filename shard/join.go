@@ -2,8 +2,10 @@ package shard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
@@ -108,4 +110,31 @@ func (ms *membership) admit(ctx context.Context, from Caller, a application) wel
 		}
 	}
 	return w
+}
+
+// ErrRemoved ends a node that is not in the cluster any more.
+var ErrRemoved = errors.New("this node was removed from the cluster; to add it again, start it with an empty data directory and --join")
+
+// expelledLooks is how often in a row, once in a second, most voters of the meta group must refuse a node until it ends. A node
+// that has just joined is refused for a moment, too.
+const expelledLooks = 10
+
+// checkExpelled ends this node if it was removed while it was away. Then it gets no map that would tell it.
+func (ms *membership) checkExpelled() {
+	voters, refusing := ms.current().Voters(), 0
+	for _, node := range voters {
+		why := ms.peers.Refusal(node)
+		if strings.Contains(why, givenUp) { // also if most voters do not know it: see recover.go
+			ms.fail(ErrRemoved)
+			return
+		}
+		if strings.Contains(why, noMember) {
+			refusing++
+		}
+	}
+	if refusing <= len(voters)/2 {
+		ms.refused = 0
+	} else if ms.refused++; ms.refused == expelledLooks {
+		ms.fail(ErrRemoved)
+	}
 }

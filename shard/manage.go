@@ -29,7 +29,7 @@ func (m *metaReplica) manage() {
 	if m.current().FeatureLevel < op.Elastic || !m.replica.Leads() && m.silent.told.Load() == nil {
 		return
 	}
-	inBackground(&m.chores, &m.running, func() {
+	inBackground(&m.background, &m.running, func() {
 		if !m.replica.Leads() {
 			m.silent.known = nil
 			m.silent.told.Store(nil)
@@ -66,28 +66,6 @@ func (m *metaReplica) plan(ctx context.Context) {
 // lastReport returns the sizes that the last survey found, and the nodes that are silent now.
 func (m *metaReplica) lastReport(cluster placement.Map) placement.Report {
 	return placement.Report{Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical}
-}
-
-// setNode changes what a node is to the cluster. A node can only leave if the others can take its replicas.
-func (a *admin) setNode(ctx context.Context, o op.SetNode) op.Result {
-	if _, known := a.current().Node(o.Node); !known {
-		return op.Fail(op.Invalid("node", "%.100q is not in the cluster", o.Node))
-	}
-	if o.State == "leaving" {
-		report := NewReport(a.statuses(ctx, meta.NodeIDs(*a.current())))
-		report.Silent, report.Unfit = nil, nil // a node that is away for a moment can take replicas later
-		if _, err := a.current().Vacate(o.Node, placement.Leaving, report); err != nil {
-			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first", o.Node, meta.Refusal(err).Message))
-		}
-	}
-	if o.State == "lost" {
-		m := *a.current()
-		if err := m.CheckMajorities(o.Node, placement.Report{Silent: a.meta().unreachable(m)}); err != nil {
-			return op.Fail(op.Unavailable("%s cannot be replaced: %s; start the other nodes again or, if they are lost for good, see ringraft cluster recover",
-				o.Node, meta.Refusal(err).Message))
-		}
-	}
-	return a.spread(ctx, meta.Command{State: &meta.NodeState{Node: o.Node, State: o.State}})
 }
 
 // unreachable returns the nodes that this one does not reach.

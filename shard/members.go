@@ -302,29 +302,3 @@ func (n *Node) settle(s settling) bool {
 	}
 	return yes
 }
-
-// endChange tells the meta group that a change is over.
-func (m *metaReplica) endChange(ctx context.Context, c meta.ChangeEnd) error {
-	return asError(m.changeRepeatedly(ctx, meta.Command{End: &c, Why: c.Why}).Err())
-}
-
-// confirmsGroup asks the meta leader whether the newest map says the same of a group. Before each change of the voters, that
-// keeps a leader with an old map from undoing what others have done since.
-func (m *metaReplica) confirmsGroup(ctx context.Context, placed placement.Group) bool {
-	leader := m.replica.Leader()
-	if leader == m.self.ID {
-		return m.latestGroup(ctx, placed.ID).Same(placed)
-	}
-	var now placement.Group
-	return leader != "" && m.peers.ask(ctx, leader, callGroup, placed.ID, &now) == nil && now.Same(placed)
-}
-
-// latestGroup returns what the newest map says of a group, if this node leads the meta group.
-func (m *metaReplica) latestGroup(ctx context.Context, id uint64) (g placement.Group) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	if _, err := m.replica.AwaitReadIndex(ctx); err == nil {
-		g, _ = m.current().Group(id)
-	}
-	return g
-}

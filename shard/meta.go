@@ -43,10 +43,10 @@ type metaReplica struct {
 	news    tasks.Signal // the map has changed
 	management
 
-	ctx    context.Context
-	stop   context.CancelFunc
-	wg     sync.WaitGroup
-	chores tasks.Group // see manage
+	ctx        context.Context
+	stop       context.CancelFunc
+	wg         sync.WaitGroup
+	background tasks.Group // see manage
 }
 
 // openMeta starts this node's replica of the meta group. Its first members are the nodes that
@@ -62,7 +62,7 @@ func openMeta(c metaConfig, host *consensus.Host) (*metaReplica, error) {
 	}
 	m := &metaReplica{metaConfig: c, replica: r, state: state, news: tasks.NewSignal()}
 	m.ctx, m.stop = context.WithCancel(context.Background())
-	m.wg.Go(m.upkeep)
+	m.wg.Go(m.runMaintenance)
 	return m, nil
 }
 
@@ -81,9 +81,9 @@ func metaMembers(members map[string]string) consensus.Members {
 	return consensus.Members{Voters: all[:voters], Readers: all[voters:]}
 }
 
-// upkeep proposes what is missing in the cluster map. The leader proposes the first map. Every node
+// runMaintenance proposes what is missing in the cluster map. The leader proposes the first map. Every node
 // proposes its own addresses and its certificate.
-func (m *metaReplica) upkeep() {
+func (m *metaReplica) runMaintenance() {
 	for {
 		leader := m.replica.LeaderContext()
 		if err := m.maintain(); err != nil {
@@ -219,6 +219,32 @@ func (m *metaReplica) propose(ctx context.Context, c meta.Command) meta.Result {
 	return res.Answer.(meta.Result) // meta.State always answers with a Result
 }
 
+// endChange tells the meta group that a change is over.
+func (m *metaReplica) endChange(ctx context.Context, c meta.ChangeEnd) error {
+	return asError(m.changeRepeatedly(ctx, meta.Command{End: &c, Why: c.Why}).Err())
+}
+
+// confirmsGroup asks the meta leader whether the newest map says the same of a group. Before each change of the voters, that
+// keeps a leader with an old map from undoing what others have done since.
+func (m *metaReplica) confirmsGroup(ctx context.Context, placed placement.Group) bool {
+	leader := m.replica.Leader()
+	if leader == m.self.ID {
+		return m.latestGroup(ctx, placed.ID).Same(placed)
+	}
+	var now placement.Group
+	return leader != "" && m.peers.ask(ctx, leader, callGroup, placed.ID, &now) == nil && now.Same(placed)
+}
+
+// latestGroup returns what the newest map says of a group, if this node leads the meta group.
+func (m *metaReplica) latestGroup(ctx context.Context, id uint64) (g placement.Group) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if _, err := m.replica.AwaitReadIndex(ctx); err == nil {
+		g, _ = m.current().Group(id)
+	}
+	return g
+}
+
 // handOver hands the leadership of the meta group to another voter.
 func (m *metaReplica) handOver(ctx context.Context) error {
 	_, err := m.peers.handOver(ctx, m.replica, m.replica.Voters(), m.replica.HandOver)
@@ -228,6 +254,6 @@ func (m *metaReplica) handOver(ctx context.Context) error {
 func (m *metaReplica) close() error {
 	m.stop()
 	m.wg.Wait()
-	_ = m.chores.Close(context.Background()) // m.ctx has ended, and with it all waiting
+	_ = m.background.Close(context.Background()) // m.ctx has ended, and with it all waiting
 	return m.replica.Close()
 }

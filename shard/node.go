@@ -1,25 +1,19 @@
 package shard
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/health"
-	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/txn"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -78,12 +72,6 @@ type Node struct {
 	closed bool
 }
 
-// keptMemory is how many bytes of memory are kept from one answer for the next.
-const keptMemory = 64 << 10
-
-// maxClusterOps is how many cluster operations a node handles at the same time.
-const maxClusterOps = 32
-
 // New returns a node. Call Start to start it.
 func New(cfg Config) (*Node, error) {
 	if err := cfg.check(); err != nil {
@@ -122,40 +110,6 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	return n, n.membership.checkIdentity()
-}
-
-// clusterView is the newest cluster map that a node knows, and the users that follow from it.
-type clusterView struct {
-	cfg   *Config
-	ctx   context.Context // ends with the node
-	peers *peerClient
-
-	joined   uint64            // the epoch at which this node has joined, or 0; fixed before the meta group is opened
-	users    *access.Directory // follows current
-	news     tasks.Signal      // the map has changed
-	outdated tasks.Signal      // somebody may have a newer map
-
-	updating sync.Mutex                    // held while current changes: maps come from the log and from learn
-	current  atomic.Pointer[placement.Map] // never nil
-}
-
-// load reads the last known cluster map. With it, the node finds other nodes and starts its
-// replicas before the meta group has a leader.
-func (v *clusterView) load() error {
-	b, err := v.cfg.Store.LoadMap()
-	if err != nil || b == nil {
-		return err
-	}
-	m, err := meta.DecodeMap(b)
-	if err != nil {
-		return fmt.Errorf("the file cluster-map in the data directory is damaged: %w; "+
-			"delete it and start the node with --init, as the first time: it gets the map from the cluster", err)
-	}
-	v.current.Store(&m)
-	if m.Epoch > 0 {
-		v.applyAccess(m)
-	}
-	return v.cfg.checkFeatures(m)
 }
 
 // Do applies an operation in its group and returns the outcome. Transactions over several groups
@@ -242,18 +196,6 @@ func (n *Node) Beat() time.Duration { return consensus.Beat(n.cfg.Heartbeat) }
 // Now returns the node's time, in ms since the Unix epoch.
 func (n *Node) Now() int64 { return n.cfg.Clock() }
 
-// update stores a new map. The meta group's Apply calls it, so it must not block.
-func (v *clusterView) update(m placement.Map) {
-	v.updating.Lock()
-	defer v.updating.Unlock()
-	if m.Epoch <= v.current.Load().Epoch {
-		return
-	}
-	v.applyAccess(m)
-	v.current.Store(&m)
-	v.news.Send()
-}
-
 // followMap opens and closes replicas, as the cluster map says.
 func (n *Node) followMap() {
 	for {
@@ -290,32 +232,6 @@ func (n *Node) fail(err error) {
 	case n.failed <- err:
 	default:
 	}
-}
-
-// group returns this node's replica of a data group, or nil.
-func (rs *replicaSet) group(id uint64) *group {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	return rs.groups[id]
-}
-
-// remove takes a replica out of service, also one that only joins, and returns it or nil.
-func (rs *replicaSet) remove(id uint64) *group {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	g := cmp.Or(rs.groups[id], rs.joining[id])
-	delete(rs.groups, id)
-	delete(rs.joining, id)
-	return g
-}
-
-// all returns the replicas on this node, also those that only join, by group.
-func (rs *replicaSet) all() []*group {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	gs := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.joining))
-	slices.SortFunc(gs, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
-	return gs
 }
 
 // Departed must be called with gone true when the process of a node has ended, and with gone false

@@ -75,7 +75,7 @@ func (g *group) upToDate() bool {
 		return true
 	}
 	if leader := g.replica.Leader(); leader != "" && leader != g.self {
-		inBackground(&g.chores, &g.syncing, func() {
+		inBackground(&g.background, &g.syncing, func() {
 			ctx, cancel := context.WithTimeout(g.ctx, readTimeout)
 			defer cancel()
 			if index, err := g.askIndex(ctx, leader); err == nil && g.fsm.Wait(ctx, index) == nil {

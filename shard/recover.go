@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,39 +12,11 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
-	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A group that has lost the majority of its replicas for good can go on from one that is left. Writes that only the others had
 // are lost. So this never happens by itself. See docs/decisions/0047-backups.md.
-
-// recoverGroup lets a group go on from its replica on one node, if the group has no majority.
-func (a *admin) recoverGroup(ctx context.Context, o op.Recover) op.Result {
-	placed, known := a.current().Group(o.Group)
-	if !known {
-		return op.Fail(op.Invalid("group", "%d does not exist", o.Group))
-	}
-	left, from := 0, false
-	for _, s := range a.statuses(ctx, meta.NodeIDs(*a.current())) {
-		switch health.ReplicaIn(s, o.Group).Role {
-		case "", health.RoleQuarantined:
-			continue
-		case health.RoleReader, health.RoleOutdated:
-		default:
-			left++
-		}
-		from = from || s.Node == o.Node
-	}
-	switch {
-	case 2*left > len(placed.Replicas):
-		return op.Fail(op.Invalid("group", "%d has %d of %d replicas: it recovers by itself", o.Group, left, len(placed.Replicas)))
-	case !from:
-		return op.Fail(op.Invalid("node", "%.100q has no replica of group %d that answers", o.Node, o.Group))
-	}
-	a.log.Info("a group recovers from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
-	return a.meta().change(ctx, meta.Command{Recover: &o}).OpResult()
-}
 
 // revive creates the first replica of a group that has lost its majority, from the old one here.
 func (rs *replicaSet) revive(placed placement.Group) error {

@@ -18,8 +18,12 @@ import (
 //
 // All waiting reads of a group go to the leader's node in one call. The call says which index the
 // replica here has applied. If the leader's replica is no further, this node answers the reads
-// itself. Otherwise the leader's node answers them in the same call. See
-// docs/decisions/0041-fresh-reads-from-memory.md.
+// itself. Otherwise the leader's node answers them in the same call.
+//
+//   - A call serves only reads that arrived before it was sent, so its answer is fresh for each of them.
+//   - A group has one call in flight at most. The waiting reads are bounded in number and time.
+//
+// See docs/decisions/0041-fresh-reads-from-memory.md.
 
 const (
 	// questionBytes limits the requests of one call, and answerBytes the answers. One request and
@@ -78,6 +82,17 @@ func (rd *reader) remote(group uint64) *remoteReads {
 		}
 		rd.remotes[group] = r
 	}
+	return r
+}
+
+// newRemoteReads returns the queue for reads of a group that other nodes lead.
+func (rd *reader) newRemoteReads(group uint64) *remoteReads {
+	r := &remoteReads{
+		group: group, self: rd.self,
+		here: rd.replicas.group, current: rd.current, health: rd.health, peers: rd.peers,
+		neighbour: func() string { return rd.neighbour(rd.current(), group) },
+	}
+	r.rounds = tasks.NewRounds(r.round)
 	return r
 }
 
@@ -245,7 +260,7 @@ func (rd *reader) handleLatest(ctx context.Context, from Caller, body []byte) ([
 		refused := op.Fail(servedBy(rd.current(), q.group, rd.self))
 		return appendPart(nil, refused.AppendTo(nil)), nil
 	}
-	if answers, ok := g.tellFresh(requests); ok {
+	if answers, ok := g.handleFresh(requests); ok {
 		return answers, nil
 	}
 	index, err := g.replica.ReadIndexFor(ctx, from.Node, q.term)
@@ -327,4 +342,104 @@ func splitParts(b []byte) (parts [][]byte, err error) {
 		b = b[end:]
 	}
 	return parts, nil
+}
+
+// Many clients read a hot key at once, also at nodes without a replica of its group. Such a node asks once for all that wait.
+
+// sharedReply passes an answer to all who wait for it.
+type sharedReply []op.Replier
+
+func (s *sharedReply) Reply(res op.Result) {
+	for _, r := range *s {
+		r.Reply(res)
+	}
+}
+
+// withoutRepeats lets reads that ask for the same have one answer. All of them must have come before somebody is asked. Then the answer is as
+// fresh as each of them wants it.
+func withoutRepeats(waiting []remoteRead) []remoteRead {
+	if len(waiting) < 2 {
+		return waiting
+	}
+	once := make([]remoteRead, 0, len(waiting))
+	at := make(map[string]int, len(waiting)) // in once, by request
+	var request []byte
+	for _, w := range waiting {
+		if request = request[:0]; w.req.Op != nil {
+			request = w.req.AppendTo(request)
+		}
+		i, known := at[string(request)]
+		if !known {
+			at[string(request)] = len(once)
+			once = append(once, w)
+			continue
+		}
+		all, shared := once[i].reply.(*sharedReply)
+		if !shared {
+			all = &sharedReply{once[i].reply}
+			once[i].reply = all
+		}
+		*all = append(*all, w.reply)
+	}
+	return once
+}
+
+// If a node has no replica of a group, a neighbour may have one: another node in its zone. Reads that any replica can answer go
+// there first.
+
+// neighbour returns a neighbour with a replica of a group, or "".
+func (rd *reader) neighbour(m *placement.Map, group uint64) string {
+	here, _ := m.Node(rd.self)
+	if here.Zone == "" {
+		return ""
+	}
+	g, _ := m.Group(group)
+	for _, r := range g.Members() {
+		if at, _ := m.Node(r.Node); at.Zone == here.Zone && r.Node != rd.self && rd.peers.Reachable(r.Node) {
+			return r.Node
+		}
+	}
+	return ""
+}
+
+// askNeighbour lets a neighbour answer the first reads, if they are at level Fresh, and returns how many it has answered. If it has
+// no lease, it answers none.
+func (r *remoteReads) askNeighbour(ctx context.Context, waiting []remoteRead) int {
+	fresh := 0
+	for fresh < len(waiting) && waiting[fresh].req.Level == op.Fresh {
+		fresh++
+	}
+	if fresh == 0 || r.here(r.group) != nil {
+		return 0
+	}
+	node := r.neighbour()
+	if node == "" {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, silentTime)
+	defer cancel()
+	_, answers, err := r.peers.latest(ctx, node, newQuestion(r.group, nil), waiting[:fresh])
+	if err != nil {
+		return 0
+	}
+	return answerAll(waiting, node, answers)
+}
+
+// handleFresh answers reads at level Fresh for a neighbour, without asking others. It returns false if that is not possible for all of
+// them.
+func (g *group) handleFresh(requests [][]byte) (answers []byte, ok bool) {
+	var latest op.Result
+	answers = appendPart(nil, latest.AppendTo(nil))
+	for i := 0; i < len(requests) && len(answers) < answerBytes; i++ {
+		req, err := g.decodeRead(requests[i])
+		if err != nil || req.Level != op.Fresh {
+			return nil, false
+		}
+		res, here := g.latestHere(req.Op.(op.Read))
+		if !here {
+			return nil, false
+		}
+		answers = appendPart(answers, res.AppendTo(nil))
+	}
+	return answers, len(requests) > 0
 }

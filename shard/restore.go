@@ -176,7 +176,7 @@ func (r *restores) follow(g *group) {
 	case line.Coming != m.Restoring:
 		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
-		inBackground(&g.chores, &g.ending, func() {
+		inBackground(&g.background, &g.ending, func() {
 			r.log.Warn("the restore was aborted because its client stopped; run it again")
 			r.changeMap(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
 		})

@@ -1,13 +1,6 @@
 package shard
 
-import (
-	"context"
-	"slices"
-
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/internal/health"
-	"github.com/ringraft/ringraft/shard/internal/meta"
-)
+import "github.com/ringraft/ringraft/op"
 
 // Settings and rules go from the cluster map into the log of each group. So they change at the same index on all replicas.
 
@@ -47,23 +40,4 @@ func (g *group) settingsEpoch() uint64 {
 		return want.Epoch
 	}
 	return g.fsm.Settings().Epoch
-}
-
-// awaitSettings returns the result of a change of the map once all leaders obey it, or after spreadTime.
-func (a *admin) awaitSettings(ctx context.Context, p meta.Result) op.Result {
-	if p.Err() != nil {
-		return p.OpResult()
-	}
-	ctx, cancel := context.WithTimeout(ctx, spreadTime)
-	defer cancel()
-	a.awaitMap(ctx, p.Epoch)
-	nodes := slices.DeleteFunc(meta.NodeIDs(*a.current()), func(id string) bool { return id != a.self && !a.peers.Reachable(id) })
-	behind := func(s op.NodeStatus) bool {
-		return slices.ContainsFunc(s.Replicas, func(r op.ReplicaStatus) bool {
-			return r.Role == health.RoleLeader && r.Rules != nil && r.Rules.Epoch < p.Epoch
-		})
-	}
-	for try := 0; slices.ContainsFunc(a.statuses(ctx, nodes), behind) && pauses.Pause(ctx, try) == nil; try++ {
-	}
-	return p.OpResult()
 }

@@ -128,6 +128,16 @@ func (sp *splitter) divide(ctx context.Context, placed placement.Group) error {
 	return sp.handOverSlots(ctx, c, leader, began)
 }
 
+// askChild asks the replicas of a new group how far they are.
+func (sp *splitter) askChild(ctx context.Context, c *placement.Change) childReplicas {
+	all := make(childReplicas, len(c.Child.Replicas))
+	for i, r := range c.Child.Replicas {
+		_ = sp.ask(ctx, r.Node, callInherit, &inheritance{Group: c.Child.Group, Generation: c.ID}, &all[i]) // zero if there is no answer
+		all[i].node = r.Node
+	}
+	return all
+}
+
 // changeLeader asks the leader of the child to let the preferred replica lead. Later, the clients of the slots would have to wait for that.
 func (sp *splitter) changeLeader(ctx context.Context, c *placement.Change, from, to string) error {
 	sp.copied.led = true // also if it fails: the group can go on without

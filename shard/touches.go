@@ -88,7 +88,7 @@ func (t *touches) take(ops int) [][]byte {
 
 // sendTouches sends the touches of this node's reads to the leader.
 func (g *group) sendTouches() {
-	g.chores.Start(func() {
+	g.background.Start(func() {
 		defer g.touches.rest()
 		leader := g.replica.Leader()
 		if leader == "" || leader == g.self {
@@ -102,4 +102,19 @@ func (g *group) sendTouches() {
 			}
 		}
 	})
+}
+
+type touchRequest struct {
+	Group uint64   `codec:"group"`
+	Keys  [][]byte `codec:"keys"`
+}
+
+// takeTouches queues touches from reads on another node.
+func (rs *replicaSet) takeTouches(t touchRequest) struct{} {
+	if g := rs.group(t.Group); g != nil && g.replica.Leads() {
+		for _, key := range t.Keys {
+			g.touches.add(key)
+		}
+	}
+	return struct{}{}
 }

@@ -45,7 +45,7 @@ func (n *Node) wireRequests() {
 	}
 	n.forwarder = forwarder{
 		ctx: n.ctx, peers: n.peers, background: &n.background, current: n.cluster.current.Load, serve: n.serve,
-		batches: bundles{open: map[destination]*bundle{}},
+		batches: openBatches{open: map[destination]*writeBatch{}},
 	}
 	n.coordinator = txn.New(n.ctx, txn.Config{Self: n.cfg.ID, Clock: n.cfg.Clock, Map: n.cluster.current.Load, Do: n.apply, Work: &n.background})
 }
@@ -102,20 +102,10 @@ func (n *Node) newHost() *consensus.Host {
 
 func (n *Node) newMonitor() *health.Monitor {
 	return health.NewMonitor(health.Config{
-		Self: n.cfg.ID, Log: n.log, Cluster: n.cluster.knownMap, Full: n.cfg.Store.Full, Leader: n.host.Leader, Leaderless: n.host.Leaderless, Statuses: n.statuses,
+		Self: n.cfg.ID, Log: n.log, Cluster: n.cluster.knownMap, Full: n.cfg.Store.Full,
+		Leader: n.host.Leader, Leaderless: n.host.Leaderless, Statuses: n.statuses,
 		Reachable: func(node string) bool { return n.peers.Reachable(node) }, // Start sets the network
 	})
-}
-
-// knownMap returns the cluster map or, if there is none yet, a map that has only the members.
-func (v *clusterView) knownMap() placement.Map {
-	m := *v.current.Load()
-	if m.Epoch == 0 {
-		for _, id := range sortedKeys(v.cfg.Store.Identity().Members) {
-			m.Nodes = append(m.Nodes, placement.Node{ID: id})
-		}
-	}
-	return m
 }
 
 // openMeta starts the node's replica of the meta group.
@@ -125,7 +115,8 @@ func (n *Node) openMeta() (*metaReplica, error) {
 		joined:  id.Joined,
 		self:    placement.Node{ID: n.cfg.ID, Incarnation: id.Incarnation, Native: n.cfg.Native, Peer: n.cfg.Peer, Zone: n.cfg.Zone, Room: n.cfg.Room},
 		members: id.Members, firstMap: n.membership.firstMap, log: n.log, clock: n.cfg.Clock,
-		current: n.cluster.current.Load, changed: n.cluster.update, cert: n.cfg.Certificate, slow: n.cfg.Store.Slow, statuses: n.statuses, health: n.health, peers: n.peers,
+		current: n.cluster.current.Load, changed: n.cluster.update, cert: n.cfg.Certificate, slow: n.cfg.Store.Slow,
+		statuses: n.statuses, health: n.health, peers: n.peers,
 	}, n.host)
 }
 
@@ -144,7 +135,8 @@ func (n *Node) openGroup(id uint64, h hosting, served <-chan struct{}) (*group, 
 	m := n.meta.Load() // Start opens it before any data group
 	return openGroup(groupConfig{
 		id: id, hosting: h, self: n.cfg.ID, log: n.log, clock: n.cfg.Clock,
-		current: n.cluster.current.Load, full: n.cfg.Store.Full, slow: n.cfg.Store.Slow, leaving: n.draining.Load, health: n.health, peers: n.peers, flusher: n.flusher, marks: &n.marks, arrived: n.arrivals.received,
+		current: n.cluster.current.Load, full: n.cfg.Store.Full, slow: n.cfg.Store.Slow, leaving: n.draining.Load,
+		health: n.health, peers: n.peers, flusher: n.flusher, marks: &n.marks, arrived: n.arrivals.received,
 		feedBytes: n.cfg.FeedBytes / max(len(n.Map().Replicas(n.cfg.ID)), 1),
 		do:        n.do,
 		master:    n.master,
@@ -154,17 +146,6 @@ func (n *Node) openGroup(id uint64, h hosting, served <-chan struct{}) (*group, 
 		quarantine: func(reason string) { later(func() { n.replicas.quarantine(id, reason) }) },
 		reopen:     func(g *group) { later(func() { n.replicas.reopen(g) }) },
 	}, n.host)
-}
-
-// newRemoteReads returns the queue for reads of a group that other nodes lead.
-func (rd *reader) newRemoteReads(group uint64) *remoteReads {
-	r := &remoteReads{
-		group: group, self: rd.self,
-		here: rd.replicas.group, current: rd.current, health: rd.health, peers: rd.peers,
-		neighbour: func() string { return rd.neighbour(rd.current(), group) },
-	}
-	r.rounds = tasks.NewRounds(r.round)
-	return r
 }
 
 // apply is the Do of Start, for parts that are made before.

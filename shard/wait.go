@@ -1,0 +1,306 @@
+package shard
+
+import (
+	"container/heap"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file has the reads that wait for a change, see op.Awaiter, and the early wake-up of blocked clients.
+//
+//   - A waiting read takes no goroutine and no timer of its own.
+//   - It gets exactly one reply: after a change, at its timeout, when its client has left, or when the replica stops.
+//   - An early wake-up is only a hint. Its entry may never be committed.
+//
+// See docs/decisions/0045-feed.md and docs/decisions/0072-deliveries.md.
+
+// maxWaits is how many reads may wait at one group's replica.
+const maxWaits = 1 << 16
+
+// proofAge is how old the state may be if a read has waited in vain. A replica that is cut off would never tell
+// anything.
+const proofAge = 2 * time.Second
+
+type wait struct {
+	group  *group
+	op     op.Awaiter
+	ends   time.Time
+	client op.Leaver // nil if the replier cannot tell
+
+	// Under the lock of the waitList.
+	due    time.Time // the end of patience, or when the read should look again
+	at     int       // in the heap, if it is listed
+	listed bool
+
+	mu     sync.Mutex
+	reply  op.Replier // nil once it has the answer
+	forget func()     // ends the wait for the next change
+}
+
+// await answers o when it has something to tell.
+func (g *group) await(o op.Awaiter, reply op.Replier) {
+	if g.waits.count.Add(1) > maxWaits {
+		g.waits.count.Add(-1)
+		reply.Reply(op.Fail(op.Unavailable("%d reads wait at this node's replica of group %d, the limit", maxWaits, g.id)))
+		return
+	}
+	w := &wait{group: g, op: o, reply: reply, ends: time.Now().Add(time.Duration(o.Patience()) * time.Millisecond)}
+	w.client, _ = reply.(op.Leaver)
+	w.look()
+}
+
+// look reads, and answers or waits for the next change.
+func (w *wait) look() {
+	w.mu.Lock()
+	if w.reply == nil {
+		w.mu.Unlock()
+		return
+	}
+	res, most, forget, ready := w.group.fsm.Await(w.op, w.group.clock(), w.look)
+	if !ready {
+		w.forget = forget
+		due := w.ends
+		if most > 0 && most < time.Until(due) {
+			due = time.Now().Add(most)
+		}
+		w.group.waits.schedule(w, due)
+	}
+	w.mu.Unlock()
+	if ready {
+		w.end(res)
+	}
+}
+
+// timeOut answers with what there is, if the replica is not cut off.
+func (w *wait) timeOut() {
+	g := w.group
+	if g.ctx.Err() != nil {
+		w.end(op.Fail(op.Unavailable("this node's replica of group %d is stopping", g.id)))
+		return
+	}
+	g.replica.Within(proofAge, func(fresh bool) {
+		if !fresh {
+			w.end(op.Fail(g.behind("cannot show how old it is")))
+			return
+		}
+		res, _ := g.fsm.ReadInto(nil, w.op, g.clock(), nil)
+		w.end(res)
+	})
+}
+
+// end answers, unless somebody has answered before.
+func (w *wait) end(res op.Result) {
+	w.mu.Lock()
+	reply := w.reply
+	w.reply = nil
+	if reply != nil && w.forget != nil {
+		w.forget()
+		w.group.waits.remove(w)
+	}
+	w.mu.Unlock()
+	if reply != nil {
+		w.group.waits.count.Add(-1)
+		reply.Reply(res)
+	}
+}
+
+// waitList has the reads that wait at one replica. They share one timer. With a timer each, thousands could start a goroutine at the
+// same moment, and the stacks would take more memory than their clients were charged for.
+type waitList struct {
+	count atomic.Int64 // with those that are being answered
+
+	mu       sync.Mutex
+	byTime   waitHeap
+	timer    *time.Timer // until the first one is due, or earlier
+	expiring bool        // a goroutine answers those that are due
+	stopped  bool        // all are due
+}
+
+// schedule sets the time at which w gives up.
+func (l *waitList) schedule(w *wait, due time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if w.due = due; w.listed {
+		heap.Fix(&l.byTime, w.at)
+	} else {
+		heap.Push(&l.byTime, w)
+	}
+	if w.at == 0 {
+		l.armLocked()
+	}
+}
+
+func (l *waitList) remove(w *wait) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if w.listed {
+		heap.Remove(&l.byTime, w.at)
+	}
+}
+
+// stop ends all waits, and those that come later.
+func (l *waitList) stop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stopped = true
+	if l.timer != nil {
+		l.timer.Reset(0)
+	}
+}
+
+// leftLocked returns the time until the first wait is due. There must be one.
+func (l *waitList) leftLocked() time.Duration {
+	if l.stopped {
+		return 0
+	}
+	return time.Until(l.byTime[0].due)
+}
+
+func (l *waitList) armLocked() {
+	switch {
+	case len(l.byTime) == 0:
+	case l.timer == nil:
+		l.timer = time.AfterFunc(l.leftLocked(), l.expire)
+	default:
+		l.timer.Reset(l.leftLocked())
+	}
+}
+
+// expire answers the waits that are due, one after the other.
+func (l *waitList) expire() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.expiring {
+		return
+	}
+	l.expiring = true
+	for len(l.byTime) > 0 && l.leftLocked() <= 0 {
+		w := heap.Pop(&l.byTime).(*wait)
+		l.mu.Unlock()
+		w.timeOut()
+		l.mu.Lock()
+	}
+	l.expiring = false
+	l.armLocked()
+}
+
+// dropAbandoned ends the waits whose clients have left.
+func (l *waitList) dropAbandoned() {
+	var abandoned []*wait
+	l.mu.Lock()
+	for _, w := range l.byTime {
+		if w.client != nil && w.client.Left() {
+			abandoned = append(abandoned, w)
+		}
+	}
+	l.mu.Unlock()
+	for _, w := range abandoned {
+		w.end(op.Result{}) // nobody reads it, and it is no failure of the node
+	}
+}
+
+// waitHeap is for container/heap.
+type waitHeap []*wait
+
+func (h waitHeap) Len() int           { return len(h) }
+func (h waitHeap) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
+
+func (h waitHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].at, h[j].at = i, j
+}
+
+func (h *waitHeap) Push(x any) {
+	w := x.(*wait)
+	w.at, w.listed = len(*h), true
+	*h = append(*h, w)
+}
+
+func (h *waitHeap) Pop() any {
+	last := len(*h) - 1
+	w := (*h)[last]
+	(*h)[last], w.listed = nil, false
+	*h = (*h)[:last]
+	return w
+}
+
+// arrivalBytes is how large an entry is at most that is looked into before it is stored. Raft's main loop waits meanwhile.
+const arrivalBytes = 64 << 10
+
+// arrivals are those who want to know of a command that may add something at a key as soon as this node's replica has received it. That
+// is before it is committed, so it may never be. But whatever they then send to the leader comes behind it in the log. So a client that
+// waits for an element can have it one commit earlier. See docs/decisions/0072-deliveries.md.
+type arrivals struct {
+	entries atomic.Uint64 // that the node has received, of all groups
+	number  atomic.Int64
+
+	mu     sync.Mutex
+	byMark map[op.Mark][]*arrival
+}
+
+type arrival struct {
+	key  []byte
+	wake func()
+}
+
+// Expect calls wake, on a goroutine of its own, whenever a command has arrived that may add something at key, until cancel is called.
+// Some are missed: those in large entries, and all if this node has no replica of the key's group.
+func (n *Node) Expect(key []byte, wake func()) (cancel func()) { return n.arrivals.expect(key, wake) }
+
+// expect is [Node.Expect].
+func (a *arrivals) expect(key []byte, wake func()) (cancel func()) {
+	mark, own := op.MarkOf(op.SlotOf(key), key), &arrival{key, wake}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.byMark == nil {
+		a.byMark = map[op.Mark][]*arrival{}
+	}
+	a.byMark[mark] = append(a.byMark[mark], own)
+	a.number.Add(1)
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		rest := slices.DeleteFunc(a.byMark[mark], func(x *arrival) bool { return x == own })
+		if a.byMark[mark] = rest; len(rest) == 0 {
+			delete(a.byMark, mark)
+		}
+		a.number.Add(-1)
+	}
+}
+
+// received wakes those for whom there may be something in an entry.
+func (a *arrivals) received(entry []byte) {
+	a.entries.Add(1)
+	if a.number.Load() == 0 || len(entry) > arrivalBytes {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var wanted []*arrival
+	op.EntryMarks(entry, func(m op.Mark) {
+		for _, x := range a.byMark[m] {
+			if !slices.Contains(wanted, x) { // the entry may have several commands on the key
+				wanted = append(wanted, x)
+			}
+		}
+	})
+	if len(wanted) == 0 {
+		return
+	}
+	e, err := op.DecodeEntry(entry)
+	for err == nil && e.Len() > 0 && len(wanted) > 0 {
+		var c op.Command
+		c, err = e.Next()
+		wanted = slices.DeleteFunc(wanted, func(w *arrival) bool {
+			adds := err == nil && op.MayAdd(c.Op, w.key)
+			if adds {
+				go w.wake()
+			}
+			return adds
+		})
+	}
+}
