@@ -1,13 +1,21 @@
 package op
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"github.com/ringraft/ringraft/access"
 )
 
-// Cluster operations are rare; their answers are documents that go-msgpack encodes
-// as maps by field name, so that they can grow.
+// This file has the cluster operations: status, members, backups, upgrades, hot keys, users and certificates. Those for restores and
+// rules are beside the group operations that carry them out.
+//
+//   - A node answers them. They have neither Apply nor Read.
+//   - Their answers are documents that go-msgpack encodes as maps by field name, so that they can grow. Codec tags never change.
+//
+// See docs/decisions/0046-members.md and docs/decisions/0035-feature-levels.md.
 
 // Hello greets a node. Detail: a Greeting. It is refused if Cluster is not empty, and not the
 // node's cluster.
@@ -312,4 +320,209 @@ func detailHandle() *codec.MsgpackHandle {
 	h.RawToString = true
 	h.Canonical = true
 	return h
+}
+
+// History asks what has happened to the cluster. Nodes keep the last 1,000 events. Detail: a []placement.Event, those with a
+// number above After.
+type History struct{ After uint64 }
+
+func (History) Code() Code                 { return CodeHistory }
+func (History) Check(Limits) *Error        { return nil }
+func (o History) AppendTo(b []byte) []byte { return appendUint(b, o.After) }
+func (r *reader) history() Op              { return History{After: r.uint("after")} }
+
+// Upgrade raises the cluster's feature level to the newest that all nodes know. It is refused if a
+// node does not answer, or if that is no higher level. Result: Number is the new level.
+type Upgrade struct{}
+
+func (Upgrade) Code() Code               { return CodeUpgrade }
+func (Upgrade) Check(Limits) *Error      { return nil }
+func (Upgrade) AppendTo(b []byte) []byte { return b }
+func (r *reader) upgrade() Op            { return Upgrade{} }
+
+// HotKeys asks which keys clients read and write most now. Detail: a []NodeHotKeys, without the nodes that do not answer.
+type HotKeys struct{}
+
+// NodeHotKeys are the hot keys of the clients of one node. Rates are per second, and estimated from samples of the last second.
+type NodeHotKeys struct {
+	Node   string   `codec:"node"`
+	Reads  float64  `codec:"reads"` // of all keys
+	Writes float64  `codec:"writes"`
+	Keys   []HotKey `codec:"keys"` // the hottest first
+}
+
+// HotKey is a key that gets a hundredth of a node's reads or writes, or more, or that is pinned.
+type HotKey struct {
+	Key    []byte  `codec:"key"`
+	Reads  float64 `codec:"reads"`
+	Writes float64 `codec:"writes"`
+	Pinned bool    `codec:"pinned,omitempty"`
+}
+
+func (HotKeys) Code() Code               { return CodeHotKeys }
+func (HotKeys) Check(Limits) *Error      { return nil }
+func (HotKeys) AppendTo(b []byte) []byte { return b }
+func (r *reader) hotKeys() Op            { return HotKeys{} }
+
+// Pin makes clients always spread their reads of Key over all nodes, or ends that. Version is the map's new epoch.
+type Pin struct {
+	Key []byte
+	End bool
+}
+
+func (Pin) Code() Code                 { return CodePin }
+func (o Pin) Check(Limits) *Error      { return checkKey(o.Key) }
+func (o Pin) AppendTo(b []byte) []byte { return appendBool(appendBytes(b, o.Key), o.End) }
+func (r *reader) pin() Op              { return Pin{Key: r.bytes("key"), End: r.bool("end")} }
+
+// spreadDetail is the Detail of a Get whose key gets so many that clients should ask all nodes for it. No document looks like that, nor do [Stages].
+var spreadDetail = []byte{stagesMark}
+
+// MarkSpread adds to the answer to a Get that clients should spread their reads of its key over all nodes, for some seconds.
+func MarkSpread(res *Result) {
+	if res.Err == nil && len(res.Detail) == 0 {
+		res.Detail = spreadDetail
+	}
+}
+
+// TakeSpread removes what MarkSpread has added, and reports whether it was there.
+func TakeSpread(res *Result) bool {
+	if len(res.Detail) != 1 || res.Detail[0] != stagesMark {
+		return false
+	}
+	res.Detail = nil
+	return true
+}
+
+// SetUser adds a user to the cluster, or changes the one with this name. The secrets are added to those that the user has, of which
+// the newest stay. With Revoke, all older ones end. With Remove, the user goes. Version is the map's new epoch.
+type SetUser struct {
+	Account        access.Account
+	Revoke, Remove bool
+}
+
+// ChangeUser is SetUser, unless somebody else has changed the user. Then the result is Unmet, and nothing changes. Secrets are not compared.
+type ChangeUser struct {
+	SetUser
+	Before access.Account // as [ListUsers] has it. Without a name, there must be no such user
+}
+
+// ListUsers asks for all users. Detail: a []access.Account, without secrets.
+type ListUsers struct{}
+
+// Login says who uses a connection from now on. Only the server of that connection can answer it.
+type Login struct{ Name, Secret string }
+
+// maxAccount is more than the bytes of the largest account in MessagePack.
+const maxAccount = 128 << 10
+
+// String leaves the secrets out, for logs.
+func (o SetUser) String() string { return o.Account.Name }
+
+func (SetUser) Code() Code { return CodeSetUser }
+func (o SetUser) Check(l Limits) *Error {
+	if err := o.Account.Check(); err != nil {
+		return Invalid("user", "%v", err)
+	}
+	if o.Account.HasRules() { // older nodes would drop them
+		return l.takes(&Spec{Name: "a user with these ACL rules", Since: LikeRedis})
+	}
+	return nil
+}
+func (o SetUser) AppendTo(b []byte) []byte {
+	return appendBool(appendBool(appendBytes(b, EncodeDetail(o.Account)), o.Revoke), o.Remove)
+}
+func (r *reader) setUser() Op {
+	return SetUser{Account: r.account("user"), Revoke: r.bool("revoke"), Remove: r.bool("remove")}
+}
+
+func (r *reader) account(field string) (a access.Account) {
+	if b := r.bytes(field); len(b) > maxAccount { // its elements take more memory than their bytes
+		r.fail("%s: has %d bytes; the limit is %d", field, len(b), maxAccount)
+	} else if err := DecodeDetail(b, &a); err != nil {
+		r.fail("%s: %v", field, err)
+	}
+	return a
+}
+
+func (ChangeUser) Code() Code { return CodeChangeUser }
+func (o ChangeUser) AppendTo(b []byte) []byte {
+	return appendBytes(o.SetUser.AppendTo(b), EncodeDetail(o.Before))
+}
+func (r *reader) changeUser() Op { return ChangeUser{r.setUser().(SetUser), r.account("before")} }
+
+func (ListUsers) Code() Code               { return CodeListUsers }
+func (ListUsers) Check(Limits) *Error      { return nil }
+func (ListUsers) AppendTo(b []byte) []byte { return b }
+func (r *reader) listUsers() Op            { return ListUsers{} }
+
+func (Login) Code() Code                 { return CodeLogin }
+func (Login) Check(Limits) *Error        { return nil }
+func (o Login) AppendTo(b []byte) []byte { return appendString(appendString(b, o.Name), o.Secret) }
+func (r *reader) login() Op {
+	return Login{Name: string(r.bytes("name")), Secret: string(r.bytes("secret"))}
+}
+
+// Operations for certificates. See docs/decisions/0029-peer-port.md.
+
+// Invite lets the cluster keep the sealed certificate of a new node for TTL ms, until somebody accepts it.
+type Invite struct {
+	Node   string // for the log
+	ID     []byte // has InvitationID bytes
+	Sealed []byte
+	TTL    int64
+}
+
+// Accept takes the sealed certificate of an invitation. Value: the certificate. It can be taken once. The caller need not log in, since
+// only the invitation's token can name it.
+type Accept struct{ ID []byte }
+
+// Revoke ends all connections with a certificate, and lets nodes refuse new ones. Version: the map's new epoch.
+type Revoke struct {
+	Serial string // in hexadecimal
+	Ends   int64  // when the certificate ends by itself, in ms since the Unix epoch
+}
+
+// Bounds of invitations.
+const (
+	InvitationID     = 32       // bytes
+	MaxInvitation    = 32 << 10 // bytes
+	MaxInvitationTTL = 7 * 24 * 3600 * 1000
+)
+
+func checkInvitation(id []byte) *Error {
+	if len(id) != InvitationID {
+		return Invalid("id", "has %d bytes; it must have %d", len(id), InvitationID)
+	}
+	return nil
+}
+
+// String leaves the secrets out, for logs.
+func (o Invite) String() string { return o.Node }
+func (Accept) String() string   { return "" }
+
+func (Invite) Code() Code { return CodeInvite }
+func (o Invite) Check(Limits) *Error {
+	if len(o.Sealed) > MaxInvitation {
+		return Invalid("sealed", "has %d bytes; the limit is %d", len(o.Sealed), MaxInvitation)
+	}
+	return cmp.Or(checkMillis("ttl", o.TTL, 1, MaxInvitationTTL), checkInvitation(o.ID))
+}
+func (o Invite) AppendTo(b []byte) []byte {
+	return appendInt(appendBytes(appendBytes(appendString(b, o.Node), o.ID), o.Sealed), o.TTL)
+}
+func (r *reader) invite() Op {
+	return Invite{Node: string(r.bytes("node")), ID: r.bytes("id"), Sealed: r.bytes("sealed"), TTL: r.int("ttl")}
+}
+
+func (Accept) Code() Code                 { return CodeAccept }
+func (o Accept) Check(Limits) *Error      { return checkInvitation(o.ID) }
+func (o Accept) AppendTo(b []byte) []byte { return appendBytes(b, o.ID) }
+func (r *reader) accept() Op              { return Accept{ID: r.bytes("id")} }
+
+func (Revoke) Code() Code                 { return CodeRevoke }
+func (Revoke) Check(Limits) *Error        { return nil } // the cluster map checks it
+func (o Revoke) AppendTo(b []byte) []byte { return appendInt(appendString(b, o.Serial), o.Ends) }
+func (r *reader) revoke() Op {
+	return Revoke{Serial: string(r.bytes("serial")), Ends: r.int("ends")}
 }
