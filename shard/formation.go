@@ -144,7 +144,7 @@ func (ms *membership) awaitMembers(heard map[string]string) {
 		}
 	}
 	if len(nodes) > 1 {
-		ms.health.Set(Health{Problems: []Problem{{Cause: Unformed, Nodes: nodes}}})
+		ms.health.Set(health.Health{Problems: []health.Problem{{Cause: health.Unformed, Nodes: nodes}}})
 	}
 }
 

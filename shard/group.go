@@ -220,7 +220,7 @@ func (g *group) noSpace() string {
 	if why := g.health.ProblemOf(g.id); why != "" {
 		return why
 	}
-	return Problem{Cause: DiskFull, Nodes: []string{g.self}}.String()
+	return health.Problem{Cause: health.DiskFull, Nodes: []string{g.self}}.String()
 }
 
 // stamp returns the time for a new entry: that of this node's clock. A leader before this one may have had a clock that is ahead. Then

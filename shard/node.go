@@ -135,7 +135,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 			return err
 		}
 		n.cluster.joined = n.cfg.Store.Identity().Joined
-		n.health.Set(Health{})
+		n.health.Set(health.Health{})
 		n.log.Info("this node belongs to a cluster now", "cluster", n.cfg.Store.Identity().Cluster)
 	}
 	peers.Join(n.cfg.Store.Identity().Cluster)

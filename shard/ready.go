@@ -50,9 +50,9 @@ func (n *Node) Ready() error {
 		case out && n.health.ProblemOf(id) != "":
 			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
 		case out:
-			return op.Unavailable("%s", Problem{Cause: Quarantine, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
+			return op.Unavailable("%s", health.Problem{Cause: health.Quarantine, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		case g == nil || !g.upToDate():
-			return op.Unavailable("%s", Problem{Cause: Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
+			return op.Unavailable("%s", health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		}
 	}
 	if !n.filled.Load() {
@@ -133,7 +133,7 @@ func (n *Node) unready() string {
 		}
 		switch g := n.replicas.group(id); {
 		case g == nil || g.replica.Leader() != "" && !g.replica.CaughtUp():
-			return Problem{Cause: Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()
+			return health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()
 		case g.replica.Leader() == "":
 			return n.health.Trouble(id)
 		}

@@ -6,7 +6,7 @@
 //   - The sentence of a [Problem] stays the same while the problem lasts, so the log has it once.
 //   - A [Monitor] answers from its last diagnosis, and never makes a request wait for another node.
 //
-// Package shard exports Health, Problem and Cause by alias. Their exported methods and the values of the causes are public API.
+// The values of the causes are public API. A new cause goes last, and gets a constant in shard/health.go.
 //
 // See docs/decisions/0026-one-diagnosis.md.
 package health
