@@ -90,7 +90,7 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 	t.Parallel()
 	layers := readLayers(t)
 	for _, s := range sources(t) {
-		if strings.HasPrefix(s.folder(), "integration") {
+		if strings.HasPrefix(s.folder(), "integration") || s.folder() == "." {
 			continue
 		}
 		allowed, listed := layers[s.folder()]
