@@ -21,8 +21,12 @@ func (t *Tree) Apply(changes []Change) {
 			n, _ = slices.BinarySearchFunc(changes, end, func(c Change, end []byte) int { return bytes.Compare(c.Key, end) })
 			n = max(n, 1) // of damaged pages
 		}
-		next, last := p.apply(changes[:n], &t.scratch)
-		t.setLeaves(path, next.fill(t.bound(), last), next.count(0)-p.count(0))
+		next, last := t.scratch.unpack(p).apply(changes[:n], &t.scratch)
+		if grown := next.count(0) - p.count(0); t.dense {
+			t.setLeaves(path, t.fillDense(next), grown)
+		} else {
+			t.setLeaves(path, next.fill(t.bound(), last), grown)
+		}
 		changes = changes[n:]
 	}
 }

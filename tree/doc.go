@@ -3,6 +3,8 @@
 //
 //	page.go     a page: pairs, one after the other
 //	search.go   searches in a page
+//	leaf.go     packed leaves, which store the common bytes of their keys once
+//	pack.go     when leaves are packed
 //	scratch.go  memory for changed pages
 //	tree.go     the tree: find, put, delete
 //	changes.go  many changes at once

@@ -5,14 +5,24 @@ import "encoding/binary"
 // head is what is kept in front of the root page.
 type head struct {
 	size   uint8  // the bound of a page is 2^size bytes: it never changes for a tree
+	dense  bool   // leaves may be packed
 	levels int    // of inner pages
 	next   uint64 // the last number that a page got; they are never used again
 	count  int    // of pairs
 	note   []byte
 }
 
-// hasNote is a bit in the first byte of an encoded head. Without a note, the head is as older releases know it.
-const hasNote = 0x80
+// Bits in the first byte of an encoded head. Without them, the tree is as release 1.0.0 knows it.
+const (
+	hasNote = 0x80
+	isDense = 0x40
+)
+
+// MakeDense lets the tree pack its leaves as they get new pairs. That pays if neighbouring keys are alike. The tree stays dense.
+func (t *Tree) MakeDense() { t.dense = true }
+
+// Dense reports whether MakeDense was ever called.
+func (t *Tree) Dense() bool { return t.dense }
 
 // Note returns what SetNote has stored. Do not change it.
 func (t *Tree) Note() []byte { return t.note }
@@ -44,7 +54,7 @@ func (t *Tree) Reopen(encoded []byte, pages Pages) {
 		return
 	}
 	noted := encoded[0]&hasNote != 0
-	t.size, t.levels = min(encoded[0]&^hasNote, 20), int(encoded[1])
+	t.size, t.dense, t.levels = min(encoded[0]&^(hasNote|isDense), 20), encoded[0]&isDense != 0, int(encoded[1])
 	next, n := binary.Uvarint(encoded[2:])
 	encoded = encoded[2+max(n, 0):]
 	_, n = binary.Uvarint(encoded)
@@ -63,6 +73,9 @@ func (t *Tree) AppendTo(b []byte) []byte {
 	start := len(b)
 	b = binary.AppendUvarint(append(b, t.size, byte(t.levels)), t.next)
 	b = binary.AppendUvarint(b, uint64(t.Len()))
+	if t.dense {
+		b[start] |= isDense
+	}
 	if len(t.note) > 0 {
 		b[start] |= hasNote
 		b = append(binary.AppendUvarint(b, uint64(len(t.note))), t.note...)

@@ -41,10 +41,10 @@ func (p page) pass(at int, key []byte, limit int) (last, end, n int) {
 	return last, at, n
 }
 
-// seek returns the first pair whose key is not less than key, and the number of pairs in front of it. If there is
+// seek returns the first pair from start on whose key is not less than key, and the number of pairs in front of it. If there is
 // none, the pair is empty and lies at the end of the page.
-func (p page) seek(key []byte) (r pair, before int, found bool) {
-	_, at, before := p.pass(0, key, 0)
+func (p page) seek(start int, key []byte) (r pair, before int, found bool) {
+	_, at, before := p.pass(start, key, 0)
 	r = p.read(at)
 	return r, before, at < len(p) && bytes.Equal(r.key, key)
 }
@@ -58,7 +58,7 @@ func (p page) under(key []byte) pair {
 // skip returns where the pair begins that has a rank, or has it in the leaves below. It also returns how many pairs of the tree are in
 // front of that. Leaves have level 0.
 func (p page) skip(level, rank int) (at, before int) {
-	for at < len(p) {
+	for at = p.start(); at < len(p); {
 		keyEnd, to := p.short(at)
 		n := 1
 		if to == 0 {

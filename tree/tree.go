@@ -39,7 +39,7 @@ func (t *Tree) First() []byte {
 	for range t.levels {
 		p = t.pages.Page(numberIn(p.read(0).value))
 	}
-	return p.read(0).key
+	return t.scratch.firstKey(p)
 }
 
 // Get returns the value at key.
@@ -48,7 +48,7 @@ func (t *Tree) Get(key []byte) (value []byte, found bool) {
 	for range t.levels {
 		p = t.pages.Page(numberIn(p.under(key).value))
 	}
-	r, _, found := p.seek(key)
+	r, _, found := p.find(key)
 	if !found {
 		return nil, false
 	}
@@ -59,13 +59,16 @@ func (t *Tree) Get(key []byte) (value []byte, found bool) {
 func (t *Tree) Put(key, value []byte) (old []byte, replaced bool) {
 	var steps [usualLevels]step
 	path, p := t.descend(steps[:0], key)
-	r, _, replaced := p.seek(key)
+	r, _, replaced := p.find(key)
 	grown := 0
 	if !replaced {
 		r.to, r.value, grown = r.from, nil, 1
 	}
-	next := t.Scratch(len(p) - (r.to - r.from) + len(key) + len(value) + 2*binary.MaxVarintLen32)
-	t.setLeaf(path, append(appendPair(append(next, p[:r.from]...), key, value), p[r.to:]...), r.from, grown)
+	if t.dense {
+		t.setLeaves(path, t.putDense(p, r, key, value), grown)
+	} else {
+		t.setLeaf(path, t.scratch.put(p, r, key, value), r.from, grown)
+	}
 	return r.value, replaced
 }
 
@@ -73,11 +76,11 @@ func (t *Tree) Put(key, value []byte) (old []byte, replaced bool) {
 func (t *Tree) Delete(key []byte) (old []byte, existed bool) {
 	var steps [usualLevels]step
 	path, p := t.descend(steps[:0], key)
-	r, _, found := p.seek(key)
+	r, _, found := p.find(key)
 	if !found {
 		return nil, false
 	}
-	t.setLeaf(path, t.scratch.replace(p, r.from, r.to, nil), -1, -1)
+	t.setLeaf(path, t.scratch.without(p, r.from, r.to), -1, -1)
 	return r.value, true
 }
 
@@ -147,7 +150,7 @@ func (t *Tree) setLeaves(path []step, parts []page, grown int) {
 	for len(parts) > 1 { // a new root above them
 		t.root = nil
 		for _, p := range parts {
-			t.root = appendChild(t.root, p.read(0).key, t.add(p), p.count(t.levels))
+			t.root = appendChild(t.root, t.scratch.firstKey(p), t.add(p), p.count(t.levels))
 		}
 		t.levels++
 		parts = t.root.split(t.parts[:0], t.bound(), -1, leastChildren)
@@ -190,7 +193,7 @@ func (t *Tree) setBelow(at *step, level int, parts []page, grown int) []page {
 		if i == 0 {
 			t.pages.SetPage(number, part)
 		} else {
-			number, first = t.add(part), part.read(0).key
+			number, first = t.add(part), t.scratch.firstKey(part)
 		}
 		by = appendChild(by, first, number, count)
 	}
@@ -224,7 +227,13 @@ func (t *Tree) join(p page, level, from int) page {
 	if len(first)+len(second) > t.bound()/4*3 {
 		return p
 	}
+	first, second = t.scratch.unpack(first), t.scratch.unpack(second)
 	joined := t.scratch.replace(first, len(first), len(first), second)
+	if t.dense && level == 1 {
+		if joined = t.scratch.pack(joined); len(joined) > t.leafBound() { // their keys have too little in common
+			return p
+		}
+	}
 	t.pages.SetPage(left.number, joined)
 	t.pages.RemovePage(right.number)
 	return t.scratch.replace(p, left.from, right.to, appendChild(nil, left.key, left.number, left.count+right.count))

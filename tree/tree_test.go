@@ -24,14 +24,15 @@ func TestTreeIsASortedMap(t *testing.T) {
 		m, want := memory{}, map[string]string{}
 		tree := New(m)
 		tree.size = rapid.Uint8Range(6, 9).Draw(t, "size")
+		keyOf := rapid.SampledFrom([]func(int) string{longKey, similarKey}).Draw(t, "keys")
 		key := rapid.Custom(func(t *rapid.T) string {
-			return longKey(rapid.IntRange(0, 400).Draw(t, "key"))
+			return keyOf(rapid.IntRange(0, 400).Draw(t, "key"))
 		})
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) {
 				first := rapid.IntRange(0, 400).Draw(t, "first")
 				for i := range rapid.IntRange(1, 30).Draw(t, "number") { // in a row, as lists grow
-					k, v := longKey(first+i), strings.Repeat("v", rapid.IntRange(0, 40).Draw(t, "value"))
+					k, v := keyOf(first+i), strings.Repeat("v", rapid.IntRange(0, 40).Draw(t, "value"))
 					old, replaced := tree.Put([]byte(k), []byte(v))
 					if before, ok := want[k]; ok != replaced || before != string(old) {
 						t.Fatalf("put %q: old %q, %v; want %q, %v", k, old, replaced, before, ok)
@@ -51,7 +52,7 @@ func TestTreeIsASortedMap(t *testing.T) {
 				next := map[string]Change{}
 				first := rapid.IntRange(0, 400).Draw(t, "first")
 				for i := range rapid.IntRange(0, 60).Draw(t, "number") {
-					k, v := longKey(first+i), strings.Repeat("w", rapid.IntRange(0, 40).Draw(t, "value"))
+					k, v := keyOf(first+i), strings.Repeat("w", rapid.IntRange(0, 40).Draw(t, "value"))
 					next[k] = Change{Key: []byte(k), Value: []byte(v), Remove: rapid.Bool().Draw(t, "remove")}
 				}
 				var changes []Change
@@ -71,7 +72,8 @@ func TestTreeIsASortedMap(t *testing.T) {
 					delete(want, k)
 				}
 			},
-			"reopen": func(t *rapid.T) { tree.Reopen(tree.AppendTo(nil), m) },
+			"make dense": func(*rapid.T) { tree.MakeDense() },
+			"reopen":     func(t *rapid.T) { tree.Reopen(tree.AppendTo(nil), m) },
 			"": func(t *rapid.T) {
 				keys := slices.Sorted(maps.Keys(want))
 				if tree.Len() != len(want) {
@@ -108,6 +110,15 @@ func TestTreeIsASortedMap(t *testing.T) {
 // longKey returns a key that is now and then longer than a page.
 func longKey(i int) string { return fmt.Sprint(i) + strings.Repeat("k", max(0, i%16-14)*600) }
 
+// similarKey returns a key like those of streams. A few are shorter or longer.
+func similarKey(i int) string {
+	key := string([]byte{'s', 0, 0, byte(i / 100), 7, 7, byte(250 + i/5%20), 0, 0, 0, byte(i % 5)})
+	if i%37 == 0 {
+		return key[:i%len(key)]
+	}
+	return key + strings.Repeat("k", max(0, i%29-27)*120)
+}
+
 func check(t *rapid.T, tree *Tree, keys []string, want map[string]string, from, to int) {
 	i := 0
 	for k, v := range tree.Range(from, to) {
@@ -127,6 +138,15 @@ func check(t *rapid.T, tree *Tree, keys []string, want map[string]string, from, 
 	if i != 0 {
 		t.Fatalf("%d pairs are missing backward", i)
 	}
+	for _, backward := range []bool{false, true} {
+		values := slices.Collect(tree.Values(from, to, backward))
+		if backward {
+			slices.Reverse(values)
+		}
+		if !slices.EqualFunc(values, keys, func(v []byte, k string) bool { return string(v) == want[k] }) {
+			t.Fatalf("backward %v: the values are %q; want those of %q", backward, values, keys)
+		}
+	}
 }
 
 // checkPages checks that the tree names each page once, that there are no others, and that pages are neither empty nor,
@@ -135,6 +155,9 @@ func checkPages(t *rapid.T, tree *Tree, m memory) {
 	seen := map[uint64]bool{}
 	var look func(p page, level int)
 	look = func(p page, level int) {
+		if p.packed() && (!tree.dense || level > 0 || len(p) > tree.leafBound() || p.count(0) == 0) {
+			t.Fatalf("a packed page at level %d, dense %v: %q", level, tree.dense, p)
+		}
 		if len(p) > tree.bound() && p.cut(-1, min(level, 1)+1) > 0 {
 			t.Fatalf("a page of %d bytes; the bound is %d", len(p), tree.bound())
 		}
@@ -187,6 +210,12 @@ func FuzzOpen(f *testing.F) {
 		tree.Put(fmt.Append(nil, i), []byte("value"))
 	}
 	f.Add(tree.AppendTo(nil), m[1], []byte("7"))
+	tree = New(m)
+	tree.size, tree.dense = 6, true
+	for i := range 20 {
+		tree.Put([]byte(similarKey(i+1)), []byte("v"))
+	}
+	f.Add(tree.AppendTo(nil), m[1], []byte(similarKey(3)))
 	f.Fuzz(func(_ *testing.T, root, below, key []byte) {
 		tree := Open(root, memory{1: below, 2: below})
 		tree.Get(key)
@@ -195,6 +224,8 @@ func FuzzOpen(f *testing.F) {
 		for range tree.Range(0, 1000) {
 			n++
 		}
+		tree.First()
+		tree.Each(0, 1000, true, func(_, _ []byte) {})
 		tree.Put(key, key)
 		tree.Apply([]Change{{Key: key, Remove: true}, {Key: append(key[:len(key):len(key)], 1), Value: key}})
 		tree.Delete(key)
