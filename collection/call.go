@@ -45,6 +45,8 @@ type Call struct {
 	Uncorrected bool
 	// LikeRedis turns on the fixes of feature level 41. New hashes and sets then have a format that older replicas cannot read.
 	LikeRedis bool
+	// DensePages lets a write give a list or stream the format of feature level 43, which it then keeps.
+	DensePages bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool
 	// Spare is memory that the list of the answer may use.
@@ -59,6 +61,7 @@ type Call struct {
 	Draft func(from, size int) []byte
 
 	changed bool
+	packs   bool            // the next put makes the tree dense
 	counted bool            // endings is known
 	later   []tree.Change   // of queues, see queuepairs.go
 	bulk    *bulk           // see inBulk
@@ -93,6 +96,9 @@ func (c *Call) cut(from, to int) {
 
 func (c *Call) put(key, value []byte) (old []byte, replaced bool) {
 	c.changed = true
+	if c.packs {
+		c.MakeDense()
+	}
 	if c.bulk != nil {
 		return c.gather(tree.Change{Key: key, Value: value})
 	}

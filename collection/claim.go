@@ -129,7 +129,7 @@ func (c *Call) claim(g group, x *consumer, id entryID, k claim, out *nested) (cl
 	if x.active = c.Now; k.onlyID {
 		out.id(id)
 	} else {
-		out.entry(id, fields)
+		c.appendEntry(out, id, fields)
 	}
 	return true
 }

@@ -47,7 +47,7 @@ func (c *Call) contents(cursor []byte, limit int) {
 			continue
 		}
 		n++
-		elements.element(c.Type, key, value)
+		c.appendElement(&elements, key, value)
 	}
 	var page nested
 	page.list(3)
@@ -74,9 +74,9 @@ func Contents(answer []byte) (kind string, next []byte, elements []any) {
 	return string(name), next, elements
 }
 
-// element appends what a pair of a collection of this type has.
-func (n *nested) element(kind Type, key, value []byte) {
-	switch kind {
+// appendElement appends what a pair of the collection has.
+func (c *Call) appendElement(n *nested, key, value []byte) {
+	switch c.Type {
 	case Hash:
 		n.list(2)
 		n.text(key[elementHead:])
@@ -90,6 +90,6 @@ func (n *nested) element(kind Type, key, value []byte) {
 	case List:
 		n.text(value)
 	case Stream:
-		n.entry(idAt(key[1:]), value)
+		c.appendEntry(n, idAt(key[1:]), value)
 	}
 }

@@ -8,6 +8,7 @@
 //	sorted.go   sorted sets; ranges.go what ZRANGE and its relatives ask for
 //	list.go     lists
 //	stream.go   streams: streamadd.go XADD, streamread.go XRANGE and XREAD, trim.go what removes old entries
+//	            fieldnames.go stores the field names of entries once
 //	group.go    consumer groups: consumer.go consumers, readgroup.go XREADGROUP, pending.go and claim.go what is not acknowledged
 //	            references.go removes entries with regard to the groups
 //	queue.go    queues: job.go jobs, queuework.go push, claim and settle, queueschedule.go schedules

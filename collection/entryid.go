@@ -47,8 +47,13 @@ func (id entryID) appendTo(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, id.ms), id.seq)
 }
 
-func (id entryID) text() []byte {
-	return strconv.AppendUint(append(strconv.AppendUint(nil, id.ms, 10), '-'), id.seq, 10)
+func (id entryID) text() []byte { return id.appendText(make([]byte, 0, maxIDText)) }
+
+// maxIDText is the length of the longest id.
+const maxIDText = 20 + 1 + 20
+
+func (id entryID) appendText(b []byte) []byte {
+	return strconv.AppendUint(append(strconv.AppendUint(b, id.ms, 10), '-'), id.seq, 10)
 }
 
 // parseHalf reads one of the two numbers of an id. Redis allows zeros in front, and a plus sign.

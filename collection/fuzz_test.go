@@ -44,7 +44,7 @@ func FuzzCommands(f *testing.F) {
 			if verb.Reach(args) > 1<<20 {
 				continue
 			}
-			c.Now += 3
+			c.Now, c.DensePages = c.Now+3, n >= len(script)%50
 			answer, changed := verb.Do(c, args)
 			c.Answer, c.changed, c.place = Answer{}, false, nil
 			c.Exists = c.Exists || changed && answer.Err == nil

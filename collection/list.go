@@ -75,7 +75,9 @@ func parsePop(left bool) parser {
 				from = 0
 			}
 			c.Answer = Answer{Shape: Popped, Found: c.Len() > 0, List: c.roomFor(max(count, 1))}
-			c.Each(from, from+count, !left, func(_, element []byte) { c.add(element) })
+			for element := range c.Values(from, from+count, !left) {
+				c.add(element)
+			}
 			c.cut(from, from+count)
 			if len(args) == 0 {
 				c.single()
@@ -128,7 +130,7 @@ func parseListRange(args [][]byte) (do, error) {
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
 		c.values(Values, c.roomFor(to-from))
-		for _, element := range c.Range(from, to) {
+		for element := range c.Values(from, to, false) {
 			c.add(element)
 		}
 	}, err
@@ -177,7 +179,7 @@ func parseInsert(args [][]byte) (do, error) {
 }
 
 func (c *Call) find(element []byte) (rank int) {
-	for _, e := range c.Range(0, c.Len()) {
+	for e := range c.Values(0, c.Len(), false) {
 		if bytes.Equal(e, element) {
 			return rank
 		}
@@ -274,12 +276,12 @@ func parseFindElement(args [][]byte) (do, error) {
 }
 
 func (c *Call) positions(s search) {
-	pairs, at, step, rank := c.Range, 0, 1, s.rank
+	at, step, rank := 0, 1, s.rank
 	if rank < 0 {
-		pairs, at, step, rank = c.Backward, c.Len()-1, -1, -rank
+		at, step, rank = c.Len()-1, -1, -rank
 	}
 	looked, found := int64(0), []int{}
-	for _, element := range pairs(0, c.Len()) {
+	for element := range c.Values(0, c.Len(), step < 0) {
 		if s.look > 0 && looked == s.look || s.count > 0 && int64(len(found)) == s.count || s.count < 0 && len(found) == 1 {
 			break
 		}

@@ -27,7 +27,7 @@ func (n *nested) dict(length int)   { n.head(PartDict, int64(length)) }
 func (n *nested) integer(i int64)   { n.head(PartInteger, i) }
 func (n *nested) null()             { n.head(PartNull, 0) }
 func (n *nested) noList()           { n.head(PartNoList, 0) }
-func (n *nested) id(id entryID)     { n.text(id.text()) }
+func (n *nested) id(id entryID)     { n.text(id.appendText(make([]byte, 0, maxIDText))) }
 func (n *nested) digits(i int)      { n.text(strconv.AppendInt(nil, int64(i), 10)) }
 func (n *nested) name(s string)     { n.text([]byte(s)) }
 func (n *nested) parts(more nested) { *n = append(*n, more...) }

@@ -25,7 +25,7 @@ const (
 
 const rankSize = 2
 
-func (c *Call) ordered() bool { return len(c.Note()) > 0 }
+func (c *Call) ordered() bool { return len(c.Note()) > 0 && !c.Dense() } // the note of a stream has field names
 
 // addInBulk is inBulk for a command that adds up to n elements to a collection that is small up to most.
 func (c *Call) addInBulk(n, most int, add func()) {

@@ -96,7 +96,7 @@ func (c *Call) readAgain(g group, name []byte, after entryID, count int64) {
 			}
 			p, _ := c.pending(g, pendingID(key))
 			if fields, found := c.entry(p.id); found {
-				out.entry(p.id, fields)
+				c.appendEntry(&out, p.id, fields)
 				p.since = c.Now
 				p.times++
 			} else {

@@ -9,7 +9,7 @@ import "encoding/binary"
 //	g name              a consumer group, see group.go
 //	o consumer, id      an entry that is pending at a consumer
 //	p group, id         the same: at whom, and since when, see pending.go
-//	s id                an entry: its fields and values, as nested answers have them
+//	s id                an entry: its fields and values, see fieldnames.go
 //
 // Groups and consumers have numbers. Entries come last, since what grows at the end of a tree leaves full pages behind.
 func streamVerbs() []Verb {
@@ -26,12 +26,7 @@ func streamVerbs() []Verb {
 		// Those that begin with stream are for fronts: for clients that wait, and for copies.
 		{"stream|last", Stream, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.value(c.about().last.text(), true) })},
 		{"stream|unread", Stream, reads, 1, 1, always(countUnread)},
-		{"stream|pairs", Stream, reads, 0, 0, always(func(c *Call, _ [][]byte) {
-			c.values(Values, nil)
-			for key, value := range c.Range(0, c.Len()) {
-				c.add(key, value)
-			}
-		})},
+		{"stream|pairs", Stream, reads, 0, 0, always(allPairs)},
 		{"stream|copy", Stream, writes, 2, -1, parsePairs},
 	}, groupVerbs()...)
 }
@@ -104,7 +99,7 @@ func (c *Call) entriesFrom(id entryID) int {
 func (c *Call) entries() int { return c.Len() - c.entriesFrom(entryID{}) }
 
 // entry returns the fields of an entry.
-func (c *Call) entry(id entryID) (fields nested, found bool) { return c.Get(entryKey(id)) }
+func (c *Call) entry(id entryID) (fields storedFields, found bool) { return c.Get(entryKey(id)) }
 
 // idOf returns the id of the entry at a rank, 0-0 if there is none.
 func (c *Call) idOf(rank int) (id entryID) {

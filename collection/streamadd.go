@@ -100,7 +100,7 @@ func (c *Call) addEntry(a addition) {
 	s.last = id
 	s.added++
 	c.setAbout(s)
-	c.put(entryKey(id), a.fields)
+	c.put(entryKey(id), c.shareNames(a.fields))
 	c.trim(a.trim)
 	c.value(id.text(), true)
 }

@@ -9,6 +9,22 @@ var pairSizes = map[byte]struct {
 	'a': {1, false, aboutSize}, 'c': {1 + 8, true, consumerSize}, 'g': {1, true, groupSize}, 'o': {1 + 8 + 16, false, 0}, 'p': {1 + 8 + 16, false, pendingSize},
 }
 
+// allPairs answers with the arguments of parsePairs. Each entry has its own field names there.
+func allPairs(c *Call, _ [][]byte) {
+	c.values(Values, nil)
+	expanded := 0
+	for key, value := range c.Range(0, c.Len()) {
+		if isEntryKey(key) && storedFields(value).sharesNames() {
+			value = c.appendFields(nil, value)
+			if expanded += len(value); expanded > maxNested {
+				c.fail(tooLarge(expanded))
+				return
+			}
+		}
+		c.add(key, value)
+	}
+}
+
 // parsePairs is for copies of streams. Clients can send it, too, so it takes only what a stream can have.
 func parsePairs(args [][]byte) (do, error) {
 	if len(args)%2 != 0 {
@@ -22,18 +38,24 @@ func parsePairs(args [][]byte) (do, error) {
 	return func(c *Call) {
 		c.inBulk(len(args), func() {
 			for i := 0; i < len(args); i += 2 {
-				c.put(args[i], args[i+1])
+				key, value := args[i], args[i+1]
+				if isEntryKey(key) {
+					value = c.shareNames(value)
+				}
+				c.put(key, value)
 			}
 		})
 		c.done()
 	}, nil
 }
 
+func isEntryKey(key []byte) bool { return len(key) == entryHead && key[0] == 's' }
+
 func isPair(key, value []byte) bool {
 	if len(key) == 0 {
 		return false
 	}
-	if len(key) == entryHead && key[0] == 's' {
+	if isEntryKey(key) {
 		return isEntry(value)
 	}
 	size, ok := pairSizes[key[0]]

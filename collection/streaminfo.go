@@ -128,7 +128,7 @@ func (c *Call) streamInfo(full bool, count int64) {
 			out.null()
 		}
 		for key, fields := range pairs {
-			out.entry(idAt(key[1:]), fields)
+			c.appendEntry(&out, idAt(key[1:]), fields)
 		}
 	}
 	c.nested(out)

@@ -18,12 +18,15 @@ func (c *Call) entriesBetween(first, last entryID, count int64, reverse bool) (p
 	return c.Range(from, from+n), n
 }
 
-// entry appends an entry: its id and its fields.
-func (n *nested) entry(id entryID, fields nested) {
-	n.list(2)
-	n.id(id)
-	n.parts(fields)
+// appendEntry appends an entry: its id and its fields.
+func (c *Call) appendEntry(out *nested, id entryID, fields storedFields) {
+	out.list(2)
+	out.id(id)
+	*out = c.appendFields(*out, fields)
 }
+
+// usualEntry is how many bytes a small entry has in an answer.
+const usualEntry = 64
 
 func parseEntries(reverse bool) parser {
 	return func(args [][]byte) (do, error) {
@@ -50,11 +53,11 @@ func parseEntries(reverse bool) parser {
 				c.Answer = Answer{Shape: Nested}
 				return
 			}
-			var out nested
 			pairs, n := c.entriesBetween(first, last, count, reverse)
+			out := make(nested, 0, usualEntry*min(n, 64))
 			out.list(n)
 			for key, fields := range pairs {
-				out.entry(idAt(key[1:]), c.bounded(out, fields))
+				c.appendEntry(&out, idAt(key[1:]), c.bounded(out, fields))
 			}
 			c.nested(out)
 		}, nil
@@ -104,7 +107,7 @@ func (c *Call) read(from entryID, count int64, each func(id entryID)) (out neste
 			break
 		}
 		id := idAt(key[1:])
-		out.entry(id, fields)
+		c.appendEntry(&out, id, fields)
 		if n++; each != nil {
 			each(id)
 		}

@@ -149,6 +149,7 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	if v.Type == Hash && v.Writes() {
 		c.removeEnded()
 	}
+	c.packs = c.DensePages && (v.Type == List || v.Type == Stream)
 	run(c)
 	c.save()
 	if c.Most > 0 && len(c.List) > c.Most {

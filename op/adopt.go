@@ -53,7 +53,25 @@ func (o Adopt) Check(l Limits) *Error {
 		case r.Version > maxVersion:
 			return Invalid("version", "is %d; the limit is %d", r.Version, uint64(maxVersion))
 		}
+		if err := r.checkFormat(l); err != nil {
+			return err
+		}
 		last = r.Version
+	}
+	return nil
+}
+
+// checkFormat refuses a collection that a node of the cluster may not be able to read.
+func (r *Adopted) checkFormat(l Limits) *Error {
+	if l.has(DensePages) {
+		return nil
+	}
+	t, ok := openTree(Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}, &pages{})
+	switch {
+	case ok && t.Dense():
+		return l.takes(&Spec{Name: "a list or stream of this backup", Since: DensePages})
+	case ok && len(t.Note()) > 0:
+		return l.takes(&Spec{Name: "a hash or set of this backup", Since: LikeRedis})
 	}
 	return nil
 }

@@ -29,7 +29,8 @@ func newOverlay(s State) *overlay {
 func (o *overlay) Lookup(key []byte) (Record, bool) { return o.find(key, o.State.Lookup) }
 func (o *overlay) Peek(key []byte) (Record, bool)   { return o.find(key, o.State.Peek) }
 
-func (o *overlay) LikeRedis() bool { return likeRedis(o.State) }
+func (o *overlay) LikeRedis() bool  { return likeRedis(o.State) }
+func (o *overlay) DensePages() bool { return densePages(o.State) }
 
 func (o *overlay) find(key []byte, below func([]byte) (Record, bool)) (Record, bool) {
 	rec, ok := o.changed[string(key)]

@@ -152,6 +152,12 @@ func likeRedis(v recordReader) bool {
 	return ok && s.LikeRedis()
 }
 
+// densePages returns the setting of this name, see [Records].
+func densePages(v recordReader) bool {
+	s, ok := v.(interface{ DensePages() bool })
+	return ok && s.DensePages()
+}
+
 // GroupSettings are the settings that a group's state machine uses. They change only through its
 // log.
 type GroupSettings struct {
@@ -165,6 +171,8 @@ type GroupSettings struct {
 	Corrected bool
 	// LikeRedis turns on the fixes of the feature level of this name. See docs/decisions/0060-collections.md.
 	LikeRedis bool
+	// DensePages stores lists and streams in less memory. See docs/decisions/0099-pages.md.
+	DensePages bool
 	// Rules need the feature level MemoryRules. Packed does not have them.
 	Rules GroupRules
 }
@@ -179,9 +187,10 @@ const (
 	EvictS3FIFO
 )
 
-// Where [GroupSettings.Packed] has the policy, LikeRedis and Corrected.
+// Where [GroupSettings.Packed] has the policy, DensePages, LikeRedis and Corrected.
 const (
 	evictionShift = 56
+	densePagesBit = 1 << 60
 	likeRedisBit  = 1 << 61
 	correctedBit  = 1 << 62
 )
@@ -196,6 +205,9 @@ func (s GroupSettings) Packed() int64 {
 	if s.LikeRedis {
 		packed |= likeRedisBit
 	}
+	if s.DensePages {
+		packed |= densePagesBit
+	}
 	return packed
 }
 
@@ -209,7 +221,11 @@ func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
 	if like {
 		packed -= likeRedisBit
 	}
-	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like}
+	dense := packed >= densePagesBit
+	if dense {
+		packed -= densePagesBit
+	}
+	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like, DensePages: dense}
 	if policy := packed >> evictionShift; policy > 0 {
 		if policy > int64(rule.NoEviction) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)

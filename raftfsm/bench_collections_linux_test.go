@@ -7,33 +7,29 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
 )
 
 // BenchmarkCollections applies entries of 64 commands on one large collection, as redis-benchmark sends them. In a command, # is a random
-// number below the size of the collection, and $ is a value. Several commands take turns, so that the size stays.
+// number below the size of the collection, @ is that size, and $ is a value. Several commands take turns, so that the size stays.
 func BenchmarkCollections(b *testing.B) {
 	const together = 64
 	for _, bc := range []struct{ name, fill, load string }{
 		{"set", "set key:# $", "set key:# $"},
 		{"hset", "hset element:# $", "hset element:# $"},
 		{"lpush+rpop", "lpush $", "lpush $,rpop"},
+		{"rpush+lpop", "rpush #", "rpush #,lpop"},
 		{"sadd+srem", "sadd element:#", "sadd element:#,srem element:#"},
 		{"zadd", "zadd # element:#", "zadd # element:#"},
 		{"zadd+zpopmin", "zadd # element:#", "zadd # other:#:#,zpopmin"},
 		{"xadd", "xadd * field $", "xadd * field $"},
+		{"xadd+trim", "xadd * a # b #", "xadd maxlen @ * a # b #"},
 	} {
 		for _, size := range []int{1000, 100_000, 1_000_000} {
 			b.Run(fmt.Sprintf("%s/%d", bc.name, size), func(b *testing.B) {
-				f := New(Config{Settings: op.GroupSettings{MaxBytes: 1 << 40, Corrected: true, LikeRedis: true}})
-				ops := make([]op.Write, together)
-				for n := 0; n < size; n += together {
-					for i := range ops {
-						ops[i] = benchCommand(bc.fill, func() int { return n + i })
-					}
-					do(b, f, 1, ops...)
-				}
-				random, load := rand.New(rand.NewPCG(1, 2)), strings.Split(bc.load, ",")
+				f, ops := filledCollection(b, bc.fill, size), make([]op.Write, together)
+				random, load := rand.New(rand.NewPCG(1, 2)), strings.Split(strings.ReplaceAll(bc.load, "@", fmt.Sprint(size)), ",")
 				entries := make([][]byte, 2048)
 				for n := range entries {
 					for i := range ops {
@@ -53,6 +49,52 @@ func BenchmarkCollections(b *testing.B) {
 			})
 		}
 	}
+}
+
+// BenchmarkCollectionReads reads one field, or ten elements from a random place, as a replica does for a pipeline.
+func BenchmarkCollectionReads(b *testing.B) {
+	for _, bc := range []struct{ name, fill, args string }{
+		{"hget", "hset element:# $", "element:%012[1]d"},
+		{"lrange", "rpush element:#", "%d %d"},
+		{"zrange", "zadd # element:#", "%d %d"},
+		{"xrange", "xadd 1-# event element:#", "1-%d 1-%d"},
+	} {
+		for _, size := range []int{1000, 100_000, 1_000_000} {
+			b.Run(fmt.Sprintf("%s/%d", bc.name, size), func(b *testing.B) {
+				f, random := filledCollection(b, bc.fill, size), rand.New(rand.NewPCG(1, 2))
+				reads := make([]op.Elements, 1<<15)
+				for i := range reads {
+					from := random.IntN(size)
+					reads[i] = op.Elements{Key: []byte("large"), Name: []byte(bc.name), Args: bytes.Fields(fmt.Appendf(nil, bc.args, from, from+9))}
+				}
+				b.ReportAllocs()
+				var a collection.Answer
+				n, began := 0, cpuNanos(b)
+				for b.Loop() {
+					o := &reads[n%len(reads)]
+					f.View(o.Key, 1, nil, func(v op.View) {
+						if !o.ReadAnswer(v, &a) || len(a.Value)+len(a.List) == 0 {
+							b.Fatalf("%q: %+v", o.Args, a)
+						}
+					})
+					n++
+				}
+				b.ReportMetric(float64(cpuNanos(b)-began)/float64(n), "cpu-ns/command")
+			})
+		}
+	}
+}
+
+func filledCollection(b *testing.B, fill string, size int) *FSM {
+	f := New(Config{Settings: op.GroupSettings{MaxBytes: 1 << 40, Corrected: true, LikeRedis: true, DensePages: true}})
+	ops := make([]op.Write, 50)
+	for n := 0; n < size; n += len(ops) {
+		for i := range ops {
+			ops[i] = benchCommand(fill, func() int { return n + i })
+		}
+		do(b, f, 1, ops...)
+	}
+	return f
 }
 
 func benchCommand(text string, number func() int) op.Write {

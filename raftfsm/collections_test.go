@@ -56,7 +56,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 				return collection.LastEnd(c.Tree)
 			}
 			before := last()
-			a, changed := verb.Do(&collection.Call{Tree: c.Tree, Key: o.Key, Seed: o.Seed, Now: now}, o.Args)
+			a, changed := verb.Do(&collection.Call{Tree: c.Tree, Key: o.Key, Seed: o.Seed, Now: now, DensePages: f.Settings().DensePages}, o.Args)
 			if changed && (c.deadline == 0 || c.deadline == before) {
 				c.deadline = last()
 			}
@@ -133,6 +133,9 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 					}
 				}
 				step(op.Sweep{Limit: rapid.IntRange(0, 3).Draw(t, "limit")})
+			},
+			"dense pages": func(*rapid.T) {
+				step(op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 1, Corrected: true, DensePages: true}})
 			},
 			"restore": func(t *rapid.T) {
 				digest := f.state.digest()

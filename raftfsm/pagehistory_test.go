@@ -22,6 +22,7 @@ func TestCommandsKeepTheirPagesAndVersions(t *testing.T) {
 	}{
 		"level 37":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true}, 0xa805c2172e9f8b57},
 		"level 41":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true}, 0x54b6a8f5c23d2fdc},
+		"level 43":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true, DensePages: true}, 0x2aeea01edf3b0561},
 		"a full group":  {op.GroupSettings{MaxBytes: 300 << 10, Corrected: true, LikeRedis: true, Eviction: op.EvictS3FIFO}, 0x649433fcd1b888bc},
 		"with eviction": {op.GroupSettings{MaxBytes: 300 << 10, Corrected: true, LikeRedis: true, Eviction: op.Eviction(rule.AllKeysLFU)}, 0x7c642b627c8406c9},
 	} {
@@ -46,20 +47,7 @@ var pageCommands = strings.Split("h hset # $ # $,h hset # $,h hdel # # #,h hincr
 	"x xadd * f $,x xadd * f #,x xadd maxlen 400 * f #", ",")
 
 func drawPageWrites(random *rand.Rand) (ops []op.Write) {
-	draw := func() op.Element {
-		words := bytes.Fields([]byte(pageCommands[random.IntN(len(pageCommands))]))
-		for i, word := range words {
-			switch string(word) {
-			case "#":
-				words[i] = fmt.Append(nil, random.IntN(2000))
-			case "%":
-				words[i] = fmt.Append(nil, random.IntN(50))
-			case "$":
-				words[i] = fmt.Appendf(nil, "%0*d", random.IntN(1<<random.IntN(12)), random.IntN(2000))
-			}
-		}
-		return op.Element{Key: words[0], Name: words[1], Args: words[2:], Seed: random.Uint64()}
-	}
+	draw := func() op.Element { return drawCommand(random, pageCommands) }
 	for range 12 {
 		ops = append(ops, draw())
 	}
@@ -67,4 +55,19 @@ func drawPageWrites(random *rand.Rand) (ops []op.Write) {
 		ops = append(ops, op.Delete{Key: draw().Key})
 	}
 	return append(ops, op.Txn{Then: []op.Op{draw(), draw(), draw()}}, op.Set{Key: fmt.Append(nil, random.IntN(200)), Value: make([]byte, 500)})
+}
+
+func drawCommand(random *rand.Rand, commands []string) op.Element {
+	words := bytes.Fields([]byte(commands[random.IntN(len(commands))]))
+	for i, word := range words {
+		switch string(word) {
+		case "#":
+			words[i] = fmt.Append(nil, random.IntN(2000))
+		case "%":
+			words[i] = fmt.Append(nil, random.IntN(50))
+		case "$":
+			words[i] = fmt.Appendf(nil, "%0*d", random.IntN(1<<random.IntN(12)), random.IntN(2000))
+		}
+	}
+	return op.Element{Key: words[0], Name: words[1], Args: words[2:], Seed: random.Uint64()}
 }

@@ -1,0 +1,83 @@
+package raftfsm
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+func withDensePages(dense bool) op.GroupSettings {
+	return op.GroupSettings{MaxBytes: 1 << 30, Epoch: 1, Corrected: true, LikeRedis: true, DensePages: dense}
+}
+
+// denseCommands are like pageCommands.
+var denseCommands = strings.Split("l rpush % % % % % % % # #,l lpush % % % % % % % $,l lpop,l rpop 3,l lset % $,l linsert after % #,"+
+	"l lrem -2 %,l ltrim 1 -2,l lrange % #,l lpos % rank -2,l lindex #,"+
+	"x xadd * a # b $,x xadd * a #,x xadd * a %,x xadd * % #,x xadd * $ %,x xadd maxlen 300 * a #,x xdel # # # #,"+
+	"x xgroup|create g 0,x xreadgroup g % > 4,x xreadgroup g % 0,x xack g # # # #,x xautoclaim g % 0 # count 3,x xpending g - + %,"+
+	"x xrange # + count %,x xrevrange # - count %,x xread # %,x xinfo|stream,x xinfo|stream full,x stream|pairs", ",")
+
+func TestDensePagesChangeNoAnswer(t *testing.T) {
+	t.Parallel()
+	for _, upgradeAt := range []int64{0, 2000} {
+		plain, dense := New(Config{Settings: withDensePages(false)}), New(Config{Settings: withDensePages(false)})
+		random := rand.New(rand.NewPCG(3, uint64(upgradeAt)))
+		for i := range int64(5000) {
+			now, e := 1+i/4, drawCommand(random, denseCommands)
+			if i == upgradeAt {
+				settings := withDensePages(true)
+				settings.Epoch++
+				do(t, dense, now, op.Configure{Settings: settings})
+			}
+			if i%1500 == 0 {
+				dense = restored(t, persist(t, takeSnapshot(t, dense)))
+			}
+			o, _ := op.OnElements(e.Key, string(e.Name), e.Args, e.Seed)
+			answer := func(f *FSM) []byte {
+				res := do(t, f, now, op.Series{Ops: []op.Op{o}})[0].Results[0]
+				res.Version = 0 // each stored page takes one
+				return res.AppendTo(nil)
+			}
+			if got, want := answer(dense), answer(plain); !bytes.Equal(got, want) {
+				t.Fatalf("command %d, %s %q: %q; want %q", i, e.Name, e.Args, got, want)
+			}
+		}
+		if got, was := dense.state.bytes(), plain.state.bytes(); got >= was {
+			t.Errorf("upgrade at %d: %d bytes; want less than %d", upgradeAt, got, was)
+		}
+	}
+}
+
+func TestDensePagesAddFewBytesToAnElement(t *testing.T) {
+	t.Parallel()
+	const elements = 5000
+	for command, most := range map[string]int64{"rpush $": 15 + 5, "lpush $": 15 + 5, "xadd * event $": 15 + 9, "xadd * first $ second $": 30 + 12} {
+		f := New(Config{Settings: withDensePages(true)})
+		for i := range int64(elements) {
+			words := strings.Fields(strings.ReplaceAll(command, "$", fmt.Sprintf("%015d", i)))
+			do(t, f, 1+i/3, element("k", words[0], words[1:]...))
+		}
+		if got := f.state.bytes() / elements; got > most {
+			t.Errorf("%s: %d bytes each; want at most %d", command, got, most)
+		}
+	}
+}
+
+func TestARestoreNeedsTheLevelOfItsCollections(t *testing.T) {
+	t.Parallel()
+	for name, since := range map[string]uint64{"zadd": op.Corrections, "hset": op.LikeRedis, "rpush": op.DensePages} {
+		f, key := New(Config{Settings: withDensePages(true)}), []byte("k")
+		do(t, f, 1, element("k", name, "1", "a"))
+		rec, _ := f.state.Peek(key)
+		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
+		for level := uint64(op.Corrections); level <= op.DensePages; level++ {
+			if err := op.Check(refill, op.Limits{Features: level}); (err == nil) != (level >= since) {
+				t.Errorf("%s at level %d: %v; want it accepted from level %d on", name, level, err, since)
+			}
+		}
+	}
+}
