@@ -1,5 +1,7 @@
 package lru
 
+import "slices"
+
 // fataler is what an audit needs of testing.T and of rapid.T.
 type fataler interface {
 	Helper()
@@ -97,7 +99,7 @@ func auditTable(t fataler, c *Cache) []uint32 {
 
 func auditMemory(t fataler, c *Cache) {
 	t.Helper()
-	in, single, held := inUse(c.cells.singles), int64(0), int64(len(c.cells.pool.spare)*cellChunk+len(c.cells.pool.part))
+	in, single, held := inUse(c.cells.singles), int64(0), int64(len(c.cells.pool.spare)*cellChunk+len(slices.Concat(c.cells.pool.parts...)))
 	for i := range c.cells.singles.length {
 		single += int64(len(*c.cells.single.at(i)))
 	}

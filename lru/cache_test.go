@@ -328,3 +328,19 @@ func TestSizesAreThoseOfTheFootprint(t *testing.T) {
 		}
 	}
 }
+
+func TestItemsThatWanderThroughEmptyClassesAllocateNothing(t *testing.T) {
+	a := newCells()
+	wander := func() {
+		for size := 100; size < 900; size += 20 {
+			first, second := a.classOf(size), a.classOf(size+100)
+			a.take(size, nil)
+			a.take(size+100, nil)
+			a.give(first, 0)
+			a.give(second, 0)
+		}
+	}
+	if n := testing.AllocsPerRun(3, wander); n > 0 {
+		t.Errorf("%v allocations; want none", n)
+	}
+}

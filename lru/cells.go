@@ -20,6 +20,7 @@ const (
 	cellChunk   = piece
 	cellPart    = cellChunk / 32 // the first that a class gets; doubled some times it is a chunk
 	spareChunks = 4
+	spareParts  = 4
 )
 
 // Lasting is the length in bytes over which a value is never written over: it lies in an
@@ -168,7 +169,7 @@ func (c *class) fitFirst(need int) {
 	if len(c.chunks) > 0 {
 		first = c.chunks[0]
 	}
-	if need <= len(first) && need > len(first)/4 {
+	if need <= len(first) && (need > len(first)/4 || need > 0 && len(first) == cellPart) {
 		return
 	}
 	clear(c.chunks)
@@ -185,12 +186,12 @@ func (c *class) fitFirst(need int) {
 // held returns the bytes of all chunks and single cells.
 func (a *cells) held() int64 { return a.pool.held + a.alone }
 
-// pool is chunks and parts of them. It keeps a few whole ones that no class needs, and the
-// last part: a key that is set and deleted in turn, as a lock is, allocates nothing.
+// pool is chunks and parts of them. It keeps a few of each that no class needs. So a key that is set and deleted in turn, as a lock is,
+// allocates nothing. Nor do the pages at the ends of a list, which wander through empty classes.
 type pool struct {
 	held  int64 // bytes of all chunks
 	spare [][]byte
-	part  []byte // shorter than a chunk; nil: none
+	parts [][]byte // shorter than a chunk, the oldest first
 }
 
 // take returns a chunk for need bytes, of a part or two, four, eight … parts.
@@ -199,10 +200,11 @@ func (p *pool) take(need int) []byte {
 	for length < need {
 		length *= 2
 	}
-	if length == len(p.part) {
-		part := p.part
-		p.part = nil
-		return part
+	for i, part := range slices.Backward(p.parts) {
+		if len(part) == length {
+			p.parts = slices.Delete(p.parts, i, i+1)
+			return part
+		}
 	}
 	if last := len(p.spare) - 1; last >= 0 && length == cellChunk {
 		chunk := p.spare[last]
@@ -219,7 +221,11 @@ func (p *pool) give(chunk []byte) {
 		return
 	}
 	if len(chunk) < cellChunk {
-		chunk, p.part = p.part, chunk
+		if p.parts = append(p.parts, chunk); len(p.parts) <= spareParts {
+			return
+		}
+		chunk = p.parts[0]
+		p.parts = slices.Delete(p.parts, 0, 1)
 	}
 	p.held -= int64(len(chunk))
 }
