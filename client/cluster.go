@@ -159,6 +159,10 @@ func (c *Client) BeginRestore(ctx context.Context) (id uint64, err error) {
 //
 // For the command line: see "ringraft snapshot restore".
 func (c *Client) Refill(ctx context.Context, o op.Refill) error {
+	// Nodes of release 1.0.0 would store collections that they cannot read.
+	if err := o.Check(op.Limits{Features: c.caller.Map().FeatureLevel}); err != nil {
+		return err
+	}
 	res, err := c.do(ctx, o, Local)
 	if err == nil && res.Unmet {
 		err = op.Invalid("restore", "was aborted because it stalled, or a later one started")
