@@ -45,7 +45,7 @@ type Call struct {
 	Uncorrected bool
 	// LikeRedis turns on the fixes of feature level 41. New hashes and sets then have a format that older replicas cannot read.
 	LikeRedis bool
-	// DensePages lets a write give a list or stream the format of feature level 43, which it then keeps.
+	// DensePages lets a write give a list, stream or hash the format of feature level 43, which it then keeps. Writes also store fewer pages.
 	DensePages bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool

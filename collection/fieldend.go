@@ -32,7 +32,13 @@ func (c *Call) ending() int {
 	return c.endings
 }
 
+// flagLasting sets the flag of the tree if no field has a deadline. That saves later commands the way to the first leaf.
+func (c *Call) flagLasting() { c.SetFlag(c.ending() == 0) }
+
 func endingIn(t *tree.Tree) int {
+	if t.Flag() { // see flagLasting
+		return 0
+	}
 	if first := t.First(); len(first) == 0 || first[0] > 'd' {
 		return 0 // the deadlines come first
 	}
@@ -128,6 +134,7 @@ func (c *Call) setEnd(field []byte, deadline int64) {
 		c.remove(c.endKey(field))
 	}
 	if deadline != 0 {
+		c.SetFlag(false)
 		c.put(endingKey(deadline, field), nil)
 		c.put(c.endKey(field), binary.BigEndian.AppendUint64(nil, uint64(deadline)))
 	}

@@ -35,7 +35,7 @@ func TestFieldsEndAsInTheModel(t *testing.T) {
 			if !verb.Writes() { // what a read does to the tree does not stay
 				at = tree.Open(hash.AppendTo(nil), maps.Clone(pages))
 			}
-			a, _ := verb.Do(&Call{Tree: at, Now: now, Seed: uint64(now)}, encoded)
+			a, _ := verb.Do(&Call{Tree: at, Now: now, Seed: uint64(now), DensePages: now%2 == 0}, encoded)
 			if a.Err != nil {
 				t.Fatalf("%s %q: %v", name, args, a.Err)
 			}

@@ -75,14 +75,18 @@ func parsePop(left bool) parser {
 				from = 0
 			}
 			c.Answer = Answer{Shape: Popped, Found: c.Len() > 0, List: c.roomFor(max(count, 1))}
-			for element := range c.Values(from, from+count, !left) {
-				c.add(element)
-			}
+			c.addValues(from, from+count, !left)
 			c.cut(from, from+count)
 			if len(args) == 0 {
 				c.single()
 			}
 		}, err
+	}
+}
+
+func (c *Call) addValues(from, to int, backward bool) {
+	for element := range c.Values(from, to, backward) {
+		c.add(element)
 	}
 }
 
@@ -130,9 +134,7 @@ func parseListRange(args [][]byte) (do, error) {
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
 		c.values(Values, c.roomFor(to-from))
-		for element := range c.Values(from, to, false) {
-			c.add(element)
-		}
+		c.addValues(from, to, false)
 	}, err
 }
 

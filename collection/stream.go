@@ -50,8 +50,8 @@ func (c *Call) about() (a about) {
 }
 
 func (c *Call) setAbout(a about) {
-	v := a.deleted.appendTo(a.last.appendTo(make([]byte, 0, aboutSize)))
-	c.put([]byte("a"), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(a.added)), a.made))
+	v := a.deleted.appendTo(a.last.appendTo(c.Scratch(aboutSize)))
+	c.put(append(c.Scratch(1), 'a'), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(a.added)), a.made))
 }
 
 // nextMade returns the number of a new group or consumer.

@@ -146,12 +146,18 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	if err != nil {
 		return Answer{Err: err}, false
 	}
+	if c.DensePages && v.Type != Text {
+		c.SkipUnchanged()
+	}
 	if v.Type == Hash && v.Writes() {
 		c.removeEnded()
 	}
 	c.packs = c.DensePages && (v.Type == List || v.Type == Stream)
 	run(c)
 	c.save()
+	if c.DensePages && c.changed && v.Type == Hash {
+		c.flagLasting()
+	}
 	if c.Most > 0 && len(c.List) > c.Most {
 		return Answer{Err: ErrLongAnswer}, false
 	}

@@ -68,10 +68,10 @@ func (r *Adopted) checkFormat(l Limits) *Error {
 	}
 	t, ok := openTree(Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}, &pages{})
 	switch {
-	case ok && t.Dense():
-		return l.takes(&Spec{Name: "a list or stream of this backup", Since: DensePages})
+	case ok && (t.Dense() || t.Flag()):
+		return l.takes(&Spec{Name: "a collection of this backup", Since: DensePages})
 	case ok && len(t.Note()) > 0:
-		return l.takes(&Spec{Name: "a hash or set of this backup", Since: LikeRedis})
+		return l.takes(&Spec{Name: "a collection of this backup", Since: LikeRedis})
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ func withDensePages(dense bool) op.GroupSettings {
 // denseCommands are like pageCommands.
 var denseCommands = strings.Split("l rpush % % % % % % % # #,l lpush % % % % % % % $,l lpop,l rpop 3,l lset % $,l linsert after % #,"+
 	"l lrem -2 %,l ltrim 1 -2,l lrange % #,l lpos % rank -2,l lindex #,"+
+	"h hset % $ % $,h hdel %,h hpexpire % fields 1 %,h hpersist fields 1 %,h hget %,h hlen,z zadd # %,z zrange 0 -1,"+
 	"x xadd * a # b $,x xadd * a #,x xadd * a %,x xadd * % #,x xadd * $ %,x xadd maxlen 300 * a #,x xdel # # # #,"+
 	"x xgroup|create g 0,x xreadgroup g % > 4,x xreadgroup g % 0,x xack g # # # #,x xautoclaim g % 0 # count 3,x xpending g - + %,"+
 	"x xrange # + count %,x xrevrange # - count %,x xread # %,x xinfo|stream,x xinfo|stream full,x stream|pairs", ",")
@@ -69,7 +70,7 @@ func TestDensePagesAddFewBytesToAnElement(t *testing.T) {
 
 func TestARestoreNeedsTheLevelOfItsCollections(t *testing.T) {
 	t.Parallel()
-	for name, since := range map[string]uint64{"zadd": op.Corrections, "hset": op.LikeRedis, "rpush": op.DensePages} {
+	for name, since := range map[string]uint64{"zadd": op.Corrections, "sadd": op.LikeRedis, "hset": op.DensePages, "rpush": op.DensePages} {
 		f, key := New(Config{Settings: withDensePages(true)}), []byte("k")
 		do(t, f, 1, element("k", name, "1", "a"))
 		rec, _ := f.state.Peek(key)

@@ -9,6 +9,7 @@ type head struct {
 	levels int    // of inner pages
 	next   uint64 // the last number that a page got; they are never used again
 	count  int    // of pairs
+	flag   bool
 	note   []byte
 }
 
@@ -16,6 +17,7 @@ type head struct {
 const (
 	hasNote = 0x80
 	isDense = 0x40
+	hasFlag = 0x20
 )
 
 // MakeDense lets the tree pack its leaves as they get new pairs. That pays if neighbouring keys are alike. The tree stays dense.
@@ -23,6 +25,12 @@ func (t *Tree) MakeDense() { t.dense = true }
 
 // Dense reports whether MakeDense was ever called.
 func (t *Tree) Dense() bool { return t.dense }
+
+// Flag returns what SetFlag has stored.
+func (t *Tree) Flag() bool { return t.flag }
+
+// SetFlag stores a bit beside the root page. The tree does not look at it.
+func (t *Tree) SetFlag(flag bool) { t.flag = flag }
 
 // Note returns what SetNote has stored. Do not change it.
 func (t *Tree) Note() []byte { return t.note }
@@ -50,11 +58,13 @@ func Open(encoded []byte, pages Pages) *Tree {
 func (t *Tree) Reopen(encoded []byte, pages Pages) {
 	t.scratch.reset()
 	t.head, t.root, t.pages, t.uncounted, t.parts = head{size: pageSize}, nil, pages, false, [2]page{}
+	t.frugal = false
 	if len(encoded) < 2 {
 		return
 	}
 	noted := encoded[0]&hasNote != 0
-	t.size, t.dense, t.levels = min(encoded[0]&^(hasNote|isDense), 20), encoded[0]&isDense != 0, int(encoded[1])
+	t.size, t.dense, t.levels = min(encoded[0]&^(hasNote|isDense|hasFlag), 20), encoded[0]&isDense != 0, int(encoded[1])
+	t.flag = encoded[0]&hasFlag != 0
 	next, n := binary.Uvarint(encoded[2:])
 	encoded = encoded[2+max(n, 0):]
 	_, n = binary.Uvarint(encoded)
@@ -73,6 +83,9 @@ func (t *Tree) AppendTo(b []byte) []byte {
 	start := len(b)
 	b = binary.AppendUvarint(append(b, t.size, byte(t.levels)), t.next)
 	b = binary.AppendUvarint(b, uint64(t.Len()))
+	if t.flag {
+		b[start] |= hasFlag
+	}
 	if t.dense {
 		b[start] |= isDense
 	}

@@ -19,6 +19,7 @@ type Tree struct {
 	root  page
 	pages Pages
 
+	frugal    bool // see SkipUnchanged
 	uncounted bool // count is unknown: most reads do not need it
 
 	scratch scratch
@@ -32,6 +33,9 @@ func (t *Tree) Len() int {
 	}
 	return t.count
 }
+
+// SkipUnchanged lets the tree store only the leaf when a value is replaced, until [Tree.Reopen]. Otherwise it also stores the pages above.
+func (t *Tree) SkipUnchanged() { t.frugal = true }
 
 // First returns the least key, nil if there are no pairs.
 func (t *Tree) First() []byte {
@@ -145,7 +149,12 @@ func (t *Tree) setLeaf(path []step, leaf page, changed, grown int) {
 func (t *Tree) setLeaves(path []step, parts []page, grown int) {
 	t.count = t.Len() + grown
 	for level := 1; level <= len(path); level++ {
-		parts = t.setBelow(&path[len(path)-level], level, parts, grown)
+		at := &path[len(path)-level]
+		if t.frugal && grown == 0 && len(parts) == 1 && !t.shrunk(at, parts[0]) {
+			t.pages.SetPage(numberIn(at.page.read(at.from).value), parts[0])
+			return
+		}
+		parts = t.setBelow(at, level, parts, grown)
 	}
 	for len(parts) > 1 { // a new root above them
 		t.root = nil
@@ -201,11 +210,14 @@ func (t *Tree) setBelow(at *step, level int, parts []page, grown int) []page {
 		t.pages.RemovePage(c.number)
 	}
 	p := t.scratch.replace(at.page, c.from, c.to, by)
-	if len(parts) == 1 && len(parts[0]) < min(at.below, t.bound()/4) {
+	if len(parts) == 1 && t.shrunk(at, parts[0]) {
 		p = t.join(p, level, c.from)
 	}
 	return p.split(t.parts[:0], t.bound(), c.from, leastChildren)
 }
+
+// shrunk reports whether the new page below a step has become so small that it should join a neighbour.
+func (t *Tree) shrunk(at *step, p page) bool { return len(p) < min(at.below, t.bound()/4) }
 
 // join puts the page of which p tells at from, which has become small, and a neighbour into one page if they fit.
 func (t *Tree) join(p page, level, from int) page {
@@ -224,13 +236,14 @@ func (t *Tree) join(p page, level, from int) page {
 		c := readChild(second.read(0))
 		second = t.scratch.replace(second, c.from, c.to, appendChild(nil, right.key, c.number, c.count))
 	}
-	if len(first)+len(second) > t.bound()/4*3 {
+	apart := len(first) + len(second)
+	if apart > t.bound()/4*3 {
 		return p
 	}
 	first, second = t.scratch.unpack(first), t.scratch.unpack(second)
 	joined := t.scratch.replace(first, len(first), len(first), second)
 	if t.dense && level == 1 {
-		if joined = t.scratch.pack(joined); len(joined) > t.leafBound() { // their keys have too little in common
+		if joined = t.scratch.pack(joined); len(joined) > apart+t.bound()/16 { // a removal has asked for no room
 			return p
 		}
 	}

@@ -72,8 +72,9 @@ func TestTreeIsASortedMap(t *testing.T) {
 					delete(want, k)
 				}
 			},
-			"make dense": func(*rapid.T) { tree.MakeDense() },
-			"reopen":     func(t *rapid.T) { tree.Reopen(tree.AppendTo(nil), m) },
+			"make dense":     func(*rapid.T) { tree.MakeDense() },
+			"skip unchanged": func(*rapid.T) { tree.SkipUnchanged() },
+			"reopen":         func(t *rapid.T) { tree.Reopen(tree.AppendTo(nil), m) },
 			"": func(t *rapid.T) {
 				keys := slices.Sorted(maps.Keys(want))
 				if tree.Len() != len(want) {
