@@ -23,12 +23,12 @@ func (o Element) CheckOnPages(l Limits) *Error {
 }
 
 // OnPages runs a command that reads or writes on the collection with the root rec, and with its other pages in p. If found is false, the
-// collection is empty. r gives the time and the settings.
+// collection is empty. r gives the time and the settings. w is overwritten.
 //
 // If the command has changed something, it has also changed p, and next is the new root. Its Value is nil if no element is left.
-func (o Element) OnPages(r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
+func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
 	verb := collection.Find(o.Name)
-	w := new(Workspace) // p keeps its pages
+	*w = Workspace{} // its buffers are not reused: p keeps the pages, and the caller the answer
 	w.pages.outside = p
 	t, wrong := w.openRoot(&rec, found, verb.Type)
 	if wrong != nil {

@@ -49,7 +49,7 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 	defer recoverStopped()
 	root := e.Record
 	root.Deadline = shifted(root.Deadline, e.shift)
-	res, next, changed := o.OnPages((*records)(t), root, e.present, e)
+	res, next, changed := o.OnPages(&t.workspace, (*records)(t), root, e.present, e)
 	switch {
 	case !changed:
 	case next.Value == nil:

@@ -45,7 +45,8 @@ type Tx struct {
 	reads, writes int
 	copied        bool // see CopyCollection
 	usage
-	memory budget.Part // counts held
+	memory    budget.Part // counts held
+	workspace op.Workspace
 
 	// Of the running unit.
 	ctx     context.Context
