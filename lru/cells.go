@@ -32,12 +32,12 @@ const Lasting = coarseMax
 // number in there; the classes are those of sizes, and behind them the one of cells that
 // are allocations of their own.
 type cells struct {
-	classes     []class
-	fineClasses int // of small cells, which come first
-	pool        *pool
-	singles     dense
-	single      vector[[]byte]
-	alone       int64 // bytes of single cells
+	classes []class
+	coarse  [cellChunk / fineMax]uint8 // the class of a size over fineMax, by how often it fits into a chunk
+	pool    *pool
+	singles dense
+	single  vector[[]byte]
+	alone   int64 // bytes of single cells
 }
 
 // class is the cells of one size.
@@ -57,11 +57,14 @@ func newCells() cells {
 			step *= 2
 		}
 	}
-	a.fineClasses = len(a.classes)
 	for n := cellChunk / fineMax; n >= cellChunk/coarseMax; n -= max(1, n/coarseStep) {
 		if size := cellChunk / n; size > fineMax {
 			a.classes = append(a.classes, newClass(size, a.pool))
 		}
+	}
+	for n := range a.coarse {
+		i, _ := slices.BinarySearchFunc(a.classes, cellChunk/max(n, 1), func(c class, size int) int { return int(c.size) - size })
+		a.coarse[n] = uint8(i)
 	}
 	return a
 }
@@ -77,8 +80,7 @@ func (a *cells) classOf(bytes int) int {
 		doublings := max(0, bits.Len(uint(size-1))-8) // of 256, up to which there are 64 classes; 32 for each
 		return (size-1)>>(2+doublings) + 32*doublings
 	}
-	i, _ := slices.BinarySearchFunc(a.classes[a.fineClasses:], size, func(c class, size int) int { return int(c.size) - size })
-	return a.fineClasses + i
+	return int(a.coarse[cellChunk/uint32(size)])
 }
 
 // isSingle reports whether cells of the class are allocations of their own.

@@ -1,6 +1,9 @@
 package lru
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 const (
 	leafLen  = 48              // fills 256 bytes
@@ -137,8 +140,12 @@ func (c *Cache) split(d *directory, h uint64) {
 		d.fully += 2
 	}
 	c.moved += uint64(len(nodes))
-	for _, n := range nodes {
-		c.add(d, c.hash(c.key(n)), n)
+	for part := range slices.Chunk(nodes, warmTogether) {
+		var keys [warmTogether][]byte
+		c.fetchKeys(part, &keys)
+		for i, n := range part {
+			c.add(d, c.hash(keys[i]), n)
+		}
 	}
 }
 

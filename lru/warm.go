@@ -67,3 +67,17 @@ func (c *Cache) recall(slot uint16, key []byte) uint32 {
 	}
 	return 0
 }
+
+// fetchKeys gets the keys of nodes. Each step is a short loop over all of them, so that their cache misses overlap.
+func (c *Cache) fetchKeys(nodes []uint32, keys *[warmTogether][]byte) {
+	var copies [warmTogether]node
+	for i, n := range nodes {
+		copies[i] = *c.nodes.at(n)
+	}
+	for i := range nodes {
+		keys[i] = c.cell(&copies[i])
+	}
+	for i := range nodes {
+		keys[i] = keyIn(keys[i])
+	}
+}
