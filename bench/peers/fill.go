@@ -30,7 +30,7 @@ func numbered(prefix string, n int) string { return fmt.Sprintf("%s:%012d", pref
 
 func stringKeys() filling {
 	value := strings.Repeat("v", valueSize)
-	return filling{[]string{"MSET"}, 500, func(n int) []string { return []string{numbered("key", n), value} }}
+	return filling{[]string{"SET"}, 1, func(n int) []string { return []string{numbered("key", n), value} }}
 }
 
 func hashFields(key string) filling {
@@ -54,7 +54,7 @@ func (f filling) encode(first, end int) (b []byte, commands int) {
 		for n := first; n < min(first+f.each, end); n++ {
 			words = append(words, f.element(n)...)
 		}
-		b = append(b, encode(words...)...)
+		b = appendCommand(b, words)
 		commands++
 	}
 	return b, commands
@@ -69,6 +69,9 @@ func (c *cluster) fill(ctx context.Context, first, end int, f filling) error {
 	for i := range fillConnections {
 		all.Go(func() {
 			conn, err := c.dial(ctx, c.primary())
+			if err == nil && (c.lab.system == ringraft || c.lab.system == standalone) {
+				_, err = conn.exchange(encode("WRITEORDER", "key"), 1) // saves two-phase commits
+			}
 			for n := first + i*fillAtOnce; n < end && err == nil; n += fillConnections * fillAtOnce {
 				_, err = conn.exchange(f.encode(n, min(n+fillAtOnce, end)))
 			}

@@ -72,10 +72,13 @@ func (c *respConn) answer() (string, error) {
 }
 
 // encode returns a command as clients of Redis send it.
-func encode(words ...string) []byte {
-	b := fmt.Appendf(nil, "*%d\r\n", len(words))
+func encode(words ...string) []byte { return appendCommand(nil, words) }
+
+func appendCommand(b []byte, words []string) []byte {
+	b = append(strconv.AppendInt(append(b, '*'), int64(len(words)), 10), "\r\n"...)
 	for _, word := range words {
-		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(word), word)
+		b = append(strconv.AppendInt(append(b, '$'), int64(len(word)), 10), "\r\n"...)
+		b = append(append(b, word...), "\r\n"...)
 	}
 	return b
 }
