@@ -15,6 +15,8 @@ const (
 	// maxWrites is how many writes of a client to one group are in progress. The rest of the session's numbers allow for answers
 	// that come out of order.
 	maxWrites = op.MaxUnacknowledged / 2
+	// clientSessions lets writes go on in a further session while one late answer holds up the numbers of the first.
+	clientSessions = 3
 	// rateWindow is how many admissions one measurement of their rate covers. Fewer could all follow one entry.
 	rateWindow = maxWrites
 )

@@ -239,7 +239,7 @@ func (c *Caller) install(m placement.Map) {
 func (c *Caller) sessionsLocked(group uint64) *sessions {
 	s := c.sessions[group]
 	if s == nil {
-		s = &sessions{group: group, most: 1}
+		s = &sessions{group: group, most: clientSessions}
 		if c.inside != nil {
 			s.most = mostSessions
 		} else {
