@@ -101,6 +101,32 @@ func TestScriptsThatArriveTogetherShareATransaction(t *testing.T) {
 	}
 }
 
+// TestSharedCommitsStaySmall: a long commit would look stalled to the clients behind it.
+func TestSharedCommitsStaySmall(t *testing.T) {
+	node := newTestNode(t)
+	here, elsewhere := keysApart(node)
+	c := connectWithSessions(t, node, here, elsewhere)
+	const calls, keys = 4, 600
+	node.setHold(func(req op.Request) bool {
+		if txn, ok := req.Op.(op.Txn); ok && len(txn.Then) > 2*keys {
+			t.Errorf("a commit of %d keys, want those of two scripts at most", len(txn.Then))
+		}
+		return false
+	})
+	text := fmt.Sprintf("for i = 1, %d do redis.call('set', KEYS[1] .. i, 1) end return 1", keys)
+	c.eval("SCRIPT", "LOAD", text)
+	var pipeline []string
+	for i := range calls {
+		pipeline = append(pipeline, fmt.Sprintf("EVALSHA %s 1 k%d:", script.SHA(text), i))
+	}
+	c.send(pipeline...)
+	for range calls {
+		if got := c.read(); got != ":1" {
+			t.Errorf("answer %q, want :1", got)
+		}
+	}
+}
+
 // TestARefusedScriptHarmsNoOtherInItsBatch: it writes a value that is too long, so the group refuses the transaction of all.
 func TestARefusedScriptHarmsNoOtherInItsBatch(t *testing.T) {
 	t.Parallel()

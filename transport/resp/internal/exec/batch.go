@@ -16,6 +16,9 @@ const (
 	// A shared run starts no further unit after runTime. A unit that is not done after shortTime runs alone.
 	runTime   = 50 * time.Millisecond
 	shortTime = 75 * time.Millisecond
+	// sharedKeys ends a run, too. Its commit must take much less than stallTime: otherwise the jobs behind it would all run by
+	// themselves, and conflict, just when the node is overloaded.
+	sharedKeys = 1024
 	// reserveTime is how long the batch of a group waits for its keys.
 	reserveTime = 100 * time.Millisecond
 	// firstLease is how long keys are reserved for a short run. It doubles with each further one.
@@ -176,7 +179,9 @@ func (b *batch) run(t *Tx) (n int) {
 	begun := time.Now()
 	short, cancel := context.WithTimeout(b.ctx, shortTime)
 	defer cancel()
-	full := func() bool { return t.unit > 0 && (t.held > sharedBytes || time.Since(begun) > runTime) }
+	full := func() bool {
+		return t.unit > 0 && (t.held > sharedBytes || len(t.entries) > sharedKeys || time.Since(begun) > runTime)
+	}
 	for n < len(b.jobs) && !full() {
 		j := b.jobs[n]
 		err := b.runJob(short, t, j, full)
