@@ -322,7 +322,7 @@ func describe(o op.Op, res op.Result) string {
 		say(true, "%s", op.Outcome(res.Number))
 		say(res.Found, "by another attempt")
 	case op.Get:
-		say(res.Found, "%s", short(res.Value))
+		say(res.Found, "%s", abbreviate(res.Value))
 		say(!res.Found, "absent")
 		say(res.Number == op.InspectedProtected, "protected")
 		say(res.Number == op.InspectedSticky, "sticky")
@@ -356,8 +356,8 @@ func describe(o op.Op, res op.Result) string {
 	return cmp.Or(strings.Join(said, separator), "done")
 }
 
-// short returns a value, or how long it is.
-func short(value []byte) string {
+// abbreviate returns a value, or how long it is.
+func abbreviate(value []byte) string {
 	if len(value) > 20 {
 		return fmt.Sprintf("%d bytes", len(value))
 	}
