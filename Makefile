@@ -133,7 +133,7 @@ demo-jobs:
 # bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/benchmarks.md explains the rows and options.
 ROWS ?= commands,mixed,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
-TIME ?= 1500ms
+TIME ?= 1s
 ENTRIES ?= 1000000
 RESTARTS ?= 3
 MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"

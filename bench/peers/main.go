@@ -65,7 +65,7 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.kills, "kills", 3, "`NUMBER` of nodes that are killed or stopped in each run, 1 to 100")
 	f.IntVar(&o.restarts, "restarts", 3, "`NUMBER` of restarts under load in each run, 1 to 500")
 	f.IntVar(&o.entries, "entries", 1_000_000, "`NUMBER` of records, 1,000 to 100 million, that scales the rows memory, growth, restart and elastic")
-	f.DurationVar(&o.duration, "time", 1500*time.Millisecond, "`TIME` of one load, 300ms to 1h")
+	f.DurationVar(&o.duration, "time", time.Second, "`TIME` of one load, 300ms to 1h")
 	f.StringVar(&o.ringraft, "ringraft", "bin/ringraft", "`PATH` of the program")
 	f.StringVar(&o.old, "old", "", "`DIR` with a checkout of another commit, whose nodes are measured in turn with these")
 	f.StringVar(&o.module, "module", "bench/peers", "`DIR` of this program's source, which the peers are built by")
