@@ -44,7 +44,7 @@ func (h Health) String() string { return h.internal().String() }
 // Now returns the sentence of a problem, with what happens next and when. Unlike [Problem.String], it changes while the problem lasts.
 func (h Health) Now(p Problem) string { return h.rest.Now(p.internal()) }
 
-// Problem is a state that needs a person.
+// Problem is a state that needs attention.
 type Problem struct {
 	Cause  Cause
 	Groups []uint64 // the groups concerned; 0 is the meta group
@@ -66,8 +66,8 @@ func (c Cause) Name() string { return health.Cause(c).Name() }
 
 // The states of a cluster.
 const (
-	Healthy     = health.Healthy     // nothing needs a person, and any one node may stop
-	Degraded    = health.Degraded    // all requests are served, but something needs a person
+	Healthy     = health.Healthy     // nothing needs attention, and any one node may stop
+	Degraded    = health.Degraded    // all requests are served, but something needs attention
 	Unavailable = health.Unavailable // a group takes no writes
 )
 

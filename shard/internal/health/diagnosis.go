@@ -13,8 +13,8 @@ import (
 
 // The states of a cluster.
 const (
-	Healthy     = "healthy"     // nothing needs a person, and any one node may stop
-	Degraded    = "degraded"    // all requests are served, but something needs a person
+	Healthy     = "healthy"     // nothing needs attention, and any one node may stop
+	Degraded    = "degraded"    // all requests are served, but something needs attention
 	Unavailable = "unavailable" // a group takes no writes
 )
 

@@ -91,7 +91,7 @@ func (c Cause) patience() time.Duration {
 // noGroup is the group of a problem that concerns a whole node.
 const noGroup = math.MaxUint64
 
-// Problem is a state that needs a person.
+// Problem is a state that needs attention.
 type Problem struct {
 	Cause  Cause
 	Groups []uint64 // the groups concerned; 0 is the meta group
