@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
@@ -33,6 +34,7 @@ func loseEvery(n int64) func(string, op.Request) *proxy.Fault {
 // TestEveryCallCountsOnce while answers are lost and leaders move: each call gets the
 // true answer, so the sums are those of a counter that nobody else touches.
 func TestEveryCallCountsOnce(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	nodes, c := startLocal(t, server.LocalConfig{Nodes: 3, Groups: 2})
 	nodes.Intercept(loseEvery(5))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -169,6 +170,7 @@ func startFronts(t *testing.T) (c *liveCluster, web []string) {
 // another node sees no error, no sum twice, and what was not acknowledged are the
 // additions that were under way at the dead node.
 func TestWritesThroughFrontsOutliveTheirLeader(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c, web := startFronts(t)
 	a := newAdditions(t, c.clusterMap())
@@ -191,6 +193,7 @@ func TestWritesThroughFrontsOutliveTheirLeader(t *testing.T) {
 // TestWritesThroughFrontsOutliveASilentLeader, which takes them and says nothing, until it
 // goes on as if nothing had been.
 func TestWritesThroughFrontsOutliveASilentLeader(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c, web := startFronts(t)
 	a := newAdditions(t, c.clusterMap())

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -20,6 +21,7 @@ import (
 // takes them, goes on, and brings it back. What was acknowledged is there in the end,
 // for the cluster as a whole and on each replica by itself.
 func TestRealDataSurvivesTheDeathOfABusyLeader(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	records := realRecords(t)
 	c := startCluster(t, 3)

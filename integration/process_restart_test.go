@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -18,6 +19,7 @@ var rounds = flag.Int("rounds", 1, "how many times a rolling restart goes round"
 // TestRollingRestartShowsClientsNoErrors stops each node in turn with SIGTERM and
 // starts it again, while callers write and read through a client as it comes.
 func TestRollingRestartShowsClientsNoErrors(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.waitCaughtUp()

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/testkit/issuer"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // startSecuredCluster is startCluster with certificates. issue makes another one for a node, in a new directory.
@@ -35,6 +36,7 @@ func startSecuredCluster(t *testing.T, n int) (c *liveCluster, issue func(*liveN
 // TestSecuredClusterGoesOnWhenNodesAreKilled: one after the other, each of them the leader of a group. Each comes back
 // with another certificate.
 func TestSecuredClusterGoesOnWhenNodesAreKilled(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c, issue := startSecuredCluster(t, 3)
 	for round := range 3 {

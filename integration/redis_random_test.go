@@ -20,6 +20,7 @@ const redisNodes = 3
 
 // TestRedisRandomReplies compares every reply, and the data in the end.
 func TestRedisRandomReplies(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	besideRedis(t, 1, false)
 }

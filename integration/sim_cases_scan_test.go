@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -36,6 +37,7 @@ func (c *simCluster) scanAll(prefix string, limit int, level op.Level, between f
 // TestSimScanOverAFailoverFindsEveryKeyThatStays, once each, while others come and go,
 // with cursors that one leader gave and the next one takes.
 func TestSimScanOverAFailoverFindsEveryKeyThatStays(t *testing.T) {
+	short.Skip(t)
 	for _, level := range []op.Level{op.Local, op.Linearizable} {
 		t.Run(level.String(), func(t *testing.T) {
 			simulate(t, 2, func(t *testing.T, c *simCluster) {

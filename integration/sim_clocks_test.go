@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -17,6 +18,7 @@ import (
 // others' is right, and the leadership goes round. Group time never goes back. While it is
 // ahead of the leader's clock, it goes on half as fast.
 func TestSimWrongClocksShortenOrStretchLivesAndNothingElse(t *testing.T) {
+	short.Skip(t)
 	for way, skew := range map[string]time.Duration{"ahead": 3 * time.Minute, "behind": -3 * time.Minute} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()

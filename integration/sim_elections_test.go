@@ -156,6 +156,7 @@ func (c *simCluster) linksOfALeader(fault string, links int) func(random *rand.R
 // TestSimFlappingLinksElectNobody: connections break and come back, one way and both
 // ways, and dials are refused, but each process lives and most see it.
 func TestSimFlappingLinksElectNobody(t *testing.T) {
+	short.Skip(t)
 	for _, of := range []struct{ nodes, replicas int }{{2, 1}, {3, 3}, {4, 3}, {5, 5}, {7, 7}} {
 		t.Run(fmt.Sprintf("among %d with %d replicas", of.nodes, of.replicas), func(t *testing.T) {
 			t.Parallel()
@@ -172,6 +173,7 @@ func TestSimFlappingLinksElectNobody(t *testing.T) {
 // TestSimFailingLinksElectNobody: with the patience that nodes have by default, a link
 // fails for far longer than heartbeats may, but a majority hears the leader.
 func TestSimFailingLinksElectNobody(t *testing.T) {
+	short.Skip(t)
 	for _, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprintf("among %d", nodes), func(t *testing.T) {
 			t.Parallel()

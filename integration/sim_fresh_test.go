@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -78,6 +79,7 @@ func freshTroubles() map[string]func(c *simCluster, random *rand.Rand) {
 }
 
 func TestSimFreshReadsAreNeverOld(t *testing.T) {
+	short.Skip(t)
 	for name := range freshTroubles() {
 		for seed := range orLong(1, 2) {
 			t.Run(fmt.Sprintf("%s, seed %d", name, seed), func(t *testing.T) {

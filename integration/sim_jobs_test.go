@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
 // TestSimNoJobIsLost has workers take jobs out of lists with BRPOP, as Celery, RQ and Sidekiq do, while nodes are cut off, die and come
 // back. Workers read slowly. So nodes die while an answer is on its way, too.
 func TestSimNoJobIsLost(t *testing.T) {
+	short.Skip(t)
 	for seed := range uint64(orLong(3, 40)) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			simulate(t, 2, func(t *testing.T, c *simCluster) { jobsWhileNodesFail(t, c, seed) })

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -244,6 +245,7 @@ func comesTrue(patience time.Duration, done func() bool) bool {
 
 // TestSimBoundedReadsAreNeverOlder asks all nodes with all bounds through faults.
 func TestSimBoundedReadsAreNeverOlder(t *testing.T) {
+	short.Skip(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			simulate(t, 1, func(t *testing.T, c *simCluster) { boundAges(t, c, seed) })

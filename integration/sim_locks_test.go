@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	callerpkg "github.com/ringraft/ringraft/transport/caller"
 )
@@ -102,6 +103,7 @@ func keepBusy(seed uint64, activities []func(random *rand.Rand, who string)) (st
 // TestSimAThousandWaitersKeepTheirOrder while leaders die: the lock passes from one to the next in the order in which they came, and no
 // two have it.
 func TestSimAThousandWaitersKeepTheirOrder(t *testing.T) {
+	short.Skip(t)
 	waiters, deaths := 1000, 3
 	if raceEnabled {
 		waiters = 200 // that shows no other races

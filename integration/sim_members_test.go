@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -104,6 +105,7 @@ func (c *simCluster) writing() (stop func()) {
 
 // TestSimNodesJoinAndLeave while clients write: none of them notices.
 func TestSimNodesJoinAndLeave(t *testing.T) {
+	short.Skip(t)
 	simulate(t, 4, func(t *testing.T, c *simCluster) {
 		stop := c.writing()
 		c.join("n4")
@@ -180,6 +182,7 @@ func TestSimLostNodesAreReplaced(t *testing.T) {
 
 // TestSimSilentNodesAreReplaced after ten minutes, if there is room.
 func TestSimSilentNodesAreReplaced(t *testing.T) {
+	short.Skip(t)
 	simulate(t, 4, func(t *testing.T, c *simCluster) {
 		c.halt("n3")
 		time.Sleep(15 * time.Minute)

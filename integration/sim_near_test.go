@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // lifetimes knows when each value of a key was acknowledged. The values are numbers that grow.
@@ -39,6 +40,7 @@ func (l *lifetimes) endOf(value int) (at time.Time, ended bool) {
 
 // TestSimKeptValuesAreAsYoungAsStated, while nodes die, groups are divided, and the process that keeps the values is cut off. Most reads ask nobody.
 func TestSimKeptValuesAreAsYoungAsStated(t *testing.T) {
+	short.Skip(t)
 	for seed := range orLong(3, 30) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			simulate(t, 2, func(t *testing.T, c *simCluster) { keepValues(t, c, uint64(seed)) })

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/testkit/samples"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -47,6 +48,7 @@ func (c *simCluster) lagBackups(most time.Duration) {
 // TestSimBackupsHaveTransactionsWhole: money moves between accounts in all groups, while nodes fail. The total is the same in each
 // backup. If a backup has a write of a chain, it has all earlier ones.
 func TestSimBackupsHaveTransactionsWhole(t *testing.T) {
+	short.Skip(t)
 	for seed := range uint64(fewSeeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			simulate(t, 4, func(t *testing.T, c *simCluster) { saveUnderFaults(t, c, seed) })

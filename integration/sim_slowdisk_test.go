@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -24,6 +25,7 @@ func written(_ op.Result, err error) bool { return err == nil }
 
 // TestSimLeaderOnASlowDiskHandsOver, and leads again once its disk has been well for a while.
 func TestSimLeaderOnASlowDiskHandsOver(t *testing.T) {
+	short.Skip(t)
 	for _, write := range []time.Duration{600 * time.Millisecond, 7 * time.Second} {
 		t.Run(fmt.Sprint(write), func(t *testing.T) {
 			simulate(t, 2, func(t *testing.T, c *simCluster) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -56,6 +57,7 @@ func (r slowReader) Read(b []byte) (int, error) {
 
 // TestSimStatusShowsHowFarASnapshotIs. It takes longer than a change without progress may, and is not given up.
 func TestSimStatusShowsHowFarASnapshotIs(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	inFakeTime(t, func(t *testing.T) {
 		c := newUnformedCluster(t, 3, 1)
@@ -103,6 +105,7 @@ func TestSimStatusShowsHowFarASnapshotIs(t *testing.T) {
 
 // TestSimStatusSaysWhenASilentNodeIsReplaced, also after the leader of the meta group has changed.
 func TestSimStatusSaysWhenASilentNodeIsReplaced(t *testing.T) {
+	short.Skip(t)
 	simulate(t, 4, func(t *testing.T, c *simCluster) {
 		summary := func() string { return shard.Diagnose(c.clusterMap(), c.statuses()).String() }
 		c.halt("n3")

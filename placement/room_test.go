@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // sizedMap returns a cluster with automatic limits, whose nodes have so many MiB of room.
@@ -93,6 +95,7 @@ func TestEachNodeThatJoinsAddsRoom(t *testing.T) {
 }
 
 func TestGrowthNeverEvictsOrOverfills(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		room := rapid.Int64Range(200, 4000)

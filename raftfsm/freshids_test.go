@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -41,6 +42,7 @@ func revived(t failer, snapshot []byte, now int64) *FSM {
 // TestNoIDIsGivenOutTwice whichever earlier state a group goes on from, in place, in a new cluster or by a recovery. All events of that
 // state can still be read, and none counts as missed.
 func TestNoIDIsGivenOutTwice(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		type saved struct {
