@@ -118,7 +118,6 @@ func scenarios() []scenario {
 		{rowBullMQ, redis, startReplicated, bullMQLoads()},
 		{rowMemory, ringraft, startSingle, elementSizes()},
 		{rowMemory, redis, startRedis, elementSizes()},
-		{rowMemory, valkey, startRedis, elementSizes()},
 		{rowGrowth, ringraft, startCollections, append(collectionGrowth(), connectionGrowth()...)},
 		{rowGrowth, ringraft, startTwoSizes, keyGrowth()},
 		{rowRestart, ringraft, startFilled(defaultGroups, restartScale), comebacks()},
