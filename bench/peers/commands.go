@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 )
 
 // commands are the cases that redis-benchmark measures. The reads are first, so that no snapshot or log rewrite runs beside them.
@@ -41,6 +43,21 @@ func withCommandData(start starter) starter {
 		}
 		return c, errors.Join(
 			c.fill(ctx, 0, keySpace, stringKeys()), c.fill(ctx, 0, keySpace, hashFields("read:hash")),
-			c.fill(ctx, 0, 1000, listElements("read:list")), c.fill(ctx, 0, 1000, zsetMembers("read:zset")))
+			c.fill(ctx, 0, 1000, listElements("read:list")), c.fill(ctx, 0, 1000, zsetMembers("read:zset")), c.await(ctx, c.atRest))
 	}
+}
+
+// atRest returns nil if no server is busy. Replicas of Redis still work after their primary has answered.
+func (c *cluster) atRest(ctx context.Context) error {
+	const window = 300 * time.Millisecond
+	before, err := c.cpuTimes()
+	if err != nil {
+		return err
+	}
+	pause(ctx, window)
+	after, err := c.cpuTimes()
+	if err == nil && slices.Max(after.since(before)) > window/10 {
+		return errors.New("a server is still busy")
+	}
+	return err
 }
