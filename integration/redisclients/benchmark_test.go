@@ -23,3 +23,11 @@ func benchmark(t *testing.T, d *dev) {
 		}
 	}
 }
+
+// TestClusterToolsAcceptOneLeader runs them on the defaults, where one node leads all groups.
+func TestClusterToolsAcceptOneLeader(t *testing.T) {
+	t.Parallel()
+	d := start(t)
+	d.leader(t)
+	has(t, "--cluster", undisturbed(t, "redis-benchmark", "", "-p", d.port(1), "--cluster", "-t", "set", "-n", "200", "--csv"), "\n\"SET\",\"")
+}

@@ -27,7 +27,7 @@ const viewLife = 100 * time.Millisecond
 // view is the cluster as clients in cluster mode see it.
 type view struct {
 	members []member // those that answer and serve Redis clients, by node id
-	shares  []share  // one per group; together all slots, ascending
+	shares  []share  // one per group, but see addSecondMaster; together all slots, ascending
 }
 
 // member is a node, at the address where Redis clients find it.
@@ -111,7 +111,20 @@ func newView(nodes []op.NodeStatus, groups []uint64, self string) (view, error) 
 		}
 		v.shares = append(v.shares, s)
 	}
+	v.addSecondMaster()
 	return v, nil
+}
+
+// addSecondMaster gives the last slot to a follower if one node leads several groups, and no other node leads any. Tools such as
+// redis-benchmark refuse a cluster with one master.
+func (v *view) addSecondMaster() {
+	if len(v.shares) < 2 || len(v.leaders()) != 1 {
+		return
+	}
+	if s := &v.shares[len(v.shares)-1]; len(s.nodes) > 1 {
+		s.last--
+		v.shares = append(v.shares, share{first: redisSlots - 1, last: redisSlots - 1, nodes: slices.Concat(s.nodes[1:], s.nodes[:1]), led: s.led})
+	}
 }
 
 // replica is the status of a replica, with its node.

@@ -62,6 +62,11 @@ func TestViewFollowsLeaders(t *testing.T) {
 			"0-8191 n3\n8192-16383 n3",
 		},
 		{
+			"beside a single leader, a follower has one slot",
+			[]op.NodeStatus{statusOf("n1", "1:leader", "2:leader"), statusOf("n2", "1:follower", "2:follower")},
+			"0-8191 n1 n2\n8192-16382 n1 n2\n16383-16383 n2 n1",
+		},
+		{
 			"of two leaders the one of the later term",
 			[]op.NodeStatus{statusOf("n1", "1:leader", "2:leader"), late},
 			"0-8191 n3 n1\n8192-16383 n1 n3",
