@@ -39,7 +39,7 @@ var workFaults = []fault{
 	{
 		name: "lostbatch", what: "A batch runs again, though nobody knows whether its commit has succeeded.",
 		edits: []edit{{"case res.Err.Is(op.ErrUnavailable):\n\t\tb.lost", "case res.Err.Is(op.ErrUnavailable), res.Err.Is(op.ErrUnknownOutcome):\n\t\tb.lost"}},
-		nets:  []net{{"TestSimRedisProgramsHold", "TestAWriteOfUnknownOutcomeSaysSo"}},
+		nets:  []net{{"TestACommitOfUnknownOutcomeIsNotRunAgain"}},
 	},
 	{
 		name: "uncheckedrun", what: "The executor reads with the rights of the node.",

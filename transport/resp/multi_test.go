@@ -95,6 +95,21 @@ func TestAWriteOfUnknownOutcomeSaysSo(t *testing.T) {
 	c.want("GET a", "x")
 }
 
+// TestACommitOfUnknownOutcomeIsNotRunAgain uses a command that needs the executor.
+func TestACommitOfUnknownOutcomeIsNotRunAgain(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	node.bend = func(req op.Request, res op.Result) *op.Error {
+		if _, commits := req.Op.(op.Txn); commits && res.Err == nil {
+			return op.UnknownOutcome("the answer is lost")
+		}
+		return nil
+	}
+	c := connect(t, node)
+	c.want("INCRBYFLOAT a 1", "-UNKNOWN the outcome is not known: the answer is lost")
+	c.want("GET a", "1")
+}
+
 // TestATransactionReadsAtOneInstant: both keys change after the first was read.
 func TestATransactionReadsAtOneInstant(t *testing.T) {
 	t.Parallel()
