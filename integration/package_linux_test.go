@@ -115,12 +115,13 @@ func newRoot(t *testing.T) systemRoot {
 			t.Fatal(err)
 		}
 	}
-	for _, dir := range []string{"etc", "run/systemd/system", "var/lib/dpkg/info", "var/lib/dpkg/updates", "dev", "tmp"} {
+	for _, dir := range []string{"etc", "run/systemd/system", "var/lib/dpkg/info", "var/lib/dpkg/updates", "dev", "proc", "tmp"} {
 		if err := os.MkdirAll(filepath.Join(r.dir, dir), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
 	r.write("/var/lib/dpkg/status", "")
+	r.write("/proc/meminfo", "MemTotal: 4194304 kB\n") // for --memory auto
 	r.write("/etc/passwd", "root:x:0:0:root:/:/bin/sh\n")
 	r.write("/etc/group", "root:x:0:\n")
 	r.program("/usr/bin/systemctl", "#!/bin/sh\necho \"$*\" >>/asked\n")
