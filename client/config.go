@@ -32,8 +32,8 @@ type Config struct {
 	// RequestTimeout is the time limit of a call whose context has no deadline. 0 is 5 s.
 	RequestTimeout time.Duration
 	// AttemptTimeout is how long to wait for one node before trying another. The third node and
-	// later ones get twice the time of the one before. It applies to calls that can be repeated. 0
-	// is 500 ms.
+	// later ones get twice the time of the one before. It applies to calls that can be repeated. A
+	// write gets 100 ms more per MB. 0 is 500 ms.
 	AttemptTimeout time.Duration
 	// SessionTTL is how long the cluster remembers the answers to this client's writes after the last write. During this
 	// time the client can repeat a write, and resolve a ticket. It is between 10 s and 24 h. 0 is 5 min.

@@ -94,7 +94,7 @@ func (c *liveCluster) setUntilDone(ctx context.Context, key string, value []byte
 }
 
 func (c *liveCluster) setOnce(ctx context.Context, key string, value []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second+time.Duration(len(value))*time.Microsecond) // a busy disk
 	defer cancel()
 	_, err := c.client.Set(ctx, key, value)
 	return err

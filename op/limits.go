@@ -85,3 +85,24 @@ func checkAtLeast(field string, n, least int64) *Error {
 	}
 	return nil
 }
+
+// WriteSize returns about how many bytes of data a write carries. It is 0 for operations that are always small.
+func WriteSize(o Op) (size int) {
+	switch o := o.(type) {
+	case interface{ valueBytes() int }:
+		return o.valueBytes()
+	case Txn:
+		return o.Size()
+	case Fenced:
+		return WriteSize(o.Op)
+	case MSet:
+		for _, p := range o.Pairs {
+			size += len(p.Key) + len(p.Value)
+		}
+	case Series:
+		for _, step := range o.Ops {
+			size += WriteSize(step)
+		}
+	}
+	return size
+}

@@ -14,7 +14,11 @@ import (
 // until returns the time limit of an attempt. If the call can be repeated, the limit may be early:
 // before the end of the call, so that there is time for another attempt. Long requests get more time.
 func (a *call) until() (until time.Time, early bool) {
-	limit := a.sent.Add(a.caller.cfg.AttemptTimeout<<min(max(a.silent-1, 0), 16) + time.Duration(len(a.req.Raw))*byteTime + patienceOf(a.req.Op))
+	size := len(a.req.Raw)
+	if a.caller.inside == nil && !a.readOnly { // only its connection encodes the request
+		size = op.WriteSize(a.req.Op)
+	}
+	limit := a.sent.Add(a.caller.cfg.AttemptTimeout<<min(max(a.silent-1, 0), 16) + time.Duration(size)*byteTime + patienceOf(a.req.Op))
 	if a.repeatable && limit.Before(a.end) {
 		return limit, true
 	}

@@ -126,3 +126,30 @@ func TestAWaitAtASilentNodeGoesOnElsewhere(t *testing.T) {
 		}
 	})
 }
+
+// TestLargeWritesAreSentOnce: a second copy would slow down the first one further.
+func TestLargeWritesAreSentOnce(t *testing.T) {
+	key, value := []byte("k"), make([]byte, op.MaxValueLimit)
+	for _, o := range []op.Op{
+		op.Set{Key: key, Value: value},
+		op.MSet{Pairs: []op.Pair{{Key: key, Value: value}}},
+		op.Series{Ops: []op.Op{op.Set{Key: key, Value: value}}},
+		op.Fenced{Name: key, Token: 1, Op: op.Set{Key: key, Value: value}},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newStage(t)
+			s.follow(func(ctx context.Context, o op.Op) (op.Result, error) {
+				select {
+				case <-time.After(1500 * time.Millisecond):
+					return done(ctx, o)
+				case <-ctx.Done():
+					return silence(ctx, o)
+				}
+			})
+			err := do(t.Context(), s.caller(t, Config{}), o)
+			if asked := s.trail(); err != nil || len(asked) != 1 {
+				t.Errorf("%s: asked %v: %v; want one attempt", o.Code(), asked, err)
+			}
+		})
+	}
+}
