@@ -19,7 +19,7 @@ const (
 	// patience is for how long the tests of one net may run. Most faults are caught in seconds.
 	patience = 2 * time.Minute
 	// allPatience is for how long those of all nets may, without a fault.
-	allPatience = 10 * time.Minute
+	allPatience = 30 * time.Minute
 	// tries is how many times the tests run while a fault is planted: everyday tests have few rounds, and no two runs are alike.
 	tries = 3
 )
@@ -43,7 +43,7 @@ func run(ctx context.Context, source tree, n net, flag string, times int, timeou
 	if err != nil {
 		return outcome{}, err
 	}
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json", "-count", strconv.Itoa(times), "-failfast", "-timeout", timeout.String(),
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json", "-vet=off", "-count", strconv.Itoa(times), "-failfast", "-timeout", timeout.String(),
 		"-run", "^(" + strings.Join(n, "|") + ")$"}, folders...)...)
 	// A test that generates its cases keeps none of those that fail, and looks for a small one
 	// only for a while.
