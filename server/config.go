@@ -92,6 +92,8 @@ type Config struct {
 	// RedisOrder is what keeps its order for Redis clients that send no WRITEORDER: all writes of a "connection", or only the commands on
 	// each "key". "" is the former.
 	RedisOrder string
+	// RedisMaxWait is how long the writes of Redis clients may be expected to queue on an overloaded node. Further ones are refused. 0 is 5 s.
+	RedisMaxWait time.Duration
 	// HTTPOrigins are the origins of web pages that may use HTTP on this node, for example
 	// https://app.example. "*" means all.
 	HTTPOrigins []string
@@ -163,6 +165,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Sentinel != "" {
 		c.SentinelName = cmp.Or(c.SentinelName, "mymaster")
 	}
+	c.RedisMaxWait = cmp.Or(c.RedisMaxWait, 5*time.Second)
 	c.RedisRead = cmp.Or(c.RedisRead, "fresh")
 	c.MinFree, c.ClientMemory = cmp.Or(c.MinFree, 64<<20), c.shares().Clients
 	c.Memory = cmp.Or(c.Memory, c.shares().Records)
@@ -242,6 +245,7 @@ func (c *Config) checkNumbers() error {
 		atLeast("ProcessMemory", c.ProcessMemory, 0),
 		within("Heartbeat", c.Heartbeat, 50*time.Millisecond, time.Minute),
 		within("StallAfter", c.StallAfter, 100*time.Millisecond, time.Hour),
+		within("RedisMaxWait", c.RedisMaxWait, time.Millisecond, time.Hour),
 		within("StopTimeout", c.StopTimeout, 100*time.Millisecond, time.Hour),
 	)
 }

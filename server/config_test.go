@@ -34,6 +34,7 @@ func TestConfigErrorsNameTheField(t *testing.T) {
 		"Insecure":        {Insecure: true, Certs: "certs"},
 		"AdvertisePeer":   {AdvertisePeer: "0.0.0.0:1"},
 		"AdvertiseRedis":  {AdvertiseRedis: "host:1"},
+		"RedisMaxWait":    {RedisMaxWait: -1},
 		"RedisOrder":      {RedisOrder: "group"},
 		"RedisRead":       {RedisRead: "newest"},
 		"HTTPOrigins":     {HTTPOrigins: []string{"app.example"}},

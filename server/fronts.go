@@ -45,7 +45,7 @@ func (n *Node) openFronts() error {
 		{"Redis", func(l net.Listener) (_ front, err error) {
 			redis, err = resp.NewServer(resp.ServerConfig{
 				Listener: l, Cluster: n.caller, Node: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
-				OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
+				MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 			})
 			return redis, err
 		}},

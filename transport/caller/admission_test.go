@@ -19,7 +19,7 @@ func TestOverloadIsRefusedAtOnceAndTheRestIsServed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				q := newAdmission()
+				q := newWriteQueue()
 				var served, refused, late atomic.Int64
 				var writes sync.WaitGroup
 				write := func() {

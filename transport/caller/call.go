@@ -33,7 +33,7 @@ type call struct {
 	// number is the write's number in one of sessions. If sessions is nil, the write has no number.
 	sessions  *sessions
 	number    number
-	admission *admission // that the write has entered, or nil
+	admission *writeQueue // that the write has entered, or nil
 	// doubtful means that an attempt may have been applied, and no answer has said so.
 	doubtful bool
 	// unanswered is doubtful for a repeatable change of the cluster. Any final answer is its outcome.

@@ -243,7 +243,7 @@ func (c *Caller) sessionsLocked(group uint64) *sessions {
 		if c.inside != nil {
 			s.most = mostSessions
 		} else {
-			s.admission = newAdmission()
+			s.admission = newWriteQueue()
 		}
 		c.sessions[group] = s
 	}

@@ -23,8 +23,8 @@ const refusedFor = time.Second
 // cluster map changes.
 type sessions struct {
 	group     uint64
-	most      int        // the maximum number of sessions
-	admission *admission // nil within a node, where each connection has its own bound
+	most      int         // the maximum number of sessions
+	admission *writeQueue // nil within a node, where each connection has its own bound
 
 	mu      sync.Mutex
 	current []*session

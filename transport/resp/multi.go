@@ -40,6 +40,7 @@ type multi struct {
 	open    bool // after MULTI
 	spoiled bool // a command was refused, so EXEC will fail
 	queue   []command.Request
+	weight  int               // of queue, see weightOf
 	db      command.DB        // of the next command to be queued. The connection gets it if EXEC succeeds
 	bytes   int               // memory of the queue and the watched keys
 	watches int               // number of keys that the client watches
@@ -71,6 +72,7 @@ func (c *conn) queue(q command.Request) {
 		c.refuse(wire.Error(err.Error()))
 	default:
 		m.queue, m.db = append(m.queue, q), db
+		m.weight += weightOf(&q, c.in.Size)
 		c.setMulti(m)
 		c.answer(func(r *wire.Reply) { r.Simple("QUEUED") })
 	}
@@ -211,6 +213,11 @@ func execMulti(c *conn, _ command.Request, r *wire.Reply) error {
 	if c.tracking == nil && c.server.tracksTooLate(&m) {
 		return command.Discarded("its reads would not be tracked; send CLIENT TRACKING before MULTI")
 	}
+	admitted, overload := c.server.writes.admit(c.ctx, m.weight)
+	if overload != nil {
+		return wire.ErrorOf(overload)
+	}
+	defer admitted.release()
 	now := c.server.cfg.Node.Now()
 	for i := range m.queue {
 		if why := m.queue[i].Forbidden(c.session.User); why != "" { // the rules have changed since it was queued

@@ -31,6 +31,7 @@ type series struct {
 	singly bool      // send the operations one by one
 	left   bool      // it is sent, so nothing can join. Used only by the reader
 	over   atomic.Bool
+	ticket *ticket // released with the last answer
 
 	// Memory for the first operation. Most series have only one.
 	firstOp    [1]op.Op
@@ -170,9 +171,19 @@ func (c *conn) leave() {
 	c.runBatch()
 	for i, s := range c.underWay.open {
 		c.underWay.open[i] = nil
-		s.leave()
+		s.admitAndLeave()
 	}
 	c.underWay.open = c.underWay.open[:0]
+}
+
+// admitAndLeave sends a series that belongs to no batch.
+func (s *series) admitAndLeave() {
+	var err *op.Error
+	if s.ticket, err = s.conn.server.writes.admit(s.conn.ctx, len(s.ops)+s.size/bytesPerWeight); err != nil {
+		s.Reply(op.Fail(err))
+		return
+	}
+	s.leave()
 }
 
 func (s *series) leave() {
@@ -216,6 +227,7 @@ func (s *series) Reply(res op.Result) {
 		return
 	}
 	s.ops, s.places = nil, nil
+	s.ticket.release()
 	s.over.Store(true)
 	s.conn.out.uncork()
 }

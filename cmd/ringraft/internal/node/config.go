@@ -29,6 +29,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		Peer:            c.String("peer"),
 		Redis:           c.String("resp"),
 		RedisOrder:      c.String("resp-order"),
+		RedisMaxWait:    c.Duration("resp-max-wait"),
 		RedisRead:       c.String("resp-read"),
 		HTTP:            c.String("http"),
 		Admin:           c.String("admin"),
@@ -72,7 +73,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	}
 	for flag, zero := range map[string]bool{
 		"groups": cfg.Groups == 0, "leader-placement": cfg.LeaderPlacement == "", "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
-		"resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
+		"resp-max-wait": cfg.RedisMaxWait == 0, "resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
 	} {
 		if zero { // a [server.Config] would take its default
 			f.Reject(console.Usagef("--%s is %v; leave it out for its default", flag, c.Value(flag)))

@@ -49,6 +49,7 @@ Examples:
 			&cli.StringFlag{Name: "bind", Usage: "`HOST` on whose port 6379 a node without --id and --resp listens for Redis clients", Value: "127.0.0.1"},
 			&cli.StringFlag{Name: "requirepass", Usage: "`PASSWORD` of the default user, for the whole cluster. It allows --resp and --sentinel on any address. Other users of the machine can see flags, so prefer $RINGRAFT_REQUIREPASS"},
 			&cli.StringFlag{Name: "maxmemory", Usage: "`SIZE` of the records on each node, as in redis.conf: 100mb, 2gb, or 0 for no limit. It becomes the cluster's setting maxmemory. A new cluster whose nodes hold all data then has one group, unless --groups is given"},
+			&cli.DurationFlag{Name: "resp-max-wait", Usage: "`TIME` that writes of Redis clients may queue on an overloaded node; further ones get TRYAGAIN", Value: 5 * time.Second},
 			&cli.StringFlag{Name: "resp-order", Usage: "`ORDER` of pipelined writes for Redis clients that send no WRITEORDER: connection (as in Redis) or key (faster over several groups)", Value: "connection"},
 			&cli.StringFlag{Name: "resp-read", Usage: "`LEVEL` of reads for Redis clients that send no READMODE: fresh (the latest), available (fresh, or local during an outage), linearizable (the latest, without relying on clocks), bounded=2s (at most 2s old), session (at least what the connection has seen) or local (possibly stale)", Value: "fresh"},
 			&cli.StringFlag{Name: "http", Usage: "`HOST:PORT` to listen on for HTTP", DefaultText: "none"},

@@ -67,7 +67,7 @@ init:
 	env := map[string]string{"RINGRAFT_CONFIG": path, "RINGRAFT_DATA": "/env", "RINGRAFT_ID": "from-env", "RINGRAFT_ADVERTISE_PEER": "host:9"}
 	got, err := parseServer(t, env, "--id", "from-flag")
 	want := server.Config{
-		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
+		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", RedisMaxWait: 5 * time.Second, Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
 		Init:   []server.Member{{ID: "from-flag", Peer: "127.0.0.1:2"}, {ID: "n2", Peer: "127.0.0.1:3"}},
 		Groups: 7, LeaderPlacement: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
 		Heartbeat: 500 * time.Millisecond, StallAfter: 10 * time.Second,
@@ -199,6 +199,8 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --log tape", "--log"},
 		{good + " --replicas 8", "--replicas"},
 		{good + " --min-free 0", "--min-free"},
+		{good + " --resp-max-wait 0", "--resp-max-wait"},
+		{good + " --resp-max-wait -1s", "--resp-max-wait"},
 		{good + " --resp-order group", "--resp-order"},
 		{good + " --resp-read newest", "--resp-read"},
 		{good + " --min-free 64XB", "--min-free"},
