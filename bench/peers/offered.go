@@ -41,25 +41,38 @@ func mixed(p protocol) measure {
 	}}
 }
 
-// overload finds the highest rate of writes, and offers twice as many. Up to 8,192 are in flight. Requests that a server holds back
-// beyond these stay unsent.
-func overload(p protocol) measure {
+// overload finds the highest rate of writes, and offers twice as many. Each client has up to 64 in flight. Requests that a server
+// holds back beyond these stay unsent.
+func overload(p protocol, clients int) measure {
 	units := []string{served, highest, ofHighest, p99, refused, refusalP99, unanswered, unsent, leaderCPU, followerCPU}
 	return measure{string(p), units, func(ctx context.Context, c *cluster) ([]reading, error) {
 		const writes = "--op set --pipeline 64 --clients "
 		var peak float64
-		for _, clients := range []string{"16", "64"} {
-			r, err := p.load(ctx, c, c.lab.duration, writes+clients)
+		for _, n := range []string{"16", "64"} {
+			r, err := p.load(ctx, c, c.lab.duration, writes+n)
 			if err != nil {
 				return nil, err
 			}
 			peak = max(peak, r.OpsPerS)
 		}
-		r, err := p.load(ctx, c, 3*c.lab.duration, fmt.Sprintf("%s 128 --rate %.0f", writes, 2*peak))
+		r, err := p.load(ctx, c, 3*c.lab.duration, fmt.Sprintf("%s %d --rate %.0f", writes, clients, 2*peak))
 		percent := func(n int64) float64 { return 100 * float64(n) / float64(r.OK+r.Errors+r.Unknown+r.Unsent) }
 		return append([]reading{
 			r.read(served, r.OpsPerS), r.read(highest, peak), r.read(ofHighest, r.OpsPerS/peak), r.read(p99, r.P99),
 			r.read(refused, percent(r.Errors)), r.read(refusalP99, r.ErrorP99), r.read(unanswered, percent(r.Unknown)), r.read(unsent, percent(r.Unsent)),
 		}, r.cost()...), err
 	}}
+}
+
+// shortWait makes a node refuse writes within the few seconds of a run.
+const shortWait = "--resp-max-wait=100ms"
+
+func startShedding(ctx context.Context, l *lab) (*cluster, error) {
+	return l.formNodes(ctx, 3, defaultGroups, shortWait)
+}
+
+func shedding() measure {
+	m := overload(redisProtocol, 1000)
+	m.name += ", " + shortWait
+	return m
 }

@@ -29,7 +29,7 @@ func startGroups(groups int) starter {
 	return func(ctx context.Context, l *lab) (*cluster, error) { return l.formNodes(ctx, 3, groups) }
 }
 
-func (l *lab) formNodes(ctx context.Context, nodes, groups int) (*cluster, error) {
+func (l *lab) formNodes(ctx context.Context, nodes, groups int, flags ...string) (*cluster, error) {
 	addresses, err := freeAddresses(3 * nodes)
 	if err != nil {
 		return nil, err
@@ -39,9 +39,9 @@ func (l *lab) formNodes(ctx context.Context, nodes, groups int) (*cluster, error
 		members = append(members, member{tool: ringraft, native: addresses[i], peer: addresses[nodes+i], resp: addresses[2*nodes+i]})
 	}
 	if l.system == standalone {
-		return l.form(ctx, groups, members, "--resp-mode", "standalone")
+		flags = append(flags, "--resp-mode", "standalone")
 	}
-	return l.form(ctx, groups, members)
+	return l.form(ctx, groups, members, flags...)
 }
 
 // startWired does the same with nodes whose network can be cut.
