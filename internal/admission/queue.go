@@ -3,6 +3,7 @@ package admission
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -17,13 +18,15 @@ type Queue struct {
 	slots          *semaphore.Weighted
 	backlog        Backlog
 	maxWait, limit time.Duration
+	// overloaded says that work has waited for maxWait since the queue was last empty. The estimate alone could follow a short slowdown.
+	overloaded atomic.Bool
 
 	mu     sync.Mutex
 	credit int // weight that may be refused at once
 }
 
-// NewQueue returns a queue with up to capacity in progress. No weight may exceed that. It refuses work that is expected to wait for longer
-// than maxWait, and work that has waited for limit.
+// NewQueue returns a queue with up to capacity in progress. No weight may exceed that. Once work has waited for maxWait, the queue refuses
+// all that is expected to wait longer. No work waits beyond limit.
 func NewQueue(capacity int, maxWait, limit time.Duration) *Queue {
 	return &Queue{slots: semaphore.NewWeighted(int64(capacity)), backlog: Backlog{Window: capacity}, maxWait: maxWait, limit: limit}
 }
@@ -31,15 +34,20 @@ func NewQueue(capacity int, maxWait, limit time.Duration) *Queue {
 // Enter admits work in its turn. It returns false if the work is refused, or ctx ends first.
 func (q *Queue) Enter(ctx context.Context, weight int) bool {
 	if q.slots.TryAcquire(int64(weight)) {
+		q.overloaded.Store(false)
 		return true
 	}
-	if q.backlog.ExpectedWait() > q.maxWait && q.addCredit(-weight) {
+	if q.overloaded.Load() && q.backlog.ExpectedWait() > q.maxWait && q.addCredit(-weight) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, q.limit)
 	defer cancel()
 	q.backlog.Add(weight)
+	begun := time.Now()
 	admitted := q.slots.Acquire(ctx, int64(weight)) == nil
+	if time.Since(begun) > q.maxWait {
+		q.overloaded.Store(true)
+	}
 	if q.backlog.Remove(weight, admitted); admitted {
 		q.addCredit(refusalRatio * weight)
 	}

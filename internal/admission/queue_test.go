@@ -76,3 +76,17 @@ func TestRetryLoopsAreSlowedDown(t *testing.T) {
 		}
 	})
 }
+
+func TestAnEstimateAloneRefusesNothing(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newService()
+		var calls sync.WaitGroup
+		for range 300 {
+			calls.Go(func() { s.do(t) })
+			time.Sleep(3 * time.Millisecond)
+		}
+		if calls.Wait(); s.served.Load() != 300 {
+			t.Errorf("%d of 300 served", s.served.Load())
+		}
+	})
+}
