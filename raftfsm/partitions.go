@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"bytes"
 	"slices"
 	"sync/atomic"
 
@@ -27,9 +26,6 @@ type partitions struct {
 	evictable  int64 // bytes, without events
 	pages      map[collectionID]pageSum
 	generation uint32 // from 1; it rises when all records become unclassified
-
-	lastKey       []byte // see ofWritten. Empty if there is none
-	lastPartition int
 }
 
 type partition struct {
@@ -69,7 +65,6 @@ func (p *partitions) configure(settings op.GroupSettings) (again bool) {
 	}
 	p.matcher, p.ruled = rulematch.New(rules), len(rules) > 0 || cluster > rule.StringsLFU
 	p.anyLFU = slices.ContainsFunc(p.list, func(x partition) bool { return x.policy.LFU() })
-	p.lastKey = nil
 	p.keepTraffic(old)
 	if !slices.EqualFunc(old, p.list, func(a, b partition) bool {
 		return a.prefix == b.prefix && a.policy.WithLFU(false) == b.policy.WithLFU(false)
@@ -103,21 +98,13 @@ func (p *partitions) of(key []byte) int {
 	return p.matcher.Match(key) - rulematch.None
 }
 
-// ofWritten is of for the holder of the write lock. It remembers the last key, since one write classifies it about six times.
-func (p *partitions) ofWritten(key []byte) int {
-	if len(key) == 0 || !bytes.Equal(key, p.lastKey) {
-		p.lastKey, p.lastPartition = append(p.lastKey[:0], key...), p.of(key)
-	}
-	return p.lastPartition
-}
-
 func (p *partitions) Partitions() int { return len(p.list) }
 
 func (p *partitions) Classify(key []byte, kind uint8, protected, expires bool) (partition int, evictable bool) {
 	if !p.ruled {
 		return 0, !protected
 	}
-	partition = p.ofWritten(key)
+	partition = p.of(key)
 	collection := kind == uint8(op.TreeKind)                     // all of these are stored as protected
 	if protected && !collection || kind == uint8(op.MediaKind) { // a media type goes with its value
 		return partition, false

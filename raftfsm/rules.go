@@ -50,7 +50,7 @@ func (s *state) classifySome() bool {
 func (s *state) Ruled() bool { return s.partitions.ruled || s.classifying() }
 
 func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
-	i := s.partitions.ofWritten(key)
+	i := s.partitions.of(key)
 	if s.partitions.list[i].quota == 0 {
 		return 0, 0
 	}
