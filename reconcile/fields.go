@@ -57,10 +57,10 @@ func fieldsOf(text []byte) (object, error) {
 	d.UseNumber() // so that no digit is lost
 	err := d.Decode(&fields)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return nil, op.Invalid("line", "%.64q is no JSON object: %v", bytes.TrimSpace(text), syntax)
+		return nil, op.Invalid("line", "%.64q is not a JSON object: %v", bytes.TrimSpace(text), syntax)
 	}
 	if err != nil || fields == nil || d.More() {
-		return nil, op.Invalid("line", "%.64q is no JSON object", bytes.TrimSpace(text))
+		return nil, op.Invalid("line", "%.64q is not a JSON object", bytes.TrimSpace(text))
 	}
 	return fields, nil
 }

@@ -41,8 +41,8 @@ func TestLists(t *testing.T) {
 		{name: "an empty key", csv: "key,value\na,1\n,2\n", json: `{"key":"a","value":"1"}` + "\n" + `{"key":"","value":"2"}`, want: "key: is empty"},
 		{name: "a line with too few columns", csv: "key,value\na\n", want: "line 2"},
 		{name: "a missing field", json: `{"key":"a"}`, want: "line 1: value: is missing"},
-		{name: "no object", json: `["a"]`, want: "no JSON object"},
-		{name: "two objects in a line", json: `{"key":"a","value":"1"}{"key":"b","value":"1"}`, want: "no JSON object"},
+		{name: "no object", json: `["a"]`, want: "not a JSON object"},
+		{name: "two objects in a line", json: `{"key":"a","value":"1"}{"key":"b","value":"1"}`, want: "not a JSON object"},
 		{name: "an empty file", csv: " ", want: "has no column"},
 		{name: "wrong base64", json: `{"key_base64":"?"}`, want: "not standard base64"},
 	} {
