@@ -5,6 +5,8 @@ APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 BENCHSTAT = golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 FUZZTIME ?= 30000x
+# The program names its commit, whatever GOFLAGS says. It has none if git cannot read the checkout.
+BUILD = -trimpath -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 
 .PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak flakes walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
 
@@ -13,7 +15,7 @@ run: build
 	@exec bin/ringraft dev --sentinel-port 26379
 
 build:
-	go build -trimpath -o bin/ringraft ./cmd/ringraft
+	go build $(BUILD) -o bin/ringraft ./cmd/ringraft
 
 # test runs the short form of the tests, and FULL=1 all of them. They are vetted by check. RACE=1 runs all under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
@@ -203,7 +205,7 @@ dist:
 	@set -e; for shell in bash zsh fish; do dist/share/ringraft completion $$shell >dist/share/$$shell; done
 	@set -e; for platform in $(PLATFORMS); do \
 		os=$${platform%/*} arch=$${platform#*/}; program=dist/ringraft-$$os-$$arch; echo $$program; \
-		CGO_ENABLED=0 GOOS=$$os GOARCH=$$arch go build -trimpath -ldflags=-s -o $$program ./cmd/ringraft; \
+		CGO_ENABLED=0 GOOS=$$os GOARCH=$$arch go build $(BUILD) -ldflags=-s -o $$program ./cmd/ringraft; \
 		[ $$os = linux ] || continue; \
 		for kind in deb rpm; do \
 			VERSION=$(VERSION) ARCH=$$arch PROGRAM=$$program go run $(NFPM) package --config deploy/packages/nfpm.yaml --packager $$kind --target dist; \
