@@ -10,12 +10,13 @@ import (
 	"github.com/ringraft/ringraft/internal/backoff"
 )
 
-// replicationTransport corrects two faults of the goroutines with which Raft replicates to each follower. See
+// replicationTransport corrects three faults of the goroutines with which Raft replicates to each follower. See
 // docs/decisions/0009-raft-facts.md.
 //
 //   - They outlive their term, and read the log without a lock. So a deposed leader can build a request from entries that its
 //     successor has written, or from a mix of old and new ones. A follower that is still in the old term would store it.
 //   - They back off for up to ten seconds after repeated errors, and nothing wakes them. So an outage must count as one error.
+//   - They step back in the log after any refusal. So a follower whose disk fails would get one snapshot after another.
 type replicationTransport struct {
 	releasedTransport
 	term func() uint64 // the replica's current term
@@ -25,6 +26,9 @@ var errDeposed = errors.New("the term of the request is over")
 
 // probePauses are the pauses between two probes of a follower that does not answer.
 var probePauses = backoff.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
+
+// storePauses are the pauses between two appends to a follower that cannot store them.
+var storePauses = backoff.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
 
 // AppendEntries sends a request of Raft. If that fails, it waits for the follower and sends it once more.
 func (t replicationTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
@@ -44,7 +48,23 @@ func (t replicationTransport) AppendEntries(id raft.ServerID, addr raft.ServerAd
 	if err != nil && t.awaitFollower(id, addr, request.RPCHeader, request.Term) {
 		err = t.releasedTransport.AppendEntries(id, addr, request, answer)
 	}
+	for try := 0; err == nil && notStored(request, answer); try++ {
+		if storePauses.Pause(t.ctx, try) != nil || !t.replicatesTo(id, request.Term) {
+			return errDeposed
+		}
+		err = t.releasedTransport.AppendEntries(id, addr, request, answer)
+	}
 	return err
+}
+
+// notStored reports whether a follower has refused entries that continue its log. Raft sets NoRetryBackoff if the logs do not match.
+func notStored(request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) bool {
+	return !answer.Success && !answer.NoRetryBackoff && answer.Term == request.Term && answer.LastLog == request.PrevLogEntry
+}
+
+// replicatesTo reports whether this replica still leads in a term, and the follower is still a member.
+func (t replicationTransport) replicatesTo(id raft.ServerID, term uint64) bool {
+	return t.ctx.Err() == nil && t.term() == term && t.logs.leads() && hasID(t.holders.others(), id)
 }
 
 // InstallSnapshot sends a snapshot. If that fails, it returns the error only when the follower answers again.
@@ -62,7 +82,7 @@ func (t replicationTransport) InstallSnapshot(id raft.ServerID, addr raft.Server
 // awaitFollower reports true as soon as a follower answers. It gives up when the term ends, the follower leaves the group, or this
 // replica is closed.
 func (t replicationTransport) awaitFollower(id raft.ServerID, addr raft.ServerAddress, from raft.RPCHeader, term uint64) bool {
-	for try := 0; t.ctx.Err() == nil && t.term() == term && t.logs.leads() && hasID(t.holders.others(), id); try++ {
+	for try := 0; t.replicatesTo(id, term); try++ {
 		// Raft answers an append of term 0, and ignores it otherwise. With an index, it does not wait for the next heartbeats.
 		probe := raft.AppendEntriesRequest{RPCHeader: from, PrevLogEntry: 1}
 		if t.Transport.AppendEntries(id, addr, &probe, new(raft.AppendEntriesResponse)) == nil {

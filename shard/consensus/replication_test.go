@@ -176,3 +176,31 @@ func TestAFollowerHoldsOnlyTheEntriesThatWereSent(t *testing.T) {
 		}
 	})
 }
+
+// TestAFollowerWhoseLogFailsIsSentNothingOlder: stepping back would lead to a snapshot, and to the next one after that.
+func TestAFollowerWhoseLogFailsIsSentNothingOlder(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var stored, older atomic.Uint64
+		g := newTrio(t, func(inner raft.Transport) raft.Transport {
+			return tapped{Transport: inner, append: func(_ raft.ServerID, request *raft.AppendEntriesRequest) error {
+				if len(request.Entries) > 0 && request.PrevLogEntry < stored.Load() {
+					older.Add(1)
+				}
+				return nil
+			}}
+		})
+		defer g.close()
+		leader, followers := g.leader()
+		writeFor(t, leader, time.Second)
+		stored.Store(leader.Applied())
+		disk := g.disks[followers[0].node]
+		disk.onLog(func() error { return errors.New("input/output error") })
+		writeFor(t, leader, 25*time.Second)
+		disk.onLog(func() error { return nil })
+		want := leader.Applied()
+		writeFor(t, leader, time.Second)
+		if got := followers[0].Applied(); got < want || older.Load() > 0 {
+			t.Errorf("the follower has applied entry %d, want %d; %d appends had older entries", got, want, older.Load())
+		}
+	})
+}
