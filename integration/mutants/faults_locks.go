@@ -50,7 +50,7 @@ var lockFaults = []fault{
 	},
 	{
 		name: "fulllimit", what: "A rate limit forgets what was taken.",
-		edits: []edit{{`full = max(now, int64(binary.BigEndian.Uint64(rec.Value)))`, `full = now`}},
+		edits: []edit{{`full = max(now, int64(binary.BigEndian.Uint64(rec.Value)))`, `_ = binary.BigEndian`}},
 		nets:  []net{{"TestLimitsAreExact"}, {"TestRateLimits"}},
 	},
 

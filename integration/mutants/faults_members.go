@@ -96,7 +96,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "rushmoves", what: "New replicas get their data at full speed, and clients wait.",
-		edits: []edit{{`if t.moves == nil || votes {`, `if true {`}},
+		edits: []edit{{`if t.moves == nil || votes {`, `if true || votes {`}},
 		nets:  []net{{"TestOnlyReplicasThatJoinGetTheirDataSlowly"}},
 	},
 
