@@ -76,7 +76,7 @@ func (k Kinds) addRecord(r op.Adopted) {
 	}
 }
 
-// AddSnapshot adds what a snapshot of format 4 to 7 holds.
+// AddSnapshot adds what a snapshot of format 4 to 8 holds.
 func (k Kinds) AddSnapshot(snapshot []byte) error {
 	fsm := raftfsm.New(raftfsm.Config{})
 	if err := fsm.Restore(io.NopCloser(bytes.NewReader(snapshot))); err != nil {
@@ -147,7 +147,12 @@ func (k Kinds) AddBackup(backup []byte) error {
 	return err
 }
 
+// SnapshotKindsAt is KindsAt for a snapshot. A piece lasts only until the next entry, so only the recorded logs must have one.
+func SnapshotKindsAt(level uint64) []string {
+	return slices.DeleteFunc(KindsAt(level), func(kind string) bool { return kind == "piece" })
+}
+
 // BackupKindsAt is KindsAt for a backup. It waits for transactions to end.
 func BackupKindsAt(level uint64) []string {
-	return slices.DeleteFunc(KindsAt(level), func(kind string) bool { return kind == "prepared transaction" || kind == "decision" })
+	return slices.DeleteFunc(SnapshotKindsAt(level), func(kind string) bool { return kind == "prepared transaction" || kind == "decision" })
 }

@@ -17,6 +17,7 @@ var promised = map[string]struct {
 }{
 	"15f3881a": {1, []string{"bolt", "shared", "wal"}, []string{"snapshot 4"}, []string{"entry 2"}},
 	"b84eec65": {37, []string{"bolt", "restoring", "shared"}, []string{"snapshot 5", "snapshot 6", "snapshot 7"}, []string{"entry 3", "split", "inherit", "refill"}},
+	"a2a49acf": {43, []string{"bolt", "restoring", "shared"}, []string{"snapshot 8"}, []string{"entry 3", "split", "inherit", "refill", "staged"}},
 }
 
 func TestEveryReleaseOpensWhole(t *testing.T) {
@@ -28,7 +29,7 @@ func TestEveryReleaseOpensWhole(t *testing.T) {
 			for _, name := range want.clusters {
 				got := readAsRecorded(t, release+"/"+name)
 				if name != "restoring" {
-					wantKinds(t, name+", snapshots", got.Snapshots, KindsAt(want.level))
+					wantKinds(t, name+", snapshots", got.Snapshots, SnapshotKindsAt(want.level))
 					wantKinds(t, name+", logs", got.Logs, KindsAt(want.level))
 				}
 				snapshots.add(got.Snapshots)

@@ -63,6 +63,12 @@ func ClusterView(ctx context.Context, c *client.Client) ([]string, error) {
 	users, usersErr := c.Users(ctx)
 	for _, u := range users {
 		v.say("cluster user %s: grants %v, may %v", u.Name, u.Grants, u.May.Names())
+		if u.HasRules() {
+			v.say("cluster user %s: commands %v, channels %v", u.Name, u.Commands, u.Channels)
+		}
+	}
+	for _, r := range m.Rules {
+		v.say("cluster rule %s: evict %s, max-bytes %d, no-flush %v", r.Prefix, r.Evict, r.MaxBytes, r.NoFlush)
 	}
 	events, err := c.History(ctx, 0)
 	for _, e := range events {

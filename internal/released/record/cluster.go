@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -164,10 +165,13 @@ func (c *cluster) split(ctx context.Context) {
 // n2 does not know yet.
 func (c *cluster) tear(ctx context.Context, prefix string, prepared, decided func()) {
 	home, other := prefix+c.tag(ctx, "n3"), prefix+c.tag(ctx, "n2")
-	conn := c.dial("n1")
+	// A Redis transaction with keyspace events would first read from the stopped node.
+	txn := fmt.Sprintf(`{"then":[{"set":{"key":%q,"value":"whole"}},{"set":{"key":%q,"value":"whole"}}]}`, home, other)
+	request := c.request(ctx, http.MethodPost, "/-/transactions", txn, http.Header{"Content-Type": {"application/json"}})
+	conn := must(net.Dial("tcp", request.Host))
 	defer conn.Close()
 	c.signal("n3", syscall.SIGSTOP)
-	conn.send("MSET", home, "whole", other, "whole")
+	check(request.Write(conn))
 	time.Sleep(settle)
 	prepared()
 	c.signal("n2", syscall.SIGSTOP)
@@ -176,6 +180,15 @@ func (c *cluster) tear(ctx context.Context, prefix string, prepared, decided fun
 	decided()
 	c.signal("n2", syscall.SIGCONT)
 	time.Sleep(2 * time.Second) // until the transaction has ended
+}
+
+// request returns an HTTP request of the administrator to n1.
+func (c *cluster) request(ctx context.Context, method, path, body string, header http.Header) *http.Request {
+	r := must(http.NewRequestWithContext(ctx, method, "http://"+c.nodes["n1"].http+path, strings.NewReader(body)))
+	if r.Header = header; c.level >= op.Users {
+		r.SetBasicAuth(released.Admin, released.Secret)
+	}
+	return r
 }
 
 // redisConn is a connection of a Redis client.

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/released"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/queue"
+	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/saga"
 )
 
@@ -34,6 +34,24 @@ func (c *cluster) fill(ctx context.Context, part string) {
 	c.fillCoordination(ctx, name)
 	c.fillQueues(ctx, name)
 	c.fillMeta(ctx, name, part)
+	if c.level >= op.DensePages {
+		c.fillRulesAndPages(ctx, name, part)
+	}
+}
+
+// fillRulesAndPages writes what release 1.0.0 does not have: rules for memory and for users, packed leaves, and pages in the log.
+func (c *cluster) fillRulesAndPages(ctx context.Context, name, user string) {
+	check(c.client.SetRule(ctx, rule.Rule{Prefix: name + "cache:", Evict: "lfu", MaxBytes: 1 << 20}, false))
+	check(c.client.SetRule(ctx, rule.Rule{Prefix: name + "jobs:", Evict: "never", NoFlush: true}, false))
+	conn := c.dial("n2")
+	defer conn.Close()
+	conn.do("ACL", "SETUSER", user, "&news*", "+subscribe", "-keys")
+	conn.do("HSET", name+"cache:hash", "a", "1")
+	conn.do("SET", name+"cache:value", "often")
+	conn.do("GEOADD", name+"places", "13.4", "52.5", "Berlin")
+	conn.do("EVAL", "for i = 1, 300 do redis.call('XADD', KEYS[1], i .. '-1', 'event', 'added', 'job', i) end", "1", name+"jobs:events")
+	// It reads so many keys that its commit is stored in pieces.
+	conn.do("EVAL", "for i = 1, 17000 do redis.call('GET', KEYS[1] .. i) end return redis.call('INCR', KEYS[1])", "1", name+"staged")
 }
 
 // fillValues returns how the names of the part begin. They are on n2, where nothing is evicted.
@@ -54,11 +72,8 @@ func (c *cluster) fillValues(ctx context.Context, part string) (name string) {
 		client.SetOp(name+"from", []byte("70")), client.SetOp(released.Kept+c.tag(ctx, "n3")+part+":to", []byte("30")),
 	}}))
 
-	request := must(http.NewRequestWithContext(ctx, http.MethodPut, "http://"+c.nodes["n1"].http+"/"+name+"page", strings.NewReader("<p>hello")))
-	request.Header = http.Header{"Content-Type": {"text/html"}, "Idempotency-Key": {part}, "Idempotency-Expires": {"168h"}}
-	if c.level >= op.Users {
-		request.SetBasicAuth(released.Admin, released.Secret)
-	}
+	header := http.Header{"Content-Type": {"text/html"}, "Idempotency-Key": {part}, "Idempotency-Expires": {"168h"}}
+	request := c.request(ctx, http.MethodPut, "/"+name+"page", "<p>hello", header)
 	answer := must(http.DefaultClient.Do(request))
 	if check(answer.Body.Close()); answer.StatusCode >= 300 {
 		panic("PUT: " + answer.Status)
@@ -172,24 +187,9 @@ func (c *cluster) churn(ctx context.Context, meanwhile func()) {
 		}
 	}
 	contending.Wait()
-	if c.level >= op.LargeTransactions {
-		defer c.stage(name)()
-	}
 	conn.do(append([]string{"RPUSH", name + "list"}, elements(1000)...)...)
 	conn.do("LPOP", name+"list") // a delivery
 	conn.do("WATCH", name+"absent")
 	conn.do("DEL", name+"list") // a ghost
 	meanwhile()
-}
-
-// stage begins a script that reads so many keys that its commit is stored in pieces. It returns at a random moment of that.
-func (c *cluster) stage(name string) (wait func()) {
-	var running sync.WaitGroup
-	running.Go(func() {
-		conn := c.dial("n2")
-		defer conn.Close()
-		conn.do("EVAL", "for i = 1, 17000 do redis.call('GET', KEYS[1] .. i) end return redis.call('INCR', KEYS[1])", "1", name+"staged")
-	})
-	time.Sleep(rand.N(150 * time.Millisecond))
-	return running.Wait
 }

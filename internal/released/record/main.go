@@ -5,7 +5,7 @@
 //
 // The names say what it records:
 //
-//	shared, bolt, wal   a cluster with that log. With shared, groups are split. With bolt, the meta group has a snapshot
+//	shared, bolt, wal   a cluster with that log. With shared, groups split before a snapshot. With bolt, the meta group has a snapshot
 //	restoring           a cluster in the middle of a restore
 //	backup              a backup
 //	export              the output of export
@@ -86,17 +86,17 @@ func recordCluster(ctx context.Context, c *cluster, path string) {
 		c.split(ctx)
 	}
 	want := released.KindsAt(c.level)
-	retry(want, func(found released.Kinds) {
+	retry(released.SnapshotKindsAt(c.level), func(found released.Kinds) {
 		c.tear(ctx, "spanning:", func() { c.snapshot(found, "n2") }, func() { c.snapshot(found, "n3") })
 		c.churn(ctx, func() { c.snapshot(found, "n1") })
 	})
 	c.fill(ctx, "log")
 	c.churn(ctx, func() {})
-	if split {
+	if split || c.level >= op.DensePages { // the new leader writes a record of the kind term
 		c.split(ctx)
 	}
 	if c.level >= op.Backups {
-		must(c.client.Save(ctx)) // it writes a record of the kind term
+		must(c.client.Save(ctx)) // in release 1.0.0, so does this
 	}
 	time.Sleep(3 * time.Second) // until transactions have ended, and elements are delivered
 	saveView(ctx, c, path)
