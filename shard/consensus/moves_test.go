@@ -66,7 +66,7 @@ func TestOnlyReplicasThatJoinGetTheirDataSlowly(t *testing.T) {
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
 		last := newReleasedTransport(stopped, devouring{}, logs, members, &moves{perSecond: slow.perSecond, turn: make(chan struct{}, 1)})
-		if err := last.InstallSnapshot("n3", "", &raft.InstallSnapshotRequest{LastLogIndex: 500}, new(raft.InstallSnapshotResponse), zeros{}); !errors.Is(err, context.Canceled) {
+		if err := last.InstallSnapshot("n3", "", &raft.InstallSnapshotRequest{LastLogIndex: 500}, new(raft.InstallSnapshotResponse), io.LimitReader(zeros{}, 10*rate)); !errors.Is(err, context.Canceled) {
 			t.Errorf("a stopping replica sends a snapshot: %v", err)
 		}
 		if at := <-ends; at != 300*time.Second {
