@@ -47,6 +47,8 @@ type Call struct {
 	LikeRedis bool
 	// DensePages lets a write give a list, stream or hash the format of feature level 43, which it then keeps. Writes also store fewer pages.
 	DensePages bool
+	// Routine turns on the fixes of feature level 44.
+	Routine bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool
 	// Spare is memory that the list of the answer may use.

@@ -245,6 +245,7 @@ func (o *Elements) run(v recordReader, verb *collection.Verb, a *collection.Answ
 func (o *Element) prepare(c *collection.Call, v recordReader) *collection.Call {
 	c.Key, c.Seed, c.Now, c.Uncorrected, c.LikeRedis = o.Key, o.Seed, cmp.Or(o.Time, v.Now()), uncorrected(v), likeRedis(v)
 	c.DensePages = densePages(v)
+	c.Routine = routine(v)
 	return c
 }
 

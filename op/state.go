@@ -158,6 +158,12 @@ func densePages(v recordReader) bool {
 	return ok && s.DensePages()
 }
 
+// routine returns the setting of this name, see [Records].
+func routine(v recordReader) bool {
+	s, ok := v.(interface{ Routine() bool })
+	return ok && s.Routine()
+}
+
 // GroupSettings are the settings that a group's state machine uses. They change only through its
 // log.
 type GroupSettings struct {
@@ -173,6 +179,8 @@ type GroupSettings struct {
 	LikeRedis bool
 	// DensePages stores lists and streams in less memory. See docs/decisions/0099-pages.md.
 	DensePages bool
+	// Routine turns on the fixes of the feature level of this name. docs/decisions/0035-feature-levels.md lists them.
+	Routine bool
 	// Rules need the feature level MemoryRules. Packed does not have them.
 	Rules GroupRules
 }
@@ -187,9 +195,10 @@ const (
 	EvictS3FIFO
 )
 
-// Where [GroupSettings.Packed] has the policy, DensePages, LikeRedis and Corrected.
+// Where [GroupSettings.Packed] has the policy, Routine, DensePages, LikeRedis and Corrected.
 const (
 	evictionShift = 56
+	routineBit    = 1 << 59
 	densePagesBit = 1 << 60
 	likeRedisBit  = 1 << 61
 	correctedBit  = 1 << 62
@@ -208,6 +217,9 @@ func (s GroupSettings) Packed() int64 {
 	if s.DensePages {
 		packed |= densePagesBit
 	}
+	if s.Routine {
+		packed |= routineBit
+	}
 	return packed
 }
 
@@ -225,7 +237,11 @@ func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
 	if dense {
 		packed -= densePagesBit
 	}
-	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like, DensePages: dense}
+	isRoutine := packed >= routineBit
+	if isRoutine {
+		packed -= routineBit
+	}
+	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like, DensePages: dense, Routine: isRoutine}
 	if policy := packed >> evictionShift; policy > 0 {
 		if policy > int64(rule.NoEviction) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)
