@@ -2,7 +2,6 @@ package integration
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -24,93 +23,49 @@ import (
 
 var beforeFlag = flag.String("before", "HEAD^", "the `COMMIT` whose program a rolling upgrade begins with")
 
-// The commits of release 1.0.0, and of a build before it that cannot run beside later ones.
-const release, beforeLevels = "b84eec65", "15f3881a"
-
-// The older programs share few packages with this one, and compile faster without the race detector.
-var (
-	buildBefore       = sync.OnceValues(func() (string, error) { return buildAt(*beforeFlag, "before", "-race=false") })
-	buildRelease      = sync.OnceValues(func() (string, error) { return buildAt(release, "release", "-race=false") })
-	buildBeforeLevels = sync.OnceValues(func() (string, error) { return buildAt(beforeLevels, "before-levels", "-race=false") })
+// The commits of the releases, and of a build before them that cannot run beside later ones.
+const (
+	release100   = "b84eec65"
+	release110   = "23447685"
+	beforeLevels = "15f3881a"
 )
 
-// buildAt builds the program of a commit. Without that commit the path is "". The old sources lie over those of today, so that Go
-// compiles only packages that have changed.
-func buildAt(commit, name string, flags ...string) (string, error) {
-	if _, err := git("rev-parse", "--verify", "--quiet", commit+"^{commit}"); err != nil {
-		return "", nil
+// oldBuilds maps a commit to the function that builds its program once.
+var oldBuilds sync.Map
+
+// oldProgram returns the path of an earlier program. It skips the test if git does not have the commit.
+func oldProgram(t *testing.T, commit string) string {
+	t.Helper()
+	hash, err := exec.Command("git", "rev-parse", "--verify", "--quiet", commit+"^{commit}").Output()
+	if err != nil {
+		t.Skipf("there is no commit %s to build: the sources come without git's history", commit)
 	}
+	commit = strings.TrimSpace(string(hash))
+	build, _ := oldBuilds.LoadOrStore(commit, sync.OnceValues(func() (string, error) { return buildAt(commit) }))
+	return built(t, build.(func() (string, error)))
+}
+
+func buildAt(commit string) (string, error) {
 	dir, err := scratch()
 	if err != nil {
 		return "", err
 	}
-	overlay := filepath.Join(dir, name+".json")
-	if err := writeOverlay(overlay, commit); err != nil {
-		return "", err
-	}
-	return build("ringraft-"+name, append(flags, "-overlay="+overlay)...)
+	path := filepath.Join(dir, "ringraft-"+commit)
+	cmd := exec.Command("go", "run", "../internal/testkit/release", commit, path)
+	cmd.Stderr = os.Stderr
+	return path, cmd.Run()
 }
 
-// oldProgram returns the path of an earlier program. It skips the test if git does not have the commit.
-func oldProgram(t *testing.T, commit string, build func() (string, error)) string {
-	t.Helper()
-	path := built(t, build)
-	if path == "" {
-		t.Skipf("there is no commit %s to build: the sources come without git's history", commit)
-	}
-	return path
-}
-
-// writeOverlay writes the file that makes the go command see the sources as they were at commit.
-func writeOverlay(path, commit string) error {
-	root, err := git("rev-parse", "--show-toplevel")
-	if err != nil {
-		return err
-	}
-	changed, err := git("diff", "--name-only", "--no-renames", commit)
-	if err != nil {
-		return err
-	}
-	added, err := git("ls-files", "--others", "--exclude-standard", "--full-name", ":/")
-	if err != nil {
-		return err
-	}
-	replace := map[string]string{} // "" hides a file
-	for i, name := range append(strings.Fields(changed), strings.Fields(added)...) {
-		old := ""
-		if content, err := git("show", commit+":"+name); err == nil {
-			old = fmt.Sprintf("%s.%d", path, i)
-			if err := os.WriteFile(old, []byte(content), 0o600); err != nil {
-				return err
-			}
-		}
-		replace[filepath.Join(strings.TrimSpace(root), name)] = old
-	}
-	list, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, list, 0o600)
-}
-
-func git(args ...string) (string, error) {
-	out, err := exec.Command("git", args...).Output()
-	if err != nil {
-		return "", fmt.Errorf("git %s: %w", strings.Join(args, " "), err)
-	}
-	return string(out), nil
-}
-
-// TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of the release, to this one, node
+// TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of each release, to this one, node
 // by node, and back, while all workloads run. Each program starts from what the other one has
 // written: log, snapshot and cluster map.
 func TestRollingUpgradeAndBack(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for commit, build := range map[string]func() (string, error){*beforeFlag: buildBefore, release: buildRelease} {
+	for _, commit := range []string{*beforeFlag, release100, release110} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			rollAndBack(t, oldProgram(t, commit, build))
+			rollAndBack(t, oldProgram(t, commit))
 		})
 	}
 }
@@ -161,7 +116,7 @@ func rollAndBack(t *testing.T, before string) {
 func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 	t.Parallel()
 	onlyLong(t, "TestClustersOfEarlierReleasesServe in server starts on its data")
-	old := oldProgram(t, beforeLevels, buildBeforeLevels)
+	old := oldProgram(t, beforeLevels)
 	c := newCluster(t, 3, "--groups", "3", "--log", "wal")
 	for _, node := range c.nodes {
 		node.program = old
@@ -202,7 +157,16 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 func TestDevServesWhatTheReleaseWrote(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	old := startDevOf(t, oldProgram(t, release, buildRelease))
+	for _, commit := range []string{release100, release110} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			continueDevOf(t, oldProgram(t, commit))
+		})
+	}
+}
+
+func continueDevOf(t *testing.T, before string) {
+	old := startDevOf(t, before)
 	cl := old.connect()
 	_, setErr := cl.Set(t.Context(), "greeting", []byte("hello"))
 	_, addErr := cl.Add(t.Context(), "visits", 11)

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/oracle"
 )
 
 //go:embed testdata/redis.txt
@@ -129,17 +131,10 @@ func TestRedisDifferences(t *testing.T) {
 	}
 }
 
-// startRedisServer returns a connection to a server of Redis. Debian's redis-tools has
-// one under another name. Without any the test is skipped.
+// startRedisServer returns a connection to the oracle. Without one the test is skipped.
 func startRedisServer(t *testing.T) *redisConn {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		path, err = exec.LookPath("redis-check-rdb")
-	}
-	if err != nil {
-		t.Skip("there is no redis-server; Debian's redis-tools has one")
-	}
+	path := oracle.Path(t)
 	host, port, _ := strings.Cut(freeAddresses(t, 1)[0], ":")
 	cmd := &exec.Cmd{
 		Path: path, Args: []string{"redis-server", "--bind", host, "--port", port, "--save", ""}, Dir: t.TempDir(),
