@@ -1,10 +1,7 @@
 package access
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"errors"
 	"reflect"
 	"slices"
 	"sync"
@@ -102,42 +99,19 @@ func (u *User) Writes(key []byte) bool {
 
 // Directory has the users of a cluster, as a node knows them. Make it with [NewDirectory]. Any goroutine may use it.
 type Directory struct {
-	anybody *User         // who has not logged in
-	hashing chan struct{} // full while a slow hash is computed, so nobody can try many passwords at once
+	anybody *User // who has not logged in
+	hasher  hasher
 
 	mu       sync.Mutex
 	set      bool // the accounts are known
 	accounts []Account
-	users    map[string]*User // who has logged in since the start, by name
-	proved   map[proof]bool   // slow secrets that were right; see Login
+	users    map[string]*User       // who has logged in since the start, by name
+	checks   map[credentials]*check // those in progress, and those that have succeeded
 }
-
-// proof is a password that a user has proved, so the slow hash is not needed again.
-type proof struct {
-	name     string
-	password [sha256.Size]byte
-}
-
-// maxProved bounds the proofs that are kept.
-const maxProved = 10_000
-
-const (
-	// patience is how long a login waits while others try passwords.
-	patience = 2 * time.Second
-	// guessPause is how long no slow hash is computed after a wrong password. So whoever tries passwords gets a quarter of a processor at most.
-	guessPause = 60 * time.Millisecond
-)
-
-var (
-	// ErrLogin is the answer to a wrong name or secret. It does not say which of them is wrong.
-	ErrLogin = errors.New("wrong name or secret, or the user is disabled")
-	// ErrBusy means that too many try passwords. Secrets that the cluster has made are not concerned.
-	ErrBusy = errors.New("too many logins with passwords at once; try again")
-)
 
 // NewDirectory returns a directory that does not know the users yet.
 func NewDirectory() *Directory {
-	return &Directory{anybody: newUser("", unknown), hashing: make(chan struct{}, 1), users: map[string]*User{}, proved: map[proof]bool{}}
+	return &Directory{anybody: newUser("", unknown), hasher: hasher{busy: make(chan struct{}, 1)}, users: map[string]*User{}, checks: map[credentials]*check{}}
 }
 
 // Set takes over the accounts of a newer cluster map. They must not change afterwards.
@@ -149,7 +123,7 @@ func (d *Directory) Set(accounts []Account) {
 	}
 	d.set = true
 	d.accounts = accounts
-	clear(d.proved)
+	d.dropOutdatedChecksLocked()
 	if len(accounts) == 0 {
 		d.anybody.rights.Store(all)
 	} else {
@@ -217,64 +191,6 @@ func (d *Directory) userLocked(name string) *User {
 		d.users[name] = u
 	}
 	return u
-}
-
-// Login returns the user with a name and a secret. It takes as long if there is no such user.
-func (d *Directory) Login(name, secret string) (*User, error) {
-	d.mu.Lock()
-	a, _ := d.findLocked(name)
-	p := proof{name, sha256.Sum256([]byte(secret))}
-	proved := d.proved[p]
-	d.mu.Unlock()
-	if !proved && !a.NoPass {
-		if right, err := d.verify(a, secret); err != nil || !right {
-			return nil, cmp.Or(err, ErrLogin)
-		}
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if now, found := d.findLocked(name); !found || now.Off || !sameSecrets(a, now) {
-		return nil, ErrLogin // perhaps changed meanwhile
-	}
-	if len(d.proved) >= maxProved {
-		clear(d.proved)
-	}
-	d.proved[p] = true
-	return d.userLocked(name), nil
-}
-
-func sameSecrets(a, b Account) bool {
-	return a.NoPass == b.NoPass && slices.EqualFunc(a.Secrets, b.Secrets, func(x, y Secret) bool { return slices.Equal(x.Hash, y.Hash) })
-}
-
-// verify reports whether a secret is one of the account. Slow hashes are computed one after the other.
-func (d *Directory) verify(a Account, secret string) (right bool, err error) {
-	if made(secret) {
-		return slices.ContainsFunc(a.Secrets, func(s Secret) bool { return len(s.Salt) == 0 && s.is(secret) }), nil
-	}
-	if len(secret) > MaxPassword {
-		return false, nil
-	}
-	select {
-	case d.hashing <- struct{}{}:
-		defer func() {
-			if right {
-				<-d.hashing
-			} else {
-				time.AfterFunc(guessPause, func() { <-d.hashing })
-			}
-		}()
-	case <-time.After(patience):
-		return false, ErrBusy
-	}
-	tried := false
-	for _, s := range a.Secrets {
-		right, tried = s.is(secret) || right, tried || len(s.Salt) > 0
-	}
-	if !tried {
-		slowHash(secret, make([]byte, saltBytes)) // so the time does not tell whether there is such a user
-	}
-	return right, nil
 }
 
 type userKey struct{}

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"bytes"
 	"crypto/pbkdf2"
 	"crypto/rand"
 	"crypto/sha256"
@@ -63,9 +64,13 @@ func slowHash(text string, salt []byte) []byte {
 
 // is reports whether s was kept of the text.
 func (s Secret) is(text string) bool {
-	if len(s.Salt) > 0 {
+	if s.salted() {
 		return subtle.ConstantTimeCompare(slowHash(text, s.Salt), s.Hash) == 1
 	}
 	sum := sha256.Sum256([]byte(text))
 	return subtle.ConstantTimeCompare(sum[:], s.Hash) == 1
 }
+
+func (s Secret) salted() bool { return len(s.Salt) > 0 }
+
+func (s Secret) equals(other Secret) bool { return bytes.Equal(s.Hash, other.Hash) }

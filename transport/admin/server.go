@@ -105,6 +105,10 @@ func NewServer(cfg Config) *httpserver.Server {
 func forUsers(users *access.Directory, needed access.Ability, serve http.HandlerFunc) http.HandlerFunc {
 	return func(out http.ResponseWriter, r *http.Request) {
 		u := users.Anybody()
+		if u.Unknown() {
+			http.Error(out, "this node does not know the users of the cluster yet", http.StatusServiceUnavailable)
+			return
+		}
 		if name, secret, named := r.BasicAuth(); named && !u.MayAll() {
 			var err error
 			switch u, err = users.Login(name, secret); {

@@ -12,8 +12,9 @@ import (
 // Users of Redis clients. What they may do is decided by op.Forbids, for all fronts. Here are only commands that use no keys.
 
 const (
-	errNoAuth    = wire.Error("NOAUTH Authentication required.")
-	errWrongPass = wire.Error("WRONGPASS invalid username-password pair or user is disabled.")
+	errNoAuth       = wire.Error("NOAUTH Authentication required.")
+	errWrongPass    = wire.Error("WRONGPASS invalid username-password pair or user is disabled.")
+	errUsersUnknown = wire.Error("LOADING this node does not know the users of the cluster yet")
 	// defaultUser is the name of a client that gives none.
 	defaultUser = "default"
 )
@@ -41,7 +42,7 @@ func (c *conn) barred(cmd *command.Spec, args [][]byte) wire.Error {
 	case u.Unknown() && !cmd.Has(command.Admin):
 		return ""
 	case u.Unknown():
-		return "LOADING this node does not know the users of the cluster yet"
+		return errUsersUnknown
 	case u.Name() == "":
 		return errNoAuth
 	}
@@ -81,6 +82,9 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 	default:
 		return wire.ErrSyntax
 	}
+	if c.server.cfg.Users.Anybody().Unknown() {
+		return errUsersUnknown
+	}
 	if c.server.cfg.Users.Anybody().MayAll() {
 		switch {
 		case len(q.Args) == 1:
@@ -95,6 +99,8 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return wire.Error("ERR " + err.Error())
+	case err != nil && c.server.cfg.Node.Starting() != nil: // the password may have changed while the node was down
+		return errUsersUnknown
 	case err != nil:
 		c.server.denials.add(c, "auth", name, "AUTH")
 		return errWrongPass
