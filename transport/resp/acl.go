@@ -48,22 +48,47 @@ func aclSetUser(c *conn, q command.Request, r *wire.Reply) error {
 	})
 }
 
+// aclDelUser replies with the number of users that existed.
 func aclDelUser(c *conn, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited() // one time limit for all
 	defer cancel()
-	for _, name := range q.Args[1:] {
-		if err := wire.ResultError(c.do(ctx, op.SetUser{Account: access.Account{Name: string(name)}, Remove: true})); err != nil {
-			return err
+	all, err := c.accounts()
+	if err != nil {
+		return err
+	}
+	named := func(name string) bool {
+		return slices.ContainsFunc(q.Args[1:], func(arg []byte) bool { return string(arg) == name })
+	}
+	if len(all) == 0 && named(defaultUser) {
+		return wire.Error("ERR The 'default' user cannot be removed")
+	}
+	existing := slices.DeleteFunc(all, func(a access.Account) bool { return !named(a.Name) })
+	for _, a := range existing {
+		res := c.do(ctx, op.SetUser{Account: access.Account{Name: a.Name}, Remove: true})
+		if res.Err != nil {
+			return wire.ErrorOf(res.Err)
 		}
 	}
-	r.Integer(int64(len(q.Args) - 1))
+	r.Integer(int64(len(existing)))
 	return nil
+}
+
+// openAccount describes the clients of a cluster without users.
+func openAccount() access.Account {
+	a := access.Account{Name: defaultUser, NoPass: true}
+	a.May = access.Admin
+	a.Grants = []access.Grant{{Read: true, Write: true}}
+	a.Channels = []string{"*"}
+	return a
 }
 
 // aclList answers with a text for each user.
 func aclList(describe func(access.Account) string) handler {
 	return func(c *conn, _ command.Request, r *wire.Reply) error {
 		all, err := c.accounts()
+		if len(all) == 0 {
+			all = append(all, openAccount())
+		}
 		r.Array(len(all))
 		for _, a := range all {
 			r.Text(describe(a))

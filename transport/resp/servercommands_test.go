@@ -2,6 +2,7 @@ package resp
 
 import (
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -30,7 +31,19 @@ func TestServerCommandsAnswer(t *testing.T) {
 		{"COMMAND INFO get nothing", "[[get :2 [+readonly +fast] :1 :1 :1"},
 		{"COMMAND DOCS get nothing", "[get [summary Returns the string value of a key.]]"},
 		{"COMMAND LIST FILTERBY PATTERN gets*", "[getset]"},
-		{"COMMAND LIST FILTERBY MODULE x", "-ERR syntax error"},
+		{"COMMAND LIST FILTERBY MODULE x", "[]"},
+		{"COMMAND LIST FILTERBY OTHER x", "-ERR syntax error"},
+		{"COMMAND LIST FILTERBY PATTERN CONFIG?G*", "[config|get]"},
+		{"COMMAND LIST FILTERBY ACLCAT Transaction", "[discard exec multi unwatch watch]"},
+		{"COMMAND GETKEYS SORT a BY store STORE x STORE b", "[a b]"},
+		{"COMMAND GETKEYS GEORADIUS a 1 1 1 km STORE b", "[a b]"},
+		{"COMMAND GETKEYS GEORADIUSBYMEMBER a store 1 km STOREDIST b", "[a b]"},
+		{"COMMAND GETKEYS ZUNION 3 a", "-ERR Invalid arguments"},
+		{"COMMAND GETKEYS SPUBLISH a b", "-ERR The command has no key"},
+		{"ACL USERS", "[default]"},
+		{"ACL LIST", "[user default on nopass ~* &* +@all]"},
+		{"ACL DELUSER nobody", ":0"},
+		{"ACL DELUSER default", "cannot be removed"},
 		{"CONFIG GET MAX-b*", "[max-bytes 256MiB]"},
 		{"CONFIG GET appendonly databases", "[appendonly yes databases 16]"},
 		{"CONFIG SET appendonly no", "-ERR Unknown option or number of arguments for CONFIG SET - 'appendonly'"},
@@ -65,7 +78,8 @@ func TestServerCommandsAnswer(t *testing.T) {
 			t.Errorf("%s: %.300q, want %q in it", tc.line, got, tc.want)
 		}
 	}
-	if count, list := c.do("COMMAND COUNT"), strings.Fields(c.do("COMMAND LIST")); count != ":"+strconv.Itoa(len(list)) {
+	list := slices.DeleteFunc(strings.Fields(c.do("COMMAND LIST")), func(name string) bool { return strings.Contains(name, "|") })
+	if count := c.do("COMMAND COUNT"); count != ":"+strconv.Itoa(len(list)) {
 		t.Errorf("COMMAND COUNT is %s, and COMMAND LIST has %d", count, len(list))
 	}
 	before := time.Now().Unix()

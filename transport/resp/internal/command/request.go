@@ -82,6 +82,24 @@ func (q Request) appendKeyArgs(list [][]byte) [][]byte {
 	return append(list, in.Keys...)
 }
 
+// StoreOption returns the key in the last STORE or STOREDIST option of SORT and GEORADIUS. KeyArgs does not have it.
+func (q Request) StoreOption() (key []byte, found bool) {
+	if !slices.Contains([]string{"sort", "georadius", "georadiusbymember"}, q.Name) {
+		return nil, false
+	}
+	required := -q.Arity - 1
+	for i := required; i+1 < len(q.Args); i++ {
+		switch {
+		case is(q.Args[i], "by", "get"):
+			i++
+		case is(q.Args[i], "store", "storedist"):
+			i++
+			key, found = q.Args[i], true
+		}
+	}
+	return key, found
+}
+
 // AppendUsedKeys appends the keys in the arguments as the cluster names them. A script gets its keys without the prefix of its database.
 func (q Request) AppendUsedKeys(list [][]byte) [][]byte {
 	first := len(list)
