@@ -34,7 +34,6 @@ func (n *Node) openFronts() error {
 	if n.certs != nil {
 		secured = &stream.TLS{Config: n.certs.Server(), Logger: n.log, Trust: n.certs}
 	}
-	var redis *resp.Server
 	for _, f := range []struct {
 		field string
 		open  func(net.Listener) (front, error)
@@ -42,14 +41,14 @@ func (n *Node) openFronts() error {
 		{"Native", func(l net.Listener) (front, error) {
 			return transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests})
 		}},
-		{"Redis", func(l net.Listener) (_ front, err error) {
-			redis, err = resp.NewServer(resp.ServerConfig{
+		{"Redis", func(l net.Listener) (front, error) {
+			return resp.NewServer(resp.ServerConfig{
 				Listener: l, Cluster: n.caller, Node: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
 				MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
+				Observer: n.observer(),
 			})
-			return redis, err
 		}},
-		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l, redis), nil }},
+		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
 		{"HTTP", func(l net.Listener) (front, error) {
 			return httpapi.NewServer(httpapi.Config{
 				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),

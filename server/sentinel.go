@@ -1,37 +1,99 @@
 package server
 
 import (
+	"context"
 	"net"
 
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport/resp"
 	"github.com/ringraft/ringraft/transport/resp/sentinel"
 )
 
-// openSentinel returns the front that sends clients to the master's front for Redis. redis is that of this node.
-func (n *Node) openSentinel(l net.Listener, redis *resp.Server) front {
+// openSentinel returns the front that sends clients to the master's front for Redis.
+func (n *Node) openSentinel(l net.Listener) front {
 	return sentinel.NewServer(sentinel.Config{
-		Listener: l, Name: n.cfg.SentinelName, Node: n.cfg.ID, Isolated: redis.Disconnect,
-		View:  func() sentinel.View { return sentinelView(n.shard) },
+		Listener: l, Name: n.cfg.SentinelName, Node: n.cfg.ID, View: n.observer().sentinelView,
 		Users: n.shard.Users(), Places: n.places, Memory: n.memory, Logger: n.log,
 	})
 }
 
-// sentinelView names the master. If that serves no Redis clients, it names the first node that does.
-func sentinelView(node *shard.Node) sentinel.View {
-	master, term, changed := node.Master().Current()
-	v := sentinel.View{Epoch: term, Changed: changed, Quorum: len(node.Map().Voters())/2 + 1}
-	for _, c := range node.Master().Candidates() {
-		if master.ID != "" && master.Redis == "" && !c.Down {
-			master = c
-		}
-		if c.ID != node.ID() && c.Sentinel != "" {
-			v.Sentinels = append(v.Sentinels, sentinel.Instance{Node: c.ID, Address: c.Sentinel, Down: c.Down})
+// Sentinel returns the address for clients of Redis Sentinel, or "" if the node serves none.
+func (n *Node) Sentinel() string { return n.cfg.AdvertiseSentinel }
+
+// observer describes the cluster to the fronts for Redis and Sentinel, so that both name the same master and replicas.
+type observer struct {
+	node       *shard.Node
+	running    context.Context // ends when the node begins to stop
+	isSentinel bool
+}
+
+func (n *Node) observer() observer {
+	return observer{node: n.shard, running: n.ctx, isSentinel: n.cfg.Sentinel != ""}
+}
+
+// master is shard.Master.Current. But if the master serves no Redis clients, it returns the first node that does.
+func (o observer) master() (master shard.Candidate, term uint64, changed <-chan struct{}) {
+	master, term, changed = o.node.Master().Current()
+	if master.ID == "" || master.Redis != "" {
+		return master, term, changed
+	}
+	for _, c := range o.node.Master().Candidates() {
+		if c.Redis != "" && !c.Down {
+			return c, term, changed
 		}
 	}
-	v.Master = sentinel.Instance{Node: master.ID, Address: master.Redis}
+	return master, term, changed
+}
+
+func (o observer) drained(id string) bool {
+	node, _ := o.node.Map().Node(id)
+	return node.State != placement.Member
+}
+
+func (o observer) stopping(id string) bool { return id == o.node.ID() && o.running.Err() != nil }
+
+func (o observer) sentinelView() sentinel.View {
+	master, term, changed := o.master()
+	v := sentinel.View{Epoch: term, Changed: changed, Quorum: len(o.node.Map().Voters())/2 + 1}
+	if !o.stopping(master.ID) { // otherwise a question waits for the successor
+		v.Master = sentinel.Instance{Node: master.ID, Address: master.Redis}
+	}
+	for _, c := range o.node.Master().Candidates() {
+		if c.Sentinel == "" { // such a node does not have the role of a replica
+			continue
+		}
+		if c.ID != o.node.ID() {
+			v.Sentinels = append(v.Sentinels, sentinel.Instance{Node: c.ID, Address: c.Sentinel, Down: c.Down})
+		}
+		if c.ID != master.ID && !o.drained(c.ID) {
+			v.Replicas = append(v.Replicas, sentinel.Instance{Node: c.ID, Address: c.Redis, Down: c.Down || o.stopping(c.ID)})
+		}
+	}
 	return v
 }
 
-// Sentinel returns the address for clients of Redis Sentinel, or "" if the node serves none.
-func (n *Node) Sentinel() string { return n.cfg.AdvertiseSentinel }
+func (o observer) Topology() resp.Topology {
+	self := o.node.ID()
+	master, _, _ := o.master()
+	if master.ID == "" {
+		master.ID = o.node.Master().Leader()
+	}
+	t := resp.Topology{
+		Master:   resp.Instance{Node: master.ID, Address: master.Redis},
+		Sentinel: o.isSentinel,
+		Drained:  o.drained(self),
+		Stopping: o.stopping(self),
+	}
+	for _, c := range o.node.Master().Candidates() {
+		if c.ID != self && !c.Down && !o.drained(c.ID) {
+			t.Others = append(t.Others, resp.Instance{Node: c.ID, Address: c.Redis})
+		}
+	}
+	return t
+}
+
+func (o observer) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
+	return o.node.Master().Statuses(ctx, nodes)
+}

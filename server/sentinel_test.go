@@ -103,6 +103,20 @@ func TestAllSentinelsNameTheNodeThatLeads(t *testing.T) {
 	}
 	first, others := agreedMaster(t, nodes...)
 
+	t.Log("Sentinel, INFO, ROLE and WAIT agree about replicas")
+	says := func(address, lines, want string) {
+		t.Helper()
+		soon(t, first, func() error { return replies(t, address, lines, want) })
+	}
+	says(first.Redis(), "INFO replication", "role:master connected_slaves:2 slave0:")
+	says(first.Redis(), "ROLE", "master :0 *2 ")
+	says(first.Redis(), "MSET a 1 b 2 c 3\nWAIT 2 0\nINCR a\nWAITAOF 1 2 0", "+OK :2 :2 *2 :1 :2 ")
+	for _, replica := range others {
+		says(first.Sentinel(), "SENTINEL replicas mymaster", replica.Redis())
+		says(replica.Redis(), "ROLE", "slave $9 "+strings.Replace(first.Redis(), ":", " :", 1)+" $9 connected")
+		says(replica.Redis(), "HELLO", "role $7 replica")
+	}
+
 	t.Log("a transfer moves the master")
 	events := bufio.NewScanner(sayTo(t, others[0].Sentinel(), "PSUBSCRIBE +switch-*"))
 	readLine(t, events, ":1")
@@ -113,12 +127,15 @@ func TestAllSentinelsNameTheNodeThatLeads(t *testing.T) {
 	second, others := agreedMaster(t, nodes...)
 
 	t.Log("a master that is cut off sends its clients away")
-	client := sayTo(t, second.Redis(), "PING")
+	client := sayTo(t, second.Redis(), "BLPOP jobs 0")
 	fabric.Isolate(second.cfg.ID)
-	if _, err := io.ReadAll(client); err != nil {
-		t.Errorf("the connection has not ended: %v", err)
+	if reply, err := io.ReadAll(client); err != nil || len(reply) > 0 {
+		t.Errorf("got %q, %v; want a closed connection", reply, err)
 	}
+	says(second.Redis(), "INFO replication", "role:slave master_host:? master_port:0 master_link_status:down")
 	third, _ := agreedMaster(t, others...)
+	says(third.Redis(), "INFO replication", "role:master connected_slaves:1 ")
+	says(third.Redis(), "SET a 1\nWAIT 2 0", "+OK :1 ")
 	fabric.HealAll()
 	still, others := agreedMaster(t, nodes...)
 	if still != third {

@@ -32,15 +32,16 @@ type Candidate struct {
 	asked      time.Time // zero: it may have restarted with other flags
 }
 
-// Master knows which node is the master. It knows none without [Config.Standalone]. Any goroutine may use it.
+// Master knows which node is the master. It knows none without [Config.Standalone] or [Config.Redis]. Any goroutine may use it.
 type Master struct {
 	standalone bool
+	surveys    bool                // the node needs the addresses of the candidates
 	meta       func() *metaReplica // nil until the node has started
 	known      atomic.Pointer[map[string]Candidate]
 }
 
-func newMaster(standalone bool, meta func() *metaReplica) *Master {
-	m := &Master{standalone: standalone, meta: meta}
+func newMaster(standalone, servesRedis bool, meta func() *metaReplica) *Master {
+	m := &Master{standalone: standalone, surveys: standalone || servesRedis, meta: meta}
 	m.known.Store(new(map[string]Candidate))
 	return m
 }
@@ -63,6 +64,28 @@ func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
 	return leader, g.replica.Term(), changed
 }
 
+// Leader returns the id of the master, even if its addresses are not known yet. It returns "" while this node reaches none.
+func (m *Master) Leader() string {
+	g := m.meta()
+	if g == nil {
+		return ""
+	}
+	leader := g.replica.Leader()
+	if leader == "" || !g.reaches(leader) {
+		return ""
+	}
+	return leader
+}
+
+// Statuses asks some nodes, all at once. It returns nothing before this node has started.
+func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
+	g := m.meta()
+	if g == nil {
+		return nil
+	}
+	return g.statuses(ctx, nodes)
+}
+
 // Candidates returns those that have answered since this node's start, by id.
 func (m *Master) Candidates() (all []Candidate) {
 	known := *m.known.Load()
@@ -76,7 +99,7 @@ func (m *Master) Candidates() (all []Candidate) {
 
 // run keeps the addresses of the candidates up to date, so that they are known before a failover.
 func (m *Master) run(ctx context.Context) {
-	for running := m.standalone; running; running = tasks.Pause(ctx, consensus.UntilNext(maintainPeriod)) {
+	for running := m.surveys; running; running = tasks.Pause(ctx, consensus.UntilNext(maintainPeriod)) {
 		m.survey(ctx, m.meta())
 	}
 }
@@ -129,7 +152,7 @@ func (m *Master) inOrder(voters []string) []string {
 func (m *Master) successors(placed placement.Group) []string {
 	nodes := m.inOrder(meta.NodesOf(placed))
 	master, _, _ := m.Current()
-	if i := slices.Index(nodes, master.ID); i > 0 {
+	if i := slices.Index(nodes, master.ID); i > 0 && m.standalone {
 		nodes[0], nodes[i] = nodes[i], nodes[0]
 	}
 	return nodes

@@ -97,7 +97,7 @@ func New(cfg Config) (*Node, error) {
 		n.cfg.Clock = n.clock.now
 	}
 	n.peers = new(peerClient)
-	n.master = newMaster(cfg.Standalone, n.meta.Load)
+	n.master = newMaster(cfg.Standalone, cfg.Redis != "", n.meta.Load)
 	n.host = n.newHost()
 	n.health = n.newMonitor()
 	n.ctx, n.stop = context.WithCancel(context.Background())

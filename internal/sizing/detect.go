@@ -11,7 +11,7 @@ import (
 // Available returns how many bytes of memory this process should use, or 0 if the system does not tell. That is the limit of its cgroup.
 // Without one, it is three quarters of the machine's memory. root is the root directory.
 func Available(root fs.FS) int64 {
-	machine := machineMemory(root)
+	machine := Machine(root)
 	if limits := cgroupLimits(root); len(limits) > 0 && slices.Min(limits) < machine {
 		return slices.Min(limits)
 	}
@@ -42,7 +42,8 @@ func cgroupLimits(root fs.FS) (limits []int64) {
 	return limits
 }
 
-func machineMemory(root fs.FS) int64 {
+// Machine returns the bytes of memory that the machine has, or 0 if the system does not tell.
+func Machine(root fs.FS) int64 {
 	_, rest, _ := strings.Cut(read(root, "proc/meminfo"), "MemTotal:")
 	number, _, _ := strings.Cut(rest, "kB")
 	if kib, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64); err == nil {

@@ -17,8 +17,10 @@ import (
 type answers struct {
 	writer    *stream.BurstWriter
 	flusher   *stream.Flusher
-	mostBytes int         // maximum bytes of waiting answers and requests
-	stop      atomic.Bool // the reader must check before it continues: too much is waiting, or sealed is set
+	sent      *atomic.Int64    // counts bytes
+	hangsUpOn func(error) bool // reports whether an error reply closes the connection instead
+	mostBytes int              // maximum bytes of waiting answers and requests
+	stop      atomic.Bool      // the reader must check before it continues: too much is waiting, or sealed is set
 
 	mu      sync.Mutex
 	changed sync.Cond // the reader waits here
@@ -43,12 +45,12 @@ type answers struct {
 // stops reading from it. row keeps as many finished answers before its memory is reused.
 const maxPending = 1024
 
-func newAnswers(socket *stream.Socket, cfg *ServerConfig, account *budget.Account, pieces *stream.Pieces, flusher *stream.Flusher) *answers {
-	a := &answers{flusher: flusher, mostBytes: cfg.MaxUnsent, out: wire.Reply{Proto: 2}}
+func newAnswers(s *Server, socket *stream.Socket, account *budget.Account) *answers {
+	a := &answers{flusher: &s.flusher, sent: &s.stats.Output, hangsUpOn: s.hangsUpOn, mostBytes: s.cfg.MaxUnsent, out: wire.Reply{Proto: 2}}
 	a.changed.L = &a.mu
-	a.box = stream.Outbox{Memory: budget.Part{Account: account}, Pieces: pieces}
+	a.box = stream.Outbox{Memory: budget.Part{Account: account}, Pieces: &s.pieces}
 	a.memory.Account = account
-	a.writer = stream.NewBurstWriter(socket, cfg.WriteTimeout, a.take)
+	a.writer = stream.NewBurstWriter(socket, s.cfg.WriteTimeout, a.take)
 	return a
 }
 
@@ -80,9 +82,19 @@ func (a *answers) whole(text []byte) {
 		a.row = append(a.row, &answer{text: wire.Reply{B: text}, given: true})
 		a.weigh()
 	default:
-		a.box.Add(text)
+		a.box.Add(a.screen(text))
 		a.tell()
 	}
+}
+
+// screen returns the reply that is next in order. If the client must get a closed connection instead, it seals the queue and returns nil.
+func (a *answers) screen(text []byte) []byte {
+	reply := wire.Reply{B: text}
+	if err := reply.Failed(); err == nil || !a.hangsUpOn(err) {
+		return text
+	}
+	a.sealLocked()
+	return nil
 }
 
 // hold adds n bytes to the memory of the connection. n may be negative.
@@ -149,8 +161,10 @@ func (a *answers) fill(p *answer, res op.Result) (tracked []*answer) {
 	}
 	if !a.sealed {
 		a.out.B = a.box.Borrow(len(res.Value))
+		start := len(a.out.B)
 		p.render(&a.out, res)
-		a.box.Return(a.out.B)
+		reply := a.screen(a.out.B[start:])
+		a.box.Return(a.out.B[:start+len(reply)])
 	}
 	if p.tracking != nil {
 		tracked = append(tracked, p)
@@ -163,7 +177,7 @@ func (a *answers) fill(p *answer, res op.Result) (tracked []*answer) {
 		a.row[a.head].text.B = nil
 		a.hold(-len(text))
 		if !a.sealed {
-			a.box.Add(text)
+			a.box.Add(a.screen(text))
 		}
 	}
 	a.tell()
@@ -196,6 +210,9 @@ func (a *answers) take(spare []byte) (burst []byte, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	burst = a.box.Take(spare)
+	if len(burst) > 0 {
+		a.sent.Add(int64(len(burst)))
+	}
 	a.changed.Signal()
 	return burst, !a.sealed
 }

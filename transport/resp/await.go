@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"context"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -37,7 +38,11 @@ func (c *conn) waitIn(kind waiting.Kind, keys [][]byte, timeout time.Duration, r
 		timeout = command.ForEver
 	}
 	ends := time.Now().Add(timeout)
+	patience := c.server.patience()
 	for ; ; w.Again = true {
+		if patience.Err() != nil {
+			return errDismissed
+		}
 		if w.Again && c.conn.Ending() {
 			c.Close()
 			return errGone
@@ -52,7 +57,7 @@ func (c *conn) waitIn(kind waiting.Kind, keys [][]byte, timeout time.Duration, r
 			}
 		}
 		w.Sleeps()
-		if over, err := c.sleep(w, ends); over || err != nil {
+		if over, err := c.sleep(patience, w, ends); over || err != nil {
 			if err == nil {
 				r.NullArray()
 			}
@@ -70,7 +75,7 @@ const (
 )
 
 // sleep waits until w should look again. It returns true if the client waits no longer.
-func (c *conn) sleep(w *waiting.Waiter, ends time.Time) (over bool, err error) {
+func (c *conn) sleep(patience context.Context, w *waiting.Waiter, ends time.Time) (over bool, err error) {
 	began := time.Now()
 	c.out.rest() // answers to earlier commands must not wait as well
 	c.blocked.Store(w)
@@ -89,8 +94,8 @@ func (c *conn) sleep(w *waiting.Waiter, ends time.Time) (over bool, err error) {
 			return true, wire.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 		}
 		return true, nil
-	case <-c.server.patience.Done():
-		return true, wire.ErrorOf(op.Unavailable("this node is stopping; ask another one"))
+	case <-patience.Done():
+		return true, errDismissed
 	case <-ctx.Done():
 		return true, nil
 	}

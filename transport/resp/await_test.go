@@ -162,20 +162,6 @@ func TestWhoeverHasLeftGetsNoElement(t *testing.T) {
 	}
 }
 
-func TestWhoeverWaitsForAnElementIsToldOfTheStop(t *testing.T) {
-	t.Parallel()
-	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
-	c := dial(t, addr)
-	c.send("BLPOP q 0")
-	awaitBlocked(t, s, 1)
-	if err := s.Shutdown(t.Context()); err != nil {
-		t.Error(err)
-	}
-	if got := c.read(); !strings.HasPrefix(got, "-CLUSTERDOWN this node is stopping") {
-		t.Errorf("the client was told %q", got)
-	}
-}
-
 // TestClientsKeepWaitingWithoutALeader, for longer than a command may take.
 func TestClientsKeepWaitingWithoutALeader(t *testing.T) {
 	t.Parallel()

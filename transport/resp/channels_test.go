@@ -258,7 +258,7 @@ func TestMessagesKeepTheirOrderWhileReadsAreAnswered(t *testing.T) {
 	conn, end := net.Pipe()
 	defer end.Close()
 	defer conn.Close()
-	a := newAnswers(stream.NewSocket(conn), &ServerConfig{MaxUnsent: 1 << 20}, budget.New(1<<20).Open(nil), new(stream.Pieces), new(stream.Flusher))
+	a := newAnswers(&Server{cfg: ServerConfig{MaxUnsent: 1 << 20}}, stream.NewSocket(conn), budget.New(1<<20).Open(nil))
 	a.push(wire.NewPush(1))
 	b, waits, ok := a.begin(10)
 	a.push(wire.NewPush(2))

@@ -338,15 +338,3 @@ func clientSwitch(_ *conn, q command.Request, r *wire.Reply) error {
 	}
 	return wire.ErrSyntax
 }
-
-// majority returns how many replicas, besides the leader, have every acknowledged write. It is the
-// smallest number of all groups.
-func (c *conn) majority() int64 {
-	least := 0
-	for i, g := range c.server.cfg.Cluster.Map().Groups {
-		if n := len(g.Replicas) / 2; i == 0 || n < least {
-			least = n
-		}
-	}
-	return int64(least)
-}

@@ -81,11 +81,11 @@ func newConn(s *Server, c net.Conn) *conn {
 	}
 	x.account = s.cfg.Memory.Open(x.evict)
 	x.queued.Account, x.subscribed.Account, x.batch.memory.Account = x.account, x.account, x.account
-	x.out = newAnswers(socket, &s.cfg, x.account, &s.pieces, &s.flusher)
+	x.out = newAnswers(s, socket, x.account)
 	s.taken.Add(1)
 	keepAlive(c)
 	x.log = s.cfg.Logger.With("remote", c.RemoteAddr(), "conn", x.id)
-	x.in.Reader = stream.Reader{Src: socket, Arm: x.arm, Waiting: x.readsOn, Memory: budget.Part{Account: x.account}}
+	x.in.Reader = stream.Reader{Src: s.stats.CountInput(socket), Arm: x.arm, Waiting: x.readsOn, Memory: budget.Part{Account: x.account}}
 	x.lookups, x.samples = newLookups(s), s.cfg.Requests.Samples()
 	x.look = time.AfterFunc(time.Hour, x.lookForClient)
 	x.look.Stop()
@@ -126,6 +126,7 @@ func (c *conn) write() {
 	err := c.out.writer.Run()
 	switch {
 	case err == nil:
+		c.GiveUp() // the reader still runs if a reply has ended the connection
 		return
 	case !errors.Is(err, os.ErrDeadlineExceeded):
 		c.log.Debug("connection lost", "err", err)
@@ -258,6 +259,7 @@ func (c *conn) evict(reason string) {
 	if c.server.evictions.Allow() {
 		c.log.Warn("connection closed to free memory; check this client, or raise --client-memory", "reason", reason)
 	}
+	c.server.stats.EvictedClients.Add(1)
 	c.out.cut(reason)
 	c.GiveUp()
 }

@@ -113,6 +113,9 @@ func (c *conn) deliver(failed bool) {
 func (a *answers) deliver(keys [][]byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.sealed { // the reply may have been dropped, so the elements come back
+		return
+	}
 	for _, key := range keys {
 		a.undelivered = append(a.undelivered, undelivered{key: key, end: a.box.Written() + a.box.Size(), sent: time.Now()})
 	}
@@ -179,6 +182,13 @@ func (d *deliveries) add(c *conn) {
 		d.confirming.Go(c.server.confirmDeliveries)
 	}
 	d.open[c] = true
+}
+
+// pending reports whether a client has got an element lately.
+func (d *deliveries) pending() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.open != nil
 }
 
 // confirmDeliveries removes deliveries until there are none.

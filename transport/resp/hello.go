@@ -119,7 +119,7 @@ func hello(c *conn, q command.Request, r *wire.Reply) error {
 	r.Texts("server", "redis", "version", likeRedis)
 	r.Field("proto", int64(c.proto))
 	r.Field("id", c.id)
-	r.Texts("mode", c.server.mode().name, "role", "master", "modules")
+	r.Texts("mode", c.server.mode().name, "role", c.server.role().InHello(), "modules")
 	r.Array(0)
 	return nil
 }

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
@@ -124,14 +126,36 @@ func infoMemory(c *conn) ([]string, error) {
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return []string{
-		fmt.Sprintf("used_memory:%d", used), "used_memory_human:" + human(used),
-		fmt.Sprintf("used_memory_rss:%d", m.Sys-m.HeapReleased), "used_memory_rss_human:" + human(int64(m.Sys-m.HeapReleased)),
+	resident := int64(m.Sys - m.HeapReleased)
+	allocated := int64(m.HeapAlloc)
+	peak := c.server.stats.NoteMemory(used)
+	var clients int64
+	for _, client := range c.server.conns() {
+		clients += client.account.Held()
+	}
+	sizes := slices.Concat(
+		sizeLines("used_memory", used),
+		sizeLines("used_memory_rss", resident),
+		sizeLines("used_memory_peak", peak),
+		sizeLines("total_system_memory", sizing.Machine(os.DirFS("/"))),
+		sizeLines("maxmemory", limit),
+	)
+	return append(sizes,
+		fmt.Sprintf("used_memory_peak_perc:%.2f%%", 100*float64(used)/float64(max(peak, 1))),
 		fmt.Sprintf("used_memory_dataset:%d", used),
-		fmt.Sprintf("maxmemory:%d", limit), "maxmemory_human:" + human(limit),
-		"maxmemory_policy:" + c.server.cfg.Cluster.Map().Settings.Policy().String(),
+		"maxmemory_policy:"+c.server.cfg.Cluster.Map().Settings.Policy().String(),
+		fmt.Sprintf("allocator_allocated:%d", allocated),
+		fmt.Sprintf("allocator_active:%d", m.HeapInuse),
+		fmt.Sprintf("allocator_resident:%d", m.HeapSys-m.HeapReleased),
+		fmt.Sprintf("mem_fragmentation_ratio:%.2f", float64(resident)/float64(allocated)),
+		fmt.Sprintf("mem_fragmentation_bytes:%d", resident-allocated),
+		fmt.Sprintf("mem_clients_normal:%d", clients),
 		"mem_allocator:go",
-	}, nil
+	), nil
+}
+
+func sizeLines(name string, bytes int64) []string {
+	return []string{fmt.Sprintf("%s:%d", name, bytes), name + "_human:" + human(bytes)}
 }
 
 // human formats a number of bytes for people, as Redis does.
@@ -165,7 +189,14 @@ func infoPersistence(c *conn) ([]string, error) {
 	if c.server.cfg.Node.Starting() != nil {
 		loading = "loading:1"
 	}
-	return []string{loading, "aof_enabled:1", "aof_last_write_status:ok", "rdb_bgsave_in_progress:0"}, nil
+	lines := []string{
+		loading, "async_loading:0", "aof_enabled:1", "aof_last_write_status:ok", "rdb_bgsave_in_progress:0", "rdb_last_bgsave_status:ok",
+		fmt.Sprintf("rdb_last_save_time:%d", c.server.lastSaved().Unix()),
+	}
+	if c.server.savesEachWrite() {
+		lines = append(lines, "rdb_changes_since_last_save:0")
+	}
+	return lines, nil
 }
 
 func infoStats(c *conn) ([]string, error) {
@@ -178,19 +209,46 @@ func infoStats(c *conn) ([]string, error) {
 		evicted += r.Evicted
 		expired += r.Expired
 	}
-	commands := int64(0)
-	for _, cmd := range c.server.commands {
-		commands += cmd.Usage.Calls.Load()
-	}
+	counters := &c.server.stats
+	rates := counters.Rates()
 	return []string{
 		fmt.Sprintf("total_connections_received:%d", c.server.taken.Load()),
-		fmt.Sprintf("total_commands_processed:%d", commands),
+		fmt.Sprintf("total_commands_processed:%d", c.server.commandsProcessed()),
+		fmt.Sprintf("instantaneous_ops_per_sec:%.0f", rates.Commands),
+		fmt.Sprintf("total_net_input_bytes:%d", counters.Input.Load()),
+		fmt.Sprintf("total_net_output_bytes:%d", counters.Output.Load()),
+		fmt.Sprintf("instantaneous_input_kbps:%.2f", rates.Input/1024),
+		fmt.Sprintf("instantaneous_output_kbps:%.2f", rates.Output/1024),
+		fmt.Sprintf("rejected_connections:%d", counters.Rejected.Load()),
+		fmt.Sprintf("evicted_clients:%d", counters.EvictedClients.Load()),
+		"total_forks:0", "latest_fork_usec:0",
 		fmt.Sprintf("expired_keys:%d", expired), fmt.Sprintf("evicted_keys:%d", evicted),
 		fmt.Sprintf("keyspace_hits:%d", c.server.hits.Load()), fmt.Sprintf("keyspace_misses:%d", c.server.misses.Load()),
 		fmt.Sprintf("total_error_replies:%d", c.server.errors.total.Load()),
 		fmt.Sprintf("pubsub_channels:%d", c.server.hub.Size(pubsub.ChannelTopic)), fmt.Sprintf("pubsub_patterns:%d", c.server.hub.Size(pubsub.PatternTopic)),
 		fmt.Sprintf("pubsubshard_channels:%d", c.server.hub.Size(pubsub.ShardTopic)),
 	}, nil
+}
+
+func (s *Server) commandsProcessed() (total int64) {
+	for _, cmd := range s.sorted {
+		total += cmd.Usage.Calls.Load()
+	}
+	return total
+}
+
+// sampleStats feeds the rates and the peak of memory.
+func (s *Server) sampleStats(ctx context.Context) {
+	s.stats.Sample(s.commandsProcessed())
+	var used int64
+	for _, node := range s.cfg.Observer.Statuses(ctx, []string{s.cfg.Node.ID()}) {
+		for _, r := range node.Replicas {
+			if r.Group != 0 {
+				used += r.Bytes
+			}
+		}
+	}
+	s.stats.NoteMemory(used)
 }
 
 // infoCommands shows each command that was called.
@@ -224,13 +282,10 @@ func (s *Server) resetStats() {
 		n.Store(0)
 	}
 	s.errors.reset()
+	s.stats.Reset()
 	for _, cmd := range s.commands {
 		cmd.Usage.Reset()
 	}
-}
-
-func infoReplication(c *conn) ([]string, error) {
-	return []string{"role:master", "connected_slaves:0", fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", c.majority())}, nil
 }
 
 func infoCluster(c *conn) ([]string, error) {

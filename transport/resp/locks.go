@@ -74,20 +74,21 @@ func takeLock(c *conn, q command.Request, r *wire.Reply) error {
 	}
 	ctx, cancel := c.within(c.server.cfg.CommandTimeout + wait)
 	defer cancel()
+	patience := c.server.patience()
 	if wait > 0 {
 		c.out.rest() // answers to earlier commands must not wait as well
 		c.out.work()
 		var leave context.CancelFunc
 		ctx, leave = context.WithCancel(ctx)
 		defer leave()
-		defer context.AfterFunc(c.server.patience, leave)()
+		defer context.AfterFunc(patience, leave)()
 	}
 	g, err := c.locks().Acquire(ctx, string(q.Args[0]), append(opts, client.LockWait(wait))...)
 	switch {
 	case errors.Is(err, client.ErrBusy):
 		r.Null()
-	case err != nil && wait > 0 && c.server.patience.Err() != nil:
-		return wire.ErrorOf(op.Unavailable("this node is stopping; ask another one for the lock"))
+	case err != nil && wait > 0 && patience.Err() != nil:
+		return errDismissed
 	case err != nil:
 		return failureIn(err)
 	default:

@@ -69,8 +69,8 @@ func TestWhoeverHangsUpStopsWaiting(t *testing.T) {
 	}
 }
 
-// TestWhoeverWaitsForALockIsToldOfTheStop, so that a stop does not take as long as the wait.
-func TestWhoeverWaitsForALockIsToldOfTheStop(t *testing.T) {
+// TestAStopDisconnectsClientsThatWaitForALock, so that a stop does not take as long as the wait.
+func TestAStopDisconnectsClientsThatWaitForALock(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	s, address := startServer(t, ServerConfig{Node: node})
@@ -83,9 +83,7 @@ func TestWhoeverWaitsForALockIsToldOfTheStop(t *testing.T) {
 	if err := s.Shutdown(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if got := b.read(); !strings.HasPrefix(got, "-CLUSTERDOWN this node is stopping") {
-		t.Errorf("the client was told %q", got)
-	}
+	b.ended()
 }
 
 func TestSharedLocks(t *testing.T) {

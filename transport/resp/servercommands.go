@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -30,43 +29,6 @@ func serverCommands() []row {
 	}
 }
 
-// role answers as a Redis master without replicas, because every node takes all commands.
-func role(_ *conn, _ command.Request, r *wire.Reply) error {
-	r.Array(3)
-	r.Text("master")
-	r.Integer(0)
-	r.Array(0)
-	return nil
-}
-
-// wait answers at once, because every answered write is on the disks of a majority.
-func wait(c *conn, q command.Request, r *wire.Reply) error {
-	_, ok1 := number.ParseInteger(q.Args[0])
-	timeout, ok2 := number.ParseInteger(q.Args[1])
-	switch {
-	case !ok1:
-		return wire.ErrNotInteger
-	case !ok2:
-		return wire.Error("ERR timeout is not an integer or out of range")
-	case timeout < 0:
-		return wire.Error("ERR timeout is negative")
-	}
-	r.Integer(c.majority())
-	return nil
-}
-
-func waitAOF(c *conn, q command.Request, r *wire.Reply) error {
-	for _, a := range q.Args {
-		if n, ok := number.ParseInteger(a); !ok || n < 0 {
-			return wire.ErrNotInteger
-		}
-	}
-	r.Array(2)
-	r.Integer(1)
-	r.Integer(c.majority())
-	return nil
-}
-
 // savesEachWrite reports whether the setting durability is disk.
 func (s *Server) savesEachWrite() bool { return s.cfg.Cluster.Map().Settings.Durability == 0 }
 
@@ -83,12 +45,16 @@ func backgroundSave(c *conn, q command.Request, r *wire.Reply) error {
 }
 
 func lastSave(c *conn, _ command.Request, r *wire.Reply) error {
-	saved := c.server.started // as in a Redis that has never saved
-	if c.server.savesEachWrite() {
-		saved = time.Now()
-	}
-	r.Integer(saved.Unix())
+	r.Integer(c.server.lastSaved().Unix())
 	return nil
+}
+
+// lastSaved returns the time up to which all writes are on disk.
+func (s *Server) lastSaved() time.Time {
+	if s.savesEachWrite() {
+		return time.Now()
+	}
+	return s.started // as in a Redis that has never saved
 }
 
 func listModules(_ *conn, _ command.Request, r *wire.Reply) error {

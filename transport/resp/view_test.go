@@ -181,8 +181,6 @@ func TestClusterCommandsTellOfAllNodes(t *testing.T) {
 	c.want("CLUSTER SHARDS", fmt.Sprint([]string{
 		shard("[:0 :4095 :12288 :16383]", "n1", "n2", "n3"), shard("[:4096 :8191]", "n2", "n1", "n3"), shard("[:8192 :12287]", "n3", "n1", "n2"),
 	}))
-	c.want("WAIT 2 1000", ":1")
-	c.want("WAITAOF 1 1 0", "[:1 :1]")
 	node.leaders[1] = "n3"
 	server.forget()
 	c.want("CLUSTER NODES", line("n1", "master - 0 0 1 connected 0-4095 12288-16383")+

@@ -16,8 +16,7 @@ import (
 func (s *Server) sentinel(q request, r *wire.Reply) error {
 	switch q = newRequest(q.args); q.name {
 	case "masters", "primaries":
-		r.Array(1)
-		return s.master(r)
+		return s.withMaster(s.masters)(r)
 	case "myid":
 		r.Text(Instance{Node: s.cfg.Node}.runID())
 		return nil
@@ -26,13 +25,13 @@ func (s *Server) sentinel(q request, r *wire.Reply) error {
 			r.NullArray()
 			return nil
 		}
-		return s.byName(q, r, s.address)
+		return s.byName(q, r, s.withMaster(address))
 	case "master", "primary":
-		return s.byName(q, r, s.master)
+		return s.byName(q, r, s.withMaster(s.master))
 	case "sentinels":
 		return s.byName(q, r, s.sentinels)
-	case "replicas", "slaves": // clients would demand the role slave of them
-		return s.byName(q, r, func(r *wire.Reply) error { r.Array(0); return nil })
+	case "replicas", "slaves":
+		return s.byName(q, r, s.withMaster(replicas))
 	case "ckquorum":
 		return s.byName(q, r, s.checkQuorum)
 	case "failover":
@@ -52,24 +51,45 @@ func (s *Server) byName(q request, r *wire.Reply, serve func(*wire.Reply) error)
 	return serve(r)
 }
 
-// address hangs up if there is no master. Only that makes all clients ask the next Sentinel: some raise an error reply, and some
-// take a null for the default address.
-func (s *Server) address(r *wire.Reply) error {
-	v := s.awaitMaster()
-	if !v.hasMaster() {
-		return errHangUp
+// withMaster hangs up if there is no master. Only that makes all clients ask the next Sentinel: some raise an error reply, some take a
+// null for the default address, and some ask again if the master is marked as down.
+func (s *Server) withMaster(reply func(View, *wire.Reply)) func(*wire.Reply) error {
+	return func(r *wire.Reply) error {
+		v := s.awaitMaster()
+		if !v.hasMaster() {
+			return errHangUp
+		}
+		reply(v, r)
+		return nil
 	}
-	r.Array(2)
-	r.Texts(v.Master.hostPort())
-	return nil
 }
 
-func (s *Server) master(r *wire.Reply) error {
-	v := s.awaitMaster()
-	v.Master.Down = !v.hasMaster()
+func address(v View, r *wire.Reply) {
+	r.Array(2)
+	r.Texts(v.Master.hostPort())
+}
+
+func (s *Server) masters(v View, r *wire.Reply) {
+	r.Array(1)
+	s.master(v, r)
+}
+
+func (s *Server) master(v View, r *wire.Reply) {
 	describe(r, s.cfg.Name, "master", v.Master, "role-reported", "master", "config-epoch", strconv.FormatUint(v.Epoch, 10),
-		"num-slaves", "0", "num-other-sentinels", strconv.Itoa(len(v.Sentinels)), "quorum", strconv.Itoa(v.Quorum))
-	return nil
+		"num-slaves", strconv.Itoa(len(v.Replicas)), "num-other-sentinels", strconv.Itoa(len(v.Sentinels)), "quorum", strconv.Itoa(v.Quorum))
+}
+
+func replicas(v View, r *wire.Reply) {
+	host, port := v.Master.hostPort()
+	r.Array(len(v.Replicas))
+	for _, replica := range v.Replicas {
+		link := "ok"
+		if replica.Down {
+			link = "err"
+		}
+		describe(r, replica.Address, "slave", replica, "role-reported", "slave", "master-link-status", link,
+			"master-host", host, "master-port", port, "slave-priority", "100", "slave-repl-offset", "0")
+	}
 }
 
 func (s *Server) sentinels(r *wire.Reply) error {
@@ -85,6 +105,7 @@ func (s *Server) sentinels(r *wire.Reply) error {
 func describe(r *wire.Reply, name, flags string, i Instance, more ...string) {
 	if i.Down {
 		flags = "s_down," + flags + ",disconnected"
+		more = append(more, "s-down-time", "0") // rueidis looks for this field, and not at the flags
 	}
 	host, port := i.hostPort()
 	r.Dict(5 + len(more)/2)
@@ -130,7 +151,7 @@ func (s *Server) info(q request, r *wire.Reply) error {
 	}
 	add("Server", "redis_version:"+script.RedisVersion, "redis_mode:sentinel", "run_id:"+Instance{Node: s.cfg.Node}.runID())
 	add("Sentinel", "sentinel_masters:1", "sentinel_tilt:0",
-		fmt.Sprintf("master0:name=%s,status=%s,address=%s,slaves=0,sentinels=%d", s.cfg.Name, status, v.Master.Address, len(v.Sentinels)+1))
+		fmt.Sprintf("master0:name=%s,status=%s,address=%s,slaves=%d,sentinels=%d", s.cfg.Name, status, v.Master.Address, len(v.Replicas), len(v.Sentinels)+1))
 	r.Verbatim(strings.Join(sections, "\r\n"))
 	return nil
 }

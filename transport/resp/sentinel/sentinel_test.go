@@ -63,7 +63,9 @@ func ask(t *testing.T, address, lines string) string {
 
 func TestReplies(t *testing.T) {
 	t.Parallel()
-	address := start(t, ledBy("a"))
+	view := ledBy("a")
+	view.Replicas = []Instance{{"b", "b:6379", false}, {"c", "c:6379", true}}
+	address := start(t, view)
 	tooMany := "SUBSCRIBE"
 	for i := range maxSubscriptions + 1 {
 		tooMany += fmt.Sprint(" c", i)
@@ -74,7 +76,11 @@ func TestReplies(t *testing.T) {
 		{"SENTINEL masters", "*1 *20 $4 name $5 cache $2 ip $1 a $4 port $4 6379 "},
 		{"HELLO 3\nSENTINEL master cache", "$4 mode $8 sentinel $7 modules *0 %10 $4 name"},
 		{"SENTINEL sentinels cache", "s_down,sentinel"},
-		{"SENTINEL slaves cache", "*0 "},
+		{"SENTINEL slaves cache", "*2 *22 $4 name $6 b:6379 $2 ip $1 b $4 port $4 6379 "},
+		{"SENTINEL replicas cache", "s_down,slave"},
+		{"SENTINEL master cache", "num-slaves $1 2"},
+		{"CLIENT TRACKING ON OPTIN\nCLIENT NO-EVICT ON\nCLIENT NO-TOUCH ON\nCOMMAND DOCS", "+OK +OK +OK *0 "},
+		{"CLIENT NO-EVICT perhaps", "-ERR"},
 		{"SENTINEL ckquorum cache", "+OK 1 usable"},
 		{"SENTINEL master other", "-ERR No such master"},
 		{"SENTINEL master", "-ERR wrong number"},
@@ -103,9 +109,13 @@ func TestReplies(t *testing.T) {
 
 func TestWithoutAMasterClientsAreSentOn(t *testing.T) {
 	t.Parallel()
-	address := start(t, new(View))
-	if got := ask(t, address, "SENTINEL masters\nPING\nSENTINEL get-master-addr-by-name cache"); !strings.Contains(got, "s_down,master") || !strings.HasSuffix(got, "+PONG ") {
-		t.Errorf("got %q; want a master that is down, and no reply after PING", got)
+	for _, question := range []string{"masters", "master cache", "replicas cache", "get-master-addr-by-name cache"} {
+		t.Run(question, func(t *testing.T) {
+			t.Parallel()
+			if got := ask(t, start(t, new(View)), "SENTINEL "+question); got != "" {
+				t.Errorf("got %q, want a closed connection", got)
+			}
+		})
 	}
 }
 
@@ -122,11 +132,17 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 	t.Parallel()
 	var got string
 	w := watcher{
-		cfg:     &Config{Name: "cache", Logger: slog.New(slog.DiscardHandler), Isolated: func() { got += "isolated" }},
-		publish: func(e event) { got += e.channel + " " + e.text + ";" },
+		cfg:        &Config{Name: "cache", Logger: slog.New(slog.DiscardHandler), Isolated: func() { got += "isolated" }},
+		publish:    func(e event) { got += e.channel + " " + e.text + ";" },
+		disconnect: func() { got += "disconnect;" },
 	}
 	back, now := ledBy("b"), time.Now()
 	back.Sentinels[0].Down = false
+	withReplica := func(down bool) *View {
+		v := ledBy("b")
+		v.Replicas = []Instance{{"a", "a:6379", down}}
+		return v
+	}
 	for i, step := range []struct {
 		view *View
 		want string
@@ -134,7 +150,10 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 		{new(View), ""}, {ledBy("a"), ""}, {new(View), ""}, {ledBy("a"), ""}, {new(View), ""},
 		{ledBy("b"), "+sdown master cache a 6379;+switch-master cache a 6379 b 6379;"},
 		{back, "+sentinel sentinel " + back.Sentinels[0].runID() + " c 26379 @ cache b 6379;"}, {back, ""},
-		{new(View), ""}, {new(View), "isolated"}, {new(View), ""},
+		{new(View), ""}, {new(View), "disconnect;isolated"}, {new(View), ""}, {new(View), "disconnect;"},
+		{withReplica(false), "+slave slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(false), ""},
+		{withReplica(true), "+sdown slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(true), ""},
+		{withReplica(false), "-sdown slave a:6379 a 6379 @ cache b 6379;"},
 	} {
 		got, now = "", now.Add(isolatedAfter/2)
 		if w.note(*step.view, now); got != step.want {

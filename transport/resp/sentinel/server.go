@@ -17,13 +17,13 @@ import (
 	"github.com/ringraft/ringraft/internal/stream"
 )
 
-// Config configures a [Server]. All fields are required.
+// Config configures a [Server]. All fields but Isolated are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	Name     string       // of the master, as clients ask for it
 	Node     string       // the id of this node
 	View     func() View  // must not block
-	// Isolated is called once when this node has known no master for a while. Its Redis clients should then look for another node.
+	// Isolated is called once when this node has known no master for a while.
 	Isolated func()
 
 	Users  *access.Directory
@@ -52,7 +52,7 @@ func NewServer(cfg Config) *Server {
 	s.accept.Refuse = func(socket net.Conn) {
 		_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n")) // if it fails, the client is gone
 	}
-	w := &watcher{cfg: &s.cfg, publish: s.publish}
+	w := &watcher{cfg: &s.cfg, publish: s.publish, disconnect: s.disconnect}
 	s.watching.Go(func() { w.run(s.ctx) })
 	return s
 }
@@ -76,5 +76,12 @@ func (s *Server) Close() error {
 func (s *Server) publish(e event) {
 	for _, c := range s.accept.Open() {
 		c.(*conn).offer(e)
+	}
+}
+
+// disconnect closes all connections. Subscribers then turn to another Sentinel.
+func (s *Server) disconnect() {
+	for _, c := range s.accept.Open() {
+		c.Close()
 	}
 }

@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
@@ -52,6 +53,7 @@ func (s *session) command(name string) command {
 		"hello":        {0, many, s.hello},
 		"auth":         {1, 2, s.auth},
 		"client":       {1, many, s.client},
+		"command":      {0, many, describeCommands},
 		"ping":         {0, 1, s.ping},
 		"quit":         {0, many, func(_ request, r *wire.Reply) error { r.OK(); return errHangUp }},
 	}[name]
@@ -146,12 +148,44 @@ func (s *session) client(q request, r *wire.Reply) error {
 		return okUnless(s.setName(q.args[0]), r)
 	case q.name == "setinfo" && len(q.args) == 2:
 		r.OK() // no command shows it
+	case isSwitch(q):
+		r.OK()
+	case q.name == "info" && len(q.args) == 0:
+		r.Verbatim(fmt.Sprintf("id=%d name=%s db=0 sub=%d psub=%d resp=%d\n", s.id, s.name, len(s.subscribed.channels), len(s.subscribed.patterns), s.proto))
 	case q.name == "getname" && len(q.args) == 0:
 		r.Record([]byte(s.name), s.name != "")
 	case q.name == "id" && len(q.args) == 0:
 		r.Integer(s.id)
 	default:
-		return wire.Error("ERR unknown subcommand or wrong number of arguments for '" + q.name + "'. There are ID, GETNAME, SETNAME and SETINFO.")
+		return wire.Error("ERR unknown subcommand or wrong number of arguments for '" + q.name + "'. There are ID, INFO, GETNAME, SETNAME, SETINFO, TRACKING, CACHING, NO-EVICT and NO-TOUCH.")
+	}
+	return nil
+}
+
+// isSwitch reports whether a subcommand of CLIENT sets an option that concerns only data. Clients send these on every connection.
+func isSwitch(q request) bool {
+	if len(q.args) == 0 {
+		return false
+	}
+	value := strings.ToLower(q.args[0])
+	switch q.name {
+	case "tracking", "no-evict", "no-touch":
+		return value == "on" || value == "off"
+	case "caching":
+		return value == "yes" || value == "no"
+	}
+	return false
+}
+
+// describeCommands is COMMAND. Clients ask it for the positions of keys, and no command of a Sentinel has any.
+func describeCommands(q request, r *wire.Reply) error {
+	switch {
+	case len(q.args) == 0:
+		r.Array(0)
+	case strings.EqualFold(q.args[0], "docs"):
+		r.Dict(0)
+	default:
+		return wire.Error("ERR a Sentinel has only COMMAND and COMMAND DOCS")
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const (
 	electionPoll = 5 * time.Millisecond
 	// watchPeriod is the time between two looks for changes other than elections.
 	watchPeriod = 150 * time.Millisecond
-	// isolatedAfter is how long a node without a master keeps its Redis clients. Elections take less.
+	// isolatedAfter is how long a node without a master keeps its subscribers. Elections take less.
 	isolatedAfter = 3 * time.Second
 )
 
@@ -26,6 +26,7 @@ type View struct {
 	Epoch     uint64          // grows with each election
 	Quorum    int             // how many nodes elect a master
 	Sentinels []Instance      // the others
+	Replicas  []Instance      // with their addresses for Redis clients
 	Changed   <-chan struct{} // closed after an election; may be nil
 }
 
@@ -68,11 +69,13 @@ type event struct{ channel, text string }
 
 // watcher turns changes of the view into events.
 type watcher struct {
-	cfg     *Config
-	publish func(event)
+	cfg        *Config
+	publish    func(event)
+	disconnect func()
 
-	last View      // with a master
-	seen time.Time // when; zero once Isolated was called
+	last     View      // with a master
+	seen     time.Time // when, or the last disconnect after that
+	isolated bool      // there was such a disconnect
 }
 
 func (w *watcher) run(ctx context.Context) {
@@ -90,11 +93,7 @@ func (w *watcher) run(ctx context.Context) {
 
 func (w *watcher) note(v View, now time.Time) {
 	if !v.hasMaster() {
-		if !w.seen.IsZero() && now.Sub(w.seen) >= isolatedAfter {
-			w.seen = time.Time{}
-			w.cfg.Logger.Warn("this node reaches no master; its Redis clients are disconnected, so that they ask other nodes")
-			w.cfg.Isolated()
-		}
+		w.noteNoMaster(now)
 		return
 	}
 	if old := w.last.Master; w.last.hasMaster() && old != v.Master {
@@ -104,8 +103,51 @@ func (w *watcher) note(v View, now time.Time) {
 	}
 	for _, other := range v.Sentinels {
 		if !other.Down && !slices.Contains(w.last.Sentinels, other) {
-			w.publish(event{"+sentinel", "sentinel " + other.runID() + " " + other.inEvent() + " @ " + w.cfg.Name + " " + v.Master.inEvent()})
+			w.announce("+sentinel", "sentinel "+other.runID(), other, v)
 		}
 	}
-	w.last, w.seen = v, now
+	w.noteReplicas(v)
+	w.last = v
+	w.seen = now
+	w.isolated = false
+}
+
+// noteNoMaster disconnects clients again and again, since those that subscribe meanwhile would hear of no failover either.
+func (w *watcher) noteNoMaster(now time.Time) {
+	if w.seen.IsZero() {
+		w.seen = now
+	}
+	if now.Sub(w.seen) < isolatedAfter {
+		return
+	}
+	w.disconnect()
+	if w.last.hasMaster() && !w.isolated && w.cfg.Isolated != nil {
+		w.cfg.Isolated()
+	}
+	w.seen = now
+	w.isolated = true
+}
+
+func (w *watcher) noteReplicas(v View) {
+	for _, old := range w.last.Replicas {
+		if !old.Down && !slices.Contains(v.Replicas, old) && old.Node != v.Master.Node {
+			w.announce("+sdown", "slave "+old.Address, old, v)
+		}
+	}
+	for _, replica := range v.Replicas {
+		down := replica
+		down.Down = true
+		switch {
+		case replica.Down:
+		case slices.Contains(w.last.Replicas, down):
+			w.announce("-sdown", "slave "+replica.Address, replica, v)
+		case !slices.Contains(w.last.Replicas, replica) || w.last.Master != v.Master:
+			w.announce("+slave", "slave "+replica.Address, replica, v)
+		}
+	}
+}
+
+// announce publishes an event about an instance other than the master. title is its kind and its name.
+func (w *watcher) announce(channel, title string, i Instance, v View) {
+	w.publish(event{channel, title + " " + i.inEvent() + " @ " + w.cfg.Name + " " + v.Master.inEvent()})
 }

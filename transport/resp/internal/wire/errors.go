@@ -22,6 +22,13 @@ func IsTemporary(err error) bool {
 	return strings.HasPrefix(err.Error(), "TRYAGAIN ") || strings.HasPrefix(err.Error(), "CLUSTERDOWN ")
 }
 
+const unknownOutcome = "UNKNOWN the outcome is not known: "
+
+// IsOutage reports whether a failover can be the cause of an error.
+func IsOutage(err error) bool {
+	return IsTemporary(err) || strings.HasPrefix(err.Error(), unknownOutcome) || err == ErrLate
+}
+
 // Errors of many commands, with the texts of Redis.
 const (
 	ErrSyntax     = Error("ERR syntax error")
@@ -56,7 +63,7 @@ func ErrorOf(err *op.Error) Error {
 	case op.KindLocked:
 		return "TRYAGAIN " + Error(err.Error())
 	case op.KindUnknown:
-		return "UNKNOWN the outcome is not known: " + Error(err.Error())
+		return unknownOutcome + Error(err.Error())
 	case op.KindForbidden:
 		return "NOPERM " + Error(err.Error())
 	case op.KindFenced:

@@ -1,0 +1,105 @@
+package resp
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/transport/resp/internal/replication"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// A node that stops, is cut off or loses the role of the master closes connections, as Redis does. Job libraries reconnect after that,
+// but their workers exit on an error reply. See docs/decisions/0091-sentinel.md.
+
+// registerGrace is how long connections stay open after blocked clients were dismissed, if one has just got an element. A library
+// registers its job over another connection, and forgets the job if that fails.
+const registerGrace = 250 * time.Millisecond
+
+// errDismissed closes the connection of a blocked client, without a reply.
+const errDismissed = wire.Error("ERR this node sends its clients away")
+
+// blockingGate lets commands block while it is open.
+type blockingGate struct {
+	lifetime context.Context // the gate stays closed after its end
+
+	mu     sync.Mutex
+	opened context.Context
+	cancel context.CancelFunc
+}
+
+func (g *blockingGate) open() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.opened == nil || g.opened.Err() != nil {
+		g.opened, g.cancel = context.WithCancel(g.lifetime)
+	}
+}
+
+func (g *blockingGate) close() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.cancel()
+}
+
+// whileOpen returns a context that ends when the gate closes.
+func (g *blockingGate) whileOpen() context.Context {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.opened
+}
+
+// patience returns a context for a command that blocks. When it ends, the command fails with errDismissed.
+func (s *Server) patience() context.Context {
+	ctx := s.blocking.whileOpen()
+	if s.roles.CutOff() {
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		return ended
+	}
+	return ctx
+}
+
+// followRole sends clients away if the node's role has changed.
+func (s *Server) followRole() {
+	switch s.roles.Check() {
+	case replication.CutOff:
+		if s.cfg.Node.Starting() != nil { // clients get LOADING
+			return
+		}
+		if s.cfg.Standalone {
+			s.cfg.Logger.Warn("this node reaches no master; its Redis clients are disconnected, so that they ask other nodes")
+			s.Disconnect()
+		} else { // clients in cluster mode understand CLUSTERDOWN
+			s.blocking.close()
+			s.blocking.open()
+		}
+	case replication.Demoted:
+		s.cfg.Logger.Info("this node has become a replica; its Redis clients are disconnected, so that they find the master")
+		s.blocking.close()
+		s.awaitRegistrations(s.ctx)
+		s.Disconnect()
+	}
+}
+
+// Disconnect ends the present connections, once their commands are answered. Blocked clients get no reply. It does not wait. Clients may
+// connect again.
+func (s *Server) Disconnect() {
+	s.blocking.close()
+	for _, c := range s.accept.Open() {
+		c.Drain()
+	}
+	s.blocking.open()
+}
+
+func (s *Server) awaitRegistrations(ctx context.Context) {
+	if s.deliveries.pending() {
+		tasks.Pause(ctx, registerGrace)
+	}
+}
+
+// hangsUpOn reports whether a client gets a closed connection in place of an error. A standalone Redis has no errors for failovers.
+func (s *Server) hangsUpOn(err error) bool {
+	return s.cfg.Standalone && wire.IsOutage(err) && s.roles.FailingOver()
+}

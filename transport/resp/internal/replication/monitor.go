@@ -1,0 +1,133 @@
+// Package replication presents a cluster as a Redis master with replicas: in INFO, ROLE, HELLO and WAIT. It also decides when a node
+// sends its clients away. See docs/decisions/0091-sentinel.md.
+package replication
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// Period is the time between two calls of [Monitor.Check].
+	Period = 500 * time.Millisecond
+	// cutOffAfter is how long a node may reach no master before it counts as cut off. Elections take less.
+	cutOffAfter = 3 * time.Second
+	// aftermath is how long after a failover commands can still fail because of it.
+	aftermath = 10 * time.Second
+)
+
+// Instance is a node at its port for Redis clients.
+type Instance struct {
+	Node    string // id
+	Address string // host:port; "" if it is not known
+}
+
+// Topology is the cluster as one node sees it now.
+type Topology struct {
+	Master   Instance   // zero if the node reaches none
+	Others   []Instance // the other nodes that it reaches, and that clients may use
+	Sentinel bool       // the node is a Sentinel, so its clients expect a single master
+	Drained  bool       // it is leaving the cluster
+	Stopping bool
+}
+
+// Event is a change that concerns the node's clients.
+type Event int
+
+// The events.
+const (
+	Unchanged Event = iota
+	CutOff          // the node has reached no master for a while
+	Demoted         // Sentinels named this node, and now name another one
+)
+
+// Monitor follows the topology over time. Any goroutine may use it.
+type Monitor struct {
+	self     string
+	topology func() Topology
+
+	mu        sync.Mutex
+	master    string    // the last one; "" before the first
+	seen      time.Time // when there last was one, or the start
+	disturbed time.Time // when it last was missing or new, or this process had been paused
+	missed    int       // checks in a row without a master. A pause of this process adds only one
+}
+
+// NewMonitor returns the monitor of the node self. topology must not block.
+func NewMonitor(self string, topology func() Topology) *Monitor {
+	return &Monitor{self: self, topology: topology, seen: time.Now()}
+}
+
+// Check returns what has changed since the last call.
+func (m *Monitor) Check() Event {
+	t := m.topology()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.disturbedLocked(t) && m.master != "" {
+		m.disturbed = time.Now()
+	}
+	wasCutOff := m.cutOffLocked()
+	if t.Master.Node == "" {
+		m.missed++
+		if m.cutOffLocked() && !wasCutOff {
+			return CutOff
+		}
+		return Unchanged
+	}
+	wasMaster := m.master == m.self
+	m.master = t.Master.Node
+	m.seen = time.Now()
+	m.missed = 0
+	if t.Sentinel && wasMaster && m.master != m.self {
+		return Demoted
+	}
+	return Unchanged
+}
+
+func (m *Monitor) cutOffLocked() bool { return time.Duration(m.missed)*Period >= cutOffAfter }
+
+func (m *Monitor) disturbedLocked(t Topology) bool {
+	changed := m.master != "" && t.Master.Node != m.master
+	return t.Master.Node == "" || changed || time.Since(m.seen) > cutOffAfter
+}
+
+// FailingOver reports whether the node is stopping, reaches no master, or has just been through a failover.
+func (m *Monitor) FailingOver() bool {
+	t := m.topology()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return t.Stopping || m.disturbedLocked(t) || time.Since(m.disturbed) < aftermath
+}
+
+// CutOff reports whether the node has reached no master for a while, and still reaches none.
+func (m *Monitor) CutOff() bool {
+	m.mu.Lock()
+	cutOff := m.cutOffLocked()
+	m.mu.Unlock()
+	return cutOff && m.topology().Master.Node == ""
+}
+
+// Role returns the role of the node. followers is the result of [Copies.Connected].
+func (m *Monitor) Role(followers int) Role {
+	t := m.topology()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.isMasterLocked(t) {
+		return Role{master: t.Master, linked: t.Master.Node != "" && !t.Stopping, silence: time.Since(m.seen)}
+	}
+	return Role{IsMaster: true, replicas: t.Others[:min(followers, len(t.Others))]}
+}
+
+// isMasterLocked is true for every working node without a Sentinel: it takes writes, and its clients know no other address.
+func (m *Monitor) isMasterLocked(t Topology) bool {
+	switch {
+	case t.Stopping:
+		return false
+	case t.Sentinel:
+		return t.Master.Node == m.self
+	case t.Drained:
+		return false
+	}
+	electing := m.master != "" && !m.cutOffLocked()
+	return t.Master.Node != "" || electing
+}

@@ -1,0 +1,99 @@
+package replication
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+func TestMonitorFollowsTheRole(t *testing.T) {
+	self := Instance{Node: "n1"}
+	other := Instance{Node: "n2"}
+	synctest.Test(t, func(t *testing.T) {
+		var topology Topology
+		m := NewMonitor(self.Node, func() Topology { return topology })
+		for _, step := range []struct {
+			name                  string
+			topology              Topology
+			lasts                 time.Duration
+			events                []Event
+			isMaster, failingOver bool
+		}{
+			{"start", Topology{}, time.Second, nil, false, true},
+			{"first master", Topology{Master: self}, time.Second, nil, true, false},
+			{"election", Topology{}, time.Second, nil, true, true},
+			{"new master", Topology{Master: other}, time.Second, nil, true, true},
+			{"later", Topology{Master: other}, time.Minute, nil, true, false},
+			{"cut off", Topology{}, time.Minute, []Event{CutOff}, false, true},
+			{"back", Topology{Master: other}, time.Minute, nil, true, false},
+			{"drained", Topology{Master: other, Drained: true}, time.Second, nil, false, false},
+			{"stopping", Topology{Master: other, Stopping: true}, time.Second, nil, false, true},
+			{"named by Sentinels", Topology{Master: self, Sentinel: true}, time.Minute, nil, true, false},
+			{"handed over", Topology{Master: other, Sentinel: true}, time.Minute, []Event{Demoted}, false, false},
+		} {
+			topology = step.topology
+			var events []Event
+			for range step.lasts / Period {
+				time.Sleep(Period)
+				if event := m.Check(); event != Unchanged {
+					events = append(events, event)
+				}
+			}
+			if !slices.Equal(events, step.events) || m.Role(0).IsMaster != step.isMaster || m.FailingOver() != step.failingOver {
+				t.Errorf("events %v, master %v, failing over %v; want %+v", events, m.Role(0).IsMaster, m.FailingOver(), step)
+			}
+		}
+		time.Sleep(time.Minute)
+		if !m.FailingOver() || m.CutOff() {
+			t.Errorf("after a pause of the process: failing over %v, cut off %v; want only the first", m.FailingOver(), m.CutOff())
+		}
+	})
+}
+
+func TestAwaitCountsReplicasThatHaveTheWrite(t *testing.T) {
+	const index, timeout = 7, time.Minute
+	group := placement.Group{ID: 1, Replicas: []placement.Replica{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}}}
+	for name, c := range map[string]struct {
+		down   []string
+		lag    time.Duration // of n3
+		wanted int64
+		count  int
+		takes  time.Duration
+	}{
+		"a majority is known":       {lag: time.Hour, wanted: 1, count: 1},
+		"a replica catches up":      {lag: time.Second, wanted: 2, count: 2, takes: time.Second},
+		"a replica stays behind":    {lag: time.Hour, wanted: 2, count: 1, takes: timeout},
+		"more than the cluster has": {wanted: 9, count: 2},
+		"a replica is down":         {down: []string{"n3"}, wanted: 2, count: 1},
+		"cut off":                   {down: []string{"n2", "n3"}, wanted: 1, count: 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			copies := Copies{
+				Map:       func() *placement.Map { return &placement.Map{Groups: []placement.Group{group}} },
+				Reachable: func(node string) bool { return !slices.Contains(c.down, node) },
+				Statuses: func(_ context.Context, nodes []string) (all []op.NodeStatus) {
+					for _, node := range nodes {
+						replica := op.ReplicaStatus{Group: 1, Applied: index}
+						if node == "n3" && time.Since(began) < c.lag {
+							replica.Applied--
+						}
+						all = append(all, op.NodeStatus{Node: node, Replicas: []op.ReplicaStatus{replica}})
+					}
+					return all
+				},
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			count := copies.Await(ctx, c.wanted, func(uint64) uint64 { return index })
+			if took := time.Since(began).Round(time.Second); count != c.count || took != c.takes {
+				t.Errorf("%s: %d after %v, want %d after %v", name, count, took, c.count, c.takes)
+			}
+		})
+	}
+}

@@ -1,0 +1,133 @@
+package resp
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/replication"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// The commands that describe replicas: ROLE, INFO replication, WAIT and WAITAOF.
+
+type (
+	// Topology is the cluster as one node sees it now.
+	Topology = replication.Topology
+	// Instance is a node at its port for Redis clients.
+	Instance = replication.Instance
+)
+
+// Observer tells a server about the nodes of its cluster.
+type Observer interface {
+	// Topology must not block.
+	Topology() Topology
+	// Statuses asks some nodes, which may include this one. The status of a node that does not answer has no replicas.
+	Statuses(ctx context.Context, nodes []string) []op.NodeStatus
+}
+
+// soleMaster is the Observer of a node that knows no others.
+type soleMaster string
+
+func (id soleMaster) Topology() Topology { return Topology{Master: Instance{Node: string(id)}} }
+
+func (soleMaster) Statuses(context.Context, []string) []op.NodeStatus { return nil }
+
+func (s *Server) copies() replication.Copies {
+	return replication.Copies{
+		Map:       s.cfg.Cluster.Map,
+		Reachable: func(node string) bool { return node == s.cfg.Node.ID() || s.cfg.Node.Reachable(node) },
+		Statuses:  s.cfg.Observer.Statuses,
+	}
+}
+
+func (s *Server) role() replication.Role { return s.roles.Role(s.copies().Connected()) }
+
+func role(c *conn, _ command.Request, r *wire.Reply) error {
+	c.server.role().Reply(r)
+	return nil
+}
+
+func infoReplication(c *conn) ([]string, error) {
+	own := fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", c.server.copies().Acknowledging())
+	return append(c.server.role().Info(), own), nil
+}
+
+// wait is WAIT replicas timeout.
+func wait(c *conn, q command.Request, r *wire.Reply) error {
+	wanted, ok := number.ParseInteger(q.Args[0])
+	if !ok {
+		return wire.ErrNotInteger
+	}
+	count, err := awaitReplicas(c, wanted, q.Args[1])
+	if err != nil {
+		return err
+	}
+	r.Integer(count)
+	return nil
+}
+
+// waitAOF is WAITAOF local replicas timeout. A replica applies a write after it has logged it.
+func waitAOF(c *conn, q command.Request, r *wire.Reply) error {
+	local, ok := number.ParseInteger(q.Args[0])
+	if !ok || local < 0 {
+		return wire.ErrNotInteger
+	}
+	wanted, ok := number.ParseInteger(q.Args[1])
+	if !ok || wanted < 0 {
+		return wire.ErrNotInteger
+	}
+	count, err := awaitReplicas(c, wanted, q.Args[2])
+	if err != nil {
+		return err
+	}
+	r.Array(2)
+	r.Integer(1)
+	r.Integer(count)
+	return nil
+}
+
+// awaitReplicas returns the number of replicas that have the connection's writes.
+func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
+	timeout, err := parseWaitTimeout(timeoutArg)
+	if err != nil {
+		return 0, err
+	}
+	copies := c.server.copies()
+	inTransaction := c.task() != nil
+	if inTransaction || wanted <= int64(copies.Acknowledging()) {
+		return int64(copies.Await(c.ctx, 0, c.session.Seen.Newest)), nil
+	}
+	c.out.rest() // replies to earlier commands must not wait as well
+	c.out.work()
+	ctx, cancel := c.within(timeout)
+	defer cancel()
+	ctx, dismiss := context.WithCancel(ctx)
+	defer dismiss()
+	patience := c.server.patience()
+	defer context.AfterFunc(patience, dismiss)()
+
+	began := time.Now()
+	count := int64(copies.Await(ctx, wanted, c.session.Seen.Newest))
+	c.waited += time.Since(began)
+	if count < wanted && patience.Err() != nil {
+		return 0, errDismissed
+	}
+	return count, nil
+}
+
+func parseWaitTimeout(arg []byte) (time.Duration, error) {
+	ms, ok := number.ParseInteger(arg)
+	switch {
+	case !ok:
+		return 0, wire.Error("ERR timeout is not an integer or out of range")
+	case ms < 0:
+		return 0, wire.Error("ERR timeout is negative")
+	case ms == 0 || ms > command.ForEver.Milliseconds():
+		return command.ForEver, nil
+	}
+	return time.Duration(ms) * time.Millisecond, nil
+}
