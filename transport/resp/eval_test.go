@@ -258,7 +258,7 @@ func TestScriptsAreBounded(t *testing.T) {
 	if n := s.used.Len(); n != maxScripts || len(s.bySHA) != n {
 		t.Errorf("%d scripts are kept, want %d", n, maxScripts)
 	}
-	long := "--" + strings.Repeat("x", script.MaxText-16) + "\nreturn "
+	long := "--" + strings.Repeat("x", script.MaxSource-16) + "\nreturn "
 	for i := range 2 * maxScriptBytes / len(long) {
 		if _, err := s.load(t.Context(), long+strconv.Itoa(i), access.System); err != nil {
 			t.Fatal(err)

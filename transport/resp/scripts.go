@@ -65,7 +65,7 @@ func (s *scripts) load(ctx context.Context, text string, u *access.User) (*scrip
 		return nil, wire.ErrLate
 	case errors.Is(err, access.ErrLimit):
 		return nil, wire.OverLimit(err)
-	case len(text) > script.MaxText:
+	case len(text) > script.MaxSource:
 		return nil, wire.LimitError(err.Error())
 	case err != nil:
 		return nil, wire.Error(err.Error())

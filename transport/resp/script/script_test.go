@@ -96,12 +96,12 @@ func TestWhatIsNoScriptIsRefused(t *testing.T) {
 	t.Parallel()
 	const compiling = "ERR Error compiling script (new function): "
 	for text, want := range map[string]string{
-		"return 1 +\n":                 compiling + "user_script:2: syntax error near '<eof>'",
-		"return x y":                   compiling + "user_script:1: syntax error near 'y'",
-		`return "abc`:                  compiling + "user_script:1: unterminated string near '<eof>'",
-		"goto nowhere":                 compiling + "user_script:1: no visible label",
-		strings.Repeat("x", MaxText+1): compiling + "it has 65537 bytes; the limit is 65536",
-		strings.Repeat("(", 20000):     compiling,
+		"return 1 +\n":                   compiling + "user_script:2: syntax error near '<eof>'",
+		"return x y":                     compiling + "user_script:1: syntax error near 'y'",
+		`return "abc`:                    compiling + "user_script:1: unterminated string near '<eof>'",
+		"goto nowhere":                   compiling + "user_script:1: no visible label",
+		strings.Repeat("x", MaxSource+1): compiling + "it has 1048577 bytes; the limit is 1048576",
+		strings.Repeat("(", 20000):       compiling,
 		strings.Repeat("do ", 1000) + strings.Repeat("end ", 1000): compiling + "user_script: it has more than 500 levels",
 		"return " + strings.Repeat("not ", 10000) + "1":            compiling + "user_script: it has more than 500 levels",
 		"return {" + strings.Repeat("1,", maxItems+1) + "}":        compiling + "user_script: a table has more than 20000 items",
