@@ -62,12 +62,12 @@ func (c *Client) checkQuota(ctx context.Context, m placement.Map, prefix string)
 	r := m.Rules[i]
 	var total, excess int64
 	for _, g := range m.Groups {
-		slots := m.NumSlots(g.ID)
-		used, err := c.measure(ctx, op.MeasureRule{OnSlot: uint16(slices.Index(m.Slots, g.ID)), Rules: op.NewGroupRules(m.Rules, slots), Index: i})
+		rules := op.NewGroupRules(m.Rules, m.NumSlots(g.ID)).WithQuotas(m.QuotasOf(g.ID))
+		used, err := c.measure(ctx, op.MeasureRule{OnSlot: uint16(slices.Index(m.Slots, g.ID)), Rules: rules, Index: i})
 		if err != nil {
 			return err
 		}
-		total, excess = total+used, excess+max(0, used-op.QuotaShare(r, slots))
+		total, excess = total+used, excess+max(0, used-rules.Quotas()[i])
 	}
 	if excess == 0 {
 		return nil

@@ -39,7 +39,7 @@ func (c *simCluster) setNode(id, state string) {
 func (c *simCluster) settle(what string, settled func(placement.Map) bool) {
 	c.t.Helper()
 	for range 120 {
-		if m := c.clusterMap(); settled(m) && len(m.Next(placement.Report{})) == 0 && !changing(m) {
+		if m := c.clusterMap(); settled(m) && len(m.Next(placement.Report{Standalone: c.standalone()})) == 0 && !changing(m) {
 			return
 		}
 		time.Sleep(500 * time.Millisecond)
@@ -57,9 +57,18 @@ func (c *simCluster) settle(what string, settled func(placement.Map) bool) {
 	c.t.Fatalf("after a minute: not %s; nodes %+v, voters %v", what, m.Nodes, m.Voters())
 }
 
+func (c *simCluster) standalone() bool {
+	for _, s := range c.nodes {
+		if s.node != nil {
+			return s.node.Status().Standalone
+		}
+	}
+	return false
+}
+
 func changing(m placement.Map) bool {
 	for _, g := range m.Groups {
-		if g.Change != nil {
+		if g.Change != nil || g.Undivided {
 			return true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -23,7 +24,9 @@ func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
 		cl, keys := c.from("n1"), 0
 		fill := func(capacity int64) {
 			t.Helper()
-			c.settle(fmt.Sprint("room for ", capacity), func(m placement.Map) bool { return m.Capacity()/mib == capacity && len(m.Lost()) == 0 })
+			c.settle(fmt.Sprint("room for ", capacity), func(m placement.Map) bool {
+				return (m.Capacity()+mib/2)/mib == capacity && len(m.Lost()) == 0 // shares follow the data, which is not quite even
+			})
 			time.Sleep(3 * time.Second)
 			m := c.clusterMap()
 			for _, r := range c.statusOf("n1").Replicas[1:] {
@@ -91,5 +94,109 @@ func TestSimExistingClustersKeepTheirLimits(t *testing.T) {
 		check(10*mib, op.DefaultMaxBytes)
 		c.do(op.SetConfig{Name: "max-bytes", Value: "auto"}, op.Local)
 		check(10*mib, 5*mib)
+	})
+}
+
+// TestSimFullClusterWithHashTagsGrows: the memory and a quota are full, and two hash tags have much of them.
+func TestSimFullClusterWithHashTagsGrows(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c := newUnformedCluster(t, 3, 1)
+		c.tune = func(cfg *shard.Config) {
+			cfg.MaxMemory = 16 * mib
+			cfg.Standalone = true
+		}
+		c.form()
+		c.do(op.SetRule{Rule: rule.Rule{Prefix: "quota:", MaxBytes: 3 * mib}}, op.Local)
+		cl := c.from("n1")
+		for _, part := range []struct {
+			prefix string
+			keys   int
+		}{{"plain:", 600}, {"{tag}:", 250}, {"quota:", 100}, {"quota:{jobs}:", 150}} {
+			for i := range part.keys {
+				if _, err := cl.Set(t.Context(), fmt.Sprint(part.prefix, i), make([]byte, 16<<10)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		time.Sleep(time.Second)
+		before := c.replicaStatus("n1", 1)
+		if before.Bytes < 16*mib-32<<10 {
+			t.Fatalf("the group has only %d bytes", before.Bytes)
+		}
+		c.join("n4")
+		c.settle("more room", func(m placement.Map) bool { return m.Capacity() > 19*mib })
+		time.Sleep(3 * time.Second)
+		var keys int64
+		for _, g := range c.clusterMap().Groups {
+			keys += c.replicaStatus(g.Replicas[0].Node, g.ID).Keys
+		}
+		if keys != before.Keys {
+			t.Errorf("%d of %d keys are left", keys, before.Keys)
+		}
+	})
+}
+
+func TestSimReplicasCanBeRaised(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c := newUnformedCluster(t, 3, 3)
+		c.tune = func(cfg *shard.Config) {
+			cfg.Replicas = 1
+			cfg.MaxMemory = 4 * mib
+		}
+		c.form()
+		for i := range 100 {
+			c.do(op.Set{Key: fmt.Append(nil, i), Value: make([]byte, 64<<10)}, op.Local)
+		}
+		refused := func(value, want string) {
+			t.Helper()
+			if _, err := c.try(op.SetConfig{Name: "replicas", Value: value}, op.Local); err == nil || !strings.Contains(err.Error(), want) {
+				t.Fatalf("replicas %s: %v, want %q", value, err, want)
+			}
+		}
+		refused("2", "must be 1, 3, 5 or 7")
+		refused("3", "no room")
+		c.do(op.SetConfig{Name: "maxmemory", Value: "12MiB"}, op.Local)
+		c.do(op.SetConfig{Name: "replicas", Value: "3"}, op.Local)
+		c.settle("three replicas", func(m placement.Map) bool {
+			return len(m.Replicas("n1"))+len(m.Replicas("n2"))+len(m.Replicas("n3")) == 9
+		})
+		refused("1", "cannot be lowered")
+		c.halt("n3")
+		for i := range 100 {
+			if !c.do(op.Get{Key: fmt.Append(nil, i)}, op.Linearizable).Found {
+				t.Fatalf("key %d is gone", i)
+			}
+		}
+	})
+}
+
+func TestSimMasterIsANodeWithReplicas(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c := newUnformedCluster(t, 5, 1)
+		c.tune = func(cfg *shard.Config) { cfg.Standalone = true }
+		c.form()
+		c.setNode("n1", "leaving")
+		c.settle("n1 is empty", func(m placement.Map) bool { return len(m.Replicas("n1")) == 0 })
+		c.setNode("n1", "member")
+		c.settle("n1 votes", func(m placement.Map) bool { return len(m.Voters()) == 5 })
+		master := func() string {
+			for _, id := range []string{"n1", "n2", "n3", "n4", "n5"} {
+				if c.replicaStatus(id, 0).Role == "leader" {
+					return id
+				}
+			}
+			return ""
+		}
+		old := master()
+		c.halt(old) // n1 is the first candidate
+		time.Sleep(2 * time.Second)
+		c.restart(old)
+		time.Sleep(30 * time.Second)
+		if m := c.clusterMap(); len(m.Groups) != 1 || len(m.Replicas(master())) == 0 {
+			t.Errorf("%s is the master, and the groups are %v", master(), m.Groups)
+		}
 	})
 }

@@ -139,6 +139,11 @@ type ReplicaStatus struct {
 	Evicted uint64 `codec:"evicted"` // records that this replica has evicted since its node's start
 	Expired uint64 `codec:"expired"` // records that it has removed past their deadline
 
+	// LargestSlot is the part of Bytes in the slot that has most.
+	LargestSlot int64 `codec:"largest_slot,omitempty"`
+	// Shedding says that the sizes include records which a split gives to another group.
+	Shedding bool `codec:"shedding,omitempty"`
+
 	// EvictedPersistent is the part of Evicted that had no time to live, and no rule.
 	EvictedPersistent uint64 `codec:"evicted_persistent,omitempty"`
 	// Rules is nil in release 1.0.0. See [RuleStatuses].

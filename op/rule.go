@@ -1,8 +1,6 @@
 package op
 
 import (
-	"bytes"
-
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -44,20 +42,48 @@ func NewGroupRules(rules []rule.Rule, slots int) GroupRules {
 	return GroupRules(appendList(appendUint(nil, uint64(slots)), rules, appendRule))
 }
 
+// WithQuotas adds the group's part of each rule's quota, in bytes, to the result of [NewGroupRules]. That needs the feature level Routine.
+// Without any, the parts follow from the group's slots.
+func (g GroupRules) WithQuotas(quotas []int64) GroupRules {
+	if len(quotas) == 0 {
+		return g
+	}
+	return GroupRules(appendList([]byte(g), quotas, appendInt))
+}
+
 // Decode is the inverse of [NewGroupRules].
 func (g GroupRules) Decode() (rules []rule.Rule, slots int, err error) {
+	rules, slots, _, err = g.decode()
+	return rules, slots, err
+}
+
+// Quotas returns the group's part of each rule's quota, in bytes. g must be valid.
+func (g GroupRules) Quotas() []int64 {
+	rules, slots, quotas, _ := g.decode()
+	for _, r := range rules[len(quotas):] {
+		quotas = append(quotas, QuotaShare(r, slots))
+	}
+	return quotas
+}
+
+func (g GroupRules) decode() (rules []rule.Rule, slots int, quotas []int64, err error) {
 	if g == "" {
-		return nil, 0, nil
+		return nil, 0, nil, nil
 	}
 	r := reader{b: []byte(g)}
 	slots = int(min(r.uint("slots"), Slots))
 	for range r.list("rules", rule.MaxRules) {
 		rules = append(rules, r.rule())
 	}
-	if err := r.done(); err != nil {
-		return nil, 0, err
+	if len(r.b) > 0 {
+		for range r.list("quotas", len(rules)) {
+			quotas = append(quotas, min(max(r.int("quota"), 0), rule.MaxQuota))
+		}
 	}
-	return rules, slots, rule.CheckAll(rules)
+	if err := r.done(); err != nil {
+		return nil, 0, nil, err
+	}
+	return rules, slots, quotas, rule.CheckAll(rules)
 }
 
 func (r *reader) groupRules() GroupRules {
@@ -71,7 +97,7 @@ func (r *reader) groupRules() GroupRules {
 // QuotaShare returns the part of a rule's quota for a group with so many slots. A prefix with a hash tag has all its keys in one
 // group, so its quota is not divided.
 func QuotaShare(r rule.Rule, slots int) int64 {
-	if prefix := []byte(r.Prefix); !bytes.Equal(hashTag(prefix), prefix) {
+	if !r.DividesQuota() {
 		return r.MaxBytes
 	}
 	return r.MaxBytes * int64(slots) / Slots

@@ -17,18 +17,8 @@ const (
 
 // Capacity returns how many bytes of records the cluster holds before it evicts.
 func (m Map) Capacity() int64 {
-	_, largest := m.slotCounts()
-	return m.Settings.MaxBytes * max(int64(len(m.Slots)), 1) / largest
-}
-
-// slotCounts returns how many slots each group has, and the most that one has. That is at least 1.
-func (m Map) slotCounts() (slots map[uint64]int64, largest int64) {
-	slots, largest = map[uint64]int64{}, 1
-	for _, group := range m.Slots {
-		slots[group]++
-		largest = max(largest, slots[group])
-	}
-	return slots, largest
+	_, largest := m.memoryShares()
+	return scale(m.Settings.MaxBytes, max(int64(len(m.Slots)), 1)*slotShare, largest)
 }
 
 // MaxMemoryChange returns the setting that gives each node so many bytes of records, and its value. Before feature level 42, that is

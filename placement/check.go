@@ -71,6 +71,9 @@ func (m Map) checkGroups() error {
 		if err := m.checkReplicas(g); err != nil {
 			return err
 		}
+		if err := g.checkShares(); err != nil {
+			return err
+		}
 		before = g.ID
 	}
 	return nil

@@ -132,6 +132,9 @@ func EventsBetween(before, after Map, why string) []Event {
 			}
 		}
 	}
+	if before.Copies != after.Copies && after.FeatureLevel >= sharesLevel {
+		events = append(events, Event{Kind: SettingChanged, Setting: ReplicasSetting, Value: strconv.Itoa(after.Copies)})
+	}
 	for _, z := range slices.Concat(before.Readers, after.Readers) {
 		e := Event{Kind: ReadersChanged, Setting: z.Zone, Value: strconv.Itoa(after.readersIn(z.Zone))}
 		if before.readersIn(z.Zone) != after.readersIn(z.Zone) && !slices.ContainsFunc(events, func(old Event) bool { return old.Kind == e.Kind && old.Setting == e.Setting }) {

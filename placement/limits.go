@@ -2,23 +2,42 @@ package placement
 
 import (
 	"cmp"
+	"math"
 	"strings"
 )
 
-// With max-bytes auto, the groups' limits follow from the map: from each node's room, and the slots that it holds. The map does not know
+// With max-bytes auto, the groups' limits follow from the map: from each node's room, and the shares that it holds. The map does not know
 // who is down, so an outage changes no limit. All replicas of the meta group compute this, so another formula needs a new feature level.
 // See docs/decisions/0096-memory-of-nodes.md.
 
 // automatic is the value of max-bytes that says so.
 const automatic = "auto"
 
-// MaxBytesOf returns the limit of a group, in logical bytes. An automatic limit is in proportion to the group's slots.
+// MaxBytesOf returns the limit of a group, in logical bytes. An automatic limit is in proportion to the group's share.
 func (m Map) MaxBytesOf(group uint64) int64 {
 	if !m.Settings.Automatic {
 		return m.Settings.MaxBytes
 	}
-	slots, largest := m.slotCounts()
-	return max(m.Settings.MaxBytes*cmp.Or(slots[group], largest)/largest, MinCapacity)
+	return cmp.Or(m.limits()[group], m.Settings.MaxBytes)
+}
+
+// limits returns the limits of all groups.
+func (m Map) limits() map[uint64]int64 {
+	shares, largest := m.memoryShares()
+	limitOf := func(share int64) int64 { return max(scale(m.Settings.MaxBytes, share, largest), MinCapacity) }
+	limits := make(map[uint64]int64, len(m.Groups))
+	for _, g := range m.Groups {
+		switch {
+		case !m.Settings.Automatic:
+			limits[g.ID] = m.Settings.MaxBytes
+		case g.Undivided:
+			limits[g.ID] = limitOf(shares[g.ID] + shares[g.Parent])
+			limits[g.Parent] = limits[g.ID]
+		default:
+			limits[g.ID] = limitOf(shares[g.ID])
+		}
+	}
+	return limits
 }
 
 // MaxMemory returns what Redis calls maxmemory: the logical bytes on the fullest node when all groups are full.
@@ -31,7 +50,7 @@ func (m Map) MaxMemory() (most int64) {
 		case m.Settings.MaxMemory > 0 && m.Settings.MaxBytes == l.underMaxMemory(l.held[i]):
 			return m.Settings.MaxMemory // without the error of rounding
 		default:
-			most = max(most, m.Settings.MaxBytes*l.held[i]/l.largest)
+			most = max(most, scale(m.Settings.MaxBytes, l.held[i], l.largest))
 		}
 	}
 	return most
@@ -60,6 +79,24 @@ func (m Map) leastRoom() (least int64) {
 	return least
 }
 
+// roomOf returns a node's room, or 0 if only maxmemory limits it. A node that has told none counts as the smallest of the others. Nodes that
+// joined later do not count for that, or a small one would lower all limits by joining.
+func (m Map) roomOf(n Node) int64 {
+	if n.Room > 0 {
+		return n.Room
+	}
+	var least int64
+	for _, other := range m.Nodes {
+		if other.Room > 0 && other.Joined <= n.Joined {
+			least = min(cmp.Or(least, other.Room), other.Room)
+		}
+	}
+	if m.FeatureLevel < sharesLevel || least == 0 && m.Settings.MaxMemory == 0 {
+		return m.leastRoom()
+	}
+	return least
+}
+
 // checkAutomatic returns an error if max-bytes cannot become auto.
 func (m Map) checkAutomatic() error {
 	if m.FeatureLevel < rulesLevel {
@@ -77,21 +114,20 @@ func (m Map) checkAutomatic() error {
 	return nil
 }
 
-// layout says how many slots groups and nodes have. Nodes are indices, and a limit is that of the largest group.
+// layout says which shares of the memory groups and nodes have. Nodes are indices, and a limit is that of the largest group.
 type layout struct {
-	slots     map[uint64]int64 // by group
+	shares    map[uint64]int64 // by group
 	largest   int64            // of these
-	held      []int64          // slots on each node. A replica that moves counts on both nodes
-	rooms     []int64          // a node that has told none counts as the smallest; 0 if no node has
+	held      []int64          // shares on each node. A replica that moves counts on both nodes
+	rooms     []int64          // see Map.roomOf
 	maxMemory int64
 }
 
 func newLayout(m Map) layout {
 	l := layout{held: make([]int64, len(m.Nodes)), maxMemory: m.Settings.MaxMemory}
-	l.slots, l.largest = m.slotCounts()
-	least := m.leastRoom()
+	l.shares, l.largest = m.memoryShares()
 	for _, n := range m.Nodes {
-		l.rooms = append(l.rooms, cmp.Or(n.Room, least))
+		l.rooms = append(l.rooms, m.roomOf(n))
 	}
 	for _, g := range m.Groups {
 		replicas := g.Members()
@@ -100,7 +136,7 @@ func newLayout(m Map) layout {
 		}
 		for _, r := range replicas {
 			if node, found := m.findNode(r.Node); found {
-				l.held[node] += l.slots[g.ID]
+				l.held[node] += l.shares[g.ID]
 			}
 		}
 	}
@@ -110,25 +146,25 @@ func newLayout(m Map) layout {
 // limit returns the highest limit that all nodes have room for.
 func (l layout) limit() int64 {
 	limit := int64(MaxCapacity)
-	for node, slots := range l.held {
-		limit = min(limit, l.limitOn(node, slots))
+	for node, shares := range l.held {
+		limit = min(limit, l.limitOn(node, shares))
 	}
 	return limit
 }
 
-// limitOn returns the highest limit at which a node can hold so many slots. It keeps room for one more group, because a group is in memory
+// limitOn returns the highest limit at which a node can hold so many shares. It keeps room for one more group, because a group is in memory
 // twice while it is split, or replaced by a snapshot.
-func (l layout) limitOn(node int, slots int64) int64 {
-	if l.rooms[node] == 0 || slots == 0 {
-		return l.underMaxMemory(slots)
+func (l layout) limitOn(node int, shares int64) int64 {
+	if l.rooms[node] == 0 || shares == 0 {
+		return l.underMaxMemory(shares)
 	}
-	return min(l.rooms[node]*l.largest/(slots+l.largest), l.underMaxMemory(slots))
+	return min(scale(l.rooms[node], l.largest, shares+l.largest), l.underMaxMemory(shares))
 }
 
-// underMaxMemory returns the limit at which so many slots hold maxmemory.
-func (l layout) underMaxMemory(slots int64) int64 {
-	if l.maxMemory == 0 || slots == 0 {
+// underMaxMemory returns the limit at which so many shares hold maxmemory.
+func (l layout) underMaxMemory(shares int64) int64 {
+	if l.maxMemory == 0 || shares == 0 {
 		return MaxCapacity
 	}
-	return l.maxMemory * l.largest / slots
+	return min(scale(l.maxMemory, l.largest, shares), math.MaxInt64/2)
 }

@@ -94,6 +94,10 @@ type Group struct {
 	Since  uint64 `codec:"since,omitempty"`
 	// Revived is the replica from which the group goes on after it has lost its majority, or nil.
 	Revived *Replica `codec:"revived,omitempty"`
+	// Shares are nil if they all follow from the group's slots.
+	Shares *Shares `codec:"shares,omitempty"`
+	// Undivided says that the group and its parent both still have the limits from before their split.
+	Undivided bool `codec:"undivided,omitempty"`
 }
 
 // Change replaces a replica of a group, adds one, or drops a reader. With a Child, it divides the group instead, and has no other

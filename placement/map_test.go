@@ -250,7 +250,7 @@ func TestFieldNamesOnTheWire(t *testing.T) {
 	}{
 		"map":      {placement.Map{}, []string{"cluster", "epoch", "feature_level", "nodes", "groups", "slots", "settings", "copies,omitempty", "wanted,omitempty", "divided,omitempty", "deciders,omitempty", "restoring,omitempty", "restored,omitempty", "users,omitempty", "revoked,omitempty", "used,omitempty", "readers,omitempty", "pinned,omitempty", "rules,omitempty"}},
 		"node":     {placement.Node{}, []string{"id", "incarnation", "native", "peer", "joined,omitempty", "zone,omitempty", "state,omitempty", "room,omitempty"}},
-		"group":    {placement.Group{}, []string{"id", "replicas", "readers,omitempty", "change,omitempty", "parent,omitempty", "since,omitempty", "revived,omitempty"}},
+		"group":    {placement.Group{}, []string{"id", "replicas", "readers,omitempty", "change,omitempty", "parent,omitempty", "since,omitempty", "revived,omitempty", "shares,omitempty", "undivided,omitempty"}},
 		"change":   {placement.Change{}, []string{"id", "add", "drop,omitempty", "reader,omitempty", "keep,omitempty", "child,omitempty", "why"}},
 		"zone":     {placement.ZoneReaders{}, []string{"zone", "count"}},
 		"replica":  {placement.Replica{}, []string{"node", "generation"}},

@@ -62,14 +62,14 @@ func (p *planner) emptyLeaving(g *hostedGroup) *move {
 	return nil
 }
 
-// spreadZones moves a replica out of a zone that has two, if there is a node in a zone that has none.
+// spreadZones moves a replica out of a zone that has two, if there is a node in a zone that has none, and no limit falls.
 func (p *planner) spreadZones(g *hostedGroup) *move {
 	for from := range g.Replicas {
 		home := &p.hosts[g.nodes[from]]
 		if p.neighbours(g, home.Zone, from) == 0 {
 			continue
 		}
-		if to := p.best(g, from, true); to >= 0 && p.hosts[to].Zone != "" && p.neighbours(g, p.hosts[to].Zone, from) == 0 {
+		if to := p.best(g, from, true); to >= 0 && p.hosts[to].Zone != "" && p.neighbours(g, p.hosts[to].Zone, from) == 0 && !p.space.costsRoom(to, g.ID) {
 			return &move{group: g, from: from, to: to, why: "shares zone " + home.Zone + " with another one"}
 		}
 	}

@@ -17,6 +17,10 @@ type Report struct {
 	Memory map[string]int64
 	// Logical is the logical bytes of each group. It takes the place of Bytes and Memory while limits are automatic.
 	Logical map[uint64]int64
+	// Usage has the groups that hold only their own records, and have counted them.
+	Usage map[uint64]Usage
+	// Standalone says that Redis clients use the cluster as one server. Their pipelines and scripts are fastest with one group.
+	Standalone bool
 }
 
 // Site names the replica of a group on a node.
@@ -36,6 +40,21 @@ type Proposal struct {
 //
 // A node gets one replica at a time, and sends one. At most a quarter of the groups change.
 func (m Map) Next(r Report) []Proposal {
+	p := m.plan(r)
+	return append(p.found, m.nextReaders(r, p.space, p.found)...)
+}
+
+// WaitingSplits says for people why splits do not begin, although the cluster should have more groups.
+func (m Map) WaitingSplits(r Report) []string {
+	p := m.plan(r)
+	if len(p.found) > 0 || m.numGroups() > len(m.Groups) {
+		return nil
+	}
+	return p.obstacles
+}
+
+// plan plans the changes of the replicas that vote.
+func (m Map) plan(r Report) *planner {
 	p := newPlanner(m, r)
 	needs := []func(*hostedGroup) *move{p.replaceLost, p.addMissing, p.emptyLeaving}
 	balanced := m.Settings.Unbalanced == 0
@@ -58,13 +77,16 @@ func (m Map) Next(r Report) []Proposal {
 	default:
 		p.level()
 	}
-	return append(p.found, m.nextReaders(r, p.space, p.found)...)
+	return p
 }
 
 // Foresee returns all changes that [Map.Next] will propose after those in progress, and the map after them.
 func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 	r.Broken, r.Bytes, r.Logical = maps.Clone(r.Broken), maps.Clone(r.Bytes), maps.Clone(r.Logical)
 	for _, g := range m.Groups {
+		if g.Undivided {
+			m = m.WithDivision(Division{Epoch: m.Epoch, Groups: []GroupShares{{g.ID, g.shares()}}})
+		}
 		if g.Change != nil {
 			r.divide(m, g.ID)
 			m = m.WithoutChange(g.ID, g.Change.ID, true)
@@ -81,7 +103,7 @@ func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 			}
 			r.divide(begun, p.Group)
 			moves = append(moves, p)
-			m = begun.WithoutChange(p.Group, begun.Epoch, true)
+			m = begun.WithoutChange(p.Group, begun.Epoch, true).WithLimits()
 		}
 	}
 	return moves, m

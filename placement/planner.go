@@ -17,6 +17,8 @@ type planner struct {
 	room    int  // for more changes
 	waiting bool // a group needs a change that cannot begin now
 	found   []Proposal
+
+	obstacles []string // see Map.WaitingSplits
 }
 
 // host is a node.

@@ -6,8 +6,8 @@ import (
 	"sort"
 )
 
-// This file places replicas while limits are automatic, see limits.go. The node with the least room per slot sets the limit of all groups.
-// So slots move away from it, and groups are split if they are too coarse for that.
+// This file places replicas while limits are automatic, see limits.go. The node with the least room per share sets the limit of all groups.
+// So replicas move away from it, and groups are split if they are too coarse for that.
 
 const (
 	// A move must gain one part in moveGain of the limit, and splits one in splitGain.
@@ -32,7 +32,7 @@ func newSpace(m Map, r Report) *space {
 	}
 	s := &space{layout: newLayout(m), stored: r.Logical, used: make([]int64, len(m.Nodes))}
 	for _, g := range m.Groups {
-		s.needed = max(s.needed, r.Logical[g.ID]*s.largest/max(s.slots[g.ID], 1))
+		s.needed = max(s.needed, scale(r.Logical[g.ID], s.largest, max(s.shares[g.ID], 1)))
 		for _, replica := range g.Members() {
 			if node, found := m.findNode(replica.Node); found && !m.gone(replica) {
 				s.used[node] += r.Logical[g.ID]
@@ -45,7 +45,7 @@ func newSpace(m Map, r Report) *space {
 
 // limitWith returns the limit that a node allows with one more replica.
 func (s *space) limitWith(node int, group uint64) int64 {
-	return s.limitOn(node, s.held[node]+s.slots[group])
+	return s.limitOn(node, s.held[node]+s.shares[group])
 }
 
 // fits reports whether a node can keep a replica of a group.
@@ -53,9 +53,24 @@ func (s *space) fits(node int, group uint64) bool {
 	return s.limitWith(node, group) >= s.needed && s.canCopy(node, group)
 }
 
+// costsRoom reports whether a replica on a node would lower the limits. s may be nil.
+func (s *space) costsRoom(node int, group uint64) bool {
+	return s != nil && s.limitWith(node, group) < s.limit()
+}
+
 // canCopy reports whether a node has memory for a copy of a group now. Just after a split, both halves still have all records.
 func (s *space) canCopy(node int, group uint64) bool {
 	return s.rooms[node] == 0 || s.used[node]+s.stored[group] <= s.rooms[node]
+}
+
+// shortOfRoom reports whether a group is over three quarters full.
+func (m Map) shortOfRoom(r Report) bool {
+	for group, limit := range m.limits() {
+		if r.Logical[group] > limit/4*3 {
+			return true
+		}
+	}
+	return false
 }
 
 // LacksRoom reports whether a group has too few replicas only because no node has room for another.
@@ -74,11 +89,14 @@ func (m Map) LacksRoom(r Report) bool {
 
 // widen begins the moves, or else the split, that raise the limit. No step lowers it.
 func (p *planner) widen() {
+	if slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Undivided }) {
+		return
+	}
 	held := slices.Clone(p.space.held) // after the moves in progress
 	for _, g := range p.Groups {
 		if c := g.Change; c != nil && c.Drop != nil && !c.Keep && c.Drop.Node != c.Add.Node {
 			node, _ := p.findNode(c.Drop.Node)
-			held[node] -= p.space.slots[g.ID]
+			held[node] -= p.space.shares[g.ID]
 		}
 	}
 	limit := func(node int) int64 { return p.space.limitOn(node, held[node]) }
@@ -94,7 +112,7 @@ func (p *planner) widen() {
 			p.begin(m)
 		}
 	}
-	if !p.waiting && p.atRest() && p.tooCoarse() {
+	if !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse() {
 		p.split("smaller groups use the nodes' memory better")
 	}
 }
@@ -131,7 +149,7 @@ func (p *planner) atRest() bool {
 	}
 	limit := max(p.space.limit(), p.Settings.MaxBytes)
 	return !slices.ContainsFunc(p.hosted, func(g hostedGroup) bool {
-		own := max(limit*p.space.slots[g.ID]/p.space.largest, MinCapacity)
+		own := max(scale(limit, p.space.shares[g.ID], p.space.largest), MinCapacity)
 		return g.changes || p.Copied(g.Group) < p.wanted || p.Logical[g.ID] > own+own/2
 	})
 }
@@ -144,13 +162,13 @@ func (p *planner) tooCoarse() bool {
 	for i, n := range p.hosts {
 		if n.fit {
 			nodes, idle = nodes+1, idle || p.space.held[i] == 0
-			zones[cmp.Or(n.Zone, "node "+n.ID)] += sort.Search(Slots, func(slots int) bool { return p.space.limitOn(i, int64(slots+1)) < higher })
+			zones[cmp.Or(n.Zone, "node "+n.ID)] += sort.Search(Slots, func(slots int) bool { return p.space.limitOn(i, int64(slots+1)*slotShare) < higher })
 		}
 	}
 	places, perZone := 0, max(p.wanted-len(zones)+1, 1)*Slots
 	for _, slots := range zones {
 		places += min(slots, perZone)
 	}
-	uneven := p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.slots[g.ID] < 2*p.space.largest })
+	uneven := p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
 	return nodes > p.WantedCopies() && len(p.Groups) < groupsPerNode*nodes && p.space.limit() >= 2*MinCapacity && (idle || uneven || places >= p.wanted*Slots)
 }

@@ -20,14 +20,14 @@ func sizedMap(t rapid.TB, groups int, rooms ...int64) Map {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.FeatureLevel = rulesLevel
+	m.FeatureLevel = sharesLevel
 	return m.WithLimits()
 }
 
 // filled reports that all groups are so many percent full.
 func filled(m Map, percent int64) Report {
 	r := Report{Logical: map[uint64]int64{}}
-	slots, largest := m.slotCounts()
+	slots, largest := m.memoryShares()
 	for id, n := range slots {
 		r.Logical[id] = m.Settings.MaxBytes * n / largest * percent / 100
 	}

@@ -59,6 +59,7 @@ func (m Map) WithoutRule(prefix string) Map {
 func (m Map) withRules(rules []rule.Rule) Map {
 	if !slices.Equal(rules, m.Rules) {
 		m.Rules = rules
+		m = m.withoutStaleShares()
 		m.Epoch++
 	}
 	return m

@@ -2,7 +2,6 @@ package placement
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -121,7 +120,8 @@ func (m Map) Kept(parent Group) uint16 {
 	return 0 // half keeps at least one
 }
 
-// publish adds a child to the groups, with its slots. at is the index of the parent's log at which it has left.
+// publish adds a child to the groups, with its slots. at is the index of the parent's log at which it has left. It is 0 in a
+// forecast, which waits for no division.
 func (m Map) publish(parent uint64, c Child, at uint64) Map {
 	m.Groups = append(slices.Clone(m.Groups), Group{ID: c.Group, Replicas: c.Replicas, Parent: parent, Since: at})
 	slices.SortFunc(m.Groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
@@ -132,6 +132,14 @@ func (m Map) publish(parent uint64, c Child, at uint64) Map {
 			m.Slots[slot] = c.Group
 		}
 	}
+	parentAt, _ := m.findGroup(parent)
+	childAt, _ := m.findGroup(c.Group)
+	kept := int64(m.NumSlots(parent))
+	given := int64(m.NumSlots(c.Group))
+	whole := m.Groups[parentAt].Shares
+	m.Groups[parentAt].Shares = whole.part(kept, kept+given)
+	m.Groups[childAt].Shares = whole.part(given, kept+given)
+	m.Groups[childAt].Undivided = at != 0 && m.SharesRoom()
 	return m
 }
 
@@ -155,96 +163,4 @@ func (m Map) Descends(group, from uint64) bool {
 		group = g.Parent
 	}
 	return true
-}
-
-// divide makes another group if there should be more: as many as were asked for, and so many that each node can have a
-// replica. It returns false if it did nothing.
-func (p *planner) divide() bool {
-	why, groups, members := "", p.numGroups()+len(p.found), 0
-	for _, n := range p.Nodes {
-		if n.State == Member {
-			members++
-		}
-	}
-	switch {
-	case groups < p.Wanted:
-		why = fmt.Sprintf("target: %d groups", p.Wanted)
-	case groups*p.WantedCopies() < members:
-		why = "a node would have no replica"
-	default:
-		return false
-	}
-	return p.split(why)
-}
-
-// split proposes to divide the largest group. It returns false if that is not possible now.
-func (p *planner) split(why string) bool {
-	if p.FeatureLevel < levelSplits || p.numGroups()+len(p.found) >= MaxGroups || p.room <= 0 || p.Restoring != 0 {
-		return false
-	}
-	parent := p.largest()
-	if parent == nil {
-		return false
-	}
-	if p.busy(parent) {
-		p.waiting = true
-		return false
-	}
-	child := &hostedGroup{bytes: parent.bytes, weight: parent.weight / 2} // it begins with all of the parent's data
-	for _, home := range parent.nodes {
-		if to := p.birthplace(parent, child, home); to >= 0 {
-			child.nodes = append(child.nodes, to)
-		}
-	}
-	if len(child.nodes) < len(parent.Replicas) {
-		return false // some nodes are busy, away or full
-	}
-	slices.SortStableFunc(child.nodes, func(a, b int) int { return cmp.Compare(p.hosts[a].leads, p.hosts[b].leads) })
-	c := Change{Child: &Child{}, Why: why}
-	for _, n := range child.nodes {
-		c.Child.Replicas = append(c.Child.Replicas, Replica{Node: p.hosts[n].ID})
-	}
-	p.found = append(p.found, Proposal{parent.ID, c})
-	p.startSplit(parent, child.nodes)
-	return true
-}
-
-// birthplace returns the node for a replica of a child, or -1. With automatic limits, it is home, a node of the parent. So no node gets more
-// slots, and no limit falls. The child may move later.
-func (p *planner) birthplace(parent, child *hostedGroup, home int) int {
-	switch n := &p.hosts[home]; {
-	case p.space == nil:
-		return p.best(child, -1, true)
-	case n.fit && !n.takes && p.space.canCopy(home, parent.ID):
-		return home
-	}
-	return -1
-}
-
-// startSplit counts a split as done. But its nodes have work with it.
-func (p *planner) startSplit(parent *hostedGroup, nodes []int) {
-	half := &hostedGroup{bytes: parent.bytes / 2, weight: max(parent.weight/2, lightest)}
-	for place, n := range parent.nodes {
-		p.count(parent, place, n, -1)
-		p.count(half, place, n, 1)
-	}
-	for place, n := range nodes {
-		p.count(half, place, n, 1)
-		p.hosts[n].takes = true
-	}
-	p.startSending(parent)
-}
-
-// largest returns the group with the most slots that can be divided now, or nil.
-func (p *planner) largest() (g *hostedGroup) {
-	slots, most := map[uint64]int{}, 1
-	for _, owner := range p.Slots {
-		slots[owner]++
-	}
-	for i := range p.hosted {
-		if other := &p.hosted[i]; slots[other.ID] > most && !other.changes && other.source >= 0 {
-			g, most = other, slots[other.ID]
-		}
-	}
-	return g
 }

@@ -70,8 +70,16 @@ func (m Map) CheckSilent(node string, r Report) error {
 	if err := m.CheckMajorities(node, r); err != nil {
 		return err
 	}
-	_, err := m.Vacate(node, Lost, r)
-	return err
+	if _, err := m.Vacate(node, Lost, r); err != nil {
+		return err
+	}
+	lost, _ := m.WithState(node, Lost) // Vacate has done so too
+	_, after := lost.Foresee(r)
+	after = after.WithLimits()
+	if after.Capacity() < m.Capacity() && after.shortOfRoom(r) {
+		return refuse("node", "the other nodes would have little room left for writes")
+	}
+	return nil
 }
 
 // CheckMajorities returns an error if a group would have no majority without a node. Other replicas may be silent, too.

@@ -88,6 +88,7 @@ func (s *state) changePage(at *lru.Search, slot uint16, key []byte, it *lru.Item
 		value = xxhash.Sum64(page)
 	}
 	if grown := int64(len(page) - len(it.Value)); grown != 0 || s.partitions.ruled {
+		s.slotBytes[slot] += grown
 		s.noteGrowth(s.partitions.addPage(collectionID{uint64(slot), op.PageOwner(key)}, grown), grown)
 	}
 	it.Version = s.nextVersion(slot)
@@ -97,6 +98,7 @@ func (s *state) changePage(at *lru.Search, slot uint16, key []byte, it *lru.Item
 
 // count updates all counts for a record, see [partitions.add].
 func (s *state) count(slot uint16, key []byte, it *lru.Item, unclassified lru.Stamps, sign int64) (partition int, grown int64) {
+	s.slotBytes[slot] += sign * lru.Cost(len(key), len(it.Value))
 	s.attached.add(key, it, sign)
 	s.databases.add(key, it, sign)
 	return s.partitions.add(slot, key, it, unclassified, sign)

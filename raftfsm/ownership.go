@@ -149,8 +149,10 @@ func (s *state) foreign() bool {
 func (f *FSM) Shedding() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	return f.state.follows() || f.state.owned.Open != 0 || f.state.foreign()
+	return f.state.shedding()
 }
+
+func (s *state) shedding() bool { return s.follows() || s.owned.Open != 0 || s.foreign() }
 
 // removeForeign removes up to limit records of slots that are gone. Nobody is told, since the records go on elsewhere.
 func (s *state) removeForeign(limit int) (n int) {

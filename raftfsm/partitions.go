@@ -57,11 +57,12 @@ type pageSum struct {
 
 // configure applies valid settings. It reports whether all records must be classified again.
 func (p *partitions) configure(settings op.GroupSettings) (again bool) {
-	rules, slots, _ := settings.Rules.Decode() // its reader has checked it
+	rules, _, _ := settings.Rules.Decode() // its reader has checked it
+	quotas := settings.Rules.Quotas()
 	cluster, old := rule.Policy(settings.Eviction), p.list
 	p.list = []partition{{policy: cluster, traffic: new(traffic)}}
-	for _, r := range rules {
-		p.list = append(p.list, partition{prefix: r.Prefix, policy: r.Policy(cluster), quota: op.QuotaShare(r, slots), traffic: new(traffic)})
+	for i, r := range rules {
+		p.list = append(p.list, partition{prefix: r.Prefix, policy: r.Policy(cluster), quota: quotas[i], traffic: new(traffic)})
 	}
 	p.matcher, p.ruled = rulematch.New(rules), len(rules) > 0 || cluster > rule.StringsLFU
 	p.anyLFU = slices.ContainsFunc(p.list, func(x partition) bool { return x.policy.LFU() })

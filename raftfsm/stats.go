@@ -1,6 +1,8 @@
 package raftfsm
 
 import (
+	"slices"
+
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -23,6 +25,8 @@ type Stats struct {
 	Databases      op.DatabaseCounts // Keys and Expiring, by the database of Redis clients
 
 	EvictedPersistent uint64 // see op.ReplicaStatus
+	LargestSlot       int64  // see op.ReplicaStatus
+	Shedding          bool   // see [FSM.Shedding]
 }
 
 // Stats returns the current sizes and counts.
@@ -49,6 +53,8 @@ func (f *FSM) Stats() Stats {
 		Settings:       s.settings,
 
 		EvictedPersistent: s.counts.evictedPersistent,
+		LargestSlot:       slices.Max(s.slotBytes[:]),
+		Shedding:          s.shedding(),
 	}
 }
 

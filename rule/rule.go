@@ -91,3 +91,10 @@ type Status struct {
 	// Default marks the keys without a rule.
 	Default bool `codec:"default,omitempty"`
 }
+
+// DividesQuota reports whether the rule has a quota that groups divide among them. A prefix with a hash tag has all its keys in one group.
+func (r Rule) DividesQuota() bool {
+	_, rest, _ := strings.Cut(r.Prefix, "{")
+	tagged := strings.IndexByte(rest, '}') > 0
+	return r.MaxBytes != 0 && !tagged
+}

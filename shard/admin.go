@@ -133,13 +133,24 @@ func (a *admin) run(ctx context.Context, o op.Op) op.Result {
 		p := a.changeMap(ctx, meta.Command{Flush: &o})
 		return op.Result{Err: p.Err(), Detail: op.EncodeDetail(p.Rules)}
 	case op.SetConfig:
-		p := a.meta().change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
-		if o.Name == "maxmemory-policy" {
-			return a.awaitSettings(ctx, p)
-		}
-		return p.OpResult()
+		return a.setConfig(ctx, o)
 	}
 	return op.Fail(op.Invalid("code", "%s is not served", o.Code()))
+}
+
+// setConfig changes a setting. It returns once the groups obey a new limit or policy, so that the client's next write meets it.
+func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
+	if o.Name == placement.ReplicasSetting {
+		next, err := a.current().WithSetting(o.Name, o.Value)
+		if err == nil && next.LacksRoom(NewReport(a.statuses(ctx, meta.NodeIDs(next)))) {
+			return op.Fail(op.Invalid(o.Name, "the nodes have no room for %s replicas of all records: add nodes or memory first", o.Value))
+		}
+	}
+	p := a.meta().change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
+	if o.Name == "maxmemory-policy" || o.Name == "maxmemory" {
+		return a.awaitSettings(ctx, p)
+	}
+	return p.OpResult()
 }
 
 func (a *admin) hello(o op.Hello) op.Result {

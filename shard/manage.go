@@ -44,16 +44,25 @@ func (m *metaReplica) manage() {
 		m.giveUpSilent(ctx)
 		m.arrangeVoters(ctx)
 		m.plan(ctx)
+		m.followData(ctx)
 	})
 }
 
 // plan begins the changes that groups need. It asks all nodes only if there may be some, and from time to time.
 func (m *metaReplica) plan(ctx context.Context) {
 	cluster := *m.current()
-	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < health.CalmPeriod {
+	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < surveyPeriod(cluster) {
 		return
 	}
 	m.surveyed, m.report = time.Now(), NewReport(m.statuses(ctx, meta.NodeIDs(cluster)))
+	if division, due := cluster.NextDivision(m.report); due {
+		divided := m.propose(ctx, meta.Command{Division: &division})
+		if err := divided.Err(); err != nil {
+			m.log.Debug("the groups' shares cannot change now", "err", err)
+			return
+		}
+		cluster = cluster.WithDivision(division).WithLimits()
+	}
 	for _, p := range cluster.Next(m.report) {
 		if err := m.propose(ctx, meta.Command{Begin: &p}).Err(); err != nil {
 			m.log.Debug("membership change cannot start", "group", p.Group, "err", err)
@@ -63,9 +72,40 @@ func (m *metaReplica) plan(ctx context.Context) {
 	}
 }
 
+// surveyTime is the time between two surveys for each node, while groups share their room.
+const surveyTime = 100 * time.Millisecond
+
+// surveyPeriod returns how long the sizes of the groups are good for.
+func surveyPeriod(cluster placement.Map) time.Duration {
+	if cluster.SharesRoom() {
+		return min(time.Duration(len(cluster.Nodes))*surveyTime, health.CalmPeriod)
+	}
+	return health.CalmPeriod
+}
+
+// followData hands the leadership to a node with replicas, if this one is the master of a standalone cluster and has none. It would have to
+// forward every command.
+func (m *metaReplica) followData(ctx context.Context) {
+	cluster := m.current()
+	idle := func(node string) bool { return len(cluster.Replicas(node)) == 0 }
+	if !m.report.Standalone || !idle(m.self.ID) || !m.replica.LedFor(minLead) {
+		return
+	}
+	hosts := slices.DeleteFunc(slices.Clone(m.replica.Voters()), func(id string) bool {
+		node, _ := cluster.Node(id)
+		return idle(id) || node.State != placement.Member || m.report.Unfit[id]
+	})
+	if _, err := m.peers.handOver(ctx, m.replica, hosts, m.replica.HandOver); err != nil {
+		m.log.Debug("no node with replicas can become the master now", "err", err)
+	}
+}
+
 // lastReport returns the sizes that the last survey found, and the nodes that are silent now.
 func (m *metaReplica) lastReport(cluster placement.Map) placement.Report {
-	return placement.Report{Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical}
+	return placement.Report{
+		Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical,
+		Usage: m.report.Usage, Standalone: m.report.Standalone,
+	}
 }
 
 // unreachable returns the nodes that this one does not reach.

@@ -16,13 +16,28 @@ func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 	if want.Epoch <= have.Epoch {
 		return have, false
 	}
+	if m.Settings.Automatic && m.Divided != 0 && want.MaxBytes < have.MaxBytes {
+		want.MaxBytes = stretched(want.MaxBytes, min(g.fsm.Stats().Bytes, have.MaxBytes))
+	}
 	if len(m.Rules) > 0 {
-		want.Rules = op.NewGroupRules(m.Rules, m.NumSlots(g.id))
+		want.Rules = op.NewGroupRules(m.Rules, m.NumSlots(g.id)).WithQuotas(m.QuotasOf(g.id))
 	}
 	return want, want.Packed() != have.Packed() || want.Rules != have.Rules
 }
 
-// configure proposes new settings. Only the leader does this. A split halves automatic limits and quotas. So new settings wait until the
+// stretchShare: a group may keep one in so many bytes more than its limit after a split.
+const stretchShare = 32
+
+// stretched returns the limit for a group that holds so many bytes. Both halves of a split have all sessions, so those of a full group
+// hold a little more than its limit. That must not evict keys.
+func stretched(limit, bytes int64) int64 {
+	if bytes > limit && bytes <= limit+limit/stretchShare {
+		return bytes
+	}
+	return limit
+}
+
+// configure proposes new settings. Only the leader does this. A split divides automatic limits and quotas. So new settings wait until the
 // records of the other half are gone, or the group would evict its own.
 func (g *group) configure() {
 	want, differ := g.newSettings()

@@ -81,6 +81,8 @@ func (g *group) status() op.ReplicaStatus {
 		s.Databases = new(stats.Databases)
 	}
 	s.Protected = stats.ProtectedBytes
+	s.LargestSlot = stats.LargestSlot
+	s.Shedding = stats.Shedding
 	s.Sessions, s.SessionBytes, s.Locks = stats.Sessions, stats.SessionBytes, stats.Locks
 	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits
 	s.Fallbacks = g.fallbacks.Load()

@@ -50,7 +50,7 @@ func (s *Server) settings() map[string]string {
 // clusterSettings are the settings that all nodes share.
 func (s *Server) clusterSettings() map[string]string {
 	all := map[string]string{}
-	for _, setting := range s.cfg.Cluster.Map().Settings.List() {
+	for _, setting := range s.cfg.Cluster.Map().ListSettings() {
 		all[setting.Name] = setting.Value
 	}
 	all["maxmemory"] = strconv.FormatInt(s.cfg.Cluster.Map().MaxMemory(), 10) // the one in effect

@@ -21,14 +21,16 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 			return false
 		}
 	}
-	changing := slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil })
+	changing := slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil || g.Undivided })
 	return !changing && m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(NewReport(answers))) == 0
 }
 
 // NewReport returns what [placement.Map.Next] has to know, from the status of all nodes.
 func NewReport(answers []op.NodeStatus) placement.Report {
 	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}, Logical: map[uint64]int64{}}
+	report.Usage = usageOfGroups(answers)
 	for _, s := range answers {
+		report.Standalone = report.Standalone || s.Standalone
 		report.Silent[s.Node], report.Unfit[s.Node], report.Memory[s.Node] = s.State == StateDown, s.State != StateUp, s.Memory
 		for _, r := range s.Replicas {
 			report.Bytes[r.Group] = max(report.Bytes[r.Group], r.MemoryUsed)
@@ -40,6 +42,26 @@ func NewReport(answers []op.NodeStatus) placement.Report {
 		}
 	}
 	return report
+}
+
+// usageOfGroups returns [placement.Report.Usage], from the newest replica of each group.
+func usageOfGroups(answers []op.NodeStatus) map[uint64]placement.Usage {
+	all := map[uint64]placement.Usage{}
+	for _, replicas := range op.ReplicasByGroup(answers) {
+		led := slices.ContainsFunc(replicas, func(r *op.ReplicaStatus) bool { return r.Role == RoleLeader })
+		newest := replicas[0]
+		if !led || newest.Shedding || newest.Rules == nil || newest.Rules.Applying {
+			continue
+		}
+		usage := placement.Usage{Applied: newest.Applied, Bytes: newest.Bytes, LargestSlot: newest.LargestSlot, Prefixes: map[string]int64{}}
+		for _, s := range newest.Rules.Rules {
+			if !s.Default {
+				usage.Prefixes[s.Prefix] = s.Bytes
+			}
+		}
+		all[newest.Group] = usage
+	}
+	return all
 }
 
 // allKnowTheMap reports whether all nodes that answer have the newest map. Otherwise a change may have been decided that the map

@@ -49,6 +49,9 @@ type Command struct {
 	Rule  *op.SetRule    `codec:"rule,omitempty"`
 	Flush *op.BeginFlush `codec:"flush,omitempty"`
 
+	// Division needs feature level op.Routine.
+	Division *placement.Division `codec:"division,omitempty"`
+
 	// These need feature level op.ClusterEvents. The leader removes them below that.
 	Time int64  `codec:"time,omitempty"` // of the leader, in ms since the Unix epoch
 	Why  string `codec:"why,omitempty"`  // why a node or a change is given up
@@ -167,6 +170,8 @@ func (c Command) applyOther(m placement.Map) (placement.Map, error) {
 		m, err = m.WithChange(c.Begin.Group, c.Begin.Change)
 	case c.End != nil:
 		m = m.WithChild(c.End.Group, c.End.ID, c.End.Done, c.End.At)
+	case c.Division != nil:
+		m = m.WithDivision(*c.Division)
 	case c.Readers != nil:
 		m, err = m.WithReaders(c.Readers.Zone, c.Readers.Count)
 	case c.Rule != nil && c.Rule.Remove:

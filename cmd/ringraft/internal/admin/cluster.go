@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard"
 )
 
 func clusterCommand(con *console.Console) *cli.Command {
@@ -75,8 +76,20 @@ func divide(ctx context.Context, cmd *console.Invocation, n int) error {
 		return fmt.Errorf("dividing groups: %w", err)
 	}
 	return follow(ctx, cmd, func(m placement.Map) (left int, text string) {
-		return n - len(m.Groups), fmt.Sprintf("%d of %d groups", len(m.Groups), n)
+		return n - len(m.Groups), fmt.Sprintf("%d of %d groups", len(m.Groups), n) + waitingSplits(ctx, cmd)
 	})
+}
+
+// waitingSplits returns the reasons why no split begins.
+func waitingSplits(ctx context.Context, cmd *console.Invocation) (reasons string) {
+	m, answers, err := Survey(ctx, cmd.Client)
+	if err != nil {
+		return "" // the next poll asks again
+	}
+	for _, reason := range m.WaitingSplits(shard.NewReport(answers)) {
+		reasons += "; " + reason
+	}
+	return reasons
 }
 
 func clusterTransferCommand(con *console.Console) *cli.Command {

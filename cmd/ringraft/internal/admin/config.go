@@ -48,7 +48,7 @@ Examples:
 
 func settingsHelp() string {
 	text := ""
-	for _, s := range (placement.Settings{}).List() {
+	for _, s := range (placement.Map{}).ListSettings() {
 		text += "  " + s.Name + "\n" + console.Wrap("      "+console.ZeroUnits.ReplaceAllString(s.Help, "$1"), 6)
 	}
 	return text
@@ -59,7 +59,7 @@ func getConfig(ctx context.Context, cmd *console.Invocation, args []string) erro
 	if err != nil {
 		return fmt.Errorf("fetching the settings: %w", err)
 	}
-	chosen := slices.DeleteFunc(m.Settings.List(), func(s placement.Setting) bool { return len(args) == 1 && s.Name != args[0] })
+	chosen := slices.DeleteFunc(m.ListSettings(), func(s placement.Setting) bool { return len(args) == 1 && s.Name != args[0] })
 	if len(chosen) == 0 {
 		return fmt.Errorf("setting %q: %w", args[0], op.ErrNotFound)
 	}

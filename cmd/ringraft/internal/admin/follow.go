@@ -94,6 +94,9 @@ func dryRunChange(ctx context.Context, cmd *console.Invocation, change func(plac
 	return dryRun(ctx, cmd, func(m placement.Map, r placement.Report) (moves []placement.Proposal, err error) {
 		if m, err = change(m); err == nil {
 			moves, _ = m.Foresee(r)
+			for _, reason := range m.WaitingSplits(r) {
+				cmd.Note("%s", reason)
+			}
 		}
 		return moves, err
 	})

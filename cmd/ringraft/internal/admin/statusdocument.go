@@ -232,7 +232,9 @@ func newMemoryStatus(m placement.Map, answers []op.NodeStatus) *memoryStatus {
 	} else if s.Evicted > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("keys without a TTL were evicted, %d since the nodes started", s.Evicted))
 	}
-	if m.LacksRoom(shard.NewReport(answers)) {
+	report := shard.NewReport(answers)
+	s.Notes = append(s.Notes, m.WaitingSplits(report)...)
+	if m.LacksRoom(report) {
 		s.Notes = append(s.Notes, "no node has room for the missing replicas: add a node, delete keys, or set a lower max-bytes")
 	}
 	return s

@@ -68,7 +68,7 @@ func argumentChoices(cmd *cli.Command, before []string) (choices []string) {
 		return nil
 	}
 	if strings.Trim(places[0], "[]") == "SETTING" {
-		for _, s := range (placement.Settings{}).List() {
+		for _, s := range (placement.Map{}).ListSettings() {
 			if len(before) == 0 {
 				choices = append(choices, s.Name)
 			} else if s.Name == before[0] {

@@ -67,8 +67,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	} else {
 		require(f, "id", "data", "native", "peer")
 	}
-	likeRedis := cfg.MaxMemory != 0 || cfg.Sentinel != "" || cfg.RedisMode == "standalone"
-	if likeRedis && !c.IsSet("groups") && len(cfg.Init) <= cfg.Replicas {
+	if !c.IsSet("groups") && startsWithOneGroup(cfg) {
 		cfg.Groups = 1 // pipelines and scripts then need one commit, and one key can use all the memory
 	}
 	for flag, zero := range map[string]bool{
@@ -205,4 +204,14 @@ func fillFromFile(c *cli.Context) error {
 		}
 	}
 	return nil
+}
+
+// smallCluster is the number of nodes up to which operators add them for availability, rather than for room.
+const smallCluster = 5
+
+func startsWithOneGroup(cfg server.Config) bool {
+	if cfg.Sentinel != "" || cfg.RedisMode == "standalone" {
+		return len(cfg.Init) <= max(cfg.Replicas, smallCluster)
+	}
+	return cfg.MaxMemory != 0 && len(cfg.Init) <= cfg.Replicas
 }

@@ -1,0 +1,137 @@
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// This file decides when groups are split, and which. Groups never merge, so a split needs a reason that lasts.
+
+// divide makes another group if there should be more: as many as were asked for, and so many that each node can have a
+// replica. It returns false if it did nothing.
+func (p *planner) divide() bool {
+	why, groups, members := "", p.numGroups()+len(p.found), 0
+	for _, n := range p.Nodes {
+		if n.State == Member {
+			members++
+		}
+	}
+	switch {
+	case groups < p.Wanted:
+		why = fmt.Sprintf("target: %d groups", p.Wanted)
+	case groups*p.WantedCopies() < members && p.maySplitUnasked():
+		why = "a node would have no replica"
+	default:
+		return false
+	}
+	return p.split(why)
+}
+
+// maySplitUnasked reports whether groups may be split just to use the nodes better.
+func (p *planner) maySplitUnasked() bool { return !p.Standalone || p.shortOfRoom(p.Report) }
+
+// split proposes to divide the largest group. It returns false if that is not possible now.
+func (p *planner) split(why string) bool {
+	if p.FeatureLevel < levelSplits || p.numGroups()+len(p.found) >= MaxGroups || p.room <= 0 || p.Restoring != 0 {
+		return false
+	}
+	parent := p.largest()
+	if parent == nil {
+		return false
+	}
+	if p.busy(parent) {
+		p.waiting = true
+		return false
+	}
+	child := &hostedGroup{bytes: parent.bytes, weight: parent.weight / 2} // it begins with all of the parent's data
+	for _, home := range parent.nodes {
+		if to := p.birthplace(parent, child, home); to >= 0 {
+			child.nodes = append(child.nodes, to)
+		}
+	}
+	if len(child.nodes) < len(parent.Replicas) {
+		return false // some nodes are busy, away or full
+	}
+	slices.SortStableFunc(child.nodes, func(a, b int) int { return cmp.Compare(p.hosts[a].leads, p.hosts[b].leads) })
+	c := Change{Child: &Child{}, Why: why}
+	for _, n := range child.nodes {
+		c.Child.Replicas = append(c.Child.Replicas, Replica{Node: p.hosts[n].ID})
+	}
+	p.found = append(p.found, Proposal{parent.ID, c})
+	p.startSplit(parent, child.nodes)
+	return true
+}
+
+// birthplace returns the node for a replica of a child, or -1. With automatic limits, it is home, a node of the parent. So no node gets more
+// slots, and no limit falls. The child may move later.
+func (p *planner) birthplace(parent, child *hostedGroup, home int) int {
+	switch n := &p.hosts[home]; {
+	case p.space == nil:
+		return p.best(child, -1, true)
+	case n.fit && !n.takes && p.space.canCopy(home, parent.ID):
+		return home
+	}
+	return -1
+}
+
+// startSplit counts a split as done. But its nodes have work with it.
+func (p *planner) startSplit(parent *hostedGroup, nodes []int) {
+	half := &hostedGroup{bytes: parent.bytes / 2, weight: max(parent.weight/2, lightest)}
+	for place, n := range parent.nodes {
+		p.count(parent, place, n, -1)
+		p.count(half, place, n, 1)
+	}
+	for place, n := range nodes {
+		p.count(half, place, n, 1)
+		p.hosts[n].takes = true
+	}
+	p.startSending(parent)
+}
+
+// largest returns the group with the largest share that can be divided now, or nil.
+func (p *planner) largest() (largest *hostedGroup) {
+	shares, _ := p.memoryShares()
+	even := p.evenShares()
+	limits := p.limits()
+	for i := range p.hosted {
+		g := &p.hosted[i]
+		if g.Undivided {
+			return nil
+		}
+		if even[g.ID] <= slotShare || g.changes || g.source < 0 || largest != nil && shares[g.ID] <= shares[largest.ID] {
+			continue
+		}
+		obstacle := p.obstacle(g.ID, limits[g.ID])
+		if obstacle == "" {
+			largest = g
+		} else if !slices.Contains(p.obstacles, obstacle) {
+			p.obstacles = append(p.obstacles, obstacle)
+		}
+	}
+	return largest
+}
+
+// obstacle says why a group with this limit is not split, or returns "".
+func (p *planner) obstacle(group uint64, limit int64) string {
+	const mib = 1 << 20
+	slot := p.Usage[group].LargestSlot
+	switch {
+	case p.space != nil && slot > limit/2:
+		return fmt.Sprintf("group %d is not split: one key or hash tag has %.1f MiB, over half of the group's %.1f MiB; spread that data over more keys or tags, or give the nodes more memory",
+			group, float64(slot)/mib, float64(limit)/mib)
+	case p.FeatureLevel < sharesLevel && p.overHalfFull(group, limit):
+		return fmt.Sprintf("group %d is not split: that could evict keys below feature level %d; update all nodes, then run ringraft cluster upgrade", group, sharesLevel)
+	}
+	return ""
+}
+
+// overHalfFull reports whether a group uses over half of a limit that a split divides.
+func (p *planner) overHalfFull(group uint64, limit int64) bool {
+	for _, r := range p.Rules {
+		if r.DividesQuota() && p.Usage[group].Prefixes[r.Prefix] > scale(r.MaxBytes, int64(p.NumSlots(group)), 2*Slots) {
+			return true
+		}
+	}
+	return p.space != nil && p.Logical[group] > limit/2
+}

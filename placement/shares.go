@@ -1,0 +1,206 @@
+package placement
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"math/bits"
+	"slices"
+
+	"github.com/ringraft/ringraft/rule"
+)
+
+// A group's share is its part of the cluster's memory, or of a quota. At first it is in proportion to the group's slots. But data is not:
+// a hash tag or a long list lies in one slot. So the parts of a split group divide its shares by what they hold:
+//
+//  1. Just after the split, both halves keep the limits of the whole. The child is marked Undivided.
+//  2. Each half drops the other's records, and reports its size.
+//  3. The meta leader proposes a [Division], and another one whenever a part runs short. See division.go.
+//
+// This file has what the map stores, and what all replicas compute from it. See docs/decisions/0096-memory-of-nodes.md.
+
+const (
+	// sharesLevel is the feature level op.Routine.
+	sharesLevel = 44
+	// slotShare is the share of one slot, and wholeShare that of the cluster.
+	slotShare  = 256
+	wholeShare = Slots * slotShare
+	// leastQuotaPart: a group keeps one part in so many of its even share of a quota. Otherwise it could not cache a single key.
+	leastQuotaPart = 8
+)
+
+// Shares are a group's shares, in units of 2^-20. Those that are missing or 0 follow from its slots.
+type Shares struct {
+	Memory int64            `codec:"memory,omitempty"`
+	Quotas map[string]int64 `codec:"quotas,omitempty"` // by prefix
+}
+
+// Division gives some groups new shares.
+type Division struct {
+	Epoch  uint64        `codec:"epoch"` // of the map that it was planned for
+	Groups []GroupShares `codec:"groups"`
+}
+
+// GroupShares are the new shares of a group.
+type GroupShares struct {
+	Group  uint64 `codec:"group"`
+	Shares Shares `codec:"shares"`
+}
+
+// WithDivision applies a division, unless the map has changed since it was planned.
+func (m Map) WithDivision(d Division) Map {
+	if d.Epoch != m.Epoch {
+		return m
+	}
+	m.Groups = slices.Clone(m.Groups)
+	for _, g := range d.Groups {
+		if i, found := m.findGroup(g.Group); found {
+			m.Groups[i].Shares = &g.Shares
+			m.Groups[i].Undivided = false
+		}
+	}
+	m.Epoch++
+	return m
+}
+
+// SharesRoom reports whether the map has groups that may need a [Division].
+func (m Map) SharesRoom() bool {
+	return m.FeatureLevel >= sharesLevel && m.Divided != 0 && (m.sized() || slices.ContainsFunc(m.Rules, rule.Rule.DividesQuota))
+}
+
+// shares returns a copy of the group's stored shares.
+func (g Group) shares() Shares {
+	shares := Shares{Quotas: map[string]int64{}}
+	if g.Shares != nil {
+		shares.Memory = g.Shares.Memory
+		maps.Copy(shares.Quotas, g.Shares.Quotas)
+	}
+	return shares
+}
+
+// part returns the shares for some of a group's slots. s may be nil.
+func (s *Shares) part(slots, of int64) *Shares {
+	if s == nil {
+		return nil
+	}
+	part := &Shares{Memory: scaleUp(s.Memory, slots, of), Quotas: map[string]int64{}}
+	for prefix, share := range s.Quotas {
+		part.Quotas[prefix] = scaleUp(share, slots, of)
+	}
+	return part
+}
+
+// otherHalf returns the group with which a group still has its limits in common, or noGroup.
+func (m Map) otherHalf(group uint64) uint64 {
+	for _, g := range m.Groups {
+		switch {
+		case g.Undivided && g.ID == group:
+			return g.Parent
+		case g.Undivided && g.Parent == group:
+			return g.ID
+		}
+	}
+	return noGroup
+}
+
+// evenShares returns the shares that follow from the groups' slots.
+func (m Map) evenShares() map[uint64]int64 {
+	shares := map[uint64]int64{}
+	for _, group := range m.Slots {
+		shares[group] += slotShare
+	}
+	return shares
+}
+
+// memoryShares returns each group's share of the memory, and the largest. Undivided halves count as one group for that.
+func (m Map) memoryShares() (shares map[uint64]int64, largest int64) {
+	shares = m.evenShares()
+	largest = slotShare
+	for _, g := range m.Groups {
+		if g.Shares != nil && g.Shares.Memory > 0 && m.Settings.Automatic {
+			shares[g.ID] = g.Shares.Memory
+		}
+		if g.Undivided {
+			largest = max(largest, shares[g.ID]+shares[g.Parent])
+		}
+	}
+	for _, share := range shares {
+		largest = max(largest, share)
+	}
+	return shares, largest
+}
+
+// quotaShare returns a group's share of a quota. even is the result of evenShares.
+func (m Map) quotaShare(group uint64, prefix string, even map[uint64]int64) int64 {
+	g, _ := m.Group(group)
+	if g.Shares == nil {
+		return even[group]
+	}
+	return cmp.Or(g.Shares.Quotas[prefix], even[group])
+}
+
+// QuotasOf returns a group's part of each rule's quota, in bytes. It returns nil if they all follow from its slots.
+func (m Map) QuotasOf(group uint64) (quotas []int64) {
+	g, _ := m.Group(group)
+	other := m.otherHalf(group)
+	if other == noGroup && len(g.shares().Quotas) == 0 {
+		return nil
+	}
+	even := m.evenShares()
+	for _, r := range m.Rules {
+		quota := r.MaxBytes
+		if r.DividesQuota() {
+			share := m.quotaShare(group, r.Prefix, even) + m.quotaShare(other, r.Prefix, even)
+			quota = scaleUp(r.MaxBytes, max(share, even[group]/leastQuotaPart), wholeShare)
+		}
+		quotas = append(quotas, quota)
+	}
+	return quotas
+}
+
+// withoutStaleShares drops the shares of quotas that are gone.
+func (m Map) withoutStaleShares() Map {
+	m.Groups = slices.Clone(m.Groups)
+	for i, g := range m.Groups {
+		if g.Shares == nil {
+			continue
+		}
+		shares := g.shares()
+		maps.DeleteFunc(shares.Quotas, func(prefix string, _ int64) bool {
+			r, _ := m.Rule(prefix)
+			return r.MaxBytes == 0
+		})
+		m.Groups[i].Shares = &shares
+	}
+	return m
+}
+
+func (g Group) checkShares() error {
+	if g.Shares == nil {
+		return nil
+	}
+	all := append(slices.Collect(maps.Values(g.Shares.Quotas)), g.Shares.Memory)
+	if slices.Min(all) < 0 || slices.Max(all) > wholeShare {
+		return refuse("shares", "those of group %d must lie between 0 and %d", g.ID, wholeShare)
+	}
+	return nil
+}
+
+// scale returns n*part/whole, or the highest int64 if that is lower. No argument is negative.
+func scale(n, part, whole int64) int64 {
+	high, low := bits.Mul64(uint64(n), uint64(part))
+	if high >= uint64(whole) {
+		return math.MaxInt64
+	}
+	quotient, _ := bits.Div64(high, low, uint64(whole))
+	return int64(min(quotient, math.MaxInt64))
+}
+
+// scaleUp is scale, but rounds up.
+func scaleUp(n, part, whole int64) int64 {
+	down := scale(n, part, whole)
+	if down*whole == n*part { // both sides overflow alike
+		return down
+	}
+	return down + 1
+}
