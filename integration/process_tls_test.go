@@ -1,8 +1,11 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"os"
+	"syscall"
 	"testing"
 	"time"
 
@@ -52,4 +55,20 @@ func TestSecuredClusterGoesOnWhenNodesAreKilled(t *testing.T) {
 	for i := range 50 {
 		c.want(fmt.Sprint("key", i), "2")
 	}
+}
+
+func TestHangupReloadsCertificatesAndEndsNothing(t *testing.T) {
+	t.Parallel()
+	c, issue := startSecuredCluster(t, 1)
+	node := c.nodes[0]
+	c.set("key", "before")
+	dir := node.args[len(node.args)-1]
+	if err := errors.Join(os.RemoveAll(dir), os.Rename(issue(node), dir)); err != nil {
+		t.Fatal(err)
+	}
+	node.signal(syscall.SIGHUP)
+	eventually(t, "the node has the new certificate", func() error {
+		return errors.Join(node.logHas("certificates have changed"), node.logHas("certificates were read again"))
+	})
+	c.want("key", "before")
 }

@@ -82,8 +82,8 @@ type Config struct {
 	// RequirePass becomes the password of the user "default" in the whole cluster. If that user is new, it is an administrator. Redis and
 	// Sentinel may then listen on any address without Certs. "" changes nothing.
 	RequirePass string
-	// MaxMemory is how many logical bytes of records each node holds at most, as in Redis. It becomes the cluster's setting maxmemory when
-	// the node starts. 0 changes nothing.
+	// MaxMemory is how many logical bytes of records each node holds at most, as in Redis. It becomes the cluster's setting maxmemory. Like
+	// RequirePass, it applies to a new cluster, and when it differs from the node's last start. 0 changes nothing.
 	MaxMemory int64
 
 	// RedisRead is the read level of Redis clients that ask for none: fresh, available, linearizable, session,

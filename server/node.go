@@ -37,6 +37,7 @@ type Node struct {
 	listeners map[string]net.Listener // by the field of Config, until a part of the node owns them
 	certs     *certs.Directory        // nil: there is no TLS
 	store     store
+	settings  *savedSettings
 	shard     *shard.Node
 	network   *peer.Network
 	self      peer.Identity  // as it was at the start
@@ -66,6 +67,8 @@ const requestTimeout = 5 * time.Second
 type store interface {
 	shard.Store
 	Close() error
+	SaveSettings(encoded []byte) error
+	LoadSettings() ([]byte, error)
 	// These are for metrics, see storage.Dir.
 	Writes() *usage.Counts
 	Free() (bytes int64, known bool)
@@ -131,12 +134,13 @@ func open(cfg Config, given parts) (*Node, error) {
 
 func (n *Node) start() {
 	n.log.Info("node is starting")
+	isNew := n.store.Identity().Cluster == ""
 	n.running.Go(n.run)
 	if n.cfg.Admin != "" {
 		n.running.Go(n.recordLoad)
 	}
 	n.running.Go(func() {
-		if err := n.applyConfig(); err != nil {
+		if err := n.applyFlags(isNew); err != nil {
 			n.end(fmt.Errorf("applying requirepass and maxmemory: %w", err))
 		}
 	})
@@ -154,6 +158,10 @@ func (n *Node) open(given parts) (err error) {
 		if n.store, err = n.openStore(); err != nil {
 			return err
 		}
+	}
+	n.settings, err = loadSettings(n.store)
+	if err != nil {
+		return err
 	}
 	if err := n.listen(given.fabric == nil); err != nil {
 		return err
@@ -250,6 +258,15 @@ func (n *Node) Admin() string { return n.cfg.Admin }
 // MemoryHeld returns how many bytes of memory are reserved for data. A process that runs nothing
 // but a node can base its [runtime/debug.SetMemoryLimit] on it.
 func (n *Node) MemoryHeld() int64 { return n.shard.MemoryHeld() }
+
+// ReloadCertificates reads the certificates now, and logs the outcome. Open connections stay. A node also finds new files by itself.
+func (n *Node) ReloadCertificates() {
+	if n.certs == nil {
+		n.log.Info("nothing to reload: the node has no certificates")
+		return
+	}
+	n.certs.Reload()
+}
 
 // Compact starts a snapshot of each group, which shortens the logs. It does not wait for them.
 func (n *Node) Compact() { n.shard.Compact() }

@@ -2,26 +2,16 @@ package server
 
 import (
 	"cmp"
-	"errors"
-	"time"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/tasks"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// The fields of Config that users of Redis know. RequirePass and MaxMemory concern the whole cluster. A new cluster has them in
-// its first map. In another one, a node applies them once after its start, so nodes that differ do not fight.
+// This file checks the fields of Config that users of Redis know.
 
 const (
 	standaloneMode = "standalone"
 	clusterMode    = "cluster"
-	// defaultUser is the user of Redis clients that send only a password.
-	defaultUser = "default"
-	// applyPause is the time between two tries to change the cluster.
-	applyPause = time.Second
 )
 
 func (c *Config) standalone() bool { return c.RedisMode == standaloneMode || c.Sentinel != "" }
@@ -61,54 +51,4 @@ func (c *Config) checkRedisListen(field, address string) error {
 	refusal := invalid(field, address, "it is not loopback, and there is no password and there are no certificates: set requirepass, make some with ringraft cert, use 127.0.0.1")
 	refusal.Allow = "Insecure"
 	return refusal
-}
-
-// firstUsers returns the users that RequirePass gives a cluster without any.
-func (c *Config) firstUsers() []access.Account {
-	if c.RequirePass == "" {
-		return nil
-	}
-	return []access.Account{c.withPassword(access.Account{})}
-}
-
-// withPassword returns the default user with RequirePass as the only secret. A new one may do everything.
-func (c *Config) withPassword(a access.Account) access.Account {
-	if a.Name == "" {
-		a.Name, a.May = defaultUser, access.Admin
-	}
-	a.Secrets = []access.Secret{access.KeepSecret(c.RequirePass)}
-	return a
-}
-
-// changesTo returns the operations that give a cluster RequirePass and MaxMemory.
-func (c *Config) changesTo(m placement.Map) (changes []op.Op) {
-	if c.RequirePass != "" {
-		users := access.NewDirectory() // that of the node has firstUsers, and clients may keep it busy
-		users.Set(m.Users)
-		if _, err := users.Login(defaultUser, c.RequirePass); err != nil {
-			changes = append(changes, op.SetUser{Account: c.withPassword(access.Find(m.Users, defaultUser)), Revoke: true})
-		}
-	}
-	if name, value, differs := m.MaxMemoryChange(c.MaxMemory); c.MaxMemory != 0 && differs {
-		changes = append(changes, op.SetConfig{Name: name, Value: value})
-	}
-	return changes
-}
-
-// applyConfig makes these changes once the node is ready. It tries until the node ends. The error is a refusal.
-func (n *Node) applyConfig() error {
-	if n.cfg.RequirePass == "" && n.cfg.MaxMemory == 0 || n.Ready(n.ctx) != nil {
-		return nil
-	}
-	for changes := n.cfg.changesTo(n.shard.Map()); len(changes) > 0; {
-		switch err := n.caller.Do(n.ctx, changes[0], caller.Options{User: access.System}).Err; {
-		case err == nil:
-			changes = changes[1:]
-		case errors.Is(err, op.ErrRefused):
-			return err
-		case !tasks.Pause(n.ctx, applyPause):
-			return nil
-		}
-	}
-	return nil
 }

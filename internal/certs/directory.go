@@ -88,6 +88,14 @@ func keyPair(cert, key []byte) (tls.Certificate, error) {
 	return pair, nil
 }
 
+// Reload reads the files now, and logs which certificate is in use. There must be an own one.
+func (d *Directory) Reload() {
+	d.mu.Lock()
+	d.looked = time.Time{}
+	d.mu.Unlock()
+	d.log.Info("certificates were read again", "certs", d.path, "ends", d.current().own.Leaf.NotAfter)
+}
+
 // current returns what the files say now.
 func (d *Directory) current() content {
 	d.mu.Lock()

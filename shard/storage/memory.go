@@ -13,6 +13,7 @@ type Memory struct {
 	quarantine map[uint64]string
 	born       map[ReplicaID]bool
 	clusterMap []byte
+	settings   []byte
 	fullError  error
 	copies     map[string][]byte // of groups, for backups; nil while a copy is being written
 	content    map[ReplicaID]*memoryContent

@@ -26,8 +26,8 @@ import (
 
 // runNode runs a node until ctx ends or the node fails, and closes it. Meanwhile it does what
 // concerns the whole process: it keeps the garbage collector's limit if ownLimit is set, and has the
-// node take snapshots when SIGUSR1 comes.
-func runNode(ctx context.Context, cfg server.Config, ownLimit bool) error {
+// node take snapshots when SIGUSR1 comes. A signal in reload makes it read its certificates.
+func runNode(ctx context.Context, cfg server.Config, ownLimit bool, reload <-chan os.Signal) error {
 	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory)
 	if ownLimit && shares.Total > 0 {
 		debug.SetMemoryLimit(shares.Ceiling()) // for loading the data
@@ -57,6 +57,8 @@ func runNode(ctx context.Context, cfg server.Config, ownLimit bool) error {
 			}
 		case <-compact:
 			node.Compact()
+		case <-reload:
+			node.ReloadCertificates()
 		}
 	}
 }
@@ -123,7 +125,13 @@ func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Conf
 	late, stop := delayed(ctx, delay)
 	defer stop()
 	limit, _ := cmd.LookupEnv("GOMEMLIMIT") // the runtime has applied it
-	err := runNode(late, cfg, limit == "")
+	reload := make(chan os.Signal, 1)
+	signal.Notify(reload, syscall.SIGHUP)
+	defer signal.Stop(reload)
+	closedLog := make(chan os.Signal, 1) // after a hangup, the reader of the log may be gone too
+	signal.Notify(closedLog, syscall.SIGPIPE)
+	defer signal.Stop(closedLog)
+	err := runNode(late, cfg, limit == "", reload)
 	if !errors.Is(err, shard.ErrRemoved) {
 		return err
 	}

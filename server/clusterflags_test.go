@@ -1,0 +1,69 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/shard/storage"
+)
+
+// startWithFlags starts a node on a store, and returns once it has applied its flags.
+func startWithFlags(t *testing.T, on store, password string, maxMemory int64) *Node {
+	t.Helper()
+	cfg := Config{Init: []Member{{ID: "n1", Peer: anyPort}}, Groups: 1, Redis: anyPort, RequirePass: password, MaxMemory: maxMemory}
+	n, err := open(cfg, parts{store: on})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.running.Go(n.run)
+	if err := n.applyFlags(false); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func TestFlagAppliesOnlyIfItHasChanged(t *testing.T) {
+	t.Parallel()
+	memory, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const ask = "\nCONFIG GET maxmemory"
+	for _, start := range []struct {
+		name        string
+		forget      bool // as after an update from 1.1.0
+		password    string
+		maxMemory   int64
+		lines, want string
+	}{
+		{"new", false, "one", 4e6, "AUTH one\nCONFIG SET maxmemory 9000000\nACL SETUSER default resetpass >chosen-by-hand", "+OK +OK +OK"},
+		{"the same flags", false, "one", 4e6, "AUTH chosen-by-hand" + ask, "+OK *2 $9 maxmemory $7 9000000"},
+		{"no last start", true, "one", 4e6, "AUTH chosen-by-hand" + ask, "+OK *2 $9 maxmemory $7 9000000"},
+		{"another password", false, "two", 4e6, "AUTH two" + ask, "+OK *2 $9 maxmemory $7 9000000"},
+		{"another size", false, "two", 5e6, "AUTH two" + ask + "\nCONFIG SET maxmemory 8000000", "+OK *2 $9 maxmemory $7 5000000 +OK"},
+		{"the new flags again", false, "two", 5e6, "AUTH two" + ask, "+OK *2 $9 maxmemory $7 8000000"},
+	} {
+		if start.forget {
+			_ = memory.SaveSettings(nil) // never fails
+		}
+		n := startWithFlags(t, memory, start.password, start.maxMemory)
+		if err := replies(t, n.Redis(), start.lines, start.want); err != nil {
+			t.Errorf("%s: %v", start.name, err)
+		}
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestDamagedSettingsAreNamed(t *testing.T) {
+	t.Parallel()
+	memory, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = memory.SaveSettings([]byte(`{"flags":`)) // never fails
+	if _, err := open(Config{}, parts{store: memory}); err == nil || !strings.Contains(err.Error(), "settings.json") {
+		t.Errorf("got %v, want the name of the file", err)
+	}
+}
