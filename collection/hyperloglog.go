@@ -91,6 +91,9 @@ func (s *Sketch) Merge(text []byte) error {
 	return nil
 }
 
+// Registers returns a byte for each register. They are the same in every encoding. The caller must not change them.
+func (s *Sketch) Registers() []byte { return s.values[:] }
+
 // Text returns the string. It is sparse if it can be.
 func (s *Sketch) Text() []byte {
 	text := make([]byte, sketchHead, 256)

@@ -19,11 +19,11 @@ const (
 	// pieceBytes is the size of a piece.
 	pieceBytes = 1 << 20
 	// maxPieces is how many pieces an operation can have.
-	maxPieces = 2 * maxStagedBytes / pieceBytes
+	maxPieces = 2 * MaxStagedBytes / pieceBytes
 	// pieceTTL is how long the pieces of a sender that has died stay, in ms.
 	pieceTTL = 60_000
-	// maxStagedBytes bounds a transaction that is staged, by [Txn.Size]. Copies of collections can exceed MaxTxnBytes.
-	maxStagedBytes = 1 << 30
+	// MaxStagedBytes bounds a transaction that is staged, by [Txn.Size]. Copies of collections can exceed MaxTxnBytes.
+	MaxStagedBytes = 1 << 30
 )
 
 // NeedsStaging reports whether an operation on one group is better sent in pieces. A slow one is sent again, and then only its
@@ -50,7 +50,7 @@ func txnOf(o Op) (t Txn, ok bool) {
 // pieces hold. So Stage checks the limits.
 func Stage(o Write, id uint64, l Limits) (pieces []Attach, last Staged, err *Error) {
 	t, _ := txnOf(o)
-	if err := t.check(l, maxStagedBytes); err != nil {
+	if err := t.check(l, MaxStagedBytes); err != nil {
 		return nil, last, err
 	}
 	last = Staged{OnSlot: o.Slot(0), ID: id}

@@ -35,7 +35,7 @@ func TestMigrateFiles(t *testing.T) {
 	d.ringraft(t, "import", dump).ends(0)
 	wantContents(t, "a dump", d.address(1), want)
 	d.ringraft(t, "import", dump).ends(1, "not empty", "--merge")
-	d.ringraft(t, "import", source.dir, "--replace").ends(0)
+	d.ringraft(t, "import", filepath.Join(source.dir, "appendonlydir"), "--replace").ends(0)
 	wantContents(t, "append-only files", d.address(1), want)
 
 	lines := writeFile(t, filepath.Join(other.dir, "all.jsonl"), d.ringraft(t, "export").ends(0).out())

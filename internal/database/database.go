@@ -45,3 +45,9 @@ func Split(key []byte) (db int, name []byte) {
 	}
 	return 0, key
 }
+
+// A hash holds the progress of an import or a move from Redis, until that is finished.
+const (
+	MigrationDB   = Count - 1
+	MigrationName = "ringraft:migration"
+)

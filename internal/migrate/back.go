@@ -19,6 +19,8 @@ type Back struct {
 	To      Server
 	Replace bool // the Redis may have keys
 	Report  func(Status)
+	// Confirm is asked before most keys of the Redis are deleted. An error stops the run.
+	Confirm func() error
 }
 
 // Run works until stop ends. Then it copies all changes up to that moment, and returns nil.
@@ -29,6 +31,9 @@ func (b Back) Run(stop context.Context, c *Cluster) error {
 	}
 	defer to.close()
 	if err := b.check(stop, c, to.info); err != nil {
+		return err
+	}
+	if err := b.announceDeletion(stop, c, to); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
@@ -73,6 +78,24 @@ func (b Back) check(ctx context.Context, c *Cluster, target info) error {
 		return fmt.Errorf("%s is a replica; give the address of its master", b.To.Address)
 	case len(target.databases()) > 0 && !b.Replace:
 		return fmt.Errorf("%s is not empty; add --replace to overwrite its keys, and to delete those that the cluster lacks", b.To.Address)
+	}
+	return nil
+}
+
+// announceDeletion names the data that only the Redis has. If that is most of it, one of the two addresses is probably wrong.
+func (b Back) announceDeletion(ctx context.Context, c *Cluster, to *keyspace) error {
+	from := c.keyspace()
+	defer from.close()
+	doomed, keys, err := planMirror(ctx, from, to)
+	switch {
+	case err != nil || doomed.isEmpty():
+		return err
+	case !b.Replace:
+		return fmt.Errorf("%s is not empty: it has %v; add --replace to delete them", b.To.Address, doomed)
+	}
+	c.note(fmt.Sprintf("%s has %d keys. Cluster %s lacks these, so they will be deleted: %v", b.To.Address, keys, c.placed.Cluster, doomed))
+	if 2*doomed.keys > keys {
+		return b.Confirm()
 	}
 	return nil
 }

@@ -133,12 +133,16 @@ func (c *Cluster) laneOf(k Key) laneID {
 
 const moreRoom = "give the nodes more memory, or run ringraft cluster config set max-bytes SIZE, and try again"
 
-// checkRoom refuses data of more bytes than the empty cluster can hold.
-func (c *Cluster) checkRoom(need int64) error {
-	if groups, each := int64(len(c.placed.Groups)), int64(c.placed.Settings.MaxBytes); need > c.placed.Capacity() {
-		return fmt.Errorf("the cluster is too small: the data needs about %d MiB, and its %d groups hold %d MiB each; %s", need>>20+1, groups, each>>20, moreRoom)
-	}
-	return nil
+var errTooSmall = errors.New("the cluster is too small")
+
+func (c *Cluster) maxValue() int { return int(c.placed.Settings.MaxValueBytes) }
+
+func (c *Cluster) currentMap(ctx context.Context) (placed placement.Map, err error) {
+	err = retry(ctx, func() (err error) {
+		placed, err = c.client.Map(ctx)
+		return err
+	})
+	return placed, err
 }
 
 // evictions returns a group that has evicted records since the last call, or 0.
@@ -164,7 +168,7 @@ func (c *Cluster) checkEvictions(ctx context.Context, pause time.Duration) error
 		nodes, err := c.client.Status(ctx)
 		c.looked = time.Now()
 		if group := c.evictions(nodes); group != 0 {
-			return &divergedError{fmt.Errorf("the cluster is too small: group %d is full, and has evicted keys; %s", group, moreRoom)}
+			return &divergedError{fmt.Errorf("%w: group %d is full, and has evicted keys; %s", errTooSmall, group, moreRoom)}
 		}
 		return err
 	})

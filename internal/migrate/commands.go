@@ -12,10 +12,10 @@ import (
 
 // This file reads a stream of commands: an append-only file, or what a master sends to its replicas.
 
-// maxUnit is how many bytes a command or a transaction may have, as at a node.
+// maxUnit is how many bytes a command may have, as at a node.
 const maxUnit = 128 << 20
 
-// batch is whole commands and transactions.
+// batch is whole commands, and whole transactions of up to maxUnit bytes.
 type batch struct {
 	commands []command
 	end      int64 // the offset behind them
@@ -27,15 +27,16 @@ type commandReader struct {
 	in     *bufio.Reader
 	offset int64
 	db     int
+	open   bool // between MULTI and EXEC
 }
 
 // batch reads until the batch is full, or nothing more has arrived. It leaves out commands that change no data. The error is io.EOF if the
 // input ends between two batches.
 func (r *commandReader) batch() (b batch, err error) {
-	for open := false; ; {
+	for continues := false; ; {
 		start := r.offset
 		c, err := r.command()
-		if err == io.EOF && (open || r.offset > start) {
+		if err == io.EOF && (r.open || r.offset > start) {
 			err = io.ErrUnexpectedEOF
 		}
 		if err == io.EOF {
@@ -46,7 +47,8 @@ func (r *commandReader) batch() (b batch, err error) {
 		switch name := c.name(); name {
 		case "", "PING", "ECHO", "REPLCONF", "PUBLISH", "SPUBLISH":
 		case "MULTI", "EXEC":
-			open = name == "MULTI"
+			r.open = name == "MULTI"
+			continues = false
 		case "DISCARD", "WATCH", "QUIT", "RESET", "HELLO", "AUTH", "CLIENT", "CONFIG", "ACL":
 			return b, fmt.Errorf("offset %d: %s is no command on data; remove it", start, name)
 		case "SELECT":
@@ -54,12 +56,15 @@ func (r *commandReader) batch() (b batch, err error) {
 				return b, fmt.Errorf("offset %d: %w: SELECT has no number", start, errNoCommand)
 			}
 		default:
-			b.commands, b.bytes = append(b.commands, c), b.bytes+c.size()
+			c.continues = continues
+			continues = r.open
+			b.commands = append(b.commands, c)
+			b.bytes += c.size()
 		}
 		switch b.end, b.db = r.offset, r.db; {
 		case b.bytes > maxUnit:
-			return b, fmt.Errorf("offset %d: a transaction has more than %d bytes, the limit", start, maxUnit)
-		case !open && (r.in.Buffered() == 0 || len(b.commands) >= batchCommands || b.bytes >= batchBytes):
+			return b, nil
+		case !r.open && (r.in.Buffered() == 0 || len(b.commands) >= batchCommands || b.bytes >= batchBytes):
 			return b, nil
 		}
 	}

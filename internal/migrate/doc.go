@@ -5,6 +5,7 @@
 //   - Each batch of writes to the cluster commits together with a record of its progress. So it happens exactly once.
 //   - While commands are replayed, no key expires in the cluster: a later command may extend it.
 //   - Whatever cannot be stored ends the work with an error that names the key or the offset.
+//   - Nothing is deleted before the whole input is checked, and each deletion is announced.
 //   - Only [Back] writes to Redis.
 //
 // See docs/decisions/0094-migration.md.

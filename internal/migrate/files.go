@@ -3,6 +3,7 @@ package migrate
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // This file finds and reads the files of Redis. Each is a dump, commands, or a dump followed by commands.
@@ -38,11 +40,44 @@ func FilesAt(path string) ([]string, error) {
 		switch found, _ := fs.Glob(os.DirFS(path), pattern); { // the patterns are valid
 		case len(found) > 1:
 			return nil, fmt.Errorf("%s has both %s and %s; name one", path, found[0], found[1])
-		case len(found) == 1 && !strings.HasSuffix(found[0], ".incr.aof") && !strings.Contains(found[0], ".base."):
-			return FilesAt(filepath.Join(path, found[0]))
+		case len(found) == 1 && !isPartOfManifest(found[0]):
+			files, err := FilesAt(filepath.Join(path, found[0]))
+			if err != nil {
+				return nil, err
+			}
+			return files, checkNewest(path, found[0], files)
 		}
 	}
 	return nil, fmt.Errorf("%s is a directory without a manifest of append-only files, and without a dump", path)
+}
+
+func isPartOfManifest(name string) bool {
+	return strings.HasSuffix(name, ".incr.aof") || strings.Contains(name, ".base.")
+}
+
+// checkNewest refuses to choose files if another one in the directory may have newer data. Redis decides by its setting appendonly, and
+// leaves the old files behind when that is turned off.
+func checkNewest(dir, chosen string, files []string) error {
+	last, err := os.Stat(files[len(files)-1])
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		name := entry.Name()
+		hasData := filepath.Ext(name) == ".rdb" || filepath.Ext(name) == ".aof"
+		if !hasData || isPartOfManifest(name) || slices.Contains(files, filepath.Join(dir, name)) {
+			continue
+		}
+		other, err := os.Stat(filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		if !other.ModTime().Before(last.ModTime()) {
+			return fmt.Errorf("%s has both %s and %s, which may be newer; name the first if Redis ran with appendonly yes, or else the second", dir, chosen, name)
+		}
+	}
+	return err
 }
 
 var manifestLine = regexp.MustCompile(`^file ("(?:\\.|[^"])*"|\S+) .*type ([bhi])\b`)
@@ -133,4 +168,20 @@ func (v *fileVisitor) read(file io.Reader) error {
 			return err
 		}
 	}
+}
+
+// saveStream copies an input that can be read only once to a temporary file. The caller removes it.
+func saveStream(ctx context.Context, stream io.Reader) (path string, err error) {
+	f, err := os.CreateTemp("", "ringraft-import-")
+	if err != nil {
+		return "", err
+	}
+	failure, interruption := tasks.Await(ctx, new(tasks.Group), func() error {
+		_, err := io.Copy(f, stream)
+		return err
+	})
+	if err := errors.Join(failure, interruption, f.Close()); err != nil {
+		return "", errors.Join(err, os.Remove(f.Name()))
+	}
+	return f.Name(), nil
 }

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/rdb"
 )
 
@@ -36,6 +38,17 @@ func hashOf(number uint64, texts ...[]byte) uint64 {
 	return number
 }
 
+// hashOfString covers only the registers of a HyperLogLog. Its cached count and its encoding depend on the server.
+func hashOfString(text []byte) uint64 {
+	if bytes.HasPrefix(text, []byte("HYLL")) {
+		var sketch collection.Sketch
+		if err := sketch.Merge(text); err == nil {
+			return hashOf(0, sketch.Registers())
+		}
+	}
+	return xxhash.Sum64(text)
+}
+
 // fingerprintOf leaves out what has expired at now. held says whether deadlines may be held.
 func fingerprintOf(v value, held bool, now int64) (f fingerprint, err error) {
 	actual := func(deadline int64) int64 {
@@ -47,7 +60,7 @@ func fingerprintOf(v value, held bool, now int64) (f fingerprint, err error) {
 	err = v(func(p *rdb.Part) error {
 		f.kind, f.deadline = p.Type, actual(p.Deadline)
 		if p.Type == rdb.String {
-			f.length, f.content = len(p.Value), xxhash.Sum64(p.Value)
+			f.length, f.content = len(p.Value), hashOfString(p.Value)
 		}
 		for _, e := range p.Elements {
 			if e.Deadline = actual(e.Deadline); e.Deadline == 0 || e.Deadline > now {

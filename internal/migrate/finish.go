@@ -9,7 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 )
 
-// finishPatience is how long Finish waits for a follower that is silent, or whose source gets writes.
+// finishPatience is how long Finish waits for a follower that is silent, or whose source gets writes or is not known to be current.
 const finishPatience = 15 * time.Second
 
 // Finish waits until the running [Follow] has all of the source's data, and ends it. Then it lets keys expire, and removes the progress.
@@ -23,6 +23,9 @@ func Finish(ctx context.Context, c *Cluster, force bool) error {
 	case j.Phase == "":
 		return errors.New("no migration is under way in this cluster")
 	case force:
+		if gap := j.knownGap(); gap != "" {
+			c.note("the data may be incomplete: " + gap)
+		}
 		if err := j.claim(ctx, func() error { j.Phase, j.Fields = complete, j.Fields || j.Phase == copying; return nil }); err != nil {
 			return err
 		}
@@ -37,7 +40,25 @@ func Finish(ctx context.Context, c *Cluster, force bool) error {
 	if err := j.release(ctx); err != nil {
 		return fmt.Errorf("%w; keys do not expire until you run the command again", err)
 	}
+	if j.Policy != "" {
+		if err := c.setPolicy(ctx, j.Policy); err != nil {
+			return err
+		}
+	}
 	return j.remove(ctx)
+}
+
+// knownGap returns why the cluster is known or likely to lack data, or "".
+func (p progress) knownGap() string {
+	switch {
+	case p.Failed != "":
+		return p.Failed
+	case p.Phase == copying || p.Phase == replaying && p.History == "":
+		return "the copy of " + p.Source + " had not ended"
+	case p.Doubt != "":
+		return p.Source + ": " + p.Doubt
+	}
+	return ""
 }
 
 func (j *journal) awaitFollower(ctx context.Context) error {
@@ -45,10 +66,16 @@ func (j *journal) awaitFollower(ctx context.Context) error {
 		switch {
 		case j.Failed != "":
 			return j.failure()
+		case j.Phase == "":
+			return errTakenOver
+		case j.History == "":
+			return errors.New("an import is unfinished; repeat it, or add --force to take the data as it is")
 		case j.Phase != replaying:
 			return fmt.Errorf("the copy of %s is not complete; wait until ringraft migrate follow shows that it follows", j.Source)
 		case time.Since(moved) > finishPatience:
 			return errors.New("ringraft migrate follow is not running, or cannot reach the source; start it, or add --force to take the data as it is")
+		case time.Since(quiet) > finishPatience && j.Doubt != "":
+			return fmt.Errorf("%s may lack the last writes: %s. --force takes the data as it is", j.Source, j.Doubt)
 		case time.Since(quiet) > finishPatience:
 			return fmt.Errorf("writes still come from %s; stop its clients, wait until there is no lag, and try again", j.Source)
 		case !j.finish:
@@ -63,7 +90,7 @@ func (j *journal) awaitFollower(ctx context.Context) error {
 		if j.Step != step {
 			moved = time.Now()
 		}
-		if !j.Busy {
+		if !j.Busy && j.Doubt == "" {
 			quiet = time.Now()
 		}
 	}

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +22,8 @@ type Status struct {
 	Commands int64  `json:"commands"`  // replayed by this process
 	LagBytes int64  `json:"lag_bytes"` // of commands that wait
 	LagKeys  int64  `json:"lag_keys"`  // that wait, without PSYNC
+	// Doubt says why the source may lack writes of its clients.
+	Doubt string `json:"doubt,omitempty"`
 }
 
 // reporter passes a status on, once in a beat.
@@ -54,10 +55,12 @@ type Follow struct {
 // follower is a run of a Follow.
 type follower struct {
 	Follow
-	status  reporter
-	journal *journal
-	source  *keyspace
-	written time.Time // when the last write of the source's clients was replayed
+	status   reporter
+	journal  *journal
+	source   *keyspace
+	written  time.Time // when the last write of the source's clients was replayed
+	upstream upstream
+	claimed  bool // the journal belongs to this run
 }
 
 // Run returns nil when the cluster has all of the source's data.
@@ -69,29 +72,95 @@ func (f Follow) Run(ctx context.Context, c *Cluster) error {
 	defer source.close()
 	run := &follower{Follow: f, status: reporter{to: f.Report}, journal: c.journal(journalName), source: source}
 	defer run.journal.close()
-	if err := run.claim(ctx, c); err != nil {
+	if err := run.prepare(ctx, c); err != nil {
 		return err
 	}
 	return run.journal.noteFailure(ctx, run.follow(ctx, c))
 }
 
-func (f *follower) claim(ctx context.Context, c *Cluster) error {
+// prepare takes over an earlier move. For a new one, it only checks the cluster, which stays as it is until begin.
+func (f *follower) prepare(ctx context.Context, c *Cluster) error {
 	j := f.journal
-	if f.Replace {
-		if err := cmp.Or(j.remove(ctx), j.reset(ctx)); err != nil {
-			return err
-		}
+	if err := j.load(ctx); err != nil {
+		return err
 	}
+	if f.Replace || j.History == "" && j.Phase != complete {
+		j.progress = progress{Step: j.Step, Phase: copying}
+		_, err := f.planDeletion(ctx, c)
+		return err
+	}
+	f.claimed = true
 	return j.claim(ctx, func() error {
 		switch {
 		case j.Phase == complete:
 			return errors.New("the cluster has all data; run ringraft migrate finish again")
-		case j.History != "":
-			return j.failure()
+		case j.History == "":
+			return errTakenOver
 		}
-		j.progress = progress{Source: f.From.Address, Phase: copying}
-		return c.checkEmpty(ctx, "add --replace to delete its keys")
+		return j.failure()
 	})
+}
+
+// planDeletion returns an error if a new move may not delete the cluster's data.
+func (f *follower) planDeletion(ctx context.Context, c *Cluster) (deletion, error) {
+	if f.Replace {
+		return c.planReplace(ctx)
+	}
+	doomed, err := c.planReset(ctx)
+	if err == nil && !doomed.isEmpty() {
+		err = fmt.Errorf("the cluster is not empty: it has %v; add --replace to delete them", doomed)
+	}
+	return doomed, err
+}
+
+// inspect reads all data of the source, and returns why the cluster could not load it.
+func (f *follower) inspect(ctx context.Context, parts dataset) error {
+	f.status.report(copying)
+	inv := f.journal.cluster.newInventory()
+	err := inv.addAll(ctx, parts)
+	if err == nil {
+		err = inv.check(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("the cluster keeps its data: %w", err)
+	}
+	return nil
+}
+
+// begin empties the cluster, and starts a new journal.
+func (f *follower) begin(ctx context.Context, history string) error {
+	j := f.journal
+	doomed, err := f.planDeletion(ctx, j.cluster)
+	if err != nil {
+		return err
+	}
+	if f.Replace {
+		if err := j.replace(ctx, doomed); err != nil {
+			return err
+		}
+	}
+	f.claimed = true
+	first := progress{Source: f.From.Address, Phase: copying, History: history, Scans: j.Scans}
+	return j.claim(ctx, func() error {
+		j.progress = first
+		return j.adoptPolicy(ctx, f.source.info)
+	})
+}
+
+// discardCopy deletes this move's earlier copy. No rule forbids that, since the source's keys come back.
+func (f *follower) discardCopy(ctx context.Context, history string) error {
+	j := f.journal
+	doomed, err := j.cluster.planReset(ctx)
+	if err != nil {
+		return err
+	}
+	j.cluster.announce(doomed)
+	j.Phase = copying
+	j.History = history
+	if err := j.commit(ctx); err != nil {
+		return err
+	}
+	return j.reset(ctx)
 }
 
 func (f *follower) follow(ctx context.Context, c *Cluster) error {
@@ -144,7 +213,7 @@ func (f *follower) session(ctx context.Context, r *replication) error {
 		if err := j.replay(ctx, b); err != nil {
 			return err
 		}
-		r.applied.Store(j.Offset)
+		r.acknowledge(j.Offset)
 		if f.status.Commands += int64(len(b.commands)); f.status.due() || j.finish && !j.Busy {
 			if f.measureLag(ctx) && j.finish && !j.Busy {
 				return f.end(ctx)
@@ -159,17 +228,38 @@ func (f *follower) session(ctx context.Context, r *replication) error {
 	return *failure
 }
 
-// measureLag reports the status, and whether the cluster is known to have all that the source has.
+// measureLag reports the status, and whether the cluster is known to have all writes of the source's clients.
 func (f *follower) measureLag(ctx context.Context) (none bool) {
+	f.source.info = nil // the replication id tells whether a restart has lost something
+	replication, current := f.confirmSource(ctx)
+	if replication != nil {
+		f.status.LagBytes = max(replication.number("master_repl_offset")-f.journal.Offset, 0)
+	}
+	f.status.report(replaying)
+	return current && f.status.LagBytes == 0
+}
+
+// confirmSource returns the source's INFO, or nil, and whether the source is current. The status and the progress say why it is not.
+func (f *follower) confirmSource(ctx context.Context) (replication info, current bool) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	f.source.info = nil // PSYNC tells whether a restart has lost something
-	offset, err := f.source.offset(ctx)
-	if err == nil {
-		f.status.LagBytes = max(offset-f.journal.Offset, 0)
-		f.status.report(replaying)
+	j := f.journal
+	replication, err := f.source.replication(ctx)
+	switch id := replication["master_replid"]; {
+	case err != nil:
+		replication = nil
+		err = fmt.Errorf("it does not answer INFO: %w", err)
+	case !j.Scans && id != "" && id != j.History:
+		err = errors.New("it has restarted or failed over")
+	default:
+		err = f.upstream.confirm(replication, j.finish)
 	}
-	return err == nil && f.status.LagBytes == 0
+	j.Doubt = ""
+	if err != nil {
+		j.Doubt = err.Error()
+	}
+	f.status.Doubt = j.Doubt
+	return replication, err == nil
 }
 
 func (f *follower) end(ctx context.Context) error {
@@ -189,11 +279,14 @@ func (f *follower) copy(ctx context.Context, r *replication) error {
 		}
 		j.cluster.note(fmt.Sprintf("the source no longer has the commands from offset %d on, so all is copied again; a larger repl-backlog-size avoids that", j.Offset))
 	}
-	j.Phase, j.History = copying, r.history
-	if err := j.commit(ctx); err != nil {
+	if err := f.inspect(ctx, r.previewDump); err != nil {
 		return err
 	}
-	if err := j.reset(ctx); err != nil {
+	makeRoom := f.begin
+	if f.claimed {
+		makeRoom = f.discardCopy
+	}
+	if err := makeRoom(ctx, r.history); err != nil {
 		return err
 	}
 	return r.readDump(func(in *bufio.Reader) (int, error) {

@@ -30,6 +30,9 @@ func (f *follower) followByScans(ctx context.Context, c *Cluster) error {
 	if events := config["notify-keyspace-events"]; err != nil || !strings.Contains(events, "A") || !strings.Contains(events, "E") {
 		c.note("set notify-keyspace-events to AE at the source, or changes arrive only with ringraft migrate finish")
 	}
+	if err := f.beginScans(ctx, history); err != nil {
+		return err
+	}
 	l, err := c.newLoader(ctx)
 	if err != nil {
 		return err
@@ -46,6 +49,20 @@ func (f *follower) followByScans(ctx context.Context, c *Cluster) error {
 	return f.mirrorSource(ctx, m)
 }
 
+// beginScans starts a new move, unless one is resumed. It reads the source an extra time only if the cluster's keys are at stake.
+func (f *follower) beginScans(ctx context.Context, history string) error {
+	if f.claimed {
+		return nil
+	}
+	if f.Replace {
+		if err := f.inspect(ctx, f.source.dataset(ctx)); err != nil {
+			return err
+		}
+	}
+	f.journal.Scans = true
+	return f.begin(ctx, history)
+}
+
 func (f *follower) mirrorSource(ctx context.Context, m *mirror) error {
 	j, events := f.journal, &notifications{from: f.From, changes: &m.changes}
 	defer events.close()
@@ -53,8 +70,9 @@ func (f *follower) mirrorSource(ctx context.Context, m *mirror) error {
 		if err := retry(ctx, func() error { return events.subscribe(ctx) }); err != nil {
 			return fmt.Errorf("subscribing to the notifications of %s: %w", f.From.Address, err)
 		}
+		_, current := f.confirmSource(ctx)
 		j.Busy = events.written.Swap(false)
-		round, last := m.round, j.finish && !j.Busy
+		round, last := m.round, j.finish && !j.Busy && current
 		if last {
 			m.addAll()
 			round = m.lastRound

@@ -8,12 +8,13 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
-	"slices"
+	"os"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // Import stores files of Redis. If it is repeated after an interruption, it stores a dump again, and resumes commands.
@@ -27,6 +28,8 @@ type Import struct {
 	Merge   bool // keep them, unless the files have the same
 	// Progress returns who gets the bytes that a phase reads.
 	Progress func(phase string) io.Writer
+
+	rehearsing bool // the cluster is a rehearsal
 }
 
 // Imported counts what an import has done.
@@ -42,76 +45,167 @@ type importing struct {
 	Imported
 	journal     *journal
 	fingerprint string
-	holds       bool // commands follow the dump
+	holds       bool     // commands follow the dump
+	inherits    bool     // an unfinished import has left held deadlines
+	doomed      deletion // by Replace
+	begun       bool     // the cluster may have changed
 }
 
 // Run returns the counts also after an error.
 func (im Import) Run(ctx context.Context, c *Cluster) (Imported, error) {
+	if im.Stream != nil && (im.Replace || im.Merge) { // the cluster's keys are at stake, so it is checked first
+		path, err := saveStream(ctx, io.TeeReader(im.Stream, im.Progress("receiving")))
+		if err != nil {
+			return Imported{}, fmt.Errorf("nothing was stored: keeping the input in $TMPDIR: %w", err)
+		}
+		defer os.Remove(path)
+		im.Stream = nil
+		im.Paths = []string{path}
+	}
 	run := &importing{Import: im, journal: c.journal(journalName)}
 	defer run.journal.close()
-	if err := run.inspect(ctx, c); err != nil {
-		return Imported{}, fmt.Errorf("nothing was stored: %w", err)
+	err := run.run(ctx, c)
+	if err != nil && !run.begun && !im.rehearsing {
+		err = fmt.Errorf("nothing was stored: %w", err)
 	}
-	if err := run.claim(ctx, c); err != nil {
-		return Imported{}, err
-	}
-	err := run.journal.noteFailure(ctx, run.store(ctx, c))
 	return run.Imported, err
 }
 
-func (im *importing) inspect(ctx context.Context, c *Cluster) error {
-	hash, need, now := xxhash.New(), int64(0), time.Now().UnixMilli()
+func (im *importing) run(ctx context.Context, c *Cluster) (err error) {
 	if im.Stream != nil {
-		marked := func(field string) bool { return bytes.Contains(im.Head, []byte(field+"\xc0\x01")) }
-		im.holds = !rdb.IsFile(im.Head) || marked("aof-preamble") || marked("aof-base")
-		im.fingerprint = rand.Text() // other commands can begin alike, so they cannot be resumed
-		if !im.holds {
-			im.fingerprint = fmt.Sprint(xxhash.Sum64(im.Head)) // it has the time of the dump
-		}
-		return nil
+		im.inspectHead()
+		return im.apply(ctx, c, im.store)
 	}
-	err := (&fileVisitor{
-		bytes: io.MultiWriter(hash, im.Progress("checking")),
-		dump: func(in *bufio.Reader) error {
-			_, err := rdb.Read(in, func(p *rdb.Part) error {
-				if p.Deadline == 0 || p.Deadline > now {
-					need += cost(p)
-				}
-				return cmp.Or(ctx.Err(), checkPart(p, int(c.placed.Settings.MaxValueBytes)))
-			})
+	if im.Replace {
+		if im.doomed, err = c.planReplace(ctx); err != nil {
 			return err
-		},
-		commands: func(b batch) error {
-			im.holds = true
-			return cmp.Or(ctx.Err(), im.checkMerge(b))
-		},
-	}).readAll(im.Paths)
-	im.fingerprint = fmt.Sprint(hash.Sum64())
-	return cmp.Or(err, c.checkRoom(need))
+		}
+	}
+	inv := c.newInventory()
+	if err := inv.addAll(ctx, im.inspectFiles(ctx)); err != nil {
+		return err
+	}
+	if im.holds && (im.Merge || !im.doomed.isEmpty()) {
+		return im.runRehearsed(ctx, c)
+	}
+	if err := im.checkFit(ctx, inv, im.inspectFiles(ctx)); err != nil {
+		return err
+	}
+	return im.apply(ctx, c, im.store)
 }
 
-func (im *importing) checkMerge(b batch) error {
-	if i := slices.IndexFunc(b.commands, command.flushes); i >= 0 && im.Merge {
-		return fmt.Errorf("%v would delete the cluster's own keys; with --merge, import a dump instead", b.commands[i])
+// runRehearsed imports the keys that the files make in an empty cluster.
+func (im *importing) runRehearsed(ctx context.Context, c *Cluster) error {
+	r, err := startRehearsal(ctx, c.note)
+	if err != nil {
+		return fmt.Errorf("starting a temporary node to rehearse the commands: %w", err)
 	}
-	return nil
+	defer r.close()
+	if im.Imported, err = r.run(ctx, im.Import); err != nil {
+		return err
+	}
+	result := r.keyspace()
+	defer result.close()
+	parts := result.dataset(ctx)
+	inv := c.newInventory()
+	if err := inv.addAll(ctx, parts); err != nil {
+		return err
+	}
+	if err := im.checkFit(ctx, inv, parts); err != nil {
+		return err
+	}
+	im.holds = false
+	im.fingerprint += ", rehearsed" // its commands must not be resumed on top of their result
+	return im.apply(ctx, c, func(ctx context.Context, c *Cluster) error { return c.load(ctx, parts) })
+}
+
+func (im *importing) inspectHead() {
+	marked := func(field string) bool { return bytes.Contains(im.Head, []byte(field+"\xc0\x01")) }
+	im.holds = !rdb.IsFile(im.Head) || marked("aof-preamble") || marked("aof-base")
+	im.fingerprint = rand.Text() // other commands can begin alike, so they cannot be resumed
+	if !im.holds {
+		im.fingerprint = fmt.Sprint(xxhash.Sum64(im.Head)) // it has the time of the dump
+	}
+}
+
+// inspectFiles returns the unexpired keys of the dump. Reading them also checks the names of the commands, and sets holds and fingerprint.
+func (im *importing) inspectFiles(ctx context.Context) dataset {
+	supported := supportedCommands()
+	var all dataset = func(visit rdb.Visitor) error {
+		hash := xxhash.New()
+		files := &fileVisitor{
+			bytes: io.MultiWriter(hash, im.Progress("checking")),
+			dump:  func(in *bufio.Reader) error { return (&dumpReader{in: in}).parts(visit) },
+			commands: func(b batch) error {
+				for _, c := range b.commands {
+					im.holds = true
+					if !supported[c.name()] {
+						return fmt.Errorf("the cluster lacks the command %v; docs/redis.md lists its commands", c)
+					}
+				}
+				return ctx.Err()
+			},
+		}
+		err := files.readAll(im.Paths)
+		im.fingerprint = fmt.Sprint(hash.Sum64())
+		return err
+	}
+	now := time.Now().UnixMilli()
+	return all.filter(ctx, func(p *rdb.Part) bool { return p.Deadline == 0 || p.Deadline > now })
+}
+
+// checkFit checks the inventory of parts. A merge reads them again if it fits only by overwriting keys.
+func (im *importing) checkFit(ctx context.Context, inv *inventory, parts dataset) error {
+	if err := inv.check(ctx); err != nil || !im.Merge {
+		return err
+	}
+	if err := inv.addStored(ctx); err != nil || inv.checkRoom() == nil {
+		return err
+	}
+	if err := inv.subtractOverwritten(ctx, parts); err != nil {
+		return err
+	}
+	return inv.checkRoom()
+}
+
+// apply changes the cluster: it calls store while the journal says that an import is under way.
+func (im *importing) apply(ctx context.Context, c *Cluster, store func(context.Context, *Cluster) error) error {
+	j := im.journal
+	im.begun = im.Replace
+	if err := im.claim(ctx, c); err != nil {
+		return err
+	}
+	im.begun = true
+	err := store(ctx, c)
+	if err == nil && (im.holds || im.inherits) {
+		err = cmp.Or(j.release(ctx), c.checkEvictions(ctx, 0))
+	}
+	if err != nil {
+		return j.noteFailure(ctx, err)
+	}
+	if im.Keys > 0 && c.placed.Settings.Policy() == rule.StringsLRU && !im.rehearsing {
+		c.note("a dump has no maxmemory-policy, and the cluster's default evicts strings even without a TTL; set that of your Redis with CONFIG SET")
+	}
+	return j.remove(ctx)
 }
 
 func (im *importing) claim(ctx context.Context, c *Cluster) error {
 	j, source := im.journal, "file "+im.fingerprint
 	if im.Replace {
-		if err := cmp.Or(j.remove(ctx), j.reset(ctx)); err != nil {
+		if err := j.replace(ctx, im.doomed); err != nil {
 			return err
 		}
 	}
 	return j.claim(ctx, func() error {
+		im.inherits = im.Merge && j.Phase != ""
 		switch {
 		case j.Source == source:
 			return j.failure()
 		case j.History != "":
 			return fmt.Errorf("the cluster follows %s; run ringraft migrate finish first", j.Source)
 		}
-		if j.progress = (progress{Source: source, Phase: copying}); im.Merge {
+		j.progress = progress{Source: source, Phase: copying, Fields: im.inherits}
+		if im.Merge {
 			return nil
 		}
 		return c.checkEmpty(ctx, "add --merge to keep its keys, or --replace to delete them")
@@ -124,9 +218,6 @@ func (im *importing) store(ctx context.Context, c *Cluster) (err error) {
 		bytes: im.Progress("importing"),
 		dump:  func(in *bufio.Reader) error { return im.storeDump(ctx, c, in) },
 		commands: func(b batch) error {
-			if err := im.checkMerge(b); err != nil {
-				return err
-			}
 			j.Phase, im.holds, im.Commands = replaying, true, im.Commands+int64(len(b.commands))
 			return j.replay(ctx, b)
 		},
@@ -136,13 +227,7 @@ func (im *importing) store(ctx context.Context, c *Cluster) (err error) {
 	} else {
 		err = v.readAll(im.Paths)
 	}
-	if err == nil && im.holds {
-		err = cmp.Or(j.release(ctx), c.checkEvictions(ctx, 0))
-	}
-	if err != nil {
-		return err
-	}
-	return j.remove(ctx)
+	return err
 }
 
 func (im *importing) storeDump(ctx context.Context, c *Cluster, in *bufio.Reader) error {
@@ -162,26 +247,4 @@ func (im *importing) storeDump(ctx context.Context, c *Cluster, in *bufio.Reader
 		return !expired && im.journal.Phase == copying
 	})
 	return err
-}
-
-// loadDump stores the parts that prepare accepts. It returns the database in which commands after the dump begin.
-func (c *Cluster) loadDump(ctx context.Context, in *bufio.Reader, prepare func(*rdb.Part) bool) (db int, err error) {
-	l, err := c.newLoader(ctx)
-	if err != nil {
-		return 0, err
-	}
-	defer l.close()
-	summary, err := rdb.Read(in, func(p *rdb.Part) error {
-		if (Key{p.DB, string(p.Key)}).isOwn() || !prepare(p) {
-			return ctx.Err()
-		}
-		return l.store(ctx, p)
-	})
-	if err != nil {
-		return 0, err
-	}
-	for _, what := range summary.Omitted {
-		c.note("left out: " + what)
-	}
-	return summary.StreamDB, l.flush(ctx)
 }

@@ -21,8 +21,8 @@ import (
 
 // The hash is an ordinary key. So it is in backups, and FLUSHALL removes it with the data that it describes.
 const (
-	journalDB   = database.Count - 1
-	journalName = "ringraft:migration"
+	journalDB   = database.MigrationDB
+	journalName = database.MigrationName
 )
 
 // The phases of a migration.
@@ -46,10 +46,19 @@ type progress struct {
 	Busy    bool   `json:"busy,omitempty"`    // the source has had writes lately
 	Fields  bool   `json:"fields,omitempty"`  // deadlines of hash fields are held
 	Failed  string `json:"failed,omitempty"`  // why the data is incomplete
+	Doubt   string `json:"doubt,omitempty"`   // why the source is not known to be current
+	Policy  string `json:"policy,omitempty"`  // the maxmemory-policy that Finish sets
 }
 
 // divergedError means that the cluster lacks something from before the stored offset.
 type divergedError struct{ error }
+
+func (e *divergedError) Unwrap() error { return e.error }
+
+// refusedError means that the cluster has refused a whole transaction, and changed nothing.
+type refusedError struct{ error }
+
+func (e *refusedError) Unwrap() error { return e.error }
 
 var errTakenOver = errors.New("another migration has begun or finished in the cluster, or it was flushed; this one stops")
 
@@ -129,6 +138,36 @@ func (j *journal) commit(ctx context.Context, commands ...command) error {
 	})
 }
 
+// commitDivisible is commit for commands that may exceed the limits of a transaction together. It halves a refused batch until it is
+// accepted, or one command is to blame.
+func (j *journal) commitDivisible(ctx context.Context, commands []command) error {
+	err := j.commit(ctx, commands...)
+	if len(commands) < 2 || !errors.As(err, new(*refusedError)) {
+		return err
+	}
+	cut := middleOf(commands)
+	offset, db := j.Offset, j.DB
+	j.Offset, j.DB = commands[cut-1].end, commands[cut-1].db
+	if err := j.commitDivisible(ctx, commands[:cut]); err != nil {
+		return err
+	}
+	j.Offset, j.DB = offset, db
+	return j.commitDivisible(ctx, commands[cut:])
+}
+
+// middleOf returns where to divide two or more commands. It cuts a transaction of the source only if that has all of them.
+func middleOf(commands []command) int {
+	middle := len(commands) / 2
+	for distance := range middle + 1 {
+		for _, cut := range []int{middle - distance, middle + distance} {
+			if 0 < cut && cut < len(commands) && !commands[cut].continues {
+				return cut
+			}
+		}
+	}
+	return middle
+}
+
 func (j *journal) exec(conn redis.Conn, queued []command) error {
 	all := slices.Concat([]command{newCommand(0, "MULTI")}, queued, []command{newCommand(0, "EXEC")})
 	replies, err := exchange(conn, all...)
@@ -136,7 +175,7 @@ func (j *journal) exec(conn redis.Conn, queued []command) error {
 		return err
 	}
 	if err := firstRefusal(all, replies[:len(all)-1]); err != nil {
-		return fmt.Errorf("the cluster refuses %w; docs/redis.md lists its commands and limits", err)
+		return &refusedError{fmt.Errorf("the cluster refuses %w; docs/redis.md lists its commands and limits", err)}
 	}
 	switch result := replies[len(all)-1].(type) {
 	case []any:
@@ -147,9 +186,9 @@ func (j *journal) exec(conn redis.Conn, queued []command) error {
 		return nil
 	case redis.Error:
 		if strings.HasPrefix(string(result), "OOM") {
-			return fmt.Errorf("the cluster is too small: it has no room for %v; %s", queued[1], moreRoom)
+			return &refusedError{fmt.Errorf("%w: it has no room for %v; %s", errTooSmall, queued[1], moreRoom)}
 		}
-		return fmt.Errorf("the cluster refuses the batch that begins with %v: %w", queued[1], result)
+		return &refusedError{fmt.Errorf("the cluster refuses %v: %w", queued[1], result)}
 	}
 	return op.Unavailable("the progress was changed meanwhile")
 }
@@ -201,6 +240,15 @@ func (j *journal) reset(ctx context.Context) error {
 	}
 	_, err := j.do(ctx, 0, "FUNCTION", "FLUSH")
 	return err
+}
+
+// replace deletes all keys and functions, and any earlier migration.
+func (j *journal) replace(ctx context.Context, doomed deletion) error {
+	j.cluster.announce(doomed)
+	if err := j.remove(ctx); err != nil {
+		return err
+	}
+	return j.reset(ctx)
 }
 
 // remove deletes the progress, also that of a loader that was interrupted.

@@ -45,9 +45,8 @@ type keyspace struct {
 	cluster *Cluster // nil for a Redis
 }
 
-func (k *keyspace) offset(ctx context.Context) (int64, error) {
-	fields, err := parseInfo(k.do(ctx, 0, "INFO", "replication"))
-	return fields.number("master_repl_offset"), err
+func (k *keyspace) replication(ctx context.Context) (info, error) {
+	return parseInfo(k.do(ctx, 0, "INFO", "replication"))
 }
 
 // scan visits all keys in pages. A key may come twice.

@@ -29,6 +29,8 @@ type command struct {
 	db   int
 	args [][]byte // the first is the name, in upper case
 	end  int64    // the offset behind it, if it is from a file or a stream
+	// continues says that it is in one transaction with the command before.
+	continues bool
 }
 
 func newCommand(db int, args ...any) command {

@@ -57,7 +57,7 @@ func (l *loader) close() {
 }
 
 func (l *loader) store(ctx context.Context, p *rdb.Part) error {
-	switch err := checkPart(p, int(l.cluster.placed.Settings.MaxValueBytes)); {
+	switch err := checkPart(p, l.cluster.maxValue()); {
 	case err != nil:
 		return err
 	case p.Type == rdb.Library:
@@ -104,7 +104,7 @@ func (l *loader) send(ctx context.Context, lane *lane) error {
 	}
 	batch, outcome := lane.batch, make(chan error, 1)
 	lane.batch, lane.bytes, lane.sent, lane.outcome = nil, 0, lane.bytes, outcome
-	go func() { outcome <- lane.commit(ctx, batch...) }()
+	go func() { outcome <- lane.commitDivisible(ctx, batch) }()
 	return nil
 }
 
@@ -118,4 +118,17 @@ func (l *loader) flush(ctx context.Context) error {
 		}
 	}
 	return l.cluster.checkEvictions(ctx, 0)
+}
+
+// load stores a dataset.
+func (c *Cluster) load(ctx context.Context, parts dataset) error {
+	l, err := c.newLoader(ctx)
+	if err != nil {
+		return err
+	}
+	defer l.close()
+	if err := parts(func(p *rdb.Part) error { return l.store(ctx, p) }); err != nil {
+		return err
+	}
+	return l.flush(ctx)
 }

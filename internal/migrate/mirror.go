@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/rdb"
 )
 
 // This file keeps a copy up to date without a stream of commands: it copies each key that was reported as changed. So the copy is exact
@@ -13,6 +15,9 @@ import (
 
 // maxChangedBytes bounds the keys that wait. Beyond it, all keys are copied.
 const maxChangedBytes = 64 << 20
+
+// librariesPause is the time between two comparisons of the functions. Verify waits longer than this for a copy.
+const librariesPause = 4 * beat
 
 // changes are the keys that must be copied. Any goroutine may add some.
 type changes struct {
@@ -75,7 +80,7 @@ func (m *mirror) round(ctx context.Context) (err error) {
 	} else {
 		err = m.copy(ctx, keys)
 	}
-	if err == nil && time.Since(m.compared) > 10*beat {
+	if err == nil && time.Since(m.compared) > librariesPause {
 		m.compared, err = time.Now(), m.copyFunctions(ctx)
 	}
 	if m.status.LagKeys = m.waiting(); err == nil {
@@ -106,10 +111,7 @@ func (m *mirror) copyFunctions(ctx context.Context) error {
 	if have, err := m.to.libraries(ctx); err != nil || slices.Equal(have, want) {
 		return err
 	}
-	commands := []command{newCommand(0, "FUNCTION", "FLUSH")}
-	for _, text := range want {
-		commands = append(commands, newCommand(0, "FUNCTION", "LOAD", text))
-	}
-	_, err = m.to.doAll(ctx, commands...)
+	// One command, so the old libraries stay if a new one does not load.
+	_, err = m.to.do(ctx, 0, "FUNCTION", "RESTORE", rdb.Plain.Payload(libraryParts(want)...), "FLUSH")
 	return err
 }

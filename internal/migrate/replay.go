@@ -19,7 +19,7 @@ func (j *journal) replay(ctx context.Context, b batch) error {
 			continue
 		}
 		if c.flushes() || c.name() == "FUNCTION" { // no transaction can have these, but they may be repeated
-			if err := j.commit(ctx, queued...); err != nil {
+			if err := j.commitDivisible(ctx, queued); err != nil {
 				return err
 			}
 			if err := j.runAlone(ctx, c); err != nil {
@@ -37,7 +37,7 @@ func (j *journal) replay(ctx context.Context, b batch) error {
 		return nil
 	}
 	j.Offset, j.DB = b.end, b.db
-	if err := j.commit(ctx, queued...); err != nil {
+	if err := j.commitDivisible(ctx, queued); err != nil {
 		return err
 	}
 	return j.cluster.checkEvictions(ctx, time.Second)
@@ -52,9 +52,9 @@ func (c command) has(i int, word string) bool {
 func (j *journal) runAlone(ctx context.Context, c command) error {
 	switch {
 	case c.name() == "FLUSHALL":
-		return j.clear(ctx, allDatabases)
+		return j.flush(ctx, c, allDatabases)
 	case c.name() == "FLUSHDB":
-		return j.clear(ctx, c.db)
+		return j.flush(ctx, c, c.db)
 	case c.has(1, "load") && len(c.args) == 3:
 		c.args = slices.Insert(c.args, 2, []byte("REPLACE"))
 	case c.has(1, "restore") && len(c.args) >= 3 && !c.has(3, "flush"):
@@ -65,4 +65,20 @@ func (j *journal) runAlone(ctx context.Context, c command) error {
 		return nil
 	}
 	return err
+}
+
+// flush replays FLUSHALL or FLUSHDB. In a file, that only meets keys from the same file. A server's flush can be an accident, so the rules
+// apply to it.
+func (j *journal) flush(ctx context.Context, c command, db int) error {
+	if j.History != "" {
+		doomed, err := j.cluster.planFlush(ctx, db)
+		if err != nil {
+			return err
+		}
+		if doomed.forbidden != nil {
+			return fmt.Errorf("the source has run %s, but %w. Then run the command again", c.name(), doomed.forbidden)
+		}
+		j.cluster.announce(doomed)
+	}
+	return j.clear(ctx, db)
 }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/rdb"
 )
 
 // This file speaks to a master as its replica. It announces no port, so Sentinel cannot promote it.
@@ -29,13 +29,14 @@ var errNoPSYNC = errors.New("the source refuses PSYNC")
 // replication is one connection.
 type replication struct {
 	commandReader
-	history string       // the replication id
-	full    bool         // a dump comes first
-	applied atomic.Int64 // the offset that is acknowledged
-	ctx     context.Context
-	stop    context.CancelFunc
-	work    sync.WaitGroup
-	spool   *spool
+	history  string        // the replication id
+	full     bool          // a dump comes first
+	applied  atomic.Int64  // the offset that is acknowledged
+	advanced chan struct{} // signals a change of applied
+	ctx      context.Context
+	stop     context.CancelFunc
+	work     sync.WaitGroup
+	spool    *spool
 }
 
 // replicate asks for the commands behind an offset. It gets a dump first if the source no longer has them.
@@ -44,7 +45,7 @@ func (s Server) replicate(ctx context.Context, psync string, from progress) (*re
 	if err != nil {
 		return nil, err
 	}
-	r := &replication{spool: newSpool(), history: from.History}
+	r := &replication{spool: newSpool(), history: from.History, advanced: make(chan struct{}, 1)}
 	r.commandReader = commandReader{in: bufio.NewReaderSize(r.spool, batchBytes), offset: from.Offset, db: from.DB}
 	r.ctx, r.stop = context.WithCancel(ctx)
 	context.AfterFunc(r.ctx, func() { conn.Close() })
@@ -62,11 +63,32 @@ func (s Server) replicate(ctx context.Context, psync string, from progress) (*re
 		r.close()
 		return nil, err
 	}
-	r.work.Go(func() {
-		for tasks.Pause(r.ctx, beat/4) && conn.Send("REPLCONF", "ACK", r.applied.Load()) == nil && conn.Flush() == nil {
-		}
-	})
+	r.work.Go(func() { r.sendAcknowledgements(conn) })
 	return r, nil
+}
+
+// acknowledge reports an offset to the source at once, since its clients may be in WAIT.
+func (r *replication) acknowledge(offset int64) {
+	r.applied.Store(offset)
+	select {
+	case r.advanced <- struct{}{}:
+	default:
+	}
+}
+
+// sendAcknowledgements also repeats the offset, which keeps the connection alive. The reader notices a broken connection.
+func (r *replication) sendAcknowledgements(conn redis.Conn) {
+	for {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-r.advanced:
+		case <-time.After(beat / 4):
+		}
+		if err := cmp.Or(conn.Send("REPLCONF", "ACK", r.applied.Load()), conn.Flush()); err != nil {
+			return
+		}
+	}
 }
 
 func (r *replication) close() {
@@ -111,6 +133,15 @@ func (r *replication) readAnswer() error {
 		}
 	}
 	return err
+}
+
+// previewDump is the dump as a dataset. It leaves the dump for readDump.
+func (r *replication) previewDump(visit rdb.Visitor) error {
+	ahead := &replication{commandReader: commandReader{in: bufio.NewReaderSize(&preview{spool: r.spool}, batchBytes)}}
+	if err := ahead.readAnswer(); err != nil {
+		return err
+	}
+	return ahead.readDump(func(in *bufio.Reader) (int, error) { return 0, (&dumpReader{in: in}).parts(visit) })
 }
 
 // readDump lets load read the dump.

@@ -53,6 +53,9 @@ func (s Server) connect(ctx context.Context) (redis.Conn, net.Conn, error) {
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		err = fmt.Errorf("%w; --redis-cacert names the authority of Redis, and --certs that of the cluster", err)
 	}
+	if errors.As(err, new(x509.HostnameError)) {
+		err = fmt.Errorf("%w; for Redis, --redis-sni gives the name in its certificate", err)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("connecting to %s: %w", s.Address, err)
 	}

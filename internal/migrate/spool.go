@@ -78,6 +78,33 @@ func (s *spool) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// preview reads a spool from its first byte, and consumes nothing. The spool's reader must wait meanwhile, within the first segment.
+type preview struct {
+	spool   *spool
+	segment int
+	offset  int64
+}
+
+func (p *preview) Read(b []byte) (int, error) {
+	s := p.spool
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p.segment == len(s.segments) || p.offset == s.segments[p.segment].written {
+		if s.err != nil {
+			return 0, s.err
+		}
+		s.changed.Wait()
+	}
+	current := s.segments[p.segment]
+	n, err := current.file.ReadAt(b[:min(int64(len(b)), current.written-p.offset)], p.offset)
+	p.offset += int64(n)
+	if p.offset == current.written && current.written >= segmentBytes {
+		p.segment++
+		p.offset = 0
+	}
+	return n, err
+}
+
 // end must follow the last Write.
 func (s *spool) end(err error) {
 	s.mu.Lock()

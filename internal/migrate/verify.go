@@ -64,6 +64,9 @@ func Verify(ctx context.Context, c *Cluster, s Server, found func(Finding), prog
 	defer v.theirs.close()
 	defer v.ours.close()
 	defer v.journal.close()
+	if err := theirs.info.checkLink(); err != nil {
+		return v.Verified, fmt.Errorf("%s: %w", s.Address, err)
+	}
 	if err := v.journal.load(ctx); err != nil {
 		return v.Verified, err
 	}
@@ -163,7 +166,8 @@ func (v *verifier) awaitCopy(ctx context.Context) error {
 		tasks.Pause(ctx, 2*beat)
 		return ctx.Err()
 	}
-	goal, err := v.theirs.offset(ctx)
+	replication, err := v.theirs.replication(ctx)
+	goal := replication.number("master_repl_offset")
 	for moved, offset := time.Now(), j.Offset; err == nil && j.Phase == replaying && offset < goal; offset = j.Offset {
 		if tasks.Pause(ctx, beat/10); time.Since(moved) > finishPatience {
 			return fmt.Errorf("the cluster stays at offset %d, and Redis is at %d; run ringraft migrate follow", j.Offset, goal)
@@ -175,10 +179,27 @@ func (v *verifier) awaitCopy(ctx context.Context) error {
 	return err
 }
 
+// settledLibraries reads the libraries of both sides. If they differ, the copy gets time to catch up.
+func (v *verifier) settledLibraries(ctx context.Context) (theirs, ours []string, err error) {
+	for round := 0; ; round++ {
+		if theirs, err = v.theirs.libraries(ctx); err != nil {
+			return nil, nil, err
+		}
+		if ours, err = v.ours.libraries(ctx); err != nil {
+			return nil, nil, err
+		}
+		if slices.Equal(theirs, ours) || round == quietRounds {
+			return theirs, ours, nil
+		}
+		if err := v.awaitCopy(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
 func (v *verifier) compareFunctions(ctx context.Context) error {
-	theirs, failed := v.theirs.libraries(ctx)
-	ours, err := v.ours.libraries(ctx)
-	if err = cmp.Or(failed, err); err != nil {
+	theirs, ours, err := v.settledLibraries(ctx)
+	if err != nil {
 		return err
 	}
 	onlyIn := func(side string, texts, others []string) {

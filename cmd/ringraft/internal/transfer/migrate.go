@@ -18,7 +18,6 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/migrate"
-	"github.com/ringraft/ringraft/transport/resp"
 )
 
 const urlHelp = `URL is redis://[USER:PASSWORD@]HOST[:PORT], or rediss://… for TLS. The password may also
@@ -37,13 +36,17 @@ Examples:
 		Subcommands: []*cli.Command{
 			{
 				Name: "check", Usage: "check compatibility and estimate memory", ArgsUsage: "URL",
-				Description: `Reads the server's statistics, settings and a sample of its keys. It changes nothing, and
-needs no cluster. Exit code 4: something would not work.
+				Description: `Reads the server's statistics, settings, functions and keys. It changes nothing, and needs a
+cluster only with --cluster. Exit code 4: something would not work.
 ` + urlHelp + `
 
 Examples:
+  ringraft migrate check redis://old:6379 --cluster
   ringraft migrate check redis://old:6379 --sample 100000`,
-				Flags:  append(redisTLSFlags(), &cli.IntFlag{Name: "sample", Usage: "`NUMBER` of keys to read", Value: 10_000}, console.OutputFlag("text")),
+				Flags: withMigrateFlags(
+					&cli.IntFlag{Name: "sample", Usage: "`NUMBER` of keys to read", DefaultText: "all"},
+					&cli.BoolFlag{Name: "cluster", Usage: "also check the memory, rules and settings of the cluster"},
+				),
 				Action: con.Action(1, 1, migrateCheck),
 			},
 			{
@@ -90,7 +93,10 @@ clients, and press Ctrl-C: the command copies the last changes, and ends with ex
 
 Examples:
   ringraft migrate back redis://old:6379 --replace`,
-				Flags:  withMigrateFlags(&cli.BoolFlag{Name: "replace", Usage: "overwrite the keys of Redis, and delete those that the cluster lacks"}),
+				Flags: withMigrateFlags(
+					&cli.BoolFlag{Name: "replace", Usage: "overwrite the keys of Redis, and delete those that the cluster lacks"},
+					&cli.StringFlag{Name: "confirm", Usage: "`HOST:PORT` of Redis, to skip the prompt before most of its keys are deleted"},
+				),
 				Action: con.Action(1, 1, migrateBack),
 			},
 		},
@@ -98,11 +104,18 @@ Examples:
 }
 
 func migrateCheck(ctx context.Context, cmd *console.Invocation, args []string) error {
-	source, keys := redisServer(cmd, args[0]), cmd.Int("sample", 1, 1<<30)
+	source, keys := redisServer(cmd, args[0]), cmd.Int("sample", 0, 1<<30)
 	if cmd.UsageErr != nil {
 		return cmd.UsageErr
 	}
-	r, err := migrate.Check(ctx, source, int64(keys), resp.Commands())
+	var target *migrate.Cluster
+	if cmd.CLI.Bool("cluster") {
+		var err error
+		if target, err = migrationCluster(ctx, cmd); err != nil {
+			return err
+		}
+	}
+	r, err := migrate.Check(ctx, source, int64(keys), target)
 	if err != nil {
 		return err
 	}
@@ -155,6 +168,8 @@ func statusPrinter(cmd *console.Invocation) func(migrate.Status) {
 		}
 		switch {
 		case s.Phase == "copying":
+		case s.Doubt != "":
+			text += ", but the source may lack writes: " + s.Doubt
 		case s.LagBytes > 0:
 			text += fmt.Sprintf(", lag %d bytes", s.LagBytes)
 		case s.LagKeys > 0:
@@ -209,6 +224,7 @@ func migrateFinish(ctx context.Context, cmd *console.Invocation, _ []string) err
 
 func migrateBack(ctx context.Context, cmd *console.Invocation, args []string) error {
 	back := migrate.Back{To: redisServer(cmd, args[0]), Replace: cmd.CLI.Bool("replace"), Report: statusPrinter(cmd)}
+	back.Confirm = func() error { return cmd.Confirm(ctx, back.To.Address) }
 	cluster, err := migrationCluster(ctx, cmd)
 	if err == nil {
 		err = back.Run(ctx, cluster)
@@ -224,6 +240,8 @@ func redisTLSFlags() []cli.Flag {
 		&cli.StringFlag{Name: "redis-cacert", Usage: "`FILE` with the CA of the Redis server", DefaultText: "the system's CAs"},
 		&cli.StringFlag{Name: "redis-cert", Usage: "`FILE` with a client certificate for Redis"},
 		&cli.StringFlag{Name: "redis-key", Usage: "`FILE` with its private key"},
+		&cli.StringFlag{Name: "redis-sni", Usage: "`NAME` in the certificate of the Redis server", DefaultText: "the host of the URL"},
+		&cli.BoolFlag{Name: "redis-insecure", Usage: "do not verify the certificate of the Redis server"},
 	}
 }
 
@@ -247,10 +265,25 @@ func redisServer(cmd *console.Invocation, url string) migrate.Server {
 	if err == nil {
 		err = addRedisCerts(s.TLS, cmd.CLI.String("redis-cacert"), cmd.CLI.String("redis-cert"), cmd.CLI.String("redis-key"))
 	}
+	if err == nil {
+		err = setRedisVerification(s.TLS, cmd.CLI.String("redis-sni"), cmd.CLI.Bool("redis-insecure"))
+	}
 	if err != nil {
 		cmd.Reject(console.Usagef("%w", err))
 	}
 	return s
+}
+
+func setRedisVerification(to *tls.Config, name string, insecure bool) error {
+	if name == "" && !insecure {
+		return nil
+	}
+	if to == nil {
+		return errors.New("--redis-sni and --redis-insecure need a URL that begins with rediss://")
+	}
+	to.ServerName = name
+	to.InsecureSkipVerify = insecure
+	return nil
 }
 
 func addRedisCerts(to *tls.Config, authority, cert, key string) error {

@@ -32,6 +32,7 @@ type combination struct {
 	keys      [][]byte
 	weights   []float64 // nil: all are 1
 	aggregate func(a, b float64) float64
+	counts    bool  // AGGREGATE COUNT: each member has the score 1
 	scores    bool  // answer with them, too
 	limit     int64 // of what is counted; 0: none
 }
@@ -91,6 +92,9 @@ func (x *combination) in(t *Tx, sorted bool) ([]scored, error) {
 			return nil, wire.ErrLongAnswer // the connection is being closed
 		}
 		for j := range sets[i] {
+			if x.counts {
+				sets[i][j].score = 1
+			}
 			if x.weights != nil {
 				sets[i][j].score *= x.weights[i]
 			}

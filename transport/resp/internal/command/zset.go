@@ -188,7 +188,8 @@ func (x *combination) options(q Request, rest [][]byte) error {
 			}
 			rest = rest[len(x.keys):]
 		case option == "aggregate" && merges && len(rest) > 0:
-			x.aggregate = map[string]func(a, b float64) float64{"sum": addScores, "min": leastScore, "max": greatestScore}[strings.ToLower(string(rest[0]))]
+			x.aggregate = map[string]func(a, b float64) float64{"sum": addScores, "count": addScores, "min": leastScore, "max": greatestScore}[strings.ToLower(string(rest[0]))]
+			x.counts = is(rest[0], "count")
 			if x.aggregate == nil {
 				return wire.ErrSyntax
 			}

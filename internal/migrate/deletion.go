@@ -1,0 +1,124 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/rulematch"
+)
+
+// This file finds out what a destructive step would delete, so that it can be named or refused.
+
+// deletionExamples is how many keys a message names.
+const deletionExamples = 3
+
+// deletion counts the keys and libraries that a step would delete.
+type deletion struct {
+	keys      int64
+	libraries int
+	examples  []string
+	forbidden error // names a no-flush rule that covers one of the keys, or is nil
+}
+
+func (d *deletion) add(key Key) {
+	d.keys++
+	if len(d.examples) < deletionExamples {
+		d.examples = append(d.examples, key.String())
+	}
+}
+
+func (d deletion) isEmpty() bool { return d.keys == 0 && d.libraries == 0 }
+
+func (d deletion) String() string {
+	text := fmt.Sprintf("%d keys", d.keys)
+	if d.libraries > 0 {
+		text += fmt.Sprintf(" and %d function libraries", d.libraries)
+	}
+	if d.keys > 0 {
+		text += ", such as " + strings.Join(d.examples, ", ")
+	}
+	return text
+}
+
+// planFlush counts the keys of a database, or of allDatabases. It reads the rules anew, since a move can last for days.
+func (c *Cluster) planFlush(ctx context.Context, db int) (d deletion, err error) {
+	placed, err := c.currentMap(ctx)
+	if err != nil {
+		return d, err
+	}
+	rules := rulematch.New(placed.Rules)
+	err = c.scan(ctx, func(page []client.Entry) error {
+		for _, e := range page {
+			key := keyOf(e.Key)
+			if db != allDatabases && key.DB != db {
+				continue
+			}
+			d.add(key)
+			i := rules.Match([]byte(e.Key))
+			if d.forbidden == nil && i != rulematch.None && placed.Rules[i].NoFlush {
+				d.forbidden = fmt.Errorf("the no-flush rule of %q protects %v; lift it with ringraft rule set --no-flush=false, or delete its keys",
+					placed.Rules[i].Prefix, key)
+			}
+		}
+		return nil
+	})
+	return d, err
+}
+
+// planReset counts all keys and libraries.
+func (c *Cluster) planReset(ctx context.Context) (deletion, error) {
+	d, err := c.planFlush(ctx, allDatabases)
+	if err != nil {
+		return d, err
+	}
+	stored := c.keyspace()
+	defer stored.close()
+	libraries, err := stored.libraries(ctx)
+	d.libraries = len(libraries)
+	return d, err
+}
+
+// planReplace is planReset for --replace, which the rules can forbid.
+func (c *Cluster) planReplace(ctx context.Context) (deletion, error) {
+	d, err := c.planReset(ctx)
+	if err == nil && d.forbidden != nil {
+		err = fmt.Errorf("--replace would delete %d keys, but %w", d.keys, d.forbidden)
+	}
+	return d, err
+}
+
+// announce names a deletion that is about to begin.
+func (c *Cluster) announce(d deletion) {
+	if !d.isEmpty() {
+		c.note(fmt.Sprintf("deleting from cluster %s: %v", c.placed.Cluster, d))
+	}
+}
+
+// planMirror counts the keys and libraries that only the target has, and all of its keys.
+func planMirror(ctx context.Context, from, to *keyspace) (d deletion, keys int64, err error) {
+	wanted, err := from.libraries(ctx)
+	if err != nil {
+		return d, 0, err
+	}
+	present, err := to.libraries(ctx)
+	if err != nil {
+		return d, 0, err
+	}
+	for _, text := range present {
+		if !slices.Contains(wanted, text) {
+			d.libraries++
+		}
+	}
+	err = to.scan(ctx, func(page []Key) error {
+		keys += int64(len(page))
+		extra, err := from.missing(ctx, page)
+		for _, key := range extra {
+			d.add(key)
+		}
+		return err
+	})
+	return d, keys, err
+}

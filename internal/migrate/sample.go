@@ -1,0 +1,195 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file reads the keys of a server for [Check].
+
+// sample checks keys. If it has not read all, it estimates the size of the rest.
+type sample struct {
+	*Report
+	source       *keyspace
+	inventory    *inventory // nil without a cluster
+	maxValue     int
+	read         int64 // keys
+	theirs, ours int64 // their bytes
+	largest      map[rdb.Type]sizedKey
+}
+
+type sizedKey struct {
+	Key
+	bytes int64
+}
+
+func newSample(r *Report, source *keyspace, target *Cluster) *sample {
+	s := &sample{Report: r, source: source, maxValue: op.MaxValueLimit, largest: map[rdb.Type]sizedKey{}}
+	if target != nil {
+		s.inventory = target.newInventory()
+		s.maxValue = target.maxValue()
+	}
+	return s
+}
+
+// largeKey is from how many bytes on a collection is read in pages.
+const largeKey = 32 << 20
+
+func (s *sample) take(ctx context.Context, all info, most int64) error {
+	databases := all.databases()
+	for _, n := range databases {
+		s.Keys += n
+	}
+	for _, db := range slices.Sorted(maps.Keys(databases)) {
+		if db >= database.Count {
+			s.problem("database %d has %d keys, and Ringraft has databases 0 to %d", db, databases[db], database.Count-1)
+			continue
+		}
+		share := int64(math.MaxInt64)
+		if most > 0 {
+			share = int64(float64(most)*float64(databases[db])/float64(s.Keys)) + keysAtOnce
+		}
+		if err := s.source.scanDatabase(ctx, db, share, func(keys []Key) error { return s.add(ctx, keys) }); err != nil {
+			return err
+		}
+	}
+	s.Bytes = int64(float64(s.ours) * float64(s.Keys) / float64(max(s.read, 1)))
+	if most > 0 && s.read < s.Keys {
+		s.note("only %d of %d keys were checked; leave out --sample to check all", s.read, s.Keys)
+		if s.theirs > 0 { // the sample may have missed large keys
+			s.Bytes = max(s.Bytes, int64(float64(all.number("used_memory_dataset"))*float64(s.ours)/float64(s.theirs)))
+		}
+	}
+	s.checkLibraries(ctx)
+	s.checkOperands(all)
+	if s.inventory != nil {
+		if err := s.inventory.checkRoom(); err != nil {
+			s.problem("%v", err)
+		}
+	}
+	return ctx.Err()
+}
+
+func (s *sample) checkLibraries(ctx context.Context) {
+	texts, err := s.source.libraries(ctx)
+	if err != nil {
+		s.problem("the functions cannot be read: %v", err)
+	}
+	for _, err := range checkLibraries(ctx, texts, s.maxValue) {
+		s.problem("%v", err)
+	}
+}
+
+// checkOperands names commands that the server replicates as they are, and that exceed a limit if they meet its largest keys.
+func (s *sample) checkOperands(all info) {
+	for _, limit := range operandLimits() {
+		var largest sizedKey
+		for _, kind := range limit.kinds {
+			if s.largest[kind].bytes > largest.bytes {
+				largest = s.largest[kind]
+			}
+		}
+		for name := range strings.FieldsSeq(limit.commands) {
+			if all.number("cmdstat_"+name) > 0 && largest.bytes > limit.bytes {
+				s.problem("%s is in use, and takes keys of up to %s; it fails if it meets %v, with %s",
+					strings.ToUpper(name), mebibytes(limit.bytes), largest.Key, mebibytes(largest.bytes))
+			}
+		}
+	}
+}
+
+func (s *sample) add(ctx context.Context, keys []Key) error {
+	var commands []command
+	for _, key := range keys {
+		commands = append(commands, newCommand(key.DB, "TYPE", key.Name), newCommand(key.DB, "MEMORY", "USAGE", key.Name))
+	}
+	replies, err := s.source.ask(ctx, commands...)
+	if err != nil {
+		return err
+	}
+	var small []Key
+	for i, key := range keys {
+		kind, err := redis.String(replies[2*i], nil)
+		if err != nil {
+			return fmt.Errorf("TYPE of %v: %w", key, err)
+		}
+		size, _ := replies[2*i+1].(int64) // Redis 3 does not tell
+		switch known := s.count(key, kind, size); {
+		case !known:
+		case size < largeKey:
+			small = append(small, key)
+		case kind == string(rdb.String):
+			s.ours += size
+			s.problem("%v has about %d MiB, and the limit for a string is %d MiB", key, size>>20, op.MaxValueLimit>>20)
+		default:
+			s.checkValue(key, s.source.pagedValue(ctx, key, rdb.Type(kind)))
+		}
+		if kind == string(rdb.Stream) {
+			s.checkProducers(ctx, key)
+		}
+	}
+	return s.source.read(ctx, small, func(key Key, v value) error {
+		s.checkValue(key, v)
+		return nil
+	})
+}
+
+// count counts a key, and reports whether it exists and has a type that Ringraft knows.
+func (s *sample) count(key Key, kind string, size int64) bool {
+	if kind == "none" {
+		return false
+	}
+	s.read++
+	s.theirs += size
+	s.Sampled[kind]++
+	if slices.Contains([]rdb.Type{rdb.String, rdb.List, rdb.Set, rdb.Sorted, rdb.Hash, rdb.Stream}, rdb.Type(kind)) {
+		return true
+	}
+	if s.Sampled[kind] == 1 {
+		s.problem("Ringraft lacks the type %s, as of %v", kind, key)
+	}
+	s.ours += size
+	return false
+}
+
+func (s *sample) checkValue(key Key, v value) {
+	var refusal error
+	sized := sizedKey{Key: key}
+	err := v(func(p *rdb.Part) error {
+		refusal = cmp.Or(refusal, checkPart(p, s.maxValue))
+		s.ours += cost(p)
+		sized.bytes += int64(p.Size() + p.Len())
+		if sized.bytes > s.largest[p.Type].bytes {
+			s.largest[p.Type] = sized
+		}
+		if s.inventory != nil {
+			s.inventory.add(p)
+		}
+		return nil
+	})
+	if err := cmp.Or(err, refusal); err != nil {
+		s.problem("%v", err)
+	}
+}
+
+// checkProducers finds a stream that gets XADD IDMP. The statistics of commands do not show options.
+func (s *sample) checkProducers(ctx context.Context, key Key) {
+	fields, _ := redis.Values(s.source.do(ctx, key.DB, "XINFO", "STREAM", key.Name)) // the key may be gone
+	var stream struct {
+		Added int64 `redis:"iids-added"`
+	}
+	if err := redis.ScanStruct(fields, &stream); err == nil && stream.Added > 0 {
+		s.problem("Ringraft lacks XADD IDMP, which has added %d entries to %v", stream.Added, key)
+	}
+}
