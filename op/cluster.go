@@ -146,6 +146,8 @@ type ReplicaStatus struct {
 
 	// EvictedPersistent is the part of Evicted that had no time to live, and no rule.
 	EvictedPersistent uint64 `codec:"evicted_persistent,omitempty"`
+	// Migrating says that the group has the progress of an unfinished import or move from Redis.
+	Migrating bool `codec:"migrating,omitempty"`
 	// Rules is nil in release 1.0.0. See [RuleStatuses].
 	Rules *RuleReport `codec:"rules,omitempty"`
 

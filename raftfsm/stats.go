@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -25,6 +26,7 @@ type Stats struct {
 	Databases      op.DatabaseCounts // Keys and Expiring, by the database of Redis clients
 
 	EvictedPersistent uint64 // see op.ReplicaStatus
+	Migrating         bool   // the same
 	LargestSlot       int64  // see op.ReplicaStatus
 	Shedding          bool   // see [FSM.Shedding]
 }
@@ -55,7 +57,14 @@ func (f *FSM) Stats() Stats {
 		EvictedPersistent: s.counts.evictedPersistent,
 		LargestSlot:       slices.Max(s.slotBytes[:]),
 		Shedding:          s.shedding(),
+		Migrating:         s.migrating(),
 	}
+}
+
+func (s *state) migrating() bool {
+	key := database.Key(database.MigrationDB, []byte(database.MigrationName))
+	_, found := s.cache.Get(op.SlotOf(key), key)
+	return found
 }
 
 // SessionOwner returns whose session it is, if there is one with this id. See op.OpenSession.

@@ -35,7 +35,7 @@ func (h Health) internal() health.Health {
 	return found
 }
 
-// State returns Healthy, Degraded or Unavailable. A cluster with a hot key is healthy.
+// State returns Healthy, Degraded or Unavailable. A cluster with a hot key or an unfinished migration is healthy.
 func (h Health) State() string { return h.internal().State() }
 
 // String returns the state and, in one sentence, the worst problem.
@@ -94,6 +94,7 @@ const (
 	HotKey         = Cause(health.HotKey)    // gets most requests of a node; the cluster stays healthy
 	FewCopies      = Cause(health.FewCopies) // a group has fewer replicas than it should have
 	Stopping       = Cause(health.Stopping)
+	Migrating      = Cause(health.Migrating) // an import or a move from Redis is unfinished; the cluster stays healthy
 )
 
 // Causes returns all causes, the worst first.

@@ -85,6 +85,7 @@ func (g *group) status() op.ReplicaStatus {
 	s.Shedding = stats.Shedding
 	s.Sessions, s.SessionBytes, s.Locks = stats.Sessions, stats.SessionBytes, stats.Locks
 	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits
+	s.Migrating = stats.Migrating
 	s.Fallbacks = g.fallbacks.Load()
 	s.Limit, s.Evicted, s.Expired = stats.Settings.MaxBytes, stats.Evicted, stats.Expired
 	s.EvictedPersistent, s.Rules = stats.EvictedPersistent, g.fsm.Rules()

@@ -146,6 +146,13 @@ groups:
         annotations:
           summary: One key gets most requests to a node
           description: The group that has it cannot be spread over more nodes. You can cache its value in the clients, or spread it over several keys; ringraft hotkeys names it.
+      - alert: RingraftMigrationUnfinished
+        expr: max(ringraft_problems{kind="migrating"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A migration from Redis is unfinished
+          description: Keys may be missing, and do not expire. Before clients use the cluster, complete it with ringraft migrate follow and finish, or repeat the import. If they use it already, run `ringraft migrate finish --force`.
       - alert: RingraftBehind
         expr: max(ringraft_problems{kind="behind"}) > 0
         for: 5m

@@ -20,7 +20,7 @@ type Back struct {
 	Replace bool // the Redis may have keys
 	Report  func(Status)
 	// Confirm is asked before most keys of the Redis are deleted. An error stops the run.
-	Confirm func() error
+	Confirm func(cluster string) error
 }
 
 // Run works until stop ends. Then it copies all changes up to that moment, and returns nil.
@@ -95,7 +95,7 @@ func (b Back) announceDeletion(ctx context.Context, c *Cluster, to *keyspace) er
 	}
 	c.note(fmt.Sprintf("%s has %d keys. Cluster %s lacks these, so they will be deleted: %v", b.To.Address, keys, c.placed.Cluster, doomed))
 	if 2*doomed.keys > keys {
-		return b.Confirm()
+		return b.Confirm(c.placed.Cluster)
 	}
 	return nil
 }

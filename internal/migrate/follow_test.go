@@ -160,7 +160,7 @@ func TestBackAsksBeforeItDeletesMostKeys(t *testing.T) {
 	c.do("SET", "a", 2)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	back := Back{To: target.Server, Replace: true, Report: func(Status) { interrupt() }, Confirm: func() error { return errors.New("declined") }}
+	back := Back{To: target.Server, Replace: true, Report: func(Status) { interrupt() }, Confirm: func(string) error { return errors.New("declined") }}
 	wantTexts(t, back.Run(ctx, c.open()), "declined")
 	c.wantNotes("has 3 keys", "deleted: 2 keys", `"b"`, `"c"`)
 	target.want("3", "DBSIZE")

@@ -11,7 +11,6 @@ import (
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/rule"
 )
 
 // This file decides whether a cluster can load a dataset, before anything is stored or deleted.
@@ -130,24 +129,33 @@ func (inv *inventory) checkRoom() error {
 	for _, group := range slices.Sorted(maps.Keys(inv.groups)) {
 		need, room := inv.groups[group], placed.MaxBytesOf(group)
 		if need > room {
-			return fmt.Errorf("%w: group %d would get about %s, and holds %s; %s", errTooSmall, group, mebibytes(need), mebibytes(room), moreRoom)
+			return fmt.Errorf("%w: group %d would get about %s, and holds %s; %s", errTooSmall, group, mebibytes(need), mebibytes(room), roomAdvice(placed))
 		}
-		for _, r := range placed.Rules {
-			if err := checkQuota(placed, r, group, inv.shares[ruleShare{r.Prefix, group}]); err != nil {
-				return err
-			}
+		if err := inv.checkQuotas(group); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func checkQuota(placed placement.Map, r rule.Rule, group uint64, need int64) error {
-	if r.MaxBytes == 0 {
-		return nil
+func roomAdvice(placed placement.Map) string {
+	for _, n := range placed.Nodes {
+		if len(placed.Replicas(n.ID)) == 0 {
+			return "some nodes hold no data yet, so add groups with ringraft cluster groups, and try again"
+		}
 	}
-	if share := op.QuotaShare(r, placed.NumSlots(group)); need > share {
-		return fmt.Errorf("the quota of %q is too small: group %d would get about %s, and its share is %s; raise it with ringraft rule set",
-			r.Prefix, group, mebibytes(need), mebibytes(share))
+	return moreRoom
+}
+
+func (inv *inventory) checkQuotas(group uint64) error {
+	placed := inv.cluster.placed
+	rules := op.NewGroupRules(placed.Rules, placed.NumSlots(group)).WithQuotas(placed.QuotasOf(group))
+	for i, share := range rules.Quotas() {
+		r := placed.Rules[i]
+		if need := inv.shares[ruleShare{r.Prefix, group}]; r.MaxBytes > 0 && need > share {
+			return fmt.Errorf("the quota of %q is too small: group %d would get about %s, and its share is %s; raise it with ringraft rule set",
+				r.Prefix, group, mebibytes(need), mebibytes(share))
+		}
 	}
 	return nil
 }

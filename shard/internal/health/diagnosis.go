@@ -26,11 +26,11 @@ type Health struct {
 	silent        map[string]op.Silence // by node
 }
 
-// State returns Healthy, Degraded or Unavailable. A hot key is worth knowing, but the cluster is healthy: scripts need not wait for
-// its end.
+// State returns Healthy, Degraded or Unavailable. A hot key or a migration is worth knowing, but the cluster is healthy: scripts need not
+// wait for its end.
 func (h Health) State() string {
 	switch {
-	case len(h.Problems) == 0 || h.Problems[0].Cause == HotKey:
+	case len(h.Problems) == 0 || h.Problems[0].Cause == HotKey || h.Problems[0].Cause == Migrating:
 		return Healthy
 	case h.Problems[0].Cause.stopsWrites():
 		return Unavailable
@@ -221,6 +221,9 @@ func (d *diagnosis) checkNode(s op.NodeStatus) {
 		}
 		if r.Role != RoleLeader {
 			continue
+		}
+		if r.Migrating {
+			d.add(Migrating, r.Group)
 		}
 		if r.Sessions > op.MaxSessions/10*9 {
 			d.add(ManySessions, r.Group)

@@ -39,6 +39,7 @@ const (
 	HotKey    // gets most requests of a node; see [Health.State]
 	FewCopies // a group has fewer replicas than it should have
 	Stopping
+	Migrating // an import or a move from Redis is unfinished
 )
 
 var causeNames = [...]string{
@@ -46,11 +47,12 @@ var causeNames = [...]string{
 	DiskFails: "disk_fails", DiskFull: "disk_full", DiskSlow: "disk_slow", BadCertificate: "bad_certificate", Silent: "silent", ClocksDiffer: "clocks_differ",
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
+	Migrating: "migrating",
 }
 
 var worstFirst = [len(causeNames)]Cause{
 	Unformed, NoMajority, NoLeader, NoSpace, Quarantine, DataLost, FewCopies, DiskFails, DiskFull, DiskSlow, BadCertificate, Silent, Stopping,
-	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, HotKey,
+	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, Migrating, HotKey,
 }
 
 // Causes returns all causes, the worst first.
@@ -141,6 +143,8 @@ func (p Problem) String() string {
 		return "client memory nearly full on " + nodes + ": look for clients that do not read their replies, or raise --client-memory"
 	case ManyClients:
 		return "connection limit nearly reached on " + nodes + ": look for connection leaks, or raise ulimit -n"
+	case Migrating:
+		return "a migration from Redis is unfinished, so keys may be missing and do not expire: complete it with ringraft migrate follow and finish, or repeat the import"
 	case HotKey:
 		return "one key of " + groups + " gets most requests to " + nodes + ": cache its value in the clients, or spread it over several keys; ringraft hotkeys names it"
 	case MuchProtected:

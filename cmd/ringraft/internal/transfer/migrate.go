@@ -95,7 +95,7 @@ Examples:
   ringraft migrate back redis://old:6379 --replace`,
 				Flags: withMigrateFlags(
 					&cli.BoolFlag{Name: "replace", Usage: "overwrite the keys of Redis, and delete those that the cluster lacks"},
-					&cli.StringFlag{Name: "confirm", Usage: "`HOST:PORT` of Redis, to skip the prompt before most of its keys are deleted"},
+					&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt before most keys of Redis are deleted"},
 				),
 				Action: con.Action(1, 1, migrateBack),
 			},
@@ -224,7 +224,7 @@ func migrateFinish(ctx context.Context, cmd *console.Invocation, _ []string) err
 
 func migrateBack(ctx context.Context, cmd *console.Invocation, args []string) error {
 	back := migrate.Back{To: redisServer(cmd, args[0]), Replace: cmd.CLI.Bool("replace"), Report: statusPrinter(cmd)}
-	back.Confirm = func() error { return cmd.Confirm(ctx, back.To.Address) }
+	back.Confirm = func(cluster string) error { return cmd.Confirm(ctx, cluster) }
 	cluster, err := migrationCluster(ctx, cmd)
 	if err == nil {
 		err = back.Run(ctx, cluster)

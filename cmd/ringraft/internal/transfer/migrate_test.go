@@ -2,6 +2,7 @@ package transfer_test
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,4 +29,24 @@ func TestFlagsForTheCertificateOfRedis(t *testing.T) {
 	check("is a node of Ringraft", authority, "--redis-sni", "redis.example")
 	check("is a node of Ringraft", "--redis-insecure")
 	clitest.Invocation{}.Run(t, "migrate", "check", node.Redis(), "--redis-insecure").Check(t, console.ExitUsage, "", "rediss://")
+}
+
+func TestUnfinishedMoveShowsInStatusAndDoctor(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	wantShown := func(want bool) {
+		t.Helper()
+		for _, args := range [][]string{{"cluster", "status"}, {"doctor"}} {
+			o := s.Run(t, args...)
+			if shown := strings.Contains(o.Out, "migration from Redis is unfinished"); shown != want || o.Code != 0 {
+				t.Errorf("%s: exit code %d, %q; want the migration shown: %v", args, o.Code, o.Out, want)
+			}
+		}
+	}
+	wantShown(false)
+	const failing = "*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n*2\r\n$4\r\nLPOP\r\n$1\r\nk\r\n"
+	s.RunWith(t, failing, "import", "-").Check(t, 1, "", "WRONGTYPE")
+	wantShown(true)
+	s.Run(t, "migrate", "finish", "--force").Check(t, 0, "finished: clients can use the cluster\n", "the data may be incomplete")
+	wantShown(false)
 }
