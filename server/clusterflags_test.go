@@ -42,6 +42,8 @@ func TestFlagAppliesOnlyIfItHasChanged(t *testing.T) {
 		{"another password", false, "two", 4e6, "AUTH two" + ask, "+OK *2 $9 maxmemory $7 9000000"},
 		{"another size", false, "two", 5e6, "AUTH two" + ask + "\nCONFIG SET maxmemory 8000000", "+OK *2 $9 maxmemory $7 5000000 +OK"},
 		{"the new flags again", false, "two", 5e6, "AUTH two" + ask, "+OK *2 $9 maxmemory $7 8000000"},
+		{"a setting of the node", false, "two", 5e6, "AUTH two\nCONFIG SET timeout 300", "+OK +OK"},
+		{"that setting again", false, "two", 5e6, "AUTH two\nCONFIG GET timeout", "timeout $3 300"},
 	} {
 		if start.forget {
 			_ = memory.SaveSettings(nil) // never fails

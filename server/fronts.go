@@ -44,7 +44,7 @@ func (n *Node) openFronts() error {
 		{"Redis", func(l net.Listener) (front, error) {
 			return resp.NewServer(resp.ServerConfig{
 				Listener: l, Cluster: n.caller, Node: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
-				MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
+				Settings: n.settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 				Observer: n.observer(),
 			})
 		}},

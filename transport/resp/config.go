@@ -57,7 +57,28 @@ func (s *Server) clusterSettings() map[string]string {
 	return all
 }
 
-// ownSetting is a setting of this node. It is lost when the node stops.
+// SettingStore keeps the settings of one node between its starts. Any goroutine may use it.
+type SettingStore interface {
+	Load(name string) (value int64, saved bool)
+	Save(name string, value int64) error
+}
+
+// unsavedSettings is the SettingStore of a server that has none.
+type unsavedSettings struct{}
+
+func (unsavedSettings) Load(string) (int64, bool) { return 0, false }
+func (unsavedSettings) Save(string, int64) error  { return nil }
+
+// loadSettings applies what CONFIG SET has changed before this start.
+func (s *Server) loadSettings() {
+	for name, setting := range s.ownSettings() {
+		if value, saved := s.cfg.Settings.Load(name); saved {
+			setting.set(min(max(value, setting.least), setting.most))
+		}
+	}
+}
+
+// ownSetting is a setting of this node.
 type ownSetting struct {
 	value, least, most int64
 	set                func(int64)
@@ -128,6 +149,9 @@ func configSet(c *conn, q command.Request, r *wire.Reply) error {
 		name := strings.ToLower(string(args[i]))
 		if setting, here := own[name]; here {
 			n, _ := number.ParseInteger(args[i+1]) // checked above
+			if err := c.server.cfg.Settings.Save(name, n); err != nil {
+				return wire.Error("ERR CONFIG SET failed - " + err.Error())
+			}
 			setting.set(n)
 			continue
 		}
