@@ -22,21 +22,23 @@ type answers struct {
 	mostBytes int              // maximum bytes of waiting answers and requests
 	stop      atomic.Bool      // the reader must check before it continues: too much is waiting, or sealed is set
 
-	mu      sync.Mutex
-	changed sync.Cond // the reader waits here
-	row     []*answer // in order; answers from head on are waiting, and the first of them is not ready
-	head    int
-	box     stream.Outbox // answers for the writer
-	out     wire.Reply    // its last piece, while an answer is written; has the protocol for new answers
-	mute    bool          // the client wants no answers
-	skip    int           // nor this many of the next answers
-	held    int           // bytes of the requests in row, and of ready answers that wait
-	memory  budget.Part   // counts held
-	pushes  bool          // the client gets messages that are no answers
-	busy    bool          // the reader is executing commands, and flushes at the end
-	corked  bool          // more answers follow at once, see cork
-	sealed  bool          // no more answers are accepted
-	left    bool          // the connection has ended: after the last answer its account is closed
+	mu       sync.Mutex
+	changed  sync.Cond // the reader waits here
+	row      []*answer // in order; answers from head on are waiting, and the first of them is not ready
+	head     int
+	box      stream.Outbox // answers for the writer
+	out      wire.Reply    // its last piece, while an answer is written; has the protocol for new answers
+	mute     bool          // the client wants no answers
+	skip     int           // nor this many of the next answers
+	held     int           // bytes of the requests in row, and of ready answers that wait
+	memory   budget.Part   // counts held
+	pushes   bool          // the client gets messages that are no answers
+	busy     bool          // the reader is executing commands, and flushes at the end
+	corked   bool          // more answers follow at once, see cork
+	withheld int           // while positive, the writer gets nothing, see withhold
+	putOff   bool          // the writer has asked meanwhile
+	sealed   bool          // no more answers are accepted
+	left     bool          // the connection has ended: after the last answer its account is closed
 
 	undelivered []undelivered
 }
@@ -65,6 +67,7 @@ type answer struct {
 
 	tracking *tracking.Client // who keeps track of what the answer shows; nil: nobody
 	saw      tracking.Read    // with tracking: what that is
+	changed  bool             // with tracking: a write may have changed its key
 
 	// Under the lock of answers.
 	text  wire.Reply
@@ -140,12 +143,17 @@ func (a *answers) count() int { return len(a.row) - a.head }
 // Reply fills the answer's place.
 func (p *answer) Reply(res op.Result) {
 	p.count(&res)
-	for _, tracked := range p.from.out.fill(p, res) {
-		tracked.sent()
+	tracked := p.from.out.fill(p, res)
+	for _, answer := range tracked {
+		answer.sent()
+	}
+	if len(tracked) > 0 {
+		p.from.out.release()
 	}
 }
 
-// fill gives an answer its text. It returns the answers with tracking that are on their way now.
+// fill gives an answer its text. It returns the answers with tracking that are on their way now. If there are any, they are
+// withheld until the caller releases them.
 func (a *answers) fill(p *answer, res op.Result) (tracked []*answer) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -180,6 +188,9 @@ func (a *answers) fill(p *answer, res op.Result) (tracked []*answer) {
 			a.box.Add(a.screen(text))
 		}
 	}
+	if len(tracked) > 0 {
+		a.withheld++
+	}
 	a.tell()
 	a.closeAccount()
 	return tracked
@@ -209,6 +220,10 @@ func (a *answers) tell() {
 func (a *answers) take(spare []byte) (burst []byte, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.withheld > 0 {
+		a.putOff = true
+		return spare, true
+	}
 	burst = a.box.Take(spare)
 	if len(burst) > 0 {
 		a.sent.Add(int64(len(burst)))
@@ -322,6 +337,23 @@ func (a *answers) uncork() {
 	defer a.mu.Unlock()
 	a.corked = false
 	a.tell()
+}
+
+// withhold keeps all bytes from the writer until release, even messages. The caller must not wait meanwhile.
+func (a *answers) withhold() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.withheld++
+}
+
+func (a *answers) release() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.withheld--
+	if a.withheld == 0 && a.putOff {
+		a.putOff = false
+		a.writer.Signal()
+	}
 }
 
 // seal lets the writer end after the present answers. No further command is executed.

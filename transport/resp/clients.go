@@ -47,6 +47,7 @@ func (c *conn) setMulti(m multi) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.multi = m
+	c.session.Level = m.readLevel(c.readMode)
 	c.queued.Set(m.bytes)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
@@ -37,6 +38,7 @@ type conn struct {
 	stop   context.CancelFunc
 
 	session       caller.Options   // used only by the reader: the options of its reads, and what it has seen
+	readMode      op.Level         // used only by the reader: see READMODE. session may have a stronger level, see watch.go
 	proto         int              // used only by the reader; answers has a copy
 	lookups       *lookups         // used only by the reader
 	samples       reqlog.Samples   // used only by the reader
@@ -77,7 +79,7 @@ func newConn(s *Server, c net.Conn) *conn {
 	socket := stream.NewSocket(c)
 	x := &conn{
 		server: s, conn: socket, id: s.lastID.Add(1), since: time.Now(), session: newSession(s.read, s.cfg.Users.Anybody()), proto: 2,
-		orderByKey: s.cfg.OrderByKey, absentNodes: absentNodes{away: s.away()},
+		readMode: s.read.Level, orderByKey: s.cfg.OrderByKey, absentNodes: absentNodes{away: s.away()},
 	}
 	x.account = s.cfg.Memory.Open(x.evict)
 	x.queued.Account, x.subscribed.Account, x.batch.memory.Account = x.account, x.account, x.account

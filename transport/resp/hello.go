@@ -69,6 +69,7 @@ func reset(c *conn, _ command.Request, r *wire.Reply) error {
 	c.setMulti(multi{})
 	c.unsubscribeAll()
 	c.endTracking()
+	c.readMode = c.server.read.Level
 	c.session.Level, c.session.Age = c.server.read.Level, c.server.read.Age
 	_ = c.use(c.server.cfg.Users.Anybody()) // which has no limit
 	c.orderByKey = c.server.cfg.OrderByKey
@@ -147,8 +148,8 @@ func checkName(name []byte) error {
 // setReadMode changes the read level of the connection, or answers with it.
 func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
 	if len(q.Args) == 0 {
-		mode := c.session.Level.String()
-		if c.session.Level == op.Bounded {
+		mode := c.readMode.String()
+		if c.readMode == op.Bounded {
 			mode += " " + strconv.FormatUint(c.session.Age, 10)
 		}
 		r.Text(mode)
@@ -165,7 +166,9 @@ func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
 	} else if invalid != nil || len(q.Args) > 1 {
 		return wire.Error("ERR READMODE is fresh, available, linearizable, session, local, bounded <ms> or bounded=<age>")
 	}
-	c.session.Level, c.session.Age = level, age
+	c.readMode = level
+	c.session.Level = c.multi.readLevel(level)
+	c.session.Age = age
 	r.OK()
 	return nil
 }

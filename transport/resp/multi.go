@@ -1,19 +1,16 @@
 package resp
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
-	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// MULTI, EXEC, DISCARD, WATCH and UNWATCH.
+// MULTI, EXEC and DISCARD. See watch.go for WATCH.
 
 const (
 	// Limits of a transaction: maxQueued commands, maxQueuedBytes of arguments, and maxWatched
@@ -25,9 +22,6 @@ const (
 	sharedQueuedBytes = 512 << 10
 	// queuedCost is the memory of a queued command in bytes, without its arguments.
 	queuedCost = 64
-	// watchTime is how long an absent key can be watched. After that, EXEC treats the key as
-	// changed.
-	watchTime = 10 * time.Minute
 )
 
 // errWatch is the error if a watched key has changed.
@@ -45,6 +39,8 @@ type multi struct {
 	bytes   int               // memory of the queue and the watched keys
 	watches int               // number of keys that the client watches
 	watched map[string]uint64 // versions by key; 0 if there was no record. Only the reader uses it
+	// overfull says that WATCH has failed for keys that watched has no room for.
+	overfull bool
 }
 
 func multiCommands() []row {
@@ -140,64 +136,6 @@ func discard(c *conn, _ command.Request, r *wire.Reply) error {
 	return unwatch(c, command.Request{}, r)
 }
 
-func unwatch(c *conn, _ command.Request, r *wire.Reply) error {
-	c.setMulti(multi{})
-	r.OK()
-	return nil
-}
-
-func watch(c *conn, q command.Request, r *wire.Reply) error {
-	m := c.multi
-	if m.open {
-		return wire.Error("ERR WATCH inside MULTI is not allowed")
-	}
-	ctx, cancel := c.limited()
-	defer cancel()
-	if m.watched == nil {
-		m.watched = map[string]uint64{}
-	}
-	defer func() { c.setMulti(m) }() // also after an error: some keys may be watched
-	for _, key := range q.Args {
-		if _, known := m.watched[string(key)]; known {
-			continue
-		}
-		if len(m.watched)+2 > maxWatched { // an absent key needs two entries
-			return wire.Error("ERR too many keys are watched")
-		}
-		if err := c.watchKey(ctx, key, m.watched); err != nil {
-			return wire.ErrorOf(err)
-		}
-		m.watches++
-		m.bytes += 2 * (len(key) + queuedCost)
-	}
-	r.OK()
-	return nil
-}
-
-// watchKey notes the version of the record at key. An absent key has no version. So watchKey writes
-// an attached record for it, which is removed when somebody creates the key.
-func (c *conn) watchKey(ctx context.Context, key []byte, watched map[string]uint64) *op.Error {
-	res := c.newest(ctx, op.Stat{Key: key})
-	if res.Err != nil || res.Found {
-		watched[string(key)] = res.Version
-		return res.Err
-	}
-	mark := op.Set{Key: op.WatchKey(key), TTL: watchTime.Milliseconds()}
-	nothing := []op.Compare{{Key: key, Cond: exec.HasVersion(0)}, {Key: mark.Key, Cond: exec.HasVersion(0)}}
-	res = c.do(ctx, op.Txn{Compares: nothing, Then: []op.Op{mark}})
-	switch {
-	case res.Err != nil:
-		return res.Err
-	case res.Unmet: // another client watches the key already, or has just created it
-		for _, it := range res.Items {
-			watched[string(it.Key)] = it.Version
-		}
-	default:
-		watched[string(key)], watched[string(mark.Key)] = 0, res.Results[0].Version
-	}
-	return nil
-}
-
 func execMulti(c *conn, _ command.Request, r *wire.Reply) error {
 	m := c.multi
 	if !m.open {
@@ -206,6 +144,10 @@ func execMulti(c *conn, _ command.Request, r *wire.Reply) error {
 	c.setMulti(multi{})
 	if m.spoiled {
 		return wire.Error("EXECABORT Transaction discarded because of previous errors.")
+	}
+	if m.overfull {
+		r.NullArray()
+		return nil
 	}
 	if i := slices.IndexFunc(m.queue, c.server.administers); i >= 0 && m.mayFail() {
 		return command.Discarded("'" + c.server.fullName(m.queue[i]) + "' cannot be undone; send it outside of the transaction")

@@ -238,6 +238,7 @@ func (s *series) answer(n int, result func(i int) op.Result) {
 		res := result(i)
 		if place.tracking != nil {
 			place.saw = sightOf(s.ops[i].(op.Keyful), res.Index, &res)
+			place.changed = mayHaveChanged(&res, res.Version)
 			if place.saw.Hash && s.group != 0 { // as part of a write, it does not say when fields end
 				place.saw.Index = 0
 			}

@@ -244,3 +244,36 @@ func TestAClientThatKeepsTooMuchMustDropAll(t *testing.T) {
 	other.do("SET a 1")
 	c.want("PING", "+PONG")
 }
+
+// TestOwnWriteIsInvalidatedWithItsReply: a library answers the next read from its cache at once.
+func TestOwnWriteIsInvalidatedWithItsReply(t *testing.T) {
+	t.Parallel()
+	for _, options := range []string{"", " BCAST PREFIX key"} {
+		_, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+		for i, tc := range []struct{ setup, write string }{
+			{"SET key 1", "SET key 2"},
+			{"SET key 1", "INCR key"},
+			{"SET key 1", "DEL key a b c"},
+			{"SET key 1", "MSET key 1 a 1 b 1 c 1"},
+			{"SET key 1", "RENAME key a"},
+			{"SET key 1", "EVAL redis.call('set','key',3) 0"},
+			{"SET key 1", "FLUSHALL"},
+			{"RPUSH key 1", "BLPOP key 0"},
+			{"RPUSH key 1", "LPOP key"},
+			{"SADD key 1", "SADD key 2"},
+		} {
+			own := strings.NewReplacer("key", fmt.Sprint(i, "key")).Replace
+			c := tracker(t, addr, own(options))
+			want := own("[invalidate [key]]")
+			c.do(own(tc.setup))
+			if options != "" {
+				c.gets(want)
+			}
+			c.wantPrefix(own("TYPE key"), "+")
+			first := c.do(own(tc.write))
+			if first != want && (c.in.Buffered() == 0 || c.read() != want) {
+				t.Errorf("%s%s: %s comes without its invalidation", tc.write, options, first)
+			}
+		}
+	}
+}

@@ -16,7 +16,7 @@ type sights struct {
 	mu      sync.Mutex               // some commands ask for many keys at once
 	read    map[string]tracking.Read // the keys that the client may keep
 	writes  [][]byte                 // the keys that the client may write
-	written []tracking.Read
+	written []tracking.Read          // see tracking.Table.Wrote
 }
 
 // sightOf returns what a read of one key has shown.
@@ -64,10 +64,11 @@ func (c *conn) willRead(q command.Request) {
 	}
 }
 
-// endSights is called when the answer is on its way.
-func (c *conn) endSights() {
+// endSights calls answer, which queues the replies. They leave together with the invalidations of what the command has written.
+func (c *conn) endSights(answer func()) {
 	s := c.sights
 	if s == nil {
+		answer()
 		return
 	}
 	c.sights = nil
@@ -79,8 +80,11 @@ func (c *conn) endSights() {
 		}
 		seen = append(seen, x)
 	}
+	c.out.withhold()
+	defer c.out.release()
+	answer()
 	c.server.tracked.Answered(s.of, seen)
-	if len(s.writes) > 0 {
+	if len(s.writes)+len(s.written) > 0 {
 		c.server.tracked.Wrote(s.of, s.writes, s.written)
 	}
 }
@@ -106,26 +110,39 @@ func (s *sights) note(o op.Op, res *op.Result) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	txn, ok := o.(op.Txn)
-	if !ok {
-		s.add(o, res.Index, res)
-		return
-	}
-	for i := range min(len(txn.Then), len(res.Results)) {
-		s.add(txn.Then[i], res.Index, &res.Results[i])
-	}
+	s.add(o, res.Index, res)
 }
 
 func (s *sights) add(o op.Op, index uint64, res *op.Result) {
-	one, ok := o.(op.Keyful)
-	if !ok || one.NumSlots() != 1 {
-		return
+	switch o := o.(type) {
+	case op.Txn:
+		for i, part := range o.Then {
+			if i < len(res.Results) {
+				s.add(part, index, &res.Results[i])
+			} else if _, writes := part.(op.Write); writes {
+				s.add(part, index, &op.Result{Err: res.Err})
+			}
+		}
+	case op.Write:
+		for i, key := range op.Keys(o) {
+			version := res.Version
+			if i < len(res.Items) {
+				version = res.Items[i].Version
+			}
+			if mayHaveChanged(res, version) && op.KindOf(key) == op.ValueKind && len(s.written) <= tracking.MaxOwnWrites {
+				s.written = append(s.written, tracking.Read{Key: key, State: tracking.State{Version: version}})
+			}
+		}
+	case op.Keyful:
+		if o.NumSlots() == 1 {
+			s.show(sightOf(o, index, res))
+		}
 	}
-	if _, writes := o.(op.Write); writes {
-		s.written = append(s.written, tracking.Read{Key: one.KeyAt(0), State: tracking.State{Version: res.Version}})
-		return
-	}
-	s.show(sightOf(one, index, res))
+}
+
+// mayHaveChanged reports whether a write may have changed a key, for which its result has this version.
+func mayHaveChanged(res *op.Result, version uint64) bool {
+	return res.Err == nil && !res.Unmet && version != 0 || res.Err.Is(op.ErrUnknownOutcome)
 }
 
 // show keeps the first sight of a key. Later ones may be newer than a part of the answer.
@@ -160,9 +177,12 @@ func (p *answer) attend(t *tracking.Client, key []byte) {
 // sent is called when the answer is on its way.
 func (p *answer) sent() {
 	table := p.from.server.tracked
-	if p.reads {
+	switch {
+	case p.reads:
 		table.Answered(p.tracking, []tracking.Read{p.saw})
-	} else {
+	case p.changed:
 		table.Wrote(p.tracking, [][]byte{p.saw.Key}, []tracking.Read{p.saw})
+	default:
+		table.Wrote(p.tracking, [][]byte{p.saw.Key}, nil)
 	}
 }

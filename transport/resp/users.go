@@ -32,6 +32,7 @@ func (c *conn) barred(cmd *command.Spec, args [][]byte) wire.Error {
 		return ""
 	}
 	if err := u.Spend(); err != nil {
+		noteRefused(c, command.Request{Spec: cmd, Args: args, DB: c.label.db})
 		return wire.OverLimit(err)
 	}
 	switch {

@@ -104,6 +104,7 @@ func (x *Table) Answered(t *Client, seen []Read) {
 		if t.bytes > maxKept {
 			break
 		}
+		t.noteRead(s)
 		switch {
 		case !x.listening.heard[groups.GroupOf(op.SlotOf(s.Key))].Current(s.Key, s.Index, s.Version):
 			changed = append(changed, x.namesOf(s.Key)...)
