@@ -155,6 +155,14 @@ func (c *Client) BeginRestore(ctx context.Context) (id uint64, err error) {
 	return uint64(res.Number), err
 }
 
+// RestorePrivate adds the users, revoked certificates and pinned keys of a backup that the cluster lacks, and returns those. If they are the
+// cluster's first users, this client must log in afterwards.
+//
+// For the command line: see "ringraft snapshot restore".
+func (c *Client) RestorePrivate(ctx context.Context, p placement.Private) (added placement.Private, err error) {
+	return detail[placement.Private](ctx, c, op.RestorePrivate{Private: op.EncodeDetail(p)})
+}
+
 // Refill sends records of the backup, see op.Refill. It returns an error if the restore was given up.
 //
 // For the command line: see "ringraft snapshot restore".

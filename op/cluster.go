@@ -274,7 +274,12 @@ type Saved struct {
 	Cluster string       `codec:"cluster" json:"cluster"`
 	Time    int64        `codec:"time" json:"time"` // ms since the Unix epoch
 	Groups  []SavedGroup `codec:"groups" json:"groups"`
+	// Config is an encoded placement.Configuration. Release 1.1.0 leaves it out, and so does a cluster in which it exceeds MaxConfig.
+	Config []byte `codec:"config,omitempty" json:"config,omitempty"`
 }
+
+// MaxConfig is how many bytes the configuration in a backup can have.
+const MaxConfig = 8 << 20
 
 // SavedGroup is the copy of a group.
 type SavedGroup struct {

@@ -85,3 +85,23 @@ func (o Restore) AppendTo(b []byte) []byte {
 func (r *reader) restore() Op {
 	return Restore{ID: r.uint("id"), Done: r.bool("done"), Blank: r.bool("blank")}
 }
+
+// RestorePrivate adds the users, revoked certificates and pinned keys of a backup that the cluster lacks, all at once. Result: Detail has
+// those that were added, without secrets.
+type RestorePrivate struct {
+	Private []byte // an encoded placement.Private
+}
+
+func (RestorePrivate) Code() Code                 { return CodeRestorePrivate }
+func (o RestorePrivate) AppendTo(b []byte) []byte { return appendBytes(b, o.Private) }
+func (r *reader) restorePrivate() Op              { return RestorePrivate{Private: r.bytes("private")} }
+
+// String keeps the hashes of secrets out of logs.
+func (RestorePrivate) String() string { return "the users of a backup" }
+
+func (o RestorePrivate) Check(Limits) *Error {
+	if len(o.Private) > MaxConfig {
+		return Invalid("private", "has %d bytes; the limit is %d", len(o.Private), MaxConfig)
+	}
+	return nil
+}

@@ -103,6 +103,8 @@ func (a *admin) run(ctx context.Context, o op.Op) op.Result {
 		return part.result()
 	case op.Restore:
 		return a.restore(ctx, o)
+	case op.RestorePrivate:
+		return a.restorePrivate(ctx, o)
 	case op.SetUser:
 		return a.setUser(ctx, o, nil)
 	case op.ChangeUser:
@@ -352,6 +354,23 @@ func (a *admin) setUser(ctx context.Context, o op.SetUser, before *access.Accoun
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
 	}
 	return a.spread(ctx, c)
+}
+
+// restorePrivate reports what this node's map lacks. The meta group decides again, so a user who is added meanwhile stays as it is.
+func (a *admin) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Result {
+	var private placement.Private
+	if err := op.DecodeDetail(o.Private, &private); err != nil {
+		return op.Fail(op.Invalid("private", "%v", err))
+	}
+	_, added, err := a.current().WithPrivate(private, time.Now().UnixMilli())
+	if err != nil {
+		return op.Fail(meta.Refusal(err))
+	}
+	res := a.spread(ctx, meta.Command{Private: &private})
+	if res.Err == nil {
+		res.Detail = op.EncodeDetail(added)
+	}
+	return res
 }
 
 // accountsOf returns all users without their secrets.

@@ -109,6 +109,9 @@ func (bk *backups) save(ctx context.Context, m placement.Map) op.Result {
 		tasks.Pause(ctx, paused)                      // so writes get half of the time if the client keeps trying
 		return op.Fail(err)
 	}
+	if config := op.EncodeDetail(m.Configuration()); len(config) <= op.MaxConfig {
+		saved.Config = config
+	}
 	return op.Result{Detail: op.EncodeDetail(saved)}
 }
 

@@ -22,7 +22,7 @@ import (
 const (
 	Magic     = "ringraft backup "
 	Format    = "1\n"
-	maxPart   = 4 << 20 // bytes of the longest part
+	maxPart   = 2 * op.MaxConfig // bytes of the longest part
 	maxGroups = 1 << 10
 )
 

@@ -42,6 +42,9 @@ type Command struct {
 	// Broken needs feature level op.BrokenLocks. It changes only the history.
 	Broken *BrokenLock `codec:"broken,omitempty"`
 
+	// Private is that of a backup. It needs feature level op.Routine.
+	Private *placement.Private `codec:"private,omitempty"`
+
 	// Pin needs feature level op.Pins.
 	Pin *Pin `codec:"pin,omitempty"`
 
@@ -182,6 +185,8 @@ func (c Command) applyOther(m placement.Map) (placement.Map, error) {
 		m, err = m.WithPinned(c.Pin.Key, c.Pin.End)
 	case c.User != nil:
 		m, err = m.WithUser(*c.User, c.Revoke)
+	case c.Private != nil:
+		m, _, err = m.WithPrivate(*c.Private, c.Time)
 	case c.LoseUser != "":
 		m, err = m.WithoutUser(c.LoseUser)
 	case c.Distrust != nil:

@@ -82,7 +82,7 @@ func TestRulesSurviveSplitsAndRestores(t *testing.T) {
 			t.Fatalf("%s: %+v", line, o)
 		}
 	}
-	other.Run(t, "snapshot", "restore", file).Check(t, console.ExitDone, "3000 records restored\n", "")
+	other.Run(t, "snapshot", "restore", file).Check(t, console.ExitDone, "3000 records restored\nsettings restored: maxmemory-policy noeviction\nrules restored: \"@db3:\"\n", "")
 	if got := listedRules(t, other); len(got) != 2 || got[0] != want[0] || got[1].Evict != "noeviction" {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -17,8 +17,6 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/rule"
 )
 
 // This file sends the records of a backup to a cluster. See docs/decisions/0047-backups.md.
@@ -30,79 +28,106 @@ const (
 	restoreBeat   = 10 * time.Second // see keepRestoring
 )
 
+// restoreDocument is what a restore prints in JSON.
+type restoreDocument struct {
+	Records int `json:"records"`
+	configurationDocument
+	Notes []string `json:"notes,omitempty"`
+}
+
 func restoreSnapshot(ctx context.Context, cmd *console.Invocation, args []string) error {
-	slots := make([]int64, op.Slots)
-	var saved op.GroupSettings
-	_, err := readBackup(cmd, args[0], func(_ uint64, c raftfsm.Contents) {
-		if c.Settings.Epoch >= saved.Epoch {
-			saved = c.Settings
-		}
-		for slot, size := range c.Slots {
-			slots[slot] += size
-		}
-	})
+	saved, err := readBackup(cmd, args[0])
 	if err != nil {
 		return err
 	}
 	if err := cmd.Connect(); err != nil {
 		return err
 	}
+	m, plan, err := prepareRestore(ctx, cmd, args[0], saved)
+	if err != nil {
+		return err
+	}
+	records, err := restoreRecords(ctx, cmd, args[0], m)
+	if err != nil {
+		return fmt.Errorf("restoring %s: %w", args[0], err)
+	}
+	added, err := plan.Apply(context.WithoutCancel(ctx), cmd.Client) // an interrupt must not leave the records without their users
+	if err != nil {
+		return fmt.Errorf("the records are restored, but perhaps not the users, settings and rules; restore again with --replace: %w", err)
+	}
+	doc := restoreDocument{records, newConfigurationDocument(plan.Settings, plan.Rules, added), plan.Notes}
+	return cmd.Show(doc, append([]any{fmt.Sprintf("%d records restored", records)}, doc.lines(" restored")...)...)
+}
+
+// prepareRestore makes all checks, and asks before --replace. It changes nothing.
+func prepareRestore(ctx context.Context, cmd *console.Invocation, file string, saved backup.Summary) (placement.Map, *backup.Plan, error) {
 	m, nodes, err := admin.Survey(ctx, cmd.Client)
 	if err != nil {
-		return fmt.Errorf("fetching the status: %w", err)
+		return m, nil, fmt.Errorf("fetching the status: %w", err)
+	}
+	var keys int64
+	for _, g := range admin.NewStatusDocument(m, nodes).Groups {
+		keys += g.Keys
 	}
 	replace := cmd.CLI.Bool("replace")
-	for _, g := range admin.NewStatusDocument(m, nodes).Groups {
-		if g.Keys > 0 && !replace {
-			return fmt.Errorf("restoring: the cluster has records; use an empty one, or --replace: %w", client.ErrConditionNotMet)
-		}
+	if keys > 0 && !replace {
+		return m, nil, fmt.Errorf("restoring: the cluster has records; use an empty one, or --replace: %w", client.ErrConditionNotMet)
 	}
-	if err := checkCapacity(m, nodes, slots); err != nil {
-		return fmt.Errorf("restoring: %w", err)
+	if err := checkCapacity(m, nodes, saved.Slots); err != nil {
+		return m, nil, fmt.Errorf("restoring: %w", err)
 	}
-	rules, err := planRules(cmd, m, saved)
+	plan, err := planConfiguration(ctx, cmd, file, saved, m)
 	if err != nil {
-		return fmt.Errorf("restoring the rules: %w", err)
+		return m, nil, err
 	}
 	admin.WarnOfRepeatedIDs(cmd, m)
 	if replace {
-		cmd.Note("all records of cluster %s will be replaced", m.Cluster)
-		if err := cmd.Confirm(ctx, m.Cluster); err != nil {
-			return err
+		err = confirmReplace(ctx, cmd, m, keys, plan)
+	}
+	return m, plan, err
+}
+
+func confirmReplace(ctx context.Context, cmd *console.Invocation, m placement.Map, keys int64, plan *backup.Plan) error {
+	cmd.Note("all records of cluster %s will be replaced; it has %d keys", m.Cluster, keys)
+	for _, r := range m.Rules {
+		if r.NoFlush {
+			cmd.Note("that includes the keys of the no-flush rule %q", r.Prefix)
 		}
 	}
-	r, f, err := openBackup(cmd, args[0])
+	for _, line := range newConfigurationDocument(plan.Settings, plan.Rules, placement.Private{Users: plan.Private.Users}).lines(" to add") {
+		cmd.Note("%s", line)
+	}
+	return cmd.Confirm(ctx, m.Cluster)
+}
+
+// restoreRecords replaces all records at once, or none.
+func restoreRecords(ctx context.Context, cmd *console.Invocation, file string, m placement.Map) (restored int, err error) {
+	r, f, err := openBackup(cmd, file)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer f.Close()
 	id, err := cmd.Client.BeginRestore(ctx)
 	if err != nil {
-		return fmt.Errorf("restoring %s: %w", args[0], err)
+		return 0, err
 	}
-	restored, err := (&restorer{client: cmd.Client, id: id, perSecond: float64(m.Settings.Speed() / int64(len(m.Groups[0].Replicas)))}).restore(ctx, r)
+	sender := &restorer{client: cmd.Client, id: id, perSecond: float64(m.Settings.Speed() / int64(len(m.Groups[0].Replicas)))}
+	restored, err = sender.restore(ctx, r)
 	if err == nil {
-		err = cmd.Client.EndRestore(ctx, op.Restore{ID: id, Done: true, Blank: !replace})
+		err = cmd.Client.EndRestore(ctx, op.Restore{ID: id, Done: true, Blank: !cmd.CLI.Bool("replace")})
 	}
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
 		_ = cmd.Client.EndRestore(ctx, op.Restore{ID: id}) // otherwise the cluster gives it up after two minutes
-		return fmt.Errorf("restoring %s: %w", args[0], err)
 	}
-	if err := rules.apply(ctx, cmd.Client); err != nil {
-		return fmt.Errorf("the records are restored, but not all rules; restore again with --replace: %w", err)
-	}
-	return cmd.Show(map[string]int{"records": restored}, fmt.Sprintf("%d records restored", restored))
+	return restored, err
 }
 
 // checkCapacity refuses a backup that the cluster has no room for. Otherwise records would be evicted, or a node would have too little
 // memory. slots are the logical bytes of each slot.
 func checkCapacity(m placement.Map, nodes []op.NodeStatus, slots []int64) error {
-	groups := map[uint64]int64{}
-	for slot, size := range slots {
-		groups[m.GroupOf(uint16(slot))] += size
-	}
+	groups := backup.BytesByGroup(m, slots)
 	for _, g := range m.Groups {
 		if limit := m.MaxBytesOf(g.ID); m.Settings.Automatic && groups[g.ID] > limit {
 			return fmt.Errorf("group %d would get %s, and has room for %s; %s: %w",
@@ -203,52 +228,4 @@ func (rs *restorer) restoreSlot(ctx context.Context, slot uint16, records []op.A
 		records = records[n:]
 	}
 	return nil
-}
-
-// restoredRules is what a restore adds to the cluster's configuration: the backup's rules for prefixes that have none, and its
-// maxmemory-policy if the cluster has the default one.
-type restoredRules struct {
-	rules  []rule.Rule
-	policy rule.Policy // 0: no change
-}
-
-// planRules returns an error if the cluster cannot take them.
-func planRules(cmd *console.Invocation, m placement.Map, saved op.GroupSettings) (plan restoredRules, err error) {
-	if policy := rule.Policy(saved.Eviction); policy > rule.StringsLFU && m.Settings.Policy() == rule.StringsLRU {
-		if m, err = m.WithSetting("maxmemory-policy", policy.String()); err != nil {
-			return plan, err
-		}
-		plan.policy = policy
-	}
-	rules, _, err := saved.Rules.Decode()
-	for _, r := range rules {
-		if own, known := m.Rule(r.Prefix); known {
-			if own != r {
-				cmd.Note("the cluster keeps its rule for %s; the backup has: %s", console.Quoted(r.Prefix), placement.FormatRule(r))
-			}
-			continue
-		}
-		if r.MaxBytes > m.Capacity() {
-			r.MaxBytes = m.Capacity()
-			cmd.Note("the quota of %s is lowered to the cluster's memory", console.Quoted(r.Prefix))
-		}
-		if m, err = m.WithRule(r); err != nil {
-			return plan, err
-		}
-		plan.rules = append(plan.rules, r)
-	}
-	return plan, err
-}
-
-// apply never lets a key fall under the wrong rule meanwhile: longer prefixes come first, and the policy comes last.
-func (plan restoredRules) apply(ctx context.Context, c *client.Client) error {
-	for _, r := range slices.Backward(plan.rules) {
-		if err := c.SetRule(ctx, r, true); err != nil {
-			return err
-		}
-	}
-	if plan.policy == 0 {
-		return nil
-	}
-	return c.SetConfig(ctx, "maxmemory-policy", plan.policy.String())
 }

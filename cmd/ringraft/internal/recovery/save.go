@@ -149,6 +149,7 @@ func openPart(path string, resume bool) (*partFile, error) {
 	if err != nil {
 		return nil, errors.Join(console.Usagef("saving: %w", err), lock.Close())
 	}
+	_ = f.Chmod(0o600) // an existing file may be readable by others. Some file systems have no modes
 	return &partFile{f, lock}, nil
 }
 
@@ -167,6 +168,9 @@ func saveTo(ctx context.Context, cmd *console.Invocation, w *backup.Writer) erro
 		saved, err := BeginCopies(ctx, cmd)
 		if err != nil {
 			return fmt.Errorf("saving the cluster: %w", err)
+		}
+		if len(saved.Config) == 0 {
+			cmd.Note("this backup has no users and settings: the node runs release 1.1.0 or older, or they exceed %d MiB", op.MaxConfig>>20)
 		}
 		if err := w.Begin(saved); err != nil {
 			return fmt.Errorf("writing the backup: %w", err)

@@ -12,8 +12,6 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/backup"
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/raftfsm"
 )
 
 func snapshotCommand(con *console.Console) *cli.Command {
@@ -28,7 +26,8 @@ func snapshotCommand(con *console.Console) *cli.Command {
 			{
 				Name: "save", Usage: "save a point-in-time backup", ArgsUsage: "FILE",
 				Description: `FILE is compressed. - is the standard output. Transactions over several groups are included
-completely or not at all.
+completely or not at all. The backup also has the settings, the rules, and the users with the
+hashes of their secrets, so keep it private.
 
 Until the backup is complete, the file's name ends with .part. After an interruption, --resume continues it within an hour. It keeps its original point in time.
 
@@ -48,7 +47,8 @@ Examples:
 			},
 			{
 				Name: "inspect", Usage: "print what a backup contains", ArgsUsage: "FILE",
-				Description: `Reads and checks the whole file. JSON: {"cluster","time","groups":[{"group","records","bytes"}]}.
+				Description: `Reads and checks the whole file. JSON: {"cluster","time","groups":[{"group","records","bytes"}],
+"configuration":{"users","settings","rules","revoked_certificates","pinned_keys"}}.
 
 Examples:
   ringraft snapshot inspect monday.ringraft`,
@@ -72,11 +72,16 @@ Clients see all records at once, at the end. With --replace, the cluster may hav
 see these until then. A restore that is interrupted changes nothing. Exit code 4: the cluster has
 records.
 
+Users, settings and rules follow the records. The cluster keeps those that it has. The command
+prints what it has restored, and what it has left out.
+
 Examples:
   ringraft snapshot restore monday.ringraft`,
 				Flags: console.WithClientFlags(
 					&cli.BoolFlag{Name: "replace", Usage: "replace all records of the cluster, after asking"},
 					&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt of --replace"},
+					&cli.BoolFlag{Name: "no-users", Usage: "leave out the users, revoked certificates and pinned keys"},
+					&cli.BoolFlag{Name: "no-settings", Usage: "leave out the settings and rules"},
 				),
 				Action: con.Action(1, 1, restoreSnapshot),
 			},
@@ -107,14 +112,25 @@ func inspectSnapshot(_ context.Context, cmd *console.Invocation, args []string) 
 		Bytes   int64  `json:"bytes"`
 	}
 	var groups []group
-	r, err := readBackup(cmd, args[0], func(id uint64, c raftfsm.Contents) { groups = append(groups, group{id, c.Records, c.Bytes}) })
+	r, err := readBackup(cmd, args[0])
 	if err != nil {
 		return err
 	}
-	if cmd.JSON {
-		return cmd.PrintJSON(map[string]any{"cluster": r.Cluster, "time": r.Time, "groups": groups})
+	for _, size := range r.Sizes {
+		groups = append(groups, group(size))
 	}
-	fmt.Fprintf(cmd.Stdout, "cluster %s, saved %s\n\n", r.Cluster, time.UnixMilli(r.Time).UTC().Format(time.RFC3339))
+	configuration := newConfigurationDocument(r.ChosenSettings(), r.Rules, r.Private)
+	if cmd.JSON {
+		return cmd.PrintJSON(map[string]any{"cluster": r.Cluster, "time": r.Time, "groups": groups, "configuration": configuration})
+	}
+	fmt.Fprintf(cmd.Stdout, "cluster %s, saved %s\n", r.Cluster, time.UnixMilli(r.Time).UTC().Format(time.RFC3339))
+	if !r.HasConfiguration {
+		fmt.Fprintln(cmd.Stdout, "users and most settings were not saved")
+	}
+	for _, line := range configuration.lines("") {
+		fmt.Fprintln(cmd.Stdout, line)
+	}
+	fmt.Fprintln(cmd.Stdout)
 	t := console.NewTable(cmd.Stdout)
 	fmt.Fprintln(t, "GROUP\tRECORDS\tBYTES")
 	for _, g := range groups {
@@ -124,21 +140,19 @@ func inspectSnapshot(_ context.Context, cmd *console.Invocation, args []string) 
 }
 
 func verifySnapshot(_ context.Context, cmd *console.Invocation, args []string) error {
-	if _, err := readBackup(cmd, args[0], nil); err != nil {
+	if _, err := readBackup(cmd, args[0]); err != nil {
 		return err
 	}
 	return cmd.Show(map[string]bool{"ok": true}, "ok")
 }
 
-// readBackup reads and checks all of a file. It calls groupDone after each group, unless that is nil.
-func readBackup(cmd *console.Invocation, name string, groupDone func(group uint64, c raftfsm.Contents)) (op.Saved, error) {
+// readBackup reads and checks all of a file.
+func readBackup(cmd *console.Invocation, name string) (backup.Summary, error) {
 	r, f, err := openBackup(cmd, name)
 	if err != nil {
-		return op.Saved{}, err
+		return backup.Summary{}, err
 	}
 	defer f.Close()
-	if err := r.Each(nil, groupDone); err != nil {
-		return op.Saved{}, fmt.Errorf("%s: %w", name, err)
-	}
-	return r.Saved, nil
+	summary, err := r.Summarize()
+	return summary, console.Wrapf(err, "%s", name)
 }

@@ -1,0 +1,75 @@
+package backup
+
+import (
+	"cmp"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/rule"
+)
+
+// Summary describes a backup that was read and checked.
+type Summary struct {
+	op.Saved
+	placement.Configuration
+	// HasConfiguration is false for a backup of release 1.1.0 or earlier. Only its rules and its policy are known, from its groups.
+	HasConfiguration bool
+
+	Sizes        []GroupSize
+	Slots        []int64 // logical bytes of each
+	LongestValue int64   // bytes of a string, or of a page of elements
+}
+
+// GroupSize is how much a backup has of a group.
+type GroupSize struct {
+	Group   uint64
+	Records uint64
+	Bytes   int64
+}
+
+// Summarize reads and checks the whole backup.
+func (r *Reader) Summarize() (Summary, error) {
+	s := Summary{Saved: r.Saved, HasConfiguration: len(r.Config) > 0, Slots: make([]int64, op.Slots)}
+	var newest op.GroupSettings
+	err := r.Each(s.measureValues, func(group uint64, c raftfsm.Contents) {
+		if c.Settings.Epoch >= newest.Epoch {
+			newest = c.Settings
+		}
+		s.Sizes = append(s.Sizes, GroupSize{group, c.Records, c.Bytes})
+		for slot, size := range c.Slots {
+			s.Slots[slot] += size
+		}
+	})
+	if err != nil {
+		return s, err
+	}
+	if s.HasConfiguration {
+		err = op.DecodeDetail(r.Config, &s.Configuration)
+		return s, damaged(cmp.Or(err, s.Configuration.Check()))
+	}
+	if s.Rules, _, err = newest.Rules.Decode(); err != nil {
+		return s, damaged(err)
+	}
+	s.Settings, err = s.Settings.Set("maxmemory-policy", rule.Policy(newest.Eviction).String())
+	return s, damaged(err)
+}
+
+func (s *Summary) measureValues(_ uint16, records []op.Adopted) error {
+	for _, r := range records {
+		s.LongestValue = max(s.LongestValue, int64(len(r.Value)))
+	}
+	return nil
+}
+
+// ChosenSettings returns the backup's settings that differ from their defaults.
+func (s *Summary) ChosenSettings() []placement.Setting { return chosenSettings(s.Settings) }
+
+// BytesByGroup adds up the bytes of slots for the groups that own them.
+func BytesByGroup(m placement.Map, slots []int64) map[uint64]int64 {
+	groups := map[uint64]int64{}
+	for slot, size := range slots {
+		groups[m.GroupOf(uint16(slot))] += size
+	}
+	return groups
+}
