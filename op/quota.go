@@ -20,6 +20,13 @@ type Quotas interface {
 
 // ApplyWrite applies a write that is no part of another one.
 func ApplyWrite(s State, o Write) Result {
+	if overdraft := OverdraftOf(o); overdraft != NoOverdraft {
+		return applyOverdrawn(s, o, overdraft)
+	}
+	return applyWithinQuotas(s, o)
+}
+
+func applyWithinQuotas(s State, o Write) Result {
 	if q, ok := ruled(s); ok && Has(o, InTxn) {
 		if err := checkQuotas(s, q, []Op{o}); err != nil {
 			return Fail(err)
@@ -82,15 +89,18 @@ func eachGrowth(s State, q Quotas, ops []Op, add func(key []byte, bytes int64)) 
 
 // frees reports whether operations free more than they add, in a group with rules. Then they need no room.
 func frees(s State, ops []Op) bool {
-	var sum int64
-	if q, ok := ruled(s); ok {
-		eachGrowth(s, q, ops, func(key []byte, bytes int64) {
-			if kind := KindOf(key); !kind.Has(Rationed) {
-				sum += bytes
-			}
-		})
-	}
-	return sum < 0
+	q, ok := ruled(s)
+	return ok && netGrowth(s, q, ops) < 0
+}
+
+// netGrowth returns by how many bytes operations let the records of clients grow.
+func netGrowth(s State, q Quotas, ops []Op) (sum int64) {
+	eachGrowth(s, q, ops, func(key []byte, bytes int64) {
+		if kind := KindOf(key); !kind.Has(Rationed) {
+			sum += bytes
+		}
+	})
+	return sum
 }
 
 // farFromQuotas reports whether the operations fit even if they free nothing.

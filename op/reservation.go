@@ -1,38 +1,58 @@
 package op
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"strings"
+)
 
 // A node that runs commands outside the log can reserve their keys at the group's leader. Its transaction names the reservation in its
 // last compare of each group. That compare always holds, so older nodes need not know it. See docs/decisions/0089-executor.md.
 
-// The first byte of the name in such a key.
-const (
-	reservationLetter = 'h'
-	quietLetter       = 'q'
-)
+// Ticket is what that compare says.
+type Ticket struct {
+	Reservation uint64 // not 0
+	// A Quiet transaction has neither Results nor Items, since its sender has computed the replies. That needs the feature level LargeTransactions.
+	Quiet bool
+	// Overdraft needs the feature level Routine.
+	Overdraft Overdraft
+}
 
-// UnderReservation returns the compare that names a reservation, for the group of a slot. A quiet transaction has neither Results nor
-// Items, since its sender has computed the replies. That needs the feature level LargeTransactions.
-func UnderReservation(slot uint16, id uint64, quiet bool) Compare {
-	name := []byte{reservationLetter}
-	if quiet {
-		name[0] = quietLetter
+// ticketLetters are the first byte of the name in a ticket's key. There are two for each Overdraft, and the second is for Quiet.
+const ticketLetters = "hqsSfF"
+
+// Compare returns the ticket for the group of a slot.
+func (t Ticket) Compare(slot uint16) Compare {
+	letter := 2 * int(t.Overdraft)
+	if t.Quiet {
+		letter++
 	}
-	return Compare{Key: AttachedKey(slot, TicketKind, binary.BigEndian.AppendUint64(name, id)), Cond: Cond{Kind: CondAbsent}}
+	name := binary.BigEndian.AppendUint64([]byte{ticketLetters[letter]}, t.Reservation)
+	return Compare{Key: AttachedKey(slot, TicketKind, name), Cond: Cond{Kind: CondAbsent}}
+}
+
+// ticketOf returns the ticket among the compares of a transaction, or the zero Ticket.
+func ticketOf(compares []Compare) Ticket {
+	if len(compares) == 0 {
+		return Ticket{}
+	}
+	key := compares[len(compares)-1].Key
+	if KindOf(key) != TicketKind || len(key) != attachedHead+1+8 {
+		return Ticket{}
+	}
+	letter := strings.IndexByte(ticketLetters, key[attachedHead])
+	reservation := binary.BigEndian.Uint64(key[attachedHead+1:])
+	if letter < 0 || reservation == 0 {
+		return Ticket{}
+	}
+	return Ticket{Reservation: reservation, Quiet: letter%2 == 1, Overdraft: Overdraft(letter / 2)}
+}
+
+// UnderReservation returns the compare of a [Ticket] without an overdraft.
+func UnderReservation(slot uint16, id uint64, quiet bool) Compare {
+	return Ticket{Reservation: id, Quiet: quiet}.Compare(slot)
 }
 
 // ReservationOf returns the reservation that the compares of a transaction name, or 0.
-func ReservationOf(compares []Compare) uint64 {
-	if len(compares) == 0 {
-		return 0
-	}
-	key := compares[len(compares)-1].Key
-	if KindOf(key) != TicketKind || len(key) != attachedHead+1+8 || key[attachedHead] != reservationLetter && key[attachedHead] != quietLetter {
-		return 0
-	}
-	return binary.BigEndian.Uint64(key[attachedHead+1:])
-}
+func ReservationOf(compares []Compare) uint64 { return ticketOf(compares).Reservation }
 
-func quiet(compares []Compare) bool {
-	return ReservationOf(compares) != 0 && compares[len(compares)-1].Key[attachedHead] == quietLetter
-}
+func quiet(compares []Compare) bool { return ticketOf(compares).Quiet }

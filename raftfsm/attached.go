@@ -16,6 +16,7 @@ type attachedRecords struct {
 	locks    int64
 	media    int64
 	evicted  int64     // logical bytes of the lists of evicted keys
+	pieces   int64     // logical bytes of the pieces of staged transactions
 	rationed op.Ration // logical bytes
 
 	deliveries deliveries
@@ -49,6 +50,8 @@ func (n *attachedRecords) count(key []byte, it *lru.Item, sign int64) {
 		n.locks += sign
 	case op.EvictedKind:
 		n.evicted += sign * cost
+	case op.PieceKind:
+		n.pieces += sign * cost
 	case op.DeliveryKind:
 		n.deliveries.count(key, it, sign)
 	}

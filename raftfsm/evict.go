@@ -26,7 +26,7 @@ func (s *state) evict() {
 	case s.Ruled():
 		s.evictionDue = true
 	case !s.together && !s.freeing:
-		for s.over(s.bytes()) && s.evictNext() {
+		for s.over(s.committedBytes()) && (s.Routine() && s.removeEnded() || s.evictNext()) {
 		}
 	}
 }
@@ -56,7 +56,7 @@ func (s *state) endCommand() {
 			for s.grown[i].bytes > 0 && s.overQuota(g.partition) && s.evictFrom(g.partition) {
 			}
 		}
-		for s.over(s.bytes()) && (s.removeEnded() || s.evictNext()) {
+		for s.over(s.committedBytes()) && (s.removeEnded() || s.evictNext()) {
 		}
 	}
 	s.evictionDue, s.grown = false, s.grown[:0]
@@ -75,7 +75,7 @@ func (s *state) overdue() bool {
 			return true
 		}
 	}
-	return s.bytes() > s.limit() && s.evictable() > 0
+	return s.committedBytes() > s.idleLimit() && s.evictable() > 0
 }
 
 // evictOverdue evicts one such record.
@@ -85,7 +85,7 @@ func (s *state) evictOverdue() bool {
 			return true
 		}
 	}
-	return s.bytes() > s.limit() && s.evictNext()
+	return s.evicts && s.committedBytes() > s.limit() && s.evictNext()
 }
 
 // evictable returns how many bytes eviction can free. Under rules, events keep their share.

@@ -98,7 +98,9 @@ func (s *state) changePage(at *lru.Search, slot uint16, key []byte, it *lru.Item
 
 // count updates all counts for a record, see [partitions.add].
 func (s *state) count(slot uint16, key []byte, it *lru.Item, unclassified lru.Stamps, sign int64) (partition int, grown int64) {
-	s.slotBytes[slot] += sign * lru.Cost(len(key), len(it.Value))
+	if it.Kind != uint8(op.EvictedKind) {
+		s.slotBytes[slot] += sign * lru.Cost(len(key), len(it.Value))
+	}
 	s.attached.add(key, it, sign)
 	s.databases.add(key, it, sign)
 	return s.partitions.add(slot, key, it, unclassified, sign)

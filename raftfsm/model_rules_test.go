@@ -39,7 +39,7 @@ func anyRules(t *rapid.T, limit int64, slots int, prefixes ...string) op.GroupSe
 		}
 	}
 	return op.GroupSettings{
-		MaxBytes: rapid.Int64Range(limit/2, limit).Draw(t, "limit"), Epoch: 3, Corrected: true, LikeRedis: true,
+		MaxBytes: rapid.Int64Range(limit/2, limit).Draw(t, "limit"), Epoch: 3, Corrected: true, LikeRedis: true, Routine: rapid.Bool().Draw(t, "routine"),
 		Eviction: op.Eviction(rapid.Uint8Max(uint8(rule.NoEviction)).Draw(t, "policy")), Rules: op.NewGroupRules(rules, slots),
 	}
 }

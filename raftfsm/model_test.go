@@ -404,7 +404,9 @@ func (m *model) check(t *rapid.T, f *FSM) {
 		Bytes: m.bytes(false), ProtectedBytes: m.bytes(true), SessionBytes: m.sessionBytes(),
 		Settings: op.GroupSettings{MaxBytes: m.limit, Epoch: m.epoch, Eviction: m.eviction},
 	}
-	for _, r := range m.records {
+	slotBytes := map[uint16]int64{}
+	for key, r := range m.records {
+		slotBytes[op.SlotOf([]byte(key))] += lru.Cost(len(key), len(r.Value))
 		if r.Deadline != 0 {
 			want.Expiring++
 		}
@@ -412,6 +414,9 @@ func (m *model) check(t *rapid.T, f *FSM) {
 	want.Databases[0] = op.KeyCount{Keys: want.Keys, Expiring: want.Expiring}
 	want.Evicted, want.Expired = stats.Evicted, stats.Expired
 	want.EvictedPersistent = stats.EvictedPersistent
+	for _, bytes := range slotBytes {
+		want.LargestSlot = max(want.LargestSlot, bytes)
+	}
 	want.MemoryUsed, want.MemoryHeld = stats.MemoryUsed, stats.MemoryHeld
 	if stats != want {
 		t.Fatalf("stats %+v, want %+v", stats, want)

@@ -12,6 +12,7 @@ import (
 // it classifies records under changed rules, and evicts what a lowered limit has left.
 func (s *state) Sweep(limit int) int {
 	n := s.removeForeign(limit)
+	s.evicts = !s.Routine() || s.committedBytes() > s.idleLimit()
 	for n < limit && (s.removeEnded() || s.classifySome() || s.evictOverdue()) {
 		n++
 	}
@@ -24,7 +25,7 @@ func (s *state) bytes() int64 {
 	return s.cache.Bytes() - s.attached.evicted + s.sessions.bytes + s.txns.bytes
 }
 
-func (s *state) fixed() int64 { return s.bytes() - s.evictable() + s.reserved }
+func (s *state) fixed() int64 { return s.bytes() - s.pieces() - s.evictable() + s.reserved }
 
 // marginShare: under rules, a group may exceed its limit by one in so many bytes, see limit and roomToWork.
 const marginShare = 32
@@ -39,6 +40,9 @@ func (s *state) limit() int64 {
 
 // roomToWork is Room for sessions and transactions. Under rules they have a margin, so that a full group can still delete.
 func (s *state) roomToWork(grow int64) *op.Error {
+	if s.Routine() && s.sessions.bytes+s.txns.bytes+grow <= s.workingRoom() {
+		return nil
+	}
 	if s.partitions.ruled {
 		return s.room(grow, s.settings.MaxBytes/marginShare)
 	}
@@ -47,7 +51,7 @@ func (s *state) roomToWork(grow int64) *op.Error {
 
 func (s *state) Cost(key, value int) int64 { return lru.Cost(key, value) }
 
-func (s *state) Fits(grow int64) bool { return s.promised || s.fixed()+grow <= s.limit() }
+func (s *state) Fits(grow int64) bool { return s.promised || s.fixed()+grow <= s.overdrawn(s.limit()) }
 
 // Room removes what is past its deadline, and then decisions carried out long ago, until
 // grow more bytes fit beside what is never evicted. It removes nothing else, so a failure
@@ -86,6 +90,9 @@ func (s *state) makeRoom(old *lru.Ref, r op.Record) *op.Error {
 		return nil
 	}
 	cost := lru.Cost(len(old.Key), len(r.Value))
+	if s.Routine() && op.KindOf(old.Key) == op.PieceKind {
+		return s.roomForPiece(cost)
+	}
 	var freed, freedFixed int64
 	if old.Stamp != 0 {
 		freed = lru.Cost(len(old.Key), len(old.Value))
@@ -108,14 +115,14 @@ func (s *state) keepLimit() {
 
 // reclaim removes what is past its deadline until grow more bytes fit or none is left.
 func (s *state) reclaim(grow int64) {
-	for s.over(s.bytes()+grow) && s.removeEnded() {
+	for s.over(s.committedBytes()+grow) && s.removeEnded() {
 	}
 }
 
 // over reports whether something must go to keep to the limit. With what a command adds,
 // that is so at once; what a lowered limit has left goes bit by bit.
 func (s *state) over(bytes int64) bool {
-	if bytes <= s.limit() {
+	if bytes <= s.limit() || !s.evicts && bytes <= s.idleLimit() {
 		return false
 	}
 	if bytes <= s.found {

@@ -54,7 +54,7 @@ func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
 	if s.partitions.list[i].quota == 0 {
 		return 0, 0
 	}
-	return i, s.partitions.list[i].quota - s.partitions.list[i].kept
+	return i, s.overdrawn(s.partitions.list[i].quota) - s.partitions.list[i].kept
 }
 
 func (s *state) OverQuota(quota int, grow int64) *op.Error {

@@ -22,8 +22,9 @@ type txnTable struct {
 
 	numParts, numDecisions int
 
-	bytes int64  // logical, of all records
-	sum   uint64 // of all their terms
+	bytes         int64  // logical, of all records
+	preparedBytes int64  // the part of bytes for parts that are not finished
+	sum           uint64 // of all their terms
 }
 
 func newTxnTable() txnTable {
@@ -92,6 +93,9 @@ func (t *txnTable) count(r *txnRecord, sign int) {
 		t.numParts += sign
 	} else {
 		t.numDecisions += sign
+	}
+	if r.part != nil && r.open {
+		t.preparedBytes += int64(sign) * r.bytes
 	}
 	t.bytes += int64(sign) * r.bytes
 	t.sum += uint64(sign) * r.term()

@@ -271,7 +271,9 @@ func TestOwnWriteIsInvalidatedWithItsReply(t *testing.T) {
 			}
 			c.wantPrefix(own("TYPE key"), "+")
 			first := c.do(own(tc.write))
-			if first != want && (c.in.Buffered() == 0 || c.read() != want) {
+			if first == want {
+				c.read()
+			} else if c.in.Buffered() == 0 || c.read() != want {
 				t.Errorf("%s%s: %s comes without its invalidation", tc.write, options, first)
 			}
 		}

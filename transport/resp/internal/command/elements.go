@@ -41,7 +41,7 @@ func withElements(kind collection.Type, rows []Spec, lookups ...string) []Spec {
 		}
 		row.Arity, row.Keys, row.Summary = cmp.Or(row.Arity, verb.Arity()), cmp.Or(row.Keys, OneKey), verb.Doc()
 		switch {
-		case verb.OnlyRemoves():
+		case op.OverdraftOf(op.Element{Name: []byte(name)}) == op.FullOverdraft:
 			row.Flags |= Write
 		case verb.Writes():
 			row.Flags |= Write | DenyOOM

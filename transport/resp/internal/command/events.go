@@ -30,6 +30,9 @@ func classOf(verb []byte) byte {
 
 // Apply executes the operation of a command, with its keyspace events.
 func (t *Tx) Apply(cmd *Spec, o op.Op) op.Result {
+	ofCommand := t.Overdraft()
+	t.SetOverdraft(max(ofCommand, op.OverdraftOf(o)))
+	defer t.SetOverdraft(ofCommand)
 	if !t.Notifies() || op.Has(o, op.ReadOnly) {
 		return t.run(o)
 	}

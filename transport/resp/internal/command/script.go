@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -63,6 +65,9 @@ func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
 		return wire.Error("ERR Can not execute a script with write flag using *_ro command.")
 	}
 	in.Meter = t.client.User().SpendScript
+	if slices.Contains(f.Flags, "allow-oom") {
+		t.scriptOverdraft = op.SmallOverdraft
+	}
 	return t.runScript(q.DB, f.ReadOnly(), r, func(host script.Host) (script.Value, error) {
 		return t.client.Pool().Call(t.Context(), lib, f.Name, in, host)
 	})
@@ -72,6 +77,7 @@ func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
 func (t *Tx) runScript(db DB, readOnly bool, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
 	host := &scriptHost{Tx: t, db: db, readOnly: readOnly, reply: t.client.NewReply(2)}
 	defer host.reply.Memory.Set(0)
+	defer func() { t.scriptOverdraft = op.NoOverdraft }()
 	before := t.Savepoint()
 	answer, err := run(host)
 	switch {
@@ -142,6 +148,9 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 			r.Fail(string(wire.ErrorOf(err)))
 		} else {
 			h.call(q, r)
+		}
+		if cmd.Has(Write) && !cmd.Has(DenyOOM) { // Redis lets a script go on that has begun to write
+			h.scriptOverdraft = op.SmallOverdraft
 		}
 		if db, err := q.NextDB(); err == nil {
 			h.db = db

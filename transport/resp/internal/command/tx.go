@@ -41,6 +41,8 @@ type Tx struct {
 	*exec.Tx
 	client Client
 	unable error // a command has failed where it would not in Redis, so EXEC must not run the others
+	// scriptOverdraft is for the commands of the running script that add data.
+	scriptOverdraft op.Overdraft
 }
 
 // NewTx returns t for the commands of a client.
@@ -49,6 +51,7 @@ func NewTx(t *exec.Tx, c Client) *Tx { return &Tx{Tx: t, client: c} }
 // Execute runs a command, and appends its reply. After an error, the caller must drop what the command has written and appended.
 func (t *Tx) Execute(q Request, r *wire.Reply) error {
 	q.Now = t.Now()
+	t.SetOverdraft(t.overdraftOf(q.Spec))
 	if q.Op != nil {
 		o, render, err := q.Op(q)
 		if err != nil {
@@ -66,6 +69,14 @@ func (t *Tx) Execute(q Request, r *wire.Reply) error {
 		return t.Err()
 	}
 	return t.client.Serve(q, r)
+}
+
+// overdraftOf returns how far a command may exceed the limits of a full group.
+func (t *Tx) overdraftOf(cmd *Spec) op.Overdraft {
+	if cmd.Has(DenyOOM) {
+		return t.scriptOverdraft
+	}
+	return op.FullOverdraft
 }
 
 // call executes a command of a script, or between MULTI and EXEC. If it fails, the error is its reply.

@@ -168,7 +168,7 @@ func (b *batch) newTx() *Tx {
 		keys += len(j.Keys)
 	}
 	keys = max(min(len(first.Keys), op.MaxTxnKeys), min(keys, op.MaxKeys)) // jobs may share keys, and not all may fit
-	t := &Tx{source: s, shared: b.shared(), byKey: make(map[string]*entry, keys)}
+	t := &Tx{source: s, shared: b.shared(), leastOverdraft: op.FullOverdraft, byKey: make(map[string]*entry, keys)}
 	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel}
 	t.named, t.memory.Account = t.logsPages() && s.groups.Settings.KeyEvents != 0, first.Memory
 	return t

@@ -29,8 +29,9 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 		return op.Fail(errOverdue())
 	}
 	deadline, _ := jobs[len(jobs)-1].ctx.Deadline()
+	ticket := op.Ticket{Quiet: t.logsPages() && first.Observe == nil, Overdraft: t.commitOverdraft()}
 	c := commit{
-		Executor: b.Executor, placed: t.source.groups, groups: r.name(&txn, t.source.groups, t.logsPages() && first.Observe == nil),
+		Executor: b.Executor, placed: t.source.groups, groups: r.name(&txn, t.source.groups, ticket),
 		timeout: max(time.Until(deadline), b.cfg.Timeout/2) + 4*time.Duration(txn.ExtraTime())*time.Millisecond,
 	}
 	for _, j := range jobs {

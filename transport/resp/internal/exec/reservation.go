@@ -41,11 +41,12 @@ func (r *reservation) take(ctx context.Context, keys [][]byte, lease time.Durati
 }
 
 // name adds the reservation to a transaction, and returns the transaction's groups.
-func (r *reservation) name(txn *op.Txn, m *placement.Map, quiet bool) (groups []uint64) {
+func (r *reservation) name(txn *op.Txn, m *placement.Map, ticket op.Ticket) (groups []uint64) {
+	ticket.Reservation = r.id
 	var names []op.Compare
 	for i := 0; i < txn.NumSlots() && len(groups) < len(m.Groups); i++ {
 		if slot := txn.Slot(i); !slices.Contains(groups, m.GroupOf(slot)) {
-			groups, names = append(groups, m.GroupOf(slot)), append(names, op.UnderReservation(slot, r.id, quiet))
+			groups, names = append(groups, m.GroupOf(slot)), append(names, ticket.Compare(slot))
 		}
 	}
 	if r.id != 0 && (m.FeatureLevel >= op.LargeTransactions || len(txn.Compares)+len(names) <= op.MaxTxnOps) {

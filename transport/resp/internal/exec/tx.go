@@ -34,26 +34,28 @@ type Tx struct {
 	named  bool // keyspace events are on
 	shared bool // other jobs wait for it
 
-	byKey         map[string]*entry
-	entries       []*entry // in the order of their first use
-	spare         []entry
-	undo          []undo
-	epoch         int // changes with each savepoint
-	messages      []Message
-	receivers     map[channel]int64
-	attached      []op.Op
-	reads, writes int
-	copied        bool // see CopyCollection
+	byKey          map[string]*entry
+	entries        []*entry // in the order of their first use
+	spare          []entry
+	undo           []undo
+	epoch          int // changes with each savepoint
+	messages       []Message
+	receivers      map[channel]int64
+	attached       []op.Op
+	reads, writes  int
+	copied         bool         // see CopyCollection
+	leastOverdraft op.Overdraft // of all writes
 	usage
 	memory    budget.Part // counts held
 	workspace op.Workspace
 
 	// Of the running unit.
-	ctx     context.Context
-	user    *access.User
-	unit    int      // from 1 on
-	written []*entry // may have a key twice
-	err     *op.Error
+	ctx       context.Context
+	user      *access.User
+	unit      int      // from 1 on
+	written   []*entry // may have a key twice
+	overdraft op.Overdraft
+	err       *op.Error
 }
 
 // usage is what counts towards the limits of a transaction.
@@ -234,6 +236,7 @@ func (t *Tx) change(e *entry) bool {
 	t.save(e)
 	e.written = true
 	t.writes++
+	t.leastOverdraft = min(t.leastOverdraft, t.overdraft)
 	return true
 }
 
@@ -312,5 +315,6 @@ func (t *Tx) beginUnit(ctx context.Context, user *access.User) Savepoint {
 	clear(t.undo)
 	t.ctx, t.user, t.undo, t.written = ctx, user, t.undo[:0], t.written[:0]
 	t.unit++
+	t.overdraft = op.NoOverdraft
 	return t.Savepoint()
 }

@@ -1,0 +1,80 @@
+package raftfsm
+
+import (
+	"fmt"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// With the setting Routine, a group may be over its limit in three ways. Without it, all of them are 0.
+//
+//   - A write that empties the group has an overdraft, see [op.Overdraft].
+//   - Pending writes evict nothing, because they may still be refused. These are the pieces of staged transactions, and prepared parts.
+//   - Sessions and decisions have some room of their own. They evict only when the next record is stored.
+
+const (
+	// smallOverdraftShare: a small overdraft is one in so many bytes of the limit or the quota.
+	smallOverdraftShare = 16
+	// fullOverdraft is more bytes than any group has.
+	fullOverdraft = 1 << 60
+	// leastWorkingRoom is the room for sessions and transactions in a small group, in bytes.
+	leastWorkingRoom = 128 << 10
+	// extraPieceRoom is how much larger than the group its staged transactions may be, in bytes. One that deletes names each key twice.
+	extraPieceRoom = 32 << 20
+)
+
+func (s *state) SetOverdraft(overdraft op.Overdraft) (before op.Overdraft) {
+	before = s.overdraft
+	s.overdraft = overdraft
+	return before
+}
+
+// overdrawn returns a limit with the overdraft of the current write.
+func (s *state) overdrawn(limit int64) int64 {
+	switch s.overdraft {
+	case op.SmallOverdraft:
+		return limit + limit/smallOverdraftShare
+	case op.FullOverdraft:
+		return fullOverdraft
+	}
+	return limit
+}
+
+// pieces returns the bytes of staged transactions that take no room from others.
+func (s *state) pieces() int64 {
+	if !s.Routine() {
+		return 0
+	}
+	return s.attached.pieces
+}
+
+// committedBytes returns the bytes that eviction keeps within the limit: all but those of pending writes.
+func (s *state) committedBytes() int64 {
+	if !s.Routine() {
+		return s.bytes()
+	}
+	return s.bytes() - s.attached.pieces - s.txns.preparedBytes
+}
+
+// workingRoom returns how many bytes sessions and transactions may have, however full the group is.
+func (s *state) workingRoom() int64 {
+	if !s.Routine() {
+		return 0
+	}
+	return max(s.settings.MaxBytes/marginShare, leastWorkingRoom)
+}
+
+// idleLimit returns the limit while no record is stored.
+func (s *state) idleLimit() int64 {
+	return s.limit() + min(s.sessions.bytes+s.txns.bytes-s.txns.preparedBytes, s.workingRoom())
+}
+
+// roomForPiece bounds the staged transactions. Whether one of them fits is known only when it is applied.
+func (s *state) roomForPiece(cost int64) *op.Error {
+	most := max(s.settings.MaxBytes, s.committedBytes()) + extraPieceRoom
+	if s.removeEndedUntil(func() bool { return s.attached.pieces+cost <= most }) {
+		return nil
+	}
+	return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
+		"large transactions in progress have %d bytes, and the group's limit is %d (setting max-bytes)", s.attached.pieces+cost, s.settings.MaxBytes)}
+}
