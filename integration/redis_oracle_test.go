@@ -36,12 +36,18 @@ func compareAnswers(t *testing.T, ours, theirs *redisConn) {
 	t.Helper()
 	lines := bufio.NewScanner(strings.NewReader(redisCommands))
 	number, compared := 0, 0
+	var early []string // messages that the client got before the reply to its own PUBLISH. Redis sends them behind it
 	for lines.Scan() {
 		number++
 		switch line := lines.Text(); {
 		case line == "# the same in RESP3":
 			theirs.must(t, "HELLO", "3")
 			ours.must(t, "HELLO", "3")
+		case line == "# one more answer" && len(early) > 0:
+			if want, err := theirs.read(); err != nil || early[0] != want {
+				t.Errorf("line %d: %q; Redis answers %q, %v", number, early[0], want, err)
+			}
+			early = early[1:]
 		case line == "# one more answer":
 			got, err := ours.read()
 			if want, failed := theirs.read(); err != nil || failed != nil || got != want {
@@ -51,6 +57,10 @@ func compareAnswers(t *testing.T, ours, theirs *redisConn) {
 		default:
 			args := splitLine(t, line)
 			got, want := ours.must(t, args...), theirs.must(t, args...)
+			for publishedMessage.MatchString(got) {
+				early = append(early, got)
+				got, _ = ours.read() // after an error, it differs from the reply of Redis
+			}
 			if args[0] == "TTL" || args[0] == "EXEC" || strings.Contains(line, `\"ttl\"`) {
 				got, want = roundTTLs(got), roundTTLs(want)
 			}
@@ -64,6 +74,8 @@ func compareAnswers(t *testing.T, ours, theirs *redisConn) {
 		t.Errorf("%d commands were compared, want 3000", compared)
 	}
 }
+
+var publishedMessage = regexp.MustCompile(`^>\d\r\n\$\d\r\n[ps]?message\r`)
 
 var largeNumber = regexp.MustCompile(`(?m)^:\d{4,6}\r$`)
 
@@ -87,6 +99,10 @@ func TestRedisDifferences(t *testing.T) {
 		{"GET @db1:k", "$1\r\nv"}, // as other clients name it
 		{"KEYS *", "*0"},
 		{"DBSIZE", ":0"},
+		{"RPUSH l a", ":1"},
+		{"LSET l 4294967296 x", "-ERR index out of range"}, // Redis 7.2 cuts the index to 32 bits
+		{"LSET l -9223372036854775808 x", "-ERR index out of range"},
+		{"FUNCTION DUMP", "$10\r\n\n\x00"}, // the format of Redis 7.0
 		{"LOLWUT", "-ERR unknown command 'LOLWUT'"},
 		{"SET k v PXAT 9223372036854775807", "+OK"},
 		{"TTL k", ":922337"}, // 292 years

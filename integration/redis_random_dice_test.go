@@ -138,8 +138,8 @@ func (d *redisDice) stepOf(node int, form string) programStep {
 		if length > 1 && !related && d.IntN(8) > 0 || s.inLua() && pattern[0] == "EVAL" {
 			continue
 		}
-		if command := d.expand(pattern); !d.leftOut(s, command) {
-			s.commands = append(s.commands, withConsumer(command)...)
+		if command := d.expand(pattern); !d.leftOut(command) {
+			s.commands = append(s.commands, command)
 		}
 	}
 	return s

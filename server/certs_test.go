@@ -207,6 +207,9 @@ func TestOtherProgramsTalkTLS(t *testing.T) {
 				t.Skip(err)
 			}
 			out, err := exec.CommandContext(t.Context(), path, test.args...).CombinedOutput()
+			if bytes.Contains(out, []byte("Unrecognized option")) {
+				t.Skipf("%s was built without TLS", path)
+			}
 			if err != nil || !bytes.Contains(out, []byte(test.want)) {
 				t.Errorf("%v, %s; want %q", err, out, test.want)
 			}
