@@ -33,7 +33,7 @@ func TestLogFieldsAreListed(t *testing.T) {
 		}
 	}
 	for _, s := range sources(t) {
-		if s.isTest() || strings.HasPrefix(s.folder(), "integration") || s.folder() == "transport/resp/script" {
+		if s.isTest() || strings.HasPrefix(s.folder(), "integration") {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

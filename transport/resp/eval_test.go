@@ -192,7 +192,7 @@ func TestWhatStaysOfAScript(t *testing.T) {
 	c.want("SET before 1", "+QUEUED")
 	c.wantEval("+QUEUED", write+`return string.rep("x", 1e10)`, "1", "within")
 	c.want("SET after 1", "+QUEUED")
-	c.want("EXEC", "-EXECABORT Transaction discarded because of: the script needs too much memory")
+	c.want("EXEC", "-EXECABORT Transaction discarded because of: the script needs too much memory: the limit is 192 MiB")
 	c.want("MGET before within after", "[nil nil nil]")
 }
 
@@ -259,17 +259,17 @@ func TestScriptsAreBounded(t *testing.T) {
 		t.Errorf("%d scripts are kept, want %d", n, maxScripts)
 	}
 	long := "--" + strings.Repeat("x", script.MaxSource-16) + "\nreturn "
-	for i := range 2 * maxScriptBytes / len(long) {
+	for i := range 2 + maxScriptBytes/len(long) {
 		if _, err := s.load(t.Context(), long+strconv.Itoa(i), access.System); err != nil {
 			t.Fatal(err)
 		}
 	}
 	sum := 0
 	for _, e := range s.bySHA {
-		sum += len(e.Value.(*script.Script).Text)
+		sum += e.Value.(*script.Script).Size()
 	}
 	if sum > maxScriptBytes || sum != s.bytes || sum < maxScriptBytes/2 {
-		t.Errorf("texts of %d bytes are kept and %d counted, want %d at most", sum, s.bytes, maxScriptBytes)
+		t.Errorf("scripts of %d bytes are kept and %d counted, want %d at most", sum, s.bytes, maxScriptBytes)
 	}
 }
 

@@ -2,6 +2,8 @@ package resp
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -45,6 +47,12 @@ type libraries struct {
 	version uint64   // of their record; 0: there is none
 	texts   []string // sorted by the names of the libraries
 	all     []*script.Library
+	byName  map[string]libraryFunction // in lower case
+}
+
+type libraryFunction struct {
+	library  *script.Library
+	function *script.Function
 }
 
 // librariesKey is the key of the record.
@@ -89,18 +97,37 @@ func (s *Server) libraries(ctx context.Context) (*libraries, error) {
 func (s *Server) load(ctx context.Context, texts []string) (*libraries, error) {
 	l := &libraries{}
 	for _, text := range texts {
-		lib, err := s.scripts.pool.Load(ctx, text)
-		switch {
-		case ctx.Err() != nil:
-			return nil, wire.ErrLate
-		case err != nil:
-			return nil, wire.Error(err.Error())
+		lib, err := s.compileLibrary(ctx, text)
+		if err != nil {
+			return nil, err
 		}
 		if err := l.add(lib, text); err != nil {
 			return nil, err
 		}
 	}
 	return l, nil
+}
+
+// compileLibrary compiles a text, unless it is among the latest libraries.
+func (s *Server) compileLibrary(ctx context.Context, text string) (*script.Library, error) {
+	s.functions.mu.Lock()
+	latest := s.functions.latest
+	s.functions.mu.Unlock()
+	if latest != nil {
+		if i := slices.Index(latest.texts, text); i >= 0 {
+			return latest.all[i], nil
+		}
+	}
+	lib, err := s.scripts.pool.Load(ctx, text)
+	switch {
+	case ctx.Err() != nil:
+		return nil, wire.ErrLate
+	case errors.Is(err, script.ErrBusy):
+		return nil, wire.OverLimit(err)
+	case err != nil:
+		return nil, wire.Error("ERR " + strings.TrimPrefix(err.Error(), "ERR "))
+	}
+	return lib, nil
 }
 
 // find returns the place of a library.
@@ -118,24 +145,27 @@ func (l *libraries) add(lib *script.Library, text string) error {
 			return wire.Error("ERR Function " + f.Name + " already exists")
 		}
 	}
+	if l.byName == nil {
+		l.byName = map[string]libraryFunction{}
+	}
+	for k, f := range lib.Functions {
+		l.byName[strings.ToLower(f.Name)] = libraryFunction{lib, &lib.Functions[k]}
+	}
 	l.all, l.texts = slices.Insert(l.all, i, lib), slices.Insert(l.texts, i, text)
 	return nil
 }
 
 func (l *libraries) remove(i int) {
+	for _, f := range l.all[i].Functions {
+		delete(l.byName, strings.ToLower(f.Name))
+	}
 	l.all, l.texts = slices.Delete(l.all, i, i+1), slices.Delete(l.texts, i, i+1)
 }
 
 // function returns a function with its library, or nil.
 func (l *libraries) function(name string) (*script.Library, *script.Function) {
-	for _, lib := range l.all {
-		for i := range lib.Functions {
-			if strings.EqualFold(lib.Functions[i].Name, name) {
-				return lib, &lib.Functions[i]
-			}
-		}
-	}
-	return nil, nil
+	found := l.byName[strings.ToLower(name)]
+	return found.library, found.function
 }
 
 // changeLibraries lets change a copy of the libraries, and stores it. If others are faster, it begins again.
@@ -150,7 +180,7 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 		if err != nil {
 			return err
 		}
-		l := &libraries{all: slices.Clone(latest.all), texts: slices.Clone(latest.texts)}
+		l := &libraries{all: slices.Clone(latest.all), texts: slices.Clone(latest.texts), byName: maps.Clone(latest.byName)}
 		if err := change(ctx, l); err != nil {
 			return err
 		}
@@ -233,8 +263,15 @@ func functionRestore(c *conn, q command.Request, r *wire.Reply) error {
 	return err
 }
 
+// maxLibraryBefore is the longest library below the feature level op.Routine. A longer one would make all functions fail at older nodes.
+const maxLibraryBefore = 64 << 10
+
 // addLibraries compiles and stores libraries. The policy is append, replace or flush.
 func (c *conn) addLibraries(texts []string, policy string) (added *libraries, err error) {
+	isLong := func(text string) bool { return len(text) > maxLibraryBefore }
+	if c.server.cfg.Cluster.Map().FeatureLevel < op.Routine && slices.ContainsFunc(texts, isLong) {
+		return nil, wire.Error("ERR libraries above 64 KiB need a newer feature level: update all nodes, then run ringraft cluster upgrade")
+	}
 	err = c.changeLibraries(func(ctx context.Context, l *libraries) (err error) {
 		if added, err = c.server.load(ctx, texts); err != nil {
 			return err

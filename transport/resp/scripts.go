@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// A node stores at most maxScripts scripts, with maxScriptBytes of text. It removes the least
+	// A node stores at most maxScripts scripts, in maxScriptBytes of memory. It removes the least
 	// recently used ones first.
 	maxScripts     = 1024
-	maxScriptBytes = 4 << 20
+	maxScriptBytes = 32 << 20
 )
 
 // scripts are the scripts that this node has loaded, by the SHA-1 of their texts, and the Lua
@@ -29,7 +29,7 @@ type scripts struct {
 	mu    sync.Mutex
 	bySHA map[string]*list.Element
 	used  *list.List // of *script.Script, the most recently used first
-	bytes int        // size of their texts
+	bytes int        // their memory
 }
 
 // newScripts returns an empty store. Running scripts may use half of the memory for clients, at
@@ -74,12 +74,12 @@ func (s *scripts) load(ctx context.Context, text string, u *access.User) (*scrip
 	defer s.mu.Unlock()
 	if s.bySHA[made.SHA] == nil {
 		s.bySHA[made.SHA] = s.used.PushFront(made)
-		s.bytes += len(made.Text)
+		s.bytes += made.Size()
 	}
-	for s.used.Len() > maxScripts || s.bytes > maxScriptBytes {
+	for s.used.Len() > maxScripts || s.bytes > maxScriptBytes && s.used.Len() > 1 {
 		oldest := s.used.Remove(s.used.Back()).(*script.Script)
 		delete(s.bySHA, oldest.SHA)
-		s.bytes -= len(oldest.Text)
+		s.bytes -= oldest.Size()
 	}
 	return made, nil
 }

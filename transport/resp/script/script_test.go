@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -102,9 +101,10 @@ func TestWhatIsNoScriptIsRefused(t *testing.T) {
 		"goto nowhere":                   compiling + "user_script:1: no visible label",
 		strings.Repeat("x", MaxSource+1): compiling + "it has 1048577 bytes; the limit is 1048576",
 		strings.Repeat("(", 20000):       compiling,
-		strings.Repeat("do ", 1000) + strings.Repeat("end ", 1000): compiling + "user_script: it has more than 500 levels",
-		"return " + strings.Repeat("not ", 10000) + "1":            compiling + "user_script: it has more than 500 levels",
-		"return {" + strings.Repeat("1,", maxItems+1) + "}":        compiling + "user_script: a table has more than 20000 items",
+		strings.Repeat("do ", 1000) + strings.Repeat("end ", 1000): compiling + "user_script:1: function has more than 500 nested blocks",
+		"return " + strings.Repeat("not ", 10000) + "1":            compiling + "user_script:1: chunk has too many syntax levels",
+		"return 1" + strings.Repeat("+x", 10000):                   compiling + "user_script:1: chunk has too many syntax levels",
+		"break":                                                    compiling + "user_script:1: no loop to break",
 		"#!lua name=x\nreturn 1":                                   "ERR Unknown lua shebang option: name=x",
 		"#!lua flags=odd\nreturn 1":                                "ERR Unexpected flag in script shebang: odd",
 		"#!js\nreturn 1":                                           "ERR Unexpected engine in script shebang: js",
@@ -264,32 +264,19 @@ type constant string
 
 func (c constant) Call([][]byte, int) ([]byte, error) { return []byte(c), nil }
 
-// TestLongStepsDelayNoEnd: each comparison reads a text of megabytes, and the run ends after the
-// one during which its command ends.
-func TestLongStepsDelayNoEnd(t *testing.T) {
+// TestLongInstructionsCountManySteps, so that the run looks at its deadline after each of them.
+func TestLongInstructionsCountManySteps(t *testing.T) {
 	t.Parallel()
-	s, err := Compile(`local s, n = "0." .. string.rep("1", 2e7), 0 redis.call("begin") while true do n = s < s end`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	host := make(begins)
-	box, p := newSandbox(), NewPool()
-	go func() {
-		<-host
-		host <- struct{}{}
-		for len(p.turns) == 0 { // until the script goes on
-			runtime.Gosched()
+	p := NewPool()
+	p.steps = 200_000
+	const setup = `local a, b, holes = string.rep("1", 1e6), string.rep("1", 1e6), {unpack({}, 1, 7000)} local t, x = {[a] = 1} `
+	for _, body := range []string{
+		`x = a < b`, `x = a == b`, `x = a + 1`, `x = t[b]`, `x = a .. b`, `tonumber(a, 2)`, `next(holes)`, `collectgarbage()`,
+		`pcall(cjson.decode, a)`, `string.find("", a)`, `string.match("", a)`, `pcall(struct.unpack, "s", a)`,
+	} {
+		if answer, err := run(t, p, setup+"for i = 1, 2000 do "+body+" end", Invocation{}); !errors.Is(err, ErrSteps) {
+			t.Errorf("%s: %v, %v; want %v", body, answer, err, ErrSteps)
 		}
-		stop()
-	}()
-	b := budget{Context: ctx, turns: p.turns, steps: maxSteps, memory: maxMemory, shared: &p.shared}
-	if _, err := box.run(b, s, Invocation{}, host); err == nil {
-		t.Fatal("the script has ended by itself")
-	}
-	if used := maxSteps - box.budget.steps; used > 200 {
-		t.Errorf("the run took %d steps, want those of a moment", used)
 	}
 }
 

@@ -1,4 +1,4 @@
-package script
+package library
 
 import (
 	"encoding/binary"
@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/ringraft/ringraft/transport/resp/script/internal/lua"
 )
 
 // The library struct converts values to bytes and back, as a format says. It is the one of Roberto Ierusalimschy that Redis has.
@@ -16,13 +16,13 @@ const (
 	defaultAlignment = 8
 )
 
-func structLibrary() map[string]builtin {
-	return map[string]builtin{"pack": structPack, "unpack": structUnpack, "size": structSize}
+func structLibrary() map[string]lua.Builtin {
+	return map[string]lua.Builtin{"pack": structPack, "unpack": structUnpack, "size": structSize}
 }
 
 // layout reads a format.
 type layout struct {
-	c         call
+	c         lua.Call
 	format    string // what is left
 	big       bool
 	alignment int
@@ -36,15 +36,16 @@ type part struct {
 	padding int // in front of it
 }
 
-func newLayout(c call) *layout {
-	format, _, _ := strings.Cut(c.str(1), "\x00")
+func newLayout(c lua.Call) *layout {
+	format := cString(c.Text(1))
+	c.Scan(len(format))
 	return &layout{c: c, format: format, alignment: 1}
 }
 
 // next returns the next part, and false at the end of the format.
 func (l *layout) next() (p part, ok bool) {
 	for l.format != "" {
-		l.c.work(1)
+		l.c.Work(1)
 		p = part{letter: l.format[0]}
 		l.format = l.format[1:]
 		switch p.letter {
@@ -56,7 +57,7 @@ func (l *layout) next() (p part, ok bool) {
 		case '!':
 			l.alignment = l.number(defaultAlignment)
 			if l.alignment < 1 || l.alignment&(l.alignment-1) != 0 {
-				l.c.fail("alignment %d is not a power of 2", l.alignment)
+				l.c.Fail("alignment %d is not a power of 2", l.alignment)
 			}
 			continue
 		case 's':
@@ -66,12 +67,12 @@ func (l *layout) next() (p part, ok bool) {
 			return p, true
 		case 'i', 'I':
 			if p.size = l.number(4); p.size > maxIntegerSize {
-				l.c.fail("integral size %d is larger than limit of %d", p.size, maxIntegerSize)
+				l.c.Fail("integral size %d is larger than limit of %d", p.size, maxIntegerSize)
 			}
 		default:
 			p.size = map[byte]int{'x': 1, 'b': 1, 'B': 1, 'h': 2, 'H': 2, 'l': 8, 'L': 8, 'T': 8, 'f': 4, 'd': 8}[p.letter]
 			if p.size == 0 {
-				l.c.badArg(1, "invalid format option '%c'", p.letter)
+				l.c.BadArg(1, "invalid format option '%c'", p.letter)
 			}
 		}
 		if p.size > 0 {
@@ -89,7 +90,7 @@ func (l *layout) number(otherwise int) int {
 	n, digits := 0, 0
 	for digits < len(l.format) && l.format[digits] >= '0' && l.format[digits] <= '9' {
 		if n = 10*n + int(l.format[digits]-'0'); n > math.MaxInt32 {
-			l.c.fail("integral size overflow")
+			l.c.Fail("integral size overflow")
 		}
 		digits++
 	}
@@ -107,34 +108,35 @@ func (l *layout) inOrder(b []byte) []byte {
 	return b
 }
 
-func structPack(c call) int {
-	l, b := newLayout(c), builder{c: c}
+func structPack(c lua.Call) int {
+	l := newLayout(c)
+	b := c.NewBuilder()
 	arg := 2
 	for p, ok := l.next(); ok; p, ok = l.next() {
-		b.add(strings.Repeat("\x00", p.padding))
+		b.Add(strings.Repeat("\x00", p.padding))
 		switch p.letter {
 		case 'x':
-			b.add("\x00")
+			b.Add("\x00")
 		case 'c', 's':
-			text := c.str(arg)
+			text := c.Text(arg)
 			arg++
 			if p.size == 0 {
 				p.size = len(text)
 			}
 			if len(text) < p.size {
-				c.badArg(arg, "string too short")
+				c.BadArg(arg, "string too short")
 			}
-			if b.add(text[:p.size]); p.letter == 's' {
-				b.add("\x00")
+			if b.Add(text[:p.size]); p.letter == 's' {
+				b.Add("\x00")
 				p.size++
 			}
 		default:
-			b.add(string(l.inOrder(encoded(p, c.num(arg)))))
+			b.Add(string(l.inOrder(encoded(p, c.Float(arg)))))
 			arg++
 		}
 		l.at += p.size
 	}
-	return c.pushText(string(b.bytes))
+	return c.Push(b.Finish())
 }
 
 // encoded returns the bytes of a number, the lowest first.
@@ -145,49 +147,46 @@ func encoded(p part, f float64) []byte {
 		binary.LittleEndian.PutUint32(b[:], math.Float32bits(float32(f)))
 	case p.letter == 'd':
 		binary.LittleEndian.PutUint64(b[:], math.Float64bits(f))
-	case f < 0:
-		binary.LittleEndian.PutUint64(b[:], uint64(integer(f)))
 	default:
-		binary.LittleEndian.PutUint64(b[:], uint64(f))
+		binary.LittleEndian.PutUint64(b[:], toUnsigned(f))
 	}
 	return b[:p.size]
 }
 
 // decoded is the opposite of encoded.
-func decoded(p part, b []byte) lua.LNumber {
+func decoded(p part, b []byte) float64 {
 	var all [8]byte
 	copy(all[:], b)
 	n := binary.LittleEndian.Uint64(all[:])
 	switch p.letter {
 	case 'f':
-		return lua.LNumber(math.Float32frombits(uint32(n)))
+		return float64(math.Float32frombits(uint32(n)))
 	case 'd':
-		return lua.LNumber(math.Float64frombits(n))
+		return math.Float64frombits(n)
 	case 'b', 'h', 'l', 'i':
 		unused := max(64-8*p.size, 0)
-		return lua.LNumber(int64(n<<unused) >> unused)
+		return float64(int64(n<<unused) >> unused)
 	}
-	return lua.LNumber(n)
+	return float64(n)
 }
 
-func structUnpack(c call) int {
-	l, data := newLayout(c), c.str(2)
-	if l.at = c.intOr(3, 1) - 1; l.at < 0 {
-		c.badArg(3, "offset must be 1 or greater")
+func structUnpack(c lua.Call) int {
+	l, data := newLayout(c), c.Text(2)
+	if l.at = c.IntOr(3, 1) - 1; l.at < 0 {
+		c.BadArg(3, "offset must be 1 or greater")
 	}
-	var values []lua.LValue
+	var values []lua.Value
 	take := func(n int) string {
 		if n < 0 || l.at > len(data)-n {
-			c.badArg(2, "data string too short")
+			c.BadArg(2, "data string too short")
 		}
 		l.at += n
 		return data[l.at-n : l.at]
 	}
 	for p, ok := l.next(); ok; p, ok = l.next() {
-		if len(values) == maxResults {
-			c.fail("too many results")
+		if len(values) == MaxValues {
+			c.Fail("too many results")
 		}
-		c.demand(stringCost)
 		text := take(p.size)
 		switch p.letter {
 		case 'x':
@@ -195,39 +194,40 @@ func structUnpack(c call) int {
 			if p.size == 0 { // the value before it is the length
 				last, size, ok := len(values)-1, 0.0, false
 				if last >= 0 {
-					size, ok = c.toNumber(values[last])
+					size, ok = c.ToNumber(values[last])
 				}
 				if !ok {
-					c.fail("format 'c0' needs a previous size")
+					c.Fail("format 'c0' needs a previous size")
 				}
-				text = take(toInt(size))
+				text = take(int(lua.Truncate(size)))
 				values = values[:last]
 			}
-			values = append(values, lua.LString(text))
+			values = append(values, c.CopyString(text))
 		case 's':
 			n := strings.IndexByte(data[l.at:], 0)
 			if n < 0 {
-				c.fail("unfinished string in data")
+				c.Scan(len(data))
+				c.Fail("unfinished string in data")
 			}
-			values = append(values, lua.LString(take(n)))
+			values = append(values, c.CopyString(take(n)))
 			take(1)
 		default:
-			values = append(values, decoded(p, l.inOrder([]byte(text))))
+			values = append(values, lua.Number(decoded(p, l.inOrder([]byte(text)))))
 		}
 	}
-	return c.push(values...) + c.pushNumber(float64(l.at+1))
+	return c.Push(values...) + c.PushNumber(float64(l.at+1))
 }
 
-func structSize(c call) int {
+func structSize(c lua.Call) int {
 	l := newLayout(c)
 	for p, ok := l.next(); ok; p, ok = l.next() {
 		switch {
 		case p.letter == 's':
-			c.badArg(1, "option 's' has no fixed size")
+			c.BadArg(1, "option 's' has no fixed size")
 		case p.letter == 'c' && p.size == 0:
-			c.badArg(1, "option 'c0' has no fixed size")
+			c.BadArg(1, "option 'c0' has no fixed size")
 		}
 		l.at += p.size
 	}
-	return c.pushNumber(float64(l.at))
+	return c.PushNumber(float64(l.at))
 }

@@ -1,44 +1,47 @@
-package script
+package library
 
 import (
 	"encoding/binary"
 	"math"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/ringraft/ringraft/transport/resp/script/internal/lua"
 )
 
 // maxPacked is the maximum depth of tables that cmsgpack.pack writes. Deeper ones become nil, as in Redis.
 const maxPacked = 16
 
-func msgpackLibrary() map[string]builtin {
-	return map[string]builtin{
+func msgpackLibrary() map[string]lua.Builtin {
+	return map[string]lua.Builtin{
 		"pack":         msgpackPack,
-		"unpack":       func(c call) int { return unpackSome(c, 0, 0) },
-		"unpack_one":   func(c call) int { return unpackSome(c, 1, c.intOr(2, 0)) },
-		"unpack_limit": func(c call) int { return unpackSome(c, c.int(2), c.intOr(3, 0)) },
+		"unpack":       func(c lua.Call) int { return unpackSome(c, 0, 0) },
+		"unpack_one":   func(c lua.Call) int { return unpackSome(c, 1, c.IntOr(2, 0)) },
+		"unpack_limit": func(c lua.Call) int { return unpackSome(c, c.Int(2), c.IntOr(3, 0)) },
 	}
 }
 
-func msgpackPack(c call) int {
-	if c.L.GetTop() == 0 {
-		c.badArg(0, "MessagePack pack needs input.")
+func msgpackPack(c lua.Call) int {
+	if c.Count() == 0 {
+		c.BadArg(0, "MessagePack pack needs input.")
 	}
-	p := packer{builder{c: c}}
-	for i := 1; i <= c.L.GetTop(); i++ {
-		p.value(c.L.Get(i), 0)
+	p := packer{Builder: c.NewBuilder(), c: c}
+	for i := 1; i <= c.Count(); i++ {
+		p.value(c.Arg(i), 0)
 	}
-	return c.pushText(string(p.bytes))
+	return c.Push(p.Finish())
 }
 
 // packer writes MessagePack.
-type packer struct{ builder }
+type packer struct {
+	lua.Builder
+	c lua.Call
+}
 
 // head writes the byte of a type, and a number of size bytes.
 func (p *packer) head(kind byte, n uint64, size int) {
 	var b [9]byte
 	binary.BigEndian.PutUint64(b[1:], n<<(64-8*size))
 	b[0] = kind
-	p.add(string(b[:1+size]))
+	p.Add(string(b[:1+size]))
 }
 
 // length writes the type and the length of a text, list or map. short is the type of short ones, up to most. The types of long ones are
@@ -57,30 +60,23 @@ func (p *packer) length(n int, short byte, most int, long byte, bits8 bool) {
 	p.head(long+byte(size/2), uint64(n), size)
 }
 
-func (p *packer) value(v lua.LValue, depth int) {
-	p.c.work(1)
-	switch v := v.(type) {
-	case lua.LString:
-		p.length(len(v), 0xa0, 31, 0xd9, true)
-		p.add(string(v))
-		return
-	case lua.LNumber:
-		p.number(float64(v))
-		return
-	case lua.LBool:
-		if v {
-			p.head(0xc3, 0, 0)
-		} else {
-			p.head(0xc2, 0, 0)
-		}
-		return
-	case *lua.LTable:
-		if depth < maxPacked {
-			p.table(v, depth+1)
-			return
-		}
+func (p *packer) value(v lua.Value, depth int) {
+	p.c.Work(1)
+	switch kind := v.Kind(); {
+	case kind == lua.StringKind:
+		p.length(len(v.String()), 0xa0, 31, 0xd9, true)
+		p.Add(v.String())
+	case kind == lua.NumberKind:
+		p.number(v.Float())
+	case kind == lua.BoolKind && v.IsTrue():
+		p.head(0xc3, 0, 0)
+	case kind == lua.BoolKind:
+		p.head(0xc2, 0, 0)
+	case kind == lua.TableKind && depth < maxPacked:
+		p.table(v.Table(), depth+1)
+	default:
+		p.head(0xc0, 0, 0) // nil, and all that has no form
 	}
-	p.head(0xc0, 0, 0) // nil, and all that has no form
 }
 
 func (p *packer) number(f float64) {
@@ -108,25 +104,24 @@ func (p *packer) number(f float64) {
 	}
 }
 
-func (p *packer) table(t *lua.LTable, depth int) {
+func (p *packer) table(t *lua.Table, depth int) {
 	n, most := 0, 0.0
 	isList := true
-	for key, _ := t.Next(lua.LNil); key != lua.LNil; key, _ = t.Next(key) {
-		p.c.work(1)
-		i, isNumber := key.(lua.LNumber)
-		isList = isList && isNumber && i > 0 && float64(i) == math.Trunc(float64(i))
-		most = max(most, float64(i))
+	for key := range t.All {
+		i := key.Float()
+		isList = isList && i > 0 && i == math.Trunc(i)
+		most = max(most, i)
 		n++
 	}
 	if isList && most == float64(n) {
 		p.length(n, 0x90, 15, 0xdb, false)
 		for i := 1; i <= n; i++ {
-			p.value(t.RawGetInt(i), depth)
+			p.value(t.Item(i), depth)
 		}
 		return
 	}
 	p.length(n, 0x80, 15, 0xdd, false)
-	for key, v := t.Next(lua.LNil); key != lua.LNil; key, v = t.Next(key) {
+	for key, v := range t.All {
 		p.value(key, depth)
 		p.value(v, depth)
 	}
@@ -134,36 +129,36 @@ func (p *packer) table(t *lua.LTable, depth int) {
 
 // unpackSome returns up to limit values that begin at an offset, and before them where the next one begins, or -1 at the end. With
 // neither limit nor offset, it returns all values and nothing else.
-func unpackSome(c call, limit, offset int) int {
-	u := unpacker{c: c, text: c.str(1), at: offset}
+func unpackSome(c lua.Call, limit, offset int) int {
+	u := unpacker{c: c, text: c.Text(1), at: offset}
 	all := limit == 0 && offset == 0
 	switch {
 	case offset < 0 || limit < 0:
-		c.fail("Invalid request to unpack with offset of %d and limit of %d.", offset, len(u.text))
+		c.Fail("Invalid request to unpack with offset of %d and limit of %d.", offset, len(u.text))
 	case offset > len(u.text):
-		c.fail("Start offset %d greater than input length %d.", offset, len(u.text))
+		c.Fail("Start offset %d greater than input length %d.", offset, len(u.text))
 	case all:
 		limit = math.MaxInt
 	}
-	var values []lua.LValue
+	var values []lua.Value
 	for u.at < len(u.text) && len(values) < limit {
-		if len(values) == maxResults {
-			c.fail("too many return values at once; use unpack_one or unpack_limit instead.")
+		if len(values) == MaxValues {
+			c.Fail("too many return values at once; use unpack_one or unpack_limit instead.")
 		}
 		values = append(values, u.value(0))
 	}
 	if all {
-		return c.push(values...)
+		return c.Push(values...)
 	}
 	if u.at == len(u.text) {
 		u.at = -1
 	}
-	return c.pushNumber(float64(u.at)) + c.push(values...)
+	return c.PushNumber(float64(u.at)) + c.Push(values...)
 }
 
 // unpacker reads MessagePack.
 type unpacker struct {
-	c    call
+	c    lua.Call
 	text string
 	at   int
 }
@@ -171,7 +166,7 @@ type unpacker struct {
 // take returns the next n bytes.
 func (u *unpacker) take(n int) string {
 	if n > len(u.text)-u.at {
-		u.c.fail("Missing bytes in input.")
+		u.c.Fail("Missing bytes in input.")
 	}
 	u.at += n
 	return u.text[u.at-n : u.at]
@@ -185,14 +180,14 @@ func (u *unpacker) number(size int) (n uint64) {
 	return n
 }
 
-func (u *unpacker) value(depth int) lua.LValue {
-	u.c.work(1)
-	if depth > maxNested {
-		u.c.fail("Found too many nested data structures (%d)", depth)
+func (u *unpacker) value(depth int) lua.Value {
+	u.c.Work(1)
+	if depth > maxDocumentDepth {
+		u.c.Fail("Found too many nested data structures (%d)", depth)
 	}
 	switch kind := u.take(1)[0]; {
 	case kind < 0x80:
-		return lua.LNumber(kind)
+		return lua.Number(float64(kind))
 	case kind < 0x90:
 		return u.table(int(kind&0xf), depth)
 	case kind < 0xa0:
@@ -200,19 +195,19 @@ func (u *unpacker) value(depth int) lua.LValue {
 	case kind < 0xc0:
 		return u.string(int(kind & 0x1f))
 	case kind == 0xc0:
-		return lua.LNil
+		return lua.Nil()
 	case kind == 0xc2, kind == 0xc3:
-		return lua.LBool(kind == 0xc3)
+		return lua.Bool(kind == 0xc3)
 	case kind == 0xca:
-		return lua.LNumber(math.Float32frombits(uint32(u.number(4))))
+		return lua.Number(float64(math.Float32frombits(uint32(u.number(4)))))
 	case kind == 0xcb:
-		return lua.LNumber(math.Float64frombits(u.number(8)))
+		return lua.Number(math.Float64frombits(u.number(8)))
 	case kind >= 0xcc && kind <= 0xcf:
-		return lua.LNumber(u.number(1 << (kind - 0xcc)))
+		return lua.Number(float64(u.number(1 << (kind - 0xcc))))
 	case kind >= 0xd0 && kind <= 0xd3:
 		size := 1 << (kind - 0xd0)
 		unused := 64 - 8*size
-		return lua.LNumber(int64(u.number(size)<<unused) >> unused)
+		return lua.Number(float64(int64(u.number(size)<<unused) >> unused))
 	case kind >= 0xd9 && kind <= 0xdb:
 		return u.string(int(u.number(1 << (kind - 0xd9))))
 	case kind == 0xdc, kind == 0xdd:
@@ -220,31 +215,28 @@ func (u *unpacker) value(depth int) lua.LValue {
 	case kind == 0xde, kind == 0xdf:
 		return u.table(int(u.number(2<<(kind-0xde))), depth)
 	case kind >= 0xe0:
-		return lua.LNumber(int8(kind))
+		return lua.Number(float64(int8(kind)))
 	}
-	u.c.fail("Bad data format in input.")
-	return lua.LNil
+	u.c.Fail("Bad data format in input.")
+	return lua.Nil()
 }
 
-// string shares the bytes of the text.
-func (u *unpacker) string(n int) lua.LValue {
-	u.c.demand(stringCost)
-	return lua.LString(u.take(n))
-}
+// string reads a string of n bytes.
+func (u *unpacker) string(n int) lua.Value { return u.c.CopyString(u.take(n)) }
 
-func (u *unpacker) list(n, depth int) lua.LValue {
-	t := u.c.newTable(0, 0)
+func (u *unpacker) list(n, depth int) lua.Value {
+	t := u.c.NewTable(0, 0)
 	for i := 1; i <= n; i++ {
-		u.c.put(t, lua.LNumber(i), u.value(depth+1))
+		t.SetItem(i, u.value(depth+1))
 	}
-	return t
+	return t.Value()
 }
 
-func (u *unpacker) table(n, depth int) lua.LValue {
-	t := u.c.newTable(0, 0)
+func (u *unpacker) table(n, depth int) lua.Value {
+	t := u.c.NewTable(0, 0)
 	for range n {
 		key := u.value(depth + 1)
-		u.c.put(t, key, u.value(depth+1))
+		t.Set(key, u.value(depth+1))
 	}
-	return t
+	return t.Value()
 }

@@ -1,4 +1,4 @@
-package script
+package library
 
 import (
 	"strconv"
@@ -6,7 +6,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/ringraft/ringraft/transport/resp/script/internal/lua"
 )
 
 // token is a kind of word in JSON, with its name in errors.
@@ -27,42 +27,50 @@ const (
 	tokenInvalid   token = "invalid token"
 )
 
-func jsonDecode(c call) int {
-	if c.L.GetTop() != 1 {
-		c.badArg(1, "expected 1 argument")
+// decode is cjson.decode.
+func (s *jsonSettings) decode(c lua.Call) int {
+	if c.Count() != 1 {
+		c.BadArg(1, "expected 1 argument")
 	}
-	d := decoder{c: c, text: c.str(1)}
+	text := c.Text(1)
+	if len(text) >= 2 && (text[0] == 0 || text[1] == 0) {
+		c.Fail("JSON parser does not support UTF-16 or UTF-32")
+	}
+	c.Scan(len(text))
+	d := decoder{jsonSettings: s, c: c, text: cString(text)}
 	d.next()
 	v := d.value(0)
 	if d.next(); d.kind != tokenEnd {
 		d.expected("the end")
 	}
-	return c.push(v)
+	return c.Push(v)
 }
 
-// decoder reads JSON. It also accepts hexadecimal numbers, inf and nan.
+// decoder reads JSON. By default, it also accepts hexadecimal numbers, inf and nan.
 type decoder struct {
-	c     call
+	*jsonSettings
+	c     lua.Call
 	text  string
 	at    int // behind the token
 	start int // of the token
 	kind  token
-	datum lua.LValue // of a token that is a value
+	datum lua.Value // of a token that is a value
 }
 
 // expected raises an error that names the token.
 func (d *decoder) expected(what string) {
-	d.c.fail("Expected %s but found %s at character %d", what, d.kind, d.start+1)
+	d.c.Fail("Expected %s but found %s at character %d", what, d.kind, d.start+1)
 }
 
 // value reads the value that begins with the token.
-func (d *decoder) value(depth int) lua.LValue {
+func (d *decoder) value(depth int) lua.Value {
 	switch d.kind {
 	case tokenText, tokenNumber, tokenBool, tokenNull:
 		return d.datum
 	case tokenList, tokenObject:
-		if depth++; depth > maxNested {
-			d.c.fail("Found too many nested data structures (%d)", depth)
+		depth++
+		if depth > min(d.decodeDepth, maxDocumentDepth) {
+			d.c.Fail("Found too many nested data structures (%d) at character %d", depth, d.at)
 		}
 		if d.kind == tokenList {
 			return d.list(depth)
@@ -70,20 +78,20 @@ func (d *decoder) value(depth int) lua.LValue {
 		return d.object(depth)
 	}
 	d.expected("value")
-	return lua.LNil
+	return lua.Nil()
 }
 
-func (d *decoder) list(depth int) lua.LValue {
-	t, i := d.c.newTable(0, 0), 0
+func (d *decoder) list(depth int) lua.Value {
+	t, i := d.c.NewTable(0, 0), 0
 	d.items(tokenListEnd, "array", func() {
 		i++
-		d.c.put(t, lua.LNumber(i), d.value(depth))
+		t.SetItem(i, d.value(depth))
 	})
-	return t
+	return t.Value()
 }
 
-func (d *decoder) object(depth int) lua.LValue {
-	t := d.c.newTable(0, 0)
+func (d *decoder) object(depth int) lua.Value {
+	t := d.c.NewTable(0, 0)
 	d.items(tokenObjectEnd, "object", func() {
 		if d.kind != tokenText {
 			d.expected("object key string")
@@ -93,9 +101,9 @@ func (d *decoder) object(depth int) lua.LValue {
 			d.expected("colon")
 		}
 		d.next()
-		d.c.put(t, key, d.value(depth))
+		t.Set(key, d.value(depth))
 	})
-	return t
+	return t.Value()
 }
 
 // items calls read for each item up to the token end. Commas separate the items.
@@ -118,7 +126,7 @@ func (d *decoder) items(end token, of string, read func()) {
 
 // next reads a token.
 func (d *decoder) next() {
-	d.c.work(1)
+	d.c.Work(1)
 	for d.at < len(d.text) && strings.IndexByte(" \t\r\n", d.text[d.at]) >= 0 {
 		d.at++
 	}
@@ -133,13 +141,13 @@ func (d *decoder) next() {
 		d.at++
 	case d.text[d.at] == '"':
 		d.string()
-	case d.word("true", tokenBool, lua.LTrue), d.word("false", tokenBool, lua.LFalse), d.word("null", tokenNull, d.c.null):
+	case d.word("true", tokenBool, lua.Bool(true)), d.word("false", tokenBool, lua.Bool(false)), d.word("null", tokenNull, lua.Null()):
 	default:
 		d.number()
 	}
 }
 
-func (d *decoder) word(text string, kind token, v lua.LValue) bool {
+func (d *decoder) word(text string, kind token, v lua.Value) bool {
 	if !strings.HasPrefix(d.text[d.at:], text) {
 		return false
 	}
@@ -149,23 +157,21 @@ func (d *decoder) word(text string, kind token, v lua.LValue) bool {
 }
 
 func (d *decoder) number() {
-	end := d.at
-	for end < len(d.text) && strings.IndexByte("+-.0123456789abcdefinxABCDEFINXty", d.text[end]) >= 0 {
-		end++
-	}
-	word := d.text[d.at:end]
-	if word == "" || strings.IndexByte("-0123456789iInN", word[0]) < 0 {
+	rest := d.text[d.at:]
+	length := numberLength(rest)
+	startsAsJSON := rest[0] == '-' || isDigit(rest[0])
+	isRefused := d.decodeInvalid == off && !isJSONNumber(rest[:length])
+	switch {
+	case !startsAsJSON && (isRefused || rest[0] == '.' || rest[0] != '+' && length == 0):
 		d.kind = tokenInvalid
-		return
+	case isRefused || length == 0:
+		d.kind = "invalid number"
+	default:
+		n, _ := lua.ParseNumber(rest[:length]) // numberLength has checked it
+		d.at += length
+		d.kind = tokenNumber
+		d.datum = lua.Number(n)
 	}
-	n, ok := parseNumber(word)
-	if !ok {
-		if d.kind = "invalid number"; word[0] > '9' {
-			d.kind = tokenInvalid
-		}
-		return
-	}
-	d.at, d.kind, d.datum = end, tokenNumber, lua.LNumber(n)
 }
 
 // string reads a text in quotes.
@@ -173,17 +179,18 @@ func (d *decoder) string() {
 	i := d.at + 1
 	plain := strings.IndexAny(d.text[i:], "\"\\")
 	if plain >= 0 && d.text[i+plain] == '"' {
-		d.c.demand(stringCost)
-		d.at, d.kind, d.datum = i+plain+1, tokenText, lua.LString(d.text[i:i+plain])
+		d.at, d.kind, d.datum = i+plain+1, tokenText, d.c.CopyString(d.text[i:i+plain])
 		return
 	}
-	d.c.demand(textLength(d.text[i:]))
-	b := []byte{}
+	size := textLength(d.text[i:])
+	d.c.Allocate(size)
+	b := make([]byte, 0, size)
 	for i < len(d.text) {
 		switch ch := d.text[i]; ch {
 		case '"':
 			d.at, d.kind = i+1, tokenText
-			d.datum = d.c.text(string(b))
+			d.c.Release(size)
+			d.datum = d.c.StringOf(b)
 			return
 		case '\\':
 			n, wrong := 0, token("")
@@ -216,7 +223,7 @@ func textLength(s string) int {
 // unescape appends what the escape at the start of s stands for, and returns the escape's length.
 func unescape(b []byte, s string) (out []byte, n int, wrong token) {
 	if len(s) < 2 {
-		return b, 0, "unexpected end of string"
+		return b, 0, "invalid escape code"
 	}
 	if i := strings.IndexByte(escapes, s[1]); i >= 0 {
 		return append(b, escaped[i]), 2, ""

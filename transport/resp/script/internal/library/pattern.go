@@ -1,14 +1,14 @@
-package script
+package library
 
 import (
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/ringraft/ringraft/transport/resp/script/internal/lua"
 )
 
 const (
-	maxCaptures = 32  // in a pattern
-	maxDepth    = 200 // of calls of match
+	maxCaptures = 32   // in a pattern
+	maxDepth    = 5000 // of calls of match
 )
 
 // The lengths of captures that have no text.
@@ -20,7 +20,7 @@ const (
 // matcher matches a pattern of Lua. Each try of an item counts as a step of the run, so no pattern
 // takes long.
 type matcher struct {
-	c        call
+	c        lua.Call
 	src, pat string // pat is without its anchor
 	anchored bool
 	level    int // captures begun
@@ -28,9 +28,10 @@ type matcher struct {
 	depth    int
 }
 
-func newMatcher(c call, src, pat string) *matcher {
-	m := &matcher{c: c, src: src}
-	m.pat, m.anchored = strings.CutPrefix(pat, "^")
+func newMatcher(c lua.Call, src, pat string) matcher {
+	m := matcher{c: c, src: src}
+	c.Scan(len(pat))
+	m.pat, m.anchored = strings.CutPrefix(cString(pat), "^")
 	return m
 }
 
@@ -52,11 +53,11 @@ func (m *matcher) find(from int) (start, end int) {
 // -1.
 func (m *matcher) match(s, p int) int {
 	if m.depth++; m.depth > maxDepth {
-		m.c.fail("pattern too complex")
+		m.c.Fail("pattern too complex (the limit is %d repetitions and captures)", maxDepth)
 	}
 	defer func() { m.depth-- }()
 	for p < len(m.pat) {
-		m.c.work(1)
+		m.c.Work(1)
 		switch m.pat[p] {
 		case '(':
 			return m.open(s, p+1)
@@ -81,6 +82,7 @@ func (m *matcher) match(s, p int) int {
 			}
 		}
 		end := m.itemEnd(p)
+		m.c.Scan(end - p)
 		switch byteAt(m.pat, end) {
 		case '?':
 			if m.one(s, p, end) {
@@ -151,10 +153,10 @@ func (m *matcher) special(s, p int) (next, after int, special bool) {
 	case ch == 'f':
 		p++
 		if byteAt(m.pat, p) != '[' {
-			m.c.fail("missing '[' after '%%f' in pattern")
+			m.c.Fail("missing '[' after '%%f' in pattern")
 		}
 		end := m.itemEnd(p)
-		m.c.work((end - p) / bytesPerStep)
+		m.c.Scan(end - p)
 		if m.inSet(byteAt(m.src, s-1), p, end) || !m.inSet(byteAt(m.src, s), p, end) {
 			return -1, end, true
 		}
@@ -168,14 +170,14 @@ func (m *matcher) special(s, p int) (next, after int, special bool) {
 // balanced matches %b(): from an opening byte to its closing byte.
 func (m *matcher) balanced(s, p int) int {
 	if p+1 >= len(m.pat) {
-		m.c.fail("unbalanced pattern")
+		m.c.Fail("unbalanced pattern")
 	}
 	if s >= len(m.src) || m.src[s] != m.pat[p] {
 		return -1
 	}
 	open, shut, deep := m.pat[p], m.pat[p+1], 1
 	for i := s + 1; i < len(m.src); i++ {
-		m.c.work(1)
+		m.c.Work(1)
 		switch m.src[i] {
 		case shut:
 			if deep--; deep == 0 {
@@ -191,11 +193,11 @@ func (m *matcher) balanced(s, p int) int {
 // again matches the text of the n-th capture.
 func (m *matcher) again(s, n int) int {
 	if n < 0 || n >= m.level || m.captures[n].len == openCapture {
-		m.c.fail("invalid capture index")
+		m.c.Fail("invalid capture index")
 	}
 	text := m.src[m.captures[n].start:][:max(m.captures[n].len, 0)]
-	m.c.work(len(text) / bytesPerStep)
-	if !strings.HasPrefix(m.src[s:], text) {
+	m.c.Scan(len(text))
+	if m.captures[n].len == positionCapture || !strings.HasPrefix(m.src[s:], text) {
 		return -1
 	}
 	return s + len(text)
@@ -203,7 +205,7 @@ func (m *matcher) again(s, n int) int {
 
 func (m *matcher) open(s, p int) int {
 	if m.level == maxCaptures {
-		m.c.fail("too many captures")
+		m.c.Fail("too many captures")
 	}
 	length := openCapture
 	if byteAt(m.pat, p) == ')' {
@@ -223,7 +225,7 @@ func (m *matcher) close(s, p int) int {
 	for ; n >= 0 && m.captures[n].len != openCapture; n-- {
 	}
 	if n < 0 {
-		m.c.fail("invalid pattern capture")
+		m.c.Fail("invalid pattern capture")
 	}
 	m.captures[n].len = s - m.captures[n].start
 	end := m.match(s, p)
@@ -238,7 +240,7 @@ func (m *matcher) itemEnd(p int) int {
 	switch m.pat[p] {
 	case '%':
 		if p+1 == len(m.pat) {
-			m.c.fail("malformed pattern (ends with '%%')")
+			m.c.Fail("malformed pattern (ends with '%%')")
 		}
 		return p + 2
 	case '[':
@@ -251,7 +253,7 @@ func (m *matcher) itemEnd(p int) int {
 				p++
 			}
 			if p++; p >= len(m.pat) {
-				m.c.fail("malformed pattern (missing ']')")
+				m.c.Fail("malformed pattern (missing ']')")
 			}
 		}
 	}
@@ -263,7 +265,8 @@ func (m *matcher) one(s, p, end int) bool {
 	if s >= len(m.src) {
 		return false
 	}
-	m.c.work(1 + (end-p)/bytesPerStep)
+	m.c.Work(1)
+	m.c.Scan(end - p)
 	switch m.pat[p] {
 	case '.':
 		return true
@@ -335,31 +338,30 @@ func inClass(b, class byte) bool {
 }
 
 // capture returns the n-th capture of a match. Without captures, the first is the whole match.
-func (m *matcher) capture(n, start, end int) lua.LValue {
+func (m *matcher) capture(n, start, end int) lua.Value {
 	if n >= m.level {
 		if n > 0 {
-			m.c.fail("invalid capture index")
+			m.c.Fail("invalid capture index")
 		}
-		return lua.LString(m.src[start:end])
+		return m.c.CopyString(m.src[start:end])
 	}
 	switch at := m.captures[n]; at.len {
 	case openCapture:
-		m.c.fail("unfinished capture")
+		m.c.Fail("unfinished capture")
 	case positionCapture:
-		return lua.LNumber(at.start + 1)
+		return lua.Int(at.start + 1)
 	default:
-		return lua.LString(m.src[at.start:][:at.len])
+		return m.c.CopyString(m.src[at.start:][:at.len])
 	}
-	return lua.LNil
+	return lua.Nil()
 }
 
 // captured returns all captures. If there are none, it returns the whole match if that is wanted.
-func (m *matcher) captured(start, end int, whole bool) (list []lua.LValue) {
+func (m *matcher) captured(start, end int, whole bool) (list []lua.Value) {
 	n := m.level
 	if n == 0 && whole {
 		n = 1
 	}
-	m.c.demand(n * stringCost)
 	for i := range n {
 		list = append(list, m.capture(i, start, end))
 	}
