@@ -1,11 +1,10 @@
 package command
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"math"
 	"slices"
-	"strconv"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/number"
@@ -199,7 +198,7 @@ func writeValue(r *wire.Reply, v script.Value) {
 	case script.Failure:
 		r.Fail(string(v))
 	case script.Double:
-		r.Score(bytes.ToLower(bytes.TrimPrefix(strconv.AppendFloat(nil, float64(v), 'g', 17, 64), []byte("+"))))
+		r.Score(doubleText(float64(v)))
 	case script.Array:
 		r.Array(len(v))
 		writeValues(r, v)
@@ -213,6 +212,16 @@ func writeValue(r *wire.Reply, v script.Value) {
 			writeValue(r, p.Value)
 		}
 	}
+}
+
+func doubleText(f float64) []byte {
+	switch {
+	case math.IsNaN(f):
+		return []byte("nan")
+	case f == 0 && math.Signbit(f):
+		return []byte("-0")
+	}
+	return number.AppendScore(nil, f)
 }
 
 func writeValues(r *wire.Reply, list []script.Value) {
