@@ -66,11 +66,12 @@ func Secure(ctx context.Context, conn net.Conn, addr string, cfg *tls.Config) (*
 }
 
 // Listen returns a listener that accepts connections with TLS.
-func (t *TLS) Listen(l net.Listener) net.Listener { return securedListener{l, t} }
+func (t *TLS) Listen(l net.Listener) net.Listener { return securedListener{l, t, newHandshakeSlots()} }
 
 type securedListener struct {
 	net.Listener
-	tls *TLS
+	tls   *TLS
+	slots handshakeSlots
 }
 
 func (l securedListener) Accept() (net.Conn, error) {
@@ -78,7 +79,9 @@ func (l securedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.tls.Server(conn), nil
+	secured := l.tls.Server(conn)
+	secured.slots = l.slots
+	return secured, nil
 }
 
 // Secured is a connection with TLS. It differs from a [tls.Conn] in these ways:
@@ -92,7 +95,8 @@ type Secured struct {
 	shared   *TLS
 	wire     *wire
 	tls      *tls.Conn
-	greeted  atomic.Bool // the handshake has succeeded
+	slots    handshakeSlots // nil: the handshake needs none
+	greeted  atomic.Bool    // the handshake has succeeded
 
 	closing sync.Mutex
 	closed  bool
@@ -111,14 +115,21 @@ func (c *Secured) Handshake(ctx context.Context) error {
 	if c.greeted.Load() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	if err := c.tls.HandshakeContext(ctx); err != nil {
+	if err := c.handshakeInTime(ctx); err != nil {
 		return err
 	}
 	c.wire.gather()
 	c.greeted.Store(true)
 	return nil
+}
+
+func (c *Secured) handshakeInTime(ctx context.Context) error {
+	if c.slots != nil {
+		return c.handshakeInSlot(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	return c.tls.HandshakeContext(ctx)
 }
 
 // EndWithCertificate closes the connection when the certificate of the other end ends or is revoked, if it has one. Call it after
@@ -267,6 +278,7 @@ func (c *Secured) SyscallConn() (syscall.RawConn, error) {
 type wire struct {
 	*Socket
 	pieces *Pieces
+	slot   *handshakeSlot // during the handshake of an accepted connection
 
 	mu        sync.Mutex // package tls also writes while it reads: answers to new keys
 	gathering bool
@@ -281,10 +293,20 @@ func (w *wire) gather() {
 	w.gathering = true
 }
 
+func (w *wire) Read(p []byte) (int, error) {
+	w.slot.release()
+	n, err := w.Socket.Read(p)
+	if err != nil {
+		return n, err
+	}
+	return n, w.slot.acquire()
+}
+
 func (w *wire) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.gathering {
+		w.slot.release()
 		return w.Conn.Write(p)
 	}
 	if len(w.out) > pieceSize { // send gathers less, so these are answers to new keys, which nobody flushes
