@@ -8,7 +8,7 @@ FUZZTIME ?= 30000x
 # The program names its commit, whatever GOFLAGS says. It has none if git cannot read the checkout.
 BUILD = -trimpath -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 
-.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak flakes walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
+.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft.
 run: build
@@ -96,6 +96,13 @@ soak:
 		'../soak-out/test -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >../soak-out/$$0-$$1.log 2>&1'; status=$$?; \
 	{ echo "soak of $(SOAK), $$(date -u +%FT%TZ), commit $$(git describe --always --dirty)"; \
 	cat ../soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | tee ../soak-out/report.txt; exit $$status
+
+# month does WEEKS of an operator's routine work on a nearly full cluster, while job libraries use it. SEED repeats an order, and 0 draws
+# one. It needs npm, micromamba and git's history.
+WEEKS ?= 4
+SEED ?= 0
+month:
+	go -C integration/redisclients test -count=1 -v -timeout 0 -run '^TestAnOperatorsMonth$$' . -weeks $(WEEKS) -seed $(SEED)
 
 # flakes runs the tests of each package TIMES times, each time in a new process, and keeps the output of failures in soak-out.
 # ONLY="./op ./lru" runs only these packages.

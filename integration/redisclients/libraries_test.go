@@ -19,6 +19,7 @@ type library struct {
 	name  string
 	needs string // package of Debian
 	work  work
+	login login
 }
 
 // work does a job until the context ends, and reports its parts. In the end it checks all parts.
@@ -151,6 +152,7 @@ func script(command ...string) work {
 		cmd := exec.CommandContext(until, command[0], command[1:]...)
 		cmd.Dir = filepath.Join("testdata", "libraries")
 		cmd.Env = append(os.Environ(), "ADDRESS="+address, "PYTHONDONTWRITEBYTECODE=1")
+		cmd.Env = append(cmd.Env, j.login.environment()...)
 		cmd.Stderr = said
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		stdin, err := cmd.StdinPipe()

@@ -72,6 +72,7 @@ func TestClients(t *testing.T) {
 		{"rueidis: cache", rueidisCache},
 		{"rueidis: a shared connection", rueidisShared},
 		{"ioredis, node-redis: shared connections", nodeJSShared},
+		{"node-redis: cache", nodeJSCachedCounter},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -26,7 +26,7 @@ func TestSentinelClientsOfRedis(t *testing.T) {
 	servers, sentinels := addresses[:nodes], addresses[nodes:]
 	inConfig := func(address string) string { return strings.Replace(address, ":", " ", 1) }
 	const durable = "appendonly yes\nappendfsync always\nrepl-diskless-sync-delay 0\n"
-	kills := map[int]func(){0: runCompared(t, servers[0], durable)} // of the servers that run
+	running := map[int]*process{0: runCompared(t, servers[0], durable)}
 	for _, address := range sentinels {
 		runCompared(t, address, "sentinel monitor mymaster "+inConfig(servers[0])+" 2\n"+
 			"sentinel down-after-milliseconds mymaster 1000\nsentinel failover-timeout mymaster 5000\n", "--sentinel")
@@ -34,12 +34,12 @@ func TestSentinelClientsOfRedis(t *testing.T) {
 	master := func() (node int) {
 		eventually(t, "the master has two replicas", func() error {
 			address, err := namedMaster(t.Context(), sentinels)
-			if node = slices.Index(servers, address); err != nil || kills[node] == nil {
+			if node = slices.Index(servers, address); err != nil || running[node] == nil {
 				return fmt.Errorf("the Sentinels name %q: %v", address, err)
 			}
 			for i, server := range servers {
-				if kills[i] == nil {
-					kills[i] = runCompared(t, server, durable+"replicaof "+inConfig(address)+"\n")
+				if running[i] == nil {
+					running[i] = runCompared(t, server, durable+"replicaof "+inConfig(address)+"\n")
 				}
 			}
 			return replicasAreKnown(t, sentinels)
@@ -47,7 +47,16 @@ func TestSentinelClientsOfRedis(t *testing.T) {
 		return node
 	}
 	master()
-	killMasters(t, writers, sentinels, master, func(node int) { kills[node](); delete(kills, node) })
+	system := replicatedSystem{
+		sentinels: sentinels,
+		master:    master,
+		pid:       func(node int) int { return running[node].Process.Pid },
+		kill: func(node int) {
+			running[node].kill()
+			delete(running, node)
+		},
+	}
+	system.failMasters(t, writers)
 }
 
 func replicasAreKnown(t *testing.T, sentinels []string) error {
@@ -62,20 +71,14 @@ func replicasAreKnown(t *testing.T, sentinels []string) error {
 	return nil
 }
 
-func runCompared(t *testing.T, address, config string, args ...string) (kill func()) {
+func runCompared(t *testing.T, address, config string, args ...string) *process {
 	dir := t.TempDir()
 	host, port, _ := strings.Cut(address, ":")
 	file := filepath.Join(dir, "redis.conf")
 	if err := os.WriteFile(file, fmt.Appendf(nil, "bind %s\nport %s\ndir %q\n%s", host, port, dir, config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(*comparedRedis, append([]string{file}, args...)...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	kill = func() { _, _ = cmd.Process.Kill(), cmd.Wait() } // they fail for a process that has ended
-	t.Cleanup(kill)
-	return kill
+	return startProcess(t, exec.Command(*comparedRedis, append([]string{file}, args...)...))
 }
 
 func unusedAddresses(t *testing.T, n int) (list []string) {

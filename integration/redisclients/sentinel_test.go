@@ -9,32 +9,39 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-var failovers = flag.Int("failovers", 1, "how often the tests of Sentinel kill the master")
+var failovers = flag.Int("failovers", 1, "how often the tests of Sentinel kill the master, and how often they silence it")
 
-// A writer knows only the Sentinels, and has default options unless its name says otherwise. It adds 0, 1, 2… to the sets NAME:0 to NAME:7 in turn, which
+// A writer knows only the Sentinels, and has the options of docs/sentinel.md. It adds 0, 1, 2… to the sets NAME:0 to NAME:7 in turn, which
 // lie in several groups. It pauses between writes, and repeats one that fails.
 const (
 	writerSets  = 8
 	writerPause = 20 * time.Millisecond
 )
 
-func sentinelWriters(t *testing.T) []library {
-	all := []library{
-		{name: "go-redis", work: goRedisWriter(0)},
-		{name: "go-redis, DialerRetries 1", work: goRedisWriter(1)},
-		{name: "redis-py", needs: "python3-redis", work: script("/usr/bin/python3", "sentinel.py")},
-		{name: "Sidekiq", needs: "ruby-sidekiq", work: script("ruby", "sentinel.rb")},
-		{name: "Predis", needs: "php-cli php-predis", work: script("php", "php/sentinel.php")},
+// currentWriters use the current versions of five clients.
+func currentWriters(t *testing.T) []library {
+	all := []library{{name: "go-redis", work: goRedisWriter}, {name: "rueidis", work: rueidisWriter()}}
+	if installPython(t) {
+		all = append(all, library{name: "redis-py", work: python("sentinel.py")})
 	}
 	if npmLibraries(t) != nil {
 		all = append(all, library{name: "ioredis", work: nodeJS("sentinel.js", "ioredis")}, library{name: "node-redis", work: nodeJS("sentinel.js", "node-redis")})
 	}
+	return all
+}
+
+func sentinelWriters(t *testing.T) []library {
+	all := append(currentWriters(t),
+		library{name: "Sidekiq", needs: "ruby-sidekiq", work: script("ruby", "sentinel.rb")},
+		library{name: "Predis", needs: "php-cli php-predis", work: script("php", "php/sentinel.php")},
+	)
 	return slices.DeleteFunc(all, func(l library) bool {
 		missing := !installed(l.needs)
 		if missing {
@@ -44,52 +51,109 @@ func sentinelWriters(t *testing.T) []library {
 	})
 }
 
-// TestSentinelClients kills the master while six libraries write. It logs how long each has paused.
+// TestSentinelClients lets the master go silent, and kills it, while seven libraries write. It logs how long each has paused.
 func TestSentinelClients(t *testing.T) {
 	t.Parallel()
 	writers := sentinelWriters(t)
 	d := startWithSentinels(t)
-	if lost := killMasters(t, writers, d.sentinels(), func() int { return d.master(t) }, func(node int) { d.kill(t, node) }); lost > 0 {
+	system := replicatedSystem{
+		sentinels: d.sentinels(),
+		master:    func() int { return d.master(t) },
+		pid:       func(node int) int { return d.pid(t, node) },
+		kill:      func(node int) { d.kill(t, node) },
+	}
+	if lost := system.failMasters(t, writers); lost > 0 {
 		t.Errorf("%d acknowledged writes are lost", lost)
 	}
+	readFromReplica(t, d.sentinels(), "rueidis:0")
 }
 
-// killMasters returns how many acknowledged writes are lost. master waits until the system is whole.
-func killMasters(t *testing.T, writers []library, sentinels []string, master func() int, kill func(node int)) (lost int) {
+// replicatedSystem is Ringraft or Redis.
+type replicatedSystem struct {
+	sentinels []string
+	master    func() (node int) // waits until the system is whole
+	pid       func(node int) int
+	kill      func(node int)
+}
+
+// failMasters returns how many acknowledged writes are lost.
+func (s replicatedSystem) failMasters(t *testing.T, writers []library) (lost int) {
 	var jobs []*job
 	for _, l := range writers {
-		jobs = append(jobs, l.begin(t, strings.Join(sentinels, ",")))
+		jobs = append(jobs, l.begin(t, strings.Join(s.sentinels, ",")))
 	}
-	allWrite := func() {
-		for _, j := range jobs {
-			eventually(t, j.name+" writes", j.proceeds(t))
-		}
+	allProceed(t, jobs)
+	s.logPauses(t, jobs, "silent", func(node int) {
+		whileSilent(t, s.pid(node), func() { allProceed(t, jobs) })
+	})
+	s.logPauses(t, jobs, "killed", func(node int) {
+		s.kill(node)
+		allProceed(t, jobs)
+	})
+	finishAll(t, jobs)
+	c := open(t, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: s.sentinels}))
+	for _, j := range jobs {
+		missing := missingWrites(t, c, j)
+		t.Logf("%-10s %6d writes, %d lost", j.name, j.done.Load(), missing)
+		lost += missing
 	}
-	allWrite()
-	gaps, victim := map[*job][]time.Duration{}, master()
+	return lost
+}
+
+// logPauses lets one master after the other fail, and logs the longest pauses of the jobs.
+func (s replicatedSystem) logPauses(t *testing.T, jobs []*job, fault string, fail func(node int)) {
+	gaps := map[*job][]time.Duration{}
+	victim := s.master()
 	for range *failovers {
 		for _, j := range jobs {
 			j.pauses.takeLongest()
 		}
-		kill(victim)
-		allWrite()
-		victim = master()
+		fail(victim)
+		victim = s.master()
 		for _, j := range jobs {
 			gaps[j] = append(gaps[j], j.pauses.takeLongest().Round(time.Millisecond))
 		}
 	}
-	c := open(t, failoverClient(sentinels, 0))
+	for _, j := range jobs {
+		g := slices.Sorted(slices.Values(gaps[j]))
+		t.Logf("%-10s pauses for %d %s masters: median %v, 90 %% %v, most %v", j.name, len(g), fault, g[len(g)/2], g[len(g)*9/10], g[len(g)-1])
+	}
+}
+
+// whileSilent stops a process during a call. Its connections stay open, and get no replies.
+func whileSilent(t *testing.T, pid int, call func()) {
+	t.Helper()
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Kill(pid, syscall.SIGCONT)
+	call()
+}
+
+// allProceed waits until each job has done new work.
+func allProceed(t *testing.T, jobs []*job) {
+	t.Helper()
+	var probes []func() error
+	for _, j := range jobs {
+		probes = append(probes, j.proceeds(t))
+	}
+	for i, j := range jobs {
+		eventually(t, j.name+" works", probes[i])
+	}
+}
+
+// finishAll ends the jobs, and reports those that fail their final check.
+func finishAll(t *testing.T, jobs []*job) {
+	t.Helper()
 	for _, j := range jobs {
 		j.end()
-		if <-j.ended; j.err != nil {
+	}
+	for _, j := range jobs {
+		<-j.ended
+		if j.err != nil {
 			t.Errorf("%s: %v", j.name, j.err)
 		}
-		missing, g := missingWrites(t, c, j), slices.Sorted(slices.Values(gaps[j]))
-		t.Logf("%-25s %6d writes, %d lost; longest pause in each of %d failovers: median %v, 90 %% %v, most %v",
-			j.name, j.done.Load(), missing, len(g), g[len(g)/2], g[len(g)*9/10], g[len(g)-1])
-		lost += missing
 	}
-	return lost
 }
 
 func missingWrites(t *testing.T, c *redis.Client, j *job) (missing int) {
@@ -105,24 +169,6 @@ func missingWrites(t *testing.T, c *redis.Client, j *job) (missing int) {
 		}
 	}
 	return missing
-}
-
-func failoverClient(sentinels []string, dials int) *redis.Client {
-	return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: sentinels, DialerRetries: dials})
-}
-
-// goRedisWriter tries so many dials, or 5 for 0. It repeats them eight times at a dead Sentinel, before it asks another one.
-func goRedisWriter(dials int) work {
-	return func(until context.Context, sentinels string, j *job) error {
-		c := failoverClient(strings.Split(sentinels, ","), dials)
-		for i := 0; until.Err() == nil; <-time.After(writerPause) {
-			if c.SAdd(until, fmt.Sprint(j.name, ":", i%writerSets), i).Err() == nil {
-				j.report("done")
-				i++
-			}
-		}
-		return c.Close()
-	}
 }
 
 // namedMaster returns the master's address, if all Sentinels name the same one and know each other.

@@ -55,3 +55,12 @@ func nodeJSShared(t *testing.T, d *dev) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }
+
+// nodeJSCachedCounter counts to 300 at each node, with the client-side cache of node-redis.
+func nodeJSCachedCounter(t *testing.T, d *dev) {
+	cmd := exec.CommandContext(t.Context(), "node", "cached-counter.js", d.port(1), d.port(2), d.port(3))
+	cmd.Dir = needPackages(t)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}

@@ -1,15 +1,25 @@
-"""A writer that knows only Sentinels, see sentinel_test.go."""
+"""A writer that knows only Sentinels, see sentinel_test.go. docs/sentinel.md shows its options."""
 import os
 import time
 
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 from redis.sentinel import Sentinel
 
 from work import insist, rounds
 
 addresses = [address.split(":") for address in os.environ["ADDRESS"].split(",")]
-sentinel = Sentinel([(host, int(port)) for host, port in addresses])
-master = sentinel.master_for("mymaster")
-for i in rounds():
-    insist(master.sadd, f"redis-py:{i % 8}", i)
-    print("done", flush=True)
-    time.sleep(0.02)
+sentinels = [(host, int(port)) for host, port in addresses]
+username = os.environ.get("LOGIN_USER")
+password = os.environ.get("LOGIN_PASSWORD")
+tls = {"ssl": True, "ssl_ca_certs": os.environ["LOGIN_CA"]} if "LOGIN_CA" in os.environ else {}
+
+sentinel_kwargs = {"socket_timeout": 0.5, "retry": Retry(NoBackoff(), 0), **tls}
+sentinel = Sentinel(sentinels, sentinel_kwargs=sentinel_kwargs)
+client = sentinel.master_for("mymaster", socket_timeout=0.5, username=username, password=password, **tls)
+
+if __name__ == "__main__":
+    for i in rounds():
+        insist(client.sadd, f"redis-py:{i % 8}", i)
+        print("done", flush=True)
+        time.sleep(0.02)

@@ -5,9 +5,9 @@ Sidekiq.logger.level = Logger::FATAL # each line of output counts as a write
 
 sentinels = ENV.fetch("ADDRESS").split(",").map do |address|
   host, port = address.split(":")
-  { host: host, port: Integer(port) }
+  { host: host, port: Integer(port), timeout: 0.5 }
 end
-Sidekiq.configure_client { |config| config.redis = { url: "redis://mymaster", name: "mymaster", sentinels: sentinels, role: :master } }
+Sidekiq.configure_client { |config| config.redis = { url: "redis://mymaster", name: "mymaster", sentinels: sentinels, role: :master, timeout: 0.5 } }
 
 told = Thread.new { $stdin.read }
 $stdout.sync = true

@@ -1,21 +1,18 @@
 // A writer that knows only Sentinels, see sentinel_test.go. The argument names its library.
 import { setTimeout as sleep } from "node:timers/promises";
+import { ioredisOptions, nodeRedisOptions } from "./sentinel-options.js";
 import { insist, quiet } from "./work.js";
 
 const library = process.argv[2];
-const sentinels = process.env.ADDRESS.split(",").map((address) => {
-  const [host, port] = address.split(":");
-  return { host, port: Number(port) };
-});
 
 async function connect() {
   if (library === "ioredis") {
     const { Redis } = await import("ioredis");
-    const client = quiet(new Redis({ name: "mymaster", sentinels }));
+    const client = quiet(new Redis(ioredisOptions));
     return (key, member) => client.sadd(key, member);
   }
   const { createSentinel } = await import("redis");
-  const client = await quiet(createSentinel({ name: "mymaster", sentinelRootNodes: sentinels })).connect();
+  const client = await quiet(createSentinel(nodeRedisOptions)).connect();
   return (key, member) => client.sAdd(key, member);
 }
 

@@ -1,0 +1,207 @@
+package redisclients
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// A fleet is a cluster as docs/production.md sets it up: each node is a ringraft server with TLS, a password and a Sentinel.
+
+const (
+	machines      = 5 // with or without a node
+	firstPassword = "the-first-password"
+)
+
+// machine has the addresses of a node. A new node may take over the machine of a removed one.
+type machine struct{ native, peer, redis, sentinel string }
+
+type fleetNode struct {
+	machine
+	id      string
+	flags   []string // the same at each start
+	process *process
+}
+
+type fleet struct {
+	t       *testing.T
+	dir     string
+	program string   // for the next start of a node, and for commands
+	flags   []string // of all nodes
+	admin   login
+	spare   []machine
+	nodes   []*fleetNode
+	lastID  int
+}
+
+func startFleet(t *testing.T, program string, size int, flags ...string) *fleet {
+	f := &fleet{t: t, dir: t.TempDir(), program: program, flags: flags, spare: reserveMachines(t)}
+	f.run("cert", "ca")
+	f.run("cert", "user", "operator")
+	caFile := filepath.Join(f.dir, "certs", "ca.crt")
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(readFile(t, caFile))
+	f.admin = login{user: "default", password: firstPassword, caFile: caFile, tls: &tls.Config{RootCAs: roots}}
+	var members []string
+	for range size {
+		n := f.newNode()
+		members = append(members, n.id+"="+n.peer)
+	}
+	for _, n := range f.nodes {
+		n.flags = append(n.flags, "--init", strings.Join(members, ","))
+		f.start(n)
+	}
+	f.awaitHealth()
+	return f
+}
+
+// reserveMachines finds a block of free ports. They lie below those that the system gives to connections, so they stay free while a node
+// is down. A listener on the first port keeps other tests out of the block.
+func reserveMachines(t *testing.T) (all []machine) {
+	const blockSize = 1 + 4*machines
+	for base := 30_000; base < 32_000; base += blockSize {
+		address := func(offset int) string { return fmt.Sprint("127.0.0.1:", base+offset) }
+		guard, err := net.Listen("tcp", address(0))
+		if err != nil {
+			continue
+		}
+		open(t, guard)
+		var ports []string
+		for offset := 1; offset < blockSize; offset++ {
+			ports = append(ports, address(offset))
+		}
+		if slices.ContainsFunc(ports, isTaken) {
+			continue
+		}
+		for four := range slices.Chunk(ports, 4) {
+			all = append(all, machine{four[0], four[1], four[2], four[3]})
+		}
+		return all
+	}
+	t.Fatal("no block of ports is free")
+	return nil
+}
+
+func isTaken(address string) bool {
+	l, err := net.Listen("tcp", address)
+	if err == nil {
+		l.Close()
+	}
+	return err != nil
+}
+
+// newNode prepares a node on a spare machine.
+func (f *fleet) newNode() *fleetNode {
+	f.lastID++
+	n := &fleetNode{machine: f.spare[0], id: fmt.Sprint("n", f.lastID)}
+	f.spare = f.spare[1:]
+	f.run("cert", "node", n.id, "127.0.0.1")
+	n.flags = append([]string{
+		"--id", n.id, "--data", n.id, "--certs", "certs/node-" + n.id, "--requirepass", firstPassword,
+		"--native", n.native, "--peer", n.peer, "--resp", n.redis, "--sentinel", n.sentinel,
+	}, f.flags...)
+	f.nodes = append(f.nodes, n)
+	return n
+}
+
+func (f *fleet) start(n *fleetNode) {
+	p := startProcess(f.t, f.command(append([]string{"server"}, n.flags...)))
+	n.process = p
+	f.t.Cleanup(func() {
+		if log := p.text(); f.t.Failed() && n.process == p {
+			f.t.Logf("log of %s:\n%s", n.id, log[max(0, len(log)-10_000):])
+		}
+	})
+}
+
+func (f *fleet) command(args []string) *exec.Cmd {
+	cmd := exec.Command(f.program, args...)
+	cmd.Dir = f.dir
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGRAFT_") })
+	return cmd
+}
+
+// try runs the command line as the administrator.
+func (f *fleet) try(args ...string) error {
+	var endpoints []string
+	for _, n := range f.nodes {
+		endpoints = append(endpoints, n.native)
+	}
+	cmd := f.command(args)
+	cmd.Env = append(cmd.Env, "RINGRAFT_ENDPOINTS="+strings.Join(endpoints, ","), "RINGRAFT_TIMEOUT=30s",
+		"RINGRAFT_CERTS=certs/user-operator", "RINGRAFT_USER="+f.admin.user, "RINGRAFT_SECRET="+f.admin.password)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("ringraft %s: %w: %s", strings.Join(args, " "), err, out)
+	}
+	return nil
+}
+
+func (f *fleet) run(args ...string) {
+	f.t.Helper()
+	if err := f.try(args...); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// connect returns a client of a node. The caller closes it.
+func (n *fleetNode) connect(l login) *redis.Client {
+	return redis.NewClient(&redis.Options{Addr: n.redis, Username: l.user, Password: l.password, TLSConfig: l.tls, ReadTimeout: patience})
+}
+
+// do sends a command to a node as the administrator.
+func (f *fleet) do(n *fleetNode, args ...any) *redis.Cmd {
+	c := n.connect(f.admin)
+	defer c.Close()
+	return c.Do(f.t.Context(), args...)
+}
+
+// awaitHealth waits until all nodes serve, and any one of them may stop.
+func (f *fleet) awaitHealth() {
+	f.t.Helper()
+	eventually(f.t, "the cluster is healthy", func() error {
+		for _, n := range f.nodes {
+			n.process.mustRun()
+			if err := f.do(n, "EXISTS", "key").Err(); err != nil {
+				return fmt.Errorf("%s: %w", n.id, err)
+			}
+		}
+		return f.try("cluster", "health")
+	})
+}
+
+func (f *fleet) master() (master *fleetNode) {
+	f.t.Helper()
+	c := redis.NewSentinelClient(&redis.Options{Addr: f.nodes[0].sentinel, TLSConfig: f.admin.tls})
+	defer c.Close()
+	eventually(f.t, "the Sentinel names a node", func() error {
+		address, err := c.GetMasterAddrByName(f.t.Context(), "mymaster").Result()
+		i := slices.IndexFunc(f.nodes, func(n *fleetNode) bool { return n.redis == strings.Join(address, ":") })
+		if i < 0 {
+			return fmt.Errorf("it replies %q, %v", address, err)
+		}
+		master = f.nodes[i]
+		return nil
+	})
+	return master
+}
+
+// sentinels includes the spare machines, since some clients never learn of further Sentinels.
+func (f *fleet) sentinels() (all []string) {
+	for _, n := range f.nodes {
+		all = append(all, n.sentinel)
+	}
+	for _, m := range f.spare {
+		all = append(all, m.sentinel)
+	}
+	return all
+}

@@ -1,0 +1,148 @@
+package redisclients
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+)
+
+type monthTask struct {
+	name string
+	do   func(*month)
+	// needsUpgrade marks the tasks during which 1.1.0 loses keys, settings or workers.
+	needsUpgrade bool
+}
+
+// planMonth shuffles the tasks of each week. The upgrade comes before the first task that needs it.
+func planMonth(random *rand.Rand, weeks int) (plan []monthTask) {
+	week := []monthTask{
+		{"change settings", (*month).changeSettings, false},
+		{"change the password", (*month).changePassword, false},
+		{"back up", (*month).backUp, false},
+		{"restart all nodes", (*month).restartAll, true},
+		{"add a node", (*month).addNode, true},
+		{"drain the master", (*month).drainMaster, true},
+		{"the master goes silent", (*month).silenceMaster, true},
+	}
+	for range weeks {
+		for _, i := range random.Perm(len(week)) {
+			plan = append(plan, week[i])
+		}
+	}
+	latest := slices.IndexFunc(plan, func(task monthTask) bool { return task.needsUpgrade })
+	plan = slices.Insert(plan, random.IntN(latest+1), monthTask{name: "upgrade", do: (*month).upgrade})
+	// So a restart follows each change, whatever the seed.
+	return append(plan, monthTask{name: "restart a node", do: func(m *month) { m.restart(m.anyNode()) }})
+}
+
+// upgrade follows docs/upgrade.md. It kills the old nodes, because 1.1.0 ends Celery's workers when it stops in good order.
+func (m *month) upgrade() {
+	m.program = m.current
+	for _, i := range m.random.Perm(len(m.nodes)) {
+		m.nodes[i].process.kill()
+		m.start(m.nodes[i])
+		m.awaitHealth()
+		allProceed(m.t, m.jobs())
+	}
+	m.run("cluster", "upgrade")
+	writers := currentWriters(m.t)
+	if *monthWeeks == 1 {
+		writers = slices.DeleteFunc(writers, func(l library) bool { return l.name != "rueidis" })
+	}
+	m.writers = append(m.writers, m.begin(writers...)...)
+}
+
+func (m *month) restartAll() {
+	for _, i := range m.random.Perm(len(m.nodes)) {
+		m.restart(m.nodes[i])
+	}
+}
+
+func (m *month) restart(n *fleetNode) {
+	n.process.signal(syscall.SIGTERM).ends(0)
+	m.start(n)
+	m.awaitHealth()
+}
+
+// changeSettings leaves the nodes' flags as they are. The cluster gets up to 2 % more room than at first, so it stays nearly full.
+func (m *month) changeSettings() {
+	const unit = 4096
+	policies := []string{"volatile-allstrings-lfu", "allkeys-lru", "allkeys-lfu"}
+	m.settings["maxmemory"] = strconv.Itoa(m.capacity + unit*(1+m.random.IntN(m.capacity/50/unit)))
+	m.settings["maxmemory-policy"] = policies[m.random.IntN(len(policies))]
+	m.settings["move-rate"] = fmt.Sprint(65+m.random.IntN(100), "MiB")
+	for _, name := range slices.Sorted(maps.Keys(m.settings)) {
+		m.administer("CONFIG", "SET", name, m.settings[name])
+	}
+}
+
+// changePassword rotates the password that --requirepass has set: both are valid until the clients have the new one.
+func (m *month) changePassword() {
+	next := fmt.Sprint("password-number-", len(m.revoked)+2)
+	m.administer("ACL", "SETUSER", m.admin.user, ">"+next)
+	m.revoked = append(m.revoked, m.admin.password)
+	m.admin.password = next
+	m.password.Store(&next)
+	m.administer("ACL", "SETUSER", m.admin.user, "resetpass", ">"+next)
+}
+
+// backUp proves the backup by restoring it into another cluster.
+func (m *month) backUp() {
+	file := filepath.Join(m.t.TempDir(), "backup.ringraft")
+	m.run("snapshot", "save", file)
+	other := startFleet(m.t, m.current, 1, append([]string{"--replicas", "1"}, m.flags...)...)
+	defer other.nodes[0].process.kill()
+	other.run("snapshot", "restore", file)
+	c := other.nodes[0].connect(other.admin)
+	defer c.Close()
+	if err := m.data.compare(m.t.Context(), c); err != nil {
+		m.t.Fatalf("after the restore: %v", err)
+	}
+}
+
+// addNode gives the new node the flags of the first ones.
+func (m *month) addNode() {
+	n := m.newNode()
+	n.flags = append(n.flags, "--join", m.nodes[0].peer+","+m.nodes[1].peer)
+	m.start(n)
+	m.awaitHealth()
+	m.run("cluster", "watch", "--until-settled")
+}
+
+// drainMaster drains and removes the master. A cluster of three nodes gets another one first.
+func (m *month) drainMaster() {
+	if len(m.nodes) == nodes {
+		m.addNode()
+	}
+	n := m.master()
+	m.run("cluster", "drain", n.id, "--wait", patience.String())
+	eventually(m.t, "the drained node is a replica", func() error {
+		role, err := m.do(n, "ROLE").Slice()
+		if err != nil || role[0] != "slave" {
+			return fmt.Errorf("its role is %v, %v", role, err)
+		}
+		return nil
+	})
+	m.nodes = slices.DeleteFunc(m.nodes, func(other *fleetNode) bool { return other == n })
+	m.run("cluster", "remove", n.id)
+	eventually(m.t, "the removed node exits", func() error {
+		select {
+		case <-n.process.ended:
+			return nil
+		default:
+			return fmt.Errorf("%s is running", n.id)
+		}
+	})
+	m.spare = append(m.spare, n.machine)
+}
+
+// silenceMaster keeps the master silent until the clients work without it. Celery's worker has no timeout while it waits for a job, and
+// needs up to 100 s to notice. So in the short form, it only has to continue when the node returns.
+func (m *month) silenceMaster() {
+	jobs := slices.DeleteFunc(m.jobs(), func(j *job) bool { return j.name == "Celery" && *monthWeeks == 1 })
+	whileSilent(m.t, m.master().process.Process.Pid, func() { allProceed(m.t, jobs) })
+}
