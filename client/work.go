@@ -125,7 +125,11 @@ func (w *Work) resume(ctx context.Context, opts []LockOption) error {
 	case errors.Is(err, ErrNotFound): // it has failed, and the next caller can begin it
 		err = &BusyError{Name: w.key}
 	}
-	return errors.Join(err, w.client.Release(ctx, w.key, g.Token))
+	released := w.client.Release(ctx, w.key, g.Token)
+	if errors.Is(released, ErrFenced) { // the lease has ended by itself
+		return err
+	}
+	return errors.Join(err, released)
 }
 
 // record returns the value of the record.
