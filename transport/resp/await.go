@@ -52,6 +52,8 @@ func (c *conn) waitIn(kind waiting.Kind, keys [][]byte, timeout time.Duration, r
 			case err != nil && wire.IsTemporary(err):
 				r.B = r.B[:0] // the answer of an attempt that did not succeed
 				time.AfterFunc(awayPause, w.Wake)
+			case err != nil && c.server.causedByFailover(err):
+				return errDismissed
 			case found || err != nil:
 				return err
 			}

@@ -68,10 +68,10 @@ func (s *Server) followRole() {
 		if s.cfg.Node.Starting() != nil { // clients get LOADING
 			return
 		}
-		if s.cfg.Standalone {
+		if s.cfg.Standalone && s.roles.SendsAway() {
 			s.cfg.Logger.Warn("this node reaches no master; its Redis clients are disconnected, so that they ask other nodes")
 			s.Disconnect()
-		} else { // clients in cluster mode understand CLUSTERDOWN
+		} else { // the other clients get errors that name the cause
 			s.blocking.close()
 			s.blocking.open()
 		}
@@ -99,7 +99,10 @@ func (s *Server) awaitRegistrations(ctx context.Context) {
 	}
 }
 
-// hangsUpOn reports whether a client gets a closed connection in place of an error. A standalone Redis has no errors for failovers.
-func (s *Server) hangsUpOn(err error) bool {
+// hangsUpOn reports whether any client gets a closed connection in place of an error.
+func (s *Server) hangsUpOn(err error) bool { return s.causedByFailover(err) && s.roles.SendsAway() }
+
+// causedByFailover reports whether an error is one that a standalone Redis would not send.
+func (s *Server) causedByFailover(err error) bool {
 	return s.cfg.Standalone && wire.IsOutage(err) && s.roles.FailingOver()
 }

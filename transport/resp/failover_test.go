@@ -113,3 +113,22 @@ func TestCommandsBlockAgainAfterADisconnect(t *testing.T) {
 	s.Disconnect()
 	dial(t, address).want("BLPOP q 0.001", "nil")
 }
+
+func TestCutOffNodeDisconnectsIdleClientsOnlyWithASentinel(t *testing.T) {
+	t.Parallel()
+	for _, sentinel := range []bool{false, true} {
+		observer := observing(Topology{Master: Instance{Node: "n1"}, Sentinel: sentinel})
+		s, address := startServer(t, ServerConfig{Node: newTestNode(t), Standalone: true, Observer: observer})
+		c := dial(t, address)
+		c.want("PING", "+PONG")
+		observer.topology.Store(&Topology{Sentinel: sentinel})
+		for range 10 {
+			s.followRole()
+		}
+		if sentinel {
+			c.ended()
+		} else {
+			c.want("PING", "+PONG")
+		}
+	}
+}

@@ -99,6 +99,12 @@ func (m *Monitor) FailingOver() bool {
 	return t.Stopping || m.disturbedLocked(t) || time.Since(m.disturbed) < aftermath
 }
 
+// SendsAway reports whether clients gain by a closed connection. Without a Sentinel, they would only come back to this node, unless it stops.
+func (m *Monitor) SendsAway() bool {
+	t := m.topology()
+	return t.Sentinel || t.Stopping
+}
+
 // CutOff reports whether the node has reached no master for a while, and still reaches none.
 func (m *Monitor) CutOff() bool {
 	m.mu.Lock()
