@@ -214,6 +214,8 @@ func endVerbs() []Verb {
 			switch {
 			case deadline == 0:
 				return -1
+			case v.absolute && c.Routine:
+				return (deadline + v.unit - 1) / v.unit
 			case v.absolute:
 				return deadline / v.unit
 			}

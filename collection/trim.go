@@ -22,8 +22,13 @@ type trim struct {
 	refs    references
 }
 
-// blockSize is how many entries Redis keeps together, unless they are large. With ~ it removes only whole blocks.
-const blockSize = 100
+// Redis keeps entries in blocks, which end at blockSize entries or at blockBytes. With ~ it removes only whole blocks.
+const (
+	blockSize  = 100
+	blockBytes = 4096
+	// entryOverhead is about how many bytes an entry takes there, besides those that it has here.
+	entryOverhead = 11
+)
 
 // parse reads one of the options at the beginning of args. rest is nil if there is none.
 func (t *trim) parse(args [][]byte) (rest [][]byte, err error) {
@@ -86,7 +91,7 @@ func (c *Call) trim(t trim) int {
 			n = int(min(int64(n), t.limit))
 		}
 		if n < c.Len()-from {
-			n -= n % blockSize
+			n = c.wholeBlocks(from, n)
 		}
 	}
 	switch {
@@ -101,6 +106,23 @@ func (c *Call) trim(t trim) int {
 	}
 	c.cut(from, from+n)
 	return n
+}
+
+// wholeBlocks returns how many of the n entries from a rank on are in whole blocks. Another entry must follow them.
+func (c *Call) wholeBlocks(from, n int) (whole int) {
+	if !c.Routine || n == 0 {
+		return n - n%blockSize
+	}
+	var entries, bytes int // of the open block
+	for entry := range c.Values(from, from+n+1, false) {
+		if entries == blockSize || bytes+len(entry) >= blockBytes {
+			whole += entries
+			entries, bytes = 0, 0
+		}
+		entries++
+		bytes += len(entry) + entryOverhead
+	}
+	return whole
 }
 
 func (refs references) parseTrimStream(args [][]byte) (do, error) {

@@ -98,7 +98,7 @@ type listenedPair struct {
 }
 
 func listenToPair(t *testing.T, p *redisPair) *listenedPair {
-	p.must(t, commandStep(0, "CONFIG", "SET", "notify-keyspace-events", "KEA"))
+	p.must(t, commandStep(0, "CONFIG", "SET", "notify-keyspace-events", "KEAn"))
 	return &listenedPair{p, listenToKeys(t, p.ours[0]), listenToKeys(t, p.theirs[0])}
 }
 

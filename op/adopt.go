@@ -63,6 +63,9 @@ func (o Adopt) Check(l Limits) *Error {
 
 // checkFormat refuses a collection that a node of the cluster may not be able to read.
 func (r *Adopted) checkFormat(l Limits) *Error {
+	if (Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}).EndsWithFields() {
+		return l.takes(&Spec{Name: "a collection of this backup", Since: Routine})
+	}
 	if l.has(DensePages) {
 		return nil
 	}

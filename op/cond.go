@@ -157,7 +157,7 @@ func (c Cond) judgeOneOf(v recordReader, key []byte) (res Result, ok bool) {
 
 // unmet is the answer to a condition that does not hold.
 func unmet(rec Record, found bool, now int64, show bool) Result {
-	res := Result{Unmet: true, Found: found, Version: rec.Version, TTL: untilDeadline(rec.Deadline, now)}
+	res := Result{Unmet: true, Found: found, Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), now)}
 	if show {
 		res.Value = rec.text()
 	}

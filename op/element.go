@@ -211,7 +211,7 @@ func (o Elements) read(v recordReader) Result {
 	switch _, writes := v.(Records); {
 	case res.Err != nil:
 	case verb.Type == collection.Any:
-		res.TTL = untilDeadline(rec.Deadline, v.Now())
+		res.TTL = untilDeadline(rec.OwnDeadline(), v.Now())
 	case verb.Type == collection.Hash && !writes:
 		res.TTL = untilDeadline(call.NextEnd(), call.Now)
 	}
@@ -363,9 +363,7 @@ func (o Element) Apply(s State) (res Result) {
 		grow = int64(2*bytesOf(o.Args)+64*len(o.Args)+verb.Grows(call, o.Args)) + splitRoom
 	}
 	w.write = elementWrite{state: s, verb: verb, args: o.Args, tree: t, old: rec, call: call}
-	if rec.Deadline != 0 && rec.Deadline != t.lastEnd(call) {
-		w.write.deadline = rec.Deadline
-	}
+	w.write.deadline = t.ownDeadline(&rec, call)
 	if w.runWrite == nil {
 		w.runWrite = w.write.run
 	}
@@ -395,7 +393,7 @@ func (e *elementWrite) run() {
 		return
 	}
 	// Saving may move what the tree refers to.
-	next := Record{Value: t.encode(), Deadline: cmp.Or(e.deadline, t.lastEnd(e.call)), Protected: true, Tree: true}
+	next := t.record(e.call, e.deadline)
 	t.pages.save(s)
 	if t.Len() == 0 {
 		res.Version, _ = s.Remove(key)

@@ -11,6 +11,8 @@ type Expire struct {
 	// Set has checked that there is room for it. Others may have taken that room since, so there is a reserve, see [Ration].
 	Lock bool
 	Cond Cond
+	// Deadline is as in [Set]. It needs Lock.
+	Deadline int64
 }
 
 func (Expire) Code() Code         { return CodeExpire }
@@ -19,8 +21,14 @@ func (o Expire) Slot(int) uint16  { return SlotOf(o.Key) }
 func (o Expire) KeyAt(int) []byte { return o.Key }
 func (o Expire) valueBytes() int  { return len(o.Cond.Value) }
 
+// AbsoluteDeadline returns Key and Deadline.
+func (o Expire) AbsoluteDeadline() (key []byte, deadline int64) { return o.Key, o.Deadline }
+
 func (o Expire) Check(l Limits) *Error {
-	return cmp.Or(checkKey(o.Key), o.Cond.check(l), checkTTL(o.TTL))
+	if o.Deadline != 0 && !o.Lock {
+		return Invalid("deadline", "is for Redis clients only")
+	}
+	return cmp.Or(checkKey(o.Key), o.Cond.check(l), checkTTL(o.TTL), checkDeadline(o.Deadline, o.TTL, l))
 }
 
 func (o Expire) AppendTo(b []byte) []byte {
@@ -28,7 +36,7 @@ func (o Expire) AppendTo(b []byte) []byte {
 	if o.Lock { // [ttl]
 		b = appendArray(b, 1)
 	}
-	return o.Cond.appendTo(appendInt(b, o.TTL))
+	return o.Cond.appendTo(appendExpiry(b, o.TTL, o.Deadline))
 }
 
 func (r *reader) expire() Op {
@@ -36,7 +44,8 @@ func (r *reader) expire() Op {
 	if o.Lock = r.wrapped(); o.Lock { // since feature level ExpireLocks
 		r.tuple("ttl", 1)
 	}
-	o.TTL, o.Cond = r.int("ttl"), r.cond()
+	o.TTL, o.Deadline = r.expiry()
+	o.Cond = r.cond()
 	return o
 }
 
@@ -50,8 +59,59 @@ func (o Expire) apply(s Records) Result {
 	if !found {
 		return Result{}
 	}
-	deadline := afterTTL(o.TTL, s.Now())
+	deadline := expiryTime(o.TTL, o.Deadline, s.Now())
+	if state, inLog := s.(State); inLog && rec.EndsWithFields() { // elsewhere, Amend changes the root
+		return o.storeRoot(state, rec.WithOwnDeadline(deadline))
+	}
 	becomesLock := o.Lock && rec.Sticky && len(rec.Value) <= MaxLockToken && EndsSoon(deadline, s.Now())
 	version := s.Amend(o.Key, deadline, rec.Protected || becomesLock)
 	return Result{Found: true, Version: version, TTL: o.TTL}
+}
+
+// storeRoot replaces a root by one of the same size, so it needs no room.
+func (o Expire) storeRoot(s State, root Record) Result {
+	var version uint64
+	if err := s.Surely(0, func() { version, _, _ = s.Store(o.Key, root) }); err != nil {
+		return Fail(err)
+	}
+	return Result{Found: true, Version: version, TTL: o.TTL}
+}
+
+// expiryTime returns the deadline of a write. One that has passed on the way to the log becomes the next millisecond.
+func expiryTime(ttl, deadline, now int64) int64 {
+	if deadline == 0 {
+		return afterTTL(ttl, now)
+	}
+	return min(max(deadline, now+1), now+MaxTTL)
+}
+
+func checkDeadline(deadline, ttl int64, l Limits) *Error {
+	switch {
+	case deadline == 0:
+		return nil
+	case deadline < 0 || ttl == 0:
+		return Invalid("deadline", "is %d; it must be positive, and come with a ttl", deadline)
+	}
+	return l.takes(&Spec{Name: "a deadline", Since: Routine})
+}
+
+// appendExpiry appends ttl, or [ttl, deadline].
+func appendExpiry(b []byte, ttl, deadline int64) []byte {
+	if deadline == 0 {
+		return appendInt(b, ttl)
+	}
+	return appendInt(appendInt(appendArray(b, 2), ttl), deadline)
+}
+
+func (r *reader) expiry() (ttl, deadline int64) {
+	if !r.wrapped() {
+		return r.int("ttl"), 0
+	}
+	r.tuple("ttl", 2)
+	ttl = r.int("ttl")
+	deadline = r.int("deadline")
+	if deadline == 0 { // it would pass Check, and older nodes cannot read it
+		r.fail("deadline: is 0")
+	}
+	return ttl, deadline
 }

@@ -1,17 +1,25 @@
 package op
 
 // Lowered returns a write as all nodes of a cluster with this feature level know it. Before ClientLocks, locks of Redis clients are only
-// sticky, and before EarlyLocks those without an end.
+// sticky, and before EarlyLocks those without an end. Before Routine, a write has only a time to live.
 func Lowered(o Op, level uint64) Op {
+	if level >= Routine {
+		return o
+	}
 	switch o := o.(type) {
 	case Set:
-		if o.Lock && level < ClientLocks || o.early() && level < EarlyLocks {
+		sticky := o.Lock && level < ClientLocks || o.early() && level < EarlyLocks
+		if sticky {
 			o.Lock, o.Sticky = false, true
+		}
+		if sticky || o.Deadline != 0 {
+			o.Deadline = 0
 			return o
 		}
 	case Expire:
-		if o.Lock && level < ExpireLocks {
-			o.Lock = false
+		if o.Lock && level < ExpireLocks || o.Deadline != 0 {
+			o.Lock = o.Lock && level >= ExpireLocks
+			o.Deadline = 0
 			return o
 		}
 	}

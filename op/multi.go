@@ -33,7 +33,7 @@ func (o MGet) Read(v View) Result {
 
 // newItem is the part of a result that tells what stands at key.
 func newItem(key []byte, rec Record, found bool, now int64) Item {
-	return Item{Key: key, Found: found, Value: rec.text(), Version: rec.Version, TTL: untilDeadline(rec.Deadline, now)}
+	return Item{Key: key, Found: found, Value: rec.text(), Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), now)}
 }
 
 // MSet stores values at several keys of one group, all or none. Result: Items with Key, Version and

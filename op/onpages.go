@@ -37,9 +37,9 @@ func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree
 		}
 		return Fail(ErrWrongType), rec, false
 	}
-	call, end := w.begin(&o, r), int64(0)
+	call, deadline := w.begin(&o, r), int64(0)
 	if call.Type, call.AnyLayout = t.kind, true; verb.Writes() {
-		end = t.lastEnd(call)
+		deadline = t.ownDeadline(&rec, call)
 	} else {
 		call.Most = 2 * maxElements // a million members with their scores
 	}
@@ -50,10 +50,7 @@ func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree
 	if t.Len() == 0 {
 		return res, Record{}, true
 	}
-	next = Record{Value: t.encode(), Deadline: rec.Deadline, Protected: true, Tree: true}
-	if rec.Deadline == 0 || rec.Deadline == end { // nobody has set another one
-		next.Deadline = t.lastEnd(call)
-	}
+	next = t.record(call, deadline)
 	for _, d := range w.pages.drafts {
 		if d.page != nil {
 			p.SetPage(d.number, d.page)

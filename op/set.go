@@ -15,6 +15,8 @@ type Set struct {
 	Rationed       bool // protect it, within the share of such records, see Record
 	Lock           bool // it is the lock of a Redis client, see Record and early
 	Cond           Cond
+	// Deadline takes the place of a TTL that is not 0, in ms since the Unix epoch. It needs the feature level Routine.
+	Deadline int64
 }
 
 // What stands in the place of protect for more than false and true.
@@ -32,6 +34,9 @@ func (Set) NumSlots() int      { return 1 }
 func (o Set) Slot(int) uint16  { return SlotOf(o.Key) }
 func (o Set) KeyAt(int) []byte { return o.Key }
 func (o Set) valueBytes() int  { return len(o.Value) + len(o.Cond.Value) }
+
+// AbsoluteDeadline returns Key and Deadline.
+func (o Set) AbsoluteDeadline() (key []byte, deadline int64) { return o.Key, o.Deadline }
 
 func (o Set) Check(l Limits) *Error {
 	if err := cmp.Or(checkKey(o.Key), checkValue(o.Value, l)); err != nil {
@@ -52,13 +57,13 @@ func (o Set) Check(l Limits) *Error {
 	if n := len(o.Value) + len(o.Cond.Value); n > MaxValueLimit {
 		return Invalid("cond", "its value and the new one have %d bytes together; the limit is %d", n, MaxValueLimit)
 	}
-	return checkTTL(o.TTL)
+	return cmp.Or(checkTTL(o.TTL), checkDeadline(o.Deadline, o.TTL, l))
 }
 
 func (o Set) AppendTo(b []byte) []byte {
 	b = appendBytes(b, o.Key)
 	b = appendBytes(b, o.Value)
-	b = appendInt(b, o.TTL)
+	b = appendExpiry(b, o.TTL, o.Deadline)
 	b = appendBool(b, o.KeepTTL)
 	if o.KeepProtection {
 		return o.Cond.appendTo(append(b, protectKeep))
@@ -86,7 +91,9 @@ func appendProtection(b []byte, r *Record) []byte {
 func (r *reader) set() Op { return r.setFields() }
 
 func (r *reader) setFields() Set {
-	o := Set{Key: r.bytes("key"), Value: r.bytes("value"), TTL: r.int("ttl"), KeepTTL: r.bool("keep_ttl")}
+	o := Set{Key: r.bytes("key"), Value: r.bytes("value")}
+	o.TTL, o.Deadline = r.expiry()
+	o.KeepTTL = r.bool("keep_ttl")
 	protection := r.protection()
 	if protection == protectTree {
 		r.fail("protect: %d is for the records of transactions only", protectTree)
@@ -123,15 +130,15 @@ func (o Set) Apply(s State) Result { return o.apply(s) }
 
 func (o Set) apply(s Records) Result {
 	if o.Cond.Kind == CondNone && !o.KeepTTL && !o.KeepProtection {
-		return o.store(s, afterTTL(o.TTL, s.Now()))
+		return o.store(s, expiryTime(o.TTL, o.Deadline, s.Now()))
 	}
 	old, found, res, ok := o.Cond.judge(s, o.Key)
 	if !ok {
 		return res
 	}
-	deadline := afterTTL(o.TTL, s.Now())
+	deadline := expiryTime(o.TTL, o.Deadline, s.Now())
 	if o.KeepTTL && found {
-		deadline = old.Deadline
+		deadline = old.OwnDeadline()
 	}
 	if o.KeepProtection {
 		o.Protect, o.Lock = old.Protected && !old.Lock, old.Lock

@@ -2,6 +2,7 @@ package op
 
 // Stat reads all about Key but its value: whether it exists and how long it lives.
 // Result: Found, Version, TTL; Number is the value's length in bytes. Of a collection, Value has its type.
+// Outside of transactions, Number includes the logical bytes of its pages.
 type Stat struct{ Key []byte }
 
 func (Stat) Code() Code                 { return CodeStat }
@@ -16,9 +17,22 @@ func (o Stat) Read(v View) Result { return o.read(v) }
 
 func (o Stat) read(v recordReader) Result {
 	rec, found := v.Lookup(o.Key)
-	res := Result{Found: found, Version: rec.Version, TTL: untilDeadline(rec.Deadline, v.Now()), Number: int64(len(rec.Value))}
+	res := Result{Found: found, Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), v.Now()), Number: int64(len(rec.Value))}
 	if rec.Tree {
 		res.Value = rec.Value[:1]
+		res.Number += bytesOfPages(v, o.Key, rec)
 	}
 	return res
+}
+
+// bytesOfPages returns 0 unless the view counts them.
+func bytesOfPages(v recordReader, key []byte, root Record) int64 {
+	counter, counts := v.(interface {
+		PageBytes(slot uint16, id uint64) int64
+	})
+	id, paged := PagedID(root.Value)
+	if !counts || !paged {
+		return 0
+	}
+	return counter.PageBytes(SlotOf(key), id)
 }

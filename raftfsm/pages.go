@@ -19,6 +19,11 @@ func (s *state) Workspace() *op.Workspace { return &s.workspace }
 
 func (v *view) ReadPage(slot uint16, key []byte) []byte { return v.state.ReadPage(slot, key) }
 
+// PageBytes returns the logical bytes of a collection's pages, see op.Stat.
+func (v *view) PageBytes(slot uint16, id uint64) int64 {
+	return v.state.partitions.pages[collectionID{uint64(slot), id}].bytes
+}
+
 func (s *state) ReadPage(slot uint16, key []byte) []byte { return s.cache.Value(slot, key) }
 
 func (s *state) StorePage(slot uint16, key, page []byte) {

@@ -30,6 +30,8 @@ func (v *view) close() {
 
 func (v *view) Now() int64 { return v.now }
 
+func (v *view) Routine() bool { return v.state.Routine() }
+
 func (v *view) Lookup(key []byte) (op.Record, bool) {
 	var search lru.Search
 	search.Begin(v.state.cache, op.SlotOf(key), key)

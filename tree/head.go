@@ -15,9 +15,10 @@ type head struct {
 
 // Bits in the first byte of an encoded head. Without them, the tree is as release 1.0.0 knows it.
 const (
-	hasNote = 0x80
-	isDense = 0x40
-	hasFlag = 0x20
+	hasNote  = 0x80
+	isDense  = 0x40
+	hasFlag  = 0x20
+	hasLabel = 0x10
 )
 
 // MakeDense lets the tree pack its leaves as they get new pairs. That pays if neighbouring keys are alike. The tree stays dense.
@@ -63,10 +64,11 @@ func (t *Tree) Reopen(encoded []byte, pages Pages) {
 		return
 	}
 	noted := encoded[0]&hasNote != 0
-	t.size, t.dense, t.levels = min(encoded[0]&^(hasNote|isDense|hasFlag), 20), encoded[0]&isDense != 0, int(encoded[1])
+	t.size, t.dense, t.levels = encoded[0]&^(hasNote|isDense|hasFlag|hasLabel), encoded[0]&isDense != 0, int(encoded[1])
 	t.flag = encoded[0]&hasFlag != 0
-	next, n := binary.Uvarint(encoded[2:])
-	encoded = encoded[2+max(n, 0):]
+	encoded = behindLabel(encoded)
+	next, n := binary.Uvarint(encoded)
+	encoded = encoded[max(n, 0):]
 	_, n = binary.Uvarint(encoded)
 	t.next, t.uncounted, t.root = next, true, encoded[max(n, 0):]
 	if noted {

@@ -72,7 +72,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictcollection", what: "A hash, a list or the like is evicted as any record is.",
-		edits: []edit{{`t.lastEnd(e.call)), Protected: true, Tree: true}`, `t.lastEnd(e.call)), Tree: true}`}},
+		edits: []edit{{`Deadline: own, Protected: true, Tree: true}`, `Deadline: own, Tree: true}`}},
 		nets:  []net{{"TestCollectionsAreNeverEvicted"}},
 	},
 	{

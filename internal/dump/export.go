@@ -122,15 +122,17 @@ func Whole(rec op.Record, c Collection) (*rdb.Part, error) {
 		return &rdb.Part{Type: rdb.String, Value: rec.Value, Deadline: rec.Deadline}, nil
 	}
 	p := new(rdb.Part)
-	if err := c.Read(rdb.Part{Deadline: rec.Deadline}, p.Join); err != nil || p.Type == "" {
+	if err := c.Read(rdb.Part{Deadline: rec.OwnDeadline()}, p.Join); err != nil || p.Type == "" {
 		return nil, err
 	}
-	DropImpliedDeadline(p, 0)
+	if !rec.EndsWithFields() {
+		DropImpliedDeadline(p, 0)
+	}
 	return p, nil
 }
 
 // DropImpliedDeadline removes the deadline of a whole hash if that is the one of its last field, give or take slack ms. Ringraft shows
-// such a deadline. In Redis it would end fields that are added later.
+// such a deadline below the feature level op.Routine. In Redis it would end fields that are added later.
 func DropImpliedDeadline(p *rdb.Part, slack int64) {
 	last := int64(0)
 	for i := 0; p.Type == rdb.Hash && i < len(p.Elements); i++ {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
 )
 
 // Back makes a Redis equal to a cluster, and keeps it so.
@@ -39,7 +40,7 @@ func (b Back) Run(stop context.Context, c *Cluster) error {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
 	m := &mirror{from: c.keyspace(), to: to, status: &reporter{to: b.Report}}
 	defer m.from.close()
-	w := &redisWriter{to: to, changes: &m.changes, selectable: map[int]bool{}}
+	w := &redisWriter{to: to, level: c.placed.FeatureLevel, changes: &m.changes, selectable: map[int]bool{}}
 	m.put, m.flush = func(key Key, v value) error { return w.put(ctx, key, v) }, func() error { return w.flush(ctx) }
 	feed := &clusterFeed{cluster: c, changes: &m.changes, barrier: rand.Text()}
 	var watching sync.WaitGroup
@@ -103,6 +104,7 @@ func (b Back) announceDeletion(ctx context.Context, c *Cluster, to *keyspace) er
 // redisWriter replaces keys of a Redis.
 type redisWriter struct {
 	to         *keyspace
+	level      uint64 // the cluster's feature level
 	changes    *changes
 	selectable map[int]bool
 	batch      []command
@@ -143,7 +145,9 @@ func (w *redisWriter) dialect() rdb.Dialect {
 }
 
 func (w *redisWriter) restore(p *rdb.Part) {
-	dump.DropImpliedDeadline(p, beat.Milliseconds())
+	if w.level < op.Routine {
+		dump.DropImpliedDeadline(p, beat.Milliseconds())
+	}
 	payload := w.dialect().Payload(p)
 	w.batch, w.bytes = append(w.batch, newCommand(p.DB, "RESTORE", p.Key, p.Deadline, payload, "REPLACE", "ABSTTL")), w.bytes+len(payload)
 	for _, e := range p.Elements {

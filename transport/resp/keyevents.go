@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"strconv"
 	"sync"
 	"time"
 
@@ -169,14 +168,14 @@ func (s *Server) notify(key []byte, classes, event string) {
 	if !settings.TellsOf(classes) {
 		return
 	}
-	db, name := command.DBOf(key)
-	at := "@" + strconv.Itoa(int(db)) + "__:"
 	var list []pubsub.Message
-	if settings.TellsOf("K") {
-		list = append(list, pubsub.Message{Channel: []byte("__keyspace" + at + string(name)), Message: []byte(event)})
-	}
-	if settings.TellsOf("E") {
-		list = append(list, pubsub.Message{Channel: []byte("__keyevent" + at + event), Message: name})
+	for channel, message := range command.EventMessages(settings.TellsOf, key, event) {
+		list = append(list, pubsub.Message{Channel: channel, Message: message})
 	}
 	s.hub.Deliver(list)
+}
+
+// notifiesMisses reports whether reads must go through the executor, which publishes the event keymiss.
+func (s *Server) notifiesMisses() bool {
+	return s.cfg.Cluster.Map().Settings.TellsOf(command.MissEvents)
 }

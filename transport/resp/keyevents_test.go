@@ -61,3 +61,26 @@ func TestEachCommandHasItsEvents(t *testing.T) {
 		}
 	}
 }
+
+// TestNewKeysAndMissesHaveEvents has those of Redis 7.2.
+func TestNewKeysAndMissesHaveEvents(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	c, listener := dial(t, addr), dial(t, addr)
+	c.want("CONFIG SET notify-keyspace-events Enm", "+OK")
+	listener.do("PSUBSCRIBE __keyevent*")
+	for _, step := range [][2]string{
+		{"SET a 1", "new a"}, {"SET a 2", ""}, {"GET a", ""}, {"GET b", "keymiss b"}, {"SADD s 1", "new s"}, {"SADD s 2", ""},
+		{"SUNIONSTORE a s", ""}, {"SUNIONSTORE u s", "new u"}, {"RENAME u a", "new a"}, {"MGET a c", "keymiss c"}, {"EXISTS a d", "keymiss d"},
+		{"HGET s2 f", "keymiss s2"}, {"SISMEMBER s 3", ""}, {"LPOP e", ""}, {"GETDEL f", "keymiss f"}, {"SUNIONSTORE a s g", "keymiss g"},
+		{"EVAL return(redis.call('ttl','h')) 1 unused", "keymiss h"}, {"INCR last", "new last"},
+	} {
+		c.do(step[0])
+		if step[1] == "" { // the next step would get its event
+			continue
+		}
+		if got, want := listener.read(), "[pmessage __keyevent* __keyevent@0__:"+step[1]+"]"; got != want {
+			t.Fatalf("%s: %s, want %s", step[0], got, want)
+		}
+	}
+}

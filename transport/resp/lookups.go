@@ -60,7 +60,7 @@ func newLookups(s *Server) *lookups {
 // lookUp answers the GETs that come next, up to one whose key is under way. It returns false if there
 // were none.
 func (c *conn) lookUp() bool {
-	if c.server.monitors.any() {
+	if c.server.monitors.any() || c.server.notifiesMisses() {
 		return false
 	}
 	l := c.lookups

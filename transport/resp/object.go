@@ -2,6 +2,7 @@ package resp
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/number"
@@ -88,16 +89,26 @@ func memoryStats(c *conn, _ command.Request, r *wire.Reply) error {
 	return err
 }
 
+// memoryUsage returns what a key takes of maxmemory. That is counted, so SAMPLES makes no difference.
+func memoryUsage(c *conn, q command.Request, r *wire.Reply) error {
+	for option := range slices.Chunk(q.Args[2:], 2) {
+		if len(option) < 2 || !strings.EqualFold(string(option[0]), "samples") {
+			return wire.ErrSyntax
+		}
+		samples, ok := number.ParseInteger(option[1])
+		if !ok {
+			return wire.ErrNotInteger
+		}
+		if samples < 0 {
+			return wire.ErrSyntax
+		}
+	}
+	return c.found(op.Stat{Key: q.Args[1]}, r, func(res op.Result) { r.Integer(int64(len(q.Args[1])) + res.Number + recordCost) })
+}
+
 func memoryCommands() []subcommand {
 	return []subcommand{
-		{"usage", -3, func(c *conn, q command.Request, r *wire.Reply) error {
-			if n := len(q.Args); n != 2 && (n != 4 || !strings.EqualFold(string(q.Args[2]), "samples")) {
-				return wire.ErrSyntax
-			}
-			return c.found(op.Stat{Key: q.Args[1]}, r, func(res op.Result) {
-				r.Integer(int64(len(q.Args[1])) + res.Number + recordCost)
-			})
-		}},
+		{"usage", -3, memoryUsage},
 		{"stats", 2, memoryStats},
 		{"doctor", 2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
 	}

@@ -25,7 +25,16 @@ func writeCollection(ctx context.Context, cmd *console.Invocation, out io.Writer
 	}
 	err := dump.Remote(ctx, cmd.Client, e.Key).Read(head, func(part *rdb.Part) error {
 		p := recordfile.Record{Key: e.Key, Part: part}
-		if dump.DropImpliedDeadline(part, 5000); part.Deadline != 0 && !part.More { // the scan was moments ago
+		if part.Deadline != 0 && part.HasFieldDeadlines() {
+			m, err := cmd.Client.Map(ctx)
+			if err != nil {
+				return err
+			}
+			if m.FeatureLevel < op.Routine {
+				dump.DropImpliedDeadline(part, 5000) // the scan was moments ago
+			}
+		}
+		if part.Deadline != 0 && !part.More {
 			p.TTL = e.TTL
 		}
 		return recordfile.Write(out, p)

@@ -174,7 +174,7 @@ func (t *Tx) replace(key []byte, event, write string, all [][]byte, n int, r *wi
 		t.delete(key)
 		return nil
 	}
-	t.Remove(key)
+	err := t.Overwrite(key, func() error { return t.fill(key, write, all) })
 	t.Notify(key, classOf([]byte(write)), event)
-	return t.fill(key, write, all)
+	return err
 }

@@ -51,6 +51,7 @@ func runDump(t *Tx, q Request, r *wire.Reply) error {
 // restoring has the options of RESTORE.
 type restoring struct {
 	deadline int64
+	absolute bool
 	replace  bool
 	appends  bool // APPEND is Ringraft's own: the elements are added to the key. So a key of any size can come in parts
 }
@@ -65,6 +66,7 @@ func parseRestore(q Request) (o restoring, err error) {
 			o.appends = true
 		case option == "ABSTTL":
 			from = 0
+			o.absolute = true
 		case (option == "IDLETIME" || option == "FREQ") && len(args) > 1 && cmp.Or(hinted, option) == option:
 			if err := checkEvictionHint(option, args[1]); err != nil {
 				return o, err
@@ -112,6 +114,9 @@ func runRestore(t *Tx, q Request, r *wire.Reply) error {
 	})
 	switch {
 	case err == nil && stored == nil:
+		if o.absolute {
+			t.FixDeadline(q.Args[0], o.deadline)
+		}
 		r.OK()
 		return nil
 	case err == rdb.ErrChecksum:
@@ -135,6 +140,7 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 		t.delete(p.Key)
 		return nil
 	case p.Type == rdb.String:
+		t.NotifyRecreation(p.Key)
 		err := t.put(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
 		t.Notify(p.Key, genericEvents, "restore")
 		return err

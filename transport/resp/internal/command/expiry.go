@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -14,8 +15,11 @@ func expiryCommands() []Spec {
 	for _, name := range []string{"expire", "pexpire", "expireat", "pexpireat"} {
 		list = append(list, Spec{Name: name, Arity: -3, Flags: Write | Fast | Timed, Keys: OneKey, Op: opExpire, Run: runExpire, Summary: "Sets the expiration time of a key."})
 	}
-	for _, name := range []string{"ttl", "pttl", "expiretime", "pexpiretime"} {
+	for _, name := range []string{"ttl", "pttl"} {
 		list = append(list, Spec{Name: name, Arity: 2, Flags: ReadOnly | Fast | Timed, Keys: OneKey, Op: opTTL, Summary: "Returns the expiration time of a key."})
+	}
+	for _, name := range []string{"expiretime", "pexpiretime"} {
+		list = append(list, Spec{Name: name, Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Run: runExpireTime, Summary: "Returns the expiration time of a key."})
 	}
 	return append(list, Spec{Name: "persist", Arity: 2, Flags: Write | Fast, Keys: OneKey, Run: runPersist, Summary: "Removes the expiration time of a key."})
 }
@@ -69,7 +73,7 @@ func opExpire(q Request) (op.Op, Render, error) {
 	case deadline <= q.Now:
 		return op.Delete{Key: q.Args[0]}, renderFound, nil
 	}
-	return op.Expire{Key: q.Args[0], TTL: ttlOf(deadline, q.Now), Lock: true}, renderFound, nil
+	return op.Expire{Key: q.Args[0], TTL: ttlOf(deadline, q.Now), Deadline: ifAbsolute(q.Name, deadline), Lock: true}, renderFound, nil
 }
 
 func runExpire(t *Tx, q Request, r *wire.Reply) error {
@@ -78,9 +82,14 @@ func runExpire(t *Tx, q Request, r *wire.Reply) error {
 		return err
 	}
 	rec, found := t.Lookup(q.Args[0])
-	changed := found && f.allow(rec.Deadline, deadline)
+	old, absolute := rec.OwnDeadline(), ifAbsolute(q.Name, deadline)
+	if absolute != 0 {
+		old = cmp.Or(t.AbsoluteDeadline(q.Args[0]), old)
+	}
+	changed := found && f.allow(old, deadline)
 	if changed {
 		t.endAt(q.Args[0], deadline)
+		t.FixDeadline(q.Args[0], absolute)
 	}
 	r.Flag(changed)
 	return nil
@@ -88,10 +97,11 @@ func runExpire(t *Tx, q Request, r *wire.Reply) error {
 
 func runPersist(t *Tx, q Request, r *wire.Reply) error {
 	rec, found := t.Lookup(q.Args[0])
-	if found && rec.Deadline != 0 {
+	expires := found && rec.OwnDeadline() != 0
+	if expires {
 		t.persist(q.Args[0])
 	}
-	r.Flag(found && rec.Deadline != 0)
+	r.Flag(expires)
 	return nil
 }
 
@@ -106,12 +116,24 @@ func opTTL(q Request) (op.Op, Render, error) {
 			r.Integer(-1)
 		case q.Name == "ttl":
 			r.Integer((res.TTL + 500) / 1000)
-		case q.Name == "pttl":
-			r.Integer(res.TTL)
-		case q.Name == "expiretime":
-			r.Integer((res.TTL + q.Now + 500) / 1000)
 		default:
-			r.Integer(res.TTL + q.Now)
+			r.Integer(res.TTL)
 		}
 	}, nil
+}
+
+// runExpireTime reads the deadline itself. A time to live plus this node's time would not be exact.
+func runExpireTime(t *Tx, q Request, r *wire.Reply) error {
+	rec, found := t.Lookup(q.Args[0])
+	switch deadline := cmp.Or(t.AbsoluteDeadline(q.Args[0]), rec.OwnDeadline()); {
+	case !found:
+		r.Integer(-2)
+	case deadline == 0:
+		r.Integer(-1)
+	case q.Name == "expiretime":
+		r.Integer((deadline + 500) / 1000)
+	default:
+		r.Integer(deadline)
+	}
+	return nil
 }

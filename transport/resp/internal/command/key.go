@@ -147,8 +147,13 @@ var transfers = map[string]struct{ read, args, write string }{
 
 // putCopy writes rec, which stands at from, to the key to.
 func (t *Tx) putCopy(to, from []byte, rec op.Record) error {
+	t.NotifyRecreation(to)
 	if !rec.Tree {
-		return t.put(to, rec, "")
+		err := t.put(to, rec, "")
+		if err == nil {
+			t.FixDeadline(to, t.AbsoluteDeadline(from))
+		}
+		return err
 	}
 	if t.CopiesCollections() {
 		t.CopyCollection(to, from)

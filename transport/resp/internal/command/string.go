@@ -273,7 +273,16 @@ func opSet(q Request) (op.Op, Render, error) {
 	keep := o.expiry == "keepttl"
 	return op.Set{
 		Key: q.Args[0], Value: q.Args[1], TTL: ttlOf(deadline, q.Now), KeepTTL: keep, KeepProtection: keep, Lock: o.locks(), Cond: cond,
+		Deadline: ifAbsolute(o.expiry, deadline),
 	}, renderSet, nil
+}
+
+// ifAbsolute returns the deadline if a command or option such as pexpireat has set it, or else 0.
+func ifAbsolute(name string, deadline int64) int64 {
+	if strings.HasSuffix(name, "at") {
+		return deadline
+	}
+	return 0
 }
 
 // ttlOf returns the time to live in ms. It is 0 if there is no deadline. The deadline must be in
@@ -325,10 +334,12 @@ func (o *setOptions) store(t *Tx, key, value []byte, deadline int64) (err error)
 	rec := op.Record{Deadline: deadline}
 	if o.expiry == "keepttl" {
 		rec, _ = t.Lookup(key)
+		rec.Deadline = rec.OwnDeadline()
 	}
 	rec.Value, rec.Sticky = value, rec.Sticky || o.locks()
 	rec.Protected, rec.Tree = rec.Protected && !rec.Tree, false
 	if err = t.put(key, rec, "set"); err == nil && deadline > t.Now() {
+		t.FixDeadline(key, ifAbsolute(o.expiry, deadline))
 		t.Notify(key, genericEvents, "expire")
 	}
 	return err
@@ -431,6 +442,7 @@ func runGetEX(t *Tx, q Request, r *wire.Reply) error {
 		return err
 	case deadline != 0:
 		t.endAt(q.Args[0], deadline)
+		t.FixDeadline(q.Args[0], ifAbsolute(o.expiry, deadline))
 	case o.expiry == "persist" && rec.Deadline != 0:
 		t.persist(q.Args[0])
 	}

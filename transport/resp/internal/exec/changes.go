@@ -61,7 +61,7 @@ func (t *Tx) appendChange(ops []op.Op, e *entry) []op.Op {
 	case !e.present:
 		return append(ops, op.Delete{Key: e.key})
 	case !e.valued:
-		return append(ops, op.Lowered(op.Expire{Key: e.key, TTL: t.ttl(e.Deadline), Lock: true}, t.limits.Features))
+		return append(ops, op.Lowered(op.Expire{Key: e.key, TTL: t.ttl(e.Deadline), Deadline: e.absoluteDeadline(), Lock: true}, t.limits.Features))
 	case !e.Tree:
 		return append(ops, op.Lowered(t.stringChange(e), t.limits.Features))
 	case t.logsPages():
@@ -72,10 +72,9 @@ func (t *Tx) appendChange(ops []op.Op, e *entry) []op.Op {
 	return append(ops, e.commands...)
 }
 
-// stringChange logs a time to live instead of a deadline, since the leader's clock may differ from that of this node.
 func (t *Tx) stringChange(e *entry) op.Op {
 	old := &e.stored
-	sameDeadline := e.read && old.Deadline == e.Deadline
+	sameDeadline := e.read && old.OwnDeadline() == e.Deadline
 	if sameDeadline && !old.Tree && len(old.Value) >= spliceBytes && len(e.Value) >= len(old.Value) &&
 		old.Protected == e.Protected && old.Sticky == e.Sticky && t.limits.Features >= op.SeriesAndSplices {
 		p := op.NewPatch(0, old.Value, e.Value)
@@ -85,9 +84,10 @@ func (t *Tx) stringChange(e *entry) op.Op {
 		return op.Splice{Key: e.key, At: int64(p.Head), Part: p.Middle, Max: int64(len(e.Value))}
 	}
 	lock := e.Lock || e.Sticky
-	o := op.Set{Key: e.key, Value: e.Value, TTL: t.ttl(e.Deadline), Protect: e.Protected && !lock, Lock: lock}
+	o := op.Set{Key: e.key, Value: e.Value, TTL: t.ttl(e.Deadline), Deadline: e.absoluteDeadline(), Protect: e.Protected && !lock, Lock: lock}
 	if sameDeadline && e.Deadline != 0 {
-		o.TTL, o.KeepTTL = 0, true
+		o.TTL, o.Deadline = 0, 0
+		o.KeepTTL = true
 	}
 	return o
 }
@@ -106,7 +106,7 @@ func (t *Tx) rewrite(e *entry) op.Rewrite {
 	slices.SortFunc(o.Pages, func(a, b op.Patch) int { return cmp.Compare(a.Number, b.Number) })
 	if e.timed {
 		o.TTL = t.ttl(e.Deadline)
-	} else { // it must stay exact: a hash ends with its last field only if their deadlines are equal
+	} else {
 		o.Deadline = shifted(e.Deadline, e.shift)
 	}
 	return o

@@ -57,7 +57,7 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 	case t.changeCollection(e):
 		t.grow(len(next.Value) - e.valueBytes())
 		next.Deadline = shifted(next.Deadline, -e.shift)
-		e.Record, e.valued, e.timed = next, true, e.timed && next.Deadline == e.Deadline
+		e.Record, e.valued, e.timed = next, true, e.timed && next.Deadline == e.Deadline && !next.EndsWithFields()
 		if !t.logsPages() {
 			e.commands = append(e.commands, o)
 		}
@@ -75,6 +75,7 @@ func shifted(deadline, by int64) int64 {
 // changeCollection is change for a collection. It begins a new one if the key has none.
 func (t *Tx) changeCollection(e *entry) bool {
 	if !e.present {
+		t.notifyNew(e)
 		t.replace(e, op.Record{Tree: true}, true)
 	}
 	return t.change(e)
@@ -145,6 +146,9 @@ func (t *Tx) CopyCollection(to, from []byte) {
 	})
 	t.copied = t.copied || size > 0
 	e := t.load(to)
+	if !e.present {
+		t.notifyNew(e)
+	}
 	root.Deadline = shifted(root.Deadline, source.shift-e.shift)
 	if t.replace(e, root, true); t.err == nil {
 		e.pages, e.timed = pages, source.timed

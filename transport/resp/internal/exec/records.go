@@ -18,11 +18,23 @@ func (t *Tx) Run(o op.Op) (res op.Result) {
 		res = t.pop(p)
 	} else if e, ok := onCollection(o); ok {
 		res = t.runOnCollection(e, o.Code() == op.CodeElement)
-	} else if res.Err = o.Check(t.limits); res.Err == nil {
-		res = op.RunOn((*records)(t), o)
+	} else {
+		res = t.runOnRecord(o)
 	}
 	if t.err != nil {
 		return op.Fail(t.err)
+	}
+	return res
+}
+
+func (t *Tx) runOnRecord(o op.Op) op.Result {
+	if err := op.Lowered(o, t.limits.Features).Check(t.limits); err != nil {
+		return op.Fail(err)
+	}
+	writes := t.writes
+	res := op.RunOn((*records)(t), o)
+	if o, ok := o.(expiring); ok && t.writes != writes {
+		t.FixDeadline(o.AbsoluteDeadline())
 	}
 	return res
 }
@@ -47,7 +59,12 @@ func (t *Tx) Put(key []byte, rec op.Record) *op.Error {
 	if t.named {
 		t.fetch(e) // see op.EventNames.Changed
 	}
+	if !e.present {
+		t.notifyNew(e)
+	}
+	relative := e.timed || rec.Deadline != e.OwnDeadline()
 	t.replace(e, rec, true)
+	e.timed = relative
 	return nil
 }
 
@@ -59,18 +76,6 @@ func (t *Tx) Remove(key []byte) bool {
 		t.replace(e, op.Record{}, false)
 	}
 	return existed
-}
-
-// SetDeadline changes the deadline of the record at key, if there is one. 0 is none.
-func (t *Tx) SetDeadline(key []byte, deadline int64) {
-	e := t.load(key)
-	if !e.present || !t.change(e) {
-		return
-	}
-	e.Deadline, e.timed = deadline, true
-	if e.Tree && !t.logsPages() {
-		e.commands = append(e.commands, op.Expire{Key: e.key, TTL: t.ttl(deadline)})
-	}
 }
 
 // Unchanged reports whether a key has a version, and nobody has written it in this transaction. Version 0 is no record.
@@ -112,14 +117,6 @@ func (t *Tx) Protect(blind bool) {
 			e.Sticky, e.Protected = e.Sticky || lock, counter
 		}
 	}
-}
-
-// ttl returns the time to live for a deadline, in ms. Both are 0 for none.
-func (t *Tx) ttl(deadline int64) int64 {
-	if deadline == 0 {
-		return 0
-	}
-	return min(max(deadline-t.Now(), 1), op.MaxTTL)
 }
 
 // records is a Tx as operations see it. Records get their versions with the commit, which also finds out whether there is room.
