@@ -162,6 +162,7 @@ func TestAStandaloneNodeIsOneRedis(t *testing.T) {
 		{"CONFIG GET cluster-enabled", "$2 no"}, {"CLUSTER SLOTS", "cluster support disabled"},
 		{"SELECT 12\nSET a 1 EX 1000\nRPUSH b x\nDBSIZE\nSELECT 0\nDBSIZE", ":2 +OK :0"},
 		{"SET a 1\nINFO keyspace", "db0:keys=1,expires=0,avg_ttl=0 db12:keys=2,expires=1,"},
+		{"WAITAOF 1 0 0\nCONFIG SET durability os\nWAITAOF 1 0 0", "*2 :1 :0 +OK -ERR WAITAOF needs"},
 		{"CONFIG SET maxmemory much", "is not a size"},
 		{"CONFIG SET maxmemory 8gb", "+OK +OK"}, {"CONFIG GET maxmemory", " 85899345"},
 	} {

@@ -80,6 +80,9 @@ func waitAOF(c *conn, q command.Request, r *wire.Reply) error {
 	if !ok || wanted < 0 {
 		return wire.ErrNotInteger
 	}
+	if !c.server.savesEachWrite() {
+		return wire.Error("ERR WAITAOF needs the setting durability disk")
+	}
 	count, err := awaitReplicas(c, wanted, q.Args[2])
 	if err != nil {
 		return err
