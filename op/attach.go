@@ -22,6 +22,9 @@ func (o Attach) Check(Limits) *Error {
 	if kind := KindOf(o.Key); kind != PieceKind && kind != DeliveryKind && kind != NamesKind {
 		return Invalid("key", "is not that of a piece, a delivery or names of events")
 	}
+	if len(o.Value) > maxRecord {
+		return Invalid("value", "has %d bytes; the limit is %d", len(o.Value), maxRecord)
+	}
 	return checkKey(o.Key)
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -161,6 +162,9 @@ func checkCommand(name []byte, args [][]byte, writes bool, l Limits) *Error {
 func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
 	if err := l.takes(&Spec{Name: verb.Name, Since: since(verb)}); err != nil {
 		return err
+	}
+	if err := verb.CheckNames(args); err != nil {
+		return Invalid("args", "%v", err)
 	}
 	n := bytesOf(args)
 	if n <= l.MaxValue {
@@ -394,6 +398,10 @@ func (e *elementWrite) run() {
 	}
 	// Saving may move what the tree refers to.
 	next := t.record(e.call, e.deadline)
+	if len(next.Value) > maxRecord || slices.ContainsFunc(t.pages.drafts, func(d pageDraft) bool { return len(d.page) > maxRecord }) {
+		*res = Fail(Invalid("args", "would make a page of more than %d bytes; use shorter members or fields", maxRecord))
+		return
+	}
 	t.pages.save(s)
 	if t.Len() == 0 {
 		res.Version, _ = s.Remove(key)

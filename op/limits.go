@@ -23,6 +23,8 @@ const (
 	// MaxEntry is the maximum length of an entry, in bytes. Every internal frame must have room for
 	// one.
 	MaxEntry = MaxMessage + 1<<20
+	// maxRecord is the longest value that a replica can hold, as lru.MaxValue. An entry with a longer one must fail, not end the process.
+	maxRecord = 1<<25 - 1<<14
 	// MaxTTL is the longest time to live in milliseconds, about 292 years. A time.Duration can hold
 	// it.
 	MaxTTL = math.MaxInt64 / 1_000_000

@@ -41,7 +41,7 @@ func NewPatch(number uint64, old, next []byte) Patch {
 }
 
 func (p *Patch) fits(old []byte) bool {
-	return p.Head <= uint64(len(old)) && p.Tail <= uint64(len(old))-p.Head
+	return p.Head <= uint64(len(old)) && p.Tail <= uint64(len(old))-p.Head && p.size() <= maxRecord
 }
 
 func (p *Patch) size() int { return int(p.Head+p.Tail) + len(p.Middle) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/op"
@@ -18,7 +19,9 @@ func checkPart(p *rdb.Part, maxValue int) error {
 		return nil
 	}
 	longest := len(p.Value)
+	longestName := 0
 	for i := range p.Elements {
+		longestName = max(longestName, len(p.Elements[i].Name))
 		longest = max(longest, len(p.Elements[i].Name), len(p.Elements[i].Value))
 	}
 	for i := range p.Entries {
@@ -32,6 +35,8 @@ func checkPart(p *rdb.Part, maxValue int) error {
 		why = fmt.Sprintf("its name has %d bytes, and the limit is %d; rename it at the source", len(p.Key), op.MaxKey)
 	case longest > op.MaxValueLimit:
 		why = fmt.Sprintf("it has a value of %d bytes, and the limit is %d; divide or delete it at the source", longest, op.MaxValueLimit)
+	case longestName > collection.MaxName && p.Type != rdb.List:
+		why = fmt.Sprintf("it has a member or field name of %d bytes, and the limit is %d; shorten or delete it at the source", longestName, collection.MaxName)
 	case longest > maxValue:
 		why = fmt.Sprintf("it has a value of %d bytes, and the limit is %d; run ringraft cluster config set max-value-bytes 16MiB", longest, maxValue)
 	case p.DB == 0 && keyOf(string(p.Key)).DB != 0:
