@@ -18,8 +18,7 @@ import (
 //
 // Each list has at most 200,000 elements. All keys and values together have at most 96 MiB, or 16 MiB with Else.
 // The results have at most 16 MiB. A key may occur once in If,
-// and be written once in a list. Only commands on a collection may follow each other on one key. They count as one
-// element, and a list has at most 4,096 of them.
+// and be written once in a list. Only commands on a collection may follow each other on one key.
 type Txn struct {
 	If   []Compare
 	Then []Op

@@ -41,6 +41,8 @@ type Call struct {
 	// Token is greater than those of all earlier changes of the collection.
 	Token uint64
 	Most  int // elements that a read may answer with; 0: any number
+	// MostBytes raises the size from which on a nested answer is only counted.
+	MostBytes int
 	// Uncorrected commands do what they did before feature level 37, as old logs and old replicas need it.
 	Uncorrected bool
 	// LikeRedis turns on the fixes of feature level 41. New hashes and sets then have a format that older replicas cannot read.
@@ -156,6 +158,9 @@ func (c *Call) fail(err error) { c.Answer = Answer{Err: err} }
 // add adds elements to the answer. Of one that is too long, only so many are kept as show that.
 func (c *Call) add(elements ...[]byte) {
 	if c.Most == 0 || len(c.List) <= c.Most {
+		if len(c.List)+len(elements) > cap(c.List) { // append alone would copy a long list five times over
+			c.List = slices.Grow(c.List, len(c.List))
+		}
 		c.List = append(c.List, elements...)
 	}
 }

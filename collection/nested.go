@@ -49,13 +49,13 @@ func listOf(n int, elements nested) (list nested) {
 	return append(list, elements...)
 }
 
-// maxNested is more bytes than an answer can have.
+// maxNested is more bytes than an answer in a message can have.
 const maxNested = 17 << 20
 
 // bounded returns b, which is to be appended to out. If out is too large already, it only counts the bytes, and the command fails with
 // tooLarge.
 func (c *Call) bounded(out nested, b []byte) []byte {
-	if len(out) > maxNested {
+	if len(out) > max(maxNested, c.MostBytes) {
 		c.omitted += len(b)
 		return nil
 	}

@@ -4,8 +4,8 @@ import "iter"
 
 // Commands that choose elements by chance. The seed comes with the operation, so all replicas choose the same ones.
 
-// maxRandom is how many elements a command returns, at most, that may return one several times.
-const maxRandom = 1 << 16
+// MaxRandom is how many elements a command returns, at most, that may return one several times.
+const MaxRandom = 1 << 16
 
 // parseRandom is for HRANDFIELD and its relatives: without a count they return a value, else a list, also with what the option
 // asks for. Their elements are the first pairs, so many as each says.
@@ -19,7 +19,7 @@ func parseRandom(option string, with Shape, most func(c *Call) int, value func([
 				}
 			}, nil
 		}
-		count, err := parseAtLeast(args[0], -maxRandom, ErrTooMany)
+		count, err := parseAtLeast(args[0], -MaxRandom, ErrTooMany)
 		switch {
 		case err != nil:
 			return nil, err

@@ -41,10 +41,11 @@ func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree
 	if call.Type, call.AnyLayout = t.kind, true; verb.Writes() {
 		deadline = t.ownDeadline(&rec, call)
 	} else {
-		call.Most = 2 * maxElements // a million members with their scores
+		call.Most = maxElementsOnPages
 	}
+	call.MostBytes = MaxTxnBytes
 	answer, changed := verb.Do(call, o.Args)
-	if res = answerWithin(MaxTxnBytes, answer, rec.Version, r); !changed || res.Err != nil {
+	if res = answerOnPages(answer, rec.Version, r); !changed || res.Err != nil {
 		return res, rec, false
 	}
 	if t.Len() == 0 {

@@ -5,7 +5,8 @@ package op
 // before it.
 //
 // Result: Results has the result of each operation, in order. If their keys and values have more than
-// SeriesAnswer bytes, the series ends early: operations without a result were not done.
+// SeriesAnswer bytes, the series ends early: operations without a result were not done. From the feature
+// level Routine on, it also ends after an [Error.AnswerTooLarge], so that the sender can repeat that operation in its place.
 type Series struct{ Ops []Op }
 
 // SeriesAnswer is after how many bytes of results a series ends.
@@ -43,6 +44,9 @@ func (o Series) Apply(s State) Result {
 		size += res.Payload()
 		if res.Err != nil {
 			size += len(res.Err.Message)
+		}
+		if res.Err.AnswerTooLarge() && routine(s) {
+			break
 		}
 	}
 	return Result{Results: results}

@@ -34,6 +34,7 @@ type answers struct {
 	memory   budget.Part   // counts held
 	pushes   bool          // the client gets messages that are no answers
 	busy     bool          // the reader is executing commands, and flushes at the end
+	awaited  effects       // of the commands since all replies were last sent. Only the reader changes it
 	corked   bool          // more answers follow at once, see cork
 	withheld int           // while positive, the writer gets nothing, see withhold
 	putOff   bool          // the writer has asked meanwhile
@@ -142,6 +143,9 @@ func (a *answers) count() int { return len(a.row) - a.head }
 
 // Reply fills the answer's place.
 func (p *answer) Reply(res op.Result) {
+	if p.reads {
+		res.Err = errorOfRead(res.Err)
+	}
 	p.count(&res)
 	tracked := p.from.out.fill(p, res)
 	for _, answer := range tracked {
@@ -236,7 +240,7 @@ func (a *answers) take(spare []byte) (burst []byte, more bool) {
 func (a *answers) work() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.busy = true
+	a.wakeLocked()
 }
 
 // begin returns memory for the next answers, of about n bytes. ok is false if the client does not want
@@ -249,6 +253,7 @@ func (a *answers) begin(n int) (b []byte, waits, ok bool) {
 		return nil, false, false
 	}
 	a.busy = true
+	a.awaited |= mayRead
 	if a.count() > 0 || a.pushes { // a borrowed piece would leave after newer messages
 		return make([]byte, 0, n), true, true
 	}
@@ -392,15 +397,16 @@ func (a *answers) cut(reason string) {
 	if a.sealed {
 		return
 	}
-	doubt := a.busy || a.count() > 0 // some command may have been executed
-	if a.box.Drop() > 0 || doubt {
-		reason = "UNKNOWN " + reason
-	} else {
-		reason = "ERR " + reason
+	lost := a.awaited
+	dropped := a.box.Drop()
+	if dropped == 0 && !a.busy && a.count() == 0 {
+		lost = 0
 	}
-	var r wire.Reply
-	r.Fail(reason)
-	a.box.Add(r.B)
+	if kind, ok := lost.errorKind(); ok {
+		var r wire.Reply
+		r.Fail(kind + " " + reason)
+		a.box.Add(r.B)
+	}
 	a.sealLocked()
 }
 

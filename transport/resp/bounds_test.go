@@ -89,7 +89,7 @@ func TestTheLargestHolderIsToldWhyItEnds(t *testing.T) {
 	}
 	for name, tc := range map[string]struct{ sent, want string }{
 		"half a command":  {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$900000\r\n" + half, "-ERR clients hold more than"},
-		"queued commands": {bulks("MULTI") + bulks("SET", "k", half), "+OK\r\n-UNKNOWN clients hold more than"},
+		"queued commands": {bulks("MULTI") + bulks("SET", "k", half), "+OK\r\n-ERR clients hold more than"},
 		"patterns":        {patterns, "*3\r\n$10\r\npsubscribe"},
 		"unread answers":  {strings.Repeat(bulks("GET", "k"), 700), ""},
 	} {
@@ -112,8 +112,8 @@ func TestTheLargestHolderIsToldWhyItEnds(t *testing.T) {
 				if err != nil || !strings.HasPrefix(string(answer), tc.want) || !strings.Contains(string(answer), "clients hold more than") {
 					t.Errorf("the larger one was told %.100q, %v", answer, err)
 				}
-				if tc.want == "" && !strings.Contains(string(answer), "-UNKNOWN ") {
-					t.Error("answers are lost, and the client is not told that their commands may have been carried out")
+				if tc.want == "" && !strings.Contains(string(answer), "-ERR ") {
+					t.Error("only answers to reads are lost, so the reason must begin with ERR")
 				}
 				got := make([]byte, len("+OK\r\n+QUEUED\r\n"))
 				if _, err := io.ReadFull(small, got); err != nil || string(got) != "+OK\r\n+QUEUED\r\n" {
@@ -216,8 +216,9 @@ func TestAnswersTakeNoMoreThanTheirBound(t *testing.T) {
 	c.want("MULTI", "+OK")
 	c.want("SET new x", "+QUEUED")
 	c.want("MGET"+strings.Repeat(" k", 5000), "+QUEUED")
-	c.want("EXEC", "-"+string(wire.ErrLongAnswer))
-	c.wantEval("-"+string(wire.ErrLongAnswer), `redis.call("set", "new", "x") local t = {} for i = 1, 5000 do t[i] = "k" end return #redis.call("MGET", unpack(t))`, "0")
+	c.want("EXEC", "-"+string(wire.LongAnswer(100_000)))
+	c.wantEval("-"+string(wire.LongAnswer(100_000)), `redis.call("set", "new", "x") local t = {} for i = 1, 5000 do t[i] = "k" end return #redis.call("MGET", unpack(t))`, "0")
+	c.want("EXISTS new", ":0")
 	c.wantEval(":1", `return #redis.call("MGET", "k")`, "0")
 }
 

@@ -232,7 +232,7 @@ func channelList(shard bool) handler {
 		}
 		found := c.tellNodes(n)[0]
 		if found.Over {
-			return wire.ErrLongAnswer
+			return wire.LongAnswer(pubsub.MaxNames)
 		}
 		r.Bulks(slices.DeleteFunc(found.Names, func(name []byte) bool { return !c.session.User.Subscribes(name) }))
 		return nil
@@ -242,7 +242,7 @@ func channelList(shard bool) handler {
 func patternCount(c *conn, _ command.Request, r *wire.Reply) error {
 	found := c.tellNodes(pubsub.Message{Kind: pubsub.ListPatterns})[0]
 	if found.Over {
-		return wire.ErrLongAnswer
+		return wire.LongAnswer(pubsub.MaxNames)
 	}
 	r.Integer(int64(len(found.Names)))
 	return nil

@@ -154,8 +154,8 @@ func TestASubscriberThatDoesNotReadIsEnded(t *testing.T) {
 		cfg  ServerConfig
 		want string
 	}{
-		"its own limit":       {ServerConfig{MaxUnsent: 100_000}, "-UNKNOWN this client does not read the messages of its channels: more than 100000 bytes wait"},
-		"that of all clients": {ServerConfig{Memory: budget.New(1 << 20)}, "-UNKNOWN clients hold more than the 1048576 bytes"},
+		"its own limit":       {ServerConfig{MaxUnsent: 100_000}, "-ERR this client does not read the messages of its channels: more than 100000 bytes wait"},
+		"that of all clients": {ServerConfig{Memory: budget.New(1 << 20)}, "-ERR clients hold more than the 1048576 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -191,7 +191,7 @@ func parseClientList(args [][]byte) (wanted func(*conn) bool, err error) {
 	switch option := strings.ToUpper(string(args[0])); {
 	case option == "TYPE" && len(args) == 2:
 		return ofType(string(args[1]))
-	case option == "ID" && len(args) > maxIDs:
+	case option == "ID" && len(args)-1 > maxIDs:
 		return nil, wire.Error("ERR CLIENT LIST takes " + strconv.Itoa(maxIDs) + " ids at most")
 	case option == "ID" && len(args) > 1:
 		var ids []int64
@@ -273,7 +273,7 @@ func (c *conn) end(x *conn) {
 func (c *conn) parseClientKill(args [][]byte) (filters []func(*conn) bool, skipMe bool, err error) {
 	const maxFilters = 16 // each is compared with all connections
 	if len(args) > 2*maxFilters {
-		return nil, false, wire.ErrSyntax
+		return nil, false, wire.Error("ERR CLIENT KILL takes " + strconv.Itoa(maxFilters) + " filters at most")
 	}
 	skipMe = true
 	for ; len(args) > 0; args = args[2:] {

@@ -65,6 +65,8 @@ type conn struct {
 	popped        [][]byte                       // used only by the reader: the deliveries of the present command
 	absentNodes   absentNodes                    // guarded by the mutex of the server's deliveries
 
+	large sync.Mutex // lets one runLarge take memory at a time
+
 	mu       sync.Mutex
 	label    label           // for CLIENT LIST, so other connections read it; only the reader changes it
 	multi    multi           // the same
@@ -320,6 +322,9 @@ func (c *conn) execute(args [][]byte) {
 	}
 	if c.multi.open && !cmd.Has(command.NotQueued) {
 		c.queue(q)
+		return
+	}
+	if !c.out.expect(c.effectsOf(q)) {
 		return
 	}
 	c.serveWaiters(q)

@@ -19,19 +19,20 @@ func dumpLibraries(texts []string) []byte {
 
 func restoreLibraries(payload []byte) (texts []string, err error) {
 	const errNoLibrary, errLibrary = wire.Error("ERR given type is not a function"), wire.Error("ERR Failed loading library data")
+	const errLongLibraries = wire.Error("ERR the libraries are too long: the limit is 16 MiB for all")
 	size := 0
 	err = rdb.ReadPayload(payload, rdb.Part{}, func(p *rdb.Part) error {
 		if p.Type != rdb.Library {
 			return errNoLibrary
 		}
 		if size += len(p.Value) + wire.ArgCost; size > op.MaxValueLimit {
-			return errLibrary
+			return errLongLibraries
 		}
 		texts = append(texts, string(p.Value))
 		return nil
 	})
 	switch err {
-	case nil, errNoLibrary:
+	case nil, errNoLibrary, errLongLibraries:
 		return texts, err
 	case rdb.ErrChecksum:
 		return nil, command.ErrDump

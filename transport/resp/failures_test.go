@@ -77,7 +77,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	}
 	_, addr := startServer(t, ServerConfig{Node: node, MaxAnswer: 100_000})
 	c := dial(t, addr)
-	const tooLong = "-ERR the answer would be too long"
+	const tooLong = "-ERR the answer would be too long: the limit is 100000 bytes"
 	c.want("SET k "+strings.Repeat("v", 1000), "+OK")
 	if got := c.do("MGET" + strings.Repeat(" k", 90)); strings.Count(got, "v") != 90_000 {
 		t.Errorf("MGET within the limit: %.100s", got)

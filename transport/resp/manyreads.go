@@ -99,7 +99,7 @@ func mget(ctx context.Context, c *conn, q command.Request, r *wire.Reply) ([]uin
 	get := func(batch []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(batch)} }
 	if err := c.doMany(ctx, q.Args, c.session, get, partsTogether, func(batch []int, res *op.Result) error {
 		if size += res.Payload(); size > c.server.cfg.MaxAnswer {
-			return wire.ErrLongAnswer
+			return wire.LongAnswer(r.Most)
 		}
 		batches++
 		memory.Set(size + len(q.Args)*(wire.ArgCost+itemCost))

@@ -239,19 +239,23 @@ func (c *conn) execDirect(txn op.Txn, renders []command.Render, r *wire.Reply) (
 	ctx, cancel := c.limited()
 	defer cancel()
 	res := c.do(ctx, txn)
+	writes := slices.ContainsFunc(txn.Then, func(o op.Op) bool { return !op.Has(o, op.ReadOnly) })
+	if !writes {
+		res.Err = errorOfRead(res.Err)
+	}
 	switch {
 	case res.Err != nil && !res.Err.Is(op.ErrUnknownOutcome) && ctx.Err() == nil:
 		return false, nil
 	case res.Err != nil:
 		return true, wire.ErrorOf(res.Err)
 	case len(res.Results) != len(renders):
-		return true, errAnswersLost
+		return writes, errAnswersLost
 	}
 	r.Array(len(renders))
 	for i, render := range renders {
 		render(r, res.Results[i])
 	}
-	if r.Over && slices.ContainsFunc(txn.Then, func(o op.Op) bool { return !op.Has(o, op.ReadOnly) }) {
+	if r.Over && writes {
 		return true, errAnswersLost
 	}
 	return true, nil

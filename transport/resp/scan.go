@@ -247,7 +247,7 @@ func keys(c *conn, q command.Request, r *wire.Reply) error {
 	if !pattern.Never {
 		if err := c.each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
 			if wanted.Add(q.DB.Names(keys), pattern.Match); wanted.Over {
-				return wire.ErrLongAnswer
+				return wire.LongAnswer(wanted.Most)
 			}
 			return nil
 		}); err != nil {

@@ -203,8 +203,12 @@ func (s *series) send() {
 // Reply gives the commands their answers. If some have none yet, it sends their operations again.
 func (s *series) Reply(res op.Result) {
 	s.conn.out.cork()
+	single := len(s.ops) == 1 || s.singly
+	large := false // the first command without an answer needs the executor
 	switch {
-	case len(s.ops) == 1 || s.singly:
+	case single && s.conn.needsExecutor(&res):
+		large = true
+	case single:
 		s.answer(1, func(int) op.Result { return res })
 	case res.Err.Is(op.ErrRefused):
 		s.singly = true // nothing happened, perhaps because of one of them
@@ -213,7 +217,12 @@ func (s *series) Reply(res op.Result) {
 	case len(res.Results) == 0 || len(res.Results) > len(s.ops):
 		s.answer(len(s.ops), func(int) op.Result { return op.Fail(op.UnknownOutcome("there are %d answers", len(res.Results))) })
 	default:
-		s.answer(len(res.Results), func(i int) op.Result {
+		done := len(res.Results)
+		large = s.conn.needsExecutor(&res.Results[done-1])
+		if large {
+			done--
+		}
+		s.answer(done, func(i int) op.Result {
 			res.Results[i].Index = res.Index
 			if len(res.Results[i].Detail) == 0 { // else it is the answer to a command on elements
 				res.Results[i].Detail = res.Detail // where the time of all of them went
@@ -221,6 +230,16 @@ func (s *series) Reply(res op.Result) {
 			return res.Results[i]
 		})
 	}
+	if large {
+		s.conn.out.uncork()
+		go s.answerLarge()
+		return
+	}
+	s.proceed()
+}
+
+// proceed uncorks the answers. It sends the remaining operations, or ends the series.
+func (s *series) proceed() {
 	if len(s.ops) > 0 {
 		s.conn.out.uncork()
 		s.send()

@@ -50,7 +50,7 @@ func TestRepeatedArgumentsTakeBoundedMemory(t *testing.T) {
 	c.want("SADD s "+large, ":1")
 	c.want("RPUSH l"+strings.Repeat(" k", 1100), ":1100")
 	for _, command := range []string{
-		"SORT l BY * ALPHA LIMIT 0 1", "SORT l BY no" + strings.Repeat(" GET #", 1000), "SINTERCARD 1100" + strings.Repeat(" s", 1100),
+		"SORT l BY * ALPHA LIMIT 0 1", "SORT l BY no" + strings.Repeat(" GET #", 2000), "SINTERCARD 1100" + strings.Repeat(" s", 1100),
 	} {
 		if got := c.do(command); !strings.HasPrefix(got, "-ERR") {
 			t.Errorf("%.30s: %.30s, want an error", command, got)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -122,6 +123,8 @@ func checkRandom(args [][]byte) error {
 		return wire.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 	case ok && len(args) > 1 && (n > math.MaxInt64/2 || n < -math.MaxInt64/2):
 		return wire.Error("ERR value is out of range")
+	case ok && n < -collection.MaxRandom:
+		return wire.LimitError(fmt.Sprintf("ERR value is out of range: the limit is %d elements with repetitions", collection.MaxRandom))
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/number"
@@ -90,7 +91,7 @@ func (t *Tx) runScript(db DB, readOnly bool, r *wire.Reply, run func(script.Host
 		r.Fail(t.unable.Error())
 	case err != nil:
 		t.Rollback(before)
-		t.unable = wire.Error("ERR " + err.Error())
+		t.unable = wire.Error("ERR " + strings.TrimPrefix(err.Error(), "ERR "))
 		r.Fail(t.unable.Error())
 	default:
 		t.Protect(true)
@@ -159,7 +160,7 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 		return nil, h.Err()
 	}
 	if r.Over {
-		return []byte("-" + wire.ErrLongAnswer), nil
+		return nil, wire.LongAnswer(r.Most)
 	}
 	return r.B, nil
 }

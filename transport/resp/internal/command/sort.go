@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -14,7 +15,7 @@ import (
 )
 
 // maxSorted is how many values the GET options of a SORT may return.
-const maxSorted = 1 << 20
+const maxSorted = 1 << 21
 
 // sorting is SORT with its options.
 type sorting struct {
@@ -101,7 +102,7 @@ func runSort(t *Tx, q Request, r *wire.Reply) error {
 		to = from + min(s.count, to-from)
 	}
 	if (to-from)*int64(len(s.gets)) > maxSorted {
-		return wire.ErrLongAnswer
+		return wire.LimitError(fmt.Sprintf("%s: the limit is %d strings", wire.ErrLongAnswer, maxSorted))
 	}
 	var found [][]byte
 	for _, element := range list[from:to] {

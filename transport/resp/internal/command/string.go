@@ -454,7 +454,7 @@ func runGetEX(t *Tx, q Request, r *wire.Reply) error {
 // splice returns the operation that writes part at a position, or at the end.
 func (q Request) splice(at int64, part, mask []byte) (op.Op, error) {
 	switch end := at + int64(len(part)); {
-	case at > op.MaxValueLimit || end > op.MaxValueLimit:
+	case at > maxBits/8 || end > maxBits/8: // Redis refuses that too
 		return nil, wire.ErrTooLong
 	case end > q.MaxValue:
 		return nil, wire.LimitError(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", q.MaxValue))

@@ -40,7 +40,7 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 		return res
 	}
 	o.Time = t.Now() + e.shift
-	if !writes && !e.valued && len(o.Args) <= sharedArguments && t.source.remote(e.key) && e.HasPages() { // one call instead of one per page
+	if !writes && !e.valued && len(o.Args) <= sharedArguments && t.source.delegates(e.key) && e.HasPages() { // one call instead of one per page
 		res, err := t.source.elements(t.ctx, op.Elements(o), e.stored.Version)
 		if t.fail(err); res.Err == nil { // a refusal has no version, so it is computed here
 			return res
@@ -172,6 +172,9 @@ func (t *Tx) pop(o op.Pop) op.Result {
 	res := t.Run(o.Element)
 	if a, err := res.ElementsHere(); err == nil && (a.Found || len(a.List) > 0) {
 		delivery := o.Attach(a, ends)
+		if len(delivery.Value) > op.MaxPayload { // no record can hold it
+			return res
+		}
 		t.grow(len(delivery.Value))
 		t.attached = append(t.attached, delivery)
 	}

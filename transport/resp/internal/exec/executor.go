@@ -69,13 +69,14 @@ type Job struct {
 	Run  func(t *Tx, unit int) (more bool)
 	Keys [][]byte // that it is known to use
 
-	User      *access.User
-	Seen      *caller.Seen
-	Memory    *budget.Account // nil: not counted
-	ReadOnly  bool            // it is not expected to write
-	Level     op.Level        // at which its client reads
-	Long      bool            // it is known to take long
-	MayBeLong bool            // it gets all the time of its context only if it computes, and otherwise Config.Timeout
+	User        *access.User
+	Seen        *caller.Seen
+	Memory      *budget.Account // nil: not counted
+	ReadOnly    bool            // it is not expected to write
+	Level       op.Level        // at which its client reads
+	Long        bool            // it is known to take long
+	MayBeLong   bool            // it gets all the time of its context only if it computes, and otherwise Config.Timeout
+	LargeAnswer bool            // its answer fits into no message, so no other node can compute it
 	// MayBeStale lets a ReadOnly job read at level Available. It must not be set for a script or for MULTI.
 	MayBeStale bool
 	// Observe gets each read and the commit, with their results. It may be nil.

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // source is where one run reads: the memory of this node's replicas, or else other nodes.
@@ -23,6 +24,7 @@ type source struct {
 	job    *Job
 	stale  bool     // a read has fallen back to level Local, see Job.MayBeStale
 	missed []uint64 // groups whose replica here could not answer
+	ahead  readAhead
 
 	// The present read of a replica. The function is made once, since it escapes.
 	key, pageKey []byte
@@ -43,15 +45,23 @@ func (x *Executor) newSource() *source {
 	return s
 }
 
-// remote reports whether a key is read through the caller.
-func (s *source) remote(key []byte) bool {
-	return s.fresh || len(s.missed) > 0 && slices.Contains(s.missed, s.groups.GroupOf(op.SlotOf(key)))
+// delegates reports whether a read of a collection is sent through the caller as a whole.
+func (s *source) delegates(key []byte) bool {
+	if s.fresh {
+		return !s.job.LargeAnswer
+	}
+	return s.hasMissed(key)
+}
+
+func (s *source) hasMissed(key []byte) bool {
+	return len(s.missed) > 0 && slices.Contains(s.missed, s.groups.GroupOf(op.SlotOf(key)))
 }
 
 // here reads a record into s.found. With a pageKey, the value is that of the page.
 func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
-	stalePage := s.stale && pageKey != nil // other nodes return pages only in a transaction, which needs a majority
-	if s.remote(key) && !stalePage || ctx.Err() != nil {
+	stalePage := s.stale && pageKey != nil   // other nodes return pages only in a transaction, which needs a majority
+	needsLatest := s.fresh && pageKey == nil // a page is checked by the version of its root
+	if needsLatest || s.hasMissed(key) && !stalePage || ctx.Err() != nil {
 		return false
 	}
 	group := s.groups.GroupOf(op.SlotOf(key))
@@ -133,14 +143,12 @@ func (s *source) record(ctx context.Context, key []byte) (found, *op.Error) {
 func (s *source) page(ctx context.Context, key []byte, root op.Record, number uint64) ([]byte, *op.Error) {
 	pageKey := op.PageKey(key, root, number)
 	if !s.here(ctx, key, pageKey) || s.found.Version < root.Version { // the root may have come from the leader
-		res := s.ask(ctx, op.Txn{Compares: []op.Compare{{Key: key, Cond: HasVersion(root.Version)}}, Then: []op.Op{op.Get{Key: pageKey}}})
-		switch {
-		case res.Err != nil: // it has only read, whatever the outcome is
-			return nil, op.Unavailable("%v", res.Err)
-		case res.Unmet:
-			return nil, errChanged
+		page, err := s.remotePage(ctx, key, root, number)
+		if err != nil {
+			return nil, err
 		}
-		s.found.Version, s.found.Value = root.Version, res.Results[0].Value
+		s.found.Version = root.Version
+		s.found.Value = page
 	}
 	switch {
 	case s.found.Version != root.Version:
@@ -163,4 +171,4 @@ func (s *source) elements(ctx context.Context, o op.Elements, version uint64) (o
 	return res, res.Err
 }
 
-func errOverdue() *op.Error { return op.Unavailable("the command was not done in time") }
+func errOverdue() *op.Error { return op.Unavailable(wire.Overdue) }

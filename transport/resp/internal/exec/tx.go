@@ -145,7 +145,7 @@ func (t *Tx) Hold(n int) bool {
 	const step = 64 << 10 // the budget is shared by all clients, so it is not told of each byte
 	before := t.held
 	if t.held += n; before/step != t.held/step {
-		t.memory.Set(t.held)
+		t.memory.Set(t.held + t.source.ahead.bytes)
 	}
 	switch {
 	case t.shared && t.held > 2*sharedBytes:

@@ -65,8 +65,8 @@ type Answer struct {
 	Over  bool     `codec:"over,omitempty"` // there are too many names
 }
 
-// maxNames is how many bytes of names a node lists.
-const maxNames = 16 << 20
+// MaxNames is how many bytes of names a node lists.
+const MaxNames = 16 << 20
 
 // Broker has the subscribers of a node.
 type Broker struct {
@@ -189,7 +189,7 @@ func (h *Broker) listLocked(n Message) (e Answer) {
 		if pattern != nil && !pattern.Match([]byte(name)) {
 			continue
 		}
-		if size += len(name) + wire.ArgCost; size > maxNames {
+		if size += len(name) + wire.ArgCost; size > MaxNames {
 			return Answer{Over: true}
 		}
 		e.Names = append(e.Names, []byte(name))

@@ -12,6 +12,7 @@ package waiting
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -113,7 +114,7 @@ func (a *Queues) Enter(kind Kind, keys [][]byte) (*Waiter, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if int(a.size.Load())+len(keys) > most {
-		return nil, wire.Error("TRYAGAIN the clients of this node wait at too many keys")
+		return nil, wire.Error(fmt.Sprintf("TRYAGAIN the clients of this node wait at too many keys: the limit is %d", most))
 	}
 	w := &Waiter{all: a, Woken: make(chan bool, 1), Unblocked: make(chan bool, 1)}
 	for _, key := range keys {

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
@@ -38,9 +39,17 @@ const (
 	ErrNoSuchKey  = Error("ERR no such key")
 	ErrOffset     = Error("ERR offset is out of range")
 	ErrTooLong    = LimitError("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
-	ErrLate       = Error("ERR the command was not done in time")
+	ErrLate       = Error("ERR " + Overdue)
 	ErrLongAnswer = Error("ERR the answer would be too long")
 )
+
+// Overdue is the reason for the end of a command whose time is over.
+const Overdue = "the command was not done in time: the limit is 5 s, or 30 s for a long command"
+
+// LongAnswer is the error for a reply of more than limit bytes.
+func LongAnswer(limit int) LimitError {
+	return LimitError(fmt.Sprintf("%s: the limit is %d bytes", ErrLongAnswer, limit))
+}
 
 // Excerpt returns as much of an argument as an error repeats.
 func Excerpt(arg []byte) string { return string(arg[:min(len(arg), 128)]) }

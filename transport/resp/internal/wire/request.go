@@ -97,8 +97,12 @@ func (r *Reader) bulk() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.Size += n + ArgCost; n < 0 || r.Size > MaxRequest {
+	r.Size += n + ArgCost
+	switch {
+	case n < 0:
 		return nil, breach("invalid bulk length")
+	case r.Size > MaxRequest:
+		return nil, breach("invalid bulk length: the limit is %d bytes for a command", MaxRequest)
 	}
 	b, err := r.Take(n + 2)
 	if err != nil {
@@ -118,8 +122,11 @@ func (r *Reader) number(tooLong, wrong string, limit int) (int, error) {
 		return 0, err
 	}
 	n, err := strconv.Atoi(string(b[1:]))
-	if err != nil || n > limit {
+	switch {
+	case err != nil:
 		return 0, breach("%s", wrong)
+	case n > limit:
+		return 0, breach("%s: the limit is %d", wrong, limit)
 	}
 	return n, nil
 }
@@ -144,7 +151,7 @@ func (r *Reader) line(limit int, tooLong string) ([]byte, error) {
 
 // inline reads a command that a person has typed.
 func (r *Reader) inline() ([][]byte, error) {
-	line, err := r.line(maxInline, "too big inline request")
+	line, err := r.line(maxInline, "too big inline request: the limit is 8 KiB")
 	if err != nil {
 		return nil, err
 	}
