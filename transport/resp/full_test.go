@@ -101,6 +101,7 @@ func TestFullClusterCanBeEmptied(t *testing.T) {
 			c.wantPrefix("EVAL redis.call('rpush','klog',('x'):rep(20000)) 0", "-OOM")
 			c.wantPrefix(removeThenAdd+"500000", "-OOM")
 			c.want(removeThenAdd+"20000", ":1")
+			c.want("EVAL #!lua\tflags=allow-oom\nreturn(redis.call('rpush','klog',1)) 0", ":2")
 			if tc.lowered {
 				changeAndWait(t, node, tc.limit(4))
 			}

@@ -39,6 +39,9 @@ func evalBy(find func(Client, context.Context, string) (*script.Script, error)) 
 			return err
 		}
 		in.Meter = t.client.User().SpendScript
+		if s.AllowOOM {
+			t.scriptOverdraft = op.SmallOverdraft
+		}
 		return t.runScript(q.DB, s.ReadOnly || q.Has(ReadOnly), r, func(host script.Host) (script.Value, error) {
 			return t.client.Pool().Run(t.Context(), s, in, host)
 		})
