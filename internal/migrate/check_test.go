@@ -26,9 +26,8 @@ func TestCheckFindsWhatWouldStopFollow(t *testing.T) {
 	source.do("FUNCTION", "LOAD", libraryNamed("large")+strings.Repeat(" ", 2<<20))
 	source.do("SET", strings.Repeat("k", op.MaxKey+1), 1)
 	source.do("EVAL", "redis.call('SADD', 'wide', string.rep('x', ARGV[1]))", 0, largeKey)
-	source.do("SUNIONSTORE", "none", "none")
 	source.do("ACL", "SETUSER", "default", "-replconf")
-	wantTexts(t, problemsOf(source, nil), `name=large" does not load`, "its name has", `"wide" of database 0: it has a value`, "SUNIONSTORE", "REPLCONF")
+	wantTexts(t, problemsOf(source, nil), `name=large" does not load`, "its name has", `"wide" of database 0: it has a value`, "REPLCONF")
 
 	source.do("FLUSHALL")
 	source.do("ACL", "SETUSER", "default", "-psync", "resetchannels")
@@ -64,4 +63,15 @@ func TestPagesHaveEachElementOnce(t *testing.T) {
 			t.Errorf("%s: %d elements of %d bytes, want %d of %d", kind, got.Len(), got.Size(), want.Len(), want.Size())
 		}
 	}
+}
+
+func TestCheckNamesKeysThatAreTooLargeForACommandInUse(t *testing.T) {
+	s := newSample(new(Report), nil, nil)
+	s.statistics = info{"cmdstat_zunionstore": "calls=1"}
+	s.checkOperand(Key{Name: "fits"}, rdb.Sorted, op.MaxTxnBytes, 1<<20)
+	s.checkOperand(Key{Name: "list"}, rdb.List, op.MaxTxnBytes+1, 10)
+	wantTexts(t, s.Problems, "[]")
+	s.checkOperand(Key{Name: "heavy"}, rdb.Set, op.MaxTxnBytes+1, 10)
+	s.checkOperand(Key{Name: "long"}, rdb.Sorted, 10<<20, 1<<20+1)
+	wantTexts(t, s.Problems, "ZUNIONSTORE", `"heavy"`, `"long"`)
 }

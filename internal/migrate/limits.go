@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/ringraft/ringraft/collection"
@@ -81,13 +82,15 @@ type operandLimit struct {
 	commands string
 	kinds    []rdb.Type
 	bytes    int64
+	strings  int64 // a member with its score is two
 }
 
 func operandLimits() []operandLimit {
+	const readStrings = 2 << 20
 	return []operandLimit{
-		{"sunionstore sinterstore sdiffstore", []rdb.Type{rdb.Set}, op.MaxValueLimit},
-		{"zunionstore zinterstore zdiffstore zrangestore", []rdb.Type{rdb.Set, rdb.Sorted}, op.MaxValueLimit},
-		{"sort", []rdb.Type{rdb.List, rdb.Set, rdb.Sorted}, op.MaxValueLimit},
-		{"rename renamenx copy move", []rdb.Type{rdb.List, rdb.Set, rdb.Sorted, rdb.Hash, rdb.Stream}, op.MaxStagedBytes},
+		{"sunionstore sinterstore sdiffstore", []rdb.Type{rdb.Set}, op.MaxTxnBytes, readStrings},
+		{"zunionstore zinterstore zdiffstore zrangestore", []rdb.Type{rdb.Set, rdb.Sorted}, op.MaxTxnBytes, readStrings},
+		{"sort", []rdb.Type{rdb.List, rdb.Set, rdb.Sorted}, op.MaxTxnBytes, readStrings},
+		{"rename renamenx copy move", []rdb.Type{rdb.List, rdb.Set, rdb.Sorted, rdb.Hash, rdb.Stream}, op.MaxStagedBytes, math.MaxInt64},
 	}
 }

@@ -26,16 +26,12 @@ type sample struct {
 	maxValue     int
 	read         int64 // keys
 	theirs, ours int64 // their bytes
-	largest      map[rdb.Type]sizedKey
-}
-
-type sizedKey struct {
-	Key
-	bytes int64
+	limits       []operandLimit
+	statistics   info // of the source
 }
 
 func newSample(r *Report, source *keyspace, target *Cluster) *sample {
-	s := &sample{Report: r, source: source, maxValue: op.MaxValueLimit, largest: map[rdb.Type]sizedKey{}}
+	s := &sample{Report: r, source: source, maxValue: op.MaxValueLimit, limits: operandLimits()}
 	if target != nil {
 		s.inventory = target.newInventory()
 		s.maxValue = target.maxValue()
@@ -47,6 +43,7 @@ func newSample(r *Report, source *keyspace, target *Cluster) *sample {
 const largeKey = 32 << 20
 
 func (s *sample) take(ctx context.Context, all info, most int64) error {
+	s.statistics = all
 	databases := all.databases()
 	for _, n := range databases {
 		s.Keys += n
@@ -72,7 +69,6 @@ func (s *sample) take(ctx context.Context, all info, most int64) error {
 		}
 	}
 	s.checkLibraries(ctx)
-	s.checkOperands(all)
 	if s.inventory != nil {
 		if err := s.inventory.checkRoom(); err != nil {
 			s.problem("%v", err)
@@ -91,19 +87,18 @@ func (s *sample) checkLibraries(ctx context.Context) {
 	}
 }
 
-// checkOperands names commands that the server replicates as they are, and that exceed a limit if they meet its largest keys.
-func (s *sample) checkOperands(all info) {
-	for _, limit := range operandLimits() {
-		var largest sizedKey
-		for _, kind := range limit.kinds {
-			if s.largest[kind].bytes > largest.bytes {
-				largest = s.largest[kind]
-			}
+// checkOperand names commands that the server replicates as they are, and that would exceed a limit with this key.
+func (s *sample) checkOperand(key Key, kind rdb.Type, bytes, elements int64) {
+	if kind == rdb.Sorted {
+		elements *= 2
+	}
+	for _, limit := range s.limits {
+		if !slices.Contains(limit.kinds, kind) || bytes <= limit.bytes && elements <= limit.strings {
+			continue
 		}
 		for name := range strings.FieldsSeq(limit.commands) {
-			if all.number("cmdstat_"+name) > 0 && largest.bytes > limit.bytes {
-				s.problem("%s is in use, and takes keys of up to %s; it fails if it meets %v, with %s",
-					strings.ToUpper(name), mebibytes(limit.bytes), largest.Key, mebibytes(largest.bytes))
+			if s.statistics.number("cmdstat_"+name) > 0 {
+				s.problem("%s is in use, and would fail on %v, which is too large for it; docs/redis.md lists the limits", strings.ToUpper(name), key)
 			}
 		}
 	}
@@ -165,19 +160,20 @@ func (s *sample) count(key Key, kind string, size int64) bool {
 
 func (s *sample) checkValue(key Key, v value) {
 	var refusal error
-	sized := sizedKey{Key: key}
+	var kind rdb.Type
+	var bytes, elements int64
 	err := v(func(p *rdb.Part) error {
 		refusal = cmp.Or(refusal, checkPart(p, s.maxValue))
 		s.ours += cost(p)
-		sized.bytes += int64(p.Size() + p.Len())
-		if sized.bytes > s.largest[p.Type].bytes {
-			s.largest[p.Type] = sized
-		}
+		kind = p.Type
+		bytes += int64(p.Size() + p.Len())
+		elements += int64(p.Len())
 		if s.inventory != nil {
 			s.inventory.add(p)
 		}
 		return nil
 	})
+	s.checkOperand(key, kind, bytes, elements)
 	if err := cmp.Or(err, refusal); err != nil {
 		s.problem("%v", err)
 	}
