@@ -133,7 +133,7 @@ func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
 		name, value, _ := m.MaxMemoryChange(n.cfg.MaxMemory)
 		changes = append(changes, op.SetConfig{Name: name, Value: value})
 	default:
-		n.log.Warn("--maxmemory is not applied: the cluster keeps its own limit; change that with CONFIG SET maxmemory", "flag", n.cfg.MaxMemory, "cluster", m.MaxMemory())
+		n.log.Warn("--maxmemory is not applied: the cluster keeps its own limit; change that with CONFIG SET maxmemory")
 	}
 	return changes
 }

@@ -110,32 +110,39 @@ func (s *sights) note(o op.Op, res *op.Result) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.add(o, res.Index, res)
+	txn, ok := o.(op.Txn)
+	if !ok {
+		s.add(o, res.Index, res)
+		return
+	}
+	for i, part := range txn.Then {
+		if i < len(res.Results) {
+			s.add(part, res.Index, &res.Results[i])
+		} else if !op.Has(part, op.ReadOnly) {
+			s.addWrite(part, &op.Result{Err: res.Err})
+		}
+	}
 }
 
 func (s *sights) add(o op.Op, index uint64, res *op.Result) {
-	switch o := o.(type) {
-	case op.Txn:
-		for i, part := range o.Then {
-			if i < len(res.Results) {
-				s.add(part, index, &res.Results[i])
-			} else if _, writes := part.(op.Write); writes {
-				s.add(part, index, &op.Result{Err: res.Err})
-			}
+	if !op.Has(o, op.ReadOnly) {
+		s.addWrite(o, res)
+		return
+	}
+	if one, ok := o.(op.Keyful); ok && one.NumSlots() == 1 {
+		s.show(sightOf(one, index, res))
+	}
+}
+
+// addWrite notes the keys of clients that a write may have changed.
+func (s *sights) addWrite(o op.Op, res *op.Result) {
+	for i, key := range op.Keys(o) {
+		version := res.Version
+		if i < len(res.Items) {
+			version = res.Items[i].Version
 		}
-	case op.Write:
-		for i, key := range op.Keys(o) {
-			version := res.Version
-			if i < len(res.Items) {
-				version = res.Items[i].Version
-			}
-			if mayHaveChanged(res, version) && op.KindOf(key) == op.ValueKind && len(s.written) <= tracking.MaxOwnWrites {
-				s.written = append(s.written, tracking.Read{Key: key, State: tracking.State{Version: version}})
-			}
-		}
-	case op.Keyful:
-		if o.NumSlots() == 1 {
-			s.show(sightOf(o, index, res))
+		if mayHaveChanged(res, version) && op.KindOf(key) == op.ValueKind && len(s.written) <= tracking.MaxOwnWrites {
+			s.written = append(s.written, tracking.Read{Key: key, State: tracking.State{Version: version}})
 		}
 	}
 }
