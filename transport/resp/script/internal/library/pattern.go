@@ -356,14 +356,23 @@ func (m *matcher) capture(n, start, end int) lua.Value {
 	return lua.Nil()
 }
 
-// captured returns all captures. If there are none, it returns the whole match if that is wanted.
-func (m *matcher) captured(start, end int, whole bool) (list []lua.Value) {
+// pushCaptures pushes all captures, and returns their number. If there are none, it pushes the whole match if that is wanted.
+func (m *matcher) pushCaptures(start, end int, whole bool) int {
 	n := m.level
 	if n == 0 && whole {
 		n = 1
 	}
 	for i := range n {
-		list = append(list, m.capture(i, start, end))
+		m.c.Push(m.capture(i, start, end))
 	}
-	return list
+	return n
+}
+
+// invoke calls a function with the captures, or else with the whole match.
+func (m *matcher) invoke(f lua.Value, start, end int) lua.Value {
+	args := make([]lua.Value, 0, 4)
+	for i := range max(m.level, 1) {
+		args = append(args, m.capture(i, start, end))
+	}
+	return m.c.Invoke(f, args...)
 }

@@ -127,7 +127,7 @@ func stringFind(c lua.Call) int {
 	if start < 0 {
 		return c.Push(lua.Nil())
 	}
-	return c.Push(lua.Int(start+1), lua.Int(end)) + c.Push(m.captured(start, end, false)...)
+	return c.Push(lua.Int(start+1), lua.Int(end)) + m.pushCaptures(start, end, false)
 }
 
 func stringMatch(c lua.Call) int {
@@ -137,7 +137,7 @@ func stringMatch(c lua.Call) int {
 	if start < 0 {
 		return c.Push(lua.Nil())
 	}
-	return c.Push(m.captured(start, end, true)...)
+	return m.pushCaptures(start, end, true)
 }
 
 // stringGmatch returns a function that returns the next match. An anchor has no meaning in its
@@ -155,7 +155,7 @@ func stringGmatch(c lua.Call) int {
 			return 0
 		}
 		at = max(end, start+1)
-		return c.Push(m.captured(start, end, true)...)
+		return m.pushCaptures(start, end, true)
 	}
 	return c.Push(c.NewBuiltin(nextMatch, c.Arg(1), c.Arg(2)))
 }
@@ -208,7 +208,7 @@ func (m *matcher) replace(b *lua.Builder, by lua.Value, start, end int) {
 	case lua.TableKind:
 		v = m.c.Index(by, m.capture(0, start, end))
 	case lua.FunctionKind:
-		v = m.c.Invoke(by, m.captured(start, end, true)...)
+		v = m.invoke(by, start, end)
 	default:
 		m.expand(b, by.String(), start, end)
 		return

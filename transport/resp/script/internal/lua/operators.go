@@ -228,14 +228,30 @@ func (s *State) concatByHandler(left, right Value, leftRegister int32) Value {
 	return s.Invoke(handler, left, right)
 }
 
-// join concatenates strings and numbers.
+// join concatenates strings and numbers. Short results, such as keys, are built on Go's stack.
 func (s *State) join(parts []Value) Value {
-	var few [8]string
-	texts := few[:0]
-	size := 0
+	var buffer [128]byte
+	joined := buffer[:0]
 	for _, part := range parts {
+		t, isString := part.ref.(*text)
+		switch {
+		case !isString:
+			joined = appendNumber(joined, part.number, Precision)
+		case len(joined)+len(t.bytes) > len(buffer):
+			return s.joinLong(parts)
+		default:
+			joined = append(joined, t.bytes...)
+		}
+	}
+	return s.StringOf(joined)
+}
+
+func (s *State) joinLong(parts []Value) Value {
+	texts := make([]string, 0, 8)
+	size := 0
+	for i, part := range parts {
 		texts = append(texts, part.String())
-		size += len(texts[len(texts)-1])
+		size += len(texts[i])
 	}
 	return s.MakeString(size, func() string { return strings.Join(texts, "") })
 }
