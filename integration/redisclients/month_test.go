@@ -149,7 +149,7 @@ func (m *month) anyNode() *fleetNode { return m.nodes[m.random.IntN(len(m.nodes)
 func (m *month) administer(args ...any) {
 	m.t.Helper()
 	n := m.anyNode()
-	eventually(m.t, fmt.Sprint(args), func() error { return m.do(n, args...).Err() })
+	eventually(m.t, fmt.Sprint(n.id, " accepts ", args[:3]), func() error { return m.do(n, args...).Err() })
 }
 
 // checkData tries again after an error, since an election can interrupt it. Nothing brings back a lost key.
