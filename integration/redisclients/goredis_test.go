@@ -170,7 +170,7 @@ func goRedisServer(t *testing.T, d *dev) {
 			wanted{conn.ClientGetName(ctx), "tester"},
 			wanted{conn.Select(ctx, 16), "ERR DB index is out of range"},
 			wanted{c.ConfigGet(ctx, "save"), "map[save:]"},
-			wanted{c.Wait(ctx, 1, time.Second), "1"},
+			wanted{c.Wait(ctx, 2, patience), "2"},
 			wanted{c.ReadOnly(ctx), "OK"},
 		)
 		if id, err := conn.ClientID(ctx).Result(); err != nil || id == 0 {
