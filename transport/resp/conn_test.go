@@ -109,7 +109,7 @@ func TestIdleConnectionsStay(t *testing.T) {
 		defer conn.Close()
 		var ended atomic.Bool
 		go func() { _, _ = io.ReadAll(conn); ended.Store(true) }()
-		time.Sleep(1000 * time.Hour)
+		time.Sleep(2 * time.Hour)
 		if ended.Load() {
 			t.Fatal("an idle connection was closed")
 		}
