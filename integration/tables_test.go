@@ -38,6 +38,11 @@ func (c *simCluster) tables() tables {
 		}
 	}
 	t.size["goroutines"] = goroutinesHere()
+	for range 2 { // periodic work may have been waiting for another node
+		time.Sleep(370 * time.Millisecond)
+		synctest.Wait()
+		t.size["goroutines"] = min(t.size["goroutines"], goroutinesHere())
+	}
 	return t
 }
 

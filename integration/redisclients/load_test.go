@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,8 +102,9 @@ func (l *load) note(err error, done, failed func()) {
 func kindOf(err error) (kind string, expected bool) {
 	word, _, _ := strings.Cut(err.Error(), " ")
 	var broken *net.OpError
+	var bare *os.SyscallError // go-redis sometimes unwraps the other one
 	switch {
-	case errors.Is(err, io.EOF) || errors.As(err, &broken):
+	case errors.Is(err, io.EOF) || errors.As(err, &broken) || errors.As(err, &bare):
 		return "connection", true
 	case slices.Contains([]string{"UNKNOWN", "CLUSTERDOWN", "TRYAGAIN"}, word):
 		return word, true
