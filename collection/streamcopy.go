@@ -16,7 +16,8 @@ func allPairs(c *Call, _ [][]byte) {
 	for key, value := range c.Range(0, c.Len()) {
 		if isEntryKey(key) && storedFields(value).sharesNames() {
 			value = c.appendFields(nil, value)
-			if expanded += len(value); expanded > max(maxNested, c.MostBytes) {
+			expanded += len(value)
+			if expanded > max(maxNested, c.MostBytes) {
 				c.fail(tooLarge(expanded))
 				return
 			}

@@ -45,7 +45,8 @@ func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree
 	}
 	call.MostBytes = MaxTxnBytes
 	answer, changed := verb.Do(call, o.Args)
-	if res = answerOnPages(answer, rec.Version, r); !changed || res.Err != nil {
+	res = answerOnPages(answer, rec.Version, r)
+	if !changed || res.Err != nil {
 		return res, rec, false
 	}
 	if t.Len() == 0 {

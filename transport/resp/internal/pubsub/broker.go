@@ -189,7 +189,8 @@ func (h *Broker) listLocked(n Message) (e Answer) {
 		if pattern != nil && !pattern.Match([]byte(name)) {
 			continue
 		}
-		if size += len(name) + wire.ArgCost; size > MaxNames {
+		size += len(name) + wire.ArgCost
+		if size > MaxNames {
 			return Answer{Over: true}
 		}
 		e.Names = append(e.Names, []byte(name))

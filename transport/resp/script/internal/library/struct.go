@@ -126,7 +126,8 @@ func structPack(c lua.Call) int {
 			if len(text) < p.size {
 				c.BadArg(arg, "string too short")
 			}
-			if b.Add(text[:p.size]); p.letter == 's' {
+			b.Add(text[:p.size])
+			if p.letter == 's' {
 				b.Add("\x00")
 				p.size++
 			}
@@ -172,7 +173,8 @@ func decoded(p part, b []byte) float64 {
 
 func structUnpack(c lua.Call) int {
 	l, data := newLayout(c), c.Text(2)
-	if l.at = c.IntOr(3, 1) - 1; l.at < 0 {
+	l.at = c.IntOr(3, 1) - 1
+	if l.at < 0 {
 		c.BadArg(3, "offset must be 1 or greater")
 	}
 	var values []lua.Value
