@@ -187,7 +187,16 @@ func (g *group) write(req op.Request, reply op.Replier) {
 	if !g.written.Load() && !g.written.Swap(true) && g.fsm.Lineage().Follows == 0 {
 		g.configure() // the first write of a new cluster may come before the first beat
 	}
+	if g.usesLeases() {
+		g.replica.KeepLeases() // a read often follows
+	}
 	g.proposeInOrder(req, reply)
+}
+
+// usesLeases reports whether the cluster allows read leases.
+func (g *group) usesLeases() bool {
+	m := g.current()
+	return m.FeatureLevel >= op.ReadLeases && m.Settings.NoLeases != 1
 }
 
 // ownsSession reports whether the session that a request uses or closes was opened by the same user. Otherwise one user could

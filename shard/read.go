@@ -176,8 +176,7 @@ func (g *group) mustShow(slot uint16, key []byte) uint64 {
 // fresh returns the index that the state must have reached to answer a read at level Fresh, for keys that
 // need mustShow. It returns false if the read needs the leader. now is a time after the read began.
 func (g *group) fresh(now time.Time, mustShow uint64) (index uint64, ok bool) {
-	m := g.current()
-	if m.FeatureLevel < op.ReadLeases || m.Settings.NoLeases == 1 {
+	if !g.usesLeases() {
 		return 0, false
 	}
 	index, ok = g.replica.Leased(now)

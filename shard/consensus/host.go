@@ -30,6 +30,7 @@ type Host struct {
 	elections *elections
 	snapshots snapshotPace
 	moves     moves
+	keeper    leaseKeeper
 
 	work    tasks.Group
 	workers *tasks.Workers // for the goroutines that each entry needs

@@ -22,7 +22,7 @@ const (
 
 // Leased reports whether this replica has a lease at the time now, which must be after the reads
 // began. The state must also have reached index. If reads are frequent, Leased asks for a lease in
-// the background, and renews it.
+// the background, and renews it. A leader does so after a single read, see keeper.go.
 //
 // After a start, a replica has no lease before it is CaughtUp: it has not noted what the entries of its old
 // log change.
@@ -33,6 +33,9 @@ func (r *Replica) Leased(now time.Time) (index uint64, ok bool) {
 	lease, last := r.leases.last(), time.Duration(now.UnixNano()-r.readAt.Load()).Abs() // the system clock may be set back
 	if last > leaseTime/8 {                                                             // more often would cost the processors
 		r.readAt.Store(now.UnixNano())
+		if r.Leads() {
+			r.KeepLeases()
+		}
 	}
 	age := lease.age(now)
 	switch {
