@@ -71,7 +71,7 @@ type Caller struct {
 // errStranger refuses a call from outside the cluster.
 var errStranger = errors.New("only members of the cluster may send this call")
 
-// errNoFront refuses a message for a front that this node does not have.
+// errNoFront refuses a message for a front that this node does not have. Other nodes match its text.
 var errNoFront = errors.New("this node does not serve such clients")
 
 // errShortCall refuses a call that ends too early.
@@ -393,6 +393,14 @@ func (n *Node) Others() []string {
 
 // Reachable reports whether another node has answered recently.
 func (n *Node) Reachable(node string) bool { return n.meta.Load() != nil && n.peers.Reachable(node) }
+
+// Connection identifies the connection to another node, or is 0. While the number stays the same, that node has not restarted.
+func (n *Node) Connection(node string) uint64 {
+	if n.meta.Load() == nil {
+		return 0
+	}
+	return n.peers.Quiet(node)
+}
 
 // Leader returns the node that leads the group of a slot, as far as this node knows, or "". The context ends when the group gets another
 // leader.

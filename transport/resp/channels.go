@@ -80,11 +80,17 @@ func subscribe(kind pubsub.TopicKind) handler {
 			return command.ErrLongChannel
 		}
 		defer c.showSubscriptions()
-		for _, name := range q.Args {
+		counts := make([]int, len(q.Args))
+		for i, name := range q.Args {
 			if c.account.Ended() {
 				return nil
 			}
 			c.subscribe(kind, name)
+			counts[i] = c.subscriptions.count(kind)
+		}
+		c.server.hub.Announce(c.ctx)
+		for i, name := range q.Args {
+			c.server.hub.Subscribe(c, c.session.User, kind, name, func() { c.confirm(verbs[kind].subscribe, name, counts[i]) })
 		}
 		return nil
 	}
@@ -103,7 +109,7 @@ func (c *conn) subscribe(kind pubsub.TopicKind, name []byte) {
 			c.listenToKeys()
 		}
 	}
-	c.server.hub.Subscribe(c, c.session.User, kind, name, func() { c.confirm(verbs[kind].subscribe, name, s.count(kind)) })
+	c.server.hub.Prepare(c, kind, name)
 }
 
 // unsubscribe ends all subscriptions of the kind if there are no names.

@@ -18,7 +18,7 @@ import (
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -133,7 +133,7 @@ func TestANodeThatHangsDelaysOnePublisher(t *testing.T) {
 		p.hanging = "n2"
 		publisher, far := dials[0](), dials[2]()
 		far.want("SUBSCRIBE news", "[subscribe news :1]")
-		for i, want := range []time.Duration{pubsub.Patience, time.Millisecond, time.Millisecond} {
+		for i, want := range []time.Duration{peers.Patience, time.Millisecond, time.Millisecond} {
 			begun := time.Now()
 			publisher.want("PUBLISH news "+strconv.Itoa(i), ":1")
 			if took := time.Since(begun); took > want {

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -240,37 +239,6 @@ func TestScriptsAreKnownAtAllNodes(t *testing.T) {
 		third.want("SCRIPT FLUSH", "+OK")
 		first.want("EVALSHA "+loaded+" 0", "-NOSCRIPT No matching script. Please use EVAL.")
 	})
-}
-
-// TestScriptsAreBounded in number and bytes; those used last stay.
-func TestScriptsAreBounded(t *testing.T) {
-	t.Parallel()
-	s := newScripts(nil)
-	first := script.SHA("return 0")
-	for i := range 2 * maxScripts {
-		if _, err := s.load(t.Context(), "return "+strconv.Itoa(i), access.System); err != nil {
-			t.Fatal(err)
-		}
-		if s.find(first) == nil {
-			t.Fatalf("a script that is used all the time is gone after %d others", i)
-		}
-	}
-	if n := s.used.Len(); n != maxScripts || len(s.bySHA) != n {
-		t.Errorf("%d scripts are kept, want %d", n, maxScripts)
-	}
-	long := "--" + strings.Repeat("x", script.MaxSource-16) + "\nreturn "
-	for i := range 2 + maxScriptBytes/len(long) {
-		if _, err := s.load(t.Context(), long+strconv.Itoa(i), access.System); err != nil {
-			t.Fatal(err)
-		}
-	}
-	sum := 0
-	for _, e := range s.bySHA {
-		sum += e.Value.(*script.Script).Size()
-	}
-	if sum > maxScriptBytes || sum != s.bytes || sum < maxScriptBytes/2 {
-		t.Errorf("scripts of %d bytes are kept and %d counted, want %d at most", sum, s.bytes, maxScriptBytes)
-	}
 }
 
 // BenchmarkLock is the script that gives a lock back, from the command to the answer, with

@@ -118,7 +118,7 @@ func (s *Server) compileLibrary(ctx context.Context, text string) (*script.Libra
 			return latest.all[i], nil
 		}
 	}
-	lib, err := s.scripts.pool.Load(ctx, text)
+	lib, err := s.scripts.Pool().Load(ctx, text)
 	switch {
 	case ctx.Err() != nil:
 		return nil, wire.ErrLate

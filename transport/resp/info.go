@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -88,7 +89,7 @@ func infoServer(c *conn) ([]string, error) {
 		"redis_version:" + likeRedis, "redis_mode:" + c.server.mode().name, "ringraft_version:" + c.server.cfg.Version,
 		"ringraft_node:" + c.server.cfg.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),
 		"server_time_usec:" + strconv.FormatInt(time.Now().UnixMicro(), 10),
-		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + idOf(c.server.cfg.Node.ID()), "tcp_port:" + port,
+		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + topology.ID(c.server.cfg.Node.ID()), "tcp_port:" + port,
 		fmt.Sprintf("uptime_in_seconds:%d", uptime), fmt.Sprintf("uptime_in_days:%d", uptime/86400),
 	}, nil
 }
@@ -177,11 +178,8 @@ func (c *conn) replicasHere() (here []op.ReplicaStatus, err error) {
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	nodes, err := c.server.statuses(ctx, false)
-	for _, n := range nodes {
-		here = append(here, slices.DeleteFunc(n.Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 })...)
-	}
-	return here, err
+	status := c.server.statusOf(ctx, c.server.cfg.Node.ID())
+	return slices.DeleteFunc(status.Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 }), nil
 }
 
 func infoPersistence(c *conn) ([]string, error) {
@@ -298,12 +296,12 @@ func infoKeyspace(c *conn) ([]string, error) {
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	counts, _, err := c.server.countDatabases(ctx)
+	counts := c.server.keyCounter.Count(ctx, c.session).Databases
 	var lines []string
 	for db, n := range counts {
 		if n.Keys > 0 {
 			lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0", db, n.Keys, n.Expiring))
 		}
 	}
-	return lines, err
+	return lines, nil
 }

@@ -2,10 +2,17 @@ package resp
 
 import (
 	"context"
+	"maps"
+	"slices"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
+	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/scripts"
 	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
 )
 
@@ -33,7 +40,7 @@ type Node interface {
 }
 
 // neighbours are the other nodes of the cluster.
-type neighbours interface{ pubsub.Peers }
+type neighbours interface{ peers.Network }
 
 // Replicas is the memory of a node's replicas, and the reservations at their leaders.
 type Replicas = exec.Replicas
@@ -44,8 +51,8 @@ const batchMark = 'e'
 // handle answers a message from another node.
 func (s *Server) handle(from string, message []byte) ([]byte, error) {
 	switch {
-	case len(message) > 0 && message[0] == scriptMark:
-		return s.toldOfScripts(message[1:])
+	case len(message) > 0 && message[0] == scripts.Mark:
+		return s.scripts.Handle(s.ctx, message[1:])
 	case len(message) > 0 && message[0] == waiting.Mark:
 		return nil, s.queues.Handle(from, message[1:])
 	case len(message) > 0 && message[0] == batchMark:
@@ -54,25 +61,37 @@ func (s *Server) handle(from string, message []byte) ([]byte, error) {
 	return s.hub.Handle(from, message)
 }
 
-// askOthers sends a message to all nodes that can be reached. It returns the first answer that is not empty, and "" without one.
-func (s *Server) askOthers(ctx context.Context, message []byte) string {
-	ctx, cancel := context.WithTimeout(ctx, pubsub.Patience)
-	defer cancel()
-	others := s.cfg.Node.Others()
-	answers, asked := make(chan []byte, len(others)), 0
-	for _, node := range others {
-		if s.cfg.Node.Reachable(node) {
-			asked++
-			go func() {
-				answer, _ := s.cfg.Node.Tell(ctx, node, message) // none if it fails
-				answers <- answer
-			}()
+// connectPeers creates the parts that call other nodes.
+func (s *Server) connectPeers() {
+	s.peers = peers.New(s.cfg.Node)
+	s.hub = pubsub.New(s.peers, s.cfg.Memory)
+	s.scripts = scripts.New(s.peers, s.cfg.Memory)
+	s.survey = peers.NewSurvey(s.peers, s.cfg.Node.ID(), s.statusOf)
+	local, _ := s.cfg.Replicas.(keyspace.LocalCounts)
+	s.keyCounter = keyspace.Counter{Groups: s.groups, Local: local, Survey: s.survey}
+}
+
+// statusOf asks a node, which may be this one. The status has no replicas if the node does not answer.
+func (s *Server) statusOf(ctx context.Context, node string) op.NodeStatus {
+	statuses := s.cfg.Observer.Statuses(ctx, []string{node})
+	if len(statuses) == 0 { // the server has no Observer
+		res := s.cfg.Cluster.Do(ctx, op.Status{All: node != s.cfg.Node.ID()}, caller.Options{User: access.System})
+		_ = op.DecodeDetail(res.Detail, &statuses) // none after an error
+	}
+	for _, status := range statuses {
+		if status.Node == node {
+			return status
 		}
 	}
-	for range asked {
-		if answer := <-answers; len(answer) > 0 {
-			return string(answer)
-		}
+	return op.NodeStatus{Node: node}
+}
+
+// groups returns the groups that own slots, ascending.
+func (s *Server) groups() []uint64 {
+	m := s.cfg.Cluster.Map()
+	owners := map[uint64]bool{}
+	for slot := range op.Slots {
+		owners[m.GroupOf(uint16(slot))] = true
 	}
-	return ""
+	return slices.Sorted(maps.Keys(owners))
 }

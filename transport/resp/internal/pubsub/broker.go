@@ -1,7 +1,15 @@
-// Package pubsub has the channels of Redis clients. A message goes to the subscribers at this node, and once to each other node, which does
-// the same there.
+// Package pubsub has the channels of Redis clients. A message goes to the subscribers at this node, and once to each other node that has
+// subscribers for it. Nothing is stored, and nothing is sent again. Each node gets the messages of another one in their order.
 //
-// Nothing is stored, and nothing is sent again. Each node gets the messages of another one in their order, and at most once.
+// A node keeps a directory of each other node's topics:
+//
+//  1. It registers at that node, and again after each new connection to it.
+//  2. That node announces all its topics, and then each change. It confirms a subscription after the announcement has arrived.
+//  3. It does not wait for a slow node. Instead, it asks that node to send all messages.
+//
+// A node without a valid directory gets all messages. It may have just started, have too many topics, or run release 1.1.0.
+//
+// See docs/decisions/0100-slow-machines.md.
 package pubsub
 
 import (
@@ -12,6 +20,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -31,10 +40,15 @@ var messageWords = [TopicKinds]string{"message", "pmessage", "smessage"}
 // Subscriber is a client that gets messages. Push must not block.
 type Subscriber interface{ Push(p *wire.Push) }
 
-// topic is a channel or pattern with its subscribers at this node, and the users that they were when they subscribed.
+// topic is a channel or pattern with its subscribers at this node.
 type topic struct {
 	pattern     *glob.Pattern // of a patternTopic
-	subscribers map[Subscriber]*access.User
+	subscribers map[Subscriber]subscription
+}
+
+type subscription struct {
+	user      *access.User // of the subscriber when it subscribed
+	confirmed bool
 }
 
 // MessageKind says what the nodes do with a message.
@@ -48,7 +62,7 @@ const (
 	ListPatterns
 )
 
-// Message is a message to a channel, or a question about channels. All nodes get it.
+// Message is a message to a channel, or a question about channels.
 type Message struct {
 	Kind    MessageKind `codec:"kind"`
 	Shard   bool        `codec:"shard,omitempty"`
@@ -57,6 +71,18 @@ type Message struct {
 }
 
 func (n Message) size() int { return len(n.Channel) + len(n.Message) + wire.ArgCost }
+
+func (n Message) topicKind() TopicKind {
+	switch {
+	case n.Kind == ListPatterns:
+		return PatternTopic
+	case n.Shard:
+		return ShardTopic
+	}
+	return ChannelTopic
+}
+
+func (n Message) reachesPatterns() bool { return !n.Shard && n.Kind != CountSubscribers }
 
 // Answer is the answer of a node, or of all, to a message.
 type Answer struct {
@@ -70,44 +96,82 @@ const MaxNames = 16 << 20
 
 // Broker has the subscribers of a node.
 type Broker struct {
-	fanOut *fanOut
+	peers          *peers.Set
+	memory         *budget.Account // of messages on their way
+	directoryBytes int             // the limit of all directories together
+	links          sync.Map        // *link by node
 
-	mu     sync.Mutex
-	topics [TopicKinds]map[string]*topic
-	heard  map[string]delivery // the last one of each other node
+	mu         sync.Mutex
+	topics     [TopicKinds]map[string]*topic
+	topicsCost int                   // see topicName.cost
+	announcers map[string]*announcer // by registered node
+	heard      map[string]delivery   // the last one of each other node
 }
 
-func New(node Peers, memory *budget.Budget) *Broker {
-	return &Broker{fanOut: newFanOut(node, memory), heard: map[string]delivery{}}
+// New returns a broker without subscribers. memory may be nil.
+func New(others *peers.Set, memory *budget.Budget) *Broker {
+	h := &Broker{
+		peers:          others,
+		memory:         memory.Open(nil),
+		directoryBytes: maxDirectoryBytes,
+		announcers:     map[string]*announcer{},
+		heard:          map[string]delivery{},
+	}
+	if memory != nil && memory.Limit() > 0 {
+		h.directoryBytes = int(min(maxDirectoryBytes, memory.Limit()/8))
+	}
+	for kind := range h.topics {
+		h.topics[kind] = map[string]*topic{}
+	}
+	return h
 }
 
-// Subscribe adds a subscriber, and runs confirm before anybody can send it a message.
+// Prepare adds a subscriber that gets no messages yet. Prepare any number of subscriptions, call [Broker.Announce] once, and then
+// Subscribe or Unsubscribe for each.
+func (h *Broker) Prepare(c Subscriber, kind TopicKind, name []byte) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.prepareLocked(c, topicName{kind, string(name)})
+}
+
+func (h *Broker) prepareLocked(c Subscriber, name topicName) *topic {
+	t := h.topics[name.kind][name.name]
+	if t == nil {
+		t = &topic{subscribers: map[Subscriber]subscription{}}
+		if name.kind == PatternTopic {
+			t.pattern = glob.Compile([]byte(name.name))
+		}
+		h.topics[name.kind][name.name] = t
+		h.topicsCost += name.cost()
+	}
+	if _, known := t.subscribers[c]; !known {
+		t.subscribers[c] = subscription{}
+		h.noteChangeLocked(name)
+	}
+	return t
+}
+
+// Subscribe starts a prepared subscription, and runs confirm before anybody can send it a message.
 func (h *Broker) Subscribe(c Subscriber, user *access.User, kind TopicKind, name []byte, confirm func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	t := h.topics[kind][string(name)]
-	if t == nil {
-		t = &topic{subscribers: map[Subscriber]*access.User{}}
-		if kind == PatternTopic {
-			t.pattern = glob.Compile(name)
-		}
-		if h.topics[kind] == nil {
-			h.topics[kind] = map[string]*topic{}
-		}
-		h.topics[kind][string(name)] = t
-	}
-	t.subscribers[c] = user
+	t := h.prepareLocked(c, topicName{kind, string(name)})
+	t.subscribers[c] = subscription{user: user, confirmed: true}
 	confirm()
 }
 
-// Unsubscribe removes a subscriber, and runs confirm after its last message.
+// Unsubscribe removes a subscriber, and runs confirm after its last message. The other nodes learn of it in the background.
 func (h *Broker) Unsubscribe(c Subscriber, kind TopicKind, name string, confirm func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t := h.topics[kind][name]; t != nil {
-		if delete(t.subscribers, c); len(t.subscribers) == 0 {
+		delete(t.subscribers, c)
+		if len(t.subscribers) == 0 {
 			delete(h.topics[kind], name)
+			h.topicsCost -= topicName{kind, name}.cost()
 		}
+		h.noteChangeLocked(topicName{kind, name})
+		h.wakeAllLocked()
 	}
 	confirm()
 }
@@ -131,7 +195,7 @@ func (h *Broker) deliverLocked(list []Message) []Answer {
 	for i, n := range list {
 		switch n.Kind {
 		case ListChannels, ListPatterns:
-			tallies[i] = h.listLocked(n)
+			tallies[i] = listNames(h.topics[n.topicKind()], n.Channel)
 		default:
 			tallies[i].Count = h.spreadLocked(n)
 		}
@@ -141,14 +205,11 @@ func (h *Broker) deliverLocked(list []Message) []Answer {
 
 // spreadLocked sends a message to all who may read the channel, or counts them.
 func (h *Broker) spreadLocked(n Message) (receivers int64) {
-	kind := ChannelTopic
-	if n.Shard {
-		kind = ShardTopic
-	}
+	kind := n.topicKind()
 	if t := h.topics[kind][string(n.Channel)]; t != nil {
 		receivers += t.send(n, messageWords[kind], n.Channel, n.Message)
 	}
-	if n.Shard || n.Kind == CountSubscribers {
+	if !n.reachesPatterns() {
 		return receivers
 	}
 	for name, t := range h.topics[PatternTopic] {
@@ -161,8 +222,8 @@ func (h *Broker) spreadLocked(n Message) (receivers int64) {
 
 func (t *topic) send(n Message, parts ...any) (receivers int64) {
 	text := wire.NewPush(parts...)
-	for c, user := range t.subscribers {
-		if !user.Subscribes(n.Channel) { // it has lost the right since it subscribed
+	for c, s := range t.subscribers {
+		if !s.confirmed || !s.user.Subscribes(n.Channel) { // it may have lost the right since it subscribed
 			continue
 		}
 		receivers++
@@ -173,19 +234,14 @@ func (t *topic) send(n Message, parts ...any) (receivers int64) {
 	return receivers
 }
 
-func (h *Broker) listLocked(n Message) (e Answer) {
-	kind, pattern := ChannelTopic, (*glob.Pattern)(nil)
-	switch {
-	case n.Kind == ListPatterns:
-		kind = PatternTopic
-	case n.Shard:
-		kind = ShardTopic
-	}
-	if n.Channel != nil {
-		pattern = glob.Compile(n.Channel)
+// listNames returns the names of the topics that match a pattern, or all if it is nil.
+func listNames[T any](topics map[string]T, match []byte) (e Answer) {
+	var pattern *glob.Pattern
+	if match != nil {
+		pattern = glob.Compile(match)
 	}
 	size := 0
-	for name := range h.topics[kind] {
+	for name := range topics {
 		if pattern != nil && !pattern.Match([]byte(name)) {
 			continue
 		}

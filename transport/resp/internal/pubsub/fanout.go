@@ -1,40 +1,30 @@
 package pubsub
 
 import (
+	"bytes"
 	"context"
 	"fmt"
-	"sync"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 )
 
+// This file carries messages to the other nodes. Each node gets them in their order, and at most once.
+
 const (
-	// Patience is how long a publisher waits for the other nodes, which answer how many receivers there were. Whoever comes while a node
-	// is late does not wait for it.
-	Patience = 500 * time.Millisecond
-	// deliveryTimeout is how long a call to another node may take. What it carries is lost then.
-	deliveryTimeout = 5 * time.Second
 	// deliveryBytes is how many bytes of messages a call has, unless there is a single larger one.
 	deliveryBytes = 1 << 20
 	// maxBacklog is how many bytes may wait for a node. More are lost there.
 	maxBacklog = 32 << 20
+	// throttleBacklog is the backlog from which publishers wait even for a slow node, as long as it answers.
+	throttleBacklog = 2 << 20
 )
-
-// fanOut carries messages to the other nodes. Each node gets them in their order, and at most once.
-type fanOut struct {
-	nodes  Peers
-	memory *budget.Account
-	start  int64    // tells the runs of this node apart
-	links  sync.Map // *link by node
-}
-
-func newFanOut(nodes Peers, memory *budget.Budget) *fanOut {
-	return &fanOut{nodes: nodes, memory: memory.Open(nil), start: time.Now().UnixNano()}
-}
 
 // delivery is a call with messages.
 type delivery struct {
@@ -43,145 +33,193 @@ type delivery struct {
 	Notices []Message `codec:"notices"`
 }
 
-// parcel is messages of one publisher on their way to a node. Its answer is empty if they did not arrive.
+// parcel is messages of one publisher on their way to a node.
 type parcel struct {
-	notices []Message
-	size    int
-	answer  chan<- []Answer // has room for it
+	link      *link
+	messages  []Message
+	positions []int    // of each message in the publisher's list
+	expected  []Answer // by the directory. They count if the node is slow
+	size      int
+	awaited   bool // the node may have subscribers for it
+
+	done    chan struct{}
+	answers []Answer // set before done is closed; nil if the node did not answer
 }
 
-// link is the way to one other node. A single call is under way at a time, and takes what has gathered meanwhile.
+func (p *parcel) add(position int, m Message, expected Answer) {
+	p.messages = append(p.messages, m)
+	p.positions = append(p.positions, position)
+	p.expected = append(p.expected, expected)
+	p.size += m.size()
+}
+
+// link is the way to one other node. A single call is in flight at a time, and takes the parcels that have gathered meanwhile.
 type link struct {
-	fanOut *fanOut
-	node   string
-	rounds *tasks.Rounds[parcel]
-	size   atomic.Int64 // bytes that wait, or are under way
-	since  atomic.Int64 // ns since the Unix epoch: when the call that is under way began; 0: there is none
-	number uint64       // of the last call; used only by rounds
+	node      string
+	peers     *peers.Set
+	memory    *budget.Account
+	start     int64
+	directory directory
+	rounds    *tasks.Rounds[*parcel]
+	backlog   atomic.Int64 // bytes that wait, or are in flight
+	answered  atomic.Int64 // ns since the Unix epoch: when the node last answered, or the backlog began
+	number    uint64       // of the last call; used only by rounds
 }
 
-// Send passes messages to all nodes, and returns their answers together. Nodes that do not answer soon are left out.
+// Send passes messages to the nodes that have subscribers for them, and returns their answers together. It keeps the messages' memory.
 func (h *Broker) Send(ctx context.Context, list ...Message) []Answer {
-	tallies := make([]Answer, 0, len(list))
-	for len(list) > 0 {
-		n, size := 1, list[0].size()
-		for n < len(list) && size+list[n].size() <= deliveryBytes {
-			size += list[n].size()
-			n++
-		}
-		tallies = append(tallies, h.sendSome(ctx, list[:n:n], size)...)
-		list = list[n:]
+	answers := h.Deliver(list)
+	for first := 0; first < len(list); {
+		end := first + fitDelivery(list[first:], Message.size)
+		h.fanOut(ctx, list[first:end], answers[first:end])
+		first = end
 	}
-	return tallies
+	return answers
 }
 
-func (h *Broker) sendSome(ctx context.Context, list []Message, size int) []Answer {
-	tallies := h.Deliver(list)
-	others := h.fanOut.nodes.Others()
-	answers, waiting := make(chan []Answer, len(others)), 0
-	for _, node := range others {
-		if h.fanOut.to(node).send(parcel{list, size, answers}) {
-			waiting++
+// fitDelivery returns how many of the first items go into one call.
+func fitDelivery[T any](items []T, sizeOf func(T) int) int {
+	size := 0
+	for i, item := range items {
+		size += sizeOf(item)
+		if i > 0 && size > deliveryBytes {
+			return i
 		}
 	}
-	if waiting == 0 {
-		return tallies
-	}
-	late := time.NewTimer(Patience)
-	defer late.Stop()
-	for ; waiting > 0; waiting-- {
-		select {
-		case answer := <-answers:
-			for i := range answer {
-				tallies[i].join(answer[i])
-			}
-		case <-late.C:
-			return tallies
-		case <-ctx.Done():
-			return tallies
-		}
-	}
-	return tallies
+	return len(items)
 }
 
-func (r *fanOut) to(node string) *link {
-	if w, known := r.links.Load(node); known {
-		return w.(*link)
+// fanOut adds the answers of the other nodes to answers.
+func (h *Broker) fanOut(ctx context.Context, list []Message, answers []Answer) {
+	var awaited []*parcel
+	for _, node := range h.peers.Others() {
+		l := h.linkTo(node)
+		p := l.directory.route(h.peers.Connection(node), list, answers)
+		if p == nil {
+			continue
+		}
+		l.enqueue(p)
+		if p.awaited {
+			awaited = append(awaited, p)
+		}
 	}
-	w := &link{fanOut: r, node: node}
-	w.rounds = tasks.NewRounds(w.carry)
-	known, _ := r.links.LoadOrStore(node, w)
+	if len(awaited) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.MaxWait)
+	defer cancel()
+	for _, p := range awaited {
+		for i, answer := range p.link.await(ctx, p) {
+			answers[p.positions[i]].join(answer)
+		}
+	}
+}
+
+func (h *Broker) linkTo(node string) *link {
+	if l, known := h.links.Load(node); known {
+		return l.(*link)
+	}
+	l := &link{node: node, peers: h.peers, memory: h.memory, start: time.Now().UnixNano()}
+	l.rounds = tasks.NewRounds(l.carry)
+	known, _ := h.links.LoadOrStore(node, l)
 	return known.(*link)
 }
 
-// send reports whether an answer is worth waiting for.
-func (w *link) send(p parcel) bool {
-	wait := w.fanOut.nodes.Reachable(w.node) && !w.late()
-	if w.size.Add(int64(p.size)) > maxBacklog {
-		w.size.Add(-int64(p.size))
-		return false
+func (l *link) enqueue(p *parcel) {
+	p.link = l
+	backlog := l.backlog.Add(int64(p.size))
+	if backlog > maxBacklog {
+		l.backlog.Add(-int64(p.size))
+		close(p.done)
+		return
 	}
-	if !wait {
-		p.answer = make(chan []Answer, 1) // its answer must not count as that of another node
+	if backlog == int64(p.size) && !l.peers.Slow(l.node) {
+		l.answered.Store(time.Now().UnixNano())
 	}
-	w.fanOut.memory.Add(int64(p.size))
-	if !w.rounds.Add(p) {
-		w.done(p, nil)
+	l.memory.Add(int64(p.size))
+	queued := l.rounds.Add(p)
+	if !queued {
+		l.finish(p, nil)
 	}
-	return wait
 }
 
-// late reports whether the node has not answered a call for long.
-func (w *link) late() bool {
-	since := w.since.Load()
-	return since != 0 && time.Now().UnixNano()-since > int64(Patience)
+// await returns the node's answers, or the expected ones if it is slow.
+func (l *link) await(ctx context.Context, p *parcel) []Answer {
+	arrived := l.peers.Await(ctx, l.node, p.done)
+	if arrived {
+		return p.answers
+	}
+	if l.congested() {
+		select {
+		case <-p.done:
+			return p.answers
+		case <-ctx.Done():
+		}
+	}
+	return p.expected
 }
 
-func (w *link) done(p parcel, tallies []Answer) {
-	w.size.Add(-int64(p.size))
-	w.fanOut.memory.Add(-int64(p.size))
-	p.answer <- tallies
+// congested reports whether publishers outrun a node that still answers. Its subscribers would lose messages unless they wait.
+func (l *link) congested() bool {
+	return l.backlog.Load() > throttleBacklog && time.Since(time.Unix(0, l.answered.Load())) < peers.MaxWait
+}
+
+func (l *link) finish(p *parcel, answers []Answer) {
+	l.backlog.Add(-int64(p.size))
+	l.memory.Add(-int64(p.size))
+	p.answers = answers
+	close(p.done)
 }
 
 // carry calls the node until it has got all parcels.
-func (w *link) carry(ctx context.Context, waiting []parcel) {
+func (l *link) carry(ctx context.Context, waiting []*parcel) {
 	for len(waiting) > 0 {
-		n, size := 1, waiting[0].size
-		d := delivery{Start: w.fanOut.start, Notices: waiting[0].notices}
-		for ; n < len(waiting) && size+waiting[n].size <= deliveryBytes; n++ {
-			size += waiting[n].size
-			d.Notices = append(d.Notices, waiting[n].notices...)
+		count := fitDelivery(waiting, func(p *parcel) int { return p.size })
+		var messages []Message
+		for _, p := range waiting[:count] {
+			messages = append(messages, p.messages...)
 		}
-		w.number++
-		d.Number = w.number
-		tallies := w.call(ctx, d)
-		for _, p := range waiting[:n] {
-			if tallies == nil {
-				w.done(p, nil)
+		answers := l.call(ctx, messages)
+		for _, p := range waiting[:count] {
+			if answers == nil {
+				l.finish(p, nil)
 				continue
 			}
-			w.done(p, tallies[:len(p.notices)])
-			tallies = tallies[len(p.notices):]
+			l.finish(p, answers[:len(p.messages)])
+			answers = answers[len(p.messages):]
 		}
-		waiting = waiting[n:]
+		waiting = waiting[count:]
 	}
 }
 
 // call returns nil if the node did not answer. A message may have arrived all the same, so it is not sent again.
-func (w *link) call(ctx context.Context, d delivery) (tallies []Answer) {
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
-	defer cancel()
-	w.since.Store(time.Now().UnixNano())
-	defer w.since.Store(0)
-	answer, err := w.fanOut.nodes.Tell(ctx, w.node, op.EncodeDetail(d))
-	if err != nil || op.DecodeDetail(answer, &tallies) != nil || len(tallies) != len(d.Notices) {
+func (l *link) call(ctx context.Context, messages []Message) (answers []Answer) {
+	l.number++
+	encoded, err := l.peers.Tell(ctx, l.node, op.EncodeDetail(delivery{Start: l.start, Number: l.number, Notices: messages}))
+	if err != nil {
 		return nil
 	}
-	return tallies
+	l.answered.Store(time.Now().UnixNano())
+	err = op.DecodeDetail(encoded, &answers)
+	if err != nil || len(answers) != len(messages) {
+		return nil
+	}
+	return answers
 }
 
-// Handle answers a call of another node. One that was overtaken by a later one is too late.
+// Handle answers a call of another node.
 func (h *Broker) Handle(from string, message []byte) ([]byte, error) {
+	switch {
+	case bytes.HasPrefix(message, []byte{registrationMark}):
+		return nil, h.handleRegistration(from, message[1:])
+	case bytes.HasPrefix(message, []byte{announcementMark}):
+		return h.handleAnnouncement(from, message[1:])
+	}
+	return h.handleDelivery(from, message)
+}
+
+// handleDelivery refuses a delivery that a later one has overtaken.
+func (h *Broker) handleDelivery(from string, message []byte) ([]byte, error) {
 	var d delivery
 	if err := op.DecodeDetail(message, &d); err != nil {
 		return nil, fmt.Errorf("malformed notices: %w", err)
@@ -195,20 +233,31 @@ func (h *Broker) Handle(from string, message []byte) ([]byte, error) {
 	return op.EncodeDetail(h.deliverLocked(d.Notices)), nil
 }
 
-// Close ends the calls that are under way.
-func (h *Broker) Close() {
-	r := h.fanOut
-	for _, w := range r.links.Range {
-		w.(*link).rounds.Close()
+// Maintain registers at nodes that have connected, and forgets those that have left. Call it about twice a second. It makes no calls
+// while nothing changes.
+func (h *Broker) Maintain() {
+	others := h.peers.Others()
+	for _, node := range others {
+		h.register(h.linkTo(node), h.directoryBytes/max(len(others), 2))
 	}
-	r.memory.Close()
+	for node, l := range h.links.Range {
+		if !slices.Contains(others, node.(string)) {
+			h.links.Delete(node)
+			l.(*link).rounds.Close()
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.announcers, func(node string, a *announcer) bool {
+		return a.failures >= maxFailures && !slices.Contains(others, node)
+	})
+	h.wakeAllLocked()
 }
 
-// Peers are the other nodes of the cluster.
-type Peers interface {
-	Others() []string
-	// Reachable reports whether a node has answered recently.
-	Reachable(node string) bool
-	// Tell sends a message to this package on another node, and returns the answer.
-	Tell(ctx context.Context, node string, message []byte) ([]byte, error)
+// Close ends the deliveries that are in flight.
+func (h *Broker) Close() {
+	for _, l := range h.links.Range {
+		l.(*link).rounds.Close()
+	}
+	h.memory.Close()
 }

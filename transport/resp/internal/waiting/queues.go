@@ -20,7 +20,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
-	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -45,7 +45,6 @@ func Consumers(group []byte) Kind { return "group " + Kind(group) }
 
 // Node is what the queues need from their node. resp.Node documents the methods.
 type Node interface {
-	pubsub.Peers
 	Expect(key []byte, wake func()) (cancel func())
 }
 
@@ -53,6 +52,7 @@ type Node interface {
 type Queues struct {
 	ctx     context.Context // ends the goroutines
 	node    Node
+	calls   remoteCalls
 	cluster *caller.Caller
 	work    sync.WaitGroup
 	size    atomic.Int64 // queues; changed under mu
@@ -64,8 +64,8 @@ type Queues struct {
 }
 
 // New returns empty queues.
-func New(ctx context.Context, node Node, cluster *caller.Caller) *Queues {
-	return &Queues{ctx: ctx, node: node, cluster: cluster, byKey: map[string][]*queue{}, news: announcements{wake: tasks.NewSignal()}}
+func New(ctx context.Context, node Node, others *peers.Set, cluster *caller.Caller) *Queues {
+	return &Queues{ctx: ctx, node: node, calls: newRemoteCalls(others), cluster: cluster, byKey: map[string][]*queue{}, news: announcements{wake: tasks.NewSignal()}}
 }
 
 // Wait returns when all goroutines have ended. The context must have ended, and all clients must have left.

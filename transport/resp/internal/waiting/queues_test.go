@@ -17,7 +17,7 @@ func enter(t *testing.T, a *Queues, kind Kind, keys string) *Waiter {
 
 // TestANewcomerDoesNotOvertake those who wait at the same key. At its other keys it may try.
 func TestANewcomerDoesNotOvertake(t *testing.T) {
-	a := New(t.Context(), nil, nil)
+	a := New(t.Context(), nil, nil, nil)
 	first, second := enter(t, a, Poppers, "a"), enter(t, a, Poppers, "a,b,a")
 	if got := second.Turns(); len(got) != 1 || string(got[0]) != "b" {
 		t.Errorf("the newcomer tries at %q, want b", got)
@@ -29,7 +29,7 @@ func TestANewcomerDoesNotOvertake(t *testing.T) {
 }
 
 func TestConsumerGroupsShareNoQueue(t *testing.T) {
-	a := New(t.Context(), nil, nil)
+	a := New(t.Context(), nil, nil, nil)
 	for group, key := range map[string]string{"a": "b c", "a b": "c", "b": "c"} {
 		if len(enter(t, a, Consumers([]byte(group)), key).Turns()) != 1 {
 			t.Errorf("group %q waits behind another one", group)
@@ -39,7 +39,7 @@ func TestConsumerGroupsShareNoQueue(t *testing.T) {
 
 // TestWaitingIsBounded in the keys of a command, and of all clients of a node together.
 func TestWaitingIsBounded(t *testing.T) {
-	a := New(t.Context(), nil, nil)
+	a := New(t.Context(), nil, nil, nil)
 	var all []*Waiter
 	for _, step := range []struct{ keys, total int }{{257, 0}, {256, maxQueues / 2}, {fewKeys + 1, maxQueues / 2}, {fewKeys, maxQueues}, {1, maxQueues}} {
 		for len(a.byKey) <= maxQueues {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 )
 
 // Nodes announce the keys at which their clients sleep: a new key at once, and all keys once in each period. A busy worker blocks again
@@ -22,8 +23,11 @@ const (
 	Mark = 'w'
 	// period is the time between two announcements of all keys.
 	period = time.Second
-	// callTimeout is how long a node waits for another one.
-	callTimeout = 200 * time.Millisecond
+	// serveTimeout is how long a node serves its clients before it answers the pusher's node.
+	serveTimeout = 200 * time.Millisecond
+	// These many calls may be in flight to one node.
+	maxAnnouncements = 8
+	maxPushes        = 256
 )
 
 // message announces keys, or asks a node to serve its clients.
@@ -66,11 +70,9 @@ func (a *Queues) announce() {
 			return
 		}
 		m.Awaited = a.takeNews(m.All)
-		var calls sync.WaitGroup
-		for _, node := range a.node.Others() {
-			calls.Go(func() { a.send(node, m) })
-		}
-		if calls.Wait(); a.endAnnouncing() {
+		a.calls.announcements.Broadcast(a.ctx, m.encode())
+		ended := a.endAnnouncing()
+		if ended {
 			return
 		}
 	}
@@ -100,14 +102,34 @@ func (a *Queues) endAnnouncing() (ended bool) {
 	return ended
 }
 
-func (a *Queues) send(node string, m message) (answered bool) {
-	if !a.node.Reachable(node) {
-		return false
+func (m message) encode() []byte { return append([]byte{Mark}, op.EncodeDetail(m)...) }
+
+// remoteCalls are the messages in flight to other nodes.
+type remoteCalls struct{ announcements, pushes *peers.Calls }
+
+func newRemoteCalls(others *peers.Set) remoteCalls {
+	return remoteCalls{announcements: peers.NewCalls(others, maxAnnouncements), pushes: peers.NewCalls(others, maxPushes)}
+}
+
+// serveElsewhere asks the other nodes to serve their clients at the keys. wait returns when they have, except for slow nodes.
+func (a *Queues) serveElsewhere(keys [][]byte) (wait func(context.Context)) {
+	byNode := map[string][][]byte{}
+	for _, key := range keys {
+		for _, node := range a.others.nodesAt(key) {
+			byNode[node] = append(byNode[node], key)
+		}
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, callTimeout)
-	defer cancel()
-	_, err := a.node.Tell(ctx, node, append([]byte{Mark}, op.EncodeDetail(m)...))
-	return err == nil
+	var calls []*peers.Call
+	for node, keys := range byNode {
+		calls = append(calls, a.calls.pushes.Start(node, message{Pushed: keys}.encode()))
+	}
+	return func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, peers.MaxWait)
+		defer cancel()
+		for _, call := range calls {
+			call.Answer(ctx)
+		}
+	}
 }
 
 // Handle serves a message of another node, without its Mark.
@@ -120,7 +142,7 @@ func (a *Queues) Handle(from string, encoded []byte) error {
 		a.others.learn(from, m)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(a.ctx, serveTimeout)
 	defer cancel()
 	a.serveHere(ctx, m.Pushed)
 	return nil
@@ -155,8 +177,6 @@ func (r *remoteKeys) learn(node string, m message) {
 	r.byNode[node] = announced{hashes, time.Now().Add(3 * period)}
 	r.any.Store(true)
 }
-
-func (r *remoteKeys) forget(node string) { r.learn(node, message{All: true}) }
 
 func (r *remoteKeys) nodesAt(key []byte) (nodes []string) {
 	r.mu.Lock()

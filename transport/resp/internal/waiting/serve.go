@@ -3,7 +3,6 @@ package waiting
 import (
 	"context"
 	"slices"
-	"sync"
 )
 
 // In Redis, a blocked client is served before the next command of whoever has pushed its element. So the pusher waits until the clients at
@@ -23,22 +22,9 @@ func (q *queue) occupied() bool { return len(q.waiters) > 0 }
 
 // Serve returns when the clients of all nodes that are blocked at the keys have tried, or when ctx ends.
 func (a *Queues) Serve(ctx context.Context, keys [][]byte) {
-	byNode := map[string][][]byte{}
-	for _, key := range keys {
-		for _, node := range a.others.nodesAt(key) {
-			byNode[node] = append(byNode[node], key)
-		}
-	}
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	for node, keys := range byNode {
-		calls.Go(func() {
-			if !a.send(node, message{Pushed: keys}) {
-				a.others.forget(node) // a node that hangs delays pushers only once
-			}
-		})
-	}
+	wait := a.serveElsewhere(keys)
 	a.serveHere(ctx, keys)
+	wait(ctx)
 }
 
 func (a *Queues) serveHere(ctx context.Context, keys [][]byte) {

@@ -1,0 +1,31 @@
+package shard
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// CountKeys counts the keys in this node's replica of a group, without a call. The counts show the log up to the index bound. If fresh is
+// true, they also show all acknowledged writes, which needs a lease. ok is false if that is not possible before ctx ends.
+func (r *Replicas) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64) (counts op.DatabaseCounts, ok bool) {
+	g := r.group(group)
+	if g == nil || !g.replica.CaughtUp() {
+		return counts, false
+	}
+	if fresh {
+		index, leased := g.fresh(time.Now(), bound)
+		if !leased {
+			return counts, false
+		}
+		bound = index
+		if !g.replica.Leads() { // a leader applies a write before it acknowledges it
+			bound = max(bound, g.received.Load())
+		}
+	}
+	if err := g.fsm.Wait(ctx, bound); err != nil {
+		return counts, false
+	}
+	return g.fsm.Stats().Databases, true
+}

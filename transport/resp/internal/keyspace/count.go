@@ -1,0 +1,95 @@
+package keyspace
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
+)
+
+// This file counts keys for DBSIZE and INFO. A group's count comes from the first of these that is fresh enough: the replica on this node,
+// the cached status of its leader, or a new status. A count always shows the connection's own writes.
+
+// replicaPatience is how long a count waits for the replicas here to apply entries. After that, it is faster to ask their leaders.
+const replicaPatience = 30 * time.Millisecond
+
+// LocalCounts counts the keys in a node's replicas. shard.Replicas documents the methods.
+type LocalCounts interface {
+	Applied(group uint64) uint64
+	CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64) (counts op.DatabaseCounts, ok bool)
+}
+
+// Counter counts the keys of the cluster.
+type Counter struct {
+	Groups func() []uint64 // those that own slots
+	Local  LocalCounts     // nil: only statuses count
+	Survey *peers.Survey
+}
+
+// Counts are the numbers of keys. They lack the groups of which no replica answers.
+type Counts struct {
+	Databases op.DatabaseCounts
+	// Undivided is true if a node with release 1.0.0 has counted a group. Its keys all count for database 0.
+	Undivided bool
+}
+
+func (c *Counts) add(group *op.DatabaseCounts) {
+	for db, count := range group {
+		c.Databases[db].Keys += count.Keys
+		c.Databases[db].Expiring += count.Expiring
+	}
+}
+
+// Count counts for a connection, at its read level.
+func (c Counter) Count(ctx context.Context, session caller.Options) Counts {
+	session.Seen = cmp.Or(session.Seen, new(caller.Seen))
+	counts, rest := c.countHere(ctx, session)
+	if len(rest) == 0 {
+		return counts
+	}
+	first := c.firstReplicas(ctx, rest, session)
+	for _, group := range rest {
+		replica, found := first[group]
+		if found {
+			counts.Undivided = counts.Undivided || !replica.CountsDatabases
+			counts.add(cmp.Or(replica.Databases, &op.DatabaseCounts{{Keys: replica.Keys, Expiring: replica.Expiring}}))
+		}
+	}
+	return counts
+}
+
+// countHere adds up the replicas of this node that are fresh enough, and returns the other groups.
+func (c Counter) countHere(ctx context.Context, session caller.Options) (counts Counts, rest []uint64) {
+	if c.Local == nil || session.Level == op.Linearizable {
+		return counts, c.Groups()
+	}
+	ctx, cancel := context.WithTimeout(ctx, replicaPatience)
+	defer cancel()
+	fresh := session.Level != op.Local && session.Level != op.Session
+	for _, group := range c.Groups() {
+		here, ok := c.Local.CountKeys(ctx, group, fresh, session.Seen.Newest(group))
+		if ok {
+			counts.add(&here)
+		} else {
+			rest = append(rest, group)
+		}
+	}
+	return counts, rest
+}
+
+// firstReplicas uses cached statuses only for groups that have no replica here.
+func (c Counter) firstReplicas(ctx context.Context, groups []uint64, session caller.Options) map[uint64]peers.Replica {
+	hosted := func(group uint64) bool { return c.Local == nil || c.Local.Applied(group) > 0 }
+	if session.Level != op.Linearizable && !slices.ContainsFunc(groups, hosted) {
+		cached := peers.FirstReplicas(c.Survey.Statuses(ctx, peers.StatusLife, groups))
+		behind := func(group uint64) bool { return cached[group].Applied < session.Seen.Newest(group) }
+		if !slices.ContainsFunc(groups, behind) {
+			return cached
+		}
+	}
+	return peers.FirstReplicas(c.Survey.Statuses(ctx, 0, groups))
+}

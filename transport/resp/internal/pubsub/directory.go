@@ -1,0 +1,167 @@
+package pubsub
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/peers"
+)
+
+const (
+	// maxDirectoryBytes bounds the directories of a node together. So does an eighth of its memory for clients.
+	maxDirectoryBytes = 32 << 20
+	// registrationPause is how long a node waits for the first announcement before it registers again.
+	registrationPause = 2 * time.Second
+)
+
+// directory lists the topics of one other node. It is valid only while the connection lasts on which this node has registered. After
+// that, the other node may have restarted, perhaps with a release that announces nothing.
+type directory struct {
+	mu           sync.Mutex
+	connection   uint64 // see peers.Set.Connection
+	registration registration
+	registered   time.Time
+	last         announcement // without its topics. Its Number is 0 before the first one
+	subscribers  [TopicKinds]map[string]int64
+	patterns     map[string]*glob.Pattern
+}
+
+// register asks a node for its topics, unless its directory is valid.
+func (h *Broker) register(l *link, room int) {
+	r, due := l.directory.renew(h.peers.Connection(l.node), l.start, room)
+	if !due {
+		return
+	}
+	h.peers.Go(func(ctx context.Context) {
+		_, err := h.peers.Tell(ctx, l.node, append([]byte{registrationMark}, op.EncodeDetail(r)...))
+		if peers.HasNoFront(err) {
+			l.directory.update(announcement{Registration: r, Number: 1, Complete: true})
+		}
+	})
+}
+
+// renew returns the registration to send, if one is due.
+func (d *directory) renew(connection uint64, start int64, room int) (_ registration, due bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case connection == 0:
+		return registration{}, false
+	case connection != d.connection || room < d.registration.Room:
+		d.connection = connection
+		d.registration = registration{Start: start, Number: d.registration.Number + 1, Room: room}
+		d.last = announcement{}
+		d.clearLocked()
+	case d.last.Number > 0 || time.Since(d.registered) < registrationPause:
+		return registration{}, false
+	}
+	d.registered = time.Now()
+	return d.registration, true
+}
+
+func (d *directory) clearLocked() {
+	for kind := range d.subscribers {
+		d.subscribers[kind] = map[string]int64{}
+	}
+	d.patterns = map[string]*glob.Pattern{}
+}
+
+func (h *Broker) handleAnnouncement(from string, message []byte) (refusal []byte, err error) {
+	var news announcement
+	if err := op.DecodeDetail(message, &news); err != nil {
+		return nil, err
+	}
+	for _, t := range news.Topics {
+		if t.Kind < 0 || t.Kind >= TopicKinds {
+			return nil, fmt.Errorf("a topic has the unknown kind %d", t.Kind)
+		}
+	}
+	current := h.linkTo(from).directory.update(news)
+	if !current {
+		return []byte("outdated"), nil
+	}
+	return nil, nil
+}
+
+// update returns false if the announcement is not for the current registration.
+func (d *directory) update(news announcement) (current bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.connection == 0 || news.Registration != d.registration {
+		return false
+	}
+	if news.Number <= d.last.Number {
+		return true // a complete one has overtaken it
+	}
+	if news.Complete {
+		d.clearLocked()
+	}
+	for _, t := range news.Topics {
+		d.setLocked(t)
+	}
+	news.Topics = nil
+	d.last = news
+	return true
+}
+
+func (d *directory) setLocked(t topicCount) {
+	name := string(t.Name)
+	if t.Subscribers == 0 {
+		delete(d.subscribers[t.Kind], name)
+		if t.Kind == PatternTopic {
+			delete(d.patterns, name)
+		}
+		return
+	}
+	d.subscribers[t.Kind][name] = t.Subscribers
+	if t.Kind == PatternTopic && d.patterns[name] == nil {
+		d.patterns[name] = glob.Compile(t.Name)
+	}
+}
+
+// route returns the messages that the node must get, or nil. It adds the counts that need no call to answers.
+func (d *directory) route(connection uint64, messages []Message, answers []Answer) (p *parcel) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	valid := connection == d.connection && d.last.Number > 0 && !d.last.Overflow
+	for i, m := range messages {
+		var expected Answer
+		if valid {
+			expected = d.answerLocked(m)
+		}
+		if valid && m.Kind == CountReceivers {
+			answers[i].Count += expected.Count
+			continue
+		}
+		concerned := !valid || expected.Count > 0 || len(expected.Names) > 0 || expected.Over
+		if !concerned && !d.last.Unfiltered {
+			continue
+		}
+		if p == nil {
+			p = &parcel{done: make(chan struct{})}
+		}
+		p.add(i, m, expected)
+		p.awaited = p.awaited || concerned
+	}
+	return p
+}
+
+// answerLocked returns the answer that the node would give.
+func (d *directory) answerLocked(m Message) Answer {
+	if m.Kind == ListChannels || m.Kind == ListPatterns {
+		return listNames(d.subscribers[m.topicKind()], m.Channel)
+	}
+	count := d.subscribers[m.topicKind()][string(m.Channel)]
+	if m.reachesPatterns() {
+		for name, pattern := range d.patterns {
+			if pattern.Match(m.Channel) {
+				count += d.subscribers[PatternTopic][name]
+			}
+		}
+	}
+	return Answer{Count: count}
+}
