@@ -42,6 +42,7 @@ type FSM struct {
 
 	applied  atomic.Uint64 // stored under mu
 	shown    atomic.Uint64 // stored under mu; ahead of applied while an entry is being applied
+	restored atomic.Uint64 // index of the last snapshot that has replaced the state
 	waiters  waiters
 	views    sync.Pool    // of *view, for reuse
 	incoming atomic.Int64 // bytes of records in a snapshot that is being restored
@@ -206,6 +207,9 @@ func (f *FSM) Applied() uint64 { return f.applied.Load() }
 // Shown returns the newest index that a read can see. It is Applied, or the index of the entry that
 // is being applied now.
 func (f *FSM) Shown() uint64 { return f.shown.Load() }
+
+// Restored returns the index of the last snapshot that has replaced the state, or 0.
+func (f *FSM) Restored() uint64 { return f.restored.Load() }
 
 // Wait returns when Applied has reached index. It returns an error if ctx ends or the state machine
 // halts first. If index is one of Raft's own entries, Wait returns after the next entry.

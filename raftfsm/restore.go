@@ -48,6 +48,7 @@ func (f *FSM) install(next *state, h header) error {
 	next.feed.reset()
 	next.partitions.keepTraffic(f.state.partitions.list)
 	f.state = next
+	f.restored.Store(h.Applied)
 	f.history = history{}
 	f.arrive(h.Applied)
 	if next.follows() {

@@ -105,7 +105,7 @@ func (r *Replicas) Stamp(keys [][]byte) uint64 {
 			}
 			groups = append(groups, g)
 		}
-		written := g.mustShow(slot, key)
+		written := max(g.mustShow(slot, key), g.fsm.Restored()) // the writes in a snapshot leave no marks
 		if g.fsm.Applied() < written {
 			return 0
 		}

@@ -157,6 +157,7 @@ func TestTransactionsGrowInProportion(t *testing.T) {
 func TestAScriptThatOnlyReadsIsNotStarved(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
+	node.remote = true // under a lease, it would send no request
 	c := connect(t, node)
 	node.setHold(func(op.Request) bool {
 		node.Do(op.Request{Op: op.Element{Key: []byte("l"), Name: []byte("lpop")}})

@@ -18,13 +18,12 @@ const confirmTime = 500 * time.Millisecond
 
 // commit stores what jobs have done. Its time does not end with theirs, so that they learn the true outcome.
 func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
-	txn, first := t.changes(), jobs[0]
-	if txn.NumSlots() == 0 || len(txn.Then) == 0 && len(txn.Compares) == 1 && t.source.fresh { // one read of the latest state
+	if b.validateLocally(t, jobs) {
+		t.source.noteViewed(jobs)
 		return op.Result{}
 	}
-	if t.source.stale && len(txn.Then) == 0 { // reads at level Local promise no instant
-		return op.Result{}
-	}
+	txn := t.changes()
+	first := jobs[0]
 	if !b.shared() && errors.Is(first.whole.Err(), context.Canceled) {
 		return op.Fail(errOverdue())
 	}

@@ -6,7 +6,8 @@
 //
 // Invariants:
 //
-//   - Nothing that a run has computed leaves the node before its commit has succeeded. A replica may be behind, so that includes reads.
+//   - Nothing that a run has computed leaves the node before its commit has succeeded. A replica may be behind, so that includes reads,
+//     unless a lease proves that they are current (validate.go).
 //   - A job runs again only if its last commit has certainly had no effect.
 //   - A page is used only if its collection still had the version of the root when the page was read.
 //   - The commit has the rights of the node. So a Tx checks those of the user at each read and write.

@@ -19,12 +19,15 @@ type source struct {
 	*Executor
 	groups *placement.Map
 	now    int64
-	// fresh sends all reads through the caller, which shows the latest state. job is set with it.
+	// fresh makes each read show the latest state: it goes through the caller, unless its key has a stamp. job is set with it.
 	fresh  bool
 	job    *Job
 	stale  bool     // a read has fallen back to level Local, see Job.MayBeStale
 	missed []uint64 // groups whose replica here could not answer
+	viewed []uint64 // groups whose replica here has answered
+	latest int64    // the latest group time at which a record was read
 	ahead  readAhead
+	oneKey [1][]byte // memory for stamp
 
 	// The present read of a replica. The function is made once, since it escapes.
 	key, pageKey []byte
@@ -64,17 +67,34 @@ func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
 	if needsLatest || s.hasMissed(key) && !stalePage || ctx.Err() != nil {
 		return false
 	}
-	group := s.groups.GroupOf(op.SlotOf(key))
-	s.key, s.pageKey = key, pageKey
-	bound := s.seen.Newest(group)
+	bound := s.seen.Newest(s.groups.GroupOf(op.SlotOf(key)))
 	if stalePage {
 		bound = 0
 	}
-	if s.cfg.Replicas.View(ctx, group, key, bound, s.now, s.look) {
-		return true
+	return s.view(ctx, key, pageKey, bound)
+}
+
+// view reads a record or a page into s.found, once the replica here shows the index bound.
+func (s *source) view(ctx context.Context, key, pageKey []byte, bound uint64) bool {
+	group := s.groups.GroupOf(op.SlotOf(key))
+	s.key, s.pageKey = key, pageKey
+	if !s.cfg.Replicas.View(ctx, group, key, bound, s.now, s.look) {
+		s.missed = append(s.missed, group)
+		return false
 	}
-	s.missed = append(s.missed, group)
-	return false
+	if !slices.Contains(s.viewed, group) {
+		s.viewed = append(s.viewed, group)
+	}
+	return true
+}
+
+// recordHere reads a record into s.found. stamped says that the replica here shows the latest state of the key.
+func (s *source) recordHere(ctx context.Context, key []byte, stamped bool) bool {
+	needsCaller := s.fresh && (s.job.Observe != nil || s.job.avoidsLeases())
+	if !stamped || needsCaller || s.hasMissed(key) || ctx.Err() != nil {
+		return s.here(ctx, key, nil)
+	}
+	return s.view(ctx, key, nil, 0)
 }
 
 func (s *source) lookIn(v op.View) {
@@ -123,8 +143,8 @@ func (s *source) do(ctx context.Context, o op.Op, opts caller.Options) op.Result
 	return res
 }
 
-func (s *source) record(ctx context.Context, key []byte) (found, *op.Error) {
-	if s.here(ctx, key, nil) {
+func (s *source) record(ctx context.Context, key []byte, stamped bool) (found, *op.Error) {
+	if s.recordHere(ctx, key, stamped) {
 		return s.found, nil
 	}
 	res := s.ask(ctx, op.Get{Key: key, Inspect: true})

@@ -70,7 +70,8 @@ type entry struct {
 	tx  *Tx
 	key []byte
 
-	read        bool // the commit compares the version of stored
+	read        bool   // the commit compares the version of stored
+	stamp       uint64 // of the key before it was read, or 0; see validate.go
 	stored      op.Record
 	storedPages map[uint64][]byte // those that were read
 	shift       int64             // what to add to the time of the transaction for that of the group, in ms
@@ -207,11 +208,15 @@ func (t *Tx) fetch(e *entry) {
 	if e.read || e.written || t.err != nil {
 		return
 	}
-	found, err := t.source.record(t.ctx, e.key)
+	if t.writes == 0 {
+		e.stamp = t.source.stamp(e.key)
+	}
+	found, err := t.source.record(t.ctx, e.key, e.stamp != 0)
 	if t.fail(err); !t.Hold(found.copied) {
 		return
 	}
 	t.reads++
+	t.source.latest = max(t.source.latest, found.now)
 	e.read, e.stored, e.shift = true, found.Record, found.now-t.Now()
 	if e.stored.Deadline != 0 {
 		e.stored.Deadline -= e.shift

@@ -1,0 +1,110 @@
+package exec
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// A run that has written nothing needs no commit if this node can prove that its reads show the latest state at one instant.
+//
+// Until its first write, a run notes the stamp of each key before it reads the key. A stamp exists only under a lease, and grows with each
+// write that the node receives. So if the stamps are the same after the run, all records were current together.
+
+// stamp returns the stamp of a key, or 0 if the replica here may be behind.
+func (s *source) stamp(key []byte) uint64 {
+	s.oneKey[0] = key
+	return s.cfg.Replicas.Stamp(s.oneKey[:])
+}
+
+// validateLocally reports whether the jobs may be answered without a commit.
+func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
+	if !t.onlyRead() {
+		return false
+	}
+	switch reads := t.numRead(); {
+	case reads == 0, reads == 1 && t.source.fresh:
+		return true
+	case t.source.stale: // reads at level Local promise no instant
+		return true
+	case slices.ContainsFunc(jobs, (*Job).avoidsLeases):
+		return false
+	}
+	unchanged := t.stampsHold() || t.readAgain(b.ctx)
+	return unchanged && t.firstDeadline() > t.source.latest
+}
+
+func (j *Job) avoidsLeases() bool { return j.Level == op.Linearizable }
+
+// onlyRead reports whether the commit would have nothing but compares.
+func (t *Tx) onlyRead() bool {
+	return len(t.attached) == 0 && !slices.ContainsFunc(t.entries, func(e *entry) bool { return e.written || e.events != nil })
+}
+
+// numRead returns the size of the read set.
+func (t *Tx) numRead() (n int) {
+	for _, e := range t.entries {
+		if e.read {
+			n++
+		}
+	}
+	return n
+}
+
+// stampsHold reports whether the node has received no write of a key since the run has read it.
+func (t *Tx) stampsHold() bool {
+	for _, e := range t.entries {
+		if e.read && (e.stamp == 0 || e.stamp != t.source.stamp(e.key)) {
+			return false
+		}
+	}
+	return true
+}
+
+// readAgain reports whether the records are current although their stamps do not show it. The lease may have begun during the run, and
+// keys share their stamps with others.
+func (t *Tx) readAgain(ctx context.Context) bool {
+	s := t.source
+	for _, e := range t.entries {
+		if !e.read {
+			continue
+		}
+		stamp := s.stamp(e.key)
+		if stamp == 0 {
+			return false
+		}
+		if stamp == e.stamp {
+			continue
+		}
+		found := s.view(ctx, e.key, nil, 0)
+		if !found || s.found.Version != e.stored.Version {
+			return false
+		}
+		e.stamp = stamp
+		s.latest = max(s.latest, s.found.now)
+	}
+	return t.stampsHold()
+}
+
+// firstDeadline returns when the first of the records expires that the run has read, in group time.
+func (t *Tx) firstDeadline() int64 {
+	first := int64(math.MaxInt64)
+	for _, e := range t.entries {
+		if e.stored.Deadline != 0 {
+			first = min(first, e.stored.Deadline+e.shift)
+		}
+	}
+	return first
+}
+
+// noteViewed makes the later reads of the jobs' clients at level Session show at least what the run has read from memory.
+func (s *source) noteViewed(jobs []*Job) {
+	for _, group := range s.viewed {
+		index := s.cfg.Replicas.Applied(group)
+		for _, j := range jobs {
+			j.Seen.Note(group, index)
+		}
+	}
+}
