@@ -89,12 +89,21 @@ func (g *group) answers(bound uint64) bool {
 // since reply keeps nothing.
 func (g *group) readNow(o op.Read, reply op.Replier) {
 	lent := g.values.Get().(*[]byte)
-	res, memory := g.fsm.ReadInto((*lent)[:0], o, g.clock(), g.hint)
+	res, memory := g.fsm.ReadInto((*lent)[:0], o, g.clockFor(o), g.hint)
 	reply.Reply(res)
 	if cap(memory) <= keptMemory {
 		*lent = memory
 	}
 	g.values.Put(lent)
+}
+
+// clockFor returns the time for a read below level Fresh. A scan of the latest state reads its pages at level Session, and must not lose
+// keys to a clock that is ahead.
+func (g *group) clockFor(o op.Read) int64 {
+	if o.Code() == op.CodeScan {
+		return g.leaderClock(g.clock())
+	}
+	return g.clock()
 }
 
 // notReached answers a read whose bound is beyond this replica's state. A follower tells the reader
@@ -209,6 +218,9 @@ func (g *group) answerIdle(o op.Op, reply op.Replier) bool {
 
 // latestHere reads the latest state, if this node can do so without asking others.
 func (g *group) latestHere(o op.Read) (res op.Result, ok bool) {
+	if scan, ok := o.(op.Scan); ok {
+		return g.scanHere(scan)
+	}
 	named, ok := o.(op.Keyful)
 	if !ok {
 		return res, false // it may read anything
@@ -222,6 +234,19 @@ func (g *group) latestHere(o op.Read) (res op.Result, ok bool) {
 		return res, false
 	}
 	return g.fsm.ReadAt(index, o, g.leaderClock(g.clock()), g.hint)
+}
+
+// scanHere is latestHere for a scan. The result's index shows the latest state of the whole group.
+func (g *group) scanHere(o op.Scan) (res op.Result, ok bool) {
+	index, ok := g.fresh(time.Now(), 0)
+	if !ok {
+		return res, false
+	}
+	visible := g.received.Load()
+	if g.fsm.Applied() < visible && g.replica.Leads() { // nobody has seen the entries in flight
+		visible = g.replica.Status().Commit
+	}
+	return g.fsm.ReadAt(max(index, visible), o, g.leaderClock(g.clock()), g.hint)
 }
 
 // maxLockedReads is how many reads of a group may wait for transactions at the same time.

@@ -163,6 +163,9 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 	if r.silent++; ctx.Err() == nil {
 		r.silent = 0
 	}
+	if g != nil && err == nil && latest.Number != 0 {
+		g.leaderAhead.Store(latest.Number - g.clock())
+	}
 	switch {
 	case err != nil:
 		if r.named = ""; err.Next() == op.AskElsewhere {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -27,6 +28,8 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 	c.session.Level = op.Linearizable // a replica that lags would hide keys
 	f := flusher{conn: c, all: q.Name == "flushall", db: q.DB, node: c.session, attached: op.ScanCursor(0, nil)}
 	f.node.User = access.System // no prefix covers the keys of attached records
+	f.scanner = newScanner(c)
+	f.nodeScanner = keyspace.NewScanner(c.server.cfg.Cluster, f.node, c.account)
 	for _, step := range []func(context.Context) (bool, error){f.begin, f.removeKeys, f.removeAttached} {
 		for done := false; !done; {
 			ctx, cancel := c.within(10 * c.server.cfg.CommandTimeout)
@@ -48,10 +51,11 @@ type flusher struct {
 	db   command.DB
 	node caller.Options
 
-	rules    []rule.Rule
-	matcher  *rulematch.Matcher
-	keys     cursor
-	attached []byte // the cursor among attached records
+	rules                []rule.Rule
+	matcher              *rulematch.Matcher
+	scanner, nodeScanner *keyspace.Scanner
+	keys                 keyspace.Cursor
+	attached             []byte // the cursor among attached records
 }
 
 // begin records who flushes. The rules come from the meta group, since this node's map may be old.
@@ -88,7 +92,7 @@ func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
 	if !f.all {
 		prefix = f.db.Prefix()
 	}
-	keys, next, err := f.conn.page(ctx, prefix, f.keys, op.MaxKeys)
+	keys, next, err := f.scanner.Collect(ctx, prefix, f.keys, op.MaxKeys)
 	if f.keys, keys = next, slices.DeleteFunc(keys, f.keeps); !f.all && f.db == 0 {
 		keys = slices.DeleteFunc(keys, func(key []byte) bool { db, _ := command.DBOf(key); return db != 0 })
 	}
@@ -121,7 +125,7 @@ const repeatsFor = 60_000
 func (f *flusher) removeAttached(ctx context.Context) (done bool, err error) {
 	c, u := f.conn, f.conn.session.User
 	anyKey := u.Writes(nil) && !slices.ContainsFunc(f.rules, func(r rule.Rule) bool { return r.NoFlush })
-	page := c.server.cfg.Cluster.Scan(ctx, op.Scan{Cursor: f.attached, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true}, f.node)
+	page := f.nodeScanner.Records(ctx, op.Scan{Cursor: f.attached, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true})
 	var txn op.Txn
 	for _, it := range page.Items {
 		switch kind := op.KindOf(it.Key); {

@@ -1,0 +1,238 @@
+// Package keyspace lists and counts the keys of all groups.
+package keyspace
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// A cursor is a position in an order of all keys. This order never changes, and all nodes know it: by slot, and within a slot by a hash
+// of the key. So a node stores nothing for a scan, and any node can continue it. A scan finds every key that exists all the time.
+
+const (
+	offsetBits = 51 // bits of the cursor for the hash; the slot is above them, and the sign bit is 0
+	maxOffset  = 1<<offsetBits - 1
+	// maxPart is how many keys of a slot are returned at once, unless the client asks for more. Finding them means looking at all keys
+	// of the slot.
+	maxPart = op.MaxKeys
+	// maxPages is how many pages Next reads, at most, to find enough keys. A page covers neighbouring slots of one group.
+	maxPages = 128
+	// typesAtOnce is for how many keys OfType asks at the same time.
+	typesAtOnce = 128
+)
+
+// Cursor is a position between two keys: a slot, and the lowest hash of the remaining keys in it. 0 is the start or the end.
+type Cursor uint64
+
+// CursorOf returns the cursor for any number that a client sends.
+func CursorOf(n uint64) Cursor { return Cursor(min(n, math.MaxInt64)) }
+
+// StartOf returns the cursor before the keys of a slot. The slot after the last one is the end.
+func StartOf(slot uint16) Cursor { return Cursor(slot%op.Slots) << offsetBits }
+
+func (c Cursor) slot() uint16   { return uint16(c >> offsetBits) }
+func (c Cursor) offset() uint64 { return uint64(c & maxOffset) }
+
+// Scanner lists keys for one command. Its read level holds as of its first call: it may miss later writes. Only one goroutine may use it.
+type Scanner struct {
+	reader reader
+	memory *budget.Account
+}
+
+// NewScanner returns a scanner that reads with the rights and at the level of opts. memory may be nil.
+func NewScanner(cluster *caller.Caller, opts caller.Options, memory *budget.Account) *Scanner {
+	return &Scanner{reader: reader{cluster: cluster, opts: opts}, memory: memory}
+}
+
+// Next calls visit with about count keys that have a prefix, page by page, and returns the cursor behind them. It may find none.
+func (s *Scanner) Next(ctx context.Context, prefix []byte, at Cursor, count int, visit func(keys [][]byte) error) (Cursor, error) {
+	for range maxPages {
+		keys, next, err := s.page(ctx, prefix, at, count)
+		if err == nil && len(keys) > 0 {
+			err = visit(keys)
+		}
+		if err != nil {
+			return at, err
+		}
+		at = next
+		count -= len(keys)
+		if at == 0 || count <= 0 {
+			break
+		}
+	}
+	return at, nil
+}
+
+// Collect is Next for a caller that needs the keys together.
+func (s *Scanner) Collect(ctx context.Context, prefix []byte, at Cursor, count int) (keys [][]byte, next Cursor, err error) {
+	next, err = s.Next(ctx, prefix, at, count, func(page [][]byte) error {
+		keys = append(keys, page...)
+		return nil
+	})
+	return keys, next, err
+}
+
+// Each calls visit with all keys that have a prefix, page by page.
+func (s *Scanner) Each(ctx context.Context, prefix []byte, visit func(keys [][]byte) error) error {
+	for at := Cursor(0); ; {
+		keys, next, err := s.page(ctx, prefix, at, op.MaxKeys)
+		if err == nil && len(keys) > 0 {
+			err = visit(keys)
+		}
+		if err != nil || next == 0 {
+			return err
+		}
+		at = next
+	}
+}
+
+// Records reads one page with a native cursor, as [caller.Caller.Scan] does.
+func (s *Scanner) Records(ctx context.Context, o op.Scan) op.Result {
+	opts := s.reader.optionsFor(ctx, o.Slot(0))
+	if ctx.Err() != nil {
+		return op.Fail(op.Unavailable(wire.Overdue))
+	}
+	res := s.reader.cluster.Scan(ctx, o, opts)
+	s.reader.noteSeen(opts)
+	return res
+}
+
+// OfType returns the keys whose values have a type, by its name in Redis.
+func (s *Scanner) OfType(ctx context.Context, keys [][]byte, kind string) (found [][]byte, err error) {
+	for chunk := range slices.Chunk(keys, typesAtOnce) {
+		for i, res := range s.stat(ctx, chunk) {
+			if res.Err != nil {
+				return nil, wire.ErrorOf(res.Err)
+			}
+			if res.Found && command.TypeOf(res) == kind {
+				found = append(found, chunk[i])
+			}
+		}
+	}
+	return found, nil
+}
+
+// stat asks for all keys at the same time, since this node may have no replica of them.
+func (s *Scanner) stat(ctx context.Context, keys [][]byte) []op.Result {
+	var asking sync.WaitGroup
+	results := make([]op.Result, len(keys))
+	for i, key := range keys {
+		opts := s.reader.optionsFor(ctx, op.SlotOf(key))
+		asking.Go(func() {
+			results[i] = s.reader.cluster.Do(ctx, op.Stat{Key: key}, opts)
+			s.reader.noteSeen(opts)
+		})
+	}
+	asking.Wait()
+	return results
+}
+
+// page returns about count keys of one group after a cursor, and the next cursor. There may be no keys.
+func (s *Scanner) page(ctx context.Context, prefix []byte, at Cursor, count int) (keys [][]byte, next Cursor, err error) {
+	if at.offset() != 0 {
+		return s.part(ctx, prefix, at, max(count, maxPart))
+	}
+	res := s.Records(ctx, op.Scan{Prefix: prefix, Cursor: op.ScanCursor(at.slot(), nil), Last: op.Slots - 1, Limit: min(max(count, 1), op.MaxKeys)})
+	if res.Err != nil {
+		return nil, at, wire.ErrorOf(res.Err)
+	}
+	if len(res.Next) == 0 {
+		return keysBefore(res.Items, op.Slots), 0, nil
+	}
+	slot, within, malformed := op.SplitCursor(res.Next)
+	if malformed != nil {
+		return nil, at, wire.ErrorOf(malformed)
+	}
+	if len(within) > 0 && slot == at.slot() { // the first slot alone has more keys
+		return s.part(ctx, prefix, at, max(count, maxPart))
+	}
+	return keysBefore(res.Items, slot), StartOf(slot), nil
+}
+
+// keysBefore returns the keys in items whose slots are before end.
+func keysBefore(items []op.Item, end uint16) [][]byte {
+	var keys [][]byte
+	for _, it := range items {
+		if op.SlotOf(it.Key) < end {
+			keys = append(keys, it.Key)
+		}
+	}
+	return keys
+}
+
+// part returns about count keys of one slot, from a cursor on: those with the lowest offsets.
+func (s *Scanner) part(ctx context.Context, prefix []byte, at Cursor, count int) (keys [][]byte, next Cursor, err error) {
+	memory := budget.Part{Account: s.memory}
+	defer memory.Set(0)
+	w := window{from: at.offset(), end: maxOffset + 1}
+	for from := op.ScanCursor(at.slot(), nil); len(from) > 0; {
+		res := s.Records(ctx, op.Scan{Prefix: prefix, Cursor: from, Last: at.slot(), Limit: op.MaxKeys})
+		if res.Err != nil {
+			return nil, at, wire.ErrorOf(res.Err)
+		}
+		w.add(res.Items)
+		memory.Set(w.bytes())
+		from = res.Next
+		if len(from) == 0 || len(w.keys) > 2*count {
+			w.shrink(count)
+		}
+	}
+	for _, k := range w.keys {
+		keys = append(keys, k.key)
+	}
+	if w.end > maxOffset {
+		return keys, StartOf(at.slot() + 1), nil
+	}
+	return keys, StartOf(at.slot()) | Cursor(w.end), nil
+}
+
+// window collects the keys of a slot whose offsets are in a range.
+type window struct {
+	from, end uint64 // end is not in the range
+	keys      []placedKey
+}
+
+// placedKey is a key with its position in its slot.
+type placedKey struct {
+	offset uint64
+	key    []byte
+}
+
+func (w *window) add(items []op.Item) {
+	for _, it := range items {
+		offset := xxhash.Sum64(it.Key) & maxOffset
+		if offset >= w.from && offset < w.end {
+			w.keys = append(w.keys, placedKey{offset, it.Key})
+		}
+	}
+}
+
+// shrink lowers the end of the range until about count keys are left. Keys with the same offset stay together.
+func (w *window) shrink(count int) {
+	slices.SortFunc(w.keys, func(a, b placedKey) int { return cmp.Compare(a.offset, b.offset) })
+	for n := count; n < len(w.keys); n++ {
+		if w.keys[n].offset != w.keys[n-1].offset {
+			w.end = w.keys[n].offset
+			w.keys = w.keys[:n]
+			return
+		}
+	}
+}
+
+func (w *window) bytes() (n int) {
+	for _, k := range w.keys {
+		n += len(k.key) + wire.ArgCost
+	}
+	return n
+}
