@@ -36,6 +36,8 @@ type holders struct {
 	others func() []raft.Server                            // all other replicas
 	recall func(id raft.ServerID, term uint64, grants int) // asks for a lease back, in the background, see returned
 
+	laggards laggards
+
 	mu      sync.Mutex
 	changed *sync.Cond
 	term    uint64 // the last one that this replica has led
@@ -317,8 +319,12 @@ func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddre
 	}
 	t.holders.lead(request.Term)
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable(), t.holders.released())
+	sent := time.Now()
 	err := t.Transport.AppendEntries(id, addr, request, answer)
 	if err == nil && answer.Success {
+		if len(request.Entries) > 0 {
+			t.holders.laggards.noteAppend(nodeOf(id), sent)
+		}
 		end := request.PrevLogEntry + uint64(len(request.Entries)) // the transport cuts a long request to what it has sent
 		t.holders.acknowledged(id, request.Term, end)
 		t.logs.transfers.reached(id, end)

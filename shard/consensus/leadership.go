@@ -27,6 +27,7 @@ func (r *Replica) observe(o *raft.Observation) bool {
 //     CommitTimeout would cost idle groups too much.
 //   - If the log cannot be written, the leader should step down. Raft does that when it has an entry
 //     to store.
+//   - A follower that has lagged needs an entry to show that it is fast again, see laggards.
 func (r *Replica) nudge() {
 	r.calls.Start(func() { r.raft.Apply(r.blank(), WriteTimeout) })
 }

@@ -146,6 +146,13 @@ func (h *Host) GrantLeases(ctx context.Context, node string, claims []Claim, qui
 }
 
 func (r *Replica) grantLease(ctx context.Context, node string, term, quiet uint64) uint64 {
+	lags, probe := r.holders.laggards.check(node)
+	if probe {
+		r.nudge()
+	}
+	if lags {
+		return 0
+	}
 	ready := r.readyTerm()
 	if ready == 0 || !r.holders.grant(ready, node, quiet) || r.changing.Load() > 0 {
 		return 0
