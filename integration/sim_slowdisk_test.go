@@ -54,8 +54,8 @@ func TestSimLeaderOnASlowDiskHandsOver(t *testing.T) {
 				slow := func(string) error { time.Sleep(write); return nil }
 				c.nodes[bad].fault.Store(&slow)
 				began := time.Now()
-				longest(3 * time.Second)
-				if c.ledBy(bad) != 3 && time.Since(began) < 5*time.Second {
+				longest(time.Second)
+				if c.ledBy(bad) != 3 && time.Since(began) < 2*time.Second {
 					t.Errorf("after %v %s leads %d groups, want all", time.Since(began), bad, c.ledBy(bad))
 				}
 				longest(20 * time.Second)

@@ -36,6 +36,8 @@ type NodeStatus struct {
 	Standalone bool   `codec:"standalone,omitempty"` // as the master, it leads all groups that it holds
 	// CountsDatabases says that its replicas report Databases. Release 1.0.0 does not.
 	CountsDatabases bool `codec:"counts_databases,omitempty"`
+	// DiskWrite is how long its recent writes to disk took, in µs. It is 0 if there were none, and up to release 1.1.0.
+	DiskWrite int64 `codec:"disk_write,omitempty"`
 }
 
 // Usage is how much is used of something, and may be.

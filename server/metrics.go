@@ -141,6 +141,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	s.tell(hottest, writes, "write")
 	s.tell(clientsLimit, float64(n.places.Limit()))
 	s.disk(n.store)
+	s.tell(diskSlow, number(n.shard.DiskSlow()))
 	status := n.shard.Status()
 	s.replicas(status)
 	s.rules(c.rules.update(n.shard.Status))
@@ -214,7 +215,6 @@ func (s scrape) times(m metric, counts *usage.Counts, labels ...string) {
 func (s scrape) disk(disk store) {
 	s.times(diskTimes, disk.Writes())
 	s.tell(diskFull, number(disk.Full() != nil))
-	s.tell(diskSlow, number(disk.Slow()))
 	if free, known := disk.Free(); known {
 		s.tell(diskFree, float64(free))
 	}

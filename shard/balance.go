@@ -15,9 +15,7 @@ const (
 	// stuckLooks is how often in a row, once in a second, Raft may seem stuck. This takes longer than
 	// two writes.
 	stuckLooks = 10
-	// reliefPause is how long a leader on a slow disk waits before it gives way again.
-	reliefPause = time.Minute
-	// slowPatience is how long it waits for unfinished writes before it does so.
+	// slowPatience is how long a leader on a slow disk waits for unfinished writes before it hands over.
 	slowPatience = 2 * time.Second
 )
 
@@ -39,13 +37,9 @@ func (g *group) mayHandOver() bool {
 func (g *group) balance() {
 	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
 	defer cancel()
-	relief := g.slow() && time.Since(g.relieved) >= reliefPause
-	_, err := g.handOverToBest(ctx, g.full() == nil && !relief)
-	switch {
-	case err != nil:
+	_, err := g.handOverToBest(ctx, g.full() == nil && !g.slow())
+	if err != nil {
 		g.log.Debug("no better replica takes the leadership", "err", err) // the monitor warns of a bad disk
-	case relief:
-		g.relieved = time.Now()
 	}
 }
 

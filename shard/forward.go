@@ -28,6 +28,7 @@ type forwarder struct {
 	peers      *peerClient
 	background *tasks.Group
 	current    func() *placement.Map
+	group      func(id uint64) *group       // this node's replica, or nil
 	serve      func(op.Request, op.Replier) // on this node
 
 	serving atomic.Int64 // calls of other nodes
@@ -41,6 +42,8 @@ const (
 	// MaxCalls is how many calls the network must handle at the same time. So there is always room
 	// for the short calls that confirm leaders.
 	MaxCalls = 2 * maxForwarded
+	// leaderPatience is how long a write that may be repeated waits for a node that still leads.
+	leaderPatience = 2 * time.Second
 )
 
 // Forward sends req to another node and returns the answer. If the request was not delivered, the
@@ -61,6 +64,41 @@ func (f *forwarder) forward(ctx context.Context, node string, req op.Request) op
 	return decodeAnswer(lostKind(req), node, b)
 }
 
+// WhileLeading returns the context for a write that is forwarded to a node. It ends at until, with the cause context.DeadlineExceeded. But
+// it lasts up to two seconds longer while this node's replica of the group follows that node. A second attempt could only go to the same
+// leader, where it would queue behind the first.
+func (n *Node) WhileLeading(ctx context.Context, node string, group uint64, until time.Time) (context.Context, context.CancelFunc) {
+	return n.forwarder.whileLeading(ctx, destination{node, group}, until)
+}
+
+func (f *forwarder) whileLeading(ctx context.Context, to destination, until time.Time) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	late := time.AfterFunc(time.Until(until), func() {
+		f.awaitOtherLeader(ctx, to)
+		cancel(context.DeadlineExceeded)
+	})
+	return ctx, func() {
+		late.Stop()
+		cancel(nil)
+	}
+}
+
+func (f *forwarder) awaitOtherLeader(ctx context.Context, to destination) {
+	g := f.group(to.group)
+	if g == nil {
+		return
+	}
+	reign := g.replica.LeaderContext() // before the leader: it may change meanwhile
+	if g.replica.Leader() != to.node {
+		return
+	}
+	select {
+	case <-reign.Done():
+	case <-time.After(leaderPatience):
+	case <-ctx.Done():
+	}
+}
+
 // forwardTimeout is how long to wait for an answer. If a repeat does no harm, it is short enough to try
 // another node afterwards.
 func forwardTimeout(req op.Request) time.Duration {
@@ -68,7 +106,7 @@ func forwardTimeout(req op.Request) time.Duration {
 	case op.Has(req.Op, op.ReadOnly):
 		return readTimeout + time.Duration(op.PatienceOf(req.Op))*time.Millisecond
 	case op.Has(req.Op, op.Repeatable), req.Session != 0:
-		return callTimeout
+		return leaderPatience
 	}
 	return writeTimeout
 }
@@ -165,8 +203,8 @@ type openBatches struct {
 	request []byte // reused to encode a write
 }
 
-// Bundle is Forward for a write that may be repeated. It does not block, and it waits for the answer only for silentTime. If it returns
-// false, nothing was sent, and reply is not called.
+// Bundle is Forward for a write that may be repeated. It does not block, and it waits for the answer for silentTime, or while the
+// node leads, see [Node.WhileLeading]. If it returns false, nothing was sent, and reply is not called.
 func (n *Node) Bundle(node string, group uint64, req op.Request, reply op.Replier) bool {
 	return n.forwarder.addToBatch(node, group, req, reply)
 }
@@ -205,7 +243,7 @@ func (all *openBatches) seal(to destination, b *writeBatch) {
 func (f *forwarder) sendBatch(to destination, b *writeBatch) {
 	runtime.Gosched() // connections that are being read can add their writes
 	f.batches.seal(to, b)
-	answers, failed := f.exchangeBatch(to.node, b)
+	answers, failed := f.exchangeBatch(to, b)
 	for i, reply := range b.replies {
 		if failed != nil {
 			reply.Reply(op.Fail(failed))
@@ -216,13 +254,14 @@ func (f *forwarder) sendBatch(to destination, b *writeBatch) {
 }
 
 // exchangeBatch returns the encoded result of each write, or the error of all.
-func (f *forwarder) exchangeBatch(node string, b *writeBatch) ([][]byte, *op.Error) {
-	ctx, cancel := context.WithTimeout(f.ctx, silentTime)
+func (f *forwarder) exchangeBatch(to destination, b *writeBatch) ([][]byte, *op.Error) {
+	node := to.node
+	ctx, cancel := f.whileLeading(f.ctx, to, time.Now().Add(silentTime))
 	defer cancel()
 	answer, err := f.peers.Call(ctx, node, b.call)
 	if err != nil {
 		failed := noAnswer(op.KindUnknown, node, err)
-		failed.Cause = ctx.Err()
+		failed.Cause = context.Cause(ctx)
 		return nil, failed
 	}
 	answers, err := splitParts(answer)

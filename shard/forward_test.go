@@ -187,7 +187,7 @@ func TestForwardSaysWhetherSomethingHappened(t *testing.T) {
 		"a write with a garbled answer":        {write, []byte{1}, op.ErrUnknownOutcome, 0},
 		"a read without an answer":             {read, errors.New("connection lost"), op.ErrUnavailable, 0},
 		"a read of a silent node":              {read, silence{}, op.ErrUnavailable, 2 * time.Second},
-		"a write in a session to a silent one": {inSession, silence{}, op.ErrUnknownOutcome, time.Second},
+		"a write in a session to a silent one": {inSession, silence{}, op.ErrUnknownOutcome, leaderPatience},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -223,6 +223,7 @@ func newForwarder(t *testing.T, answer func(context.Context, [][]byte) ([]byte, 
 	m := &placement.Map{FeatureLevel: op.Bundles}
 	return &forwarder{
 		ctx: t.Context(), peers: &peerClient{&batchPeers{answer: answer}}, background: new(tasks.Group),
+		group:   func(uint64) *group { return nil },
 		current: func() *placement.Map { return m }, batches: openBatches{open: map[destination]*writeBatch{}},
 	}
 }

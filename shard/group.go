@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -83,7 +82,6 @@ type group struct {
 
 	moving      sync.Mutex   // held during a handover or a pause
 	restoring   restoreWatch // maintenance owns it
-	relieved    time.Time    // when this leader last gave way because of a slow disk; balance owns it
 	balancing   atomic.Bool  // a check for a better leader is running
 	configuring atomic.Bool  // an op.Configure has no outcome yet
 	written     atomic.Bool  // this replica has taken a write

@@ -39,7 +39,12 @@ type maintenance struct {
 	followRestore func(*group)
 	checkExpelled func()
 	checkClock    func()
+
+	urgent atomic.Bool // see balanceSoon
 }
+
+// balanceSoon lets the leaders here look for better ones at the next beat.
+func (mt *maintenance) balanceSoon() { mt.urgent.Store(true) }
 
 // run does the periodic work of all groups in one goroutine. With a ticker per group, many idle
 // groups would cost a node more than everything else. Work that waits for other nodes runs beside
@@ -47,7 +52,9 @@ type maintenance struct {
 func (mt *maintenance) run() {
 	for beat := 1; tasks.Pause(mt.ctx, consensus.UntilNext(maintainPeriod)); beat++ {
 		mt.checkClock()
-		if beat%balanceBeats == 0 {
+		urgent := mt.urgent.Swap(false)
+		balance := urgent || beat%balanceBeats == 0
+		if balance {
 			if m := mt.meta(); m != nil {
 				m.manage()
 			}
@@ -58,7 +65,7 @@ func (mt *maintenance) run() {
 			g.upToDate() // so that the first probe finds the answer
 			g.waits.dropAbandoned()
 			mt.followRestore(g)
-			if beat%balanceBeats == 0 {
+			if balance {
 				g.checkLeader()
 				g.members.check()
 			}

@@ -18,8 +18,7 @@ import (
 // management is what that leader remembers. Only manage uses it, but for running and silent.told.
 type management struct {
 	running  atomic.Bool
-	relieved time.Time        // when this leader has last given way because of a slow disk
-	surveyed time.Time        // when it has last asked all nodes
+	surveyed time.Time        // when this leader has last asked all nodes
 	report   placement.Report // what they answered
 	silent   silentNodes      // that it does not reach
 }
@@ -37,9 +36,13 @@ func (m *metaReplica) manage() {
 		}
 		ctx, cancel := context.WithTimeout(m.ctx, 2*writeTimeout)
 		defer cancel()
-		if m.slow() && m.replica.LedFor(minLead) && time.Since(m.relieved) >= reliefPause && m.handOver(ctx) == nil {
-			m.relieved = time.Now()
-			return
+		if m.slow() && m.replica.LedFor(minLead) {
+			// The groups of a standalone cluster choose in the same order, so they all move once.
+			successors := slices.Sorted(slices.Values(m.replica.Voters()))
+			_, err := m.peers.handOver(ctx, m.replica, successors, m.replica.HandOver)
+			if err == nil {
+				return
+			}
 		}
 		m.giveUpSilent(ctx)
 		m.arrangeVoters(ctx)

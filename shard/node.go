@@ -36,6 +36,7 @@ type Node struct {
 	replicas   replicaSet
 	opening    openingStates
 	health     *health.Monitor
+	disk       *health.DiskWatch
 	master     *Master
 
 	// The parts that serve reads and writes.
@@ -99,6 +100,7 @@ func New(cfg Config) (*Node, error) {
 	n.peers = new(peerClient)
 	n.master = newMaster(cfg.Standalone, cfg.Redis != "", n.meta.Load)
 	n.host = n.newHost()
+	n.disk = n.newDiskWatch()
 	n.health = n.newMonitor()
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	workers := tasks.NewWorkers(n.ctx)
@@ -159,6 +161,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	n.background.Start(n.cluster.learn)
 	n.background.Start(func() { n.master.run(n.ctx) })
 	n.background.Start(func() { n.health.Run(n.ctx) })
+	n.background.Start(func() { n.disk.Run(n.ctx) })
 	n.cluster.news.Send()
 	return nil
 }

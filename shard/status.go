@@ -18,6 +18,7 @@ func (n *Node) Status() op.NodeStatus {
 		Node: n.cfg.ID, State: health.StateUp, Redis: n.cfg.Redis, Time: n.cfg.Clock(),
 		Version: n.cfg.Version, Features: n.cfg.Features.Newest, Memory: n.cfg.Memory,
 		Sentinel: n.cfg.Sentinel, Standalone: n.cfg.Standalone, CountsDatabases: true,
+		DiskWrite: n.disk.WriteTime().Microseconds(),
 	}
 	if n.cfg.Describe != nil {
 		n.cfg.Describe(&s)
@@ -27,7 +28,7 @@ func (n *Node) Status() op.NodeStatus {
 		s.State = health.StateDraining
 	case n.cfg.Store.Full() != nil:
 		s.State = health.StateFull
-	case n.cfg.Store.Slow():
+	case n.disk.Slow():
 		s.State = health.StateSlow
 	}
 	if m := n.meta.Load(); m != nil {

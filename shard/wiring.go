@@ -45,7 +45,7 @@ func (n *Node) wireRequests() {
 	}
 	n.forwarder = forwarder{
 		ctx: n.ctx, peers: n.peers, background: &n.background, current: n.cluster.current.Load, serve: n.serve,
-		batches: openBatches{open: map[destination]*writeBatch{}},
+		group: n.replicas.group, batches: openBatches{open: map[destination]*writeBatch{}},
 	}
 	n.coordinator = txn.New(n.ctx, txn.Config{Self: n.cfg.ID, Clock: n.cfg.Clock, Map: n.cluster.current.Load, Do: n.apply, Work: &n.background})
 }
@@ -102,7 +102,7 @@ func (n *Node) newHost() *consensus.Host {
 
 func (n *Node) newMonitor() *health.Monitor {
 	return health.NewMonitor(health.Config{
-		Self: n.cfg.ID, Log: n.log, Cluster: n.cluster.knownMap, Full: n.cfg.Store.Full,
+		Self: n.cfg.ID, Log: n.log, Cluster: n.cluster.knownMap, Full: n.cfg.Store.Full, Slow: n.disk.Slow,
 		Leader: n.host.Leader, Leaderless: n.host.Leaderless, Statuses: n.statuses,
 		Reachable: func(node string) bool { return n.peers.Reachable(node) }, // Start sets the network
 	})
@@ -115,7 +115,7 @@ func (n *Node) openMeta() (*metaReplica, error) {
 		joined:  id.Joined,
 		self:    placement.Node{ID: n.cfg.ID, Incarnation: id.Incarnation, Native: n.cfg.Native, Peer: n.cfg.Peer, Zone: n.cfg.Zone, Room: n.cfg.Room},
 		members: id.Members, firstMap: n.membership.firstMap, log: n.log, clock: n.cfg.Clock,
-		current: n.cluster.current.Load, changed: n.cluster.update, cert: n.cfg.Certificate, slow: n.cfg.Store.Slow,
+		current: n.cluster.current.Load, changed: n.cluster.update, cert: n.cfg.Certificate, slow: n.disk.Yields,
 		statuses: n.statuses, health: n.health, peers: n.peers,
 	}, n.host)
 }
@@ -135,7 +135,7 @@ func (n *Node) openGroup(id uint64, h hosting, served <-chan struct{}) (*group, 
 	m := n.meta.Load() // Start opens it before any data group
 	return openGroup(groupConfig{
 		id: id, hosting: h, self: n.cfg.ID, log: n.log, clock: n.cfg.Clock,
-		current: n.cluster.current.Load, full: n.cfg.Store.Full, slow: n.cfg.Store.Slow, leaving: n.draining.Load,
+		current: n.cluster.current.Load, full: n.cfg.Store.Full, slow: n.disk.Yields, leaving: n.draining.Load,
 		health: n.health, peers: n.peers, flusher: n.flusher, marks: &n.marks, arrived: n.arrivals.received,
 		feedBytes: n.cfg.FeedBytes / max(len(n.Map().Replicas(n.cfg.ID)), 1),
 		do:        n.do,

@@ -77,11 +77,11 @@ groups:
           summary: The disk of a node is full
           description: Other nodes still take writes. Look at the disk of --data, free space there, or lower --min-free.
       - alert: RingraftDiskSlow
-        expr: max(ringraft_problems{kind="disk_slow"}) > 0
+        expr: ringraft_disk_slow > 0 or on() max(ringraft_problems{kind="disk_slow"}) > 0
         for: 15s
         labels: {severity: warning}
         annotations:
-          summary: The disk of a node is slow
+          summary: The disk of {{ or $labels.instance "a node" }} is slow
           description: The other nodes lead until it has been healthy for a minute; check the disk, and what else uses it.
       - alert: RingraftNodeSilent
         expr: max(ringraft_problems{kind="silent"}) > 0

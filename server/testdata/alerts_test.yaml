@@ -6,6 +6,9 @@ tests:
       - {series: 'up{job="ringraft"}', values: 1+0x120}
       - {series: 'ringraft_replica_fallback_reads_total{instance="bad"}', values: 0+5x120}
       - {series: 'ringraft_replica_fallback_reads_total{instance="election"}', values: 0+0x117 9 9 9}
+      - {series: 'ringraft_disk_slow{instance="bad"}', values: 1+0x120}
+      - {series: 'ringraft_disk_slow{instance="fast"}', values: 0+0x120}
+      - {series: 'ringraft_problems{kind="disk_slow",instance="fast"}', values: 1+0x120}
       # Another node takes over the lead.
       - {series: 'ringraft_queue_oldest_age_seconds{queue="bad",instance="n1"}', values: 0+60x117 stale}
       - {series: 'ringraft_queue_oldest_age_seconds{queue="bad",instance="n2"}', values: _x118 7080+60x2}
@@ -26,6 +29,7 @@ tests:
         eval_time: 2h
         exp_samples:
           - {labels: '{alertname="RingraftStaleReads",instance="bad"}', value: 1}
+          - {labels: '{alertname="RingraftDiskSlow",instance="bad"}', value: 1}
           - {labels: '{alertname="RingraftQueueStalls",queue="bad"}', value: 1}
           - {labels: '{alertname="RingraftDeadJobs",queue="bad"}', value: 1}
           - {labels: '{alertname="RingraftOutboxStalls",outbox="bad"}', value: 1}

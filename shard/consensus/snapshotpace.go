@@ -40,6 +40,13 @@ func (p *snapshotPace) count(state int64) {
 	p.states += state
 }
 
+// Snapshotting reports whether the node is writing a snapshot or a copy of a group.
+func (h *Host) Snapshotting() bool {
+	h.snapshots.mu.Lock()
+	defer h.snapshots.mu.Unlock()
+	return h.snapshots.states > 0
+}
+
 // wait waits until n more bytes may be written, or ctx ends.
 func (p *snapshotPace) wait(ctx context.Context, n int) {
 	p.mu.Lock()

@@ -6,6 +6,7 @@
 //	  identity.json        who the node is, the kind of its logs, and its cluster
 //	  cluster-map          the last one known
 //	  unsynced             entries of the log need not be on disk
+//	  probe                exists while a slow disk is timed
 //	  log/                 LogShared: the segments of all replicas' log
 //	  copies/              states of groups, for backups and splits
 //	  groups/

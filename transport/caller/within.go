@@ -194,16 +194,30 @@ func (l *localAnswer) leave() []byte {
 // remoteNode is a node to which the host forwards requests. Two values for the same node are equal.
 type remoteNode struct{ sibling }
 
+// follower is a Host that knows how long a slow leader is worth waiting for, see shard.Node.WhileLeading.
+type follower interface {
+	WhileLeading(ctx context.Context, node string, group uint64, until time.Time) (context.Context, context.CancelFunc)
+}
+
+// limit returns the context of an attempt.
+func (n remoteNode) limit(ctx context.Context, until time.Time, a *call) (context.Context, context.CancelFunc) {
+	host, follows := n.host.Host.(follower)
+	if follows && !a.readOnly && until.Before(a.end) {
+		return host.WhileLeading(ctx, n.id, a.group.id, until)
+	}
+	return context.WithDeadline(ctx, until)
+}
+
 func (n remoteNode) ask(ctx context.Context, until time.Time, a *call) (op.Result, error) {
-	ctx, cancel := context.WithDeadline(ctx, until)
+	ctx, cancel := n.limit(ctx, until, a)
 	defer cancel()
 	res := n.host.Forward(ctx, n.id, a.req)
 	switch {
 	case res.Err == nil || res.Err.Node != n.id:
 		return res, nil
-	case ctx.Err() != nil:
+	case ctx.Err() != nil && time.Now().Before(until):
 		return op.Result{}, unanswered(a, n.id, ctx.Err())
-	case !time.Now().Before(until): // the other node's timer was faster. This must count as silence, or no attempt would get more time
+	case !time.Now().Before(until): // this counts as silence even if the other node's timer was faster, or no attempt would get more time
 		return op.Result{}, unanswered(a, n.id, context.DeadlineExceeded)
 	}
 	return op.Result{}, res.Err

@@ -26,6 +26,7 @@ type Config struct {
 	Log        *slog.Logger
 	Cluster    func() placement.Map      // the cluster map or, if there is none yet, a map that has only the members
 	Full       func() error              // why this node's disk takes no more writes, or nil
+	Slow       func() bool               // whether the disk of this node is slow
 	Leader     func(group uint64) string // as the replica here knows it, or ""
 	Leaderless func() bool               // whether a replica here knows no leader
 	Reachable  func(node string) bool
@@ -94,7 +95,7 @@ func Neighbours(self string, m placement.Map) []string {
 
 // suspects reports whether this node sees a sign that something is wrong.
 func (m *Monitor) suspects(neighbours []string) bool {
-	if len(m.now.Load().Problems) > 0 || m.cfg.Full() != nil {
+	if len(m.now.Load().Problems) > 0 || m.cfg.Full() != nil || m.cfg.Slow() {
 		return true
 	}
 	return m.cfg.Leaderless() || slices.ContainsFunc(neighbours, func(id string) bool { return id != m.cfg.Self && !m.cfg.Reachable(id) })

@@ -1,0 +1,43 @@
+package shard
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/storage"
+)
+
+// timedStore is a [Store] whose speed can be compared with that of other nodes, see storage.Dir.
+type timedStore interface {
+	Writes() *usage.Counts
+	Probe() error
+}
+
+func (n *Node) newDiskWatch() *health.DiskWatch {
+	store, timed := n.cfg.Store.(timedStore)
+	return health.NewDiskWatch(health.DiskConfig{
+		Log: n.log,
+		Writes: func() (int64, time.Duration) {
+			if !timed {
+				return 0, 0
+			}
+			return store.Writes().Timed(), store.Writes().Took()
+		},
+		Probe: func() error {
+			if storage.Durability(n.Map().Settings.Durability) != storage.OnDisk {
+				return nil // clients wait for no sync
+			}
+			return store.Probe()
+		},
+		Stalling:     n.cfg.Store.Slow,
+		Snapshotting: n.host.Snapshotting,
+		Neighbours:   func(ctx context.Context) []op.NodeStatus { return n.statuses(ctx, n.Neighbours()) },
+		OnLag:        n.maintenance.balanceSoon,
+	})
+}
+
+// DiskSlow reports whether the node's disk is far slower than those of its neighbours, or takes over half a second for each write.
+func (n *Node) DiskSlow() bool { return n.disk.Slow() }

@@ -1,0 +1,219 @@
+package health
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// This file finds out whether a node's disk is far slower than those of its neighbours.
+//
+//  1. A sample is the mean time of the writes of one period.
+//  2. A slow sample counts only if a probe of the disk is slow too, and if the process gets the CPU.
+//  3. After slow samples for slowFor, the node compares itself with its neighbours. It lags if a majority is much faster.
+//  4. It stops lagging after wellFor without such a streak. Probes stand in for writes, so an idle node recovers too.
+//
+// A fast disk costs neither probes nor calls. See docs/decisions/0100-slow-machines.md.
+
+const (
+	samplePeriod = 300 * time.Millisecond
+	// slowSample is the least time of a slow sample. A snapshot competes with the log, so the limit is higher then.
+	slowSample         = 40 * time.Millisecond
+	slowDuringSnapshot = 150 * time.Millisecond
+	// A streak needs slowSamples samples, and must last for slowFor.
+	slowSamples = 3
+	slowFor     = 2 * time.Second
+	// lagFactor is how many times faster the neighbours must be.
+	lagFactor = 5
+	wellFor   = time.Minute
+	// sampleLife is how long a sample or a comparison says something about the present.
+	sampleLife = 10 * time.Second
+	// compareTimeout is how long a comparison waits for a silent neighbour.
+	compareTimeout = 300 * time.Millisecond
+)
+
+// DiskConfig is what a [DiskWatch] needs from its node.
+type DiskConfig struct {
+	Log          *slog.Logger
+	Writes       func() (count int64, took time.Duration) // since the start
+	Probe        func() error                             // syncs a small write
+	Stalling     func() bool                              // the disk is slow by any standard, see storage.Dir.Slow
+	Snapshotting func() bool
+	Neighbours   func(context.Context) []op.NodeStatus // asks the other nodes
+	OnLag        func()                                // must not block
+}
+
+// DiskWatch judges the disk of a node. Any goroutine may ask it.
+type DiskWatch struct {
+	cfg        DiskConfig
+	lags       atomic.Bool
+	recent     atomic.Pointer[diskSample] // a moving average
+	sharedSlow atomic.Pointer[time.Time]  // when the neighbours were last found to be slow too
+
+	// Run owns these.
+	writes    int64
+	took      time.Duration
+	streak    []diskSample // slow samples in a row
+	lastLag   time.Time
+	fastAgain time.Duration // while it lags, a sample below this is fast
+}
+
+type diskSample struct {
+	at   time.Time
+	took time.Duration
+}
+
+// NewDiskWatch returns a watch that needs Run.
+func NewDiskWatch(cfg DiskConfig) *DiskWatch { return &DiskWatch{cfg: cfg} }
+
+// Slow reports whether the disk needs attention. No other node hands its leadership to this one then.
+func (w *DiskWatch) Slow() bool { return w.lags.Load() || w.cfg.Stalling() }
+
+// Yields reports whether this node should hand its leadership over. That is of no use if the other disks are as slow.
+func (w *DiskWatch) Yields() bool {
+	compared := w.sharedSlow.Load()
+	allSlow := compared != nil && time.Since(*compared) < sampleLife
+	return w.Slow() && !allSlow
+}
+
+// WriteTime returns how long recent writes took, at least 1 µs. It is 0 if there were none.
+func (w *DiskWatch) WriteTime() time.Duration {
+	recent := w.recent.Load()
+	if recent == nil || time.Since(recent.at) > sampleLife {
+		return 0
+	}
+	return max(recent.took, time.Microsecond)
+}
+
+// Run takes samples until ctx ends.
+func (w *DiskWatch) Run(ctx context.Context) {
+	for {
+		pause := consensus.UntilNext(samplePeriod)
+		due := time.Now().Add(pause)
+		if !tasks.Pause(ctx, pause) {
+			return
+		}
+		w.check(ctx, time.Since(due))
+	}
+}
+
+// check takes one sample. cpuWait is how long the goroutine had to wait for the CPU. Writes wait as long, several times each.
+func (w *DiskWatch) check(ctx context.Context, cpuWait time.Duration) {
+	began := time.Now()
+	took, ok := w.sample()
+	if !ok {
+		return
+	}
+	if took-2*cpuWait < w.limit() {
+		w.noteFast()
+		return
+	}
+	w.streak = append(w.streak, diskSample{began, took})
+	if len(w.streak) < slowSamples || time.Since(w.streak[0].at) < slowFor {
+		return
+	}
+	for _, s := range w.streak {
+		took = min(took, s.took)
+	}
+	w.streak = nil
+	w.compare(ctx, took)
+}
+
+// sample returns false if the disk is idle, and not under suspicion.
+func (w *DiskWatch) sample() (took time.Duration, ok bool) {
+	mean, written := w.meanWrite()
+	if written {
+		w.publish(mean)
+		if mean < w.limit() {
+			return mean, true
+		}
+	} else if len(w.streak) == 0 && !w.lags.Load() {
+		return 0, false
+	}
+	began := time.Now()
+	_ = w.cfg.Probe() // a disk that fails is found by its writes
+	return time.Since(began), true
+}
+
+// meanWrite returns the mean time of the writes that have ended since the last call.
+func (w *DiskWatch) meanWrite() (mean time.Duration, written bool) {
+	writes, took := w.cfg.Writes()
+	if writes == w.writes {
+		return 0, false
+	}
+	mean = (took - w.took) / time.Duration(writes-w.writes)
+	w.writes = writes
+	w.took = took
+	return mean, true
+}
+
+func (w *DiskWatch) publish(mean time.Duration) {
+	if before := w.WriteTime(); before > 0 {
+		mean = (mean + before) / 2
+	}
+	w.recent.Store(&diskSample{time.Now(), mean})
+}
+
+// limit returns the time from which a sample is slow.
+func (w *DiskWatch) limit() time.Duration {
+	switch {
+	case w.lags.Load():
+		return w.fastAgain
+	case w.cfg.Snapshotting():
+		return slowDuringSnapshot
+	}
+	return slowSample
+}
+
+func (w *DiskWatch) noteFast() {
+	w.streak = nil
+	if w.lags.Load() && time.Since(w.lastLag) >= wellFor {
+		w.lags.Store(false)
+		w.cfg.Log.Info("the disk is fast again, and this node may lead")
+	}
+}
+
+// compare judges a streak whose fastest sample took own.
+func (w *DiskWatch) compare(ctx context.Context, own time.Duration) {
+	usual, known := w.majorityTime(ctx)
+	if known {
+		w.fastAgain = max(slowSample, lagFactor*usual) / 2 // half, so that a disk near the limit does not flap
+	}
+	w.lastLag = time.Now()
+	switch {
+	case !known:
+	case own < lagFactor*usual:
+		w.sharedSlow.Store(new(time.Now()))
+	default:
+		w.sharedSlow.Store(nil)
+		lagged := w.lags.Swap(true)
+		if !lagged {
+			w.cfg.Log.Info("the disk is far slower than those of other nodes, so they will lead", "reason", "a sync takes "+own.Round(time.Millisecond).String())
+			w.cfg.OnLag()
+		}
+	}
+}
+
+// majorityTime returns how fast a majority writes without this node. Nodes without recent writes do not count, nor those of release 1.1.0.
+func (w *DiskWatch) majorityTime(ctx context.Context) (_ time.Duration, known bool) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	var times []time.Duration
+	for _, status := range w.cfg.Neighbours(ctx) {
+		if status.DiskWrite > 0 {
+			times = append(times, time.Duration(status.DiskWrite)*time.Microsecond)
+		}
+	}
+	majority := (len(times)+1)/2 + 1
+	if len(times) < majority {
+		return 0, false
+	}
+	slices.Sort(times)
+	return times[majority-1], true
+}
