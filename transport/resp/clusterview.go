@@ -1,6 +1,8 @@
 package resp
 
 import (
+	"errors"
+
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
@@ -58,6 +60,9 @@ func clusterCommands() []subcommand {
 // ofView serves a command that describes the cluster.
 func ofView(render func(topology.View, *wire.Reply)) handler {
 	return func(c *conn, _ command.Request, r *wire.Reply) error {
+		if why, starting := errors.AsType[*op.Error](c.server.cfg.Node.Starting()); starting {
+			return wire.ErrorOf(why)
+		}
 		groups := c.server.groups()
 		statuses := c.server.survey.Statuses(c.ctx, peers.StatusLife, groups)
 		v, err := topology.NewView(statuses, groups, c.server.cfg.Node.ID())

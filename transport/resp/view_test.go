@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // toldNode is n2 of three nodes, and tells who leads their four groups.
@@ -95,4 +96,13 @@ func testClusterCommands(t *testing.T) {
 	c.want("CLUSTER NODES", line("n1", "master - 0 0 1 connected 0-4095 12288-16383")+
 		line("n2", "myself,slave "+ids["n1"]+" 0 0 1 connected")+
 		line("n3", "master - 0 0 1 connected 4096-8191 8192-12287"))
+}
+
+type unformedNode struct{ toldNode }
+
+func (*unformedNode) Starting() error { return op.Unavailable("it waits for n3") }
+
+func TestAStartingNodeClaimsNoSlots(t *testing.T) {
+	t.Parallel()
+	connect(t, new(unformedNode)).want("CLUSTER SLOTS", "-"+wire.ErrorOf(op.Unavailable("it waits for n3")).Error())
 }
