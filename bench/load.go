@@ -48,6 +48,9 @@ func (l *Load) Run(ctx context.Context) (Result, error) {
 	running, stop := context.WithTimeoutCause(ctx, l.Duration, errTimeIsUp)
 	defer stop()
 	var wg sync.WaitGroup
+	if d, ok := p.(*dispatcher); ok {
+		wg.Go(func() { d.run(running, m.elapsed) })
+	}
 	for i := range l.Callers {
 		wg.Go(func() { l.call(running, m, p, i) })
 	}
@@ -75,10 +78,14 @@ var errTimeIsUp = errors.New("the time is up")
 
 func (l *Load) pace() pace {
 	requests := cmp.Or(l.Requests, math.MaxInt64/2)
-	if l.Rate > 0 {
-		return newOpenLoop(l.Rate, l.Backlog, l.Duration, requests)
+	if l.Rate <= 0 {
+		return newClosedLoop(requests)
 	}
-	return newClosedLoop(requests)
+	loop := newOpenLoop(l.Rate, l.Backlog, l.Duration, requests)
+	if _, ownConnections := l.Store.(*Sockets); ownConnections || l.Batch > 1 {
+		return loop // the callers take turns, so that all connections carry the load
+	}
+	return newDispatcher(loop)
 }
 
 // watch cuts the series until running ends or the callers are idle. It returns early

@@ -82,13 +82,19 @@ func (o *openLoop) take(ctx context.Context, clock func() time.Duration, batch [
 	}
 	n := 1
 	for ; n < len(batch); n++ {
-		i, ok := o.claim(now, min(o.total, o.dueBy(now)))
+		due, ok := o.claimDue(now)
 		if !ok {
 			break
 		}
-		batch[n].start = int64(o.dueAt(i))
+		batch[n].start = int64(due)
 	}
 	return n
+}
+
+// claimDue takes the next request if it is due by now, and returns when it was due.
+func (o *openLoop) claimDue(now time.Duration) (due time.Duration, ok bool) {
+	i, ok := o.claim(now, min(o.total, o.dueBy(now)))
+	return o.dueAt(i), ok
 }
 
 // claim takes the next request before end, after giving up what is too old.

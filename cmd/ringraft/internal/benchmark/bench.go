@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -60,8 +61,13 @@ Examples:
 	}
 }
 
+// heapBallast stands in for the heap of an application, in bytes. The load itself has only a few MB. So the garbage collector would scan
+// the stacks of all callers several times a second, and that would decide the p99.
+const heapBallast = 64 << 20
+
 // runBench puts the load on that the flags describe, and prints what came of it.
 func runBench(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	defer runtime.KeepAlive(make([]byte, heapBallast))
 	b := newBenchRun(&cmd.Flags)
 	if err := b.connect(ctx, cmd); err != nil {
 		return err
