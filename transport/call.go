@@ -47,9 +47,11 @@ func decodeResult(body []byte) (op.Result, error) {
 	if err != nil {
 		return op.Result{}, err
 	}
-	if len(res.Value)+len(res.Items)+len(res.Next)+len(res.Detail)+len(res.Results) == 0 {
-		res.Value, res.Next, res.Detail = nil, nil, nil
-		return res, nil
+	if len(res.Items)+len(res.Next)+len(res.Detail)+len(res.Results) > 0 {
+		return op.DecodeResult(bytes.Clone(body)) // one copy for all parts
 	}
-	return op.DecodeResult(bytes.Clone(body))
+	res.Value = append([]byte(nil), res.Value...)
+	res.Next = nil
+	res.Detail = nil
+	return res, nil
 }

@@ -123,10 +123,10 @@ func (a *call) attempt(ctx context.Context, res *op.Result) (over bool) {
 	}
 	var broken error
 	if a.caller.cfg.Trace == nil {
-		*res, broken = a.send(ctx)
+		broken = a.send(ctx, res)
 	} else {
 		begun := time.Now()
-		*res, broken = a.send(ctx)
+		broken = a.send(ctx, res)
 		a.trace(ctx, begun, res, broken)
 	}
 	return a.take(ctx, res, broken)
@@ -208,17 +208,17 @@ func (a *call) route() *op.Error {
 	return nil
 }
 
-// send makes one attempt. If there is no answer, broken is the reason.
-func (a *call) send(ctx context.Context) (res op.Result, broken error) {
+// send makes one attempt, and stores the answer in res. If there is none, broken is the reason.
+func (a *call) send(ctx context.Context, res *op.Result) (broken error) {
 	a.complete()
 	a.sent = a.now
 	until, early := a.until()
-	res, broken = a.node.ask(ctx, until, a)
+	*res, broken = a.node.ask(ctx, until, a)
 	if early && errors.Is(broken, context.DeadlineExceeded) && a.over(ctx) == nil {
 		broken = a.noAnswer(broken)
 	}
 	a.note(res.Err, broken)
-	return res, broken
+	return broken
 }
 
 // note remembers whether the last attempt may have been applied although no answer says so.

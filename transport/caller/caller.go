@@ -92,19 +92,28 @@ func (o Options) At(level op.Level) Options {
 //
 // A transaction may have keys of several groups. Other operations must not: use [Caller.DoMany] and
 // [Caller.Scan] for them.
-func (c *Caller) Do(ctx context.Context, o op.Op, opts Options) op.Result {
-	txn, ok := o.(op.Txn)
-	if !ok || !c.Oversized(txn) || op.ReservationOf(txn.Compares) != 0 { // an executor's transaction is staged directly
+func (c *Caller) Do(ctx context.Context, o op.Op, opts Options) (res op.Result) {
+	if _, ok := o.(op.Txn); ok {
+		return c.doTxn(ctx, o, opts)
+	}
+	res = c.doOne(ctx, o, opts)
+	if res.Err == errSplit {
+		res.Err = errSeveralGroups()
+	}
+	return res
+}
+
+// doTxn is Do for an op.Txn. Its large variables stay off the stacks of other calls, of which thousands may be waiting.
+func (c *Caller) doTxn(ctx context.Context, o op.Op, opts Options) op.Result {
+	txn := o.(op.Txn)
+	if !c.Oversized(txn) || op.ReservationOf(txn.Compares) != 0 { // an executor's transaction is staged directly
 		if res := c.doOne(ctx, o, opts); res.Err != errSplit {
 			return res
 		}
 	} else if err := c.checkOversized(txn, &opts); err != nil {
 		return op.Fail(err)
 	}
-	switch {
-	case !ok:
-		return op.Fail(errSeveralGroups())
-	case opts.Fence != nil:
+	if opts.Fence != nil {
 		return c.doSpanningFenced(ctx, txn, opts)
 	}
 	return c.doSpanning(ctx, txn, opts)
