@@ -8,7 +8,7 @@ FUZZTIME ?= 30000x
 # The program names its commit, whatever GOFLAGS says. It has none if git cannot read the checkout.
 BUILD = -trimpath -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 
-.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers plots dist check-chart clean
+.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front plots dist check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft.
 run: build
@@ -140,12 +140,13 @@ demo-jobs:
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
 # bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/benchmarks.md explains the rows and options.
-ROWS ?= commands,mixed,overload,goclient,bullmq,memory,growth,restart,failover
+ROWS ?= commands,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
 TIME ?= 1s
 ENTRIES ?= 1000000
 RESTARTS ?= 3
-MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
+DELAY ?= 0
+MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -delay $(DELAY) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
 bench: build bench-build
 	@$(MEASURE) -systems ringraft,standalone -out "$(or $(OUT),bench-out/bench.json)"
 
@@ -168,6 +169,13 @@ bench-micro:
 # bench-peers is bench with Redis, Valkey, etcd and NATS in turn. It installs or builds them into bin.
 bench-peers: build bench-build
 	@$(MEASURE) -systems "$(SYSTEMS)" -out "$(or $(OUT),bench-out/peers.json)"
+
+# bench-front is the short part of bench-peers that shows what the Redis front costs, in standalone mode beside Redis.
+bench-front: ROWS = commands,mixed,distance
+bench-front: SYSTEMS = standalone,redis
+bench-front: CASES = ^GET.*16|^SET, 256|^Redis protocol|^Go client|^64 callers
+bench-front: OUT = bench-out/front.json
+bench-front: bench-peers
 
 # plots draws the ratios to Redis in OUT as docs/plots/redis.svg.
 plots: bench-build

@@ -16,11 +16,18 @@ func commands() (list []measure) {
 			name += fmt.Sprint(" × ", b.pipeline)
 		}
 		list = append(list, measure{name, []string{opsPerS, leaderCPU, followerCPU}, func(ctx context.Context, c *cluster) ([]reading, error) {
+			if b.database != 0 {
+				err := errors.Join(c.fillDatabase(ctx, b.database, 0, keySpace, stringKeys()), c.await(ctx, c.atRest))
+				if err != nil {
+					return nil, err
+				}
+			}
 			return b.run(ctx, c, c.lab.duration)
 		}})
 	}
 	add("GET", benchmark{command: "-t get", connections: 50, pipeline: 1})
 	add("GET", benchmark{command: "-t get", connections: 50, pipeline: 16})
+	add("GET in database 1", benchmark{command: "-t get", connections: 50, pipeline: 16, database: 1})
 	add("HGET", benchmark{command: "HGET read:hash element:__rand_int__", connections: 50, pipeline: 16})
 	add("LRANGE of ten", benchmark{command: "LRANGE read:list 0 9", connections: 50, pipeline: 16})
 	add("ZRANGE of ten", benchmark{command: "ZRANGE read:zset 0 9", connections: 50, pipeline: 16})

@@ -62,6 +62,10 @@ func (f filling) encode(first, end int) (b []byte, commands int) {
 
 // fill stores the elements from first up to end.
 func (c *cluster) fill(ctx context.Context, first, end int, f filling) error {
+	return c.fillDatabase(ctx, 0, first, end, f)
+}
+
+func (c *cluster) fillDatabase(ctx context.Context, database, first, end int, f filling) error {
 	ctx, cancel := context.WithTimeout(ctx, loadSlack+time.Duration(end-first)*100*time.Microsecond)
 	defer cancel() // closes the connections
 	var all sync.WaitGroup
@@ -71,6 +75,9 @@ func (c *cluster) fill(ctx context.Context, first, end int, f filling) error {
 			conn, err := c.dial(ctx, c.primary())
 			if err == nil && (c.lab.system == ringraft || c.lab.system == standalone) {
 				_, err = conn.exchange(encode("WRITEORDER", "key"), 1) // saves two-phase commits
+			}
+			if err == nil && database != 0 {
+				_, err = conn.exchange(encode("SELECT", strconv.Itoa(database)), 1)
 			}
 			for n := first + i*fillAtOnce; n < end && err == nil; n += fillConnections * fillAtOnce {
 				_, err = conn.exchange(f.encode(n, min(n+fillAtOnce, end)))

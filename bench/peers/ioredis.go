@@ -34,8 +34,18 @@ func (c *cluster) byIoredis(ctx context.Context, load string) (r ioredisResult, 
 	return r, json.Unmarshal(out, &r)
 }
 
-func ioredisLoads() (list []measure) {
-	for _, name := range []string{"64 callers, 10 % writes", "1,000 INCR of one key", "300 pairs of SET and GET"} {
+func ioredisLoads() []measure {
+	return ioredisCases("64 callers, 10 % writes", "1,000 INCR of one key", "300 pairs of SET and GET")
+}
+
+// distanceLoads are slow unless the callers of a connection share their round trips between nodes.
+func distanceLoads() []measure {
+	return ioredisCases("64 callers, MULTI", "64 callers, PUBLISH", "64 callers, SET with MGET")
+}
+
+// ioredisCases returns the loads that have these names in ioredis.js.
+func ioredisCases(names ...string) (list []measure) {
+	for _, name := range names {
 		list = append(list, measure{name, []string{opsPerS}, func(ctx context.Context, c *cluster) ([]reading, error) {
 			r, err := c.byIoredis(ctx, name)
 			return []reading{{opsPerS, r.OpsPerS, r.busy}}, err

@@ -1,5 +1,5 @@
 // One connection of ioredis, which all callers of a program share. Arguments: port, load, seconds. Prints the commands
-// per second.
+// per second. A transaction counts as one.
 import Redis from "ioredis";
 
 const [port, load, seconds] = process.argv.slice(2);
@@ -16,6 +16,19 @@ const loads = {
     await (Math.random() < 0.1 ? redis.set(anyKey(), value) : redis.get(anyKey()));
     return 1;
   },
+  "64 callers, MULTI": async () => {
+    const key = `count:${anyKey()}`;
+    await execute(redis.multi().incr(key).expire(key, 60));
+    return 1;
+  },
+  "64 callers, PUBLISH": async () => {
+    await redis.publish("news", value);
+    return 1;
+  },
+  "64 callers, SET with MGET": async () => {
+    await (Math.random() < 0.5 ? redis.set(anyKey(), value) : redis.mget(anyKey(), anyKey(), anyKey()));
+    return 1;
+  },
   "1,000 INCR of one key": () => pipeline(1000, (all) => all.incr("counter")),
   "300 pairs of SET and GET": () => pipeline(300, (all) => {
     const key = anyKey();
@@ -23,9 +36,13 @@ const loads = {
   }),
 };
 
-async function pipeline(n, add) {
+function pipeline(n, add) {
   const all = redis.pipeline();
   for (let i = 0; i < n; i++) add(all);
+  return execute(all);
+}
+
+async function execute(all) {
   const answers = await all.exec();
   for (const [error] of answers) if (error) throw error;
   return answers.length;

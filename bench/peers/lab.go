@@ -9,17 +9,20 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // lab is where systems run: a directory and processes, of which nothing is left.
 type lab struct {
 	options
-	root   string // the directory that is removed at the end
-	tools  map[string]command
-	system string     // that is being measured
-	nodes  []*process // that run now, or did
-	undo   []func()   // takes away what else was made, from the last on
-	spent  int        // directories given out
+	root      string // the directory that is removed at the end
+	tools     map[string]command
+	system    string        // that is being measured
+	isOld     bool          // its nodes run the old program
+	roundTrip time.Duration // that is added between its nodes
+	nodes     []*process    // that run now, or did
+	undo      []func()      // takes away what else was made, from the last on
+	spent     int           // directories given out
 }
 
 func openLab(o options) (*lab, error) {
@@ -65,8 +68,8 @@ func (l *lab) directory() (string, error) {
 
 // start starts the tool as a node in dir.
 func (l *lab) start(name, dir string, tool string, args ...string) (*process, error) {
-	if tool == ringraft && l.system == old {
-		tool = old
+	if tool == ringraft {
+		tool = l.nodeTool()
 	}
 	c := l.tools[tool]
 	c.args = append(slices.Clone(c.args), args...)

@@ -8,6 +8,7 @@
 //	rows.go     what is measured, and of whom; a file for each row
 //	cluster.go  a system that runs, and the load on it; a file for each system
 //	process.go  its processes; lab.go removes them and their files
+//	delay.go    the delay between nodes; relay_linux.go adds it
 //	install.go  finds or installs Redis and Valkey
 //	tally.go    the figures and their ratios; markdown.go prints them, plot.go draws them
 //	cpu.go      CPU time per operation; busy.go how busy the machine was meanwhile
@@ -46,8 +47,9 @@ type options struct {
 	restarts      int           // in each run
 	entries       int           // scales the rows with much data
 	duration      time.Duration // of one load
+	delay         time.Duration // between nodes, there and back
 	ringraft      string        // path of the program
-	old           string        // directory of an earlier checkout, or ""
+	old           string        // an earlier program or checkout, or ""
 	module        string        // directory of this module
 	dir           string        // where the lab is
 	out           string        // path of the JSON
@@ -66,8 +68,9 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.restarts, "restarts", 3, "`NUMBER` of restarts under load in each run, 1 to 500")
 	f.IntVar(&o.entries, "entries", 1_000_000, "`NUMBER` of records, 1,000 to 100 million, that scales the rows memory, growth, restart and elastic")
 	f.DurationVar(&o.duration, "time", time.Second, "`TIME` of one load, 300ms to 1h")
+	f.DurationVar(&o.delay, "delay", 0, "`TIME` to add to a round trip between nodes, up to 100ms (default: none, but 1ms in the row distance)")
 	f.StringVar(&o.ringraft, "ringraft", "bin/ringraft", "`PATH` of the program")
-	f.StringVar(&o.old, "old", "", "`DIR` with a checkout of another commit, whose nodes are measured in turn with these")
+	f.StringVar(&o.old, "old", "", "`PATH` of another ringraft program or checkout, whose nodes are measured in turn with these")
 	f.StringVar(&o.module, "module", "bench/peers", "`DIR` of this program's source, which the peers are built by")
 	f.StringVar(&o.dir, "dir", "bench-out", "`DIR`, on a disk, for all that the systems write; it is removed")
 	f.StringVar(&o.out, "out", "bench-out/bench.json", "`FILE` to write the figures to, as JSON")
@@ -97,6 +100,8 @@ func parse(args []string) (options, error) {
 		return o, fmt.Errorf("-restarts is %d; it must lie between 1 and 500", o.restarts)
 	case o.entries < 1000 || o.entries > 100_000_000:
 		return o, fmt.Errorf("-entries is %d; it must lie between 1000 and 100000000", o.entries)
+	case o.delay < 0 || o.delay > 100*time.Millisecond:
+		return o, fmt.Errorf("-delay is %v; it must lie between 0 and 100ms", o.delay)
 	case o.duration < 300*time.Millisecond || o.duration > time.Hour:
 		return o, fmt.Errorf("-time is %v; it must lie between 300ms and 1h", o.duration)
 	}
@@ -161,7 +166,7 @@ func (l *lab) measureAll(ctx context.Context) (*tally, error) {
 		return t, err
 	}
 	if l.old != "" {
-		if err := l.buildOld(ctx); err != nil {
+		if err := l.findOld(ctx); err != nil {
 			return t, err
 		}
 		chosen = withOld(chosen)
@@ -190,7 +195,11 @@ func (l *lab) measureAll(ctx context.Context) (*tally, error) {
 
 // measure starts the scenario's system, measures its cases and stops it.
 func (l *lab) measure(ctx context.Context, s scenario, t *tally) error {
-	l.system = s.system
+	if l.delay > 0 && !s.takesDelay() {
+		return skipped{"it cannot run with a delay"}
+	}
+	l.system, l.isOld = modeOf(s.system)
+	l.roundTrip = s.roundTrip(l.delay)
 	c, err := s.start(ctx, l)
 	defer l.clear()
 	if err != nil {

@@ -18,6 +18,9 @@ func (t *tally) markdown() string {
 	for _, system := range slices.Sorted(maps.Keys(t.Versions)) {
 		fmt.Fprintf(&b, "- %s: %s\n", properName(system), t.Versions[system])
 	}
+	if t.DelayMS > 0 {
+		fmt.Fprintf(&b, "- added to a round trip between nodes: %v ms\n", t.DelayMS)
+	}
 	for _, what := range t.Skipped {
 		fmt.Fprintf(&b, "- %s\n", what)
 	}
@@ -33,7 +36,11 @@ func (t *tally) cells(row string) [][]string {
 	figures := slices.DeleteFunc(slices.Clone(t.Figures), func(f *figure) bool { return f.Row != row })
 	units := distinct(figures, func(f *figure) string { return f.Unit })
 	alone := !slices.ContainsFunc(figures, func(f *figure) bool { return f.System != ringraft })
-	lines := [][]string{append([]string{"case", "system", units[0], "Ringraft ÷ system", "standalone ÷ system"}, units[1:]...)}
+	heading := []string{"case", "system"}
+	for _, unit := range units {
+		heading = append(heading, unit, "Ringraft ÷ system", "standalone ÷ system")
+	}
+	lines := [][]string{heading}
 	for _, name := range distinct(figures, func(f *figure) string { return f.Case }) {
 		label := name
 		for _, f := range figures {
@@ -45,16 +52,24 @@ func (t *tally) cells(row string) [][]string {
 				line[1] = ""
 			}
 			for _, unit := range units[1:] {
-				cell := ""
-				if other := t.figure(key{row, name, f.System, unit}); other != nil {
-					cell = number(other.Median)
-				}
-				line = append(line, cell)
+				line = append(line, t.laterCells(key{row, name, f.System, unit})...)
 			}
 			lines = append(lines, line)
 		}
 	}
 	return lines
+}
+
+// laterCells returns the median of a unit other than the first, and its two ratios. Only the p99 and the leader's CPU have ratios.
+func (t *tally) laterCells(k key) []string {
+	f := t.figure(k)
+	switch {
+	case f == nil:
+		return []string{"", "", ""}
+	case k.unit != p99 && k.unit != leaderCPU:
+		return []string{number(f.Median), "", ""}
+	}
+	return []string{number(f.Median), withRange(t.ratios(ringraft, f)), withRange(t.ratios(standalone, f))}
 }
 
 // writeTable leaves out the columns that have only a heading.

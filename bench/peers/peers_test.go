@@ -27,6 +27,7 @@ func TestFlagsOutOfBoundsAreRefused(t *testing.T) {
 		"-kills 101":       "-kills is 101",
 		"-restarts 0":      "-restarts is 0",
 		"-time 10ms":       "-time is 10ms",
+		"-delay -1ms":      "-delay is -1ms",
 		"-entries 10":      "-entries is 10",
 		"writes":           `got "writes"`,
 	} {
@@ -253,6 +254,20 @@ func TestTablesHaveRatiosWithinRuns(t *testing.T) {
 `
 	if got := measured().markdown(); !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestOldProgramIsComparedInTheSameMode(t *testing.T) {
+	t.Parallel()
+	figures := newTally(options{runs: 1})
+	for i, s := range withOld([]scenario{{system: ringraft}, {system: standalone}}) {
+		figures.add(s, "SET", reading{unit: opsPerS, value: 100})
+		figures.add(s, "SET", reading{unit: leaderCPU, value: float64(1 + i)})
+	}
+	for _, want := range []string{"| old | 100 | 1.00 |  | 1.00 | 2.00 |  |", "| old standalone | 100 |  | 1.00 | 3.00 |  | 1.33 |"} {
+		if got := figures.markdown(); !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant %s", got, want)
+		}
 	}
 }
 

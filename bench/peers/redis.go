@@ -33,7 +33,11 @@ func startReplicated(ctx context.Context, l *lab) (*cluster, error) {
 		return nil, err
 	}
 	c := &cluster{lab: l, resp: addresses, loader: ringraft, loadArgs: []string{"bench", "--resp", addresses[0]}}
-	host, port, _ := strings.Cut(addresses[0], ":")
+	primary, err := l.delayed(addresses[0])
+	if err != nil {
+		return nil, err
+	}
+	host, port, _ := strings.Cut(primary[0], ":")
 	for i, address := range addresses {
 		args := []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
 		if i > 0 {

@@ -19,7 +19,8 @@ const (
 type benchmark struct {
 	command               string // the last arguments: a test such as "-t set", or a command
 	connections, pipeline int
-	keys                  int  // the range of __rand_int__; 0: keySpace
+	keys                  int // the range of __rand_int__; 0: keySpace
+	database              int
 	atFollower            bool // Redis takes no writes there, so its primary is asked
 }
 
@@ -49,8 +50,8 @@ func (b benchmark) send(ctx context.Context, c *cluster, requests int) ([]readin
 		address = c.resp[(c.leader+1)%len(c.resp)]
 	}
 	host, port, _ := strings.Cut(address, ":")
-	tool.args = strings.Fields(fmt.Sprintf("--csv -h %s -p %s -r %d -d %d -c %d -P %d -n %d %s",
-		host, port, cmp.Or(b.keys, keySpace), valueSize, b.connections, b.pipeline, requests, b.command))
+	tool.args = strings.Fields(fmt.Sprintf("--csv -h %s -p %s -r %d -d %d -c %d -P %d -n %d --dbnum %d %s",
+		host, port, cmp.Or(b.keys, keySpace), valueSize, b.connections, b.pipeline, requests, b.database, b.command))
 	before, err := c.cpuTimes()
 	if err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ func startWired(groups int) starter {
 		var members []member
 		for i := range 3 {
 			tool := ringraft + " in " + w.name(i)
-			l.tools[tool] = command{program: "ip", args: []string{"netns", "exec", w.name(i), l.tools[l.system].program}}
+			l.tools[tool] = command{program: "ip", args: []string{"netns", "exec", w.name(i), l.tools[l.nodeTool()].program}}
 			members = append(members, member{tool: tool, native: w.port(i, 7000), peer: w.port(i, 7001)})
 		}
 		c, err := l.form(ctx, groups, members, "--insecure")
@@ -71,17 +71,24 @@ type member struct{ tool, native, peer, resp string }
 
 // form starts the nodes with flags, and waits until their leaders are in place.
 func (l *lab) form(ctx context.Context, groups int, members []member, flags ...string) (*cluster, error) {
-	var natives, init []string
+	var peers, natives, init []string
+	for _, m := range members {
+		peers = append(peers, m.peer)
+	}
+	advertised, err := l.delayed(peers...)
+	if err != nil {
+		return nil, err
+	}
 	for i, m := range members {
 		natives = append(natives, m.native)
-		init = append(init, fmt.Sprintf("n%d=%s", i+1, m.peer))
+		init = append(init, fmt.Sprintf("n%d=%s", i+1, advertised[i]))
 	}
 	c := &cluster{lab: l, loader: ringraft, loadArgs: []string{"bench", "--endpoints", strings.Join(natives, ",")}}
 	c.peers = members[0].peer + "," + members[len(members)/2].peer
 	for i, m := range members {
 		id := "n" + strconv.Itoa(i+1)
 		args := []string{"server", "--id", id, "--data", "data", "--native", m.native, "--peer", m.peer,
-			"--init", strings.Join(init, ",")}
+			"--advertise-peer", advertised[i], "--init", strings.Join(init, ",")}
 		if groups != defaultGroups {
 			args = append(args, "--groups", strconv.Itoa(groups))
 		}

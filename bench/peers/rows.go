@@ -18,6 +18,7 @@ const (
 	rowRestart  = "restart"
 	rowFailover = "failover"
 	rowIoredis  = "ioredis"
+	rowDistance = "distance"
 	rowLocks    = "locks"
 	rowQueues   = "queues"
 	rowSilence  = "silence"
@@ -127,7 +128,11 @@ func scenarios() []scenario {
 		{rowFailover, etcd, startEtcd, leaderKilled()},
 		{rowFailover, nats, startNATS, leaderKilled()},
 		{rowIoredis, ringraft, startDefault, ioredisLoads()},
+		{rowIoredis, standalone, startDefault, ioredisLoads()},
 		{rowIoredis, redis, startReplicated, ioredisLoads()},
+		{rowDistance, ringraft, startDefault, distanceLoads()},
+		{rowDistance, standalone, startDefault, distanceLoads()},
+		{rowDistance, redis, startReplicated, distanceLoads()},
 		{rowLocks, ringraft, startDefault, append(locks(), passedOn())},
 		{rowLocks, redis, startReplicated, redisLocks()},
 		{rowLocks, etcd, startEtcd, locks()},

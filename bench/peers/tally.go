@@ -39,7 +39,8 @@ type tally struct {
 	// Versions are the systems' own, by their names.
 	Versions map[string]string `json:"versions"`
 	Runs     int               `json:"runs"`
-	Seconds  float64           `json:"seconds"` // of one load
+	Seconds  float64           `json:"seconds"`            // of one load
+	DelayMS  float64           `json:"delay_ms,omitempty"` // between nodes, there and back
 	Figures  []*figure         `json:"figures"`
 	// Skipped says what could not be measured here, and why.
 	Skipped []string `json:"skipped,omitempty"`
@@ -55,7 +56,7 @@ type machine struct {
 }
 
 func newTally(o options) *tally {
-	return &tally{Started: time.Now().UTC().Truncate(time.Second), Machine: thisMachine(), Runs: o.runs, Seconds: o.duration.Seconds()}
+	return &tally{Started: time.Now().UTC().Truncate(time.Second), Machine: thisMachine(), Runs: o.runs, Seconds: o.duration.Seconds(), DelayMS: 1000 * o.delay.Seconds()}
 }
 
 func thisMachine() machine {
@@ -124,8 +125,11 @@ func (t *tally) write(path string) error {
 // ratios divides the values of one of Ringraft's modes by those of a peer, run by run. If their numbers differ, it divides the medians.
 func (t *tally) ratios(mode string, peer *figure) (list []float64) {
 	ours := t.figure(key{peer.Row, peer.Case, mode, peer.Unit})
+	peerMode, isOld := modeOf(peer.System)
 	switch {
 	case ours == nil || peer.System == ringraft || peer.System == standalone || peer.Min <= 0:
+		return nil
+	case isOld && peerMode != mode:
 		return nil
 	case len(ours.Values) != len(peer.Values):
 		return []float64{ours.Median / peer.Median}
