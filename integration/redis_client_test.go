@@ -46,9 +46,7 @@ func (c *redisConn) send(args ...string) error {
 
 // read returns an answer as it came.
 func (c *redisConn) read() (string, error) {
-	if err := c.conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
-		return "", err
-	}
+	_ = c.conn.SetReadDeadline(time.Now().Add(patience)) // it fails on a closed pipe, whose last answers may be in the buffer
 	line, err := c.in.ReadString('\n')
 	if err != nil {
 		return line, err

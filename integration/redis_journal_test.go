@@ -26,6 +26,11 @@ const (
 		return n`
 )
 
+// redisAsker is a connection of one caller, or a shared one.
+type redisAsker interface {
+	do(args ...string) (answer string, err error)
+}
+
 // redisJournal is a checked workload of Redis clients: scripts take effect once and atomically, reads are fresh, and the writes of a
 // pipeline become visible in their order.
 type redisJournal struct {
@@ -84,7 +89,7 @@ func (j *redisJournal) step(random *rand.Rand, id string, dial func(*rand.Rand) 
 }
 
 // eval runs a script on the keys of the journal. The answer is empty if the connection has ended.
-func (j *redisJournal) eval(conn *redisConn, command, script string, args ...string) string {
+func (j *redisJournal) eval(conn redisAsker, command, script string, args ...string) string {
 	answer, _ := conn.do(append([]string{command, script, "3", j.prefix + "count", j.prefix + "list", j.prefix + "zset"}, args...)...)
 	if strings.HasPrefix(answer, "-ERR") {
 		j.t.Errorf("%s: %q", j.prefix, answer)
@@ -106,7 +111,7 @@ func (j *redisJournal) heard(length int) int {
 }
 
 // add reports whether the entry was acknowledged.
-func (j *redisJournal) add(conn *redisConn, id string) bool {
+func (j *redisJournal) add(conn redisAsker, id string) bool {
 	entry, before := id+strings.Repeat(".", 150), j.heard(0) // so a few entries fill a page
 	answer := j.eval(conn, "EVAL", journalAppend, entry)
 	n, done := integerIn(answer)
@@ -121,7 +126,7 @@ func (j *redisJournal) add(conn *redisConn, id string) bool {
 	return done
 }
 
-func (j *redisJournal) measure(conn *redisConn, command string) (n int, ok bool) {
+func (j *redisJournal) measure(conn redisAsker, command string) (n int, ok bool) {
 	before := j.heard(0)
 	if n, ok = integerIn(j.eval(conn, command, journalLength)); ok && n < before {
 		j.t.Errorf("%s: %s finds length %d, want at least %d", j.prefix, command, n, before)
@@ -130,7 +135,7 @@ func (j *redisJournal) measure(conn *redisConn, command string) (n int, ok bool)
 	return n, ok
 }
 
-func (j *redisJournal) drawTicket(conn *redisConn) {
+func (j *redisJournal) drawTicket(conn redisAsker) {
 	answer, _ := conn.do("EVAL", journalTicket, "1", j.prefix+"ticket")
 	if n, ok := integerIn(answer); ok {
 		j.mu.Lock()

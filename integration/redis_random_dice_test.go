@@ -34,6 +34,8 @@ var redisScripts = map[string]string{
 		redis.call('DEL', KEYS[1])
 		for _, element in ipairs(old) do redis.call('LPUSH', KEYS[1], element) end
 		return redis.call('LRANGE', KEYS[1], -3, -1)`,
+	"announce": `redis.call('SET', KEYS[1], ARGV[1])
+		redis.call('PUBLISH', 'NEWS', ARGV[1])`,
 	"swap": `redis.call('RENAME', KEYS[1], KEYS[3])
 		redis.call('RENAME', KEYS[2], KEYS[1])
 		return redis.call('RENAME', KEYS[3], KEYS[2])`,
@@ -56,10 +58,8 @@ type redisDice struct {
 	ttls     int    // times to live so far
 }
 
-// randomRedisProgram returns the program of a seed. With an even seed it is large: it has collections of many pages.
-func randomRedisProgram(t *testing.T, seed uint64, events bool) (steps []programStep) {
-	const length = 250 // steps, at least
-	d := &redisDice{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, large: seed%2 == 0, events: events}
+func newRedisDice(t *testing.T, seed uint64) *redisDice {
+	d := &redisDice{Rand: rand.New(rand.NewPCG(seed, 0)), t: t}
 	for line := range strings.Lines(redisPatterns) {
 		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" {
 			weight, err := strconv.Atoi(words[0])
@@ -69,6 +69,11 @@ func randomRedisProgram(t *testing.T, seed uint64, events bool) (steps []program
 			d.patterns = append(d.patterns, slices.Repeat([][]string{words[1:]}, weight)...)
 		}
 	}
+	return d
+}
+
+// fill returns steps that create collections of each type.
+func (d *redisDice) fill() (steps []programStep) {
 	for _, fill := range []string{
 		"HSET hash [ member value ]", "RPUSH list [ member ]", "SADD set [ member ]", "ZADD zset [ score member ]",
 	} {
@@ -80,6 +85,16 @@ func randomRedisProgram(t *testing.T, seed uint64, events bool) (steps []program
 	} {
 		steps = append(steps, d.plain(2, fill))
 	}
+	return steps
+}
+
+// randomRedisProgram returns the program of a seed. With an even seed it is large: it has collections of many pages.
+func randomRedisProgram(t *testing.T, seed uint64, events bool) []programStep {
+	const length = 250 // steps, at least
+	d := newRedisDice(t, seed)
+	d.large = seed%2 == 0
+	d.events = events
+	steps := d.fill()
 	for len(steps) < length {
 		switch node, n := d.IntN(redisNodes), d.IntN(100); {
 		case n < 1:

@@ -18,6 +18,9 @@ const (
 	sentByPcall    = "EVAL with pcall"
 	sentByCall     = "EVAL with call"
 	sentInFunction = "FCALL"
+	sentDiscarded  = "MULTI with DISCARD"
+	sentReplyOff   = "CLIENT REPLY OFF"
+	sentReplySkip  = "CLIENT REPLY SKIP"
 )
 
 // luaCommands runs the commands in ARGV with the function call. Each command begins with its length.
@@ -42,7 +45,17 @@ type programStep struct {
 	pipelined bool // the next step does not wait for the reply, if it has the same node
 }
 
-func (s programStep) inLua() bool { return s.form != sentAlone && s.form != sentInMulti }
+func (s programStep) inLua() bool {
+	return s.form == sentByPcall || s.form == sentByCall || s.form == sentInFunction
+}
+
+// replies returns how many of the step's requests are answered.
+func (s programStep) replies() int {
+	if s.form == sentReplyOff || s.form == sentReplySkip {
+		return 1
+	}
+	return len(s.requests())
+}
 
 // requests returns what is sent.
 func (s programStep) requests() [][]string {
@@ -52,6 +65,16 @@ func (s programStep) requests() [][]string {
 		return s.commands
 	case sentInMulti:
 		return slices.Concat([][]string{{"MULTI"}}, s.commands, [][]string{{"EXEC"}})
+	case sentDiscarded:
+		return slices.Concat([][]string{{"MULTI"}}, s.commands, [][]string{{"DISCARD"}})
+	case sentReplyOff:
+		return slices.Concat([][]string{{"CLIENT", "REPLY", "OFF"}}, s.commands, [][]string{{"CLIENT", "REPLY", "ON"}})
+	case sentReplySkip:
+		var requests [][]string
+		for _, command := range s.commands {
+			requests = append(requests, []string{"CLIENT", "REPLY", "SKIP"}, command)
+		}
+		return append(requests, []string{"INCR", "skipped"})
 	case sentByPcall:
 		args = []string{"EVAL", "local call = redis.pcall " + luaCommands, "0"}
 	case sentByCall:
@@ -138,6 +161,8 @@ func (r *redisReply) normalize(command []string) {
 	switch command[0] {
 	case "KEYS", "HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP", "SRANDMEMBER":
 		r.sort(1)
+	case "HELLO": // it describes the server
+		r.items = nil
 	case "HGETALL":
 		r.sort(2)
 	case "TTL":
@@ -161,7 +186,7 @@ func (r *redisReply) sort(run int) {
 
 // compare returns the first difference from the reply of Redis.
 func (r *redisReply) compare(want redisReply) error {
-	if r.text != want.text {
+	if withoutDatabase(r.text) != want.text {
 		return fmt.Errorf("got %.200q, Redis has %.200q", r.text, want.text)
 	}
 	for i := range r.items {
@@ -172,19 +197,23 @@ func (r *redisReply) compare(want redisReply) error {
 	return nil
 }
 
+func appendRequests(out []byte, requests [][]string) []byte {
+	for _, args := range requests {
+		out = fmt.Appendf(out, "*%d\r\n", len(args))
+		for _, arg := range args {
+			out = append(out, bulk(arg)...)
+		}
+	}
+	return out
+}
+
 // exchange sends steps as one pipeline. The items of each result are the replies to the requests of one step.
 func (c *redisConn) exchange(steps []programStep) ([]redisReply, error) {
 	var out []byte
 	results := make([]redisReply, len(steps))
 	for i, s := range steps {
-		requests := s.requests()
-		results[i].items = make([]redisReply, len(requests))
-		for _, args := range requests {
-			out = fmt.Appendf(out, "*%d\r\n", len(args))
-			for _, arg := range args {
-				out = append(out, bulk(arg)...)
-			}
-		}
+		results[i].items = make([]redisReply, s.replies())
+		out = appendRequests(out, s.requests())
 	}
 	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
 		return nil, err

@@ -47,24 +47,35 @@ func besideRedis(t *testing.T, firstSeed uint64, events bool) {
 			if events {
 				check = listenToPair(t, p).check
 			}
-			first, more := firstSeed+100*uint64(groups), func(done int) bool { return done < orLong(2, 20) }
-			if end := time.Now().Add(*soakFlag); *seedFlag != 0 {
-				first, more = *seedFlag, func(done int) bool { return done < 1 }
-			} else if *soakFlag != 0 {
-				first, more = 1+rand.Uint64N(1<<40), func(int) bool { return time.Now().Before(end) }
-			}
-			done := 0
-			for ; more(done); done++ {
-				check.seed(t, first+uint64(done), events)
-			}
-			t.Logf("%d programs from seed %d ran as in Redis", done, first)
+			eachProgramSeed(t, firstSeed+100*uint64(groups), 2, func(seed uint64) {
+				check.program(t, seed, randomRedisProgram(t, seed, events))
+			})
 		})
 	}
 }
 
-// seed checks the program of a seed, and shrinks it if it fails.
-func (check redisCheck) seed(t *testing.T, seed uint64, events bool) {
-	steps := randomRedisProgram(t, seed, events)
+// eachProgramSeed calls run with the usual number of seeds from first on, or with those that the flags ask for.
+func eachProgramSeed(t *testing.T, first uint64, usual int, run func(seed uint64)) {
+	count := orLong(usual, 10*usual)
+	end := time.Now()
+	switch {
+	case *seedFlag != 0:
+		first = *seedFlag
+		count = 1
+	case *soakFlag != 0:
+		first = 1 + rand.Uint64N(1<<40)
+		count = 1
+		end = end.Add(*soakFlag)
+	}
+	done := 0
+	for ; done < count || time.Now().Before(end); done++ {
+		run(first + uint64(done))
+	}
+	t.Logf("%d programs from seed %d ran as in Redis", done, first)
+}
+
+// program checks the program of a seed, and shrinks it if it fails.
+func (check redisCheck) program(t *testing.T, seed uint64, steps []programStep) {
 	err := check(t, steps)
 	if err == nil {
 		return
@@ -111,9 +122,9 @@ func shrinkList[T any](list []T, fails func([]T) bool) {
 // redisPair has the same connections to Ringraft and to Redis.
 type redisPair struct{ ours, theirs [redisNodes]*redisConn }
 
-func startRedisPair(t *testing.T, groups int) *redisPair {
+func startRedisPair(t *testing.T, groups int, flags ...string) *redisPair {
 	p, redis := &redisPair{}, startRedisServer(t).conn.RemoteAddr().String()
-	c := startCluster(t, redisNodes, "--groups", strconv.Itoa(groups))
+	c := startCluster(t, redisNodes, append(flags, "--groups", strconv.Itoa(groups))...)
 	c.waitCaughtUp()
 	for i, node := range c.nodes {
 		p.ours[i], p.theirs[i] = dialRedis(t, node.resp), dialRedis(t, redis)

@@ -97,6 +97,7 @@ func (j *jobs) work(l *simFront, random *rand.Rand, end time.Time) {
 func jobsWhileNodesFail(t *testing.T, c *simCluster, seed uint64) {
 	const rounds, workers = 12, 4 // at each node
 	random := rand.New(rand.NewPCG(seed, 3))
+	c.fabric.SetDelay(time.Duration(seed%3) * time.Millisecond)
 	fronts, down := map[string]*simFront{}, ""
 	j := jobs{done: map[string]int{}}
 	for round := range rounds + 10 {

@@ -80,6 +80,7 @@ type simScene struct {
 	thinking      time.Duration // at most between two operations of a caller
 	disks         time.Duration // at most for a write to a log
 	heartbeat     time.Duration // a leader unheard of for that long is replaced
+	delay         time.Duration // between two nodes, one way
 }
 
 func newSimScene(seed uint64) simScene {
@@ -93,6 +94,7 @@ func newSimScene(seed uint64) simScene {
 		thinking:      []time.Duration{20 * time.Millisecond, 60 * time.Millisecond, 200 * time.Millisecond}[random.IntN(3)],
 		disks:         []time.Duration{0, 5 * time.Millisecond, 25 * time.Millisecond}[random.IntN(3)],
 		heartbeat:     []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond}[random.IntN(2)],
+		delay:         []time.Duration{0, 500 * time.Microsecond, 4 * time.Millisecond}[seed%3],
 	}
 }
 
@@ -109,6 +111,7 @@ func holdOrder(t *testing.T, seed uint64) *tally {
 	inFakeTime(t, func(t *testing.T) {
 		c := newUnformedCluster(t, scene.nodes, scene.groups)
 		c.tune = scene.tune
+		c.fabric.SetDelay(scene.delay)
 		nemesis = newSimNemesis(c, newDice(seed, 0), scene.disks)
 		c.form()
 		nemesis.open()

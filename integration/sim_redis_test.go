@@ -54,6 +54,7 @@ func holdRedisPrograms(t *testing.T, scene simScene) *tally {
 			cfg.Features.Newest = op.LargeTransactions - 1
 		}
 	}
+	c.fabric.SetDelay(scene.delay)
 	nemesis, fronts := newSimNemesis(c, newDice(scene.seed, 0), scene.disks), &simFronts{cluster: c}
 	c.form()
 	nemesis.open()

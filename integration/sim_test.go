@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/shard/storage"
 	callerpkg "github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/peer"
+	"github.com/ringraft/ringraft/transport/resp"
 )
 
 // simCluster is a cluster in one process: real nodes, real Raft, the real peer
@@ -35,6 +36,8 @@ type simCluster struct {
 	tune   func(*shard.Config) // nil: the configuration as it is
 	late   lateParts
 	lag    atomic.Pointer[func(request []byte)] // is called before a node handles a call; nil: nothing
+
+	tuneFront func(*shard.Node, *resp.ServerConfig) // nil: the configuration as it is
 }
 
 // simNode is a node that can be stopped and started again with what it stored.

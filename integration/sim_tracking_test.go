@@ -47,9 +47,13 @@ func (l *simFront) dial() *redisConn {
 // serveRedis starts the front of a running node, which ends with the node.
 func (c *simCluster) serveRedis(id string) *simFront {
 	s, l := c.nodes[id], &simFront{make(chan net.Conn), make(chan struct{})}
-	front, err := resp.NewServer(resp.ServerConfig{
+	cfg := resp.ServerConfig{
 		Listener: l, Cluster: s.caller, Node: s.node, Replicas: s.node.Replicas(), Logger: slog.New(slog.DiscardHandler),
-	})
+	}
+	if c.tuneFront != nil {
+		c.tuneFront(s.node, &cfg)
+	}
+	front, err := resp.NewServer(cfg)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"syscall"
+	"time"
 )
 
 // Fabric is a network in memory for simulations. [Network] runs on it as on TCP, also under
@@ -20,6 +21,7 @@ type Fabric struct {
 	listeners map[string]*memoryListener // of all nodes that ever were; nil for those that have stopped
 	conns     map[*memoryConn]struct{}
 	faults    map[route]fault
+	delay     time.Duration // one way
 	changed   chan struct{} // closed, and replaced, when listeners or faults change
 }
 
@@ -62,6 +64,13 @@ func (f *Fabric) Network(cfg Config) (*Network, error) {
 		return nil, errors.Join(err, l.Close())
 	}
 	return n, nil
+}
+
+// SetDelay makes the bytes that are written from now on take that long to arrive. They keep their order. Dialling takes no time.
+func (f *Fabric) SetDelay(oneWay time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.delay = oneWay
 }
 
 // Cut cuts the connection between two nodes, in both directions.

@@ -15,13 +15,14 @@ const memoryBuffer = 256 << 10
 
 // memoryPipe is one direction of a connection. The fabric's lock guards it.
 type memoryPipe struct {
-	fabric *Fabric
-	route  route
-	wake   *sync.Cond // something below, a deadline or a cut has changed
-	sent   []byte     // and not read yet
-	ended  bool       // the sender has closed
-	unread bool       // the receiver has closed
-	reset  bool
+	fabric   *Fabric
+	route    route
+	wake     *sync.Cond // something below, a deadline or a cut has changed
+	sent     []byte     // and not read yet
+	inFlight int        // bytes at the end of sent that have not arrived
+	ended    bool       // the sender has closed
+	unread   bool       // the receiver has closed
+	reset    bool
 }
 
 func newMemoryPipe(f *Fabric, r route) *memoryPipe {
@@ -29,6 +30,23 @@ func newMemoryPipe(f *Fabric, r route) *memoryPipe {
 }
 
 func (p *memoryPipe) openLocked() bool { return p.fabric.faults[p.route] != cutOff }
+
+// sendLocked adds bytes, which arrive after the fabric's delay.
+func (p *memoryPipe) sendLocked(b []byte) {
+	p.sent = append(p.sent, b...)
+	if p.fabric.delay == 0 {
+		p.wake.Broadcast()
+		return
+	}
+	size := len(b)
+	p.inFlight += size
+	time.AfterFunc(p.fabric.delay, func() {
+		p.fabric.mu.Lock()
+		defer p.fabric.mu.Unlock()
+		p.inFlight -= size
+		p.wake.Broadcast()
+	})
+}
 
 // memoryConn is one end of a connection in memory. The fabric's lock guards it.
 type memoryConn struct {
@@ -77,12 +95,12 @@ func (c *memoryConn) Read(b []byte) (int, error) {
 			return 0, syscall.ECONNRESET
 		case c.read.passed():
 			return 0, os.ErrDeadlineExceeded
-		case arrives && len(c.in.sent) > 0:
-			n := copy(b, c.in.sent)
+		case arrives && len(c.in.sent) > c.in.inFlight:
+			n := copy(b, c.in.sent[:len(c.in.sent)-c.in.inFlight])
 			c.in.sent = c.in.sent[n:]
 			c.in.wake.Broadcast()
 			return n, nil
-		case arrives && c.in.ended:
+		case arrives && c.in.ended && c.in.inFlight == 0:
 			return 0, io.EOF
 		}
 		c.in.wake.Wait()
@@ -102,9 +120,8 @@ func (c *memoryConn) Write(b []byte) (int, error) {
 		case c.write.passed():
 			return written, os.ErrDeadlineExceeded
 		case room > 0:
-			c.out.sent = append(c.out.sent, b[written:written+room]...)
+			c.out.sendLocked(b[written : written+room])
 			written += room
-			c.out.wake.Broadcast()
 		}
 		if written == len(b) {
 			return written, nil

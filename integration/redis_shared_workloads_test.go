@@ -1,0 +1,219 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+	"testing"
+)
+
+// sharedCounters gives each caller a counter, which it raises by an amount of its own. So a sum names its caller, and tells how many
+// additions were applied.
+type sharedCounters struct{ byCaller sync.Map }
+
+type ownCounter struct {
+	key         string
+	amount      int
+	least, most int // additions that were seen, and that were not refused
+}
+
+func (s *sharedCounters) step(c *sharedCaller) {
+	stored, _ := s.byCaller.LoadOrStore(c.who, &ownCounter{key: fmt.Sprint("{counter}", c.who), amount: 1_000_000 + c.who})
+	counter := stored.(*ownCounter)
+	replies, out := c.pipeline([]string{"INCRBY", counter.key, strconv.Itoa(counter.amount)})
+	if out != refused {
+		counter.most++
+	}
+	if out == done {
+		counter.least++
+		counter.observe(c.t, replies[0].text)
+	}
+}
+
+func (s *sharedCounters) check(t *testing.T, conn *redisConn) {
+	for _, stored := range s.byCaller.Range {
+		counter := stored.(*ownCounter)
+		counter.observe(t, conn.must(t, "INCRBY", counter.key, "0"))
+	}
+}
+
+func (c *ownCounter) observe(t *testing.T, reply string) {
+	sum, ok := integerIn(reply)
+	additions := sum / c.amount
+	if !ok || sum%c.amount != 0 || additions < c.least || additions > c.most {
+		t.Errorf("%s is %q, want %d to %d times %d", c.key, reply, c.least, c.most, c.amount)
+		return
+	}
+	c.least = additions
+}
+
+// sharedBank moves money between accounts of several groups. Every reader must find a total of zero.
+type sharedBank struct{}
+
+var readAccounts = []string{"MGET", "account:a", "account:b", "account:c", "account:d"}
+
+func (b sharedBank) step(c *sharedCaller) {
+	if c.random.IntN(2) == 0 {
+		account := func() string { return readAccounts[1+c.random.IntN(len(readAccounts)-1)] }
+		amount := strconv.Itoa(1 + c.random.IntN(1000))
+		c.atomically([]string{"DECRBY", account(), amount}, []string{"INCRBY", account(), amount})
+		return
+	}
+	replies, out := c.atomically(readAccounts)
+	if out == done {
+		b.audit(c.t, replies[0])
+	}
+}
+
+func (b sharedBank) check(t *testing.T, conn *redisConn) {
+	b.audit(t, conn.mustReply(t, readAccounts...))
+}
+
+func (sharedBank) audit(t *testing.T, balances redisReply) {
+	total := 0
+	for _, text := range leavesOf(balances.items) {
+		balance, _ := strconv.Atoi(text) // 0 for a new account
+		total += balance
+	}
+	if total != 0 || len(balances.items) != len(readAccounts)-1 {
+		t.Errorf("the accounts are %q, want a total of 0", balances)
+	}
+}
+
+// sharedQueue has callers push jobs, and move them to lists of their own. In the end, each job is in one list: that of the caller that
+// was told so.
+type sharedQueue struct {
+	mu     sync.Mutex
+	pushes map[string]outcome // by job
+	claims map[string]string  // by job: the list
+	lists  map[string]bool
+}
+
+func newSharedQueue() *sharedQueue {
+	return &sharedQueue{pushes: map[string]outcome{}, claims: map[string]string{}, lists: map[string]bool{"waiting": true}}
+}
+
+func (q *sharedQueue) step(c *sharedCaller) {
+	if c.random.IntN(2) == 0 {
+		q.claim(c)
+		return
+	}
+	job := c.newID()
+	_, out := c.atomically([]string{"LPUSH", "waiting", job})
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.pushes[job] = out
+}
+
+func (q *sharedQueue) claim(c *sharedCaller) {
+	list := fmt.Sprint("claimed:", c.who)
+	command := []string{"RPOPLPUSH", "waiting", list}
+	if c.random.IntN(2) == 0 {
+		command = []string{"BRPOPLPUSH", "waiting", list, "0.02"}
+	}
+	replies, out := c.atomically(command)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.lists[list] = true
+	if out != done || replies[0].number() == -1 {
+		return
+	}
+	job := leavesOf(replies)[0]
+	if other, claimed := q.claims[job]; claimed {
+		c.t.Errorf("job %q was moved to both %s and %s", job, other, list)
+	}
+	q.claims[job] = list
+}
+
+func (q *sharedQueue) check(t *testing.T, conn *redisConn) {
+	found := map[string]string{}
+	for list := range q.lists {
+		for _, job := range leavesOf(conn.mustReply(t, "LRANGE", list, "0", "-1").items) {
+			if found[job] != "" {
+				t.Errorf("job %s is in both %s and %s", job, found[job], list)
+			}
+			found[job] = list
+		}
+	}
+	for job, out := range q.pushes {
+		if out == done && found[job] == "" {
+			t.Errorf("job %s is lost", job)
+		}
+		if out == refused && found[job] != "" {
+			t.Errorf("job %s was refused, but is in %s", job, found[job])
+		}
+	}
+	for job, list := range q.claims {
+		if found[job] != list {
+			t.Errorf("job %q is in %q, but was reported as moved to %s", job, found[job], list)
+		}
+	}
+}
+
+// sharedNews writes a key, and publishes its name. A subscriber that hears of a key must find it.
+type sharedNews struct{}
+
+func (sharedNews) step(c *sharedCaller) {
+	key := "article:" + c.newID()
+	c.atomically([]string{"SET", key, key}, []string{"PUBLISH", "news", key})
+}
+
+// check leaves all to followNews: messages are not stored.
+func (sharedNews) check(*testing.T, *redisConn) {}
+
+// followNews is a subscriber of sharedNews. It returns when ctx or one of its connections ends.
+func followNews(ctx context.Context, t *testing.T, dial func() *redisConn) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	connect := func() *redisConn {
+		conn := dial()
+		if conn != nil {
+			context.AfterFunc(ctx, func() { conn.conn.Close() })
+		}
+		return conn
+	}
+	subscriber := connect()
+	reader := connect()
+	if subscriber == nil || reader == nil {
+		return
+	}
+	if _, err := subscriber.do("SUBSCRIBE", "news"); err != nil {
+		return
+	}
+	heard := map[string]bool{}
+	for {
+		message, err := subscriber.readReply()
+		if err != nil || len(message.items) != 3 {
+			return
+		}
+		key := message.items[2].content()
+		if heard[key] {
+			t.Errorf("%s was announced twice", key)
+		}
+		heard[key] = true
+		value, err := reader.do("GET", key)
+		if err != nil || value[0] == '-' {
+			return
+		}
+		if value != bulk(key) {
+			t.Errorf("%s was announced, but its value is %q", key, value)
+		}
+	}
+}
+
+// sharedJournal runs the scripts of a redisJournal.
+type sharedJournal struct{ journal *redisJournal }
+
+func (j sharedJournal) step(c *sharedCaller) {
+	switch c.random.IntN(4) {
+	case 0:
+		j.journal.measure(c, "EVAL_RO")
+	case 1:
+		j.journal.drawTicket(c)
+	default:
+		j.journal.add(c, c.newID())
+	}
+}
+
+func (j sharedJournal) check(_ *testing.T, conn *redisConn) { j.journal.check(conn) }
