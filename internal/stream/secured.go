@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -97,6 +98,7 @@ type Secured struct {
 	tls      *tls.Conn
 	slots    handshakeSlots // nil: the handshake needs none
 	greeted  atomic.Bool    // the handshake has succeeded
+	ahead    []byte         // a byte that waiting has read
 
 	closing sync.Mutex
 	closed  bool
@@ -166,7 +168,40 @@ func (c *Secured) Read(p []byte) (int, error) {
 		}
 		c.EndWithCertificate()
 	}
-	return c.tls.Read(p)
+	if len(c.ahead) > 0 && len(p) > 0 {
+		p[0] = c.ahead[0]
+		c.ahead = nil
+		return 1 + c.readArrived(p[1:]), nil
+	}
+	n, err := c.tls.Read(p)
+	if err != nil {
+		return n, err
+	}
+	return n + c.readArrived(p[n:]), nil
+}
+
+// readArrived reads without waiting. Package tls returns one record at a time, and many clients send a record for each command.
+func (c *Secured) readArrived(p []byte) (n int) {
+	c.wire.polling = true
+	defer func() { c.wire.polling = false }()
+	for n < len(p) {
+		got, err := c.tls.Read(p[n:])
+		n += got
+		if err != nil { // unless it only says that nothing has arrived, the next read gets it again
+			break
+		}
+	}
+	return n
+}
+
+// waiting is [Socket.Waiting].
+func (c *Secured) waiting() bool {
+	if len(c.ahead) == 0 && c.greeted.Load() {
+		c.wire.drained = false
+		next := make([]byte, 1)
+		c.ahead = next[:c.readArrived(next)]
+	}
+	return len(c.ahead) > 0
 }
 
 // refused logs why a client was refused, unless it has only looked whether somebody listens.
@@ -280,6 +315,9 @@ type wire struct {
 	pieces *Pieces
 	slot   *handshakeSlot // during the handshake of an accepted connection
 
+	polling bool // reads must not wait
+	drained bool // the last read has emptied the socket
+
 	mu        sync.Mutex // package tls also writes while it reads: answers to new keys
 	gathering bool
 	out       []byte // gathered
@@ -294,8 +332,12 @@ func (w *wire) gather() {
 }
 
 func (w *wire) Read(p []byte) (int, error) {
+	if w.polling && (w.drained || !w.Waiting()) {
+		return 0, os.ErrDeadlineExceeded // package tls continues after a timeout
+	}
 	w.slot.release()
 	n, err := w.Socket.Read(p)
+	w.drained = n < len(p)
 	if err != nil {
 		return n, err
 	}

@@ -158,8 +158,11 @@ func (s *Socket) Ending() (ending bool) {
 	return ending || s.HungUp()
 }
 
-// Waiting reports whether a Read would return bytes at once.
+// Waiting reports whether a Read would return bytes at once. It must not be called during a Read.
 func (s *Socket) Waiting() bool {
+	if s.secured != nil {
+		return s.secured.waiting()
+	}
 	n, _ := s.peek(make([]byte, 1))
 	return n > 0
 }
