@@ -7,6 +7,7 @@ import (
 
 // Attach stores a protected record of the nodes: a piece of a [Staged] operation, a delivery, or the names of keyspace events. The setting
 // max-value-bytes does not bound it. Only a piece needs room. The elements of a delivery had theirs before, and names are not kept.
+// See also [Transient].
 type Attach struct {
 	Key   []byte
 	Value []byte
@@ -18,8 +19,10 @@ func (o Attach) Slot(int) uint16  { return SlotOf(o.Key) }
 func (o Attach) KeyAt(int) []byte { return o.Key }
 func (o Attach) valueBytes() int  { return len(o.Value) }
 
-func (o Attach) Check(Limits) *Error {
-	if kind := KindOf(o.Key); kind != PieceKind && kind != DeliveryKind && kind != NamesKind {
+func (o Attach) Check(l Limits) *Error {
+	kind := KindOf(o.Key)
+	transient := kind == WatchKind && string(o.Value) == transientValue && l.has(FewerRounds)
+	if kind != PieceKind && kind != DeliveryKind && kind != NamesKind && !transient {
 		return Invalid("key", "is not that of a piece, a delivery or names of events")
 	}
 	if len(o.Value) > maxRecord {

@@ -13,6 +13,8 @@ const (
 	CondVersion CondKind = 3 // a record of exactly that version
 	CondValue   CondKind = 4 // a record of exactly that value
 	CondAnswer  CondKind = 5 // the Question has the answer that it wants
+	// CondUnwritten holds if the key is absent, and Version is still the next version of its slot. It needs the feature level FewerRounds.
+	CondUnwritten CondKind = 6
 )
 
 // Cond is a condition of a write on its key, checked in the same step as the write. If it does not
@@ -20,7 +22,7 @@ const (
 // with Show, Value. The zero Cond always holds.
 type Cond struct {
 	Kind    CondKind
-	Version uint64 // for CondVersion; versions start at 1
+	Version uint64 // for CondVersion and CondUnwritten; versions start at 1
 	Value   []byte // for CondValue
 	Show    bool   // answer with the value too, if the condition does not hold
 	// Question is for CondAnswer.
@@ -29,11 +31,11 @@ type Cond struct {
 
 func (c Cond) check(l Limits) *Error {
 	switch {
-	case c.Kind > CondAnswer:
+	case c.Kind > CondUnwritten, c.Kind == CondUnwritten && !l.has(FewerRounds):
 		return Invalid("cond", "kind %d is unknown", c.Kind)
 	case (c.Question != nil) != (c.Kind == CondAnswer):
 		return Invalid("cond", "has a question exactly if it is of kind %d", CondAnswer)
-	case c.Version != 0 && c.Kind != CondVersion:
+	case c.Version != 0 && c.Kind != CondVersion && c.Kind != CondUnwritten:
 		return Invalid("cond", "names a version but does not ask for one")
 	case c.Version == 0 && c.Kind == CondVersion:
 		return Invalid("cond", "asks for version 0, which no key ever has; use absent")
@@ -83,7 +85,7 @@ func (r *reader) cond() Cond {
 	}
 	fields := r.array("cond")
 	kind := r.uint("cond.kind")
-	if kind > uint64(CondAnswer) {
+	if kind > uint64(CondUnwritten) {
 		r.fail("cond: kind %d is unknown", kind)
 	}
 	want := 4
@@ -127,6 +129,9 @@ func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool {
 		return found && !rec.Tree && bytes.Equal(rec.Value, c.Value)
 	case CondAnswer:
 		return c.Question.has(v, key, c.Value)
+	case CondUnwritten:
+		slots, known := v.(interface{ LastVersion(slot uint16) uint64 })
+		return !found && known && slots.LastVersion(SlotOf(key))+1 == c.Version
 	}
 	return true
 }

@@ -207,3 +207,9 @@ func (o Requeue) Apply(s State) Result {
 	s.Remove(at)
 	return res
 }
+
+// ConfirmsDeliveries reports whether an operation only removes deliveries. No client waits for that.
+func ConfirmsDeliveries(o Op) bool {
+	removal, ok := o.(MDelete)
+	return ok && !slices.ContainsFunc(removal.Keys, func(key []byte) bool { return KindOf(key) != DeliveryKind })
+}

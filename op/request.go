@@ -58,6 +58,8 @@ type Request struct {
 	Owner uint64
 	// Untrusted is set for a [Fenced] operation with Since, from a user who may not take the lock. It is not sent.
 	Untrusted bool
+	// NoWait refuses a write that would have to wait for a reservation. It is not sent.
+	NoWait bool
 	// Raw is the command as it came: what goes into the log.
 	Raw []byte
 }

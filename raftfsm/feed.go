@@ -22,6 +22,8 @@ type feed struct {
 	next   op.Cursor   // of the next event of the entry that is being applied
 	end    op.Cursor   // behind the last complete entry
 	waits  waits
+
+	watches keyWatches
 }
 
 // feedChunk has events, one after the other: the length of the event in four bytes, and the event as
@@ -66,6 +68,7 @@ func (f *feed) complete(index uint64) {
 func (f *feed) reset() {
 	f.chunks, f.size, f.start = nil, 0, op.Cursor{}
 	f.waits.changedAll()
+	f.watches.noteGap()
 }
 
 // add appends an event, and drops the oldest ones if there are too many.

@@ -133,6 +133,7 @@ func (s *state) tell(why cause, old *lru.Ref, hash uint64, next *lru.Item) {
 	case op.ValueKind:
 		s.feed.add(&op.Event{Why: whys[why], Key: old.Key, Version: next.Version, Deadline: next.Deadline, Value: next.Value, Large: next.Kind == uint8(op.TreeKind)})
 		s.feed.waits.changed(old.Key, hash)
+		s.tellWatches(why, old)
 	case op.QueueKind:
 		s.feed.waits.changed(old.Key, hash)
 	case op.LockKind:

@@ -41,6 +41,10 @@ func (s *state) Store(key []byte, r op.Record) (version uint64, replaced bool, e
 		s.feed.waits.changed(key, 0)
 		return 0, false, nil
 	}
+	if kind == op.WatchKind && op.IsTransient(r) {
+		s.applyTransient(key)
+		return 0, false, nil
+	}
 	old, length := s.live(key), s.cache.Len()
 	renewLock(&old, &r)
 	r.Judge(s.time)

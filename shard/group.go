@@ -188,6 +188,10 @@ func (g *group) write(req op.Request, reply op.Replier) {
 	if g.usesLeases() {
 		g.replica.KeepLeases() // a read often follows
 	}
+	if op.ConfirmsDeliveries(req.Op) {
+		g.piggyback(req, reply)
+		return
+	}
 	g.proposeInOrder(req, reply)
 }
 

@@ -121,7 +121,7 @@ func (g *group) queueWrite(req op.Request, reply op.Replier) {
 	switch {
 	case !g.reservations.Reserved(keys):
 		g.propose(req.Op, req.Raw, reply)
-	case !g.flusher.Reserve(size):
+	case req.NoWait, !g.flusher.Reserve(size):
 		reply.Reply(op.Fail(errReserved()))
 	default:
 		raw, marks := bytes.Clone(req.Raw), g.appendMarks([]byte{}, req.Op)

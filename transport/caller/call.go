@@ -245,6 +245,7 @@ func (a *call) complete() {
 		a.req.Op = withNewID(a.req.Op.(op.Txn)) // the id was used by the last attempt
 	}
 	a.req.Epoch = a.table.cluster.Epoch
+	a.req.NoWait = a.opts.Once && !a.doubtful && a.req.Op.Code() == op.CodeSeries
 	switch {
 	case a.readOnly:
 		a.seen = a.caller.atLevel(&a.req, a.opts, a.group)

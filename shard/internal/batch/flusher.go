@@ -35,6 +35,8 @@ type Flusher struct {
 	bytes   atomic.Int64 // of these operations
 	goal    atomic.Int64 // the number of waiting operations that wakes the flusher
 
+	deferred deferredWrites
+
 	mu       sync.Mutex
 	batchers []*Batcher
 }
@@ -92,6 +94,7 @@ func (f *Flusher) taken(ops, bytes int) {
 
 // Run makes group commits until ctx ends.
 func (f *Flusher) Run(ctx context.Context) {
+	defer f.stopDeferring()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	last := 0 // operations of the last group commit
@@ -120,6 +123,7 @@ func (f *Flusher) Run(ctx context.Context) {
 
 // commit proposes what waits, and returns how many operations that were, once they are finished.
 func (f *Flusher) commit(ctx context.Context, timer *time.Timer) (ops int) {
+	merged := f.addDeferred()
 	t := newGroupCommit()
 	for _, b := range f.all() {
 		ops += b.flush(t)
@@ -128,7 +132,7 @@ func (f *Flusher) commit(ctx context.Context, timer *time.Timer) (ops int) {
 	if ops > 0 {
 		t.wait(ctx, timer)
 	}
-	return ops
+	return max(ops, merged)
 }
 
 // gather waits until three quarters as many operations wait as the last group commit had, but not for long.

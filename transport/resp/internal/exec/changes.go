@@ -55,9 +55,9 @@ func (t *Tx) appendEvents(ops []op.Op, e *entry) []op.Op {
 func (t *Tx) appendChange(ops []op.Op, e *entry) []op.Op {
 	switch {
 	case !e.present && e.wasAbsent(): // it was created meanwhile, and WATCH must notice that
-		return append(ops, op.Delete{Key: op.WatchKey(e.key)})
+		return append(ops, t.transient(e.key))
 	case !e.present && !e.read && t.logsPages(): // perhaps so
-		return append(ops, op.Delete{Key: op.WatchKey(e.key)}, op.Delete{Key: e.key})
+		return append(ops, t.transient(e.key), op.Delete{Key: e.key})
 	case !e.present:
 		return append(ops, op.Delete{Key: e.key})
 	case !e.valued:
@@ -70,6 +70,14 @@ func (t *Tx) appendChange(ops []op.Op, e *entry) []op.Op {
 		ops = append(ops, op.Delete{Key: e.key})
 	}
 	return append(ops, e.commands...)
+}
+
+// transient returns the operation that tells watchers of a key that existed only within the transaction.
+func (t *Tx) transient(key []byte) op.Op {
+	if t.limits.Features < op.FewerRounds {
+		return op.Delete{Key: op.WatchKey(key)}
+	}
+	return op.Transient(key)
 }
 
 func (t *Tx) stringChange(e *entry) op.Op {

@@ -1,0 +1,101 @@
+package raftfsm
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
+
+// keyWatches are the watches of absent keys at this replica. Like the feed, they are in no snapshot and no digest.
+type keyWatches struct {
+	count atomic.Int64 // every write reads it
+
+	mu       sync.Mutex
+	byMarker map[string][]*keyWatch // by op.WatchKey
+}
+
+type keyWatch struct {
+	fsm    *FSM
+	all    *keyWatches
+	slot   uint16
+	marker string
+
+	// The lock of the state machine guards these.
+	written uint64
+	missed  bool
+}
+
+// WatchKey notices the writes of a key from now on.
+func (f *FSM) WatchKey(key []byte) op.KeyWatch {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	all := &f.state.feed.watches
+	w := &keyWatch{fsm: f, all: all, slot: op.SlotOf(key), marker: string(op.WatchKey(key))}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.byMarker == nil {
+		all.byMarker = map[string][]*keyWatch{}
+	}
+	all.byMarker[w.marker] = append(all.byMarker[w.marker], w)
+	all.count.Add(1)
+	return w
+}
+
+func (w *keyWatch) Status(ctx context.Context, applied uint64) (written, nextVersion uint64, complete bool) {
+	if err := w.fsm.Wait(ctx, applied); err != nil {
+		return 0, 0, false
+	}
+	w.fsm.mu.RLock()
+	defer w.fsm.mu.RUnlock()
+	s := w.fsm.state
+	return w.written, s.LastVersion(w.slot) + 1, !w.missed && s.owned.serves(w.slot)
+}
+
+func (w *keyWatch) Close() {
+	w.all.mu.Lock()
+	defer w.all.mu.Unlock()
+	rest := slices.DeleteFunc(w.all.byMarker[w.marker], func(other *keyWatch) bool { return other == w })
+	w.all.byMarker[w.marker] = rest
+	if len(rest) == 0 {
+		delete(w.all.byMarker, w.marker)
+	}
+	w.all.count.Add(-1)
+}
+
+func (all *keyWatches) noteWrite(marker []byte, index uint64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, w := range all.byMarker[string(marker)] {
+		w.written = index
+	}
+}
+
+// noteGap is called when the state changes without entries.
+func (all *keyWatches) noteGap() {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, watches := range all.byMarker { // any order: all get the same
+		for _, w := range watches {
+			w.missed = true
+		}
+	}
+}
+
+// tellWatches reports the creation or deletion of a key.
+func (s *state) tellWatches(why cause, old *lru.Ref) {
+	created := why == stored && old.Stamp == 0
+	if (created || why == removed) && s.feed.watches.count.Load() > 0 {
+		s.feed.watches.noteWrite(op.WatchKey(old.Key), s.feed.next.Index)
+	}
+}
+
+// applyTransient applies an op.Transient.
+func (s *state) applyTransient(marker []byte) {
+	s.Remove(marker)
+	s.nextVersion(op.SlotOf(marker))
+	s.feed.watches.noteWrite(marker, s.feed.next.Index)
+}

@@ -1,0 +1,42 @@
+package shard
+
+import (
+	"bytes"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file lets the Redis front save round trips. See docs/decisions/0090-order-of-pipelines.md.
+
+// Leads reports whether this node leads a group.
+func (n *Node) Leads(group uint64) bool {
+	g := n.replicas.group(group)
+	return g != nil && g.replica.Leads()
+}
+
+// BeforeCommit asks for a group commit, and calls write right before it. The writes that it starts are part of that commit. write must not
+// block.
+func (n *Node) BeforeCommit(write func()) { n.flusher.Defer(write) }
+
+// WatchKey notices the writes of a key at this node's replica. It returns nil if there is none.
+func (n *Node) WatchKey(key []byte) op.KeyWatch {
+	g := n.replicas.group(n.cluster.current.Load().GroupOf(op.SlotOf(key)))
+	if g == nil || !g.replica.CaughtUp() {
+		return nil
+	}
+	return g.fsm.WatchKey(key)
+}
+
+// piggyback proposes a write together with the next ones of clients, so that it makes none of them wait for a commit.
+func (g *group) piggyback(req op.Request, reply op.Replier) {
+	if !g.flusher.Reserve(len(req.Raw)) {
+		g.propose(req.Op, req.Raw, reply) // it gets the error for an overload
+		return
+	}
+	raw := bytes.Clone(req.Raw)
+	marks := g.appendMarks([]byte{}, req.Op)
+	g.flusher.Piggyback(func() {
+		g.flusher.Unreserve(len(raw))
+		g.batcher.Add(raw, marks, reply)
+	})
+}
