@@ -17,12 +17,13 @@ import (
 // dialling hangs, and nobody gets an error. If the connection still lives when the cut is healed,
 // everything that was written arrives.
 type Fabric struct {
-	mu        sync.Mutex
-	listeners map[string]*memoryListener // of all nodes that ever were; nil for those that have stopped
-	conns     map[*memoryConn]struct{}
-	faults    map[route]fault
-	delay     time.Duration // one way
-	changed   chan struct{} // closed, and replaced, when listeners or faults change
+	mu         sync.Mutex
+	listeners  map[string]*memoryListener // of all nodes that ever were; nil for those that have stopped
+	conns      map[*memoryConn]struct{}
+	faults     map[route]fault
+	delay      time.Duration            // one way
+	nodeDelays map[string]time.Duration // one way, on top of delay
+	changed    chan struct{}            // closed, and replaced, when listeners or faults change
 }
 
 // route is one direction between two nodes.
@@ -40,10 +41,11 @@ const (
 // NewFabric returns a Fabric without nodes.
 func NewFabric() *Fabric {
 	return &Fabric{
-		listeners: make(map[string]*memoryListener),
-		conns:     make(map[*memoryConn]struct{}),
-		faults:    make(map[route]fault),
-		changed:   make(chan struct{}),
+		listeners:  make(map[string]*memoryListener),
+		conns:      make(map[*memoryConn]struct{}),
+		faults:     make(map[route]fault),
+		nodeDelays: make(map[string]time.Duration),
+		changed:    make(chan struct{}),
 	}
 }
 
@@ -71,6 +73,13 @@ func (f *Fabric) SetDelay(oneWay time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.delay = oneWay
+}
+
+// SetNodeDelay is SetDelay for the connections of one node. The delays add up.
+func (f *Fabric) SetNodeDelay(node string, oneWay time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.nodeDelays[node] = oneWay
 }
 
 // Cut cuts the connection between two nodes, in both directions.

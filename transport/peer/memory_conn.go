@@ -34,13 +34,14 @@ func (p *memoryPipe) openLocked() bool { return p.fabric.faults[p.route] != cutO
 // sendLocked adds bytes, which arrive after the fabric's delay.
 func (p *memoryPipe) sendLocked(b []byte) {
 	p.sent = append(p.sent, b...)
-	if p.fabric.delay == 0 {
+	delay := p.fabric.delay + p.fabric.nodeDelays[p.route.from] + p.fabric.nodeDelays[p.route.to]
+	if delay == 0 {
 		p.wake.Broadcast()
 		return
 	}
 	size := len(b)
 	p.inFlight += size
-	time.AfterFunc(p.fabric.delay, func() {
+	time.AfterFunc(delay, func() {
 		p.fabric.mu.Lock()
 		defer p.fabric.mu.Unlock()
 		p.inFlight -= size

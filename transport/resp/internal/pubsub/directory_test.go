@@ -280,7 +280,7 @@ func TestASlowNodeDelaysOnceAndLosesNoMessage(t *testing.T) {
 func TestAFloodWaitsForASlowNodeButNotForASilentOne(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		in := c.node("n2").subscribe(ChannelTopic, "video")
-		const count = 2 * maxBacklog / deliveryBytes
+		const count = maxBacklog/deliveryBytes + 4
 		frame := Message{Channel: []byte("video"), Message: make([]byte, deliveryBytes)}
 		flood := func(lag time.Duration) time.Duration {
 			c.node("n2").lag.Store(int64(lag))

@@ -1,0 +1,278 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard"
+	"github.com/ringraft/ringraft/transport/resp"
+)
+
+const (
+	machineTrip = 2 * time.Millisecond // there and back between two nodes
+	slowSync    = 200 * time.Millisecond
+)
+
+// machines is a cluster with two groups, fronts for Redis, and a delay between its nodes. The master leads all groups.
+type machines struct {
+	*simCluster
+	fronts    map[string]*simFront
+	master    string
+	followers []string
+}
+
+type masterObserver struct{ *shard.Master }
+
+func (o masterObserver) Topology() resp.Topology {
+	return resp.Topology{Master: resp.Instance{Node: o.Leader()}}
+}
+
+func onMachines(t *testing.T, scenario func(*testing.T, *machines)) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		m := &machines{simCluster: newUnformedCluster(t, 3, 2), fronts: map[string]*simFront{}}
+		m.tune = func(cfg *shard.Config) {
+			cfg.Standalone = true
+			cfg.Redis = cfg.ID + ":6379"
+		}
+		m.tuneFront = func(node *shard.Node, cfg *resp.ServerConfig) { cfg.Observer = masterObserver{node.Master()} }
+		m.form()
+		for id := range m.nodes {
+			m.fronts[id] = m.serveRedis(id)
+		}
+		m.fabric.SetDelay(machineTrip / 2)
+		time.Sleep(10 * time.Second)
+		m.master = m.leader(0)
+		m.followers = m.without(m.master)
+		scenario(t, m)
+	})
+}
+
+func (m *machines) delaySyncs(id string, took time.Duration) {
+	fault := func(string) error {
+		time.Sleep(took)
+		return nil
+	}
+	m.nodes[id].fault.Store(&fault)
+}
+
+// timed returns the reply to a command, and its fake time.
+func (m *machines) timed(conn *redisConn, command string) (string, time.Duration) {
+	m.t.Helper()
+	began := time.Now()
+	reply := conn.must(m.t, strings.Fields(command)...)
+	if strings.HasPrefix(reply, "-") && !strings.HasPrefix(reply, "-NOSCRIPT") {
+		m.t.Errorf("%s: %s", command, reply)
+	}
+	return reply, time.Since(began)
+}
+
+func (m *machines) wantRounds(conn *redisConn, command, wantReply string, rounds time.Duration) {
+	m.t.Helper()
+	reply, took := m.timed(conn, command)
+	if !strings.Contains(reply, wantReply) || took > rounds*machineTrip {
+		m.t.Errorf("%s: %.200q after %v, want %q after %d round trips", command, reply, took, wantReply, rounds)
+	}
+}
+
+// repeat sends a command to a node again and again, until the test ends.
+func (m *machines) repeat(id, command string) {
+	conn := m.fronts[id].dial()
+	ctx, cancel := context.WithCancel(context.Background())
+	var client sync.WaitGroup
+	client.Go(func() {
+		for tasks.Pause(ctx, 20*time.Millisecond) {
+			_, _ = conn.do(strings.Fields(command)...) // its node may be cut off
+		}
+	})
+	m.t.Cleanup(client.Wait)
+	m.t.Cleanup(cancel)
+}
+
+func TestSimReadsAndMessagesNeedNoRoundTripAtTheMaster(t *testing.T) {
+	onMachines(t, func(t *testing.T, m *machines) {
+		conn := m.fronts[m.master].dial()
+		m.wantRounds(conn, "PUBLISH room hello", ":0", 0)
+		for keys := 1; keys <= 4; keys++ {
+			time.Sleep(5 * time.Second) // all leases end
+			m.timed(conn, fmt.Sprintf("SET key%d value", keys))
+			time.Sleep(time.Microsecond)
+			m.wantRounds(conn, "DBSIZE", fmt.Sprint(":", keys), 0)
+			m.wantRounds(conn, "INFO", fmt.Sprint("db0:keys=", keys), 0)
+		}
+		for range 10 {
+			time.Sleep(time.Second)
+			m.wantRounds(conn, "GET key1", "value", 0)
+		}
+
+		subscriber := m.fronts[m.followers[0]].dial()
+		m.wantRounds(subscriber, "SUBSCRIBE room", "subscribe", 1)
+		m.wantRounds(conn, "PUBLISH room hello", ":1", 1)
+		m.wantRounds(conn, "PUBLISH hall hello", ":0", 0)
+	})
+}
+
+func TestSimDBSizeShowsAllAcknowledgedWrites(t *testing.T) {
+	onMachines(t, func(t *testing.T, m *machines) {
+		conns := []*redisConn{m.fronts["n1"].dial(), m.fronts["n2"].dial(), m.fronts["n3"].dial()}
+		for i := range 45 {
+			writer := conns[i%3]
+			m.timed(writer, "MULTI")
+			m.timed(writer, fmt.Sprintf("SET a%d value", i))
+			m.timed(writer, fmt.Sprintf("SET b%d value", i))
+			m.timed(writer, "EXEC")
+			if got, want := conns[i/3%3].must(t, "DBSIZE"), fmt.Sprintf(":%d\r\n", 2*i+2); got != want {
+				t.Fatalf("DBSIZE is %q, want %q", got, want)
+			}
+		}
+	})
+}
+
+// TestSimSlowFollowerDelaysNoCommand: the follower has a reader, a subscriber and a blocked worker.
+func TestSimSlowFollowerDelaysNoCommand(t *testing.T) {
+	commands := []string{
+		"SET key value", "PUBLISH room hello", "PUBSUB NUMSUB room", "PUBSUB CHANNELS", "INFO", "ROLE", "DBSIZE", "SCRIPT LOAD return",
+		"SCRIPT FLUSH", "EVALSHA " + strings.Repeat("0", 40) + " 0", "CLUSTER SLOTS", "CLUSTER NODES", "LPUSH jobs job", "GET key",
+		"SCAN 0", "WAIT 1 0", "SUBSCRIBE hall", "UNSUBSCRIBE hall",
+	}
+	for name, fault := range map[string]func(m *machines, id string){
+		"silent":      func(m *machines, id string) { m.fabric.Isolate(id) },
+		"200 ms disk": func(m *machines, id string) { m.delaySyncs(id, slowSync) },
+		"200 ms link": func(m *machines, id string) { m.fabric.SetNodeDelay(id, 100*time.Millisecond) },
+	} {
+		for _, pause := range []time.Duration{100 * time.Millisecond, 2500 * time.Millisecond} {
+			t.Run(fmt.Sprint(name, ", every ", pause), func(t *testing.T) {
+				onMachines(t, func(t *testing.T, m *machines) {
+					slow := m.followers[0]
+					m.repeat(slow, "GET key")
+					m.repeat(slow, "BRPOP jobs 5")
+					m.timed(m.fronts[slow].dial(), "SUBSCRIBE room")
+					conn := m.fronts[m.master].dial()
+					time.Sleep(time.Second)
+					fault(m, slow)
+					for round := range 8 {
+						for _, command := range commands {
+							limit := 5 * machineTrip // a push takes several. To recall a lease takes longer
+							if round == 0 {
+								limit += 150 * time.Millisecond
+							}
+							if _, took := m.timed(conn, command); took > limit {
+								t.Errorf("round %d: %s took %v, want at most %v", round, command, took, limit)
+							}
+						}
+						time.Sleep(pause)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestSimLaggingFollowerGetsALeaseOnlyIfThatDelaysNobody(t *testing.T) {
+	short.Skip(t)
+	onMachines(t, func(t *testing.T, m *machines) {
+		slow := m.followers[0]
+		writer := m.fronts[m.master].dial()
+		reader := m.fronts[slow].dial()
+		m.repeat(slow, "GET key")
+		lag := func() {
+			m.delaySyncs(slow, 30*time.Millisecond)
+			for i := range 8 {
+				time.Sleep(2 * time.Second)
+				if _, took := m.timed(writer, "SET key value"); i >= 3 && took > machineTrip {
+					t.Errorf("write %d took %v, want %v", i, took, machineTrip)
+				}
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		lag()
+		m.delaySyncs(slow, 0)
+		time.Sleep(2 * time.Second)
+		m.wantRounds(reader, "GET key", "value", 0)
+		lag()
+		time.Sleep(65 * time.Second)
+		m.wantRounds(reader, "GET key", "value", 0)
+	})
+}
+
+func TestSimMasterOnASlowDiskHandsOverWithinFiveSeconds(t *testing.T) {
+	onMachines(t, func(t *testing.T, m *machines) {
+		conn := m.fronts[m.followers[1]].dial()
+		m.delaySyncs(m.master, slowSync)
+		count := 0
+		for began := time.Now(); time.Since(began) < 4800*time.Millisecond; count++ {
+			m.timed(conn, "INCR count")
+			time.Sleep(10 * time.Millisecond)
+		}
+		next := m.leader(0)
+		if next == m.master || m.ledBy(next) != 3 {
+			t.Fatalf("%s is the master and leads %d groups, want another node than %s with all 3", next, m.ledBy(next), m.master)
+		}
+		m.wantRounds(conn, "INCR count", fmt.Sprint(":", count+1), 2)
+		terms := m.terms(next)
+		for _, want := range []string{"degraded: disk slow on " + m.master, "healthy"} {
+			time.Sleep(70 * time.Second) // without writes
+			if got := m.health(m.master).String(); !strings.HasPrefix(got, want) {
+				t.Errorf("the status is %q, want %q", got, want)
+			}
+			m.delaySyncs(m.master, 0)
+		}
+		if got := m.terms(next); !maps.Equal(got, terms) {
+			t.Errorf("the terms went from %v to %v", terms, got)
+		}
+	})
+}
+
+func TestSimPreferredLeaderStaysAwayWhileItsDiskIsSlow(t *testing.T) {
+	short.Skip(t)
+	simulate(t, 3, func(t *testing.T, c *simCluster) {
+		m := &machines{simCluster: c}
+		time.Sleep(10 * time.Second)
+		slow := c.leader(1)
+		m.delaySyncs(slow, slowSync)
+		c.do(op.Set{Key: keyOf(c.clusterMap(), 1)}, op.Local)
+		for range 20 {
+			time.Sleep(4500 * time.Millisecond)
+			if led := c.ledBy(slow); led != 0 {
+				t.Fatalf("%s leads %d groups, want none", slow, led)
+			}
+		}
+		m.delaySyncs(slow, 0)
+		time.Sleep(65 * time.Second)
+		if got := c.leader(1); got != slow {
+			t.Errorf("%s leads, want %s again", got, slow)
+		}
+	})
+}
+
+// TestSimLeadershipStaysIfAllDisksAreSlow, and a write through a follower takes one sync.
+func TestSimLeadershipStaysIfAllDisksAreSlow(t *testing.T) {
+	short.Skip(t)
+	onMachines(t, func(t *testing.T, m *machines) {
+		conn := m.fronts[m.followers[0]].dial()
+		m.timed(conn, "SET key value") // opens a session
+		terms := m.terms(m.master)
+		for id := range m.nodes {
+			m.delaySyncs(id, slowSync)
+		}
+		for range 20 {
+			for _, command := range []string{"SET key value", "SET key " + strings.Repeat("x", 70_000)} { // in a write batch, and alone
+				if _, took := m.timed(conn, command); took > slowSync+2*machineTrip {
+					t.Fatalf("%.20s took %v, want one sync", command, took)
+				}
+				time.Sleep(time.Second)
+			}
+		}
+		if got := m.terms(m.master); !maps.Equal(got, terms) {
+			t.Errorf("the terms went from %v to %v", terms, got)
+		}
+	})
+}
