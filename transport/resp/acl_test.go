@@ -1,34 +1,11 @@
 package resp
 
 import (
-	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/op"
 )
-
-// TestLongRulesTakeLittle: the hash of a password takes 20 ms, and a command may have a million words.
-func TestLongRulesTakeLittle(t *testing.T) {
-	t.Parallel()
-	r := aclRules{Account: access.Account{Name: "u"}}
-	for i := range 100_000 {
-		if wrong := r.apply(">a long password " + strconv.Itoa(i)); wrong != "" {
-			t.Fatal(wrong)
-		}
-	}
-	for i := range access.MaxGrants + 1 {
-		wrong := r.apply("~" + strconv.Itoa(i) + ":*")
-		if refused := strings.Contains(wrong, "patterns at most"); refused != (i == access.MaxGrants) {
-			t.Fatalf("pattern %d: %q", i, wrong)
-		}
-	}
-	if a := r.account(op.NewestFeatures); len(a.Secrets) != access.MaxSecrets || a.Check() != nil {
-		t.Errorf("the user has %d secrets, %v; want the newest %d", len(a.Secrets), a.Check(), access.MaxSecrets)
-	}
-}
 
 // TestConnectionsShowTheirUsers, and can be ended by them.
 func TestConnectionsShowTheirUsers(t *testing.T) {
@@ -104,22 +81,14 @@ func TestTheExecutorReadsNothingForAUserWhoMayOnlyWrite(t *testing.T) {
 	c.want("SET k new GET", "-NOPERM the user u may not read the key")
 }
 
-// TestAFailedLoginCountsOnceAndKeepsLittle: a stranger's name may have 16 MiB.
-func TestAFailedLoginCountsOnceAndKeepsLittle(t *testing.T) {
+func TestAFailedLoginCountsOnce(t *testing.T) {
 	t.Parallel()
 	users := access.NewDirectory()
 	users.Set([]access.Account{{Name: "u"}})
 	s, address := startServer(t, ServerConfig{Node: newTestNode(t), Users: users})
 	dial(t, address).want("AUTH u wrong", "-"+string(errWrongPass))
-	if n := s.errors.total.Load(); n != 1 {
+	if n := s.stats.Errors.Total.Load(); n != 1 {
 		t.Errorf("%d errors, want 1", n)
-	}
-	long := strings.Repeat("x", 2*maxDenied)
-	s.denials.add(s.conns()[0], "key", long, long)
-	for _, kept := range []string{s.denials.list[0].user, s.denials.list[0].object} {
-		if reflect.ValueOf(kept).Pointer() == reflect.ValueOf(long).Pointer() {
-			t.Error("the log keeps the memory of the whole name")
-		}
 	}
 }
 

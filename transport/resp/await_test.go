@@ -19,7 +19,7 @@ func awaitBlocked(t *testing.T, s *Server, clients int) {
 	for {
 		n := 0
 		for _, c := range s.conns() {
-			if c.blocked.Load() != nil {
+			if c.session.Blocked.Load() != nil {
 				n++
 			}
 		}
@@ -90,8 +90,8 @@ func TestSeveralElementsWakeSeveralClients(t *testing.T) {
 // clientID returns that of a client that waits.
 func clientID(s *Server) int64 {
 	for _, c := range s.conns() {
-		if c.blocked.Load() != nil {
-			return c.id
+		if c.session.Blocked.Load() != nil {
+			return c.session.ID
 		}
 	}
 	return 0
@@ -179,7 +179,7 @@ func TestBlockedClientsAreServedBeforeThePushersNextCommand(t *testing.T) {
 	for _, push := range []string{"RPUSH wait a b", "EVAL return(redis.call('rpush',KEYS[1],'a','b')) 1 wait"} {
 		mover.send("BLMOVE wait active LEFT RIGHT 0")
 		popper.send("BLPOP wait 0")
-		for len(slices.DeleteFunc(s.conns(), func(c *conn) bool { return c.blocked.Load() == nil })) < 2 {
+		for len(slices.DeleteFunc(s.conns(), func(c *conn) bool { return c.session.Blocked.Load() == nil })) < 2 {
 			pusher.do("PING")
 		}
 		pusher.send(push, "LLEN wait")
@@ -202,7 +202,7 @@ func TestAReaderOfAStreamWaitsWhileItsKeyHasAnotherType(t *testing.T) {
 	s, addr := startServer(t, ServerConfig{Node: node})
 	c, reader := dial(t, addr), dial(t, addr)
 	reader.send("XREAD BLOCK 0 STREAMS s $")
-	for !slices.ContainsFunc(s.conns(), func(c *conn) bool { return c.blocked.Load() != nil }) {
+	for !slices.ContainsFunc(s.conns(), func(c *conn) bool { return c.session.Blocked.Load() != nil }) {
 		c.do("PING")
 	}
 	for !refused.Load() {

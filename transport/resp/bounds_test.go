@@ -145,7 +145,7 @@ func TestATransactionEndsWithItsTime(t *testing.T) {
 		startServer(t, ServerConfig{Node: &slowNode{pause: 3 * time.Second}, Listener: l, CommandTimeout: 5 * time.Second})
 		conn, start := l.dial(), time.Now()
 		defer conn.Close()
-		go io.WriteString(conn, bulks("MULTI")+strings.Repeat(bulks("OBJECT", "ENCODING", "k"), 100)+bulks("EXEC")+bulks("QUIT"))
+		go io.WriteString(conn, bulks("MULTI")+strings.Repeat(bulks("MEMORY", "USAGE", "k"), 100)+bulks("EXEC")+bulks("QUIT"))
 		answer, err := io.ReadAll(conn)
 		if want := "-" + string(wire.ErrLate) + "\r\n+OK\r\n"; err != nil || !strings.HasSuffix(string(answer), want) {
 			t.Errorf("EXEC: %q, %v; want %q", answer[max(len(answer)-100, 0):], err, want)
@@ -241,10 +241,10 @@ func TestAWebPageCannotSendCommands(t *testing.T) {
 func TestLongNamesAreRefused(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))
-	name := strings.Repeat("n", maxName)
+	name := strings.Repeat("n", 256)
 	c.want("CLIENT SETNAME "+name, "+OK")
 	for _, line := range []string{"CLIENT SETNAME ", "HELLO 2 SETNAME ", "CLIENT SETINFO LIB-NAME ", "CLIENT SETINFO LIB-VER "} {
-		c.want(line+name+"n", "-"+string(errLongName))
+		c.want(line+name+"n", "-ERR a name may have 256 bytes at most")
 	}
 	c.want("CLIENT GETNAME", name)
 }

@@ -2,15 +2,16 @@ package resp
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -18,7 +19,6 @@ import (
 
 func channelCommands() []row {
 	list := []row{
-		serving("publish", publish(false)), serving("spublish", publish(true)),
 		{Spec: command.Spec{Name: "pubsub", Arity: -2, Flags: command.PubSub | command.Stale, Summary: "Describes channels and their subscribers."}, subcommands: []subcommand{
 			{"channels", -2, channelList(false)},
 			{"numpat", 2, patternCount},
@@ -63,16 +63,6 @@ func (s *Server) publishAll(ctx context.Context, messages []exec.Message) {
 	}
 }
 
-func publish(shard bool) handler {
-	return func(c *conn, q command.Request, r *wire.Reply) error {
-		if len(q.Args[0]) > command.MaxChannel {
-			return command.ErrLongChannel
-		}
-		r.Integer(c.tellNodes(pubsub.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]})[0].Count)
-		return nil
-	}
-}
-
 // subscribe answers with a push for each name. A message can follow at once.
 func subscribe(kind pubsub.TopicKind) handler {
 	return func(c *conn, q command.Request, _ *wire.Reply) error {
@@ -82,7 +72,7 @@ func subscribe(kind pubsub.TopicKind) handler {
 		defer c.showSubscriptions()
 		counts := make([]int, len(q.Args))
 		for i, name := range q.Args {
-			if c.account.Ended() {
+			if c.session.Account.Ended() {
 				return nil
 			}
 			c.subscribe(kind, name)
@@ -90,7 +80,7 @@ func subscribe(kind pubsub.TopicKind) handler {
 		}
 		c.server.hub.Announce(c.ctx)
 		for i, name := range q.Args {
-			c.server.hub.Subscribe(c, c.session.User, kind, name, func() { c.confirm(verbs[kind].subscribe, name, counts[i]) })
+			c.server.hub.Subscribe(c, c.session.User(), kind, name, func() { c.confirm(verbs[kind].subscribe, name, counts[i]) })
 		}
 		return nil
 	}
@@ -103,7 +93,7 @@ func (c *conn) subscribe(kind pubsub.TopicKind, name []byte) {
 	}
 	if _, known := s.names[kind][string(name)]; !known {
 		s.bytes += costOf(kind, len(name))
-		c.subscribed.Set(s.bytes)
+		s.memory.Set(s.bytes)
 		s.names[kind][string(name)] = struct{}{}
 		if aboutKeys(kind, name) {
 			c.listenToKeys()
@@ -144,7 +134,7 @@ func (c *conn) unsubscribe(kind pubsub.TopicKind, name string, confirm func()) {
 	}
 	c.server.hub.Unsubscribe(c, kind, name, confirm)
 	s.bytes -= costOf(kind, len(name))
-	c.subscribed.Set(s.bytes)
+	s.memory.Set(s.bytes)
 }
 
 // unsubscribeAll ends all subscriptions, and MONITOR, without an answer.
@@ -179,44 +169,13 @@ func (c *conn) confirm(verb string, name []byte, count int) {
 	}
 }
 
-// largePush is how many bytes a push may have without being written at once. So a message that goes to many subscribers takes little
-// memory.
-const largePush = 16 << 10
-
-// Push sends the client something that is no answer. If the client does not read, the connection ends.
-func (c *conn) Push(p *wire.Push) {
-	size, ok := c.out.push(p)
-	switch {
-	case !ok:
-		if c.server.hanging.Allow() {
-			c.log.Warn("connection closed: the client does not read the messages of its channels; check whether it hangs")
-		}
-		c.behind.Store(true)
-		c.out.cut(fmt.Sprintf("this client does not read the messages of its channels: more than %d bytes wait", c.server.cfg.MaxUnsent))
-		c.GiveUp()
-	case size > largePush:
-		c.out.writer.Flush()
-	}
-}
-
 // showSubscriptions updates what CLIENT LIST shows.
 func (c *conn) showSubscriptions() {
-	c.relabel(func(l *label) {
+	c.session.Relabel(func(l *session.Label) {
 		for kind := range pubsub.TopicKinds {
-			l.topics[kind] = len(c.subscriptions.names[kind])
+			l.Topics[kind] = len(c.subscriptions.names[kind])
 		}
 	})
-}
-
-// listens reports whether the connection is for subscribers only. That is so in RESP2, where clients cannot tell messages from answers.
-func (c *conn) listens() bool { return c.proto < 3 && !c.subscriptions.none() }
-
-// deaf returns why a connection that listens does not take a command, or "".
-func (c *conn) deaf(q command.Request) wire.Error {
-	if !c.listens() || q.Has(command.WhileSubscribed) {
-		return ""
-	}
-	return wire.Error("ERR Can't execute '" + c.server.fullName(q) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 }
 
 // tellNodes passes notices to all nodes. The answers of those that cannot be reached are missing.
@@ -240,7 +199,7 @@ func channelList(shard bool) handler {
 		if found.Over {
 			return wire.LongAnswer(pubsub.MaxNames)
 		}
-		r.Bulks(slices.DeleteFunc(found.Names, func(name []byte) bool { return !c.session.User.Subscribes(name) }))
+		r.Bulks(slices.DeleteFunc(found.Names, func(name []byte) bool { return !c.session.User().Subscribes(name) }))
 		return nil
 	}
 }
@@ -258,7 +217,7 @@ func subscriberCounts(shard bool) handler {
 	return func(c *conn, q command.Request, r *wire.Reply) error {
 		var list []pubsub.Message
 		for _, name := range q.Args[1:] {
-			if !c.session.User.Subscribes(name) {
+			if !c.session.User().Subscribes(name) {
 				return wire.Error("NOPERM this user has no permissions to access one of the channels used as arguments")
 			}
 			list = append(list, pubsub.Message{Kind: pubsub.CountSubscribers, Shard: shard, Channel: name})
@@ -274,8 +233,9 @@ func subscriberCounts(shard bool) handler {
 
 // subscriptions are the topics of a connection.
 type subscriptions struct {
-	names [pubsub.TopicKinds]map[string]struct{} // used only by the reader
-	bytes int                                    // of memory, for names and what the hub has
+	names  [pubsub.TopicKinds]map[string]struct{} // used only by the reader
+	bytes  int                                    // of memory, for names and what the hub has
+	memory budget.Part
 }
 
 // count returns the number that a confirmation has: shard channels count for themselves.

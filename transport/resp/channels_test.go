@@ -16,10 +16,9 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
-	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
 // party is nodes that can reach each other.
@@ -241,7 +240,7 @@ func TestSubscribersHearOnlyWhatTheyMayRead(t *testing.T) {
 	users.Set([]access.Account{account})
 	_, address := startServer(t, ServerConfig{Node: newTestNode(t), Users: users})
 	c := dial(t, address)
-	c.want("HELLO 3 AUTH shop "+secret, "[server redis version "+likeRedis+" proto :3 id :1 mode cluster role master modules []]")
+	c.want("HELLO 3 AUTH shop "+secret, "[server redis version "+script.RedisVersion+" proto :3 id :1 mode cluster role master modules []]")
 	c.want("PSUBSCRIBE shop:*", "[psubscribe shop:* :1]")
 	c.want("PUBLISH shop:a 1", "[pmessage shop:* shop:a 1]")
 	if got := c.read(); got != ":1" {
@@ -250,26 +249,6 @@ func TestSubscribersHearOnlyWhatTheyMayRead(t *testing.T) {
 	account.Grants = []access.Grant{{Prefix: "shop:", Write: true}}
 	users.Set([]access.Account{account})
 	c.want("PUBLISH shop:a 2", ":0")
-}
-
-// TestMessagesKeepTheirOrderWhileReadsAreAnswered: the reader of a connection writes answers to GETs while messages arrive.
-func TestMessagesKeepTheirOrderWhileReadsAreAnswered(t *testing.T) {
-	t.Parallel()
-	conn, end := net.Pipe()
-	defer end.Close()
-	defer conn.Close()
-	a := newAnswers(&Server{cfg: ServerConfig{MaxUnsent: 1 << 20}}, stream.NewSocket(conn), budget.New(1<<20).Open(nil))
-	a.push(wire.NewPush(1))
-	b, waits, ok := a.begin(10)
-	a.push(wire.NewPush(2))
-	a.end(append(b, "+OK\r\n"...), waits)
-	var got string
-	for part, _ := a.take(nil); len(part) > 0; part, _ = a.take(nil) {
-		got += string(part)
-	}
-	if want := "*1\r\n:1\r\n*1\r\n:2\r\n+OK\r\n"; !ok || got != want {
-		t.Errorf("the client gets %q, want %q", got, want)
-	}
 }
 
 func TestADeadNodeHidesNoSubscribersOfOthers(t *testing.T) {

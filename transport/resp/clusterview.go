@@ -10,19 +10,6 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// mode is how a server describes itself. Some clients choose their own mode by it.
-type mode struct {
-	name             string
-	inInfo, inConfig string // whether the cluster is enabled
-}
-
-func (s *Server) mode() mode {
-	if s.cfg.Standalone {
-		return mode{"standalone", "0", "no"}
-	}
-	return mode{"cluster", "1", "yes"}
-}
-
 // inClusterMode lets a standalone server refuse subcommands, in the words of Redis.
 func inClusterMode(all []subcommand) []subcommand {
 	for i, sub := range all {
@@ -51,7 +38,7 @@ func clusterCommands() []subcommand {
 		{"slots", 2, ofView(topology.View.Slots)},
 		{"shards", 2, ofView(topology.View.Shards)},
 		{"keyslot", 3, func(_ *conn, q command.Request, r *wire.Reply) error {
-			r.Integer(int64(redisSlot(q.Args[1])))
+			r.Integer(int64(topology.SlotOf(q.Args[1])))
 			return nil
 		}},
 	})
@@ -75,6 +62,6 @@ func ofView(render func(topology.View, *wire.Reply)) handler {
 
 // clusterInfo reports the state "ok" at level Available, even if a group has no leader. Some clients refuse to connect otherwise.
 func clusterInfo(c *conn, q command.Request, r *wire.Reply) error {
-	render := func(v topology.View, r *wire.Reply) { v.Info(r, c.session.Level == op.Available) }
+	render := func(v topology.View, r *wire.Reply) { v.Info(r, c.session.Options.Level == op.Available) }
 	return ofView(render)(c, q, r)
 }

@@ -1,108 +1,94 @@
 package resp
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/transport/caller"
-	"github.com/ringraft/ringraft/transport/resp/internal/command"
-	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
-	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
+	"github.com/ringraft/ringraft/transport/resp/internal/admin"
+	"github.com/ringraft/ringraft/transport/resp/internal/delivery"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// conn is a connection and its session. One goroutine reads the commands and executes them in
-// order. A second one, which Run starts, writes answers that the first has not written.
+const (
+	// connCost is the memory of an idle connection in bytes: two goroutines, and the last bytes read.
+	connCost = 32 << 10
+	// largePush is how many bytes a push may have without being written at once. So a message to many subscribers takes little memory.
+	largePush = 16 << 10
+)
+
+// conn is a client's connection. One goroutine reads its commands, runs them and writes their replies. A second one writes pushes, and
+// the replies that the socket did not take at once.
 type conn struct {
 	server *Server
-	conn   *stream.Socket
-	id     int64
-	since  time.Time
+	socket *stream.Socket
 	log    *slog.Logger
-	in     wire.Reader
-	out    *answers
 	ctx    context.Context // ends with the connection
 	stop   context.CancelFunc
 
-	session       caller.Options   // used only by the reader: the options of its reads, and what it has seen
-	readMode      op.Level         // used only by the reader: see READMODE. session may have a stronger level, see watch.go
-	proto         int              // used only by the reader; answers has a copy
-	lookups       *lookups         // used only by the reader
-	samples       reqlog.Samples   // used only by the reader
-	account       *budget.Account  // memory that the node holds for this connection
-	queued        budget.Part      // used only by the reader: the memory of multi
-	subscriptions subscriptions    // used only by the reader
-	subscribed    budget.Part      // used only by the reader: the memory of subscriptions
-	tracking      *tracking.Client // used only by the reader; nil: CLIENT TRACKING is off
-	sights        *sights          // of the present command. Used by the reader, or by whoever executes the command for it
-	behind        atomic.Bool      // the connection ends because the client does not read its messages
-	underWay      underWay         // used only by the reader
-	batch         batch            // used only by the reader
-	orderByKey    bool             // used only by the reader: see series.go
-	writing       bool             // used only by the reader: a series of batch may have no answer yet
-	pushed        [][]byte         // used only by the reader: see notePushes
-	last          atomic.Pointer[command.Spec]
-	ahead         int                            // used only by the reader: see readsOn
-	working       bool                           // used only by the reader: it has told answers that it is working
-	dumpOnly      bool                           // used only by the reader: see replConf
-	closing       bool                           // used only by the reader: it stops reading
-	look          *time.Timer                    // calls lookForClient during long commands
-	waited        time.Duration                  // used only by the reader: how long the present command has waited for others
-	blocked       atomic.Pointer[waiting.Waiter] // while it waits, see waitIn
-	popped        [][]byte                       // used only by the reader: the deliveries of the present command
-	absentNodes   absentNodes                    // guarded by the mutex of the server's deliveries
+	input      input
+	session    *session.Session
+	pipeline   *pipeline.Pipeline
+	replies    *pipeline.Replies
+	writer     *stream.BurstWriter
+	deliveries *delivery.Ledger
+	admin      admin.Client
+	cut        atomic.Bool // its replies were dropped to free memory
 
-	large sync.Mutex // lets one runLarge take memory at a time
-
-	mu       sync.Mutex
-	label    label           // for CLIENT LIST, so other connections read it; only the reader changes it
-	multi    multi           // the same
-	doing    context.Context // the context of a command that may take long, while it runs
-	draining bool
+	// Only the reading goroutine uses these.
+	subscriptions subscriptions
+	samples       reqlog.Samples
+	localReply    wire.Reply
+	scratch       [128]byte // memory for localReply
 }
 
-// connCost is the memory of an idle connection in bytes: two goroutines, and the last bytes read.
-const connCost = 32 << 10
+func newConn(s *Server, accepted net.Conn) *conn {
+	id := s.lastID.Add(1)
+	s.stats.Accepted.Add(1)
+	keepAlive(accepted)
+	c := &conn{server: s, socket: stream.NewSocket(accepted), samples: s.cfg.Requests.Samples()}
+	c.log = s.cfg.Logger.With("remote", accepted.RemoteAddr(), "conn", id)
+	c.ctx, c.stop = context.WithCancel(s.ctx)
 
-func newConn(s *Server, c net.Conn) *conn {
-	socket := stream.NewSocket(c)
-	x := &conn{
-		server: s, conn: socket, id: s.lastID.Add(1), since: time.Now(), session: newSession(s.read, s.cfg.Users.Anybody()), proto: 2,
-		readMode: s.read.Level, orderByKey: s.cfg.OrderByKey, absentNodes: absentNodes{away: s.away()},
+	account := s.cfg.Memory.Open(c.evict)
+	limit := session.NewTimeLimit(c.ctx, s.cfg.CommandTimeout, c.closeIfGone)
+	c.session = session.New(id, account, limit, s.cfg.Users.Anybody(), s.defaults)
+	c.subscriptions.memory.Account = account
+
+	c.writer = stream.NewBurstWriter(c.socket, s.cfg.WriteTimeout, func(spare []byte) ([]byte, bool) { return c.replies.Take(spare) })
+	c.replies = pipeline.NewReplies(pipeline.RepliesConfig{
+		Writer: c.writer, Account: account, Pieces: &s.pieces, Sent: &s.stats.Output, Limit: s.cfg.MaxUnsent, HangsUpOn: s.hangsUpOn,
+	})
+	c.deliveries = s.deliveries.NewLedger(c.acknowledged)
+	c.pipeline = s.front.NewPipeline(sender{c}, c.session, c.replies, c.deliveries)
+	c.input.init(c)
+	c.admin = admin.Client{
+		Server: s.admin, Session: c.session, Socket: accepted,
+		Unsent: c.unsent, LastActive: c.input.lastActive, RestartIdle: c.input.restartIdle, Close: c.Close,
 	}
-	x.account = s.cfg.Memory.Open(x.evict)
-	x.queued.Account, x.subscribed.Account, x.batch.memory.Account = x.account, x.account, x.account
-	x.out = newAnswers(s, socket, x.account)
-	s.taken.Add(1)
-	keepAlive(c)
-	x.log = s.cfg.Logger.With("remote", c.RemoteAddr(), "conn", x.id)
-	x.in.Reader = stream.Reader{Src: s.stats.CountInput(socket), Arm: x.arm, Waiting: x.readsOn, Memory: budget.Part{Account: x.account}}
-	x.lookups, x.samples = newLookups(s), s.cfg.Requests.Samples()
-	x.look = time.AfterFunc(time.Hour, x.lookForClient)
-	x.look.Stop()
-	x.ctx, x.stop = context.WithCancel(s.ctx)
-	x.account.Add(connCost) // from now on it may be closed to free memory
-	return x
+	account.Add(connCost) // from now on it may be closed to free memory
+	return c
 }
 
-// newSession returns the options of a connection that has seen nothing yet.
-func newSession(read caller.Options, anybody *access.User) caller.Options {
-	read.Seen = new(caller.Seen)
-	read.User = anybody
-	return read
+// keepAlive ends the connection after three checks without an answer.
+func keepAlive(c net.Conn) {
+	if secured, ok := c.(*stream.Secured); ok {
+		c = secured.Conn
+	}
+	if tcp, ok := c.(*net.TCPConn); ok {
+		// If it fails, the connection has ended, and the reader will notice.
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: admin.KeepAliveIdle, Interval: admin.KeepAliveIdle / 3, Count: 3})
+	}
 }
 
 // Run serves the connection until it ends, and closes it.
@@ -111,26 +97,41 @@ func (c *conn) Run() {
 	var writer sync.WaitGroup
 	writer.Go(c.write)
 	c.read()
-	c.leave()
-	c.setMulti(multi{})
+	c.pipeline.Flush()
+	c.session.Discard()
 	c.unsubscribeAll()
 	c.endTracking()
-	c.in.Begin() // frees the memory of the last command
-	c.finish()
-	if c.account.Ended() || c.behind.Load() { // closed to free memory: the client gets a moment to read the reason
+	c.input.Begin() // frees the memory of the last command
+	c.replies.Seal()
+	if c.session.Account.Ended() || c.cut.Load() { // the client gets a moment to read the reason
 		defer time.AfterFunc(stream.LingerTimeout, c.Close).Stop()
 	}
 	writer.Wait()
-	c.out.leave()
-	stream.Linger(c.conn.Conn)
+	c.pipeline.Close()
+	stream.Linger(c.socket.Conn)
 }
 
-// write is the goroutine that writes. If the client is gone, it stops the reader.
+// read dispatches commands until no more arrive, or no more replies are wanted.
+func (c *conn) read() {
+	var err error
+	for err == nil && !c.session.Closing {
+		err = c.dispatchNext()
+	}
+	breach, isBreach := errors.AsType[wire.Error](err)
+	switch {
+	case isBreach:
+		c.replyWithError(breach)
+	case err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, net.ErrClosed):
+		c.log.Debug("connection ended", "err", err)
+	}
+}
+
+// write is the goroutine that writes. When it ends, so does the reader.
 func (c *conn) write() {
-	err := c.out.writer.Run()
+	err := c.writer.Run()
 	switch {
 	case err == nil:
-		c.GiveUp() // the reader still runs if a reply has ended the connection
+		c.GiveUp()
 		return
 	case !errors.Is(err, os.ErrDeadlineExceeded):
 		c.log.Debug("connection lost", "err", err)
@@ -140,113 +141,41 @@ func (c *conn) write() {
 	c.Close()
 }
 
-// read executes commands until no more arrive, or no more answers are wanted.
-func (c *conn) read() {
-	for !c.closing {
-		args, err := c.next()
-		if err != nil {
-			c.judge(err)
-			return
+// Push sends the client something that is no reply. If the client does not read, the connection ends.
+func (c *conn) Push(p *wire.Push) {
+	size, ok := c.replies.Push(p)
+	switch {
+	case !ok:
+		if c.server.hanging.Allow() {
+			c.log.Warn("connection closed: the client does not read the messages of its channels; check whether it hangs")
 		}
-		if !c.makeRoom() {
-			return
-		}
-		if !c.working {
-			c.working = true
-			c.out.work()
-		}
-		c.execute(args)
+		c.cutOff(fmt.Sprintf("this client does not read the messages of its channels: more than %d bytes wait", c.server.cfg.MaxUnsent))
+	case size > largePush:
+		c.writer.Flush()
 	}
 }
 
-// next returns the next command. It first answers GETs that come before it.
-func (c *conn) next() ([][]byte, error) {
-	for {
-		if err := c.in.Wait(); err != nil {
-			return nil, err
-		}
-		if !c.lookUp() {
-			return c.in.Next()
-		}
-		if !c.makeRoom() {
-			return nil, net.ErrClosed
-		}
-	}
+func (c *conn) unsent() int {
+	_, queued := c.replies.Progress()
+	return queued
 }
 
-// makeRoom waits until there is room for one more answer. It returns false if no more answers are
-// wanted.
-func (c *conn) makeRoom() bool {
-	if !c.out.stop.Load() {
-		return true
+// acknowledged returns how many bytes the client's system has got at least, or -1 if the connection is closed.
+func (c *conn) acknowledged() int {
+	written, _ := c.replies.Progress()
+	inTransit, open := stream.InTransit(c.socket.Conn)
+	if !open {
+		return -1
 	}
-	c.leave()
-	return c.out.makeRoom()
+	return written - inTransit
 }
 
-// judge tells the client why the server stops reading.
-func (c *conn) judge(err error) {
-	switch breach, ok := errors.AsType[wire.Error](err); {
-	case ok:
-		c.answer(func(r *wire.Reply) { r.Fail(string(breach)) })
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
-	default:
-		c.log.Debug("connection ended", "err", err)
-	}
-}
+// Drain ends the connection after the replies to all commands that it has read.
+func (c *conn) Drain() { c.input.drain() }
 
-// mostAhead is how often the reader reads on before it sends what it has.
-const mostAhead = 4
-
-// readsOn reports whether the reader reads the rest of a long pipeline before it sends the open series.
-// The number of such reads is limited. Otherwise a client that never pauses would get no answers.
-func (c *conn) readsOn() bool {
-	if len(c.underWay.open)+len(c.batch.items) == 0 || c.ahead == mostAhead || !c.conn.Waiting() {
-		return false
-	}
-	c.ahead++
-	return true
-}
-
-// arm sets the deadline of the next read. Before that it sends all operations and answers.
-func (c *conn) arm(started bool) error {
-	c.ahead = 0
-	c.leave()
-	c.out.rest()
-	c.working = false
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.draining {
-		return os.ErrDeadlineExceeded
-	}
-	now := time.Now()
-	c.label.last, c.label.idle = now, !started
-	if started {
-		return c.conn.SetReadDeadline(now.Add(c.server.cfg.RequestTimeout))
-	}
-	return c.waitLocked(now)
-}
-
-// finish waits 10 s at most for open answers. Then the writer ends.
-func (c *conn) finish() {
-	defer time.AfterFunc(10*time.Second, c.GiveUp).Stop()
-	c.out.drain()
-	c.out.seal()
-}
-
-// Drain ends the connection after the answers to all commands that it has read.
-func (c *conn) Drain() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.draining = true
-	if err := c.conn.SetReadDeadline(time.Unix(1, 0)); err != nil {
-		c.conn.Close()
-	}
-}
-
-// GiveUp stops waiting for answers, and stops the command that is running.
+// GiveUp stops the running command, and ends the connection after the replies that are ready.
 func (c *conn) GiveUp() {
-	c.out.seal()
+	c.replies.Seal()
 	c.stop()
 	c.Drain()
 }
@@ -254,8 +183,17 @@ func (c *conn) GiveUp() {
 // Close closes the connection now.
 func (c *conn) Close() {
 	c.GiveUp()
-	c.out.close(c.conn)
-	_ = c.conn.Close() // the client notices by itself what was lost
+	c.deliveries.Close()
+	_ = c.socket.Close() // the client notices by itself what was lost
+}
+
+// closeIfGone closes the connection if the client has left. It cannot tell that from a client that has closed only its own direction.
+// As in Redis, the commands behind a blocked one are dropped.
+func (c *conn) closeIfGone() {
+	blocked := c.session.Blocked.Load() != nil
+	if c.socket.HungUp() || blocked && c.socket.Ending() {
+		c.Close()
+	}
 }
 
 // evict closes the connection, because the node needs its memory.
@@ -264,132 +202,11 @@ func (c *conn) evict(reason string) {
 		c.log.Warn("connection closed to free memory; check this client, or raise --client-memory", "reason", reason)
 	}
 	c.server.stats.EvictedClients.Add(1)
-	c.out.cut(reason)
+	c.cutOff(reason)
+}
+
+func (c *conn) cutOff(reason string) {
+	c.cut.Store(true)
+	c.replies.Cut(reason)
 	c.GiveUp()
-}
-
-// execute executes one command, or queues it after MULTI.
-func (c *conn) execute(args [][]byte) {
-	cmd := c.server.find(args[0])
-	switch {
-	case cmd == nil && fromWebPage(args[0]):
-		c.closing = true
-		if c.server.intruders.Allow() {
-			c.log.Warn("connection closed: it sent an HTTP request, perhaps a web page's that attacks this node", "word", string(args[0]))
-		}
-		return
-	case cmd == nil:
-		c.refuse(errUnknownCommand(args))
-		return
-	case cmd.Has(command.RunsQueue) && !command.Fits(cmd.Arity, len(args)):
-		c.setMulti(multi{})
-		c.fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
-		return
-	case !command.Fits(cmd.Arity, len(args)):
-		cmd.Usage.Rejected.Add(1)
-		c.refuse(wire.ErrArity(cmd.Name))
-		return
-	}
-	if err := c.server.cfg.Node.Starting(); err != nil && !cmd.Has(command.Loading) {
-		c.refuse("LOADING " + wire.Error(err.Error()))
-		return
-	}
-	if why := c.barred(cmd, args[1:]); why != "" {
-		c.deny("command", cmd.Name, why)
-		return
-	}
-	q := command.Request{Spec: cmd, Args: args[1:], DB: c.label.db, MaxValue: c.server.maxValue(), Begun: time.Since(c.server.started)}
-	if c.multi.open {
-		q.DB = c.multi.db
-	}
-	if c.server.monitors.any() {
-		c.server.monitors.show(cmd.MonitorLine(q.DB, c.conn.RemoteAddr().String(), args))
-	}
-	q.Enter()
-	if err := q.CheckKeys(c.session.User); err != nil {
-		reason, object := refused(q, c.session.User)
-		c.deny(reason, object, wire.ErrorOf(err))
-		return
-	}
-	if why := c.deaf(q); why != "" {
-		c.refuse(why)
-		return
-	}
-	c.last.Store(cmd)
-	c.sample(q)
-	if cmd.Has(command.Timed) {
-		q.Now = c.server.cfg.Node.Now()
-	}
-	if c.multi.open && !cmd.Has(command.NotQueued) {
-		c.queue(q)
-		return
-	}
-	if !c.out.expect(c.effectsOf(q)) {
-		return
-	}
-	c.serveWaiters(q)
-	c.carryOut(q)
-	c.notePushes(q)
-	if c.tracking != nil && !c.multi.open && !cmd.Has(command.KeepsCaching) {
-		c.tracking.Caching = false
-	}
-}
-
-// fromWebPage reports whether a command is the first line of an HTTP request with a body. A web
-// page can make a browser send one, with commands in the body.
-func fromWebPage(name []byte) bool {
-	return bytes.EqualFold(name, []byte("post")) || bytes.EqualFold(name, []byte("host:"))
-}
-
-// refuse answers a command with an error before it is executed. After MULTI, the transaction then
-// fails.
-func (c *conn) refuse(why wire.Error) {
-	if m := c.multi; m.open {
-		m.spoiled = true
-		c.setMulti(m)
-	}
-	c.fail(why)
-}
-
-func (c *conn) fail(why wire.Error) {
-	c.server.errors.add(string(why))
-	c.answer(func(r *wire.Reply) { r.Fail(string(why)) })
-}
-
-// answer gives an answer that is known at once, after those to earlier commands.
-func (c *conn) answer(write func(r *wire.Reply)) {
-	c.await()
-	r := wire.Reply{Proto: c.proto}
-	write(&r)
-	c.out.whole(r.B)
-}
-
-// find returns the command with this name in upper or lower case, or nil.
-func (s *Server) find(name []byte) *command.Spec {
-	var lower [32]byte
-	if len(name) > len(lower) {
-		return nil
-	}
-	for i, b := range name {
-		if 'A' <= b && b <= 'Z' {
-			b += 'a' - 'A'
-		}
-		lower[i] = b
-	}
-	return s.commands[string(lower[:len(name)])]
-}
-
-// errUnknownCommand names the command and how its arguments begin, as Redis does.
-func errUnknownCommand(args [][]byte) wire.Error {
-	const shown = 128
-	var b strings.Builder
-	for _, a := range args[1:] {
-		if b.Len() >= shown {
-			break
-		}
-		b.WriteString("'")
-		b.Write(a[:min(len(a), shown-b.Len())])
-		b.WriteString("' ")
-	}
-	return wire.Error("ERR unknown command '" + string(args[0][:min(len(args[0]), shown)]) + "', with args beginning with: " + b.String())
 }

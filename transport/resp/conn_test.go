@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
 // pipes is a listener whose connections are in memory.
@@ -113,7 +114,7 @@ func TestIdleConnectionsStay(t *testing.T) {
 		if ended.Load() {
 			t.Fatal("an idle connection was closed")
 		}
-		s.setIdleTimeout(60)
+		s.admin.SetIdleTimeout(60)
 		time.Sleep(time.Minute - time.Second)
 		if synctest.Wait(); ended.Load() {
 			t.Error("it was closed too early")
@@ -211,7 +212,7 @@ func TestConnectionsAreListedAndKilled(t *testing.T) {
 	_, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
 	a, b := dial(t, addr), dial(t, addr)
 	a.want("CLIENT SETNAME first", "+OK")
-	b.want("HELLO 2 SETNAME second", "[server redis version "+likeRedis+" proto :2 id :2 mode cluster role master modules []]")
+	b.want("HELLO 2 SETNAME second", "[server redis version "+script.RedisVersion+" proto :2 id :2 mode cluster role master modules []]")
 	list := a.do("CLIENT LIST")
 	if !strings.Contains(list, "name=first ") || !strings.Contains(list, "name=second ") || strings.Count(list, "\n") != 2 {
 		t.Errorf("CLIENT LIST: %q", list)

@@ -1,11 +1,11 @@
 package resp
 
 import (
-	"bytes"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -51,37 +51,14 @@ func listSubcommands(c *conn, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
-// fullName returns the name of a command, with that of its subcommand.
-func (s *Server) fullName(q command.Request) string {
-	if s.rowOf(q).subcommands != nil && len(q.Args) > 0 {
-		return q.Name + "|" + strings.ToLower(wire.Excerpt(q.Args[0]))
+// ofAdmin returns a handler of package admin as one of the table.
+func ofAdmin(serve admin.Handler) handler {
+	return func(c *conn, q command.Request, r *wire.Reply) error { return serve(&c.admin, q, r) }
+}
+
+func adminSubcommands(rows []admin.Subcommand) (list []subcommand) {
+	for _, sub := range rows {
+		list = append(list, subcommand{sub.Name, sub.Arity, ofAdmin(sub.Serve)})
 	}
-	return q.Name
-}
-
-// fullNames returns the names of all commands, with command|subcommand instead of the containers.
-func (s *Server) fullNames() (names []string) {
-	for _, r := range s.sorted {
-		if r.subcommands == nil {
-			names = append(names, r.Name)
-		}
-		for _, sub := range r.subcommands {
-			names = append(names, r.Name+"|"+sub.name)
-		}
-	}
-	return names
-}
-
-// requestFor returns a request for a command, or command|subcommand. Its Spec is nil if there is no such command.
-func (s *Server) requestFor(fullName string) command.Request {
-	words := bytes.SplitN([]byte(fullName), []byte("|"), 2)
-	return command.Request{Spec: s.find(words[0]), Args: words[1:]}
-}
-
-// hasCommand takes the same names.
-func (s *Server) hasCommand(fullName string) bool {
-	q := s.requestFor(fullName)
-	return q.Spec != nil && (len(q.Args) == 0 || slices.ContainsFunc(s.rowOf(q).subcommands, func(sub subcommand) bool {
-		return sub.name == string(q.Args[0]) || string(q.Args[0]) == "help"
-	}))
+	return list
 }

@@ -1,8 +1,12 @@
 // Package resp lets Redis clients use the cluster, with versions 2 and 3 of the Redis protocol. It stores no data.
 //
-// This package has connections, pipelines, blocking, and the commands about servers and connections. The commands on data are in
-// internal/command, and internal/exec runs them.
+// This package has the listener, the life of a connection, and the table of commands with their handlers. To follow a command, begin with
+// the documentation of internal/pipeline. The main packages below internal are:
 //
-// A connection sees its own writes, and never an older state than before. Answers have the order of the commands, and so have the effects
-// of writes, see batch.go.
+//	pipeline  batches, commits and the reply queue
+//	session   what a connection has chosen: user, database, protocol, MULTI, WATCH
+//	command   the commands on data
+//	exec      the executor, which runs commands as a transaction
+//	admin     INFO, CONFIG, ACL, CLIENT and the statistics of commands
+//	wire      the protocol
 package resp

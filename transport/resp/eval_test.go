@@ -3,7 +3,6 @@ package resp
 import (
 	"context"
 	"fmt"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -246,23 +244,11 @@ func TestScriptsAreKnownAtAllNodes(t *testing.T) {
 // BenchmarkLock is the script that gives a lock back, from the command to the answer, with
 // a node that answers at once.
 func BenchmarkLock(b *testing.B) {
-	l := newPipes()
-	defer l.Close()
-	node := &standIn{value: []byte("mine")}
-	server, err := NewServer(ServerConfig{Listener: l, Cluster: within(b, node), Node: node})
-	if err != nil {
-		b.Fatal(err)
-	}
-	near, far := net.Pipe()
-	defer far.Close()
-	c := newConn(server, near)
-	defer c.Close()
-	q := command.Request{Spec: server.find([]byte("eval")), Args: [][]byte{[]byte(takeBack), []byte("1"), []byte("lock"), []byte("mine")}}
+	exchange := exchanging(b, &standIn{value: []byte("mine")}, bulks("EVAL", takeBack, "1", "lock", "mine"), len(":1\r\n"))
 	b.ReportAllocs()
 	for b.Loop() {
-		r := wire.Reply{Proto: 2}
-		if err := c.transact([]command.Request{q}, &r, func(t *command.Tx) error { return t.Execute(q, &r) }); err != nil || string(r.B) != ":1\r\n" {
-			b.Fatalf("%q, %v", r.B, err)
+		if err := exchange(); err != nil {
+			b.Fatal(err)
 		}
 	}
 }

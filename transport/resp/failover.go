@@ -17,9 +17,6 @@ import (
 // registers its job over another connection, and forgets the job if that fails.
 const registerGrace = 250 * time.Millisecond
 
-// errDismissed closes the connection of a blocked client, without a reply.
-const errDismissed = wire.Error("ERR this node sends its clients away")
-
 // blockingGate lets commands block while it is open.
 type blockingGate struct {
 	lifetime context.Context // the gate stays closed after its end
@@ -50,7 +47,7 @@ func (g *blockingGate) whileOpen() context.Context {
 	return g.opened
 }
 
-// patience returns a context for a command that blocks. When it ends, the command fails with errDismissed.
+// patience returns a context for a command that blocks. When it ends, the command fails with pipeline.ErrDismissed.
 func (s *Server) patience() context.Context {
 	ctx := s.blocking.whileOpen()
 	if s.roles.CutOff() {
@@ -94,7 +91,7 @@ func (s *Server) Disconnect() {
 }
 
 func (s *Server) awaitRegistrations(ctx context.Context) {
-	if s.deliveries.pending() {
+	if s.deliveries.Pending() {
 		tasks.Pause(ctx, registerGrace)
 	}
 }

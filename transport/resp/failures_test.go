@@ -32,12 +32,14 @@ func TestEachCommandHasOneAnswer(t *testing.T) {
 		{bulks("SET", "long", strings.Repeat("v", op.DefaultMaxValue+1)), "-ERR value: has " + strconv.Itoa(op.DefaultMaxValue+1) + " bytes; the limit is " + strconv.Itoa(op.DefaultMaxValue) + " (setting max-value-bytes)"},
 		{bulks("SET", "word", "abc"), "+OK"},
 		{bulks("INCR", "word"), "-ERR value is not an integer or out of range"},
-		{bulks("PING"), "+PONG"}, // it ends the batch, whose commands share their outcome
-		{bulks("GETSET", "leaderless", "x"), "-UNKNOWN the outcome is not known: first line  +OK  second line"},
 		{bulks("SET", "p", "3", "NX", "XX"), "-ERR syntax error"},
 		{bulks(strings.Repeat("F\r\n+OK\r\n", 1<<17)), "-ERR unknown command '" + strings.Repeat("F  +OK  ", 16) + "', with args beginning with: "},
 		{bulks("EXPIRE", "p", "10", strings.Repeat("x", 1<<20)), "-" + ("ERR Unsupported option " + strings.Repeat("x", wire.MaxError))[:wire.MaxError]},
 		{bulks("MGET", "p", "q", "long"), "[1 2 nil]"},
+		{bulks("READMODE"), "fresh"}, // it ends the batch, whose commands share their outcome
+		{bulks("GETSET", "leaderless", "x"), "-UNKNOWN the outcome is not known: first line  +OK  second line"},
+		{bulks("READMODE"), "fresh"},
+		{bulks("SET", "p", "4"), "-TRYAGAIN an earlier command of this pipeline has failed; nothing happened"},
 		{bulks("PING"), "+PONG"},
 	} {
 		sent.WriteString(step.command)

@@ -24,15 +24,15 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 	if !isFlushMode(q.Args) {
 		return wire.ErrSyntax
 	}
-	defer func(level op.Level) { c.session.Level = level }(c.session.Level)
-	c.session.Level = op.Linearizable // a replica that lags would hide keys
-	f := flusher{conn: c, all: q.Name == "flushall", db: q.DB, node: c.session, attached: op.ScanCursor(0, nil)}
+	defer func(level op.Level) { c.session.Options.Level = level }(c.session.Options.Level)
+	c.session.Options.Level = op.Linearizable // a replica that lags would hide keys
+	f := flusher{conn: c, all: q.Name == "flushall", db: q.DB, node: c.session.Options, attached: op.ScanCursor(0, nil)}
 	f.node.User = access.System // no prefix covers the keys of attached records
 	f.scanner = newScanner(c)
-	f.nodeScanner = keyspace.NewScanner(c.server.cfg.Cluster, f.node, c.account)
+	f.nodeScanner = keyspace.NewScanner(c.server.cfg.Cluster, f.node, c.session.Account)
 	for _, step := range []func(context.Context) (bool, error){f.begin, f.removeKeys, f.removeAttached} {
 		for done := false; !done; {
-			ctx, cancel := c.within(10 * c.server.cfg.CommandTimeout)
+			ctx, cancel := c.session.Time.Within(10 * c.server.cfg.CommandTimeout)
 			var err error
 			done, err = step(ctx)
 			if cancel(); err != nil {
@@ -60,11 +60,11 @@ type flusher struct {
 
 // begin records who flushes. The rules come from the meta group, since this node's map may be old.
 func (f *flusher) begin(ctx context.Context) (done bool, err error) {
-	if cluster, user := f.conn.server.cfg.Cluster, f.conn.session.User; cluster.Map().FeatureLevel >= op.MemoryRules {
+	if cluster, user := f.conn.server.cfg.Cluster, f.conn.session.User(); cluster.Map().FeatureLevel >= op.MemoryRules {
 		if !user.May(access.Scan) { // a refused flush is no event
 			return false, wire.ErrorOf(op.Forbids(op.Scan{}, user))
 		}
-		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(user.Name(), "default"), Client: f.conn.conn.RemoteAddr().String()}
+		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(user.Name(), "default"), Client: f.conn.socket.RemoteAddr().String()}
 		if !f.all {
 			o.Command = fmt.Sprint("FLUSHDB ", int(f.db))
 		}
@@ -97,7 +97,7 @@ func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
 		keys = slices.DeleteFunc(keys, func(key []byte) bool { db, _ := command.DBOf(key); return db != 0 })
 	}
 	if err == nil {
-		_, err = f.conn.deleteAll(ctx, keys, f.conn.session)
+		_, err = f.conn.deleteAll(ctx, keys, f.conn.session.Options)
 	}
 	if err == nil && !f.all && len(f.rules) == 0 { // under rules, media types go with their values
 		_, err = f.conn.deleteAll(ctx, mediaKeys(keys), f.node)
@@ -123,17 +123,17 @@ const repeatsFor = 60_000
 
 // removeAttached removes the next page of what the fronts keep beside the keys. Locks and rate limits are no keys, so they stay.
 func (f *flusher) removeAttached(ctx context.Context) (done bool, err error) {
-	c, u := f.conn, f.conn.session.User
+	c, u := f.conn, f.conn.session.User()
 	anyKey := u.Writes(nil) && !slices.ContainsFunc(f.rules, func(r rule.Rule) bool { return r.NoFlush })
 	page := f.nodeScanner.Records(ctx, op.Scan{Cursor: f.attached, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true})
 	var txn op.Txn
 	for _, it := range page.Items {
 		switch kind := op.KindOf(it.Key); {
-		case !kind.Has(op.OfFronts):
+		case !kind.Has(op.OfFronts), kind == op.WatchKind: // a flush does not change an absent key
 		case f.all && anyKey && (kind == op.MediaKind || kind == op.DeliveryKind):
 			txn.Then = append(txn.Then, op.Delete{Key: it.Key})
 		case kind == op.DeliveryKind:
-			res := c.ask(ctx, op.Get{Key: it.Key}, f.node)
+			res := c.pipeline.Do(ctx, op.Get{Key: it.Key}, f.node)
 			if res.Err != nil {
 				return false, wire.ErrorOf(res.Err)
 			}
@@ -147,7 +147,7 @@ func (f *flusher) removeAttached(ctx context.Context) (done bool, err error) {
 		}
 	}
 	if page.Err == nil && len(txn.Then) > 0 {
-		page.Err = c.ask(ctx, txn, f.node).Err
+		page.Err = c.pipeline.Do(ctx, txn, f.node).Err
 	}
 	if page.Err != nil {
 		return false, wire.ErrorOf(page.Err)

@@ -31,7 +31,7 @@ func functionCommands() []row {
 			{"dump", 2, functionDump},
 			{"list", -2, functionList},
 			{"stats", 2, functionStats},
-			{"kill", 2, failWith("NOTBUSY No scripts in execution right now.")},
+			{"kill", 2, failWith(wire.Error("NOTBUSY No scripts in execution right now."))},
 		}},
 	}
 }

@@ -10,25 +10,28 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/readlevel"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+	"github.com/ringraft/ringraft/transport/resp/script"
 )
-
-const errLongName = wire.Error("ERR a name may have 256 bytes at most")
 
 func connectionCommands() []row {
 	return []row{
-		{Spec: command.Spec{Name: "ping", Arity: -1, Flags: command.Fast | command.WhileSubscribed, Summary: "Answers PONG, or what it was given."}, serve: ping},
-		{Spec: command.Spec{Name: "echo", Arity: 2, Flags: command.Loading | command.Stale | command.Fast, Summary: "Answers what it was given."}, serve: echo},
-		{Spec: command.Spec{Name: "quit", Arity: -1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Closes the connection."}, serve: quit},
+		{Spec: command.Spec{Name: "ping", Arity: -1, Flags: command.Fast | command.WhileSubscribed, Summary: "Answers PONG, or what it was given."}, class: pipeline.Local, serve: ping},
+		{Spec: command.Spec{Name: "echo", Arity: 2, Flags: command.Loading | command.Stale | command.Fast, Summary: "Answers what it was given."}, class: pipeline.Local, serve: echo},
+		{Spec: command.Spec{Name: "quit", Arity: -1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Closes the connection."}, class: pipeline.Local, serve: quit},
 		{Spec: command.Spec{Name: "reset", Arity: 1, Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed, Summary: "Resets the connection."}, serve: reset},
 		{Spec: command.Spec{Name: "auth", Arity: -2, Flags: ofConnection | command.NoAuth | command.NoSlowLog, Summary: "Authenticates the connection."}, serve: auth},
 		{Spec: command.Spec{Name: "hello", Arity: -1, Flags: ofConnection | command.NoAuth | command.NoSlowLog, Summary: "Handshakes with the server."}, serve: hello},
 		{Spec: command.Spec{Name: "readmode", Arity: -1, Flags: ofConnection, Summary: "Gets or sets the read level."}, serve: setReadMode},
 		{Spec: command.Spec{Name: "writeorder", Arity: -1, Flags: ofConnection, Summary: "Says whether all writes keep their order, or only those of each key."}, serve: setWriteOrder},
-		{Spec: command.Spec{Name: "readonly", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, serve: agree},
-		{Spec: command.Spec{Name: "readwrite", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, serve: agree},
-		{Spec: command.Spec{Name: "client", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.KeepsCaching, Summary: "Describes connections."}, subcommands: clientCommands()},
+		{Spec: command.Spec{Name: "readonly", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, class: pipeline.Local, serve: agree},
+		{Spec: command.Spec{Name: "readwrite", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, class: pipeline.Local, serve: agree},
+		{Spec: command.Spec{Name: "client", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.KeepsCaching, Summary: "Describes connections."}, class: pipeline.Local,
+			subcommands: append(adminSubcommands(admin.ClientCommands()), trackingCommands()...), barriers: []string{"kill", "list", "tracking", "unblock"}},
 	}
 }
 
@@ -42,7 +45,7 @@ func ping(c *conn, q command.Request, r *wire.Reply) error {
 	switch n := len(q.Args); {
 	case n > 1:
 		return wire.ErrArity(q.Name)
-	case c.listens():
+	case c.session.OnlyListens():
 		r.Array(2)
 		r.Text("pong")
 		r.Bulk(slices.Concat(q.Args...))
@@ -60,22 +63,17 @@ func echo(_ *conn, q command.Request, r *wire.Reply) error {
 }
 
 func quit(c *conn, _ command.Request, r *wire.Reply) error {
-	c.closing = true
+	c.session.Closing = true
 	r.OK()
 	return nil
 }
 
 func reset(c *conn, _ command.Request, r *wire.Reply) error {
-	c.setMulti(multi{})
 	c.unsubscribeAll()
 	c.endTracking()
-	c.readMode = c.server.read.Level
-	c.session.Level, c.session.Age = c.server.read.Level, c.server.read.Age
-	_ = c.use(c.server.cfg.Users.Anybody()) // which has no limit
-	c.orderByKey = c.server.cfg.OrderByKey
+	c.session.Reset(c.server.defaults)
+	_ = c.session.LogIn(c.server.cfg.Users.Anybody()) // that user has no limit
 	c.setProto(2)
-	c.relabel(func(l *label) { l.name, l.user, l.db = "", "", 0 })
-	c.out.silence(false)
 	r.Proto = 2
 	r.Simple("RESET")
 	return nil
@@ -83,7 +81,7 @@ func reset(c *conn, _ command.Request, r *wire.Reply) error {
 
 // hello is [version [AUTH user password] [SETNAME name]].
 func hello(c *conn, q command.Request, r *wire.Reply) error {
-	version, args := int64(c.proto), q.Args
+	version, args := int64(c.session.Proto()), q.Args
 	if len(args) > 0 {
 		n, ok := number.ParseInteger(args[0])
 		switch {
@@ -103,7 +101,7 @@ func hello(c *conn, q command.Request, r *wire.Reply) error {
 			}
 			args = args[3:]
 		case option == "SETNAME" && len(args) > 1:
-			if err := checkName(args[1]); err != nil {
+			if err := admin.CheckName(args[1]); err != nil {
 				return err
 			}
 			name, args = args[1], args[2:]
@@ -112,45 +110,30 @@ func hello(c *conn, q command.Request, r *wire.Reply) error {
 		}
 	}
 	if name != nil {
-		c.relabel(func(l *label) { l.name = string(name) })
+		c.session.Relabel(func(l *session.Label) { l.Name = string(name) })
 	}
 	c.setProto(int(version))
-	r.Proto = c.proto
+	r.Proto = c.session.Proto()
 	r.Dict(7)
-	r.Texts("server", "redis", "version", likeRedis)
-	r.Field("proto", int64(c.proto))
-	r.Field("id", c.id)
-	r.Texts("mode", c.server.mode().name, "role", c.server.role().InHello(), "modules")
+	r.Texts("server", "redis", "version", script.RedisVersion)
+	r.Field("proto", int64(c.session.Proto()))
+	r.Field("id", c.session.ID)
+	r.Texts("mode", c.server.admin.Mode().Name, "role", c.server.role().InHello(), "modules")
 	r.Array(0)
 	return nil
 }
 
 func (c *conn) setProto(version int) {
-	c.proto = version
-	c.out.setProto(version)
-}
-
-// maxName is the maximum length of a client's or library's name, in bytes. Names are kept as long
-// as the connection, and CLIENT LIST shows all of them.
-const maxName = 256
-
-// checkName refuses names that are not a single word.
-func checkName(name []byte) error {
-	if len(name) > maxName {
-		return errLongName
-	}
-	if bytes.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return wire.Error("ERR Client names cannot contain spaces, newlines or special characters.")
-	}
-	return nil
+	c.session.Relabel(func(l *session.Label) { l.Proto = version })
+	c.replies.SetProto(version)
 }
 
 // setReadMode changes the read level of the connection, or answers with it.
 func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
 	if len(q.Args) == 0 {
-		mode := c.readMode.String()
-		if c.readMode == op.Bounded {
-			mode += " " + strconv.FormatUint(c.session.Age, 10)
+		mode := c.session.ReadMode().String()
+		if c.session.ReadMode() == op.Bounded {
+			mode += " " + strconv.FormatUint(c.session.Options.Age, 10)
 		}
 		r.Text(mode)
 		return nil
@@ -166,9 +149,7 @@ func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
 	} else if invalid != nil || len(q.Args) > 1 {
 		return wire.Error("ERR READMODE is fresh, available, linearizable, session, local, bounded <ms> or bounded=<age>")
 	}
-	c.readMode = level
-	c.session.Level = c.multi.readLevel(level)
-	c.session.Age = age
+	c.session.SetReadMode(level, age)
 	r.OK()
 	return nil
 }
@@ -176,12 +157,12 @@ func setReadMode(c *conn, q command.Request, r *wire.Reply) error {
 // setWriteOrder changes the order that the commands of the connection keep, or answers with it.
 func setWriteOrder(c *conn, q command.Request, r *wire.Reply) error {
 	switch order := strings.ToLower(string(bytes.Join(q.Args, []byte(" ")))); {
-	case len(q.Args) == 0 && c.orderByKey:
+	case len(q.Args) == 0 && c.session.OrderByKey:
 		r.Text("key")
 	case len(q.Args) == 0:
 		r.Text("connection")
 	case order == "key" || order == "connection":
-		c.orderByKey = order == "key"
+		c.session.OrderByKey = order == "key"
 		r.OK()
 	default:
 		return wire.Error("ERR WRITEORDER is connection or key")

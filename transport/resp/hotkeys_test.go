@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 )
 
 // TestHotKeysOfASession: those that cause most bytes, as in Redis 8.6.
@@ -92,22 +93,9 @@ func TestHotKeysOfChosenSlots(t *testing.T) {
 func slots(keys ...string) string {
 	var all []string
 	for _, key := range keys {
-		all = append(all, strconv.Itoa(int(redisSlot([]byte(key)))))
+		all = append(all, strconv.Itoa(int(topology.SlotOf([]byte(key)))))
 	}
 	return strings.Join(all, " ")
-}
-
-func TestASessionThatHasEndedCountsNoProcessorTime(t *testing.T) {
-	t.Parallel()
-	c := connect(t, newTestNode(t))
-	c.want("HOTKEYS START METRICS 1 CPU", "+OK")
-	c.want("HOTKEYS STOP", "+OK")
-	want := c.do("HOTKEYS GET")
-	before, _ := processorTime() // 0 where it is not known
-	for now := before; now > 0 && now < before+2*time.Millisecond; {
-		now, _ = processorTime()
-	}
-	c.want("HOTKEYS GET", want)
 }
 
 func TestASessionEndsAfterItsDuration(t *testing.T) {

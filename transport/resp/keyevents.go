@@ -174,8 +174,3 @@ func (s *Server) notify(key []byte, classes, event string) {
 	}
 	s.hub.Deliver(list)
 }
-
-// notifiesMisses reports whether reads must go through the executor, which publishes the event keymiss.
-func (s *Server) notifiesMisses() bool {
-	return s.cfg.Cluster.Map().Settings.TellsOf(command.MissEvents)
-}

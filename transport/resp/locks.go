@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -28,7 +29,7 @@ func lockCommands() []row {
 
 // locks returns a client of the cluster that shares what this connection has seen.
 func (c *conn) locks() *client.Client {
-	return client.Within(c.server.cfg.Cluster, c.session.Seen, c.session.User)
+	return client.Within(c.server.cfg.Cluster, c.session.Options.Seen, c.session.User())
 }
 
 // millisecondsOf returns a time of at least least ms.
@@ -72,23 +73,27 @@ func takeLock(c *conn, q command.Request, r *wire.Reply) error {
 			return wire.ErrSyntax
 		}
 	}
-	ctx, cancel := c.within(c.server.cfg.CommandTimeout + wait)
+	ctx, cancel := c.session.Time.Within(c.server.cfg.CommandTimeout + wait)
 	defer cancel()
 	patience := c.server.patience()
 	if wait > 0 {
-		c.out.rest() // answers to earlier commands must not wait as well
-		c.out.work()
 		var leave context.CancelFunc
 		ctx, leave = context.WithCancel(ctx)
 		defer leave()
 		defer context.AfterFunc(patience, leave)()
 	}
-	g, err := c.locks().Acquire(ctx, string(q.Args[0]), append(opts, client.LockWait(wait))...)
+	var g client.Grant
+	acquire := func() { g, err = c.locks().Acquire(ctx, string(q.Args[0]), append(opts, client.LockWait(wait))...) }
+	if wait > 0 {
+		c.pipeline.Block(acquire)
+	} else {
+		acquire()
+	}
 	switch {
 	case errors.Is(err, client.ErrBusy):
 		r.Null()
 	case err != nil && wait > 0 && patience.Err() != nil:
-		return errDismissed
+		return pipeline.ErrDismissed
 	case err != nil:
 		return failureIn(err)
 	default:
@@ -136,18 +141,18 @@ func fenced(c *conn, q command.Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	inner := command.Request{Spec: c.server.find(q.Args[2]), Args: q.Args[3:], DB: q.DB, Now: q.Now, MaxValue: q.MaxValue}
+	inner := command.Request{Spec: c.server.catalog.Find(q.Args[2]), Args: q.Args[3:], DB: q.DB, Now: q.Now, MaxValue: q.MaxValue}
 	switch {
 	case inner.Spec == nil:
 		return wire.Error("ERR unknown command after the token")
 	case !command.Fits(inner.Arity, 1+len(inner.Args)):
 		return wire.ErrArity(inner.Name)
 	}
-	if why := inner.Forbidden(c.session.User); why != "" {
+	if why := inner.Forbidden(c.session.User()); why != "" {
 		return why
 	}
 	inner.Enter()
-	if err := inner.CheckKeys(c.session.User); err != nil {
+	if err := inner.CheckKeys(c.session.User()); err != nil {
 		return wire.ErrorOf(err)
 	}
 	var o op.Op
@@ -162,9 +167,9 @@ func fenced(c *conn, q command.Request, r *wire.Reply) error {
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	opts := c.session
+	opts := c.session.Options
 	opts.Fence = &caller.Fence{Name: q.Args[0], Token: token}
-	render(r, c.ask(ctx, o, opts))
+	render(r, c.pipeline.Do(ctx, o, opts))
 	return nil
 }
 

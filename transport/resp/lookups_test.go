@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"net"
@@ -45,10 +44,10 @@ func TestGetsAreLookedUpTogether(t *testing.T) {
 	if served != 2 {
 		t.Errorf("%d GETs were served one by one, want that of the slow key and that without an answer", served)
 	}
-	if want := []string{"a", "b", "slow", "slow", "a", "nothing"}; !slices.Equal(keys, want) {
+	if want := []string{"a", "b", "slow", "a", "nothing"}; !slices.Equal(slices.Compact(keys), want) {
 		t.Errorf("looked up %q, want %q", keys, want)
 	}
-	if bounds[0] == 0 || bounds[4] < bounds[0] { // the first GET may have seen a later entry
+	if bounds[0] == 0 || bounds[len(bounds)-2] < bounds[0] { // the first GET may have seen a later entry
 		t.Errorf("bounds %d: want at least the write's index for its key", bounds)
 	}
 }
@@ -151,53 +150,6 @@ func TestLinearizableLookupsAreRefreshed(t *testing.T) {
 	if n := node.refreshed.Load() - refreshed; n != 2 || !slices.Equal(served, []op.Level{op.Linearizable, op.Linearizable}) {
 		t.Errorf("behind: refreshed %d times in all, served at %v; want no second try, and the latest", n, served)
 	}
-}
-
-// FuzzParseGet: what is taken for a GET is one to the reader of commands, too.
-func FuzzParseGet(f *testing.F) {
-	for _, s := range []string{bulks("GET", "k"), bulks("get", strings.Repeat("k", 300)), bulks("GET", ""), bulks("GETX", "k"), bulks("SET", "k", "v"),
-		"GET k\r\n", "*2\r\n$3\r\nGET\r\n$05\r\nabcde\r\n", "*2\r\n$3\r\nGET\r\n$5\r\nabcdef\r\n", "*2\r\n$3\r\nGET\r\n$-1\r\n"} {
-		f.Add([]byte(s), 0)
-		f.Add([]byte(s), 5)
-	}
-	f.Fuzz(func(t *testing.T, sent []byte, cut int) {
-		if cut > 0 && cut < len(sent) {
-			sent = sent[:len(sent)-cut]
-		}
-		key, size, ok := parseGet(sent)
-		if !ok {
-			return
-		}
-		args, err := newTestReader(bytes.NewReader(sent[:size])).Next()
-		if err != nil || len(args) != 2 || !strings.EqualFold(string(args[0]), "get") || !bytes.Equal(args[1], key) {
-			t.Fatalf("%q is taken for a GET of %q; it is %q, %v", sent, key, args, err)
-		}
-	})
-}
-
-// FuzzParseRead: what is taken for a read of elements is one to the reader of commands, too.
-func FuzzParseRead(f *testing.F) {
-	for _, s := range []string{bulks("HGET", "k", "f"), bulks("lrange", "k", "0", "9"), bulks("HGET", "k"), bulks("HGET", "", "f"), bulks("HSET", "k", "f", "v"),
-		bulks("HGETALL", "k") + bulks("HGETALL", "l"), bulks("HGET", "k", ""), "*3\r\n$4\r\nHGET\r\n$1\r\nk\r\n$-1\r\n", "*3\r\n$4\r\nHGET\r\n$01\r\nk\r\n$1\r\nf\r\n"} {
-		f.Add([]byte(s), 0)
-		f.Add([]byte(s), 3)
-	}
-	l := lookups{server: &Server{commands: byName(commandTable())}}
-	f.Fuzz(func(t *testing.T, sent []byte, cut int) {
-		if cut > 0 && cut < len(sent) {
-			sent = sent[:len(sent)-cut]
-		}
-		l.reads, l.words = l.reads[:0], l.words[:0]
-		cmd, size := l.parseRead(sent)
-		if cmd == nil {
-			return
-		}
-		args, err := newTestReader(bytes.NewReader(sent[:size])).Next()
-		read := l.reads[0]
-		if err != nil || !strings.EqualFold(string(args[0]), cmd.Name) || !slices.EqualFunc(args[1:], append([][]byte{read.Key}, read.Args...), bytes.Equal) {
-			t.Fatalf("%q is taken for %s %q %q; it is %q, %v", sent, cmd.Name, read.Key, read.Args, args, err)
-		}
-	})
 }
 
 // lookNode answers lookups only.

@@ -73,12 +73,20 @@ func (n *testNode) setHold(hold func(op.Request) bool) {
 	n.hold = hold
 }
 
-// serve has the node answer a request. Where answers are replaced, it waits for them.
+// serve has the node answer a request. It does not block, since a commit may wait for it.
 func (n *testNode) serve(req op.Request, reply op.Replier) {
-	if n.bend == nil && n.slow == nil {
+	switch {
+	case n.bend == nil && n.slow == nil:
 		n.Node.Answer(req, reply)
-		return
+	case op.Has(req.Op, op.ReadOnly):
+		n.replace(req, reply)
+	default:
+		req.Raw = slices.Clone(req.Raw)
+		go n.replace(req, reply)
 	}
+}
+
+func (n *testNode) replace(req op.Request, reply op.Replier) {
 	res := n.Do(req)
 	if _, writes := req.Op.(op.Write); writes {
 		res.Detail = n.slow

@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -23,18 +24,18 @@ type manyRead func(ctx context.Context, c *conn, q command.Request, r *wire.Repl
 // A reply at level Local promises no instant.
 func atOneInstant(read manyRead) handler {
 	return func(c *conn, q command.Request, r *wire.Reply) error {
-		ctx, cancel := c.limitedFor(len(q.Args) > longElements)
+		ctx, cancel := c.session.Time.For(len(q.Args) > pipeline.LongElements)
 		defer cancel()
 		cfg, most := &c.server.cfg, op.MaxTxnKeys
 		if cfg.Cluster.Map().FeatureLevel < op.LargeTransactions {
 			most = op.MaxTxnOps
 		}
-		if c.orderByKey || c.session.Level < op.Linearizable || len(q.Args) == 1 || len(q.Args) > most {
+		if c.session.OrderByKey || c.session.Options.Level < op.Linearizable || len(q.Args) == 1 || len(q.Args) > most {
 			_, err := read(ctx, c, q, r)
 			return err
 		}
 		stale := func() bool { return false }
-		if c.session.Level == op.Available {
+		if c.session.Options.Level == op.Available {
 			ctx, stale = caller.TrackStale(ctx)
 		}
 		var last []uint64
@@ -44,12 +45,12 @@ func atOneInstant(read manyRead) handler {
 			if err != nil || versions == nil || stale() || slices.Equal(versions, last) {
 				return err
 			}
-			if c.session.Level != op.Linearizable && before != 0 && cfg.Replicas.Stamp(q.Args) == before {
+			if c.session.Options.Level != op.Linearizable && before != 0 && cfg.Replicas.Stamp(q.Args) == before {
 				return nil
 			}
 			last, r.B = versions, r.B[:0]
 		}
-		return c.transact([]command.Request{q}, r, func(t *command.Tx) error { return t.Execute(q, r) })
+		return c.pipeline.Transact(r, func(t *command.Tx) error { return t.Execute(q, r) })
 	}
 }
 
@@ -97,7 +98,7 @@ func mget(ctx context.Context, c *conn, q command.Request, r *wire.Reply) ([]uin
 	size, batches := 0, 0
 	items := make([]*op.Item, len(q.Args))
 	get := func(batch []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(batch)} }
-	if err := c.doMany(ctx, q.Args, c.session, get, partsTogether, func(batch []int, res *op.Result) error {
+	if err := c.doMany(ctx, q.Args, c.session.Options, get, partsTogether, func(batch []int, res *op.Result) error {
 		if size += res.Payload(); size > c.server.cfg.MaxAnswer {
 			return wire.LongAnswer(r.Most)
 		}

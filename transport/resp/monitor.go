@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -23,8 +24,8 @@ type monitors struct {
 func (m *monitors) any() bool { return m.some.Load() }
 
 func monitor(c *conn, q command.Request, _ *wire.Reply) error {
-	m, user := &c.server.monitors, c.session.User
-	c.relabel(func(l *label) { l.monitors = true })
+	m, user := &c.server.monitors, c.session.User()
+	c.session.Relabel(func(l *session.Label) { l.Monitors = true })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.allowed == nil {
@@ -38,10 +39,10 @@ func monitor(c *conn, q command.Request, _ *wire.Reply) error {
 
 // remove must be called by the reader of c.
 func (m *monitors) remove(c *conn) {
-	if !c.label.monitors {
+	if !c.session.Label().Monitors {
 		return
 	}
-	c.relabel(func(l *label) { l.monitors = false })
+	c.session.Relabel(func(l *session.Label) { l.Monitors = false })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.allowed, c)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // twoKeys returns keys of different groups.
@@ -149,7 +150,7 @@ func TestATransactionTooLongIsRefused(t *testing.T) {
 	c := connect(t, newTestNode(t))
 	c.want("MULTI", "+OK")
 	echo := "ECHO " + strings.Repeat("x", op.MaxValueLimit)
-	for range maxQueuedBytes/op.MaxValueLimit - 1 {
+	for range wire.MaxRequest/op.MaxValueLimit - 1 {
 		c.want(echo, "+QUEUED")
 	}
 	c.want(echo, "-ERR the transaction is too long: the limits are 1048576 commands and 134217728 bytes")
@@ -242,8 +243,7 @@ func TestDeadlinesInATransactionAreThoseNamed(t *testing.T) {
 	}
 }
 
-// TestALongAnswerDoesNotDenyACommit: ERR would mean that nothing happened.
-func TestALongAnswerDoesNotDenyACommit(t *testing.T) {
+func TestATransactionWithTooLongAReplyWritesNothing(t *testing.T) {
 	t.Parallel()
 	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), MaxAnswer: 1000})
 	c := dial(t, addr)
@@ -251,8 +251,8 @@ func TestALongAnswerDoesNotDenyACommit(t *testing.T) {
 	c.want("MULTI", "+OK")
 	c.want("INCR {a}n", "+QUEUED")
 	c.want("GET {a}long", "+QUEUED")
-	c.want("EXEC", "-UNKNOWN the transaction was carried out, but its answers are lost")
-	c.want("GET {a}n", "1")
+	c.want("EXEC", "-ERR the answer would be too long: the limit is 1000 bytes")
+	c.want("GET {a}n", "nil")
 }
 
 func TestAFailedTransactionChangesNoSetting(t *testing.T) {

@@ -1,12 +1,15 @@
 package resp
 
 import (
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 )
 
 // eachNewer calls check for each line of testdata/newer.txt.
@@ -75,12 +78,16 @@ func TestASearchReadsAllPagesOfACell(t *testing.T) {
 
 func TestSavingSucceedsOnlyIfWritesAreOnDisk(t *testing.T) {
 	t.Parallel()
-	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
-	c := dial(t, addr)
+	before := time.Now().Unix()
+	c := connect(t, newTestNode(t))
+	after := time.Now().Unix()
 	c.want("BGSAVE SCHEDULE", "+Background saving started")
 	c.want("CONFIG SET durability os", "+OK")
 	c.wantPrefix("BGSAVE", "-ERR BGSAVE needs the setting durability disk")
-	c.want("LASTSAVE", fmt.Sprintf(":%d", s.started.Unix()))
+	saved, _ := strconv.ParseInt(c.do("LASTSAVE")[1:], 10, 64)
+	if saved < before || saved > after {
+		t.Errorf("LASTSAVE is %d, want the server's start between %d and %d", saved, before, after)
+	}
 }
 
 func TestMemoryStatsCountKeys(t *testing.T) {
@@ -106,12 +113,10 @@ func TestRulesCanNameTheMissingCommandsOfTheDocs(t *testing.T) {
 			listed = append(listed, strings.TrimPrefix(row[1]+"|"+name, "|"))
 		}
 	}
-	if slices.Sort(listed); !slices.Equal(listed, strings.Fields(missingCommands)) {
-		t.Errorf("docs/redis.md lists %s, but missing.go %s", listed, missingCommands)
+	if slices.Sort(listed); !slices.Equal(listed, strings.Fields(admin.MissingCommands)) {
+		t.Errorf("docs/redis.md lists %s, but missing.go %s", listed, admin.MissingCommands)
 	}
-	s := &Server{sorted: commandTable()}
-	s.commands = byName(s.sorted)
-	if i := slices.IndexFunc(listed, s.hasCommand); i >= 0 {
+	if i := slices.IndexFunc(listed, catalogOf(commandTable()).Has); i >= 0 {
 		t.Errorf("%s is not missing: take it from docs/redis.md and missing.go", listed[i])
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/scripts"
 	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
@@ -44,6 +45,19 @@ type neighbours interface{ peers.Network }
 
 // Replicas is the memory of a node's replicas, and the reservations at their leaders.
 type Replicas = exec.Replicas
+
+// localGroups is what a Node may offer besides. shard.Node documents the methods. Without them, connections share no series, and WATCH
+// of a missing key is a write.
+type localGroups interface {
+	pipeline.Leader
+	WatchKey(key []byte) op.KeyWatch
+}
+
+type noLocalGroups struct{}
+
+func (noLocalGroups) Leads(uint64) bool           { return false }
+func (noLocalGroups) BeforeCommit(write func())   { write() }
+func (noLocalGroups) WatchKey([]byte) op.KeyWatch { return nil }
 
 // batchMark is the first byte of commands that a node with release 1.0.0 forwards to a leader. If the answer is empty, it runs them itself.
 const batchMark = 'e'
@@ -95,3 +109,15 @@ func (s *Server) groups() []uint64 {
 	}
 	return slices.Sorted(maps.Keys(owners))
 }
+
+// SettingStore keeps the settings of one node between its starts. Any goroutine may use it.
+type SettingStore interface {
+	Load(name string) (value int64, saved bool)
+	Save(name string, value int64) error
+}
+
+// unsavedSettings is the SettingStore of a server that has none.
+type unsavedSettings struct{}
+
+func (unsavedSettings) Load(string) (int64, bool) { return 0, false }
+func (unsavedSettings) Save(string, int64) error  { return nil }

@@ -1,12 +1,12 @@
 package resp
 
 import (
-	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -16,35 +16,31 @@ const recordCost = 64
 
 func objectCommands() []subcommand {
 	return []subcommand{
-		{"encoding", 3, objectOf(func(r *wire.Reply, res op.Result) { r.Text(encodingOf(res)) })},
-		{"refcount", 3, objectOf(func(r *wire.Reply, _ op.Result) { r.Integer(1) })},
-		{"idletime", 3, objectOf(func(r *wire.Reply, _ op.Result) { r.Integer(0) })},
-		{"freq", 3, failWith("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")},
+		{name: "encoding", arity: 3},
+		{name: "refcount", arity: 3},
+		{name: "idletime", arity: 3},
+		{"freq", 3, failWith(wire.Error("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."))},
 	}
 }
 
-// objectOf answers with what tell returns for the record at the key. The answer is null if there is
-// none.
-func objectOf(tell func(r *wire.Reply, res op.Result)) handler {
-	return func(c *conn, q command.Request, r *wire.Reply) error {
-		return c.found(op.Get{Key: q.Args[1], Inspect: true}, r, func(res op.Result) { tell(r, res) })
+// opObject returns the operation of the subcommands that have no handler.
+func opObject(q command.Request) (op.Op, command.Render, error) {
+	sub := strings.ToLower(wire.Excerpt(q.Args[0]))
+	if len(q.Args) != 2 || !slices.Contains([]string{"encoding", "refcount", "idletime"}, sub) {
+		return nil, nil, nil
 	}
-}
-
-// found executes o. If there is a record at its key, tell writes the answer.
-func (c *conn) found(o op.Routed, r *wire.Reply, tell func(op.Result)) error {
-	ctx, cancel := c.limited()
-	defer cancel()
-	res := c.do(ctx, o)
-	switch {
-	case res.Err != nil:
-		return wire.ErrorOf(res.Err)
-	case !res.Found:
-		r.Null()
-	default:
-		tell(res)
-	}
-	return nil
+	return op.Get{Key: q.Args[1], Inspect: true}, func(r *wire.Reply, res op.Result) {
+		switch {
+		case res.Err != nil:
+			r.Fail(string(wire.ErrorOf(res.Err)))
+		case !res.Found:
+			r.Null()
+		case sub == "encoding":
+			r.Text(encodingOf(res))
+		default:
+			r.Flag(sub == "refcount")
+		}
+	}, nil
 }
 
 // encodingOf returns the encoding that Redis would use, or at least one of the same type.
@@ -67,28 +63,6 @@ func encodingOf(res op.Result) string {
 	return "raw"
 }
 
-// memoryStats has those fields of Redis that mean something for this node.
-func memoryStats(c *conn, _ command.Request, r *wire.Reply) error {
-	here, err := c.replicasHere()
-	var keys, dataset int64
-	for _, replica := range here {
-		keys, dataset = keys+replica.Keys, dataset+replica.Bytes
-	}
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	total := max(int64(m.Sys-m.HeapReleased), dataset)
-	r.Dict(7)
-	r.Field("peak.allocated", max(int64(m.Sys), total))
-	r.Field("total.allocated", total)
-	r.Field("overhead.total", total-dataset)
-	r.Field("keys.count", keys)
-	r.Field("keys.bytes-per-key", min(keys, 1)*dataset/max(keys, 1))
-	r.Field("dataset.bytes", dataset)
-	r.Text("dataset.percentage")
-	r.Score(number.AppendScore(nil, 100*float64(dataset)/float64(total)))
-	return err
-}
-
 // memoryUsage returns what a key takes of maxmemory. That is counted, so SAMPLES makes no difference.
 func memoryUsage(c *conn, q command.Request, r *wire.Reply) error {
 	for option := range slices.Chunk(q.Args[2:], 2) {
@@ -103,13 +77,21 @@ func memoryUsage(c *conn, q command.Request, r *wire.Reply) error {
 			return wire.ErrSyntax
 		}
 	}
-	return c.found(op.Stat{Key: q.Args[1]}, r, func(res op.Result) { r.Integer(int64(len(q.Args[1])) + res.Number + recordCost) })
+	ctx, cancel := c.limited()
+	defer cancel()
+	res := c.do(ctx, op.Stat{Key: q.Args[1]})
+	if res.Found {
+		r.Integer(int64(len(q.Args[1])) + res.Number + recordCost)
+	} else {
+		r.Null()
+	}
+	return wire.ResultError(res)
 }
 
 func memoryCommands() []subcommand {
 	return []subcommand{
 		{"usage", -3, memoryUsage},
-		{"stats", 2, memoryStats},
+		{"stats", 2, ofAdmin(admin.MemoryStats)},
 		{"doctor", 2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
 	}
 }

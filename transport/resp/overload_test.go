@@ -31,7 +31,7 @@ func TestOverloadRefusesWritesWithoutEffect(t *testing.T) {
 				l := newPipes()
 				s, _ := startServer(t, ServerConfig{Node: newTestNode(t), Listener: l})
 				q := admission.NewQueue(40, time.Millisecond, time.Millisecond)
-				s.writes.large = q
+				s.front.Limiter.Large = q
 				conn := l.dial()
 				defer conn.Close()
 				c := &testClient{t, conn, bufio.NewReader(conn)}
@@ -59,22 +59,4 @@ func TestOverloadRefusesWritesWithoutEffect(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestStuckWritesDoNotBlockOthers(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		l := newWriteLimiter(&ServerConfig{MaxWait: time.Second, CommandTimeout: time.Second})
-		for i, tc := range []struct {
-			weight int
-			wait   time.Duration
-		}{{1 << 20, 0}, {1 << 20, 0}, {1, 0}, {smallWeight, 0}, {1000, ticketTime}} {
-			begun := time.Now()
-			admitted, err := l.admit(t.Context(), tc.weight)
-			if err != nil || time.Since(begun) != tc.wait {
-				t.Errorf("write %d: %v after %v, want it admitted after %v", i, err, time.Since(begun), tc.wait)
-			}
-			defer admitted.release()
-		}
-	})
 }

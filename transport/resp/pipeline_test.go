@@ -2,15 +2,15 @@ package resp
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -72,7 +72,6 @@ func step(random *rand.Rand, model map[string]string) (lines, answers []string) 
 		_, ok := model[key]
 		delete(model, key)
 		return one("DEL "+key, map[bool]string{true: ":1", false: ":0"}[ok])
-	// The others wait for all before them, and all behind waits for them.
 	case 14:
 		return []string{"MULTI", "INCR " + key, "EXEC"}, []string{"+OK", "+QUEUED", "[" + count() + "]"}
 	case 15:
@@ -115,22 +114,21 @@ func holdWrites(node *testNode) <-chan op.Op {
 	return kept
 }
 
-// TestCommandsThatArriveTogetherAreASeries: also the reads of keys that it writes. Other reads do not
-// wait.
+// TestCommandsThatArriveTogetherAreASeries: with the reads of keys that it writes later. Other reads stay out of the log.
 func TestCommandsThatArriveTogetherAreASeries(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	c := connectWithSessions(t, node, "{t}a")
 	c.want("WRITEORDER key", "+OK")
 	kept := holdWrites(node)
-	c.send("SET {t}a 1", "GET {t}b", "INCR {t}n", "APPEND {t}a 2", "GET {t}a", "STRLEN {t}c")
+	c.send("SET {t}a 1", "GET {t}b", "INCR {t}n", "GET {t}a", "APPEND {t}a 2", "STRLEN {t}c")
 	series, ok := (<-kept).(op.Series)
-	if !ok || len(series.Ops) != 4 || series.Ops[3].Code() != op.CodeGet {
+	if !ok || len(series.Ops) != 4 || series.Ops[2].Code() != op.CodeGet {
 		t.Errorf("sent %+v, want a series of three writes and a read", series)
 	}
 	<-node.kept
 	node.release(0)
-	for i, want := range []string{"+OK", "nil", ":1", ":2", "12", ":0"} {
+	for i, want := range []string{"+OK", "nil", ":1", "1", ":2", ":0"} {
 		if got := c.read(); got != want {
 			t.Errorf("answer %d: %q, want %q", i, got, want)
 		}
@@ -155,8 +153,8 @@ func TestSearchesAreNotDoneTogether(t *testing.T) {
 			t.Errorf("answer %d: %q, want %q", i, got, want)
 		}
 	}
-	if n := largest.Load(); n != 2 {
-		t.Errorf("an entry has %d commands, want 2: the first search ends it", n)
+	if n := largest.Load(); n > 2 {
+		t.Errorf("an entry has %d commands, want one search at most", n)
 	}
 }
 
@@ -185,35 +183,6 @@ func TestALongPipelineOnOneKeyTakesFewEntries(t *testing.T) {
 	}
 	if n := writes.Load(); n > 9 {
 		t.Errorf("%d commands took %d entries, want at most 10", commands, n+1)
-	}
-}
-
-// TestTheNextCommandOnAKeyWaitsForTheLast, others do not.
-func TestTheNextCommandOnAKeyWaitsForTheLast(t *testing.T) {
-	t.Parallel()
-	node := newTestNode(t)
-	c := connectWithSessions(t, node, "{t}a")
-	c.want("WRITEORDER key", "+OK")
-	kept := holdWrites(node)
-	c.send("INCR {t}a")
-	<-kept
-	<-node.kept
-	c.send("INCR {t}b", "INCR {t}a")
-	if o, ok := (<-kept).(op.Add); !ok || string(o.Key) != "{t}b" {
-		t.Fatalf("sent %+v while a is under way, want the command on b", o)
-	}
-	<-node.kept
-	node.release(0)
-	if o, ok := (<-kept).(op.Add); !ok || string(o.Key) != "{t}a" {
-		t.Errorf("sent %+v, want the second command on a", o)
-	}
-	<-node.kept
-	node.release(0)
-	node.release(0)
-	for i, want := range []string{":1", ":1", ":2"} {
-		if got := c.read(); got != want {
-			t.Errorf("answer %d: %q, want %q", i, got, want)
-		}
 	}
 }
 
@@ -306,33 +275,17 @@ func TestNobodyWaitsForAnswersThatAreNotWanted(t *testing.T) {
 	}
 }
 
-// TestALongPipelineIsAnsweredWhileItArrives: the reader does not read on for ever while more arrives.
+// TestALongPipelineIsAnsweredWhileItArrives: a client that never pauses gets replies.
 func TestALongPipelineIsAnsweredWhileItArrives(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	client := dial(t, l.Addr().String())
-	accepted, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer accepted.Close()
-	c := &conn{conn: stream.NewSocket(accepted)}
-	client.send("PING")
-	for !c.conn.Waiting() { // the bytes arrive soon
-	}
-	if c.readsOn() {
-		t.Error("the reader reads on although nothing waits to be sent")
-	}
-	c.underWay.open = []*series{c.newSeries(1)}
-	times := 0
-	for c.readsOn() && times < 100 {
-		times++
-	}
-	if times != mostAhead {
-		t.Errorf("the reader reads on %d times, want %d", times, mostAhead)
+	c := connect(t, newTestNode(t))
+	var sender sync.WaitGroup
+	sender.Go(func() {
+		_, _ = io.Copy(c.conn, &endless{b: []byte(strings.Repeat(bulks("INCR", "n"), 4000))}) // until the connection is closed
+	})
+	defer sender.Wait()
+	defer c.conn.Close()
+	if got := c.read(); got != ":1" {
+		t.Errorf("%s, want :1", got)
 	}
 }

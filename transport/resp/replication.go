@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/replication"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -51,9 +52,10 @@ func role(c *conn, _ command.Request, r *wire.Reply) error {
 	return nil
 }
 
-func infoReplication(c *conn) ([]string, error) {
-	own := fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", c.server.copies().Acknowledging())
-	return append(c.server.role().Info(), own), nil
+// replicationInfo returns the lines of INFO replication.
+func (s *Server) replicationInfo() []string {
+	own := fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", s.copies().Acknowledging())
+	return append(s.role().Info(), own)
 }
 
 // wait is WAIT replicas timeout.
@@ -80,7 +82,7 @@ func waitAOF(c *conn, q command.Request, r *wire.Reply) error {
 	if !ok || wanted < 0 {
 		return wire.ErrNotInteger
 	}
-	if !c.server.savesEachWrite() {
+	if !c.server.admin.SavesEachWrite() {
 		return wire.Error("ERR WAITAOF needs the setting durability disk")
 	}
 	count, err := awaitReplicas(c, wanted, q.Args[2])
@@ -100,24 +102,21 @@ func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
 		return 0, err
 	}
 	copies := c.server.copies()
-	inTransaction := c.task() != nil
+	inTransaction := c.session.Time.Running()
 	if inTransaction || wanted <= int64(copies.Acknowledging()) {
-		return int64(copies.Await(c.ctx, 0, c.session.Seen.Newest)), nil
+		return int64(copies.Await(c.ctx, 0, c.session.Options.Seen.Newest)), nil
 	}
-	c.out.rest() // replies to earlier commands must not wait as well
-	c.out.work()
-	ctx, cancel := c.within(timeout)
+	ctx, cancel := c.session.Time.Within(timeout)
 	defer cancel()
 	ctx, dismiss := context.WithCancel(ctx)
 	defer dismiss()
 	patience := c.server.patience()
 	defer context.AfterFunc(patience, dismiss)()
 
-	began := time.Now()
-	count := int64(copies.Await(ctx, wanted, c.session.Seen.Newest))
-	c.waited += time.Since(began)
+	var count int64
+	c.pipeline.Block(func() { count = int64(copies.Await(ctx, wanted, c.session.Options.Seen.Newest)) })
 	if count < wanted && patience.Err() != nil {
-		return 0, errDismissed
+		return 0, pipeline.ErrDismissed
 	}
 	return count, nil
 }

@@ -17,7 +17,7 @@ import (
 
 // newScanner returns a scanner for one command of a connection.
 func newScanner(c *conn) *keyspace.Scanner {
-	return keyspace.NewScanner(c.server.cfg.Cluster, c.session, c.account)
+	return keyspace.NewScanner(c.server.cfg.Cluster, c.session.Options, c.session.Account)
 }
 
 // scanOptions are the options of SCAN.

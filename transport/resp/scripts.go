@@ -10,7 +10,7 @@ func scriptCommands() []row {
 		{Spec: command.Spec{Name: "script", Arity: -2, Flags: command.NoScript | command.ForScripts, Summary: "Keeps Lua scripts."}, subcommands: []subcommand{
 			{"exists", -3, scriptExists},
 			{"flush", -2, scriptFlush},
-			{"kill", 2, failWith("NOTBUSY No scripts in execution right now.")},
+			{"kill", 2, failWith(wire.Error("NOTBUSY No scripts in execution right now."))},
 			{"load", 3, scriptLoad},
 		}},
 	}
@@ -38,7 +38,7 @@ func scriptFlush(c *conn, q command.Request, r *wire.Reply) error {
 func scriptLoad(c *conn, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
-	s, err := c.server.scripts.Load(ctx, string(q.Args[1]), c.session.User)
+	s, err := c.server.scripts.Load(ctx, string(q.Args[1]), c.session.User())
 	if err == nil {
 		c.server.scripts.Share(ctx, s)
 		r.Text(s.SHA)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
 // TestServerCommandsAnswer what is real here, of which a Redis server says something else.
@@ -61,7 +63,7 @@ func TestServerCommandsAnswer(t *testing.T) {
 		{"MEMORY USAGE k SAMPLES 5", ":" + strconv.Itoa(len("k")+len("value")+recordCost)},
 		{"MEMORY USAGE missing", "nil"},
 		{"FUNCTION LIST", "[]"},
-		{"HELLO 3", "[server redis version " + likeRedis + " proto :3 id :1 mode "},
+		{"HELLO 3", "[server redis version " + script.RedisVersion + " proto :3 id :1 mode "},
 		{"CONFIG GET databases", "[databases 16]"},
 		{"GET missing", "nil"},
 		{"READMODE local", "+OK"},

@@ -1,12 +1,14 @@
 package resp
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -14,8 +16,8 @@ import (
 func streamCommands() []row {
 	return []row{
 		serving("xread", awaitStreams), serving("xreadgroup", awaitStreams),
-		{Spec: command.Spec{Name: "xgroup"}, subcommands: subcommandsOf("xgroup")},
-		{Spec: command.Spec{Name: "xinfo"}, subcommands: subcommandsOf("xinfo")},
+		{Spec: command.Spec{Name: "xgroup"}, class: pipeline.Data, subcommands: subcommandsOf("xgroup")},
+		{Spec: command.Spec{Name: "xinfo"}, class: pipeline.Data, subcommands: subcommandsOf("xinfo")},
 	}
 }
 
@@ -33,37 +35,75 @@ func subcommandsOf(name string) (list []subcommand) {
 	return list
 }
 
-// awaitStreams is XREAD and XREADGROUP of several streams, or of a client that waits. See waitIn.
-//
-// Each client with XREAD gets all entries. The members of a consumer group take them away from each other.
+// awaitStreams is XREAD and XREADGROUP of several streams, or of a client that waits.
 func awaitStreams(c *conn, q command.Request, r *wire.Reply) error {
 	s, err := q.Streams()
-	if err != nil {
-		return err
-	}
-	old := slices.ContainsFunc(s.IDs, func(id []byte) bool { return string(id) != ">" })
 	switch {
-	case s.Group != nil && (old || !s.Waits): // nobody waits for what a consumer has got before
-		return c.transact([]command.Request{q}, r, func(t *command.Tx) error { return t.Execute(q, r) })
-	case s.Group != nil:
-		return c.waitIn(waiting.Consumers(s.Group), s.Keys, s.Timeout, r, func(w *waiting.Waiter, keys [][]byte) (bool, error) {
-			return c.readStreams(only(s, keys), w.Again, r)
-		})
-	case !s.Waits:
-		found, err := c.readStreams(s, false, r)
-		if !found && err == nil {
-			r.NullArray()
-		}
+	case err != nil:
 		return err
+	case q.Blocks() && s.Group != nil:
+		return awaitAsConsumer(c, q, s, r)
+	case q.Blocks():
+		return awaitAsReader(c, s, r)
+	case s.Group != nil:
+		return c.pipeline.Transact(r, func(tx *command.Tx) error { return tx.Execute(q, r) })
 	}
-	return c.waitIn(waiting.Readers, s.Keys, s.Timeout, r, func(w *waiting.Waiter, _ [][]byte) (bool, error) {
-		if slices.ContainsFunc(s.IDs, isNewest) {
-			if err := c.beginAtNewest(&s); err != nil {
-				return false, err
-			}
+	ctx, cancel := c.limited()
+	defer cancel()
+	found, err := readStreams(s, r, func(o op.Op) op.Result { return c.do(ctx, o) })
+	if !found && err == nil {
+		r.NullArray()
+	}
+	return err
+}
+
+// awaitAsConsumer waits for entries that no other member of the consumer group has got.
+func awaitAsConsumer(c *conn, q command.Request, s command.StreamsRead, r *wire.Reply) error {
+	b := &blockedCommand{conn: c, kind: waiting.Consumers(s.Group), keys: s.Keys, timeout: s.Timeout}
+	b.try = func(keys [][]byte, r *wire.Reply) (bool, error) {
+		ctx, cancel := c.limited()
+		defer cancel()
+		return readStreams(only(s, keys), r, func(o op.Op) op.Result { return b.consumeIfAny(ctx, o.(op.Element), s.Group) })
+	}
+	b.join = func(tx *command.Tx, key []byte, r *wire.Reply) (bool, error) {
+		return readStreams(only(s, [][]byte{key}), r, func(o op.Op) op.Result { return tx.Apply(q.Spec, o) })
+	}
+	return b.run(r)
+}
+
+// consumeIfAny looks before it repeats an XREADGROUP. That is a write even if it finds nothing, so it would wake the client again.
+func (b *blockedCommand) consumeIfAny(ctx context.Context, read op.Element, group []byte) op.Result {
+	if b.waiter.Again {
+		unread := b.conn.readFresh(ctx, op.Elements{Key: read.Key, Name: []byte("stream|unread"), Args: [][]byte{group}})
+		if unread.Err != nil || unread.Number == 0 {
+			return unread
 		}
-		return c.readStreams(s, w.Again, r)
-	})
+	}
+	served := b.withdraw()
+	if served {
+		return op.Result{}
+	}
+	return b.conn.pipeline.Change(ctx, read)
+}
+
+// awaitAsReader waits for new entries. Each reader gets all of them.
+func awaitAsReader(c *conn, s command.StreamsRead, r *wire.Reply) error {
+	b := &blockedCommand{conn: c, kind: waiting.Readers, keys: s.Keys, timeout: s.Timeout}
+	b.try = func(_ [][]byte, r *wire.Reply) (bool, error) {
+		ctx, cancel := c.limited()
+		defer cancel()
+		if err := beginAtNewest(ctx, c, &s); err != nil {
+			return false, err
+		}
+		return readStreams(s, r, func(o op.Op) op.Result {
+			res := c.readFresh(ctx, o)
+			if b.waiter.Again && res.Err != nil && res.Err.Field == op.FieldType { // the key may become a stream again
+				return op.Result{}
+			}
+			return res
+		})
+	}
+	return b.run(r)
 }
 
 // only returns the query for some of its keys. All its ids must be the same.
@@ -72,49 +112,24 @@ func only(q command.StreamsRead, keys [][]byte) command.StreamsRead {
 	return q
 }
 
-// readStreams answers with what there is. If it finds nothing, there is no answer yet.
-func (c *conn) readStreams(s command.StreamsRead, again bool, r *wire.Reply) (found bool, err error) {
-	ctx, cancel := c.limited()
-	defer cancel()
-	all, err := s.Read(func(o op.Op) op.Result {
-		element, writes := o.(op.Element)
-		switch {
-		case !writes && s.Waits:
-			res := c.ask(ctx, o, c.session.At(op.Fresh))
-			if again && res.Err != nil && res.Err.Field == op.FieldType { // the key may become a stream again
-				return op.Result{}
-			}
-			return res
-		case writes && again: // XREADGROUP is a write, also if there is nothing: it would wake this client again
-			unread := op.Elements{Key: element.Key, Name: []byte("stream|unread"), Args: [][]byte{s.Group}}
-			if res := c.ask(ctx, unread, c.session.At(op.Fresh)); res.Err != nil || res.Number == 0 {
-				return res
-			}
-		}
-		if writes {
-			return c.change(ctx, element, o)
-		}
-		return c.do(ctx, o)
-	})
-	if len(all) > 0 {
-		command.WriteStreams(r, all)
-		return true, nil // an error comes again with the next command
+// readStreams replies with the entries that do finds. Without any, it writes no reply.
+func readStreams(s command.StreamsRead, r *wire.Reply, do func(op.Op) op.Result) (found bool, err error) {
+	all, err := s.Read(do)
+	if len(all) == 0 {
+		return false, err
 	}
-	return false, err
+	command.WriteStreams(r, all)
+	return true, nil // an error comes again with the next command
 }
 
-func isNewest(id []byte) bool { return string(id) == "$" }
-
 // beginAtNewest puts the last id of a stream in the place of $, which means what comes from now on.
-func (c *conn) beginAtNewest(s *command.StreamsRead) error {
-	ctx, cancel := c.limited()
-	defer cancel()
+func beginAtNewest(ctx context.Context, c *conn, s *command.StreamsRead) error {
 	s.IDs = slices.Clone(s.IDs)
 	for i, id := range s.IDs {
-		if !isNewest(id) {
+		if string(id) != "$" {
 			continue
 		}
-		res := c.ask(ctx, op.Elements{Key: s.Keys[i], Name: []byte("stream|last")}, c.session.At(op.Fresh))
+		res := c.readFresh(ctx, op.Elements{Key: s.Keys[i], Name: []byte("stream|last")})
 		if res.Err != nil {
 			return wire.ErrorOf(res.Err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -31,7 +32,7 @@ func replConf(c *conn, q command.Request, r *wire.Reply) error {
 	switch strings.ToLower(string(q.Args[0])) {
 	case "capa":
 	case "rdb-only":
-		c.dumpOnly = string(q.Args[1]) == "1"
+		c.session.WantsDump = string(q.Args[1]) == "1"
 	default:
 		return errNoReplicas
 	}
@@ -41,19 +42,19 @@ func replConf(c *conn, q command.Request, r *wire.Reply) error {
 
 // sendDump sends the dump between two copies of a random mark, and ends the connection. After a failure, the second one is missing.
 func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
-	if !c.dumpOnly {
+	if !c.session.WantsDump {
 		return errNoReplicas
 	}
-	cluster := client.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User)
-	ctx, cancel := c.limitedFor(true)
+	cluster := client.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User())
+	ctx, cancel := c.session.Time.For(true)
 	saved, err := cluster.Save(ctx)
 	if cancel(); err != nil {
 		return wire.Error("ERR the dump did not begin: " + err.Error())
 	}
 	mark := (rand.Text() + rand.Text())[:40]
-	c.closing = true
-	c.out.whole([]byte("$EOF:" + mark + "\r\n"))
-	if _, err := dump.Export(c.ctx, cluster, saved, "", rdb.NewWriter(rawReplies{c.out}, rdb.Redis)); err != nil {
+	c.session.Closing = true
+	c.replies.Add([]byte("$EOF:" + mark + "\r\n"))
+	if _, err := dump.Export(c.ctx, cluster, saved, "", rdb.NewWriter(rawReplies{c.replies}, rdb.Redis)); err != nil {
 		c.log.Warn("a dump for redis-cli is incomplete; try again", "err", err)
 		return nil
 	}
@@ -62,12 +63,13 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 }
 
 // rawReplies sends bytes as fast as the client reads them.
-type rawReplies struct{ out *answers }
+type rawReplies struct{ out *pipeline.Replies }
 
 func (w rawReplies) Write(b []byte) (int, error) {
 	for piece := range slices.Chunk(b, 1<<20) {
-		w.out.whole(bytes.Clone(piece))
-		if w.out.rest(); !w.out.makeRoom() {
+		w.out.Add(bytes.Clone(piece))
+		w.out.Send()
+		if !w.out.AwaitRoom() {
 			return 0, net.ErrClosed
 		}
 	}

@@ -8,11 +8,21 @@ import (
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// CLIENT TRACKING and its relatives, and what the commands of such clients have shown. See package tracking.
+// CLIENT TRACKING and its relatives. See package tracking.
+
+func trackingCommands() []subcommand {
+	return []subcommand{
+		{"tracking", -3, clientTracking},
+		{"caching", 3, clientCaching},
+		{"getredir", 2, clientRedirection},
+		{"trackinginfo", 2, clientTrackingInfo},
+	}
+}
 
 func clientTracking(c *conn, q command.Request, r *wire.Reply) error {
 	o, err := c.parseTracking(q.Args[2:])
@@ -28,17 +38,17 @@ func clientTracking(c *conn, q command.Request, r *wire.Reply) error {
 	default:
 		return wire.ErrSyntax
 	}
-	if err := o.Check(c.tracking); err != nil {
+	if err := o.Check(c.session.Tracking); err != nil {
 		return err
 	}
-	if o.Broadcast && len(o.Prefixes) == 0 && (c.tracking == nil || !slices.Contains(c.tracking.Prefixes, "")) {
+	if o.Broadcast && len(o.Prefixes) == 0 && (c.session.Tracking == nil || !slices.Contains(c.session.Tracking.Prefixes, "")) {
 		o.Prefixes = []string{""}
 	}
-	if c.tracking == nil {
-		c.tracking = tracking.NewClient(c.session.User, c.account)
+	if c.session.Tracking == nil {
+		c.session.Tracking = tracking.NewClient(c.session.User(), c.session.Account)
 	}
-	begun := c.server.tracked.Set(c.tracking, o)
-	c.relabel(func(l *label) { l.tracking = labelOf(o) })
+	begun := c.server.tracked.Set(c.session.Tracking, o)
+	c.session.Relabel(func(l *session.Label) { showTracking(l, o) })
 	ctx, cancel := c.limited()
 	defer cancel()
 	select {
@@ -89,40 +99,35 @@ func (c *conn) parseTracking(args [][]byte) (o tracking.Options, err error) {
 // peerOf returns the connection with an id, if it belongs to the same user.
 func (c *conn) peerOf(id int64) *conn {
 	all := c.server.conns()
-	if i := slices.IndexFunc(all, func(x *conn) bool { return x.id == id && x.user() == c.user() }); i >= 0 {
+	if i := slices.IndexFunc(all, func(x *conn) bool { return x.session.ID == id && x.admin.UserName() == c.admin.UserName() }); i >= 0 {
 		return all[i]
 	}
 	return nil
 }
 
-// trackingLabel is what CLIENT LIST shows.
-type trackingLabel struct {
-	flags    string // "" if it is off
-	redirect int64  // the id of the connection that gets the messages, or 0
-}
-
-func labelOf(o tracking.Options) trackingLabel {
-	l := trackingLabel{flags: "t"}
-	if redirect := o.To.(receiver).redirect; redirect != nil {
-		l.redirect = redirect.id
-	}
+// showTracking sets what CLIENT LIST shows.
+func showTracking(l *session.Label, o tracking.Options) {
+	l.TrackingFlags = "t"
 	if o.Broadcast {
-		l.flags = "tB"
+		l.TrackingFlags = "tB"
 	}
-	return l
+	l.Redirect = 0
+	if redirect := o.To.(receiver).redirect; redirect != nil {
+		l.Redirect = redirect.session.ID
+	}
 }
 
 // endTracking ends CLIENT TRACKING, if it is on.
 func (c *conn) endTracking() {
-	if c.tracking != nil {
-		c.server.tracked.Leave(c.tracking)
-		c.tracking = nil
-		c.relabel(func(l *label) { l.tracking = trackingLabel{} })
+	if c.session.Tracking != nil {
+		c.server.tracked.Leave(c.session.Tracking)
+		c.session.Tracking = nil
+		c.session.Relabel(func(l *session.Label) { l.TrackingFlags = "" })
 	}
 }
 
 func clientCaching(c *conn, q command.Request, r *wire.Reply) error {
-	t := c.tracking
+	t := c.session.Tracking
 	if t == nil {
 		return wire.Error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
 	}
@@ -143,17 +148,15 @@ func clientCaching(c *conn, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
-// redirection is the answer to CLIENT GETREDIR: -1 if tracking is off.
-func (l trackingLabel) redirection() int64 {
-	if l.flags == "" {
-		return -1
-	}
-	return l.redirect
+func clientRedirection(c *conn, _ command.Request, r *wire.Reply) error {
+	label := c.session.Label()
+	r.Integer(label.Redirection())
+	return nil
 }
 
 func clientTrackingInfo(c *conn, _ command.Request, r *wire.Reply) error {
 	flags, prefixes := []string{"off"}, []string(nil)
-	if t := c.tracking; t != nil {
+	if t := c.session.Tracking; t != nil {
 		flags, prefixes = []string{"on"}, slices.Sorted(slices.Values(t.Prefixes))
 		redirect := t.To.(receiver).redirect
 		for _, f := range []struct {
@@ -174,7 +177,8 @@ func clientTrackingInfo(c *conn, _ command.Request, r *wire.Reply) error {
 	r.Text("flags")
 	r.Set(len(flags))
 	r.Texts(flags...)
-	r.Field("redirect", c.label.tracking.redirection())
+	label := c.session.Label()
+	r.Field("redirect", label.Redirection())
 	r.Text("prefixes")
 	r.Array(len(prefixes))
 	r.Texts(prefixes...)
@@ -200,21 +204,15 @@ type receiver struct {
 
 func (m receiver) Invalidate(keys [][]byte) {
 	to := cmp.Or(m.redirect, m.of)
-	label, _ := to.shown()
+	label := to.session.Label()
 	switch {
 	case to != m.of && to.ctx.Err() != nil:
-		if m.of.speaks() > 2 {
-			m.of.Push(wire.NewPush("tracking-redir-broken", int(to.id)))
+		if m.of.session.Label().Proto > 2 {
+			m.of.Push(wire.NewPush("tracking-redir-broken", int(to.session.ID)))
 		}
-	case to.speaks() > 2:
+	case label.Proto > 2:
 		to.Push(wire.NewPush("invalidate", keys))
-	case to != m.of && label.listens():
+	case to != m.of && label.Subscribes():
 		to.Push(wire.NewPush("message", invalidationChannel, keys))
 	}
-}
-
-// speaks returns the version of the protocol.
-func (c *conn) speaks() int {
-	_, _, proto := c.out.waiting()
-	return proto
 }

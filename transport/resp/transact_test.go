@@ -275,7 +275,7 @@ func TestEveryCommandChecksRights(t *testing.T) {
 			if len(args) == 0 {
 				continue
 			}
-			q := command.Request{Spec: s.find(args[0]), Args: args[1:]}
+			q := command.Request{Spec: s.catalog.Find(args[0]), Args: args[1:]}
 			if q.Spec == nil || tried[q.Name] || !command.Fits(q.Arity, len(args)) || len(q.KeyArgs()) == 0 ||
 				q.Has(command.NoScript|command.NoMulti) || grant.Prefix == "" && !q.Has(command.Write) {
 				continue

@@ -2,10 +2,13 @@ package resp
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -15,59 +18,73 @@ const (
 	errNoAuth       = wire.Error("NOAUTH Authentication required.")
 	errWrongPass    = wire.Error("WRONGPASS invalid username-password pair or user is disabled.")
 	errUsersUnknown = wire.Error("LOADING this node does not know the users of the cluster yet")
-	// defaultUser is the name of a client that gives none.
-	defaultUser = "default"
 )
 
-// barred returns why the connection's user may not use a command, or "".
-func (c *conn) barred(cmd *command.Spec, args [][]byte) wire.Error {
-	u := c.server.cfg.Users.Recognized(c.session.User, func() string { return certs.UserAt(c.conn.Conn) })
+// recognizeUser logs the connection in by its certificate, or as a user who needs no secret.
+func (c *conn) recognizeUser() error {
+	users := c.server.cfg.Users
+	u := users.Recognized(c.session.User(), func() string { return certs.UserAt(c.socket.Conn) })
 	if u.Name() == "" && !u.MayAll() {
-		u = c.server.cfg.Users.WithoutSecret(defaultUser)
+		u = users.WithoutSecret(session.DefaultUser)
 	}
-	if err := c.use(u); err != "" {
+	if u.ForRedis() == c.session.User() {
+		return nil
+	}
+	c.pipeline.Flush() // earlier commands keep their rights
+	return c.session.LogIn(u)
+}
+
+// authorize returns why the connection's user may not use a command, or nil.
+func (c *conn) authorize(q command.Request) error {
+	if err := c.recognizeUser(); err != nil {
 		return err
 	}
-	if u = c.session.User; u.MayAll() && len(u.Commands()) == 0 {
-		return ""
+	u := c.session.User()
+	if u.MayAll() && len(u.Commands()) == 0 {
+		return nil
 	}
 	if err := u.Spend(); err != nil {
-		noteRefused(c, command.Request{Spec: cmd, Args: args, DB: c.label.db})
+		noteRefusedWatch(c, q)
 		return wire.OverLimit(err)
 	}
 	switch {
-	case cmd.Has(command.NoAuth):
-		return ""
-	case cmd.Has(command.Script|command.ForScripts) && u.Name() != "" && !u.May(access.Script):
+	case q.Has(command.NoAuth):
+		return nil
+	case q.Has(command.Script|command.ForScripts) && u.Name() != "" && !u.May(access.Script):
 		return wire.NoPermission(access.Script)
-	case u.Unknown() && !cmd.Has(command.Admin):
-		return ""
+	case u.Unknown() && !q.Has(command.Admin):
+		return nil
 	case u.Unknown():
 		return errUsersUnknown
 	case u.Name() == "":
 		return errNoAuth
 	}
-	return command.Request{Spec: cmd, Args: args}.Forbidden(u)
+	if why := q.Forbidden(u); why != "" {
+		return why
+	}
+	return nil
 }
 
-// use lets a user have the connection, unless the user has too many.
-func (c *conn) use(u *access.User) wire.Error {
-	if u = u.ForRedis(); u == c.session.User {
-		return ""
+// logDenial adds a refusal to ACL LOG, if the user lacks a right.
+func (c *conn) logDenial(reason, object string, why error) {
+	if strings.HasPrefix(why.Error(), "NOPERM") {
+		c.admin.LogDenial(reason, c.session.User().Name(), object)
 	}
-	if err := u.Seat(c.account); err != nil {
-		return wire.OverLimit(err)
-	}
-	c.session.User = u
-	c.relabel(func(l *label) { l.user = u.Name() })
-	return ""
 }
 
-// forAdmins serves a subcommand for users who may do everything, or whose rules allow it as one of the category admin.
+// deniedObject returns what the user may not use: a key or a channel.
+func deniedObject(q command.Request, u *access.User) (reason, object string) {
+	if q.Has(command.PubSub) {
+		return "channel", string(q.Args[0])
+	}
+	key, _ := q.RefusedKey(u)
+	return "key", string(key)
+}
+
 func forAdmins(serve handler) handler {
 	return func(c *conn, q command.Request, r *wire.Reply) error {
-		if u := c.session.User; !u.MayAll() && !(q.In("admin") && q.AllowedBy(u.Commands())) {
-			return wire.NoPermission(access.Admin)
+		if err := admin.Require(c.session.User(), q); err != nil {
+			return err
 		}
 		return serve(c, q, r)
 	}
@@ -75,7 +92,7 @@ func forAdmins(serve handler) handler {
 
 // auth is [name] secret. As long as the cluster has no users, the user default needs none.
 func auth(c *conn, q command.Request, r *wire.Reply) error {
-	name, secret := defaultUser, q.Args[0]
+	name, secret := session.DefaultUser, q.Args[0]
 	switch len(q.Args) {
 	case 1:
 	case 2:
@@ -90,7 +107,7 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 		switch {
 		case len(q.Args) == 1:
 			return wire.Error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
-		case name != defaultUser:
+		case name != session.DefaultUser:
 			return errWrongPass
 		}
 		r.OK()
@@ -103,25 +120,12 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 	case err != nil && c.server.cfg.Node.Starting() != nil: // the password may have changed while the node was down
 		return errUsersUnknown
 	case err != nil:
-		c.server.denials.add(c, "auth", name, "AUTH")
+		c.admin.LogDenial("auth", name, "AUTH")
 		return errWrongPass
 	}
-	if err := c.use(u); err != "" {
+	if err := c.session.LogIn(u); err != nil {
 		return err
 	}
 	r.OK()
 	return nil
-}
-
-func aclCommands() []subcommand {
-	return []subcommand{
-		{"whoami", 2, aclWhoAmI},
-		{"genpass", -2, aclGenPass},
-		{"cat", -2, aclCategories},
-		{"setuser", -3, aclSetUser},
-		{"deluser", -3, aclDelUser},
-		{"list", 2, aclList(describeUser)},
-		{"users", 2, aclList(func(a access.Account) string { return a.Name })},
-		{"log", -2, forAdmins(aclLog)},
-	}
 }

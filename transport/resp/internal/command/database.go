@@ -23,7 +23,7 @@ const errDBIndex = wire.Error("ERR DB index is out of range")
 func databaseCommands() []Spec {
 	return []Spec{
 		{Name: "select", Category: "connection", Arity: 2, Flags: Loading | Stale | Fast, Run: runSelect, Summary: "Selects a database."},
-		{Name: "move", Arity: 3, Flags: Write | Fast, Keys: OneKey, Run: runMoveKey, Summary: "Moves a key to another database."},
+		{Name: "move", Arity: 3, Flags: Write | Fast | HiddenKeys, Keys: OneKey, Run: runMoveKey, Summary: "Moves a key to another database."},
 	}
 }
 

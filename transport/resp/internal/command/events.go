@@ -30,6 +30,12 @@ func classOf(verb []byte) byte {
 
 // Apply executes the operation of a command, with its keyspace events.
 func (t *Tx) Apply(cmd *Spec, o op.Op) op.Result {
+	if e, ok := o.(op.Element); ok && t.Deliver != nil {
+		pop := t.Deliver(e)
+		res := t.Apply(cmd, pop)
+		t.Delivery = DeliveryOf(pop, res)
+		return res
+	}
 	ofCommand := t.Overdraft()
 	t.SetOverdraft(max(ofCommand, op.OverdraftOf(o)))
 	defer t.SetOverdraft(ofCommand)
@@ -85,5 +91,5 @@ func (t *Tx) notifyIf(happened bool, e op.Element, event string) {
 	}
 }
 
-// change executes a command on elements as a part of another command.
-func (t *Tx) change(e op.Element) op.Result { return t.Apply(t.client.Find(e.Name), e) }
+// Change executes a command on elements as a part of another command.
+func (t *Tx) Change(e op.Element) op.Result { return t.Apply(t.client.Find(e.Name), e) }

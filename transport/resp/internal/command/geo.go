@@ -25,9 +25,9 @@ func geoCommands() []Spec {
 		{Name: "geodist", Arity: -4, Flags: ReadOnly, Keys: OneKey, Op: opDistance, Summary: "Returns the distance between two members."},
 		{Name: "geosearch", Arity: -7, Flags: ReadOnly, Keys: OneKey, Run: runGeoSearch, Summary: "Finds the members within a circle or box."},
 		{Name: "geosearchstore", Arity: -8, Flags: storing, Keys: twoKeys, Run: runGeoSearch, Summary: "Stores the members within a circle or box."},
-		{Name: "georadius", Arity: -6, Flags: storing | MovableKeys, Keys: OneKey, Run: runRadius("fromlonlat"), Event: "georadiusstore", Summary: aroundPoint},
+		{Name: "georadius", Arity: -6, Flags: storing | MovableKeys | HiddenKeys, Keys: OneKey, Run: runRadius("fromlonlat"), Event: "georadiusstore", Summary: aroundPoint},
 		{Name: "georadius_ro", Arity: -6, Flags: ReadOnly, Keys: OneKey, Run: runRadius("fromlonlat"), Summary: aroundPoint},
-		{Name: "georadiusbymember", Arity: -5, Flags: storing | MovableKeys, Keys: OneKey, Run: runRadius("frommember"), Event: "georadiusstore", Summary: aroundMember},
+		{Name: "georadiusbymember", Arity: -5, Flags: storing | MovableKeys | HiddenKeys, Keys: OneKey, Run: runRadius("frommember"), Event: "georadiusstore", Summary: aroundMember},
 		{Name: "georadiusbymember_ro", Arity: -5, Flags: ReadOnly, Keys: OneKey, Run: runRadius("frommember"), Summary: aroundMember},
 	}
 }

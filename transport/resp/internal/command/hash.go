@@ -179,7 +179,7 @@ func (o *fieldOptions) expire(t *Tx, key []byte) ([][]byte, error) {
 	if o.expiry == "" {
 		return nil, nil
 	}
-	res := t.change(element(key, o.expiry, slices.Concat(o.amount, o.counted())))
+	res := t.Change(element(key, o.expiry, slices.Concat(o.amount, o.counted())))
 	a, _ := res.ElementsHere() // its error is that of res
 	return a.List, wire.ResultError(res)
 }
@@ -207,7 +207,7 @@ func runSetFields(t *Tx, q Request, r *wire.Reply) error {
 	if r.Flag(met); !met {
 		return nil
 	}
-	if err := wire.ResultError(t.change(element(key, "hset", o.list))); err != nil {
+	if err := wire.ResultError(t.Change(element(key, "hset", o.list))); err != nil {
 		return err
 	}
 	if o.expiry == "keepttl" {

@@ -17,7 +17,7 @@ func keyCommands() []Spec {
 		{Name: "type", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opType, Summary: "Reports the type of the value at a key."},
 		{Name: "rename", Arity: 3, Flags: Write, Keys: twoKeys, Run: runRename, Summary: "Renames a key and overwrites the destination."},
 		{Name: "renamenx", Arity: 3, Flags: Write | Fast, Keys: twoKeys, Run: runRename, Summary: "Renames a key unless the destination exists."},
-		{Name: "copy", Arity: -3, Flags: Write | DenyOOM, Keys: twoKeys, Run: runCopy, Summary: "Copies the value of a key."},
+		{Name: "copy", Arity: -3, Flags: Write | DenyOOM | HiddenKeys, Keys: twoKeys, Run: runCopy, Summary: "Copies the value of a key."},
 	}
 }
 

@@ -39,14 +39,14 @@ func notifyTrim(t *Tx, o op.Element) func(op.Result, bool) {
 
 // Move is a command that moves an element from one list to another.
 type Move struct {
-	From, to  []byte
+	From, To  []byte
 	pop, push string
 	end       string // position of the element that is moved
 	Timeout   time.Duration
 }
 
 func ParseMove(q Request) (x Move, err error) {
-	x = Move{From: q.Args[0], to: q.Args[1], pop: "rpop", push: "lpush", end: "-1"}
+	x = Move{From: q.Args[0], To: q.Args[1], pop: "rpop", push: "lpush", end: "-1"}
 	if strings.HasSuffix(q.Name, "move") {
 		sides := [2]string{strings.ToLower(string(q.Args[2])), strings.ToLower(string(q.Args[3]))}
 		for _, side := range sides {
@@ -84,7 +84,7 @@ func (x *Move) In(t *Tx, r *wire.Reply) (found bool, err error) {
 	if found, err = t.Typed(x.From, "list"); !found || err != nil {
 		return false, err
 	}
-	if _, err = t.Typed(x.to, "list"); err != nil {
+	if _, err = t.Typed(x.To, "list"); err != nil {
 		return false, err
 	}
 	res := t.run(op.Elements{Key: x.From, Name: []byte("lindex"), Args: [][]byte{[]byte(x.end)}})
@@ -92,9 +92,9 @@ func (x *Move) In(t *Tx, r *wire.Reply) (found bool, err error) {
 		return false, wire.ResultError(res)
 	}
 	// It is pushed first, so that a list whose only element moves within it stays, with its time to live.
-	push := op.Element{Key: x.to, Name: []byte(x.push), Args: [][]byte{res.Value}, Seed: rand.Uint64()}
+	push := op.Element{Key: x.To, Name: []byte(x.push), Args: [][]byte{res.Value}, Seed: rand.Uint64()}
 	pop := op.Element{Key: x.From, Name: []byte(x.pop)}
-	same := string(x.From) == string(x.to)
+	same := string(x.From) == string(x.To)
 	if same && (x.pop == "lpop") == (x.push == "lpush") {
 		t.notifyIf(true, push, x.push)
 		t.notifyIf(true, pop, x.pop)
@@ -102,7 +102,7 @@ func (x *Move) In(t *Tx, r *wire.Reply) (found bool, err error) {
 		return true, nil
 	}
 	for _, o := range []op.Element{push, pop} {
-		if res := t.change(o); res.Err != nil {
+		if res := t.Change(o); res.Err != nil {
 			return false, wire.ResultError(res)
 		}
 	}

@@ -35,6 +35,28 @@ type Pop struct {
 	Timeout time.Duration
 }
 
+// Blocks reports whether a command waits if it finds nothing.
+func (q Request) Blocks() bool {
+	if !q.Has(Blocking) || q.Keys != streamKeys {
+		return q.Has(Blocking)
+	}
+	s, _ := q.Streams() // with wrong options it fails at once
+	readsHistory := s.Group != nil && slices.ContainsFunc(s.IDs, func(id []byte) bool { return string(id) != ">" })
+	return s.Waits && !readsHistory
+}
+
+// Pops reports whether a blocking command hands its elements to the client alone, unlike a move or a read of streams.
+func (q Request) Pops() bool { return q.Has(Blocking) && q.Keys != streamKeys && q.Keys != twoKeys }
+
+// DeliveryOf returns the key of the delivery that a pop has left, or nil if it has found nothing.
+func DeliveryOf(pop op.Pop, res op.Result) []byte {
+	popped, err := res.ElementsHere()
+	if err != nil || !popped.Found && len(popped.List) == 0 {
+		return nil
+	}
+	return op.DeliveryKey(pop.Key, pop.Delivery)
+}
+
 func ParsePop(q Request) (x Pop, err error) {
 	if q.Counted == 0 { // BLPOP key … timeout
 		last := len(q.Args) - 1
@@ -135,7 +157,7 @@ func runPop(t *Tx, q Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	found, err := x.From(x.Keys, t.change, false, r)
+	found, err := x.From(x.Keys, t.Change, false, r)
 	if err == nil && !found {
 		r.NullArray()
 	}

@@ -19,13 +19,21 @@ const MaxChannel = op.MaxKey
 
 const ErrLongChannel = wire.Error("ERR a channel or pattern has 4096 bytes at most")
 
+// CheckChannel refuses a name that is too long.
+func CheckChannel(name []byte) error {
+	if len(name) > MaxChannel {
+		return ErrLongChannel
+	}
+	return nil
+}
+
 func mayPublish(u *access.User, args [][]byte) bool { return u.Publishes(args[0]) }
 
 // runPublish counts the receivers now. The message leaves once the transaction has succeeded.
 func runPublish(shard bool) func(*Tx, Request, *wire.Reply) error {
 	return func(t *Tx, q Request, r *wire.Reply) error {
-		if len(q.Args[0]) > MaxChannel {
-			return ErrLongChannel
+		if err := CheckChannel(q.Args[0]); err != nil {
+			return err
 		}
 		m := exec.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]}
 		t.Publish(m)

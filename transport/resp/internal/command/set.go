@@ -43,7 +43,7 @@ func runMoveMember(t *Tx, q Request, r *wire.Reply) error {
 		return wire.ResultError(res)
 	}
 	for _, o := range []op.Element{{Key: q.Args[0], Name: []byte("srem"), Args: member}, {Key: q.Args[1], Name: []byte("sadd"), Args: member, Seed: rand.Uint64()}} {
-		if res := t.change(o); res.Err != nil {
+		if res := t.Change(o); res.Err != nil {
 			return wire.ResultError(res)
 		}
 	}

@@ -31,8 +31,8 @@ type sorting struct {
 
 func sortCommands() []Spec {
 	return []Spec{
-		{Name: "sort", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set, and may store the result."},
-		{Name: "sort_ro", Arity: -2, Flags: ReadOnly | MovableKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set."},
+		{Name: "sort", Arity: -2, Flags: Write | DenyOOM | MovableKeys | HiddenKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set, and may store the result."},
+		{Name: "sort_ro", Arity: -2, Flags: ReadOnly | MovableKeys | HiddenKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set."},
 	}
 }
 

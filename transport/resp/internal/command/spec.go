@@ -36,8 +36,9 @@ type Spec struct {
 	Lookup []byte
 
 	// The server sets these.
-	ID    int // position in its table
-	Usage *usage.Counts
+	ID          int // position in its table
+	Usage       *usage.Counts
+	Subcommands []string // of a container, such as CLIENT
 }
 
 // Render writes the reply to a command from the result of its operation.
@@ -78,6 +79,7 @@ const (
 	Searches        // it may look at all elements of a collection
 	TakesCount      // its second argument is how many elements it removes
 	Unbounded       // its arguments do not tell how many elements it removes
+	HiddenKeys      // it may use keys that KeyArgs does not return
 )
 
 const redisFlags = "write readonly denyoom admin pubsub noscript blocking loading stale skip_monitor fast may_replicate no_mandatory_keys movablekeys"

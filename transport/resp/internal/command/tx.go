@@ -39,6 +39,10 @@ type Client interface {
 // Tx is a transaction, for the commands of one client.
 type Tx struct {
 	*exec.Tx
+	// Deliver adds a delivery to the pops of the command. Delivery is then its key, once elements were popped.
+	Deliver  func(op.Element) op.Pop
+	Delivery []byte
+
 	client Client
 	unable error // a command has failed where it would not in Redis, so EXEC must not run the others
 	// scriptOverdraft is for the commands of the running script that add data.
@@ -71,6 +75,9 @@ func (t *Tx) Execute(q Request, r *wire.Reply) error {
 	}
 	return t.client.Serve(q, r)
 }
+
+// Unavailable reports whether a command has failed because of the state of the node.
+func (t *Tx) Unavailable() bool { return t.unable != nil && wire.IsTemporary(t.unable) }
 
 // overdraftOf returns how far a command may exceed the limits of a full group.
 func (t *Tx) overdraftOf(cmd *Spec) op.Overdraft {

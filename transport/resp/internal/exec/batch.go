@@ -110,6 +110,7 @@ func (b *batch) attempt(try int) (settled bool) {
 	if t.err == nil && n > 0 {
 		res = b.commit(t, r, b.jobs[:n])
 	}
+	b.tellGuests(t, &res)
 	switch {
 	case res.Unmet && n == 1 && len(t.entries) == 1 && t.writes == 0 && !t.source.fresh: // a fresh read needs no commit, and holds nobody up
 		b.jobs[0].ReadOnly = true

@@ -21,7 +21,7 @@ func (t *Tx) changes() (txn op.Txn) {
 	txn.Compares, txn.Then = make([]op.Compare, 0, t.reads+4), make([]op.Op, 0, min(t.writes, len(t.entries)))
 	for _, e := range t.entries {
 		if e.read {
-			txn.Compares = append(txn.Compares, op.Compare{Key: e.key, Cond: HasVersion(e.stored.Version)})
+			txn.Compares = append(txn.Compares, op.Compare{Key: e.key, Cond: e.condition()})
 		}
 		if txn.Then = t.appendEvents(txn.Then, e); e.written {
 			txn.Then = t.appendChange(txn.Then, e)
@@ -37,6 +37,14 @@ func HasVersion(version uint64) op.Cond {
 		return op.Cond{Kind: op.CondAbsent}
 	}
 	return op.Cond{Kind: op.CondVersion, Version: version}
+}
+
+// condition returns what the commit requires of a key that was read.
+func (e *entry) condition() op.Cond {
+	if e.slotVersion != 0 {
+		return op.Cond{Kind: op.CondUnwritten, Version: e.slotVersion}
+	}
+	return HasVersion(e.stored.Version)
 }
 
 // wasAbsent reports whether the commit finds no record at the key.

@@ -84,6 +84,14 @@ func (t *Tx) Unchanged(key []byte, version uint64) bool {
 	return !e.written && e.stored.Version == version
 }
 
+// RequireUnwritten lets the commit fail unless a key that was found absent is still so, and nextVersion is still that of its slot.
+func (t *Tx) RequireUnwritten(key []byte, nextVersion uint64) {
+	e := t.load(key)
+	if e.slotVersion == 0 {
+		e.slotVersion = nextVersion
+	}
+}
+
 // Notifies reports whether [Tx.Notify] has an effect.
 func (t *Tx) Notifies() bool { return t.named }
 

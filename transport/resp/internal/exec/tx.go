@@ -42,6 +42,7 @@ type Tx struct {
 	messages       []Message
 	receivers      map[channel]int64
 	attached       []op.Op
+	guests         []guest
 	reads, writes  int
 	copied         bool         // see CopyCollection
 	leastOverdraft op.Overdraft // of all writes
@@ -75,6 +76,7 @@ type entry struct {
 	stored      op.Record
 	storedPages map[uint64][]byte // those that were read
 	shift       int64             // what to add to the time of the transaction for that of the group, in ms
+	slotVersion uint64            // see RequireUnwritten
 
 	readIn, absentIn int // the last unit that has looked at the key, and the last one that found nothing there
 	epoch            int // in which draft was last saved
@@ -308,6 +310,7 @@ func (t *Tx) Rollback(to Savepoint) {
 
 // discard takes back a unit with its reads and its error, as if it had not run.
 func (t *Tx) discard(to Savepoint) {
+	t.dismissGuests()
 	t.Rollback(to)
 	for _, e := range t.entries[to.entries:] {
 		delete(t.byKey, string(e.key))

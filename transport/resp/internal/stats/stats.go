@@ -16,6 +16,9 @@ type Counters struct {
 	Input, Output  atomic.Int64 // bytes from and to clients, without TLS
 	Rejected       atomic.Int64 // connections for which there was no place
 	EvictedClients atomic.Int64 // connections that were closed to free memory
+	Accepted       atomic.Int64 // connections
+	Hits, Misses   atomic.Int64 // keys that were read
+	Errors         Errors
 
 	mu         sync.Mutex
 	samples    []sample // the oldest first
@@ -66,8 +69,19 @@ func (c *Counters) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.samples = nil
-	for _, counter := range []*atomic.Int64{&c.Input, &c.Output, &c.Rejected, &c.EvictedClients} {
+	c.Errors.reset()
+	for _, counter := range []*atomic.Int64{&c.Input, &c.Output, &c.Rejected, &c.EvictedClients, &c.Accepted, &c.Hits, &c.Misses} {
 		counter.Store(0)
+	}
+}
+
+// CountRead counts a hit or a miss, if a read has succeeded.
+func (c *Counters) CountRead(succeeded, found bool) {
+	switch {
+	case succeeded && found:
+		c.Hits.Add(1)
+	case succeeded:
+		c.Misses.Add(1)
 	}
 }
 

@@ -2,7 +2,7 @@
 //
 // Clients of one kind at one key form a queue. Only its first client tries to take something, after each change of the key. When it
 // leaves, the next one tries. So one element wakes one client, in the order of their arrival. Readers of streams take nothing from each
-// other, so they all try.
+// other, so they all try. A push at this node does not wake the clients, but serves them in its own commit, see handoff.go.
 //
 // Invariants:
 //
@@ -100,6 +100,7 @@ type Waiter struct {
 	// Under the lock of the queues. Each pusher learns whether the waiter has left. The early ones came before its present try.
 	pushers []chan bool
 	early   int
+	handOff handOff
 }
 
 // Enter adds a client to the queues of its keys. It must leave them later.

@@ -129,6 +129,11 @@ func (r *Reply) Record(value []byte, found bool) {
 func (r *Reply) Null()      { r.Either("$-1", "_") }
 func (r *Reply) NullArray() { r.Either("*-1", "_") }
 
+// IsNull reports whether a reply is one of those two.
+func IsNull(reply []byte) bool {
+	return string(reply) == "$-1\r\n" || string(reply) == "*-1\r\n" || string(reply) == "_\r\n"
+}
+
 // Either appends a short answer, which depends on the protocol version.
 func (r *Reply) Either(resp2, resp3 string) {
 	if r.Proto < 3 {

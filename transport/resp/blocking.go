@@ -1,0 +1,163 @@
+package resp
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// A blocked client gets its element in one of two ways. A push at this node runs the client's command in its own commit. After any other
+// change, the client is woken, and tries by itself. See package waiting.
+
+const (
+	// awaitedCost is the memory of a key at which a client waits, in bytes.
+	awaitedCost = 8 << 10
+	// awayPause is the pause after a try that no node could serve. The client does not learn of it: the worker of a job library would end.
+	awayPause = 100 * time.Millisecond
+
+	errGone     = wire.Error("ERR the client has left")
+	errTimedOut = wire.Error("ERR the client has waited long enough")
+)
+
+// blockedCommand is a command that waits for elements.
+type blockedCommand struct {
+	conn    *conn
+	kind    waiting.Kind
+	keys    [][]byte
+	timeout time.Duration // 0: none
+	// try looks at some of the keys, and writes the reply if it finds something. It must call withdraw before it writes.
+	try func(keys [][]byte, r *wire.Reply) (found bool, err error)
+	// join does the same with one key, in a pusher's transaction. It may be nil.
+	join func(tx *command.Tx, key []byte, r *wire.Reply) (found bool, err error)
+	// redelivered says that elements return if the outcome of taking them is unknown.
+	redelivered bool
+
+	waiter   *waiting.Waiter
+	guest    *pipeline.Guest
+	patience context.Context
+	deadline time.Time
+}
+
+// run waits until the command has a reply. After the timeout, that is null.
+func (b *blockedCommand) run(r *wire.Reply) (err error) {
+	c := b.conn
+	b.waiter, err = c.server.queues.Enter(b.kind, b.keys)
+	if err != nil {
+		return err
+	}
+	defer b.waiter.Leave()
+	memory := c.newPart()
+	defer memory.Set(0)
+	memory.Set(len(b.keys) * awaitedCost)
+	b.guest = c.pipeline.NewGuest(b.join)
+	b.patience = c.server.patience()
+	b.deadline = time.Now().Add(cmp.Or(b.timeout, command.ForEver))
+
+	err = b.wait(r)
+	b.waiter.Withdraw()
+	served, unknown := b.waiter.Served()
+	switch {
+	case served && unknown == nil:
+		b.guest.Accept(r)
+		return nil
+	case served && !b.redelivered:
+		err = wire.ErrorOf(unknown)
+	}
+	switch {
+	case err == errTimedOut:
+		r.NullArray()
+		return nil
+	case err != nil && c.server.causedByFailover(err):
+		return pipeline.ErrDismissed
+	}
+	return err
+}
+
+// wait returns nil when the client has found something, or a pusher has served it.
+func (b *blockedCommand) wait(r *wire.Reply) error {
+	for {
+		served, unknown := b.waiter.Served()
+		if unknown != nil && b.redelivered {
+			b.waiter.KeepWaiting()
+		} else if served {
+			return nil
+		}
+		found, err := b.tryOnce(r)
+		if found || err != nil {
+			return err
+		}
+		if b.guest != nil {
+			b.waiter.Offer(b.take, b.conn.session.Options.Seen)
+		}
+		b.waiter.Sleeps()
+		b.conn.pipeline.Block(func() { err = b.sleep() })
+		if err != nil {
+			return err
+		}
+		b.waiter.Again = true
+	}
+}
+
+func (b *blockedCommand) tryOnce(r *wire.Reply) (found bool, err error) {
+	if b.patience.Err() != nil {
+		return false, pipeline.ErrDismissed
+	}
+	if b.waiter.Again && b.conn.socket.Ending() {
+		b.conn.Close()
+		return false, errGone
+	}
+	keys := b.waiter.Turns()
+	if len(keys) == 0 {
+		return false, nil
+	}
+	found, err = b.try(keys, r)
+	if err != nil && (wire.IsTemporary(err) || b.redelivered && wire.IsOutage(err)) {
+		r.B = r.B[:0]
+		time.AfterFunc(awayPause, b.waiter.Wake)
+		return false, nil
+	}
+	return found, err
+}
+
+// withdraw keeps pushers from serving the client, and reports whether one has done so already.
+func (b *blockedCommand) withdraw() (served bool) {
+	b.waiter.Withdraw()
+	served, _ = b.waiter.Served()
+	return served
+}
+
+// take is the client's waiting.Taker. It runs on a pusher's goroutine.
+func (b *blockedCommand) take(t *exec.Tx, key []byte) waiting.Taking {
+	if b.patience.Err() != nil || b.conn.ctx.Err() != nil || b.conn.socket.Ending() {
+		return waiting.Declined
+	}
+	return b.guest.Take(t, key)
+}
+
+// sleep returns nil when the client should look again.
+func (b *blockedCommand) sleep() error {
+	s := b.conn.session
+	s.Blocked.Store(b.waiter)
+	defer s.Blocked.Store(nil)
+	ctx, cancel := s.Time.Within(time.Until(b.deadline))
+	defer cancel()
+	select {
+	case b.waiter.Arrives = <-b.waiter.Woken:
+		return nil
+	case failing := <-b.waiter.Unblocked:
+		if failing {
+			return wire.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+		}
+		return errTimedOut
+	case <-b.patience.Done():
+		return pipeline.ErrDismissed
+	case <-ctx.Done():
+		return errTimedOut
+	}
+}

@@ -1,0 +1,204 @@
+package resp
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"net"
+	"strings"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// This file takes a command from the input to the pipeline: it parses it, checks it, and looks up its class.
+
+// dispatchNext waits for a command, and dispatches it, or a burst of reads.
+func (c *conn) dispatchNext() error {
+	if err := c.input.awaitCommand(); err != nil {
+		return err
+	}
+	open := c.replies.AwaitRoom()
+	if !open {
+		return net.ErrClosed
+	}
+	if !c.pipeline.Pending() {
+		c.session.UpdateLevel()
+		answered := c.lookUp()
+		if answered > 0 {
+			return nil
+		}
+	}
+	args, err := c.input.Next()
+	if err != nil {
+		return err
+	}
+	c.dispatch(args)
+	return nil
+}
+
+// lookUp answers the simple reads that come next, and returns how many.
+func (c *conn) lookUp() int {
+	if c.server.monitors.any() || c.server.admin.Profiles() {
+		return 0
+	}
+	size, reads := c.pipeline.LookUp(c.input.Unread())
+	if len(reads) == 0 {
+		return 0
+	}
+	c.input.Skip(size)
+	sampled := c.samples.Reads.Passed(len(reads))
+	if sampled {
+		c.samples.Reads.Count(reads[rand.IntN(len(reads))].Key, 1)
+	}
+	return len(reads)
+}
+
+func (c *conn) dispatch(args [][]byte) {
+	s := c.server
+	cmd := s.catalog.Find(args[0])
+	if cmd == nil {
+		c.refuseUnknown(args)
+		return
+	}
+	q := command.Request{Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: s.maxValue(), Begun: s.admin.Uptime()}
+	if err := c.admit(q, args); err != nil {
+		c.refuse(err)
+		return
+	}
+	c.session.LastCommand.Store(cmd)
+	c.sample(q)
+	if cmd.Has(command.Timed) {
+		q.Now = s.cfg.Node.Now()
+	}
+	row := s.rowOf(q)
+	switch class := row.classOf(q); {
+	case cmd.Has(command.RunsQueue):
+		c.execTransaction(q)
+	case c.session.InMulti() && !cmd.Has(command.NotQueued):
+		c.queue(q)
+	case class == pipeline.Local:
+		c.runLocal(q, row.serve)
+	default:
+		c.pipeline.Add(q, c.input.Size, class, row.serve != nil)
+	}
+	if c.session.Tracking != nil && !c.session.InMulti() && !cmd.Has(command.KeepsCaching) {
+		c.session.Tracking.Caching = false
+	}
+}
+
+// admit returns why a command must not run, or nil. It gives the keys the prefix of their database. args include the command's name.
+func (c *conn) admit(q command.Request, args [][]byte) error {
+	if !command.Fits(q.Arity, len(args)) {
+		return c.wrongArity(q)
+	}
+	if err := c.server.cfg.Node.Starting(); err != nil && !q.Has(command.Loading) {
+		return "LOADING " + wire.Error(err.Error())
+	}
+	if err := c.authorize(q); err != nil {
+		c.logDenial("command", q.Name, err)
+		return err
+	}
+	if c.server.monitors.any() {
+		c.server.monitors.show(q.MonitorLine(q.DB, c.socket.RemoteAddr().String(), args))
+	}
+	q.Enter()
+	if err := q.CheckKeys(c.session.User()); err != nil {
+		reason, object := deniedObject(q, c.session.User())
+		c.logDenial(reason, object, wire.ErrorOf(err))
+		return wire.ErrorOf(err)
+	}
+	if c.session.OnlyListens() && !q.Has(command.WhileSubscribed) {
+		return wire.Error("ERR Can't execute '" + q.FullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+	}
+	return nil
+}
+
+func (c *conn) wrongArity(q command.Request) error {
+	if q.Has(command.RunsQueue) {
+		c.session.Discard()
+		return command.Discarded("wrong number of arguments for 'exec' command")
+	}
+	q.Usage.Rejected.Add(1)
+	return wire.ErrArity(q.Name)
+}
+
+// sample counts one of many commands, for the search for hot keys.
+func (c *conn) sample(q command.Request) {
+	samples := &c.samples.Reads
+	if q.Has(command.Write) {
+		samples = &c.samples.Writes
+	}
+	sampled := samples.Passed(1)
+	if !sampled {
+		return
+	}
+	if keys := q.KeyArgs(); len(keys) > 0 {
+		samples.Count(keys[rand.IntN(len(keys))], len(keys))
+	}
+}
+
+// runLocal runs a command now. Its reply follows those to earlier commands.
+func (c *conn) runLocal(q command.Request, serve handler) {
+	c.localReply = c.pipeline.NewReply(c.session.Proto())
+	r := &c.localReply
+	r.B = c.scratch[:0]
+	err := serve(c, q, r)
+	if err == nil && r.Over {
+		err = wire.LongAnswer(r.Most)
+	}
+	if err != nil {
+		r.B = c.scratch[:0]
+		r.Fail(err.Error())
+	}
+	c.admin.Record(&q, err, c.input.Size+len(r.B), op.Stages{})
+	r.Memory.Set(0)
+	c.pipeline.AddReply(r.B)
+	r.B = nil
+}
+
+// refuse answers a command that has not run. After MULTI, the transaction then fails.
+func (c *conn) refuse(why error) {
+	c.session.Abort()
+	c.server.stats.Errors.Add(why.Error())
+	c.replyWithError(why)
+}
+
+func (c *conn) replyWithError(why error) {
+	r := wire.Reply{B: c.scratch[:0]}
+	r.Fail(why.Error())
+	c.pipeline.AddReply(r.B)
+}
+
+func (c *conn) refuseUnknown(args [][]byte) {
+	if !fromWebPage(args[0]) {
+		c.refuse(errUnknownCommand(args))
+		return
+	}
+	c.session.Closing = true
+	if c.server.intruders.Allow() {
+		c.log.Warn("connection closed: it sent an HTTP request, perhaps a web page's that attacks this node", "word", string(args[0]))
+	}
+}
+
+// fromWebPage reports whether a command is the first line of an HTTP request with a body. A web
+// page can make a browser send one, with commands in the body.
+func fromWebPage(name []byte) bool {
+	return bytes.EqualFold(name, []byte("post")) || bytes.EqualFold(name, []byte("host:"))
+}
+
+// errUnknownCommand names the command and how its arguments begin, as Redis does.
+func errUnknownCommand(args [][]byte) wire.Error {
+	const shown = 128
+	var b strings.Builder
+	for _, a := range args[1:] {
+		if b.Len() >= shown {
+			break
+		}
+		b.WriteString("'")
+		b.Write(a[:min(len(a), shown-b.Len())])
+		b.WriteString("' ")
+	}
+	return wire.Error("ERR unknown command '" + string(args[0][:min(len(args[0]), shown)]) + "', with args beginning with: " + b.String())
+}

@@ -1,0 +1,131 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// COMMAND and its subcommands.
+
+// DescribeCommands is COMMAND without arguments.
+func DescribeCommands(c *Client, _ command.Request, r *wire.Reply) error {
+	r.Array(len(c.Server.Catalog.Sorted))
+	for _, cmd := range c.Server.Catalog.Sorted {
+		cmd.Describe(r)
+	}
+	return nil
+}
+
+// CommandCommands returns the subcommands of COMMAND.
+func CommandCommands() []Subcommand {
+	return []Subcommand{
+		{"count", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
+			r.Integer(int64(len(c.Server.Catalog.Sorted)))
+			return nil
+		}},
+		{"list", -2, commandList},
+		{"info", -2, commandDescribe},
+		{"docs", -2, commandDocs},
+		{"getkeys", -3, commandGetKeys},
+	}
+}
+
+// commandList is COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]. It includes subcommands.
+func commandList(c *Client, q command.Request, r *wire.Reply) error {
+	names := c.Server.Catalog.FullNames()
+	for _, cmd := range c.Server.Catalog.Sorted {
+		names = append(names, cmd.Name)
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(q.Args) > 1 {
+		matches, err := c.Server.commandFilter(q.Args[1:])
+		if err != nil {
+			return err
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return !matches(name) })
+	}
+	r.Array(len(names))
+	r.Texts(names...)
+	return nil
+}
+
+func (s *Server) commandFilter(args [][]byte) (matches func(name string) bool, err error) {
+	if len(args) != 3 || !strings.EqualFold(string(args[0]), "filterby") {
+		return nil, wire.ErrSyntax
+	}
+	value := strings.ToLower(string(args[2]))
+	switch strings.ToLower(string(args[1])) {
+	case "module":
+		return func(string) bool { return false }, nil
+	case "aclcat":
+		known := slices.Contains(command.Categories(), value)
+		return func(name string) bool { return known && s.Catalog.RequestFor(name).In(value) }, nil
+	case "pattern":
+		pattern := glob.Compile([]byte(value))
+		return func(name string) bool { return pattern.Match([]byte(name)) }, nil
+	}
+	return nil, wire.ErrSyntax
+}
+
+func commandDescribe(c *Client, q command.Request, r *wire.Reply) error {
+	asked := q.Args[1:]
+	if len(asked) == 0 {
+		return DescribeCommands(c, q, r)
+	}
+	r.Array(len(asked))
+	for _, name := range asked {
+		if cmd := c.Server.Catalog.Find(name); cmd != nil {
+			cmd.Describe(r)
+		} else {
+			r.NullArray()
+		}
+	}
+	return nil
+}
+
+func commandDocs(c *Client, q command.Request, r *wire.Reply) error {
+	var known []*command.Spec
+	for _, name := range q.Args[1:] {
+		if cmd := c.Server.Catalog.Find(name); cmd != nil {
+			known = append(known, cmd)
+		}
+	}
+	if len(q.Args) == 1 {
+		for _, cmd := range c.Server.Catalog.Sorted {
+			known = append(known, cmd)
+		}
+	}
+	r.Dict(len(known))
+	for _, cmd := range known {
+		r.Text(cmd.Name)
+		r.Dict(1)
+		r.Texts("summary", cmd.Summary)
+	}
+	return nil
+}
+
+func commandGetKeys(c *Client, q command.Request, r *wire.Reply) error {
+	asked := command.Request{Spec: c.Server.Catalog.Find(q.Args[1]), Args: q.Args[2:]}
+	switch {
+	case asked.Spec == nil:
+		return wire.Error("ERR Invalid command specified")
+	case !asked.HasKeys() || asked.Has(command.PubSub):
+		return wire.Error("ERR The command has no key arguments")
+	case !command.Fits(asked.Arity, 1+len(asked.Args)):
+		return wire.Error("ERR Invalid number of arguments specified for command")
+	}
+	keys := asked.KeyArgs()
+	if len(keys) == 0 && !asked.Has(command.Script) {
+		return wire.Error("ERR Invalid arguments specified for command")
+	}
+	if destination, stores := asked.StoreOption(); stores {
+		keys = append(keys, destination)
+	}
+	r.Bulks(keys)
+	return nil
+}

@@ -1,0 +1,174 @@
+package admin
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// ConfigCommands returns the subcommands of CONFIG.
+func ConfigCommands() []Subcommand {
+	return []Subcommand{
+		{"get", -3, configGet},
+		{"set", -4, configSet},
+		{"resetstat", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
+			c.Server.resetStats()
+			r.OK()
+			return nil
+		}},
+	}
+}
+
+// settings are the settings in CONFIG GET: some of Redis that clients ask for, those of this node,
+// and those of the cluster.
+func (s *Server) settings() map[string]string {
+	all := map[string]string{
+		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(command.NumDBs),
+		"cluster-enabled": s.Mode().inConfig, "requirepass": "",
+		"maxclients":         strconv.Itoa(s.Places.Limit()),
+		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
+		"tcp-keepalive":      strconv.Itoa(int(KeepAliveIdle.Seconds())),
+	}
+	for name, own := range s.ownSettings() {
+		all[name] = strconv.FormatInt(own.value, 10)
+	}
+	maps.Copy(all, s.clusterSettings())
+	return all
+}
+
+// clusterSettings are the settings that all nodes share.
+func (s *Server) clusterSettings() map[string]string {
+	all := map[string]string{}
+	for _, setting := range s.Cluster.Map().ListSettings() {
+		all[setting.Name] = setting.Value
+	}
+	all["maxmemory"] = strconv.FormatInt(s.Cluster.Map().MaxMemory(), 10) // the one in effect
+	return all
+}
+
+// SettingStore is resp.SettingStore.
+type SettingStore interface {
+	Load(name string) (value int64, saved bool)
+	Save(name string, value int64) error
+}
+
+// loadSettings applies what CONFIG SET has changed before this start.
+func (s *Server) loadSettings() {
+	for name, setting := range s.ownSettings() {
+		if value, saved := s.Settings.Load(name); saved {
+			setting.set(min(max(value, setting.least), setting.most))
+		}
+	}
+}
+
+// ownSetting is a setting of this node.
+type ownSetting struct {
+	value, least, most int64
+	set                func(int64)
+}
+
+// check returns what is wrong with a value, in the words of Redis.
+func (s ownSetting) check(value []byte) string {
+	switch n, ok := number.ParseInteger(value); {
+	case !ok:
+		return "argument couldn't be parsed into an integer"
+	case n < s.least || n > s.most:
+		return fmt.Sprintf("argument must be between %d and %d inclusive", s.least, s.most)
+	}
+	return ""
+}
+
+func (s *Server) ownSettings() map[string]ownSetting {
+	return map[string]ownSetting{
+		"timeout":                 {s.idleSeconds.Load(), 0, math.MaxInt32, s.SetIdleTimeout},
+		"slowlog-log-slower-than": {s.Requests.Threshold(), -1, math.MaxInt64, s.Requests.SetThreshold},
+		"slowlog-max-len":         {s.Requests.Most(), 0, reqlog.Most, s.Requests.SetMost},
+	}
+}
+
+func configGet(c *Client, q command.Request, r *wire.Reply) error {
+	const maxPatterns = 1024
+	if len(q.Args)-1 > maxPatterns {
+		return wire.Error("ERR CONFIG GET takes " + strconv.Itoa(maxPatterns) + " patterns at most")
+	}
+	var patterns []*glob.Pattern
+	for _, p := range q.Args[1:] {
+		patterns = append(patterns, glob.Compile(bytes.ToLower(p)))
+	}
+	all := c.Server.settings()
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool {
+		return !slices.ContainsFunc(patterns, func(p *glob.Pattern) bool { return p.Match([]byte(name)) })
+	})
+	r.Dict(len(names))
+	for _, name := range names {
+		r.Texts(name, all[name])
+	}
+	return nil
+}
+
+// configSet changes settings of this node and of the cluster, one by one.
+func configSet(c *Client, q command.Request, r *wire.Reply) error {
+	args := q.Args[1:]
+	if len(args)%2 != 0 {
+		return wire.ErrArity("config|set")
+	}
+	own, shared := c.Server.ownSettings(), c.Server.clusterSettings()
+	for i := 0; i < len(args); i += 2 {
+		name := strings.ToLower(string(args[i]))
+		if _, known := shared[name]; known {
+			continue
+		}
+		setting, known := own[name]
+		if !known {
+			return wire.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + wire.Excerpt(args[i]) + "'")
+		}
+		if err := setting.check(args[i+1]); err != "" {
+			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err)
+		}
+	}
+	ctx, cancel := c.Session.Time.Usual()
+	defer cancel()
+	for i := 0; i < len(args); i += 2 {
+		name := strings.ToLower(string(args[i]))
+		if setting, here := own[name]; here {
+			n, _ := number.ParseInteger(args[i+1]) // checked above
+			if err := c.Server.Settings.Save(name, n); err != nil {
+				return wire.Error("ERR CONFIG SET failed - " + err.Error())
+			}
+			setting.set(n)
+			continue
+		}
+		change, err := clusterChange(c.Server.Cluster.Map(), name, string(args[i+1]))
+		if err != nil {
+			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err.Error())
+		}
+		res := c.Server.Cluster.Do(ctx, change, c.Session.Options)
+		if res.Err != nil {
+			return wire.Error("ERR CONFIG SET failed - " + res.Err.Error())
+		}
+	}
+	r.OK()
+	return nil
+}
+
+// clusterChange returns the operation that changes a setting of the cluster. maxmemory has the units of Redis.
+func clusterChange(m *placement.Map, name, value string) (op.SetConfig, error) {
+	if name != "maxmemory" {
+		return op.SetConfig{Name: name, Value: value}, nil
+	}
+	capacity, err := placement.ParseCapacity(value)
+	name, value, _ = m.MaxMemoryChange(capacity)
+	return op.SetConfig{Name: name, Value: value}, err
+}

@@ -1,0 +1,323 @@
+package admin
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/topology"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+	"github.com/ringraft/ringraft/transport/resp/script"
+)
+
+// section is a part of INFO: a headline, and lines of the form name:value.
+type section struct {
+	name  string
+	asked bool // shown only if asked for by name, or with "all"
+	lines func(*Client) ([]string, error)
+}
+
+func infoSections() []section {
+	return []section{
+		{"Server", false, infoServer}, {"Clients", false, infoClients}, {"Memory", false, infoMemory},
+		{"Persistence", false, infoPersistence}, {"Stats", false, infoStats}, {"Replication", false, infoReplication},
+		{"CPU", false, infoProcessor},
+		{"Commandstats", true, infoCommands},
+		{"Errorstats", false, func(c *Client) ([]string, error) { return c.Server.Stats.Errors.Lines(), nil }},
+		{"Latencystats", true, infoLatencies}, {"Cluster", false, infoCluster}, {"Keyspace", false, infoKeyspace},
+	}
+}
+
+// in reports whether the arguments of INFO include the section.
+func (s section) in(args [][]byte) bool {
+	if len(args) == 0 {
+		return !s.asked
+	}
+	return slices.ContainsFunc(args, func(a []byte) bool {
+		switch name := strings.ToLower(string(a)); name {
+		case "all", "everything":
+			return true
+		case "default":
+			return !s.asked
+		default:
+			return name == strings.ToLower(s.name)
+		}
+	})
+}
+
+// Info is INFO. It omits sections that are not available now, for example while the cluster forms.
+func Info(c *Client, q command.Request, r *wire.Reply) error {
+	var text strings.Builder
+	for _, section := range infoSections() {
+		if !section.in(q.Args) {
+			continue
+		}
+		lines, err := section.lines(c)
+		if err != nil {
+			continue
+		}
+		if text.Len() > 0 {
+			text.WriteString("\r\n")
+		}
+		text.WriteString("# " + section.name + "\r\n")
+		for _, line := range lines {
+			text.WriteString(line + "\r\n")
+		}
+	}
+	r.Verbatim(text.String())
+	return nil
+}
+
+func infoServer(c *Client) ([]string, error) {
+	uptime := int(time.Since(c.Server.started).Seconds())
+	_, port, _ := net.SplitHostPort(c.Socket.LocalAddr().String()) // "" for a listener of another kind
+	return []string{
+		"redis_version:" + script.RedisVersion, "redis_mode:" + c.Server.Mode().Name, "ringraft_version:" + c.Server.Version,
+		"ringraft_node:" + c.Server.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),
+		"server_time_usec:" + strconv.FormatInt(time.Now().UnixMicro(), 10),
+		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + topology.ID(c.Server.Node.ID()), "tcp_port:" + port,
+		fmt.Sprintf("uptime_in_seconds:%d", uptime), fmt.Sprintf("uptime_in_days:%d", uptime/86400),
+	}, nil
+}
+
+func infoProcessor(*Client) ([]string, error) {
+	user, system := processorTime()
+	return []string{fmt.Sprintf("used_cpu_sys:%f", system.Seconds()), fmt.Sprintf("used_cpu_user:%f", user.Seconds())}, nil
+}
+
+func infoClients(c *Client) ([]string, error) {
+	blocked := 0
+	for _, x := range c.Server.Clients() {
+		if x.Session.Blocked.Load() != nil {
+			blocked++
+		}
+	}
+	return []string{
+		fmt.Sprintf("connected_clients:%d", len(c.Server.Clients())),
+		fmt.Sprintf("maxclients:%d", c.Server.Places.Limit()), fmt.Sprintf("blocked_clients:%d", blocked),
+		fmt.Sprintf("tracking_clients:%d", c.Server.Tracked.Size()),
+	}, nil
+}
+
+// infoMemory shows the size of the records on this node, and their limit. The process uses more
+// memory than that.
+func infoMemory(c *Client) ([]string, error) {
+	here, err := c.replicasHere()
+	if err != nil {
+		return nil, err
+	}
+	var used, limit int64
+	for _, r := range here {
+		used += r.Bytes
+		limit += r.Limit
+	}
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	resident := int64(m.Sys - m.HeapReleased)
+	allocated := int64(m.HeapAlloc)
+	peak := c.Server.Stats.NoteMemory(used)
+	var clients int64
+	for _, client := range c.Server.Clients() {
+		clients += client.Session.Account.Held()
+	}
+	sizes := slices.Concat(
+		sizeLines("used_memory", used),
+		sizeLines("used_memory_rss", resident),
+		sizeLines("used_memory_peak", peak),
+		sizeLines("total_system_memory", sizing.Machine(os.DirFS("/"))),
+		sizeLines("maxmemory", limit),
+	)
+	return append(sizes,
+		fmt.Sprintf("used_memory_peak_perc:%.2f%%", 100*float64(used)/float64(max(peak, 1))),
+		fmt.Sprintf("used_memory_dataset:%d", used),
+		"maxmemory_policy:"+c.Server.Cluster.Map().Settings.Policy().String(),
+		fmt.Sprintf("allocator_allocated:%d", allocated),
+		fmt.Sprintf("allocator_active:%d", m.HeapInuse),
+		fmt.Sprintf("allocator_resident:%d", m.HeapSys-m.HeapReleased),
+		fmt.Sprintf("mem_fragmentation_ratio:%.2f", float64(resident)/float64(allocated)),
+		fmt.Sprintf("mem_fragmentation_bytes:%d", resident-allocated),
+		fmt.Sprintf("mem_clients_normal:%d", clients),
+		"mem_allocator:go",
+	), nil
+}
+
+func sizeLines(name string, bytes int64) []string {
+	return []string{fmt.Sprintf("%s:%d", name, bytes), name + "_human:" + human(bytes)}
+}
+
+// human formats a number of bytes for people, as Redis does.
+func human(bytes int64) string {
+	n, units := float64(bytes), "BKMGTP"
+	for n >= 1024 && len(units) > 1 {
+		n, units = n/1024, units[1:]
+	}
+	if units[0] == 'B' {
+		return strconv.FormatInt(bytes, 10) + "B"
+	}
+	return fmt.Sprintf("%.2f%c", n, units[0])
+}
+
+// replicasHere returns the status of this node's replicas, without the meta group.
+func (c *Client) replicasHere() (here []op.ReplicaStatus, err error) {
+	if c.Server.Node.Starting() != nil {
+		return nil, nil
+	}
+	ctx, cancel := c.Session.Time.Usual()
+	defer cancel()
+	status := c.Server.StatusOf(ctx, c.Server.Node.ID())
+	return slices.DeleteFunc(status.Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 }), nil
+}
+
+func infoPersistence(c *Client) ([]string, error) {
+	loading := "loading:0"
+	if c.Server.Node.Starting() != nil {
+		loading = "loading:1"
+	}
+	lines := []string{
+		loading, "async_loading:0", "aof_enabled:1", "aof_last_write_status:ok", "rdb_bgsave_in_progress:0", "rdb_last_bgsave_status:ok",
+		fmt.Sprintf("rdb_last_save_time:%d", c.Server.lastSaved().Unix()),
+	}
+	if c.Server.SavesEachWrite() {
+		lines = append(lines, "rdb_changes_since_last_save:0")
+	}
+	return lines, nil
+}
+
+func infoStats(c *Client) ([]string, error) {
+	here, err := c.replicasHere()
+	if err != nil {
+		return nil, err
+	}
+	var evicted, expired uint64
+	for _, r := range here {
+		evicted += r.Evicted
+		expired += r.Expired
+	}
+	counters := c.Server.Stats
+	rates := counters.Rates()
+	return []string{
+		fmt.Sprintf("total_connections_received:%d", c.Server.Stats.Accepted.Load()),
+		fmt.Sprintf("total_commands_processed:%d", c.Server.commandsProcessed()),
+		fmt.Sprintf("instantaneous_ops_per_sec:%.0f", rates.Commands),
+		fmt.Sprintf("total_net_input_bytes:%d", counters.Input.Load()),
+		fmt.Sprintf("total_net_output_bytes:%d", counters.Output.Load()),
+		fmt.Sprintf("instantaneous_input_kbps:%.2f", rates.Input/1024),
+		fmt.Sprintf("instantaneous_output_kbps:%.2f", rates.Output/1024),
+		fmt.Sprintf("rejected_connections:%d", counters.Rejected.Load()),
+		fmt.Sprintf("evicted_clients:%d", counters.EvictedClients.Load()),
+		"total_forks:0", "latest_fork_usec:0",
+		fmt.Sprintf("expired_keys:%d", expired), fmt.Sprintf("evicted_keys:%d", evicted),
+		fmt.Sprintf("keyspace_hits:%d", c.Server.Stats.Hits.Load()), fmt.Sprintf("keyspace_misses:%d", c.Server.Stats.Misses.Load()),
+		fmt.Sprintf("total_error_replies:%d", c.Server.Stats.Errors.Total.Load()),
+		fmt.Sprintf("pubsub_channels:%d", c.Server.Broker.Size(pubsub.ChannelTopic)), fmt.Sprintf("pubsub_patterns:%d", c.Server.Broker.Size(pubsub.PatternTopic)),
+		fmt.Sprintf("pubsubshard_channels:%d", c.Server.Broker.Size(pubsub.ShardTopic)),
+	}, nil
+}
+
+func (s *Server) commandsProcessed() (total int64) {
+	for _, cmd := range s.Catalog.Sorted {
+		total += cmd.Usage.Calls.Load()
+	}
+	return total
+}
+
+// SampleStats feeds the rates and the peak of memory. statuses has that of this node.
+func (s *Server) SampleStats(statuses []op.NodeStatus) {
+	s.Stats.Sample(s.commandsProcessed())
+	var used int64
+	for _, node := range statuses {
+		for _, r := range node.Replicas {
+			if r.Group != 0 {
+				used += r.Bytes
+			}
+		}
+	}
+	s.Stats.NoteMemory(used)
+}
+
+// infoCommands shows each command that was called.
+func infoCommands(c *Client) ([]string, error) {
+	var lines []string
+	for _, cmd := range c.Server.Catalog.Sorted {
+		u := cmd.Usage
+		calls, rejected, micros := u.Calls.Load(), u.Rejected.Load(), u.Took().Microseconds()
+		if calls+rejected > 0 {
+			lines = append(lines, fmt.Sprintf("cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+				cmd.Name, calls, micros, float64(micros)/float64(max(calls, 1)), rejected, u.Failed.Load()))
+		}
+	}
+	return lines, nil
+}
+
+func infoLatencies(c *Client) ([]string, error) {
+	var lines []string
+	for _, cmd := range c.Server.Catalog.Sorted {
+		if u := cmd.Usage; u.Timed() > 0 {
+			lines = append(lines, fmt.Sprintf("latency_percentiles_usec_%s:p50=%d.000,p99=%d.000,p99.9=%d.000",
+				cmd.Name, u.Percentile(50), u.Percentile(99), u.Percentile(99.9)))
+		}
+	}
+	return lines, nil
+}
+
+// resetStats is CONFIG RESETSTAT. It does not reset the counts of the replicas.
+func (s *Server) resetStats() {
+	s.Stats.Reset()
+	for _, cmd := range s.Catalog.Sorted {
+		cmd.Usage.Reset()
+	}
+}
+
+func infoReplication(c *Client) ([]string, error) { return c.Server.Replication(), nil }
+
+func infoCluster(c *Client) ([]string, error) {
+	return []string{"cluster_enabled:" + c.Server.Mode().inInfo}, nil
+}
+
+func infoKeyspace(c *Client) ([]string, error) {
+	if c.Server.Node.Starting() != nil {
+		return nil, nil
+	}
+	ctx, cancel := c.Session.Time.Usual()
+	defer cancel()
+	counts := c.Server.KeyCounter.Count(ctx, c.Session.Options).Databases
+	var lines []string
+	for db, n := range counts {
+		if n.Keys > 0 {
+			lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0", db, n.Keys, n.Expiring))
+		}
+	}
+	return lines, nil
+}
+
+// MemoryStats has those fields of Redis that mean something for this node.
+func MemoryStats(c *Client, _ command.Request, r *wire.Reply) error {
+	here, err := c.replicasHere()
+	var keys, dataset int64
+	for _, replica := range here {
+		keys, dataset = keys+replica.Keys, dataset+replica.Bytes
+	}
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	total := max(int64(m.Sys-m.HeapReleased), dataset)
+	r.Dict(7)
+	r.Field("peak.allocated", max(int64(m.Sys), total))
+	r.Field("total.allocated", total)
+	r.Field("overhead.total", total-dataset)
+	r.Field("keys.count", keys)
+	r.Field("keys.bytes-per-key", min(keys, 1)*dataset/max(keys, 1))
+	r.Field("dataset.bytes", dataset)
+	r.Text("dataset.percentage")
+	r.Score(number.AppendScore(nil, 100*float64(dataset)/float64(total)))
+	return err
+}

@@ -1,0 +1,88 @@
+package command
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// Catalog has all commands of a server.
+type Catalog struct {
+	Sorted []*Spec // by name. The position of a command is its ID
+	byName map[string]*Spec
+}
+
+// NewCatalog takes commands that are sorted by name, and sets their ID and Usage.
+func NewCatalog(sorted []*Spec) *Catalog {
+	c := &Catalog{Sorted: sorted, byName: make(map[string]*Spec, len(sorted))}
+	for id, cmd := range sorted {
+		cmd.ID = id
+		cmd.Usage = new(usage.Counts)
+		c.byName[cmd.Name] = cmd
+	}
+	return c
+}
+
+// Find returns the command with a name in any letter case, or nil.
+func (c *Catalog) Find(name []byte) *Spec {
+	var lower [32]byte
+	if len(name) > len(lower) {
+		return nil
+	}
+	for i, b := range name {
+		if 'A' <= b && b <= 'Z' {
+			b += 'a' - 'A'
+		}
+		lower[i] = b
+	}
+	return c.byName[string(lower[:len(name)])]
+}
+
+// FullName returns the name of a command, or command|subcommand.
+func (q Request) FullName() string {
+	if q.Subcommands != nil && len(q.Args) > 0 {
+		return q.Name + "|" + strings.ToLower(wire.Excerpt(q.Args[0]))
+	}
+	return q.Name
+}
+
+// FullNames returns the names of all commands, with command|subcommand instead of the containers.
+func (c *Catalog) FullNames() (names []string) {
+	for _, cmd := range c.Sorted {
+		if cmd.Subcommands == nil {
+			names = append(names, cmd.Name)
+		}
+		for _, sub := range cmd.Subcommands {
+			names = append(names, cmd.Name+"|"+sub)
+		}
+	}
+	return names
+}
+
+// RequestFor returns a request for a full name. Its Spec is nil if there is no such command.
+func (c *Catalog) RequestFor(fullName string) Request {
+	words := bytes.SplitN([]byte(fullName), []byte("|"), 2)
+	return Request{Spec: c.Find(words[0]), Args: words[1:]}
+}
+
+// Has reports whether there is a command or subcommand with a full name.
+func (c *Catalog) Has(fullName string) bool {
+	q := c.RequestFor(fullName)
+	if q.Spec == nil || len(q.Args) == 0 {
+		return q.Spec != nil
+	}
+	sub := string(q.Args[0])
+	return slices.Contains(q.Subcommands, sub) || sub == "help" && q.Subcommands != nil
+}
+
+// Administers reports whether a command changes settings, users or functions. That takes effect at once, not with a commit.
+func (q Request) Administers() bool {
+	switch q.FullName() {
+	case "config|set", "acl|setuser", "acl|deluser", "function|load", "function|delete", "function|flush", "function|restore":
+		return true
+	}
+	return false
+}

@@ -1,0 +1,120 @@
+package pipeline
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+const (
+	// batchBytes is how many bytes of arguments a batch has at most, unless the last command is large.
+	batchBytes = 1 << 20
+	// unitCost is the memory of a unit in bytes, without its arguments.
+	unitCost = 320
+	// maxCompared bounds the keys that mayWrite compares with each unit.
+	maxCompared = 64
+)
+
+// batch is the units that a connection has read, and whose replies are not queued yet. Its memory is reused.
+type batch struct {
+	units    []unit
+	next     int // the first unit whose reply is not queued
+	commands int // units that are not local
+	bytes    int // of the arguments and the local replies
+	memory   budget.Part
+
+	admitted bool
+	ticket   *ticket
+	// singly is how many writes run by themselves, because their commit was refused. One of them may be the cause.
+	singly int
+	// largeResults says that a series has ended early. The executor has room for more results.
+	largeResults bool
+
+	planner planner
+	calls   []*call // of the running step, and spare ones behind them
+}
+
+func (b *batch) pending() []unit { return b.units[b.next:] }
+
+func (b *batch) full() bool {
+	return b.commands >= op.MaxKeys || len(b.units) >= 4*op.MaxKeys || b.bytes >= batchBytes
+}
+
+// add returns a new unit. It moves with the next one.
+func (b *batch) add(size int) *unit {
+	b.units = append(b.units, unit{size: size})
+	b.commands++
+	b.grow(size)
+	return &b.units[len(b.units)-1]
+}
+
+// addReply adds a local reply. Neighbours share a unit, such as those from MULTI to EXEC.
+func (b *batch) addReply(text []byte) {
+	last := &b.units[len(b.units)-1]
+	switch {
+	case len(text) > freeReply:
+		b.units = append(b.units, unit{done: true, reply: text})
+	case last.kind == local && len(last.reply) <= freeReply:
+		last.reply = append(last.reply, text...)
+	default:
+		b.units = append(b.units, unit{done: true, reply: append(make([]byte, 0, 2*wire.HeadSize), text...)})
+	}
+	b.grow(len(text))
+}
+
+func (b *batch) grow(size int) {
+	b.bytes += size
+	b.memory.Set(b.bytes + len(b.units)*unitCost)
+}
+
+// mayWrite reports whether a unit may change one of the keys, or may block.
+func (b *batch) mayWrite(keys [][]byte) bool {
+	for i := range b.units {
+		u := &b.units[i]
+		if u.kind == write && (len(keys) > maxCompared || u.blocks || u.mayUse(keys)) {
+			return true
+		}
+	}
+	return false
+}
+
+// admit waits until the node has capacity for the writes of the batch.
+func (b *batch) admit(ctx context.Context, limiter *Limiter) (err *op.Error) {
+	if b.admitted {
+		return nil
+	}
+	weight := 0
+	for i := range b.pending() {
+		weight += b.pending()[i].weight()
+	}
+	b.ticket, err = limiter.admit(ctx, weight)
+	b.admitted = err == nil
+	return err
+}
+
+func (b *batch) releaseTicket() {
+	b.ticket.release()
+	b.ticket = nil
+	b.admitted = false
+}
+
+// close releases what the units hold.
+func (b *batch) close() {
+	b.releaseTicket()
+	for i := range b.units {
+		if t := b.units[i].transaction; t != nil {
+			t.Close()
+		}
+	}
+}
+
+// reset prepares the batch for another connection.
+func (b *batch) reset() {
+	b.memory.Set(0)
+	b.endCalls()
+	b.planner.reset()
+	clear(b.units)
+	*b = batch{units: b.units[:0], planner: b.planner, calls: b.calls}
+}

@@ -1,0 +1,250 @@
+package pipeline
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// This file sends direct operations to their groups. Their results arrive on other goroutines, whose memory is valid only for a moment.
+// So the replies are rendered there, and the connection's goroutine leaves the units alone until then.
+
+// call is operations of one connection on their way to one group. It is the op.Replier for them.
+type call struct {
+	pipeline *Pipeline
+	opts     caller.Options
+	tracked  *tracking.Step
+	group    uint64
+	units    []*unit
+	ops      []op.Op
+	bytes    int
+	out      wire.Reply
+
+	refused bool // as a whole, so no unit has a reply
+}
+
+// runSeries sends the members, one call for each group, and waits for the results.
+func (p *Pipeline) runSeries(members []*unit) {
+	b := p.batch
+	p.beginTracking(members)
+	for _, u := range members {
+		p.callTo(u.group).add(u)
+	}
+	for _, c := range b.calls {
+		p.inFlight.add()
+		if b.singly == 0 && p.front.series.accepts(c) {
+			p.front.series.join(c)
+		} else {
+			c.send()
+		}
+	}
+	b.singly = max(b.singly-1, 0)
+	p.awaitCalls()
+}
+
+// callTo returns the running step's call to a group.
+func (p *Pipeline) callTo(group uint64) *call {
+	for _, c := range p.batch.calls {
+		if c.group == group {
+			return c
+		}
+	}
+	return p.newCall(group)
+}
+
+func (p *Pipeline) newCall(group uint64) *call {
+	b := p.batch
+	n := len(b.calls)
+	b.calls = slices.Grow(b.calls, 1)[:n+1]
+	if b.calls[n] == nil {
+		b.calls[n] = new(call)
+	}
+	c := b.calls[n]
+	c.pipeline = p
+	c.opts = p.session.Options
+	c.tracked = p.tracked
+	c.group = group
+	c.out.Proto = p.session.Proto()
+	return c
+}
+
+// awaitCalls waits for all calls of the step, and decides how the units without a reply run next.
+func (p *Pipeline) awaitCalls() {
+	p.inFlight.wait(p.session.Time.Connection())
+	if p.inFlight.abandoned {
+		return
+	}
+	b := p.batch
+	for _, c := range b.calls {
+		for _, u := range c.units {
+			switch {
+			case c.refused && u.kind == write:
+				b.singly++
+			case u.done:
+				p.noteDirect(u)
+			case u.kind == write && !u.largeReply:
+				b.largeResults = true
+			}
+		}
+	}
+	b.endCalls()
+}
+
+func (p *Pipeline) noteDirect(u *unit) {
+	p.halt.noteReply(u)
+	queues := p.front.Queues
+	if u.pushes() && queues.Any() && u.op.Code() == op.CodeElement && queues.Blocked(u.Key()) {
+		p.notePush(u.Key())
+	}
+}
+
+func (b *batch) endCalls() {
+	for _, c := range b.calls {
+		clear(c.ops)
+		*c = call{units: c.units[:0], ops: c.ops[:0]}
+	}
+	b.calls = b.calls[:0]
+}
+
+func (c *call) add(u *unit) {
+	o := u.op
+	if u.delivers {
+		o = c.pipeline.front.Deliveries.Pop(o.(op.Element))
+	}
+	c.units = append(c.units, u)
+	c.ops = append(c.ops, o)
+	c.bytes += u.size
+}
+
+// send starts the call by itself, with the rights of its user.
+func (c *call) send() {
+	o := c.ops[0]
+	if len(c.ops) > 1 {
+		o = op.Series{Ops: slices.Clone(c.ops)} // a late attempt may outlive the call
+	}
+	c.pipeline.front.Cluster.Start(o, c.opts, c)
+}
+
+// Reply gets the result of send.
+func (c *call) Reply(res op.Result) {
+	switch {
+	case len(c.ops) == 1:
+		c.complete([]op.Result{res}, &res)
+	case res.Err.Is(op.ErrRefused):
+		c.refused = true
+		c.pipeline.inFlight.done()
+	case res.Err != nil:
+		c.fail(res.Err)
+	case len(res.Results) == 0 || len(res.Results) > len(c.ops):
+		c.fail(errResultCount(&res))
+	default:
+		c.complete(res.Results, &res)
+	}
+}
+
+func errResultCount(res *op.Result) *op.Error {
+	return op.UnknownOutcome("a series has %d results", len(res.Results))
+}
+
+// fail ends the call with one error for all units.
+func (c *call) fail(err *op.Error) {
+	for i := range c.units {
+		c.render(i, op.Fail(err))
+	}
+	c.pipeline.inFlight.done()
+}
+
+// complete ends the call with the results of its first units. commit is the result that contains them.
+func (c *call) complete(results []op.Result, commit *op.Result) {
+	last := len(results) - 1
+	if results[last].Err.AnswerTooLarge() && c.pipeline.front.Cluster.Map().FeatureLevel >= op.LargeTransactions {
+		c.units[last].repeatOnPages()
+		results = results[:last]
+	}
+	stages := op.StagesOf(commit)
+	for i, res := range results {
+		res.Index = commit.Index
+		c.units[i].stages = stages
+		c.render(i, res)
+	}
+	c.pipeline.inFlight.done()
+}
+
+// repeatOnPages hands a unit to the executor, because its result fits into no message between nodes. It has had no effect.
+func (u *unit) repeatOnPages() {
+	u.op = nil
+	u.largeReply = true
+	u.long = true
+	u.alone = true
+}
+
+func (c *call) render(i int, res op.Result) {
+	u := c.units[i]
+	if u.kind == read {
+		res.Err = errorOfRead(res.Err)
+		c.pipeline.front.Stats.CountRead(res.Err == nil, res.Found)
+	}
+	if c.tracked != nil {
+		c.track(i, res)
+	}
+	if u.delivers {
+		u.delivery = command.DeliveryOf(c.ops[i].(op.Pop), res)
+	}
+	c.out.B = u.short[:0]
+	u.render(&c.out, res)
+	u.setReply(c.out.B, c.pipeline.session.Account)
+}
+
+func (c *call) track(i int, res op.Result) {
+	if c.units[0].kind == read && len(c.units) == 1 {
+		c.tracked.NoteRead(c.ops[i], &res)
+	} else {
+		c.tracked.Note(c.ops[i], &res)
+	}
+}
+
+// inFlight counts the calls of a pipeline that have no result yet. Their memory is in use even after the connection has ended.
+type inFlight struct {
+	account   *budget.Account
+	count     atomic.Int32 // one more until the pipeline is closed
+	landed    tasks.Signal
+	abandoned bool // the connection has ended during a wait
+}
+
+func (f *inFlight) init(account *budget.Account) {
+	f.account = account
+	f.landed = tasks.NewSignal()
+	f.count.Store(1)
+}
+
+func (f *inFlight) add()      { f.count.Add(1) }
+func (f *inFlight) any() bool { return f.count.Load() > 1 }
+
+func (f *inFlight) done() {
+	switch f.count.Add(-1) {
+	case 1:
+		f.landed.Send()
+	case 0:
+		f.account.Close()
+	}
+}
+
+// wait returns when all calls have results, or when ctx ends. Each call has a time limit.
+func (f *inFlight) wait(ctx context.Context) {
+	for f.any() {
+		select {
+		case <-f.landed:
+		case <-ctx.Done():
+			f.abandoned = true
+			return
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package pipeline
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
+	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// This file runs a unit by its handler, and has what handlers need to reach the cluster.
+
+// ErrDismissed from a handler closes the connection without a reply.
+const ErrDismissed = wire.Error("ERR this node sends its clients away")
+
+// serve runs a unit by its handler. All earlier replies are queued.
+func (p *Pipeline) serve(u *unit) {
+	if u.kind == write {
+		p.batch.singly = max(p.batch.singly-1, 0)
+	}
+	if u.blocks || u.kind == barrier {
+		p.batch.releaseTicket()
+		p.session.LastCommand.Store(u.Spec)
+	}
+	p.running = u
+	p.beginTracking([]*unit{u})
+	p.takeStages()
+	r := p.NewReply(p.session.Proto())
+	err := p.client.Serve(u.Request, &r)
+	r.Memory.Set(0)
+	u.stages = p.takeStages()
+	if err == nil && r.Over {
+		err = wire.LongAnswer(r.Most)
+	}
+	switch err {
+	case nil:
+		u.setReply(r.B, p.session.Account)
+	case ErrDismissed:
+		p.replies.Seal()
+	default:
+		u.delivery = nil
+		u.failWith(err)
+	}
+	p.halt.noteReply(u)
+}
+
+// NewReply returns an empty reply of bounded size. Its memory counts for the connection until the caller releases it.
+func (p *Pipeline) NewReply(proto int) wire.Reply {
+	return wire.Reply{Proto: proto, Most: p.front.MaxReply, Memory: budget.Part{Account: p.session.Account}}
+}
+
+// Block calls wait, which may take long. Earlier replies are sent before. The time does not count for any command.
+func (p *Pipeline) Block(wait func()) {
+	p.replies.Send()
+	begun := time.Now()
+	wait()
+	waited := time.Since(begun)
+	pending := p.batch.pending()
+	for i := range pending {
+		u := &pending[i]
+		u.Begun += waited
+		if u.done {
+			continue
+		}
+		p.replies.expect(u.effects())
+		if u.op != nil && u.Has(command.Timed) {
+			u.Now = p.front.Node.Now()
+			u.op = nil
+			p.front.prepareOp(u)
+		}
+	}
+}
+
+// Do executes an operation for the running command, and waits for its result.
+func (p *Pipeline) Do(ctx context.Context, o op.Op, opts caller.Options) op.Result {
+	if ctx.Err() != nil {
+		return op.Fail(op.Unavailable(wire.Overdue))
+	}
+	res := p.front.Cluster.Do(ctx, o, opts)
+	p.tracked.Note(o, &res)
+	return res
+}
+
+// Tracked returns the step that must get the results of the running command, or nil.
+func (p *Pipeline) Tracked() *tracking.Step { return p.tracked }
+
+// Transact runs body as a transaction of the running command. body may run several times, and writes r.
+func (p *Pipeline) Transact(r *wire.Reply, body func(*command.Tx) error) error {
+	bodyErr, commitErr := p.transact(p.running.long, r, body)
+	if commitErr != nil {
+		return wire.ErrorOf(commitErr)
+	}
+	return bodyErr
+}
+
+func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) error) (bodyErr error, commitErr *op.Error) {
+	u := p.running
+	var last unitRun
+	run := func(t *exec.Tx, _ int) bool {
+		r.B = r.B[:0]
+		writes := t.Writes()
+		tx := p.newTx(t)
+		bodyErr = runAtomically(tx, r, func() error { return body(tx) })
+		last = unitRun{wrote: t.Writes() != writes, delivery: tx.Delivery}
+		return false
+	}
+	keys := u.appendKeys(nil)
+	_, commitErr = p.submit(&exec.Job{Units: 1, Run: run, Keys: keys, Long: long, ReadOnly: u.Has(command.ReadOnly)})
+	if !last.wrote {
+		return bodyErr, errorOfRead(commitErr)
+	}
+	if commitErr == nil {
+		u.delivery = last.delivery
+	}
+	return bodyErr, commitErr
+}
+
+// Change executes a write on elements for the running command, with a delivery if that is a pop.
+func (p *Pipeline) Change(ctx context.Context, e op.Element) (res op.Result) {
+	cmd := p.front.Catalog.Find(e.Name)
+	if p.front.direct(cmd, e) != nil {
+		res = p.changeDirectly(ctx, e)
+		if !res.Err.AnswerTooLarge() || p.front.Cluster.Map().FeatureLevel < op.LargeTransactions {
+			return res
+		}
+	}
+	trial := p.NewReply(p.session.Proto()) // a pop removes only elements that fit into a reply
+	defer trial.Memory.Set(0)
+	tooLong, err := p.transact(cmd.Elements(e) > LongElements, &trial, func(tx *command.Tx) error {
+		res = tx.Apply(cmd, e)
+		command.RenderElements(&trial, res)
+		return nil
+	})
+	if err == nil && tooLong != nil {
+		err = &op.Error{Kind: op.KindConflict, Field: op.FieldElement, Message: "-" + tooLong.Error()}
+	}
+	if err != nil {
+		return op.Fail(err)
+	}
+	return res
+}
+
+func (p *Pipeline) changeDirectly(ctx context.Context, e op.Element) op.Result {
+	if !p.running.delivers {
+		return p.Do(ctx, e, p.session.Options)
+	}
+	pop := p.front.Deliveries.Pop(e)
+	res := p.Do(ctx, pop, p.session.Options)
+	p.running.delivery = command.DeliveryOf(pop, res)
+	return res
+}
+
+// Pushed notes that the running command has added elements at key.
+func (p *Pipeline) Pushed(key []byte) {
+	if p.front.Queues.Blocked(key) {
+		p.notePush(key)
+	}
+}

@@ -1,0 +1,217 @@
+package pipeline
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
+	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// This file gives units to the executor. Another goroutine may run them, several times, while the connection's goroutine waits.
+
+// errWouldBlock takes back a blocking command that has found nothing.
+const errWouldBlock = wire.Error("ERR the command would block")
+
+// job is units in one transaction. Each can fail by itself.
+type job struct {
+	pipeline *Pipeline
+	units    []*unit
+	runs     []unitRun // the last one of each unit
+	proto    int       // at the beginning: HELLO in a transaction changes it
+	out      wire.Reply
+	handsOff bool // pushes serve blocked clients
+}
+
+// unitRun is what a run of a unit has produced. It counts only after the commit.
+type unitRun struct {
+	start, end int // of the reply in job.out
+	wrote      bool
+	wouldBlock bool
+	dropped    bool // the node could not run it now
+	delivery   []byte
+	guests     int      // blocked clients that it has served
+	unserved   [][]byte // keys at which blocked clients must try by themselves
+}
+
+// runJob commits the first members, at least one.
+func (p *Pipeline) runJob(members []*unit) {
+	b := p.batch
+	j := &job{pipeline: p, units: members, runs: make([]unitRun, len(members)), proto: p.session.Proto(), handsOff: b.singly == 0}
+	j.out = p.NewReply(j.proto)
+	if members[0].kind == write {
+		b.singly = max(b.singly-1, 0)
+	}
+	p.beginTracking(members)
+	p.takeStages()
+	done, err := p.submit(j.describe())
+	j.out.Memory.Set(0)
+	j.units = j.units[:done]
+	switch {
+	case err == nil:
+		j.succeed()
+	case err.Is(op.ErrRefused) && j.mayRunSingly():
+		b.singly = done
+	case err.Is(op.ErrUnavailable) && members[0].blocks:
+		members[0].kind = barrier // it keeps waiting, because an error would end the worker of a job library
+	default:
+		j.fail(err)
+	}
+}
+
+func (j *job) describe() *exec.Job {
+	first := j.units[0]
+	d := &exec.Job{Units: len(j.units), Run: j.run, ReadOnly: first.kind == read, Long: first.long, LargeAnswer: first.largeReply}
+	for _, u := range j.units {
+		d.Keys = u.appendKeys(d.Keys)
+		d.MayBeLong = d.MayBeLong || u.flags&command.Script != 0
+	}
+	available := j.pipeline.session.Options.Level == op.Available
+	d.MayBeStale = available && d.ReadOnly && !d.MayBeLong && first.transaction == nil
+	return d
+}
+
+// submit lets the executor run a job for this connection. It returns as exec.Executor.Do does.
+func (p *Pipeline) submit(j *exec.Job) (done int, err *op.Error) {
+	j.User = p.session.User()
+	j.Seen = p.session.Options.Seen
+	j.Level = p.session.Options.Level
+	j.Memory = p.session.Account
+	if p.tracked != nil {
+		j.Observe = p.tracked.Note
+	}
+	ctx, cancel := p.session.Time.For(j.Long || j.MayBeLong)
+	defer cancel()
+	return p.front.Executor.Do(ctx, j)
+}
+
+// run executes a unit, and reports whether the next one may follow in the same commit.
+func (j *job) run(t *exec.Tx, i int) (more bool) {
+	p := j.pipeline
+	u := j.units[i]
+	var run unitRun
+	if i > 0 {
+		run.start = j.runs[i-1].end
+		run.unserved = slices.Clip(j.runs[i-1].unserved)
+	}
+	j.out.B = j.out.B[:run.start]
+	j.out.Proto = j.proto
+	writes := t.Writes()
+	p.running = u
+	tx := p.newTx(t)
+	err := runAtomically(tx, &j.out, func() error { return p.execute(tx, u, &j.out) })
+	if err != nil {
+		j.out.Fail(err.Error())
+	} else if u.pushes() && j.handsOff {
+		run.handOff(t, p.front.Queues)
+	}
+	run.end = len(j.out.B)
+	run.wrote = t.Writes() != writes
+	run.wouldBlock = err == errWouldBlock
+	run.dropped = err != nil && wire.IsOutage(err) || tx.Unavailable()
+	run.delivery = tx.Delivery
+	j.runs[i] = run
+	if run.wouldBlock || run.dropped || run.end >= batchBytes || i+1 == len(j.units) {
+		return false
+	}
+	next := j.units[i+1]
+	return next.pushes() || !next.mayUse(run.unserved)
+}
+
+// newTx returns t for the running unit.
+func (p *Pipeline) newTx(t *exec.Tx) *command.Tx {
+	tx := command.NewTx(t, p.client)
+	if p.running.delivers {
+		tx.Deliver = p.front.Deliveries.Pop
+	}
+	return tx
+}
+
+func (p *Pipeline) execute(tx *command.Tx, u *unit, r *wire.Reply) error {
+	if u.transaction != nil {
+		return u.transaction.Run(tx, r)
+	}
+	start := len(r.B)
+	err := tx.Execute(u.Request, r)
+	if err == nil && u.blocks && wire.IsNull(r.B[start:]) {
+		return errWouldBlock
+	}
+	return err
+}
+
+// runAtomically calls body, which appends to r. If it fails, its writes and its part of r are dropped.
+func runAtomically(tx *command.Tx, r *wire.Reply, body func() error) error {
+	before := tx.Savepoint()
+	start := len(r.B)
+	err := body()
+	if err == nil && r.Over {
+		err = wire.LongAnswer(r.Most)
+		if start > 0 { // it may fit without the replies before it
+			tx.Alone()
+		}
+	}
+	if err != nil {
+		tx.Rollback(before)
+		tx.Delivery = nil
+		r.B = r.B[:start]
+		r.Over = false
+	}
+	return err
+}
+
+func (run *unitRun) handOff(t *exec.Tx, queues *waiting.Queues) {
+	if !queues.Any() {
+		return
+	}
+	guests, unserved := queues.HandOff(t)
+	run.guests = guests
+	for _, key := range unserved {
+		if !containsKey(run.unserved, key) {
+			run.unserved = append(run.unserved, key)
+		}
+	}
+}
+
+// mayRunSingly reports whether the first unit could succeed without the others, or as a direct operation.
+func (j *job) mayRunSingly() bool {
+	first := j.units[0]
+	return j.handsOff && first.kind == write && (len(j.runs) > 1 || first.op != nil || j.runs[0].guests > 0)
+}
+
+func (j *job) succeed() {
+	p := j.pipeline
+	stages := p.takeStages()
+	for i, u := range j.units {
+		run := &j.runs[i]
+		if run.wouldBlock {
+			u.kind = barrier
+			continue
+		}
+		u.stages = stages
+		u.delivery = run.delivery
+		u.setReply(slices.Clip(j.out.B[run.start:run.end]), p.session.Account)
+		u.dropped = run.dropped
+	}
+	for _, key := range j.runs[len(j.units)-1].unserved {
+		p.notePush(key)
+	}
+}
+
+func (j *job) fail(err *op.Error) {
+	for i, u := range j.units {
+		if j.runs[i].wrote {
+			u.failWith(wire.ErrorOf(err))
+		} else {
+			u.failWith(wire.ErrorOf(errorOfRead(err)))
+		}
+		j.pipeline.halt.noteReply(u)
+	}
+}
+
+// takeStages returns where the time of the connection's commits went since the last call.
+func (p *Pipeline) takeStages() op.Stages {
+	log, apply := p.session.Options.Seen.Spent()
+	return op.Stages{Log: log.Microseconds(), Apply: apply.Microseconds()}
+}

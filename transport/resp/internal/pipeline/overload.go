@@ -1,0 +1,91 @@
+package pipeline
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/admission"
+	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+)
+
+// This file bounds the writes that all connections together have in progress. See docs/decisions/0090-order-of-pipelines.md#overload.
+
+// Work is measured by weight. A small SET weighs 1.
+const (
+	// admittedWeight is the capacity of each queue: enough to fill several commits.
+	admittedWeight = 4096
+	// smallWeight divides the work between two queues, so that a script or a short pipeline does not wait behind bulk loads.
+	smallWeight = 32
+	// bytesPerWeight is how many bytes of arguments cost as much as a command.
+	bytesPerWeight = 4 << 10
+	// ticketTime is how long work counts at most. Slower work waits for a lock or a leader, and must not hold up other keys.
+	ticketTime = time.Second
+)
+
+// weight returns the weight of a unit that has not run.
+func (u *unit) weight() int {
+	if u.kind != write || u.done || u.blocks {
+		return 0
+	}
+	weight := u.size / bytesPerWeight
+	for q := range u.commands {
+		if !q.Has(command.ReadOnly) {
+			weight += max(1, len(q.Args)/2)
+		}
+	}
+	return weight
+}
+
+// Limiter admits the writes of a server.
+type Limiter struct {
+	log          *slog.Logger
+	Small, Large *admission.Queue
+	warnings     stream.Throttle
+}
+
+// NewLimiter returns a limiter that refuses writes which are expected to queue for longer than maxWait. None waits for longer than
+// maxWait plus grace.
+func NewLimiter(log *slog.Logger, maxWait, grace time.Duration) *Limiter {
+	queue := func() *admission.Queue { return admission.NewQueue(admittedWeight, maxWait, maxWait+grace) }
+	return &Limiter{log: log, Small: queue(), Large: queue()}
+}
+
+// admit waits until work may begin, or refuses it. Release the ticket when the work is done.
+func (l *Limiter) admit(ctx context.Context, weight int) (*ticket, *op.Error) {
+	q := l.Small
+	switch {
+	case weight <= 2: // the connection limit bounds these
+		return nil, nil
+	case weight > smallWeight:
+		q = l.Large
+		weight = min(weight, admittedWeight/2)
+	}
+	admitted := q.Enter(ctx, weight)
+	if !admitted {
+		if ctx.Err() == nil && l.warnings.Allow() {
+			l.log.Warn("overloaded: refusing writes of Redis clients; reduce the load, or raise --resp-max-wait")
+		}
+		return nil, &op.Error{Kind: op.KindLocked, Message: "overloaded: too many writes are queued (--resp-max-wait); nothing happened"}
+	}
+	t := &ticket{queue: q, weight: weight}
+	t.expiry = time.AfterFunc(ticketTime, t.leave)
+	return t, nil
+}
+
+// ticket is admitted work. It is nil for work that does not count.
+type ticket struct {
+	queue  *admission.Queue
+	weight int
+	expiry *time.Timer
+}
+
+func (t *ticket) release() {
+	if t != nil && t.expiry.Stop() {
+		t.leave()
+	}
+}
+
+func (t *ticket) leave() { t.queue.Leave(t.weight) }

@@ -1,0 +1,240 @@
+package pipeline
+
+import (
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
+)
+
+// This file decides which units share the next commit, and which way they take.
+
+type way uint8
+
+const (
+	bySeries way = iota
+	byExecutor
+	byHandler
+)
+
+// readOrder says how a read depends on the writes of its step. A read outside the commit runs after it, and conflicts with nobody.
+type readOrder uint8
+
+const (
+	independent readOrder = iota
+	afterWrite            // an earlier unit writes its key. Outside the commit, it must wait until this node has applied that
+	beforeWrite           // a later unit may write its key, so it must be part of the commit
+)
+
+// maxSeries is how many series, one after the other, take no longer than a transaction over several groups.
+const maxSeries = 2
+
+// planner has the memory for plans.
+type planner struct {
+	members   []*unit
+	keys      [][]byte
+	lastWrite map[uint64]int // the position of the last unit that writes a key, by the key's hash
+}
+
+// survey describes the units that may share a commit.
+type survey struct {
+	units           []unit
+	reads, writes   int
+	lastWrite       int  // its position
+	lastHiddenWrite int  // the position of the last unit that may write any key, or 0
+	needsExecutor   bool // even if all units are direct operations
+}
+
+// plan returns the units of the next commit. The first of the given units is a write.
+func (p *Pipeline) plan(units []unit) (way, []*unit) {
+	s := p.survey(units)
+	planner := &p.batch.planner
+	if s.reads > 0 {
+		planner.orderReads(&s, p.session.Tracking != nil)
+	}
+	members := planner.choose(s.units, func(u *unit) bool { return u.kind == write || u.order == beforeWrite })
+	first := members[0]
+	if len(members) == 1 && first.handled {
+		return byHandler, members
+	}
+	if len(units) == 1 && op.Delivers(first.Name) { // in a pipeline, the reply would wait for others
+		first.delivers = p.front.Deliveries.Enabled()
+	}
+	if !s.needsExecutor && allDirect(members) {
+		if series := p.planSeries(&s, members); series != nil {
+			return bySeries, series
+		}
+	}
+	return byExecutor, planner.choose(s.units, func(u *unit) bool { return u.kind != read || u.order != independent })
+}
+
+// survey looks at the units up to the first one that must wait for the commit.
+func (p *Pipeline) survey(units []unit) (s survey) {
+	retries := p.batch.singly > 0
+	if retries || units[0].alone || p.front.Cluster.Map().FeatureLevel < op.SeriesAndSplices {
+		units = units[:1]
+	}
+	s.units = units
+	s.needsExecutor = p.batch.largeResults && !retries
+	var awaited [][]byte // keys whose blocked clients try after the commit
+	for i := range units {
+		u := &units[i]
+		if u.done {
+			continue
+		}
+		if i > 0 && (u.kind == barrier || u.alone || !u.pushes() && u.mayUse(awaited)) {
+			s.units = units[:i]
+			break
+		}
+		s.count(u, i)
+		if u.kind == message && p.session.Tracking != nil { // the replies of a tracked step must have no gap
+			s.needsExecutor = true
+		}
+		if u.pushes() && !retries && p.front.Queues.Any() {
+			awaited = s.findBlockedClients(p.front.Queues, i, awaited)
+		}
+	}
+	return s
+}
+
+func (s *survey) count(u *unit, position int) {
+	switch u.kind {
+	case read:
+		s.reads++
+	case write:
+		s.writes++
+		s.lastWrite = position
+		if u.hidesKeys() {
+			s.lastHiddenWrite = position
+		}
+	}
+}
+
+// findBlockedClients looks at the keys of a push. It appends those whose clients cannot join the commit.
+func (s *survey) findBlockedClients(queues *waiting.Queues, position int, awaited [][]byte) [][]byte {
+	u := &s.units[position]
+	if u.op != nil && u.op.Code() != op.CodeElement {
+		return awaited
+	}
+	for _, key := range u.appendKeys(nil) {
+		switch {
+		case queues.Offered(key):
+			s.needsExecutor = true
+			s.lastHiddenWrite = position // a BLMOVE writes another key
+		case u.op != nil && queues.Blocked(key) && !containsKey(awaited, key):
+			awaited = append(awaited, key)
+		}
+	}
+	return awaited
+}
+
+// orderReads sets the order of all reads. With tracking, no read stays behind between two writes.
+func (x *planner) orderReads(s *survey, tracked bool) {
+	if x.lastWrite == nil {
+		x.lastWrite = map[uint64]int{}
+	}
+	defer clear(x.lastWrite)
+	for i := range s.units {
+		if u := &s.units[i]; u.kind == write && !u.done {
+			for _, key := range x.keysOf(u) {
+				x.lastWrite[xxhash.Sum64(key)] = i
+			}
+		}
+	}
+	for i := range s.units {
+		u := &s.units[i]
+		switch {
+		case u.kind != read || u.done:
+		case i < s.lastHiddenWrite, i < s.lastWrite && (tracked || u.hidesKeys()):
+			u.order = beforeWrite
+		case tracked:
+			u.order = independent
+		default:
+			u.order = x.orderOf(u, i)
+		}
+	}
+}
+
+func (x *planner) orderOf(u *unit, position int) readOrder {
+	order := independent
+	for _, key := range x.keysOf(u) {
+		last, written := x.lastWrite[xxhash.Sum64(key)]
+		if written && last > position {
+			return beforeWrite
+		}
+		if written {
+			order = afterWrite
+		}
+	}
+	return order
+}
+
+// keysOf returns the keys of a unit. They are valid until the next call.
+func (x *planner) keysOf(u *unit) [][]byte {
+	clear(x.keys)
+	x.keys = u.appendKeys(x.keys[:0])
+	return x.keys
+}
+
+// choose returns the wanted units that have no reply yet. They are valid until the next call.
+func (x *planner) choose(units []unit, wanted func(*unit) bool) []*unit {
+	x.members = x.members[:0]
+	for i := range units {
+		if u := &units[i]; !u.done && wanted(u) {
+			x.members = append(x.members, u)
+		}
+	}
+	return x.members
+}
+
+func (x *planner) reset() { clear(x.keys) }
+
+// allDirect reports whether all units can go to the log as they are. Many searches in one entry could stop a group for seconds.
+func allDirect(members []*unit) bool {
+	searches := 0
+	for _, u := range members {
+		if u.op == nil || !op.Has(u.op, op.InTxn) {
+			return false
+		}
+		if u.Has(command.Searches) {
+			searches++
+		}
+	}
+	return searches <= 1
+}
+
+// planSeries returns the members that go to their groups now, or nil if a transaction over all groups is faster.
+func (p *Pipeline) planSeries(s *survey, members []*unit) []*unit {
+	m := p.front.Cluster.Map()
+	series := 1
+	firstSeries := len(members)
+	for i, u := range members {
+		u.group = m.GroupOf(op.SlotOf(u.Key()))
+		if i > 0 && u.group != members[i-1].group {
+			series++
+			firstSeries = min(firstSeries, i)
+		}
+	}
+	group := members[0].group
+	switch {
+	case series == 1 && s.reads > 0 && !p.front.Leader.Leads(group):
+		return p.batch.planner.withReadsAfterWrites(s.units, group)
+	case p.session.OrderByKey && p.session.Tracking == nil:
+		return members
+	case series > maxSeries:
+		return nil
+	}
+	return members[:firstSeries]
+}
+
+// withReadsAfterWrites plans the series of a follower, which applies the commit only some time after its result.
+func (x *planner) withReadsAfterWrites(units []unit, group uint64) []*unit {
+	members := x.choose(units, func(u *unit) bool {
+		return u.kind == write || u.order == beforeWrite || u.order == afterWrite && u.op != nil && u.Has(command.Fast)
+	})
+	for _, u := range members {
+		u.group = group
+	}
+	return members
+}

@@ -1,0 +1,135 @@
+package pipeline
+
+import (
+	"strings"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// This file ends a step: it queues the replies that are ready, with their invalidations and deliveries.
+
+// endStep queues the replies up to the first unit that has none.
+func (p *Pipeline) endStep() {
+	p.running = nil
+	tracked := p.tracked
+	if tracked == nil {
+		p.queueReplies()
+		return
+	}
+	p.tracked = nil
+	tracked.CheckHashes(p.readLatest)
+	p.replies.withhold() // a library must not get the reply to a write without its invalidation
+	p.queueReplies()
+	tracked.Finish()
+	p.replies.release()
+}
+
+func (p *Pipeline) queueReplies() {
+	b := p.batch
+	for b.next < len(b.units) && b.units[b.next].done {
+		p.queueReply(&b.units[b.next])
+		b.next++
+	}
+}
+
+func (p *Pipeline) queueReply(u *unit) {
+	if u.dropped {
+		p.halt.noteReply(u)
+	}
+	if u.kind != local {
+		p.record(u)
+	}
+	p.session.Account.Add(-u.replyCost())
+	if !u.muted {
+		p.replies.Add(u.reply)
+	}
+	u.reply = nil
+	if u.delivery == nil {
+		return
+	}
+	end, open := p.replies.position()
+	if open { // otherwise the reply may have been dropped, so the elements must return
+		p.deliveries.Add(u.delivery, end)
+	}
+}
+
+func (p *Pipeline) record(u *unit) {
+	failed := failureOf(u.reply)
+	if u.refused {
+		u.Usage.Rejected.Add(1)
+		p.front.Stats.Errors.Add(failed.Error())
+		return
+	}
+	p.client.Record(&u.Request, failed, u.size+len(u.reply), u.stages)
+	if u.transaction != nil {
+		p.endTransaction(u, failed)
+	}
+}
+
+func (p *Pipeline) endTransaction(u *unit, failed error) {
+	ran := failed == nil && !wire.IsNull(u.reply)
+	if ran {
+		for q := range u.commands {
+			q.Usage.Calls.Add(1)
+		}
+	}
+	mayHaveRun := ran || failed != nil && strings.HasPrefix(failed.Error(), "UNKNOWN")
+	if mayHaveRun && u.transaction.DB != u.DB { // such a transaction is a barrier
+		p.session.Select(u.transaction.DB)
+	}
+}
+
+// refuse answers a unit that has not run.
+func (p *Pipeline) refuse(u *unit, reason wire.Error) {
+	u.refused = true
+	u.failWith(reason)
+	p.halt.noteReply(u)
+}
+
+// beginTracking begins a step of a client with CLIENT TRACKING.
+func (p *Pipeline) beginTracking(members []*unit) {
+	if p.session.Tracking == nil || p.tracked != nil {
+		return
+	}
+	var mayWrite [][]byte
+	for _, u := range members {
+		for q := range u.commands {
+			if !q.Has(command.ReadOnly) {
+				mayWrite = append(mayWrite, q.KeyArgs()...)
+			}
+		}
+	}
+	p.tracked = p.front.Tracked.Begin(p.session.Tracking, mayWrite)
+	for _, u := range members {
+		for q := range u.commands {
+			p.trackRead(u, q)
+		}
+	}
+}
+
+// WillRead is called before each command of a transaction or script.
+func (p *Pipeline) WillRead(q command.Request) {
+	u := p.running
+	if client := p.session.Tracking; client != nil && u.transaction != nil && u.alone { // it may have run CLIENT CACHING
+		u.cached = u.cached || client.Keeps()
+	}
+	p.trackRead(u, &q)
+}
+
+func (p *Pipeline) trackRead(u *unit, q *command.Request) {
+	if p.tracked != nil && u.cached && q.Has(command.ReadOnly) && !q.Has(command.Script) {
+		p.tracked.WillRead(q.KeyArgs()...)
+	}
+}
+
+func (p *Pipeline) readLatest(o op.Op) op.Result {
+	ctx, cancel := p.session.Time.Usual()
+	defer cancel()
+	opts := p.session.Options
+	if opts.Level != op.Available {
+		opts.Level = op.Fresh
+	}
+	return p.Do(ctx, o, opts)
+}

@@ -1,0 +1,114 @@
+package session
+
+import (
+	"fmt"
+
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+const (
+	maxQueued      = 1 << 20
+	maxQueuedBytes = wire.MaxRequest
+	// queuedCost is the memory of a queued command in bytes, without its arguments.
+	queuedCost = 64
+	// A transaction beyond sharedBytes does not try to share a commit: that run would be too long, and wasted.
+	sharedBytes = 512 << 10
+)
+
+// Transaction is the watched keys, and the commands from MULTI to EXEC.
+type Transaction struct {
+	Commands []command.Request
+	DB       command.DB // after the last command. The connection gets it if EXEC succeeds
+	Bytes    int        // the memory of the commands and the watched keys
+	Aborted  bool       // a command was refused, so EXEC fails
+	Lasting  bool       // a command cannot be undone
+
+	open     bool
+	watched  map[string]*watchedKey
+	overfull bool // WATCH has failed for keys that watched has no room for
+	watcher  *Watcher
+	runs     int
+}
+
+// InMulti reports whether commands are queued.
+func (s *Session) InMulti() bool { return s.transaction.open }
+
+// BeginMulti queues the following commands.
+func (s *Session) BeginMulti() {
+	s.transaction.open = true
+	s.transaction.DB = s.label.DB
+	s.showTransaction()
+}
+
+// Queue adds a command to the transaction.
+func (s *Session) Queue(q command.Request) error {
+	t := &s.transaction
+	size := t.Bytes + queuedCost
+	for _, arg := range q.Args {
+		size += len(arg) + wire.ArgCost
+	}
+	if len(t.Commands) == maxQueued || size > maxQueuedBytes {
+		return wire.Error(fmt.Sprintf("ERR the transaction is too long: the limits are %d commands and %d bytes", maxQueued, maxQueuedBytes))
+	}
+	db, err := q.NextDB()
+	if err != nil { // Redis would continue, and write into the database before
+		return err
+	}
+	t.Commands = append(t.Commands, q)
+	t.DB = db
+	t.Bytes = size
+	s.showTransaction()
+	return nil
+}
+
+// Abort lets EXEC fail, if commands are queued.
+func (s *Session) Abort() { s.transaction.Aborted = s.transaction.open }
+
+// EndMulti hands the transaction over. The caller must close it.
+func (s *Session) EndMulti() *Transaction {
+	t := s.transaction
+	s.transaction = Transaction{}
+	s.showTransaction()
+	return &t
+}
+
+// Discard drops the queued commands and the watched keys.
+func (s *Session) Discard() { s.EndMulti().Close() }
+
+func (s *Session) showTransaction() {
+	t := &s.transaction
+	s.queued.Set(t.Bytes)
+	s.Relabel(func(l *Label) {
+		l.InMulti = t.open
+		l.Queued = len(t.Commands)
+		l.Watched = len(t.watched)
+		l.MultiBytes = t.Bytes
+	})
+}
+
+// Watches reports whether the transaction has watched keys.
+func (t *Transaction) Watches() bool { return len(t.watched) > 0 }
+
+// Run executes the transaction, and appends the reply of EXEC. It may run several times before it commits.
+func (t *Transaction) Run(tx *command.Tx, r *wire.Reply) error {
+	if t.Bytes > sharedBytes && !tx.Alone() {
+		return nil
+	}
+	unchanged, err := t.validateWatches(tx.Tx)
+	if err != nil {
+		return wire.ErrorOf(err)
+	}
+	if !unchanged {
+		r.NullArray()
+		return nil
+	}
+	return tx.ExecuteAll(t.Commands, t.Lasting, r)
+}
+
+// Close ends the watches. It may be called again.
+func (t *Transaction) Close() {
+	for _, w := range t.watched {
+		w.close()
+	}
+}

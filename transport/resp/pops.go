@@ -1,0 +1,126 @@
+package resp
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// The blocking commands of lists and sorted sets.
+
+func popCommands() []row {
+	return []row{
+		serving("blpop", awaitPop), serving("brpop", awaitPop), serving("blmpop", awaitPop),
+		serving("bzpopmin", awaitPop), serving("bzpopmax", awaitPop), serving("bzmpop", awaitPop),
+		serving("blmove", awaitMove), serving("brpoplpush", awaitMove),
+	}
+}
+
+// awaitPop pops by an operation on one key, so that the workers of a busy queue do not conflict.
+func awaitPop(c *conn, q command.Request, r *wire.Reply) error {
+	pop, err := command.ParsePop(q)
+	if err != nil {
+		return err
+	}
+	b := &blockedCommand{conn: c, kind: waiting.Poppers, keys: pop.Keys, timeout: pop.Timeout, redelivered: c.server.deliveries.Enabled()}
+	b.try = func(keys [][]byte, r *wire.Reply) (bool, error) {
+		ctx, cancel := c.limited()
+		defer cancel()
+		return pop.From(keys, func(e op.Element) op.Result { return b.popIfAny(ctx, e) }, b.waiter.Again, r)
+	}
+	b.join = func(tx *command.Tx, key []byte, r *wire.Reply) (bool, error) {
+		return pop.From([][]byte{key}, tx.Change, true, r)
+	}
+	return b.run(r)
+}
+
+// popIfAny spares the log a pop of an empty key. If a push is arriving, it pops at once: the pop comes behind it in the log.
+func (b *blockedCommand) popIfAny(ctx context.Context, pop op.Element) op.Result {
+	if !b.waiter.Arrives {
+		length := b.lengthOf(ctx, pop.Key, pop.Name[0] == 'z')
+		if length.Err != nil || length.Number == 0 {
+			return length
+		}
+	}
+	served := b.withdraw()
+	if served {
+		return op.Result{}
+	}
+	return b.conn.pipeline.Change(ctx, pop)
+}
+
+// lengthOf returns the length of a collection. Only a 0 is sure to be fresh: at a busy key, that can take a round trip.
+func (b *blockedCommand) lengthOf(ctx context.Context, key []byte, sorted bool) op.Result {
+	c := b.conn
+	cfg := &c.server.cfg
+	length := op.Elements{Key: key, Name: []byte("llen")}
+	if sorted {
+		length.Name = []byte("zcard")
+	}
+	if !b.waiter.Again && cfg.Replicas.Applied(cfg.Cluster.Map().GroupOf(op.SlotOf(key))) > 0 {
+		res := c.pipeline.Do(ctx, length, c.session.Options.At(op.Local))
+		if res.Err == nil && res.Number > 0 {
+			return res
+		}
+	}
+	res := c.readFresh(ctx, length)
+	if res.Err != nil || res.Number == 0 {
+		b.waiter.Saw(key, res.Index)
+	}
+	return res
+}
+
+func awaitMove(c *conn, q command.Request, r *wire.Reply) error {
+	move, err := command.ParseMove(q)
+	if err != nil {
+		return err
+	}
+	b := &blockedCommand{conn: c, kind: waiting.Poppers, keys: q.Args[:1], timeout: move.Timeout}
+	b.try = func(_ [][]byte, r *wire.Reply) (bool, error) { return b.tryMove(&move, r) }
+	m := c.server.cfg.Cluster.Map()
+	if m.GroupOf(op.SlotOf(move.From)) == m.GroupOf(op.SlotOf(move.To)) { // a pusher must not depend on another group
+		b.join = func(tx *command.Tx, _ []byte, r *wire.Reply) (bool, error) { return moveIfList(tx, &move, r) }
+	}
+	return b.run(r)
+}
+
+func (b *blockedCommand) tryMove(move *command.Move, r *wire.Reply) (found bool, err error) {
+	c := b.conn
+	ctx, cancel := c.limited()
+	defer cancel()
+	if b.waiter.Again {
+		length := b.lengthOf(ctx, move.From, false)
+		if length.Err == nil && length.Number == 0 {
+			return false, nil
+		}
+	}
+	served := b.withdraw()
+	if served {
+		return false, nil
+	}
+	err = c.pipeline.Transact(r, func(tx *command.Tx) (err error) {
+		if b.waiter.Again {
+			found, err = moveIfList(tx, move, r)
+		} else {
+			found, err = move.In(tx, r)
+		}
+		return err
+	})
+	if found && err == nil && !bytes.Equal(move.From, move.To) {
+		c.pipeline.Pushed(move.To)
+	}
+	return found, err
+}
+
+// moveIfList is for a client that waits already. It keeps waiting while its source has another type.
+func moveIfList(tx *command.Tx, move *command.Move, r *wire.Reply) (found bool, err error) {
+	_, wrongType := tx.Typed(move.From, "list")
+	if wrongType != nil {
+		return false, nil
+	}
+	return move.In(tx, r)
+}

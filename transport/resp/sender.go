@@ -1,0 +1,51 @@
+package resp
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+	"github.com/ringraft/ringraft/transport/resp/script"
+)
+
+// sender is a connection as its pipeline and its commands see it. See command.Client.
+type sender struct{ conn *conn }
+
+func (s sender) User() *access.User             { return s.conn.session.User() }
+func (s sender) NewReply(proto int) wire.Reply  { return s.conn.pipeline.NewReply(proto) }
+func (s sender) Find(name []byte) *command.Spec { return s.conn.server.catalog.Find(name) }
+func (s sender) WillRead(q command.Request)     { s.conn.pipeline.WillRead(q) }
+func (s sender) Monitored() bool                { return s.conn.server.monitors.any() }
+func (s sender) Pool() *script.Pool             { return s.conn.server.scripts.Pool() }
+
+func (s sender) Serve(q command.Request, r *wire.Reply) error {
+	return s.conn.server.rowOf(q).serve(s.conn, q, r)
+}
+
+func (s sender) Record(q *command.Request, failed error, size int, stages op.Stages) {
+	s.conn.admin.Record(q, failed, size, stages)
+}
+
+func (s sender) Receivers(ctx context.Context, shard bool, channel []byte) int64 {
+	return s.conn.server.hub.Send(ctx, pubsub.Message{Kind: pubsub.CountReceivers, Shard: shard, Channel: channel})[0].Count
+}
+
+func (s sender) ScriptOfText(ctx context.Context, text string) (*script.Script, error) {
+	return s.conn.server.scripts.Load(ctx, text, s.User())
+}
+
+func (s sender) ScriptOfSHA(ctx context.Context, sha string) (*script.Script, error) {
+	return s.conn.server.scripts.Fetch(ctx, sha, s.User())
+}
+
+func (s sender) Function(ctx context.Context, name string) (*script.Library, *script.Function, error) {
+	l, err := s.conn.server.libraries(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	lib, f := l.function(name)
+	return lib, f, nil
+}
