@@ -97,9 +97,9 @@ var readFaults = []fault{
 		nets:  []net{{"TestAVoterNamesAllThatItHasConfirmed"}},
 	},
 	{
-		name: "seriesovertakes", what: "A command of a connection does not wait for an earlier one on the same key.",
-		edits: []edit{{`s != nil && !s.over.Load()`, `s != nil && !s.left`}},
-		nets:  []net{{"TestTheNextCommandOnAKeyWaitsForTheLast"}},
+		name: "seriesovertakes", what: "A write overtakes an earlier read of its key in a pipeline.",
+		edits: []edit{{`if written && last > position {`, `if false && last > position {`}},
+		nets:  []net{{"TestPipelinesAnswerAsOneByOne"}, {"TestABatchHasOneCommit"}},
 	},
 	{
 		name: "idlerepeat", what: "A repeated write is answered from the state, though the first try may have made it.",
@@ -149,7 +149,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "keptfields", what: "A client keeps fields of a hash that end, and nobody tells of their end.",
-		edits: []edit{{`if res.TTL > 0 { // a field ends then, and nobody hears of that`, `if false {`}},
+		edits: []edit{{`if res.TTL > 0 { // a field expires then, and no event says so`, `if false {`}},
 		nets:  []net{{"TestFieldsThatEndAreNotKept"}},
 	},
 

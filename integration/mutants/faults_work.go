@@ -53,10 +53,43 @@ var workFaults = []fault{
 	},
 	{
 		name: "orderbykey", what: "A write overtakes an earlier one of its connection in another group.",
-		edits: []edit{{`if it.op != nil && (c.orderByKey ||`, `if it.op != nil && (true ||`}},
+		edits: []edit{{`case p.session.OrderByKey && p.session.Tracking == nil:`, `case true:`}},
 		nets:  []net{{"TestSimRedisProgramsHold"}, {"TestNothingOvertakesAWrite"}},
 	},
 
+	{
+		name: "wrongconnection", what: "A connection gets the replies of another one in its shared series.",
+		edits: []edit{{`own := results[:min(len(results), len(c.ops))]`, `own := res.Results[:min(len(results), len(c.ops))]`}},
+		nets:  []net{{"TestConnectionsShareASeriesAndGetTheirOwnReplies"}, {"TestSimOrderHoldsOnSharedConnections"}},
+	},
+	{
+		name: "earlymessage", what: "A message is published before the commit of the writes in front of it.",
+		edits: []edit{
+			{"if u.done || u.kind == read {", "if u.done || u.kind != message {"},
+			{"way, members := p.plan(units)", "p.publish(units); way, members := p.plan(units)"},
+		},
+		nets: []net{{"TestABatchHasOneCommit"}, {"TestSimOrderHoldsOnSharedConnections"}},
+	},
+	{
+		name: "sharedrights", what: "An operation in a shared series has the rights of another connection.",
+		edits: []edit{{` || op.Forbids(o, c.opts.User) != nil`, ``}},
+		nets:  []net{{"TestASharedSeriesLendsNoRights"}},
+	},
+	{
+		name: "guestrights", what: "A blocked client pops with the rights of the pusher.",
+		edits: []edit{{"user := p.session.User()\n\tif g.request", "user := access.System\n\tif g.request"}, {"// Guest is a blocked command", "import \"github.com/ringraft/ringraft/access\"\n// Guest is a blocked command"}},
+		nets:  []net{{"TestABlockedClientThatHasLostItsRightGetsNothing"}},
+	},
+	{
+		name: "nohalt", what: "A write runs behind one that an outage has dropped.",
+		edits: []edit{{`case u.kind == write, u.effects()&mayWrite != 0:`, `case false:`}},
+		nets:  []net{{"TestNothingRunsBehindADroppedWrite"}},
+	},
+	{
+		name: "watchgap", what: "WATCH misses a key that is created and deleted while EXEC is on its way.",
+		edits: []edit{{`tx.RequireUnwritten(w.key, nextVersion)`, `_ = nextVersion`}},
+		nets:  []net{{"TestWatchOfAMissingKeyLastsUntilTheCommit"}},
+	},
 	{
 		name: "tornmget", what: "MGET shows a later write without an earlier one.",
 		edits: []edit{{`slices.Equal(versions, last)`, `len(last) == 0`}},
@@ -64,7 +97,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "racingreads", what: "Pipelined reads show a later write without an earlier one.",
-		edits: []edit{{` || c.readsInOrder(slot)`, ``}},
+		edits: []edit{{`return p.front.Replicas.Applied(group) == 0`, `return group != 0`}},
 		nets:  []net{{"TestSimReadsOfManyKeysShowWritesInOrder"}},
 	},
 	{
@@ -163,12 +196,12 @@ var workFaults = []fault{
 	// Elements on their way to clients.
 	{
 		name: "poponly", what: "An element that was popped is nowhere but at the node, so it is lost if the node dies.",
-		edits: []edit{{`if !c.server.delivers() {`, `if true {`}},
+		edits: []edit{{`return t.cluster.Map().FeatureLevel >= op.Deliveries`, `return false`}},
 		nets:  []net{{"TestSimElementsComeBackFromDeadNodes"}},
 	},
 	{
 		name: "deliveredatonce", what: "An element counts as delivered before its client has read it.",
-		edits: []edit{{`case !u.closed && u.end > arrived:`, `case !u.closed && arrived < 0:`}},
+		edits: []edit{{`case !e.closed && e.end > acknowledged:`, `case !u.closed && arrived < 0:`}},
 		nets:  []net{{"TestSimElementsComeBackFromDeadNodes"}},
 	},
 }

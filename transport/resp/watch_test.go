@@ -67,3 +67,54 @@ func TestReadsAfterWatchAreFresh(t *testing.T) {
 		}
 	}
 }
+
+// TestWatchOfAMissingKeyLastsUntilTheCommit: others write after EXEC has run, and before its commit.
+func TestWatchOfAMissingKeyLastsUntilTheCommit(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		others []string
+		want   string
+	}{
+		"created and deleted":     {[]string{"SET k 1", "DEL k"}, "nil"},
+		"both in one transaction": {[]string{"MULTI", "SET k 1", "DEL k", "EXEC"}, "nil"},
+		"a neighbour":             {[]string{"SET {k}2 1"}, "[+OK]"},
+		"a flush":                 {[]string{"FLUSHALL"}, "[+OK]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			node := newTestNode(t)
+			c := connectWithSessions(t, node, "k")
+			other := connect(t, &testNode{Node: node.Node})
+			kept := holdWrites(node)
+			c.want("WATCH k", "+OK") // so it writes nothing
+			c.want("MULTI", "+OK")
+			c.want("SET {k}done 1", "+QUEUED")
+			c.send("EXEC")
+			<-kept
+			<-node.kept
+			for _, line := range tc.others {
+				other.do(line)
+			}
+			node.setHold(nil)
+			node.release(0)
+			if got := c.read(); got != tc.want {
+				t.Errorf("EXEC: %s, want %s", got, tc.want)
+			}
+		})
+	}
+}
+
+// TestWatchOfAMissingKeyCommitsInABusySlot: a neighbour is written right before each commit.
+func TestWatchOfAMissingKeyCommitsInABusySlot(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	node.setHold(func(req op.Request) bool {
+		if req.Op.Code() == op.CodeTxn {
+			node.Do(op.Request{Op: op.Set{Key: []byte("{k}2")}})
+		}
+		return false
+	})
+	c := connect(t, node)
+	c.want("WATCH k", "+OK")
+	c.wantExec("SET k 1", "[+OK]")
+}
