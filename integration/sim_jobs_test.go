@@ -174,7 +174,7 @@ func TestSimElementsComeBackFromDeadNodes(t *testing.T) {
 		"it has popped again": {func(c *simCluster, conn *redisConn) {
 			_, _ = conn.read()
 			ask(conn, "RPOP", "q")
-			time.Sleep(50 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // in an idle group, the confirmation waits 50 ms for a commit
 			c.halt("n1")
 		}, false},
 		"it has had the element for long": {func(c *simCluster, conn *redisConn) {

@@ -201,7 +201,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "deliveredatonce", what: "An element counts as delivered before its client has read it.",
-		edits: []edit{{`case !e.closed && e.end > acknowledged:`, `case !u.closed && arrived < 0:`}},
+		edits: []edit{{`case !e.closed && e.end > acknowledged:`, `case !e.closed && acknowledged < 0:`}},
 		nets:  []net{{"TestSimElementsComeBackFromDeadNodes"}},
 	},
 }

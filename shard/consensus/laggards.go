@@ -30,6 +30,12 @@ type appendTimes struct {
 	written time.Time // when the last one ended that was no probe
 }
 
+// outdated reports whether the times decide nothing any more. Their node may have left the group.
+func (t *appendTimes) outdated() bool {
+	age := time.Since(t.ended)
+	return age > lagMemory || t.late == 0 && age > slowTime
+}
+
 // noteAppend notes that a follower has just stored entries.
 func (l *laggards) noteAppend(node string, sent time.Time) {
 	l.mu.Lock()
@@ -56,7 +62,7 @@ func (l *laggards) timesLocked(node string) *appendTimes {
 		l.byNode = map[string]*appendTimes{}
 	}
 	if l.byNode[node] == nil {
-		maps.DeleteFunc(l.byNode, func(_ string, times *appendTimes) bool { return time.Since(times.ended) > lagMemory })
+		maps.DeleteFunc(l.byNode, func(_ string, times *appendTimes) bool { return times.outdated() })
 		l.byNode[node] = new(appendTimes)
 	}
 	return l.byNode[node]

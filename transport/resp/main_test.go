@@ -88,7 +88,7 @@ func (n *testNode) serve(req op.Request, reply op.Replier) {
 
 func (n *testNode) replace(req op.Request, reply op.Replier) {
 	res := n.Do(req)
-	if _, writes := req.Op.(op.Write); writes {
+	if _, writes := req.Op.(op.Write); writes && n.slow != nil {
 		res.Detail = n.slow
 	}
 	if n.bend != nil {
