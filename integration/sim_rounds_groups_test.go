@@ -181,7 +181,7 @@ func TestSimScansTakeOneRoundTripAtMost(t *testing.T) {
 			client.want("", "KEYS *")
 		}
 		writer.run(c.each("SET %s 1")...)
-		writer.wantWithin(12, "OK", "FLUSHDB")
-		writer.want("", "KEYS *")
+		writer.want("", "FLUSHDB", "KEYS *")
+		writer.wantWithin(5, "OK", "FLUSHDB")
 	})
 }

@@ -26,7 +26,7 @@ func (o Element) MayIdle() bool {
 	return verb != nil && (verb.Type == collection.Text || verb.OnlyRemoves())
 }
 func (o Txn) MayIdle() bool {
-	return (len(o.Compares) > 0 || o.onlyReads()) && len(o.Else) == 0 && !o.Spans()
+	return (len(o.Compares) > 0 || o.onlyReads()) && len(o.Else) == 0 && !o.Spans() && ticketOf(o.Compares).Due == 0
 }
 
 func (o Set) Idle(v View) (Result, bool)    { return o.Cond.idle(v, o.Key, false) }

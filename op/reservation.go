@@ -2,6 +2,7 @@ package op
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 )
 
@@ -15,6 +16,8 @@ type Ticket struct {
 	Quiet bool
 	// Overdraft needs the feature level Routine.
 	Overdraft Overdraft
+	// Due needs the feature level FewerRounds, see [DueOf].
+	Due int64
 }
 
 // ticketLetters are the first byte of the name in a ticket's key. There are two for each Overdraft, and the second is for Quiet.
@@ -27,6 +30,9 @@ func (t Ticket) Compare(slot uint16) Compare {
 		letter++
 	}
 	name := binary.BigEndian.AppendUint64([]byte{ticketLetters[letter]}, t.Reservation)
+	if t.Due != 0 {
+		name = binary.BigEndian.AppendUint64(name, uint64(t.Due))
+	}
 	return Compare{Key: AttachedKey(slot, TicketKind, name), Cond: Cond{Kind: CondAbsent}}
 }
 
@@ -35,8 +41,13 @@ func ticketOf(compares []Compare) Ticket {
 	if len(compares) == 0 {
 		return Ticket{}
 	}
-	key := compares[len(compares)-1].Key
-	if KindOf(key) != TicketKind || len(key) != attachedHead+1+8 {
+	return ticketAt(compares[len(compares)-1].Key)
+}
+
+// ticketAt returns the ticket that a key encodes, or the zero Ticket.
+func ticketAt(key []byte) Ticket {
+	const withoutDue = attachedHead + 1 + 8
+	if KindOf(key) != TicketKind || len(key) != withoutDue && len(key) != withoutDue+8 {
 		return Ticket{}
 	}
 	letter := strings.IndexByte(ticketLetters, key[attachedHead])
@@ -44,7 +55,11 @@ func ticketOf(compares []Compare) Ticket {
 	if letter < 0 || reservation == 0 {
 		return Ticket{}
 	}
-	return Ticket{Reservation: reservation, Quiet: letter%2 == 1, Overdraft: Overdraft(letter / 2)}
+	t := Ticket{Reservation: reservation, Quiet: letter%2 == 1, Overdraft: Overdraft(letter / 2)}
+	if len(key) > withoutDue {
+		t.Due = int64(binary.BigEndian.Uint64(key[withoutDue:]))
+	}
+	return t
 }
 
 // UnderReservation returns the compare of a [Ticket] without an overdraft.
@@ -56,3 +71,11 @@ func UnderReservation(slot uint16, id uint64, quiet bool) Compare {
 func ReservationOf(compares []Compare) uint64 { return ticketOf(compares).Reservation }
 
 func quiet(compares []Compare) bool { return ticketOf(compares).Quiet }
+
+// Quiet reports whether the transaction has a quiet [Ticket].
+func (o Txn) Quiet() bool { return quiet(o.Compares) }
+
+// Quiet reports whether the part is prepared, and its transaction has a quiet [Ticket].
+func (p Part) Quiet() bool {
+	return slices.ContainsFunc(p.Keys, func(key []byte) bool { return ticketAt(key).Quiet })
+}

@@ -13,6 +13,7 @@ type Staged struct {
 	OnSlot uint16 // one of the operation's
 	ID     uint64 // random
 	Pieces uint64
+	Due    int64 // of the operation, see [DueOf]
 }
 
 const (
@@ -53,7 +54,7 @@ func Stage(o Write, id uint64, l Limits) (pieces []Attach, last Staged, err *Err
 	if err := t.check(l, MaxStagedBytes); err != nil {
 		return nil, last, err
 	}
-	last = Staged{OnSlot: o.Slot(0), ID: id}
+	last = Staged{OnSlot: o.Slot(0), ID: id, Due: DueOf(o)}
 	for value := range slices.Chunk(Append(make([]byte, 0, t.Size()+pieceBytes), o), pieceBytes) {
 		pieces = append(pieces, Attach{Key: last.pieceKey(last.Pieces), Value: value})
 		last.Pieces++
@@ -69,19 +70,34 @@ func (Staged) Code() Code        { return CodeStaged }
 func (Staged) NumSlots() int     { return 1 }
 func (o Staged) Slot(int) uint16 { return o.OnSlot }
 
-func (o Staged) Check(Limits) *Error {
+func (o Staged) Check(l Limits) *Error {
 	if o.Pieces > maxPieces {
 		return Invalid("pieces", "are %d; the limit is %d", o.Pieces, maxPieces)
 	}
-	return nil
+	return checkDue(o.Due, l)
 }
 
 func (o Staged) AppendTo(b []byte) []byte {
-	return appendUint(appendUint(appendUint(b, uint64(o.OnSlot)), o.ID), o.Pieces)
+	b = appendUint(appendUint(b, uint64(o.OnSlot)), o.ID)
+	if o.Due == 0 {
+		return appendUint(b, o.Pieces)
+	}
+	return appendInt(appendUint(appendArray(b, 2), o.Pieces), o.Due)
 }
 
 func (r *reader) staged() Op {
-	return Staged{OnSlot: r.slot("slot"), ID: r.uint("id"), Pieces: r.uint("pieces")}
+	o := Staged{OnSlot: r.slot("slot"), ID: r.uint("id")}
+	if !r.wrapped() {
+		o.Pieces = r.uint("pieces")
+		return o
+	}
+	r.tuple("pieces", 2)
+	o.Pieces = r.uint("pieces")
+	o.Due = r.int("due")
+	if o.Due == 0 { // it would pass Check, and older nodes cannot read it
+		r.fail("due: is 0")
+	}
+	return o
 }
 
 // stagingState is a State that can apply an operation as if it were a command of the entry.

@@ -26,6 +26,8 @@ type Config struct {
 	// OnHalt is called once if an entry cannot be applied. It runs on the goroutine that applies
 	// entries. The error is in the log already.
 	OnHalt func(error)
+	// Acknowledged reports whether this node knows that an attempt is committed. Only reads call it, under the read lock. Nil knows none.
+	Acknowledged func(op.Attempt) bool
 }
 
 // FSM is the state machine of a group. It implements [raft.BatchingFSM]. All other methods may be
@@ -34,6 +36,8 @@ type FSM struct {
 	group  string
 	logger *slog.Logger
 	onHalt func(error)
+
+	acknowledged func(op.Attempt) bool
 
 	// Used only by the goroutine on which Raft calls Apply, Snapshot and Restore.
 	halted   error
@@ -71,6 +75,9 @@ func New(c Config) *FSM {
 	if c.OnHalt == nil {
 		c.OnHalt = func(error) {}
 	}
+	if c.Acknowledged == nil {
+		c.Acknowledged = func(op.Attempt) bool { return false }
+	}
 	s := newState(c.Settings)
 	s.feed = newFeed(c.FeedBytes)
 	return &FSM{
@@ -81,7 +88,8 @@ func New(c Config) *FSM {
 		mark:   Mark{Digest: s.digest()},
 		views:  sync.Pool{New: func() any { return new(view) }},
 
-		released: make(chan struct{}),
+		acknowledged: c.Acknowledged,
+		released:     make(chan struct{}),
 	}
 }
 

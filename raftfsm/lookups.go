@@ -30,6 +30,17 @@ type lookup struct {
 	hint     func(key []byte)
 }
 
+// awaited returns for which transactions the level of the lookup waits.
+func (a *lookup) awaited() Awaited {
+	switch {
+	case a.now != 0:
+		return AllPrepared
+	case a.bound != 0:
+		return MaybeAcknowledged
+	}
+	return AcknowledgedHere
+}
+
 // Add adds a lookup of f. See [FSM.ReadInto] for hint.
 func (l *Lookups) Add(f *FSM, a *op.Lookup, hint func(key []byte)) {
 	l.asked = append(l.asked, lookup{fsm: f, slot: a.Slot, key: a.Key, elements: a.Elements, answer: a.Answer, bound: a.Bound, now: a.Now, hint: hint})
@@ -38,7 +49,7 @@ func (l *Lookups) Add(f *FSM, a *op.Lookup, hint func(key []byte)) {
 
 // Read calls answer with the record at each key, in the order in which the keys were added. It
 // stops when answer reports that there is no more room, before a command on elements that fails, or before a
-// key at level Linearizable that a transaction may change, see [FSM.ReadWhole]. It returns the number of answered keys. Deadlines
+// key that must wait for a transaction, see [Awaited]. It returns the number of answered keys. Deadlines
 // and the results' Index are as in [FSM.ReadInto]. answer runs under read locks: it must not block,
 // must not call a state machine, and must not keep memory of the result.
 func (l *Lookups) Read(clock int64, answer func(i int, res *op.Result) (more bool)) (n int) {
@@ -102,11 +113,11 @@ func (l *Lookups) begin(i int) {
 // answer answers one lookup. Its lock is held, and its search is prepared.
 func (l *Lookups) answer(i int, clock int64, answer func(i int, res *op.Result) bool) (answered, more bool) {
 	a := &l.asked[i]
-	if !a.fsm.state.owned.serves(a.slot) {
+	if !a.fsm.state.owned.serves(a.slot) || a.fsm.hidesKey(a.key, a.awaited()) {
 		return false, false
 	}
 	if a.now != 0 {
-		if a.fsm.applied.Load() < a.bound || a.fsm.state.hidesKey(a.key) { // a snapshot may have taken the state back
+		if a.fsm.applied.Load() < a.bound { // a snapshot may have taken the state back
 			return false, false
 		}
 		clock = a.now

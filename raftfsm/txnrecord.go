@@ -39,6 +39,10 @@ type txnRecord struct {
 	due      int64    // when its work is, or else when it may be forgotten
 	block    []byte   // in a snapshot
 	bytes    int64    // logical
+
+	// Of a prepared part, for readers.
+	quiet   bool // see op.Part.Quiet
+	effects effectIndex
 }
 
 func partKey(a op.Attempt) string {
@@ -90,6 +94,7 @@ func (r *txnRecord) decodePart() error {
 	}
 	r.part, r.attempt, r.key, r.locks = &p, p.Attempt, partKey(p.Attempt), p.Keys
 	r.open, r.due = !p.Finished, p.Attempt.Deadline+1
+	r.quiet = p.Quiet()
 	for _, key := range p.Keys {
 		r.bytes += lockCost + int64(len(key))
 	}

@@ -1,10 +1,6 @@
 package raftfsm
 
-import (
-	"slices"
-
-	"github.com/ringraft/ringraft/op"
-)
+import "github.com/ringraft/ringraft/op"
 
 func (s *state) Locked(key []byte) bool { return s.txns.locked(key) }
 
@@ -23,25 +19,6 @@ func (s *state) lockOn(o op.Op) *op.Error {
 	}
 	return nil
 }
-
-// hides reports whether a transaction that is prepared may change what o reads: it may
-// have been committed.
-func (s *state) hides(o op.Read) bool {
-	if len(s.txns.locks) == 0 {
-		return false
-	}
-	if scan, ok := o.(op.Scan); ok {
-		for key, writes := range s.txns.locks { // any order: one that is found is enough
-			if writes && scan.Covers([]byte(key)) {
-				return true
-			}
-		}
-	}
-	return slices.ContainsFunc(op.Keys(o), s.hidesKey)
-}
-
-// hidesKey is hides for a read of one key.
-func (s *state) hidesKey(key []byte) bool { return s.txns.locks[string(key)] }
 
 func (s *state) Part(a op.Attempt) (op.Part, bool) {
 	r, ok := s.txns.byKey[partKey(a)]

@@ -11,7 +11,7 @@ import (
 // see txns.go.
 type txnTable struct {
 	byKey map[string]*txnRecord
-	locks map[string]bool // the keys that are locked, and whether their part may change them
+	locks map[string]*txnRecord // the keys that are locked, with their part if it writes them, and otherwise nil
 
 	// Each record is in one of these.
 	open      txnQueue
@@ -28,7 +28,7 @@ type txnTable struct {
 }
 
 func newTxnTable() txnTable {
-	return txnTable{byKey: map[string]*txnRecord{}, locks: map[string]bool{}, ended: endedTxns{outcomes: map[txnID]op.Outcome{}}}
+	return txnTable{byKey: map[string]*txnRecord{}, locks: map[string]*txnRecord{}, ended: endedTxns{outcomes: map[txnID]op.Outcome{}}}
 }
 
 func (t *txnTable) queue(r *txnRecord) *txnQueue {
@@ -54,11 +54,11 @@ func (t *txnTable) put(r *txnRecord) {
 	}
 	t.byKey[r.key] = r
 	for _, key := range r.locks {
-		t.locks[string(key)] = false
+		t.locks[string(key)] = nil
 	}
 	for i := 0; r.part != nil && i < len(r.part.Effects); i++ {
 		if key := r.part.Effects[i].Key; t.locked(key) {
-			t.locks[string(key)] = true
+			t.locks[string(key)] = r
 		}
 	}
 	t.queue(r).add(r)

@@ -99,13 +99,8 @@ func (f *FSM) nowLocked(clock int64) int64 {
 // ReadWhole is ReadInto for callers that must not see half of a transaction. If a prepared transaction
 // may change what o reads, there is no result. The caller can try again when released is closed.
 func (f *FSM) ReadWhole(o op.Read, clock int64, hint func(key []byte)) (res op.Result, released <-chan struct{}) {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	if f.state.hides(o) {
-		return op.Result{}, f.released
-	}
-	res, _ = f.readLocked(nil, o, clock, hint)
-	return res, nil
+	res, _, released = f.ReadFinished(nil, o, AllPrepared, clock, hint)
+	return res, released
 }
 
 // ReadAt is ReadWhole for callers that do not wait. It returns false if there is no result, or if the
@@ -113,7 +108,7 @@ func (f *FSM) ReadWhole(o op.Read, clock int64, hint func(key []byte)) (res op.R
 func (f *FSM) ReadAt(index uint64, o op.Read, clock int64, hint func(key []byte)) (res op.Result, ok bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	if f.applied.Load() < index || f.state.hides(o) {
+	if f.applied.Load() < index || f.hides(o, AllPrepared) {
 		return op.Result{}, false
 	}
 	res, _ = f.readLocked(nil, o, clock, hint)
@@ -121,19 +116,25 @@ func (f *FSM) ReadAt(index uint64, o op.Read, clock int64, hint func(key []byte)
 }
 
 // View calls read with the current state, if it serves key. read must not block, and must not keep values. If a prepared transaction may
-// change key, View does not call it. The caller can try again when released is closed.
+// change key, View does not call it. The caller can try again when released is closed. But if Config.Acknowledged names the transaction,
+// read may see its effects, with versions that are only good for compares.
 func (f *FSM) View(key []byte, clock int64, hint func(key []byte), read func(op.View)) (ok bool, released <-chan struct{}) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if !f.state.owned.serves(op.SlotOf(key)) {
 		return false, nil
 	}
-	if f.state.hidesKey(key) {
+	writer := f.state.txns.locks[string(key)]
+	if writer != nil && !f.canPreview(writer, key) {
 		return false, f.released
 	}
 	v := f.views.Get().(*view)
 	v.open(f.state, f.nowLocked(clock), hint, false)
-	read(v)
+	if writer == nil {
+		read(v)
+	} else {
+		read(preview{v, writer})
+	}
 	v.close()
 	f.views.Put(v)
 	return true, nil

@@ -27,5 +27,8 @@ func (r *Replicas) CountKeys(ctx context.Context, group uint64, fresh bool, boun
 	if err := g.fsm.Wait(ctx, bound); err != nil {
 		return counts, false
 	}
+	if err := g.awaitFinished(ctx); err != nil {
+		return counts, false
+	}
 	return g.fsm.Stats().Databases, true
 }

@@ -38,7 +38,9 @@ type groupConfig struct {
 	opening *openingStates // of the node
 	arrived func(entry []byte)
 
-	feedBytes int // see raftfsm.Config
+	// See raftfsm.Config.
+	feedBytes    int
+	acknowledged func(op.Attempt) bool
 
 	do Do
 	// ask sends a call to a node, also to this one. copyTo writes a state to a copy in the background.
@@ -68,6 +70,7 @@ type group struct {
 	members      memberChanges
 	splitter     splitter
 	auditor      auditor
+	opened       int64 // by the clock of the node
 
 	// ahead is when this node last found the time of the group ahead of its clock; nil if it never did.
 	ahead atomic.Pointer[moment]
@@ -107,7 +110,7 @@ func openGroup(c groupConfig, host *consensus.Host) (*group, error) {
 		first.Voters = c.placed().Replicas
 	}
 	g := &group{
-		groupConfig: c, waiting: tasks.Group{Max: maxLockedReads},
+		groupConfig: c, opened: c.clock(), waiting: tasks.Group{Max: maxLockedReads},
 		values: sync.Pool{New: func() any { return new([]byte) }},
 	}
 	g.log = c.log.With("group", c.id)
@@ -115,7 +118,7 @@ func openGroup(c groupConfig, host *consensus.Host) (*group, error) {
 	context.AfterFunc(g.ctx, g.waits.stop)
 	g.fsm = raftfsm.New(raftfsm.Config{
 		// No settings: they must be the same on all replicas, so they come through the log.
-		Group: strconv.FormatUint(c.id, 10), Logger: c.log, FeedBytes: c.feedBytes,
+		Group: strconv.FormatUint(c.id, 10), Logger: c.log, FeedBytes: c.feedBytes, Acknowledged: c.acknowledged,
 		OnHalt: func(err error) { c.quarantine("the state machine halted: " + err.Error()) },
 	})
 	defer c.opening.add(g.fsm)()
@@ -188,10 +191,6 @@ func (g *group) write(req op.Request, reply op.Replier) {
 	if g.usesLeases() {
 		g.replica.KeepLeases() // a read often follows
 	}
-	if op.ConfirmsDeliveries(req.Op) {
-		g.piggyback(req, reply)
-		return
-	}
 	g.proposeInOrder(req, reply)
 }
 
@@ -215,7 +214,12 @@ func (g *group) ownsSession(req op.Request) bool {
 // propose queues an encoded operation, with its marks if all nodes know them.
 func (g *group) propose(o op.Op, raw []byte, reply op.Replier) {
 	var few [8]byte
-	g.batcher.Add(raw, g.appendMarks(few[:0], o), reply)
+	marks := g.appendMarks(few[:0], o)
+	if patience := g.patienceOf(o); patience > 0 {
+		g.batcher.Piggyback(raw, marks, reply, patience)
+	} else {
+		g.batcher.AddAt(op.DueOf(o), raw, marks, reply)
+	}
 }
 
 // appendMarks returns nil unless all nodes know marks.

@@ -1,10 +1,6 @@
 package shard
 
-import (
-	"bytes"
-
-	"github.com/ringraft/ringraft/op"
-)
+import "github.com/ringraft/ringraft/op"
 
 // This file lets the Redis front save round trips. See docs/decisions/0090-order-of-pipelines.md.
 
@@ -25,18 +21,4 @@ func (n *Node) WatchKey(key []byte) op.KeyWatch {
 		return nil
 	}
 	return g.fsm.WatchKey(key)
-}
-
-// piggyback proposes a write together with the next ones of clients, so that it makes none of them wait for a commit.
-func (g *group) piggyback(req op.Request, reply op.Replier) {
-	if !g.flusher.Reserve(len(req.Raw)) {
-		g.propose(req.Op, req.Raw, reply) // it gets the error for an overload
-		return
-	}
-	raw := bytes.Clone(req.Raw)
-	marks := g.appendMarks([]byte{}, req.Op)
-	g.flusher.Piggyback(func() {
-		g.flusher.Unreserve(len(raw))
-		g.batcher.Add(raw, marks, reply)
-	})
 }

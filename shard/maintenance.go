@@ -174,11 +174,17 @@ const maxResolved = 64
 // wait for that, and also ends its reservations. That is safe if the coordinator runs after all: the first decision stands. Only the leader
 // does this.
 func (g *group) resolve() {
-	var abandoned func(op.Attempt) bool
-	if gone := g.unreachable(); len(gone) > 0 {
-		ofGone := func(number uint64) bool { return slices.Contains(gone, uint32(number>>32)) }
-		abandoned = func(a op.Attempt) bool { return ofGone(a.Number) }
+	gone := g.unreachable()
+	ofGone := func(number uint64) bool { return slices.Contains(gone, uint32(number>>32)) }
+	if len(gone) > 0 {
 		g.reservations.ReleaseFunc(ofGone)
+	}
+	var abandoned func(op.Attempt) bool
+	if len(gone) > 0 || g.clock() < g.opened+op.TxnPatience {
+		abandoned = func(a op.Attempt) bool {
+			beforeRestart := a.Deadline-op.TxnPatience < g.opened // its coordinator may have restarted, too
+			return beforeRestart || ofGone(a.Number)
+		}
 	}
 	left := g.fsm.Abandoned(g.stamp(), maxResolved, abandoned)
 	if len(left) == 0 {

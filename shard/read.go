@@ -31,7 +31,7 @@ func (g *group) read(o op.Read, level op.Level, bound uint64, reply op.Replier) 
 	case op.Bounded:
 		g.replica.Within(time.Duration(bound)*time.Millisecond, func(fresh bool) {
 			if fresh {
-				g.readNow(o, reply)
+				g.readFinished(o, raftfsm.MaybeAcknowledged, reply)
 			} else {
 				reply.Reply(op.Fail(g.behind("cannot show how old it is")))
 			}
@@ -50,11 +50,14 @@ func (g *group) read(o op.Read, level op.Level, bound uint64, reply op.Replier) 
 			reply.Reply(op.Fail(g.elsewhere()))
 			return
 		}
+		if g.fsm.Hides(o) { // Finish and the read index then share their round trip
+			g.batcher.Hurry()
+		}
 		g.replica.ReadIndex(func(_ uint64, err error) {
 			if err != nil {
 				reply.Reply(op.Fail(g.unread(err)))
 			} else {
-				g.readWhole(o, reply)
+				g.readFinished(o, raftfsm.AllPrepared, reply)
 			}
 		})
 	default: // Local has no bound, nor has Session before the client has seen anything
@@ -63,7 +66,7 @@ func (g *group) read(o op.Read, level op.Level, bound uint64, reply op.Replier) 
 			if waits, ok := o.(op.Awaiter); ok && waits.Patience() > 0 {
 				g.await(waits, reply)
 			} else {
-				g.readNow(o, reply)
+				g.readFinished(o, awaitedAt(bound), reply)
 			}
 		case bound == 0:
 			reply.Reply(op.Fail(g.behind("has started and is catching up")))
@@ -85,16 +88,12 @@ func (g *group) answers(bound uint64) bool {
 	return g.fsm.Applied() >= bound
 }
 
-// readNow answers o from the present state. The values of the answer are in memory that is reused,
-// since reply keeps nothing.
-func (g *group) readNow(o op.Read, reply op.Replier) {
-	lent := g.values.Get().(*[]byte)
-	res, memory := g.fsm.ReadInto((*lent)[:0], o, g.clockFor(o), g.hint)
-	reply.Reply(res)
-	if cap(memory) <= keptMemory {
-		*lent = memory
+// awaitedAt returns for which transactions a read at level Local or Session waits.
+func awaitedAt(bound uint64) raftfsm.Awaited {
+	if bound == 0 {
+		return raftfsm.AcknowledgedHere
 	}
-	g.values.Put(lent)
+	return raftfsm.MaybeAcknowledged
 }
 
 // clockFor returns the time for a read below level Fresh. A scan of the latest state reads its pages at level Session, and must not lose
@@ -122,14 +121,14 @@ func (g *group) notReached(o op.Read, bound uint64, reply op.Replier) {
 			reply.Reply(op.Fail(g.unread(err)))
 		case applied < bound:
 			// The read is unavailable if a split has moved its slot. Then bound is an index of the new group.
-			g.readNow(o, replyFunc(func(res op.Result) {
+			g.readFinished(o, raftfsm.AcknowledgedHere, replyFunc(func(res op.Result) {
 				if !res.Err.Is(op.ErrUnavailable) {
 					res = op.Fail(op.BeyondLog(g.id, bound, applied))
 				}
 				reply.Reply(res)
 			}))
 		default:
-			g.readNow(o, reply)
+			g.readFinished(o, raftfsm.MaybeAcknowledged, reply)
 		}
 	})
 }
@@ -247,42 +246,6 @@ func (g *group) scanHere(o op.Scan) (res op.Result, ok bool) {
 		visible = g.replica.Status().Commit
 	}
 	return g.fsm.ReadAt(max(index, visible), o, g.leaderClock(g.clock()), g.hint)
-}
-
-// maxLockedReads is how many reads of a group may wait for transactions at the same time.
-const maxLockedReads = 4096
-
-// readWhole answers a linearizable read after the state has reached its index. If a prepared
-// transaction may change what the read sees, the read waits until that transaction is finished.
-// Otherwise it could return the old value although another group already shows the transaction's
-// new values.
-func (g *group) readWhole(o op.Read, reply op.Replier) {
-	res, released := g.fsm.ReadWhole(o, g.clock(), g.hint)
-	if released == nil {
-		reply.Reply(res)
-		return
-	}
-	if !g.waiting.Start(func() { reply.Reply(g.awaitWhole(o, released)) }) {
-		reply.Reply(op.Fail(op.Unavailable("%d reads of group %d wait for transactions, the limit, or the replica is stopping", maxLockedReads, g.id)))
-	}
-}
-
-// awaitWhole waits for released, as long as a linearizable read may take, and reads again.
-func (g *group) awaitWhole(o op.Read, released <-chan struct{}) op.Result {
-	ctx, cancel := context.WithTimeout(g.ctx, readTimeout)
-	defer cancel()
-	g.resolve() // its coordinator may have died
-	for {
-		select {
-		case <-released:
-		case <-ctx.Done():
-			return op.Fail(op.Unavailable("a transaction that writes what is read is not finished yet"))
-		}
-		var res op.Result
-		if res, released = g.fsm.ReadWhole(o, g.clock(), g.hint); released == nil {
-			return res
-		}
-	}
 }
 
 // reader serves the reads that involve several groups or another node.

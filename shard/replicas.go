@@ -27,6 +27,7 @@ type Replicas struct {
 	peers     *peerClient
 	work      *tasks.Group
 	received  *atomic.Uint64
+	txns      *txn.Coordinator
 
 	leaders sync.Map // by group: the node that last granted a reservation, or was named as the leader
 }
@@ -35,7 +36,7 @@ type Replicas struct {
 func (n *Node) Replicas() *Replicas {
 	return &Replicas{
 		self: n.cfg.ID, ctx: n.ctx, group: n.replicas.group, current: n.cluster.current.Load, reachable: n.Reachable, peers: n.peers, work: &n.background,
-		received: &n.arrivals.entries,
+		received: &n.arrivals.entries, txns: n.coordinator,
 	}
 }
 
@@ -69,6 +70,7 @@ func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uin
 	}
 	ctx, cancel := context.WithTimeout(ctx, viewPatience)
 	defer cancel()
+	defer g.batcher.Urge()()
 	if leader := g.replica.Leader(); leader != "" && leader != g.self {
 		_ = g.peers.ask(ctx, leader, callAnnounce, group, new(bool)) // without it, the announcement comes some ms later
 	}
@@ -84,6 +86,12 @@ func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uin
 		}
 	}
 	return false
+}
+
+// AwaitFinished waits until all groups have applied the transactions that this node has acknowledged, or ctx ends. It returns the indexes
+// that show them, by group.
+func (r *Replicas) AwaitFinished(ctx context.Context) map[uint64]uint64 {
+	return r.txns.AwaitFinished(ctx)
 }
 
 // Received counts the entries that this node has received. While it stays the same, fresh reads from memory show one instant.

@@ -75,6 +75,7 @@ func (g *group) proposeInOrder(req op.Request, reply op.Replier) {
 			passes = true
 		}
 	case op.Prepare:
+		defer g.flusher.Arrived()
 		id = op.ReservationOf(o.Compares)
 	case op.Decide:
 		id = op.ReservationOf(o.Compares)
@@ -95,13 +96,20 @@ func (g *group) proposeInOrder(req op.Request, reply op.Replier) {
 // after them. So it is refused, unless an earlier try may have been applied: only the log can answer that.
 func (g *group) proposeReserved(id uint64, req op.Request, reply op.Replier) {
 	keys := hashKeys(op.Keys(req.Op))
+	due := op.DueOf(req.Op)
 	switch admitted := g.reservations.Admits(id, keys); {
 	case admitted && req.Op.Code() == op.CodePrepare:
-		g.reservations.Extend(id, keys, preparedLease) // until its Finish, which has the same number
+		g.reservations.Extend(id, keys, g.until(due)+preparedLease) // until its Finish, which has the same number
 		g.propose(req.Op, req.Raw, replyFunc(func(res op.Result) {
 			if res.Err != nil || res.Unmet {
 				g.reservations.Release(id)
 			}
+			reply.Reply(res)
+		}))
+		return
+	case admitted && due != 0: // the writes behind the reservation would overtake it
+		g.propose(req.Op, req.Raw, replyFunc(func(res op.Result) {
+			g.reservations.Release(id)
 			reply.Reply(res)
 		}))
 		return
@@ -115,6 +123,11 @@ func (g *group) proposeReserved(id uint64, req op.Request, reply op.Replier) {
 	g.reservations.Release(id)
 }
 
+// until returns how long a write waits for its due time.
+func (g *group) until(due int64) time.Duration {
+	return time.Duration(min(max(due-g.clock(), 0), op.MaxLead)) * time.Millisecond
+}
+
 // queueWrite proposes a write behind the reservations of its keys.
 func (g *group) queueWrite(req op.Request, reply op.Replier) {
 	keys, size := hashKeys(op.Keys(req.Op)), len(req.Raw)
@@ -125,9 +138,10 @@ func (g *group) queueWrite(req op.Request, reply op.Replier) {
 		reply.Reply(op.Fail(errReserved()))
 	default:
 		raw, marks := bytes.Clone(req.Raw), g.appendMarks([]byte{}, req.Op)
+		due := op.DueOf(req.Op)
 		g.reservations.Queue(keys, func() {
 			g.flusher.Unreserve(size)
-			g.batcher.Add(raw, marks, reply)
+			g.batcher.AddAt(due, raw, marks, reply)
 		})
 	}
 }

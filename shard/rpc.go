@@ -138,7 +138,7 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 	case callFront:
 		return n.handleFront(from.Node, body)
 	case callStatus:
-		return op.EncodeDetail(n.Status()), nil
+		return op.EncodeDetail(n.finishedStatus(ctx)), nil
 	case callHotKeys:
 		return op.EncodeDetail(n.admin.hotKeys()), nil
 	case callPropose:

@@ -131,7 +131,7 @@ func (n *Node) statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 	out := make([]op.NodeStatus, len(nodes))
 	inParallel(nodes, func(i int, node string) {
 		if node == n.cfg.ID {
-			out[i] = n.Status()
+			out[i] = n.finishedStatus(ctx)
 		} else if err := n.peers.ask(ctx, node, callStatus, struct{}{}, &out[i]); err != nil {
 			out[i] = op.NodeStatus{Node: node, State: health.StateDown, BadCertificate: n.peers.Expired(node)}
 		}

@@ -47,7 +47,10 @@ func (n *Node) wireRequests() {
 		ctx: n.ctx, peers: n.peers, background: &n.background, current: n.cluster.current.Load, serve: n.serve,
 		group: n.replicas.group, batches: openBatches{open: map[destination]*writeBatch{}},
 	}
-	n.coordinator = txn.New(n.ctx, txn.Config{Self: n.cfg.ID, Clock: n.cfg.Clock, Map: n.cluster.current.Load, Do: n.apply, Work: &n.background})
+	n.coordinator = txn.New(n.ctx, txn.Config{
+		Self: n.cfg.ID, Clock: n.cfg.Clock, Map: n.cluster.current.Load, Do: n.apply, Work: &n.background,
+		Local: localLeaders{group: n.replicas.group, flusher: n.flusher},
+	})
 }
 
 // wireOperations connects the parts for cluster operations and background work.
@@ -145,6 +148,8 @@ func (n *Node) openGroup(id uint64, h hosting, served <-chan struct{}) (*group, 
 		end: m.endChange, confirms: m.confirmsGroup, note: m.noteBroken,
 		quarantine: func(reason string) { later(func() { n.replicas.quarantine(id, reason) }) },
 		reopen:     func(g *group) { later(func() { n.replicas.reopen(g) }) },
+
+		acknowledged: n.coordinator.Acknowledged,
 	}, n.host)
 }
 

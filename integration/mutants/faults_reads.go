@@ -42,6 +42,16 @@ var readFaults = []fault{
 		nets:  []net{freshReads},
 	},
 	{
+		name: "unfinished", what: "A read between Decide and Finish shows the state before an acknowledged transaction.",
+		edits: []edit{{`	case part == nil:`, `	case part == nil, part.quiet:`}},
+		nets:  []net{{"TestSimNoReadFallsBetweenDecideAndFinish"}},
+	},
+	{
+		name: "unfinishedsession", what: "A session read between Decide and Finish misses the connection's own transaction.",
+		edits: []edit{{`	case awaited == MaybeAcknowledged:`, `	case awaited == MaybeAcknowledged: return false`}},
+		nets:  []net{{"TestSimNoReadFallsBetweenDecideAndFinish"}},
+	},
+	{
 		name: "leaseforever", what: "A lease never ends.",
 		edits: []edit{{`return lease.index, age <= leaseTime`, `return lease.index, !lease.at.IsZero()`}},
 		nets:  []net{freshReads, order},

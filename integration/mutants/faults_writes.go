@@ -100,7 +100,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "halfvisible", what: "A linearizable read does not wait for a transaction that is prepared.",
-		edits: []edit{{`func (s *state) hidesKey(key []byte) bool {`, `func (s *state) hidesKey(key []byte) bool { return false;`}},
+		edits: []edit{{`func (f *FSM) hidesKey(key []byte, awaited Awaited) bool {`, `func (f *FSM) hidesKey(key []byte, awaited Awaited) bool { return false;`}},
 		nets:  []net{{"TestSimTransfersKeepTheTotal"}, {"TestPreparedKeysAreLocked"}},
 	},
 	{
@@ -110,7 +110,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "lateprepare", what: "A group forgets its part of a transaction, though a request to prepare it can still arrive.",
-		edits: []edit{{`forget := !p.doubted && t.ended != nil`, `forget := t.ended != nil`}},
+		edits: []edit{{`Forget: !p.doubted && t.ended != nil`, `Forget: t.ended != nil`}},
 		nets:  []net{{"TestSimLateRequestsLockNothing"}},
 	},
 	{

@@ -114,7 +114,11 @@ func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
 	defer context.AfterFunc(patience, dismiss)()
 
 	var count int64
-	c.pipeline.Block(func() { count = int64(copies.Await(ctx, wanted, c.session.Options.Seen.Newest)) })
+	c.pipeline.Block(func() {
+		seen := c.session.Options.Seen
+		c.server.executor.AwaitFinished(ctx, seen)
+		count = int64(copies.Await(ctx, wanted, seen.Newest))
+	})
 	if count < wanted && patience.Err() != nil {
 		return 0, pipeline.ErrDismissed
 	}

@@ -123,7 +123,7 @@ func randomKey(c *conn, q command.Request, r *wire.Reply) error {
 	scanner := newScanner(c)
 	for _, at := range []keyspace.Cursor{keyspace.StartOf(uint16(rand.N(op.Slots))), 0} {
 		for {
-			keys, next, err := scanner.Collect(ctx, q.DB.Prefix(), at, choice)
+			keys, next, err := scanner.Page(ctx, q.DB.Prefix(), at, choice)
 			if err != nil {
 				return err
 			}

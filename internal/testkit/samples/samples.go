@@ -72,6 +72,7 @@ func Operations() []op.Op {
 		op.Pop{Element: op.Element{Key: key, Name: []byte("lpop"), Args: [][]byte{[]byte("2")}}, Delivery: bytes.Repeat([]byte{3}, op.DeliverySize)},
 		op.Rewrite{Key: key, Base: 7, Root: op.Patch{Head: 8, Tail: 16, Middle: value}, Pages: []op.Patch{{Number: 3, Middle: value}}, Deadline: 1 << 41},
 		op.Attach{Key: op.AttachedKey(7, op.PieceKind, key), Value: value}, op.Staged{OnSlot: 7, ID: math.MaxUint64, Pieces: 3},
+		op.Staged{OnSlot: 7, ID: 1, Pieces: 3, Due: 1 << 41},
 		op.Requeue{Key: key, Delivery: bytes.Repeat([]byte{3}, op.DeliverySize)},
 		op.Emit{Key: []byte("order:1"), Outbox: key, Body: value, Keep: 60_000},
 		op.ReadEvents{Outbox: []byte("orders"), Group: []byte("mail"), First: 7, Last: 4095, From: 9, Limit: 10, Wait: 100},

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -44,6 +45,7 @@ type batch struct {
 	waiters []op.Replier
 	after   []func() // see AfterQueued; under the batcher's lock
 	size    int      // bytes of its operations, once proposed
+	due     int64    // of its last write, or 0. A batch with a due time takes no more writes
 
 	begun  time.Time // when its first operation came
 	commit *groupCommit
@@ -83,6 +85,8 @@ type Batcher struct {
 	queue         []*batch   // the last one still takes operations
 	newest        *batch     // the last one that was opened, until it is finished
 	spares        []*batch   // empty batches for reuse
+	piggybacked   piggybackedWrites
+	schedule      schedule
 	bytes         int
 	ops           int
 	inFlight      int // entries
@@ -102,6 +106,7 @@ func New(f *Flusher, r Proposer, stamp func() int64, touches func(int) [][]byte,
 
 // Add copies an encoded operation into the next entry, with its marks.
 func (b *Batcher) Add(raw, marks []byte, w op.Replier) {
+	b.queueDue()
 	if err := b.enqueue(raw, marks, w); err != nil {
 		w.Reply(op.Fail(err))
 		return
@@ -112,25 +117,40 @@ func (b *Batcher) Add(raw, marks []byte, w op.Replier) {
 func (b *Batcher) enqueue(raw, marks []byte, w op.Replier) *op.Error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if err := b.admitLocked(len(raw)); err != nil {
+		return err
+	}
+	b.queuePiggybackedLocked()
+	b.appendLocked(raw, marks, w)
+	return nil
+}
+
+// admitLocked reserves room for a write of n bytes.
+func (b *Batcher) admitLocked(n int) *op.Error {
 	switch {
 	case b.closed:
 		return op.Unavailable("the replica is stopping")
-	case b.bytes+len(raw) > queueBytes || b.ops >= queueOps:
+	case b.bytes+n > queueBytes || b.ops >= queueOps:
 		return op.Unavailable("overloaded: %d operations of %d bytes are waiting; the limits are %d and %d", b.ops, b.bytes, queueOps, queueBytes)
-	case !b.Flusher.Reserve(len(raw)):
+	case !b.Flusher.Reserve(n):
 		return op.Unavailable("overloaded: the operations that wait on this node would have more than %d bytes, the limit", nodeBytes)
 	}
+	return nil
+}
+
+// appendLocked puts an admitted write at the end of the queue.
+func (b *Batcher) appendLocked(raw, marks []byte, w op.Replier) {
 	open := b.open(len(raw))
 	open.entry.AddMarked(raw, marks)
 	open.waiters = append(open.waiters, w)
 	b.bytes += len(raw)
 	b.ops++
-	return nil
 }
 
 // AfterQueued calls then when the writes that wait or are in flight now have been applied. If they are late, it may never do so.
 func (b *Batcher) AfterQueued(then func()) {
 	b.mu.Lock()
+	b.queuePiggybackedLocked()
 	newest := b.newest
 	if newest != nil {
 		newest.after = append(newest.after, then)
@@ -153,7 +173,7 @@ func (b *Batcher) endLocked(done *batch) []func() {
 func (b *Batcher) open(n int) *batch {
 	if len(b.queue) > 0 {
 		last := b.queue[len(b.queue)-1]
-		if last.entry.Size()+n <= entryBytes && last.entry.Len() < entryOps {
+		if last.entry.Size()+n <= entryBytes && last.entry.Len() < entryOps && last.due == 0 {
 			return last
 		}
 	}
@@ -219,7 +239,7 @@ func (b *Batcher) flush(t *groupCommit) (ops int) {
 		ops += n
 		t.entryBegins()
 		first.commit, first.lapsed = t, !first.late.Reset(consensus.WriteTimeout)
-		b.replica.Propose(first.entry.Build(b.stamp(), b.touches(n)), first.ended)
+		b.replica.Propose(first.entry.Build(b.timeOf(first), b.touches(n)), first.ended)
 	}
 	return ops
 }
@@ -338,6 +358,8 @@ func (b *Batcher) Release() {
 func (b *Batcher) Close() {
 	b.mu.Lock()
 	b.closed = true
+	b.queuePiggybackedLocked()
+	b.queueDueLocked(math.MaxInt64)
 	left := b.queue
 	b.Flusher.taken(b.ops, b.bytes)
 	b.queue, b.bytes, b.ops = nil, 0, 0

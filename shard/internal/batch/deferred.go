@@ -1,20 +1,12 @@
 package batch
 
-import (
-	"sync"
-	"time"
-)
-
-// piggybackTime is how long a piggybacked write waits for others. It is below the time after which a node repeats a write.
-const piggybackTime = 50 * time.Millisecond
+import "sync"
 
 // deferredWrites are functions that add writes to the batchers right before a group commit.
 type deferredWrites struct {
-	mu          sync.Mutex
-	urgent      []func()
-	piggybacked []func()
-	timer       *time.Timer // ends the wait of piggybacked
-	stopped     bool
+	mu      sync.Mutex
+	writes  []func()
+	stopped bool
 }
 
 // Defer calls write right before the next group commit, and counts as one waiting operation until then. So callers can merge their writes
@@ -27,31 +19,19 @@ func (f *Flusher) Defer(write func()) {
 		write()
 		return
 	}
-	d.urgent = append(d.urgent, write)
+	d.writes = append(d.writes, write)
 	f.queued()
 	d.mu.Unlock()
 }
 
-// Piggyback is Defer for a write that no client waits for. It causes a group commit only if there was none for piggybackTime.
-func (f *Flusher) Piggyback(write func()) {
-	d := &f.deferred
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.piggybacked) == 0 {
-		d.timer = time.AfterFunc(piggybackTime, func() { callAll(d.takePiggybacked()) })
-	}
-	d.piggybacked = append(d.piggybacked, write)
-}
-
-// addDeferred adds the deferred writes to the batchers, and returns how many were urgent.
+// addDeferred adds the deferred writes to the batchers, and returns how many there were.
 func (f *Flusher) addDeferred() int {
-	urgent := f.deferred.takeUrgent()
-	f.taken(len(urgent), 0)
-	callAll(urgent)
-	if f.waiting.Load() > 0 {
-		callAll(f.deferred.takePiggybacked())
+	writes := f.deferred.take()
+	f.taken(len(writes), 0)
+	for _, write := range writes {
+		write()
 	}
-	return len(urgent)
+	return len(writes)
 }
 
 // stopDeferring lets the batchers answer all present and future writes.
@@ -62,30 +42,13 @@ func (f *Flusher) stopDeferring() {
 	f.addDeferred()
 }
 
-func (d *deferredWrites) takeUrgent() []func() {
+func (d *deferredWrites) take() []func() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	writes := d.urgent
+	writes := d.writes
 	if len(writes) == 0 {
 		return nil
 	}
-	d.urgent = make([]func(), 0, len(writes))
+	d.writes = make([]func(), 0, len(writes))
 	return writes
-}
-
-func (d *deferredWrites) takePiggybacked() []func() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	writes := d.piggybacked
-	d.piggybacked = nil
-	if len(writes) > 0 {
-		d.timer.Stop()
-	}
-	return writes
-}
-
-func callAll(writes []func()) {
-	for _, write := range writes {
-		write()
-	}
 }

@@ -36,6 +36,8 @@ type Flusher struct {
 	goal    atomic.Int64 // the number of waiting operations that wakes the flusher
 
 	deferred deferredWrites
+	expected atomic.Int64 // writes that are about to be added, see Expect
+	took     atomic.Int64 // by the last group commit, as a time.Duration
 
 	mu       sync.Mutex
 	batchers []*Batcher
@@ -105,6 +107,7 @@ func (f *Flusher) Run(ctx context.Context) {
 			return
 		}
 		f.gather(ctx, timer, last)
+		f.awaitExpected(ctx, timer)
 		runtime.Gosched() // connections that are being read can add to the batches
 		f.goal.Store(math.MaxInt64)
 		ops := f.commit(ctx, timer)
@@ -125,12 +128,17 @@ func (f *Flusher) Run(ctx context.Context) {
 func (f *Flusher) commit(ctx context.Context, timer *time.Timer) (ops int) {
 	merged := f.addDeferred()
 	t := newGroupCommit()
+	needed := f.waiting.Load() > 0
 	for _, b := range f.all() {
+		if needed {
+			b.Hurry()
+		}
 		ops += b.flush(t)
 	}
 	t.entryEnded() // what newGroupCommit counted
 	if ops > 0 {
 		t.wait(ctx, timer)
+		f.took.Store(int64(time.Since(t.begun)))
 	}
 	return max(ops, merged)
 }
@@ -144,6 +152,42 @@ func (f *Flusher) gather(ctx context.Context, timer *time.Timer, last int) {
 	f.goal.Store(goal)
 	timer.Reset(gatherFor)
 	for f.waiting.Load() < goal {
+		select {
+		case <-f.wake:
+		case <-timer.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// CommitTime returns about how long a group commit makes the next one wait.
+func (f *Flusher) CommitTime() time.Duration {
+	return min(max(time.Duration(f.took.Load()), gatherFor), commitTimeout)
+}
+
+// Expect makes the next group commit wait for a call of Arrived, but not for long. So the parts of a transaction leave together.
+func (f *Flusher) Expect() { f.expected.Add(1) }
+
+// Arrived reports a write that may have been expected.
+func (f *Flusher) Arrived() {
+	if f.expected.Load() <= 0 {
+		return
+	}
+	missing := f.expected.Add(-1)
+	if missing == 0 {
+		f.wake.Send()
+	}
+}
+
+func (f *Flusher) awaitExpected(ctx context.Context, timer *time.Timer) {
+	if f.expected.Load() == 0 {
+		return
+	}
+	defer f.expected.Store(0)
+	timer.Reset(gatherFor)
+	for f.expected.Load() > 0 {
 		select {
 		case <-f.wake:
 		case <-timer.C:

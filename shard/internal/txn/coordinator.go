@@ -24,6 +24,15 @@ type Config struct {
 	Map   func() *placement.Map // the newest one
 	Do    Do
 	Work  *tasks.Group // for work that continues after the reply
+	Local LocalLeaders
+}
+
+// LocalLeaders are the leaders on the coordinator's node. The methods do not block, and do nothing for a group that another node leads.
+type LocalLeaders interface {
+	// ExpectPrepare announces a Prepare, so that those of a transaction share a round trip.
+	ExpectPrepare(group uint64)
+	// Finish queues o ahead of all later writes. It returns the channel for the result, or nil if it has done nothing.
+	Finish(group uint64, o op.Finish) <-chan op.Result
 }
 
 // Coordinator runs the transactions that one node receives. Any goroutine may use it.
@@ -31,11 +40,13 @@ type Coordinator struct {
 	cfg   Config
 	ctx   context.Context
 	ended *tasks.Rounds[op.EndedTxn]
+
+	acknowledged *acknowledged
 }
 
 // New returns a coordinator. Its transactions stop when ctx ends.
 func New(ctx context.Context, cfg Config) *Coordinator {
-	c := &Coordinator{cfg: cfg, ctx: ctx}
+	c := &Coordinator{cfg: cfg, ctx: ctx, acknowledged: newAcknowledged()}
 	c.ended = tasks.NewRounds(c.endTxns)
 	return c
 }
@@ -48,7 +59,7 @@ func (c *Coordinator) Close() { c.ended.Close() }
 
 func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
 	t := &transaction{
-		ask: c.cfg.Do, current: c.cfg.Map, work: c.cfg.Work, ops: len(o.Then),
+		ask: c.cfg.Do, current: c.cfg.Map, work: c.cfg.Work, local: c.cfg.Local, ops: len(o.Then),
 		attempt: op.Attempt{ID: o.ID, Number: NumberOf(c.cfg.Self), Home: o.Home(), Deadline: c.cfg.Clock() + op.TxnPatience},
 	}
 	if id := op.ReservationOf(o.Compares); id != 0 {
@@ -60,6 +71,12 @@ func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
 	}
 	if m.FeatureLevel >= op.EndedTxns {
 		t.ended = c.ended.Add
+	}
+	if due := op.DueOf(o); due != 0 {
+		t.schedule(max(due-c.cfg.Clock(), 0))
+	}
+	if o.Quiet() && t.extra == 0 && m.FeatureLevel >= op.FewerRounds { // a large Finish would keep readers waiting for long
+		t.acknowledged = c.acknowledged
 	}
 	t.home = &txnPart{group: m.GroupOf(t.attempt.Home), slot: t.attempt.Home}
 	for i, compare := range o.Compares {

@@ -16,6 +16,12 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// noLeaders is a node that leads no group.
+type noLeaders struct{}
+
+func (noLeaders) ExpectPrepare(uint64)                      {}
+func (noLeaders) Finish(uint64, op.Finish) <-chan op.Result { return nil }
+
 // exchange is a request that the groups expect, and their reply.
 type exchange struct {
 	request string
@@ -88,7 +94,7 @@ func TestStepsOfATransaction(t *testing.T) {
 				}
 				return reply
 			}
-			c := New(t.Context(), Config{Self: "n1", Clock: func() int64 { return 1 }, Map: func() *placement.Map { return m }, Do: do, Work: new(tasks.Group)})
+			c := New(t.Context(), Config{Self: "n1", Clock: func() int64 { return 1 }, Map: func() *placement.Map { return m }, Do: do, Work: new(tasks.Group), Local: noLeaders{}})
 			defer c.Close()
 			got := c.Run(m, o)
 			synctest.Wait()

@@ -1,5 +1,5 @@
 // Package txn coordinates transactions over several groups, by two-phase commit. The participants prepare their parts, the home group
-// decides, and the participants finish.
+// decides, and the participants finish. A quiet transaction is acknowledged before that last step.
 //
 // Invariants:
 //   - The home group is asked to commit only after all participants have prepared.

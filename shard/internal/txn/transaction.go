@@ -34,10 +34,15 @@ type transaction struct {
 	// ended tells the home group later that the transaction has ended everywhere. It is nil if a node does not know op.EndTxns yet.
 	ended func(op.EndedTxn) bool
 
+	local LocalLeaders
+	// acknowledged is nil if the answer waits for Finish.
+	acknowledged *acknowledged
+
 	self string // this node
 	// reserved is set if an executor has computed the transaction. It gets one attempt, whose number is that of the reservation.
 	reserved bool
 	extra    time.Duration // for each step of a large transaction
+	due      time.Time     // see op.DueOf; zero if there is none
 
 	attempt op.Attempt
 	home    *txnPart
@@ -59,14 +64,25 @@ type txnPart struct {
 	results  []op.Result
 	versions []op.Item
 
+	prepared  op.GroupIndex    // of its Prepare
+	finishing <-chan op.Result // of a Finish that is queued on this node, or nil
+
 	refused bool // the group holds nothing of the attempt
 	doubted bool // a request of this attempt to prepare, or to commit, may still arrive
 }
 
-// part returns the transaction's part in the group of slot.
+// schedule gives the transaction the time to wait for its due time, which is wait ms ahead.
+func (t *transaction) schedule(wait int64) {
+	lead := time.Duration(wait) * time.Millisecond
+	t.due = time.Now().Add(lead)
+	t.extra += lead
+	t.attempt.Deadline += wait
+}
+
+// part returns the transaction's part in the group of slot. Decide comes after a due time, so then the home group prepares a part, too.
 func (t *transaction) part(m *placement.Map, slot uint16) *txnPart {
 	group := m.GroupOf(slot)
-	if group == t.home.group {
+	if group == t.home.group && t.due.IsZero() {
 		return t.home
 	}
 	for _, p := range t.others {
@@ -113,6 +129,9 @@ func (t *transaction) try(ctx, trying context.Context) op.Result {
 		return res
 	}
 	t.home.results = res.Results
+	if t.acknowledged != nil {
+		return t.acknowledge(ctx)
+	}
 	if t.finish(ctx, true) {
 		t.end(ctx)
 	}
@@ -126,13 +145,16 @@ func (t *transaction) prepare(ctx context.Context) (refusal op.Result, ok bool) 
 	defer cancel()
 	var first sync.Once
 	var late *time.Timer
+	for _, p := range t.others {
+		t.local.ExpectPrepare(p.group)
+	}
 	t.eachOther(func(p *txnPart) {
 		p.doubted = false
 		res := t.do(ctx, stepTimeout, p, op.Prepare{Attempt: t.attempt, Compares: p.compares, Ops: p.ops})
 		failed := res.Err != nil || res.Unmet
 		p.results, p.refused = res.Results, failed && !p.doubted
 		if failed {
-			first.Do(func() { refusal, late = res, time.AfterFunc(prepareDelay, cancel) })
+			first.Do(func() { refusal, late = res, time.AfterFunc(max(time.Until(t.due), 0)+prepareDelay, cancel) })
 		}
 	})
 	if late == nil {
@@ -222,8 +244,7 @@ func (t *transaction) finish(ctx context.Context, commit bool) bool {
 		if p.refused {
 			return
 		}
-		forget := !p.doubted && t.ended != nil
-		res := t.do(ctx, consensus.CallTimeout, p, op.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit, Forget: forget})
+		res := t.finishPart(ctx, p, commit)
 		if p.versions = res.Items; res.Err != nil {
 			missed.Store(true)
 			t.sendLater(ctx, op.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit})
@@ -232,16 +253,39 @@ func (t *transaction) finish(ctx context.Context, commit bool) bool {
 	return !missed.Load()
 }
 
+func (t *transaction) finishOf(p *txnPart, commit bool) op.Finish {
+	return op.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit, Forget: !p.doubted && t.ended != nil}
+}
+
+// finishPart sends Finish, unless the one that is queued on this node succeeds.
+func (t *transaction) finishPart(ctx context.Context, p *txnPart, commit bool) op.Result {
+	if p.finishing != nil {
+		res := <-p.finishing // the batcher answers each write in time
+		if res.Err == nil {
+			t.noteIndex(op.GroupIndex{Group: p.prepared.Group, Index: res.Index})
+			return res
+		}
+	}
+	return t.do(ctx, consensus.CallTimeout, p, t.finishOf(p, commit))
+}
+
+func (t *transaction) noteIndex(at op.GroupIndex) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.indexes = append(t.indexes, at)
+}
+
 // do sends o to the group of the part, and waits for up to timeout.
 func (t *transaction) do(ctx context.Context, timeout time.Duration, p *txnPart, o op.Op) op.Result {
 	ctx, cancel := context.WithTimeout(ctx, timeout+t.extra)
 	defer cancel()
 	res := t.ask(ctx, o, &p.doubted)
 	group := t.current().GroupAt(p.slot, res.Index)
-	if _, before := o.(op.Prepare); res.Err == nil && !before {
-		t.mu.Lock()
-		t.indexes = append(t.indexes, op.GroupIndex{Group: group, Index: res.Index})
-		t.mu.Unlock()
+	at := op.GroupIndex{Group: group, Index: res.Index}
+	if o.Code() == op.CodePrepare {
+		p.prepared = at
+	} else if res.Err == nil {
+		t.noteIndex(at)
 	}
 	if group != p.group { // after a split, the client would take the index for one of the old group
 		res.Index = 0

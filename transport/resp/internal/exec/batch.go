@@ -41,6 +41,8 @@ type batch struct {
 
 	used [][]byte  // the keys of the last run that was lost
 	lost *op.Error // why it was
+
+	timing timing
 }
 
 func (b *batch) shared() bool { return b.more != nil }
@@ -103,6 +105,7 @@ func (b *batch) attempt(try int) (settled bool) {
 	if !b.gather() {
 		return true
 	}
+	begun := time.Now()
 	t := b.newTx()
 	defer t.memory.Set(0)
 	n := b.run(t)
@@ -118,6 +121,9 @@ func (b *batch) attempt(try int) (settled bool) {
 		return true
 	case res.Unmet, res.Err == errChanged, res.Err.Is(op.ErrLocked):
 		b.lost, b.contended, b.used = errContention(), time.Now(), t.usedKeys()
+		if r.id != 0 { // the due time is part of the ticket
+			b.learnTiming(t, time.Since(begun))
+		}
 		return false
 	case res.Err.Is(op.ErrUnavailable):
 		b.lost = res.Err
@@ -147,6 +153,7 @@ func (b *batch) reserve(r *reservation, try int) bool {
 		deadline, _ := first.whole.Deadline()
 		lease = time.Until(deadline) + b.cfg.Timeout // for the run and the commit
 	}
+	lease += b.timing.lead
 	if b.step == withGroup {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(b.ctx, reserveTime)
@@ -161,6 +168,7 @@ func (b *batch) reserve(r *reservation, try int) bool {
 
 func (b *batch) newTx() *Tx {
 	s, first := b.newSource(), b.jobs[0]
+	b.timing.apply(s)
 	if first.ReadOnly || first.Observe != nil {
 		s.fresh, s.job = true, first
 	}

@@ -28,17 +28,17 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 		return op.Fail(errOverdue())
 	}
 	deadline, _ := jobs[len(jobs)-1].ctx.Deadline()
-	ticket := op.Ticket{Quiet: t.logsPages() && first.Observe == nil, Overdraft: t.commitOverdraft()}
+	ticket := op.Ticket{Quiet: t.logsPages() && first.Observe == nil, Overdraft: t.commitOverdraft(), Due: t.source.due}
 	c := commit{
 		Executor: b.Executor, placed: t.source.groups, groups: r.name(&txn, t.source.groups, ticket),
-		timeout: max(time.Until(deadline), b.cfg.Timeout/2) + 4*time.Duration(txn.ExtraTime())*time.Millisecond,
+		timeout: max(time.Until(deadline), b.cfg.Timeout/2) + 4*time.Duration(txn.ExtraTime())*time.Millisecond + b.timing.lead,
 	}
 	for _, j := range jobs {
 		c.clients = append(c.clients, j.Seen)
 	}
 	optional := first.MayBeStale && len(txn.Then) == 0
 	if optional {
-		c.timeout = confirmTime
+		c.timeout = confirmTime + b.timing.lead
 	}
 	res := c.send(txn)
 	if optional && !res.Err.Is(op.ErrLocked) && (res.Err.Is(op.ErrUnavailable) || res.Err.Is(op.ErrUnknownOutcome)) {

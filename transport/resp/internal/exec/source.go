@@ -18,7 +18,9 @@ import (
 type source struct {
 	*Executor
 	groups *placement.Map
-	now    int64
+	clock  int64 // of this node, at the start of the run
+	now    int64 // the time of the run: clock, unless it has a due time
+	due    int64 // in group time, or 0; see expiry.go
 	// fresh makes each read show the latest state: it goes through the caller, unless its key has a stamp. job is set with it.
 	fresh  bool
 	job    *Job
@@ -43,7 +45,8 @@ type found struct {
 }
 
 func (x *Executor) newSource() *source {
-	s := &source{Executor: x, groups: x.cfg.Cluster.Map(), now: x.cfg.Clock()}
+	s := &source{Executor: x, groups: x.cfg.Cluster.Map(), clock: x.cfg.Clock()}
+	s.now = s.clock
 	s.look = s.lookIn
 	return s
 }
@@ -78,7 +81,7 @@ func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
 func (s *source) view(ctx context.Context, key, pageKey []byte, bound uint64) bool {
 	group := s.groups.GroupOf(op.SlotOf(key))
 	s.key, s.pageKey = key, pageKey
-	if !s.cfg.Replicas.View(ctx, group, key, bound, s.now, s.look) {
+	if !s.cfg.Replicas.View(ctx, group, key, bound, s.clock, s.look) {
 		s.missed = append(s.missed, group)
 		return false
 	}
@@ -145,10 +148,10 @@ func (s *source) do(ctx context.Context, o op.Op, opts caller.Options) op.Result
 
 func (s *source) record(ctx context.Context, key []byte, stamped bool) (found, *op.Error) {
 	if s.recordHere(ctx, key, stamped) {
-		return s.found, nil
+		return s.found.at(s.due), nil
 	}
 	res := s.ask(ctx, op.Get{Key: key, Inspect: true})
-	f := found{now: s.now, copied: len(res.Value), Record: op.Record{
+	f := found{now: s.clock, copied: len(res.Value), Record: op.Record{
 		Value: res.Value, Version: res.Version, Sticky: res.Number == op.InspectedSticky,
 		Tree: res.Number == op.InspectedTree, Protected: res.Number == op.InspectedProtected || res.Number == op.InspectedTree,
 	}}
@@ -156,7 +159,7 @@ func (s *source) record(ctx context.Context, key []byte, stamped bool) (found, *
 		f.now = int64(binary.BigEndian.Uint64(res.Next))
 	}
 	f.Deadline = shifted(res.TTL, f.now)
-	return f, res.Err
+	return f.at(s.due), res.Err
 }
 
 // page returns a page of the collection at key, if that still has the version of root. Both are read at one instant.

@@ -25,7 +25,11 @@ func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
 		return false
 	}
 	switch reads := t.numRead(); {
-	case reads == 0, reads == 1 && t.source.fresh:
+	case reads == 0:
+		return true
+	case t.source.due != 0: // it has read a state that is yet to come
+		return false
+	case reads == 1 && t.source.fresh:
 		return true
 	case t.source.stale: // reads at level Local promise no instant
 		return true

@@ -86,7 +86,11 @@ func (c Counter) firstReplicas(ctx context.Context, groups []uint64, session cal
 	hosted := func(group uint64) bool { return c.Local == nil || c.Local.Applied(group) > 0 }
 	if session.Level != op.Linearizable && !slices.ContainsFunc(groups, hosted) {
 		cached := peers.FirstReplicas(c.Survey.Statuses(ctx, peers.StatusLife, groups))
-		behind := func(group uint64) bool { return cached[group].Applied < session.Seen.Newest(group) }
+		behind := func(group uint64) bool {
+			seen := session.Seen.Newest(group)
+			unfinished := seen > 0 && cached[group].Locks > 0 // perhaps a transaction of this connection
+			return cached[group].Applied < seen || unfinished
+		}
 		if !slices.ContainsFunc(groups, behind) {
 			return cached
 		}

@@ -58,7 +58,7 @@ func NewScanner(cluster *caller.Caller, opts caller.Options, memory *budget.Acco
 // Next calls visit with about count keys that have a prefix, page by page, and returns the cursor behind them. It may find none.
 func (s *Scanner) Next(ctx context.Context, prefix []byte, at Cursor, count int, visit func(keys [][]byte) error) (Cursor, error) {
 	for range maxPages {
-		keys, next, err := s.page(ctx, prefix, at, count)
+		keys, next, err := s.Page(ctx, prefix, at, count)
 		if err == nil && len(keys) > 0 {
 			err = visit(keys)
 		}
@@ -86,7 +86,7 @@ func (s *Scanner) Collect(ctx context.Context, prefix []byte, at Cursor, count i
 // Each calls visit with all keys that have a prefix, page by page.
 func (s *Scanner) Each(ctx context.Context, prefix []byte, visit func(keys [][]byte) error) error {
 	for at := Cursor(0); ; {
-		keys, next, err := s.page(ctx, prefix, at, op.MaxKeys)
+		keys, next, err := s.Page(ctx, prefix, at, op.MaxKeys)
 		if err == nil && len(keys) > 0 {
 			err = visit(keys)
 		}
@@ -138,8 +138,8 @@ func (s *Scanner) stat(ctx context.Context, keys [][]byte) []op.Result {
 	return results
 }
 
-// page returns about count keys of one group after a cursor, and the next cursor. There may be no keys.
-func (s *Scanner) page(ctx context.Context, prefix []byte, at Cursor, count int) (keys [][]byte, next Cursor, err error) {
+// Page returns about count keys of one group after a cursor, and the next cursor. There may be no keys.
+func (s *Scanner) Page(ctx context.Context, prefix []byte, at Cursor, count int) (keys [][]byte, next Cursor, err error) {
 	if at.offset() != 0 {
 		return s.part(ctx, prefix, at, max(count, maxPart))
 	}

@@ -1,0 +1,117 @@
+package raftfsm
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// The client of a quiet transaction over several groups gets its reply before the participants have finished. Until then, their records
+// are outdated. This file decides which reads wait for Finish. See docs/decisions/0011-cross-group-transactions.md.
+
+// Awaited says for which prepared transactions a read waits, if they write its keys.
+type Awaited int
+
+const (
+	// AllPrepared is for reads of the latest state.
+	AllPrepared Awaited = iota
+	// MaybeAcknowledged are the quiet transactions.
+	MaybeAcknowledged
+	// AcknowledgedHere are those that Config.Acknowledged names.
+	AcknowledgedHere
+)
+
+// awaits reports whether a part is among the awaited ones. part may be nil.
+func (f *FSM) awaits(part *txnRecord, awaited Awaited) bool {
+	switch {
+	case part == nil:
+		return false
+	case awaited == MaybeAcknowledged:
+		return part.quiet
+	case awaited == AcknowledgedHere:
+		return part.quiet && f.acknowledged(part.attempt)
+	}
+	return true
+}
+
+// hidesKey reports whether an awaited transaction writes key. The caller holds mu.
+func (f *FSM) hidesKey(key []byte, awaited Awaited) bool {
+	return len(f.state.txns.locks) > 0 && f.awaits(f.state.txns.locks[string(key)], awaited)
+}
+
+// hides is hidesKey for all that o reads.
+func (f *FSM) hides(o op.Read, awaited Awaited) bool {
+	if len(f.state.txns.locks) == 0 {
+		return false
+	}
+	if scan, ok := o.(op.Scan); ok {
+		for key, writer := range f.state.txns.locks { // any order: one that is found is enough
+			if scan.Covers([]byte(key)) && f.awaits(writer, awaited) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(op.Keys(o), func(key []byte) bool { return f.hidesKey(key, awaited) })
+}
+
+// Hides reports whether a prepared transaction writes what o reads.
+func (f *FSM) Hides(o op.Read) bool {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.hides(o, AllPrepared)
+}
+
+// ReadFinished is [FSM.ReadInto], unless an awaited transaction writes what o reads. Then there is no result, and the caller can try again
+// when released is closed.
+func (f *FSM) ReadFinished(b []byte, o op.Read, awaited Awaited, clock int64, hint func(key []byte)) (res op.Result, memory []byte, released <-chan struct{}) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if f.hides(o, awaited) {
+		return op.Result{}, b, f.released
+	}
+	res, memory = f.readLocked(b, o, clock, hint)
+	return res, memory, nil
+}
+
+// PreparedQuietly reports whether the group has an unfinished part of an attempt, and nobody needs its results.
+func (f *FSM) PreparedQuietly(a op.Attempt) bool {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	part := f.state.txns.byKey[partKey(a)]
+	return part != nil && part.quiet
+}
+
+// HasLocks reports whether any transaction is prepared.
+func (f *FSM) HasLocks() bool {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.state.NumLocked() > 0
+}
+
+// AwaitFinished waits for the quiet transactions that are prepared now.
+func (f *FSM) AwaitFinished(ctx context.Context) error {
+	f.mu.RLock()
+	parts := slices.Clone(f.state.txns.open)
+	f.mu.RUnlock()
+	for _, part := range parts {
+		for released := f.unfinished(part); released != nil; released = f.unfinished(part) {
+			select {
+			case <-released:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+	}
+	return nil
+}
+
+// unfinished returns a channel to wait on if r is still a quiet part with writes, and otherwise nil.
+func (f *FSM) unfinished(r *txnRecord) (released <-chan struct{}) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if now := f.state.txns.byKey[r.key]; now != nil && now.quiet && len(now.part.Effects) > 0 {
+		return f.released
+	}
+	return nil
+}

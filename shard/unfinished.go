@@ -1,0 +1,148 @@
+package shard
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/internal/batch"
+)
+
+// A quiet transaction over several groups is acknowledged before its participants have finished. This file lets Finish share an entry with
+// later writes, and lets reads wait for it. See docs/decisions/0011-cross-group-transactions.md.
+
+const (
+	// cleanupPatience is how long a write that only cleans up waits for others. It is below the time after which a node repeats it.
+	cleanupPatience = 50 * time.Millisecond
+	// localPatience is how long a read at level Local waits for Finish. It must answer during an outage, too.
+	localPatience = 250 * time.Millisecond
+	// statusPatience is how long a status waits for Finish, so that its key counts show acknowledged transactions.
+	statusPatience = 60 * time.Millisecond
+	// maxLockedReads is how many reads of a group may wait for transactions at the same time.
+	maxLockedReads = 4096
+)
+
+// patienceOf returns how long a write may wait for another one, or 0.
+func (g *group) patienceOf(o op.Op) time.Duration {
+	if o.Code() == op.CodeEndTxns || op.ConfirmsDeliveries(o) {
+		return cleanupPatience
+	}
+	finish, _ := o.(op.Finish)
+	if finish.Commit && g.current().FeatureLevel >= op.FewerRounds && g.fsm.PreparedQuietly(finish.Attempt) {
+		return g.flusher.CommitTime() // no later write would lose more than that
+	}
+	return 0
+}
+
+// readFinished answers o from the present state, once no awaited transaction writes what it reads. The values of the answer are in
+// memory that is reused, since reply keeps nothing.
+func (g *group) readFinished(o op.Read, awaited raftfsm.Awaited, reply op.Replier) {
+	released := g.tryRead(o, awaited, reply)
+	switch {
+	case released == nil:
+		return
+	case awaited == raftfsm.MaybeAcknowledged && !g.replica.Leads():
+		reply.Reply(op.Fail(g.behind("has not finished a transaction")))
+		return
+	}
+	started := g.waiting.Start(func() { g.awaitRead(o, awaited, released, reply) })
+	if !started {
+		g.stopWaiting(o, awaited, reply, op.Unavailable("%d reads of group %d wait for transactions, the limit, or the replica is stopping", maxLockedReads, g.id))
+	}
+}
+
+// tryRead answers o and returns nil, or returns the channel to wait on.
+func (g *group) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
+	lent := g.values.Get().(*[]byte)
+	res, memory, released := g.fsm.ReadFinished((*lent)[:0], o, awaited, g.clockFor(o), g.hint)
+	if released == nil {
+		reply.Reply(res)
+	}
+	if cap(memory) <= keptMemory {
+		*lent = memory
+	}
+	g.values.Put(lent)
+	return released
+}
+
+// awaitRead reads again whenever a transaction has released its keys.
+func (g *group) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
+	patience := readTimeout
+	if awaited == raftfsm.AcknowledgedHere {
+		patience = localPatience
+	} else {
+		g.resolve() // the coordinator may have died
+	}
+	ctx, cancel := context.WithTimeout(g.ctx, patience)
+	defer cancel()
+	defer g.batcher.Urge()()
+	for released != nil {
+		select {
+		case <-released:
+			released = g.tryRead(o, awaited, reply)
+		case <-ctx.Done():
+			g.stopWaiting(o, awaited, reply, op.Unavailable("a transaction that writes what is read is not finished yet"))
+			return
+		}
+	}
+}
+
+// stopWaiting fails a read, unless its level allows the old state.
+func (g *group) stopWaiting(o op.Read, awaited raftfsm.Awaited, reply op.Replier, why *op.Error) {
+	res := op.Fail(why)
+	if awaited == raftfsm.AcknowledgedHere {
+		res, _ = g.fsm.ReadInto(nil, o, g.clockFor(o), g.hint)
+	}
+	reply.Reply(res)
+}
+
+// awaitFinished waits for the prepared transactions that may have been acknowledged.
+func (g *group) awaitFinished(ctx context.Context) error {
+	if !g.fsm.HasLocks() {
+		return nil
+	}
+	defer g.batcher.Urge()()
+	return g.fsm.AwaitFinished(ctx)
+}
+
+// finishedStatus is [Node.Status] after a short wait for such transactions in the groups that this node leads.
+func (n *Node) finishedStatus(ctx context.Context) op.NodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, statusPatience)
+	defer cancel()
+	for _, g := range n.replicas.all() {
+		if g.replica.Leads() {
+			_ = g.awaitFinished(ctx) // the status is needed most when a group is stuck
+		}
+	}
+	return n.Status()
+}
+
+// localLeaders is txn.LocalLeaders.
+type localLeaders struct {
+	group   func(id uint64) *group
+	flusher *batch.Flusher
+}
+
+func (l localLeaders) leading(id uint64) *group {
+	if g := l.group(id); g != nil && g.replica.Leads() {
+		return g
+	}
+	return nil
+}
+
+func (l localLeaders) ExpectPrepare(group uint64) {
+	if l.leading(group) != nil {
+		l.flusher.Expect()
+	}
+}
+
+func (l localLeaders) Finish(group uint64, o op.Finish) <-chan op.Result {
+	g := l.leading(group)
+	if g == nil {
+		return nil
+	}
+	result := make(chan op.Result, 1)
+	g.write(op.Request{Op: o, Raw: commandOf(o)}, replyFunc(func(res op.Result) { result <- op.Result{Err: res.Err, Index: res.Index} }))
+	return result
+}
