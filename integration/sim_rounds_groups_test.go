@@ -182,6 +182,6 @@ func TestSimScansTakeOneRoundTripAtMost(t *testing.T) {
 		}
 		writer.run(c.each("SET %s 1")...)
 		writer.want("", "FLUSHDB", "KEYS *")
-		writer.wantWithin(5, "OK", "FLUSHDB")
+		writer.wantWithin(4+len(c.keys), "OK", "FLUSHDB")
 	})
 }

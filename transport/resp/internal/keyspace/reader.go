@@ -21,8 +21,9 @@ type reader struct {
 
 // readIndex is the answer of one group.
 type readIndex struct {
-	done  chan struct{}
-	index uint64 // 0 if the group has not told it
+	done      chan struct{}
+	index     uint64 // 0 if the group has not told it
+	cancelled bool   // the context of the question has ended
 }
 
 // optionsFor returns the options for a read of a slot. It waits only for the group of that slot.
@@ -39,6 +40,10 @@ func (r *reader) optionsFor(ctx context.Context, slot uint16) caller.Options {
 		return r.opts
 	}
 	<-answer.done
+	if answer.index == 0 && answer.cancelled && ctx.Err() == nil { // each step of a flush has its own context
+		answer = r.askGroup(ctx, group, slot)
+		<-answer.done
+	}
 	if answer.index == 0 {
 		return r.opts
 	}
@@ -59,13 +64,19 @@ func (r *reader) noteSeen(opts caller.Options) {
 func (r *reader) askGroups(ctx context.Context) {
 	r.indexes = map[uint64]*readIndex{}
 	for group, slot := range r.cluster.GroupSlots() {
-		answer := &readIndex{done: make(chan struct{})}
-		r.indexes[group] = answer
-		go func() {
-			defer close(answer.done)
-			answer.index = r.askIndex(ctx, group, slot)
-		}()
+		r.askGroup(ctx, group, slot)
 	}
+}
+
+func (r *reader) askGroup(ctx context.Context, group uint64, slot uint16) *readIndex {
+	answer := &readIndex{done: make(chan struct{})}
+	r.indexes[group] = answer
+	go func() {
+		defer close(answer.done)
+		answer.index = r.askIndex(ctx, group, slot)
+		answer.cancelled = ctx.Err() != nil
+	}()
+	return answer
 }
 
 // askIndex scans one key. A replica answers any scan of the latest state only if its whole group is current.
