@@ -107,7 +107,6 @@ func (f *Flusher) Run(ctx context.Context) {
 			return
 		}
 		f.gather(ctx, timer, last)
-		f.awaitExpected(ctx, timer)
 		runtime.Gosched() // connections that are being read can add to the batches
 		f.goal.Store(math.MaxInt64)
 		ops := f.commit(ctx, timer)
@@ -126,6 +125,10 @@ func (f *Flusher) Run(ctx context.Context) {
 
 // commit proposes what waits, and returns how many operations that were, once they are finished.
 func (f *Flusher) commit(ctx context.Context, timer *time.Timer) (ops int) {
+	if f.waiting.Load() <= 0 {
+		return 0
+	}
+	f.awaitExpected(ctx, timer)
 	merged := f.addDeferred()
 	t := newGroupCommit()
 	needed := f.waiting.Load() > 0

@@ -135,16 +135,17 @@ func TestAWriteDuringAnEmptyGroupCommitDoesNotWait(t *testing.T) {
 		f := startFlusher(t)
 		a, ofA := startBatcher(t, f)
 		b, _ := startBatcher(t, f)
-		for range 20 { // the flusher may not have got past the first group when the write comes
+		for range 20 {
 			b.mu.Lock()
-			f.wake.Send()
+			f.queued() // as for a write that times out before it is proposed
 			for f.goal.Load() != math.MaxInt64 {
 				runtime.Gosched()
 			}
-			for range 100 {
+			for range 100 { // the flusher may not have got past the first group when the write comes
 				runtime.Gosched()
 			}
 			addMany(a, 1)
+			f.taken(1, 0)
 			b.mu.Unlock()
 			wantSizes(t, "after an empty group commit", ofA, 1)
 			ofA.finish(nil)
