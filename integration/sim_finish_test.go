@@ -47,6 +47,39 @@ func TestSimTransactionsOverGroupsTakeTwoRoundTrips(t *testing.T) {
 	})
 }
 
+func TestSimTransactionsOverGroupsTakeThreeRoundTripsAtAFollower(t *testing.T) {
+	t.Parallel()
+	inRoundsCluster(t, 4, func(t *testing.T, c *roundsCluster) {
+		client := c.connect("n2")
+		for i := 1; i <= 10; i++ {
+			client.wantWithin(3, c.same(i), inMulti(c.each("INCR %s")...)...)
+			time.Sleep(roundTime / 8)
+		}
+	})
+}
+
+// TestSimAFollowerTakesOverFromTheLeader, which is cut off at each step of a transaction that it coordinates for the follower.
+func TestSimAFollowerTakesOverFromTheLeader(t *testing.T) {
+	t.Parallel()
+	for after := roundTime / 4; after < 3*roundTime; after += roundTime / 2 {
+		for _, cut := range []func(c *roundsCluster){
+			func(c *roundsCluster) { c.fabric.Isolate("n1") },
+			func(c *roundsCluster) { // the leader ends the transaction meanwhile
+				c.fabric.CutOneWay("n1", "n2")
+				time.AfterFunc(2*time.Second, c.fabric.HealAll)
+			},
+			func(c *roundsCluster) { c.fabric.Reset("n1", "n2") },
+		} {
+			inRoundsCluster(t, 2, func(t *testing.T, c *roundsCluster) {
+				client := c.connect("n2")
+				time.AfterFunc(after, func() { cut(c) })
+				client.want("1 1", inMulti(c.each("INCR %s")...)...)
+				c.connect("n3").wantWithin(10, "1 1", "MGET "+c.all())
+			})
+		}
+	}
+}
+
 func TestSimNoReadFallsBetweenDecideAndFinish(t *testing.T) {
 	t.Parallel()
 	inRoundsCluster(t, 2, func(t *testing.T, c *roundsCluster) {
@@ -117,9 +150,6 @@ func TestSimAnAcknowledgedTransactionOutlivesItsCoordinator(t *testing.T) {
 				c.halt(id)
 			}
 			c.fabric.HealAll()
-			for _, s := range c.nodes {
-				s.fault.Store(nil)
-			}
 			if len(victims) > 1 {
 				for _, id := range victims {
 					c.restart(id)

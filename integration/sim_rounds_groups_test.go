@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// roundTime is how long each commit and each call between nodes takes in a roundsCluster, in fake time.
+// roundTime is how long a round trip between nodes takes in a roundsCluster, in fake time.
 const roundTime = 8 * time.Millisecond
 
 // roundsCluster has three nodes with Redis fronts. n1 leads all groups.
@@ -32,15 +32,7 @@ func newRoundsCluster(sim *simCluster) *roundsCluster {
 		c.do(op.Transfer{Group: g.ID, To: "n1"}, op.Local)
 	}
 	time.Sleep(3 * time.Second)
-	delay := func([]byte) { time.Sleep(roundTime) }
-	c.lag.Store(&delay)
-	disk := func(string) error {
-		time.Sleep(roundTime)
-		return nil
-	}
-	for _, s := range c.nodes {
-		s.fault.Store(&disk)
-	}
+	c.fabric.SetDelay(roundTime / 2)
 	c.fronts.serve()
 	return c
 }

@@ -72,7 +72,7 @@ func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uin
 	defer cancel()
 	defer g.batcher.Urge()()
 	if leader := g.replica.Leader(); leader != "" && leader != g.self {
-		_ = g.peers.ask(ctx, leader, callAnnounce, group, new(bool)) // without it, the announcement comes some ms later
+		r.askToAnnounce(ctx, leader, group) // without it, the announcement comes some ms later
 	}
 	for g.fsm.Wait(ctx, bound) == nil {
 		ok, released := g.fsm.View(key, clock, g.hint, read)
@@ -86,6 +86,11 @@ func (r *Replicas) View(ctx context.Context, group uint64, key []byte, bound uin
 		}
 	}
 	return false
+}
+
+// askToAnnounce does not wait for the answer, because an announcement may be on its way already.
+func (r *Replicas) askToAnnounce(ctx context.Context, leader string, group uint64) {
+	r.work.Start(func() { _ = r.peers.ask(ctx, leader, callAnnounce, group, new(bool)) })
 }
 
 // AwaitFinished waits until all groups have applied the transactions that this node has acknowledged, or ctx ends. It returns the indexes

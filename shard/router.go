@@ -196,7 +196,7 @@ func (n *Node) serveTxn(m *placement.Map, o op.Txn, reply op.Replier) {
 		reply.Reply(op.Fail(op.Unavailable("%s", why)))
 		return
 	}
-	if !n.txns.Start(func() { reply.Reply(n.coordinator.Run(m, o)) }) {
+	if !n.txns.Start(func() { reply.Reply(n.coordinate(m, o)) }) {
 		reply.Reply(op.Fail(op.Unavailable("%d transactions are in progress, the limit, or the node is stopping", maxTxns)))
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/txn"
 )
 
 // A quiet transaction over several groups is acknowledged before its participants have finished. This file lets Finish share an entry with
@@ -29,10 +29,14 @@ func (g *group) patienceOf(o op.Op) time.Duration {
 		return cleanupPatience
 	}
 	finish, _ := o.(op.Finish)
-	if finish.Commit && g.current().FeatureLevel >= op.FewerRounds && g.fsm.PreparedQuietly(finish.Attempt) {
-		return g.flusher.CommitTime() // no later write would lose more than that
+	if !finish.Commit || g.current().FeatureLevel < op.FewerRounds || !g.fsm.PreparedQuietly(finish.Attempt) {
+		return 0
 	}
-	return 0
+	patience := g.flusher.CommitTime() // no later write would lose more than that
+	if !txn.IsNumberOf(g.self, finish.Attempt.Number) {
+		patience *= 2 // the reply and the client's next write travel between the nodes
+	}
+	return patience
 }
 
 // readFinished answers o from the present state, once no awaited transaction writes what it reads. The values of the answer are in
@@ -116,33 +120,4 @@ func (n *Node) finishedStatus(ctx context.Context) op.NodeStatus {
 		}
 	}
 	return n.Status()
-}
-
-// localLeaders is txn.LocalLeaders.
-type localLeaders struct {
-	group   func(id uint64) *group
-	flusher *batch.Flusher
-}
-
-func (l localLeaders) leading(id uint64) *group {
-	if g := l.group(id); g != nil && g.replica.Leads() {
-		return g
-	}
-	return nil
-}
-
-func (l localLeaders) ExpectPrepare(group uint64) {
-	if l.leading(group) != nil {
-		l.flusher.Expect()
-	}
-}
-
-func (l localLeaders) Finish(group uint64, o op.Finish) <-chan op.Result {
-	g := l.leading(group)
-	if g == nil {
-		return nil
-	}
-	result := make(chan op.Result, 1)
-	g.write(op.Request{Op: o, Raw: commandOf(o)}, replyFunc(func(res op.Result) { result <- op.Result{Err: res.Err, Index: res.Index} }))
-	return result
 }

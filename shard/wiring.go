@@ -49,7 +49,8 @@ func (n *Node) wireRequests() {
 	}
 	n.coordinator = txn.New(n.ctx, txn.Config{
 		Self: n.cfg.ID, Clock: n.cfg.Clock, Map: n.cluster.current.Load, Do: n.apply, Work: &n.background,
-		Local: localLeaders{group: n.replicas.group, flusher: n.flusher},
+		Local:     localLeaders{group: n.replicas.group, flusher: n.flusher},
+		Followers: localFollowers{group: n.replicas.group, forward: n.forwarder.forward},
 	})
 }
 

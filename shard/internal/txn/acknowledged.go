@@ -80,15 +80,19 @@ func (t *transaction) acknowledge(ctx context.Context) op.Result {
 		p.finishing = t.local.Finish(p.prepared.Group, t.finishOf(p, true)) // before the reply, so it is ahead of the client's next write
 	}
 	answer := t.answer()
-	finish := func() {
+	t.inBackground(func() {
 		if t.finish(ctx, true) {
 			t.end(ctx)
 		}
 		remove(t.indexes)
-	}
-	started := t.work.Start(finish)
-	if !started {
-		finish()
-	}
+	})
 	return answer
+}
+
+// inBackground runs work on this goroutine if the node is stopping.
+func (t *transaction) inBackground(work func()) {
+	started := t.work.Start(work)
+	if !started {
+		work()
+	}
 }

@@ -24,7 +24,9 @@ type Config struct {
 	Map   func() *placement.Map // the newest one
 	Do    Do
 	Work  *tasks.Group // for work that continues after the reply
-	Local LocalLeaders
+
+	Local     LocalLeaders
+	Followers Followers
 }
 
 // LocalLeaders are the leaders on the coordinator's node. The methods do not block, and do nothing for a group that another node leads.
@@ -52,7 +54,14 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 }
 
 // Run divides a transaction among the groups of m, and returns its outcome.
-func (c *Coordinator) Run(m *placement.Map, o op.Txn) op.Result { return c.begin(m, o).run(c.ctx) }
+func (c *Coordinator) Run(m *placement.Map, o op.Txn) op.Result {
+	t := c.begin(m, o)
+	res, delegated := t.delegate(c.ctx, c.cfg.Followers, o)
+	if delegated {
+		return res
+	}
+	return t.run(c.ctx)
+}
 
 // Close stops reporting ended transactions. It may be called again.
 func (c *Coordinator) Close() { c.ended.Close() }
@@ -115,6 +124,9 @@ func (c *Coordinator) endTxns(ctx context.Context, ended []op.EndedTxn) {
 
 // NumberOf returns a number for an attempt or a reservation of a node. Its upper half is the hash of the node's id. The rest is random.
 func NumberOf(node string) uint64 { return uint64(HashNode(node))<<32 | uint64(rand.Uint32()|1) }
+
+// IsNumberOf reports whether a node may have made a number.
+func IsNumberOf(node string, number uint64) bool { return uint32(number>>32) == HashNode(node) }
 
 // HashNode returns the upper half of the numbers of a node.
 func HashNode(node string) uint32 { return uint32(xxhash.Sum64String(node)) }

@@ -198,7 +198,7 @@ func (t *transaction) decide(ctx context.Context) op.Result {
 	res := refusal
 	if refused {
 		if res = t.do(ctx, consensus.WriteTimeout, t.home, op.Decide{Attempt: t.attempt}); res.Err != nil {
-			return op.Fail(op.UnknownOutcome("the home group does not answer whether the transaction was committed: %v", res.Err))
+			return op.Fail(errUndecided(res.Err))
 		}
 	}
 	switch {
@@ -209,7 +209,13 @@ func (t *transaction) decide(ctx context.Context) op.Result {
 	case refusal.Unmet, refusal.Err != nil && !refusal.Err.Is(op.ErrUnknownOutcome):
 		return refusal
 	}
-	return op.Fail(op.Unavailable("the transaction was aborted"))
+	return op.Fail(errAborted())
+}
+
+func errAborted() *op.Error { return op.Unavailable("the transaction was aborted") }
+
+func errUndecided(cause *op.Error) *op.Error {
+	return op.UnknownOutcome("the home group does not answer whether the transaction was committed: %v", cause)
 }
 
 // drop tells the home group that the transaction was aborted before it was asked to commit. A client that has lost the answer asks there.

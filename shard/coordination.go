@@ -1,0 +1,101 @@
+package shard
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/txn"
+)
+
+// This file gives the coordinator of transactions the replicas on its node. See docs/decisions/0011-cross-group-transactions.md.
+
+// coordinate runs a transaction over several groups. If the executor of another node has computed it, that node's replicas learn of the
+// commit together with the answer: its next run reads them.
+func (n *Node) coordinate(m *placement.Map, o op.Txn) op.Result {
+	res := n.coordinator.Run(m, o)
+	number := op.ReservationOf(o.Compares)
+	if number == 0 || txn.IsNumberOf(n.cfg.ID, number) {
+		return res
+	}
+	var written []op.GroupIndex
+	_ = op.DecodeDetail(res.Detail, &written) // none after an abort
+	for _, at := range written {
+		g := n.replicas.group(at.Group)
+		for _, node := range m.Nodes {
+			if g != nil && txn.IsNumberOf(node.ID, number) {
+				g.replica.Announce(node.ID)
+			}
+		}
+	}
+	return res
+}
+
+// localFollowers is txn.Followers.
+type localFollowers struct {
+	group   func(id uint64) *group
+	forward func(ctx context.Context, node string, req op.Request) op.Result
+}
+
+// Forward stops waiting when the first group gets another leader.
+func (l localFollowers) Forward(ctx context.Context, groups []uint64, o op.Txn) (res op.Result, sent bool) {
+	first := l.group(groups[0])
+	if first == nil {
+		return res, false
+	}
+	reign := first.replica.LeaderContext() // before the leader: it may change meanwhile
+	leader := first.replica.Leader()
+	if leader == "" || leader == first.self {
+		return res, false
+	}
+	for _, id := range groups[1:] {
+		if g := l.group(id); g == nil || g.replica.Leader() != leader {
+			return res, false
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(reign, cancel)()
+	return l.forward(ctx, leader, op.Request{Op: o}), true
+}
+
+func (l localFollowers) AwaitFinish(ctx context.Context, prepared op.GroupIndex) uint64 {
+	g := l.group(prepared.Group)
+	if g == nil {
+		return 0
+	}
+	if err := g.fsm.Wait(ctx, prepared.Index); err == nil {
+		_ = g.fsm.AwaitFinished(ctx) // the index tells how far it has come
+	}
+	return g.fsm.Shown()
+}
+
+// localLeaders is txn.LocalLeaders.
+type localLeaders struct {
+	group   func(id uint64) *group
+	flusher *batch.Flusher
+}
+
+func (l localLeaders) leading(id uint64) *group {
+	if g := l.group(id); g != nil && g.replica.Leads() {
+		return g
+	}
+	return nil
+}
+
+func (l localLeaders) ExpectPrepare(group uint64) {
+	if l.leading(group) != nil {
+		l.flusher.Expect()
+	}
+}
+
+func (l localLeaders) Finish(group uint64, o op.Finish) <-chan op.Result {
+	g := l.leading(group)
+	if g == nil {
+		return nil
+	}
+	result := make(chan op.Result, 1)
+	g.write(op.Request{Op: o, Raw: commandOf(o)}, replyFunc(func(res op.Result) { result <- op.Result{Err: res.Err, Index: res.Index} }))
+	return result
+}

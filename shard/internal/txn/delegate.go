@@ -1,0 +1,77 @@
+package txn
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// If another node leads all groups of a quiet transaction, each step would be a call to it. So that node coordinates, in one call. The
+// attempt keeps the number of this node, which therefore ends it if the answer is lost.
+
+// Followers are the replicas on the coordinator's node that follow other nodes.
+type Followers interface {
+	// Forward sends o to the other node that leads all the groups. It returns false, and sends nothing, if there is no such node.
+	Forward(ctx context.Context, groups []uint64, o op.Txn) (res op.Result, sent bool)
+	// AwaitFinish waits until a replica has finished the quiet parts that are prepared up to an index, or ctx ends. It returns the index
+	// that the replica has applied.
+	AwaitFinish(ctx context.Context, prepared op.GroupIndex) uint64
+}
+
+// delegate returns false if this node must coordinate.
+func (t *transaction) delegate(ctx context.Context, followers Followers, o op.Txn) (res op.Result, delegated bool) {
+	if t.acknowledged == nil || !IsNumberOf(t.self, t.attempt.Number) { // a transaction is forwarded only once
+		return res, false
+	}
+	groups := []uint64{t.home.group}
+	for _, p := range t.others {
+		groups = append(groups, p.group)
+	}
+	res, delegated = followers.Forward(ctx, groups, o)
+	switch {
+	case !delegated:
+	case res.Err.Is(op.ErrUnknownOutcome):
+		res = t.takeOver(ctx)
+	case res.Err == nil && !res.Unmet:
+		t.followFinish(ctx, followers, res.Detail)
+	}
+	return res, delegated
+}
+
+// takeOver aborts the attempt unless it is decided, and finishes it.
+func (t *transaction) takeOver(ctx context.Context) op.Result {
+	res := t.do(ctx, consensus.WriteTimeout, t.home, op.Decide{Attempt: t.attempt})
+	if res.Err != nil {
+		return op.Fail(errUndecided(res.Err))
+	}
+	committed := res.Number == int64(op.Committed) || res.Found // of an ended transaction, the home group knows only the id
+	for _, p := range t.others {
+		p.doubted = true // the other node's Prepare may still arrive
+	}
+	finished := t.finish(ctx, committed)
+	if !committed {
+		return op.Fail(errAborted())
+	}
+	if finished {
+		t.end(ctx)
+	}
+	return t.answer()
+}
+
+// followFinish counts the transaction as acknowledged until the replicas here have finished it. detail has the indexes of its answer.
+func (t *transaction) followFinish(ctx context.Context, followers Followers, detail []byte) {
+	var indexes []op.GroupIndex
+	if err := op.DecodeDetail(detail, &indexes); err != nil {
+		return // the caller then reads from each group, which waits for Finish
+	}
+	remove := t.acknowledged.add(t.attempt)
+	t.inBackground(func() {
+		ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout)
+		defer cancel()
+		for i, at := range indexes {
+			indexes[i].Index = followers.AwaitFinish(ctx, at)
+		}
+		remove(indexes)
+	})
+}
