@@ -1,0 +1,181 @@
+package integration
+
+import (
+	_ "embed"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/transport/resp"
+)
+
+//go:embed testdata/redis_samples.txt
+var redisSamples string
+
+const (
+	sampleScript  = "return redis.call('GET', KEYS[1])"
+	sampleLibrary = "#!lua name=sample\nredis.register_function{function_name='read', flags={'no-writes'}, callback=function(KEYS) " + sampleScript + " end}"
+)
+
+// sampleKeys are the commands that create the keys which samples may name.
+var sampleKeys = map[string]string{
+	"string": "SET string 10",
+	"hash":   "HSET hash f 1 g 2 ; HEXPIRE hash 1000 FIELDS 1 g",
+	"list":   "RPUSH list 1 2 3",
+	"set":    "SADD set m n",
+	"zset":   "ZADD zset 1 m 2 n",
+	"geo":    "GEOADD geo 13 38 m 14 38 n",
+	"hll":    "PFADD hll m",
+	"stream": "XADD stream 1-1 f v ; XADD stream 2-1 f v ; XGROUP CREATE stream group 0 ; XREADGROUP GROUP group me COUNT 1 STREAMS stream >",
+}
+
+// commandSample is a line of testdata/redis_samples.txt.
+type commandSample struct {
+	commands string
+	names    []string // of its commands and subcommands, as in resp.Commands
+	mayFail  bool
+}
+
+func readSamples(t *testing.T) (samples []commandSample) {
+	known := resp.Commands()
+	for line := range strings.SplitSeq(redisSamples, "\n") {
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		var sample commandSample
+		sample.commands, sample.mayFail = strings.CutPrefix(line, "? ")
+		for _, args := range splitCommands(t, strings.ToLower(sample.commands)) {
+			sample.names = append(sample.names, args[0])
+			if len(args) > 1 && slices.Contains(known, args[0]+"|"+args[1]) {
+				sample.names = append(sample.names, args[0]+"|"+args[1])
+			}
+		}
+		samples = append(samples, sample)
+	}
+	return samples
+}
+
+// readBarriers returns the commands in the section "Barriers" of docs/redis.md.
+func readBarriers(t *testing.T) map[string]bool {
+	page, err := os.ReadFile("../docs/redis.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, found := strings.Cut(string(page), "\n### Barriers\n")
+	if !found {
+		t.Error(`docs/redis.md has no section "Barriers"`)
+	}
+	section, _, _ = strings.Cut(section, "\n#")
+	barriers := map[string]bool{}
+	for _, match := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(section, -1) {
+		barriers[strings.ToLower(strings.ReplaceAll(match[1], " ", "|"))] = true
+	}
+	return barriers
+}
+
+func TestEveryRedisCommandHasASample(t *testing.T) {
+	t.Parallel()
+	samples := readSamples(t)
+	for _, name := range resp.Commands() {
+		if !slices.ContainsFunc(samples, func(s commandSample) bool { return slices.Contains(s.names, name) }) {
+			t.Errorf("add a sample of %s to testdata/redis_samples.txt", name)
+		}
+	}
+}
+
+// TestSimEveryCommandSharesACommit pipelines each command between two writes. Unless it is a documented barrier, the pipeline costs one
+// commit, one round trip, and no call to a peer. At a follower, it costs one call and one round trip more.
+func TestSimEveryCommandSharesACommit(t *testing.T) {
+	t.Parallel()
+	barriers := readBarriers(t)
+	for i, name := range []string{"master", "follower"} {
+		t.Run(name, func(t *testing.T) {
+			inFakeTime(t, func(t *testing.T) {
+				c := newFarCluster(t, 1)
+				c.open()
+				site := c.sites()[i]
+				placeholders := samplePlaceholders(c, site)
+				for _, sample := range readSamples(t) {
+					sample.commands = placeholders.Replace(sample.commands)
+					if slices.ContainsFunc(sample.names, func(name string) bool { return barriers[name] }) {
+						sample.checkBarrier(c, site)
+					} else {
+						sample.checkCost(c, site)
+					}
+				}
+			})
+		})
+	}
+}
+
+// samplePlaceholders loads the script and the library, and returns the values of the words with a $.
+func samplePlaceholders(c *farCluster, site farSite) *strings.Replacer {
+	conn := c.fronts.dial(site.node)
+	defer conn.conn.Close()
+	replies := c.pipeline(conn, fmt.Sprintf("SCRIPT LOAD %q ; FUNCTION LOAD %q ; FUNCTION DUMP ; SET string 1 ; DUMP string", sampleScript, sampleLibrary))
+	return strings.NewReplacer(
+		"$script", strconv.Quote(sampleScript),
+		"$library", strconv.Quote(sampleLibrary),
+		"$sha", replies[0].content(),
+		"$functions", strconv.Quote(replies[2].content()),
+		"$dump", strconv.Quote(replies[4].content()),
+	)
+}
+
+// connect returns a new connection, after it has created the sample's keys.
+func (s commandSample) connect(c *farCluster, site farSite) *redisConn {
+	commands := "DEL new"
+	for word := range strings.FieldsSeq(s.commands) {
+		if create, found := sampleKeys[word]; found {
+			commands += " ; DEL " + word + " ; " + create
+		}
+	}
+	conn := c.fronts.dial(site.node)
+	c.pipeline(conn, "MULTI ; "+commands+" ; EXEC")
+	c.rest(conn)
+	return conn
+}
+
+// checkCost tries several times, since periodic calls and commits of the nodes may fall into a measurement.
+func (s commandSample) checkCost(c *farCluster, site farSite) {
+	send := c.pipeline
+	if s.mayFail {
+		send = c.exchange
+	}
+	commands := "INCR before ; " + s.commands
+	if s.commands != "QUIT" { // nothing runs behind it
+		commands += " ; INCR after"
+	}
+	var costs []farCost
+	for try := range 4 {
+		conn := s.connect(c, site)
+		time.Sleep(time.Duration(try) * farRoundTrip / 3)
+		cost := c.measure(func() { send(conn, commands) })
+		conn.conn.Close()
+		if cost.commits == 1 && len(cost.calls) <= site.hops && cost.rounds <= float64(1+site.hops)+roundsSlack {
+			return
+		}
+		costs = append(costs, cost)
+	}
+	least := slices.MinFunc(costs, func(a, b farCost) int { return a.commits + len(a.calls) - b.commits - len(b.calls) })
+	c.t.Errorf("%.60s at %s: %v; want %d, 1 and %d", s.commands, site.name, least, 1+site.hops, site.hops)
+}
+
+// checkBarrier only checks that the sample is answered behind a write, since it may end the connection or change its mode.
+func (s commandSample) checkBarrier(c *farCluster, site farSite) {
+	conn := s.connect(c, site)
+	defer conn.conn.Close()
+	if _, err := conn.conn.Write(appendRequests(nil, splitCommands(c.t, "INCR before ; "+s.commands))); err != nil {
+		c.t.Fatal(err)
+	}
+	first, _ := conn.read() // an error also fails the next read
+	second, err := conn.in.ReadString('\n')
+	if err != nil || first[0] != ':' || second[0] == '-' && !s.mayFail {
+		c.t.Errorf("INCR and %.60s at %s: %q, %q, %v", s.commands, site.name, first, second, err)
+	}
+}
