@@ -96,9 +96,7 @@ func commandDocs(c *Client, q command.Request, r *wire.Reply) error {
 		}
 	}
 	if len(q.Args) == 1 {
-		for _, cmd := range c.Server.Catalog.Sorted {
-			known = append(known, cmd)
-		}
+		known = c.Server.Catalog.Sorted
 	}
 	r.Dict(len(known))
 	for _, cmd := range known {

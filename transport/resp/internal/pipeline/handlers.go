@@ -91,14 +91,14 @@ func (p *Pipeline) Tracked() *tracking.Step { return p.tracked }
 
 // Transact runs body as a transaction of the running command. body may run several times, and writes r.
 func (p *Pipeline) Transact(r *wire.Reply, body func(*command.Tx) error) error {
-	bodyErr, commitErr := p.transact(p.running.long, r, body)
+	commitErr, bodyErr := p.transact(p.running.long, r, body)
 	if commitErr != nil {
 		return wire.ErrorOf(commitErr)
 	}
 	return bodyErr
 }
 
-func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) error) (bodyErr error, commitErr *op.Error) {
+func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) error) (commitErr *op.Error, bodyErr error) {
 	u := p.running
 	var last unitRun
 	run := func(t *exec.Tx, _ int) bool {
@@ -112,12 +112,12 @@ func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) err
 	keys := u.appendKeys(nil)
 	_, commitErr = p.submit(&exec.Job{Units: 1, Run: run, Keys: keys, Long: long, ReadOnly: u.Has(command.ReadOnly)})
 	if !last.wrote {
-		return bodyErr, errorOfRead(commitErr)
+		return errorOfRead(commitErr), bodyErr
 	}
 	if commitErr == nil {
 		u.delivery = last.delivery
 	}
-	return bodyErr, commitErr
+	return commitErr, bodyErr
 }
 
 // Change executes a write on elements for the running command, with a delivery if that is a pop.
@@ -131,7 +131,7 @@ func (p *Pipeline) Change(ctx context.Context, e op.Element) (res op.Result) {
 	}
 	trial := p.NewReply(p.session.Proto()) // a pop removes only elements that fit into a reply
 	defer trial.Memory.Set(0)
-	tooLong, err := p.transact(cmd.Elements(e) > LongElements, &trial, func(tx *command.Tx) error {
+	err, tooLong := p.transact(cmd.Elements(e) > LongElements, &trial, func(tx *command.Tx) error {
 		res = tx.Apply(cmd, e)
 		command.RenderElements(&trial, res)
 		return nil
