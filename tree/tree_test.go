@@ -233,3 +233,22 @@ func FuzzOpen(f *testing.F) {
 		tree.Cut(1, 1000)
 	})
 }
+
+func TestWalksEndAtACycle(t *testing.T) {
+	cycle := appendChild(appendChild(nil, nil, 1, 0), []byte("m"), 1, 0)
+	tree := New(memory{1: cycle})
+	tree.root = appendChild(nil, nil, 1, 10)
+	tree.levels = 10
+	pairs := 0
+	count := func(_, _ []byte) { pairs++ }
+	tree.Each(-1, 10, false, count)
+	tree.Each(-1, 10, true, count)
+	for range tree.From(nil) {
+		pairs++
+	}
+	size := 0
+	tree.EachPage(func(_ uint64, p []byte) { size += len(p) })
+	if pairs != 0 || size != len(cycle) {
+		t.Errorf("got %d pairs and %d bytes of pages, want 0 and %d", pairs, size, len(cycle))
+	}
+}
