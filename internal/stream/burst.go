@@ -4,11 +4,9 @@ package stream
 
 import (
 	"errors"
-	"math"
 	"os"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -23,7 +21,6 @@ type BurstWriter struct {
 	timeout time.Duration // for a write that makes no progress
 	take    Take
 	wake    chan struct{} // holds one token, see Signal
-	listed  atomic.Bool   // it waits in a Flusher
 
 	turn  sync.Mutex // held while bytes are taken and written
 	left  []byte     // taken, and not yet written
@@ -68,23 +65,16 @@ func (w *BurstWriter) Run() error {
 
 // Flush writes what the socket accepts at once, on the goroutine of the caller, which saves waking
 // the goroutine of Run. Run writes the rest. Flush does not block.
-func (w *BurstWriter) Flush() { w.flush(math.MaxInt) }
-
-// flushOnce is Flush with one write, so that a long answer does not delay other connections.
-func (w *BurstWriter) flushOnce() { w.flush(1) }
-
-func (w *BurstWriter) flush(writes int) {
+func (w *BurstWriter) Flush() {
 	if !w.turn.TryLock() {
 		w.Signal()
 		return
 	}
 	defer w.turn.Unlock()
-	for ; w.err == nil && len(w.left) == 0; writes-- {
-		if w.next(); len(w.left) == 0 {
+	for w.err == nil && len(w.left) == 0 {
+		w.next()
+		if len(w.left) == 0 {
 			return
-		}
-		if writes == 0 {
-			break
 		}
 		w.left = w.left[w.socket.WriteNow(w.left):]
 	}
