@@ -153,8 +153,13 @@ func (f *Flusher) gather(ctx context.Context, timer *time.Timer, last int) {
 	}
 	goal := int64(last) * 3 / 4
 	f.goal.Store(goal)
+	f.awaitWrites(ctx, timer, func() bool { return f.waiting.Load() >= goal })
+}
+
+// awaitWrites waits until enough have arrived, for gatherFor at most.
+func (f *Flusher) awaitWrites(ctx context.Context, timer *time.Timer, enough func() bool) {
 	timer.Reset(gatherFor)
-	for f.waiting.Load() < goal {
+	for !enough() {
 		select {
 		case <-f.wake:
 		case <-timer.C:
@@ -188,17 +193,8 @@ func (f *Flusher) awaitExpected(ctx context.Context, timer *time.Timer) {
 	if f.expected.Load() == 0 {
 		return
 	}
-	defer f.expected.Store(0)
-	timer.Reset(gatherFor)
-	for f.expected.Load() > 0 {
-		select {
-		case <-f.wake:
-		case <-timer.C:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
+	f.awaitWrites(ctx, timer, func() bool { return f.expected.Load() <= 0 })
+	f.expected.Store(0)
 }
 
 // groupCommit is a set of entries that were proposed at the same moment.
