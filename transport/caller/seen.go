@@ -13,7 +13,8 @@ import (
 // group. The zero value has seen nothing. Any number of goroutines may use it at once.
 type Seen struct {
 	mu     sync.Mutex
-	groups map[uint64]uint64 // log indexes
+	first  op.GroupIndex     // most clients use one group, and need no map
+	others map[uint64]uint64 // log indexes
 
 	log, apply atomic.Int64 // µs, see Spent
 }
@@ -32,27 +33,34 @@ func (s *Seen) spend(at op.Stages) {
 func (s *Seen) Newest(group uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.groups[group]
+	if group == s.first.Group {
+		return s.first.Index
+	}
+	return s.others[group]
 }
 
 // Note records that an answer has shown a log index of a group.
 func (s *Seen) Note(group, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if index <= s.groups[group] {
+	if s.first.Index == 0 || group == s.first.Group {
+		s.first = op.GroupIndex{Group: group, Index: max(index, s.first.Index)}
 		return
 	}
-	if s.groups == nil {
-		s.groups = map[uint64]uint64{}
+	if index <= s.others[group] {
+		return
 	}
-	s.groups[group] = index
+	if s.others == nil {
+		s.others = map[uint64]uint64{}
+	}
+	s.others[group] = index
 }
 
 // Empty reports whether nothing was seen.
 func (s *Seen) Empty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.groups) == 0
+	return s.first.Index == 0
 }
 
 // Join adds what another client has seen.
@@ -65,7 +73,10 @@ func (s *Seen) Join(others *Seen) {
 func (s *Seen) all() (all []op.GroupIndex) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for group, index := range s.groups {
+	if s.first.Index > 0 {
+		all = append(all, s.first)
+	}
+	for group, index := range s.others {
 		all = append(all, op.GroupIndex{Group: group, Index: index})
 	}
 	return all
