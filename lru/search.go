@@ -1,11 +1,12 @@
 package lru
 
+import "github.com/ringraft/ringraft/internal/prefetch"
+
 // Search is a [Cache.Get] in three steps: Begin, [Fetch] and Item. The cache must not change during a
 // search.
 type Search struct {
 	cache *Cache
 	slot  uint16
-	asked uint8 // what came of the memory asked for; nobody needs it
 	key   []byte
 	hash  uint64 // of the key
 	leaf  *leaf  // nil if the slot is empty
@@ -26,8 +27,8 @@ const (
 // Begin begins to look for the item at key, and asks for its slot's table.
 func (s *Search) Begin(c *Cache, slot uint16, key []byte) {
 	*s = Search{cache: c, slot: slot, key: key, hash: c.hash(key), place: -1}
-	if d := c.directory(slot); d != nil {
-		s.asked = d.depth
+	if int(slot) < len(c.slots) {
+		prefetch.Value(&c.slots[slot])
 	}
 }
 
@@ -47,7 +48,7 @@ func approach(searches []Search) {
 		s := &searches[i]
 		if d := s.cache.directory(s.slot); d != nil {
 			s.leaf = s.cache.leaves.at(d.leaf(s.hash))
-			s.asked = s.leaf.length
+			prefetch.Value(&s.leaf.tags)
 		}
 	}
 	for i := range searches {
@@ -57,7 +58,7 @@ func approach(searches []Search) {
 		}
 		if place, ok := s.leaf.seek(tagOf(s.hash), 0); ok {
 			s.place = place
-			s.asked = uint8(s.leaf.nodes[place])
+			prefetch.Value(&s.leaf.nodes[place])
 		}
 	}
 	for i := range searches {
@@ -65,7 +66,7 @@ func approach(searches []Search) {
 		if s.place >= 0 {
 			s.found = s.leaf.nodes[s.place]
 			s.node = s.cache.nodes.at(s.found)
-			s.asked = uint8(s.node.version) + uint8(s.node.versionHigh) // it may lie in two cache lines
+			prefetch.Value(s.node)
 		}
 	}
 }
@@ -76,11 +77,7 @@ func (s *Search) fetchCell() {
 		return
 	}
 	s.cell = s.cache.cell(s.node)
-	asked := s.cell[len(s.cell)-1]
-	for at := 0; at < min(len(s.cell), fetchBytes); at += cacheLine {
-		asked += s.cell[at]
-	}
-	s.asked = asked
+	prefetch.Slice(s.cell[:min(len(s.cell), fetchBytes)])
 }
 
 // Item returns the item at key.

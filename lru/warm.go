@@ -1,6 +1,10 @@
 package lru
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/prefetch"
+)
 
 // Place is where an item is, or would be.
 type Place struct {
@@ -36,7 +40,8 @@ func (c *Cache) warm(places []Place) {
 	for i := range searches {
 		s := &searches[i]
 		if s.node != nil && s.node.listed() { // its neighbours in the list change with it
-			s.asked = uint8(c.nodes.at(s.node.older).younger + c.nodes.at(s.node.younger).older)
+			prefetch.Value(c.nodes.at(s.node.older))
+			prefetch.Value(c.nodes.at(s.node.younger))
 		}
 		s.fetchCell()
 		mark = c.nodes.at(mark).younger // a change moves it one node on, or not
