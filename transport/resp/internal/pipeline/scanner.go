@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // maxWords is how many words a read of elements has at most in a burst.
@@ -89,7 +90,7 @@ func parseGet(b []byte) (key []byte, size int) {
 			return nil, 0
 		}
 	}
-	key, size = parseBulk(b[keyAt:])
+	key, size = wire.ParseBulk(b[keyAt:])
 	if len(key) == 0 || op.KindOf(key) != op.ValueKind {
 		return nil, 0
 	}
@@ -103,7 +104,7 @@ func (s *scanner) parseRead(b []byte) (cmd *command.Spec, size int) {
 		return nil, 0
 	}
 	count := int(b[1] - '0')
-	name, size := parseBulk(b[head:])
+	name, size := wire.ParseBulk(b[head:])
 	size += head
 	cmd = s.catalog.Find(name)
 	if cmd == nil || cmd.Lookup == nil || !command.Fits(cmd.Arity, count) {
@@ -111,7 +112,7 @@ func (s *scanner) parseRead(b []byte) (cmd *command.Spec, size int) {
 	}
 	first := len(s.words)
 	for i := 1; i < count; i++ {
-		word, n := parseBulk(b[size:])
+		word, n := wire.ParseBulk(b[size:])
 		if n == 0 || i > 1 && len(word) > command.LongNumber {
 			return nil, 0
 		}
@@ -124,22 +125,4 @@ func (s *scanner) parseRead(b []byte) (cmd *command.Spec, size int) {
 	}
 	s.reads = append(s.reads, op.Elements{Key: words[0], Name: cmd.Lookup, Args: words[1:]})
 	return cmd, size
-}
-
-// parseBulk returns the string at the beginning of b, and its size with what surrounds it: 0 if it is not complete.
-func parseBulk(b []byte) (word []byte, size int) {
-	if len(b) == 0 || b[0] != '$' {
-		return nil, 0
-	}
-	n, at := 0, 1
-	for ; at < len(b) && '0' <= b[at] && b[at] <= '9' && n <= op.MaxKey; at++ {
-		n = 10*n + int(b[at]-'0')
-	}
-	start := at + len("\r\n")
-	end := start + n
-	size = end + len("\r\n")
-	if at == 1 || n > op.MaxKey || size > len(b) || string(b[at:start]) != "\r\n" || string(b[end:size]) != "\r\n" {
-		return nil, 0
-	}
-	return b[start:end:end], size
 }

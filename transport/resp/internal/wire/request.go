@@ -48,6 +48,11 @@ func (r *Reader) Wait() error {
 // Next returns the arguments of the next command, at least one. Their memory is not reused. The
 // error is a failure, or one of the stream.
 func (r *Reader) Next() ([][]byte, error) {
+	args, size := ParseCommand(r.Unread())
+	if size > 0 {
+		r.Accept(args, size)
+		return args, nil
+	}
 	for {
 		r.Begin()
 		r.Keep()
@@ -56,7 +61,6 @@ func (r *Reader) Next() ([][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		var args [][]byte
 		if first[0] == '*' {
 			args, err = r.array()
 		} else {
@@ -65,6 +69,17 @@ func (r *Reader) Next() ([][]byte, error) {
 		if err != nil || len(args) > 0 {
 			return args, err
 		}
+	}
+}
+
+// Accept is Next for a command that ParseCommand has found at the beginning of the unread bytes.
+func (r *Reader) Accept(args [][]byte, size int) {
+	r.Begin()
+	r.Keep()
+	r.Skip(size)
+	r.Size = len(args) * ArgCost
+	for _, arg := range args {
+		r.Size += len(arg)
 	}
 }
 
