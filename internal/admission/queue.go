@@ -33,8 +33,8 @@ func NewQueue(capacity int, maxWait, limit time.Duration) *Queue {
 
 // Enter admits work in its turn. It returns false if the work is refused, or ctx ends first.
 func (q *Queue) Enter(ctx context.Context, weight int) bool {
-	if q.slots.TryAcquire(int64(weight)) {
-		q.overloaded.Store(false)
+	admitted := q.TryEnter(weight)
+	if admitted {
 		return true
 	}
 	if q.overloaded.Load() && q.backlog.ExpectedWait() > q.maxWait && q.addCredit(-weight) {
@@ -44,12 +44,21 @@ func (q *Queue) Enter(ctx context.Context, weight int) bool {
 	defer cancel()
 	q.backlog.Add(weight)
 	begun := time.Now()
-	admitted := q.slots.Acquire(ctx, int64(weight)) == nil
+	admitted = q.slots.Acquire(ctx, int64(weight)) == nil
 	if time.Since(begun) > q.maxWait {
 		q.overloaded.Store(true)
 	}
 	if q.backlog.Remove(weight, admitted); admitted {
 		q.addCredit(refusalRatio * weight)
+	}
+	return admitted
+}
+
+// TryEnter admits work if it need not wait.
+func (q *Queue) TryEnter(weight int) bool {
+	admitted := q.slots.TryAcquire(int64(weight))
+	if admitted {
+		q.overloaded.Store(false)
 	}
 	return admitted
 }

@@ -65,6 +65,9 @@ func (r *Reader) Started() bool { return r.started }
 // Unread returns the bytes that have arrived and were not taken.
 func (r *Reader) Unread() []byte { return r.block[r.r:r.w] }
 
+// Exhausted reports whether all bytes are taken, and the last read has left none behind.
+func (r *Reader) Exhausted() bool { return r.r == r.w && !r.full }
+
 // Skip skips n bytes that have arrived.
 func (r *Reader) Skip(n int) {
 	r.r += n
@@ -91,6 +94,14 @@ func (r *Reader) More() error {
 		return err
 	}
 	return nil
+}
+
+// MoreFrom is More with a read of the caller's, which does not block. It reports whether that has filled all the room it got.
+func (r *Reader) MoreFrom(read func(p []byte) int) (full bool) {
+	r.reserve(r.w - r.r + 1)
+	r.w += read(r.block[r.w:])
+	r.full = r.w == len(r.block)
+	return r.full
 }
 
 func (r *Reader) more(n int) error {

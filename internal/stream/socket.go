@@ -15,7 +15,8 @@ type Socket struct {
 	secured *Secured        // Conn, if it has TLS
 	until   time.Time       // the read deadline
 
-	reading, writing, asking transfer
+	reading, asking        transfer
+	readingNow, writingNow attempt
 }
 
 // transfer is a way to carry bytes. Its function is made once: taking memory for it would
@@ -25,6 +26,24 @@ type transfer struct {
 	n   int
 	err error
 	try func(fd uintptr) (done bool)
+}
+
+// attempt is a transfer that never waits, and so has no deadline.
+type attempt struct {
+	p   []byte
+	n   int
+	err error
+	try func(fd uintptr)
+}
+
+func (x *attempt) run(raw syscall.RawConn, p []byte) (transferred int) {
+	x.p = p
+	err := raw.Control(x.try)
+	x.p = nil
+	if err != nil || x.err != nil {
+		return 0
+	}
+	return x.n
 }
 
 // NewSocket returns conn as a socket.
@@ -41,10 +60,8 @@ func NewSocket(conn net.Conn) *Socket {
 		s.reading.n, s.reading.err = read(fd, s.reading.p)
 		return s.reading.err != syscall.EAGAIN
 	}
-	s.writing.try = func(fd uintptr) bool {
-		s.writing.n, s.writing.err = write(fd, s.writing.p)
-		return true
-	}
+	s.readingNow.try = func(fd uintptr) { s.readingNow.n, s.readingNow.err = read(fd, s.readingNow.p) }
+	s.writingNow.try = func(fd uintptr) { s.writingNow.n, s.writingNow.err = write(fd, s.writingNow.p) }
 	s.asking.try = func(fd uintptr) bool {
 		x := &s.asking
 		if x.p == nil {
@@ -126,15 +143,14 @@ func (s *Socket) WriteNow(p []byte) int {
 	if s.raw == nil || len(p) == 0 {
 		return 0
 	}
-	x := &s.writing
-	x.p = p
-	err := s.raw.Write(x.try)
-	x.p = nil
-	if err != nil || x.err != nil {
-		return 0
-	}
-	return x.n
+	return s.writingNow.run(s.raw, p)
 }
+
+// Raw returns the system's socket, or nil if its bytes are not those of the connection, as with TLS.
+func (s *Socket) Raw() syscall.RawConn { return s.raw }
+
+// ReadNow reads what has arrived, perhaps nothing. It needs a Raw socket. An error or the end of the stream shows at the next Read.
+func (s *Socket) ReadNow(p []byte) int { return s.readingNow.run(s.raw, p) }
 
 // HungUp reports whether the peer has closed the connection, or its half of it, and nothing is left
 // to read. It does not block, and may be called during a Read.

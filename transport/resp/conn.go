@@ -28,7 +28,7 @@ const (
 )
 
 // conn is a client's connection. One goroutine reads its commands, runs them and writes their replies. A second one writes pushes, and
-// the replies that the socket did not take at once.
+// the replies that the socket did not take at once. While the connection is busy, an event loop can stand in for the first one.
 type conn struct {
 	server *Server
 	socket *stream.Socket
@@ -37,6 +37,7 @@ type conn struct {
 	stop   context.CancelFunc
 
 	input      input
+	lender     lender
 	session    *session.Session
 	pipeline   *pipeline.Pipeline
 	replies    *pipeline.Replies
@@ -72,6 +73,7 @@ func newConn(s *Server, accepted net.Conn) *conn {
 	c.deliveries = s.deliveries.NewLedger(c.acknowledged)
 	c.pipeline = s.front.NewPipeline(sender{c}, c.session, c.replies, c.deliveries)
 	c.input.init(c)
+	c.lender.init(c)
 	c.admin = admin.Client{
 		Server: s.admin, Session: c.session, Socket: accepted,
 		Unsent: c.unsent, LastActive: c.input.lastActive, RestartIdle: c.input.restartIdle, Close: c.Close,

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
@@ -16,6 +17,7 @@ import (
 
 // dispatchNext waits for a command, and dispatches it, or a burst of reads.
 func (c *conn) dispatchNext() error {
+	c.lender.lendIfBusy()
 	if err := c.input.awaitCommand(); err != nil {
 		return err
 	}
@@ -23,12 +25,9 @@ func (c *conn) dispatchNext() error {
 	if !open {
 		return net.ErrClosed
 	}
-	if !c.pipeline.Pending() {
-		c.session.UpdateLevel()
-		answered := c.lookUp()
-		if answered > 0 {
-			return nil
-		}
+	answered := c.lookUp()
+	if answered > 0 {
+		return nil
 	}
 	args, err := c.input.Next()
 	if err != nil {
@@ -40,6 +39,10 @@ func (c *conn) dispatchNext() error {
 
 // lookUp answers the simple reads that come next, and returns how many.
 func (c *conn) lookUp() int {
+	if c.pipeline.Pending() {
+		return 0
+	}
+	c.session.UpdateLevel()
 	if c.server.monitors.any() || c.server.admin.Profiles() {
 		return 0
 	}
@@ -62,15 +65,9 @@ func (c *conn) dispatch(args [][]byte) {
 		c.refuseUnknown(args)
 		return
 	}
-	q := command.Request{Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: s.maxValue(), Begun: s.admin.Uptime()}
-	if err := c.admit(q, args); err != nil {
-		c.refuse(err)
+	q, accepted := c.accept(cmd, args)
+	if !accepted {
 		return
-	}
-	c.session.LastCommand.Store(cmd)
-	c.sample(q)
-	if cmd.Has(command.Timed) {
-		q.Now = s.cfg.Node.Now()
 	}
 	row := s.rowOf(q)
 	switch class := row.classOf(q); {
@@ -86,6 +83,22 @@ func (c *conn) dispatch(args [][]byte) {
 	if c.session.Tracking != nil && !c.session.InMulti() && !cmd.Has(command.KeepsCaching) {
 		c.session.Tracking.Caching = false
 	}
+}
+
+// accept returns the request of a command that may run. Otherwise it refuses the command.
+func (c *conn) accept(cmd *command.Spec, args [][]byte) (q command.Request, accepted bool) {
+	s := c.server
+	q = command.Request{Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: s.maxValue(), Begun: s.admin.Uptime()}
+	if err := c.admit(q, args); err != nil {
+		c.refuse(err)
+		return q, false
+	}
+	c.session.LastCommand.Store(cmd)
+	countSample(&c.samples, q)
+	if cmd.Has(command.Timed) {
+		q.Now = s.cfg.Node.Now()
+	}
+	return q, true
 }
 
 // admit returns why a command must not run, or nil. It gives the keys the prefix of their database. args include the command's name.
@@ -124,11 +137,11 @@ func (c *conn) wrongArity(q command.Request) error {
 	return wire.ErrArity(q.Name)
 }
 
-// sample counts one of many commands, for the search for hot keys.
-func (c *conn) sample(q command.Request) {
-	samples := &c.samples.Reads
+// countSample counts one of many commands, for the search for hot keys.
+func countSample(all *reqlog.Samples, q command.Request) {
+	samples := &all.Reads
 	if q.Has(command.Write) {
-		samples = &c.samples.Writes
+		samples = &all.Writes
 	}
 	sampled := samples.Passed(1)
 	if !sampled {

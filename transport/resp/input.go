@@ -30,7 +30,9 @@ type input struct {
 	wire.Reader
 	conn *conn
 
-	haltedAt time.Time // zero unless the connection waits for the silence
+	haltedAt    time.Time     // zero unless the connection waits for the silence
+	silentSince time.Time     // zero unless the next wait continues that of a loan
+	drained     chan struct{} // closed with draining
 
 	mu       sync.Mutex
 	active   time.Time // when it last began to wait
@@ -41,6 +43,7 @@ type input struct {
 func (in *input) init(c *conn) {
 	in.conn = c
 	in.active = c.session.Since
+	in.drained = make(chan struct{})
 	in.Reader.Reader = stream.Reader{
 		Src: c.server.stats.CountInput(c.socket), Arm: in.beforeWait, Waiting: in.batchContinues, Memory: budget.Part{Account: c.session.Account},
 	}
@@ -49,6 +52,7 @@ func (in *input) init(c *conn) {
 // awaitCommand waits for the first bytes of the next command.
 func (in *input) awaitCommand() error {
 	err := in.Wait()
+	in.silentSince = time.Time{}
 	if in.haltedAt.IsZero() || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err
 	}
@@ -92,7 +96,10 @@ func (in *input) sendAndWait(started bool) error {
 	if in.draining {
 		return os.ErrDeadlineExceeded
 	}
-	in.active = time.Now()
+	in.active = in.silentSince
+	if in.active.IsZero() {
+		in.active = time.Now()
+	}
 	in.idle = !in.conn.session.MayIdle()
 	if !in.idle {
 		return in.conn.socket.WaitAtMost(0, in.active)
@@ -126,6 +133,15 @@ func (in *input) limitWait(timeout time.Duration) error {
 	return in.conn.socket.SetReadDeadline(in.active.Add(timeout))
 }
 
+// beginLoan notes that an event loop waits for the client from now on.
+func (in *input) beginLoan() (now time.Time) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.active = time.Now()
+	in.idle = false
+	return in.active
+}
+
 func (in *input) lastActive() time.Time {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -148,6 +164,9 @@ func (in *input) restartIdle() {
 func (in *input) drain() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if !in.draining {
+		close(in.drained)
+	}
 	in.draining = true
 	if err := in.conn.socket.SetReadDeadline(time.Unix(1, 0)); err != nil {
 		in.conn.socket.Close()

@@ -38,6 +38,9 @@ type batch struct {
 
 func (b *batch) pending() []unit { return b.units[b.next:] }
 
+// calling reports whether a step has started calls, and has not ended.
+func (b *batch) calling() bool { return len(b.calls) > 0 }
+
 func (b *batch) full() bool {
 	return b.commands >= op.MaxKeys || len(b.units) >= 4*op.MaxKeys || b.bytes >= batchBytes
 }
@@ -85,13 +88,24 @@ func (b *batch) admit(ctx context.Context, limiter *Limiter) (err *op.Error) {
 	if b.admitted {
 		return nil
 	}
-	weight := 0
+	b.ticket, err = limiter.admit(ctx, b.weight())
+	b.admitted = err == nil
+	return err
+}
+
+// tryAdmit is admit, unless that would wait.
+func (b *batch) tryAdmit(limiter *Limiter) (admitted bool) {
+	if !b.admitted {
+		b.ticket, b.admitted = limiter.tryAdmit(b.weight())
+	}
+	return b.admitted
+}
+
+func (b *batch) weight() (weight int) {
 	for i := range b.pending() {
 		weight += b.pending()[i].weight()
 	}
-	b.ticket, err = limiter.admit(ctx, weight)
-	b.admitted = err == nil
-	return err
+	return weight
 }
 
 func (b *batch) releaseTicket() {

@@ -1,12 +1,8 @@
 package pipeline
 
 import (
-	"context"
 	"slices"
-	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -31,8 +27,8 @@ type call struct {
 	refused bool // as a whole, so no unit has a reply
 }
 
-// runSeries sends the members, one call for each group, and waits for the results.
-func (p *Pipeline) runSeries(members []*unit) {
+// startSeries sends the members, one call for each group.
+func (p *Pipeline) startSeries(members []*unit) {
 	b := p.batch
 	p.beginTracking(members)
 	for _, u := range members {
@@ -47,7 +43,6 @@ func (p *Pipeline) runSeries(members []*unit) {
 		}
 	}
 	b.singly = max(b.singly-1, 0)
-	p.awaitCalls()
 }
 
 // callTo returns the running step's call to a group.
@@ -76,12 +71,8 @@ func (p *Pipeline) newCall(group uint64) *call {
 	return c
 }
 
-// awaitCalls waits for all calls of the step, and decides how the units without a reply run next.
-func (p *Pipeline) awaitCalls() {
-	p.inFlight.wait(p.session.Time.Connection())
-	if p.inFlight.abandoned {
-		return
-	}
+// reviewCalls decides how the units run next that the calls of the step have left without a reply.
+func (p *Pipeline) reviewCalls() {
 	b := p.batch
 	for _, c := range b.calls {
 		for _, u := range c.units {
@@ -208,43 +199,5 @@ func (c *call) track(i int, res op.Result) {
 		c.tracked.NoteRead(c.ops[i], &res)
 	} else {
 		c.tracked.Note(c.ops[i], &res)
-	}
-}
-
-// inFlight counts the calls of a pipeline that have no result yet. Their memory is in use even after the connection has ended.
-type inFlight struct {
-	account   *budget.Account
-	count     atomic.Int32 // one more until the pipeline is closed
-	landed    tasks.Signal
-	abandoned bool // the connection has ended during a wait
-}
-
-func (f *inFlight) init(account *budget.Account) {
-	f.account = account
-	f.landed = tasks.NewSignal()
-	f.count.Store(1)
-}
-
-func (f *inFlight) add()      { f.count.Add(1) }
-func (f *inFlight) any() bool { return f.count.Load() > 1 }
-
-func (f *inFlight) done() {
-	switch f.count.Add(-1) {
-	case 1:
-		f.landed.Send()
-	case 0:
-		f.account.Close()
-	}
-}
-
-// wait returns when all calls have results, or when ctx ends. Each call has a time limit.
-func (f *inFlight) wait(ctx context.Context) {
-	for f.any() {
-		select {
-		case <-f.landed:
-		case <-ctx.Done():
-			f.abandoned = true
-			return
-		}
 	}
 }

@@ -7,6 +7,9 @@
 // One goroutine per connection walks that way. Package resp owns the socket, parses a command, and checks its arguments and the user's
 // rights. This package does the rest, and knows no socket.
 //
+// An event loop can stand in for that goroutine, as long as nothing blocks (lender.go in package resp). It walks the same way with
+// [Pipeline.TryAdd] and [Pipeline.TryFlush].
+//
 // # Units
 //
 // A unit is a command, a script call, or a whole MULTI block. Its row in the command table gives its [Class]:
@@ -20,8 +23,8 @@
 //
 // # Steps
 //
-// [Pipeline.Flush] looks at the first unit without a reply, runs one step from there, and queues the replies that are ready. A step takes
-// one of three ways:
+// [Pipeline.Flush] looks at the first unit without a reply, runs one step from there, and queues the replies that are ready (steps.go).
+// A step takes one of three ways:
 //
 //  1. Reads are answered from memory, under the node's lease (reads.go, lookups.go).
 //  2. Writes that are one operation each go to their group as a series (calls.go). At the leader, the series of all connections become one,

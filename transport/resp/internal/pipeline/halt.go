@@ -52,6 +52,9 @@ func (h *halt) refuses(u *unit, level op.Level) bool {
 	return h.dropped && u.kind == read && (level == op.Fresh || level == op.Linearizable)
 }
 
+// Halted reports whether the pipeline refuses writes until Resume.
+func (p *Pipeline) Halted() bool { return p.halt.reason != "" }
+
 // DroppedWrite reports whether the pipeline has halted behind a write that an outage or overload has dropped.
 func (p *Pipeline) DroppedWrite() bool { return p.halt.dropped }
 

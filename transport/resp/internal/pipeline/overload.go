@@ -55,24 +55,44 @@ func NewLimiter(log *slog.Logger, maxWait, grace time.Duration) *Limiter {
 
 // admit waits until work may begin, or refuses it. Release the ticket when the work is done.
 func (l *Limiter) admit(ctx context.Context, weight int) (*ticket, *op.Error) {
-	q := l.Small
-	switch {
-	case weight <= 2: // the connection limit bounds these
+	t := l.ticketFor(weight)
+	if t == nil {
 		return nil, nil
-	case weight > smallWeight:
-		q = l.Large
-		weight = min(weight, admittedWeight/2)
 	}
-	admitted := q.Enter(ctx, weight)
+	admitted := t.queue.Enter(ctx, t.weight)
 	if !admitted {
 		if ctx.Err() == nil && l.warnings.Allow() {
 			l.log.Warn("overloaded: refusing writes of Redis clients; reduce the load, or raise --resp-max-wait")
 		}
 		return nil, &op.Error{Kind: op.KindLocked, Message: "overloaded: too many writes are queued (--resp-max-wait); nothing happened"}
 	}
-	t := &ticket{queue: q, weight: weight}
-	t.expiry = time.AfterFunc(ticketTime, t.leave)
+	t.begin()
 	return t, nil
+}
+
+// tryAdmit is admit for work that does not wait for its turn.
+func (l *Limiter) tryAdmit(weight int) (t *ticket, admitted bool) {
+	t = l.ticketFor(weight)
+	if t == nil {
+		return nil, true
+	}
+	admitted = t.queue.TryEnter(t.weight)
+	if !admitted {
+		return nil, false
+	}
+	t.begin()
+	return t, true
+}
+
+// ticketFor returns the ticket that work needs.
+func (l *Limiter) ticketFor(weight int) *ticket {
+	switch {
+	case weight <= 2: // the connection limit bounds these
+		return nil
+	case weight <= smallWeight:
+		return &ticket{queue: l.Small, weight: weight}
+	}
+	return &ticket{queue: l.Large, weight: min(weight, admittedWeight/2)}
 }
 
 // ticket is admitted work. It is nil for work that does not count.
@@ -81,6 +101,8 @@ type ticket struct {
 	weight int
 	expiry *time.Timer
 }
+
+func (t *ticket) begin() { t.expiry = time.AfterFunc(ticketTime, t.leave) }
 
 func (t *ticket) release() {
 	if t != nil && t.expiry.Stop() {

@@ -2,9 +2,9 @@ package pipeline
 
 import (
 	"context"
-	"slices"
 	"sync"
 
+	"github.com/ringraft/ringraft/internal/prefetch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -70,9 +70,12 @@ type Client interface {
 	command.Client
 	// Record counts a command that has run. size is that of the command and its reply, in bytes.
 	Record(q *command.Request, failed error, size int, stages op.Stages)
+	// Wake says that results have arrived, after TryFlush has returned InFlight. It must not block.
+	Wake()
 }
 
-// Pipeline runs the commands of one connection. Only the connection's goroutine may use it, or the executor while that waits.
+// Pipeline runs the commands of one connection. Only the connection's goroutine may use it, or an event loop or the executor while that
+// waits.
 type Pipeline struct {
 	front      *Front
 	client     Client
@@ -92,13 +95,21 @@ type Pipeline struct {
 // NewPipeline returns the pipeline of a connection. It must be closed.
 func (f *Front) NewPipeline(client Client, s *session.Session, replies *Replies, deliveries *delivery.Ledger) *Pipeline {
 	p := &Pipeline{front: f, client: client, session: s, replies: replies, deliveries: deliveries}
-	p.inFlight.init(s.Account)
+	p.inFlight.init(s.Account, client)
 	p.lookups.init(f, s, replies)
 	return p
 }
 
 // Pending reports whether units wait for Flush.
 func (p *Pipeline) Pending() bool { return p.batch != nil }
+
+// Prefetch asks the processor for the memory of the next step.
+func (p *Pipeline) Prefetch() {
+	if b := p.batch; b != nil {
+		prefetch.Value(b)
+		prefetch.Value(&b.units[0])
+	}
+}
 
 // AddReply adds the reply to a local command, or to one that was refused. It keeps the memory of a long text.
 func (p *Pipeline) AddReply(text []byte) {
@@ -122,17 +133,33 @@ func (p *Pipeline) AddReply(text []byte) {
 
 // Add adds a command on data, or a barrier. size is that of its arguments in bytes. handled says whether Client.Serve can run it.
 func (p *Pipeline) Add(q command.Request, size int, class Class, handled bool) {
-	u := p.newUnit(q, size)
-	u.handled = handled
-	p.front.classify(u, class)
-	p.added(u, class)
+	u := p.newCommand(q, size, class, handled)
+	p.flushIfDue(u, class)
+}
+
+// TryAdd is Add for a small command on data. It runs the batch as TryFlush does.
+func (p *Pipeline) TryAdd(q command.Request, size int, handled bool) Progress {
+	u := p.newCommand(q, size, Data, handled)
+	if p.endsBatch(u) || p.batch.full() {
+		return p.TryFlush()
+	}
+	return Ready
 }
 
 // AddTransaction adds an EXEC, and later closes its transaction.
 func (p *Pipeline) AddTransaction(q command.Request, t *session.Transaction, class Class) {
 	u := p.newUnit(q, t.Bytes)
 	u.setTransaction(t, class)
-	p.added(u, class)
+	p.replies.expect(u.effects())
+	p.flushIfDue(u, class)
+}
+
+func (p *Pipeline) newCommand(q command.Request, size int, class Class, handled bool) *unit {
+	u := p.newUnit(q, size)
+	u.handled = handled
+	p.front.classify(u, class)
+	p.replies.expect(u.effects())
+	return u
 }
 
 func (p *Pipeline) newUnit(q command.Request, size int) *unit {
@@ -151,10 +178,14 @@ func (p *Pipeline) newUnit(q command.Request, size int) *unit {
 	return u
 }
 
-func (p *Pipeline) added(u *unit, class Class) {
-	p.replies.expect(u.effects())
+// endsBatch reports whether the batch must run behind its newest unit. A leading read has nothing to gain from later ones.
+func (p *Pipeline) endsBatch(u *unit) bool {
 	leadingRead := len(p.batch.units) == 1 && u.kind == read && !p.readsConcurrently(u)
-	if class == Barrier || u.kind == barrier || leadingRead {
+	return u.kind == barrier || leadingRead
+}
+
+func (p *Pipeline) flushIfDue(u *unit, class Class) {
+	if class == Barrier || p.endsBatch(u) {
 		p.Flush()
 		return
 	}
@@ -172,111 +203,6 @@ func (p *Pipeline) flushIfFull() {
 func (p *Pipeline) FlushWritesOf(keys [][]byte) {
 	if p.batch != nil && p.batch.mayWrite(keys) {
 		p.Flush()
-	}
-}
-
-// Flush runs all units, and queues their replies. If the connection ends meanwhile, it drops the rest.
-func (p *Pipeline) Flush() {
-	b := p.batch
-	if b == nil {
-		return
-	}
-	for len(b.pending()) > 0 && p.replies.AwaitRoom() {
-		p.step(b.pending())
-		if p.inFlight.abandoned {
-			p.replies.Seal()
-			break
-		}
-		p.endStep()
-	}
-	p.batch = nil
-	b.close()
-	if !p.inFlight.abandoned { // otherwise results still arrive in its units
-		b.reset()
-		p.front.batches.Put(b)
-	}
-}
-
-// step runs the first unit, and perhaps others. It either gives that unit a reply, or changes how it runs next.
-func (p *Pipeline) step(units []unit) {
-	first := &units[0]
-	if first.done {
-		return
-	}
-	if p.halt.refuses(first, p.session.Options.Level) {
-		p.refuse(first, p.halt.reason)
-		return
-	}
-	p.awaitBlockedClients()
-	switch first.kind {
-	case read:
-		p.read(units)
-	case write:
-		p.write(units)
-	case message:
-		p.publish(units)
-	default:
-		p.serve(first)
-	}
-}
-
-// write commits the first unit, with as many others as possible.
-func (p *Pipeline) write(units []unit) {
-	if err := p.batch.admit(p.session.Time.Connection(), p.front.Limiter); err != nil {
-		p.refuse(&units[0], wire.ErrorOf(err))
-		return
-	}
-	way, members := p.plan(units)
-	if slices.ContainsFunc(members, func(u *unit) bool { return u.delivers }) {
-		p.deliveries.PopsAgain()
-	}
-	switch way {
-	case bySeries:
-		p.runSeries(members)
-	case byExecutor:
-		p.runJob(members)
-	case byHandler:
-		p.serve(members[0])
-	}
-}
-
-// publish sends the messages that have no uncommitted write in front of them.
-func (p *Pipeline) publish(units []unit) {
-	var publishers []*unit
-	var messages []pubsub.Message
-	for i := range units {
-		u := &units[i]
-		if u.done || u.kind == read {
-			continue
-		}
-		if u.kind != message {
-			break
-		}
-		publishers = append(publishers, u)
-		messages = append(messages, pubsub.Message{Shard: u.Name == "spublish", Channel: u.Args[0], Message: u.Args[1]})
-	}
-	for i, receivers := range p.front.Publish(p.session.Time.Connection(), messages...) {
-		r := wire.Reply{B: publishers[i].short[:0]}
-		r.Integer(receivers.Count)
-		publishers[i].setReply(r.B, p.session.Account)
-	}
-}
-
-// awaitBlockedClients lets the clients try that the last push could not serve itself. In Redis, they come before the pusher's next command.
-func (p *Pipeline) awaitBlockedClients() {
-	if len(p.pushed) == 0 {
-		return
-	}
-	ctx, cancel := p.session.Time.Usual()
-	defer cancel()
-	p.front.Queues.Serve(ctx, p.pushed)
-	p.pushed = nil
-}
-
-// notePush remembers a key for awaitBlockedClients.
-func (p *Pipeline) notePush(key []byte) {
-	if !containsKey(p.pushed, key) {
-		p.pushed = append(p.pushed, key)
 	}
 }
 

@@ -62,7 +62,6 @@ func (p *Pipeline) readKeys(units []unit) {
 		}
 		started[string(u.Key())] = true
 	}
-	p.awaitCalls()
 }
 
 // readsConcurrently reports whether later reads may start before a read has its result. That is so where each takes a round trip anyway.

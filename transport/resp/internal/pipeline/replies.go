@@ -132,6 +132,9 @@ func (q *Replies) Send() {
 	}
 }
 
+// Crowded reports whether AwaitRoom may block or fail.
+func (q *Replies) Crowded() bool { return q.crowded.Load() }
+
 // AwaitRoom waits until the client has read enough. It returns false if the queue is sealed.
 func (q *Replies) AwaitRoom() bool {
 	if !q.crowded.Load() {

@@ -12,6 +12,7 @@ import (
 
 // endStep queues the replies up to the first unit that has none.
 func (p *Pipeline) endStep() {
+	p.reviewCalls()
 	p.running = nil
 	tracked := p.tracked
 	if tracked == nil {

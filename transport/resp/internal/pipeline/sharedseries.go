@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/prefetch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -129,7 +130,8 @@ func (m *mergedCall) Reply(res op.Result) {
 		res.Err = errResultCount(&res)
 	}
 	results := res.Results
-	for _, c := range m.calls {
+	for i, c := range m.calls {
+		m.prefetchBehind(i)
 		switch {
 		case res.Err.Is(op.ErrRefused), res.Err.Is(op.ErrLocked):
 			c.send()
@@ -144,6 +146,19 @@ func (m *mergedCall) Reply(res op.Result) {
 			c.complete(own, &res)
 		}
 	}
+}
+
+// prefetchBehind asks for the memory of the calls behind the i-th. Each call was made on another processor, or a commit ago.
+func (m *mergedCall) prefetchBehind(i int) {
+	if i+3 >= len(m.calls) {
+		return
+	}
+	prefetch.Value(m.calls[i+3])
+	second := m.calls[i+2]
+	prefetch.Slice(second.units)
+	prefetch.Value(second.opts.Seen)
+	prefetch.Value(&second.pipeline.inFlight)
+	prefetch.Value(m.calls[i+1].units[0])
 }
 
 func (m *mergedCall) noteSeen(client *caller.Seen) {
