@@ -20,11 +20,3 @@ func (d *redisDice) leftOut(command []string) bool {
 	}
 	return false
 }
-
-// withoutDatabase removes the prefix of database 1 from the key that a NOGROUP error names. Only Ringraft has it.
-func withoutDatabase(reply string) string {
-	if !strings.HasPrefix(reply, "-NOGROUP") {
-		return reply
-	}
-	return strings.Replace(reply, "'@db1:", "'", 1)
-}

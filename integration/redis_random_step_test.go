@@ -186,7 +186,7 @@ func (r *redisReply) sort(run int) {
 
 // compare returns the first difference from the reply of Redis.
 func (r *redisReply) compare(want redisReply) error {
-	if withoutDatabase(r.text) != want.text {
+	if r.text != want.text {
 		return fmt.Errorf("got %.200q, Redis has %.200q", r.text, want.text)
 	}
 	for i := range r.items {

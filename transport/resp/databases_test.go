@@ -39,6 +39,41 @@ func TestSelectInATransactionHoldsForWhatFollows(t *testing.T) {
 	c.want("GET {t}k", "changed")
 }
 
+func TestErrorsNameAKeyAsItsClientDoes(t *testing.T) {
+	t.Parallel()
+	const (
+		noGroup      = "-NOGROUP No such consumer group '@db1:g' for key name 'KEY'"
+		noKeyOrGroup = "-NOGROUP No such key 'KEY' or consumer group '@db1:g'"
+	)
+	replies := map[string]string{
+		"XINFO CONSUMERS KEY @db1:g":                      noGroup,
+		"XGROUP SETID KEY @db1:g 0":                       noGroup,
+		"XGROUP CREATECONSUMER KEY @db1:g c":              noGroup,
+		"XGROUP DELCONSUMER KEY @db1:g c":                 noGroup,
+		"XPENDING KEY @db1:g":                             noKeyOrGroup,
+		"XCLAIM KEY @db1:g c 0 1-1":                       noKeyOrGroup,
+		"XAUTOCLAIM KEY @db1:g c 0 0":                     noKeyOrGroup,
+		"XREADGROUP GROUP @db1:g c STREAMS KEY >":         noKeyOrGroup + " in XREADGROUP with GROUP option",
+		"XREADGROUP GROUP @db1:g c BLOCK 1 STREAMS KEY >": noKeyOrGroup + " in XREADGROUP with GROUP option",
+	}
+	c := connect(t, newTestNode(t))
+	for _, tc := range []struct{ db, key string }{{"1", "s"}, {"12", "@db1:s"}, {"0", "@db1:s"}} {
+		c.want("SELECT "+tc.db, "+OK")
+		c.do("XADD " + tc.key + " * f v")
+		for line, want := range replies {
+			line = strings.ReplaceAll(line, "KEY", tc.key)
+			want = strings.ReplaceAll(want, "KEY", tc.key)
+			c.want(line, want)
+			if got := c.transaction(line); got != "["+want+"]" {
+				t.Errorf("%s in a transaction: %s, want %s", line, got, want)
+			}
+			if !strings.Contains(line, "BLOCK") { // scripts cannot block
+				c.want("EVAL return(redis.pcall(unpack(ARGV))) 0 "+line, want)
+			}
+		}
+	}
+}
+
 func TestNothingRunsIfACommandCannotDoWhatRedisDoes(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))

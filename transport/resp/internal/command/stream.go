@@ -18,8 +18,9 @@ func streamCommands() []Spec {
 		{Name: "xdelex", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runElements, Notify: notifyDeleted, Summary: "Deletes entries of a stream, with regard to its consumer groups."},
 		{Name: "xackdel", Arity: -6, Flags: Write | Fast, Keys: OneKey, Run: runElements, Notify: notifyDeleted, Summary: "Acknowledges entries of a stream, and deletes them."},
 		{Name: "xack", Notify: notifyNothing},
-		{Name: "xclaim", Notify: notifyConsumer},
-		{Name: "xautoclaim", Notify: notifyConsumer},
+		{Name: "xclaim", Op: opOfGroup, Notify: notifyConsumer},
+		{Name: "xautoclaim", Op: opOfGroup, Notify: notifyConsumer},
+		{Name: "xpending", Op: opOfGroup},
 		{Name: "xread", Arity: -4, Flags: ReadOnly | Blocking | MovableKeys, Keys: streamKeys, Op: opStreams, Run: runStreams, Summary: "Reads new entries of streams."},
 		{Name: "xreadgroup", Arity: -7, Flags: Write | Blocking | MovableKeys, Keys: streamKeys, Op: opStreams, Notify: notifyConsumer, Run: runStreams, Summary: "Reads entries of streams as a member of a consumer group."},
 		{Name: "xgroup", Arity: -2, Flags: Write | DenyOOM, Keys: SecondKey, Op: opSubcommand, Notify: notifyGroup, Summary: "Changes the consumer groups of a stream."},
@@ -128,7 +129,40 @@ func opSubcommand(q Request) (op.Op, Render, error) {
 	if verb == nil || len(q.Args) < 2 || !Fits(verb.Arity(), len(q.Args)) {
 		return nil, nil, nil
 	}
-	return elements(verb, q.Args[1], q.Args[2:]), RenderElements, nil
+	return elements(verb, q.Args[1], q.Args[2:]), renderOfGroup(q.DB, q.Args[1]), nil
+}
+
+// opOfGroup is opElements for a command that fails without its consumer group.
+func opOfGroup(q Request) (op.Op, Render, error) {
+	o, _, err := opElements(q)
+	return o, renderOfGroup(q.DB, q.Args[0]), err
+}
+
+func renderOfGroup(db DB, key []byte) Render {
+	return func(r *wire.Reply, res op.Result) {
+		res.Err = withKeyName(res.Err, db, key)
+		RenderElements(r, res)
+	}
+}
+
+// withKeyName replaces the key in a NOGROUP error by its name in a database. Package collection cannot do so: its errors are replicated
+// state. err may be nil.
+func withKeyName(err *op.Error, db DB, key []byte) *op.Error {
+	if err == nil || !strings.HasPrefix(err.Message, "-NOGROUP ") {
+		return err
+	}
+	name, inDB := db.Name(key)
+	if !inDB {
+		return err
+	}
+	const keyFirst, keyLast = "-NOGROUP No such key '", " for key name '"
+	named := *err
+	if rest, ok := strings.CutPrefix(err.Message, keyFirst+string(key)); ok {
+		named.Message = keyFirst + string(name) + rest
+	} else if front, ok := strings.CutSuffix(err.Message, keyLast+string(key)+"'"); ok {
+		named.Message = front + keyLast + string(name) + "'"
+	}
+	return &named
 }
 
 // StreamsRead is an XREAD or XREADGROUP.
@@ -260,7 +294,7 @@ func (q *StreamsRead) Read(run func(op.Op) op.Result) (all []streamEntries, err 
 		res := run(q.op(i))
 		a, err := res.Elements()
 		if err != nil {
-			return all, wire.ErrorOf(err)
+			return all, wire.ErrorOf(withKeyName(err, q.db, key))
 		}
 		if entries, _, _ := collection.NextPart(a.Value); a.Found && (entries.Number > 0 || !isLast(q.IDs[i])) {
 			name, _ := q.db.Name(key)
