@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
@@ -30,23 +31,63 @@ func (c Copies) Connected() int {
 // Await returns how many connected replicas have a client's writes. written returns the index of its last write in a group, or 0.
 // Await waits until wanted replicas have them, or all connected ones, or until ctx ends.
 func (c Copies) Await(ctx context.Context, wanted int64, written func(group uint64) uint64) int {
-	pauses := backoff.Backoff{Min: time.Millisecond, Max: 50 * time.Millisecond}
+	ctx, cancel := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
 	applied := map[replicaID]uint64{}
-	for try := 0; ; try++ {
+	tries := map[string]int{}
+	inFlight := map[string]bool{} // each node is asked by itself, so a slow one holds up no other
+	answers := make(chan statusAnswer)
+	for {
 		count, behind := c.upToDate(applied, written)
 		if int64(count) >= wanted || count >= c.Connected() || ctx.Err() != nil {
 			return count
 		}
-		if try > 0 {
-			if err := pauses.Pause(ctx, try-1); err != nil {
-				return count
+		for _, node := range behind {
+			if !inFlight[node] {
+				try := tries[node]
+				tries[node]++
+				inFlight[node] = true
+				asking.Go(func() { c.ask(ctx, node, try, answers) })
 			}
 		}
-		for _, status := range c.Statuses(ctx, behind) {
-			for _, r := range status.Replicas {
-				applied[replicaID{status.Node, r.Group}] = r.Applied
+		select {
+		case answer := <-answers:
+			delete(inFlight, answer.node)
+			for _, r := range answer.replicas {
+				applied[replicaID{answer.node, r.Group}] = r.Applied
 			}
+		case <-time.After(longestPause): // a node may have become unreachable
+		case <-ctx.Done():
 		}
+	}
+}
+
+// longestPause is the longest time between two questions to a node.
+const longestPause = 50 * time.Millisecond
+
+// statusAnswer has no replicas if the node has not answered.
+type statusAnswer struct {
+	node     string
+	replicas []op.ReplicaStatus
+}
+
+// ask sends the status of a node to answers, unless ctx ends.
+func (c Copies) ask(ctx context.Context, node string, try int, answers chan<- statusAnswer) {
+	if try > 0 {
+		pauses := backoff.Backoff{Min: time.Millisecond, Max: longestPause}
+		if err := pauses.Pause(ctx, try-1); err != nil {
+			return
+		}
+	}
+	answer := statusAnswer{node: node}
+	for _, status := range c.Statuses(ctx, []string{node}) {
+		answer.replicas = status.Replicas
+	}
+	select {
+	case answers <- answer:
+	case <-ctx.Done():
 	}
 }
 

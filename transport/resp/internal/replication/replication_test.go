@@ -97,3 +97,32 @@ func TestAwaitCountsReplicasThatHaveTheWrite(t *testing.T) {
 		})
 	}
 }
+
+func TestAwaitNeedsNoAnswerOfASlowReplica(t *testing.T) {
+	const index = 7
+	group := placement.Group{ID: 1, Replicas: []placement.Replica{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}, {Node: "n4"}, {Node: "n5"}}}
+	synctest.Test(t, func(t *testing.T) {
+		copies := Copies{
+			Map:       func() *placement.Map { return &placement.Map{Groups: []placement.Group{group}} },
+			Reachable: func(string) bool { return true },
+			Statuses: func(ctx context.Context, nodes []string) (all []op.NodeStatus) {
+				for _, node := range nodes {
+					if node == "n2" {
+						select {
+						case <-time.After(time.Second):
+						case <-ctx.Done():
+							continue
+						}
+					}
+					all = append(all, op.NodeStatus{Node: node, Replicas: []op.ReplicaStatus{{Group: 1, Applied: index}}})
+				}
+				return all
+			},
+		}
+		began := time.Now()
+		count := copies.Await(t.Context(), 3, func(uint64) uint64 { return index })
+		if took := time.Since(began); count != 3 || took != 0 {
+			t.Errorf("%d after %v, want 3 at once", count, took)
+		}
+	})
+}
