@@ -136,6 +136,13 @@ func TestSimDBSizeShowsAllAcknowledgedWrites(t *testing.T) {
 	})
 }
 
+// followerFaults make a node slow.
+var followerFaults = map[string]func(m *machines, id string){
+	"silent":      func(m *machines, id string) { m.fabric.Isolate(id) },
+	"200 ms disk": func(m *machines, id string) { m.delaySyncs(id, slowSync) },
+	"200 ms link": func(m *machines, id string) { m.fabric.SetNodeDelay(id, 100*time.Millisecond) },
+}
+
 // TestSimSlowFollowerDelaysNoCommand: the follower has a reader, a subscriber and a blocked worker.
 func TestSimSlowFollowerDelaysNoCommand(t *testing.T) {
 	commands := []string{
@@ -143,11 +150,7 @@ func TestSimSlowFollowerDelaysNoCommand(t *testing.T) {
 		"SCRIPT FLUSH", "EVALSHA " + strings.Repeat("0", 40) + " 0", "CLUSTER SLOTS", "CLUSTER NODES", "LPUSH jobs job", "GET key",
 		"SCAN 0", "WAIT 1 0", "SUBSCRIBE hall", "UNSUBSCRIBE hall",
 	}
-	for name, fault := range map[string]func(m *machines, id string){
-		"silent":      func(m *machines, id string) { m.fabric.Isolate(id) },
-		"200 ms disk": func(m *machines, id string) { m.delaySyncs(id, slowSync) },
-		"200 ms link": func(m *machines, id string) { m.fabric.SetNodeDelay(id, 100*time.Millisecond) },
-	} {
+	for name, fault := range followerFaults {
 		for _, pause := range []time.Duration{100 * time.Millisecond, 2500 * time.Millisecond} {
 			t.Run(fmt.Sprint(name, ", every ", pause), func(t *testing.T) {
 				onMachines(t, func(t *testing.T, m *machines) {
@@ -174,6 +177,65 @@ func TestSimSlowFollowerDelaysNoCommand(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestSimSlowFollowerDelaysNoAdministration(t *testing.T) {
+	commands := []string{
+		"ACL SETUSER app# on ~a* +@read", "ACL SETUSER app# ~b* +@write", "CONFIG SET maxmemory 10#mb", "CONFIG SET maxmemory-policy allkeys-lru",
+		"CONFIG SET maxmemory-policy noeviction", "CONFIG SET notify-keyspace-events Ex", "FUNCTION FLUSH", "FLUSHALL",
+	}
+	for name, fault := range followerFaults {
+		t.Run(name, func(t *testing.T) {
+			onMachines(t, func(t *testing.T, m *machines) {
+				conn := m.fronts[m.master].dial()
+				m.timed(conn, "ACL SETUSER default on nopass ~* &* +@all")
+				fault(m, m.followers[0])
+				for round := range 3 {
+					for i, command := range commands {
+						limit := 100 * time.Millisecond // the node polls the others
+						if round == 0 && i == 0 {
+							limit += 150 * time.Millisecond
+						}
+						if strings.Contains(command, "maxmemory") { // leaders take new limits at their next beat
+							limit += 300 * time.Millisecond
+						}
+						if _, took := m.timed(conn, strings.ReplaceAll(command, "#", fmt.Sprint(round))); took > limit {
+							t.Errorf("round %d: %s took %v, want at most %v", round, command, took, limit)
+						}
+					}
+					if users, _ := m.timed(m.fronts[m.followers[1]].dial(), "ACL USERS"); !strings.Contains(users, fmt.Sprint("app", round)) {
+						t.Errorf("round %d: the fast follower has the users %q", round, users)
+					}
+					time.Sleep(2 * time.Second)
+				}
+			})
+		})
+	}
+}
+
+func TestSimSlowFollowerKnowsOfALostRightBeforeTheReply(t *testing.T) {
+	onMachines(t, func(t *testing.T, m *machines) {
+		slow := m.followers[0]
+		conn := m.fronts[m.master].dial()
+		m.delaySyncs(slow, slowSync)
+		m.timed(conn, "CONFIG SET maxmemory 100mb") // now it is known to be slow
+		for _, command := range []string{
+			"ACL SETUSER default on nopass ~* &* +@all", "ACL SETUSER app resetkeys", "ACL SETUSER app -@read", "ACL SETUSER app off",
+			"ACL SETUSER app resetpass", "ACL SETUSER app >a-third-password", "ACL DELUSER app",
+		} {
+			m.timed(conn, command)
+			if got, want := m.nodes[slow].node.Map().Epoch, m.nodes[m.master].node.Map().Epoch; got != want {
+				t.Errorf("%s: the slow follower has the map of epoch %d, want %d", command, got, want)
+			}
+			m.timed(conn, "ACL SETUSER app on >a-long-password ~a* +@read")
+		}
+		for _, command := range []string{"ACL SETUSER app resetkeys", "ACL SETUSER app off"} {
+			m.timed(conn, command)
+			if _, took := m.timed(conn, command); took < slowSync {
+				t.Errorf("%s took %v when it was repeated, want a wait for the slow follower", command, took)
+			}
+		}
+	})
 }
 
 func TestSimLaggingFollowerGetsALeaseOnlyIfThatDelaysNobody(t *testing.T) {

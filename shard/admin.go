@@ -20,7 +20,7 @@ import (
 // upgrades are here too. Backups and restores have their own files.
 //
 //   - At most maxClusterOps run at once, each with a deadline. Those that a client needs to connect never wait for them.
-//   - A change of who is trusted is acknowledged once all reachable nodes have it, or after spreadTime.
+//   - spread.go decides for which nodes a change waits.
 //
 // See docs/decisions/0046-members.md and docs/decisions/0035-feature-levels.md.
 
@@ -50,6 +50,7 @@ type admin struct {
 	ownHotKeys func() op.NodeHotKeys // may be nil
 
 	running tasks.Group
+	slow    slowNodes
 	refusal atomic.Int64 // ns since the Unix epoch: when a refused change was last logged
 }
 
@@ -353,7 +354,39 @@ func (a *admin) setUser(ctx context.Context, o op.SetUser, before *access.Accoun
 	if level := a.current().FeatureLevel; (o.Account.Limits != access.Limits{}) && level < op.Revocation || o.Account.Scripts != 0 && level < op.ScriptTime {
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
 	}
+	if a.onlyGrants(o, before) {
+		return a.spreadGrant(ctx, c)
+	}
 	return a.spread(ctx, c)
+}
+
+// onlyGrants reports whether a change takes no right from anybody. The first user ends the access without a login, and a new secret can
+// displace an old one.
+func (a *admin) onlyGrants(o op.SetUser, before *access.Account) bool {
+	switch {
+	case o.Remove || before == nil || len(a.current().Users) == 0:
+		return false
+	case o.Account.Same(*before): // it may repeat a revocation whose reply was lost
+		return false
+	case before.Name == "" || before.Off:
+		return true
+	}
+	return !o.Revoke && len(o.Account.Secrets) == 0 && keepsRights(o.Account, *before)
+}
+
+// keepsRights reports whether an account has all grants and abilities of an older one, and differs in nothing else.
+func keepsRights(next, old access.Account) bool {
+	lost := func(had access.Grant) bool {
+		return !slices.ContainsFunc(next.Grants, func(g access.Grant) bool {
+			return g.Prefix == had.Prefix && (g.Read || !had.Read) && (g.Write || !had.Write)
+		})
+	}
+	if old.May&^next.May != 0 || slices.ContainsFunc(old.Grants, lost) {
+		return false
+	}
+	next.May = old.May
+	next.Grants = old.Grants
+	return next.Same(old)
 }
 
 // restorePrivate reports what this node's map lacks. The meta group decides again, so a user who is added meanwhile stays as it is.
@@ -380,51 +413,6 @@ func accountsOf(m placement.Map) []access.Account {
 		all[i].Secrets = nil
 	}
 	return all
-}
-
-// spread changes who is trusted, and waits until the other nodes know it.
-func (a *admin) spread(ctx context.Context, c meta.Command) op.Result {
-	p := a.changeMap(ctx, c)
-	if p.Err() == nil { // also if it is unmet: the caller then reads the user again
-		a.awaitMap(ctx, p.Epoch)
-	}
-	return p.OpResult()
-}
-
-// spreadTime is how long to wait until all nodes that can be reached have a new map.
-const spreadTime = 2 * time.Second
-
-// awaitMap waits until they have that of an epoch, or a newer one. So a user who was removed has no rights anywhere when that is acknowledged.
-func (a *admin) awaitMap(ctx context.Context, epoch uint64) {
-	ctx, cancel := context.WithTimeout(ctx, spreadTime)
-	defer cancel()
-	inParallel(a.current().Nodes, func(_ int, node placement.Node) {
-		for try := 0; node.ID == a.self || a.peers.Reachable(node.ID); try++ {
-			var newer []byte
-			if err := a.ask(ctx, node.ID, callMap, epoch-1, &newer); err == nil && len(newer) > 0 || pauses.Pause(ctx, try) != nil {
-				return
-			}
-		}
-	})
-}
-
-// awaitSettings returns the result of a change of the map once all leaders obey it, or after spreadTime.
-func (a *admin) awaitSettings(ctx context.Context, p meta.Result) op.Result {
-	if p.Err() != nil {
-		return p.OpResult()
-	}
-	ctx, cancel := context.WithTimeout(ctx, spreadTime)
-	defer cancel()
-	a.awaitMap(ctx, p.Epoch)
-	nodes := slices.DeleteFunc(meta.NodeIDs(*a.current()), func(id string) bool { return id != a.self && !a.peers.Reachable(id) })
-	behind := func(s op.NodeStatus) bool {
-		return slices.ContainsFunc(s.Replicas, func(r op.ReplicaStatus) bool {
-			return r.Role == health.RoleLeader && r.Rules != nil && r.Rules.Epoch < p.Epoch
-		})
-	}
-	for try := 0; slices.ContainsFunc(a.statuses(ctx, nodes), behind) && pauses.Pause(ctx, try) == nil; try++ {
-	}
-	return p.OpResult()
 }
 
 const (

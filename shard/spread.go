@@ -1,0 +1,166 @@
+package shard
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// This file delays the reply to a committed change of the cluster map until other nodes obey it.
+//
+//   - A change that may take a right away waits for all reachable nodes, however slow they are.
+//   - A grant or a setting waits for no slow follower.
+//
+// See docs/decisions/0100-slow-machines.md.
+
+const (
+	// spreadTime bounds these waits.
+	spreadTime = 2 * time.Second
+	// mapPatience is how much later than a majority a node may get a map before it counts as slow.
+	mapPatience = 150 * time.Millisecond
+	// slowMemory is how long it then counts as slow.
+	slowMemory = 10 * time.Second
+)
+
+// spread changes who is trusted, and waits until all reachable nodes know it. So a removed user has no rights there after the reply.
+func (a *admin) spread(ctx context.Context, c meta.Command) op.Result {
+	p := a.changeMap(ctx, c)
+	if p.Err() == nil { // also if it is unmet: the caller then reads the user again
+		ctx, cancel := context.WithTimeout(ctx, spreadTime)
+		defer cancel()
+		inParallel(meta.NodeIDs(*a.current()), func(_ int, node string) { a.awaitMapAt(ctx, node, p.Epoch) })
+	}
+	return p.OpResult()
+}
+
+// spreadGrant is spread for a change that takes no right away.
+func (a *admin) spreadGrant(ctx context.Context, c meta.Command) op.Result {
+	p := a.changeMap(ctx, c)
+	if p.Err() == nil {
+		ctx, cancel := context.WithTimeout(ctx, spreadTime)
+		defer cancel()
+		a.awaitMapAtFastNodes(ctx, p.Epoch)
+	}
+	return p.OpResult()
+}
+
+// awaitSettings returns the result of a change of the map once all leaders obey it, or after spreadTime.
+func (a *admin) awaitSettings(ctx context.Context, p meta.Result) op.Result {
+	if p.Err() == nil {
+		ctx, cancel := context.WithTimeout(ctx, spreadTime)
+		defer cancel()
+		a.awaitMapAtFastNodes(ctx, p.Epoch)
+		a.awaitLeaders(ctx, p.Epoch)
+	}
+	return p.OpResult()
+}
+
+func (a *admin) reaches(node string) bool { return node == a.self || a.peers.Reachable(node) }
+
+// awaitMapAt waits until a node has the map of an epoch or a newer one, or is unreachable.
+func (a *admin) awaitMapAt(ctx context.Context, node string, epoch uint64) {
+	for try := 0; a.reaches(node); try++ {
+		var newer []byte
+		err := a.ask(ctx, node, callMap, epoch-1, &newer)
+		if err == nil && len(newer) > 0 {
+			return
+		}
+		if err := pauses.Pause(ctx, try); err != nil {
+			return
+		}
+	}
+}
+
+// awaitMapAtFastNodes waits for this node and a majority, and then for the others unless they are slow.
+func (a *admin) awaitMapAtFastNodes(ctx context.Context, epoch uint64) {
+	nodes := meta.NodeIDs(*a.current())
+	arrivals, stop := askEach(ctx, nodes, func(ctx context.Context, node string) string {
+		a.awaitMapAt(ctx, node, epoch)
+		return node
+	})
+	defer stop()
+	missing := slices.Clone(nodes)
+	noteArrival := func(node string) {
+		missing = slices.DeleteFunc(missing, func(other string) bool { return other == node })
+	}
+	for slices.Contains(missing, a.self) || len(missing) > (len(nodes)-1)/2 {
+		noteArrival(<-arrivals)
+	}
+	late := time.After(mapPatience)
+	for !a.slow.hasAll(missing) {
+		select {
+		case node := <-arrivals:
+			noteArrival(node)
+		case <-late:
+			a.slow.add(missing)
+		}
+	}
+}
+
+// awaitLeaders waits until each group has a leader with the settings of an epoch, or until no reachable leader lacks them.
+func (a *admin) awaitLeaders(ctx context.Context, epoch uint64) {
+	cluster := *a.current()
+	nodes := meta.NodeIDs(cluster)
+	answers, stop := askEach(ctx, nodes, func(ctx context.Context, node string) []uint64 { return a.awaitLeadersAt(ctx, node, epoch) })
+	defer stop()
+	missing := slices.Clone(cluster.Groups)
+	for range nodes {
+		led := <-answers
+		missing = slices.DeleteFunc(missing, func(g placement.Group) bool { return slices.Contains(led, g.ID) })
+		if len(missing) == 0 {
+			return
+		}
+	}
+}
+
+// awaitLeadersAt returns the groups that a node leads, once they all have the settings of an epoch.
+func (a *admin) awaitLeadersAt(ctx context.Context, node string, epoch uint64) []uint64 {
+	for try := 0; a.reaches(node); try++ {
+		var led []uint64
+		behind := false
+		for _, r := range a.statuses(ctx, []string{node})[0].Replicas {
+			if r.Role == health.RoleLeader {
+				led = append(led, r.Group)
+				behind = behind || r.Rules != nil && r.Rules.Epoch < epoch
+			}
+		}
+		if !behind {
+			return led
+		}
+		if err := pauses.Pause(ctx, try); err != nil {
+			break
+		}
+	}
+	return nil
+}
+
+// slowNodes are the nodes that have got a map late. Any goroutine may use them.
+type slowNodes struct {
+	mu    sync.Mutex
+	since map[string]time.Time
+}
+
+func (s *slowNodes) add(nodes []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.since == nil {
+		s.since = map[string]time.Time{}
+	}
+	for _, node := range nodes {
+		s.since[node] = time.Now()
+	}
+}
+
+func (s *slowNodes) hasAll(nodes []string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.since, func(_ string, since time.Time) bool { return time.Since(since) > slowMemory })
+	return !slices.ContainsFunc(nodes, func(node string) bool { return s.since[node].IsZero() })
+}
