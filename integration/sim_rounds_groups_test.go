@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -151,6 +152,29 @@ func TestSimRunsThatOnlyReadShowEachAcknowledgedWrite(t *testing.T) {
 		if got := reader.run(read); got[0] != '-' {
 			t.Errorf("a node that is cut off answers %q", got)
 		}
+	})
+}
+
+// TestSimWatchOfAMissingKeyHoldsWhileTheReplicaCatchesUp. The transaction only reads. It waits for the client's own write, and its node
+// applies the writes of the watched key meanwhile.
+func TestSimWatchOfAMissingKeyHoldsWhileTheReplicaCatchesUp(t *testing.T) {
+	t.Parallel()
+	inRoundsCluster(t, 2, func(t *testing.T, c *roundsCluster) {
+		watched, own := c.keys[0], c.keys[1]
+		writer := c.connect("n1")
+		client := c.connect("n2")
+		writer.run("SET "+own+" 0", "DEL "+watched)
+		client.run("SET " + own + " 0")
+		client.repeat("MGET " + c.all())
+		client.want("OK", "WATCH "+watched)
+		var writing sync.WaitGroup
+		writing.Go(func() {
+			time.Sleep(roundTime / 2)
+			writer.want("1", "SET "+watched+" 1", "DEL "+watched)
+		})
+		client.want("OK", "SET "+own+" 1")
+		writing.Wait()
+		client.want("nil", inMulti("GET "+own)...)
 	})
 }
 

@@ -238,6 +238,26 @@ func TestSimSlowFollowerKnowsOfALostRightBeforeTheReply(t *testing.T) {
 	})
 }
 
+// TestSimWatchOfAMissingKeyHoldsAtALaggingFollower. The transaction reads only that key. It is tracked, so the master answers the read.
+func TestSimWatchOfAMissingKeyHoldsAtALaggingFollower(t *testing.T) {
+	onMachines(t, func(t *testing.T, m *machines) {
+		slow := m.followers[0]
+		writer := m.fronts[m.master].dial()
+		client := m.fronts[slow].dial()
+		m.timed(client, "HELLO 3")
+		m.timed(client, "CLIENT TRACKING ON")
+		m.timed(client, "WATCH key")
+		m.delaySyncs(slow, time.Second)
+		m.timed(writer, "SET key value")
+		m.timed(writer, "DEL key")
+		m.timed(client, "MULTI")
+		m.timed(client, "GET key")
+		if reply := client.must(t, "EXEC"); reply != "_\r\n" {
+			t.Errorf("EXEC: %q, want null", reply)
+		}
+	})
+}
+
 func TestSimLaggingFollowerGetsALeaseOnlyIfThatDelaysNobody(t *testing.T) {
 	short.Skip(t)
 	onMachines(t, func(t *testing.T, m *machines) {

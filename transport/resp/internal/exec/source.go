@@ -80,7 +80,8 @@ func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
 // view reads a record or a page into s.found, once the replica here shows the index bound.
 func (s *source) view(ctx context.Context, key, pageKey []byte, bound uint64) bool {
 	group := s.groups.GroupOf(op.SlotOf(key))
-	s.key, s.pageKey = key, pageKey
+	s.key = key
+	s.pageKey = pageKey
 	if !s.cfg.Replicas.View(ctx, group, key, bound, s.clock, s.look) {
 		s.missed = append(s.missed, group)
 		return false

@@ -29,7 +29,7 @@ func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
 		return true
 	case t.source.due != 0: // it has read a state that is yet to come
 		return false
-	case reads == 1 && t.source.fresh:
+	case reads == 1 && t.source.fresh && !t.watchesAbsentKey():
 		return true
 	case t.source.stale: // reads at level Local promise no instant
 		return true
@@ -45,6 +45,11 @@ func (j *Job) avoidsLeases() bool { return j.Level == op.Linearizable }
 // onlyRead reports whether the commit would have nothing but compares.
 func (t *Tx) onlyRead() bool {
 	return len(t.attached) == 0 && !slices.ContainsFunc(t.entries, func(e *entry) bool { return e.written || e.events != nil })
+}
+
+// watchesAbsentKey reports whether the run relies on [Tx.RequireUnwritten]. The replica here has vouched for that key, so it must be current.
+func (t *Tx) watchesAbsentKey() bool {
+	return slices.ContainsFunc(t.entries, func(e *entry) bool { return e.slotVersion != 0 })
 }
 
 // numRead returns the size of the read set.
@@ -81,6 +86,9 @@ func (t *Tx) readAgain(ctx context.Context) bool {
 		}
 		if stamp == e.stamp {
 			continue
+		}
+		if e.slotVersion != 0 { // a watched key that is absent again may have existed meanwhile
+			return false
 		}
 		found := s.view(ctx, e.key, nil, 0)
 		if !found || s.found.Version != e.stored.Version {
