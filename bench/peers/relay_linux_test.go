@@ -6,7 +6,10 @@ import (
 	"math/rand/v2"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // echoThroughRelay returns a connection to an echo server behind a relay.
@@ -36,23 +39,65 @@ func echoThroughRelay(t testing.TB, delay time.Duration) *net.TCPConn {
 	return conn.(*net.TCPConn)
 }
 
-func TestRelayDeliversEverythingAndNothingEarly(t *testing.T) {
+func TestRelayDeliversEverything(t *testing.T) {
 	t.Parallel()
 	const delay = 10 * time.Millisecond
 	for _, size := range []int{1, 4 * relayWindow} {
 		conn := echoThroughRelay(t, delay)
 		sent := make([]byte, size)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(sent)
-		start := time.Now()
 		go func() {
 			_, _ = conn.Write(sent) // the reader sees a failure
 			_ = conn.CloseWrite()
 		}()
 		got, err := io.ReadAll(conn)
-		if took := time.Since(start); err != nil || !bytes.Equal(got, sent) || took < 2*delay {
-			t.Errorf("%d bytes after %v, err %v; want the same %d bytes, and not before %v", len(got), took, err, size, 2*delay)
+		if err != nil || !bytes.Equal(got, sent) {
+			t.Errorf("%d bytes, err %v; want the same %d bytes", len(got), err, size)
 		}
 	}
+}
+
+// TestRelayHoldsAPacketForItsDelay drives one lane by hand, since ppoll does not know fake time.
+func TestRelayHoldsAPacketForItsDelay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		sender, source := socketPair(t)
+		sink, receiver := socketPair(t)
+		r := &relay{delay: time.Second, buffer: make([]byte, 16)}
+		l := &lane{source: source, sink: sink}
+		_, err := unix.Write(sender, []byte("x"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.receive(r.buffer)
+
+		time.Sleep(r.delay - time.Nanosecond)
+		r.deliver(l)
+		n, err := unix.Read(receiver, r.buffer)
+		if err != unix.EAGAIN {
+			t.Fatalf("before the delay: %d bytes, err %v; want none", n, err)
+		}
+
+		time.Sleep(time.Nanosecond)
+		r.deliver(l)
+		n, err = unix.Read(receiver, r.buffer)
+		if n != 1 {
+			t.Errorf("after the delay: %d bytes, err %v; want 1", n, err)
+		}
+	})
+}
+
+// socketPair returns the non-blocking descriptors of both ends of a connection.
+func socketPair(t *testing.T) (near, far int) {
+	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		unix.Close(ends[0])
+		unix.Close(ends[1])
+	})
+	return ends[0], ends[1]
 }
 
 // BenchmarkRelay shows how close a round trip comes to 1 ms.
