@@ -88,8 +88,51 @@ func TestEveryRedisCommandHasASample(t *testing.T) {
 	}
 }
 
+// costLimit bounds the cost of a sample and the two writes around it.
+type costLimit struct{ rounds, commits, calls int }
+
+// siteLimits has the limit at the master, and that at a follower.
+type siteLimits [2]costLimit
+
+var (
+	sharedCommit = siteLimits{{1, 1, 0}, {2, 1, 1}}
+	plainBarrier = siteLimits{{2, 2, 0}, {4, 2, 2}}
+	// busyBarriers need other nodes for their own work. The keys are names as in resp.Commands.
+	busyBarriers = map[string]siteLimits{
+		"dbsize info":         {{2, 2, 0}, {5, 2, 2}}, // a follower waits until it has applied the first write
+		"keys randomkey scan": {{2, 2, 0}, {5, 2, 3}}, // a follower asks the master
+
+		"subscribe psubscribe ssubscribe script|load script|flush": {{3, 2, 2}, {5, 2, 4}}, // both other nodes are told
+
+		"function|load function|restore function|delete function|flush": {{3, 3, 0}, {6, 3, 3}},
+
+		"rr.lock rr.extend rr.unlock": {{3, 3, 0}, {6, 3, 3}},
+		"rr.fenced":                   {{4, 3, 0}, {7, 3, 4}},
+		"flushall":                    {{6, 4, 0}, {10, 4, 6}},
+		"flushdb":                     {{7, 5, 0}, {12, 5, 7}},
+	}
+)
+
+func (s commandSample) barrierLimits() siteLimits {
+	for names, limits := range busyBarriers {
+		if slices.Contains(strings.Fields(names), s.names[len(s.names)-1]) {
+			return limits
+		}
+	}
+	return plainBarrier
+}
+
+// admits also asks for a least number of commits. So a command that shares its commit cannot stay in the list of barriers.
+func (l costLimit) admits(cost farCost) bool {
+	if cost.commits < min(l.commits, 2) || cost.commits > l.commits {
+		return false
+	}
+	return len(cost.calls) <= l.calls && cost.rounds <= float64(l.rounds)+roundsSlack
+}
+
 // TestSimEveryCommandSharesACommit pipelines each command between two writes. Unless it is a documented barrier, the pipeline costs one
-// commit, one round trip, and no call to a peer. At a follower, it costs one call and one round trip more.
+// commit, one round trip, and no call to a peer. At a follower, it costs one call and one round trip more. A barrier divides the
+// pipeline into two commits, and may add the work that busyBarriers lists.
 func TestSimEveryCommandSharesACommit(t *testing.T) {
 	t.Parallel()
 	barriers := readBarriers(t)
@@ -102,10 +145,13 @@ func TestSimEveryCommandSharesACommit(t *testing.T) {
 				placeholders := samplePlaceholders(c, site)
 				for _, sample := range readSamples(t) {
 					sample.commands = placeholders.Replace(sample.commands)
-					if slices.ContainsFunc(sample.names, func(name string) bool { return barriers[name] }) {
-						sample.checkBarrier(c, site)
-					} else {
-						sample.checkCost(c, site)
+					switch {
+					case sample.commands == "MONITOR", sample.commands == "SYNC":
+						sample.checkTakeover(c, site)
+					case slices.ContainsFunc(sample.names, func(name string) bool { return barriers[name] }):
+						sample.checkCost(c, site, sample.barrierLimits()[site.hops])
+					default:
+						sample.checkCost(c, site, sharedCommit[site.hops])
 					}
 				}
 			})
@@ -137,37 +183,51 @@ func (s commandSample) connect(c *farCluster, site farSite) *redisConn {
 	}
 	conn := c.fronts.dial(site.node)
 	c.pipeline(conn, "MULTI ; "+commands+" ; EXEC")
+	if strings.HasSuffix(s.names[0], "subscribe") { // only RESP3 lets a subscriber write
+		c.pipeline(conn, "HELLO 3")
+	}
 	c.rest(conn)
 	return conn
 }
 
 // checkCost tries several times, since periodic calls and commits of the nodes may fall into a measurement.
-func (s commandSample) checkCost(c *farCluster, site farSite) {
-	send := c.pipeline
-	if s.mayFail {
-		send = c.exchange
-	}
-	commands := "INCR before ; " + s.commands
-	if s.commands != "QUIT" { // nothing runs behind it
-		commands += " ; INCR after"
-	}
+func (s commandSample) checkCost(c *farCluster, site farSite, limit costLimit) {
 	var costs []farCost
 	for try := range 4 {
 		conn := s.connect(c, site)
 		time.Sleep(time.Duration(try) * farRoundTrip / 3)
-		cost := c.measure(func() { send(conn, commands) })
+		cost := c.measure(func() { s.sendBetweenWrites(c, conn) })
 		conn.conn.Close()
-		if cost.commits == 1 && len(cost.calls) <= site.hops && cost.rounds <= float64(1+site.hops)+roundsSlack {
+		if len(cost.calls) < site.hops {
+			c.t.Fatalf("%.60s at %s: %v; the forwarded write was not counted", s.commands, site.name, cost)
+		}
+		if limit.admits(cost) {
 			return
 		}
 		costs = append(costs, cost)
 	}
 	least := slices.MinFunc(costs, func(a, b farCost) int { return a.commits + len(a.calls) - b.commits - len(b.calls) })
-	c.t.Errorf("%.60s at %s: %v; want %d, 1 and %d", s.commands, site.name, least, 1+site.hops, site.hops)
+	c.t.Errorf("%.60s at %s: %v; want %+v", s.commands, site.name, least, limit)
 }
 
-// checkBarrier only checks that the sample is answered behind a write, since it may end the connection or change its mode.
-func (s commandSample) checkBarrier(c *farCluster, site farSite) {
+// sendBetweenWrites requires that the writes succeed, even if the sample may fail.
+func (s commandSample) sendBetweenWrites(c *farCluster, conn *redisConn) {
+	if s.commands == "QUIT" { // nothing runs behind it
+		c.pipeline(conn, "INCR before ; QUIT")
+		return
+	}
+	send := c.pipeline
+	if s.mayFail {
+		send = c.exchange
+	}
+	replies := send(conn, "INCR before ; "+s.commands+" ; INCR after")
+	if len(replies) == 0 || replies[0].text[0] != ':' || replies[len(replies)-1].text[0] != ':' {
+		c.t.Errorf("%.60s between two INCR: %.200q", s.commands, replies)
+	}
+}
+
+// checkTakeover is for a command that turns its connection into a stream. It only checks that the command is answered behind a write.
+func (s commandSample) checkTakeover(c *farCluster, site farSite) {
 	conn := s.connect(c, site)
 	defer conn.conn.Close()
 	if _, err := conn.conn.Write(appendRequests(nil, splitCommands(c.t, "INCR before ; "+s.commands))); err != nil {
