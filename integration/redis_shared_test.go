@@ -106,6 +106,7 @@ type sharedCrowd struct {
 	tally     *tally
 	registers *sharedRegisters
 	counters  *sharedCounters
+	news      *sharedNews
 	workloads []sharedWorkload
 	callers   int
 
@@ -115,8 +116,8 @@ type sharedCrowd struct {
 }
 
 func newSharedCrowd(t *testing.T, seed uint64, counts *tally) *sharedCrowd {
-	s := &sharedCrowd{t: t, seed: seed, tally: counts, registers: newSharedRegisters(), counters: &sharedCounters{}}
-	s.workloads = []sharedWorkload{s.registers, s.counters, sharedBank{}, newSharedQueue(), sharedNews{}, sharedJournal{newRedisJournal(t, "journal:")}}
+	s := &sharedCrowd{t: t, seed: seed, tally: counts, registers: newSharedRegisters(), counters: &sharedCounters{}, news: &sharedNews{}}
+	s.workloads = []sharedWorkload{s.registers, s.counters, sharedBank{}, newSharedQueue(), s.news, sharedJournal{newRedisJournal(t, "journal:")}}
 	s.running, s.cancel = context.WithCancel(t.Context())
 	return s
 }
@@ -130,7 +131,7 @@ func (s *sharedCrowd) join(dial func() *redisConn) {
 	}
 	s.wg.Go(func() {
 		for ; s.running.Err() == nil; time.Sleep(100 * time.Millisecond) {
-			followNews(s.running, s.t, dial)
+			s.news.follow(s.running, s.t, dial)
 		}
 	})
 }

@@ -151,19 +151,55 @@ func (q *sharedQueue) check(t *testing.T, conn *redisConn) {
 	}
 }
 
-// sharedNews writes a key, and publishes its name. A subscriber that hears of a key must find it.
-type sharedNews struct{}
-
-func (sharedNews) step(c *sharedCaller) {
-	key := "article:" + c.newID()
-	c.atomically([]string{"SET", key, key}, []string{"PUBLISH", "news", key})
+// sharedNews writes a key, and publishes its name: in the same transaction or script, or behind the write in a pipeline. A subscriber that
+// hears of a key must find it. Nobody may hear of a key whose write was refused.
+type sharedNews struct {
+	refused sync.Map // keys
+	heard   sync.Map // keys
 }
 
-// check leaves all to followNews: messages are not stored.
-func (sharedNews) check(*testing.T, *redisConn) {}
+func (n *sharedNews) step(c *sharedCaller) {
+	key := "article:" + c.newID()
+	write := []string{"SET", key, key}
+	publish := []string{"PUBLISH", "news", key}
+	var out outcome
+	if c.random.IntN(3) == 0 {
+		_, out = c.atomically(write, publish)
+	} else {
+		out = c.writeInFrontOf(write, publish)
+	}
+	if out == refused {
+		n.refused.Store(key, true)
+	}
+}
 
-// followNews is a subscriber of sharedNews. It returns when ctx or one of its connections ends.
-func followNews(ctx context.Context, t *testing.T, dial func() *redisConn) {
+// writeInFrontOf pipelines a write and another command, and returns the outcome of the write. The write is a plain command, a transaction
+// or a script, since these take different ways to their commit.
+func (c *sharedCaller) writeInFrontOf(write, next []string) outcome {
+	forms := []string{sentAlone, sentAlone, sentInMulti, sentByCall}
+	step := programStep{form: forms[c.random.IntN(len(forms))], commands: [][]string{write}}
+	replies, out := c.pipeline(append(step.requests(), next)...)
+	if len(replies) < step.replies() {
+		return out
+	}
+	return replyOutcome(replies[step.replies()-1])
+}
+
+func (n *sharedNews) check(t *testing.T, _ *redisConn) {
+	messages := 0
+	for key := range n.heard.Range {
+		messages++
+		if _, found := n.refused.Load(key); found {
+			t.Errorf("%s was announced, but its write was refused", key)
+		}
+	}
+	if messages == 0 {
+		t.Error("no subscriber got a message")
+	}
+}
+
+// follow is a subscriber. It returns when ctx or one of its connections ends.
+func (n *sharedNews) follow(ctx context.Context, t *testing.T, dial func() *redisConn) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	connect := func() *redisConn {
@@ -192,11 +228,12 @@ func followNews(ctx context.Context, t *testing.T, dial func() *redisConn) {
 			t.Errorf("%s was announced twice", key)
 		}
 		heard[key] = true
+		n.heard.Store(key, true)
 		value, err := reader.do("GET", key)
-		if err != nil || value[0] == '-' {
+		if err != nil {
 			return
 		}
-		if value != bulk(key) {
+		if value[0] != '-' && value != bulk(key) { // it stays subscribed during an outage, since writes are refused then
 			t.Errorf("%s was announced, but its value is %q", key, value)
 		}
 	}
