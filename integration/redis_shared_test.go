@@ -50,6 +50,7 @@ func shareUnderFaults(t *testing.T, scene simScene) *sharedCrowd {
 	for _, member := range c.init {
 		shared.join(func() *redisConn { return fronts.dial(member.ID) })
 	}
+	shared.startOnBeat()
 	time.Sleep(2 * time.Second)
 	for end := time.Now().Add(simTrouble / 2); time.Now().Before(end); {
 		nemesis.strike()
@@ -82,6 +83,7 @@ func TestOrderHoldsOnSharedConnections(t *testing.T) {
 			return &redisConn{conn, bufio.NewReader(conn)}
 		})
 	}
+	shared.startInRounds()
 	shared.await(1000)
 	master := c.leader(1)
 	master.kill()
@@ -108,11 +110,13 @@ type sharedCrowd struct {
 	counters  *sharedCounters
 	news      *sharedNews
 	workloads []sharedWorkload
-	callers   int
+	conns     []*sharedConn
+	callers   []*sharedCaller
 
 	running context.Context
 	cancel  context.CancelFunc
-	wg      sync.WaitGroup
+	clients sync.WaitGroup // callers and subscribers
+	serving sync.WaitGroup // conns
 }
 
 func newSharedCrowd(t *testing.T, seed uint64, counts *tally) *sharedCrowd {
@@ -129,7 +133,7 @@ func (s *sharedCrowd) join(dial func() *redisConn) {
 		s.share(dial, 8, s.workloads)
 		s.share(dial, 3, []sharedWorkload{s.counters})
 	}
-	s.wg.Go(func() {
+	s.clients.Go(func() {
 		for ; s.running.Err() == nil; time.Sleep(100 * time.Millisecond) {
 			s.news.follow(s.running, s.t, dial)
 		}
@@ -138,16 +142,37 @@ func (s *sharedCrowd) join(dial func() *redisConn) {
 
 func (s *sharedCrowd) share(dial func() *redisConn, callers int, workloads []sharedWorkload) {
 	conn := &sharedConn{t: s.t, dial: dial, calls: make(chan *sharedCall, maxSharers), tally: s.tally}
-	var sharers sync.WaitGroup
+	s.conns = append(s.conns, conn)
+	s.serving.Go(conn.run)
 	for range callers {
-		s.callers++
-		caller := &sharedCaller{sharedConn: conn, who: s.callers, random: newDice(s.seed, uint64(s.callers)).Rand}
-		sharers.Go(func() { caller.work(s.running, workloads) })
+		who := len(s.callers) + 1
+		s.callers = append(s.callers, &sharedCaller{sharedConn: conn, who: who, workloads: workloads, random: newDice(s.seed, uint64(who)).Rand})
 	}
-	s.wg.Go(conn.run)
-	s.wg.Go(func() {
-		sharers.Wait()
-		close(conn.calls)
+}
+
+// startOnBeat is for fake time. All idle callers begin a burst at each beat, so that their requests meet.
+func (s *sharedCrowd) startOnBeat() {
+	const beat = 250 * time.Millisecond
+	for _, caller := range s.callers {
+		s.clients.Go(func() {
+			for s.running.Err() == nil {
+				time.Sleep(time.Until(time.Now().Truncate(beat).Add(beat)))
+				caller.burst()
+			}
+		})
+	}
+}
+
+// startInRounds is for real time. All callers begin a burst when the last one has ended, so those of a dead node do not spin.
+func (s *sharedCrowd) startInRounds() {
+	s.clients.Go(func() {
+		for s.running.Err() == nil {
+			var round sync.WaitGroup
+			for _, caller := range s.callers {
+				round.Go(caller.burst)
+			}
+			round.Wait()
+		}
 	})
 }
 
@@ -159,9 +184,15 @@ func (s *sharedCrowd) await(calls int) {
 	}
 }
 
+// stop may be called again.
 func (s *sharedCrowd) stop() {
 	s.cancel()
-	s.wg.Wait()
+	s.clients.Wait()
+	for _, conn := range s.conns {
+		close(conn.calls)
+	}
+	s.conns = nil
+	s.serving.Wait()
 }
 
 func (s *sharedCrowd) checkData(conn *redisConn) {
@@ -186,19 +217,16 @@ func (s *sharedCrowd) checkHistories(t *testing.T) {
 // sharedCaller is one of the callers of a connection.
 type sharedCaller struct {
 	*sharedConn
-	who    int
-	random *rand.Rand
-	ids    int
+	who       int
+	workloads []sharedWorkload
+	random    *rand.Rand
+	ids       int
 }
 
-// work steps in bursts that all callers begin together, so that their requests meet.
-func (c *sharedCaller) work(ctx context.Context, workloads []sharedWorkload) {
-	const beat = 250 * time.Millisecond
-	for ctx.Err() == nil {
-		time.Sleep(time.Until(time.Now().Truncate(beat).Add(beat)))
-		for range c.random.IntN(5) {
-			workloads[c.random.IntN(len(workloads))].step(c)
-		}
+// burst does up to four steps of random workloads.
+func (c *sharedCaller) burst() {
+	for range c.random.IntN(5) {
+		c.workloads[c.random.IntN(len(c.workloads))].step(c)
 	}
 }
 

@@ -233,7 +233,10 @@ func (n *sharedNews) follow(ctx context.Context, t *testing.T, dial func() *redi
 		if err != nil {
 			return
 		}
-		if value[0] != '-' && value != bulk(key) { // it stays subscribed during an outage, since writes are refused then
+		if value[0] == '-' {
+			continue // stay subscribed: a message behind a refused write would come during this outage
+		}
+		if value != bulk(key) {
 			t.Errorf("%s was announced, but its value is %q", key, value)
 		}
 	}
