@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
@@ -37,7 +36,9 @@ func (p *redisPair) checkPipelines(t *testing.T, seed uint64, steps []programSte
 	for node, ours := range p.ours {
 		p.must(t, commandStep(node, "RESET"), commandStep(node, "CLIENT", "SETNAME", ""))
 		whole := ours.conn
-		ours.conn = cuttingConn{whole, newDice(seed, uint64(node)).Rand}
+		beside := dialRedis(t, whole.RemoteAddr().String())
+		defer beside.conn.Close()
+		ours.conn = cuttingConn{whole, beside, newDice(seed, uint64(node)).Rand}
 		defer func() { ours.conn = whole }()
 	}
 	ours := subscribeBeside(t, p.ours[seed%redisNodes])
@@ -88,6 +89,7 @@ func messagesSoFar(t *testing.T, subscriber, publisher *redisConn) (messages []s
 // cuttingConn writes in pieces of 1 byte to 8 KiB. It pauses after some of them, so that the server reads them alone.
 type cuttingConn struct {
 	net.Conn
+	beside *redisConn // another connection to the same server
 	random *rand.Rand
 }
 
@@ -97,11 +99,21 @@ func (c cuttingConn) Write(b []byte) (written int, err error) {
 		var n int
 		n, err = c.Conn.Write(b[written:min(written+size, len(b))])
 		written += n
-		if c.random.IntN(2) == 0 {
-			time.Sleep(time.Duration(c.random.IntN(2000)) * time.Microsecond)
+		if err == nil && c.random.IntN(2) == 0 {
+			err = c.pause()
 		}
 	}
 	return written, err
+}
+
+// pause lasts for 1 to 16 round trips to the server, so it grows with the server's load. A commit may or may not end during it.
+func (c cuttingConn) pause() error {
+	for range 1 << c.random.IntN(5) {
+		if _, err := c.beside.do("PING"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Patterns as in testdata/redis_random.txt.
