@@ -80,6 +80,20 @@ func TestSimAFollowerTakesOverFromTheLeader(t *testing.T) {
 	}
 }
 
+// TestSimAFollowerFinishesForALeaderThatFailsAfterItsReply. The attempt has the follower's number, so no new leader takes it for abandoned.
+func TestSimAFollowerFinishesForALeaderThatFailsAfterItsReply(t *testing.T) {
+	t.Parallel()
+	inRoundsCluster(t, 2, func(t *testing.T, c *roundsCluster) {
+		c.connect("n2").want("1 1", inMulti(c.each("INCR %s")...)...)
+		c.fabric.Isolate("n1")
+		began := time.Now()
+		c.connect("n3").want("1 1", "MGET "+c.all())
+		if took := time.Since(began); took > 1500*time.Millisecond {
+			t.Errorf("the keys were locked for %v, want the time of an election", took)
+		}
+	})
+}
+
 func TestSimNoReadFallsBetweenDecideAndFinish(t *testing.T) {
 	t.Parallel()
 	inRoundsCluster(t, 2, func(t *testing.T, c *roundsCluster) {

@@ -60,15 +60,20 @@ func (l localFollowers) Forward(ctx context.Context, groups []uint64, o op.Txn) 
 	return l.forward(ctx, leader, op.Request{Op: o}), true
 }
 
-func (l localFollowers) AwaitFinish(ctx context.Context, prepared op.GroupIndex) uint64 {
+func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (applied uint64, finished bool) {
 	g := l.group(prepared.Group)
 	if g == nil {
-		return 0
+		return 0, false
 	}
-	if err := g.fsm.Wait(ctx, prepared.Index); err == nil {
-		_ = g.fsm.AwaitFinished(ctx) // the index tells how far it has come
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(g.replica.LeaderContext(), cancel)()
+	if err := g.fsm.Wait(ctx, prepared.Index); err != nil {
+		return g.fsm.Shown(), false
 	}
-	return g.fsm.Shown()
+	_ = g.fsm.AwaitFinished(ctx) // it also waits for other attempts
+	finished = !g.fsm.Prepared(a)
+	return g.fsm.Shown(), finished
 }
 
 // localLeaders is txn.LocalLeaders.

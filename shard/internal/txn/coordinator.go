@@ -84,9 +84,6 @@ func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
 	if due := op.DueOf(o); due != 0 {
 		t.schedule(max(due-c.cfg.Clock(), 0))
 	}
-	if o.Quiet() && t.extra == 0 && m.FeatureLevel >= op.FewerRounds { // a large Finish would keep readers waiting for long
-		t.acknowledged = c.acknowledged
-	}
 	t.home = &txnPart{group: m.GroupOf(t.attempt.Home), slot: t.attempt.Home}
 	for i, compare := range o.Compares {
 		p := t.part(m, o.Slot(i))
@@ -96,7 +93,17 @@ func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
 		p := t.part(m, o.Slot(len(o.Compares)+i))
 		p.ops, p.places = append(p.ops, part), append(p.places, i)
 	}
+	if o.Quiet() && t.repliesAfterDecide() && m.FeatureLevel >= op.FewerRounds {
+		t.acknowledged = c.acknowledged
+	}
 	return t
+}
+
+// repliesAfterDecide reports whether the readers of a quiet transaction can wait for Finish in place of its client. They know a quiet part by
+// its ticket, and the part of a group that a split has just made has none. A large Finish would keep them waiting for long.
+func (t *transaction) repliesAfterDecide() bool {
+	lacksTicket := func(p *txnPart) bool { return !op.Txn{Compares: p.compares}.Quiet() }
+	return t.extra == 0 && !slices.ContainsFunc(t.others, lacksTicket)
 }
 
 // endPause is how long the transactions that have ended gather. So one operation tells a home group of many of them.

@@ -3,8 +3,11 @@ package txn
 import (
 	"cmp"
 	"context"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -100,6 +103,76 @@ func TestStepsOfATransaction(t *testing.T) {
 			synctest.Wait()
 			if got.Unmet != tc.want.Unmet || kindOf(got) != kindOf(tc.want) || len(left) > 0 {
 				t.Errorf("%s: got %+v with %d steps left, want %+v", name, got, len(left), tc.want)
+			}
+		})
+	}
+}
+
+// quietTickets returns the tickets of a node's executor for the result of overTwoGroups. That of the home group is the first.
+func quietTickets(o op.Txn, node string) []op.Compare {
+	number := NumberOf(node)
+	other := max(o.Slot(0), o.Slot(1))
+	return []op.Compare{op.UnderReservation(o.Home(), number, true), op.UnderReservation(other, number, true)}
+}
+
+// TestTheReplyWaitsForAPartWithoutATicket. Such a part results from a split after the executor's run. Session reads would not wait for it.
+func TestTheReplyWaitsForAPartWithoutATicket(t *testing.T) {
+	for tickets, wantFinished := range map[int]bool{1: true, 2: false} {
+		bubble.Test(t, func(t *testing.T) {
+			m, o := overTwoGroups(t)
+			o.Compares = quietTickets(o, "n2")[:tickets]
+			var finished atomic.Bool
+			do := func(_ context.Context, o op.Op, _ *bool) op.Result {
+				if o.Code() == op.CodeFinish {
+					time.Sleep(time.Millisecond)
+					finished.Store(true)
+				}
+				return op.Result{Number: int64(op.Committed)}
+			}
+			c := New(t.Context(), Config{Self: "n1", Clock: func() int64 { return 1 }, Map: func() *placement.Map { return m }, Do: do, Work: new(tasks.Group), Local: noLeaders{}})
+			defer c.Close()
+			if res := c.Run(m, o); res.Err != nil || finished.Load() != wantFinished {
+				t.Errorf("%d tickets: error %v, finished before the reply: %v, want %v", tickets, res.Err, finished.Load(), wantFinished)
+			}
+			time.Sleep(time.Second)
+		})
+	}
+}
+
+// failingLeader coordinates for its followers, and fails before Finish.
+type failingLeader struct{ answer op.Result }
+
+func (l failingLeader) Forward(context.Context, []uint64, op.Txn) (op.Result, bool) {
+	return l.answer, true
+}
+
+func (failingLeader) AwaitFinish(context.Context, op.Attempt, op.GroupIndex) (uint64, bool) {
+	return 0, false
+}
+
+// TestAFollowerFinishesButDoesNotEndWhatItsLeaderHasCommitted. After a split, the leader may have prepared more parts than the follower knows.
+func TestAFollowerFinishesButDoesNotEndWhatItsLeaderHasCommitted(t *testing.T) {
+	for want, answer := range map[string]op.Result{
+		"abort, finish commit": op.Fail(op.UnknownOutcome("no answer")),
+		"finish commit":        {Detail: op.EncodeDetail([]op.GroupIndex{{Group: 1, Index: 1}})},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			m, o := overTwoGroups(t)
+			o.Compares = quietTickets(o, "n1")
+			var steps []string
+			do := func(_ context.Context, o op.Op, _ *bool) op.Result {
+				steps = append(steps, describe(o))
+				return op.Result{Number: int64(op.Committed)}
+			}
+			c := New(t.Context(), Config{
+				Self: "n1", Clock: func() int64 { return 1 }, Map: func() *placement.Map { return m }, Do: do, Work: new(tasks.Group),
+				Followers: failingLeader{answer},
+			})
+			defer c.Close()
+			res := c.Run(m, o)
+			synctest.Wait()
+			if got := strings.Join(steps, ", "); res.Err != nil || got != want {
+				t.Errorf("error %v after the steps %q, want %q", res.Err, got, want)
 			}
 		})
 	}

@@ -8,15 +8,15 @@ import (
 )
 
 // If another node leads all groups of a quiet transaction, each step would be a call to it. So that node coordinates, in one call. The
-// attempt keeps the number of this node, which therefore ends it if the answer is lost.
+// attempt keeps the number of this node, which therefore ends it if the answer is lost, or if Finish does not arrive.
 
 // Followers are the replicas on the coordinator's node that follow other nodes.
 type Followers interface {
 	// Forward sends o to the other node that leads all the groups. It returns false, and sends nothing, if there is no such node.
 	Forward(ctx context.Context, groups []uint64, o op.Txn) (res op.Result, sent bool)
-	// AwaitFinish waits until a replica has finished the quiet parts that are prepared up to an index, or ctx ends. It returns the index
-	// that the replica has applied.
-	AwaitFinish(ctx context.Context, prepared op.GroupIndex) uint64
+	// AwaitFinish waits until a replica has applied an index and has finished its part in an attempt. It returns the index that the replica
+	// has applied. finished is false if ctx ends before that, or if the group gets another leader.
+	AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (applied uint64, finished bool)
 }
 
 // delegate returns false if this node must coordinate.
@@ -46,17 +46,20 @@ func (t *transaction) takeOver(ctx context.Context) op.Result {
 		return op.Fail(errUndecided(res.Err))
 	}
 	committed := res.Number == int64(op.Committed) || res.Found // of an ended transaction, the home group knows only the id
-	for _, p := range t.others {
-		p.doubted = true // the other node's Prepare may still arrive
-	}
-	finished := t.finish(ctx, committed)
+	t.finishForLeader(ctx, committed)
 	if !committed {
 		return op.Fail(errAborted())
 	}
-	if finished {
-		t.end(ctx)
-	}
 	return t.answer()
+}
+
+// finishForLeader sends Finish in place of the node that has coordinated. It must not end the transaction: after a split, that node may have
+// prepared further parts, and these need the decision. The home group knows them all, and ends it after the deadline.
+func (t *transaction) finishForLeader(ctx context.Context, committed bool) {
+	for _, p := range t.others {
+		p.doubted = true // the other node's Prepare may still arrive
+	}
+	t.finish(ctx, committed)
 }
 
 // followFinish counts the transaction as acknowledged until the replicas here have finished it. detail has the indexes of its answer.
@@ -67,11 +70,23 @@ func (t *transaction) followFinish(ctx context.Context, followers Followers, det
 	}
 	remove := t.acknowledged.add(t.attempt)
 	t.inBackground(func() {
-		ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout)
-		defer cancel()
-		for i, at := range indexes {
-			indexes[i].Index = followers.AwaitFinish(ctx, at)
+		finished := t.awaitFinish(ctx, followers, indexes)
+		if !finished { // the other node may have failed. New leaders would wait for the deadline, because this node is alive
+			t.finishForLeader(ctx, true)
 		}
-		remove(indexes)
+		remove(append(indexes, t.indexes...))
 	})
+}
+
+// awaitFinish raises the indexes to those that the replicas here have applied.
+func (t *transaction) awaitFinish(ctx context.Context, followers Followers, indexes []op.GroupIndex) (finished bool) {
+	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout)
+	defer cancel()
+	for i, at := range indexes {
+		indexes[i].Index, finished = followers.AwaitFinish(ctx, t.attempt, at)
+		if !finished {
+			return false
+		}
+	}
+	return true
 }
