@@ -2,9 +2,11 @@ package wire
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -70,7 +72,7 @@ func ErrorOf(err *op.Error) Error {
 	case op.KindWrongNode, op.KindUnavailable:
 		return "CLUSTERDOWN " + Error(err.Error())
 	case op.KindLocked:
-		return "TRYAGAIN " + Error(err.Error())
+		return "TRYAGAIN " + Error(withKeyName(err.Error()))
 	case op.KindUnknown:
 		return unknownOutcome + Error(err.Error())
 	case op.KindForbidden:
@@ -94,6 +96,21 @@ func ErrorOf(err *op.Error) Error {
 		return ErrNotInteger
 	}
 	return "ERR " + Error(err.Error())
+}
+
+// withKeyName rewrites the text of op.Locked, so that it names the key as Redis clients do. That text is replicated state.
+func withKeyName(text string) string {
+	const locked = "a transaction has locked the key "
+	quoted, found := strings.CutPrefix(text, locked)
+	key, err := strconv.Unquote(quoted)
+	if !found || err != nil {
+		return text
+	}
+	db, name := database.Split([]byte(key))
+	if db == 0 {
+		return fmt.Sprintf("%s%q", locked, name)
+	}
+	return fmt.Sprintf("%s%q of database %d", locked, name, db)
 }
 
 // ResultError returns the error of a result for a client, or nil.
