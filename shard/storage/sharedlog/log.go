@@ -101,11 +101,11 @@ func open(ctx context.Context, d disk, cfg Config) (*Log, error) {
 		limit:        min(cfg.SegmentBytes/4, mostPending),
 		log:          cfg.Logger,
 		chain:        &chain{},
-		spares:       newSpares(d, int64(cfg.SegmentBytes), cfg.Logger),
 		onLoss:       cfg.OnLoss,
 		quit:         make(chan struct{}),
 		views:        map[ID]*View{},
 	}
+	l.spares = newSpares(d, l.segmentBytes, cfg.Logger, l.quit)
 	l.room = sync.NewCond(&l.mu)
 	l.writer = &writer{log: l, wake: tasks.NewSignal()}
 	l.compactor = &compactor{log: l, wake: tasks.NewSignal(), done: make(chan error, 1)}

@@ -11,9 +11,6 @@ import (
 
 const (
 	tmpEnd = ".tmp"
-	// zeroStep is how much is zeroed between two syncs, in bytes: syncs of others wait
-	// for no more than that.
-	zeroStep = 1 << 20
 	// zeroPiece is the size of one write of zeros. Linux caches a file in folios as large as the writes that filled it, and each
 	// later sync walks through a whole folio.
 	zeroPiece = 16 << 10
@@ -28,15 +25,18 @@ type spares struct {
 	size int64 // bytes of a segment, if nothing larger must fit
 	log  *slog.Logger
 	wake tasks.Signal // one was taken
+	pace pace
 
-	mu      sync.Mutex // held while a segment is made
-	next    uint32     // the number of the next segment
-	ready   *segment   // or nil
-	retired []string   // files of size that nobody needs
+	mu    sync.Mutex // held while a segment is made
+	next  uint32     // the number of the next segment
+	ready *segment   // or nil
+
+	retiredMu sync.Mutex
+	retired   []string // files of size that nobody needs
 }
 
-func newSpares(d disk, size int64, log *slog.Logger) *spares {
-	return &spares{disk: d, size: size, log: log, next: 1, wake: tasks.NewSignal()}
+func newSpares(d disk, size int64, log *slog.Logger, quit <-chan struct{}) *spares {
+	return &spares{disk: d, size: size, log: log, next: 1, wake: tasks.NewSignal(), pace: pace{quit: quit, changed: tasks.NewSignal()}}
 }
 
 // adopt takes over the files that are not in use any more, and numbers new ones behind
@@ -69,11 +69,13 @@ func (s *spares) prepare() {
 
 // take returns an unused segment of at least size bytes, and has the next one made.
 func (s *spares) take(size int64) (seg *segment, err error) {
+	s.pace.setAwaited(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	defer s.pace.setAwaited(false)
 	seg, s.ready = s.ready, nil
 	if seg != nil && seg.size < size {
-		if err := s.retireLocked(seg); err != nil { // segments are used in the order of their numbers
+		if err := s.retire(seg); err != nil { // segments are used in the order of their numbers
 			return nil, err
 		}
 		seg = nil
@@ -89,12 +91,8 @@ func (s *spares) take(size int64) (seg *segment, err error) {
 
 // retire takes a segment back that nobody needs.
 func (s *spares) retire(seg *segment) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.retireLocked(seg)
-}
-
-func (s *spares) retireLocked(seg *segment) error {
+	s.retiredMu.Lock()
+	defer s.retiredMu.Unlock()
 	err := seg.file.Close()
 	if err == nil && seg.size == s.size && len(s.retired) < maxRetired {
 		s.retired = append(s.retired, segmentName(seg.number))
@@ -133,8 +131,8 @@ func (s *spares) place(file, name string) error {
 // blank opens a file for the segment, a retired one if there is one of its size. What
 // such a file holds counts for nothing in a segment of another number.
 func (s *spares) blank(seg *segment) (name string, err error) {
-	if n := len(s.retired); n > 0 && seg.size == s.size {
-		name, s.retired = s.retired[n-1], s.retired[:n-1]
+	name = s.takeRetired(seg.size)
+	if name != "" {
 		seg.file, err = s.disk.open(name)
 		return name, err
 	}
@@ -142,14 +140,27 @@ func (s *spares) blank(seg *segment) (name string, err error) {
 	if seg.file, err = s.disk.create(name); err != nil {
 		return name, err
 	}
-	if err := zero(seg.file, seg.size); err != nil {
+	if err := s.zero(seg.file, seg.size); err != nil {
 		return name, errors.Join(err, seg.file.Close(), s.disk.remove(name))
 	}
 	return name, nil
 }
 
+// takeRetired returns the name of a retired file of that size, or "".
+func (s *spares) takeRetired(size int64) string {
+	s.retiredMu.Lock()
+	defer s.retiredMu.Unlock()
+	last := len(s.retired) - 1
+	if last < 0 || size != s.size {
+		return ""
+	}
+	name := s.retired[last]
+	s.retired = s.retired[:last]
+	return name
+}
+
 // zero fills a file with zeros and puts them on disk.
-func zero(f file, size int64) error {
+func (s *spares) zero(f file, size int64) error {
 	if err := f.reserve(size); err != nil {
 		return err
 	}
@@ -158,14 +169,16 @@ func zero(f file, size int64) error {
 		if _, err := f.WriteAt(zeros[:min(size-off, zeroPiece)], off); err != nil {
 			return err
 		}
-		if end := off + zeroPiece; end%zeroStep != 0 && end < size {
+		end := off + zeroPiece
+		if end%zeroStep != 0 || end >= size || s.pace.urgent() {
 			continue
 		}
 		if err := f.sync(); err != nil {
 			return err
 		}
+		s.pace.pause(end)
 	}
-	return nil
+	return f.sync()
 }
 
 // close closes what was made. Nobody may make more.

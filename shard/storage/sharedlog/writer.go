@@ -94,6 +94,7 @@ func (w *writer) write(b *batch) (base int64, err error) {
 		return 0, err
 	}
 	w.flush, seg.end = w.flush+1, off+size
+	w.log.spares.pace.noteUsed(seg.end)
 	return off, nil
 }
 
