@@ -133,13 +133,12 @@ func (in *input) limitWait(timeout time.Duration) error {
 	return in.conn.socket.SetReadDeadline(in.active.Add(timeout))
 }
 
-// beginLoan notes that an event loop waits for the client from now on.
-func (in *input) beginLoan() (now time.Time) {
+// noteLent notes since when an event loop has been waiting for the client.
+func (in *input) noteLent(since time.Time) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.active = time.Now()
+	in.active = since
 	in.idle = false
-	return in.active
 }
 
 func (in *input) lastActive() time.Time {

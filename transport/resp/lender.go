@@ -16,8 +16,8 @@ import (
 // thing that may block, the connection's goroutine continues from where the loop has stopped. It alone handles timeouts and halts.
 
 const (
-	// loanTerm is shorter than any idle timeout.
-	loanTerm = 500 * time.Millisecond
+	// A loan ends after a loanTerm without a read. Two terms are shorter than any idle timeout.
+	loanTerm = 450 * time.Millisecond
 	// usefulReads is after how many reads a loan has saved more than it has cost.
 	usefulReads = 8
 	// A connection waits by itself so many times before it tries a loan. Each useless loan doubles that.
@@ -34,6 +34,7 @@ type lender struct {
 	progress pipeline.Progress
 	readable bool      // the socket may have bytes
 	reads    int       // of the present loan
+	renewed  int       // reads, when its present term began
 	lastRead time.Time // or when the loan began
 
 	possible       bool
@@ -73,7 +74,7 @@ func (l *lender) lendIfBusy() {
 	}
 }
 
-// sessionIsSimple reports whether the session lets commands run without blocking. Only the connection's goroutine changes that.
+// sessionIsSimple reports whether the session lets commands run without blocking.
 func (l *lender) sessionIsSimple() bool {
 	s := l.conn.session
 	asksLeader := l.conn.server.cfg.Cluster.Served(s.Options.Level) == op.Linearizable
@@ -86,7 +87,9 @@ func (l *lender) lend() {
 	l.progress = pipeline.Ready
 	l.readable = false
 	l.reads = 0
-	l.lastRead = c.input.beginLoan()
+	l.renewed = 0
+	l.lastRead = time.Now()
+	c.input.noteLent(l.lastRead)
 	expired, err := l.loan.Run(loanTerm, c.input.drained)
 	if err != nil {
 		c.log.Debug("no event loop for this connection", "err", err)
@@ -97,6 +100,14 @@ func (l *lender) lend() {
 	case expired:
 		c.input.silentSince = l.lastRead
 	}
+}
+
+// Renew continues the loan of a client that is still sending.
+func (l *lender) Renew() bool {
+	sending := l.reads > l.renewed
+	l.renewed = l.reads
+	l.conn.input.noteLent(l.lastRead)
+	return sending && l.sessionIsSimple()
 }
 
 // Serve is called by the loop.

@@ -16,6 +16,8 @@ type Handler interface {
 	// Serve does what it can without blocking. readable says that bytes have arrived, which is reported only once. The loop gives the
 	// connection back unless keep is true.
 	Serve(readable bool) (keep bool)
+	// Renew is called after each term, and never during Serve. It reports whether the loan lasts for another one.
+	Renew() bool
 }
 
 // Pool is a fixed number of loops. Each one starts with its first loan.
@@ -53,8 +55,8 @@ func (l *Loan) Init(pool *Pool, socket syscall.RawConn, handler Handler) {
 	l.returned = make(chan struct{}, 1)
 }
 
-// Run lends the connection until its handler gives it back, its peer hangs up, recall is closed, or term has passed. The handler is not
-// running when Run returns. After an error, it has not run at all.
+// Run lends the connection until its handler gives it back, its peer hangs up, recall is closed, or a term is not renewed. The handler is
+// not running when Run returns. After an error, it has not run at all.
 func (l *Loan) Run(term time.Duration, recall <-chan struct{}) (expired bool, err error) {
 	l.setLent(true)
 	defer l.setLent(false)
@@ -63,15 +65,29 @@ func (l *Loan) Run(term time.Duration, recall <-chan struct{}) (expired bool, er
 		return false, err
 	}
 	defer l.loop.remove(l, fd)
-	timer := time.NewTimer(term)
-	defer timer.Stop()
-	select {
-	case <-l.returned:
-	case <-recall:
-	case <-timer.C:
-		return true, nil
+	terms := time.NewTicker(term)
+	defer terms.Stop()
+	for !expired {
+		select {
+		case <-l.returned:
+			return false, nil
+		case <-recall:
+			return false, nil
+		case <-terms.C:
+			expired = l.endTerm()
+		}
 	}
-	return false, nil
+	return true, nil
+}
+
+func (l *Loan) endTerm() (expired bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.lent { // it has just been given back
+		return false
+	}
+	l.lent = l.handler.Renew()
+	return !l.lent
 }
 
 func (l *Loan) setLent(lent bool) {

@@ -20,6 +20,7 @@ type echo struct {
 	socket *stream.Socket
 	client net.Conn
 	recall chan struct{}
+	terms  int // that will be renewed
 }
 
 func newEcho(t *testing.T, pool *Pool) *echo {
@@ -53,6 +54,11 @@ func (e *echo) Serve(readable bool) (keep bool) {
 	n := e.socket.ReadNow(buffer)
 	e.socket.WriteNow(buffer[:n])
 	return n == 0 || buffer[n-1] != '.'
+}
+
+func (e *echo) Renew() bool {
+	e.terms--
+	return e.terms >= 0
 }
 
 // lend runs the loan. The returned function waits for its end.
@@ -119,10 +125,12 @@ func TestALoanEnds(t *testing.T) {
 			await()
 		})
 	}
-	t.Run("after its term", func(t *testing.T) {
-		expired, err := newEcho(t, newTestPool(t)).loan.Run(time.Millisecond, nil)
-		if !expired || err != nil {
-			t.Errorf("expired: %v, error: %v", expired, err)
+	t.Run("after its last term", func(t *testing.T) {
+		e := newEcho(t, newTestPool(t))
+		e.terms = 3
+		expired, err := e.loan.Run(time.Millisecond, nil)
+		if !expired || err != nil || e.terms != -1 {
+			t.Errorf("expired: %v, error: %v, terms left: %d", expired, err, e.terms)
 		}
 	})
 	t.Run("at once for a closed socket", func(t *testing.T) {
