@@ -168,6 +168,9 @@ func (m Map) GroupOf(slot uint16) uint64 {
 	if int(slot) >= len(m.Slots) {
 		return noGroup
 	}
+	if len(m.Groups) == 1 { // saves a cache miss
+		return m.Slots[0]
+	}
 	return m.Slots[slot]
 }
 

@@ -162,6 +162,9 @@ func groupOf(m *placement.Map, o op.Routed) (uint64, *op.Error) {
 		return 0, op.Invalid("keys", "there are none")
 	}
 	id := m.GroupOf(o.Slot(0))
+	if len(m.Groups) == 1 {
+		return id, nil
+	}
 	for i := 1; i < slots; i++ {
 		if m.GroupOf(o.Slot(i)) != id {
 			return 0, op.Invalid("keys", "belong to more than one group; send one operation per group")

@@ -129,6 +129,9 @@ func (t *table) groupOf(o op.Op) (*group, bool) {
 	if !ok || routed.NumSlots() == 0 { // any node refuses these
 		return t.meta, true
 	}
+	if len(t.groups) == 1 {
+		return t.slots[0], true
+	}
 	if spans(o) {
 		return t.slots[o.(op.Txn).Home()], true
 	}
