@@ -28,8 +28,8 @@ const (
 
 // lender decides when a connection is lent, and is its eventloop.Handler meanwhile.
 type lender struct {
-	loan eventloop.Loan
 	conn *conn
+	loan eventloop.Loan
 
 	progress pipeline.Progress
 	readable bool      // the socket may have bytes
@@ -113,7 +113,7 @@ func (l *lender) Renew() bool {
 // Serve is called by the loop.
 func (l *lender) Serve(readable bool) (keep bool) {
 	c := l.conn
-	l.prefetch()
+	c.pipeline.Prefetch()
 	l.readable = l.readable || readable
 	for {
 		simple := l.progress == pipeline.InFlight || l.takeCommands()
@@ -133,16 +133,15 @@ func (l *lender) Serve(readable bool) (keep bool) {
 	}
 }
 
-// prefetch overlaps the cache misses of a turn. With hundreds of connections, each has left the caches since its last one.
-func (l *lender) prefetch() {
+// Prefetch uses only fields that never change.
+func (l *lender) Prefetch() {
 	c := l.conn
+	prefetch.Value(c)
 	prefetch.Value(c.socket)
 	prefetch.Value(c.session)
 	prefetch.Value(c.pipeline)
 	prefetch.Value(c.replies)
 	prefetch.Value(c.writer)
-	prefetch.Value(&c.input)
-	c.pipeline.Prefetch()
 }
 
 // takeCommands dispatches the commands that have arrived, until the batch must run. It returns false if the goroutine must take over.

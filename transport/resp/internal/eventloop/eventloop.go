@@ -16,6 +16,8 @@ type Handler interface {
 	// Serve does what it can without blocking. readable says that bytes have arrived, which is reported only once. The loop gives the
 	// connection back unless keep is true.
 	Serve(readable bool) (keep bool)
+	// Prefetch is called shortly before Serve, while the connection may be in use elsewhere.
+	Prefetch()
 	// Renew is called after each term, and never during Serve. It reports whether the loan lasts for another one.
 	Renew() bool
 }

@@ -56,6 +56,8 @@ func (e *echo) Serve(readable bool) (keep bool) {
 	return n == 0 || buffer[n-1] != '.'
 }
 
+func (e *echo) Prefetch() {}
+
 func (e *echo) Renew() bool {
 	e.terms--
 	return e.terms >= 0

@@ -97,9 +97,14 @@ func (l *loop) appendLoans(loans []*Loan, events []event) []*Loan {
 	return loans
 }
 
+// prefetchBehind asks for the memory of the next connections while the i-th is served. With hundreds of them, each has left the processor's
+// caches since its last turn.
 func prefetchBehind(loans []*Loan, i int) {
-	if i+1 < len(loans) {
-		prefetch.Value(loans[i+1])
+	if i+2 < len(loans) {
+		prefetch.Value(loans[i+2])
+	}
+	if i+1 < len(loans) && loans[i+1] != nil {
+		loans[i+1].handler.Prefetch()
 	}
 }
 

@@ -19,7 +19,15 @@ const (
 
 // batch is the units that a connection has read, and whose replies are not queued yet. Its memory is reused.
 type batch struct {
-	units    []unit
+	batchState
+	units   []unit
+	planner planner
+	calls   []*call // of the running step, and spare ones behind them
+	first   firstCommand
+}
+
+// batchState is what a batch forgets between two uses.
+type batchState struct {
 	next     int // the first unit whose reply is not queued
 	commands int // units that are not local
 	bytes    int // of the arguments and the local replies
@@ -31,9 +39,28 @@ type batch struct {
 	singly int
 	// largeResults says that a series has ended early. The executor has room for more results.
 	largeResults bool
+}
 
-	planner planner
-	calls   []*call // of the running step, and spare ones behind them
+// firstCommand is the first memory of a batch's slices. Most batches have one command, and are then one block of memory.
+type firstCommand struct {
+	unit     [1]unit
+	member   [1]*unit
+	calls    [1]*call
+	call     call
+	callUnit [1]*unit
+	callOp   [1]op.Op
+}
+
+func newBatch() *batch {
+	b := new(batch)
+	first := &b.first
+	first.call.units = first.callUnit[:0]
+	first.call.ops = first.callOp[:0]
+	first.calls[0] = &first.call
+	b.units = first.unit[:0]
+	b.planner.members = first.member[:0]
+	b.calls = first.calls[:0]
+	return b
 }
 
 func (b *batch) pending() []unit { return b.units[b.next:] }
@@ -130,5 +157,8 @@ func (b *batch) reset() {
 	b.endCalls()
 	b.planner.reset()
 	clear(b.units)
-	*b = batch{units: b.units[:0], planner: b.planner, calls: b.calls}
+	b.units = b.units[:0]
+	clear(b.first.unit[:]) // copies remain when a slice grows
+	clear(b.first.callOp[:])
+	b.batchState = batchState{}
 }

@@ -61,7 +61,7 @@ func NewFront(cfg Config) *Front {
 	f := &Front{Config: cfg, series: newSharedSeries(cfg.Cluster, cfg.Leader)}
 	f.get = cfg.Catalog.Find([]byte("get"))
 	f.mget = cfg.Catalog.Find([]byte("mget"))
-	f.batches.New = func() any { return new(batch) }
+	f.batches.New = func() any { return newBatch() }
 	return f
 }
 
@@ -105,9 +105,8 @@ func (p *Pipeline) Pending() bool { return p.batch != nil }
 
 // Prefetch asks the processor for the memory of the next step.
 func (p *Pipeline) Prefetch() {
-	if b := p.batch; b != nil {
-		prefetch.Value(b)
-		prefetch.Value(&b.units[0])
+	if p.batch != nil {
+		prefetch.Value(p.batch)
 	}
 }
 
@@ -168,6 +167,7 @@ func (p *Pipeline) newUnit(q command.Request, size int) *unit {
 	}
 	if p.batch == nil {
 		p.batch = p.front.batches.Get().(*batch)
+		p.Prefetch()
 		p.batch.memory.Account = p.session.Account
 	}
 	u := p.batch.add(size)
