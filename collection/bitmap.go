@@ -72,7 +72,9 @@ func countBits(c *Call, args [][]byte) {
 		c.fail(err)
 	case c.LikeRedis && len(args) > 1 && backward(args[0], args[1]):
 	case from < to:
-		c.number(onesBefore(c.Text, to) - onesBefore(c.Text, from))
+		skipped := from / 8 // bytes
+		text := c.Text[skipped:]
+		c.number(onesBefore(text, to-8*skipped) - onesBefore(text, from%8))
 	}
 }
 
