@@ -32,7 +32,7 @@ func OverdraftOf(o Op) Overdraft {
 		return fullIf(kind == FunctionKind || kind == WatchKind && o.Rationed) // both have a limit of their own
 	case Element:
 		return fullIf(addsNoElements(o.Name))
-	case Delete, Expire, Pop, Requeue, Get, Stat, Elements:
+	case Delete, Expire, Pop, Requeue, Get, GetRange, Stat, Elements:
 		return FullOverdraft
 	case Txn:
 		return overdraftOfAll(o.Compares, o.Then, o.Else)

@@ -134,6 +134,8 @@ func growth(s State, o Op) (adds int64, replaces bool) {
 		}
 		old, _ := s.Peek(o.Key)
 		return s.Cost(len(o.Key), max(len(old.Value), int(o.At)+len(o.Part))), true
+	case Edit:
+		return s.Cost(len(o.Key), int(o.Length)), true
 	case Emit:
 		return s.Cost(0, o.valueBytes()), false
 	case Rewrite:

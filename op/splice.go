@@ -67,14 +67,20 @@ func (o Splice) apply(s Records) Result {
 	}
 	value := s.Draft(o.Key, rec.Value, at, max(end, len(rec.Value)))
 	res := Result{Found: found, Number: int64(len(value))}
-	if len(o.Mask) == 0 {
-		copy(value[at:], o.Part)
-	} else {
+	if len(o.Mask) > 0 {
 		res.Value = bytes.Clone(value[at:end])
-		for i, mask := range o.Mask {
-			value[at+i] = value[at+i]&^mask | o.Part[i]&mask
-		}
 	}
+	o.writeOver(value[at:end])
 	rec.Value = value
 	return store(s, o.Key, rec, res)
+}
+
+// writeOver writes Part over the bytes that are at its place.
+func (o Splice) writeOver(old []byte) {
+	if len(o.Mask) == 0 {
+		copy(old, o.Part)
+	}
+	for i, mask := range o.Mask {
+		old[i] = old[i]&^mask | o.Part[i]&mask
+	}
 }

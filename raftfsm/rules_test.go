@@ -40,6 +40,7 @@ func TestEveryKindOfWriteKeepsToAQuota(t *testing.T) {
 		"set": more, "push": pushKilos("job:list", 2), "append": op.Splice{Key: []byte("job:0"), At: op.AtEnd, Part: make([]byte, 2000), Max: 1 << 20},
 		"gap":     op.Splice{Key: []byte("job:0"), At: 9000, Part: []byte("v"), Max: 1 << 20},
 		"mset":    op.MSet{Pairs: []op.Pair{{Key: []byte("other")}, {Key: more.Key, Value: more.Value}}},
+		"edit":    op.Edit{Key: more.Key, Length: 2000},
 		"rewrite": op.Rewrite{Key: more.Key, Root: op.Patch{Middle: make([]byte, 2000)}},
 		"txn":     op.Txn{Then: both}, "once": op.Once{Key: []byte("once"), Txn: op.Txn{Then: both}}, "series": op.Series{Ops: []op.Op{more}},
 		"prepare": op.Prepare{Attempt: attemptOf(1, 1), Ops: both}, "decide": op.Decide{Attempt: attemptOf(1, 1), Commit: true, Ops: both},

@@ -88,7 +88,7 @@ func (f *FSM) readLocked(b []byte, o op.Read, clock int64, hint func(key []byte)
 
 func readsValues(o op.Read) bool {
 	code := o.Code()
-	return code == op.CodeGet || code == op.CodeMGet || code == op.CodeElements
+	return code == op.CodeGet || code == op.CodeGetRange || code == op.CodeMGet || code == op.CodeElements
 }
 
 // nowLocked returns the time of a read: group time, or the node's clock if that is later.

@@ -1,0 +1,112 @@
+package op
+
+// Edit is a [Set] whose value is described by its differences from the old one. Nodes use it to commit the changes of a transaction to
+// a large string. Result: as of Set. See docs/decisions/0089-executor.md.
+type Edit struct {
+	Key []byte
+	// Base is the version of the string that the new value begins with. With 0, it begins with nothing, whatever is at Key.
+	Base    uint64
+	Length  int64    // of the new value, in bytes. It is not shorter than the base, and has zeros behind it
+	Extents []Extent // are written over that, in their order
+	// These are as in Set.
+	TTL, Deadline            int64
+	KeepTTL, Protect, Sticky bool
+}
+
+// Extent is some bytes of a string, and their position.
+type Extent struct {
+	At    int64
+	Bytes []byte
+}
+
+const (
+	// extentCost is what the encoding adds to an extent, in bytes, at most.
+	extentCost = 10
+	maxExtents = 1 << 20
+)
+
+func (Edit) Code() Code         { return CodeEdit }
+func (Edit) NumSlots() int      { return 1 }
+func (o Edit) Slot(int) uint16  { return SlotOf(o.Key) }
+func (o Edit) KeyAt(int) []byte { return o.Key }
+
+func (o Edit) valueBytes() (n int) {
+	for _, x := range o.Extents {
+		n += len(x.Bytes) + extentCost
+	}
+	return n
+}
+
+// set returns the operation that stores the new value.
+func (o *Edit) set(value []byte) Set {
+	return Set{Key: o.Key, Value: value, TTL: o.TTL, Deadline: o.Deadline, KeepTTL: o.KeepTTL, Protect: o.Protect, Sticky: o.Sticky}
+}
+
+func (o Edit) Check(l Limits) *Error {
+	if o.Length < 0 || o.Length > int64(l.MaxValue) {
+		return Invalid("length", "is %d; it must lie between 0 and %d (setting max-value-bytes)", o.Length, l.MaxValue)
+	}
+	for _, x := range o.Extents {
+		if x.At < 0 || x.At > o.Length-int64(len(x.Bytes)) {
+			return Invalid("extents", "%d bytes at %d lie outside a value of %d", len(x.Bytes), x.At, o.Length)
+		}
+	}
+	return o.set(nil).Check(l)
+}
+
+func (o Edit) AppendTo(b []byte) []byte {
+	b = appendInt(appendUint(appendBytes(b, o.Key), o.Base), o.Length)
+	b = appendArray(b, 2*len(o.Extents))
+	for _, x := range o.Extents {
+		b = appendBytes(appendInt(b, x.At), x.Bytes)
+	}
+	b = appendBool(appendExpiry(b, o.TTL, o.Deadline), o.KeepTTL)
+	return appendBool(appendBool(b, o.Protect), o.Sticky)
+}
+
+func (r *reader) edit() Op {
+	o := Edit{Key: r.bytes("key"), Base: r.uint("base"), Length: r.int("length")}
+	for n := r.pairs("extents", maxExtents); n > 0 && r.err == nil; n-- {
+		o.Extents = append(o.Extents, Extent{At: r.int("at"), Bytes: r.bytes("bytes")})
+	}
+	o.TTL, o.Deadline = r.expiry()
+	o.KeepTTL = r.bool("keep_ttl")
+	o.Protect = r.bool("protect")
+	o.Sticky = r.bool("sticky")
+	return o
+}
+
+// base returns the string that the new value begins with. It checks the operation once more: a log must not hold a position that no
+// value can have.
+func (o *Edit) base(lookup func(key []byte) (Record, bool)) ([]byte, *Error) {
+	if err := o.Check(Limits{MaxValue: MaxValueLimit}); err != nil || o.Base == 0 {
+		return nil, err
+	}
+	old, _ := lookup(o.Key)
+	if old.Version != o.Base || old.Tree || int64(len(old.Value)) > o.Length {
+		return nil, Invalid("base", "the extents do not fit the record")
+	}
+	return old.Value, nil
+}
+
+// grows spares a transaction its rehearsal, which would copy the string once more.
+func (o Edit) grows(s State) (int64, bool) {
+	_, err := o.base(s.Peek)
+	return s.Cost(len(o.Key), int(o.Length)), err == nil
+}
+
+func (o Edit) Apply(s State) Result {
+	old, err := o.base(s.Lookup)
+	if err != nil {
+		return Fail(err)
+	}
+	first := o.Length
+	for _, x := range o.Extents {
+		first = min(first, x.At)
+	}
+	value := s.Draft(o.Key, old, int(first), int(o.Length))
+	for _, x := range o.Extents {
+		copy(value[x.At:], x.Bytes)
+	}
+	return o.set(value).apply(s)
+}

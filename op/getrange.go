@@ -1,0 +1,49 @@
+package op
+
+// GetRange reads a part of the string at Key. Result: as of [Get], with only that part in Value.
+type GetRange struct {
+	Key []byte
+	// Start and End are the positions of the first and the last byte, as in Redis's GETRANGE. Negative ones count from the end.
+	Start, End int64
+}
+
+func (GetRange) Code() Code            { return CodeGetRange }
+func (GetRange) NumSlots() int         { return 1 }
+func (o GetRange) Slot(int) uint16     { return SlotOf(o.Key) }
+func (o GetRange) KeyAt(int) []byte    { return o.Key }
+func (o GetRange) Check(Limits) *Error { return checkKey(o.Key) }
+
+func (o GetRange) AppendTo(b []byte) []byte {
+	return appendInt(appendInt(appendBytes(b, o.Key), o.Start), o.End)
+}
+
+func (r *reader) getRange() Op {
+	return GetRange{Key: r.bytes("key"), Start: r.int("start"), End: r.int("end")}
+}
+
+// Within returns the part of a string of a length: its first position, and the one behind its last byte.
+func (o GetRange) Within(length int) (from, to int) {
+	start, end, n := o.Start, o.End, int64(length)
+	if start < 0 && end < 0 && start > end {
+		return 0, 0
+	}
+	if start < 0 {
+		start = max(start+n, 0)
+	}
+	if end < 0 {
+		end = max(end+n, 0)
+	}
+	if end = min(end, n-1); start > end {
+		return 0, 0
+	}
+	return int(start), int(end) + 1
+}
+
+func (o GetRange) Read(v View) Result { return o.read(v) }
+
+func (o GetRange) read(v recordReader) Result {
+	res := Get{Key: o.Key}.read(v)
+	from, to := o.Within(len(res.Value))
+	res.Value = res.Value[from:to:to]
+	return res
+}

@@ -1,0 +1,107 @@
+package op
+
+import (
+	"bytes"
+
+	"github.com/ringraft/ringraft/collection"
+)
+
+// A node can run operations outside the log on large strings that it keeps in parts. An [Edit] then stores the result.
+
+// RecordsInParts are such records. Their Lookup must assemble a string, so operations avoid it where they can.
+type RecordsInParts interface {
+	Records
+	// Outlines returns the same records, for operations that do not look at values. The value of a string in parts may be missing.
+	Outlines() Records
+	// Borrowed returns the same records, for reads whose results do not refer to a value.
+	Borrowed() Records
+	// Length returns that of the value at key, in bytes.
+	Length(key []byte) int
+	// Parts returns the string at key for an operation that writes up to the position end. With false, it must use Records instead.
+	Parts(key []byte, end int) (collection.Parts, bool)
+}
+
+// RunOnParts is [RunOn] for an operation that has passed its Check.
+func RunOnParts(r RecordsInParts, o Op) Result {
+	if o, ok := o.(interface{ onParts(RecordsInParts) Result }); ok {
+		return o.onParts(r)
+	}
+	return RunOn(r, o)
+}
+
+func (o Splice) onParts(r RecordsInParts) Result {
+	at, length := int(o.At), r.Length(o.Key)
+	if o.At == AtEnd {
+		at = length
+	}
+	end := at + len(o.Part)
+	length = max(length, end)
+	text, inParts := r.Parts(o.Key, end)
+	if !inParts || int64(length) > o.Max {
+		return o.apply(r)
+	}
+	_, found := r.Outlines().Lookup(o.Key)
+	res := Result{Found: found, Number: int64(length)}
+	part := o.Part
+	if len(o.Mask) > 0 {
+		res.Value = text.Read(at, end)
+		part = bytes.Clone(res.Value)
+		o.writeOver(part)
+	}
+	text.Write(at, part)
+	return res
+}
+
+func (o Element) onParts(r RecordsInParts) Result {
+	if res, done := o.onFields(r); done {
+		return res
+	}
+	return RunOn(r, o)
+}
+
+func (o Elements) onParts(r RecordsInParts) Result {
+	if res, done := Element(o).onFields(r); done {
+		return res
+	}
+	return o.read(r.Borrowed())
+}
+
+// onFields runs BITFIELD on a string in parts. It returns false for other commands and other records.
+func (o Element) onFields(r RecordsInParts) (res Result, done bool) {
+	verb := collection.Find(o.Name)
+	if verb == nil || !verb.TakesParts() {
+		return res, false
+	}
+	text, inParts := r.Parts(o.Key, verb.Reach(o.Args))
+	if !inParts {
+		return res, false
+	}
+	return answerOf(verb.DoOnParts(text, o.Args), 0, r), true
+}
+
+func (o GetRange) onParts(r RecordsInParts) Result {
+	res := o.read(r.Outlines())
+	if text, inParts := r.Parts(o.Key, 0); inParts {
+		res.Value = text.Read(o.Within(text.Len()))
+	}
+	return res
+}
+
+func (o Stat) onParts(r RecordsInParts) Result {
+	res := o.read(r.Outlines())
+	if text, inParts := r.Parts(o.Key, 0); inParts {
+		res.Number = int64(text.Len())
+	}
+	return res
+}
+
+func (o Expire) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r)) }
+func (o Delete) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r)) }
+
+// needs returns the records for an operation that looks at a value only through its condition.
+func (c Cond) needs(r RecordsInParts) Records {
+	if c.Kind == CondNone {
+		return r.Outlines()
+	}
+	return r
+}
