@@ -88,7 +88,10 @@ func (c *conn) dispatch(args [][]byte) {
 // accept returns the request of a command that may run. Otherwise it refuses the command.
 func (c *conn) accept(cmd *command.Spec, args [][]byte) (q command.Request, accepted bool) {
 	s := c.server
-	q = command.Request{Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: s.maxValue(), Begun: s.admin.Uptime()}
+	m := s.cfg.Cluster.Map()
+	q = command.Request{
+		Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: int64(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Begun: s.admin.Uptime(),
+	}
 	if err := c.admit(q, args); err != nil {
 		c.refuse(err)
 		return q, false

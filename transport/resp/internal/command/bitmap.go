@@ -181,9 +181,5 @@ func opGetBit(q Request) (op.Op, Render, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return op.Get{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
-		if wire.Check(r, res) {
-			r.Flag(at < int64(len(res.Value)) && res.Value[at]&mask != 0)
-		}
-	}, nil
+	return q.getRange(at, at, func(r *wire.Reply, part []byte) { r.Flag(len(part) > 0 && part[0]&mask != 0) })
 }

@@ -81,7 +81,7 @@ func runExpire(t *Tx, q Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	rec, found := t.Lookup(q.Args[0])
+	rec, found := t.Outline(q.Args[0])
 	old, absolute := rec.OwnDeadline(), ifAbsolute(q.Name, deadline)
 	if absolute != 0 {
 		old = cmp.Or(t.AbsoluteDeadline(q.Args[0]), old)
@@ -96,7 +96,7 @@ func runExpire(t *Tx, q Request, r *wire.Reply) error {
 }
 
 func runPersist(t *Tx, q Request, r *wire.Reply) error {
-	rec, found := t.Lookup(q.Args[0])
+	rec, found := t.Outline(q.Args[0])
 	expires := found && rec.OwnDeadline() != 0
 	if expires {
 		t.persist(q.Args[0])
@@ -124,7 +124,7 @@ func opTTL(q Request) (op.Op, Render, error) {
 
 // runExpireTime reads the deadline itself. A time to live plus this node's time would not be exact.
 func runExpireTime(t *Tx, q Request, r *wire.Reply) error {
-	rec, found := t.Lookup(q.Args[0])
+	rec, found := t.Outline(q.Args[0])
 	switch deadline := cmp.Or(t.AbsoluteDeadline(q.Args[0]), rec.OwnDeadline()); {
 	case !found:
 		r.Integer(-2)

@@ -53,7 +53,8 @@ type Request struct {
 	DB   DB       // in which its keys are
 	Now  int64    // ms since the Unix epoch, of this node; for commands that are timed
 
-	MaxValue int64 // the setting max-value-bytes
+	MaxValue int64  // the setting max-value-bytes
+	Features uint64 // the feature level of the cluster
 
 	Begun time.Duration // when it was read, as time since the server's start
 }

@@ -130,7 +130,7 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 	r := &h.reply
 	r.B, r.Proto, r.Over = r.B[:0], proto, false
 	cmd := h.client.Find(args[0])
-	q := Request{Spec: cmd, Args: args[1:], DB: h.db, MaxValue: int64(h.Limits().MaxValue)}
+	q := Request{Spec: cmd, Args: args[1:], DB: h.db, MaxValue: int64(h.Limits().MaxValue), Features: h.Limits().Features}
 	switch {
 	case cmd == nil:
 		r.Fail("ERR Unknown Redis command called from script")

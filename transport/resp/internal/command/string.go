@@ -100,30 +100,25 @@ func opGetRange(q Request) (op.Op, Render, error) {
 	if !ok1 || !ok2 {
 		return nil, nil, wire.ErrNotInteger
 	}
-	return op.Get{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
-		if wire.Check(r, res) {
-			r.Bulk(slice(res.Value, start, end))
-		}
-	}, nil
+	return q.getRange(start, end, (*wire.Reply).Bulk)
 }
 
-// slice returns the bytes from start to end, both included. Negative positions count from the end
-// of v.
-func slice(v []byte, start, end int64) []byte {
-	n := int64(len(v))
-	if start < 0 && end < 0 && start > end {
-		return nil
+// getRange returns the operation that reads the bytes from start to end, as GETRANGE does. render gets these bytes.
+func (q Request) getRange(start, end int64, render func(r *wire.Reply, part []byte)) (op.Op, Render, error) {
+	o := op.GetRange{Key: q.Args[0], Start: start, End: end}
+	if q.Features >= op.StringParts {
+		return o, func(r *wire.Reply, res op.Result) {
+			if wire.Check(r, res) {
+				render(r, res.Value)
+			}
+		}, nil
 	}
-	if start < 0 {
-		start = max(start+n, 0)
-	}
-	if end < 0 {
-		end = max(end+n, 0)
-	}
-	if end = min(end, n-1); start > end {
-		return nil
-	}
-	return v[start : end+1]
+	return op.Get{Key: o.Key}, func(r *wire.Reply, res op.Result) {
+		if wire.Check(r, res) {
+			from, to := o.Within(len(res.Value))
+			render(r, res.Value[from:to])
+		}
+	}, nil
 }
 
 func runGetSet(t *Tx, q Request, r *wire.Reply) error {

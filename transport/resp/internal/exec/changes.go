@@ -9,12 +9,8 @@ import (
 
 // This file turns a Tx into the transaction that goes to the log.
 
-const (
-	// spliceBytes is the length of a string from which on only its changed part is logged.
-	spliceBytes = 4 << 10
-	// namesAtOnce is how many keyspace events one operation has.
-	namesAtOnce = 1024
-)
+// namesAtOnce is how many keyspace events one operation has.
+const namesAtOnce = 1024
 
 // changes returns a transaction that stores what t has written, if all that it has read is unchanged.
 func (t *Tx) changes() (txn op.Txn) {
@@ -68,7 +64,7 @@ func (t *Tx) appendChange(ops []op.Op, e *entry) []op.Op {
 		return append(ops, t.transient(e.key), op.Delete{Key: e.key})
 	case !e.present:
 		return append(ops, op.Delete{Key: e.key})
-	case !e.valued:
+	case !e.valued && !e.edited():
 		return append(ops, op.Lowered(op.Expire{Key: e.key, TTL: t.ttl(e.Deadline), Deadline: e.absoluteDeadline(), Lock: true}, t.limits.Features))
 	case !e.Tree:
 		return append(ops, op.Lowered(t.stringChange(e), t.limits.Features))
@@ -91,7 +87,10 @@ func (t *Tx) transient(key []byte) op.Op {
 func (t *Tx) stringChange(e *entry) op.Op {
 	old := &e.stored
 	sameDeadline := e.read && old.OwnDeadline() == e.Deadline
-	if sameDeadline && !old.Tree && len(old.Value) >= spliceBytes && len(e.Value) >= len(old.Value) &&
+	if t.limits.Features >= op.StringParts && e.length() >= largeString {
+		return e.edit(t.set(e, sameDeadline))
+	}
+	if sameDeadline && !old.Tree && len(old.Value) >= largeString && len(e.Value) >= len(old.Value) &&
 		old.Protected == e.Protected && old.Sticky == e.Sticky && t.limits.Features >= op.SeriesAndSplices {
 		p := op.NewPatch(0, old.Value, e.Value)
 		if len(e.Value) > len(old.Value) {
@@ -99,6 +98,11 @@ func (t *Tx) stringChange(e *entry) op.Op {
 		}
 		return op.Splice{Key: e.key, At: int64(p.Head), Part: p.Middle, Max: int64(len(e.Value))}
 	}
+	return t.set(e, sameDeadline)
+}
+
+// set returns the operation that stores the draft's Value.
+func (t *Tx) set(e *entry, sameDeadline bool) op.Set {
 	lock := e.Lock || e.Sticky
 	o := op.Set{Key: e.key, Value: e.Value, TTL: t.ttl(e.Deadline), Deadline: e.absoluteDeadline(), Protect: e.Protected && !lock, Lock: lock}
 	if sameDeadline && e.Deadline != 0 {

@@ -32,7 +32,7 @@ func (t *Tx) runOnRecord(o op.Op) op.Result {
 		return op.Fail(err)
 	}
 	writes := t.writes
-	res := op.RunOn((*records)(t), o)
+	res := op.RunOnParts((*records)(t), o)
 	if o, ok := o.(expiring); ok && t.writes != writes {
 		t.FixDeadline(o.AbsoluteDeadline())
 	}
@@ -41,10 +41,20 @@ func (t *Tx) runOnRecord(o op.Op) op.Result {
 
 // Lookup returns the record at key. If the user may not read it, the run ends.
 func (t *Tx) Lookup(key []byte) (op.Record, bool) {
+	t.checkRead(key)
+	return (*records)(t).Lookup(key)
+}
+
+// Outline is Lookup for commands that do not need the value of a string. It may be missing.
+func (t *Tx) Outline(key []byte) (op.Record, bool) {
+	t.checkRead(key)
+	return (*records)(t).Outlines().Lookup(key)
+}
+
+func (t *Tx) checkRead(key []byte) {
 	if !t.user.MayAll() {
 		t.fail(op.Forbids(op.Get{Key: key}, t.user))
 	}
-	return (*records)(t).Lookup(key)
 }
 
 // Exists reports whether there is a record at key. It needs no right to read: most writes tell that much.
@@ -116,11 +126,11 @@ func (t *Tx) Notify(key []byte, class byte, name string) {
 func (t *Tx) Protect(blind bool) {
 	collections := slices.ContainsFunc(t.written, func(e *entry) bool { return e.written && e.Tree })
 	for _, e := range t.written {
-		if !e.valued || !e.present || e.Tree || e.Protected {
+		if !e.valued && !e.edited() || !e.present || e.Tree || e.Protected {
 			continue
 		}
 		_, counts := number.ParseInteger(e.Value)
-		counter := counts && collections && e.Deadline == 0 && (blind || e.readIn == t.unit)
+		counter := counts && !e.edited() && collections && e.Deadline == 0 && (blind || e.readIn == t.unit)
 		if lock := e.Deadline != 0 && e.absentIn == t.unit; (lock || counter) && t.change(e) {
 			e.Sticky, e.Protected = e.Sticky || lock, counter
 		}
@@ -143,10 +153,10 @@ func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }
 func (r *records) Remove(key []byte) (uint64, bool)  { return 0, (*Tx)(r).Remove(key) }
 
 func (r *records) Lookup(key []byte) (op.Record, bool) {
-	if e := (*Tx)(r).load(key); r.err == nil {
-		return e.Record, e.present
-	}
-	return op.Record{}, false
+	e := (*Tx)(r).load(key)
+	rec, found := (*Tx)(r).recordOf(e)
+	e.assembled.lent = true
+	return rec, found
 }
 
 // Store does not tell whether it has replaced a record. Otherwise each write would have to read first.

@@ -80,6 +80,7 @@ type entry struct {
 
 	readIn, absentIn int // the last unit that has looked at the key, and the last one that found nothing there
 	epoch            int // in which draft was last saved
+	assembled        assembled
 	draft
 }
 
@@ -88,9 +89,13 @@ type draft struct {
 	op.Record
 	present bool
 	written bool
-	valued  bool // the value was written, not only the deadline
+	valued  bool // Value was written, not only the deadline or chunks
 	timed   bool // a command has set the deadline
 	events  [][]byte
+
+	// Of an edited string, see strings.go.
+	chunks       map[uint64]page // each has chunkSize bytes
+	editedLength int
 
 	// Of a collection.
 	replaces bool // it shares no page with the stored one
@@ -98,7 +103,7 @@ type draft struct {
 	commands []op.Op // that make it, below the feature level LargeTransactions
 }
 
-// page is a changed page. Without bytes it is removed.
+// page is a changed page or chunk. Without bytes it is removed.
 type page struct {
 	bytes []byte
 	epoch int // in which it was last saved; 0: it is not changed
@@ -161,10 +166,15 @@ func (t *Tx) Hold(n int) bool {
 
 // grow counts n more bytes of changes.
 func (t *Tx) grow(n int) {
+	t.countChanged(n)
+	t.Hold(n)
+}
+
+// countChanged is grow for bytes that take no memory here.
+func (t *Tx) countChanged(n int) {
 	if t.changed += n; t.changed > op.MaxTxnBytes {
 		t.fail(op.Invalid("transaction", "changes more than %d bytes", op.MaxTxnBytes))
 	}
-	t.Hold(n)
 }
 
 // entryOf returns the entry of a key, without reading it. It keeps the memory of key.
@@ -266,14 +276,18 @@ func (t *Tx) replace(e *entry, rec op.Record, present bool) {
 	if !t.change(e) {
 		return
 	}
+	if e.edited() && !e.valued {
+		t.countChanged(-e.editedLength)
+	}
 	t.grow(len(rec.Value) - e.valueBytes())
+	e.assembled.bytes = nil
 	e.draft = draft{Record: rec, present: present, written: true, valued: true, events: e.events, replaces: rec.Tree}
 }
 
 // valueBytes returns what the value counts among the changes.
 func (d *draft) valueBytes() int {
 	if d.valued {
-		return len(d.Value)
+		return d.length()
 	}
 	return 0
 }
@@ -293,6 +307,9 @@ func (t *Tx) Savepoint() Savepoint {
 // Rollback takes back all writes since a savepoint. The reads stay, since a reply may depend on them.
 func (t *Tx) Rollback(to Savepoint) {
 	for _, u := range slices.Backward(t.undo[to.undo:]) {
+		if u.entry != nil {
+			u.entry.assembled.bytes = nil
+		}
 		switch {
 		case u.draft != nil:
 			u.entry.draft = *u.draft
