@@ -43,14 +43,16 @@ func sortedVerbs() []Verb {
 func (c *Call) members() int { return c.Len() / 2 }
 
 // orderedScore returns 8 bytes that are in the order of the scores.
-func orderedScore(score float64) []byte {
+func orderedScore(score float64) []byte { return appendOrdered(nil, score) }
+
+func appendOrdered(b []byte, score float64) []byte {
 	bits := math.Float64bits(score + 0) // -0 is 0
 	if bits>>63 == 0 {
 		bits |= 1 << 63
 	} else {
 		bits = ^bits
 	}
-	return binary.BigEndian.AppendUint64(nil, bits)
+	return binary.BigEndian.AppendUint64(b, bits)
 }
 
 func scoreOf(ordered []byte) float64 {
@@ -78,7 +80,7 @@ func (c *Call) score(member []byte) (score float64, found bool) {
 }
 
 func (c *Call) setScore(member []byte, score float64) {
-	ordered := orderedScore(score)
+	ordered := appendOrdered(c.Scratch(8), score)
 	if old, replaced := c.put(c.memberKey(member), ordered); replaced {
 		c.remove(c.scoredKey(old, member))
 	}
@@ -120,7 +122,7 @@ var (
 func parseAddScored(args [][]byte) (do, error) {
 	var o addOptions
 options:
-	for ; len(args) > 0; args = args[1:] {
+	for ; len(args) > 0 && !beginsWithDigit(args[0]); args = args[1:] {
 		switch lower(args[0]) {
 		case "nx":
 			o.missing = true
@@ -157,6 +159,8 @@ options:
 	}
 	return func(c *Call) { c.inBulk(len(args), func() { c.addScored(o, scores, args) }) }, nil
 }
+
+func beginsWithDigit(b []byte) bool { return len(b) > 0 && '0' <= b[0] && b[0] <= '9' }
 
 func (c *Call) addScored(o addOptions, scores []float64, args [][]byte) {
 	n := 0

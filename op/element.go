@@ -55,8 +55,11 @@ func (o Element) AppendTo(b []byte) []byte {
 	return appendUint(appendUint(b, o.Seed), uint64(o.Time))
 }
 
-func (r *reader) element() Op {
-	return Element{Key: r.bytes("key"), Name: r.bytes("name"), Args: r.arguments(), Seed: r.uint("seed"), Time: int64(r.uint("time") & math.MaxInt64)}
+func (r *reader) element() Op { return r.elementFields([][]byte{}) }
+
+// elementFields appends the arguments to args.
+func (r *reader) elementFields(args [][]byte) Element {
+	return Element{Key: r.bytes("key"), Name: r.bytes("name"), Args: r.appendArguments(args), Seed: r.uint("seed"), Time: int64(r.uint("time") & math.MaxInt64)}
 }
 
 // Elements reads the elements of a collection, in the same way. If fields of a hash end, and this is no part of a write, TTL is that of
@@ -72,7 +75,7 @@ func (o Elements) Check(l Limits) *Error { return checkElement(o.Key, o.Name, o.
 func (o Elements) AppendTo(b []byte) []byte {
 	return Element(o).AppendTo(b)
 }
-func (r *reader) elements() Op { return Elements(r.element().(Element)) }
+func (r *reader) elements() Op { return Elements(r.elementFields([][]byte{})) }
 
 const (
 	// MaxArguments is how many arguments a command on elements can have. Each takes some microseconds at every replica, and other
@@ -85,7 +88,9 @@ const (
 	argumentCost = 64
 )
 
-func (r *reader) arguments() [][]byte {
+func (r *reader) arguments() [][]byte { return r.appendArguments([][]byte{}) }
+
+func (r *reader) appendArguments(args [][]byte) [][]byte {
 	most := readArguments
 	if r.stored {
 		most = len(r.b)
@@ -94,7 +99,9 @@ func (r *reader) arguments() [][]byte {
 	if r.args += n; r.request && r.args > readArguments {
 		r.fail("args: the request has more than %d", readArguments)
 	}
-	args := make([][]byte, 0, min(n, len(r.b)))
+	if room := min(n, len(r.b)); room > cap(args) {
+		args = make([][]byte, 0, room)
+	}
 	for range n {
 		if r.err != nil {
 			break

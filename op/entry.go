@@ -75,6 +75,7 @@ func CheckEntry(b []byte) error {
 	if err != nil {
 		return err
 	}
+	entry.ops.checking = true
 	sets := make([]Set, 0, 1) // for one command after the other
 	for entry.Sets = &sets; entry.Len() > 0; sets = sets[:0] {
 		if _, err := entry.Next(); err != nil {

@@ -126,9 +126,10 @@ type reader struct {
 	err   error
 	specs *[256]Spec // the table, for operations
 
-	request bool // b is a request, not an entry of a log
-	stored  bool // b is a record that Apply has written, so its arguments have no limit
-	args    int  // arguments of commands on elements so far
+	checking bool // nobody needs the operations
+	request  bool // b is a request, not an entry of a log
+	stored   bool // b is a record that Apply has written, so its arguments have no limit
+	args     int  // arguments of commands on elements so far
 }
 
 func newReader(b []byte) reader { return reader{b: b, specs: &specs} }

@@ -19,6 +19,12 @@ type PageWriter interface {
 	StorePage(slot uint16, key, page []byte)
 }
 
+// RootReader is a [State] with a faster Lookup for the root of a collection.
+type RootReader interface {
+	// ReadRoot is Lookup, but the value may be a copy in buffer, which it grows as needed.
+	ReadRoot(slot uint16, key []byte, buffer *[]byte) (rec Record, found bool)
+}
+
 // pages are those of one collection. Changes are kept here until they are saved: a command can change a page many times, and can
 // still fail in the end.
 type pages struct {

@@ -17,7 +17,31 @@ func (o Series) NumSlots() int            { return len(o.Ops) }
 func (o Series) Slot(i int) uint16        { return o.Ops[i].(Keyful).Slot(0) }
 func (o Series) KeyAt(i int) []byte       { return o.Ops[i].(Keyful).KeyAt(0) }
 func (o Series) AppendTo(b []byte) []byte { return appendOps(b, o.Ops) }
-func (r *reader) series() Op              { return Series{Ops: r.opsUpTo("operations", MaxKeys)} }
+
+func (r *reader) series() Op {
+	if !r.checking {
+		return Series{Ops: r.opsUpTo("operations", MaxKeys)}
+	}
+	for n := r.list("operations", MaxKeys); n > 0 && r.err == nil; n-- {
+		r.checkOp()
+	}
+	return Series{}
+}
+
+// checkOp reads an operation of a series. The most frequent ones take no memory.
+func (r *reader) checkOp() {
+	spec := r.spec(inTxn)
+	switch {
+	case spec == nil:
+	case spec.Code == CodeSet:
+		r.setFields()
+	case spec.Code == CodeElement:
+		var few [8][]byte
+		r.elementFields(few[:0])
+	default:
+		spec.decode(r)
+	}
+}
 
 func (o Series) Check(l Limits) *Error {
 	if len(o.Ops) == 0 {

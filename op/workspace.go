@@ -11,6 +11,7 @@ import (
 type Workspace struct {
 	tree  tree.Tree
 	pages pages
+	root  []byte // memory for the open root
 	call  collection.Call
 	list  [][]byte // for short answers
 
@@ -57,7 +58,12 @@ func (w *Workspace) open(v recordReader, key []byte, kind collection.Type, id ui
 	default:
 		p.lookup = v.Lookup
 	}
-	rec, found := v.Lookup(key)
+	var found bool
+	if roots, ok := v.(RootReader); ok {
+		rec, found = roots.ReadRoot(p.slot, key, &w.root)
+	} else {
+		rec, found = v.Lookup(key)
+	}
 	t, err = w.openRoot(&rec, found, kind)
 	return t, rec, err
 }

@@ -1,6 +1,8 @@
 package raftfsm
 
 import (
+	"slices"
+
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -12,6 +14,7 @@ var (
 	_ op.PageReader = (*view)(nil)
 	_ op.PageReader = (*state)(nil)
 	_ op.PageWriter = (*state)(nil)
+	_ op.RootReader = (*state)(nil)
 )
 
 func (v *view) Workspace() *op.Workspace  { return &v.workspace }
@@ -25,6 +28,19 @@ func (v *view) PageBytes(slot uint16, id uint64) int64 {
 }
 
 func (s *state) ReadPage(slot uint16, key []byte) []byte { return s.cache.Value(slot, key) }
+
+// ReadRoot copies a small root, because storing a page may move it. Lookup would keep each copy until the end of a series.
+func (s *state) ReadRoot(slot uint16, key []byte, buffer *[]byte) (rec op.Record, found bool) {
+	it, found := s.cache.Seek(slot, key)
+	if !found || past(it.Deadline, s.time) {
+		return op.Record{}, false
+	}
+	if moves(it.Value) > 0 {
+		*buffer = append((*buffer)[:0], it.Value...)
+		it.Value = slices.Clip(*buffer)
+	}
+	return record(it), true
+}
 
 func (s *state) StorePage(slot uint16, key, page []byte) {
 	var at lru.Search
