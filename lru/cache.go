@@ -67,8 +67,8 @@ type Cache struct {
 	protectedBytes int64
 	stamp          uint64
 	moved          uint64
-	sought         uint32 // the node that Seek found last, 0 if none or one was removed since
-	warmed         warmed // is empty if a node was removed since
+	sought         uint32 // the node that Seek found last. It is only a guess, see stands
+	warmed         warmed
 	draft          []byte // a cell for the next Put, see Draft; nil: none
 }
 
@@ -113,8 +113,10 @@ func (c *Cache) Get(slot uint16, key []byte) (Item, bool) {
 // Seek is Get for a writer: it remembers where the item is, for the change that comes next. After
 // [Cache.Warm] it need not search.
 func (c *Cache) Seek(slot uint16, key []byte) (Item, bool) {
-	if c.sought = c.recall(slot, key); c.sought == 0 {
-		c.sought = c.find(slot, key)
+	hash := c.hash(key)
+	c.sought = c.warmed.recall(hash)
+	if !c.stands(c.sought, slot, key) {
+		c.sought = c.findBy(hash, slot, key)
 	}
 	if c.sought == 0 {
 		return Item{}, false

@@ -47,7 +47,6 @@ func (c *Cache) rewrite(i uint32, value []byte) {
 
 // destroy gives back a node that is in its slot's table only, and all it has.
 func (c *Cache) destroy(i uint32) {
-	c.sought, c.warmed.length = 0, 0
 	n := c.nodes.at(i)
 	cell := c.cell(n)
 	c.erase(i, headOf(cell).slot(), keyIn(cell))
@@ -123,9 +122,9 @@ func (c *Cache) key(i uint32) []byte { return keyIn(c.cell(c.nodes.at(i))) }
 
 func (c *Cache) hasKey(i uint32, key []byte) bool { return string(c.key(i)) == string(key) }
 
-// stands reports whether the node, if it is one, is what stands at key.
+// stands reports whether a node is what stands at key. The number may be of any age.
 func (c *Cache) stands(i uint32, slot uint16, key []byte) bool {
-	if i == 0 {
+	if i == 0 || !c.numbers.inUse(i) {
 		return false
 	}
 	cell := c.cell(c.nodes.at(i))

@@ -59,6 +59,8 @@ type dense struct {
 	hole   uint32 // the number that is not in use, plus one; 0 if there is none
 }
 
+func (d *dense) inUse(i uint32) bool { return i < d.length && i+1 != d.hole }
+
 // take returns a number that is not in use.
 func (d *dense) take() uint32 {
 	if d.hole != 0 {

@@ -16,27 +16,32 @@ type Place struct {
 // processor has under way at a time, few enough for its nearest cache.
 const warmTogether = 32
 
+// mostWarmed is how many items fit into the processor's second cache, with all that leads to them.
+const mostWarmed = 1024
+
 // Warm reads what a change of the items at these places will read and write, and changes
 // nothing but what Seek finds sooner. It is for the one who writes. On its way to an item
 // a change waits for memory five times, and once more to move the mark in the order of
 // use. As in [Fetch], these waits overlap.
 func (c *Cache) Warm(places []Place) {
+	c.warmed = warmed{guesses: c.warmed.guesses[:0]}
 	if len(places) < 2 {
 		return
 	}
-	for part := range slices.Chunk(places, warmTogether) {
-		c.warm(part)
+	mark := c.partitions[0].plain.mark
+	for part := range slices.Chunk(places[:min(len(places), mostWarmed)], warmTogether) {
+		mark = c.warm(part, mark)
 	}
 }
 
-func (c *Cache) warm(places []Place) {
+// warm returns how far the changes may move the mark.
+func (c *Cache) warm(places []Place, mark uint32) uint32 {
 	var together [warmTogether]Search
 	searches := together[:len(places)]
 	for i, p := range places {
 		searches[i].Begin(c, p.Slot, p.Key)
 	}
 	approach(searches)
-	mark := c.partitions[0].plain.mark
 	for i := range searches {
 		s := &searches[i]
 		if s.node != nil && s.node.listed() { // its neighbours in the list change with it
@@ -45,30 +50,37 @@ func (c *Cache) warm(places []Place) {
 		}
 		s.fetchCell()
 		mark = c.nodes.at(mark).younger // a change moves it one node on, or not
-		c.warmed.nodes[i] = searches[i].found
+		c.warmed.guesses = append(c.warmed.guesses, guess{s.hash, s.found})
 	}
-	c.warmed.next, c.warmed.length = 0, len(places)
+	return mark
 }
 
-// warmed is the nodes that Warm has come to last, in the order of their places, or 0 for
-// those that there are none of. What comes to them later compares their keys.
+// warmed is what the last Warm has found, in the order of its places.
 type warmed struct {
-	nodes        [warmTogether]uint32
-	next, length int
+	guesses []guess
+	next    int
+}
+
+// guess is the node that a key probably has, or 0.
+type guess struct {
+	hash uint64
+	node uint32
 }
 
 // warmedAhead is how many places on recall looks: the changes come in the order of the
 // places, but some never come.
 const warmedAhead = 4
 
-// recall returns the node at key if it is among the next that Warm has come to, or 0.
-func (c *Cache) recall(slot uint16, key []byte) uint32 {
-	w := &c.warmed
-	for i := w.next; i < min(w.next+warmedAhead, w.length); i++ {
-		if n := w.nodes[i]; c.stands(n, slot, key) {
+// recall returns the guess for a key if it is the last or among the next ones, or 0.
+func (w *warmed) recall(hash uint64) (node uint32) {
+	for i := w.next; i < min(w.next+warmedAhead, len(w.guesses)); i++ {
+		if w.guesses[i].hash == hash {
 			w.next = i + 1
-			return n
+			return w.guesses[i].node
 		}
+	}
+	if w.next > 0 && w.guesses[w.next-1].hash == hash {
+		return w.guesses[w.next-1].node
 	}
 	return 0
 }

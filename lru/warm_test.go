@@ -12,9 +12,9 @@ func TestChangesFindWhatWasWarmed(t *testing.T) {
 	t.Parallel()
 	c := New()
 	var places []Place
-	for i := range warmTogether {
+	for i := range 3 * warmTogether {
 		at := Place{uint16(i % 3), fmt.Appendf(nil, "key %d", i)}
-		if i%8 != 2 { // the others are to be inserted
+		if i%8 != 2 && i/8 != 1 { // the others are to be inserted
 			c.Put(at.Slot, at.Key, Item{})
 		}
 		places = append(places, at)
@@ -24,15 +24,20 @@ func TestChangesFindWhatWasWarmed(t *testing.T) {
 		if i%8 >= 8-(warmedAhead-1) {
 			continue
 		}
-		if got, want := c.recall(p.Slot, p.Key), c.find(p.Slot, p.Key); got != want {
-			t.Errorf("place %d: node %d, want %d", i, got, want)
+		c.Seek(p.Slot, p.Key)
+		if want := c.find(p.Slot, p.Key); c.sought != want || c.warmed.next != i+1 {
+			t.Errorf("place %d: node %d by guess %d, want node %d", i, c.sought, c.warmed.next-1, want)
 		}
 		c.Put(p.Slot, p.Key, Item{})
 	}
 	c.Warm(places)
 	c.Remove(places[0].Slot, places[0].Key)
-	if n := c.recall(places[1].Slot, places[1].Key); n != 0 {
-		t.Errorf("a node is recalled though numbers have changed: %d", n)
+	c.Remove(places[1].Slot, places[1].Key)
+	for _, p := range places {
+		_, sought := c.Seek(p.Slot, p.Key)
+		if want := c.find(p.Slot, p.Key); sought != (want != 0) || c.sought != want {
+			t.Errorf("%s: node %d after the numbers have changed, want %d", p.Key, c.sought, want)
+		}
 	}
 }
 
