@@ -15,6 +15,8 @@ func (c *Cache) Value(slot uint16, key []byte) []byte {
 
 // Replace is [Cache.Put] for the item that Item has found, if only its value and version change. The value has at most [Lasting] bytes.
 // Replace returns the new stamp, and ends the search.
+//
+// Deprecated: Use [Cache.Seek] and [Cache.Put].
 func (s *Search) Replace(value []byte, version uint64) (stamp uint64) {
 	c := s.cache
 	c.detach(s.found)

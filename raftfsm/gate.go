@@ -1,8 +1,6 @@
 package raftfsm
 
 import (
-	"bytes"
-
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/lru"
@@ -28,7 +26,7 @@ const (
 // whys are the causes as the feed tells them.
 var whys = [...]op.Why{stored: op.WhySet, amended: op.WhyTTL, removed: op.WhyDeleted, expired: op.WhyExpired, evicted: op.WhyEvicted}
 
-// change is the gate: every change of any record goes through here, or through changePage. So only they update
+// change is the gate: every change of any record goes through here. So only it updates
 // what depends on records: the slot's version, the snapshot that is being written, the digest, the
 // counts, and waiters. See docs/decisions/0034-kinds-and-the-gate.md.
 //
@@ -50,6 +48,11 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 	}
 	if old.Stamp != 0 {
 		s.sum -= itemTerms(old.Slot, hash, s.hash.ofStored(&old.Item), old.Item)
+	}
+	resized := why == stored && s.onlyResized(old, &next)
+	if resized {
+		s.resize(old, int64(len(next.Value)-len(old.Value)))
+	} else if old.Stamp != 0 {
 		s.noteGrowth(s.count(old.Slot, old.Key, &old.Item, s.cache.Unclassified(), -1))
 	}
 	s.tell(why, old, hash, &next)
@@ -74,26 +77,44 @@ func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) 
 	if len(next.Value) <= lru.Lasting {
 		s.hash.forget(old.Value)
 	}
-	s.noteGrowth(s.count(old.Slot, old.Key, &next, lru.Stamps{}, 1))
+	if !resized {
+		s.noteGrowth(s.count(old.Slot, old.Key, &next, lru.Stamps{}, 1))
+	}
 	s.leavePages(old.Slot, ghost)
 	return version
 }
 
-// changePage is change for a page that only gets another value. Nobody waits for a page, and only its bytes are counted.
-func (s *state) changePage(at *lru.Search, slot uint16, key []byte, it *lru.Item, page []byte) {
-	s.preserve(slot, key)
-	hash, value := xxhash.Sum64(key), s.hash.ofStored(it)
-	s.sum -= itemTerms(slot, hash, value, *it)
-	if !bytes.Equal(page, it.Value) { // the pages above a replaced element stay the same
-		value = xxhash.Sum64(page)
+// onlyResized reports whether a stored record counts as the one before it, apart from its size.
+func (s *state) onlyResized(old *lru.Ref, next *lru.Item) bool {
+	alike := old.Kind == next.Kind && old.Protected == next.Protected && (old.Deadline == 0) == (next.Deadline == 0)
+	if old.Stamp == 0 || !alike {
+		return false
 	}
-	if grown := int64(len(page) - len(it.Value)); grown != 0 || s.partitions.ruled {
-		s.slotBytes[slot] += grown
-		s.noteGrowth(s.partitions.addPage(collectionID{uint64(slot), op.PageOwner(key)}, grown), grown)
+	switch op.RecordKind(old.Kind) {
+	case op.PageKind:
+		return old.Protected
+	case op.TreeKind:
+		return sameTree(old.Value, next.Value) && !s.cache.Unclassified().Has(old.Stamp)
+	case op.ValueKind:
+		return !s.cache.Unclassified().Has(old.Stamp)
 	}
-	it.Version = s.nextVersion(slot)
-	it.Stamp = at.Replace(page, it.Version)
-	s.sum += itemTerms(slot, hash, s.hash.remember(it.Stamp, value), *it)
+	return false
+}
+
+// sameTree reports whether two roots have the same pages, or none.
+func sameTree(a, b []byte) bool {
+	idOfA, pagedA := op.PagedID(a)
+	idOfB, pagedB := op.PagedID(b)
+	return idOfA == idOfB && pagedA == pagedB
+}
+
+// resize is count for both sides of a change of which onlyResized holds.
+func (s *state) resize(r *lru.Ref, grown int64) {
+	if grown == 0 && !s.partitions.ruled {
+		return
+	}
+	s.slotBytes[r.Slot] += grown
+	s.noteGrowth(s.partitions.resize(r, grown), grown)
 }
 
 // count updates all counts for a record, see [partitions.add].

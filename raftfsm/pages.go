@@ -43,12 +43,11 @@ func (s *state) ReadRoot(slot uint16, key []byte, buffer *[]byte) (rec op.Record
 }
 
 func (s *state) StorePage(slot uint16, key, page []byte) {
-	var at lru.Search
-	at.Begin(s.cache, slot, key)
-	old, _ := at.Item()
+	old := lru.Ref{Slot: slot, Key: key}
+	old.Item, _ = s.cache.Seek(slot, key)
 	plain := old.Protected && old.Deadline == 0 && old.Used == s.partitions.lfu(key) && max(len(old.Value), len(page)) <= lru.Lasting
 	if plain && s.promised && s.bytes()+int64(len(page)-len(old.Value)) <= s.limit() {
-		s.changePage(&at, slot, key, &old, page)
+		s.change(stored, &old, lru.Item{Value: page, Kind: old.Kind, Protected: true})
 		s.evict()
 		return
 	}

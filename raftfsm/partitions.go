@@ -154,6 +154,16 @@ func (p *partitions) add(slot uint16, key []byte, it *lru.Item, unclassified lru
 	return 0, 0
 }
 
+// resize counts the growth of a client's classified record, or of a page. It returns the partition.
+func (p *partitions) resize(r *lru.Ref, grown int64) (partition int) {
+	if r.Kind == uint8(op.PageKind) {
+		return p.addPage(collectionID{uint64(r.Slot), op.PageOwner(r.Key)}, grown)
+	}
+	partition, evictable := p.Classify(r.Key, r.Kind, r.Protected, r.Deadline != 0)
+	p.grow(partition, evictable, grown)
+	return partition
+}
+
 func (p *partitions) addPage(id collectionID, grown int64) (partition int) {
 	sum := p.pages[id]
 	sum.bytes += grown
