@@ -27,6 +27,15 @@ type Scan struct {
 	// Outboxes asks for outboxes instead, in the same way. An outbox has parts in many slots. It is on a page once, and can be on the next
 	// one again.
 	Outboxes bool
+	// Database0 lets the scan leave out keys of the other databases of Redis clients. Fronts lets a scan of attached records leave out those
+	// whose kinds are not [OfFronts]. Both need the feature level NarrowScans.
+	Database0, Fronts bool
+}
+
+// ScanGuide is a [View] that knows which slots a scan need not read.
+type ScanGuide interface {
+	// EmptySlots returns a function that reports slots without any record for a scan, or nil.
+	EmptySlots(o *Scan) func(slot uint16) bool
 }
 
 // named returns the kind of records that are asked for by their names, ValueKind if it is none.
@@ -62,6 +71,8 @@ func SplitCursor(cursor []byte) (slot uint16, after []byte, err *Error) {
 
 func (o Scan) Code() Code {
 	switch {
+	case o.Attached && o.Fronts:
+		return CodeScanFronts
 	case o.Attached:
 		return CodeScanAttached
 	case o.Locks:
@@ -70,6 +81,8 @@ func (o Scan) Code() Code {
 		return CodeScanQueues
 	case o.Outboxes:
 		return CodeScanOutboxes
+	case o.Database0:
+		return CodeScanDatabase0
 	}
 	return CodeScan
 }
@@ -143,7 +156,14 @@ func (o Scan) Read(v View) Result {
 	}
 	var res Result
 	size, look, named, outboxes := 0, pageLook, o.named(), map[string]bool{}
+	var empty func(slot uint16) bool
+	if guide, ok := v.(ScanGuide); ok {
+		empty = guide.EmptySlots(&o)
+	}
 	for ; slot <= o.Last; slot, after = slot+1, nil {
+		if empty != nil && empty(slot) {
+			continue
+		}
 		prefix := o.Prefix
 		if named != ValueKind {
 			prefix = AttachedKey(slot, named, prefix)

@@ -99,7 +99,7 @@ func awaitedAt(bound uint64) raftfsm.Awaited {
 // clockFor returns the time for a read below level Fresh. A scan of the latest state reads its pages at level Session, and must not lose
 // keys to a clock that is ahead.
 func (g *group) clockFor(o op.Read) int64 {
-	if o.Code() == op.CodeScan {
+	if o.Code() == op.CodeScan || o.Code() == op.CodeScanDatabase0 {
 		return g.leaderClock(g.clock())
 	}
 	return g.clock()

@@ -46,6 +46,13 @@ func Split(key []byte) (db int, name []byte) {
 	return 0, key
 }
 
+// OfPrefix returns the database of all keys with a prefix. known is false if they may be in several.
+func OfPrefix(prefix []byte) (db int, known bool) {
+	db, _ = Split(prefix)
+	mayBeMarked := bytes.HasPrefix(prefix, []byte(mark)) || bytes.HasPrefix([]byte(mark), prefix)
+	return db, db != 0 || !mayBeMarked
+}
+
 // A hash holds the progress of an import or a move from Redis, until that is finished.
 const (
 	MigrationDB   = Count - 1

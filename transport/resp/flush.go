@@ -28,7 +28,8 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 	c.session.Options.Level = op.Linearizable // a replica that lags would hide keys
 	f := flusher{conn: c, all: q.Name == "flushall", db: q.DB, node: c.session.Options, attached: op.ScanCursor(0, nil)}
 	f.node.User = access.System // no prefix covers the keys of attached records
-	f.scanner = newScanner(c)
+	f.scanner = keyspace.NewScanner(c.server.cfg.Cluster, c.session.Options, c.session.Account)
+	f.scanner.Database0 = !f.all && f.db == 0
 	f.nodeScanner = keyspace.NewScanner(c.server.cfg.Cluster, f.node, c.session.Account)
 	for _, step := range []func(context.Context) (bool, error){f.begin, f.removeKeys, f.removeAttached} {
 		for done := false; !done; {
@@ -125,7 +126,7 @@ const repeatsFor = 60_000
 func (f *flusher) removeAttached(ctx context.Context) (done bool, err error) {
 	c, u := f.conn, f.conn.session.User()
 	anyKey := u.Writes(nil) && !slices.ContainsFunc(f.rules, func(r rule.Rule) bool { return r.NoFlush })
-	page := f.nodeScanner.Records(ctx, op.Scan{Cursor: f.attached, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true})
+	page := f.nodeScanner.Records(ctx, op.Scan{Cursor: f.attached, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true, Fronts: true})
 	var txn op.Txn
 	for _, it := range page.Items {
 		switch kind := op.KindOf(it.Key); {

@@ -15,9 +15,11 @@ import (
 
 // SCAN, KEYS and RANDOMKEY. Package keyspace has the cursors and pages.
 
-// newScanner returns a scanner for one command of a connection.
-func newScanner(c *conn) *keyspace.Scanner {
-	return keyspace.NewScanner(c.server.cfg.Cluster, c.session.Options, c.session.Account)
+// newScanner returns a scanner for one command on a database.
+func newScanner(c *conn, db command.DB) *keyspace.Scanner {
+	scanner := keyspace.NewScanner(c.server.cfg.Cluster, c.session.Options, c.session.Account)
+	scanner.Database0 = db == 0
+	return scanner
 }
 
 // scanOptions are the options of SCAN.
@@ -74,7 +76,7 @@ func scan(c *conn, q command.Request, r *wire.Reply) error {
 	defer cancel()
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
-	scanner := newScanner(c)
+	scanner := newScanner(c, q.DB)
 	add := func(keys [][]byte) (err error) {
 		if o.kind != "" {
 			keys, err = scanner.OfType(ctx, keys, o.kind)
@@ -102,7 +104,7 @@ func keys(c *conn, q command.Request, r *wire.Reply) error {
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
 	if !pattern.Never {
-		if err := newScanner(c).Each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
+		if err := newScanner(c, q.DB).Each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
 			if wanted.Add(q.DB.Names(keys), pattern.Match); wanted.Over {
 				return wire.LongAnswer(wanted.Most)
 			}
@@ -120,7 +122,7 @@ func randomKey(c *conn, q command.Request, r *wire.Reply) error {
 	const choice = 64
 	ctx, cancel := c.limited()
 	defer cancel()
-	scanner := newScanner(c)
+	scanner := newScanner(c, q.DB)
 	for _, at := range []keyspace.Cursor{keyspace.StartOf(uint16(rand.N(op.Slots))), 0} {
 		for {
 			keys, next, err := scanner.Page(ctx, q.DB.Prefix(), at, choice)

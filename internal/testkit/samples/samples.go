@@ -71,6 +71,8 @@ func Operations() []op.Op {
 		op.Element{Key: key, Name: []byte("hset"), Args: [][]byte{[]byte("f"), []byte("v")}, Seed: 1 << 60}, op.Elements{Key: key, Name: []byte("hget"), Args: [][]byte{[]byte("f")}},
 		op.Pop{Element: op.Element{Key: key, Name: []byte("lpop"), Args: [][]byte{[]byte("2")}}, Delivery: bytes.Repeat([]byte{3}, op.DeliverySize)},
 		op.Rewrite{Key: key, Base: 7, Root: op.Patch{Head: 8, Tail: 16, Middle: value}, Pages: []op.Patch{{Number: 3, Middle: value}}, Deadline: 1 << 41},
+		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Database0: true},
+		op.Scan{Prefix: []byte{}, Cursor: op.ScanCursor(7, nil), Last: 9, Limit: 10, Attached: true, Fronts: true},
 		op.GetRange{Key: key, Start: 3, End: -1},
 		op.Edit{Key: key, Base: 7, Length: 1 << 20, Extents: []op.Extent{{At: 9, Bytes: value}}, TTL: 60_000, Deadline: 1 << 41, Sticky: true},
 		op.Attach{Key: op.AttachedKey(7, op.PieceKind, key), Value: value}, op.Staged{OnSlot: 7, ID: math.MaxUint64, Pieces: 3},

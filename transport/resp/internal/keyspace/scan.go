@@ -46,6 +46,9 @@ func (c Cursor) offset() uint64 { return uint64(c & maxOffset) }
 
 // Scanner lists keys for one command. Its read level holds as of its first call: it may miss later writes. Only one goroutine may use it.
 type Scanner struct {
+	// Database0 says that the caller ignores the keys of other databases.
+	Database0 bool
+
 	reader reader
 	memory *budget.Account
 }
@@ -99,6 +102,9 @@ func (s *Scanner) Each(ctx context.Context, prefix []byte, visit func(keys [][]b
 
 // Records reads one page with a native cursor, as [caller.Caller.Scan] does.
 func (s *Scanner) Records(ctx context.Context, o op.Scan) op.Result {
+	narrows := s.reader.cluster.Map().FeatureLevel >= op.NarrowScans
+	o.Database0 = s.Database0 && narrows
+	o.Fronts = o.Fronts && narrows
 	opts := s.reader.optionsFor(ctx, o.Slot(0))
 	if ctx.Err() != nil {
 		return op.Fail(op.Unavailable(wire.Overdue))
