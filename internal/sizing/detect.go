@@ -33,13 +33,32 @@ func cgroupLimits(root fs.FS) (limits []int64) {
 		}
 		for dir := path.Join(mount, path.Clean("/"+group)); len(dir) >= len(mount); dir = path.Dir(dir) {
 			for _, file := range files {
-				if n, err := strconv.ParseInt(read(root, path.Join(dir, file)), 10, 64); err == nil && n > 0 {
-					limits = append(limits, n)
-				}
+				limits = appendLimit(limits, read(root, path.Join(dir, file)))
 			}
+			limits = appendLimit(limits, inheritedLimit(root, dir))
 		}
 	}
 	return limits
+}
+
+// inheritedLimit returns the lowest limit of a cgroup and of its parents, even of those that a container cannot see. Version 2 does not
+// report it, so the result is then "".
+func inheritedLimit(root fs.FS, dir string) string {
+	for line := range strings.Lines(read(root, path.Join(dir, "memory.stat"))) {
+		if limit, found := strings.CutPrefix(line, "hierarchical_memory_limit "); found {
+			return strings.TrimSpace(limit)
+		}
+	}
+	return ""
+}
+
+// appendLimit appends a number of bytes. Any other text means that there is no limit.
+func appendLimit(limits []int64, text string) []int64 {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n <= 0 {
+		return limits
+	}
+	return append(limits, n)
 }
 
 // Machine returns the bytes of memory that the machine has, or 0 if the system does not tell.

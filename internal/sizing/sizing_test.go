@@ -31,6 +31,32 @@ func TestAvailableIsTheLowestLimit(t *testing.T) {
 	}
 }
 
+func TestLimitOfAHiddenParentCgroupCounts(t *testing.T) {
+	t.Parallel()
+	const none, oneGiB, twoGiB = "9223372036854771712", "1073741824", "2147483648"
+	for name, c := range map[string]struct {
+		own, inherited string
+		want           int64
+	}{
+		"only the parent has a limit": {none, oneGiB, 1024},
+		"the parent's limit is lower": {twoGiB, oneGiB, 1024},
+		"only the container has one":  {twoGiB, twoGiB, 2048},
+		"neither has one":             {none, none, 6144},
+		"the line is malformed":       {twoGiB, "much", 2048},
+	} {
+		stat := "cache 4096\nhierarchical_memory_limit " + c.inherited + "\nhierarchical_memsw_limit 8192\ntotal_cache 4096\n"
+		got := Available(fstest.MapFS{
+			"proc/meminfo":     {Data: []byte("MemTotal:        8388700 kB\n")},
+			"proc/self/cgroup": {Data: []byte("4:memory:/pod/container\n")},
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": {Data: []byte(c.own + "\n")},
+			"sys/fs/cgroup/memory/memory.stat":           {Data: []byte(stat)},
+		})
+		if got != c.want*mib {
+			t.Errorf("%s: %d bytes, want %d MiB", name, got, c.want)
+		}
+	}
+}
+
 func TestHeapLimitLiesBetweenRecordsAndTotal(t *testing.T) {
 	t.Parallel()
 	for total := int64(512 * mib); total < 1<<40; total *= 2 {
