@@ -8,11 +8,13 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// Unions, intersections and differences of sets and sorted sets. They read whole sets, and store the result as one transaction.
+// Unions, intersections and differences of sets and sorted sets. Each runs in one transaction, which also stores the result.
+//
+// A union reads all its sets. An intersection reads the smallest set, and a difference the first one. They look up those members in the
+// other sets, see operand.go. So a large set adds only a logarithm to their cost.
 
 // The flags of these commands.
 const movable, storing = ReadOnly | MovableKeys, Write | DenyOOM
@@ -44,14 +46,6 @@ func (cmd *Spec) kindOf() string {
 
 const errLimitNegative = wire.Error("ERR LIMIT can't be negative")
 
-func (x *combination) count(r *wire.Reply, found []scored) {
-	n := int64(len(found))
-	if x.limit > 0 {
-		n = min(n, x.limit)
-	}
-	r.Integer(n)
-}
-
 // The scores of a member are merged as Redis does it, also where one is no number: infinity without infinity is 0.
 
 func addScores(a, b float64) float64 { return orZero(a + b) }
@@ -77,85 +71,142 @@ func orZero(score float64) float64 {
 	return score
 }
 
-// in reads the sets, and returns the combination in the order of scores.
+// in returns the combination in the order of scores. With sorted, the keys may also have sorted sets.
 func (x *combination) in(t *Tx, sorted bool) ([]scored, error) {
-	memory := t.client.NewReply(0).Memory
-	defer memory.Set(0)
-	sets, size := make([][]scored, len(x.keys)), 0
-	for i, key := range x.keys {
-		var err error
-		if sets[i], err = t.members(key, sorted); err != nil {
-			return nil, err
-		}
-		size += scoredCost * len(sets[i])
-		if memory.Set(size); size > wire.LargeAnswer && !memory.Account.Await() {
-			return nil, wire.ErrLongAnswer // the connection is being closed
-		}
-		for j := range sets[i] {
-			if x.counts {
-				sets[i][j].score = 1
-			}
-			if x.weights != nil {
-				sets[i][j].score *= x.weights[i]
-			}
-		}
+	reader := newSetReader(t)
+	defer reader.release()
+	sets, err := x.operands(t, sorted)
+	if err != nil {
+		return nil, err
 	}
-	if x.kind != "diff" { // sums of fractions depend on the order
-		slices.SortStableFunc(sets, func(a, b []scored) int { return cmp.Compare(len(a), len(b)) })
+	list, err := reader.all(sets[0])
+	if err != nil {
+		return nil, err
 	}
-	list := []scored{}
-	for member, score := range x.merge(sets) {
-		list = append(list, scored{[]byte(member), score})
+	for i := range list {
+		list[i].score = orZero(x.weighted(sets[0], list[i].score))
+	}
+	switch x.kind {
+	case "union":
+		list, err = x.unite(reader, list, sets[1:])
+	case "inter":
+		list, err = x.intersect(reader, list, sets[1:])
+	default:
+		list, err = subtract(reader, list, sets[1:])
 	}
 	slices.SortFunc(list, func(a, b scored) int { return cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.member, b.member)) })
+	return list, err
+}
+
+// count answers with the size of an intersection. With a limit, it reads the smallest set only until it has found enough.
+func (x *combination) count(t *Tx, sorted bool, r *wire.Reply) error {
+	reader := newSetReader(t)
+	defer reader.release()
+	sets, err := x.operands(t, sorted)
+	if err != nil {
+		return err
+	}
+	limit := cmp.Or(x.limit, math.MaxInt64)
+	found := int64(0)
+	for part, err := range reader.parts(sets[0], limit) {
+		if err == nil {
+			part, err = x.intersect(reader, part, sets[1:])
+		}
+		if err != nil {
+			return err
+		}
+		found += int64(len(part))
+		if found >= limit {
+			break
+		}
+	}
+	r.Integer(min(found, limit))
+	return nil
+}
+
+// operands returns the sets in the order in which Redis combines them. Sums of fractions depend on that order.
+//
+// It reads the record at each key. So a wrong type is always an error, and the commit validates even a set whose members are not needed.
+func (x *combination) operands(t *Tx, sorted bool) ([]operand, error) {
+	sets := make([]operand, len(x.keys))
+	for i, key := range x.keys {
+		var err error
+		if sets[i], err = t.operandAt(key, sorted); err != nil {
+			return nil, err
+		}
+		if x.weights != nil {
+			sets[i].weight = x.weights[i]
+		}
+	}
+	if x.kind != "diff" {
+		slices.SortStableFunc(sets, func(a, b operand) int { return cmp.Compare(a.size, b.size) })
+	}
+	return sets, nil
+}
+
+// weighted returns what a score in a set contributes to the result.
+func (x *combination) weighted(set operand, score float64) float64 {
+	if x.counts {
+		return set.weight
+	}
+	return float64(score * set.weight) // the conversion forbids a fused multiply-add, which rounds otherwise
+}
+
+// unite adds the members of sets to list.
+func (x *combination) unite(reader *setReader, list []scored, sets []operand) ([]scored, error) {
+	positions := positionsOf(list)
+	for _, set := range sets {
+		members, err := reader.all(set)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range members {
+			e.score = orZero(x.weighted(set, e.score))
+			if i, found := positions[string(e.member)]; found {
+				list[i].score = x.aggregate(list[i].score, e.score)
+				continue
+			}
+			positions[string(e.member)] = len(list)
+			list = append(list, e)
+		}
+	}
 	return list, nil
 }
 
-func (x *combination) merge(sets [][]scored) map[string]float64 {
-	all := make(map[string]float64, len(sets[0]))
-	for _, e := range sets[0] {
-		all[string(e.member)] = orZero(e.score)
-	}
-	for _, set := range sets[1:] {
-		both := map[string]float64{}
-		for _, e := range set {
-			before, found := all[string(e.member)]
-			switch {
-			case x.kind == "diff":
-				delete(all, string(e.member))
-			case x.kind == "inter" && found:
-				both[string(e.member)] = x.aggregate(before, e.score)
-			case x.kind == "union" && found:
-				all[string(e.member)] = x.aggregate(before, orZero(e.score))
-			case x.kind == "union":
-				all[string(e.member)] = orZero(e.score)
-			}
+// intersect returns the members of list that are in all sets.
+func (x *combination) intersect(reader *setReader, list []scored, sets []operand) ([]scored, error) {
+	for _, set := range sets {
+		var common []scored
+		err := reader.match(set, list, func(i int, score float64) {
+			common = append(common, scored{list[i].member, x.aggregate(list[i].score, x.weighted(set, score))})
+		})
+		if err != nil {
+			return nil, err
 		}
-		if x.kind == "inter" {
-			all = both
-		}
+		list = common
 	}
-	return all
+	return list, nil
 }
 
-// members returns those of a set. With sorted, it may also be a sorted set.
-func (t *Tx) members(key []byte, sorted bool) ([]scored, error) {
-	if sorted {
-		res := t.run(op.Elements{Key: key, Name: []byte("zrange"), Args: [][]byte{[]byte("0"), []byte("-1"), []byte("withscores")}})
-		t.Hold(len(res.Detail))
-		a, err := res.ElementsHere()
-		if err == nil {
-			return scoredOf(a.List), nil
-		} else if err.Field != op.FieldType {
-			return nil, wire.ErrorOf(err)
+// subtract returns the members of list that are in none of the sets.
+func subtract(reader *setReader, list []scored, sets []operand) ([]scored, error) {
+	unwanted := map[string]bool{}
+	for _, set := range sets {
+		if set.size >= len(list) {
+			if err := reader.match(set, list, func(i int, _ float64) { unwanted[string(list[i].member)] = true }); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		members, err := reader.all(set) // match would go through the whole list for each small set
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range members {
+			unwanted[string(e.member)] = true
 		}
 	}
-	list, err := t.list(key, "smembers")
-	set := make([]scored, len(list))
-	for i, member := range list {
-		set[i] = scored{member, 1}
-	}
-	return set, err
+	return slices.DeleteFunc(list, func(e scored) bool { return unwanted[string(e.member)] }), nil
 }
 
 // scoredOf converts members with their scores, in turn.

@@ -276,12 +276,19 @@ func writeValuesOf(r *wire.Reply, a collection.Answer) {
 
 // list executes a read that answers with a list of elements.
 func (t *Tx) list(key []byte, name string, args ...[]byte) ([][]byte, error) {
-	res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
+	a, err := t.answer(op.Elements{Key: key, Name: []byte(name), Args: args})
+	return a.List, err
+}
+
+// answer executes a read. Its answer counts as memory of the transaction.
+func (t *Tx) answer(o op.Elements) (collection.Answer, error) {
+	res := t.run(o)
 	a, err := res.ElementsHere()
-	if t.Hold(len(res.Detail)); cmp.Or(err, t.Err()) != nil {
-		return nil, wire.ErrorOf(cmp.Or(err, t.Err()))
+	t.Hold(len(res.Detail))
+	if err = cmp.Or(err, t.Err()); err != nil {
+		return collection.Answer{}, wire.ErrorOf(err)
 	}
-	return a.List, nil
+	return a, nil
 }
 
 // transferBytes is how many bytes of elements one operation of a copy writes, at least, unless there are fewer.

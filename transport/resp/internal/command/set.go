@@ -90,7 +90,5 @@ func runSetCard(t *Tx, q Request, r *wire.Reply) error {
 			return errLimitNegative
 		}
 	}
-	found, err := x.in(t, false)
-	x.count(r, found)
-	return err
+	return x.count(t, false, r)
 }

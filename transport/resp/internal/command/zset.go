@@ -149,12 +149,13 @@ func runSorted(t *Tx, q Request, r *wire.Reply) error {
 		}
 		return err
 	}
+	if q.Name == "zintercard" {
+		return x.count(t, true, r)
+	}
 	found, err := x.in(t, true)
 	switch {
 	case err != nil:
 		return err
-	case q.Name == "zintercard":
-		x.count(r, found)
 	case q.Counted == 2:
 		return t.replaceSorted(q, found, r)
 	case x.scores:
@@ -239,13 +240,24 @@ func runRangeStore(t *Tx, q Request, r *wire.Reply) error {
 	if !byMember {
 		return t.replaceSorted(q, scoredOf(list), r)
 	}
-	all, err := t.members(q.Args[1], true) // list has no scores
+	set, err := t.withScores(q.Args[1], list)
 	if err != nil {
 		return err
 	}
-	wanted := make(map[string]bool, len(list))
-	for _, member := range list {
-		wanted[string(member)] = true
+	return t.replaceSorted(q, set, r)
+}
+
+// withScores looks up the scores of members of the sorted set at key.
+func (t *Tx) withScores(key []byte, members [][]byte) ([]scored, error) {
+	source, err := t.operandAt(key, true)
+	if err != nil {
+		return nil, err
 	}
-	return t.replaceSorted(q, slices.DeleteFunc(all, func(e scored) bool { return !wanted[string(e.member)] }), r)
+	list := make([]scored, len(members))
+	for i, member := range members {
+		list[i].member = member
+	}
+	reader := newSetReader(t)
+	defer reader.release()
+	return list, reader.match(source, list, func(i int, score float64) { list[i].score = score })
 }

@@ -7,8 +7,8 @@ import (
 
 // This file runs commands on the pages of collections. An entry is the tree.Pages of its key.
 
-// sharedArguments is how many arguments a command on a collection may have while other jobs wait.
-const sharedArguments = 8192
+// SharedArguments is how many arguments a command on a collection may have while other jobs wait.
+const SharedArguments = 8192
 
 // stopped is the panic that ends a command when a page cannot be read. Package tree has no errors.
 type stopped struct{}
@@ -33,14 +33,14 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 		return op.Fail(err)
 	}
 	e := t.load(o.Key)
-	if len(o.Args) > sharedArguments {
+	if len(o.Args) > SharedArguments {
 		t.Alone()
 	}
 	if t.err != nil {
 		return res
 	}
 	o.Time = t.Now() + e.shift
-	if !writes && !e.valued && len(o.Args) <= sharedArguments && t.source.delegates(e.key) && e.HasPages() { // one call instead of one per page
+	if !writes && !e.valued && len(o.Args) <= SharedArguments && t.source.delegates(e.key) && e.needsPages(o) { // one call instead of one per page
 		res, err := t.source.elements(t.ctx, op.Elements(o), e.stored.Version)
 		if t.fail(err); res.Err == nil { // a refusal has no version, so it is computed here
 			return res
@@ -63,6 +63,11 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 		}
 	}
 	return res
+}
+
+// needsPages reports whether a read may need more than the root of the collection. The root has the size of a set.
+func (e *entry) needsPages(o op.Element) bool {
+	return e.HasPages() && string(o.Name) != "scard" && string(o.Name) != "zcard"
 }
 
 func shifted(deadline, by int64) int64 {
