@@ -2,6 +2,8 @@ package collection
 
 import (
 	"encoding/binary"
+	"slices"
+	"sort"
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/number"
@@ -71,16 +73,23 @@ func (c *Call) livingFields() int {
 		c.place = func(n int) int { return from + n }
 		return c.Len() - 2*from
 	}
-	var living []int
-	rank := from
-	for key := range c.Range(from, c.Len()-from) {
-		if !c.hasEnded(key[elementHead:]) {
-			living = append(living, rank)
-		}
-		rank++
+	ended := c.endedRanks()
+	c.place = func(n int) int {
+		skipped := sort.Search(len(ended), func(i int) bool { return ended[i]-i > from+n })
+		return from + n + skipped
 	}
-	c.place = func(n int) int { return living[n] }
-	return len(living)
+	return max(c.Len()-2*from-len(ended), 0)
+}
+
+// endedRanks returns the ranks of the fields that have ended, ascending.
+func (c *Call) endedRanks() (ranks []int) {
+	for key := range c.Range(0, c.ended()) {
+		if rank, found := c.Rank(c.fieldKey(key[min(endingHead, len(key)):])); found {
+			ranks = append(ranks, rank)
+		}
+	}
+	slices.Sort(ranks)
+	return ranks
 }
 
 // end returns the deadline of a field, or 0 if it has none.

@@ -215,3 +215,37 @@ func TestAFieldThatHasEndedBeginsAnew(t *testing.T) {
 		t.Errorf("%d fields, want 2", n)
 	}
 }
+
+// TestRandomFieldsSkipThoseThatEnded: a seed must always choose the same fields, since a transaction in the log can have the command.
+func TestRandomFieldsSkipThoseThatEnded(t *testing.T) {
+	t.Parallel()
+	const fields = 200
+	hash := tree.New(memory{})
+	do := func(now int64, name string, args ...string) [][]byte {
+		encoded := make([][]byte, len(args))
+		for i, arg := range args {
+			encoded[i] = []byte(arg)
+		}
+		a, _ := Find([]byte(name)).Do(&Call{Tree: hash, Now: now, Seed: uint64(now)}, encoded)
+		if a.Err != nil {
+			t.Fatalf("%s %q: %v", name, args, a.Err)
+		}
+		return a.List
+	}
+	for i := range fields {
+		do(0, "hset", strconv.Itoa(i), "value")
+		if i > 0 {
+			do(0, "hpexpireat", strconv.Itoa(i), "fields", "1", strconv.Itoa(i))
+		}
+	}
+	for now := range int64(fields) {
+		living := do(now, "hkeys")
+		var want [][]byte
+		for _, i := range choose(uint64(now), -50, len(living)) {
+			want = append(want, living[i])
+		}
+		if got := do(now, "hrandfield", "-50"); !slices.EqualFunc(got, want, slices.Equal) {
+			t.Fatalf("at %d: %s, want %s", now, got, want)
+		}
+	}
+}

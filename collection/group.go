@@ -74,12 +74,17 @@ func (c *Call) setGroup(g group) {
 
 // groups returns all groups in the order of their names.
 func (c *Call) groups() (all []group) {
-	from, _ := c.Rank([]byte{'g'})
-	to, _ := c.Rank([]byte{'g' + 1})
-	for key, v := range c.Range(from, to) {
+	for key, v := range c.Range(c.groupRanks()) {
 		all = append(all, groupOf(key[1:], v))
 	}
 	return all
+}
+
+// groupRanks returns the rank of the first group, and the one behind the last.
+func (c *Call) groupRanks() (from, to int) {
+	from, _ = c.Rank([]byte{'g'})
+	to, _ = c.Rank([]byte{'g' + 1})
+	return from, to
 }
 
 // groupOr returns a group. If there is none, the command fails with the error that missing returns.

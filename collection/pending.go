@@ -174,11 +174,15 @@ func (c *Call) names(g group) map[uint64][]byte {
 
 func (c *Call) listPending(g group, f pendingFilter) {
 	from, to := c.pendingFrom('p', g.number, f.first)
-	if f.consumer != nil {
+	var names map[uint64][]byte
+	switch {
+	case f.consumer != nil:
 		x, _ := c.findConsumer(g, f.consumer)
 		from, to = c.pendingFrom('o', x.number, f.first)
+		names = map[uint64][]byte{x.number: x.name}
+	case from < to:
+		names = c.names(g)
 	}
-	names := c.names(g)
 	var out nested
 	n := int64(0)
 	for key, v := range c.Range(from, to) {

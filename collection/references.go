@@ -82,7 +82,7 @@ const (
 func parseDeleteReferenced(args [][]byte) (do, error) {
 	refs, ids, err := parseDeletion(args)
 	return func(c *Call) {
-		groups := c.groups()
+		groups := c.groupsFor(refs)
 		c.values(Numbers, nil)
 		for _, id := range ids {
 			c.add([]byte(c.deleteEntry(id, refs, groups)))
@@ -93,7 +93,7 @@ func parseDeleteReferenced(args [][]byte) (do, error) {
 func parseAcknowledgeAndDelete(args [][]byte) (do, error) {
 	refs, ids, err := parseDeletion(args[1:])
 	return func(c *Call) {
-		groups := c.groups()
+		groups := c.groupsFor(refs)
 		g, found := c.group(args[0])
 		c.values(Numbers, nil)
 		for _, id := range ids {
@@ -107,6 +107,14 @@ func parseAcknowledgeAndDelete(args [][]byte) (do, error) {
 			}
 		}
 	}, err
+}
+
+// groupsFor returns the groups that a deletion must look at.
+func (c *Call) groupsFor(refs references) []group {
+	if refs == onlyAcknowledged || refs == deleteReferences {
+		return c.groups()
+	}
+	return nil
 }
 
 func (c *Call) deleteEntry(id entryID, refs references, groups []group) (answer string) {

@@ -121,7 +121,8 @@ func (c *Call) streamInfo(full bool, count int64) {
 		c.nested(out)
 		return
 	}
-	out.namedInteger("groups", int64(len(c.groups())))
+	from, to := c.groupRanks()
+	out.namedInteger("groups", int64(to-from))
 	for _, end := range []string{"first-entry", "last-entry"} {
 		pairs, n := c.entriesBetween(entryID{}, lastID, 1, end == "last-entry")
 		if out.name(end); n == 0 {
