@@ -86,18 +86,21 @@ func (s *Scanner) Collect(ctx context.Context, prefix []byte, at Cursor, count i
 	return keys, next, err
 }
 
-// Each calls visit with all keys that have a prefix, page by page.
+// Each calls visit with all keys that have a prefix, page by page. It uses native cursors: Page would read a large slot once for each part.
 func (s *Scanner) Each(ctx context.Context, prefix []byte, visit func(keys [][]byte) error) error {
-	for at := Cursor(0); ; {
-		keys, next, err := s.Page(ctx, prefix, at, op.MaxKeys)
-		if err == nil && len(keys) > 0 {
-			err = visit(keys)
+	for cursor := op.ScanCursor(0, nil); len(cursor) > 0; {
+		res := s.Records(ctx, op.Scan{Prefix: prefix, Cursor: cursor, Last: op.Slots - 1, Limit: op.MaxKeys})
+		if res.Err != nil {
+			return wire.ErrorOf(res.Err)
 		}
-		if err != nil || next == 0 {
-			return err
+		if len(res.Items) > 0 {
+			if err := visit(keysBefore(res.Items, op.Slots)); err != nil {
+				return err
+			}
 		}
-		at = next
+		cursor = res.Next
 	}
+	return nil
 }
 
 // Records reads one page with a native cursor, as [caller.Caller.Scan] does.
