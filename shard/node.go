@@ -266,6 +266,13 @@ func (n *Node) MemoryHeld() int64 {
 	return bytes
 }
 
+// CountRecords adds 1 to count whenever one of the node's present replicas touches a record. It is for tests.
+func (n *Node) CountRecords(count *atomic.Int64) {
+	for _, g := range n.replicas.all() {
+		g.fsm.CountRecords(count)
+	}
+}
+
 // Close stops the node's replicas. It may be called again.
 func (n *Node) Close() error {
 	n.mu.Lock()

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -17,6 +18,7 @@ type Memory struct {
 	fullError  error
 	copies     map[string][]byte // of groups, for backups; nil while a copy is being written
 	content    map[ReplicaID]*memoryContent
+	logged     atomic.Int64 // see Logged
 }
 
 // memoryContent is what a replica has stored.
@@ -53,7 +55,26 @@ func (m *Memory) openContent(id ReplicaID) (*Replica, error) {
 		c = &memoryContent{raft.NewInmemStore(), &memorySnapshots{}}
 		m.content[id] = c
 	}
-	return m.newReplica(id, contiguousLogs{c.store}, c.store, c.snapshots, func() error { return nil }), nil
+	return m.newReplica(id, countedLogs{contiguousLogs{c.store}, &m.logged}, c.store, c.snapshots, func() error { return nil }), nil
+}
+
+// Logged returns the bytes of data in all entries that replicas have appended to their logs.
+func (m *Memory) Logged() int64 { return m.logged.Load() }
+
+// countedLogs is a log behind a gate, which calls only StoreLogs to append.
+type countedLogs struct {
+	logStore
+	bytes *atomic.Int64
+}
+
+func (l countedLogs) StoreLogs(entries []*raft.Log) error {
+	if err := l.logStore.StoreLogs(entries); err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		l.bytes.Add(int64(len(entry.Data)))
+	}
+	return nil
 }
 
 // Quarantine is as for [Dir].

@@ -21,6 +21,7 @@ import (
 type Node struct {
 	*shard.Node
 	t       testing.TB
+	store   *storage.Memory
 	network *peer.Network
 	ahead   atomic.Int64 // ms; see Advance
 }
@@ -40,6 +41,7 @@ func (n *Node) open() error {
 	if err != nil {
 		return err
 	}
+	n.store = store
 	self := peer.Identity{Cluster: "c", Node: "n1", Incarnation: store.Identity().Incarnation}
 	if err := store.Form(self.Cluster, map[string]string{self.Node: self.Incarnation}); err != nil {
 		return err
@@ -105,6 +107,9 @@ func (peers) Join(string) {}
 
 // Advance moves the node's clock on.
 func (n *Node) Advance(d time.Duration) { n.ahead.Add(d.Milliseconds()) }
+
+// Logged returns how many bytes the node has logged.
+func (n *Node) Logged() int64 { return n.store.Logged() }
 
 // GroupOf returns the group that owns key.
 func (n *Node) GroupOf(key string) uint64 { return n.Node.GroupOf(op.SlotOf([]byte(key))) }
