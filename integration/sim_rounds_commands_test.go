@@ -190,10 +190,12 @@ func (s commandSample) connect(c *farCluster, site farSite) *redisConn {
 	return conn
 }
 
-// checkCost tries several times, since periodic calls and commits of the nodes may fall into a measurement.
+// checkCost tries several times, since periodic calls and commits of the nodes may fall into a measurement. Those come in bursts, so
+// the tries lie apart.
 func (s commandSample) checkCost(c *farCluster, site farSite, limit costLimit) {
 	var costs []farCost
-	for try := range 4 {
+	for try := range 6 {
+		time.Sleep(time.Duration(try) * 37 * farRoundTrip)
 		conn := s.connect(c, site)
 		time.Sleep(time.Duration(try) * farRoundTrip / 3)
 		cost := c.measure(func() { s.sendBetweenWrites(c, conn) })
