@@ -124,7 +124,7 @@ func (s *state) count(slot uint16, key []byte, it *lru.Item, unclassified lru.St
 	}
 	s.attached.add(key, it, sign)
 	s.databases.add(key, it, sign)
-	s.census.add(slot, key, it, sign)
+	s.scanCounts.add(slot, key, it, sign)
 	return s.partitions.add(slot, key, it, unclassified, sign)
 }
 

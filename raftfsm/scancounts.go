@@ -6,9 +6,9 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// census counts the keys of each database, and the records of the fronts, by slot. So a scan of a small database reads only the slots that
+// scanCounts counts the keys of each database, and the records of the fronts, by slot. So a scan of a small database reads only the slots that
 // have its keys. The counts follow from the records, so neither snapshots nor digests have them.
-type census struct {
+type scanCounts struct {
 	databases [database.Count]slotCounts
 	ofFronts  slotCounts
 }
@@ -26,7 +26,7 @@ func (n *slotCounts) add(slot uint16, sign int64) {
 func (n slotCounts) none(slot uint16) bool { return n == nil || n[slot] == 0 }
 
 // add counts a record. The sign is 1 for a new record and -1 for a removed one.
-func (c *census) add(slot uint16, key []byte, it *lru.Item, sign int64) {
+func (c *scanCounts) add(slot uint16, key []byte, it *lru.Item, sign int64) {
 	switch {
 	case it.Kind <= lru.OwnKinds:
 		db, _ := database.Split(key)
@@ -40,7 +40,7 @@ var _ op.ScanGuide = (*view)(nil)
 
 // EmptySlots implements op.ScanGuide.
 func (v *view) EmptySlots(o *op.Scan) func(slot uint16) bool {
-	c := &v.state.census
+	c := &v.state.scanCounts
 	db, known := database.OfPrefix(o.Prefix)
 	switch code := o.Code(); {
 	case code == op.CodeScanFronts:
