@@ -15,7 +15,7 @@ import (
 
 // This file delays the reply to a committed change of the cluster map until other nodes obey it.
 //
-//   - A change that may take a right away waits for all reachable nodes, however slow they are.
+//   - A change that may revoke a right waits for all reachable nodes, however slow they are.
 //   - A grant or a setting waits for no slow follower.
 //
 // See docs/decisions/0100-slow-machines.md.
@@ -40,7 +40,7 @@ func (a *admin) spread(ctx context.Context, c meta.Command) op.Result {
 	return p.OpResult()
 }
 
-// spreadGrant is spread for a change that takes no right away.
+// spreadGrant is spread for a change that revokes no right.
 func (a *admin) spreadGrant(ctx context.Context, c meta.Command) op.Result {
 	p := a.changeMap(ctx, c)
 	if p.Err() == nil {
