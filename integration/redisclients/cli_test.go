@@ -166,11 +166,12 @@ func cliKeys(t *testing.T, d *dev) {
 		want string
 	}{
 		{[]string{"--scan", "--pattern", "cli:keys:*"}, "cli:keys:3\n"},
-		{[]string{"--bigkeys"}, `Biggest string found '"cli:keys:3"' has 100000 bytes`},
-		{[]string{"--memkeys"}, `Biggest string found '"cli:keys:3"' has 100`},
+		{[]string{"--bigkeys"}, `Biggest string found "cli:keys:3" has 100000 bytes`},
+		{[]string{"--memkeys"}, `Biggest string found "cli:keys:3" has 100`},
 	} {
 		eventually(t, tc.args[0], func() error { // the keys were written over another connection
-			if got := redisCLI(t, d, 1, "", tc.args...); !strings.Contains(got, tc.want) {
+			got := strings.ReplaceAll(redisCLI(t, d, 1, "", tc.args...), "'", "") // older versions quote a key twice
+			if !strings.Contains(got, tc.want) {
 				return fmt.Errorf("%q is missing in %s", tc.want, got)
 			}
 			return nil
