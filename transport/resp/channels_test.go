@@ -174,6 +174,7 @@ func TestASubscriberThatDoesNotReadIsEnded(t *testing.T) {
 				if took := time.Since(begun); took > 0 {
 					t.Errorf("the publisher has waited for %v", took)
 				}
+				synctest.Wait() // the connection ends in its own goroutines
 				publisher.want("PUBSUB NUMSUB news", "[news :1]")
 				if text, err := io.ReadAll(slow.in); err != nil || !strings.Contains(string(text), tt.want) {
 					t.Errorf("the slow one is told %.200q, %v; want %q", text[max(0, len(text)-200):], err, tt.want)
