@@ -51,6 +51,8 @@ type Call struct {
 	DensePages bool
 	// Routine turns on the fixes of feature level 44.
 	Routine bool
+	// Compact lets a write use the formats of feature level 48.
+	Compact bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool
 	// Spare is memory that the list of the answer may use.

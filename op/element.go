@@ -257,6 +257,7 @@ func (o *Element) prepare(c *collection.Call, v recordReader) *collection.Call {
 	c.Key, c.Seed, c.Now, c.Uncorrected, c.LikeRedis = o.Key, o.Seed, cmp.Or(o.Time, v.Now()), uncorrected(v), likeRedis(v)
 	c.DensePages = densePages(v)
 	c.Routine = routine(v)
+	c.Compact = compact(v)
 	return c
 }
 

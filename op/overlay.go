@@ -32,6 +32,7 @@ func (o *overlay) Peek(key []byte) (Record, bool)   { return o.find(key, o.State
 func (o *overlay) LikeRedis() bool  { return likeRedis(o.State) }
 func (o *overlay) DensePages() bool { return densePages(o.State) }
 func (o *overlay) Routine() bool    { return routine(o.State) }
+func (o *overlay) Compact() bool    { return compact(o.State) }
 
 func (o *overlay) find(key []byte, below func([]byte) (Record, bool)) (Record, bool) {
 	rec, ok := o.changed[string(key)]

@@ -164,6 +164,12 @@ func routine(v recordReader) bool {
 	return ok && s.Routine()
 }
 
+// compact returns the setting of this name, see [Records].
+func compact(v recordReader) bool {
+	s, ok := v.(interface{ Compact() bool })
+	return ok && s.Compact()
+}
+
 // GroupSettings are the settings that a group's state machine uses. They change only through its
 // log.
 type GroupSettings struct {
@@ -181,6 +187,9 @@ type GroupSettings struct {
 	DensePages bool
 	// Routine turns on the fixes of the feature level of this name. docs/decisions/0035-feature-levels.md lists them.
 	Routine bool
+	// Compact turns on the formats of the feature level of this name. docs/decisions/0035-feature-levels.md lists them.
+	// It needs Routine.
+	Compact bool
 	// Rules need the feature level MemoryRules. Packed does not have them.
 	Rules GroupRules
 }
@@ -195,8 +204,9 @@ const (
 	EvictS3FIFO
 )
 
-// Where [GroupSettings.Packed] has the policy, Routine, DensePages, LikeRedis and Corrected.
+// Where [GroupSettings.Packed] has Compact, the policy, Routine, DensePages, LikeRedis and Corrected.
 const (
+	compactBit    = 1 << 55
 	evictionShift = 56
 	routineBit    = 1 << 59
 	densePagesBit = 1 << 60
@@ -220,6 +230,9 @@ func (s GroupSettings) Packed() int64 {
 	if s.Routine {
 		packed |= routineBit
 	}
+	if s.Routine && s.Compact {
+		packed |= compactBit
+	}
 	return packed
 }
 
@@ -241,7 +254,11 @@ func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
 	if isRoutine {
 		packed -= routineBit
 	}
-	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like, DensePages: dense, Routine: isRoutine}
+	isCompact := isRoutine && packed&compactBit != 0
+	if isCompact {
+		packed -= compactBit
+	}
+	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like, DensePages: dense, Routine: isRoutine, Compact: isCompact}
 	if policy := packed >> evictionShift; policy > 0 {
 		if policy > int64(rule.NoEviction) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)

@@ -32,6 +32,8 @@ func (v *view) Now() int64 { return v.now }
 
 func (v *view) Routine() bool { return v.state.Routine() }
 
+func (v *view) Compact() bool { return v.state.Compact() }
+
 func (v *view) LastVersion(slot uint16) uint64 { return v.state.LastVersion(slot) }
 
 func (v *view) Lookup(key []byte) (op.Record, bool) {

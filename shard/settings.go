@@ -10,7 +10,7 @@ func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 	want = op.GroupSettings{
 		MaxBytes: m.MaxBytesOf(g.id), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
 		Corrected: m.FeatureLevel >= op.Corrections, LikeRedis: m.FeatureLevel >= op.LikeRedis,
-		DensePages: m.FeatureLevel >= op.DensePages, Routine: m.FeatureLevel >= op.Routine,
+		DensePages: m.FeatureLevel >= op.DensePages, Routine: m.FeatureLevel >= op.Routine, Compact: m.FeatureLevel >= op.Compact,
 	}
 	have := g.fsm.Settings()
 	if want.Epoch <= have.Epoch {

@@ -26,7 +26,7 @@ func cost(p *rdb.Part) int64 {
 	built := tree.New(pages)
 	for _, o := range dump.Commands(key, p) {
 		verb := collection.Find(o.Name)
-		call := &collection.Call{Tree: built, Type: verb.Type, LikeRedis: true, DensePages: true, Routine: true, AnyLayout: true}
+		call := &collection.Call{Tree: built, Type: verb.Type, LikeRedis: true, DensePages: true, Routine: true, Compact: true, AnyLayout: true}
 		verb.Do(call, o.Args)
 	}
 	size := lru.Cost(len(key), rootHead+len(built.AppendTo(nil)))

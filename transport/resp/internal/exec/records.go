@@ -147,6 +147,7 @@ func (r *records) Corrected() bool                   { return r.limits.Features 
 func (r *records) LikeRedis() bool                   { return r.limits.Features >= op.LikeRedis }
 func (r *records) DensePages() bool                  { return r.limits.Features >= op.DensePages }
 func (r *records) Routine() bool                     { return r.limits.Features >= op.Routine }
+func (r *records) Compact() bool                     { return r.limits.Features >= op.Compact }
 func (r *records) Cost(int, int) int64               { return 0 }
 func (r *records) Room(int64, op.Ration) *op.Error   { return nil }
 func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }
