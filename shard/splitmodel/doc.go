@@ -9,6 +9,8 @@
 // time later, and more than once. So a leader may die after each step, a new one can go on, and the old
 // one may still send.
 //
+// A second model, in room.go, follows the memory of a full node whose replica of the child is dormant.
+//
 // Not modelled:
 //
 //   - Raft, within a group: all replicas begin with the same state, and agree on one log
