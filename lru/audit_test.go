@@ -99,12 +99,15 @@ func auditTable(t fataler, c *Cache) []uint32 {
 
 func auditMemory(t fataler, c *Cache) {
 	t.Helper()
-	in, single, held := inUse(c.cells.singles), int64(0), int64(len(c.cells.pool.spare)*cellChunk+len(slices.Concat(c.cells.pool.parts...)))
-	for i := range c.cells.singles.length {
-		single += int64(len(*c.cells.single.at(i)))
+	in, single, held := inUse(c.cells.singles.numbers), int64(0), int64(len(c.cells.pool.spare)*cellChunk+len(slices.Concat(c.cells.pool.parts...)))
+	for i := range c.cells.singles.numbers.length {
+		single += int64(len(*c.cells.singles.cells.at(i)))
 	}
-	if single != c.cells.alone {
-		t.Fatalf("%d bytes of cells of their own, want %d", c.cells.alone, single)
+	for _, open := range c.cells.singles.open {
+		single += int64(len(open.half))
+	}
+	if single != c.cells.singles.held {
+		t.Fatalf("%d bytes of cells of their own, want %d", c.cells.singles.held, single)
 	}
 	for _, class := range c.cells.classes {
 		in += inUse(class.dense)

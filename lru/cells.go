@@ -35,9 +35,7 @@ type cells struct {
 	classes []class
 	coarse  [cellChunk / fineMax]uint8 // the class of a size over fineMax, by how often it fits into a chunk
 	pool    *pool
-	singles dense
-	single  vector[[]byte]
-	alone   int64 // bytes of single cells
+	singles singles
 }
 
 // class is the cells of one size.
@@ -89,7 +87,7 @@ func (a *cells) isSingle(kind int) bool { return kind == len(a.classes) }
 // at returns a cell with all that its class has room for.
 func (a *cells) at(kind int, cell uint32) []byte {
 	if a.isSingle(kind) {
-		return *a.single.at(cell)
+		return *a.singles.cells.at(cell)
 	}
 	return a.classes[kind].at(cell)
 }
@@ -104,14 +102,7 @@ func (c *class) at(cell uint32) []byte {
 func (a *cells) take(bytes int, draft []byte) (kind int, cell uint32) {
 	kind = a.classOf(bytes)
 	if a.isSingle(kind) {
-		cell = a.singles.take()
-		a.single.fit(a.singles.length)
-		if draft == nil {
-			draft = make([]byte, cellHead+bytes)
-		}
-		*a.single.at(cell) = draft
-		a.alone += int64(len(draft))
-		return kind, cell
+		return kind, a.singles.take(cellHead+bytes, draft)
 	}
 	cell = a.classes[kind].take()
 	a.classes[kind].fit()
@@ -121,25 +112,13 @@ func (a *cells) take(bytes int, draft []byte) (kind int, cell uint32) {
 // give gives a cell back. With moves, what was in the cell from is in this one from now on.
 func (a *cells) give(kind int, cell uint32) (from uint32, moves bool) {
 	if a.isSingle(kind) {
-		return a.giveSingle(cell)
+		return a.singles.give(cell)
 	}
 	c := &a.classes[kind]
 	if from, moves = c.give(cell); moves {
 		copy(c.at(cell), c.at(from))
 	}
 	c.fit()
-	return from, moves
-}
-
-func (a *cells) giveSingle(cell uint32) (from uint32, moves bool) {
-	at := a.single.at(cell)
-	a.alone -= int64(len(*at))
-	*at = nil
-	if from, moves = a.singles.give(cell); moves {
-		last := a.single.at(from)
-		*at, *last = *last, nil
-	}
-	a.single.fit(a.singles.length)
 	return from, moves
 }
 
@@ -186,7 +165,7 @@ func (c *class) fitFirst(need int) {
 }
 
 // held returns the bytes of all chunks and single cells.
-func (a *cells) held() int64 { return a.pool.held + a.alone }
+func (a *cells) held() int64 { return a.pool.held + a.singles.held }
 
 // pool is chunks and parts of them. It keeps a few of each that no class needs. So a key that is set and deleted in turn, as a lock is,
 // allocates nothing. Nor do the pages at the ends of a list, which wander through empty classes.

@@ -3,7 +3,7 @@ package lru
 // A large value that grows or changes in parts is copied as seldom as possible. [Cache.Draft] returns memory for
 // the new value, and [Cache.Put] keeps that memory. Some of it is free, for the next parts at the end.
 
-// spareShare is which part of a draft's memory is free, one in so many bytes.
+// spareShare is which part of a draft's memory is free at most, one in so many bytes.
 const spareShare = 8
 
 // Draft returns memory for a new value of size bytes at key. It begins with value, which is what the cache, or
@@ -24,9 +24,17 @@ func (c *Cache) Draft(slot uint16, key, value []byte, from, size int) []byte {
 		}
 	}
 	start := cellHead + len(key)
-	c.draft = make([]byte, start+size+size/spareShare)
+	c.draft = allocate(withSpare(start + size))
 	copy(c.draft[start:], value)
 	return c.draft[start : start+size : start+size]
+}
+
+// withSpare returns how many bytes to allocate for a draft. Go's rounding counts towards the free part.
+func withSpare(bytes int) int {
+	if bytes < pairedTo {
+		return bytes
+	}
+	return (bytes + bytes/spareShare) / goPage * goPage
 }
 
 // begins reports whether value lies in the node's cell, and has at least the bytes of the node's value.

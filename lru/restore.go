@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math/bits"
 	"slices"
 )
 
@@ -25,29 +26,29 @@ func RestoreClassified(stamp uint64, by Classifier, unclassified Stamps, items i
 	c := New()
 	c.stamp, c.backlog.Stamps = stamp, unclassified
 	c.divide(by)
-	var moves []move
 	for r, err := range items {
 		if err != nil {
-			return nil, fmt.Errorf("restore item %d: %w", len(moves), err)
+			return nil, fmt.Errorf("restore item %d: %w", c.length, err)
 		}
-		n, err := c.restore(r)
-		if err != nil {
-			return nil, fmt.Errorf("restore item %d, key %q of slot %d: %w", len(moves), r.Key, r.Slot, err)
+		if err := c.restore(r); err != nil {
+			return nil, fmt.Errorf("restore item %d, key %q of slot %d: %w", c.length, r.Key, r.Slot, err)
 		}
-		moves = append(moves, move{r.Stamp, n})
 	}
-	slices.SortFunc(moves, func(a, b move) int { return cmp.Compare(a.stamp, b.stamp) })
 	waiting := order{nodes: &c.nodes, unmarked: true}
-	for i, m := range moves {
-		if i > 0 && m.stamp == moves[i-1].stamp {
-			a, b := c.ref(moves[i-1].node), c.ref(m.node)
-			return nil, fmt.Errorf("restore: keys %q of slot %d and %q of slot %d both have stamp %d", a.Key, a.Slot, b.Key, b.Slot, m.stamp)
+	var previous uint32
+	for _, key := range c.nodesByStamp() {
+		i := uint32(key)
+		n := c.nodes.at(i)
+		if previous != 0 && n.moved() == c.nodes.at(previous).moved() {
+			a, b := c.ref(previous), c.ref(i)
+			return nil, fmt.Errorf("restore: keys %q of slot %d and %q of slot %d both have stamp %d", a.Key, a.Slot, b.Key, b.Slot, n.moved())
 		}
-		if n := c.nodes.at(m.node); c.backlog.has(n) {
+		previous = i
+		if c.backlog.has(n) {
 			c.count(n, 1)
-			waiting.add(m.node, true)
+			waiting.add(i, true)
 		} else {
-			c.attach(m.node)
+			c.attach(i)
 		}
 	}
 	if unclassified.Through > stamp || waiting.length == 0 && unclassified != (Stamps{}) {
@@ -57,22 +58,43 @@ func RestoreClassified(stamp uint64, by Classifier, unclassified Stamps, items i
 	return c, nil
 }
 
-// move is a node's last move to the young end.
-type move struct {
-	stamp uint64
-	node  uint32
+// nodesByStamp returns a word for each node of a cache that has never removed one, in the order of the stamps. The lower half of a word is
+// the node, and the upper half the first 32 bits of its stamp. So sorting needs only eight bytes per item.
+func (c *Cache) nodesByStamp() []uint64 {
+	dropped := max(bits.Len64(c.stamp)-32, 0)
+	words := make([]uint64, c.length)
+	for i := range words {
+		node := uint32(i + 1)
+		words[i] = c.nodes.at(node).moved()>>dropped<<32 | uint64(node)
+	}
+	slices.Sort(words)
+	if dropped == 0 {
+		return words
+	}
+	byStamp := func(a, b uint64) int {
+		return cmp.Compare(c.nodes.at(uint32(a)).moved(), c.nodes.at(uint32(b)).moved())
+	}
+	for rest := words; len(rest) > 0; {
+		tied := 1
+		for tied < len(rest) && rest[tied]>>32 == rest[0]>>32 {
+			tied++
+		}
+		slices.SortFunc(rest[:tied], byStamp)
+		rest = rest[tied:]
+	}
+	return words
 }
 
 // restore makes a node of r and puts it everywhere but in the list.
-func (c *Cache) restore(r Ref) (uint32, error) {
+func (c *Cache) restore(r Ref) error {
 	if r.Stamp == 0 || r.Stamp > c.stamp {
-		return 0, fmt.Errorf("stamp %d is not within 1 and %d", r.Stamp, c.stamp)
+		return fmt.Errorf("stamp %d is not within 1 and %d", r.Stamp, c.stamp)
 	}
 	if err := check(r.Slot, r.Key, r.Value); err != nil {
-		return 0, err
+		return err
 	}
 	if c.find(r.Slot, r.Key) != 0 {
-		return 0, errors.New("the key comes twice")
+		return errors.New("the key comes twice")
 	}
 	i := c.create(r.Slot, r.Key, r.Value)
 	c.setDeadline(i, r.Deadline)
@@ -81,5 +103,5 @@ func (c *Cache) restore(r Ref) (uint32, error) {
 	n.setMoved(r.Stamp)
 	n.set(flagProtected, r.Protected)
 	n.describe(&r.Item)
-	return i, nil
+	return nil
 }

@@ -2,6 +2,7 @@ package lru
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -53,5 +54,27 @@ func TestRestorePassesOnAnError(t *testing.T) {
 	})
 	if !errors.Is(err, broken) {
 		t.Errorf("Restore: %v, want %v", err, broken)
+	}
+}
+
+// TestRestoreOrdersLargeStamps that differ only in their last bits.
+func TestRestoreOrdersLargeStamps(t *testing.T) {
+	t.Parallel()
+	stamps := []uint64{MaxStamp - 1, 3, MaxStamp - 3, 1 << 40, MaxStamp - 2, 2, 1<<40 - 1}
+	var refs []Ref
+	for i, stamp := range stamps {
+		refs = append(refs, Ref{Key: []byte{byte(i)}, Item: Item{Stamp: stamp}})
+	}
+	c, err := Restore(MaxStamp, whole(refs))
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(stamps)
+	for _, want := range stamps {
+		oldest, _ := c.Oldest(LRU, c.Stamp())
+		if oldest.Stamp != want {
+			t.Fatalf("the oldest item has stamp %d, want %d", oldest.Stamp, want)
+		}
+		c.Remove(oldest.Slot, oldest.Key)
 	}
 }
