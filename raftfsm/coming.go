@@ -8,11 +8,18 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-// coming is the state that a group gets when a restore ends. It fills up beside the state that serves, and is in
-// its snapshots. See docs/decisions/0047-backups.md.
+// coming is the state that a group gets when a restore ends. It fills up beside the state that serves. Without the setting
+// Compact, it is in the snapshots of that state. See refills.go, and docs/decisions/0047-backups.md.
 type coming struct {
 	comingHead
-	state *state // has records only
+	state *state     // has records only; nil if they are only in the log
+	log   *refillLog // nil if the restore began without the setting Compact
+}
+
+// restoreEnd is a restore whose records take the place of the state after the entry being applied.
+type restoreEnd struct {
+	*coming
+	freshIDs bool
 }
 
 // comingHead is what a snapshot has of it, in front of the state.
@@ -26,6 +33,9 @@ func (c *coming) term() uint64 {
 	if c == nil {
 		return 0
 	}
+	if c.logged() {
+		return term(termComing, c.Restore, c.Refills, 0, uint64(c.log.bytes), 0)
+	}
 	return term(termComing, c.Restore, c.Refills, c.state.digest(), 0, 0)
 }
 
@@ -35,13 +45,24 @@ func (s *state) expect(restore uint64) *coming {
 		return nil
 	}
 	if s.coming == nil || s.coming.Restore != restore {
-		s.coming = &coming{comingHead{Restore: restore}, newState(s.refillSettings())}
+		s.coming = s.newComing(restore)
 	}
 	c := s.coming
 	c.Refills++
-	c.state.time = s.time
-	c.state.setSettings(s.refillSettings())
+	if !c.logged() {
+		c.state.time = s.time
+		c.state.setSettings(s.refillSettings())
+	}
 	return c
+}
+
+func (s *state) newComing(restore uint64) *coming {
+	head := comingHead{Restore: restore}
+	if !s.Compact() {
+		return &coming{comingHead: head, state: newState(s.refillSettings())}
+	}
+	log := s.newRefillLog()
+	return &coming{comingHead: head, state: log.emptyState(), log: log}
 }
 
 // refillSettings are those of the state that a restore fills. Under rules it evicts nothing: collections arrive page by page.
@@ -55,11 +76,13 @@ func (s *state) refillSettings() op.GroupSettings {
 
 func (s *state) Refill(o op.Refill) op.Result {
 	c := s.expect(o.Restore)
-	if c == nil {
+	switch {
+	case c == nil:
 		return op.Result{Unmet: true}
+	case c.logged():
+		return s.logRefill(c, o.Adopt)
 	}
-	defer c.state.endCommand()
-	return o.Adopt.Apply(c.state)
+	return c.state.adopt(o.Adopt)
 }
 
 func (s *state) Suspend(o op.Suspend) op.Result {
@@ -92,20 +115,20 @@ func (s *state) EndRestore(o op.EndRestore) {
 	if s.coming == nil || s.coming.Restore != o.Restore {
 		return
 	}
-	next, suspended := s.coming.state, s.suspendedFor(o.Restore)
+	next, suspended := s.coming, s.suspendedFor(o.Restore)
 	s.coming = nil
 	if !suspended {
 		return
 	}
 	s.EndSplit(op.EndSplit{Change: o.Restore})
 	if o.Done {
-		s.successor = s.succeedBy(next, o.FreshIDs)
+		s.restored = &restoreEnd{next, o.FreshIDs}
 	}
 }
 
-// succeedBy returns the state that goes on with the records of next, and with all else that the group has. No version is given out
-// twice.
-func (s *state) succeedBy(next *state, freshIDs bool) *state {
+// succeedBy returns the state that goes on with the records of next, and with all else that the group has. own is the result of
+// recordsOfTheGroup. No version is given out twice.
+func (s *state) succeedBy(next *state, own []lru.Ref, freshIDs bool) *state {
 	for slot := range uint16(op.Slots) {
 		if !s.owned.Gone.has(slot) {
 			next.Raise(slot, s.versions[slot])
@@ -114,11 +137,9 @@ func (s *state) succeedBy(next *state, freshIDs bool) *state {
 			}
 		}
 	}
-	for _, key := range s.keysOfTheGroup() {
-		it, _ := s.cache.Get(0, key)
-		it.Value = bytes.Clone(it.Value)
-		old := next.live(key)
-		next.change(stored, &old, it)
+	for _, r := range own {
+		old := next.live(r.Key)
+		next.change(stored, &old, r.Item)
 	}
 	next.sum += s.owned.term()
 	next.owned, next.sessions, next.txns = s.owned, s.sessions, s.txns
@@ -132,8 +153,9 @@ func (s *state) succeedBy(next *state, freshIDs bool) *state {
 	return next
 }
 
-// keysOfTheGroup returns the keys of the records that each group has, whatever slots it serves.
-func (s *state) keysOfTheGroup() (keys [][]byte) {
+// recordsOfTheGroup returns copies of the records that each group has, whatever slots it serves.
+func (s *state) recordsOfTheGroup() (records []lru.Ref) {
+	var keys [][]byte
 	for rank, more := uint64(0), true; more; more = rank > 0 {
 		rank = s.cache.Walk(0, rank, pieceBytes, func(r lru.Ref) {
 			if op.KindOf(r.Key) == op.TermKind {
@@ -142,7 +164,12 @@ func (s *state) keysOfTheGroup() (keys [][]byte) {
 		})
 	}
 	s.sortWalked(keys)
-	return keys
+	for _, key := range keys {
+		it, _ := s.cache.Get(0, key)
+		it.Value = bytes.Clone(it.Value)
+		records = append(records, lru.Ref{Key: key, Item: it})
+	}
+	return records
 }
 
 // records is how many records of clients there are, with expired ones that were not removed yet.

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -41,8 +42,9 @@ type FSM struct {
 
 	// Used only by the goroutine on which Raft calls Apply, Snapshot and Restore.
 	halted   error
-	commands []op.Command // of the entry being applied; the memory is reused
-	sets     []op.Set     // the Sets among commands; the memory is reused
+	entry    func(index uint64) ([]byte, error) // see UseLog; may be nil
+	commands []op.Command                       // of the entry being applied; the memory is reused
+	sets     []op.Set                           // the Sets among commands; the memory is reused
 
 	applied  atomic.Uint64 // stored under mu
 	shown    atomic.Uint64 // stored under mu; ahead of applied while an entry is being applied
@@ -50,7 +52,11 @@ type FSM struct {
 	waiters  waiters
 	views    sync.Pool    // of *view, for reuse
 	incoming atomic.Int64 // bytes of records in a snapshot that is being restored
-	letIn    func()       // for tests: called, without mu, when an entry lets readers in
+	unloaded atomic.Bool  // stored under mu, see unload.go
+	// replacedAt is the index at which a split or a restore has last removed records, and savedAt that of Raft's last snapshot.
+	replacedAt, savedAt atomic.Uint64
+
+	letIn func() // for tests: called, without mu, when an entry lets readers in
 
 	whole   sync.Mutex   // held for an entry, and while the state is captured. Lock it before mu
 	mu      sync.RWMutex // held for one part of an entry, one read, or one piece of a snapshot
@@ -117,6 +123,9 @@ func (f *FSM) apply(l *raft.Log) ([]op.Result, error) {
 	if f.halted != nil {
 		return nil, f.halted
 	}
+	if f.Unloaded() {
+		return nil, f.halt(l.Index, errUnloaded)
+	}
 	entry, err := f.read(l)
 	if err != nil {
 		return nil, f.halt(l.Index, err)
@@ -128,11 +137,7 @@ func (f *FSM) apply(l *raft.Log) ([]op.Result, error) {
 	if f.state.follows() {
 		results, err = f.inherit()
 	} else {
-		f.state.feed.begin(l.Index)
-		results = f.state.apply(&entry, f.commands, f.turn)
-		if next := f.state.successor; next != nil {
-			f.state = next
-		}
+		results, err = f.applyOwn(l.Index, &entry)
 	}
 	f.arrive(l.Index)
 	f.mu.Unlock()
@@ -144,6 +149,19 @@ func (f *FSM) apply(l *raft.Log) ([]op.Result, error) {
 	clear(f.commands) // they alias the log's data
 	clear(f.sets)     // these too
 	return results, nil
+}
+
+// applyOwn applies f.commands, which are not those of a parent. The caller holds mu.
+func (f *FSM) applyOwn(index uint64, entry *op.Entry) ([]op.Result, error) {
+	s := f.state
+	shedding := s.foreign() && s.owned.Since != 0
+	s.feed.begin(index)
+	results := s.apply(entry, f.commands, f.turn)
+	if shedding && !s.foreign() {
+		f.replacedAt.Store(index)
+	}
+	f.dropRefillsIfFull()
+	return results, f.endRestore(index)
 }
 
 // turn lets goroutines in that wait for mu.
@@ -251,7 +269,7 @@ func (f *FSM) Time() int64 {
 }
 
 // Snapshot returns the current state. Persist writes it while later entries are applied. Snapshot
-// fails if two snapshots are not released yet, or if the state machine has halted.
+// fails if two snapshots are not released yet, if the log has the records of a restore, or if the state machine has halted.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.halted != nil {
 		return nil, f.halted
@@ -260,6 +278,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.ofRaft = true
 	return s, nil
 }
 
@@ -281,8 +300,13 @@ func (f *FSM) capture(coming bool) (*snapshot, error) {
 	defer f.whole.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.state.saving) == mostSnapshots {
+	switch {
+	case len(f.state.saving) == mostSnapshots:
 		return nil, fmt.Errorf("%d snapshots are still being written", mostSnapshots)
+	case f.Unloaded():
+		return nil, errUnloaded
+	case coming && f.state.coming.logged():
+		return nil, errors.New("the log has the records of a restore")
 	}
 	s := newSnapshot(f, f.state)
 	if c := f.state.coming; c != nil && coming {

@@ -159,7 +159,7 @@ func (s *state) removeForeign(limit int) (n int) {
 	if !s.foreign() {
 		return 0
 	}
-	next, done := s.owned.ownership, true
+	next, done, before := s.owned.ownership, true, s.bytes()
 	for done && next.Cleared < op.Slots {
 		if slot := uint16(next.Cleared); next.Gone.has(slot) {
 			n, done = s.clear(slot, n, limit)
@@ -169,7 +169,16 @@ func (s *state) removeForeign(limit int) (n int) {
 		}
 	}
 	s.own(next)
+	s.giveRoomAway(before - s.bytes())
 	return n
+}
+
+// giveRoomAway lowers the limit by the bytes that have moved, until the next Configure. Otherwise both halves of a full group could fill
+// up again, and their nodes would have no room for that.
+func (s *state) giveRoomAway(bytes int64) {
+	if limit := s.settings.MaxBytes; s.Compact() && limit > op.MinMaxBytes {
+		s.settings.MaxBytes = max(limit-bytes, op.MinMaxBytes)
+	}
 }
 
 // clear removes the records of a slot that has moved until there are limit, with the n before. It keeps those that each group has,

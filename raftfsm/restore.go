@@ -25,12 +25,20 @@ func (f *FSM) Restore(source io.ReadCloser) error {
 // Load is the first half of Restore: it reads a snapshot, and returns its index and the second
 // half, which puts the snapshot's state in the place of f's. It may run beside all else.
 func (f *FSM) Load(source io.Reader) (index uint64, install func() error, err error) {
+	return f.load(source, func(header) bool { return true })
+}
+
+// load only checks a snapshot, unless fits accepts its header.
+func (f *FSM) load(source io.Reader, fits func(header) bool) (index uint64, install func() error, err error) {
 	f.incoming.Store(0)
-	r := restorer{frames: newFrameReader(source), incoming: &f.incoming}
+	r := restorer{frames: newFrameReader(source), incoming: &f.incoming, fits: fits}
 	next, err := r.whole()
 	if err != nil {
 		f.incoming.Store(0)
 		return 0, nil, fmt.Errorf("group %s: snapshot refused: %w", f.group, err)
+	}
+	if !r.loads {
+		return r.header.Applied, nil, nil
 	}
 	return r.header.Applied, func() error { return f.install(next, r.header) }, nil
 }
@@ -48,6 +56,8 @@ func (f *FSM) install(next *state, h header) error {
 	next.feed.reset()
 	next.partitions.keepTraffic(f.state.partitions.list)
 	f.state = next
+	f.unloaded.Store(false)
+	f.replacedAt.Store(0)
 	f.restored.Store(h.Applied)
 	f.history = history{}
 	f.arrive(h.Applied)
@@ -69,6 +79,8 @@ type restorer struct {
 	state    *state
 	count    tally
 	incoming *atomic.Int64 // told the bytes that the records will take
+	fits     func(header) bool
+	loads    bool // the records; otherwise it only checks them
 }
 
 // whole reads all of a snapshot.
@@ -77,7 +89,7 @@ func (r *restorer) whole() (*state, error) {
 	if err == nil && (r.frames.format == formatComing || r.rules.Coming) {
 		s.coming = new(coming)
 		if err = r.frames.fields(&s.coming.comingHead); err == nil {
-			more := restorer{frames: newFrameReader(r.frames.in), incoming: r.incoming}
+			more := restorer{frames: newFrameReader(r.frames.in), incoming: r.incoming, fits: func(header) bool { return r.loads }}
 			s.coming.state, err = more.restore()
 		}
 	}
@@ -91,6 +103,10 @@ func (r *restorer) restore() (*state, error) {
 	if err := r.head(); err != nil {
 		return nil, err
 	}
+	r.loads = r.fits(r.header)
+	if !r.loads {
+		return r.state, r.check()
+	}
 	r.incoming.Add(r.header.Bytes)
 	cache, err := lru.RestoreClassified(r.header.Stamp, &r.state.partitions, r.rules.Unclassified, r.items)
 	if err != nil {
@@ -98,6 +114,16 @@ func (r *restorer) restore() (*state, error) {
 	}
 	r.state.cache, r.state.sum = cache, r.count.sum
 	return r.state, r.finish()
+}
+
+// check reads all behind the head, and keeps no records.
+func (r *restorer) check() error {
+	for _, err := range r.items {
+		if err != nil {
+			return err
+		}
+	}
+	return r.finish()
 }
 
 // head reads all in front of the first block. It makes a state without records.

@@ -23,6 +23,9 @@ func (f *FSM) ReviveAt(now int64, level uint64) (state raft.FSMSnapshot, first u
 		f.state.skipIDs(now, floor)
 	}
 	f.state.sessions.opened += sessionsAhead
+	if c := f.state.coming; c != nil && c.state != nil {
+		c.log = nil // the next log lacks the records of the restore, so the snapshot has them
+	}
 	f.mu.Unlock()
 	s, err := f.capture(true)
 	if err != nil {

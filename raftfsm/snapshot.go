@@ -36,7 +36,9 @@ type snapshot struct {
 	comingHead
 	coming *snapshot // of the records that a restore is bringing, or nil
 
+	ofRaft    bool         // it is no copy for a backup or a new group
 	preserved atomic.Int64 // bytes of memory in saved
+	abandoned atomic.Bool  // see [FSM.Unload]
 
 	fsm   *FSM // its mu guards the fields below
 	state *state
@@ -175,10 +177,18 @@ func (c *changes) has(key []byte) bool {
 // Persist writes the snapshot and closes the sink. It cancels the sink and fails if
 // writing does, or if the blocks written don't add up to the digest that the state had.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	if err := s.write(sink); err != nil {
+	err := s.write(sink)
+	if s.abandoned.Load() {
+		err = errAbandoned
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("snapshot at index %d: %w", s.header.Applied, err), sink.Cancel())
 	}
-	return sink.Close()
+	err = sink.Close()
+	if err == nil && s.ofRaft {
+		s.fsm.savedAt.Store(s.header.Applied)
+	}
+	return err
 }
 
 // write counts again what it writes: a snapshot that does not add up is none.

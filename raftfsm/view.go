@@ -72,7 +72,7 @@ func (f *FSM) ReadInto(b []byte, o op.Read, clock int64, hint func(key []byte)) 
 
 func (f *FSM) readLocked(b []byte, o op.Read, clock int64, hint func(key []byte)) (op.Result, []byte) {
 	if owned := &f.state.owned; owned.Follows != 0 {
-		return op.Fail(errMade), b
+		return op.Fail(owned.refusal()), b
 	} else if owned.Split != 0 {
 		if err := owned.misses(o); err != nil {
 			return op.Fail(err), b

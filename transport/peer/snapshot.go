@@ -19,9 +19,13 @@ import (
 //	chunk → … chunk → end →
 //	                             ← reply, raft's response; or failed
 //
-// Each chunk must arrive within chunkTimeout, and the last reply within installTimeout.
+// Each chunk must arrive within chunkTimeout, and the last reply within installTimeout plus the time to load the snapshot.
 
-const chunkSize = 256 << 10 // bytes
+const (
+	chunkSize = 256 << 10 // bytes
+	// leastLoadRate is how fast the slowest receiver loads a snapshot from its disk, in bytes/s.
+	leastLoadRate = 20 << 20
+)
 
 // InstallSnapshot streams a snapshot. It waits up to chunkTimeout for its turn, since
 // at most maxSnapshots leave at once.
@@ -68,7 +72,7 @@ func (n *Network) sendSnapshot(s *stream, id raft.ServerID, request *raft.Instal
 	if err := sendChunks(s, data, make([]byte, min(chunkSize, n.cfg.maxFrame-minBodySize))); err != nil {
 		return err
 	}
-	s.patience = installTimeout
+	s.patience = installTimeout + time.Duration(request.Size/leastLoadRate)*time.Second
 	reply, err := readReply(s.reader, n.cfg.maxFrame)
 	if err != nil {
 		return err

@@ -1,0 +1,153 @@
+package raftfsm
+
+import (
+	"fmt"
+
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
+
+// With the setting Compact, the records of a restore stay in the group's log until it ends. The state notes where they are, and takes no
+// snapshots meanwhile. It also builds the new state in memory, but only while the group's limit has room for both. If it has dropped that,
+// it reads the commands again at the end. Both ways give the same state. See docs/decisions/0047-backups.md.
+
+// refillLog lists the commands that have brought the records of a restore.
+type refillLog struct {
+	settings op.GroupSettings // of the new state while it fills up
+	time     int64            // of the group when the restore began
+	bytes    int64            // logical, of the records
+	commands []position
+}
+
+// position is that of a command in the log.
+type position struct {
+	index   uint64
+	command int
+}
+
+// unlimited is the limit of the new state while it fills up. The refillLog keeps it within the group's limit.
+const unlimited = 1 << 50
+
+func (s *state) newRefillLog() *refillLog {
+	settings := s.refillSettings()
+	settings.MaxBytes = unlimited
+	return &refillLog{settings: settings, time: s.time}
+}
+
+func (l *refillLog) emptyState() *state {
+	s := newState(l.settings)
+	s.time = l.time
+	return s
+}
+
+// logged reports whether the records are in the log. c may be nil.
+func (c *coming) logged() bool { return c != nil && c.log != nil }
+
+// bytesInMemory returns the logical bytes of the new state, as far as it is in memory. c may be nil.
+func (c *coming) bytesInMemory() int64 {
+	if c == nil || c.state == nil {
+		return 0
+	}
+	return c.state.bytes()
+}
+
+// logRefill notes the command being applied. Its result does not depend on whether the new state is in memory.
+func (s *state) logRefill(c *coming, records op.Adopt) op.Result {
+	bytes := c.log.bytes
+	for _, r := range records.Records {
+		bytes += lru.Cost(len(r.Key), len(r.Value))
+	}
+	if limit := s.settings.MaxBytes; bytes > limit+limit/marginShare {
+		return op.Fail(&op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
+			"the backup has over %d bytes for a group whose limit is %d (setting max-bytes)", bytes, limit)})
+	}
+	if len(records.Records) > 0 || records.Last {
+		c.log.bytes = bytes
+		c.log.commands = append(c.log.commands, position{s.feed.next.Index, s.command})
+		if c.state != nil {
+			c.state.adopt(records)
+		}
+	}
+	return op.Result{Number: int64(len(records.Records))}
+}
+
+func (s *state) adopt(records op.Adopt) op.Result {
+	defer s.endCommand()
+	return records.Apply(s)
+}
+
+// UseLog gives the state machine a function that returns an applied entry. Call it before the first entry. Without it, the records of a
+// restore always stay in memory.
+func (f *FSM) UseLog(entry func(index uint64) ([]byte, error)) { f.entry = entry }
+
+// dropRefillsIfFull frees the new state of a restore if the group has no room for both. The caller holds mu.
+func (f *FSM) dropRefillsIfFull() {
+	s := f.state
+	if f.entry != nil && s.coming.logged() && s.bytes()+s.coming.log.bytes > s.settings.MaxBytes {
+		s.coming.state = nil
+	}
+}
+
+// endRestore replaces the state if the entry has ended a restore. The caller holds mu, which is released while records are loaded.
+func (f *FSM) endRestore(index uint64) error {
+	old, end := f.state, f.state.restored
+	if end == nil {
+		return nil
+	}
+	own := old.recordsOfTheGroup()
+	next := end.state
+	if next == nil {
+		f.unloadLocked()
+		f.mu.Unlock()
+		loaded, err := f.loadRefills(end.log)
+		f.mu.Lock()
+		if err != nil {
+			return fmt.Errorf("the records of a restore: %w", err)
+		}
+		next = loaded
+	}
+	f.state = old.succeedBy(next, own, end.freshIDs)
+	f.unloaded.Store(false)
+	f.replacedAt.Store(index)
+	return nil
+}
+
+// loadRefills builds the new state of a restore from the log.
+func (f *FSM) loadRefills(l *refillLog) (*state, error) {
+	f.incoming.Store(l.bytes)
+	defer f.incoming.Store(0)
+	next := l.emptyState()
+	var decoded uint64
+	for _, at := range l.commands {
+		if at.index != decoded {
+			if err := f.decodeLogged(at.index); err != nil {
+				return nil, fmt.Errorf("entry %d: %w", at.index, err)
+			}
+			decoded = at.index
+		}
+		refill, found := f.refillAt(at.command)
+		if !found {
+			return nil, fmt.Errorf("entry %d has no records as its command %d", at.index, at.command)
+		}
+		next.adopt(refill.Adopt)
+	}
+	return next, nil
+}
+
+// decodeLogged stores the commands of an applied entry in f.commands.
+func (f *FSM) decodeLogged(index uint64) error {
+	data, err := f.entry(index)
+	if err != nil {
+		return err
+	}
+	clear(f.commands)
+	_, err = f.decode(data)
+	return err
+}
+
+func (f *FSM) refillAt(command int) (refill op.Refill, found bool) {
+	if command < len(f.commands) {
+		refill, found = f.commands[command].Op.(op.Refill)
+	}
+	return refill, found
+}
