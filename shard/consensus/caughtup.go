@@ -18,6 +18,9 @@ func (r *Replica) CaughtUp() bool {
 	if r.caughtUp.Load() {
 		return true
 	}
+	if r.Dormant() != nil {
+		return false
+	}
 	logs := lazyLogs{LogStore: r.store.Logs, end: r.end, recovered: r.store.RecoveredCommand}
 	mark, err := lastShown(logs, min(r.end, r.raft.LastIndex()))
 	if err != nil {

@@ -30,6 +30,8 @@ const (
 	// leastTrailing and mostTrailing limit the number of these entries.
 	leastTrailing = 8
 	mostTrailing  = 4096
+	// renewPause is the time between two attempts to replace an outdated snapshot.
+	renewPause = 10 * time.Second
 )
 
 // appliedLog counts the entries that were applied since the last snapshot. Those before the start of
@@ -76,6 +78,14 @@ func (r *Replica) compact() {
 	if !r.CaughtUp() {
 		return // it still applies old entries again, and there would soon be as many once more
 	}
+	if !r.large.MaySnapshot() {
+		return
+	}
+	if r.large.SnapshotOutdated() && !r.compacting.Load() && time.Now().After(r.renewAt) {
+		r.renewAt = time.Now().Add(renewPause)
+		r.snapshot()
+		return
+	}
 	after := r.host.cfg.SnapshotAfter
 	first, waited := r.compactAt.IsZero(), time.Now().After(r.compactAt)
 	if first {
@@ -115,9 +125,15 @@ func (r *Replica) stateSize() int64 {
 }
 
 // Snapshot takes a snapshot now and shortens the log. The replica works on meanwhile. Snapshot does
-// nothing if a snapshot is being taken, or if nothing was applied since the last one.
+// nothing if a snapshot is being taken, if nothing was applied since the last one, or if the state machine asks to wait.
 func (r *Replica) Snapshot() {
-	if r.applied.entries.Load() == 0 || !r.compacting.CompareAndSwap(false, true) {
+	if r.applied.entries.Load() > 0 && r.large.MaySnapshot() {
+		r.snapshot()
+	}
+}
+
+func (r *Replica) snapshot() {
+	if !r.compacting.CompareAndSwap(false, true) {
 		return
 	}
 	conf := r.raft.ReloadableConfig()

@@ -25,7 +25,7 @@ type handover struct {
 
 // HandOver makes the voter on another node the leader. After a failure, it refuses that target for a while.
 func (r *Replica) HandOver(ctx context.Context, node string) error {
-	term := r.readyTerm()
+	term := r.actingTerm()
 	if term == 0 {
 		return ErrNotLeader
 	}

@@ -18,21 +18,22 @@ import (
 // provenSnapshots keeps a leader's snapshot only if this replica can restore it. Raft itself would
 // first replace the old snapshot, and then restore the new one. If that failed, the replica could
 // not start any more. So the state machine loads a snapshot while it arrives, and Restore finds the
-// new state ready. Raft's main loop uses this type. The state machine's goroutine uses it too, but
+// new state ready. If there is no room for two states, it only checks the snapshot, and Restore loads it from the disk. Raft's main loop uses this type. The state machine's goroutine uses it too, but
 // only while the main loop waits.
 type provenSnapshots struct {
 	storage.SnapshotStore
-	logs *aheadLogs
-	load func(snapshot io.Reader) (index uint64, install func() error, err error) // see Machine
-	log  *slog.Logger
+	logs    *aheadLogs
+	machine Machine
+	refuses func() bool // whether the replica is dormant, and must stay so
+	log     *slog.Logger
 
 	ready atomic.Pointer[arrival] // the last snapshot that has arrived, until it is installed
 }
 
-// arrival is a snapshot that the state machine has loaded.
+// arrival is a snapshot that the state machine has checked.
 type arrival struct {
 	id      string
-	install func() error
+	install func() error // nil if it has not loaded it
 }
 
 var errLogFails = errors.New("the log cannot be written")
@@ -44,6 +45,9 @@ func (s *provenSnapshots) Create(version raft.SnapshotVersion, index, term uint6
 	if s.logs.fails() {
 		return nil, errLogFails
 	}
+	if s.refuses() {
+		return nil, errDormant
+	}
 	sink, err := s.SnapshotStore.Create(version, index, term, members, membersIndex, t)
 	if err != nil {
 		return nil, err
@@ -51,10 +55,10 @@ func (s *provenSnapshots) Create(version raft.SnapshotVersion, index, term uint6
 	return &provenSink{SnapshotSink: sink, snapshots: s, last: index}, nil
 }
 
-// Open opens a snapshot. The one that has just arrived has no content: the state machine has it. So the store need not read and
+// Open opens a snapshot. The one that has just arrived has no content if the state machine has it. So the store need not read and
 // check gigabytes, which would keep the new replica from the entries behind them.
 func (s *provenSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if a := s.ready.Load(); a != nil && a.id == id {
+	if a := s.ready.Load(); a != nil && a.id == id && a.install != nil {
 		metas, err := s.List()
 		if i := slices.IndexFunc(metas, func(m *raft.SnapshotMeta) bool { return m.ID == id }); err == nil && i >= 0 {
 			return metas[i], io.NopCloser(strings.NewReader("")), nil
@@ -66,14 +70,24 @@ func (s *provenSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 // restore installs the last snapshot that has arrived. At the start of the replica it reads the
 // source.
 func (s *provenSnapshots) restore(source io.Reader) error {
-	if a := s.ready.Swap(nil); a != nil {
+	switch a := s.ready.Swap(nil); {
+	case a == nil:
+	case a.install == nil:
+		defer s.logStep("reload")
+		return largeMachineOf(s.machine).Reload(source)
+	default:
 		return a.install()
 	}
-	_, install, err := s.load(source)
+	_, install, err := s.machine.Load(source)
 	if err != nil {
 		return err
 	}
 	return install()
+}
+
+// logStep logs a step of an incoming snapshot. Simulations let nodes die at these points.
+func (s *provenSnapshots) logStep(step string) {
+	s.log.Debug("the leader's snapshot has taken a step", "step", step)
 }
 
 // damage returns why the replica's own snapshot cannot be restored, or nil. Raft does not tell.
@@ -87,7 +101,7 @@ func (s *provenSnapshots) damage() error {
 		return err
 	}
 	defer state.Close()
-	if _, _, err := s.load(state); err != nil {
+	if _, _, err := s.machine.Load(state); err != nil {
 		return s.Damaged(metas[0].ID, err)
 	}
 	return nil
@@ -113,12 +127,13 @@ func (s *provenSink) start() {
 	if s.loading != nil {
 		return
 	}
+	s.snapshots.logStep("receive")
 	source, loading := io.Pipe()
 	s.loading, s.loaded = loading, make(chan struct{})
 	go func() { // Close and Cancel wait for it
 		defer close(s.loaded)
 		var index uint64
-		index, s.install, s.err = s.snapshots.load(source)
+		index, s.install, s.err = largeMachineOf(s.snapshots.machine).LoadIfRoom(source)
 		if s.err == nil && index > s.last {
 			s.err = fmt.Errorf("its last entry is %d, not %d", index, s.last)
 		}
@@ -148,6 +163,7 @@ func (s *provenSink) Close() error {
 		return err
 	}
 	s.snapshots.ready.Store(&arrival{s.ID(), s.install})
+	s.snapshots.logStep("store")
 	return nil
 }
 

@@ -24,10 +24,7 @@ func TestASnapshotIsLoadedWhileItArrives(t *testing.T) {
 	var installed string
 	s := &provenSnapshots{
 		SnapshotStore: st.Snapshots, logs: newAheadLogs(st.Logs, nil, func() bool { return false }, func() {}), log: slog.New(slog.DiscardHandler),
-		load: func(r io.Reader) (uint64, func() error, error) {
-			b, err := io.ReadAll(r)
-			return 9, func() error { installed += string(b); return nil }, err
-		},
+		machine: textMachine{installed: &installed}, refuses: func() bool { return false },
 	}
 	defer s.logs.close()
 	sink, err := s.Create(raft.SnapshotVersionMax, 9, 1, membersOn("n1").configuration(1), 9, addressBook{})
@@ -55,4 +52,15 @@ func TestASnapshotIsLoadedWhileItArrives(t *testing.T) {
 			t.Errorf("%q is installed, %v", installed, err)
 		}
 	}
+}
+
+// textMachine appends the snapshots that it installs to a text.
+type textMachine struct {
+	Machine
+	installed *string
+}
+
+func (m textMachine) Load(r io.Reader) (uint64, func() error, error) {
+	b, err := io.ReadAll(r)
+	return 9, func() error { *m.installed += string(b); return nil }, err
 }

@@ -81,6 +81,9 @@ func (r *Replica) leads() (term uint64, ok bool) {
 func (r *Replica) takeOver(term uint64) {
 	r.ready.Store(0)
 	r.holders.lead(term)
+	if r.Dormant() != nil {
+		return
+	}
 	r.calls.Start(func() { r.inherit(term) })
 	first := r.Do(r.ctx, r.first())
 	if first.Err != nil {
@@ -141,7 +144,7 @@ func (r *Replica) Term() uint64 { return r.raft.CurrentTerm() }
 // does that to verify its leadership. The result is ignored, because no answer may depend on it:
 // see decision 0041.
 func (r *Replica) pace() {
-	if r.readyTerm() != 0 {
+	if r.actingTerm() != 0 {
 		r.raft.VerifyLeader()
 	}
 }

@@ -68,6 +68,7 @@ type Replica struct {
 	store      *storage.Replica
 	logs       *aheadLogs // wraps the log of store
 	machine    Machine
+	large      largeMachine  // the same
 	blank      func() []byte // this field and the next three: see Config
 	first      func() []byte
 	stateBytes func() int64
@@ -90,6 +91,9 @@ type Replica struct {
 	changing      atomic.Int32  // changes of the members that are not committed yet
 	refusals      refusals
 	applying      applying
+	dormant       atomic.Pointer[Dormancy] // see dormant.go, also for the next two
+	mayWake       atomic.Bool
+	wakeups       wakeups
 
 	mu     sync.Mutex
 	handed map[raft.ServerID]handover // the last one to each replica, see HandOver
@@ -99,6 +103,7 @@ type Replica struct {
 	applied    appliedLog // see compact
 	compactAt  time.Time  // when a long log may be compacted; zero before the first look; used by maintain alone
 	compacting atomic.Bool
+	renewAt    time.Time // when an outdated snapshot may be replaced; used by maintain alone
 
 	calls tasks.Group    // calls that wait for Raft or for other voters
 	look  tasks.Signal   // the role or the leader may have changed
@@ -117,7 +122,7 @@ func (h *Host) Open(c Config) (*Replica, error) {
 		host: h, group: c.Group, node: h.cfg.Node,
 		id:  raft.ServerID(placement.Replica{Node: h.cfg.Node, Generation: c.Generation}.ServerID(c.Group)),
 		log: h.cfg.Log.With("group", c.Group), store: st,
-		machine: c.Machine, blank: c.Blank, first: c.First, stateBytes: c.StateBytes, askIndex: c.AskIndex,
+		machine: c.Machine, large: largeMachineOf(c.Machine), blank: c.Blank, first: c.First, stateBytes: c.StateBytes, askIndex: c.AskIndex,
 		confirmations: confirmations{older: time.Now()}, // before a restart it may have confirmed any term
 		handed:        map[raft.ServerID]handover{}, look: tasks.NewSignal(),
 	}
@@ -168,7 +173,13 @@ func (r *Replica) start(c Config) error {
 		return started != nil && started.State() == raft.Leader
 	}, r.nudge)
 	r.logs.writers.Workers, r.calls.Workers = r.host.workers, r.host.workers
-	snapshots := &provenSnapshots{SnapshotStore: r.store.Snapshots, logs: r.logs, load: c.Machine.Load, log: r.log}
+	dormant, err := loadDormancy(r.store)
+	if err != nil {
+		return fmt.Errorf("find out whether group %d's replica is dormant: %w", r.group, err)
+	}
+	r.dormant.Store(dormant)
+	r.large.UseLog(r.command)
+	snapshots := &provenSnapshots{SnapshotStore: r.store.Snapshots, logs: r.logs, machine: c.Machine, refuses: r.refusesSnapshots, log: r.log}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.newLeaderContext()
 	r.announcer = newAnnouncer(transport, r.id, r.followers, func() uint64 { return r.raft.LastIndex() })
@@ -179,7 +190,7 @@ func (r *Replica) start(c Config) error {
 	if r.stateBytes != nil {
 		m = &r.host.moves
 	}
-	outgoing := replicationTransport{newReleasedTransport(r.ctx, transport, r.logs, r.holders, m), admission.term}
+	outgoing := replicationTransport{newReleasedTransport(r.ctx, transport, r.logs, r.holders, m), admission.term, r}
 	logs := lazyLogs{LogStore: r.logs, end: r.end, recovered: r.store.RecoveredCommand, all: r.host.cfg.SnapshotMemory > 0}
 	r.raft, err = newRaft(conf, fsm, logs, r.store.Stable, snapshots, outgoing)
 	if err != nil {

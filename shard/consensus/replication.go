@@ -19,7 +19,8 @@ import (
 //   - They step back in the log after any refusal. So a follower whose disk fails would get one snapshot after another.
 type replicationTransport struct {
 	releasedTransport
-	term func() uint64 // the replica's current term
+	term    func() uint64 // the replica's current term
+	replica *Replica
 }
 
 var errDeposed = errors.New("the term of the request is over")
@@ -34,6 +35,9 @@ var storePauses = backoff.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Mi
 func (t replicationTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
 	if isHeartbeat(request) { // it has nothing of the log, and its backoff is short
 		return t.releasedTransport.AppendEntries(id, addr, request, answer)
+	}
+	if t.replica.answerForDormant(id, request, answer) {
+		return nil
 	}
 	entries, err := loadEntries(t.logs, request.Entries)
 	if err != nil {
@@ -72,7 +76,11 @@ func (t replicationTransport) InstallSnapshot(id raft.ServerID, addr raft.Server
 	if t.term() != request.Term {
 		return errDeposed
 	}
+	t.replica.wakeups.note(id, true)
 	err := t.releasedTransport.InstallSnapshot(id, addr, request, answer, state)
+	if t.replica.wakeups.note(id, false) && err == nil {
+		t.replica.nudge() // Raft applies the entries behind a snapshot only when the commit index rises
+	}
 	if err != nil {
 		t.awaitFollower(id, addr, request.RPCHeader, request.Term)
 	}

@@ -37,6 +37,9 @@ type replicaFSM struct {
 var errNotApplied = errors.New("the replica is stopping")
 
 func (f *replicaFSM) ApplyBatch(logs []*raft.Log) (results []any) {
+	if f.replica.Dormant() != nil {
+		return slices.Repeat([]any{errDormant}, len(logs))
+	}
 	for len(results) < len(logs) {
 		part, err := loadEntries(f.replica.logs, logs[len(results):])
 		if err != nil && f.replica.ctx.Err() == nil {
@@ -72,7 +75,7 @@ func (f *replicaFSM) apply(logs []*raft.Log) []any {
 
 // Snapshot returns an error if some entries were not applied that Raft counts as applied.
 func (f *replicaFSM) Snapshot() (raft.FSMSnapshot, error) {
-	if f.behind {
+	if f.behind || f.replica.Dormant() != nil {
 		return nil, errNotApplied
 	}
 	s, err := f.BatchingFSM.Snapshot()
@@ -80,7 +83,7 @@ func (f *replicaFSM) Snapshot() (raft.FSMSnapshot, error) {
 }
 
 func (f *replicaFSM) Restore(snapshot io.ReadCloser) error {
-	if err := f.snapshots.restore(snapshot); err != nil {
+	if err := f.load(snapshot); err != nil {
 		return err
 	}
 	f.replica.applied.forget()
@@ -93,6 +96,20 @@ func (f *replicaFSM) Restore(snapshot io.ReadCloser) error {
 		return err
 	}
 	f.replica.host.network.StartLogAfter(f.replica.id, last.Index, last.Term)
+	return nil
+}
+
+// load installs a snapshot, unless it is the seed of a dormant replica.
+func (f *replicaFSM) load(snapshot io.Reader) error {
+	r := f.replica
+	if r.Dormant() != nil && f.snapshots.ready.Load() == nil {
+		r.large.Unload()
+		return nil
+	}
+	if err := f.snapshots.restore(snapshot); err != nil {
+		return err
+	}
+	r.dormant.Store(nil)
 	return nil
 }
 

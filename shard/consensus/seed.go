@@ -17,6 +17,8 @@ type Seed struct {
 	Group, Generation uint64
 	Members           Members // of the group
 	Index             uint64  // the last one that the snapshot shows
+	// Dormant is set if the replica does not load the snapshot, see dormant.go.
+	Dormant *Dormancy
 }
 
 // Store stores the snapshot of a replica that does not run. If it is interrupted, it can be repeated.
@@ -37,6 +39,11 @@ func (s Seed) write(st *storage.Replica, snapshot io.Reader) error {
 		return err
 	}
 	term = max(term, 1)
+	if s.Dormant != nil {
+		if err := storeDormancy(st, s.Index, *s.Dormant); err != nil {
+			return err
+		}
+	}
 	sink, err := st.Snapshots.Create(raft.SnapshotVersionMax, s.Index, term, s.Members.configuration(s.Group), s.Index, addressBook{})
 	if err != nil {
 		return err

@@ -2,7 +2,7 @@ package consensus
 
 import "github.com/hashicorp/raft"
 
-// The roles of a replica. A replica that is being closed counts as a follower.
+// The roles of a replica. A replica that is dormant or being closed counts as a follower.
 const (
 	Follower  = "follower"
 	Candidate = "candidate"
@@ -27,6 +27,9 @@ func (r *Replica) Status() Status {
 		role, voters = Leader, len(r.voters())
 	case raft.Candidate:
 		role = Candidate
+	}
+	if r.Dormant() != nil {
+		role, voters = Follower, 0
 	}
 	return Status{Role: role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters, WriteError: r.store.WriteError()}
 }

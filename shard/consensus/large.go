@@ -1,0 +1,50 @@
+package consensus
+
+import (
+	"errors"
+	"io"
+
+	"github.com/hashicorp/raft"
+)
+
+// largeMachine has the optional methods of a [Machine] whose state may not fit into memory twice. raftfsm.FSM documents them.
+type largeMachine interface {
+	LoadIfRoom(snapshot io.Reader) (index uint64, install func() error, err error)
+	Reload(snapshot io.Reader) error
+	Unload()
+	UseLog(entry func(index uint64) ([]byte, error))
+	MaySnapshot() bool
+	SnapshotOutdated() bool
+}
+
+func largeMachineOf(m Machine) largeMachine {
+	if large, ok := m.(largeMachine); ok {
+		return large
+	}
+	return fittingMachine{m}
+}
+
+// fittingMachine is a machine without these methods.
+type fittingMachine struct{ Machine }
+
+func (m fittingMachine) LoadIfRoom(snapshot io.Reader) (uint64, func() error, error) {
+	return m.Load(snapshot)
+}
+
+func (m fittingMachine) Reload(snapshot io.Reader) error   { return m.Restore(io.NopCloser(snapshot)) }
+func (fittingMachine) Unload()                             {}
+func (fittingMachine) UseLog(func(uint64) ([]byte, error)) {}
+func (fittingMachine) MaySnapshot() bool                   { return true }
+func (fittingMachine) SnapshotOutdated() bool              { return false }
+
+// command returns the command at an index of the log.
+func (r *Replica) command(index uint64) ([]byte, error) {
+	var entry raft.Log
+	if err := r.logs.GetLog(index, &entry); err != nil {
+		return nil, err
+	}
+	if entry.Type != raft.LogCommand {
+		return nil, errors.New("it is no command")
+	}
+	return entry.Data, nil
+}
