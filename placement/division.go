@@ -37,7 +37,7 @@ func (m Map) NextDivision(r Report) (Division, bool) {
 		return Division{}, false
 	}
 	for _, family := range m.families() {
-		if len(family) < 2 || !r.measured(family) || slices.ContainsFunc(family, m.undivided) {
+		if len(family) < 2 || !r.measured(family) || slices.ContainsFunc(family, m.Undivided) {
 			continue
 		}
 		if division, due := newDivider(m, r, family).relieve(); due {
@@ -47,7 +47,8 @@ func (m Map) NextDivision(r Report) (Division, bool) {
 	return Division{}, false
 }
 
-func (m Map) undivided(group uint64) bool { return m.otherHalf(group) != noGroup }
+// Undivided reports whether a group is a half of a split whose limits are not divided yet.
+func (m Map) Undivided(group uint64) bool { return m.otherHalf(group) != noGroup }
 
 // families returns each of the cluster's first groups, with those that were split from it.
 func (m Map) families() (families [][]uint64) {
@@ -148,7 +149,7 @@ func newDivider(m Map, r Report, groups []uint64) *divider {
 	return d
 }
 
-// divideHalves makes the first division after a split. Both halves are on the same nodes, so any division fits there.
+// divideHalves makes the first division after a split. Each node of a half has room for both, so any division fits there.
 func (d *divider) divideHalves() Division {
 	uneven := func(halves claims) bool {
 		return halves.fullest() > 1 || halves.relievedBy(halves.divided(0).fullest())

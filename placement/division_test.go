@@ -94,6 +94,11 @@ func TestSplitsOfSkewedDataEvictNothing(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			c := newSkewedCluster(t)
+			room := int64(2000)
+			if seed%4 > 1 {
+				room = 1000
+				c.Map = atDormantLevel(sizedMap(t, 1, room, room, room))
+			}
 			left := min(800+random.Int64N(300), 1000) << 20
 			if seed%2 == 0 {
 				c.step(c.WithRule(rule.Rule{Prefix: "p", MaxBytes: left}))
@@ -104,7 +109,7 @@ func TestSplitsOfSkewedDataEvictNothing(t *testing.T) {
 				left -= tag
 			}
 			c.spread(left)
-			c.join(2000)
+			c.join(room)
 			if c.Capacity() < 1050<<20 {
 				t.Errorf("four nodes hold %d MiB in %d groups", c.Capacity()>>20, len(c.Groups))
 			}

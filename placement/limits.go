@@ -3,6 +3,7 @@ package placement
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -79,6 +80,12 @@ func (m Map) leastRoom() (least int64) {
 	return least
 }
 
+// RoomOf returns how many logical bytes a node has memory for, or 0 if that is not known.
+func (m Map) RoomOf(node string) int64 {
+	n, _ := m.Node(node)
+	return m.roomOf(n)
+}
+
 // roomOf returns a node's room, or 0 if only maxmemory limits it. A node that has told none counts as the smallest of the others. Nodes that
 // joined later do not count for that, or a small one would lower all limits by joining.
 func (m Map) roomOf(n Node) int64 {
@@ -118,6 +125,7 @@ func (m Map) checkAutomatic() error {
 type layout struct {
 	shares    map[uint64]int64 // by group
 	largest   int64            // of these
+	spare     int64            // the share that each node keeps free
 	held      []int64          // shares on each node. A replica that moves counts on both nodes
 	rooms     []int64          // see Map.roomOf
 	maxMemory int64
@@ -126,6 +134,9 @@ type layout struct {
 func newLayout(m Map) layout {
 	l := layout{held: make([]int64, len(m.Nodes)), maxMemory: m.Settings.MaxMemory}
 	l.shares, l.largest = m.memoryShares()
+	if m.FeatureLevel < dormantLevel {
+		l.spare = l.largest // a group is in memory twice while it is split, or replaced by a snapshot
+	}
 	for _, n := range m.Nodes {
 		l.rooms = append(l.rooms, m.roomOf(n))
 	}
@@ -134,13 +145,37 @@ func newLayout(m Map) layout {
 		if g.Change != nil && placeOf(replicas, g.Change.Add.Node) < 0 {
 			replicas = append(replicas, g.Change.Add)
 		}
-		for _, r := range replicas {
-			if node, found := m.findNode(r.Node); found {
-				l.held[node] += l.shares[g.ID]
-			}
+		l.hold(m, replicas, l.shares[g.ID])
+		if m.FeatureLevel >= dormantLevel {
+			l.holdWholeParent(m, g)
 		}
 	}
 	return l
+}
+
+func (l layout) hold(m Map, replicas []Replica, share int64) {
+	for _, r := range replicas {
+		if node, found := m.findNode(r.Node); found {
+			l.held[node] += share
+		}
+	}
+}
+
+// holdWholeParent counts both halves of a split on the nodes that have only one, until the halves have divided their limits.
+func (l layout) holdWholeParent(m Map, g Group) {
+	switch {
+	case g.Dividing():
+		l.hold(m, elsewhere(g.Change.Child.Replicas, g.Members()), l.shares[g.ID])
+	case g.Undivided:
+		parent, _ := m.Group(g.Parent)
+		l.hold(m, elsewhere(g.Members(), parent.Members()), l.shares[parent.ID])
+		l.hold(m, elsewhere(parent.Members(), g.Members()), l.shares[g.ID])
+	}
+}
+
+// elsewhere returns the replicas on whose nodes none of the others is.
+func elsewhere(replicas, others []Replica) []Replica {
+	return slices.DeleteFunc(slices.Clone(replicas), func(r Replica) bool { return placeOf(others, r.Node) >= 0 })
 }
 
 // limit returns the highest limit that all nodes have room for.
@@ -152,13 +187,12 @@ func (l layout) limit() int64 {
 	return limit
 }
 
-// limitOn returns the highest limit at which a node can hold so many shares. It keeps room for one more group, because a group is in memory
-// twice while it is split, or replaced by a snapshot.
+// limitOn returns the highest limit at which a node can hold so many shares.
 func (l layout) limitOn(node int, shares int64) int64 {
 	if l.rooms[node] == 0 || shares == 0 {
 		return l.underMaxMemory(shares)
 	}
-	return min(scale(l.rooms[node], l.largest, shares+l.largest), l.underMaxMemory(shares))
+	return min(scale(l.rooms[node], l.largest, shares+l.spare), l.underMaxMemory(shares))
 }
 
 // underMaxMemory returns the limit at which so many shares hold maxmemory.

@@ -19,6 +19,8 @@ type Report struct {
 	Logical map[uint64]int64
 	// Usage has the groups that hold only their own records, and have counted them.
 	Usage map[uint64]Usage
+	// Dormant are the groups with a replica that has not loaded its records since their split.
+	Dormant map[uint64]bool
 	// Standalone says that Redis clients use the cluster as one server. Their pipelines and scripts are fastest with one group.
 	Standalone bool
 }
@@ -83,6 +85,7 @@ func (m Map) plan(r Report) *planner {
 // Foresee returns all changes that [Map.Next] will propose after those in progress, and the map after them.
 func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 	r.Broken, r.Bytes, r.Logical = maps.Clone(r.Broken), maps.Clone(r.Bytes), maps.Clone(r.Logical)
+	r.Dormant = nil
 	for _, g := range m.Groups {
 		if g.Undivided {
 			m = m.WithDivision(Division{Epoch: m.Epoch, Groups: []GroupShares{{g.ID, g.shares()}}})

@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -44,35 +43,20 @@ func (p *planner) split(why string) bool {
 		p.waiting = true
 		return false
 	}
-	child := &hostedGroup{bytes: parent.bytes, weight: parent.weight / 2} // it begins with all of the parent's data
-	for _, home := range parent.nodes {
-		if to := p.birthplace(parent, child, home); to >= 0 {
-			child.nodes = append(child.nodes, to)
-		}
+	nodes, ok := p.placeChild(parent)
+	if !ok {
+		return false
 	}
-	if len(child.nodes) < len(parent.Replicas) {
-		return false // some nodes are busy, away or full
-	}
-	slices.SortStableFunc(child.nodes, func(a, b int) int { return cmp.Compare(p.hosts[a].leads, p.hosts[b].leads) })
 	c := Change{Child: &Child{}, Why: why}
-	for _, n := range child.nodes {
+	for _, n := range nodes.all() {
 		c.Child.Replicas = append(c.Child.Replicas, Replica{Node: p.hosts[n].ID})
 	}
-	p.found = append(p.found, Proposal{parent.ID, c})
-	p.startSplit(parent, child.nodes)
-	return true
-}
-
-// birthplace returns the node for a replica of a child, or -1. With automatic limits, it is home, a node of the parent. So no node gets more
-// slots, and no limit falls. The child may move later.
-func (p *planner) birthplace(parent, child *hostedGroup, home int) int {
-	switch n := &p.hosts[home]; {
-	case p.space == nil:
-		return p.best(child, -1, true)
-	case n.fit && !n.takes && p.space.canCopy(home, parent.ID):
-		return home
+	for _, n := range nodes.dormant {
+		c.Child.Dormant = append(c.Child.Dormant, p.hosts[n].ID)
 	}
-	return -1
+	p.found = append(p.found, Proposal{parent.ID, c})
+	p.startSplit(parent, nodes.all())
+	return true
 }
 
 // startSplit counts a split as done. But its nodes have work with it.
@@ -96,7 +80,7 @@ func (p *planner) largest() (largest *hostedGroup) {
 	limits := p.limits()
 	for i := range p.hosted {
 		g := &p.hosted[i]
-		if g.Undivided {
+		if g.Undivided || p.Dormant[g.ID] {
 			return nil
 		}
 		if even[g.ID] <= slotShare || g.changes || g.source < 0 || largest != nil && shares[g.ID] <= shares[largest.ID] {
@@ -105,11 +89,17 @@ func (p *planner) largest() (largest *hostedGroup) {
 		obstacle := p.obstacle(g.ID, limits[g.ID])
 		if obstacle == "" {
 			largest = g
-		} else if !slices.Contains(p.obstacles, obstacle) {
-			p.obstacles = append(p.obstacles, obstacle)
+		} else {
+			p.noteObstacle(obstacle)
 		}
 	}
 	return largest
+}
+
+func (p *planner) noteObstacle(obstacle string) {
+	if !slices.Contains(p.obstacles, obstacle) {
+		p.obstacles = append(p.obstacles, obstacle)
+	}
 }
 
 // obstacle says why a group with this limit is not split, or returns "".

@@ -92,6 +92,10 @@ func (p *planner) widen() {
 	if slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Undivided }) {
 		return
 	}
+	// A split needs a node with room for the whole group. After the moves, the free room may be spread too thinly for the largest ones.
+	if p.space.spare == 0 && p.uneven() && p.splitForRoom() {
+		return
+	}
 	held := slices.Clone(p.space.held) // after the moves in progress
 	for _, g := range p.Groups {
 		if c := g.Change; c != nil && c.Drop != nil && !c.Keep && c.Drop.Node != c.Add.Node {
@@ -112,9 +116,20 @@ func (p *planner) widen() {
 			p.begin(m)
 		}
 	}
-	if !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse() {
-		p.split("smaller groups use the nodes' memory better")
+	p.splitForRoom()
+}
+
+// splitForRoom reports whether it has begun a split that lets the limit rise.
+func (p *planner) splitForRoom() bool {
+	if p.waiting || !p.atRest() || !p.maySplitUnasked() || !p.tooCoarse() {
+		return false
 	}
+	return p.split("smaller groups use the nodes' memory better")
+}
+
+// uneven reports whether the nodes' memory sets the limits, and some groups are much smaller than others.
+func (p *planner) uneven() bool {
+	return p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
 }
 
 // unburden returns a move from a node to one that then still allows a higher limit, or nil. The lower limit of the two nodes rises with each
@@ -124,7 +139,7 @@ func (p *planner) unburden(from int, limit int64) (best *move) {
 	for i := range p.hosted {
 		g := &p.hosted[i]
 		place := slices.Index(g.nodes, from)
-		if place < 0 || g.changes || g.source < 0 {
+		if place < 0 || g.changes || g.source < 0 || p.Dormant[g.ID] {
 			continue
 		}
 		for to := range p.hosts {
@@ -154,8 +169,8 @@ func (p *planner) atRest() bool {
 	})
 }
 
-// tooCoarse reports whether a node has no replica, or the nodes could have a higher limit if single slots could move. It also holds until
-// all groups are halved alike, because nodes keep room for a copy of the largest.
+// tooCoarse reports whether a node has no replica, or the nodes could have a higher limit if single slots could move. While nodes keep room
+// for a copy of the largest group, it also holds until all groups are halved alike.
 func (p *planner) tooCoarse() bool {
 	higher := p.space.limit() + p.space.limit()/splitGain
 	nodes, idle, zones := 0, false, map[string]int{}
@@ -169,6 +184,6 @@ func (p *planner) tooCoarse() bool {
 	for _, slots := range zones {
 		places += min(slots, perZone)
 	}
-	uneven := p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
+	uneven := p.space.spare > 0 && p.uneven()
 	return nodes > p.WantedCopies() && len(p.Groups) < groupsPerNode*nodes && p.space.limit() >= 2*MinCapacity && (idle || uneven || places >= p.wanted*Slots)
 }

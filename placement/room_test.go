@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,6 +35,29 @@ func filled(m Map, percent int64) Report {
 	return r
 }
 
+// inMemory returns the most bytes that a node holds of groups with these sizes.
+func inMemory(m Map, node string, sizes map[uint64]int64) (bytes int64) {
+	for _, g := range m.Groups {
+		if _, member := g.Member(node); member {
+			bytes += sizes[g.ID]
+		}
+		dormant := g.Dividing() && slices.Contains(g.Change.Child.Dormant, node)
+		if m.FeatureLevel >= dormantLevel && g.Change.adds(node) && !dormant {
+			bytes += sizes[g.ID]
+		}
+	}
+	if m.FeatureLevel < dormantLevel && bytes > 0 {
+		bytes += m.Settings.MaxBytes
+	}
+	return bytes
+}
+
+// atDormantLevel returns the map after an upgrade.
+func atDormantLevel(m Map) Map {
+	m.FeatureLevel = dormantLevel
+	return m.WithLimits()
+}
+
 // grown adds a node to a cache that is always full, and makes all changes. No step may cost capacity, or overfill a node.
 func grown(t rapid.TB, m Map, room int64) Map {
 	step := func(next Map, err error) {
@@ -43,11 +67,8 @@ func grown(t rapid.TB, m Map, room int64) Map {
 		m = next
 		full := filled(m, 100).Logical
 		for _, n := range m.Nodes {
-			bytes := m.Settings.MaxBytes
-			for _, g := range m.Replicas(n.ID) {
-				if bytes += full[g]; n.Room > 0 && bytes > n.Room {
-					t.Fatalf("%s may get %d bytes, and has room for %d", n.ID, bytes, n.Room)
-				}
+			if bytes := inMemory(m, n.ID, full); n.Room > 0 && bytes > n.Room {
+				t.Fatalf("%s may get %d bytes, and has room for %d", n.ID, bytes, n.Room)
 			}
 		}
 	}
@@ -78,17 +99,20 @@ func TestEachNodeThatJoinsAddsRoom(t *testing.T) {
 		joins []int64
 	}{
 		"equal":            {sizedMap(t, 4, 1000, 1000, 1000), []int64{1000, 1000, 1000, 1000, 1000, 1000, 1000, 1000, 1000}},
+		"one group":        {sizedMap(t, 1, 1000, 1000, 1000), []int64{1000, 1000, 1000, 1000}},
 		"smaller":          {sizedMap(t, 4, 1000, 1000, 1000), []int64{500, 250, 500}},
 		"larger":           {sizedMap(t, 4, 1000, 1000, 1000), []int64{4000, 4000, 2000}},
 		"without --memory": {sizedMap(t, 4, 1000, 1000, 1000), []int64{0, 0}},
 		"maxmemory":        {redis.WithLimits(), []int64{0, 0, 0}},
 	} {
-		for _, room := range c.joins {
-			before := c.m.Capacity()
-			c.m = grown(t, c.m, room)
-			t.Logf("%s: %d nodes, %d groups, from %d to %d MiB", name, len(c.m.Nodes), len(c.m.Groups), before>>20, c.m.Capacity()>>20)
-			if c.m.Capacity() < before+before/50 {
-				t.Errorf("%s: node %d adds no room", name, len(c.m.Nodes))
+		for _, m := range []Map{c.m, atDormantLevel(c.m)} {
+			for _, room := range c.joins {
+				before := m.Capacity()
+				m = grown(t, m, room)
+				t.Logf("%s, level %d: %d nodes, %d groups, from %d to %d MiB", name, m.FeatureLevel, len(m.Nodes), len(m.Groups), before>>20, m.Capacity()>>20)
+				if m.Capacity() < before+before/50 {
+					t.Errorf("%s, level %d: node %d adds no room", name, m.FeatureLevel, len(m.Nodes))
+				}
 			}
 		}
 	}
@@ -100,6 +124,13 @@ func TestGrowthNeverEvictsOrOverfills(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		room := rapid.Int64Range(200, 4000)
 		m := sizedMap(t, rapid.IntRange(1, 7).Draw(t, "groups"), rapid.SliceOfN(room, 3, 5).Draw(t, "rooms")...)
+		if rapid.Bool().Draw(t, "upgraded") {
+			before := m.Capacity()
+			m = atDormantLevel(m)
+			if m.Capacity() < before {
+				t.Fatalf("the upgrade lowers the capacity from %d to %d", before, m.Capacity())
+			}
+		}
 		grown(t, m, room.Draw(t, "room"))
 	})
 }
@@ -152,6 +183,29 @@ func TestLimitsAreAutomaticUntilSetByHand(t *testing.T) {
 		m.FeatureLevel = level
 		if _, err := m.WithSetting("max-bytes", "auto"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("auto at level %d: %v, want %q", level, err, want)
+		}
+	}
+}
+
+func TestAChildIsDormantOnFullNodes(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		rooms   []int64
+		percent int64
+		want    string
+	}{
+		"room everywhere":     {[]int64{1000, 1000, 1000}, 40, "3 replicas, dormant []"},
+		"room on one of them": {[]int64{1000, 2000, 1000}, 100, "3 replicas, dormant [n1 n3]"},
+		"no room":             {[]int64{1000, 1000, 1000}, 50, "no node has room for a copy of its 500.0 MiB"},
+	} {
+		m, _ := atDormantLevel(sizedMap(t, 1, c.rooms...)).WithGroups(2)
+		report := filled(m, c.percent)
+		got := fmt.Sprint(m.WaitingSplits(report))
+		for _, p := range m.Next(report) {
+			got = fmt.Sprintf("%d replicas, dormant %v", len(p.Change.Child.Replicas), slices.Sorted(slices.Values(p.Change.Child.Dormant)))
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
 }

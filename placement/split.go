@@ -13,6 +13,8 @@ type Child struct {
 	Group    uint64    `codec:"group"`
 	Replicas []Replica `codec:"replicas"`
 	Slots    []SlotRun `codec:"slots"`
+	// Dormant are the nodes whose replicas load no records until the split is over. That needs feature level 48.
+	Dormant []string `codec:"dormant,omitempty"`
 }
 
 // SlotRun is a run of slots.

@@ -1,0 +1,117 @@
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// This file chooses the nodes of a child. It begins with all of its parent's records, and at least one node must hold them in memory.
+// With automatic limits, the child starts on the parent's nodes, so that no limit falls, and may move later. Its replicas on full nodes are
+// dormant. If all are full, a node with room takes the place of one. See docs/decisions/0048-splits.md.
+
+// dormantLevel is the feature level op.Compact. Below it, each node keeps room for one more group.
+const dormantLevel = 48
+
+// copyFill is how full a node may be with a child that its limits have no room for, in eighths. The rest is for writes during the split.
+const copyFill = 7
+
+// childNodes are indices of nodes. The first awake one is the preferred leader.
+type childNodes struct{ awake, dormant []int }
+
+func (c childNodes) all() []int { return slices.Concat(c.awake, c.dormant) }
+
+// placeChild returns false if the child cannot start now.
+func (p *planner) placeChild(parent *hostedGroup) (c childNodes, ok bool) {
+	if p.space == nil {
+		c.awake = p.anyNodes(parent)
+	} else {
+		c = p.parentsNodes(parent)
+	}
+	if len(c.all()) < len(parent.Replicas) {
+		return c, false // some nodes are busy, away or full
+	}
+	slices.SortStableFunc(c.awake, func(a, b int) int { return cmp.Compare(p.hosts[a].leads, p.hosts[b].leads) })
+	if len(c.awake) > 0 {
+		return c, true
+	}
+	return p.withHost(parent)
+}
+
+// anyNodes returns the nodes for a child while limits are fixed.
+func (p *planner) anyNodes(parent *hostedGroup) []int {
+	child := &hostedGroup{bytes: parent.bytes, weight: parent.weight / 2}
+	for range parent.nodes {
+		if to := p.best(child, -1, true); to >= 0 {
+			child.nodes = append(child.nodes, to)
+		}
+	}
+	return child.nodes
+}
+
+// parentsNodes returns those of the parent's nodes that can take a replica now.
+func (p *planner) parentsNodes(parent *hostedGroup) (c childNodes) {
+	for _, node := range parent.nodes {
+		switch n := &p.hosts[node]; {
+		case !n.fit || n.takes:
+		case p.space.holdsTwice(node, parent.ID):
+			c.awake = append(c.awake, node)
+		case p.FeatureLevel >= dormantLevel:
+			c.dormant = append(c.dormant, node)
+		}
+	}
+	return c
+}
+
+// holdsTwice reports whether a node has memory for a second copy of one of its groups.
+func (s *space) holdsTwice(node int, group uint64) bool {
+	if s.spare > 0 || s.rooms[node] == 0 || s.staysWithinRoom(node, group) {
+		return s.canCopy(node, group)
+	}
+	return s.used[node]+s.stored[group] <= s.rooms[node]/8*copyFill
+}
+
+// staysWithinRoom reports whether a node has room for one more copy of a group, even if all groups fill up.
+func (s *space) staysWithinRoom(node int, group uint64) bool {
+	return s.rooms[node] == 0 || scale(s.rooms[node], s.largest, s.held[node]+s.shares[group]) >= s.limit()
+}
+
+// withHost returns the nodes of a child whose parent has only full ones.
+func (p *planner) withHost(parent *hostedGroup) (c childNodes, ok bool) {
+	host, replaced := -1, -1
+	for node := range p.hosts {
+		place := p.placeForHost(parent, node)
+		if place >= 0 && (host < 0 || p.space.limitWith(node, parent.ID) > p.space.limitWith(host, parent.ID)) {
+			host, replaced = node, place
+		}
+	}
+	switch {
+	case host < 0:
+		p.noteObstacle(fmt.Sprintf("group %d is not split: no node has room for a copy of its %.1f MiB; add a node, or free memory",
+			parent.ID, float64(p.Logical[parent.ID])/(1<<20)))
+		return c, false
+	case p.hosts[host].takes:
+		p.waiting = true
+		return c, false
+	}
+	return childNodes{[]int{host}, slices.Delete(slices.Clone(parent.nodes), replaced, replaced+1)}, true
+}
+
+// placeForHost returns the place of the parent's replica whose node gets none of the child if another node hosts it. That is the fullest
+// one, if the zones allow it. It returns -1 if the node cannot host the child.
+func (p *planner) placeForHost(parent *hostedGroup, node int) (best int) {
+	host := &p.hosts[node]
+	_, member := parent.Member(host.ID)
+	if member || !host.fit || p.space.costsRoom(node, parent.ID) || !p.space.canCopy(node, parent.ID) {
+		return -1
+	}
+	limit := func(place int) int64 { return p.space.limitOn(parent.nodes[place], p.space.held[parent.nodes[place]]) }
+	best = -1
+	for place, home := range parent.nodes {
+		spread := p.neighbours(parent, host.Zone, place) <= p.neighbours(parent, p.hosts[home].Zone, place)
+		if spread && (best < 0 || limit(place) <= limit(best)) {
+			best = place
+		}
+	}
+	return best
+}
