@@ -138,6 +138,7 @@ func (c *changingCluster) beginChange(what string) {
 type stepWatch struct {
 	wanted atomic.Pointer[string]
 	taken  chan [2]string
+	pause  time.Duration // after that step, so that nothing happens between it and a crash
 }
 
 // stepHandler finds the steps in the log of a node.
@@ -167,6 +168,7 @@ func (h stepHandler) Handle(ctx context.Context, r slog.Record) error {
 	if wanted := h.wanted.Load(); wanted != nil && fields["step"] == *wanted {
 		select {
 		case h.taken <- [2]string{h.node, fields["peer"]}:
+			time.Sleep(h.pause)
 		default:
 		}
 	}

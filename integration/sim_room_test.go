@@ -19,12 +19,12 @@ func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
 	t.Parallel()
 	inFakeTime(t, func(t *testing.T) {
 		c := newUnformedCluster(t, 3, 4)
-		c.tune = func(cfg *shard.Config) { cfg.Room, cfg.SnapshotMemory = 10*mib, mib }
+		c.tune = func(cfg *shard.Config) { cfg.Room, cfg.SnapshotMemory = 8*mib, mib }
 		c.form()
 		cl, keys := c.from("n1"), 0
 		fill := func(capacity int64) {
 			t.Helper()
-			c.settle(fmt.Sprint("room for ", capacity), func(m placement.Map) bool {
+			c.await(fmt.Sprint("room for ", capacity), func(m placement.Map) bool {
 				return (m.Capacity()+mib/2)/mib == capacity && len(m.Lost()) == 0 // shares follow the data, which is not quite even
 			})
 			time.Sleep(3 * time.Second)
@@ -42,7 +42,7 @@ func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
 		}
 		fill(8)
 		c.join("n4")
-		fill(10)
+		fill(11)
 		c.join("n5")
 		fill(13)
 		c.join("n6")
@@ -93,7 +93,7 @@ func TestSimExistingClustersKeepTheirLimits(t *testing.T) {
 		c.do(op.Upgrade{}, op.Local)
 		check(10*mib, op.DefaultMaxBytes)
 		c.do(op.SetConfig{Name: "max-bytes", Value: "auto"}, op.Local)
-		check(10*mib, 5*mib)
+		check(10*mib, 10*mib)
 	})
 }
 

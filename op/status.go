@@ -101,8 +101,10 @@ type ReplicaStatus struct {
 
 	// LargestSlot is the part of Bytes in the slot that has most.
 	LargestSlot int64 `codec:"largest_slot,omitempty"`
-	// Shedding says that the sizes include records which a split gives to another group.
+	// Shedding says that the sizes, or the replica's snapshot, include records which a split gives to another group.
 	Shedding bool `codec:"shedding,omitempty"`
+	// Dormant says that the replica of a new group stores its log, but has not loaded the records yet.
+	Dormant bool `codec:"dormant,omitempty"`
 
 	// EvictedPersistent is the part of Evicted that had no time to live, and no rule.
 	EvictedPersistent uint64 `codec:"evicted_persistent,omitempty"`

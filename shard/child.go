@@ -26,6 +26,9 @@ type seeding struct {
 	Index      uint64              `codec:"index"`    // the first one of the group's log
 	Node       string              `codec:"node"`     // which has the copy
 	Name       string              `codec:"name"`
+	// Copy and Bytes describe the copy, for a replica that does not load it.
+	Copy  uint64 `codec:"copy,omitempty"`
+	Bytes int64  `codec:"bytes,omitempty"`
 }
 
 // inheritance is the next entries of the parent's log, as an entry for that of the child. It can be empty.
@@ -67,6 +70,7 @@ func (hs childReplicas) leader() *childReplica {
 
 // childHost creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
 type childHost struct {
+	self       string
 	ctx        context.Context // ends with the node
 	log        *slog.Logger
 	store      Store
@@ -85,6 +89,9 @@ func (ch *childHost) inherit(ctx context.Context, q inheritance) childReplica {
 	g := ch.replicaOf(q.Group, q.Generation)
 	if g == nil {
 		return childReplica{Received: ch.received.Load()}
+	}
+	if seed := g.replica.Dormant(); seed != nil {
+		return childReplica{Copy: seed.Copy}
 	}
 	if len(q.Entry) > 0 && g.replica.Leads() {
 		if res := g.replica.Do(ctx, q.Entry); res.Err != nil {
@@ -110,6 +117,9 @@ func (ch *childHost) seed(s seeding) childReplica {
 		defer ch.seeding.Store(0)
 		ch.received.Store(0)
 		first := consensus.Seed{Group: s.Group, Generation: s.Generation, Members: consensus.Members{Voters: s.Replicas}, Index: s.Index}
+		if slices.Contains(c.Dormant, ch.self) {
+			first.Dormant = &consensus.Dormancy{Copy: s.Copy, Bytes: s.Bytes}
+		}
 		if err := first.Store(ch.store, &copyReader{seeding: s, ctx: ch.ctx, fetch: ch.fetchCopy, received: &ch.received, grown: time.Now()}); err != nil {
 			ch.log.Info("the first state of a new group did not arrive", "group", s.Group, "err", err)
 		}

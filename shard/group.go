@@ -70,6 +70,7 @@ type group struct {
 	members      memberChanges
 	splitter     splitter
 	auditor      auditor
+	dormancy     dormancy
 	opened       int64 // by the clock of the node
 
 	// ahead is when this node last found the time of the group ahead of its clock; nil if it never did.
@@ -172,6 +173,10 @@ func placedIn(m *placement.Map, id uint64) placement.Group {
 func (g *group) write(req op.Request, reply op.Replier) {
 	if !g.replica.Leads() {
 		reply.Reply(op.Fail(g.elsewhere()))
+		return
+	}
+	if g.fsm.Unloaded() { // the write would wait in the log until its outcome is unknown
+		reply.Reply(op.Fail(op.Unavailable("group %d is loading the records of a backup", g.id)))
 		return
 	}
 	if g.full() != nil && !op.Has(req.Op, op.OnFullDisk) {

@@ -37,6 +37,7 @@ type maintenance struct {
 	meta          func() *metaReplica
 	groups        func() []*group
 	followRestore func(*group)
+	splitRoom     splitRoom
 	checkExpelled func()
 	checkClock    func()
 
@@ -65,6 +66,7 @@ func (mt *maintenance) run() {
 			g.upToDate() // so that the first probe finds the answer
 			g.waits.dropAbandoned()
 			mt.followRestore(g)
+			mt.splitRoom.maintain(g)
 			if balance {
 				g.checkLeader()
 				g.members.check()

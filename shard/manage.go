@@ -107,7 +107,7 @@ func (m *metaReplica) followData(ctx context.Context) {
 func (m *metaReplica) lastReport(cluster placement.Map) placement.Report {
 	return placement.Report{
 		Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical,
-		Usage: m.report.Usage, Standalone: m.report.Standalone,
+		Usage: m.report.Usage, Dormant: m.report.Dormant, Standalone: m.report.Standalone,
 	}
 }
 

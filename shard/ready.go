@@ -51,6 +51,7 @@ func (n *Node) Ready() error {
 			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
 		case out:
 			return op.Unavailable("%s", health.Problem{Cause: health.Quarantine, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
+		case g != nil && g.replica.Dormant() != nil: // the node forwards the group's requests
 		case g == nil || !g.upToDate():
 			return op.Unavailable("%s", health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		}
@@ -74,7 +75,7 @@ func (g *group) upToDate() bool {
 		g.synced.Store(true)
 		return true
 	}
-	if leader := g.replica.Leader(); leader != "" && leader != g.self {
+	if leader := g.replica.Leader(); leader != "" && leader != g.self && g.replica.Dormant() == nil {
 		inBackground(&g.background, &g.syncing, func() {
 			ctx, cancel := context.WithTimeout(g.ctx, readTimeout)
 			defer cancel()
@@ -132,6 +133,7 @@ func (n *Node) unready() string {
 			continue
 		}
 		switch g := n.replicas.group(id); {
+		case g != nil && g.replica.Dormant() != nil:
 		case g == nil || g.replica.Leader() != "" && !g.replica.CaughtUp():
 			return health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()
 		case g.replica.Leader() == "":

@@ -59,6 +59,7 @@ const (
 	callSaved   callKind = 20 // an op.ReadSaved for this node → savedPart
 	callSeed    callKind = 23 // create a replica of a new group: a seeding → childReplica
 	callInherit callKind = 24 // entries for a new group, and how far is it? An inheritance → childReplica
+	callWake    callKind = 33 // for a group's leader: a wakeCall → wakeAnswer
 	callSettle  callKind = 17 // has your replica caught up? A settling → bool
 )
 
@@ -155,6 +156,8 @@ func (n *Node) HandleCall(ctx context.Context, from Caller, request []byte) ([]b
 		return answer(body, n.children.seed)
 	case callInherit:
 		return answer(body, func(q inheritance) childReplica { return n.children.inherit(ctx, q) })
+	case callWake:
+		return answer(body, n.replicas.answerWake)
 	case callSettle:
 		return answer(body, n.settle)
 	case callTransfer:
@@ -374,7 +377,7 @@ func (c *peerClient) eligible(ctx context.Context, node string, r *consensus.Rep
 		return false
 	}
 	s := health.ReplicaIn(status, r.Group())
-	return s.Role == health.RoleFollower && s.Reason == "" && s.Applied+health.CloseBehind >= r.Applied()
+	return s.Role == health.RoleFollower && s.Reason == "" && !s.Dormant && s.Applied+health.CloseBehind >= r.Applied()
 }
 
 // Fronts of the same kind on different nodes talk to each other through the network between nodes. The node carries their messages, and

@@ -19,6 +19,9 @@ func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 	if m.Settings.Automatic && m.Divided != 0 && want.MaxBytes < have.MaxBytes {
 		want.MaxBytes = stretched(want.MaxBytes, min(g.fsm.Stats().Bytes, have.MaxBytes))
 	}
+	if want.Compact && m.Undivided(g.id) {
+		want.MaxBytes = min(want.MaxBytes, have.MaxBytes) // the group has lowered it by what the other half took
+	}
 	if len(m.Rules) > 0 {
 		want.Rules = op.NewGroupRules(m.Rules, m.NumSlots(g.id)).WithQuotas(m.QuotasOf(g.id))
 	}

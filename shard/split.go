@@ -22,7 +22,8 @@ import (
 
 // A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
 //
-//  1. Each replica of the child begins with the same copy of the parent's state, see child.go.
+//  1. Each replica of the child begins with the same copy of the parent's state, see child.go. On a full node it stays on the disk,
+//     see dormant.go.
 //  2. The leader sends the child the entries that the parent applies meanwhile. So the child has all that the parent has.
 //  3. An entry takes the slots away from the parent. The child gets it, too. From then on, it has just these slots.
 //  4. The meta group gives the slots to the child, or gives up the split. Only then does anybody serve them again.
@@ -218,6 +219,8 @@ func (sp *splitter) copyForChild(c *placement.Change) error {
 		return err
 	}
 	s := seeding{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: sp.self, Name: fmt.Sprintf(splitCopy+"-%016x", c.ID, id)}
+	s.Copy = id
+	s.Bytes = sp.fsm.Stats().Bytes
 	sp.replica.KeepAfter(index)
 	if err := sp.copyTo(s.Name, state); err != nil {
 		return err

@@ -83,7 +83,8 @@ func (g *group) status() op.ReplicaStatus {
 	}
 	s.Protected = stats.ProtectedBytes
 	s.LargestSlot = stats.LargestSlot
-	s.Shedding = stats.Shedding
+	s.Shedding = stats.Shedding || g.fsm.SnapshotOutdated()
+	s.Dormant = g.replica.Dormant() != nil
 	s.Sessions, s.SessionBytes, s.Locks = stats.Sessions, stats.SessionBytes, stats.Locks
 	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits
 	s.Migrating = stats.Migrating

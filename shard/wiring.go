@@ -71,7 +71,7 @@ func (n *Node) wireOperations() {
 		ctx: n.ctx, log: n.log, background: &n.background, do: n.apply, current: n.cluster.current.Load, changeMap: n.changeMap,
 	}
 	n.children = childHost{
-		ctx: n.ctx, log: n.log, store: n.cfg.Store, background: &n.background, news: n.cluster.news, current: n.cluster.current.Load,
+		self: n.cfg.ID, ctx: n.ctx, log: n.log, store: n.cfg.Store, background: &n.background, news: n.cluster.news, current: n.cluster.current.Load,
 		replicaOf: n.replicas.replicaOf, fetchCopy: n.copies.fetch,
 	}
 	n.admin = admin{
@@ -82,6 +82,7 @@ func (n *Node) wireOperations() {
 	}
 	n.maintenance = maintenance{
 		ctx: n.ctx, meta: n.meta.Load, groups: n.replicas.all, followRestore: n.restores.follow,
+		splitRoom:     splitRoom{self: n.cfg.ID, groups: n.replicas.all, current: n.cluster.current.Load},
 		checkExpelled: n.membership.checkExpelled, checkClock: n.clock.look,
 	}
 }

@@ -55,11 +55,13 @@ type diagnosis struct {
 	groups map[uint64][]string // the nodes that vote in each group
 	nodes  map[string]op.NodeStatus
 	most   int64 // bytes that a group may hold
+	sized  bool  // the limits follow the memory of the nodes
 	found  []Problem
 }
 
 func newDiagnosis(m placement.Map, answers []op.NodeStatus) *diagnosis {
 	d := &diagnosis{groups: map[uint64][]string{meta.Group: m.Voters()}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
+	d.sized = m.Settings.Automatic && slices.ContainsFunc(m.Nodes, func(n placement.Node) bool { return n.Room > 0 })
 	for _, g := range m.Groups {
 		d.groups[g.ID] = meta.NodesOf(g)
 	}
@@ -198,7 +200,7 @@ func (d *diagnosis) checkNode(s op.NodeStatus) {
 	if s.ClientMemory.Nearly() {
 		d.add(ClientMemory, noGroup, s.Node)
 	}
-	if s.Memory > 0 && held(s) > s.Memory/10*9 { // placement fills up to placement.Fullest
+	if !d.sized && s.Memory > 0 && held(s) > s.Memory/10*9 { // placement fills up to placement.Fullest
 		d.add(RecordMemory, noGroup, s.Node)
 	}
 	switch {

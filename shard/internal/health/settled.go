@@ -22,19 +22,27 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 		}
 	}
 	changing := slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil || g.Undivided })
-	return !changing && m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(NewReport(answers))) == 0
+	report := NewReport(answers)
+	if changing || len(report.Dormant) > 0 {
+		return false
+	}
+	return m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(report)) == 0
 }
 
 // NewReport returns what [placement.Map.Next] has to know, from the status of all nodes.
 func NewReport(answers []op.NodeStatus) placement.Report {
 	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}, Logical: map[uint64]int64{}}
 	report.Usage = usageOfGroups(answers)
+	report.Dormant = map[uint64]bool{}
 	for _, s := range answers {
 		report.Standalone = report.Standalone || s.Standalone
 		report.Silent[s.Node], report.Unfit[s.Node], report.Memory[s.Node] = s.State == StateDown, s.State != StateUp, s.Memory
 		for _, r := range s.Replicas {
 			report.Bytes[r.Group] = max(report.Bytes[r.Group], r.MemoryUsed)
 			report.Logical[r.Group] = max(report.Logical[r.Group], r.Bytes)
+			if r.Dormant {
+				report.Dormant[r.Group] = true
+			}
 			if inQuarantine(r.Role) {
 				site := placement.Site{Group: r.Group, Node: s.Node}
 				report.Broken[site], report.Outdated[site] = true, r.Role == RoleOutdated

@@ -1,0 +1,225 @@
+package shard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// This file keeps a node within its memory during a split. The child begins with all of the parent's records:
+//
+//   - On a node without room for them, the child's replica is dormant, see package consensus. It wakes when both halves have removed the
+//     other's records.
+//   - A node that had room may fill up meanwhile. Then it gives the split up, and the next plan chooses another node.
+//
+// Package splitmodel has the rules. See docs/decisions/0048-splits.md.
+
+const (
+	// roomMarginShare: records may exceed a node's room by one in so many bytes, since groups may exceed their limits.
+	roomMarginShare = 16
+	// wakePause is the time between two requests for a snapshot.
+	wakePause = 500 * time.Millisecond
+	// hostPatience is how long a dormant replica waits for a leader with records. Then it loads its seed, if the node has room.
+	hostPatience = 10 * time.Second
+	// dormantPatience is the time between two warnings that a dormant replica has no room.
+	dormantPatience = time.Minute
+)
+
+// wakeCall asks the leader of a group for a snapshot.
+type wakeCall struct {
+	Group uint64 `codec:"group"`
+	Node  string `codec:"node"`
+	Free  int64  `codec:"free"` // logical bytes that the node has room for
+}
+
+type wakeAnswer struct {
+	Leads bool `codec:"leads"` // and has the records
+	Fits  bool `codec:"fits"`
+}
+
+// dormancy is what a node remembers of a dormant replica.
+type dormancy struct {
+	running atomic.Bool // a step is running; it owns the fields below
+	asked   time.Time   // for a snapshot
+	led     time.Time   // when a leader with records last answered
+	warned  time.Time
+}
+
+// splitRoom does that for the replicas of a node.
+type splitRoom struct {
+	self    string
+	groups  func() []*group
+	current func() *placement.Map
+}
+
+// maintain is called at every beat.
+func (sr *splitRoom) maintain(g *group) {
+	if g.replica.Dormant() != nil {
+		inBackground(&g.background, &g.dormancy.running, func() { sr.wake(g) })
+		return
+	}
+	placed := g.placed()
+	if placed.Dividing() && sr.outgrows(g, *placed.Change.Child) {
+		inBackground(&g.background, &g.dormancy.running, func() { sr.giveUp(g, placed.Change) })
+	}
+}
+
+// free returns how many more logical bytes the node has room for, if it drops its replica of a group.
+func (sr *splitRoom) free(without uint64) int64 {
+	room := sr.current().RoomOf(sr.self)
+	if room == 0 {
+		return placement.MaxCapacity
+	}
+	free := room + room/roomMarginShare
+	for _, g := range sr.groups() {
+		if g.id != without {
+			free -= g.fsm.Stats().Bytes
+		}
+	}
+	return free
+}
+
+// outgrows reports whether the node holds the child of a group in memory, and has no room for that any more.
+func (sr *splitRoom) outgrows(parent *group, child placement.Child) bool {
+	m := sr.current()
+	if m.FeatureLevel < op.Compact || !m.Settings.Automatic || slices.Contains(child.Dormant, sr.self) {
+		return false
+	}
+	holds := slices.ContainsFunc(child.Replicas, func(r placement.Replica) bool { return r.Node == sr.self })
+	return holds && sr.free(child.Group) < parent.fsm.Stats().Bytes
+}
+
+func (sr *splitRoom) giveUp(g *group, c *placement.Change) {
+	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	defer cancel()
+	err := g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Why: sr.self + " has no room for the new group any more"})
+	if err != nil {
+		g.log.Debug("the split cannot be aborted now", "err", err)
+	}
+}
+
+// wake does the next step for a dormant replica.
+func (sr *splitRoom) wake(g *group) {
+	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	defer cancel()
+	if g.replica.LeadsDormant() {
+		g.handOverToAwake(ctx)
+	}
+	d := &g.dormancy
+	placed, published := sr.current().Group(g.id)
+	if !published || d.led.IsZero() {
+		d.led = time.Now()
+		d.warned = d.led
+	}
+	if !published || time.Since(d.asked) < wakePause || !sr.othersHaveShed(g) {
+		return
+	}
+	d.asked = time.Now()
+	free := sr.free(g.id)
+	answer := sr.askLeader(ctx, g, placed, free)
+	if answer.Leads {
+		d.led = time.Now()
+	}
+	seed := g.replica.Dormant()
+	switch {
+	case seed == nil || answer.Fits:
+	case time.Since(d.led) > hostPatience && seed.Bytes <= free:
+		g.loadSeed()
+	case time.Since(d.warned) > dormantPatience:
+		d.warned = time.Now()
+		g.log.Warn("this node cannot load its replica of a new group; keep the other nodes running, and free memory or raise --memory here")
+	}
+}
+
+// askLeader asks for a snapshot. Until the halves have divided their limit, it only asks whether there is a leader.
+func (sr *splitRoom) askLeader(ctx context.Context, g *group, placed placement.Group, free int64) (answer wakeAnswer) {
+	leader := g.replica.Leader()
+	if leader == "" || leader == sr.self {
+		return answer
+	}
+	call := wakeCall{Group: g.id, Node: sr.self}
+	if !placed.Undivided {
+		call.Free = free
+		g.replica.AcceptSnapshots()
+	}
+	if err := g.ask(ctx, leader, callWake, &call, &answer); err != nil {
+		return wakeAnswer{}
+	}
+	answer.Fits = answer.Fits || answer.Leads && placed.Undivided
+	return answer
+}
+
+// othersHaveShed reports whether the node's other replicas hold only their own records, also in the snapshots that a restart would load.
+func (sr *splitRoom) othersHaveShed(dormant *group) bool {
+	return !slices.ContainsFunc(sr.groups(), func(g *group) bool {
+		return g != dormant && g.replica.Dormant() == nil && (!g.replica.CaughtUp() || g.holdsOthersRecords())
+	})
+}
+
+// holdsOthersRecords reports whether the replica, or its snapshot, may have records that it does not serve.
+func (g *group) holdsOthersRecords() bool { return g.fsm.Shedding() || g.fsm.SnapshotOutdated() }
+
+// loadSeed restarts a dormant replica with the state that it was seeded with.
+func (g *group) loadSeed() {
+	if err := g.replica.LoadSeedAtNextStart(); err != nil {
+		g.log.Warn("a dormant replica cannot be woken; check the disk", "err", err)
+		return
+	}
+	g.log.Info("no replica with the records answers, so this one loads them from its disk")
+	g.reopen(g)
+}
+
+// handOverToAwake lets a replica with records lead. The first replica of a child always has them.
+func (g *group) handOverToAwake(ctx context.Context) {
+	nodes := meta.NodesOf(g.placed())
+	_, err := g.peers.handOver(ctx, g.replica, nodes, g.replica.HandOver)
+	_, unpublished := g.current().Child(g.id)
+	if unpublished && g.peers.Reachable(nodes[0]) { // the status of its node does not list it yet
+		err = g.replica.HandOver(ctx, nodes[0])
+	}
+	if err != nil {
+		g.log.Debug("no replica with records takes the leadership", "err", err)
+	}
+}
+
+// answerWake sends a snapshot if the replica here leads, and the other node has room.
+func (rs *replicaSet) answerWake(c wakeCall) wakeAnswer {
+	g := rs.group(c.Group)
+	if g == nil || !g.replica.Leads() {
+		return wakeAnswer{}
+	}
+	if g.fsm.Stats().Bytes > c.Free {
+		return wakeAnswer{Leads: true}
+	}
+	err := g.spares(c.Node)
+	if err == nil {
+		err = g.replica.Wake(c.Node)
+	}
+	if err != nil {
+		g.log.Debug("a dormant replica has to wait", "peer", c.Node, "err", err)
+	} else {
+		logStep(g.log, "wake", c.Node)
+	}
+	return wakeAnswer{Leads: true, Fits: true}
+}
+
+// spares returns an error if an outage leaves the group without a majority while a node receives a snapshot.
+func (g *group) spares(node string) error {
+	voters := g.replica.Voters()
+	working := 0
+	for _, voter := range voters {
+		if voter == g.self || voter != node && g.peers.Reachable(voter) {
+			working++
+		}
+	}
+	if working < len(voters)-1 && working <= len(voters)/2 {
+		return fmt.Errorf("only %d other replicas answer", working)
+	}
+	return nil
+}
