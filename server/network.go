@@ -74,7 +74,7 @@ func (n *Node) joinNetwork(fabric *peer.Fabric) (*peer.Network, error) {
 		Logger:        n.log,
 	}
 	if n.cfg.ProcessMemory > 0 {
-		cfg.MaxArriving = 1 // a node keeps room for one more group
+		cfg.MaxArriving = 1 // each needs buffers, and may need memory for its records
 	}
 	if fabric != nil {
 		cfg.Address = nil // the id of a node is its address there

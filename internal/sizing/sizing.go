@@ -9,6 +9,7 @@ type Shares struct {
 	Clients   int64 // for requests and answers
 	Snapshots int64 // for the old versions of records that change while a snapshot is written
 	Working   int64 // for the program, log entries, watches and garbage
+	Feed      int64 // the part of Working for watches
 	Records   int64 // the rest
 }
 
@@ -23,17 +24,20 @@ func Divide(total, clients int64) Shares {
 	if total <= 0 {
 		return Shares{Clients: clients}
 	}
-	s := Shares{Total: total, Clients: clients, Snapshots: max(total/16, 16*mib), Working: 192*mib + total/16}
+	s := Shares{Total: total, Clients: clients}
+	s.Snapshots = max(total/32, 8*mib)
+	s.Working = min(64*mib+total/8, 128*mib+total/16)
+	s.Feed = min(total/32, 64*mib)
 	s.Records = max(total-s.Clients-s.Snapshots-s.Working, total/8)
 	return s
 }
 
-// Room returns how many logical bytes fit into Records. Go rounds a value up by at most a quarter: one of 32 KiB takes 40.
-func (s Shares) Room() int64 { return s.Records / 5 * 4 }
+// Room returns how many logical bytes fit into Records. Size classes round a record up by at most an eighth.
+func (s Shares) Room() int64 { return s.Records / 9 * 8 }
 
 // Ceiling returns how much memory the Go runtime may have. The rest of Total is for the program's code, and for what is allocated
 // during a collection.
-func (s Shares) Ceiling() int64 { return max(s.Total-s.Total/16-96*mib, s.Total/2) }
+func (s Shares) Ceiling() int64 { return max(s.Total-s.Total/32-96*mib, s.Total/2) }
 
 // HeapLimit returns Go's soft memory limit for a node whose records take held bytes. It is above the Ceiling only if the records are too
 // many for Total, because of a max-bytes that was set by hand. Endless collections would not help then.
@@ -42,7 +46,7 @@ func (s Shares) HeapLimit(held int64) int64 {
 		return held + s.Clients
 	}
 	wanted := held + held/4 + s.Clients + s.Snapshots + s.Working
-	if held > s.Records+s.Snapshots {
+	if held > s.Records+s.Snapshots+s.Working/2 {
 		return max(s.Ceiling(), held+s.Clients+s.Working)
 	}
 	return min(wanted, s.Ceiling())

@@ -60,6 +60,7 @@ const (
 	diskSpeed   = 200 << 20  // bytes/s that a disk should write at most
 	linkSpeed   = 1000 << 20 // bytes/s of a network of 10 Gbit/s
 	busy        = 0.5        // share of the processors that should be used at most
+	evenness    = 0.95       // the fullest node sets the limits, and the others hold this share of that
 	otherMemory = 1 << 30    // for the operating system
 	groupBytes  = 4 << 30    // of the largest group that is restored in seconds
 )
@@ -89,9 +90,9 @@ func (l load) plan() planDocument {
 	logical := records * (l.key + l.value + 64)
 	groups := max(4, math.Ceil(logical*1.25/groupBytes))
 	memory := int64(min(max(l.ram-otherMemory, l.ram*3/4), placement.MaxCapacity)) >> 20 << 20
-	room := max(float64(sizing.Divide(memory, 0).Room())-logical/groups, 0) // a node that receives a group holds it twice for a moment
+	room := float64(sizing.Divide(memory, 0).Room())
 	doc := planDocument{Memory: memory, Resources: []needs{
-		{Name: "memory", Needs: logical * l.copies, PerNode: room * placement.Fullest / 100, unit: console.FormatBytes},
+		{Name: "memory", Needs: logical * l.copies, PerNode: room * evenness, unit: console.FormatBytes},
 		{Name: "processors", Needs: l.rate * (l.writes*writeTime + (1-l.writes)*readTime), PerNode: l.cores * busy, unit: func(x float64) string { return fmt.Sprintf("%.1f", x) }},
 		{Name: "disk", Needs: written * l.copies * logShare, PerNode: diskSpeed, unit: speedText},
 		{Name: "network", Needs: written*l.copies + l.rate*(1-l.writes)*(l.key+l.value), PerNode: linkSpeed, unit: speedText},
@@ -108,7 +109,10 @@ func (l load) plan() planDocument {
 	if least := int(l.copies); doc.Nodes < least {
 		doc.Nodes, doc.Limit = least, "copies"
 	}
-	doc.Groups = int(max(groups, float64(min(doc.Nodes, placement.MaxGroups))))
+	if nodes := float64(doc.Nodes); nodes > l.copies {
+		groups = math.Ceil(groups/nodes) * nodes // so all nodes have as many replicas
+	}
+	doc.Groups = int(min(groups, placement.MaxGroups))
 	doc.MaxBytes = int64(math.Ceil(logical*1.25/float64(doc.Groups)/(1<<20))) << 20
 	return doc
 }

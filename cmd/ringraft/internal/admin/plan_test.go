@@ -1,12 +1,16 @@
 package admin
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 func TestPlanNamesTheResourceThatBinds(t *testing.T) {
@@ -40,10 +44,31 @@ func TestScaleDocumentHasWhatThePlanPrints(t *testing.T) {
 	if want := "$ ringraft " + args + "\n" + (clitest.Invocation{}).Run(t, strings.Fields(args)...).Out + "```"; err != nil || !strings.Contains(string(doc), want) {
 		t.Errorf("docs/scale.md lacks this, %v:\n%s", err, want)
 	}
-	for ram, nodes := range map[string]string{"64GiB": "87 with 64 GiB", "128GiB": "41 with 128 GiB", "256GiB": "20 with 256 GiB"} {
+	for ram, nodes := range map[string]string{"64GiB": "63 with 64 GiB", "128GiB": "31 with 128 GiB", "256GiB": "16 with 256 GiB"} {
 		printed, _, _ := strings.Cut((clitest.Invocation{}).Run(t, append(strings.Fields(args), "--ram", ram)...).Out, " ")
 		if !strings.HasPrefix(nodes, printed+" ") || !strings.Contains(string(doc), nodes) {
 			t.Errorf("with %s it takes %s nodes; docs/scale.md should say so", ram, printed)
+		}
+	}
+}
+
+// TestThePlannedClusterHoldsTheData from its first map on.
+func TestThePlannedClusterHoldsTheData(t *testing.T) {
+	t.Parallel()
+	for _, l := range []load{{data: 1e12, ram: 32 << 30}, {data: 1e12, ram: 256 << 30}, {data: 1e11, ram: 16 << 30}, {data: 1e10, ram: 8 << 30}} {
+		l.key, l.value, l.copies, l.cores = 32, 1000, 3, 4
+		doc := l.plan()
+		nodes := make([]placement.Node, doc.Nodes)
+		for i := range nodes {
+			nodes[i] = placement.Node{ID: fmt.Sprint("n", i), Room: sizing.Divide(doc.Memory, 0).Room()}
+		}
+		m, err := placement.New("c", nodes, doc.Groups, 3, placement.Settings{Automatic: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.FeatureLevel = op.NewestFeatures
+		if capacity, needs := m.WithLimits().Capacity(), int64(doc.Resources[0].Needs/l.copies); capacity < needs {
+			t.Errorf("%d nodes with %d groups hold %d bytes, want %d", doc.Nodes, doc.Groups, capacity, needs)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -26,6 +27,8 @@ const (
 	restoreBytes  = 1 << 20 // of records in a request, unless one is larger
 	restoreMost   = op.MaxKeys
 	restoreBeat   = 10 * time.Second // see keepRestoring
+	loadPatience  = 10 * time.Minute // see awaitGroups
+	loadPause     = 100 * time.Millisecond
 )
 
 // restoreDocument is what a restore prints in JSON.
@@ -51,6 +54,7 @@ func restoreSnapshot(ctx context.Context, cmd *console.Invocation, args []string
 	if err != nil {
 		return fmt.Errorf("restoring %s: %w", args[0], err)
 	}
+	awaitGroups(ctx, cmd, m)
 	added, err := plan.Apply(context.WithoutCancel(ctx), cmd.Client) // an interrupt must not leave the records without their users
 	if err != nil {
 		return fmt.Errorf("the records are restored, but perhaps not the users, settings and rules; restore again with --replace: %w", err)
@@ -124,6 +128,21 @@ func restoreRecords(ctx context.Context, cmd *console.Invocation, file string, m
 	return restored, err
 }
 
+// awaitGroups returns when all groups serve the restored records, or ctx ends. A full group loads them from its log first.
+func awaitGroups(ctx context.Context, cmd *console.Invocation, m placement.Map) {
+	ctx, cancel := context.WithTimeout(ctx, loadPatience)
+	defer cancel()
+	for _, g := range m.Groups {
+		probe := op.Refill{Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.ID))}} // of no restore, so a group that serves refuses it
+		for !errors.Is(cmd.Client.Refill(ctx, probe), client.ErrRefused) {
+			if !tasks.Pause(ctx, loadPause) {
+				cmd.Note("group %d does not serve the restored records yet; see ringraft cluster status", g.ID)
+				return
+			}
+		}
+	}
+}
+
 // checkCapacity refuses a backup that the cluster has no room for. Otherwise records would be evicted, or a node would have too little
 // memory. slots are the logical bytes of each slot.
 func checkCapacity(m placement.Map, nodes []op.NodeStatus, slots []int64) error {
@@ -138,10 +157,13 @@ func checkCapacity(m placement.Map, nodes []op.NodeStatus, slots []int64) error 
 				g.ID, console.FormatBytes(float64(groups[g.ID])), placement.FormatSize(m.Settings.MaxBytes), client.ErrConditionNotMet)
 		}
 	}
+	if m.FeatureLevel >= op.Compact && m.Settings.Automatic {
+		return nil // groups hold both states only within their limits
+	}
 	for _, n := range nodes {
 		needs := int64(0)
 		for _, r := range n.Replicas {
-			needs += r.MemoryUsed + groups[r.Group]
+			needs += restoreMemory(m, r, groups[r.Group])
 		}
 		if placed, _ := m.Node(n.Node); m.Settings.Automatic && placed.Room > 0 {
 			n.Memory = placed.Room
@@ -152,6 +174,15 @@ func checkCapacity(m placement.Map, nodes []op.NodeStatus, slots []int64) error 
 		}
 	}
 	return nil
+}
+
+// restoreMemory returns the most memory that a replica needs while it gets so many bytes of a backup.
+func restoreMemory(m placement.Map, r op.ReplicaStatus, bytes int64) int64 {
+	both := r.MemoryUsed + bytes
+	if m.FeatureLevel >= op.Compact {
+		return min(both, m.MaxBytesOf(r.Group))
+	}
+	return both
 }
 
 // restorer sends records of a backup.
