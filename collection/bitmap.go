@@ -33,7 +33,7 @@ func (c *Call) write(from, size int) bool {
 
 // bitRange reads the options start, end and BYTE or BIT. It returns the first bit, and the one behind the last.
 func (c *Call) bitRange(args [][]byte) (from, to int64, err error) {
-	size, unit := int64(len(c.Text)), int64(8)
+	size, unit := int64(c.textLen()), int64(8)
 	if len(args) > 2 {
 		switch option := lower(args[2]); {
 		case len(args) > 3 || option != "bit" && option != "byte":
@@ -71,10 +71,12 @@ func countBits(c *Call, args [][]byte) {
 	case err != nil:
 		c.fail(err)
 	case c.LikeRedis && len(args) > 1 && backward(args[0], args[1]):
-	case from < to:
-		skipped := from / 8 // bytes
-		text := c.Text[skipped:]
-		c.number(onesBefore(text, to-8*skipped) - onesBefore(text, from%8))
+	default:
+		ones := 0
+		for w := range c.windows(from, to) {
+			ones += onesBefore(w.text, w.to) - onesBefore(w.text, w.from)
+		}
+		c.number(ones)
 	}
 }
 
@@ -117,7 +119,7 @@ func parseFindBit(args [][]byte) (do, error) {
 			c.fail(err)
 			return
 		}
-		at := findBit(c.Text, byte(wanted), from, to)
+		at := c.findBit(byte(wanted), from, to)
 		if at < 0 && wanted == 0 && from < to && len(args) < 3 {
 			at = to // behind the string there are zeros
 		}
@@ -126,6 +128,15 @@ func parseFindBit(args [][]byte) (do, error) {
 }
 
 // findBit returns the position of the first bit with a value, from a position on and before another. It is -1 if there is none.
+func (c *Call) findBit(wanted byte, from, to int64) int64 {
+	for w := range c.windows(from, to) {
+		if at := findBit(w.text, wanted, w.from, w.to); at >= 0 {
+			return w.first + at
+		}
+	}
+	return -1
+}
+
 func findBit(text []byte, wanted byte, from, to int64) int64 {
 	flip := wanted - 1 // so that the wanted bits are 1
 	for at := from; at < to; at = at - at%8 + 8 {

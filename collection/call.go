@@ -65,6 +65,7 @@ type Call struct {
 	// Draft returns memory for a new string of size bytes. It begins with Text, which may be changed there from a position on. Without
 	// it, somebody only asks whether the command would change anything.
 	Draft func(from, size int) []byte
+	parts Parts // takes the place of Text, see bitparts.go
 
 	changed bool
 	packs   bool            // the next put makes the tree dense

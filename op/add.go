@@ -77,7 +77,7 @@ func (o Add) apply(s Records) Result {
 	if !ok {
 		return res
 	}
-	if rec.Tree {
+	if rec.isCollection() { // the root of a string in pages is no integer, and neither is the string
 		return Fail(ErrWrongType)
 	}
 	var n int64

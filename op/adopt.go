@@ -63,6 +63,9 @@ func (o Adopt) Check(l Limits) *Error {
 
 // checkFormat refuses a collection that a node of the cluster may not be able to read.
 func (r *Adopted) checkFormat(l Limits) *Error {
+	if (Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}).IsPagedString() {
+		return l.takes(&Spec{Name: "a long string of this backup", Since: Compact})
+	}
 	if (Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}).EndsWithFields() {
 		return l.takes(&Spec{Name: "a collection of this backup", Since: Routine})
 	}
@@ -120,7 +123,8 @@ func (r *reader) adopt() Op {
 func (o Adopt) Apply(s State) Result {
 	stored := int64(0)
 	for _, r := range o.Records {
-		if r.Deadline != 0 && r.Deadline <= s.Now() && KindOf(r.Key) != GhostKind {
+		expired := r.Deadline != 0 && r.Deadline <= s.Now() && KindOf(r.Key) != GhostKind
+		if expired && !r.IsPagedString() { // the pages of a string go only with its root
 			continue
 		}
 		s.Begin()

@@ -126,6 +126,9 @@ func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool {
 	case CondVersion:
 		return found && rec.Version == c.Version
 	case CondValue:
+		if rec.IsPagedString() && rec.Length() == len(c.Value) {
+			return bytes.Equal(copyPart(openString(v, key, rec), 0, len(c.Value)), c.Value)
+		}
 		return found && !rec.Tree && bytes.Equal(rec.Value, c.Value)
 	case CondAnswer:
 		return c.Question.has(v, key, c.Value)
@@ -143,7 +146,7 @@ func (c Cond) judge(v recordReader, key []byte) (rec Record, found bool, res Res
 	if c.holds(v, key, rec, found) {
 		return rec, found, Result{}, true
 	}
-	return rec, found, unmet(rec, found, v.Now(), c.Show), false
+	return rec, found, unmet(c.shown(v, key, rec), found, v.Now(), c.Show), false
 }
 
 // judgeOneOf looks at one of many keys. If the condition does not hold, ok is false
@@ -158,6 +161,14 @@ func (c Cond) judgeOneOf(v recordReader, key []byte) (res Result, ok bool) {
 		res = Result{Unmet: true, Items: []Item{item}}
 	}
 	return res, ok
+}
+
+// shown returns the record at key with the value that the answer to an unmet condition has. A string that fits into no answer has none.
+func (c Cond) shown(v recordReader, key []byte, rec Record) Record {
+	if c.Show {
+		rec, _ = flattened(v, key, rec)
+	}
+	return rec
 }
 
 // unmet is the answer to a condition that does not hold.

@@ -43,8 +43,12 @@ func (o *Edit) set(value []byte) Set {
 }
 
 func (o Edit) Check(l Limits) *Error {
-	if o.Length < 0 || o.Length > int64(l.MaxValue) {
-		return Invalid("length", "is %d; it must lie between 0 and %d (setting max-value-bytes)", o.Length, l.MaxValue)
+	limit := l.MaxString()
+	if o.Protect {
+		limit = l.MaxValue
+	}
+	if o.Length < 0 || o.Length > int64(limit) {
+		return Invalid("length", "is %d; it must lie between 0 and %d (setting max-value-bytes)", o.Length, limit)
 	}
 	for _, x := range o.Extents {
 		if x.At < 0 || x.At > o.Length-int64(len(x.Bytes)) {
@@ -76,37 +80,68 @@ func (r *reader) edit() Op {
 	return o
 }
 
-// base returns the string that the new value begins with. It checks the operation once more: a log must not hold a position that no
-// value can have.
-func (o *Edit) base(lookup func(key []byte) (Record, bool)) ([]byte, *Error) {
-	if err := o.Check(Limits{MaxValue: MaxValueLimit}); err != nil || o.Base == 0 {
-		return nil, err
+// base returns the record of the string that the new value begins with, and whether the new value is in pages. It checks the operation
+// once more: a log must not hold a position that no value can have.
+func (o *Edit) base(s State, lookup func(key []byte) (Record, bool)) (old Record, paged bool, err *Error) {
+	if o.Base != 0 {
+		old, _ = lookup(o.Key)
 	}
-	old, _ := lookup(o.Key)
-	if old.Version != o.Base || old.Tree || int64(len(old.Value)) > o.Length {
-		return nil, Invalid("base", "the extents do not fit the record")
+	paged = old.IsPagedString() || getsPages(s, o.Key, o.Protect, int(o.Length))
+	limits := Limits{MaxValue: MaxValueLimit}
+	if !paged {
+		limits.Features = Compact - 1
 	}
-	return old.Value, nil
+	if err := o.Check(limits); err != nil {
+		return old, paged, err
+	}
+	if old.Version != o.Base || old.isCollection() || int64(old.Length()) > o.Length || paged && o.Protect {
+		return old, paged, Invalid("base", "the extents do not fit the record")
+	}
+	return old, paged, nil
 }
 
 // grows spares a transaction its rehearsal, which would copy the string once more.
 func (o Edit) grows(s State) (int64, bool) {
-	_, err := o.base(s.Peek)
+	_, paged, err := o.base(s, s.Peek)
+	if paged {
+		return mostBytesOfString(s, o.Key, int(o.Length)), err == nil
+	}
 	return s.Cost(len(o.Key), int(o.Length)), err == nil
 }
 
 func (o Edit) Apply(s State) Result {
-	old, err := o.base(s.Lookup)
+	old, paged, err := o.base(s, s.Lookup)
 	if err != nil {
 		return Fail(err)
+	}
+	if paged {
+		return o.applyToPages(s, old)
 	}
 	first := o.Length
 	for _, x := range o.Extents {
 		first = min(first, x.At)
 	}
-	value := s.Draft(o.Key, old, int(first), int(o.Length))
+	value := s.Draft(o.Key, old.Value, int(first), int(o.Length))
 	for _, x := range o.Extents {
 		copy(value[x.At:], x.Bytes)
 	}
 	return o.set(value).apply(s)
+}
+
+func (o *Edit) applyToPages(s State, base Record) Result {
+	text := draftString(s, o.Key, base)
+	o.writeTo(text)
+	replaced, found := s.Peek(o.Key)
+	rec := Record{Deadline: expiryTime(o.TTL, o.Deadline, s.Now()), Sticky: o.Sticky}
+	if o.KeepTTL && found {
+		rec.Deadline = replaced.OwnDeadline()
+	}
+	return text.store(s, o.Key, rec, Result{Found: found})
+}
+
+func (o *Edit) writeTo(text *pagedString) {
+	text.Write(int(o.Length), nil)
+	for _, x := range o.Extents {
+		text.Write(int(x.At), x.Bytes)
+	}
 }

@@ -162,7 +162,7 @@ func checkCommand(name []byte, args [][]byte, writes bool, l Limits) *Error {
 	if err := verb.Check(args); err != nil {
 		return failed(err)
 	}
-	return checkReach(verb, args, l.MaxValue)
+	return checkReach(verb, args, l.MaxString())
 }
 
 // checkArguments checks the feature level of a command, and the size of each element. An entry of a stream is one element, and so is a job.

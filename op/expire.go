@@ -63,7 +63,7 @@ func (o Expire) apply(s Records) Result {
 	if state, inLog := s.(State); inLog && rec.EndsWithFields() { // elsewhere, Amend changes the root
 		return o.storeRoot(state, rec.WithOwnDeadline(deadline))
 	}
-	becomesLock := o.Lock && rec.Sticky && len(rec.Value) <= MaxLockToken && EndsSoon(deadline, s.Now())
+	becomesLock := o.Lock && rec.Sticky && rec.Length() <= MaxLockToken && EndsSoon(deadline, s.Now())
 	version := s.Amend(o.Key, deadline, rec.Protected || becomesLock)
 	return Result{Found: true, Version: version, TTL: o.TTL}
 }

@@ -2,7 +2,7 @@ package op
 
 import "encoding/binary"
 
-// Get reads Key. Result: Found, Value, Version, TTL.
+// Get reads Key. Result: Found, Value, Version, TTL. It is refused if the value exceeds [MaxValueLimit]: use [GetRange] then.
 type Get struct {
 	Key []byte
 	// Inspect asks for all that stands there, as Redis's APPEND and RENAME need, which write it
@@ -15,7 +15,7 @@ type Get struct {
 const (
 	InspectedProtected = 1
 	InspectedSticky    = 2 // or it is a lock of a Redis client
-	InspectedTree      = 3 // it is a collection, see collection.go
+	InspectedTree      = 3 // it is the root of a collection or of a string in pages, see collection.go
 )
 
 // Code depends on what is asked for.
@@ -38,6 +38,13 @@ func (o Get) Read(v View) Result { return o.read(v) }
 
 func (o Get) read(v recordReader) Result {
 	rec, ok := v.Lookup(o.Key)
+	if rec.IsPagedString() && !o.Inspect {
+		var err *Error
+		rec, err = flattened(v, o.Key, rec)
+		if err != nil {
+			return Fail(err)
+		}
+	}
 	tree := rec.Tree
 	rec.Tree = tree && !o.Inspect
 	res := o.Answer(rec, ok, v.Now())
@@ -56,7 +63,7 @@ func (o Get) read(v recordReader) Result {
 	return res
 }
 
-// Answer is the result for what stood at Key at a time, in ms since the Unix epoch.
+// Answer is the result for what stood at Key at a time, in ms since the Unix epoch. A string in pages needs Read instead.
 func (Get) Answer(rec Record, found bool, now int64) Result {
 	if rec.Tree {
 		return Fail(ErrWrongType)

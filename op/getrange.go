@@ -42,8 +42,15 @@ func (o GetRange) Within(length int) (from, to int) {
 func (o GetRange) Read(v View) Result { return o.read(v) }
 
 func (o GetRange) read(v recordReader) Result {
-	res := Get{Key: o.Key}.read(v)
-	from, to := o.Within(len(res.Value))
-	res.Value = res.Value[from:to:to]
-	return res
+	rec, found := v.Lookup(o.Key)
+	from, to := o.Within(rec.Length())
+	if !rec.IsPagedString() {
+		rec.Value = rec.Value[from:to:to]
+		return Get{}.Answer(rec, found, v.Now())
+	}
+	part, err := pagedPart(v, o.Key, rec, from, to)
+	if err != nil {
+		return Fail(err)
+	}
+	return Get{}.Answer(Record{Value: part, Version: rec.Version, Deadline: rec.Deadline}, true, v.Now())
 }

@@ -19,7 +19,7 @@ const (
 )
 
 func (r Record) label() tree.Label {
-	if !r.Tree || len(r.Value) < treeHead {
+	if !r.isCollection() || len(r.Value) < treeHead {
 		return tree.Label{}
 	}
 	return tree.LabelOf(r.Value[treeHead:])

@@ -9,7 +9,7 @@ import (
 // maxElementsOnPages is how many strings a read outside the log answers with, at most: a million members with their scores.
 const maxElementsOnPages = 2 * maxElements
 
-// AnswerTooLarge reports whether a command on elements was refused because its answer does not fit into a message. It has changed nothing,
+// AnswerTooLarge reports whether a command on elements, or a read of a string in pages, was refused because its answer does not fit into a message. It has changed nothing,
 // and may succeed with [Element.OnPages]. e may be nil.
 func (e *Error) AnswerTooLarge() bool {
 	if e == nil {

@@ -19,12 +19,16 @@ func (o MGet) Read(v View) Result {
 	size := 0
 	for i, key := range o.Keys {
 		rec, found := v.Lookup(key)
-		if rec.Tree { // it has no value
+		if rec.isCollection() { // it has no value
 			rec, found = Record{}, false
 		}
-		size += len(key) + len(rec.Value)
-		if size > MaxPayload {
+		size += len(key) + rec.Length()
+		if lone := len(o.Keys) == 1 && rec.IsPagedString(); size > MaxPayload && !lone {
 			return Fail(Invalid("keys", "their values exceed the %d bytes of one answer; ask for fewer keys", MaxPayload))
+		}
+		rec, err := flattened(v, key, rec)
+		if err != nil {
+			return Fail(err)
 		}
 		items[i] = newItem(key, rec, found, v.Now())
 	}

@@ -1,10 +1,6 @@
 package op
 
-import (
-	"bytes"
-
-	"github.com/ringraft/ringraft/collection"
-)
+import "github.com/ringraft/ringraft/collection"
 
 // A node can run operations outside the log on large strings that it keeps in parts. An [Edit] then stores the result.
 
@@ -13,8 +9,6 @@ type RecordsInParts interface {
 	Records
 	// Outlines returns the same records, for operations that do not look at values. The value of a string in parts may be missing.
 	Outlines() Records
-	// Borrowed returns the same records, for reads whose results do not refer to a value.
-	Borrowed() Records
 	// Length returns that of the value at key, in bytes.
 	Length(key []byte) int
 	// Parts returns the string at key for an operation that writes up to the position end. With false, it must use Records instead.
@@ -30,44 +24,35 @@ func RunOnParts(r RecordsInParts, o Op) Result {
 }
 
 func (o Splice) onParts(r RecordsInParts) Result {
-	at, length := int(o.At), r.Length(o.Key)
-	if o.At == AtEnd {
-		at = length
-	}
-	end := at + len(o.Part)
-	length = max(length, end)
+	length := r.Length(o.Key)
+	end := o.position(length) + len(o.Part)
 	text, inParts := r.Parts(o.Key, end)
-	if !inParts || int64(length) > o.Max {
+	if !inParts {
 		return o.apply(r)
 	}
-	_, found := r.Outlines().Lookup(o.Key)
-	res := Result{Found: found, Number: int64(length)}
-	part := o.Part
-	if len(o.Mask) > 0 {
-		res.Value = text.Read(at, end)
-		part = bytes.Clone(res.Value)
-		o.writeOver(part)
+	if size := max(length, end); int64(size) > o.Max {
+		return o.tooLong(size, o.Max)
 	}
-	text.Write(at, part)
-	return res
+	_, found := r.Outlines().Lookup(o.Key)
+	return o.writeTo(text, found)
 }
 
 func (o Element) onParts(r RecordsInParts) Result {
-	if res, done := o.onFields(r); done {
+	if res, done := o.onBits(r); done {
 		return res
 	}
 	return RunOn(r, o)
 }
 
 func (o Elements) onParts(r RecordsInParts) Result {
-	if res, done := Element(o).onFields(r); done {
+	if res, done := Element(o).onBits(r); done {
 		return res
 	}
-	return o.read(r.Borrowed())
+	return o.read(r)
 }
 
-// onFields runs BITFIELD on a string in parts. It returns false for other commands and other records.
-func (o Element) onFields(r RecordsInParts) (res Result, done bool) {
+// onBits runs a command on the bits of a string in parts. It returns false for other commands and other records.
+func (o Element) onBits(r RecordsInParts) (res Result, done bool) {
 	verb := collection.Find(o.Name)
 	if verb == nil || !verb.TakesParts() {
 		return res, false
@@ -82,7 +67,8 @@ func (o Element) onFields(r RecordsInParts) (res Result, done bool) {
 func (o GetRange) onParts(r RecordsInParts) Result {
 	res := o.read(r.Outlines())
 	if text, inParts := r.Parts(o.Key, 0); inParts {
-		res.Value = text.Read(o.Within(text.Len()))
+		from, to := o.Within(text.Len())
+		res.Value = copyPart(text, from, to)
 	}
 	return res
 }
@@ -97,10 +83,11 @@ func (o Stat) onParts(r RecordsInParts) Result {
 
 func (o Expire) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r)) }
 func (o Delete) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r)) }
+func (o Set) onParts(r RecordsInParts) Result    { return o.apply(o.Cond.needs(r)) }
 
 // needs returns the records for an operation that looks at a value only through its condition.
 func (c Cond) needs(r RecordsInParts) Records {
-	if c.Kind == CondNone {
+	if !c.tells() {
 		return r.Outlines()
 	}
 	return r

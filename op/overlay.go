@@ -34,6 +34,8 @@ func (o *overlay) DensePages() bool { return densePages(o.State) }
 func (o *overlay) Routine() bool    { return routine(o.State) }
 func (o *overlay) Compact() bool    { return compact(o.State) }
 
+func (o *overlay) KeptBytes(key []byte) int64 { return keptBytes(o.State, key) }
+
 func (o *overlay) find(key []byte, below func([]byte) (Record, bool)) (Record, bool) {
 	rec, ok := o.changed[string(key)]
 	if !ok {

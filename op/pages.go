@@ -48,6 +48,18 @@ type pageDraft struct {
 // fewDrafts are searched faster than a map.
 const fewDrafts = 16
 
+// readFrom lets v supply the stored pages.
+func (p *pages) readFrom(v recordReader) {
+	switch v := v.(type) {
+	case PageReader:
+		p.reader = v
+	case Records:
+		p.lookup = v.Peek // nothing changes before save. A search would copy the whole collection
+	default:
+		p.lookup = v.Lookup
+	}
+}
+
 // key returns the key of a page. It is valid until the next call.
 func (p *pages) key(number uint64) []byte {
 	if p.lastKey == nil {

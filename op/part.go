@@ -88,7 +88,7 @@ func (r *reader) effect() Effect {
 	e.Record = Record{Value: r.bytes("value"), Deadline: r.int("deadline")}
 	protection := r.protection()
 	e.Record.Rationed, e.Record.Tree, e.Record.Lock = protection == protectRationed, protection == protectTree, protection == protectLock
-	e.Record.Protected = protection == 1 || e.Record.Rationed || e.Record.Tree || e.Record.Lock
+	e.Record.Protected = protection == 1 || e.Record.Rationed || e.Record.isCollection() || e.Record.Lock
 	e.Record.Sticky = protection == protectSticky
 	return e
 }

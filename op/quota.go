@@ -133,8 +133,18 @@ func growth(s State, o Op) (adds int64, replaces bool) {
 			return s.Cost(len(o.Key), len(o.Part)), false
 		}
 		old, _ := s.Peek(o.Key)
+		if old.IsPagedString() && o.Check(Limits{MaxValue: MaxValueLimit}) == nil {
+			text := openString(s, o.Key, old)
+			o.writeTo(text, true)
+			return text.finish(s), false
+		}
 		return s.Cost(len(o.Key), max(len(old.Value), int(o.At)+len(o.Part))), true
 	case Edit:
+		if old, _, err := o.base(s, s.Peek); err == nil && old.IsPagedString() {
+			text := openString(s, o.Key, old)
+			o.writeTo(text)
+			return text.finish(s), false
+		}
 		return s.Cost(len(o.Key), int(o.Length)), true
 	case Emit:
 		return s.Cost(0, o.valueBytes()), false

@@ -172,9 +172,10 @@ func (o Scan) Read(v View) Result {
 		look -= looked
 		for _, k := range page {
 			if !o.Values && named == ValueKind { // the record of a lock counts, since it is read
+				k.Tree = k.isCollection()
 				k.Value = nil
 			}
-			size += len(k.Key) + len(k.Value)
+			size += len(k.Key) + k.Length()
 			if size > pageBytes && len(res.Items) > 0 {
 				res.Next = ScanCursor(slot, after)
 				return res
@@ -192,7 +193,12 @@ func (o Scan) Read(v View) Result {
 					res.Items = append(res.Items, Item{Key: []byte(name), Found: true})
 				}
 			default:
-				res.Items = append(res.Items, newItem([]byte(k.Key), k.Record, !k.Tree, v.Now()))
+				rec, err := flattened(v, []byte(k.Key), k.Record)
+				if err != nil {
+					return Fail(Invalid("values", "key %.200q has %d bytes; an answer has %d at most. Scan without values, and read that key in parts",
+						k.Key, k.Length(), MaxValueLimit))
+				}
+				res.Items = append(res.Items, newItem([]byte(k.Key), rec, !rec.Tree, v.Now()))
 			}
 			after = []byte(k.Key)
 		}

@@ -17,8 +17,8 @@ func (o Stat) Read(v View) Result { return o.read(v) }
 
 func (o Stat) read(v recordReader) Result {
 	rec, found := v.Lookup(o.Key)
-	res := Result{Found: found, Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), v.Now()), Number: int64(len(rec.Value))}
-	if rec.Tree {
+	res := Result{Found: found, Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), v.Now()), Number: int64(rec.Length())}
+	if rec.isCollection() {
 		res.Value = rec.Value[:1]
 		res.Number += bytesOfPages(v, o.Key, rec)
 	}

@@ -21,7 +21,8 @@ type Record struct {
 	// Lock is set of the lock of a Redis client. It is protected. A Store is refused if such locks would take more than their
 	// share, see Ration.
 	Lock bool
-	// Tree records have a collection, see collection.go. They are protected.
+	// Tree records have a collection, see collection.go. They are protected. The exception is the root of a string in pages, see
+	// [Record.IsPagedString].
 	Tree bool
 }
 

@@ -9,6 +9,10 @@ import "github.com/ringraft/ringraft/collection"
 // only asks whether the string would change.
 func (o Element) onText(v recordReader, verb *collection.Verb, draft func(key, value []byte, from, size int) []byte) (res Result, rec Record, changed bool) {
 	rec, found := v.Lookup(o.Key)
+	if rec.IsPagedString() {
+		text := openString(v, o.Key, rec)
+		return o.onPagedText(v, verb, text, rec.Version), rec, text.changed
+	}
 	if rec.Tree {
 		return Fail(ErrWrongType), rec, false
 	}
@@ -22,8 +26,32 @@ func (o Element) onText(v recordReader, verb *collection.Verb, draft func(key, v
 	return answerOf(answer, rec.Version, v), rec, changed
 }
 
+// onPagedText does a command on a string in pages. version is that of its record.
+func (o Element) onPagedText(v recordReader, verb *collection.Verb, text *pagedString, version uint64) Result {
+	return answerOf(verb.DoOnParts(text, o.Args), version, v)
+}
+
+// applyToPages does a command that writes on a string that is in pages, or gets them. old is the record at Key.
+func (o Element) applyToPages(s State, verb *collection.Verb, old Record) Result {
+	if err := checkReach(verb, o.Args, maxPagedString); err != nil {
+		return Fail(err)
+	}
+	text := draftString(s, o.Key, old)
+	res := o.onPagedText(s, verb, text, old.Version)
+	if !text.changed || res.Err != nil {
+		return res
+	}
+	return text.store(s, o.Key, old, res)
+}
+
 // applyToText checks the length once more: a log must not hold a position that no value can have.
 func (o Element) applyToText(s Records, verb *collection.Verb) Result {
+	if state, inLog := s.(State); inLog && verb.TakesParts() {
+		old, _ := s.Lookup(o.Key)
+		if reach := verb.Reach(o.Args); reach > 0 && writesPages(state, o.Key, old, reach) {
+			return o.applyToPages(state, verb, old)
+		}
+	}
 	if err := checkReach(verb, o.Args, MaxValueLimit); err != nil {
 		return Fail(err)
 	}

@@ -50,14 +50,7 @@ func (w *Workspace) Release() {
 func (w *Workspace) open(v recordReader, key []byte, kind collection.Type, id uint64) (t treeRecord, rec Record, err *Error) {
 	p := &w.pages
 	p.slot, p.id = SlotOf(key), id
-	switch v := v.(type) {
-	case PageReader:
-		p.reader = v
-	case Records:
-		p.lookup = v.Peek // nothing changes before save. A search would copy the whole collection
-	default:
-		p.lookup = v.Lookup
-	}
+	p.readFrom(v)
 	var found bool
 	if roots, ok := v.(RootReader); ok {
 		rec, found = roots.ReadRoot(p.slot, key, &w.root)
@@ -71,7 +64,7 @@ func (w *Workspace) open(v recordReader, key []byte, kind collection.Type, id ui
 func (w *Workspace) openRoot(rec *Record, found bool, kind collection.Type) (treeRecord, *Error) {
 	var encoded []byte
 	if found {
-		if !rec.Tree || len(rec.Value) < treeHead || collection.Type(rec.Value[0]) != kind && kind != collection.Any {
+		if !rec.isCollection() || len(rec.Value) < treeHead || collection.Type(rec.Value[0]) != kind && kind != collection.Any {
 			return treeRecord{}, ErrWrongType
 		}
 		kind, w.pages.id, encoded = splitRoot(rec.Value)

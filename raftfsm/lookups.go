@@ -48,10 +48,10 @@ func (l *Lookups) Add(f *FSM, a *op.Lookup, hint func(key []byte)) {
 }
 
 // Read calls answer with the record at each key, in the order in which the keys were added. It
-// stops when answer reports that there is no more room, before a command on elements that fails, or before a
-// key that must wait for a transaction, see [Awaited]. It returns the number of answered keys. Deadlines
-// and the results' Index are as in [FSM.ReadInto]. answer runs under read locks: it must not block,
-// must not call a state machine, and must not keep memory of the result.
+// stops when answer reports that there is no more room, before a command on elements that fails, before a string
+// that fits into no message, or before a key that must wait for a transaction, see [Awaited]. It returns the
+// number of answered keys. Deadlines and the results' Index are as in [FSM.ReadInto]. answer runs under read
+// locks: it must not block, must not call a state machine, and must not keep memory of the result.
 func (l *Lookups) Read(clock int64, answer func(i int, res *op.Result) (more bool)) (n int) {
 	together := l.lock()
 	if together {
@@ -137,6 +137,13 @@ func (l *Lookups) answer(i int, clock int64, answer func(i int, res *op.Result) 
 	}
 	rec, found := a.fsm.state.read(&l.searches[i], now, a.key, a.hint, true)
 	l.result = op.Get{}.Answer(rec, found, now)
+	if rec.IsPagedString() {
+		l.view.open(a.fsm.state, now, nil, false)
+		l.result = op.Get{Key: a.key}.Read(&l.view)
+		if l.result.Err != nil {
+			return false, false
+		}
+	}
 	l.result.Index = a.fsm.shown.Load()
 	return true, answer(i, &l.result)
 }

@@ -106,7 +106,7 @@ func (p *partitions) Classify(key []byte, kind uint8, protected, expires bool) (
 		return 0, !protected
 	}
 	partition = p.of(key)
-	collection := kind == uint8(op.TreeKind)                     // all of these are stored as protected
+	collection := kind == uint8(op.TreeKind) && protected        // without protection, it is the root of a string in pages
 	if protected && !collection || kind == uint8(op.MediaKind) { // a media type goes with its value
 		return partition, false
 	}

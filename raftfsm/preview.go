@@ -12,7 +12,7 @@ import (
 // Such a version is never too high, because the versions of a slot only grow. If it is too low, the key never has it, and the compare of
 // the next transaction fails. So a wrong guess costs another run, and nothing else.
 
-// preview is a view in which a prepared part has finished. Only Lookup shows that.
+// preview is a view in which a prepared part has finished. Only Lookup and ReadPage show that.
 type preview struct {
 	*view
 	part *txnRecord
@@ -34,6 +34,11 @@ func (p preview) Lookup(key []byte) (op.Record, bool) {
 	}
 	rec.Version = p.state.versions[slot] + place.stores
 	return rec, true
+}
+
+func (p preview) ReadPage(_ uint16, key []byte) []byte {
+	page, _ := p.Lookup(key)
+	return page.Value
 }
 
 // canPreview reports whether a part is committed, and the version of key can be guessed.

@@ -69,7 +69,7 @@ func (s *state) Store(key []byte, r op.Record) (version uint64, replaced bool, e
 
 // renewLock lets r, which takes the place of old, be the lock of a Redis client if old is one. It needs no more room than that.
 func renewLock(old *lru.Ref, r *op.Record) {
-	if old.Kind == uint8(op.ClientLockKind) && old.Protected && !r.Protected && len(r.Value) <= len(old.Value) {
+	if old.Kind == uint8(op.ClientLockKind) && old.Protected && !r.Protected && r.Length() <= len(old.Value) {
 		r.Protected, r.Lock = true, true
 	}
 }

@@ -155,7 +155,7 @@ func (s *state) expireNext() bool {
 // have prepared a change of some of its pages.
 func (s *state) prolong(key []byte) {
 	if r := s.ref(op.SlotOf(key), key); r.Kind == uint8(op.TreeKind) && past(r.Deadline, s.time) {
-		s.change(amended, &r, lru.Item{Deadline: s.time + lockedLonger, Kind: r.Kind, Protected: true})
+		s.change(amended, &r, lru.Item{Deadline: s.time + lockedLonger, Kind: r.Kind, Protected: r.Protected})
 	}
 }
 

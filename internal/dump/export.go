@@ -95,6 +95,11 @@ func (e *exporter) record(view slotView, rec op.Adopted) error {
 }
 
 func (e *exporter) key(view slotView, rec op.Adopted) error {
+	if rec.IsPagedString() {
+		value := make([]byte, rec.Length())
+		op.ReadString(view, rec.Key, rec.Record, 0, value)
+		rec.Record = op.Record{Value: value, Deadline: rec.Deadline}
+	}
 	p, err := Whole(rec.Record, Collection{Now: view.Now, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		res := op.Elements{Key: rec.Key, Name: []byte(name), Args: args}.Read(view)
 		a, err := res.Elements()
@@ -143,7 +148,7 @@ func DropImpliedDeadline(p *rdb.Part, slack int64) {
 	}
 }
 
-// slotView has the collections of a slot, and nothing else.
+// slotView has the roots and pages of a slot, and nothing else.
 type slotView struct {
 	now     int64
 	records map[string]*op.Record

@@ -207,6 +207,7 @@ func (n *costNode) fill() {
 		redis.call('xreadgroup', 'group', 'group', 'ann', 'count', size - 20, 'streams', 'stream', '>')
 		redis.call('xreadgroup', 'group', 'group', 'ann', 'count', 3, 'streams', 'crowd', '>')
 		redis.call('set', 'string', string.rep('x', 40 * size))
+		redis.call('setrange', 'bitmap', 0, string.rep('x', 40 * size))
 		redis.call('select', 2)
 		for i = 1, size do redis.call('set', '{tag}' .. i, i) end`
 	const library = `#!lua name=costs

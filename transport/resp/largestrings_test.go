@@ -36,14 +36,14 @@ func (m stringModel) get(key string) string {
 	return "nil"
 }
 
-// randomCommand changes the model, and returns the command that does the same, with its reply.
-func (m stringModel) randomCommand(random *rand.Rand, keys []string) (line, reply string) {
+// randomCommand changes the model, and returns the command that does the same, with its reply. Writes begin within so many chunks.
+func (m stringModel) randomCommand(random *rand.Rand, keys []string, chunks int) (line, reply string) {
 	key, other := keys[random.IntN(len(keys))], keys[random.IntN(len(keys))]
-	at := max(0, 512*random.IntN(48)+random.IntN(5)-2) // near the borders of chunks
+	at := max(0, 512*random.IntN(chunks)+random.IntN(5)-2) // near the borders of chunks
 	text := bytes.Repeat([]byte{byte('a' + random.IntN(3))}, []int{1, 3, 70, 1100, 5000}[random.IntN(5)])
 	old := append(slices.Clone(m.part(key, at, at+1)), 0)[0]
 	_, found := m[key]
-	switch n := random.IntN(20); {
+	switch n := random.IntN(21); {
 	case n < 3:
 		m.write(key, at, old^1)
 		return fmt.Sprintf("SETBIT %s %d %d", key, 8*at+7, old&1^1), fmt.Sprint(":", old&1)
@@ -73,6 +73,16 @@ func (m stringModel) randomCommand(random *rand.Rand, keys []string) (line, repl
 	case n == 17 && found && key != other:
 		m[other] = m[key]
 		return fmt.Sprintf("COPY %s %s REPLACE", key, other), ":1"
+	case n == 20 && found:
+		value := slices.Clone(m[key])
+		for i, b := range m[other] {
+			if i == len(value) {
+				value = append(value, 0)
+			}
+			value[i] |= b
+		}
+		m[key] = value
+		return fmt.Sprintf("BITOP OR %s %s %s", key, key, other), fmt.Sprint(":", len(value))
 	case n == 18:
 		return "GET " + key, m.get(key)
 	}
@@ -89,10 +99,10 @@ func TestLargeStringsFollowAModel(t *testing.T) {
 			replies[i] = redis.call(unpack(words))
 		end
 		return replies`
-	for seed := range uint64(2) {
+	for seed, chunks := range []int{48, 48, 240, 240} { // the longer strings are in pages
 		node := newTestNode(t)
-		node.remote = seed == 1
-		c, random, model := connect(t, node), rand.New(rand.NewPCG(seed, 0)), stringModel{}
+		node.remote = seed%2 == 1
+		c, random, model := connect(t, node), rand.New(rand.NewPCG(uint64(seed), 0)), stringModel{}
 		a, b := keysApart(node)
 		keys := []string{a, b}
 		for round := range 60 {
@@ -103,7 +113,7 @@ func TestLargeStringsFollowAModel(t *testing.T) {
 				lines := make([]string, 1+random.IntN(6))
 				replies := make([]string, len(lines))
 				for i := range lines {
-					lines[i], replies[i] = model.randomCommand(random, keys)
+					lines[i], replies[i] = model.randomCommand(random, keys, chunks)
 				}
 				want := fmt.Sprint(replies)
 				if random.IntN(3) == 0 {
@@ -186,11 +196,11 @@ func TestALargeStringCanChangeButNotGrowWhenFull(t *testing.T) {
 			c := connect(t, node)
 			c.want("CONFIG SET maxmemory-policy noeviction", "+OK")
 			changeAndWait(t, node, limit)
-			c.want("SETBIT kbits 799999 1", ":0")
+			c.want("SETRANGE kbits 0 "+strings.Repeat("0", 100_000), ":100000")
 			fillWithLists(c)
 			c.wantEval(":0", `redis.call("expire", "kbits", 3600) return redis.call("setbit", "kbits", 7, 1)`, "0")
-			c.wantEval("-OOM", `redis.call("setbit", "kbits", 7, 0) return redis.call("setbit", "kbits", 4000000, 1)`, "0")
-			c.wantEval("-OOM", `return redis.call("setbit", "knew", 4000000, 1)`, "0")
+			c.wantEval("-OOM", `redis.call("setbit", "kbits", 7, 0) return redis.call("append", "kbits", ("x"):rep(400000))`, "0")
+			c.wantEval("-OOM", `return redis.call("append", "knew", ("x"):rep(500000))`, "0")
 			c.want("STRLEN kbits", ":100000")
 			c.want("GETBIT kbits 7", ":1")
 			c.want("EXISTS knew", ":0")
@@ -202,7 +212,7 @@ func TestALargeStringCanChangeButNotGrowWhenFull(t *testing.T) {
 func TestATransactionCannotMakeReplicasCopyWithoutBound(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))
-	got := c.eval("EVAL", `for i = 1, 200 do redis.call("setbit", i, 8000000, 1) end`, "0")
+	got := c.eval("EVAL", `for i = 1, 200 do for page = 1, 100 do redis.call("setbit", i, 80000 * page, 1) end end`, "0")
 	if !strings.Contains(got, "changes more than") {
 		t.Errorf("got %q, want a refusal", got)
 	}

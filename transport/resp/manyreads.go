@@ -92,13 +92,16 @@ const partsTogether = 8
 // itemCost is the memory of a result in bytes, without its key and value.
 const itemCost = 80
 
+// errNeedsExecutor says that a value fits into no message between nodes. Only the executor can read it.
+const errNeedsExecutor = wire.Error("ERR a value is too long for one answer")
+
 func mget(ctx context.Context, c *conn, q command.Request, r *wire.Reply) ([]uint64, error) {
 	memory := c.newPart()
 	defer memory.Set(0)
 	size, batches := 0, 0
 	items := make([]*op.Item, len(q.Args))
 	get := func(batch []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(batch)} }
-	if err := c.doMany(ctx, q.Args, c.session.Options, get, partsTogether, func(batch []int, res *op.Result) error {
+	err := c.doMany(ctx, q.Args, c.session.Options, get, partsTogether, func(batch []int, res *op.Result) error {
 		if size += res.Payload(); size > c.server.cfg.MaxAnswer {
 			return wire.LongAnswer(r.Most)
 		}
@@ -108,7 +111,11 @@ func mget(ctx context.Context, c *conn, q command.Request, r *wire.Reply) ([]uin
 			items[i] = &res.Items[n]
 		}
 		return nil
-	}); err != nil {
+	})
+	if err == errNeedsExecutor {
+		return nil, c.pipeline.Transact(r, func(t *command.Tx) error { return t.Execute(q, r) })
+	}
+	if err != nil {
 		return nil, err
 	}
 	r.Fits(size) // reserve the memory once, instead of in steps

@@ -52,7 +52,7 @@ func encodingOf(res op.Result) string {
 		if op.IsSmall(rec) && kind != "stream" {
 			return "listpack"
 		}
-		return map[string]string{"stream": kind, "hash": "hashtable", "set": "hashtable", "zset": "skiplist", "list": "quicklist"}[kind]
+		return map[string]string{"stream": kind, "hash": "hashtable", "set": "hashtable", "zset": "skiplist", "list": "quicklist", "string": "raw"}[kind]
 	}
 	if _, ok := number.ParseInteger(value); ok {
 		return "int"

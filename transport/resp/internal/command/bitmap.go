@@ -58,42 +58,55 @@ func runBitOp(t *Tx, q Request, r *wire.Reply) error {
 	case is(q.Args[0], "diff", "diff1", "andor") && len(sources) < 2:
 		return wire.Error("ERR BITOP " + name + " must be called with at least two source keys.")
 	}
-	texts, size := make([][]byte, len(sources)), 0
+	texts, size := make([]collection.Parts, len(sources)), 0
 	for i, key := range sources {
-		rec, _, err := t.text(key)
-		if err != nil {
-			return err
+		text, isString := t.Parts(key)
+		if !isString {
+			return wire.ErrorOf(op.ErrWrongType)
 		}
-		texts[i], size = rec.Value, max(size, len(rec.Value))
+		texts[i], size = text, max(size, text.Len())
 	}
 	r.Integer(int64(size))
 	if size == 0 {
 		t.delete(q.Args[1])
 		return nil
 	}
-	result := make([]byte, size+8)
-	for at := 0; at < size; at += 8 {
-		if at%512 == 0 && t.Context().Err() != nil {
-			return wire.ErrLate
-		}
-		first := wordAt(texts[0], at)
-		tally := bitTally{first: first, all: first, odd: first}
-		for _, text := range texts[1:] {
-			tally.add(wordAt(text, at))
-		}
-		binary.NativeEndian.PutUint64(result[at:], combine(tally))
+	result, err := t.combineBits(texts, size, combine)
+	if err != nil {
+		return err
 	}
-	return t.put(q.Args[1], op.Record{Value: result[:size]}, "set")
+	return t.putLong(q.Args[1], op.Record{Value: result}, "set")
 }
 
-// wordAt returns 8 bytes of a string, as if zeros followed it.
-func wordAt(text []byte, at int) uint64 {
-	if at+8 <= len(text) {
-		return binary.NativeEndian.Uint64(text[at:])
+// bitOpWindow is how many bytes of each source BITOP reads at a time. So it holds no copy of a source.
+const bitOpWindow = 256 << 10
+
+// combineBits returns what an operation makes of the first size bytes of strings.
+func (t *Tx) combineBits(texts []collection.Parts, size int, combine func(bitTally) uint64) ([]byte, error) {
+	result := make([]byte, (size+7)&^7)
+	tallies := make([]bitTally, min(len(result), bitOpWindow)/8)
+	for at := 0; at < size; at += bitOpWindow {
+		window := result[at:min(at+bitOpWindow, len(result))]
+		words := tallies[:len(window)/8]
+		for i, text := range texts {
+			if t.Context().Err() != nil {
+				return nil, wire.ErrLate
+			}
+			text.Read(at, window)
+			for w := range words {
+				word := binary.NativeEndian.Uint64(window[8*w:])
+				if i == 0 {
+					words[w] = bitTally{first: word, all: word, odd: word}
+				} else {
+					words[w].add(word)
+				}
+			}
+		}
+		for w, tally := range words {
+			binary.NativeEndian.PutUint64(window[8*w:], combine(tally))
+		}
 	}
-	var word [8]byte
-	copy(word[:], text[min(at, len(text)):])
-	return binary.NativeEndian.Uint64(word[:])
+	return result[:size], nil
 }
 
 // merged returns what HyperLogLogs have seen together.

@@ -141,7 +141,7 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 		return nil
 	case p.Type == rdb.String:
 		t.NotifyRecreation(p.Key)
-		err := t.put(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
+		err := t.putLong(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
 		t.Notify(p.Key, genericEvents, "restore")
 		return err
 	case replace:

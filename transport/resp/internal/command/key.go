@@ -46,7 +46,7 @@ func runRename(t *Tx, q Request, r *wire.Reply) error {
 	if q.Name == "rename" {
 		r.OK()
 	} else {
-		_, taken := t.Lookup(q.Args[1])
+		_, taken := t.Outline(q.Args[1])
 		r.Flag(!taken)
 		if taken {
 			return nil
@@ -149,7 +149,7 @@ var transfers = map[string]struct{ read, args, write string }{
 func (t *Tx) putCopy(to, from []byte, rec op.Record) error {
 	t.NotifyRecreation(to)
 	if !rec.Tree {
-		err := t.put(to, rec, "")
+		err := t.putLong(to, rec, "")
 		if err == nil {
 			t.FixDeadline(to, t.AbsoluteDeadline(from))
 		}

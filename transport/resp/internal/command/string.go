@@ -304,7 +304,7 @@ func runSet(t *Tx, q Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	rec, found := t.Lookup(q.Args[0])
+	rec, found := o.lookup(t, q.Args[0])
 	refused, err := o.refuses(rec, found)
 	switch {
 	case err != nil:
@@ -328,7 +328,7 @@ func runSet(t *Tx, q Request, r *wire.Reply) error {
 func (o *setOptions) store(t *Tx, key, value []byte, deadline int64) (err error) {
 	rec := op.Record{Deadline: deadline}
 	if o.expiry == "keepttl" {
-		rec, _ = t.Lookup(key)
+		rec, _ = t.Outline(key)
 		rec.Deadline = rec.OwnDeadline()
 	}
 	rec.Value, rec.Sticky = value, rec.Sticky || o.locks()
@@ -346,6 +346,14 @@ func (o *setOptions) locks() bool { return o.cond == "nx" }
 
 // compares reports whether the condition is about the old value.
 func (o *setOptions) compares() bool { return strings.HasPrefix(o.cond, "if") }
+
+// lookup returns the record at key. It reads the value only if the command needs it.
+func (o *setOptions) lookup(t *Tx, key []byte) (op.Record, bool) {
+	if o.get || o.compares() {
+		return t.Lookup(key)
+	}
+	return t.Outline(key)
+}
 
 // refuses reports whether the present record does not meet the condition of the command.
 func (o *setOptions) refuses(rec op.Record, found bool) (bool, error) {
@@ -382,7 +390,7 @@ func runDelEX(t *Tx, q Request, r *wire.Reply) error {
 		return wire.ErrArity(q.Name)
 	}
 	var o setOptions
-	switch rec, found := t.Lookup(q.Args[0]); {
+	switch rec, found := t.Outline(q.Args[0]); {
 	case !found || len(q.Args) == 1:
 	case rec.Tree:
 		return wire.Error("ERR Key should be of string type if conditions are specified")
@@ -397,7 +405,7 @@ func runDelIfEqual(t *Tx, q Request, r *wire.Reply) error {
 }
 
 func (t *Tx) deleteIf(key []byte, o setOptions, r *wire.Reply) error {
-	refused, err := o.refuses(t.Lookup(key))
+	refused, err := o.refuses(o.lookup(t, key))
 	r.Flag(!refused && t.delete(key))
 	return err
 }
@@ -448,13 +456,14 @@ func runGetEX(t *Tx, q Request, r *wire.Reply) error {
 
 // splice returns the operation that writes part at a position, or at the end.
 func (q Request) splice(at int64, part, mask []byte) (op.Op, error) {
+	limit := int64(op.Limits{MaxValue: int(q.MaxValue), Features: q.Features}.MaxString())
 	switch end := at + int64(len(part)); {
 	case at > maxBits/8 || end > maxBits/8: // Redis refuses that too
 		return nil, wire.ErrTooLong
-	case end > q.MaxValue:
-		return nil, wire.LimitError(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", q.MaxValue))
+	case end > limit:
+		return nil, wire.LimitError(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", limit))
 	}
-	return op.Splice{Key: q.Args[0], At: at, Part: part, Mask: mask, Max: q.MaxValue}, nil
+	return op.Splice{Key: q.Args[0], At: at, Part: part, Mask: mask, Max: limit}, nil
 }
 
 func opAppend(q Request) (op.Op, Render, error) {
@@ -490,7 +499,7 @@ func runMSet(t *Tx, q Request, r *wire.Reply) error {
 		return wire.ErrArity(q.Name)
 	}
 	for i := 0; q.Name == "msetnx" && i < len(q.Args); i += 2 {
-		if _, found := t.Lookup(q.Args[i]); found {
+		if _, found := t.Outline(q.Args[i]); found {
 			r.Flag(false)
 			return nil
 		}

@@ -20,8 +20,13 @@ func (e *entry) edit(set op.Set) op.Op {
 		TTL: set.TTL, Deadline: set.Deadline, KeepTTL: set.KeepTTL, Protect: set.Protect,
 		Sticky: set.Lock, // a lock has at most op.MaxLockToken bytes
 	}
+	if e.differences != nil && !e.edited() && !o.Protect {
+		o.Base = e.differences.Base
+		o.Extents = e.differences.Extents
+		return o
+	}
 	var old []byte
-	if !e.stored.Tree && len(e.stored.Value) <= e.length() { // a key that was not read has version 0
+	if e.paged || !e.stored.Tree && !e.root.Tree && len(e.stored.Value) <= e.length() { // a key that was not read has version 0
 		o.Base = e.stored.Version
 		old = e.stored.Value
 	}
@@ -29,20 +34,41 @@ func (e *entry) edit(set op.Set) op.Op {
 		for _, number := range slices.Sorted(maps.Keys(e.chunks)) {
 			at := int(number) * chunkSize
 			chunk := e.chunks[number].bytes[:min(chunkSize, e.editedLength-at)]
-			o.Extents = appendDifferences(o.Extents, at, suffix(old, at), chunk)
+			o.Extents = appendDifferences(o.Extents, at, e.baseOf(int(number)), chunk)
 		}
 		return o
 	}
+	fitsSet := e.length() <= e.tx.limits.MaxValue
 	if e.edited() {
-		set.Value = e.readPart(0, e.editedLength)
-	} else if o.Base == 0 {
+		set.Value = e.assemble()
+	} else if o.Base == 0 && fitsSet {
 		return set
 	}
 	o.Extents = appendDifferences(nil, 0, old, set.Value)
-	if op.WriteSize(o) > len(set.Value)/2 { // replicas would copy the old value for little gain
+	if fitsSet && op.WriteSize(o) > len(set.Value)/2 { // replicas would copy the old value for little gain
 		return set
 	}
 	return o
+}
+
+// compareWithStored returns how Value differs from the string in pages that it replaces. It returns nil if the transaction has not read
+// such a string, or if the commit should log all of Value.
+func (e *entry) compareWithStored() *op.Edit {
+	const window = 256 << 10
+	if !e.root.Tree || len(e.Value) < e.root.Length() {
+		return nil
+	}
+	o := op.Edit{Base: e.root.Version}
+	stored := make([]byte, window)
+	for at := 0; at < len(e.Value); at += window {
+		next := e.Value[at:min(at+window, len(e.Value))]
+		e.readStored(at, stored[:len(next)])
+		o.Extents = appendDifferences(o.Extents, at, stored[:len(next)], next)
+	}
+	if op.WriteSize(o) > len(e.Value)/2 {
+		return nil
+	}
+	return &o
 }
 
 // appendDifferences appends the extents in which next differs from old, with zeros behind old. Both begin at the position at.

@@ -65,6 +65,23 @@ func (t *Tx) Put(key []byte, rec op.Record) *op.Error {
 	if err := (op.Set{Key: key, Value: rec.Value}).Check(t.limits); err != nil {
 		return err
 	}
+	t.put(key, rec)
+	return nil
+}
+
+// PutLong is Put for a string that is made of others. It may be as long as a string that is written in parts.
+func (t *Tx) PutLong(key []byte, rec op.Record) *op.Error {
+	if len(rec.Value) <= t.limits.MaxValue || t.maxString(rec) == t.limits.MaxValue {
+		return t.Put(key, rec)
+	}
+	if err := (op.Edit{Key: key, Length: int64(len(rec.Value))}).Check(t.limits); err != nil {
+		return err
+	}
+	t.put(key, rec)
+	return nil
+}
+
+func (t *Tx) put(key []byte, rec op.Record) {
 	e := t.entryOf(key)
 	if t.named {
 		t.fetch(e) // see op.EventNames.Changed
@@ -75,7 +92,7 @@ func (t *Tx) Put(key []byte, rec op.Record) *op.Error {
 	relative := e.timed || rec.Deadline != e.OwnDeadline()
 	t.replace(e, rec, true)
 	e.timed = relative
-	return nil
+	e.differences = e.compareWithStored()
 }
 
 // Remove reports whether there was a record at key.
@@ -154,10 +171,14 @@ func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }
 func (r *records) Remove(key []byte) (uint64, bool)  { return 0, (*Tx)(r).Remove(key) }
 
 func (r *records) Lookup(key []byte) (op.Record, bool) {
-	e := (*Tx)(r).load(key)
-	rec, found := (*Tx)(r).recordOf(e)
-	e.assembled.lent = true
-	return rec, found
+	t := (*Tx)(r)
+	e := t.load(key)
+	rec := e.Record
+	rec.Value = t.whole(e)
+	if t.err != nil {
+		return op.Record{}, false
+	}
+	return rec, e.present
 }
 
 // Store does not tell whether it has replaced a record. Otherwise each write would have to read first.

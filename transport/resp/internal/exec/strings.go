@@ -7,61 +7,76 @@ import (
 
 // This file lets operations read and write parts of large strings, without copying the rest. See op.RunOnParts.
 //
-// The draft of such a string is "edited": its Value is still the old one, and copies of the changed chunks lie over it. Savepoints treat
-// chunks like the pages of a collection. A command that needs the string in one piece gets it from Tx.whole. The commit logs the bytes
-// in which the chunks differ from the old value (extents.go).
+// The draft of such a string is "edited": its base is still the old value, and copies of the changed chunks lie over it. The base is
+// Value, or a stored string in pages (pagedstrings.go). Savepoints treat chunks like the pages of a collection. A command that needs the
+// string in one piece gets it from Tx.whole. The commit logs the bytes in which the chunks differ from the old value (extents.go).
 
 const (
 	// largeString is the length in bytes from which on only the changed parts of a string are logged.
 	largeString = 4 << 10
-	// chunkSize is how many bytes a change copies at least, and chunkCost is the memory of a chunk with its undo record.
+	// chunkSize is how many bytes a change copies at least. chunkCost is the memory of a chunk with its undo record.
 	chunkSize = 512
 	chunkCost = chunkSize + 96
+	// chunkWork is how many bytes a replica copies for a chunk of a string in pages, about.
+	chunkWork = 8 << 10
 )
 
-// assembled is an edited string in one piece. It is no part of the draft, so a rollback drops it.
+// assembled is a string in one piece, whose draft is edited or paged. It is no part of the draft, so a rollback drops it.
 type assembled struct {
-	bytes []byte // nil until a command needs them
-	lent  bool   // a command may have kept the bytes, so they must not change
+	bytes []byte // nil until a command needs them. They never change, since a command may have kept them
 	held  int    // bytes that the transaction has counted for it
 }
 
 func (d *draft) edited() bool { return d.chunks != nil }
 
+// inParts reports whether Value is not the whole string.
+func (d *draft) inParts() bool { return d.edited() || d.paged }
+
 // length returns that of the value, in bytes.
-func (d *draft) length() int {
-	if d.edited() {
-		return d.editedLength
+func (e *entry) length() int {
+	switch {
+	case e.edited():
+		return e.editedLength
+	case e.paged:
+		return e.root.Length()
 	}
-	return len(d.Value)
+	return len(e.Value)
 }
 
-// readPart returns a copy of a part of the string. Behind its end there are zeros.
-func (d *draft) readPart(from, to int) []byte {
-	part := make([]byte, to-from)
-	copy(part, suffix(d.Value, from))
-	for at := from; at < to; at += chunkSize - at%chunkSize {
-		copy(part[at-from:], suffix(d.chunks[uint64(at/chunkSize)].bytes, at%chunkSize))
+// readPart fills into with the bytes of the string from a position on. Behind its end there are zeros.
+func (e *entry) readPart(from int, into []byte) {
+	if e.paged {
+		e.readStored(from, into)
+	} else {
+		clear(into[copy(into, suffix(e.Value, from)):])
 	}
-	return part
+	for at := from; at < from+len(into) && e.edited(); at += chunkSize - at%chunkSize {
+		copy(into[at-from:], suffix(e.chunks[uint64(at/chunkSize)].bytes, at%chunkSize))
+	}
+}
+
+// assemble returns a copy of the string.
+func (e *entry) assemble() []byte {
+	value := make([]byte, e.length())
+	e.readPart(0, value)
+	return value
 }
 
 // suffix returns the bytes from a position on, which may lie behind their end.
 func suffix(b []byte, from int) []byte { return b[min(from, len(b)):] }
 
-// whole returns the value in one piece. It is valid until the next change, unless the caller marks it as lent.
+// whole returns the value in one piece.
 func (t *Tx) whole(e *entry) []byte {
-	if !e.edited() {
+	if !e.inParts() {
 		return e.Value
 	}
 	if a := &e.assembled; a.bytes == nil {
-		more := max(e.editedLength-a.held, 0)
+		more := max(e.length()-a.held, 0)
 		if !t.Hold(more) {
 			return nil
 		}
 		a.held += more
-		a.bytes = e.readPart(0, e.editedLength)
-		a.lent = false
+		a.bytes = e.assemble()
 	}
 	return e.assembled.bytes
 }
@@ -75,27 +90,22 @@ func (t *Tx) writePart(e *entry, at int, part []byte) {
 		return
 	}
 	t.resize(e, max(e.length(), at+len(part)))
-	if a := &e.assembled; a.lent || len(a.bytes) != e.editedLength {
-		a.bytes = nil
-	} else {
-		copy(a.bytes[at:], part)
+	e.assembled.bytes = nil
+	if e.paged && !t.readOriginals(e, at, at+len(part)) {
+		return
 	}
 	for len(part) > 0 && t.err == nil {
 		n := copy(t.ownChunk(e, at/chunkSize)[at%chunkSize:], part)
 		at += n
 		part = part[n:]
 	}
+	t.countWork(e)
 }
 
-// resize makes the draft an edited one. All its bytes count as changed, because each replica copies them.
+// resize makes the draft an edited one.
 func (t *Tx) resize(e *entry, length int) {
-	switch {
-	case e.valued: // the commit assembles it
+	if e.valued { // the commit assembles it
 		t.grow(length - e.length())
-	case e.edited():
-		t.countChanged(length - e.editedLength)
-	default:
-		t.countChanged(length)
 	}
 	if !e.edited() {
 		e.chunks = map[uint64]page{}
@@ -104,42 +114,112 @@ func (t *Tx) resize(e *entry, length int) {
 	e.editedLength = length
 }
 
+// countWork counts the bytes that each replica copies for an edited string as changed. These are all of them, unless it has or gets pages.
+func (t *Tx) countWork(e *entry) {
+	if e.valued {
+		return
+	}
+	work := e.editedLength
+	if t.limits.Features >= op.Compact && !e.Protected {
+		work = min(work, len(e.Value)+len(e.chunks)*chunkWork)
+	}
+	t.countChanged(work - e.work)
+	e.work = work
+}
+
+// readOriginals keeps the stored bytes of the chunks that a write covers, for a string in pages. It returns false if the run has ended.
+func (t *Tx) readOriginals(e *entry, from, to int) bool {
+	first, end := from/chunkSize, (min(to, e.root.Length())+chunkSize-1)/chunkSize
+	for first < end && e.originals[uint64(first)] != nil {
+		first++
+	}
+	for first < end && e.originals[uint64(end-1)] != nil {
+		end--
+	}
+	if first >= end {
+		return true
+	}
+	if !t.Hold((end - first) * chunkCost) {
+		return false
+	}
+	stored := make([]byte, (end-first)*chunkSize)
+	e.readStored(first*chunkSize, stored)
+	if t.err != nil {
+		return false
+	}
+	if e.originals == nil {
+		e.originals = map[uint64][]byte{}
+	}
+	for number := first; number < end; number++ {
+		e.originals[uint64(number)] = stored[:chunkSize]
+		stored = stored[chunkSize:]
+	}
+	return true
+}
+
+// baseOf returns the bytes of the draft's base, from the beginning of a chunk on. They may end before the chunk does, or behind it.
+func (e *entry) baseOf(number int) []byte {
+	if e.paged {
+		return e.originals[uint64(number)]
+	}
+	return suffix(e.Value, number*chunkSize)
+}
+
 // ownChunk returns a chunk that no savepoint shares.
 func (t *Tx) ownChunk(e *entry, number int) []byte {
 	old := e.chunks[uint64(number)]
 	if old.epoch == t.epoch {
 		return old.bytes
 	}
+	chunk := make([]byte, chunkSize)
 	if old.bytes == nil {
 		t.Hold(chunkCost)
+		copy(chunk, e.baseOf(number))
+	} else {
+		copy(chunk, old.bytes)
 	}
-	chunk := e.readPart(number*chunkSize, (number+1)*chunkSize)
 	t.undo = append(t.undo, undo{pages: e.chunks, number: uint64(number), page: old})
 	e.chunks[uint64(number)] = page{chunk, t.epoch}
 	return chunk
 }
 
+// maxString returns the length in bytes up to which a string can grow.
+func (t *Tx) maxString(rec op.Record) int {
+	if rec.Protected {
+		return t.limits.MaxValue
+	}
+	return t.limits.MaxString()
+}
+
+// Parts returns the string at key for reading, or an empty one. It returns false for a collection.
+func (t *Tx) Parts(key []byte) (collection.Parts, bool) {
+	t.checkRead(key)
+	e := t.load(key)
+	return parts{e}, !e.Tree
+}
+
 var _ op.RecordsInParts = (*records)(nil)
 
 func (r *records) Outlines() op.Records  { return outlines{r} }
-func (r *records) Borrowed() op.Records  { return borrowed{r} }
 func (r *records) Length(key []byte) int { return (*Tx)(r).load(key).length() }
 
-// Parts refuses short strings, which are copied, and those over the limit, whose writes must fail.
+// Parts refuses short strings, which are copied, and writes beyond the limit, which must fail.
 func (r *records) Parts(key []byte, end int) (collection.Parts, bool) {
-	e := (*Tx)(r).load(key)
+	t := (*Tx)(r)
+	e := t.load(key)
 	length := max(e.length(), end)
-	return parts{e}, r.limits.Features >= op.StringParts && !e.Tree && largeString <= length && length <= r.limits.MaxValue
+	allowed := end == 0 || length <= t.maxString(e.Record)
+	return parts{e}, r.limits.Features >= op.StringParts && !e.Tree && largeString <= length && allowed
 }
 
 // parts is the string of an entry as a [collection.Parts].
 type parts struct{ *entry }
 
 func (p parts) Len() int                   { return p.length() }
-func (p parts) Read(from, to int) []byte   { return p.readPart(from, to) }
+func (p parts) Read(at int, into []byte)   { p.readPart(at, into) }
 func (p parts) Write(at int, bytes []byte) { p.tx.writePart(p.entry, at, bytes) }
 
-// outlines is records for operations that do not look at values. Edited strings have none.
+// outlines is records for operations that do not look at values. Strings in parts have none.
 type outlines struct{ *records }
 
 func (o outlines) Lookup(key []byte) (op.Record, bool) {
@@ -148,26 +228,8 @@ func (o outlines) Lookup(key []byte) (op.Record, bool) {
 		return op.Record{}, false
 	}
 	rec := e.Record
-	if e.edited() {
+	if e.inParts() {
 		rec.Value = nil
-	}
-	return rec, e.present
-}
-
-// borrowed is records for reads whose answers do not refer to the value. Later writes can then update an assembled string in place.
-type borrowed struct{ *records }
-
-func (b borrowed) Lookup(key []byte) (op.Record, bool) {
-	t := (*Tx)(b.records)
-	return t.recordOf(t.load(key))
-}
-
-// recordOf returns the record of an entry, with its whole value.
-func (t *Tx) recordOf(e *entry) (op.Record, bool) {
-	rec := e.Record
-	rec.Value = t.whole(e)
-	if t.err != nil {
-		return op.Record{}, false
 	}
 	return rec, e.present
 }

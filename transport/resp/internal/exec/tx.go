@@ -22,7 +22,7 @@ const (
 
 var (
 	// errChanged ends a run whose commit could not succeed.
-	errChanged = op.Unavailable("a collection has changed while it was read")
+	errChanged = op.Unavailable("a collection or a long string has changed while it was read")
 	// errAlone ends a run that would keep other jobs waiting.
 	errAlone = op.Unavailable("the command takes long")
 )
@@ -74,7 +74,9 @@ type entry struct {
 	read        bool   // the commit compares the version of stored
 	stamp       uint64 // of the key before it was read, or 0; see validate.go
 	stored      op.Record
-	storedPages map[uint64][]byte // those that were read
+	storedPages map[uint64][]byte // those that were read; of a string in pages, the blocks that other nodes have sent
+	root        op.Record         // of a stored string in pages
+	originals   map[uint64][]byte // its stored chunks, where the transaction has written
 	shift       int64             // what to add to the time of the transaction for that of the group, in ms
 	slotVersion uint64            // see RequireUnwritten
 
@@ -93,7 +95,10 @@ type draft struct {
 	timed   bool // a command has set the deadline
 	events  [][]byte
 
-	// Of an edited string, see strings.go.
+	// Of a large string, see strings.go.
+	paged        bool            // its base is the stored string in pages, instead of Value
+	differences  *op.Edit        // between the stored string in pages and Value, or nil
+	work         int             // bytes that it counts as changed, unless it is valued
 	chunks       map[uint64]page // each has chunkSize bytes
 	editedLength int
 
@@ -236,11 +241,16 @@ func (t *Tx) fetch(e *entry) {
 	if e.stored.Lock { // the commit makes it a lock again, if it is within the limits
 		e.stored.Lock, e.stored.Protected, e.stored.Sticky = false, false, true
 	}
+	if e.stored.IsPagedString() {
+		e.detachRoot()
+	}
 	e.reset()
 }
 
 // reset makes the draft the stored record.
-func (e *entry) reset() { e.draft = draft{Record: e.stored, present: e.stored.Version != 0} }
+func (e *entry) reset() {
+	e.draft = draft{Record: e.stored, present: e.stored.Version != 0, paged: e.root.Tree}
+}
 
 // change must be called before each change of a draft. It returns false if the run has ended.
 func (t *Tx) change(e *entry) bool {
@@ -276,18 +286,16 @@ func (t *Tx) replace(e *entry, rec op.Record, present bool) {
 	if !t.change(e) {
 		return
 	}
-	if e.edited() && !e.valued {
-		t.countChanged(-e.editedLength)
-	}
+	t.countChanged(-e.work)
 	t.grow(len(rec.Value) - e.valueBytes())
 	e.assembled.bytes = nil
 	e.draft = draft{Record: rec, present: present, written: true, valued: true, events: e.events, replaces: rec.Tree}
 }
 
 // valueBytes returns what the value counts among the changes.
-func (d *draft) valueBytes() int {
-	if d.valued {
-		return d.length()
+func (e *entry) valueBytes() int {
+	if e.valued {
+		return e.length()
 	}
 	return 0
 }

@@ -1,0 +1,14 @@
+package raftfsm
+
+import "github.com/ringraft/ringraft/op"
+
+// KeptBytes returns the logical bytes of the record at key and of its pages, or 0 if they can be evicted. A write that replaces the
+// record frees that much of the room that eviction cannot free.
+func (s *state) KeptBytes(key []byte) int64 {
+	r := s.ref(op.SlotOf(key), key)
+	_, evictable := s.partitions.Classify(key, r.Kind, r.Protected, r.Deadline != 0)
+	if r.Stamp == 0 || evictable || past(r.Deadline, s.time) {
+		return 0
+	}
+	return s.partitions.sizeOf(&r)
+}

@@ -1,0 +1,59 @@
+package resp
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// connectWithLongValues returns a client of a node whose max-value-bytes is that of a new cluster.
+func connectWithLongValues(t *testing.T, node *testNode) *testClient {
+	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
+	_, addr := startServer(t, ServerConfig{Node: node, CommandTimeout: time.Minute})
+	return dial(t, addr)
+}
+
+func TestABitmapReaches64MiB(t *testing.T) {
+	t.Parallel()
+	const size, last = 64 << 20, 8*64<<20 - 1
+	c := connectWithLongValues(t, newTestNode(t))
+	c.want(fmt.Sprint("SETBIT k ", last, " 1"), ":0")
+	c.wantExec(fmt.Sprint("BITFIELD k SET u4 ", last-3, " 3"), "[[:1]]")
+	c.wantEval(":1", fmt.Sprintf(`return redis.call("setbit", "k", %d, 0)`, last), "0")
+	c.want("STRLEN k", fmt.Sprint(":", size))
+	c.want("BITPOS k 1 -9", fmt.Sprint(":", last-1))
+	c.want("TYPE k", "+string")
+	c.want("OBJECT ENCODING k", "raw")
+	for _, line := range []string{fmt.Sprint("SETBIT k ", last+1, " 1"), "APPEND k x", fmt.Sprint("SETRANGE k ", size-1, " xx"), fmt.Sprint("BITFIELD k SET u2 ", last, " 1")} {
+		if got := c.do(line); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, fmt.Sprint(size)) {
+			t.Errorf("%s: %q, want an error with the limit", line, got)
+		}
+	}
+	c.want("SETRANGE k 536870912 x", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+	c.want("STRLEN k", fmt.Sprint(":", size))
+}
+
+func TestAStringBeyondAMessageIsReadAndCopied(t *testing.T) {
+	t.Parallel()
+	const size = op.MaxValueLimit + 5
+	want := "head" + strings.Repeat("\x00", size-8) + "tail"
+	for _, remote := range []bool{false, true} {
+		node := newTestNode(t)
+		node.remote = remote
+		c := connectWithLongValues(t, node)
+		a, b := keysApart(node)
+		c.want(fmt.Sprint("SETRANGE ", a, " ", size-4, " tail"), fmt.Sprint(":", size))
+		c.want("SET "+b+" head", "+OK")
+		c.want(fmt.Sprint("BITOP OR ", a, " ", a, " ", b), fmt.Sprint(":", size))
+		c.want("RENAME "+a+" "+b, "+OK")
+		if got := c.do("GET " + b); got != want {
+			t.Errorf("remote %v: GET has %d bytes, %.60q", remote, len(got), got)
+		}
+		if got := c.do("MGET " + a + " " + b); got != "[nil "+want+"]" {
+			t.Errorf("remote %v: MGET has %d bytes, %.60q", remote, len(got), got)
+		}
+	}
+}
