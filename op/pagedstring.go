@@ -205,7 +205,8 @@ func copyPart(text collection.Parts, from, to int) []byte {
 // pagedPart is copyPart for an answer, which must fit into a message. root is the record at key.
 func pagedPart(v recordReader, key []byte, root Record, from, to int) ([]byte, *Error) {
 	if to-from > MaxValueLimit {
-		return nil, errAsksTooMuch(to-from, MaxValueLimit)
+		return nil, Invalid("args", // see AnswerTooLarge
+			"ask for %d bytes of a string; an answer has %d at most. Ask for a part, or use GET over the Redis protocol", to-from, MaxValueLimit)
 	}
 	return copyPart(openString(v, key, root), from, to), nil
 }

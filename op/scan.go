@@ -195,7 +195,7 @@ func (o Scan) Read(v View) Result {
 			default:
 				rec, err := flattened(v, []byte(k.Key), k.Record)
 				if err != nil {
-					return Fail(Invalid("values", "key %.200q has %d bytes; an answer has %d at most. Scan without values, and read that key in parts",
+					return Fail(Invalid("values", "key %.200q has %d bytes; an answer has %d at most. Scan without values, or export with --format rdb",
 						k.Key, k.Length(), MaxValueLimit))
 				}
 				res.Items = append(res.Items, newItem([]byte(k.Key), rec, !rec.Tree, v.Now()))

@@ -57,7 +57,7 @@ func (r *Reader) Summarize() (Summary, error) {
 
 func (s *Summary) measureValues(_ uint16, records []op.Adopted) error {
 	for _, r := range records {
-		s.LongestValue = max(s.LongestValue, int64(len(r.Value)))
+		s.LongestValue = max(s.LongestValue, int64(min(r.Length(), op.MaxValueLimit))) // the highest setting allows longer strings
 	}
 	return nil
 }

@@ -33,7 +33,9 @@ func TestABitmapReaches64MiB(t *testing.T) {
 		}
 	}
 	c.want("SETRANGE k 536870912 x", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)")
-	c.want("STRLEN k", fmt.Sprint(":", size))
+	if got := c.do("GET k"); len(got) != size || got[size-1] != 2 {
+		t.Errorf("GET: %d bytes, %.60q; want %d, and 2 at the end", len(got), got, size)
+	}
 }
 
 func TestAStringBeyondAMessageIsReadAndCopied(t *testing.T) {

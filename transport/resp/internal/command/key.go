@@ -39,7 +39,7 @@ func TypeOf(res op.Result) string {
 }
 
 func runRename(t *Tx, q Request, r *wire.Reply) error {
-	rec, found := t.Lookup(q.Args[0])
+	rec, found := t.Outline(q.Args[0])
 	if !found {
 		return wire.ErrNoSuchKey
 	}
@@ -99,7 +99,7 @@ func (t *Tx) copyKey(to, from []byte, replace bool) (copied bool, err error) {
 	if err := t.allows(to, true); err != nil {
 		return false, err
 	}
-	rec, found := t.Lookup(from)
+	rec, found := t.Outline(from)
 	if !found || !replace && t.Exists(to) {
 		return false, nil
 	}
@@ -145,10 +145,11 @@ var transfers = map[string]struct{ read, args, write string }{
 	"list": {"lrange", "0 -1", "rpush"}, "stream": {"stream|pairs", "", "stream|copy"},
 }
 
-// putCopy writes rec, which stands at from, to the key to.
+// putCopy copies the record at from to the key to. rec is its outline.
 func (t *Tx) putCopy(to, from []byte, rec op.Record) error {
 	t.NotifyRecreation(to)
 	if !rec.Tree {
+		rec.Value = t.StringToCopy(from)
 		err := t.putLong(to, rec, "")
 		if err == nil {
 			t.FixDeadline(to, t.AbsoluteDeadline(from))

@@ -48,6 +48,15 @@ func stringCommands() []Spec {
 
 func opGet(q Request) (op.Op, Render, error) { return op.Get{Key: q.Args[0]}, RenderValue, nil }
 
+// replyLong appends the string at key if it fits into no message, and reports whether it has. Only the reply then holds a copy.
+func (t *Tx) replyLong(key []byte, r *wire.Reply) bool {
+	text, isLong := t.LongString(key)
+	if isLong {
+		r.BulkOf(text.Len(), func(into []byte) { text.Read(0, into) })
+	}
+	return isLong
+}
+
 func RenderValue(r *wire.Reply, res op.Result) {
 	if wire.Check(r, res) {
 		r.Record(res.Value, res.Found)
@@ -488,6 +497,9 @@ func opSetRange(q Request) (op.Op, Render, error) {
 func runMGet(t *Tx, q Request, r *wire.Reply) error {
 	r.Array(len(q.Args))
 	for _, key := range q.Args {
+		if t.replyLong(key, r) {
+			continue
+		}
 		rec, found := t.Lookup(key)
 		r.Record(rec.Value, found && !rec.Tree)
 	}

@@ -62,6 +62,9 @@ func (t *Tx) Execute(q Request, r *wire.Reply) error {
 		if err != nil {
 			return err
 		}
+		if q.Name == "get" && t.replyLong(q.Args[0], r) {
+			return nil
+		}
 		if o != nil {
 			render(r, t.Apply(q.Spec, o))
 			return nil

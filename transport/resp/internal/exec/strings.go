@@ -198,6 +198,25 @@ func (t *Tx) Parts(key []byte) (collection.Parts, bool) {
 	return parts{e}, !e.Tree
 }
 
+// LongString is Parts for a string that fits into no message. It returns false for other records, and if the user may not read key.
+func (t *Tx) LongString(key []byte) (collection.Parts, bool) {
+	if !t.user.MayAll() && op.Forbids(op.Get{Key: key}, t.user) != nil {
+		return nil, false
+	}
+	e := t.load(key)
+	return parts{e}, !e.Tree && e.length() > op.MaxValueLimit
+}
+
+// StringToCopy returns the string at key for a Put, which counts its memory.
+func (t *Tx) StringToCopy(key []byte) []byte {
+	t.checkRead(key)
+	e := t.load(key)
+	if !e.inParts() || e.assembled.bytes != nil || t.err != nil {
+		return t.whole(e)
+	}
+	return e.assemble()
+}
+
 var _ op.RecordsInParts = (*records)(nil)
 
 func (r *records) Outlines() op.Records  { return outlines{r} }

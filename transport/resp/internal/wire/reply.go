@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -95,6 +96,18 @@ func addBulk[Text string | []byte](r *Reply, text Text) {
 		r.head('$', int64(len(text)))
 		r.B = append(append(r.B, text...), "\r\n"...)
 	}
+}
+
+// BulkOf appends a string of n bytes, which fill writes in place.
+func (r *Reply) BulkOf(n int, fill func(into []byte)) {
+	if !r.Fits(n) {
+		return
+	}
+	r.head('$', int64(n))
+	start := len(r.B)
+	r.B = slices.Grow(r.B, n+2)[:start+n]
+	fill(r.B[start:])
+	r.B = append(r.B, "\r\n"...)
 }
 
 func (r *Reply) Texts(list ...string) {
