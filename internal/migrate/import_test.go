@@ -103,7 +103,7 @@ func TestBatchBeyondTheLimitsOfATransactionIsDivided(t *testing.T) {
 	file := encode("MULTI")
 	const bitmaps = op.MaxTxnBytes>>20 + 2
 	for i := range bitmaps {
-		file += encode("INCR n", fmt.Sprintf("SETBIT day%d %d 1", i, 8<<20-1))
+		file += encode("INCR n", fmt.Sprintf("SET day%d 0", i), fmt.Sprintf("SETBIT day%d %d 1", i, 8<<20-1)) // after SET, all bytes count
 	}
 	mustSucceed(t, c.load(Import{}, file+encode("EXEC")))
 	c.want(fmt.Sprint(bitmaps), "GET", "n")

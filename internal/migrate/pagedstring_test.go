@@ -1,0 +1,24 @@
+package migrate
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/internal/dump"
+	"github.com/ringraft/ringraft/internal/rdb"
+)
+
+func TestAStringInPagesIsExportedWhole(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.do("SETRANGE", "k", 200_000, "tail")
+	c.do("SETRANGE", "k", 0, "head")
+	saved, err := c.client.Save(t.Context())
+	mustSucceed(t, err)
+	var file strings.Builder
+	_, err = dump.Export(t.Context(), c.client, saved, "", rdb.NewWriter(&file, rdb.Redis))
+	mustSucceed(t, err)
+	c.do("DEL", "k")
+	mustSucceed(t, c.load(Import{}, file.String()))
+	c.want("head"+strings.Repeat("\x00", 200_000-4)+"tail", "GET", "k")
+}
