@@ -175,3 +175,27 @@ func TestAHalfKeepsOnlyItsRoomAfterASplit(t *testing.T) {
 		t.Errorf("a snapshot is due before the next one: %t, and after it: %t", outdated, f.SnapshotOutdated())
 	}
 }
+
+// TestARestoreLeavesNoPagesOfAnExpiredCollection.
+func TestARestoreLeavesNoPagesOfAnExpiredCollection(t *testing.T) {
+	t.Parallel()
+	source, target := New(Config{Settings: compactSettings(1 << 20)}), New(Config{Settings: compactSettings(1 << 20)})
+	key := []byte("list")
+	for range 100 {
+		do(t, source, 1000, op.Element{Key: key, Name: []byte("rpush"), Args: [][]byte{make([]byte, 500)}})
+	}
+	do(t, source, 1000, op.Expire{Key: key, TTL: 1000})
+	_, err := Read(bytes.NewReader(persist(t, takeSnapshot(t, source))), func(slot uint16, records []op.Adopted) error {
+		do(t, target, 5000, op.Refill{Restore: 9, Adopt: op.Adopt{OnSlot: slot, Records: records}})
+		return nil
+	})
+	do(t, target, 5000, op.Suspend{Restore: 9})
+	do(t, target, 5000, op.EndRestore{Restore: 9, Done: true})
+	restored := target.Stats().Bytes
+	for range 5 {
+		do(t, target, 5000, op.Sweep{Limit: 512})
+	}
+	if left := target.Stats().Bytes; err != nil || restored < 50_000 || left > 0 {
+		t.Errorf("%d of %d bytes are left, %v; want none", left, restored, err)
+	}
+}
