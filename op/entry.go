@@ -94,6 +94,9 @@ type EntryBuilder struct {
 	unmarked bool // an operation came without marks
 }
 
+// keptOps is how many bytes of memory a builder keeps for its next entry.
+const keptOps = 2 << 20
+
 // Add appends an encoded command. The entry gets no marks.
 func (eb *EntryBuilder) Add(raw []byte) { eb.AddMarked(raw, nil) }
 
@@ -110,7 +113,7 @@ func (eb *EntryBuilder) Len() int  { return eb.count }
 func (eb *EntryBuilder) Size() int { return len(eb.ops) }
 
 // Build returns the entry, with the time of the leader and at most MaxKeys touches. It empties the
-// builder, and keeps its memory.
+// builder, and keeps its memory unless that is large.
 func (eb *EntryBuilder) Build(time int64, touches [][]byte) []byte {
 	size := len(eb.ops) + len(eb.marks) + 32
 	for _, t := range touches {
@@ -128,5 +131,8 @@ func (eb *EntryBuilder) Build(time int64, touches [][]byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(eb.count))
 	b = append(b, eb.ops...)
 	*eb = EntryBuilder{ops: eb.ops[:0], marks: eb.marks[:0]}
+	if cap(eb.ops) > keptOps {
+		eb.ops = nil
+	}
 	return b
 }

@@ -26,7 +26,7 @@ func Divide(total, clients int64) Shares {
 	}
 	s := Shares{Total: total, Clients: clients}
 	s.Snapshots = max(total/32, 8*mib)
-	s.Working = min(64*mib+total/8, 128*mib+total/16)
+	s.Working = min(total/8*3, 160*mib+total/16)
 	s.Feed = min(total/32, 64*mib)
 	s.Records = max(total-s.Clients-s.Snapshots-s.Working, total/8)
 	return s

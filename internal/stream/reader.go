@@ -132,7 +132,10 @@ func (r *Reader) long(n int) ([]byte, error) {
 	r.Skip(len(b))
 	for len(b) < n {
 		if len(b) == cap(b) {
-			size := min(n, 2*cap(b))
+			size := 2 * cap(b)
+			if cap(b) >= n/8 { // so the earlier allocations leave little garbage
+				size = n
+			}
 			r.Hold(size - cap(b))
 			if !r.Memory.Account.Await() {
 				return nil, os.ErrDeadlineExceeded // the connection is being ended

@@ -30,6 +30,8 @@ type cachedLogs struct {
 	mu      sync.RWMutex
 	entries []raft.Log // contiguous; the last one is the log's last, or there is none
 	bytes   int
+	long    longEntries
+	deletes uint64 // grows before and after entries are deleted
 }
 
 func newCachedLogs(logs logStore, shares *cacheShares) *cachedLogs {
@@ -44,21 +46,31 @@ func (c *cachedLogs) Close() error {
 }
 
 func (c *cachedLogs) GetLog(index uint64, entry *raft.Log) error {
-	if c.lookup(index, entry) {
+	found, deletes := c.lookup(index, entry)
+	if found {
 		return nil
 	}
-	return c.logStore.GetLog(index, entry)
+	err := c.logStore.GetLog(index, entry)
+	if err != nil || len(entry.Data) < longEntryBytes {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.deletes == deletes { // otherwise the log may have another entry there
+		c.long.note(entry)
+	}
+	return nil
 }
 
-func (c *cachedLogs) lookup(index uint64, entry *raft.Log) bool {
+func (c *cachedLogs) lookup(index uint64, entry *raft.Log) (found bool, deletes uint64) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	// An index below the first wraps round to a large number.
 	if len(c.entries) == 0 || index-c.entries[0].Index >= uint64(len(c.entries)) {
-		return false
+		return c.long.lookup(index, entry), c.deletes
 	}
 	*entry = c.entries[index-c.entries[0].Index]
-	return true
+	return true, c.deletes
 }
 
 func (c *cachedLogs) StoreLog(entry *raft.Log) error { return c.StoreLogs([]*raft.Log{entry}) }
@@ -73,6 +85,7 @@ func (c *cachedLogs) StoreLogs(entries []*raft.Log) error {
 	for _, e := range entries {
 		c.entries = append(c.entries, *e) // Raft's pointer keeps the future of the proposal alive
 		c.bytes += cost(e)
+		c.long.note(e)
 	}
 	n, limit := 0, c.shares.each()
 	for ; c.bytes > limit; n++ {
@@ -91,7 +104,16 @@ func (c *cachedLogs) DeleteRange(min, max uint64) error {
 		c.entries, c.bytes = nil, 0
 	}
 	c.mu.Unlock()
+	c.forgetLong()
+	defer c.forgetLong() // a reader may have noted one meanwhile
 	return c.logStore.DeleteRange(min, max)
+}
+
+func (c *cachedLogs) forgetLong() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.long = longEntries{}
+	c.deletes++
 }
 
 func cost(e *raft.Log) int { return len(e.Data) + len(e.Extensions) + entryOverhead }

@@ -203,3 +203,23 @@ func TestCacheUnderConcurrentReaders(t *testing.T) {
 	close(done)
 	wg.Wait()
 }
+
+func TestReadersShareAnEntryThatIsTooLongForTheCache(t *testing.T) {
+	t.Parallel()
+	under := newCountingLogs()
+	c := newCachedLogs(under, &cacheShares{total: 2000})
+	long := entry(1, 1, longEntryBytes)
+	if err := c.StoreLogs([]*raft.Log{long, entry(2, 1, 10)}); err != nil {
+		t.Fatal(err)
+	}
+	var got raft.Log
+	if err := c.GetLog(1, &got); err != nil || under.reads > 0 || got.Term != 1 || !slices.Equal(got.Data, long.Data) {
+		t.Errorf("after %d reads of the log: term %d, %d bytes, %v", under.reads, got.Term, len(got.Data), err)
+	}
+	if err := errors.Join(c.DeleteRange(1, 2), c.StoreLogs([]*raft.Log{entry(1, 2, 3000)})); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.GetLog(1, &got); err != nil || got.Term != 2 {
+		t.Errorf("the entry that has replaced it has term %d, %v; want 2", got.Term, err)
+	}
+}

@@ -95,14 +95,14 @@ func (o *outbox) appendLocked(k kind, id uint64, target string, encode func([]by
 	return nil
 }
 
-// setAsideLocked moves a long frame out of pending, where it starts at from.
+// setAsideLocked moves a long frame out of pending, where it starts at from. It copies the shorter of the two.
 func (o *outbox) setAsideLocked(from int) {
 	frame := o.pending[from:]
-	if from > 0 {
+	if from < len(frame) {
+		o.pending = append([]byte(nil), o.pending[:from]...)
+	} else {
 		frame = bytes.Clone(frame)
 		o.pending = o.pending[:from]
-	} else {
-		o.pending = nil
 	}
 	o.long = append(o.long, frame)
 	o.behind += len(frame)

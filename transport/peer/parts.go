@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 )
 
 // partSize is how many bytes of a long frame leave at once. Whatever else is to be sent leaves
@@ -85,9 +84,20 @@ func (r *frameReader) join(f frame) error {
 	if r.refused.refused {
 		return nil
 	}
-	r.long = slices.Grow(r.long, n+min(r.left, len(r.long)))
+	if arrived := len(r.long) + n; arrived > cap(r.long) {
+		r.long = append(make([]byte, 0, memoryFor(arrived, arrived+r.left)), r.long...)
+	}
 	r.long = append(r.long, f.payload...)
 	return nil
+}
+
+// memoryFor returns how many bytes to allocate for a frame of which some have arrived. It is all of them after an eighth, so that the
+// earlier allocations leave little garbage.
+func memoryFor(arrived, size int) int {
+	if arrived >= size/8 {
+		return size
+	}
+	return 2 * arrived
 }
 
 // begin makes room for a long frame, of which this is the first part.
