@@ -12,8 +12,30 @@ import (
 // ParseInteger accepts only the form that strconv prints: no plus sign, no spaces, no leading
 // zeros.
 func ParseInteger(b []byte) (int64, bool) {
+	n, digits := leadingDigits(b)
+	switch {
+	case digits > 0 && digits == len(b):
+		return n, b[0] != '0' || len(b) == 1
+	case len(b) == 0 || digits < mostDigits && b[0] != '-' && b[0] != '+': // strconv would allocate an error
+		return 0, false
+	}
 	n, err := strconv.ParseInt(string(b), 10, 64)
 	return n, err == nil && string(b) == strconv.FormatInt(n, 10)
+}
+
+// mostDigits is how many digits always fit into an int64.
+const mostDigits = 18
+
+// leadingDigits returns the value and the number of the first digits, up to mostDigits.
+func leadingDigits(b []byte) (n int64, digits int) {
+	for _, c := range b[:min(len(b), mostDigits)] {
+		if c < '0' || c > '9' {
+			break
+		}
+		n = 10*n + int64(c-'0')
+		digits++
+	}
+	return n, digits
 }
 
 // INCRBYFLOAT calculates with the numbers of an 80-bit float, as Redis does: a mantissa of 64 bits,
@@ -77,6 +99,9 @@ func AddFloats(a, b *big.Float) (string, bool) {
 
 // ParseScore parses a number of 64 bits. It may be infinite.
 func ParseScore(b []byte) (float64, bool) {
+	if n, digits := leadingDigits(b); digits > 0 && digits == len(b) {
+		return float64(n), true
+	}
 	if len(b) == 0 || len(b) > maxFloatText || bytes.ContainsAny(b, "_ \t\n\r") {
 		return 0, false
 	}
