@@ -17,7 +17,10 @@ const (
 )
 
 func (c *Call) bulky(elements int) bool {
-	return c.AnyLayout && !c.ordered() && (elements >= bulkLeast || elements >= bulkLeastNew && c.Len() == 0)
+	if !c.AnyLayout || c.ordered() || c.addsInline() {
+		return false
+	}
+	return elements >= bulkLeast || elements >= bulkLeastNew && c.Len() == 0
 }
 
 // bulk are changes that the tree does not have yet.
@@ -68,14 +71,14 @@ func (b *bulk) find(key []byte) *tree.Change {
 	return nil
 }
 
-// atRanks yields the pairs at different ranks below most, in the order of the tree.
-func (c *Call) atRanks(ranks []int, most int, yield func(key, value []byte) bool) {
+// atRanks yields the names and values at different ranks below most, in the order of the tree.
+func (c *Call) atRanks(ranks []int, most int, yield func(name, value []byte) bool) {
 	wanted := make([]bool, most)
 	for _, rank := range ranks {
 		wanted[rank] = true
 	}
 	for key, value := range c.Range(0, most) {
-		if wanted[0] && !yield(key, value) {
+		if wanted[0] && !yield(key[elementHead:], value) {
 			return
 		}
 		wanted = wanted[1:]

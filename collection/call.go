@@ -34,7 +34,7 @@ const (
 // Call is a command that is being done.
 type Call struct {
 	*tree.Tree
-	Type Type   // of the collection, for commands on any
+	Type Type   // of the collection. Do sets it, but for commands on any
 	Key  []byte // of the collection, for errors
 	Seed uint64 // for random choices
 	Now  int64  // ms since the Unix epoch
@@ -51,7 +51,7 @@ type Call struct {
 	DensePages bool
 	// Routine turns on the fixes of feature level 44.
 	Routine bool
-	// Compact lets a write use the formats of feature level 48.
+	// Compact lets a write use the formats of feature level 48. A collection that has one keeps it without the setting.
 	Compact bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool
@@ -75,6 +75,9 @@ type Call struct {
 	endings int             // see ending
 	omitted int             // bytes that the answer lacks, see bounded
 	place   func(n int) int // of the n-th pair among which random chooses; nil: they are the first ones
+
+	beginsInline bool // the collection is new, see chooseFormat
+	ownsInline   bool // see splice
 }
 
 // Answer is what a command answers.

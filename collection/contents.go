@@ -18,7 +18,9 @@ func parseContents(args [][]byte) (do, error) {
 	if !ok || limit < 1 || limit > maxPage {
 		return nil, ErrTooMany
 	}
-	return func(c *Call) { c.contents(args[0], int(limit)) }, nil
+	return func(c *Call) {
+		c.readExpanded(func() { c.contents(args[0], int(limit)) })
+	}, nil
 }
 
 // contents takes the key of a pair as the cursor, without its letter. So nothing is left out if others change the collection meanwhile.

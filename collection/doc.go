@@ -7,6 +7,7 @@
 //	set.go      sets; order.go the order of small hashes and sets
 //	sorted.go   sorted sets; ranges.go what ZRANGE and its relatives ask for
 //	list.go     lists
+//	inline.go   small collections without pairs: inlinesorted.go, inlinelist.go; cell.go their encoding, expand.go their end
 //	stream.go   streams: streamadd.go XADD, streamread.go XRANGE and XREAD, trim.go what removes old entries
 //	            fieldnames.go stores the field names of entries once
 //	group.go    consumer groups: consumer.go consumers, readgroup.go XREADGROUP, pending.go and claim.go what is not acknowledged

@@ -107,6 +107,13 @@ func (c *Call) hasEnded(field []byte) bool {
 
 // field returns the value of a field.
 func (c *Call) field(field []byte) (value []byte, found bool) {
+	if c.inlined() {
+		e, found := c.findInline(field)
+		if !found {
+			return nil, false
+		}
+		return c.textOf(e.value), true
+	}
 	if value, found = c.Get(c.fieldKey(field)); found && c.ending() > 0 && c.hasEnded(field) {
 		return nil, false
 	}
@@ -115,6 +122,13 @@ func (c *Call) field(field []byte) (value []byte, found bool) {
 
 // setField reports whether the field was there before. Its deadline goes, unless it stays the same field.
 func (c *Call) setField(field, value []byte, same bool) (replaced bool) {
+	if c.addsInline() {
+		replaced, fits := c.setInlineField(field, value)
+		if fits {
+			return replaced
+		}
+		c.expand()
+	}
 	if c.ending() > 0 {
 		if _, replaced = c.field(field); !replaced || !same {
 			c.setEnd(field, 0)
@@ -126,6 +140,9 @@ func (c *Call) setField(field, value []byte, same bool) (replaced bool) {
 }
 
 func (c *Call) removeField(field []byte) (existed bool) {
+	if c.inlined() {
+		return c.removeInline(field)
+	}
 	if c.ending() > 0 {
 		_, existed = c.field(field)
 		c.setEnd(field, 0)
@@ -143,6 +160,7 @@ func (c *Call) setEnd(field []byte, deadline int64) {
 		c.remove(c.endKey(field))
 	}
 	if deadline != 0 {
+		c.expand()
 		c.SetFlag(false)
 		c.put(endingKey(deadline, field), nil)
 		c.put(c.endKey(field), binary.BigEndian.AppendUint64(nil, uint64(deadline)))

@@ -45,6 +45,7 @@ func FuzzCommands(f *testing.F) {
 				continue
 			}
 			c.Now, c.DensePages = c.Now+3, n >= len(script)%50
+			c.Compact = len(script)%2 == 0
 			answer, changed := verb.Do(c, args)
 			c.Answer, c.changed, c.place = Answer{}, false, nil
 			c.Exists = c.Exists || changed && answer.Err == nil

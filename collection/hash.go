@@ -74,6 +74,10 @@ func present(value []byte) []byte {
 
 func allFields(c *Call, shape Shape, fields, values bool) {
 	c.Answer = Answer{Shape: shape}
+	if c.inlined() {
+		c.allInline(fields, values)
+		return
+	}
 	ended := c.ended() > 0
 	for key, value := range c.inOrder() {
 		if ended && c.hasEnded(key[elementHead:]) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"math"
 	"strconv"
 
@@ -38,6 +39,21 @@ func (c *Call) positionKey(position uint64) []byte {
 }
 
 func (c *Call) push(args [][]byte, left bool) {
+	for len(args) > 0 && c.addsInline() {
+		fits := c.pushInline(args[0], left)
+		if fits {
+			args = args[1:]
+		} else {
+			c.expand()
+		}
+	}
+	if len(args) > 0 {
+		c.pushPairs(args, left)
+	}
+	c.number(c.Len())
+}
+
+func (c *Call) pushPairs(args [][]byte, left bool) {
 	next, end, step := uint64(middle), c.Len()-1, uint64(1)
 	if left {
 		end, step = 0, ^uint64(0)
@@ -54,7 +70,6 @@ func (c *Call) push(args [][]byte, left bool) {
 			next += step
 		}
 	})
-	c.number(c.Len())
 }
 
 // pushMore does nothing if there is no list.
@@ -76,7 +91,11 @@ func parsePop(left bool) parser {
 			}
 			c.Answer = Answer{Shape: Popped, Found: c.Len() > 0, List: c.roomFor(max(count, 1))}
 			c.addValues(from, from+count, !left)
-			c.cut(from, from+count)
+			if left {
+				c.keepValues(count, c.Len())
+			} else {
+				c.keepValues(0, from)
+			}
 			if len(args) == 0 {
 				c.single()
 			}
@@ -84,8 +103,30 @@ func parsePop(left bool) parser {
 	}
 }
 
+// listValues returns the elements from rank from up to rank to.
+func (c *Call) listValues(from, to int, backward bool) iter.Seq[[]byte] {
+	return func(yield func(element []byte) bool) {
+		if c.inlined() {
+			c.eachInlineValue(from, to, backward, yield)
+		} else {
+			c.Values(from, to, backward)(yield)
+		}
+	}
+}
+
+// keepValues removes all elements but those from rank from up to rank to.
+func (c *Call) keepValues(from, to int) {
+	switch {
+	case !c.inlined():
+		c.cut(to, c.Len())
+		c.cut(0, from)
+	case to-from < c.Len():
+		c.keepInline(from, to)
+	}
+}
+
 func (c *Call) addValues(from, to int, backward bool) {
-	for element := range c.Values(from, to, backward) {
+	for element := range c.listValues(from, to, backward) {
 		c.add(element)
 	}
 }
@@ -106,8 +147,9 @@ func parseIndex(args [][]byte) (do, error) {
 	return func(c *Call) {
 		c.value(nil, false)
 		if rank := c.rank(position); rank >= 0 {
-			_, element := c.at(rank)
-			c.value(element, true)
+			for element := range c.listValues(rank, rank+1, false) {
+				c.value(element, true)
+			}
 		}
 	}, err
 }
@@ -122,11 +164,22 @@ func parseSetElement(args [][]byte) (do, error) {
 		case rank < 0:
 			c.fail(ErrOutOfRange)
 		default:
-			key, _ := c.at(rank)
-			c.put(key, args[1])
+			c.setValue(rank, args[1])
 			c.done()
 		}
 	}, err
+}
+
+func (c *Call) setValue(rank int, element []byte) {
+	if c.inlined() {
+		fits := c.setInlineValue(rank, element)
+		if fits {
+			return
+		}
+		c.expand()
+	}
+	key, _ := c.at(rank)
+	c.put(key, element)
 }
 
 func parseListRange(args [][]byte) (do, error) {
@@ -142,8 +195,7 @@ func parseTrim(args [][]byte) (do, error) {
 	first, last, err := parseTwo(args[0], args[1])
 	return func(c *Call) {
 		from, to := between(first, last, c.Len())
-		c.cut(to, c.Len())
-		c.cut(0, from)
+		c.keepValues(from, to)
 		c.done()
 	}, err
 }
@@ -172,6 +224,7 @@ func parseInsert(args [][]byte) (do, error) {
 		case c.Len():
 			c.push(args[2:], false)
 		default:
+			c.expand() // an inline list has no position between two others
 			before, _ := c.at(rank - 1)
 			after, _ := c.at(rank)
 			c.put(keyBetween(before, after), args[2])
@@ -181,7 +234,7 @@ func parseInsert(args [][]byte) (do, error) {
 }
 
 func (c *Call) find(element []byte) (rank int) {
-	for e := range c.Values(0, c.Len(), false) {
+	for e := range c.listValues(0, c.Len(), false) {
 		if bytes.Equal(e, element) {
 			return rank
 		}
@@ -219,6 +272,10 @@ func parseRemoveElements(args [][]byte) (do, error) {
 			pairs, most = c.Backward, -uint64(count)
 		case count == 0:
 			most = math.MaxUint64
+		}
+		if c.inlined() {
+			c.number(c.removeInlineValues(args[1], most, count < 0))
+			return
 		}
 		var keys [][]byte
 		for key, element := range pairs(0, c.Len()) {
@@ -283,7 +340,7 @@ func (c *Call) positions(s search) {
 		at, step, rank = c.Len()-1, -1, -rank
 	}
 	looked, found := int64(0), []int{}
-	for element := range c.Values(0, c.Len(), step < 0) {
+	for element := range c.listValues(0, c.Len(), step < 0) {
 		if s.look > 0 && looked == s.look || s.count > 0 && int64(len(found)) == s.count || s.count < 0 && len(found) == 1 {
 			break
 		}

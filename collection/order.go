@@ -6,14 +6,12 @@ import (
 	"encoding/binary"
 	"iter"
 	"slices"
-
-	"github.com/ringraft/ringraft/internal/number"
 )
 
 // Small hashes and sets answer in the order that Redis has for them. See docs/decisions/0060-collections.md.
 //
-// The note of their tree lists the ranks of all elements in the order of their arrival, in two bytes each. A collection has that note from
-// its first element on, until it grows too large.
+// Inline elements are stored in that order. Otherwise the note of the tree lists the ranks of all elements in the order of their arrival, in two
+// bytes each. A collection has that note from its first pair on, until it grows too large.
 
 // Up to these sizes, Redis keeps a collection in one piece by default.
 const (
@@ -26,6 +24,8 @@ const (
 const rankSize = 2
 
 func (c *Call) ordered() bool { return len(c.Note()) > 0 && !c.Dense() } // the note of a stream has field names
+
+func (c *Call) keepsOrder() bool { return c.inlined() || c.ordered() }
 
 // addInBulk is inBulk for a command that adds up to n elements to a collection that is small up to most.
 func (c *Call) addInBulk(n, most int, add func()) {
@@ -108,7 +108,7 @@ func (c *Call) inOrder() iter.Seq2[[]byte, []byte] {
 
 // SortIntegers sorts the members of a small set by their values, if all are integers. It reports whether they are.
 func SortIntegers(members [][]byte) bool {
-	if len(members) > smallNumbers || slices.ContainsFunc(members, func(m []byte) bool { _, ok := number.ParseInteger(m); return !ok }) {
+	if len(members) > smallNumbers || !allIntegers(members) {
 		return false
 	}
 	slices.SortFunc(members, func(a, b []byte) int { // they have no leading zeros
@@ -133,10 +133,10 @@ func allMembers(c *Call, _ [][]byte) {
 // A scan returns a small collection at once, and in its order. These answer with all elements, and report whether they are few enough.
 
 func wholeHash(c *Call) bool {
-	if c.ordered() {
+	if c.keepsOrder() {
 		allFields(c, Page, true, true)
 	}
-	return c.ordered()
+	return c.keepsOrder()
 }
 
 func wholeSet(c *Call) bool {
@@ -144,7 +144,7 @@ func wholeSet(c *Call) bool {
 		return false
 	}
 	allFields(c, Page, true, false)
-	return SortIntegers(c.List) || c.ordered()
+	return SortIntegers(c.List) || c.keepsOrder()
 }
 
 func wholeSorted(c *Call) bool {

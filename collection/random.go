@@ -14,8 +14,8 @@ func parseRandom(option string, with Shape, most func(c *Call) int, value func([
 		if len(args) == 0 {
 			return func(c *Call) {
 				c.value(nil, false)
-				for key := range c.random(1, most(c)) {
-					c.value(key[elementHead:], true)
+				for name := range c.random(1, most(c)) {
+					c.value(name, true)
 				}
 			}, nil
 		}
@@ -31,8 +31,9 @@ func parseRandom(option string, with Shape, most func(c *Call) int, value func([
 			if len(args) == 2 {
 				c.Shape = with
 			}
-			for key, v := range c.random(count, most(c)) {
-				if c.add(key[elementHead:]); len(args) == 2 {
+			for name, v := range c.random(count, most(c)) {
+				c.add(name)
+				if len(args) == 2 {
 					c.add(value(v))
 				}
 			}
@@ -40,14 +41,18 @@ func parseRandom(option string, with Shape, most func(c *Call) int, value func([
 	}
 }
 
-// random returns some of the first most pairs: with a positive count that many different ones, or all; with a negative one so
-// many, and some may be the same.
+// random returns the names and values of some of the first most pairs: with a positive count that many different ones, or all; with a
+// negative one so many, and some may be the same.
 func (c *Call) random(count int64, most int) iter.Seq2[[]byte, []byte] {
-	return func(yield func(key, value []byte) bool) {
-		if most == 0 {
+	return func(yield func(name, value []byte) bool) {
+		if most == 0 || count == 0 {
 			return
 		}
 		ranks := choose(c.Seed, count, most)
+		if c.inlined() {
+			c.inlineAtRanks(ranks, yield)
+			return
+		}
 		if c.bulky(len(ranks)) && c.place == nil && count > 0 && len(ranks) > most/16 { // one pass is faster than a search for each
 			c.atRanks(ranks, most, yield)
 			return
@@ -57,7 +62,7 @@ func (c *Call) random(count int64, most int) iter.Seq2[[]byte, []byte] {
 				rank = c.place(rank)
 			}
 			for key, value := range c.Range(rank, rank+1) {
-				if !yield(key, value) {
+				if !yield(key[elementHead:], value) {
 					return
 				}
 			}

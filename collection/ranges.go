@@ -69,11 +69,11 @@ func parseMemberBound(text []byte, upper bool) (bound, error) {
 	return func(c *Call) int {
 		if c.LikeRedis && c.scoresDiffer() {
 			return sort.Search(c.members(), func(rank int) bool {
-				key, _ := c.at(c.members() + rank)
+				key := c.scoredAt(rank)
 				return bytes.Compare(key[min(scoredHead, len(key)):], member) >= 0
 			})
 		}
-		for key := range c.Range(c.members(), c.members()+1) {
+		if key := c.scoredAt(0); key != nil {
 			return c.rankOf(append(key[:scoredHead:scoredHead], member...))
 		}
 		return 0
@@ -81,12 +81,25 @@ func parseMemberBound(text []byte, upper bool) (bound, error) {
 }
 
 func (c *Call) scoresDiffer() bool {
-	first, _ := c.at(c.members())
-	last, _ := c.at(c.Len() - 1)
+	first := c.scoredAt(0)
+	last := c.scoredAt(c.members() - 1)
 	return !bytes.HasPrefix(last, first[:min(scoredHead, len(first))])
 }
 
+// scoredAt returns the scoredKey of the member at a rank, or nil in an empty set.
+func (c *Call) scoredAt(rank int) (key []byte) {
+	if c.inlined() {
+		return c.inlineScoredAt(rank)
+	}
+	key, _ = c.at(c.members() + rank)
+	return key
+}
+
+// rankOf returns how many members have a lesser scoredKey.
 func (c *Call) rankOf(key []byte) int {
+	if c.inlined() {
+		return c.inlineRankOf(key)
+	}
 	rank, _ := c.Rank(key)
 	return rank - c.members()
 }

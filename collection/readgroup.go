@@ -121,6 +121,9 @@ const fewUnread = 1024
 
 // Grows returns how many bytes a command may add to a collection besides those that its arguments stand for.
 func (v *Verb) Grows(c *Call, args [][]byte) int {
+	if c.Tree != nil && c.inlined() {
+		return c.expansionRoom(v.Type)
+	}
 	switch v.Name {
 	case "xclaim":
 		return len(args) * pendingRoom

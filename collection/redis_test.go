@@ -42,12 +42,17 @@ func TestAnswersAreThoseOfRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	compareAnswers(t, answers, false)
+	compareAnswers(t, answers, true)
+}
+
+func compareAnswers(t *testing.T, answers []byte, compact bool) {
 	var c *Call
 	number, compared := 0, 0
 	for line := range strings.Lines(string(answers)) {
 		number++
 		if line[0] == '#' {
-			c = &Call{Tree: tree.New(memory{}), Key: []byte("k"), Seed: 1, Now: 1_700_000_000_000}
+			c = &Call{Tree: tree.New(memory{}), Key: []byte("k"), Seed: 1, Now: 1_700_000_000_000, Compact: compact}
 			c.Draft = func(_, size int) []byte { return append(make([]byte, 0, size), c.Text...)[:size] }
 			continue
 		}
@@ -60,7 +65,7 @@ func TestAnswersAreThoseOfRedis(t *testing.T) {
 		answer, changed := Find([]byte(name)).Do(c, encoded)
 		c.Answer, c.changed, c.Exists = Answer{}, false, c.Exists || changed
 		if got := shown(name, answer); got != want {
-			t.Errorf("line %d, %s %q: %s, Redis answers %s", number, name, args, got, want)
+			t.Errorf("compact %v, line %d, %s %q: %s, Redis answers %s", compact, number, name, args, got, want)
 		}
 		compared++
 	}

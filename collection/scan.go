@@ -28,9 +28,8 @@ func parsePage(letter byte, whole func(c *Call) bool, add func(c *Call, name, va
 			return nil, ErrInteger
 		}
 		return func(c *Call) {
-			long := func(element []byte) bool { return len(element) > smallElement }
-			if from != 0 || !c.LikeRedis || !whole(c) || slices.ContainsFunc(c.List, long) {
-				c.page(from, int(min(count, maxPage)), letter, add)
+			if from != 0 || !c.LikeRedis || !whole(c) || slices.ContainsFunc(c.List, isLong) {
+				c.readExpanded(func() { c.page(from, int(min(count, maxPage)), letter, add) })
 			}
 		}, nil
 	}

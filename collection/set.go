@@ -7,7 +7,7 @@ func setVerbs() []Verb {
 		{"sadd", Set, writes, 1, -1, always(addMembers)},
 		{"srem", Set, removes, 1, -1, removeEach((*Call).removeFromSet)},
 		{"scard", Set, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.Len()) })},
-		{"sismember", Set, reads, 1, 1, always(func(c *Call, args [][]byte) { _, found := c.Get(c.memberKey(args[0])); c.flag(found) })},
+		{"sismember", Set, reads, 1, 1, always(func(c *Call, args [][]byte) { c.flag(c.hasMember(args[0])) })},
 		{"smismember", Set, reads, 1, -1, always(hasMembers)},
 		{"smembers", Set, reads, 0, 0, always(allMembers)},
 		{"srandmember", Set, reads, 0, 1, parseRandom("", Values, (*Call).Len, nil)},
@@ -20,9 +20,7 @@ func addMembers(c *Call, args [][]byte) {
 	added := 0
 	c.addInBulk(len(args), smallSet, func() {
 		for _, member := range args {
-			key := c.memberKey(member)
-			if _, found := c.Get(key); !found {
-				c.putElement(key, nil, smallSet)
+			if c.addMember(member) {
 				added++
 			}
 		}
@@ -30,14 +28,42 @@ func addMembers(c *Call, args [][]byte) {
 	c.number(added)
 }
 
+func (c *Call) addMember(member []byte) (added bool) {
+	if c.addsInline() {
+		added, fits := c.addInlineMember(member)
+		if fits {
+			return added
+		}
+		c.expand()
+	}
+	key := c.memberKey(member)
+	if _, found := c.Get(key); found {
+		return false
+	}
+	c.putElement(key, nil, smallSet)
+	return true
+}
+
+func (c *Call) hasMember(member []byte) (found bool) {
+	if c.inlined() {
+		_, found = c.findInline(member)
+	} else {
+		_, found = c.Get(c.memberKey(member))
+	}
+	return found
+}
+
 func (c *Call) removeFromSet(member []byte) (existed bool) {
+	if c.inlined() {
+		return c.removeInline(member)
+	}
 	return c.removeElement(c.memberKey(member))
 }
 
 func hasMembers(c *Call, args [][]byte) {
 	list := make([][]byte, len(args))
 	for i, member := range args {
-		if _, found := c.Get(c.memberKey(member)); found {
+		if c.hasMember(member) {
 			list[i] = []byte{}
 		}
 	}
@@ -48,8 +74,8 @@ func parsePopMembers(args [][]byte) (do, error) {
 	count, err := parsePopCount(args)
 	return func(c *Call) {
 		c.values(Members, nil)
-		for key := range c.random(count, c.Len()) {
-			c.add(key[elementHead:])
+		for member := range c.random(count, c.Len()) {
+			c.add(member)
 		}
 		if c.bulky(len(c.List)) {
 			c.removeAll(len(c.List), func(i int) []byte { return c.memberKey(c.List[i]) })

@@ -39,20 +39,29 @@ func sortedVerbs() []Verb {
 	}
 }
 
-// A member stands in two pairs: one that has its score, and one in the order of scores. The former come first.
-func (c *Call) members() int { return c.Len() / 2 }
+// members returns their number. Unless it is inline, a member has two pairs: one with its score, and one in the order of scores. The
+// former come first.
+func (c *Call) members() int {
+	if c.inlined() {
+		return c.Len()
+	}
+	return c.Len() / 2
+}
 
 // orderedScore returns 8 bytes that are in the order of the scores.
 func orderedScore(score float64) []byte { return appendOrdered(nil, score) }
 
 func appendOrdered(b []byte, score float64) []byte {
+	return binary.BigEndian.AppendUint64(b, orderedBits(score))
+}
+
+// orderedBits returns a number that is in the order of the scores.
+func orderedBits(score float64) uint64 {
 	bits := math.Float64bits(score + 0) // -0 is 0
 	if bits>>63 == 0 {
-		bits |= 1 << 63
-	} else {
-		bits = ^bits
+		return bits | 1<<63
 	}
-	return binary.BigEndian.AppendUint64(b, bits)
+	return ^bits
 }
 
 func scoreOf(ordered []byte) float64 {
@@ -75,11 +84,25 @@ func (c *Call) scoredKey(score, member []byte) []byte {
 func appendScore(score float64) []byte { return number.AppendScore(nil, score) }
 
 func (c *Call) score(member []byte) (score float64, found bool) {
+	if c.inlined() {
+		e, found := c.findInline(member)
+		if !found {
+			return 0, false
+		}
+		return e.value.score(), true
+	}
 	value, found := c.Get(c.memberKey(member))
 	return scoreOf(value), found
 }
 
 func (c *Call) setScore(member []byte, score float64) {
+	if c.addsInline() {
+		fits := c.setInlineScore(member, score)
+		if fits {
+			return
+		}
+		c.expand()
+	}
 	ordered := appendOrdered(c.Scratch(8), score)
 	if old, replaced := c.put(c.memberKey(member), ordered); replaced {
 		c.remove(c.scoredKey(old, member))
@@ -88,6 +111,9 @@ func (c *Call) setScore(member []byte, score float64) {
 }
 
 func (c *Call) removeMember(member []byte) (existed bool) {
+	if c.inlined() {
+		return c.removeInline(member)
+	}
 	old, existed := c.remove(c.memberKey(member))
 	if existed {
 		c.remove(c.scoredKey(old, member))
@@ -246,6 +272,10 @@ func parsePopScored(highest bool) parser {
 // scored answers with the members from rank from to rank to in the order of scores.
 func (c *Call) scored(shape Shape, from, to int, reverse, scores bool) {
 	c.values(shape, c.roomFor(to-from))
+	if c.inlined() {
+		c.addInlineScored(from, to, reverse, scores)
+		return
+	}
 	c.Each(c.members()+from, c.members()+to, reverse, func(key, _ []byte) {
 		if c.add(key[scoredHead:]); scores {
 			c.add(appendScore(scoreOf(key[1:])))

@@ -146,6 +146,7 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	if err != nil {
 		return Answer{Err: err}, false
 	}
+	c.prepareInline(v, args)
 	if c.DensePages && v.Type != Text {
 		c.SkipUnchanged()
 	}
@@ -165,6 +166,18 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 		return Answer{Err: tooLarge(len(c.Value) + c.omitted)}, false
 	}
 	return c.Answer, c.changed
+}
+
+// prepareInline resets what a call knows of inline elements.
+func (c *Call) prepareInline(v *Verb, args [][]byte) {
+	c.beginsInline = false
+	c.ownsInline = false
+	if v.Type != Any {
+		c.Type = v.Type
+	}
+	if v.access == writes && v.Type != Text {
+		c.chooseFormat(args)
+	}
 }
 
 // Writes reports whether the command can change a collection, and OnlyRemoves whether it makes none larger.

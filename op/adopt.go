@@ -69,11 +69,13 @@ func (r *Adopted) checkFormat(l Limits) *Error {
 	if (Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}).EndsWithFields() {
 		return l.takes(&Spec{Name: "a collection of this backup", Since: Routine})
 	}
-	if l.has(DensePages) {
+	if l.has(Compact) {
 		return nil
 	}
 	t, ok := openTree(Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}, &pages{})
 	switch {
+	case ok && t.Inline() != nil:
+		return l.takes(&Spec{Name: "a collection of this backup", Since: Compact})
 	case ok && (t.Dense() || t.Flag()):
 		return l.takes(&Spec{Name: "a collection of this backup", Since: DensePages})
 	case ok && len(t.Note()) > 0:

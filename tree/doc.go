@@ -10,6 +10,7 @@
 //	changes.go  many changes at once
 //	ranks.go    pairs by their position
 //	head.go     what stands beside the root page
+//	inline.go   a few elements without pairs
 //
 // The tree does not know where its pages are, see [Pages]. It depends on nothing but its arguments, so all
 // replicas of a group make the same pages.

@@ -11,6 +11,7 @@ type head struct {
 	count  int    // of pairs
 	flag   bool
 	note   []byte
+	inline []byte // see inline.go
 }
 
 // Bits in the first byte of an encoded head. Without them, the tree is as release 1.0.0 knows it.
@@ -63,6 +64,10 @@ func (t *Tree) Reopen(encoded []byte, pages Pages) {
 	if len(encoded) < 2 {
 		return
 	}
+	if encoded[0] == inlineMark {
+		t.openInline(encoded[1:])
+		return
+	}
 	noted := encoded[0]&hasNote != 0
 	t.size, t.dense, t.levels = encoded[0]&^(hasNote|isDense|hasFlag|hasLabel), encoded[0]&isDense != 0, int(encoded[1])
 	t.flag = encoded[0]&hasFlag != 0
@@ -78,10 +83,15 @@ func (t *Tree) Reopen(encoded []byte, pages Pages) {
 }
 
 // Paged is [Tree.HasPages] for an encoded tree.
-func Paged(encoded []byte) bool { return len(encoded) >= 2 && encoded[1] > 0 }
+func Paged(encoded []byte) bool {
+	return len(encoded) >= 2 && encoded[0] != inlineMark && encoded[1] > 0
+}
 
 // AppendTo appends the head and the root page.
 func (t *Tree) AppendTo(b []byte) []byte {
+	if t.inline != nil {
+		return t.appendInline(b)
+	}
 	start := len(b)
 	b = binary.AppendUvarint(append(b, t.size, byte(t.levels)), t.next)
 	b = binary.AppendUvarint(b, uint64(t.Len()))
@@ -99,4 +109,6 @@ func (t *Tree) AppendTo(b []byte) []byte {
 }
 
 // EncodedSize returns how many bytes AppendTo appends, at most.
-func (t *Tree) EncodedSize() int { return 2 + 3*binary.MaxVarintLen64 + len(t.note) + len(t.root) }
+func (t *Tree) EncodedSize() int {
+	return 2 + 3*binary.MaxVarintLen64 + len(t.note) + len(t.root) + len(t.inline)
+}

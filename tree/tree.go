@@ -26,7 +26,7 @@ type Tree struct {
 	parts   [2]page // memory for the pages that take the place of a changed one
 }
 
-// Len returns the number of pairs.
+// Len returns the number of pairs, or of inline elements.
 func (t *Tree) Len() int {
 	if t.uncounted {
 		t.count, t.uncounted = t.root.count(t.levels), false

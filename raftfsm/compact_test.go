@@ -1,0 +1,114 @@
+package raftfsm
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+func withCompact(compact bool) op.GroupSettings {
+	return op.GroupSettings{MaxBytes: 1 << 30, Epoch: 1, Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: compact}
+}
+
+// smallCommands are like pageCommands. They mostly leave their collections small.
+var smallCommands = strings.Split("h hset % # % %,h hset # #,h hincrby % #,h hdel % %,h hgetall,h hscan 0 5,h hscan 999999999 5,"+
+	"e hset % # % $,e hpexpire % fields 1 %,e hgetall,s sadd # # # # #,s srem # #,s smembers,s sscan 0 5,t sadd a % b,t sadd $,t smembers,"+
+	"z zadd % # # # % %,z zincrby % %,z zpopmin,z zrank %,z zrangebyscore % # withscores,z zscan 0 5,z zremrangebyscore % %,"+
+	"l rpush % % % #,l lpush % #,l lpop,l rpop 2,l lrem -2 %,l lrange 0 -1,l any|page 0 9,m rpush % $,m linsert after % #,m lrange 0 -1", ",")
+
+func TestCompactCollectionsChangeNoAnswer(t *testing.T) {
+	t.Parallel()
+	for _, upgradeAt := range []int64{0, 1500} {
+		plain, compact := New(Config{Settings: withCompact(false)}), New(Config{Settings: withCompact(false)})
+		random := rand.New(rand.NewPCG(4, uint64(upgradeAt)))
+		smaller := 0
+		for i := range int64(5000) {
+			now, e := 1+i/4, drawCommand(random, smallCommands)
+			if i == upgradeAt {
+				settings := withCompact(true)
+				settings.Epoch++
+				do(t, compact, now, op.Configure{Settings: settings})
+			}
+			if i%1700 == 0 {
+				compact = restored(t, persist(t, takeSnapshot(t, compact)))
+			}
+			o, _ := op.OnElements(e.Key, string(e.Name), e.Args, e.Seed)
+			write := op.Write(op.Series{Ops: []op.Op{o}})
+			switch n := random.IntN(200); {
+			case n == 0:
+				write = op.Series{Ops: []op.Op{op.Delete{Key: e.Key}}}
+			case n < 40:
+				write = op.Txn{Then: []op.Op{o}}
+			}
+			answer := func(f *FSM) []byte {
+				res := do(t, f, now, write)[0].Results[0]
+				res.Version = 0 // each stored page takes one
+				return res.AppendTo(nil)
+			}
+			if got, want := answer(compact), answer(plain); !bytes.Equal(got, want) {
+				t.Fatalf("command %d, %s %q: %q; want %q", i, e.Name, e.Args, got, want)
+			}
+			if compact.state.bytes() < plain.state.bytes() {
+				smaller++
+			}
+		}
+		if smaller < 2000 {
+			t.Errorf("upgrade at %d: smaller after %d commands; want at least 2000", upgradeAt, smaller)
+		}
+	}
+}
+
+// TestCollectionsNeedLittleMoreRoomThanInRedis pins the bytes per key. Those of Redis 8.8 are the growth of used_memory with the same commands.
+func TestCollectionsNeedLittleMoreRoomThanInRedis(t *testing.T) {
+	t.Parallel()
+	type sizes [3]int64 // with 5, 100 and 10,000 elements
+	for _, shape := range []struct {
+		command     string
+		args        func(i int) string
+		want, redis sizes
+	}{
+		{"hset", func(i int) string { return fmt.Sprintf("field:%d value:%d", i, i) }, sizes{171, 1871, 308796}, sizes{170, 2105, 562396}},
+		{"sadd", func(i int) string { return fmt.Sprint("member:", i) }, sizes{136, 1081, 207161}, sizes{127, 1335, 410686}},
+		{"sadd", func(i int) string { return fmt.Sprint(100000 + i) }, sizes{106, 391, 150136}, sizes{87, 508, 329500}},
+		{"zadd", func(i int) string { return fmt.Sprintf("%d member:%d", 7*i, i) }, sizes{144, 1279, 543506}, sizes{143, 1590, 784764}},
+		{"rpush", func(i int) string { return fmt.Sprint("member:", i) }, sizes{137, 1082, 158430}, sizes{127, 1340, 131836}},
+		{"xadd", func(i int) string { return fmt.Sprintf("%d-0 field value:%d", 1700000000000+7*int64(i), i) }, sizes{292, 2244, 182002}, sizes{4400, 4401, 257692}},
+	} {
+		f := New(Config{Settings: withCompact(true)})
+		var got sizes
+		added := 0
+		for i, elements := range []int{5, 100, 10_000} {
+			var writes []op.Write
+			for ; added < elements; added++ {
+				writes = append(writes, element("key:000000000001", shape.command, strings.Fields(shape.args(added))...))
+			}
+			do(t, f, 1, writes...)
+			got[i] = f.state.bytes()
+			if 3*got[i] > 4*shape.redis[i] {
+				t.Errorf("%s %s, %d elements: %d bytes; want at most 4/3 of %d", shape.command, shape.args(0), elements, got[i], shape.redis[i])
+			}
+		}
+		if got != shape.want {
+			t.Errorf("%s %s: %d bytes; want %d", shape.command, shape.args(0), got, shape.want)
+		}
+	}
+}
+
+func TestARestoreOfInlineCollectionsNeedsTheirLevel(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"hset", "sadd", "zadd", "rpush"} {
+		f, key := New(Config{Settings: withCompact(true)}), []byte("k")
+		do(t, f, 1, element("k", name, "1", "a"))
+		rec, _ := f.state.Peek(key)
+		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
+		for level := uint64(op.Corrections); level <= op.Compact; level++ {
+			if err := op.Check(refill, op.Limits{Features: level}); (err == nil) != (level == op.Compact) {
+				t.Errorf("%s at level %d: %v; want it accepted from level %d on", name, level, err, op.Compact)
+			}
+		}
+	}
+}
