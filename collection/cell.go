@@ -44,12 +44,20 @@ func cellSize(tag byte) int {
 	return 1 + 8
 }
 
+// skipCell returns where the cell at an offset ends.
+func skipCell(cells []byte, at int) int {
+	if at >= len(cells) {
+		return len(cells)
+	}
+	return min(at+cellSize(cells[at]), len(cells))
+}
+
 // cellAt returns the cell that begins at an offset. Of damaged bytes it returns what there is, or an empty text.
 func cellAt(cells []byte, at int) cell {
 	if at >= len(cells) {
 		return cell{0}
 	}
-	end := min(at+cellSize(cells[at]), len(cells))
+	end := skipCell(cells, at)
 	return cells[at:end:end]
 }
 

@@ -19,7 +19,7 @@ import (
 
 // Bounds of inline collections, besides those in order.go. Each change copies and hashes all bytes.
 const (
-	maxInlineBytes     = 8 << 10
+	maxInlineHashBytes = 8 << 10
 	maxInlineListBytes = 2 << 10
 	maxInlineList      = 512 // elements
 	maxInlineArguments = 2 * smallHash
@@ -102,9 +102,9 @@ func (c *Call) inlineOffsets(offsets []uint16, n int) []uint16 {
 	cells := c.Inline()
 	for at := 0; n > 0; n-- {
 		offsets = append(offsets, uint16(at))
-		at += len(cellAt(cells, at))
+		at = skipCell(cells, at)
 		if c.hasValues() {
-			at += len(cellAt(cells, at))
+			at = skipCell(cells, at)
 		}
 	}
 	return offsets
@@ -153,11 +153,6 @@ func (c *Call) splice(from, to int, by []byte, grown int) {
 	c.changed = true
 }
 
-// hasInlineRoom reports whether cells can replace an element, which may be empty.
-func (c *Call) hasInlineRoom(old inlineElement, cells []byte) bool {
-	return len(c.Inline())-(old.to-old.from)+len(cells) <= maxInlineBytes
-}
-
 // setInlineField changes nothing unless the field fits.
 func (c *Call) setInlineField(field, value []byte) (replaced, fits bool) {
 	if isLong(field) || isLong(value) {
@@ -166,7 +161,7 @@ func (c *Call) setInlineField(field, value []byte) (replaced, fits bool) {
 	old, found := c.findInline(field)
 	cells := appendTextCell(appendTextCell(make([]byte, 0, 2*maxCell), field), value)
 	switch {
-	case !c.hasInlineRoom(old, cells):
+	case len(c.Inline())-(old.to-old.from)+len(cells) > maxInlineHashBytes:
 		return false, false
 	case found:
 		c.splice(old.from, old.to, cells, 0)
@@ -185,7 +180,7 @@ func (c *Call) addInlineMember(member []byte) (added, fits bool) {
 		return false, found
 	}
 	stored := appendTextCell(make([]byte, 0, maxCell), member)
-	if !c.hasInlineRoom(end, stored) || !c.staysSmallSet(stored) {
+	if !c.staysSmallSet(stored) {
 		return false, false
 	}
 	c.splice(end.from, end.to, stored, 1)

@@ -187,7 +187,7 @@ func TestCollectionsAreInlineUpToTheBoundsOfRedis(t *testing.T) {
 	t.Parallel()
 	for command, most := range map[string]int{
 		"hset f# v": smallHash, "sadd m#": smallSet, "sadd #": smallNumbers, "zadd 1 m#": smallSet, "lpush #": maxInlineList,
-		"hset # " + strings.Repeat("v", 61): maxInlineBytes / 64, "rpush " + strings.Repeat("v", 63): maxInlineListBytes/64 - 1,
+		"hset # " + strings.Repeat("v", 61): maxInlineHashBytes / 64, "rpush " + strings.Repeat("v", 63): maxInlineListBytes/64 - 1,
 	} {
 		kind := Find(bytes.Fields([]byte(command))[0]).Type
 		inline, pairs := &stored{kind: kind, pages: memory{}, compact: true}, &stored{kind: kind, pages: memory{}}

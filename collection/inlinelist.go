@@ -33,9 +33,6 @@ func (c *Call) seekInlineList(rank int) (position uint64, at int) {
 	return position, len(cells)
 }
 
-// cellEnd returns where the inline cell at an offset ends.
-func (c *Call) cellEnd(at int) int { return min(at+len(cellAt(c.Inline(), at)), len(c.Inline())) }
-
 // eachInlineValue yields the elements from rank from up to rank to.
 func (c *Call) eachInlineValue(from, to int, backward bool, yield func(element []byte) bool) {
 	cells := c.Inline()
@@ -77,7 +74,7 @@ func (c *Call) pushInline(element []byte, left bool) (fits bool) {
 // setInlineValue changes nothing unless the element fits.
 func (c *Call) setInlineValue(rank int, element []byte) (fits bool) {
 	_, from := c.seekInlineList(rank)
-	to := c.cellEnd(from)
+	to := skipCell(c.Inline(), from)
 	if isLong(element) || len(c.Inline())-(to-from)+len(element) >= maxInlineListBytes {
 		return false
 	}
@@ -93,7 +90,7 @@ func (c *Call) keepInline(from, to int) {
 	}
 	first, start := c.seekInlineList(from)
 	_, last := c.seekInlineList(to - 1)
-	c.splice(c.cellEnd(last), len(c.Inline()), nil, to-c.Len())
+	c.splice(skipCell(c.Inline(), last), len(c.Inline()), nil, to-c.Len())
 	c.splice(0, start, appendListStart(make([]byte, 0, binary.MaxVarintLen64), first), -from)
 }
 

@@ -4,26 +4,29 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"sort"
 )
 
 // This file has the steps of commands on an inline sorted set. See inline.go.
 
 // seekInline returns the rank and offset of the first element that is not less than a score and a member. See orderedBits for score.
 func (c *Call) seekInline(score uint64, member []byte) (rank, at int) {
-	for e := range c.inlineElements() {
+	offsets := c.inlineOffsets(make([]uint16, 0, smallSet), c.Len())
+	rank = sort.Search(len(offsets), func(i int) bool {
+		e := c.inlineElementAt(int(offsets[i]))
 		other := orderedBits(e.value.score())
-		if other > score || other == score && bytes.Compare(c.textOf(e.name), member) >= 0 {
-			return rank, e.from
-		}
-		rank++
+		return other > score || other == score && bytes.Compare(c.textOf(e.name), member) >= 0
+	})
+	if rank == len(offsets) {
+		return rank, len(c.Inline())
 	}
-	return rank, len(c.Inline())
+	return rank, int(offsets[rank])
 }
 
 // inlineRankOf is rankOf for an inline sorted set.
 func (c *Call) inlineRankOf(key []byte) int {
 	rank, _ := c.seekInline(binary.BigEndian.Uint64(key[1:]), key[scoredHead:])
-	return min(rank, c.Len())
+	return rank
 }
 
 // setInlineScore changes nothing unless the member fits.
@@ -32,15 +35,14 @@ func (c *Call) setInlineScore(member []byte, score float64) (fits bool) {
 		return false
 	}
 	old, found := c.findInline(member)
-	cells := appendScoreCell(appendTextCell(make([]byte, 0, 2*maxCell), member), score)
-	if !c.hasInlineRoom(old, cells) || !found && c.Len() >= smallSet {
+	if !found && c.Len() >= smallSet {
 		return false
 	}
 	if found {
 		c.splice(old.from, old.to, nil, -1)
 	}
 	_, at := c.seekInline(orderedBits(score), member)
-	c.splice(at, at, cells, 1)
+	c.splice(at, at, appendScoreCell(appendTextCell(make([]byte, 0, 2*maxCell), member), score), 1)
 	return true
 }
 

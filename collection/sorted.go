@@ -104,10 +104,16 @@ func (c *Call) setScore(member []byte, score float64) {
 		c.expand()
 	}
 	ordered := appendOrdered(c.Scratch(8), score)
-	if old, replaced := c.put(c.memberKey(member), ordered); replaced {
-		c.remove(c.scoredKey(old, member))
+	old, replaced := c.put(c.memberKey(member), ordered)
+	c.moveScored(member, old, ordered, replaced)
+}
+
+// moveScored gives a member its place in the order of scores.
+func (c *Call) moveScored(member, before, after []byte, existed bool) {
+	if existed {
+		c.remove(c.scoredKey(before, member))
 	}
-	c.put(c.scoredKey(ordered, member), nil)
+	c.put(c.scoredKey(after, member), nil)
 }
 
 func (c *Call) removeMember(member []byte) (existed bool) {
@@ -191,34 +197,64 @@ func beginsWithDigit(b []byte) bool { return len(b) > 0 && '0' <= b[0] && b[0] <
 func (c *Call) addScored(o addOptions, scores []float64, args [][]byte) {
 	n := 0
 	for i, score := range scores {
-		member := args[2*i+1]
-		old, found := c.score(member)
-		if o.add {
-			score += old
-			if math.IsNaN(score) {
-				c.fail(errScoreNaN)
-				return
-			}
-		}
-		if found && (o.missing || o.greater && score <= old || o.less && score >= old) || !found && o.existing {
-			if o.add {
-				c.Answer = Answer{Shape: Score}
-				return
-			}
-			continue
-		}
-		if !found || score != old {
-			c.setScore(member, score)
-			if !found || o.changed {
-				n++
-			}
-		}
-		if o.add {
-			c.Answer = Answer{Shape: Score, Value: appendScore(score), Found: true}
+		change := scoreChange{addOptions: o, score: score}
+		c.changeScore(args[2*i+1], &change)
+		switch {
+		case math.IsNaN(change.score):
+			c.fail(errScoreNaN)
 			return
+		case o.add && change.refused:
+			c.Answer = Answer{Shape: Score}
+			return
+		case o.add:
+			c.Answer = Answer{Shape: Score, Value: appendScore(change.score), Found: true}
+			return
+		case change.stores && (!change.found || o.changed):
+			n++
 		}
 	}
 	c.number(n)
+}
+
+// scoreChange is what ZADD does with one member.
+type scoreChange struct {
+	addOptions
+	score   float64 // the argument, and after decide the new score
+	found   bool
+	refused bool // by an option
+	stores  bool
+}
+
+func (s *scoreChange) decide(old float64, found bool) {
+	if s.add {
+		s.score += old
+	}
+	s.found = found
+	s.refused = s.existing
+	if found {
+		s.refused = s.missing || s.greater && s.score <= old || s.less && s.score >= old
+	}
+	s.stores = !s.refused && !math.IsNaN(s.score) && (!found || s.score != old)
+}
+
+// changeScore decides on a change, and makes it. Usually it searches the member only once.
+func (c *Call) changeScore(member []byte, change *scoreChange) {
+	if c.addsInline() || c.bulk != nil {
+		change.decide(c.score(member))
+		if change.stores {
+			c.setScore(member, change.score)
+		}
+		return
+	}
+	var before, after []byte
+	c.Update(c.memberKey(member), func(old []byte, found bool) ([]byte, bool) {
+		change.decide(scoreOf(old), found)
+		before, after = old, appendOrdered(c.Scratch(8), change.score)
+		return after, change.stores
+	})
+	if change.stores {
+		c.moveScored(member, before, after, change.found)
+	}
 }
 
 func parseRank(reverse bool) parser {

@@ -150,6 +150,9 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	if c.DensePages && v.Type != Text {
 		c.SkipUnchanged()
 	}
+	if c.Compact && (v.Type == Hash || v.Type == Set || v.Type == Sorted) {
+		c.ShortenInnerPages()
+	}
 	if v.Type == Hash && v.Writes() {
 		c.removeEnded()
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -71,10 +73,10 @@ func TestCollectionsNeedLittleMoreRoomThanInRedis(t *testing.T) {
 		args        func(i int) string
 		want, redis sizes
 	}{
-		{"hset", func(i int) string { return fmt.Sprintf("field:%d value:%d", i, i) }, sizes{171, 1871, 308796}, sizes{170, 2105, 562396}},
-		{"sadd", func(i int) string { return fmt.Sprint("member:", i) }, sizes{136, 1081, 207161}, sizes{127, 1335, 410686}},
-		{"sadd", func(i int) string { return fmt.Sprint(100000 + i) }, sizes{106, 391, 150136}, sizes{87, 508, 329500}},
-		{"zadd", func(i int) string { return fmt.Sprintf("%d member:%d", 7*i, i) }, sizes{144, 1279, 543506}, sizes{143, 1590, 784764}},
+		{"hset", func(i int) string { return fmt.Sprintf("field:%d value:%d", i, i) }, sizes{171, 1871, 304495}, sizes{170, 2105, 562396}},
+		{"sadd", func(i int) string { return fmt.Sprint("member:", i) }, sizes{136, 1081, 204024}, sizes{127, 1335, 410686}},
+		{"sadd", func(i int) string { return fmt.Sprint(100000 + i) }, sizes{106, 391, 148763}, sizes{87, 508, 329500}},
+		{"zadd", func(i int) string { return fmt.Sprintf("%d member:%d", 7*i, i) }, sizes{144, 1279, 535246}, sizes{143, 1590, 784764}},
 		{"rpush", func(i int) string { return fmt.Sprint("member:", i) }, sizes{137, 1082, 158430}, sizes{127, 1340, 131836}},
 		{"xadd", func(i int) string { return fmt.Sprintf("%d-0 field value:%d", 1700000000000+7*int64(i), i) }, sizes{292, 2244, 182002}, sizes{4400, 4401, 257692}},
 	} {
@@ -110,5 +112,25 @@ func TestARestoreOfInlineCollectionsNeedsTheirLevel(t *testing.T) {
 				t.Errorf("%s at level %d: %v; want it accepted from level %d on", name, level, err, op.Compact)
 			}
 		}
+	}
+}
+
+// TestInlineCollectionsKeepTheirBytes is TestCommandsKeepTheirPagesAndVersions for small collections.
+func TestInlineCollectionsKeepTheirBytes(t *testing.T) {
+	t.Parallel()
+	f, random := New(Config{Settings: withCompact(true)}), rand.New(rand.NewPCG(1, 2))
+	commands := append([]string{"s spop", "z zadd -0.5 % 1e30 % -9007199254740993 %", "l lset % -9223372036854775808"}, smallCommands...)
+	sum := xxhash.New()
+	for now := range int64(3000) {
+		e := drawCommand(random, commands)
+		o, _ := op.OnElements(e.Key, string(e.Name), e.Args, e.Seed)
+		if random.IntN(300) == 0 {
+			o = op.Delete{Key: e.Key}
+		}
+		res := do(t, f, now+1, op.Series{Ops: []op.Op{o}})[0]
+		fmt.Fprint(sum, res.AppendTo(nil), f.Mark().Digest)
+	}
+	if got, want := sum.Sum64(), uint64(0x43686f382f79f5d9); got != want {
+		t.Errorf("the sum is %#x; want %#x", got, want)
 	}
 }

@@ -23,6 +23,7 @@ func TestCommandsKeepTheirPagesAndVersions(t *testing.T) {
 		"level 37":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true}, 0xa805c2172e9f8b57},
 		"level 41":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true}, 0x54b6a8f5c23d2fdc},
 		"level 43":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true, DensePages: true}, 0x92bb2a5ba1ca67a7},
+		"level 48":      {withCompact(true), 0xfa998449185cbdd6},
 		"a full group":  {op.GroupSettings{MaxBytes: 300 << 10, Corrected: true, LikeRedis: true, Eviction: op.EvictS3FIFO}, 0x649433fcd1b888bc},
 		"with eviction": {op.GroupSettings{MaxBytes: 300 << 10, Corrected: true, LikeRedis: true, Eviction: op.Eviction(rule.AllKeysLFU)}, 0x7c642b627c8406c9},
 	} {

@@ -5,6 +5,7 @@
 //	search.go   searches in a page
 //	leaf.go     packed leaves, which store the common bytes of their keys once
 //	pack.go     when leaves are packed
+//	separators.go  short keys in inner pages
 //	scratch.go  memory for changed pages
 //	tree.go     the tree: find, put, delete
 //	changes.go  many changes at once

@@ -60,7 +60,7 @@ func Open(encoded []byte, pages Pages) *Tree {
 func (t *Tree) Reopen(encoded []byte, pages Pages) {
 	t.scratch.reset()
 	t.head, t.root, t.pages, t.uncounted, t.parts = head{size: pageSize}, nil, pages, false, [2]page{}
-	t.frugal = false
+	t.frugal, t.shortInner = false, false
 	if len(encoded) < 2 {
 		return
 	}

@@ -8,8 +8,8 @@ import (
 // page has pairs in the order of their keys. Each is the length of the key, the key, the length of the value, and
 // the value. Pages are small, so to find a pair is to look at those in front of it.
 //
-// The pairs of an inner page tell of the pages below: the first key that a page had when it was made, its number,
-// and how many pairs are in all leaves below it. The first page also has what comes before its first key.
+// The pairs of an inner page tell of the pages below: the first key that a page had when it was made or its beginning, its
+// number, and how many pairs are in all leaves below it. The first page also has what comes before its first key.
 type page []byte
 
 // pair is one of a page's, and where it is there.

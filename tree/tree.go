@@ -19,8 +19,9 @@ type Tree struct {
 	root  page
 	pages Pages
 
-	frugal    bool // see SkipUnchanged
-	uncounted bool // count is unknown: most reads do not need it
+	frugal     bool // see SkipUnchanged
+	shortInner bool // see ShortenInnerPages
+	uncounted  bool // count is unknown: most reads do not need it
 
 	scratch scratch
 	parts   [2]page // memory for the pages that take the place of a changed one
@@ -64,8 +65,28 @@ func (t *Tree) Put(key, value []byte) (old []byte, replaced bool) {
 	var steps [usualLevels]step
 	path, p := t.descend(steps[:0], key)
 	r, _, replaced := p.find(key)
+	return t.putAt(path, p, r, replaced, key, value), replaced
+}
+
+// Update calls decide with the value at key, and stores the value that it returns, unless store is false. It is Get and Put with one search.
+// decide must not use the tree, but for Scratch.
+func (t *Tree) Update(key []byte, decide func(old []byte, found bool) (value []byte, store bool)) {
+	var steps [usualLevels]step
+	path, p := t.descend(steps[:0], key)
+	r, _, found := p.find(key)
+	var old []byte
+	if found {
+		old = r.value
+	}
+	if value, store := decide(old, found); store {
+		t.putAt(path, p, r, found, key, value)
+	}
+}
+
+// putAt stores a pair in the leaf p, in the place of r if it replaces that, or else in front of r. It returns the old value.
+func (t *Tree) putAt(path []step, p page, r pair, replaces bool, key, value []byte) (old []byte) {
 	grown := 0
-	if !replaced {
+	if !replaces {
 		r.to, r.value, grown = r.from, nil, 1
 	}
 	if t.dense {
@@ -73,7 +94,7 @@ func (t *Tree) Put(key, value []byte) (old []byte, replaced bool) {
 	} else {
 		t.setLeaf(path, t.scratch.put(p, r, key, value), r.from, grown)
 	}
-	return r.value, replaced
+	return r.value
 }
 
 // Delete removes the pair at key, and returns its value.
@@ -150,7 +171,7 @@ func (t *Tree) setLeaves(path []step, parts []page, grown int) {
 	t.count = t.Len() + grown
 	for level := 1; level <= len(path); level++ {
 		at := &path[len(path)-level]
-		if t.frugal && grown == 0 && len(parts) == 1 && !t.shrunk(at, parts[0]) {
+		if t.frugal && grown == 0 && len(parts) == 1 && !t.shrunk(at, parts[0], level-1) {
 			t.pages.SetPage(numberIn(at.page.read(at.from).value), parts[0])
 			return
 		}
@@ -158,11 +179,11 @@ func (t *Tree) setLeaves(path []step, parts []page, grown int) {
 	}
 	for len(parts) > 1 { // a new root above them
 		t.root = nil
-		for _, p := range parts {
-			t.root = appendChild(t.root, t.scratch.firstKey(p), t.add(p), p.count(t.levels))
+		for i, p := range parts {
+			t.root = appendChild(t.root, t.separator(parts, i, t.levels), t.add(p), p.count(t.levels))
 		}
 		t.levels++
-		parts = t.root.split(t.parts[:0], t.bound(), -1, leastChildren)
+		parts = t.root.split(t.parts[:0], t.boundAt(t.levels), -1, leastChildren)
 	}
 	t.root = nil
 	if len(parts) == 1 {
@@ -202,7 +223,7 @@ func (t *Tree) setBelow(at *step, level int, parts []page, grown int) []page {
 		if i == 0 {
 			t.pages.SetPage(number, part)
 		} else {
-			number, first = t.add(part), t.scratch.firstKey(part)
+			number, first = t.add(part), t.separator(parts, i, level-1)
 		}
 		by = appendChild(by, first, number, count)
 	}
@@ -210,14 +231,20 @@ func (t *Tree) setBelow(at *step, level int, parts []page, grown int) []page {
 		t.pages.RemovePage(c.number)
 	}
 	p := t.scratch.replace(at.page, c.from, c.to, by)
-	if len(parts) == 1 && t.shrunk(at, parts[0]) {
+	if len(parts) == 1 && t.shrunk(at, parts[0], level-1) {
 		p = t.join(p, level, c.from)
 	}
-	return p.split(t.parts[:0], t.bound(), c.from, leastChildren)
+	bound := t.bound()
+	if len(parts) > 1 { // a removal has asked for no room, so it leaves a page that is over a lower bound
+		bound = t.boundAt(level)
+	}
+	return p.split(t.parts[:0], bound, c.from, leastChildren)
 }
 
 // shrunk reports whether the new page below a step has become so small that it should join a neighbour.
-func (t *Tree) shrunk(at *step, p page) bool { return len(p) < min(at.below, t.bound()/4) }
+func (t *Tree) shrunk(at *step, p page, level int) bool {
+	return len(p) < min(at.below, t.boundAt(level)/4)
+}
 
 // join puts the page of which p tells at from, which has become small, and a neighbour into one page if they fit.
 func (t *Tree) join(p page, level, from int) page {
@@ -237,7 +264,7 @@ func (t *Tree) join(p page, level, from int) page {
 		second = t.scratch.replace(second, c.from, c.to, appendChild(nil, right.key, c.number, c.count))
 	}
 	apart := len(first) + len(second)
-	if apart > t.bound()/4*3 {
+	if apart > t.boundAt(level-1)/4*3 {
 		return p
 	}
 	first, second = t.scratch.unpack(first), t.scratch.unpack(second)

@@ -72,9 +72,22 @@ func TestTreeIsASortedMap(t *testing.T) {
 					delete(want, k)
 				}
 			},
-			"make dense":     func(*rapid.T) { tree.MakeDense() },
-			"skip unchanged": func(*rapid.T) { tree.SkipUnchanged() },
-			"reopen":         func(t *rapid.T) { tree.Reopen(tree.AppendTo(nil), m) },
+			"update": func(t *rapid.T) {
+				k, store := key.Draw(t, "key"), rapid.Bool().Draw(t, "store")
+				tree.Update([]byte(k), func(old []byte, found bool) ([]byte, bool) {
+					if before, ok := want[k]; ok != found || before != string(old) {
+						t.Fatalf("update %q: old %q, %v; want %q, %v", k, old, found, before, ok)
+					}
+					return []byte("updated"), store
+				})
+				if store {
+					want[k] = "updated"
+				}
+			},
+			"shorten inner pages": func(*rapid.T) { tree.ShortenInnerPages() },
+			"make dense":          func(*rapid.T) { tree.MakeDense() },
+			"skip unchanged":      func(*rapid.T) { tree.SkipUnchanged() },
+			"reopen":              func(t *rapid.T) { tree.Reopen(tree.AppendTo(nil), m) },
 			"": func(t *rapid.T) {
 				keys := slices.Sorted(maps.Keys(want))
 				if tree.Len() != len(want) {
