@@ -197,6 +197,15 @@ func (n *costNode) fill() {
 			redis.call('xadd', 'stream', i, 'field', name)
 			redis.call('xgroup', 'createconsumer', 'crowd', 'group', name)
 			redis.call('xgroup', 'create', 'crowd', name, '0')
+			if i == 1 then -- a long element ends the inline format, whose single record is no base for a ratio
+				local long = string.rep('x', 65)
+				redis.call('hset', 'hash', long, 1)
+				redis.call('hdel', 'hash', long)
+				redis.call('sadd', 'set', long)
+				redis.call('srem', 'set', long)
+				redis.call('zadd', 'zset', 1, long)
+				redis.call('zrem', 'zset', long)
+			end
 			if i <= 10 then
 				redis.call('sadd', 'fewset', name)
 				redis.call('zadd', 'fewzset', i, name)
