@@ -2,7 +2,6 @@ package placement
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -73,43 +72,58 @@ func (s *space) holdsTwice(node int, group uint64) bool {
 
 // staysWithinRoom reports whether a node has room for one more copy of a group, even if all groups fill up.
 func (s *space) staysWithinRoom(node int, group uint64) bool {
-	return s.rooms[node] == 0 || scale(s.rooms[node], s.largest, s.held[node]+s.shares[group]) >= s.limit()
+	const rounding = 16 // of the shares of earlier splits
+	return s.rooms[node] == 0 || scale(s.rooms[node], s.largest, max(s.held[node]+s.shares[group]-rounding, 1)) >= s.limit()
 }
 
 // withHost returns the nodes of a child whose parent has only full ones.
 func (p *planner) withHost(parent *hostedGroup) (c childNodes, ok bool) {
-	host, replaced := -1, -1
-	for node := range p.hosts {
-		place := p.placeForHost(parent, node)
-		if place >= 0 && (host < 0 || p.space.limitWith(node, parent.ID) > p.space.limitWith(host, parent.ID)) {
-			host, replaced = node, place
-		}
-	}
-	switch {
-	case host < 0:
-		p.noteObstacle(fmt.Sprintf("group %d is not split: no node has room for a copy of its %.1f MiB; add a node, or free memory",
-			parent.ID, float64(p.Logical[parent.ID])/(1<<20)))
+	host, replaced := p.bestHost(parent)
+	if host < 0 {
 		return c, false
-	case p.hosts[host].takes:
+	}
+	if p.hosts[host].takes {
 		p.waiting = true
 		return c, false
 	}
 	return childNodes{[]int{host}, slices.Delete(slices.Clone(parent.nodes), replaced, replaced+1)}, true
 }
 
-// placeForHost returns the place of the parent's replica whose node gets none of the child if another node hosts it. That is the fullest
-// one, if the zones allow it. It returns -1 if the node cannot host the child.
+// bestHost returns the other node with most room for a child, or -1, and the result of placeForHost.
+func (p *planner) bestHost(parent *hostedGroup) (host, replaced int) {
+	host = -1
+	for node := range p.hosts {
+		place := p.placeForHost(parent, node)
+		if place >= 0 && (host < 0 || p.space.limitWith(node, parent.ID) > p.space.limitWith(host, parent.ID)) {
+			host, replaced = node, place
+		}
+	}
+	return host, replaced
+}
+
+// lacksHost reports whether no node has room for the child of a group.
+func (p *planner) lacksHost(parent *hostedGroup) bool {
+	if p.space == nil || p.FeatureLevel < dormantLevel {
+		return false
+	}
+	host, _ := p.bestHost(parent)
+	return host < 0 && !slices.ContainsFunc(parent.nodes, func(node int) bool { return p.space.holdsTwice(node, parent.ID) })
+}
+
+// placeForHost returns the place of the parent's replica whose node gets none of the child if another node hosts it. That is the emptiest
+// one that the zones allow. So the limits do not rise yet, and each half has a node with room to split it again: the host for the parent,
+// and that node for the child. It returns -1 if the node cannot host the child.
 func (p *planner) placeForHost(parent *hostedGroup, node int) (best int) {
 	host := &p.hosts[node]
 	_, member := parent.Member(host.ID)
-	if member || !host.fit || p.space.costsRoom(node, parent.ID) || !p.space.canCopy(node, parent.ID) {
+	if member || !host.fit || !p.space.staysWithinRoom(node, parent.ID) || !p.space.canCopy(node, parent.ID) {
 		return -1
 	}
 	limit := func(place int) int64 { return p.space.limitOn(parent.nodes[place], p.space.held[parent.nodes[place]]) }
 	best = -1
 	for place, home := range parent.nodes {
 		spread := p.neighbours(parent, host.Zone, place) <= p.neighbours(parent, p.hosts[home].Zone, place)
-		if spread && (best < 0 || limit(place) <= limit(best)) {
+		if spread && (best < 0 || limit(place) >= limit(best)) {
 			best = place
 		}
 	}

@@ -206,3 +206,20 @@ func TestSilentNodeStaysIfOthersWouldBeNearlyFull(t *testing.T) {
 		}
 	}
 }
+
+// TestAFullClusterWithUnevenSlotsUsesANewNode: each split finds a node with room, although there is only one node's worth of it.
+func TestAFullClusterWithUnevenSlotsUsesANewNode(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(10) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		c := &skewedCluster{Map: atDormantLevel(sizedMap(t, 1, 1000, 1000, 1000)), t: t}
+		for range 20 {
+			c.slots[random.IntN(Slots)] += 35 << 20
+		}
+		c.spread(300 << 20)
+		c.join(1000)
+		if c.Capacity() < 1250<<20 {
+			t.Errorf("seed %d: four nodes hold %d MiB in %d groups", seed, c.Capacity()>>20, len(c.Groups))
+		}
+	}
+}

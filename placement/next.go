@@ -23,6 +23,8 @@ type Report struct {
 	Dormant map[uint64]bool
 	// Standalone says that Redis clients use the cluster as one server. Their pipelines and scripts are fastest with one group.
 	Standalone bool
+
+	onlyMoves bool // plan no splits
 }
 
 // Site names the replica of a group on a node.

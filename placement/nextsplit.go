@@ -32,7 +32,7 @@ func (p *planner) maySplitUnasked() bool { return !p.Standalone || p.shortOfRoom
 
 // split proposes to divide the largest group. It returns false if that is not possible now.
 func (p *planner) split(why string) bool {
-	if p.FeatureLevel < levelSplits || p.numGroups()+len(p.found) >= MaxGroups || p.room <= 0 || p.Restoring != 0 {
+	if p.onlyMoves || p.FeatureLevel < levelSplits || p.numGroups()+len(p.found) >= MaxGroups || p.room <= 0 || p.Restoring != 0 {
 		return false
 	}
 	parent := p.largest()
@@ -86,25 +86,20 @@ func (p *planner) largest() (largest *hostedGroup) {
 		if even[g.ID] <= slotShare || g.changes || g.source < 0 || largest != nil && shares[g.ID] <= shares[largest.ID] {
 			continue
 		}
-		obstacle := p.obstacle(g.ID, limits[g.ID])
+		obstacle := p.obstacle(g, limits[g.ID])
 		if obstacle == "" {
 			largest = g
-		} else {
-			p.noteObstacle(obstacle)
+		} else if !slices.Contains(p.obstacles, obstacle) {
+			p.obstacles = append(p.obstacles, obstacle)
 		}
 	}
 	return largest
 }
 
-func (p *planner) noteObstacle(obstacle string) {
-	if !slices.Contains(p.obstacles, obstacle) {
-		p.obstacles = append(p.obstacles, obstacle)
-	}
-}
-
 // obstacle says why a group with this limit is not split, or returns "".
-func (p *planner) obstacle(group uint64, limit int64) string {
+func (p *planner) obstacle(g *hostedGroup, limit int64) string {
 	const mib = 1 << 20
+	group := g.ID
 	slot := p.Usage[group].LargestSlot
 	switch {
 	case p.space != nil && slot > limit/2:
@@ -112,6 +107,8 @@ func (p *planner) obstacle(group uint64, limit int64) string {
 			group, float64(slot)/mib, float64(limit)/mib)
 	case p.FeatureLevel < sharesLevel && p.overHalfFull(group, limit):
 		return fmt.Sprintf("group %d is not split: that could evict keys below feature level %d; update all nodes, then run ringraft cluster upgrade", group, sharesLevel)
+	case p.lacksHost(g):
+		return fmt.Sprintf("group %d is not split: no node has room for a copy of its %.1f MiB; add a node, or free memory", group, float64(p.Logical[group])/mib)
 	}
 	return ""
 }

@@ -15,6 +15,8 @@ const (
 	splitGain = 20
 	// groupsPerNode bounds the splits for room: each group costs heartbeats, and makes batches smaller.
 	groupsPerNode = 4
+	// fullMargin: a full group may exceed its limit by one in so many bytes.
+	fullMargin = 32
 )
 
 // space says where replicas fit without evictions.
@@ -60,7 +62,11 @@ func (s *space) costsRoom(node int, group uint64) bool {
 
 // canCopy reports whether a node has memory for a copy of a group now. Just after a split, both halves still have all records.
 func (s *space) canCopy(node int, group uint64) bool {
-	return s.rooms[node] == 0 || s.used[node]+s.stored[group] <= s.rooms[node]
+	room := s.rooms[node]
+	if s.spare == 0 {
+		room += room / fullMargin
+	}
+	return room == 0 || s.used[node]+s.stored[group] <= room
 }
 
 // shortOfRoom reports whether a group is over three quarters full.
@@ -92,8 +98,11 @@ func (p *planner) widen() {
 	if slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Undivided }) {
 		return
 	}
-	// A split needs a node with room for the whole group. After the moves, the free room may be spread too thinly for the largest ones.
-	if p.space.spare == 0 && p.uneven() && p.splitForRoom() {
+	// A split needs a node with room for the whole group. Moves would spread that room, and let the groups fill it.
+	if p.space.spare == 0 && p.needsSplit() && p.tooCoarseAfterMoves() {
+		p.split(forRoom)
+	}
+	if len(p.found) > 0 || p.waiting || len(p.Dormant) > 0 {
 		return
 	}
 	held := slices.Clone(p.space.held) // after the moves in progress
@@ -116,20 +125,24 @@ func (p *planner) widen() {
 			p.begin(m)
 		}
 	}
-	p.splitForRoom()
-}
-
-// splitForRoom reports whether it has begun a split that lets the limit rise.
-func (p *planner) splitForRoom() bool {
-	if p.waiting || !p.atRest() || !p.maySplitUnasked() || !p.tooCoarse() {
-		return false
+	if p.needsSplit() {
+		p.split(forRoom)
 	}
-	return p.split("smaller groups use the nodes' memory better")
 }
 
-// uneven reports whether the nodes' memory sets the limits, and some groups are much smaller than others.
-func (p *planner) uneven() bool {
-	return p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
+const forRoom = "smaller groups use the nodes' memory better"
+
+// needsSplit reports whether a split may begin now, and smaller groups would allow a higher limit.
+func (p *planner) needsSplit() bool {
+	return !p.onlyMoves && !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse()
+}
+
+// tooCoarseAfterMoves reports whether moves alone cannot use the nodes' memory.
+func (p *planner) tooCoarseAfterMoves() bool {
+	report := p.Report
+	report.onlyMoves = true
+	_, after := p.Foresee(report)
+	return newPlanner(after, report).tooCoarse()
 }
 
 // unburden returns a move from a node to one that then still allows a higher limit, or nil. The lower limit of the two nodes rises with each
@@ -139,7 +152,7 @@ func (p *planner) unburden(from int, limit int64) (best *move) {
 	for i := range p.hosted {
 		g := &p.hosted[i]
 		place := slices.Index(g.nodes, from)
-		if place < 0 || g.changes || g.source < 0 || p.Dormant[g.ID] {
+		if place < 0 || g.changes || g.source < 0 {
 			continue
 		}
 		for to := range p.hosts {
@@ -184,6 +197,6 @@ func (p *planner) tooCoarse() bool {
 	for _, slots := range zones {
 		places += min(slots, perZone)
 	}
-	uneven := p.space.spare > 0 && p.uneven()
+	uneven := p.space.spare > 0 && p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
 	return nodes > p.WantedCopies() && len(p.Groups) < groupsPerNode*nodes && p.space.limit() >= 2*MinCapacity && (idle || uneven || places >= p.wanted*Slots)
 }
