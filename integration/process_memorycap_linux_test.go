@@ -17,25 +17,30 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard"
 )
 
 var memoryCapFlag = flag.String("memory-cap", "", "run all cases of TestNodesStayWithinTheirMemory, with `SIZE` for each node")
 
 // TestNodesStayWithinTheirMemory fills a cache, and has it take snapshots during large writes. Then a node is killed and starts again. Alone, it
-// replays its log. In a cluster, it gets snapshots while it still has its old records.
+// replays its log. In a cluster, it gets snapshots while it still has its old records. Other cases restore a backup over the full cache, and
+// add a node to it.
 func TestNodesStayWithinTheirMemory(t *testing.T) {
 	short.Skip(t)
-	const wasteful = 32 << 10 // Go rounds this size up most
+	const wasteful = 32 << 10 // this size is rounded up most
 	cases := []cappedLoad{
-		{name: "large", nodes: 1, value: wasteful},
-		{name: "small", nodes: 1, value: 100},
-		{name: "tagged", nodes: 1, value: 4000, tags: 16},
-		{name: "follower", nodes: 3, value: wasteful},
+		{name: "large", nodes: 1, groups: 1, value: wasteful, then: (*cappedCluster).restart},
+		{name: "small", nodes: 1, groups: 1, value: 100, then: (*cappedCluster).restart},
+		{name: "tagged", nodes: 1, groups: 4, value: 4000, tags: 16, then: (*cappedCluster).restart},
+		{name: "follower", nodes: 3, groups: 1, value: wasteful, then: (*cappedCluster).restart},
+		{name: "followers", nodes: 3, groups: 4, value: wasteful, then: (*cappedCluster).restart},
+		{name: "restore", nodes: 1, groups: 1, value: wasteful, then: (*cappedCluster).restore},
+		{name: "split", nodes: 3, groups: 1, value: wasteful, then: (*cappedCluster).grow},
 	}
-	size, largest := *memoryCapFlag, 16*mib
+	size := *memoryCapFlag
 	if size == "" {
 		t.Parallel()
-		size, largest, cases = "512MiB", mib, cases[:1]
+		size, cases = "256MiB", cases[:1]
 	}
 	limit, err := placement.ParseSize(size)
 	if err != nil {
@@ -46,51 +51,155 @@ func TestNodesStayWithinTheirMemory(t *testing.T) {
 	}
 	for _, load := range cases {
 		t.Run(load.name, func(t *testing.T) {
-			c := &cappedCluster{liveCluster: startCluster(t, load.nodes, "--memory", size), limit: int(limit)}
-			c.run(load, largest)
+			c := startCapped(t, load, int(limit), size)
+			c.fill()
+			load.then(c)
 		})
 	}
 }
 
+// TestTheMemoryCapCatchesANode whose groups may hold more than its memory.
+func TestTheMemoryCapCatchesANode(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	c := startCapped(t, cappedLoad{nodes: 1, groups: 1}, 128*mib, "256MiB")
+	stop := c.write(2, mib/2, 0)
+	defer stop()
+	if !comesTrue(patience, func() bool { return c.killOverCap() != nil }) {
+		t.Error("a node with 256 MiB stays under a cap of 128")
+	}
+}
+
 type cappedLoad struct {
-	name  string
-	nodes int
-	value int // bytes of the records that fill the cache
-	tags  int // all keys share so many hash tags; 0 is none
+	name          string
+	nodes, groups int
+	value         int // bytes of the records that fill the cache
+	tags          int // all keys share so many hash tags; 0 is none
+	then          func(*cappedCluster)
 }
 
 // cappedCluster kills a node whose peak RSS is above the limit, as a cgroup would.
 type cappedCluster struct {
 	*liveCluster
+	load    cappedLoad
 	limit   int
+	size    string       // the nodes' --memory
 	written atomic.Int64 // bytes of values
 }
 
-func (c *cappedCluster) run(load cappedLoad, largest int) {
-	capacity, last := c.clusterMap().Capacity(), c.nodes[load.nodes-1]
-	c.t.Logf("the cache holds %d MiB", capacity/mib)
-	stop := c.write(min(2*mib/load.value, 1024), load.value, load.tags)
+func startCapped(t *testing.T, load cappedLoad, limit int, size string) *cappedCluster {
+	live := startCluster(t, load.nodes, "--memory", size, "--groups", fmt.Sprint(load.groups))
+	return &cappedCluster{liveCluster: live, load: load, limit: limit, size: size}
+}
+
+func (c *cappedCluster) writeUsual() (stop func()) {
+	return c.write(min(2*mib/c.load.value, 1024), c.load.value, c.load.tags)
+}
+
+// fill fills the cache, and takes snapshots during the largest writes that it accepts.
+func (c *cappedCluster) fill() {
+	c.t.Logf("the cache holds %d MiB", c.clusterMap().Capacity()/mib)
+	stop := c.writeUsual()
+	defer stop()
 	c.await("full", func() bool { return c.all(func(r op.ReplicaStatus) bool { return r.Evicted > 0 }) })
-	stopLarge := c.write(2, largest, load.tags)
-	c.awaitWrites(2 * int64(largest))
+	largest := int(c.clusterMap().Settings.MaxValueBytes)
+	stopLarge := c.write(1, largest, c.load.tags)
+	defer stopLarge()
+	c.awaitWrites(8 * int64(largest))
 	c.snapshot()
-	stopLarge()
-	c.awaitWrites(min(capacity/2, 1e6*int64(load.value)))
+}
+
+func (c *cappedCluster) restart() {
+	capacity, last := c.clusterMap().Capacity(), c.nodes[c.load.nodes-1]
+	stop := c.writeUsual()
+	c.awaitWrites(min(capacity/2, 1e6*int64(c.load.value)))
 	last.kill()
-	if load.nodes > 1 {
+	if c.load.nodes > 1 {
 		c.awaitWrites(capacity)
 		c.snapshot()
 	}
 	last.start()
-	c.awaitWrites(1000 * int64(load.value))
+	c.awaitWrites(1000 * int64(c.load.value))
 	stop()
 	c.await("restarted", func() bool {
 		nodes, err := c.status()
-		return err == nil && caughtUp(nodes, load.nodes, load.nodes) == nil
+		return err == nil && caughtUp(nodes, c.load.nodes, c.load.nodes) == nil
 	})
-	if loaded := strings.Count(last.logText(), "snapshot restored"); load.nodes > 1 && loaded < 8 {
-		c.t.Errorf("%s has loaded %d snapshots, want its own four and those of the leaders", last.id, loaded)
+	loaded := strings.Count(last.logText(), "snapshot restored")
+	if c.load.nodes > 1 && loaded < 2*c.load.groups {
+		c.t.Errorf("%s has loaded %d snapshots, want its own and those of the leaders", last.id, loaded)
 	}
+}
+
+// restore restores the backup of the full cache over it.
+func (c *cappedCluster) restore() {
+	file := filepath.Join(c.t.TempDir(), "backup")
+	c.command("cluster", "config", "set", "move-rate", "1GiB")
+	c.command("snapshot", "save", file)
+	keys := c.keys()
+	stop := c.writeUsual()
+	c.awaitWrites(100 * int64(c.load.value))
+	stop()
+	c.command("snapshot", "restore", "--replace", "--confirm", c.clusterMap().Cluster, file)
+	c.snapshot()
+	if restored := c.keys(); restored != keys {
+		c.t.Errorf("%d of %d keys are restored", restored, keys)
+	}
+}
+
+// grow adds a node to the full cache.
+func (c *cappedCluster) grow() {
+	c.command("cluster", "config", "set", "move-rate", "1GiB")
+	capacity, keys := c.clusterMap().Capacity(), c.keys()
+	c.join()
+	c.await("more room", func() bool {
+		nodes, err := c.status()
+		m := c.clusterMap()
+		return err == nil && m.Capacity() > capacity*5/4 && shard.Settled(m, nodes)
+	})
+	if left := c.keys(); left != keys {
+		c.t.Errorf("%d of %d keys are left", left, keys)
+	}
+}
+
+// join starts one more node.
+func (c *cappedCluster) join() {
+	dir, addresses := c.t.TempDir(), freeAddresses(c.t, 3)
+	n := &liveNode{
+		t: c.t, id: fmt.Sprint("n", len(c.nodes)+1), native: addresses[0], peer: addresses[1], resp: addresses[2],
+		data: filepath.Join(dir, "data"), log: filepath.Join(dir, "log"),
+	}
+	n.args = append(serverArgs(n, c.nodes[0].peer), "--memory", c.size)
+	n.args[slices.Index(n.args, "--init")] = "--join"
+	c.nodes = append(c.nodes, n)
+	n.start()
+}
+
+// command enforces the cap while a command of the command line runs.
+func (c *cappedCluster) command(args ...string) {
+	var ended atomic.Bool
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() {
+		defer ended.Store(true)
+		if _, messages, code := c.commandLine().run(nil, args...); code != 0 {
+			c.t.Errorf("%v: exit code %d: %s", args, code, messages)
+		}
+	})
+	c.await(strings.Join(args[:2], " "), ended.Load)
+}
+
+// keys counts those of all groups.
+func (c *cappedCluster) keys() (keys int64) {
+	c.await("idle", func() bool {
+		nodes, err := c.status()
+		keys = 0
+		for _, replicas := range op.ReplicasByGroup(nodes) {
+			keys += replicas[0].Keys
+		}
+		return err == nil && caughtUp(nodes, len(c.nodes), c.load.nodes) == nil
+	})
+	return keys
 }
 
 // write writes new keys until stop is called. A write may fail: nodes are overloaded and killed.
@@ -138,7 +247,7 @@ func (c *cappedCluster) snapshot() {
 	for _, n := range c.nodes {
 		if n.running() {
 			n.signal(syscall.SIGUSR1)
-			replicas += 4
+			replicas += c.load.groups
 		}
 	}
 	c.await("snapshots", func() bool {
@@ -159,23 +268,40 @@ func (c *cappedCluster) await(phase string, done func() bool) {
 	began, tick := time.Now(), time.NewTicker(50*time.Millisecond)
 	defer tick.Stop()
 	for range tick.C {
-		over, peaks := done(), []int{}
-		for _, n := range c.nodes {
-			if !n.running() {
-				continue
-			}
-			peak := peakMemory(c.t, n)
-			if peaks = append(peaks, peak/mib); peak > c.limit {
-				n.kill()
-				c.t.Fatalf("%s: %s was killed at %d MiB; the cap is %d", phase, n.id, peak/mib, c.limit/mib)
-			}
+		over := done()
+		if err := c.killOverCap(); err != nil {
+			c.t.Fatalf("%s: %v", phase, err)
 		}
 		if over {
-			c.t.Logf("%s after %.0f s: %d MiB written, peak RSS %v MiB", phase, time.Since(began).Seconds(), c.written.Load()/mib, peaks)
+			c.t.Logf("%s after %.0f s: %d MiB written, peak RSS %v MiB", phase, time.Since(began).Seconds(), c.written.Load()/mib, c.peaks())
 			return
 		}
-		if time.Since(began) > patience*time.Duration(2+c.limit>>29) {
+		if time.Since(began) > patience*time.Duration(2+c.limit>>28) {
 			c.t.Fatalf("%s: it does not end", phase)
 		}
 	}
+}
+
+// killOverCap returns an error if it has killed a node.
+func (c *cappedCluster) killOverCap() error {
+	for _, n := range c.nodes {
+		if !n.running() {
+			continue
+		}
+		if peak := peakMemory(c.t, n); peak > c.limit {
+			n.kill()
+			return fmt.Errorf("%s was killed at %d MiB; the cap is %d", n.id, peak/mib, c.limit/mib)
+		}
+	}
+	return nil
+}
+
+// peaks returns the peak RSS of the running nodes, in MiB.
+func (c *cappedCluster) peaks() (peaks []int) {
+	for _, n := range c.nodes {
+		if n.running() {
+			peaks = append(peaks, peakMemory(c.t, n)/mib)
+		}
+	}
+	return peaks
 }
