@@ -16,6 +16,9 @@ import (
 // the oldest cursor from which it can go on. The zero cursor stands for now.
 //
 // Number is the epoch of the last change of the cluster map by which the group has lost slots. Other groups tell of these since.
+//
+// Version is the index of a [Flush] whose events have not all come, or 0. Its keys are gone already. Meanwhile, a request for a prefix
+// without Wait is always Found, so it proves nothing to a cache.
 type Follow struct {
 	OnSlot uint16 // one of the group
 	Key    []byte
@@ -78,7 +81,7 @@ type Event struct {
 	At       Cursor // the position in front of it
 	Why      Why
 	Key      []byte
-	Version  uint64 // of the record after the change; 0 if it has expired or was evicted
+	Version  uint64 // of the record after the change; 0 if it has expired, was evicted, or was removed some time after a [Flush]
 	Deadline int64  // of the record after the change, 0 if it has none
 	Value    []byte // after a WhySet, unless it is Large
 	Large    bool   // the value is larger than EventValue, or a hash, list, set, sorted set or stream
@@ -181,13 +184,17 @@ type Events struct {
 	More    bool   // there may be more behind Next
 	Gone    bool   // some are no longer there; Next is in front of the oldest that are
 	Change  uint64 // the epoch of the last change of the cluster map by which the group has lost slots, or 0
+	Flush   uint64 // the index of a flush whose events have not all come, or 0
 }
 
 func (o Follow) Read(v View) Result {
 	e := v.Events(o)
-	return Result{Unmet: e.Gone, Found: e.More, Next: e.Next.Append(nil), Number: int64(e.Change), Detail: e.Encoded}
+	more := e.More || e.Flush != 0 && o.Prefix && o.Wait == 0
+	return Result{Unmet: e.Gone, Found: more, Version: e.Flush, Next: e.Next.Append(nil), Number: int64(e.Change), Detail: e.Encoded}
 }
 
 func (o Follow) Awaits(res *Result) (c Change, most int64, waits bool) {
-	return Change{Key: o.Key, Prefix: o.Prefix}, 0, len(res.Detail) == 0 && !res.Unmet && !res.Found && o.From != Cursor{}
+	flushed := o.Prefix && res.Version != 0 && res.Version >= o.From.Index
+	news := len(res.Detail) > 0 || res.Unmet || res.Found || flushed
+	return Change{Key: o.Key, Prefix: o.Prefix}, 0, !news && o.From != Cursor{}
 }

@@ -158,7 +158,7 @@ func (s *state) recordsOfTheGroup() (records []lru.Ref) {
 	var keys [][]byte
 	for rank, more := uint64(0), true; more; more = rank > 0 {
 		rank = s.cache.Walk(0, rank, pieceBytes, func(r lru.Ref) {
-			if op.KindOf(r.Key) == op.TermKind {
+			if op.KindOf(r.Key) == op.TermKind && string(r.Key) != flushKey { // its stamps are those of this cache
 				keys = append(keys, bytes.Clone(r.Key))
 			}
 		})
@@ -173,4 +173,7 @@ func (s *state) recordsOfTheGroup() (records []lru.Ref) {
 }
 
 // records is how many records of clients there are, with expired ones that were not removed yet.
-func (s *state) records() int64 { return int64(s.cache.Len()) - s.attached.records }
+func (s *state) records() int64 {
+	total, _ := s.countKeys()
+	return total.Keys
+}

@@ -21,10 +21,11 @@ const (
 	moved                  // to another group
 	noted                  // a list of evicted keys has one more
 	orphaned               // the media type of a value that is gone
+	flushed                // some time after a flush has hidden it
 )
 
 // whys are the causes as the feed tells them.
-var whys = [...]op.Why{stored: op.WhySet, amended: op.WhyTTL, removed: op.WhyDeleted, expired: op.WhyExpired, evicted: op.WhyEvicted}
+var whys = [...]op.Why{stored: op.WhySet, amended: op.WhyTTL, removed: op.WhyDeleted, expired: op.WhyExpired, evicted: op.WhyEvicted, flushed: op.WhyDeleted}
 
 // change is the gate: every change of any record goes through here. So only it updates
 // what depends on records: the slot's version, the snapshot that is being written, the digest, the
@@ -35,6 +36,9 @@ var whys = [...]op.Why{stored: op.WhySet, amended: op.WhyTTL, removed: op.WhyDel
 // the change takes none.
 func (s *state) change(why cause, old *lru.Ref, next lru.Item) (version uint64) {
 	s.preserve(old.Slot, old.Key)
+	if s.flushed.has(old.Key, &old.Item) {
+		why = s.uncountFlushed(why, old)
+	}
 	if why <= removed {
 		version = s.nextVersion(old.Slot)
 		next.Version = version
@@ -130,6 +134,9 @@ func (s *state) count(slot uint16, key []byte, it *lru.Item, unclassified lru.St
 
 // mediaOf returns the key of the media type that must go with a record, or nil. Under rules, media types are not evicted alone.
 func (s *state) mediaOf(why cause, old *lru.Ref) []byte {
+	if why != moved && s.flushed.has(old.Key, &old.Item) {
+		return s.flushedMedia(old)
+	}
 	if s.attached.media == 0 || !s.partitions.ruled || old.Kind > lru.OwnKinds || why != evicted && why != removed {
 		return nil
 	}
@@ -184,7 +191,7 @@ func (s *state) unwatch(key []byte) {
 
 // touch moves an old record to the young end. The record stays as it is, so nobody waits for that.
 func (s *state) touch(key []byte) {
-	if slot := op.SlotOf(key); s.cache.Old(slot, key) {
+	if slot := op.SlotOf(key); s.cache.Old(slot, key) && !s.hasFlushed(slot, key) {
 		s.use(slot, key)
 	}
 }

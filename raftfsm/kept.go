@@ -7,7 +7,7 @@ import "github.com/ringraft/ringraft/op"
 func (s *state) KeptBytes(key []byte) int64 {
 	r := s.ref(op.SlotOf(key), key)
 	_, evictable := s.partitions.Classify(key, r.Kind, r.Protected, r.Deadline != 0)
-	if r.Stamp == 0 || evictable || past(r.Deadline, s.time) {
+	if r.Stamp == 0 || evictable || s.absent(key, &r.Item, s.time) {
 		return 0
 	}
 	return s.partitions.sizeOf(&r)

@@ -72,6 +72,7 @@ type rulesModel struct {
 	prepared op.Op // or nil
 	locked   string
 	attempts uint64
+	flushed  bool // so the group never goes back to the settings of an older level
 }
 
 type ruledKey struct {
@@ -160,7 +161,7 @@ func (m *rulesModel) write(o op.Op) {
 // step applies an operation. If it succeeds, it has the effect of a write, which may be nil.
 func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 	s := m.main.state
-	crowded, settled := s.bytes()+mostGrowth > m.settings.MaxBytes, !s.classifying() && o.Code() != op.CodeConfigure
+	crowded, settled := s.bytes()-flushedBytes(s)+mostGrowth > m.settings.MaxBytes, !s.classifying() && o.Code() != op.CodeConfigure
 	res := m.apply(t, entryOf(1, nil, o))[0]
 	if res.Err == nil && effect != nil {
 		m.write(effect)
@@ -189,6 +190,9 @@ func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 				t.Fatalf("%s was evicted before %s under %s", key, other, m.policy(key))
 			}
 		}
+	}
+	if len(left) < len(m.keys) && s.flushed != nil && !s.partitions.hasQuota() {
+		t.Fatalf("keys were evicted while flushed ones take memory: %+v", m.main.Stats())
 	}
 	m.keys = left
 	m.checkKeys(t)
@@ -226,8 +230,11 @@ func (m *rulesModel) checkKeys(t *rapid.T) {
 			t.Fatalf("%s has length %d, want %d", key, length, k.length)
 		}
 	}
+	if got := m.other.Stats().Keys; got != int64(len(m.keys)) {
+		t.Fatalf("%d keys, want %d", got, len(m.keys))
+	}
 	for i, got := range m.other.Rules().Rules {
-		if keys, used, _ := m.usage(i); !s.classifying() && (got.Keys != keys || got.Bytes != used) {
+		if keys, used, _ := m.usage(i); !s.classifying() && s.flushed == nil && (got.Keys != keys || got.Bytes != used) {
 			t.Fatalf("got %+v, want %d keys of %d bytes", got, keys, used)
 		}
 	}
@@ -235,6 +242,8 @@ func (m *rulesModel) checkKeys(t *rapid.T) {
 
 func (m *rulesModel) configure(t *rapid.T) {
 	m.settings = anyRules(t, 40<<10, modelSlots, "a", "ab", "b")
+	m.settings.Routine = m.settings.Routine || m.flushed
+	m.settings.Compact = m.settings.Routine
 	rules, _, _ := m.settings.Rules.Decode()
 	m.rules = append([]rule.Rule{{}}, rules...)
 	for i := range rules {
@@ -261,6 +270,18 @@ func (m *rulesModel) transact(t *rapid.T) {
 	m.prepared, m.locked = push, string(push.Key)
 	if m.step(t, op.Prepare{Attempt: attemptOf(1, m.attempts), Ops: []op.Op{push}}, nil).Err != nil {
 		m.prepared, m.locked = nil, ""
+	}
+}
+
+// flush removes all keys but the locked one.
+func (m *rulesModel) flush(t *rapid.T) {
+	if m.settings.Compact {
+		m.flushed = true
+		maps.DeleteFunc(m.keys, func(key string, _ ruledKey) bool { return key != m.locked })
+	}
+	res := m.step(t, flushOf(allDatabases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit")), nil)
+	if want := !m.settings.Compact || m.locked != ""; res.Unmet != want {
+		t.Fatalf("flush: %+v, want unmet %v", res, want)
 	}
 }
 
@@ -296,6 +317,7 @@ func TestEvictionsFollowPoliciesAndRules(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"write": write, "write more": write, "configure": m.configure, "restore": m.restore, "transact": m.transact, "settle": m.settle,
+			"flush": m.flush,
 			"sweep": func(t *rapid.T) { m.step(t, op.Sweep{Limit: 1}, nil) },
 		})
 		if m.prepared != nil {

@@ -34,6 +34,8 @@ type model struct {
 	together        bool   // evict later
 	began           uint64 // the last stamp before the command that runs
 	excused         bool   // a lock has lost its protection while the group was over its limit; the next sweep evicts it
+	compact         bool   // the settings Routine and Compact. The model knows them only far from the limit
+	flushesAtOnce   bool   // the next flush deletes, and so takes versions
 }
 
 func newModel(limit int64) *model {

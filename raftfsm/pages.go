@@ -32,7 +32,7 @@ func (s *state) ReadPage(slot uint16, key []byte) []byte { return s.cache.Value(
 // ReadRoot copies a small root, because storing a page may move it. Lookup would keep each copy until the end of a series.
 func (s *state) ReadRoot(slot uint16, key []byte, buffer *[]byte) (rec op.Record, found bool) {
 	it, found := s.cache.Seek(slot, key)
-	if !found || past(it.Deadline, s.time) {
+	if !found || s.absent(key, &it, s.time) {
 		return op.Record{}, false
 	}
 	if moves(it.Value) > 0 {

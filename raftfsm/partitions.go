@@ -70,14 +70,25 @@ func (p *partitions) configure(settings op.GroupSettings) (again bool) {
 	if !slices.EqualFunc(old, p.list, func(a, b partition) bool {
 		return a.prefix == b.prefix && a.policy.WithLFU(false) == b.policy.WithLFU(false)
 	}) {
-		p.generation++
-		p.evictable = 0
 		return true
 	}
 	for i := range old {
 		p.list[i].size = old[i].size
 	}
 	return false
+}
+
+// forgetRecords is called when all records become unclassified.
+func (p *partitions) forgetRecords() {
+	p.generation++
+	p.evictable = 0
+	for i := range p.list {
+		p.list[i].size = size{}
+	}
+}
+
+func (p *partitions) hasQuota() bool {
+	return slices.ContainsFunc(p.list, func(x partition) bool { return x.quota != 0 })
 }
 
 // keepTraffic takes over the counters of the rules that remain.

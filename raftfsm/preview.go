@@ -29,7 +29,7 @@ func (p preview) Lookup(key []byte) (op.Record, bool) {
 	}
 	slot := op.SlotOf(key)
 	old := p.state.ref(slot, key)
-	if !past(old.Deadline, p.now) {
+	if !p.state.absent(key, &old.Item, p.now) {
 		renewLock(&old, &rec)
 	}
 	rec.Version = p.state.versions[slot] + place.stores

@@ -21,25 +21,31 @@ type Contents struct {
 }
 
 // Read reads a snapshot to its end, and checks all of it. It calls visit with the records of each slot, in the order of their
-// versions. Their memory is valid until visit returns. visit may be nil.
+// versions. Their memory is valid until visit returns. visit may be nil. Flushed records are left out.
 func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error) (Contents, error) {
 	r := restorer{frames: newFrameReader(source)}
 	if err := r.head(); err != nil {
 		return Contents{}, err
 	}
 	contents := Contents{Applied: r.header.Applied, Time: r.header.Time, Slots: make([]int64, op.Slots), Settings: r.state.settings}
+	var stored []lru.Ref
 	var records []op.Adopted
+	var filter flushFilter
 	slots := func(encoded []byte) error {
-		records = records[:0]
+		stored, records = stored[:0], records[:0]
 		b, err := r.count.block(encoded, func(b *block) bool {
-			records = append(records, op.Adopted{Key: b.key, Record: record(b.item)})
+			stored = append(stored, lru.Ref{Slot: b.slot, Key: b.key, Item: b.item})
 			return true
 		})
+		if err == nil {
+			stored, err = filter.apply(stored)
+		}
 		if err != nil || r.state.owned.Gone.has(b.slot) { // another group has them, too
 			return err
 		}
-		contents.Records += uint64(len(records))
-		for _, rec := range records {
+		contents.Records += uint64(len(stored))
+		for _, rec := range stored {
+			records = append(records, op.Adopted{Key: rec.Key, Record: record(rec.Item)})
 			contents.Slots[b.slot] += lru.Cost(len(rec.Key), len(rec.Value))
 		}
 		contents.Bytes += contents.Slots[b.slot]

@@ -15,7 +15,7 @@ func (s *state) Lookup(key []byte) (op.Record, bool) {
 
 func (s *state) Peek(key []byte) (op.Record, bool) {
 	it, ok := s.cache.Get(op.SlotOf(key), key)
-	if !ok || past(it.Deadline, s.time) {
+	if !ok || s.absent(key, &it, s.time) {
 		return op.Record{}, false
 	}
 	return record(it), true
@@ -45,13 +45,14 @@ func (s *state) Store(key []byte, r op.Record) (version uint64, replaced bool, e
 		s.applyTransient(key)
 		return 0, false, nil
 	}
-	old, length := s.live(key), s.cache.Len()
+	old := s.live(key)
+	length, stamp := s.cache.Len(), s.cache.Stamp()
 	renewLock(&old, &r)
 	r.Judge(s.time)
 	if err := s.makeRoom(&old, r); err != nil {
 		return 0, false, err
 	}
-	if s.cache.Len() < length {
+	if s.cache.Len() < length || s.cache.Stamp() != stamp { // a ghost takes the place of a removed collection
 		old.Item, _ = s.cache.Seek(old.Slot, key) // a removal may have moved the value
 	}
 	switch {
@@ -87,6 +88,9 @@ func (s *state) Amend(key []byte, deadline int64, protected bool) (version uint6
 	switch {
 	case protected && !old.Protected:
 		next.Kind, next.Protected = uint8(op.ClientLockKind), s.roomForLock(&old)
+		if old.Stamp == 0 { // a media type has gone with its flushed value
+			return 0
+		}
 	case old.Kind == uint8(op.ClientLockKind):
 		next.Protected = protected && op.EndsSoon(deadline, s.time)
 	}
@@ -115,12 +119,12 @@ func (s *state) ref(slot uint16, key []byte) lru.Ref {
 	return lru.Ref{Slot: slot, Key: key, Item: it}
 }
 
-// live returns the record at key. Its stamp is 0 if there is none. If the record has expired, live
+// live returns the record at key. Its stamp is 0 if there is none. If the record is expired or flushed, live
 // removes it.
 func (s *state) live(key []byte) lru.Ref {
 	r := lru.Ref{Slot: op.SlotOf(key), Key: key}
 	r.Item, _ = s.cache.Seek(r.Slot, key)
-	if past(r.Deadline, s.time) {
+	if s.absent(key, &r.Item, s.time) {
 		s.change(expired, &r, lru.Item{})
 		r.Item = lru.Item{}
 	}

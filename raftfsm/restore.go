@@ -113,7 +113,7 @@ func (r *restorer) restore() (*state, error) {
 		return nil, err
 	}
 	r.state.cache, r.state.sum = cache, r.count.sum
-	return r.state, r.finish()
+	return r.state, errors.Join(r.finish(), r.state.loadFlushed())
 }
 
 // check reads all behind the head, and keeps no records.

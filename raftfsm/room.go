@@ -7,11 +7,12 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Sweep removes records that have moved to another group, then records past their deadline, then
+// Sweep removes records that have moved to another group, then flushed records and those past their deadline, then
 // sessions that have ended, then what is kept of transactions past its end; the earliest first. Then
 // it classifies records under changed rules, and evicts what a lowered limit has left.
 func (s *state) Sweep(limit int) int {
 	n := s.removeForeign(limit)
+	n += s.sweepFlushed(limit - n)
 	s.evicts = !s.Routine() || s.committedBytes() > s.idleLimit()
 	for n < limit && (s.removeEnded() || s.classifySome() || s.evictOverdue()) {
 		n++
@@ -132,7 +133,9 @@ func (s *state) over(bytes int64) bool {
 	return true
 }
 
-func (s *state) removeEnded() bool { return s.expireNext() || s.endNext() || s.forgetNext() }
+func (s *state) removeEnded() bool {
+	return s.expireNext() || s.removeFlushed() > 0 || s.endNext() || s.forgetNext()
+}
 
 // expireNext removes the record that ends first, if it is past its deadline.
 func (s *state) expireNext() bool {

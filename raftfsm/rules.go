@@ -18,9 +18,17 @@ var _ op.Quotas = (*state)(nil)
 // setSettings does not evict. Sweeps assign the existing records to changed rules.
 func (s *state) setSettings(settings op.GroupSettings) {
 	s.settings, s.rulesHash, s.grown = settings, hashRules(settings.Rules), s.grown[:0]
-	if s.partitions.configure(settings) {
-		s.cache.Reclassify(&s.partitions)
+	hadQuota := s.partitions.hasQuota()
+	changed := s.partitions.configure(settings)
+	if changed || s.flushed != nil && s.partitions.hasQuota() && !hadQuota { // flushed records must count for no quota
+		s.reclassify()
 	}
+}
+
+// reclassify makes all records unclassified.
+func (s *state) reclassify() {
+	s.partitions.forgetRecords()
+	s.cache.Reclassify(&s.partitions)
 }
 
 func hashRules(rules op.GroupRules) uint64 {
@@ -65,7 +73,7 @@ func (s *state) OverQuota(quota int, grow int64) *op.Error {
 }
 
 func (s *state) SizeOf(key []byte) int64 {
-	if r := s.ref(op.SlotOf(key), key); r.Stamp != 0 {
+	if r := s.ref(op.SlotOf(key), key); r.Stamp != 0 && !s.flushed.has(key, &r.Item) {
 		return s.partitions.sizeOf(&r)
 	}
 	return 0
@@ -100,7 +108,7 @@ func (v *view) MeasureRule(o op.MeasureRule) (res op.Result) {
 	s, matcher, looked := v.state, rulematch.New(rules), 0
 	for slot < op.Slots && looked < measuredTogether {
 		rank = s.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
-			if looked++; r.Kind <= lru.OwnKinds && s.owned.serves(slot) && !past(r.Deadline, v.now) && matcher.Match(r.Key) == o.Index {
+			if looked++; r.Kind <= lru.OwnKinds && s.owned.serves(slot) && !s.absent(r.Key, &r.Item, v.now) && matcher.Match(r.Key) == o.Index {
 				res.Number += s.partitions.sizeOf(&r)
 			}
 		})

@@ -11,6 +11,7 @@ import (
 type scanCounts struct {
 	databases [database.Count]slotCounts
 	ofFronts  slotCounts
+	media     slotCounts // a part of ofFronts
 }
 
 // slotCounts is nil until it has counted a record.
@@ -23,7 +24,12 @@ func (n *slotCounts) add(slot uint16, sign int64) {
 	(*n)[slot] += int32(sign)
 }
 
-func (n slotCounts) none(slot uint16) bool { return n == nil || n[slot] == 0 }
+func (n slotCounts) of(slot uint16) int32 {
+	if n == nil {
+		return 0
+	}
+	return n[slot]
+}
 
 // add counts a record. The sign is 1 for a new record and -1 for a removed one.
 func (c *scanCounts) add(slot uint16, key []byte, it *lru.Item, sign int64) {
@@ -33,6 +39,9 @@ func (c *scanCounts) add(slot uint16, key []byte, it *lru.Item, sign int64) {
 		c.databases[db].add(slot, sign)
 	case op.RecordKind(it.Kind).Has(op.OfFronts):
 		c.ofFronts.add(slot, sign)
+		if it.Kind == uint8(op.MediaKind) {
+			c.media.add(slot, sign)
+		}
 	}
 }
 
@@ -44,11 +53,27 @@ func (v *view) EmptySlots(o *op.Scan) func(slot uint16) bool {
 	db, known := database.OfPrefix(o.Prefix)
 	switch code := o.Code(); {
 	case code == op.CodeScanFronts:
-		return c.ofFronts.none
+		return v.onlyFlushed(c.ofFronts, mediaClass)
 	case code == op.CodeScanDatabase0:
-		return c.databases[0].none
+		return v.onlyFlushed(c.databases[0], 0)
 	case code == op.CodeScan && known:
-		return c.databases[db].none
+		return v.onlyFlushed(c.databases[db], db)
+	case code == op.CodeScan && v.state.flushed != nil:
+		return v.withoutKeys
 	}
 	return nil
+}
+
+// onlyFlushed returns a function that reports the slots in which all counted records are flushed ones of a class.
+func (v *view) onlyFlushed(counted slotCounts, class int) func(slot uint16) bool {
+	return func(slot uint16) bool { return counted.of(slot) == v.state.flushed.inSlot(class, slot) }
+}
+
+func (v *view) withoutKeys(slot uint16) bool {
+	for db, keys := range &v.state.scanCounts.databases {
+		if keys.of(slot) > v.state.flushed.inSlot(db, slot) {
+			return false
+		}
+	}
+	return true
 }

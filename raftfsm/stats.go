@@ -36,11 +36,11 @@ func (f *FSM) Stats() Stats {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s, footprint := f.state, f.state.cache.Footprint()
-	total := op.KeyCount{Keys: s.records(), Expiring: int64(s.cache.Expiring()) - s.attached.expiring}
+	total, databases := s.countKeys()
 	return Stats{
 		Keys:           total.Keys,
 		Expiring:       total.Expiring,
-		Databases:      s.databases.divide(total),
+		Databases:      databases,
 		Sessions:       int64(s.sessions.len()),
 		Locks:          int64(len(s.txns.locks)),
 		NamedLocks:     s.attached.locks,
@@ -63,8 +63,8 @@ func (f *FSM) Stats() Stats {
 
 func (s *state) migrating() bool {
 	key := database.Key(database.MigrationDB, []byte(database.MigrationName))
-	_, found := s.cache.Get(op.SlotOf(key), key)
-	return found
+	it, found := s.cache.Get(op.SlotOf(key), key)
+	return found && !s.flushed.has(key, &it)
 }
 
 // SessionOwner returns whose session it is, if there is one with this id. See op.OpenSession.
@@ -105,7 +105,7 @@ func (f *FSM) SweepDue(clock int64) bool {
 		return false
 	}
 	next, _ := s.cache.NextDeadline()
-	if s.foreign() || s.classifying() || past(next.Deadline, now) || s.overdue() || s.sessions.due(now) != nil || s.txns.due(now) != nil {
+	if s.foreign() || s.flushed != nil || s.classifying() || past(next.Deadline, now) || s.overdue() || s.sessions.due(now) != nil || s.txns.due(now) != nil {
 		return true
 	}
 	ended := s.txns.ended.queue

@@ -45,6 +45,7 @@ func (v *view) Lookup(key []byte) (op.Record, bool) {
 func (v *view) Events(o op.Follow) op.Events {
 	e := v.state.feed.events(o, v.state.feed.end)
 	e.Change = v.state.owned.Split
+	e.Flush = v.state.flushed.index()
 	return e
 }
 
@@ -165,12 +166,12 @@ func (f *FSM) Await(o op.Awaiter, clock int64, wake func()) (res op.Result, most
 // past reports whether a deadline has passed. 0 means no deadline.
 func past(deadline, now int64) bool { return deadline != 0 && deadline <= now }
 
-// read returns the record that search has found for key, if it has not expired. If the key is old, and
+// read returns the record that search has found for key, unless it is expired or flushed. If the key is old, and
 // records may soon be evicted, it gives a hint. Events are evicted in their own order, whoever reads them.
 func (s *state) read(search *lru.Search, now int64, key []byte, hint func(key []byte), counted bool) (op.Record, bool) {
 	it, ok := search.Item()
 	p, own := &s.partitions.list[s.partitions.of(key)], counted && op.KindOf(key) == op.ValueKind
-	if !ok || past(it.Deadline, now) {
+	if !ok || s.absent(key, &it, now) {
 		if own {
 			p.misses.Add(1)
 		}
@@ -185,14 +186,14 @@ func (s *state) read(search *lru.Search, now int64, key []byte, hint func(key []
 	return record(it), true
 }
 
-// page skips expired records. It looks for one record more than the limit. So next is set only if
+// page skips expired and flushed records. It looks for one record more than the limit. So next is set only if
 // there are more records, or if the page stopped early.
 func (s *state) page(slot uint16, attached bool, after, prefix []byte, limit, look int, now int64) (page []op.Keyed, next []byte, looked int) {
 	for next = after; ; {
 		refs, rest, n := s.cache.Page(slot, attached, next, prefix, limit+1-len(page), look-looked)
 		looked += n
 		for _, ref := range refs {
-			if past(ref.Deadline, now) {
+			if s.absent(ref.Key, &ref.Item, now) {
 				continue
 			}
 			if len(page) == limit {

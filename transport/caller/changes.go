@@ -144,6 +144,9 @@ func (x *hearing) begin(ctx context.Context) (at op.Cursor, ready bool) {
 	if res.Err != nil || !x.allTold(uint64(res.Number)) {
 		return now, false
 	}
+	if res.Version != 0 && res.Version+1 >= now.Index { // an answer from the entry of a flush may show a flushed key
+		return op.Cursor{Index: res.Version + 1}, true
+	}
 	before := op.Cursor{Index: max(now.Index, 2) - 1}
 	if _, res, _ = x.after(ctx, op.Follow{From: before}, Options{}); res.Err != nil || res.Unmet {
 		return now, true
@@ -151,9 +154,9 @@ func (x *hearing) begin(ctx context.Context) (at op.Cursor, ready bool) {
 	return before, true
 }
 
-// hear returns when changes may be missing: they are gone, or nobody could prove for too long that there were none.
+// hear returns when changes may be missing: they are gone, a flush tells them late, or nobody could prove for too long that there were none.
 func (x *hearing) hear(ctx context.Context, at op.Cursor, complete time.Time) {
-	beat := x.beat()
+	beat, since := x.beat(), at.Index
 	for failed := 0; ctx.Err() == nil && time.Since(complete) < x.Deaf; {
 		o, opts := op.Follow{From: at, Wait: min(beat.Milliseconds(), op.MaxWait)}, Options{}
 		asked := time.Now()
@@ -165,7 +168,7 @@ func (x *hearing) hear(ctx context.Context, at op.Cursor, complete time.Time) {
 		events, res, next := x.after(asking, o, opts)
 		cancel()
 		switch {
-		case res.Unmet:
+		case res.Unmet, res.Version != 0 && res.Version >= since:
 			return
 		case res.Err != nil:
 			_ = x.caller.Pause(ctx, failed) // the loop looks at the context
@@ -179,7 +182,8 @@ func (x *hearing) hear(ctx context.Context, at op.Cursor, complete time.Time) {
 			complete = asked.Add(-beat)
 			x.listener.Complete(x.group, complete)
 		}
-		if (len(events) > 0 || proves && !proven) && !res.Found {
+		awaitsSweep := res.Version != 0 && len(events) == 0
+		if awaitsSweep || (len(events) > 0 || proves && !proven) && !res.Found {
 			x.caller.Sleep(ctx, changesPause)
 		}
 	}

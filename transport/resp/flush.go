@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -18,8 +22,9 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// flush removes all keys, or those of the selected database, page by page. Keys that are written meanwhile may remain, and so do
-// those with a no-flush rule. Each page has its own time limit, so there is none on the number of keys.
+// flush removes all keys, or those of the selected database. Keys that are written meanwhile may remain, and so do those with a no-flush
+// rule. Each group removes its keys with one op.Flush. Keys that this cannot remove are deleted page by page. Each page has its own time
+// limit, so there is none on the number of keys. See docs/decisions/0101-flush.md.
 func flush(c *conn, q command.Request, r *wire.Reply) error {
 	if !isFlushMode(q.Args) {
 		return wire.ErrSyntax
@@ -31,7 +36,7 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 	f.scanner = keyspace.NewScanner(c.server.cfg.Cluster, c.session.Options, c.session.Account)
 	f.scanner.Database0 = !f.all && f.db == 0
 	f.nodeScanner = keyspace.NewScanner(c.server.cfg.Cluster, f.node, c.session.Account)
-	for _, step := range []func(context.Context) (bool, error){f.begin, f.removeKeys, f.removeAttached} {
+	for _, step := range []func(context.Context) (bool, error){f.begin, f.flushGroups, f.removeKeys, f.removeAttached} {
 		for done := false; !done; {
 			ctx, cancel := c.session.Time.Within(10 * c.server.cfg.CommandTimeout)
 			var err error
@@ -55,6 +60,7 @@ type flusher struct {
 	rules                []rule.Rule
 	matcher              *rulematch.Matcher
 	scanner, nodeScanner *keyspace.Scanner
+	keysLeft             bool // after flushGroups
 	keys                 keyspace.Cursor
 	attached             []byte // the cursor among attached records
 }
@@ -87,8 +93,78 @@ func (f *flusher) keeps(key []byte) bool {
 	return i != rulematch.None && f.rules[i].NoFlush
 }
 
+// databases returns those to flush, as a bitmap. whole is the part of them that loses all keys, and that op.Flush can empty.
+func (f *flusher) databases() (asked, whole uint16) {
+	asked = 1 << f.db
+	if f.all {
+		asked = 1<<database.Count - 1
+	}
+	user := f.conn.session.User()
+	if f.conn.server.cfg.Cluster.Map().FeatureLevel < op.Compact || !user.Reads(nil) || !user.Writes(nil) {
+		return asked, 0
+	}
+	whole = asked
+	for _, r := range f.rules {
+		db, known := database.OfPrefix([]byte(r.Prefix))
+		switch {
+		case r.NoFlush && known:
+			whole &^= 1 << db
+		case r.NoFlush:
+			return asked, 0
+		}
+	}
+	return asked, whole
+}
+
+// removedAtOnce is about how many keys a group removes before it answers. That takes a millisecond, and watches hear of them without delay.
+const removedAtOnce = 1024
+
+// flushGroups sends an op.Flush to each group.
+func (f *flusher) flushGroups(ctx context.Context) (done bool, err error) {
+	asked, whole := f.databases()
+	f.keysLeft = whole != asked
+	if whole == 0 {
+		return true, nil
+	}
+	cluster := f.conn.server.cfg.Cluster
+	flushes := flushesOf(cluster.Map(), whole)
+	results := make([]op.Result, len(flushes))
+	var sending sync.WaitGroup
+	for i, o := range flushes {
+		sending.Go(func() { results[i] = cluster.Do(ctx, o, f.node) })
+	}
+	sending.Wait()
+	for i, res := range results {
+		f.conn.pipeline.Tracked().Note(flushes[i], &res)
+		split := res.Err != nil && !cluster.InOneGroup(flushes[i])
+		switch {
+		case res.Unmet || split:
+			f.keysLeft = true
+		case res.Err != nil:
+			err = wire.ErrorOf(res.Err)
+		}
+	}
+	return true, err
+}
+
+// flushesOf returns the operation for each group of a map.
+func flushesOf(m *placement.Map, databases uint16) (flushes []op.Flush) {
+	slots := map[uint64][]uint16{}
+	for slot := range uint16(op.Slots) {
+		group := m.GroupOf(slot)
+		slots[group] = append(slots[group], slot)
+	}
+	for _, group := range slices.Sorted(maps.Keys(slots)) {
+		flushes = append(flushes, op.Flush{Slots: slots[group], Databases: databases, Limit: removedAtOnce})
+	}
+	return flushes
+}
+
 // removeKeys removes the next page of keys.
 func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
+	if !f.keysLeft {
+		return true, nil
+	}
 	var prefix []byte
 	if !f.all {
 		prefix = f.db.Prefix()

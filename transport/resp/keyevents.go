@@ -151,6 +151,8 @@ func (s *Server) tellOf(change client.Event, named map[string]bool) {
 		s.notify(key, "x", "expired")
 	case change.Why == "evicted":
 		s.notify(key, "e", "evicted")
+	case change.Why == "deleted" && change.Value.Version == 0: // by an earlier flush, so the names are not about it
+		s.notify(key, "g", "del")
 	case named[change.Key]:
 		delete(named, change.Key)
 	case change.Why == "set":

@@ -257,7 +257,6 @@ func TestOwnWriteIsInvalidatedWithItsReply(t *testing.T) {
 			{"SET key 1", "MSET key 1 a 1 b 1 c 1"},
 			{"SET key 1", "RENAME key a"},
 			{"SET key 1", "EVAL redis.call('set','key',3) 0"},
-			{"SET key 1", "FLUSHALL"},
 			{"RPUSH key 1", "BLPOP key 0"},
 			{"RPUSH key 1", "LPOP key"},
 			{"SADD key 1", "SADD key 2"},

@@ -77,6 +77,7 @@ func Operations() []op.Op {
 		op.Edit{Key: key, Base: 7, Length: 1 << 20, Extents: []op.Extent{{At: 9, Bytes: value}}, TTL: 60_000, Deadline: 1 << 41, Sticky: true},
 		op.Attach{Key: op.AttachedKey(7, op.PieceKind, key), Value: value}, op.Staged{OnSlot: 7, ID: math.MaxUint64, Pieces: 3},
 		op.Staged{OnSlot: 7, ID: 1, Pieces: 3, Due: 1 << 41},
+		op.Flush{Slots: []uint16{0, 7, 4095}, Databases: 1<<15 | 1, Limit: 2048},
 		op.Requeue{Key: key, Delivery: bytes.Repeat([]byte{3}, op.DeliverySize)},
 		op.Emit{Key: []byte("order:1"), Outbox: key, Body: value, Keep: 60_000},
 		op.ReadEvents{Outbox: []byte("orders"), Group: []byte("mail"), First: 7, Last: 4095, From: 9, Limit: 10, Wait: 100},

@@ -79,6 +79,17 @@ func (l *listening) Miss(group uint64) {
 		return
 	}
 	delete(l.heard, group)
+	x.tell(x.dropAllLocked())
+}
+
+// flushed tells the node's clients to drop what they have.
+func (x *Table) flushed() {
+	x.mu.Lock()
+	x.tell(x.dropAllLocked())
+}
+
+// dropAllLocked forgets the keys of all clients, and returns the messages about that.
+func (x *Table) dropAllLocked() map[*Client][][]byte {
 	told := map[*Client][][]byte{}
 	x.keepers = map[string][]*Client{}
 	for t := range x.clients {
@@ -90,5 +101,5 @@ func (l *listening) Miss(group uint64) {
 		}
 		t.keys = map[string]State{}
 	}
-	x.tell(told)
+	return told
 }

@@ -16,6 +16,7 @@ type Step struct {
 	reads    map[string]Read // the keys that the client may keep
 	mayWrite [][]byte
 	written  []Read // see Table.Wrote
+	flushed  bool
 }
 
 // Begin returns a step of commands that may write some keys. It must be finished.
@@ -76,6 +77,8 @@ func (s *Step) NoteRead(o op.Op, res *op.Result) {
 func (s *Step) noteLocked(o op.Op, index uint64, res *op.Result) {
 	keyed, hasKeys := o.(op.Keyful)
 	switch {
+	case o.Code() == op.CodeFlush:
+		s.flushed = true
 	case !op.Has(o, op.ReadOnly):
 		s.noteWriteLocked(o, res)
 	case o.Code() == op.CodeMGet:
@@ -146,5 +149,8 @@ func (s *Step) Finish() {
 	s.table.Answered(s.client, reads)
 	if len(s.mayWrite)+len(s.written) > 0 {
 		s.table.Wrote(s.client, s.mayWrite, s.written)
+	}
+	if s.flushed {
+		s.table.flushed()
 	}
 }

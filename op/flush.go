@@ -1,0 +1,62 @@
+package op
+
+// Flush removes the keys of some databases of Redis clients from a group, with their media types. They are absent at once. Sweeps free
+// their memory later, unless that takes less than Limit steps of a [Sweep]. See docs/decisions/0101-flush.md.
+//
+// Result: Unmet means that keys may be left, and the sender must delete them. Either a transaction has locked them, or the group lacks the
+// setting Compact.
+type Flush struct {
+	// Slots are all that the sender expects the group to have, in ascending order. So the flush is refused if a split has moved some.
+	Slots     []uint16
+	Databases uint16 // bit n stands for database n
+	Limit     int
+}
+
+// flushingState is a State that can apply a Flush.
+type flushingState interface {
+	// Flush reports whether it has removed all keys that o asks for.
+	Flush(o Flush) (complete bool)
+}
+
+func (Flush) Code() Code          { return CodeFlush }
+func (o Flush) NumSlots() int     { return len(o.Slots) }
+func (o Flush) Slot(i int) uint16 { return o.Slots[i] }
+
+func (o Flush) Check(Limits) *Error {
+	if len(o.Slots) == 0 {
+		return Invalid("slots", "there are none")
+	}
+	return checkAtLeast("limit", int64(o.Limit), 0)
+}
+
+func (o Flush) AppendTo(b []byte) []byte {
+	var bits [Slots / 8]byte
+	for _, slot := range o.Slots {
+		bits[slot/8] |= 1 << (slot % 8)
+	}
+	return appendInt(appendUint(appendBytes(b, bits[:]), uint64(o.Databases)), int64(o.Limit))
+}
+
+func (r *reader) flush() Op {
+	bits := r.bytes("slots")
+	databases := r.uint("databases")
+	o := Flush{Databases: uint16(databases), Limit: int(r.int("limit"))}
+	if len(bits) != Slots/8 || databases != uint64(o.Databases) {
+		r.fail("flush: needs a bit for each of %d slots, and for each of %d databases", Slots, len(DatabaseCounts{}))
+		return o
+	}
+	for slot := range uint16(Slots) {
+		if bits[slot/8]&(1<<(slot%8)) != 0 {
+			o.Slots = append(o.Slots, slot)
+		}
+	}
+	return o
+}
+
+func (o Flush) Apply(s State) Result {
+	group, flushes := s.(flushingState)
+	if !flushes || !compact(s) {
+		return Result{Unmet: true}
+	}
+	return Result{Unmet: !group.Flush(o)}
+}

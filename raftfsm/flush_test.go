@@ -1,0 +1,245 @@
+package raftfsm
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+)
+
+func flushOf(databases uint16, limit int) op.Flush {
+	return op.Flush{Slots: []uint16{op.Slots - 1}, Databases: databases, Limit: limit}
+}
+
+// flushable returns a state machine with the settings of the feature level Compact.
+func flushable(limit int64, policy rule.Policy, rules ...rule.Rule) *FSM {
+	settings := withRules(limit, policy, rules...).Settings
+	settings.Routine, settings.Compact = true, true
+	return New(Config{Settings: settings})
+}
+
+func sweepAll(t failer, f *FSM) {
+	t.Helper()
+	for f.SweepDue(0) {
+		if do(t, f, 0, op.Sweep{Limit: 512})[0].Number == 0 {
+			t.Fatalf("a sweep is due, and does nothing")
+		}
+	}
+}
+
+// flushedBytes returns the logical bytes of the flushed records, with their pages.
+func flushedBytes(s *state) (bytes int64) {
+	if s.flushed == nil {
+		return 0
+	}
+	for slot := range s.cache.Slots() {
+		for _, r := range items(s.cache, slot) {
+			if s.flushed.has(r.Key, &r.Item) {
+				bytes += s.partitions.sizeOf(&r)
+			}
+		}
+	}
+	return bytes
+}
+
+func TestFlushKeyIsThatOfAGroupsOwnRecord(t *testing.T) {
+	t.Parallel()
+	if want := op.AttachedKey(0, op.TermKind, []byte("flush")); flushKey != string(want) {
+		t.Errorf("got %q, want %q", flushKey, want)
+	}
+}
+
+func TestRoomOfFlushedKeysIsFree(t *testing.T) {
+	t.Parallel()
+	const keys = 900 // they nearly fill a MiB
+	for name, f := range map[string]*FSM{
+		"eviction":              flushable(1<<20, rule.StringsLRU),
+		"eviction under rules":  flushable(1<<20, rule.AllKeysLRU),
+		"no eviction":           flushable(1<<20, rule.NoEviction),
+		"a quota":               flushable(8<<20, rule.AllKeysLRU, rule.Rule{Prefix: "@db1:", MaxBytes: 1 << 20}),
+		"a quota that is fixed": flushable(8<<20, rule.AllKeysLRU, rule.Rule{Prefix: "@db1:", Evict: "never", MaxBytes: 1 << 20}),
+	} {
+		do(t, f, 1, kilo("the oldest", 0), pushKilos("@db1:list", keys/3))
+		for i := range keys / 2 {
+			do(t, f, 1, kilo("@db1:old", i))
+		}
+		do(t, f, 1, flushOf(1<<1, 0))
+		for i := range keys {
+			if err := do(t, f, 1, kilo("@db1:new", i))[0].Err; err != nil {
+				t.Fatalf("%s: write %d: %v", name, i, err)
+			}
+		}
+		if got := f.Stats(); got.Keys != keys+1 || got.Evicted != 0 {
+			t.Errorf("%s: %d keys, and %d were evicted; want %d and 0", name, got.Keys, got.Evicted, keys+1)
+		}
+	}
+}
+
+// TestReplicasRemoveFlushedKeysInOneOrder: a restored replica has another layout in memory, and has lost its position.
+func TestReplicasRemoveFlushedKeysInOneOrder(t *testing.T) {
+	t.Parallel()
+	f := flushable(1<<30, rule.StringsLRU)
+	for i := range 3000 {
+		do(t, f, 1, set(fmt.Sprintf("@db%d:{tag}%d", 1+i%3, i), "v"))
+	}
+	do(t, f, 1, flushOf(1<<1, 100))
+	sweepAll(t, f) // some leaves of the table stay emptier than after a restore
+	do(t, f, 1, flushOf(1<<2, 0))
+	for i := 0; f.SweepDue(0); i++ {
+		other := restored(t, persist(t, takeSnapshot(t, f)))
+		entry := entryOf(1, nil, set(fmt.Sprintf("@db2:{tag}%d", 1+3*i), "new"), op.Sweep{Limit: 150})
+		applyEntry(t, f, entry)
+		applyEntry(t, other, entry)
+		if f.Mark() != other.Mark() {
+			t.Fatalf("the replicas differ after sweep %d", i)
+		}
+	}
+}
+
+// TestSweepOfASmallDatabaseIsShort: it finds few flushed keys among many others.
+func TestSweepOfASmallDatabaseIsShort(t *testing.T) {
+	t.Parallel()
+	const slots, others = 20, 400
+	f := flushable(1<<30, rule.StringsLRU)
+	for slot := range slots {
+		writes := []op.Write{set(fmt.Sprintf("@db1:{%d}", slot), "v")}
+		for i := range others {
+			writes = append(writes, set(fmt.Sprintf("{%d}%d", slot, i), "v"))
+		}
+		do(t, f, 1, writes...)
+	}
+	do(t, f, 1, flushOf(1<<1, 100))
+	if got := do(t, f, 1, op.Sweep{Limit: 100})[0].Number; got != 100 {
+		t.Errorf("the sweep reports %d steps, want 100, so that the next one follows", got)
+	}
+	if got := f.state.flushed.databases[1].Keys; got != slots-2 {
+		t.Errorf("%d flushed keys are left, want %d", got, slots-2)
+	}
+}
+
+func TestFlushTouchesNoKeys(t *testing.T) {
+	t.Parallel()
+	f := flushable(1<<30, rule.StringsLRU)
+	fill(t, f, 2000, 1)
+	var touched atomic.Int64
+	f.CountRecords(&touched)
+	do(t, f, 1, flushOf(allDatabases, 1024))
+	if keys := scanned(f); len(keys) > 0 || touched.Load() > 10 {
+		t.Errorf("a flush and a scan touch %d records, and leave %d keys; want at most 10, and none", touched.Load(), len(keys))
+	}
+}
+
+func TestFlushRemovesMediaTypesAndPages(t *testing.T) {
+	t.Parallel()
+	media := func(key string) string { return string(op.MediaKey([]byte(key))) }
+	for databases, others := range map[uint16][]string{1: {"@db1:k", media("@db1:k"), media("orphan")}, allDatabases: nil} {
+		f := flushable(1<<30, rule.StringsLRU)
+		do(t, f, 1, pushKilos("list", 50), set(media("orphan"), "type"))
+		for _, key := range []string{"k", "again", "@db1:k"} {
+			do(t, f, 1, set(key, "v"), set(media(key), "type"))
+		}
+		do(t, f, 1, flushOf(databases, 0))
+		if got := backedUp(t, persist(t, takeSnapshot(t, f))); slices.ContainsFunc(got, func(key string) bool {
+			return op.KindOf([]byte(key)) != op.MediaKind && !slices.Contains(others, key)
+		}) {
+			t.Errorf("databases %b: a backup has %q", databases, got)
+		}
+		do(t, f, 1, set(media("again"), "new type"), set("again", "v"))
+		sweepAll(t, f)
+		want := slices.Sorted(slices.Values(append(others, "again", media("again"))))
+		if got := backedUp(t, persist(t, takeSnapshot(t, f))); !slices.Equal(got, want) {
+			t.Errorf("databases %b: %q are left, want %q", databases, got, want)
+		}
+	}
+}
+
+func TestFlushedKeysStayAbsentInBothHalvesOfASplit(t *testing.T) {
+	t.Parallel()
+	parent := flushable(1<<30, rule.StringsLRU)
+	fill(t, parent, 200, 1)
+	captured, at, _, err := parent.CaptureChild(7, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	child := restored(t, persist(t, captured))
+	split := op.Split{Change: 7, Child: 5, Slots: []op.SlotRun{{First: op.Slots / 2, Last: op.Slots - 1}}}
+	for _, o := range []op.Write{flushOf(allDatabases, 0), set("k1", "new"), split} {
+		entry := entryOf(1, nil, o)
+		applyEntry(t, parent, entry)
+		do(t, child, 1, op.Inherit{After: at, Index: parent.Applied(), Entry: entry})
+		at = parent.Applied()
+	}
+	if res := do(t, parent, 1, flushOf(allDatabases, 0))[0]; !res.Err.Is(op.ErrUnavailable) {
+		t.Errorf("a flush of slots that have moved: %+v, want a refusal", res)
+	}
+	do(t, parent, 1, op.EndSplit{Change: 7, Gone: true})
+	var keys []string
+	records := 0
+	for _, f := range []*FSM{parent, child} {
+		for f.Shedding() {
+			do(t, f, 1, op.Sweep{Limit: 1})
+		}
+		snapshot := persist(t, takeSnapshot(t, f))
+		keys = append(keys, backedUp(t, snapshot)...)
+		f = restored(t, snapshot)
+		sweepAll(t, f)
+		records += f.state.cache.Len()
+	}
+	if !slices.Equal(keys, []string{"k1"}) || records != 1 {
+		t.Errorf("the groups have %q, and keep %d records; want k1 alone", keys, records)
+	}
+}
+
+func TestFlushDoesNotHideTheRecordsOfALaterRestore(t *testing.T) {
+	t.Parallel()
+	f := flushable(1<<30, rule.StringsLRU)
+	fill(t, f, 10, 1)
+	do(t, f, 1, flushOf(allDatabases, 0), refill(9, "restored", "v"))
+	if res := do(t, f, 1, op.Suspend{Restore: 9, Blank: true})[0]; res.Unmet {
+		t.Fatalf("a flushed group is not blank: %+v", res)
+	}
+	do(t, f, 1, op.EndRestore{Restore: 9, Done: true})
+	if got := scanned(restored(t, persist(t, takeSnapshot(t, f)))); !slices.Equal(got, []string{"restored"}) {
+		t.Errorf("got %q, want the restored key", got)
+	}
+}
+
+func TestRemovalOfAFlushedKeyIsNoWriteForAWatch(t *testing.T) {
+	t.Parallel()
+	f := flushable(1<<30, rule.StringsLRU)
+	do(t, f, 1, set("swept", "v"), set("written", "v"), flushOf(1, 0))
+	swept, written := f.WatchKey([]byte("swept")), f.WatchKey([]byte("written"))
+	_, version, _ := swept.Status(t.Context(), 0)
+	do(t, f, 1, set("written", "again"))
+	sweepAll(t, f)
+	if index, next, _ := swept.Status(t.Context(), 0); index != 0 || next != version {
+		t.Errorf("the swept key: written at %d, next version %d; want 0 and %d", index, next, version)
+	}
+	if index, _, _ := written.Status(t.Context(), 0); index != 2 {
+		t.Errorf("the other key: written at %d, want 2", index)
+	}
+}
+
+func TestFeedIsIncompleteUntilFlushedKeysAreRemoved(t *testing.T) {
+	t.Parallel()
+	f := flushable(1<<30, rule.StringsLRU)
+	do(t, f, 1, set("k", "v"))
+	do(t, f, 1, flushOf(1, 0))
+	waiting := op.Follow{Prefix: true, From: op.Cursor{Index: 2}, Limit: 9, Wait: 100}
+	if res, _, _, ready := f.Await(waiting, 0, func() {}); !ready || res.Version != 2 || res.Found {
+		t.Errorf("a waiting read: ready %v, %+v; want the index of the flush", ready, res)
+	}
+	proof := op.Follow{Prefix: true, From: op.Cursor{Index: 3}, Limit: 9}
+	if res := f.Read(proof, 0, nil); !res.Found {
+		t.Errorf("before the sweep: %+v, want more to come", res)
+	}
+	sweepAll(t, f)
+	res := f.Read(proof, 0, nil)
+	events, _ := op.DecodeEvents(res.Detail)
+	if res.Found || res.Version != 0 || len(events) != 1 || events[0].Why != op.WhyDeleted {
+		t.Errorf("after the sweep: %+v with %+v, want one deletion and no more", res, events)
+	}
+}

@@ -1,0 +1,182 @@
+package raftfsm
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file tells which records are flushed, counts them, and finds the next one to remove. flush.go changes the state.
+
+// Records are flushed by class. Each database is a class. Media types are another, because their keys do not tell their database.
+const (
+	mediaClass   = database.Count
+	flushClasses = database.Count + 1
+)
+
+// classOf returns the class of a record. ok is false if no flush removes it.
+func classOf(key []byte, kind uint8) (class int, ok bool) {
+	if kind > lru.OwnKinds {
+		return mediaClass, kind == uint8(op.MediaKind)
+	}
+	db, _ := database.Split(key)
+	return db, true
+}
+
+// flushMark is the replicated part of a flush. It is the value of the record at flushKey.
+type flushMark struct {
+	Index  uint64               // of the entry with the last flush
+	Stamps [flushClasses]uint64 // records with stamps up to these are flushed
+}
+
+// flushKey is of TermKind, so both groups keep the record after a split. It is in slot 0, which comes first in a snapshot.
+const flushKey = "\x00ringraft\x00\x00\x00mflush"
+
+func (m *flushMark) encode() []byte {
+	b, _ := binary.Append(nil, binary.BigEndian, m) // never fails
+	return b
+}
+
+// flushedRecords are the records that a flush has hidden, and that still take memory. nil has none. All but the mark follows from the records.
+type flushedRecords struct {
+	flushMark
+
+	bySlot    [op.Slots]int32
+	byClass   [flushClasses]slotCounts
+	databases op.DatabaseCounts
+
+	// No flushed record comes before this position, but those in queue. The position only saves time: it may differ between replicas.
+	slot  uint16
+	rank  uint64
+	queue []rankedKey // in the order of removal
+}
+
+type rankedKey struct {
+	rank uint64
+	key  []byte
+}
+
+// decodeFlushed returns the records of an encoded mark, without counts.
+func decodeFlushed(mark []byte) (*flushedRecords, error) {
+	f := new(flushedRecords)
+	n, err := binary.Decode(mark, binary.BigEndian, &f.flushMark)
+	if err != nil || n != len(mark) {
+		return nil, fmt.Errorf("the mark of a flush has %d bytes, want %d", len(mark), binary.Size(f.flushMark))
+	}
+	return f, nil
+}
+
+// has reports whether a record is flushed. It is inlined, so a state without a flush pays one comparison.
+func (f *flushedRecords) has(key []byte, it *lru.Item) bool { return f != nil && f.marks(key, it) }
+
+func (f *flushedRecords) marks(key []byte, it *lru.Item) bool {
+	class, ok := classOf(key, it.Kind)
+	return ok && it.Stamp != 0 && it.Stamp <= f.Stamps[class]
+}
+
+// add counts a flushed record. The sign is 1 for a new one and -1 for a removed one.
+func (f *flushedRecords) add(r *lru.Ref, sign int64) {
+	class, _ := classOf(r.Key, r.Kind)
+	f.bySlot[r.Slot] += int32(sign)
+	f.byClass[class].add(r.Slot, sign)
+	if class == mediaClass {
+		return
+	}
+	f.databases[class].Keys += sign
+	if r.Deadline != 0 {
+		f.databases[class].Expiring += sign
+	}
+}
+
+// mark flushes all records of a class. They have stamps up to stamp, and bySlot counts them.
+func (f *flushedRecords) mark(class int, stamp uint64, bySlot slotCounts) {
+	for slot, n := range bySlot {
+		f.bySlot[slot] += n - f.byClass[class].of(uint16(slot))
+	}
+	f.Stamps[class] = stamp
+	f.byClass[class] = slices.Clone(bySlot)
+	f.slot, f.rank, f.queue = 0, 0, nil
+}
+
+// inSlot returns how many records of a class are flushed in a slot.
+func (f *flushedRecords) inSlot(class int, slot uint16) int32 {
+	if f == nil {
+		return 0
+	}
+	return f.byClass[class].of(slot)
+}
+
+// index returns that of the entry with the last flush, or 0.
+func (f *flushedRecords) index() uint64 {
+	if f == nil {
+		return 0
+	}
+	return f.Index
+}
+
+// next returns the first flushed record by slot, rank and key. That order is the same on all replicas. The caller must remove the record.
+func (f *flushedRecords) next(cache *lru.Cache) (r lru.Ref, ok bool) {
+	for f.slot < op.Slots {
+		switch {
+		case f.bySlot[f.slot] == 0:
+			f.slot++
+			f.rank, f.queue = 0, nil
+		case len(f.queue) == 0:
+			f.fillQueue(cache)
+		default:
+			r = lru.Ref{Slot: f.slot, Key: f.queue[0].key}
+			f.queue = f.queue[1:]
+			r.Item, _ = cache.Seek(r.Slot, r.Key)
+			if f.marks(r.Key, &r.Item) { // otherwise a write has replaced it
+				return r, true
+			}
+		}
+	}
+	return lru.Ref{}, false
+}
+
+// fillQueue takes the flushed records from the next leaf of the slot's table.
+func (f *flushedRecords) fillQueue(cache *lru.Cache) {
+	f.rank = cache.Walk(f.slot, f.rank, 1, func(r lru.Ref) {
+		if f.marks(r.Key, &r.Item) {
+			f.queue = append(f.queue, rankedKey{cache.Rank(r.Key), bytes.Clone(r.Key)})
+		}
+	})
+	if f.rank == 0 && len(f.queue) == 0 {
+		panic(fmt.Sprintf("raftfsm: slot %d lacks %d flushed records that were counted", f.slot, f.bySlot[f.slot]))
+	}
+	slices.SortFunc(f.queue, func(a, b rankedKey) int { return cmp.Or(cmp.Compare(a.rank, b.rank), bytes.Compare(a.key, b.key)) })
+}
+
+// flushFilter removes what is flushed from the slots of a snapshot. It needs them in ascending order.
+type flushFilter struct{ flushed *flushedRecords }
+
+// apply removes the mark from the records of a slot, the flushed records, and the pages of flushed collections.
+func (x *flushFilter) apply(records []lru.Ref) (_ []lru.Ref, err error) {
+	isMark := func(r lru.Ref) bool { return string(r.Key) == flushKey }
+	if i := slices.IndexFunc(records, isMark); i >= 0 {
+		x.flushed, err = decodeFlushed(records[i].Value)
+	}
+	if x.flushed == nil {
+		return records, err
+	}
+	collections := map[uint64]bool{}
+	for i := range records {
+		r := &records[i]
+		if id, paged := pagesOf(r.Slot, &r.Item); paged && x.flushed.has(r.Key, &r.Item) {
+			collections[id.id] = true
+		}
+	}
+	return slices.DeleteFunc(records, func(r lru.Ref) bool {
+		if r.Kind == uint8(op.PageKind) {
+			return collections[op.PageOwner(r.Key)]
+		}
+		return isMark(r) || x.flushed.has(r.Key, &r.Item)
+	}), nil
+}

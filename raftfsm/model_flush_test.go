@@ -1,0 +1,150 @@
+package raftfsm
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/op"
+)
+
+func (m *model) Routine() bool { return m.compact }
+func (m *model) Compact() bool { return m.compact }
+
+func (m *model) Flush(o op.Flush) bool {
+	for key, it := range m.records {
+		if db, _ := database.Split([]byte(key)); o.Databases>>db&1 == 0 {
+			continue
+		}
+		delete(m.records, key)
+		if m.flushesAtOnce && !m.past(it, m.time) {
+			m.nextVersion([]byte(key))
+		}
+	}
+	return true
+}
+
+// values returns the records that have not expired.
+func (m *model) values() map[string]string {
+	values := map[string]string{}
+	for key, it := range m.records {
+		if !m.past(it, m.time) {
+			values[key] = string(it.Value)
+		}
+	}
+	return values
+}
+
+func (m *model) checkCounts(t *rapid.T, f *FSM) {
+	m.forgetEnded(f)
+	var want op.DatabaseCounts
+	for key, it := range m.records {
+		db, _ := database.Split([]byte(key))
+		want[db].Keys++
+		if it.Deadline != 0 {
+			want[db].Expiring++
+		}
+	}
+	if got := f.Stats(); got.Databases != want || got.Keys != int64(len(m.records)) {
+		t.Fatalf("%d keys: %v, want %v", got.Keys, got.Databases, want)
+	}
+}
+
+func (m *model) checkScan(t *rapid.T, f *FSM) {
+	if got, want := scanned(f), slices.Sorted(maps.Keys(m.values())); !slices.Equal(got, want) {
+		t.Fatalf("a scan finds %q, want %q", got, want)
+	}
+}
+
+// TestFlushedKeysAreAbsent: the model deletes them at once. The state machine keeps them for a while, and nobody can tell.
+func TestFlushedKeysAreAbsent(t *testing.T) {
+	t.Parallel()
+	otherKey := rapid.SampledFrom([]string{"@db1:a", "@db1:{s}a", "@db1:{s}b", "@db15:a"})
+	rapid.Check(t, func(t *rapid.T) {
+		settings := op.GroupSettings{MaxBytes: 1 << 30, Routine: true, Compact: true}
+		p := replicaPair{New(Config{Settings: settings}), New(Config{Settings: settings})}
+		m := newModel(settings.MaxBytes)
+		m.compact = true
+		apply := func(t *rapid.T, e entry) {
+			got := p.apply(t, e.encode())
+			if want := m.apply(e, got); !sameResults(got, want) {
+				t.Fatalf("%+v: results %+v, want %+v", e, got, want)
+			}
+		}
+		write := func(t *rapid.T) {
+			e := anyEntry(m.time, m.opened).Draw(t, "entry")
+			e.commands = slices.DeleteFunc(e.commands, func(c op.Command) bool {
+				return c.Op.Code() == op.CodeConfigure || c.Op.Code() == op.CodeSweep
+			})
+			other := op.Set{Key: []byte(otherKey.Draw(t, "other key")), TTL: anyTTL().Draw(t, "ttl")}
+			e.commands = append(e.commands, op.Command{Op: other})
+			apply(t, e)
+		}
+		t.Repeat(map[string]func(*rapid.T){
+			"":           func(t *rapid.T) { m.checkCounts(t, p.other) },
+			"write":      write,
+			"write more": write,
+			"read":       func(t *rapid.T) { m.checkReads(t, p.other, m.time) },
+			"scan":       func(t *rapid.T) { m.checkScan(t, p.other) },
+			"sweep":      func(t *rapid.T) { p.apply(t, entryOf(0, nil, op.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")})) },
+			"flush": func(t *rapid.T) {
+				databases := rapid.SampledFrom([]uint16{1, 2, 1<<15 | 1, allDatabases}).Draw(t, "databases")
+				o := flushOf(databases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit"))
+				m.flushesAtOnce = o.Limit > 0 && p.main.state.flushed == nil
+				apply(t, entry{commands: plain([]op.Write{o})})
+			},
+			"restore": func(t *rapid.T) {
+				m.forgetEnded(p.main)
+				snapshot := persist(t, takeSnapshot(t, p.main))
+				p.other = restored(t, snapshot)
+				if got, want := backedUp(t, snapshot), slices.Sorted(maps.Keys(m.records)); !slices.Equal(got, want) {
+					t.Fatalf("a backup has %q, want %q", got, want)
+				}
+			},
+		})
+		sweepAll(t, p.main)
+		feed := reader{at: op.Cursor{Index: 1}, records: map[string]string{}}
+		for p.main.Applied() >= feed.at.Index {
+			feed.follow(t, p.main, op.MaxKeys)
+		}
+		if got, want := slices.Sorted(maps.Keys(feed.records)), slices.Sorted(maps.Keys(m.values())); !slices.Equal(got, want) {
+			t.Fatalf("the events leave %q, want %q", got, want)
+		}
+		if got, want := p.main.state.cache.Len(), len(feed.records); got != want {
+			t.Fatalf("%d records take memory, want %d", got, want)
+		}
+	})
+}
+
+// scanned returns the sorted keys of clients.
+func scanned(f *FSM) (keys []string) {
+	for cursor := op.ScanCursor(0, nil); len(cursor) > 0; {
+		res := f.Read(op.Scan{Cursor: cursor, Last: op.Slots - 1, Limit: op.MaxKeys}, 0, nil)
+		for _, it := range res.Items {
+			keys = append(keys, string(it.Key))
+		}
+		cursor = res.Next
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// backedUp returns the sorted keys of all records that a backup takes from a snapshot.
+func backedUp(t failer, snapshot []byte) (keys []string) {
+	t.Helper()
+	contents, err := Read(bytes.NewReader(snapshot), func(_ uint16, records []op.Adopted) error {
+		for _, r := range records {
+			keys = append(keys, string(r.Key))
+		}
+		return nil
+	})
+	if err != nil || contents.Records != uint64(len(keys)) {
+		t.Fatalf("%d records of %d, %v", len(keys), contents.Records, err)
+	}
+	slices.Sort(keys)
+	return keys
+}
