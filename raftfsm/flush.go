@@ -204,11 +204,11 @@ func (s *state) absent(key []byte, it *lru.Item, now int64) bool {
 	return it.Deadline != 0 && it.Deadline <= now || s.flushed != nil && s.flushed.marks(key, it)
 }
 
-func (s *state) hasFlushed(slot uint16, key []byte) bool {
+func (s *state) hasFlushed(key []byte) bool {
 	if s.flushed == nil {
 		return false
 	}
-	r := s.ref(slot, key)
+	r := s.ref(op.SlotOf(key), key)
 	return s.flushed.has(key, &r.Item)
 }
 

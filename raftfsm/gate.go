@@ -191,7 +191,10 @@ func (s *state) unwatch(key []byte) {
 
 // touch moves an old record to the young end. The record stays as it is, so nobody waits for that.
 func (s *state) touch(key []byte) {
-	if slot := op.SlotOf(key); s.cache.Old(slot, key) && !s.hasFlushed(slot, key) {
+	if s.hasFlushed(key) {
+		return
+	}
+	if slot := op.SlotOf(key); s.cache.Old(slot, key) {
 		s.use(slot, key)
 	}
 }

@@ -11,10 +11,8 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -97,7 +95,7 @@ func (f *flusher) keeps(key []byte) bool {
 func (f *flusher) databases() (asked, whole uint16) {
 	asked = 1 << f.db
 	if f.all {
-		asked = 1<<database.Count - 1
+		asked = 1<<command.NumDBs - 1
 	}
 	user := f.conn.session.User()
 	if f.conn.server.cfg.Cluster.Map().FeatureLevel < op.Compact || !user.Reads(nil) || !user.Writes(nil) {
@@ -105,7 +103,7 @@ func (f *flusher) databases() (asked, whole uint16) {
 	}
 	whole = asked
 	for _, r := range f.rules {
-		db, known := database.OfPrefix([]byte(r.Prefix))
+		db, known := command.DBOfPrefix([]byte(r.Prefix))
 		switch {
 		case r.NoFlush && known:
 			whole &^= 1 << db
@@ -127,7 +125,7 @@ func (f *flusher) flushGroups(ctx context.Context) (done bool, err error) {
 		return true, nil
 	}
 	cluster := f.conn.server.cfg.Cluster
-	flushes := flushesOf(cluster.Map(), whole)
+	flushes := flushesOf(cluster.Map().GroupOf, whole)
 	results := make([]op.Result, len(flushes))
 	var sending sync.WaitGroup
 	for i, o := range flushes {
@@ -147,11 +145,11 @@ func (f *flusher) flushGroups(ctx context.Context) (done bool, err error) {
 	return true, err
 }
 
-// flushesOf returns the operation for each group of a map.
-func flushesOf(m *placement.Map, databases uint16) (flushes []op.Flush) {
+// flushesOf returns the operation for each group.
+func flushesOf(groupOf func(slot uint16) uint64, databases uint16) (flushes []op.Flush) {
 	slots := map[uint64][]uint16{}
 	for slot := range uint16(op.Slots) {
-		group := m.GroupOf(slot)
+		group := groupOf(slot)
 		slots[group] = append(slots[group], slot)
 	}
 	for _, group := range slices.Sorted(maps.Keys(slots)) {

@@ -40,6 +40,12 @@ func ParseDB(arg []byte) (DB, error) {
 
 func (d DB) Prefix() []byte { return database.Prefix(int(d)) }
 
+// DBOfPrefix returns the database of all keys with a prefix. known is false if they may be in several.
+func DBOfPrefix(prefix []byte) (d DB, known bool) {
+	n, known := database.OfPrefix(prefix)
+	return DB(n), known
+}
+
 // Key returns the key that has a name in the database.
 func (d DB) Key(name []byte) []byte { return database.Key(int(d), name) }
 
