@@ -1,6 +1,7 @@
 package op
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 
@@ -26,9 +27,10 @@ func (o Element) CheckOnPages(l Limits) *Error {
 // collection is empty. r gives the time and the settings. w is overwritten.
 //
 // If the command has changed something, it has also changed p, and next is the new root. Its Value is nil if no element is left.
+// The result, the root and the pages do not refer to the memory of w.
 func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
 	verb := collection.Find(o.Name)
-	*w = Workspace{} // its buffers are not reused: p keeps the pages, and the caller the answer
+	w.reset()
 	w.pages.outside = p
 	t, wrong := w.openRoot(&rec, found, verb.Type)
 	if wrong != nil {
@@ -53,14 +55,22 @@ func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree
 		return res, Record{}, true
 	}
 	next = t.record(call, deadline)
-	for _, d := range w.pages.drafts {
-		if d.page != nil {
-			p.SetPage(d.number, d.page)
-		} else {
-			p.RemovePage(d.number)
-		}
-	}
+	next.Value = bytes.Clone(next.Value)
+	w.pages.copyTo(p)
 	return res, next, true
+}
+
+// copyTo gives copies of the changed pages to others. It lets go of each draft at once, since a command may change many.
+func (p *pages) copyTo(others tree.Pages) {
+	for i := range p.drafts {
+		d := &p.drafts[i]
+		if d.page != nil {
+			others.SetPage(d.number, bytes.Clone(d.page))
+		} else {
+			others.RemovePage(d.number)
+		}
+		d.page = nil
+	}
 }
 
 // PageKey returns the key of a page of the collection at key, whose record is root.

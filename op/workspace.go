@@ -29,11 +29,16 @@ func workspaceOf(v recordReader) *Workspace {
 		return new(Workspace)
 	}
 	w := owner.Workspace()
+	w.reset()
+	return w
+}
+
+// reset prepares the workspace for the next command.
+func (w *Workspace) reset() {
 	if w.list == nil {
 		w.list = make([][]byte, shortAnswer)
 	}
 	w.pages.reset()
-	return w
 }
 
 // Release lets go of the arguments, pages and answer of the last command.

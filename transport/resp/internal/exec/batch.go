@@ -109,6 +109,7 @@ func (b *batch) attempt(try int) (settled bool) {
 	t := b.newTx()
 	defer t.memory.Set(0)
 	n := b.run(t)
+	t.returnWorkspace()
 	res := op.Fail(t.err)
 	if t.err == nil && n > 0 {
 		res = b.commit(t, r, b.jobs[:n])

@@ -19,6 +19,25 @@ func recoverStopped() {
 	}
 }
 
+// borrowWorkspace returns the same workspace until returnWorkspace.
+func (t *Tx) borrowWorkspace() *op.Workspace {
+	if t.workspace == nil {
+		t.workspace, _ = t.source.workspaces.Get().(*op.Workspace)
+	}
+	if t.workspace == nil {
+		t.workspace = new(op.Workspace)
+	}
+	return t.workspace
+}
+
+func (t *Tx) returnWorkspace() {
+	if t.workspace != nil {
+		t.workspace.Release()
+		t.source.workspaces.Put(t.workspace)
+		t.workspace = nil
+	}
+}
+
 // onCollection returns an operation as a command on a collection, if it is one.
 func onCollection(o op.Op) (e op.Element, ok bool) {
 	if e, ok = op.ElementOf(o); !ok {
@@ -49,7 +68,7 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 	defer recoverStopped()
 	root := e.Record
 	root.Deadline = shifted(root.Deadline, e.shift)
-	res, next, changed := o.OnPages(&t.workspace, (*records)(t), root, e.present, e)
+	res, next, changed := o.OnPages(t.borrowWorkspace(), (*records)(t), root, e.present, e)
 	switch {
 	case !changed:
 	case next.Value == nil:

@@ -52,6 +52,8 @@ type Executor struct {
 	ctx  context.Context // of commits, which do not end with one of their clients
 	seen caller.Seen     // by all jobs together
 
+	workspaces sync.Pool // of *op.Workspace. Most runs are too short for their own to pay
+
 	mu     sync.Mutex
 	queues map[queueName]*queue
 }

@@ -47,8 +47,8 @@ type Tx struct {
 	copied         bool         // see CopyCollection
 	leastOverdraft op.Overdraft // of all writes
 	usage
-	memory    budget.Part // counts held
-	workspace op.Workspace
+	memory    budget.Part   // counts held
+	workspace *op.Workspace // see borrowWorkspace
 
 	// Of the running unit.
 	ctx       context.Context
