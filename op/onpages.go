@@ -29,35 +29,50 @@ func (o Element) CheckOnPages(l Limits) *Error {
 // If the command has changed something, it has also changed p, and next is the new root. Its Value is nil if no element is left.
 // The result, the root and the pages do not refer to the memory of w.
 func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree.Pages) (res Result, next Record, changed bool) {
+	next = rec
+	answer, changed, err := o.AnswerOnPages(w, r, &next, found, p)
+	if err != nil {
+		return Fail(err), rec, false
+	}
+	return answerOnPages(*answer, rec.Version, r), next, changed
+}
+
+// AnswerOnPages is OnPages without the encoding. It puts the new root into rec. The answer is valid until the next command in w.
+func (o *Element) AnswerOnPages(w *Workspace, r Records, rec *Record, found bool, p tree.Pages) (a *collection.Answer, changed bool, err *Error) {
 	verb := collection.Find(o.Name)
 	w.reset()
 	w.pages.outside = p
-	t, wrong := w.openRoot(&rec, found, verb.Type)
+	t, wrong := w.openRoot(rec, found, verb.Type)
 	if wrong != nil {
 		if err := verb.Check(o.Args); err != nil { // Redis looks at the arguments first
-			return Fail(failed(err)), rec, false
+			return nil, false, failed(err)
 		}
-		return Fail(ErrWrongType), rec, false
+		return nil, false, ErrWrongType
 	}
-	call, deadline := w.begin(&o, r), int64(0)
+	call, deadline := w.begin(o, r), int64(0)
 	if call.Type, call.AnyLayout = t.kind, true; verb.Writes() {
-		deadline = t.ownDeadline(&rec, call)
+		deadline = t.ownDeadline(rec, call)
 	} else {
 		call.Most = maxElementsOnPages
 	}
 	call.MostBytes = MaxTxnBytes
-	answer, changed := verb.Do(call, o.Args)
-	res = answerOnPages(answer, rec.Version, r)
-	if !changed || res.Err != nil {
-		return res, rec, false
+	a = &call.Answer
+	*a, changed = verb.Do(call, o.Args)
+	if mayFail := a.Err != nil || len(a.Value)+bytesOf(a.List)+listHeads(a.List) > MaxTxnBytes; mayFail {
+		err = answerOnPages(*a, 0, r).Err
 	}
-	if t.Len() == 0 {
-		return res, Record{}, true
+	switch {
+	case err != nil:
+		return nil, false, err
+	case !changed:
+	case t.Len() == 0:
+		*rec = Record{}
+	default:
+		*rec = t.record(call, deadline)
+		rec.Value = bytes.Clone(rec.Value)
+		w.pages.copyTo(p)
 	}
-	next = t.record(call, deadline)
-	next.Value = bytes.Clone(next.Value)
-	w.pages.copyTo(p)
-	return res, next, true
+	return a, changed, nil
 }
 
 // copyTo gives copies of the changed pages to others. It lets go of each draft at once, since a command may change many.

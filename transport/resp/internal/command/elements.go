@@ -53,7 +53,7 @@ func withElements(kind collection.Type, rows []Spec, lookups ...string) []Spec {
 			row.Flags |= Fast
 		}
 		if row.Op == nil {
-			row.Op = opElements
+			row.Op, row.plainAnswer = opElements, kind != collection.Text
 		}
 		if verb.Tells() || slices.Contains(lookups, name) { // these look at no more than they answer with
 			row.Lookup = []byte(name)
@@ -68,6 +68,22 @@ func opElements(q Request) (op.Op, Render, error) {
 		return nil, nil, wire.ErrSyntax
 	}
 	return elements(verb, q.Args[0], q.Args[1:]), RenderElements, nil
+}
+
+// applyAndRender executes the operation of a command, and appends its reply. If nothing but the reply needs the result, it is not encoded.
+func (t *Tx) applyAndRender(cmd *Spec, o op.Op, render Render, r *wire.Reply) {
+	e, ok := op.ElementOf(o)
+	if !ok || !cmd.plainAnswer || t.Deliver != nil || t.Notifies() || !t.CanAnswer(&e) {
+		render(r, t.Apply(cmd, o))
+		return
+	}
+	a, err := t.Answer(&e)
+	if err != nil {
+		t.noteRefusal(err)
+		render(r, op.Fail(err))
+		return
+	}
+	RenderAnswer(r, *a)
 }
 
 // runElements is opElements for a write that must stay out of the log, since older replicas do not know it.

@@ -14,15 +14,15 @@ import (
 
 func hashCommands() []Spec {
 	return withElements(collection.Hash, []Spec{
-		{Name: "hset", Op: opPairs},
-		{Name: "hmset", Op: opPairs, Event: "hset"},
-		{Name: "hincrbyfloat", Op: checked(shortenIncrement)},
+		{Name: "hset", plainAnswer: true, Op: opPairs},
+		{Name: "hmset", plainAnswer: true, Op: opPairs, Event: "hset"},
+		{Name: "hincrbyfloat", plainAnswer: true, Op: checked(shortenIncrement)},
 		{Name: "hsetnx", Event: "hset"},
 		{Name: "hexpire", Op: opExpireFields, Notify: notifyFieldEnds},
 		{Name: "hpexpire", Op: opExpireFields, Notify: notifyFieldEnds},
 		{Name: "hexpireat", Op: opExpireFields, Notify: notifyFieldEnds},
 		{Name: "hpexpireat", Op: opExpireFields, Notify: notifyFieldEnds},
-		{Name: "hrandfield", Op: checked(checkRandom)},
+		{Name: "hrandfield", plainAnswer: true, Op: checked(checkRandom)},
 		{Name: "hscan", Arity: -3, Op: opScan},
 		{Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, Keys: OneKey, Run: runSetFields, Summary: "Sets fields of a hash, and their expiration time."},
 		{Name: "hgetex", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runGetFields, Summary: "Returns fields of a hash, and sets their expiration time."},

@@ -14,8 +14,8 @@ func listCommands() []Spec {
 	return withElements(collection.List, []Spec{
 		{Name: "lpushx", Event: "lpush"},
 		{Name: "rpushx", Event: "rpush"},
-		{Name: "lpop", Flags: TakesCount, Op: checked(atMost(1, wire.ErrArity("lpop")))},
-		{Name: "rpop", Flags: TakesCount, Op: checked(atMost(1, wire.ErrArity("rpop")))},
+		{Name: "lpop", Flags: TakesCount, plainAnswer: true, Op: checked(atMost(1, wire.ErrArity("lpop")))},
+		{Name: "rpop", Flags: TakesCount, plainAnswer: true, Op: checked(atMost(1, wire.ErrArity("rpop")))},
 		{Name: "lrem", Flags: Searches},
 		{Name: "linsert", Flags: Searches},
 		{Name: "lpos", Flags: Searches},

@@ -14,7 +14,7 @@ import (
 func setCommands() []Spec {
 	return withElements(collection.Set, []Spec{
 		{Name: "spop", Flags: TakesCount},
-		{Name: "srandmember", Op: checked(checkRandom)},
+		{Name: "srandmember", plainAnswer: true, Op: checked(checkRandom)},
 		{Name: "sscan", Arity: -3, Op: opScan},
 		{Name: "smove", Arity: 4, Flags: Write | Fast, Keys: twoKeys, Run: runMoveMember, Summary: "Moves a member from one set to another."},
 		{Name: "sunion", Arity: -2, Flags: ReadOnly, Keys: AllKeys, Run: runSets, Summary: "Returns the union of sets."},

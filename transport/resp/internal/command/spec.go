@@ -24,6 +24,8 @@ type Spec struct {
 
 	// Op returns the operation for the command, or nil if one is not enough. A small one may go to the log as it is.
 	Op func(q Request) (op.Op, Render, error)
+	// plainAnswer says that Op returns the command of this name on a collection, and that a success is rendered by RenderAnswer alone.
+	plainAnswer bool
 	// Event names the keyspace event of that operation. "" is the command's name.
 	Event string
 	// Notify takes the place of Event if the events depend on more. It is called before the operation, and its result after a success.

@@ -13,8 +13,8 @@ import (
 
 func streamCommands() []Spec {
 	return withElements(collection.Stream, []Spec{
-		{Name: "xadd", Op: opTrimming(renderAdded), Run: runTrimming("stream|add", renderAdded), Notify: notifyEntry},
-		{Name: "xtrim", Op: opTrimming(RenderElements), Run: runTrimming("stream|trim", RenderElements)},
+		{Name: "xadd", plainAnswer: true, Op: opTrimming(renderAdded), Run: runTrimming("stream|add", renderAdded), Notify: notifyEntry},
+		{Name: "xtrim", plainAnswer: true, Op: opTrimming(RenderElements), Run: runTrimming("stream|trim", RenderElements)},
 		{Name: "xdelex", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runElements, Notify: notifyDeleted, Summary: "Deletes entries of a stream, with regard to its consumer groups."},
 		{Name: "xackdel", Arity: -6, Flags: Write | Fast, Keys: OneKey, Run: runElements, Notify: notifyDeleted, Summary: "Acknowledges entries of a stream, and deletes them."},
 		{Name: "xack", Notify: notifyNothing},

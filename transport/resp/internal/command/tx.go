@@ -66,7 +66,7 @@ func (t *Tx) Execute(q Request, r *wire.Reply) error {
 			return nil
 		}
 		if o != nil {
-			render(r, t.Apply(q.Spec, o))
+			t.applyAndRender(q.Spec, o, render, r)
 			return nil
 		}
 	}
@@ -132,10 +132,15 @@ func Discarded(why string) wire.Error {
 // run executes an operation without keyspace events.
 func (t *Tx) run(o op.Op) op.Result {
 	res := t.Run(o)
-	if res.Err.Is(op.ErrRefused) && !res.Err.Is(op.ErrConflict) { // errors that Redis has too are conflicts
-		t.unable = wire.ErrorOf(res.Err)
-	}
+	t.noteRefusal(res.Err)
 	return res
+}
+
+// noteRefusal remembers an error that Redis would not have. Those that Redis has too are conflicts. err may be nil.
+func (t *Tx) noteRefusal(err *op.Error) {
+	if err.Is(op.ErrRefused) && !err.Is(op.ErrConflict) {
+		t.unable = wire.ErrorOf(err)
+	}
 }
 
 // text is Lookup for commands that need a string.

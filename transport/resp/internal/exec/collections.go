@@ -48,17 +48,10 @@ func onCollection(o op.Op) (e op.Element, ok bool) {
 }
 
 func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
-	if err := o.CheckOnPages(t.limits); err != nil {
+	e, err := t.openCollection(&o)
+	if err != nil {
 		return op.Fail(err)
 	}
-	e := t.load(o.Key)
-	if len(o.Args) > SharedArguments {
-		t.Alone()
-	}
-	if t.err != nil {
-		return res
-	}
-	o.Time = t.Now() + e.shift
 	if !writes && !e.valued && len(o.Args) <= SharedArguments && t.source.delegates(e.key) && e.needsPages(o) { // one call instead of one per page
 		res, err := t.source.elements(t.ctx, op.Elements(o), e.stored.Version)
 		if t.fail(err); res.Err == nil { // a refusal has no version, so it is computed here
@@ -66,22 +59,71 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 		}
 	}
 	defer recoverStopped()
+	res, next, changed := o.OnPages(t.borrowWorkspace(), (*records)(t), e.rootInGroupTime(), e.present, e)
+	if changed {
+		t.setRoot(e, &next, &o)
+	}
+	return res
+}
+
+// CanAnswer reports whether [Tx.Answer] can run a command. Run must check the rights of a limited user, and may ask another node.
+func (t *Tx) CanAnswer(o *op.Element) bool { return t.user.MayAll() && !t.source.delegates(o.Key) }
+
+// Answer is Run for a command on a collection, without the encoding. The answer is valid until the next command.
+func (t *Tx) Answer(o *op.Element) (*collection.Answer, *op.Error) {
+	a, err := t.answer(o)
+	if t.err != nil {
+		return nil, t.err
+	}
+	return a, err
+}
+
+func (t *Tx) answer(o *op.Element) (*collection.Answer, *op.Error) {
+	e, err := t.openCollection(o)
+	if err != nil {
+		return nil, err
+	}
+	defer recoverStopped()
+	root := e.rootInGroupTime()
+	a, changed, err := o.AnswerOnPages(t.borrowWorkspace(), (*records)(t), &root, e.present, e)
+	if changed {
+		t.setRoot(e, &root, o)
+	}
+	return a, err
+}
+
+// openCollection checks a command, loads its key, and sets its time.
+func (t *Tx) openCollection(o *op.Element) (*entry, *op.Error) {
+	if err := o.CheckOnPages(t.limits); err != nil {
+		return nil, err
+	}
+	e := t.load(o.Key)
+	if len(o.Args) > SharedArguments {
+		t.Alone()
+	}
+	o.Time = t.Now() + e.shift
+	return e, t.err
+}
+
+func (e *entry) rootInGroupTime() op.Record {
 	root := e.Record
 	root.Deadline = shifted(root.Deadline, e.shift)
-	res, next, changed := o.OnPages(t.borrowWorkspace(), (*records)(t), root, e.present, e)
+	return root
+}
+
+// setRoot stores the root that a command has left. Its deadline is in group time.
+func (t *Tx) setRoot(e *entry, next *op.Record, o *op.Element) {
 	switch {
-	case !changed:
 	case next.Value == nil:
 		t.replace(e, op.Record{}, false)
 	case t.changeCollection(e):
 		t.grow(len(next.Value) - e.valueBytes())
 		next.Deadline = shifted(next.Deadline, -e.shift)
-		e.Record, e.valued, e.timed = next, true, e.timed && next.Deadline == e.Deadline && !next.EndsWithFields()
+		e.Record, e.valued, e.timed = *next, true, e.timed && next.Deadline == e.Deadline && !next.EndsWithFields()
 		if !t.logsPages() {
-			e.commands = append(e.commands, o)
+			e.commands = append(e.commands, *o)
 		}
 	}
-	return res
 }
 
 // needsPages reports whether a read may need more than the root of the collection. The root has the size of a set.
