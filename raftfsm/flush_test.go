@@ -243,3 +243,28 @@ func TestFeedIsIncompleteUntilFlushedKeysAreRemoved(t *testing.T) {
 		t.Errorf("after the sweep: %+v with %+v, want one deletion and no more", res, events)
 	}
 }
+
+// TestAFlushFreesAllFormats: strings in pages, inline collections and trees. A key that is written again begins empty.
+func TestAFlushFreesAllFormats(t *testing.T) {
+	t.Parallel()
+	f := flushable(1<<30, rule.NoEviction)
+	push := func(key string, bytes int) op.Element {
+		return op.Element{Key: []byte(key), Name: []byte("rpush"), Args: [][]byte{make([]byte, bytes)}}
+	}
+	splice := func(key string, bytes int) op.Splice {
+		return op.Splice{Key: []byte(key), At: op.AtEnd, Part: slices.Repeat([]byte{1}, bytes), Max: 1 << 20}
+	}
+	do(t, f, 1000, push("inline", 5), push("tree", 5000), push("tree", 5000), splice("paged", 200_000), splice("other", 200_000))
+	do(t, f, 1000, flushOf(allDatabases, 0))
+	for i, res := range do(t, f, 1000, push("inline", 5), push("tree", 5), splice("paged", 1)) {
+		if res.Number != 1 {
+			t.Errorf("write %d after the flush: %+v, want the length 1", i, res)
+		}
+	}
+	for range 10 {
+		do(t, f, 1001, op.Sweep{Limit: 512})
+	}
+	if stats := f.Stats(); stats.Keys != 3 || stats.Bytes > 500 {
+		t.Errorf("%d keys and %d bytes are left, want the three new ones", stats.Keys, stats.Bytes)
+	}
+}
