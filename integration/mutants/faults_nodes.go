@@ -14,6 +14,16 @@ var nodeFaults = []fault{
 		nets:  []net{{"TestReplicasSweepTheSameRecordsAfterASplit"}, {"TestReplicasAgreeAfterARestore"}},
 	},
 	{
+		name: "awakechild", what: "A full node loads the child of a split.",
+		edits: []edit{{`if slices.Contains(c.Dormant, ch.self) {`, `if false {`}},
+		nets:  []net{{"TestSimFullClusterGrowsThroughKills"}},
+	},
+	{
+		name: "snapshotinrestore", what: "A snapshot drops the entries that have the records of a restore.",
+		edits: []edit{{` && !s.coming.logged()`, ``}, {`case coming && f.state.coming.logged():`, `case f.state.coming.logged():` + "\ncoming = false\ncase false:"}},
+		nets:  []net{{"TestSimFullClusterRestoresThroughKills"}},
+	},
+	{
 		name: "onequeue", what: "A read does not count where new records are evicted first.",
 		edits: []edit{{`s.cache.Use(slot, key, s.partitions.lfu(key))`, `s.cache.Use(slot, key, false)`}},
 		nets:  []net{{"TestWhatIsReadOnceDisplacesNothingElse"}, {"TestStateIsThatOfAPlainMap"}},

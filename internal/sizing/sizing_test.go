@@ -1,6 +1,9 @@
 package sizing
 
 import (
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"testing/fstest"
 )
@@ -66,6 +69,27 @@ func TestHeapLimitLiesBetweenRecordsAndTotal(t *testing.T) {
 		}
 		if limit := s.HeapLimit(total); limit < total+s.Clients {
 			t.Errorf("%+v: with too many records, the limit of %d leaves no room for garbage", s, limit)
+		}
+	}
+}
+
+// TestTheDocumentHasTheRoom of each size, which is at least its share.
+func TestTheDocumentHasTheRoom(t *testing.T) {
+	t.Parallel()
+	doc, err := os.ReadFile("../../docs/sizing.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.ReplaceAll(string(doc), ",", "")
+	for _, c := range []struct {
+		name         string
+		total, least int64 // MiB, and percent
+	}{{"256MiB", 256, 30}, {"512MiB", 512, 40}, {"1GiB", 1 << 10, 55}, {"3GiB", 3 << 10, 60}, {"8GiB", 8 << 10, 70}, {"32GiB", 32 << 10, 75}} {
+		room := Divide(c.total*mib, 0).Room()
+		share := 100 * room / (c.total * mib)
+		row := fmt.Sprintf("| %s | %d MiB | %d %% | %d |", c.name, room/mib, share, room/1080/1000*1000)
+		if share < c.least || !strings.Contains(text, row) {
+			t.Errorf("want %d %% at least, and this row in docs/sizing.md: %s", c.least, row)
 		}
 	}
 }
