@@ -25,7 +25,7 @@ func TestSimFlushedKeysAreGoneAtEveryNode(t *testing.T) {
 		writer, reader := c.connect("n1"), c.connect("n2")
 		writer.writeManyKeys()
 		reader.repeat("MGET k1 k2 k3 k4")
-		writer.wantWithin(4, "OK", "FLUSHALL ASYNC")
+		writer.want("OK", "FLUSHALL ASYNC")
 		reader.want("nil nil nil nil", "MGET k1 k2 k3 k4")
 		reader.want("0", "DBSIZE")
 		reader.want("nil", "RANDOMKEY")

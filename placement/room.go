@@ -99,7 +99,7 @@ func (p *planner) widen() {
 		return
 	}
 	// A split needs a node with room for the whole group. Moves would spread that room, and let the groups fill it.
-	if p.space.spare == 0 && p.needsSplit() && p.tooCoarseAfterMoves() {
+	if p.space.spare == 0 && p.needsSplit() && p.nextSplitIsLarge() && p.tooCoarseAfterMoves() {
 		p.split(forRoom)
 	}
 	if len(p.found) > 0 || p.waiting || len(p.Dormant) > 0 {
@@ -135,6 +135,13 @@ const forRoom = "smaller groups use the nodes' memory better"
 // needsSplit reports whether a split may begin now, and smaller groups would allow a higher limit.
 func (p *planner) needsSplit() bool {
 	return !p.onlyMoves && !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse()
+}
+
+// nextSplitIsLarge reports whether the group to split next has over half of a node's even share of the cluster's records, and the nodes'
+// memory sets the limits.
+func (p *planner) nextSplitIsLarge() bool {
+	next := p.largest()
+	return next != nil && p.leastRoom() > 0 && 2*p.space.shares[next.ID]*int64(len(p.Nodes)) > wholeShare
 }
 
 // tooCoarseAfterMoves reports whether moves alone cannot use the nodes' memory.

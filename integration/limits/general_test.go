@@ -19,8 +19,11 @@ func generalProbes() map[string][]probe {
 		},
 		"value or element": {
 			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.try("SET", key, text(n)) }},
-			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(n, "SETRANGE", key, n-1, "x") }},
 			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "HSET", key, "field", text(n)) }},
+		},
+		"bitmap, or other string that is written in parts": {
+			{forms: allForms, try: func(c *session, n int) error { return c.expect(n, "SETRANGE", key, n-1, "x") }},
+			{forms: allForms, try: func(c *session, n int) error { return c.expect(0, "SETBIT", key, 8*n-1, 1) }},
 		},
 		"member of a set or sorted set, or name of a hash field": {
 			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "ZADD", key, 1, text(n)) }},

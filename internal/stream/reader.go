@@ -132,9 +132,9 @@ func (r *Reader) long(n int) ([]byte, error) {
 	r.Skip(len(b))
 	for len(b) < n {
 		if len(b) == cap(b) {
-			size := 2 * cap(b)
-			if cap(b) >= n/8 { // so the earlier allocations leave little garbage
-				size = n
+			size := n
+			for size > 2*cap(b) { // the last step doubles too, so all earlier allocations together are smaller
+				size = (size + 1) / 2
 			}
 			r.Hold(size - cap(b))
 			if !r.Memory.Account.Await() {

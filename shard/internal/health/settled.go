@@ -23,10 +23,8 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 	}
 	changing := slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil || g.Undivided })
 	report := NewReport(answers)
-	if changing || len(report.Dormant) > 0 {
-		return false
-	}
-	return m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(report)) == 0
+	changing = changing || len(report.Dormant) > 0
+	return !changing && m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(report)) == 0
 }
 
 // NewReport returns what [placement.Map.Next] has to know, from the status of all nodes.
