@@ -53,10 +53,7 @@ type FSM struct {
 	views    sync.Pool    // of *view, for reuse
 	incoming atomic.Int64 // bytes of records in a snapshot that is being restored
 	unloaded atomic.Bool  // stored under mu, see unload.go
-	// replacedAt is the index at which a split or a restore has last removed records, and savedAt that of Raft's last snapshot.
-	replacedAt, savedAt atomic.Uint64
-
-	letIn func() // for tests: called, without mu, when an entry lets readers in
+	letIn    func()       // for tests: called, without mu, when an entry lets readers in
 
 	whole   sync.Mutex   // held for an entry, and while the state is captured. Lock it before mu
 	mu      sync.RWMutex // held for one part of an entry, one read, or one piece of a snapshot
@@ -64,6 +61,9 @@ type FSM struct {
 	open    []*snapshot // not released yet; perhaps of a state that another one has replaced
 	mark    Mark        // at the last complete entry
 	history history
+	saved   savedState // Raft's last snapshot
+	// replacedAt is the index at which a split or a restore has last removed records.
+	replacedAt uint64
 	// released is closed, and replaced, when a transaction unlocks keys.
 	released chan struct{}
 }
@@ -158,7 +158,7 @@ func (f *FSM) applyOwn(index uint64, entry *op.Entry) ([]op.Result, error) {
 	s.feed.begin(index)
 	results := s.apply(entry, f.commands, f.turn)
 	if shedding && !s.foreign() {
-		f.replacedAt.Store(index)
+		f.replacedAt = index
 	}
 	f.dropRefillsIfFull()
 	return results, f.endRestore(index)

@@ -108,7 +108,7 @@ func (f *FSM) endRestore(index uint64) error {
 	}
 	f.state = old.succeedBy(next, own, end.freshIDs)
 	f.unloaded.Store(false)
-	f.replacedAt.Store(index)
+	f.replacedAt = index
 	return nil
 }
 

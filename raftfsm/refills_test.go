@@ -199,3 +199,17 @@ func TestARestoreLeavesNoPagesOfAnExpiredCollection(t *testing.T) {
 		t.Errorf("%d of %d bytes are left, %v; want none", left, restored, err)
 	}
 }
+
+// TestASnapshotIsOutdatedIfItExceedsALowerLimit: other groups get that room.
+func TestASnapshotIsOutdatedIfItExceedsALowerLimit(t *testing.T) {
+	t.Parallel()
+	f := New(Config{Settings: compactSettings(10_000)})
+	do(t, f, 1000, set("k", strings.Repeat("v", 9000)))
+	persist(t, takeSnapshot(t, f))
+	do(t, f, 1000, op.Delete{Key: []byte("k")})
+	before := f.SnapshotOutdated()
+	do(t, f, 1000, op.Configure{Settings: compactSettings(5000)})
+	if before || !f.SnapshotOutdated() {
+		t.Errorf("it is outdated under the old limit: %t, and under the new one: %t", before, f.SnapshotOutdated())
+	}
+}

@@ -57,7 +57,8 @@ func (f *FSM) install(next *state, h header) error {
 	next.partitions.keepTraffic(f.state.partitions.list)
 	f.state = next
 	f.unloaded.Store(false)
-	f.replacedAt.Store(0)
+	f.replacedAt = 0
+	f.saved = savedState{h.Applied, h.Bytes}
 	f.restored.Store(h.Applied)
 	f.history = history{}
 	f.arrive(h.Applied)

@@ -186,7 +186,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	}
 	err = sink.Close()
 	if err == nil && s.ofRaft {
-		s.fsm.savedAt.Store(s.header.Applied)
+		s.fsm.noteSaved(s.header)
 	}
 	return err
 }

@@ -100,5 +100,23 @@ func (f *FSM) MaySnapshot() bool {
 	return !s.follows() && !s.foreign() && !s.coming.logged()
 }
 
-// SnapshotOutdated reports whether Raft's last snapshot has records that a split or a restore has removed since.
-func (f *FSM) SnapshotOutdated() bool { return f.replacedAt.Load() > f.savedAt.Load() }
+// SnapshotOutdated reports whether a restart may have no room for Raft's last snapshot. That has records that a split or a restore has
+// removed since, or it is much larger than the state and its limit.
+func (f *FSM) SnapshotOutdated() bool {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	allowed := max(f.state.settings.MaxBytes, f.state.bytes())
+	return f.replacedAt > f.saved.index || f.saved.bytes > allowed+allowed/8
+}
+
+// savedState describes a snapshot.
+type savedState struct {
+	index uint64
+	bytes int64 // logical, of its records
+}
+
+func (f *FSM) noteSaved(h header) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.saved = savedState{h.Applied, h.Bytes}
+}
