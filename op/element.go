@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -370,10 +369,8 @@ func (o Element) Apply(s State) (res Result) {
 	if err != nil {
 		return Fail(err)
 	}
-	call, grow := w.begin(&o, s), int64(0)
-	if !verb.OnlyRemoves() {
-		grow = int64(2*bytesOf(o.Args)+64*len(o.Args)+verb.Grows(call, o.Args)) + splitRoom
-	}
+	call := w.begin(&o, s)
+	grow := o.room(verb, call)
 	w.write = elementWrite{state: s, verb: verb, args: o.Args, tree: t, old: rec, call: call}
 	w.write.deadline = t.ownDeadline(&rec, call)
 	if w.runWrite == nil {
@@ -383,6 +380,14 @@ func (o Element) Apply(s State) (res Result) {
 		return Fail(err)
 	}
 	return w.write.result
+}
+
+// room returns how many bytes the command can add to the open collection.
+func (o *Element) room(verb *collection.Verb, call *collection.Call) int64 {
+	if verb.OnlyRemoves() {
+		return 0
+	}
+	return int64(2*bytesOf(o.Args)+64*len(o.Args)+verb.Grows(call, o.Args)) + splitRoom
 }
 
 // elementWrite is the part of an [Element] that runs when there is room.
@@ -406,7 +411,7 @@ func (e *elementWrite) run() {
 	}
 	// Saving may move what the tree refers to.
 	next := t.record(e.call, e.deadline)
-	if len(next.Value) > maxRecord || slices.ContainsFunc(t.pages.drafts, func(d pageDraft) bool { return len(d.page) > maxRecord }) {
+	if len(next.Value) > maxRecord || t.pages.oversized() {
 		*res = Fail(Invalid("args", "would make a page of more than %d bytes; use shorter members or fields", maxRecord))
 		return
 	}

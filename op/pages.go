@@ -3,6 +3,7 @@ package op
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/ringraft/ringraft/tree"
 )
@@ -108,6 +109,11 @@ func (p *pages) SetPage(number uint64, page []byte) {
 }
 
 func (p *pages) RemovePage(number uint64) { p.SetPage(number, nil) }
+
+// oversized reports whether a changed page is too large for a record.
+func (p *pages) oversized() bool {
+	return slices.ContainsFunc(p.drafts, func(d pageDraft) bool { return len(d.page) > maxRecord })
+}
 
 // save writes the changes. It cannot fail: whoever changes a collection has asked for room.
 func (p *pages) save(s State) {

@@ -2,7 +2,7 @@ package op
 
 // Series does up to MaxKeys operations on keys of one group, one after the other, in one entry. Each counts
 // for itself: if one fails, it changes nothing, and the others are still done. A read sees the writes
-// before it.
+// before it. From the feature level Compact on, neighbours that change one collection may have one event in the feed.
 //
 // Result: Results has the result of each operation, in order. If their keys and values have more than
 // SeriesAnswer bytes, the series ends early: operations without a result were not done. From the feature
@@ -57,13 +57,16 @@ func (o Series) Check(l Limits) *Error {
 func (o Series) Apply(s State) Result {
 	results := make([]Result, 0, len(o.Ops))
 	size := 0
-	for _, part := range o.Ops {
-		if size > SeriesAnswer {
-			break
-		}
+	for len(results) < len(o.Ops) && size <= SeriesAnswer {
+		done := len(results)
 		s.Pause()
 		s.Begin()
-		res := runAlone(s, part)
+		results = applyBatch(s, o.Ops[done:], results, SeriesAnswer-size)
+		if len(results) > done {
+			size += (&Result{Results: results[done:]}).Payload()
+			continue
+		}
+		res := runAlone(s, o.Ops[done])
 		results = append(results, res)
 		size += res.Payload()
 		if res.Err != nil {

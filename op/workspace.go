@@ -14,6 +14,7 @@ type Workspace struct {
 	root  []byte // memory for the open root
 	call  collection.Call
 	list  [][]byte // for short answers
+	held  heldPages
 
 	write    elementWrite
 	runWrite func() // write.run, which would allocate each time
@@ -50,6 +51,9 @@ func (w *Workspace) Release() {
 		clear(w.list)
 	}
 }
+
+// MemoryHeld returns about how many bytes the workspace keeps for batches of commands.
+func (w *Workspace) MemoryHeld() int64 { return int64(cap(w.root) + w.held.memory()) }
 
 // open returns the collection at key. If there is none, it returns an empty one with the given id.
 func (w *Workspace) open(v recordReader, key []byte, kind collection.Type, id uint64) (t treeRecord, rec Record, err *Error) {
