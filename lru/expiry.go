@@ -1,9 +1,6 @@
 package lru
 
-import (
-	"bytes"
-	"cmp"
-)
+import "bytes"
 
 // expiry is a heap of the nodes with a deadline, in which each has up to heapFan below
 // it. Slot and key break ties, so that the order of expiry does not depend on the order
@@ -20,6 +17,11 @@ const heapFan = 4
 type due struct {
 	deadline int64
 	node     uint32
+	slot     uint16 // of the node. The writes of one entry have the same deadline, so ties are usual
+}
+
+func (c *Cache) dueOf(n uint32, deadline int64) due {
+	return due{deadline, n, headOf(c.cell(c.nodes.at(n))).slot()}
 }
 
 // put gives a node its place.
@@ -31,7 +33,9 @@ func (e *expiry) put(at uint32, d due) {
 // rename gives the place of the node from to its copy, the node to.
 func (e *expiry) rename(from, to uint32) {
 	at := e.places.get(from)
-	e.put(at, due{e.heap.at(at).deadline, to})
+	d := *e.heap.at(at)
+	d.node = to
+	e.put(at, d)
 }
 
 // deadline returns when the node ends, 0 if never.
@@ -51,12 +55,12 @@ func (c *Cache) setDeadline(n uint32, deadline int64) {
 	case before == deadline:
 	case before == 0:
 		c.nodes.at(n).mark(flagExpires, true)
-		c.pushDue(&c.expiry, due{deadline, n})
+		c.pushDue(&c.expiry, c.dueOf(n, deadline))
 	case deadline == 0:
 		c.nodes.at(n).mark(flagExpires, false)
 		c.removeDue(&c.expiry, n)
 	default:
-		c.putDue(&c.expiry, c.expiry.places.get(n), due{deadline, n})
+		c.putDue(&c.expiry, c.expiry.places.get(n), c.dueOf(n, deadline))
 	}
 }
 
@@ -120,8 +124,10 @@ func (c *Cache) endsBefore(a, b due) bool {
 	if a.deadline != b.deadline {
 		return a.deadline < b.deadline
 	}
-	m, n := c.cell(c.nodes.at(a.node)), c.cell(c.nodes.at(b.node))
-	return cmp.Or(cmp.Compare(headOf(m).slot(), headOf(n).slot()), bytes.Compare(keyIn(m), keyIn(n))) < 0
+	if a.slot != b.slot {
+		return a.slot < b.slot
+	}
+	return bytes.Compare(c.key(a.node), c.key(b.node)) < 0
 }
 
 // sparse is a number for some of the nodes, in chunks of which only those are there that

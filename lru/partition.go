@@ -84,7 +84,7 @@ func (c *Cache) enlist(i uint32, recent bool) {
 	list, deadlines := c.home(i)
 	list.add(i, recent)
 	if deadlines != nil {
-		c.pushDue(deadlines, due{c.expiry.deadline(i), i})
+		c.pushDue(deadlines, c.dueOf(i, c.expiry.deadline(i)))
 	}
 }
 
