@@ -67,6 +67,7 @@ type Call struct {
 	Draft func(from, size int) []byte
 	parts Parts // takes the place of Text, see bitparts.go
 
+	args    [][]byte
 	changed bool
 	packs   bool            // the next put makes the tree dense
 	counted bool            // endings is known

@@ -10,7 +10,7 @@ import (
 
 func sortedVerbs() []Verb {
 	return []Verb{
-		{"zadd", Sorted, writes, 2, -1, parseAddScored},
+		{"zadd", Sorted, writes, 2, -1, parseAdd},
 		{"zincrby", Sorted, writes, 2, 2, func(args [][]byte) (do, error) { return parseAddScored([][]byte{[]byte("incr"), args[0], args[1]}) }},
 		{"zrem", Sorted, removes, 1, -1, removeEach((*Call).removeMember)},
 		{"zcard", Sorted, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.members()) })},
@@ -150,6 +150,22 @@ var (
 	errOnePair         = errors.New("INCR option supports a single increment-element pair")
 	errScoreNaN        = errors.New("resulting score is not a number (NaN)")
 )
+
+// parseAdd is parseAddScored for ZADD. Its usual form, with one member and no option, allocates nothing.
+func parseAdd(args [][]byte) (do, error) {
+	if len(args) != 2 {
+		return parseAddScored(args)
+	}
+	if _, ok := number.ParseScore(args[0]); !ok {
+		return parseAddScored(args)
+	}
+	return addOne, nil
+}
+
+func addOne(c *Call) {
+	score, _ := number.ParseScore(c.args[0])
+	c.addScored(addOptions{}, []float64{score}, c.args)
+}
 
 func parseAddScored(args [][]byte) (do, error) {
 	var o addOptions

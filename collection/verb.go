@@ -146,6 +146,7 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	if err != nil {
 		return Answer{Err: err}, false
 	}
+	c.args = args
 	c.prepareInline(v, args)
 	if c.DensePages && v.Type != Text {
 		c.SkipUnchanged()
@@ -216,17 +217,24 @@ func (v *Verb) HeedsGroups() bool { return v.Type == Stream && heedGroups[v.Name
 
 // always is for commands whose arguments are all right whatever they are.
 func always(run func(c *Call, args [][]byte)) parser {
-	return func(args [][]byte) (do, error) { return func(c *Call) { run(c, args) }, nil }
+	d := withArguments(run)
+	return func([][]byte) (do, error) { return d, nil }
 }
 
 // inPairs is for commands that take pairs of arguments.
 func inPairs(run func(c *Call, args [][]byte)) parser {
+	d := withArguments(run)
 	return func(args [][]byte) (do, error) {
 		if len(args)%2 != 0 {
 			return nil, ErrArguments
 		}
-		return func(c *Call) { run(c, args) }, nil
+		return d, nil
 	}
+}
+
+// withArguments passes the arguments of the call to run. A parser that returns this allocates nothing per command.
+func withArguments(run func(c *Call, args [][]byte)) do {
+	return func(c *Call) { run(c, c.args) }
 }
 
 // removeEach is for commands that remove the elements that they name. The answer is how many existed.

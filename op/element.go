@@ -99,7 +99,7 @@ func (r *reader) appendArguments(args [][]byte) [][]byte {
 		r.fail("args: the request has more than %d", readArguments)
 	}
 	if room := min(n, len(r.b)); room > cap(args) {
-		args = make([][]byte, 0, room)
+		args = r.argumentList(room)
 	}
 	for range n {
 		if r.err != nil {
@@ -108,6 +108,19 @@ func (r *reader) appendArguments(args [][]byte) [][]byte {
 		args = append(args, r.bytes("args"))
 	}
 	return args
+}
+
+// sharedArguments is how many arguments the commands of a series take from one allocation, at most.
+const sharedArguments = 128
+
+// argumentList returns an empty list with room for n arguments.
+func (r *reader) argumentList(n int) [][]byte {
+	if n > len(r.spare) {
+		r.spare = make([][]byte, max(n, min(n*r.opsLeft, sharedArguments)))
+	}
+	list := r.spare[:0:n]
+	r.spare = r.spare[n:]
+	return list
 }
 
 func bytesOf(args [][]byte) (n int) {
@@ -138,14 +151,15 @@ func checkElement(key, name []byte, args [][]byte, writes bool, l Limits) *Error
 	if err := checkKey(key); err != nil {
 		return err
 	}
-	if verb := collection.Find(name); verb != nil && (verb.Type == collection.Queue) != (KindOf(key) == QueueKind) {
+	verb := collection.Find(name)
+	if verb != nil && (verb.Type == collection.Queue) != (KindOf(key) == QueueKind) {
 		return Invalid("name", "%.40q is no command for this key: queues have their own", name)
 	}
-	return checkCommand(name, args, writes, l)
+	return checkCommand(verb, name, args, writes, l)
 }
 
-func checkCommand(name []byte, args [][]byte, writes bool, l Limits) *Error {
-	verb := collection.Find(name)
+// checkCommand checks the command with a name. verb is nil if there is none.
+func checkCommand(verb *collection.Verb, name []byte, args [][]byte, writes bool, l Limits) *Error {
 	if verb == nil || verb.Writes() != writes {
 		return Invalid("name", "%.40q is no such command", name)
 	}
@@ -166,8 +180,8 @@ func checkCommand(name []byte, args [][]byte, writes bool, l Limits) *Error {
 
 // checkArguments checks the feature level of a command, and the size of each element. An entry of a stream is one element, and so is a job.
 func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
-	if err := l.takes(&Spec{Name: verb.Name, Since: since(verb)}); err != nil {
-		return err
+	if level := since(verb); !l.has(level) {
+		return l.takes(&Spec{Name: verb.Name, Since: level})
 	}
 	if err := verb.CheckNames(args); err != nil {
 		return Invalid("args", "%v", err)

@@ -130,6 +130,9 @@ type reader struct {
 	request  bool // b is a request, not an entry of a log
 	stored   bool // b is a record that Apply has written, so its arguments have no limit
 	args     int  // arguments of commands on elements so far
+
+	opsLeft int      // of the list of operations that is being read
+	spare   [][]byte // memory for their arguments
 }
 
 func newReader(b []byte) reader { return reader{b: b, specs: &specs} }

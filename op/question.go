@@ -27,7 +27,7 @@ func (q *Question) check(l Limits) *Error {
 	if q.Min != nil && q.Max != nil && *q.Min > *q.Max {
 		return Invalid("cond", "its min is %d, over max, %d", *q.Min, *q.Max)
 	}
-	return checkCommand(q.Name, q.Args, false, l)
+	return checkCommand(collection.Find(q.Name), q.Name, q.Args, false, l)
 }
 
 func (q *Question) bounded() bool { return q.Min != nil || q.Max != nil }
