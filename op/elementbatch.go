@@ -7,9 +7,9 @@ import (
 )
 
 // With the setting Compact, neighbours in a [Series] that write to one collection form a batch. Its commands run one after the other on
-// copies of the root and of the changed pages. Then each of these records is stored once. The state does not change before that.
+// copies of the root and of the changed pages. Then each of these records is stored once. No record changes before that.
 //
-// A batch gives the answers and pages that its commands would give alone. It ends in front of any command that needs more: one that
+// A batch gives the answers, pages and events that its commands would give alone. It ends in front of any command that needs more: one that
 // fails, finds no room, or creates or removes the collection. See docs/decisions/0099-pages.md.
 
 // These limits decide which versions the records get. So they are part of the feature level.
@@ -25,6 +25,8 @@ type batchState interface {
 	PageReader
 	PageWriter
 	Workspace() *Workspace
+	// SkipRoot stands for the Store of a root that a later one replaces at once. It takes the next version, and adds the event to the feed.
+	SkipRoot(slot uint16, key []byte, deadline int64)
 }
 
 // elementBatch is a batch that is not stored yet.
@@ -32,6 +34,7 @@ type elementBatch struct {
 	state     batchState
 	workspace *Workspace
 	key       []byte
+	before    uint64 // the slot's last version before the batch
 	root      Record // after the last command
 	grow      int64  // bytes of room that the commands have asked for
 	changes   uint64 // commands that have changed the collection
@@ -79,7 +82,7 @@ func openBatch(s State, ops []Op) (b elementBatch, ok bool) {
 	}
 	_, id, _ := splitRoot(root.Value)
 	w.held.open(state, slot, id)
-	return elementBatch{state: state, workspace: w, key: key, root: root}, true
+	return elementBatch{state: state, workspace: w, key: key, before: state.LastVersion(slot), root: root}, true
 }
 
 // sharedKey returns the key of the first two operations, if both are an [Element] with that key.
@@ -151,6 +154,9 @@ func (b *elementBatch) add(o *Element) (res Result, added bool) {
 // keep copies what a command has changed out of the memory that the next one reuses.
 func (b *elementBatch) keep(root Record) {
 	w := b.workspace
+	if b.changes > 0 {
+		b.state.SkipRoot(w.held.stored.slot, b.key, b.root.Deadline)
+	}
 	for _, d := range w.pages.drafts {
 		w.held.SetPage(d.number, d.page)
 	}
@@ -163,12 +169,9 @@ func (b *elementBatch) keep(root Record) {
 // commit stores the collection, and gives the results their versions. Each change has a version of its own. Only the last one is stored,
 // so a condition on an earlier one fails, as it would without the batch.
 func (b *elementBatch) commit(results []Result) {
-	held := &b.workspace.held
-	defer held.close()
-	before := b.state.LastVersion(held.stored.slot)
+	defer b.workspace.held.close()
 	var last uint64
 	if b.changes > 0 {
-		b.state.Raise(held.stored.slot, before+b.changes-1)
 		last = b.store()
 	}
 	for i := range results {
@@ -178,7 +181,7 @@ func (b *elementBatch) commit(results []Result) {
 		case b.changes:
 			res.Version = last
 		default:
-			res.Version += before
+			res.Version += b.before
 		}
 	}
 }

@@ -2,7 +2,7 @@ package op
 
 // Series does up to MaxKeys operations on keys of one group, one after the other, in one entry. Each counts
 // for itself: if one fails, it changes nothing, and the others are still done. A read sees the writes
-// before it. From the feature level Compact on, neighbours that change one collection may have one event in the feed.
+// before it.
 //
 // Result: Results has the result of each operation, in order. If their keys and values have more than
 // SeriesAnswer bytes, the series ends early: operations without a result were not done. From the feature

@@ -118,11 +118,12 @@ func withoutVersion(res op.Result) []byte {
 	return res.AppendTo(nil)
 }
 
-func TestOnlyTheLastVersionOfABatchIsStored(t *testing.T) {
+// Client tracking with NOLOOP would miss the write of another client if the feed had only the last change of a batch.
+func TestEachChangeOfABatchHasAVersionAndAnEvent(t *testing.T) {
 	t.Parallel()
 	f := New(Config{Settings: withCompact(true)})
-	created := do(t, f, 1, element("s", "sadd a"))[0].Version
-	stamp := f.state.cache.Stamp()
+	created := do(t, f, 1, element("s", "sadd a"), op.Expire{Key: []byte("s"), TTL: 99})[1].Version
+	stamp, cursor := f.state.cache.Stamp(), f.state.feed.end
 	var series op.Series
 	for _, member := range []string{"a", "b", "b", "c", "a"} {
 		series.Ops = append(series.Ops, element("s", "sadd", member))
@@ -133,6 +134,16 @@ func TestOnlyTheLastVersionOfABatchIsStored(t *testing.T) {
 	}
 	if want := []uint64{0, 1, 1, 2, 2}; !slices.Equal(got, want) {
 		t.Errorf("versions since the creation: %d; want %d", got, want)
+	}
+	var want []byte
+	for n := range uint64(2) {
+		at := cursor
+		at.Number += n
+		want = op.AppendEvent(want, &op.Event{At: at, Why: op.WhySet, Key: []byte("s"), Version: created + 1 + n, Deadline: 100, Large: true})
+	}
+	events := f.state.feed.events(op.Follow{From: cursor, Key: []byte("s"), Limit: 9}, f.state.feed.end)
+	if !bytes.Equal(events.Encoded, want) {
+		t.Errorf("events %x; want %x", events.Encoded, want)
 	}
 	root, _ := f.state.Peek([]byte("s"))
 	if stored := f.state.cache.Stamp() - stamp; stored != 1 || root.Version != created+2 {

@@ -53,3 +53,11 @@ func (s *state) StorePage(slot uint16, key, page []byte) {
 	}
 	_, _, _ = s.Store(key, op.Record{Value: page, Protected: true}) // the caller has asked for room
 }
+
+// SkipRoot does for a change in a batch what the gate would show of it. The last change of the batch passes the gate, and wakes all waiters.
+func (s *state) SkipRoot(slot uint16, key []byte, deadline int64) {
+	version := s.nextVersion(slot)
+	if op.KindOf(key) == op.ValueKind {
+		s.feed.add(&op.Event{Why: op.WhySet, Key: key, Version: version, Deadline: deadline, Large: true})
+	}
+}
