@@ -254,17 +254,21 @@ func TestAFlushFreesAllFormats(t *testing.T) {
 	splice := func(key string, bytes int) op.Splice {
 		return op.Splice{Key: []byte(key), At: op.AtEnd, Part: slices.Repeat([]byte{1}, bytes), Max: 1 << 20}
 	}
-	do(t, f, 1000, push("inline", 5), push("tree", 5000), push("tree", 5000), splice("paged", 200_000), splice("other", 200_000))
+	do(t, f, 1000, push("inline", 5), push("batch", 5), push("tree", 5000), push("tree", 5000), splice("paged", 200_000), splice("other", 200_000))
 	do(t, f, 1000, flushOf(allDatabases, 0))
 	for i, res := range do(t, f, 1000, push("inline", 5), push("tree", 5), splice("paged", 1)) {
 		if res.Number != 1 {
 			t.Errorf("write %d after the flush: %+v, want the length 1", i, res)
 		}
 	}
+	batch := do(t, f, 1000, op.Series{Ops: []op.Op{push("batch", 5), push("batch", 5), push("batch", 5)}})[0]
+	if last := batch.Results[2]; last.Number != 3 {
+		t.Errorf("a batch after the flush: %+v, want the length 3", last)
+	}
 	for range 10 {
 		do(t, f, 1001, op.Sweep{Limit: 512})
 	}
-	if stats := f.Stats(); stats.Keys != 3 || stats.Bytes > 500 {
-		t.Errorf("%d keys and %d bytes are left, want the three new ones", stats.Keys, stats.Bytes)
+	if stats := f.Stats(); stats.Keys != 4 || stats.Bytes > 600 {
+		t.Errorf("%d keys and %d bytes are left, want the four new ones", stats.Keys, stats.Bytes)
 	}
 }
