@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"testing"
 
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "1000"); err != nil {
 		panic(err)
 	}
+	debug.SetGCPercent(300) // simulations make much garbage, and keep little
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if dir, err := scratch(); err == nil {
 			os.RemoveAll(dir)
