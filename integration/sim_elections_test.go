@@ -22,6 +22,9 @@ const patient = 10 * time.Second
 // atOnce bounds the election of a leader that waits for no timeout.
 const atOnce = 100 * time.Millisecond
 
+// leaseEnd bounds how long a new leader may have to wait for the read leases of the last one.
+const leaseEnd = 125 * time.Millisecond
+
 // newPatientCluster is a cluster in which heartbeats fail only after a long time.
 func newPatientCluster(t *testing.T, nodes, groups, replicas int) *simCluster {
 	c := newUnformedCluster(t, nodes, groups)
@@ -226,7 +229,7 @@ func TestSimDeadNodesComeBack(t *testing.T) {
 			led := c.groupsLedBy(dead)
 			buried := c.die(dead)
 			for _, group := range led {
-				if gap := c.gapOf(group, patient/2); gap > atOnce {
+				if gap := c.gapOf(group, patient/2); gap > atOnce+leaseEnd {
 					t.Errorf("death %d, of %s: group %d takes writes again after %v", i, dead, group, gap)
 				}
 			}
