@@ -17,6 +17,7 @@ type attachedRecords struct {
 	media    int64
 	evicted  int64     // logical bytes of the lists of evicted keys
 	pieces   int64     // logical bytes of the pieces of staged transactions
+	ofGroup  int64     // logical bytes of the records of op.TermKind
 	rationed op.Ration // logical bytes
 
 	deliveries deliveries
@@ -50,6 +51,8 @@ func (n *attachedRecords) count(key []byte, it *lru.Item, sign int64) {
 		n.locks += sign
 	case op.EvictedKind:
 		n.evicted += sign * cost
+	case op.TermKind:
+		n.ofGroup += sign * cost
 	case op.PieceKind:
 		n.pieces += sign * cost
 	case op.DeliveryKind:

@@ -10,7 +10,8 @@ import (
 //
 //   - A write that empties the group has an overdraft, see [op.Overdraft].
 //   - Pending writes evict nothing, because they may still be refused. These are the pieces of staged transactions, and prepared parts.
-//   - Sessions and decisions have some room of their own. They evict only when the next record is stored.
+//   - Sessions and decisions have some room of their own. They evict only when the next record is stored. With the setting
+//     Compact, so do the few records that elections, splits and restores store.
 
 const (
 	// smallOverdraftShare: a small overdraft is one in so many bytes of the limit or the quota.
@@ -66,7 +67,16 @@ func (s *state) workingRoom() int64 {
 
 // idleLimit returns the limit while no record is stored.
 func (s *state) idleLimit() int64 {
-	return s.limit() + min(s.sessions.bytes+s.txns.bytes-s.txns.preparedBytes, s.workingRoom())
+	limit := s.limit() + min(s.sessions.bytes+s.txns.bytes-s.txns.preparedBytes, s.workingRoom())
+	if s.Compact() {
+		limit += s.attached.ofGroup
+	}
+	return limit
+}
+
+// needsNoRoom reports whether records of a kind are stored now however full the group is, without an eviction.
+func (s *state) needsNoRoom(kind op.RecordKind) bool {
+	return s.freeing || kind == op.TermKind && s.Compact()
 }
 
 // roomForPiece bounds the staged transactions. Whether one of them fits is known only when it is applied.

@@ -87,7 +87,7 @@ func (s *state) room(grow, margin int64) *op.Error {
 // makeRoom removes what is past its deadline until r fits in place of old, and
 // fails if evicting all that can be evicted would not let it fit.
 func (s *state) makeRoom(old *lru.Ref, r op.Record) *op.Error {
-	if s.freeing {
+	if s.needsNoRoom(op.KindOf(old.Key)) {
 		return nil
 	}
 	cost := lru.Cost(len(old.Key), len(r.Value))
