@@ -72,6 +72,7 @@ func (s *state) markFlushed(databases uint16) {
 		if flushes(databases, db) {
 			f.mark(db, s.cache.Stamp(), s.scanCounts.databases[db])
 			f.databases[db] = stored[db]
+			f.expiring[db] = slices.Clone(s.scanCounts.expiring[db])
 		}
 	}
 	if flushes(databases, mediaClass) {

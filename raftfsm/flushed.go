@@ -49,6 +49,7 @@ type flushedRecords struct {
 
 	bySlot    [op.Slots]int32
 	byClass   [flushClasses]slotCounts
+	expiring  [database.Count]slotCounts
 	databases op.DatabaseCounts
 
 	// No flushed record comes before this position, but those in queue. The position only saves time: it may differ between replicas.
@@ -91,6 +92,7 @@ func (f *flushedRecords) add(r *lru.Ref, sign int64) {
 	f.databases[class].Keys += sign
 	if r.Deadline != 0 {
 		f.databases[class].Expiring += sign
+		f.expiring[class].add(r.Slot, sign)
 	}
 }
 

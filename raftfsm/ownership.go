@@ -46,6 +46,15 @@ func slotsIn(runs []op.SlotRun) (s slotSet) {
 	return s
 }
 
+// goneForGood returns the slots that other groups have.
+func (o *ownership) goneForGood() slotSet {
+	gone := o.Gone
+	for i := range gone {
+		gone[i] &^= o.Leaving[i]
+	}
+	return gone
+}
+
 // owned is the ownership of a state, with what is computed from it.
 type owned struct {
 	ownership

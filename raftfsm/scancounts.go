@@ -10,6 +10,7 @@ import (
 // have its keys. The counts follow from the records, so neither snapshots nor digests have them.
 type scanCounts struct {
 	databases [database.Count]slotCounts
+	expiring  [database.Count]slotCounts // a part of databases
 	ofFronts  slotCounts
 	media     slotCounts // a part of ofFronts
 }
@@ -31,12 +32,25 @@ func (n slotCounts) of(slot uint16) int32 {
 	return n[slot]
 }
 
+// in adds up the counts of some slots.
+func (n slotCounts) in(slots *slotSet) (sum int64) {
+	for slot, count := range n {
+		if slots.has(uint16(slot)) {
+			sum += int64(count)
+		}
+	}
+	return sum
+}
+
 // add counts a record. The sign is 1 for a new record and -1 for a removed one.
 func (c *scanCounts) add(slot uint16, key []byte, it *lru.Item, sign int64) {
 	switch {
 	case it.Kind <= lru.OwnKinds:
 		db, _ := database.Split(key)
 		c.databases[db].add(slot, sign)
+		if it.Deadline != 0 {
+			c.expiring[db].add(slot, sign)
+		}
 	case op.RecordKind(it.Kind).Has(op.OfFronts):
 		c.ofFronts.add(slot, sign)
 		if it.Kind == uint8(op.MediaKind) {

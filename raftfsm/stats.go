@@ -29,6 +29,37 @@ type Stats struct {
 	Migrating         bool   // the same
 	LargestSlot       int64  // see op.ReplicaStatus
 	Shedding          bool   // see [FSM.Shedding]
+
+	leaving op.DatabaseCounts // the part of Databases in the slots of an open split
+}
+
+// WithoutLeaving returns the counts for the case that an open split is done, see [Lineage].
+func (s Stats) WithoutLeaving() Stats {
+	s.subtract(s.leaving)
+	s.leaving = op.DatabaseCounts{}
+	return s
+}
+
+func (s *Stats) subtract(counts op.DatabaseCounts) {
+	for db, n := range counts {
+		s.Keys -= n.Keys
+		s.Expiring -= n.Expiring
+		s.Databases[db].Keys -= n.Keys
+		s.Databases[db].Expiring -= n.Expiring
+	}
+}
+
+// countKeysIn is countKeys for some slots.
+func (s *state) countKeysIn(slots slotSet) (counts op.DatabaseCounts) {
+	for db := range counts {
+		counts[db].Keys = s.scanCounts.databases[db].in(&slots)
+		counts[db].Expiring = s.scanCounts.expiring[db].in(&slots)
+		if s.flushed != nil {
+			counts[db].Keys -= s.flushed.byClass[db].in(&slots)
+			counts[db].Expiring -= s.flushed.expiring[db].in(&slots)
+		}
+	}
+	return counts
 }
 
 // Stats returns the current sizes and counts.
@@ -37,7 +68,7 @@ func (f *FSM) Stats() Stats {
 	defer f.mu.RUnlock()
 	s, footprint := f.state, f.state.cache.Footprint()
 	total, databases := s.countKeys()
-	return Stats{
+	stats := Stats{
 		Keys:           total.Keys,
 		Expiring:       total.Expiring,
 		Databases:      databases,
@@ -59,6 +90,11 @@ func (f *FSM) Stats() Stats {
 		Shedding:          s.shedding(),
 		Migrating:         s.migrating(),
 	}
+	if stats.Shedding {
+		stats.subtract(s.countKeysIn(s.owned.goneForGood()))
+		stats.leaving = s.countKeysIn(s.owned.Leaving)
+	}
+	return stats
 }
 
 func (s *state) migrating() bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
 )
 
 // CountKeys counts the keys in this node's replica of a group, without a call. The counts show the log up to the index bound. If fresh is
@@ -30,5 +31,15 @@ func (r *Replicas) CountKeys(ctx context.Context, group uint64, fresh bool, boun
 	if err := g.awaitFinished(ctx); err != nil {
 		return counts, false
 	}
-	return g.fsm.Stats().Databases, true
+	return g.stats().Databases, true
+}
+
+// stats leaves out the keys that the cluster map has given to a child, also before the group's log says so.
+func (g *group) stats() raftfsm.Stats {
+	end, known := endOfSplit(g.fsm.Lineage(), g.current(), g.id)
+	stats := g.fsm.Stats()
+	if known && end.Gone {
+		return stats.WithoutLeaving()
+	}
+	return stats
 }
