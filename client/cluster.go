@@ -146,6 +146,15 @@ func (c *Client) ReadSaved(ctx context.Context, g op.SavedGroup, offset int64) (
 	return res.Value, res.Found, err
 }
 
+// RestorePoint adds the present instant to the cluster's archive. at is in ms since the Unix epoch, and 0 if the cluster has no archive.
+// stored is false if the upload takes more than a few seconds.
+//
+// For the command line: see "ringraft undo".
+func (c *Client) RestorePoint(ctx context.Context, o op.RestorePoint) (at int64, stored bool, err error) {
+	res, err := c.do(ctx, o, Local)
+	return res.Number, res.Found, err
+}
+
 // BeginRestore begins to replace all records of the cluster by those of a backup, and returns the restore's id. Until
 // [Client.EndRestore], clients see the old records.
 //

@@ -1,0 +1,55 @@
+package op
+
+// RestorePoint adds the present instant to the cluster's archive. Number: its time, in ms since the Unix epoch, or 0 if the cluster has
+// no archive. Found: the archive has it already. Otherwise it is uploaded when the store allows. See docs/decisions/0103-archive.md.
+type RestorePoint struct {
+	Reason string // PointRequested, PointReplace or PointUndo
+	// Note says what an undo changes. It goes into the events of the cluster.
+	Note string
+}
+
+// The reasons for restore points. They are part of the archive's format.
+const (
+	PointPeriodic  = "periodic"
+	PointRequested = "requested"
+	PointFlush     = "flush"
+	PointRestore   = "restore"
+	PointReplace   = "replace" // an import that deletes keys
+	PointUndo      = "undo"
+)
+
+// maxPointNote is the length of the longest note, in bytes.
+const maxPointNote = 1024
+
+func (RestorePoint) Code() Code { return CodeRestorePoint }
+
+func (o RestorePoint) Check(Limits) *Error {
+	switch {
+	case o.Reason != PointRequested && o.Reason != PointReplace && o.Reason != PointUndo:
+		return Invalid("reason", "must be %s, %s or %s", PointRequested, PointReplace, PointUndo)
+	case len(o.Note) > maxPointNote:
+		return Invalid("note", "has %d bytes; the limit is %d", len(o.Note), maxPointNote)
+	}
+	return nil
+}
+
+func (o RestorePoint) AppendTo(b []byte) []byte {
+	return appendString(appendString(b, o.Reason), o.Note)
+}
+
+func (r *reader) restorePoint() Op {
+	return RestorePoint{Reason: string(r.bytes("reason")), Note: string(r.bytes("note"))}
+}
+
+// ArchiveStatus is what a node knows of the cluster's archive. Times are in ms since the Unix epoch.
+type ArchiveStatus struct {
+	Location string `codec:"location"` // a URL without secrets, or a directory
+	Started  int64  `codec:"started"`  // when the node began to archive
+	// Newest is the time of the newest restore point, or 0 if the node has heard of none since it started.
+	Newest int64 `codec:"newest,omitempty"`
+	// Problem says why uploads of this node fail now, or is "".
+	Problem  string `codec:"problem,omitempty"`
+	Uploaded int64  `codec:"uploaded,omitempty"` // bytes, since Started
+	Failures int64  `codec:"failures,omitempty"` // since Started
+	Gaps     int64  `codec:"gaps,omitempty"`     // how often a group's log could not be continued, since Started
+}
