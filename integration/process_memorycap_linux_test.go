@@ -202,7 +202,8 @@ func (c *cappedCluster) keys() (keys int64) {
 	return keys
 }
 
-// write writes new keys until stop is called. A write may fail: nodes are overloaded and killed.
+// write writes new keys until stop is called. A write may fail: nodes are overloaded and killed. stop waits for the last ones, since a
+// cancelled write could still arrive later, and evict keys.
 func (c *cappedCluster) write(writers, size, tags int) (stop func()) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
@@ -215,7 +216,7 @@ func (c *cappedCluster) write(writers, size, tags int) (stop func()) {
 				if tags > 0 {
 					key = fmt.Sprintf("{%d}%s", rand.N(tags), key)
 				}
-				if _, err := c.client.Set(ctx, key, value); err == nil {
+				if _, err := c.client.Set(c.t.Context(), key, value); err == nil {
 					c.written.Add(int64(size))
 				} else if ctx.Err() == nil {
 					failed.Do(func() { c.t.Logf("a write of %d bytes: %v", size, err) })
