@@ -1,0 +1,162 @@
+package objectstore
+
+// Small content is one request. Larger content is a multipart upload, with one part in memory at a time. S3 allows 10,000 parts of
+// 5 MiB to 5 GiB, and a smaller last one: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html
+//
+// Signatures do not cover the content, because hashing costs more CPU than sending. Archives and backups have their own checksums.
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+const (
+	minPartBytes = 5 << 20
+	maxPartBytes = 5 << 30
+	// plannedParts hold content of the announced size. The other thousand are for an estimate that was too low.
+	plannedParts = 9000
+	// firstReadBytes are read before the memory for a whole part is allocated.
+	firstReadBytes = 64 << 10
+	// abortTimeout bounds the cleanup after a failure. DeleteUnfinished removes what remains.
+	abortTimeout = 3 * time.Second
+)
+
+// partBytes returns the size of the next part, after so many were sent. Without an estimate, the size doubles every 1,000 parts, so
+// that 4.8 TiB fit.
+func partBytes(sent int, most int64) int {
+	size := max(minPartBytes, most/plannedParts+1)
+	doublings := sent / 1000
+	if most > 0 {
+		doublings = max(sent-plannedParts, 0) / 100
+	}
+	return int(min(size<<min(doublings, 10), maxPartBytes))
+}
+
+func (s *s3Store) Put(ctx context.Context, name string, content []byte) error {
+	if err := checkNames(name); err != nil {
+		return err
+	}
+	options := minio.PutObjectOptions{DisableContentSha256: true}
+	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(content), int64(len(content)), "", "", options)
+	return s.explain("writing", name, err)
+}
+
+func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, most int64) error {
+	if err := checkNames(name); err != nil {
+		return err
+	}
+	parts := &partReader{content: content, most: most}
+	if err := parts.next(ctx); err != nil {
+		return err
+	}
+	if parts.ended {
+		return s.Put(ctx, name, parts.part)
+	}
+	id, err := s.client.NewMultipartUpload(ctx, s.bucket, s.prefix+name, minio.PutObjectOptions{})
+	if err != nil {
+		return s.explain("writing", name, err)
+	}
+	err = s.sendParts(ctx, name, id, parts)
+	if err != nil {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+		defer cancel()
+		_ = s.client.AbortMultipartUpload(cleanup, s.bucket, s.prefix+name, id) // The first error is the cause.
+	}
+	return err
+}
+
+// sendParts sends the present part and all later ones, and completes the upload.
+func (s *s3Store) sendParts(ctx context.Context, name, id string, parts *partReader) error {
+	key := s.prefix + name
+	options := minio.PutObjectPartOptions{DisableContentSha256: true}
+	var sent []minio.CompletePart
+	for len(parts.part) > 0 {
+		stored, err := s.client.PutObjectPart(ctx, s.bucket, key, id, parts.number, bytes.NewReader(parts.part), int64(len(parts.part)), options)
+		if err != nil {
+			return s.explain("writing", name, err)
+		}
+		sent = append(sent, minio.CompletePart{PartNumber: parts.number, ETag: stored.ETag})
+		if err := parts.next(ctx); err != nil {
+			return err
+		}
+	}
+	_, err := s.client.CompleteMultipartUpload(ctx, s.bucket, key, id, sent, minio.PutObjectOptions{})
+	return s.explain("writing", name, err)
+}
+
+// partReader cuts content into parts.
+type partReader struct {
+	content io.Reader
+	most    int64
+
+	part   []byte // valid until next; empty after the last part
+	number int    // of part, from 1
+	ended  bool   // content has no more bytes
+}
+
+// next reads a part. [io.ReadFull] is of no use here: it reports a short part and truncated content with the same error.
+func (r *partReader) next(ctx context.Context) error {
+	size := partBytes(r.number, r.most)
+	r.number++
+	r.part = r.part[:0]
+	for !r.ended && len(r.part) < size {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		switch cap(r.part) {
+		case 0:
+			r.part = make([]byte, 0, firstReadBytes)
+		case len(r.part):
+			r.part = append(make([]byte, 0, size), r.part...)
+		}
+		n, err := r.content.Read(r.part[len(r.part):cap(r.part)])
+		r.part = r.part[:len(r.part)+n]
+		r.ended = err == io.EOF
+		if err != nil && !r.ended {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *s3Store) DeleteUnfinished(ctx context.Context) error {
+	err := s.abortUploads(ctx, time.Now().Add(-unfinishedAge))
+	return s.explain("deleting unfinished uploads in", "", err)
+}
+
+// abortUploads aborts the multipart uploads that began before a time. It keeps those for which the store reports no time.
+func (s *s3Store) abortUploads(ctx context.Context, before time.Time) error {
+	var keyMarker, idMarker string
+	for {
+		page, err := s.client.ListMultipartUploads(ctx, s.bucket, s.prefix, keyMarker, idMarker, "", 1000)
+		if err != nil {
+			return ignoreMissingUpload(err)
+		}
+		for _, upload := range page.Uploads {
+			if upload.Initiated.IsZero() || upload.Initiated.After(before) {
+				continue
+			}
+			err := ignoreMissingUpload(s.client.AbortMultipartUpload(ctx, s.bucket, upload.Key, upload.UploadID))
+			if err != nil {
+				return err
+			}
+		}
+		hasAdvanced := page.NextKeyMarker != keyMarker || page.NextUploadIDMarker != idMarker
+		if !page.IsTruncated || !hasAdvanced {
+			return nil
+		}
+		keyMarker = page.NextKeyMarker
+		idMarker = page.NextUploadIDMarker
+	}
+}
+
+func ignoreMissingUpload(err error) error {
+	if errorCode(err) == minio.NoSuchUpload {
+		return nil
+	}
+	return err
+}
