@@ -32,6 +32,8 @@ func OverdraftOf(o Op) Overdraft {
 		return fullIf(kind == FunctionKind || kind == WatchKind && o.Rationed) // both have a limit of their own
 	case Element:
 		return fullIf(addsNoElements(o.Name))
+	case Replace:
+		return fullIf(o.removes())
 	case Delete, Expire, Pop, Requeue, Get, GetRange, Stat, Elements:
 		return FullOverdraft
 	case Txn:

@@ -148,6 +148,9 @@ func growth(s State, o Op) (adds int64, replaces bool) {
 		return s.Cost(len(o.Key), int(o.Length)), true
 	case Emit:
 		return s.Cost(0, o.valueBytes()), false
+	case Replace:
+		adds, _ = o.grows(s)
+		return adds, true
 	case Rewrite:
 		if o.Base == 0 {
 			return s.Cost(len(o.Key), o.valueBytes()), true

@@ -30,6 +30,9 @@ type Scan struct {
 	// Database0 lets the scan leave out keys of the other databases of Redis clients. Fronts lets a scan of attached records leave out those
 	// whose kinds are not [OfFronts]. Both need the feature level NarrowScans.
 	Database0, Fronts bool
+	// Summaries asks for a [Summary] in the place of each value. Number then has the logical bytes of the group, and Found says that
+	// some of them are about to be freed. It needs the feature level Archives.
+	Summaries bool
 }
 
 // ScanGuide is a [View] that knows which slots a scan need not read.
@@ -71,6 +74,8 @@ func SplitCursor(cursor []byte) (slot uint16, after []byte, err *Error) {
 
 func (o Scan) Code() Code {
 	switch {
+	case o.Summaries:
+		return CodeScanSummaries
 	case o.Attached && o.Fronts:
 		return CodeScanFronts
 	case o.Attached:
@@ -150,6 +155,9 @@ const pageBytes = 1 << 20
 const pageLook = 16 << 10
 
 func (o Scan) Read(v View) Result {
+	if o.Summaries {
+		return o.readSummaries(v)
+	}
 	slot, after, err := SplitCursor(o.Cursor)
 	if err != nil {
 		return Fail(err)

@@ -73,6 +73,8 @@ func Operations() []op.Op {
 		op.Rewrite{Key: key, Base: 7, Root: op.Patch{Head: 8, Tail: 16, Middle: value}, Pages: []op.Patch{{Number: 3, Middle: value}}, Deadline: 1 << 41},
 		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Database0: true},
 		op.Scan{Prefix: []byte{}, Cursor: op.ScanCursor(7, nil), Last: 9, Limit: 10, Attached: true, Fronts: true},
+		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Summaries: true},
+		op.Replace{Key: key, Image: []byte("\x00\xc2\xc3\xc2\xc4\x00\xc4\x01v"), IfAbsent: true}, op.Upload{Key: key, Number: 2, Piece: value},
 		op.GetRange{Key: key, Start: 3, End: -1},
 		op.Edit{Key: key, Base: 7, Length: 1 << 20, Extents: []op.Extent{{At: 9, Bytes: value}}, TTL: 60_000, Deadline: 1 << 41, Sticky: true},
 		op.Attach{Key: op.AttachedKey(7, op.PieceKind, key), Value: value}, op.Staged{OnSlot: 7, ID: math.MaxUint64, Pieces: 3},

@@ -1,0 +1,132 @@
+package op
+
+import (
+	"cmp"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// Replace gives a key the contents, deadline, protection and media type that it had in another state, under a new version. Without
+// an image, it removes the key. The lock of a Redis client stays, and the last id of a stream does not fall.
+//
+// Result: Found reports whether the key existed. Number is 0, or says why the image was not stored. See docs/decisions/0104-undo.md.
+type Replace struct {
+	Key      []byte
+	Image    []byte // from ImageOf
+	IfAbsent bool
+	// Pieces is the number of [Upload] operations that have sent the image instead, and Sum its xxhash64. Such a Replace removes the
+	// pieces, and cannot be part of a transaction.
+	Pieces, Sum uint64
+}
+
+// The reasons why a [Replace] does not store its image.
+const (
+	ReplaceLocked  = 1 // the key is the lock of a Redis client, and stays
+	ReplacePresent = 2 // the key exists, and stays because of IfAbsent
+	ReplaceExpired = 3 // the deadline of the image has passed, so the key is removed
+)
+
+func (Replace) Code() Code         { return CodeReplace }
+func (Replace) NumSlots() int      { return 1 }
+func (o Replace) Slot(int) uint16  { return SlotOf(o.Key) }
+func (o Replace) KeyAt(int) []byte { return o.Key }
+func (o Replace) valueBytes() int  { return len(o.Image) }
+
+func (o Replace) removes() bool { return len(o.Image) == 0 && o.Pieces == 0 }
+
+func (o Replace) Check(Limits) *Error {
+	switch {
+	case len(o.Image) > MaxValueLimit:
+		return Invalid("image", "has %d bytes; the limit is %d, so upload it in pieces", len(o.Image), MaxValueLimit)
+	case o.Pieces > maxUploads:
+		return Invalid("pieces", "are %d; the limit is %d", o.Pieces, maxUploads)
+	case o.Pieces > 0 && len(o.Image) > 0:
+		return Invalid("pieces", "cannot be combined with an image")
+	}
+	return cmp.Or(checkKey(o.Key), CheckClientKey(o.Key))
+}
+
+func (o Replace) AppendTo(b []byte) []byte {
+	b = appendBool(appendBytes(appendBytes(b, o.Key), o.Image), o.IfAbsent)
+	return appendUint(appendUint(b, o.Pieces), o.Sum)
+}
+
+func (r *reader) replace() Op {
+	return Replace{Key: r.bytes("key"), Image: r.bytes("image"), IfAbsent: r.bool("if_absent"), Pieces: r.uint("pieces"), Sum: r.uint("sum")}
+}
+
+// grows is an estimate if it returns false.
+func (o Replace) grows(s State) (int64, bool) {
+	switch {
+	case o.Check(Limits{}) != nil:
+		return 0, false
+	case o.removes():
+		return 0, true
+	case o.Pieces > 0:
+		return int64(uploadedBytes(s, o.Key, o.Pieces)), false
+	}
+	im, err := decodeImage(o.Image)
+	return im.cost(o.Key, s.Cost), err == nil
+}
+
+func (o Replace) Apply(s State) Result {
+	im, err := o.image(s)
+	if err != nil {
+		return Fail(err)
+	}
+	old, found := s.Peek(o.Key)
+	res := Result{Found: found}
+	switch {
+	case old.Lock:
+		res.Number = ReplaceLocked
+	case found && o.IfAbsent:
+		res.Number = ReplacePresent
+	case o.removes():
+		o.remove(s)
+	case im.root.Deadline != 0 && im.root.Deadline <= s.Now():
+		res.Number = ReplaceExpired
+		o.remove(s)
+	default:
+		err = o.store(s, &im, old)
+	}
+	if err != nil {
+		return Fail(err)
+	}
+	return res
+}
+
+// image decodes the image, if there is one, and removes its pieces.
+func (o *Replace) image(s State) (image, *Error) {
+	err := o.Check(Limits{}) // a log must not hold it
+	if err != nil || o.removes() {
+		return image{}, err
+	}
+	if o.Pieces == 0 {
+		return decodeImage(o.Image)
+	}
+	if _, rehearsed := s.(*overlay); rehearsed {
+		return image{}, Invalid("pieces", "cannot be part of a transaction")
+	}
+	encoded := takeUploads(s, o.Key, o.Pieces)
+	if xxhash.Sum64(encoded) != o.Sum {
+		return image{}, Invalid("pieces", "have expired, or another upload has replaced them; upload them again")
+	}
+	return decodeImage(encoded)
+}
+
+func (o *Replace) remove(s State) {
+	s.Remove(o.Key)
+	s.Remove(MediaKey(o.Key))
+}
+
+// store needs room only for the growth. The old pages go when their room is needed, before anything is evicted.
+func (o *Replace) store(s State, im *image, old Record) *Error {
+	need := im.cost(o.Key, s.Cost) - keptBytes(s, o.Key)
+	im.raiseLastID(lastStreamID(s, o.Key, old))
+	return withRoom(s, need, func() {
+		if old.Sticky && !im.root.Sticky && !im.root.Protected { // only a removal ends stickiness
+			s.Remove(o.Key)
+		}
+		im.store(s, o.Key)
+	})
+}

@@ -1,0 +1,16 @@
+package raftfsm
+
+import "github.com/ringraft/ringraft/lru"
+
+// A scan with summaries tells the sizes of keys and of the group, so that an undo can check for room. See op.Summary.
+
+func (v *view) Cost(key, value int) int64 { return lru.Cost(key, value) }
+
+// Occupancy returns the bytes that count towards the group's limit. shrinking says that sweeps have yet to remove flushed or moved
+// records, or the pages of removed keys.
+func (v *view) Occupancy() (bytes int64, shrinking bool) {
+	s := v.state
+	next, expires := s.cache.NextDeadline()
+	hasGhosts := expires && next.Deadline == ghostDeadline
+	return s.committedBytes(), hasGhosts || s.flushed != nil || s.foreign()
+}
