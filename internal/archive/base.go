@@ -1,0 +1,47 @@
+package archive
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/ringraft/ringraft/raftfsm"
+)
+
+// The content of a base is a snapshot of package raftfsm.
+
+// PutBase stores a snapshot of so many bytes, and returns the size of the object.
+func (a *Archive) PutBase(ctx context.Context, at Position, snapshot io.Reader, bytes int64) (size int64, err error) {
+	packed, sink := io.Pipe()
+	var packing sync.WaitGroup
+	defer packing.Wait()
+	defer packed.Close()
+	packing.Go(func() { sink.CloseWithError(a.pack(sink, snapshot, a.keys.Recipients)) })
+	source := &meteredReader{source: packed, progress: func(n int) { size += int64(n) }, interrupted: ctx.Err}
+	most := bytes + bytes/100 + blockBytes // if nothing can be compressed
+	err = a.store.Upload(ctx, Base{Position: at}.name(), source, most)
+	return size, err
+}
+
+// feedBytes is enough for the events of nearly every entry, see [Reader.History].
+const feedBytes = 8 << 20
+
+// loadBase returns a state machine with the state of a base.
+func (a *Archive) loadBase(ctx context.Context, b Base, progress func(int)) (*raftfsm.FSM, error) {
+	state := raftfsm.New(raftfsm.Config{Group: fmt.Sprint(b.Group), FeedBytes: feedBytes})
+	err := a.read(ctx, b.name(), progress, func(snapshot *bufio.Reader) error {
+		if b.Index == 0 {
+			return nil
+		}
+		if err := state.Restore(io.NopCloser(snapshot)); err != nil {
+			return err
+		}
+		if state.Applied() > b.Index || state.Time() != b.Time {
+			return errMisnamed
+		}
+		return nil
+	})
+	return state, err
+}

@@ -1,0 +1,175 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// This file chooses the instant for a time that somebody asks for.
+
+// Instant is a state of the whole cluster that the archive has.
+type Instant struct {
+	Time int64 // in ms since the Unix epoch
+
+	reader  *Reader
+	point   Point // the newest one up to Time
+	targets []target
+}
+
+// target is the state of one group at an instant.
+type target struct {
+	Timeline
+	bound
+	digest uint64 // 0 if it is not known
+	// extra is an entry to apply behind the bound, or nil.
+	extra []byte
+}
+
+// bound is the last entry to apply, by its index or by its time.
+type bound struct {
+	index uint64
+	time  int64
+}
+
+func untilIndex(index uint64) bound { return bound{index, math.MaxInt64} }
+
+func untilTime(time int64) bound { return bound{math.MaxUint64, time} }
+
+func (b bound) includes(index uint64, time int64) bool { return index <= b.index && time <= b.time }
+
+// errNotOffered means that a time is in no span of the catalog.
+var errNotOffered = errors.New("the time is not offered")
+
+// Choose returns the newest instant up to a time. With one group that is the time itself, or that of the last write before it. With
+// several, it is at most a minute earlier.
+func (r *Reader) Choose(ctx context.Context, when When) (*Instant, error) {
+	points, err := r.listPoints(ctx)
+	if err != nil {
+		return nil, err
+	}
+	time, err := r.timeOf(when, points)
+	if err != nil {
+		return nil, err
+	}
+	r.catalog, err = r.newCatalog(ctx, points, time-2*pointReach, r.damage)
+	if err != nil {
+		return nil, err
+	}
+	if when == (When{}) {
+		time = r.latest(time)
+	}
+	in, err := r.instantAt(ctx, time)
+	if err == nil {
+		return in, nil
+	}
+	return r.chooseAgain(ctx, time, err)
+}
+
+// chooseAgain lists all after a failure, since older objects may serve as well. An error needs that list, too.
+func (r *Reader) chooseAgain(ctx context.Context, time int64, failure error) (*Instant, error) {
+	damaged := r.damage.noteError(failure)
+	if !damaged && !errors.Is(failure, errNotOffered) {
+		return nil, failure
+	}
+	if err := r.listAll(ctx); err != nil {
+		return nil, err
+	}
+	if damaged {
+		return nil, r.refuse(time, failure)
+	}
+	in, err := r.instantAt(ctx, time)
+	if errors.Is(err, errNotOffered) {
+		return nil, r.refuse(time, nil)
+	}
+	return in, err
+}
+
+// timeOf returns that of the newest point for the latest state.
+func (r *Reader) timeOf(when When, points []PointName) (int64, error) {
+	if when.Time != 0 {
+		return when.Time, nil
+	}
+	for _, p := range slices.Backward(points) {
+		if p.Reason == when.Before || when.Before == "" && p.groups > 0 {
+			return p.Time, nil
+		}
+	}
+	if when.Before != "" {
+		return 0, fmt.Errorf("before-%s %w: %s has no %[1]s; ringraft archive status shows the good times", when.Before, ErrNotRestorable, r)
+	}
+	return 0, fmt.Errorf("%s %w: it has no restore point yet", r, ErrNotRestorable)
+}
+
+// latest returns the time of the newest state that was archived. If objects are missing, that is not offered: going back is the operator's choice.
+func (r *Reader) latest(newestPoint int64) int64 {
+	time := newestPoint
+	for _, ch := range r.catalog.chains {
+		if ch.broken && ch.sole.Time != 0 {
+			time = max(time, ch.sole.Time+1)
+		}
+		time = max(time, ch.sole.Time)
+	}
+	return time
+}
+
+func (r *Reader) instantAt(ctx context.Context, time int64) (*Instant, error) {
+	offered, _ := r.catalog.nearest(time)
+	if offered != time {
+		return nil, errNotOffered
+	}
+	point, err := r.loadPoint(ctx, r.catalog.pointAt(time))
+	if err != nil {
+		return nil, err
+	}
+	in := &Instant{Time: point.Time, reader: r, point: point}
+	ch := r.catalog.soleChain(point, time)
+	if ch != nil && time > point.Time {
+		in.Time = max(min(time, ch.sole.Time), point.Time+1)
+		in.targets = []target{ch.targetAt(in.Time)}
+		return in, nil
+	}
+	for _, m := range point.Marks {
+		if r.catalog.chainOf(m) == nil {
+			return nil, &DamageError{fmt.Sprintf("the part of %s with entry %d", m.logFolder(), m.Index), fs.ErrNotExist}
+		}
+		in.targets = append(in.targets, target{Timeline: m.Timeline, bound: untilIndex(m.Index), digest: m.Digest})
+	}
+	if point.Reason == op.PointFlush && len(point.Marks) == 1 {
+		err = in.advanceToFlush(ctx)
+	}
+	return in, err
+}
+
+// targetAt returns the state at a time when the group was the only one.
+func (c *chain) targetAt(time int64) target {
+	t := target{Timeline: c.end.Timeline, bound: bound{c.start().Index, time}}
+	for _, s := range c.segments {
+		if !s.Sole {
+			break
+		}
+		t.index = s.Index
+		if s.Time > time {
+			break
+		}
+	}
+	return t
+}
+
+// chainTo returns the chain that leads to a target, or nil.
+func (c *catalog) chainTo(t target) *chain {
+	for _, ch := range c.chains {
+		if ch.end.Timeline != t.Timeline || !t.includes(ch.start().Index, ch.start().Time) {
+			continue
+		}
+		if ch.end.Index >= t.index || ch.end.Time >= t.time {
+			return ch
+		}
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sort"
+)
+
+// Pruning withdraws times by deleting their points. The next pass deletes the bases and segments that only those times needed. So a pass
+// can end anywhere, and a restore that has just begun has until the next one.
+
+// Prune keeps the times from horizon on, and always the newest point. If maxBytes is not 0, it keeps only as many as fit.
+func (a *Archive) Prune(ctx context.Context, horizon, maxBytes int64) error {
+	if err := a.deleteUnneeded(ctx); err != nil {
+		return err
+	}
+	if maxBytes > 0 {
+		fitting, err := a.oldestFitting(ctx, maxBytes)
+		if err != nil {
+			return err
+		}
+		horizon = max(horizon, fitting)
+	}
+	old, err := collectWhile(a.points(ctx), func(p PointName) bool { return p.Time <= horizon })
+	if err != nil {
+		return err
+	}
+	for i, p := range slices.Backward(old) {
+		if p.groups > 0 {
+			return deleteAll(ctx, a, old[:i])
+		}
+	}
+	return nil
+}
+
+// DeleteUnfinished removes what killed uploads have left behind.
+func (a *Archive) DeleteUnfinished(ctx context.Context) error { return a.store.DeleteUnfinished(ctx) }
+
+func deleteAll[T interface{ name() string }](ctx context.Context, a *Archive, objects []T) error {
+	if len(objects) == 0 {
+		return nil
+	}
+	names := make([]string, len(objects))
+	for i, o := range objects {
+		names[i] = o.name()
+	}
+	return a.store.Delete(ctx, names)
+}
+
+// oldestPoint returns one without marks if there is none.
+func (a *Archive) oldestPoint(ctx context.Context) (Point, error) {
+	for name, err := range a.points(ctx) {
+		if err != nil {
+			return Point{}, err
+		}
+		p, err := a.readPoint(ctx, name)
+		if name.groups > 0 && !isDamage(err) {
+			return p, err
+		}
+	}
+	return Point{}, nil
+}
+
+// deleteUnneeded deletes all that comes before the oldest point's objects.
+func (a *Archive) deleteUnneeded(ctx context.Context) error {
+	oldest, err := a.oldestPoint(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range oldest.Marks {
+		if err := a.deleteBefore(ctx, m); err != nil {
+			return err
+		}
+	}
+	configs := list(a.store.List(ctx, configsFolder, ""), parseConfig)
+	old, err := collectWhile(configs, func(c configName) bool { return int64(c) < oldest.Time-ConfigLife })
+	if err != nil {
+		return err
+	}
+	return deleteAll(ctx, a, old)
+}
+
+// deleteBefore deletes what a group has before the base of a mark.
+func (a *Archive) deleteBefore(ctx context.Context, m Mark) error {
+	bases, err := a.basesOf(ctx, m.Group)
+	if err != nil {
+		return err
+	}
+	for i, b := range slices.Backward(bases) {
+		if b.Timeline != m.Timeline || b.Index > m.Index {
+			continue
+		}
+		if err := deleteAll(ctx, a, bases[:i]); err != nil {
+			return err
+		}
+		log := list(a.store.List(ctx, fmt.Sprintf(logFolder+"%04d/", m.Group), ""), parseSegment)
+		old, err := collectWhile(log, func(s Segment) bool { return s.name() < b.logAfter(b.Index) })
+		if err != nil {
+			return err
+		}
+		return deleteAll(ctx, a, old)
+	}
+	return nil
+}
+
+// oldestFitting returns the time of the oldest point from which on the bases and segments have at most maxBytes, or as few as possible.
+func (a *Archive) oldestFitting(ctx context.Context, maxBytes int64) (int64, error) {
+	r := NewReader(a)
+	err := r.listAll(ctx)
+	if err != nil || len(r.catalog.points) == 0 {
+		return 0, err
+	}
+	c := r.catalog
+	maxBytes = max(maxBytes, c.bytesFrom(c.points[len(c.points)-1].Time))
+	i := sort.Search(len(c.points), func(i int) bool { return c.bytesFrom(c.points[i].Time) <= maxBytes })
+	return c.points[i].Time, nil
+}
+
+// bytesFrom returns the size of the bases and segments that the times from a given one on need.
+func (c *catalog) bytesFrom(time int64) (bytes int64) {
+	var complete uint64 // a group that needs no older chain
+	for _, ch := range slices.Backward(c.chains) {
+		if ch.end.Group == complete {
+			continue
+		}
+		first, _ := ch.route(untilTime(time))
+		if first.Time <= time {
+			complete = first.Group
+		}
+		for _, b := range ch.bases[slices.Index(ch.bases, first):] {
+			bytes += b.size
+		}
+		for _, s := range ch.between(first.Index, untilIndex(ch.end.Index)) {
+			bytes += s.size
+		}
+	}
+	return bytes
+}

@@ -1,0 +1,169 @@
+package archive
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// The content of a segment is a list of numbers as varints, and of commands:
+//
+//	group, timeline, after
+//	for each command: index, length, bytes
+//	0, last index, digest there or 0 if it is not known
+
+// maxCommand is far more bytes than any entry has.
+const maxCommand = 1 << 30
+
+var errMisnamed = errors.New("its content does not match its name")
+
+// SegmentWriter builds one segment after the other, in memory that it reuses. The zero value is ready.
+type SegmentWriter struct {
+	archive *Archive
+	segment Segment
+	packer  *packer
+	packed  bytes.Buffer
+	numbers []byte
+}
+
+// Begin starts a segment behind a position.
+func (w *SegmentWriter) Begin(a *Archive, after Position) error {
+	if w.packer == nil {
+		w.packer = newPacker()
+	}
+	w.archive = a
+	w.segment = Segment{Position: after, After: after.Index}
+	w.packed.Reset()
+	if err := w.packer.begin(&w.packed, a.firstLine(), a.keys.Recipients); err != nil {
+		return err
+	}
+	return w.writeNumbers(after.Group, uint64(after.Began), after.Index)
+}
+
+func (w *SegmentWriter) writeNumbers(numbers ...uint64) error {
+	w.numbers = w.numbers[:0]
+	for _, n := range numbers {
+		w.numbers = binary.AppendUvarint(w.numbers, n)
+	}
+	_, err := w.packer.Write(w.numbers)
+	return err
+}
+
+// Add appends the next command of the log.
+func (w *SegmentWriter) Add(index uint64, command []byte) error {
+	entry, err := op.DecodeEntry(command)
+	if err != nil {
+		return fmt.Errorf("entry %d: %w", index, err)
+	}
+	w.segment.Time = max(w.segment.Time, entry.Time)
+	w.segment.Bytes += int64(len(command))
+	if err := w.writeNumbers(index, uint64(len(command))); err != nil {
+		return err
+	}
+	if len(command) > blockBytes {
+		w.packed.Grow(len(command) + blockBytes) // doubling would need several times as much
+	}
+	_, err = w.packer.Write(command)
+	return err
+}
+
+// Size returns about how many bytes the object has so far. After Put it is exact.
+func (w *SegmentWriter) Size() int { return w.packed.Len() }
+
+// Shrink frees the writer's memory if it has more than so many bytes.
+func (w *SegmentWriter) Shrink(most int) {
+	if w.packed.Cap() > most {
+		w.packed = bytes.Buffer{}
+	}
+}
+
+// SegmentEnd describes the last index of a segment.
+type SegmentEnd struct {
+	Index       uint64
+	Fingerprint uint64 // see Position
+	Digest      uint64 // of the state, or 0 if it is not known
+	Sole        bool   // see Segment
+}
+
+// Put ends the segment, and stores it.
+func (w *SegmentWriter) Put(ctx context.Context, end SegmentEnd) (Segment, error) {
+	s := w.segment
+	s.Index = end.Index
+	s.Fingerprint = end.Fingerprint
+	s.Sole = end.Sole
+	if err := w.writeNumbers(0, end.Index, end.Digest); err != nil {
+		return s, err
+	}
+	if err := w.packer.end(); err != nil {
+		return s, err
+	}
+	return s, w.archive.store.Put(ctx, s.name(), w.packed.Bytes())
+}
+
+// logEntry is a command of a group's log.
+type logEntry struct {
+	index   uint64
+	command []byte
+}
+
+// decodeSegment checks a whole segment, and returns its entries and its digest.
+func decodeSegment(content *bufio.Reader, s Segment) (entries []logEntry, digest uint64, err error) {
+	if err := expectNumbers(content, s.Group, uint64(s.Began), s.After); err != nil {
+		return nil, 0, err
+	}
+	for last := s.After; ; {
+		index, err := binary.ReadUvarint(content)
+		if err != nil {
+			return nil, 0, err
+		}
+		if index == 0 {
+			break
+		}
+		if index <= last || index > s.Index {
+			return nil, 0, errMisnamed
+		}
+		command, err := readCommand(content, min(s.Bytes, maxCommand))
+		if err != nil {
+			return nil, 0, err
+		}
+		entries = append(entries, logEntry{index, command})
+		last = index
+	}
+	if err := expectNumbers(content, s.Index); err != nil {
+		return nil, 0, err
+	}
+	digest, err = binary.ReadUvarint(content)
+	return entries, digest, err
+}
+
+func readCommand(content *bufio.Reader, most int64) ([]byte, error) {
+	length, err := binary.ReadUvarint(content)
+	if err != nil {
+		return nil, err
+	}
+	if length > uint64(max(most, 0)) {
+		return nil, errMisnamed
+	}
+	command := make([]byte, length)
+	_, err = io.ReadFull(content, command)
+	return command, err
+}
+
+func expectNumbers(content *bufio.Reader, numbers ...uint64) error {
+	for _, want := range numbers {
+		got, err := binary.ReadUvarint(content)
+		if err != nil {
+			return err
+		}
+		if got != want {
+			return errMisnamed
+		}
+	}
+	return nil
+}
