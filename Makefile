@@ -12,7 +12,7 @@ BUILD = -trimpath -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo a
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft.
 run: build
-	@exec bin/ringraft dev --sentinel-port 26379
+	@exec bin/ringraft dev --sentinel-port 26379 --with-archive
 
 build:
 	go build $(BUILD) -o bin/ringraft ./cmd/ringraft

@@ -19,7 +19,7 @@ type Event struct {
 	Lock    string `codec:"lock,omitempty" json:"lock,omitempty"`   // its name, perhaps cut off
 	Token   uint64 `codec:"token,omitempty" json:"token,omitempty"` // of the lock's holder
 
-	User   string `codec:"user,omitempty" json:"user,omitempty"`     // who flushed
+	User   string `codec:"user,omitempty" json:"user,omitempty"`     // who flushed or undid
 	Client string `codec:"client,omitempty" json:"client,omitempty"` // from which host
 }
 
@@ -48,7 +48,8 @@ const (
 
 	RuleSet     EventKind = "rule-set" // for the prefix in Setting
 	RuleRemoved EventKind = "rule-removed"
-	Flushed     EventKind = "flushed" // by the command in Value
+	Flushed     EventKind = "flushed"    // by the command in Value
+	UndoBegun   EventKind = "undo-begun" // Value says of what
 )
 
 // String returns a sentence.
@@ -91,6 +92,8 @@ func (e Event) String() string {
 		return fmt.Sprintf("rule for %q removed", e.Setting)
 	case Flushed:
 		return fmt.Sprintf("%s by user %q from %s", e.Value, e.User, e.Client)
+	case UndoBegun:
+		return fmt.Sprintf("undo by user %q: %s", e.User, e.Value)
 	case NodeLost:
 		text = e.Node + " is declared lost"
 	case ChangeGivenUp:

@@ -119,6 +119,16 @@ type Config struct {
 	// memory of the nodes. The caller sets Go's memory limit, see [Node.MemoryHeld]. 0 means that it is not known.
 	ProcessMemory int64
 
+	// Archive is where the cluster keeps its log and snapshots for restores to any time: s3://BUCKET/PREFIX, or a directory that all nodes
+	// share. It must be the same on all nodes, as must the next three. "" means none. S3 needs the usual AWS_ variables.
+	Archive string
+	// ArchiveKeep is how far back the archive reaches, at least a minute. 0 means seven days.
+	ArchiveKeep time.Duration
+	// ArchiveMaxBytes prunes a larger archive earlier, but never its newest restore point. 0 means no limit.
+	ArchiveMaxBytes int64
+	// ArchiveRecipient lists public keys of age. The private key of any of them decrypts the archive. Without one, it is not encrypted.
+	ArchiveRecipient []string
+
 	// StopTimeout is how long Close waits for other nodes and for clients. 0 means 10 s.
 	StopTimeout time.Duration
 	// Heartbeat is how long a leader may be silent before it is replaced. 0 means 500 ms.

@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/loadhistory"
+	"github.com/ringraft/ringraft/internal/objectstore"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/usage"
@@ -37,6 +38,7 @@ type Node struct {
 	listeners map[string]net.Listener // by the field of Config, until a part of the node owns them
 	certs     *certs.Directory        // nil: there is no TLS
 	store     store
+	archive   objectstore.Store // nil if there is none
 	settings  *savedSettings
 	shard     *shard.Node
 	network   *peer.Network
@@ -154,6 +156,10 @@ func (n *Node) open(given parts) (err error) {
 	if err := n.openCerts(); err != nil {
 		return err
 	}
+	archiver, err := n.newArchiver()
+	if err != nil {
+		return err
+	}
 	if n.store = given.store; n.store == nil {
 		if n.store, err = n.openStore(); err != nil {
 			return err
@@ -179,7 +185,7 @@ func (n *Node) open(given parts) (err error) {
 		Init: n.cfg.Init, Join: n.cfg.Join, Zone: n.cfg.Zone, Groups: n.cfg.Groups, OneLeader: n.cfg.LeaderPlacement == "together", Replicas: n.cfg.Replicas, Version: Version(), Logger: n.log,
 		Clock: n.cfg.Clock, Heartbeat: n.cfg.Heartbeat, Memory: n.cfg.Memory, Describe: n.describe, HotKeys: n.requests.HotKeys, Pin: n.requests.Pin, Revoke: revoke, Certificate: own,
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
-		FeedBytes: int(n.cfg.shares().Feed),
+		FeedBytes: int(n.cfg.shares().Feed), Archiver: archiver,
 	})
 	if err != nil {
 		return err
@@ -333,6 +339,9 @@ func (n *Node) closeParts() error {
 	}
 	if n.shard != nil {
 		errs = append(errs, n.shard.Close())
+	}
+	if n.archive != nil {
+		errs = append(errs, n.archive.Close())
 	}
 	if n.network != nil {
 		errs = append(errs, n.network.Close())

@@ -36,6 +36,7 @@ type admin struct {
 	peers      *peerClient
 	health     *health.Monitor
 	master     *Master
+	archiving  *archiving
 	do         Do
 	current    func() *placement.Map
 	meta       func() *metaReplica
@@ -57,13 +58,13 @@ type admin struct {
 // serve answers a cluster operation, on a goroutine of its own unless it takes no time.
 func (a *admin) serve(req op.Request, reply op.Replier) {
 	if op.Has(req.Op, op.AtOnce) {
-		reply.Reply(a.run(a.ctx, req.Op))
+		reply.Reply(a.run(a.ctx, req))
 		return
 	}
 	started := a.running.Start(func() {
 		ctx, cancel := context.WithTimeout(a.ctx, 2*writeTimeout)
 		defer cancel()
-		res := a.run(ctx, req.Op)
+		res := a.run(ctx, req)
 		a.logChange(req, res.Err)
 		reply.Reply(res)
 	})
@@ -72,8 +73,8 @@ func (a *admin) serve(req op.Request, reply op.Replier) {
 	}
 }
 
-func (a *admin) run(ctx context.Context, o op.Op) op.Result {
-	switch o := o.(type) {
+func (a *admin) run(ctx context.Context, req op.Request) op.Result {
+	switch o := req.Op.(type) {
 	case op.Hello:
 		return a.hello(o)
 	case op.ClusterMap:
@@ -104,6 +105,8 @@ func (a *admin) run(ctx context.Context, o op.Op) op.Result {
 		return part.result()
 	case op.Restore:
 		return a.restore(ctx, o)
+	case op.RestorePoint:
+		return a.archiving.servePoint(ctx, o, req.By)
 	case op.RestorePrivate:
 		return a.restorePrivate(ctx, o)
 	case op.SetUser:
@@ -134,11 +137,14 @@ func (a *admin) run(ctx context.Context, o op.Op) op.Result {
 		return a.awaitSettings(ctx, a.changeMap(ctx, meta.Command{Rule: &o}))
 	case op.BeginFlush:
 		p := a.changeMap(ctx, meta.Command{Flush: &o})
+		if p.Err() == nil {
+			a.archiving.pointBefore(ctx, op.PointFlush)
+		}
 		return op.Result{Err: p.Err(), Detail: op.EncodeDetail(p.Rules)}
 	case op.SetConfig:
 		return a.setConfig(ctx, o)
 	}
-	return op.Fail(op.Invalid("code", "%s is not served", o.Code()))
+	return op.Fail(op.Invalid("code", "%s is not served", req.Op.Code()))
 }
 
 // setConfig changes a setting. It returns once the groups obey a new limit or policy, so that the client's next write meets it.

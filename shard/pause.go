@@ -75,28 +75,27 @@ func (g *group) pauseOf(backup string) *pause {
 	return nil
 }
 
-// capturePaused finishes transactions that were committed before the pause, captures the state, and ends the pause.
-func (g *group) capturePaused(ctx context.Context, backup string, committed []op.Finish) (consensus.Captured, error) {
+// endPause finishes transactions that were committed before the pause, calls capture, and ends the pause. After an error, the result of
+// capture is worthless.
+func (g *group) endPause(ctx context.Context, backup string, committed []op.Finish, capture func() error) error {
 	p := g.pauseOf(backup)
 	if p == nil {
-		return nil, errPauseOver
+		return errPauseOver
 	}
-	state, err := g.captureDuring(ctx, p, committed)
-	if g.resume(p); err != nil {
-		return nil, err
+	err := g.captureDuring(ctx, p, committed, capture)
+	g.resume(p)
+	if err != nil {
+		return err
 	}
 	// A deposed leader would not have stopped the group's writes.
-	if _, err = g.replica.AwaitReadIndex(ctx); err == nil && g.replica.Term() != p.term {
-		err = consensus.ErrLeadershipLost
+	_, err = g.replica.AwaitReadIndex(ctx)
+	if err == nil && g.replica.Term() != p.term {
+		return consensus.ErrLeadershipLost
 	}
-	if err != nil {
-		state.Release()
-		return nil, err
-	}
-	return state, nil
+	return err
 }
 
-func (g *group) captureDuring(ctx context.Context, p *pause, committed []op.Finish) (consensus.Captured, error) {
+func (g *group) captureDuring(ctx context.Context, p *pause, committed []op.Finish, capture func() error) error {
 	var entry op.EntryBuilder
 	for _, finish := range committed {
 		if g.fsm.Prepared(finish.Attempt) {
@@ -105,13 +104,13 @@ func (g *group) captureDuring(ctx context.Context, p *pause, committed []op.Fini
 	}
 	if entry.Len() > 0 {
 		if err := g.replica.Do(ctx, entry.Build(g.stamp(), nil)).Err; err != nil {
-			return nil, err
+			return err
 		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.over {
-		return nil, errPauseOver
+		return errPauseOver
 	}
-	return g.fsm.Capture()
+	return capture()
 }

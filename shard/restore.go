@@ -45,6 +45,8 @@ type restores struct {
 	do         Do
 	current    func() *placement.Map
 	changeMap  func(context.Context, meta.Command) meta.Result
+
+	pointBefore func(ctx context.Context, reason string)
 }
 
 // restore begins or ends a restore.
@@ -59,6 +61,7 @@ func (r *restores) restore(ctx context.Context, o op.Restore) op.Result {
 	}
 	step, res := &meta.RestoreStep{End: o.ID}, op.Result{}
 	if o.Done && m.Restoring == o.ID {
+		r.pointBefore(ctx, op.PointRestore)
 		ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
 		defer cancel()
 		hold := op.Hold{TTL: holdTime, Backup: rand.Uint64()}

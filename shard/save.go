@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -26,6 +28,8 @@ import (
 //
 // A transaction that is not committed at the instant has changed no record, so nobody waits for it. If a pause ends early, the backup
 // is discarded. See docs/decisions/0047-backups.md.
+//
+// A restore point of the archive takes the same steps, but each leader only marks its index.
 
 // backupStep is what a leader is asked to do.
 type backupStep int
@@ -35,6 +39,8 @@ const (
 	backupPause
 	backupCapture
 	backupDiscard
+	pointProbe // it marks the group, too: a sole group needs no pause
+	pointMark
 )
 
 // backupCall is a step for one group.
@@ -51,6 +57,7 @@ type backupAnswer struct {
 	Err       string      `codec:"err,omitempty"`
 	Follows   bool        `codec:"follows,omitempty"`   // the node does not lead the group
 	Committed []op.Finish `codec:"committed,omitempty"` // of backupPause: parts in other groups
+	Mark      source.Mark `codec:"mark,omitempty"`      // of pointProbe and pointMark
 }
 
 // groupBackup is the part of a backup in one group.
@@ -59,6 +66,7 @@ type groupBackup struct {
 	nodes  []string // that may lead, the likeliest first
 	leader string
 	parts  []op.Finish // in other groups, see backupAnswer
+	mark   source.Mark
 }
 
 // backups makes backups, and takes the steps that other nodes ask for theirs.
@@ -75,8 +83,44 @@ type backups struct {
 
 // save makes a backup of the groups in m, and says where its parts are.
 func (bk *backups) save(ctx context.Context, m placement.Map) op.Result {
+	groups := bk.groupsOf(m)
+	if err := bk.stepAll(ctx, groups, backupProbe); err != nil {
+		return op.Fail(err)
+	}
+	instant, err := bk.atOneInstant(ctx, m, groups, backupCapture)
+	if err != nil {
+		return op.Fail(err)
+	}
+	saved := op.Saved{Cluster: m.Cluster, Time: instant}
+	for _, b := range groups {
+		saved.Groups = append(saved.Groups, op.SavedGroup{Group: b.Group, Node: b.leader, Name: b.Name})
+	}
+	if config := op.EncodeDetail(m.Configuration()); len(config) <= op.MaxConfig {
+		saved.Config = config
+	}
+	return op.Result{Detail: op.EncodeDetail(saved)}
+}
+
+// marks returns the state of the groups in m at one instant.
+func (bk *backups) marks(ctx context.Context, m placement.Map) ([]source.Mark, error) {
+	groups := bk.groupsOf(m)
+	err := bk.stepAll(ctx, groups, pointProbe)
+	if err == nil && len(groups) > 1 {
+		_, err = bk.atOneInstant(ctx, m, groups, pointMark)
+	}
+	if err != nil {
+		return nil, err
+	}
+	marks := make([]source.Mark, len(groups))
+	for i, b := range groups {
+		marks[i] = b.mark
+	}
+	return marks, nil
+}
+
+func (bk *backups) groupsOf(m placement.Map) []*groupBackup {
 	id := fmt.Sprintf("%d-%08x", bk.clock(), rand.Uint32())
-	groups, byID := make([]*groupBackup, len(m.Groups)), map[uint64]*groupBackup{}
+	groups := make([]*groupBackup, len(m.Groups))
 	for i, g := range m.Groups {
 		b := &groupBackup{backupCall: backupCall{Group: g.ID, Name: fmt.Sprintf("%s-%d", id, g.ID), Epoch: m.Epoch}, nodes: meta.NodesOf(g)}
 		if g.Dividing() {
@@ -85,40 +129,41 @@ func (bk *backups) save(ctx context.Context, m placement.Map) op.Result {
 		if leader := bk.leader(g.ID); leader != "" {
 			b.nodes = slices.Insert(slices.DeleteFunc(b.nodes, func(node string) bool { return node == leader }), 0, leader)
 		}
-		groups[i], byID[g.ID] = b, b
+		groups[i] = b
 	}
-	if err := bk.stepAll(ctx, groups, backupProbe); err != nil {
-		return op.Fail(err)
-	}
+	return groups
+}
+
+// atOneInstant pauses all groups, and takes the last step. It returns the time of the pause.
+func (bk *backups) atOneInstant(ctx context.Context, m placement.Map, groups []*groupBackup, last backupStep) (int64, *op.Error) {
 	began := time.Now()
 	err := bk.stepAll(ctx, groups, backupPause)
-	saved := op.Saved{Cluster: m.Cluster, Time: bk.clock()}
+	instant := bk.clock()
+	committed := map[uint64][]op.Finish{}
 	for _, b := range groups {
-		saved.Groups = append(saved.Groups, op.SavedGroup{Group: b.Group, Node: b.leader, Name: b.Name})
 		for _, part := range b.parts {
-			other := byID[m.GroupOf(part.OnSlot)]
-			other.Committed = append(other.Committed, part)
+			other := m.GroupOf(part.OnSlot)
+			committed[other] = append(committed[other], part)
 		}
 	}
+	for _, b := range groups {
+		b.Committed = committed[b.Group]
+	}
 	if err == nil {
-		err = bk.stepAll(ctx, groups, backupCapture)
+		err = bk.stepAll(ctx, groups, last)
 	}
 	if err != nil {
 		paused := min(time.Since(began), pauseLimit)
 		_ = bk.stepAll(bk.ctx, groups, backupDiscard) // otherwise pauses and copies end by themselves
 		tasks.Pause(ctx, paused)                      // so writes get half of the time if the client keeps trying
-		return op.Fail(err)
 	}
-	if config := op.EncodeDetail(m.Configuration()); len(config) <= op.MaxConfig {
-		saved.Config = config
-	}
-	return op.Result{Detail: op.EncodeDetail(saved)}
+	return instant, err
 }
 
 // stepAll takes a step in all groups at once, and returns the first error.
 func (bk *backups) stepAll(ctx context.Context, groups []*groupBackup, step backupStep) *op.Error {
 	patience := pauseLimit
-	if step == backupProbe || step == backupCapture { // these also ask a majority, while writes go on
+	if step != backupPause && step != backupDiscard { // the others also ask a majority, while writes go on
 		patience += readTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -137,7 +182,7 @@ func (bk *backups) step(ctx context.Context, b *groupBackup, step backupStep) er
 	b.Step = step
 	why := bk.health.Trouble(b.Group)
 	for _, node := range b.nodes {
-		if step == backupProbe && node != bk.self && len(b.nodes) > 1 && bk.health.IsSilent(node) {
+		if b.leader == "" && node != bk.self && len(b.nodes) > 1 && bk.health.IsSilent(node) {
 			continue
 		}
 		var a backupAnswer
@@ -151,6 +196,7 @@ func (bk *backups) step(ctx context.Context, b *groupBackup, step backupStep) er
 			return fmt.Errorf("%s: %s", node, a.Err)
 		default:
 			b.leader, b.nodes, b.parts = node, []string{node}, a.Committed
+			b.mark = a.Mark
 			return nil
 		}
 	}
@@ -176,6 +222,13 @@ func (bk *backups) handleStep(ctx context.Context, c backupCall) (a backupAnswer
 		}
 	case c.Step == backupCapture:
 		err = g.copyPaused(ctx, c)
+	case c.Step == pointProbe:
+		a.Mark, err = g.markLatest(ctx, c)
+	case c.Step == pointMark:
+		err = g.endPause(ctx, c.Name, c.Committed, func() (err error) {
+			a.Mark, err = g.mark(c)
+			return err
+		})
 	default:
 		err = fmt.Errorf("step %d is unknown", c.Step)
 	}
@@ -201,15 +254,39 @@ func (g *group) probeBackup(ctx context.Context, c backupCall) error {
 
 // copyPaused captures the state of a paused group, and writes it to disk in the background.
 func (g *group) copyPaused(ctx context.Context, c backupCall) error {
-	state, err := g.capturePaused(ctx, c.Name, c.Committed)
-	if err != nil {
+	var state consensus.Captured
+	err := g.endPause(ctx, c.Name, c.Committed, func() (err error) {
+		state, err = g.fsm.Capture()
 		return err
+	})
+	err = cmp.Or(err, g.checkSlots(c.Epoch))
+	if err == nil {
+		return g.copyTo(c.Name, state)
 	}
-	if err := g.checkSlots(c.Epoch); err != nil {
+	if state != nil {
 		state.Release()
-		return err
 	}
-	return g.copyTo(c.Name, state)
+	return err
+}
+
+// markLatest marks a state that has all acknowledged writes.
+func (g *group) markLatest(ctx context.Context, c backupCall) (source.Mark, error) {
+	index, err := g.replica.AwaitReadIndex(ctx)
+	if err == nil {
+		err = g.fsm.Wait(ctx, index)
+	}
+	if err != nil {
+		return source.Mark{}, err
+	}
+	return g.mark(c)
+}
+
+// mark checks the slots before and after, since a pause does not stop the entries of splits and restores.
+func (g *group) mark(c backupCall) (source.Mark, error) {
+	before := g.checkSlots(c.Epoch)
+	at := g.fsm.Mark()
+	mark := source.Mark{Group: g.id, Index: at.Index, Digest: at.Digest, Time: g.fsm.Time(), Keys: g.stats().Keys}
+	return mark, cmp.Or(before, g.checkSlots(c.Epoch))
 }
 
 // checkSlots returns an error if slots may have left that a backup by the map of an epoch expects here.

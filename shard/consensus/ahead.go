@@ -45,6 +45,7 @@ type aheadLogs struct {
 	closed  bool
 
 	transfers transfers
+	retention retention
 }
 
 // aheadRetry is the pause before a failed write of the tail is repeated.

@@ -104,7 +104,8 @@ func (l *aheadLogs) DeleteRange(from, to uint64) error {
 		if to < last { // Raft shortens the log after a snapshot
 			// The last entry of the snapshot stays. Once there is a newer snapshot, only the log has the entry's term, without which Raft
 			// cannot send the entries behind it.
-			if to = l.transfers.spare(to-1, last); to < from {
+			to = l.retention.spare(l, first, l.transfers.spare(to-1, last))
+			if to < from {
 				return nil
 			}
 		}

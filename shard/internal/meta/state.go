@@ -70,6 +70,9 @@ func (s *State) Apply(command []byte) any {
 	if b := c.Broken; b != nil {
 		s.history.addOnce(placement.Event{Kind: placement.LockBroken, Lock: b.Name, Token: b.Token}, c.Time)
 	}
+	if u := c.Undo; u != nil {
+		s.history.add([]placement.Event{{Kind: placement.UndoBegun, User: u.User, Value: u.Note}}, c.Time)
+	}
 	if c.Flush != nil {
 		s.history.addFlush(*c.Flush, c.Time)
 		return Result{Epoch: next.Epoch, Rules: next.Rules}

@@ -8,11 +8,13 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/configfile"
 	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/placement"
@@ -59,6 +61,11 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		AdvertiseSentinel: c.String("advertise-sentinel"),
 		RequirePass:       c.String("requirepass"),
 		MaxMemory:         capacity(f, "maxmemory"),
+
+		Archive:          c.String("archive"),
+		ArchiveKeep:      archiveKeep(f),
+		ArchiveMaxBytes:  f.Size("archive-max-bytes"),
+		ArchiveRecipient: console.SplitList(c.String("archive-recipient")),
 	}
 	single := !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join")
 	divideMemory(f, &cfg, single && cfg.MaxMemory == 0)
@@ -73,6 +80,7 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	for flag, zero := range map[string]bool{
 		"groups": cfg.Groups == 0, "leader-placement": cfg.LeaderPlacement == "", "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
 		"resp-max-wait": cfg.RedisMaxWait == 0, "resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
+		"archive-keep": cfg.ArchiveKeep == 0,
 	} {
 		if zero { // a [server.Config] would take its default
 			f.Reject(console.Usagef("--%s is %v; leave it out for its default", flag, c.Value(flag)))
@@ -81,6 +89,14 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 	f.Choice("log-level")
 	f.Choice("log-format")
 	return cfg, f.UsageErr
+}
+
+func archiveKeep(f *console.Flags) time.Duration {
+	keep, err := archive.ParseAge(f.CLI.String("archive-keep"))
+	if err != nil {
+		f.Reject(console.Usagef("--archive-keep: %w", err))
+	}
+	return keep
 }
 
 // divideMemory reads --memory. detect says whether its default is auto.

@@ -22,6 +22,8 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 )
 
+const devArchiveBytes = "1GiB"
+
 func devCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "dev",
@@ -43,6 +45,7 @@ Examples:
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
 			leaderPlacementFlag(),
 			&cli.BoolFlag{Name: "secure", Usage: "use TLS everywhere, with certificates in --data"},
+			&cli.BoolFlag{Name: "with-archive", Usage: "keep an archive of about " + devArchiveBytes + " at most in --data, for history and undo"},
 			logKindFlag(),
 			&cli.StringFlag{Name: "data", Usage: "`DIR` for the data and logs of the nodes", Value: "./.ringraft"},
 			&cli.IntFlag{Name: "base-port", Usage: "`PORT`: node i listens for clients on PORT+i, for other nodes on PORT+10+i, for HTTP on PORT+30+i, for health checks and metrics on PORT+40+i", Value: 7400},
@@ -127,6 +130,9 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 		}
 		if cmd.CLI.IsSet("groups") {
 			n.args = append(n.args, "--groups", strconv.Itoa(groups))
+		}
+		if cmd.CLI.Bool("with-archive") {
+			n.args = append(n.args, "--archive", filepath.Join(cluster.data, "archive"), "--archive-max-bytes", devArchiveBytes)
 		}
 		if kind != "" {
 			n.args = append(n.args, "--log", string(kind))

@@ -1,0 +1,75 @@
+package integration
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/objectstore"
+	"github.com/ringraft/ringraft/internal/testkit/fakes3"
+	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/op"
+)
+
+// TestArchiveInS3SurvivesKillsASplitAndOutages, and has only states that the workload's history allows.
+func TestArchiveInS3SurvivesKillsASplitAndOutages(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	s3 := fakes3.New(t)
+	c := newCluster(t, 3, "--groups", "1", "--archive", s3.URL("prod"))
+	for _, n := range c.nodes {
+		n.launcher = append([]string{"env"}, s3.Env()...)
+		n.start()
+	}
+	c.connect()
+	var j journal
+	stop := j.run(1, 40*time.Millisecond, func(*rand.Rand) *client.Client { return c.client })
+	defer stop()
+	awaitWrites := func() {
+		enough := j.acknowledged() + 50
+		if !comesTrue(patience, func() bool { return j.acknowledged() >= enough }) {
+			t.Fatal("writes have stopped")
+		}
+	}
+	awaitPoint := func() {
+		eventually(t, "a restore point", func() error {
+			_, stored, err := c.client.RestorePoint(t.Context(), op.RestorePoint{Reason: op.PointRequested})
+			if !stored {
+				return errors.Join(err, errors.New("it is not stored"))
+			}
+			return nil
+		})
+	}
+	awaitPoint()
+	for i, outage := range []fakes3.Mode{fakes3.Down, fakes3.Hanging, fakes3.Full} {
+		s3.Set(outage)
+		if i == 1 {
+			c.commandLine().want(nil, "cluster", "groups", "2")
+		}
+		leader := c.leader(1)
+		leader.kill()
+		awaitWrites()
+		leader.start()
+		c.waitReady()
+		s3.Set(fakes3.Up)
+		for range 3 {
+			awaitPoint()
+		}
+	}
+	stop()
+	for _, n := range c.nodes {
+		n.kill()
+		if strings.Contains(n.logText(), fakes3.SecretKey) {
+			t.Errorf("the log of %s has the secret key", n.id)
+		}
+	}
+	store, err := objectstore.Open(s3.URL("prod"), objectstore.Options{LookupEnv: s3.LookupEnv})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	j.checkArchive(t, store, 50, 2*time.Second) // a pause for a point can last 1.5 s
+}

@@ -1,0 +1,144 @@
+// Package archiver uploads a running cluster to its archive. See docs/decisions/0103-archive.md.
+//
+// The leader of each group uploads its log and its bases (uploader.go, bases.go). Followers ask how far it is, and keep the rest of
+// the log for the case that they lead next (replica.go). The leader of the meta group is the coordinator: it marks restore points,
+// stores each when the logs have reached it (coordinator.go, queue.go), and prunes the archive (pruner.go).
+//
+// Invariants:
+//   - No write waits for the store. Uploads read the log and Raft's snapshots from the node's disk.
+//   - Nothing depends on a single uploader: two leaders only store overlapping segments.
+//   - A node writes only into an archive whose descriptor names its cluster.
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/archive"
+	"github.com/ringraft/ringraft/internal/archiver/source"
+	"github.com/ringraft/ringraft/internal/objectstore"
+	"github.com/ringraft/ringraft/op"
+)
+
+// Config configures an archiver. All but Keys, MaxBytes and Memory are required.
+type Config struct {
+	Node     string
+	Store    objectstore.Store
+	Keys     archive.Keys
+	Keep     time.Duration
+	MaxBytes int64 // of the archive; 0 is no limit
+	Memory   int64 // of the process, in bytes; 0 if that is not known
+	Logger   *slog.Logger
+}
+
+const (
+	// lanes is how many segments a node uploads at once.
+	lanes = 2
+	// A segment ends at one part in segmentShare of the node's memory, but between these sizes.
+	segmentShare = 256
+	leastSegment = 1 << 20
+	mostSegment  = 16 << 20
+	// descriptorLife is how long a node relies on the descriptor that it has read.
+	descriptorLife = 10 * time.Second
+)
+
+// Archiver implements [source.Archiver].
+type Archiver struct {
+	cfg          Config
+	cluster      source.Cluster
+	segmentBytes int
+	writers      chan *archive.SegmentWriter // the free lanes
+	baseTurn     chan struct{}               // is full while a base is uploaded
+	health       health
+	coordinator  *coordinator
+	replicas     sync.Map // *replica by group
+
+	mu     sync.Mutex
+	opened *archive.Archive
+	read   time.Time // when its descriptor was
+}
+
+// New returns an archiver that has not touched the store yet.
+func New(cfg Config) *Archiver {
+	a := &Archiver{cfg: cfg, writers: make(chan *archive.SegmentWriter, lanes), baseTurn: make(chan struct{}, 1)}
+	a.segmentBytes = int(min(max(cmp.Or(cfg.Memory, 1<<30)/segmentShare, leastSegment), mostSegment))
+	for range lanes {
+		a.writers <- new(archive.SegmentWriter)
+	}
+	a.health.log = cfg.Logger.With("archive", cfg.Store.String())
+	a.health.problems = map[string]string{}
+	a.coordinator = newCoordinator(a)
+	return a
+}
+
+// Attach implements [source.Archiver].
+func (a *Archiver) Attach(cluster source.Cluster) {
+	a.cluster = cluster
+	a.health.status = op.ArchiveStatus{Location: a.cfg.Store.String(), Started: cluster.Now()}
+}
+
+// Run implements [source.Archiver].
+func (a *Archiver) Run(ctx context.Context) {
+	var loops sync.WaitGroup
+	loops.Go(func() { a.coordinator.run(ctx) })
+	loops.Go(func() { a.coordinator.queue.run(ctx) })
+	loops.Go(func() { a.prune(ctx) })
+	loops.Wait()
+}
+
+// Status implements [source.Archiver].
+func (a *Archiver) Status() op.ArchiveStatus { return a.health.current() }
+
+// metaGroup is led by the coordinator.
+const metaGroup = 0
+
+func (a *Archiver) coordinates() bool {
+	return a.cluster.Leader(metaGroup) == a.cfg.Node && a.cluster.Map().Epoch != 0
+}
+
+// open returns the cluster's archive. Only the coordinator creates it, so a directory that the nodes do not share is noticed.
+func (a *Archiver) open(ctx context.Context) (*archive.Archive, error) {
+	a.mu.Lock()
+	known, read := a.opened, a.read
+	a.mu.Unlock()
+	if time.Since(read) < descriptorLife {
+		return known, nil
+	}
+	opened, err := archive.Open(ctx, a.cfg.Store, a.cfg.Keys)
+	if err != nil {
+		return nil, err
+	}
+	if err := opened.CheckCluster(a.cluster.Map().Cluster); err != nil {
+		return nil, fmt.Errorf("%w; give --archive another location", err)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.opened = opened
+	a.read = time.Now()
+	return opened, nil
+}
+
+func (a *Archiver) openOrCreate(ctx context.Context) (*archive.Archive, error) {
+	opened, err := a.open(ctx)
+	if errors.Is(err, archive.ErrNoArchive) {
+		return archive.Create(ctx, a.cfg.Store, a.cluster.Map().Cluster, a.cfg.Keys)
+	}
+	return opened, err
+}
+
+// await waits for a signal or a duration. It returns false if ctx ends.
+func await(ctx context.Context, signal <-chan struct{}, most time.Duration) bool {
+	timer := time.NewTimer(most)
+	defer timer.Stop()
+	select {
+	case <-signal:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

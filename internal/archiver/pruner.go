@@ -1,0 +1,51 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/archive"
+	"github.com/ringraft/ringraft/internal/tasks"
+)
+
+const (
+	prunePeriod = 10 * time.Minute
+	// With a limit on the size, a pass lists the whole archive. Passes then take one part in pruneShare of the time, at most.
+	leastPrunePeriod = 5 * time.Second
+	pruneShare       = 200
+	// unfinishedPeriod is the time between two searches for the remains of killed uploads.
+	unfinishedPeriod = 6 * time.Hour
+)
+
+// prune deletes old objects while this node coordinates.
+func (a *Archiver) prune(ctx context.Context) {
+	const task = "pruning"
+	searched := time.Now()
+	for pause := leastPrunePeriod; tasks.Pause(ctx, pause); {
+		if !a.coordinates() {
+			a.health.report(ctx, task, nil)
+			continue
+		}
+		began := time.Now()
+		store, err := a.open(ctx)
+		if errors.Is(err, archive.ErrNoArchive) {
+			continue
+		}
+		if err == nil {
+			err = store.Prune(ctx, a.cluster.Now()-a.cfg.Keep.Milliseconds(), a.cfg.MaxBytes)
+		}
+		if err == nil && time.Since(searched) > unfinishedPeriod {
+			searched = time.Now()
+			err = store.DeleteUnfinished(ctx)
+		}
+		a.health.report(ctx, task, err)
+		pause = min(prunePeriod, a.cfg.Keep/4)
+		switch {
+		case err != nil:
+			pause = 2 * leastPrunePeriod
+		case a.cfg.MaxBytes > 0:
+			pause = min(pause, max(leastPrunePeriod, pruneShare*time.Since(began)))
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/archiver/source"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// This file connects a node with its archiver. See docs/decisions/0103-archive.md.
+
+const (
+	// retainedLog is how many bytes of entries all replicas of a node keep for an archive that is behind. A replica with a larger
+	// state keeps as much as that.
+	retainedLog = 1 << 30
+	// logBetweenSnapshots is about how many bytes a small state's log grows until the next snapshot.
+	logBetweenSnapshots = 256 << 20
+	// pointPatience is how long a client waits for the upload of its restore point.
+	pointPatience = 2 * time.Second
+)
+
+var errNoArchiver = errors.New("the node runs without --archive")
+
+// archiving serves restore points. It implements [source.Cluster].
+type archiving struct {
+	archiver  source.Archiver // nil if the node has no archive
+	self      string
+	log       *slog.Logger
+	store     Store
+	peers     *peerClient
+	backups   *backups
+	clock     func() int64
+	current   func() *placement.Map
+	leader    func(group uint64) string
+	changeMap func(context.Context, meta.Command) meta.Result
+}
+
+func (ar *archiving) Map() placement.Map         { return *ar.current() }
+func (ar *archiving) Now() int64                 { return ar.clock() }
+func (ar *archiving) Leader(group uint64) string { return ar.leader(group) }
+
+func (ar *archiving) Marks(ctx context.Context, m placement.Map) ([]source.Mark, error) {
+	return ar.backups.marks(ctx, m)
+}
+
+func (ar *archiving) Call(ctx context.Context, node string, request []byte) ([]byte, error) {
+	if node == ar.self {
+		return ar.handleCall(ctx, request)
+	}
+	return ar.peers.Call(ctx, node, append([]byte{byte(callArchive)}, request...))
+}
+
+func (ar *archiving) handleCall(ctx context.Context, request []byte) ([]byte, error) {
+	if ar.archiver == nil {
+		return nil, errNoArchiver
+	}
+	return ar.archiver.HandleCall(ctx, request)
+}
+
+// status returns nil if the node has no archive.
+func (ar *archiving) status() *op.ArchiveStatus {
+	if ar.archiver == nil {
+		return nil
+	}
+	return new(ar.archiver.Status())
+}
+
+// follow archives a group until it is closed.
+func (ar *archiving) follow(g *group) {
+	if ar.archiver != nil {
+		log := archiveLog{g, g.fsm.Restored()}
+		g.background.Start(func() { ar.archiver.Follow(g.ctx, log) })
+	}
+}
+
+// retention returns consensus.Config.Retention for a replica.
+func (ar *archiving) retention(stateBytes func() int64) func() int64 {
+	if ar.archiver == nil {
+		return nil
+	}
+	return func() int64 {
+		free, known := int64(0), false
+		if disk, ok := ar.store.(interface{ Free() (int64, bool) }); ok {
+			free, known = disk.Free()
+		}
+		if !known {
+			free = 2 * retainedLog
+		}
+		return retainedBytes(stateBytes(), free, len(ar.current().Replicas(ar.self)))
+	}
+}
+
+// retainedBytes leaves each replica the disk space for its next snapshot, and for the log until then.
+func retainedBytes(state, free int64, replicas int) int64 {
+	n := int64(max(replicas, 1))
+	spare := free/n - state - max(state, min(logBetweenSnapshots, retainedLog/n))
+	return min(max(state, retainedLog/n), spare)
+}
+
+// pointBefore adds a restore point before a flush or a restore. These go ahead without it.
+func (ar *archiving) pointBefore(ctx context.Context, reason string) {
+	if ar.archiver == nil {
+		return
+	}
+	if _, err := ar.archiver.Point(ctx, reason); err != nil {
+		ar.log.Warn("the archive gets no restore point just before this change; use an earlier one", "change", reason, "err", err)
+	}
+}
+
+// servePoint answers a client.
+func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user string) (res op.Result) {
+	if ar.archiver != nil {
+		var err error
+		res.Number, err = ar.archiver.Point(ctx, o.Reason)
+		if err != nil {
+			return op.Fail(op.Unavailable("no restore point can be marked now: %v", err))
+		}
+	}
+	if o.Reason == op.PointUndo {
+		logged := ar.changeMap(ctx, meta.Command{Undo: &meta.Undo{User: cmp.Or(user, "default"), Note: o.Note}})
+		res.Err = logged.Err()
+	}
+	if ar.archiver != nil && res.Err == nil {
+		ctx, cancel := context.WithTimeout(ctx, pointPatience)
+		defer cancel()
+		res.Found = ar.archiver.AwaitPoint(ctx, res.Number)
+	}
+	return res
+}

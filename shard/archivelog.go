@@ -1,0 +1,74 @@
+package shard
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/internal/archiver/source"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// archiveLog is a group as the archiver sees it. It implements [source.Log].
+type archiveLog struct {
+	g *group
+	// ownSnapshot is the index of the snapshot with which the replica has started.
+	ownSnapshot uint64
+}
+
+func (l archiveLog) Group() uint64       { return l.g.id }
+func (l archiveLog) StateBytes() int64   { return l.g.fsm.Stats().Bytes }
+func (l archiveLog) Retain(index uint64) { l.g.replica.Retain(index) }
+func (l archiveLog) TakeSnapshot()       { l.g.replica.Snapshot() }
+
+// Leads is false for the child of an unfinished split. If that is aborted, the next child gets the same id.
+func (l archiveLog) Leads() (context.Context, bool) {
+	term := l.g.replica.LeaderContext()
+	_, published := l.g.current().Group(l.g.id)
+	return term, published && l.g.replica.Leads()
+}
+
+func (l archiveLog) Confirm(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	_, err := l.g.replica.AwaitReadIndex(ctx)
+	return err
+}
+
+func (l archiveLog) Applied() (index, digest uint64) {
+	mark := l.g.fsm.Mark()
+	return mark.Index, mark.Digest
+}
+
+func (l archiveLog) DigestAt(index uint64) uint64 {
+	digest, known := l.g.fsm.DigestAt(index)
+	if !known {
+		return 0
+	}
+	return digest
+}
+
+func (l archiveLog) Sole() bool {
+	split, m := l.g.fsm.Lineage().Split, l.g.current()
+	if len(m.Groups) != 1 || m.Epoch < split {
+		return false
+	}
+	change := m.Groups[0].Change
+	return change == nil || change.ID != split
+}
+
+// Fingerprint refuses entries before a snapshot of another node. They may never have been committed.
+func (l archiveLog) Fingerprint(index uint64) (uint64, error) {
+	received := l.g.fsm.Restored()
+	if received != l.ownSnapshot && index < received {
+		return 0, consensus.ErrCompacted
+	}
+	return l.g.replica.Fingerprint(index)
+}
+
+func (l archiveLog) Entries(after uint64, visit func(index uint64, command []byte) bool) error {
+	return l.g.replica.Entries(after, visit)
+}
+
+func (l archiveLog) OpenSnapshot() (s source.Snapshot, err error) {
+	s.ReadCloser, s.Index, s.Bytes, err = l.g.replica.OpenSnapshot()
+	return s, err
+}
