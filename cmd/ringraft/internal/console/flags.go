@@ -141,7 +141,11 @@ func (con *Console) FillFromEnv(c *cli.Context) error {
 // FromEnv reports whether the flag may come from the environment: all flags of a server, and those
 // that name a cluster.
 func FromEnv(flag, command string) bool {
-	return flag != "help" && (command == ServerCommand || flag == "endpoints" || flag == "certs" || flag == "user" || flag == "zone" || flag == "timeout")
+	switch flag {
+	case "endpoints", "certs", "user", "zone", "timeout", "archive", "identity":
+		return true
+	}
+	return flag != "help" && command == ServerCommand
 }
 
 // EnvName returns the environment variable of a flag.

@@ -20,7 +20,7 @@ import (
 // This file plans and prints the users, settings and rules of a restore.
 
 // planConfiguration returns an error if the cluster cannot take them. It prints the plan's notes.
-func planConfiguration(ctx context.Context, cmd *console.Invocation, file string, saved backup.Summary, m placement.Map) (*backup.Plan, error) {
+func planConfiguration(ctx context.Context, cmd *console.Invocation, file backupFile, saved backup.Summary, m placement.Map) (*backup.Plan, error) {
 	plan := backup.NewPlan(saved, m)
 	if !cmd.CLI.Bool("no-settings") {
 		if err := cmp.Or(plan.AddSettings(), plan.AddRules()); err != nil {
@@ -37,11 +37,10 @@ func planConfiguration(ctx context.Context, cmd *console.Invocation, file string
 		}
 	}
 	if plan.HasQuotas() {
-		r, f, err := openBackup(cmd, file)
+		r, err := file.newReader()
 		if err != nil {
 			return nil, err
 		}
-		defer f.Close()
 		if err := plan.FitQuotas(r); err != nil {
 			return nil, fmt.Errorf("restoring: %w", err)
 		}

@@ -1,5 +1,5 @@
-// Package recovery has the commands that save, check and restore backups, and recover, which works on the data of a stopped node.
-// Package internal/backup has the file format. See docs/decisions/0047-backups.md.
+// Package recovery has the commands on backups and archives, and recover, which works on the data of a stopped node.
+// Packages internal/backup and internal/archive have the formats. See docs/decisions/0047-backups.md and 0103-archive.md.
 //
 // Invariants:
 //   - A backup file gets its final name only when it is complete and synced.
@@ -14,5 +14,5 @@ import (
 
 // Commands returns the commands of this package.
 func Commands(con *console.Console) []*cli.Command {
-	return []*cli.Command{snapshotCommand(con), recoverCommand(con)}
+	return []*cli.Command{snapshotCommand(con), archiveCommand(con), historyCommand(con), undoCommand(con), recoverCommand(con)}
 }

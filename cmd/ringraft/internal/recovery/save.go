@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/backup"
+	"github.com/ringraft/ringraft/internal/objectstore"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -32,8 +35,11 @@ func saveSnapshots(ctx context.Context, cmd *console.Invocation, args []string) 
 	if cmd.CLI.IsSet("every") && every < time.Second {
 		cmd.Reject(console.Usagef("--every is %v; it must be at least 1s", every))
 	}
-	if resume && (every > 0 || args[0] == "-") {
+	if resume && (every > 0 || args[0] == "-" || objectstore.IsURL(args[0])) {
 		cmd.Reject(console.Usagef("--resume needs a file"))
+	}
+	if every > 0 && objectstore.IsURL(args[0]) {
+		cmd.Reject(console.Usagef("--every needs a directory; for continuous backups in S3, start the nodes with --archive"))
 	}
 	if err := cmd.Connect(); err != nil {
 		return err
@@ -82,6 +88,9 @@ func save(ctx context.Context, cmd *console.Invocation, name string, resume bool
 		}
 		return saveTo(ctx, cmd, w)
 	}
+	if objectstore.IsURL(name) {
+		return saveObject(ctx, cmd, name)
+	}
 	part := name + partEnd
 	f, err := openPart(part, resume)
 	if err != nil {
@@ -109,6 +118,25 @@ func save(ctx context.Context, cmd *console.Invocation, name string, resume bool
 	}
 	cmd.Note("%s is unfinished; repeat the command with --resume within an hour to continue", console.Quoted(part))
 	return err
+}
+
+// saveObject uploads a backup while it is made. The object appears only if it is complete.
+func saveObject(ctx context.Context, cmd *console.Invocation, url string) error {
+	store, name, err := objectstore.OpenObject(url, storeOptions(cmd))
+	if err != nil {
+		return console.Usagef("saving: %w", err)
+	}
+	defer store.Close()
+	content, sink := io.Pipe()
+	w, err := backup.NewWriter(sink)
+	if err != nil {
+		return err
+	}
+	var saving sync.WaitGroup
+	defer saving.Wait()
+	defer content.Close()
+	saving.Go(func() { sink.CloseWithError(saveTo(ctx, cmd, w)) })
+	return store.Upload(ctx, name, content, 0)
 }
 
 // renameSynced gives a file a name that outlives a crash, if its directory can be synced.

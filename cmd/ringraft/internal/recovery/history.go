@@ -1,0 +1,135 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/archive"
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/dump"
+	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/op"
+)
+
+func historyCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "history", Usage: "print each change of a key, from the archive", ArgsUsage: "KEY",
+		Description: `The first line has the key's state at --since. Long values are cut. JSON has whole strings, and up
+to 1,000 elements of a collection: {"time","event","version","deadline","value","type","elements"}.
+
+It replays the key's group, and needs that much memory. With --archive, it needs no cluster.
+
+Examples:
+  ringraft history jobs:42 --since 1h
+  ringraft history cart:7 --db 3 --since 14:02 -o json`,
+		Flags: console.WithClientFlags(
+			&cli.StringFlag{Name: "since", Usage: "`TIME` to start at: " + timeForms, Value: "1h"},
+			&cli.IntFlag{Name: "db", Usage: "`NUMBER` of the Redis database"},
+			console.KeyFlag(), archiveFlag(), identityFlag(),
+		),
+		Action: con.Action(1, 1, showHistory),
+	}
+}
+
+func showHistory(ctx context.Context, cmd *console.Invocation, args []string) error {
+	since := whenOf(cmd, "since")
+	key := database.Key(cmd.Int("db", 0, database.Count-1), []byte(cmd.Key(args[0])))
+	if err := op.CheckClientKey(key); err != nil {
+		return err
+	}
+	if cmd.CLI.String("archive") == "" {
+		if err := cmd.Connect(); err != nil {
+			return err
+		}
+		if err := catchUp(ctx, cmd.Client); err != nil {
+			cmd.Note("ringraft: the last changes may be missing: %v", err)
+		}
+	}
+	a, err := openArchive(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	finish := a.showProgress()
+	defer finish()
+	return a.History(ctx, key, since, func(c archive.Change) error {
+		finish()
+		if cmd.JSON {
+			return cmd.PrintJSON(newChangeDocument(c))
+		}
+		return cmd.Print(changeLine(c))
+	})
+}
+
+type changeDocument struct {
+	Time     int64  `json:"time"`
+	Event    string `json:"event"`
+	Version  uint64 `json:"version,omitempty"`
+	Deadline int64  `json:"deadline,omitempty"`
+	*document.ValueField
+	dump.Line
+}
+
+func newChangeDocument(c archive.Change) changeDocument {
+	doc := changeDocument{Time: c.Time, Event: c.Event, Version: c.Version, Deadline: c.Deadline}
+	switch {
+	case c.Content == nil:
+	case c.Content.Type == rdb.String:
+		doc.ValueField = console.NewValue(c.Content.Value)
+	default:
+		doc.Line = dump.LineOf(c.Content)
+	}
+	return doc
+}
+
+func changeLine(c archive.Change) string {
+	line := fmt.Sprintf("%s  %-7s  ", formatTime(c.Time), c.Event)
+	switch {
+	case c.Event == archive.EventGap:
+		line += "the archive lacks the next changes"
+	case c.Content == nil && c.Version != 0:
+		line += "(changed again in the same commit)"
+	case c.Content != nil:
+		line += contentText(c.Content)
+	}
+	if c.Deadline != 0 {
+		line += "  expires " + formatTime(c.Deadline)
+	}
+	return strings.TrimSpace(line)
+}
+
+// shownElements is how many elements of a collection a line has.
+const shownElements = 10
+
+func contentText(p *rdb.Part) string {
+	if p.Type == rdb.String {
+		return console.Quoted(string(p.Value))
+	}
+	var shown []string
+	for _, e := range p.Elements[:min(len(p.Elements), shownElements)] {
+		text := console.Quoted(string(e.Name))
+		switch p.Type {
+		case rdb.Hash:
+			text += "=" + console.Quoted(string(e.Value))
+		case rdb.Sorted:
+			text += fmt.Sprint("=", e.Score)
+		}
+		shown = append(shown, text)
+	}
+	for _, e := range p.Entries[:min(len(p.Entries), shownElements)] {
+		shown = append(shown, e.ID.String())
+	}
+	count := fmt.Sprint(p.Len())
+	if p.More {
+		count = "over " + count
+	}
+	if p.More || p.Len() > shownElements {
+		shown = append(shown, "…")
+	}
+	return fmt.Sprintf("%s of %s: %s", p.Type, count, strings.Join(shown, " "))
+}
