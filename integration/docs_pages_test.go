@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/fakes3"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
 )
@@ -58,12 +59,19 @@ var pageHints = map[string][]hint{
 		{at: "get greeting", repeat: true},
 	},
 	"docs/backup.md": {
-		{at: "snapshot save", anew: true, before: []string{"cluster 1 2 &", isHealthy, "ringraft set greeting hello"}},
+		{at: "ringraft server", anew: true, program: startS3, as: "%s --id n1 $(place 1) --init $(members 1) --groups 1 --resp 127.0.0.1:6379 &", until: "ringraft archive status"},
+		{at: "history", before: []string{"ringraft set jobs:42 sent", "ringraft set greeting hello"}, as: "%s | grep sent"},
+		{at: "undo jobs:", before: []string{flushAll}, as: "echo yes | %s --to before-flush && ringraft get jobs:42"},
+		{at: "--missing-only", as: "%s && ringraft get greeting"},
+		{at: "before-undo", as: "%s && ! ringraft get greeting && ringraft set greeting hello"},
 		{at: "--resume", before: []string{"head -c $(($(wc -c <monday.ringraft) - 1)) monday.ringraft >monday.ringraft.part && rm monday.ringraft"}},
 		{at: "--every", before: []string{"mkdir /backups"}, as: "%s &", until: "ls /backups/*.ringraft"},
 		{at: "snapshot restore", before: []string{
-			"lose n1", "rm -r /var/lib/ringraft", "cluster 1 1 &", isHealthy,
+			"lose s3", "rm -r /var/lib/ringraft", "cluster 1 1 &", isHealthy,
 		}, as: "%s && ringraft get greeting"},
+		{at: "--to 2026", before: []string{
+			"lose n1", "rm -r /var/lib/ringraft", "cluster 1 2 &", isHealthy,
+		}, as: "%s --to before-flush && ringraft get jobs:42"},
 		{at: "--replace", as: `ringraft cluster status | awk '$1 == "cluster" {print $2}' | %s`},
 	},
 	"docs/coordination.md": {
@@ -207,3 +215,9 @@ func workOnSaga(name string) func(*terminal) {
 		term.must(s.Work(ctx, c, queue.Options{Name: "shop-1:4711", UntilEmpty: true, Pause: func(int) time.Duration { return 0 }}))
 	}
 }
+
+// flushAll needs no redis-cli.
+const flushAll = `exec 3<>/dev/tcp/127.0.0.1/$((BASE + 21)) && printf 'FLUSHALL\r\n' >&3 && head -1 <&3 | grep OK`
+
+// startS3 gives the commands of a page a store.
+func startS3(term *terminal) { term.env = append(term.env, fakes3.New(term.t).Env()...) }

@@ -20,6 +20,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/fakes3"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
@@ -205,6 +206,7 @@ search:
 
 // localize replaces the addresses and paths of a page by those of the terminal, and rr_… by the secret that was printed.
 func (term *terminal) localize(text string) string {
+	text = strings.ReplaceAll(text, "s3://bucket/", "s3://"+fakes3.Bucket+"/")
 	text = pagePath.ReplaceAllString(text, " .$1")
 	text = pageSecret.ReplaceAllString(text, "$$(grep -h ^$1 out.*)")
 	return pageAddress.ReplaceAllStringFunc(text, func(address string) string {

@@ -34,6 +34,7 @@ func TestNodesStayWithinTheirMemory(t *testing.T) {
 		{name: "tagged", nodes: 1, groups: 4, value: 4000, tags: 16, then: (*cappedCluster).restart},
 		{name: "follower", nodes: 3, groups: 1, value: wasteful, then: (*cappedCluster).restart},
 		{name: "followers", nodes: 3, groups: 4, value: wasteful, then: (*cappedCluster).restart},
+		{name: "archive", nodes: 1, groups: 2, value: wasteful, archive: true, then: (*cappedCluster).restartAndVerify},
 		{name: "restore", nodes: 1, groups: 1, value: wasteful, then: (*cappedCluster).restore},
 		{name: "split", nodes: 3, groups: 1, value: wasteful, then: (*cappedCluster).grow},
 	}
@@ -75,6 +76,7 @@ type cappedLoad struct {
 	nodes, groups int
 	value         int // bytes of the records that fill the cache
 	tags          int // all keys share so many hash tags; 0 is none
+	archive       bool
 	then          func(*cappedCluster)
 }
 
@@ -88,7 +90,11 @@ type cappedCluster struct {
 }
 
 func startCapped(t *testing.T, load cappedLoad, limit int, size string) *cappedCluster {
-	live := startCluster(t, load.nodes, "--memory", size, "--groups", fmt.Sprint(load.groups))
+	flags := []string{"--memory", size, "--groups", fmt.Sprint(load.groups)}
+	if load.archive {
+		flags = append(flags, "--archive", t.TempDir())
+	}
+	live := startCluster(t, load.nodes, flags...)
 	return &cappedCluster{liveCluster: live, load: load, limit: limit, size: size}
 }
 
@@ -129,6 +135,16 @@ func (c *cappedCluster) restart() {
 	if c.load.nodes > 1 && loaded < 2*c.load.groups {
 		c.t.Errorf("%s has loaded %d snapshots, want its own and those of the leaders", last.id, loaded)
 	}
+}
+
+// restartAndVerify waits until the archive has everything.
+func (c *cappedCluster) restartAndVerify() {
+	c.restart()
+	c.await("archived", func() bool {
+		_, stored, _ := c.client.RestorePoint(c.t.Context(), op.RestorePoint{Reason: op.PointRequested})
+		return stored
+	})
+	c.command("archive", "verify")
 }
 
 // restore restores the backup of the full cache over it.
@@ -209,6 +225,7 @@ func (c *cappedCluster) write(writers, size, tags int) (stop func()) {
 	var running sync.WaitGroup
 	var failed sync.Once
 	value := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // so that an archive cannot compress it
 	for range writers {
 		running.Go(func() {
 			for ctx.Err() == nil {

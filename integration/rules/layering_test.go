@@ -23,7 +23,7 @@ const module = "github.com/ringraft/ringraft/"
 const architecture = "docs/architecture.md"
 
 // forTests are packages that only tests, and the integration folder, may import.
-var forTests = []string{"internal/testkit/fakes3", "internal/testkit/onenode", "internal/testkit/oracle", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/short", "internal/testkit/samples", "cmd/ringraft/internal/clitest", "internal/released"}
+var forTests = []string{"internal/testkit/fakes3", "internal/testkit/memstore", "internal/testkit/onenode", "internal/testkit/oracle", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/short", "internal/testkit/samples", "cmd/ringraft/internal/clitest", "internal/released"}
 
 type source struct {
 	name string // path from the module's root
@@ -134,7 +134,7 @@ func testMayImport(folder, imported string) bool {
 
 // knowRaft are the folders that may import hashicorp/raft: the first one runs it, the others share
 // types with it. The simulations in integration forge its messages.
-var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm", "internal/released"}
+var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm", "internal/released", "internal/archive"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	t.Parallel()

@@ -7,7 +7,7 @@ ringraft() {
 	local note='echo $$ >"$0.pid"; exec "$PROGRAM" "$@"'
 	case $1 in
 	dev) sh -c "$note" dev "$@" --base-port "$BASE" ;;
-	server) RINGRAFT_CERTS=$(ls -d "etc/ringraft/node-$3" 2>/dev/null) sh -c "$note" "$3" "$@" ;;
+	server) RINGRAFT_CERTS=$(ls -d "etc/ringraft/node-$3" 2>/dev/null) sh -c "$note" "${3%%:*}" "$@" ;;
 	*) "$PROGRAM" "$@" ;;
 	esac
 }

@@ -1,0 +1,27 @@
+package redisclients
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// TestAFlushedQueueComesBack while its BullMQ worker stays connected.
+func TestAFlushedQueueComesBack(t *testing.T) {
+	t.Parallel()
+	needPackages(t)
+	d := startDev(t, nodes, true, "--with-archive")
+	ringraft, err := program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := exec.CommandContext(t.Context(), "node", "undo.js", fmt.Sprint(5**numJobs),
+		ringraft, "undo", "bull:mails:", "--to", "before-flush", "--yes", "--timeout", patience.String(), "--endpoints", fmt.Sprint("127.0.0.1:", d.base+1))
+	script.Dir = needPackages(t)
+	script.Env = append(script.Environ(), "ADDRESS="+d.address(1))
+	out, err := script.CombinedOutput()
+	if want := fmt.Sprintf("%d jobs have run\n", 5**numJobs); err != nil || !strings.HasSuffix(string(out), want) {
+		t.Errorf("%v; got:\n%s\nwant %q", err, out, want)
+	}
+}
