@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/archivehealth"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
@@ -22,9 +23,10 @@ func doctorCommand(con *console.Console) *cli.Command {
 		Usage: "check the cluster, and write a report for support",
 		Description: `Prints findings, the worst first, each with what to do. With -o json, the report has the state of
 all nodes, the settings and the last events, too. It has no keys, no values and no secrets, so it
-is safe to share.
+is safe to share. With an archive, it also shows the age of the newest restore point.
 
 JSON: {"findings":[...],"version","time","status":{...},"nodes":[...],"settings":{...},"events":[...]}
+With an archive also: "archive":{"location","newest","age_ms","warnings":[...]}
 
 Examples:
   ringraft doctor
@@ -43,6 +45,8 @@ type report struct {
 	Nodes    []op.NodeStatus   `json:"nodes"`
 	Settings map[string]string `json:"settings"`
 	Events   []placement.Event `json:"events"`
+
+	Archive *archivehealth.Summary `json:"archive,omitempty"`
 }
 
 func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
@@ -54,14 +58,32 @@ func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	if r.Events, err = cmd.Client.History(ctx, 0); err != nil {
 		cmd.Note("there are no events: %v", err)
 	}
-	r.Findings = append(slices.Clone(r.Status.Problems), findings(m, nodes)...)
+	r.diagnose(m)
 	if cmd.JSON {
 		return cmd.PrintJSON(r)
 	}
-	if len(r.Findings) == 0 {
-		return cmd.Print("nothing to improve")
+	return cmd.Print(r.text())
+}
+
+// diagnose derives Findings and Archive from Status and Nodes.
+func (r *report) diagnose(m placement.Map) {
+	r.Findings = slices.Clone(r.Status.Problems)
+	r.Archive = archivehealth.Summarize(r.Nodes)
+	if r.Archive != nil {
+		r.Findings = append(r.Findings, r.Archive.Warnings...)
 	}
-	return cmd.Print("- " + strings.Join(r.Findings, "\n- "))
+	r.Findings = append(r.Findings, findings(m, r.Nodes)...)
+}
+
+func (r *report) text() string {
+	text := "nothing to improve"
+	if len(r.Findings) > 0 {
+		text = "- " + strings.Join(r.Findings, "\n- ")
+	}
+	if r.Archive != nil {
+		text += "\n" + r.Archive.String()
+	}
+	return text
 }
 
 const (

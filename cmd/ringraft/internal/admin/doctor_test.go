@@ -62,3 +62,18 @@ func TestTheReportHasNoSecrets(t *testing.T) {
 		t.Errorf("the report has keys or values: %s", o.Out)
 	}
 }
+
+func TestTheDoctorShowsTheAgeOfTheArchive(t *testing.T) {
+	t.Parallel()
+	for want, archive := range map[string]*op.ArchiveStatus{
+		"nothing to improve": nil,
+		"nothing to improve\narchive: the newest restore point is 8s old, in /a":                             {Location: "/a", Newest: 1000},
+		"- uploads to the archive fail on n1: disk full\narchive: the newest restore point is 8s old, in /a": {Location: "/a", Newest: 1000, Problem: "disk full"},
+	} {
+		r := report{Nodes: []op.NodeStatus{{Node: "n1", State: "up", Time: 9000, Archive: archive}}}
+		r.diagnose(placement.Map{Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}})
+		if got := r.text(); got != want {
+			t.Errorf("report = %q, want %q", got, want)
+		}
+	}
+}
