@@ -23,9 +23,9 @@ func checkChartValues(t *testing.T) {
 			memory + `"3072MiB"`, clients + `"512MiB"`, "ringraft.default.svc.cluster.local,",
 			// Kubernetes refuses an upgrade that changes one of these.
 			"podManagementPolicy: Parallel", "serviceName: ringraft-nodes", "- metadata: {name: data}", "resources: {requests: {storage: 10Gi}}",
-		}, []string{"subPath", "WARNING"}},
+		}, []string{"subPath", "WARNING", "RINGRAFT_ARCHIVE", "envFrom"}},
 		"the values of 1.0.0, reused": {
-			"{resources: {limits: {memory: 2Gi}}, maxBytes: null, clusterDomain: null, terminationGracePeriodSeconds: null}",
+			"{resources: {limits: {memory: 2Gi}}, maxBytes: null, archive: null, clusterDomain: null, terminationGracePeriodSeconds: null}",
 			[]string{memory + `"2048MiB"`, clients + `"256MiB"`, "svc.cluster.local,", "terminationGracePeriodSeconds: 86400"}, []string{"WARNING"},
 		},
 		"too little memory": {"{maxBytes: 256MiB, resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}}", []string{memory + `"1024MiB"`, "needs 1828Mi"}, nil},
@@ -35,6 +35,17 @@ func checkChartValues(t *testing.T) {
 		"bytes":             {"resources: {limits: {memory: 4294967296}}", []string{memory + `"4096MiB"`}, nil},
 		"only a request":    {"resources: {limits: null}", []string{memory + `"2048MiB"`}, nil},
 		"no resources":      {"resources: null", nil, []string{memory}},
+		"an archive": {
+			`archive: {location: "s3://bucket/a?endpoint=localhost&region=r", keep: 30d, maxBytes: 50000000000, recipient: [age1a, age1b], secret: keys}`,
+			[]string{
+				`RINGRAFT_ARCHIVE, value: "s3://bucket/a?endpoint=localhost&region=r"`, `ARCHIVE_KEEP, value: "30d"`,
+				`ARCHIVE_MAX_BYTES, value: "50000000000"`, `ARCHIVE_RECIPIENT, value: "age1a,age1b"`, `secretRef: {name: "keys"}`,
+			}, nil,
+		},
+		"one recipient": {
+			`archive: {location: "s3://bucket", recipient: age1a}`,
+			[]string{`ARCHIVE_RECIPIENT, value: "age1a"`}, []string{"ARCHIVE_KEEP", "envFrom"},
+		},
 		"own flags": {
 			"environment: {RINGRAFT_CLIENT_MEMORY: 1GiB, RINGRAFT_MIN_FREE: 100000000, GOMEMLIMIT: 2GiB}",
 			[]string{memory + `"3072MiB"`, clients + `"1GiB"`, `value: "100000000"`, `GOMEMLIMIT, value: "2GiB"`}, nil,

@@ -29,6 +29,9 @@ func TestDebianPackage(t *testing.T) {
 	root.dpkg("--install", *debFlag)
 	root.asked("daemon-reload", "try-restart ringraft.service")
 	root.verifyUnit()
+	if stat, err := os.Stat(filepath.Join(root.dir, "etc/ringraft/credentials.env")); err != nil || stat.Mode().Perm() != 0o600 {
+		t.Errorf("credentials.env: %v, %v; want a file that only root may read", stat, err)
+	}
 
 	addresses := freeAddresses(t, 6)
 	settings := root.read("/etc/ringraft/ringraft.env")

@@ -21,6 +21,11 @@ contents:
     type: config|noreplace
     file_info:
       mode: 0640
+  - src: deploy/packages/credentials.env
+    dst: /etc/ringraft/credentials.env
+    type: config|noreplace
+    file_info:
+      mode: 0600
   - src: dist/share/man/*
     dst: /usr/share/man/man1/
   - src: dist/share/bash

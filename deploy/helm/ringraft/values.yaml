@@ -38,6 +38,15 @@ storage:
   size: 10Gi
   className: "" # that of the cluster
 
+# Continuous backups. They are off without a location.
+archive:
+  location: "" # s3://bucket/prefix, perhaps with ?endpoint=https://host&region=name
+  keep: "" # 7d
+  maxBytes: ""
+  recipient: "" # a public age key, or a list of them, to which the archive is encrypted
+  # An existing Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. All its keys become variables of the nodes.
+  secret: ""
+
 # The chart passes the memory limit, or else the request, as --memory.
 resources:
   requests: {cpu: "1", memory: 2Gi}

@@ -8,6 +8,10 @@
 {{- if and .Release.IsInstall (lt (int .Values.nodes) $initial) }}
 {{- fail (printf "nodes is %v; a new cluster needs all of its initialNodes, %v" .Values.nodes $initial) }}
 {{- end }}
+{{- $archive := .Values.archive | default dict }}
+{{- if and $archive.location (not (hasPrefix "s3://" $archive.location)) }}
+{{- fail "archive.location must begin with s3://, because the pods share no directory" }}
+{{- end }}
 {{- $init := list }}
 {{- $join := list }}
 {{- range until (max $initial 3 | int) }}
@@ -102,6 +106,12 @@ spec:
             {{- $_ := set $env "RINGRAFT_SENTINEL" "0.0.0.0:26379" }}
             {{- $_ := set $env "RINGRAFT_SENTINEL_NAME" . }}
             {{- end }}
+            {{- if $archive.location }}
+            {{- $_ := set $env "RINGRAFT_ARCHIVE" $archive.location }}
+            {{- with $archive.keep }}{{ $_ := set $env "RINGRAFT_ARCHIVE_KEEP" . }}{{ end }}
+            {{- with $archive.maxBytes }}{{ $_ := set $env "RINGRAFT_ARCHIVE_MAX_BYTES" . }}{{ end }}
+            {{- with $archive.recipient }}{{ $_ := set $env "RINGRAFT_ARCHIVE_RECIPIENT" (join "," .) }}{{ end }}
+            {{- end }}
             {{- if $init }}
             {{- $_ := set $env "RINGRAFT_INIT" (join "," $init) }}
             {{- end }}
@@ -109,6 +119,10 @@ spec:
             {{- range $key, $value := mergeOverwrite $env .Values.environment }}
             - {name: {{ $key }}, value: {{ include "text" $value | quote }}}
             {{- end }}
+          {{- if and $archive.location $archive.secret }}
+          envFrom:
+            - secretRef: {name: {{ include "text" $archive.secret | quote }}}
+          {{- end }}
           ports:
             - {name: native, containerPort: 7401}
             - {name: peer, containerPort: 7411}
