@@ -282,3 +282,28 @@ groups:
         annotations:
           summary: The rule {{ $labels.rule }} cannot evict and is near its quota
           description: Its writes soon fail with OOM. Delete keys, or raise --max-bytes with `ringraft rule set`. Each group has a share of the quota, so one can be full before the others.
+
+  - name: ringraft-archive
+    rules:
+      - alert: RingraftArchiveBehind
+        # A node that has just started knows no restore point. Its low age must not hide an old one.
+        expr: |
+          (
+            min(ringraft_archive_restore_point_age_seconds and ringraft_archive_restore_point_timestamp_seconds > 0)
+            or max(ringraft_archive_restore_point_age_seconds)
+          ) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive has had no new restore point for {{ $value | humanizeDuration }}
+          description: Newer writes cannot be restored. Run `ringraft doctor` for the cause, and check the store, its space and the credentials. The cluster then catches up by itself.
+      - alert: RingraftArchiveGap
+        # The second line finds a gap from before a node's first scrape.
+        expr: |
+          increase(ringraft_archive_gaps_total[1h]) > 0
+          or (ringraft_archive_gaps_total > 0 and time() - process_start_time_seconds < 3600)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has left a gap in the archive"
+          description: Times in the gap cannot be restored. `ringraft archive status` shows the times that can. Check whether the store was down, or is too slow for the writes.

@@ -37,3 +37,29 @@ tests:
           - {labels: '{alertname="RingraftDeadLetters",outbox="bad"}', value: 1}
           - {labels: '{alertname="RingraftSagasStuck",saga="bad"}', value: 1}
           - {labels: '{alertname="RingraftRuleNearQuota",rule="bad"}', value: 1}
+  - interval: 1m
+    input_series:
+      # No restore point for 10 minutes, then new ones for 10 minutes, then none again.
+      - {series: 'ringraft_archive_restore_point_age_seconds{instance="bad"}', values: 0+60x10 30+0x9 90+60x100}
+      - {series: 'ringraft_archive_restore_point_timestamp_seconds{instance="bad"}', values: 0+0x10 630+60x9 1170+0x100}
+      - {series: 'ringraft_archive_restore_point_age_seconds{instance="restarts"}', values: 5+0x120}
+      - {series: 'ringraft_archive_restore_point_timestamp_seconds{instance="restarts"}', values: 0+0x120}
+      - {series: 'ringraft_archive_restore_point_age_seconds{instance="cut off"}', values: 0+60x120}
+      - {series: 'ringraft_archive_restore_point_timestamp_seconds{instance="cut off"}', values: 0+0x10 1+0x110}
+      - {series: 'ringraft_archive_gaps_total{instance="bad"}', values: 0+0x100 1+0x20}
+      - {series: 'ringraft_archive_gaps_total{instance="bad start"}', values: _x100 1+0x20}
+      - {series: 'process_start_time_seconds{instance="bad start"}', values: _x100 5990+0x20}
+      - {series: 'ringraft_archive_gaps_total{instance="long ago"}', values: 0+0x30 1+0x90}
+      - {series: 'process_start_time_seconds{instance="long ago"}', values: 0+0x120}
+    promql_expr_test:
+      - expr: &archive sum by (alertname, instance) (ALERTS{alertstate="firing", alertname=~"RingraftArchive.*"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RingraftArchiveBehind"}', value: 1}
+      - {expr: *archive, eval_time: 20m, exp_samples: []}
+      - expr: *archive
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="RingraftArchiveBehind"}', value: 1}
+          - {labels: '{alertname="RingraftArchiveGap",instance="bad"}', value: 1}
+          - {labels: '{alertname="RingraftArchiveGap",instance="bad start"}', value: 1}

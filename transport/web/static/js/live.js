@@ -22,6 +22,7 @@
  * @property {{time: number, node: string, front: string, operation: string, total_us: number, waiting_us: number, log_us: number,
  *   applying_us: number}[]} slow
  * @property {{bytes: number, capacity: number, databases: number[], rules: Rule[], applying: boolean}} memory
+ * @property {{location: string, newest: number, age_ms: number, warnings: string[]}} [archive]
  */
 
 const silence = 10000; // ms without a state, after which the connection counts as lost

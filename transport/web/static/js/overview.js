@@ -4,7 +4,7 @@ import { ask, poll } from "./api.js";
 import { decode, escaped, fromText } from "./bytes.js";
 import { nodeMemory, nodeState } from "./cluster.js";
 import { $, bar, control, make, rows, say, tag, update } from "./dom.js";
-import { clock, count, latency, percent, plural, size, sum } from "./format.js";
+import { clock, count, latency, percent, period, plural, size, sum } from "./format.js";
 import { followLoad, hitRate } from "./load.js";
 import { link, searchFor, splitDatabase } from "./route.js";
 
@@ -21,7 +21,7 @@ export function open(parameters, left) {
 }
 
 /** @param {State} state */
-export function draw({ nodes, memory, slow }) {
+export function draw({ nodes, memory, slow, archive }) {
   update($("node-cards"), nodes.map((n) => make("li", {}, make("b", {}, n.id), nodeState(n), make("span", { class: "quiet" }, n.down ? "does not answer" : nodeMemory(n)))));
   say($("memory"), size(memory.bytes));
   say($("capacity"), `${percent(memory.bytes / (memory.capacity || 1))} of ${size(memory.capacity)}`);
@@ -29,10 +29,21 @@ export function draw({ nodes, memory, slow }) {
   say($("key-count"), count(sum(memory.databases)));
   say($("database-count"), `in ${plural(memory.databases.filter(Boolean).length, "database")}`);
   say($("clients"), plural(sum(nodes.map((n) => n.clients)), "connection"));
+  drawArchive(archive);
   rows("rules", memory.rules.map((r) => ruleRow(r, memory)));
   $("applying").hidden = !memory.applying;
   $("slow").hidden = slow.length === 0;
   rows("slowest", slow.map((r) => [`${r.front} ${r.operation}`, clock(r.time), r.node, ...[r.total_us, r.waiting_us, r.log_us, r.applying_us].map(latency)]));
+}
+
+/** @param {State["archive"]} archive */
+function drawArchive(archive) {
+  $("archive").hidden = !archive;
+  if (!archive) return;
+  const age = archive.newest ? `newest restore point ${period(archive.age_ms || 1)} ago` : "no restore point yet";
+  const isHealthy = archive.newest > 0 && archive.warnings.length === 0;
+  update($("archive-age"), [tag(age, isHealthy ? "good" : "warn")]);
+  say($("archive-location"), archive.location);
 }
 
 /** @param {Rule} rule @param {State["memory"]} memory */
