@@ -24,8 +24,9 @@ type planner struct {
 	budget   *budget
 	progress func(keys int)
 
-	live *survey
-	now  int64 // the cluster's time after the survey
+	live    *survey
+	visited [op.Slots]bool
+	now     int64 // the cluster's time after the survey
 }
 
 func (p *planner) run(ctx context.Context, past Past) error {
@@ -36,12 +37,12 @@ func (p *planner) run(ctx context.Context, past Past) error {
 	if err := p.readClock(ctx); err != nil {
 		return err
 	}
-	err := past(func(slot uint16, records []op.Adopted) error { return p.compareSlot(ctx, slot, records) })
+	err := past(func(slot uint16, records []op.Adopted) error { return p.visit(ctx, slot, records) })
 	if err != nil {
 		return err
 	}
-	for slot := range uint16(op.Slots) { // only slots that were empty still have summaries
-		if err := p.compareSlot(ctx, slot, nil); err != nil {
+	for slot := range uint16(op.Slots) { // only slots without past keys still have summaries
+		if err := p.compareSlot(slot, new(pastSlot)); err != nil {
 			return err
 		}
 	}
@@ -65,7 +66,8 @@ func (p *planner) readClock(ctx context.Context) error {
 	return nil
 }
 
-func (p *planner) compareSlot(ctx context.Context, slot uint16, records []op.Adopted) error {
+// visit passes over a slot without keys in the scope. Each group has records of its own in slot 0, whichever group has the keys.
+func (p *planner) visit(ctx context.Context, slot uint16, records []op.Adopted) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -73,11 +75,23 @@ func (p *planner) compareSlot(ctx context.Context, slot uint16, records []op.Ado
 	if err != nil {
 		return err
 	}
+	p.plan.Native += past.native
+	if len(past.keys) == 0 {
+		return nil
+	}
+	if p.visited[slot] {
+		return fmt.Errorf("the past state is damaged: two groups have keys of slot %d", slot)
+	}
+	p.visited[slot] = true
+	p.progress(len(past.keys))
+	return p.compareSlot(slot, past)
+}
+
+func (p *planner) compareSlot(slot uint16, past *pastSlot) error {
 	live, err := p.live.take(slot)
 	if err != nil {
 		return err
 	}
-	p.plan.Native += past.native
 	p.plan.schedule.setGroup(p.placed.Slots[slot])
 	for _, key := range past.keys {
 		if isMigrationProgress(key) {
@@ -91,9 +105,6 @@ func (p *planner) compareSlot(ctx context.Context, slot uint16, records []op.Ado
 	}
 	for _, key := range slices.Sorted(maps.Keys(live)) {
 		p.planDeletion([]byte(key), live[key])
-	}
-	if len(past.keys) > 0 {
-		p.progress(len(past.keys))
 	}
 	return p.plan.schedule.spool.flush()
 }
