@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -75,7 +76,16 @@ func (ar *archiving) status() *op.ArchiveStatus {
 func (ar *archiving) follow(g *group) {
 	if ar.archiver != nil {
 		log := archiveLog{g, g.fsm.Restored()}
-		g.background.Start(func() { ar.archiver.Follow(g.ctx, log) })
+		g.uploads.Start(func() { ar.archiver.Follow(g.ctx, log) })
+	}
+}
+
+// awaitUploads waits for uploads that were cancelled, but not for ever: a call to a network file system can hang.
+func awaitUploads(uploads *tasks.Group, log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	defer cancel()
+	if err := uploads.Close(ctx); err != nil {
+		log.Warn("an access to the archive hangs, and is abandoned; check its file system")
 	}
 }
 

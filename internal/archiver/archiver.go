@@ -70,7 +70,7 @@ func New(cfg Config) *Archiver {
 	for range lanes {
 		a.writers <- new(archive.SegmentWriter)
 	}
-	a.health.log = cfg.Logger.With("archive", cfg.Store.String())
+	a.health.log = cfg.Logger
 	a.health.problems = map[string]string{}
 	a.coordinator = newCoordinator(a)
 	return a

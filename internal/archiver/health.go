@@ -28,7 +28,7 @@ func (h *health) report(ctx context.Context, task string, err error) {
 		h.problems[task] = task + ": " + err.Error()
 		h.status.Failures++
 		if !failing {
-			h.log.Warn("archiving fails, and is tried again; writes continue", "task", task, "err", err)
+			h.log.Warn("archiving fails, and is tried again; writes continue", "err", h.problems[task])
 		}
 		return
 	}
