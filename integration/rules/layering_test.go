@@ -125,7 +125,7 @@ func testMayImport(folder, imported string) bool {
 	case "internal/certs":
 		return folder == "internal/stream"
 	case "server":
-		return slices.Contains([]string{"client", "bench", "queue", "reconcile", "saga"}, folder)
+		return slices.Contains([]string{"client", "bench", "queue", "reconcile", "saga", "internal/undo"}, folder)
 	case "client":
 		return folder == "server"
 	}
