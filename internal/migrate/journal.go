@@ -244,6 +244,9 @@ func (j *journal) reset(ctx context.Context) error {
 
 // replace deletes all keys and functions, and any earlier migration.
 func (j *journal) replace(ctx context.Context, doomed deletion) error {
+	if !doomed.isEmpty() {
+		j.cluster.addRestorePoint(ctx)
+	}
 	j.cluster.announce(doomed)
 	if err := j.remove(ctx); err != nil {
 		return err
