@@ -313,3 +313,27 @@ func TestSimArchiveFollowsAKeyThroughSplits(t *testing.T) {
 		}
 	})
 }
+
+// TestSimArchiveBeginsWithARollingUpgrade, and continues when the feature level rises.
+func TestSimArchiveBeginsWithARollingUpgrade(t *testing.T) {
+	simulateArchive(t, 2, func(t *testing.T, c *archivedCluster) {
+		withArchive := c.tune
+		c.tune = func(node *shard.Config) { node.Features.Newest = op.DensePages }
+		c.form()
+		stop := c.work()
+		c.tune = withArchive
+		for _, m := range c.init {
+			c.halt(m.ID)
+			c.restart(m.ID)
+			time.Sleep(5 * time.Second)
+		}
+		c.do(op.Upgrade{}, op.Local)
+		time.Sleep(5 * time.Second)
+		stop()
+		c.do(op.RestorePoint{Reason: op.PointRequested}, op.Local)
+		c.checkArchive(t, c.store, 10, 10*time.Millisecond)
+		if s := c.totals(); s.Problem != "" || s.Gaps != 0 || time.Since(time.UnixMilli(s.Newest)) > 3*time.Second {
+			t.Errorf("got %+v", s)
+		}
+	})
+}

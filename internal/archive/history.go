@@ -88,7 +88,12 @@ func (r *Reader) watchChain(ctx context.Context, ch *chain, w *keyWatch) error {
 		return err
 	}
 	w.cursor = op.Cursor{}
-	err = p.advance(ctx, segments, end, func(uint64) error { return w.look(p.state) })
+	err = p.advance(ctx, segments, end, func(_ uint64, next int64) error {
+		if max(next, p.state.Time()) <= w.since {
+			return nil
+		}
+		return w.look(p.state)
+	})
 	if err != nil {
 		return err
 	}

@@ -40,8 +40,11 @@ func (r *Reader) newReplay(ctx context.Context, base Base) (*replay, error) {
 	return &replay{reader: r, state: state, index: base.Index}, err
 }
 
-// advance applies the entries up to a bound. It calls before, unless that is nil, with the index of each.
-func (p *replay) advance(ctx context.Context, segments []Segment, to bound, before func(index uint64) error) error {
+// beforeEntry is called before an entry is applied.
+type beforeEntry func(index uint64, time int64) error
+
+// advance applies the entries up to a bound. before may be nil.
+func (p *replay) advance(ctx context.Context, segments []Segment, to bound, before beforeEntry) error {
 	for segment, err := range p.reader.fetchSegments(ctx, segments) {
 		if err != nil {
 			return err
@@ -58,7 +61,7 @@ func (p *replay) advance(ctx context.Context, segments []Segment, to bound, befo
 	return nil
 }
 
-func (p *replay) applySegment(segment fetchedSegment, to bound, before func(index uint64) error) (whole bool, err error) {
+func (p *replay) applySegment(segment fetchedSegment, to bound, before beforeEntry) (whole bool, err error) {
 	for _, e := range segment.entries {
 		if e.index <= p.index {
 			continue
@@ -68,7 +71,7 @@ func (p *replay) applySegment(segment fetchedSegment, to bound, before func(inde
 			return false, nil
 		}
 		if before != nil {
-			if err := before(e.index); err != nil {
+			if err := before(e.index, head.Time); err != nil {
 				return false, err
 			}
 		}

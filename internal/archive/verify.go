@@ -134,7 +134,7 @@ func (v *verifier) verifyFrom(ctx context.Context, ch *chain, base Base, digest,
 	if err := p.compare(base.name(), digest); err != nil {
 		return 0, err
 	}
-	comparePoints := func(next uint64) error {
+	comparePoints := func(next uint64, _ int64) error {
 		for len(v.checkpoints[ch]) > 0 && v.checkpoints[ch][0].Index < next {
 			c := v.checkpoints[ch][0]
 			v.checkpoints[ch] = v.checkpoints[ch][1:]
@@ -147,5 +147,5 @@ func (v *verifier) verifyFrom(ctx context.Context, ch *chain, base Base, digest,
 	if err := p.advance(ctx, segments, untilIndex(end), comparePoints); err != nil {
 		return 0, err
 	}
-	return p.state.Mark().Digest, comparePoints(end + 1)
+	return p.state.Mark().Digest, comparePoints(end+1, 0)
 }

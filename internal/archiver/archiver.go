@@ -53,7 +53,7 @@ type Archiver struct {
 	cluster      source.Cluster
 	segmentBytes int
 	writers      chan *archive.SegmentWriter // the free lanes
-	baseTurn     chan struct{}               // is full while a base is uploaded
+	baseTurn     chan baseFailure            // is empty while a base is uploaded
 	health       health
 	coordinator  *coordinator
 	replicas     sync.Map // *replica by group
@@ -65,7 +65,8 @@ type Archiver struct {
 
 // New returns an archiver that has not touched the store yet.
 func New(cfg Config) *Archiver {
-	a := &Archiver{cfg: cfg, writers: make(chan *archive.SegmentWriter, lanes), baseTurn: make(chan struct{}, 1)}
+	a := &Archiver{cfg: cfg, writers: make(chan *archive.SegmentWriter, lanes), baseTurn: make(chan baseFailure, 1)}
+	a.baseTurn <- baseFailure{}
 	a.segmentBytes = int(min(max(cmp.Or(cfg.Memory, 1<<30)/segmentShare, leastSegment), mostSegment))
 	for range lanes {
 		a.writers <- new(archive.SegmentWriter)

@@ -25,6 +25,9 @@ const (
 	leastSegmentCost = 64 << 10
 	// auditPeriod is the time between two checks that the store still has the newest base and its segments.
 	auditPeriod = time.Hour
+	// retryRate is how many bytes per second failing bases may send on average, unless that means a longer pause than mostRetryPause.
+	retryRate      = 8 << 20
+	mostRetryPause = 5 * time.Minute
 )
 
 func replayCost(s archive.Segment) int64 { return max(s.Bytes, leastSegmentCost) }
@@ -130,38 +133,56 @@ func (b *baseUploader) awaitLog(ctx context.Context, timeline archive.Timeline, 
 	return errors.New("the upload of the log is behind")
 }
 
+// baseFailure postpones the next base. A store that fills up near the end of each would keep a processor busy.
+type baseFailure struct {
+	err   error
+	until time.Time
+}
+
 // putBase uploads the newest snapshot, if accept returns nil for its index. A node uploads one at a time.
 func (r *replica) putBase(ctx context.Context, store *archive.Archive, timeline archive.Timeline, accept func(index uint64) error) (archive.Position, error) {
 	at := archive.Position{Timeline: timeline}
+	var failure baseFailure
 	select {
-	case r.baseTurn <- struct{}{}:
-		defer func() { <-r.baseTurn }()
+	case failure = <-r.baseTurn:
+		defer func() { r.baseTurn <- failure }()
 	case <-ctx.Done():
 		return at, ctx.Err()
 	}
+	if time.Now().Before(failure.until) {
+		return at, failure.err
+	}
+	size, err := r.sendSnapshot(ctx, store, &at, accept)
+	if err == nil {
+		r.health.noteUpload(size)
+	} else if ctx.Err() == nil {
+		pause := min(time.Duration(size/retryRate)*time.Second, mostRetryPause)
+		failure = baseFailure{err, time.Now().Add(pause)}
+	}
+	return at, err
+}
+
+// sendSnapshot completes the position, and returns how many bytes it has sent.
+func (r *replica) sendSnapshot(ctx context.Context, store *archive.Archive, at *archive.Position, accept func(index uint64) error) (int64, error) {
 	snapshot, err := r.log.OpenSnapshot()
 	if err != nil {
-		return at, err
+		return 0, err
 	}
 	defer snapshot.Close()
 	at.Index = snapshot.Index
 	at.Fingerprint, err = r.log.Fingerprint(at.Index)
 	if err != nil {
-		return at, err
+		return 0, err
 	}
 	if err := accept(at.Index); err != nil {
-		return at, err
+		return 0, err
 	}
 	var head bytes.Buffer
 	if at.Index > 0 {
 		at.Time, err = raftfsm.TimeOf(io.TeeReader(snapshot, &head))
 		if err != nil {
-			return at, err
+			return 0, err
 		}
 	}
-	size, err := store.PutBase(ctx, at, io.MultiReader(&head, snapshot), snapshot.Bytes)
-	if err == nil {
-		r.health.noteUpload(size)
-	}
-	return at, err
+	return store.PutBase(ctx, *at, io.MultiReader(&head, snapshot), snapshot.Bytes)
 }

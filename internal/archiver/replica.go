@@ -32,6 +32,7 @@ type replica struct {
 	*Archiver
 	log   source.Log
 	hurry tasks.Signal
+	heard time.Time // when progress was last known to be current. Follow owns it
 
 	mu       sync.Mutex
 	progress progress
@@ -42,47 +43,43 @@ func (a *Archiver) Follow(ctx context.Context, log source.Log) {
 	r := &replica{Archiver: a, log: log, hurry: tasks.NewSignal()}
 	a.replicas.Store(log.Group(), r)
 	defer a.replicas.CompareAndDelete(log.Group(), r)
-	var heard time.Time
 	for ctx.Err() == nil {
 		term, leads := log.Leads()
-		if leads && time.Since(heard) > progressLife {
-			r.update(func(p *progress) { *p = progress{} })
-		}
-		current := leads
 		if leads {
 			r.lead(ctx, term)
 		} else {
-			current = r.follow(ctx)
-		}
-		if current {
-			heard = time.Now()
+			r.follow(ctx)
 		}
 		pause := followPeriod
 		if a.cluster.Leader(log.Group()) == a.cfg.Node {
 			pause = pollPause // it is about to lead
 		}
-		tasks.Pause(ctx, pollPause)
+		tasks.Pause(ctx, pollPause) // the term of a closed replica is always over
 		await(ctx, term.Done(), pause)
 	}
 }
 
-// follow reports whether the replica knows the leader's progress.
-func (r *replica) follow(ctx context.Context) bool {
+// follow asks the leader for its progress.
+func (r *replica) follow(ctx context.Context) {
 	applied, _ := r.log.Applied()
 	if r.current().End.Index >= applied {
-		return true
+		r.heard = time.Now()
+		return
 	}
 	group := r.log.Group()
 	reply, err := r.ask(ctx, r.cluster.Leader(group), call{Group: group})
 	if err != nil || !reply.Leads || reply.Progress.Archive == "" {
-		return false
+		return
 	}
 	r.update(func(p *progress) { *p = reply.Progress })
-	return true
+	r.heard = time.Now()
 }
 
 // lead uploads until the term ends.
 func (r *replica) lead(ctx, term context.Context) {
+	if time.Since(r.heard) > progressLife {
+		r.update(func(p *progress) { *p = progress{} })
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := context.AfterFunc(term, cancel)
@@ -91,6 +88,7 @@ func (r *replica) lead(ctx, term context.Context) {
 	uploading.Go(func() { (&baseUploader{replica: r}).run(ctx) })
 	(&logUploader{replica: r}).run(ctx)
 	uploading.Wait()
+	r.heard = time.Now()
 }
 
 func (r *replica) current() progress {

@@ -136,9 +136,9 @@ func verifyArchive(ctx context.Context, cmd *console.Invocation, _ []string) err
 		return err
 	}
 	defer a.Close()
-	finish := a.showProgress()
+	bar := a.showProgress()
 	r, err := a.Verify(ctx)
-	finish()
+	_ = bar.Close() // it is only for display
 	if err != nil {
 		return err
 	}

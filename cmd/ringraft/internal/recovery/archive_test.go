@@ -176,3 +176,19 @@ func TestBackupsGoThroughS3AndPipes(t *testing.T) {
 	s.Run(t, "snapshot", "save", url).Check(t, console.ExitFailed, "", "monday.ringraft")
 	s.Run(t, "snapshot", "verify", url).Check(t, 0, "ok\n", "")
 }
+
+func TestAMisplacedSecretIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	const secret = "AGE-SECRET-KEY-1HUNTER2"
+	for _, cfg := range []server.Config{{Archive: "s3://user:" + secret + "@bucket/prod"}, {Archive: t.TempDir(), ArchiveRecipient: []string{secret}}} {
+		if _, err := server.New(cfg); err == nil || strings.Contains(err.Error(), secret) {
+			t.Errorf("got %v, want a refusal without the secret", err)
+		}
+	}
+	for _, args := range [][]string{{"s3://user:" + secret + "@bucket/prod"}, {t.TempDir(), "--identity", secret}} {
+		o := clitest.Invocation{}.Run(t, append([]string{"snapshot", "verify"}, args...)...)
+		if o.Code != console.ExitUsage || strings.Contains(o.Err, secret) {
+			t.Errorf("got %+v, want a refusal without the secret", o)
+		}
+	}
+}

@@ -144,8 +144,8 @@ func extractBackup(ctx context.Context, cmd *console.Invocation, location string
 	case !damaged && err != nil:
 		return backupFile{}, err
 	}
-	finish := a.showProgress()
-	defer finish()
+	bar := a.showProgress()
+	defer bar.Close()
 	return spool(a.String(), func(w io.Writer) error { return instant.WriteBackup(ctx, w, configuration) })
 }
 

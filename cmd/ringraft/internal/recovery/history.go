@@ -55,10 +55,10 @@ func showHistory(ctx context.Context, cmd *console.Invocation, args []string) er
 		return err
 	}
 	defer a.Close()
-	finish := a.showProgress()
-	defer finish()
+	bar := a.showProgress()
+	defer bar.Close()
 	return a.History(ctx, key, since, func(c archive.Change) error {
-		finish()
+		_ = bar.Close() // it is only for display
 		if cmd.JSON {
 			return cmd.PrintJSON(newChangeDocument(c))
 		}

@@ -126,10 +126,14 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 	if err != nil {
 		return nil, 0, err
 	}
-	finish := a.showProgress()
-	defer finish()
+	bar := a.showProgress()
+	defer bar.Close()
 	past := func(visit func(uint16, []op.Adopted) error) error { return instant.Records(ctx, visit) }
-	plan, err := undo.NewPlan(ctx, cmd.Client, scope, past, instant.Time, nil)
+	compared := 0
+	plan, err := undo.NewPlan(ctx, cmd.Client, scope, past, instant.Time, func(keys int) {
+		compared += keys
+		bar.Describe(fmt.Sprintf("%d keys read; replaying", compared))
+	})
 	return plan, instant.Time, err
 }
 
