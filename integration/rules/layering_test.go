@@ -19,8 +19,8 @@ import (
 
 const module = "github.com/ringraft/ringraft/"
 
-// architecture has the table of packages, and what each may import.
-const architecture = "docs/architecture.md"
+// importsFile lists the packages, and what each may import.
+const importsFile = "integration/rules/testdata/imports.txt"
 
 // forTests are packages that only tests, and the integration folder, may import.
 var forTests = []string{"internal/testkit/fakes3", "internal/testkit/memstore", "internal/testkit/onenode", "internal/testkit/oracle", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/short", "internal/testkit/samples", "cmd/ringraft/internal/clitest", "internal/released"}
@@ -86,6 +86,30 @@ func isModule(folder string) bool {
 	return err == nil
 }
 
+// readLayers returns the packages of this module that each folder may import.
+func readLayers(t *testing.T) map[string][]string {
+	t.Helper()
+	text, err := os.ReadFile(importsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	layers := map[string][]string{}
+	for i, line := range strings.Split(string(text), "\n") {
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		folder, imports, ok := strings.Cut(line, ":")
+		if !ok {
+			t.Fatalf("%s:%d: got %q, want a package, a colon and its imports", importsFile, i+1, line)
+		}
+		if _, repeated := layers[folder]; repeated {
+			t.Fatalf("%s:%d: %s is listed twice", importsFile, i+1, folder)
+		}
+		layers[folder] = strings.Fields(imports)
+	}
+	return layers
+}
+
 func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 	t.Parallel()
 	layers := readLayers(t)
@@ -95,18 +119,18 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 		}
 		allowed, listed := layers[s.folder()]
 		if !listed {
-			t.Errorf("%s: package %s is missing in the table of %s", s.name, s.folder(), architecture)
+			t.Errorf("%s: package %s is missing in %s", s.name, s.folder(), importsFile)
 			continue
 		}
 		for _, p := range s.imports() {
 			ours, ok := strings.CutPrefix(p, module)
-			if !ok || ours == s.folder() || allowed.has(ours) {
+			if !ok || ours == s.folder() || slices.Contains(allowed, ours) {
 				continue
 			}
 			if s.isTest() && (slices.Contains(forTests, ours) || testMayImport(s.folder(), ours)) {
 				continue
 			}
-			t.Errorf("%s: the table of %s does not let %s import %s", s.name, architecture, s.folder(), ours)
+			t.Errorf("%s: %s does not let %s import %s", s.name, importsFile, s.folder(), ours)
 		}
 	}
 }

@@ -4,11 +4,14 @@ import (
 	"go/ast"
 	"go/token"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 )
+
+var inQuotes = regexp.MustCompile("`([^`]+)`")
 
 // monitoring has the table of the fields that log lines may have.
 const monitoring = "docs/monitoring.md"

@@ -2,6 +2,7 @@ package rules_test
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"testing"
 )
+
+var update = flag.Bool("update", false, "rewrite NOTICE")
 
 // licenceFile is how modules call the files with their terms.
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice)(\..*)?$`)
