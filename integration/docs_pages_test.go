@@ -17,6 +17,7 @@ import (
 
 // notRun has the beginnings of the commands that cannot run here.
 var notRun = []string{
+	"git clone",   // needs the network
 	"go install",  // changes the machine
 	"make test",   // runs this test
 	"apt install", // changes the machine; see TestDebianPackage
@@ -50,13 +51,18 @@ const (
 	anyJob      = `\d{16}`
 	isHealthy   = "ringraft cluster health"
 	paysAnOrder = "ringraft set orders/17 paid"
+
+	// withRedisCLI skips a command that depends on earlier ones of redis-cli, if those were skipped.
+	withRedisCLI = "! type -P redis-cli >/dev/null || %s"
 )
 
 var pageHints = map[string][]hint{
 	"README.md": {
-		{at: "make run", anew: true, as: "ringraft dev --sentinel-port $((BASE + 25)) >dev.out &", until: "grep ^ready dev.out"},
-		{at: "kill -9", as: "! type -P redis-cli >/dev/null || %s"}, // without redis-cli, the other commands are skipped too
+		{at: "make run", anew: true, as: "ringraft dev --sentinel-port $((BASE + 25)) --with-archive >dev.out &", until: "grep ^ready dev.out"},
+		{at: "grep role", as: "%s | grep master || ringraft cluster transfer 1 --to n1", repeat: true}, // a busy machine may elect another node
+		{at: "kill -9", as: withRedisCLI},
 		{at: "get greeting", repeat: true},
+		{at: "ringraft undo", as: withRedisCLI},
 	},
 	"docs/backup.md": {
 		{at: "ringraft server", anew: true, program: startS3, as: "%s --id n1 $(place 1) --init $(members 1) --groups 1 --resp 127.0.0.1:6379 &", until: "ringraft archive status"},
