@@ -18,6 +18,7 @@ import (
 // notRun has the beginnings of the commands that cannot run here.
 var notRun = []string{
 	"git clone",   // needs the network
+	"sudo",        // changes the machine
 	"go install",  // changes the machine
 	"make test",   // runs this test
 	"apt install", // changes the machine; see TestDebianPackage
@@ -110,6 +111,16 @@ var pageHints = map[string][]hint{
 		{at: "cluster groups", anew: true, before: []string{"cluster 1 7 &", isHealthy}},
 		{at: "cluster replace", anew: true, before: []string{"cluster 3 1 &", isHealthy, "lose n3", "node 4 --join 127.0.0.1:7411 &"}},
 		{at: "--no-wait", anew: true, before: []string{"cluster 4 2 &", isHealthy}},
+		{at: "cert cluster", anew: true, before: []string{
+			`echo $$ >single.pid; exec "$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7419 &`,
+			"ringraft set greeting hello", "lose single",
+		}},
+		{at: "server --id single", before: []string{
+			"cp -r certs/node-* .", "PASSWORD=secret RINGRAFT_SECRET=secret RINGRAFT_USER=default RINGRAFT_CERTS=certs",
+		}, as: "%s &", until: "ringraft get greeting"},
+		{at: "server --id n2", as: "%s &"},
+		{at: "server --id n3", as: "%s &"},
+		{at: "cluster health", repeat: true},
 		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy}},
 	},
 	"docs/outbox.md": {
@@ -123,11 +134,14 @@ var pageHints = map[string][]hint{
 		{at: "outbox status", repeat: true, varies: anyTime},
 	},
 	"docs/production.md": {
-		{at: "cert cluster", anew: true, before: []string{"PASSWORD=secret"}},
+		{at: "cert cluster", anew: true, before: []string{"PASSWORD=secret NEW_PASSWORD=another-secret"}},
 		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
 		{at: "server --id n2", as: "%s &"},
 		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
 		{at: "get-master-addr-by-name", repeat: true, varies: `"[\d.]+"`},
+		{at: "cluster health", repeat: true},
+		{at: "/metrics", repeat: true},
+		{at: `RINGRAFT_SECRET="$NEW_PASSWORD"`, as: withRedisCLI + " && ringraft user list >/dev/null"},
 	},
 	"docs/queues.md": {
 		{at: "queue push", varies: anyJob},
