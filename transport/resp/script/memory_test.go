@@ -3,6 +3,7 @@ package script
 import (
 	"errors"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,30 @@ func TestOnlyLiveMemoryCounts(t *testing.T) {
 	}
 }
 
+// A run gets the objects of the previous one. It must find them empty, and must not change earlier answers.
+func TestRecycledObjectsCarryNothingOver(t *testing.T) {
+	t.Parallel()
+	const text = `local t, list = {}, {nil, nil, 3}
+		assert(next(t) == nil and getmetatable(t) == nil and list[1] == nil)
+		t[ARGV[1]] = function() return ARGV[1], list end
+		list[1] = setmetatable(t, {})
+		if ARGV[1] == "census" then collectgarbage() end
+		return (t.first or t.second or t.census or t.last)()`
+	p := NewPool()
+	var got []Value
+	want := []Value{"first", "second", "census", "last", "first"}
+	for _, arg := range want {
+		answer, err := run(t, p, text, Invocation{Args: [][]byte{[]byte(arg.(string))}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, answer)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the answers are %v; want %v", got, want)
+	}
+}
+
 func liveHeap() int64 {
 	runtime.GC()
 	var stats runtime.MemStats
@@ -52,6 +77,7 @@ func TestCountedMemoryIsRealMemory(t *testing.T) {
 		`local function f(...) f(big()) end f()`,
 		`local function f() big():gsub(".+", function(s) s = nil f() end) end f()`,
 		`t[i] = redis.call("x", i)`,
+		`if i < 20 then local dead = {big():rep(30)} else t[i] = i end`,
 	} {
 		p := NewPool()
 		before := liveHeap()

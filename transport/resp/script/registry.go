@@ -61,6 +61,8 @@ func (r *registry) add(c lua.Call, f Function) {
 	case r.names[strings.ToLower(f.Name)]:
 		raiseFailure(c, "ERR Function already exists in the library")
 	}
+	f.Name = strings.Clone(f.Name) // short strings of a run share their memory
+	f.Description = strings.Clone(f.Description)
 	r.names[strings.ToLower(f.Name)] = true
 	r.functions = append(r.functions, f)
 }

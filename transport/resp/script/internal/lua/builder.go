@@ -5,19 +5,19 @@ import "strings"
 // CopyString returns a part of a longer string as a string of its own.
 func (s *State) CopyString(part string) Value {
 	s.Allocate(textSize + len(part))
-	return Value{ref: &text{bytes: strings.Clone(part)}}
+	return s.newText(strings.Clone(part))
 }
 
 // StringOf returns a copy of bytes as a string.
 func (s *State) StringOf(bytes []byte) Value {
 	s.Allocate(textSize + len(bytes))
-	return Value{ref: &text{bytes: string(bytes)}}
+	return s.newText(s.recycler.stringOf(bytes))
 }
 
 // MakeString counts the memory of a string of a known size, and then calls build for it.
 func (s *State) MakeString(size int, build func() string) Value {
 	s.Allocate(textSize + size)
-	return Value{ref: &text{bytes: build()}}
+	return s.newText(build())
 }
 
 // Builder joins the parts of a string for a builtin, and counts their memory.

@@ -41,7 +41,10 @@ func (s *State) Load(p *Program) Value { return s.newClosure(p.main) }
 func (s *State) newClosure(p *prototype) Value {
 	s.Allocate(functionSize + len(p.captures)*(pointerSize+upvalueSize))
 	outer := s.frame()
-	f := &function{prototype: p, serial: s.nextSerial(), upvalues: make([]*upvalue, len(p.captures))}
+	f := s.recycler.functions.take()
+	f.prototype = p
+	f.serial = s.nextSerial()
+	f.upvalues = s.recycler.captures.take(len(p.captures))
 	for i, c := range p.captures {
 		if c.isLocal {
 			f.upvalues[i] = s.openUpvalue(outer.base + int(c.index))
@@ -55,7 +58,10 @@ func (s *State) newClosure(p *prototype) Value {
 func (s *State) openUpvalue(index int) *upvalue {
 	at, found := slices.BinarySearchFunc(s.open, index, func(u *upvalue, index int) int { return u.index - index })
 	if !found {
-		s.open = slices.Insert(s.open, at, &upvalue{value: &s.stack[index], index: index})
+		u := s.recycler.upvalues.take()
+		u.value = &s.stack[index]
+		u.index = index
+		s.open = slices.Insert(s.open, at, u)
 	}
 	return s.open[at]
 }

@@ -94,6 +94,7 @@ func (s *State) reserve(bytes int) error {
 }
 
 func (s *State) liveBytes() int {
+	s.recycler.stop()
 	s.heap.lastMark++
 	c := census{state: s, mark: s.heap.lastMark, bytes: len(s.stack)*valueSize + cap(s.frames)*frameSize}
 	top := s.ceiling()

@@ -112,10 +112,10 @@ func (t *Table) resize(items, keys int) {
 	growth := (items-len(oldArray))*valueSize + (keys-len(oldNodes))*nodeSize
 	t.state.Allocate(max(growth, 0))
 	if items != len(oldArray) {
-		t.array = make([]Value, items)
+		t.array = t.state.recycler.arrays.take(items)
 		copy(t.array, oldArray)
 	}
-	t.nodes = make([]node, keys)
+	t.nodes = t.state.recycler.nodes.take(keys)
 	t.unused = int32(keys)
 	for i := items; i < len(oldArray); i++ {
 		t.reinsert(Int(i+1), oldArray[i])
