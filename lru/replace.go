@@ -1,5 +1,11 @@
 package lru
 
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/prefetch"
+)
+
 // These are shorter ways to the pages of collections, of which one command reads and changes several.
 
 // Value is [Cache.Get] for the value alone. It returns nil if there is no item.
@@ -11,6 +17,24 @@ func (c *Cache) Value(slot uint16, key []byte) []byte {
 	n := c.nodes.at(i)
 	end := cellHead + n.bytes()
 	return c.cell(n)[cellHead+len(key) : end : end]
+}
+
+// AppendValues appends the [Cache.Value] of each key. As in [Fetch], the waits for memory overlap.
+func (c *Cache) AppendValues(values [][]byte, slot uint16, keys [][]byte) [][]byte {
+	for part := range slices.Chunk(keys, warmTogether) {
+		var together [warmTogether]Search
+		searches := together[:len(part)]
+		for i, key := range part {
+			searches[i].Begin(c, slot, key)
+		}
+		Fetch(searches)
+		for i := range searches {
+			it, _ := searches[i].Item()
+			prefetch.Slice(it.Value[:min(len(it.Value), fineMax)])
+			values = append(values, it.Value)
+		}
+	}
+	return values
 }
 
 // Replace is [Cache.Put] for the item that Item has found, if only its value and version change. The value has at most [Lasting] bytes.

@@ -18,6 +18,12 @@ const (
 	batchPageBytes = 256 << 10 // of the held pages. The command that exceeds it is the last one
 )
 
+// These limits change no result.
+const (
+	prefetchedCommands = 16   // whose pages fit into the processor's nearest caches
+	prefetchedPairs    = 4096 // a smaller tree stays in its caches anyway
+)
+
 // batchState is a State that can apply batches.
 type batchState interface {
 	State
@@ -25,6 +31,10 @@ type batchState interface {
 	PageReader
 	PageWriter
 	Workspace() *Workspace
+	// AppendPages is ReadPage for several keys, whose cache misses overlap.
+	AppendPages(pages [][]byte, slot uint16, keys [][]byte) [][]byte
+	// WarmPages prepares calls of StorePage, in the order of the keys.
+	WarmPages(slot uint16, keys [][]byte)
 	// SkipRoot stands for the Store of a root that a later one replaces at once. It takes the next version, and adds the event to the feed.
 	SkipRoot(slot uint16, key []byte, deadline int64)
 }
@@ -48,10 +58,13 @@ func applyBatch(s State, ops []Op, results []Result, answerBytes int) []Result {
 		return results
 	}
 	first := len(results)
-	for _, part := range ops {
+	for i, part := range ops {
 		o, isElement := part.(Element)
 		if !isElement || !bytes.Equal(o.Key, b.key) || answerBytes < 0 || b.workspace.held.bytes > batchPageBytes {
 			break
+		}
+		if i%prefetchedCommands == 0 {
+			b.prefetch(ops[i:min(i+prefetchedCommands, len(ops))])
 		}
 		res, added := b.add(&o)
 		if !added {
@@ -113,6 +126,32 @@ func batchable(verb *collection.Verb) bool {
 	return verb != nil && verb.Type != collection.Queue && verb.Type != collection.Text && verb.Type != collection.Any
 }
 
+// prefetch loads the pages of the next commands together. Alone, each command would wait for memory four times per page.
+func (b *elementBatch) prefetch(ops []Op) {
+	w := b.workspace
+	t, err := b.openTree(collection.Any)
+	if err != nil || !t.HasPages() || t.Len() < prefetchedPairs {
+		return
+	}
+	w.call = collection.Call{Tree: t.Tree, Type: t.kind}
+	for _, part := range ops {
+		o, isElement := part.(Element)
+		if !isElement || !bytes.Equal(o.Key, b.key) {
+			break
+		}
+		w.prefetcher.Add(&w.call, o.Name, o.Args)
+	}
+	w.prefetcher.Load(&w.call, w.held.load)
+}
+
+// openTree returns the collection as the last command has left it.
+func (b *elementBatch) openTree(kind collection.Type) (treeRecord, *Error) {
+	w := b.workspace
+	w.pages.reset()
+	w.pages.outside = &w.held
+	return w.openRoot(&b.root, true, kind)
+}
+
 // add runs a command. If that cannot be part of the batch, add leaves the batch as it was. The result's Version is the number of changes
 // so far, until commit.
 func (b *elementBatch) add(o *Element) (res Result, added bool) {
@@ -121,9 +160,7 @@ func (b *elementBatch) add(o *Element) (res Result, added bool) {
 		return res, false
 	}
 	w := b.workspace
-	w.pages.reset()
-	w.pages.outside = &w.held
-	t, err := w.openRoot(&b.root, true, verb.Type)
+	t, err := b.openTree(verb.Type)
 	if err != nil {
 		return res, false
 	}

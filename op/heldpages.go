@@ -1,14 +1,25 @@
 package op
 
-import "github.com/ringraft/ringraft/tree"
+import (
+	"slices"
 
-// heldPages has copies of the pages that an [elementBatch] has changed. The other pages are read from the state.
+	"github.com/ringraft/ringraft/tree"
+)
+
+// heldPages has copies of the pages that an [elementBatch] has changed. It also remembers where the state has the pages that the batch has
+// read. They stay there until save.
 type heldPages struct {
-	stored pages
-	drafts []pageDraft    // in the order of their first changes
-	places map[uint64]int // of the drafts, by number
-	block  []byte         // memory for the next copies
-	bytes  int            // that the copies count as. It is the same on all replicas
+	state   batchState
+	stored  pages
+	table   pageTable
+	changed []int32 // positions in the table, in the order of their first changes
+	block   []byte  // memory for the next copies
+	bytes   int     // that the copies count as. It is the same on all replicas
+
+	// Memory for the pages that are loaded together.
+	keys     [][]byte
+	keyBytes []byte
+	loaded   [][]byte
 }
 
 var _ tree.Pages = (*heldPages)(nil)
@@ -16,37 +27,72 @@ var _ tree.Pages = (*heldPages)(nil)
 const (
 	// pageSlack is how many bytes a page can grow in its copy. A removed page counts as much.
 	pageSlack = 128
-	// mostHeldPages is how many pages a batch has, unless its last command changes many.
+	// mostHeldPages is how many pages a batch has, unless one of its commands uses many.
 	mostHeldPages = batchPageBytes / pageSlack
-	// heldPageCost is about the memory of a page in drafts and places, in bytes.
+	// heldPageCost is about the memory of a page in table and changed, in bytes.
 	heldPageCost = 64
+	// savedTogether is how many stored pages are fetched at once before they are replaced.
+	savedTogether = 16
 )
 
-func (h *heldPages) open(reader PageReader, slot uint16, id uint64) {
-	h.stored.reader = reader
+func (h *heldPages) open(state batchState, slot uint16, id uint64) {
+	h.state = state
+	h.stored.reader = state
 	h.stored.slot = slot
 	h.stored.id = id
-	if h.places == nil {
-		h.places = map[uint64]int{}
-	}
 }
 
 func (h *heldPages) Page(number uint64) []byte {
-	if i, changed := h.places[number]; changed {
-		return h.drafts[i].page
+	if i := h.table.find(number); i >= 0 {
+		return h.table.pages[i].page
 	}
-	return h.stored.Page(number)
+	page := h.stored.Page(number)
+	if len(h.table.pages) < mostHeldPages {
+		h.table.add(number, page)
+	}
+	return page
+}
+
+// load reads several pages at once, for later calls of Page.
+func (h *heldPages) load(numbers []uint64) {
+	first := len(h.table.pages)
+	h.resetKeys()
+	for _, number := range numbers {
+		if h.table.find(number) < 0 {
+			h.table.add(number, nil)
+			h.addKey(number)
+		}
+	}
+	h.loaded = h.state.AppendPages(h.loaded[:0], h.stored.slot, h.keys)
+	for i, page := range h.loaded {
+		h.table.pages[first+i].page = page
+	}
+	clear(h.loaded)
+}
+
+func (h *heldPages) resetKeys() {
+	h.keys = h.keys[:0]
+	h.keyBytes = h.keyBytes[:0]
+}
+
+func (h *heldPages) addKey(number uint64) {
+	start := len(h.keyBytes)
+	h.keyBytes = append(h.keyBytes, h.stored.key(number)...)
+	h.keys = append(h.keys, h.keyBytes[start:])
 }
 
 // SetPage copies a page, perhaps over its last copy. So call it only between two commands. A nil page is removed.
 func (h *heldPages) SetPage(number uint64, page []byte) {
-	i, changed := h.places[number]
-	if !changed {
-		i = len(h.drafts)
-		h.places[number] = i
-		h.drafts = append(h.drafts, pageDraft{number: number})
+	i := h.table.find(number)
+	if i < 0 {
+		i = h.table.add(number, nil)
 	}
-	d := &h.drafts[i]
+	d := &h.table.pages[i]
+	if !d.changed {
+		d.changed = true
+		d.page = nil // that memory is the state's
+		h.changed = append(h.changed, i)
+	}
 	switch {
 	case page == nil:
 		d.page = nil
@@ -75,24 +121,38 @@ func (h *heldPages) take(n int) []byte {
 }
 
 func (h *heldPages) save(s State) {
-	for _, d := range h.drafts {
-		h.stored.store(s, d.number, d.page)
+	for part := range slices.Chunk(h.changed, savedTogether) {
+		if len(h.changed) > savedTogether { // fewer are still in the processor's cache
+			h.warm(part)
+		}
+		for _, i := range part {
+			d := &h.table.pages[i]
+			h.stored.store(s, d.number, d.page)
+		}
 	}
+}
+
+func (h *heldPages) warm(positions []int32) {
+	h.resetKeys()
+	for _, i := range positions {
+		h.addKey(h.table.pages[i].number)
+	}
+	h.state.WarmPages(h.stored.slot, h.keys)
 }
 
 // close forgets the collection, and keeps the memory of a usual batch.
 func (h *heldPages) close() {
-	if len(h.drafts) > mostHeldPages {
+	if len(h.table.pages) > mostHeldPages {
 		*h = heldPages{}
 		return
 	}
+	h.state = nil
 	h.stored.reset()
-	clear(h.places)
-	clear(h.drafts)
-	h.drafts = h.drafts[:0]
+	h.table.reset()
+	h.changed = h.changed[:0]
 	h.block = h.block[:0]
 	h.bytes = 0
 }
 
 // memory returns about how many bytes close has kept.
-func (h *heldPages) memory() int { return cap(h.block) + heldPageCost*cap(h.drafts) }
+func (h *heldPages) memory() int { return cap(h.block) + heldPageCost*cap(h.table.pages) }

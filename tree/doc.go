@@ -9,6 +9,7 @@
 //	scratch.go  memory for changed pages
 //	tree.go     the tree: find, put, delete
 //	changes.go  many changes at once
+//	prefetch.go the pages of many keys at once
 //	ranks.go    pairs by their position
 //	head.go     what stands beside the root page
 //	inline.go   a few elements without pairs
