@@ -48,7 +48,7 @@ func sortedCommands() []Spec {
 
 // checkScores is for ZADD.
 func checkScores(args [][]byte) error {
-	for len(args) > 0 && isOptionOfAdd(args[0]) {
+	for len(args) > 0 && !isPlainScore(args[0]) && isOptionOfAdd(args[0]) {
 		args = args[1:]
 	}
 	for i := 0; len(args)%2 == 0 && i < len(args); i += 2 {
@@ -100,8 +100,16 @@ func shortenRange(args [][]byte) error {
 	return nil
 }
 
+// isPlainScore reports whether an argument is short, and has no letters.
+func isPlainScore(arg []byte) bool {
+	return len(arg) <= LongNumber && !slices.ContainsFunc(arg, func(b byte) bool { return b > '9' })
+}
+
 // checkScore refuses numbers that are too large, and writes hexadecimal and long ones as others.
 func checkScore(arg *[]byte) error {
+	if isPlainScore(*arg) {
+		return nil
+	}
 	digits := bytes.ToLower(bytes.TrimLeft(*arg, "+-"))
 	hexadecimal := bytes.HasPrefix(digits, []byte("0x"))
 	if !hexadecimal && len(*arg) <= LongNumber && !bytes.Contains(digits, []byte("e")) {
