@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/op"
@@ -65,7 +66,7 @@ func (c *conn) dispatch(args [][]byte) {
 		c.refuseUnknown(args)
 		return
 	}
-	q, accepted := c.accept(cmd, args)
+	q, accepted := c.accept(cmd, args, new(arrival))
 	if !accepted {
 		return
 	}
@@ -85,12 +86,21 @@ func (c *conn) dispatch(args [][]byte) {
 	}
 }
 
+// arrival has the clocks for commands that were read together, and are accepted without a wait. Each is read at its first use.
+type arrival struct {
+	uptime time.Duration
+	now    int64 // ms since the Unix epoch
+}
+
 // accept returns the request of a command that may run. Otherwise it refuses the command.
-func (c *conn) accept(cmd *command.Spec, args [][]byte) (q command.Request, accepted bool) {
+func (c *conn) accept(cmd *command.Spec, args [][]byte, at *arrival) (q command.Request, accepted bool) {
 	s := c.server
+	if at.uptime == 0 {
+		at.uptime = s.admin.Uptime()
+	}
 	m := s.cfg.Cluster.Map()
 	q = command.Request{
-		Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: int64(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Begun: s.admin.Uptime(),
+		Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: int64(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Begun: at.uptime,
 	}
 	if err := c.admit(q, args); err != nil {
 		c.refuse(err)
@@ -99,7 +109,10 @@ func (c *conn) accept(cmd *command.Spec, args [][]byte) (q command.Request, acce
 	c.session.LastCommand.Store(cmd)
 	countSample(&c.samples, q)
 	if cmd.Has(command.Timed) {
-		q.Now = s.cfg.Node.Now()
+		if at.now == 0 {
+			at.now = s.cfg.Node.Now()
+		}
+		q.Now = at.now
 	}
 	return q, true
 }
@@ -168,7 +181,7 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 		r.B = c.scratch[:0]
 		r.Fail(err.Error())
 	}
-	c.admin.Record(&q, err, c.input.Size+len(r.B), op.Stages{})
+	c.admin.Record(&q, c.server.admin.Uptime(), err, c.input.Size+len(r.B), op.Stages{})
 	r.Memory.Set(0)
 	c.pipeline.AddReply(r.B)
 	r.B = nil

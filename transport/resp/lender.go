@@ -147,11 +147,12 @@ func (l *lender) Prefetch() {
 // takeCommands dispatches the commands that have arrived, until the batch must run. It returns false if the goroutine must take over.
 func (l *lender) takeCommands() (simple bool) {
 	c := l.conn
+	var at arrival
 	for reads := 0; l.progress == pipeline.Ready; {
 		if c.pipeline.Halted() || c.replies.Crowded() {
 			return false
 		}
-		found, simple := l.dispatchNext()
+		found, simple := l.dispatchNext(&at)
 		unread := len(c.input.Unread())
 		switch {
 		case found && !simple:
@@ -164,6 +165,7 @@ func (l *lender) takeCommands() (simple bool) {
 		default:
 			c.input.Begin()
 			l.readable = c.input.MoreFrom(l.read)
+			at = arrival{}
 			reads++
 		}
 	}
@@ -180,7 +182,7 @@ func (l *lender) read(p []byte) int {
 }
 
 // dispatchNext is conn.dispatchNext for a complete command that is one operation.
-func (l *lender) dispatchNext() (found, simple bool) {
+func (l *lender) dispatchNext(at *arrival) (found, simple bool) {
 	c := l.conn
 	if len(c.input.Unread()) == 0 {
 		return false, false
@@ -198,7 +200,7 @@ func (l *lender) dispatchNext() (found, simple bool) {
 		return true, false
 	}
 	c.input.Accept(args, size)
-	q, accepted := c.accept(cmd, args)
+	q, accepted := c.accept(cmd, args, at)
 	if accepted {
 		l.progress = c.pipeline.TryAdd(q, c.input.Size, c.server.rowOf(q).serve != nil)
 	}

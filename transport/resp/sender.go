@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
@@ -26,8 +27,10 @@ func (s sender) Serve(q command.Request, r *wire.Reply) error {
 	return s.conn.server.rowOf(q).serve(s.conn, q, r)
 }
 
-func (s sender) Record(q *command.Request, failed error, size int, stages op.Stages) {
-	s.conn.admin.Record(q, failed, size, stages)
+func (s sender) Uptime() time.Duration { return s.conn.server.admin.Uptime() }
+
+func (s sender) Record(q *command.Request, ended time.Duration, failed error, size int, stages op.Stages) {
+	s.conn.admin.Record(q, ended, failed, size, stages)
 }
 
 func (s sender) Receivers(ctx context.Context, shard bool, channel []byte) int64 {

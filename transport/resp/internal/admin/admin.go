@@ -131,9 +131,9 @@ func (c *Client) UserName() string {
 	return cmp.Or(c.Session.Label().User, certs.UserAt(c.Socket), session.DefaultUser)
 }
 
-// Record counts a command that has run. size is that of the command and its reply, in bytes.
-func (c *Client) Record(q *command.Request, failed error, size int, stages op.Stages) {
-	took := c.Server.Uptime() - q.Begun
+// Record counts a command that has ended at an Uptime. size is that of the command and its reply, in bytes.
+func (c *Client) Record(q *command.Request, ended time.Duration, failed error, size int, stages op.Stages) {
+	took := ended - q.Begun
 	q.Usage.Add(took)
 	if failed != nil {
 		q.Usage.Failed.Add(1)

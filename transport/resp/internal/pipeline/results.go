@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"strings"
+	"time"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -29,18 +30,22 @@ func (p *Pipeline) endStep() {
 
 func (p *Pipeline) queueReplies() {
 	b := p.batch
+	var ended time.Duration
 	for b.next < len(b.units) && b.units[b.next].done {
-		p.queueReply(&b.units[b.next])
+		if ended == 0 {
+			ended = p.client.Uptime()
+		}
+		p.queueReply(&b.units[b.next], ended)
 		b.next++
 	}
 }
 
-func (p *Pipeline) queueReply(u *unit) {
+func (p *Pipeline) queueReply(u *unit, ended time.Duration) {
 	if u.dropped {
 		p.halt.noteReply(u)
 	}
 	if u.kind != local {
-		p.record(u)
+		p.record(u, ended)
 	}
 	p.session.Account.Add(-u.replyCost())
 	if !u.muted {
@@ -56,14 +61,14 @@ func (p *Pipeline) queueReply(u *unit) {
 	}
 }
 
-func (p *Pipeline) record(u *unit) {
+func (p *Pipeline) record(u *unit, ended time.Duration) {
 	failed := failureOf(u.reply)
 	if u.refused {
 		u.Usage.Rejected.Add(1)
 		p.front.Stats.Errors.Add(failed.Error())
 		return
 	}
-	p.client.Record(&u.Request, failed, u.size+len(u.reply), u.stages)
+	p.client.Record(&u.Request, ended, failed, u.size+len(u.reply), u.stages)
 	if u.transaction != nil {
 		p.endTransaction(u, failed)
 	}
