@@ -1,28 +1,29 @@
 package sharedlog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"runtime"
+)
+
+// Reading the segments and checking their sums takes most of a replay. So several segments are read at a time, and take turns to apply
+// their records.
+const (
+	mostReaders = 4
+	// mostReadAhead is how many records a reader keeps, without their data, before it waits for its turn.
+	mostReadAhead = 8192
 )
 
 // replay builds chain and views from the segments that are in use. It fails unless
-// they are whole. If ctx ends, it stops after a segment.
+// they are whole. If ctx ends, it stops after the segments that it has begun.
 func (l *Log) replay(ctx context.Context, used []*found, torn bool) error {
 	r := replay{log: l, torn: torn}
 	for _, f := range used {
 		r.most += uint64(f.size) / recordHead
 	}
-	for i, f := range used {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		var next segmentHeader
-		if i+1 < len(used) {
-			next = used[i+1].header
-		}
-		if err := r.read(f, next); err != nil {
-			return err
-		}
+	if err := r.readAll(ctx, used); err != nil {
+		return err
 	}
 	l.writer.flush = r.flush
 	return r.checkComplete()
@@ -32,27 +33,100 @@ type replay struct {
 	log   *Log
 	torn  bool   // see [Config]
 	most  uint64 // entries that the files can hold
-	buf   []byte // passed from segment to segment
 	reach        // of the newest segment
 }
 
-// read replays a segment, the newest one if next is zero.
-func (r *replay) read(f *found, next segmentHeader) error {
+// readAll returns the first error in the order of the log, after all readers have ended.
+func (r *replay) readAll(ctx context.Context, used []*found) error {
+	buffers := make(chan []byte, min(runtime.GOMAXPROCS(0), mostReaders))
+	for range cap(buffers) {
+		buffers <- nil
+	}
+	var last *segmentReader
+	for i, f := range used {
+		f.buf = <-buffers
+		if ctx.Err() != nil {
+			return cmp.Or(last.wait(), context.Cause(ctx))
+		}
+		reader := &segmentReader{replay: r, segment: f, previous: last, done: make(chan struct{})}
+		if i+1 < len(used) {
+			reader.next = used[i+1].header
+		}
+		go reader.run(buffers)
+		last = reader
+	}
+	return last.wait()
+}
+
+// segmentReader replays one segment. It changes the log only after the previous reader has ended.
+type segmentReader struct {
+	replay   *replay
+	segment  *found
+	next     segmentHeader  // zero for the newest segment
+	previous *segmentReader // nil for the oldest one
+	pending  []placed
+
+	done chan struct{}
+	err  error // of this segment or an earlier one
+}
+
+func (s *segmentReader) run(buffers chan<- []byte) {
+	defer close(s.done)
+	s.err = s.read()
+	buffers <- s.segment.buf
+	s.segment.buf = nil
+	s.pending = nil
+}
+
+// wait returns when the reader and all earlier ones have ended. s may be nil.
+func (s *segmentReader) wait() error {
+	if s == nil {
+		return nil
+	}
+	<-s.done
+	return s.err
+}
+
+func (s *segmentReader) read() error {
+	f := s.segment
 	terms := recoveredTerms{}
-	f.buf = r.buf
-	at, err := f.scan(int64(next.prevEnd), func(p placed) error {
+	var applyErr error
+	at, scanErr := f.scan(int64(s.next.prevEnd), func(p placed) error {
 		terms.note(p)
-		return r.apply(p)
+		p.entry.Data = nil
+		p.entry.Extensions = nil
+		s.pending = append(s.pending, p)
+		if len(s.pending) == mostReadAhead {
+			applyErr = s.applyPending()
+		}
+		return applyErr
 	})
-	if err != nil {
+	if applyErr == nil {
+		applyErr = s.applyPending()
+	}
+	if err := cmp.Or(applyErr, scanErr); err != nil {
 		return err
 	}
-	if next.number != 0 && (at.end != int64(next.prevEnd) || at.flush+1 != next.flush) {
+	if s.next.number != 0 && (at.end != int64(s.next.prevEnd) || at.flush+1 != s.next.flush) {
 		return fmt.Errorf("%w: %s at %d", ErrCorrupt, segmentName(f.number), at.end)
 	}
-	r.log.chain.add(&segment{number: f.number, size: f.size, file: f.file, end: at.end, recovered: terms})
-	r.reach = at
-	r.buf, f.file, f.buf = f.buf, nil, nil
+	s.replay.log.chain.add(&segment{number: f.number, size: f.size, file: f.file, end: at.end, recovered: terms})
+	s.replay.reach = at
+	f.file = nil
+	return nil
+}
+
+// applyPending waits for the reader's turn.
+func (s *segmentReader) applyPending() error {
+	if err := s.previous.wait(); err != nil {
+		return err
+	}
+	for _, p := range s.pending {
+		if err := s.replay.apply(p); err != nil {
+			return fmt.Errorf("%w: %s at %d: %w", ErrCorrupt, segmentName(p.segment), p.off, err)
+		}
+	}
+	s.pending = s.pending[:0]
 	return nil
 }
 

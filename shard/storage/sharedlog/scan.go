@@ -32,7 +32,7 @@ func (f *found) scan(limit int64, visit func(placed) error) (reach, error) {
 		}
 		for _, r := range records {
 			if err := visit(r); err != nil {
-				return at, fmt.Errorf("%w: %s at %d: %w", ErrCorrupt, segmentName(f.number), r.off, err)
+				return at, err
 			}
 		}
 		if at.end != segmentHead { // the first flush was written together with the header
