@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -37,8 +39,44 @@ func commands() (list []measure) {
 	add("LPUSH", benchmark{command: "-t lpush", connections: 256, pipeline: 1})
 	add("ZADD", benchmark{command: "-t zadd", connections: 256, pipeline: 1})
 	add("SET", benchmark{command: "-t set", connections: 50, pipeline: 16})
+	add("HSET", benchmark{command: "-t hset", connections: 50, pipeline: 16})
+	add("ZADD", benchmark{command: "-t zadd", connections: 50, pipeline: 16})
 	add("MSET of ten", benchmark{command: "-t mset", connections: 50, pipeline: 1})
-	return list
+	return append(list, measure{"SET EX in a full cache, 50 connections × 16", []string{opsPerS, leaderCPU, followerCPU}, fullCache})
+}
+
+// fullCache writes new keys with a time to live, so that each evicts another one. It replaces the data, so it is the last case.
+func fullCache(ctx context.Context, c *cluster) ([]reading, error) {
+	const limit = 2 * keySpace * valueSize // bytes
+	if err := c.flushAndLimit(ctx, limit); err != nil {
+		return nil, err
+	}
+	b := benchmark{command: "SET key:__rand_int__ " + strings.Repeat("v", valueSize) + " EX 3600", connections: 50, pipeline: 16, keys: 1000 * keySpace}
+	if _, err := b.send(ctx, c, limit/valueSize); err != nil {
+		return nil, err
+	}
+	return b.run(ctx, c, c.lab.duration)
+}
+
+// flushAndLimit removes all keys, and lets the system evict beyond that many bytes.
+func (c *cluster) flushAndLimit(ctx context.Context, bytes int) error {
+	ctx, cancel := context.WithTimeout(ctx, loadSlack)
+	defer cancel() // closes the connection
+	conn, err := c.dial(ctx, c.primary())
+	if err != nil {
+		return err
+	}
+	if _, err := conn.exchange(encode("FLUSHALL"), 1); err != nil {
+		return err
+	}
+	if err := c.await(ctx, c.atRest); err != nil {
+		return err
+	}
+	if c.lab.system == redis || c.lab.system == valkey {
+		_, err := conn.exchange(encode("CONFIG", "SET", "maxmemory", strconv.Itoa(bytes), "maxmemory-policy", "allkeys-lru"), 1)
+		return err
+	}
+	return c.insist(ctx, "cluster", "config", "set", "max-bytes", strconv.Itoa(bytes))
 }
 
 // withCommandData stores all that commands read, so that no read misses.
