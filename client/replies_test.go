@@ -183,8 +183,12 @@ func lose(t *testing.T, nodes *proxy.Cluster, code op.Code, fault proxy.Fault, c
 		if req.Op.Code() != code {
 			return nil
 		}
-		if lost.Add(1) == 2 { // the call has asked again
+		attempt := lost.Add(1)
+		if attempt == 2 {
 			ctx.pass()
+		}
+		if attempt >= 2 && fault.Cut {
+			return &proxy.Fault{Mute: true} // the call does not wait for this cut, so it could hit the next one
 		}
 		return &fault
 	})
