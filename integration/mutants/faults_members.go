@@ -35,7 +35,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "shortlog", what: "The log does not keep what the receiver of a snapshot needs.",
-		edits: []edit{{"if to = l.transfers.spare(to-1, last); to < from {", "if l.transfers.spare(to-1, last); to < from {"}},
+		edits: []edit{{"l.transfers.spare(to-1, last))", "to)"}},
 		nets:  []net{{"TestTheLogKeepsWhatAReceiverNeeds"}},
 	},
 
