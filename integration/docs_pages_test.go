@@ -21,6 +21,7 @@ var notRun = []string{
 	"sudo",        // changes the machine
 	"go install",  // changes the machine
 	"make test",   // runs this test
+	"make bench",  // takes minutes
 	"apt install", // changes the machine; see TestDebianPackage
 	"systemctl",   // changes the machine; see TestDebianPackage
 	"editor",      // needs a person
