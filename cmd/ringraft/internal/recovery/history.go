@@ -29,7 +29,7 @@ Examples:
   ringraft history cart:7 --db 3 --since 14:02 -o json`,
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "since", Usage: "`TIME` to start at: " + timeForms, Value: "1h"},
-			&cli.IntFlag{Name: "db", Usage: "`NUMBER` of the Redis database"},
+			&cli.IntFlag{Name: "db", Usage: "Redis database `N`"},
 			console.KeyFlag(), archiveFlag(), identityFlag(),
 		),
 		Action: con.Action(1, 1, showHistory),

@@ -32,7 +32,7 @@ Examples:
   ringraft undo --all --to before-flush --missing-only --yes`,
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "to", Usage: "`TIME` to go back to: " + timeForms},
-			&cli.IntFlag{Name: "db", Usage: "`NUMBER` of the Redis database. Without a PREFIX, all its keys are meant"},
+			&cli.IntFlag{Name: "db", Usage: "Redis database `N`. Without a PREFIX, all its keys are meant"},
 			&cli.BoolFlag{Name: "all", Usage: "all databases"},
 			&cli.BoolFlag{Name: "missing-only", Usage: "only bring back keys that are absent now"},
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask"},
@@ -61,7 +61,7 @@ func scopeOf(cmd *console.Invocation, args []string) undo.Scope {
 		scope.Database = undo.AllDatabases
 	case one:
 	case len(scope.Prefix) == 0: // perhaps an unset variable
-		cmd.Reject(console.Usagef("name the keys to undo: a PREFIX, --db NUMBER, or --all"))
+		cmd.Reject(console.Usagef("name the keys to undo: a PREFIX, --db N, or --all"))
 	default:
 		scope.Database, scope.Prefix = database.Split(scope.Prefix)
 	}
