@@ -114,7 +114,11 @@ func (c *Cache) Get(slot uint16, key []byte) (Item, bool) {
 // [Cache.Warm] it need not search.
 func (c *Cache) Seek(slot uint16, key []byte) (Item, bool) {
 	hash := c.hash(key)
+	before := c.warmed.next
 	c.sought = c.warmed.recall(hash)
+	if c.warmed.next != before {
+		c.warmNext()
+	}
 	if !c.stands(c.sought, slot, key) {
 		c.sought = c.findBy(hash, slot, key)
 	}

@@ -124,7 +124,7 @@ func (c *Cache) hasKey(i uint32, key []byte) bool { return string(c.key(i)) == s
 
 // stands reports whether a node is what stands at key. The number may be of any age.
 func (c *Cache) stands(i uint32, slot uint16, key []byte) bool {
-	if i == 0 || !c.numbers.inUse(i) {
+	if !c.holds(i) {
 		return false
 	}
 	cell := c.cell(c.nodes.at(i))

@@ -55,6 +55,24 @@ func (c *Cache) warm(places []Place, mark uint32) uint32 {
 	return mark
 }
 
+// warmNext prefetches the next two items once more. The changes since Warm have pushed them out of the nearest cache and the TLB.
+func (c *Cache) warmNext() {
+	ahead := c.warmed.guesses[c.warmed.next:]
+	if len(ahead) < 2 {
+		return
+	}
+	if c.holds(ahead[1].node) {
+		prefetch.Value(c.nodes.at(ahead[1].node))
+	}
+	if c.holds(ahead[0].node) {
+		cell := c.cell(c.nodes.at(ahead[0].node))
+		prefetch.Slice(cell[:min(len(cell), fetchBytes)])
+	}
+}
+
+// holds reports whether a node has an item.
+func (c *Cache) holds(node uint32) bool { return node != 0 && c.numbers.inUse(node) }
+
 // warmed is what the last Warm has found, in the order of its places.
 type warmed struct {
 	guesses []guess
