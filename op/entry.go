@@ -21,7 +21,10 @@ type Entry struct {
 	// Sets, if it is not nil, is memory for the operations of commands that are a Set, as
 	// most are. Next appends each there, and its command's Op is a *Set, which is good until
 	// the memory is used again.
-	Sets  *[]Set
+	Sets *[]Set
+	// SeriesSets is the same for the operations of a Series that set a client's key. It may be the same memory.
+	SeriesSets *[]Set
+
 	ops   reader
 	count int
 }
@@ -55,6 +58,7 @@ func (e *Entry) Len() int { return e.count }
 // Next returns the next command. Its Op is a Write. Call it Len times.
 func (e *Entry) Next() (Command, error) {
 	e.count--
+	e.ops.seriesSets = e.SeriesSets
 	c := e.ops.command(e.Sets)
 	err := e.ops.err
 	if e.count == 0 {

@@ -133,6 +133,8 @@ type reader struct {
 
 	opsLeft int      // of the list of operations that is being read
 	spare   [][]byte // memory for their arguments
+
+	seriesSets *[]Set // see Entry.SeriesSets
 }
 
 func newReader(b []byte) reader { return reader{b: b, specs: &specs} }

@@ -28,6 +28,34 @@ func (r *reader) series() Op {
 	return Series{}
 }
 
+// seriesWithSets reads a series, see Entry.SeriesSets.
+func (r *reader) seriesWithSets() Op {
+	n := r.list("operations", MaxKeys)
+	ops := make([]Op, 0, n)
+	for ; n > 0; n-- {
+		r.opsLeft = n
+		spec := r.spec(inTxn)
+		switch {
+		case spec == nil:
+			return nil
+		case spec.Code == CodeSet:
+			ops = append(ops, r.seriesSet())
+		default:
+			ops = append(ops, spec.decode(r))
+		}
+	}
+	return Series{Ops: ops}
+}
+
+func (r *reader) seriesSet() Op {
+	*r.seriesSets = append(*r.seriesSets, r.setFields())
+	o := &(*r.seriesSets)[len(*r.seriesSets)-1]
+	if KindOf(o.Key) != ValueKind { // a *Set gets no overdraft
+		return *o
+	}
+	return o
+}
+
 // checkOp reads an operation of a series. The most frequent ones take no memory.
 func (r *reader) checkOp() {
 	spec := r.spec(inTxn)
@@ -61,7 +89,9 @@ func (o Series) Apply(s State) Result {
 		done := len(results)
 		s.Pause()
 		s.Begin()
-		results = applyBatch(s, o.Ops[done:], results, SeriesAnswer-size)
+		if _, isElement := o.Ops[done].(Element); isElement {
+			results = applyBatch(s, o.Ops[done:], results, SeriesAnswer-size)
+		}
 		if len(results) > done {
 			size += (&Result{Results: results[done:]}).Payload()
 			continue

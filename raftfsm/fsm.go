@@ -194,6 +194,7 @@ func (f *FSM) decode(data []byte) (op.Entry, error) {
 		return op.Entry{}, err
 	}
 	entry.Sets = &f.sets
+	entry.SeriesSets = &f.sets
 	for entry.Len() > 0 {
 		c, err := entry.Next()
 		if err != nil {
