@@ -54,8 +54,13 @@ type call struct {
 	toldAt int       // the number of that attempt
 }
 
-// maxSpareRaw is how many bytes of memory a call keeps for the next one.
-const maxSpareRaw = 4 << 10
+const (
+	// maxSpareRaw is how many bytes of memory a call keeps for the next one.
+	maxSpareRaw = 4 << 10
+	// A series of longSeries operations or more keeps up to maxSeriesRaw bytes, see Caller.seriesRaw.
+	longSeries   = 64
+	maxSeriesRaw = 256 << 10
+)
 
 // call returns a new call for o. Free it after use.
 func (c *Caller) call(o op.Op, opts Options) *call {
@@ -89,6 +94,9 @@ func (a *call) free() {
 	a.leaveLine()
 	c, raw := a.caller, a.raw
 	if cap(raw) > maxSpareRaw {
+		if cap(raw) <= maxSeriesRaw && isLongSeries(a.req.Op) {
+			c.seriesRaw.Store(new(raw))
+		}
 		raw = nil
 	}
 	*a = call{raw: raw}
@@ -258,9 +266,25 @@ func (a *call) complete() {
 		a.req.Level = op.Fresh
 	}
 	if a.caller.inside != nil && !a.readOnly && !spans(a.req.Op) { // a node copies the encoded command into its log
-		a.raw = op.AppendCommand(a.raw[:0], a.req.Command())
+		a.raw = op.AppendCommand(a.rawMemory(), a.req.Command())
 		a.req.Raw = a.raw
 	}
+}
+
+// rawMemory returns an empty buffer for the encoded command.
+func (a *call) rawMemory() []byte {
+	if isLongSeries(a.req.Op) {
+		spare := a.caller.seriesRaw.Swap(nil)
+		if spare != nil {
+			return (*spare)[:0]
+		}
+	}
+	return a.raw[:0]
+}
+
+func isLongSeries(o op.Op) bool {
+	series, ok := o.(op.Series)
+	return ok && len(series.Ops) >= longSeries
 }
 
 // atLevel sets the level and the bound of a read: an age in ms, or the newest log index that the

@@ -28,6 +28,8 @@ type Caller struct {
 	spread  spread
 	outages outages
 	spare   sync.Pool // of *call
+	// seriesRaw is memory for the next long series. A leader sends one per commit, so one is enough.
+	seriesRaw atomic.Pointer[[]byte]
 	// spareReads are *firstRead.
 	spareReads sync.Pool
 
