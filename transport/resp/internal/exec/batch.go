@@ -107,6 +107,7 @@ func (b *batch) attempt(try int) (settled bool) {
 	}
 	begun := time.Now()
 	t := b.newTx()
+	defer b.returnTable(t)
 	defer t.memory.Set(0)
 	n := b.run(t)
 	t.returnWorkspace()
@@ -173,12 +174,8 @@ func (b *batch) newTx() *Tx {
 	if first.ReadOnly || first.Observe != nil {
 		s.fresh, s.job = true, first
 	}
-	keys := 0
-	for _, j := range b.jobs {
-		keys += len(j.Keys)
-	}
-	keys = max(min(len(first.Keys), op.MaxTxnKeys), min(keys, op.MaxKeys)) // jobs may share keys, and not all may fit
-	t := &Tx{source: s, shared: b.shared(), leastOverdraft: op.FullOverdraft, byKey: make(map[string]*entry, keys)}
+	table := b.borrowTable(min(len(first.Keys), op.MaxTxnKeys))
+	t := &Tx{source: s, shared: b.shared(), leastOverdraft: op.FullOverdraft, entryTable: table}
 	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel}
 	t.named, t.memory.Account = t.logsPages() && s.groups.Settings.KeyEvents != 0, first.Memory
 	return t

@@ -52,6 +52,7 @@ type Executor struct {
 	ctx  context.Context // of commits, which do not end with one of their clients
 	seen caller.Seen     // by all jobs together
 
+	tables     sync.Pool // of *entryTable
 	workspaces sync.Pool // of *op.Workspace. Most runs are too short for their own to pay
 
 	mu     sync.Mutex

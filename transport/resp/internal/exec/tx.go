@@ -34,9 +34,7 @@ type Tx struct {
 	named  bool // keyspace events are on
 	shared bool // other jobs wait for it
 
-	byKey          map[string]*entry
-	entries        []*entry // in the order of their first use
-	spare          []entry
+	*entryTable
 	undo           []undo
 	epoch          int // changes with each savepoint
 	messages       []Message
@@ -201,12 +199,8 @@ func (t *Tx) entryOf(key []byte) *entry {
 	if !t.Hold(entryCost + len(key)) {
 		return &entry{tx: t}
 	}
-	if len(t.spare) == 0 {
-		t.spare = make([]entry, min(len(t.entries)+2, 64))
-	}
-	e := &t.spare[0]
-	e.tx, e.key, t.spare = t, key, t.spare[1:]
-	t.byKey[string(key)], t.entries = e, append(t.entries, e)
+	e := t.add(key)
+	e.tx = t
 	return e
 }
 

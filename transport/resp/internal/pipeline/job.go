@@ -64,6 +64,11 @@ func (p *Pipeline) runJob(members []*unit) {
 func (j *job) describe() *exec.Job {
 	first := j.units[0]
 	d := &exec.Job{Units: len(j.units), Run: j.run, ReadOnly: first.kind == read, Long: first.long, LargeAnswer: first.largeReply}
+	arguments := 0
+	for _, u := range j.units {
+		arguments += min(len(u.Args), usualKeys)
+	}
+	d.Keys = make([][]byte, 0, arguments)
 	for _, u := range j.units {
 		d.Keys = u.appendKeys(d.Keys)
 		d.MayBeLong = d.MayBeLong || u.flags&command.Script != 0

@@ -117,7 +117,7 @@ func (s *survey) findBlockedClients(queues *waiting.Queues, position int, awaite
 	if u.op != nil && u.op.Code() != op.CodeElement {
 		return awaited
 	}
-	for _, key := range u.appendKeys(nil) {
+	for _, key := range u.appendKeys(make([][]byte, 0, usualKeys)) {
 		switch {
 		case queues.Offered(key):
 			s.needsExecutor = true

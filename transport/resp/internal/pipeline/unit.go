@@ -36,6 +36,8 @@ const (
 	directElements = 1024
 	// LongElements is from how many elements on a command is known to take long.
 	LongElements = 8192
+	// usualKeys is how many keys the scripts of job libraries have at most.
+	usualKeys = 16
 	// freeReply is how many bytes a reply may have before it counts as memory of its own.
 	freeReply = 1 << 10
 	// writeEvents are the classes of keyspace events whose names only the executor knows.

@@ -1,0 +1,62 @@
+package exec
+
+const (
+	// blockEntries is how many entries share an allocation.
+	blockEntries = 32
+	// keptEntries is how many entries a table may have had, and still serve the next transaction.
+	keptEntries = 512
+)
+
+// entryTable has the keys of a transaction. Its memory is used again, so nothing may point to an entry after the commit.
+type entryTable struct {
+	byKey   map[string]*entry
+	entries []*entry // in the order of their first use
+
+	blocks []*[blockEntries]entry
+	used   int // entries of the blocks, including those that were discarded
+}
+
+// add returns the empty entry of a new key.
+func (t *entryTable) add(key []byte) *entry {
+	if t.used == len(t.blocks)*blockEntries {
+		t.blocks = append(t.blocks, new([blockEntries]entry))
+	}
+	e := t.at(t.used)
+	t.used++
+	e.key = key
+	t.byKey[string(key)] = e
+	t.entries = append(t.entries, e)
+	return e
+}
+
+func (t *entryTable) at(i int) *entry { return &t.blocks[i/blockEntries][i%blockEntries] }
+
+// borrowTable returns an empty table for about so many keys.
+func (x *Executor) borrowTable(keys int) *entryTable {
+	if keys <= keptEntries {
+		table, found := x.tables.Get().(*entryTable)
+		if found {
+			return table
+		}
+	}
+	return &entryTable{byKey: make(map[string]*entry, keys)}
+}
+
+// returnTable ends the use of a transaction.
+func (x *Executor) returnTable(t *Tx) {
+	table := t.entryTable
+	t.entryTable = nil
+	if table.used > keptEntries {
+		return
+	}
+	for i := range table.used {
+		e := table.at(i)
+		delete(table.byKey, string(e.key)) // clear would take as long as for the map's largest use
+		*e = entry{}
+	}
+	table.entries = table.entries[:0]
+	table.used = 0
+	if len(table.byKey) == 0 {
+		x.tables.Put(table)
+	}
+}
