@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 	"syscall"
 	"time"
@@ -42,6 +41,7 @@ func runNode(ctx context.Context, cfg server.Config, ownLimit bool, reload <-cha
 	beat := time.NewTicker(time.Second)
 	defer beat.Stop()
 	var unused garbage
+	ownPace := ownLimit && os.Getenv("GOGC") == ""
 	for {
 		select {
 		case <-ctx.Done():
@@ -55,62 +55,14 @@ func runNode(ctx context.Context, cfg server.Config, ownLimit bool, reload <-cha
 			if unused.due(allocatedBytes()) {
 				debug.FreeOSMemory()
 			}
+			if ownPace {
+				unused.pace()
+			}
 		case <-compact:
 			node.Compact()
 		case <-reload:
 			node.ReloadCertificates()
 		}
-	}
-}
-
-// Go keeps the memory of garbage for new objects. So after a large import, a node would keep up to --client-memory that it does not use. A
-// node that has become quiet returns it to the system. That is cheap, because the collector does not look at records.
-
-const (
-	// quietBytes is how much a quiet node allocates in a second, at most.
-	quietBytes = 1 << 20
-	// quietSeconds is how long it must be quiet. Memory that was returned is slow at its next use.
-	quietSeconds = 5
-	// leastGarbage is how many bytes must have been allocated since the last time.
-	leastGarbage = 64 << 20
-	// mostLimitLag is by how many bytes the heap's limit may be too low. The room for garbage does not grow with the data.
-	mostLimitLag = 32 << 20
-)
-
-// garbage decides when to return unused memory. Its numbers are results of allocatedBytes.
-type garbage struct {
-	last, returned uint64
-	quiet          int // seconds
-}
-
-// due is called once a second.
-func (g *garbage) due(allocated uint64) bool {
-	if g.quiet++; allocated-g.last > quietBytes {
-		g.quiet = 0
-	}
-	g.last = allocated
-	if g.quiet < quietSeconds || allocated-g.returned < leastGarbage {
-		return false
-	}
-	g.returned = allocated
-	return true
-}
-
-// allocatedBytes returns how much the process has allocated since its start.
-func allocatedBytes() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
-}
-
-// limitMemory tells the Go runtime how many bytes the node should have: for its data, and for
-// what clients may make it hold. By default the heap may grow to twice what is alive, so that
-// a node would need memory for its data twice. A small change is left out: each one stops the
-// program for a moment.
-func limitMemory(want int64) {
-	set := debug.SetMemoryLimit(-1)
-	if change := want - set; change > min(set/16, mostLimitLag) || -change > set/16 {
-		debug.SetMemoryLimit(want)
 	}
 }
 

@@ -112,6 +112,19 @@ func TestMemoryIsReturnedOnceAfterMuchWork(t *testing.T) {
 	}
 }
 
+func TestOnlyABusyNodeWithASmallHeapCollectsLessOften(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		quiet         int
+		liveMiB, want uint64
+	}{{0, 0, 400}, {0, 10, 400}, {0, 30, 200}, {0, 64, 100}, {0, 8000, 100}, {quietSeconds, 10, 100}} {
+		g := garbage{quiet: tc.quiet}
+		if got := g.percent(tc.liveMiB << 20); got != tc.want {
+			t.Errorf("%d MiB, quiet for %d s: GOGC is %d, want %d", tc.liveMiB, tc.quiet, got, tc.want)
+		}
+	}
+}
+
 func TestANodeServesDuringItsStopDelay(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
