@@ -5,10 +5,12 @@ APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 BENCHSTAT = golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 FUZZTIME ?= 30000x
+# The compiler optimizes for this CPU profile. It is not named default.pgo, since tests would then compile all packages twice.
+PGO ?= cmd/ringraft/cpu.pgo
 # The program names its commit, whatever GOFLAGS says. It has none if git cannot read the checkout.
-BUILD = -trimpath -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
+BUILD = -trimpath -pgo=$(PGO) -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 
-.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front plots dist check-chart clean
+.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front profile plots dist check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft.
 run: build
@@ -176,6 +178,13 @@ bench-front: SYSTEMS = standalone,redis
 bench-front: CASES = ^GET.*16|^SET, 256|^Redis protocol|^Go client|^64 callers
 bench-front: OUT = bench-out/front.json
 bench-front: bench-peers
+
+# profile records the compiler's CPU profile again. Run it before a release.
+profile: PGO = off
+profile: build bench-build
+	@rm -rf bench-out/profiles && mkdir -p bench-out/profiles
+	bin/peers -systems standalone -rows commands,bullmq -cases '× 16|^SET, 256|^LPUSH|prefix' -runs 1 -time 4s -profiles bench-out/profiles
+	go tool pprof -proto bin/ringraft bench-out/profiles/* >cmd/ringraft/cpu.pgo
 
 # plots draws the ratios to Redis in OUT as docs/plots/redis.svg.
 plots: bench-build

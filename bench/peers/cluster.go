@@ -37,6 +37,7 @@ type cluster struct {
 	wire     *wire    // between the nodes; nil where they are all on loopback
 	larger   *cluster // runs beside this one with ten times its keys, in the row growth
 	resp     []string // where the nodes speak RESP
+	admin    []string // where they serve profiles, with -profiles
 }
 
 // start starts a tool as a node, which runs in a directory of its own.

@@ -53,6 +53,7 @@ type options struct {
 	module        string        // directory of this module
 	dir           string        // where the lab is
 	out           string        // path of the JSON
+	profiles      string        // directory for CPU profiles, or ""
 	plot, plots   string        // paths: JSON to draw, directory of the drawings
 }
 
@@ -74,6 +75,7 @@ func parse(args []string) (options, error) {
 	f.StringVar(&o.module, "module", "bench/peers", "`DIR` of this program's source, which the peers are built by")
 	f.StringVar(&o.dir, "dir", "bench-out", "`DIR`, on a disk, for all that the systems write; it is removed")
 	f.StringVar(&o.out, "out", "bench-out/bench.json", "`FILE` to write the figures to, as JSON")
+	f.StringVar(&o.profiles, "profiles", "", "existing `DIR` for CPU profiles of Ringraft's leader, in rows that kill no node")
 	f.StringVar(&o.plot, "plot", "", "measure nothing, and draw the figures in `FILE`")
 	f.StringVar(&o.plots, "plots", "docs/plots", "`DIR` to draw to")
 	if err := f.Parse(args); err != nil {

@@ -30,13 +30,16 @@ func startGroups(groups int) starter {
 }
 
 func (l *lab) formNodes(ctx context.Context, nodes, groups int, flags ...string) (*cluster, error) {
-	addresses, err := freeAddresses(3 * nodes)
+	addresses, err := freeAddresses(4 * nodes)
 	if err != nil {
 		return nil, err
 	}
 	var members []member
 	for i := range nodes {
 		members = append(members, member{tool: ringraft, native: addresses[i], peer: addresses[nodes+i], resp: addresses[2*nodes+i]})
+		if l.profiles != "" {
+			members[i].admin = addresses[3*nodes+i]
+		}
 	}
 	if l.system == standalone {
 		flags = append(flags, "--resp-mode", "standalone")
@@ -66,8 +69,8 @@ func startWired(groups int) starter {
 	}
 }
 
-// member is a node to be: the tool that starts it, and where it listens. resp may be "".
-type member struct{ tool, native, peer, resp string }
+// member is a node to be: the tool that starts it, and where it listens. resp and admin may be "".
+type member struct{ tool, native, peer, resp, admin string }
 
 // form starts the nodes with flags, and waits until their leaders are in place.
 func (l *lab) form(ctx context.Context, groups int, members []member, flags ...string) (*cluster, error) {
@@ -95,6 +98,10 @@ func (l *lab) form(ctx context.Context, groups int, members []member, flags ...s
 		if m.resp != "" {
 			args = append(args, "--resp", m.resp)
 			c.resp = append(c.resp, m.resp)
+		}
+		if m.admin != "" {
+			args = append(args, "--admin", m.admin)
+			c.admin = append(c.admin, m.admin)
 		}
 		if err := c.start(id, m.tool, append(args, flags...)...); err != nil {
 			return nil, err

@@ -75,7 +75,7 @@ type measure struct {
 
 // read measures, and sees to it that what is read is what the measure says.
 func (m measure) read(ctx context.Context, c *cluster) ([]reading, error) {
-	readings, err := m.measure(ctx, c)
+	readings, err := m.profiled(ctx, c)
 	if err != nil {
 		return nil, err
 	}

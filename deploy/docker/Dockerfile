@@ -4,7 +4,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags=-s -o /ringraft ./cmd/ringraft && mkdir -m 0700 /data && mkdir -p -m 1777 /rootfs/tmp
+RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/ringraft/cpu.pgo -ldflags=-s -o /ringraft ./cmd/ringraft && mkdir -m 0700 /data && mkdir -p -m 1777 /rootfs/tmp
 
 FROM scratch
 COPY --from=build /ringraft /ringraft
