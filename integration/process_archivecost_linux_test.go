@@ -70,34 +70,42 @@ func cpuOfEndedChildren() time.Duration {
 	return cpuOf(&usage)
 }
 
-// TestCostOfAnArchive runs clusters with and without one in turn.
+// killAndMeasure returns the CPU time of the leader, and that of all nodes.
+func (c *liveCluster) killAndMeasure() (ofLeader, ofAll time.Duration) {
+	leader := c.leader(1)
+	before := cpuOfEndedChildren()
+	leader.kill()
+	ofLeader = cpuOfEndedChildren() - before
+	for _, n := range c.nodes {
+		if n != leader {
+			n.kill()
+		}
+	}
+	return ofLeader, cpuOfEndedChildren() - before
+}
+
+// TestCostOfAnArchive loads a cluster with one and a cluster without in short turns, so that a host whose speed varies affects both alike.
+// A part of the uploads then falls into the other cluster's turn. The CPU times include that part.
 func TestCostOfAnArchive(t *testing.T) {
 	if !*archiveCostFlag {
 		t.Skip("it needs -archive-cost")
 	}
-	const keys, times, pairs = 100_000, 20, 5
+	const keys, turns = 100_000, 60
 	pipelines := setPipelines("key:", keys, 128)
-	var ratios []float64
-	for pair := range pairs {
-		rates := map[bool]float64{}
-		for _, archives := range []bool{pair%2 == 0, pair%2 != 0} {
-			t.Run(fmt.Sprint("archive ", archives), func(t *testing.T) {
-				flags := []string{"--groups", "1", "--resp-mode", "standalone"}
-				if archives {
-					flags = append(flags, "--archive", t.TempDir())
-				}
-				c := startCluster(t, 3, flags...)
-				rates[archives] = keys * times / c.sendPipelines(pipelines, times).Seconds()
-				leader := c.leader(1)
-				before := cpuOfEndedChildren()
-				leader.kill()
-				t.Logf("%.0f SET/s, %v of the leader's CPU each", rates[archives], (cpuOfEndedChildren()-before)/(keys*times))
-			})
+	archiving := startCluster(t, 3, "--groups", "1", "--resp-mode", "standalone", "--archive", t.TempDir())
+	plain := startCluster(t, 3, "--groups", "1", "--resp-mode", "standalone")
+	order := []*liveCluster{archiving, plain}
+	seconds := map[*liveCluster]float64{}
+	for range turns {
+		for _, c := range order {
+			seconds[c] += c.sendPipelines(pipelines, 1).Seconds()
 		}
-		ratios = append(ratios, rates[true]/rates[false])
+		slices.Reverse(order)
 	}
-	slices.Sort(ratios)
-	t.Logf("throughput with an archive ÷ without: %.3f", ratios)
+	plainLeader, plainAll := plain.killAndMeasure()
+	leader, all := archiving.killAndMeasure()
+	t.Logf("%.0f SET/s without an archive. With one: throughput × %.3f, the leader's CPU × %.3f, that of all nodes × %.3f",
+		keys*turns/seconds[plain], seconds[plain]/seconds[archiving], leader.Seconds()/plainLeader.Seconds(), all.Seconds()/plainAll.Seconds())
 }
 
 // TestCostOfAnUndo reverts 10,000 keys of a million, with 1 kB each.
