@@ -105,13 +105,8 @@ func checked(check func(args [][]byte) error) func(Request) (op.Op, Render, erro
 
 // Elements returns about how many elements the operation of a command names or removes. A KiB of arguments counts as one.
 func (cmd *Spec) Elements(o op.Op) int64 {
-	var args [][]byte
-	switch o := o.(type) {
-	case op.Element:
-		args = o.Args
-	case op.Elements:
-		args = o.Args
-	}
+	e, _ := op.ElementOf(o)
+	args := e.Args
 	if cmd.Has(TakesCount) && len(args) == 1 {
 		count, _ := number.ParseInteger(args[0])
 		return count
