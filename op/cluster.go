@@ -214,6 +214,15 @@ type NodeHotKeys struct {
 	Reads  float64  `codec:"reads"` // of all keys
 	Writes float64  `codec:"writes"`
 	Keys   []HotKey `codec:"keys"` // the hottest first
+
+	Slow []SlowKeys `codec:"slow,omitempty"`
+}
+
+// SlowKeys are the first keys of a [SlowRequest].
+type SlowKeys struct {
+	ID   int64    `codec:"id"`
+	Keys [][]byte `codec:"keys"`
+	More int      `codec:"more"` // keys that are left out
 }
 
 // HotKey is a key that gets a hundredth of a node's reads or writes, or more, or that is pinned.

@@ -33,6 +33,8 @@ type Scan struct {
 	// Summaries asks for a [Summary] in the place of each value. Number then has the logical bytes of the group, and Found says that
 	// some of them are about to be freed. It needs the feature level Archives.
 	Summaries bool
+	// Sizes asks for summaries with only Type, and with the Bytes of the key and of its [Stat]. They read no pages. It needs the same level.
+	Sizes bool
 }
 
 // ScanGuide is a [View] that knows which slots a scan need not read.
@@ -76,6 +78,8 @@ func (o Scan) Code() Code {
 	switch {
 	case o.Summaries:
 		return CodeScanSummaries
+	case o.Sizes:
+		return CodeScanSizes
 	case o.Attached && o.Fronts:
 		return CodeScanFronts
 	case o.Attached:
@@ -157,6 +161,9 @@ const pageLook = 16 << 10
 func (o Scan) Read(v View) Result {
 	if o.Summaries {
 		return o.readSummaries(v)
+	}
+	if o.Sizes {
+		return o.readSizes(v)
 	}
 	slot, after, err := SplitCursor(o.Cursor)
 	if err != nil {

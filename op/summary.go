@@ -71,3 +71,15 @@ func (o Scan) readSummaries(v View) Result {
 	}
 	return res
 }
+
+// readSizes is Read for a scan with Sizes.
+func (o Scan) readSizes(v View) Result {
+	res := Scan{Prefix: o.Prefix, Cursor: o.Cursor, Last: o.Last, Limit: o.Limit}.Read(v)
+	for i, it := range res.Items {
+		stat := Stat{Key: it.Key}.Read(v)
+		s := Summary{Type: TypeOf(Record{Value: stat.Value, Tree: true}), Bytes: int64(len(it.Key)) + stat.Number}
+		res.Items[i].Found = true
+		res.Items[i].Value = s.encode()
+	}
+	return res
+}

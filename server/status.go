@@ -3,19 +3,28 @@ package server
 import (
 	"context"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // shownSlow is how many of the last slow requests a node tells of, and how many the dashboard shows.
-const shownSlow = 10
+const shownSlow = reqlog.Reported
 
 // describe adds what the node knows of its clients to its status.
 func (n *Node) describe(s *op.NodeStatus) {
 	n.countRequests(s)
+	s.RSS = residentBytes()
+	if dir, onDisk := n.store.(*storage.Dir); onDisk {
+		free, _ := dir.Free()
+		s.Disk = op.Usage{Used: dir.DiskSize() - free, Limit: dir.DiskSize()}
+	}
 	s.Clients = op.Usage{Used: int64(n.places.Taken()), Limit: int64(n.places.Limit())}
 	s.ClientMemory = op.Usage{Used: n.memory.Used(), Limit: n.memory.Limit()}
 	s.BadCertificate = n.certs != nil && n.certs.EndsSoon()
@@ -24,17 +33,30 @@ func (n *Node) describe(s *op.NodeStatus) {
 	}
 	for _, r := range n.requests.Last(shownSlow) {
 		s.Slow = append(s.Slow, op.SlowRequest{
-			Time: r.At.UnixMilli(), Front: r.Front, Operation: r.Words[0],
+			ID: r.ID, Time: r.At.UnixMilli(), Front: r.Front, Operation: r.Words[0],
 			Total: r.Took.Microseconds(), Waiting: r.Waited().Microseconds(), Log: r.Log.Microseconds(), Applying: r.Apply.Microseconds(),
 		})
 	}
 }
 
-// hotKeys returns the keys that the clients of all nodes read and write most. Whoever gets them must be an administrator.
+// residentBytes returns 0 on a system without /proc.
+func residentBytes() int64 {
+	process, err := procfs.Self()
+	if err != nil {
+		return 0
+	}
+	stat, err := process.Stat()
+	if err != nil {
+		return 0
+	}
+	return int64(stat.ResidentMemory())
+}
+
+// hotKeys returns the keys that the clients of all nodes read and write most, and those of slow requests. They are for administrators.
 func (n *Node) hotKeys(ctx context.Context) (any, error) {
 	var nodes []op.NodeHotKeys
 	err := n.ask(ctx, op.HotKeys{}, &nodes)
-	return document.NewHotKeys(nodes), err
+	return dashboardKeys{document.NewHotKeys(nodes), slowKeysOf(nodes)}, err
 }
 
 // ask does an operation on the cluster with all rights, and decodes the detail of its result.

@@ -70,7 +70,7 @@ func (c *cluster) run(t *testing.T) {
 	for i := range 3 {
 		id := fmt.Sprint("n", i+1)
 		node := exec.Command(c.program, "server", "--id", id, "--data", filepath.Join(t.TempDir(), id), "--native", c.address(0, i), "--peer", c.address(10, i),
-			"--resp", c.address(20, i), "--admin", c.address(30, i), "--init", strings.Join(members, ","))
+			"--resp", c.address(20, i), "--resp-mode", "standalone", "--admin", c.address(30, i), "--init", strings.Join(members, ","))
 		node.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGRAFT_") })
 		log, err := os.Create(filepath.Join(t.TempDir(), id+".log"))
 		if err != nil {

@@ -23,7 +23,7 @@ func TestTheDashboard(t *testing.T) {
 		run  func(*page, *cluster)
 	}{
 		{"key list", listKeys}, {"strings", editStrings}, {"collections", editCollections}, {"queues", pauseQueue},
-		{"overview", readOverview}, {"cluster", loseNodes},
+		{"overview", readOverview}, {"consumer groups", readGroups}, {"cluster", loseNodes},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { p.t = t; step.run(p, c) }) {
 			return
@@ -38,8 +38,7 @@ func seed(t *testing.T, c *cluster) {
 		users = append(users, fmt.Sprintf("SET user:%03d ann EX 864000", i))
 	}
 	c.say(t, users...)
-	c.say(t, "CONFIG SET slowlog-log-slower-than 0", "GET user:001", "CONFIG SET slowlog-log-slower-than 10000",
-		"SELECT 2", "SET greeting hello", `SET "bin\xff" "\x00\r\n\xfe"`, "SETRANGE large 65536 end", "RPUSH long "+strings.Repeat("a ", 50)+"last")
+	c.say(t, "GET user:001", "SELECT 2", "SET greeting hello", `SET "bin\xff" "\x00\r\n\xfe"`, "SETRANGE large 65536 end", "RPUSH long "+strings.Repeat("a ", 50)+"last")
 	c.call(t, "queue", "push", "mail", "user 7", "--id", "welcome-7", "--attempts", "1")
 	c.call(t, "queue", "work", "mail", "--until-empty", "--", "false")
 	c.call(t, "outbox", "emit", "orders", "order:7", "paid")
@@ -129,13 +128,27 @@ func pauseQueue(p *page, _ *cluster) {
 	p.look("queues")
 }
 
-func readOverview(p *page, _ *cluster) {
+func readGroups(p *page, _ *cluster) {
+	p.press("#largest", "events")
+	p.sees("#consumer-groups", markup+" 0 0 1 0-0")
+	p.look("stream")
 	p.press("header", "Overview")
+}
+
+func readOverview(p *page, c *cluster) {
+	c.say(p.t, "SELECT 3", "XADD events 1 text "+strings.Repeat("x", 4000), "XGROUP CREATE events "+markup+" 0",
+		"CONFIG SET slowlog-log-slower-than 0", "SET "+markup+" 1", "CONFIG SET slowlog-log-slower-than 10000000")
+	p.press("header", "Overview")
+	p.sees("#node-cards", "up master 127.")
+	p.sees("#node-cards", "MiB · disk")
+	p.press("#overview-page", "Scan all keys")
+	p.sees("#largest tbody tr", "events 3 stream")
 	p.sees("#rules", "user: allkeys-lru")
 	p.sees("#rules", "of 4 MiB 103 100% 0")
-	p.sees("#slowest", "redis")
+	p.sees("#slowest", "redis set @db3:"+markup)
 	p.sees("#requests-chart .legend", "n3")
 	p.look("overview")
+	p.run(`one("#memory-chart").scrollIntoView({block: "center"})`)
 	at, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]float64](`{ const box = one("#memory-chart .u-over").getBoundingClientRect(); [box.x + 20, box.y + 20] }`))
 	p.must(err)
 	p.must(chromedp.Do(p.ctx, chromedp.MouseEvent("mouseMoved", at[0], at[1])))

@@ -122,8 +122,9 @@ func (k *keys) noteBurningLocked() {
 	}
 }
 
-// HotKeys returns what the node's clients have read and written most in the last second.
+// HotKeys returns what the node's clients have read and written most in the last second, and the keys of its last slow requests.
 func (l *Log) HotKeys() op.NodeHotKeys {
+	slow := l.slowKeys()
 	k := l.keys
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -147,7 +148,7 @@ func (l *Log) HotKeys() op.NodeHotKeys {
 	slices.SortFunc(hot, func(a, b op.HotKey) int {
 		return cmp.Or(cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes), slices.Compare(a.Key, b.Key))
 	})
-	return op.NodeHotKeys{Reads: reads, Writes: writes, Keys: hot[:min(len(hot), mostHot)]}
+	return op.NodeHotKeys{Reads: reads, Writes: writes, Keys: hot[:min(len(hot), mostHot)], Slow: slow}
 }
 
 // rates tells of each hot key how many requests it got per second, and returns how many there were for all. The running window has lasted for a

@@ -26,7 +26,8 @@ type Request struct {
 	ID     int64
 	At     time.Time // of its answer
 	Front  string
-	Words  []string      // the operation and its arguments, shortened
+	Words  []string // the operation and its arguments, shortened
+	Keys   Keys
 	Client string        // its address
 	Name   string        // of the client, or ""
 	Took   time.Duration // from its arrival to its answer

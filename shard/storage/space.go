@@ -19,6 +19,7 @@ type space struct {
 	start time.Time    // for the monotonic clock: the system time may be set back
 	look  atomic.Int64 // when to look again, in ns since start
 	free  atomic.Int64 // bytes
+	total atomic.Int64 // bytes, without those that only root may use
 }
 
 func newSpace(path string, min int64) (*space, error) {
@@ -32,6 +33,7 @@ func (s *space) measure() error {
 		return fmt.Errorf("the free space cannot be read: %w", err)
 	}
 	s.free.Store(int64(fs.Bavail) * int64(fs.Bsize))
+	s.total.Store((int64(fs.Blocks-fs.Bfree) + int64(fs.Bavail)) * int64(fs.Bsize))
 	return nil
 }
 
@@ -53,6 +55,9 @@ func (d *Dir) Full() error { return d.space.under(d.space.min) }
 
 // Free returns the bytes that were free on the disk at the last call of Full.
 func (d *Dir) Free() (bytes int64, known bool) { return d.space.free.Load(), true }
+
+// DiskSize returns the used and the free bytes of the disk together.
+func (d *Dir) DiskSize() int64 { return d.space.total.Load() }
 
 // Free is as for [Dir]. There is no disk.
 func (m *Memory) Free() (bytes int64, known bool) { return 0, false }

@@ -108,6 +108,7 @@ func (c *call) count(took time.Duration, p *problem) {
 		log, apply := c.seen.Spent()
 		c.server.cfg.Requests.Add(reqlog.Request{
 			Front: "http", Words: reqlog.Shorten(c.action.id, c.key), Client: c.request.RemoteAddr, Took: took, Log: log, Apply: apply,
+			Keys: reqlog.FirstKeys(c.key),
 		})
 	}
 }

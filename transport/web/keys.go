@@ -65,37 +65,45 @@ func (d *Dashboard) sortedKeys(out http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
-		next, err := d.scan(ctx, s, r.FormValue("cursor"))
+		matching := op.Scan{Prefix: slices.Concat(database.Prefix(s.db), s.prefix)}
+		next, err := d.scan(ctx, matching, r.FormValue("cursor"), func(it op.Item) { s.offer(it.Key) })
 		if err != nil {
 			return nil, err
 		}
-		list := keyList{Prefixes: s.prefixLines(), Matches: s.matches, Skipped: s.skipped, Next: caller.CursorText(next), Scanned: 1}
-		if slot, _, end := op.SplitCursor(next); end == nil {
-			list.Scanned = float64(slot) / op.Slots
-		}
+		list := keyList{Prefixes: s.prefixLines(), Matches: s.matches, Skipped: s.skipped, Next: caller.CursorText(next), Scanned: shareBefore(next)}
 		list.Keys, err = describeAll(ctx, c, s.db, s.lowest)
 		return list, err
 	})
 }
 
-// scan offers s the keys of one part. It avoids client.ScanPage, which goes through the whole cluster for a rare prefix.
-func (d *Dashboard) scan(ctx context.Context, s *selection, cursor string) (next []byte, err error) {
-	prefix := slices.Concat(database.Prefix(s.db), s.prefix)
-	next, last, invalid := caller.ScanRange(string(prefix), cursor)
+// shareBefore returns the share of all slots that lie before a cursor.
+func shareBefore(cursor []byte) float64 {
+	slot, _, end := op.SplitCursor(cursor)
+	if end != nil {
+		return 1
+	}
+	return float64(slot) / op.Slots
+}
+
+// scan offers the items of one part. It avoids client.ScanPage, which goes through the whole cluster for a rare prefix.
+func (d *Dashboard) scan(ctx context.Context, o op.Scan, cursor string, offer func(op.Item)) (next []byte, err error) {
+	var invalid *op.Error
+	o.Cursor, o.Last, invalid = caller.ScanRange(string(o.Prefix), cursor)
 	if invalid != nil {
 		return nil, invalid
 	}
-	for n, start := 0, time.Now(); len(next) > 0 && n < d.scans && time.Since(start) < scanTime; n++ {
-		res := d.cfg.Cluster.Scan(ctx, op.Scan{Prefix: prefix, Cursor: next, Last: last, Limit: op.MaxKeys}, caller.Options{User: access.In(ctx), Level: op.Fresh})
+	o.Limit = op.MaxKeys
+	for n, start := 0, time.Now(); len(o.Cursor) > 0 && n < d.scans && time.Since(start) < scanTime; n++ {
+		res := d.cfg.Cluster.Scan(ctx, o, caller.Options{User: access.In(ctx), Level: op.Fresh})
 		if res.Err != nil {
 			return nil, res.Err
 		}
 		for _, it := range res.Items {
-			s.offer(it.Key)
+			offer(it)
 		}
-		next = res.Next
+		o.Cursor = res.Next
 	}
-	return next, nil
+	return o.Cursor, nil
 }
 
 // describeAll asks for all names at once. There are at most keysAtOnce.

@@ -51,6 +51,9 @@ type value struct {
 	TTL      int64         `json:"ttl_ms"`
 	Elements []elementLine `json:"elements,omitempty"`
 	Next     string        `json:"next,omitempty"` // the parameter from for the next elements
+
+	Groups     []consumerGroup `json:"groups,omitempty"` // the first ones of a stream
+	GroupCount int             `json:"group_count,omitempty"`
 }
 
 func newValue(s summary) value {
@@ -75,6 +78,9 @@ func (d *Dashboard) value(out http.ResponseWriter, r *http.Request) {
 		doc.Next = p.next
 		for _, e := range p.elements {
 			doc.Elements = append(doc.Elements, e.line())
+		}
+		if entries, isStream := elements.(stream); isStream && err == nil {
+			doc.Groups, doc.GroupCount, err = entries.groups(ctx)
 		}
 		return doc, err
 	})

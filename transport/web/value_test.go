@@ -221,3 +221,17 @@ func TestKeysNeedRightsAndWritesNeedTheHeader(t *testing.T) {
 	}
 	b.wantElements("a 1")
 }
+
+func TestAStreamShowsItsConsumerGroups(t *testing.T) {
+	t.Parallel()
+	b := newBoard(t)
+	for _, id := range []string{"1", "2", "3"} {
+		b.command("xadd", "k", id, "a", "b")
+	}
+	b.command("xgroup|create", "k", "mail", "1")
+	b.command("xgroup|createconsumer", "k", "mail", "worker")
+	got, _ := json.Marshal(get[value](b, "/value", "key", "k").Groups)
+	if want := `[{"text":"mail","consumers":1,"pending":0,"last_delivered":"1-0","lag":2}]`; string(got) != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -70,6 +70,7 @@ func New(cfg Config) *Dashboard {
 	d.mux.HandleFunc("GET /history", d.history)
 	d.mux.HandleFunc("GET /keys", d.keys)
 	d.mux.HandleFunc("GET /keys/sorted", d.sortedKeys)
+	d.mux.HandleFunc("GET /keys/largest", d.largestKeys)
 	d.mux.HandleFunc("GET /value", d.value)
 	d.mux.HandleFunc("PUT /value", writes(d.put))
 	d.mux.HandleFunc("DELETE /value", writes(d.remove))

@@ -74,6 +74,7 @@ func Operations() []op.Op {
 		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Database0: true},
 		op.Scan{Prefix: []byte{}, Cursor: op.ScanCursor(7, nil), Last: 9, Limit: 10, Attached: true, Fronts: true},
 		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Summaries: true},
+		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Sizes: true},
 		op.Replace{Key: key, Image: []byte("\x00\xc2\xc3\xc2\xc4\x00\xc4\x01v"), IfAbsent: true}, op.Upload{Key: key, Number: 2, Piece: value},
 		op.GetRange{Key: key, Start: 3, End: -1},
 		op.Edit{Key: key, Base: 7, Length: 1 << 20, Extents: []op.Extent{{At: 9, Bytes: value}}, TTL: 60_000, Deadline: 1 << 41, Sticky: true},

@@ -17,6 +17,7 @@ func (c *Client) noteSlow(q *command.Request, took, log, apply time.Duration) {
 		return
 	}
 	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, q.Args...), Name: c.Session.Label().Name, Took: took, Log: log, Apply: apply}
+	r.Keys = reqlog.FirstKeys(q.AppendUsedKeys(nil)...)
 	r.Client = c.Socket.RemoteAddr().String()
 	c.Server.Requests.Add(r)
 }

@@ -12,12 +12,19 @@ export const nodeState = (node) => node.down ? tag("down", "down") : tag(node.st
 /** @param {ClusterNode} node */
 export const nodeMemory = (node) => node.limit ? `${size(node.memory)} of ${size(node.limit)}` : size(node.memory);
 
+/** @param {ClusterNode} node */
+export const nodeRSS = (node) => node.rss ? size(node.rss) : "–";
+
+/** @param {ClusterNode} node */
+export const nodeDisk = (node) => node.disk_size ? `${size(node.disk_used)} of ${size(node.disk_size)}` : "–";
+
 /** @param {State} state */
 export function draw(state) {
   say($("cluster"), `Cluster ${state.cluster}, as ${state.node} sees it`);
   rows("nodes", state.nodes.map((n) => {
-    const reported = [n.version, nodeMemory(n), count(n.clients), count(n.lag)].map((text) => n.down ? "–" : text);
-    return [n.id, nodeState(n), n.zone || "–", ...reported, count(n.leads), count(n.replicas)];
+    const reported = [n.redis || "–", n.version, nodeMemory(n), nodeRSS(n), nodeDisk(n), count(n.clients), count(n.lag)].map((text) => n.down ? "–" : text);
+    const role = n.id === state.master && !n.down ? tag("master", "good") : "";
+    return [n.id, make("span", {}, nodeState(n), " ", role), n.zone || "–", ...reported, count(n.leads), count(n.replicas)];
   }));
   const down = new Set(state.nodes.filter((n) => n.down).map((n) => n.id));
   rows("groups", state.groups.map((g) => [

@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{id: string, state: string, down: boolean, zone: string, version: string, leads: number, replicas: number, memory: number,
- *   limit: number, lag: number, clients: number}} ClusterNode
+ *   limit: number, lag: number, clients: number, redis: string, rss: number, disk_used: number, disk_size: number}} ClusterNode
  * @typedef {{prefix: string, default: boolean, evict: string, max_bytes: number, no_flush: boolean, keys: number, bytes: number,
  *   hits: number, misses: number, evicted: number}} Rule
  */
@@ -11,6 +11,7 @@
  * @typedef {object} State
  * @property {string} node
  * @property {string} cluster
+ * @property {string} master
  * @property {string} state
  * @property {string} summary
  * @property {string[]} problems
@@ -20,7 +21,7 @@
  * @property {{text: string, done: number, total: number}[]} changes
  * @property {{time: number, text: string}[]} events
  * @property {{time: number, node: string, front: string, operation: string, total_us: number, waiting_us: number, log_us: number,
- *   applying_us: number}[]} slow
+ *   applying_us: number, id: number}[]} slow
  * @property {{bytes: number, capacity: number, databases: number[], rules: Rule[], applying: boolean}} memory
  * @property {{location: string, newest: number, age_ms: number, warnings: string[]}} [archive]
  */

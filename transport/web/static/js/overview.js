@@ -2,13 +2,18 @@
 
 import { ask, poll } from "./api.js";
 import { decode, escaped, fromText } from "./bytes.js";
-import { nodeMemory, nodeState } from "./cluster.js";
+import { nodeDisk, nodeMemory, nodeRSS, nodeState } from "./cluster.js";
 import { $, bar, control, make, rows, say, tag, update } from "./dom.js";
 import { clock, count, latency, percent, period, plural, size, sum } from "./format.js";
+import { findLargest } from "./largest.js";
 import { followLoad, hitRate } from "./load.js";
 import { link, searchFor, splitDatabase } from "./route.js";
 
-/** @import { Rule, State } from "./live.js" */
+/** @import { ClusterNode, Rule, State } from "./live.js" */
+/** @typedef {{key?: string, key_base64?: string}} NativeKey */
+
+/** @type {{node: string, id: number, keys: NativeKey[], more: number}[]} */
+let slowKeys = [];
 
 /** @param {URLSearchParams} parameters @param {AbortSignal} left */
 export function open(parameters, left) {
@@ -18,11 +23,12 @@ export function open(parameters, left) {
   range.onchange = () => location.assign(link("overview", { minutes: range.value }));
   followLoad(Number(range.value), left);
   poll(left, loadHotKeys);
+  $("find-largest").onclick = () => findLargest(left);
 }
 
 /** @param {State} state */
-export function draw({ nodes, memory, slow, archive }) {
-  update($("node-cards"), nodes.map((n) => make("li", {}, make("b", {}, n.id), nodeState(n), make("span", { class: "quiet" }, n.down ? "does not answer" : nodeMemory(n)))));
+export function draw({ nodes, master, memory, slow, archive }) {
+  update($("node-cards"), nodes.map((n) => nodeCard(n, master)));
   say($("memory"), size(memory.bytes));
   say($("capacity"), `${percent(memory.bytes / (memory.capacity || 1))} of ${size(memory.capacity)}`);
   update($("memory-bar"), [bar(memory.bytes, memory.capacity)]);
@@ -33,7 +39,30 @@ export function draw({ nodes, memory, slow, archive }) {
   rows("rules", memory.rules.map((r) => ruleRow(r, memory)));
   $("applying").hidden = !memory.applying;
   $("slow").hidden = slow.length === 0;
-  rows("slowest", slow.map((r) => [`${r.front} ${r.operation}`, clock(r.time), r.node, ...[r.total_us, r.waiting_us, r.log_us, r.applying_us].map(latency)]));
+  rows("slowest", slow.map((r) => [`${r.front} ${r.operation}`, keysOfSlow(r), clock(r.time), r.node, ...[r.total_us, r.waiting_us, r.log_us, r.applying_us].map(latency)]));
+}
+
+/** @param {ClusterNode} node @param {string} master */
+function nodeCard(node, master) {
+  const card = make("li", {}, make("b", {}, node.id), nodeState(node));
+  if (node.id === master && !node.down) card.append(tag("master", "good"), make("span", { class: "code" }, node.redis));
+  const usage = `records ${nodeMemory(node)} · RSS ${nodeRSS(node)} · disk ${nodeDisk(node)}`;
+  card.append(make("span", { class: "quiet" }, node.down ? "does not answer" : usage));
+  return card;
+}
+
+/** @param {NativeKey} native */
+function keyLink(native) {
+  const key = escaped(decode({ text: native.key, bytes: native.key_base64 }));
+  const { db, name } = splitDatabase(key);
+  return make("a", { class: "code", href: link("keys", { db, key: name }) }, key);
+}
+
+/** @param {State["slow"][number]} request */
+function keysOfSlow(request) {
+  const known = slowKeys.find((k) => k.node === request.node && k.id === request.id);
+  if (!known?.keys.length) return "–";
+  return make("span", { class: "keys" }, ...known.keys.map(keyLink), known.more ? `and ${count(known.more)} more` : "");
 }
 
 /** @param {State["archive"]} archive */
@@ -62,13 +91,11 @@ function ruleRow(rule, memory) {
 
 /** Only administrators get an answer, since names of keys can be secrets. */
 async function loadHotKeys() {
-  /** @type {{keys: {key?: string, key_base64?: string, reads_per_s: number, writes_per_s: number, nodes: {node: string}[]}[]} | null} */
+  /** @type {{keys: (NativeKey & {reads_per_s: number, writes_per_s: number, nodes: {node: string}[]})[], slow: typeof slowKeys} | null} */
   const hot = await ask("debug/hotkeys", {}).catch(() => null);
   $("hot").hidden = !hot?.keys.length;
   if (!hot) return 60000;
-  rows("hottest", hot.keys.map((k) => {
-    const key = escaped(decode({ text: k.key, bytes: k.key_base64 })), { db, name } = splitDatabase(key);
-    return [make("a", { class: "code", href: link("keys", { db, key: name }) }, key), k.nodes.map((n) => n.node).join(", "), count(k.reads_per_s), count(k.writes_per_s)];
-  }));
+  slowKeys = hot.slow;
+  rows("hottest", hot.keys.map((k) => [keyLink(k), k.nodes.map((n) => n.node).join(", "), count(k.reads_per_s), count(k.writes_per_s)]));
   return 2000;
 }

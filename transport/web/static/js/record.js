@@ -7,11 +7,13 @@ import { editor, pager } from "./editor.js";
 import { elementTable } from "./elements.js";
 import { count, period } from "./format.js";
 import { askForElement, askForTTL } from "./forms.js";
+import { groupTable } from "./groups.js";
 import { collections, sizeOf } from "./types.js";
 
 /** @import { Bytes, Encoded } from "./bytes.js" */
 /** @import { Summary } from "./scan.js" */
-/** @typedef {Encoded & Summary & {version: string, elements?: import("./elements.js").Row[], next?: string}} Value */
+/** @typedef {{groups?: import("./groups.js").ConsumerGroup[], group_count?: number}} Groups */
+/** @typedef {Encoded & Summary & Groups & {version: string, elements?: import("./elements.js").Row[], next?: string}} Value */
 /** @typedef {{offsets: number[], cursors: string[], find: Bytes}} Position has the starts of all pages up to the shown one */
 
 export class RecordView {
@@ -98,6 +100,7 @@ export class RecordView {
       this.#load({ find: unescaped(input.value), cursors: [""] });
     };
     return [
+      ...(value.groups ? [groupTable(value.groups, value.group_count ?? 0)] : []),
       search,
       elementTable(elements, { page: { ...page, type }, changed: (outcome) => this.#load({}, outcome), failed: (e) => say($("outcome"), e) }),
       pager(`Page ${count(cursors.length)}: ${count(elements.length)} of ${sizeOf(value)}. Click a cell to open it.`,
