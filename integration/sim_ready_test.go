@@ -196,3 +196,32 @@ func TestSimReadinessWithReplicasInQuarantine(t *testing.T) {
 		}
 	})
 }
+
+func TestSimOnlyAShutdownOfAllNodesEndsTheWaitToStop(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, c *simCluster) {
+		c.awaitAllWell()
+		c.halt("n2")
+		time.Sleep(3 * time.Second)
+		stopWithinAMinute := func(ids ...string) (stopped int) {
+			running := map[string]*shard.Node{}
+			for _, id := range ids {
+				running[id] = c.nodes[id].node
+			}
+			for end := time.Now().Add(time.Minute); len(running) > 0 && time.Now().Before(end); time.Sleep(time.Second) {
+				for id, node := range running {
+					if node.MayStopAsTold(t.Context()) == nil {
+						c.halt(id)
+						delete(running, id)
+					}
+				}
+			}
+			return len(ids) - len(running)
+		}
+		if stopWithinAMinute("n3") != 0 {
+			t.Fatal("n3 has stopped, although n1 needs it")
+		}
+		if got := stopWithinAMinute("n1", "n3"); got != 2 {
+			t.Errorf("%d nodes have stopped, want both", got)
+		}
+	})
+}

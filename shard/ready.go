@@ -2,14 +2,12 @@ package shard
 
 import (
 	"context"
-	"sync"
-	"time"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
-// What probes ask a node: does it serve, is it ready, may it stop? See docs/decisions/0026-one-diagnosis.md.
+// What probes ask a node: does it serve, and is it ready? See docs/decisions/0026-one-diagnosis.md.
 
 // Starting returns why the node takes no requests yet, or nil. While a node reads its data, the
 // other nodes serve requests.
@@ -85,41 +83,6 @@ func (g *group) upToDate() bool {
 		})
 	}
 	return false
-}
-
-// stopCheck is the last answer of MayStop. Anybody may ask for it, so other nodes are asked at most once in stopCheckAge.
-type stopCheck struct {
-	mu  sync.Mutex // not held while others are asked
-	at  time.Time
-	err error
-}
-
-const stopCheckAge = 250 * time.Millisecond
-
-// MayStop returns nil if each group keeps a working majority without this node. Otherwise the error gives the reason in one sentence.
-// It also returns nil where waiting cannot help: for a group with one wanted replica, and in a cluster of fewer than three nodes.
-func (n *Node) MayStop(ctx context.Context) error {
-	if n.meta.Load() == nil || n.MapEpoch() == 0 {
-		return nil // it serves no group yet
-	}
-	c := &n.stopCheck
-	c.mu.Lock()
-	if time.Since(c.at) < stopCheckAge {
-		defer c.mu.Unlock()
-		return c.err
-	}
-	c.at, c.err = time.Now(), op.Unavailable("%s is asking the other nodes; try again", n.cfg.ID)
-	c.mu.Unlock()
-
-	var err error
-	answers := n.statuses(ctx, health.Neighbours(n.cfg.ID, n.Map()))
-	if groups := health.GroupsNeeding(n.cfg.ID, n.Map(), answers); len(groups) > 0 {
-		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", n.cfg.ID, health.GroupNames(groups))
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.at, c.err = time.Now(), err
-	return err
 }
 
 // unready says which group on this node takes no requests, and why. It returns "" if all do.

@@ -39,6 +39,9 @@ func readiness(cfg Config) http.HandlerFunc {
 
 // awaitStop answers as soon as the node may stop.
 func awaitStop(cfg Config) http.HandlerFunc {
+	if cfg.MayStopAsTold != nil {
+		cfg.MayStop = cfg.MayStopAsTold
+	}
 	return func(out http.ResponseWriter, r *http.Request) {
 		ctx, end := r.Context(), time.Now().Add(stopPatience)
 		_ = http.NewResponseController(out).SetWriteDeadline(end.Add(answerTimeout)) // an error shows at the write

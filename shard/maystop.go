@@ -1,0 +1,97 @@
+package shard
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/health"
+)
+
+// This file decides whether a node may stop. A rolling restart must keep each majority, but the shutdown of a whole cluster must not
+// wait for one.
+
+const (
+	stopCheckAge = 250 * time.Millisecond
+	// stopRequestAge is how long a node counts as told to stop after its last call of MayStopAsTold.
+	stopRequestAge = 30 * time.Second
+	// shutdownTime is how long all nodes that answer must be told to stop. A short fault of the network must not look like a shutdown.
+	shutdownTime = 15 * time.Second
+)
+
+// stopCheck is the last answer of MayStop. Anybody may ask for it, so other nodes are asked at most once in stopCheckAge.
+type stopCheck struct {
+	mu  sync.Mutex // not held while others are asked
+	at  time.Time
+	err error
+
+	told    time.Time // the last call of MayStopAsTold
+	opposed time.Time // the last time that a node was not told to stop
+}
+
+// isTold reports whether the node waits to stop.
+func (c *stopCheck) isTold() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Since(c.told) < stopRequestAge
+}
+
+func (c *stopCheck) tell() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.told) >= stopRequestAge {
+		c.opposed = time.Now()
+	}
+	c.told = time.Now()
+}
+
+func (c *stopCheck) isShutdown() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.at.Sub(c.opposed) >= shutdownTime
+}
+
+// MayStopAsTold is [Node.MayStop] for a node that will stop as soon as it may. Call it again and again. It also returns nil when all
+// nodes that answer have been waiting to stop for 15 s.
+func (n *Node) MayStopAsTold(ctx context.Context) error {
+	n.stopCheck.tell()
+	err := n.MayStop(ctx)
+	if n.stopCheck.isShutdown() {
+		return nil
+	}
+	return err
+}
+
+func keepsRunning(s op.NodeStatus) bool { return s.State != health.StateDown && !s.ToldToStop }
+
+// MayStop returns nil if each group keeps a working majority without this node. Otherwise the error gives the reason in one sentence.
+// It also returns nil where waiting cannot help: for a group with one wanted replica, and in a cluster of fewer than three nodes.
+func (n *Node) MayStop(ctx context.Context) error {
+	if n.meta.Load() == nil || n.MapEpoch() == 0 {
+		return nil // it serves no group yet
+	}
+	c := &n.stopCheck
+	c.mu.Lock()
+	if time.Since(c.at) < stopCheckAge {
+		defer c.mu.Unlock()
+		return c.err
+	}
+	c.at, c.err = time.Now(), op.Unavailable("%s is asking the other nodes; try again", n.cfg.ID)
+	c.mu.Unlock()
+
+	var err error
+	answers := n.statuses(ctx, health.Neighbours(n.cfg.ID, n.Map()))
+	if groups := health.GroupsNeeding(n.cfg.ID, n.Map(), answers); len(groups) > 0 {
+		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", n.cfg.ID, health.GroupNames(groups))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.at = time.Now()
+	c.err = err
+	if ctx.Err() != nil || slices.ContainsFunc(answers, keepsRunning) {
+		c.opposed = c.at
+	}
+	return err
+}
