@@ -50,9 +50,19 @@ type httpHandler struct {
 	HTTPGet struct{ Path, Scheme string } `yaml:"httpGet"`
 }
 
+type variable struct {
+	Name, Value string
+	ValueFrom   struct {
+		Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
+	} `yaml:"valueFrom"`
+}
+
+// content takes the name and the key of a secret for what it contains.
+func (v variable) content() string { return v.Value + v.ValueFrom.Secret.Name + v.ValueFrom.Secret.Key }
+
 type container struct {
 	Args           []string
-	Env            []struct{ Name, Value string }
+	Env            []variable
 	ReadinessProbe httpHandler `yaml:"readinessProbe"`
 	LivenessProbe  httpHandler `yaml:"livenessProbe"`
 	Lifecycle      struct {
@@ -78,6 +88,7 @@ func TestChart(t *testing.T) {
 		t.Skip("needs what helm template prints: run .ci/run chart")
 	}
 	t.Run("values", checkChartValues)
+	t.Run("wrong values", checkWrongChartValues)
 	chart := readChart(t, *chartFlag)
 	p := newPods(t, chart["StatefulSet"])
 	for range 3 {
@@ -97,7 +108,11 @@ func TestChart(t *testing.T) {
 	for range 2 { // it can be repeated
 		for _, c := range append(users.InitContainers, users.Containers...) {
 			args := strings.NewReplacer("ringraft:7401", p.nodes[0].native, "/certs", admin).Replace(strings.Join(c.Args, "\n"))
-			if out, err := exec.Command(program(t), strings.Split(args, "\n")...).CombinedOutput(); err != nil {
+			job := exec.Command(program(t), strings.Split(args, "\n")...)
+			for _, e := range c.Env {
+				job.Env = append(job.Env, e.Name+"="+e.content())
+			}
+			if out, err := job.CombinedOutput(); err != nil {
 				t.Fatalf("%q: %v\n%s", args, err, out)
 			}
 		}
@@ -107,6 +122,7 @@ func TestChart(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.connect()
+	p.checkPlainRedisNeedsThePassword()
 	stop := p.write()
 	for i := range p.nodes {
 		n := p.nodes[len(p.nodes)-1-i] // in the order of Kubernetes
@@ -139,6 +155,37 @@ func TestChart(t *testing.T) {
 	joined.stop()
 	joined.start()
 	p.awaitIdle(joined, 2)
+	p.uninstall()
+}
+
+func (p *pods) checkPlainRedisNeedsThePassword() {
+	p.t.Helper()
+	conn, err := net.Dial("tcp", p.addresses["ringraft-0.ringraft-nodes.default.svc:6379"])
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "GET k\r\nAUTH redispassword\r\nGET k\r\nQUIT\r\n")
+	got, _ := io.ReadAll(conn)
+	if !strings.HasPrefix(string(got), "-NOAUTH") || !strings.HasSuffix(string(got), "+OK\r\n$-1\r\n+OK\r\n") {
+		p.t.Errorf("got %q, want NOAUTH, and then a login", got)
+	}
+}
+
+// uninstall tells all pods to stop. The first one is gone before the others hear of it.
+func (p *pods) uninstall() {
+	p.nodes[0].stop()
+	ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Minute)
+	defer cancel()
+	var hooks sync.WaitGroup
+	for _, n := range p.nodes[1:] {
+		hooks.Go(func() {
+			if _, err := askPod(ctx, n, p.set.Lifecycle.PreStop); err != nil {
+				p.t.Errorf("the hook of %s: %v", n.id, err)
+			}
+		})
+	}
+	hooks.Wait()
 }
 
 // checkNoSecondPodStops does what an upgrade does while the first pod is down: it tells the last one to stop.
@@ -238,7 +285,7 @@ func (p *pods) add() *liveNode {
 	dir := filepath.Join(p.dir, id)
 	launcher := []string{"env", "RINGRAFT_ID=" + id}
 	for _, e := range p.set.Env {
-		value := strings.NewReplacer("$(RINGRAFT_ID)", id, "/data/", dir+"/", "/certs", filepath.Join(dir, "certs")).Replace(e.Value)
+		value := strings.NewReplacer("$(RINGRAFT_ID)", id, "/data/", dir+"/", "/certs", filepath.Join(dir, "certs")).Replace(e.content())
 		for name, address := range p.addresses {
 			value = strings.ReplaceAll(value, name, address)
 		}

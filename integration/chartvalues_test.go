@@ -12,8 +12,8 @@ import (
 func checkChartValues(t *testing.T) {
 	t.Parallel()
 	const memory, clients = "RINGRAFT_MEMORY, value: ", "RINGRAFT_CLIENT_MEMORY, value: "
-	if out, err := exec.Command("helm", "template", "../deploy/helm/ringraft", "--is-upgrade").CombinedOutput(); err != nil || strings.Contains(string(out), "26379") {
-		t.Errorf("an upgrade must not add Sentinels: %v\n%s", err, out)
+	if out, err := exec.Command("helm", "template", "../deploy/helm/ringraft", "--is-upgrade").CombinedOutput(); err != nil || strings.Contains(string(out), "26379") || !strings.Contains(string(out), "storage: 10Gi") {
+		t.Errorf("an upgrade must not add Sentinels or change volumes: %v\n%s", err, out)
 	}
 	for name, c := range map[string]struct {
 		values    string
@@ -22,10 +22,11 @@ func checkChartValues(t *testing.T) {
 		"defaults": {"", []string{
 			memory + `"3072MiB"`, clients + `"512MiB"`, "ringraft.default.svc.cluster.local,",
 			// Kubernetes refuses an upgrade that changes one of these.
-			"podManagementPolicy: Parallel", "serviceName: ringraft-nodes", "- metadata: {name: data}", "resources: {requests: {storage: 10Gi}}",
-		}, []string{"subPath", "WARNING", "RINGRAFT_ARCHIVE", "envFrom"}},
+			"podManagementPolicy: Parallel", "serviceName: ringraft-nodes", "- metadata: {name: data}",
+			"storage: 15Gi", "{name: tmp, mountPath: /tmp}", "{name: tmp, emptyDir: {}}",
+		}, []string{"subPath", "WARNING", "RINGRAFT_ARCHIVE", "envFrom", "NetworkPolicy", "cert-manager", "memory: 2Gi"}},
 		"the values of 1.0.0, reused": {
-			"{resources: {limits: {memory: 2Gi}}, maxBytes: null, archive: null, clusterDomain: null, terminationGracePeriodSeconds: null}",
+			"{resources: {limits: {memory: 2Gi}}, maxBytes: null, password: null, redisTLS: null, networkPolicy: null, certs: {certManager: null}, envFrom: null, archive: null, clusterDomain: null, terminationGracePeriodSeconds: null}",
 			[]string{memory + `"2048MiB"`, clients + `"256MiB"`, "svc.cluster.local,", "terminationGracePeriodSeconds: 86400"}, []string{"WARNING"},
 		},
 		"too little memory": {"{maxBytes: 256MiB, resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}}", []string{memory + `"1024MiB"`, "needs 1828Mi"}, nil},
@@ -39,7 +40,7 @@ func checkChartValues(t *testing.T) {
 			`archive: {location: "s3://bucket/a?endpoint=localhost&region=r", keep: 30d, maxBytes: 50000000000, recipient: [age1a, age1b], secret: keys}`,
 			[]string{
 				`RINGRAFT_ARCHIVE, value: "s3://bucket/a?endpoint=localhost&region=r"`, `ARCHIVE_KEEP, value: "30d"`,
-				`ARCHIVE_MAX_BYTES, value: "50000000000"`, `ARCHIVE_RECIPIENT, value: "age1a,age1b"`, `secretRef: {name: "keys"}`,
+				`ARCHIVE_MAX_BYTES, value: "50000000000"`, `ARCHIVE_RECIPIENT, value: "age1a,age1b"`, `"secretRef":{"name":"keys"}`,
 			}, nil,
 		},
 		"one recipient": {
@@ -50,6 +51,30 @@ func checkChartValues(t *testing.T) {
 			"environment: {RINGRAFT_CLIENT_MEMORY: 1GiB, RINGRAFT_MIN_FREE: 100000000, GOMEMLIMIT: 2GiB}",
 			[]string{memory + `"3072MiB"`, clients + `"1GiB"`, `value: "100000000"`, `GOMEMLIMIT, value: "2GiB"`}, nil,
 		},
+		"a larger limit": {"resources: {limits: {memory: 8Gi}}", []string{"storage: 40Gi", "cpu: \"1\"\n              memory: 8Gi"}, []string{"WARNING"}},
+		"a small disk":   {"storage: {size: 10Gi}", []string{"storage: 10Gi", "needs up to 15Gi"}, nil},
+		"a variable from a secret": {
+			"environment: {RINGRAFT_REQUIREPASS: {valueFrom: {secretKeyRef: {name: s, key: k}}}}",
+			[]string{`RINGRAFT_REQUIREPASS, valueFrom: {"secretKeyRef":{"key":"k","name":"s"}}`}, []string{"map["},
+		},
+		"the company's certificate": {
+			`{password: {secret: p}, redisTLS: {secret: company, minVersion: "1.2"}}`,
+			[]string{`RESP_CERT, value: "/redis-tls/tls.crt"`, `MIN_TLS, value: "1.2"`, `secretName: "company"`, "mountPath: /redis-tls"}, nil,
+		},
+		"cert-manager": {
+			"{certs: {certManager: {enabled: true}}, users: [{name: ops, may: admin}], serviceMonitor: {enabled: true}}",
+			[]string{"selfSigned", "ringraft:///node/ringraft-2", "ringraft:///user/ops", "secretName: ringraft-2-tls", " name: ringraft-2-tls", "{key: tls.key, path: ringraft-2/tls.key}"},
+			[]string{"ringraft-certs", "node/ringraft-3"},
+		},
+		"an own issuer": {"certs: {certManager: {enabled: true, issuerRef: {name: vault}}}", []string{`issuerRef: {"name":"vault"}`}, []string{"selfSigned"}},
+		"a network policy": {
+			"networkPolicy: {enabled: true, clients: [{ipBlock: {cidr: 192.0.2.0/24}}]}",
+			[]string{"192.0.2.0/24\"}}]\n      ports: [{port: 6379}", "[{\"podSelector\":{}}]\n      ports: [{port: 7441}]"}, []string{"{port: 7411}"},
+		},
+		"scheduling and volumes": {
+			"{insecure: true, affinity: {nodeAffinity: {}}, priorityClassName: high, extraVolumes: [{name: ca, configMap: {name: ca}}], extraVolumeMounts: [{name: ca, mountPath: /ca}]}",
+			[]string{"nodeAffinity", `priorityClassName: "high"`, "- configMap:", "mountPath: /ca"}, nil,
+		},
 		"a new install":   {"", []string{`RINGRAFT_SENTINEL_NAME, value: "mymaster"`, "port: 26379"}, nil},
 		"no Sentinel":     {"sentinel: {enabled: false}", nil, []string{"26379"}},
 		"own --memory":    {"environment: {RINGRAFT_MEMORY: 1GiB}", []string{memory + `"1GiB"`}, nil},
@@ -57,11 +82,7 @@ func checkChartValues(t *testing.T) {
 		"metrics":         {"serviceMonitor: {enabled: true}", []string{"jobLabel: app.kubernetes.io/name"}, nil},
 		"no certificates": {"insecure: true", []string{`"/readyz?stop=wait", port: admin, scheme: HTTP}`}, []string{"/certs"}},
 	} {
-		values := filepath.Join(t.TempDir(), "values.yaml")
-		if err := os.WriteFile(values, []byte(c.values), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		out, err := exec.Command("helm", "install", "ringraft", "../deploy/helm/ringraft", "--namespace", "default", "--dry-run=client", "--values", values).CombinedOutput()
+		out, err := renderChart(t, c.values)
 		if err != nil {
 			t.Errorf("%s: %v\n%s", name, err, out)
 			continue
@@ -72,6 +93,39 @@ func checkChartValues(t *testing.T) {
 					t.Errorf("%s: the chart has %q: %v, want %v", name, text, !want, want)
 				}
 			}
+		}
+	}
+}
+
+func renderChart(t *testing.T, text string) ([]byte, error) {
+	t.Helper()
+	values := filepath.Join(t.TempDir(), "values.yaml")
+	if err := os.WriteFile(values, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return exec.Command("helm", "install", "ringraft", "../deploy/helm/ringraft", "--namespace", "default", "--dry-run=client", "--values", values).CombinedOutput()
+}
+
+func checkWrongChartValues(t *testing.T) {
+	t.Parallel()
+	for values, cause := range map[string]string{
+		"environment: {RINGRAFT_REQUIREPASS: {secretKeyRef: {name: s, key: k}}}":      "valueFrom",
+		"environment: {RINGRAFT_REQUIREPASS: {valueFrom: {secretKeyRef: {name: s}}}}": "key",
+		"environment: [{name: A, value: b}]":                                          "environment",
+		"password: hunter2":                                                           "password",
+		"replicaCount: 5":                                                             "replicaCount",
+		"replicas: 2":                                                                 "replicas",
+		`insecure: "false"`:                                                           "insecure",
+		"users: [{name: ops, may: admin, password: x}]":                               "password",
+		"resources: {limits: {memory: 3GB}}":                                          "memory",
+		"networkPolicy: {enabled: true, clients: [{app: shop}]}":                      "app",
+		"redisTLS: {enabled: false}":                                                  "password.secret",
+		"{insecure: true, redisTLS: {enabled: true}}":                                 "needs a certificate",
+		"{insecure: true, certs: {certManager: {enabled: true}}}":                     "insecure",
+	} {
+		out, err := renderChart(t, values)
+		if err == nil || !strings.Contains(string(out), cause) {
+			t.Errorf("%s: got %v and %.300s, want an error with %q", values, err, out, cause)
 		}
 	}
 }

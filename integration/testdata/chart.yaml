@@ -3,3 +3,5 @@ users:
   - {name: ops, may: admin}
   - {name: shop, writes: "shop:", may: scan}
 serviceMonitor: {enabled: true}
+password: {secret: redis}
+redisTLS: {enabled: false}

@@ -18,8 +18,24 @@ certs:
   # Secret with the certificates: ca.crt, and POD.crt and POD.key for each pod. By default NAME-certs.
   # The notes of the chart show how to make it.
   secret: ""
+  # cert-manager issues and renews them instead, and also the certificate of the first user.
+  certManager:
+    enabled: false
+    # By default the chart creates a CA. Another issuer must sign for this cluster alone, and must fill in ca.crt.
+    issuerRef: {} # {name: ringraft, kind: Issuer}
 # Use no certificates. Whoever reaches a pod can then read and change all data.
 insecure: false
+
+# An existing Secret with the password of the default user, as with requirepass in Redis.
+password:
+  secret: ""
+  key: password
+
+# TLS on the ports for Redis and Sentinel clients.
+redisTLS:
+  enabled: null # on if there are certificates. false needs a password
+  secret: "" # an existing Secret with tls.crt and tls.key, in place of the node's certificate
+  minVersion: "" # "1.2" for old clients
 
 # Users of the cluster. Without any, whoever reaches a port for clients may do everything. The first one must be
 # an administrator. They log in with their certificates, or after "ringraft user secret NAME" with a secret.
@@ -35,7 +51,7 @@ sentinel:
   name: mymaster
 
 storage:
-  size: 10Gi
+  size: "" # five times the memory limit; an upgrade keeps what the release has
   className: "" # that of the cluster
 
 # Continuous backups. They are off without a location.
@@ -47,9 +63,9 @@ archive:
   # An existing Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. All its keys become variables of the nodes.
   secret: ""
 
-# The chart passes the memory limit, or else the request, as --memory.
+# The chart passes the memory limit, or else the request, as --memory. By default the request equals the limit.
 resources:
-  requests: {cpu: "1", memory: 2Gi}
+  requests: {cpu: "1"}
   limits: {memory: 3Gi}
 # The limits of a new cluster follow from that memory. If yours has a fixed max-bytes, give it here to be warned of too little memory.
 maxBytes: ""
@@ -65,8 +81,17 @@ zones:
   # copies it from the machine since version 1.35. Without the label there are no zones.
   label: topology.kubernetes.io/zone
 
-# More flags of "ringraft server", as environment: {RINGRAFT_MEMORY: 1GiB}
+# More flags of "ringraft server", and other variables:
+#   RINGRAFT_MAXMEMORY_POLICY: noeviction
+#   AWS_SECRET_ACCESS_KEY: {valueFrom: {secretKeyRef: {name: s3, key: secret}}}
 environment: {}
+envFrom: []
+
+# Only the nodes may then reach each other's peer port. Both lists are the "from" of a NetworkPolicy.
+networkPolicy:
+  enabled: false
+  clients: [] # by default all pods of the namespace
+  monitoring: [] # for metrics and the dashboard; the same default
 
 serviceMonitor:
   enabled: false # needs the Prometheus operator
@@ -77,3 +102,7 @@ serviceMonitor:
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
+affinity: {}
+priorityClassName: ""
+extraVolumes: []
+extraVolumeMounts: []

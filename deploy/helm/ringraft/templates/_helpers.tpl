@@ -17,6 +17,28 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.certs.secret | default (printf "%s-certs" (include "name" .)) }}
 {{- end }}
 
+{{- define "adminSecret" -}}
+{{ .Values.adminSecret | default (printf "%s-admin" (include "name" .)) }}
+{{- end }}
+
+{{- /* "true" if cert-manager issues the certificates, or nothing. */}}
+{{- define "certManager" -}}
+{{ if (.Values.certs.certManager).enabled }}true{{ end }}
+{{- end }}
+
+{{- /* The valueFrom of the default user's password, as YAML, or nothing. */}}
+{{- define "passwordSource" -}}
+{{- with (.Values.password).secret -}}
+secretKeyRef: {name: {{ . | quote }}, key: {{ $.Values.password.key | default "password" | quote }}}
+{{- end }}
+{{- end }}
+
+{{- /* The labels by which the NetworkPolicy knows the job that adds users. */}}
+{{- define "usersSelector" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}-users
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
 {{- define "security" -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
@@ -55,22 +77,47 @@ capabilities: {drop: [ALL]}
 {{- include "quantityMiB" (regexReplaceAll "([KMGT])I?$" (include "text" . | upper | trimSuffix "B") "${1}i") }}
 {{- end }}
 
+{{- /* A cache fills its memory, and Kubernetes first evicts pods that exceed their request. So that follows the limit. */}}
+{{- define "resources" -}}
+{{- $resources := .Values.resources | default dict | deepCopy }}
+{{- if and $resources (not ($resources.requests).memory) }}
+{{- $requests := set ($resources.requests | default dict) "memory" (($resources.limits).memory | default "2Gi") }}
+{{- $_ := set $resources "requests" $requests }}
+{{- end }}
+{{- toYaml $resources }}
+{{- end }}
+
+{{- /* The size of a volume. Kubernetes refuses an upgrade that changes it. Charts up to 1.1.0 had 10Gi. */}}
+{{- define "storageSize" -}}
+{{- $size := "10Gi" }}
+{{- if .Release.IsInstall }}
+{{- with include "memory" . | fromYaml }}{{ $size = printf "%sGi" .diskGiB }}{{ end }}
+{{- end }}
+{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "name" .)) }}
+{{- $size = .spec.resources.requests.storage }}
+{{- end }}
+{{- include "text" (.Values.storage.size | default $size) }}
+{{- end }}
+
 {{- /*
 How a pod's memory is divided, in MiB, as YAML. It is empty without a limit and a request.
 "needed" is the limit at which full groups of a fixed maxBytes fit, see docs/sizing.md.
 */}}
 {{- define "memory" -}}
-{{- $resources := .Values.resources | default dict }}
+{{- $resources := include "resources" . | fromYaml }}
 {{- with get ($resources.limits | default dict) "memory" | default (get ($resources.requests | default dict) "memory") }}
 {{- $limit := include "quantityMiB" . | int64 }}
 {{- $group := include "sizeMiB" ($.Values.maxBytes | default "256MiB") | int64 }}
 {{- $clients := ternary 512 (div $limit 8) (ge $limit 3072) }}
-{{- with get ($.Values.environment | default dict) "RINGRAFT_CLIENT_MEMORY" }}{{ $clients = include "sizeMiB" . | int64 }}{{ end }}
+{{- with get ($.Values.environment | default dict) "RINGRAFT_CLIENT_MEMORY" }}
+{{- if not (kindIs "map" .) }}{{ $clients = include "sizeMiB" . | int64 }}{{ end }}
+{{- end }}
 {{- $others := add $clients 192 }}
 {{- $nodes := max $.Values.nodes 1 }}
 {{- $groups := divf (mul ($.Values.groups | default 4) (min $.Values.replicas $nodes)) $nodes | ceil | int64 }}
 limit: "{{ $limit }}"
 clients: "{{ $clients }}"
+diskGiB: "{{ divf (mul $limit 5) 1024 | ceil | int64 }}"
 needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 4) $others) 8) 7 }}{{ else }}0{{ end }}"
 {{- end }}
 {{- end }}

@@ -12,6 +12,22 @@
 {{- if and $archive.location (not (hasPrefix "s3://" $archive.location)) }}
 {{- fail "archive.location must begin with s3://, because the pods share no directory" }}
 {{- end }}
+{{- $redisTLS := .Values.redisTLS | default dict }}
+{{- $plainRedis := eq (toString $redisTLS.enabled) "false" }}
+{{- $mayHavePassword := or (include "passwordSource" .) (.Values.environment).RINGRAFT_REQUIREPASS (.Values.environment).RINGRAFT_REQUIREPASS_FILE .Values.envFrom }}
+{{- if and (or $plainRedis $redisTLS.secret) (not .Values.insecure) (not $mayHavePassword) }}
+{{- fail "redisTLS opens the Redis port to clients without the cluster's certificates; set password.secret" }}
+{{- end }}
+{{- if and $plainRedis (or $redisTLS.secret $redisTLS.minVersion) }}
+{{- fail "redisTLS.enabled is false; remove its secret and minVersion" }}
+{{- end }}
+{{- if and (or $redisTLS.enabled $redisTLS.minVersion) .Values.insecure (not $redisTLS.secret) }}
+{{- fail "redisTLS needs a certificate; set its secret, or remove insecure" }}
+{{- end }}
+{{- $envFrom := .Values.envFrom | default list }}
+{{- if and $archive.location $archive.secret }}
+{{- $envFrom = append $envFrom (dict "secretRef" (dict "name" (include "text" $archive.secret))) }}
+{{- end }}
 {{- $init := list }}
 {{- $join := list }}
 {{- range until (max $initial 3 | int) }}
@@ -62,6 +78,12 @@ spec:
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       topologySpreadConstraints:
         {{- range $key, $when := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
@@ -116,12 +138,25 @@ spec:
             {{- $_ := set $env "RINGRAFT_INIT" (join "," $init) }}
             {{- end }}
             {{- $_ := set $env (ternary "RINGRAFT_INSECURE" "RINGRAFT_CERTS" .Values.insecure) (ternary "true" "/certs/$(RINGRAFT_ID)" .Values.insecure) }}
-            {{- range $key, $value := mergeOverwrite $env .Values.environment }}
+            {{- with include "passwordSource" . }}
+            {{- $_ := set $env "RINGRAFT_REQUIREPASS" (dict "valueFrom" (fromYaml .)) }}
+            {{- end }}
+            {{- if $plainRedis }}{{ $_ := set $env "RINGRAFT_RESP_TLS" "off" }}{{ end }}
+            {{- with $redisTLS.minVersion }}{{ $_ := set $env "RINGRAFT_RESP_MIN_TLS" . }}{{ end }}
+            {{- if $redisTLS.secret }}
+            {{- $_ := set $env "RINGRAFT_RESP_CERT" "/redis-tls/tls.crt" }}
+            {{- $_ := set $env "RINGRAFT_RESP_KEY" "/redis-tls/tls.key" }}
+            {{- end }}
+            {{- range $key, $value := .Values.environment }}{{ $_ := set $env $key $value }}{{ end }}
+            {{- range $key, $value := $env }}
+            {{- if kindIs "map" $value }}
+            - {name: {{ $key }}, valueFrom: {{ toJson $value.valueFrom }}}
+            {{- else }}
             - {name: {{ $key }}, value: {{ include "text" $value | quote }}}
             {{- end }}
-          {{- if and $archive.location $archive.secret }}
-          envFrom:
-            - secretRef: {name: {{ include "text" $archive.secret | quote }}}
+            {{- end }}
+          {{- with $envFrom }}
+          envFrom: {{ toJson . }}
           {{- end }}
           ports:
             - {name: native, containerPort: 7401}
@@ -145,24 +180,43 @@ spec:
             terminationGracePeriodSeconds: 60
           lifecycle:
             # With the policy Parallel, an upgrade deletes a pod even if one with a lower number is down. This hook keeps the node
-            # running until no group needs it. After that, --stop-delay lets new clients go to other nodes.
+            # running until no group needs it, or all running pods are told to stop, as in an uninstall.
+            # After that, --stop-delay lets new clients go to other nodes.
             preStop:
               httpGet: {path: "/readyz?stop=wait", port: admin, scheme: {{ $scheme }}}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          resources: {{- include "resources" . | nindent 12 }}
           securityContext: {{- include "security" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             {{- if not .Values.insecure }}
             # Kubernetes updates the files of a secret only if the whole volume is mounted.
             - {name: node-certs, mountPath: /certs, readOnly: true}
             {{- end }}
-      {{- if not .Values.insecure }}
+            {{- if $redisTLS.secret }}
+            - {name: redis-tls, mountPath: /redis-tls, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
+        {{- if not .Values.insecure }}
         {{- $ordinals := until (include "certOrdinals" . | int) }}
         - name: node-certs
           projected:
             defaultMode: 0440
             sources:
+              {{- if include "certManager" . }}
+              {{- range $ordinal := $ordinals }}
+              - secret:
+                  name: {{ $name }}-{{ $ordinal }}-tls
+                  optional: true # the spare ordinals have none
+                  items:
+                    {{- range list "ca.crt" "tls.crt" "tls.key" }}
+                    - {key: {{ . }}, path: {{ $name }}-{{ $ordinal }}/{{ . }}}
+                    {{- end }}
+              {{- end }}
+              {{- else }}
               - secret:
                   name: {{ include "certs" . }}
                   items:
@@ -177,7 +231,16 @@ spec:
                     - {key: {{ $name }}-{{ . }}.crt, path: {{ $name }}-{{ . }}/tls.crt}
                     - {key: {{ $name }}-{{ . }}.key, path: {{ $name }}-{{ . }}/tls.key}
                     {{- end }}
-      {{- end }}
+              {{- end }}
+        {{- end }}
+        - {name: tmp, emptyDir: {}}
+        {{- with $redisTLS.secret }}
+        - name: redis-tls
+          secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -185,4 +248,4 @@ spec:
         {{- with .Values.storage.className }}
         storageClassName: {{ . }}
         {{- end }}
-        resources: {requests: {storage: {{ .Values.storage.size }}}}
+        resources: {requests: {storage: {{ include "storageSize" . }}}}

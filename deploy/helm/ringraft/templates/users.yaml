@@ -13,9 +13,12 @@ metadata:
 spec:
   backoffLimit: 20
   template:
+    metadata:
+      labels: {{- include "usersSelector" . | nindent 8 }}
     spec:
       restartPolicy: OnFailure
       automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -24,6 +27,11 @@ spec:
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- /* A cluster with a password has its administrator from the start. */}}
+      {{- $env := list }}
+      {{- with include "passwordSource" . }}
+      {{- $env = list (dict "name" "RINGRAFT_USER" "value" "default") (dict "name" "RINGRAFT_SECRET" "valueFrom" (fromYaml .)) }}
+      {{- end }}
       {{- $steps := list }}
       {{- range $i, $user := .Values.users }}
       {{- $args := list "user" "set" (include "text" $user.name) "--create" "--endpoints" (printf "%s:7401" (include "name" $)) "--certs" "/certs" "--timeout" "60s" }}
@@ -31,7 +39,7 @@ spec:
       {{- with get $user $flag }}{{ $args = concat $args (list (printf "--%s" $flag) (include "text" .)) }}{{ end }}
       {{- end }}
       {{- $steps = append $steps (dict
-        "name" (printf "user-%d" $i) "args" $args
+        "name" (printf "user-%d" $i) "args" $args "env" $env
         "image" (include "image" $) "imagePullPolicy" $.Values.image.pullPolicy
         "securityContext" (include "security" $ | fromYaml)
         "volumeMounts" (list (dict "name" "certs" "mountPath" "/certs" "readOnly" true))) }}
@@ -42,5 +50,5 @@ spec:
       containers: {{- toYaml (list (last $steps)) | nindent 8 }}
       volumes:
         - name: certs
-          secret: {secretName: {{ .Values.adminSecret | default (printf "%s-admin" (include "name" .)) }}, defaultMode: 0440}
+          secret: {secretName: {{ include "adminSecret" . }}, defaultMode: 0440}
 {{- end }}

@@ -1,0 +1,24 @@
+{{- if (.Values.networkPolicy).enabled }}
+{{- $namespace := list (dict "podSelector" dict) }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "name" . }}
+  labels: {{- include "labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- include "selector" . | nindent 14 }}
+    - from:
+        - podSelector:
+            matchLabels: {{- include "usersSelector" . | nindent 14 }}
+      ports: [{port: 7401}]
+    - from: {{ .Values.networkPolicy.clients | default $namespace | toJson }}
+      ports: [{port: 6379}, {port: 26379}, {port: 7401}, {port: 7431}]
+    - from: {{ .Values.networkPolicy.monitoring | default $namespace | toJson }}
+      ports: [{port: 7441}]
+{{- end }}
