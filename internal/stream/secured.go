@@ -292,10 +292,16 @@ func (c *Secured) Close() error {
 // goodbyeSize is the size in bytes of the record with which TLS 1.3 ends a connection.
 const goodbyeSize = 24
 
+// alertHeader begins the record with which TLS 1.2 ends a connection.
+const alertHeader = "\x15\x03\x03\x00"
+
 // HungUp is [Socket.HungUp]. It also sees a goodbye, if nothing else is left to read. It is encrypted, so only its size tells it.
 func (c *Secured) HungUp() bool {
 	next := make([]byte, goodbyeSize+1)
 	n, _ := c.wire.peek(next)
+	if string(next[:len(alertHeader)]) == alertHeader {
+		return true
+	}
 	return n == goodbyeSize && next[3] == 0 && int(next[4]) == goodbyeSize-5 || c.wire.HungUp()
 }
 

@@ -22,6 +22,9 @@ func acknowledged(conn net.Conn) uint64 { return tcpInfo(conn).Bytes_acked }
 // false if conn is closed.
 func InTransit(conn net.Conn) (n int, ok bool) {
 	err := control(conn, func(fd uintptr) {
+		if UnixPath(conn) != "" { // its peer has what was written, and SIOCOUTQ counts the kernel's buffers
+			return
+		}
 		n, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) // it fails for a socket that is not TCP: its peer has what was written
 	})
 	return n, err == nil

@@ -130,7 +130,7 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 		return err
 	}
 	if c.server.monitors.any() {
-		c.server.monitors.show(q.MonitorLine(q.DB, c.socket.RemoteAddr().String(), args))
+		c.server.monitors.show(q.MonitorLine(q.DB, c.admin.MonitorAddress(), args))
 	}
 	q.Enter()
 	if err := q.CheckKeys(c.session.User()); err != nil {

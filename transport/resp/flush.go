@@ -69,7 +69,7 @@ func (f *flusher) begin(ctx context.Context) (done bool, err error) {
 		if !user.May(access.Scan) { // a refused flush is no event
 			return false, wire.ErrorOf(op.Forbids(op.Scan{}, user))
 		}
-		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(user.Name(), "default"), Client: f.conn.socket.RemoteAddr().String()}
+		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(user.Name(), "default"), Client: f.conn.admin.Address()}
 		if !f.all {
 			o.Command = fmt.Sprint("FLUSHDB ", int(f.db))
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
@@ -120,10 +121,17 @@ func (c *Client) describe() string {
 	unsent := c.Unsent()
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
 		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
-		s.ID, c.Socket.RemoteAddr(), c.Socket.LocalAddr(), descriptor(c.Socket), l.Name,
-		int(time.Since(s.Since).Seconds()), int(time.Since(c.LastActive()).Seconds()), flagsOf(&l), l.DB,
+		s.ID, c.Address(), c.localAddress(), descriptor(c.Socket), l.Name,
+		int(time.Since(s.Since).Seconds()), int(time.Since(c.LastActive()).Seconds()), c.flags(&l), l.DB,
 		l.Topics[pubsub.ChannelTopic], l.Topics[pubsub.PatternTopic], l.Topics[pubsub.ShardTopic], queued, l.Watched,
 		l.MultiBytes, unsent, unsent, s.Account.Held(), cmd, c.UserName(), l.Redirection(), l.Proto, l.Library, l.Version)
+}
+
+func (c *Client) flags(l *session.Label) string {
+	if stream.UnixPath(c.Socket) != "" {
+		return strings.TrimPrefix(flagsOf(l), "N") + "U"
+	}
+	return flagsOf(l)
 }
 
 func flagsOf(l *session.Label) string {
@@ -211,7 +219,7 @@ func ofType(name string) (func(*Client) bool, error) {
 func clientKill(c *Client, q command.Request, r *wire.Reply) error {
 	if len(q.Args) == 2 {
 		for _, x := range c.Server.Clients() {
-			if x.Socket.RemoteAddr().String() == string(q.Args[1]) {
+			if x.Address() == string(q.Args[1]) {
 				c.end(x)
 				r.OK()
 				return nil
@@ -278,9 +286,9 @@ func (c *Client) parseClientKill(args [][]byte) (filters []func(*Client) bool, s
 			}
 			filters = append(filters, func(x *Client) bool { return x.Session.ID == id })
 		case "ADDR":
-			filters = append(filters, func(x *Client) bool { return x.Socket.RemoteAddr().String() == value })
+			filters = append(filters, func(x *Client) bool { return x.Address() == value })
 		case "LADDR":
-			filters = append(filters, func(x *Client) bool { return x.Socket.LocalAddr().String() == value })
+			filters = append(filters, func(x *Client) bool { return x.localAddress() == value })
 		case "TYPE":
 			passes, err := ofType(value)
 			if err != nil {

@@ -80,7 +80,7 @@ func Info(c *Client, q command.Request, r *wire.Reply) error {
 
 func infoServer(c *Client) ([]string, error) {
 	uptime := int(time.Since(c.Server.started).Seconds())
-	_, port, _ := net.SplitHostPort(c.Socket.LocalAddr().String()) // "" for a listener of another kind
+	_, port, _ := net.SplitHostPort(c.localAddress()) // "" for a listener of another kind
 	return []string{
 		"redis_version:" + script.RedisVersion, "redis_mode:" + c.Server.Mode().Name, "ringraft_version:" + c.Server.Version,
 		"ringraft_node:" + c.Server.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),

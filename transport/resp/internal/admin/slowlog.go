@@ -17,7 +17,7 @@ func (c *Client) noteSlow(q *command.Request, took, log, apply time.Duration) {
 		return
 	}
 	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, q.Args...), Name: c.Session.Label().Name, Took: took, Log: log, Apply: apply}
-	r.Client = c.Socket.RemoteAddr().String()
+	r.Client = c.Address()
 	c.Server.Requests.Add(r)
 }
 
