@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -22,8 +23,10 @@ const lookInterval = time.Second
 // made, at most once in a second. While new files do not fit together, the last good ones are used. So
 // a new certificate needs no restart, and no open connection ends.
 type Directory struct {
-	path string
-	log  *slog.Logger
+	path     string
+	paths    [3]string // of the CA, the certificate and its key; "": there is none
+	external bool      // the files are not those of ringraft cert, see [OpenFiles]
+	log      *slog.Logger
 
 	revocations revocations
 
@@ -37,40 +40,60 @@ var fileNames = [3]string{authorityFile, certFile, keyFile}
 
 // content is what the files say.
 type content struct {
-	authorities *x509.CertPool
-	own         tls.Certificate // without a certificate if only ca.crt is there
+	authorities    *x509.CertPool
+	authoritiesPEM []byte
+	own            tls.Certificate // without a certificate if only ca.crt is there
 }
 
 // Open reads the certificates in a directory. A program that only connects can do without tls.crt and
 // tls.key.
 func Open(path string, log *slog.Logger) (*Directory, error) {
 	d := &Directory{path: path, log: log}
+	for i, name := range fileNames {
+		d.paths[i] = filepath.Join(path, name)
+	}
+	return d.open()
+}
+
+// OpenFiles reads PEM files of any CA, for a [Port]. Either ca, or cert and key, may be "". cert may have intermediate certificates.
+func OpenFiles(ca, cert, key string, log *slog.Logger) (*Directory, error) {
+	d := &Directory{path: cmp.Or(cert, ca), paths: [3]string{ca, cert, key}, external: true, log: log}
+	return d.open()
+}
+
+func (d *Directory) open() (*Directory, error) {
 	files, err := d.read()
 	if err != nil {
 		return nil, err
 	}
 	d.files, d.looked = files, time.Now()
-	d.now, err = parse(files)
+	d.now, err = d.parse(files)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", d.path, err)
 	}
 	return d, nil
 }
 
 func (d *Directory) read() (files [3][]byte, err error) {
-	for i, name := range fileNames {
-		files[i], err = os.ReadFile(filepath.Join(d.path, name))
-		if err != nil && (i == 0 || !errors.Is(err, fs.ErrNotExist)) {
+	for i, path := range d.paths {
+		if path == "" {
+			continue
+		}
+		text, err := os.ReadFile(path)
+		required := i == 0 || d.external
+		if err != nil && (required || !errors.Is(err, fs.ErrNotExist)) {
 			return files, err
 		}
+		files[i] = bytes.TrimPrefix(text, []byte("\ufeff"))
 	}
 	return files, nil
 }
 
-func parse(files [3][]byte) (content, error) {
-	c := content{authorities: x509.NewCertPool()}
-	if !c.authorities.AppendCertsFromPEM(files[0]) {
-		return c, fmt.Errorf("%s has no certificate", authorityFile)
+func (d *Directory) parse(files [3][]byte) (content, error) {
+	c := content{authorities: x509.NewCertPool(), authoritiesPEM: files[0]}
+	found := c.authorities.AppendCertsFromPEM(files[0])
+	if !found && d.paths[0] != "" {
+		return c, fmt.Errorf("%s has no certificate", filepath.Base(d.paths[0]))
 	}
 	if files[1] == nil && files[2] == nil {
 		return c, nil
@@ -88,12 +111,16 @@ func keyPair(cert, key []byte) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// Reload reads the files now, and logs which certificate is in use. There must be an own one.
+// Reload reads the files now, and logs which certificate is in use.
 func (d *Directory) Reload() {
 	d.mu.Lock()
 	d.looked = time.Time{}
 	d.mu.Unlock()
-	d.log.Info("certificates were read again", "certs", d.path, "ends", d.current().own.Leaf.NotAfter)
+	log := d.log.With("certs", d.path)
+	if own := d.current().own.Leaf; own != nil {
+		log = log.With("ends", own.NotAfter)
+	}
+	log.Info("certificates were read again")
 }
 
 // current returns what the files say now.
@@ -111,9 +138,9 @@ func (d *Directory) current() content {
 	d.files = files
 	var next content
 	if err == nil {
-		next, err = parse(files)
+		next, err = d.parse(files)
 	}
-	if err == nil && next.name() != d.now.name() {
+	if err == nil && !d.external && next.name() != d.now.name() {
 		err = fmt.Errorf("they are for %s, not for %s", next.name(), d.now.name())
 	}
 	if err != nil {
