@@ -11,12 +11,12 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// RequirePass and MaxMemory are flags of a node, but concern the whole cluster, where an operator may have changed them since. So:
+// RequirePass, MaxMemory and MaxMemoryPolicy are flags of a node, but concern the whole cluster, where an operator may have changed them since. So:
 //
 //   - A new cluster has them in its first map.
 //   - A node applies a flag that differs from its last start.
-//   - A node that knows of no earlier start overwrites nothing. It only gives a password to a cluster without users, and a maxmemory to
-//     a cluster that it has just formed without one.
+//   - A node that knows of no earlier start overwrites nothing. It only gives a password to a cluster without users, and a maxmemory or
+//     policy to a cluster that it has just formed without one.
 //
 // See docs/decisions/0091-sentinel.md.
 
@@ -31,13 +31,14 @@ const (
 type clusterFlags struct {
 	Password  *access.Secret `json:"requirepass,omitempty"`
 	MaxMemory int64          `json:"maxmemory,omitempty"`
+	Policy    string         `json:"maxmemory_policy,omitempty"`
 }
 
 // flagSet names some of the flags.
-type flagSet struct{ password, maxMemory bool }
+type flagSet struct{ password, maxMemory, policy bool }
 
 func (c *Config) clusterFlags() clusterFlags {
-	flags := clusterFlags{MaxMemory: c.MaxMemory}
+	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy}
 	if c.RequirePass != "" {
 		flags.Password = new(access.KeepSecret(c.RequirePass))
 	}
@@ -46,7 +47,7 @@ func (c *Config) clusterFlags() clusterFlags {
 
 // changedSince returns the flags that differ from those of an earlier start.
 func (c *Config) changedSince(last clusterFlags) flagSet {
-	changed := flagSet{password: c.RequirePass != "", maxMemory: c.MaxMemory != last.MaxMemory}
+	changed := flagSet{password: c.RequirePass != "", maxMemory: c.MaxMemory != last.MaxMemory, policy: c.MaxMemoryPolicy != last.Policy}
 	if last.Password != nil {
 		changed.password = !c.logsInAs(access.Account{Secrets: []access.Secret{*last.Password}})
 	}
@@ -59,6 +60,7 @@ func (c *Config) differingFrom(m placement.Map) flagSet {
 	return flagSet{
 		password:  c.RequirePass != "" && !c.logsInAs(access.Find(m.Users, defaultUser)),
 		maxMemory: c.MaxMemory != 0 && otherMemory,
+		policy:    c.MaxMemoryPolicy != "" && c.MaxMemoryPolicy != m.Settings.Policy().String(),
 	}
 }
 
@@ -97,7 +99,7 @@ func (n *Node) applyFlags(isNew bool) error {
 	} else {
 		n.rememberFlags()
 	}
-	if n.cfg.RequirePass != "" || n.cfg.MaxMemory != 0 {
+	if n.cfg.RequirePass != "" || n.cfg.MaxMemory != 0 || n.cfg.MaxMemoryPolicy != "" {
 		if n.Ready(n.ctx) != nil {
 			return nil
 		}
@@ -123,7 +125,7 @@ func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
 	case changed.password || len(m.Users) == 0:
 		changes = append(changes, op.SetUser{Account: n.cfg.withPassword(access.Find(m.Users, defaultUser)), Revoke: true})
 	default:
-		n.log.Warn("--requirepass is not applied: the cluster keeps its own password; change that with ACL SETUSER default")
+		n.log.Warn("--requirepass is not applied: the cluster keeps its own password; change that with CONFIG SET requirepass")
 	}
 	self, known := m.Node(n.cfg.ID)
 	founder := isNew && known && self.Joined == 0
@@ -134,6 +136,15 @@ func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
 		changes = append(changes, op.SetConfig{Name: name, Value: value})
 	default:
 		n.log.Warn("--maxmemory is not applied: the cluster keeps its own limit; change that with CONFIG SET maxmemory")
+	}
+	switch {
+	case !differing.policy:
+	case m.FeatureLevel < op.MemoryRules:
+		n.log.Warn("--maxmemory-policy is not applied: run ringraft cluster upgrade, and then CONFIG SET maxmemory-policy")
+	case changed.policy || founder && m.Settings.Policy() == 0:
+		changes = append(changes, op.SetConfig{Name: "maxmemory-policy", Value: n.cfg.MaxMemoryPolicy})
+	default:
+		n.log.Warn("--maxmemory-policy is not applied: the cluster keeps its own policy; change that with CONFIG SET maxmemory-policy")
 	}
 	return changes
 }
@@ -157,6 +168,6 @@ func (n *Node) changeCluster(change op.Op) (done bool, refusal error) {
 // rememberFlags does not fail the node, which must be able to start on a full disk.
 func (n *Node) rememberFlags() {
 	if err := n.settings.saveFlags(n.cfg.clusterFlags()); err != nil {
-		n.log.Warn("the next start cannot tell whether --requirepass or --maxmemory has changed", "err", err)
+		n.log.Warn("the next start cannot tell whether --requirepass, --maxmemory or --maxmemory-policy has changed", "err", err)
 	}
 }

@@ -10,7 +10,14 @@ import (
 // startWithFlags starts a node on a store, and returns once it has applied its flags.
 func startWithFlags(t *testing.T, on store, password string, maxMemory int64) *Node {
 	t.Helper()
-	cfg := Config{Init: []Member{{ID: "n1", Peer: anyPort}}, Groups: 1, Redis: anyPort, RequirePass: password, MaxMemory: maxMemory}
+	return startOn(t, on, Config{RequirePass: password, MaxMemory: maxMemory})
+}
+
+func startOn(t *testing.T, on store, cfg Config) *Node {
+	t.Helper()
+	cfg.Init = []Member{{ID: "n1", Peer: anyPort}}
+	cfg.Groups = 1
+	cfg.Redis = anyPort
 	n, err := open(cfg, parts{store: on})
 	if err != nil {
 		t.Fatal(err)
@@ -67,5 +74,27 @@ func TestDamagedSettingsAreNamed(t *testing.T) {
 	_ = memory.SaveSettings([]byte(`{"flags":`)) // never fails
 	if _, err := open(Config{}, parts{store: memory}); err == nil || !strings.Contains(err.Error(), "settings.json") {
 		t.Errorf("got %v, want the name of the file", err)
+	}
+}
+
+func TestPolicyIsInTheFirstMapAndAppliesIfItHasChanged(t *testing.T) {
+	t.Parallel()
+	memory, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const lines = "CONFIG GET maxmemory-policy\nCONFIG SET maxmemory-policy volatile-ttl"
+	for _, start := range []struct{ flag, want string }{
+		{"noeviction", "noeviction"}, // applyFlags(false) changes nothing at a first start
+		{"NoEviction", "volatile-ttl"},
+		{"allkeys-lfu", "allkeys-lfu"},
+	} {
+		n := startOn(t, memory, Config{MaxMemoryPolicy: start.flag})
+		if err := replies(t, n.Redis(), lines, start.want); err != nil {
+			t.Errorf("%s: %v", start.flag, err)
+		}
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

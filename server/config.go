@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/url"
@@ -64,11 +65,12 @@ type Config struct {
 	// Redis clients get the host of AdvertiseNative.
 	AdvertiseNative, AdvertisePeer, AdvertiseRedis string
 	// Certs is a directory with the certificates of this node: ca.crt, tls.crt and tls.key, as `ringraft
-	// cert node` makes them. All ports then use TLS. Other nodes must have a certificate of the same CA
+	// cert node` makes them. All ports then use TLS, but see RedisTLS. Other nodes must have a certificate of the same CA
 	// for their id. Clients may have one. The node reads the files again when they change.
 	Certs string
 	// Insecure allows addresses that are not loopback without Certs. There is then no encryption and no
-	// authentication: everybody who reaches the ports can read and change all data.
+	// authentication: everybody who reaches the ports can read and change all data. With Certs, it only concerns Redis ports
+	// that do not use them: those then serve other machines even if the cluster has no users.
 	Insecure bool
 
 	// Sentinel is the address on which the node answers as a Redis Sentinel, or "". It needs Redis, and implies the RedisMode standalone.
@@ -85,6 +87,25 @@ type Config struct {
 	// MaxMemory is how many logical bytes of records each node holds at most, as in Redis. It becomes the cluster's setting maxmemory. Like
 	// RequirePass, it applies to a new cluster, and when it differs from the node's last start. 0 changes nothing.
 	MaxMemory int64
+	// MaxMemoryPolicy becomes the cluster's setting maxmemory-policy, for example noeviction. It applies like MaxMemory. "" changes nothing.
+	MaxMemoryPolicy string
+
+	// RedisAlso are more addresses for Redis clients, with the same TLS as Redis. RedisPlain are more that never use TLS. Both need Redis,
+	// and are not advertised.
+	RedisAlso, RedisPlain []string
+	// UnixSocket is the path of a Unix socket for Redis clients, or "". It never uses TLS, and does not need Redis.
+	UnixSocket string
+	// UnixSocketPerm are the permissions of that file. With 0, the umask decides.
+	UnixSocketPerm fs.FileMode
+	// RedisTLS says whether Redis, RedisAlso and Sentinel use TLS: "on" or "off". "" means on if there are Certs or a RedisCert.
+	RedisTLS string
+	// RedisCert and RedisKey are PEM files with the certificate of these ports, from any CA. "" means the one in Certs. RedisCA has CAs
+	// for their clients, besides that in Certs. The node reads the files again when they change.
+	RedisCert, RedisKey, RedisCA string
+	// RedisClientAuth says whether these clients need a certificate: "no", "optional" or "yes". "" means optional if there is a CA.
+	RedisClientAuth string
+	// RedisMinTLS is the oldest version of TLS on these ports: "1.2" or "1.3". "" means 1.3.
+	RedisMinTLS string
 
 	// RedisRead is the read level of Redis clients that ask for none: fresh, available, linearizable, session,
 	// local, or bounded=AGE, for example bounded=2s. "" means fresh.
@@ -197,7 +218,7 @@ func (c *Config) check() error {
 	if err := placement.CheckNodeID(c.ID); err != nil {
 		return invalid("ID", c.ID, "%v", err)
 	}
-	if c.Certs != "" && c.Insecure {
+	if c.Certs != "" && c.Insecure && len(c.separateRedisAddresses()) == 0 {
 		return invalid("Insecure", c.Insecure, "there are certificates, so it allows nothing more; leave it out")
 	}
 	if c.AdvertiseRedis != "" && c.Redis == "" {

@@ -45,7 +45,7 @@ func (n *Node) openFronts() error {
 			return resp.NewServer(resp.ServerConfig{
 				Listener: l, Cluster: n.caller, Node: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
 				Settings: n.settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
-				Observer: n.observer(),
+				Observer: n.observer(), Stop: n.stopSoon,
 			})
 		}},
 		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
@@ -63,7 +63,8 @@ func (n *Node) openFronts() error {
 		if l == nil {
 			continue
 		}
-		if secured != nil {
+		hasOwnTLS := f.field == "Redis" || f.field == "Sentinel" // see listenRedis
+		if secured != nil && !hasOwnTLS {
 			l = secured.Listen(l)
 		}
 		opened, err := f.open(l)

@@ -16,7 +16,7 @@ func (n *Node) listen(forPeers bool) error {
 		field   string
 		address *string
 	}{
-		{"Peer", &c.Peer}, {"Native", &c.Native}, {"Redis", &c.Redis}, {"Sentinel", &c.Sentinel}, {"HTTP", &c.HTTP}, {"Admin", &c.Admin},
+		{"Peer", &c.Peer}, {"Native", &c.Native}, {"HTTP", &c.HTTP}, {"Admin", &c.Admin},
 	} {
 		if *a.address == "" || a.field == "Peer" && !forPeers {
 			continue
@@ -27,6 +27,9 @@ func (n *Node) listen(forPeers bool) error {
 		}
 		n.listeners[a.field] = l
 		*a.address = atPortOf(l, *a.address)
+	}
+	if err := n.listenRedis(); err != nil {
+		return err
 	}
 	c.AdvertiseNative = cmp.Or(c.AdvertiseNative, c.Native)
 	c.AdvertisePeer = cmp.Or(c.AdvertisePeer, c.Peer)

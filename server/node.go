@@ -37,6 +37,7 @@ type Node struct {
 	requests  *reqlog.Log             // what is notable about them
 	listeners map[string]net.Listener // by the field of Config, until a part of the node owns them
 	certs     *certs.Directory        // nil: there is no TLS
+	allCerts  []*certs.Directory      // certs, and the files of the Redis port
 	store     store
 	archive   objectstore.Store // nil if there is none
 	settings  *savedSettings
@@ -122,7 +123,10 @@ func open(cfg Config, given parts) (*Node, error) {
 	n.places = stream.NewPlaces(cmp.Or(given.places, countPlaces(openFiles(), cfg.ClientMemory)), n.log)
 	n.hung, n.hang = context.WithCancelCause(context.Background())
 	n.ctx, n.end = context.WithCancelCause(n.hung)
-	if cfg.Insecure {
+	switch {
+	case cfg.Insecure && cfg.Certs != "":
+		n.log.Warn("running insecurely: unless the cluster has users, anyone who reaches these ports can read and change all data", "addresses", cfg.separateRedisAddresses())
+	case cfg.Insecure:
 		n.log.Warn("running insecurely: no encryption, no authentication; anyone who reaches the ports can read and change all data",
 			"addresses", slices.DeleteFunc([]string{cfg.Native, cfg.Peer, cfg.Redis, cfg.Sentinel, cfg.HTTP, cfg.Admin}, func(a string) bool { return a == "" }))
 	}
@@ -143,11 +147,11 @@ func (n *Node) start() {
 	}
 	n.running.Go(func() {
 		if err := n.applyFlags(isNew); err != nil {
-			n.end(fmt.Errorf("applying requirepass and maxmemory: %w", err))
+			n.end(fmt.Errorf("applying requirepass, maxmemory and maxmemory-policy: %w", err))
 		}
 	})
-	if n.certs != nil {
-		n.running.Go(func() { n.certs.Watch(n.ctx) })
+	for _, files := range n.allCerts {
+		n.running.Go(func() { files.Watch(n.ctx) })
 	}
 }
 
@@ -185,7 +189,7 @@ func (n *Node) open(given parts) (err error) {
 		Init: n.cfg.Init, Join: n.cfg.Join, Zone: n.cfg.Zone, Groups: n.cfg.Groups, OneLeader: n.cfg.LeaderPlacement == "together", Replicas: n.cfg.Replicas, Version: Version(), Logger: n.log,
 		Clock: n.cfg.Clock, Heartbeat: n.cfg.Heartbeat, Memory: n.cfg.Memory, Describe: n.describe, HotKeys: n.requests.HotKeys, Pin: n.requests.Pin, Revoke: revoke, Certificate: own,
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
-		FeedBytes: int(n.cfg.shares().Feed), Archiver: archiver,
+		FeedBytes: int(n.cfg.shares().Feed), Archiver: archiver, MaxMemoryPolicy: n.cfg.MaxMemoryPolicy,
 	})
 	if err != nil {
 		return err
@@ -208,6 +212,7 @@ func (n *Node) openCerts() (err error) {
 	if name := n.certs.Name(); name.Node != n.cfg.ID {
 		return invalid("Certs", n.cfg.Certs, "the certificate is for %s, not for node %s", name, n.cfg.ID)
 	}
+	n.allCerts = append(n.allCerts, n.certs)
 	return nil
 }
 
@@ -226,8 +231,8 @@ func (n *Node) openStore() (store, error) {
 	return dir, nil
 }
 
-// Done returns a channel that is closed when the node has failed or is being closed. Close returns
-// the reason.
+// Done returns a channel that is closed when the node has failed or is being closed, for example after a Redis client's SHUTDOWN.
+// Close returns the reason of a failure.
 func (n *Node) Done() <-chan struct{} { return n.ctx.Done() }
 
 // Ready waits until the node takes requests for all its groups. If ctx ends first, the error says
@@ -268,11 +273,13 @@ func (n *Node) MemoryHeld() int64 { return n.shard.MemoryHeld() }
 
 // ReloadCertificates reads the certificates now, and logs the outcome. Open connections stay. A node also finds new files by itself.
 func (n *Node) ReloadCertificates() {
-	if n.certs == nil {
+	if len(n.allCerts) == 0 {
 		n.log.Info("nothing to reload: the node has no certificates")
 		return
 	}
-	n.certs.Reload()
+	for _, files := range n.allCerts {
+		files.Reload()
+	}
 }
 
 // Compact starts a snapshot of each group, which shortens the logs. It does not wait for them.
@@ -283,19 +290,27 @@ func (n *Node) Compact() { n.shard.Compact() }
 // returns a [StallError], and the node still runs: end the process then. Close may be called again.
 func (n *Node) Close() error { return n.close(n.stop) }
 
-// close stops the node with stop. Only the first call does.
-func (n *Node) close(stop func() error) error {
+// stopSoon is Close without waiting. The node's owner gets the outcome from its own call of Close.
+func (n *Node) stopSoon() { n.beginClose(n.stop) }
+
+// beginClose runs stop in the background. Only the first call does.
+func (n *Node) beginClose(stop func() error) {
 	n.end(errClosed)
-	failure := context.Cause(n.ctx)
-	if errors.Is(failure, errClosed) {
-		failure = nil
-	}
 	n.closing.Do(func() {
 		go func() { // this can hang for ever if the disk does
 			n.closeErr = stop()
 			close(n.closed)
 		}()
 	})
+}
+
+// close stops the node with stop. Only the first call does.
+func (n *Node) close(stop func() error) error {
+	n.beginClose(stop)
+	failure := context.Cause(n.ctx)
+	if errors.Is(failure, errClosed) {
+		failure = nil
+	}
 	select {
 	case <-n.closed:
 		return errors.Join(failure, n.closeErr)

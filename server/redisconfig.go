@@ -2,9 +2,12 @@ package server
 
 import (
 	"cmp"
+	"fmt"
+	"io/fs"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // This file checks the fields of Config that users of Redis know.
@@ -16,12 +19,14 @@ const (
 
 func (c *Config) standalone() bool { return c.RedisMode == standaloneMode || c.Sentinel != "" }
 
+// needs refuses a value that makes sense only with another field.
+func needs(field string, value any, other, why string) error {
+	refusal := invalid(field, value, "%s: leave it out", why)
+	refusal.Allow = other
+	return refusal
+}
+
 func (c *Config) checkRedis() error {
-	needs := func(field string, value any, other, why string) error {
-		refusal := invalid(field, value, "%s: leave it out", why)
-		refusal.Allow = other
-		return refusal
-	}
 	switch {
 	case c.RedisMode != "" && c.RedisMode != standaloneMode && c.RedisMode != clusterMode:
 		return invalid("RedisMode", c.RedisMode, "must be standalone or cluster")
@@ -39,16 +44,49 @@ func (c *Config) checkRedis() error {
 		return invalid("RequirePass", "(not shown)", "it may have %d bytes at most", access.MaxPassword)
 	case c.MaxMemory != 0 && (c.MaxMemory < placement.MinCapacity || c.MaxMemory > placement.MaxCapacity):
 		return invalid("MaxMemory", c.MaxMemory, "it must lie between 1MiB and 1PiB")
+	case c.Redis == "" && len(c.RedisAlso) > 0:
+		return needs("RedisAlso", c.RedisAlso[0], "Redis", "the node has no first address for Redis clients")
+	case c.Redis == "" && len(c.RedisPlain) > 0:
+		return needs("RedisPlain", c.RedisPlain[0], "Redis", "the node has no first address for Redis clients")
+	case c.UnixSocketPerm&^fs.ModePerm != 0:
+		return invalid("UnixSocketPerm", fmt.Sprintf("%o", c.UnixSocketPerm), "it must lie between 0 and 777")
 	}
-	return cmp.Or(c.checkRedisListen("Redis", c.Redis), c.checkRedisListen("Sentinel", c.Sentinel), checkAdvertised("AdvertiseSentinel", c.AdvertiseSentinel))
+	return cmp.Or(c.checkPolicy(), c.checkRedisTLS(), c.checkRedisPorts(), checkAdvertised("AdvertiseSentinel", c.AdvertiseSentinel))
 }
 
-// checkRedisListen is checkListen, but a password is enough, as in Redis.
-func (c *Config) checkRedisListen(field, address string) error {
-	if _, err := hostOf(field, address); err != nil || c.RequirePass != "" || c.checkListen(field, address) == nil {
-		return err
+// checkPolicy also replaces the policy's name by the one that the cluster shows.
+func (c *Config) checkPolicy() error {
+	if c.MaxMemoryPolicy == "" {
+		return nil
 	}
-	refusal := invalid(field, address, "it is not loopback, and there is no password and there are no certificates: set requirepass, make some with ringraft cert, use 127.0.0.1")
-	refusal.Allow = "Insecure"
-	return refusal
+	policy, err := rule.ParsePolicy(c.MaxMemoryPolicy)
+	if err != nil {
+		return invalid("MaxMemoryPolicy", c.MaxMemoryPolicy, "%v", err)
+	}
+	c.MaxMemoryPolicy = policy.String()
+	return nil
+}
+
+// checkRedisPorts is checkListen, but a password is enough, as in Redis. A node with Certs starts in protected mode instead.
+func (c *Config) checkRedisPorts() error {
+	for _, port := range c.redisPorts() {
+		address := *port.address
+		if address == "" {
+			return invalid(port.field, address, "it must be HOST:PORT")
+		}
+		if _, err := hostOf(port.field, address); err != nil {
+			return err
+		}
+		if c.Certs != "" || !c.exposes(port) {
+			continue
+		}
+		why := "there are no certificates: set requirepass, make some with ringraft cert"
+		if port.tls {
+			why = "clients need no certificate: set requirepass, set resp-client-auth to yes"
+		}
+		refusal := invalid(port.field, address, "it is not loopback, and there is no password and %s, use 127.0.0.1", why)
+		refusal.Allow = "Insecure"
+		return refusal
+	}
+	return nil
 }

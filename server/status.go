@@ -2,8 +2,10 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
@@ -18,7 +20,7 @@ func (n *Node) describe(s *op.NodeStatus) {
 	n.countRequests(s)
 	s.Clients = op.Usage{Used: int64(n.places.Taken()), Limit: int64(n.places.Limit())}
 	s.ClientMemory = op.Usage{Used: n.memory.Used(), Limit: n.memory.Limit()}
-	s.BadCertificate = n.certs != nil && n.certs.EndsSoon()
+	s.BadCertificate = slices.ContainsFunc(n.allCerts, (*certs.Directory).EndsSoon)
 	if key := n.requests.Hot(); key != nil {
 		s.HotSlots = []uint16{op.SlotOf(key)}
 	}

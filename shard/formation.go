@@ -192,6 +192,9 @@ func (ms *membership) firstMap() (placement.Map, error) {
 			first.Nodes[i].Room = ms.cfg.Room // until each node tells its own
 		}
 	}
+	if err == nil && first.FeatureLevel >= op.MemoryRules && ms.cfg.MaxMemoryPolicy != "" {
+		first.Settings, err = first.Settings.Set("maxmemory-policy", ms.cfg.MaxMemoryPolicy)
+	}
 	return first, err
 }
 

@@ -61,6 +61,7 @@ func mainCode() int {
 		Stdout:      os.Stdout,
 		Stderr:      os.Stderr,
 		LookupEnv:   os.LookupEnv,
+		Environ:     os.Environ,
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 	}

@@ -52,6 +52,8 @@ func benchFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "warmup", Usage: "`TIME` to run before measuring", Value: 2 * time.Second},
 		&cli.BoolFlag{Name: "wire", Usage: "use a plain connection per client instead of the Go client"},
 		&cli.StringFlag{Name: "resp", Usage: "measure the Redis servers, or Redis ports of Ringraft, at `HOST:PORT,…`. --read works with Ringraft only"},
+		console.RedisTLSFlag(),
+		console.RedisCAFlag(),
 		&cli.IntFlag{Name: "resp-wait", Usage: "after each write, WAIT for `NUMBER` replicas, 0 to 64"},
 		&cli.IntFlag{Name: "watchers", Usage: "`NUMBER` of concurrent watches on all keys, 0 to 1000"},
 		&cli.StringFlag{Name: "report", Usage: "write an HTML page with throughput and latency over time to `FILE`"},
@@ -201,7 +203,7 @@ func (b *benchRun) connect(ctx context.Context, cmd *console.Invocation) error {
 		servers := bench.NewRESP(bench.RESP{
 			Nodes: addresses(&cmd.Flags, "resp"), TTL: b.ttl, Wait: b.described.Wait, Pairs: b.described.Txns, Read: b.described.Level, Timeout: timeout, User: user, Secret: secret,
 		})
-		servers.TLS = tls
+		servers.TLS = cmd.RedisTLS()
 		b.load.Store, b.filler = servers, servers
 		return cmd.UsageErr
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/xrash/smetrics"
 
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -35,6 +36,16 @@ func FlagChoices(flag string) []string {
 		return []string{"text", "json"}
 	case "resp-mode":
 		return []string{"cluster", "standalone"}
+	case "resp-tls":
+		return []string{"on", "off"}
+	case "resp-client-auth":
+		return []string{"no", "optional", "yes"}
+	case "resp-min-tls":
+		return []string{"1.2", "1.3"}
+	case "appendonly":
+		return []string{"yes", "no"}
+	case "maxmemory-policy":
+		return rule.PolicyNames()
 	case "leader-placement":
 		return []string{"together", "spread"}
 	case "resp-order":
@@ -88,9 +99,12 @@ const leastSimilar = 0.8
 func suggestion(typed string, choices []string) string {
 	text, best := "", leastSimilar
 	for _, choice := range choices {
-		if similar := smetrics.JaroWinkler(strings.TrimLeft(typed, "-"), strings.TrimLeft(choice, "-"), 0.7, 4); similar > best {
+		if similar := smetrics.JaroWinkler(stem(typed), stem(choice), 0.7, 4); similar > best {
 			text, best = " (did you mean "+choice+"?)", similar
 		}
 	}
 	return text
 }
+
+// stem returns a name without the prefix that all flags or all variables have.
+func stem(name string) string { return strings.TrimPrefix(strings.TrimLeft(name, "-"), envPrefix) }

@@ -29,8 +29,9 @@ type Console struct {
 	Stdout      io.Writer // data
 	Stderr      io.Writer // messages
 	LookupEnv   func(name string) (value string, ok bool)
-	OutTerminal bool // Stdout is a terminal
-	ErrTerminal bool // Stderr is a terminal
+	Environ     func() []string // as os.Environ; nil: no variable is unknown
+	OutTerminal bool            // Stdout is a terminal
+	ErrTerminal bool            // Stderr is a terminal
 }
 
 // CommandList returns new commands that run on con, in the order of the help.

@@ -128,7 +128,7 @@ func (con *Console) FillFromEnv(c *cli.Context) error {
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
 		value, ok := con.LookupEnv(EnvName(name))
-		if !ok || !FromEnv(name, c.Command.Name) || c.IsSet(name) {
+		if !ok || !FromEnv(name, c.Command.Name) || c.IsSet(name) || isLinkPort(EnvName(name), value) {
 			continue
 		}
 		if err := c.Set(name, value); err != nil {
@@ -150,7 +150,7 @@ func FromEnv(flag, command string) bool {
 
 // EnvName returns the environment variable of a flag.
 func EnvName(flag string) string {
-	return "RINGRAFT_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	return envPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 func (f *Flags) asJSON() bool {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -29,7 +28,6 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		Data:            c.String("data"),
 		Native:          c.String("native"),
 		Peer:            c.String("peer"),
-		Redis:           c.String("resp"),
 		RedisOrder:      c.String("resp-order"),
 		RedisMaxWait:    c.Duration("resp-max-wait"),
 		RedisRead:       c.String("resp-read"),
@@ -59,8 +57,20 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		Sentinel:          c.String("sentinel"),
 		SentinelName:      c.String("sentinel-name"),
 		AdvertiseSentinel: c.String("advertise-sentinel"),
-		RequirePass:       c.String("requirepass"),
+		RequirePass:       password(f),
 		MaxMemory:         capacity(f, "maxmemory"),
+		MaxMemoryPolicy:   c.String("maxmemory-policy"),
+
+		RedisAlso:       console.SplitList(c.String("resp-also")),
+		RedisPlain:      console.SplitList(c.String("resp-plain")),
+		UnixSocket:      c.String("unixsocket"),
+		UnixSocketPerm:  socketPermissions(f),
+		RedisTLS:        c.String("resp-tls"),
+		RedisCert:       c.String("resp-cert"),
+		RedisKey:        c.String("resp-key"),
+		RedisCA:         c.String("resp-ca"),
+		RedisClientAuth: c.String("resp-client-auth"),
+		RedisMinTLS:     c.String("resp-min-tls"),
 
 		Archive:          c.String("archive"),
 		ArchiveKeep:      archiveKeep(f),
@@ -68,9 +78,11 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		ArchiveRecipient: console.SplitList(c.String("archive-recipient")),
 	}
 	single := !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join")
+	cfg.Redis = redisAddress(f, single)
+	checkAppendOnly(f)
 	divideMemory(f, &cfg, single && cfg.MaxMemory == 0)
 	if single {
-		cfg = singleNode(cfg, c.String("bind"))
+		cfg = singleNode(cfg)
 	} else {
 		require(f, "id", "data", "native", "peer")
 	}
@@ -116,10 +128,10 @@ func divideMemory(f *console.Flags, cfg *server.Config, detect bool) {
 
 // singleNode fills in what a node needs to be a cluster by itself. Its id is not n1, so that it refuses the data directory of a larger
 // cluster's node whose flags were forgotten.
-func singleNode(cfg server.Config, redisHost string) server.Config {
+func singleNode(cfg server.Config) server.Config {
 	cfg.ID, cfg.Data = "single", cmp.Or(cfg.Data, "ringraft-data")
 	cfg.Native, cfg.Peer = cmp.Or(cfg.Native, loopbackAt(7401)), cmp.Or(cfg.Peer, loopbackAt(7411))
-	cfg.Redis, cfg.RedisMode = cmp.Or(cfg.Redis, net.JoinHostPort(redisHost, "6379")), cmp.Or(cfg.RedisMode, "standalone")
+	cfg.RedisMode = cmp.Or(cfg.RedisMode, "standalone")
 	cfg.Init = []server.Member{{ID: cfg.ID, Peer: cmp.Or(cfg.AdvertisePeer, cfg.Peer)}}
 	return cfg
 }
@@ -189,7 +201,8 @@ func flagOf(field string) string {
 		}
 		flag += strings.ToLower(field[i : i+1])
 	}
-	return strings.NewReplacer("redis", "resp", "require-pass", "requirepass", "max-memory", "maxmemory", "process-memory", "memory").Replace(flag)
+	return strings.NewReplacer("redis", "resp", "require-pass", "requirepass", "max-memory", "maxmemory", "process-memory", "memory",
+		"unix-socket-perm", "unixsocketperm", "unix-socket", "unixsocket").Replace(flag)
 }
 
 // fillFromFile sets the flags that are still unset from the file --config, if it is

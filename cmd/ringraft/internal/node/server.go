@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -46,9 +47,17 @@ Examples:
 			&cli.StringFlag{Name: "resp-mode", Usage: "`MODE` that Redis clients see: cluster or standalone. Among standalone nodes, one leads all groups that it holds", DefaultText: "cluster; standalone with --sentinel or without --id"},
 			&cli.StringFlag{Name: "sentinel", Usage: "`HOST:PORT` to answer on as a Redis Sentinel, usually port 26379", DefaultText: "none"},
 			&cli.StringFlag{Name: "sentinel-name", Usage: "`NAME` by which clients ask the Sentinel for the master", DefaultText: "mymaster"},
-			&cli.StringFlag{Name: "bind", Usage: "`HOST` on whose port 6379 a node without --id and --resp listens for Redis clients", Value: "127.0.0.1"},
+			&cli.StringFlag{Name: "bind", Usage: "`HOST` on whose --port a node without --resp listens for Redis clients", Value: "127.0.0.1"},
+			&cli.StringFlag{Name: "port", Usage: "`PORT` for Redis clients at --bind, or 0 for none", DefaultText: "6379 without --id; otherwise none"},
+			&cli.StringFlag{Name: "resp-also", Usage: "more addresses for Redis clients, with the same TLS as --resp: `HOST:PORT,…`", DefaultText: "none"},
+			&cli.StringFlag{Name: "resp-plain", Usage: "more addresses for Redis clients, always without TLS: `HOST:PORT,…`", DefaultText: "none"},
+			&cli.StringFlag{Name: "unixsocket", Usage: "`FILE` of a Unix socket for Redis clients, always without TLS", DefaultText: "none"},
+			&cli.StringFlag{Name: "unixsocketperm", Usage: "octal `MODE` of that socket, such as 770", DefaultText: "as the umask allows"},
 			&cli.StringFlag{Name: "requirepass", Usage: "`PASSWORD` of the default user, for the whole cluster. It allows --resp and --sentinel on any address. Other users of the machine can see flags, so prefer $RINGRAFT_REQUIREPASS"},
+			&cli.StringFlag{Name: "requirepass-file", Usage: "`FILE` whose only line is the password, in place of --requirepass. It is read at the start"},
 			&cli.StringFlag{Name: "maxmemory", Usage: "`SIZE` of the records on each node, as in redis.conf: 100mb, 2gb, or 0 for no limit. It becomes the cluster's setting maxmemory. A new cluster whose nodes hold all data then has one group, unless --groups is given"},
+			&cli.StringFlag{Name: "maxmemory-policy", Usage: "`POLICY` of a full cluster, as in redis.conf, such as noeviction or allkeys-lru. It becomes the cluster's setting maxmemory-policy"},
+			&cli.StringFlag{Name: "appendonly", Usage: "`CHOICE` of redis.conf, yes or no. It changes nothing: a node always logs its writes"},
 			&cli.DurationFlag{Name: "resp-max-wait", Usage: "`TIME` that writes of Redis clients may queue on an overloaded node; further ones get TRYAGAIN", Value: 5 * time.Second},
 			&cli.StringFlag{Name: "resp-order", Usage: "`ORDER` of pipelined writes for Redis clients that send no WRITEORDER: connection (as in Redis) or key (faster over several groups)", Value: "connection"},
 			&cli.StringFlag{Name: "resp-read", Usage: "`LEVEL` of reads for Redis clients that send no READMODE: fresh (the latest), available (fresh, or local during an outage), linearizable (the latest, without relying on clocks), bounded=2s (at most 2s old), session (at least what the connection has seen) or local (possibly stale)", Value: "fresh"},
@@ -66,8 +75,14 @@ Examples:
 			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; in standalone mode 1, if all nodes hold all data"},
 			leaderPlacementFlag(),
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
-			&cli.StringFlag{Name: "certs", Usage: "`DIR` with the node's certificates, as created by cert node. All ports then use TLS. Needed for addresses other than loopback", DefaultText: "no TLS"},
-			&cli.BoolFlag{Name: "insecure", Usage: "allow addresses other than loopback without --certs: no encryption, and no authentication"},
+			&cli.StringFlag{Name: "certs", Usage: "`DIR` with the node's certificates, as created by cert node. All ports then use TLS, but see --resp-tls. Needed for addresses other than loopback", DefaultText: "no TLS"},
+			&cli.StringFlag{Name: "resp-tls", Usage: "`CHOICE` of TLS on the Redis and Sentinel ports: on or off", DefaultText: "on with --certs or --resp-cert"},
+			&cli.StringFlag{Name: "resp-cert", Usage: "PEM `FILE` with the certificate of the Redis and Sentinel ports, from any CA", DefaultText: "that of --certs"},
+			&cli.StringFlag{Name: "resp-key", Usage: "PEM `FILE` with the key of --resp-cert"},
+			&cli.StringFlag{Name: "resp-ca", Usage: "PEM `FILE` with CAs for the certificates of Redis clients, besides that of --certs"},
+			&cli.StringFlag{Name: "resp-client-auth", Usage: "`CHOICE` of whether Redis clients need a certificate: no, optional or yes", DefaultText: "optional if there is a CA"},
+			&cli.StringFlag{Name: "resp-min-tls", Usage: "oldest `VERSION` of TLS on the Redis and Sentinel ports: 1.2 or 1.3", DefaultText: "1.3"},
+			&cli.BoolFlag{Name: "insecure", Usage: "allow addresses other than loopback without --certs: no encryption, and no authentication. With --certs, allow a Redis port that has neither them nor a password"},
 			&cli.StringFlag{Name: "min-free", Usage: "refuse writes with less than `SIZE` of free disk space; reads still work", Value: "64MiB"},
 			&cli.StringFlag{Name: "client-memory", Usage: "memory for all clients together, besides the data: requests, queued commands, unread replies. If they need more than `SIZE`, the node closes the connection that uses the most", Value: "512MiB", DefaultText: "512MiB, or an eighth of --memory if that is less"},
 			&cli.StringFlag{Name: "memory", Usage: "`SIZE` of the process's memory, or auto: the limit of its cgroup, or else 3/4 of the machine. The limits of a new cluster follow from it", Value: "0", DefaultText: "auto without --id and --maxmemory; otherwise as much as other nodes"},
@@ -109,7 +124,18 @@ func runServer(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		}()
 	}
 	cfg.Logger = newLogger(cmd.Console, cmd.CLI.String("log-level"), cmd.CLI.String("log-format"))
+	warnOfUnknownVariables(cmd.Console, cfg.Logger)
+	if strings.EqualFold(cmd.CLI.String("appendonly"), "no") {
+		cfg.Logger.Info("--appendonly no changes nothing: a node always logs its writes; see the setting durability")
+	}
 	return superviseNode(ctx, cmd, cfg)
+}
+
+// warnOfUnknownVariables never logs a value, which may be a password.
+func warnOfUnknownVariables(con *console.Console, log *slog.Logger) {
+	for _, v := range con.UnknownVariables(serverCommand(con).Flags) {
+		log.Warn("an unknown environment variable is ignored"+v.Suggestion, "variable", v.Name)
+	}
 }
 
 func newLogger(con *console.Console, level, format string) *slog.Logger {

@@ -1,0 +1,115 @@
+package server
+
+import (
+	"net"
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/stream"
+)
+
+// This file opens the listeners of the Redis and Sentinel fronts. Unlike other fronts, they have their own TLS, and Redis may have
+// several addresses.
+
+// redisPort is a TCP address of one of these fronts.
+type redisPort struct {
+	front   string  // the key in Node.listeners
+	field   string  // of Config
+	address *string // in that field
+	tls     bool
+	shared  bool // the front may have the same port number at other hosts
+}
+
+func (c *Config) redisPorts() (ports []redisPort) {
+	secured := c.redisUsesTLS()
+	if c.Redis != "" {
+		ports = append(ports, redisPort{front: "Redis", field: "Redis", address: &c.Redis, tls: secured, shared: len(c.RedisAlso) > 0})
+	}
+	for i := range c.RedisAlso {
+		ports = append(ports, redisPort{front: "Redis", field: "RedisAlso", address: &c.RedisAlso[i], tls: secured, shared: true})
+	}
+	for i := range c.RedisPlain {
+		ports = append(ports, redisPort{front: "Redis", field: "RedisPlain", address: &c.RedisPlain[i], shared: len(c.RedisPlain) > 1})
+	}
+	if c.Sentinel != "" {
+		ports = append(ports, redisPort{front: "Sentinel", field: "Sentinel", address: &c.Sentinel, tls: secured})
+	}
+	return ports
+}
+
+func (p redisPort) host() string {
+	host, _, _ := net.SplitHostPort(*p.address) // the address has been checked
+	return host
+}
+
+// network lets 0.0.0.0 and :: have the same port. Alone, each of them takes both IPv4 and IPv6.
+func (p redisPort) network() string {
+	ip := net.ParseIP(p.host())
+	switch {
+	case !p.shared || ip == nil:
+		return "tcp"
+	case ip.To4() != nil:
+		return "tcp4"
+	}
+	return "tcp6"
+}
+
+// usesNodeCertificate reports whether a port has TLS with Certs, like the node's other ports.
+func (c *Config) usesNodeCertificate(p redisPort) bool { return p.tls && c.RedisCert == "" }
+
+// separateRedisAddresses returns the addresses that do not use Certs.
+func (c *Config) separateRedisAddresses() (addresses []string) {
+	for _, port := range c.redisPorts() {
+		if !c.usesNodeCertificate(port) {
+			addresses = append(addresses, *port.address)
+		}
+	}
+	return addresses
+}
+
+// exposes reports whether a port would open a cluster without users to other machines, although nobody has chosen that.
+func (c *Config) exposes(p redisPort) bool {
+	authenticates := c.RequirePass != "" || p.tls && c.RedisClientAuth == "yes"
+	chosen := c.Insecure || c.usesNodeCertificate(p)
+	return !authenticates && !chosen && !loopback(p.host())
+}
+
+// listenRedis opens the ports and the Unix socket, and notes the addresses.
+func (n *Node) listenRedis() error {
+	c := &n.cfg
+	c.RedisAlso = slices.Clone(c.RedisAlso) // the caller's slices must not change
+	c.RedisPlain = slices.Clone(c.RedisPlain)
+	secured, err := n.openRedisTLS()
+	if err != nil {
+		return err
+	}
+	for _, port := range c.redisPorts() {
+		l, err := net.Listen(port.network(), *port.address)
+		if err != nil {
+			return &ConfigError{Field: port.field, Value: *port.address, Problem: err}
+		}
+		*port.address = atPortOf(l, *port.address)
+		if c.exposes(port) {
+			l = n.protect(l)
+		}
+		if port.tls {
+			l = secured.Listen(l)
+		}
+		n.addListener(port.front, l)
+	}
+	if c.UnixSocket == "" {
+		return nil
+	}
+	l, err := stream.ListenUnix(c.UnixSocket, c.UnixSocketPerm)
+	if err != nil {
+		return &ConfigError{Field: "UnixSocket", Value: c.UnixSocket, Problem: err}
+	}
+	n.addListener("Redis", l)
+	return nil
+}
+
+func (n *Node) addListener(front string, l net.Listener) {
+	if earlier := n.listeners[front]; earlier != nil {
+		l = stream.JoinListeners(earlier, l)
+	}
+	n.listeners[front] = l
+}
