@@ -102,7 +102,7 @@ var (
 		"dbsize info":         {{2, 2, 0}, {5, 2, 2}}, // a follower waits until it has applied the first write
 		"keys randomkey scan": {{2, 2, 0}, {5, 2, 3}}, // a follower asks the master
 
-		"subscribe psubscribe ssubscribe script|load script|flush": {{3, 2, 2}, {5, 2, 4}}, // both other nodes are told
+		"subscribe psubscribe ssubscribe script|load script|flush client|unpause": {{3, 2, 2}, {5, 2, 4}}, // both other nodes are told
 
 		"function|load function|restore function|delete function|flush": {{3, 3, 0}, {6, 3, 3}},
 

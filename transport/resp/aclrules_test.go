@@ -70,7 +70,7 @@ func TestChangedRulesReachOpenConnections(t *testing.T) {
 	c, m := dial(t, addr), dial(t, addr)
 	c.wantPrefix("PING", "-NOAUTH")
 	admin.want("ACL SETUSER default on nopass ~* &a +@all -del", "+OK")
-	admin.want("ACL LIST", "[user default on nopass ~* resetchannels &a +@all -del user ops on nopass ~* +@all]")
+	admin.want("ACL LIST", "[user default on nopass ~* resetchannels &a +@all -del user ops on nopass ~* &* +@all]")
 	if got := c.transaction("SET k v", "DEL k"); !strings.HasPrefix(got, "-EXECABORT") {
 		t.Errorf("a transaction with a refused command: %s", got)
 	}

@@ -112,6 +112,10 @@ func (b *blockedCommand) tryOnce(r *wire.Reply) (found bool, err error) {
 		b.conn.Close()
 		return false, errGone
 	}
+	if b.conn.pipeline.Paused() {
+		time.AfterFunc(awayPause, b.waiter.Wake)
+		return false, nil
+	}
 	keys := b.waiter.Turns()
 	if len(keys) == 0 {
 		return false, nil

@@ -102,6 +102,7 @@ func TestEachCommandHasACostCase(t *testing.T) {
 	t.Parallel()
 	covered := map[string]bool{
 		"sync":        true, // it sends all data, and not as a reply
+		"shutdown":    true, // it has no reply
 		"object|freq": true, // it always fails
 	}
 	for _, c := range readCostCases(t) {

@@ -77,7 +77,7 @@ func (c *conn) dispatch(args [][]byte) {
 	case c.session.InMulti() && !cmd.Has(command.NotQueued):
 		c.queue(q)
 	case class == pipeline.Local:
-		c.runLocal(q, row.serve)
+		c.runLocalAfterPause(q, row.serve)
 	default:
 		c.pipeline.Add(q, c.input.Size, class, row.serve != nil)
 	}

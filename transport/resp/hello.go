@@ -31,7 +31,7 @@ func connectionCommands() []row {
 		{Spec: command.Spec{Name: "readonly", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, class: pipeline.Local, serve: agree},
 		{Spec: command.Spec{Name: "readwrite", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Every node serves reads: does nothing."}, class: pipeline.Local, serve: agree},
 		{Spec: command.Spec{Name: "client", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.KeepsCaching, Summary: "Describes connections."}, class: pipeline.Local,
-			subcommands: append(adminSubcommands(admin.ClientCommands()), trackingCommands()...), barriers: []string{"kill", "list", "tracking", "unblock"}},
+			subcommands: slices.Concat(adminSubcommands(admin.ClientCommands()), pauseCommands(), trackingCommands()), barriers: []string{"kill", "list", "pause", "tracking", "unblock", "unpause"}},
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
@@ -12,6 +11,8 @@ import (
 )
 
 // MULTI, EXEC and WATCH. Package session has the transaction.
+
+const errNotInMulti = wire.Error("ERR Command not allowed inside a transaction")
 
 func multiCommands() []row {
 	return []row{
@@ -79,13 +80,13 @@ func (c *conn) queue(q command.Request) {
 func (r *row) checkQueued(q command.Request) error {
 	switch {
 	case q.Has(command.NoMulti):
-		return wire.Error("ERR Command not allowed inside a transaction")
+		return errNotInMulti
 	case r.unsupported:
 		return r.serve(nil, q, nil)
 	case r.subcommands == nil || len(q.Args) == 0:
 		return nil
-	case q.FullName() == "client|pause":
-		return admin.ErrClientPause
+	case q.FullName() == "client|pause": // it would wait for the commit that it is a part of
+		return errNotInMulti
 	}
 	if _, why := r.subcommand(q); why != "" {
 		return why

@@ -82,7 +82,9 @@ func TestSavingSucceedsOnlyIfWritesAreOnDisk(t *testing.T) {
 	c := connect(t, newTestNode(t))
 	after := time.Now().Unix()
 	c.want("BGSAVE SCHEDULE", "+Background saving started")
+	c.want("SAVE", "+OK")
 	c.want("CONFIG SET durability os", "+OK")
+	c.wantPrefix("SAVE", "-ERR SAVE needs the setting durability disk")
 	c.wantPrefix("BGSAVE", "-ERR BGSAVE needs the setting durability disk")
 	saved, _ := strconv.ParseInt(c.do("LASTSAVE")[1:], 10, 64)
 	if saved < before || saved > after {

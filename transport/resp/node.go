@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"
+	"github.com/ringraft/ringraft/transport/resp/internal/pause"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
@@ -69,6 +70,8 @@ func (s *Server) handle(from string, message []byte) ([]byte, error) {
 		return s.scripts.Handle(s.ctx, message[1:])
 	case len(message) > 0 && message[0] == waiting.Mark:
 		return nil, s.queues.Handle(from, message[1:])
+	case len(message) > 0 && message[0] == pause.Mark:
+		return nil, s.pauses.Handle(s.ctx, message[1:])
 	case len(message) > 0 && message[0] == batchMark:
 		return op.EncodeDetail(struct{}{}), nil
 	}

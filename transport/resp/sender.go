@@ -21,6 +21,7 @@ func (s sender) Find(name []byte) *command.Spec { return s.conn.server.catalog.F
 func (s sender) WillRead(q command.Request)     { s.conn.pipeline.WillRead(q) }
 func (s sender) Monitored() bool                { return s.conn.server.monitors.any() }
 func (s sender) Pool() *script.Pool             { return s.conn.server.scripts.Pool() }
+func (s sender) AwaitPause()                    { s.conn.awaitPause() }
 func (s sender) Wake()                          { s.conn.lender.loan.Wake() }
 
 func (s sender) Serve(q command.Request, r *wire.Reply) error {

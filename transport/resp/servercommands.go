@@ -15,6 +15,8 @@ func serverCommands() []row {
 		{Spec: command.Spec{Name: "role", Arity: 1, Flags: ofConnection, Summary: "Returns the role of the server."}, class: pipeline.Local, serve: role},
 		{Spec: command.Spec{Name: "wait", Arity: 3, Summary: "Reports how many replicas have the writes."}, serve: wait},
 		{Spec: command.Spec{Name: "waitaof", Arity: 4, Summary: "Reports on how many disks the writes are."}, serve: waitAOF},
+		{Spec: command.Spec{Name: "shutdown", Arity: -1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti, Summary: "Stops this node."}, serve: shutdown},
+		{Spec: command.Spec{Name: "save", Arity: 1, Flags: command.Admin | command.NoScript | command.NoMulti, Summary: "Succeeds if all writes are on disk."}, serve: ofAdmin(admin.Save)},
 		{Spec: command.Spec{Name: "bgsave", Arity: -1, Flags: command.Admin | command.NoScript, Summary: "Succeeds if all writes are on disk."}, serve: ofAdmin(admin.BackgroundSave)},
 		{Spec: command.Spec{Name: "lastsave", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Reports up to when all writes are on disk."}, class: pipeline.Local, serve: ofAdmin(admin.LastSave)},
 		{Spec: command.Spec{Name: "module", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale, Summary: "Reports that there are no modules."}, class: pipeline.Local, subcommands: []subcommand{{"list", 2, listModules}}},

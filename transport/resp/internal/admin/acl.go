@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -43,6 +44,10 @@ func aclSetUser(c *Client, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.Session.Time.Usual()
 	defer cancel()
 	r.OK()
+	return c.changeUser(ctx, name, change)
+}
+
+func (c *Client) changeUser(ctx context.Context, name string, change func(access.Account) (op.SetUser, error)) error {
 	return caller.ChangeUser(name, change, func(o op.Op) (op.Result, error) {
 		res := c.do(ctx, o)
 		return res, wire.ResultError(res)
@@ -78,8 +83,6 @@ func aclDelUser(c *Client, q command.Request, r *wire.Reply) error {
 func openAccount() access.Account {
 	a := access.Account{Name: session.DefaultUser, NoPass: true}
 	a.May = access.Admin
-	a.Grants = []access.Grant{{Read: true, Write: true}}
-	a.Channels = []string{"*"}
 	return a
 }
 
@@ -98,45 +101,33 @@ func aclList(describe func(access.Account) string) Handler {
 	}
 }
 
-// describeUser returns the words of ACL SETUSER that make the user, without secrets.
-func describeUser(a access.Account) string {
-	words := []string{"user", a.Name, "on"}
-	if a.Off {
-		words[2] = "off"
+// aclGetUser shows no passwords: most hashes are salted, and none leaves the cluster.
+func aclGetUser(c *Client, q command.Request, r *wire.Reply) error {
+	all, err := c.accounts()
+	if err != nil {
+		return err
 	}
-	if a.NoPass {
-		words = append(words, "nopass")
+	if len(all) == 0 {
+		all = append(all, openAccount())
 	}
-	reads, writes := false, false
-	for _, g := range a.Grants {
-		reads, writes = reads || g.Read, writes || g.Write
-		flags := map[[2]bool]string{{true, true}: "~", {true, false}: "%R~", {false, true}: "%W~"}[[2]bool{g.Read, g.Write}]
-		if flags != "" {
-			words = append(words, flags+g.Prefix+"*")
-		}
+	a := access.Find(all, string(q.Args[1]))
+	if a.Name == "" {
+		r.Null()
+		return nil
 	}
-	if a.OwnChannels {
-		words = append(words, "resetchannels")
-	}
-	for _, channel := range a.Channels {
-		words = append(words, "&"+channel)
-	}
-	switch {
-	case len(a.Commands) > 0:
-		return strings.Join(append(words, a.Commands...), " ")
-	case a.NoPass && a.May&access.Admin != 0: // the words below would be read as exact rules
-		return strings.Join(append(words, "+@all"), " ")
-	}
-	words = append(words, "-@all")
-	for _, c := range []struct {
-		name string
-		has  bool
-	}{{"read", reads}, {"write", writes}, {"keyspace", a.May&access.Scan != 0}, {"scripting", a.May&access.Script != 0}, {"admin", a.May&access.Admin != 0}} {
-		if c.has {
-			words = append(words, "+@"+c.name)
-		}
-	}
-	return strings.Join(words, " ")
+	flags := append(flagWords(a), "sanitize-payload")
+	r.Dict(6)
+	r.Text("flags")
+	r.Set(len(flags))
+	r.Texts(flags...)
+	r.Text("passwords")
+	r.Array(0)
+	r.Texts("commands", strings.Join(commandWords(a), " "))
+	r.Texts("keys", strings.Join(keyWords(a), " "))
+	r.Texts("channels", strings.Join(channelWords(a), " "))
+	r.Text("selectors")
+	r.Array(0)
+	return nil
 }
 
 func aclGenPass(_ *Client, _ command.Request, r *wire.Reply) error {
@@ -175,6 +166,7 @@ func ACLCommands() []Subcommand {
 		{"genpass", -2, aclGenPass},
 		{"cat", -2, aclCategories},
 		{"setuser", -3, aclSetUser},
+		{"getuser", 3, aclGetUser},
 		{"deluser", -3, aclDelUser},
 		{"list", 2, aclList(describeUser)},
 		{"users", 2, aclList(func(a access.Account) string { return a.Name })},

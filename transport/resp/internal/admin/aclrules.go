@@ -224,7 +224,7 @@ func (r *aclRules) exactRights() access.Rights {
 	if !slices.Contains(rights.Grants, everything) {
 		return rights
 	}
-	for _, name := range []string{"acl|setuser", "acl|deluser", "acl|list", "acl|users", "config|set"} {
+	for _, name := range []string{"acl|setuser", "acl|getuser", "acl|deluser", "acl|list", "acl|users", "config|set"} {
 		if r.server.Catalog.RequestFor(name).AllowedBy(r.Commands) {
 			rights.May |= access.Admin
 		}

@@ -21,10 +21,7 @@ import (
 
 // The subcommands of CLIENT.
 
-// ErrClientPause is the reply to CLIENT PAUSE.
-const ErrClientPause = wire.Error("ERR CLIENT PAUSE is not supported: other nodes would keep serving. Stop the clients instead")
-
-// ClientCommands returns the subcommands of CLIENT, without those of tracking.
+// ClientCommands returns the subcommands of CLIENT, without those of tracking and pauses.
 func ClientCommands() []Subcommand {
 	return []Subcommand{
 		{"id", 2, clientID},
@@ -36,7 +33,6 @@ func ClientCommands() []Subcommand {
 		{"kill", -3, forAdmins(clientKill)},
 		{"reply", 3, clientReply},
 		{"unblock", -3, forAdmins(clientUnblock)},
-		{"pause", -3, clientPause},
 		{"no-evict", 3, clientSwitch},
 		{"no-touch", 3, clientSwitch},
 	}
@@ -51,8 +47,6 @@ func clientInfo(c *Client, _ command.Request, r *wire.Reply) error {
 	r.Verbatim(c.describe() + "\n")
 	return nil
 }
-
-func clientPause(*Client, command.Request, *wire.Reply) error { return ErrClientPause }
 
 func clientName(c *Client, _ command.Request, r *wire.Reply) error {
 	name := c.Session.Label().Name

@@ -131,10 +131,13 @@ func configSet(c *Client, q command.Request, r *wire.Reply) error {
 			continue
 		}
 		setting, known := own[name]
-		if !known {
+		check := setting.check
+		if name == passwordSetting {
+			check = checkPassword
+		} else if !known {
 			return wire.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + wire.Excerpt(args[i]) + "'")
 		}
-		if err := setting.check(args[i+1]); err != "" {
+		if err := check(args[i+1]); err != "" {
 			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err)
 		}
 	}
@@ -142,6 +145,12 @@ func configSet(c *Client, q command.Request, r *wire.Reply) error {
 	defer cancel()
 	for i := 0; i < len(args); i += 2 {
 		name := strings.ToLower(string(args[i]))
+		if name == passwordSetting {
+			if err := c.setPassword(ctx, string(args[i+1])); err != nil {
+				return err
+			}
+			continue
+		}
 		if setting, here := own[name]; here {
 			n, _ := number.ParseInteger(args[i+1]) // checked above
 			if err := c.Server.Settings.Save(name, n); err != nil {

@@ -8,10 +8,24 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// BGSAVE and LASTSAVE.
+// SAVE, BGSAVE and LASTSAVE.
 
 // SavesEachWrite reports whether the setting durability is disk.
 func (s *Server) SavesEachWrite() bool { return s.Cluster.Map().Settings.Durability == 0 }
+
+// Save has nothing left to do.
+func Save(c *Client, _ command.Request, r *wire.Reply) error {
+	if !c.Server.SavesEachWrite() {
+		return errNotDurable("SAVE")
+	}
+	r.OK()
+	return nil
+}
+
+// errNotDurable refuses to save at a weaker durability. One sync would promise nothing: after a power cut, such a replica is outdated.
+func errNotDurable(name string) error {
+	return wire.Error("ERR " + name + " needs the setting durability disk. For a copy of the data, use ringraft snapshot save")
+}
 
 // BackgroundSave has nothing left to do. Programs then wait for a later LASTSAVE.
 func BackgroundSave(c *Client, q command.Request, r *wire.Reply) error {
@@ -19,7 +33,7 @@ func BackgroundSave(c *Client, q command.Request, r *wire.Reply) error {
 	case len(q.Args) > 1 || len(q.Args) == 1 && !strings.EqualFold(string(q.Args[0]), "schedule"):
 		return wire.ErrSyntax
 	case !c.Server.SavesEachWrite():
-		return wire.Error("ERR BGSAVE needs the setting durability disk. For a copy of the data, use ringraft snapshot save")
+		return errNotDurable("BGSAVE")
 	}
 	r.Simple("Background saving started")
 	return nil

@@ -16,7 +16,7 @@ func (c *Client) noteSlow(q *command.Request, took, log, apply time.Duration) {
 	if q.Has(command.NoSlowLog) || !c.Server.Requests.Wants(took) {
 		return
 	}
-	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, q.Args...), Name: c.Session.Label().Name, Took: took, Log: log, Apply: apply}
+	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, redactedArgs(q)...), Name: c.Session.Label().Name, Took: took, Log: log, Apply: apply}
 	r.Client = c.Address()
 	c.Server.Requests.Add(r)
 }

@@ -18,8 +18,8 @@ type category struct {
 	also  []string // commands, or command|subcommand
 }
 
-const adminCommands = "role lastsave module acl|setuser acl|deluser acl|list acl|users acl|log " +
-	"client|kill client|unblock client|no-evict client|list client|pause"
+const adminCommands = "role lastsave module acl|setuser acl|getuser acl|deluser acl|list acl|users acl|log " +
+	"client|kill client|unblock client|no-evict client|list client|pause client|unpause"
 
 var categories = map[string]category{
 	"string": {}, "bitmap": {}, "hyperloglog": {}, "hash": {}, "geo": {}, "stream": {}, "slow": {},

@@ -46,6 +46,7 @@
 //   - No reply and no message leaves before the writes in front of it are committed.
 //   - A unit runs again only if its last attempt has certainly had no effect.
 //   - No write runs behind one that an outage or overload has dropped (halt.go).
+//   - No step begins while CLIENT PAUSE holds one of the pending units (pause.go).
 //
 // See docs/decisions/0090-order-of-pipelines.md.
 package pipeline

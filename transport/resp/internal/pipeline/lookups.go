@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pause"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/tracking"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -84,6 +85,9 @@ func (l *lookups) answerInput(input []byte) (size int, answered []op.Lookup) {
 	l.asked = l.asked[:0]
 	cmd := l.scanner.scan(input, l.session.DB(), l.ask)
 	if len(l.asked) == 0 || !user.MayAll() && user.Rationed() { // a limited user's commands are counted one by one
+		return 0, nil
+	}
+	if l.front.Pause.Mode() == pause.All {
 		return 0, nil
 	}
 	if rules := user.Commands(); len(rules) > 0 && !(command.Request{Spec: cmd}).AllowedBy(rules) {

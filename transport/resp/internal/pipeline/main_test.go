@@ -143,6 +143,7 @@ type testConn struct {
 func (c *testConn) User() *access.User                            { return c.session.User() }
 func (c *testConn) Find(name []byte) *command.Spec                { return c.front.Catalog.Find(name) }
 func (c *testConn) NewReply(proto int) wire.Reply                 { return c.Pipeline.NewReply(proto) }
+func (c *testConn) AwaitPause()                                   {}
 func (c *testConn) Wake()                                         {}
 func (c *testConn) WillRead(command.Request)                      {}
 func (c *testConn) Receivers(context.Context, bool, []byte) int64 { return 0 }

@@ -44,6 +44,7 @@ type Replies struct {
 	unsent   effects // of earlier commands, while their replies may be in the outbox
 	withheld bool    // the writer gets nothing
 	putOff   bool    // the writer has asked meanwhile
+	stalled  bool    // the connection waits in AwaitRoom, so none of its commands runs
 	sealed   bool    // nothing more is accepted
 }
 
@@ -132,6 +133,13 @@ func (q *Replies) Send() {
 	}
 }
 
+// Writing reports whether a write of the connection may be running. Any goroutine may call it.
+func (q *Replies) Writing() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.running&mayWrite != 0 && !q.stalled
+}
+
 // Crowded reports whether AwaitRoom may block or fail.
 func (q *Replies) Crowded() bool { return q.crowded.Load() }
 
@@ -144,7 +152,9 @@ func (q *Replies) AwaitRoom() bool {
 	defer q.mu.Unlock()
 	q.writer.Signal()
 	for !q.sealed && q.outbox.Size() >= q.limit {
+		q.stalled = true
 		q.taken.Wait()
+		q.stalled = false
 	}
 	q.crowded.Store(q.sealed)
 	return !q.sealed

@@ -30,6 +30,10 @@ func (p *Pipeline) Flush() {
 	}
 	for len(b.pending()) > 0 && (b.calling() || p.replies.AwaitRoom()) {
 		if !b.calling() {
+			if p.Paused() {
+				p.awaitPause()
+				continue
+			}
 			p.step(b.pending())
 		}
 		p.inFlight.wait(p.session.Time.Connection())
@@ -100,7 +104,7 @@ func (p *Pipeline) step(units []unit) {
 func (p *Pipeline) tryStep(units []unit) (begun bool) {
 	first := &units[0]
 	switch {
-	case p.Halted(), len(p.pushed) > 0, p.replies.Crowded():
+	case p.Halted(), len(p.pushed) > 0, p.replies.Crowded(), p.Paused():
 		return false
 	case first.done:
 		return true

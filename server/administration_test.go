@@ -1,0 +1,63 @@
+package server
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"sync"
+	"testing"
+)
+
+func TestShutdownStopsTheNodeWithoutAFailure(t *testing.T) {
+	t.Parallel()
+	n := startReady(t, Config{Redis: anyPort})
+	conn := sayTo(t, n.Redis(), "SET k v\nSHUTDOWN NOSAVE NOW FORCE\nPING")
+	got, err := io.ReadAll(conn)
+	conn.Close()
+	if string(got) != "+OK\r\n" || err != nil {
+		t.Fatalf("got %q, %v; want only the reply to SET", got, err)
+	}
+	<-n.Done()
+	succeed(t, n.Close())
+}
+
+func TestNoNodeWritesDuringAPause(t *testing.T) {
+	t.Parallel()
+	cluster := NewLocal(t, LocalConfig{Nodes: 3, Groups: 1})
+	addresses := cluster.Redis()
+	var writers sync.WaitGroup
+	t.Cleanup(writers.Wait)
+	for _, address := range addresses {
+		conn := sayTo(t, address, "RPUSH l x")
+		writers.Go(func() {
+			lines := bufio.NewScanner(conn)
+			for lines.Scan() {
+				fmt.Fprintln(conn, "RPUSH l x")
+			}
+		})
+	}
+	admin := sayTo(t, addresses[0], "")
+	lines := bufio.NewScanner(admin)
+	do := func(line string) string {
+		fmt.Fprintln(admin, line)
+		lines.Scan()
+		succeed(t, lines.Err())
+		return lines.Text()
+	}
+	for range 10 {
+		succeed(t, replies(t, addresses[1], "CLIENT PAUSE 3600000 WRITE", "+OK +OK"))
+		before := do("LLEN l")
+		for range 50 {
+			if now := do("LLEN l"); now != before {
+				t.Fatalf("the length went from %s to %s during a pause", before, now)
+			}
+		}
+		succeed(t, replies(t, addresses[2], "CLIENT UNPAUSE", "+OK +OK"))
+		for now := before; now == before; {
+			now = do("LLEN l")
+		}
+	}
+	succeed(t, replies(t, addresses[0], "CLIENT PAUSE 3600000 WRITE", "+OK +OK"))
+	cluster.Stop("n3")
+	succeed(t, replies(t, addresses[0], "CLIENT PAUSE 3600000 WRITE", "-ERR not confirmed by n3:"))
+}
