@@ -2,10 +2,12 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/prometheus/procfs"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/usage"
@@ -27,7 +29,7 @@ func (n *Node) describe(s *op.NodeStatus) {
 	}
 	s.Clients = op.Usage{Used: int64(n.places.Taken()), Limit: int64(n.places.Limit())}
 	s.ClientMemory = op.Usage{Used: n.memory.Used(), Limit: n.memory.Limit()}
-	s.BadCertificate = n.certs != nil && n.certs.EndsSoon()
+	s.BadCertificate = slices.ContainsFunc(n.allCerts, (*certs.Directory).EndsSoon)
 	if key := n.requests.Hot(); key != nil {
 		s.HotSlots = []uint16{op.SlotOf(key)}
 	}

@@ -77,7 +77,7 @@ func (c *conn) dispatch(args [][]byte) {
 	case c.session.InMulti() && !cmd.Has(command.NotQueued):
 		c.queue(q)
 	case class == pipeline.Local:
-		c.runLocal(q, row.serve)
+		c.runLocalAfterPause(q, row.serve)
 	default:
 		c.pipeline.Add(q, c.input.Size, class, row.serve != nil)
 	}
@@ -130,7 +130,7 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 		return err
 	}
 	if c.server.monitors.any() {
-		c.server.monitors.show(q.MonitorLine(q.DB, c.socket.RemoteAddr().String(), args))
+		c.server.monitors.show(q.MonitorLine(q.DB, c.admin.MonitorAddress(), args))
 	}
 	q.Enter()
 	if err := q.CheckKeys(c.session.User()); err != nil {
