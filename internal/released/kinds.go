@@ -25,8 +25,11 @@ func (k Kinds) Missing(want []string) []string {
 func KindsAt(level uint64) []string {
 	kinds := []string{"value", "media", "claim", "answer", "protected", "deadline", "session", "prepared transaction", "decision"}
 	if level >= op.Corrections {
-		kinds = append(kinds, "tree", "client lock", "watch", "lock", "guard", "limit", "term", "page", "ghost", "invite", "function",
+		kinds = append(kinds, "tree", "client lock", "lock", "guard", "limit", "term", "page", "ghost", "invite", "function",
 			"event", "outbox", "reader", "delivery", "queue", "evicted", "sticky", "ended transaction")
+	}
+	if level >= op.Corrections && level < op.FewerRounds {
+		kinds = append(kinds, "watch")
 	}
 	switch {
 	case level >= op.LargeTransactions:
@@ -150,6 +153,12 @@ func (k Kinds) AddBackup(backup []byte) error {
 // SnapshotKindsAt is KindsAt for a snapshot. A piece lasts only until the next entry, so only the recorded logs must have one.
 func SnapshotKindsAt(level uint64) []string {
 	return slices.DeleteFunc(KindsAt(level), func(kind string) bool { return kind == "piece" })
+}
+
+// LogKindsAt is KindsAt for the entries after a snapshot. The record of a term comes with a split, which ends with a snapshot from the
+// level Compact on.
+func LogKindsAt(level uint64) []string {
+	return slices.DeleteFunc(KindsAt(level), func(kind string) bool { return kind == "term" && level >= op.Compact })
 }
 
 // BackupKindsAt is KindsAt for a backup. It waits for transactions to end.

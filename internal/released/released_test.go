@@ -30,7 +30,7 @@ func TestEveryReleaseOpensWhole(t *testing.T) {
 				got := readAsRecorded(t, release+"/"+name)
 				if name != "restoring" {
 					wantKinds(t, name+", snapshots", got.Snapshots, SnapshotKindsAt(want.level))
-					wantKinds(t, name+", logs", got.Logs, KindsAt(want.level))
+					wantKinds(t, name+", logs", got.Logs, LogKindsAt(want.level))
 				}
 				snapshots.add(got.Snapshots)
 				logs.add(got.Logs)

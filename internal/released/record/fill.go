@@ -37,6 +37,10 @@ func (c *cluster) fill(ctx context.Context, part string) {
 	if c.level >= op.DensePages {
 		c.fillRulesAndPages(ctx, name, part)
 	}
+	if c.level >= op.Archives {
+		c.fillPartsAndFlushes(name)
+		c.fillUndone(ctx, name)
+	}
 }
 
 // fillRulesAndPages writes what release 1.0.0 does not have: rules for memory and for users, packed leaves, and pages in the log.

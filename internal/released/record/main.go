@@ -85,14 +85,15 @@ func recordCluster(ctx context.Context, c *cluster, path string) {
 	if split {
 		c.split(ctx)
 	}
-	want := released.KindsAt(c.level)
+	want := released.LogKindsAt(c.level)
 	retry(released.SnapshotKindsAt(c.level), func(found released.Kinds) {
 		c.tear(ctx, "spanning:", func() { c.snapshot(found, "n2") }, func() { c.snapshot(found, "n3") })
 		c.churn(ctx, func() { c.snapshot(found, "n1") })
 	})
 	c.fill(ctx, "log")
 	c.churn(ctx, func() {})
-	if split || c.level >= op.DensePages { // the new leader writes a record of the kind term
+	// The new leader writes a record of the kind term. From Compact on, a split ends with snapshots, which would empty the logs.
+	if (split || c.level >= op.DensePages) && c.level < op.Compact {
 		c.split(ctx)
 	}
 	if c.level >= op.Backups {
