@@ -133,6 +133,12 @@ func (c *cluster) snapshot(found released.Kinds, id string) {
 	}
 }
 
+func (c *cluster) snapshotAll() {
+	for _, node := range released.Nodes() {
+		c.snapshot(released.Kinds{}, node)
+	}
+}
+
 // snapshotMeta returns when all nodes have a snapshot of the meta group. No signal asks for that: its log must grow long.
 func (c *cluster) snapshotMeta(ctx context.Context) {
 	var writers sync.WaitGroup

@@ -110,6 +110,9 @@ func recordCluster(ctx context.Context, c *cluster, path string) {
 
 func recordRestore(ctx context.Context, c *cluster, path string) {
 	c.fillValues(ctx, "replaced")
+	if c.level >= op.Compact { // a restore is only in the log
+		c.snapshotAll()
+	}
 	id := must(c.client.BeginRestore(ctx))
 	refill := func(part string, version uint64) {
 		for _, node := range released.Nodes() {
@@ -119,9 +122,7 @@ func recordRestore(ctx context.Context, c *cluster, path string) {
 		}
 	}
 	refill("snapshot", 1)
-	for _, node := range released.Nodes() {
-		c.snapshot(released.Kinds{}, node)
-	}
+	c.snapshotAll()
 	refill("log", 2)
 	saveView(ctx, c, path)
 	status := must(c.client.Status(ctx))
