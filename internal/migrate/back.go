@@ -17,8 +17,8 @@ import (
 
 // Back makes a Redis equal to a cluster, and keeps it so.
 type Back struct {
-	To      Server
-	Replace bool // the Redis may have keys
+	To      Source // with Databases, it gets only those
+	Replace bool   // the Redis may have keys
 	Report  func(Status)
 	// Confirm is asked before most keys of the Redis are deleted. An error stops the run.
 	Confirm func(cluster string) error
@@ -26,7 +26,7 @@ type Back struct {
 
 // Run works until stop ends. Then it copies all changes up to that moment, and returns nil.
 func (b Back) Run(stop context.Context, c *Cluster) error {
-	to, err := b.To.openWhole(stop)
+	to, err := shard{Server: b.To.Server, scope: scope{databases: b.To.Databases}}.openScoped(stop)
 	if err != nil {
 		return err
 	}
@@ -38,11 +38,11 @@ func (b Back) Run(stop context.Context, c *Cluster) error {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
-	m := &mirror{from: c.keyspace(), to: to, status: &reporter{to: b.Report}}
+	m := &mirror{from: c.keyspaceOf(to.scope), to: to, putLibraries: to.setLibraries, status: &reporter{to: b.Report}}
 	defer m.from.close()
 	w := &redisWriter{to: to, level: c.placed.FeatureLevel, changes: &m.changes, selectable: map[int]bool{}}
 	m.put, m.flush = func(key Key, v value) error { return w.put(ctx, key, v) }, func() error { return w.flush(ctx) }
-	feed := &clusterFeed{cluster: c, changes: &m.changes, barrier: rand.Text()}
+	feed := &clusterFeed{cluster: c, scope: to.scope, changes: &m.changes, barrier: rand.Text()}
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel(nil)
@@ -73,6 +73,8 @@ func (b Back) check(ctx context.Context, c *Cluster, target info) error {
 	switch err := j.load(ctx); {
 	case err != nil:
 		return err
+	case target.isCluster():
+		return fmt.Errorf("%s is a node of Redis Cluster, and back writes only to a standalone Redis; redis-cli --cluster import moves keys on from there", b.To.Address)
 	case j.Phase != "":
 		return fmt.Errorf("the cluster has an unfinished copy of %s; run ringraft migrate finish first", j.Source)
 	case target["role"] != "master":
@@ -85,7 +87,7 @@ func (b Back) check(ctx context.Context, c *Cluster, target info) error {
 
 // announceDeletion names the data that only the Redis has. If that is most of it, one of the two addresses is probably wrong.
 func (b Back) announceDeletion(ctx context.Context, c *Cluster, to *keyspace) error {
-	from := c.keyspace()
+	from := c.keyspaceOf(to.scope)
 	defer from.close()
 	doomed, keys, err := planMirror(ctx, from, to)
 	switch {
@@ -113,7 +115,7 @@ type redisWriter struct {
 
 func (w *redisWriter) put(ctx context.Context, key Key, v value) error {
 	if !w.selectable[key.DB] { // in a pipeline, the commands after a refused SELECT would reach another database
-		if _, err := w.to.do(ctx, key.DB, "PING"); err != nil {
+		if _, err := w.to.do(ctx, w.to.localDB(key.DB), "PING"); err != nil {
 			return err
 		}
 		w.selectable[key.DB] = true
@@ -175,6 +177,9 @@ func (w *redisWriter) rebuildStream(p rdb.Part) {
 }
 
 func (w *redisWriter) flush(ctx context.Context) error {
+	for i := range w.batch {
+		w.batch[i].db = w.to.localDB(w.batch[i].db)
+	}
 	_, err := w.to.doAll(ctx, w.batch...)
 	if w.batch, w.bytes = nil, 0; isRefusal(err) {
 		return fmt.Errorf("the target refuses %w; it must be a master with enough memory, from Redis 5 on, or 7.4 if hash fields expire", err)

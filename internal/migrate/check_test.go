@@ -11,7 +11,7 @@ import (
 
 func problemsOf(source *testServer, target *Cluster) []string {
 	source.t.Helper()
-	r, err := Check(source.t.Context(), source.Server, 0, target)
+	r, err := Check(source.t.Context(), source.whole(), 0, target)
 	mustSucceed(source.t, err)
 	return r.Problems
 }
@@ -66,7 +66,7 @@ func TestPagesHaveEachElementOnce(t *testing.T) {
 }
 
 func TestCheckNamesKeysThatAreTooLargeForACommandInUse(t *testing.T) {
-	s := newSample(new(Report), nil, nil)
+	s := &sample{Report: new(Report), limits: operandLimits()}
 	s.statistics = info{"cmdstat_zunionstore": "calls=1"}
 	s.checkOperand(Key{Name: "fits"}, rdb.Sorted, op.MaxTxnBytes, 1<<20)
 	s.checkOperand(Key{Name: "list"}, rdb.List, op.MaxTxnBytes+1, 10)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,12 +18,14 @@ import (
 
 // Cluster is the side of Ringraft.
 type Cluster struct {
-	client  *client.Client
-	login   Server
-	note    func(string)
-	placed  placement.Map
-	fronts  []string // the nodes' addresses for Redis clients
-	dialed  atomic.Int64
+	client *client.Client
+	login  Server
+	note   func(string)
+	placed placement.Map
+	fronts []string // the nodes' addresses for Redis clients
+	dialed atomic.Int64
+
+	mu      sync.Mutex         // is held during a look at the evictions
 	evicted map[replica]uint64 // at the last look
 	looked  time.Time
 }
@@ -53,7 +56,7 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 	if login.Address != "" {
 		c.fronts = []string{login.Address}
 	}
-	c.evictions(nodes)
+	c.evictionsLocked(nodes)
 	err = errors.New("no node has --resp")
 	for range c.fronts {
 		var conn redis.Conn
@@ -61,7 +64,7 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 			return c, conn.Close()
 		}
 	}
-	return nil, fmt.Errorf("this needs the cluster's port for Redis clients, which --resp can name: %w", err)
+	return nil, fmt.Errorf("this needs the cluster's port for Redis clients, which --resp can name; --resp-tls says whether it has TLS: %w", err)
 }
 
 // dial tries the next node.
@@ -79,7 +82,11 @@ func (c *Cluster) dial(ctx context.Context) (redis.Conn, error) {
 	return conn, nil
 }
 
-func (c *Cluster) keyspace() *keyspace { return &keyspace{link: link{dial: c.dial}, cluster: c} }
+func (c *Cluster) keyspace() *keyspace { return c.keyspaceOf(scope{}) }
+
+func (c *Cluster) keyspaceOf(s scope) *keyspace {
+	return &keyspace{link: link{dial: c.dial}, cluster: c, scope: s}
+}
 
 // scan visits the keys of users in pages.
 func (c *Cluster) scan(ctx context.Context, visit func([]client.Entry) error) error {
@@ -116,11 +123,11 @@ const leastLanes = 4
 
 func (c *Cluster) lanesPerGroup() int { return (leastLanes-1)/len(c.placed.Groups) + 1 }
 
-// laneKeys returns a key of this package in each lane.
-func (c *Cluster) laneKeys() map[laneID]Key {
+// laneKeys returns a key in each lane, named after a journal.
+func (c *Cluster) laneKeys(journal string) map[laneID]Key {
 	keys := map[laneID]Key{}
 	for i := 0; len(keys) < len(c.placed.Groups)*c.lanesPerGroup() && i < 20*op.Slots; i++ {
-		key := Key{journalDB, fmt.Sprint(journalName, ":", i)}
+		key := Key{journalDB, fmt.Sprint(journal, ":", i)}
 		keys[c.laneOf(key)] = key
 	}
 	return keys
@@ -145,8 +152,8 @@ func (c *Cluster) currentMap(ctx context.Context) (placed placement.Map, err err
 	return placed, err
 }
 
-// evictions returns a group that has evicted records since the last call, or 0.
-func (c *Cluster) evictions(nodes []op.NodeStatus) (group uint64) {
+// evictionsLocked returns a group that has evicted records since the last call, or 0.
+func (c *Cluster) evictionsLocked(nodes []op.NodeStatus) (group uint64) {
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			at := replica{n.Node, r.Group}
@@ -161,13 +168,15 @@ func (c *Cluster) evictions(nodes []op.NodeStatus) (group uint64) {
 
 // checkEvictions fails if a full group has dropped keys, which no reply shows. It does nothing within pause after the last look.
 func (c *Cluster) checkEvictions(ctx context.Context, pause time.Duration) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if time.Since(c.looked) < pause {
 		return nil
 	}
 	return retry(ctx, func() error {
 		nodes, err := c.client.Status(ctx)
 		c.looked = time.Now()
-		if group := c.evictions(nodes); group != 0 {
+		if group := c.evictionsLocked(nodes); group != 0 {
 			return &divergedError{fmt.Errorf("%w: group %d is full, and has evicted keys; %s", errTooSmall, group, moreRoom)}
 		}
 		return err

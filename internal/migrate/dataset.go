@@ -40,13 +40,13 @@ func (d *dumpReader) parts(visit rdb.Visitor) (err error) {
 }
 
 // loadDump stores the parts that prepare accepts. It returns the database in which commands after the dump begin.
-func (c *Cluster) loadDump(ctx context.Context, in *bufio.Reader, prepare func(*rdb.Part) bool) (db int, err error) {
+func (j *journal) loadDump(ctx context.Context, in *bufio.Reader, prepare func(*rdb.Part) bool) (db int, err error) {
 	dump := &dumpReader{in: in}
-	if err := c.load(ctx, dataset(dump.parts).filter(ctx, prepare)); err != nil {
+	if err := j.loadDataset(ctx, j.scope.mapParts(dump.parts).filter(ctx, prepare)); err != nil {
 		return 0, err
 	}
 	for _, what := range dump.Omitted {
-		c.note("left out: " + what)
+		j.cluster.note("left out: " + what)
 	}
 	return dump.StreamDB, nil
 }

@@ -1,8 +1,9 @@
-// Package migrate moves data between Redis and a cluster: it imports files, follows a server, compares, and copies back.
+// Package migrate moves data between Redis and a cluster: it imports files, follows servers, compares, and copies back.
 //
 // Invariants:
 //
 //   - Each batch of writes to the cluster commits together with a record of its progress. So it happens exactly once.
+//   - Each key belongs to one source or shard, and only its stream changes or deletes it.
 //   - While commands are replayed, no key expires in the cluster: a later command may extend it.
 //   - Whatever cannot be stored ends the work with an error that names the key or the offset.
 //   - Nothing is deleted before the whole input is checked, and each deletion is announced.

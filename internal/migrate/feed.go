@@ -14,6 +14,7 @@ import (
 // clusterFeed turns the events of a cluster into changes.
 type clusterFeed struct {
 	cluster *Cluster
+	scope   scope
 	changes *changes
 	cursor  string
 	barrier string   // the value that catchUp writes
@@ -38,9 +39,9 @@ func (f *clusterFeed) run(ctx context.Context) error {
 				f.cluster.note(fmt.Sprintf("changes were missed, so all keys are copied again: %v", err))
 			case err != nil:
 				return err
-			case !key.isOwn():
+			case !key.isOwn() && f.scope.owns(key):
 				f.changes.add(key)
-			case string(event.Value.Bytes) == f.barrier:
+			case key.isOwn() && string(event.Value.Bytes) == f.barrier:
 				f.passed.Store(key, true)
 			}
 		}
@@ -57,7 +58,7 @@ func (f *clusterFeed) catchUp(ctx context.Context) error {
 		if c.placed, err = c.client.Map(ctx); err != nil {
 			return err
 		}
-		for _, key := range c.laneKeys() {
+		for _, key := range c.laneKeys(journalName) {
 			if _, passed := f.passed.Load(key); !passed {
 				_, err = c.client.Set(ctx, key.native(), []byte(f.barrier), client.WithTTL(time.Millisecond))
 				if err == nil {

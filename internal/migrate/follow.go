@@ -1,301 +1,232 @@
 package migrate
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
-
-	"github.com/ringraft/ringraft/internal/rdb"
-	"github.com/ringraft/ringraft/internal/tasks"
 )
 
-// beat is how often a follower stores and reports its progress at least.
-const beat = 500 * time.Millisecond
+// A move has three layers:
+//
+//   - A move (this file) owns the main journal and the plan. It begins or resumes, and plans anew after a resharding.
+//   - A coordinator runs one plan. It checks all dumps together, adds up the shards' states, and ends them together.
+//   - A follower copies one shard, and replays its stream.
+//
+// See docs/decisions/0094-migration.md.
 
-// Status is how far a copy has come.
-type Status struct {
-	Phase    string `json:"phase"`     // copying or following
-	Keys     int64  `json:"keys"`      // copied by this process
-	Commands int64  `json:"commands"`  // replayed by this process
-	LagBytes int64  `json:"lag_bytes"` // of commands that wait
-	LagKeys  int64  `json:"lag_keys"`  // that wait, without PSYNC
-	// Doubt says why the source may lack writes of its clients.
-	Doubt string `json:"doubt,omitempty"`
-}
+// maxFutileCopies is how often in a row a Redis Cluster is copied again although its slots are the same afterwards.
+const maxFutileCopies = 3
 
-// reporter passes a status on, once in a beat.
-type reporter struct {
-	Status
-	to   func(Status)
-	last time.Time
-}
-
-func (r *reporter) due() bool { return time.Since(r.last) >= beat }
-
-func (r *reporter) report(phase string) {
-	if r.due() || phase != r.Phase {
-		r.Phase, r.last = phase, time.Now()
-		r.to(r.Status)
-	}
-}
-
-// Follow copies a server into a cluster, and then repeats its writes until [Finish] is called. It resumes where an earlier process has
+// Follow copies sources into a cluster, and then repeats their writes until [Finish] is called. It resumes where an earlier process has
 // stopped.
 type Follow struct {
-	From    Server
+	From    Sources
 	Replace bool   // delete the cluster's keys, and begin again
 	Scan    bool   // do not try PSYNC
 	PSYNC   string // the name of that command
 	Report  func(Status)
 }
 
-// follower is a run of a Follow.
-type follower struct {
+// move is a run of a Follow.
+type move struct {
 	Follow
-	status   reporter
-	journal  *journal
-	source   *keyspace
-	written  time.Time // when the last write of the source's clients was replayed
-	upstream upstream
-	claimed  bool // the journal belongs to this run
+	cluster *Cluster
+	journal *journal      // the main one
+	layouts []layout      // in the order of the plan
+	begun   chan struct{} // is closed when the journal belongs to this run
+	owner   string        // of the journal, from then on
 }
 
-// Run returns nil when the cluster has all of the source's data.
+// Run returns nil when the cluster has all data of all sources.
 func (f Follow) Run(ctx context.Context, c *Cluster) error {
-	source, err := f.From.openWhole(ctx)
+	layouts, err := f.From.discover(ctx)
 	if err != nil {
 		return err
 	}
-	defer source.close()
-	run := &follower{Follow: f, status: reporter{to: f.Report}, journal: c.journal(journalName), source: source}
-	defer run.journal.close()
-	if err := run.prepare(ctx, c); err != nil {
+	m := &move{Follow: f, cluster: c, journal: c.journal(journalName), layouts: layouts, begun: make(chan struct{})}
+	defer m.journal.close()
+	if err := m.prepare(ctx); err != nil {
 		return err
 	}
-	return run.journal.noteFailure(ctx, run.follow(ctx, c))
+	return m.run(ctx)
+}
+
+func (m *move) run(ctx context.Context) error {
+	futile := 0
+	for {
+		err := newCoordinator(m).run(ctx)
+		failure, ok := errors.AsType[*sourceError](err)
+		if !ok || !isResharding(err) || !m.layouts[failure.source].isCluster() {
+			return err
+		}
+		if futile == maxFutileCopies {
+			return fmt.Errorf("%w; %s", err, reshardingAdvice)
+		}
+		m.cluster.note(fmt.Sprintf("%v; waiting until that has ended", err))
+		before := m.layouts[failure.source].slots()
+		if err := m.awaitResharding(ctx, failure.source); err != nil {
+			return err
+		}
+		futile++
+		if !slices.Equal(before, m.layouts[failure.source].slots()) {
+			futile = 0
+		}
+	}
+}
+
+func (m *move) hasBegun() bool {
+	select {
+	case <-m.begun:
+		return true
+	default:
+		return false
+	}
+}
+
+func (m *move) markBegun() {
+	m.owner = m.journal.Owner
+	close(m.begun)
 }
 
 // prepare takes over an earlier move. For a new one, it only checks the cluster, which stays as it is until begin.
-func (f *follower) prepare(ctx context.Context, c *Cluster) error {
-	j := f.journal
+func (m *move) prepare(ctx context.Context) error {
+	j := m.journal
 	if err := j.load(ctx); err != nil {
 		return err
 	}
-	if f.Replace || j.History == "" && j.Phase != complete {
-		j.progress = progress{Step: j.Step, Phase: copying}
-		_, err := f.planDeletion(ctx, c)
+	if m.Replace || j.History == "" && j.Phase != complete {
+		_, err := m.planDeletion(ctx)
 		return err
 	}
-	f.claimed = true
-	return j.claim(ctx, func() error {
-		switch {
-		case j.Phase == complete:
-			return errors.New("the cluster has all data; run ringraft migrate finish again")
-		case j.History == "":
-			return errTakenOver
+	if err := j.claim(ctx, m.matchPlan); err != nil {
+		return err
+	}
+	m.markBegun()
+	if j.Plan == nil {
+		if err := m.upgradeJournal(ctx); err != nil {
+			return err
 		}
+	}
+	return m.updatePlan(ctx)
+}
+
+// matchPlan puts the layouts into the order of the stored plan, or returns why the move cannot resume.
+func (m *move) matchPlan() (err error) {
+	j := m.journal
+	switch {
+	case j.Phase == complete:
+		return errors.New("the cluster has all data; run ringraft migrate finish again")
+	case j.History == "":
+		return errTakenOver
+	case j.Failed != "":
 		return j.failure()
+	}
+	stored := j.Plan
+	if stored == nil {
+		stored = plan{{Address: j.Source}}
+	}
+	m.layouts, err = stored.arrange(m.layouts)
+	return err
+}
+
+// upgradeJournal moves the offset that release 1.1 has stored into the journal of the only shard. The next commit completes that.
+func (m *move) upgradeJournal(ctx context.Context) error {
+	j := m.journal
+	if _, err := j.doAll(ctx, m.cluster.deleteLanes(journalName)); err != nil {
+		return err
+	}
+	only := m.cluster.journal(shardJournalName(0, 0))
+	defer only.close()
+	err := only.claim(ctx, func() error {
+		only.progress = j.progress
+		only.Doubt = ""
+		return nil
 	})
+	j.progress = progress{Owner: j.Owner, Step: j.Step, Phase: j.Phase, Policy: j.Policy, History: plannedHistory, Plan: plan{m.layouts[0].planned()}}
+	return err
+}
+
+// updatePlan stores the layouts. It deletes the journals of a resharded source, so that its shards are copied again.
+func (m *move) updatePlan(ctx context.Context) error {
+	j := m.journal
+	var deletions []command
+	for i, l := range m.layouts {
+		if j.Plan[i].isResharded(l) {
+			m.cluster.note(fmt.Sprintf("the Redis Cluster %s was resharded, so it is copied again", l.Address))
+			deletions = append(deletions, m.cluster.deleteJournals(j.Plan.journalsOf(i)...))
+			j.Phase = copying
+		}
+		j.Plan[i] = l.planned()
+	}
+	j.Source = m.From.String()
+	return j.commit(ctx, deletions...)
+}
+
+// awaitResharding marks a source's copy as incomplete, and plans anew when its slots have stopped moving.
+func (m *move) awaitResharding(ctx context.Context, source int) (err error) {
+	j := m.journal
+	if m.hasBegun() {
+		j.Plan[source].Stale = true
+		j.Phase = copying
+		if err := j.commit(ctx); err != nil {
+			return err
+		}
+	}
+	m.layouts[source], err = m.layouts[source].awaitStable(ctx)
+	if err != nil || !m.hasBegun() {
+		return err
+	}
+	return m.updatePlan(ctx)
 }
 
 // planDeletion returns an error if a new move may not delete the cluster's data.
-func (f *follower) planDeletion(ctx context.Context, c *Cluster) (deletion, error) {
-	if f.Replace {
-		return c.planReplace(ctx)
+func (m *move) planDeletion(ctx context.Context) (deletion, error) {
+	if m.Replace {
+		return m.cluster.planReplace(ctx)
 	}
-	doomed, err := c.planReset(ctx)
+	doomed, err := m.cluster.planReset(ctx)
 	if err == nil && !doomed.isEmpty() {
 		err = fmt.Errorf("the cluster is not empty: it has %v; add --replace to delete them", doomed)
 	}
 	return doomed, err
 }
 
-// inspect reads all data of the source, and returns why the cluster could not load it.
-func (f *follower) inspect(ctx context.Context, parts dataset) error {
-	f.status.report(copying)
-	inv := f.journal.cluster.newInventory()
-	err := inv.addAll(ctx, parts)
-	if err == nil {
-		err = inv.check(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("the cluster keeps its data: %w", err)
-	}
-	return nil
-}
-
-// begin empties the cluster, and starts a new journal.
-func (f *follower) begin(ctx context.Context, history string) error {
-	j := f.journal
-	doomed, err := f.planDeletion(ctx, j.cluster)
+// begin empties the cluster, and starts a new journal. policies has the maxmemory-policy of each shard.
+func (m *move) begin(ctx context.Context, policies []string) error {
+	j := m.journal
+	doomed, err := m.planDeletion(ctx)
 	if err != nil {
 		return err
 	}
-	if f.Replace {
+	first := progress{Source: m.From.String(), Phase: copying, History: plannedHistory}
+	for _, l := range m.layouts {
+		first.Plan = append(first.Plan, l.planned())
+	}
+	j.progress = first
+	if m.Replace {
 		if err := j.replace(ctx, doomed); err != nil {
 			return err
 		}
 	}
-	f.claimed = true
-	first := progress{Source: f.From.Address, Phase: copying, History: history, Scans: j.Scans}
-	return j.claim(ctx, func() error {
+	if _, err := j.doAll(ctx, m.cluster.deleteJournals(first.Plan.journals()...)); err != nil { // in case only the main journal was deleted
+		return err
+	}
+	err = j.claim(ctx, func() error {
 		j.progress = first
-		return j.adoptPolicy(ctx, f.source.info)
+		return j.adoptPolicy(ctx, policies)
 	})
+	if err == nil {
+		m.markBegun()
+	}
+	return err
 }
 
-// discardCopy deletes this move's earlier copy. No rule forbids that, since the source's keys come back.
-func (f *follower) discardCopy(ctx context.Context, history string) error {
-	j := f.journal
-	doomed, err := j.cluster.planReset(ctx)
-	if err != nil {
-		return err
+// checkOwner fails if another process has the main journal. Any goroutine may call it once the move has begun.
+func (m *move) checkOwner(ctx context.Context) error {
+	stored, err := m.cluster.readProgress(ctx, journalName)
+	if err == nil && stored.Owner != m.owner {
+		return errTakenOver
 	}
-	j.cluster.announce(doomed)
-	j.Phase = copying
-	j.History = history
-	if err := j.commit(ctx); err != nil {
-		return err
-	}
-	return j.reset(ctx)
-}
-
-func (f *follower) follow(ctx context.Context, c *Cluster) error {
-	j, copies := f.journal, 0
-	for !f.Scan && !j.Scans {
-		var r *replication
-		err := retry(ctx, func() (err error) {
-			r, err = f.From.replicate(ctx, f.PSYNC, j.progress)
-			return err
-		})
-		if errors.Is(err, errNoPSYNC) && j.History == "" {
-			c.note(err.Error())
-			break
-		} else if err != nil {
-			return fmt.Errorf("following %s from offset %d: %w; run the command again, with the new address after a failover", f.From.Address, j.Offset, err)
-		}
-		if copies++; !r.full {
-			copies = 0
-		}
-		err = f.session(ctx, r)
-		if r.close(); !temporary(err) || ctx.Err() != nil {
-			return err
-		}
-		if j.Step != j.stored.Step { // the cluster is away, and the outcome is unknown
-			return fmt.Errorf("%w; run the command again when the cluster is healthy", err)
-		}
-		if copies == 3 {
-			return fmt.Errorf("%s has broken off three full copies (%w); raise its client-output-buffer-limit for replicas", f.From.Address, err)
-		}
-		c.note(fmt.Sprintf("the connection to %s is broken (%v); connecting again", f.From.Address, err))
-		tasks.Pause(ctx, retryPause)
-	}
-	return f.followByScans(ctx, c)
-}
-
-func (f *follower) session(ctx context.Context, r *replication) error {
-	j := f.journal
-	if r.full {
-		if err := f.copy(ctx, r); err != nil {
-			return err
-		}
-	}
-	j.Source, j.History, j.Phase, j.Offset, j.DB = f.From.Address, r.history, replaying, r.offset, r.db
-	batches, failure := r.batches()
-	for b, ok := (batch{end: j.Offset, db: j.DB}), true; ok; {
-		if slices.ContainsFunc(b.commands, func(c command) bool { return !slices.Contains([]string{"DEL", "UNLINK", "HDEL"}, c.name()) }) { // keys still expire
-			f.written = time.Now()
-		}
-		j.Busy = time.Since(f.written) < 2*beat
-		if err := j.replay(ctx, b); err != nil {
-			return err
-		}
-		r.acknowledge(j.Offset)
-		if f.status.Commands += int64(len(b.commands)); f.status.due() || j.finish && !j.Busy {
-			if f.measureLag(ctx) && j.finish && !j.Busy {
-				return f.end(ctx)
-			}
-		}
-		select {
-		case b, ok = <-batches:
-		case <-time.After(beat):
-			b.commands = nil
-		}
-	}
-	return *failure
-}
-
-// measureLag reports the status, and whether the cluster is known to have all writes of the source's clients.
-func (f *follower) measureLag(ctx context.Context) (none bool) {
-	f.source.info = nil // the replication id tells whether a restart has lost something
-	replication, current := f.confirmSource(ctx)
-	if replication != nil {
-		f.status.LagBytes = max(replication.number("master_repl_offset")-f.journal.Offset, 0)
-	}
-	f.status.report(replaying)
-	return current && f.status.LagBytes == 0
-}
-
-// confirmSource returns the source's INFO, or nil, and whether the source is current. The status and the progress say why it is not.
-func (f *follower) confirmSource(ctx context.Context) (replication info, current bool) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	j := f.journal
-	replication, err := f.source.replication(ctx)
-	switch id := replication["master_replid"]; {
-	case err != nil:
-		replication = nil
-		err = fmt.Errorf("it does not answer INFO: %w", err)
-	case !j.Scans && id != "" && id != j.History:
-		err = errors.New("it has restarted or failed over")
-	default:
-		err = f.upstream.confirm(replication, j.finish)
-	}
-	j.Doubt = ""
-	if err != nil {
-		j.Doubt = err.Error()
-	}
-	f.status.Doubt = j.Doubt
-	return replication, err == nil
-}
-
-func (f *follower) end(ctx context.Context) error {
-	if err := f.journal.cluster.checkEvictions(ctx, 0); err != nil {
-		return err
-	}
-	f.journal.Phase = complete
-	return f.journal.commit(ctx)
-}
-
-// copy replaces the cluster's keys by the source's dump. It keeps a whole copy if the source has another history: that may be empty.
-func (f *follower) copy(ctx context.Context, r *replication) error {
-	j := f.journal
-	if j.Phase != copying {
-		if r.history != j.History {
-			return fmt.Errorf("the cluster has the data up to offset %d, and cannot resume: %s %w", j.Offset, f.From.Address, errRestarted)
-		}
-		j.cluster.note(fmt.Sprintf("the source no longer has the commands from offset %d on, so all is copied again; a larger repl-backlog-size avoids that", j.Offset))
-	}
-	if err := f.inspect(ctx, r.previewDump); err != nil {
-		return err
-	}
-	makeRoom := f.begin
-	if f.claimed {
-		makeRoom = f.discardCopy
-	}
-	if err := makeRoom(ctx, r.history); err != nil {
-		return err
-	}
-	return r.readDump(func(in *bufio.Reader) (int, error) {
-		return j.cluster.loadDump(ctx, in, func(p *rdb.Part) bool {
-			if j.holdPart(p); p.From == 0 && p.Type != rdb.Library {
-				f.status.Keys++
-			}
-			f.status.report(copying)
-			return true
-		})
-	})
+	return err
 }

@@ -25,10 +25,10 @@ func TestFollowDeletesNothingForASourceThatCannotLoad(t *testing.T) {
 	source, c := startRedis(t), startCluster(t)
 	source.do("SET", strings.Repeat("k", op.MaxKey+1), 1)
 	c.do("FUNCTION", "LOAD", libraryNamed("own"))
-	wantTexts(t, c.follow(Follow{From: source.Server})(), "not empty", "1 function libraries")
+	wantTexts(t, c.follow(Follow{From: source.whole()})(), "not empty", "1 function libraries")
 	c.do("SET", "earlier", 1)
 	for _, scan := range []bool{false, true} {
-		wantTexts(t, c.follow(Follow{From: source.Server, Replace: true, Scan: scan})(), "keeps its data", "rename it")
+		wantTexts(t, c.follow(Follow{From: source.whole(), Replace: true, Scan: scan})(), "keeps its data", "rename it")
 		c.want("1", "GET", "earlier")
 		c.want("0", "EXISTS", Key{journalDB, journalName}.native())
 	}
@@ -45,7 +45,7 @@ func TestEvictionPolicyComesAlong(t *testing.T) {
 		c := startCluster(t)
 		c.set("maxmemory-policy", test.cluster.String())
 		source.do("CONFIG", "SET", "maxmemory-policy", test.source)
-		c.follow(Follow{From: source.Server})
+		c.follow(Follow{From: source.whole()})
 		mustSucceed(t, Finish(t.Context(), c.open(), false))
 		if got := c.open().placed.Settings.Policy(); got != test.want {
 			t.Errorf("%v: the policy is %v", test, got)
@@ -58,15 +58,15 @@ func TestFlushAtTheSourceStopsAtARule(t *testing.T) {
 	t.Parallel()
 	source, c := startRedis(t), startCluster(t)
 	source.do("SET", "job:1", 1)
-	wait := c.follow(Follow{From: source.Server})
+	wait := c.follow(Follow{From: source.whole()})
 	c.setRule(rule.Rule{Prefix: "job:", NoFlush: true})
 	source.do("FLUSHALL")
 	wantTexts(t, wait(), "FLUSHALL", `no-flush rule of "job:"`)
-	wantTexts(t, c.follow(Follow{From: source.Server, Replace: true})(), `no-flush rule of "job:"`)
+	wantTexts(t, c.follow(Follow{From: source.whole(), Replace: true})(), `no-flush rule of "job:"`)
 	c.want("1", "GET", "job:1")
 
 	c.setRule(rule.Rule{Prefix: "job:", Evict: "never"})
-	c.follow(Follow{From: source.Server})
+	c.follow(Follow{From: source.whole()})
 	mustSucceed(t, Finish(t.Context(), c.open(), false))
 	c.want("0", "DBSIZE")
 	c.wantNotes(`deleting from cluster`, `"job:1"`)
@@ -78,12 +78,12 @@ func TestFinishNeedsAReplicaWithALink(t *testing.T) {
 	master, c := startRedis(t, "--repl-ping-replica-period", "1"), startCluster(t)
 	host, port, _ := net.SplitHostPort(master.Address)
 	replica := startRedis(t, "--replicaof", host, port)
-	c.follow(Follow{From: replica.Server})
+	c.follow(Follow{From: replica.whole()})
 	master.do("CONFIG", "SET", "requirepass", "rotated")
 	master.do("CLIENT", "KILL", "TYPE", "replica")
 	master.do("SET", "orders", 1000)
 	wantTexts(t, Finish(t.Context(), c.open(), false), "without a link to its master")
-	_, err := Verify(t.Context(), c.open(), replica.Server, func(Finding) {}, func(int) {})
+	_, err := Verify(t.Context(), c.open(), replica.whole(), func(Finding) {}, func(int) {})
 	wantTexts(t, err, "without a link to its master")
 	wantTexts(t, problemsOf(replica, nil), "without a link to its master")
 
@@ -139,7 +139,7 @@ func TestPreviewLeavesAllSegmentsToTheReader(t *testing.T) {
 func TestVerifyComparesTheRegistersOfHyperLogLogs(t *testing.T) {
 	t.Parallel()
 	source, c := startRedis(t), startCluster(t)
-	c.follow(Follow{From: source.Server})
+	c.follow(Follow{From: source.whole()})
 	source.do("PFADD", "counted", "a", "b")
 	source.do("PFCOUNT", "counted")
 	source.do("CONFIG", "SET", "hll-sparse-max-bytes", 0)
@@ -148,7 +148,7 @@ func TestVerifyComparesTheRegistersOfHyperLogLogs(t *testing.T) {
 	source.want("1", "WAIT", 1, 0)
 	c.do("PFADD", "changed", "b")
 	var found []string
-	_, err := Verify(t.Context(), c.open(), source.Server, func(f Finding) { found = append(found, f.Key.Name) }, func(int) {})
+	_, err := Verify(t.Context(), c.open(), source.whole(), func(f Finding) { found = append(found, f.Key.Name) }, func(int) {})
 	mustSucceed(t, err)
 	wantTexts(t, found, "[changed]")
 }
@@ -160,7 +160,7 @@ func TestBackAsksBeforeItDeletesMostKeys(t *testing.T) {
 	c.do("SET", "a", 2)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	back := Back{To: target.Server, Replace: true, Report: func(Status) { interrupt() }, Confirm: func(string) error { return errors.New("declined") }}
+	back := Back{To: Source{Server: target.Server}, Replace: true, Report: func(Status) { interrupt() }, Confirm: func(string) error { return errors.New("declined") }}
 	wantTexts(t, back.Run(ctx, c.open()), "declined")
 	c.wantNotes("has 3 keys", "deleted: 2 keys", `"b"`, `"c"`)
 	target.want("3", "DBSIZE")

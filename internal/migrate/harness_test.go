@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/testkit/oracle"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server"
 )
@@ -49,6 +50,12 @@ func (s *testServer) do(name string, args ...any) string {
 	return fmt.Sprint(reply)
 }
 
+// whole returns the server as the only source of a move.
+func (s *testServer) whole() Sources { return Sources{{Server: s.Server}} }
+
+// into returns the server's database 0 as the source of a database.
+func (s *testServer) into(db int) Source { return Source{s.Server, map[int]int{0: db}} }
+
 func (s *testServer) want(want, name string, args ...any) {
 	s.t.Helper()
 	if got := s.do(name, args...); got != want {
@@ -56,18 +63,48 @@ func (s *testServer) want(want, name string, args ...any) {
 	}
 }
 
+// doEach runs commands whose arguments have no spaces.
+func (s *testServer) doEach(lines ...string) {
+	s.t.Helper()
+	for _, line := range lines {
+		words := strings.Fields(line)
+		s.do(words[0], redis.Args{}.AddFlat(words[1:])...)
+	}
+}
+
+// await repeats a command until its reply contains a text.
+func (s *testServer) await(want, name string, args ...any) {
+	s.t.Helper()
+	awaitText(s.t, want, func() string { return s.do(name, args...) })
+}
+
+func awaitText(t *testing.T, want string, read func() string) {
+	t.Helper()
+	mustSucceed(t, retry(t.Context(), func() error {
+		if got := read(); !strings.Contains(got, want) {
+			return fmt.Errorf("%w: got %q, want %q in it", op.ErrUnavailable, got, want)
+		}
+		return nil
+	}))
+}
+
+func freePort(t *testing.T) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	mustSucceed(t, err)
+	defer listener.Close()
+	return fmt.Sprint(listener.Addr().(*net.TCPAddr).Port)
+}
+
 func startRedis(t *testing.T, flags ...string) *testServer {
 	t.Helper()
 	path := oracle.Path(t)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	mustSucceed(t, err)
-	port := fmt.Sprint(listener.Addr().(*net.TCPAddr).Port)
+	port := freePort(t)
 	usual := []string{"--bind", "127.0.0.1", "--port", port, "--dir", t.TempDir(), "--save", "", "--repl-diskless-sync-delay", "0"}
 	cmd := exec.CommandContext(t.Context(), path, append(usual, flags...)...)
-	mustSucceed(t, listener.Close())
 	mustSucceed(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test kills it
-	return dialTestServer(t, listener.Addr().String())
+	return dialTestServer(t, "127.0.0.1:"+port)
 }
 
 // testCluster is a cluster of two groups. It collects the notes for the user.
@@ -152,6 +189,45 @@ func (c *testCluster) follow(f Follow) (wait func() error) {
 	return func() error {
 		running.Wait()
 		return err
+	}
+}
+
+// finish ends a move. wait is the result of follow.
+func (c *testCluster) finish(wait func() error) {
+	c.t.Helper()
+	mustSucceed(c.t, Finish(c.t.Context(), c.open(), false))
+	mustSucceed(c.t, wait())
+	c.wantNoJournals()
+}
+
+func (c *testCluster) wantNoJournals() {
+	c.t.Helper()
+	c.do("SELECT", journalDB)
+	c.want("[]", "KEYS", "*")
+	c.do("SELECT", 0)
+}
+
+func (c *testCluster) awaitFollowing() {
+	c.t.Helper()
+	c.await(`"phase":"following"`, "HGET", Key{journalDB, journalName}.native(), "progress")
+}
+
+func (c *testCluster) awaitProblem(want string) {
+	c.t.Helper()
+	awaitText(c.t, want, func() string {
+		o, err := Describe(c.t.Context(), c.open())
+		mustSucceed(c.t, err)
+		return o.Problem
+	})
+}
+
+// wantEqual verifies the copy, and checks that at least so many keys were compared.
+func (c *testCluster) wantEqual(sources Sources, keys int64) {
+	c.t.Helper()
+	v, err := Verify(c.t.Context(), c.open(), sources, func(f Finding) { c.t.Errorf("%v: %s", f.Key, f.How) }, func(int) {})
+	mustSucceed(c.t, err)
+	if v.Keys < keys {
+		c.t.Errorf("%d keys were compared, want %d", v.Keys, keys)
 	}
 }
 

@@ -116,7 +116,7 @@ func (im *importing) runRehearsed(ctx context.Context, c *Cluster) error {
 	}
 	im.holds = false
 	im.fingerprint += ", rehearsed" // its commands must not be resumed on top of their result
-	return im.apply(ctx, c, func(ctx context.Context, c *Cluster) error { return c.load(ctx, parts) })
+	return im.apply(ctx, c, func(ctx context.Context) error { return im.journal.loadDataset(ctx, parts) })
 }
 
 func (im *importing) inspectHead() {
@@ -169,14 +169,14 @@ func (im *importing) checkFit(ctx context.Context, inv *inventory, parts dataset
 }
 
 // apply changes the cluster: it calls store while the journal says that an import is under way.
-func (im *importing) apply(ctx context.Context, c *Cluster, store func(context.Context, *Cluster) error) error {
+func (im *importing) apply(ctx context.Context, c *Cluster, store func(context.Context) error) error {
 	j := im.journal
 	im.begun = im.Replace
 	if err := im.claim(ctx, c); err != nil {
 		return err
 	}
 	im.begun = true
-	err := store(ctx, c)
+	err := store(ctx)
 	if err == nil && (im.holds || im.inherits) {
 		err = cmp.Or(j.release(ctx), c.checkEvictions(ctx, 0))
 	}
@@ -212,11 +212,11 @@ func (im *importing) claim(ctx context.Context, c *Cluster) error {
 	})
 }
 
-func (im *importing) store(ctx context.Context, c *Cluster) (err error) {
+func (im *importing) store(ctx context.Context) (err error) {
 	j := im.journal
 	v := &fileVisitor{
 		bytes: im.Progress("importing"),
-		dump:  func(in *bufio.Reader) error { return im.storeDump(ctx, c, in) },
+		dump:  func(in *bufio.Reader) error { return im.storeDump(ctx, in) },
 		commands: func(b batch) error {
 			j.Phase, im.holds, im.Commands = replaying, true, im.Commands+int64(len(b.commands))
 			return j.replay(ctx, b)
@@ -230,9 +230,9 @@ func (im *importing) store(ctx context.Context, c *Cluster) (err error) {
 	return err
 }
 
-func (im *importing) storeDump(ctx context.Context, c *Cluster, in *bufio.Reader) error {
+func (im *importing) storeDump(ctx context.Context, in *bufio.Reader) error {
 	now := time.Now().UnixMilli()
-	_, err := c.loadDump(ctx, in, func(p *rdb.Part) bool {
+	_, err := im.journal.loadDump(ctx, in, func(p *rdb.Part) bool {
 		if im.holds {
 			im.journal.holdPart(p)
 		}

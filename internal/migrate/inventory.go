@@ -62,6 +62,19 @@ func (inv *inventory) addBytes(key []byte, bytes int64) {
 	}
 }
 
+// merge adds another dataset. A library that both have counts once.
+func (inv *inventory) merge(other *inventory) {
+	for group, bytes := range other.groups {
+		inv.groups[group] += bytes
+	}
+	for share, bytes := range other.shares {
+		inv.shares[share] += bytes
+	}
+	inv.libraries = append(inv.libraries, other.libraries...)
+	slices.Sort(inv.libraries)
+	inv.libraries = slices.Compact(inv.libraries)
+}
+
 // addStored adds the cluster's own records, for a merge.
 func (inv *inventory) addStored(ctx context.Context) error {
 	nodes, err := inv.cluster.client.Status(ctx)

@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -48,12 +50,23 @@ type progress struct {
 	Failed  string `json:"failed,omitempty"`  // why the data is incomplete
 	Doubt   string `json:"doubt,omitempty"`   // why the source is not known to be current
 	Policy  string `json:"policy,omitempty"`  // the maxmemory-policy that Finish sets
+
+	// Only in the journal of a shard:
+	Node string `json:"node,omitempty"` // the id of the node of Redis Cluster from which the copy is
+	Lag  int64  `json:"lag,omitempty"`  // bytes
+
+	// Only in the main journal of a move:
+	Plan     plan   `json:"plan,omitempty"`
+	Awaited  string `json:"awaited,omitempty"`  // the address of a shard that is being copied, in doubt or busy
+	Conflict string `json:"conflict,omitempty"` // why the sources' functions do not fit together
 }
 
 // divergedError means that the cluster lacks something from before the stored offset.
 type divergedError struct{ error }
 
 func (e *divergedError) Unwrap() error { return e.error }
+
+func isDivergence(err error) bool { return errors.As(err, new(*divergedError)) }
 
 // refusedError means that the cluster has refused a whole transaction, and changed nothing.
 type refusedError struct{ error }
@@ -68,6 +81,7 @@ type journal struct {
 	progress // of the next commit
 	cluster  *Cluster
 	name     string
+	scope    scope // of the commands and dumps that it stores
 	stored   progress
 	finish   bool // somebody asks for the end, see Finish
 }
@@ -103,18 +117,46 @@ func (j *journal) load(ctx context.Context) error {
 	})
 }
 
+// loadUnfinished is load for a journal that must exist.
+func (j *journal) loadUnfinished(ctx context.Context) error {
+	err := j.load(ctx)
+	if err == nil && j.Phase == "" {
+		return errNoMigration
+	}
+	return err
+}
+
+// advancesWithin reports whether another process commits within a time.
+func (j *journal) advancesWithin(ctx context.Context, limit time.Duration) (bool, error) {
+	step := j.Step
+	for begun := time.Now(); j.Step == step && time.Since(begun) < limit; {
+		tasks.Pause(ctx, beat/5)
+		if err := j.load(ctx); err != nil {
+			return false, err
+		}
+	}
+	return j.Step != step, nil
+}
+
+// claimAttempts outlasts a busy follower, which commits without a pause until it sees the new owner of the main journal.
+const claimAttempts = 100
+
 // claim lets decide change the stored progress, and takes it over. Batches of the process before cannot commit any more.
 func (j *journal) claim(ctx context.Context, decide func() error) (err error) {
-	for range 5 {
-		if err = j.load(ctx); err == nil {
-			err = decide()
+	for range claimAttempts {
+		if err := j.load(ctx); err != nil {
+			return err
 		}
-		if j.Owner = rand.Text(); err == nil {
-			err = j.commit(ctx, newCommand(journalDB, "HDEL", j.name, "finish"))
+		if err := decide(); err != nil {
+			return err
 		}
-		if j.finish = false; err != errTakenOver {
+		j.Owner = rand.Text()
+		err = j.commit(ctx, newCommand(journalDB, "HDEL", j.name, "finish"))
+		j.finish = false
+		if err != errTakenOver {
 			break
 		}
+		tasks.Pause(ctx, beat/10)
 	}
 	return err
 }
@@ -147,7 +189,8 @@ func (j *journal) commitDivisible(ctx context.Context, commands []command) error
 	}
 	cut := middleOf(commands)
 	offset, db := j.Offset, j.DB
-	j.Offset, j.DB = commands[cut-1].end, commands[cut-1].db
+	j.Offset = commands[cut-1].end
+	j.DB = j.scope.sourceDB(commands[cut-1].db)
 	if err := j.commitDivisible(ctx, commands[:cut]); err != nil {
 		return err
 	}
@@ -195,7 +238,8 @@ func (j *journal) exec(conn redis.Conn, queued []command) error {
 
 // noteFailure keeps a later process from resuming on incomplete data. It returns err.
 func (j *journal) noteFailure(ctx context.Context, err error) error {
-	if j.progress = j.stored; errors.As(err, new(*divergedError)) && j.Phase != copying {
+	j.progress = j.stored
+	if isDivergence(err) && j.Phase != copying {
 		j.Failed = err.Error()
 		return errors.Join(err, j.commit(ctx))
 	}
@@ -213,12 +257,12 @@ func (p progress) failure() error {
 // allDatabases is for clear.
 const allDatabases = -1
 
-// clear deletes the keys of a database.
+// clear deletes the scope's keys in a database.
 func (j *journal) clear(ctx context.Context, db int) error {
 	return j.cluster.scan(ctx, func(page []client.Entry) error {
 		del := newCommand(0, "DEL")
 		for _, e := range page {
-			if db == allDatabases || keyOf(e.Key).DB == db {
+			if j.scope.ownsIn(db, keyOf(e.Key)) {
 				del.args = append(del.args, []byte(e.Key))
 			}
 		}
@@ -233,9 +277,9 @@ func (j *journal) clear(ctx context.Context, db int) error {
 	})
 }
 
-// reset deletes all keys and functions.
+// reset deletes the scope's keys and functions.
 func (j *journal) reset(ctx context.Context) error {
-	if err := j.clear(ctx, allDatabases); err != nil {
+	if err := j.clear(ctx, allDatabases); err != nil || !j.scope.isWhole() {
 		return err
 	}
 	_, err := j.do(ctx, 0, "FUNCTION", "FLUSH")
@@ -254,12 +298,12 @@ func (j *journal) replace(ctx context.Context, doomed deletion) error {
 	return j.reset(ctx)
 }
 
-// remove deletes the progress, also that of a loader that was interrupted.
+// remove deletes the main journal, with those of its shards and of loaders that were interrupted.
 func (j *journal) remove(ctx context.Context) error {
-	args := []any{"DEL", journalName}
-	for _, key := range j.cluster.laneKeys() {
-		args = append(args, key.Name)
+	stored, err := j.cluster.readProgress(ctx, journalName)
+	if err != nil {
+		return err
 	}
-	_, err := j.do(ctx, journalDB, args...)
+	_, err = j.doAll(ctx, j.cluster.deleteJournals(append(stored.Plan.journals(), journalName)...))
 	return err
 }

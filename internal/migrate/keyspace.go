@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -38,18 +39,27 @@ func (k Key) String() string { return fmt.Sprintf("key %.200q of database %d", k
 // isOwn reports whether the key belongs to this package.
 func (k Key) isOwn() bool { return k.DB == journalDB && strings.HasPrefix(k.Name, journalName) }
 
-// keyspace reads the keys of a Redis or of a cluster.
+// keyspace reads the keys of a Redis or of a cluster. Keys have the cluster's database numbers on both sides.
 type keyspace struct {
 	link
 	info    info     // of a Redis, when the connection was made
 	cluster *Cluster // nil for a Redis
+	scope   scope
+}
+
+// localDB returns this side's number for a database of the cluster.
+func (k *keyspace) localDB(db int) int {
+	if k.cluster != nil {
+		return db
+	}
+	return k.scope.sourceDB(db)
 }
 
 func (k *keyspace) replication(ctx context.Context) (info, error) {
 	return parseInfo(k.do(ctx, 0, "INFO", "replication"))
 }
 
-// scan visits all keys in pages. A key may come twice.
+// scan visits all keys of the scope in pages. A key may come twice.
 func (k *keyspace) scan(ctx context.Context, visit func([]Key) error) error {
 	if k.cluster != nil {
 		return k.cluster.scan(ctx, func(page []client.Entry) error {
@@ -57,7 +67,7 @@ func (k *keyspace) scan(ctx context.Context, visit func([]Key) error) error {
 			for i, e := range page {
 				keys[i] = keyOf(e.Key)
 			}
-			return visit(keys)
+			return visit(slices.DeleteFunc(keys, func(key Key) bool { return !k.scope.owns(key) }))
 		})
 	}
 	fields, err := parseInfo(k.do(ctx, 0, "INFO", "keyspace"))
@@ -69,7 +79,12 @@ func (k *keyspace) scan(ctx context.Context, visit func([]Key) error) error {
 	return err
 }
 
+// scanDatabase takes the number that the Redis uses. It fails for a key outside the scope.
 func (k *keyspace) scanDatabase(ctx context.Context, db int, most int64, visit func([]Key) error) error {
+	mapped, err := k.scope.clusterDB(db)
+	if err != nil {
+		return err
+	}
 	for cursor, more := "0", true; more; more = cursor != "0" && most > 0 {
 		var names []string
 		reply, err := redis.Values(k.do(ctx, db, "SCAN", cursor, "COUNT", min(most, op.MaxKeys)))
@@ -78,7 +93,8 @@ func (k *keyspace) scanDatabase(ctx context.Context, db int, most int64, visit f
 		}
 		keys := make([]Key, len(names))
 		for i, name := range names {
-			keys[i] = Key{db, name}
+			keys[i] = Key{mapped, name}
+			err = cmp.Or(err, k.scope.checkSlot([]byte(name)))
 		}
 		if most -= int64(len(keys)); err == nil {
 			err = visit(slices.DeleteFunc(keys, Key.isOwn))
@@ -94,7 +110,7 @@ func (k *keyspace) scanDatabase(ctx context.Context, db int, most int64, visit f
 func (k *keyspace) missing(ctx context.Context, keys []Key) (absent []Key, err error) {
 	commands := make([]command, len(keys))
 	for i, key := range keys {
-		commands[i] = newCommand(key.DB, "EXISTS", key.Name)
+		commands[i] = newCommand(k.localDB(key.DB), "EXISTS", key.Name)
 	}
 	replies, err := k.doAll(ctx, commands...)
 	for i, reply := range replies {
@@ -129,9 +145,9 @@ func (k *keyspace) read(ctx context.Context, keys []Key, visit func(Key, value) 
 		deadlineOf = "PTTL" // Redis 6 has only this
 	}
 	for some := range slices.Chunk(keys, keysAtOnce) {
-		commands := []command{newCommand(some[0].DB, "TIME")}
+		commands := []command{newCommand(k.localDB(some[0].DB), "TIME")}
 		for _, key := range some {
-			commands = append(commands, newCommand(key.DB, deadlineOf, key.Name), newCommand(key.DB, "DUMP", key.Name))
+			commands = append(commands, newCommand(k.localDB(key.DB), deadlineOf, key.Name), newCommand(k.localDB(key.DB), "DUMP", key.Name))
 		}
 		replies, err := k.ask(ctx, commands...)
 		if err != nil {

@@ -35,10 +35,11 @@ type lane struct {
 	outcome     chan error // nil: nothing is on its way
 }
 
-// newLoader shuts out the batches of an earlier one.
-func (c *Cluster) newLoader(ctx context.Context) (*loader, error) {
+// newLoader shuts out the batches of the journal's earlier loader.
+func (j *journal) newLoader(ctx context.Context) (*loader, error) {
+	c := j.cluster
 	l := &loader{cluster: c, lanes: map[laneID]*lane{}, link: link{dial: c.dial}}
-	for id, key := range c.laneKeys() {
+	for id, key := range c.laneKeys(j.name) {
 		l.lanes[id] = &lane{journal: c.journal(key.Name)}
 		if err := l.lanes[id].claim(ctx, func() error { return nil }); err != nil {
 			l.close()
@@ -120,9 +121,9 @@ func (l *loader) flush(ctx context.Context) error {
 	return l.cluster.checkEvictions(ctx, 0)
 }
 
-// load stores a dataset.
-func (c *Cluster) load(ctx context.Context, parts dataset) error {
-	l, err := c.newLoader(ctx)
+// loadDataset stores a dataset.
+func (j *journal) loadDataset(ctx context.Context, parts dataset) error {
+	l, err := j.newLoader(ctx)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/ringraft/ringraft/internal/rdb"
 )
 
 // This file keeps a copy up to date without a stream of commands: it copies each key that was reported as changed. So the copy is exact
@@ -63,11 +61,12 @@ func (c *changes) take() (keys []Key, all bool) {
 // mirror copies keys from one keyspace to another.
 type mirror struct {
 	changes
-	from, to *keyspace
-	put      func(Key, value) error // replaces or deletes a key
-	flush    func() error           // completes the calls of put
-	status   *reporter
-	compared time.Time // when the functions were
+	from, to     *keyspace
+	put          func(Key, value) error // replaces or deletes a key
+	flush        func() error           // completes the calls of put
+	putLibraries func(context.Context, []string) error
+	status       *reporter
+	compared     time.Time // when the functions were
 }
 
 // round copies what has changed since the last one.
@@ -108,10 +107,5 @@ func (m *mirror) copyFunctions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if have, err := m.to.libraries(ctx); err != nil || slices.Equal(have, want) {
-		return err
-	}
-	// One command, so the old libraries stay if a new one does not load.
-	_, err = m.to.do(ctx, 0, "FUNCTION", "RESTORE", rdb.Plain.Payload(libraryParts(want)...), "FLUSH")
-	return err
+	return m.putLibraries(ctx, want)
 }

@@ -15,8 +15,12 @@ import (
 func (j *journal) replay(ctx context.Context, b batch) error {
 	var queued []command
 	for _, c := range b.commands {
-		if c.end <= j.Offset {
+		if c.end <= j.Offset || j.scope.skips(c) {
 			continue
+		}
+		selected := c.db
+		if err := j.scope.mapCommand(&c); err != nil {
+			return fmt.Errorf("%v: %w", c, err)
 		}
 		if c.flushes() || c.name() == "FUNCTION" { // no transaction can have these, but they may be repeated
 			if err := j.commitDivisible(ctx, queued); err != nil {
@@ -31,7 +35,8 @@ func (j *journal) replay(ctx context.Context, b batch) error {
 		} else {
 			queued = append(queued, c)
 		}
-		j.Offset, j.DB = c.end, c.db
+		j.Offset = c.end
+		j.DB = selected
 	}
 	if b.end < j.Offset {
 		return nil
@@ -71,7 +76,7 @@ func (j *journal) runAlone(ctx context.Context, c command) error {
 // apply to it.
 func (j *journal) flush(ctx context.Context, c command, db int) error {
 	if j.History != "" {
-		doomed, err := j.cluster.planFlush(ctx, db)
+		doomed, err := j.cluster.planFlush(ctx, j.scope, db)
 		if err != nil {
 			return err
 		}

@@ -21,22 +21,14 @@ import (
 // sample checks keys. If it has not read all, it estimates the size of the rest.
 type sample struct {
 	*Report
-	source       *keyspace
+	source       *keyspace // with the server's own database numbers
+	scope        scope
 	inventory    *inventory // nil without a cluster
 	maxValue     int
 	read         int64 // keys
 	theirs, ours int64 // their bytes
 	limits       []operandLimit
 	statistics   info // of the source
-}
-
-func newSample(r *Report, source *keyspace, target *Cluster) *sample {
-	s := &sample{Report: r, source: source, maxValue: op.MaxValueLimit, limits: operandLimits()}
-	if target != nil {
-		s.inventory = target.newInventory()
-		s.maxValue = target.maxValue()
-	}
-	return s
 }
 
 // largeKey is from how many bytes on a collection is read in pages.
@@ -49,7 +41,12 @@ func (s *sample) take(ctx context.Context, all info, most int64) error {
 		s.Keys += n
 	}
 	for _, db := range slices.Sorted(maps.Keys(databases)) {
-		if db >= database.Count {
+		mapped, err := s.scope.clusterDB(db)
+		if err != nil {
+			s.problem("%v", err)
+			continue
+		}
+		if mapped >= database.Count {
 			s.problem("database %d has %d keys, and Ringraft has databases 0 to %d", db, databases[db], database.Count-1)
 			continue
 		}
@@ -68,23 +65,7 @@ func (s *sample) take(ctx context.Context, all info, most int64) error {
 			s.Bytes = max(s.Bytes, int64(float64(all.number("used_memory_dataset"))*float64(s.ours)/float64(s.theirs)))
 		}
 	}
-	s.checkLibraries(ctx)
-	if s.inventory != nil {
-		if err := s.inventory.checkRoom(); err != nil {
-			s.problem("%v", err)
-		}
-	}
 	return ctx.Err()
-}
-
-func (s *sample) checkLibraries(ctx context.Context) {
-	texts, err := s.source.libraries(ctx)
-	if err != nil {
-		s.problem("the functions cannot be read: %v", err)
-	}
-	for _, err := range checkLibraries(ctx, texts, s.maxValue) {
-		s.problem("%v", err)
-	}
 }
 
 // checkOperand names commands that the server replicates as they are, and that would exceed a limit with this key.
@@ -162,7 +143,7 @@ func (s *sample) checkValue(key Key, v value) {
 	var refusal error
 	var kind rdb.Type
 	var bytes, elements int64
-	err := v(func(p *rdb.Part) error {
+	err := s.scope.mapParts(dataset(v))(func(p *rdb.Part) error {
 		refusal = cmp.Or(refusal, checkPart(p, s.maxValue))
 		s.ours += cost(p)
 		kind = p.Type

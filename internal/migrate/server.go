@@ -23,23 +23,26 @@ type Server struct {
 	TLS            *tls.Config // nil: none
 }
 
-// ParseURL reads redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for TLS. Errors do not show the password.
-func ParseURL(text string) (s Server, err error) {
+var errBadURL = errors.New("the URL must be redis://[USER:PASSWORD@]HOST[:PORT], or rediss://… for TLS; percent-encode special characters of the password")
+
+// ParseURL reads redis://[[USER]:PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS. Errors do not show the password.
+func ParseURL(text string) (s Server, db int, err error) {
 	if !strings.Contains(text, "://") {
 		text = "redis://" + text
 	}
 	u, err := url.Parse(text)
-	switch {
-	case err != nil || u.Hostname() == "" || u.RawQuery+u.Fragment != "" || !slices.Contains([]string{"redis", "rediss", "valkey", "valkeys"}, u.Scheme):
-		return s, errors.New("the URL must be redis://[USER:PASSWORD@]HOST[:PORT], or rediss://… for TLS; percent-encode special characters of the password")
-	case !slices.Contains([]string{"", "/", "/0"}, u.Path):
-		return s, errors.New("the URL names a database, but all databases move together; leave it out")
+	if err != nil || u.Hostname() == "" || u.RawQuery+u.Fragment != "" || !slices.Contains([]string{"redis", "rediss", "valkey", "valkeys"}, u.Scheme) {
+		return s, 0, errBadURL
+	}
+	db, err = strconv.Atoi(cmp.Or(strings.TrimPrefix(u.Path, "/"), "0"))
+	if err != nil || db < 0 {
+		return s, 0, errBadURL
 	}
 	s.Address, s.User = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), u.User.Username()
 	if s.Password, _ = u.User.Password(); u.Scheme == "rediss" || u.Scheme == "valkeys" {
 		s.TLS = new(tls.Config)
 	}
-	return s, nil
+	return s, db, nil
 }
 
 // connect logs in. It also returns the socket below the connection.
@@ -51,7 +54,7 @@ func (s Server) connect(ctx context.Context) (redis.Conn, net.Conn, error) {
 	}
 	socket, err := dial(ctx, "tcp", s.Address)
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
-		err = fmt.Errorf("%w; --redis-cacert names the authority of Redis, and --certs that of the cluster", err)
+		err = fmt.Errorf("%w; --redis-cacert names the authority of Redis, and --certs or --resp-ca that of the cluster", err)
 	}
 	if errors.As(err, new(x509.HostnameError)) {
 		err = fmt.Errorf("%w; for Redis, --redis-sni gives the name in its certificate", err)
@@ -115,10 +118,7 @@ func (in info) databases() map[int]int64 {
 	return keys
 }
 
-var (
-	errRedisCluster = errors.New("it is a node of Redis Cluster; import a dump of each master with ringraft import --merge")
-	errRestarted    = errors.New("has restarted or failed over, and may have lost data; check it, then run the command again with --replace")
-)
+var errRestarted = errors.New("has restarted or failed over, and may have lost data; check it, then run the command again with --replace")
 
 // open connects at once, so a wrong address is reported without delay. The link fails if it later reaches another process.
 func (s Server) open(ctx context.Context) (*keyspace, error) {
@@ -147,15 +147,5 @@ func (s Server) open(ctx context.Context) (*keyspace, error) {
 	}
 	var err error
 	k.conn, err = k.dial(ctx)
-	return k, err
-}
-
-// openWhole is open for a server that must have all keys.
-func (s Server) openWhole(ctx context.Context) (*keyspace, error) {
-	k, err := s.open(ctx)
-	if err == nil && k.info["cluster_enabled"] == "1" {
-		k.close()
-		err = fmt.Errorf("%s: %w", s.Address, errRedisCluster)
-	}
 	return k, err
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/dump"
@@ -40,8 +39,9 @@ type Finding struct {
 	How  string
 }
 
+// verifier compares the keys of one shard.
 type verifier struct {
-	Verified
+	*Verified
 	theirs, ours *keyspace
 	journal      *journal
 	found        func(Finding)
@@ -54,26 +54,28 @@ type suspect struct {
 	quiet        int // rounds without a change
 }
 
-// Verify compares all keys and functions of a Redis with those of a cluster.
-func Verify(ctx context.Context, c *Cluster, s Server, found func(Finding), progress func(keys int)) (Verified, error) {
-	theirs, err := s.openWhole(ctx)
-	if err != nil {
-		return Verified{}, err
+// Verify compares all keys and functions of the sources with those of a cluster. It leaves out databases that belong to none of them.
+func Verify(ctx context.Context, c *Cluster, sources Sources, found func(Finding), progress func(keys int)) (Verified, error) {
+	all := &verification{cluster: c, found: found}
+	defer all.close()
+	if err := all.open(ctx, sources); err != nil {
+		return all.Verified, err
 	}
-	v := &verifier{theirs: theirs, ours: c.keyspace(), journal: c.journal(journalName), found: found, suspects: map[Key]*suspect{}}
-	defer v.theirs.close()
-	defer v.ours.close()
-	defer v.journal.close()
-	if err := theirs.info.checkLink(); err != nil {
-		return v.Verified, fmt.Errorf("%s: %w", s.Address, err)
+	for _, v := range all.verifiers {
+		err := v.compareKeys(ctx, progress)
+		if isResharding(err) {
+			err = fmt.Errorf("%w; %s", err, reshardingAdvice)
+		}
+		if err != nil {
+			return all.Verified, err
+		}
 	}
-	if err := v.journal.load(ctx); err != nil {
-		return v.Verified, err
-	}
-	if v.journal.Phase == copying {
-		return v.Verified, fmt.Errorf("the copy of %s is not complete; verify when it is", v.journal.Source)
-	}
-	err = scanBoth(ctx, v.theirs, v.ours, func(keys []Key) error {
+	err := all.compareFunctions(ctx)
+	return all.Verified, err
+}
+
+func (v *verifier) compareKeys(ctx context.Context, progress func(keys int)) error {
+	err := scanBoth(ctx, v.theirs, v.ours, func(keys []Key) error {
 		v.Keys += int64(len(keys))
 		progress(len(keys))
 		if err := v.compare(ctx, keys); err != nil || len(v.suspects) < maxSuspects {
@@ -81,10 +83,10 @@ func Verify(ctx context.Context, c *Cluster, s Server, found func(Finding), prog
 		}
 		return v.resolve(ctx)
 	})
-	if err == nil {
-		err = cmp.Or(v.resolve(ctx), v.compareFunctions(ctx))
+	if err != nil {
+		return err
 	}
-	return v.Verified, err
+	return v.resolve(ctx)
 }
 
 func (k *keyspace) fingerprints(ctx context.Context, keys []Key, held bool) (all []fingerprint, err error) {
@@ -177,40 +179,4 @@ func (v *verifier) awaitCopy(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// settledLibraries reads the libraries of both sides. If they differ, the copy gets time to catch up.
-func (v *verifier) settledLibraries(ctx context.Context) (theirs, ours []string, err error) {
-	for round := 0; ; round++ {
-		if theirs, err = v.theirs.libraries(ctx); err != nil {
-			return nil, nil, err
-		}
-		if ours, err = v.ours.libraries(ctx); err != nil {
-			return nil, nil, err
-		}
-		if slices.Equal(theirs, ours) || round == quietRounds {
-			return theirs, ours, nil
-		}
-		if err := v.awaitCopy(ctx); err != nil {
-			return nil, nil, err
-		}
-	}
-}
-
-func (v *verifier) compareFunctions(ctx context.Context) error {
-	theirs, ours, err := v.settledLibraries(ctx)
-	if err != nil {
-		return err
-	}
-	onlyIn := func(side string, texts, others []string) {
-		for _, text := range texts {
-			if name, _, _ := strings.Cut(text, "\n"); !slices.Contains(others, text) {
-				v.Differences++
-				v.found(Finding{Key: Key{-1, name}, How: "this text of the library is only in " + side})
-			}
-		}
-	}
-	onlyIn("Redis", theirs, ours)
-	onlyIn("Ringraft", ours, theirs)
-	return nil
 }

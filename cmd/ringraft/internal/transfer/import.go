@@ -56,12 +56,12 @@ Examples:
   ringraft import records.jsonl
   ringraft import prices.csv --encoding windows-1250
   ringraft export | ringraft --endpoints other:7401 import -`,
-		Flags: console.WithClientFlags(
+		Flags: withRespFlags(
 			&cli.Int64Flag{Name: "skip", Usage: "skip the first `NUMBER` lines, which an earlier import has done"},
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv for a .csv file, otherwise jsonl"},
 			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
 			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored"},
-			respFlag(), console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
+			console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
 			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "ignore CSV columns that are not record fields"},
 		),
 		Action: con.Action(1, 1, importFile),

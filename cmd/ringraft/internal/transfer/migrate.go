@@ -1,16 +1,13 @@
 package transfer
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
-	"os"
+	"reflect"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -21,7 +18,9 @@ import (
 )
 
 const urlHelp = `URL is redis://[USER:PASSWORD@]HOST[:PORT], or rediss://… for TLS. The password may also
-come from $REDISCLI_AUTH.`
+come from $REDISCLI_AUTH. DB=URL pairs database DB of the cluster with database 0 of Redis,
+and DB=URL/N with database N. Its password may come from $REDISCLI_AUTH_DB, such as
+$REDISCLI_AUTH_1.`
 
 func migrateCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
@@ -35,7 +34,7 @@ Examples:
   ringraft migrate finish`,
 		Subcommands: []*cli.Command{
 			{
-				Name: "check", Usage: "check compatibility and estimate memory", ArgsUsage: "URL",
+				Name: "check", Usage: "check compatibility and estimate memory", ArgsUsage: sourcesUsage,
 				Description: `Reads the server's statistics, settings, functions and keys. It changes nothing, and needs a
 cluster only with --cluster. Exit code 4: something would not work.
 ` + urlHelp + `
@@ -44,36 +43,46 @@ Examples:
   ringraft migrate check redis://old:6379 --cluster
   ringraft migrate check redis://old:6379 --sample 100000`,
 				Flags: withMigrateFlags(
-					&cli.IntFlag{Name: "sample", Usage: "`NUMBER` of keys to read", DefaultText: "all"},
+					&cli.IntFlag{Name: "sample", Usage: "`NUMBER` of keys to read of each server", DefaultText: "all"},
 					&cli.BoolFlag{Name: "cluster", Usage: "also check the memory, rules and settings of the cluster"},
 				),
-				Action: con.Action(1, 1, migrateCheck),
+				Action: con.Action(1, maxSources, migrateCheck),
 			},
 			{
-				Name: "follow", Usage: "replicate a running Redis into the cluster", ArgsUsage: "URL",
+				Name: "follow", Usage: "replicate a running Redis into the cluster", ArgsUsage: sourcesUsage,
 				Description: `Runs as a replica of the server, and prints its lag, until ringraft migrate finish ends it.
 After an interruption, the same command resumes. Until the end, keys do not expire in the
 cluster, and nobody else may write there. $TMPDIR needs room for the server's dump.
+Several servers each need their own database. For a Redis Cluster, name any one node.
 ` + urlHelp + `
 
 Examples:
-  ringraft migrate follow redis://old:6379`,
+  ringraft migrate follow redis://old:6379
+  ringraft migrate follow 0=redis://cache:6379 1=redis://jobs:6379`,
 				Flags: withMigrateFlags(
 					&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster, and start over"},
 					&cli.BoolFlag{Name: "scan", Usage: "use SCAN, DUMP and notifications, even if PSYNC is allowed"},
 					&cli.StringFlag{Name: "psync", Usage: "`NAME` of the command PSYNC, if the provider has renamed it", Value: "PSYNC"},
 				),
-				Action: con.Action(1, 1, migrateFollow),
+				Action: con.Action(1, maxSources, migrateFollow),
 			},
 			{
-				Name: "verify", Usage: "compare all keys, values and expiry times", ArgsUsage: "URL",
+				Name: "status", Usage: "show how far the migration has come",
+				Description: `Prints the stored phase, offset and lag of each source, and whether follow is running.
+
+Examples:
+  ringraft migrate status`,
+				Flags: withRespFlags(), Action: con.Action(0, 0, migrateStatus),
+			},
+			{
+				Name: "verify", Usage: "compare all keys, values and expiry times", ArgsUsage: sourcesUsage,
 				Description: `Prints each difference. Writes may continue while follow or back runs. A key that changes all
 the time cannot be compared, and is listed too. Exit code 4: there are differences.
 ` + urlHelp + `
 
 Examples:
   ringraft migrate verify redis://old:6379`,
-				Flags: withMigrateFlags(), Action: con.Action(1, 1, migrateVerify),
+				Flags: withMigrateFlags(), Action: con.Action(1, maxSources, migrateVerify),
 			},
 			{
 				Name: "finish", Usage: "complete the migration",
@@ -82,13 +91,23 @@ keys expire. Then clients can use the cluster.
 
 Examples:
   ringraft migrate finish`,
-				Flags:  console.WithClientFlags(respFlag(), &cli.BoolFlag{Name: "force", Usage: "take the data as it is, for example if Redis is lost"}),
+				Flags:  withRespFlags(&cli.BoolFlag{Name: "force", Usage: "take the data as it is, for example if Redis is lost"}),
 				Action: con.Action(0, 0, migrateFinish),
 			},
 			{
-				Name: "back", Usage: "keep a Redis up to date from the cluster", ArgsUsage: "URL",
+				Name: "abort", Usage: "end an unfinished migration, and delete its copy",
+				Description: `Ends follow, and deletes all keys and functions of the cluster. Redis stays as it is.
+
+Examples:
+  ringraft migrate abort`,
+				Flags:  withRespFlags(&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt"}),
+				Action: con.Action(0, 0, migrateAbort),
+			},
+			{
+				Name: "back", Usage: "keep a Redis up to date from the cluster", ArgsUsage: sourcesUsage,
 				Description: `Copies all keys, and then each key that changes. To return to Redis, stop the cluster's
 clients, and press Ctrl-C: the command copies the last changes, and ends with exit code 0.
+It writes to one standalone Redis. For several, run it once for each, with DB=URL.
 ` + urlHelp + `
 
 Examples:
@@ -97,29 +116,38 @@ Examples:
 					&cli.BoolFlag{Name: "replace", Usage: "overwrite the keys of Redis, and delete those that the cluster lacks"},
 					&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt before most keys of Redis are deleted"},
 				),
-				Action: con.Action(1, 1, migrateBack),
+				Action: con.Action(1, maxSources, migrateBack),
 			},
 		},
 	}
 }
 
 func migrateCheck(ctx context.Context, cmd *console.Invocation, args []string) error {
-	source, keys := redisServer(cmd, args[0]), cmd.Int("sample", 0, 1<<30)
+	sources, err := redisSources(cmd, args)
+	if err != nil {
+		return err
+	}
+	keys := cmd.Int("sample", 0, 1<<30)
 	if cmd.UsageErr != nil {
 		return cmd.UsageErr
 	}
 	var target *migrate.Cluster
 	if cmd.CLI.Bool("cluster") {
-		var err error
 		if target, err = migrationCluster(ctx, cmd); err != nil {
 			return err
 		}
 	}
-	r, err := migrate.Check(ctx, source, int64(keys), target)
+	r, err := migrate.Check(ctx, sources, int64(keys), target)
 	if err != nil {
 		return err
 	}
 	lines := []any{fmt.Sprintf("%s has %d keys", r.Server, r.Keys)}
+	if len(r.Sources) > 0 {
+		lines = []any{fmt.Sprintf("%d servers have %d keys", len(r.Sources), r.Keys)}
+	}
+	for _, s := range r.Sources {
+		lines = append(lines, fmt.Sprintf("%s: %s has %d keys", s.Source, s.Server, s.Keys))
+	}
 	for _, kind := range slices.Sorted(maps.Keys(r.Sampled)) {
 		lines = append(lines, fmt.Sprintf("sampled: %d of type %s", r.Sampled[kind], kind))
 	}
@@ -138,8 +166,12 @@ func migrateCheck(ctx context.Context, cmd *console.Invocation, args []string) e
 }
 
 func migrateFollow(ctx context.Context, cmd *console.Invocation, args []string) error {
+	sources, err := redisSources(cmd, args)
+	if err != nil {
+		return err
+	}
 	follow := migrate.Follow{
-		From: redisServer(cmd, args[0]), Replace: cmd.CLI.Bool("replace"), Scan: cmd.CLI.Bool("scan"), PSYNC: cmd.CLI.String("psync"), Report: statusPrinter(cmd),
+		From: sources, Replace: cmd.CLI.Bool("replace"), Scan: cmd.CLI.Bool("scan"), PSYNC: cmd.CLI.String("psync"), Report: statusPrinter(cmd),
 	}
 	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {
@@ -150,7 +182,7 @@ func migrateFollow(ctx context.Context, cmd *console.Invocation, args []string) 
 	} else if err != nil {
 		return err
 	}
-	cmd.Note("the cluster has all data of %s", follow.From.Address)
+	cmd.Note("the cluster has all data of %s", sources)
 	return nil
 }
 
@@ -159,10 +191,13 @@ func statusPrinter(cmd *console.Invocation) func(migrate.Status) {
 	var last migrate.Status
 	var printed time.Time
 	return func(s migrate.Status) {
-		if s == last || !cmd.JSON && s.Phase == last.Phase && time.Since(printed) < 2*time.Second {
+		if reflect.DeepEqual(s, last) || !cmd.JSON && s.Phase == last.Phase && time.Since(printed) < 2*time.Second {
 			return
 		}
 		text := fmt.Sprintf("%s: %d keys copied", s.Phase, s.Keys)
+		if len(s.Sources) > 0 {
+			text += fmt.Sprintf(" from %d servers", len(s.Sources))
+		}
 		if s.Commands > 0 {
 			text += fmt.Sprintf(", %d commands replayed", s.Commands)
 		}
@@ -170,6 +205,8 @@ func statusPrinter(cmd *console.Invocation) func(migrate.Status) {
 		case s.Phase == "copying":
 		case s.Doubt != "":
 			text += ", but the source may lack writes: " + s.Doubt
+		case s.Conflict != "":
+			text += ", but " + s.Conflict
 		case s.LagBytes > 0:
 			text += fmt.Sprintf(", lag %d bytes", s.LagBytes)
 		case s.LagKeys > 0:
@@ -182,14 +219,55 @@ func statusPrinter(cmd *console.Invocation) func(migrate.Status) {
 	}
 }
 
+func migrateStatus(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	cluster, err := migrationCluster(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	o, err := migrate.Describe(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	var lines []any
+	for _, s := range o.Sources {
+		lines = append(lines, describeShard(s))
+	}
+	if o.Problem != "" {
+		lines = append(lines, "problem: "+o.Problem)
+	}
+	summary := o.Phase + ": follow is running"
+	if !o.Running {
+		summary = o.Phase + ": no process is storing progress, so these figures may be old"
+	}
+	return cmd.Show(o, append(lines, summary)...)
+}
+
+func describeShard(s migrate.ShardOverview) string {
+	text := s.Source
+	if s.Slots != "" {
+		text += ", slots " + s.Slots
+	}
+	for _, from := range slices.Sorted(maps.Keys(s.Databases)) {
+		text += fmt.Sprintf(", database %d into %d", from, s.Databases[from])
+	}
+	text += fmt.Sprintf(": %s, offset %d, lag %d bytes", s.Phase, s.Offset, s.LagBytes)
+	if s.Busy {
+		text += ", gets writes"
+	}
+	return text
+}
+
 func migrateVerify(ctx context.Context, cmd *console.Invocation, args []string) error {
-	source := redisServer(cmd, args[0])
+	sources, err := redisSources(cmd, args)
+	if err != nil {
+		return err
+	}
 	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {
 		return err
 	}
 	bar := cmd.NewProgress(-1, "comparing", false)
-	v, err := migrate.Verify(ctx, cluster, source, func(f migrate.Finding) {
+	v, err := migrate.Verify(ctx, cluster, sources, func(f migrate.Finding) {
 		what := f.Key.String()
 		if f.Key.DB < 0 {
 			what = console.Quoted(f.Key.Name)
@@ -222,8 +300,26 @@ func migrateFinish(ctx context.Context, cmd *console.Invocation, _ []string) err
 	return cmd.Show(migrate.Status{Phase: "finished"}, "finished: clients can use the cluster")
 }
 
+func migrateAbort(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	cluster, err := migrationCluster(ctx, cmd)
+	if err == nil {
+		err = migrate.Abort(ctx, cluster, func(id string) error { return cmd.Confirm(ctx, id) })
+	}
+	if err != nil {
+		return err
+	}
+	return cmd.Show(migrate.Status{Phase: "aborted"}, "aborted: the cluster is empty")
+}
+
 func migrateBack(ctx context.Context, cmd *console.Invocation, args []string) error {
-	back := migrate.Back{To: redisServer(cmd, args[0]), Replace: cmd.CLI.Bool("replace"), Report: statusPrinter(cmd)}
+	sources, err := redisSources(cmd, args)
+	if err != nil {
+		return err
+	}
+	if len(sources) > 1 {
+		return console.Usagef("back writes to one Redis; run it once for each, with its DB=URL")
+	}
+	back := migrate.Back{To: sources[0], Replace: cmd.CLI.Bool("replace"), Report: statusPrinter(cmd)}
 	back.Confirm = func(cluster string) error { return cmd.Confirm(ctx, cluster) }
 	cluster, err := migrationCluster(ctx, cmd)
 	if err == nil {
@@ -235,73 +331,21 @@ func migrateBack(ctx context.Context, cmd *console.Invocation, args []string) er
 	return err
 }
 
-func redisTLSFlags() []cli.Flag {
+// respFlags say how to reach the cluster's port for Redis clients.
+func respFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "redis-cacert", Usage: "`FILE` with the CA of the Redis server", DefaultText: "the system's CAs"},
-		&cli.StringFlag{Name: "redis-cert", Usage: "`FILE` with a client certificate for Redis"},
-		&cli.StringFlag{Name: "redis-key", Usage: "`FILE` with its private key"},
-		&cli.StringFlag{Name: "redis-sni", Usage: "`NAME` in the certificate of the Redis server", DefaultText: "the host of the URL"},
-		&cli.BoolFlag{Name: "redis-insecure", Usage: "do not verify the certificate of the Redis server"},
+		&cli.StringFlag{Name: "resp", Usage: "`HOST:PORT` at which the cluster serves Redis clients", DefaultText: "what the nodes advertise"},
+		console.RedisTLSFlag(), console.RedisCAFlag(),
 	}
 }
 
-func respFlag() cli.Flag {
-	return &cli.StringFlag{Name: "resp", Usage: "`HOST:PORT` at which the cluster serves Redis clients", DefaultText: "what the nodes advertise"}
+// withRespFlags returns the flags of a command that uses both ports of the cluster.
+func withRespFlags(own ...cli.Flag) []cli.Flag {
+	return console.WithClientFlags(append(own, respFlags()...)...)
 }
 
 func withMigrateFlags(own ...cli.Flag) []cli.Flag {
-	return console.WithClientFlags(append(append(own, redisTLSFlags()...), respFlag())...)
-}
-
-// redisServer returns the server that a URL and the flags name.
-func redisServer(cmd *console.Invocation, url string) migrate.Server {
-	s, err := migrate.ParseURL(url)
-	if s.Password == "" {
-		s.Password, _ = cmd.LookupEnv("REDISCLI_AUTH")
-	}
-	if s.Password == "" { // redis-cli takes a single word before @ as the password
-		s.User, s.Password = "", s.User
-	}
-	if err == nil {
-		err = addRedisCerts(s.TLS, cmd.CLI.String("redis-cacert"), cmd.CLI.String("redis-cert"), cmd.CLI.String("redis-key"))
-	}
-	if err == nil {
-		err = setRedisVerification(s.TLS, cmd.CLI.String("redis-sni"), cmd.CLI.Bool("redis-insecure"))
-	}
-	if err != nil {
-		cmd.Reject(console.Usagef("%w", err))
-	}
-	return s
-}
-
-func setRedisVerification(to *tls.Config, name string, insecure bool) error {
-	if name == "" && !insecure {
-		return nil
-	}
-	if to == nil {
-		return errors.New("--redis-sni and --redis-insecure need a URL that begins with rediss://")
-	}
-	to.ServerName = name
-	to.InsecureSkipVerify = insecure
-	return nil
-}
-
-func addRedisCerts(to *tls.Config, authority, cert, key string) error {
-	if to == nil && authority+cert+key != "" {
-		return errors.New("certificates need a URL that begins with rediss://")
-	}
-	if authority != "" {
-		text, err := os.ReadFile(authority)
-		if to.RootCAs = x509.NewCertPool(); err != nil || !to.RootCAs.AppendCertsFromPEM(bytes.TrimPrefix(text, []byte("\uFEFF"))) {
-			return fmt.Errorf("--redis-cacert: %w", cmp.Or(err, errors.New("the file has no certificate in PEM")))
-		}
-	}
-	if cert+key == "" {
-		return nil
-	}
-	pair, err := tls.LoadX509KeyPair(cert, cmp.Or(key, cert))
-	to.Certificates = []tls.Certificate{pair}
-	return console.Wrapf(err, "--redis-cert and --redis-key")
+	return withRespFlags(append(own, redisTLSFlags()...)...)
 }
 
 // migrationCluster connects, with the same login at the native port and at that for Redis clients.
@@ -309,9 +353,17 @@ func migrationCluster(ctx context.Context, cmd *console.Invocation) (*migrate.Cl
 	if err := cmd.Connect(); err != nil {
 		return nil, err
 	}
-	login := migrate.Server{Address: cmd.CLI.String("resp"), User: cmd.CLI.String("user"), TLS: cmd.TLS()}
+	login := migrate.Server{Address: cmd.CLI.String("resp"), User: cmd.CLI.String("user"), TLS: cmd.RedisTLS()}
+	if cmd.UsageErr != nil {
+		return nil, cmd.UsageErr
+	}
 	if login.User != "" {
 		login.Password, _ = cmd.LookupEnv("RINGRAFT_SECRET")
 	}
-	return migrate.OpenCluster(ctx, cmd.Client, login, func(text string) { cmd.Note("%s", text) })
+	var noting sync.Mutex // each source has its own goroutine
+	return migrate.OpenCluster(ctx, cmd.Client, login, func(text string) {
+		noting.Lock()
+		defer noting.Unlock()
+		cmd.Note("%s", text)
+	})
 }
