@@ -1,31 +1,18 @@
 package migrate
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/keyslot"
 )
 
 // redisSlots is how many hash slots a Redis Cluster has.
-const redisSlots = 16384
+const redisSlots = keyslot.Count
 
-// slotOf returns a key's slot in Redis Cluster: the CRC16 (XMODEM) of its hash tag, or else of its name.
-func slotOf(name []byte) int {
-	_, rest, _ := bytes.Cut(name, []byte("{"))
-	tag, _, closed := bytes.Cut(rest, []byte("}"))
-	if closed && len(tag) > 0 {
-		name = tag
-	}
-	var sum uint16
-	for _, b := range name {
-		x := sum>>8 ^ uint16(b)
-		x ^= x >> 4
-		sum = sum<<8 ^ x<<12 ^ x<<5 ^ x
-	}
-	return int(sum % redisSlots)
-}
+func slotOf(name []byte) int { return int(keyslot.Of(name)) }
 
 // slotSet holds the slots of a master. A nil set stands for a standalone Redis, and has all keys.
 type slotSet [redisSlots]bool

@@ -3,6 +3,7 @@ package resp
 import (
 	"errors"
 
+	"github.com/ringraft/ringraft/internal/keyslot"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
@@ -38,7 +39,7 @@ func clusterCommands() []subcommand {
 		{"slots", 2, ofView(topology.View.Slots)},
 		{"shards", 2, ofView(topology.View.Shards)},
 		{"keyslot", 3, func(_ *conn, q command.Request, r *wire.Reply) error {
-			r.Integer(int64(topology.SlotOf(q.Args[1])))
+			r.Integer(int64(keyslot.Of(q.Args[1])))
 			return nil
 		}},
 	})

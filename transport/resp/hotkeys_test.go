@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/keyslot"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 )
 
 // TestHotKeysOfASession: those that cause most bytes, as in Redis 8.6.
@@ -93,7 +93,7 @@ func TestHotKeysOfChosenSlots(t *testing.T) {
 func slots(keys ...string) string {
 	var all []string
 	for _, key := range keys {
-		all = append(all, strconv.Itoa(int(topology.SlotOf([]byte(key)))))
+		all = append(all, strconv.Itoa(int(keyslot.Of([]byte(key)))))
 	}
 	return strings.Join(all, " ")
 }

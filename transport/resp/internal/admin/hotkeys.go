@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/keyslot"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -105,7 +106,7 @@ func (t *traffic) counts(key []byte) bool {
 	if t.slots == nil {
 		return true
 	}
-	_, found := slices.BinarySearch(t.slots, topology.SlotOf(key))
+	_, found := slices.BinarySearch(t.slots, keyslot.Of(key))
 	return found
 }
 

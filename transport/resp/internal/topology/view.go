@@ -12,13 +12,14 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ringraft/ringraft/internal/keyslot"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Slots is the number of slots in Redis Cluster.
-const Slots = 16384
+const Slots = keyslot.Count
 
 // View is the cluster as clients in cluster mode see it.
 type View struct {
