@@ -21,6 +21,12 @@ type Server struct {
 	Address        string
 	User, Password string
 	TLS            *tls.Config // nil: none
+	Dialer         Dialer      // if it is not nil, it replaces TCP and TLS
+}
+
+// Dialer opens connections, like a net.Dialer.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // ParseURL reads redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for TLS. Errors do not show the password.
@@ -48,6 +54,9 @@ func (s Server) connect(ctx context.Context) (redis.Conn, net.Conn, error) {
 	dial := plain.DialContext
 	if s.TLS != nil {
 		dial = (&tls.Dialer{NetDialer: plain, Config: s.TLS}).DialContext
+	}
+	if s.Dialer != nil {
+		dial = s.Dialer.DialContext
 	}
 	socket, err := dial(ctx, "tcp", s.Address)
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
