@@ -1,0 +1,125 @@
+package redisconf
+
+import (
+	"io/fs"
+	"log/slog"
+	"math"
+	"slices"
+)
+
+// This file has all directives of Redis and Valkey. After a change, run go test ./internal/redisconf -run Docs -update.
+
+func table() []row { return slices.Concat(appliedRows(), refusedRows(), needlessRows()) }
+
+func apply(names, note string, set setter) row {
+	return row{names: names, treatment: applied, note: note, set: set}
+}
+
+func refuse(names, advice string, harmless ...string) row {
+	return row{names: names, treatment: refused, note: advice, harmless: harmless}
+}
+
+func skip(reason, names string) row { return row{names: names, treatment: needless, note: reason} }
+
+func appliedRows() []row {
+	return []row{
+		apply("include", "", byReader),
+		apply("bind", "", setBind),
+		apply("port", "", field(port, func(c *Config) *int { return &c.Port })),
+		apply("unixsocket", "", field(text, func(c *Config) *string { return &c.UnixSocket })),
+		apply("unixsocketperm", "", field(permissions, func(c *Config) *fs.FileMode { return &c.UnixSocketPerm })),
+		apply("maxclients", "it can only lower the [limit](settings.md#client-limits)", field(between(1, math.MaxInt), func(c *Config) *int { return &c.MaxClients })),
+
+		apply("protected-mode", seeAccess, field(yesOrNo, func(c *Config) *bool { return &c.ProtectedMode })),
+		apply("requirepass", seeAccess, field(text, func(c *Config) *string { return &c.acl.password })),
+		apply("aclfile", seeAccess, field(text, func(c *Config) *string { return &c.acl.file })),
+		apply("acl-pubsub-default", seeAccess, field(oneOf("resetchannels", "allchannels"), func(c *Config) *string { return &c.acl.channels })),
+		{names: "user", treatment: applied, note: seeAccess, set: addUser, adds: true},
+
+		apply("tls-port", "", field(port, func(c *Config) *int { return &c.TLS.Port })),
+		apply("tls-cert-file", "", field(text, func(c *Config) *string { return &c.TLS.Cert })),
+		apply("tls-key-file", "", field(text, func(c *Config) *string { return &c.TLS.Key })),
+		apply("tls-ca-cert-file", "", field(text, func(c *Config) *string { return &c.TLS.CA })),
+		apply("tls-auth-clients", "", field(oneOf("yes", "no", "optional"), func(c *Config) *string { return &c.TLS.AuthClients })),
+		apply("tls-protocols", "it sets the lowest version: TLS 1.2 or 1.3", setProtocols),
+
+		apply("dir", seeData, byReader),
+		apply("dbfilename", seeData, field(fileName, func(c *Config) *string { return &c.Files.Dump })),
+		apply("appendonly", seeData, field(yesOrNo, func(c *Config) *bool { return &c.Files.AppendOnly })),
+		apply("appenddirname", seeData, field(fileName, func(c *Config) *string { return &c.Files.AppendDir })),
+		apply("appendfilename", seeData, field(fileName, func(c *Config) *string { return &c.Files.AppendFile })),
+		apply("aof-load-truncated", seeData, field(yesOrNo, func(c *Config) *bool { return &c.Files.LoadTruncated })),
+
+		apply("maxmemory", "the process's [memory](sizing.md) may allow less", setting("maxmemory", memorySize)),
+		apply("maxmemory-policy", "LRM becomes LRU", setting("maxmemory-policy", policy)),
+		apply("notify-keyspace-events", "", setting("notify-keyspace-events", eventLetters)),
+		apply("timeout", "", nodeSetting("timeout", between(0, math.MaxInt32))),
+		apply("slowlog-log-slower-than commandlog-execution-slower-than", "", nodeSetting("slowlog-log-slower-than", between(-1, math.MaxInt))),
+		apply("slowlog-max-len commandlog-slow-execution-max-len", "a length over the node's limit is lowered", nodeSetting("slowlog-max-len", slowLogLength)),
+
+		apply("daemonize", "", field(yesOrNo, func(c *Config) *bool { return &c.Daemonize })),
+		apply("supervised", "`upstart` is refused", field(isSystemd, func(c *Config) *bool { return &c.Systemd })),
+		apply("pidfile", "", field(text, func(c *Config) *string { return &c.PIDFile })),
+		apply("logfile", ownLog, field(text, func(c *Config) *string { return &c.LogFile })),
+		apply("loglevel", ownLog, field(logLevel, func(c *Config) *slog.Level { return &c.LogLevel })),
+		apply("log-format", ownLog, field(isJSON, func(c *Config) *bool { return &c.LogJSON })),
+	}
+}
+
+const (
+	seeAccess = "see [Access](#access)"
+	seeData   = "see [Data](#data)"
+	ownLog    = "the log has Ringraft's lines"
+)
+
+func refusedRows() []row {
+	return []row{
+		refuse("rename-command", "forbid the command with an ACL rule, such as `user default on >PASSWORD ~* &* +@all -flushall`"),
+		refuse("replicaof slaveof", "add a replica with `RINGRAFT_JOIN`, or copy from a Redis with `ringraft migrate follow`", "no one", ""),
+		refuse("min-replicas-to-write min-slaves-to-write", "remove it and run three nodes, where each write waits for a majority", "0"),
+		refuse("cluster-enabled", "form a cluster with `RINGRAFT_INIT`, and set `RINGRAFT_RESP_MODE=cluster`", "no"),
+		refuse("sentinel", "set `RINGRAFT_SENTINEL` on the nodes, which then answer as Sentinels"),
+		refuse("loadmodule", "remove it if no client uses the module, which `ringraft migrate check` shows"),
+		refuse("syslog-enabled", "use `logfile`, or let systemd collect standard output", "no"),
+		refuse("tls-cluster tls-replication", "remove it, and set `RINGRAFT_CERTS` for TLS between nodes", "no"),
+		refuse("tls-ca-cert-dir", "put the certificates into one file, and name it in `tls-ca-cert-file`", ""),
+		refuse("tls-key-file-pass", "decrypt the key with `openssl pkey`", ""),
+		refuse("tls-ciphers tls-ciphersuites", "remove it to accept Go's ciphers, which `tls-protocols TLSv1.3` narrows", ""),
+		refuse("tls-auth-clients-user", "let clients log in with `AUTH`", "off"),
+		refuse("unixsocketgroup", "put the socket into a directory with that group and the setgid bit", ""),
+		refuse("bind-source-addr socket-mark-id", "remove it, and match the process's user in the firewall", "", "0"),
+		refuse("rdma-port", "use `port`", "0"),
+		refuse("import-mode", "copy the data with `ringraft migrate follow`", "no"),
+	}
+}
+
+func needlessRows() []row {
+	return []row{
+		{names: "databases", treatment: needless, note: "there are always 16, and more are refused", set: checkDatabases},
+		skip("each write is on disk before its reply",
+			`save appendfsync no-appendfsync-on-rewrite stop-writes-on-bgsave-error auto-aof-rewrite-* aof-* rdb-* rdbchecksum rdbcompression
+			shutdown-*`),
+		skip("Raft replicates the data",
+			`repl-* replica-* slave-* cluster-* masterauth masteruser primaryauth primaryuser min-replicas-max-lag min-slaves-max-lag
+			dual-channel-replication-enabled propagation-error-behavior availability-zone tls-client-* slot-migration-*`),
+		skip("Ringraft has its own data structures",
+			`hash-* list-* set-max-* zset-* stream-* hll-* array-* vset-* activerehashing sanitize-dump-payload`),
+		skip("Ringraft frees memory in its own way",
+			`activedefrag active-defrag-* active-expire-effort lazyfree-* lfu-* maxmemory-samples maxmemory-eviction-tenacity jemalloc-bg-thread`),
+		skip("Ringraft has its own [limits](settings.md#client-limits)",
+			`client-output-buffer-limit client-query-buffer-limit maxmemory-clients proto-max-bulk-len tracking-table-max-keys lua-time-limit
+			busy-reply-threshold max-new-*`),
+		skip("Go manages threads and connections",
+			`io-threads io-threads-* events-per-io-thread hz dynamic-hz lookahead prefetch-batch-max-size tcp-backlog tcp-keepalive mptcp rdma-*
+			tls-session-* tls-prefer-server-ciphers tls-dh-params-file`),
+		skip("the service manager sets up the process",
+			`oom-score-adj oom-score-adj-values disable-thp server-cpulist server_cpulist bio-cpulist bio_cpulist bgsave-cpulist bgsave_cpulist
+			aof_rewrite_cpulist set-proc-title proc-title-template locale-collate`),
+		skip("Ringraft has its own [log and metrics](monitoring.md)",
+			`always-show-logo syslog-ident syslog-facility log-timestamp-format hide-user-data-from-log crash-* ignore-warnings latency-*
+			slowlog-entry-* commandlog-* acllog-max-len key-memory-histograms extended-redis-compatibility`),
+		skip("certificates are reloaded when their files change", `tls-auto-reload-interval`),
+		skip("the features that they unlock do not exist",
+			`enable-debug-command enable-module-command enable-protected-configs`),
+	}
+}
