@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/readlevel"
 	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -163,6 +164,8 @@ type Config struct {
 	Clock func() int64
 	// Logger gets the node's log. Each line has the node's id. Nil discards the log.
 	Logger *slog.Logger
+
+	plan *startup.Plan // set by NewWithPlan
 }
 
 // ConfigError says which field of a [Config] is wrong, and why.

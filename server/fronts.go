@@ -42,9 +42,10 @@ func (n *Node) openFronts() error {
 			return transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests})
 		}},
 		{"Redis", func(l net.Listener) (front, error) {
+			node, settings := n.redisParts()
 			return resp.NewServer(resp.ServerConfig{
-				Listener: l, Cluster: n.caller, Node: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
-				Settings: n.settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
+				Listener: l, Cluster: n.caller, Node: node, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
+				Settings: settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 				Observer: n.observer(), Stop: n.stopSoon,
 			})
 		}},
@@ -72,10 +73,13 @@ func (n *Node) openFronts() error {
 			return err
 		}
 		delete(n.listeners, f.field) // the front closes it
-		n.fronts = append(n.fronts, opened)
 		if c, serves := opened.(counted); serves {
 			n.counted[strings.ToLower(f.field)] = c
 		}
+		if n.gate != nil {
+			opened = gatedFront{front: opened, gate: n.gate, answersLoading: f.field == "Redis"}
+		}
+		n.fronts = append(n.fronts, opened)
 	}
 	n.opened.Store(true)
 	return nil

@@ -12,13 +12,14 @@ import (
 // listen opens the node's ports, and notes their addresses and the advertised ones.
 func (n *Node) listen(forPeers bool) error {
 	c := &n.cfg
+	closed := map[string]bool{"Peer": !forPeers, "Native": c.plan != nil && c.plan.NoNativePort}
 	for _, a := range []struct {
 		field   string
 		address *string
 	}{
 		{"Peer", &c.Peer}, {"Native", &c.Native}, {"HTTP", &c.HTTP}, {"Admin", &c.Admin},
 	} {
-		if *a.address == "" || a.field == "Peer" && !forPeers {
+		if *a.address == "" || closed[a.field] {
 			continue
 		}
 		l, err := net.Listen("tcp", *a.address)

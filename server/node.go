@@ -47,6 +47,7 @@ type Node struct {
 	caller    *caller.Caller // asks the cluster, for the fronts and for the node
 	backlogs  *backlog.Monitor
 	fronts    fronts
+	gate      *gate              // nil without a plan
 	counted   map[string]counted // the fronts of clients, by name
 	opened    atomic.Bool        // counted does not change any more
 
@@ -198,6 +199,9 @@ func (n *Node) open(given parts) (err error) {
 	n.caller = caller.Within(n.shard, requestTimeout)
 	if n.network, err = n.joinNetwork(given.fabric); err != nil {
 		return err
+	}
+	if n.cfg.plan != nil {
+		n.gate = newGate(n.cfg.plan.Steps, n.shard.Map().Users, n.ctx.Done())
 	}
 	return n.openFronts()
 }

@@ -21,14 +21,15 @@ type redisPort struct {
 
 func (c *Config) redisPorts() (ports []redisPort) {
 	secured := c.redisUsesTLS()
+	likeRedis := c.plan != nil // its bind 0.0.0.0 does not cover IPv6
 	if c.Redis != "" {
-		ports = append(ports, redisPort{front: "Redis", field: "Redis", address: &c.Redis, tls: secured, shared: len(c.RedisAlso) > 0})
+		ports = append(ports, redisPort{front: "Redis", field: "Redis", address: &c.Redis, tls: secured, shared: likeRedis || len(c.RedisAlso) > 0})
 	}
 	for i := range c.RedisAlso {
 		ports = append(ports, redisPort{front: "Redis", field: "RedisAlso", address: &c.RedisAlso[i], tls: secured, shared: true})
 	}
 	for i := range c.RedisPlain {
-		ports = append(ports, redisPort{front: "Redis", field: "RedisPlain", address: &c.RedisPlain[i], shared: len(c.RedisPlain) > 1})
+		ports = append(ports, redisPort{front: "Redis", field: "RedisPlain", address: &c.RedisPlain[i], shared: likeRedis || len(c.RedisPlain) > 1})
 	}
 	if c.Sentinel != "" {
 		ports = append(ports, redisPort{front: "Sentinel", field: "Sentinel", address: &c.Sentinel, tls: secured})
@@ -69,7 +70,7 @@ func (c *Config) separateRedisAddresses() (addresses []string) {
 // exposes reports whether a port would open a cluster without users to other machines, although nobody has chosen that.
 func (c *Config) exposes(p redisPort) bool {
 	authenticates := c.RequirePass != "" || p.tls && c.RedisClientAuth == "yes"
-	chosen := c.Insecure || c.usesNodeCertificate(p)
+	chosen := c.Insecure || c.usesNodeCertificate(p) || c.plan != nil && c.plan.AllowRemote
 	return !authenticates && !chosen && !loopback(p.host())
 }
 

@@ -236,6 +236,9 @@ func TestEveryFieldOfAServerHasAFlag(t *testing.T) {
 	t.Parallel()
 	flags := serverCommand(new(console.Console)).Flags
 	for field := range reflect.TypeFor[server.Config]().Fields() {
+		if !field.IsExported() {
+			continue
+		}
 		named := slices.ContainsFunc(flags, func(f cli.Flag) bool { return "--"+f.Names()[0] == flagOf(field.Name) })
 		if !named && field.Name != "Clock" && field.Name != "Logger" {
 			t.Errorf("%s: there is no flag %s", field.Name, flagOf(field.Name))

@@ -1,0 +1,102 @@
+package server
+
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard"
+)
+
+// errLoading has the words of Redis, which some clients match.
+//
+//lint:ignore ST1005 Redis is a name
+var errLoading = errors.New("Redis is loading the dataset in memory")
+
+// gate holds back clients until the steps of a startup.Plan are done.
+type gate struct {
+	usersMatch bool // at the start
+	loads      bool
+	stopped    <-chan struct{}
+
+	usersApplied chan struct{}
+	opened       chan struct{}
+	isOpen       atomic.Bool // cheaper than opened, for each command
+}
+
+func newGate(steps startup.Steps, users []access.Account, stopped <-chan struct{}) *gate {
+	return &gate{
+		usersMatch: steps.UsersMatch(users), loads: steps.Loads(), stopped: stopped,
+		usersApplied: make(chan struct{}), opened: make(chan struct{}),
+	}
+}
+
+func (g *gate) open() {
+	g.isOpen.Store(true)
+	close(g.opened)
+}
+
+// await returns when a front may accept connections, or false if the node stops first.
+func (g *gate) await(answersLoading bool) bool {
+	if !g.usersMatch {
+		select {
+		case <-g.usersApplied:
+		case <-g.stopped:
+			return false
+		}
+	}
+	var late <-chan time.Time
+	switch {
+	case !g.loads:
+		late = time.After(startPatience) // so a normal start shows no LOADING
+	case answersLoading:
+		return true
+	}
+	select {
+	case <-g.opened:
+	case <-late:
+	case <-g.stopped:
+		return false
+	}
+	return true
+}
+
+// gatedFront leaves connections in the listener's backlog until the gate admits them.
+type gatedFront struct {
+	front
+	gate           *gate
+	answersLoading bool
+}
+
+func (f gatedFront) Serve() error {
+	admitted := f.gate.await(f.answersLoading)
+	if !admitted {
+		return nil
+	}
+	return f.front.Serve()
+}
+
+// gatedNode makes the Redis front answer LOADING until the gate is open.
+type gatedNode struct {
+	*shard.Node
+	gate *gate
+}
+
+func (n *gatedNode) Starting() error {
+	err := n.Node.Starting()
+	if err == nil && !n.gate.isOpen.Load() {
+		return errLoading
+	}
+	return err
+}
+
+// LookUp closes the path on which simple reads skip the check of Starting.
+func (n *gatedNode) LookUp(asked []op.Lookup, answer func(int, *op.Result) bool) int {
+	if !n.gate.isOpen.Load() {
+		return 0
+	}
+	return n.Node.LookUp(asked, answer)
+}

@@ -1,0 +1,103 @@
+package server
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/shard"
+	"github.com/ringraft/ringraft/transport"
+	"github.com/ringraft/ringraft/transport/peer"
+	"github.com/ringraft/ringraft/transport/resp"
+)
+
+// This file runs the steps of a startup.Plan. They use two private fronts, while a gate holds back the clients.
+// See docs/decisions/0105-redis-server.md.
+
+// NewWithPlan is [New] for the command redis-server. Other programs have no use for it.
+func NewWithPlan(cfg Config, plan startup.Plan) (*Node, error) {
+	cfg.plan = &plan
+	var given parts
+	if plan.NoPeerPort {
+		given.fabric = peer.NewFabric()
+	}
+	if plan.MaxClients > 0 {
+		given.places = min(plan.MaxClients, countPlaces(openFiles(), cfg.shares().Clients))
+	}
+	n, err := open(cfg, given)
+	if err != nil {
+		return nil, err
+	}
+	plan.Listening()
+	n.running.Go(func() {
+		if err := n.runSteps(plan.Steps); err != nil {
+			n.end(err)
+			return
+		}
+		n.gate.open()
+		plan.Serving()
+	})
+	n.start()
+	return n, nil
+}
+
+func (n *Node) runSteps(steps startup.Steps) (err error) {
+	if err := n.await(n.ctx, n.shard.Starting); err != nil {
+		return err
+	}
+	node := startup.Node{Redis: startup.NewPipes(), Native: startup.NewPipes(), Map: n.shard.Map, Ready: n.Ready}
+	private, err := n.openPrivateFronts(node)
+	if err != nil {
+		return err
+	}
+	private.serve() // a failure shows in the steps
+	defer func() { err = errors.Join(err, private.end(front.Close)) }()
+	if err := steps.ApplyUsers(n.ctx, node); err != nil {
+		return err
+	}
+	close(n.gate.usersApplied)
+	return steps.Prepare(n.ctx, node)
+}
+
+func (n *Node) openPrivateFronts(node startup.Node) (fronts, error) {
+	native, err := transport.NewServer(transport.ServerConfig{Listener: node.Native, Handler: n.shard, Users: access.Open(), Logger: n.log})
+	if err != nil {
+		return nil, err
+	}
+	redis, err := resp.NewServer(resp.ServerConfig{
+		Listener: node.Redis, Cluster: n.caller, Node: isolatedNode{n.shard}, Replicas: n.shard.Replicas(), Standalone: true, Logger: n.log,
+		MaxWait: time.Minute,
+	})
+	if err != nil {
+		return nil, errors.Join(err, native.Close())
+	}
+	return fronts{native, redis}, nil
+}
+
+// isolatedNode keeps the private Redis front away from other nodes. Their messages belong to the public one.
+type isolatedNode struct{ *shard.Node }
+
+func (isolatedNode) Others() []string                            { return nil }
+func (isolatedNode) OnTold(func(string, []byte) ([]byte, error)) {}
+
+// plannedSettings lets a plan override the saved settings.
+type plannedSettings struct {
+	resp.SettingStore
+	planned map[string]int64
+}
+
+func (s plannedSettings) Load(name string) (int64, bool) {
+	if value, ok := s.planned[name]; ok {
+		return value, true
+	}
+	return s.SettingStore.Load(name)
+}
+
+// redisParts returns the node and its settings as the public Redis front sees them.
+func (n *Node) redisParts() (resp.Node, resp.SettingStore) {
+	if n.gate == nil {
+		return n.shard, n.settings
+	}
+	return &gatedNode{n.shard, n.gate}, plannedSettings{n.settings, n.cfg.plan.NodeSettings}
+}
