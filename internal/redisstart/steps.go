@@ -1,0 +1,87 @@
+// Package redisstart gives a starting node the users and settings of a redis.conf, and loads Redis's files at the first start.
+// See docs/decisions/0105-redis-server.md.
+//
+// Invariants:
+//   - Redis's files are only read.
+//   - Only a new data directory is marked for a load. The mark is on disk before the node writes there.
+//   - No client writes to a marked directory, so a repeated load may delete its keys.
+package redisstart
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/redisconf"
+	"github.com/ringraft/ringraft/internal/startup"
+)
+
+// requestTimeout bounds each request to the node.
+const requestTimeout = time.Minute
+
+// Config says what the node must have before it serves.
+type Config struct {
+	Data     string // the node's data directory
+	Dir      string // has Redis's files
+	Files    redisconf.DataFiles
+	Users    []redisconf.User
+	Settings map[string]string
+	Alone    bool // the node is a cluster by itself
+	Joins    bool // the node joins a cluster, which keeps the settings that Settings does not name
+	Logger   *slog.Logger
+}
+
+// Steps implements [startup.Steps].
+type Steps struct {
+	*userSync
+	settings *settingSync
+	loader   *loader
+}
+
+// New decides whether the node loads files. Call it before the node opens its data directory.
+func New(cfg Config) (*Steps, error) {
+	saved, found, err := readState(cfg.Data)
+	if err != nil {
+		return nil, err
+	}
+	isNew := IsNew(cfg.Data)
+	if !found && !cfg.Joins {
+		saved.Settings = defaultedSettings(isNew)
+	}
+	load := &loader{cfg: cfg, state: saved}
+	if err := load.decide(isNew); err != nil {
+		return nil, err
+	}
+	if isNew {
+		if err := saved.save(); err != nil {
+			return nil, err
+		}
+	}
+	return &Steps{userSync: &userSync{users: cfg.Users, state: saved}, settings: &settingSync{given: cfg.Settings, state: saved}, loader: load}, nil
+}
+
+// Loads implements [startup.Steps].
+func (s *Steps) Loads() bool { return s.loader.state.Loading != "" }
+
+// Prepare implements [startup.Steps].
+func (s *Steps) Prepare(ctx context.Context, node startup.Node) error {
+	if s.Loads() {
+		if err := s.settings.applyForLoad(ctx, node); err != nil {
+			return err
+		}
+		if err := s.loader.load(ctx, node); err != nil {
+			return fmt.Errorf("the server does not start without Redis's data: %w", err)
+		}
+	}
+	return s.settings.apply(ctx, node)
+}
+
+// connect returns a client once the node takes writes.
+func connect(ctx context.Context, node startup.Node) (*client.Client, error) {
+	if err := node.Ready(ctx); err != nil {
+		return nil, err
+	}
+	return client.New(ctx, client.Config{Endpoints: []string{node.Native.Addr().String()}, Dial: node.Native.DialContext, RequestTimeout: requestTimeout})
+}
