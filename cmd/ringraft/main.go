@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -22,10 +23,20 @@ import (
 )
 
 func main() {
-	if mayWakeLate(os.Args[1:]) {
+	args := commandLine(os.Args)
+	if mayWakeLate(args[1:]) {
 		relaxTimers()
 	}
-	os.Exit(mainCode())
+	os.Exit(mainCode(args))
+}
+
+// commandLine adds the command redis-server if the program was started under such a name.
+func commandLine(args []string) []string {
+	name := filepath.Base(args[0])
+	if name != node.RedisServerCommand && name != "valkey-server" {
+		return args
+	}
+	return slices.Concat(args[:1], []string{node.RedisServerCommand}, args[1:])
 }
 
 // commands lists the commands under their headings in the help.
@@ -44,14 +55,15 @@ func mayWakeLate(args []string) bool {
 	if len(args) == 0 {
 		return false
 	}
-	return args[0] == console.ServerCommand || args[0] == benchmark.CommandName && !slices.ContainsFunc(args, func(arg string) bool {
+	isNode := args[0] == console.ServerCommand || args[0] == node.RedisServerCommand
+	return isNode || args[0] == benchmark.CommandName && !slices.ContainsFunc(args, func(arg string) bool {
 		return strings.HasPrefix(strings.TrimLeft(arg, "-"), "rate")
 	})
 }
 
 // mainCode runs the command. The first SIGINT or SIGTERM asks it to end; the second
 // one ends the process, as signals do when nobody catches them.
-func mainCode() int {
+func mainCode(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
@@ -65,5 +77,5 @@ func mainCode() int {
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 	}
-	return con.Run(ctx, os.Args)
+	return con.Run(ctx, args)
 }

@@ -18,6 +18,9 @@ func Arrange(app *cli.App, args []string) (*Arguments, error) {
 	if next := commandNames(a.command.Subcommands); len(a.args) > 0 && len(next) > 0 && a.command.ArgsUsage == "" {
 		return nil, Usagef("there is no command %q%s; see %s --help", a.args[0], suggestion(a.args[0], next), a.name())
 	}
+	if a.command.SkipFlagParsing && len(a.flags) > 0 && !a.help {
+		return nil, Usagef("%s takes no flags before its name", a.name())
+	}
 	return a, nil
 }
 
@@ -40,7 +43,12 @@ func newArguments(app *cli.App) *Arguments {
 func (a *Arguments) name() string { return strings.Join(a.path, " ") }
 
 // Line returns the words in the order that the library wants.
-func (a *Arguments) Line() []string { return slices.Concat(a.path, a.flags, []string{"--"}, a.args) }
+func (a *Arguments) Line() []string {
+	if a.command.SkipFlagParsing {
+		return slices.Concat(a.path, a.args)
+	}
+	return slices.Concat(a.path, a.flags, []string{"--"}, a.args)
+}
 
 // takeAll puts each of tokens in its place.
 func (a *Arguments) takeAll(tokens []string) (err error) {
@@ -48,6 +56,9 @@ func (a *Arguments) takeAll(tokens []string) (err error) {
 		token := tokens[0]
 		tokens = tokens[1:]
 		switch {
+		case a.command.SkipFlagParsing && token != "--help" && token != "-h": // the command has its own syntax
+			a.args = append([]string{token}, tokens...)
+			return nil
 		case token == "--":
 			a.args = append(a.args, tokens...)
 			return nil

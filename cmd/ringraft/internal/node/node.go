@@ -1,4 +1,4 @@
-// Package node has the commands that run nodes: server runs one in this process, and dev runs a cluster of child processes.
+// Package node has the commands that run nodes: server and redis-server run one in this process, and dev runs a cluster of child processes.
 //
 // Invariants:
 //   - A flag overrides the environment, which overrides the configuration file.
@@ -14,5 +14,5 @@ import (
 
 // Commands returns the commands of this package.
 func Commands(con *console.Console) []*cli.Command {
-	return []*cli.Command{devCommand(con), serverCommand(con)}
+	return []*cli.Command{devCommand(con), serverCommand(con), redisServerCommand(con)}
 }

@@ -23,17 +23,20 @@ import (
 	"github.com/ringraft/ringraft/shard"
 )
 
+// starter starts a node. Its errors name what the operator has typed.
+type starter func(server.Config) (*server.Node, error)
+
 // runNode runs a node until ctx ends or the node fails, and closes it. Meanwhile it does what
 // concerns the whole process: it keeps the garbage collector's limit if ownLimit is set, and has the
 // node take snapshots when SIGUSR1 comes. A signal in reload makes it read its certificates.
-func runNode(ctx context.Context, cfg server.Config, ownLimit bool, reload <-chan os.Signal) error {
+func runNode(ctx context.Context, cfg server.Config, start starter, ownLimit bool, reload <-chan os.Signal) error {
 	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory)
 	if ownLimit && shares.Total > 0 {
 		debug.SetMemoryLimit(shares.Ceiling()) // for loading the data
 	}
-	node, err := server.New(cfg)
+	node, err := start(cfg)
 	if err != nil {
-		return inFlags(err)
+		return err
 	}
 	compact := make(chan os.Signal, 1)
 	signal.Notify(compact, syscall.SIGUSR1)
@@ -69,7 +72,7 @@ func runNode(ctx context.Context, cfg server.Config, ownLimit bool, reload <-cha
 // The rest of this file has what systemd, Docker and Kubernetes need of a node's process: its memory limit, a late stop, and no endless restarts.
 
 // superviseNode runs a node until --stop-delay after ctx has ended. A node that was removed has not failed, so nobody should restart it.
-func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Config) error {
+func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Config, start starter) error {
 	delay := cmd.CLI.Duration("stop-delay")
 	if delay < 0 {
 		return console.Usagef("--stop-delay is %v; it must be 0 or more", delay)
@@ -83,7 +86,7 @@ func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Conf
 	closedLog := make(chan os.Signal, 1) // after a hangup, the reader of the log may be gone too
 	signal.Notify(closedLog, syscall.SIGPIPE)
 	defer signal.Stop(closedLog)
-	err := runNode(late, cfg, limit == "", reload)
+	err := runNode(late, cfg, start, limit == "", reload)
 	if !errors.Is(err, shard.ErrRemoved) {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -128,7 +129,15 @@ func runServer(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	if strings.EqualFold(cmd.CLI.String("appendonly"), "no") {
 		cfg.Logger.Info("--appendonly no changes nothing: a node always logs its writes; see the setting durability")
 	}
-	return superviseNode(ctx, cmd, cfg)
+	if err := checkRedisFiles(cfg.Data, cfg.Logger); err != nil {
+		return err
+	}
+	return superviseNode(ctx, cmd, cfg, startWithFlags)
+}
+
+func startWithFlags(cfg server.Config) (*server.Node, error) {
+	node, err := server.New(cfg)
+	return node, inFlags(err)
 }
 
 // warnOfUnknownVariables never logs a value, which may be a password.

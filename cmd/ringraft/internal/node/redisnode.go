@@ -1,0 +1,112 @@
+package node
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/redisconf"
+	"github.com/ringraft/ringraft/internal/redisstart"
+	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/server"
+)
+
+// redisNode merges Redis's directives into the configuration of a node. A directive overrides the environment.
+type redisNode struct {
+	conf *redisconf.Config
+	env  *cli.Context // the flags of the command server
+	cfg  server.Config
+	plan startup.Plan
+}
+
+func (n *redisNode) alone() bool { return len(n.cfg.Init) == 1 && len(n.cfg.Join) == 0 }
+
+func (n *redisNode) configure() error {
+	users, err := n.conf.Users(n.cfg.RequirePass)
+	if err != nil {
+		return console.Usagef("%w", err)
+	}
+	n.plan.AllowRemote = redisconf.NeedLogin(users) || !n.conf.ProtectedMode || n.cfg.Insecure && !n.conf.Has("protected-mode")
+	n.plan.MaxClients = n.conf.MaxClients
+	n.plan.NodeSettings = n.conf.NodeSettings
+	if err := n.configurePorts(); err != nil {
+		return console.Usagef("%w", err)
+	}
+	dir, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	if !filepath.IsAbs(n.cfg.Data) {
+		n.cfg.Data = filepath.Join(dir, n.cfg.Data)
+	}
+	n.plan.Steps, err = redisstart.New(redisstart.Config{
+		Data: n.cfg.Data, Dir: dir, Files: n.conf.Files, Users: users, Settings: n.settings(),
+		Alone: n.alone(), Joins: n.joins(), Logger: n.cfg.Logger,
+	})
+	// The steps apply these.
+	n.cfg.RequirePass = ""
+	n.cfg.MaxMemory = 0
+	n.cfg.MaxMemoryPolicy = ""
+	return err
+}
+
+func (n *redisNode) joins() bool {
+	return !slices.ContainsFunc(n.cfg.Init, func(m server.Member) bool { return m.ID == n.cfg.ID })
+}
+
+func (n *redisNode) settings() map[string]string {
+	settings := map[string]string{}
+	if n.cfg.MaxMemory != 0 {
+		settings["maxmemory"] = strconv.FormatInt(n.cfg.MaxMemory, 10)
+	}
+	if n.cfg.MaxMemoryPolicy != "" {
+		settings["maxmemory-policy"] = n.cfg.MaxMemoryPolicy
+	}
+	maps.Copy(settings, n.conf.Settings)
+	return settings
+}
+
+func (n *redisNode) start(cfg server.Config) (*server.Node, error) {
+	node, err := server.NewWithPlan(cfg, n.plan)
+	if err != nil {
+		return nil, n.inDirectives(err)
+	}
+	native := node.Native()
+	if n.plan.NoNativePort {
+		native = "none; RINGRAFT_NATIVE opens it"
+	}
+	cfg.Logger.Info("running in place of redis-server", "data", cfg.Data, "native", native)
+	return node, nil
+}
+
+// inDirectives names the directive or the variable at fault.
+func (n *redisNode) inDirectives(err error) error {
+	wrong, ok := errors.AsType[*server.ConfigError](err)
+	if !ok {
+		return err
+	}
+	firstPort := "port"
+	if n.conf.TLS.Port != 0 {
+		firstPort = "tls-port"
+	}
+	name, isDirective := map[string]string{
+		"Redis": firstPort, "RedisAlso": firstPort, "RedisPlain": "port", "UnixSocket": "unixsocket",
+		"RedisCert": "tls-cert-file", "RedisKey": "tls-key-file", "RedisCA": "tls-ca-cert-file",
+	}[wrong.Field]
+	if !isDirective {
+		name = variableOf(wrong.Field)
+	}
+	if wrong.Allow != "" {
+		return n.conf.Errorf(name, "%v: %w, or set %s", wrong.Value, wrong.Problem, variableOf(wrong.Allow))
+	}
+	return n.conf.Errorf(name, "%v: %w", wrong.Value, wrong.Problem)
+}
+
+func variableOf(field string) string { return console.EnvName(strings.TrimPrefix(flagOf(field), "--")) }

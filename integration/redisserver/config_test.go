@@ -1,0 +1,109 @@
+package redisserver
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/ringraft/ringraft/internal/redisconf"
+	"github.com/ringraft/ringraft/internal/testkit/oracle"
+)
+
+func TestTwoInstancesHaveTheirOwnSettings(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("input", "maxmemory 64MB\nmaxmemory-policy allkeys-lfu\ntimeout 300\nnotify-keyspace-events Ex\nslowlog-max-len 7\nmaxclients 50\n")
+	p := s.start("- --save 60 1 --hz 20").ready().prints(`directives="hz save"`)
+	s.expect("CONFIG GET maxmemory* => [maxmemory 67108864 maxmemory-policy allkeys-lfu]", "CONFIG GET timeout => 300",
+		"CONFIG GET notify* => xE", "CONFIG GET slowlog-max-len => 7", "CONFIG GET maxclients => 50]")
+	other := newSite(t)
+	other.exec(bin+"/ringraft", "redis-server", "--port", other.port).ready().expect("CONFIG GET maxmemory-policy => noeviction")
+	p.stop(os.Kill)
+	s.start("").ready()
+	s.expect("CONFIG GET maxmemory-policy => noeviction", "CONFIG GET timeout => [timeout 0]", "CONFIG GET notify* => events ]")
+}
+
+func TestAClientFlagIsNoDirective(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.exec(bin+"/ringraft", "--user", "ops", "redis-server", "--port", s.port).exits(false, "no flags before")
+}
+
+func TestTheEnvironmentFormsACluster(t *testing.T) {
+	t.Parallel()
+	sites := []*site{newSite(t), newSite(t), newSite(t)}
+	var members []string
+	for i, s := range sites {
+		peer := "127.0.0.1:" + s.freePort()
+		members = append(members, fmt.Sprintf("n%d=%s", i, peer))
+		s.env = []string{fmt.Sprint("RINGRAFT_ID=n", i), "RINGRAFT_PEER=" + peer, "RINGRAFT_NATIVE=127.0.0.1:0", "RINGRAFT_REQUIREPASS=x"}
+	}
+	var nodes []*process
+	for _, s := range sites {
+		s.env = append(s.env, "RINGRAFT_INIT="+strings.Join(members, ","))
+		s.write("dump.rdb", "")
+		s.start("").exits(false, "ringraft import")
+		nodes = append(nodes, s.start("--dbfilename none"))
+	}
+	for i, p := range nodes {
+		p.ready().expect("GET n => NOAUTH", "AUTH x => OK", fmt.Sprintf("INCR n => (%d)", i+1), "CONFIG GET maxmemory-policy => noeviction")
+	}
+}
+
+func TestAllSettingsOfRedisAreKnown(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.exec(oracle.Path(t), "--port", s.port, "--bind", "127.0.0.1").ready()
+	settings, err := redis.StringMap(s.dial("tcp", "127.0.0.1:"+s.port).Do("CONFIG", "GET", "*"))
+	s.check(err)
+	for name, value := range settings {
+		if _, err := redisconf.Load([]string{"--" + name, value}, nil); err != nil {
+			t.Errorf("%s %q: %v", name, value, err)
+		}
+	}
+}
+
+func TestSystemdIsNotified(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	systemd, err := net.ListenPacket("unixgram", s.path("notify"))
+	s.check(err)
+	defer systemd.Close()
+	s.check(systemd.SetDeadline(time.Now().Add(patience)))
+	s.env = []string{"NOTIFY_SOCKET=" + s.path("notify")}
+	s.write("lib/redis.conf", "daemonize yes\npidfile pid\nlogfile log\ndir lib\n")
+	p := s.start("lib/redis.conf --supervised systemd --daemonize no")
+	for message := make([]byte, 200); !strings.Contains(string(message), "READY=1"); {
+		_, _, err := systemd.ReadFrom(message)
+		s.check(err)
+	}
+	s.expect("PING => PONG")
+	s.start("lib/redis.conf").exits(false, "locked")
+	if got := s.read("lib/pid"); got != fmt.Sprintln(p.cmd.Process.Pid) {
+		t.Errorf("the pidfile has %q", got)
+	}
+	s.check(os.Remove(s.path("lib/log"))) // as logrotate does
+	p.stop(syscall.SIGTERM)
+	p.exits(true, "")
+	if s.read("lib/pid") != "" || !strings.Contains(s.read("lib/log"), "stopped") {
+		t.Errorf("after the stop: pidfile %q, log %q", s.read("lib/pid"), s.read("lib/log"))
+	}
+}
+
+func TestADaemonOutlivesItsCommand(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("input", "pidfile pid\nrequirepass x")
+	s.start("- --daemonize yes").exits(true, "")
+	pid, err := strconv.Atoi(strings.TrimSpace(s.read("pid")))
+	s.check(err)
+	defer syscall.Kill(pid, syscall.SIGKILL)
+	s.expect("AUTH x => OK")
+}

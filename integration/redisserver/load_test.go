@@ -1,0 +1,133 @@
+package redisserver
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/oracle"
+)
+
+func appendOnlyFile(commands ...string) string {
+	var file strings.Builder
+	for _, command := range commands {
+		words := strings.Fields(command)
+		fmt.Fprintf(&file, "*%d\r\n", len(words))
+		for _, word := range words {
+			fmt.Fprintf(&file, "$%d\r\n%s\r\n", len(word), word)
+		}
+	}
+	return file.String()
+}
+
+// runRedis leaves a dump, and newer append-only files.
+func (s *site) runRedis() {
+	redis := s.exec(oracle.Path(s), "--port", s.port, "--bind", "127.0.0.1", "--appendonly", "yes", "--save", "").ready()
+	_, err := s.dial("tcp", "127.0.0.1:"+s.port).Do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 7 end)")
+	s.check(err)
+	s.expect("SET from dump EXAT 3150000000 => OK", "SET large "+strings.Repeat("x", 3<<20)+" => OK", "SELECT 15 => OK", "RPUSH list a b => (2)",
+		"SAVE => OK", "SELECT 0 => OK", "SET from aof KEEPTTL => OK")
+	redis.stop(syscall.SIGTERM)
+}
+
+func TestOnlyTheFirstStartLoads(t *testing.T) {
+	t.Parallel()
+	for source, args := range map[string]string{"dump": "", "aof": "--appendonly yes"} {
+		s := newSite(t)
+		s.runRedis()
+		files := func() string { return s.read("dump.rdb") + s.read("appendonlydir/appendonly.aof.1.incr.aof") }
+		before := files()
+		p := s.start(args).ready()
+		s.expect("GET from => "+source, "EXPIRETIME from => (3150000000)", "FCALL f 0 => (7)", "INFO persistence => \nloading:0",
+			"SELECT 15 => OK", "LRANGE list 0 -1 => [a b]", "DBSIZE => (1)", "FLUSHALL => OK")
+		p.stop(os.Kill)
+		s.start(args).ready()
+		s.expect("DBSIZE => (0)")
+		if files() != before {
+			t.Error("Redis's files have changed")
+		}
+	}
+}
+
+func TestAFailedLoadNeverStartsEmpty(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.runRedis()
+	dump := s.read("dump.rdb")
+	s.start("--maxmemory 1mb --maxmemory-policy allkeys-lru").exits(false, "raise maxmemory")
+	s.start("--maxmemory 1mb --maxmemory-policy allkeys-lru --appendonly yes").exits(false, "raise maxmemory")
+	for _, damaged := range []string{"", dump[:len(dump)/2], strings.Replace(dump, "from", "frog", 1)} {
+		s.write("dump.rdb", damaged)
+		s.start("").exits(false, "copy the file again")
+	}
+	s.check(os.Remove(s.path("dump.rdb")))
+	s.start("").exits(false, "has not finished")
+	s.startPlainServer().exits(false, "has not finished")
+	s.write("dump.rdb", dump)
+	s.start("--maxmemory-policy allkeys-lru").ready()
+	s.expect("GET from => dump", "CONFIG GET maxmemory-policy => allkeys-lru")
+}
+
+// The last file is a FIFO, so the load stops after it has stored the first.
+func TestClientsWaitForALoadThatSurvivesAKill(t *testing.T) {
+	t.Parallel()
+	const args = "--appendonly yes --requirepass x"
+	s := newSite(t)
+	s.write("appendonlydir/appendonly.aof.manifest", "file first seq 1 type b\nfile last seq 1 type i\n")
+	s.write("appendonlydir/first", appendOnlyFile("INCRBY n 40", "SET mark stored-before-the-kill"))
+	fifo := s.path("appendonlydir/last")
+	s.check(syscall.Mkfifo(fifo, 0o600))
+	p := s.start(args)
+	s.expect("CONFIG GET * => NOAUTH")
+	s.eventually("the check of the files", func() bool {
+		f, err := os.OpenFile(fifo, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		f.Close()
+		return err == nil
+	})
+	s.eventually("the first keys", func() bool {
+		segments, _ := os.ReadDir(s.path("ringraft-data/log"))
+		return slices.ContainsFunc(segments, func(e os.DirEntry) bool {
+			return strings.Contains(s.read("ringraft-data/log/"+e.Name()), "stored-before-the-kill")
+		})
+	})
+	s.expect("INFO => NOAUTH", "AUTH x => OK", "INFO persistence => \nloading:1", "PING => LOADING", "GET n => LOADING", "SET n 0 => LOADING",
+		"EVAL return 0 => LOADING", "MULTI => OK", "SET n 0 => LOADING", "EXEC => EXECABORT")
+	p.stop(os.Kill)
+	s.check(os.Remove(fifo))
+	s.write("appendonlydir/last", appendOnlyFile("INCRBY n 2"))
+	s.start(args).ready()
+	s.expect("AUTH x => OK", "GET n => 42", "SELECT 15 => OK", "DBSIZE => (0)")
+}
+
+func TestACutOffFileLoadsWithoutItsLastTransaction(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	file := appendOnlyFile("SET k complete", "MULTI", "SET k open", "EXEC")
+	file = file[:len(file)-3]
+	s.write("appendonly.aof", file)
+	s.start("--appendonly yes --aof-load-truncated no").exits(false, "cut off")
+	s.start("--appendonly yes").ready().prints("cut off")
+	s.expect("GET k => complete")
+	if s.read("appendonly.aof") != file {
+		t.Error("the file has changed")
+	}
+}
+
+func TestPlainServerWarnsOfADumpAndItsDataStays(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("dump.rdb", "never read")
+	p := s.startPlainServer().prints("is not loaded")
+	conn := s.dial("tcp", "127.0.0.1:"+s.port)
+	s.eventually("a write", func() bool {
+		_, err := conn.Do("SET", "k", "kept")
+		return err == nil
+	})
+	p.stop(syscall.SIGTERM)
+	s.start("").ready().prints("is not loaded")
+	s.expect("GET k => kept")
+	s.exec(bin+"/ringraft", "get", "k", "--endpoints", s.native()).exits(true, "kept")
+}
