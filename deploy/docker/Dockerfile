@@ -4,21 +4,30 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/ringraft/cpu.pgo -ldflags=-s -o /ringraft ./cmd/ringraft && mkdir -m 0700 /data && mkdir -p -m 1777 /rootfs/tmp
+RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/ringraft/cpu.pgo -ldflags=-s -o /ringraft ./cmd/ringraft
 
-FROM scratch
+FROM debian:13-slim
+# Health checks need a shell and redis-cli. Valkey's client has the BSD license.
+# The user redis has the id that it has in Redis's image. Any user may create the data directory in /data.
+RUN groupadd --system --gid 999 redis && useradd --system --uid 999 --gid redis redis \
+ && apt-get update && apt-get install --yes --no-install-recommends valkey-tools && rm -rf /var/lib/apt/lists/* \
+ && ln -s /usr/bin/valkey-cli /usr/local/bin/redis-cli \
+ && ln -s /ringraft /usr/local/bin/ringraft \
+ && ln -s docker-entrypoint.sh /usr/local/bin/redis-server \
+ && ln -s docker-entrypoint.sh /usr/local/bin/valkey-server \
+ && mkdir -m 1777 /data \
+ && redis-cli --version && setpriv --version
+COPY deploy/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
 COPY --from=build /ringraft /ringraft
 # For relays to webhooks, NATS and Kafka over TLS.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-# ringraft reconcile sorts in /tmp.
-COPY --from=build /rootfs /
-COPY --from=build --chown=65532:65532 /data /data
-USER 65532:65532
+# The entry point changes to the owner of the data. The group tells it that the operator has chosen no user.
+USER 0:65532
 VOLUME /data
 ENV RINGRAFT_DATA=/data/node
 # Without RINGRAFT_ID, the node is one Redis on port 6379. It then needs RINGRAFT_REQUIREPASS, certificates or --insecure.
 ENV RINGRAFT_BIND=0.0.0.0
 EXPOSE 6379
 STOPSIGNAL SIGTERM
-ENTRYPOINT ["/ringraft"]
+ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["server"]
