@@ -12,8 +12,6 @@ import (
 )
 
 // errLoading has the words of Redis, which some clients match.
-//
-//lint:ignore ST1005 Redis is a name
 var errLoading = errors.New("Redis is loading the dataset in memory")
 
 // gate holds back clients until the steps of a startup.Plan are done.
