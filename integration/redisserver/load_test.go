@@ -57,8 +57,8 @@ func TestAFailedLoadNeverStartsEmpty(t *testing.T) {
 	s := newSite(t)
 	s.runRedis()
 	dump := s.read("dump.rdb")
-	s.start("--maxmemory 1mb --maxmemory-policy allkeys-lru").exits(false, "raise maxmemory")
-	s.start("--maxmemory 1mb --maxmemory-policy allkeys-lru --appendonly yes").exits(false, "raise maxmemory")
+	s.start("--maxmemory 1mb").exits(false, "raise maxmemory")
+	s.start("--maxmemory 1mb --maxmemory-policy volatile-lru --appendonly yes").exits(false, "raise maxmemory")
 	for _, damaged := range []string{"", dump[:len(dump)/2], strings.Replace(dump, "from", "frog", 1)} {
 		s.write("dump.rdb", damaged)
 		s.start("").exits(false, "copy the file again")
@@ -69,6 +69,23 @@ func TestAFailedLoadNeverStartsEmpty(t *testing.T) {
 	s.write("dump.rdb", dump)
 	s.start("--maxmemory-policy allkeys-lru").ready()
 	s.expect("GET from => dump", "CONFIG GET maxmemory-policy => allkeys-lru")
+}
+
+func TestAFullCacheLoadsAndThenEvicts(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	var commands []string
+	for i := range 12 {
+		commands = append(commands, fmt.Sprint("SET key", i, " ", strings.Repeat("x", 100_000)))
+	}
+	s.write("appendonly.aof", appendOnlyFile(commands...))
+	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-lru").ready()
+	conn := s.dial("tcp", "127.0.0.1:"+s.port)
+	s.eventually("the ten keys that fit", func() bool {
+		keys, _ := conn.Do("DBSIZE")
+		return keys == int64(10)
+	})
+	s.expect("CONFIG GET maxmemory => 1048576")
 }
 
 // The last file is a FIFO, so the load stops after it has stored the first.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/redisconf"
 	"github.com/ringraft/ringraft/internal/startup"
@@ -33,9 +34,13 @@ func (s *settingSync) wanted() map[string]string {
 	return wanted
 }
 
-// applyForLoad turns eviction off, so that a load that does not fit fails.
+// applyForLoad turns eviction off, so that a load that does not fit fails. A full cache may count more bytes here than in Redis. So its
+// maxmemory applies only after the load, as in Redis.
 func (s *settingSync) applyForLoad(ctx context.Context, node startup.Node) error {
 	wanted := s.wanted()
+	if strings.HasPrefix(wanted[policySetting], "allkeys-") {
+		wanted["maxmemory"] = redisconf.DefaultSettings()["maxmemory"]
+	}
 	wanted[policySetting] = "noeviction"
 	delete(wanted, "notify-keyspace-events")
 	return setAll(ctx, node, wanted)
