@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -83,16 +84,17 @@ func readPassword(path string) (string, error) {
 	if err == nil && isUTF16 {
 		content, err = io.ReadAll(textfile.NewReader(bytes.NewReader(content), "", nil))
 	}
-	line := strings.Trim(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
+	lines := strings.FieldsFunc(strings.TrimPrefix(string(content), "\ufeff"), func(r rune) bool { return r == '\r' || r == '\n' })
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.TrimSpace(line) == "" })
 	switch {
 	case err != nil:
 		return "", err
-	case strings.TrimSpace(line) == "":
+	case len(lines) == 0:
 		return "", errors.New("the file is empty; write the password into it")
-	case strings.Contains(line, "\x00"):
+	case strings.Contains(lines[0], "\x00"):
 		return "", errors.New("the file has a zero byte; save it as UTF-8")
-	case strings.ContainsAny(line, "\r\n"):
+	case len(lines) > 1:
 		return "", errors.New("the file has several lines; it must hold only the password")
 	}
-	return line, nil
+	return lines[0], nil
 }

@@ -31,7 +31,7 @@ func TestAPasswordFileMayBeSavedByAnyEditor(t *testing.T) {
 	t.Parallel()
 	const refused = ""
 	for content, want := range map[string]string{
-		"pw": "pw", "pw\n\n": "pw", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", " p\xf6 \n": " p\xf6 ",
+		"pw": "pw", "pw\n \n\n": "pw", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", " p\xf6 \n": " p\xf6 ",
 		"": refused, "\ufeff \r\n": refused, "one\ntwo": refused, "p\x00w\x00": refused,
 	} {
 		got, err := parseServer(t, nil, "--requirepass-file", writeConfig(t, content))
