@@ -6,7 +6,7 @@ set -eu
 volume=/data
 ringraft_user=65532:65532
 redis_user=999:999
-# The Dockerfile's USER. With any other, the operator has chosen a user, and that one stays.
+# The USER of the Dockerfile's target redis. Any other user stays.
 image_user=0:65532
 
 is_image_user() {
@@ -77,6 +77,9 @@ exec_redis_server() {
 		export RINGRAFT_DATA=node
 	fi
 	if ! is_image_user; then
+		if [ ! -w "$volume" ] && [ ! -w "$volume/node" ]; then
+			echo "ringraft: user $(id -u) cannot write to $volume; if that holds the data, start the container with --user $(data_user)" >&2
+		fi
 		exec ringraft redis-server "$@"
 	fi
 	user=$(data_user)

@@ -74,6 +74,7 @@ func TestEntryPointTakesOverAVolumeOfRedis(t *testing.T) {
 	s.exec(s.path("bin/entrypoint"), "server").exits(true, "user 999")
 	s.check(os.RemoveAll(s.path("node")))
 	s.exec(s.path("bin/entrypoint"), "server").exits(true, "user 65532")
-	s.user = &syscall.Credential{Uid: 65532, Gid: 65532} // as in the chart
+	s.user = &syscall.Credential{Uid: 65532, Gid: 65532} // as in the default image
+	s.exec(s.path("bin/entrypoint"), "redis-server").exits(true, "--user 999:999")
 	s.exec(s.path("bin/entrypoint"), "server").exits(true, "user 65532")
 }
