@@ -181,7 +181,7 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 		r.B = c.scratch[:0]
 		r.Fail(err.Error())
 	}
-	c.admin.Record(&q, c.server.admin.Uptime(), err, c.input.Size+len(r.B), op.Stages{})
+	c.admin.Record(&q, nil, c.server.admin.Uptime(), err, c.input.Size+len(r.B), op.Stages{})
 	r.Memory.Set(0)
 	c.pipeline.AddReply(r.B)
 	r.B = nil

@@ -30,8 +30,8 @@ func (s sender) Serve(q command.Request, r *wire.Reply) error {
 
 func (s sender) Uptime() time.Duration { return s.conn.server.admin.Uptime() }
 
-func (s sender) Record(q *command.Request, ended time.Duration, failed error, size int, stages op.Stages) {
-	s.conn.admin.Record(q, ended, failed, size, stages)
+func (s sender) Record(q *command.Request, queued []command.Request, ended time.Duration, failed error, size int, stages op.Stages) {
+	s.conn.admin.Record(q, queued, ended, failed, size, stages)
 }
 
 func (s sender) Receivers(ctx context.Context, shard bool, channel []byte) int64 {

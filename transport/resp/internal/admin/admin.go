@@ -131,8 +131,8 @@ func (c *Client) UserName() string {
 	return cmp.Or(c.Session.Label().User, certs.UserAt(c.Socket), session.DefaultUser)
 }
 
-// Record counts a command that has ended at an Uptime. size is that of the command and its reply, in bytes.
-func (c *Client) Record(q *command.Request, ended time.Duration, failed error, size int, stages op.Stages) {
+// Record counts a command that has ended at an Uptime. queued are the commands of an EXEC. size is that of the command and its reply, in bytes.
+func (c *Client) Record(q *command.Request, queued []command.Request, ended time.Duration, failed error, size int, stages op.Stages) {
 	took := ended - q.Begun
 	q.Usage.Add(took)
 	if failed != nil {
@@ -140,7 +140,7 @@ func (c *Client) Record(q *command.Request, ended time.Duration, failed error, s
 		c.Server.Stats.Errors.Add(failed.Error())
 	}
 	log := time.Duration(stages.Log) * time.Microsecond
-	c.noteSlow(q, took, log, time.Duration(stages.Apply)*time.Microsecond)
+	c.noteSlow(q, queued, took, log, time.Duration(stages.Apply)*time.Microsecond)
 	if t := c.Server.traffic.Load(); t != nil {
 		t.note(effort{took - log, int64(size)}, q.KeyArgs()...)
 	}

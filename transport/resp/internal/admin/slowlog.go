@@ -12,12 +12,16 @@ import (
 
 // noteSlow adds a command to the node's slow log if it took long. log and apply are the parts of the time that are known.
 // Redis does not count the disks and the other nodes.
-func (c *Client) noteSlow(q *command.Request, took, log, apply time.Duration) {
+func (c *Client) noteSlow(q *command.Request, queued []command.Request, took, log, apply time.Duration) {
 	if q.Has(command.NoSlowLog) || !c.Server.Requests.Wants(took) {
 		return
 	}
 	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, redactedArgs(q)...), Name: c.Session.Label().Name, Took: took, Log: log, Apply: apply}
-	r.Keys = reqlog.FirstKeys(q.AppendUsedKeys(nil)...)
+	keys := q.AppendUsedKeys(nil)
+	for i := range queued {
+		keys = queued[i].AppendUsedKeys(keys)
+	}
+	r.Keys = reqlog.FirstKeys(keys...)
 	r.Client = c.Address()
 	c.Server.Requests.Add(r)
 }

@@ -68,7 +68,11 @@ func (p *Pipeline) record(u *unit, ended time.Duration) {
 		p.front.Stats.Errors.Add(failed.Error())
 		return
 	}
-	p.client.Record(&u.Request, ended, failed, u.size+len(u.reply), u.stages)
+	var queued []command.Request
+	if u.transaction != nil {
+		queued = u.transaction.Commands
+	}
+	p.client.Record(&u.Request, queued, ended, failed, u.size+len(u.reply), u.stages)
 	if u.transaction != nil {
 		p.endTransaction(u, failed)
 	}
