@@ -149,7 +149,8 @@ func (c *testConn) WillRead(command.Request)                      {}
 func (c *testConn) Receivers(context.Context, bool, []byte) int64 { return 0 }
 func (c *testConn) Uptime() time.Duration                         { return 0 }
 
-func (c *testConn) Record(*command.Request, []command.Request, time.Duration, error, int, op.Stages) {}
+func (c *testConn) Record(*command.Request, []command.Request, time.Duration, error, int, op.Stages) {
+}
 
 type idleWriter struct{}
 
