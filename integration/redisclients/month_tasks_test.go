@@ -141,8 +141,8 @@ func (m *month) drainMaster() {
 }
 
 // silenceMaster keeps the master silent until the clients work without it. Celery's worker has no timeout while it waits for a job, and
-// needs up to two minutes to notice. So in the short form, it only has to continue when the node returns.
+// the kernel of a stopped process answers its keepalives. So it only has to continue when the node returns.
 func (m *month) silenceMaster() {
-	jobs := slices.DeleteFunc(m.jobs(), func(j *job) bool { return j.name == "Celery" && *monthWeeks == 1 })
+	jobs := slices.DeleteFunc(m.jobs(), func(j *job) bool { return j.name == "Celery" })
 	whileSilent(m.t, m.master().process.Process.Pid, func() { allProceed(m.t, jobs) })
 }

@@ -1,5 +1,6 @@
 """Celery runs jobs through Sentinel, see month_test.go. Nobody restarts its worker. Each job sets one bit."""
 import os
+import socket
 import ssl
 import subprocess
 import sys
@@ -20,6 +21,8 @@ app.conf.broker_transport_options = {
     "master_name": "mymaster",
     "sentinel_kwargs": sentinel_kwargs,
     "socket_timeout": 2,
+    "socket_keepalive": True,
+    "socket_keepalive_options": {socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 5000},
 }
 app.conf.broker_transport_options |= {"visibility_timeout": 5, "unacked_mutex_expire": 5}
 
