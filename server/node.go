@@ -294,8 +294,11 @@ func (n *Node) Compact() { n.shard.Compact() }
 // returns a [StallError], and the node still runs: end the process then. Close may be called again.
 func (n *Node) Close() error { return n.close(n.stop) }
 
-// stopSoon is Close without waiting. The node's owner gets the outcome from its own call of Close.
-func (n *Node) stopSoon() { n.beginClose(n.stop) }
+// stopper lets a front stop its node.
+type stopper struct{ node *Node }
+
+// Stop is Close without waiting. The node's owner gets the outcome from its own call of Close.
+func (s stopper) Stop() { s.node.beginClose(s.node.stop) }
 
 // beginClose runs stop in the background. Only the first call does.
 func (n *Node) beginClose(stop func() error) {

@@ -26,10 +26,10 @@ func shutdown(c *conn, q command.Request, _ *wire.Reply) error {
 		return wire.ErrSyntax
 	case given["abort"]:
 		return wire.Error("ERR No shutdown in progress.")
-	case c.server.cfg.Stop == nil:
+	case c.server.cfg.Stopper == nil:
 		return wire.Error("ERR SHUTDOWN cannot stop this server, because it is a part of another program")
 	}
 	c.log.Info("a client has sent SHUTDOWN", "user", c.admin.UserName())
-	c.server.cfg.Stop()
+	c.server.cfg.Stopper.Stop()
 	return pipeline.ErrDismissed
 }
