@@ -222,6 +222,7 @@ func TestBackupsOfEarlierReleasesAreRestored(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "backup")
 			must(os.WriteFile(file, content, 0o600))
 			var cfg server.LocalConfig
+			var user, secret string
 			commands := []string{"import"}
 			if path.Base(name) == "backup" {
 				saved, err := backup.NewReader(bytes.NewReader(content))
@@ -229,6 +230,10 @@ func TestBackupsOfEarlierReleasesAreRestored(t *testing.T) {
 				began := time.Now()
 				cfg.Clock = func() int64 { return saved.Time + time.Since(began).Milliseconds() } // nothing has expired, whatever the date is
 				commands = []string{"snapshot verify", "snapshot restore"}
+				if !slices.Contains([]string{"b84eec65", "a2a49acf"}, path.Dir(name)) { // since 1.2.0, a backup brings its users
+					user = released.Admin
+					secret = released.Secret
+				}
 			}
 			endpoints := server.NewLocal(t, cfg).Endpoints()
 			for _, command := range commands {
@@ -237,7 +242,7 @@ func TestBackupsOfEarlierReleasesAreRestored(t *testing.T) {
 					t.Fatalf("%s: exit code %d: %s", command, o.Code, o.Err)
 				}
 			}
-			c, err := client.New(t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: 2 * time.Minute})
+			c, err := client.New(t.Context(), client.Config{Endpoints: endpoints, User: user, Secret: secret, RequestTimeout: 2 * time.Minute})
 			must(err)
 			defer c.Close()
 			want, _, err := released.RecordedViews(name)
