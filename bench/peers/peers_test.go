@@ -50,7 +50,7 @@ func TestMeasuresReadWhatTheySay(t *testing.T) {
 		m := measure{"case", c.units, func(context.Context, *cluster) ([]reading, error) {
 			return []reading{{unit: gap}, {unit: gap}}, nil
 		}}
-		if _, err := m.read(t.Context(), nil); (err != nil) != c.fails {
+		if _, err := m.read(t.Context(), &cluster{}); (err != nil) != c.fails {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
