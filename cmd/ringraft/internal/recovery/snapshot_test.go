@@ -230,7 +230,7 @@ func TestBackupsOfEarlierReleasesAreRestored(t *testing.T) {
 				began := time.Now()
 				cfg.Clock = func() int64 { return saved.Time + time.Since(began).Milliseconds() } // nothing has expired, whatever the date is
 				commands = []string{"snapshot verify", "snapshot restore"}
-				if !slices.Contains([]string{"b84eec65", "a2a49acf"}, path.Dir(name)) { // since 1.2.0, a backup brings its users
+				if saved.Config != nil { // it brings its users
 					user = released.Admin
 					secret = released.Secret
 				}
