@@ -7,11 +7,13 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
 
 // TestCallsUnderWayTakeNoGoroutines, in the client or in its node, but those of their callers.
 func TestCallsUnderWayTakeNoGoroutines(t *testing.T) {
+	short.Skip(t)
 	const calls, constant = 1000, 100
 	key := func(i int) string { return fmt.Sprintf("k%d", i) }
 	arrived := make(chan struct{}, calls)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
@@ -98,6 +99,7 @@ func TestAnOldTokenFreesAndExtendsNothing(t *testing.T) {
 
 // TestLocksAndWatchesGoOnAtOtherNodes, whichever node stops.
 func TestLocksAndWatchesGoOnAtOtherNodes(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	nodes := server.NewLocal(t, server.LocalConfig{Nodes: 3})
 	c := connectTo(t, nodes, client.Config{})

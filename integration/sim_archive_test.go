@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/internal/archiver"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/internal/testkit/memstore"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -127,6 +128,7 @@ func archiveUnderFaults(t *testing.T, seed uint64) *tally {
 
 // TestSimArchiveBoundsTheLossOfAllNodes looks at the store at many moments, also during failovers.
 func TestSimArchiveBoundsTheLossOfAllNodes(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for groups, most := range map[int]time.Duration{1: 5 * time.Second, 3: time.Minute} {
 		t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) {
@@ -162,6 +164,7 @@ func (smallDisk) Free() (int64, bool) { return 100 << 20, true }
 
 // TestSimArchiveCatchesUpAfterAnOutage: the leader dies meanwhile. Only a lack of disk space leaves a gap.
 func TestSimArchiveCatchesUpAfterAnOutage(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for gaps := range 2 {
 		t.Run(fmt.Sprint(gaps, " gaps"), func(t *testing.T) {

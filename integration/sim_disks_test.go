@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -19,6 +20,7 @@ import (
 // only the log's file is bad, so the node can win elections, and must not keep the
 // group from those who can write.
 func TestSimLeaderWhoseLogFailsGivesWay(t *testing.T) {
+	short.Skip(t)
 	simulate(t, 1, func(t *testing.T, c *simCluster) {
 		time.Sleep(time.Minute) // the leader is the preferred one
 		bad := c.leader(1)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/scenario"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -17,6 +18,7 @@ import (
 // TestSimElectionScenarios runs testdata/elections in fake time: nodes die, fall silent and
 // come back, and it is told who leads. See election.do for the commands.
 func TestSimElectionScenarios(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	scenario.Each(t, "testdata/elections/*.txt", func(t *testing.T, path string) {
 		t.Parallel()

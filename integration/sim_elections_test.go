@@ -219,6 +219,7 @@ func TestSimFailingLinksOfALeaderElectNobody(t *testing.T) {
 // TestSimDeadNodesComeBack over and over: each time its groups go on at once, and no
 // write that was acknowledged is lost.
 func TestSimDeadNodesComeBack(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	inFakeTime(t, func(t *testing.T) {
 		c := newPatientCluster(t, 3, 4, 3)

@@ -18,6 +18,7 @@ import (
 
 // TestSimNodesLeaveNoTraces: a node joins, gets replicas, and is removed. With -long that happens 1,000 times.
 func TestSimNodesLeaveNoTraces(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	changeAgain(t, 2, 4, 100, 10, (*lastingCluster).visit)
 }

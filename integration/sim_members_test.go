@@ -170,6 +170,7 @@ func TestSimNodesStayIfOthersHaveNoRoom(t *testing.T) {
 
 // TestSimLostNodesAreReplaced by others, or by a new one of the same name.
 func TestSimLostNodesAreReplaced(t *testing.T) {
+	short.Skip(t)
 	simulate(t, 4, func(t *testing.T, c *simCluster) {
 		stop := c.writing()
 		c.halt("n3")
@@ -309,6 +310,7 @@ func TestSimRemovedNodesDisturbNobody(t *testing.T) {
 
 // TestSimDrainsCanBeTakenBack, repeated, and made of two nodes at once, also if one of these is dead. None is begun that cannot end.
 func TestSimDrainsCanBeTakenBack(t *testing.T) {
+	short.Skip(t)
 	simulate(t, 2, func(t *testing.T, c *simCluster) {
 		c.join("n4")
 		c.join("n5")

@@ -99,6 +99,7 @@ func TestSimExistingClustersKeepTheirLimits(t *testing.T) {
 
 // TestSimFullClusterWithHashTagsGrows: the memory and a quota are full, and two hash tags have much of them.
 func TestSimFullClusterWithHashTagsGrows(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	inFakeTime(t, func(t *testing.T) {
 		c := newUnformedCluster(t, 3, 1)

@@ -286,6 +286,7 @@ func TestSimLaggingFollowerGetsALeaseOnlyIfThatDelaysNobody(t *testing.T) {
 }
 
 func TestSimMasterOnASlowDiskHandsOverWithinFiveSeconds(t *testing.T) {
+	short.Skip(t)
 	onMachines(t, func(t *testing.T, m *machines) {
 		conn := m.fronts[m.followers[1]].dial()
 		m.delaySyncs(m.master, slowSync)

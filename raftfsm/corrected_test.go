@@ -72,6 +72,7 @@ func TestCollectionsWithTheSameSeedShareNoPages(t *testing.T) {
 }
 
 func TestAPopIsRefusedIfItsAnswerFitsNoMessage(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	onlyIfCorrected(t, 1<<30, func(f *FSM) bool {
 		const n = 1 << 15

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -166,6 +167,7 @@ func TestPagedStringsAnswerAsFlatOnes(t *testing.T) {
 
 // TestPagedStringsStayWholeInAFullGroup under changing rules: a string is evicted with all its pages, or keeps all of them.
 func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const keys, limit = 10, 3 << 19
 	random, f := rand.New(rand.NewPCG(3, 4)), withPagedStrings(limit, rule.StringsLRU)

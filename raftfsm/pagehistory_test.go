@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -16,6 +17,7 @@ import (
 // TestCommandsKeepTheirPagesAndVersions replays a long log, and compares all digests and results with those of earlier releases.
 // Replicas of different releases must agree on them, so the sums never change.
 func TestCommandsKeepTheirPagesAndVersions(t *testing.T) {
+	short.Skip(t)
 	for name, tc := range map[string]struct {
 		settings op.GroupSettings
 		want     uint64

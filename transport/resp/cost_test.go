@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
 
@@ -135,6 +136,7 @@ func TestDocsListTheCostExceptions(t *testing.T) {
 }
 
 func TestCommandsCostWhatRedisDocuments(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	cases := readCostCases(t)
 	small := measureCosts(t, cases, smallData)
