@@ -12,6 +12,9 @@ import (
 // lost, votes are still possible, a restart works, and all goes on once there is room.
 func TestFullDisk(t *testing.T) {
 	eachLog(t, func(t *testing.T, cfg Config) {
+		// Until its exec, another test's child would keep our files open. Then removing them frees no room.
+		syscall.ForkLock.RLock()
+		t.Cleanup(syscall.ForkLock.RUnlock)
 		path := t.TempDir()
 		if err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size=2m"); err != nil {
 			t.Skipf("needs the right to mount a small file system: %v", err)
