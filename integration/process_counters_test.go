@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // busyCounters are counted up through all nodes, and read there in pipelines. No answer may be lower than
@@ -28,6 +30,7 @@ func (w *busyCounters) saw(i int, value int64) {
 
 // TestOrderHoldsForFreshReads while processes die, stand still and hand over.
 func TestOrderHoldsForFreshReads(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	readers := 1

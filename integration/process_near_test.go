@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // keptValues are numbers that grow at some keys. It knows when each was replaced.
@@ -23,6 +24,7 @@ type keptValues struct {
 // TestKeptValuesAreAsYoungAsStated reads values that a process keeps, while nodes die, stand still and hand over. The
 // simulation of the same name also cuts the process off.
 func TestKeptValuesAreAsYoungAsStated(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.underFewFaults(nearCaches(c, len(keptValues{}.ended)))

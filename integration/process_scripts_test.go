@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 const (
@@ -38,6 +40,7 @@ type countedPair struct {
 
 // TestOrderHoldsForScripts: scripts and transactions that read and then write lose no increment, and double none.
 func TestOrderHoldsForScripts(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.underFewFaults(scripts(c, "{one}h", "{one}z", 2), scripts(c, "a", "b", 2)) // the slots of a and b are in different groups

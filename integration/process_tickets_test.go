@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // TestNoTicketIsSoldTwice is TestSimNoTicketIsSoldTwice on processes that are killed, stopped and started again.
 func TestNoTicketIsSoldTwice(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.underFewFaults(boundedCounters(c, 4))

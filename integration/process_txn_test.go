@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // TestTransfersBetweenGroupsSurviveTheDeathOfNodes: clients move money between accounts
 // of all groups while one process after the other is killed. No client is left without
 // knowing what became of a transfer, and nothing is lost or made.
 func TestTransfersBetweenGroupsSurviveTheDeathOfNodes(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	const accounts, balance = 12, 1000

@@ -10,12 +10,15 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // TestGarbageOnThePortsDisturbsNobody sends what is no frame, or half of one, or
 // announces gigabytes, to the native and the peer ports, while a client works. No
 // node ends, none takes the memory announced, and the client sees no error.
 func TestGarbageOnThePortsDisturbsNobody(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const room = 128 << 20 // bytes; what the connections announce is a hundred times as much
 	c := startCluster(t, 3)
