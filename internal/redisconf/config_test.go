@@ -82,6 +82,20 @@ func TestErrorsNameTheLineAndNoPassword(t *testing.T) {
 	}
 }
 
+func TestNeedlessDirectivesSwallowNoOption(t *testing.T) {
+	for _, args := range [][]string{
+		{"--save 60 1 --requirepass hunter2"},
+		{"--save", "60 1 --requirepass hunter2"},
+		{"--hz 10 --requirepass", "hunter2"},
+	} {
+		_, _, err := load("", args...)
+		got := fmt.Sprint(err)
+		if !strings.Contains(got, "another option") || strings.Contains(got, "hunter2") {
+			t.Errorf("%q: got %q, want an error about another option", args, got)
+		}
+	}
+}
+
 func TestIncludesFollowDir(t *testing.T) {
 	dir := t.TempDir()
 	for name, content := range map[string]string{

@@ -34,9 +34,8 @@ func (r row) handle(c *Config, d directive) error {
 		return errors.New("not supported: " + strings.ReplaceAll(r.note, "`", ""))
 	}
 	if r.treatment != applied {
-		// In --hz --requirepass x, the password would be ignored as a value of hz.
-		if len(d.args) > 0 && strings.HasPrefix(d.args[0], "--") {
-			return errors.New("it needs a value")
+		if err := checkNoOption(d); err != nil {
+			return err
 		}
 		c.Needless = append(c.Needless, d.name)
 	}
@@ -44,6 +43,18 @@ func (r row) handle(c *Config, d directive) error {
 		return nil
 	}
 	return r.set(c, d)
+}
+
+// checkNoOption refuses an option among values that nobody reads. Otherwise --hz --requirepass x would ignore the password.
+func checkNoOption(d directive) error {
+	i := slices.IndexFunc(d.list(), func(value string) bool { return strings.HasPrefix(value, "--") })
+	switch {
+	case i == 0:
+		return errors.New("it needs a value")
+	case i > 0:
+		return errors.New("its values include another option; give each option its own argument or line")
+	}
+	return nil
 }
 
 // index has the rows by each of their names.
