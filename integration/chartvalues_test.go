@@ -75,6 +75,10 @@ func checkChartValues(t *testing.T) {
 			"{insecure: true, affinity: {nodeAffinity: {}}, priorityClassName: high, extraVolumes: [{name: ca, configMap: {name: ca}}], extraVolumeMounts: [{name: ca, mountPath: /ca}]}",
 			[]string{"nodeAffinity", `priorityClassName: "high"`, "- configMap:", "mountPath: /ca"}, nil,
 		},
+		"the job for users runs where the nodes do": {
+			"{users: [{name: ops, may: admin}], nodeSelector: {pool: cache}, tolerations: [{key: cache}]}",
+			[]string{"pool: cache\n      tolerations:\n        - key: cache\n      containers:\n        - args:"}, nil,
+		},
 		"a new install":   {"", []string{`RINGRAFT_SENTINEL_NAME, value: "mymaster"`, "port: 26379"}, nil},
 		"no Sentinel":     {"sentinel: {enabled: false}", nil, []string{"26379"}},
 		"own --memory":    {"environment: {RINGRAFT_MEMORY: 1GiB}", []string{memory + `"1GiB"`}, nil},
