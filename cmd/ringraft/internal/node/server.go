@@ -6,13 +6,11 @@ import (
 	"io"
 	"log/slog"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/server"
-	"github.com/ringraft/ringraft/shard/storage"
 )
 
 func serverCommand(con *console.Console) *cli.Command {
@@ -39,69 +37,7 @@ Examples:
     --native 127.0.0.1:7401 --peer 127.0.0.1:7411 \
     --init n1=127.0.0.1:7411,n2=127.0.0.1:7412,n3=127.0.0.1:7413
   ringraft server --config n1.yaml`,
-		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "id", Usage: "the node's `ID`: 1 to 64 of A-Z a-z 0-9 . _ -"},
-			&cli.StringFlag{Name: "data", Usage: "`DIR` for the data of the node"},
-			&cli.StringFlag{Name: "native", Usage: "`HOST:PORT` to listen on for clients"},
-			&cli.StringFlag{Name: "peer", Usage: "`HOST:PORT` to listen on for other nodes"},
-			&cli.StringFlag{Name: "resp", Usage: "`HOST:PORT` to listen on for Redis clients", DefaultText: "none"},
-			&cli.StringFlag{Name: "resp-mode", Usage: "`MODE` that Redis clients see: cluster or standalone. Among standalone nodes, one leads all groups that it holds", DefaultText: "cluster; standalone with --sentinel or without --id"},
-			&cli.StringFlag{Name: "sentinel", Usage: "`HOST:PORT` to answer on as a Redis Sentinel, usually port 26379", DefaultText: "none"},
-			&cli.StringFlag{Name: "sentinel-name", Usage: "`NAME` by which clients ask the Sentinel for the master", DefaultText: "mymaster"},
-			&cli.StringFlag{Name: "bind", Usage: "`HOST` on whose --port a node without --resp listens for Redis clients", Value: "127.0.0.1"},
-			&cli.StringFlag{Name: "port", Usage: "`PORT` for Redis clients at --bind, or 0 for none", DefaultText: "6379 without --id; otherwise none"},
-			&cli.StringFlag{Name: "resp-also", Usage: "more addresses for Redis clients, with the same TLS as --resp: `HOST:PORT,…`", DefaultText: "none"},
-			&cli.StringFlag{Name: "resp-plain", Usage: "more addresses for Redis clients, always without TLS: `HOST:PORT,…`", DefaultText: "none"},
-			&cli.StringFlag{Name: "unixsocket", Usage: "`FILE` of a Unix socket for Redis clients, always without TLS", DefaultText: "none"},
-			&cli.StringFlag{Name: "unixsocketperm", Usage: "octal `MODE` of that socket, such as 770", DefaultText: "as the umask allows"},
-			&cli.StringFlag{Name: "requirepass", Usage: "`PASSWORD` of the default user, for the whole cluster. It allows --resp and --sentinel on any address. Other users of the machine can see flags, so prefer $RINGRAFT_REQUIREPASS"},
-			&cli.StringFlag{Name: "requirepass-file", Usage: "`FILE` whose only line is the password, in place of --requirepass. It is read at the start"},
-			&cli.StringFlag{Name: "maxmemory", Usage: "`SIZE` of the records on each node, as in redis.conf: 100mb, 2gb, or 0 for no limit. It becomes the cluster's setting maxmemory. A new cluster whose nodes hold all data then has one group, unless --groups is given"},
-			&cli.StringFlag{Name: "maxmemory-policy", Usage: "`POLICY` of a full cluster, as in redis.conf, such as noeviction or allkeys-lru. It becomes the cluster's setting maxmemory-policy"},
-			&cli.StringFlag{Name: "appendonly", Usage: "`CHOICE` of redis.conf, yes or no. It changes nothing: a node always logs its writes"},
-			&cli.DurationFlag{Name: "resp-max-wait", Usage: "`TIME` that writes of Redis clients may queue on an overloaded node; further ones get TRYAGAIN", Value: 5 * time.Second},
-			&cli.StringFlag{Name: "resp-order", Usage: "`ORDER` of pipelined writes for Redis clients that send no WRITEORDER: connection (as in Redis) or key (faster over several groups)", Value: "connection"},
-			&cli.StringFlag{Name: "resp-read", Usage: "`LEVEL` of reads for Redis clients that send no READMODE: fresh (the latest), available (fresh, or local during an outage), linearizable (the latest, without relying on clocks), bounded=2s (at most 2s old), session (at least what the connection has seen) or local (possibly stale)", Value: "fresh"},
-			&cli.StringFlag{Name: "http", Usage: "`HOST:PORT` to listen on for HTTP", DefaultText: "none"},
-			&cli.StringFlag{Name: "http-origins", Usage: "`ORIGINS` of web pages that may use HTTP, separated by commas, or * for all", DefaultText: "none"},
-			&cli.StringFlag{Name: "http-hosts", Usage: "more host `NAMES` for this node in HTTP requests, separated by commas, or * for any. Addresses, localhost and the advertised hosts are always allowed", DefaultText: "none"},
-			&cli.StringFlag{Name: "admin", Usage: "`HOST:PORT` to listen on for health checks, metrics and profiles", DefaultText: "none"},
-			&cli.StringFlag{Name: "advertise-native", Usage: "`HOST:PORT` where clients find this node", DefaultText: "--native"},
-			&cli.StringFlag{Name: "advertise-peer", Usage: "`HOST:PORT` where other nodes find this node", DefaultText: "--peer"},
-			&cli.StringFlag{Name: "advertise-resp", Usage: "`HOST:PORT` where Redis clients find this node", DefaultText: "--resp; if that is all interfaces, the host of --advertise-native"},
-			&cli.StringFlag{Name: "advertise-sentinel", Usage: "`HOST:PORT` where clients find this Sentinel", DefaultText: "--sentinel; if that is all interfaces, the host of --advertise-resp"},
-			&cli.StringFlag{Name: "zone", Usage: "`NAME` of the rack or building. Replicas of a group are in different ones, if possible"},
-			&cli.StringFlag{Name: "join", Usage: "join the cluster of the nodes at these addresses: `PEER,PEER,…`. A node that has data, or is in --init, ignores it"},
-			&cli.StringFlag{Name: "init", Usage: "members of the new cluster: `ID=PEER,ID=PEER,…`. A node that has data ignores it"},
-			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; in standalone mode 1, if all nodes hold all data"},
-			leaderPlacementFlag(),
-			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
-			&cli.StringFlag{Name: "certs", Usage: "`DIR` with the node's certificates, as created by cert node. All ports then use TLS, but see --resp-tls. Needed for addresses other than loopback", DefaultText: "no TLS"},
-			&cli.StringFlag{Name: "resp-tls", Usage: "`CHOICE` of TLS on the Redis and Sentinel ports: on or off", DefaultText: "on with --certs or --resp-cert"},
-			&cli.StringFlag{Name: "resp-cert", Usage: "PEM `FILE` with the certificate of the Redis and Sentinel ports, from any CA", DefaultText: "that of --certs"},
-			&cli.StringFlag{Name: "resp-key", Usage: "PEM `FILE` with the key of --resp-cert"},
-			&cli.StringFlag{Name: "resp-ca", Usage: "PEM `FILE` with CAs for the certificates of Redis clients, besides that of --certs"},
-			&cli.StringFlag{Name: "resp-client-auth", Usage: "`CHOICE` of whether Redis clients need a certificate: no, optional or yes", DefaultText: "optional if there is a CA"},
-			&cli.StringFlag{Name: "resp-min-tls", Usage: "oldest `VERSION` of TLS on the Redis and Sentinel ports: 1.2 or 1.3", DefaultText: "1.3"},
-			&cli.BoolFlag{Name: "insecure", Usage: "allow addresses other than loopback without --certs: no encryption, and no authentication. With --certs, allow a Redis port that has neither them nor a password"},
-			&cli.StringFlag{Name: "min-free", Usage: "refuse writes with less than `SIZE` of free disk space; reads still work", Value: "64MiB"},
-			&cli.StringFlag{Name: "client-memory", Usage: "memory for all clients together, besides the data: requests, queued commands, unread replies. If they need more than `SIZE`, the node closes the connection that uses the most", Value: "512MiB", DefaultText: "512MiB, or an eighth of --memory if that is less"},
-			&cli.StringFlag{Name: "memory", Usage: "`SIZE` of the process's memory, or auto: the limit of its cgroup, or else 3/4 of the machine. The limits of a new cluster follow from it", Value: "0", DefaultText: "auto without --id and --maxmemory; otherwise as much as other nodes"},
-			logKindFlag(),
-			&cli.StringFlag{Name: "archive", Usage: "`LOCATION` of continuous backups, the same on all nodes: s3://BUCKET/PREFIX, or a directory that they share. S3 needs the usual $AWS_… variables", DefaultText: "none"},
-			&cli.StringFlag{Name: "archive-keep", Usage: "`TIME` that the archive reaches back, such as 36h or 30d", Value: "7d"},
-			&cli.StringFlag{Name: "archive-max-bytes", Usage: "`SIZE` above which the archive drops its oldest times early", Value: "0", DefaultText: "no limit"},
-			&cli.StringFlag{Name: "archive-recipient", Usage: "public `KEYS` to encrypt the archive to, separated by commas; see archive keygen", DefaultText: "no encryption"},
-			&cli.DurationFlag{Name: "stop-timeout", Usage: "`TIME` that a stopping node may take to hand leaderships over", Value: 10 * time.Second},
-			&cli.DurationFlag{Name: "stop-delay", Usage: "`TIME` to keep serving after SIGTERM, so that a load balancer can take the node out first"},
-			&cli.BoolFlag{Name: "idle-if-removed", Usage: "a node that was removed from the cluster answers health checks at --admin and does not exit. For Kubernetes, which would restart it"},
-			&cli.StringFlag{Name: "log-level", Usage: "lowest `LEVEL` that is logged: debug, info, warn or error", Value: "info"},
-			&cli.StringFlag{Name: "log-format", Usage: "`FORMAT` of the log on standard error: text or json", Value: "text"},
-			&cli.StringFlag{Name: "config", Usage: "YAML `FILE` with flags"},
-			&cli.DurationFlag{Name: "heartbeat", Usage: "`TIME` after which a silent leader is replaced; for tests", Value: 500 * time.Millisecond, Hidden: true},
-			&cli.DurationFlag{Name: "stall-after", Usage: "`TIME` after which a hanging disk write ends the node; for tests", Value: 10 * time.Second, Hidden: true},
-			&cli.BoolFlag{Name: "stop-with-stdin", Usage: "stop when standard input ends, so that the node does not outlive its parent", Hidden: true},
-		},
+		Flags: serverFlags(),
 		// The environment sets what the command line leaves out, and the file what both leave out.
 		Before: func(c *cli.Context) error { return cmp.Or(con.FillFromEnv(c), fillFromFile(c)) },
 		Action: con.Action(0, 0, runServer),
@@ -142,7 +78,7 @@ func startWithFlags(cfg server.Config) (*server.Node, error) {
 
 // warnOfUnknownVariables never logs a value, which may be a password.
 func warnOfUnknownVariables(con *console.Console, log *slog.Logger) {
-	for _, v := range con.UnknownVariables(serverCommand(con).Flags) {
+	for _, v := range con.UnknownVariables(serverFlags()) {
 		log.Warn("an unknown environment variable is ignored"+v.Suggestion, "variable", v.Name)
 	}
 }
@@ -155,20 +91,4 @@ func newLogger(con *console.Console, level, format string) *slog.Logger {
 		return slog.New(slog.NewJSONHandler(con.Stderr, opts))
 	}
 	return slog.New(slog.NewTextHandler(con.Stderr, opts))
-}
-
-func leaderPlacementFlag() cli.Flag {
-	return &cli.StringFlag{Name: "leader-placement", Usage: "`PLACEMENT` of the leaders in a new cluster whose nodes hold all data: together (on one node, which takes the least CPU) or spread (over all nodes)", Value: "together"}
-}
-
-func logKindFlag() cli.Flag {
-	return &cli.StringFlag{Name: "log", Usage: "`KIND` of the log on disk: shared or bolt. It cannot change later", DefaultText: "shared for a new data directory"}
-}
-
-// logKind returns the kind that --log asks for, "" for none.
-func logKind(f *console.Flags) storage.LogKind {
-	if kind := storage.LogKind(f.CLI.String("log")); kind == "" || kind == storage.LogWAL { // old command lines have wal
-		return kind
-	}
-	return storage.LogKind(f.Choice("log"))
 }

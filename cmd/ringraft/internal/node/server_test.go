@@ -234,7 +234,7 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 // TestEveryFieldOfAServerHasAFlag, by which errors name it.
 func TestEveryFieldOfAServerHasAFlag(t *testing.T) {
 	t.Parallel()
-	flags := serverCommand(new(console.Console)).Flags
+	flags := serverFlags()
 	for field := range reflect.TypeFor[server.Config]().Fields() {
 		if !field.IsExported() {
 			continue

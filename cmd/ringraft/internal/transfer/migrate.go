@@ -33,92 +33,32 @@ Examples:
   ringraft migrate follow redis://old:6379
   ringraft migrate finish`,
 		Subcommands: []*cli.Command{
-			{
-				Name: "check", Usage: "check compatibility and estimate memory", ArgsUsage: sourcesUsage,
-				Description: `Reads the server's statistics, settings, functions and keys. It changes nothing, and needs a
+			migrateCheckCommand(con),
+			migrateFollowCommand(con),
+			migrateStatusCommand(con),
+			migrateVerifyCommand(con),
+			migrateFinishCommand(con),
+			migrateAbortCommand(con),
+			migrateBackCommand(con),
+		},
+	}
+}
+
+func migrateCheckCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "check", Usage: "check compatibility and estimate memory", ArgsUsage: sourcesUsage,
+		Description: `Reads the server's statistics, settings, functions and keys. It changes nothing, and needs a
 cluster only with --cluster. Exit code 4: something would not work.
 ` + urlHelp + `
 
 Examples:
   ringraft migrate check redis://old:6379 --cluster
   ringraft migrate check redis://old:6379 --sample 100000`,
-				Flags: withMigrateFlags(
-					&cli.IntFlag{Name: "sample", Usage: "`NUMBER` of keys to read of each server", DefaultText: "all"},
-					&cli.BoolFlag{Name: "cluster", Usage: "also check the memory, rules and settings of the cluster"},
-				),
-				Action: con.Action(1, maxSources, migrateCheck),
-			},
-			{
-				Name: "follow", Usage: "replicate a running Redis into the cluster", ArgsUsage: sourcesUsage,
-				Description: `Runs as a replica of the server, and prints its lag, until ringraft migrate finish ends it.
-After an interruption, the same command resumes. Until the end, keys do not expire in the
-cluster, and nobody else may write there. $TMPDIR needs room for the server's dump.
-Several servers each need their own database. For a Redis Cluster, name any one node.
-` + urlHelp + `
-
-Examples:
-  ringraft migrate follow redis://old:6379
-  ringraft migrate follow 0=redis://cache:6379 1=redis://jobs:6379`,
-				Flags: withMigrateFlags(
-					&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster, and start over"},
-					&cli.BoolFlag{Name: "scan", Usage: "use SCAN, DUMP and notifications, even if PSYNC is allowed"},
-					&cli.StringFlag{Name: "psync", Usage: "`NAME` of the command PSYNC, if the provider has renamed it", Value: "PSYNC"},
-				),
-				Action: con.Action(1, maxSources, migrateFollow),
-			},
-			{
-				Name: "status", Usage: "show how far the migration has come",
-				Description: `Prints the stored phase, offset and lag of each source, and whether follow is running.
-
-Examples:
-  ringraft migrate status`,
-				Flags: withRespFlags(), Action: con.Action(0, 0, migrateStatus),
-			},
-			{
-				Name: "verify", Usage: "compare all keys, values and expiry times", ArgsUsage: sourcesUsage,
-				Description: `Prints each difference. Writes may continue while follow or back runs. A key that changes all
-the time cannot be compared, and is listed too. Exit code 4: there are differences.
-` + urlHelp + `
-
-Examples:
-  ringraft migrate verify redis://old:6379`,
-				Flags: withMigrateFlags(), Action: con.Action(1, maxSources, migrateVerify),
-			},
-			{
-				Name: "finish", Usage: "complete the migration",
-				Description: `Stop the clients of Redis first. The command waits for the last writes, ends follow, and lets
-keys expire. Then clients can use the cluster.
-
-Examples:
-  ringraft migrate finish`,
-				Flags:  withRespFlags(&cli.BoolFlag{Name: "force", Usage: "take the data as it is, for example if Redis is lost"}),
-				Action: con.Action(0, 0, migrateFinish),
-			},
-			{
-				Name: "abort", Usage: "end an unfinished migration, and delete its copy",
-				Description: `Ends follow, and deletes all keys and functions of the cluster. Redis stays as it is.
-
-Examples:
-  ringraft migrate abort`,
-				Flags:  withRespFlags(&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt"}),
-				Action: con.Action(0, 0, migrateAbort),
-			},
-			{
-				Name: "back", Usage: "keep a Redis up to date from the cluster", ArgsUsage: sourcesUsage,
-				Description: `Copies all keys, and then each key that changes. To return to Redis, stop the cluster's
-clients, and press Ctrl-C: the command copies the last changes, and ends with exit code 0.
-It writes to one standalone Redis. For several, run it once for each, with DB=URL.
-` + urlHelp + `
-
-Examples:
-  ringraft migrate back redis://old:6379 --replace`,
-				Flags: withMigrateFlags(
-					&cli.BoolFlag{Name: "replace", Usage: "overwrite the keys of Redis, and delete those that the cluster lacks"},
-					&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt before most keys of Redis are deleted"},
-				),
-				Action: con.Action(1, maxSources, migrateBack),
-			},
-		},
+		Flags: withMigrateFlags(
+			&cli.IntFlag{Name: "sample", Usage: "`NUMBER` of keys to read of each server", DefaultText: "all"},
+			&cli.BoolFlag{Name: "cluster", Usage: "also check the memory, rules and settings of the cluster"},
+		),
+		Action: con.Action(1, maxSources, migrateCheck),
 	}
 }
 
@@ -163,6 +103,27 @@ func migrateCheck(ctx context.Context, cmd *console.Invocation, args []string) e
 		return err
 	}
 	return console.ExitStatus(console.ExitCondition)
+}
+
+func migrateFollowCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "follow", Usage: "replicate a running Redis into the cluster", ArgsUsage: sourcesUsage,
+		Description: `Runs as a replica of the server, and prints its lag, until ringraft migrate finish ends it.
+After an interruption, the same command resumes. Until the end, keys do not expire in the
+cluster, and nobody else may write there. $TMPDIR needs room for the server's dump.
+Several servers each need their own database. For a Redis Cluster, name any one node.
+` + urlHelp + `
+
+Examples:
+  ringraft migrate follow redis://old:6379
+  ringraft migrate follow 0=redis://cache:6379 1=redis://jobs:6379`,
+		Flags: withMigrateFlags(
+			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster, and start over"},
+			&cli.BoolFlag{Name: "scan", Usage: "use SCAN, DUMP and notifications, even if PSYNC is allowed"},
+			&cli.StringFlag{Name: "psync", Usage: "`NAME` of the command PSYNC, if the provider has renamed it", Value: "PSYNC"},
+		),
+		Action: con.Action(1, maxSources, migrateFollow),
+	}
 }
 
 func migrateFollow(ctx context.Context, cmd *console.Invocation, args []string) error {
@@ -219,6 +180,17 @@ func statusPrinter(cmd *console.Invocation) func(migrate.Status) {
 	}
 }
 
+func migrateStatusCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "status", Usage: "show how far the migration has come",
+		Description: `Prints the stored phase, offset and lag of each source, and whether follow is running.
+
+Examples:
+  ringraft migrate status`,
+		Flags: withRespFlags(), Action: con.Action(0, 0, migrateStatus),
+	}
+}
+
 func migrateStatus(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {
@@ -257,6 +229,19 @@ func describeShard(s migrate.ShardOverview) string {
 	return text
 }
 
+func migrateVerifyCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "verify", Usage: "compare all keys, values and expiry times", ArgsUsage: sourcesUsage,
+		Description: `Prints each difference. Writes may continue while follow or back runs. A key that changes all
+the time cannot be compared, and is listed too. Exit code 4: there are differences.
+` + urlHelp + `
+
+Examples:
+  ringraft migrate verify redis://old:6379`,
+		Flags: withMigrateFlags(), Action: con.Action(1, maxSources, migrateVerify),
+	}
+}
+
 func migrateVerify(ctx context.Context, cmd *console.Invocation, args []string) error {
 	sources, err := redisSources(cmd, args)
 	if err != nil {
@@ -289,6 +274,19 @@ func migrateVerify(ctx context.Context, cmd *console.Invocation, args []string) 
 	return err
 }
 
+func migrateFinishCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "finish", Usage: "complete the migration",
+		Description: `Stop the clients of Redis first. The command waits for the last writes, ends follow, and lets
+keys expire. Then clients can use the cluster.
+
+Examples:
+  ringraft migrate finish`,
+		Flags:  withRespFlags(&cli.BoolFlag{Name: "force", Usage: "take the data as it is, for example if Redis is lost"}),
+		Action: con.Action(0, 0, migrateFinish),
+	}
+}
+
 func migrateFinish(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	cluster, err := migrationCluster(ctx, cmd)
 	if err == nil {
@@ -300,6 +298,18 @@ func migrateFinish(ctx context.Context, cmd *console.Invocation, _ []string) err
 	return cmd.Show(migrate.Status{Phase: "finished"}, "finished: clients can use the cluster")
 }
 
+func migrateAbortCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "abort", Usage: "end an unfinished migration, and delete its copy",
+		Description: `Ends follow, and deletes all keys and functions of the cluster. Redis stays as it is.
+
+Examples:
+  ringraft migrate abort`,
+		Flags:  withRespFlags(&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt"}),
+		Action: con.Action(0, 0, migrateAbort),
+	}
+}
+
 func migrateAbort(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	cluster, err := migrationCluster(ctx, cmd)
 	if err == nil {
@@ -309,6 +319,24 @@ func migrateAbort(ctx context.Context, cmd *console.Invocation, _ []string) erro
 		return err
 	}
 	return cmd.Show(migrate.Status{Phase: "aborted"}, "aborted: the cluster is empty")
+}
+
+func migrateBackCommand(con *console.Console) *cli.Command {
+	return &cli.Command{
+		Name: "back", Usage: "keep a Redis up to date from the cluster", ArgsUsage: sourcesUsage,
+		Description: `Copies all keys, and then each key that changes. To return to Redis, stop the cluster's
+clients, and press Ctrl-C: the command copies the last changes, and ends with exit code 0.
+It writes to one standalone Redis. For several, run it once for each, with DB=URL.
+` + urlHelp + `
+
+Examples:
+  ringraft migrate back redis://old:6379 --replace`,
+		Flags: withMigrateFlags(
+			&cli.BoolFlag{Name: "replace", Usage: "overwrite the keys of Redis, and delete those that the cluster lacks"},
+			&cli.StringFlag{Name: "confirm", Usage: "the cluster's `ID`, to skip the prompt before most keys of Redis are deleted"},
+		),
+		Action: con.Action(1, maxSources, migrateBack),
+	}
 }
 
 func migrateBack(ctx context.Context, cmd *console.Invocation, args []string) error {
