@@ -13,5 +13,5 @@ fi
 chgrp ringraft /etc/ringraft/ringraft.env
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	systemctl try-restart ringraft.service
+	systemctl try-restart ringraft.service || echo "ringraft: the node has not started; upgrade no other node until it runs" >&2
 fi

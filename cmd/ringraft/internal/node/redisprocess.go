@@ -70,11 +70,4 @@ func (p *redisProcess) end(failure error) {
 	p.parent.Report(failure)
 }
 
-func (p *redisProcess) notify(state string) {
-	if p.systemd == "" {
-		return
-	}
-	if err := service.Notify(p.systemd, state); err != nil {
-		p.log.Warn("systemd cannot be notified", "err", err)
-	}
-}
+func (p *redisProcess) notify(state string) { notifySystemd(p.systemd, state, p.log) }

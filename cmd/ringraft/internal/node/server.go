@@ -68,7 +68,8 @@ func runServer(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	if err := checkRedisFiles(cfg.Data, cfg.Logger); err != nil {
 		return err
 	}
-	return superviseNode(ctx, cmd, cfg, startWithFlags)
+	systemd, _ := cmd.LookupEnv("NOTIFY_SOCKET")
+	return superviseNode(ctx, cmd, cfg, notifying(systemd, startWithFlags))
 }
 
 func startWithFlags(cfg server.Config) (*server.Node, error) {

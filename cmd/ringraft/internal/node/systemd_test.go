@@ -1,0 +1,47 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"testing"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/service"
+	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/shard"
+)
+
+func TestSystemdHearsOfAStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		err  error
+		want string // the first message
+	}{
+		"started": {nil, "READY=1"},
+		"removed": {fmt.Errorf("opening: %w", shard.ErrRemoved), "READY=1"},
+		"failed":  {errors.New("address in use"), "END"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			socket := filepath.Join(t.TempDir(), "s")
+			systemd, err := net.ListenPacket("unixgram", socket)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer systemd.Close()
+			start := notifying(socket, func(server.Config) (*server.Node, error) { return nil, c.err })
+			_, err = start(server.Config{Logger: slog.Default()})
+			if !errors.Is(err, c.err) {
+				t.Errorf("the start returned %v, want %v", err, c.err)
+			}
+			if err := service.Notify(socket, "END"); err != nil {
+				t.Fatal(err)
+			}
+			message := make([]byte, 100)
+			n, _, err := systemd.ReadFrom(message)
+			if err != nil || string(message[:n]) != c.want {
+				t.Errorf("got %q, %v; want %q", message[:n], err, c.want)
+			}
+		})
+	}
+}
