@@ -56,7 +56,10 @@ func (r *rehearsal) connect(ctx context.Context, login Server, note func(string)
 	if err := r.node.Ready(ctx); err != nil {
 		return err
 	}
-	r.client, err = client.New(ctx, client.Config{Endpoints: []string{r.node.Native()}, User: login.User, Secret: login.Password, RequestTimeout: patience})
+	r.client, err = client.New(ctx, client.Config{
+		Endpoints: []string{r.node.Native()}, User: login.User, Secret: login.Password,
+		DialTimeout: patience, RequestTimeout: patience, // on a busy machine, hashing the password takes seconds
+	})
 	if err != nil {
 		return err
 	}

@@ -83,5 +83,7 @@ func connect(ctx context.Context, node startup.Node) (*client.Client, error) {
 	if err := node.Ready(ctx); err != nil {
 		return nil, err
 	}
-	return client.New(ctx, client.Config{Endpoints: []string{node.Native.Addr().String()}, Dial: node.Native.DialContext, RequestTimeout: requestTimeout})
+	return client.New(ctx, client.Config{
+		Endpoints: []string{node.Native.Addr().String()}, Dial: node.Native.DialContext, DialTimeout: requestTimeout, RequestTimeout: requestTimeout,
+	})
 }
