@@ -178,6 +178,7 @@ func (im *importing) apply(ctx context.Context, c *Cluster, store func(context.C
 	im.begun = true
 	err := store(ctx)
 	if err == nil && (im.holds || im.inherits) {
+		c.note("the files are read; setting the keys' expiry times")
 		err = cmp.Or(j.release(ctx), c.checkEvictions(ctx, 0))
 	}
 	if err != nil {

@@ -94,7 +94,7 @@ func (l *loader) importFiles(ctx context.Context, cluster *migrate.Cluster) (mig
 	if err != nil {
 		return migrate.Imported{}, err
 	}
-	job := migrate.Import{Paths: paths, Progress: func(string) io.Writer { return io.Discard }}
+	job := migrate.Import{Paths: paths, Progress: func(phase string) io.Writer { return newProgressLog(l.cfg.Logger, phase, paths) }}
 	counts, err := job.Run(ctx, cluster)
 	if l.isDump() || !l.cfg.Files.LoadTruncated || !errors.Is(err, io.ErrUnexpectedEOF) {
 		return counts, err

@@ -144,7 +144,7 @@ func (p Problem) String() string {
 	case ManyClients:
 		return "connection limit nearly reached on " + nodes + ": look for connection leaks, or raise ulimit -n"
 	case Migrating:
-		return "a migration from Redis is unfinished, so keys may be missing and do not expire: complete it with ringraft migrate follow and finish, or repeat the import"
+		return "a migration from Redis is unfinished, so keys may be missing and do not expire: wait while an import or a first load runs; otherwise repeat the import, or run ringraft migrate follow and finish"
 	case HotKey:
 		return "one key of " + groups + " gets most requests to " + nodes + ": cache its value in the clients, or spread it over several keys; ringraft hotkeys names it"
 	case MuchProtected:
