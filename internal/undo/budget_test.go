@@ -2,7 +2,9 @@ package undo
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -66,6 +68,48 @@ func TestDeletionsMakeRoom(t *testing.T) {
 			c.expectCounts(c.undo(everything, past), Counts{Restored: 1, Deleted: 1, Unchanged: 1})
 			c.do("FLUSHALL")
 			c.expectCounts(c.undo(everything, past), Counts{Restored: 2})
+		})
+	}
+}
+
+func TestAFullCacheComesBackIfItMayEvict(t *testing.T) {
+	for name, limit := range map[string]func(*cluster){
+		"group": func(c *cluster) { c.configure("max-bytes", "1MiB") },
+		"quota": func(c *cluster) {
+			c.must(c.client.SetRule(c.Context(), rule.Rule{Prefix: "a:", MaxBytes: 1 << 20}, false))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, server.LocalConfig{Groups: 1})
+			limit(c)
+			c.configure("maxmemory-policy", "volatile-lru")
+			c.awaitSettings()
+			c.push("a:jobs", "x", 50)
+			for i := range 150 {
+				c.do("SET", fmt.Sprint("a:", i), make([]byte, 10_000), "EX", 86400)
+			}
+			past := c.save()
+			c.do("FLUSHALL")
+			c.do("SET", "a:new", make([]byte, 50_000))
+			c.expectRefusal(Scope{MissingOnly: true}, past, "--evict")
+
+			evicting := Scope{MissingOnly: true, MayEvict: true}
+			plan := c.plan(evicting, past)
+			c.apply(plan, plan.Counts)
+			keys, err := strconv.ParseInt(c.do("DBSIZE"), 10, 64)
+			c.must(err)
+			if keys < plan.Restored-10 {
+				t.Errorf("%d of %d restored keys are left; the new key displaces only a few", keys, plan.Restored)
+			}
+			if got := c.do("LLEN", "a:jobs") + " " + c.do("STRLEN", "a:new"); got != "50 50000" {
+				t.Errorf("the keys without a TTL have the lengths %s, want 50 50000", got)
+			}
+
+			c.configure("maxmemory-policy", "noeviction")
+			c.awaitSettings()
+			c.do("FLUSHALL")
+			c.do("SET", "a:new", make([]byte, 50_000))
+			c.expectRefusal(evicting, past, "or undo fewer keys")
 		})
 	}
 }

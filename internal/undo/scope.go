@@ -15,6 +15,7 @@ type Scope struct {
 	Prefix      []byte // of names within the database
 	Database    int
 	MissingOnly bool // restore absent keys, and change no others
+	MayEvict    bool // a full group or quota evicts by its policy, also keys outside the scope
 }
 
 func (s Scope) check() error {
