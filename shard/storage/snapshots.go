@@ -44,11 +44,20 @@ func openSnapshots(replicaDir string, logger hclog.Logger) (*fileSnapshots, uint
 	if err != nil {
 		return nil, 0, err
 	}
-	store, err := raft.NewFileSnapshotStoreWithLogger(replicaDir, retainSnapshots, logger)
+	store, err := raft.NewFileSnapshotStoreWithLogger(replicaDir, retainSnapshots, snapshotLogger{logger})
 	if err != nil {
 		return nil, 0, err
 	}
 	return &fileSnapshots{store, dir}, newest, nil
+}
+
+// snapshotLogger drops the warning that List gives for a snapshot which is being written. Those of a crash are swept before.
+type snapshotLogger struct{ hclog.Logger }
+
+func (l snapshotLogger) Warn(msg string, args ...any) {
+	if msg != "found temporary snapshot" {
+		l.Logger.Warn(msg, args...)
+	}
 }
 
 // sweepSnapshots removes unfinished snapshots. A crash also leaves half a snapshot
