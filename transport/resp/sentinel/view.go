@@ -97,7 +97,7 @@ func (w *watcher) note(v View, now time.Time) {
 		return
 	}
 	if old := w.last.Master; w.last.hasMaster() && old != v.Master {
-		w.cfg.Logger.Info("another node is the master", "peer", v.Master.Node, "term", v.Epoch)
+		w.cfg.Logger.Info("the master has changed", "peer", v.Master.Node, "term", v.Epoch)
 		w.publish(event{"+sdown", "master " + w.cfg.Name + " " + old.inEvent()}) // node-redis does not listen for the next one
 		w.publish(event{"+switch-master", w.cfg.Name + " " + old.inEvent() + " " + v.Master.inEvent()})
 	}
