@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
+// It runs alone: under the race detector, beside other tests, hashing a password can outlast the command's time limit.
 func TestConfigSetChangesThePassword(t *testing.T) {
-	t.Parallel()
 	node := newTestNode(t)
 	_, addr := startServer(t, ServerConfig{Node: node, Users: node.Users()})
 	c := dial(t, addr)

@@ -212,7 +212,8 @@ func TestFlushDBRemovesDeliveriesAndMediaTypesOfItsDatabase(t *testing.T) {
 		c := connect(t, n)
 		attached := map[string]command.DB{}
 		for db := range command.DB(2) {
-			key, name := db.Key([]byte("k")), op.DeliverySource{}.Name(uint64(db))
+			key := db.Key([]byte("k"))
+			name := op.NewDeliverySource(n.ID(), 0).Name(uint64(db)) // that of an unknown node would be put back after a second
 			c.want("RPUSH "+string(key)+" a b", ":2")
 			n.Do(op.Request{Op: op.Pop{Element: op.Element{Key: key, Name: []byte("lpop")}, Delivery: name}})
 			n.Do(op.Request{Op: op.Set{Key: op.MediaKey(key)}})
