@@ -1,18 +1,31 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/service"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard"
 )
 
-// notifying tells systemd when the ports are open. It does not wait for a cluster, whose other nodes may start much later.
-func notifying(systemd string, start starter) starter {
+// readyPatience is how long systemd's start waits for a node to take requests. The other nodes of its cluster may start much later.
+const readyPatience = 5 * time.Second
+
+// notifying tells systemd when a node has started.
+func notifying(ctx context.Context, systemd string, start starter) starter {
+	if systemd == "" {
+		return start
+	}
 	return func(cfg server.Config) (*server.Node, error) {
 		node, err := start(cfg)
+		if err == nil {
+			patience, cancel := context.WithTimeout(ctx, readyPatience)
+			defer cancel()
+			_ = node.Ready(patience) // if the node has failed, runNode reports that
+		}
 		// A removed node exits with 0. Without the notification, systemd would take that for a failure, and restart it.
 		if err == nil || errors.Is(err, shard.ErrRemoved) {
 			notifySystemd(systemd, "READY=1", cfg.Logger)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/service"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard"
@@ -29,8 +30,13 @@ func TestSystemdHearsOfAStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer systemd.Close()
-			start := notifying(socket, func(server.Config) (*server.Node, error) { return nil, c.err })
-			_, err = start(server.Config{Logger: slog.Default()})
+			start := notifying(t.Context(), socket, func(cfg server.Config) (*server.Node, error) {
+				if c.err != nil {
+					return nil, c.err
+				}
+				return clitest.StartNode(t, cfg), nil
+			})
+			_, err = start(server.Config{Logger: slog.New(slog.DiscardHandler)})
 			if !errors.Is(err, c.err) {
 				t.Errorf("the start returned %v, want %v", err, c.err)
 			}
