@@ -50,6 +50,9 @@ func TestNodesStayWithinTheirMemory(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the race detector needs memory of its own")
 	}
+	if *logFlag == "bolt" {
+		t.Skip("--memory does not cover this log, whose mapped file counts as RSS")
+	}
 	for _, load := range cases {
 		t.Run(load.name, func(t *testing.T) {
 			c := startCapped(t, load, int(limit), size)
