@@ -152,7 +152,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A migration from Redis is unfinished
-          description: Keys may be missing, and do not expire. Before clients use the cluster, complete it with ringraft migrate follow and finish, or repeat the import. If they use it already, run `ringraft migrate finish --force`.
+          description: Keys may be missing, and do not expire. If no client uses the cluster yet, wait while an import or a first load runs; otherwise repeat the import, or run ringraft migrate follow and finish. If clients use it already, run `ringraft migrate finish --force`.
       - alert: RingraftBehind
         expr: max(ringraft_problems{kind="behind"}) > 0
         for: 5m
