@@ -91,7 +91,7 @@ func TestAFullCacheComesBackIfItMayEvict(t *testing.T) {
 			past := c.save()
 			c.do("FLUSHALL")
 			c.do("SET", "a:new", make([]byte, 50_000))
-			c.expectRefusal(Scope{MissingOnly: true}, past, "--evict")
+			c.expectRefusal(Scope{MissingOnly: true}, past, "--may-evict")
 
 			evicting := Scope{MissingOnly: true, MayEvict: true}
 			plan := c.plan(evicting, past)

@@ -35,7 +35,7 @@ Examples:
 			&cli.IntFlag{Name: "db", Usage: "Redis database `N`. Without a PREFIX, all its keys are meant"},
 			&cli.BoolFlag{Name: "all", Usage: "all databases"},
 			&cli.BoolFlag{Name: "missing-only", Usage: "only bring back keys that are absent now"},
-			&cli.BoolFlag{Name: "evict", Usage: "let a full cache evict by its policy to make room, also other keys"},
+			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cache evict by its policy to make room, also other keys"},
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"},
 			console.KeyFlag(), archiveFlag(), identityFlag(),
@@ -51,7 +51,7 @@ type undoDocument struct {
 }
 
 func scopeOf(cmd *console.Invocation, args []string) undo.Scope {
-	scope := undo.Scope{Database: cmd.Int("db", 0, database.Count-1), MissingOnly: cmd.CLI.Bool("missing-only"), MayEvict: cmd.CLI.Bool("evict")}
+	scope := undo.Scope{Database: cmd.Int("db", 0, database.Count-1), MissingOnly: cmd.CLI.Bool("missing-only"), MayEvict: cmd.CLI.Bool("may-evict")}
 	if len(args) > 0 {
 		scope.Prefix = []byte(cmd.Key(args[0]))
 	}
