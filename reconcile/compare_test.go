@@ -1,12 +1,13 @@
 package reconcile_test
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 	"os"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -135,16 +136,18 @@ func TestChangesDuringAComparisonAreNoDifferences(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	scanned := 0
+	change := sync.OnceFunc(func() {
+		nodes.Do(t.Context(), op.Request{Op: op.Set{Key: []byte("pay/changed"), Value: []byte("new")}})
+		nodes.Do(t.Context(), op.Request{Op: op.Set{Key: []byte("pay/created"), Value: []byte("new")}})
+		nodes.Do(t.Context(), op.Request{Op: op.Delete{Key: []byte("pay/deleted")}})
+	})
+	var scans atomic.Int32
 	nodes.Intercept(func(_ string, req op.Request) *proxy.Fault {
 		if scan, ok := req.Op.(op.Scan); ok && scan.Last == op.Slots-1 {
-			scanned++
+			scans.Add(1)
 		}
-		if _, ok := req.Op.(op.MGet); ok && scanned == 1 {
-			scanned++
-			nodes.Do(t.Context(), op.Request{Op: op.Set{Key: []byte("pay/changed"), Value: []byte("new")}})
-			nodes.Do(t.Context(), op.Request{Op: op.Set{Key: []byte("pay/created"), Value: []byte("new")}})
-			nodes.Do(t.Context(), op.Request{Op: op.Delete{Key: []byte("pay/deleted")}})
+		if _, ok := req.Op.(op.MGet); ok && scans.Load() > 0 {
+			change() // the groups are read at the same time, and each read waits for all changes
 		}
 		return nil
 	})
@@ -152,8 +155,8 @@ func TestChangesDuringAComparisonAreNoDifferences(t *testing.T) {
 	got := differences(t, comparison.Differences(t.Context(), listOf([]reconcile.Record{
 		{Key: "pay/changed", Value: []byte("new")}, {Key: "pay/created", Value: []byte("new")}, {Key: "pay/stays", Value: []byte("new")},
 	})))
-	if want := []string{`pay/stays: different, here "old", there "new"`}; !slices.Equal(got, want) || scanned != 2 {
-		t.Errorf("found %q after %d scans, want %q", got, cmp.Or(scanned, -1), want)
+	if want := []string{`pay/stays: different, here "old", there "new"`}; !slices.Equal(got, want) || scans.Load() != 1 {
+		t.Errorf("found %q after %d scans, want %q", got, scans.Load(), want)
 	}
 }
 
