@@ -94,7 +94,7 @@ func (v *clusterView) knownMap() placement.Map {
 }
 
 // A node that was away may not know the node that leads the meta group now. Then it refuses that node, and does not get
-// the map from it. So it asks the nodes that it knows.
+// the map from it. So it asks the nodes that it knows. So does a new node, which does not know those that have joined after it.
 
 // learnPause is the time between two rounds of questions, at least.
 const learnPause = 300 * time.Millisecond
@@ -107,8 +107,8 @@ func (v *clusterView) learn() {
 			return
 		case <-v.outdated:
 		}
-		for _, node := range v.current.Load().Nodes {
-			if node.ID == v.cfg.ID || !v.peers.Reachable(node.ID) {
+		for _, node := range v.knownMap().Nodes {
+			if !v.worthAsking(node.ID) {
 				continue
 			}
 			var newer []byte
@@ -123,6 +123,11 @@ func (v *clusterView) learn() {
 			return
 		}
 	}
+}
+
+// worthAsking reports whether a node may answer learn. Before its first map, this node may have dialled nobody.
+func (v *clusterView) worthAsking(node string) bool {
+	return node != v.cfg.ID && (v.peers.Reachable(node) || v.current.Load().Epoch == 0)
 }
 
 // newerMap returns the map for a node that has one of an epoch, or nothing if this node has no newer one.
