@@ -69,7 +69,7 @@ func runServer(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		return err
 	}
 	systemd, _ := cmd.LookupEnv("NOTIFY_SOCKET")
-	return superviseNode(ctx, cmd, cfg, notifying(ctx, systemd, startWithFlags))
+	return superviseNode(ctx, cmd, cfg, notifying(ctx, systemd, readyPatience, startWithFlags))
 }
 
 func startWithFlags(cfg server.Config) (*server.Node, error) {

@@ -14,17 +14,17 @@ import (
 // readyPatience is how long systemd's start waits for a node to take requests. The other nodes of its cluster may start much later.
 const readyPatience = 5 * time.Second
 
-// notifying tells systemd when a node has started.
-func notifying(ctx context.Context, systemd string, start starter) starter {
+// notifying tells systemd when a node takes requests, or has taken longer than patience for that.
+func notifying(ctx context.Context, systemd string, patience time.Duration, start starter) starter {
 	if systemd == "" {
 		return start
 	}
 	return func(cfg server.Config) (*server.Node, error) {
 		node, err := start(cfg)
 		if err == nil {
-			patience, cancel := context.WithTimeout(ctx, readyPatience)
+			waiting, cancel := context.WithTimeout(ctx, patience)
 			defer cancel()
-			_ = node.Ready(patience) // if the node has failed, runNode reports that
+			_ = node.Ready(waiting) // if the node has failed, runNode reports that
 		}
 		// A removed node exits with 0. Without the notification, systemd would take that for a failure, and restart it.
 		if err == nil || errors.Is(err, shard.ErrRemoved) {

@@ -1,18 +1,29 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
 	"testing"
+	"time"
 
-	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/service"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard"
 )
+
+// wantReady does not wait.
+func wantReady(t *testing.T, node *server.Node) {
+	t.Helper()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := node.Ready(ended); err != nil {
+		t.Errorf("the start has returned, but the node is not ready: %v", err)
+	}
+}
 
 func TestSystemdHearsOfAStart(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -30,13 +41,17 @@ func TestSystemdHearsOfAStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer systemd.Close()
-			start := notifying(t.Context(), socket, func(cfg server.Config) (*server.Node, error) {
+			start := notifying(t.Context(), socket, time.Hour, func(cfg server.Config) (*server.Node, error) {
 				if c.err != nil {
 					return nil, c.err
 				}
-				return clitest.StartNode(t, cfg), nil
+				return server.New(cfg)
 			})
-			_, err = start(server.Config{Logger: slog.New(slog.DiscardHandler)})
+			node, err := start(server.Config{Logger: slog.New(slog.DiscardHandler)})
+			if err == nil {
+				defer node.Close()
+				wantReady(t, node)
+			}
 			if !errors.Is(err, c.err) {
 				t.Errorf("the start returned %v, want %v", err, c.err)
 			}

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -91,6 +92,23 @@ func TestUndoBringsAPrefixBackAndCanBeUndone(t *testing.T) {
 		wantOutput(t, s.run("archive status"), 0, "before flush", "before undo", "restorable      2")
 		wantOutput(t, s.run("archive verify"), 0, "\nok\n")
 	}
+}
+
+func TestUndoEvictsOnlyIfItMay(t *testing.T) {
+	t.Parallel()
+	s := newArchivedShell(t, server.Config{Groups: 1, MaxMemory: 4 << 20, MaxMemoryPolicy: "allkeys-lru"})
+	fill := func(prefix string) {
+		for i := range 30 {
+			s.send(fmt.Sprint("set ", prefix, i, " ", strings.Repeat("x", 100_000)))
+		}
+	}
+	fill("old:")
+	s.send("flushall, set oldest x")
+	fill("new:")
+	s.run("undo old: --to before-flush --yes").Check(t, console.ExitCondition, "", "--may-evict")
+	s.wantValues("old:0", "")
+	s.run("undo old: --to before-flush --yes --may-evict").Check(t, 0, "30 restored, 0 reverted, 0 deleted\n", "restore point")
+	s.wantValues("oldest", "")
 }
 
 func TestUndoRefusesBadInput(t *testing.T) {
