@@ -21,6 +21,9 @@ const (
 	snapshotState   = "state.bin"
 	maxSnapshotMeta = 1 << 20 // bytes
 
+	// permissionProbe is a file that Raft's store creates and removes whenever it is opened. A crash can leave it.
+	permissionProbe = "permTest"
+
 	// retainSnapshots is one. The log between an older snapshot and the newest is
 	// gone, so a replica cannot go on from the older. Raft would try, if the newest
 	// is damaged, and would panic at the gap or, after an install, where there is no
@@ -78,7 +81,7 @@ func sweepSnapshots(dir string) (newest uint64, err error) {
 		}
 	}
 	for path, reason := range half {
-		if newest == 0 && !strings.HasSuffix(path, tmpEnd) {
+		if newest == 0 && !isTemporary(path) {
 			return 0, damaged(path, reason)
 		}
 		if err := os.RemoveAll(path); err != nil {
@@ -86,6 +89,11 @@ func sweepSnapshots(dir string) (newest uint64, err error) {
 		}
 	}
 	return newest, syncDir(dir)
+}
+
+// isTemporary reports whether a path in the directory of snapshots has never been a finished snapshot.
+func isTemporary(path string) bool {
+	return strings.HasSuffix(path, tmpEnd) || filepath.Base(path) == permissionProbe
 }
 
 // inspectSnapshot returns the index of a finished snapshot that has its files at their

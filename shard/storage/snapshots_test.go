@@ -222,6 +222,21 @@ func TestHalfRemovedSnapshotBesideAWholeOneIsSwept(t *testing.T) {
 	}
 }
 
+func TestAReplicaOpensAfterACrashInRaftsPermissionProbe(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir()
+	d := openDir(t, path)
+	r := openReplica(t, d)
+	store(t, r.Logs, entry(1, 1, 10))
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	write(t, filepath.Join(path, groupsDir, "1.1", snapshotsDir, "permTest"), "")
+	r = openReplica(t, d)
+	wantEntry(t, r.Logs, entry(1, 1, 10))
+	wantSnapshots(t, r)
+}
+
 func TestFailedSnapshotLeavesNothingOnDisk(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir()
