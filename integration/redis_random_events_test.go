@@ -103,6 +103,8 @@ func listenToPair(t *testing.T, p *redisPair) *listenedPair {
 }
 
 func (l *listenedPair) check(t *testing.T, steps []programStep) error {
+	// FLUSHALL alone could send its "del" events during the program.
+	l.pair.must(t, commandStep(0, "EVAL", "for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end", "0"))
 	l.pair.clear(t)
 	l.ours.take(t)
 	l.theirs.take(t)

@@ -17,6 +17,18 @@ func (c roundsClient) writeManyKeys() {
 	c.want("nil", fmt.Sprintf(`EVAL "for i = 0, %d do redis.call('set', 'k' .. i, 'v') end" 0`, manyKeys-1))
 }
 
+// sweptLast returns the key of writeManyKeys that the sweeps remove last after a flush.
+func sweptLast() string {
+	last := "k0"
+	for i := range manyKeys {
+		key := fmt.Sprint("k", i)
+		if op.SlotOf([]byte(key)) > op.SlotOf([]byte(last)) {
+			last = key
+		}
+	}
+	return last
+}
+
 // TestSimFlushedKeysAreGoneAtEveryNode before any sweep, also where a lease answers reads. They stay gone when the leader dies, and in a
 // new group.
 func TestSimFlushedKeysAreGoneAtEveryNode(t *testing.T) {
@@ -70,12 +82,7 @@ func TestSimCachesHearOfAFlushBeforeItsEvents(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer near.Close()
-		last := "k0" // of the sweeps
-		for i := range manyKeys {
-			if key := fmt.Sprint("k", i); op.SlotOf([]byte(key)) > op.SlotOf([]byte(last)) {
-				last = key
-			}
-		}
+		last := sweptLast()
 		if _, err := near.Get(t.Context(), last); err != nil {
 			t.Fatal(err)
 		}

@@ -79,9 +79,12 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 		if e.Record.Tree {
 			s.prolong(e.Key)
 		}
-		if e.Removes {
+		switch {
+		case e.Removes:
 			it.Version, _ = s.Remove(e.Key)
-		} else {
+		case op.KindOf(e.Key) == op.NamesKind:
+			s.applyEventNames(e.Key, e.Record.Value, true)
+		default:
 			it.Version, _, _ = s.Store(e.Key, e.Record) // promised: it is not refused
 		}
 		if !quiet {

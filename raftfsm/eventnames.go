@@ -1,0 +1,19 @@
+package raftfsm
+
+import "github.com/ringraft/ringraft/op"
+
+// applyEventNames adds an op.EventNames to the feed. It first removes an expired or flushed record at their key, so that the event of its
+// end comes before those of the next value.
+//
+// If the names are an effect of a prepared part, a collection stays: it was alive at Prepare, and the part may change some of its pages.
+func (s *state) applyEventNames(key, value []byte, prepared bool) {
+	names, err := op.DecodeEventNames(value)
+	if err == nil && s.Compact() {
+		stays := prepared && s.ref(op.SlotOf(names.Key), names.Key).Kind == uint8(op.TreeKind)
+		if !stays {
+			s.live(names.Key)
+		}
+	}
+	s.feed.add(&op.Event{Why: op.WhySet, Key: key, Value: value})
+	s.feed.waits.changed(key, 0)
+}
