@@ -29,8 +29,8 @@ func IsTransient(rec Record) bool { return rec.Protected && string(rec.Value) ==
 
 // KeyWatch notices the writes of one key at one replica.
 type KeyWatch interface {
-	// Status waits until the replica has applied an index. It returns the index of the last write that the watch has noticed, or 0, and the
-	// next version of the key's slot. complete is false if the watch may have missed a write.
+	// Status waits until the replica has applied an index, and no prepared transaction writes the key. It returns the index of the last write
+	// that the watch has noticed, or 0, and the next version of the key's slot. complete is false if the watch may have missed a write.
 	Status(ctx context.Context, applied uint64) (written, nextVersion uint64, complete bool)
 	// Close ends the watch.
 	Close()

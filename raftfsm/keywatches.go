@@ -21,7 +21,7 @@ type keyWatches struct {
 type keyWatch struct {
 	fsm    *FSM
 	all    *keyWatches
-	slot   uint16
+	key    []byte
 	marker string
 
 	// The lock of the state machine guards these.
@@ -29,12 +29,12 @@ type keyWatch struct {
 	missed  bool
 }
 
-// WatchKey notices the writes of a key from now on.
+// WatchKey notices the writes of a key from now on. It keeps the key's memory.
 func (f *FSM) WatchKey(key []byte) op.KeyWatch {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	all := &f.state.feed.watches
-	w := &keyWatch{fsm: f, all: all, slot: op.SlotOf(key), marker: string(op.WatchKey(key))}
+	w := &keyWatch{fsm: f, all: all, key: key, marker: string(op.WatchKey(key))}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.byMarker == nil {
@@ -49,10 +49,29 @@ func (w *keyWatch) Status(ctx context.Context, applied uint64) (written, nextVer
 	if err := w.fsm.Wait(ctx, applied); err != nil {
 		return 0, 0, false
 	}
+	for {
+		written, nextVersion, complete, released := w.tryStatus()
+		if released == nil {
+			return written, nextVersion, complete
+		}
+		select {
+		case <-released:
+		case <-ctx.Done():
+			return 0, 0, false
+		}
+	}
+}
+
+// tryStatus returns the status, or a channel to wait on while a prepared transaction writes the key. Its client may have the reply already.
+func (w *keyWatch) tryStatus() (written, nextVersion uint64, complete bool, released <-chan struct{}) {
 	w.fsm.mu.RLock()
 	defer w.fsm.mu.RUnlock()
+	if w.fsm.hidesKey(w.key, AllPrepared) {
+		return 0, 0, false, w.fsm.released
+	}
 	s := w.fsm.state
-	return w.written, s.LastVersion(w.slot) + 1, !w.missed && s.owned.serves(w.slot)
+	slot := op.SlotOf(w.key)
+	return w.written, s.LastVersion(slot) + 1, !w.missed && s.owned.serves(slot), nil
 }
 
 func (w *keyWatch) Close() {

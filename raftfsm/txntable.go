@@ -70,6 +70,16 @@ func (t *txnTable) locked(key []byte) bool {
 	return locked
 }
 
+// writerOf returns the prepared part that writes a key, or nil. A part that creates the key and deletes it again has no effect on the key
+// itself, only an op.Transient.
+func (t *txnTable) writerOf(key []byte) *txnRecord {
+	writer, locked := t.locks[string(key)]
+	if locked && writer == nil {
+		return t.locks[string(op.WatchKey(key))]
+	}
+	return writer
+}
+
 func (t *txnTable) remove(r *txnRecord) {
 	delete(t.byKey, r.key)
 	for _, key := range r.locks {

@@ -37,7 +37,7 @@ func (f *FSM) awaits(part *txnRecord, awaited Awaited) bool {
 
 // hidesKey reports whether an awaited transaction writes key. The caller holds mu.
 func (f *FSM) hidesKey(key []byte, awaited Awaited) bool {
-	return len(f.state.txns.locks) > 0 && f.awaits(f.state.txns.locks[string(key)], awaited)
+	return len(f.state.txns.locks) > 0 && f.awaits(f.state.txns.writerOf(key), awaited)
 }
 
 // hides is hidesKey for all that o reads.

@@ -91,6 +91,11 @@ var workFaults = []fault{
 		nets:  []net{{"TestWatchOfAMissingKeyLastsUntilTheCommit"}},
 	},
 	{
+		name: "latetransient", what: "WATCH misses a key that an acknowledged, unfinished transaction has created and deleted.",
+		edits: []edit{{`if locked && writer == nil {`, `if locked && false {`}},
+		nets:  []net{{"TestSimWatchOrdersATransientKeyByItsReply"}},
+	},
+	{
 		name: "tornmget", what: "MGET shows a later write without an earlier one.",
 		edits: []edit{{`slices.Equal(versions, last)`, `len(last) == 0`}},
 		nets:  []net{{"TestSimReadsOfManyKeysShowWritesInOrder"}},

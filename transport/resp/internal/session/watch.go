@@ -25,7 +25,7 @@ const (
 	watchedCost = 256
 	// markerTime is how long a marker lasts. After that, EXEC treats its key as changed.
 	markerTime = 10 * time.Minute
-	// replicaPatience is how long EXEC waits for this node's replica to apply a marker.
+	// replicaPatience is how long EXEC waits for this node's replica to apply a marker, or to finish a transaction.
 	replicaPatience = time.Second
 )
 
