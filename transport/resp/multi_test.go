@@ -195,11 +195,23 @@ func TestACommandThatIsRefusedDoesNotStopTheOthers(t *testing.T) {
 	c.want("MGET a b", "[1 2]")
 }
 
-// TestAWatchedKeyThatWasAbsentHasToBeSoAllTheTime.
+// nodeWithoutKeyWatches makes WATCH write markers, as at a node without a replica.
+type nodeWithoutKeyWatches struct{ *testNode }
+
+func (nodeWithoutKeyWatches) WatchKey([]byte) op.KeyWatch { return nil }
+
 func TestAWatchedKeyThatWasAbsentHasToBeSoAllTheTime(t *testing.T) {
 	t.Parallel()
-	node := newTestNode(t)
-	_, addr := startServer(t, ServerConfig{Node: node})
+	t.Run("with a replica", func(t *testing.T) {
+		checkWatchOfAnAbsentKey(t, ServerConfig{Node: newTestNode(t)})
+	})
+	t.Run("with a marker", func(t *testing.T) {
+		checkWatchOfAnAbsentKey(t, ServerConfig{Node: nodeWithoutKeyWatches{newTestNode(t)}})
+	})
+}
+
+func checkWatchOfAnAbsentKey(t *testing.T, cfg ServerConfig) {
+	_, addr := startServer(t, cfg)
 	c, same, other := dial(t, addr), dial(t, addr), dial(t, addr)
 	for _, tc := range []struct {
 		others []string
