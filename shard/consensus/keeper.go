@@ -8,7 +8,7 @@ import (
 )
 
 // A leader's own lease delays no write. So a node whose leaders have clients renews their leases before anybody reads. It uses the same
-// calls as a renewal after a read: one per voter's node, for all groups together. An idle node sends nothing.
+// calls as a renewal after a read: at most one per voter's node, for all groups together. An idle node sends nothing.
 
 const (
 	// keepPeriod is the time between two renewals. It ends before a read would ask for one.

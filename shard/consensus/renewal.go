@@ -3,7 +3,6 @@ package consensus
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -18,7 +17,10 @@ type renewal struct {
 	replica *Replica
 	claim   Claim
 	lease   proof
-	missing atomic.Int32 // votes, if the replica leads
+
+	// If the replica leads:
+	missing    int      // confirmations
+	confirmers []string // the nodes that have given one
 }
 
 // renewLeases gets a lease in the background, for this replica and for all others here that use theirs.
@@ -60,7 +62,7 @@ func (h *Host) getLeases(due []*Replica) {
 		switch leader {
 		case "":
 		case h.cfg.Node:
-			h.askVoters(ctx, renewals, &asking)
+			asking.Go(func() { h.askVoters(ctx, renewals, &asking) })
 		default:
 			asking.Go(func() { h.askLeader(ctx, leader, renewals, &asking) })
 		}
@@ -78,38 +80,6 @@ func (h *Host) askLeader(ctx context.Context, leader string, renewals []*renewal
 			x.lease.index = index
 			asking.Go(func() { x.take(ctx) })
 		}
-	}
-}
-
-// askVoters asks for leases of groups that this node leads.
-func (h *Host) askVoters(ctx context.Context, renewals []*renewal, asking *sync.WaitGroup) {
-	byVoter := map[string][]*renewal{}
-	for _, x := range renewals {
-		r := x.replica
-		if x.claim.Term = r.readyTerm(); x.claim.Term == 0 {
-			continue
-		}
-		x.lease.index = r.committedOnDisk()
-		r.confirmations.noteOwn(x.claim.Term, r.node, 0) // this replica is one of the majority
-		voters := r.voters()
-		x.missing.Store(int32(len(voters) / 2))
-		for _, v := range voters {
-			if v.ID != r.id {
-				byVoter[nodeOf(v.ID)] = append(byVoter[nodeOf(v.ID)], x)
-			}
-		}
-		if len(voters) == 1 {
-			x.take(ctx)
-		}
-	}
-	for voter, xs := range byVoter {
-		asking.Go(func() {
-			for i, yes := range h.cfg.Confirm(ctx, voter, claims(xs)) {
-				if x := xs[i]; yes && x.missing.Add(-1) == 0 && x.replica.readyTerm() == x.claim.Term {
-					asking.Go(func() { x.take(ctx) })
-				}
-			}
-		})
 	}
 }
 
