@@ -16,7 +16,10 @@ func (n *Node) recordLoad() {
 	steps := time.NewTicker(loadhistory.Step)
 	defer steps.Stop()
 	for {
-		n.sampleLoad()
+		due := n.load.Advance(len(n.shard.Map().Nodes))
+		if due {
+			n.sampleLoad()
+		}
 		select {
 		case <-steps.C:
 		case <-n.ctx.Done():

@@ -10,16 +10,37 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Step is the time between two samples.
+// Step is the shortest time between two samples.
 const Step = 5 * time.Second
 
-const maxSamples = int(time.Hour / Step)
+const (
+	maxSamples = int(time.Hour / Step)
+	// nodesPerStep is how many nodes a history that nobody reads may ask in each step, on average.
+	nodesPerStep = 5
+	// watchedSteps is for how many steps after a read each one gets a sample.
+	watchedSteps = 12
+)
 
 // History is safe for concurrent use. The zero value is empty.
 type History struct {
 	mu      sync.Mutex
 	last    reading
 	samples []Sample // the oldest first
+	skipped int      // steps since the last sample
+	watched int      // steps that remain of watchedSteps
+}
+
+// Advance begins a step, and reports whether it needs a sample of a cluster with so many nodes.
+func (h *History) Advance(nodes int) (due bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.skipped++
+	due = h.watched > 0 || h.skipped*nodesPerStep >= nodes || h.last.at.IsZero()
+	h.watched = max(h.watched-1, 0)
+	if due {
+		h.skipped = 0
+	}
+	return due
 }
 
 // Record adds the sample for the time since the last call. capacity is the cluster's limit in bytes.
@@ -46,6 +67,7 @@ func (h *History) Record(now time.Time, capacity int64, nodes []op.NodeStatus) {
 func (h *History) After(ms int64) []Sample {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.watched = watchedSteps
 	first := len(h.samples)
 	for first > 0 && h.samples[first-1].Time > ms {
 		first--

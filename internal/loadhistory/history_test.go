@@ -81,3 +81,26 @@ func TestHistoryKeepsOneHourInOrder(t *testing.T) {
 		t.Errorf("%d samples are in the future after the clock was set back", len(got))
 	}
 }
+
+func TestALargeClusterIsSampledRarelyUnlessSomebodyLooks(t *testing.T) {
+	var h History
+	h.Record(time.Now(), 0, nil)
+	wantSamples := func(nodes, steps, want int) {
+		t.Helper()
+		got := 0
+		for range steps {
+			due := h.Advance(nodes)
+			if due {
+				got++
+			}
+		}
+		if got != want {
+			t.Errorf("%d nodes: %d samples in %d steps, want %d", nodes, got, steps, want)
+		}
+	}
+	wantSamples(5, 100, 100)
+	wantSamples(50, 100, 10)
+	h.After(0)
+	wantSamples(50, watchedSteps, watchedSteps)
+	wantSamples(50, 100, 10)
+}

@@ -18,6 +18,8 @@ const (
 	checkPeriod = time.Second
 	// CalmPeriod is how often a node that sees no problem asks the others for their status.
 	CalmPeriod = 10 * time.Second
+	// nodesPerCheck is how many nodes may ask the meta group's voters in each checkPeriod, while a problem lasts.
+	nodesPerCheck = 12
 )
 
 // Config is what a [Monitor] needs from its node.
@@ -55,15 +57,21 @@ func (m *Monitor) Health() Health { return *m.now.Load() }
 // Run checks the cluster from time to time, until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	var asked time.Time
+	skip := 0 // checks
 	for tasks.Pause(ctx, consensus.UntilNext(checkPeriod)) {
 		cluster := m.cfg.Cluster()
 		neighbours := Neighbours(m.cfg.Self, cluster)
-		if time.Since(asked) >= CalmPeriod || m.suspects(neighbours) {
-			asked = time.Now()
-			m.Set(Diagnose(cluster, m.cfg.Statuses(ctx, neighbours)))
-		} else {
+		urgent := skip == 0 && m.suspects(neighbours)
+		if !urgent && time.Since(asked) < CalmPeriod {
+			skip = max(skip-1, 0)
 			m.Set(*m.now.Load())
+			continue
 		}
+		if urgent { // the cause may be overload, which the questions of many nodes would prolong
+			skip = (len(cluster.Nodes) - 1) / nodesPerCheck
+		}
+		asked = time.Now()
+		m.Set(Diagnose(cluster, m.cfg.Statuses(ctx, neighbours)))
 	}
 }
 

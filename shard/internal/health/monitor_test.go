@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -39,6 +40,12 @@ func TestMonitorAsksRarelyUntilANodeIsUnreachable(t *testing.T) {
 		reachable, leader, nodes[1].State, nodes[2].State = false, "", StateDown, StateDown
 		if n := run(); n < 2 || !m.IsSilent("n2") || !strings.HasPrefix(m.ProblemOf(1), "group 1 has no majority") {
 			t.Errorf("two nodes are down: asked %d times, found %q; want several times, and no majority", n, m.ProblemOf(1))
+		}
+		for len(cluster.Nodes) < 50 {
+			cluster.Nodes = append(cluster.Nodes, placement.Node{ID: fmt.Sprint("x", len(cluster.Nodes))})
+		}
+		if n := run(); n != 1 {
+			t.Errorf("two of fifty nodes are down: asked %d times, want once", n)
 		}
 		if leader = "n1"; m.ProblemOf(1) != "" {
 			t.Errorf("with a leader: %q, want no problem", m.ProblemOf(1))

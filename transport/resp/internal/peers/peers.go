@@ -26,7 +26,10 @@ const (
 	// Probation is how long all calls to a slow node must be fast before commands wait for it again.
 	Probation = time.Second
 
+	// probePause passes between two probes of a node, unless more than fullyProbed nodes are slow. Then they share that rate.
 	probePause  = 200 * time.Millisecond
+	fullyProbed = 2
+
 	callTimeout = 5 * time.Second
 )
 
@@ -48,6 +51,7 @@ type Set struct {
 
 	mu     sync.Mutex
 	byNode map[string]*peer
+	probed int // the slow nodes
 }
 
 type peer struct {
@@ -185,13 +189,14 @@ func (s *Set) noteLateCall(node string) {
 		return
 	}
 	p.slow = true
+	s.probed++
 	close(p.slowed)
 	s.Go(func(ctx context.Context) { s.probe(ctx, node) })
 }
 
 // probe calls a slow node until it has passed its probation. A node that has left the cluster passes without calls.
 func (s *Set) probe(ctx context.Context, node string) {
-	for tasks.Pause(ctx, probePause) {
+	for tasks.Pause(ctx, s.untilProbe()) {
 		if s.Has(node) {
 			_, _ = s.Tell(ctx, node, nil) // every release refuses an empty message, and only the time matters
 		}
@@ -202,6 +207,13 @@ func (s *Set) probe(ctx context.Context, node string) {
 	}
 }
 
+// untilProbe keeps probes from adding to an overload, in which all nodes are slow.
+func (s *Set) untilProbe() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return probePause * time.Duration(max(s.probed, fullyProbed)) / fullyProbed
+}
+
 func (s *Set) endProbation(node string) (passed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -210,6 +222,7 @@ func (s *Set) endProbation(node string) (passed bool) {
 		return false
 	}
 	p.slow = false
+	s.probed--
 	p.slowed = make(chan struct{})
 	return true
 }

@@ -2,6 +2,8 @@ package peers
 
 import (
 	"context"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -139,5 +141,36 @@ func TestASurveyWaitsForASlowNodeOnlyIfItMayLead(t *testing.T) {
 				t.Errorf("got %d groups, want the slow node's last status too", len(first))
 			}
 		})
+	})
+}
+
+type largeNetwork struct {
+	testNetwork
+	others []string
+}
+
+func (n *largeNetwork) Others() []string { return n.others }
+
+func TestProbesDoNotGrowWithTheSlowNodes(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		network := new(largeNetwork)
+		for i := range 50 {
+			network.others = append(network.others, strconv.Itoa(i))
+			network.trips.Store(strconv.Itoa(i), slowTrip)
+		}
+		set := New(network)
+		defer set.Close()
+		NewCalls(set, 1).Broadcast(t.Context(), nil)
+		time.Sleep(time.Minute)
+		network.calls.Store(0)
+		time.Sleep(time.Minute)
+		if probes := network.calls.Load(); probes > 600 || !set.Slow("7") {
+			t.Errorf("%d probes in a minute, slow %t; want at most 600, and true", probes, set.Slow("7"))
+		}
+		network.trips.Clear()
+		time.Sleep(10 * time.Second)
+		if slices.ContainsFunc(network.others, set.Slow) {
+			t.Error("a node still counts as slow")
+		}
 	})
 }
