@@ -30,7 +30,7 @@ func (in *interest) wake() {
 	}
 }
 
-func (p *peer) listens() bool { return p.card != nil && p.card.Listens && !p.card.Member.Down }
+func (p *peer) listens() bool { return p.isUp() && p.card.Listens }
 
 func (r *Roster) hasListeners() bool {
 	r.mu.Lock()

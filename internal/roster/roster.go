@@ -124,19 +124,26 @@ func (r *Roster) round() (due map[string]Card) {
 func (r *Roster) Refresh() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.own.Member, r.witnessed = r.cfg.Describe()
+	member, witnessed := r.cfg.Describe()
+	changed := r.View().Members == nil || member != r.own.Member || !slices.Equal(witnessed, r.witnessed)
+	r.own.Member = member
+	r.witnessed = witnessed
 	r.own.Leads = slices.DeleteFunc(slices.Clone(r.witnessed), func(c Claim) bool { return c.Node != r.cfg.Self })
 	others := r.cfg.Others()
 	for _, node := range others {
 		p := r.peerLocked(node)
 		if !r.cfg.Reachable(node) {
+			changed = changed || p.isUp()
 			p.noteDown()
 		}
 	}
 	if len(r.peers) > len(others) {
 		maps.DeleteFunc(r.peers, func(node string, _ *peer) bool { return !slices.Contains(others, node) })
+		changed = true
 	}
-	r.publishLocked()
+	if changed {
+		r.publishLocked()
+	}
 }
 
 func (r *Roster) peerLocked(node string) *peer {
@@ -208,6 +215,8 @@ func (p *peer) has(card Card) bool {
 	sameRole := card.Member == p.sent.Member && slices.Equal(card.Leads, p.sent.Leads)
 	return sameRole && card.Listens == p.sent.Listens && reflect.DeepEqual(card.Figures, p.sent.Figures)
 }
+
+func (p *peer) isUp() bool { return p.card != nil && !p.card.Member.Down }
 
 // noteDown lasts until the node's next card, because it may restart meanwhile.
 func (p *peer) noteDown() {
