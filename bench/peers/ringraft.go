@@ -111,6 +111,9 @@ func (l *lab) form(ctx context.Context, groups int, members []member, flags ...s
 			return nil, err
 		}
 	}
+	if len(members) > manyNodes {
+		return c, c.awaitWithin(ctx, formWait, formPoll, c.inPlace)
+	}
 	return c, c.await(ctx, c.inPlace)
 }
 

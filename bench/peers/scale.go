@@ -25,10 +25,14 @@ const (
 
 	scaleKeys    = 10_000
 	scaleCallers = 32
+	// masterRate is how many calls per second each master gets in a paced load. Two cores serve that for fifty masters.
+	masterRate = 100
 	// scaleTime is the least time of a load. CPU time comes in ticks of 10 ms per process.
 	scaleTime = 4 * time.Second
-	// formWait is how long a large cluster may take to form on one machine.
-	formWait = 5 * time.Minute
+	// A cluster of more than manyNodes may take formWait to form on one machine. Each look at it asks all nodes.
+	manyNodes = 12
+	formWait  = 5 * time.Minute
+	formPoll  = 3 * time.Second
 )
 
 func scaleScenarios() (all []scenario) {
@@ -121,13 +125,38 @@ func (c *cluster) formRedisCluster(ctx context.Context, masters int, bus string)
 
 type clusterCall func(ctx context.Context, client goredis.Cmdable, key string) error
 
+// clusterLoad calls with random keys.
+type clusterLoad struct {
+	call    clusterCall
+	masters int // whose keys it uses
+	rate    int // calls per second; 0: as many as possible
+}
+
+func (load clusterLoad) keys(ctx context.Context, client *goredis.ClusterClient) (keys []string, err error) {
+	chosen := map[*goredis.Client]bool{}
+	for i := 0; len(keys) < scaleKeys; i++ {
+		key := strconv.Itoa(i)
+		master, err := client.MasterForKey(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		if chosen[master] || len(chosen) < load.masters {
+			chosen[master] = true
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
+}
+
 func scaleCalls(masters int) (cases []measure) {
 	get := func(ctx context.Context, client goredis.Cmdable, key string) error { return client.Get(ctx, key).Err() }
-	add := func(name string, call clusterCall) {
-		cases = append(cases, measure{fmt.Sprintf("%s, %d masters", name, masters), []string{opsPerS, totalCPU, activeCPU, idleCPU}, call.measure})
+	add := func(name string, load clusterLoad) {
+		cases = append(cases, measure{fmt.Sprintf("%s, %d masters", name, masters), []string{opsPerS, totalCPU, activeCPU, idleCPU}, load.measure})
 	}
-	add("GET", get)
-	add("SET", setValue)
+	add("GET", clusterLoad{call: get, masters: masters})
+	add("paced GET", clusterLoad{call: get, masters: masters, rate: masters * masterRate})
+	add("GET at three", clusterLoad{call: get, masters: 3})
+	add("SET", clusterLoad{call: setValue, masters: masters})
 	return cases
 }
 
@@ -135,12 +164,16 @@ func setValue(ctx context.Context, client goredis.Cmdable, key string) error {
 	return client.Set(ctx, key, make([]byte, 128), 0).Err()
 }
 
-func (call clusterCall) measure(ctx context.Context, c *cluster) ([]reading, error) {
+func (load clusterLoad) measure(ctx context.Context, c *cluster) ([]reading, error) {
 	client := goredis.NewClusterClient(&goredis.ClusterOptions{Addrs: c.resp[:1], PoolSize: scaleCallers, ReadTimeout: time.Minute})
 	defer client.Close()
+	keys, err := load.keys(ctx, client)
+	if err != nil {
+		return nil, err
+	}
 	fill := client.Pipeline()
-	for i := range scaleKeys {
-		_ = setValue(ctx, fill, strconv.Itoa(i)) // Exec returns it
+	for _, key := range keys {
+		_ = setValue(ctx, fill, key) // Exec returns it
 	}
 	if _, err := fill.Exec(ctx); err != nil {
 		return nil, err
@@ -148,11 +181,11 @@ func (call clusterCall) measure(ctx context.Context, c *cluster) ([]reading, err
 	period := max(c.lab.duration, scaleTime)
 	pause(ctx, idleSettle)
 	idle, idleErr := c.coresDuring(func() { pause(ctx, period) })
-	_, warmupErr := call.repeat(ctx, client, time.Second)
+	_, warmupErr := load.repeat(ctx, client, keys, time.Second)
 	var rate float64
 	var loadErr error
 	meanwhile := watchBusy()
-	loaded, err := c.coresDuring(func() { rate, loadErr = call.repeat(ctx, client, period) })
+	loaded, err := c.coresDuring(func() { rate, loadErr = load.repeat(ctx, client, keys, period) })
 	return []reading{
 		{opsPerS, rate, meanwhile()},
 		{unit: totalCPU, value: 1e6 * loaded / rate},
@@ -161,8 +194,8 @@ func (call clusterCall) measure(ctx context.Context, c *cluster) ([]reading, err
 	}, errors.Join(idleErr, warmupErr, loadErr, err)
 }
 
-// repeat runs a closed loop on random keys, and returns its calls per second.
-func (call clusterCall) repeat(ctx context.Context, client goredis.Cmdable, period time.Duration) (float64, error) {
+// repeat runs a closed loop, and returns its calls per second.
+func (load clusterLoad) repeat(ctx context.Context, client goredis.Cmdable, keys []string, period time.Duration) (float64, error) {
 	begun := time.Now()
 	var calls atomic.Int64
 	var callers sync.WaitGroup
@@ -170,8 +203,11 @@ func (call clusterCall) repeat(ctx context.Context, client goredis.Cmdable, peri
 	for i := range errs {
 		callers.Go(func() {
 			for errs[i] == nil && time.Since(begun) < period {
-				errs[i] = call(ctx, client, strconv.Itoa(rand.N(scaleKeys)))
-				calls.Add(1)
+				number := calls.Add(1)
+				if load.rate > 0 {
+					pause(ctx, time.Duration(number)*time.Second/time.Duration(load.rate)-time.Since(begun))
+				}
+				errs[i] = load.call(ctx, client, keys[rand.N(len(keys))])
 			}
 		})
 	}
