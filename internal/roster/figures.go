@@ -13,6 +13,8 @@ const (
 	interestTime = 10 * time.Minute
 	// patience is how long questions wait for the first figures.
 	patience = 250 * time.Millisecond
+	// maxUpdates is how many listeners get new figures in one round. More of them take turns.
+	maxUpdates = 12
 )
 
 // interest is a period in which the node listens. The roster's lock guards it.
@@ -43,7 +45,7 @@ func (r *Roster) hasListeners() bool {
 	return false
 }
 
-// Figures returns those of groups that other nodes lead. They are up to one round old. A group without a reachable leader has none.
+// Figures returns those of groups that other nodes lead. They are about one round old. A group without a reachable leader has none.
 func (r *Roster) Figures(ctx context.Context, groups []uint64) map[uint64]Figures {
 	ctx, cancel := context.WithDeadline(ctx, r.listen().Add(patience))
 	defer cancel()

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -104,13 +105,18 @@ func (r *Roster) round() (due map[string]Card) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	due = map[string]Card{}
-	for node, p := range r.peers {
+	updates := 0 // of figures alone
+	for _, node := range r.stalestFirstLocked() {
+		p := r.peers[node]
 		card := r.cardForLocked(p, figures)
 		switch {
-		case p.has(card), p.dialled && !r.cfg.Reachable(node):
+		case p.has(card), p.dialled && !r.cfg.Reachable(node), p.hasRole(card) && updates == maxUpdates:
 		case p.calling:
 			p.skipped = true
 		default:
+			if p.hasRole(card) {
+				updates++
+			}
 			p.dialled = true
 			p.calling = true
 			p.sent = &card
@@ -118,6 +124,17 @@ func (r *Roster) round() (due map[string]Card) {
 		}
 	}
 	return due
+}
+
+// stalestFirstLocked returns the other nodes, in the order of the last cards that they got.
+func (r *Roster) stalestFirstLocked() []string {
+	number := func(node string) uint64 {
+		if sent := r.peers[node].sent; sent != nil {
+			return sent.Number
+		}
+		return 0
+	}
+	return slices.SortedFunc(maps.Keys(r.peers), func(a, b string) int { return cmp.Compare(number(a), number(b)) })
 }
 
 // Refresh adds to the view what this node knows without a call.
@@ -209,11 +226,15 @@ func (r *Roster) receiveLocked(p *peer, card Card) {
 
 // has reports whether a card would tell the node nothing new.
 func (p *peer) has(card Card) bool {
-	if p.sent == nil {
+	return p.hasRole(card) && reflect.DeepEqual(card.Figures, p.sent.Figures)
+}
+
+// hasRole is has without the figures. A node that counts as down needs a call, since only its next card ends that.
+func (p *peer) hasRole(card Card) bool {
+	if p.sent == nil || !p.isUp() {
 		return false
 	}
-	sameRole := card.Member == p.sent.Member && slices.Equal(card.Leads, p.sent.Leads)
-	return sameRole && card.Listens == p.sent.Listens && reflect.DeepEqual(card.Figures, p.sent.Figures)
+	return card.Member == p.sent.Member && slices.Equal(card.Leads, p.sent.Leads) && card.Listens == p.sent.Listens
 }
 
 func (p *peer) isUp() bool { return p.card != nil && !p.card.Member.Down }

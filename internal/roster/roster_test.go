@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -184,4 +185,35 @@ func TestFiguresTravelOnlyWhileSomebodyAsks(t *testing.T) {
 		n.wantSilence(write)
 		wantKeys(3)
 	})
+}
+
+func TestManyListenersTakeTurns(t *testing.T) {
+	var others []string
+	for i := range 4 * maxUpdates {
+		others = append(others, strconv.Itoa(i))
+	}
+	var keys int64
+	listener := Card{Start: 1, Listens: true}
+	r := New(t.Context(), Config{
+		Self: "leader", Others: func() []string { return others }, Reachable: func(string) bool { return true },
+		Describe: func() (Member, []Claim) { return Member{}, nil },
+		Measure:  func() []Figures { return []Figures{{Keys: keys}} },
+		Exchange: func(context.Context, string, Card) (Card, error) { return listener, nil },
+	})
+	for _, node := range others {
+		r.Handle(node, listener)
+	}
+	calls := map[string]int{}
+	for range 8 {
+		keys++
+		for node, card := range r.round() {
+			r.exchange(node, card)
+			calls[node]++
+		}
+	}
+	for _, node := range others {
+		if calls[node] != 2 {
+			t.Errorf("node %s got %d calls in 8 rounds, want 2", node, calls[node])
+		}
+	}
 }
