@@ -23,21 +23,38 @@ import (
 // newServerConfig returns what the flags of a server say. Package server checks it.
 func newServerConfig(c *cli.Context) (server.Config, error) {
 	f := &console.Flags{CLI: c}
-	cfg := server.Config{
+	cfg := readNodeFlags(f)
+	readRedisFlags(f, &cfg)
+	readArchiveFlags(f, &cfg)
+	single := !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join")
+	cfg.Redis = redisAddress(f, single)
+	checkAppendOnly(f)
+	divideMemory(f, &cfg, single && cfg.MaxMemory == 0)
+	if single {
+		cfg = singleNode(cfg)
+	} else {
+		require(f, "id", "data", "native", "peer")
+	}
+	setPlacementDefaults(c, &cfg)
+	rejectZeros(f, cfg)
+	f.Choice("log-level")
+	f.Choice("log-format")
+	return cfg, f.UsageErr
+}
+
+func readNodeFlags(f *console.Flags) server.Config {
+	c := f.CLI
+	return server.Config{
 		ID:              c.String("id"),
 		Data:            c.String("data"),
 		Native:          c.String("native"),
 		Peer:            c.String("peer"),
-		RedisOrder:      c.String("resp-order"),
-		RedisMaxWait:    c.Duration("resp-max-wait"),
-		RedisRead:       c.String("resp-read"),
 		HTTP:            c.String("http"),
 		Admin:           c.String("admin"),
 		HTTPOrigins:     console.SplitList(c.String("http-origins")),
 		HTTPHosts:       console.SplitList(c.String("http-hosts")),
 		AdvertiseNative: c.String("advertise-native"),
 		AdvertisePeer:   c.String("advertise-peer"),
-		AdvertiseRedis:  c.String("advertise-resp"),
 		LeaderPlacement: c.String("leader-placement"),
 		Slots:           c.String("slots"),
 		Groups:          c.Int("groups"),
@@ -53,63 +70,77 @@ func newServerConfig(c *cli.Context) (server.Config, error) {
 		StopTimeout:     c.Duration("stop-timeout"),
 		Heartbeat:       c.Duration("heartbeat"),
 		StallAfter:      c.Duration("stall-after"),
-
-		RedisMode:         c.String("resp-mode"),
-		Sentinel:          c.String("sentinel"),
-		SentinelName:      c.String("sentinel-name"),
-		AdvertiseSentinel: c.String("advertise-sentinel"),
-		RequirePass:       password(f),
-		MaxMemory:         capacity(f, "maxmemory"),
-		MaxMemoryPolicy:   c.String("maxmemory-policy"),
-
-		RedisCluster:          c.String("resp-cluster"),
-		AdvertiseRedisCluster: c.String("advertise-resp-cluster"),
-
-		RedisAlso:       console.SplitList(c.String("resp-also")),
-		RedisPlain:      console.SplitList(c.String("resp-plain")),
-		UnixSocket:      c.String("unixsocket"),
-		UnixSocketPerm:  socketPermissions(f),
-		RedisTLS:        c.String("resp-tls"),
-		RedisCert:       c.String("resp-cert"),
-		RedisKey:        c.String("resp-key"),
-		RedisCA:         c.String("resp-ca"),
-		RedisClientAuth: c.String("resp-client-auth"),
-		RedisMinTLS:     c.String("resp-min-tls"),
-
-		Archive:          c.String("archive"),
-		ArchiveKeep:      archiveKeep(f),
-		ArchiveMaxBytes:  f.Size("archive-max-bytes"),
-		ArchiveRecipient: console.SplitList(c.String("archive-recipient")),
 	}
-	single := !c.IsSet("id") && !c.IsSet("init") && !c.IsSet("join")
-	cfg.Redis = redisAddress(f, single)
-	checkAppendOnly(f)
-	divideMemory(f, &cfg, single && cfg.MaxMemory == 0)
-	if single {
-		cfg = singleNode(cfg)
-	} else {
-		require(f, "id", "data", "native", "peer")
-	}
-	if !c.IsSet("groups") && startsWithOneGroup(cfg) {
+}
+
+func readRedisFlags(f *console.Flags, cfg *server.Config) {
+	c := f.CLI
+	cfg.RedisOrder = c.String("resp-order")
+	cfg.RedisMaxWait = c.Duration("resp-max-wait")
+	cfg.RedisRead = c.String("resp-read")
+	cfg.AdvertiseRedis = c.String("advertise-resp")
+	cfg.RedisMode = c.String("resp-mode")
+	cfg.Sentinel = c.String("sentinel")
+	cfg.SentinelName = c.String("sentinel-name")
+	cfg.AdvertiseSentinel = c.String("advertise-sentinel")
+	cfg.RequirePass = password(f)
+	cfg.MaxMemory = capacity(f, "maxmemory")
+	cfg.MaxMemoryPolicy = c.String("maxmemory-policy")
+	cfg.RedisCluster = c.String("resp-cluster")
+	cfg.AdvertiseRedisCluster = c.String("advertise-resp-cluster")
+	cfg.RedisAlso = console.SplitList(c.String("resp-also"))
+	cfg.RedisPlain = console.SplitList(c.String("resp-plain"))
+	cfg.UnixSocket = c.String("unixsocket")
+	cfg.UnixSocketPerm = socketPermissions(f)
+	cfg.RedisTLS = c.String("resp-tls")
+	cfg.RedisCert = c.String("resp-cert")
+	cfg.RedisKey = c.String("resp-key")
+	cfg.RedisCA = c.String("resp-ca")
+	cfg.RedisClientAuth = c.String("resp-client-auth")
+	cfg.RedisMinTLS = c.String("resp-min-tls")
+}
+
+func readArchiveFlags(f *console.Flags, cfg *server.Config) {
+	cfg.Archive = f.CLI.String("archive")
+	cfg.ArchiveKeep = archiveKeep(f)
+	cfg.ArchiveMaxBytes = f.Size("archive-max-bytes")
+	cfg.ArchiveRecipient = console.SplitList(f.CLI.String("archive-recipient"))
+}
+
+// setPlacementDefaults suits the groups and leaders of a new cluster to its clients.
+func setPlacementDefaults(c *cli.Context, cfg *server.Config) {
+	forClusterClients := cfg.RedisCluster != "" && !isStandalone(*cfg)
+	switch {
+	case c.IsSet("groups"):
+	case startsWithOneGroup(*cfg):
 		cfg.Groups = 1 // pipelines and scripts then need one commit, and one key can use all the memory
-	} else if !c.IsSet("groups") && cfg.RedisCluster != "" && !isStandalone(cfg) {
-		cfg.Groups = max(cfg.Groups, len(cfg.Init)) // cluster clients use only nodes that lead a group
+	case forClusterClients:
+		cfg.Groups = max(cfg.Groups, len(cfg.Init)) // they use only nodes that lead a group
 	}
-	if !c.IsSet("leader-placement") && cfg.RedisCluster != "" && !isStandalone(cfg) {
-		cfg.LeaderPlacement = "spread" // cluster clients find each leader, and some tools refuse a single master
+	if forClusterClients && !c.IsSet("leader-placement") {
+		cfg.LeaderPlacement = "spread" // they find each leader, and some tools refuse a single master
 	}
+}
+
+func rejectZeros(f *console.Flags, cfg server.Config) {
 	for flag, zero := range map[string]bool{
-		"groups": cfg.Groups == 0, "leader-placement": cfg.LeaderPlacement == "", "replicas": cfg.Replicas == 0, "min-free": cfg.MinFree == 0, "client-memory": cfg.ClientMemory == 0,
-		"resp-max-wait": cfg.RedisMaxWait == 0, "resp-order": cfg.RedisOrder == "", "resp-read": cfg.RedisRead == "", "stop-timeout": cfg.StopTimeout == 0, "heartbeat": cfg.Heartbeat == 0, "stall-after": cfg.StallAfter == 0,
-		"archive-keep": cfg.ArchiveKeep == 0,
+		"groups":           cfg.Groups == 0,
+		"leader-placement": cfg.LeaderPlacement == "",
+		"replicas":         cfg.Replicas == 0,
+		"min-free":         cfg.MinFree == 0,
+		"client-memory":    cfg.ClientMemory == 0,
+		"resp-max-wait":    cfg.RedisMaxWait == 0,
+		"resp-order":       cfg.RedisOrder == "",
+		"resp-read":        cfg.RedisRead == "",
+		"stop-timeout":     cfg.StopTimeout == 0,
+		"heartbeat":        cfg.Heartbeat == 0,
+		"stall-after":      cfg.StallAfter == 0,
+		"archive-keep":     cfg.ArchiveKeep == 0,
 	} {
 		if zero { // a [server.Config] would take its default
-			f.Reject(console.Usagef("--%s is %v; leave it out for its default", flag, c.Value(flag)))
+			f.Reject(console.Usagef("--%s is %v; leave it out for its default", flag, f.CLI.Value(flag)))
 		}
 	}
-	f.Choice("log-level")
-	f.Choice("log-format")
-	return cfg, f.UsageErr
 }
 
 func archiveKeep(f *console.Flags) time.Duration {
