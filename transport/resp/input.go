@@ -15,6 +15,7 @@ import (
 //
 // It also ends the halt behind a dropped write. The errors are held back until the client has been silent for a moment, so nothing is on
 // its way when they leave. Writes run again once the client's system has acknowledged them. A client that never pauses is disconnected.
+// The halt of a single group holds no reply back and disconnects nobody, because healthy groups share the connection.
 
 const (
 	// haltSilence is how long the client must be silent.
@@ -30,9 +31,10 @@ type input struct {
 	wire.Reader
 	conn *conn
 
-	haltedAt    time.Time     // zero unless the connection waits for the silence
-	silentSince time.Time     // zero unless the next wait continues that of a loan
-	drained     chan struct{} // closed with draining
+	haltedAt      time.Time     // zero unless the connection waits for the silence
+	groupHaltedAt time.Time     // zero unless unread input prolongs the halt of a group
+	silentSince   time.Time     // zero unless the next wait continues that of a loan
+	drained       chan struct{} // closed with draining
 
 	mu       sync.Mutex
 	active   time.Time // when it last began to wait
@@ -80,12 +82,28 @@ func (in *input) beforeWait(started bool) error {
 	case p.DroppedWrite() && time.Since(in.haltedAt) > haltLimit:
 		return errKeepsSending
 	case !p.DroppedWrite() && !started:
-		p.Resume()
+		in.resume()
 	}
 	if p.DroppedWrite() && !started {
 		return in.limitWait(haltSilence)
 	}
 	return in.sendAndWait(started)
+}
+
+// resume ends a halt, unless a group has dropped a write and more of its pipeline has arrived. A shared connection may always have unread
+// input, so haltLimit bounds that.
+func (in *input) resume() {
+	p := in.conn.pipeline
+	if p.GroupDroppedWrite() && in.conn.socket.Waiting() {
+		if in.groupHaltedAt.IsZero() {
+			in.groupHaltedAt = time.Now()
+		}
+		if time.Since(in.groupHaltedAt) < haltLimit {
+			return
+		}
+	}
+	in.groupHaltedAt = time.Time{}
+	p.Resume()
 }
 
 func (in *input) sendAndWait(started bool) error {
@@ -119,6 +137,7 @@ func (in *input) endHalt() error {
 	in.Arm = in.beforeWait
 	unacknowledged, _ := stream.InTransit(c.socket.Conn)
 	if !crossed && unacknowledged == 0 {
+		in.groupHaltedAt = time.Time{}
 		c.pipeline.Resume()
 	}
 	return err

@@ -70,6 +70,19 @@ func (p *Pipeline) noteReply(u *unit) {
 	p.groupHalts[group] = h
 }
 
+// GroupDroppedWrite is DroppedWrite for the halts of single groups.
+func (p *Pipeline) GroupDroppedWrite() bool {
+	if len(p.groupHalts) == 0 { // cheaper than an empty loop
+		return false
+	}
+	for _, h := range p.groupHalts {
+		if h.dropped {
+			return true
+		}
+	}
+	return false
+}
+
 // refuseHaltedGroups answers the units that must not run.
 func (p *Pipeline) refuseHaltedGroups(units []unit) {
 	if len(p.groupHalts) == 0 {

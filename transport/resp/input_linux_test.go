@@ -1,0 +1,41 @@
+package resp
+
+import (
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+// TestAGroupHaltsForWritesThatArriveBeforeItsError: the rest of a pipeline reaches the cluster port while its first write is in flight.
+func TestAGroupHaltsForWritesThatArriveBeforeItsError(t *testing.T) {
+	t.Parallel()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newLoopRig(t, ServerConfig{ClusterListener: listener})
+	r.node.bend = func(req op.Request, _ op.Result) *op.Error {
+		if req.Op.Code() == op.CodeSet {
+			return op.Unavailable("an outage")
+		}
+		return nil
+	}
+	c := dial(t, listener.Addr().String())
+	r.holdWrites()
+	c.send("SET {a}dropped 1")
+	<-r.node.kept
+	r.node.setHold(nil)
+	c.send("INCR {a}later")
+	r.node.release(0)
+	for range 2 {
+		reply := c.read()
+		if !strings.HasPrefix(reply, "-CLUSTERDOWN") {
+			t.Errorf("reply %q, want CLUSTERDOWN", reply)
+		}
+	}
+	dial(t, r.addr).want("GET {a}later", "nil")
+	c.want("PING", "+PONG")
+	c.want("INCR {a}later", ":1")
+}
