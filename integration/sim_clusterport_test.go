@@ -81,19 +81,28 @@ func (c *portCluster) one(node, command string) redisReply {
 }
 
 // table returns the master of each slot, as a node names it.
-func (c *portCluster) table(node string) (masters []string) {
-	for _, share := range c.one(node, "CLUSTER SLOTS").items {
+func (c *portCluster) table(node string) []string {
+	masters, err := parseSlots(c.one(node, "CLUSTER SLOTS"))
+	if err != nil {
+		c.t.Fatalf("%s: %v", node, err)
+	}
+	return masters
+}
+
+// parseSlots refuses a reply to CLUSTER SLOTS unless it has each slot once.
+func parseSlots(reply redisReply) (masters []string, err error) {
+	for _, share := range reply.items {
 		if first := share.items[0].number(); first != len(masters) {
-			c.t.Fatalf("slot %d follows %d slots", first, len(masters))
+			return nil, fmt.Errorf("slot %d follows %d slots", first, len(masters))
 		}
 		for len(masters) <= share.items[1].number() {
 			masters = append(masters, share.items[2].items[0].content())
 		}
 	}
 	if len(masters) != keyslot.Count {
-		c.t.Fatalf("%s names %d slots", node, len(masters))
+		return nil, fmt.Errorf("%q has %d slots", reply.text, len(masters))
 	}
-	return masters
+	return masters, nil
 }
 
 func (c *portCluster) masters() []string {
@@ -242,6 +251,37 @@ func TestSimClusterPortOfStandaloneNodes(t *testing.T) {
 		c.want(next, "GET a", bulk("21"))
 		if got, err := blocked.read(); !strings.HasPrefix(got, movedTo("list", next)) {
 			t.Errorf("the blocked client gets %q, %v; want MOVED", got, err)
+		}
+	})
+}
+
+func TestSimClusterPortEndsATransactionThatHasReadOtherSlots(t *testing.T) {
+	onClusterPorts(t, 3, 1, withRedisPorts(op.RedisHash), func(_ *testing.T, c *portCluster) {
+		master := c.leader(1)
+		c.want(master, "WATCH a ; TTL b", "+OK", ":-2")
+		next := c.moveLeader(1)
+		c.want(master, "MULTI ; INCR a ; EXEC ; GET a", "+OK", "+QUEUED", "*1", movedTo("a", next))
+	})
+}
+
+// TestSimClusterPortRedirectsAReadBehindARedirectedWrite, although the node has become the master in between. The client repeats the write
+// later, so the read would miss it.
+func TestSimClusterPortRedirectsAReadBehindARedirectedWrite(t *testing.T) {
+	onClusterPorts(t, 3, 1, withRedisPorts(op.RedisHash), func(t *testing.T, c *portCluster) {
+		moved := movedTo("a", c.leader(1))
+		conn := c.conns[c.followerOf(1)]
+		pipeline := string(appendRequests(nil, splitCommands(t, "SET a 1 ; PING ; GET a")))
+		middle := strings.Index(pipeline, "PING")
+		_, _ = io.WriteString(conn.conn, pipeline[:middle]) // if it fails, so does the read
+		next := c.moveLeader(1)
+		for range 3 { // the node gets a lease
+			c.pipeline(c.fronts.dial(next), "GET a")
+			time.Sleep(3 * farRoundTrip)
+		}
+		_, _ = io.WriteString(conn.conn, pipeline[middle:])
+		replies, err := conn.readReplies(3)
+		if err != nil || !strings.HasPrefix(replies[0].text, moved) || !strings.HasPrefix(replies[2].text, moved) {
+			t.Errorf("got %q, %v; want %s for SET and GET", replies, err, moved)
 		}
 	})
 }

@@ -31,7 +31,8 @@ type router struct {
 
 	view      *topology.View // of the commands that have arrived together, or nil
 	viewTime  time.Duration  // see command.Request.Begun
-	accepted  uint16         // the slot of the open transaction, or noSlot
+	watched   uint16         // the slot of the open transaction's last WATCH, or noSlot
+	queued    uint16         // that of its last queued command, or noSlot
 	pipelined bool           // the next command has arrived with the one before it
 }
 
@@ -45,20 +46,40 @@ func (r *router) route(q command.Request, more bool) error {
 	pipelined := r.pipelined || more
 	r.noteInput(more)
 	if !r.session.InTransaction() {
-		r.accepted = noSlot
+		r.watched = noSlot
+		r.queued = noSlot
 	}
 	if err := checkDatabase(q); err != nil {
 		return err
 	}
 	slot, err := slotOf(q)
-	if err != nil || slot == noSlot || slot == r.accepted {
+	if err != nil || slot == noSlot || slot == r.watched || slot == r.queued {
 		return err
 	}
 	if view.Serves(slot/topology.PerSlot, false) || pipelined && r.failsOnRedirectedPipelines() {
-		r.accepted = slot
+		r.noteAccepted(q, slot)
 		return nil
 	}
 	return view.Redirect(slot, r.followerMayRun(q))
+}
+
+func (r *router) noteAccepted(q command.Request, slot uint16) {
+	switch {
+	case r.session.InMulti():
+		r.queued = slot
+	case q.Name == "watch":
+		r.watched = slot
+	}
+}
+
+// servesReads reports whether a read may skip route. It must not overtake a write that an older view has redirected.
+func (r *router) servesReads(key []byte) bool {
+	newest := r.port.view()
+	slot := newest.Map.SlotOf(key)
+	if r.view != nil && r.view != newest && !r.view.Serves(slot, r.session.ReadOnly) {
+		return false
+	}
+	return newest.Serves(slot, r.session.ReadOnly)
 }
 
 // noteInput follows each command or burst of reads.

@@ -32,10 +32,7 @@ func (s sender) Admits(cmd *command.Spec) bool {
 	return s.conn.admitCommand(command.Request{Spec: cmd}) == nil
 }
 
-func (s sender) ServesReads(key []byte) bool {
-	view := s.conn.port.view()
-	return view.Serves(view.Map.SlotOf(key), s.conn.session.ReadOnly)
-}
+func (s sender) ServesReads(key []byte) bool { return s.conn.router.servesReads(key) }
 
 func (s sender) Uptime() time.Duration { return s.conn.server.admin.Uptime() }
 
