@@ -178,7 +178,7 @@ func (r *Reader) Each(visit func(slot uint16, records []op.Adopted) error, group
 		r.end = false
 		c, err := raftfsm.Read(r, visit)
 		if err == nil && c.Hash != clusterid.Hash(r.Cluster) {
-			err = fmt.Errorf("it has the slots of %s, and its cluster has not", c.Hash)
+			err = fmt.Errorf("its hash is %s, but that of its cluster is %s", c.Hash, clusterid.Hash(r.Cluster))
 		}
 		if err == nil && !r.end {
 			_, err = io.Copy(io.Discard, r) // only the empty part is left

@@ -6,7 +6,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Stranded counts what a conversion cannot move, because it belongs to a slot and not to a key.
+// Stranded counts the records that a conversion cannot move, because they belong to a slot and not to a key.
 type Stranded struct {
 	// Answers are the stored responses for HTTP idempotency keys. The last one expires at AnswersEnd, in ms since the Unix epoch.
 	Answers    int

@@ -79,7 +79,8 @@ func (c *Caller) Listen(ctx context.Context, p Patience, l Listener, begun func(
 func (c *Caller) ListenTo(ctx context.Context, p Patience, l Listener, group, since uint64, heeded func() *placement.Map) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(c.ctx, cancel)()
+	stop := context.AfterFunc(c.ctx, cancel)
+	defer stop()
 	x := &hearing{caller: c, Patience: p, listener: l, group: group, heeded: heeded}
 	if since != 0 {
 		x.hear(ctx, op.Cursor{Index: since}, time.Now())

@@ -16,7 +16,7 @@ import (
 //     That node is then the outage's witness: later calls ask only it, while a probe keeps asking the replicas.
 //   - A write that may have been applied continues, since it can still learn its outcome.
 
-// evidence is what the attempts of a call say about its group's majority.
+// evidence collects the failed attempts of a call, to tell whether its group has a majority.
 type evidence struct {
 	group   *group
 	failed  uint64    // bit i: replicas[i] has refused for lack of a majority, or has not answered
@@ -62,7 +62,7 @@ func (a *call) checkMajority(answer *op.Error) *op.Error {
 	if answer.NoMajority() && a.believes(a.node) {
 		return answer
 	}
-	if a.node == a.witness() { // it has failed, or knows better now
+	if a.node == a.witness() { // it has failed, or no longer refuses
 		a.caller.outages.setWitness(a.group.id, nil)
 	}
 	e := &a.evidence

@@ -15,7 +15,7 @@ import (
 // This file fits the status and the findings of a large cluster on one screen.
 
 const (
-	// largeCluster is the number of nodes from which on the text is an overview.
+	// largeCluster is the smallest number of nodes that gets an overview.
 	largeCluster = 10
 	// How many lines of each kind an overview has.
 	shownProblems = 5

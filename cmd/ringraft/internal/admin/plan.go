@@ -59,7 +59,7 @@ type cost struct{ fixed, perByte float64 }
 
 func (c cost) of(bytes float64) float64 { return c.fixed + c.perByte*bytes }
 
-// costs are what a request takes on all nodes together, with measuredCopies replicas. See "Cost of a request" in docs/benchmarks.md.
+// costs are the resources of a request on all nodes together, with measuredCopies replicas. See "Cost of a request" in docs/benchmarks.md.
 type costs struct {
 	readCPU, writeCPU     cost // seconds
 	readPeers, writePeers cost // bytes between nodes

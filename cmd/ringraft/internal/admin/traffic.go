@@ -7,10 +7,10 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// This file has what doctor says about the way of requests through a sharded cluster.
+// This file has doctor's findings about the routing of requests in a sharded cluster.
 
 const (
-	// fewRequests are too few to judge.
+	// fewRequests is the smallest sample that gets advice.
 	fewRequests = 1000
 	// Advice is due if one in so many requests is forwarded, or causes a transaction over several groups. One such transaction may stand for
 	// a whole pipeline.

@@ -35,7 +35,7 @@ func (f *backupFile) Close() error {
 	return f.File.Close()
 }
 
-// records returns what a restore sends.
+// records returns the records to restore, converted if necessary.
 func (f *backupFile) records() (backup.Records, error) {
 	if f.conversion != nil {
 		return f.conversion, nil

@@ -47,7 +47,7 @@ func (r Receipt) Header() []byte { return binary.BigEndian.AppendUint64(nil, r.S
 
 func (r Receipt) deadline() int64 { return r.Sent + ReceiptTime.Milliseconds() }
 
-// storedReceipt is what a run finds at the key of a receipt. Its times are those of the group.
+// storedReceipt is the record at the key of a receipt. Its times are those of the group.
 type storedReceipt struct {
 	sequence      uint64 // 0: there is none
 	results       []byte

@@ -13,10 +13,10 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// This file says what the node does at its cluster port. Any node can serve any key, so a wrong answer only costs time.
+// This file routes the commands of the cluster port. Any node can serve any key, so a wrong answer only costs time.
 
 // Serves reports whether the node takes commands for a slot of the cluster map. It does so for a group without a leader, because a
-// redirect could go in a circle. With xxhash, no node is better than another, unless it is about to go.
+// redirect could go in a circle. With xxhash, no node is better than another, unless it is about to stop or leave.
 func (v *View) Serves(slot uint16, followerMay bool) bool {
 	if !v.Complete() {
 		return true

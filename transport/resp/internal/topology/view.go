@@ -148,11 +148,11 @@ func (v *View) inMinority() bool {
 
 // standInFor returns a node that forwards the group's requests, or says at once why it cannot. All nodes choose the same one.
 func (v *View) standInFor(o *owner) *member {
-	goes := func(m *member) bool { return !m.stays }
-	if holders := slices.DeleteFunc(slices.Clone(o.holders), goes); len(holders) > 0 {
+	unfit := func(m *member) bool { return !m.stays }
+	if holders := slices.DeleteFunc(slices.Clone(o.holders), unfit); len(holders) > 0 {
 		return holders[0]
 	}
-	if others := slices.DeleteFunc(slices.Clone(v.members), goes); len(others) > 0 {
+	if others := slices.DeleteFunc(slices.Clone(v.members), unfit); len(others) > 0 {
 		return others[o.group%uint64(len(others))]
 	}
 	return v.self

@@ -59,7 +59,7 @@ func (l *listening) review() {
 	}
 	told := map[*Client][][]byte{}
 	sameGroups := maps.EqualFunc(groups, l.groups, func(_, _ uint16) bool { return true })
-	if !sameGroups { // keys have left a group, which no longer tells of them
+	if !sameGroups { // keys have left a group, which no longer reports their changes
 		told = x.dropAllLocked()
 	}
 	l.groups = groups

@@ -74,7 +74,7 @@ func (s *Step) NoteRead(o op.Op, res *op.Result) {
 	s.showLocked(read)
 }
 
-// NoteWritten takes keys that may have changed, to versions that nobody has told.
+// NoteWritten takes keys that may have changed, to unknown versions.
 func (s *Step) NoteWritten(keys [][]byte) {
 	if s == nil {
 		return
