@@ -58,22 +58,37 @@ func newScanner(c *conn, db command.DB) (*keyspace.Scanner, error) {
 	return scanner, nil
 }
 
-// count counts the keys for DBSIZE. At the cluster port, it first reads from each group, so that a node without a lease need not ask all others.
+// count counts the keys for DBSIZE, and fails if a read of some group would. At the cluster port, it first reads from each group, so that
+// a node without a lease need not ask all others.
 func (s scope) count(ctx context.Context) (keyspace.Counts, error) {
 	opts := s.client.Options
-	if s.view == nil {
-		return s.server.keyCounter.Count(ctx, s.groups(), opts), nil
+	if s.view != nil {
+		return s.countAfterReading(ctx, s.groups(), opts.At(op.Session))
 	}
-	opts.User = access.System
+	counts := s.server.keyCounter.Count(ctx, s.groups(), opts)
+	if len(counts.Leaderless) > 0 {
+		return s.countAfterReading(ctx, counts.Leaderless, opts)
+	}
+	return counts, nil
+}
+
+// countAfterReading first reads from some groups at the client's level. That waits for elections, and adds their indexes to the session.
+func (s scope) countAfterReading(ctx context.Context, groups []uint64, counting caller.Options) (keyspace.Counts, error) {
+	reading := s.client.Options
+	reading.User = access.System
 	cluster := s.server.cfg.Cluster
-	for _, group := range s.groups() {
+	for _, group := range groups {
 		slot := cluster.GroupSlots()[group]
-		res := cluster.Scan(ctx, op.Scan{Cursor: op.ScanCursor(slot, nil), Last: slot, Limit: 1}, opts)
+		res := cluster.Scan(ctx, op.Scan{Cursor: op.ScanCursor(slot, nil), Last: slot, Limit: 1}, reading)
 		if res.Err != nil {
 			return keyspace.Counts{}, wire.ErrorOf(res.Err)
 		}
 	}
-	return s.server.keyCounter.Count(ctx, s.groups(), opts.At(op.Session)), nil
+	counts := s.server.keyCounter.Count(ctx, s.groups(), counting)
+	if len(counts.Missing) > 0 {
+		return keyspace.Counts{}, wire.ErrorOf(op.Unavailable("no replica of group %d reports its keys", counts.Missing[0]))
+	}
+	return counts, nil
 }
 
 // recentCounts counts the keys for INFO.

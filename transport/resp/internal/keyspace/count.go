@@ -21,6 +21,7 @@ const replicaPatience = 30 * time.Millisecond
 // LocalCounts counts the keys in a node's replicas. shard.Replicas documents the methods.
 type LocalCounts interface {
 	Applied(group uint64) uint64
+	Lost(group uint64) bool
 	CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64) (counts op.DatabaseCounts, ok bool)
 }
 
@@ -31,11 +32,15 @@ type Counter struct {
 	Survey *peers.Survey
 }
 
-// Counts are the numbers of keys. They lack the groups of which no replica answers.
+// Counts are the numbers of keys.
 type Counts struct {
 	Databases op.DatabaseCounts
 	// Undivided is true if a node with release 1.0.0 has counted a group. Its keys all count for database 0.
 	Undivided bool
+	// Leaderless are the groups whose leader was asked in vain. Their most recent replica counts instead.
+	Leaderless []uint64
+	// Missing are those of them of which no replica has answered.
+	Missing []uint64
 }
 
 func (c *Counts) add(group *op.DatabaseCounts) {
@@ -53,11 +58,15 @@ func (c Counter) Count(ctx context.Context, groups []uint64, session caller.Opti
 }
 
 // Recent is Count for statistics: it may lack other clients' writes of the last second. It asks nobody, unless the connection has just written.
+// It leaves out groups that have neither a majority nor a usable replica here.
 func (c Counter) Recent(ctx context.Context, groups []uint64, session caller.Options) Counts {
 	if c.Roster == nil || session.Level == op.Linearizable {
 		return c.Count(ctx, groups, session)
 	}
 	counts, remote := c.countHere(ctx, groups, session.At(op.Session))
+	if c.Local != nil {
+		remote = slices.DeleteFunc(remote, c.Local.Lost)
+	}
 	if len(remote) == 0 {
 		return counts
 	}
@@ -82,10 +91,15 @@ func (c Counter) addStatuses(ctx context.Context, counts Counts, rest []uint64, 
 	first := c.firstReplicas(ctx, rest, session)
 	for _, group := range rest {
 		replica, found := first[group]
-		if found {
-			counts.Undivided = counts.Undivided || !replica.CountsDatabases
-			counts.add(cmp.Or(replica.Databases, &op.DatabaseCounts{{Keys: replica.Keys, Expiring: replica.Expiring}}))
+		if !replica.Leads() {
+			counts.Leaderless = append(counts.Leaderless, group)
 		}
+		if !found {
+			counts.Missing = append(counts.Missing, group)
+			continue
+		}
+		counts.Undivided = counts.Undivided || !replica.CountsDatabases
+		counts.add(cmp.Or(replica.Databases, &op.DatabaseCounts{{Keys: replica.Keys, Expiring: replica.Expiring}}))
 	}
 	return counts
 }

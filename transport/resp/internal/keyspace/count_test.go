@@ -21,6 +21,7 @@ type countedNode struct {
 
 func (n *countedNode) Others() []string            { return []string{"n2"} }
 func (n *countedNode) Reachable(string) bool       { return true }
+func (n *countedNode) Lost(uint64) bool            { return false }
 func (n *countedNode) Applied(group uint64) uint64 { return group % 2 }
 
 func (n *countedNode) CountKeys(_ context.Context, group uint64, fresh bool, _ uint64) (op.DatabaseCounts, bool) {
