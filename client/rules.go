@@ -4,13 +4,15 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/census"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )
 
-// Rules returns all rules with their usage, and last the keys without a rule.
+// Rules returns all rules with their usage, and last the keys without a rule. If no replica of some group answers, it returns them
+// with the usage of the other groups, and an error that matches [ErrUnavailable].
 func (c *Client) Rules(ctx context.Context) ([]rule.Status, error) {
 	m, err := c.Map(ctx)
 	if err != nil {
@@ -20,7 +22,7 @@ func (c *Client) Rules(ctx context.Context) ([]rule.Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	return op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes), nil
+	return op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes), census.Check(m, nodes)
 }
 
 // SetRule adds or replaces the rule for a prefix. It also applies to existing keys. If these exceed the quota, SetRule refuses,

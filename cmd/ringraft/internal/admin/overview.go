@@ -83,15 +83,19 @@ func countNodes(nodes []nodeStatus, property func(nodeStatus) string) string {
 func writeGroupTotals(w io.Writer, doc StatusDocument) {
 	var keys int64
 	var lag uint64
+	qualifier := ""
 	for _, g := range doc.Groups {
 		keys += g.Keys
+		if !slices.ContainsFunc(g.Replicas, func(r replicaStatus) bool { return r.Role != down }) {
+			qualifier = "at least "
+		}
 		for _, r := range g.Replicas {
 			if r.Role != down {
 				lag = max(lag, r.Lag)
 			}
 		}
 	}
-	fmt.Fprintf(w, "groups\t%d, with %d keys; the largest lag is %d\n", len(doc.Groups), keys, lag)
+	fmt.Fprintf(w, "groups\t%d, with %s%d keys; the largest lag is %d\n", len(doc.Groups), qualifier, keys, lag)
 	led := groupsLed(doc)
 	most := 0
 	for _, groups := range led {

@@ -90,3 +90,15 @@ func TestDoctorSaysWhenToUseTheClusterPort(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOverviewMarksAPartialCount(t *testing.T) {
+	t.Parallel()
+	m, nodes := fiftyNodes(t, 50)
+	for answering, want := range map[int]string{50: "with 0 keys", 1: "with at least 0 keys"} {
+		var totals strings.Builder
+		writeGroupTotals(&totals, NewStatusDocument(m, nodes[:answering]))
+		if !strings.Contains(totals.String(), want) {
+			t.Errorf("%d nodes answer: %q, want %q", answering, totals.String(), want)
+		}
+	}
+}

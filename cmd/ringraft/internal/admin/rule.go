@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/census"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -177,7 +178,11 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	doc := func(s rule.Status) any {
 		return ruleDocument{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Usage}
 	}
-	return console.PrintEach(cmd, "listing the rules", all, doc, "PREFIX\tEVICT\tQUOTA\tFLUSH\tKEYS\tBYTES\tHITS\tMISSES\tEVICTED\tREDELIVERY", ruleRow)
+	err = console.PrintEach(cmd, "listing the rules", all, doc, "PREFIX\tEVICT\tQUOTA\tFLUSH\tKEYS\tBYTES\tHITS\tMISSES\tEVICTED\tREDELIVERY", ruleRow)
+	if err != nil {
+		return err
+	}
+	return census.Check(m, nodes)
 }
 
 func ruleRow(s rule.Status) string {

@@ -1,0 +1,21 @@
+// Package census checks that a sum over the statuses of nodes covers all groups.
+package census
+
+import (
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// Check returns an error that matches op.ErrUnavailable if no node reports a replica of some group.
+func Check(m placement.Map, nodes []op.NodeStatus) error {
+	reported := map[uint64]bool{}
+	for _, replicas := range op.ReplicasByGroup(nodes) {
+		reported[replicas[0].Group] = true
+	}
+	for _, g := range m.Groups {
+		if !reported[g.ID] {
+			return op.Unavailable("the counts are incomplete: no replica of group %d answers", g.ID)
+		}
+	}
+	return nil
+}
