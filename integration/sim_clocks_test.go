@@ -89,15 +89,21 @@ func TestSimWrongClocksShortenOrStretchLivesAndNothingElse(t *testing.T) {
 // time is ahead finds them late, until the others have caught up.
 func TestSimClocksFarApartStopTransactionsOverGroupsOnly(t *testing.T) {
 	t.Parallel()
+	// One of the two is the home group, which finds out in another step.
+	t.Run("group 1 ahead", func(t *testing.T) { testClocksFarApart(t, 2, 1) })
+	t.Run("group 2 ahead", func(t *testing.T) { testClocksFarApart(t, 1, 2) })
+}
+
+func testClocksFarApart(t *testing.T, punctual, fast uint64) {
 	inFakeTime(t, func(t *testing.T) {
 		c := newUnformedCluster(t, 3, 2)
 		var ahead atomic.Int64 // ms, of n2
 		c.nodes["n2"].clock = func() int64 { return time.Now().UnixMilli() + ahead.Load() }
 		c.form()
-		c.do(op.Transfer{Group: 1, To: "n1"}, op.Local)
-		c.do(op.Transfer{Group: 2, To: "n2"}, op.Local)
+		c.do(op.Transfer{Group: punctual, To: "n1"}, op.Local)
+		c.do(op.Transfer{Group: fast, To: "n2"}, op.Local)
 		m := c.clusterMap()
-		one, two := keyOf(m, 1), keyOf(m, 2)
+		one, two := keyOf(m, punctual), keyOf(m, fast)
 		var ids txnIDs
 		across := func() op.Result {
 			return c.at("n3", op.Txn{ID: ids.next(), Then: []op.Op{op.Add{Key: one, Delta: 1}, op.Add{Key: two, Delta: 1}}}, op.Local)
@@ -107,12 +113,12 @@ func TestSimClocksFarApartStopTransactionsOverGroupsOnly(t *testing.T) {
 		}
 		ahead.Store((6 * time.Second).Milliseconds())
 		for i := range 3 {
-			c.do(op.Add{Key: two, Delta: 1}, op.Local) // group 2's time follows
+			c.do(op.Add{Key: two, Delta: 1}, op.Local) // its group's time follows
 			if res := across(); !errors.Is(res.Err, op.ErrUnavailable) || !strings.Contains(res.Err.Error(), "deadline passed") {
 				t.Fatalf("try %d: %+v, want it late", i, res)
 			}
 			if res := c.do(op.Txn{Then: []op.Op{op.Add{Key: two, Delta: 1}, op.Get{Key: two}}}, op.Local); res.Unmet || len(res.Results) != 2 {
-				t.Fatalf("try %d: within group 2: %+v", i, res)
+				t.Fatalf("try %d: within one group: %+v", i, res)
 			}
 			c.do(op.Add{Key: one, Delta: 1}, op.Local)
 		}

@@ -179,3 +179,22 @@ func TestAFollowerFinishesButDoesNotEndWhatItsLeaderHasCommitted(t *testing.T) {
 }
 
 func kindOf(res op.Result) op.Kind { return cmp.Or(res.Err, new(op.Error)).Kind }
+
+func TestAReadBehindAPreparedWriteHasItsVersion(t *testing.T) {
+	key := []byte("h")
+	read := op.Elements{Key: key, Name: []byte("hkeys")}
+	write := op.Element{Key: key, Name: []byte("hset")}
+	p := txnPart{
+		ops:      []op.Op{read, write, read, op.Delete{Key: key}, read},
+		places:   []int{0, 1, 2, 3, 4},
+		results:  make([]op.Result, 5),
+		versions: []op.Item{{Key: key, Version: 7}},
+	}
+	results := make([]op.Result, len(p.ops))
+	p.placeResults(op.XXHash, results)
+	for i, want := range []uint64{0, 7, 7, 7, 0} {
+		if results[i].Version != want {
+			t.Errorf("operation %d has version %d, want %d", i, results[i].Version, want)
+		}
+	}
+}

@@ -211,6 +211,8 @@ func (t *transaction) decide(ctx context.Context) op.Result {
 		return op.Fail(op.Invalid("id", "belongs to a transaction that was already committed"))
 	case refusal.Unmet, refusal.Err != nil && !refusal.Err.Is(op.ErrUnknownOutcome):
 		return refusal
+	case !refused:
+		return op.Fail(op.Unavailable("the transaction was aborted: its deadline passed by the home group's clock, or a node or client stopped waiting for it"))
 	}
 	return op.Fail(errAborted())
 }
@@ -310,13 +312,7 @@ func (t *transaction) answer() op.Result {
 	if !slices.ContainsFunc(parts, func(p *txnPart) bool { return len(p.results) != len(p.ops) }) {
 		results = make([]op.Result, t.ops)
 		for _, p := range parts {
-			versions := make(map[string]uint64, len(p.versions))
-			for _, it := range p.versions {
-				versions[string(it.Key)] = it.Version
-			}
-			for i, place := range p.places {
-				results[place] = versioned(t.hash, p.results[i], p.ops[i], versions)
-			}
+			p.placeResults(t.hash, results)
 		}
 	}
 	t.mu.Lock()
@@ -324,11 +320,36 @@ func (t *transaction) answer() op.Result {
 	return op.Result{Results: results, Detail: op.EncodeDetail(t.indexes)}
 }
 
-// versioned returns the result of a prepared operation, with the version that its key got at the
-// end.
-func versioned(hash op.Hash, res op.Result, o op.Op, versions map[string]uint64) op.Result {
-	if _, writes := o.(op.Write); res.Version == 0 && (writes || res.Found) {
-		res.Version = versions[string(hash.KeyAt(o.(op.Keyful), 0))]
+// placeResults copies the part's results into those of the transaction. A prepared write has no version yet, and neither has a read behind
+// it. They get the version that their key got at the end.
+func (p *txnPart) placeResults(hash op.Hash, results []op.Result) {
+	type writtenKey struct {
+		version uint64
+		stored  bool // by the operations so far
 	}
-	return res
+	written := make(map[string]*writtenKey, len(p.versions))
+	keys := make([]writtenKey, len(p.versions))
+	for i, it := range p.versions {
+		keys[i].version = it.Version
+		written[string(it.Key)] = &keys[i]
+	}
+	for i, place := range p.places {
+		res := &results[place]
+		*res = p.results[i]
+		if res.Version != 0 || len(written) == 0 {
+			continue
+		}
+		key := written[string(hash.KeyAt(p.ops[i].(op.Keyful), 0))]
+		if key == nil {
+			continue
+		}
+		_, writes := p.ops[i].(op.Write)
+		if writes {
+			key.stored = p.ops[i].Code() != op.CodeDelete
+		}
+		readsElements := key.stored && p.ops[i].Code() == op.CodeElements // Found is about an element then
+		if writes || res.Found || readsElements {
+			res.Version = key.version
+		}
+	}
 }
