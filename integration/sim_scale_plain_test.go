@@ -40,7 +40,7 @@ func plainScaleCases() []scaleCase {
 		{name: "EVAL", commands: evalJob, rounds: 2, entries: 1, calls: 1},
 		{name: "pipelined EVALSHA", commands: strings.Repeat(evalSHA+" ; ", 20) + "LLEN {t}wait", rounds: 2, entries: 1, calls: 1},
 		{name: "EVAL with OPTIN tracking", prepare: "CLIENT TRACKING ON OPTIN", commands: evalJob, rounds: 2, entries: 1, calls: 1},
-		{name: "FCALL, which checks its library", prepare: library, commands: "FCALL add" + jobArguments, rounds: 3, entries: 1, calls: 2},
+		{name: "FCALL", prepare: library, commands: "FCALL add" + jobArguments, rounds: 2, entries: 1, calls: 1},
 		{name: "MULTI", commands: "MULTI ; INCR {t}b ; HINCRBY {t}c f 1 ; EXEC", rounds: 2, entries: 1, calls: 1},
 		{name: "LMOVE", commands: "LMOVE {t}wait {t}active RIGHT LEFT", rounds: 2, entries: 1, calls: 1},
 		{name: "SINTER", prepare: "SADD {t}d 1 ; SADD {t}e 1", commands: "SINTER {t}d {t}e", rounds: 1, calls: 1},

@@ -101,10 +101,13 @@ func (f *functions) recentWith(function string) (last *libraries, fresh bool) {
 	return f.latest, time.Since(f.read) < librariesLife
 }
 
-// noteRead keeps the result of a read that has begun at some time.
+// noteRead keeps the result of a read that has begun at some time, unless a later read has overtaken it.
 func (f *functions) noteRead(l *libraries, begun time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if begun.Before(f.read) {
+		return
+	}
 	f.latest = l
 	f.read = begun
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
-	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
@@ -40,6 +39,7 @@ func functionCommands() []row {
 // functions are the libraries of the cluster, as this node knows them.
 type functions struct {
 	deletions deletions
+	lease     libraryLease
 
 	mu      sync.Mutex
 	latest  *libraries
@@ -60,9 +60,11 @@ type libraryFunction struct {
 	function *script.Function
 }
 
+func librariesSlot() uint16 { return op.XXHash.SlotOf([]byte("functions")) }
+
 // librariesKey is the key of the record.
 func librariesKey() []byte {
-	return op.AttachedKey(op.XXHash.SlotOf([]byte("functions")), op.FunctionKind, []byte("libraries"))
+	return op.AttachedKey(librariesSlot(), op.FunctionKind, []byte("libraries"))
 }
 
 // libraries returns what all nodes have now.
@@ -178,7 +180,7 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 	if c.server.cfg.Cluster.Map().FeatureLevel < op.Functions {
 		return wire.Error("ERR functions need a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
-	ctx, cancel := c.limited()
+	ctx, cancel := c.session.Time.Within(c.server.cfg.CommandTimeout + libraryLeaseWait)
 	defer cancel()
 	defer c.server.functions.noteChange()
 	for try := 0; ; try++ {
@@ -193,13 +195,10 @@ func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) er
 		if slices.Equal(l.texts, latest.texts) {
 			return nil
 		}
-		cond := exec.HasVersion(latest.version)
-		res := c.server.cfg.Cluster.Do(ctx, op.Set{Key: librariesKey(), Value: op.EncodeDetail(l.texts), Protect: true, Cond: cond}, caller.Options{User: access.System})
+		stored, err := c.server.storeLibraries(ctx, l.texts, latest.version)
 		switch {
-		case res.Err != nil:
-			return wire.ErrorOf(res.Err)
-		case !res.Unmet:
-			return nil
+		case stored || err != nil:
+			return err
 		case c.server.cfg.Cluster.Pause(ctx, try) != nil:
 			return wire.Error("TRYAGAIN others have changed the libraries each time this was tried")
 		}

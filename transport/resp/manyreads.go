@@ -34,7 +34,7 @@ const (
 	itemCost = 80
 
 	// errNeedsExecutor says that a value fits into no message between nodes, or that the keys keep changing.
-	errNeedsExecutor = wire.Error("ERR a value is too long for one answer")
+	errNeedsExecutor = wire.Error("ERR the keys must be read in a transaction")
 )
 
 func mget(c *conn, q command.Request, r *wire.Reply) error {

@@ -80,7 +80,7 @@ func (c *remoteClient) ScriptOfSHA(ctx context.Context, sha string) (*script.Scr
 
 func (c *remoteClient) Function(ctx context.Context, name string) (lib *script.Library, f *script.Function, err error) {
 	if c.libraries == nil {
-		c.libraries, err = c.server.libraries(ctx)
+		c.libraries, err = c.server.leasedLibraries(ctx)
 	}
 	if err != nil {
 		return nil, nil, err

@@ -65,5 +65,5 @@ func (s sender) librariesFor(ctx context.Context, function string) (*libraries, 
 	if s.conn.session.ClusterPort {
 		return s.conn.server.recentLibraries(ctx, function)
 	}
-	return s.conn.server.libraries(ctx)
+	return s.conn.server.leasedLibraries(ctx)
 }
