@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/clustertime"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
 	"github.com/ringraft/ringraft/op"
@@ -48,7 +49,8 @@ type simNode struct {
 	wrap   func(shard.Store) shard.Store // nil: the store as it is
 	init   []shard.Member                // nil: the cluster's
 	join   []string                      // the nodes whose cluster it joins
-	clock  func() int64                  // nil: the simulation's
+	clock  func() int64                  // nil: the cluster time
+	skew   atomic.Int64                  // ns by which its system clock is ahead
 	fault  atomic.Pointer[func(what string) error]
 	stall  chan string // what hangs, once the watchdog has noticed
 	mu     sync.Mutex
@@ -229,6 +231,7 @@ func (c *simCluster) start(id string) error {
 	s.inside.Store(s.caller)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+	ctx = clustertime.WithSystemClock(ctx, func() time.Time { return time.Now().Add(time.Duration(s.skew.Load())) })
 	return node.Start(ctx, simPeers{net, self}, c.late.wrap(s.caller.DoPart))
 }
 

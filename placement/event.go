@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // Event is something that happened to the cluster.
 type Event struct {
 	Number uint64    `codec:"number" json:"number"` // from 1, without gaps
-	Time   int64     `codec:"time" json:"time"`     // ms since the Unix epoch, never going back
+	Time   int64     `codec:"time" json:"time"`     // ms since the Unix epoch; it goes back only at a ClockStepped
 	Kind   EventKind `codec:"event" json:"event"`
 	Node   string    `codec:"node,omitempty" json:"node,omitempty"`
 	GroupChange
@@ -50,6 +51,8 @@ const (
 	RuleRemoved EventKind = "rule-removed"
 	Flushed     EventKind = "flushed"    // by the command in Value
 	UndoBegun   EventKind = "undo-begun" // Value says of what
+
+	ClockStepped EventKind = "clock-stepped" // by the duration in Value
 )
 
 // String returns a sentence.
@@ -94,6 +97,8 @@ func (e Event) String() string {
 		return fmt.Sprintf("%s by user %q from %s", e.Value, e.User, e.Client)
 	case UndoBegun:
 		return fmt.Sprintf("undo by user %q: %s", e.User, e.Value)
+	case ClockStepped:
+		return "the cluster has followed a step of the clocks by " + e.Value
 	case NodeLost:
 		text = e.Node + " is declared lost"
 	case ChangeGivenUp:
@@ -126,6 +131,9 @@ func EventsBetween(before, after Map, why string) []Event {
 	}
 	if before.FeatureLevel != after.FeatureLevel {
 		events = append(events, Event{Kind: LevelRaised, Value: strconv.FormatUint(after.FeatureLevel, 10)})
+	}
+	if step := time.Duration(after.WallOffset-before.WallOffset) * time.Millisecond; step != 0 {
+		events = append(events, Event{Kind: ClockStepped, Value: step.Round(time.Second).String()})
 	}
 	if before.Settings != after.Settings {
 		old := before.Settings.List()

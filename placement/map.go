@@ -55,6 +55,8 @@ type Map struct {
 	Rules []rule.Rule `codec:"rules,omitempty"`
 	// Hash maps keys to slots. It never changes.
 	Hash op.Hash `codec:"hash,omitempty"`
+	// WallOffset is what to add to the cluster time for the time of day, in ms. See docs/decisions/0108-cluster-time.md.
+	WallOffset int64 `codec:"wall_offset,omitempty"`
 }
 
 // Node is a node of the cluster.

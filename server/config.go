@@ -168,7 +168,7 @@ type Config struct {
 	StallAfter time.Duration
 
 	// Clock returns the time in ms since the Unix epoch. It must never go back. Nil means the
-	// system's clock.
+	// time on which the nodes agree.
 	Clock func() int64
 	// Logger gets the node's log. Each line has the node's id. Nil discards the log.
 	Logger *slog.Logger

@@ -20,24 +20,27 @@ const (
 )
 
 // mayHandOver reports whether this replica should look for a better leader: it leads, has led for
-// long enough, and is not the preferred leader or has a full or slow disk.
+// long enough, and is not the preferred leader or has a full or slow disk. With a wrong clock, it does not wait.
 func (g *group) mayHandOver() bool {
-	if !g.replica.LedFor(minLead) || g.leaving() {
+	due := g.replica.LedFor(minLead) || g.replica.Leads() && g.time.Status().Skew != 0
+	if !due || g.leaving() {
 		return false
 	}
 	placed := g.placed()
 	if placed.Dividing() {
 		return false // the next leader would begin the split again
 	}
-	return len(g.master.better(placed, g.self)) > 0 || g.full() != nil || g.slow()
+	return len(g.master.better(placed, g.self)) > 0 || g.unfitToLead()
 }
 
+func (g *group) unfitToLead() bool { return g.full() != nil || g.slow() || g.time.Status().Skew != 0 }
+
 // balance hands the leadership to a better replica, if one can take it. Better are the master or those that come
-// before this one in the cluster map or, if the disk here is full or slow, all others.
+// before this one in the cluster map or, if this node is unfit to lead, all others.
 func (g *group) balance() {
 	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
 	defer cancel()
-	_, err := g.handOverToBest(ctx, g.full() == nil && !g.slow())
+	_, err := g.handOverToBest(ctx, !g.unfitToLead())
 	if err != nil {
 		g.log.Debug("no better replica takes the leadership", "err", err) // the monitor warns of a bad disk
 	}
@@ -118,7 +121,7 @@ func (g *group) transfer(ctx context.Context, node string) (string, error) {
 		return g.handOverToBest(ctx, false)
 	}
 	if !g.peers.eligible(ctx, node, g.replica) {
-		return "", fmt.Errorf("%s is down, leaving, or behind", node)
+		return "", fmt.Errorf("%s is down, leaving, or behind, or its clock is wrong", node)
 	}
 	return node, g.handOverTo(ctx, node)
 }

@@ -1,36 +1,103 @@
 package shard
 
 import (
-	"sync/atomic"
+	"context"
+	"strings"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/clustertime"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
-// leastSleep is the shortest sleep that counts. Shorter ones cannot be measured.
-const leastSleep = 100 * time.Millisecond
+// This file connects package clustertime to the node.
 
-// clock is the time of a node: the wall time at its start, plus the monotonic time since then. So a
-// step of the system's time does not change it. While the machine sleeps, the monotonic clock
-// stops, but the clocks of other nodes do not. look adds the time of such sleeps. Call it from time
-// to time.
-type clock struct {
-	start  time.Time
-	asleep func() time.Duration // how long the machine has slept in total; may be slightly too low
-	before time.Duration        // before the start
-	slept  atomic.Int64         // ms since then
+// timeSource gives a node its cluster time. See [clustertime.Clock] for the methods.
+type timeSource interface {
+	Start(context.Context)
+	Run(context.Context)
+	Check()
+	Now() int64
+	Settle(context.Context)
+	Settled() bool
+	Recall(ms int64)
+	Reading() clustertime.Reading
+	Status() clustertime.Status
+	AwaitsOffset() bool
 }
 
-func newClock(asleep func() time.Duration) *clock {
-	return &clock{start: time.Now(), asleep: asleep, before: asleep()}
+// timeStore is a [Store] that keeps the cluster time, see storage.Dir.
+type timeStore interface {
+	SaveTime(ms int64) error
+	SavedTime() int64
 }
 
-// now returns ms since the Unix epoch, and never steps back.
-func (c *clock) now() int64 {
-	return c.start.UnixMilli() + time.Since(c.start).Milliseconds() + c.slept.Load()
-}
-
-// look checks whether the machine has slept. Only one goroutine may call it.
-func (c *clock) look() {
-	if slept := c.asleep() - c.before; slept.Milliseconds() >= c.slept.Load()+leastSleep.Milliseconds() {
-		c.slept.Store(slept.Milliseconds())
+func (n *Node) newTimeSource() timeSource {
+	if n.cfg.Clock != nil {
+		return clustertime.Given(n.cfg.Clock)
 	}
+	cfg := clustertime.Config{
+		Self: n.cfg.ID, Log: n.log, Ask: n.askTime, SetOffset: n.setWallOffset, Changed: n.clockChanged,
+		Voters: func() []string { return n.cluster.knownMap().Voters() },
+		Nodes:  func() []string { return meta.NodeIDs(n.cluster.knownMap()) },
+		Offset: func() (time.Duration, uint64) { return wallOffsetOf(n.cluster.current.Load()) },
+		Save:   func(time.Duration) error { return nil },
+	}
+	if store, keepsTime := n.cfg.Store.(timeStore); keepsTime {
+		cfg.Saved = time.Duration(store.SavedTime()) * time.Millisecond
+		cfg.Save = func(t time.Duration) error { return store.SaveTime(t.Milliseconds()) }
+	}
+	return clustertime.New(cfg)
+}
+
+func wallOffsetOf(m *placement.Map) (offset time.Duration, epoch uint64) {
+	return time.Duration(m.WallOffset) * time.Millisecond, m.Epoch
+}
+
+// askTime counts the clock of a release up to 1.2 as a system clock.
+func (n *Node) askTime(ctx context.Context, node string) (reading clustertime.Reading, err error) {
+	err = n.peers.ask(ctx, node, callTime, struct{}{}, &reading)
+	if err == nil || !strings.Contains(err.Error(), unknownCall) {
+		return reading, err
+	}
+	var status op.NodeStatus
+	err = n.peers.ask(ctx, node, callStatus, struct{}{}, &status)
+	return clustertime.Reading{System: time.Duration(status.Time) * time.Millisecond}, err
+}
+
+func (n *Node) setWallOffset(ctx context.Context, offset time.Duration) {
+	m, before := n.meta.Load(), n.Map()
+	if !m.replica.Leads() || before.FeatureLevel < op.ClusterTime {
+		return
+	}
+	result := m.propose(ctx, meta.Command{WallOffset: new(offset.Milliseconds())})
+	if err := result.Err(); err != nil {
+		n.log.Debug("the cluster cannot follow the clocks now", "err", err)
+		return
+	}
+	step := offset - time.Duration(before.WallOffset)*time.Millisecond
+	n.log.Info("the cluster follows the system clocks; keys and locks keep their remaining time", "reason", "a step of "+step.Round(time.Second).String())
+}
+
+func (n *Node) clockChanged() {
+	n.maintenance.balanceSoon()
+	n.background.Start(func() { // the caller may be opening a group
+		for _, g := range n.replicas.all() {
+			g.leaderAhead.Store(0)
+		}
+	})
+}
+
+func (n *Node) clockIsWrong() bool { return n.clock.Status().Skew != 0 }
+
+// awaitsWallTime reports whether a starting node would misread the absolute times of clients.
+func (n *Node) awaitsWallTime() bool {
+	return n.Map().FeatureLevel >= op.ClusterTime && n.clock.AwaitsOffset()
+}
+
+func (n *Node) describeClock(s *op.NodeStatus) {
+	found := n.clock.Status()
+	s.Time = n.clock.Reading().System.Milliseconds()
+	s.Clock = op.ClockStatus{Cluster: n.Now(), Skew: found.Skew.Milliseconds(), Step: found.Step.Milliseconds(), Disputed: found.Disputed}
 }

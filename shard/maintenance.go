@@ -83,7 +83,7 @@ func (mt *maintenance) run() {
 
 // maintain is what a leader does at every beat.
 func (g *group) maintain() {
-	if !g.replica.Leads() || g.fsm.Lineage().Follows != 0 {
+	if !g.replica.Leads() || g.fsm.Lineage().Follows != 0 || !g.time.Settled() {
 		return
 	}
 	g.endSplit()
@@ -185,9 +185,10 @@ func (g *group) resolve() {
 		g.reservations.ReleaseFunc(ofGone)
 	}
 	var abandoned func(op.Attempt) bool
-	if len(gone) > 0 || g.clock() < g.opened+op.TxnPatience {
+	if age := time.Since(g.opened).Milliseconds(); len(gone) > 0 || age < op.TxnPatience {
+		opened := g.clock() - age
 		abandoned = func(a op.Attempt) bool {
-			beforeRestart := a.Deadline-op.TxnPatience < g.opened // its coordinator may have restarted, too
+			beforeRestart := a.Deadline-op.TxnPatience < opened // its coordinator may have restarted, too
 			return beforeRestart || ofGone(a.Number)
 		}
 	}

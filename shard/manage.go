@@ -39,7 +39,7 @@ func (m *metaReplica) manage() {
 		}
 		ctx, cancel := context.WithTimeout(m.ctx, 2*writeTimeout)
 		defer cancel()
-		if m.slow() && m.replica.LedFor(minLead) {
+		if m.clock.Status().Skew != 0 || m.slow() && m.replica.LedFor(minLead) {
 			// The groups of a standalone cluster choose in the same order, so they all move once.
 			successors := slices.Sorted(slices.Values(m.replica.Voters()))
 			_, err := m.peers.handOver(ctx, m.replica, successors, m.replica.HandOver)

@@ -25,7 +25,7 @@ type metaConfig struct {
 	joined   uint64                                       // the epoch at which this node has joined; 0: it is one of them
 	firstMap func(context.Context) (placement.Map, error) // plans a new cluster
 	log      *slog.Logger
-	clock    func() int64
+	clock    timeSource
 	current  func() *placement.Map
 	changed  func(placement.Map)                                       // gets each new map
 	cert     func() placement.Certificate                              // that this node uses now
@@ -115,7 +115,7 @@ func (m *metaReplica) maintain() error {
 		known.Room != atLevel(m.self, current).Room) {
 		return asError(m.introduce().Err())
 	}
-	if c := m.cert(); c.Ends > m.clock() && current.FeatureLevel >= op.NodeCertificates && !current.Uses(c) {
+	if c := m.cert(); c.Ends > m.clock.Now()+current.WallOffset && current.FeatureLevel >= op.NodeCertificates && !current.Uses(c) {
 		return asError(m.change(m.ctx, meta.Command{Used: &c}).Err())
 	}
 	return nil
@@ -205,8 +205,10 @@ func (m *metaReplica) propose(ctx context.Context, c meta.Command) meta.Result {
 	if !m.replica.Leads() {
 		return meta.Failed(op.Unavailable("this node does not lead the meta group"))
 	}
+	m.clock.Settle(m.ctx) // certificates end by this time
 	if next, _ := c.Apply(*m.current()); next.FeatureLevel >= op.ClusterEvents {
-		c.Time, c.Why = m.clock(), c.Why[:min(len(c.Why), longestReason)]
+		c.Time = m.clock.Now() + next.WallOffset
+		c.Why = c.Why[:min(len(c.Why), longestReason)]
 	} else {
 		c.Time, c.Why = 0, ""
 	}

@@ -152,6 +152,13 @@ func (g *group) leaderClock(now int64) int64 {
 	return now + ahead
 }
 
+// noteLeaderClock takes the time that the leader has just told.
+func (g *group) noteLeaderClock(now int64) {
+	if g.time.Settled() { // otherwise this node's time is about to jump
+		g.leaderAhead.Store(now - g.clock())
+	}
+}
+
 // Reads at level Fresh are answered here if this replica has a lease, see consensus.Replica.Leased, and if
 // its state shows all entries that it has received and that may change the key. All others are answered
 // as at level Linearizable.
@@ -438,7 +445,7 @@ func (rd *reader) askLeases(ctx context.Context, leader string, claims []consens
 	indexes, now := rd.peers.lease(ctx, leader, claims)
 	for i := range indexes {
 		if g := rd.replicas.group(claims[i].Group); g != nil {
-			g.leaderAhead.Store(now - rd.clock())
+			g.noteLeaderClock(now)
 		}
 	}
 	return indexes

@@ -15,7 +15,8 @@ func (n *Node) Starting() error {
 	if n.started.Load() {
 		return nil
 	}
-	if n.meta.Load() != nil && n.Map().Epoch >= max(n.cluster.joined, 1) && (len(n.Map().Nodes) > 1 || n.unready() == "") {
+	hasMap := n.meta.Load() != nil && n.Map().Epoch >= max(n.cluster.joined, 1)
+	if hasMap && (len(n.Map().Nodes) > 1 || n.unready() == "") && !n.awaitsWallTime() {
 		n.started.Store(true)
 		return nil
 	}

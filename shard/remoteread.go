@@ -185,7 +185,7 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 		r.silent = 0
 	}
 	if g != nil && err == nil && latest.Number != 0 {
-		g.leaderAhead.Store(latest.Number - g.clock())
+		g.noteLeaderClock(latest.Number)
 	}
 	switch {
 	case err != nil:

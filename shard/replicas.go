@@ -141,7 +141,7 @@ func (r *Replicas) Reserve(ctx context.Context, group, id uint64, keys [][]byte,
 		a = r.ask(ctx, a.Leader, c)
 	}
 	if g := r.group(group); g != nil && a.Index != 0 {
-		g.leaderAhead.Store(a.Now - g.clock())
+		g.noteLeaderClock(a.Now)
 	}
 	return a.Index, a.Waited
 }

@@ -96,7 +96,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clocks of nodes differ by seconds
-          description: Transactions over several groups will soon fail. Find the wrong clocks with `date`, and synchronize them with NTP.
+          description: A node with a wrong clock does not lead. `ringraft cluster health` names the difference. Synchronize the clocks with NTP.
       - alert: RingraftMuchProtected
         expr: max(ringraft_problems{kind="much_protected"}) > 0
         for: 1m

@@ -57,8 +57,13 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "systemclock", what: "The clock of a node follows the steps of the system's clock.",
-		edits: []edit{{`return c.start.UnixMilli() + time.Since(c.start).Milliseconds()`, `return time.Now().UnixMilli()`}},
-		nets:  []net{{"TestClockIgnoresAStepOfTheSystemClock"}},
+		edits: []edit{{`return uptime + c.course.Load().originAt(uptime)`, `return c.systemTime() + 0*uptime`}},
+		nets:  []net{{"TestSimAStepOfMostClocksEndsNoLease"}},
+	},
+	{
+		name: "wrongstamp", what: "A leader stamps entries by its own system clock.",
+		edits: []edit{{`clock, reached := g.clock(), g.fsm.Time()`, `clock, reached := g.time.Reading().System.Milliseconds(), g.fsm.Time()`}},
+		nets:  []net{{"TestSimAWrongClockStampsNoEntry"}},
 	},
 	{
 		name: "timegoesback", what: "Group time is that of the last entry, even if it is an earlier one.",

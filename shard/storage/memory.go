@@ -14,6 +14,7 @@ type Memory struct {
 	quarantine map[uint64]string
 	born       map[ReplicaID]bool
 	clusterMap []byte
+	savedTime  int64
 	settings   []byte
 	fullError  error
 	copies     map[string][]byte // of groups, for backups; nil while a copy is being written

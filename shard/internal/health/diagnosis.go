@@ -24,6 +24,7 @@ type Health struct {
 	nodes, groups int
 	single        bool                  // see unreplicated
 	silent        map[string]op.Silence // by node
+	clocks        string                // the sentence of ClocksDiffer, with the difference
 }
 
 // State returns Healthy, Degraded or Unavailable. A hot key or a migration is worth knowing, but the cluster is healthy: scripts need not
@@ -108,9 +109,9 @@ func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
 			d.add(FewCopies, id)
 		}
 	}
-	d.checkClocks(answers)
+	clocks := d.checkClocks(m, answers)
 	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause.rank(), b.Cause.rank()) })
-	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent}
+	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent, clocks: clocks}
 }
 
 // checkGroup checks whether a group takes writes, and whether its replicas are up to date.
@@ -248,22 +249,6 @@ func held(s op.NodeStatus) (bytes int64) {
 // blamed reports whether a node is part of a problem of that cause.
 func (d *diagnosis) blamed(c Cause, node string) bool {
 	return slices.ContainsFunc(d.found, func(p Problem) bool { return p.Cause == c && slices.Contains(p.Nodes, node) })
-}
-
-// clockSkew is the smallest difference between clocks that counts as a problem, in ms. From
-// op.MaxTxnSkew on, transactions over several groups fail.
-const clockSkew = 3000
-
-// checkClocks compares the clocks of nodes that were asked within about a second.
-func (d *diagnosis) checkClocks(answers []op.NodeStatus) {
-	timed := slices.DeleteFunc(slices.Clone(answers), func(s op.NodeStatus) bool { return s.Time == 0 })
-	if len(timed) < 2 {
-		return
-	}
-	byTime := func(a, b op.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
-	if slow, fast := slices.MinFunc(timed, byTime), slices.MaxFunc(timed, byTime); fast.Time-slow.Time >= clockSkew {
-		d.add(ClocksDiffer, noGroup, slow.Node, fast.Node)
-	}
 }
 
 // add adds a problem. It joins problems with the same cause if they have the same nodes, or no

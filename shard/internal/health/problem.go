@@ -136,6 +136,9 @@ func (p Problem) String() string {
 	case Silent:
 		return silence
 	case ClocksDiffer:
+		if len(p.Nodes) == 1 {
+			return "the clock of " + nodes + " and the cluster's time differ by seconds: check NTP"
+		}
 		return "the clocks of " + nodes + " differ by seconds: synchronize them with NTP"
 	case RecordMemory:
 		return "records nearly fill the memory of " + nodes + ": add nodes, lower max-bytes, or raise --memory if the machine has more"
@@ -211,6 +214,9 @@ const shortSilence = 20_000
 // Now returns the sentence of a problem, with what happens next and when. Unlike [Problem.String], it changes while the problem
 // lasts.
 func (h Health) Now(p Problem) string {
+	if p.Cause == ClocksDiffer && h.clocks != "" {
+		return h.clocks
+	}
 	var all []op.Silence
 	for _, node := range p.Nodes {
 		if s, known := h.silent[node]; known {

@@ -41,6 +41,9 @@ func (h *history) add(events []placement.Event, time int64) {
 			last := all[len(all)-1]
 			e.Number, e.Time = last.Number+1, max(time, last.Time)
 		}
+		if e.Kind == placement.ClockStepped {
+			e.Time = time
+		}
 		all = append(all, e)
 	}
 	h.set(all[max(len(all)-maxEvents, 0):])

@@ -109,7 +109,7 @@ func (r *report) text() string {
 }
 
 const (
-	// clocksApart is how much the clocks of two nodes may differ, in ms. Times to live then end early or late.
+	// clocksApart is how much the clocks of two nodes may differ, in ms.
 	clocksApart = 2000
 	// nearlyFull is how full a group may be, in percent of max-bytes.
 	nearlyFull = 90
@@ -133,7 +133,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 		add("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
 	}
 	if first, last := span(answer); last.Time-first.Time > clocksApart {
-		add("the clock of %s is %d s ahead of %s: synchronize them, because times to live depend on them", last.Node, (last.Time-first.Time)/1000, first.Node)
+		add("the clock of %s is %d s ahead of %s: synchronize them, because a node with a wrong clock does not lead", last.Node, (last.Time-first.Time)/1000, first.Node)
 	}
 	for _, n := range answer {
 		if len(n.Slow) > 0 {
