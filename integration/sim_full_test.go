@@ -204,33 +204,43 @@ func TestSimFullClusterGrowsThroughKills(t *testing.T) {
 	})
 }
 
-// TestSimDormantReplicasOutliveTheirHost: the only node with the child's records is lost just after the split. A node with more memory loads
-// them from its disk.
+// TestSimDormantReplicasOutliveTheirHost: the only node with the child's records is lost just after the split. The full nodes serve all
+// keys again, also if the one that loads the child restarts meanwhile.
 func TestSimDormantReplicasOutliveTheirHost(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	inFakeTime(t, func(t *testing.T) {
-		c := newFullCluster(t, 1, 1)
-		c.steps.wanted.Store(new("publish"))
-		c.enlarge()
-		c.awaitStep("publish")
-		if !comesTrue(time.Second, func() bool { return len(c.clusterMap().Groups) == 2 }) {
-			t.Fatal("the child is not published")
-		}
-		child := c.clusterMap().Groups[1]
-		c.crash(child.Replicas[0].Node, false)
-		c.forget(c.nodes[child.Replicas[0].Node])
-		survivor := child.Replicas[1].Node
-		time.Sleep(20 * time.Second)
-		if !c.replicaStatus(survivor, child.ID).Dormant || !c.withinMemory() {
-			t.Fatalf("%s has loaded the child without room for it", survivor)
-		}
-		c.halt(survivor)
-		c.rooms[survivor] = 2 * fullRoom
-		c.restart(survivor)
-		c.waitReady()
-		c.checkAll('a')
-	})
+	for i, step := range []string{"no restart", "lend", "load", "reclaim"} {
+		t.Run(step, func(t *testing.T) {
+			inFakeTime(t, func(t *testing.T) {
+				groups := 1 + i%2
+				c := newFullCluster(t, 1, groups)
+				stop := c.watch(1)
+				c.steps.wanted.Store(new("publish"))
+				c.enlarge()
+				c.awaitStep("publish")
+				if !comesTrue(time.Second, func() bool { return len(c.clusterMap().Groups) > groups }) {
+					t.Fatal("the child is not published")
+				}
+				child := c.clusterMap().Groups[groups]
+				c.crash(child.Replicas[0].Node, false)
+				c.forget(c.nodes[child.Replicas[0].Node])
+				survivor := child.Replicas[1].Node
+				if i > 0 {
+					c.steps.wanted.Store(&step)
+					c.awaitStep(step)
+					c.killFor(survivor)
+				}
+				time.Sleep(20 * time.Second)
+				c.checkAll('a')
+				stop()
+				for _, r := range c.statusOf(survivor).Replicas {
+					if r.Dormant || r.Shedding {
+						t.Errorf("%s has not finished the split: %+v", survivor, r)
+					}
+				}
+			})
+		})
+	}
 }
 
 // TestSimSplitEndsIfItsNodesFillUp: the nodes had room for the child when the split began.

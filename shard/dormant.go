@@ -25,7 +25,7 @@ const (
 	roomMarginShare = 16
 	// wakePause is the time between two requests for a snapshot.
 	wakePause = 500 * time.Millisecond
-	// hostPatience is how long a dormant replica waits for a leader with records. Then it loads its seed, if the node has room.
+	// hostPatience is how long a dormant replica waits for a leader with records. Then it loads its seed, see lend.go.
 	hostPatience = 10 * time.Second
 	// dormantPatience is the time between two warnings that a dormant replica has no room.
 	dormantPatience = time.Minute
@@ -121,16 +121,26 @@ func (sr *splitRoom) wake(g *group) {
 		return
 	}
 	d.asked = time.Now()
+	if hasLent(g.replica.Dormant()) {
+		sr.reclaim(g)
+		return
+	}
 	free := sr.free(g.id)
 	answer := sr.askLeader(ctx, g, placed, free)
 	if answer.Leads {
 		d.led = time.Now()
 	}
 	seed := g.replica.Dormant()
-	switch {
-	case seed == nil || answer.Fits:
+	if seed == nil || answer.Fits {
+		return
+	}
+	switch lender := sr.lenderFor(g, time.Since(d.led), seed.Bytes-free); {
 	case time.Since(d.led) > hostPatience && seed.Bytes <= free:
+		g.log.Info("no replica with the records answers, so this one loads them from its disk")
+		logStep(g.log, "load", sr.self)
 		g.loadSeed()
+	case lender != nil:
+		lender.lendMemory(ctx)
 	case time.Since(d.warned) > dormantPatience:
 		d.warned = time.Now()
 		g.log.Warn("this node cannot load its replica of a new group; keep the other nodes running, and free memory or raise --memory here")
@@ -165,13 +175,12 @@ func (sr *splitRoom) othersHaveShed(dormant *group) bool {
 // holdsOthersRecords reports whether the replica, or its snapshot, may have records that it does not serve.
 func (g *group) holdsOthersRecords() bool { return g.fsm.Shedding() || g.fsm.SnapshotOutdated() }
 
-// loadSeed restarts a dormant replica with the state that it was seeded with.
+// loadSeed restarts a dormant replica with the state of its snapshot.
 func (g *group) loadSeed() {
 	if err := g.replica.LoadSeedAtNextStart(); err != nil {
 		g.log.Warn("a dormant replica cannot be woken; check the disk", "err", err)
 		return
 	}
-	g.log.Info("no replica with the records answers, so this one loads them from its disk")
 	g.reopen(g)
 }
 

@@ -80,6 +80,18 @@ func (r *Replica) refusesSnapshots() bool { return r.Dormant() != nil && !r.mayW
 // LoadSeedAtNextStart ends the dormancy without a leader. The replica must be opened again.
 func (r *Replica) LoadSeedAtNextStart() error { return storeDormancy(r.store, 0, Dormancy{}) }
 
+// StayDormantAtNextStart makes the present snapshot a seed without an id. The replica must be opened again.
+func (r *Replica) StayDormantAtNextStart() error {
+	metas, err := r.store.Snapshots.List()
+	if err != nil {
+		return err
+	}
+	if len(metas) == 0 {
+		return errors.New("the replica has no snapshot")
+	}
+	return storeDormancy(r.store, metas[0].Index, Dormancy{Bytes: r.stateSize()})
+}
+
 // wakeups sends the leader's snapshot to dormant replicas. It serves one at a time, because a replica stores no entries meanwhile.
 type wakeups struct {
 	mu      sync.Mutex

@@ -24,6 +24,8 @@ type roomState struct {
 	dormant             bool // the child on the full node
 	read                bool // that replica has answered a read while it was dormant
 	hostCompacted       bool // the host's log no longer has all entries
+	hostLost            bool // for good
+	lent                bool // the parent on the full node is dormant
 }
 
 // roomModel is the protocol, or one that breaks a rule.
@@ -39,6 +41,9 @@ const (
 	compactsBeforeShedding
 	loadsSeedAtStart
 	readsWhileDormant
+	loadsBesideParent
+	forgetsLoan
+	reclaimsBeforeChildSnapshot
 )
 
 func (roomModel) Start() roomState {
@@ -54,9 +59,9 @@ func (m roomModel) Steps(s roomState, take func(roomState, string)) {
 		}
 	}
 	step(!s.cut, "the slots leave the parent", func(next *roomState) { next.cut = true })
-	step(s.cut, "the parent removes the child's records", func(next *roomState) { next.parent.memory = half })
+	step(s.cut && !s.lent, "the parent removes the child's records", func(next *roomState) { next.parent.memory = half })
 	step(s.cut, "the host removes the parent's records", func(next *roomState) { next.host.memory = half })
-	step(true, "the parent takes a snapshot", func(next *roomState) { next.parent.snapshot = s.parent.memory })
+	step(!s.lent, "the parent takes a snapshot", func(next *roomState) { next.parent.snapshot = s.parent.memory })
 	step(s.host.memory == half || m.fault == compactsBeforeShedding, "the host takes a snapshot", func(next *roomState) {
 		next.host.snapshot = s.host.memory
 		next.hostCompacted = true
@@ -68,16 +73,38 @@ func (m roomModel) Steps(s roomState, take func(roomState, string)) {
 	step(s.dormant && m.fault == readsWhileDormant, "the dormant replica answers a read", func(next *roomState) { next.read = true })
 	step(true, "the host restarts", func(next *roomState) { next.host.memory = s.host.snapshot })
 	step(true, "the full node restarts", func(next *roomState) {
-		next.parent.memory = s.parent.snapshot
+		if !s.lent || m.fault == forgetsLoan {
+			next.parent.memory = s.parent.snapshot
+		}
 		if !s.dormant || m.fault == loadsSeedAtStart {
 			next.child.memory = s.child.snapshot
 		}
+	})
+	m.stepsWithoutHost(s, step)
+}
+
+func (m roomModel) stepsWithoutHost(s roomState, step func(bool, string, func(*roomState))) {
+	step(s.cut, "the host dies", func(next *roomState) { next.hostLost = true })
+	step(s.dormant && s.parent == replica{half, half}, "the parent lends its memory", func(next *roomState) {
+		next.parent.memory = nothing
+		next.lent = true
+	})
+	step(s.dormant && (s.lent || m.fault == loadsBesideParent), "the child loads its seed", func(next *roomState) {
+		next.child.memory = s.child.snapshot
+		next.dormant = false
+	})
+	step(!s.dormant, "the child removes the parent's records", func(next *roomState) { next.child.memory = half })
+	step(s.child.memory == half, "the child takes a snapshot", func(next *roomState) { next.child.snapshot = half })
+	shrunk := s.child.memory == half && (s.child.snapshot == half || m.fault == reclaimsBeforeChildSnapshot)
+	step(s.lent && shrunk, "the parent loads its snapshot", func(next *roomState) {
+		next.parent.memory = s.parent.snapshot
+		next.lent = false
 	})
 }
 
 // sends reports whether the host may send its snapshot: on request, or because the dormant replica lacks entries that the log has dropped.
 func (m roomModel) sends(s roomState) bool {
-	return s.dormant && (s.host.snapshot == half || s.hostCompacted || m.fault == sendsWholeSnapshot)
+	return s.dormant && !s.hostLost && (s.host.snapshot == half || s.hostCompacted || m.fault == sendsWholeSnapshot)
 }
 
 // wakes reports whether the full node accepts a snapshot for its dormant replica.
@@ -88,7 +115,7 @@ func (m roomModel) wakes(s roomState) bool {
 	case wakesBeforeParentSnapshot:
 		return s.parent.memory == half
 	}
-	return s.parent == replica{half, half}
+	return s.lent || s.parent == replica{half, half}
 }
 
 func (roomModel) Wrong(s roomState) string {

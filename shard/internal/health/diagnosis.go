@@ -165,7 +165,7 @@ func (d *diagnosis) leader(group uint64) (leader op.ReplicaStatus) {
 
 // follows reports whether a replica is the leader, or hears from it and is close behind.
 func follows(r, leader op.ReplicaStatus) bool {
-	return (r.Role == RoleLeader || r.Role == RoleFollower) && r.Term >= leader.Term && r.Applied+CloseBehind >= leader.Commit
+	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && r.Applied+CloseBehind >= leader.Commit
 }
 
 // voters returns how many replicas of a group vote. The cluster map can be ahead of the leader in that.
