@@ -49,7 +49,7 @@ func (c leaseCluster) wantLeases(longer time.Duration) {
 		}
 		for _, g := range m.Groups {
 			for _, level := range []op.Level{op.Linearizable, op.Local} {
-				res := c.doAmong([]string{id}, op.Get{Key: keyOf(m, g.ID)}, level)
+				res := c.through(id, op.Get{Key: keyOf(m, g.ID)}, level, 10*time.Second)
 				excess := time.Duration(res.TTL)*time.Millisecond - time.Until(c.ends)
 				if !res.Found || excess < -50*time.Millisecond || excess > longer+50*time.Millisecond {
 					c.t.Fatalf("at %s, the key of group %d is found: %t, and its lease is off by %v", id, g.ID, res.Found, excess)

@@ -28,6 +28,13 @@ func (f *FSM) Load(source io.Reader) (index uint64, install func() error, err er
 	return f.load(source, func(header) bool { return true })
 }
 
+// CheckSnapshot returns the error that Load would, and keeps no records.
+func (f *FSM) CheckSnapshot(source io.Reader) error {
+	r := restorer{frames: newFrameReader(source), fits: func(header) bool { return false }}
+	_, err := r.whole()
+	return err
+}
+
 // load only checks a snapshot, unless fits accepts its header.
 func (f *FSM) load(source io.Reader, fits func(header) bool) (index uint64, install func() error, err error) {
 	f.incoming.Store(0)

@@ -95,6 +95,8 @@ const (
 	FewCopies      = Cause(health.FewCopies) // a group has fewer replicas than it should have
 	Stopping       = Cause(health.Stopping)
 	Migrating      = Cause(health.Migrating) // an import or a move from Redis is unfinished; the cluster stays healthy
+
+	SnapshotDamaged = Cause(health.SnapshotDamaged) // of a running replica
 )
 
 // Causes returns all causes, the worst first.

@@ -69,6 +69,12 @@ groups:
         annotations:
           summary: A node cannot write to its disk
           description: Look at the system log of the node, and check the disk. Replace the node if it is broken.
+      - alert: RingraftSnapshotDamaged
+        expr: max(ringraft_problems{kind="snapshot_damaged"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A snapshot is damaged
+          description: Its node writes a new one. Stop no node meanwhile, and check the disk.
       - alert: RingraftDiskFull
         expr: max(ringraft_problems{kind="disk_full"}) > 0
         for: 15s

@@ -70,6 +70,8 @@ type HostConfig struct {
 	Lease     func(ctx context.Context, node string, claims []Claim) []uint64
 	Confirmed func(ctx context.Context, node string, group, term uint64) (age time.Duration, free string, ok bool)
 	Recall    func(ctx context.Context, node string, group, term uint64) bool
+	// AskBlank calls AppendBlank of the host on another node. It may be nil.
+	AskBlank func(ctx context.Context, node string, group uint64)
 	// Report sends a report to the host on another node, which gets it by HearReport.
 	Report func(ctx context.Context, node string, report []byte) error
 }
@@ -114,6 +116,7 @@ func NewHost(cfg HostConfig) *Host {
 func (h *Host) Start(network Network) {
 	h.network = network
 	h.work.Start(h.beat)
+	h.work.Start(h.scrub)
 }
 
 // beat makes all leaders on this node have their heartbeats ready when the network sends them. Raft

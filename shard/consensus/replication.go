@@ -83,6 +83,7 @@ func (t replicationTransport) InstallSnapshot(id raft.ServerID, addr raft.Server
 	}
 	if err != nil {
 		t.awaitFollower(id, addr, request.RPCHeader, request.Term)
+		t.replica.scrubbing.suspected.Store(true)
 	}
 	return err
 }

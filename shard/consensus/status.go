@@ -17,6 +17,8 @@ type Status struct {
 	Applied    uint64 // the last index that the state shows
 	Voters     int    // of the group; only a leader tells
 	WriteError error  // of the last write to disk
+
+	SnapshotDamaged bool // and not yet replaced
 }
 
 // Status returns the state of this replica.
@@ -31,5 +33,8 @@ func (r *Replica) Status() Status {
 	if r.Dormant() != nil {
 		role, voters = Follower, 0
 	}
-	return Status{Role: role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters, WriteError: r.store.WriteError()}
+	return Status{
+		Role: role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters,
+		WriteError: r.store.WriteError(), SnapshotDamaged: r.scrubbing.damaged.Load(),
+	}
 }

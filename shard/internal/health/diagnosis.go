@@ -221,6 +221,8 @@ func (d *diagnosis) checkNode(s op.NodeStatus) {
 			d.add(Quarantine, r.Group, s.Node)
 		case r.Reason != "":
 			d.add(DiskFails, noGroup, s.Node)
+		case r.SnapshotDamaged:
+			d.add(SnapshotDamaged, r.Group, s.Node)
 		}
 		if r.Role != RoleLeader {
 			continue

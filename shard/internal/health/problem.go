@@ -40,6 +40,7 @@ const (
 	FewCopies // a group has fewer replicas than it should have
 	Stopping
 	Migrating // an import or a move from Redis is unfinished
+	SnapshotDamaged
 )
 
 var causeNames = [...]string{
@@ -47,11 +48,11 @@ var causeNames = [...]string{
 	DiskFails: "disk_fails", DiskFull: "disk_full", DiskSlow: "disk_slow", BadCertificate: "bad_certificate", Silent: "silent", ClocksDiffer: "clocks_differ",
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
-	Migrating: "migrating",
+	Migrating: "migrating", SnapshotDamaged: "snapshot_damaged",
 }
 
 var worstFirst = [len(causeNames)]Cause{
-	Unformed, NoMajority, NoLeader, NoSpace, Quarantine, DataLost, FewCopies, DiskFails, DiskFull, DiskSlow, BadCertificate, Silent, Stopping,
+	Unformed, NoMajority, NoLeader, NoSpace, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, DiskSlow, BadCertificate, Silent, Stopping,
 	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, Migrating, HotKey,
 }
 
@@ -129,6 +130,8 @@ func (p Problem) String() string {
 		return nodes + plural(len(p.Nodes), " is", " are") + " stopping: stop no other node until " + plural(len(p.Nodes), "it is", "they are") + " back"
 	case DiskFails:
 		return "the last write to disk failed on " + nodes + ": check the disk"
+	case SnapshotDamaged:
+		return groupsHave + " a damaged snapshot on " + nodes + ": it is being written anew; stop no node, and check the disk"
 	case DiskSlow:
 		return "disk slow on " + nodes + ": other nodes lead until it has been healthy for a minute; check the disk"
 	case BadCertificate:
