@@ -232,7 +232,7 @@ func TestAStartingNodeRefusesCalls(t *testing.T) {
 	txn := op.Request{Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("a")}}, ID: make([]byte, op.TxnIDSize)}}
 	for kind := range callKind(64) {
 		_, err := n.HandleCall(t.Context(), Caller{Node: "n2", Member: true}, txn.AppendTo([]byte{byte(kind)}))
-		if answered := []callKind{callGreet, callJoin, callStatus, callMap}; !slices.Contains(answered, kind) && !notHandled(err) {
+		if answered := []callKind{callGreet, callJoin, callStatus, callMap, callTime}; !slices.Contains(answered, kind) && !notHandled(err) {
 			t.Errorf("call %d ends with %v, want a refusal", kind, err)
 		}
 	}

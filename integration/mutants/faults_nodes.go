@@ -168,7 +168,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "keepslowleader", what: "A leader on a slow disk stays, and its clients wait for that disk.",
-		edits: []edit{{`> 0 || g.full() != nil || g.slow()`, `> 0 || g.full() != nil`}},
+		edits: []edit{{`return g.full() != nil || g.slow()`, `return g.full() != nil`}},
 		nets:  []net{{"TestSimLeaderOnASlowDiskHandsOver"}},
 	},
 	{

@@ -94,7 +94,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 			"degraded: n2 has not caught up with groups 1 and 2 yet: stop no other node",
 		}},
 		"a clock is ahead": {func(n []op.NodeStatus) { n[2].Time += clockSkew }, []string{
-			"degraded: the clocks of n1 and n3 differ by seconds: synchronize them with NTP",
+			"degraded: the clock of n3 is 3 s ahead of that of n1: synchronize them with NTP",
 		}},
 		"a certificate ends soon": {func(n []op.NodeStatus) { n[1].BadCertificate = true }, []string{
 			"degraded: the certificate of n2 has expired or expires soon: issue a new one with ringraft cert node, and copy it there",
