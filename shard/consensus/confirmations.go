@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -54,6 +55,7 @@ func (c *confirmations) noteLocked(term uint64, leader string) *confirmed {
 	for _, x := range []*confirmed{&c.newest, &c.old} {
 		if term == x.term {
 			x.last = time.Now()
+			x.leader = cmp.Or(x.leader, leader) // it is not known just after a start
 			return x
 		}
 	}
@@ -136,7 +138,12 @@ func (r *Replica) confirm(term uint64, leader string, quiet uint64) bool {
 func (r *Replica) Vouch() uint64 {
 	for {
 		term := r.Term()
-		if r.confirmations.note(term, r.Leader()); r.Term() == term {
+		leader := r.Leader()
+		if r.Term() != term {
+			continue // it may be the leader of the next term
+		}
+		r.confirmations.note(term, leader)
+		if r.Term() == term {
 			return term
 		}
 	}
