@@ -81,7 +81,9 @@ func (n *Node) setWallOffset(ctx context.Context, offset time.Duration) {
 }
 
 func (n *Node) clockChanged() {
-	n.maintenance.balanceSoon()
+	if n.clockIsWrong() {
+		n.maintenance.balanceSoon()
+	}
 	n.background.Start(func() { // the caller may be opening a group
 		for _, g := range n.replicas.all() {
 			g.leaderAhead.Store(0)
