@@ -16,15 +16,16 @@ import (
 // simNemesis does to a simulated cluster what networks, disks, clocks and people do.
 // It alone starts and stops nodes.
 type simNemesis struct {
-	cluster *simCluster
-	service *simService
-	random  dice
-	down    []string
-	clocks  map[string]*atomic.Int64 // by node: ms by which its clock is ahead
-	agreed  bool                     // clocks do not jump
-	works   func(what string) error  // a disk that does
-	storms  sync.WaitGroup
-	renewed struct { // the replica that another one replaces
+	cluster  *simCluster
+	service  *simService
+	random   dice
+	down     []string
+	clocks   map[string]*atomic.Int64 // by node: ms by which its clock is ahead
+	agreed   bool                     // clocks do not jump
+	outvotes bool                     // system clocks jump, and nodes compare them; otherwise nodes believe their clocks
+	works    func(what string) error  // a disk that does
+	storms   sync.WaitGroup
+	renewed  struct { // the replica that another one replaces
 		node  string
 		group uint64
 	}
@@ -32,13 +33,16 @@ type simNemesis struct {
 
 // newSimNemesis makes disks take up to latency for each write.
 func newSimNemesis(c *simCluster, random dice, latency time.Duration) *simNemesis {
-	n := &simNemesis{cluster: c, random: random, clocks: map[string]*atomic.Int64{}, works: slowDisk(random.Uint64(), latency)}
+	draw := random.Uint64()
+	n := &simNemesis{cluster: c, random: random, clocks: map[string]*atomic.Int64{}, works: slowDisk(draw, latency), outvotes: draw%2 == 0}
 	n.service = &simService{serving: map[string]*atomic.Pointer[shard.Node]{}, tally: newTally()}
 	for _, m := range c.init {
 		ahead := &atomic.Int64{}
 		n.clocks[m.ID] = ahead
 		c.nodes[m.ID].fault.Store(&n.works)
-		c.nodes[m.ID].clock = func() int64 { return time.Now().UnixMilli() + ahead.Load() }
+		if !n.outvotes {
+			c.nodes[m.ID].clock = func() int64 { return time.Now().UnixMilli() + ahead.Load() }
+		}
 		n.service.ids = append(n.service.ids, m.ID)
 		n.service.serving[m.ID] = &atomic.Pointer[shard.Node]{}
 	}
@@ -107,6 +111,7 @@ func (n *simNemesis) end() {
 	for _, ahead := range n.clocks {
 		ahead.Store(0) // transactions over several groups need clocks that nearly agree
 	}
+	n.setSystemClocks(0)
 	n.storms.Wait()
 }
 
@@ -215,6 +220,10 @@ func (n *simNemesis) deafTransfer() {
 // jump sets one node's clock anywhere near the others', or within half a minute.
 func (n *simNemesis) jump() {
 	if n.agreed {
+		return
+	}
+	if n.outvotes {
+		n.stepSystemClocks()
 		return
 	}
 	width := []int64{4_000, 60_000}[n.random.IntN(2)] // ms

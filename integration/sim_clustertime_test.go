@@ -134,6 +134,7 @@ func TestSimAStepOfMostClocksEndsNoLease(t *testing.T) {
 				c.wantWallTime(step)
 				c.wantLeases(0)
 			}
+			time.Sleep(5 * time.Second) // the meta group replays its log
 			events := slices.DeleteFunc(c.historyAt("n1", 0), func(e placement.Event) bool { return e.Kind != placement.ClockStepped })
 			if len(events) != 2 || events[0].Value != "1h0m0s" || events[1].Time > events[0].Time {
 				t.Errorf("the events are %+v, want both steps, each at its wall time", events)
@@ -169,4 +170,24 @@ func TestSimClocksThatAllDifferStopNothing(t *testing.T) {
 		c.restartAll()
 		c.wantLeases(time.Minute)
 	})
+}
+
+// stepSystemClocks makes one machine's clock wrong, or sets all clocks back.
+func (n *simNemesis) stepSystemClocks() {
+	by := []time.Duration{10 * time.Second, 2 * time.Hour, simYear}[n.random.IntN(3)]
+	n.setSystemClocks(0)
+	switch n.random.IntN(3) {
+	case 0:
+		n.cluster.nodes[n.any()].skew.Store(int64(by))
+	case 1:
+		n.cluster.nodes[n.any()].skew.Store(int64(-by))
+	default:
+		n.setSystemClocks(-by)
+	}
+}
+
+func (n *simNemesis) setSystemClocks(skew time.Duration) {
+	for _, s := range n.cluster.nodes {
+		s.skew.Store(int64(skew))
+	}
 }

@@ -175,7 +175,7 @@ func TestSimStatusNamesFaults(t *testing.T) {
 			{"no majority", func() { c.halt("n2"); c.halt("n3") }, func() { c.restart("n2"); c.restart("n3") }, "unavailable: groups 1 and meta have no majority: n2 and n3 do not answer; start them again"},
 			{"a slow disk", func() { n3.fault.Store(&slow) }, func() { n3.fault.Store(nil) }, "degraded: disk slow on n3: other nodes lead until it has been healthy for a minute; check the disk"},
 			{"a lagging replica", func() { c.halt("n3"); write(1000); n3.fault.Store(&slow); c.restart("n3") }, func() { n3.fault.Store(nil) }, "degraded: n3 has not caught up with group 1 yet: stop no other node"},
-			{"clocks apart", func() { ahead.Store(4000) }, func() { ahead.Store(0) }, "degraded: the clocks of n1 and n3 differ by seconds: synchronize them with NTP"},
+			{"clocks apart", func() { ahead.Store(4000) }, func() { ahead.Store(0) }, "degraded: the clock of n3 is 4 s ahead of that of n1: synchronize them with NTP"},
 		} {
 			shows := func(want string) {
 				t.Helper()
