@@ -131,6 +131,7 @@ func TestChart(t *testing.T) {
 	}
 	stop()
 	p.checkNoSecondPodStops()
+	p.loseVolumes()
 	joined := p.add()
 	joined.start()
 	p.awaitReady(joined)
@@ -168,6 +169,59 @@ func (p *pods) checkPlainRedisNeedsThePassword() {
 	if !strings.HasPrefix(string(got), "-NOAUTH") || !strings.HasSuffix(string(got), "+OK\r\n$-1\r\n+OK\r\n") {
 		p.t.Errorf("got %q, want NOAUTH, and then a login", got)
 	}
+}
+
+// loseVolumes empties one pod, which needs no command. Then it empties two, and follows the manual.
+func (p *pods) loseVolumes() {
+	p.liveCluster.set("kept", "1")
+	p.nodes[1].kill()
+	p.nodes[1].wipe()
+	p.nodes[1].start()
+	p.awaitReady(p.nodes[1])
+	p.waitCaughtUp()
+
+	for _, n := range p.nodes[1:] {
+		n.kill()
+		n.wipe()
+	}
+	for _, n := range p.nodes[1:] {
+		n.start()
+		eventually(p.t, n.id+" waits", func() error { return n.logHas("no majority") })
+		p.await(n, p.set.LivenessProbe)
+	}
+	for _, n := range p.nodes { // kubectl scale --replicas 0
+		p.await(n, p.set.Lifecycle.PreStop)
+	}
+	for _, n := range p.nodes {
+		n.stop()
+	}
+	survivor := p.nodes[0]
+	recovery := exec.Command(program(p.t), p.recoveryArgs(survivor)...)
+	recovery.Stdin = strings.NewReader(survivor.id + "\n")
+	if out, err := recovery.CombinedOutput(); err != nil {
+		p.t.Fatalf("%q: %v\n%s", recovery.Args, err, out)
+	}
+	for _, n := range p.nodes {
+		n.start()
+	}
+	for _, n := range p.nodes {
+		p.awaitReady(n)
+	}
+	p.waitCaughtUp()
+	p.want("kept", "1")
+}
+
+// recoveryArgs returns the arguments of the pod that the manual runs on the volume of a node.
+func (p *pods) recoveryArgs(n *liveNode) []string {
+	page, err := os.ReadFile("../docs/install.md")
+	_, text, _ := strings.Cut(string(page), "```yaml\n# recover.yaml")
+	text, _, _ = strings.Cut(text, "```")
+	var pod struct{ Spec podSpec }
+	err = errors.Join(err, yaml.Unmarshal([]byte(strings.ReplaceAll(text, "/data/node", n.data)), &pod))
+	if err != nil || len(pod.Spec.Containers) != 1 {
+		p.t.Fatalf("the manual has no pod for the recovery: %v", err)
+	}
+	return pod.Spec.Containers[0].Args
 }
 
 // uninstall tells all pods to stop. The first one is gone before the others hear of it.
@@ -295,7 +349,7 @@ func (p *pods) add() *liveNode {
 		}
 	}
 	n := &liveNode{
-		t: p.t, id: id, native: at("7401"), peer: at("7411"), http: at("7441"), log: dir + ".log",
+		t: p.t, id: id, native: at("7401"), peer: at("7411"), http: at("7441"), log: dir + ".log", data: filepath.Join(dir, "node"),
 		launcher: launcher, args: append(p.set.Args, "--stop-with-stdin", "--stop-delay", "10ms"),
 	}
 	p.issue(n)

@@ -25,6 +25,7 @@ type simNemesis struct {
 	outvotes bool                     // system clocks jump, and nodes compare them; otherwise nodes believe their clocks
 	works    func(what string) error  // a disk that does
 	storms   sync.WaitGroup
+	spoiled  bool     // a disk was wiped or damaged
 	renewed  struct { // the replica that another one replaces
 		node  string
 		group uint64
@@ -87,6 +88,10 @@ func (n *simNemesis) strike() {
 		n.heal()
 	}
 	act := acts[n.random.IntN(len(acts))]
+	if n.random.IntN(12) == 0 {
+		n.spoilDisk()
+		return
+	}
 	n.service.tally.fault(act.kind)
 	act.act()
 }
@@ -162,7 +167,7 @@ func (n *simNemesis) killAll() {
 
 // renew lets a group get another replica on the same node, with all of its data. That happens once, since groups need the others meanwhile.
 func (n *simNemesis) renew() {
-	if n.renewed.node != "" {
+	if n.renewed.node != "" || n.spoiled && !n.cluster.isWhole() {
 		return
 	}
 	n.heal()
@@ -176,6 +181,10 @@ func (n *simNemesis) renew() {
 
 // awaitRenewed waits until the new replica is there.
 func (n *simNemesis) awaitRenewed() {
+	if n.spoiled { // replicas may have moved since
+		n.cluster.awaitWhole()
+		return
+	}
 	renewed := func() bool {
 		role := n.cluster.replicaStatus(n.renewed.node, n.renewed.group).Role
 		return role == "leader" || role == "follower"

@@ -40,11 +40,11 @@ func (n *liveNode) takeSnapshot() string {
 	return found[0]
 }
 
-// TestDamageIsNamedAndMended: a node that finds a damaged file does not start, and names it. It
+// TestDamageIsNamedAndMended: a single node that finds a damaged file does not start, and names it. It
 // starts once the file is as it was or, where the error says so, is gone.
 func TestDamageIsNamedAndMended(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, "--groups", "1")
+	c := startCluster(t, 1, "--groups", "1", "--replicas", "1")
 	c.set("a", "1")
 	n := c.nodes[0]
 	state, clusterMap := filepath.Join(n.takeSnapshot(), "state.bin"), filepath.Join(n.data, "cluster-map")

@@ -12,19 +12,44 @@ import (
 	"github.com/ringraft/ringraft/client"
 )
 
-// TestWipedNodeIsRefused empties a node's directory and starts it under its old id:
-// it must not vote again, and the cluster goes on without it.
-func TestWipedNodeIsRefused(t *testing.T) {
+// TestWipedOrDamagedNodeRejoins with TLS, and with the flags that it always had.
+func TestWipedOrDamagedNodeRejoins(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
+	c, _ := startSecuredCluster(t, 3)
 	c.set("before", "1")
-	wiped := c.nodes[2]
-	wiped.stop()
-	wiped.wipe()
-	wiped.refuse("restore its directory")
+	n := c.nodes[2]
+	for _, damage := range []func(){n.wipe, func() { remove(t, filepath.Join(n.data, "groups", fmt.Sprint("0.", c.joinedAt(n)), "stable.db")) }} {
+		before := c.joinedAt(n)
+		n.kill()
+		damage()
+		n.start()
+		c.waitCaughtUp()
+		if c.joinedAt(n) == before {
+			t.Error("the node has its old identity")
+		}
+	}
 	c.want("before", "1")
-	c.set("after", "2")
-	c.want("after", "2")
+}
+
+func (c *liveCluster) joinedAt(n *liveNode) (epoch uint64) {
+	listed, _ := c.clusterMap().Node(n.id)
+	return listed.Joined
+}
+
+func TestSecondProcessPushesOutNoLivingNode(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, "--groups", "1")
+	addresses := freeAddresses(t, 2)
+	second := &liveNode{t: t, id: "n3", log: filepath.Join(t.TempDir(), "log")}
+	t.Cleanup(second.end)
+	second.args = []string{"server", "--id", "n3", "--data", t.TempDir(), "--native", addresses[0], "--peer", addresses[1], "--join", c.nodes[0].peer, "--stop-with-stdin"}
+	second.refuse("n3 is running at")
+	c.nodes[2].kill() // as for a restart
+	second.start()
+	eventually(t, "the second process waits", func() error { return second.logHas("may still be running") })
+	if c.joinedAt(second) != 0 {
+		t.Error("n3 was replaced")
+	}
 }
 
 // TestWipedNodeDoesNotMakeAQuorum leaves acknowledged writes on one node that is
@@ -42,7 +67,8 @@ func TestWipedNodeDoesNotMakeAQuorum(t *testing.T) {
 
 	wiped.wipe()
 	away.start()
-	wiped.refuse("restore its directory")
+	wiped.start()
+	eventually(t, "the wiped node waits", func() error { return wiped.logHas("no majority") })
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	if v, err := c.client.Get(ctx, "key-0", client.At(client.Linearizable)); err == nil {
@@ -73,32 +99,17 @@ func (n *liveNode) wipe() {
 	}
 }
 
-// TestNodeThatLostAReplicaIsRefused removes the log of one group by hand.
-func TestNodeThatLostAReplicaIsRefused(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 3)
-	c.set("before", "1")
-	robbed := c.nodes[1]
-	robbed.stop()
-	if err := os.RemoveAll(filepath.Join(robbed.data, "groups", "2.1")); err != nil {
-		t.Fatal(err)
-	}
-	robbed.refuse("must not vote again")
-	c.want("before", "1")
-	c.set("after", "2")
-}
-
 // TestNodeWithoutAllOfItsLogIsRefused cuts a log that was written off in its middle,
-// or takes all of it, as no crash does: what the node has acknowledged is gone.
+// or takes all of it, as no crash does: what the node has acknowledged is gone, and no other node has it.
 func TestNodeWithoutAllOfItsLogIsRefused(t *testing.T) {
 	t.Parallel()
 	if *logFlag == "bolt" {
 		t.Skip("a log of the kind bolt has no segments")
 	}
-	c := startCluster(t, 3, "--groups", "1")
+	c := startCluster(t, 1, "--groups", "1", "--replicas", "1")
 	records := numbered(1000)
 	c.startImport(records).finish()
-	robbed := c.nodes[1]
+	robbed := c.nodes[0]
 	robbed.stop()
 	segments, err := filepath.Glob(filepath.Join(robbed.data, "log", "*.seg"))
 	if err != nil || len(segments) == 0 {
@@ -110,7 +121,6 @@ func TestNodeWithoutAllOfItsLogIsRefused(t *testing.T) {
 		remove(t, segment)
 	}
 	robbed.refuse("damaged")
-	c.wantAll(records)
 }
 
 // TestNodeOfAnotherClusterIsRefused starts new nodes that name one of a living

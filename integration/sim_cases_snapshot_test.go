@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -49,10 +50,10 @@ func (s agingSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return meta, io.NopCloser(bytes.NewReader(b)), nil
 }
 
-// TestSimNodeWithADamagedSnapshotDoesNotStart: it has older state too, but what lies
+// TestSimReplicaWithADamagedSnapshotDoesNotStart: it has older state too, but what lies
 // between that and its log it has acknowledged and cannot know any more. It says so,
 // and the others go on.
-func TestSimNodeWithADamagedSnapshotDoesNotStart(t *testing.T) {
+func TestSimReplicaWithADamagedSnapshotDoesNotStart(t *testing.T) {
 	simulateShortLogs(t, 1, func(t *testing.T, c *simCluster) {
 		for range 2 { // so often snapshots are taken, and the log then begins behind the first
 			c.fillLog("k", 300)
@@ -62,13 +63,9 @@ func TestSimNodeWithADamagedSnapshotDoesNotStart(t *testing.T) {
 		s := c.nodes[bad]
 		s.wrap = func(shard.Store) shard.Store { return agingStore{s.store, 1} }
 		c.restart(bad)
-		select {
-		case err := <-s.node.Failed():
-			if !strings.Contains(err.Error(), "group 1") || !strings.Contains(err.Error(), "snapshot") {
-				t.Errorf("the node fails with %q, want one about the snapshot of group 1", err)
-			}
-		case <-time.After(time.Minute):
-			t.Error("the node does not fail")
+		synctest.Wait()
+		if status := c.replicaStatus(bad, 1); status.Role != "quarantined" || !strings.Contains(status.Reason, "snapshot") {
+			t.Errorf("the replica is %+v, want a quarantine for its snapshot", status)
 		}
 		for i := range 100 {
 			key := fmt.Appendf(nil, "k%d", i)

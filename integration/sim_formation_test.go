@@ -153,14 +153,6 @@ func TestSimFormationRefusesAnotherSet(t *testing.T) {
 			wants(t, c.start("n4"), "is no member")
 		})
 	})
-	t.Run("a wiped member", func(t *testing.T) {
-		unformed(t, func(t *testing.T, c *simCluster) {
-			c.form()
-			c.halt("n3")
-			c.nodes["n3"] = newSimNode(t, "n3")
-			wants(t, c.start("n3"), "another data directory")
-		})
-	})
 }
 
 // startAndIgnore starts nodes at once and does not ask whether they could.

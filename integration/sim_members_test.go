@@ -231,34 +231,15 @@ func TestSimReplicasInQuarantineAreReplaced(t *testing.T) {
 	})
 }
 
-// TestSimStrangersCannotJoin: not with a name that is taken, and not as an older or newer version.
+// TestSimStrangersCannotJoin as an older version. TestSecondProcessPushesOutNoLivingNode has a name that is taken.
 func TestSimStrangersCannotJoin(t *testing.T) {
 	simulate(t, 2, func(t *testing.T, c *simCluster) {
-		try := func(id string, features shard.Features) error {
-			s := newSimNode(t, id)
-			s.join = []string{"n1"}
-			c.tune = func(cfg *shard.Config) { cfg.Features = features }
-			running := c.nodes[id]
-			if running != nil {
-				c.halt(id)
-			}
-			c.nodes[id] = s
-			err := c.start(id)
-			c.halt(id)
-			c.tune = nil
-			if c.nodes[id] = running; running != nil {
-				c.restart(id)
-			}
-			return err
-		}
-		known := shard.Features{Oldest: op.OldestFeatures, Newest: op.NewestFeatures}
-		if err := try("n2", known); err == nil || !strings.Contains(err.Error(), "ringraft cluster replace n2") {
-			t.Errorf("another node with the name n2: %v", err)
-		}
-		if err := try("n4", shard.Features{Newest: op.NewestFeatures - 1}); err == nil || !strings.Contains(err.Error(), "install the version") {
+		c.nodes["n4"] = newSimNode(t, "n4")
+		c.nodes["n4"].join = []string{"n1"}
+		c.tune = func(cfg *shard.Config) { cfg.Features = shard.Features{Newest: op.NewestFeatures - 1} }
+		if err := c.start("n4"); err == nil || !strings.Contains(err.Error(), "install the version") {
 			t.Errorf("a node that does not know the cluster's level: %v", err)
 		}
-		delete(c.nodes, "n4")
 	})
 }
 

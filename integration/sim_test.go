@@ -107,12 +107,12 @@ func inFakeTime(t *testing.T, run func(t *testing.T)) {
 // simPeers makes a peer.Network what a node needs.
 type simPeers struct {
 	*peer.Network
-	self peer.Identity
+	store shard.Store
 }
 
 func (p simPeers) Join(cluster string) {
-	p.self.Cluster = cluster
-	if err := p.SetSelf(p.self); err != nil {
+	id := p.store.Identity()
+	if err := p.SetSelf(peer.Identity{Cluster: cluster, Node: id.Node, Incarnation: id.Incarnation}); err != nil {
 		panic(err)
 	}
 }
@@ -142,6 +142,12 @@ func newUnformedCluster(t *testing.T, n, groups int) *simCluster {
 // newSimNode returns a node with an empty data directory.
 func newSimNode(t *testing.T, id string) *simNode {
 	s := &simNode{id: id, stall: make(chan string, 1)}
+	s.wipe(t)
+	return s
+}
+
+// wipe gives a stopped node an empty data directory.
+func (s *simNode) wipe(t *testing.T) {
 	onStall := func(what string, _ time.Time) {
 		select {
 		case s.stall <- what:
@@ -149,10 +155,9 @@ func newSimNode(t *testing.T, id string) *simNode {
 		}
 	}
 	var err error
-	if s.store, err = storage.NewMemory(storage.Config{Node: id, OnStall: onStall}, s.write); err != nil {
+	if s.store, err = storage.NewMemory(storage.Config{Node: s.id, OnStall: onStall}, s.write); err != nil {
 		t.Fatal(err)
 	}
-	return s
 }
 
 // form starts all nodes and waits until every group has a leader that answers.
@@ -232,7 +237,7 @@ func (c *simCluster) start(id string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	ctx = clustertime.WithSystemClock(ctx, func() time.Time { return time.Now().Add(time.Duration(s.skew.Load())) })
-	return node.Start(ctx, simPeers{net, self}, c.late.wrap(s.caller.DoPart))
+	return node.Start(ctx, simPeers{net, store}, c.late.wrap(s.caller.DoPart))
 }
 
 // halt stops a node: its network at once, as if it had died, then the rest.

@@ -9,7 +9,7 @@ type Report struct {
 	Silent, Unfit map[string]bool
 	// Broken are the replicas in quarantine.
 	Broken map[Site]bool
-	// Outdated are the broken replicas that only lack their last writes.
+	// Outdated are the broken replicas that only lack their last writes, or have damaged files. A new copy on the same node cures them.
 	Outdated map[Site]bool
 	// Bytes is the size of each group. Memory is what each node has for its replicas, in bytes. A node without an entry counts
 	// as equal to the others.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -72,8 +73,10 @@ func TestDamagedSettingsAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = memory.SaveSettings([]byte(`{"flags":`)) // never fails
-	if _, err := open(Config{}, parts{store: memory}); err == nil || !strings.Contains(err.Error(), "settings.json") {
-		t.Errorf("got %v, want the name of the file", err)
+	var log strings.Builder
+	settings := loadSettings(memory, slog.New(slog.NewTextHandler(&log, nil)))
+	if settings.lastFlags() != nil || !strings.Contains(log.String(), "settings.json") {
+		t.Errorf("got %+v and the log %q, want no flags and the name of the file", settings.lastFlags(), &log)
 	}
 }
 

@@ -45,7 +45,7 @@ type Config struct {
 	// Zone is where the node is: a rack or a building. The replicas of a group are in different zones, if possible.
 	Zone string
 	// Join are addresses, as AdvertisePeer, of some nodes whose cluster this node joins. A node that already belongs to a
-	// cluster ignores them, and so does one that Init lists. With both, all nodes can be started alike.
+	// cluster ignores them. One that Init lists uses them only to rejoin. With both, all nodes can be started alike.
 	Join []string
 	// Groups is the number of groups in a new cluster, from 1 to 1,024. 0 means 4.
 	Groups int
@@ -217,7 +217,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	err := c.check() // it changes c: Init or Join is dropped
+	err := c.check() // it changes c: Init may be dropped
 	return c, err
 }
 
@@ -343,12 +343,8 @@ func (c *Config) checkInit() error {
 			return err
 		}
 	}
-	if len(c.Join) > 0 && len(c.Init) > 0 {
-		if slices.ContainsFunc(c.Init, func(m Member) bool { return m.ID == c.ID }) {
-			c.Join = nil
-		} else {
-			c.Init = nil
-		}
+	if len(c.Join) > 0 && !slices.ContainsFunc(c.Init, func(m Member) bool { return m.ID == c.ID }) {
+		c.Init = nil
 	}
 	return nil
 }

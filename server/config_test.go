@@ -136,7 +136,7 @@ func TestNodesOfAClusterCanBeStartedAlike(t *testing.T) {
 	t.Parallel()
 	for id, joins := range map[string]bool{"n1": false, "n2": true} {
 		cfg := Config{ID: id, Init: []Member{{ID: "n1", Peer: "127.0.0.1:1"}}, Join: []string{"127.0.0.1:1"}}
-		if err := cfg.checkInit(); err != nil || (len(cfg.Join) > 0) != joins || (len(cfg.Init) > 0) == joins {
+		if err := cfg.checkInit(); err != nil || len(cfg.Join) == 0 || (len(cfg.Init) > 0) == joins {
 			t.Errorf("%s: Init %v, Join %v, %v", id, cfg.Init, cfg.Join, err)
 		}
 	}

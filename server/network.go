@@ -103,9 +103,11 @@ type peers struct {
 func (p peers) Join(cluster string) {
 	self := p.node.self
 	self.Cluster = cluster
+	self.Incarnation = p.node.store.Identity().Incarnation // a damaged node takes a new one
 	if self == p.node.self {
 		return
 	}
+	p.node.self = self
 	if err := p.SetSelf(self); err != nil {
 		p.node.log.Error("the node cannot tell other nodes to which cluster it belongs; restart it", "cluster", cluster, "err", err)
 	}

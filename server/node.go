@@ -43,7 +43,7 @@ type Node struct {
 	settings  *savedSettings
 	shard     *shard.Node
 	network   *peer.Network
-	self      peer.Identity  // as it was at the start
+	self      peer.Identity  // as the network has it; the shard's Start owns it
 	caller    *caller.Caller // asks the cluster, for the fronts and for the node
 	backlogs  *backlog.Monitor
 	fronts    fronts
@@ -170,10 +170,7 @@ func (n *Node) open(given parts) (err error) {
 			return err
 		}
 	}
-	n.settings, err = loadSettings(n.store)
-	if err != nil {
-		return err
-	}
+	n.settings = loadSettings(n.store, n.log)
 	if err := n.listen(given.fabric == nil); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"sync"
 
@@ -25,16 +26,18 @@ type settingsDocument struct {
 	Directives map[string]int64 `json:"directives,omitzero"`
 }
 
-func loadSettings(from store) (*savedSettings, error) {
+// loadSettings treats a damaged file as a missing one, which changes no setting of the cluster.
+func loadSettings(from store, log *slog.Logger) *savedSettings {
 	s := &savedSettings{store: from}
 	encoded, err := from.LoadSettings()
 	if err == nil && encoded != nil {
 		err = json.Unmarshal(encoded, &s.document)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the file %s in the data directory cannot be read: %w; delete it, which changes no setting of the cluster", storage.SettingsFile, err)
+		log.Warn("a damaged file is ignored; repeat any CONFIG SET of this node's own settings", "file", storage.SettingsFile, "err", err)
+		s.document = settingsDocument{}
 	}
-	return s, nil
+	return s
 }
 
 func (s *savedSettings) lastFlags() *clusterFlags {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // This file keeps a node's cluster map. Maps come from the data directory, from the meta group's log, and from other nodes.
@@ -48,8 +49,7 @@ func (v *clusterView) load() error {
 	}
 	m, err := meta.DecodeMap(b)
 	if err != nil {
-		return fmt.Errorf("the file cluster-map in the data directory is damaged: %w; "+
-			"delete it and start the node with --init, as the first time: it gets the map from the cluster", err)
+		return fmt.Errorf("the file cluster-map in the data directory is %w: %w; on a single node, delete it, and start with the original flags", storage.ErrDamaged, err)
 	}
 	v.current.Store(&m)
 	if m.Epoch > 0 {

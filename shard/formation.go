@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +29,7 @@ import (
 //
 // A node that hears from a formed node takes the set from it. So the cluster stays one, even if a
 // node is wiped or lost while the others form. A node whose directory was wiped has a new
-// incarnation. The formed nodes remember the old one, and refuse it.
+// incarnation. The formed nodes remember the old one, and refuse it. It then joins, see rejoin.go.
 
 // greetPeriod is how often a node that is not formed greets the nodes that it does not know yet.
 const greetPeriod = 200 * time.Millisecond
@@ -61,11 +62,16 @@ type membership struct {
 	health    *health.Monitor
 	current   func() *placement.Map
 	changeMap func(context.Context, meta.Command) meta.Result
+	readmit   func(context.Context, placement.Node) meta.Result
 	awaited   func() string // what a starting node waits for
 	fail      func(error)   // ends the node
 
 	seeds   atomic.Value // map[string]string: the addresses that the node has joined by
 	refused int          // checkExpelled owns it
+
+	rejoining atomic.Bool            // the node knows that its cluster exists, so it forms none
+	claimed   atomic.Pointer[claim]  // see noteStranger
+	waiting   atomic.Pointer[string] // see noteWaiting
 }
 
 // greet answers a node that wants to form a cluster, or to join the cluster that it belongs to. An
@@ -74,7 +80,10 @@ type membership struct {
 func (ms *membership) greet(from Caller, wanted op.Hash) greeting {
 	id, g := ms.cfg.Store.Identity(), greeting{Node: ms.cfg.ID}
 	remembered, member := id.Members[from.Node]
+	_, listed := ms.current().Node(from.Node)
 	switch {
+	case id.Cluster == "" && ms.rejoining.Load():
+		g.Refusal = fmt.Sprintf("%s waits to rejoin a cluster that knows it with %s", id.Node, otherDirectory)
 	case id.Cluster == "" && len(ms.cfg.Init) > 0 && wanted != ms.cfg.Hash:
 		g.Refusal = fmt.Sprintf("%s would form the cluster with --slots %s, and %s with --slots %s; give all members the same version and the same --slots",
 			id.Node, ms.cfg.Hash, from.Node, wanted)
@@ -85,10 +94,10 @@ func (ms *membership) greet(from Caller, wanted op.Hash) greeting {
 			g.Incarnation = id.Incarnation
 			g.Zone = ms.cfg.Zone
 		}
-	case !member:
+	case !member && !listed:
 		g.Refusal = fmt.Sprintf("%s belongs to a cluster of which this node is no member; --init forms new clusters only", id.Node)
-	case remembered != from.Incarnation:
-		g.Refusal = fmt.Sprintf("%s belongs to a cluster and knows %s with another data directory; "+
+	case remembered != from.Incarnation || id.Joined != 0:
+		g.Refusal = fmt.Sprintf("%s belongs to a cluster and knows %s with "+otherDirectory+"; "+
 			"an emptied node must not come back under its old id: restore its directory as it was or, if that is gone, run ringraft cluster replace %s, and start it with --join instead of --init",
 			id.Node, from.Node, from.Node)
 	default:
@@ -107,8 +116,67 @@ func initIDs(init []Member) []string {
 	return ids
 }
 
+// errExists means that the cluster has formed without this data directory.
+var errExists = errors.New("the cluster exists already")
+
+// enter makes a node without a cluster a member of one.
+func (ms *membership) enter(ctx context.Context) error {
+	defer ms.waiting.Store(nil)
+	if len(ms.cfg.Init) > 0 && !ms.rejoining.Load() {
+		err := ms.form(ctx)
+		if !errors.Is(err, errExists) {
+			return err
+		}
+		ms.rejoining.Store(true)
+		ms.health.Set(health.Health{})
+		ms.log.Warn("the data directory is empty, but the cluster exists; the node rejoins once its groups have a sound majority without it")
+	}
+	return ms.join(ctx)
+}
+
+// claim is a call from a node outside Init that takes this one for a member of its cluster.
+type claim struct {
+	node string
+	at   time.Time
+}
+
+// claimTime is how long a claim keeps a cluster from forming. Nodes ask a missing neighbour for its status more often.
+const claimTime = 2 * health.CalmPeriod
+
+// noteStranger notes a call for members from a node of another cluster. If all nodes in Init were emptied, it is the only sign of theirs.
+func (ms *membership) noteStranger(node string) {
+	if !slices.Contains(initIDs(ms.cfg.Init), node) {
+		ms.claimed.Store(&claim{node, time.Now()})
+	}
+}
+
+// claimant returns the node whose claim keeps this one from forming a cluster, or "".
+func (ms *membership) claimant() string {
+	last := ms.claimed.Load()
+	if last == nil || time.Since(last.at) >= claimTime || ms.cfg.Store.Identity().Cluster != "" {
+		return ""
+	}
+	return last.node
+}
+
+// knownElsewhere reports whether a node in Join, and not in Init, has this one in its cluster.
+func (ms *membership) knownElsewhere(ctx context.Context) bool {
+	others := slices.DeleteFunc(ms.contacts(), func(address string) bool {
+		return slices.ContainsFunc(ms.cfg.Init, func(m Member) bool { return m.Peer == address })
+	})
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	known := make([]bool, len(others))
+	inParallel(others, func(i int, address string) {
+		var g greeting
+		err := ms.peers.askAt(ctx, address, callGreet, greeting{Hash: ms.cfg.Hash}, &g)
+		known[i] = err == nil && strings.Contains(g.Refusal, otherDirectory)
+	})
+	return slices.Contains(known, true)
+}
+
 // form makes this node a member of the cluster in Init. It waits until all members have answered,
-// or one that is already formed, or until ctx ends.
+// or one that is already formed, or until ctx ends. It returns errExists if the node must join instead.
 func (ms *membership) form(ctx context.Context) error {
 	self := ms.cfg.Store.Identity()
 	members := map[string]string{self.Node: self.Incarnation}
@@ -116,6 +184,7 @@ func (ms *membership) form(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		ms.awaitMembers(members)
+		exists := false
 		for _, m := range ms.cfg.Init {
 			if _, known := members[m.ID]; known {
 				continue
@@ -123,6 +192,10 @@ func (ms *membership) form(ctx context.Context) error {
 			var g greeting
 			if err := ms.peers.ask(ctx, m.ID, callGreet, greeting{Hash: ms.cfg.Hash}, &g); err != nil {
 				ms.log.Debug("member not heard yet", "peer", m.ID, "err", err)
+				continue
+			}
+			if g.Node == m.ID && strings.Contains(g.Refusal, otherDirectory) {
+				exists = true
 				continue
 			}
 			if err := ms.checkGreeting(m.ID, g); err != nil {
@@ -133,7 +206,12 @@ func (ms *membership) form(ctx context.Context) error {
 			}
 			members[m.ID] = g.Incarnation
 		}
-		if len(members) == len(ms.cfg.Init) {
+		if exists || ms.knownElsewhere(ctx) {
+			return errExists
+		}
+		if node := ms.claimant(); node != "" {
+			ms.noteWaiting(node + " has this node in its cluster: add its address to --join, or stop it to form a new cluster")
+		} else if len(members) == len(ms.cfg.Init) {
 			return ms.cfg.Store.Form(clusterID(members, ms.cfg.Hash), members)
 		}
 		select {
@@ -283,7 +361,7 @@ func (ms *membership) verify(node, incarnation string) error {
 		return fmt.Errorf("%s %s", node, noMember)
 	}
 	if known != incarnation {
-		return fmt.Errorf("%s has another data directory than the member with this name; start it with its old directory", node)
+		return fmt.Errorf("%s has %s than the member with this name; restart it, and it rejoins", node, otherDirectory)
 	}
 	return nil
 }
@@ -293,6 +371,8 @@ const (
 	noMember = "is no member of this cluster"
 	// givenUp is in what it tells one whose data directory is not in the cluster any more. That stays so. Nodes of earlier releases match both texts.
 	givenUp = "it was given up"
+	// otherDirectory is in what all releases tell a node whose id belongs to another incarnation.
+	otherDirectory = "another data directory"
 )
 
 // Address returns where a node listens for other nodes. It takes the address from the cluster map,
@@ -325,7 +405,7 @@ func (ms *membership) checkIdentity() error {
 	if id.Cluster != "" && len(ms.cfg.Init) > 0 {
 		ms.log.Info("--init is ignored: this node already belongs to a cluster", "cluster", id.Cluster)
 	}
-	if id.Cluster == "" && len(ms.cfg.Init) == 0 && len(ms.cfg.Join) == 0 {
+	if id.Cluster == "" && len(ms.cfg.Init) == 0 && len(ms.cfg.Join) == 0 && !ms.rejoining.Load() {
 		return op.Invalid("init", "is needed for a new cluster, or --join for one that exists: the data directory belongs to no cluster yet")
 	}
 	return ms.checkHash(id.Cluster)

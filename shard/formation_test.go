@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -17,6 +18,7 @@ func TestIncarnationsAreToldToMembersOnly(t *testing.T) {
 	}
 	defer store.Close()
 	ms := membership{cfg: &Config{ID: "n1", Native: "n1:1", Peer: "n1:2", Store: store, Init: []Member{{"n1", "n1:2"}, {"n2", "n2:2"}}}}
+	ms.current = func() *placement.Map { return new(placement.Map) }
 	own := store.Identity().Incarnation
 	expect := func(from Caller, told bool, refusal string) {
 		t.Helper()

@@ -82,7 +82,7 @@ func newOutsider(t *testing.T, peers Peers) *Node {
 	if err := store.Form("c", map[string]string{"n4": store.Identity().Incarnation}); err != nil {
 		t.Fatal(err)
 	}
-	if err := store.SaveMap(op.EncodeDetail(m)); err != nil {
+	if err := saveMap(store, m); err != nil {
 		t.Fatal(err)
 	}
 	n, err := New(Config{ID: "n4", Native: "n4:1", Peer: "n4:2", Store: store})

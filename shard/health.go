@@ -94,7 +94,8 @@ const (
 	HotKey         = Cause(health.HotKey)    // gets most requests of a node; the cluster stays healthy
 	FewCopies      = Cause(health.FewCopies) // a group has fewer replicas than it should have
 	Stopping       = Cause(health.Stopping)
-	Migrating      = Cause(health.Migrating) // an import or a move from Redis is unfinished; the cluster stays healthy
+	Migrating      = Cause(health.Migrating)  // an import or a move from Redis is unfinished; the cluster stays healthy
+	LostWrites     = Cause(health.LostWrites) // a node keeps committed entries that their group has lost
 
 	SnapshotDamaged = Cause(health.SnapshotDamaged) // of a running replica
 )

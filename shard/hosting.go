@@ -64,7 +64,9 @@ func (rs *replicaSet) follow(m placement.Map) error {
 	if m.Epoch < rs.store.Identity().Joined {
 		return nil // it gets all maps, from the first one on, and an old one may name a node with its id that had other data
 	}
-	if _, known := m.Node(rs.self); !known && m.FeatureLevel >= op.Elastic {
+	self, known := m.Node(rs.self)
+	replaced := self.Joined > rs.store.Identity().Joined
+	if replaced || !known && m.FeatureLevel >= op.Elastic {
 		return ErrRemoved
 	}
 	wanted := rs.wanted(m)
@@ -110,6 +112,7 @@ func (rs *replicaSet) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
 		if id.Group == meta.Group || id.Generation > m.Epoch || wanted[id.Group].replicaHere.Generation == id.Generation {
 			continue
 		}
+		reason, _ := rs.quarantined(id.Group)
 		rs.mu.Lock()
 		delete(rs.outOfService, id.Group)
 		delete(rs.lastEntries, id.Group)
@@ -125,7 +128,7 @@ func (rs *replicaSet) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
 		if old != nil {
 			err = old.close()
 		}
-		if err = errors.Join(err, rs.store.Drop(id.Group, id.Generation)); err != nil {
+		if err = errors.Join(err, rs.discard(id, reason)); err != nil {
 			rs.log.Warn("a replica that moved away cannot be deleted; check the disk", "group", id.Group, "err", err)
 			continue
 		}
@@ -148,7 +151,7 @@ func (rs *replicaSet) openLocked(id uint64, h hosting) error {
 	served := make(chan struct{})
 	g, err := rs.open(id, h, served)
 	if err != nil {
-		return fmt.Errorf("open the replica of group %d: %w", id, err)
+		return rs.quarantineDamaged(id, fmt.Errorf("open the replica of group %d: %w", id, err))
 	}
 	rs.mu.Lock()
 	closed := rs.closed

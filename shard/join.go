@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,9 @@ type application struct {
 	Room     int64    `codec:"room,omitempty"`
 	Features Features `codec:"features"`
 	Slots    string   `codec:"slots,omitempty"` // the hash that the cluster must have; "" is any
+
+	Damaged bool   `codec:"damaged,omitempty"` // the node has files, and sets them aside if it is admitted
+	Cluster string `codec:"cluster,omitempty"` // to which they belong, if that is known
 }
 
 // welcome is the answer.
@@ -35,12 +39,14 @@ type welcome struct {
 	Epoch   uint64            `codec:"epoch"`   // at which it has joined
 	Members map[string]string `codec:"members"` // all nodes, with their incarnations
 	Peers   map[string]string `codec:"peers"`   // the addresses of some
+
+	Starting bool `codec:"starting,omitempty"` // it is Busy because the answering node has not started
 }
 
 // joinPause is the time between two rounds of questions.
 const joinPause = 500 * time.Millisecond
 
-// join makes this node a member of the cluster to which the nodes in Join belong. It waits until one of them answers, or
+// join makes this node a member of the cluster to which its contacts belong. It waits until one of them answers, or
 // until ctx ends.
 func (ms *membership) join(ctx context.Context) error {
 	self := ms.cfg.Store.Identity()
@@ -48,23 +54,28 @@ func (ms *membership) join(ctx context.Context) error {
 	if ms.cfg.RequireHash {
 		a.Slots = ms.cfg.Hash.String()
 	}
-	request := append([]byte{byte(callJoin)}, op.EncodeDetail(a)...)
+	a.Damaged = damageOf(ms.cfg.Store) != nil
+	a.Cluster = ms.current().Cluster
 	for {
-		last := ""
-		for _, address := range ms.cfg.Join {
+		last := "--join names no other node"
+		fromMember := "" // the reason of a member says more than that of other nodes
+		for _, address := range ms.contacts() {
 			var w welcome
-			b, err := ms.peers.CallAt(ctx, address, request)
-			if err == nil {
-				err = op.DecodeDetail(b, &w)
-			}
+			err := ms.peers.askAt(ctx, address, callJoin, a, &w)
 			switch {
 			case err != nil:
 				last = fmt.Sprintf("%s does not answer: %v", address, err)
 				continue
+			case strings.Contains(w.Refusal, otherDirectory): // an older version, which waits for an operator
+				fromMember = cmp.Or(fromMember, w.Refusal)
+				continue
+			case w.Starting:
+				last = w.Busy
+				continue
 			case w.Refusal != "":
 				return formationError("%s says: %s", address, w.Refusal)
 			case w.Busy != "":
-				last = w.Busy
+				fromMember = cmp.Or(fromMember, w.Busy)
 				continue
 			case len(w.Members) == 0:
 				last = address + " names no members of its cluster"
@@ -77,7 +88,8 @@ func (ms *membership) join(ctx context.Context) error {
 			ms.seeds.Store(w.Peers)
 			return ms.cfg.Store.Join(w.Cluster, w.Members, w.Epoch)
 		}
-		ms.log.Info("waiting for the cluster to join", "reason", last)
+		last = cmp.Or(fromMember, last)
+		ms.noteWaiting(last)
 		if !tasks.Pause(ctx, joinPause) {
 			return fmt.Errorf("joining the cluster: %s: %w", last, ctx.Err())
 		}
@@ -87,9 +99,14 @@ func (ms *membership) join(ctx context.Context) error {
 // admit answers a node that wants to join.
 func (ms *membership) admit(ctx context.Context, from Caller, a application) welcome {
 	id, m := ms.cfg.Store.Identity(), *ms.current()
+	old, listed := m.Node(from.Node)
 	switch {
+	case ms.waiting.Load() != nil:
+		return welcome{Busy: id.Node + " waits to join, too", Starting: true}
 	case id.Cluster == "" || m.Epoch == 0 || !ms.started():
-		return welcome{Busy: ms.awaited()}
+		return welcome{Busy: ms.awaited(), Starting: true}
+	case a.Damaged && (!listed || a.Cluster != "" && a.Cluster != id.Cluster):
+		return welcome{Refusal: "the damaged data directory belongs to no member of this cluster: empty it to add the node"}
 	case m.FeatureLevel < op.Elastic:
 		return welcome{Refusal: "the cluster is at an older feature level, at which no node can join: update all nodes, then run ringraft cluster upgrade"}
 	case a.Features.Newest < m.FeatureLevel:
@@ -101,7 +118,13 @@ func (ms *membership) admit(ctx context.Context, from Caller, a application) wel
 		return welcome{Refusal: "the node names no addresses"}
 	}
 	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room}, ms.current())
-	if err := ms.changeMap(ctx, meta.Command{Join: &joined}).Err(); err.Is(op.ErrRefused) {
+	var result meta.Result
+	if listed && old.Incarnation != from.Incarnation && (old.State != placement.Lost || a.Damaged) {
+		result = ms.readmit(ctx, joined)
+	} else {
+		result = ms.changeMap(ctx, meta.Command{Join: &joined})
+	}
+	if err := result.Err(); err.Is(op.ErrRefused) {
 		return welcome{Refusal: err.Message}
 	} else if err != nil {
 		return welcome{Busy: err.Message}

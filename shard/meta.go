@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
@@ -14,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/witness"
 )
 
 // The meta group owns the cluster map. Every change of the map goes through its leader.
@@ -33,6 +35,10 @@ type metaConfig struct {
 	statuses func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
 	health   *health.Monitor
 	peers    *peerClient
+
+	// See consensus.Config.
+	witnessed  []witness.Progress
+	onConflict func()
 }
 
 // metaReplica is this node's part of the meta group.
@@ -42,6 +48,7 @@ type metaReplica struct {
 	state   *meta.State
 	news    tasks.Signal // the map has changed
 	management
+	replacing atomic.Bool // see replaceMember
 
 	ctx        context.Context
 	stop       context.CancelFunc
@@ -56,6 +63,7 @@ func openMeta(c metaConfig, host *consensus.Host) (*metaReplica, error) {
 	r, err := host.Open(consensus.Config{
 		Group: meta.Group, Generation: max(c.joined, metaGeneration), Members: metaMembers(c.members), Joining: c.joined != 0,
 		Machine: consensus.SmallMachine(state), Blank: func() []byte { return op.EncodeDetail(meta.Command{}) },
+		Witnessed: c.witnessed, Sole: soleVoter(c.self.ID, c.current().Voters()), OnConflict: c.onConflict, RecoveryGap: recoveredIndexes / 2,
 	})
 	if err != nil {
 		return nil, err
@@ -110,6 +118,9 @@ func (m *metaReplica) maintain() error {
 			return err
 		}
 		return asError(m.propose(m.ctx, meta.Command{Init: &first}).Err())
+	}
+	if known, _ := current.Node(m.self.ID); known.Joined > m.joined {
+		return nil // the entry is that of this node's successor
 	}
 	if known, ok := current.Node(m.self.ID); ok && (known.Incarnation != m.self.Incarnation || known.Native != m.self.Native || known.Zone != m.self.Zone || known.Peer != m.self.Peer ||
 		known.Room != atLevel(m.self, current).Room) {

@@ -94,7 +94,7 @@ func TestNodeWithANewAddressMakesItKnownBeforeTheLeaderReachesIt(t *testing.T) {
 		if err := store.Form("c", members); err != nil {
 			t.Fatal(err)
 		}
-		if err := store.SaveMap(op.EncodeDetail(m)); err != nil {
+		if err := saveMap(store, m); err != nil {
 			t.Fatal(err)
 		}
 

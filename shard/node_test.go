@@ -152,7 +152,7 @@ func TestJoinedNodeAdmitsNobodyByOlderMaps(t *testing.T) {
 	}
 	m := threeNodes(t)
 	const joined = 9
-	if err := errors.Join(store.Join("c", map[string]string{"n1": store.Identity().Incarnation}, joined), store.SaveMap(op.EncodeDetail(m))); err != nil {
+	if err := errors.Join(store.Join("c", map[string]string{"n1": store.Identity().Incarnation}, joined), saveMap(store, m)); err != nil {
 		t.Fatal(err)
 	}
 	n, err := New(Config{ID: "n1", Native: "n1", Peer: "n1", Store: store})
@@ -247,4 +247,10 @@ func threeNodes(tb testing.TB) placement.Map {
 		tb.Fatal(err)
 	}
 	return m
+}
+
+// saveMap also creates the meta replica, without which a directory with a map is damaged.
+func saveMap(store *storage.Memory, m placement.Map) error {
+	_, err := store.OpenReplica(meta.Group, max(store.Identity().Joined, metaGeneration))
+	return errors.Join(err, store.Close(), store.SaveMap(op.EncodeDetail(m)))
 }

@@ -2,7 +2,13 @@ package shard
 
 import (
 	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
 
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -57,6 +63,40 @@ func (rs *replicaSet) quarantine(group uint64, reason string) {
 	if err := g.close(); err != nil {
 		rs.log.Info("a replica in quarantine cannot be closed", "group", group, "err", err)
 	}
+}
+
+// quarantineDamaged keeps a replica out of service if err is damage, and the group has other voters. Otherwise it returns err. It writes
+// no mark: the next start finds the damage again, unless an operator has repaired it.
+func (rs *replicaSet) quarantineDamaged(group uint64, err error) error {
+	if !errors.Is(err, storage.ErrDamaged) || soleVoter(rs.self, meta.NodesOf(placedIn(rs.current(), group))) {
+		return err
+	}
+	rs.log.Error("a damaged replica goes into quarantine; it is replaced once its group has a sound majority without it", "group", group, "err", err)
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.outOfService[group] = health.Damaged + err.Error()
+	return nil
+}
+
+func soleVoter(node string, voters []string) bool { return len(voters) == 1 && voters[0] == node }
+
+// discard deletes a closed replica, or sets it aside if the reason of its quarantine calls for that.
+func (rs *replicaSet) discard(id storage.ReplicaID, reason string) error {
+	store, repairable := rs.store.(repairableStore)
+	if repairable && (reason == storage.Conflict || strings.HasPrefix(reason, health.Damaged)) {
+		return store.SetAside(id.Group, id.Generation)
+	}
+	return rs.store.Drop(id.Group, id.Generation)
+}
+
+// hasLostWrites reports whether this node keeps committed entries that their group has lost.
+func (rs *replicaSet) hasLostWrites() bool {
+	if store, ok := rs.store.(repairableStore); ok && store.HasLostWrites() {
+		return true
+	}
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return slices.Contains(slices.Collect(maps.Values(rs.outOfService)), storage.Conflict)
 }
 
 // If the setting durability is not disk, a replica can lose writes that it has acknowledged. It never votes again, and is replaced.

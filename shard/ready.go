@@ -25,6 +25,9 @@ func (n *Node) Starting() error {
 
 // awaited says what a starting node is waiting for.
 func (n *Node) awaited() string {
+	if reason := n.membership.waiting.Load(); reason != nil {
+		return *reason
+	}
 	if found := n.health.Health().Problems; len(found) > 0 && n.Map().Epoch == 0 {
 		return found[0].String()
 	}

@@ -41,6 +41,13 @@ groups:
         annotations:
           summary: A replica is in quarantine
           description: Its group has one replica less, so keep the other nodes running. The log of the node says why. The cluster replaces the replica by itself if another node has room.
+      - alert: RingraftLostWrites
+        expr: max(ringraft_problems{kind="lost_writes"}) > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: Acknowledged writes were lost through an old copy of a disk
+          description: The writes are not applied, but their entries are in the folder lost-writes on the node that cluster status names; review them, then remove the folder.
       - alert: RingraftDataLost
         expr: max(ringraft_problems{kind="data_lost"}) > 0
         for: 1m

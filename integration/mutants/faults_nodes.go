@@ -187,12 +187,23 @@ var nodeFaults = []fault{
 		nets:  []net{{"TestUnknownReplicaIsAnErrorThatIsNoVote"}},
 	},
 	{
-		name: "wipedmember", what: "A member that comes with an empty data directory is let in.",
+		name: "wipedmember", what: "A wiped node votes under its old identity.",
 		edits: []edit{
-			{`case remembered != from.Incarnation:`, `case remembered == "?":`},
+			{`case remembered != from.Incarnation || id.Joined != 0:`, `case remembered == "?":`},
+			{`case members[id.Node] != id.Incarnation:`, `case false:`},
 			{`if known != incarnation {`, `if known == "?" {`},
 		},
-		nets: []net{{"TestSimFormationRefusesAnotherSet"}, {"TestWipedNodeIsRefused"}},
+		nets: []net{{"TestSimWipedNodeDoesNotVote"}},
+	},
+	{
+		name: "oldcopy", what: "A replica votes with an old copy of its disk, although others have seen it with more.",
+		edits: []edit{{`if loss == nil && progress.Replica == string(r.id) {`, `if false {`}},
+		nets:  []net{{"TestSimOldCopyComesBackAsANewReplica"}},
+	},
+	{
+		name: "overwritecommits", what: "A leader overwrites entries that a follower knows to be committed.",
+		edits: []edit{{`if g.onConflict == nil || !g.contradictedBy(from, message) {`, `if true {`}},
+		nets:  []net{{"TestSimLostWritesAreKept"}},
 	},
 	{
 		name: "believepeers", what: "Raft gets messages of other nodes that no replica sends.",

@@ -13,6 +13,8 @@ import (
 
 const stateFile = "redis-server.json"
 
+var errDamaged = errors.New("damaged")
+
 // state is a file in the data directory. It records what earlier starts have done.
 type state struct {
 	Loading string `json:"loading,omitempty"` // the file whose load has not finished
@@ -33,8 +35,9 @@ type state struct {
 
 // IsNew reports whether no node has used a data directory.
 func IsNew(data string) bool {
-	_, err := os.Stat(filepath.Join(data, "identity.json"))
-	return errors.Is(err, fs.ErrNotExist)
+	_, identityErr := os.Stat(filepath.Join(data, "identity.json"))
+	_, groupsErr := os.Stat(filepath.Join(data, "groups"))
+	return errors.Is(identityErr, fs.ErrNotExist) && errors.Is(groupsErr, fs.ErrNotExist)
 }
 
 // CheckLoaded refuses a data directory that has only a part of Redis's data.
@@ -60,7 +63,7 @@ func readState(dir string) (s *state, found bool, err error) {
 		return nil, false, err
 	}
 	if err := json.Unmarshal(s.onDisk, s); err != nil {
-		return nil, false, fmt.Errorf("%s is damaged: %w; delete it if the server has served clients before, or else its whole directory", path, err)
+		return nil, false, fmt.Errorf("%s is %w: %w; delete it if the server has served clients before, or else its whole directory", path, errDamaged, err)
 	}
 	if s.UsersDigest == "" {
 		s.Users.addMissing(s.UserNames, unapplied)
@@ -68,6 +71,12 @@ func readState(dir string) (s *state, found bool, err error) {
 	s.Users.addMissing(s.UserNames, unrecorded)
 	s.Settings.addMissing(s.SettingNames, unrecorded)
 	return s, true, nil
+}
+
+// appliedState replaces a damaged file on a member of a cluster. It counts no directive as edited, so the cluster keeps its values.
+func appliedState(cfg Config) *state {
+	users := userSync{users: cfg.Users}
+	return &state{dir: cfg.Data, Users: users.given(), Settings: cfg.Settings}
 }
 
 // save writes nothing if nothing has changed, so a node can restart on a full disk.

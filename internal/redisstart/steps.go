@@ -9,6 +9,7 @@ package redisstart
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -43,6 +44,12 @@ type Steps struct {
 // New decides whether the node loads files. Call it before the node opens its data directory.
 func New(cfg Config) (*Steps, error) {
 	saved, found, err := readState(cfg.Data)
+	if errors.Is(err, errDamaged) && !cfg.Alone { // only a single node can have an unfinished load
+		cfg.Logger.Warn("a damaged file is ignored, so this start applies no edited directive", "file", stateFile)
+		saved = appliedState(cfg)
+		found = true
+		err = nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -23,8 +23,8 @@ func bootstrap(conf *raft.Config, c Config, store Store, st *storage.Replica, tr
 	born := store.Born(c.Group, c.Generation)
 	switch {
 	case (born || c.Generation > 1 && !c.Joining) && (term == 0 || !history):
-		return fmt.Errorf("group %d: the replica's term or log is gone from the data directory; "+
-			"it must not vote again: restore the directory as it was", c.Group)
+		return fmt.Errorf("group %d: %w: the replica's term or log is gone from the data directory; "+
+			"it must not vote again", c.Group, storage.ErrDamaged)
 	case born:
 		return nil
 	case !history && c.Joining:
@@ -63,6 +63,9 @@ func newRaft(conf *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.St
 	defer func() {
 		if p := recover(); p != nil {
 			damage, ok := p.(error)
+			if ok && errors.Is(damage, raft.ErrLogNotFound) {
+				damage = fmt.Errorf("%w: the log has a gap", storage.ErrDamaged)
+			}
 			if !ok || !errors.Is(damage, storage.ErrDamaged) {
 				panic(p)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/shard/internal/witness"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -72,6 +73,8 @@ type HostConfig struct {
 	Recall    func(ctx context.Context, node string, group, term uint64) bool
 	// AskBlank calls AppendBlank of the host on another node. It may be nil.
 	AskBlank func(ctx context.Context, node string, group uint64)
+	// TermStarts calls TermStarts there. Only replicas with Config.OnConflict need it.
+	TermStarts func(ctx context.Context, node string, group uint64) []witness.Entry
 	// Report sends a report to the host on another node, which gets it by HearReport.
 	Report func(ctx context.Context, node string, report []byte) error
 }

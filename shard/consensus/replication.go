@@ -58,6 +58,9 @@ func (t replicationTransport) AppendEntries(id raft.ServerID, addr raft.ServerAd
 		}
 		err = t.releasedTransport.AppendEntries(id, addr, request, answer)
 	}
+	if err == nil && answer.Success {
+		t.replica.witnessFollower(id, request)
+	}
 	return err
 }
 

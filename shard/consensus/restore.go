@@ -67,6 +67,7 @@ func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	}
 	f.replica.applied.add(logs)
 	f.replica.ownTerms.note(logs)
+	f.replica.commits.commit(logs)
 	begun := time.Now()
 	results := f.BatchingFSM.ApplyBatch(logs)
 	f.replica.applying.note(logs[0].Index, last.Index, time.Since(begun))

@@ -2,14 +2,19 @@ package storage
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"io/fs"
 	"os"
 	"runtime/debug"
 
 	"go.etcd.io/bbolt"
 )
+
+// minBoltBytes is the size of an empty database with the smallest pages.
+const minBoltBytes = 4 * 4096
 
 // checkBolt returns ErrDamaged for a bolt database that cannot be read. Bolt itself panics at
 // some damage when it opens a database for writing, in a goroutine of its own, and reads memory
@@ -22,6 +27,9 @@ func checkBolt(path string) (err error) {
 			err = damaged(path, fmt.Errorf("bolt cannot read it: %v", p))
 		}
 	}()
+	if stat, err := os.Stat(path); err == nil && stat.Size() < minBoltBytes {
+		return damaged(path, fmt.Errorf("its end is missing; it has %d bytes", stat.Size()))
+	}
 	db, err := bbolt.Open(path, fileMode, &bbolt.Options{ReadOnly: true, Timeout: boltTimeout})
 	if errors.Is(err, fs.ErrNotExist) {
 		return asDamage(err) // it names the file
@@ -30,6 +38,9 @@ func checkBolt(path string) (err error) {
 		return asDamage(fmt.Errorf("%s: %w", path, err))
 	}
 	defer db.Close()
+	if err := checkBoltHeaders(path, db.Info().PageSize); err != nil {
+		return err
+	}
 	return db.View(func(tx *bbolt.Tx) error {
 		if stat, err := os.Stat(path); err != nil || stat.Size() < tx.Size() {
 			return damaged(path, errors.Join(err, fmt.Errorf("its end is missing; it had %d bytes", tx.Size())))
@@ -48,4 +59,27 @@ func checkOrder(path string, b *bbolt.Bucket) error {
 		before = key
 		return nil
 	})
+}
+
+// checkBoltHeaders verifies both meta pages. If the newer one is damaged, bolt uses the other, and so forgets a vote or an entry. A header
+// lies within one sector, so a crash does not tear it.
+func checkBoltHeaders(path string, pageSize int) error {
+	const offset, length = 16, 56 // of a header in its page; its checksum follows
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	header := make([]byte, length+checksumBytes)
+	for page := range 2 {
+		if _, err := f.ReadAt(header, int64(page*pageSize+offset)); err != nil {
+			return damaged(path, err)
+		}
+		sum := fnv.New64a()
+		_, _ = sum.Write(header[:length]) // never fails
+		if sum.Sum64() != binary.NativeEndian.Uint64(header[length:]) {
+			return damaged(path, fmt.Errorf("page %d has a wrong checksum", page))
+		}
+	}
+	return nil
 }

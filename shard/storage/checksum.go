@@ -2,10 +2,12 @@ package storage
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
+	bolterrors "go.etcd.io/bbolt/errors"
 )
 
 const checksumBytes = 8
@@ -20,10 +22,11 @@ type checkedLogs struct {
 // GetLog returns ErrDamaged for an entry that is not the one that was stored.
 func (l checkedLogs) GetLog(index uint64, entry *raft.Log) error {
 	var got raft.Log
-	if err := l.logStore.GetLog(index, &got); err != nil {
+	err := l.logStore.GetLog(index, &got)
+	if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		return err
 	}
-	if !removeChecksum(&got) || got.Index != index {
+	if err != nil || !removeChecksum(&got) || got.Index != index {
 		return damaged(l.path, fmt.Errorf("entry %d is not as it was stored", index))
 	}
 	*entry = got

@@ -37,8 +37,7 @@ func (d *Dir) LoadMap() ([]byte, error) {
 	}
 	n := len(b) - checksumBytes
 	if n < 0 || binary.BigEndian.Uint64(b[n:]) != xxhash.Sum64(b[:n]) {
-		return nil, fmt.Errorf("%s: %w: wrong checksum; delete this file and start the node with --init, "+
-			"as the first time: it gets the map from the cluster", filepath.Join(d.path, mapFile), ErrDamaged)
+		return nil, fmt.Errorf("%s: %w: wrong checksum; on a single node, delete this file, and start with the original flags", filepath.Join(d.path, mapFile), ErrDamaged)
 	}
 	return b[:n], nil
 }

@@ -19,8 +19,7 @@ const (
 	// maxReason bounds a quarantine's reason, in bytes.
 	maxReason = 4 << 10
 
-	adviseRestore = "check the disk, and put the directory back exactly as it was; or leave this node stopped: " +
-		"the others keep serving, and the cluster refuses a node that was emptied"
+	adviseRestore = "check the disk; if no other node has the data, put the directory back exactly as it was, or restore a backup"
 )
 
 // Dir is a node's data directory, locked while it is open. Several goroutines may call its methods.
@@ -48,7 +47,8 @@ func Open(path string, cfg Config) (*Dir, error) {
 	return d, nil
 }
 
-// OpenUnread is Open without the logs, which can take minutes to read. Call ReadLogs before there are replicas.
+// OpenUnread is Open without the logs, which can take minutes to read. Call ReadLogs before there are replicas. If the identity is
+// damaged, the directory is disowned, and Damage and ReadLogs return the error.
 func OpenUnread(path string, cfg Config) (*Dir, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -85,12 +85,23 @@ func (d *Dir) load() (err error) {
 		return err
 	}
 	d.identity, err = loadIdentity(d.path, d.cfg.Node, d.cfg.Log)
+	if errors.Is(err, ErrDamaged) {
+		d.Disown(fmt.Errorf("data directory %s: %w", d.path, err))
+		return nil
+	}
 	return err
 }
 
 // ReadLogs reads what the logs of all replicas share, unless that was done before. It converts logs of the kind wal first. Call Close
 // only after it has returned. If ctx ends first, it returns the cause.
-func (d *Dir) ReadLogs(ctx context.Context) (err error) {
+func (d *Dir) ReadLogs(ctx context.Context) error {
+	if err := d.Damage(); err != nil {
+		return err
+	}
+	return d.readLogs(ctx)
+}
+
+func (d *Dir) readLogs(ctx context.Context) error {
 	if d.logs != nil {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	bolterrors "go.etcd.io/bbolt/errors"
 
@@ -82,6 +83,7 @@ func (d *Dir) openFiles(id ReplicaID) (r *Replica, err error) {
 	cached := newCachedLogs(logs, d.caches)
 	open = append(open, cached)
 	replica := d.newReplica(id, cached, stable, snapshots, open.Close)
+	replica.commits = fileCommits(filepath.Join(path, commitsFile))
 	if view, ok := logs.(sharedView); ok {
 		replica.shared = view.View
 	}
@@ -116,7 +118,7 @@ func asDamage(err error) error {
 	if errors.Is(err, ErrDamaged) {
 		return err
 	}
-	for _, sign := range []error{fs.ErrNotExist, sharedlog.ErrCorrupt, bolterrors.ErrInvalid, bolterrors.ErrChecksum, bolterrors.ErrVersionMismatch} {
+	for _, sign := range []error{fs.ErrNotExist, syscall.EIO, sharedlog.ErrCorrupt, bolterrors.ErrInvalid, bolterrors.ErrChecksum, bolterrors.ErrVersionMismatch} {
 		if errors.Is(err, sign) {
 			return fmt.Errorf("%w: %w; %s", ErrDamaged, err, adviseRestore)
 		}

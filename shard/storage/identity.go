@@ -79,8 +79,10 @@ func loadIdentity(dir, node string, log LogKind) (Identity, error) {
 }
 
 func createIdentity(dir, node string, log LogKind) (Identity, error) {
-	if !absent(filepath.Join(dir, groupsDir)) {
-		return Identity{}, fmt.Errorf("%w: %s is missing while %s exists; %s", ErrDamaged, identityFile, groupsDir, adviseRestore)
+	for _, name := range []string{groupsDir, mapFile} {
+		if !absent(filepath.Join(dir, name)) {
+			return Identity{}, fmt.Errorf("%w: %s is missing while %s exists; %s", ErrDamaged, identityFile, name, adviseRestore)
+		}
 	}
 	id := newIdentity(node, log)
 	return id, id.save(dir)
@@ -156,7 +158,7 @@ func readBounded(path string, limit int64) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
+		return nil, asDamage(fmt.Errorf("read %s: %w", path, err))
 	}
 	if int64(len(b)) > limit {
 		return nil, fmt.Errorf("%s: %w: it has more than %d bytes; %s", filepath.Base(path), ErrDamaged, limit, adviseRestore)

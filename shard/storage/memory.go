@@ -16,6 +16,7 @@ type Memory struct {
 	clusterMap []byte
 	savedTime  int64
 	settings   []byte
+	lostWrites bool
 	fullError  error
 	copies     map[string][]byte // of groups, for backups; nil while a copy is being written
 	content    map[ReplicaID]*memoryContent
@@ -26,6 +27,7 @@ type Memory struct {
 type memoryContent struct {
 	store     *raft.InmemStore // log and stable store
 	snapshots *memorySnapshots
+	commits   memoryCommits
 }
 
 // NewMemory returns empty storage for a new node. If fault is not nil, every write to a log or a
@@ -53,10 +55,12 @@ func (m *Memory) ReadLogs(context.Context) error { return nil }
 func (m *Memory) openContent(id ReplicaID) (*Replica, error) {
 	c := m.content[id]
 	if c == nil {
-		c = &memoryContent{raft.NewInmemStore(), &memorySnapshots{}}
+		c = &memoryContent{store: raft.NewInmemStore(), snapshots: &memorySnapshots{}}
 		m.content[id] = c
 	}
-	return m.newReplica(id, countedLogs{contiguousLogs{c.store}, &m.logged}, c.store, c.snapshots, func() error { return nil }), nil
+	replica := m.newReplica(id, countedLogs{contiguousLogs{c.store}, &m.logged}, c.store, c.snapshots, func() error { return nil })
+	replica.commits = &c.commits
+	return replica, nil
 }
 
 // Logged returns the bytes of data in all entries that replicas have appended to their logs.

@@ -19,6 +19,7 @@ type node struct {
 
 	mu       sync.Mutex
 	identity Identity
+	damage   error                  // see Disown
 	replicas map[ReplicaID]*Replica // that were opened; nil is closed
 }
 
@@ -39,6 +40,9 @@ func (n *node) Identity() Identity {
 // incarnation, with this node. That cannot change later: another cluster or other members give
 // ErrFormed. The same call again does nothing.
 func (n *node) Form(cluster string, members map[string]string) error {
+	if err := n.Damage(); err != nil {
+		return err
+	}
 	return n.Join(cluster, members, 0)
 }
 
@@ -63,6 +67,7 @@ func (n *node) Join(cluster string, members map[string]string, epoch uint64) err
 		return fmt.Errorf("form cluster %s: %w", cluster, err)
 	}
 	n.identity = id
+	n.damage = nil
 	return nil
 }
 

@@ -22,6 +22,7 @@ type Replica struct {
 	Snapshots SnapshotStore
 
 	shared              *sharedlog.View // nil with other kinds of log
+	commits             commitStore
 	logGate, stableGate *gate
 	close               func() error // has an effect only once
 }

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -106,8 +105,8 @@ func inspectSnapshot(path string) (index uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	var meta raft.SnapshotMeta
-	if err := json.Unmarshal(b, &meta); err != nil {
+	meta, err := decodeSnapshotMeta(b, filepath.Base(path))
+	if err != nil {
 		return 0, fmt.Errorf("%s: %w", snapshotMeta, err)
 	}
 	stat, err := os.Stat(filepath.Join(path, snapshotState))

@@ -8,7 +8,7 @@ image:
 # Number of nodes. To remove the last one, first run "ringraft cluster drain" and "ringraft cluster remove" for it.
 nodes: 3
 # Number of nodes that form the new cluster. Others join it. Set it to 0 once the cluster has formed: then
-# a node whose disk was lost can join again. Change it in no other way.
+# empty nodes can never form another one. Change it in no other way.
 initialNodes: 3
 # Replicas of each group, and groups. They count only when the cluster forms.
 replicas: 3

@@ -58,10 +58,13 @@ type diagnosis struct {
 	most   int64 // bytes that a group may hold
 	sized  bool  // the limits follow the memory of the nodes
 	found  []Problem
+
+	emptied []string // nodes whose lost replicas are not replaced yet
 }
 
 func newDiagnosis(m placement.Map, answers []op.NodeStatus) *diagnosis {
 	d := &diagnosis{groups: map[uint64][]string{meta.Group: m.Voters()}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
+	d.emptied = m.Lost()
 	d.sized = m.Settings.Automatic && slices.ContainsFunc(m.Nodes, func(n placement.Node) bool { return n.Room > 0 })
 	for _, g := range m.Groups {
 		d.groups[g.ID] = meta.NodesOf(g)
@@ -129,6 +132,8 @@ func (d *diagnosis) checkGroup(group uint64, voters []string) {
 			continue
 		case inQuarantine(r.Role):
 			continue
+		case r.Role == "" && slices.Contains(d.emptied, node) && d.leader(group).Role == "":
+			continue
 		case s.State == StateFull:
 			full = append(full, node)
 		}
@@ -192,6 +197,9 @@ func unreplicated(m placement.Map) bool {
 
 // checkNode checks what the status of a single node shows.
 func (d *diagnosis) checkNode(s op.NodeStatus) {
+	if s.LostWrites {
+		d.add(LostWrites, noGroup, s.Node)
+	}
 	if s.BadCertificate {
 		d.add(BadCertificate, noGroup, s.Node)
 	}

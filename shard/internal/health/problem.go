@@ -39,7 +39,8 @@ const (
 	HotKey    // gets most requests of a node; see [Health.State]
 	FewCopies // a group has fewer replicas than it should have
 	Stopping
-	Migrating // an import or a move from Redis is unfinished
+	Migrating  // an import or a move from Redis is unfinished
+	LostWrites // a node keeps committed entries that their group has lost
 	SnapshotDamaged
 )
 
@@ -48,11 +49,11 @@ var causeNames = [...]string{
 	DiskFails: "disk_fails", DiskFull: "disk_full", DiskSlow: "disk_slow", BadCertificate: "bad_certificate", Silent: "silent", ClocksDiffer: "clocks_differ",
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
-	Migrating: "migrating", SnapshotDamaged: "snapshot_damaged",
+	Migrating: "migrating", LostWrites: "lost_writes", SnapshotDamaged: "snapshot_damaged",
 }
 
 var worstFirst = [len(causeNames)]Cause{
-	Unformed, NoMajority, NoLeader, NoSpace, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, DiskSlow, BadCertificate, Silent, Stopping,
+	Unformed, NoMajority, NoLeader, NoSpace, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
 	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, Migrating, HotKey,
 }
 
@@ -74,7 +75,7 @@ func (c Cause) costsCopies() bool {
 
 // level is the level of the problem in the log.
 func (c Cause) level() slog.Level {
-	if c.stopsWrites() {
+	if c.stopsWrites() || c == LostWrites {
 		return slog.LevelError
 	}
 	return slog.LevelWarn
@@ -124,6 +125,8 @@ func (p Problem) String() string {
 		return groupsHave + " a replica in quarantine on " + nodes + ": keep the other nodes running"
 	case DataLost:
 		return "the data of " + nodes + " is lost: other nodes copy it from the remaining replicas; if there are too few nodes, add one"
+	case LostWrites:
+		return "acknowledged writes were lost through an old copy of a disk: their entries are in the folder lost-writes on " + nodes + "; review them, then remove the folder"
 	case FewCopies:
 		return groupsHave + " too few replicas: stop no node until they are copied; if there are too few nodes, add some"
 	case Stopping:
@@ -219,6 +222,9 @@ const shortSilence = 20_000
 func (h Health) Now(p Problem) string {
 	if p.Cause == ClocksDiffer && h.clocks != "" {
 		return h.clocks
+	}
+	if p.Cause == NoMajority {
+		return p.String() + "; " + Remedy(p.Groups...)
 	}
 	var all []op.Silence
 	for _, node := range p.Nodes {

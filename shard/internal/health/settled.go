@@ -42,9 +42,13 @@ func NewReport(answers []op.NodeStatus) placement.Report {
 			if r.Dormant {
 				report.Dormant[r.Group] = true
 			}
+			if isDamaged(r) && !hasLeader(r.Group, answers) {
+				continue // its files stay: replicas that are still starting may be damaged too
+			}
 			if inQuarantine(r.Role) {
 				site := placement.Site{Group: r.Group, Node: s.Node}
-				report.Broken[site], report.Outdated[site] = true, r.Role == RoleOutdated
+				report.Broken[site] = true
+				report.Outdated[site] = r.Role == RoleOutdated || isDamaged(r)
 			}
 		}
 	}

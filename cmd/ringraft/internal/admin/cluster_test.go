@@ -128,7 +128,7 @@ func TestStatusBeginsWithAVerdict(t *testing.T) {
 	}{
 		"all is well":        {[]string{"up", "up", "up"}, console.ExitDone, "healthy: 3 nodes, 4 groups"},
 		"a node is down":     {[]string{"up", "down", "up"}, console.ExitDegraded, "degraded: n2 does not answer; start it again"},
-		"most nodes are":     {[]string{"up", "down", "down"}, console.ExitUnavailable, "unavailable: groups 1, 2, 3, 4 and meta have no majority: n2 and n3 do not answer; start them again"},
+		"most nodes are":     {[]string{"up", "down", "down"}, console.ExitUnavailable, "unavailable: groups 1, 2, 3, 4 and meta have no majority: n2 and n3 do not answer; start them again; if the data is lost for good, stop all nodes, and run ringraft recover on a survivor"},
 		"all disks are full": {[]string{"full", "full", "full"}, console.ExitUnavailable, "unavailable: disk full on n1, n2 and n3: free space there, or lower --min-free"},
 	} {
 		t.Run(name, func(t *testing.T) {

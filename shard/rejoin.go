@@ -1,0 +1,150 @@
+package shard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// A member that has lost its data applies with a new incarnation. The meta leader then does what an operator would: it declares the old
+// incarnation lost, and lets the new one join. See docs/decisions/0109-rejoin.md.
+
+// movedPatience is how long a member must be silent before a node at another address may take its id.
+const movedPatience = time.Minute
+
+// readmit asks the meta leader to replace a member by its new incarnation.
+func (m *metaReplica) readmit(ctx context.Context, applicant placement.Node) meta.Result {
+	leader := m.replica.Leader()
+	switch leader {
+	case "":
+		return meta.Failed(op.Unavailable("%s", m.leaderless()))
+	case m.self.ID:
+		return m.replaceMember(ctx, applicant)
+	}
+	result := m.peers.change(ctx, leader, callReadmit, applicant)
+	if err := result.Err(); err != nil && strings.Contains(err.Message, unknownCall) {
+		return m.change(ctx, meta.Command{Join: &applicant}) // an older leader needs cluster replace first, and says so
+	}
+	return result
+}
+
+// leaderless says why the meta group has no leader. It names no remedy for a mere election.
+func (m *metaReplica) leaderless() string {
+	found := m.health.Health()
+	if len(found.Problems) > 0 && found.Problems[0].Cause == health.NoMajority {
+		return found.Now(found.Problems[0])
+	}
+	return m.health.Trouble(meta.Group)
+}
+
+// replaceMember runs at the leader. The entry that declares a node lost names no incarnation. So replacements run one at a time, and each
+// begins with an empty entry, after which the map shows all earlier ones.
+func (m *metaReplica) replaceMember(ctx context.Context, applicant placement.Node) meta.Result {
+	if !m.replacing.CompareAndSwap(false, true) {
+		return meta.Failed(op.Unavailable("another node is rejoining"))
+	}
+	defer m.replacing.Store(false)
+	term := m.replica.Term()
+	old, _ := m.current().Node(applicant.ID)
+	if old.Incarnation == applicant.Incarnation {
+		return meta.Result{}
+	}
+	if err := m.checkReplaceable(ctx, old, applicant); err != nil {
+		return meta.Failed(err)
+	}
+	barrier := m.propose(ctx, meta.Command{})
+	now, _ := m.current().Node(applicant.ID)
+	if barrier.Err() != nil || now != old || m.replica.Term() != term {
+		return meta.Failed(op.Unavailable("the cluster has just changed"))
+	}
+	m.log.Warn("a node has lost its data, and rejoins empty", "peer", old.ID)
+	steps := []meta.Command{
+		{State: &meta.NodeState{Node: old.ID, State: "lost"}, Why: "it has come back without its data"},
+		{Join: &applicant},
+	}
+	if old.State == placement.Leaving {
+		steps = append(steps, meta.Command{State: &meta.NodeState{Node: old.ID, State: "leaving"}})
+	}
+	for _, step := range steps {
+		result := m.propose(ctx, step)
+		if result.Err() != nil {
+			return result
+		}
+	}
+	return meta.Result{}
+}
+
+// checkReplaceable returns nil if a member's process is gone, and its groups work without it.
+func (m *metaReplica) checkReplaceable(ctx context.Context, old, applicant placement.Node) *op.Error {
+	if old.State != placement.Lost {
+		if err := m.checkGone(ctx, old, applicant); err != nil {
+			return err
+		}
+	}
+	cluster := *m.current()
+	others := slices.DeleteFunc(health.Neighbours(old.ID, cluster), func(id string) bool { return id == old.ID })
+	if groups := health.Dependent(old.ID, cluster, m.statuses(ctx, others)); len(groups) > 0 {
+		return op.Unavailable("%s no sound majority without %s: start the other nodes; %s", health.GroupsHave(groups), old.ID, health.Remedy(groups...))
+	}
+	return nil
+}
+
+// checkGone keeps a second process from pushing out a living member.
+func (m *metaReplica) checkGone(ctx context.Context, old, applicant placement.Node) *op.Error {
+	var err error
+	if old.ID != m.self.ID {
+		err = m.peers.ask(ctx, old.ID, callStatus, struct{}{}, new(op.NodeStatus))
+	}
+	if err == nil {
+		return op.Invalid("id", "%s is running at %s: give this node another --id", old.ID, old.Peer)
+	}
+	displaced := old.Peer == applicant.Peer && strings.Contains(err.Error(), errStranger.Error())
+	if displaced || m.silentFor(old.ID) >= movedPatience {
+		return nil
+	}
+	return op.Unavailable("%s may still be running at %s: it is replaced after %s of silence", old.ID, old.Peer, Roughly(movedPatience.Milliseconds()))
+}
+
+func (m *metaReplica) silentFor(node string) time.Duration {
+	if all := m.silent.told.Load(); all != nil {
+		for _, silence := range *all {
+			if silence.Node == node {
+				return time.Duration(silence.For) * time.Millisecond
+			}
+		}
+	}
+	return 0
+}
+
+// contacts returns the addresses of other nodes, from the flags and the saved map.
+func (ms *membership) contacts() []string {
+	all := slices.Clone(ms.cfg.Join)
+	add := func(node, address string) {
+		if node != ms.cfg.ID && address != "" && !slices.Contains(all, address) {
+			all = append(all, address)
+		}
+	}
+	for _, member := range ms.cfg.Init {
+		add(member.ID, member.Peer)
+	}
+	for _, node := range ms.current().Nodes {
+		add(node.ID, node.Peer)
+	}
+	return slices.DeleteFunc(all, func(address string) bool { return address == ms.cfg.Peer })
+}
+
+// noteWaiting tells clients, probes and the log why the node is no member yet.
+func (ms *membership) noteWaiting(reason string) {
+	text := fmt.Sprintf("%s waits to join the cluster: %s", ms.cfg.ID, reason)
+	before := ms.waiting.Swap(&text)
+	if before == nil || *before != text {
+		ms.log.Info("waiting for the cluster to join", "reason", reason)
+	}
+}
