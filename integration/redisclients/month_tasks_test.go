@@ -35,6 +35,11 @@ func planMonth(random *rand.Rand, weeks int) (plan []monthTask) {
 	}
 	latest := slices.IndexFunc(plan, func(task monthTask) bool { return task.needsUpgrade })
 	plan = slices.Insert(plan, random.IntN(latest+1), monthTask{name: "upgrade", do: (*month).upgrade})
+	for range weeks {
+		for _, task := range []monthTask{{"a disk is wiped", (*month).wipeDisk, true}, {"a bit flips", (*month).flipBit, true}} {
+			plan = slices.Insert(plan, latest+1+random.IntN(len(plan)-latest), task)
+		}
+	}
 	// So a restart follows each change, whatever the seed.
 	return append(plan, monthTask{name: "restart a node", do: func(m *month) { m.restart(m.anyNode()) }})
 }
