@@ -167,7 +167,7 @@ func (n *simNemesis) killAll() {
 
 // renew lets a group get another replica on the same node, with all of its data. That happens once, since groups need the others meanwhile.
 func (n *simNemesis) renew() {
-	if n.renewed.node != "" || n.spoiled && !n.cluster.isWhole() {
+	if n.renewed.node != "" || n.spoiled { // a node gets no second replacement for a replica that diverges
 		return
 	}
 	n.heal()
