@@ -37,7 +37,9 @@ type Call struct {
 	Type Type   // of the collection. Do sets it, but for commands on any
 	Key  []byte // of the collection, for errors
 	Seed uint64 // for random choices
-	Now  int64  // ms since the Unix epoch
+	Now  int64  // group time, in ms since the Unix epoch
+	// WallOffset and LogOffset are the wall time and the log time, each less Now. See times.go.
+	WallOffset, LogOffset int64
 	// Token is greater than those of all earlier changes of the collection.
 	Token uint64
 	Most  int // elements that a read may answer with; 0: any number

@@ -116,9 +116,10 @@ func (c *Call) claim(g group, x *consumer, id entryID, k claim, out *nested) (cl
 		p.times = 1
 	}
 	before := p.consumer
-	p.consumer, p.since = x.number, k.since(c.Now)
-	if p.since < 0 || p.since > c.Now {
-		p.since = c.Now
+	p.consumer = x.number
+	p.since = c.Now
+	if since := k.since(c.wallNow()); within(since, c.wallNow()) {
+		p.since = since - c.WallOffset
 	}
 	if k.times != unknown {
 		p.times = k.times

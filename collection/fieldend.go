@@ -242,9 +242,9 @@ func endVerbs() []Verb {
 			case deadline == 0:
 				return -1
 			case v.absolute && c.Routine:
-				return (deadline + v.unit - 1) / v.unit
+				return (c.toWall(deadline) + v.unit - 1) / v.unit
 			case v.absolute:
-				return deadline / v.unit
+				return c.toWall(deadline) / v.unit
 			}
 			return (deadline - c.Now + v.unit - 1) / v.unit
 		})})
@@ -318,8 +318,9 @@ func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (d
 	return func(c *Call) {
 		deadline := time * unit
 		if !absolute {
-			deadline = min(deadline+c.Now, MaxFieldEnd)
+			deadline = min(deadline+c.wallNow(), MaxFieldEnd)
 		}
+		deadline = c.fromWall(deadline)
 		c.numberFields(fields, func(c *Call, field []byte) int64 { return c.expireField(field, deadline, condition) })
 	}, err
 }
@@ -346,7 +347,7 @@ func (c *Call) expireField(field []byte, deadline int64, condition string) int64
 func listEnds(c *Call, _ [][]byte) {
 	c.values(Pairs, nil)
 	for key := range c.Range(c.ended(), c.ending()) {
-		c.add(strconv.AppendUint(nil, binary.BigEndian.Uint64(key[1:]), 10), key[endingHead:])
+		c.add(strconv.AppendInt(nil, c.toWall(int64(wordAt(key, 1))), 10), key[endingHead:])
 	}
 }
 
@@ -363,7 +364,7 @@ func parseEnds(args [][]byte) (do, error) {
 		for i := 0; i < len(args); i += 2 {
 			deadline, _ := number.ParseInteger(args[i])
 			if _, found := c.field(args[i+1]); found {
-				c.setEnd(args[i+1], deadline)
+				c.setEnd(args[i+1], c.fromWall(deadline))
 			}
 		}
 		c.done()

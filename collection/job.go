@@ -52,7 +52,7 @@ type Job struct {
 	ID       []byte // there is one job with this id at a time; empty: none
 	Order    []byte // of the jobs with this key, one is in work at a time, in the order in which they were pushed; empty: none
 	Priority int64  // higher ones come first
-	Delay    int64  // from the push on, in ms
+	Delay    int64  // from the push on, in ms. In answers it serves [Job.Pushed]
 	Due      int64  // when it may begin; later the time that its state waits for. In ms since the Unix epoch
 	Most     int64  // attempts before it is dead; 0: any number
 	Keep     int64  // how long it stays after it is done, in ms
@@ -71,6 +71,9 @@ type Job struct {
 	Cron  []byte
 	Fires int64
 }
+
+// Pushed returns the wall time at which a job of an answer was pushed, in µs since the Unix epoch.
+func (j *Job) Pushed() int64 { return int64(j.Number) + j.Delay*perPush }
 
 // Limits of jobs.
 const (

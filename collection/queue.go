@@ -79,7 +79,7 @@ func (c *Call) paused() bool {
 // newNumber returns the number of a new job.
 func (c *Call) newNumber() uint64 {
 	newest, _ := c.Get(newestKey)
-	number := max(wordAt(newest, 0)+1, uint64(c.Now)*perPush)
+	number := max(wordAt(newest, 0)+1, c.firstNumber())
 	c.set(newestKey, binary.BigEndian.AppendUint64(nil, number))
 	return number
 }

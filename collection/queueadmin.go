@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -74,17 +75,19 @@ type QueueStatus struct {
 }
 
 func queueStatus(c *Call, _ [][]byte) {
-	c.Answer = Answer{Shape: Value, Value: StatusOf(c.Tree), Found: c.Len() > 0}
+	c.Answer = Answer{Shape: Value, Value: c.Status(), Found: c.Len() > 0}
 }
 
 // StatusOf returns the status of a queue, encoded.
-func StatusOf(t *tree.Tree) []byte {
-	c := &Call{Tree: t}
+func StatusOf(t *tree.Tree) []byte { return (&Call{Tree: t}).Status() }
+
+// Status is [StatusOf] in wall time.
+func (c *Call) Status() []byte {
 	var p packed
 	for _, s := range [...]JobState{JobReady, JobDelayed, JobClaimed, JobBehind, JobDead, JobDone} {
 		p.number(uint64(c.countState(s)))
 	}
-	p.signed(c.oldest())
+	p.signed(timeshift.Add(c.oldest(), c.numberOffset()))
 	if c.paused() {
 		p.number(1)
 	}
@@ -140,7 +143,7 @@ func parseListJobs(args [][]byte) (do, error) {
 			}
 			j := jobIn(key, value)
 			j.Body = c.body(&j)
-			encoded := j.Append(nil)
+			encoded := c.encodeForClient(j)
 			size += len(encoded)
 			c.add(encoded)
 			c.Value = key[1:]
@@ -160,7 +163,7 @@ func parseJob(args [][]byte) (do, error) {
 func (c *Call) showJob(j Job, found bool) {
 	if c.value(nil, found); found {
 		j.Body = c.body(&j)
-		c.Value = j.Append(nil)
+		c.Value = c.encodeForClient(j)
 	}
 }
 

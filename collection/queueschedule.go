@@ -21,12 +21,17 @@ func (c *Call) schedule(name []byte) (s schedule, found bool) {
 	return schedule{name, u.text(), u.number(), u.signed(), u.text()}, found
 }
 
-// fire makes the next job.
+// fire makes the next job, for a wall time.
 func (c *Call) fire(s schedule, at int64) {
 	j, _ := ReadJob(s.job)
 	j.Due, j.Schedule = at, s.name
-	s.number, s.at = c.newNumber(), at
+	s.number = c.newNumber()
+	s.at = c.fromWall(at)
 	c.enqueue(j, s.number)
+	c.setSchedule(s)
+}
+
+func (c *Call) setSchedule(s schedule) {
 	var p packed
 	p.text(s.cron)
 	p.number(s.number)
@@ -55,7 +60,7 @@ func parseSchedule(args [][]byte) (do, error) {
 		old, found := c.schedule(s.name)
 		last, there := c.job(old.number)
 		same := found && bytes.Equal(old.cron, s.cron) && bytes.Equal(old.job, s.job)
-		if same && (there && last.State != JobDead && last.State != JobDone || at <= old.at) {
+		if same && (there && last.State != JobDead && last.State != JobDone || c.fromWall(at) <= old.at) {
 			c.flag(false)
 			return
 		}

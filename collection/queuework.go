@@ -70,7 +70,7 @@ func (c *Call) countState(state JobState) int {
 func (c *Call) enqueue(from Job, number uint64) {
 	j := Job{
 		Schedule: from.Schedule, ID: from.ID, Order: from.Order, Priority: from.Priority, Most: from.Most, Keep: from.Keep, Number: number,
-		Due: max(from.Due, c.Now+from.Delay),
+		Due: max(c.fromWall(from.Due), c.Now+from.Delay),
 	}
 	c.setBody(&j, from.Body)
 	if len(j.ID) > 0 {
@@ -121,7 +121,7 @@ func (c *Call) lend(j *Job, body []byte, lease int64, worker []byte) {
 	c.move(j, JobClaimed, c.Now+lease)
 	j.Body = body
 	c.tellNext(j)
-	c.add(j.Append(nil))
+	c.add(c.encodeForClient(*j))
 }
 
 // parseSettle reads whether all outcomes must count, else none does, and the outcomes. The answer says in Value for each whether it

@@ -8,12 +8,12 @@ import "encoding/binary"
 func (c *Call) SkipIDs(floor uint64) bool {
 	switch c.Type {
 	case Stream:
-		if s := c.about(); s.last.ms >= uint64(c.Now) && s.last.seq < floor {
+		if s := c.about(); s.last.ms >= uint64(c.wallNow()) && s.last.seq < floor {
 			s.last.seq = floor
 			c.setAbout(s)
 		}
 	case Queue:
-		if newest, _ := c.Get(newestKey); wordAt(newest, 0) >= uint64(c.Now)*perPush {
+		if newest, _ := c.Get(newestKey); wordAt(newest, 0) >= c.firstNumber() {
 			// The floor replaces the low bits. If it were added, two series of restores could have the same sum.
 			const skip = 1 << 32
 			c.put(newestKey, binary.BigEndian.AppendUint64(nil, (wordAt(newest, 0)/skip+2)*skip+floor%skip))

@@ -87,7 +87,7 @@ func (c *Call) addEntry(a addition) {
 		c.fail(errNoMoreIDs)
 		return
 	case a.newID:
-		if id = (entryID{ms: uint64(c.Now)}); id.compare(s.last) <= 0 {
+		if id = (entryID{ms: uint64(c.wallNow())}); id.compare(s.last) <= 0 {
 			id, _ = s.last.next()
 		}
 	case a.newSeq && id.ms == s.last.ms && s.last.seq < math.MaxUint64:

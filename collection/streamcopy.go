@@ -22,7 +22,7 @@ func allPairs(c *Call, _ [][]byte) {
 				return
 			}
 		}
-		c.add(key, value)
+		c.add(key, shiftStreamPair(key, value, c.WallOffset))
 	}
 }
 
@@ -43,7 +43,7 @@ func parsePairs(args [][]byte) (do, error) {
 				if isEntryKey(key) {
 					value = c.shareNames(value)
 				}
-				c.put(key, value)
+				c.put(key, shiftStreamPair(key, value, -c.WallOffset))
 			}
 		})
 		c.done()

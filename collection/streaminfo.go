@@ -157,8 +157,8 @@ func (c *Call) fullInfo(out *nested, s about, count int64) {
 			out.dict(5)
 			out.name("name")
 			out.text(x.name)
-			out.namedInteger("seen-time", x.seen)
-			out.namedInteger("active-time", x.active)
+			out.namedInteger("seen-time", x.seen+c.WallOffset)
+			out.namedInteger("active-time", shiftActive(x.active, c.WallOffset))
 			c.pendingInfo(out, g, 'o', x.number, count, nil)
 		}
 	}
@@ -183,7 +183,7 @@ func (c *Call) pendingInfo(out *nested, g group, letter byte, number uint64, cou
 			out.id(p.id)
 			c.boundedText(out, names[p.consumer])
 		}
-		out.integer(p.since)
+		out.integer(p.since + c.WallOffset)
 		out.integer(p.times)
 	}
 }

@@ -8,9 +8,9 @@ import "github.com/ringraft/ringraft/collection"
 // claim. So if none is ready, Oldest is when the first one was due.
 func QueueBacklog(v View, k Keyed) (name string, s collection.QueueStatus) {
 	t, _, _ := collectionAt(v, []byte(k.Key), collection.Queue, 0) // only queues have such keys
-	s = collection.ReadStatus(collection.StatusOf(t.Tree))
+	s = collection.ReadStatus(withClock(&collection.Call{Tree: t.Tree}, v).Status())
 	if due, found := collection.NextJob(t.Tree); found && s.Ready == 0 && due <= v.Now() {
-		s.Oldest = due
+		s.Oldest = due + clockOf(v).WallOffset
 	}
 	return k.Key[attachedHead:], s
 }

@@ -127,10 +127,12 @@ type Save struct{}
 // Saved says where the copies of a backup are. The nodes keep them for an hour.
 type Saved struct {
 	Cluster string       `codec:"cluster" json:"cluster"`
-	Time    int64        `codec:"time" json:"time"` // ms since the Unix epoch
+	Time    int64        `codec:"time" json:"time"` // wall time in ms since the Unix epoch
 	Groups  []SavedGroup `codec:"groups" json:"groups"`
 	// Config is an encoded placement.Configuration. Release 1.1.0 leaves it out, and so does a cluster in which it exceeds MaxConfig.
 	Config []byte `codec:"config,omitempty" json:"config,omitempty"`
+	// WallOffset is the wall time less the cluster time, which the records have, in ms.
+	WallOffset int64 `codec:"wall_offset,omitempty" json:"wall_offset,omitempty"`
 }
 
 // MaxConfig is how many bytes the configuration in a backup can have.

@@ -68,7 +68,7 @@ func (o Decide) Apply(s State) Result {
 	if err := o.Attempt.check(); err != nil {
 		return Fail(err) // a log must not hold it
 	}
-	now := s.Now()
+	now := attemptTime(s)
 	d, ok := s.Decision(o.Attempt.ID)
 	switch {
 	case ok:
@@ -87,7 +87,7 @@ func (o Decide) Apply(s State) Result {
 // abort keeps the decision, also past the deadline, for those who ask; only before is
 // it needed.
 func (o Decide) abort(s State) Result {
-	now := s.Now()
+	now := attemptTime(s)
 	if err := o.Attempt.timely(now); err != nil && now <= o.Attempt.Deadline {
 		return Fail(err)
 	}

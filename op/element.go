@@ -271,6 +271,13 @@ func (o *Element) prepare(c *collection.Call, v recordReader) *collection.Call {
 	c.DensePages = densePages(v)
 	c.Routine = routine(v)
 	c.Compact = compact(v)
+	return withClock(c, v)
+}
+
+func withClock(c *collection.Call, v recordReader) *collection.Call {
+	clock := clockOf(v)
+	c.WallOffset = clock.WallOffset
+	c.LogOffset = clock.LogOffset
 	return c
 }
 

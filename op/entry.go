@@ -16,7 +16,7 @@ const (
 // [Mark]. Touches are keys that were read since the last entry. They move to the recently used end of
 // the list before the commands run.
 type Entry struct {
-	Time    int64 // the leader's clock, ms since the Unix epoch
+	Time    int64 // log time in ms since the Unix epoch, see [GroupClock]
 	Touches [][]byte
 	// Sets, if it is not nil, is memory for the operations of commands that are a Set, as
 	// most are. Next appends each there, and its command's Op is a *Set, which is good until

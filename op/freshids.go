@@ -49,7 +49,9 @@ func SkipIDs(s State, key []byte, now int64, floor uint64) {
 	if !ok {
 		return
 	}
-	if call := (collection.Call{Tree: t.Tree, Type: t.kind, Now: now}); !call.SkipIDs(floor) {
+	call := withClock(&collection.Call{Tree: t.Tree, Type: t.kind, Now: now}, s)
+	skipped := call.SkipIDs(floor)
+	if !skipped {
 		return
 	}
 	rec.Value = t.encode()   // saving may move what the tree refers to

@@ -26,7 +26,8 @@ func newOverlay(s State) *overlay {
 	return &overlay{State: s, changed: map[string]*Record{}}
 }
 
-func (o *overlay) SlotHash() Hash { return hashOf(o.State) }
+func (o *overlay) SlotHash() Hash    { return hashOf(o.State) }
+func (o *overlay) Clock() GroupClock { return clockOf(o.State) }
 
 func (o *overlay) Lookup(key []byte) (Record, bool) { return o.find(key, o.State.Lookup) }
 func (o *overlay) Peek(key []byte) (Record, bool)   { return o.find(key, o.State.Peek) }

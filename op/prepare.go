@@ -43,7 +43,7 @@ func (o Prepare) Apply(s State) Result {
 	case ok:
 		return p.Answer
 	}
-	if err := o.Attempt.timely(s.Now()); err != nil {
+	if err := o.Attempt.timely(attemptTime(s)); err != nil {
 		return Fail(err)
 	}
 	if res, ok := o.part().open(s); !ok {

@@ -51,5 +51,5 @@ func (o AwaitJob) Awaits(res *Result) (c Change, most int64, waits bool) {
 func queueItem(v View, k Keyed) Item {
 	name := []byte(k.Key)[attachedHead:]
 	t, _, _ := collectionAt(v, []byte(k.Key), collection.Queue, 0) // only queues have such keys
-	return Item{Key: name, Found: true, Version: k.Version, Value: collection.StatusOf(t.Tree)}
+	return Item{Key: name, Found: true, Version: k.Version, Value: withClock(&collection.Call{Tree: t.Tree}, v).Status()}
 }

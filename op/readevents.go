@@ -123,6 +123,7 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 	}
 	first := firstEvent(p.view, slot, p.Outbox, part, read.next)
 	var events []byte
+	wallOffset := clockOf(p.view).WallOffset
 	n := 0
 	for number := first; number < part.next && n < most && p.bytes < eventBytes; number++ {
 		rec, found := p.view.Lookup(eventKey(slot, p.Outbox, number))
@@ -134,7 +135,7 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 			break
 		}
 		e := decodeEvent(rec.Value)
-		events = appendInt(appendUint(appendArray(events, 4), number), e.Time)
+		events = appendInt(appendUint(appendArray(events, 4), number), e.Time+wallOffset)
 		events = appendBytes(appendBytes(events, e.Key), e.Body)
 		p.bytes += len(rec.Value)
 		last = number

@@ -21,6 +21,7 @@ type attachedRecords struct {
 	rationed op.Ration // logical bytes
 
 	deliveries deliveries
+	clock      storedClock
 }
 
 // add counts a record. The sign is 1 for a new record and -1 for a removed one.
@@ -53,6 +54,7 @@ func (n *attachedRecords) count(key []byte, it *lru.Item, sign int64) {
 		n.evicted += sign * cost
 	case op.TermKind:
 		n.ofGroup += sign * cost
+		n.clock.count(key, it, sign)
 	case op.PieceKind:
 		n.pieces += sign * cost
 	case op.DeliveryKind:

@@ -11,7 +11,7 @@ import (
 // raiseVersions lets all later versions be higher than those that the group may have forgotten, and returns their floor. now is in ms
 // since the Unix epoch.
 func (s *state) raiseVersions(now int64) (floor uint64) {
-	floor = op.FloorAbove(slices.Max(s.versions[:]), now)
+	floor = op.FloorAbove(slices.Max(s.versions[:]), now+s.Clock().LogOffset)
 	for slot := range uint16(op.Slots) {
 		s.Raise(slot, floor)
 	}

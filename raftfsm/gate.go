@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -19,7 +20,7 @@ const (
 	evicted                // made room for others
 	unwatched              // a watch whose key was created, see [op.WatchKey]
 	moved                  // to another group
-	noted                  // a list of evicted keys has one more
+	noted                  // an attached record keeps its version
 	orphaned               // the media type of a value that is gone
 	flushed                // some time after a flush has hidden it
 )
@@ -166,7 +167,8 @@ func (s *state) tell(why cause, old *lru.Ref, hash uint64, next *lru.Item) {
 		if why == expired {
 			s.nameFieldExpiry(old)
 		}
-		s.feed.add(&op.Event{Why: whys[why], Key: old.Key, Version: next.Version, Deadline: next.Deadline, Value: next.Value, Large: next.Kind == uint8(op.TreeKind)})
+		deadline := timeshift.Add(next.Deadline, s.attached.clock.WallOffset)
+		s.feed.add(&op.Event{Why: whys[why], Key: old.Key, Version: next.Version, Deadline: deadline, Value: next.Value, Large: next.Kind == uint8(op.TreeKind)})
 		s.feed.waits.changed(old.Key, hash)
 		s.tellWatches(why, old)
 	case op.QueueKind:

@@ -34,10 +34,12 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 	var stored []lru.Ref
 	var records []op.Adopted
 	var filter flushFilter
+	var clock storedClock
 	slots := func(encoded []byte) error {
 		stored, records = stored[:0], records[:0]
 		b, err := r.count.block(encoded, func(b *block) bool {
 			stored = append(stored, lru.Ref{Slot: b.slot, Key: b.key, Item: b.item})
+			clock.count(b.key, &b.item, 1)
 			return true
 		})
 		if err == nil {
@@ -62,10 +64,11 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 	if err := r.blocks(r.header.Slots, blockHead+uint64(r.header.Bytes), slots); err != nil {
 		return Contents{}, err
 	}
+	contents.Time -= clock.LogOffset
 	return contents, cmp.Or(r.finish(), r.frames.end())
 }
 
-// TimeOf returns the group time of a snapshot, in ms since the Unix epoch. It reads only the beginning.
+// TimeOf returns the log time of a snapshot, in ms since the Unix epoch. It reads only the beginning.
 func TimeOf(source io.Reader) (int64, error) {
 	r := restorer{frames: newFrameReader(source)}
 	err := r.head()

@@ -123,6 +123,7 @@ func (r *restorer) restore() (*state, error) {
 		return nil, err
 	}
 	r.state.cache, r.state.sum = cache, r.count.sum
+	r.state.time -= r.state.Clock().LogOffset
 	return r.state, errors.Join(r.finish(), r.state.loadFlushed())
 }
 

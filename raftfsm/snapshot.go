@@ -88,7 +88,7 @@ const pieceBytes = 32 << 10
 func newSnapshot(f *FSM, s *state) *snapshot {
 	snap := &snapshot{
 		header: header{
-			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.time, Applied: f.applied.Load(), Stamp: s.cache.Stamp(), Opened: s.sessions.opened,
+			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.logTime(), Applied: f.applied.Load(), Stamp: s.cache.Stamp(), Opened: s.sessions.opened,
 			Records: uint64(s.cache.Len()), Bytes: s.cache.Bytes(),
 			Sessions: uint64(s.sessions.len()), SessionBytes: s.sessions.bytes,
 			TxnBytes: s.txns.bytes,

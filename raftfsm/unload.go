@@ -48,6 +48,7 @@ func (f *FSM) unloadLocked() {
 	old.cache = lru.New()
 	blank := newState(old.slotHash, old.settings)
 	blank.time = old.time
+	blank.attached.clock = old.attached.clock
 	blank.feed = old.feed
 	blank.counts = old.counts
 	blank.partitions.keepTraffic(old.partitions.list)
