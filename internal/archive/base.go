@@ -39,7 +39,7 @@ func (a *Archive) loadBase(ctx context.Context, b Base, progress func(int)) (*ra
 		if err := state.Restore(io.NopCloser(snapshot)); err != nil {
 			return err
 		}
-		if state.Applied() > b.Index || state.Time() != b.Time {
+		if state.Applied() > b.Index || logTimeOf(state) != b.Time {
 			return errMisnamed
 		}
 		return nil

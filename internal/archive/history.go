@@ -29,7 +29,7 @@ func (r *Reader) History(ctx context.Context, key []byte, since When, visit func
 	if len(r.catalog.points) == 0 {
 		return r.refuse(from, nil)
 	}
-	w := &keyWatch{key: key, since: max(from, points[0].Time), visit: visit}
+	w := &keyWatch{key: key, since: max(from, points[0].Time), eras: r.eras, visit: visit}
 	err = r.watchOwners(ctx, w)
 	damaged := r.damage.noteError(err)
 	if !damaged {
@@ -90,7 +90,7 @@ func (r *Reader) watchChain(ctx context.Context, ch *chain, w *keyWatch) error {
 	}
 	w.cursor = op.Cursor{}
 	err = p.advance(ctx, segments, end, func(_ uint64, next int64) error {
-		if max(next, p.state.Time()) <= w.since {
+		if max(next, logTimeOf(p.state)) <= w.since {
 			return nil
 		}
 		return w.look(p.state)

@@ -15,12 +15,16 @@ import (
 
 // Instant is a state of the whole cluster that the archive has.
 type Instant struct {
-	Time int64 // in ms since the Unix epoch
+	Time     int64 // log time in ms since the Unix epoch
+	WallTime int64
 
 	reader  *Reader
 	point   Point // the newest one up to Time
 	targets []target
 }
+
+// ClusterTime returns the time by which the deadlines of the records are judged.
+func (in *Instant) ClusterTime() int64 { return in.reader.eras.clusterTime(in.Time) }
 
 // target is the state of one group at an instant.
 type target struct {
@@ -65,10 +69,18 @@ func (r *Reader) Choose(ctx context.Context, when When) (*Instant, error) {
 		time = r.latest(time)
 	}
 	in, err := r.instantAt(ctx, time)
-	if err == nil {
-		return in, nil
+	if err != nil {
+		in, err = r.chooseAgain(ctx, time, err)
 	}
-	return r.chooseAgain(ctx, time, err)
+	if err != nil {
+		return nil, err
+	}
+	in.WallTime = r.eras.wallTime(in.Time)
+	asked := r.eras.offsetOf(when.Time)
+	if when.Time != 0 && r.eras.offsetOf(in.ClusterTime()+asked) == asked { // answer by the same clock
+		in.WallTime = in.ClusterTime() + asked
+	}
+	return in, nil
 }
 
 // chooseAgain lists all after a failure, since older objects may serve as well. An error needs that list, too.
@@ -93,7 +105,7 @@ func (r *Reader) chooseAgain(ctx context.Context, time int64, failure error) (*I
 // timeOf returns that of the newest point for the latest state.
 func (r *Reader) timeOf(when When, points []PointName) (int64, error) {
 	if when.Time != 0 {
-		return when.Time, nil
+		return r.eras.logTime(when.Time-r.eras.offsetOf(when.Time), points), nil
 	}
 	for _, p := range slices.Backward(points) {
 		if p.Reason == when.Before || when.Before == "" && p.groups > 0 {

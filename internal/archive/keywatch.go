@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -39,10 +40,12 @@ var errMoved = errors.New("the key has moved")
 type keyWatch struct {
 	key   []byte
 	since int64
+	eras  eras
 	visit func(Change) error
 
-	cursor op.Cursor // zero until the present replay has served the key
-	time   int64     // of the last look
+	cursor op.Cursor     // zero until the present replay has served the key
+	time   int64         // of the last look
+	clock  op.GroupClock // then
 	last   Change
 	exists bool
 	begun  bool // the state at since is reported
@@ -50,7 +53,7 @@ type keyWatch struct {
 
 // look reports what the last entry has done to the key.
 func (w *keyWatch) look(state *raftfsm.FSM) error {
-	if state.Time() < w.time {
+	if logTimeOf(state) < w.time {
 		return nil // timelines overlap
 	}
 	res, _ := state.ReadInto(nil, op.Stat{Key: w.key}, 0, nil)
@@ -61,7 +64,7 @@ func (w *keyWatch) look(state *raftfsm.FSM) error {
 		}
 		return errMoved
 	}
-	w.time = state.Time()
+	w.time, w.clock = state.Clock()
 	first := w.cursor == op.Cursor{}
 	if err := w.reportExpiry(); err != nil {
 		return err
@@ -95,10 +98,11 @@ func eventOfState(found, first bool) string {
 
 // reportExpiry tells the deadline. The record is removed some time later.
 func (w *keyWatch) reportExpiry() error {
-	if !w.exists || w.last.Deadline == 0 || w.last.Deadline > w.time {
+	deadline := timeshift.Add(w.last.Deadline, w.clock.LogOffset)
+	if !w.exists || deadline == 0 || deadline > w.time {
 		return nil
 	}
-	return w.report(Change{Time: w.last.Deadline, Event: op.WhyExpired.String()})
+	return w.report(Change{Time: deadline, Event: op.WhyExpired.String()})
 }
 
 func (w *keyWatch) reportEvents(state *raftfsm.FSM) error {
@@ -119,7 +123,7 @@ func (w *keyWatch) reportEvents(state *raftfsm.FSM) error {
 }
 
 func (w *keyWatch) reportEvent(state *raftfsm.FSM, e op.Event) error {
-	c := Change{Time: w.time, Event: e.Why.String(), Version: e.Version, Deadline: e.Deadline}
+	c := Change{Time: w.time, Event: e.Why.String(), Version: e.Version, Deadline: timeshift.Add(e.Deadline, -w.clock.WallOffset)}
 	switch {
 	case e.Why.Removes() && !w.exists:
 		return nil // it was flushed, or has expired
@@ -145,7 +149,7 @@ func (w *keyWatch) report(c Change) error {
 		if err := w.begin(); err != nil {
 			return err
 		}
-		if err := w.visit(c); err != nil {
+		if err := w.show(c); err != nil {
 			return err
 		}
 	}
@@ -163,6 +167,14 @@ func (w *keyWatch) begin() error {
 	c := w.last
 	c.Time = w.since
 	c.Event = eventOfState(w.exists, true)
+	return w.show(c)
+}
+
+// show passes a change on in wall time. Until then it has log time, and its deadline has group time.
+func (w *keyWatch) show(c Change) error {
+	c.Time = w.eras.wallTime(c.Time)
+	groupTime := w.time - w.clock.LogOffset
+	c.Deadline = timeshift.Add(c.Deadline, w.eras.wallTime(w.time)-groupTime)
 	return w.visit(c)
 }
 
@@ -210,7 +222,8 @@ func (w *keyWatch) read(state *raftfsm.FSM) (c Change, err error) {
 }
 
 func (w *keyWatch) firstElements(state *raftfsm.FSM) (first *rdb.Part, err error) {
-	source := dump.Collection{Now: state.Time, Do: func(name string, args ...[]byte) (collection.Answer, error) {
+	wallNow := func() int64 { return state.Time() + w.clock.WallOffset }
+	source := dump.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		res, _ := state.ReadInto(nil, op.Elements{Key: w.key, Name: []byte(name), Args: args}, 0, nil)
 		answer, err := res.Elements()
 		if err != nil {

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// This file has the names of objects. Numbers have a fixed width, so listings come in their order. Times are in ms since the Unix epoch.
+// This file has the names of objects. Numbers have a fixed width, so listings come in their order. Times are log times
+// in ms since the Unix epoch.
 
 const (
 	descriptorName = "ringraft-archive.json"
@@ -13,11 +14,13 @@ const (
 	logFolder      = "log/"
 	pointsFolder   = "points/"
 	configsFolder  = "configs/"
+	erasFolder     = "eras/"
 
 	basePattern    = basesFolder + "%04d/%013d/%020d-%013d-%016x"
 	segmentPattern = logFolder + "%04d/%013d/%020d-%013d-%016x-%d-%d-%t"
 	pointPattern   = pointsFolder + "%013d-%d-%s"
 	configPattern  = configsFolder + "%013d"
+	eraPattern     = erasFolder + "%013d_%d_%d"
 )
 
 // Timeline is an unbroken piece of a group's log. A gap or a recovery begins another one.

@@ -10,11 +10,16 @@ import (
 // Pruning withdraws times by deleting their points. The next pass deletes the bases and segments that only those times needed. So a pass
 // can end anywhere, and a restore that has just begun has until the next one.
 
-// Prune keeps the times from horizon on, and always the newest point. If maxBytes is not 0, it keeps only as many as fit.
+// Prune keeps the times from the cluster time horizon on, and always the newest point. If maxBytes is not 0, it keeps only as many as fit.
 func (a *Archive) Prune(ctx context.Context, horizon, maxBytes int64) error {
 	if err := a.deleteUnneeded(ctx); err != nil {
 		return err
 	}
+	eras, err := a.listEras(ctx)
+	if err != nil {
+		return err
+	}
+	horizon = eras.logTime(horizon, nil)
 	if maxBytes > 0 {
 		fitting, err := a.oldestFitting(ctx, maxBytes)
 		if err != nil {

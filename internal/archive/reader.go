@@ -20,19 +20,24 @@ type Reader struct {
 
 	damage  damage
 	catalog *catalog
+	eras    eras
 }
 
 // NewReader returns a reader without progress reports.
 func NewReader(a *Archive) *Reader {
-	return &Reader{Archive: a, Zone: time.Local, Progress: func(int64, int64) {}, damage: newDamage()}
+	return &Reader{Archive: a, Zone: time.Local, Progress: func(int64, int64) {}, damage: newDamage(), eras: eras{{}}}
 }
 
-func (r *Reader) format(ms int64) string { return FormatTime(ms, r.Zone) }
+func (r *Reader) format(ms int64) string { return FormatTime(r.eras.wallTime(ms), r.Zone) }
 
 // listPoints also reads the newest one. Only that tells if the last segments of a log are missing.
 func (r *Reader) listPoints(ctx context.Context) ([]PointName, error) {
 	points, err := collect(r.points(ctx))
 	if err != nil || len(points) == 0 {
+		return nil, err
+	}
+	r.eras, err = r.listEras(ctx)
+	if err != nil {
 		return nil, err
 	}
 	_, err = r.loadPoint(ctx, points[len(points)-1])
@@ -63,7 +68,7 @@ func (r *Reader) listAll(ctx context.Context) error {
 	return err
 }
 
-// Status describes an archive.
+// Status describes an archive, in wall time.
 type Status struct {
 	Spans    []Span
 	Events   []PointName // before flushes, restores, imports and undos, the oldest first
@@ -79,10 +84,11 @@ func (r *Reader) Status(ctx context.Context) (Status, error) {
 		return Status{}, err
 	}
 	c := r.catalog
-	s := Status{Spans: c.spans, Problems: r.missing(), Objects: c.objects, Bytes: c.bytes}
+	s := Status{Spans: r.eras.wallSpans(c.spans), Problems: r.missing(), Objects: c.objects, Bytes: c.bytes}
 	for _, p := range c.listed {
 		s.Groups = max(s.Groups, p.groups)
 		if slices.Contains(eventReasons(), p.Reason) {
+			p.Time = r.eras.wallTime(p.Time)
 			s.Events = append(s.Events, p)
 		}
 	}

@@ -111,3 +111,8 @@ func (p *replay) reopenSlots() error {
 	entry.Add(op.AppendCommand(nil, op.Command{Op: op.EndSplit{Change: line.Split}}))
 	return p.apply(logEntry{p.index + 1, entry.Build(0, nil)})
 }
+
+func logTimeOf(state *raftfsm.FSM) int64 {
+	time, _ := state.Clock()
+	return time
+}

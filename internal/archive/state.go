@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/backup"
+	"github.com/ringraft/ringraft/internal/clusterid"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -24,6 +25,7 @@ func (in *Instant) Records(ctx context.Context, visit func(slot uint16, records 
 		defer snapshot.Close()
 		writing.Go(func() { sink.CloseWithError(writeSnapshot(state, sink)) })
 		var refusal error
+		visit := backup.Shifted(clusterid.Hash(in.reader.Cluster), backup.Correction(state.Time(), in.ClusterTime()), visit)
 		_, err := raftfsm.Read(snapshot, func(slot uint16, records []op.Adopted) error {
 			refusal = errors.Join(ctx.Err(), visit(slot, records))
 			return refusal
@@ -50,7 +52,8 @@ func (in *Instant) WriteBackup(ctx context.Context, out io.Writer, configuration
 	if err != nil {
 		return err
 	}
-	saved := op.Saved{Cluster: in.reader.Cluster, Time: in.Time}
+	offset := in.reader.eras.newest().Wall // deadlines have moved with each step since
+	saved := op.Saved{Cluster: in.reader.Cluster, Time: in.ClusterTime() + offset, WallOffset: offset}
 	if len(configuration) <= op.MaxConfig {
 		saved.Config = configuration
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -40,9 +41,10 @@ type Conversion struct {
 // Convert reads the whole backup. It stores the records in scratch, and holds one slot in memory at a time.
 func (r *Reader) Convert(hash op.Hash, scratch Scratch) (*Conversion, error) {
 	c := &Conversion{Slots: make([]int64, op.Slots), spool: slotSpool{file: scratch}}
+	wallOffset := r.WallOffset - r.Shift.all
 	err := r.Each(func(_ uint16, records []op.Adopted) error {
 		converted, stranded := hash.Rehash(records, c.newID)
-		c.Stranded.add(stranded, r.Time)
+		c.Stranded.add(stranded, r.Time-wallOffset)
 		c.Records += len(converted)
 		for _, rec := range converted {
 			slot := hash.SlotOf(rec.Key)
@@ -53,6 +55,7 @@ func (r *Reader) Convert(hash op.Hash, scratch Scratch) (*Conversion, error) {
 	}, func(_ uint64, group raftfsm.Contents) {
 		c.lastVersion = max(c.lastVersion, group.LastVersion)
 	})
+	c.Stranded.AnswersEnd = timeshift.Add(c.Stranded.AnswersEnd, wallOffset)
 	return c, cmp.Or(c.spool.err, err)
 }
 

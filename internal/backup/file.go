@@ -95,6 +95,8 @@ func (w *Writer) advance(size int) {
 // Reader reads a backup.
 type Reader struct {
 	op.Saved
+	Shift Shift
+
 	in   *zstd.Decoder
 	left int  // bytes of the present part
 	end  bool // of the present group
@@ -176,7 +178,7 @@ func (r *Reader) Read(b []byte) (int, error) {
 func (r *Reader) Each(visit func(slot uint16, records []op.Adopted) error, groupDone func(group uint64, c raftfsm.Contents)) error {
 	for _, g := range r.Groups {
 		r.end = false
-		c, err := raftfsm.Read(r, visit)
+		c, err := raftfsm.Read(r, Shifted(clusterid.Hash(r.Cluster), r.Shift.all+r.Shift.byGroup[g.Group], visit))
 		if err == nil && c.Hash != clusterid.Hash(r.Cluster) {
 			err = fmt.Errorf("its hash is %s, but that of its cluster is %s", c.Hash, clusterid.Hash(r.Cluster))
 		}

@@ -21,6 +21,8 @@ type Summary struct {
 	Sizes        []GroupSize
 	Slots        []int64 // logical bytes of each
 	LongestValue int64   // bytes of a string, or of a page of elements
+
+	corrections map[uint64]int64 // by group, see Correction
 }
 
 // GroupSize is how much a backup has of a group.
@@ -33,11 +35,13 @@ type GroupSize struct {
 // Summarize reads and checks the whole backup.
 func (r *Reader) Summarize() (Summary, error) {
 	s := Summary{Saved: r.Saved, Hash: clusterid.Hash(r.Cluster), HasConfiguration: len(r.Config) > 0, Slots: make([]int64, op.Slots)}
+	s.corrections = map[uint64]int64{}
 	var newest op.GroupSettings
 	err := r.Each(s.measureValues, func(group uint64, c raftfsm.Contents) {
 		if c.Settings.Epoch >= newest.Epoch {
 			newest = c.Settings
 		}
+		s.corrections[group] = Correction(c.Time, r.Time-r.WallOffset)
 		s.Sizes = append(s.Sizes, GroupSize{group, c.Records, c.Bytes})
 		for slot, size := range c.Slots {
 			s.Slots[slot] += size

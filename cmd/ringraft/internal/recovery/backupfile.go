@@ -21,7 +21,8 @@ import (
 // backupFile is a backup that can be read repeatedly. Close it.
 type backupFile struct {
 	*os.File
-	name string // for messages
+	name  string // for messages
+	shift backup.Shift
 
 	// These are nil unless the backup is converted.
 	conversion *backup.Conversion
@@ -45,7 +46,11 @@ func (f *backupFile) records() (backup.Records, error) {
 
 func (f *backupFile) newReader() (*backup.Reader, error) {
 	r, err := backup.NewReader(io.NewSectionReader(f, 0, math.MaxInt64))
-	return r, console.Wrapf(err, "%s", f.name)
+	if err != nil {
+		return nil, console.Wrapf(err, "%s", f.name)
+	}
+	r.Shift = f.shift
+	return r, nil
 }
 
 // summarize reads and checks all of it.

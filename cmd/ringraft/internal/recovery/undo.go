@@ -131,11 +131,11 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 	defer bar.Close()
 	past := func(visit func(uint16, []op.Adopted) error) error { return instant.Records(ctx, visit) }
 	compared := 0
-	plan, err := undo.NewPlan(ctx, cmd.Client, scope, past, instant.Time, func(keys int) {
+	plan, err := undo.NewPlan(ctx, cmd.Client, scope, past, instant.ClusterTime(), func(keys int) {
 		compared += keys
 		bar.Describe(fmt.Sprintf("%d keys read; replaying", compared))
 	})
-	return plan, instant.Time, err
+	return plan, instant.WallTime, err
 }
 
 func previewUndo(cmd *console.Invocation, scope undo.Scope, plan *undo.Plan) {
