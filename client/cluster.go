@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
@@ -210,3 +211,6 @@ func (c *Client) Upgrade(ctx context.Context) (level uint64, err error) {
 	res, err := c.do(ctx, op.Upgrade{}, Local)
 	return uint64(res.Number), err
 }
+
+// Now returns the time of day by this machine's clock. A client from [Within] has the cluster's instead.
+func (c *Client) Now() time.Time { return c.caller.Now() }

@@ -389,7 +389,7 @@ func (w *watch) event(e *op.Event) Event {
 	out := Event{Key: string(e.Key), Why: e.Why.String(), Large: e.Large, watch: w}
 	out.Value = Value{Bytes: e.Value, Version: e.Version}
 	if e.Deadline != 0 {
-		out.Value.TTL = max(time.Until(time.UnixMilli(e.Deadline)).Truncate(time.Millisecond), time.Millisecond)
+		out.Value.TTL = max(time.UnixMilli(e.Deadline).Sub(w.client.Now()).Truncate(time.Millisecond), time.Millisecond)
 	}
 	return out
 }

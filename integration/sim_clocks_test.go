@@ -24,6 +24,9 @@ func TestSimWrongClocksShortenOrStretchLivesAndNothingElse(t *testing.T) {
 			t.Parallel()
 			inFakeTime(t, func(t *testing.T) {
 				c := newUnformedCluster(t, 3, 1)
+				for _, s := range c.nodes { // on cluster time, they would set the group back
+					s.clock = func() int64 { return time.Now().UnixMilli() }
+				}
 				var wrong atomic.Int64 // ms; not while n1 may be the first leader
 				c.nodes["n1"].clock = func() int64 { return time.Now().UnixMilli() + wrong.Load() }
 				c.form()

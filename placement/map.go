@@ -57,6 +57,8 @@ type Map struct {
 	Hash op.Hash `codec:"hash,omitempty"`
 	// WallOffset is what to add to the cluster time for the time of day, in ms. See docs/decisions/0108-cluster-time.md.
 	WallOffset int64 `codec:"wall_offset,omitempty"`
+	// LogOffset is what to add to it for the time of log entries. It grows when a group is set back.
+	LogOffset int64 `codec:"log_offset,omitempty"`
 }
 
 // Node is a node of the cluster.

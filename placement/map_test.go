@@ -248,7 +248,7 @@ func TestFieldNamesOnTheWire(t *testing.T) {
 		value any
 		want  []string
 	}{
-		"map":      {placement.Map{}, []string{"cluster", "epoch", "feature_level", "nodes", "groups", "slots", "settings", "copies,omitempty", "wanted,omitempty", "divided,omitempty", "deciders,omitempty", "restoring,omitempty", "restored,omitempty", "users,omitempty", "revoked,omitempty", "used,omitempty", "readers,omitempty", "pinned,omitempty", "rules,omitempty", "hash,omitempty", "wall_offset,omitempty"}},
+		"map":      {placement.Map{}, []string{"cluster", "epoch", "feature_level", "nodes", "groups", "slots", "settings", "copies,omitempty", "wanted,omitempty", "divided,omitempty", "deciders,omitempty", "restoring,omitempty", "restored,omitempty", "users,omitempty", "revoked,omitempty", "used,omitempty", "readers,omitempty", "pinned,omitempty", "rules,omitempty", "hash,omitempty", "wall_offset,omitempty", "log_offset,omitempty"}},
 		"node":     {placement.Node{}, []string{"id", "incarnation", "native", "peer", "joined,omitempty", "zone,omitempty", "state,omitempty", "room,omitempty"}},
 		"group":    {placement.Group{}, []string{"id", "replicas", "readers,omitempty", "change,omitempty", "parent,omitempty", "since,omitempty", "revived,omitempty", "shares,omitempty", "undivided,omitempty"}},
 		"change":   {placement.Change{}, []string{"id", "add", "drop,omitempty", "reader,omitempty", "keep,omitempty", "child,omitempty", "why"}},

@@ -79,7 +79,7 @@ func (q Queue) stored(encoded []byte) (Stored, error) {
 	if err != nil {
 		return Stored{}, fmt.Errorf("reading a job of %s: %w", q.name, err)
 	}
-	s := Stored{Attempt: *q.attempt(j), State: j.State, Pushed: time.UnixMicro(int64(j.Number)), Worker: string(j.Worker)}
+	s := Stored{Attempt: *q.attempt(j), State: j.State, Pushed: time.UnixMicro(j.Pushed()), Worker: string(j.Worker)}
 	if s.State == StateDelayed || s.State == StateClaimed || s.State == StateDone {
 		s.Due = time.UnixMilli(j.Due)
 	}

@@ -21,7 +21,7 @@ import (
 //
 // The schedule goes on as long as somebody works on the queue. If nobody does for a while, one job makes up for all that were due.
 func (q Queue) Schedule(ctx context.Context, name, expression string, job Job) error {
-	next, err := after(expression, time.Now())
+	next, err := after(expression, q.client.Now())
 	switch {
 	case err != nil:
 		return err
@@ -51,7 +51,7 @@ func (a *Attempt) next(ctx context.Context) error {
 	if a.cron == "" {
 		return nil
 	}
-	now := time.Now()
+	now := a.queue.client.Now()
 	if a.fires.After(now) {
 		now = a.fires
 	}

@@ -193,7 +193,7 @@ func (n *Node) open(given parts) (err error) {
 	if err != nil {
 		return err
 	}
-	n.backlogs = backlog.NewMonitor(backlog.Config{Replicas: n.shard.Replicas(), Map: n.shard.Map, Clock: n.shard.Now})
+	n.backlogs = backlog.NewMonitor(backlog.Config{Replicas: n.shard.Replicas(), Map: n.shard.Map, Clock: n.wallMillis})
 	n.caller = caller.Within(n.shard, requestTimeout)
 	if n.network, err = n.joinNetwork(given.fabric); err != nil {
 		return err

@@ -49,6 +49,7 @@ type admin struct {
 	fetchCopy  func(context.Context, op.ReadSaved) (savedPart, error)
 	save       func(context.Context, placement.Map) op.Result
 	restore    func(context.Context, op.Restore) op.Result
+	wallTime   func() time.Time
 	ownHotKeys func() op.NodeHotKeys // may be nil
 
 	running tasks.Group
@@ -406,7 +407,7 @@ func (a *admin) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Resu
 	if err := op.DecodeDetail(o.Private, &private); err != nil {
 		return op.Fail(op.Invalid("private", "%v", err))
 	}
-	_, added, err := a.current().WithPrivate(private, time.Now().UnixMilli())
+	_, added, err := a.current().WithPrivate(private, a.wallTime().UnixMilli())
 	if err != nil {
 		return op.Fail(meta.Refusal(err))
 	}

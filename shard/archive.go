@@ -150,5 +150,6 @@ func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user str
 		defer cancel()
 		res.Found = ar.archiver.AwaitPoint(ctx, res.Number)
 	}
+	res.Number = wallTimeOfLog(ar.current(), res.Number)
 	return res
 }

@@ -2,10 +2,12 @@ package shard
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/clustertime"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -19,6 +21,7 @@ type timeSource interface {
 	Run(context.Context)
 	Check()
 	Now() int64
+	Time() time.Time
 	Settle(context.Context)
 	Settled() bool
 	Recall(ms int64)
@@ -95,11 +98,35 @@ func (n *Node) clockIsWrong() bool { return n.clock.Status().Skew != 0 }
 
 // awaitsWallTime reports whether a starting node would misread the absolute times of clients.
 func (n *Node) awaitsWallTime() bool {
-	return n.Map().FeatureLevel >= op.ClusterTime && n.clock.AwaitsOffset()
+	m := n.Map()
+	if m.FeatureLevel < op.ClusterTime {
+		return false
+	}
+	awaitsOffset := func(g *group) bool { return g.lacksWallOffset() && time.Since(g.opened) < offsetPatience }
+	return n.clock.AwaitsOffset() || slices.ContainsFunc(n.replicas.all(), awaitsOffset)
+}
+
+// offsetPatience bounds the wait of a starting node for the wall offset of a group, which may have no leader.
+const offsetPatience = 3 * time.Second
+
+// WallTime returns the time of day as clients see it. This node's system clock does not decide it.
+func (n *Node) WallTime() time.Time {
+	offset, _ := wallOffsetOf(n.cluster.current.Load())
+	return n.clock.Time().Add(offset)
+}
+
+func wallTimeOfLog(m *placement.Map, ms int64) int64 {
+	return timeshift.Add(ms, m.WallOffset-m.LogOffset)
 }
 
 func (n *Node) describeClock(s *op.NodeStatus) {
 	found := n.clock.Status()
 	s.Time = n.clock.Reading().System.Milliseconds()
 	s.Clock = op.ClockStatus{Cluster: n.Now(), Skew: found.Skew.Milliseconds(), Step: found.Step.Milliseconds(), Disputed: found.Disputed}
+	m := n.cluster.current.Load()
+	s.Clock.Wall = s.Clock.Cluster + m.WallOffset
+	if s.Archive != nil {
+		s.Archive.Started += m.WallOffset
+		s.Archive.Newest = wallTimeOfLog(m, s.Archive.Newest)
+	}
 }

@@ -84,6 +84,7 @@ func (mt *maintenance) run() {
 // maintain is what a leader does at every beat.
 func (g *group) maintain() {
 	if !g.replica.Leads() || g.fsm.Lineage().Follows != 0 || !g.time.Settled() {
+		g.clockWatch.aheadSince = time.Time{}
 		return
 	}
 	g.endSplit()
@@ -91,6 +92,7 @@ func (g *group) maintain() {
 	g.configure()
 	g.resolve()
 	g.requeue()
+	g.adjustClock()
 }
 
 // checkLeader checks whether another replica should lead, and whether Raft is stuck.
@@ -130,7 +132,7 @@ func commandOf(o op.Write) []byte { return op.AppendCommand(nil, op.Command{Op: 
 // sweep proposes to remove expired records. Only the leader does this, so all replicas remove the
 // same ones. If more have expired, it continues by itself.
 func (g *group) sweep() {
-	if !g.replica.Leads() || !g.fsm.SweepDue(g.stamp()) || !g.sweeping.CompareAndSwap(false, true) {
+	if !g.replica.Leads() || !g.fsm.SweepDue(g.now()) || !g.sweeping.CompareAndSwap(false, true) {
 		return
 	}
 	sweep := op.Sweep{Limit: sweepLimit}
@@ -148,7 +150,7 @@ const maxRequeued = 512
 // requeue puts back the elements that nodes have popped for clients, and did not deliver in time. Most often such a node has died. Only
 // the leader does this.
 func (g *group) requeue() {
-	back := g.fsm.Undelivered(g.stamp(), maxRequeued, g.gone)
+	back := g.fsm.Undelivered(g.now(), maxRequeued, g.gone)
 	if len(back) == 0 || !g.requeuing.CompareAndSwap(false, true) {
 		return
 	}
@@ -192,7 +194,7 @@ func (g *group) resolve() {
 			return beforeRestart || ofGone(a.Number)
 		}
 	}
-	left := g.fsm.Abandoned(g.stamp(), maxResolved, abandoned)
+	left := g.fsm.Abandoned(g.now(), maxResolved, abandoned)
 	if len(left) == 0 {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -30,7 +31,7 @@ func (rs *replicaSet) revive(placed placement.Group) error {
 	if _, err := consensus.Revive(rs.store, placed.ID, old.Generation, fsm); err != nil {
 		return err
 	}
-	rs.log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()).UTC())
+	rs.log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()+rs.current().WallOffset).UTC())
 	state, first, err := fsm.ReviveAt(rs.clock(), rs.current().FeatureLevel)
 	if err != nil {
 		return err
@@ -95,7 +96,7 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 		if err != nil {
 			return r, nil, err
 		}
-		r.Revived = append(r.Revived, Revived{id, time.UnixMilli(last.Time)})
+		r.Revived = append(r.Revived, Revived{id, time.UnixMilli(timeshift.Add(last.Time, r.Map.WallOffset-r.Map.LogOffset))})
 	}
 	return r, func() error {
 		state.Recover(r.Map, time.Now().UnixMilli())
@@ -137,5 +138,6 @@ func lastEntryOf(store consensus.Store, group, generation uint64) (op.LastEntry,
 func (g *group) lastEntry() op.LastEntry {
 	command, _ := g.replica.LastCommand()    // after an error, the state is all that is known
 	entry, _ := op.DecodeEntry(command.Data) // there is none if the snapshot has all
+	entry.Time -= max(g.logOffset(), g.current().LogOffset)
 	return op.LastEntry{Term: command.Term, Index: max(command.Index, g.fsm.Applied()), Time: max(entry.Time, g.fsm.Time())}
 }

@@ -138,7 +138,7 @@ func (g *group) queueWrite(req op.Request, reply op.Replier) {
 		reply.Reply(op.Fail(errReserved()))
 	default:
 		raw, marks := bytes.Clone(req.Raw), g.appendMarks([]byte{}, req.Op)
-		due := op.DueOf(req.Op)
+		due := g.dueOf(req.Op)
 		g.reservations.Queue(keys, func() {
 			g.flusher.Unreserve(size)
 			g.batcher.AddAt(due, raw, marks, reply)

@@ -91,7 +91,7 @@ func (bk *backups) save(ctx context.Context, m placement.Map) op.Result {
 	if err != nil {
 		return op.Fail(err)
 	}
-	saved := op.Saved{Cluster: m.Cluster, Time: instant}
+	saved := op.Saved{Cluster: m.Cluster, Time: instant + m.WallOffset, WallOffset: m.WallOffset}
 	for _, b := range groups {
 		saved.Groups = append(saved.Groups, op.SavedGroup{Group: b.Group, Node: b.leader, Name: b.Name})
 	}
@@ -285,7 +285,8 @@ func (g *group) markLatest(ctx context.Context, c backupCall) (source.Mark, erro
 func (g *group) mark(c backupCall) (source.Mark, error) {
 	before := g.checkSlots(c.Epoch)
 	at := g.fsm.Mark()
-	mark := source.Mark{Group: g.id, Index: at.Index, Digest: at.Digest, Time: g.fsm.Time(), Keys: g.stats().Keys}
+	logTime, _ := g.fsm.Clock()
+	mark := source.Mark{Group: g.id, Index: at.Index, Digest: at.Digest, Time: logTime, Keys: g.stats().Keys}
 	return mark, cmp.Or(before, g.checkSlots(c.Epoch))
 }
 

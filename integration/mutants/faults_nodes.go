@@ -62,12 +62,12 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "wrongstamp", what: "A leader stamps entries by its own system clock.",
-		edits: []edit{{`clock, reached := g.clock(), g.fsm.Time()`, `clock, reached := g.time.Reading().System.Milliseconds(), g.fsm.Time()`}},
+		edits: []edit{{`now := clock + scales.LogOffset`, `now := g.time.Reading().System.Milliseconds() + scales.LogOffset`}},
 		nets:  []net{{"TestSimAWrongClockStampsNoEntry"}},
 	},
 	{
 		name: "timegoesback", what: "Group time is that of the last entry, even if it is an earlier one.",
-		edits: []edit{{`s.time, max(s.time, min(e.Time, maxTime))`, `s.time, min(e.Time, maxTime)`}},
+		edits: []edit{{`max(s.logTime(), min(e.Time, maxTime))`, `min(e.Time, maxTime)`}},
 		nets:  []net{{"TestSimTimeNeverGoesBackWhileClocksLeap"}, {"TestStateScenarios"}},
 	},
 	{

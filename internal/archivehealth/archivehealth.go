@@ -30,7 +30,7 @@ type Summary struct {
 // an archive.
 func Age(node op.NodeStatus) time.Duration {
 	since := cmp.Or(node.Archive.Newest, node.Archive.Started)
-	return time.Duration(max(node.Time-since, 0)) * time.Millisecond
+	return time.Duration(max(cmp.Or(node.Clock.Wall, node.Time)-since, 0)) * time.Millisecond
 }
 
 // Summarize returns nil if no node reports an archive. It ignores nodes that are down.

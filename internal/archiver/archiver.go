@@ -83,6 +83,9 @@ func (a *Archiver) Attach(cluster source.Cluster) {
 	a.health.status = op.ArchiveStatus{Location: a.cfg.Store.String(), Started: cluster.Now()}
 }
 
+// logTime returns the present in the scale of the archive.
+func (a *Archiver) logTime() int64 { return a.cluster.Now() + a.cluster.Map().LogOffset }
+
 // Run implements [source.Archiver].
 func (a *Archiver) Run(ctx context.Context) {
 	var loops sync.WaitGroup

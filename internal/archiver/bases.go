@@ -77,7 +77,7 @@ func (b *baseUploader) due(p progress) bool {
 	if b.cfg.MaxBytes > 0 { // only whole bases with their logs can be pruned
 		least = min(least, b.cfg.MaxBytes/4/int64(len(b.cluster.Map().Groups)))
 	}
-	age := b.cluster.Now() - max(p.Base.Time, p.Base.Began)
+	age := b.logTime() - max(p.Base.Time, p.Base.Began)
 	return age > min(baseAge, b.cfg.Keep).Milliseconds() || p.Replay >= least && p.Replay >= b.log.StateBytes()
 }
 

@@ -121,7 +121,9 @@ func (c *coordinator) addPoint(ctx context.Context, reason, master string) (time
 func (c *coordinator) mark(ctx context.Context) (p queuedPoint, keys int64, err error) {
 	m := c.cluster.Map()
 	p.config = c.configOf(m)
-	p.Time = max(c.cluster.Now(), c.last+1, c.Status().Newest)
+	p.epoch = m.Epoch
+	p.offsets = archive.Offsets{Log: m.LogOffset, Wall: m.WallOffset}
+	p.Time = max(c.cluster.Now()+m.LogOffset, c.last+1, c.Status().Newest)
 	marks, err := c.cluster.Marks(ctx, m)
 	for _, mark := range marks {
 		p.Time = max(p.Time, mark.Time)

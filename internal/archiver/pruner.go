@@ -35,7 +35,7 @@ func (a *Archiver) prune(ctx context.Context) {
 		if err == nil {
 			err = store.Prune(ctx, a.cluster.Now()-a.cfg.Keep.Milliseconds(), a.cfg.MaxBytes)
 		}
-		if err == nil && time.Since(searched) > unfinishedPeriod {
+		if err == nil && time.Since(searched) > unfinishedPeriod && !a.clockIsAhead() {
 			searched = time.Now()
 			err = store.DeleteUnfinished(ctx)
 		}
@@ -48,4 +48,9 @@ func (a *Archiver) prune(ctx context.Context) {
 			pause = min(pause, max(leastPrunePeriod, pruneShare*time.Since(began)))
 		}
 	}
+}
+
+// clockIsAhead reports whether running uploads could look old to the store, which judges them by this node's system clock.
+func (a *Archiver) clockIsAhead() bool {
+	return time.Since(time.UnixMilli(a.cluster.Now()+a.cluster.Map().WallOffset)) > time.Minute
 }

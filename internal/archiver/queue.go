@@ -26,8 +26,10 @@ const (
 // queuedPoint is a point whose marks have no timelines yet.
 type queuedPoint struct {
 	archive.Point
-	config []byte
-	bytes  int // of memory
+	config  []byte
+	epoch   uint64 // of the map
+	offsets archive.Offsets
+	bytes   int // of memory
 }
 
 // pointQueue stores points in their order, each when the logs have reached it. It continues after the node has stopped coordinating.
@@ -40,6 +42,7 @@ type pointQueue struct {
 	archiveID  string
 	config     []byte
 	configTime int64
+	epoch      uint64 // of the map whose offsets the archive has
 
 	mu     sync.Mutex
 	points []queuedPoint
@@ -117,6 +120,9 @@ func (q *pointQueue) store(ctx context.Context, p queuedPoint) error {
 	case err != nil:
 		return err
 	}
+	if err := q.storeOffsets(ctx, store, p); err != nil {
+		return err
+	}
 	if err := q.storeConfig(ctx, store, p); err != nil {
 		return err
 	}
@@ -130,6 +136,17 @@ func (q *pointQueue) store(ctx context.Context, p queuedPoint) error {
 		q.health.noteRestorable(p.Time)
 		q.stored.Store(p.Time)
 	}
+	return nil
+}
+
+func (q *pointQueue) storeOffsets(ctx context.Context, store *archive.Archive, p queuedPoint) error {
+	if store.ID == q.archiveID && p.epoch == q.epoch {
+		return nil
+	}
+	if err := store.PutOffsets(ctx, p.Time, p.offsets); err != nil {
+		return err
+	}
+	q.epoch = p.epoch
 	return nil
 }
 

@@ -50,7 +50,7 @@ func (u *logUploader) run(ctx context.Context) {
 
 // catchUp uploads all that is applied now. Without new entries, it asks the store only if the coordinator is waiting.
 func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
-	now := u.cluster.Now()
+	now := u.logTime()
 	index, digest := u.log.Applied()
 	last := archive.SegmentEnd{Index: index, Digest: digest, Sole: u.log.Sole()}
 	if u.current().End.Index == index && !hurried {
@@ -80,7 +80,7 @@ func (u *logUploader) continues(end archive.Position) bool {
 
 // resume finds the end of the group's newest timeline, or begins another.
 func (u *logUploader) resume(ctx context.Context, store *archive.Archive) error {
-	timeline := archive.Timeline{Group: u.log.Group(), Began: u.cluster.Now()}
+	timeline := archive.Timeline{Group: u.log.Group(), Began: u.logTime()}
 	tail, err := store.Tail(ctx, timeline.Group)
 	if err != nil {
 		return err

@@ -84,7 +84,7 @@ func (s *survey) addQueues(ctx context.Context, slot uint16, r Report) {
 		kind, _ := saga.NameOf(name)
 		for _, state := range []queue.State{queue.StateReady, queue.StateDelayed, queue.StateClaimed} {
 			s.eachJob(ctx, name, state, func(j collection.Job) {
-				c.Oldest = max(c.Oldest, s.since(time.UnixMicro(int64(j.Number))))
+				c.Oldest = max(c.Oldest, s.since(time.UnixMicro(j.Pushed())))
 				if running, err := saga.Read(kind, queue.Stored{Attempt: queue.Attempt{Body: j.Body}, State: state}); err == nil && running.Stuck() {
 					c.Failed++
 				}

@@ -89,6 +89,9 @@ func (c *Clock) clusterTime() time.Duration {
 // Now returns the cluster time in ms since the Unix epoch. It is only an estimate until the clock is settled.
 func (c *Clock) Now() int64 { return c.clusterTime().Milliseconds() }
 
+// Time is Now at full resolution.
+func (c *Clock) Time() time.Time { return time.Unix(0, int64(c.clusterTime())) }
+
 // Settled reports whether this node has the cluster time.
 func (c *Clock) Settled() bool { return c.settled.Load() }
 

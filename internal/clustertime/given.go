@@ -17,6 +17,7 @@ func (Given) Recall(int64)           {}
 func (Given) Status() Status         { return Status{} }
 func (Given) AwaitsOffset() bool     { return false }
 func (g Given) Now() int64           { return g() }
+func (g Given) Time() time.Time      { return time.UnixMilli(g()) }
 
 // Reading lets other nodes count it as a system clock.
 func (g Given) Reading() Reading { return Reading{System: time.Duration(g()) * time.Millisecond} }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -30,7 +31,7 @@ type Exported struct {
 
 // Export writes the keys of a backup that begin with prefix. Without a prefix, it also writes the functions.
 func Export(ctx context.Context, c *client.Client, saved op.Saved, prefix string, to *rdb.Writer) (Exported, error) {
-	e := &exporter{to: to, prefix: []byte(prefix), now: saved.Time}
+	e := &exporter{to: to, prefix: []byte(prefix), now: saved.Time - saved.WallOffset, wallOffset: saved.WallOffset}
 	for _, g := range saved.Groups {
 		if err := e.group(ctx, c, g); err != nil {
 			return e.Exported, fmt.Errorf("exporting group %d from %s: %w", g.Group, g.Node, err)
@@ -41,9 +42,10 @@ func Export(ctx context.Context, c *client.Client, saved op.Saved, prefix string
 
 type exporter struct {
 	Exported
-	to     *rdb.Writer
-	prefix []byte
-	now    int64
+	to         *rdb.Writer
+	prefix     []byte
+	now        int64 // cluster time
+	wallOffset int64
 }
 
 func (e *exporter) group(ctx context.Context, c *client.Client, g op.SavedGroup) error {
@@ -58,7 +60,7 @@ func (e *exporter) group(ctx context.Context, c *client.Client, g op.SavedGroup)
 		}))
 	})
 	_, err := raftfsm.Read(r, func(_ uint16, records []op.Adopted) error {
-		view := slotView{hash: c.SlotHash(), now: e.now, records: map[string]*op.Record{}}
+		view := slotView{hash: c.SlotHash(), now: e.now, wallOffset: e.wallOffset, records: map[string]*op.Record{}}
 		for i := range records {
 			if rec := &records[i]; rec.Tree || op.KindOf(rec.Key) == op.PageKind {
 				view.records[string(rec.Key)] = &rec.Record
@@ -100,7 +102,8 @@ func (e *exporter) key(view slotView, rec op.Adopted) error {
 		op.ReadString(view, rec.Key, rec.Record, 0, value)
 		rec.Record = op.Record{Value: value, Deadline: rec.Deadline}
 	}
-	p, err := Whole(rec.Record, Collection{Now: view.Now, Do: func(name string, args ...[]byte) (collection.Answer, error) {
+	wallNow := func() int64 { return e.now + e.wallOffset }
+	p, err := Whole(rec.Record, e.wallOffset, Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		res := op.Elements{Key: rec.Key, Name: []byte(name), Args: args}.Read(view)
 		a, err := res.Elements()
 		if err != nil {
@@ -122,12 +125,12 @@ func (e *exporter) key(view slotView, rec op.Adopted) error {
 }
 
 // Whole returns a record as one part without a key, or nil if it has no elements. c reads it if it is a collection.
-func Whole(rec op.Record, c Collection) (*rdb.Part, error) {
+func Whole(rec op.Record, wallOffset int64, c Collection) (*rdb.Part, error) {
 	if !rec.Tree {
-		return &rdb.Part{Type: rdb.String, Value: rec.Value, Deadline: rec.Deadline}, nil
+		return &rdb.Part{Type: rdb.String, Value: rec.Value, Deadline: timeshift.Add(rec.Deadline, wallOffset)}, nil
 	}
 	p := new(rdb.Part)
-	if err := c.Read(rdb.Part{Deadline: rec.OwnDeadline()}, p.Join); err != nil || p.Type == "" {
+	if err := c.Read(rdb.Part{Deadline: timeshift.Add(rec.OwnDeadline(), wallOffset)}, p.Join); err != nil || p.Type == "" {
 		return nil, err
 	}
 	if !rec.EndsWithFields() {
@@ -150,12 +153,14 @@ func DropImpliedDeadline(p *rdb.Part, slack int64) {
 
 // slotView has the roots and pages of a slot, and nothing else.
 type slotView struct {
-	hash    op.Hash
-	now     int64
-	records map[string]*op.Record
+	hash       op.Hash
+	now        int64
+	wallOffset int64
+	records    map[string]*op.Record
 }
 
 func (v slotView) SlotHash() op.Hash                   { return v.hash }
+func (v slotView) Clock() op.GroupClock                { return op.GroupClock{WallOffset: v.wallOffset} }
 func (v slotView) Now() int64                          { return v.now }
 func (v slotView) Decision([]byte) (op.Decision, bool) { return op.Decision{}, false }
 func (v slotView) Events(op.Follow) op.Events          { return op.Events{} }

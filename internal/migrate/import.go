@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -150,7 +149,7 @@ func (im *importing) inspectFiles(ctx context.Context) dataset {
 		im.fingerprint = fmt.Sprint(hash.Sum64())
 		return err
 	}
-	now := time.Now().UnixMilli()
+	now := im.journal.cluster.now()
 	return all.filter(ctx, func(p *rdb.Part) bool { return p.Deadline == 0 || p.Deadline > now })
 }
 
@@ -232,7 +231,7 @@ func (im *importing) store(ctx context.Context) (err error) {
 }
 
 func (im *importing) storeDump(ctx context.Context, in *bufio.Reader) error {
-	now := time.Now().UnixMilli()
+	now := im.journal.cluster.now()
 	_, err := im.journal.loadDump(ctx, in, func(p *rdb.Part) bool {
 		if im.holds {
 			im.journal.holdPart(p)

@@ -30,7 +30,7 @@ func (j *journal) replay(ctx context.Context, b batch) error {
 				return err
 			}
 			queued = nil
-		} else if err := j.holdCommand(&c, time.Now().UnixMilli()); err != nil {
+		} else if err := j.holdCommand(&c, j.cluster.now()); err != nil {
 			return fmt.Errorf("%v: %w", c, err)
 		} else {
 			queued = append(queued, c)

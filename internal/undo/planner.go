@@ -2,6 +2,7 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -59,8 +60,9 @@ func (p *planner) readClock(ctx context.Context) error {
 		return fmt.Errorf("reading the status of the cluster: %w", err)
 	}
 	for _, node := range nodes {
-		if node.Time != 0 && (p.now == 0 || node.Time < p.now) {
-			p.now = node.Time
+		now := cmp.Or(node.Clock.Cluster, node.Time) // release 1.2 has no cluster time
+		if now != 0 && (p.now == 0 || now < p.now) {
+			p.now = now
 		}
 	}
 	return nil

@@ -63,6 +63,17 @@ type guide interface {
 	WhileLeading(ctx context.Context, node string, group uint64, until time.Time) (context.Context, context.CancelFunc)
 }
 
+// Now returns the time of day: within a node the cluster's wall time, and elsewhere this machine's.
+func (c *Caller) Now() time.Time {
+	if c.inside == nil {
+		return time.Now()
+	}
+	if host, ok := c.inside.Host.(interface{ WallTime() time.Time }); ok {
+		return host.WallTime()
+	}
+	return time.Now()
+}
+
 // knownLeader returns the leader of the call's group, if the call should go there and the host knows it. Otherwise it returns nil.
 func (a *call) knownLeader() node {
 	in := a.caller.inside

@@ -53,7 +53,7 @@ func maySubscribe(kind pubsub.TopicKind) func(*access.User, [][]byte) bool {
 func (s *Server) publishAll(ctx context.Context, messages []exec.Message) {
 	for _, m := range messages {
 		if m.Monitors {
-			s.monitors.show(m.Message)
+			s.monitors.show(s.cfg.Cluster.Now, m.Message)
 		}
 		if m.Miss {
 			s.hub.Deliver([]pubsub.Message{{Channel: m.Channel, Message: m.Message, Audience: pubsub.ClusterClients}})

@@ -124,6 +124,7 @@ func (c *conn) accept(cmd *command.Spec, args [][]byte, at *arrival) (q command.
 			at.now = s.cfg.Node.Now()
 		}
 		q.Now = at.now
+		q.WallOffset = m.WallOffset
 	}
 	return q, true
 }
@@ -143,7 +144,7 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 		}
 	}
 	if c.server.monitors.any() {
-		c.server.monitors.show(q.MonitorLine(q.DB, c.admin.MonitorAddress(), args))
+		c.server.monitors.show(c.server.cfg.Cluster.Now, q.MonitorLine(q.DB, c.admin.MonitorAddress(), args))
 	}
 	q.Enter()
 	if err := q.CheckKeys(c.session.User()); err != nil {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/readlevel"
@@ -172,8 +171,8 @@ func setWriteOrder(c *conn, q command.Request, r *wire.Reply) error {
 }
 
 // timeNow is the command TIME.
-func timeNow(_ *conn, _ command.Request, r *wire.Reply) error {
-	now := time.Now()
+func timeNow(c *conn, _ command.Request, r *wire.Reply) error {
+	now := c.server.cfg.Cluster.Now()
 	r.Array(2)
 	r.Text(strconv.FormatInt(now.Unix(), 10))
 	r.Text(strconv.Itoa(now.Nanosecond() / 1000))

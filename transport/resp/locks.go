@@ -141,7 +141,9 @@ func fenced(c *conn, q command.Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	inner := command.Request{Spec: c.server.catalog.Find(q.Args[2]), Args: q.Args[3:], DB: q.DB, Now: q.Now, MaxValue: q.MaxValue, Features: q.Features}
+	inner := q
+	inner.Spec = c.server.catalog.Find(q.Args[2])
+	inner.Args = q.Args[3:]
 	switch {
 	case inner.Spec == nil:
 		return wire.Error("ERR unknown command after the token")

@@ -50,13 +50,13 @@ func (m *monitors) remove(c *conn) {
 }
 
 // show sends a line to all monitors, unless it is nil.
-func (m *monitors) show(line []byte) {
+func (m *monitors) show(clock func() time.Time, line []byte) {
 	if line == nil {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := time.Now()
+	now := clock()
 	push := wire.NewStatusPush(fmt.Sprintf("%d.%06d %s", now.Unix(), now.Nanosecond()/1000, line))
 	for c, allowed := range m.allowed {
 		if allowed() {

@@ -84,12 +84,12 @@ func readWork(ctx context.Context, c *client.Client, prefix string) (work, error
 			w.More = true
 			break
 		}
-		w.Queues = append(w.Queues, queueLine{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, age(s.Oldest), s.Paused})
+		w.Queues = append(w.Queues, queueLine{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, age(s.Oldest, c.Now()), s.Paused})
 		if len(w.Jobs) >= mostLines {
 			w.More = true
 			continue
 		}
-		jobs, err := notable(ctx, queue.New(c, s.Name), s)
+		jobs, err := notable(ctx, queue.New(c, s.Name), s, c.Now())
 		if err != nil {
 			return w, err
 		}
@@ -117,16 +117,16 @@ func readWork(ctx context.Context, c *client.Client, prefix string) (work, error
 }
 
 // age returns how long ago something was, in ms, and 0 for the zero time.
-func age(t time.Time) int64 {
+func age(t, now time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}
-	return max(time.Since(t).Milliseconds(), 1)
+	return max(now.Sub(t).Milliseconds(), 1)
 }
 
 // notable returns the jobs of a queue that people should look at: dead ones, sagas that are stuck or of which a step may have happened, and
 // differences that a comparison has found.
-func notable(ctx context.Context, q queue.Queue, s queue.Status) (lines []jobLine, err error) {
+func notable(ctx context.Context, q queue.Queue, s queue.Status, now time.Time) (lines []jobLine, err error) {
 	_, isSaga := saga.NameOf(q.Name())
 	for state, jobs := range map[queue.State]int{queue.StateDead: s.Dead, queue.StateDelayed: s.Delayed, queue.StateReady: s.Ready, queue.StateClaimed: s.Claimed} {
 		if jobs == 0 {
@@ -137,7 +137,7 @@ func notable(ctx context.Context, q queue.Queue, s queue.Status) (lines []jobLin
 			return nil, err
 		}
 		// The jobs of a queue are alike. So the first one tells whether they are differences.
-		if len(page) > 0 && next != nil && (isSaga || noteOf(q, page[0]) != nil) {
+		if len(page) > 0 && next != nil && (isSaga || noteOf(q, page[0], now) != nil) {
 			more, _, err := q.JobsPage(ctx, state, next, mostJobs-1)
 			if err != nil {
 				return nil, err
@@ -145,7 +145,7 @@ func notable(ctx context.Context, q queue.Queue, s queue.Status) (lines []jobLin
 			page = append(page, more...)
 		}
 		for _, j := range page {
-			if line := noteOf(q, j); line != nil {
+			if line := noteOf(q, j, now); line != nil {
 				lines = append(lines, *line)
 			}
 		}
@@ -155,8 +155,8 @@ func notable(ctx context.Context, q queue.Queue, s queue.Status) (lines []jobLin
 }
 
 // noteOf returns what there is to see at a job, nil if it takes its usual way.
-func noteOf(q queue.Queue, j queue.Stored) *jobLine {
-	line := &jobLine{Queue: q.Name(), Job: j.Number, ID: j.ID, State: j.State.String(), Reason: j.Reason, Age: age(j.Pushed)}
+func noteOf(q queue.Queue, j queue.Stored, now time.Time) *jobLine {
+	line := &jobLine{Queue: q.Name(), Job: j.Number, ID: j.ID, State: j.State.String(), Reason: j.Reason, Age: age(j.Pushed, now)}
 	if name, isSaga := saga.NameOf(q.Name()); isSaga {
 		if s, err := saga.Read(name, j); err == nil {
 			line.Saga, line.State, line.Step = name, s.Status(), s.State.Step

@@ -2,8 +2,10 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -40,7 +42,7 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []op.NodeStatus) (sente
 		return apart + ": synchronize them with NTP"
 	}
 	if slow.Clock.Step == 0 {
-		return ""
+		return d.checkGroupTimes(m, timed)
 	}
 	d.add(ClocksDiffer, noGroup, slow.Node)
 	sentence = "the cluster's time is " + aheadOrBehind(-slow.Clock.Step) + " the clocks of its nodes: "
@@ -48,6 +50,30 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []op.NodeStatus) (sente
 		return sentence + "run ringraft cluster upgrade, so that it follows them"
 	}
 	return sentence + "it follows them within seconds"
+}
+
+// checkGroupTimes names the group that is furthest ahead of cluster time, if any is.
+func (d *diagnosis) checkGroupTimes(m placement.Map, answers []op.NodeStatus) (sentence string) {
+	var most int64
+	var leader string
+	for _, s := range answers {
+		for _, r := range s.Replicas {
+			excess := timeshift.Excess(r.Time, s.Clock.Cluster)
+			if r.Role == RoleLeader && s.Clock.Cluster != 0 && excess > most {
+				most = excess
+				leader = s.Node
+				sentence = fmt.Sprintf("the time of group %d is %s the cluster's: ", r.Group, aheadOrBehind(excess))
+			}
+		}
+	}
+	if most == 0 {
+		return ""
+	}
+	d.add(ClocksDiffer, noGroup, leader)
+	if m.FeatureLevel < op.ClusterTime {
+		return sentence + "run ringraft cluster upgrade, which sets it right"
+	}
+	return sentence + "its leader sets it right within seconds"
 }
 
 // aheadOrBehind returns words such as "2 h ahead of" for a difference in ms.

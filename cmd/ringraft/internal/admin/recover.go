@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -156,7 +157,9 @@ func minorityOf(g placement.Group, answers []op.NodeStatus) (m minority, lost bo
 			m.Silent = append(m.Silent, a.Node)
 		case r.Role == "" || r.Role == "quarantined":
 		case m.Node == "" || cmp.Or(cmp.Compare(last.Term, best.Term), cmp.Compare(last.Index, best.Index)) > 0: // as in an election
-			m.Node, m.Until, best = a.Node, LastWrite(time.UnixMilli(last.Time)), last
+			m.Node = a.Node
+			m.Until = LastWrite(time.UnixMilli(timeshift.Add(last.Time, a.Clock.Wall-a.Clock.Cluster)))
+			best = last
 		}
 	}
 	m.Group = g.ID

@@ -84,7 +84,7 @@ func infoServer(c *Client) ([]string, error) {
 	return []string{
 		"redis_version:" + script.RedisVersion, "redis_mode:" + c.Mode().Name, "ringraft_version:" + c.Server.Version,
 		"ringraft_node:" + c.Server.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),
-		"server_time_usec:" + strconv.FormatInt(time.Now().UnixMicro(), 10),
+		"server_time_usec:" + strconv.FormatInt(c.Server.Cluster.Now().UnixMicro(), 10),
 		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + topology.ID(c.Server.Node.ID()), "tcp_port:" + port,
 		fmt.Sprintf("uptime_in_seconds:%d", uptime), fmt.Sprintf("uptime_in_days:%d", uptime/86400),
 	}, nil

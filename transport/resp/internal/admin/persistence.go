@@ -48,7 +48,7 @@ func LastSave(c *Client, _ command.Request, r *wire.Reply) error {
 // lastSaved returns the time up to which all writes are on disk.
 func (s *Server) lastSaved() time.Time {
 	if s.SavesEachWrite() {
-		return time.Now()
+		return s.Cluster.Now()
 	}
 	return s.started // as in a Redis that has never saved
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -32,7 +33,8 @@ func dumpCommands() []Spec {
 
 func runDump(t *Tx, q Request, r *wire.Reply) error {
 	rec, found := t.Lookup(q.Args[0])
-	p, err := dump.Whole(rec, dump.Collection{Now: t.Now, Do: func(name string, args ...[]byte) (collection.Answer, error) {
+	wallNow := func() int64 { return q.Now + q.WallOffset }
+	p, err := dump.Whole(rec, q.WallOffset, dump.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		res := t.run(op.Elements{Key: q.Args[0], Name: []byte(name), Args: args})
 		a, err := res.ElementsHere()
 		if t.Hold(2 * len(a.Value)); cmp.Or(err, t.Err()) != nil {
@@ -57,7 +59,7 @@ type restoring struct {
 }
 
 func parseRestore(q Request) (o restoring, err error) {
-	from, hinted := q.Now, ""
+	hinted := ""
 	for args := q.Args[3:]; len(args) > 0; args = args[1:] {
 		switch option := strings.ToUpper(string(args[0])); {
 		case option == "REPLACE":
@@ -65,7 +67,6 @@ func parseRestore(q Request) (o restoring, err error) {
 		case option == "APPEND":
 			o.appends = true
 		case option == "ABSTTL":
-			from = 0
 			o.absolute = true
 		case (option == "IDLETIME" || option == "FREQ") && len(args) > 1 && cmp.Or(hinted, option) == option:
 			if err := checkEvictionHint(option, args[1]); err != nil {
@@ -81,8 +82,10 @@ func parseRestore(q Request) (o restoring, err error) {
 		return o, wire.ErrNotInteger
 	case ttl < 0:
 		return o, wire.Error("ERR Invalid TTL value, must be >= 0")
+	case o.absolute:
+		o.deadline = min(timeshift.Add(ttl, -q.WallOffset), q.Now+op.MaxTTL)
 	case ttl > 0:
-		o.deadline = from + min(ttl, q.Now-from+op.MaxTTL)
+		o.deadline = q.Now + min(ttl, op.MaxTTL)
 	}
 	return o, nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -125,7 +126,8 @@ func opTTL(q Request) (op.Op, Render, error) {
 // runExpireTime reads the deadline itself. A time to live plus this node's time would not be exact.
 func runExpireTime(t *Tx, q Request, r *wire.Reply) error {
 	rec, found := t.Outline(q.Args[0])
-	switch deadline := cmp.Or(t.AbsoluteDeadline(q.Args[0]), rec.OwnDeadline()); {
+	stored := cmp.Or(t.AbsoluteDeadline(q.Args[0]), rec.OwnDeadline())
+	switch deadline := timeshift.Add(stored, q.WallOffset); {
 	case !found:
 		r.Integer(-2)
 	case deadline == 0:

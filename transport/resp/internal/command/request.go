@@ -51,7 +51,9 @@ type Request struct {
 	*Spec
 	Args [][]byte // without the name
 	DB   DB       // in which its keys are
-	Now  int64    // ms since the Unix epoch, of this node; for commands that are timed
+	Now  int64    // cluster time in ms since the Unix epoch; for commands that are timed
+	// WallOffset is the time of clients less Now.
+	WallOffset int64
 
 	MaxValue int64  // the setting max-value-bytes
 	Features uint64 // the feature level of the cluster

@@ -11,6 +11,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -222,7 +223,7 @@ func (o *setOptions) deadline(q Request) (int64, error) {
 	return deadlineOf(q, o.expiry, o.amount, 1)
 }
 
-// deadlineOf returns a deadline in ms since the Unix epoch. It may be in the past. name is the
+// deadlineOf returns a deadline in cluster time. It may be in the past. name is the
 // command or option that sets it, for example pexpireat: with p at its beginning, the amount is in
 // ms instead of s, and with at at its end, it is a time instead of a duration.
 func deadlineOf(q Request, name string, amount []byte, least int64) (int64, error) {
@@ -239,7 +240,7 @@ func deadlineOf(q Request, name string, amount []byte, least int64) (int64, erro
 	}
 	ttl := n * unit
 	if strings.HasSuffix(name, "at") {
-		ttl = max(ttl, 0) - q.Now
+		ttl = timeshift.Add(max(ttl, 0), -q.WallOffset) - q.Now
 	}
 	if ttl > math.MaxInt64-q.Now {
 		return 0, wire.ErrExpire(q.Name)

@@ -142,6 +142,7 @@ var _ op.Records = (*records)(nil)
 
 func (r *records) SlotHash() op.Hash                 { return r.source.groups.Hash }
 func (r *records) Now() int64                        { return r.source.now }
+func (r *records) Clock() op.GroupClock              { return op.GroupClock{WallOffset: (*Tx)(r).WallOffset()} }
 func (r *records) Corrected() bool                   { return r.limits.Features >= op.Corrections }
 func (r *records) LikeRedis() bool                   { return r.limits.Features >= op.LikeRedis }
 func (r *records) DensePages() bool                  { return r.limits.Features >= op.DensePages }

@@ -133,6 +133,9 @@ func (t *Tx) Context() context.Context { return t.ctx }
 // Now returns the time of the transaction, in ms since the Unix epoch.
 func (t *Tx) Now() int64 { return t.source.now }
 
+// WallOffset returns the time of clients less Now, in ms. It is the same for the whole run.
+func (t *Tx) WallOffset() int64 { return t.source.groups.WallOffset }
+
 // SlotHash returns the hash of the cluster.
 func (t *Tx) SlotHash() op.Hash { return t.source.groups.Hash }
 
