@@ -146,8 +146,14 @@ func (r *Reader) instantAt(ctx context.Context, time int64) (*Instant, error) {
 		in.targets = []target{ch.targetAt(in.Time)}
 		return in, nil
 	}
+	unlisted := func(m Mark) bool { return r.catalog.chainOf(m) == nil }
+	if slices.ContainsFunc(point.Marks, unlisted) { // if one group was ahead, the others need much older bases
+		if err := r.listAll(ctx); err != nil {
+			return nil, err
+		}
+	}
 	for _, m := range point.Marks {
-		if r.catalog.chainOf(m) == nil {
+		if unlisted(m) {
 			return nil, &DamageError{fmt.Sprintf("the part of %s with entry %d", m.logFolder(), m.Index), fs.ErrNotExist}
 		}
 		in.targets = append(in.targets, target{Timeline: m.Timeline, bound: untilIndex(m.Index), digest: m.Digest})

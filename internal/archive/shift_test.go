@@ -42,3 +42,14 @@ func TestAShiftedHashKeepsItsPagesAndWallTimes(t *testing.T) {
 		t.Errorf("got %v, the next end in %d ms, and %.80q; want %.80q", err, got.TTL, got.Detail, want.Detail)
 	}
 }
+
+func TestAPointThatIsAheadOfAGroupFindsItsBase(t *testing.T) {
+	r := newRecorder(t, false, Keys{})
+	r.count(1, 10)
+	r.point(3600, op.PointPeriodic)
+	r.count(11, 30)
+	values, _, err := stateAt(t.Context(), readerOf(t, r.store.Objects()), When{Time: second(3600)})
+	if err != nil || values["n"] != "10" {
+		t.Errorf("got %v, %v; want the count 10", values, err)
+	}
+}
