@@ -53,3 +53,17 @@ func TestAPointThatIsAheadOfAGroupFindsItsBase(t *testing.T) {
 		t.Errorf("got %v, %v; want the count 10", values, err)
 	}
 }
+
+func TestARaisedLogOffsetPrunesNothingEarly(t *testing.T) {
+	r := newRecorder(t, false, Keys{})
+	r.count(1, 60)
+	must(0, r.archive.PutOffsets(t.Context(), second(3670), Offsets{Log: 3_600_000}))
+	r.point(3670, op.PointPeriodic)
+	for _, horizon := range []int64{second(20), second(70)} {
+		must(0, r.archive.Prune(t.Context(), horizon, 0))
+		spans := must(readerOf(t, r.store.Objects()).Status(t.Context())).Spans
+		if spans[0].From != horizon {
+			t.Errorf("got %v, want all from %d on", spans, horizon)
+		}
+	}
+}
