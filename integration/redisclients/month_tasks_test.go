@@ -33,6 +33,12 @@ func planMonth(random *rand.Rand, weeks int) (plan []monthTask) {
 			plan = append(plan, week[i])
 		}
 	}
+	for range weeks {
+		plan = insertAnywhere(random, plan, monthTask{"the master's clock is wrong", (*month).breakMastersClock, true})
+	}
+	for range weeks - 1 { // it mostly waits
+		plan = insertAnywhere(random, plan, monthTask{"all clocks step", (*month).stepAllClocks, true})
+	}
 	latest := slices.IndexFunc(plan, func(task monthTask) bool { return task.needsUpgrade })
 	plan = slices.Insert(plan, random.IntN(latest+1), monthTask{name: "upgrade", do: (*month).upgrade})
 	for range weeks {
@@ -42,6 +48,10 @@ func planMonth(random *rand.Rand, weeks int) (plan []monthTask) {
 	}
 	// So a restart follows each change, whatever the seed.
 	return append(plan, monthTask{name: "restart a node", do: func(m *month) { m.restart(m.anyNode()) }})
+}
+
+func insertAnywhere(random *rand.Rand, plan []monthTask, task monthTask) []monthTask {
+	return slices.Insert(plan, 1+random.IntN(len(plan)), task)
 }
 
 // upgrade follows docs/upgrade.md. It kills the old nodes, because 1.1.0 ends Celery's workers when it stops in good order.

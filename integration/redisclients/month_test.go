@@ -94,10 +94,7 @@ func (m *month) finish() {
 
 // startMonth starts three nodes of the previous release, fills them, and starts the workers.
 func startMonth(t *testing.T, seed uint64) *month {
-	current, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
+	current := buildWithSkewedClocks(t)
 	m := &month{random: rand.New(rand.NewPCG(seed, 1)), current: current, capacity: *monthWeeks * roomPerWeek}
 	m.settings = map[string]string{"maxmemory": strconv.Itoa(m.capacity)}
 	m.fleet = startFleet(t, buildRelease(t, previousRelease), nodes, "--maxmemory", m.settings["maxmemory"])
