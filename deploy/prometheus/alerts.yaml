@@ -78,10 +78,11 @@ groups:
           description: Look at the system log of the node, and check the disk. Replace the node if it is broken.
       - alert: RingraftSnapshotDamaged
         expr: max(ringraft_problems{kind="snapshot_damaged"}) > 0
+        for: 5s
         labels: {severity: warning}
         annotations:
           summary: A snapshot is damaged
-          description: Its node writes a new one. Stop no node meanwhile, and check the disk.
+          description: The node cannot restart from it, so it is being written anew; stop no node, and check the disk.
       - alert: RingraftDiskFull
         expr: max(ringraft_problems{kind="disk_full"}) > 0
         for: 15s
@@ -109,7 +110,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clocks of nodes differ by seconds
-          description: A node with a wrong clock does not lead. `ringraft cluster health` names the difference. Synchronize the clocks with NTP.
+          description: A node with a wrong clock does not lead. Find the wrong clocks with `ringraft cluster health`, and synchronize them with NTP.
       - alert: RingraftMuchProtected
         expr: max(ringraft_problems{kind="much_protected"}) > 0
         for: 1m
