@@ -132,7 +132,8 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 	} else if len(answer) == len(m.Nodes) && level > m.FeatureLevel {
 		add("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
 	}
-	if first, last := span(answer); last.Time-first.Time > clocksApart {
+	named := slices.ContainsFunc(answer, func(n op.NodeStatus) bool { return n.Clock.Skew != 0 || n.Clock.Disputed }) // as a problem
+	if first, last := span(answer); !named && last.Time-first.Time > clocksApart {
 		add("the clock of %s is %d s ahead of %s: synchronize them, because a node with a wrong clock does not lead", last.Node, (last.Time-first.Time)/1000, first.Node)
 	}
 	for _, n := range answer {
