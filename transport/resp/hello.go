@@ -171,8 +171,10 @@ func setWriteOrder(c *conn, q command.Request, r *wire.Reply) error {
 }
 
 // timeNow is the command TIME.
-func timeNow(c *conn, _ command.Request, r *wire.Reply) error {
-	now := c.server.cfg.Cluster.Now()
+func timeNow(c *conn, _ command.Request, r *wire.Reply) error { return c.server.replyTime(r) }
+
+func (s *Server) replyTime(r *wire.Reply) error {
+	now := s.cfg.Cluster.Now()
 	r.Array(2)
 	r.Text(strconv.FormatInt(now.Unix(), 10))
 	r.Text(strconv.Itoa(now.Nanosecond() / 1000))

@@ -54,7 +54,7 @@ func (c *remoteClient) NewReply(proto int) wire.Reply {
 func (c *remoteClient) Serve(q command.Request, r *wire.Reply) error {
 	switch q.Name {
 	case "time":
-		return timeNow(nil, q, r)
+		return c.server.replyTime(r)
 	case "echo":
 		return echo(nil, q, r)
 	}
