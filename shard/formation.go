@@ -336,7 +336,7 @@ func clusterID(members map[string]string, hash op.Hash) string {
 // Verify checks a node that says it is a member of this cluster.
 func (n *Node) Verify(node, incarnation string) error {
 	err := n.membership.verify(node, incarnation)
-	if err != nil && n.meta.Load() != nil { // it may have joined a moment ago
+	if err != nil && n.cfg.Store.Identity().Cluster != "" { // it may have joined a moment ago
 		n.cluster.outdated.Send()
 		tasks.Pause(n.ctx, learnPause)
 		err = n.membership.verify(node, incarnation)
