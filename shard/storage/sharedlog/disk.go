@@ -30,6 +30,8 @@ type file interface {
 	reserve(size int64) error
 	sync() error
 	size() (int64, error)
+	// uncache drops the file from the page cache, if the system can.
+	uncache()
 }
 
 // directory is a disk in the file system, named by its path.
@@ -79,6 +81,8 @@ func (d directory) sync() error {
 type osFile struct{ *os.File }
 
 func (f osFile) reserve(size int64) error { return reserve(f.File, size) }
+
+func (f osFile) uncache() { uncache(f.File) }
 
 func (f osFile) sync() error {
 	return syncContent(f.File)

@@ -294,4 +294,6 @@ func (f *fakeFile) size() (int64, error) {
 	return int64(len(f.inode.current)), nil
 }
 
+func (f *fakeFile) uncache() {}
+
 func (f *fakeFile) Close() error { return nil }

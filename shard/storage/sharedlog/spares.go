@@ -11,8 +11,7 @@ import (
 
 const (
 	tmpEnd = ".tmp"
-	// zeroPiece is the size of one write of zeros. Linux caches a file in folios as large as the writes that filled it, and each
-	// later sync walks through a whole folio.
+	// zeroPiece is the size of one write of zeros.
 	zeroPiece = 16 << 10
 	// maxRetired bounds the files that are kept to be used again.
 	maxRetired = 2
@@ -114,6 +113,7 @@ func (s *spares) make(size int64) (*segment, error) {
 	if err := s.place(made, name); err != nil {
 		return nil, errors.Join(fmt.Errorf("make %s: %w", name, err), seg.file.Close())
 	}
+	seg.file.uncache() // see pageBytes
 	return seg, nil
 }
 

@@ -57,6 +57,12 @@ func (v *View) at(i uint64) (place, bool) {
 	return v.index.at(i)
 }
 
+// EntryBytes returns the size of an entry on disk without reading it, or 0 if the view does not have it.
+func (v *View) EntryBytes(i uint64) int64 {
+	p, _ := v.at(i)
+	return int64(p.size)
+}
+
 // GetLog reads an entry. It returns raft.ErrLogNotFound if the view does not have it, and
 // ErrCorrupt if it is not what was stored.
 func (v *View) GetLog(i uint64, entry *raft.Log) error {

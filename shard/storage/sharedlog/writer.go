@@ -80,7 +80,7 @@ func (w *writer) write(b *batch) (base int64, err error) {
 		w.finish(*b, off, nil)
 		b.ops = b.ops[:0]
 	}
-	err = write(seg, off, alignedBytes(b.buf))
+	err = write(seg, off, fillNewPage(alignedBytes(b.buf), off, seg.size))
 	switch {
 	case err == nil && durability == OnDisk:
 		err = w.sync(seg)
@@ -159,6 +159,21 @@ func (w *writer) bounds() []byte {
 		}
 	}
 	return b
+}
+
+// pageBytes is the least that a sync writes. Linux caches a file in folios as large as the writes or reads that filled them, up to
+// megabytes. Each sync walks through a whole folio, and counts it as written. So a segment leaves the cache before it is used, and its
+// flushes bring it back page by page.
+const pageBytes = 4 << 10
+
+// fillNewPage appends zeros to a flush that ends in an unused page. Otherwise the system would first read the rest of that page.
+func fillNewPage(flush []byte, off, segmentSize int64) []byte {
+	end := off + int64(len(flush))
+	lastPage := (end - 1) / pageBytes * pageBytes
+	if lastPage < off {
+		return flush
+	}
+	return append(flush, make([]byte, min(lastPage+pageBytes, segmentSize)-end)...)
 }
 
 // put writes b at an offset of a segment, and returns once it is on disk.
