@@ -17,11 +17,12 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringraft/ringraft/internal/writeback"
 )
 
 const (
 	temporaryPrefix = ".ringraft-upload-"
-	syncBytes       = 4 << 20 // written between two syncs
 	measureBytes    = 1 << 20 // written between two looks at the free space
 	maxMargin       = 1 << 30 // left free above Options.MinFree
 	createAttempts  = 100     // against processes that remove empty folders
@@ -56,7 +57,8 @@ func (d *directory) Upload(ctx context.Context, name string, content io.Reader, 
 
 // fill writes all content to the disk.
 func (d *directory) fill(ctx context.Context, file *os.File, content io.Reader) error {
-	if _, err := io.Copy(&fileWriter{store: d, file: file, cancelled: ctx.Err}, content); err != nil {
+	parts := writeback.NewWriter(writeback.Config{File: file, To: &fileWriter{store: d, file: file, cancelled: ctx.Err}})
+	if _, err := io.Copy(parts, content); err != nil {
 		return err
 	}
 	return file.Sync()
@@ -101,7 +103,7 @@ func syncFolder(folder string) error {
 	return file.Sync()
 }
 
-// fileWriter syncs its file and checks the free space at fixed offsets.
+// fileWriter checks the free space at fixed offsets.
 type fileWriter struct {
 	store     *directory
 	file      *os.File
@@ -129,11 +131,6 @@ func (w *fileWriter) Write(p []byte) (written int, err error) {
 func (w *fileWriter) prepare() error {
 	if err := w.cancelled(); err != nil {
 		return err
-	}
-	if w.offset > 0 && w.offset%syncBytes == 0 {
-		if err := w.file.Sync(); err != nil {
-			return err
-		}
 	}
 	if w.offset%measureBytes == 0 {
 		return w.store.checkSpace(w.file)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/writeback"
 )
 
 const (
@@ -75,38 +77,27 @@ func (d *Dir) CreateCopy(name string) (Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &copyFile{File: f, path: path, room: d.copyRoom}, nil
+	parts := writeback.NewWriter(writeback.Config{File: f, Logged: d.logged.Load, Room: d.copyRoom})
+	return &copyFile{Writer: parts, file: f, path: path}, nil
 }
 
 // ofGroup returns the end of a copy's name. It is the same for all backups of a group, and different for other copies.
 func ofGroup(name string) string { return name[strings.LastIndexByte(name, '-')+1:] }
 
 type copyFile struct {
-	*os.File
-	path        string
-	room        func() error
-	sent, dirty int64 // bytes that were sent to the disk, and bytes behind these
-}
-
-// Write sends the copy to the disk part by part, as fileSink does.
-func (f *copyFile) Write(b []byte) (int, error) {
-	n, err := f.File.Write(b)
-	if f.dirty += int64(n); err != nil || f.dirty < partBytes {
-		return n, err
-	}
-	err = errors.Join(WriteBack(f.File, f.sent, f.dirty), f.room())
-	f.sent, f.dirty = f.sent+f.dirty, 0
-	return n, err
+	*writeback.Writer
+	file *os.File
+	path string
 }
 
 func (f *copyFile) Close() error {
-	if err := f.Sync(); err != nil {
+	if err := f.file.Sync(); err != nil {
 		return errors.Join(err, f.Cancel())
 	}
-	return errors.Join(f.File.Close(), os.Rename(f.path+tmpEnd, f.path))
+	return errors.Join(f.file.Close(), os.Rename(f.path+tmpEnd, f.path))
 }
 
-func (f *copyFile) Cancel() error { return errors.Join(f.File.Close(), os.Remove(f.path+tmpEnd)) }
+func (f *copyFile) Cancel() error { return errors.Join(f.file.Close(), os.Remove(f.path+tmpEnd)) }
 
 // ReadCopy reads a part of a copy into b. It reports whether the copy is complete, and ends there. The error matches
 // fs.ErrNotExist if there is no such copy, also because it could not be completed.

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/writeback"
 )
 
 // TestBackupsDoNotFillTheDisk, however often somebody makes one.
@@ -67,7 +69,7 @@ func TestUnfinishedCopiesAreGoneAfterARestart(t *testing.T) {
 		if name == "1-aa-7" {
 			err = c.Close()
 		} else { // the process dies here
-			err = c.(*copyFile).File.Close()
+			err = c.(*copyFile).file.Close()
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -96,7 +98,7 @@ func TestCopiesLeaveRoomForWrites(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	part := make([]byte, partBytes)
+	part := make([]byte, writeback.PartBytes)
 	if _, err := c.Write(part); err != nil {
 		t.Error(err)
 	}

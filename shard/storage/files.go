@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/ringraft/ringraft/internal/writeback"
 	"slices"
 	"syscall"
 
@@ -73,7 +75,7 @@ func (d *Dir) openFiles(id ReplicaID) (r *Replica, err error) {
 	}
 	open = append(open, closer)
 	log := d.cfg.Logger.With("replica", id.String(), "component", "snapshots")
-	snapshots, newest, err := openSnapshots(path, HCLogger(log))
+	snapshots, newest, err := openSnapshots(path, HCLogger(log), writeback.Config{Logged: d.logged.Load, Room: d.snapshotRoom})
 	if err != nil {
 		return nil, err
 	}

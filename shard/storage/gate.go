@@ -95,6 +95,9 @@ type gatedLogs struct {
 func (l gatedLogs) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 func (l gatedLogs) StoreLogs(entries []*raft.Log) error {
+	for _, e := range entries {
+		l.gate.node.logged.Add(int64(len(e.Data)))
+	}
 	return l.gate.write(func() error { return l.logStore.StoreLogs(entries) })
 }
 

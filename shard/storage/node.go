@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/usage"
 )
@@ -16,6 +17,7 @@ type node struct {
 	fault    func(what string) error              // see NewMemory; nil for a Dir
 	open     func(id ReplicaID) (*Replica, error) // opens the stores of a replica
 	save     func(Identity) error                 // stores a new identity
+	logged   atomic.Int64                         // bytes of the commands that all logs were given
 
 	mu       sync.Mutex
 	identity Identity

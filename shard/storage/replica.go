@@ -64,6 +64,14 @@ func (r *Replica) RecoveredCommand(index uint64) (term uint64, ok bool) {
 	return r.shared.RecoveredCommand(index)
 }
 
+// EntryBytes is [sharedlog.View.EntryBytes]. Other kinds of log return 0.
+func (r *Replica) EntryBytes(index uint64) int64 {
+	if r.shared == nil {
+		return 0
+	}
+	return r.shared.EntryBytes(index)
+}
+
 // WriteError returns the error of the last write to the log or the stable store, or nil if it
 // succeeded. While it is not nil, the replica should not lead.
 func (r *Replica) WriteError() error {

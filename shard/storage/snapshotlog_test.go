@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/writeback"
 )
 
 func TestListingDuringASnapshotWarnsOfNothing(t *testing.T) {
@@ -17,7 +19,7 @@ func TestListingDuringASnapshotWarnsOfNothing(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, snapshotsDir), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	store, _, err := openSnapshots(dir, HCLogger(logger))
+	store, _, err := openSnapshots(dir, HCLogger(logger), writeback.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}

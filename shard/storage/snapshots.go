@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/writeback"
 )
 
 const (
@@ -34,13 +36,14 @@ const (
 // the remains of a failed snapshot removed.
 type fileSnapshots struct {
 	*raft.FileSnapshotStore
-	dir string
+	dir  string
+	disk writeback.Config // without a file
 }
 
 // openSnapshots opens the snapshots of the replica in a directory. It removes what a
 // crash has left of unfinished ones, and returns the log index of the newest, 0 if
 // there is none.
-func openSnapshots(replicaDir string, logger hclog.Logger) (*fileSnapshots, uint64, error) {
+func openSnapshots(replicaDir string, logger hclog.Logger, disk writeback.Config) (*fileSnapshots, uint64, error) {
 	dir := filepath.Join(replicaDir, snapshotsDir)
 	newest, err := sweepSnapshots(dir)
 	if err != nil {
@@ -50,7 +53,7 @@ func openSnapshots(replicaDir string, logger hclog.Logger) (*fileSnapshots, uint
 	if err != nil {
 		return nil, 0, err
 	}
-	return &fileSnapshots{store, dir}, newest, nil
+	return &fileSnapshots{store, dir, disk}, newest, nil
 }
 
 // snapshotLogger drops the warning that List gives for a snapshot which is being written. Those of a crash are swept before.
@@ -124,7 +127,7 @@ func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, err
 	}
 	wrapped := &fileSink{SnapshotSink: sink, tmp: filepath.Join(s.dir, sink.ID()+tmpEnd)}
-	if err := wrapped.open(); err != nil {
+	if err := wrapped.open(s.disk); err != nil {
 		return nil, errors.Join(err, wrapped.Cancel())
 	}
 	return wrapped, nil
@@ -153,38 +156,27 @@ func (s *fileSnapshots) Damaged(id string, reason error) error {
 	return damaged(filepath.Join(s.dir, id, snapshotState), reason)
 }
 
-// partBytes of a snapshot are written before they are sent to the disk. A sync of hundreds
-// of megabytes at once would keep the log's, on the same disk, waiting; one of each part
-// would too, since it also has the disk empty its cache.
-const partBytes = 1 << 20
-
 // fileSink sends its snapshot to the disk part by part, and removes what it has written
 // if that cannot be finished.
 type fileSink struct {
 	raft.SnapshotSink
 	tmp   string   // the directory while it is unfinished
-	state *os.File // the snapshot's, opened once more for WriteBack; nil before open
-	sent  int64    // bytes sent to the disk
-	dirty int64    // bytes behind these
+	state *os.File // the snapshot's, opened once more for parts; nil before open
+	parts *writeback.Writer
 }
 
-func (s *fileSink) open() (err error) {
-	if s.state, err = os.OpenFile(filepath.Join(s.tmp, snapshotState), os.O_WRONLY, 0); err != nil {
+func (s *fileSink) open(disk writeback.Config) (err error) {
+	s.state, err = os.OpenFile(filepath.Join(s.tmp, snapshotState), os.O_WRONLY, 0)
+	if err != nil {
 		return err
 	}
+	disk.File = s.state
+	disk.To = s.SnapshotSink
+	s.parts = writeback.NewWriter(disk)
 	return syncDir(s.tmp)
 }
 
-func (s *fileSink) Write(b []byte) (int, error) {
-	n, err := s.SnapshotSink.Write(b)
-	s.dirty += int64(n)
-	if err != nil || s.dirty < partBytes {
-		return n, err
-	}
-	err = WriteBack(s.state, s.sent, s.dirty)
-	s.sent, s.dirty = s.sent+s.dirty, 0
-	return n, err
-}
+func (s *fileSink) Write(b []byte) (int, error) { return s.parts.Write(b) }
 
 func (s *fileSink) Close() error  { return s.end(s.SnapshotSink.Close()) }
 func (s *fileSink) Cancel() error { return s.end(s.SnapshotSink.Cancel()) }

@@ -3,13 +3,15 @@ package storage
 import (
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/writeback"
 )
 
 // TestSnapshotGoesToTheDiskPartByPart takes the file away by which a sink sends them.
 func TestSnapshotGoesToTheDiskPartByPart(t *testing.T) {
 	t.Parallel()
 	r := openReplica(t, openDir(t, t.TempDir()))
-	whole := strings.Repeat("state", partBytes)
+	whole := strings.Repeat("state", writeback.PartBytes)
 	saveSnapshot(t, r, 10, 1, whole)
 	wantSnapshots(t, r, whole)
 
@@ -17,7 +19,7 @@ func TestSnapshotGoesToTheDiskPartByPart(t *testing.T) {
 	if err := sink.state.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := sink.Write(make([]byte, partBytes-1)); err != nil {
+	if _, err := sink.Write(make([]byte, writeback.PartBytes-1)); err != nil {
 		t.Errorf("%v before a part is whole", err)
 	}
 	if _, err := sink.Write([]byte{1}); err == nil {

@@ -37,15 +37,46 @@ func (s *space) measure() error {
 	return nil
 }
 
+// recentFree returns the free bytes, as measured at most spacePeriod ago.
+func (s *space) recentFree() (int64, error) {
+	now, due := int64(time.Since(s.start)), s.look.Load()
+	var err error
+	if now >= due && s.look.CompareAndSwap(due, now+int64(spacePeriod)) {
+		err = s.measure()
+	}
+	return s.free.Load(), err
+}
+
 // under returns an error that says how much is free, if that is less than least bytes.
 func (s *space) under(least int64) error {
-	if now, due := int64(time.Since(s.start)), s.look.Load(); now >= due && s.look.CompareAndSwap(due, now+int64(spacePeriod)) {
-		if err := s.measure(); err != nil {
-			return err
-		}
-	}
-	if free := s.free.Load(); free < least {
+	free, err := s.recentFree()
+	if err == nil && free < least {
 		return fmt.Errorf("%d MiB are free at %s, and --min-free is %d MiB", free>>20, s.path, s.min>>20)
+	}
+	return err
+}
+
+// Room is how many more bytes a disk takes, by their purpose. It is negative for a purpose that is refused. Only what frees space may
+// use the reserve of --min-free.
+type Room struct {
+	Writes    int64
+	Deletes   int64 // leave half of the reserve
+	Snapshots int64 // leave an eighth, for votes
+}
+
+// Room is cheap. If the disk cannot be measured, it goes by the last measurement.
+func (d *Dir) Room() Room {
+	free, _ := d.space.recentFree()
+	return Room{Writes: free - d.space.min, Deletes: free - d.space.min/2, Snapshots: free - d.space.min/8}
+}
+
+// snapshotRoom measures the disk, since a snapshot can fill the reserve within spacePeriod.
+func (d *Dir) snapshotRoom() error {
+	if err := d.space.measure(); err != nil {
+		return err
+	}
+	if d.Room().Snapshots < 0 {
+		return fmt.Errorf("a snapshot does not fit: %w", d.Full())
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 )
 
 // WriteBack has the disk begin to write these bytes of the file, and waits for nothing. 0 bytes are all up to the file's end.
+//
+// Deprecated: Ringraft no longer uses it.
 func WriteBack(f *os.File, from, bytes int64) error {
 	raw, err := f.SyscallConn()
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/objectstore"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/writeback"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/storage"
 )
 
 const (
@@ -97,7 +97,7 @@ func save(ctx context.Context, cmd *console.Invocation, name string, resume bool
 		return err
 	}
 	defer f.Close()
-	w, err := backup.NewWriter(f)
+	w, err := backup.NewWriter(writeback.NewWriter(writeback.Config{File: f.File})) // a node may have its log on this disk
 	if err == nil && resume {
 		err = w.Resume(f.File)
 	}
@@ -179,13 +179,6 @@ func openPart(path string, resume bool) (*partFile, error) {
 	}
 	_ = f.Chmod(0o600) // an existing file may be readable by others. Some file systems have no modes
 	return &partFile{f, lock}, nil
-}
-
-// Write has the disk write the bytes soon. Otherwise it would write many at once, and the log of a node that shares it would wait.
-func (f *partFile) Write(b []byte) (int, error) {
-	n, err := f.File.Write(b)
-	_ = storage.WriteBack(f.File, 0, 0) // all that is there; it is only a hint
-	return n, err
 }
 
 func (f *partFile) Close() error { return errors.Join(f.File.Close(), f.lock.Close()) }
