@@ -46,9 +46,9 @@ func (b *batch) settle() {
 	for try := 0; b.gather() && !b.attempt(try); try++ {
 		switch conflict := b.lost.Is(op.ErrLocked); {
 		case b.step == once:
-			b.leave(len(b.jobs), withKey, nil)
+			b.leave(len(b.jobs), withKey, b.outage())
 		case b.step == withGroup && (!conflict || try > 1):
-			b.leave(len(b.jobs), once, nil)
+			b.leave(len(b.jobs), once, b.outage())
 		case !conflict || try > 0:
 			_ = pauses.Pause(b.ctx, try) // gather looks at the jobs' contexts
 		}
@@ -56,6 +56,14 @@ func (b *batch) settle() {
 			return
 		}
 	}
+}
+
+// outage returns why the last run was lost, unless that was a conflict. A job whose time ends at its next step reports it.
+func (b *batch) outage() *op.Error {
+	if b.lost.Is(op.ErrLocked) {
+		return nil
+	}
+	return b.lost
 }
 
 // gather adds new jobs, and ends those whose time is over. It reports whether any are left.
@@ -68,7 +76,7 @@ func (b *batch) gather() bool {
 			return false
 		}
 		j.done = j.Units
-		b.release(j, over, cmp.Or(b.lost, errQueue()))
+		b.release(j, over, cmp.Or(b.lost, j.err, errQueue()))
 		return true
 	})
 	return len(b.jobs) > 0

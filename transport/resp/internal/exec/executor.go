@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -218,7 +219,7 @@ func (x *Executor) awaitTurn(q *queue, j *Job) bool {
 	i := slices.Index(q.waiting, j)
 	if i >= 0 {
 		q.waiting = slices.Delete(q.waiting, i, i+1)
-		j.end(errQueue())
+		j.end(cmp.Or(j.err, errQueue()))
 	}
 	x.mu.Unlock()
 	return i < 0 && <-j.leads
