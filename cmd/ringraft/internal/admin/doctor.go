@@ -142,6 +142,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 		}
 	}
 	found = append(found, overcommitted(m)...)
+	found = append(found, smallDisks(answer)...)
 	evicted := map[uint64]bool{}
 	for _, n := range answer {
 		for _, r := range n.Replicas {
@@ -153,6 +154,22 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 				evicted[r.Group] = true
 				add("group %d is full and is evicting records: if you need them, %s", r.Group, CapacityAdvice(m))
 			}
+		}
+	}
+	return found
+}
+
+// smallDisks names the nodes whose largest replica is larger than the free space.
+func smallDisks(nodes []op.NodeStatus) (found []string) {
+	for _, n := range nodes {
+		var largest int64
+		for _, r := range n.Replicas {
+			largest = max(largest, r.Bytes)
+		}
+		free := n.Disk.Limit - n.Disk.Used
+		if n.Disk.Limit > 0 && free < largest {
+			found = append(found, fmt.Sprintf("the disk of %s has %s free, but a snapshot needs up to %s: enlarge the disk, or the log will fill it",
+				n.Node, console.FormatBytes(float64(free)), console.FormatBytes(float64(largest))))
 		}
 	}
 	return found

@@ -35,6 +35,10 @@ func TestTheDoctorFinds(t *testing.T) {
 		"slow disks": {func(_ *placement.Map, nodes []op.NodeStatus) {
 			nodes[1].Slow = []op.SlowRequest{{Operation: "get", Total: 20_000, Waiting: 20_000}, {Operation: "set", Total: 90_000, Waiting: 1000, Log: 89_000}}
 		}, "n2 has answered requests slowly, the slowest of the last 2 in 90ms (set): most of the time went to replication, so check the disks"},
+		"a small disk": {func(_ *placement.Map, nodes []op.NodeStatus) {
+			nodes[2].Replicas[0].Bytes = 500
+			nodes[2].Disk = op.Usage{Used: 1600, Limit: 2000}
+		}, "the disk of n3 has 400"},
 		"evictions":        {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Evicted = 5 }, "group 1 is full and is evicting records"},
 		"protected memory": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Protected = 950 }, "group 1 will soon reject writes"},
 	} {
