@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -92,6 +93,75 @@ func TestFullDisksRefuseWritesAndServeReads(t *testing.T) {
 	}
 	c.wantAll(records)
 	wantEqualDigests(t, c.waitCaughtUp())
+}
+
+// TestOverwritesDoNotFillASmallDisk writes more than the disk holds, and less than makes a snapshot due on a large one.
+func TestOverwritesDoNotFillASmallDisk(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, "--groups", "1")
+	c.nodes[0].mountDisk(200)
+	c.nodes[0].start()
+	c.connect()
+	value := bytes.Repeat([]byte("v"), 1<<20)
+	for i := range 240 {
+		if err := c.setUntilDone(t.Context(), "page", value[i:]); err != nil {
+			t.Fatalf("write %d: %v", i, err)
+		}
+	}
+	c.nodes[0].kill()
+	c.nodes[0].start()
+	c.waitReady()
+	c.wantAll(map[string][]byte{"page": value[239:]})
+}
+
+// TestDeletesFreeAFullDisk has more data than a snapshot has room for.
+func TestDeletesFreeAFullDisk(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, "--groups", "2", "--min-free", "32MiB")
+	node := c.nodes[0]
+	node.mountDisk(512)
+	node.start()
+	c.connect()
+	for i := range 100 {
+		c.set(fmt.Sprint("page", i), strings.Repeat("v", 1<<20))
+	}
+	redis := dialRedis(t, node.resp)
+	redis.must(t, "CONFIG", "SET", "notify-keyspace-events", "KEA")
+	for i := range 500 {
+		redis.must(t, "HSET", "hash", fmt.Sprint("f", i), strings.Repeat("v", 100))
+	}
+	node.fillDisk(31)
+	c.waitDiskFull("refused")
+	fresh, err := c.dial(client.Config{}) // it has no session yet
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fresh.Close()
+	if _, err := fresh.Delete(t.Context(), "page9"); err != nil {
+		t.Error(err)
+	}
+	for _, step := range []struct{ command, want string }{
+		{"DEL page0", ":1"},
+		{"UNLINK page1 page2 page3 page4 page5 page6", ":6"},
+		{"HDEL hash f7", ":1"},
+		{"EVAL return(redis.call('del',KEYS[1])) 1 page7", ":1"},
+	} {
+		got, err := redis.do(strings.Fields(step.command)...)
+		if err != nil || !strings.Contains(got, step.want) {
+			t.Errorf("%s: %q, %v; want %q", step.command, got, err, step.want)
+		}
+	}
+	eventually(t, "a script that adds more than it deletes is refused", func() error { // see waitDiskFull
+		got, err := redis.do("EVAL", "redis.call('hdel', KEYS[1], 'f8') return redis.call('hset', KEYS[1], 1, ARGV[1])", "1", "hash", strings.Repeat("v", 200))
+		if !strings.Contains(got, "disk full") {
+			return fmt.Errorf("got %q, %v", got, err)
+		}
+		return nil
+	})
+	redis.must(t, "FLUSHALL")
+	if err := c.setUntilDone(t.Context(), "taken", []byte("v")); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // waitDiskFull returns once a write of key is refused for want of room. The last of

@@ -135,6 +135,21 @@ func (o Rewrite) grows(s State) (int64, bool) {
 	return max(grow, 0), ok
 }
 
+// shrinks reports whether the patches make a collection smaller.
+func (o Rewrite) shrinks(v View) bool {
+	old, found := v.Lookup(o.Key)
+	if !found || !old.Tree || old.Version != o.Base || len(old.Value) < treeHead {
+		return false
+	}
+	at := pages{slot: hashOf(v).SlotOf(o.Key), id: binary.BigEndian.Uint64(old.Value[1:])}
+	growth := o.Root.size() - len(old.Value)
+	for i := range o.Pages {
+		page, _ := v.Lookup(at.key(o.Pages[i].Number))
+		growth += o.Pages[i].size() - len(page.Value)
+	}
+	return growth < 0
+}
+
 // Apply gives a new collection the next version of its slot as its id. The pages of the one that it replaces are removed gradually.
 func (o Rewrite) Apply(s State) (res Result) {
 	at, grow, ok := o.inspect(s)

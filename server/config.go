@@ -134,7 +134,7 @@ type Config struct {
 	// Log is the kind of the log in Data: shared or bolt. "" means the kind that Data already has,
 	// or shared for a new directory. The former kind wal means shared, and such logs are converted.
 	Log storage.LogKind
-	// MinFree is how many bytes must be free on the disk. With less, the node takes no writes. 0
+	// MinFree is how many bytes must be free on the disk. With less, the node takes only deletes. 0
 	// means 64 MiB.
 	MinFree int64
 	// ClientMemory limits the memory for the requests and answers of all clients, in bytes. It must

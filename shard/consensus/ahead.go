@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -44,9 +45,15 @@ type aheadLogs struct {
 	failed  bool // the last write of the tail failed
 	closed  bool
 
-	transfers     transfers
-	retention     retention
-	exceedsMemory func() bool // see logmemory.go; nil is never
+	// These keep entries that a snapshot has made needless.
+	transfers  transfers
+	retention  retention
+	stragglers stragglers
+	spared     atomic.Bool // they kept some at the last removal
+
+	// While one of these holds, they keep none.
+	exceedsMemory func() bool // see logmemory.go
+	diskFull      func() bool
 }
 
 // aheadRetry is the pause before a failed write of the tail is repeated.
@@ -54,6 +61,8 @@ const aheadRetry = time.Second
 
 func newAheadLogs(store raft.LogStore, received func(uint64, []byte), leads func() bool, alarm func()) *aheadLogs {
 	l := &aheadLogs{LogStore: store, received: received, leads: leads, alarm: alarm, writing: make(chan struct{}, 1)}
+	l.exceedsMemory = func() bool { return false }
+	l.diskFull = func() bool { return false }
 	l.changed = sync.NewCond(&l.mu)
 	l.retry = time.AfterFunc(aheadRetry, l.start) // the first time, there is nothing to write
 	return l

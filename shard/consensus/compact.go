@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // After a start, a replica loads its last snapshot and replays all later entries. A snapshot shortens the replay, but writes the whole
-// state. So it is due when the replay would cost as much as loading the state, or when the log is too large for the disk or for memory
-// (logmemory.go). Raft's own timer is not used: it begins anew with each process. See docs/decisions/0005-snapshots-and-digests.md.
+// state. So it is due when the replay would cost as much as loading the state, or when the log is too large for the disk (diskroom.go)
+// or for memory (logmemory.go). It then waits for its turn (snapshotturn.go), and is written at a pace (snapshotpace.go).
+// Raft's own timer is not used: it begins anew with each process. See docs/decisions/0005-snapshots-and-digests.md.
 const (
 	// entryCost is how many bytes of state load in the time that the replay of one small entry takes. BenchmarkRestart gives 1.2 KiB for
 	// a state with values of 100 bytes, and 6 KiB for 1,000 bytes.
@@ -40,23 +43,65 @@ const (
 	renewPause = 10 * time.Second
 )
 
+// compaction is the state of a replica's own snapshots.
+type compaction struct {
+	running atomic.Bool // a snapshot is being written or waits for its turn, or the log is being trimmed
+	awaited atomic.Bool // somebody waits for that snapshot
+	failed  atomic.Bool // the last one; it is repeated at dueAt
+	saved   atomic.Pointer[savedSnapshot]
+
+	// Only maintain uses these.
+	dueAt   time.Time // when a long log may be compacted; zero before the first look
+	renewAt time.Time // when an outdated snapshot may be replaced
+	trimmed time.Time // see trimLog
+	warned  bool      // that no snapshot fits the disk
+}
+
+// savedSnapshot describes the newest snapshot.
+type savedSnapshot struct {
+	index uint64
+	bytes int64 // on disk
+	state int64 // the size of the state in it
+}
+
+// start runs a task in the background, unless one is running.
+func (c *compaction) start(calls *tasks.Group, task func()) {
+	idle := c.running.CompareAndSwap(false, true)
+	if !idle {
+		return
+	}
+	started := calls.Start(func() {
+		defer c.running.Store(false)
+		task()
+	})
+	if !started {
+		c.running.Store(false)
+	}
+}
+
 // appliedLog counts the entries that were applied since the last snapshot. Those before the start of
 // the process are applied again, so they count, too.
 type appliedLog struct{ entries, bytes atomic.Int64 }
 
-func (a *appliedLog) add(logs []*raft.Log) {
+// add returns the replay cost of the entries.
+func (a *appliedLog) add(logs []*raft.Log) int64 {
 	var bytes int64
 	for _, l := range logs {
 		bytes += int64(len(l.Data))
 	}
 	a.entries.Add(int64(len(logs)))
 	a.bytes.Add(bytes)
+	return bytes + int64(len(logs))*entryCost
 }
 
-// forget begins anew, after a snapshot.
-func (a *appliedLog) forget() {
-	a.entries.Store(0)
-	a.bytes.Store(0)
+// forget begins anew, for a snapshot. If that fails, undo counts the entries again.
+func (a *appliedLog) forget() (undo func()) {
+	entries := a.entries.Swap(0)
+	bytes := a.bytes.Swap(0)
+	return func() {
+		a.entries.Add(entries)
+		a.bytes.Add(bytes)
+	}
 }
 
 // trailing returns how many entries of average size have keepBytes.
@@ -90,32 +135,52 @@ func (r *Replica) compact() {
 	if !r.large.MaySnapshot() {
 		return
 	}
-	if r.large.SnapshotOutdated() && !r.compacting.Load() && time.Now().After(r.renewAt) {
-		r.renewAt = time.Now().Add(renewPause)
-		r.snapshot()
+	c := &r.compaction
+	if c.running.Load() {
 		return
 	}
-	first := r.compactAt.IsZero()
-	due := r.snapshotDue() || first && r.applied.large(leastReplay, r.stateSize())
-	if first || due {
-		r.compactAt = r.nextCompaction()
-	}
-	if due {
+	requested := c.awaited.Swap(false) // while the log was being trimmed
+	if requested {
 		r.Snapshot()
+		return
+	}
+	if r.large.SnapshotOutdated() && time.Now().After(c.renewAt) && r.snapshotFits() {
+		c.renewAt = time.Now().Add(renewPause)
+		r.snapshot(atOnce)
+		return
+	}
+	first := c.dueAt.IsZero()
+	due := r.snapshotDue() || first && r.applied.large(leastReplay, r.stateSize())
+	if first {
+		c.dueAt = r.nextCompaction()
+	}
+	if due && r.hasUnsaved() && r.snapshotFits() {
+		c.dueAt = r.nextCompaction()
+		r.snapshot(inTurn)
 	}
 }
 
 func (r *Replica) snapshotDue() bool {
-	waited := time.Now().After(r.compactAt)
+	waited := time.Now().After(r.compaction.dueAt)
 	switch {
-	case r.tooLarge():
-		return true
-	case r.applied.long(mostTrailing) && r.exceedsLogMemory(): // a snapshot would not shorten a shorter log
+	case r.compaction.failed.Load():
+		return waited
+	case r.tooLarge() || r.snapshotFreesMemory() || r.snapshotFreesDisk():
 		return true
 	case waited:
-		return r.snapshotFailed.Load() || r.tooLong(r.snapshotAfter())
+		return r.tooLong(r.snapshotAfter())
 	}
 	return r.tooLong(mostWait * r.snapshotAfter())
+}
+
+func (r *Replica) snapshotFreesMemory() bool {
+	return r.applied.long(mostTrailing) && r.exceedsLogMemory() // a snapshot would not shorten a shorter log
+}
+
+// snapshotIsUrgent reports whether a snapshot that is due, or being written, must not take its time.
+func (r *Replica) snapshotIsUrgent() bool {
+	awaited := r.compaction.awaited.Load() || r.scrubbing.suspected.Load() || r.large.SnapshotOutdated()
+	return awaited || r.host.disk.short.Load() || r.exceedsLogMemory()
 }
 
 // snapshotAfter returns the least number of small entries between two snapshots.
@@ -156,37 +221,66 @@ func (r *Replica) stateSize() int64 {
 	return r.stateBytes()
 }
 
-// Snapshot takes a snapshot now and shortens the log. The replica works on meanwhile. Snapshot does
-// nothing if a snapshot is being taken, if nothing was applied since the last one, or if the state machine asks to wait.
+// Snapshot takes a snapshot now and shortens the log. The replica works on meanwhile. If one is being taken, that is hurried instead.
+// Snapshot does nothing if nothing was applied since the last one, or if the state machine asks to wait.
 func (r *Replica) Snapshot() {
-	unsaved := r.applied.entries.Load() > 0 || r.snapshotFailed.Load()
-	if unsaved && r.large.MaySnapshot() {
-		r.snapshot()
+	if r.compaction.running.Load() || r.hasUnsaved() && r.large.MaySnapshot() {
+		r.snapshot(atOnce)
 	}
 }
 
-func (r *Replica) snapshot() {
-	if !r.compacting.CompareAndSwap(false, true) {
-		return
+func (r *Replica) hasUnsaved() bool { return r.applied.entries.Load() > 0 }
+
+// snapshotStart says when a snapshot begins.
+type snapshotStart int
+
+const (
+	inTurn snapshotStart = iota
+	atOnce
+)
+
+func (r *Replica) snapshot(start snapshotStart) {
+	c := &r.compaction
+	if start == atOnce {
+		c.awaited.Store(true)
 	}
-	conf := r.raft.ReloadableConfig()
-	conf.TrailingLogs = min(r.applied.trailing(), r.snapshotAfter()/4)
-	r.snapshotFailed.Store(false)
-	r.applied.forget()
-	started := r.calls.Start(func() {
-		defer r.compacting.Store(false)
-		if err := r.raft.ReloadConfig(conf); err != nil {
-			r.log.Info("the number of log entries to keep cannot be changed", "err", err)
-		}
-		switch err := r.raft.Snapshot().Error(); {
-		case err == nil:
-			r.log.Debug("log compacted", "entries", conf.TrailingLogs)
-		case !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown):
-			r.log.Warn("snapshot failed; the log grows until the next one; check the disk", "err", err)
-			r.snapshotFailed.Store(true)
+	c.start(&r.calls, func() {
+		defer c.awaited.Store(false)
+		endTurn, stopping := r.awaitTurn()
+		defer endTurn()
+		if !stopping && r.large.MaySnapshot() { // a split or a restore may have begun meanwhile
+			r.writeSnapshot()
 		}
 	})
-	if !started {
-		r.compacting.Store(false)
+}
+
+func (r *Replica) writeSnapshot() {
+	conf := r.raft.ReloadableConfig()
+	conf.TrailingLogs = min(r.applied.trailing(), r.snapshotAfter()/4)
+	if r.host.disk.short.Load() {
+		conf.TrailingLogs = min(conf.TrailingLogs, leastTrailing)
+	}
+	if err := r.raft.ReloadConfig(conf); err != nil {
+		r.log.Info("the number of log entries to keep cannot be changed", "err", err)
+	}
+	r.compaction.failed.Store(false)
+	countAgain := r.applied.forget()
+	state := r.stateSize()
+	err := r.raft.Snapshot().Error()
+	switch {
+	case err == nil:
+		r.noteSaved(state)
+		r.log.Debug("log compacted", "entries", conf.TrailingLogs)
+	case !errors.Is(err, raft.ErrNothingNewToSnapshot) && r.ctx.Err() == nil:
+		r.log.Warn("snapshot failed; the log grows until the next one; check the disk", "err", err)
+		countAgain()
+		r.compaction.failed.Store(true)
+	}
+}
+
+func (r *Replica) noteSaved(state int64) {
+	metas, err := r.store.Snapshots.List()
+	if err == nil && len(metas) > 0 { // otherwise the scrub finds the damage
+		r.compaction.saved.Store(&savedSnapshot{index: metas[0].Index, bytes: metas[0].Size, state: state})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,6 +34,7 @@ type ensemble struct {
 	networks map[string]*peer.Network
 	hosts    map[string]*Host
 	replicas map[string]*Replica
+	running  sync.Map // the hosts by node, for calls from other goroutines
 }
 
 // staging is what an ensemble's replicas have in common.
@@ -40,6 +42,7 @@ type staging struct {
 	wrap          func(raft.Transport) raft.Transport // nil leaves transports as they are
 	machine       func(node string) Machine           // makes one for a replica that starts
 	snapshotAfter uint64
+	stateBytes    int64           // that the machines claim to have
 	log           storage.LogKind // on disk; "" is memory
 }
 
@@ -158,15 +161,33 @@ func (g *ensemble) start(id string) {
 		g.t.Fatal(err)
 	}
 	h := newTestHost(g.t, id, store, wrappedNetwork{net, g.staging.wrap}, g.staging.snapshotAfter)
-	r, err := h.Open(Config{Group: 1, Generation: 1, Members: g.members, Joining: !slices.Contains(g.members.Voters, membersOn(id).Voters[0]), Machine: g.staging.machine(id), Blank: blank})
+	h.cfg.LogStatus = g.logStatus
+	c := Config{Group: 1, Generation: 1, Members: g.members, Joining: !slices.Contains(g.members.Voters, membersOn(id).Voters[0]), Machine: g.staging.machine(id), Blank: blank}
+	if g.staging.stateBytes > 0 {
+		c.StateBytes = func() int64 { return g.staging.stateBytes }
+	}
+	r, err := h.Open(c)
 	if err != nil {
 		g.t.Fatal(errors.Join(err, net.Close(), store.Close()))
 	}
 	g.stores[id], g.networks[id], g.hosts[id], g.replicas[id] = store, net, h, r
+	g.running.Store(id, h)
+}
+
+// logStatus is a call to another host, which takes a millisecond each way.
+func (g *ensemble) logStatus(_ context.Context, node string, group uint64) LogStatus {
+	host, runs := g.running.Load(node)
+	if !runs {
+		return LogStatus{}
+	}
+	time.Sleep(time.Millisecond)
+	defer time.Sleep(time.Millisecond)
+	return host.(*Host).LogStatus(group)
 }
 
 func (g *ensemble) stop(id string) {
 	g.t.Helper()
+	g.running.Delete(id)
 	if err := g.replicas[id].Close(); err != nil {
 		g.t.Error(err)
 	}

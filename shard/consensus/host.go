@@ -30,6 +30,8 @@ type Host struct {
 	replicas  replicas
 	elections *elections
 	snapshots snapshotPace
+	turn      snapshotTurn
+	disk      diskRoom
 	moves     moves
 	keeper    leaseKeeper
 
@@ -73,6 +75,8 @@ type HostConfig struct {
 	Recall    func(ctx context.Context, node string, group, term uint64) bool
 	// AskBlank calls AppendBlank of the host on another node. It may be nil.
 	AskBlank func(ctx context.Context, node string, group uint64)
+	// LogStatus calls LogStatus there. It returns zero if there is no answer. It may be nil.
+	LogStatus func(ctx context.Context, node string, group uint64) LogStatus
 	// TermStarts calls TermStarts there. Only replicas with Config.OnConflict need it.
 	TermStarts func(ctx context.Context, node string, group uint64) []witness.Entry
 	// Report sends a report to the host on another node, which gets it by HearReport.
@@ -111,6 +115,8 @@ func NewHost(cfg HostConfig) *Host {
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.workers = tasks.NewWorkers(h.ctx)
 	h.snapshots.preserved.limit = cfg.SnapshotMemory
+	h.snapshots.hurried = cfg.MoveRate
+	h.turn.own = make(chan struct{}, 1)
 	h.elections = newElections(h)
 	return h
 }
@@ -137,6 +143,7 @@ func (h *Host) beat() {
 		for _, r := range open {
 			r.pace()
 		}
+		h.checkDisk(open)
 		for _, r := range open {
 			r.maintain()
 		}

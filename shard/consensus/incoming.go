@@ -196,14 +196,9 @@ func (s ownSnapshot) Persist(sink raft.SnapshotSink) error {
 	proven := sink.(*provenSink) // Raft got it from provenSnapshots
 	proven.own = true
 	r := s.replica
-	return r.host.snapshots.persist(r.ctx, s.FSMSnapshot, r.pacedSize(), proven.SnapshotSink)
-}
-
-// pacedSize returns the size of the state by which its snapshot is paced. Dormant replicas may wait for one that replaces an outdated
-// snapshot, so that is at least as fast as a move.
-func (r *Replica) pacedSize() int64 {
-	if !r.large.SnapshotOutdated() {
-		return r.stateSize()
+	err := r.host.snapshots.persist(r.ctx, s.FSMSnapshot, r.stateSize(), proven.SnapshotSink, r.snapshotIsUrgent)
+	if err == nil {
+		r.findStragglers() // Raft shortens the log next
 	}
-	return max(r.stateSize(), r.host.moves.perSecond()*int64(longestWriting.Seconds()))
+	return err
 }

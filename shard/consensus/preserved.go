@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // A snapshot keeps the old version of each record that changes before it is written. Under heavy writes, that is a second copy of the state.
-// This file bounds that memory for the whole node. From a quarter of the limit, snapshots are written at full speed. At the limit, entries
+// This file bounds that memory for the whole node. The more of it snapshots use, the faster they are written. At the limit, entries
 // wait for them.
 
 const (
@@ -29,7 +30,7 @@ type preserved struct {
 	writing sync.Map // its keys are preservers
 }
 
-// persist writes a snapshot. It calls wait before it writes n bytes, unless memory is short.
+// persist writes a snapshot. It calls wait before it writes n bytes, with a smaller n while memory is short.
 func (p *preserved) persist(s raft.FSMSnapshot, sink raft.SnapshotSink, wait func(n int)) error {
 	if counted, ok := s.(preserver); ok {
 		p.writing.Store(counted, nil)
@@ -37,20 +38,27 @@ func (p *preserved) persist(s raft.FSMSnapshot, sink raft.SnapshotSink, wait fun
 	}
 	return s.Persist(pacedSink{sink, func(n int) {
 		const step = 256 << 10 // bytes; memory may become short during a long wait
-		for ; n > 0 && !p.over(p.limit/4); n -= step {
-			wait(min(n, step))
+		for ; n > 0 && !p.over(p.limit/2); n -= step {
+			wait(int(float64(min(n, step)) / p.speedup()))
 		}
 	}})
 }
 
-func (p *preserved) over(bytes int64) bool {
+// speedup is 1 up to an eighth of the limit, and doubles with each further sixteenth. A sudden change to full speed would delay requests.
+func (p *preserved) speedup() float64 {
 	if p.limit == 0 {
-		return false
+		return 1
 	}
+	return math.Exp2(max(16*float64(p.bytes())/float64(p.limit)-2, 0))
+}
+
+func (p *preserved) over(bytes int64) bool { return p.limit != 0 && p.bytes() > bytes }
+
+func (p *preserved) bytes() (bytes int64) {
 	for s := range p.writing.Range {
-		bytes -= s.(preserver).Preserved()
+		bytes += s.(preserver).Preserved()
 	}
-	return bytes < 0
+	return bytes
 }
 
 // await waits until snapshots are within the limit, or ctx ends.

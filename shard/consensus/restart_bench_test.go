@@ -34,7 +34,7 @@ func BenchmarkRestart(b *testing.B) {
 					if source.snapshot {
 						r.Snapshot()
 					}
-					for r.compacting.Load() {
+					for r.compaction.running.Load() {
 						time.Sleep(10 * time.Millisecond)
 					}
 				})

@@ -65,7 +65,7 @@ func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	if r := f.replica; r.stateBytes != nil {
 		r.host.snapshots.preserved.await(r.ctx)
 	}
-	f.replica.applied.add(logs)
+	f.replica.host.snapshots.logs.add(f.replica.applied.add(logs))
 	f.replica.ownTerms.note(logs)
 	f.replica.commits.commit(logs)
 	begun := time.Now()
@@ -94,6 +94,7 @@ func (f *replicaFSM) Restore(snapshot io.ReadCloser) error {
 		return err
 	}
 	last := metas[0]
+	f.replica.compaction.saved.Store(&savedSnapshot{index: last.Index, bytes: last.Size, state: f.replica.stateSize()})
 	if err := reconcileLog(f.replica.logs, last.Index, last.Term); err != nil {
 		return err
 	}

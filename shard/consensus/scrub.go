@@ -74,7 +74,7 @@ func (r *Replica) scrub(period time.Duration) {
 	if s.read.IsZero() {
 		s.read = time.Now() // by the start
 	}
-	if r.compacting.Load() || r.Dormant() != nil {
+	if r.compaction.running.Load() || r.Dormant() != nil {
 		return
 	}
 	meta, err := r.unchangedSnapshot()
@@ -153,11 +153,11 @@ func (r *Replica) rewriteSnapshot(ctx context.Context, damage error) {
 		return
 	}
 	files, onDisk := r.store.Snapshots.(scrubbedFiles)
-	if onDisk && s.rewritten && !r.snapshotFailed.Load() {
+	if onDisk && s.rewritten && !r.compaction.failed.Load() {
 		files.Discard() // its metadata claims a later index, so Raft has deleted the new one instead
 	}
 	s.rewritten = true
-	r.snapshot()
+	r.snapshot(atOnce)
 }
 
 func (r *Replica) noteRepaired() {

@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -10,49 +12,84 @@ import (
 	"github.com/ringraft/ringraft/internal/pace"
 )
 
-// snapshotPace limits the speed at which a node writes its snapshots, so that requests still get
-// the processor and the disk. It allows leastPace bytes per second, or more if a snapshot would
-// otherwise take longer than longestWriting. The zero value is ready to use.
-type snapshotPace struct {
-	preserved preserved
-
-	pace   pace.Pace
-	mu     sync.Mutex
-	states int64 // total size of the states that are being written
-}
+// A snapshot only has to keep ahead of the log. So its speed follows the node's writes, and not the size of the state.
 
 const (
-	leastPace      = 8 << 20 // bytes/s
-	longestWriting = time.Minute
+	leastPace = 8 << 20 // bytes/s
+	// logLead is how much faster snapshots are written than the replay cost of the node's logs grows. A snapshot is due when that cost
+	// equals the state. So a node writes snapshots for a quarter of the time, and three nodes can take turns.
+	logLead = 4
+	// longestRest is how many bytes a stopping replica still writes to finish its snapshot.
+	longestRest = 256 << 20
 )
 
-// persist writes a snapshot of a state with so many bytes. After the end of ctx, it does not wait any
-// more.
-func (p *snapshotPace) persist(ctx context.Context, s raft.FSMSnapshot, state int64, sink raft.SnapshotSink) error {
-	p.count(state)
-	defer p.count(-state)
-	return p.preserved.persist(s, sink, func(n int) { p.wait(ctx, n) })
+var errStopping = errors.New("the replica stops, and keeps its last snapshot")
+
+// snapshotPace limits the speed at which a node writes its snapshots, so that requests still get the processor and the disk.
+type snapshotPace struct {
+	hurried   func() int64 // the least speed of an urgent snapshot, in bytes/s
+	logs      growth       // of the replay cost
+	preserved preserved
+
+	pace        pace.Pace
+	writing     atomic.Int32
+	urgentUntil atomic.Pointer[time.Time] // all snapshots hurry, since they share the pace
 }
 
-func (p *snapshotPace) count(state int64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.states += state
+// persist writes a snapshot of a state with so many bytes. After the end of ctx, it finishes at full speed, or fails.
+func (p *snapshotPace) persist(ctx context.Context, s raft.FSMSnapshot, state int64, sink raft.SnapshotSink, urgent func() bool) error {
+	p.writing.Add(1)
+	defer p.writing.Add(-1)
+	var checked time.Time
+	return p.preserved.persist(s, &stoppingSink{sink, ctx.Err, state}, func(n int) {
+		now := time.Now()
+		if now.Sub(checked) >= growthPeriod/2 {
+			checked = now
+			p.noteUrgency(urgent())
+		}
+		p.pace.Wait(ctx, n, p.perSecond())
+	})
 }
 
-// Snapshotting reports whether the node is writing a snapshot or a copy of a group.
-func (h *Host) Snapshotting() bool {
-	h.snapshots.mu.Lock()
-	defer h.snapshots.mu.Unlock()
-	return h.snapshots.states > 0
+func (p *snapshotPace) noteUrgency(urgent bool) {
+	if urgent {
+		p.urgentUntil.Store(new(time.Now().Add(growthPeriod)))
+	}
 }
 
-// wait waits until n more bytes may be written, or ctx ends.
-func (p *snapshotPace) wait(ctx context.Context, n int) {
-	p.mu.Lock()
-	perSecond := max(leastPace, float64(p.states)/longestWriting.Seconds())
-	p.mu.Unlock()
-	p.pace.Wait(ctx, n, perSecond)
+func (p *snapshotPace) perSecond() float64 {
+	speed := max(leastPace, logLead*p.logs.perSecond())
+	if until := p.urgentUntil.Load(); until != nil && time.Now().Before(*until) {
+		speed = max(speed, p.hurried())
+	}
+	return float64(speed)
+}
+
+// Snapshotting reports whether the node is writing a snapshot.
+func (h *Host) Snapshotting() bool { return h.snapshots.writing.Load() > 0 }
+
+// growthPeriod is the least time over which a growth is measured.
+const growthPeriod = time.Second
+
+// growth measures how fast a sum grows. The zero value is ready to use.
+type growth struct {
+	added atomic.Int64 // since the last measurement
+
+	mu       sync.Mutex
+	measured time.Time
+	rate     int64
+}
+
+func (g *growth) add(n int64) { g.added.Add(n) }
+
+func (g *growth) perSecond() int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if elapsed := time.Since(g.measured); elapsed >= growthPeriod {
+		g.rate = int64(float64(g.added.Swap(0)) / elapsed.Seconds())
+		g.measured = time.Now()
+	}
+	return g.rate
 }
 
 type pacedSink struct {
@@ -62,5 +99,20 @@ type pacedSink struct {
 
 func (s pacedSink) Write(b []byte) (int, error) {
 	s.wait(len(b))
+	return s.SnapshotSink.Write(b)
+}
+
+// stoppingSink refuses the rest of a snapshot that would delay the replica's stop.
+type stoppingSink struct {
+	raft.SnapshotSink
+	stopped func() error
+	rest    int64 // bytes, about
+}
+
+func (s *stoppingSink) Write(b []byte) (int, error) {
+	if s.rest > longestRest && s.stopped() != nil {
+		return 0, errStopping
+	}
+	s.rest -= int64(len(b))
 	return s.SnapshotSink.Write(b)
 }

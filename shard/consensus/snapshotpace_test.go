@@ -2,12 +2,15 @@ package consensus
 
 import (
 	"context"
+	"errors"
+	"math"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
@@ -38,59 +41,97 @@ func (s *countingSink) Close() error                { s.closed = true; return ni
 func (s *countingSink) Cancel() error               { return nil }
 func (s *countingSink) ID() string                  { return "" }
 
-// writeSnapshots writes snapshots of states of those bytes at once, until ctx ends at
-// their pace, and returns how long that took.
-func writeSnapshots(ctx context.Context, t *testing.T, states ...int64) time.Duration {
+// paceCase are snapshots that are written at once.
+type paceCase struct {
+	states  []int64
+	logRate int64 // bytes/s by which the replay cost grows
+	urgent  bool  // the first snapshot
+}
+
+const testMoveRate = 8 * leastPace
+
+// write returns how long that takes.
+func (c paceCase) write(ctx context.Context, t *testing.T) (took time.Duration, err error) {
 	t.Helper()
-	var p snapshotPace
+	p := snapshotPace{hurried: func() int64 { return testMoveRate }}
+	p.logs.perSecond()
 	var wg sync.WaitGroup
+	errs := make([]error, len(c.states))
 	start := time.Now()
-	for _, state := range states {
+	for i, state := range c.states {
 		wg.Go(func() {
 			var sink countingSink
-			if err := p.persist(ctx, blankSnapshot(state), state, &sink); err != nil || sink.written != state || !sink.closed {
-				t.Errorf("%v; %d bytes written of %d, closed: %v", err, sink.written, state, sink.closed)
+			errs[i] = p.persist(ctx, blankSnapshot(state), state, &sink, func() bool { return c.urgent && i == 0 })
+			if errs[i] == nil && (sink.written != state || !sink.closed) {
+				t.Errorf("%d bytes written of %d, closed: %v", sink.written, state, sink.closed)
 			}
 		})
 	}
+	logging, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		for tasks.Pause(logging, 10*time.Millisecond) {
+			p.logs.add(c.logRate / 100)
+		}
+	}()
 	wg.Wait()
-	if p.states != 0 {
-		t.Errorf("%d bytes are still counted", p.states)
-	}
-	return time.Since(start)
+	return time.Since(start), errors.Join(errs...)
 }
 
-func TestSnapshotsShareAPace(t *testing.T) {
+func TestSnapshotsKeepAheadOfTheLog(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		states      []int64
-		least, most time.Duration
+		paceCase
+		seconds float64
 	}{
-		"a small one waits for nothing":          {[]int64{60 << 10}, 0, 0},
-		"one":                                    {[]int64{10 * leastPace}, 9900 * time.Millisecond, 10 * time.Second},
-		"four share it":                          {[]int64{leastPace, leastPace, leastPace, leastPace}, 3900 * time.Millisecond, 4 * time.Second},
-		"large ones take no longer than that":    {[]int64{100 * leastPace, 50 * leastPace}, 50 * time.Second, 80 * time.Second},
-		"a larger one makes the small one hurry": {[]int64{200 * leastPace, leastPace}, 59 * time.Second, 61 * time.Second},
+		"a small one waits for nothing":   {paceCase{states: []int64{60 << 10}}, 0},
+		"a large one takes its time":      {paceCase{states: []int64{300 * leastPace}}, 300},
+		"four share the pace":             {paceCase{states: []int64{leastPace, leastPace, leastPace, leastPace}}, 4},
+		"a growing log speeds it up":      {paceCase{states: []int64{400 * leastPace}, logRate: 5 * leastPace}, 21},
+		"an urgent one hurries the other": {paceCase{states: []int64{19 * testMoveRate, testMoveRate}, urgent: true}, 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			bubble.Test(t, func(t *testing.T) {
-				if took := writeSnapshots(t.Context(), t, tc.states...); took < tc.least || took > tc.most {
-					t.Errorf("%v, want %v to %v", took, tc.least, tc.most)
+				took, err := tc.write(t.Context(), t)
+				if err != nil || math.Abs(took.Seconds()-tc.seconds) > tc.seconds/20 {
+					t.Errorf("it took %v, with the error %v; want %v s", took, err, tc.seconds)
 				}
 			})
 		})
 	}
 }
 
-// TestSnapshotOfAStoppingReplicaHurries cancels what the pace waits for.
-func TestSnapshotOfAStoppingReplicaHurries(t *testing.T) {
+func TestAStoppingReplicaFinishesOnlyAShortSnapshot(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if took := writeSnapshots(ctx, t, 50*leastPace); took != time.Second {
-			t.Errorf("it took %v, want no more than until the stop", took)
+	for state, want := range map[int64]error{longestRest: nil, 2 * longestRest: errStopping} {
+		bubble.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			took, err := paceCase{states: []int64{state}}.write(ctx, t)
+			if took != time.Second || !errors.Is(err, want) {
+				t.Errorf("%d bytes took %v, with the error %v; want an end at the stop, with %v", state, took, err, want)
+			}
+		})
+	}
+}
+
+// keepingSnapshot keeps a fixed amount of memory.
+type keepingSnapshot struct {
+	blankSnapshot
+	bytes int64
+}
+
+func (s keepingSnapshot) Preserved() int64 { return s.bytes }
+
+func TestSnapshotsSpeedUpAsTheirMemoryRunsOut(t *testing.T) {
+	t.Parallel()
+	const size = 1 << 20
+	for kept, want := range map[int64]int{0: size, 200: size, 300: size / 2, 800: size / 64, 801: 0} {
+		p, paced := preserved{limit: 1600}, 0
+		err := p.persist(keepingSnapshot{size, kept}, new(countingSink), func(n int) { paced += n })
+		if err != nil || paced != want {
+			t.Errorf("with %d bytes kept, the pace counts %d bytes, want %d; error %v", kept, paced, want, err)
 		}
-	})
+	}
 }

@@ -117,9 +117,13 @@ const shortenStep = 1 << 15
 // shorten removes the entries up to an index after a snapshot, unless a replica or the archive needs them. first and last are the bounds
 // of the log.
 func (l *aheadLogs) shorten(first, to, last uint64) error {
-	if l.exceedsMemory == nil || !l.exceedsMemory() {
-		to = l.retention.spare(l, first, l.transfers.spare(to, last))
+	needless := to
+	if !l.exceedsMemory() && !l.diskFull() {
+		to = l.transfers.spare(to, last)
+		to = l.stragglers.spare(l, first, to, last)
+		to = l.retention.spare(l, first, to)
 	}
+	l.spared.Store(to < needless && first <= needless)
 	for from := first; from <= to; from += shortenStep {
 		if err := l.drop(from, min(from+shortenStep-1, to)); err != nil {
 			return err

@@ -1,0 +1,87 @@
+package consensus
+
+import (
+	"math"
+	"sync/atomic"
+
+	"github.com/ringraft/ringraft/shard/storage"
+)
+
+// Only a snapshot shortens a log, and it needs room beside the old one. So a node must take it before its logs have filled that room.
+// The disk is short when just the largest snapshot and the entries during it still fit. From then on, replicas take each snapshot that
+// frees enough, and keep no entries for stragglers. See docs/decisions/0005-snapshots-and-digests.md.
+
+const (
+	// diskMargin covers the segments that the log allocates in advance.
+	diskMargin = 64 << 20
+	// marginSeconds of log growth cover the age of the last measurement.
+	marginSeconds = 2
+	// A snapshot on a short disk must free 1/worthShare of its size, and leastGain bytes. That bounds how often the state is written.
+	worthShare = 8
+	leastGain  = 1 << 20
+)
+
+// diskRoom is what the last beat has found.
+type diskRoom struct {
+	short atomic.Bool
+	full  atomic.Bool // it takes no writes of clients
+}
+
+// room is without limit for a store that has no disk.
+func (h *Host) room() storage.Room {
+	if disk, measured := h.cfg.Store.(interface{ Room() storage.Room }); measured {
+		return disk.Room()
+	}
+	return storage.Room{Writes: math.MaxInt64, Deletes: math.MaxInt64, Snapshots: math.MaxInt64}
+}
+
+func (h *Host) checkDisk(open []*Replica) {
+	var largest int64
+	for _, r := range open {
+		largest = max(largest, r.stateSize())
+	}
+	needed := largest + largest/2 + diskMargin + marginSeconds*h.snapshots.logs.perSecond()
+	left := h.room().Writes
+	h.disk.short.Store(left < needed)
+	h.disk.full.Store(left < 0)
+}
+
+// snapshotFreesDisk reports whether the disk is short, and a snapshot is much smaller than the old one and the log together.
+func (r *Replica) snapshotFreesDisk() bool {
+	if !r.host.disk.short.Load() {
+		return false
+	}
+	size := r.nextSnapshotBytes()
+	gain := r.applied.bytes.Load() + r.applied.entries.Load()*entryOverhead - size
+	if saved := r.compaction.saved.Load(); saved != nil {
+		gain += saved.bytes
+	}
+	return gain >= max(size/worthShare, leastGain)
+}
+
+// nextSnapshotBytes estimates from the last snapshot. The size of the state is an upper bound, since it counts more for each record.
+func (r *Replica) nextSnapshotBytes() int64 {
+	state := r.stateSize()
+	saved := r.compaction.saved.Load()
+	if saved == nil || saved.bytes >= saved.state {
+		return state
+	}
+	return int64(float64(state) * float64(saved.bytes) / float64(saved.state))
+}
+
+// snapshotFits prevents a snapshot that would fill the disk, and then fail. It warns once. Only maintain calls it.
+func (r *Replica) snapshotFits() bool {
+	size := r.nextSnapshotBytes()
+	if r.compaction.saved.Load() == nil && !r.compaction.failed.Load() {
+		size /= 2 // as with small records; one try costs less than a log that is never shortened
+	}
+	lacking := size - r.host.room().Snapshots
+	if lacking > 0 && !r.compaction.warned && !r.host.Snapshotting() {
+		r.compaction.warned = true
+		r.log.Warn("the disk has no room for a snapshot, so the log grows; free space there, or delete keys", "bytes", lacking)
+	}
+	if lacking <= 0 {
+		r.compaction.warned = false
+	}
+	return lacking <= 0
+}
