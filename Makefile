@@ -148,7 +148,9 @@ TIME ?= 1s
 ENTRIES ?= 1000000
 RESTARTS ?= 3
 DELAY ?= 0
-MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -delay $(DELAY) -entries $(ENTRIES) -restarts $(RESTARTS) -cases "$(CASES)" -old "$(OLD)"
+LARGE_GB ?= 5
+LARGE_TIME ?= 10m
+MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -delay $(DELAY) -entries $(ENTRIES) -restarts $(RESTARTS) -large-gb $(LARGE_GB) -large-time $(LARGE_TIME) -cases "$(CASES)" -old "$(OLD)"
 bench: build bench-build
 	@$(MEASURE) -systems ringraft,standalone -out "$(or $(OUT),bench-out/bench.json)"
 

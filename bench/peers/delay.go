@@ -21,7 +21,7 @@ func (s scenario) roundTrip(chosen time.Duration) time.Duration {
 // takesDelay reports whether all traffic between the scenario's nodes can pass the relay. Rows with faults cannot: the relay accepts
 // connections for a dead node, and does not know of new ones.
 func (s scenario) takesDelay() bool {
-	return s.system != etcd && s.system != nats && !slices.Contains([]string{rowFailover, rowRestart, rowSilence, rowElastic, rowScale}, s.row)
+	return s.system != etcd && s.system != nats && !slices.Contains([]string{rowFailover, rowRestart, rowSilence, rowElastic, rowScale, rowLarge}, s.row)
 }
 
 // delayed returns the addresses at which other nodes reach the targets.

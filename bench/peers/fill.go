@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strconv"
@@ -31,6 +32,17 @@ func numbered(prefix string, n int) string { return fmt.Sprintf("%s:%012d", pref
 func stringKeys() filling {
 	value := strings.Repeat("v", valueSize)
 	return filling{[]string{"SET"}, 1, func(n int) []string { return []string{numbered("key", n), value} }}
+}
+
+// randomStrings have values that no snapshot or backup can compress.
+func randomStrings(size int) filling {
+	return filling{[]string{"SET"}, 1, func(n int) []string { return []string{numbered("key", n), randomValue(size)} }}
+}
+
+func randomValue(size int) string {
+	value := make([]byte, size)
+	_, _ = rand.Read(value) // it never fails
+	return string(value)
 }
 
 func hashFields(key string) filling {
@@ -72,10 +84,7 @@ func (c *cluster) fillDatabase(ctx context.Context, database, first, end int, f 
 	failed := make([]error, fillConnections)
 	for i := range fillConnections {
 		all.Go(func() {
-			conn, err := c.dial(ctx, c.primary())
-			if err == nil && (c.lab.system == ringraft || c.lab.system == standalone) {
-				_, err = conn.exchange(encode("WRITEORDER", "key"), 1) // saves two-phase commits
-			}
+			conn, err := c.dialWriter(ctx)
 			if err == nil && database != 0 {
 				_, err = conn.exchange(encode("SELECT", strconv.Itoa(database)), 1)
 			}
@@ -90,8 +99,8 @@ func (c *cluster) fillDatabase(ctx context.Context, database, first, end int, f 
 }
 
 // formRoomy starts a cluster that evicts nothing.
-func (l *lab) formRoomy(ctx context.Context, nodes, groups int) (*cluster, error) {
-	c, err := l.formNodes(ctx, nodes, groups)
+func (l *lab) formRoomy(ctx context.Context, nodes, groups int, flags ...string) (*cluster, error) {
+	c, err := l.formNodes(ctx, nodes, groups, flags...)
 	if err != nil {
 		return nil, err
 	}

@@ -48,6 +48,8 @@ type options struct {
 	entries       int           // scales the rows with much data
 	duration      time.Duration // of one load
 	delay         time.Duration // between nodes, there and back
+	largeGB       float64       // of keys and values on each node, in the row large
+	largeTime     time.Duration // of that row's run
 	ringraft      string        // path of the program
 	old           string        // an earlier program or checkout, or ""
 	module        string        // directory of this module
@@ -70,6 +72,8 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.entries, "entries", 1_000_000, "`NUMBER` of records, 1,000 to 100 million, that scales the rows memory, growth, restart and elastic")
 	f.DurationVar(&o.duration, "time", time.Second, "`TIME` of one load, 300ms to 1h")
 	f.DurationVar(&o.delay, "delay", 0, "`TIME` to add to a round trip between nodes, up to 100ms (default: none, but 1ms in the row distance)")
+	f.Float64Var(&o.largeGB, "large-gb", 5, "`GB` of keys and values on each node in the row large, 0.001 to 15")
+	f.DurationVar(&o.largeTime, "large-time", 10*time.Minute, "`TIME` of the run in the row large, 1s to 1h")
 	f.StringVar(&o.ringraft, "ringraft", "bin/ringraft", "`PATH` of the program")
 	f.StringVar(&o.old, "old", "", "`PATH` of another ringraft program or checkout, whose nodes are measured in turn with these")
 	f.StringVar(&o.module, "module", "bench/peers", "`DIR` of this program's source, which the peers are built by")
@@ -106,6 +110,10 @@ func parse(args []string) (options, error) {
 		return o, fmt.Errorf("-delay is %v; it must lie between 0 and 100ms", o.delay)
 	case o.duration < 300*time.Millisecond || o.duration > time.Hour:
 		return o, fmt.Errorf("-time is %v; it must lie between 300ms and 1h", o.duration)
+	case !(o.largeGB >= 0.001 && o.largeGB <= 15): // also refuses NaN
+		return o, fmt.Errorf("-large-gb is %v; it must lie between 0.001 and 15", o.largeGB)
+	case o.largeTime < time.Second || o.largeTime > time.Hour:
+		return o, fmt.Errorf("-large-time is %v; it must lie between 1s and 1h", o.largeTime)
 	}
 	return o, nil
 }

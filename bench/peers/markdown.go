@@ -60,13 +60,13 @@ func (t *tally) cells(row string) [][]string {
 	return lines
 }
 
-// laterCells returns the median of a unit other than the first, and its two ratios. Only the p99 and the CPU of the leader or of all nodes have ratios.
+// laterCells returns the median of a unit other than the first, and its two ratios. Only some units have ratios.
 func (t *tally) laterCells(k key) []string {
 	f := t.figure(k)
 	switch {
 	case f == nil:
 		return []string{"", "", ""}
-	case k.unit != p99 && k.unit != leaderCPU && k.unit != totalCPU:
+	case !slices.Contains([]string{p99, leaderCPU, totalCPU, untilCaughtUp, leaderDisk}, k.unit):
 		return []string{number(f.Median), "", ""}
 	}
 	return []string{number(f.Median), withRange(t.ratios(ringraft, f)), withRange(t.ratios(standalone, f))}

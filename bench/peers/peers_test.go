@@ -29,6 +29,8 @@ func TestFlagsOutOfBoundsAreRefused(t *testing.T) {
 		"-time 10ms":       "-time is 10ms",
 		"-delay -1ms":      "-delay is -1ms",
 		"-entries 10":      "-entries is 10",
+		"-large-gb 16":     "-large-gb is 16",
+		"-large-time 0":    "-large-time is 0s",
 		"writes":           `got "writes"`,
 	} {
 		if _, err := parse(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), message) {

@@ -134,6 +134,50 @@ func (p *process) usage() (usage, error) {
 	return parseUsage(string(stat), string(memory))
 }
 
+// cost is what a process has spent since its start. It includes the children that have ended.
+type cost struct {
+	cpu  time.Duration
+	disk int64 // bytes written
+}
+
+// cost also works for a process that has ended, and then includes its shutdown.
+func (p *process) cost() (cost, error) {
+	running, err := p.runningCost()
+	if err == nil {
+		return running, nil
+	}
+	select {
+	case <-p.ended:
+	case <-time.After(stopWait): // a large process takes seconds to exit
+		return cost{}, err
+	}
+	state := p.cmd.ProcessState
+	blocks := int64(state.SysUsage().(*syscall.Rusage).Oublock) // write_bytes in units of 512
+	return cost{state.UserTime() + state.SystemTime(), 512 * blocks}, nil
+}
+
+func (p *process) runningCost() (cost, error) {
+	err := p.signal(0) // the ID of a process that has ended may belong to another one
+	if err != nil {
+		return cost{}, err
+	}
+	u, err := p.usage()
+	if err != nil {
+		return cost{}, err
+	}
+	counters, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.cmd.Process.Pid), "io"))
+	if err != nil {
+		return cost{}, fmt.Errorf("reading what %s wrote: %w", p.name, err)
+	}
+	_, rest, _ := strings.Cut(string(counters), "\nwrite_bytes:")
+	var disk int64
+	_, err = fmt.Sscan(rest, &disk)
+	if err != nil {
+		return cost{}, fmt.Errorf("/proc has another form: %w", err)
+	}
+	return cost{u.cpu, disk}, nil
+}
+
 // parseUsage reads the files stat and statm of a process. The times are in ticks of 10 ms.
 func parseUsage(stat, statm string) (u usage, err error) {
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // the name may hold anything

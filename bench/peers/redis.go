@@ -3,9 +3,11 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -56,6 +58,69 @@ func (c *cluster) startServer(address string, args ...string) error {
 		return skipped{c.lab.system + "-server is not installed"}
 	}
 	return c.start(c.lab.system+"-"+port, c.lab.system, append([]string{"--bind", host, "--port", port, "--save", ""}, args...)...)
+}
+
+// replicaCaughtUp returns nil if a replica has all that its primary had at the start of the call.
+func (c *cluster) replicaCaughtUp(ctx context.Context, node int) error {
+	var offsets []int64
+	for _, address := range []string{c.primary(), c.resp[node]} {
+		fields, err := c.infoFields(ctx, address, "replication")
+		if err != nil {
+			return err
+		}
+		if fields["master_link_status"] == "down" {
+			return fmt.Errorf("%s does not follow its primary yet", address)
+		}
+		offset, err := strconv.ParseInt(fields["master_repl_offset"], 10, 64)
+		if err != nil {
+			return fmt.Errorf("reading the offset of %s: %w", address, err)
+		}
+		offsets = append(offsets, offset)
+	}
+	if offsets[1] < offsets[0] {
+		return fmt.Errorf("%s is %d bytes behind", c.resp[node], offsets[0]-offsets[1])
+	}
+	return nil
+}
+
+// redisIdle returns nil if no server writes a dump or rewrites its log, or is about to.
+func (c *cluster) redisIdle(ctx context.Context) error {
+	for _, address := range c.resp {
+		fields, err := c.infoFields(ctx, address, "persistence")
+		if err != nil {
+			return err
+		}
+		for _, name := range []string{"rdb_bgsave_in_progress", "aof_rewrite_in_progress", "aof_rewrite_scheduled"} {
+			if fields[name] != "0" {
+				return fmt.Errorf("%s has %s:%s", address, name, fields[name])
+			}
+		}
+	}
+	return nil
+}
+
+// saveDump has the primary write a dump, and waits for its end.
+func (c *cluster) saveDump(ctx context.Context) error {
+	err := c.awaitWithin(ctx, changeWait, readyPoll, func(ctx context.Context) error {
+		_, err := c.call(ctx, c.primary(), encode("BGSAVE"), 1) // refused during a rewrite of the log
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	var status string
+	err = c.awaitWithin(ctx, changeWait, readyPoll, func(ctx context.Context) error {
+		fields, err := c.infoFields(ctx, c.primary(), "persistence")
+		if err == nil && fields["rdb_bgsave_in_progress"] != "0" {
+			return errors.New("BGSAVE is in progress")
+		}
+		status = fields["rdb_last_bgsave_status"]
+		return err
+	})
+	if err == nil && status != "ok" {
+		return fmt.Errorf("BGSAVE ended with the status %q: check the free memory and disk space", status)
+	}
+	return err
 }
 
 // redisFollowed returns nil once so many replicas follow the server.

@@ -30,6 +30,42 @@ func (c *cluster) dial(ctx context.Context, address string) (*respConn, error) {
 	return &respConn{conn, bufio.NewReader(conn)}, nil
 }
 
+// dialWriter connects to the leader, for writes that do not depend on each other.
+func (c *cluster) dialWriter(ctx context.Context) (*respConn, error) {
+	conn, err := c.dial(ctx, c.primary())
+	if err == nil && c.lab.isRingraft() {
+		_, err = conn.exchange(encode("WRITEORDER", "key"), 1) // saves two-phase commits
+	}
+	return conn, err
+}
+
+// call sends n commands on a new connection, and returns the last answer.
+func (c *cluster) call(ctx context.Context, address string, commands []byte, n int) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, readyWait)
+	defer cancel() // closes the connection
+	conn, err := c.dial(ctx, address)
+	if err != nil {
+		return "", err
+	}
+	return conn.exchange(commands, n)
+}
+
+// infoFields returns a section of a server's INFO.
+func (c *cluster) infoFields(ctx context.Context, address, section string) (map[string]string, error) {
+	text, err := c.call(ctx, address, encode("INFO", section), 1)
+	fields := map[string]string{}
+	for line := range strings.Lines(text) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+		fields[name] = value
+	}
+	return fields, err
+}
+
+// errorAnswer is an error that the server sent. The connection is still usable.
+type errorAnswer string
+
+func (e errorAnswer) Error() string { return fmt.Sprintf("the answer is %q", string(e)) }
+
 // exchange sends n commands, and returns the last answer.
 func (c *respConn) exchange(commands []byte, n int) (last string, err error) {
 	if _, err := c.Write(commands); err != nil {
@@ -51,7 +87,7 @@ func (c *respConn) answer() (string, error) {
 	}
 	switch line[0] {
 	case '-':
-		return "", fmt.Errorf("the answer is %q", line)
+		return "", errorAnswer(line)
 	case '$':
 		n, err := strconv.Atoi(strings.TrimSpace(string(line[1:])))
 		if err != nil || n < 0 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,15 +43,21 @@ func comeback(name string, offset int) measure {
 // caughtUp returns nil if the cluster is healthy, and all replicas have applied what their leaders have.
 func (c *cluster) caughtUp(ctx context.Context) error {
 	s, err := c.status(ctx)
-	for _, g := range s.Groups {
-		for _, r := range g.Replicas {
-			if g.Leader == "" || r.Role != "leader" && r.Role != "follower" || r.Lag > 0 {
-				return fmt.Errorf("group %d: the replica on %s is %s, and %d entries behind", g.ID, r.Node, r.Role, r.Lag)
-			}
-		}
-	}
+	err = cmp.Or(err, s.lagWithin(0))
 	if err == nil && s.State != "healthy" {
 		return errors.New(s.Summary)
 	}
 	return err
+}
+
+// lagWithin returns nil if all replicas lead or follow, and none is more than so many entries behind.
+func (s status) lagWithin(lag int64) error {
+	for _, g := range s.Groups {
+		for _, r := range g.Replicas {
+			if g.Leader == "" || r.Role != "leader" && r.Role != "follower" || r.Lag > lag {
+				return fmt.Errorf("group %d: the replica on %s is %s, and %d entries behind", g.ID, r.Node, r.Role, r.Lag)
+			}
+		}
+	}
+	return nil
 }

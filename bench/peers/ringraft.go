@@ -16,6 +16,9 @@ const (
 	standalone = "standalone"
 )
 
+// isRingraft reports whether the system that is being measured is Ringraft, in either mode.
+func (l *lab) isRingraft() bool { return l.system == ringraft || l.system == standalone }
+
 // defaultGroups leaves the number of groups to the nodes.
 const defaultGroups = 0
 
@@ -128,7 +131,11 @@ func (c *cluster) restart(ctx context.Context, node int) error {
 
 func (c *cluster) startAgain(node int) error {
 	old := c.nodes[node]
-	p, err := c.lab.start(old.name, old.dir, ringraft, old.cmd.Args[1:]...)
+	tool := c.lab.system
+	if c.lab.isRingraft() {
+		tool = ringraft
+	}
+	p, err := c.lab.start(old.name, old.dir, tool, old.cmd.Args[1:]...)
 	if err == nil {
 		c.nodes[node] = p
 	}

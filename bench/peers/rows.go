@@ -25,13 +25,14 @@ const (
 	rowElastic  = "elastic"
 	rowIdle     = "idle"
 	rowScale    = "scale"
+	rowLarge    = "large"
 )
 
 func rowNames() []string { return distinct(scenarios(), func(s scenario) string { return s.row }) }
 
 // startsOnce reports whether a row takes too long to be part of every run.
 func startsOnce(row string) bool {
-	return slices.Contains([]string{rowOverload, rowMemory, rowGrowth, rowRestart, rowFailover}, row)
+	return slices.Contains([]string{rowOverload, rowMemory, rowGrowth, rowRestart, rowFailover, rowLarge}, row)
 }
 
 func systemNames() []string { return []string{ringraft, standalone, redis, valkey, etcd, nats} }
@@ -147,6 +148,9 @@ func scenarios() []scenario {
 		{rowIdle, ringraft, startGroups(4), idleness(4)},
 		{rowIdle, ringraft, startGroups(16), idleness(16)},
 		{rowIdle, ringraft, startGroups(64), idleness(64)},
+		{rowLarge, ringraft, startLarge, largeState()},
+		{rowLarge, standalone, startLarge, largeState()},
+		{rowLarge, redis, startReplicated, largeState()},
 	}, scaleScenarios()...)
 }
 
