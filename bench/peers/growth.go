@@ -52,7 +52,7 @@ func startTwoSizes(ctx context.Context, l *lab) (*cluster, error) {
 		return nil, err
 	}
 	err = errors.Join(c.larger.fill(ctx, 0, keyFactor*l.entries, stringKeys()), c.fill(ctx, 0, l.entries, stringKeys()))
-	return c, errors.Join(err, c.larger.awaitSnapshots(ctx), c.larger.await(ctx, c.larger.inPlace), c.await(ctx, c.inPlace))
+	return c, errors.Join(err, c.larger.snapshotsWritten(ctx), c.larger.await(ctx, c.larger.inPlace), c.await(ctx, c.inPlace))
 }
 
 func keyGrowth() []measure {
@@ -78,7 +78,7 @@ func startCollections(ctx context.Context, l *lab) (*cluster, error) {
 	return c, errors.Join(
 		c.fill(ctx, 0, l.entries, hashFields("{hash}:large")), c.fill(ctx, 0, smallCollection, hashFields("{hash}:small")),
 		c.fill(ctx, 0, l.entries, zsetMembers("{zset}:large")), c.fill(ctx, 0, smallCollection, zsetMembers("{zset}:small")),
-		c.fill(ctx, 0, keySpace, stringKeys()), c.awaitSnapshots(ctx))
+		c.fill(ctx, 0, keySpace, stringKeys()), c.snapshotsWritten(ctx))
 }
 
 // collectionGrowth changes random elements that exist, so the collections keep their sizes.

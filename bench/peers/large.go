@@ -143,14 +143,15 @@ func (r *largeRun) writeToEmpty(ctx context.Context) (writes, error) {
 	return list, errors.Join(err, list.failureOutside(period{}))
 }
 
-// fillAndSettle stores the records, and waits until the replicas have them and the snapshots have ended.
+// fillAndSettle stores the records, and waits until the replicas have them. Redis must also end its rewrites. Ringraft's
+// snapshots take their time, so they are part of the run.
 func (r *largeRun) fillAndSettle(ctx context.Context) error {
 	r.progress.enter("fill")
 	err := r.fill(ctx, 0, r.lab.largeRecords(), randomStrings(largeValue))
 	if err != nil {
 		return err
 	}
-	r.progress.enter("snapshots")
+	r.progress.enter("catch-up")
 	for node := range r.nodes {
 		err = r.awaitCaughtUp(ctx, node)
 		if err != nil {
@@ -159,10 +160,6 @@ func (r *largeRun) fillAndSettle(ctx context.Context) error {
 	}
 	if !r.lab.isRingraft() {
 		return r.awaitWithin(ctx, snapshotsWait, readyPoll, r.redisIdle)
-	}
-	err = r.awaitSnapshots(ctx)
-	if err != nil {
-		return err
 	}
 	_ = r.inPlace(ctx) // only finds the leader, which may have changed
 	return r.checkNoEviction(ctx)
