@@ -35,8 +35,28 @@ var memberFaults = []fault{
 	},
 	{
 		name: "shortlog", what: "The log does not keep what the receiver of a snapshot needs.",
-		edits: []edit{{"l.transfers.spare(to, last))", "to+1)"}},
+		edits: []edit{{"to = l.transfers.spare(to, last)", ""}},
 		nets:  []net{{"TestTheLogKeepsWhatAReceiverNeeds"}},
+	},
+
+	{
+		name: "nostragglers", what: "The log keeps nothing for a replica that is down.",
+		edits: []edit{{"to = l.stragglers.spare(l, first, to, last)", ""}},
+		nets:  []net{{"TestAFollowerThatWasAwayCatchesUpFromTheLog"}},
+	},
+
+	{
+		name: "lateclaim", what: "A node claims the turn for a snapshot only after it has asked the others.",
+		edits: []edit{
+			{"turn.claims.Add(1)\n\tfor !mustBegin()", "defer turn.claims.Add(1)\n\tfor !mustBegin()"},
+		},
+		nets: []net{{"TestReplicasTakeTheirSnapshotsInTurn"}},
+	},
+
+	{
+		name: "logfillsdisk", what: "A short disk makes no snapshot due.",
+		edits: []edit{{" || r.snapshotFreesDisk():", ":"}},
+		nets:  []net{{"TestTheLogIsCompactedWhileASnapshotFits"}},
 	},
 
 	{
@@ -47,7 +67,7 @@ var memberFaults = []fault{
 
 	{
 		name: "waitanyway", what: "A log that was long at the start waits for its snapshot as any other. A node that is restarted often never takes one.",
-		edits: []edit{{"waited := time.Now().After(r.compactAt)", "waited := !r.compactAt.IsZero() && time.Now().After(r.compactAt)"}},
+		edits: []edit{{"waited := time.Now().After(r.compaction.dueAt)", "waited := !r.compaction.dueAt.IsZero() && time.Now().After(r.compaction.dueAt)"}},
 		nets:  []net{{"TestRestartsDoNotAddUp"}},
 	},
 
