@@ -50,6 +50,9 @@ func (c leaseCluster) wantLeases(longer time.Duration) {
 		for _, g := range m.Groups {
 			for _, level := range []op.Level{op.Linearizable, op.Local} {
 				res := c.through(id, op.Get{Key: keyOf(m, g.ID)}, level, 10*time.Second)
+				if res.Err != nil {
+					c.t.Fatalf("at %s, a %v read of the key of group %d fails: %v", id, level, g.ID, res.Err)
+				}
 				excess := time.Duration(res.TTL)*time.Millisecond - time.Until(c.ends)
 				if !res.Found || excess < -50*time.Millisecond || excess > longer+50*time.Millisecond {
 					c.t.Fatalf("at %s, the key of group %d is found: %t, and its lease is off by %v", id, g.ID, res.Found, excess)
@@ -141,6 +144,23 @@ func TestSimAStepOfMostClocksEndsNoLease(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Without a leader, the replicas of n1 cannot replay the entries that have the offset.
+func TestSimAnEarlierStepDelaysNoStart(t *testing.T) {
+	t.Parallel()
+	simulateClocks(t, 3, func(t *testing.T, c leaseCluster) {
+		c.setClocks(time.Hour)
+		time.Sleep(18 * time.Second)
+		c.stop()
+		c.restart("n1")
+		time.Sleep(time.Second)
+		if err := c.nodes["n1"].node.Starting(); err != nil {
+			t.Errorf("n1 refuses requests: %v", err)
+		}
+		c.restartAll()
+		c.wantLeases(0)
+	})
 }
 
 func TestSimARestartWithCorrectedClocksKeepsRemainingTimes(t *testing.T) {

@@ -102,7 +102,13 @@ func (n *Node) awaitsWallTime() bool {
 	if m.FeatureLevel < op.ClusterTime {
 		return false
 	}
-	awaitsOffset := func(g *group) bool { return g.lacksWallOffset() && time.Since(g.opened) < offsetPatience }
+	stepped := m.WallOffset != n.cluster.loadedOffset
+	awaitsOffset := func(g *group) bool {
+		if !stepped && !g.replica.CaughtUp() { // the offset is in entries that it has yet to replay
+			return false
+		}
+		return g.lacksWallOffset() && time.Since(g.opened) < offsetPatience
+	}
 	return n.clock.AwaitsOffset() || slices.ContainsFunc(n.replicas.all(), awaitsOffset)
 }
 

@@ -28,10 +28,11 @@ type clusterView struct {
 	ctx   context.Context // ends with the node
 	peers *peerClient
 
-	joined   uint64            // the epoch at which this node has joined, or 0; fixed before the meta group is opened
-	users    *access.Directory // follows current
-	news     tasks.Signal      // the map has changed
-	outdated tasks.Signal      // somebody may have a newer map
+	joined       uint64            // the epoch at which this node has joined, or 0; fixed before the meta group is opened
+	loadedOffset int64             // the wall offset of the map in the data directory, in ms; fixed by load
+	users        *access.Directory // follows current
+	news         tasks.Signal      // the map has changed
+	outdated     tasks.Signal      // somebody may have a newer map
 
 	updating sync.Mutex                    // held while current changes: maps come from the log and from learn
 	current  atomic.Pointer[placement.Map] // never nil
@@ -52,6 +53,7 @@ func (v *clusterView) load() error {
 		return fmt.Errorf("the file cluster-map in the data directory is %w: %w; on a single node, delete it, and start with the original flags", storage.ErrDamaged, err)
 	}
 	v.current.Store(&m)
+	v.loadedOffset = m.WallOffset
 	if m.Epoch > 0 {
 		v.applyAccess(m)
 	}
