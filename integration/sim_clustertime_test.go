@@ -48,7 +48,7 @@ func (c leaseCluster) wantLeases(longer time.Duration) {
 			continue
 		}
 		for _, g := range m.Groups {
-			for _, level := range []op.Level{op.Linearizable, op.Local} {
+			for _, level := range []op.Level{op.Linearizable, op.Fresh, op.Local} {
 				res := c.through(id, op.Get{Key: keyOf(m, g.ID)}, level, 10*time.Second)
 				if res.Err != nil {
 					c.t.Fatalf("at %s, a %v read of the key of group %d fails: %v", id, level, g.ID, res.Err)
@@ -160,6 +160,26 @@ func TestSimAnEarlierStepDelaysNoStart(t *testing.T) {
 		}
 		c.restartAll()
 		c.wantLeases(0)
+	})
+}
+
+// The restarted node gets entries, but no answer to its questions for the time. Its estimate lacks the time that it was down.
+func TestSimAFollowerWithoutTheClusterTimeStretchesNoLease(t *testing.T) {
+	t.Parallel()
+	simulateClocks(t, 3, func(t *testing.T, c leaseCluster) {
+		const callTime = 37 // see shard/rpc.go
+		c.halt("n3")
+		time.Sleep(3 * time.Minute)
+		c.lag.Store(new(func(request []byte) {
+			if request[0] == callTime {
+				time.Sleep(2 * time.Second)
+			}
+		}))
+		c.restart("n3")
+		time.Sleep(3 * time.Second)
+		c.wantLeases(0)
+		c.lag.Store(nil)
+		time.Sleep(3 * time.Second)
 	})
 }
 

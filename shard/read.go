@@ -83,10 +83,14 @@ func showsLatest(level op.Level) bool { return level == op.Linearizable || level
 // index that it must show, or 0.
 func (g *group) answers(bound uint64) bool {
 	if bound == 0 {
-		return g.replica.CaughtUp()
+		return g.replica.CaughtUp() && !g.awaitsTime()
 	}
 	return g.fsm.Applied() >= bound
 }
+
+// awaitsTime reports whether the leader should answer, because this node only has an estimate of the cluster time.
+// The estimate lacks the time that the node was down, so expired keys would show.
+func (g *group) awaitsTime() bool { return !g.time.Settled() && g.replica.Leader() != "" }
 
 // awaitedAt returns for which transactions a read at level Local or Session waits.
 func awaitedAt(bound uint64) raftfsm.Awaited {
@@ -204,7 +208,7 @@ func (g *group) passUncommitted(mustShow uint64) uint64 {
 // fresh returns the index that the state must have reached to answer a read at level Fresh, for keys that
 // need mustShow. It returns false if the read needs the leader. now is a time after the read began.
 func (g *group) fresh(now time.Time, mustShow uint64) (index uint64, ok bool) {
-	if !g.usesLeases() {
+	if !g.usesLeases() || g.awaitsTime() {
 		return 0, false
 	}
 	index, ok = g.replica.Leased(now)
