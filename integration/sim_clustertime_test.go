@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // In these simulations, machines have wrong system clocks. Fake time is the truth.
@@ -134,8 +135,9 @@ func TestSimAStepOfMostClocksEndsNoLease(t *testing.T) {
 				c.wantWallTime(step)
 				c.wantLeases(0)
 				c.restartAll()
-				c.wantWallTime(step)
 				c.wantLeases(0)
+				time.Sleep(time.Second) // a follower may get the cluster time after its leader
+				c.wantWallTime(step)
 			}
 			time.Sleep(5 * time.Second) // the meta group replays its log
 			events := slices.DeleteFunc(c.historyAt("n1", 0), func(e placement.Event) bool { return e.Kind != placement.ClockStepped })
@@ -180,6 +182,24 @@ func TestSimAFollowerWithoutTheClusterTimeStretchesNoLease(t *testing.T) {
 		c.wantLeases(0)
 		c.lag.Store(nil)
 		time.Sleep(3 * time.Second)
+	})
+}
+
+// maplessStore is a data directory from which the file cluster-map was deleted.
+type maplessStore struct{ *storage.Memory }
+
+func (maplessStore) LoadMap() ([]byte, error) { return nil, nil }
+
+func TestSimAStartWithoutTheMapAfterAStepEndsNoLease(t *testing.T) {
+	t.Parallel()
+	simulateClocks(t, 1, func(t *testing.T, c leaseCluster) {
+		c.setClocks(simYear)
+		time.Sleep(18 * time.Second)
+		c.nodes["n1"].wrap = func(s shard.Store) shard.Store { return maplessStore{s.(*storage.Memory)} }
+		c.restartAll()
+		time.Sleep(time.Second)
+		c.wantLeases(time.Minute)
+		c.wantWallTime(simYear)
 	})
 }
 

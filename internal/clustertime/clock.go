@@ -42,6 +42,9 @@ type Clock struct {
 	settled atomic.Bool            // the same
 	found   atomic.Pointer[findings]
 	wake    tasks.Signal
+	hasTime chan struct{} // closed when the clock settles
+	// offsetLost: the node has run before, but has no map. The old maps that it replays have old offsets. Start sets it.
+	offsetLost bool
 
 	mu         sync.Mutex
 	eagerUntil time.Duration // the uptime until which a step need not last
@@ -57,7 +60,7 @@ type findings struct {
 
 // New returns a clock that is not settled. It needs Start and Run.
 func New(cfg Config) *Clock {
-	c := &Clock{cfg: cfg, uptime: newUptime(asleep), wake: tasks.NewSignal()}
+	c := &Clock{cfg: cfg, uptime: newUptime(asleep), wake: tasks.NewSignal(), hasTime: make(chan struct{})}
 	c.found.Store(new(findings))
 	c.useSystemClock(time.Now)
 	return c
@@ -122,6 +125,7 @@ func (c *Clock) settle(origin time.Duration) {
 	}
 	c.startLocked(origin)
 	c.settled.Store(true)
+	close(c.hasTime)
 }
 
 func (c *Clock) startLocked(origin time.Duration) {

@@ -21,12 +21,15 @@ const (
 	year = 365 * 24 * time.Hour
 	// precision allows for the network, whose two directions take up to 20 ms each.
 	precision = 100 * time.Millisecond
+	// cutOff is a lag with which no call gets an answer.
+	cutOff = time.Hour
 )
 
 type machine struct {
 	id    string
 	skew  atomic.Int64 // of its system clock
 	saved atomic.Int64
+	lag   atomic.Int64          // is added to each call from or to it; see cutOff
 	clock atomic.Pointer[Clock] // nil while it is down
 	stop  func()
 }
@@ -46,6 +49,7 @@ type model struct {
 func onModel(t *testing.T, nodes, voters int, scenario func(*model)) {
 	bubble.Test(t, func(t *testing.T) {
 		m := &model{t: t, voters: voters, delays: rand.New(rand.NewPCG(1, 1))}
+		m.epoch.Store(1)
 		for i := range nodes {
 			m.ids = append(m.ids, fmt.Sprint(i))
 			m.machines = append(m.machines, &machine{id: m.ids[i]})
@@ -64,14 +68,47 @@ func (m *model) travel(ctx context.Context) {
 	tasks.Pause(ctx, delay)
 }
 
-func (m *model) ask(ctx context.Context, node string) (Reading, error) {
+func (m *model) ask(ctx context.Context, from *machine, node string) (Reading, error) {
+	to := m.machines[node[0]-'0']
+	lag := time.Duration(from.lag.Load() + to.lag.Load())
+	tasks.Pause(ctx, lag/2)
 	m.travel(ctx)
-	defer m.travel(ctx)
-	c := m.machines[node[0]-'0'].clock.Load()
+	c := to.clock.Load()
 	if c == nil {
 		return Reading{}, errors.New("down")
 	}
-	return c.Reading(), nil
+	reading := c.Reading()
+	m.travel(ctx)
+	tasks.Pause(ctx, lag/2)
+	return reading, ctx.Err()
+}
+
+func (m *model) configOf(x *machine) Config {
+	return Config{
+		Self: x.id, Log: slog.New(slog.DiscardHandler), Changed: func() {}, Saved: time.Duration(x.saved.Load()),
+		Ask:    func(ctx context.Context, node string) (Reading, error) { return m.ask(ctx, x, node) },
+		Voters: func() []string { return m.ids[:m.voters] },
+		Nodes:  func() []string { return m.ids },
+		Offset: func() (time.Duration, uint64) { return time.Duration(m.offset.Load()), m.epoch.Load() },
+		SetOffset: func(_ context.Context, offset time.Duration) {
+			m.offset.Store(int64(offset))
+			m.epoch.Add(1)
+		},
+		Save: func(t time.Duration) error {
+			x.saved.Store(int64(t))
+			return nil
+		},
+	}
+}
+
+// boot gives a machine a clock that answers others, and asks nobody yet.
+func (x *machine) boot(cfg Config) *Clock {
+	c := New(cfg)
+	c.uptime = newUptime(func() time.Duration { return 0 })
+	c.useSystemClock(func() time.Time { return time.Now().Add(time.Duration(x.skew.Load())) })
+	x.clock.Store(c)
+	x.stop = func() {}
+	return c
 }
 
 // start returns when each machine could stamp an entry.
@@ -79,31 +116,18 @@ func (m *model) start(machines ...*machine) {
 	var settling sync.WaitGroup
 	defer settling.Wait()
 	for _, x := range machines {
-		c := New(Config{
-			Self: x.id, Log: slog.New(slog.DiscardHandler), Ask: m.ask, Changed: func() {}, Saved: time.Duration(x.saved.Load()),
-			Voters: func() []string { return m.ids[:m.voters] },
-			Nodes:  func() []string { return m.ids },
-			Offset: func() (time.Duration, uint64) { return time.Duration(m.offset.Load()), m.epoch.Load() },
-			SetOffset: func(_ context.Context, offset time.Duration) {
-				m.offset.Store(int64(offset))
-				m.epoch.Add(1)
-			},
-			Save: func(t time.Duration) error {
-				x.saved.Store(int64(t))
-				return nil
-			},
-		})
-		c.uptime = newUptime(func() time.Duration { return 0 })
-		c.useSystemClock(func() time.Time { return time.Now().Add(time.Duration(x.skew.Load())) })
-		x.clock.Store(c)
+		c := x.boot(m.configOf(x))
 		ctx, cancel := context.WithCancel(m.t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { c.Run(ctx) })
-		settling.Go(func() { c.Settle(ctx) })
 		x.stop = func() {
 			cancel()
 			running.Wait()
 		}
+		settling.Go(func() {
+			c.Start(ctx)
+			running.Go(func() { c.Run(ctx) })
+			c.Settle(ctx)
+		})
 	}
 }
 
@@ -174,7 +198,7 @@ func TestAStepMovesOnlyWallTimeAndOnlyIfItLasts(t *testing.T) {
 			time.Sleep(stepTime - time.Second)
 			m.setClocks(0)
 			time.Sleep(time.Minute)
-			if m.epoch.Load() != 0 {
+			if m.epoch.Load() != 1 {
 				m.t.Error("a short step has changed the offset")
 			}
 			for _, step := range []time.Duration{time.Hour, -year, 0} {

@@ -2,6 +2,7 @@ package clustertime
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,6 +35,8 @@ func (c *Clock) Start(ctx context.Context) {
 	if now, simulated := ctx.Value(systemClockKey{}).(func() time.Time); simulated {
 		c.useSystemClock(now)
 	}
+	_, epoch := c.cfg.Offset()
+	c.offsetLost = c.cfg.Saved != 0 && epoch == 0
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	c.startRound(ctx)
@@ -49,36 +52,69 @@ func (c *Clock) Settle(ctx context.Context) {
 		if c.Settled() {
 			return
 		}
-		all := c.poll(ctx, c.cfg.Nodes(), func(p poll) bool { return len(p.settledClocks()) > 1 })
+		all := c.poll(ctx, c.cfg.Nodes(), poll.hasTwoRunningNodes)
 		if ctx.Err() != nil {
 			return
 		}
 		if len(all.settledClocks()) > 0 || time.Now().After(end) {
-			c.settle(all.forcedStart())
+			c.settle(all.forcedStart(c.offsetLost))
 			return
 		}
 		tasks.Pause(ctx, startPause)
 	}
 }
 
-// startRound settles the clock if the voters tell the cluster time.
+// startRound settles the clock if running nodes or the clocks of the voters tell the cluster time.
+// The clocks count only after every node has had its time to answer, since a running node knows better.
 func (c *Clock) startRound(ctx context.Context) {
-	p := c.poll(ctx, c.cfg.Voters(), func(p poll) bool {
-		_, found := p.agreedStart(Tolerance)
-		return found
-	})
-	c.publish(p)
-	start, found := p.agreedStart(Tolerance)
-	if !found {
-		start, found = p.runningTime()
+	voters := c.joinRunningVoters(ctx, poll.confirmsRunningTime)
+	if c.Settled() {
+		return
 	}
-	if found {
+	start, agreed := voters.agreedStart(Tolerance)
+	if !agreed || c.offsetLost || voters.hasNewerMap() {
+		return
+	}
+	others := c.poll(ctx, c.nonVoters(), poll.hasTwoRunningNodes)
+	if running, found := others.runningTime(); found {
+		c.settle(running)
+		return
+	}
+	if ctx.Err() == nil {
 		c.settle(start)
 	}
 }
 
+// joinRunningVoters polls the voters, and settles the clock if one of them has the cluster time.
+func (c *Clock) joinRunningVoters(ctx context.Context, enough func(poll) bool) poll {
+	voters := c.poll(ctx, c.cfg.Voters(), enough)
+	if c.Settled() { // these findings may be incomplete
+		return voters
+	}
+	c.publish(voters)
+	if start, found := voters.runningTime(); found {
+		c.settle(start)
+	}
+	return voters
+}
+
+// watchVoters notices that a voter has settled while startRound still waits for a silent node.
+func (c *Clock) watchVoters(ctx context.Context) {
+	for !c.Settled() && tasks.Pause(ctx, startPause) {
+		c.joinRunningVoters(ctx, poll.agrees)
+	}
+}
+
+func (c *Clock) nonVoters() []string {
+	voters := c.cfg.Voters()
+	return slices.DeleteFunc(slices.Clone(c.cfg.Nodes()), func(node string) bool { return slices.Contains(voters, node) })
+}
+
 // Run keeps the time until ctx ends.
 func (c *Clock) Run(ctx context.Context) {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { c.watchVoters(ctx) })
 	for asked := time.Now(); !c.Settled() && ctx.Err() == nil; {
 		c.startRound(ctx)
 		if !c.Settled() && time.Since(asked) > calmPause {
@@ -87,9 +123,7 @@ func (c *Clock) Run(ctx context.Context) {
 		}
 		tasks.Pause(ctx, startPause)
 	}
-	var saving sync.WaitGroup
-	defer saving.Wait()
-	saving.Go(func() { c.keepSaving(ctx) })
+	background.Go(func() { c.keepSaving(ctx) })
 	var step lastingStep
 	for ctx.Err() == nil {
 		polled := c.course.Load()
@@ -160,6 +194,7 @@ func (c *Clock) keepSaving(ctx context.Context) {
 }
 
 // poll asks nodes at once. It ends when all have answered or failed, or when it has enough samples.
+// The poll of a starting node also ends when another goroutine settles the clock.
 func (c *Clock) poll(ctx context.Context, nodes []string, enough func(poll) bool) poll {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -177,10 +212,18 @@ func (c *Clock) poll(ctx context.Context, nodes []string, enough func(poll) bool
 		pending++
 		calls.Go(func() { answers <- c.ask(ctx, node) })
 	}
+	var settles <-chan struct{}
+	if !p.own.Settled {
+		settles = c.hasTime
+	}
 	for ; pending > 0 && !enough(p); pending-- {
-		answer := <-answers
-		if answer != nil {
-			p.samples = append(p.samples, *answer)
+		select {
+		case <-settles:
+			return p
+		case answer := <-answers:
+			if answer != nil {
+				p.samples = append(p.samples, *answer)
+			}
 		}
 	}
 	return p

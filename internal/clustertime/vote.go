@@ -98,6 +98,23 @@ func (p poll) settledClocks() (clocks []span) {
 	return clocks
 }
 
+// hasTwoRunningNodes reports whether [poll.runningTime] has a choice.
+func (p poll) hasTwoRunningNodes() bool { return len(p.settledClocks()) > 1 }
+
+// agrees reports whether a quorum agrees on a cluster time.
+func (p poll) agrees() bool {
+	_, found := p.agreedStart(Tolerance)
+	return found
+}
+
+// confirmsRunningTime reports whether a running node has answered, and a quorum agrees.
+func (p poll) confirmsRunningTime() bool { return len(p.settledClocks()) > 0 && p.agrees() }
+
+// hasNewerMap reports whether another node has a newer map. Then the nodes that were asked may not be the voters any more.
+func (p poll) hasNewerMap() bool {
+	return slices.ContainsFunc(p.samples, func(s sample) bool { return s.Epoch > p.own.Epoch })
+}
+
 // offset returns that of the newest map.
 func (p poll) offset() time.Duration {
 	newest := p.own
@@ -155,13 +172,12 @@ func (p poll) runningTime() (start time.Duration, found bool) {
 	return lowerMedian(clocks).preferring(p.own.System - p.offset()), true
 }
 
-// forcedStart returns a cluster time whatever the nodes have answered.
-func (p poll) forcedStart() time.Duration {
-	p.quorum = majorityOf(len(p.samples))
+// forcedStart returns a cluster time whatever the nodes have answered. The clocks of a minority count only if no time was saved.
+func (p poll) forcedStart(offsetLost bool) time.Duration {
 	if start, found := p.runningTime(); found {
 		return start
 	}
-	if start, found := p.agreedStart(roughTolerance); found {
+	if start, found := p.agreedStart(roughTolerance); found && !offsetLost {
 		return start
 	}
 	if p.saved() > 0 {
