@@ -179,7 +179,7 @@ func (r *Replica) snapshotFreesMemory() bool {
 
 // snapshotIsUrgent reports whether a snapshot that is due, or being written, must not take its time.
 func (r *Replica) snapshotIsUrgent() bool {
-	awaited := r.compaction.awaited.Load() || r.scrubbing.suspected.Load() || r.large.SnapshotOutdated()
+	awaited := r.compaction.awaited.Load() || r.large.SnapshotOutdated()
 	return awaited || r.host.disk.short.Load() || r.exceedsLogMemory()
 }
 

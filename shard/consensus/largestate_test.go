@@ -145,6 +145,26 @@ func TestTheWaitForATurnIsBounded(t *testing.T) {
 	}
 }
 
+func TestDamageHurriesASnapshotThatWaitsForItsTurn(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := new(largeGroup)
+		leader, followers := g.begin(t, storage.LogShared)
+		defer g.close()
+		leader.Snapshot()
+		g.write(leader, largeEntry)
+		followers[0].host.turn.claims.Add(1)
+		leader.snapshot(inTurn)
+		leader.store.Snapshots.(scrubbedFiles).Discard()
+		leader.scrub(time.Hour)
+		found := leader.Status().SnapshotDamaged
+		time.Sleep(time.Second)
+		leader.scrub(time.Hour)
+		if !found || leader.Status().SnapshotDamaged || g.written.Load() != 2 {
+			t.Errorf("found: %t, still damaged: %t, after %d snapshots; want it repaired by the second", found, leader.Status().SnapshotDamaged, g.written.Load())
+		}
+	})
+}
+
 // The leader changes meanwhile, so a former follower must have kept the entries. The log is shortened once they are not needed any more.
 func TestAFollowerThatWasAwayCatchesUpFromTheLog(t *testing.T) {
 	for name, tc := range map[string]struct {

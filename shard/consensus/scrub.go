@@ -74,12 +74,13 @@ func (r *Replica) scrub(period time.Duration) {
 	if s.read.IsZero() {
 		s.read = time.Now() // by the start
 	}
-	if r.compaction.running.Load() || r.Dormant() != nil {
+	if r.Dormant() != nil {
 		return
 	}
 	meta, err := r.unchangedSnapshot()
 	suspected := s.suspected.Swap(false)
-	if err == nil && meta != nil && (suspected || s.damaged.Load() || time.Since(s.read) >= period) {
+	due := !r.compaction.running.Load() && (s.damaged.Load() || time.Since(s.read) >= period) // otherwise it is about to be replaced
+	if err == nil && meta != nil && (suspected || due) {
 		err = r.readSnapshot(ctx, meta.ID)
 		s.read = time.Now()
 	}
@@ -88,7 +89,7 @@ func (r *Replica) scrub(period time.Duration) {
 	case ctx.Err() != nil || replaced:
 	case err != nil:
 		r.rewriteSnapshot(ctx, err)
-	case s.damaged.Load():
+	case s.damaged.Load() && due:
 		r.noteRepaired()
 	}
 }
@@ -141,6 +142,10 @@ func (r *Replica) rewriteSnapshot(ctx context.Context, damage error) {
 	known := s.damaged.Swap(true)
 	if !known {
 		r.log.Warn("the snapshot is damaged, and is written anew; check the disk", "err", damage)
+	}
+	if r.compaction.running.Load() {
+		r.Snapshot() // hurries it
+		return
 	}
 	if !r.CaughtUp() || !r.large.MaySnapshot() {
 		return

@@ -141,3 +141,12 @@ func TestGroupsBeginCopiesTogether(t *testing.T) {
 	}
 	groups.Wait()
 }
+
+func TestSnapshotsMayUseTheReserve(t *testing.T) {
+	t.Parallel()
+	d := openDir(t, t.TempDir())
+	d.space.min = 1 << 60
+	if room := d.Room(); room.Writes >= 0 || room.Deletes >= 0 || d.snapshotRoom() != nil {
+		t.Errorf("%+v, %v; want room only for snapshots", room, d.snapshotRoom())
+	}
+}

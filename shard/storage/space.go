@@ -56,18 +56,21 @@ func (s *space) under(least int64) error {
 	return err
 }
 
+// voteReserve is the most that snapshots leave free, in bytes.
+const voteReserve = 8 << 20
+
 // Room is how many more bytes a disk takes, by their purpose. It is negative for a purpose that is refused. Only what frees space may
 // use the reserve of --min-free.
 type Room struct {
 	Writes    int64
 	Deletes   int64 // leave half of the reserve
-	Snapshots int64 // leave an eighth, for votes
+	Snapshots int64 // leave only a little, for votes
 }
 
 // Room is cheap. If the disk cannot be measured, it goes by the last measurement.
 func (d *Dir) Room() Room {
 	free, _ := d.space.recentFree()
-	return Room{Writes: free - d.space.min, Deletes: free - d.space.min/2, Snapshots: free - d.space.min/8}
+	return Room{Writes: free - d.space.min, Deletes: free - d.space.min/2, Snapshots: free - min(d.space.min/8, voteReserve)}
 }
 
 // snapshotRoom measures the disk, since a snapshot can fill the reserve within spacePeriod.
