@@ -214,7 +214,7 @@ func (g *ensemble) leader() (leader *Replica, followers []*Replica) {
 			switch node := r.Leader(); {
 			case r.Leads():
 				leader = r
-			case node != "":
+			case node != "" && r.raft.State() == raft.Follower: // a candidate can know a leader, but takes no handover
 				followers = append(followers, r)
 			}
 		}
