@@ -135,7 +135,9 @@ func costOfWrites(before, after []cost, leader, acknowledged int) []reading {
 	return append(times.perOperation(leader, float64(acknowledged)), reading{unit: leaderDisk, value: atLeader}, reading{unit: followerDisk, value: atFollower})
 }
 
+// writeToEmpty first lets the disk rest. Deleting the files of the system before can stall it for many seconds.
 func (r *largeRun) writeToEmpty(ctx context.Context) (writes, error) {
+	pause(ctx, r.lab.largeTime/15)
 	list, err := r.writeDuring(ctx, func(ctx context.Context, log *writeLog) error {
 		r.progress.follow(log)
 		return log.pauseUntil(ctx, r.lab.largeTime/10)
