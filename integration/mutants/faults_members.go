@@ -55,7 +55,7 @@ var memberFaults = []fault{
 
 	{
 		name: "logfillsdisk", what: "A short disk makes no snapshot due.",
-		edits: []edit{{" || r.snapshotFreesDisk():", ":"}},
+		edits: []edit{{" || c.snapshotFreesDisk():", ":"}},
 		nets:  []net{{"TestTheLogIsCompactedWhileASnapshotFits"}},
 	},
 
@@ -67,7 +67,7 @@ var memberFaults = []fault{
 
 	{
 		name: "waitanyway", what: "A log that was long at the start waits for its snapshot as any other. A node that is restarted often never takes one.",
-		edits: []edit{{"waited := time.Now().After(r.compaction.dueAt)", "waited := !r.compaction.dueAt.IsZero() && time.Now().After(r.compaction.dueAt)"}},
+		edits: []edit{{"waited := time.Now().After(c.dueAt)", "waited := !c.dueAt.IsZero() && time.Now().After(c.dueAt)"}},
 		nets:  []net{{"TestRestartsDoNotAddUp"}},
 	},
 

@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // After a start, a replica loads its last snapshot and replays all later entries. A snapshot shortens the replay, but writes the whole
@@ -43,8 +46,22 @@ const (
 	renewPause = 10 * time.Second
 )
 
-// compaction is the state of a replica's own snapshots.
-type compaction struct {
+// compactor takes a replica's own snapshots, and shortens its log.
+type compactor struct {
+	host       *Host
+	group      uint64
+	log        *slog.Logger
+	machine    largeMachine
+	stateBytes func() int64 // see Config
+	logs       *aheadLogs
+	snapshots  storage.SnapshotStore
+	raft       *raft.Raft // set before the first call of maintain
+	replica    compactedReplica
+	others     func() []raft.Server // the group's other members
+	calls      *tasks.Group
+	ctx        context.Context // ends with the replica
+
+	applied appliedLog
 	running atomic.Bool // a snapshot is being written or waits for its turn, or the log is being trimmed
 	awaited atomic.Bool // somebody waits for that snapshot
 	failed  atomic.Bool // the last one; it is repeated at dueAt
@@ -57,6 +74,31 @@ type compaction struct {
 	warned  bool      // that no snapshot fits the disk
 }
 
+// compactedReplica says whether a replica's state is fit for a snapshot.
+type compactedReplica interface {
+	CaughtUp() bool
+	Dormant() *Dormancy
+}
+
+// newCompactor returns the compactor of a replica that has its log and its context.
+func newCompactor(r *Replica) *compactor {
+	c := &compactor{
+		host: r.host, group: r.group, log: r.log, machine: r.large, stateBytes: r.stateBytes, logs: r.logs, snapshots: r.store.Snapshots,
+		replica: r, others: r.holders.others, calls: &r.calls, ctx: r.ctx,
+	}
+	c.logs.exceedsMemory = func() bool { return c.host.exceedsLogMemory(c.logs) }
+	c.logs.diskFull = c.host.disk.full.Load
+	c.logs.stragglers.most = c.logForStragglers
+	c.logs.stragglers.entryBytes = r.store.EntryBytes
+	return c
+}
+
+// maintain is called at every beat.
+func (c *compactor) maintain() {
+	c.compact()
+	c.trimLog()
+}
+
 // savedSnapshot describes the newest snapshot.
 type savedSnapshot struct {
 	index uint64
@@ -65,12 +107,12 @@ type savedSnapshot struct {
 }
 
 // start runs a task in the background, unless one is running.
-func (c *compaction) start(calls *tasks.Group, task func()) {
+func (c *compactor) start(task func()) {
 	idle := c.running.CompareAndSwap(false, true)
 	if !idle {
 		return
 	}
-	started := calls.Start(func() {
+	started := c.calls.Start(func() {
 		defer c.running.Store(false)
 		task()
 	})
@@ -78,47 +120,6 @@ func (c *compaction) start(calls *tasks.Group, task func()) {
 		c.running.Store(false)
 	}
 }
-
-// appliedLog counts the entries that were applied since the last snapshot. Those before the start of
-// the process are applied again, so they count, too.
-type appliedLog struct{ entries, bytes atomic.Int64 }
-
-// add returns the replay cost of the entries.
-func (a *appliedLog) add(logs []*raft.Log) int64 {
-	var bytes int64
-	for _, l := range logs {
-		bytes += int64(len(l.Data))
-	}
-	a.entries.Add(int64(len(logs)))
-	a.bytes.Add(bytes)
-	return bytes + int64(len(logs))*entryCost
-}
-
-// forget begins anew, for a snapshot. If that fails, undo counts the entries again.
-func (a *appliedLog) forget() (undo func()) {
-	entries := a.entries.Swap(0)
-	bytes := a.bytes.Swap(0)
-	return func() {
-		a.entries.Add(entries)
-		a.bytes.Add(bytes)
-	}
-}
-
-// trailing returns how many entries of average size have keepBytes.
-func (a *appliedLog) trailing() uint64 {
-	entries, bytes := a.entries.Load(), max(a.bytes.Load(), 1)
-	return uint64(min(max(entries*keepBytes/bytes, leastTrailing), mostTrailing))
-}
-
-// long reports whether there are most entries or more.
-func (a *appliedLog) long(most uint64) bool { return uint64(a.entries.Load()) >= most }
-
-// large reports whether the entries have more bytes than they may. share is the replica's share of
-// nodeLogBytes, and state is the size of its state.
-func (a *appliedLog) large(share, state int64) bool { return a.bytes.Load() >= max(share, state) }
-
-// replayCost returns how many bytes of state load in the time that a replay of the entries takes.
-func (a *appliedLog) replayCost() int64 { return a.bytes.Load() + a.entries.Load()*entryCost }
 
 // logShare returns the share of one replica in nodeLogBytes.
 func logShare(replicas int) int64 {
@@ -128,108 +129,109 @@ func logShare(replicas int) int64 {
 // compact takes a snapshot if it is due. At the first look after a start, that is so if the entries
 // that were applied again are more than the state: the next start is faster then. Only maintain
 // calls it.
-func (r *Replica) compact() {
-	if !r.CaughtUp() {
+func (c *compactor) compact() {
+	if !c.replica.CaughtUp() {
 		return // it still applies old entries again, and there would soon be as many once more
 	}
-	if !r.large.MaySnapshot() {
+	if !c.machine.MaySnapshot() {
 		return
 	}
-	c := &r.compaction
 	if c.running.Load() {
 		return
 	}
 	requested := c.awaited.Swap(false) // while the log was being trimmed
 	if requested {
-		r.Snapshot()
+		c.request()
 		return
 	}
-	if r.large.SnapshotOutdated() && time.Now().After(c.renewAt) && r.snapshotFits() {
+	if c.machine.SnapshotOutdated() && time.Now().After(c.renewAt) && c.snapshotFits() {
 		c.renewAt = time.Now().Add(renewPause)
-		r.snapshot(atOnce)
+		c.snapshot(atOnce)
 		return
 	}
 	first := c.dueAt.IsZero()
-	due := r.snapshotDue() || first && r.applied.large(leastReplay, r.stateSize())
+	due := c.snapshotDue() || first && c.applied.large(leastReplay, c.stateSize())
 	if first {
-		c.dueAt = r.nextCompaction()
+		c.dueAt = c.nextCompaction()
 	}
-	if due && r.hasUnsaved() && r.snapshotFits() {
-		c.dueAt = r.nextCompaction()
-		r.snapshot(inTurn)
+	if due && c.hasUnsaved() && c.snapshotFits() {
+		c.dueAt = c.nextCompaction()
+		c.snapshot(inTurn)
 	}
 }
 
-func (r *Replica) snapshotDue() bool {
-	waited := time.Now().After(r.compaction.dueAt)
+func (c *compactor) snapshotDue() bool {
+	waited := time.Now().After(c.dueAt)
 	switch {
-	case r.compaction.failed.Load():
+	case c.failed.Load():
 		return waited
-	case r.tooLarge() || r.snapshotFreesMemory() || r.snapshotFreesDisk():
+	case c.tooLarge() || c.snapshotFreesMemory() || c.snapshotFreesDisk():
 		return true
 	case waited:
-		return r.tooLong(r.snapshotAfter())
+		return c.tooLong(c.snapshotAfter())
 	}
-	return r.tooLong(mostWait * r.snapshotAfter())
+	return c.tooLong(mostWait * c.snapshotAfter())
 }
 
-func (r *Replica) snapshotFreesMemory() bool {
-	return r.applied.long(mostTrailing) && r.exceedsLogMemory() // a snapshot would not shorten a shorter log
+func (c *compactor) snapshotFreesMemory() bool {
+	return c.applied.long(mostTrailing) && c.host.exceedsLogMemory(c.logs) // a snapshot would not shorten a shorter log
 }
 
 // snapshotIsUrgent reports whether a snapshot that is due, or being written, must not take its time.
-func (r *Replica) snapshotIsUrgent() bool {
-	awaited := r.compaction.awaited.Load() || r.large.SnapshotOutdated()
-	return awaited || r.host.disk.short.Load() || r.exceedsLogMemory()
+func (c *compactor) snapshotIsUrgent() bool {
+	awaited := c.awaited.Load() || c.machine.SnapshotOutdated()
+	return awaited || c.host.disk.short.Load() || c.host.exceedsLogMemory(c.logs)
 }
 
 // snapshotAfter returns the least number of small entries between two snapshots.
-func (r *Replica) snapshotAfter() uint64 { return cmp.Or(r.host.cfg.SnapshotAfter, leastEntries) }
+func (c *compactor) snapshotAfter() uint64 { return cmp.Or(c.host.cfg.SnapshotAfter, leastEntries) }
 
 // tooLong reports whether the log has at least so many entries, and is worth a snapshot.
-func (r *Replica) tooLong(entries uint64) bool {
-	if !r.applied.long(entries) {
+func (c *compactor) tooLong(entries uint64) bool {
+	if !c.applied.long(entries) {
 		return false
 	}
-	return r.host.cfg.SnapshotAfter != 0 || r.applied.replayCost() >= r.stateSize()
+	return c.host.cfg.SnapshotAfter != 0 || c.applied.replayCost() >= c.stateSize()
 }
 
 // nextCompaction is at random, so that replicas with the same load write their snapshots at
 // different times.
-func (r *Replica) nextCompaction() time.Time {
-	interval := r.host.cfg.SnapshotInterval
+func (c *compactor) nextCompaction() time.Time {
+	interval := c.host.cfg.SnapshotInterval
 	return time.Now().Add(interval + rand.N(interval))
 }
 
 // tooLarge reports whether the log has more bytes than it may.
-func (r *Replica) tooLarge() bool {
-	if !r.applied.large(leastShare, 0) {
+func (c *compactor) tooLarge() bool {
+	if !c.applied.large(leastShare, 0) {
 		return false
 	}
 	share := int64(leastShare)
-	if r.stateBytes != nil {
-		share = logShare(r.host.replicas.large())
+	if c.stateBytes != nil {
+		share = logShare(c.host.replicas.large())
 	}
-	return r.applied.large(share, r.stateSize())
+	return c.applied.large(share, c.stateSize())
 }
 
 // stateSize returns the size of the state in bytes, or 0 if it is small.
-func (r *Replica) stateSize() int64 {
-	if r.stateBytes == nil {
+func (c *compactor) stateSize() int64 {
+	if c.stateBytes == nil {
 		return 0
 	}
-	return r.stateBytes()
+	return c.stateBytes()
 }
 
 // Snapshot takes a snapshot now and shortens the log. The replica works on meanwhile. If one is being taken, that is hurried instead.
 // Snapshot does nothing if nothing was applied since the last one, or if the state machine asks to wait.
-func (r *Replica) Snapshot() {
-	if r.compaction.running.Load() || r.hasUnsaved() && r.large.MaySnapshot() {
-		r.snapshot(atOnce)
+func (r *Replica) Snapshot() { r.compactor.request() }
+
+func (c *compactor) request() {
+	if c.running.Load() || c.hasUnsaved() && c.machine.MaySnapshot() {
+		c.snapshot(atOnce)
 	}
 }
 
-func (r *Replica) hasUnsaved() bool { return r.applied.entries.Load() > 0 }
+func (c *compactor) hasUnsaved() bool { return c.applied.entries.Load() > 0 }
 
 // snapshotStart says when a snapshot begins.
 type snapshotStart int
@@ -239,48 +241,56 @@ const (
 	atOnce
 )
 
-func (r *Replica) snapshot(start snapshotStart) {
-	c := &r.compaction
+func (c *compactor) snapshot(start snapshotStart) {
 	if start == atOnce {
 		c.awaited.Store(true)
 	}
-	c.start(&r.calls, func() {
+	c.start(func() {
 		defer c.awaited.Store(false)
-		endTurn, stopping := r.awaitTurn()
+		endTurn, stopping := c.awaitTurn()
 		defer endTurn()
-		if !stopping && r.large.MaySnapshot() { // a split or a restore may have begun meanwhile
-			r.writeSnapshot()
+		if !stopping && c.machine.MaySnapshot() { // a split or a restore may have begun meanwhile
+			c.writeSnapshot()
 		}
 	})
 }
 
-func (r *Replica) writeSnapshot() {
-	conf := r.raft.ReloadableConfig()
-	conf.TrailingLogs = min(r.applied.trailing(), r.snapshotAfter()/4)
-	if r.host.disk.short.Load() {
+func (c *compactor) writeSnapshot() {
+	conf := c.raft.ReloadableConfig()
+	conf.TrailingLogs = min(c.applied.trailing(), c.snapshotAfter()/4)
+	if c.host.disk.short.Load() {
 		conf.TrailingLogs = min(conf.TrailingLogs, leastTrailing)
 	}
-	if err := r.raft.ReloadConfig(conf); err != nil {
-		r.log.Info("the number of log entries to keep cannot be changed", "err", err)
+	if err := c.raft.ReloadConfig(conf); err != nil {
+		c.log.Info("the number of log entries to keep cannot be changed", "err", err)
 	}
-	r.compaction.failed.Store(false)
-	countAgain := r.applied.forget()
-	state := r.stateSize()
-	err := r.raft.Snapshot().Error()
+	c.failed.Store(false)
+	countAgain := c.applied.forget()
+	state := c.stateSize()
+	err := c.raft.Snapshot().Error()
 	switch {
 	case err == nil:
-		r.noteSaved(state)
-		r.log.Debug("log compacted", "entries", conf.TrailingLogs)
-	case !errors.Is(err, raft.ErrNothingNewToSnapshot) && r.ctx.Err() == nil:
-		r.log.Warn("snapshot failed; the log grows until the next one; check the disk", "err", err)
+		c.noteSaved(state)
+		c.log.Debug("log compacted", "entries", conf.TrailingLogs)
+	case !errors.Is(err, raft.ErrNothingNewToSnapshot) && c.ctx.Err() == nil:
+		c.log.Warn("snapshot failed; the log grows until the next one; check the disk", "err", err)
 		countAgain()
-		r.compaction.failed.Store(true)
+		c.failed.Store(true)
 	}
 }
 
-func (r *Replica) noteSaved(state int64) {
-	metas, err := r.store.Snapshots.List()
+func (c *compactor) noteSaved(state int64) {
+	metas, err := c.snapshots.List()
 	if err == nil && len(metas) > 0 { // otherwise the scrub finds the damage
-		r.compaction.saved.Store(&savedSnapshot{index: metas[0].Index, bytes: metas[0].Size, state: state})
+		c.saved.Store(&savedSnapshot{index: metas[0].Index, bytes: metas[0].Size, state: state})
 	}
+}
+
+// persist writes the snapshot that Raft has asked the state machine for.
+func (c *compactor) persist(s raft.FSMSnapshot, sink raft.SnapshotSink) error {
+	err := c.host.snapshots.persist(c.ctx, s, c.stateSize(), sink, c.snapshotIsUrgent)
+	if err == nil {
+		c.findStragglers() // Raft shortens the log next
+	}
+	return err
 }

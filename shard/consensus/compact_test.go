@@ -141,7 +141,7 @@ func TestSnapshotWaitsUntilTheReplayCostsAsMuchAsTheState(t *testing.T) {
 				if entries != tc.want {
 					t.Errorf("a snapshot after %d entries, want %d", entries, tc.want)
 				}
-				if kept := r.logLength(); kept > mostTrailing+1 {
+				if kept := r.logs.length(); kept > mostTrailing+1 {
 					t.Errorf("the log keeps %d entries, want at most %d", kept, mostTrailing+1)
 				}
 			})

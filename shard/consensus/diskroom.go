@@ -38,7 +38,7 @@ func (h *Host) room() storage.Room {
 func (h *Host) checkDisk(open []*Replica) {
 	var largest int64
 	for _, r := range open {
-		largest = max(largest, r.stateSize())
+		largest = max(largest, r.compactor.stateSize())
 	}
 	needed := largest + largest/2 + diskMargin + marginSeconds*h.snapshots.logs.perSecond()
 	left := h.room().Writes
@@ -47,22 +47,22 @@ func (h *Host) checkDisk(open []*Replica) {
 }
 
 // snapshotFreesDisk reports whether the disk is short, and a snapshot is much smaller than the old one and the log together.
-func (r *Replica) snapshotFreesDisk() bool {
-	if !r.host.disk.short.Load() {
+func (c *compactor) snapshotFreesDisk() bool {
+	if !c.host.disk.short.Load() {
 		return false
 	}
-	size := r.nextSnapshotBytes()
-	gain := r.applied.bytes.Load() + r.applied.entries.Load()*entryOverhead - size
-	if saved := r.compaction.saved.Load(); saved != nil {
+	size := c.nextSnapshotBytes()
+	gain := c.applied.bytes.Load() + c.applied.entries.Load()*entryOverhead - size
+	if saved := c.saved.Load(); saved != nil {
 		gain += saved.bytes
 	}
 	return gain >= max(size/worthShare, leastGain)
 }
 
 // nextSnapshotBytes estimates from the last snapshot. The size of the state is an upper bound, since it counts more for each record.
-func (r *Replica) nextSnapshotBytes() int64 {
-	state := r.stateSize()
-	saved := r.compaction.saved.Load()
+func (c *compactor) nextSnapshotBytes() int64 {
+	state := c.stateSize()
+	saved := c.saved.Load()
 	if saved == nil || saved.bytes >= saved.state {
 		return state
 	}
@@ -70,18 +70,18 @@ func (r *Replica) nextSnapshotBytes() int64 {
 }
 
 // snapshotFits prevents a snapshot that would fill the disk, and then fail. It warns once. Only maintain calls it.
-func (r *Replica) snapshotFits() bool {
-	size := r.nextSnapshotBytes()
-	if r.compaction.saved.Load() == nil && !r.compaction.failed.Load() {
+func (c *compactor) snapshotFits() bool {
+	size := c.nextSnapshotBytes()
+	if c.saved.Load() == nil && !c.failed.Load() {
 		size /= 2 // as with small records; one try costs less than a log that is never shortened
 	}
-	lacking := size - r.host.room().Snapshots
-	if lacking > 0 && !r.compaction.warned && !r.host.Snapshotting() {
-		r.compaction.warned = true
-		r.log.Warn("the disk has no room for a snapshot, so the log grows; free space there, or delete keys", "bytes", lacking)
+	lacking := size - c.host.room().Snapshots
+	if lacking > 0 && !c.warned && !c.host.Snapshotting() {
+		c.warned = true
+		c.log.Warn("the disk has no room for a snapshot, so the log grows; free space there, or delete keys", "bytes", lacking)
 	}
 	if lacking <= 0 {
-		r.compaction.warned = false
+		c.warned = false
 	}
 	return lacking <= 0
 }

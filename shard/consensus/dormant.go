@@ -89,7 +89,7 @@ func (r *Replica) StayDormantAtNextStart() error {
 	if len(metas) == 0 {
 		return errors.New("the replica has no snapshot")
 	}
-	return storeDormancy(r.store, metas[0].Index, Dormancy{Bytes: r.stateSize()})
+	return storeDormancy(r.store, metas[0].Index, Dormancy{Bytes: r.compactor.stateSize()})
 }
 
 // wakeups sends the leader's snapshot to dormant replicas. It serves one at a time, because a replica stores no entries meanwhile.

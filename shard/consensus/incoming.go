@@ -189,16 +189,11 @@ func (s *provenSink) outcome() error {
 // of the node.
 type ownSnapshot struct {
 	raft.FSMSnapshot
-	replica *Replica
+	compactor *compactor
 }
 
 func (s ownSnapshot) Persist(sink raft.SnapshotSink) error {
 	proven := sink.(*provenSink) // Raft got it from provenSnapshots
 	proven.own = true
-	r := s.replica
-	err := r.host.snapshots.persist(r.ctx, s.FSMSnapshot, r.stateSize(), proven.SnapshotSink, r.snapshotIsUrgent)
-	if err == nil {
-		r.findStragglers() // Raft shortens the log next
-	}
-	return err
+	return s.compactor.persist(s.FSMSnapshot, proven.SnapshotSink)
 }

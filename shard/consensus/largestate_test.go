@@ -93,7 +93,7 @@ func (g *largeGroup) write(leader *Replica, bytes int) {
 // snapshotAll makes a snapshot due at all replicas at the same instant.
 func (g *largeGroup) snapshotAll() {
 	for _, r := range g.replicas {
-		r.snapshot(inTurn)
+		r.compactor.snapshot(inTurn)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestTheWaitForATurnIsBounded(t *testing.T) {
 				leader, followers := g.begin(t, "")
 				defer g.close()
 				followers[0].host.turn.claims.Add(1) // its snapshot hangs
-				leader.snapshot(inTurn)
+				leader.compactor.snapshot(inTurn)
 				time.Sleep(10 * time.Second)
 				before := g.written.Load()
 				end(g, leader)
@@ -153,7 +153,7 @@ func TestDamageHurriesASnapshotThatWaitsForItsTurn(t *testing.T) {
 		leader.Snapshot()
 		g.write(leader, largeEntry)
 		followers[0].host.turn.claims.Add(1)
-		leader.snapshot(inTurn)
+		leader.compactor.snapshot(inTurn)
 		leader.store.Snapshots.(scrubbedFiles).Discard()
 		leader.scrub(time.Hour)
 		found := leader.Status().SnapshotDamaged
@@ -188,7 +188,7 @@ func TestAFollowerThatWasAwayCatchesUpFromTheLog(t *testing.T) {
 				g.stop(away)
 				g.write(leader, tc.missed)
 				heir.host.disk.short.Store(tc.shortDisk)
-				heir.applied.bytes.Store(1 << 40) // as with entries so large that a snapshot keeps only leastTrailing
+				heir.compactor.applied.bytes.Store(1 << 40) // as with entries so large that a snapshot keeps only leastTrailing
 				heir.Snapshot()
 				time.Sleep(time.Second)
 				if kept := logBytes(t, heir.store.Logs); kept > largeState {
@@ -200,9 +200,9 @@ func TestAFollowerThatWasAwayCatchesUpFromTheLog(t *testing.T) {
 				g.wantCaughtUp(away, heir, tc.snapshots)
 				g.start(leader.node)
 				time.Sleep(5 * time.Second)
-				heir.trimLog()
+				heir.compactor.trimLog()
 				time.Sleep(time.Second)
-				if kept := heir.logLength(); kept > leastTrailing+1 {
+				if kept := heir.logs.length(); kept > leastTrailing+1 {
 					t.Errorf("the log keeps %d entries that nobody needs", kept)
 				}
 			})
@@ -217,7 +217,7 @@ func TestANewReplicaNeedsOneSnapshotUnderConstantWrites(t *testing.T) {
 		defer g.close()
 		compact := func() {
 			g.write(leader, largeState/2)
-			leader.applied.bytes.Store(1 << 40) // see above
+			leader.compactor.applied.bytes.Store(1 << 40) // see above
 			g.snapshotAll()
 			time.Sleep(5 * time.Second)
 		}

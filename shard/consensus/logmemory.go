@@ -8,30 +8,30 @@ package consensus
 // log has its index on disk.
 const indexEntryBytes = 32
 
-// exceedsLogMemory reports whether the node's logs exceed HostConfig.LogMemory, and this one has more than an even share.
-func (r *Replica) exceedsLogMemory() bool {
-	limit := r.host.cfg.LogMemory / indexEntryBytes
+// exceedsLogMemory reports whether the node's logs exceed HostConfig.LogMemory, and logs has more than an even share.
+func (h *Host) exceedsLogMemory(logs *aheadLogs) bool {
+	limit := h.cfg.LogMemory / indexEntryBytes
 	if limit == 0 {
 		return false
 	}
-	replicas := r.host.replicas.all()
-	if r.logLength()*int64(len(replicas)) <= limit {
+	replicas := h.replicas.all()
+	if logs.length()*int64(len(replicas)) <= limit {
 		return false
 	}
 	var entries int64
 	for _, replica := range replicas {
-		entries += replica.logLength()
+		entries += replica.logs.length()
 	}
 	return entries > limit
 }
 
-// logLength returns the number of entries in the log. A log that is closed has none.
-func (r *Replica) logLength() int64 {
-	first, err := r.logs.FirstIndex()
+// length returns the number of entries in the log. A log that is closed has none.
+func (l *aheadLogs) length() int64 {
+	first, err := l.FirstIndex()
 	if err != nil || first == 0 {
 		return 0
 	}
-	last, err := r.logs.LastIndex()
+	last, err := l.LastIndex()
 	if err != nil || last < first {
 		return 0
 	}

@@ -24,7 +24,7 @@ func TestLogsOfANodeShareTheirMemory(t *testing.T) {
 				var most int64
 				for range 20 {
 					appendSmall(t, busy, step)
-					most = max(most, busy.logLength()+quiet.logLength())
+					most = max(most, busy.logs.length()+quiet.logs.length())
 					maintainLater(quiet)
 					maintainLater(busy)
 				}

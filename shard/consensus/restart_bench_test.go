@@ -30,19 +30,19 @@ func BenchmarkRestart(b *testing.B) {
 				var stateBytes int64
 				runOnDisk(b, dir, source.log, func(r *Replica) {
 					writeRecords(b, r, records, valueBytes)
-					stateBytes = r.stateSize()
+					stateBytes = r.compactor.stateSize()
 					if source.snapshot {
 						r.Snapshot()
 					}
-					for r.compaction.running.Load() {
+					for r.compactor.running.Load() {
 						time.Sleep(10 * time.Millisecond)
 					}
 				})
 				before := cpuTime(b)
 				for b.Loop() {
 					runOnDisk(b, dir, source.log, func(r *Replica) {
-						if r.stateSize() != stateBytes {
-							b.Fatalf("recovered %d bytes, want %d", r.stateSize(), stateBytes)
+						if r.compactor.stateSize() != stateBytes {
+							b.Fatalf("recovered %d bytes, want %d", r.compactor.stateSize(), stateBytes)
 						}
 					})
 				}

@@ -65,7 +65,7 @@ func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	if r := f.replica; r.stateBytes != nil {
 		r.host.snapshots.preserved.await(r.ctx)
 	}
-	f.replica.host.snapshots.logs.add(f.replica.applied.add(logs))
+	f.replica.host.snapshots.logs.add(f.replica.compactor.applied.add(logs))
 	f.replica.ownTerms.note(logs)
 	f.replica.commits.commit(logs)
 	begun := time.Now()
@@ -81,20 +81,20 @@ func (f *replicaFSM) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, errNotApplied
 	}
 	s, err := f.BatchingFSM.Snapshot()
-	return ownSnapshot{s, f.replica}, err
+	return ownSnapshot{s, f.replica.compactor}, err
 }
 
 func (f *replicaFSM) Restore(snapshot io.ReadCloser) error {
 	if err := f.load(snapshot); err != nil {
 		return err
 	}
-	f.replica.applied.forget()
+	f.replica.compactor.applied.forget()
 	metas, err := f.snapshots.List()
 	if err != nil || len(metas) == 0 {
 		return err
 	}
 	last := metas[0]
-	f.replica.compaction.saved.Store(&savedSnapshot{index: last.Index, bytes: last.Size, state: f.replica.stateSize()})
+	f.replica.compactor.saved.Store(&savedSnapshot{index: last.Index, bytes: last.Size, state: f.replica.compactor.stateSize()})
 	if err := reconcileLog(f.replica.logs, last.Index, last.Term); err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (h *Host) scrub() {
 	for tasks.Pause(h.ctx, scrubPeriod) {
 		var bytes int64
 		for _, r := range h.replicas.all() {
-			bytes += r.stateSize()
+			bytes += r.compactor.stateSize()
 		}
 		period := min(time.Duration(bytes/scrubRate)*time.Second, longestScrub)
 		for _, r := range h.replicas.all() {
@@ -79,7 +79,7 @@ func (r *Replica) scrub(period time.Duration) {
 	}
 	meta, err := r.unchangedSnapshot()
 	suspected := s.suspected.Swap(false)
-	due := !r.compaction.running.Load() && (s.damaged.Load() || time.Since(s.read) >= period) // otherwise it is about to be replaced
+	due := !r.compactor.running.Load() && (s.damaged.Load() || time.Since(s.read) >= period) // otherwise it is about to be replaced
 	if err == nil && meta != nil && (suspected || due) {
 		err = r.readSnapshot(ctx, meta.ID)
 		s.read = time.Now()
@@ -143,7 +143,7 @@ func (r *Replica) rewriteSnapshot(ctx context.Context, damage error) {
 	if !known {
 		r.log.Warn("the snapshot is damaged, and is written anew; check the disk", "err", damage)
 	}
-	if r.compaction.running.Load() {
+	if r.compactor.running.Load() {
 		r.Snapshot() // hurries it
 		return
 	}
@@ -158,11 +158,11 @@ func (r *Replica) rewriteSnapshot(ctx context.Context, damage error) {
 		return
 	}
 	files, onDisk := r.store.Snapshots.(scrubbedFiles)
-	if onDisk && s.rewritten && !r.compaction.failed.Load() {
+	if onDisk && s.rewritten && !r.compactor.failed.Load() {
 		files.Discard() // its metadata claims a later index, so Raft has deleted the new one instead
 	}
 	s.rewritten = true
-	r.snapshot(atOnce)
+	r.compactor.snapshot(atOnce)
 }
 
 func (r *Replica) noteRepaired() {

@@ -47,14 +47,14 @@ func (h *Host) LogStatus(group uint64) LogStatus {
 }
 
 // askOthers returns the status of each other replica. It is zero for one that does not answer.
-func (r *Replica) askOthers() []LogStatus {
-	others := r.holders.others()
+func (c *compactor) askOthers() []LogStatus {
+	others := c.others()
 	all := make([]LogStatus, len(others))
 	var calls sync.WaitGroup
 	for i, other := range others {
 		node := nodeOf(other.ID)
-		if node != r.node && r.host.cfg.LogStatus != nil {
-			calls.Go(func() { all[i] = r.host.cfg.LogStatus(r.ctx, node, r.group) })
+		if node != c.host.cfg.Node && c.host.cfg.LogStatus != nil {
+			calls.Go(func() { all[i] = c.host.cfg.LogStatus(c.ctx, node, c.group) })
 		}
 	}
 	calls.Wait()
@@ -62,18 +62,18 @@ func (r *Replica) askOthers() []LogStatus {
 }
 
 // awaitTurn returns when this replica may write a snapshot, or stops. Call end afterwards.
-func (r *Replica) awaitTurn() (end func(), stopping bool) {
-	if r.stateSize() < turnFreeState {
+func (c *compactor) awaitTurn() (end func(), stopping bool) {
+	if c.stateSize() < turnFreeState {
 		return func() {}, false
 	}
-	turn := &r.host.turn
-	limit := overdue * max(r.applied.replayCost(), r.stateSize())
-	mustBegin := func() bool { return r.ctx.Err() != nil || r.applied.replayCost() >= limit || r.snapshotIsUrgent() }
-	first := r.awaitOwnNode(mustBegin)
+	turn := &c.host.turn
+	limit := overdue * max(c.applied.replayCost(), c.stateSize())
+	mustBegin := func() bool { return c.ctx.Err() != nil || c.applied.replayCost() >= limit || c.snapshotIsUrgent() }
+	first := c.awaitOwnNode(mustBegin)
 	turn.claims.Add(1)
-	for !mustBegin() && slices.ContainsFunc(r.askOthers(), func(s LogStatus) bool { return s.Snapshotting }) {
+	for !mustBegin() && slices.ContainsFunc(c.askOthers(), func(s LogStatus) bool { return s.Snapshotting }) {
 		turn.claims.Add(-1)
-		tasks.Pause(r.ctx, turnPause/2+rand.N(turnPause))
+		tasks.Pause(c.ctx, turnPause/2+rand.N(turnPause))
 		turn.claims.Add(1)
 	}
 	end = func() {
@@ -82,23 +82,23 @@ func (r *Replica) awaitTurn() (end func(), stopping bool) {
 			<-turn.own
 		}
 	}
-	return end, r.ctx.Err() != nil
+	return end, c.ctx.Err() != nil
 }
 
 // awaitOwnNode waits for the snapshots of the node's other replicas. It returns false if this one must begin beside them. A short disk
 // has room for only one.
-func (r *Replica) awaitOwnNode(mustBegin func() bool) bool {
+func (c *compactor) awaitOwnNode(mustBegin func() bool) bool {
 	var pause time.Duration
 	for {
 		select {
-		case r.host.turn.own <- struct{}{}:
+		case c.host.turn.own <- struct{}{}:
 			return true
-		case <-r.ctx.Done():
+		case <-c.ctx.Done():
 			return false
 		case <-time.After(pause):
 		}
 		pause = turnPause
-		if mustBegin() && !r.host.disk.short.Load() {
+		if mustBegin() && !c.host.disk.short.Load() {
 			return false
 		}
 	}

@@ -61,61 +61,60 @@ func readEntryBytes(logs raft.LogStore, index uint64) int64 {
 
 // logForStragglers is zero if the node limits its logs by a number of entries, as one does that has them in memory. It stays below the
 // memory for the logs' indexes, at which all older entries would be removed.
-func (r *Replica) logForStragglers() logSize {
-	if r.host.cfg.SnapshotAfter != 0 || r.host.disk.short.Load() {
+func (c *compactor) logForStragglers() logSize {
+	if c.host.cfg.SnapshotAfter != 0 || c.host.disk.short.Load() {
 		return logSize{}
 	}
-	most := logSize{bytes: r.stateSize(), entries: math.MaxUint64}
-	if limit := r.host.cfg.LogMemory / indexEntryBytes; limit > 0 {
-		most.entries = uint64(limit-limit/8) / uint64(max(r.host.replicas.large(), 1))
+	most := logSize{bytes: c.stateSize(), entries: math.MaxUint64}
+	if limit := c.host.cfg.LogMemory / indexEntryBytes; limit > 0 {
+		most.entries = uint64(limit-limit/8) / uint64(max(c.host.replicas.large(), 1))
 	}
 	return most
 }
 
 // findStragglers asks the other replicas which entries they need.
-func (r *Replica) findStragglers() {
-	if r.logForStragglers().bytes == 0 {
+func (c *compactor) findStragglers() {
+	if c.logForStragglers().bytes == 0 {
 		return
 	}
 	from := uint64(math.MaxUint64)
-	for _, other := range r.askOthers() {
+	for _, other := range c.askOthers() {
 		from = min(from, other.Committed)
 	}
-	r.logs.stragglers.from.Store(from)
+	c.logs.stragglers.from.Store(from)
 }
 
 // trimLog removes older entries that nobody needs any more, without a new snapshot. They would slow down the next start, and take room
 // that a short disk needs. It looks once after the start, since the last process may have kept some. Only maintain calls it.
-func (r *Replica) trimLog() {
-	c := &r.compaction
+func (c *compactor) trimLog() {
 	saved := c.saved.Load()
-	if saved == nil || c.running.Load() || !r.CaughtUp() || r.Dormant() != nil {
+	if saved == nil || c.running.Load() || !c.replica.CaughtUp() || c.replica.Dormant() != nil {
 		return
 	}
-	pause, trailing := trimPause, r.raft.ReloadableConfig().TrailingLogs
-	short := r.host.disk.short.Load()
+	pause, trailing := trimPause, c.raft.ReloadableConfig().TrailingLogs
+	short := c.host.disk.short.Load()
 	if short {
 		pause, trailing = time.Second, leastTrailing
 	}
-	mayHaveOlder := c.trimmed.IsZero() || r.logs.spared.Load() || short
+	mayHaveOlder := c.trimmed.IsZero() || c.logs.spared.Load() || short
 	if !mayHaveOlder || time.Since(c.trimmed) < pause {
 		return
 	}
 	c.trimmed = time.Now()
-	c.start(&r.calls, func() {
-		if err := r.removeUpTo(saved.index, trailing); err != nil {
-			r.log.Debug("old log entries cannot be removed now", "err", err) // the store reports a bad disk
+	c.start(func() {
+		if err := c.removeUpTo(saved.index, trailing); err != nil {
+			c.log.Debug("old log entries cannot be removed now", "err", err) // the store reports a bad disk
 		}
 	})
 }
 
 // removeUpTo removes what Raft would remove after a snapshot at an index.
-func (r *Replica) removeUpTo(index, trailing uint64) error {
-	first, err := r.logs.FirstIndex()
+func (c *compactor) removeUpTo(index, trailing uint64) error {
+	first, err := c.logs.FirstIndex()
 	if err != nil {
 		return err
 	}
-	last, err := r.logs.LastIndex()
+	last, err := c.logs.LastIndex()
 	if err != nil || last <= trailing {
 		return err
 	}
@@ -123,6 +122,6 @@ func (r *Replica) removeUpTo(index, trailing uint64) error {
 	if to <= first {
 		return nil
 	}
-	r.findStragglers()
-	return r.logs.shorten(first, to-1, last)
+	c.findStragglers()
+	return c.logs.shorten(first, to-1, last)
 }

@@ -1,0 +1,48 @@
+package consensus
+
+import (
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// appliedLog counts the entries that were applied since the last snapshot. Those before the start of
+// the process are applied again, so they count, too.
+type appliedLog struct{ entries, bytes atomic.Int64 }
+
+// add returns the replay cost of the entries.
+func (a *appliedLog) add(logs []*raft.Log) int64 {
+	var bytes int64
+	for _, l := range logs {
+		bytes += int64(len(l.Data))
+	}
+	a.entries.Add(int64(len(logs)))
+	a.bytes.Add(bytes)
+	return bytes + int64(len(logs))*entryCost
+}
+
+// forget begins anew, for a snapshot. If that fails, undo counts the entries again.
+func (a *appliedLog) forget() (undo func()) {
+	entries := a.entries.Swap(0)
+	bytes := a.bytes.Swap(0)
+	return func() {
+		a.entries.Add(entries)
+		a.bytes.Add(bytes)
+	}
+}
+
+// trailing returns how many entries of average size have keepBytes.
+func (a *appliedLog) trailing() uint64 {
+	entries, bytes := a.entries.Load(), max(a.bytes.Load(), 1)
+	return uint64(min(max(entries*keepBytes/bytes, leastTrailing), mostTrailing))
+}
+
+// long reports whether there are most entries or more.
+func (a *appliedLog) long(most uint64) bool { return uint64(a.entries.Load()) >= most }
+
+// large reports whether the entries have more bytes than they may. share is the replica's share of
+// nodeLogBytes, and state is the size of its state.
+func (a *appliedLog) large(share, state int64) bool { return a.bytes.Load() >= max(share, state) }
+
+// replayCost returns how many bytes of state load in the time that a replay of the entries takes.
+func (a *appliedLog) replayCost() int64 { return a.bytes.Load() + a.entries.Load()*entryCost }
