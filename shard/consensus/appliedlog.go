@@ -18,7 +18,7 @@ func (a *appliedLog) add(logs []*raft.Log) int64 {
 	}
 	a.entries.Add(int64(len(logs)))
 	a.bytes.Add(bytes)
-	return bytes + int64(len(logs))*entryCost
+	return replayCost(int64(len(logs)), bytes)
 }
 
 // forget begins anew, for a snapshot. If that fails, undo counts the entries again.
@@ -42,7 +42,9 @@ func (a *appliedLog) long(most uint64) bool { return uint64(a.entries.Load()) >=
 
 // large reports whether the entries have more bytes than they may. share is the replica's share of
 // nodeLogBytes, and state is the size of its state.
-func (a *appliedLog) large(share, state int64) bool { return a.bytes.Load() >= max(share, state) }
+func (a *appliedLog) large(share, state int64) bool { return a.bytes.Load() >= max(share, state/byteCost) }
 
-// replayCost returns how many bytes of state load in the time that a replay of the entries takes.
-func (a *appliedLog) replayCost() int64 { return a.bytes.Load() + a.entries.Load()*entryCost }
+func (a *appliedLog) replayCost() int64 { return replayCost(a.entries.Load(), a.bytes.Load()) }
+
+// replayCost returns how many bytes of state load in the time that a replay of entries with so many bytes takes.
+func replayCost(entries, bytes int64) int64 { return entries*entryCost + bytes*byteCost }

@@ -20,9 +20,11 @@ import (
 // or for memory (logmemory.go). It then waits for its turn (snapshotturn.go), and is written at a pace (snapshotpace.go).
 // Raft's own timer is not used: it begins anew with each process. See docs/decisions/0005-snapshots-and-digests.md.
 const (
-	// entryCost is how many bytes of state load in the time that the replay of one small entry takes. BenchmarkRestart gives 1.2 KiB for
-	// a state with values of 100 bytes, and 6 KiB for 1,000 bytes.
+	// entryCost is how many bytes of state load in the time that the replay of one small entry takes. BenchmarkRestart gives 1 KiB for
+	// a state with values of 100 bytes, and 5 KiB for 1,000 bytes.
 	entryCost = 3 << 10
+	// byteCost is how many bytes of state load in the time that the replay of one byte takes, in entries with many writes.
+	byteCost = 2
 	// leastEntries is how many small entries a log may have, however small the state is.
 	leastEntries = 16384
 	// leastReplay is how many bytes of entries may be applied again at a start, even if the state is
@@ -127,7 +129,7 @@ func logShare(replicas int) int64 {
 }
 
 // compact takes a snapshot if it is due. At the first look after a start, that is so if the entries
-// that were applied again are more than the state: the next start is faster then. Only maintain
+// that were applied again cost more than the state: the next start is faster then. Only maintain
 // calls it.
 func (c *compactor) compact() {
 	if !c.replica.CaughtUp() {

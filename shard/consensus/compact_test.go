@@ -33,12 +33,23 @@ func TestTrailingEntriesFitTheirBytes(t *testing.T) {
 	}
 }
 
-func TestCompactionWaitsForAsMuchAsTheStateHas(t *testing.T) {
+func TestLargeEntriesAreCompactedAtHalfTheSizeOfTheState(t *testing.T) {
 	t.Parallel()
-	var a appliedLog
-	a.bytes.Store(leastShare)
-	if !a.large(leastShare, 0) || !a.large(leastShare, leastShare) || a.large(leastShare, leastShare+1) || a.large(leastShare+1, 0) {
-		t.Error("too large with a smaller share and a smaller state only")
+	const logged = 64 << 20
+	for name, tc := range map[string]struct {
+		share, state int64
+		want         bool
+	}{
+		"small state":         {share: logged, want: true},
+		"twice the log":       {share: logged, state: 2 * logged, want: true},
+		"over twice the log":  {share: logged, state: 2*logged + 2},
+		"the share is larger": {share: logged + 1},
+	} {
+		var a appliedLog
+		a.bytes.Store(logged)
+		if got := a.large(tc.share, tc.state); got != tc.want {
+			t.Errorf("%s: too large is %v, want %v", name, got, tc.want)
+		}
 	}
 }
 
@@ -125,7 +136,7 @@ func TestSnapshotWaitsUntilTheReplayCostsAsMuchAsTheState(t *testing.T) {
 		after, want uint64
 	}{
 		"small state":          {state: 1 << 20, want: 17_000},
-		"large state":          {state: 120 << 20, want: 40_000},
+		"large state":          {state: 120 << 20, want: 39_000},
 		"SnapshotAfter is set": {state: 120 << 20, after: 2000, want: 2000},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -16,20 +16,27 @@ import (
 )
 
 // BenchmarkRestart measures the CPU time in which a replica recovers the same records from a snapshot, and from a log with one write per
-// entry. entryCost is the time per entry of a log, divided by the time per byte of a snapshot.
+// entry or with many. entryCost is the time per entry of a log, divided by the time per byte of a snapshot. byteCost is the time per byte
+// with many writes per entry, divided by the same.
 func BenchmarkRestart(b *testing.B) {
 	const records = 100_000
 	for _, source := range []struct {
 		name     string
 		log      storage.LogKind
+		perEntry int // writes
 		snapshot bool
-	}{{"snapshot", storage.LogShared, true}, {"shared", storage.LogShared, false}, {"bolt", storage.LogBolt, false}} {
+	}{
+		{"snapshot", storage.LogShared, 1, true},
+		{"shared", storage.LogShared, 1, false},
+		{"batched", storage.LogShared, 100, false},
+		{"bolt", storage.LogBolt, 1, false},
+	} {
 		for _, valueBytes := range []int{100, 1000} {
 			b.Run(fmt.Sprintf("%s/value=%d", source.name, valueBytes), func(b *testing.B) {
 				dir := b.TempDir()
 				var stateBytes int64
 				runOnDisk(b, dir, source.log, func(r *Replica) {
-					writeRecords(b, r, records, valueBytes)
+					writeRecords(b, r, records, source.perEntry, valueBytes)
 					stateBytes = r.compactor.stateSize()
 					if source.snapshot {
 						r.Snapshot()
@@ -83,12 +90,14 @@ func runOnDisk(b *testing.B, dir string, kind storage.LogKind, use func(*Replica
 	}
 }
 
-func writeRecords(b *testing.B, r *Replica, records, valueBytes int) {
+func writeRecords(b *testing.B, r *Replica, records, perEntry, valueBytes int) {
 	var last raft.ApplyFuture
-	for i := range records {
-		set := op.Set{Key: fmt.Appendf(nil, "key:%08d", i), Value: make([]byte, valueBytes)}
+	for first := 0; first < records; first += perEntry {
 		var entry op.EntryBuilder
-		entry.Add(op.AppendCommand(nil, op.Command{Op: set}))
+		for i := range perEntry {
+			set := op.Set{Key: fmt.Appendf(nil, "key:%08d", first+i), Value: make([]byte, valueBytes)}
+			entry.Add(op.AppendCommand(nil, op.Command{Op: set}))
+		}
 		last = r.raft.Apply(entry.Build(1, nil), 0)
 	}
 	if err := last.Error(); err != nil {
