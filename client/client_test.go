@@ -59,7 +59,7 @@ func TestRecordsComeBackAsWritten(t *testing.T) {
 		"text":         {"greeting", "hello"},
 		"empty value":  {"empty", ""},
 		"any bytes":    {"\x00\xff{\n", "\xff\x00\xfe"},
-		"longest key":  {string(bytes.Repeat([]byte("k"), op.MaxKey)), "v"},
+		"longest key":  {string(bytes.Repeat([]byte("k"), op.MaxLongKey)), "v"},
 		"largest data": {"big", string(bytes.Repeat([]byte("v"), op.DefaultMaxValue))},
 	} {
 		for _, level := range []client.Level{client.Local, client.Linearizable} {

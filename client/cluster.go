@@ -176,10 +176,39 @@ func (c *Client) RestorePrivate(ctx context.Context, p placement.Private) (added
 	return detail[placement.Private](ctx, c, op.RestorePrivate{Private: op.EncodeDetail(p)})
 }
 
-// Refill sends records of the backup, see op.Refill. It returns an error if the restore was given up.
+// Refill sends records of the backup, see op.Refill. They may be longer than a message. It returns an error if the restore was given up.
 //
 // For the command line: see "ringraft snapshot restore".
 func (c *Client) Refill(ctx context.Context, o op.Refill) error {
+	for _, part := range divideRefill(o) {
+		if err := c.refill(ctx, part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refillPartBytes is how much of a long record one entry has.
+const refillPartBytes = 2 << 20
+
+// divideRefill returns operations that bring the same records as o. A record that fits into no message is sent in parts.
+func divideRefill(o op.Refill) (parts []op.Refill) {
+	rest := o
+	rest.Records = nil
+	for _, r := range o.Records {
+		long := len(r.Key)+len(r.Value) > op.MaxMessage-op.MaxKey
+		for long && len(r.Value) > refillPartBytes {
+			part := op.Adopted{Key: r.Key, Record: op.Record{Value: r.Value[:refillPartBytes], Version: r.Version}, Continued: true}
+			parts = append(parts, op.Refill{Restore: o.Restore, Adopt: op.Adopt{OnSlot: o.OnSlot, Records: append(rest.Records, part)}})
+			rest.Records = nil
+			r.Value = r.Value[refillPartBytes:]
+		}
+		rest.Records = append(rest.Records, r)
+	}
+	return append(parts, rest)
+}
+
+func (c *Client) refill(ctx context.Context, o op.Refill) error {
 	// Nodes of release 1.0.0 would store collections that they cannot read.
 	if err := o.Check(op.Limits{Features: c.caller.Map().FeatureLevel, Hash: c.SlotHash()}); err != nil {
 		return err

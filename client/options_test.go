@@ -43,7 +43,7 @@ func TestBoundsAreCheckedBeforeSending(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newRecorder(t)
 		c := s.client(t, Config{})
-		long := string(make([]byte, op.MaxKey+1))
+		long := string(make([]byte, op.MaxLongKey+1))
 		for name, err := range map[string]error{
 			"empty key":      c.Persist(t.Context(), ""),
 			"long key":       c.Persist(t.Context(), long),

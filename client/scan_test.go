@@ -184,7 +184,7 @@ func TestScanRefusesWhatIsOutOfBounds(t *testing.T) {
 		"cursor too short":     {limit: 1, cursor: "AA", field: "cursor"},
 		"cursor beyond slots":  {limit: 1, cursor: "__8", field: "cursor"},
 		"cursor of other scan": {limit: 1, prefix: "{tag}", cursor: "AAA", field: "cursor"},
-		"prefix too long":      {limit: 1, prefix: string(make([]byte, op.MaxKey+1)), field: "prefix"},
+		"prefix too long":      {limit: 1, prefix: string(make([]byte, op.MaxLongKey+1)), field: "prefix"},
 	} {
 		_, _, err := c.ScanPage(t.Context(), tc.prefix, tc.cursor, tc.limit)
 		var e *op.Error

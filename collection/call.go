@@ -55,6 +55,8 @@ type Call struct {
 	Routine bool
 	// Compact lets a write use the formats of feature level 48. A collection that has one keeps it without the setting.
 	Compact bool
+	// LongRecords lets an entry of a stream have [MaxLongEntry] bytes. That needs feature level 56.
+	LongRecords bool
 	// AnyLayout is set if one node alone runs the command. It may then divide the elements into other pages than replicas would.
 	AnyLayout bool
 	// Spare is memory that the list of the answer may use.

@@ -10,21 +10,23 @@ const (
 	//
 	// Deprecated: These names have the limit of any element.
 	MaxConsumerName = 2 << 20
-	// maxLongField bounds a name of over MaxName bytes together with its value. They share a leaf, and a restore sends each leaf in
-	// one message.
+	// maxLongField is the limit of CheckNames.
 	maxLongField = 16 << 20
 )
 
-// CheckNames returns an error if a command would add a hash field that is too long. [Verb.Do] does not check that, since old logs can
-// have one.
-func (v *Verb) CheckNames(args [][]byte) error {
+// CheckNames is [Verb.CheckNamesWithin] for elements of 16 MiB.
+func (v *Verb) CheckNames(args [][]byte) error { return v.CheckNamesWithin(args, maxLongField) }
+
+// CheckNamesWithin returns an error if a command would add a hash field whose name has over MaxName bytes, and over limit with its value.
+// They share a leaf. [Verb.Do] does not check that, since old logs can have such a field.
+func (v *Verb) CheckNamesWithin(args [][]byte, limit int) error {
 	if v.Name != "hset" && v.Name != "hmset" && v.Name != "hsetnx" {
 		return nil
 	}
 	for i := 0; i+1 < len(args); i += 2 {
 		size := len(args[i]) + len(args[i+1])
-		if len(args[i]) > MaxName && size > maxLongField {
-			return fmt.Errorf("a field has %d bytes in its name and value; the limit is %d if the name has over %d", size, maxLongField, MaxName)
+		if len(args[i]) > MaxName && size > limit {
+			return fmt.Errorf("a field has %d bytes in its name and value; the limit is %d if the name has over %d", size, limit, MaxName)
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ func (refs references) parseAddEntry(args [][]byte) (do, error) {
 		return nil, errZeroID
 	}
 	a.fields = entryOf(args)
-	if len(a.fields) > maxEntry {
+	if len(a.fields) > MaxLongEntry {
 		return nil, errLargeEntry
 	}
 	return func(c *Call) { c.addEntry(a) }, nil
@@ -72,10 +72,18 @@ func (a *addition) parseID(arg []byte) (err error) {
 	return err
 }
 
-// maxEntry is how many bytes an entry has at most. Any answer has room for one.
-const maxEntry = 16 << 20
+const (
+	// MaxLongEntry is how many bytes an entry of a stream has at most: the longest element, with the names of its fields.
+	MaxLongEntry = 65 << 20
+	// maxEntry is that without [Call.LongRecords].
+	maxEntry = 16 << 20
+)
 
 func (c *Call) addEntry(a addition) {
+	if len(a.fields) > maxEntry && !c.LongRecords {
+		c.fail(errLargeEntry)
+		return
+	}
 	if a.existed && c.Len() == 0 {
 		c.value(nil, false)
 		return

@@ -102,3 +102,34 @@ func lastText(replies []redisReply) string {
 	}
 	return last.text
 }
+
+// TestSimLargerLimitsBeginWithTheUpgrade: until then, the refusals say so. What is stored after it outlasts a split and a restart.
+func TestSimLargerLimitsBeginWithTheUpgrade(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c, newest := newUnformedCluster(t, 3, 1), uint64(op.Transfers-1)
+		c.tune = func(cfg *shard.Config) { cfg.Features = shard.Features{Oldest: op.OldestFeatures, Newest: newest} }
+		c.form()
+		key := []byte(strings.Repeat("k", op.MaxLongKey))
+		bit := op.Splice{Key: []byte("bits"), At: op.MaxLongString - 1, Part: []byte{1}, Max: op.MaxLongString}
+		if res := c.at("n1", op.Set{Key: key}, op.Local); res.Err == nil || !strings.Contains(res.Err.Message, "4096 until you run ringraft cluster upgrade") {
+			t.Errorf("a long key before the upgrade: %v", res.Err)
+		}
+		if res := c.at("n1", bit, op.Local); !res.Err.Is(op.ErrRefused) {
+			t.Errorf("a long string before the upgrade: %v", res.Err)
+		}
+		newest = op.Transfers
+		c.restartAll()
+		c.do(op.Upgrade{}, op.Local)
+		time.Sleep(5 * time.Second)
+		c.do(op.Set{Key: key, Value: []byte("v")}, op.Local)
+		c.do(bit, op.Local)
+		c.split(2)
+		c.restartAll()
+		c.wantValues(map[string][]byte{string(key): []byte("v")})
+		if res := c.do(op.GetRange{Key: bit.Key, Start: bit.At, End: -1}, op.Linearizable); string(res.Value) != "\x01" {
+			t.Errorf("the string ends with %q, %v", res.Value, res.Err)
+		}
+		c.checkDigests()
+	})
+}

@@ -23,8 +23,8 @@ func audit(t fataler, c *Cache) {
 	expiring := uint32(0)
 	for _, i := range nodes {
 		n := c.nodes.at(i)
-		cells[[2]uint32{uint32(c.classOf(n)), n.cell}] = true
-		if got := c.ownerOf(c.classOf(n), n.cell, c.cell(n)); got != i {
+		cells[[2]uint32{uint32(c.classOf(n)), n.cellNumber()}] = true
+		if got := c.ownerOf(c.classOf(n), n.cellNumber(), c.cell(n)); got != i {
 			t.Fatalf("the cell of node %d belongs to node %d", i, got)
 		}
 		if n.has(flagExpires) {

@@ -87,7 +87,7 @@ func (a *cells) isSingle(kind int) bool { return kind == len(a.classes) }
 // at returns a cell with all that its class has room for.
 func (a *cells) at(kind int, cell uint32) []byte {
 	if a.isSingle(kind) {
-		return *a.singles.cells.at(cell)
+		return *a.singles.cells.at(cell & singleMask)
 	}
 	return a.classes[kind].at(cell)
 }

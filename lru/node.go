@@ -7,8 +7,11 @@ import (
 
 // Limits of what a cache holds. They leave room for the kind and for flags.
 const (
-	MaxKey   = 1<<14 - 1          // bytes
-	MaxValue = 1<<25 - 1 - MaxKey // bytes
+	MaxLongKey   = 1<<16 - 1 // bytes
+	MaxLongValue = 1 << 28   // bytes
+	// MaxKey and MaxValue are the lengths that all releases hold, in bytes.
+	MaxKey   = 1<<14 - 1
+	MaxValue = 1<<25 - 1 - MaxKey
 	MaxSlot  = 1<<12 - 1
 	// MaxStamp is reached after nine years with a million uses per second.
 	MaxStamp = 1<<48 - 1
@@ -24,8 +27,8 @@ const EventKind = 16
 const MaxKind = 31
 
 func check(slot uint16, key, value []byte) error {
-	if len(key) > MaxKey || len(value) > MaxValue || slot > MaxSlot {
-		return fmt.Errorf("the key has %d bytes, the value %d, and the slot is %d; the limits are %d, %d and %d", len(key), len(value), slot, MaxKey, MaxValue, MaxSlot)
+	if len(key) > MaxLongKey || len(value) > MaxLongValue || slot > MaxSlot {
+		return fmt.Errorf("the key has %d bytes, the value %d, and the slot is %d; the limits are %d, %d and %d", len(key), len(value), slot, MaxLongKey, MaxLongValue, MaxSlot)
 	}
 	return nil
 }
@@ -40,7 +43,7 @@ type node struct {
 	version, stamp uint32 // the lower 32 bits
 	older, younger uint32 // nodes; of a node in a list
 	size           uint32 // bytes of key and value, kind and flags
-	cell           uint32 // in the class of cells for this size
+	cell           uint32 // in the class of cells for this size, see cellNumber
 	versionHigh    uint16 // the next 13 bits, and three flags; for the rest see [Cache.version]
 	stampHigh      uint16
 }
@@ -58,6 +61,15 @@ const (
 	kindShift = 25
 	kindMask  = MaxKind << kindShift
 	sizeMask  = 1<<kindShift - 1
+)
+
+// A size from longSize on has that bit, and its lower bits. Its cell is a single. There are few of those, so the upper bits of the size
+// are above the number of the cell.
+const (
+	longSizeShift = kindShift - 1
+	longSize      = 1 << longSizeShift
+	singleBits    = 27
+	singleMask    = 1<<singleBits - 1
 )
 
 // Flags above the version.
@@ -91,11 +103,39 @@ func (n *node) set(flag uint32, on bool) {
 	}
 }
 
-func (n *node) kind() uint8       { return uint8(n.size & kindMask >> kindShift) }
-func (n *node) setKind(k uint8)   { n.size = n.size&^kindMask | uint32(k)<<kindShift&kindMask }
-func (n *node) bytes() int        { return int(n.size & sizeMask) }
-func (n *node) setBytes(size int) { n.size = n.size&^sizeMask | uint32(size) }
-func (n *node) cost() int64       { return Cost(0, n.bytes()) }
+func (n *node) kind() uint8     { return uint8(n.size & kindMask >> kindShift) }
+func (n *node) setKind(k uint8) { n.size = n.size&^kindMask | uint32(k)<<kindShift&kindMask }
+func (n *node) cost() int64     { return Cost(0, n.bytes()) }
+
+func (n *node) bytes() int {
+	if n.size&longSize != 0 {
+		return int(n.cell>>singleBits<<longSizeShift | n.size%longSize)
+	}
+	return int(n.size & sizeMask)
+}
+
+// setBytes is for a node that has got a new cell, or has grown in its own.
+func (n *node) setBytes(size int) {
+	if size >= longSize {
+		n.cell = n.cell&singleMask | uint32(size)>>longSizeShift<<singleBits
+		size = longSize | size%longSize
+	}
+	n.size = n.size&^sizeMask | uint32(size)
+}
+
+func (n *node) cellNumber() uint32 {
+	if n.size&longSize != 0 {
+		return n.cell & singleMask
+	}
+	return n.cell
+}
+
+// moveTo notes that the node's cell has another number.
+func (n *node) moveTo(cell uint32) {
+	size := n.bytes()
+	n.cell = cell
+	n.setBytes(size)
+}
 
 // listed reports whether the node, if attached, is in a list.
 func (n *node) listed() bool { return !n.is(flagProtected) || n.kind() <= OwnKinds }
@@ -103,11 +143,11 @@ func (n *node) listed() bool { return !n.is(flagProtected) || n.kind() <= OwnKin
 // head is the first part of a cell: the length of the key, and the slot.
 type head uint32
 
-const slotShift = 14
+const slotShift = 16
 
 func headOf(cell []byte) head         { return head(binary.LittleEndian.Uint32(cell)) }
 func (h head) putInto(cell []byte)    { binary.LittleEndian.PutUint32(cell, uint32(h)) }
-func (h head) keyLen() int            { return int(h & MaxKey) }
+func (h head) keyLen() int            { return int(h & MaxLongKey) }
 func (h head) slot() uint16           { return uint16(h >> slotShift) }
 func newHead(slot uint16, k int) head { return head(slot)<<slotShift | head(k) }
 

@@ -40,7 +40,7 @@ func (c *Cache) rewrite(i uint32, value []byte) {
 		n.setBytes(size)
 		return
 	}
-	at := n.cell
+	at := n.cellNumber()
 	c.write(i, h, keyIn(cell), value)
 	c.giveCell(before, at)
 }
@@ -50,7 +50,7 @@ func (c *Cache) destroy(i uint32) {
 	n := c.nodes.at(i)
 	cell := c.cell(n)
 	c.erase(i, headOf(cell).slot(), keyIn(cell))
-	c.giveCell(c.classOf(n), n.cell)
+	c.giveCell(c.classOf(n), n.cellNumber())
 	c.length--
 	if from, moves := c.numbers.give(i); moves {
 		c.rename(from, i)
@@ -64,7 +64,7 @@ func (c *Cache) destroy(i uint32) {
 // giveCell gives a cell back, to which another one may move.
 func (c *Cache) giveCell(kind int, cell uint32) {
 	if from, moves := c.cells.give(kind, cell); moves {
-		c.nodes.at(c.ownerOf(kind, from, c.cells.at(kind, cell))).cell = cell
+		c.nodes.at(c.ownerOf(kind, from, c.cells.at(kind, cell))).moveTo(cell)
 		c.moved++
 	}
 }
@@ -76,7 +76,7 @@ func (c *Cache) ownerOf(kind int, cell uint32, content []byte) uint32 {
 	for l := c.slots[headOf(content).slot()].leaf(h); l != 0; l = c.leaves.at(l).next {
 		leaf := c.leaves.at(l)
 		for i, ok := leaf.seek(tagOf(h), 0); ok; i, ok = leaf.seek(tagOf(h), i+1) {
-			if n := c.nodes.at(leaf.nodes[i]); n.cell == cell && c.classOf(n) == kind {
+			if n := c.nodes.at(leaf.nodes[i]); n.cellNumber() == cell && c.classOf(n) == kind {
 				return leaf.nodes[i]
 			}
 		}

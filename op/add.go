@@ -31,7 +31,7 @@ func (o Add) KeyAt(int) []byte { return o.Key }
 func (o Add) valueBytes() int  { return len(o.Cond.Value) }
 
 func (o Add) Check(l Limits) *Error {
-	if err := checkKey(o.Key); err != nil {
+	if err := l.CheckKey(o.Key); err != nil {
 		return err
 	}
 	switch {

@@ -1,5 +1,7 @@
 package op
 
+import "slices"
+
 // Adopt puts records of a backup into a slot, with the versions that they had. They must be in the order of their
 // versions. A record that was written here since keeps its value only if its version is higher: a restore is for
 // slots that are empty.
@@ -15,13 +17,17 @@ type Adopt struct {
 type Adopted struct {
 	Key []byte
 	Record
+	// Continued says that the next record of the slot has the rest of the value, and all else. It is only for a [Refill], and needs the
+	// feature level Transfers.
+	Continued bool
 }
 
 // EraBits is the binary logarithm of how many versions a slot can give out between two restores.
 const EraBits = 40
 
 const (
-	// maxAnyKey is the length of the longest key of any record: that of one attached to the longest key of a client.
+	// maxAnyKey is the length of the longest key of any record below the feature level Transfers: that of one attached to the longest key of
+	// a client.
 	maxAnyKey = MaxKey + attachedHead
 	// maxVersion is the highest version that JSON can show exactly.
 	maxVersion = 1 << 53
@@ -38,14 +44,21 @@ func (o Adopt) KeyAt(i int) []byte {
 }
 
 func (o Adopt) Check(l Limits) *Error {
+	if slices.ContainsFunc(o.Records, func(r Adopted) bool { return r.Continued }) {
+		return Invalid("flags", "only the records of a refill can be continued")
+	}
+	return o.check(l)
+}
+
+func (o Adopt) check(l Limits) *Error {
 	if len(o.Records) > MaxKeys {
 		return Invalid("records", "are %d; the limit is %d", len(o.Records), MaxKeys)
 	}
 	last := uint64(0)
 	for _, r := range o.Records {
 		switch {
-		case len(r.Key) == 0 || len(r.Key) > maxAnyKey:
-			return Invalid("key", "has %d bytes; it has 1 to %d", len(r.Key), maxAnyKey)
+		case len(r.Key) == 0 || len(r.Key) > maxAnyKey && l.CheckKey(r.Key) != nil:
+			return l.CheckKey(r.Key)
 		case l.Hash.SlotOf(r.Key) != o.OnSlot:
 			return Invalid("key", "%s is in slot %d, not in %d", quoted(r.Key), l.Hash.SlotOf(r.Key), o.OnSlot)
 		case KindOf(r.Key) == TermKind:
@@ -65,16 +78,24 @@ func (o Adopt) Check(l Limits) *Error {
 
 // checkFormat refuses a collection that a node of the cluster may not be able to read.
 func (r *Adopted) checkFormat(l Limits) *Error {
-	if (Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}).IsPagedString() {
-		return l.takes(&Spec{Name: "a long string of this backup", Since: Compact})
+	if r.Continued || len(r.Value) > maxRecord {
+		return l.takes(&Spec{Name: "a long element of this backup", Since: Transfers})
 	}
-	if (Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}).EndsWithFields() {
+	root := Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}
+	if root.IsPagedString() {
+		level := uint64(Compact)
+		if _, isDraft := DraftBytes(r.Record); root.Length() > maxCompactString || isDraft && KindOf(r.Key) == GhostKind {
+			level = Transfers
+		}
+		return l.takes(&Spec{Name: "a long string of this backup", Since: level})
+	}
+	if root.EndsWithFields() {
 		return l.takes(&Spec{Name: "a collection of this backup", Since: Routine})
 	}
 	if l.has(Compact) {
 		return nil
 	}
-	t, ok := openTree(Record{Value: r.Value, Tree: r.Tree || KindOf(r.Key) == GhostKind}, &pages{})
+	t, ok := openTree(root, &pages{})
 	switch {
 	case ok && t.Inline() != nil:
 		return l.takes(&Spec{Name: "a collection of this backup", Since: Compact})
@@ -90,6 +111,7 @@ const (
 	adoptProtected = 1
 	adoptSticky    = 2
 	adoptTree      = 4
+	adoptContinued = 8
 )
 
 func (o Adopt) AppendTo(b []byte) []byte { // [slot, last, [[key, value, version, deadline, flags]…]]
@@ -105,6 +127,9 @@ func (o Adopt) AppendTo(b []byte) []byte { // [slot, last, [[key, value, version
 		if r.Tree {
 			flags |= adoptTree
 		}
+		if r.Continued {
+			flags |= adoptContinued
+		}
 		b = appendBytes(appendBytes(appendArray(b, 5), r.Key), r.Value)
 		b = appendUint(appendInt(appendUint(b, r.Version), r.Deadline), flags)
 	}
@@ -119,6 +144,7 @@ func (r *reader) adopt() Op {
 		a.Value, a.Version, a.Deadline = r.bytes("value"), r.uint("version"), r.int("deadline")
 		flags := r.uint("flags")
 		a.Protected, a.Sticky, a.Tree = flags&adoptProtected != 0, flags&adoptSticky != 0, flags&adoptTree != 0
+		a.Continued = flags&adoptContinued != 0
 		o.Records = append(o.Records, a)
 	}
 	return o

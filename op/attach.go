@@ -31,7 +31,7 @@ func (o Attach) Check(l Limits) *Error {
 	if len(o.Value) > maxRecord {
 		return Invalid("value", "has %d bytes; the limit is %d", len(o.Value), maxRecord)
 	}
-	return checkKey(o.Key)
+	return l.CheckKey(o.Key)
 }
 
 func (o Attach) AppendTo(b []byte) []byte { return appendBytes(appendBytes(b, o.Key), o.Value) }

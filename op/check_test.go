@@ -14,7 +14,7 @@ import (
 
 func TestLimitsNameTheFieldAndItsBound(t *testing.T) {
 	t.Parallel()
-	key, long := []byte("k"), bytes.Repeat([]byte("k"), op.MaxKey+1)
+	key, long := []byte("k"), bytes.Repeat([]byte("k"), op.MaxLongKey+1)
 	many := make([][]byte, op.MaxKeys+1)
 	for i := range many {
 		many[i] = key
@@ -25,8 +25,8 @@ func TestLimitsNameTheFieldAndItsBound(t *testing.T) {
 		field string
 		bound string
 	}{
-		"empty key":            {op.Get{}, "key", "1 to 4096"},
-		"long key":             {op.Delete{Key: long}, "key", "4096"},
+		"empty key":            {op.Get{}, "key", "1 to 32768"},
+		"long key":             {op.Delete{Key: long}, "key", "32768"},
 		"large value":          {op.Set{Key: key, Value: make([]byte, 11)}, "value", "10"},
 		"negative ttl":         {op.Set{Key: key, TTL: -1}, "ttl", "between 1 and"},
 		"ttl that overflows":   {op.Expire{Key: key, TTL: math.MaxInt64}, "ttl", "9223372036854"},
@@ -34,12 +34,12 @@ func TestLimitsNameTheFieldAndItsBound(t *testing.T) {
 		"rationed by clients":  {op.Set{Key: op.AttachedKey(3, op.MediaKind, nil), Rationed: true}, "protect", "nodes"},
 		"no keys":              {op.MGet{}, "keys", "1 to 1000"},
 		"too many keys":        {op.MDelete{Keys: many}, "keys", "1000"},
-		"empty key among many": {op.MGet{Keys: [][]byte{key, {}}}, "key", "1 to 4096"},
+		"empty key among many": {op.MGet{Keys: [][]byte{key, {}}}, "key", "1 to 32768"},
 		"pairs too large":      {op.MSet{Pairs: []op.Pair{{Key: key, Value: half}, {Key: key, Value: half}}}, "pairs", fmt.Sprint(op.MaxPayload)},
 		"no pairs":             {op.MSet{}, "pairs", "1 to 1000"},
 		"once without a mark":  {op.Once{Key: key, TTL: 1, Txn: op.Txn{Then: []op.Op{op.Get{Key: key}}}}, "mark", "32"},
 		"once for ever":        {op.Once{Key: key, Mark: make([]byte, op.MarkSize)}, "ttl", "between 1 and"},
-		"once of no key":       {op.Once{}, "key", "1 to 4096"},
+		"once of no key":       {op.Once{}, "key", "1 to 32768"},
 		"once of nothing":      {op.Once{Key: key, Mark: make([]byte, op.MarkSize), TTL: 1}, "txn", "neither"},
 		"once with an id":      {op.Once{Key: key, Mark: make([]byte, op.MarkSize), TTL: 1, Txn: op.Txn{ID: make([]byte, op.TxnIDSize)}}, "id", "one group"},
 		"once of its own key":  {op.Once{Key: key, Mark: make([]byte, op.MarkSize), TTL: 1, Txn: op.Txn{Then: []op.Op{op.Get{Key: key}}}}, "key", "part of"},

@@ -250,7 +250,7 @@ type Pin struct {
 }
 
 func (Pin) Code() Code                 { return CodePin }
-func (o Pin) Check(Limits) *Error      { return checkKey(o.Key) }
+func (o Pin) Check(l Limits) *Error    { return l.CheckKey(o.Key) }
 func (o Pin) AppendTo(b []byte) []byte { return appendBool(appendBytes(b, o.Key), o.End) }
 func (r *reader) pin() Op              { return Pin{Key: r.bytes("key"), End: r.bool("end")} }
 

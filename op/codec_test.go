@@ -37,6 +37,9 @@ func TestKeysAreThoseThatAnOperationBears(t *testing.T) {
 		op.CodeMeasureRule, op.CodeScan, op.CodeScanAttached, op.CodeScanLocks, op.CodeScanQueues, op.CodeScanOutboxes, op.CodeScanDatabase0, op.CodeScanFronts, op.CodeScanSummaries, op.CodeScanSizes, op.CodeFollow, op.CodeReadEvents, op.CodeShowOutbox, op.CodeGetTxn, op.CodeOpenSession, op.CodeOpenSessionFor, op.CodeAbortTxn, op.CodeCloseSession, op.CodeDecide, op.CodeFinish, op.CodeEndTxns, op.CodeForget, op.CodeHold, op.CodeRefill, op.CodeSuspend, op.CodeStaged, op.CodeFlush,
 	}
 	for _, o := range samples.Operations() {
+		if o.Code() == op.CodeDraftString { // its key is made of a slot and an id
+			continue
+		}
 		var fields any
 		if err := codec.NewDecoderBytes(op.Append(nil, o), new(codec.MsgpackHandle)).Decode(&fields); err != nil {
 			t.Fatal(err)

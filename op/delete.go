@@ -15,7 +15,7 @@ func (o Delete) Slot(int) uint16  { return SlotOf(o.Key) }
 func (o Delete) KeyAt(int) []byte { return o.Key }
 func (o Delete) valueBytes() int  { return len(o.Cond.Value) }
 
-func (o Delete) Check(l Limits) *Error    { return cmp.Or(checkKey(o.Key), o.Cond.check(l)) }
+func (o Delete) Check(l Limits) *Error    { return cmp.Or(l.CheckKey(o.Key), o.Cond.check(l)) }
 func (o Delete) AppendTo(b []byte) []byte { return o.Cond.appendTo(appendBytes(b, o.Key)) }
 func (r *reader) delete() Op              { return Delete{Key: r.bytes("key"), Cond: r.cond()} }
 

@@ -43,9 +43,13 @@ func (o *Edit) set(value []byte) Set {
 }
 
 func (o Edit) Check(l Limits) *Error {
-	limit := l.MaxString()
-	if o.Protect {
-		limit = l.MaxValue
+	return o.check(l, !o.Protect)
+}
+
+func (o *Edit) check(l Limits, paged bool) *Error {
+	limit := l.MaxValue
+	if paged {
+		limit = l.MaxString()
 	}
 	if o.Length < 0 || o.Length > int64(limit) {
 		return Invalid("length", "is %d; it must lie between 0 and %d (setting max-value-bytes)", o.Length, limit)
@@ -87,11 +91,7 @@ func (o *Edit) base(s State, lookup func(key []byte) (Record, bool)) (old Record
 		old, _ = lookup(o.Key)
 	}
 	paged = old.IsPagedString() || getsPages(s, o.Key, o.Protect, int(o.Length))
-	limits := Limits{MaxValue: MaxValueLimit}
-	if !paged {
-		limits.Features = Compact - 1
-	}
-	if err := o.Check(limits); err != nil {
+	if err := o.check(Limits{MaxValue: MaxValueLimit}, paged && !o.Protect); err != nil {
 		return old, paged, err
 	}
 	if old.Version != o.Base || old.isCollection() || int64(old.Length()) > o.Length || paged && o.Protect {

@@ -148,7 +148,7 @@ func since(verb *collection.Verb) uint64 {
 }
 
 func checkElement(key, name []byte, args [][]byte, writes bool, l Limits) *Error {
-	if err := checkKey(key); err != nil {
+	if err := l.CheckKey(key); err != nil {
 		return err
 	}
 	verb := collection.Find(name)
@@ -166,7 +166,7 @@ func checkCommand(verb *collection.Verb, name []byte, args [][]byte, writes bool
 	if len(args) > MaxArguments {
 		return Invalid("args", "are %d; the limit is %d. Send several commands", len(args), MaxArguments)
 	}
-	if n := bytesOf(args); n > MaxValueLimit {
+	if n := bytesOf(args); n > MaxValueLimit && !l.TakesLongValues() {
 		return Invalid("args", "have %d bytes; the limit is %d. Send several commands", n, MaxValueLimit)
 	}
 	if err := checkArguments(verb, args, l); err != nil {
@@ -183,20 +183,27 @@ func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
 	if level := since(verb); !l.has(level) {
 		return l.takes(&Spec{Name: verb.Name, Since: level})
 	}
-	if err := verb.CheckNames(args); err != nil {
+	if err := verb.CheckNamesWithin(args, max(l.MaxElement(), MaxValueLimit)); err != nil {
 		return Invalid("args", "%v", err)
 	}
 	n := bytesOf(args)
 	if n <= l.MaxValue {
 		return nil
 	}
-	if verb.Name == "xadd" || verb.Name == "stream|add" || verb.Type == collection.Queue || !l.has(LargeTransactions) {
+	if verb.Type == collection.Queue || !l.has(LargeTransactions) {
 		return Invalid("args", "have %d bytes; the limit is %d (setting max-value-bytes)", n, l.MaxValue)
 	}
+	limit := l.MaxElement()
+	if verb.Name == "stream|copy" {
+		limit = l.maxStreamEntry()
+	}
 	for _, arg := range args {
-		if len(arg) > l.MaxValue {
-			return Invalid("args", "one has %d bytes; the limit is %d (setting max-value-bytes)", len(arg), l.MaxValue)
+		if len(arg) > limit {
+			return Invalid("args", "one has %d bytes; the limit is %d%s", len(arg), limit, l.Remedy())
 		}
+	}
+	if (verb.Name == "xadd" || verb.Name == "stream|add") && n > l.maxStreamEntry() {
+		return Invalid("args", "have %d bytes; the limit is %d%s", n, l.maxStreamEntry(), l.Remedy())
 	}
 	return nil
 }
@@ -271,6 +278,7 @@ func (o *Element) prepare(c *collection.Call, v recordReader) *collection.Call {
 	c.DensePages = densePages(v)
 	c.Routine = routine(v)
 	c.Compact = compact(v)
+	c.LongRecords = longRecords(v)
 	return withClock(c, v)
 }
 
@@ -438,8 +446,8 @@ func (e *elementWrite) run() {
 	}
 	// Saving may move what the tree refers to.
 	next := t.record(e.call, e.deadline)
-	if len(next.Value) > maxRecord || t.pages.oversized() {
-		*res = Fail(errOversizedPage())
+	if limit := recordLimit(s); len(next.Value) > limit || t.pages.oversized(limit) {
+		*res = Fail(errOversizedPage(limit))
 		return
 	}
 	t.pages.save(s)
@@ -453,6 +461,6 @@ func (e *elementWrite) run() {
 	}
 }
 
-func errOversizedPage() *Error {
-	return Invalid("args", "would make a page of more than %d bytes; use shorter members or fields", maxRecord)
+func errOversizedPage(limit int) *Error {
+	return Invalid("args", "would make a page of more than %d bytes; use shorter members or fields", limit)
 }

@@ -178,7 +178,7 @@ func (b *elementBatch) add(o *Element) (res Result, added bool) {
 	if changed {
 		next := t.record(call, deadline)
 		ends := t.Len() == 0 || next.Deadline != 0 && next.Deadline <= b.state.Now()
-		if ends || len(next.Value) > batchRootBytes || w.pages.oversized() {
+		if ends || len(next.Value) > batchRootBytes || w.pages.oversized(maxRecord) {
 			return res, false
 		}
 		b.keep(next)

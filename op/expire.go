@@ -28,7 +28,7 @@ func (o Expire) Check(l Limits) *Error {
 	if o.Deadline != 0 && !o.Lock {
 		return Invalid("deadline", "is for Redis clients only")
 	}
-	return cmp.Or(checkKey(o.Key), o.Cond.check(l), checkTTL(o.TTL), checkDeadline(o.Deadline, o.TTL, l))
+	return cmp.Or(l.CheckKey(o.Key), o.Cond.check(l), checkTTL(o.TTL), checkDeadline(o.Deadline, o.TTL, l))
 }
 
 func (o Expire) AppendTo(b []byte) []byte {

@@ -146,14 +146,12 @@ func (o Follow) Check(l Limits) *Error {
 	switch {
 	case o.Limit < 1 || o.Limit > MaxKeys:
 		return Invalid("limit", "is %d; it must lie between 1 and %d", o.Limit, MaxKeys)
-	case o.Prefix && len(o.Key) > MaxKey:
-		return Invalid("key", "has %d bytes; the limit of a prefix is %d", len(o.Key), MaxKey)
 	case o.Prefix:
-		return checkWait(o.Wait)
+		return cmp.Or(checkPrefix("key", o.Key, l), checkWait(o.Wait))
 	case l.Hash.SlotOf(o.Key) != o.OnSlot:
 		return Invalid("slot", "is %d; the key is in slot %d", o.OnSlot, l.Hash.SlotOf(o.Key))
 	}
-	return cmp.Or(checkKey(o.Key), checkWait(o.Wait))
+	return cmp.Or(l.CheckKey(o.Key), checkWait(o.Wait))
 }
 
 func (o Follow) AppendTo(b []byte) []byte {

@@ -29,7 +29,7 @@ func (o Get) Code() Code {
 func (Get) NumSlots() int              { return 1 }
 func (o Get) Slot(int) uint16          { return SlotOf(o.Key) }
 func (o Get) KeyAt(int) []byte         { return o.Key }
-func (o Get) Check(Limits) *Error      { return checkKey(o.Key) }
+func (o Get) Check(l Limits) *Error    { return l.CheckKey(o.Key) }
 func (o Get) AppendTo(b []byte) []byte { return appendBytes(b, o.Key) }
 func (r *reader) get() Op              { return Get{Key: r.bytes("key")} }
 func (r *reader) inspect() Op          { return Get{Key: r.bytes("key"), Inspect: true} }
@@ -45,13 +45,21 @@ func (o Get) read(v recordReader) Result {
 			return Fail(err)
 		}
 	}
-	tree := rec.Tree
-	rec.Tree = tree && !o.Inspect
-	res := o.Answer(rec, ok, v.Now())
-	if !o.Inspect {
-		return res
+	switch {
+	case !o.Inspect:
+		return o.Answer(rec, ok, v.Now())
+	case len(rec.Value) > maxRecord: // see InspectPart
+		return Fail(errAsksTooMuch(len(rec.Value), maxRecord))
 	}
-	res.Next = binary.BigEndian.AppendUint64(nil, uint64(v.Now()))
+	return inspected(rec, ok, v.Now())
+}
+
+// inspected is the result of a Get with Inspect.
+func inspected(rec Record, found bool, now int64) Result {
+	tree := rec.Tree
+	rec.Tree = false
+	res := Get{}.Answer(rec, found, now)
+	res.Next = binary.BigEndian.AppendUint64(nil, uint64(now))
 	switch {
 	case tree:
 		res.Number = InspectedTree

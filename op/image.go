@@ -83,14 +83,25 @@ func decodeImage(b []byte) (im image, err *Error) {
 		im.pages = append(im.pages, pageDraft{r.uint("number"), r.bytes("page")})
 	}
 	if r.done() != nil || !im.hasValidRoot() || !im.hasValidPages() {
-		return image{}, Invalid("image", "is damaged")
+		return image{}, errDamagedImage()
 	}
 	return im, nil
 }
 
+func errDamagedImage() *Error { return Invalid("image", "is damaged") }
+
+// checkRecords refuses records that not all replicas of a group can hold, in the words of those replicas.
+func (im *image) checkRecords(s State) *Error {
+	stored := pages{drafts: im.pages}
+	if len(im.root.Value) > recordLimit(s) || stored.oversized(recordLimit(s)) {
+		return errDamagedImage()
+	}
+	return nil
+}
+
 func (im *image) hasValidRoot() bool {
 	switch root := &im.root; {
-	case root.Deadline < 0, max(len(root.Value), len(im.media)) > maxRecord:
+	case root.Deadline < 0, len(root.Value) > maxLongRecord, len(im.media) > maxRecord:
 		return false
 	case root.IsPagedString():
 		return !root.Protected
@@ -107,7 +118,7 @@ func isRedisCollection(t collection.Type) bool {
 func (im *image) hasValidPages() bool {
 	for i, p := range im.pages {
 		ascends := i == 0 || p.number > im.pages[i-1].number
-		if !ascends || len(p.page) == 0 || len(p.page) > maxRecord {
+		if !ascends || len(p.page) == 0 || len(p.page) > maxLongRecord {
 			return false
 		}
 	}

@@ -24,9 +24,19 @@ func answerOnPages(a collection.Answer, version uint64, r Records) Result {
 	if a.Err == collection.ErrLongAnswer {
 		return Fail(Invalid("reply", "would have too many strings: the limit is %d. Ask for a part", maxElementsOnPages))
 	}
-	res := answerWithin(MaxTxnBytes, a, version, r)
+	res := answerWithin(MaxTxnBytes+min(longBytes(a.Value)+longBytes(a.List...), MaxStagedBytes), a, version, r)
 	if res.Err.AnswerTooLarge() {
 		return Fail(Invalid("reply", "would be too long: the limit is 64 MiB, or %d MiB for the input of a command. Ask for a part", MaxTxnBytes>>20))
 	}
 	return res
+}
+
+// longBytes returns the bytes of the values that fit into no message.
+func longBytes(values ...[]byte) (n int) {
+	for _, value := range values {
+		if len(value) > MaxValueLimit {
+			n += len(value)
+		}
+	}
+	return n
 }

@@ -1,10 +1,24 @@
 package op
 
-import "math"
+import (
+	"bytes"
+	"math"
+
+	"github.com/ringraft/ringraft/collection"
+)
 
 const (
-	// MaxKey is the length of the longest key, in bytes. The shortest key has one byte.
+	// MaxLongKey, MaxLongString and MaxLongElement are the limits from the feature level Transfers on, in bytes. [Limits] has those of a
+	// cluster. See docs/decisions/0102-paged-strings.md.
+	MaxLongKey     = 32 << 10
+	MaxLongString  = 512 << 20
+	MaxLongElement = 64 << 20
+	// MaxKey is the length of the longest key below that level, in bytes. The shortest key has one byte.
 	MaxKey = 4 << 10
+	// longestDatabasePrefix is how many bytes the key of a Redis client can have in front of its name.
+	longestDatabasePrefix = len("@db15:")
+	// maxClientKey is the length of the longest key that passes CheckKey.
+	maxClientKey = MaxLongKey + longestDatabasePrefix
 	// MaxValueLimit is the highest value of the setting max-value-bytes, and that of a new cluster.
 	MaxValueLimit = 16 << 20
 	// DefaultMaxValue is the setting max-value-bytes of a cluster that release 1.0.0 has formed.
@@ -16,15 +30,17 @@ const (
 	// MaxKeys is the maximum number of keys in one operation, and in one page of a scan.
 	MaxKeys = 1000
 	// MaxPayload is the maximum number of bytes of all keys and values in one operation, and in one
-	// result: enough for one key and value of maximum length.
+	// result: enough for a key of MaxKey bytes and a value of maximum length.
 	MaxPayload = MaxValueLimit + MaxKey
 	// MaxMessage is the maximum length of an encoded request or result, in bytes.
 	MaxMessage = MaxPayload + MaxKeys*64 + 4<<10
 	// MaxEntry is the maximum length of an entry, in bytes. Every internal frame must have room for
 	// one.
 	MaxEntry = MaxMessage + 1<<20
-	// maxRecord is the longest value that a replica can hold, as lru.MaxValue. An entry with a longer one must fail, not end the process.
-	maxRecord = 1<<25 - 1<<14
+	// maxLongRecord is the longest value that a replica can hold, as lru.MaxLongValue. An entry with a longer one must fail, not end the
+	// process. maxRecord is that without the setting LongRecords.
+	maxLongRecord = 1 << 28
+	maxRecord     = 1<<25 - 1<<14
 	// MaxTTL is the longest time to live in milliseconds, about 292 years. A time.Duration can hold
 	// it.
 	MaxTTL = math.MaxInt64 / 1_000_000
@@ -39,12 +55,82 @@ type Limits struct {
 	Hash Hash
 }
 
-func checkKey(key []byte) *Error {
-	if len(key) == 0 {
-		return Invalid("key", "is empty; a key has 1 to %d bytes", MaxKey)
+// TakesLongValues reports whether strings and elements may have more than MaxValueLimit bytes, and so more than a message.
+func (l Limits) TakesLongValues() bool { return l.MaxValue == MaxValueLimit && l.has(Transfers) }
+
+// MaxKey returns the length of the longest key, in bytes.
+func (l Limits) MaxKey() int {
+	if l.has(Transfers) {
+		return MaxLongKey
 	}
-	if len(key) > MaxKey {
-		return Invalid("key", "has %d bytes; the limit is %d", len(key), MaxKey)
+	return MaxKey
+}
+
+// MaxString returns the length of the longest string that is not protected, in bytes. That is MaxValue, unless MaxValue is as high as a
+// message allows. Below the feature level Transfers, only writes to its parts can make a string longer than MaxValue.
+func (l Limits) MaxString() int {
+	switch {
+	case l.TakesLongValues():
+		return MaxLongString
+	case l.MaxValue == MaxValueLimit && l.has(Compact):
+		return maxCompactString
+	}
+	return l.MaxValue
+}
+
+// MaxElement returns the length of the longest element of a collection, in bytes.
+func (l Limits) MaxElement() int {
+	if l.TakesLongValues() {
+		return MaxLongElement
+	}
+	return l.MaxValue
+}
+
+// maxStreamEntry returns how many bytes the names and values of an entry have together, at most.
+func (l Limits) maxStreamEntry() int {
+	if l.TakesLongValues() {
+		return collection.MaxLongEntry
+	}
+	return l.MaxValue
+}
+
+// Remedy returns the end of an error that has named the limit of strings or elements. It says what would raise that, if anything.
+func (l Limits) Remedy() string {
+	switch {
+	case l.TakesLongValues():
+		return ""
+	case l.MaxValue == MaxValueLimit:
+		return untilUpgrade
+	}
+	return " (setting max-value-bytes)"
+}
+
+const untilUpgrade = " until you run ringraft cluster upgrade"
+
+// CheckKey refuses a key that is empty or too long. From the feature level Transfers on, the prefix of a Redis database does not count.
+func (l Limits) CheckKey(key []byte) *Error {
+	switch {
+	case len(key) == 0:
+		return Invalid("key", "is empty; a key has 1 to %d bytes", l.MaxKey())
+	case len(key) <= MaxKey:
+		return nil
+	case !l.has(Transfers):
+		return Invalid("key", "has %d bytes; the limit is %d%s", len(key), MaxKey, untilUpgrade)
+	}
+	length := len(key)
+	if bytes.HasPrefix(key, []byte("@db")) {
+		length -= bytes.IndexByte(key[:longestDatabasePrefix], ':') + 1
+	}
+	if length > MaxLongKey {
+		return Invalid("key", "has %d bytes; the limit is %d", length, MaxLongKey)
+	}
+	return nil
+}
+
+// checkPrefix refuses the beginning of keys if no key is as long.
+func checkPrefix(field string, prefix []byte, l Limits) *Error {
+	if len(prefix) > MaxKey && l.CheckKey(prefix) != nil {
+		return Invalid(field, "has %d bytes; the limit of a prefix is %d", len(prefix), l.MaxKey())
 	}
 	return nil
 }
@@ -63,12 +149,12 @@ func checkTTL(ttl int64) *Error {
 	return nil
 }
 
-func checkKeys(keys [][]byte) *Error {
+func checkKeys(keys [][]byte, l Limits) *Error {
 	if len(keys) == 0 || len(keys) > MaxKeys {
 		return Invalid("keys", "there are %d; one operation takes 1 to %d", len(keys), MaxKeys)
 	}
 	for _, k := range keys {
-		if err := checkKey(k); err != nil {
+		if err := l.CheckKey(k); err != nil {
 			return err
 		}
 	}

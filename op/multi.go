@@ -10,7 +10,7 @@ func (MGet) Code() Code                 { return CodeMGet }
 func (o MGet) NumSlots() int            { return len(o.Keys) }
 func (o MGet) Slot(i int) uint16        { return SlotOf(o.Keys[i]) }
 func (o MGet) KeyAt(i int) []byte       { return o.Keys[i] }
-func (o MGet) Check(Limits) *Error      { return checkKeys(o.Keys) }
+func (o MGet) Check(l Limits) *Error    { return checkKeys(o.Keys, l) }
 func (o MGet) AppendTo(b []byte) []byte { return appendKeys(b, o.Keys) }
 func (r *reader) mget() Op              { return MGet{Keys: r.keys()} }
 
@@ -23,7 +23,7 @@ func (o MGet) Read(v View) Result {
 			rec, found = Record{}, false
 		}
 		size += len(key) + rec.Length()
-		if lone := len(o.Keys) == 1 && rec.IsPagedString(); size > MaxPayload && !lone {
+		if size > MaxPayload && len(o.Keys) > 1 {
 			return Fail(Invalid("keys", "their values exceed the %d bytes of one answer; ask for fewer keys", MaxPayload))
 		}
 		rec, err := flattened(v, key, rec)
@@ -64,12 +64,12 @@ func (o MSet) Check(l Limits) *Error {
 	}
 	size := 0
 	for _, p := range o.Pairs {
-		if err := cmp.Or(checkKey(p.Key), checkValue(p.Value, l)); err != nil {
+		if err := cmp.Or(l.CheckKey(p.Key), checkValue(p.Value, l)); err != nil {
 			return err
 		}
 		size += len(p.Key) + len(p.Value)
 	}
-	if size > MaxPayload {
+	if size > MaxPayload && len(o.Pairs) > 1 {
 		return Invalid("pairs", "have %d bytes; the limit of one operation is %d", size, MaxPayload)
 	}
 	return cmp.Or(o.Cond.checkForMany(), checkTTL(o.TTL))
@@ -122,7 +122,7 @@ func (MDelete) Code() Code                 { return CodeMDelete }
 func (o MDelete) NumSlots() int            { return len(o.Keys) }
 func (o MDelete) Slot(i int) uint16        { return SlotOf(o.Keys[i]) }
 func (o MDelete) KeyAt(i int) []byte       { return o.Keys[i] }
-func (o MDelete) Check(Limits) *Error      { return cmp.Or(checkKeys(o.Keys), o.Cond.checkForMany()) }
+func (o MDelete) Check(l Limits) *Error    { return cmp.Or(checkKeys(o.Keys, l), o.Cond.checkForMany()) }
 func (o MDelete) AppendTo(b []byte) []byte { return o.Cond.appendTo(appendKeys(b, o.Keys)) }
 func (r *reader) mdelete() Op              { return MDelete{Keys: r.keys(), Cond: r.cond()} }
 

@@ -54,7 +54,7 @@ func (o Once) keyAt(h Hash, i int) []byte {
 // Check refuses what the transaction may not be, a Key that is part of it, and an answer
 // that is to be kept for ever.
 func (o Once) Check(l Limits) *Error {
-	if err := checkKey(o.Key); err != nil {
+	if err := l.CheckKey(o.Key); err != nil {
 		return err
 	}
 	switch {

@@ -17,10 +17,10 @@ func (o Element) CheckOnPages(l Limits) *Error {
 	if verb == nil || verb.Type == collection.Queue {
 		return Invalid("name", "%.40q is no such command", o.Name)
 	}
-	if l.has(LargeTransactions) && verb.Writes() { // no other node sees the command
-		l.Features = NewestFeatures
+	if l.has(LargeTransactions) && verb.Writes() { // no other node sees the command, but all must hold its elements
+		l.Features = max(cmp.Or(l.Features, NewestFeatures), Transfers-1)
 	}
-	return cmp.Or(checkKey(o.Key), checkArguments(verb, o.Args, l), checkReach(verb, o.Args, l.MaxValue))
+	return cmp.Or(l.CheckKey(o.Key), checkArguments(verb, o.Args, l), checkReach(verb, o.Args, l.MaxValue))
 }
 
 // OnPages runs a command that reads or writes on the collection with the root rec, and with its other pages in p. If found is false, the
@@ -67,8 +67,8 @@ func (o *Element) AnswerOnPages(w *Workspace, r Records, rec *Record, found bool
 	case !changed:
 	case t.Len() == 0:
 		*rec = Record{}
-	case treeHead+t.EncodedSize() > maxRecord || w.pages.oversized():
-		return nil, false, errOversizedPage()
+	case treeHead+t.EncodedSize() > recordLimit(r) || w.pages.oversized(recordLimit(r)):
+		return nil, false, errOversizedPage(recordLimit(r))
 	default:
 		*rec = t.record(call, deadline)
 		rec.Value = bytes.Clone(rec.Value)

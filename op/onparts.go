@@ -26,14 +26,14 @@ func RunOnParts(r RecordsInParts, o Op) Result {
 func (o Splice) onParts(r RecordsInParts) Result {
 	length := r.Length(o.Key)
 	end := o.position(length) + len(o.Part)
+	rec, found := r.Outlines().Lookup(o.Key)
+	if size := max(length, end); int64(size) > o.Max && !rec.Tree {
+		return o.tooLong(size, o.Max)
+	}
 	text, inParts := r.Parts(o.Key, end)
 	if !inParts {
 		return o.apply(r)
 	}
-	if size := max(length, end); int64(size) > o.Max {
-		return o.tooLong(size, o.Max)
-	}
-	_, found := r.Outlines().Lookup(o.Key)
 	return o.writeTo(text, found)
 }
 

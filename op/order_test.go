@@ -75,7 +75,7 @@ func TestContradictionsNameTheirField(t *testing.T) {
 		"a key compared twice":         {txn([]op.Compare{{Key: key, Cond: ifVersion(1)}, {Key: key, Cond: ifVersion(2)}}), "compares", `"k" stands there twice`},
 		"a compare with nothing":       {txn([]op.Compare{{Key: key}}), "compares[0].cond", "nothing"},
 		"a compare's contradiction":    {txn([]op.Compare{compares[0], {Key: key, Cond: ifVersion(0)}}), "compares[1].cond", "absent"},
-		"a compare without a key":      {txn([]op.Compare{{Cond: ifVersion(1)}}), "compares[0].key", "4096"},
+		"a compare without a key":      {txn([]op.Compare{{Cond: ifVersion(1)}}), "compares[0].key", "32768"},
 		"too many operations":          {txn(nil, many...), "then", "200000"},
 		"too many others":              {op.Txn{Else: many}, "else", "200000"},
 		"a key written twice":          {txn(nil, op.Set{Key: key}, get, op.Delete{Key: key}), "then", `"k" twice`},

@@ -73,7 +73,7 @@ func (o Emit) Check(l Limits) *Error {
 	if len(o.Body) > l.MaxValue {
 		return Invalid("event", "has %d bytes; the limit is %d (setting max-value-bytes)", len(o.Body), l.MaxValue)
 	}
-	return cmp.Or(checkMillis("keep", o.Keep, 1, MaxKeep), checkOutboxName("outbox", o.Outbox), checkKey(o.Key), CheckClientKey(o.Key))
+	return cmp.Or(checkMillis("keep", o.Keep, 1, MaxKeep), checkOutboxName("outbox", o.Outbox), l.CheckKey(o.Key), CheckClientKey(o.Key))
 }
 
 func checkOutboxName(field string, name []byte) *Error {

@@ -38,6 +38,7 @@ func (o *overlay) Routine() bool    { return routine(o.State) }
 func (o *overlay) Compact() bool    { return compact(o.State) }
 
 func (o *overlay) SafeEviction() bool             { return safeEviction(o.State) }
+func (o *overlay) LongRecords() bool              { return longRecords(o.State) }
 func (o *overlay) EvictsAllKeys(key []byte) bool  { return evictsAllKeys(o.State, key) }
 func (o *overlay) AcceptsAnyLock(key []byte) bool { return acceptsAnyLock(o.State, key) }
 

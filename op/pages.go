@@ -110,9 +110,9 @@ func (p *pages) SetPage(number uint64, page []byte) {
 
 func (p *pages) RemovePage(number uint64) { p.SetPage(number, nil) }
 
-// oversized reports whether a changed page is too large for a record.
-func (p *pages) oversized() bool {
-	return slices.ContainsFunc(p.drafts, func(d pageDraft) bool { return len(d.page) > maxRecord })
+// oversized reports whether a changed page has more than limit bytes.
+func (p *pages) oversized(limit int) bool {
+	return slices.ContainsFunc(p.drafts, func(d pageDraft) bool { return len(d.page) > limit })
 }
 
 // save writes the changes. It cannot fail: whoever changes a collection has asked for room.

@@ -180,7 +180,7 @@ func (Requeue) NumSlots() int      { return 1 }
 func (o Requeue) Slot(int) uint16  { return SlotOf(o.Key) }
 func (o Requeue) KeyAt(int) []byte { return o.Key }
 
-func (o Requeue) Check(Limits) *Error { return cmp.Or(checkKey(o.Key), checkDelivery(o.Delivery)) }
+func (o Requeue) Check(l Limits) *Error { return cmp.Or(l.CheckKey(o.Key), checkDelivery(o.Delivery)) }
 
 func (o Requeue) AppendTo(b []byte) []byte { return appendBytes(appendBytes(b, o.Key), o.Delivery) }
 func (r *reader) requeue() Op              { return Requeue{Key: r.bytes("key"), Delivery: r.bytes("delivery")} }

@@ -146,6 +146,8 @@ func growth(s State, o Op) (adds int64, replaces bool) {
 			return text.finish(s), false
 		}
 		return s.Cost(len(o.Key), int(o.Length)), true
+	case CommitString:
+		return o.size(s), true
 	case Emit:
 		return s.Cost(0, o.valueBytes()), false
 	case Replace:

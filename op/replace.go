@@ -34,7 +34,7 @@ func (o Replace) valueBytes() int  { return len(o.Image) }
 
 func (o Replace) removes() bool { return len(o.Image) == 0 && o.Pieces == 0 }
 
-func (o Replace) Check(Limits) *Error {
+func (o Replace) Check(l Limits) *Error {
 	switch {
 	case len(o.Image) > MaxValueLimit:
 		return Invalid("image", "has %d bytes; the limit is %d, so upload it in pieces", len(o.Image), MaxValueLimit)
@@ -43,7 +43,7 @@ func (o Replace) Check(Limits) *Error {
 	case o.Pieces > 0 && len(o.Image) > 0:
 		return Invalid("pieces", "cannot be combined with an image")
 	}
-	return cmp.Or(checkKey(o.Key), CheckClientKey(o.Key))
+	return cmp.Or(l.CheckKey(o.Key), CheckClientKey(o.Key))
 }
 
 func (o Replace) AppendTo(b []byte) []byte {
@@ -71,6 +71,7 @@ func (o Replace) grows(s State) (int64, bool) {
 
 func (o Replace) Apply(s State) Result {
 	im, err := o.image(s)
+	err = cmp.Or(err, im.checkRecords(s))
 	if err != nil {
 		return Fail(err)
 	}

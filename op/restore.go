@@ -37,6 +37,7 @@ func (Refill) Code() Code                 { return CodeRefill }
 func (o Refill) AppendTo(b []byte) []byte { return o.Adopt.AppendTo(appendUint(b, o.Restore)) }
 func (r *reader) refill() Op              { return Refill{r.uint("restore"), r.adopt().(Adopt)} }
 func (o Refill) Apply(s State) Result     { return s.Refill(o) }
+func (o Refill) Check(l Limits) *Error    { return o.check(l) }
 
 // KeyAt names no keys, since nothing changes at them yet.
 func (Refill) KeyAt(int) []byte { return nil }

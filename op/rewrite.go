@@ -41,7 +41,7 @@ func NewPatch(number uint64, old, next []byte) Patch {
 }
 
 func (p *Patch) fits(old []byte) bool {
-	return p.Head <= uint64(len(old)) && p.Tail <= uint64(len(old))-p.Head && p.size() <= maxRecord
+	return p.Head <= uint64(len(old)) && p.Tail <= uint64(len(old))-p.Head && p.size() <= maxLongRecord
 }
 
 func (p *Patch) size() int { return int(p.Head+p.Tail) + len(p.Middle) }
@@ -67,8 +67,8 @@ func (o Rewrite) valueBytes() int {
 	return n
 }
 
-func (o Rewrite) Check(Limits) *Error {
-	return cmp.Or(checkKey(o.Key), CheckClientKey(o.Key), checkTTL(o.TTL), checkAtLeast("deadline", o.Deadline, 0))
+func (o Rewrite) Check(l Limits) *Error {
+	return cmp.Or(l.CheckKey(o.Key), CheckClientKey(o.Key), checkTTL(o.TTL), checkAtLeast("deadline", o.Deadline, 0))
 }
 
 func (o Rewrite) AppendTo(b []byte) []byte {

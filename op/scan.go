@@ -64,8 +64,8 @@ func ScanCursor(slot uint16, after []byte) []byte {
 
 // SplitCursor returns a cursor's slot and the key to go on after.
 func SplitCursor(cursor []byte) (slot uint16, after []byte, err *Error) {
-	if len(cursor) < 2 || len(cursor) > 2+MaxKey {
-		return 0, nil, Invalid("cursor", "has %d bytes; it has 2 to %d", len(cursor), 2+MaxKey)
+	if len(cursor) < 2 || len(cursor) > 2+maxClientKey {
+		return 0, nil, Invalid("cursor", "has %d bytes; it has 2 to %d", len(cursor), 2+maxClientKey)
 	}
 	slot = binary.BigEndian.Uint16(cursor)
 	if slot >= Slots {
@@ -110,19 +110,17 @@ func (o Scan) Slot(i int) uint16 {
 	return first + uint16(i)
 }
 
-func (o Scan) Check(Limits) *Error {
+func (o Scan) Check(l Limits) *Error {
 	first, _, err := SplitCursor(o.Cursor)
 	switch {
 	case err != nil:
 		return err
 	case o.Last < first || o.Last >= Slots:
 		return Invalid("last", "slot %d does not lie between the cursor's, %d, and %d", o.Last, first, Slots-1)
-	case len(o.Prefix) > MaxKey:
-		return Invalid("prefix", "has %d bytes; the limit is %d", len(o.Prefix), MaxKey)
 	case o.Limit < 1 || o.Limit > MaxKeys:
 		return Invalid("limit", "is %d; it must lie between 1 and %d", o.Limit, MaxKeys)
 	}
-	return nil
+	return checkPrefix("prefix", o.Prefix, l)
 }
 
 // Covers reports whether key lies in the scan's range.

@@ -41,7 +41,7 @@ func (o Set) valueBytes() int  { return len(o.Value) + len(o.Cond.Value) }
 func (o Set) AbsoluteDeadline() (key []byte, deadline int64) { return o.Key, o.Deadline }
 
 func (o Set) Check(l Limits) *Error {
-	if err := cmp.Or(checkKey(o.Key), checkValue(o.Value, l)); err != nil {
+	if err := cmp.Or(l.CheckKey(o.Key), checkValue(o.Value, l)); err != nil {
 		return err
 	}
 	if o.KeepTTL && o.TTL != 0 {

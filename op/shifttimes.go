@@ -52,7 +52,9 @@ func shifterOf(kind RecordKind) func(s *recordShift, old Record) {
 		return func(s *recordShift, _ Record) { s.word(0, s.by) } // when it was emitted
 	case OutboxKind, ReaderKind:
 		return func(s *recordShift, _ Record) { s.word(2, s.by) } // when the last event ends, or the lease
-	case GhostKind, ReceiptKind: // the deadline is a constant, or from the sender's clock
+	case GhostKind:
+		return (*recordShift).ghost
+	case ReceiptKind: // the deadline is from the sender's clock
 		return func(s *recordShift, old Record) { s.Deadline = old.Deadline }
 	case ClientLockKind, MediaKind, ClaimKind, AnswerKind, WatchKind, TicketKind, GuardKind, PageKind, InviteKind, FunctionKind,
 		EvictedKind, PieceKind, NamesKind, otherKind:
@@ -68,6 +70,13 @@ func (s *recordShift) word(i int, by int64) {
 	}
 	s.Value = bytes.Clone(s.Value)
 	binary.BigEndian.PutUint64(s.Value[8*i:], uint64(timeshift.Add(int64(wordAt(s.Value, i)), by)))
+}
+
+// ghost keeps the deadline, which is a constant unless the ghost is a draft.
+func (s *recordShift) ghost(old Record) {
+	if _, isDraft := DraftBytes(old); !isDraft {
+		s.Deadline = old.Deadline
+	}
 }
 
 func (s *recordShift) term(Record) {

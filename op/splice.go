@@ -28,7 +28,7 @@ func (o Splice) KeyAt(int) []byte { return o.Key }
 func (o Splice) valueBytes() int  { return len(o.Part) + len(o.Mask) }
 
 func (o Splice) Check(l Limits) *Error {
-	switch err := checkKey(o.Key); {
+	switch err := l.CheckKey(o.Key); {
 	case err != nil:
 		return err
 	case o.Max < 1 || o.Max > int64(l.MaxString()):

@@ -179,6 +179,20 @@ func safeEviction(v recordReader) bool {
 	return ok && s.SafeEviction()
 }
 
+// longRecords returns the setting of this name, see [Records].
+func longRecords(v recordReader) bool {
+	s, ok := v.(interface{ LongRecords() bool })
+	return ok && s.LongRecords()
+}
+
+// recordLimit returns the length of the longest value that all replicas of a group can hold.
+func recordLimit(v recordReader) int {
+	if longRecords(v) {
+		return maxLongRecord
+	}
+	return maxRecord
+}
+
 // GroupSettings are the settings that a group's state machine uses. They change only through its
 // log.
 type GroupSettings struct {
@@ -202,6 +216,8 @@ type GroupSettings struct {
 	// SafeEviction lets the default policy evict keys with a time to live first, and the allkeys policies accept any lock. It needs
 	// Compact. See docs/decisions/0095-eviction-rules.md.
 	SafeEviction bool
+	// LongRecords lets commands in the log store elements of [MaxLongElement] bytes. It needs SafeEviction, and the feature level Transfers.
+	LongRecords bool
 	// Rules need the feature level MemoryRules. Packed does not have them.
 	Rules GroupRules
 }
@@ -216,8 +232,9 @@ const (
 	EvictS3FIFO
 )
 
-// Where [GroupSettings.Packed] has SafeEviction, Compact, the policy, Routine, DensePages, LikeRedis and Corrected.
+// Where [GroupSettings.Packed] has LongRecords, SafeEviction, Compact, the policy, Routine, DensePages, LikeRedis and Corrected.
 const (
+	longRecordsBit  = 1 << 53
 	safeEvictionBit = 1 << 54
 	compactBit      = 1 << 55
 	evictionShift   = 56
@@ -249,6 +266,9 @@ func (s GroupSettings) Packed() int64 {
 	if s.Routine && s.Compact && s.SafeEviction {
 		packed |= safeEvictionBit
 	}
+	if packed&safeEvictionBit != 0 && s.LongRecords {
+		packed |= longRecordsBit
+	}
 	return packed
 }
 
@@ -278,8 +298,13 @@ func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
 	if isSafe {
 		packed -= safeEvictionBit
 	}
+	isLong := isSafe && packed&longRecordsBit != 0
+	if isLong {
+		packed -= longRecordsBit
+	}
 	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like, DensePages: dense, Routine: isRoutine, Compact: isCompact}
 	s.SafeEviction = isSafe
+	s.LongRecords = isLong
 	if policy := packed >> evictionShift; policy > 0 {
 		if policy > int64(rule.NoEviction) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)

@@ -7,15 +7,15 @@ import (
 )
 
 // A long string that is written in parts is stored like a collection: a root record at its key, and pages as attached records. This file
-// has the root, and the limits. pagedstring.go reads and writes the pages. See docs/decisions/0102-paged-strings.md.
+// has the root. pagedstring.go reads and writes the pages. See docs/decisions/0102-paged-strings.md.
 
 const (
 	// longestFlatString is the length in bytes beyond which a write to a part of a string divides it into pages.
 	longestFlatString = 64 << 10
 	// stringPageBytes is how many bytes of a string a page covers. With its key, a page fills a cell of 8 KiB.
 	stringPageBytes = 8<<10 - 32
-	// maxPagedString is the length of the longest string in pages, in bytes.
-	maxPagedString = 64 << 20
+	// maxCompactString is the length of the longest string in pages below the feature level Transfers, in bytes.
+	maxCompactString = 64 << 20
 	// stringRootBytes is the length of an encoded stringRoot.
 	stringRootBytes = treeHead + 8 + 8
 )
@@ -42,7 +42,7 @@ func isStringRoot(value []byte) bool {
 func decodeStringRoot(value []byte) stringRoot {
 	return stringRoot{
 		id:        binary.BigEndian.Uint64(value[1:]),
-		length:    int(min(binary.BigEndian.Uint64(value[treeHead:]), maxPagedString)),
+		length:    int(min(binary.BigEndian.Uint64(value[treeHead:]), MaxLongString)),
 		pageBytes: int64(binary.BigEndian.Uint64(value[treeHead+8:])),
 	}
 }
@@ -61,15 +61,6 @@ func (r Record) Length() int {
 		return decodeStringRoot(r.Value).length
 	}
 	return len(r.Value)
-}
-
-// MaxString returns the length in bytes up to which writes to its parts can grow a string that is not protected. That is MaxValue, unless
-// MaxValue is as high as a message allows.
-func (l Limits) MaxString() int {
-	if l.MaxValue == MaxValueLimit && l.has(Compact) {
-		return maxPagedString
-	}
-	return l.MaxValue
 }
 
 // getsPages reports whether a write to a part of a flat string, or of none, divides it into pages. length is the new one. A protected

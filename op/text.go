@@ -33,7 +33,7 @@ func (o Element) onPagedText(v recordReader, verb *collection.Verb, text *pagedS
 
 // applyToPages does a command that writes on a string that is in pages, or gets them. old is the record at Key.
 func (o Element) applyToPages(s State, verb *collection.Verb, old Record) Result {
-	if err := checkReach(verb, o.Args, maxPagedString); err != nil {
+	if err := checkReach(verb, o.Args, MaxLongString); err != nil {
 		return Fail(err)
 	}
 	text := draftString(s, o.Key, old)

@@ -28,14 +28,14 @@ func (o Upload) Slot(int) uint16  { return SlotOf(o.Key) }
 func (o Upload) KeyAt(int) []byte { return o.Key }
 func (o Upload) valueBytes() int  { return len(o.Piece) }
 
-func (o Upload) Check(Limits) *Error {
+func (o Upload) Check(l Limits) *Error {
 	switch {
 	case o.Number >= maxUploads:
 		return Invalid("number", "is %d; the limit is %d", o.Number, maxUploads-1)
 	case len(o.Piece) > pieceBytes:
 		return Invalid("piece", "has %d bytes; the limit is %d", len(o.Piece), pieceBytes)
 	}
-	return cmp.Or(checkKey(o.Key), CheckClientKey(o.Key))
+	return cmp.Or(l.CheckKey(o.Key), CheckClientKey(o.Key))
 }
 
 func (o Upload) AppendTo(b []byte) []byte {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/ringraft/ringraft/op"
 )
 
 // With max-bytes auto, the groups' limits follow from the map: from each node's room, and the shares that it holds. The map does not know
@@ -201,4 +203,9 @@ func (l layout) underMaxMemory(shares int64) int64 {
 		return MaxCapacity
 	}
 	return min(scale(l.maxMemory, l.largest, shares), math.MaxInt64/2)
+}
+
+// Limits returns the limits of the cluster's operations, with those of keys, strings and elements.
+func (m Map) Limits() op.Limits {
+	return op.Limits{MaxValue: int(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Hash: m.Hash}
 }

@@ -16,7 +16,7 @@ type attachedRecords struct {
 	locks    int64
 	media    int64
 	evicted  int64     // logical bytes of the lists of evicted keys
-	pieces   int64     // logical bytes of the pieces of staged transactions
+	pieces   int64     // logical bytes of the pieces of staged transactions, and of the pages of drafts
 	ofGroup  int64     // logical bytes of the records of op.TermKind
 	rationed op.Ration // logical bytes
 
@@ -57,6 +57,9 @@ func (n *attachedRecords) count(key []byte, it *lru.Item, sign int64) {
 		n.clock.count(key, it, sign)
 	case op.PieceKind:
 		n.pieces += sign * cost
+	case op.GhostKind:
+		pages, _ := op.DraftBytes(record(*it))
+		n.pieces += sign * pages
 	case op.DeliveryKind:
 		n.deliveries.count(key, it, sign)
 	}

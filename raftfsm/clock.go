@@ -99,7 +99,7 @@ func (s *state) timedKeys() (keys []rankedKey) {
 	collect := func(r lru.Ref) {
 		kind := op.RecordKind(r.Kind)
 		lastingString := kind == op.ValueKind && r.Deadline == 0
-		if !lastingString && kind != op.PageKind && kind != op.GhostKind {
+		if !lastingString && kind != op.PageKind && (kind != op.GhostKind || isDraft(&r.Item)) {
 			keys = append(keys, rankedKey{r.Stamp, bytes.Clone(r.Key)})
 		}
 	}

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -81,6 +82,8 @@ func (s *state) Refill(o op.Refill) op.Result {
 		return op.Result{Unmet: true}
 	case c.logged():
 		return s.logRefill(c, o.Adopt)
+	case slices.ContainsFunc(o.Records, isContinued): // no snapshot has the parts
+		return op.Fail(op.Invalid("restore", "began before the cluster was upgraded; run it again"))
 	}
 	return c.state.adopt(o.Adopt)
 }
@@ -147,6 +150,7 @@ func (s *state) succeedBy(next *state, own []lru.Ref, freshIDs bool) *state {
 	next.setSettings(s.settings)
 	next.partitions.keepTraffic(s.partitions.list)
 	next.feed, next.counts = s.feed, s.counts
+	next.continued = nil
 	if freshIDs {
 		next.skipIDs(next.time, next.raiseVersions(next.time))
 	}

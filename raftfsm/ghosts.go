@@ -9,9 +9,8 @@ import (
 
 // When a collection goes, a ghost stays as long as it has pages. Its deadline is long past, so whatever removes
 // expired records comes to it, and takes some pages each time: nobody waits for a million elements to be removed.
-
-// ghostDeadline is before that of any other record.
-const ghostDeadline = 1
+//
+// A ghost with a later deadline is a draft, see [op.DraftString].
 
 // ghostPages is how many pages go at a time.
 const ghostPages = 16
@@ -40,5 +39,10 @@ func (s *state) setGhost(slot uint16, key, ghost []byte) {
 		s.change(expired, &old, lru.Item{})
 		return
 	}
-	s.change(stored, &old, lru.Item{Value: ghost, Deadline: ghostDeadline, Kind: uint8(op.GhostKind), Protected: true})
+	s.change(stored, &old, lru.Item{Value: ghost, Deadline: op.GhostDeadline, Kind: uint8(op.GhostKind), Protected: true})
+}
+
+func isDraft(it *lru.Item) bool {
+	_, draft := op.DraftBytes(record(*it))
+	return draft && it.Kind == uint8(op.GhostKind)
 }

@@ -1,6 +1,9 @@
 package raftfsm
 
-import "github.com/ringraft/ringraft/lru"
+import (
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
 
 // A scan with summaries tells the sizes of keys and of the group, so that an undo can check for room. See op.Summary.
 
@@ -11,6 +14,6 @@ func (v *view) Cost(key, value int) int64 { return lru.Cost(key, value) }
 func (v *view) Occupancy() (bytes int64, shrinking bool) {
 	s := v.state
 	next, expires := s.cache.NextDeadline()
-	hasGhosts := expires && next.Deadline == ghostDeadline
+	hasGhosts := expires && next.Deadline == op.GhostDeadline
 	return s.committedBytes(), hasGhosts || s.flushed != nil || s.foreign()
 }

@@ -9,7 +9,8 @@ import (
 // With the setting Routine, a group may be over its limit in three ways. Without it, all of them are 0.
 //
 //   - A write that empties the group has an overdraft, see [op.Overdraft].
-//   - Pending writes evict nothing, because they may still be refused. These are the pieces of staged transactions, and prepared parts.
+//   - Pending writes evict nothing, because they may still be refused. These are the pieces of staged transactions, drafts of strings, and
+//     prepared parts.
 //   - Sessions and decisions have some room of their own. They evict only when the next record is stored. With the setting
 //     Compact, so do the few records that elections, splits and restores store.
 
@@ -79,8 +80,8 @@ func (s *state) needsNoRoom(kind op.RecordKind) bool {
 	return s.freeing || kind == op.TermKind && s.Compact()
 }
 
-// roomForPiece bounds the staged transactions. Whether one of them fits is known only when it is applied.
-func (s *state) roomForPiece(cost int64) *op.Error {
+// RoomForPieces bounds the staged transactions and drafts. Whether one of them fits is known only when it is applied.
+func (s *state) RoomForPieces(cost int64) *op.Error {
 	most := max(s.settings.MaxBytes, s.committedBytes()) + extraPieceRoom
 	if s.removeEndedUntil(func() bool { return s.attached.pieces+cost <= most }) {
 		return nil

@@ -1,7 +1,9 @@
 package raftfsm
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -18,6 +20,8 @@ type refillLog struct {
 	time     int64            // of the group when the restore began
 	bytes    int64            // logical, of the records
 	commands []position
+	// continued is how many bytes of a continued record each slot has got.
+	continued map[uint16]int
 }
 
 // position is that of a command in the log.
@@ -32,7 +36,7 @@ const unlimited = 1 << 50
 func (s *state) newRefillLog() *refillLog {
 	settings := s.refillSettings()
 	settings.MaxBytes = unlimited
-	return &refillLog{hash: s.slotHash, settings: settings, time: s.time}
+	return &refillLog{hash: s.slotHash, settings: settings, time: s.time, continued: map[uint16]int{}}
 }
 
 func (l *refillLog) emptyState() *state {
@@ -55,8 +59,17 @@ func (c *coming) bytesInMemory() int64 {
 // logRefill notes the command being applied. Its result does not depend on whether the new state is in memory.
 func (s *state) logRefill(c *coming, records op.Adopt) op.Result {
 	bytes := c.log.bytes
+	length := c.log.continued[records.OnSlot]
 	for _, r := range records.Records {
-		bytes += lru.Cost(len(r.Key), len(r.Value))
+		bytes += int64(len(r.Value))
+		length += len(r.Value)
+		if length > lru.MaxLongValue {
+			return op.Fail(op.Invalid("value", "has over %d bytes; the limit is %d", length, lru.MaxLongValue))
+		}
+		if !r.Continued {
+			bytes += lru.Cost(len(r.Key), 0)
+			length = 0
+		}
 	}
 	if limit := s.settings.MaxBytes; bytes > limit+limit/marginShare {
 		return op.Fail(&op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
@@ -64,6 +77,7 @@ func (s *state) logRefill(c *coming, records op.Adopt) op.Result {
 	}
 	if len(records.Records) > 0 || records.Last {
 		c.log.bytes = bytes
+		c.log.continued[records.OnSlot] = length
 		c.log.commands = append(c.log.commands, position{s.feed.next.Index, s.command})
 		if c.state != nil {
 			c.state.adopt(records)
@@ -74,8 +88,31 @@ func (s *state) logRefill(c *coming, records op.Adopt) op.Result {
 
 func (s *state) adopt(records op.Adopt) op.Result {
 	defer s.endCommand()
+	records.Records = s.joinContinued(records.OnSlot, records.Records)
 	return records.Apply(s)
 }
+
+// joinContinued keeps the values of continued records. It returns the other records, with their whole values.
+func (s *state) joinContinued(slot uint16, records []op.Adopted) (whole []op.Adopted) {
+	if s.continued[slot] == nil && !slices.ContainsFunc(records, isContinued) {
+		return records
+	}
+	if s.continued == nil {
+		s.continued = map[uint16][][]byte{}
+	}
+	for _, r := range records {
+		if r.Continued {
+			s.continued[slot] = append(s.continued[slot], bytes.Clone(r.Value))
+			continue
+		}
+		r.Value = slices.Concat(append(s.continued[slot], r.Value)...)
+		delete(s.continued, slot)
+		whole = append(whole, r)
+	}
+	return whole
+}
+
+func isContinued(r op.Adopted) bool { return r.Continued }
 
 // UseLog gives the state machine a function that returns an applied entry. Call it before the first entry. Without it, the records of a
 // restore always stay in memory.

@@ -92,7 +92,7 @@ func (s *state) makeRoom(old *lru.Ref, r op.Record) *op.Error {
 	}
 	cost := lru.Cost(len(old.Key), len(r.Value))
 	if s.Routine() && op.KindOf(old.Key) == op.PieceKind {
-		return s.roomForPiece(cost)
+		return s.RoomForPieces(cost)
 	}
 	var freed, freedFixed int64
 	if old.Stamp != 0 {
@@ -147,20 +147,22 @@ func (s *state) expireNext() bool {
 		return false
 	}
 	switch {
+	case ownsPages(&next.Item) && s.Locked(next.Key):
+		s.prolong(next.Key)
 	case next.Kind == uint8(op.GhostKind):
 		s.removePages(next)
-	case next.Kind == uint8(op.TreeKind) && s.Locked(next.Key):
-		s.prolong(next.Key)
 	default:
 		s.change(expired, &next, lru.Item{})
 	}
 	return true
 }
 
-// prolong lets a collection that would end now live a moment longer. A transaction over several groups has locked it, and may
-// have prepared a change of some of its pages.
+func ownsPages(it *lru.Item) bool { return it.Kind == uint8(op.TreeKind) || isDraft(it) }
+
+// prolong lets a collection or a draft that would end now live a moment longer. A transaction over several groups has locked it, and may
+// have prepared a change that needs its pages.
 func (s *state) prolong(key []byte) {
-	if r := s.ref(s.slotHash.SlotOf(key), key); r.Kind == uint8(op.TreeKind) && past(r.Deadline, s.time) {
+	if r := s.ref(s.slotHash.SlotOf(key), key); ownsPages(&r.Item) && past(r.Deadline, s.time) {
 		s.change(amended, &r, lru.Item{Deadline: s.time + lockedLonger, Kind: r.Kind, Protected: r.Protected})
 	}
 }

@@ -74,6 +74,11 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 	if !quiet {
 		items = make([]op.Item, len(p.Effects))
 	}
+	for _, key := range p.Keys {
+		if op.KindOf(key) == op.GhostKind { // it is no longer locked, so an earlier effect could remove its pages
+			s.prolong(key)
+		}
+	}
 	for i, e := range p.Effects {
 		it := op.Item{Key: e.Key}
 		if e.Record.Tree {

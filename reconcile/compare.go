@@ -106,8 +106,8 @@ func (c *Comparison) compare(ctx context.Context, m matcher, list iter.Seq2[Reco
 // check refuses what can be no key under the prefix.
 func (c *Comparison) check(key string) error {
 	switch {
-	case len(key) == 0 || len(key) > op.MaxKey:
-		return op.Invalid("key", "has %d bytes; it must have 1 to %d", len(key), op.MaxKey)
+	case len(key) == 0 || len(key) > op.MaxLongKey:
+		return op.Invalid("key", "has %d bytes; it must have 1 to %d", len(key), op.MaxLongKey)
 	case !strings.HasPrefix(key, c.Prefix):
 		return op.Invalid("key", "%.64q does not start with the prefix %.64q", key, c.Prefix)
 	}

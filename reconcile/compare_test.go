@@ -168,7 +168,7 @@ func TestALineThatCannotBeReadEndsTheComparison(t *testing.T) {
 		want string
 	}{
 		"another prefix": {listOf([]reconcile.Record{{Key: "order/1"}}), `"order/1" does not start with the prefix "pay/"`},
-		"a long key":     {listOf([]reconcile.Record{{Key: "pay/" + strings.Repeat("k", op.MaxKey)}}), "it must have 1 to 4096"},
+		"a long key":     {listOf([]reconcile.Record{{Key: "pay/" + strings.Repeat("k", op.MaxLongKey)}}), "it must have 1 to 32768"},
 		"a broken line":  {reconcile.JSONLines(strings.NewReader("{\"key\":\"pay/1\",\"value\":\"\"}\n{"), reconcile.Format{}), "line 2"},
 	} {
 		comparison := reconcile.Comparison{Client: c, Prefix: "pay/"}

@@ -122,6 +122,8 @@ func open(cfg Config, given parts) (*Node, error) {
 		requests: reqlog.New(),
 	}
 	n.places = stream.NewPlaces(cmp.Or(given.places, countPlaces(openFiles(), cfg.ClientMemory)), n.log)
+	n.places.AllowUpTo(mostClients(openFiles()), n.budgetExtraPlaces)
+	n.memory.Spare = n.spareMemory
 	n.hung, n.hang = context.WithCancelCause(context.Background())
 	n.ctx, n.end = context.WithCancelCause(n.hung)
 	switch {
@@ -272,9 +274,11 @@ func (n *Node) HTTP() string { return n.cfg.HTTP }
 // Admin returns the address on which the node listens for health checks, metrics and profiles, or "" if it does not.
 func (n *Node) Admin() string { return n.cfg.Admin }
 
-// MemoryHeld returns how many bytes of memory are reserved for data. A process that runs nothing
+// MemoryHeld returns how many bytes of memory are reserved for data, and lent to clients. A process that runs nothing
 // but a node can base its [runtime/debug.SetMemoryLimit] on it.
-func (n *Node) MemoryHeld() int64 { return n.shard.MemoryHeld() }
+func (n *Node) MemoryHeld() int64 {
+	return n.shard.MemoryHeld() + n.memory.Lent() + n.extraPlaceMemory()
+}
 
 // ReloadCertificates reads the certificates now, and logs the outcome. Open connections stay. A node also finds new files by itself.
 func (n *Node) ReloadCertificates() {

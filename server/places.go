@@ -1,26 +1,53 @@
 package server
 
 import (
+	"math"
+
 	"golang.org/x/sys/unix"
 
 	"github.com/ringraft/ringraft/internal/budget"
 )
 
 const (
-	// mostPlaces is the maximum number of connections for all clients of a node together.
+	// mostPlaces is the maximum number of connections for all clients of a node together, unless maxclients is set.
 	mostPlaces = 10_000
 	// placeMemory is how many bytes of Config.ClientMemory there must be for each connection.
 	placeMemory = 64 << 10
 	// ownFiles is how many files a node with a few groups needs for itself.
 	ownFiles = 64
+	// reservedFiles is how many files maxclients must leave, unless that is more than half of them.
+	reservedFiles = 2048
 )
 
 // newBudget returns the memory limit for clients. A quarter of Config.ClientMemory is for garbage.
 func newBudget(clientMemory int64) *budget.Budget {
-	b := budget.New(clientMemory / 4 * 3)
+	b := budget.New(budgetLimit(clientMemory))
 	b.Garbage = clientMemory / 4
 	return b
 }
+
+func budgetLimit(clientMemory int64) int64 { return clientMemory / 4 * 3 }
+
+// budgetExtraPlaces gives memory to the connections that only maxclients allows.
+func (n *Node) budgetExtraPlaces(taken int) {
+	n.memory.SetLimits(budgetLimit(n.cfg.ClientMemory+int64(taken)*placeMemory), 0)
+}
+
+// extraPlaceMemory returns how many bytes these have.
+func (n *Node) extraPlaceMemory() int64 { return n.memory.Limit() - budgetLimit(n.cfg.ClientMemory) }
+
+// spareMemory returns how many bytes clients may borrow for long values: what the records leave of their share. A node that does not know its
+// memory lends twice the limit of its records.
+func (n *Node) spareMemory() int64 {
+	shares := n.cfg.shares()
+	if shares.Total == 0 {
+		return 2 * n.shard.Map().MaxMemory()
+	}
+	return shares.Records - n.shard.MemoryHeld()
+}
+
+// mostClients returns the highest value of maxclients, if the process may open so many files.
+func mostClients(files uint64) int { return int(min(files-min(files, reservedFiles), math.MaxInt32)) }
 
 func openFiles() uint64 {
 	var files unix.Rlimit

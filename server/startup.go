@@ -22,9 +22,6 @@ func NewWithPlan(cfg Config, plan startup.Plan) (*Node, error) {
 	if plan.NoPeerPort {
 		given.fabric = peer.NewFabric()
 	}
-	if plan.MaxClients > 0 {
-		given.places = min(plan.MaxClients, countPlaces(openFiles(), cfg.shares().Clients))
-	}
 	n, err := open(cfg, given)
 	if err != nil {
 		return nil, err

@@ -77,6 +77,9 @@ func admit(m *placement.Map, req op.Request) *op.Error {
 	if err := req.Check(); err != nil {
 		return err
 	}
+	if len(req.Raw) > op.MaxMessage && op.WriteSize(req.Op) > op.MaxValueLimit && !spansGroups(req.Op) {
+		return op.Invalid("request", "has %d bytes; the limit is %d, unless it is a transaction", len(req.Raw), op.MaxMessage)
+	}
 	if o, ok := req.Op.(op.Follow); ok && o.Prefix && req.Epoch < m.Divided {
 		return &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "the map is too old to know all groups of the prefix"}
 	}
@@ -88,6 +91,11 @@ func admit(m *placement.Map, req op.Request) *op.Error {
 		}
 	}
 	return op.Check(req.Op, op.Limits{MaxValue: maxValue(m), Features: m.FeatureLevel, Hash: m.Hash})
+}
+
+func spansGroups(o op.Op) bool {
+	txn, ok := o.(op.Txn)
+	return ok && txn.Spans()
 }
 
 // movedSince reports whether a split may have moved a slot after an epoch. A caller with that epoch's map would mistake the new

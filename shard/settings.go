@@ -11,7 +11,7 @@ func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 		MaxBytes: m.MaxBytesOf(g.id), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
 		Corrected: m.FeatureLevel >= op.Corrections, LikeRedis: m.FeatureLevel >= op.LikeRedis,
 		DensePages: m.FeatureLevel >= op.DensePages, Routine: m.FeatureLevel >= op.Routine, Compact: m.FeatureLevel >= op.Compact,
-		SafeEviction: m.FeatureLevel >= op.SafeEviction,
+		SafeEviction: m.FeatureLevel >= op.SafeEviction, LongRecords: m.FeatureLevel >= op.Transfers,
 	}
 	have := g.fsm.Settings()
 	if want.Epoch <= have.Epoch {

@@ -21,6 +21,8 @@ const (
 	touchBytes = 256 << 10
 	// touchQueue is how many touches may wait. Newer ones are dropped.
 	touchQueue = 8192
+	// longKeyQueue is that for a key of over op.MaxKey bytes. So these take no more memory than others can.
+	longKeyQueue = touchQueue * op.MaxKey / op.MaxLongKey
 )
 
 // touches is a queue of keys that were read and would be evicted soon. A follower sends them to the
@@ -47,7 +49,8 @@ func (t *touches) add(key []byte) {
 	defer t.mu.Unlock()
 	switch {
 	case len(t.queue) >= touchQueue: // the key is dropped, but the queue must still be sent
-	case len(key) > op.MaxKey || t.known[string(key)]:
+	case len(key) > op.MaxKey && len(t.queue) >= longKeyQueue: // the same
+	case len(key) > 2*op.MaxLongKey || t.known[string(key)]:
 		return
 	default:
 		t.known[string(key)] = true

@@ -68,7 +68,7 @@ func TestLongKeysDoNotSwellAnEntry(t *testing.T) {
 	for i := range 200 {
 		long = append(long, fmt.Appendf(nil, "%0*d", op.MaxKey, i))
 	}
-	addAll(q, append(long, make([]byte, op.MaxKey+1)))
+	addAll(q, append(long, make([]byte, 2*op.MaxLongKey+1)))
 	left := 0
 	for taken := q.take(op.MaxKeys); len(taken) > 0; taken = q.take(op.MaxKeys) {
 		if n := len(taken) * op.MaxKey; n > touchBytes {

@@ -17,24 +17,30 @@ func generalProbes() map[string][]probe {
 			{forms: allForms, try: func(c *session, n int) error { return c.try("SET", key+text(n-len(key)), 1) }},
 			{forms: allForms, try: func(c *session, n int) error { return c.try("HGET", text(n-len(key))+key, 1) }},
 		},
-		"value or element": {
-			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.try("SET", key, text(n)) }},
-			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "HSET", key, "field", text(n)) }},
+		"string or bitmap": {
+			{cost: vast, try: longString},
+			{forms: allForms, try: func(c *session, n int) error {
+				c.must("SETRANGE", key, n-2, "x")
+				return c.expect(n, "APPEND", key, "x")
+			}},
 		},
-		"bitmap, or other string that is written in parts": {
-			{forms: allForms, try: func(c *session, n int) error { return c.expect(n, "SETRANGE", key, n-1, "x") }},
-			{forms: allForms, try: func(c *session, n int) error { return c.expect(0, "SETBIT", key, 8*n-1, 1) }},
-		},
+		"element": {{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "HSET", key, "field", text(n)) }}},
+		"entry of a stream, with all its fields": {{cost: huge, forms: allForms, overhead: 1 << 10, try: func(c *session, n int) error {
+			return c.try("XADD", key, "*", "a", text(n/2), "b", text(n-n/2))
+		}}},
+		"value": {{cost: heavy, try: func(c *session, n int) error {
+			return c.txn(client.Txn{Then: []client.Op{client.SetOp(key, []byte(text(n)))}})
+		}}},
 		"member of a set or sorted set": {
-			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "ZADD", key, 1, text(n)) }},
-			{cost: huge, forms: allForms, try: longMembers},
+			{cost: huge, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "ZADD", key, 1, text(n)) }},
+			{cost: vast, try: longMembers},
 		},
 		"hash field with its value, if the name has over 5 MiB": {
-			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "HSET", key, text(n-1), 1) }},
+			{cost: huge, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "HSET", key, text(n-1), 1) }},
 		},
 		"name of a consumer or consumer group": {
-			{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.try("XGROUP", "CREATE", key, text(n), 0, "MKSTREAM") }},
-			{cost: heavy, forms: allForms, try: func(c *session, n int) error {
+			{cost: huge, forms: allForms, try: func(c *session, n int) error { return c.try("XGROUP", "CREATE", key, text(n), 0, "MKSTREAM") }},
+			{cost: huge, forms: allForms, try: func(c *session, n int) error {
 				if err := c.try("XGROUP", "CREATE", key, "group", 0, "MKSTREAM"); err != nil {
 					return err
 				}
@@ -55,9 +61,15 @@ func generalProbes() map[string][]probe {
 	}
 }
 
-// longMembers fills inner pages with long keys. A node without a replica gets them in messages.
+func longString(c *session, n int) error {
+	c.must("CONFIG", "SET", "max-bytes", 2*n)
+	return c.oversized("SET", key, text(n))
+}
+
+// longMembers fills inner pages with long keys.
 func longMembers(c *session, n int) error {
 	const members = 3
+	c.must("CONFIG", "SET", "max-bytes", 16*n)
 	for i := range members {
 		if err := c.expect(1, "SADD", key, text(n-1)+fmt.Sprint(i)); err != nil {
 			return err

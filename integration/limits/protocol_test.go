@@ -14,7 +14,14 @@ func protocolProbes() map[string][]probe {
 		"command": {{cost: heavy, overhead: 4 << 10, try: func(c *session, n int) error {
 			return c.oversized(append([]any{"SREM", key}, pieces(n, 4*mib)...)...)
 		}}},
-		"argument": {{cost: heavy, try: func(c *session, n int) error { return c.oversized("EVAL", "return #ARGV[1]", 0, text(n)) }}},
+		"argument": {{cost: vast, try: func(c *session, n int) error {
+			c.must("CONFIG", "SET", "max-bytes", 4*n)
+			return c.oversized("EVAL", "return #ARGV[1]", 0, text(n))
+		}}},
+		"long values in a command, `MULTI` or reply": {{cost: vast, try: func(c *session, n int) error {
+			c.must("CONFIG", "SET", "max-bytes", 4*n)
+			return c.oversized("EVAL", "return #ARGV", 0, text(n/2), text(n/4), text(n-n/2-n/4))
+		}}},
 		"arguments of a command": {{cost: heavy, try: func(c *session, n int) error {
 			return c.oversized(repeated([]any{"SREM", key}, n-2, "x")...)
 		}}},

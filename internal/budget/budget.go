@@ -30,6 +30,11 @@ type Budget struct {
 	// first use.
 	Whose string
 
+	// Spare returns how many bytes can be lent for long values, see loans.go. nil lends none. Set it before the first use.
+	Spare func() int64
+
+	lending  sync.Mutex // held while a loan is granted
+	lent     atomic.Int64
 	limit    atomic.Int64
 	used     atomic.Int64
 	returned atomic.Int64 // large pieces of memory that were not collected yet
@@ -69,10 +74,14 @@ type Account struct {
 	ended  atomic.Bool   // end is called, or about to be
 	over   chan struct{} // closed when ended is set
 
-	mu     sync.Mutex
-	held   atomic.Int64 // changes under mu
-	shared *Budget      // that it has joined, or nil
-	closed bool
+	// credit is how many of the held bytes may be borrowed. It outlasts a loan, because a value passes from one part to the next.
+	credit atomic.Int64
+
+	mu       sync.Mutex
+	held     atomic.Int64 // changes under mu
+	borrowed atomic.Int64 // the part of held that is on loan; changes under mu
+	shared   *Budget      // that it has joined, or nil
+	closed   bool
 }
 
 // Open returns a new account. If the budget is used up, and this account holds most, the budget
@@ -91,14 +100,17 @@ func (b *Budget) Open(end func(reason string)) *Account {
 // Add charges n more bytes, or returns -n bytes. It does not block. Call it before you take the
 // memory. A nil account has no limit.
 func (a *Account) Add(n int64) {
-	if a == nil || n == 0 {
-		return
+	if a != nil && n != 0 {
+		a.add(n)
 	}
+}
+
+func (a *Account) add(n int64) {
 	a.mu.Lock()
-	a.held.Add(n)
+	lent := a.updateLoanLocked(a.held.Add(n))
 	shared := a.shared
 	a.mu.Unlock()
-	a.budget.charge(n)
+	a.budget.charge(n - lent)
 	shared.charge(n)
 }
 
@@ -239,7 +251,7 @@ func (a *Account) Close() {
 	defer a.mu.Unlock()
 	a.closed = true
 	held := a.held.Swap(0)
-	a.budget.leave(a, held)
+	a.budget.leave(a, held+a.updateLoanLocked(0))
 	a.shared.leave(a, held)
 	a.shared = nil
 }
@@ -268,6 +280,9 @@ func (b *Budget) endLargest() (largest *Account, held int64) {
 			continue
 		}
 		n := a.held.Load()
+		if a.budget == b {
+			n = a.charged()
+		}
 		left += n
 		if a.end != nil && n > held {
 			largest, held = a, n

@@ -148,19 +148,19 @@ func (c *checker) checkShard(ctx context.Context, s shard) (*Report, error) {
 	c.libraries.add(s.Address, texts)
 	c.policies = append(c.policies, all["maxmemory_policy"])
 	c.flushes += all.number("cmdstat_flushall") + all.number("cmdstat_flushdb")
-	keys := &sample{Report: r, source: source, scope: s.scope, inventory: c.inventory, maxValue: c.maxValue(), limits: operandLimits()}
+	keys := &sample{Report: r, source: source, scope: s.scope, inventory: c.inventory, sizes: c.limits(), limits: operandLimits()}
 	return r, keys.take(ctx, all, c.keys)
 }
 
-func (c *checker) maxValue() int {
+func (c *checker) limits() op.Limits {
 	if c.target == nil {
-		return op.MaxValueLimit
+		return op.Limits{MaxValue: op.MaxValueLimit}
 	}
-	return c.target.maxValue()
+	return c.target.placed.Limits()
 }
 
 func (c *checker) checkLibraries(ctx context.Context) {
-	for _, err := range checkLibraries(ctx, c.libraries.texts(), c.maxValue()) {
+	for _, err := range checkLibraries(ctx, c.libraries.texts(), c.limits().MaxValue) {
 		c.problem("%v", err)
 	}
 	if err := c.libraries.checkConflicts(ctx); err != nil {

@@ -24,7 +24,7 @@ func TestCheckFindsWhatWouldStopFollow(t *testing.T) {
 	wantTexts(t, problemsOf(source, nil), "[]")
 
 	source.do("FUNCTION", "LOAD", libraryNamed("large")+strings.Repeat(" ", 2<<20))
-	source.do("SET", strings.Repeat("k", op.MaxKey+1), 1)
+	source.do("SET", strings.Repeat("k", op.MaxLongKey+1), 1)
 	source.do("EVAL", "redis.call('SADD', 'wide', string.rep('x', ARGV[1]))", 0, largeKey)
 	source.do("ACL", "SETUSER", "default", "-replconf")
 	wantTexts(t, problemsOf(source, nil), `name=large" does not load`, "its name has", `"wide" of database 0: it has a value`, "REPLCONF")

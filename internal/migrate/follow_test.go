@@ -23,7 +23,7 @@ import (
 func TestFollowDeletesNothingForASourceThatCannotLoad(t *testing.T) {
 	t.Parallel()
 	source, c := startRedis(t), startCluster(t)
-	source.do("SET", strings.Repeat("k", op.MaxKey+1), 1)
+	source.do("SET", strings.Repeat("k", op.MaxLongKey+1), 1)
 	c.do("FUNCTION", "LOAD", libraryNamed("own"))
 	wantTexts(t, c.follow(Follow{From: source.whole()})(), "not empty", "1 function libraries")
 	c.do("SET", "earlier", 1)

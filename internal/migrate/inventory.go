@@ -37,7 +37,7 @@ func (c *Cluster) newInventory() *inventory {
 // addAll stops at the first part that the cluster would refuse.
 func (inv *inventory) addAll(ctx context.Context, parts dataset) error {
 	return parts(func(p *rdb.Part) error {
-		if err := checkPart(p, inv.cluster.maxValue()); err != nil {
+		if err := checkPart(p, inv.cluster.placed.Limits()); err != nil {
 			return err
 		}
 		inv.add(p)

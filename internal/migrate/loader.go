@@ -58,7 +58,7 @@ func (l *loader) close() {
 }
 
 func (l *loader) store(ctx context.Context, p *rdb.Part) error {
-	switch err := checkPart(p, l.cluster.maxValue()); {
+	switch err := checkPart(p, l.cluster.placed.Limits()); {
 	case err != nil:
 		return err
 	case p.Type == rdb.Library:

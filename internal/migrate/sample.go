@@ -24,7 +24,7 @@ type sample struct {
 	source       *keyspace // with the server's own database numbers
 	scope        scope
 	inventory    *inventory // nil without a cluster
-	maxValue     int
+	sizes        op.Limits
 	read         int64 // keys
 	theirs, ours int64 // their bytes
 	limits       []operandLimit
@@ -107,7 +107,9 @@ func (s *sample) add(ctx context.Context, keys []Key) error {
 			small = append(small, key)
 		case kind == string(rdb.String):
 			s.ours += size
-			s.problem("%v has about %d MiB, and the limit for a string is %d MiB", key, size>>20, op.MaxValueLimit>>20)
+			if size > int64(s.sizes.MaxString()) {
+				s.problem("%v has about %d MiB, and the limit for a string is %d MiB", key, size>>20, s.sizes.MaxString()>>20)
+			}
 		default:
 			s.checkValue(key, s.source.pagedValue(ctx, key, rdb.Type(kind)))
 		}
@@ -144,7 +146,7 @@ func (s *sample) checkValue(key Key, v value) {
 	var kind rdb.Type
 	var bytes, elements int64
 	err := s.scope.mapParts(dataset(v))(func(p *rdb.Part) error {
-		refusal = cmp.Or(refusal, checkPart(p, s.maxValue))
+		refusal = cmp.Or(refusal, checkPart(p, s.sizes))
 		s.ours += cost(p)
 		kind = p.Type
 		bytes += int64(p.Size() + p.Len())

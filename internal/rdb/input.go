@@ -12,8 +12,8 @@ import (
 
 // This file reads the lengths and strings of which a dump is made.
 
-// maxString is the length of the longest string: twice that of the longest value, since a string can have several elements.
-const maxString = 32 << 20
+// maxString is the length of the longest string that a cluster can store.
+const maxString = 512 << 20
 
 var (
 	// ErrCutOff means that the input ends too early.
@@ -40,6 +40,8 @@ type input struct {
 	before int64  // bytes before the window
 	crc    uint64 // of those
 	spare  []byte // memory for strings
+
+	mayUnpack func(length int) bool // may be nil
 }
 
 func (in *input) offset() int64 { return in.before + int64(in.used) }
@@ -145,7 +147,7 @@ func (in *input) skipLengths(n uint64) {
 
 func stringSize(n uint64) int {
 	if n > maxString {
-		fail("a string has %d bytes, more than Ringraft can store; divide or delete it at the source, unless the dump is damaged", n)
+		fail("a string has %d bytes, more than Ringraft can store: the limit is %d; divide or delete it at the source, unless the dump is damaged", n, maxString)
 	}
 	return int(n)
 }
@@ -171,6 +173,9 @@ func (in *input) decompress(b []byte, size int) (text []byte, ok bool) {
 	const mostGain = 88 // three bytes stand for up to 264
 	if size > mostGain*len(b) {
 		return nil, false
+	}
+	if in.mayUnpack != nil && !in.mayUnpack(size) {
+		fail("there is no memory for a string of %d bytes", size)
 	}
 	text = in.room(size)
 	for len(b) > 0 {

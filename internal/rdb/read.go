@@ -174,11 +174,16 @@ var ErrChecksum = errors.New("the payload's checksum is wrong")
 
 // ReadPayload reads what DUMP or FUNCTION DUMP has returned. The parts get the key and the deadline of head, and refer to b.
 func ReadPayload(b []byte, head Part, visit Visitor) error {
+	return ReadPayloadWithin(b, head, nil, visit)
+}
+
+// ReadPayloadWithin is ReadPayload for a caller that bounds its memory. It asks mayUnpack before it unpacks a string of so many bytes.
+func ReadPayloadWithin(b []byte, head Part, mayUnpack func(length int) bool, visit Visitor) error {
 	end := len(b) - 2 - 8
 	if end < 0 || checksum(0, b[:end+2]) != binary.LittleEndian.Uint64(b[end+2:]) {
 		return ErrChecksum
 	}
-	d := &decoder{input: input{window: b[:end]}, visit: visit, version: int(binary.LittleEndian.Uint16(b[end:]))}
+	d := &decoder{input: input{window: b[:end], mayUnpack: mayUnpack}, visit: visit, version: int(binary.LittleEndian.Uint16(b[end:]))}
 	return d.run(func() {
 		if end > 0 && b[0] != opLibrary {
 			d.value(d.byte(), &head)

@@ -26,7 +26,6 @@ type Config struct {
 	ProtectedMode  bool
 	UnixSocket     string
 	UnixSocketPerm fs.FileMode
-	MaxClients     int // 0 without the directive
 	TLS            TLS
 
 	// Settings are those of the cluster, and NodeSettings those of this node. Both have only the given directives, by name.

@@ -106,7 +106,7 @@ func TestIncludesFollowDir(t *testing.T) {
 		}
 	}
 	c, users, err := load("", "--dir", dir, "--include", "*.conf", "--include", "none/*", "--aclfile", "users")
-	if err != nil || c.Port != 2 || c.MaxClients != 1 || len(users) != 1 {
+	if err != nil || c.Port != 2 || c.NodeSettings["maxclients"] != 1 || len(users) != 1 {
 		t.Errorf("got %+v, %v, %v", c, users, err)
 	}
 	_, _, err = load("", "--dir", dir, "--include", "loop")

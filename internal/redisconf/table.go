@@ -28,7 +28,7 @@ func appliedRows() []row {
 		apply("port", "", field(port, func(c *Config) *int { return &c.Port })),
 		apply("unixsocket", "", field(text, func(c *Config) *string { return &c.UnixSocket })),
 		apply("unixsocketperm", "", field(permissions, func(c *Config) *fs.FileMode { return &c.UnixSocketPerm })),
-		apply("maxclients", "it can only lower the [limit](settings.md#client-limits)", field(between(1, math.MaxInt), func(c *Config) *int { return &c.MaxClients })),
+		apply("maxclients", "it is lowered to what `ulimit -n` [allows](settings.md#client-limits)", nodeSetting("maxclients", between(1, math.MaxInt))),
 
 		apply("protected-mode", seeAccess, field(yesOrNo, func(c *Config) *bool { return &c.ProtectedMode })),
 		apply("requirepass", seeAccess, field(text, func(c *Config) *string { return &c.acl.password })),

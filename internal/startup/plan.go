@@ -16,8 +16,6 @@ type Plan struct {
 	AllowRemote bool
 	// NoPeerPort and NoNativePort keep these ports closed. The cluster map still has their addresses.
 	NoPeerPort, NoNativePort bool
-	// MaxClients lowers the limit of connections, unless it is 0.
-	MaxClients int
 	// NodeSettings replace what CONFIG SET has saved on this node, if they differ from the last start.
 	NodeSettings map[string]int64
 	// Listening is called when the ports are open, and Serving when the Steps are done.

@@ -183,11 +183,14 @@ func (a *Acceptor) Open() []Served {
 // Linger discards what the client still sends, until the client closes its end. If the socket were
 // closed with unread bytes, the system would reset the connection, and the client might lose the
 // last message.
-func Linger(conn net.Conn) {
+func Linger(conn net.Conn) { LingerFor(conn, LingerTimeout) }
+
+// LingerFor is Linger with another time limit.
+func LingerFor(conn net.Conn, limit time.Duration) {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok && half.CloseWrite() != nil {
 		return
 	}
-	if conn.SetReadDeadline(time.Now().Add(LingerTimeout)) == nil {
+	if conn.SetReadDeadline(time.Now().Add(limit)) == nil {
 		_, _ = io.Copy(polite{}, conn) // ends by its deadline, if not by the client
 	}
 }

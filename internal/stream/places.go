@@ -13,10 +13,13 @@ import (
 // If all places are taken, a new connection replaces an idle one. If none is idle, the new
 // connection is refused.
 type Places struct {
-	limit  int
+	usual  int // the first limit
+	most   int // the highest one
 	logger *slog.Logger
+	extra  func(taken int) // see AllowUpTo; may be nil
 
 	mu    sync.Mutex
+	limit int
 	taken map[Holder]struct{}
 	full  bool // the log says so
 }
@@ -32,11 +35,41 @@ type Holder interface {
 
 // NewPlaces returns places for limit connections, at least one.
 func NewPlaces(limit int, logger *slog.Logger) *Places {
-	return &Places{limit: limit, logger: logger, taken: map[Holder]struct{}{}}
+	return &Places{usual: limit, most: limit, limit: limit, logger: logger, taken: map[Holder]struct{}{}}
 }
 
 // Limit returns the number of places.
-func (p *Places) Limit() int { return p.limit }
+func (p *Places) Limit() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.limit
+}
+
+// AllowUpTo lets SetLimit raise the limit. extra gets each change of how many places are taken beyond the first limit, and must not block.
+// Call it before the first use.
+func (p *Places) AllowUpTo(most int, extra func(taken int)) {
+	p.most = max(most, p.usual)
+	p.extra = extra
+}
+
+// Most returns the highest limit.
+func (p *Places) Most() int { return p.most }
+
+// SetLimit changes the number of places, up to Most. Connections that have one keep it.
+func (p *Places) SetLimit(limit int) {
+	if limit > p.most {
+		p.logger.Warn("maxclients is lowered, because the process may open too few files; raise ulimit -n", "wanted", limit, "maxclients", p.most)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.limit = min(limit, p.most)
+}
+
+func (p *Places) reportExtraLocked() {
+	if p.extra != nil && len(p.taken) >= p.usual {
+		p.extra(len(p.taken) - p.usual)
+	}
+}
 
 // Taken returns how many are taken.
 func (p *Places) Taken() int {
@@ -53,7 +86,7 @@ func (p *Places) Take(g Holder) bool {
 		idle := p.idlestLocked()
 		if !p.full {
 			p.full = true
-			p.logger.Warn("too many connections: closing idle ones and refusing new ones. Look for connection leaks, or raise ulimit -n", "places", p.limit)
+			p.logger.Warn("too many connections: closing idle ones and refusing new ones. Look for connection leaks, or raise maxclients and ulimit -n", "places", p.limit)
 		}
 		if idle == nil {
 			return false
@@ -62,6 +95,7 @@ func (p *Places) Take(g Holder) bool {
 		idle.GiveWay()
 	}
 	p.taken[g] = struct{}{}
+	p.reportExtraLocked()
 	return true
 }
 
@@ -70,6 +104,7 @@ func (p *Places) Leave(g Holder) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.taken, g)
+	p.reportExtraLocked()
 	if p.full && len(p.taken) <= p.limit*7/8 { // not at the first one: the log would have a line for each client
 		p.full = false
 		p.logger.Info("accepting connections again", "places", p.limit, "taken", len(p.taken))

@@ -114,3 +114,25 @@ func TestTheSystemTellsHowLongASocketIsSilent(t *testing.T) {
 		t.Error("a pipe, of which the system knows nothing, is silent")
 	}
 }
+
+func TestTheLimitCanBeSet(t *testing.T) {
+	t.Parallel()
+	p := NewPlaces(2, slog.New(slog.DiscardHandler))
+	extra := 0
+	p.AllowUpTo(4, func(taken int) { extra = taken })
+	p.SetLimit(9)
+	var holders []*idleHolder
+	for g := new(idleHolder); p.Take(g); g = new(idleHolder) {
+		holders = append(holders, g)
+	}
+	if len(holders) != 4 || extra != 2 {
+		t.Fatalf("%d places are taken, %d of them extra; want 4 and 2", len(holders), extra)
+	}
+	p.SetLimit(1)
+	for _, g := range holders[1:] {
+		p.Leave(g)
+	}
+	if p.Take(new(idleHolder)) || holders[0].gone || extra != 0 {
+		t.Errorf("with a limit of 1: %d places are taken, %d of them extra", p.Taken(), extra)
+	}
+}

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -31,6 +32,9 @@ type Reader struct {
 	Waiting func() bool
 	// Memory is charged with the memory of the current message.
 	Memory budget.Part
+	// Borrows lets Take borrow the memory of a long value, once its first megabytes have arrived. If there is none, Take skips the value,
+	// and returns a budget.Shortage.
+	Borrows bool
 
 	block   []byte
 	kept    bool // the block is never written again
@@ -136,19 +140,62 @@ func (r *Reader) long(n int) ([]byte, error) {
 			for size > 2*cap(b) { // the last step doubles too, so all earlier allocations together are smaller
 				size = (size + 1) / 2
 			}
-			r.Hold(size - cap(b))
+			if n > budget.LongValue && size > budget.LongValue/2 && r.Borrows {
+				size = n
+				if err := r.borrow(n, n-cap(b)); err != nil {
+					return nil, cmp.Or(r.Discard(n-len(b)), err)
+				}
+			} else {
+				r.Hold(size - cap(b))
+			}
 			if !r.Memory.Account.Await() {
 				return nil, os.ErrDeadlineExceeded // the connection is being ended
 			}
 			b = append(make([]byte, 0, size), b...)
 		}
 		got, err := r.read(b[len(b):cap(b)], true)
+		r.noteProgress(len(b), got)
 		b = b[:len(b)+got]
 		if err != nil && len(b) < n {
 			return nil, err
 		}
 	}
 	return b, nil
+}
+
+// borrow is Hold for more bytes of a long value that has n.
+func (r *Reader) borrow(n, more int) error {
+	if err := r.Memory.Account.Afford(int64(n)); err != nil {
+		return err
+	}
+	if err := r.Memory.Borrow(r.held + more); err != nil {
+		return err
+	}
+	r.held += more
+	return nil
+}
+
+// noteProgress lets Arm be called again for each further budget.LongValue bytes of a value.
+func (r *Reader) noteProgress(before, got int) {
+	if r.Borrows && before/budget.LongValue != (before+got)/budget.LongValue {
+		r.started = false
+	}
+}
+
+// Discard skips the next n bytes, and takes no memory for them.
+func (r *Reader) Discard(n int) error {
+	done := min(n, r.w-r.r)
+	r.Skip(done)
+	scrap := make([]byte, min(n-done, LongStep))
+	for done < n {
+		got, err := r.read(scrap[:min(len(scrap), n-done)], true)
+		r.noteProgress(done, got)
+		done += got
+		if err != nil && done < n {
+			return err
+		}
+	}
+	return nil
 }
 
 // reserve makes room behind the unread bytes for n of them in all.

@@ -26,8 +26,7 @@ func (c *Caller) doStaged(ctx context.Context, o op.Write, opts Options) op.Resu
 	if !c.InOneGroup(o) {
 		return op.Fail(errSplit)
 	}
-	m := c.Map()
-	pieces, last, err := op.Stage(o, rand.Uint64(), op.Limits{MaxValue: int(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Hash: m.Hash})
+	pieces, last, err := op.Stage(o, rand.Uint64(), c.Map().Limits())
 	if err != nil {
 		return op.Fail(err)
 	}

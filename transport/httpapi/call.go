@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -275,9 +274,9 @@ func (c *call) prepare() (p *problem) {
 	switch err := op.CheckClientKey(c.key); {
 	case !c.resource.keyed():
 	case len(c.key) == 0:
-		return badRequest("key", "is empty; a key has 1 to %d bytes", op.MaxKey)
-	case len(c.key) > op.MaxKey:
-		return &problem{status: http.StatusRequestURITooLong, kind: "too-large", field: "key", detail: fmt.Sprintf("has %d bytes; the limit is %d", len(c.key), op.MaxKey)}
+		return badRequest("key", "is empty; a key has 1 to %d bytes", c.limits().MaxKey())
+	case c.limits().CheckKey(c.key) != nil:
+		return &problem{status: http.StatusRequestURITooLong, kind: "too-large", field: "key", detail: c.limits().CheckKey(c.key).Message}
 	case err != nil:
 		return badRequest(err.Field, "%s", err.Message)
 	}
@@ -347,5 +346,7 @@ func (c *call) writeBody(status int, media string, body []byte) {
 	c.out.WriteHeader(status)
 	_, _ = c.out.Write(body) // if it fails, the client is gone
 }
+
+func (c *call) limits() op.Limits { return c.server.cfg.Cluster.Map().Limits() }
 
 func (c *call) hash() op.Hash { return c.server.cfg.Cluster.Map().Hash }

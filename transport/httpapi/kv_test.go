@@ -84,7 +84,7 @@ func TestTargetsThatAreNoKey(t *testing.T) {
 		{"/-/scan/more", 404},
 		{"/-/", 404},
 		{"/%2D/x", 404},
-		{"/" + strings.Repeat("k", op.MaxKey+1), 414},
+		{"/" + strings.Repeat("k", op.MaxLongKey+1), 414},
 		{"/k?tll=30s", 400},
 		{"/k?read=local&read=local", 400},
 		{"/k?read=%zz", 400},

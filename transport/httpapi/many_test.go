@@ -145,7 +145,7 @@ func TestScanFindsEveryKeyOnce(t *testing.T) {
 func TestScanRefuses(t *testing.T) {
 	t.Parallel()
 	f := startFront(t, Config{})
-	for _, query := range []string{"limit=0", "limit=1001", "limit=x", "limit=", "cursor=*", "cursor=AA", "cursor=__8", "prefix={tag}&cursor=AAA", "values=maybe", "prefix=" + strings.Repeat("x", op.MaxKey+1), "cursor=a;b"} {
+	for _, query := range []string{"limit=0", "limit=1001", "limit=x", "limit=", "cursor=*", "cursor=AA", "cursor=__8", "prefix={tag}&cursor=AAA", "values=maybe", "prefix=" + strings.Repeat("x", op.MaxLongKey+1), "cursor=a;b"} {
 		f.send("GET", "/-/scan?"+query, "").wantProblem(t, 400, "malformed")
 	}
 }

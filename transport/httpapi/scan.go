@@ -81,8 +81,8 @@ func (c *call) limit() (int, *problem) {
 // scanRange returns the cursor to go on from, and the last slot.
 func (c *call) scanRange() (at []byte, last uint16, p *problem) {
 	prefix := c.query.Get("prefix")
-	if len(prefix) > op.MaxKey {
-		return nil, 0, badRequest("prefix", "has %d bytes; the limit is %d", len(prefix), op.MaxKey)
+	if len(prefix) > op.MaxLongKey {
+		return nil, 0, badRequest("prefix", "has %d bytes; the limit is %d", len(prefix), op.MaxLongKey)
 	}
 	at, last, err := c.server.cfg.Cluster.ScanRange(prefix, c.query.Get("cursor"))
 	if err != nil {

@@ -16,8 +16,12 @@ import (
 // change, the client is woken, and tries by itself. See package waiting.
 
 const (
-	// awaitedCost is the memory of a key at which a client waits, in bytes.
-	awaitedCost = 8 << 10
+	// awaitedCost is the memory of a key at which a client waits, in bytes. Beyond manyKeys, a key shares the feed of its group, and has
+	// sharedKeyCost.
+	awaitedCost   = 8 << 10
+	sharedKeyCost = 512
+	// manyKeys is the number of keys beyond which a client looks at them in batches.
+	manyKeys = 256
 	// awayPause is the pause after a try that no node could serve. The client does not learn of it: the worker of a job library would end.
 	awayPause = 100 * time.Millisecond
 
@@ -54,7 +58,7 @@ func (b *blockedCommand) run(r *wire.Reply) (err error) {
 	defer b.waiter.Leave()
 	memory := c.newPart()
 	defer memory.Set(0)
-	memory.Set(len(b.keys) * awaitedCost)
+	memory.Set(b.cost())
 	b.guest = c.pipeline.NewGuest(b.join)
 	b.patience = c.patience()
 	b.deadline = time.Now().Add(cmp.Or(b.timeout, command.ForEver))
@@ -77,6 +81,21 @@ func (b *blockedCommand) run(r *wire.Reply) (err error) {
 		return pipeline.ErrDismissed
 	}
 	return err
+}
+
+// cost returns the memory of the waiting client, in bytes.
+func (b *blockedCommand) cost() int {
+	followed := min(len(b.keys), manyKeys)
+	bytes := followed*awaitedCost + (len(b.keys)-followed)*sharedKeyCost
+	for _, key := range b.keys {
+		bytes += 2 * len(key) // its queue has a copy, and is found by another
+	}
+	return bytes
+}
+
+// limited returns the context of one try.
+func (b *blockedCommand) limited() (context.Context, context.CancelFunc) {
+	return b.conn.session.Time.For(len(b.keys) > manyKeys)
 }
 
 // wait returns nil when the client has found something, or a pusher has served it.

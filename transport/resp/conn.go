@@ -25,6 +25,8 @@ const (
 	connCost = 32 << 10
 	// largePush is how many bytes a push may have without being written at once. So a message to many subscribers takes little memory.
 	largePush = 16 << 10
+	// longLinger lets a client finish an argument that is too long. Most clients read the refusal only after that.
+	longLinger = 10 * time.Second
 )
 
 // conn is a client's connection. One goroutine reads its commands, runs them and writes their replies. A second one writes pushes, and
@@ -106,7 +108,7 @@ func (c *conn) Run() {
 	defer c.blocking.close()
 	var writer sync.WaitGroup
 	writer.Go(c.write)
-	c.read()
+	linger := c.read()
 	c.pipeline.Flush()
 	c.session.Discard()
 	c.unsubscribeAll()
@@ -118,11 +120,11 @@ func (c *conn) Run() {
 	}
 	writer.Wait()
 	c.pipeline.Close()
-	stream.Linger(c.socket.Conn)
+	stream.LingerFor(c.socket.Conn, linger)
 }
 
-// read dispatches commands until no more arrive, or no more replies are wanted.
-func (c *conn) read() {
+// read dispatches commands until no more arrive, or no more replies are wanted. It returns how long the client may still send.
+func (c *conn) read() (linger time.Duration) {
 	var err error
 	for err == nil && !c.session.Closing {
 		err = c.dispatchNext()
@@ -134,6 +136,10 @@ func (c *conn) read() {
 	case err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, net.ErrClosed):
 		c.log.Debug("connection ended", "err", err)
 	}
+	if err == wire.ErrLongArgument {
+		return longLinger
+	}
+	return stream.LingerTimeout
 }
 
 // write is the goroutine that writes. When it ends, so does the reader.

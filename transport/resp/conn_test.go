@@ -187,7 +187,7 @@ func TestABreachOfTheProtocolIsToldBeforeTheEnd(t *testing.T) {
 	if _, err := io.WriteString(c.conn, bulks("PING")+"*1\r\n$9999999999\r\n"+strings.Repeat("x", 100_000)); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"+PONG", "-ERR Protocol error: invalid bulk length: the limit is 67108864"} {
+	for _, want := range []string{"+PONG", "-ERR Protocol error: invalid bulk length: the limit is 536870912"} {
 		if got := c.read(); got != want {
 			t.Errorf("answer %q, want %q", got, want)
 		}

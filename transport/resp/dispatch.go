@@ -2,11 +2,13 @@ package resp
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -27,13 +29,22 @@ func (c *conn) dispatchNext() error {
 	if !open {
 		return net.ErrClosed
 	}
+	c.session.Account.EndCredit()
 	answered := c.lookUp()
 	if answered > 0 {
 		return nil
 	}
 	args, err := c.input.Next()
+	if shortage, skipped := errors.AsType[*budget.Shortage](err); skipped {
+		c.refuse(command.Request{}, wire.NoMemory(shortage))
+		return nil
+	}
 	if err != nil {
 		return err
+	}
+	if wire.IsLong(c.input.Size) {
+		c.pipeline.Flush()
+		c.input.Begin() // the batch or the transaction charges for the arguments from now on
 	}
 	c.dispatch(args)
 	return nil
@@ -199,7 +210,7 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 	r.B = c.scratch[:0]
 	err := serve(c, q, r)
 	if err == nil && r.Over {
-		err = wire.LongAnswer(r.Most)
+		err = r.Overflow()
 	}
 	if err != nil {
 		r.B = c.scratch[:0]

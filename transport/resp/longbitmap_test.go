@@ -16,9 +16,9 @@ func connectWithLongValues(t *testing.T, node *testNode) *testClient {
 	return dial(t, addr)
 }
 
-func TestABitmapReaches64MiB(t *testing.T) {
+func TestABitmapReaches512MiB(t *testing.T) {
 	t.Parallel()
-	const size, last = 64 << 20, 8*64<<20 - 1
+	const size, last = 512 << 20, 1<<32 - 1
 	c := connectWithLongValues(t, newTestNode(t))
 	c.want(fmt.Sprint("SETBIT k ", last, " 1"), ":0")
 	c.wantExec(fmt.Sprint("BITFIELD k SET u4 ", last-3, " 3"), "[[:1]]")
@@ -27,15 +27,17 @@ func TestABitmapReaches64MiB(t *testing.T) {
 	c.want("BITPOS k 1 -9", fmt.Sprint(":", last-1))
 	c.want("TYPE k", "+string")
 	c.want("OBJECT ENCODING k", "raw")
-	for _, line := range []string{fmt.Sprint("SETBIT k ", last+1, " 1"), "APPEND k x", fmt.Sprint("SETRANGE k ", size-1, " xx"), fmt.Sprint("BITFIELD k SET u2 ", last, " 1")} {
+	for _, line := range []string{"APPEND k x", fmt.Sprint("BITFIELD k SET u2 ", last, " 1")} {
 		if got := c.do(line); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, fmt.Sprint(size)) {
 			t.Errorf("%s: %q, want an error with the limit", line, got)
 		}
 	}
 	c.want("SETRANGE k 536870912 x", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)")
-	if got := c.do("GET k"); len(got) != size || got[size-1] != 2 {
-		t.Errorf("GET: %d bytes, %.60q; want %d, and 2 at the end", len(got), got, size)
-	}
+	c.want(fmt.Sprint("SETBIT k ", last+1, " 1"), "-ERR bit offset is not an integer or out of range")
+	c.want("GETRANGE k -1 -1", "\x02")
+	c.wantEval(":2", fmt.Sprintf(`redis.call("del", "k") redis.call("setbit", "k", 7, 1) redis.call("setbit", "k", %d, 1) return redis.call("bitcount", "k")`, last), "0")
+	c.want("BITPOS k 1", ":7")
+	c.want("BITPOS k 1 -1", fmt.Sprint(":", last))
 }
 
 func TestAStringBeyondAMessageIsReadAndCopied(t *testing.T) {

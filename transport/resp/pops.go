@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -28,14 +29,43 @@ func awaitPop(c *conn, q command.Request, r *wire.Reply) error {
 	}
 	b := &blockedCommand{conn: c, kind: waiting.Poppers, keys: pop.Keys, timeout: pop.Timeout, pops: true}
 	b.try = func(keys [][]byte, r *wire.Reply) (bool, error) {
-		ctx, cancel := c.limited()
+		ctx, cancel := b.limited()
 		defer cancel()
+		keys, err := b.withoutAbsent(ctx, keys)
+		if err != nil {
+			return false, err
+		}
 		return pop.From(keys, func(e op.Element) op.Result { return b.popIfAny(ctx, e) }, b.waiter.Again, r)
 	}
 	b.join = func(tx *command.Tx, key []byte, r *wire.Reply) (bool, error) {
 		return pop.From([][]byte{key}, tx.Change, true, r)
 	}
 	return b.run(r)
+}
+
+// withoutAbsent spares a client with many keys a read of each. It keeps their order.
+func (b *blockedCommand) withoutAbsent(ctx context.Context, keys [][]byte) (present [][]byte, err error) {
+	c := b.conn
+	if len(keys) <= manyKeys || c.server.cfg.Cluster.Map().FeatureLevel < op.RemoteGroups {
+		return keys, nil
+	}
+	found := make([]bool, len(keys))
+	stat := func(part []op.Pair) op.Op { return op.MStat{Keys: caller.Keys(part)} }
+	err = c.doMany(ctx, keys, c.session.Options.At(op.Fresh), stat, 0, func(part []int, res *op.Result) error {
+		for n, i := range part {
+			found[i] = res.Items[n].Found
+			if !found[i] {
+				b.waiter.Saw(keys[i], res.Index)
+			}
+		}
+		return nil
+	})
+	for i, key := range keys {
+		if found[i] {
+			present = append(present, key)
+		}
+	}
+	return present, err
 }
 
 // popIfAny spares the log a pop of an empty key. If a push is arriving, it pops at once: the pop comes behind it in the log.

@@ -18,5 +18,5 @@ func TestSortDoesNotReachKeysOfTheNodes(t *testing.T) {
 			t.Errorf("%q: %s", command, got)
 		}
 	}
-	c.want("SORT l BY no GET "+strings.Repeat("k", 5000)+"*", "-ERR key: has 5001 bytes; the limit is 4096")
+	c.want("SORT l BY no GET "+strings.Repeat("k", 40_000)+"*", "-ERR key: has 40001 bytes; the limit is 32768")
 }

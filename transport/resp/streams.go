@@ -62,7 +62,7 @@ func awaitStreams(c *conn, q command.Request, r *wire.Reply) error {
 func awaitAsConsumer(c *conn, q command.Request, s command.StreamsRead, r *wire.Reply) error {
 	b := &blockedCommand{conn: c, kind: waiting.Consumers(s.Group), keys: s.Keys, timeout: s.Timeout}
 	b.try = func(keys [][]byte, r *wire.Reply) (bool, error) {
-		ctx, cancel := c.limited()
+		ctx, cancel := b.limited()
 		defer cancel()
 		return readStreams(only(s, keys), r, func(o op.Op) op.Result { return b.consumeIfAny(ctx, o.(op.Element), s.Group) })
 	}
@@ -91,7 +91,7 @@ func (b *blockedCommand) consumeIfAny(ctx context.Context, read op.Element, grou
 func awaitAsReader(c *conn, s command.StreamsRead, r *wire.Reply) error {
 	b := &blockedCommand{conn: c, kind: waiting.Readers, keys: s.Keys, timeout: s.Timeout}
 	b.try = func(_ [][]byte, r *wire.Reply) (bool, error) {
-		ctx, cancel := c.limited()
+		ctx, cancel := b.limited()
 		defer cancel()
 		if err := beginAtNewest(ctx, c, &s); err != nil {
 			return false, err
@@ -128,6 +128,9 @@ func (c *conn) readStreamsAndCount(s command.StreamsRead, r *wire.Reply, do func
 	var reads stats.Reads
 	found, err = readStreams(s, r, func(o op.Op) op.Result {
 		res := do(o)
+		if e, ok := o.(op.Elements); ok && res.Err.AnswerTooLarge() && c.server.cfg.Cluster.Map().Limits().TakesLongValues() {
+			res = c.pipeline.ReadOnPages(e)
+		}
 		reads.NoteResult(&res)
 		return res
 	})

@@ -77,7 +77,7 @@ func (c *conn) parseTracking(args [][]byte) (o tracking.Options, err error) {
 			}
 			args = args[1:]
 		case option == "prefix" && len(args) > 1:
-			if len(o.Prefixes) == tracking.MaxPrefixes || len(args[1]) > op.MaxKey {
+			if len(o.Prefixes) == tracking.MaxPrefixes || len(args[1]) > op.MaxLongKey {
 				return o, wire.Error("ERR a client can have 256 prefixes, of 4096 bytes each")
 			}
 			o.Prefixes, args = append(o.Prefixes, string(args[1])), args[1:]

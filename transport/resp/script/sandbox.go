@@ -106,9 +106,27 @@ func (s *sandbox) evaluate(script *Script, in Invocation) Value {
 func (s *sandbox) list(items [][]byte) lua.Value {
 	t := s.state.NewTable(lua.PowerOfTwo(len(items)), 0)
 	for i, item := range items {
-		t.SetItem(i+1, s.state.StringOf(item))
+		t.SetItem(i+1, s.stringOf(item))
 	}
 	return t.Value()
+}
+
+// stringOf returns a copy of the host's bytes as a string.
+func (s *sandbox) stringOf(b []byte) lua.Value {
+	s.offer(len(b))
+	return s.state.StringOf(b)
+}
+
+// offer comes before the copy of a string to or from the host. If the host counts that, the run may have as much more memory.
+func (s *sandbox) offer(length int) {
+	const short = 1 << 20
+	if length <= short {
+		return
+	}
+	if host, adopts := s.host.(adoptingHost); adopts && host.Adopt(length) {
+		s.supervisor.adopted += int64(length)
+		s.state.RaiseMemory(length)
+	}
 }
 
 // scriptError is an error that a script has raised.

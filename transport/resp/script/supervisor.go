@@ -35,6 +35,7 @@ type supervisor struct {
 	turnBegan time.Duration // by clock
 	barred    error         // of the meter: there is no further turn
 	reserved  int64         // bytes of the pool's memory
+	adopted   int64         // bytes that the host counts instead
 }
 
 // Poll lets others run after each slice, and ends a run whose context has ended.
@@ -73,7 +74,7 @@ func (s *supervisor) clock() time.Duration { return time.Since(s.origin) }
 
 // Reserve sets the run's part of the memory that all runs share.
 func (s *supervisor) Reserve(bytes int) error {
-	more := int64(bytes) - s.reserved
+	more := max(int64(bytes)-s.adopted, 0) - s.reserved
 	if more <= 0 {
 		s.pool.shared.give(-more)
 	} else if !s.pool.shared.take(more) {

@@ -34,7 +34,6 @@ func (n *redisNode) configure() error {
 		return console.Usagef("%w", err)
 	}
 	n.plan.AllowRemote = redisconf.NeedLogin(users) || !n.conf.ProtectedMode || n.cfg.Insecure && !n.conf.Has("protected-mode")
-	n.plan.MaxClients = n.conf.MaxClients
 	n.plan.NodeSettings = n.conf.NodeSettings
 	if err := n.configurePorts(); err != nil {
 		return console.Usagef("%w", err)

@@ -45,7 +45,6 @@ func (c *Client) settings() map[string]string {
 	all := map[string]string{
 		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(command.NumDBs),
 		"cluster-enabled": c.Mode().inConfig, "requirepass": "",
-		"maxclients":         strconv.Itoa(s.Places.Limit()),
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
 		"tcp-keepalive":      strconv.Itoa(int(KeepAliveIdle.Seconds())),
 	}
@@ -105,8 +104,19 @@ func (s ownSetting) check(value []byte) string {
 	return ""
 }
 
+const maxClients = "maxclients"
+
+// checkMaxClients also refuses more connections than the process has files for.
+func (s *Server) checkMaxClients(value []byte) string {
+	if n, _ := number.ParseInteger(value); n > int64(s.Places.Most()) {
+		return fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", s.Places.Most())
+	}
+	return s.ownSettings()[maxClients].check(value)
+}
+
 func (s *Server) ownSettings() map[string]ownSetting {
 	return map[string]ownSetting{
+		maxClients:                {int64(s.Places.Limit()), 1, math.MaxInt32, func(n int64) { s.Places.SetLimit(int(n)) }},
 		"timeout":                 {s.idleSeconds.Load(), 0, math.MaxInt32, s.SetIdleTimeout},
 		"slowlog-log-slower-than": {s.Requests.Threshold(), -1, math.MaxInt64, s.Requests.SetThreshold},
 		"slowlog-max-len":         {s.Requests.Most(), 0, reqlog.Most, s.Requests.SetMost},
@@ -149,6 +159,8 @@ func configSet(c *Client, q command.Request, r *wire.Reply) error {
 		check := setting.check
 		if name == passwordSetting {
 			check = checkPassword
+		} else if name == maxClients {
+			check = c.Server.checkMaxClients
 		} else if !known {
 			return wire.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + wire.Excerpt(args[i]) + "'")
 		}

@@ -71,6 +71,9 @@ func runBitOp(t *Tx, q Request, r *wire.Reply) error {
 		t.delete(q.Args[1])
 		return nil
 	}
+	if !t.HoldLong(size) {
+		return wire.ErrorOf(t.Err())
+	}
 	result, err := t.combineBits(texts, size, combine)
 	if err != nil {
 		return err

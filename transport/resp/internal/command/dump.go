@@ -37,12 +37,14 @@ func runDump(t *Tx, q Request, r *wire.Reply) error {
 	p, err := dump.Whole(rec, q.WallOffset, dump.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		res := t.run(op.Elements{Key: q.Args[0], Name: []byte(name), Args: args})
 		a, err := res.ElementsHere()
-		if t.Hold(2 * len(a.Value)); cmp.Or(err, t.Err()) != nil {
+		t.Allow(4 * len(a.Value)) // for the pages, the elements and the payload
+		t.Hold(2 * len(a.Value))
+		if cmp.Or(err, t.Err()) != nil {
 			return a, wire.ErrorOf(cmp.Or(err, t.Err()))
 		}
 		return a, nil
 	}})
-	if found && p != nil {
+	if found && p != nil && t.HoldLong(p.Size()) {
 		r.Bulk(rdb.Redis.Payload(p))
 	} else {
 		r.Null()
@@ -55,7 +57,7 @@ type restoring struct {
 	deadline int64
 	absolute bool
 	replace  bool
-	appends  bool // APPEND is Ringraft's own: the elements are added to the key. So a key of any size can come in parts
+	appends  bool // APPEND is Ringraft's own: the elements or bytes are added to the key. So a key of any size can come in parts
 }
 
 func parseRestore(q Request) (o restoring, err error) {
@@ -111,11 +113,13 @@ func runRestore(t *Tx, q Request, r *wire.Reply) error {
 		return wire.Error("BUSYKEY Target key name already exists.")
 	}
 	before, stored := t.Savepoint(), error(errBadDump)
-	err = rdb.ReadPayload(q.Args[2], rdb.Part{Key: q.Args[0], Deadline: o.deadline}, func(p *rdb.Part) error {
+	err = rdb.ReadPayloadWithin(q.Args[2], rdb.Part{Key: q.Args[0], Deadline: o.deadline}, t.mayUnpack, func(p *rdb.Part) error {
 		stored = t.restorePart(p, p.From == 0 && !o.appends)
 		return stored
 	})
 	switch {
+	case t.Err() != nil:
+		stored = wire.ErrorOf(t.Err())
 	case err == nil && stored == nil:
 		if o.absolute {
 			t.FixDeadline(q.Args[0], o.deadline)
@@ -133,7 +137,13 @@ func runRestore(t *Tx, q Request, r *wire.Reply) error {
 	return stored
 }
 
+// mayUnpack counts the memory of a compressed string.
+func (t *Tx) mayUnpack(length int) bool { return !wire.IsLong(length) || t.Hold(length) }
+
 func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
+	if p.Type != rdb.String {
+		t.Allow(4 * (p.Size() + wire.ArgCost*p.Len())) // a sorted set has each member twice
+	}
 	switch {
 	case p.Type != rdb.String && p.Len() == 0 && p.State == nil:
 		return errBadDump
@@ -142,6 +152,8 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 	case p.Deadline != 0 && p.Deadline <= t.Now():
 		t.delete(p.Key)
 		return nil
+	case p.Type == rdb.String && !replace && t.Exists(p.Key):
+		return t.restoreRest(p)
 	case p.Type == rdb.String:
 		t.NotifyRecreation(p.Key)
 		err := t.putLong(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
@@ -161,5 +173,18 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 		}
 		t.Notify(p.Key, genericEvents, "restore")
 	}
+	return nil
+}
+
+// restoreRest appends a part to a string.
+func (t *Tx) restoreRest(p *rdb.Part) error {
+	res := t.run(op.Splice{Key: p.Key, At: op.AtEnd, Part: p.Value, Max: int64(t.Limits().MaxString())})
+	if res.Err != nil {
+		return wire.ErrorOf(res.Err)
+	}
+	if p.Deadline != 0 {
+		t.SetDeadline(p.Key, p.Deadline)
+	}
+	t.Notify(p.Key, genericEvents, "restore")
 	return nil
 }

@@ -163,9 +163,14 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 		return nil, h.Err()
 	}
 	if r.Over {
-		return nil, wire.LongAnswer(r.Most)
+		return nil, r.Overflow()
 	}
 	return r.B, nil
+}
+
+// Adopt counts the memory of a long string for the client, and reports whether it has.
+func (h *scriptHost) Adopt(length int) bool {
+	return wire.IsLong(length) && h.Limits().TakesLongValues() && h.HoldLong(length)
 }
 
 // Permits answers redis.acl_check_cmd.

@@ -467,12 +467,13 @@ func runGetEX(t *Tx, q Request, r *wire.Reply) error {
 
 // splice returns the operation that writes part at a position, or at the end.
 func (q Request) splice(at int64, part, mask []byte) (op.Op, error) {
-	limit := int64(op.Limits{MaxValue: int(q.MaxValue), Features: q.Features}.MaxString())
+	limits := op.Limits{MaxValue: int(q.MaxValue), Features: q.Features}
+	limit := int64(limits.MaxString())
 	switch end := at + int64(len(part)); {
 	case at > maxBits/8 || end > maxBits/8: // Redis refuses that too
 		return nil, wire.ErrTooLong
 	case end > limit:
-		return nil, wire.LimitError(fmt.Sprintf("ERR the value would have more than %d bytes, the limit (setting max-value-bytes)", limit))
+		return nil, wire.LimitError(fmt.Sprintf("ERR the value would have more than %d bytes, the limit%s", limit, limits.Remedy()))
 	}
 	return op.Splice{Key: q.Args[0], At: at, Part: part, Mask: mask, Max: limit}, nil
 }

@@ -3,6 +3,7 @@ package exec
 import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // This file runs commands on the pages of collections. An entry is the tree.Pages of its key.
@@ -53,7 +54,7 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 	if err != nil {
 		return op.Fail(err)
 	}
-	if !writes && !e.valued && len(o.Args) <= SharedArguments && t.source.delegates(e.key) && e.needsPages(o) { // one call instead of one per page
+	if !writes && !e.valued && fitsMessage(o) && t.source.delegates(e.key) && e.needsPages(o) { // one call instead of one per page
 		res, err := t.source.elements(t.ctx, op.Elements(o), e.stored.Version)
 		if t.fail(err); res.Err == nil { // a refusal has no version, so it is computed here
 			return res
@@ -65,6 +66,10 @@ func (t *Tx) runOnCollection(o op.Element, writes bool) (res op.Result) {
 		t.setRoot(e, &next, &o)
 	}
 	return res
+}
+
+func fitsMessage(o op.Element) bool {
+	return len(o.Args) <= SharedArguments && !wire.IsLong(op.WriteSize(o))
 }
 
 // CanAnswer reports whether [Tx.Answer] can run a command. Run must check the rights of a limited user, and may ask another node.
@@ -101,6 +106,11 @@ func (t *Tx) openCollection(o *op.Element) (*entry, *op.Error) {
 	e := t.load(o.Key)
 	if len(o.Args) > SharedArguments {
 		t.Alone()
+	}
+	for _, arg := range o.Args {
+		if wire.IsLong(len(arg)) {
+			t.HoldLong(len(arg)) // the command makes its pages in other memory first
+		}
 	}
 	o.Time = t.Now() + e.shift
 	return e, t.err
@@ -171,6 +181,9 @@ func (e *entry) fetchPage(number uint64) []byte {
 	t := e.tx
 	if t.err == nil {
 		stored, err := t.source.page(t.ctx, e.key, e.stored, number)
+		if err == errLongPage {
+			stored, err = t.longPage(e, number)
+		}
 		if t.fail(err); err == nil {
 			return stored
 		}

@@ -24,6 +24,18 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 		return op.Result{}
 	}
 	txn := t.changes()
+	long := drafts{Executor: b.Executor, job: jobs[0]}
+	res := op.Fail(long.send(t, &txn))
+	if res.Err == nil {
+		res = b.commitChanges(t, txn, logged, r, jobs)
+	}
+	if res.Err != nil || res.Unmet {
+		long.discard()
+	}
+	return res
+}
+
+func (b *batch) commitChanges(t *Tx, txn op.Txn, logged []Message, r *reservation, jobs []*Job) op.Result {
 	b.attachMessages(t, &txn, logged)
 	first := jobs[0]
 	if !b.shared() && errors.Is(first.whole.Err(), context.Canceled) {

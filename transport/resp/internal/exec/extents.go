@@ -30,7 +30,11 @@ func (e *entry) edit(set op.Set) op.Op {
 		o.Base = e.stored.Version
 		old = e.stored.Value
 	}
-	if !e.valued {
+	if e.valued && e.edited() && e.isLongString() { // it may be sparse, so it is not assembled
+		o.Base = 0
+		o.Extents = appendDifferences(nil, 0, nil, e.Value)
+	}
+	if !e.valued || e.edited() && e.isLongString() {
 		for _, number := range slices.Sorted(maps.Keys(e.chunks)) {
 			at := int(number) * chunkSize
 			chunk := e.chunks[number].bytes[:min(chunkSize, e.editedLength-at)]

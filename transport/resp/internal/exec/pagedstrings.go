@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ringraft/ringraft/op"
 )
@@ -16,6 +17,8 @@ const (
 	remoteBlock = 32 << 10
 	// remoteMessage is how many bytes are fetched from another node at most.
 	remoteMessage = 4 << 20
+	// localWindow is how many bytes are read from a replica here at once. The writes of its group wait meanwhile.
+	localWindow = 16 << 20
 )
 
 // detachRoot turns the stored record of a string in pages into that of a string.
@@ -35,14 +38,22 @@ func (e *entry) readStored(at int, into []byte) {
 	if stored > remoteBlock && e.root.Length() > sharedBytes {
 		t.Alone()
 	}
-	if t.err != nil || stored == 0 {
-		return
+	for window := range slices.Chunk(into, localWindow) {
+		if t.err != nil {
+			return
+		}
+		e.readWindow(at, window)
+		at += len(window)
 	}
+}
+
+func (e *entry) readWindow(at int, into []byte) {
+	t := e.tx
 	switch version, here := t.source.stringHere(t.ctx, e.key, e.root, at, into); {
 	case here && version == e.root.Version:
 	case here && version > e.root.Version:
 		t.fail(errChanged)
-	case stored > remoteBlock: // also if the replica here is behind: the root may have come from the leader
+	case len(into) > remoteBlock: // also if the replica here is behind: the root may have come from the leader
 		t.fail(t.source.remoteString(t.ctx, e.key, e.root, at, into))
 	default:
 		e.readBlocks(at, into)

@@ -16,6 +16,8 @@ const (
 	maxAheadBytes = op.MaxTxnBytes
 )
 
+var errLongPage = op.Unavailable("a page of the collection fits into no message")
+
 // readAhead has the pages that a run has fetched, and not used yet.
 type readAhead struct {
 	pages map[pageName][]byte
@@ -78,6 +80,8 @@ func (s *source) fetchBlock(ctx context.Context, key []byte, root op.Record, num
 	case res.Err.Is(op.ErrRefused) && count > 1:
 		s.ahead.trips = int(count) * tripsPerPage / 4
 		return nil
+	case res.Err.Is(op.ErrRefused) && res.Err.Field == "txn" && s.groups.FeatureLevel >= op.Transfers:
+		return errLongPage
 	case res.Err != nil: // it has only read, whatever the outcome is
 		return op.Unavailable("%v", res.Err)
 	case res.Unmet, len(res.Results) != len(txn.Then):

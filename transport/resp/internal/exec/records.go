@@ -25,8 +25,14 @@ func (t *Tx) Run(o op.Op) (res op.Result) {
 }
 
 func (t *Tx) runOnRecord(o op.Op) op.Result {
-	if err := op.Lowered(o, t.limits.Features).Check(t.limits); err != nil {
+	if err := t.check(o); err != nil {
 		return op.Fail(err)
+	}
+	if o, ok := o.(op.GetRange); ok {
+		from, to := o.Within(t.load(o.Key).length())
+		if !t.HoldLong(to - from) {
+			return op.Fail(t.err)
+		}
 	}
 	writes := t.writes
 	res := op.RunOnParts((*records)(t), o)
@@ -38,6 +44,16 @@ func (t *Tx) runOnRecord(o op.Op) op.Result {
 		t.FixDeadline(o.AbsoluteDeadline())
 	}
 	return res
+}
+
+// check refuses an operation that breaks a limit. Put checks the length of a long value.
+func (t *Tx) check(o op.Op) *op.Error {
+	if set, ok := o.(op.Set); ok && t.isLong(len(set.Value)+len(set.Cond.Value)) {
+		set.Value = nil
+		set.Cond.Value = nil
+		return set.Check(t.limits)
+	}
+	return op.Lowered(o, t.limits.Features).Check(t.limits)
 }
 
 // Lookup returns the record at key. If the user may not read it, the run ends.
@@ -61,22 +77,32 @@ func (t *Tx) checkRead(key []byte) {
 // Exists reports whether there is a record at key. It needs no right to read: most writes tell that much.
 func (t *Tx) Exists(key []byte) bool { return t.load(key).present }
 
-// Put writes a string, and keeps its memory. It does not depend on what the key had.
+// Put writes a string, and keeps its memory. It does not depend on what the key had. The maker of a long value counts its memory, see
+// HoldLong.
 func (t *Tx) Put(key []byte, rec op.Record) *op.Error {
-	if err := (op.Set{Key: key, Value: rec.Value}).Check(t.limits); err != nil {
-		return err
+	if t.limits.TakesLongValues() {
+		return t.PutLong(key, rec)
 	}
-	t.put(key, rec)
-	return nil
+	return t.putWithin(t.limits.MaxValue, key, rec)
 }
 
-// PutLong is Put for a string that is made of others. It may be as long as a string that is written in parts.
+// PutLong is Put for a string that is made of others. At any feature level, it may be as long as a string that is written in parts.
 func (t *Tx) PutLong(key []byte, rec op.Record) *op.Error {
-	if len(rec.Value) <= t.limits.MaxValue || t.maxString(rec) == t.limits.MaxValue {
-		return t.Put(key, rec)
-	}
-	if err := (op.Edit{Key: key, Length: int64(len(rec.Value))}).Check(t.limits); err != nil {
+	return t.putWithin(t.maxString(rec), key, rec)
+}
+
+func (t *Tx) putWithin(limit int, key []byte, rec op.Record) *op.Error {
+	if err := t.limits.CheckKey(key); err != nil {
 		return err
+	}
+	length := len(rec.Value)
+	switch {
+	case length > limit && length <= t.limits.MaxString() && t.limits.TakesLongValues():
+		return op.Invalid("value", "has %d bytes; the limit is %d for a protected string", length, limit)
+	case length > limit:
+		return op.Invalid("value", "has %d bytes; the limit is %d%s", length, limit, t.limits.Remedy())
+	case t.isLong(length):
+		t.Alone()
 	}
 	t.put(key, rec)
 	return nil
@@ -149,6 +175,7 @@ func (r *records) DensePages() bool                  { return r.limits.Features 
 func (r *records) Routine() bool                     { return r.limits.Features >= op.Routine }
 func (r *records) Compact() bool                     { return r.limits.Features >= op.Compact }
 func (r *records) SafeEviction() bool                { return r.limits.Features >= op.SafeEviction }
+func (r *records) LongRecords() bool                 { return r.limits.Features >= op.Transfers }
 func (r *records) Cost(int, int) int64               { return 0 }
 func (r *records) Room(int64, op.Ration) *op.Error   { return nil }
 func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }

@@ -152,15 +152,22 @@ func (s *source) record(ctx context.Context, key []byte, stamped bool) (found, *
 		return s.found.at(s.due), nil
 	}
 	res := s.ask(ctx, op.Get{Key: key, Inspect: true})
-	f := found{now: s.clock, copied: len(res.Value), Record: op.Record{
+	f := s.inspected(&res)
+	f.copied = len(res.Value)
+	return f, res.Err
+}
+
+// inspected returns the record in the result of an inspection.
+func (s *source) inspected(res *op.Result) found {
+	f := found{now: s.clock, Record: op.Record{
 		Value: res.Value, Version: res.Version, Sticky: res.Number == op.InspectedSticky,
 		Tree: res.Number == op.InspectedTree, Protected: res.Number == op.InspectedProtected || res.Number == op.InspectedTree,
 	}}
-	if len(res.Next) == 8 {
+	if len(res.Next) >= 8 {
 		f.now = int64(binary.BigEndian.Uint64(res.Next))
 	}
 	f.Deadline = shifted(res.TTL, f.now)
-	return f.at(s.due), res.Err
+	return f.at(s.due)
 }
 
 // page returns a page of the collection at key, if that still has the version of root. Both are read at one instant.

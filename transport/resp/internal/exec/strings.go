@@ -89,6 +89,9 @@ func (t *Tx) writePart(e *entry, at int, part []byte) {
 	if !t.change(e) {
 		return
 	}
+	if t.isLong(len(part)) {
+		t.Allow(3 * len(part)) // for its chunks, and their originals
+	}
 	t.resize(e, max(e.length(), at+len(part)))
 	e.assembled.bytes = nil
 	if e.paged && !t.readOriginals(e, at, at+len(part)) {
@@ -104,14 +107,13 @@ func (t *Tx) writePart(e *entry, at int, part []byte) {
 
 // resize makes the draft an edited one.
 func (t *Tx) resize(e *entry, length int) {
-	if e.valued { // the commit assembles it
-		t.grow(length - e.length())
-	}
+	before := e.valueBytes()
 	if !e.edited() {
 		e.chunks = map[uint64]page{}
 	}
 	e.present = true
 	e.editedLength = length
+	t.grow(e.valueBytes() - before) // if it is valued, the commit assembles it
 }
 
 // countWork counts the bytes that each replica copies for an edited string as changed. These are all of them, unless it has or gets pages.
@@ -120,7 +122,10 @@ func (t *Tx) countWork(e *entry) {
 		return
 	}
 	work := e.editedLength
-	if t.limits.Features >= op.Compact && !e.Protected {
+	switch {
+	case e.isLongString(): // the memory of its chunks limits the pages
+		work = len(e.Value)
+	case t.limits.Features >= op.Compact && !e.Protected:
 		work = min(work, len(e.Value)+len(e.chunks)*chunkWork)
 	}
 	t.countChanged(work - e.work)
@@ -185,7 +190,7 @@ func (t *Tx) ownChunk(e *entry, number int) []byte {
 
 // maxString returns the length in bytes up to which a string can grow.
 func (t *Tx) maxString(rec op.Record) int {
-	if rec.Protected {
+	if rec.Protected && !rec.Lock {
 		return t.limits.MaxValue
 	}
 	return t.limits.MaxString()
@@ -213,6 +218,9 @@ func (t *Tx) StringToCopy(key []byte) []byte {
 	e := t.load(key)
 	if !e.inParts() || e.assembled.bytes != nil || t.err != nil {
 		return t.whole(e)
+	}
+	if !t.HoldLong(e.length()) {
+		return nil
 	}
 	return e.assemble()
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // This file has the read set and the write set of a transaction, with savepoints.
@@ -67,6 +68,8 @@ type usage struct {
 	keys    int // of clients
 	held    int // bytes that were read or written
 	changed int // bytes that were written
+	// allowance is by how many bytes held and changed may exceed their limits, see longvalues.go.
+	allowance int
 }
 
 // entry is what a transaction knows of a key. Its deadlines are in the time of the transaction.
@@ -165,28 +168,32 @@ func (t *Tx) Alone() bool {
 // Hold counts n bytes of memory until the end of the transaction. It returns false if the run has ended.
 func (t *Tx) Hold(n int) bool {
 	const step = 64 << 10 // the budget is shared by all clients, so it is not told of each byte
-	before := t.held
-	if t.held += n; before/step != t.held/step {
-		t.memory.Set(t.held + t.source.ahead.bytes)
+	if wire.IsLong(n) {
+		t.Allow(n)
 	}
+	before := t.held
+	t.held += n
 	switch {
 	case t.shared && t.held > 2*sharedBytes:
 		t.fail(errAlone)
-	case t.held > maxHeld:
+	case t.held > maxHeld+t.allowance:
 		t.fail(op.Invalid("transaction", "reads and writes more than %d bytes", maxHeld))
+	case before/step != t.held/step:
+		t.charge(t.held + t.source.ahead.bytes)
 	}
 	return t.err == nil
 }
 
 // grow counts n more bytes of changes.
 func (t *Tx) grow(n int) {
-	t.countChanged(n)
 	t.Hold(n)
+	t.countChanged(n)
 }
 
 // countChanged is grow for bytes that take no memory here.
 func (t *Tx) countChanged(n int) {
-	if t.changed += n; t.changed > op.MaxTxnBytes {
+	t.changed += n
+	if t.changed > op.MaxTxnBytes+t.allowance {
 		t.fail(op.Invalid("transaction", "changes more than %d bytes", op.MaxTxnBytes))
 	}
 }
@@ -235,6 +242,9 @@ func (t *Tx) fetch(e *entry) {
 		e.stamp = t.source.stamp(e.key)
 	}
 	found, err := t.source.record(t.ctx, e.key, e.stamp != 0)
+	if err.AnswerTooLarge() {
+		found, err = t.longRecord(e.key)
+	}
 	if t.fail(err); !t.Hold(found.copied) {
 		return
 	}
@@ -293,14 +303,15 @@ func (t *Tx) replace(e *entry, rec op.Record, present bool) {
 		return
 	}
 	t.countChanged(-e.work)
-	t.grow(len(rec.Value) - e.valueBytes())
+	before := e.valueBytes()
 	e.assembled.bytes = nil
 	e.draft = draft{Record: rec, present: present, written: true, valued: true, events: e.events, replaces: rec.Tree}
+	t.grow(e.valueBytes() - before)
 }
 
 // valueBytes returns what the value counts among the changes.
 func (e *entry) valueBytes() int {
-	if e.valued {
+	if e.valued && !e.isLongString() {
 		return e.length()
 	}
 	return 0

@@ -28,7 +28,7 @@ type Pattern struct {
 // Compile parses a pattern. The time grows linearly with its length.
 func Compile(pattern []byte) *Pattern {
 	g := &Pattern{}
-	words := min(len(pattern), op.MaxKey)/64 + 1 // enough for the most items that it can have
+	words := min(len(pattern), op.MaxLongKey)/64 + 1 // enough for the most items that it can have
 	memory := make([]uint64, (len(g.takes)+2)*words)
 	for b := range g.takes {
 		g.takes[b], memory = memory[:words], memory[words:]
@@ -40,7 +40,7 @@ func Compile(pattern []byte) *Pattern {
 			pattern = bytes.TrimLeft(pattern, "*")
 			continue
 		}
-		if g.n == op.MaxKey {
+		if g.n == op.MaxLongKey {
 			g.Never = true
 			return g
 		}

@@ -36,7 +36,7 @@ func (p *Pipeline) serve(u *unit) {
 	r.Memory.Set(0)
 	u.stages = p.takeStages()
 	if err == nil && r.Over {
-		err = wire.LongAnswer(r.Most)
+		err = r.Overflow()
 	}
 	switch err {
 	case nil:
@@ -146,6 +146,19 @@ func (p *Pipeline) Change(ctx context.Context, e op.Element) (res op.Result) {
 	if err == nil && tooLong != nil {
 		err = &op.Error{Kind: op.KindConflict, Field: op.FieldElement, Message: "-" + tooLong.Error()}
 	}
+	if err != nil {
+		return op.Fail(err)
+	}
+	return res
+}
+
+// ReadOnPages executes a read of elements for the running command, after its answer has been too large for a message.
+func (p *Pipeline) ReadOnPages(e op.Elements) (res op.Result) {
+	err, _ := p.transact(true, new(wire.Reply), func(tx *command.Tx) error { // the function does not fail
+		res = tx.Run(e)
+		tx.Hold(len(res.Value))
+		return nil
+	})
 	if err != nil {
 		return op.Fail(err)
 	}

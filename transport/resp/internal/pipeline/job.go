@@ -85,6 +85,7 @@ func (j *job) describe() *exec.Job {
 	}
 	available := j.pipeline.session.Options.Level == op.Available
 	d.MayBeStale = available && d.ReadOnly && !d.MayBeLong && first.transaction == nil
+	d.MayBeLong = d.MayBeLong || first.transaction == nil && first.Name == "dump"
 	return d
 }
 
@@ -165,7 +166,7 @@ func runAtomically(tx *command.Tx, r *wire.Reply, body func() error) error {
 	start := len(r.B)
 	err := body()
 	if err == nil && r.Over {
-		err = wire.LongAnswer(r.Most)
+		err = r.Overflow()
 		if start > 0 { // it may fit without the replies before it
 			tx.Alone()
 		}

@@ -52,7 +52,7 @@ func (s *sharedSeries) accepts(c *call) bool {
 	if idler, ok := c.ops[0].(op.Idler); ok && len(c.ops) == 1 && idler.MayIdle() { // by itself, it may need no commit
 		return false
 	}
-	limits := op.Limits{MaxValue: int(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Hash: m.Hash}
+	limits := m.Limits()
 	for i, o := range c.ops {
 		if c.units[i].Has(unshared) || op.Forbids(o, c.opts.User) != nil || op.Check(o, limits) != nil {
 			return false

@@ -95,7 +95,7 @@ func (f *Front) classify(u *unit, class Class) {
 	default:
 		u.kind = read
 	}
-	u.long = len(u.Args) > LongElements
+	u.long = len(u.Args) > LongElements || wire.IsLong(u.size)
 	single := f.prepareOp(u)
 	u.alone = u.long
 	if single {
@@ -146,6 +146,8 @@ func (f *Front) direct(cmd *command.Spec, o op.Op) op.Op {
 		if max(m.FeatureLevel, op.FirstFeatures) < op.SpecOf(o.Code()).Since {
 			return nil
 		}
+	case wire.IsLong(op.WriteSize(o)):
+		return nil
 	case op.Has(o, op.ReadOnly):
 		if cmd.Elements(o) > op.MaxArguments || m.Settings.TellsOf(command.MissEvents) {
 			return nil
@@ -169,7 +171,7 @@ func (u *unit) setTransaction(t *session.Transaction, class Class) {
 			u.kind = write
 		}
 	}
-	u.long = len(t.Commands) > LongElements
+	u.long = len(t.Commands) > LongElements || wire.IsLong(t.Bytes)
 	u.alone = u.long || class == Barrier
 }
 

@@ -25,11 +25,12 @@ type Transaction struct {
 	Failures map[int]error // of the last run, by the position in Commands
 	Lasting  bool          // a command cannot be undone
 
-	open     bool
-	watched  map[string]*watchedKey
-	overfull bool // WATCH has failed for keys that watched has no room for
-	watcher  *Watcher
-	runs     int
+	longBytes int // the part of Bytes in long values
+	open      bool
+	watched   map[string]*watchedKey
+	overfull  bool // WATCH has failed for keys that watched has no room for
+	watcher   *Watcher
+	runs      int
 }
 
 // InMulti reports whether commands are queued.
@@ -49,10 +50,17 @@ func (s *Session) BeginMulti() {
 func (s *Session) Queue(q command.Request) error {
 	t := &s.transaction
 	size := t.Bytes + queuedCost
+	long := t.longBytes
 	for _, arg := range q.Args {
 		size += len(arg) + wire.ArgCost
+		if wire.IsLong(len(arg)) {
+			long += len(arg)
+		}
 	}
-	if len(t.Commands) == maxQueued || size > maxQueuedBytes {
+	if long > wire.MaxLongValues {
+		return wire.Error(fmt.Sprintf("ERR the transaction is too long: the limit is %d bytes of long values", wire.MaxLongValues))
+	}
+	if len(t.Commands) == maxQueued || size-long > maxQueuedBytes {
 		return wire.Error(fmt.Sprintf("ERR the transaction is too long: the limits are %d commands and %d bytes", maxQueued, maxQueuedBytes))
 	}
 	db, err := q.NextDB()
@@ -62,6 +70,7 @@ func (s *Session) Queue(q command.Request) error {
 	t.Commands = append(t.Commands, q)
 	t.DB = db
 	t.Bytes = size
+	t.longBytes = long
 	s.showTransaction()
 	return nil
 }

@@ -26,7 +26,9 @@ import (
 
 const (
 	// maxQueues is how many queues a node has at most.
-	maxQueues = 1 << 16
+	maxQueues = 1 << 18
+	// maxKeys is at how many keys a command can wait.
+	maxKeys = 10_000
 	// fewKeys is at how many keys a command may wait while more than half of these are taken. So a few clients that wait at many keys
 	// keep nobody out.
 	fewKeys = 16
@@ -109,8 +111,8 @@ type Waiter struct {
 
 // Enter adds a client to the queues of its keys. It must leave them later.
 func (a *Queues) Enter(kind Kind, keys [][]byte) (*Waiter, error) {
-	if len(keys) > op.MaxTxnOps {
-		return nil, wire.ErrorOf(op.Invalid("keys", "are %d; a command can wait at %d", len(keys), op.MaxTxnOps))
+	if len(keys) > maxKeys {
+		return nil, wire.ErrorOf(op.Invalid("keys", "are %d; a command can wait at %d", len(keys), maxKeys))
 	}
 	most := maxQueues
 	if len(keys) > fewKeys {
@@ -123,8 +125,11 @@ func (a *Queues) Enter(kind Kind, keys [][]byte) (*Waiter, error) {
 	}
 	w := &Waiter{all: a, Woken: make(chan bool, 1), Unblocked: make(chan bool, 1)}
 	for _, key := range keys {
-		if q := a.queueLocked(kind, key); !slices.Contains(w.queues, q) {
-			q.waiters, w.queues = append(q.waiters, w), append(w.queues, q)
+		q := a.queueLocked(kind, key)
+		repeated := len(q.waiters) > 0 && q.waiters[len(q.waiters)-1] == w
+		if !repeated {
+			q.waiters = append(q.waiters, w)
+			w.queues = append(w.queues, q)
 		}
 	}
 	return w, nil

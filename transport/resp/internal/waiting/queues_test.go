@@ -41,7 +41,7 @@ func TestConsumerGroupsShareNoQueue(t *testing.T) {
 func TestWaitingIsBounded(t *testing.T) {
 	a := New(t.Context(), nil, nil, nil)
 	var all []*Waiter
-	for _, step := range []struct{ keys, total int }{{257, 0}, {256, maxQueues / 2}, {fewKeys + 1, maxQueues / 2}, {fewKeys, maxQueues}, {1, maxQueues}} {
+	for _, step := range []struct{ keys, total int }{{maxKeys + 1, 0}, {256, maxQueues / 2}, {fewKeys + 1, maxQueues / 2}, {fewKeys, maxQueues}, {1, maxQueues}} {
 		for len(a.byKey) <= maxQueues {
 			keys := make([][]byte, step.keys)
 			for i := range keys {

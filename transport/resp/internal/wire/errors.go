@@ -53,6 +53,11 @@ func LongAnswer(limit int) LimitError {
 	return LimitError(fmt.Sprintf("%s: the limit is %d bytes", ErrLongAnswer, limit))
 }
 
+// NoMemory is the error for a budget.Shortage.
+func NoMemory(shortage error) LimitError {
+	return LimitError(ErrorOf(&op.Error{Kind: op.KindOutOfMemory, Message: shortage.Error()}))
+}
+
 // Excerpt returns as much of an argument as an error repeats.
 func Excerpt(arg []byte) string { return string(arg[:min(len(arg), 128)]) }
 

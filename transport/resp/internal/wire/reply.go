@@ -17,6 +17,31 @@ type Reply struct {
 	Most   int         // maximum size of b; 0: no limit
 	Over   bool        // the limit was exceeded, so the answer is incomplete
 	Memory budget.Part // counts the memory of b, if b has a limit
+
+	long     int   // bytes of long values, which may exceed Most
+	shortage error // of memory for them
+}
+
+// MaxReply is the usual value of Reply.Most. A lower one also limits long values.
+const MaxReply = 64 << 20
+
+// Overflow returns why the answer is incomplete.
+func (r *Reply) Overflow() LimitError {
+	switch {
+	case r.shortage != nil:
+		return NoMemory(r.shortage)
+	case r.long == MaxLongValues:
+		return LongAnswer(MaxLongValues)
+	}
+	return LongAnswer(r.Most)
+}
+
+// fitsValue is Fits for a string.
+func (r *Reply) fitsValue(n int) bool {
+	if IsLong(n) && r.Most >= MaxReply {
+		r.long = min(r.long+n, MaxLongValues)
+	}
+	return r.Fits(n)
 }
 
 // Fits reports whether there is room for n more bytes. If not, it remembers that.
@@ -24,19 +49,31 @@ func (r *Reply) Fits(n int) bool {
 	if r.Most == 0 {
 		return true
 	}
-	if n += len(r.B); n > r.Most {
+	n += len(r.B)
+	if n > r.Most+r.long {
 		r.Over = true
 	}
-	if n += HeadSize; n > cap(r.B) && !r.Over {
-		n = max(n, min(2*cap(r.B), r.Most+HeadSize))
-		r.Memory.Set(n)
-		if n > LargeAnswer && !r.Memory.Account.Await() {
-			r.Over = true // the connection is being closed
-			return false
-		}
-		r.B = append(make([]byte, 0, n), r.B...)
+	if n+HeadSize > cap(r.B) && !r.Over {
+		r.Over = !r.grow(n + HeadSize)
 	}
 	return !r.Over
+}
+
+// grow makes room for n bytes in all. It returns false if there is no memory, or if the connection is being closed.
+func (r *Reply) grow(n int) bool {
+	if r.long > 0 {
+		n += LargeAnswer + len(r.B)/4 // for the values that follow
+		r.shortage = r.Memory.Borrow(n)
+	} else {
+		n = max(n, min(2*cap(r.B), r.Most+HeadSize))
+		r.Memory.Set(n)
+		r.shortage = nil
+	}
+	if r.shortage != nil || n > LargeAnswer && !r.Memory.Account.Await() {
+		return false
+	}
+	r.B = append(make([]byte, 0, n), r.B...)
+	return true
 }
 
 // LargeAnswer is how many bytes an answer may take without waiting for memory.
@@ -92,7 +129,7 @@ func (r *Reply) Bulk(v []byte) { addBulk(r, v) }
 func (r *Reply) Text(s string) { addBulk(r, s) }
 
 func addBulk[Text string | []byte](r *Reply, text Text) {
-	if r.Fits(len(text)) {
+	if r.fitsValue(len(text)) {
 		r.head('$', int64(len(text)))
 		r.B = append(append(r.B, text...), "\r\n"...)
 	}
@@ -100,7 +137,7 @@ func addBulk[Text string | []byte](r *Reply, text Text) {
 
 // BulkOf appends a string of n bytes, which fill writes in place.
 func (r *Reply) BulkOf(n int, fill func(into []byte)) {
-	if !r.Fits(n) {
+	if !r.fitsValue(n) {
 		return
 	}
 	r.head('$', int64(n))

@@ -2,9 +2,12 @@ package wire
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"math"
 	"strconv"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
@@ -14,17 +17,26 @@ import (
 const (
 	// maxArgs is the maximum number of arguments of a command, with its name: a million pairs, and options.
 	maxArgs = 1<<21 + 16
-	// MaxArg is the maximum size of an argument, in bytes. That of RESTORE has a whole collection.
-	MaxArg = 64 << 20
+	// MaxArg is the maximum size of an argument, in bytes. That of RESTORE has dumpOverhead more, for the longest string.
+	MaxArg       = op.MaxLongString
+	dumpOverhead = 64
 	// MaxRequest is the maximum size of all arguments together, in bytes. Each one also counts
-	// argCost for its memory.
+	// ArgCost for its memory. Long values have MaxLongValues instead.
 	MaxRequest = 8 * op.MaxValueLimit
 	ArgCost    = 24
+	// MaxLongValues is the maximum size of all long values in a command, a transaction or a reply, in bytes.
+	MaxLongValues = 1 << 30
 	// maxInline is the maximum length of a command that a person types on one line, in bytes.
 	maxInline = 8 << 10
 	// maxHead is the maximum length of a line with a count or a length, in bytes.
 	maxHead = 32
 )
+
+// IsLong reports whether a value of n bytes fits into no message between nodes. The node's free memory limits such values.
+func IsLong(n int) bool { return n > op.MaxValueLimit }
+
+// ErrLongArgument ends a connection like a breach. Its client may still be sending the argument.
+var ErrLongArgument = breach("invalid bulk length: the limit is %d", MaxArg)
 
 // breach is an error in the client's use of the protocol, with the text of Redis. The connection
 // must end after it.
@@ -36,6 +48,9 @@ func breach(format string, args ...any) error {
 type Reader struct {
 	stream.Reader
 	Size int // size of the present command's arguments, with their cost
+
+	long     int   // the part of Size in long values
+	shortage error // of memory for one of them
 }
 
 // Wait waits for the first bytes of the next command. It returns errors of the stream.
@@ -46,7 +61,7 @@ func (r *Reader) Wait() error {
 }
 
 // Next returns the arguments of the next command, at least one. Their memory is not reused. The
-// error is a failure, or one of the stream.
+// error is a failure, or one of the stream. After a budget.Shortage, the command is skipped, and the next one can be read.
 func (r *Reader) Next() ([][]byte, error) {
 	args, size := ParseCommand(r.Unread())
 	if size > 0 {
@@ -57,6 +72,8 @@ func (r *Reader) Next() ([][]byte, error) {
 		r.Begin()
 		r.Keep()
 		r.Size = 0
+		r.long = 0
+		r.shortage = nil
 		first, err := r.Peek(1)
 		if err != nil {
 			return nil, err
@@ -91,16 +108,20 @@ func (r *Reader) array() ([][]byte, error) {
 	}
 	args := make([][]byte, 0, min(count, 16)) // it grows as arguments arrive
 	for range count {
-		arg, err := r.bulk()
+		arg, err := r.bulk(args)
 		if err != nil {
 			return nil, err
 		}
 		args = append(args, arg)
 	}
+	if r.shortage != nil {
+		return nil, r.shortage
+	}
 	return args, nil
 }
 
-func (r *Reader) bulk() ([]byte, error) {
+// bulk reads the argument that follows others.
+func (r *Reader) bulk(others [][]byte) ([]byte, error) {
 	first, err := r.Peek(1)
 	if err != nil {
 		return nil, err
@@ -108,18 +129,26 @@ func (r *Reader) bulk() ([]byte, error) {
 	if first[0] != '$' {
 		return nil, breach("expected '$', got '%s'", printable(first[0]))
 	}
-	n, err := r.number("too big bulk count string", "invalid bulk length", MaxArg)
-	if err != nil {
-		return nil, err
-	}
-	r.Size += n + ArgCost
+	n, err := r.number("too big bulk count string", "invalid bulk length", math.MaxInt)
 	switch {
+	case err != nil:
+		return nil, err
 	case n < 0:
 		return nil, breach("invalid bulk length")
-	case r.Size > MaxRequest:
-		return nil, breach("invalid bulk length: the limit is %d bytes for a command", MaxRequest)
+	case n > MaxArg+dumpOverhead, n > MaxArg && !isRestore(others):
+		return nil, ErrLongArgument
+	}
+	if err := r.count(n); err != nil {
+		return nil, err
+	}
+	if r.shortage != nil {
+		return nil, r.Discard(n + 2)
 	}
 	b, err := r.Take(n + 2)
+	if _, skipped := errors.AsType[*budget.Shortage](err); skipped {
+		r.shortage = err
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -127,6 +156,27 @@ func (r *Reader) bulk() ([]byte, error) {
 		return nil, breach("expected CRLF after a bulk of %d bytes", n)
 	}
 	return b[:n:n], nil
+}
+
+func isRestore(args [][]byte) bool {
+	return len(args) > 0 && (bytes.EqualFold(args[0], []byte("restore")) || bytes.EqualFold(args[0], []byte("restore-asking")))
+}
+
+// count adds an argument of n bytes to the size of the command.
+func (r *Reader) count(n int) error {
+	r.Size += n + ArgCost
+	if IsLong(n) {
+		r.long += n
+	}
+	switch {
+	case r.Size-r.long > MaxRequest:
+		return breach("invalid bulk length: the limit is %d bytes for a command", MaxRequest)
+	case r.long > MaxLongValues:
+		return breach("invalid bulk length: the limit is %d bytes for the long values of a command", MaxLongValues)
+	case IsLong(n) && r.shortage == nil:
+		r.shortage = r.Memory.Account.Afford(int64(n))
+	}
+	return nil
 }
 
 // number reads a line with one byte and a number of at most limit. Otherwise the error is tooLong

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
@@ -102,16 +103,31 @@ func TestBreachesOfTheProtocolAreNamed(t *testing.T) {
 // TestArgumentsAreBoundedTogether: each is within its limit.
 func TestArgumentsAreBoundedTogether(t *testing.T) {
 	t.Parallel()
-	arg := strings.Repeat("x", MaxArg)
-	var readers []io.Reader
-	readers = append(readers, strings.NewReader("*2\r\n"))
-	for range 2 {
-		readers = append(readers, strings.NewReader(fmt.Sprintf("$%d\r\n", MaxArg)), strings.NewReader(arg), strings.NewReader("\r\n"))
+	const count = MaxRequest / op.MaxValueLimit
+	arg := strings.Repeat("x", op.MaxValueLimit)
+	readers := []io.Reader{strings.NewReader(fmt.Sprintf("*%d\r\n", count))}
+	for range count {
+		readers = append(readers, strings.NewReader(fmt.Sprintf("$%d\r\n", len(arg))), strings.NewReader(arg), strings.NewReader("\r\n"))
 	}
 	_, err := newTestReader(io.MultiReader(readers...)).Next()
 	var breach Error
 	if !errors.As(err, &breach) {
-		t.Errorf("%d arguments of %d bytes: %v, want a protocol error", 2, MaxArg, err)
+		t.Errorf("%d arguments of %d bytes: %v, want a protocol error", count, len(arg), err)
+	}
+}
+
+func TestACommandWithoutMemoryIsSkipped(t *testing.T) {
+	t.Parallel()
+	const size = op.MaxValueLimit + 1
+	memory := budget.New(size)
+	r := newTestReader(strings.NewReader(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$1\r\nv\r\nPING\r\n", size, strings.Repeat("x", size))))
+	r.Memory.Account = memory.Open(nil)
+	_, err := r.Next()
+	if _, skipped := errors.AsType[*budget.Shortage](err); !skipped || memory.Used() > 1<<20 {
+		t.Errorf("got %v with %d bytes of memory, want a shortage", err, memory.Used())
+	}
+	if args, err := r.Next(); err != nil || string(args[0]) != "PING" {
+		t.Errorf("the next command is %.20q, %v", args, err)
 	}
 }
 

@@ -60,6 +60,9 @@ func (s *State) Release(bytes int) { s.frame().held -= bytes }
 // MemoryUsed returns the bytes that were live at the last census, or were allocated since.
 func (s *State) MemoryUsed() int { return s.heap.used }
 
+// RaiseMemory lets the present run have more bytes.
+func (s *State) RaiseMemory(bytes int) { s.limits.Memory += bytes }
+
 // Collect takes a census.
 func (s *State) Collect() { s.collectFor(0) }
 

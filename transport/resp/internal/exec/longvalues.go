@@ -1,0 +1,88 @@
+package exec
+
+import (
+	"encoding/binary"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// This file has what a transaction needs for values that fit into no message. Only the node's memory limits them: each raises the limits
+// of the transaction by its own size. A long string counts as no change at all, since it goes to its group before the commit (drafts.go).
+// See docs/decisions/0102-paged-strings.md.
+
+// maxAllowance bounds a transaction at a node that does not count memory, in bytes.
+const maxAllowance = 4 * op.MaxStagedBytes
+
+// Allow raises the limits of the transaction by n bytes, unless the cluster takes no long values.
+func (t *Tx) Allow(n int) {
+	if t.limits.TakesLongValues() {
+		t.allowance = min(t.allowance+n, maxAllowance)
+	}
+}
+
+// charge sets the memory of the transaction, in bytes.
+func (t *Tx) charge(bytes int) {
+	if t.allowance == 0 || !wire.IsLong(bytes) {
+		t.memory.Set(bytes)
+		return
+	}
+	if err := t.memory.Borrow(bytes); err != nil {
+		t.fail(&op.Error{Kind: op.KindOutOfMemory, Message: err.Error()})
+	}
+}
+
+// HoldLong is Hold for a value of n bytes that the caller is about to make. It counts only a long one: Put counts the others.
+func (t *Tx) HoldLong(n int) bool {
+	if !t.isLong(n) {
+		return t.err == nil
+	}
+	return t.Hold(n)
+}
+
+func (t *Tx) isLong(length int) bool { return wire.IsLong(length) && t.limits.TakesLongValues() }
+
+func (e *entry) isLongString() bool { return !e.Tree && e.tx.isLong(e.length()) }
+
+// longRecord reads a record or page in parts, because it fits into no message.
+func (t *Tx) longRecord(key []byte) (found, *op.Error) {
+	var whole found
+	for {
+		res := t.source.ask(t.ctx, op.InspectPart{Key: key, From: int64(len(whole.Value))})
+		if res.Err != nil {
+			return found{}, res.Err
+		}
+		if len(res.Next) != 16 || res.Version == 0 || whole.Version != 0 && res.Version != whole.Version {
+			return found{}, errChanged
+		}
+		length := int(binary.BigEndian.Uint64(res.Next[8:]))
+		if whole.Version == 0 {
+			whole = t.source.inspected(&res)
+			if t.source.view(t.ctx, key, nil, 0) && t.source.found.Version == whole.Version { // the replica here needs no copy
+				whole.Value = t.source.found.Value
+				return whole, nil
+			}
+			if !t.Hold(length) {
+				return found{}, t.err
+			}
+			whole.Value = make([]byte, 0, length)
+		}
+		whole.Value = append(whole.Value, res.Value...)
+		if len(whole.Value) >= length {
+			return whole, nil
+		}
+	}
+}
+
+// longPage is source.page for a page that fits into no message.
+func (t *Tx) longPage(e *entry, number uint64) ([]byte, *op.Error) {
+	page, err := t.longRecord(t.SlotHash().PageKey(e.key, e.stored, number))
+	if err != nil {
+		return nil, err
+	}
+	root := t.source.ask(t.ctx, op.Stat{Key: e.key})
+	if root.Err == nil && root.Version != e.stored.Version {
+		return nil, errChanged
+	}
+	return page.Value, root.Err
+}
