@@ -170,9 +170,10 @@ func (a *cells) held() int64 { return a.pool.held + a.singles.held }
 // pool is chunks and parts of them. It keeps a few of each that no class needs. So a key that is set and deleted in turn, as a lock is,
 // allocates nothing. Nor do the pages at the ends of a list, which wander through empty classes.
 type pool struct {
-	held  int64 // bytes of all chunks
-	spare [][]byte
-	parts [][]byte // shorter than a chunk, the oldest first
+	memory Memory // nil: Go's heap
+	held   int64  // bytes of all chunks
+	spare  [][]byte
+	parts  [][]byte // shorter than a chunk, the oldest first
 }
 
 // take returns a chunk for need bytes, of a part or two, four, eight … parts.
@@ -193,6 +194,9 @@ func (p *pool) take(need int) []byte {
 		return chunk
 	}
 	p.held += int64(length)
+	if p.memory != nil {
+		return p.memory.Take(length)
+	}
 	return make([]byte, length)
 }
 
@@ -209,4 +213,7 @@ func (p *pool) give(chunk []byte) {
 		p.parts = slices.Delete(p.parts, 0, 1)
 	}
 	p.held -= int64(len(chunk))
+	if p.memory != nil {
+		p.memory.Give(chunk)
+	}
 }

@@ -20,10 +20,15 @@ func Restore(stamp uint64, items iter.Seq2[Ref, error]) (*Cache, error) {
 
 // RestoreClassified is Restore for a cache that had a classifier. See [Cache.Unclassified].
 func RestoreClassified(stamp uint64, by Classifier, unclassified Stamps, items iter.Seq2[Ref, error]) (*Cache, error) {
+	return RestoreIn(nil, stamp, by, unclassified, items)
+}
+
+// RestoreIn is RestoreClassified into a [Memory].
+func RestoreIn(m Memory, stamp uint64, by Classifier, unclassified Stamps, items iter.Seq2[Ref, error]) (*Cache, error) {
 	if stamp > MaxStamp {
 		return nil, fmt.Errorf("restore: stamp %d is over %d", stamp, uint64(MaxStamp))
 	}
-	c := New()
+	c := NewIn(m)
 	c.stamp, c.backlog.Stamps = stamp, unclassified
 	c.divide(by)
 	for r, err := range items {

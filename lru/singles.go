@@ -14,6 +14,7 @@ const (
 
 // singles is the memory of these cells. Each has all the bytes that Go has allocated for it.
 type singles struct {
+	memory   Memory // nil: Go's heap
 	numbers  dense
 	cells    vector[[]byte]
 	partners vector[uint32] // the number of the cell in the other half, plus one; 0 is none
@@ -48,11 +49,13 @@ func (s *singles) take(bytes int, draft []byte) uint32 {
 	cell := s.numbers.take()
 	s.fit()
 	*s.partners.at(cell) = 0
-	if size := pairedSize(bytes); size != 0 {
+	switch size := pairedSize(bytes); {
+	case s.memory != nil: // whole pages are never paired
+		draft = s.memory.Take((max(bytes, len(draft)) + goPage - 1) / goPage * goPage)
+	case size != 0:
 		s.pair(cell, size)
 		return cell
-	}
-	if draft == nil {
+	case draft == nil:
 		draft = allocate(bytes)
 	}
 	*s.cells.at(cell) = draft
@@ -93,6 +96,9 @@ func (s *singles) give(cell uint32) (from uint32, moves bool) {
 // release drops the allocation of a cell. Its partner gets a copy in another one.
 func (s *singles) release(cell uint32) {
 	size := len(*s.cells.at(cell))
+	if s.memory != nil {
+		s.memory.Give(*s.cells.at(cell))
+	}
 	*s.cells.at(cell) = nil
 	if pairedSize(size) == 0 {
 		s.held -= int64(size)

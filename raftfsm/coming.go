@@ -60,7 +60,7 @@ func (s *state) expect(restore uint64) *coming {
 func (s *state) newComing(restore uint64) *coming {
 	head := comingHead{Restore: restore}
 	if !s.Compact() {
-		return &coming{comingHead: head, state: newState(s.slotHash, s.refillSettings())}
+		return &coming{comingHead: head, state: newStateIn(s.memory, s.slotHash, s.refillSettings())}
 	}
 	log := s.newRefillLog()
 	return &coming{comingHead: head, state: log.emptyState(), log: log}

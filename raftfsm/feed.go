@@ -24,6 +24,7 @@ type feed struct {
 	waits  waits
 
 	watches keyWatches
+	onPage  func(key, old []byte) // see Config; may be nil
 
 	// messages has the values of op.AttachMessages, so that no burst of writes displaces them. It has no such feed itself.
 	messages *feed

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -31,6 +32,11 @@ type Config struct {
 	OnHalt func(error)
 	// Acknowledged reports whether this node knows that an attempt is committed. Only reads call it, under the read lock. Nil knows none.
 	Acknowledged func(op.Attempt) bool
+	// Memory holds the keys and values. Nil is Go's heap. Otherwise only one goroutine may use the state machine, and all results are
+	// valid until the next entry.
+	Memory lru.Memory
+	// OnPage is called before a page of a collection or string changes. old is nil for a new page. It must keep neither argument.
+	OnPage func(key, old []byte)
 }
 
 // FSM is the state machine of a group. It implements [raft.BatchingFSM]. All other methods may be
@@ -41,6 +47,7 @@ type FSM struct {
 	onHalt func(error)
 
 	acknowledged func(op.Attempt) bool
+	memory       lru.Memory // may be nil
 
 	// Used only by the goroutine on which Raft calls Apply, Snapshot and Restore.
 	halted   error
@@ -86,8 +93,9 @@ func New(c Config) *FSM {
 	if c.Acknowledged == nil {
 		c.Acknowledged = func(op.Attempt) bool { return false }
 	}
-	s := newState(c.Hash, c.Settings)
+	s := newStateIn(c.Memory, c.Hash, c.Settings)
 	s.feed = newFeed(c.FeedBytes)
+	s.feed.onPage = c.OnPage
 	return &FSM{
 		group:  c.Group,
 		logger: c.Logger.With("group", c.Group),
@@ -97,6 +105,7 @@ func New(c Config) *FSM {
 		views:  sync.Pool{New: func() any { return new(view) }},
 
 		acknowledged: c.Acknowledged,
+		memory:       c.Memory,
 		released:     make(chan struct{}),
 	}
 }
@@ -213,6 +222,9 @@ func (f *FSM) arrive(index uint64) {
 		f.state.released = false
 		close(f.released)
 		f.released = make(chan struct{})
+	}
+	if f.memory != nil {
+		f.state.hash.value = nil // another value may get its address
 	}
 	f.state.feed.complete(index)
 	f.shown.Store(index)

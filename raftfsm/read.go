@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"cmp"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/ringraft/ringraft/lru"
@@ -66,6 +67,22 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 	}
 	contents.Time -= clock.LogOffset
 	return contents, cmp.Or(r.finish(), r.frames.end())
+}
+
+// EachRecord visits the records of a slot that [Read] would find in a snapshot, in any order. It also visits the pages of flushed
+// collections. Keys and values are not copied, so they are valid until the next entry. visit must not call f.
+func (f *FSM) EachRecord(slot uint16, visit func(op.Adopted)) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	s := f.state
+	if s.owned.Gone.has(slot) {
+		return
+	}
+	s.cache.Walk(slot, 0, math.MaxInt64, func(r lru.Ref) {
+		if string(r.Key) != flushKey && !s.flushed.has(r.Key, &r.Item) {
+			visit(op.Adopted{Key: r.Key, Record: record(r.Item)})
+		}
+	})
 }
 
 // TimeOf returns the log time of a snapshot, in ms since the Unix epoch. It reads only the beginning.

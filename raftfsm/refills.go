@@ -15,6 +15,7 @@ import (
 
 // refillLog lists the commands that have brought the records of a restore.
 type refillLog struct {
+	memory   lru.Memory // may be nil
 	hash     op.Hash
 	settings op.GroupSettings // of the new state while it fills up
 	time     int64            // of the group when the restore began
@@ -36,11 +37,11 @@ const unlimited = 1 << 50
 func (s *state) newRefillLog() *refillLog {
 	settings := s.refillSettings()
 	settings.MaxBytes = unlimited
-	return &refillLog{hash: s.slotHash, settings: settings, time: s.time, continued: map[uint16]int{}}
+	return &refillLog{memory: s.memory, hash: s.slotHash, settings: settings, time: s.time, continued: map[uint16]int{}}
 }
 
 func (l *refillLog) emptyState() *state {
-	s := newState(l.hash, l.settings)
+	s := newStateIn(l.memory, l.hash, l.settings)
 	s.time = l.time
 	return s
 }

@@ -38,7 +38,7 @@ func (f *FSM) CheckSnapshot(source io.Reader) error {
 // load only checks a snapshot, unless fits accepts its header.
 func (f *FSM) load(source io.Reader, fits func(header) bool) (index uint64, install func() error, err error) {
 	f.incoming.Store(0)
-	r := restorer{frames: newFrameReader(source), incoming: &f.incoming, fits: fits}
+	r := restorer{frames: newFrameReader(source), memory: f.memory, incoming: &f.incoming, fits: fits}
 	next, err := r.whole()
 	if err != nil {
 		f.incoming.Store(0)
@@ -84,6 +84,7 @@ func (f *FSM) install(next *state, h header) error {
 // restorer builds a state from a snapshot.
 type restorer struct {
 	frames   *frameReader
+	memory   lru.Memory // may be nil
 	header   header
 	rules    rulesHead
 	state    *state
@@ -99,7 +100,7 @@ func (r *restorer) whole() (*state, error) {
 	if err == nil && (r.frames.format == formatComing || r.rules.Coming) {
 		s.coming = new(coming)
 		if err = r.frames.fields(&s.coming.comingHead); err == nil {
-			more := restorer{frames: newFrameReader(r.frames.in), incoming: r.incoming, fits: func(header) bool { return r.loads }}
+			more := restorer{frames: newFrameReader(r.frames.in), memory: r.memory, incoming: r.incoming, fits: func(header) bool { return r.loads }}
 			s.coming.state, err = more.restore()
 		}
 	}
@@ -118,7 +119,7 @@ func (r *restorer) restore() (*state, error) {
 		return r.state, r.check()
 	}
 	r.incoming.Add(r.header.Bytes)
-	cache, err := lru.RestoreClassified(r.header.Stamp, &r.state.partitions, r.rules.Unclassified, r.items)
+	cache, err := lru.RestoreIn(r.memory, r.header.Stamp, &r.state.partitions, r.rules.Unclassified, r.items)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +150,7 @@ func (r *restorer) head() error {
 		return fmt.Errorf("header: %w", err)
 	}
 	r.count.hash = r.frames.hash
-	r.state = newState(r.frames.hash, r.header.settings())
+	r.state = newStateIn(r.memory, r.frames.hash, r.header.settings())
 	r.state.time, r.state.sessions.opened = r.header.Time, r.header.Opened
 	if r.frames.format < formatOwned {
 		return nil

@@ -23,6 +23,7 @@ const shownSlow = reqlog.Reported
 func (n *Node) describe(s *op.NodeStatus) {
 	n.countRequests(s)
 	s.RSS = residentBytes()
+	s.ProcessMemory = n.cfg.ProcessMemory
 	if dir, onDisk := n.store.(*storage.Dir); onDisk {
 		free, _ := dir.Free()
 		s.Disk = op.Usage{Used: dir.DiskSize() - free, Limit: dir.DiskSize()}
