@@ -20,7 +20,21 @@ func FormatTime(ms int64, zone *time.Location) string {
 	return time.UnixMilli(ms).In(zone).Format("2006-01-02T15:04:05.000Z07:00")
 }
 
-// ParseWhen reads a time as people type it. One without a zone is in that of now. A time of day alone is the last such time.
+// AmbiguousError means that the clocks have shown a time twice, because they were set back.
+type AmbiguousError struct {
+	Times [2]time.Time // the earlier one first
+}
+
+func (e *AmbiguousError) Error() string {
+	format := func(at time.Time) string { return FormatTime(at.UnixMilli(), at.Location()) }
+	return fmt.Sprintf("that time came twice, because the clocks were set back; write %s or %s", format(e.Times[0]), format(e.Times[1]))
+}
+
+// clockLead is how far the nodes' clocks may be ahead.
+const clockLead = time.Minute
+
+// ParseWhen reads a time as people type it, or as programs print it. One without a zone is in that of now. A time of day alone is the
+// last such time. The error may be an [*AmbiguousError].
 func ParseWhen(text string, now time.Time) (When, error) {
 	words := strings.Join(strings.Fields(text), " ")
 	lower := strings.ToLower(words)
@@ -31,35 +45,61 @@ func ParseWhen(text string, now time.Time) (When, error) {
 	case before && slices.Contains(eventReasons(), reason):
 		return When{Before: reason}, nil
 	}
-	at, ok := parseInstant(words, now)
+	times, ok := parseInstant(words, now)
 	switch {
-	case !ok || at.UnixMilli() <= 0:
-		return When{}, fmt.Errorf("%.60q is not a time; write 14:02, \"2026-12-28 14:02:30\", 2026-12-28T14:02:00Z, 10m or before-flush", text)
-	case at.After(now.Add(time.Minute)): // the nodes' clocks may be ahead
-		return When{}, fmt.Errorf("%s is in the future; it is %s now", FormatTime(at.UnixMilli(), at.Location()), FormatTime(now.UnixMilli(), at.Location()))
+	case !ok || len(times) > 0 && times[0].UnixMilli() <= 0:
+		return When{}, notATime(words)
+	case len(times) == 0:
+		return When{}, fmt.Errorf("%.60q never came, because the clocks were set forward; add its zone, such as UTC", text)
+	case times[0].After(now.Add(clockLead)):
+		zone := times[0].Location()
+		return When{}, fmt.Errorf("%s is in the future; it is %s now", FormatTime(times[0].UnixMilli(), zone), FormatTime(now.UnixMilli(), zone))
+	case len(times) == 2 && !times[1].After(now):
+		return When{}, &AmbiguousError{[2]time.Time(times)}
 	}
-	return When{Time: at.UnixMilli()}, nil
+	return When{Time: times[0].UnixMilli()}, nil
 }
 
-func parseInstant(words string, now time.Time) (at time.Time, ok bool) {
+var abbreviationPattern = regexp.MustCompile(`:\d\d[.,\d]*(?: [AP]M)? ([A-Z]{2,4}T)\b`)
+
+func notATime(words string) error {
+	match := abbreviationPattern.FindStringSubmatch(words)
+	if match != nil && match[1] != "GMT" {
+		return fmt.Errorf("%.60q is not a time, or %s can mean several zones; write an offset such as -05:00, or a name such as America/Chicago", words, match[1])
+	}
+	return fmt.Errorf("%.60q is not a time; write 14:02, \"2026-12-28 14:02:30\", 2026-12-28T14:02:00Z, 10m or before-flush", words)
+}
+
+// parseInstant returns the times that a text can mean, the earliest first.
+func parseInstant(words string, now time.Time) (times []time.Time, ok bool) {
 	age, err := ParseAge(strings.TrimPrefix(strings.TrimSuffix(strings.ToLower(words), " ago"), "-"))
 	if err == nil {
-		return now.Add(-age), true
+		return []time.Time{now.Add(-age)}, true
 	}
-	unix, err := strconv.ParseInt(words, 10, 64)
-	switch {
-	case err == nil && len(words) == len("1700000000"):
-		return time.Unix(unix, 0), true
-	case err == nil && len(words) == len("1700000000000"):
-		return time.UnixMilli(unix), true
+	at, ok := parseUnix(words)
+	if ok {
+		return []time.Time{at}, true
 	}
-	words, zone := cutZone(words, now)
+	words, zone := cutZone(rewritePrinted(words, now), now)
 	return parseCalendar(strings.ToUpper(words), now.In(zone))
 }
 
-var offsetPattern = regexp.MustCompile(`^(.*:\d\d[.,\d]*) ?([Zz]|[+-]\d\d(?::?\d\d)?)(?: [A-Z]{3,5})?$`)
+// unixPattern has seconds, with a fraction, or ms, µs or ns.
+var unixPattern = regexp.MustCompile(`^@?(\d{10})(?:[.,](\d{1,9})|((?:\d{3}){1,3}))?$`)
 
-// cutZone removes an offset or the name of a zone. Abbreviations are ambiguous, so it takes only UTC, GMT and that of now.
+func parseUnix(words string) (at time.Time, ok bool) {
+	match := unixPattern.FindStringSubmatch(words)
+	if match == nil {
+		return at, false
+	}
+	seconds, _ := strconv.ParseInt(match[1], 10, 64) // the pattern has checked both
+	nanoseconds, _ := strconv.ParseInt((match[2] + match[3] + "000000000")[:9], 10, 64)
+	return time.Unix(seconds, nanoseconds), true
+}
+
+var offsetPattern = regexp.MustCompile(`^(.*:\d\d[.,\d]*(?: ?[AaPp][Mm])?) ?([Zz]|[+-]\d\d(?::?\d\d)?)(?: [A-Z]{3,5})?$`)
+
+// cutZone removes an offset or the name of a zone. Abbreviations are ambiguous, so it takes only UTC, GMT and those of now's zone.
 func cutZone(words string, now time.Time) (rest string, zone *time.Location) {
 	match := offsetPattern.FindStringSubmatch(words)
 	for _, layout := range []string{"Z07:00", "Z0700", "Z07"} {
@@ -74,12 +114,15 @@ func cutZone(words string, now time.Time) (rest string, zone *time.Location) {
 	}
 	space := strings.LastIndexByte(words, ' ')
 	rest, name := words[:max(space, 0)], words[space+1:]
-	own, offset := now.Zone()
+	for _, months := range []int{0, -3, -6, -9} {
+		own, offset := now.AddDate(0, months, 0).Zone()
+		if strings.EqualFold(name, own) {
+			return rest, time.FixedZone(own, offset)
+		}
+	}
 	switch {
 	case strings.EqualFold(name, "UTC") || strings.EqualFold(name, "GMT"):
 		return rest, time.UTC
-	case strings.EqualFold(name, own):
-		return rest, time.FixedZone(own, offset)
 	case strings.Contains(name, "/"):
 		named, err := time.LoadLocation(name)
 		if err == nil {
@@ -92,23 +135,38 @@ func cutZone(words string, now time.Time) (rest string, zone *time.Location) {
 var dayPattern = regexp.MustCompile(`^(TODAY|YESTERDAY|\d{4}[-/]\d\d?[-/]\d\d?)?(?: AT |[ T])?(.*)$`)
 
 // parseCalendar reads a day and a time of day, in upper case. One of them may be missing.
-func parseCalendar(words string, now time.Time) (at time.Time, ok bool) {
+func parseCalendar(words string, now time.Time) (times []time.Time, ok bool) {
 	match := dayPattern.FindStringSubmatch(words)
 	clock, ok := parseClock(match[2])
 	if !ok || match[1]+match[2] == "" {
-		return at, false
+		return nil, false
 	}
-	on := func(day time.Time) time.Time {
-		return time.Date(day.Year(), day.Month(), day.Day(), clock.Hour(), clock.Minute(), clock.Second(), clock.Nanosecond(), now.Location())
+	on := func(day time.Time) []time.Time {
+		shown := time.Date(day.Year(), day.Month(), day.Day(), clock.Hour(), clock.Minute(), clock.Second(), clock.Nanosecond(), time.UTC)
+		return timesShowing(shown, now.Location())
 	}
+	today := on(now)
 	switch day := match[1]; {
-	case day == "YESTERDAY", day == "" && on(now).After(now):
+	case day == "YESTERDAY", day == "" && len(today) > 0 && today[0].After(now):
 		return on(now.AddDate(0, 0, -1)), true
 	case day == "TODAY", day == "":
-		return on(now), true
+		return today, true
 	}
 	day, err := time.Parse("2006-1-2", strings.ReplaceAll(match[1], "/", "-"))
 	return on(day), err == nil
+}
+
+// timesShowing returns when the clocks of a zone show what UTC does at a time. That happens once, twice or never.
+func timesShowing(shown time.Time, zone *time.Location) (times []time.Time) {
+	for _, near := range []time.Time{shown.Add(-day), shown.Add(day)} {
+		_, offset := near.In(zone).Zone()
+		at := shown.Add(-time.Duration(offset) * time.Second).In(zone)
+		_, actual := at.Zone()
+		if actual == offset && !slices.ContainsFunc(times, at.Equal) {
+			times = append(times, at)
+		}
+	}
+	return times
 }
 
 // parseClock takes "" for midnight.
