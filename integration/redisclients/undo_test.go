@@ -25,3 +25,22 @@ func TestAFlushedQueueComesBack(t *testing.T) {
 		t.Errorf("%v; got:\n%s\nwant %q", err, out, want)
 	}
 }
+
+// TestOldAndNewJobsRunAfterAFlush follows the recipe in docs/backup.md.
+func TestOldAndNewJobsRunAfterAFlush(t *testing.T) {
+	t.Parallel()
+	needPackages(t)
+	d := startDev(t, nodes, true, "--with-archive")
+	ringraft, err := program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := exec.CommandContext(t.Context(), "node", "undo-both.js", fmt.Sprint(*numJobs),
+		ringraft, "--timeout", patience.String(), "--endpoints", fmt.Sprint("127.0.0.1:", d.base+1))
+	script.Dir = needPackages(t)
+	script.Env = append(script.Environ(), "ADDRESS="+d.address(1))
+	out, err := script.CombinedOutput()
+	if want := fmt.Sprintf("%d old and new jobs have run once\n", *numJobs); err != nil || !strings.HasSuffix(string(out), want) {
+		t.Errorf("%v; got:\n%s\nwant %q", err, out, want)
+	}
+}

@@ -3,11 +3,9 @@ package archive
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/clusterid"
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
@@ -26,13 +24,9 @@ func (a *Archive) PutBase(ctx context.Context, at Position, snapshot io.Reader, 
 	return size, err
 }
 
-// feedBytes is enough for the events of nearly every entry, see [Reader.History].
-const feedBytes = 8 << 20
-
-// loadBase returns a state machine with the state of a base.
-func (a *Archive) loadBase(ctx context.Context, b Base, progress func(int)) (*raftfsm.FSM, error) {
-	state := raftfsm.New(raftfsm.Config{Group: fmt.Sprint(b.Group), Hash: clusterid.Hash(a.Cluster), FeedBytes: feedBytes})
-	err := a.read(ctx, b.name(), progress, func(snapshot *bufio.Reader) error {
+// loadBase gives an empty state machine the state of a base.
+func (a *Archive) loadBase(ctx context.Context, b Base, state *raftfsm.FSM, progress func(int)) error {
+	return a.read(ctx, b.name(), progress, func(snapshot *bufio.Reader) error {
 		if b.Index == 0 {
 			return nil
 		}
@@ -44,5 +38,4 @@ func (a *Archive) loadBase(ctx context.Context, b Base, progress func(int)) (*ra
 		}
 		return nil
 	})
-	return state, err
 }

@@ -1,13 +1,18 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/clusterid"
 	"github.com/ringraft/ringraft/op"
 )
+
+// feedBytes is enough for the events of nearly every entry.
+const feedBytes = 8 << 20
 
 // History calls visit with the state of a key at a time, and then with each of its changes. It replays the groups that have had the key.
 func (r *Reader) History(ctx context.Context, key []byte, since When, visit func(Change) error) error {
@@ -30,6 +35,9 @@ func (r *Reader) History(ctx context.Context, key []byte, since When, visit func
 		return r.refuse(from, nil)
 	}
 	w := &keyWatch{key: key, since: max(from, points[0].Time), eras: r.eras, visit: visit}
+	w.slot = clusterid.Hash(r.Cluster).SlotOf(key)
+	w.guard = r.Guard
+	w.stringBytes = cmp.Or(r.StringBytes, math.MaxInt)
 	err = r.watchOwners(ctx, w)
 	damaged := r.damage.noteError(err)
 	if !damaged {
@@ -50,7 +58,7 @@ func (r *Reader) watchOwners(ctx context.Context, w *keyWatch) error {
 	if err != nil {
 		return err
 	}
-	for _, group := range config.owners(clusterid.Hash(r.Cluster).SlotOf(w.key)) {
+	for _, group := range config.owners(w.slot) {
 		if err := r.watchGroup(ctx, group, w); err != nil {
 			return err
 		}
@@ -84,11 +92,13 @@ func (r *Reader) watchChain(ctx context.Context, ch *chain, w *keyWatch) error {
 	end := untilIndex(ch.end.Index)
 	segments := ch.between(base.Index, end)
 	r.plan(base, segments)
-	p, err := r.newReplay(ctx, base)
+	w.cursor = op.Cursor{}
+	w.before = lastLook{}
+	p, err := r.newWatchedReplay(ctx, base, int(r.Guard.Buffer(feedBytes)), w.before.notePage)
 	if err != nil {
 		return err
 	}
-	w.cursor = op.Cursor{}
+	defer p.close()
 	err = p.advance(ctx, segments, end, func(_ uint64, next int64) error {
 		if max(next, logTimeOf(p.state)) <= w.since {
 			return nil

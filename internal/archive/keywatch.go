@@ -1,11 +1,12 @@
 package archive
 
 import (
-	"bytes"
 	"errors"
+	"fmt"
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/dump"
+	"github.com/ringraft/ringraft/internal/headroom"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
@@ -31,6 +32,8 @@ type Change struct {
 	// Content is a string, or the first elements of a collection. It is nil if the key is absent, or if a collection or a long string
 	// has changed again in the same entry.
 	Content *rdb.Part
+	// Difference has what has changed in a collection since the last Content. It is nil for a new collection, and after a very large change.
+	Difference *collection.Difference
 }
 
 // errMoved means that a split has given the key to another group.
@@ -38,15 +41,19 @@ var errMoved = errors.New("the key has moved")
 
 // keyWatch follows a key through replays.
 type keyWatch struct {
-	key   []byte
-	since int64
-	eras  eras
-	visit func(Change) error
+	key         []byte
+	slot        uint16
+	since       int64
+	eras        eras
+	guard       *headroom.Guard // may be nil
+	stringBytes int             // of a string that are read
+	visit       func(Change) error
 
 	cursor op.Cursor     // zero until the present replay has served the key
 	time   int64         // of the last look
 	clock  op.GroupClock // then
 	last   Change
+	before lastLook
 	exists bool
 	begun  bool // the state at since is reported
 }
@@ -73,11 +80,13 @@ func (w *keyWatch) look(state *raftfsm.FSM) error {
 		return err
 	}
 	unchanged := res.Found == w.exists && (!res.Found || res.Version == w.last.Version)
-	if unchanged && w.last.Event != EventGap {
+	known := unchanged && w.last.Event != EventGap
+	if known && !first {
 		return nil
 	}
+	w.before = lastLook{} // a restore does not tell which pages it has replaced
 	c, err := w.read(state)
-	if err != nil {
+	if err != nil || known {
 		return err
 	}
 	c.Event = eventOfState(res.Found, first)
@@ -133,12 +142,14 @@ func (w *keyWatch) reportEvent(state *raftfsm.FSM, e op.Event) error {
 		c.Content = w.last.Content
 	case e.Why == op.WhySet && !e.Large:
 		c.Content = &rdb.Part{Type: rdb.String, Value: e.Value}
+		w.before = lastLook{}
 	case w.versionIn(state) == e.Version:
 		now, err := w.read(state)
 		if err != nil {
 			return err
 		}
 		c.Content = now.Content
+		c.Difference = now.Difference
 	}
 	return w.report(c)
 }
@@ -154,7 +165,11 @@ func (w *keyWatch) report(c Change) error {
 		}
 	}
 	w.last = c
+	w.last.Difference = nil
 	w.exists = c.Version != 0
+	if !w.exists {
+		w.before = lastLook{}
+	}
 	return nil
 }
 
@@ -198,27 +213,53 @@ func (w *keyWatch) versionIn(state *raftfsm.FSM) uint64 {
 	return res.Version
 }
 
-// read returns the key's state, without an event.
+// copiesOfValue is how often a value may be in memory until it is printed. JSON has up to six bytes for one.
+const copiesOfValue = 8
+
+// read returns the key's state, without an event. It begins the next comparison.
 func (w *keyWatch) read(state *raftfsm.FSM) (c Change, err error) {
 	var record op.Record
 	var found bool
 	w.view(state, func(v op.View) {
 		record, found = v.Lookup(w.key)
 		switch {
-		case record.IsPagedString():
-			c.Content = &rdb.Part{Type: rdb.String, Value: make([]byte, record.Length())}
-			op.ReadString(v, w.key, record, 0, c.Content.Value)
-		case found && !record.Tree:
-			c.Content = &rdb.Part{Type: rdb.String, Value: bytes.Clone(record.Value)}
+		case !found:
+		case record.IsPagedString() || !record.Tree:
+			c.Content, err = w.readString(v, record)
+		default:
+			c.Difference, err = w.compare(v, record)
 		}
+		w.before = newLastLook(w.slot, record, w.guard.Buffer(mostEarlierBytes))
 	})
 	c.Time = w.time
 	c.Version = record.Version
 	c.Deadline = record.Deadline
-	if found && c.Content == nil {
+	if err == nil && found && c.Content == nil {
 		c.Content, err = w.firstElements(state)
 	}
 	return c, err
+}
+
+func (w *keyWatch) readString(v op.View, record op.Record) (*rdb.Part, error) {
+	length := min(record.Length(), w.stringBytes)
+	if err := w.guard.Reserve(copiesOfValue * int64(length)); err != nil {
+		return nil, fmt.Errorf("the value has %d bytes: %w", length, err)
+	}
+	value := make([]byte, length)
+	if record.IsPagedString() {
+		op.ReadString(v, w.key, record, 0, value)
+	} else {
+		copy(value, record.Value)
+	}
+	return &rdb.Part{Type: rdb.String, Value: value}, nil
+}
+
+func (w *keyWatch) compare(v op.View, record op.Record) (*collection.Difference, error) {
+	largest := max(len(record.Value), w.before.largestPage(v))
+	if err := w.guard.Reserve(copiesOfValue * int64(largest)); err != nil {
+		return nil, fmt.Errorf("an element has about %d bytes: %w", largest, err)
+	}
+	return w.before.difference(v, w.key, w.clock.WallOffset), nil
 }
 
 func (w *keyWatch) firstElements(state *raftfsm.FSM) (first *rdb.Part, err error) {

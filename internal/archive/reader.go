@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/headroom"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -17,6 +18,10 @@ type Reader struct {
 	Zone *time.Location
 	// Progress gets the bytes that are about to be read, and those that were. Both add up.
 	Progress func(planned, read int64)
+	// Guard bounds the memory of replays. It may be nil.
+	Guard *headroom.Guard
+	// StringBytes is how much [Reader.History] reads of a long string. 0 is all.
+	StringBytes int
 
 	damage  damage
 	catalog *catalog

@@ -1,19 +1,23 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/headroom"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
-// replay is the state of one group while its log is applied.
+// replay is the state of one group while its log is applied. If the reader has a guard, the replay must be closed.
 type replay struct {
 	reader *Reader
+	arena  *headroom.Arena // has the keys and values; nil without a guard
 	state  *raftfsm.FSM
 	index  uint64 // it shows the log up to here. Not every index has a command
 
@@ -33,11 +37,49 @@ func (r *Reader) plan(base Base, segments []Segment) {
 const largeBase = 1 << 20
 
 func (r *Reader) newReplay(ctx context.Context, base Base) (*replay, error) {
+	return r.newWatchedReplay(ctx, base, 0, nil)
+}
+
+// newWatchedReplay takes two more fields of [raftfsm.Config].
+func (r *Reader) newWatchedReplay(ctx context.Context, base Base, feedBytes int, onPage func(key, old []byte)) (*replay, error) {
 	if base.size >= largeBase {
 		runtime.GC()
 	}
-	state, err := r.loadBase(ctx, base, func(n int) { r.Progress(0, int64(n)) })
-	return &replay{reader: r, state: state, index: base.Index}, err
+	p := &replay{reader: r, index: base.Index}
+	config := raftfsm.Config{Group: fmt.Sprint(base.Group), Hash: clusterid.Hash(r.Cluster), FeedBytes: feedBytes, OnPage: onPage}
+	if r.Guard != nil {
+		p.arena = r.Guard.NewArena()
+		config.Memory = p.arena
+	}
+	p.state = raftfsm.New(config)
+	if err := p.load(ctx, base); err != nil {
+		p.close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *replay) load(ctx context.Context, base Base) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var shortage error
+	err := p.reader.loadBase(ctx, base, p.state, func(bytes int) {
+		p.reader.Progress(0, int64(bytes))
+		if shortage == nil {
+			shortage = p.reader.Guard.Reserve(0)
+		}
+		if shortage != nil {
+			cancel()
+		}
+	})
+	return cmp.Or(shortage, err)
+}
+
+// close ends the life of all keys and values that were read from the state.
+func (p *replay) close() {
+	if p.arena != nil {
+		p.arena.Close()
+	}
 }
 
 // beforeEntry is called before an entry is applied.
@@ -45,7 +87,7 @@ type beforeEntry func(index uint64, time int64) error
 
 // advance applies the entries up to a bound. before may be nil.
 func (p *replay) advance(ctx context.Context, segments []Segment, to bound, before beforeEntry) error {
-	for segment, err := range p.reader.fetchSegments(ctx, segments) {
+	for segment, err := range p.reader.packedSegments(ctx, segments) {
 		if err != nil {
 			return err
 		}
@@ -54,32 +96,60 @@ func (p *replay) advance(ctx context.Context, segments []Segment, to bound, befo
 		if err != nil || !whole {
 			return err
 		}
-		if err := p.compare(segment.name(), segment.digest); err != nil {
-			return err
-		}
 	}
 	return nil
 }
 
-func (p *replay) applySegment(segment fetchedSegment, to bound, before beforeEntry) (whole bool, err error) {
-	for _, e := range segment.entries {
-		if e.index <= p.index {
-			continue
+// applySegment also checks the entries behind the bound.
+func (p *replay) applySegment(segment packedSegment, to bound, before beforeEntry) (whole bool, err error) {
+	whole = true
+	digest, err := segment.each(func(e logEntry) error {
+		if !whole || e.index <= p.index {
+			return nil
 		}
 		head, _ := op.DecodeEntry(e.command) // apply reports the error
-		if !to.includes(e.index, head.Time) {
-			return false, nil
+		whole = to.includes(e.index, head.Time)
+		if !whole {
+			return nil
 		}
 		if before != nil {
 			if err := before(e.index, head.Time); err != nil {
-				return false, err
+				return err
 			}
 		}
-		if err := p.apply(e); err != nil {
-			return false, fmt.Errorf("%s: %w; use the version that wrote the archive, or a later one", segment.name(), err)
+		if err := p.reserve(e); err != nil {
+			return err
 		}
+		if err := p.apply(e); err != nil {
+			return fmt.Errorf("%s: %w; use the version that wrote the archive, or a later one", segment.name(), err)
+		}
+		return nil
+	})
+	if err != nil || !whole {
+		return false, err
 	}
-	return true, nil
+	return true, p.compare(segment.name(), digest)
+}
+
+// pieceBytes is the size of the pieces in which a large operation arrives.
+const pieceBytes = 1 << 20
+
+// reserve makes sure that the heap has room for applying an entry. An operation that has come in pieces is joined there.
+func (p *replay) reserve(e logEntry) error {
+	if p.arena == nil {
+		return nil
+	}
+	p.arena.Recycle()
+	p.arena.NoteAccess()
+	bytes := 2 * int64(len(e.command))
+	if p.arena.Overflows() { // otherwise the heap has more room than all pieces take
+		eachOperation(e.command, func(_ int64, o op.Op) {
+			staged, _ := o.(op.Staged)
+			replace, _ := o.(op.Replace)
+			bytes += int64(staged.Pieces+replace.Pieces) * pieceBytes
+		})
+	}
+	return p.reader.Guard.Reserve(bytes)
 }
 
 func (p *replay) apply(e logEntry) error {

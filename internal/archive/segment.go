@@ -114,32 +114,42 @@ type logEntry struct {
 
 // decodeSegment checks a whole segment, and returns its entries and its digest.
 func decodeSegment(content *bufio.Reader, s Segment) (entries []logEntry, digest uint64, err error) {
+	digest, err = scanSegment(content, s, func(e logEntry) error {
+		entries = append(entries, e)
+		return nil
+	})
+	return entries, digest, err
+}
+
+// scanSegment visits the entries of a segment, and returns its digest.
+func scanSegment(content *bufio.Reader, s Segment, visit func(logEntry) error) (digest uint64, err error) {
 	if err := expectNumbers(content, s.Group, uint64(s.Began), s.After); err != nil {
-		return nil, 0, err
+		return 0, err
 	}
 	for last := s.After; ; {
 		index, err := binary.ReadUvarint(content)
 		if err != nil {
-			return nil, 0, err
+			return 0, err
 		}
 		if index == 0 {
 			break
 		}
 		if index <= last || index > s.Index {
-			return nil, 0, errMisnamed
+			return 0, errMisnamed
 		}
 		command, err := readCommand(content, min(s.Bytes, maxCommand))
 		if err != nil {
-			return nil, 0, err
+			return 0, err
 		}
-		entries = append(entries, logEntry{index, command})
+		if err := visit(logEntry{index, command}); err != nil {
+			return 0, err
+		}
 		last = index
 	}
 	if err := expectNumbers(content, s.Index); err != nil {
-		return nil, 0, err
+		return 0, err
 	}
-	digest, err = binary.ReadUvarint(content)
-	return entries, digest, err
+	return binary.ReadUvarint(content)
 }
 
 func readCommand(content *bufio.Reader, most int64) ([]byte, error) {

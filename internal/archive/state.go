@@ -2,11 +2,11 @@ package archive
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"io"
 	"slices"
-	"sync"
 
 	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/clusterid"
@@ -17,23 +17,73 @@ import (
 // This file turns an instant into records, or into a backup. One group is in memory at a time.
 
 // Records calls visit as raftfsm.Read does, for all groups.
-func (in *Instant) Records(ctx context.Context, visit func(slot uint16, records []op.Adopted) error) error {
-	return in.eachGroup(ctx, func(state *raftfsm.FSM) error {
-		snapshot, sink := io.Pipe()
-		var writing sync.WaitGroup
-		defer writing.Wait()
-		defer snapshot.Close()
-		writing.Go(func() { sink.CloseWithError(writeSnapshot(state, sink)) })
-		var refusal error
-		visit := backup.Shifted(clusterid.Hash(in.reader.Cluster), backup.Correction(state.Time(), in.ClusterTime()), visit)
-		_, err := raftfsm.Read(snapshot, func(slot uint16, records []op.Adopted) error {
-			refusal = errors.Join(ctx.Err(), visit(slot, records))
-			return refusal
-		})
-		if refusal != nil {
-			return refusal // without the place in the snapshot
+func (in *Instant) Records(ctx context.Context, visit backup.Visitor) error {
+	return in.Select(ctx, func([]byte) bool { return true }, visit)
+}
+
+// Select is Records for the keys that wanted accepts. It is not asked about pages, which go with their collection or string.
+func (in *Instant) Select(ctx context.Context, wanted func(key []byte) bool, visit backup.Visitor) error {
+	return in.eachGroup(ctx, func(p *replay) error {
+		visit := backup.Shifted(clusterid.Hash(in.reader.Cluster), backup.Correction(p.state.Time(), in.ClusterTime()), visit)
+		for slot := range uint16(op.Slots) {
+			records, err := p.selectSlot(slot, wanted)
+			if err == nil && len(records) > 0 {
+				err = visit(slot, records)
+			}
+			if err := cmp.Or(err, ctx.Err()); err != nil {
+				return err
+			}
 		}
-		return err
+		return nil
+	})
+}
+
+// recordBytes is the memory for a reference to a record, and for a visitor's index of them.
+const recordBytes = 320
+
+// selectSlot refers to the memory of the state. It counts the records first, so that it can refuse too many.
+func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Adopted, error) {
+	isPage := func(r op.Adopted) bool { return op.KindOf(r.Key) == op.PageKind }
+	owners := map[uint64]bool{}
+	count := 0
+	p.eachRecord(slot, func(r op.Adopted) {
+		if isPage(r) || !wanted(r.Key) {
+			return
+		}
+		count++
+		id, paged := op.PagedID(r.Value)
+		if paged && (r.Tree || op.KindOf(r.Key) == op.GhostKind) {
+			owners[id] = true
+		}
+	})
+	if count == 0 {
+		return nil, nil
+	}
+	isWantedPage := func(r op.Adopted) bool { return isPage(r) && owners[op.PageOwner(r.Key)] }
+	if len(owners) > 0 {
+		p.eachRecord(slot, func(r op.Adopted) {
+			if isWantedPage(r) {
+				count++
+			}
+		})
+	}
+	if err := p.reader.Guard.Reserve(int64(count) * recordBytes); err != nil {
+		return nil, fmt.Errorf("slot %d has %d keys and pages to compare: %w", slot, count, err)
+	}
+	records := make([]op.Adopted, 0, count)
+	p.eachRecord(slot, func(r op.Adopted) {
+		if isWantedPage(r) || !isPage(r) && wanted(r.Key) {
+			records = append(records, r)
+		}
+	})
+	slices.SortFunc(records, func(a, b op.Adopted) int { return cmp.Compare(a.Version, b.Version) })
+	return records, nil
+}
+
+func (p *replay) eachRecord(slot uint16, visit func(op.Adopted)) {
+	p.state.EachRecord(slot, func(r op.Adopted) {
+		visit(r)
+		p.arena.NoteAccess()
 	})
 }
 
@@ -63,9 +113,9 @@ func (in *Instant) WriteBackup(ctx context.Context, out io.Writer, configuration
 	if err := w.Begin(saved); err != nil {
 		return err
 	}
-	return in.eachGroup(ctx, func(state *raftfsm.FSM) error {
+	return in.eachGroup(ctx, func(p *replay) error {
 		parts := bufio.NewWriterSize(partWriter{w, ctx.Err}, partBytes)
-		if err := writeSnapshot(state, parts); err != nil {
+		if err := writeSnapshot(p.state, parts); err != nil {
 			return err
 		}
 		if err := parts.Flush(); err != nil {
@@ -104,13 +154,15 @@ func (plainSink) ID() string    { return "" }
 func (plainSink) Cancel() error { return nil }
 func (plainSink) Close() error  { return nil }
 
-func (in *Instant) eachGroup(ctx context.Context, use func(*raftfsm.FSM) error) error {
+func (in *Instant) eachGroup(ctx context.Context, use func(*replay) error) error {
 	for _, t := range in.targets {
-		state, err := in.load(ctx, t)
+		p, err := in.load(ctx, t)
 		if err != nil {
 			return err
 		}
-		if err := use(state); err != nil {
+		err = use(p)
+		p.close()
+		if err != nil {
 			return err
 		}
 	}
@@ -118,7 +170,7 @@ func (in *Instant) eachGroup(ctx context.Context, use func(*raftfsm.FSM) error) 
 }
 
 // load returns the state of a target. If an object is damaged, an older base or an overlapping segment may take its place.
-func (in *Instant) load(ctx context.Context, t target) (*raftfsm.FSM, error) {
+func (in *Instant) load(ctx context.Context, t target) (*replay, error) {
 	r := in.reader
 	var damage error
 	for {
@@ -126,10 +178,10 @@ func (in *Instant) load(ctx context.Context, t target) (*raftfsm.FSM, error) {
 		if ch == nil || r.damage.objects[in.point.name()] {
 			return nil, r.refuse(in.Time, damage)
 		}
-		state, err := in.replay(ctx, ch, t)
+		p, err := in.replay(ctx, ch, t)
 		damaged := r.damage.noteError(err)
 		if !damaged {
-			return state, err
+			return p, err
 		}
 		damage = err
 		if err := r.listAll(ctx); err != nil {
@@ -138,23 +190,31 @@ func (in *Instant) load(ctx context.Context, t target) (*raftfsm.FSM, error) {
 	}
 }
 
-func (in *Instant) replay(ctx context.Context, ch *chain, t target) (*raftfsm.FSM, error) {
+func (in *Instant) replay(ctx context.Context, ch *chain, t target) (*replay, error) {
 	base, segments := ch.route(t.bound)
 	in.reader.plan(base, segments)
 	p, err := in.reader.newReplay(ctx, base)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.advance(ctx, segments, t.bound, nil); err != nil {
+	if err := in.advance(ctx, p, segments, t); err != nil {
+		p.close()
 		return nil, err
 	}
+	return p, nil
+}
+
+func (in *Instant) advance(ctx context.Context, p *replay, segments []Segment, t target) error {
+	if err := p.advance(ctx, segments, t.bound, nil); err != nil {
+		return err
+	}
 	if err := p.compare(in.point.name(), t.digest); err != nil {
-		return nil, err
+		return err
 	}
 	if t.extra != nil {
 		if err := p.apply(logEntry{t.index + 1, t.extra}); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return p.state, p.reopenSlots()
+	return p.reopenSlots()
 }

@@ -20,25 +20,47 @@ func Available(root fs.FS) int64 {
 	return machine / 4 * 3 / step * step
 }
 
-// cgroupLimits returns the limits of the process's cgroup and of those above it, in versions 1 and 2. A container may see only the top one.
 func cgroupLimits(root fs.FS) (limits []int64) {
+	for _, group := range cgroups(root) {
+		limits = append(limits, group.limits(root)...)
+	}
+	return limits
+}
+
+// cgroup is a control group for memory.
+type cgroup struct {
+	dir      string
+	version1 bool
+}
+
+// cgroups returns the process's cgroup and those above it, in versions 1 and 2. A container may see only the top one.
+func cgroups(root fs.FS) (groups []cgroup) {
 	for line := range strings.Lines(read(root, "proc/self/cgroup")) {
 		_, line, _ = strings.Cut(strings.TrimSpace(line), ":")
 		controllers, group, _ := strings.Cut(line, ":")
-		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
-		if slices.Contains(strings.Split(controllers, ","), "memory") {
-			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
+		mount := "sys/fs/cgroup"
+		version1 := slices.Contains(strings.Split(controllers, ","), "memory")
+		if version1 {
+			mount = "sys/fs/cgroup/memory"
 		} else if controllers != "" {
 			continue
 		}
 		for dir := path.Join(mount, path.Clean("/"+group)); len(dir) >= len(mount); dir = path.Dir(dir) {
-			for _, file := range files {
-				limits = appendLimit(limits, read(root, path.Join(dir, file)))
-			}
-			limits = appendLimit(limits, inheritedLimit(root, dir))
+			groups = append(groups, cgroup{dir, version1})
 		}
 	}
-	return limits
+	return groups
+}
+
+func (c cgroup) limits(root fs.FS) (limits []int64) {
+	files := []string{"memory.max", "memory.high"}
+	if c.version1 {
+		files = []string{"memory.limit_in_bytes"}
+	}
+	for _, file := range files {
+		limits = appendLimit(limits, read(root, path.Join(c.dir, file)))
+	}
+	return appendLimit(limits, inheritedLimit(root, c.dir))
 }
 
 // inheritedLimit returns the lowest limit of a cgroup and of its parents, even of those that a container cannot see. Version 2 does not

@@ -8,13 +8,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/headroom"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
-
-// samplesPerAction bounds [Plan.Samples].
-const samplesPerAction = 5
 
 // planner decides what happens to each key.
 type planner struct {
@@ -24,6 +23,8 @@ type planner struct {
 	at       int64 // the time of the past
 	budget   *budget
 	progress func(keys int)
+	guard    *headroom.Guard // may be nil
+	released releasedKeys
 
 	live    *survey
 	visited [op.Slots]bool
@@ -31,8 +32,8 @@ type planner struct {
 }
 
 func (p *planner) run(ctx context.Context, past Past) error {
-	p.live = &survey{client: p.plan.client, spool: p.plan.schedule.spool, progress: p.progress}
-	if err := p.live.run(ctx, p.scope, p.placed); err != nil {
+	p.live = &survey{client: p.plan.client, scope: p.scope, spool: p.plan.schedule.spool, progress: p.progress}
+	if err := p.live.run(ctx, p.placed); err != nil {
 		return err
 	}
 	if err := p.readClock(ctx); err != nil {
@@ -47,10 +48,30 @@ func (p *planner) run(ctx context.Context, past Past) error {
 			return err
 		}
 	}
-	if err := p.plan.schedule.finish(); err != nil {
+	if err := p.finish(); err != nil {
 		return err
 	}
 	return p.budget.check(ctx, p.plan.client)
+}
+
+// copiesOfBatch is how often a batch is in memory while it is sent.
+const copiesOfBatch = 3
+
+func (p *planner) finish() error {
+	if p.scope.Into != nil && !p.scope.MissingOnly && p.plan.Kept > 0 {
+		return fmt.Errorf("%w: database %d has %d other keys in this scope; choose an empty database, or add --missing-only to mix them",
+			client.ErrConditionNotMet, *p.scope.Into, p.plan.Kept)
+	}
+	if err := p.plan.schedule.finish(); err != nil {
+		return err
+	}
+	if p.plan.listing != nil {
+		if err := p.plan.listing.flush(); err != nil {
+			return err
+		}
+	}
+	p.guard.Shrink() // the node grows with the keys that come back
+	return p.guard.Reserve(copiesOfBatch * p.plan.schedule.largestBatches(batchesInFlight))
 }
 
 // readClock takes the slowest clock of the nodes, so that none that is ahead costs a key. The groups check each deadline again.
@@ -90,6 +111,9 @@ func (p *planner) visit(ctx context.Context, slot uint16, records []op.Adopted) 
 }
 
 func (p *planner) compareSlot(slot uint16, past *pastSlot) error {
+	if err := p.guard.Reserve(p.live.memoryFor(slot)); err != nil {
+		return fmt.Errorf("comparing the keys of slot %d: %w", slot, err)
+	}
 	live, err := p.live.take(slot)
 	if err != nil {
 		return err
@@ -106,7 +130,7 @@ func (p *planner) compareSlot(slot uint16, past *pastSlot) error {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(live)) {
-		p.planDeletion([]byte(key), live[key])
+		p.planDeletion(p.scope.target([]byte(key)), live[key])
 	}
 	return p.plan.schedule.spool.flush()
 }
@@ -117,62 +141,116 @@ func isMigrationProgress(key []byte) bool {
 	return db == database.MigrationDB && bytes.HasPrefix(name, []byte(database.MigrationName))
 }
 
+// comparison is a key of the past, with the live key that stands for it.
+type comparison struct {
+	past        *pastSlot
+	key, target []byte
+	rec         op.Record  // to write
+	wanted      op.Summary // of rec at target
+	live        op.Summary // zero unless it exists
+}
+
 // compareKey handles a key of the past. live is zero unless the key exists.
 func (p *planner) compareKey(past *pastSlot, key []byte, live op.Summary, exists bool) error {
-	rec, _ := past.Lookup(key)
-	wanted := op.Summarize(past, key, rec, live.LastID)
-	expired := isOver(rec.Deadline, p.now)
-	switch {
-	case wanted.Lock || live.Lock:
-		p.plan.Locks++
-	case exists && wanted.Digest == live.Digest:
-		p.plan.Unchanged++
-	case exists && expired:
-		p.planDeletion(key, live)
-	case expired:
-		p.plan.Expired++
-	case exists && p.scope.MissingOnly:
-		p.plan.Kept++
-	case exists:
-		p.count(&p.plan.Reverted, Revert, key, wanted.Type)
-		return p.planWrite(past, key, rec, wanted.Bytes-live.Bytes)
-	default:
-		p.count(&p.plan.Restored, Restore, key, wanted.Type)
-		return p.planWrite(past, key, rec, wanted.Bytes)
+	c := &comparison{past: past, key: key, target: p.scope.target(key), live: live}
+	c.rec, _ = past.Lookup(key)
+	wasLock := c.rec.Lock
+	if wasLock {
+		c.rec = unlocked(c.rec)
 	}
-	return nil
-}
-
-func (p *planner) planWrite(past *pastSlot, key []byte, rec op.Record, growth int64) error {
-	o := op.Replace{Key: key, Image: op.ImageOf(past, key, rec), IfAbsent: p.scope.MissingOnly}
-	limits := op.Limits{MaxValue: int(p.placed.Settings.MaxValueBytes)}
-	if err := checkSize(past, o, limits); err != nil {
-		return err
-	}
-	when := p.plan.schedule.addWrite(o, op.TypeOf(rec), growth)
-	p.budget.add(key, when, growth)
-	return nil
-}
-
-func (p *planner) planDeletion(key []byte, live op.Summary) {
+	c.wanted = op.Summarize(past, key, c.rec, live.LastID)
+	c.wanted.Bytes += int64(len(c.target) - len(key))
+	expired := isOver(c.rec.Deadline, p.now)
 	switch {
 	case live.Lock:
-		p.plan.Locks++
-	case p.scope.MissingOnly:
-		p.plan.Kept++
+		p.report(Lock, c)
+	case exists && c.wanted.Digest == live.Digest:
+		p.plan.Unchanged++
+	case wasLock && (exists || expired):
+		p.report(Lock, c)
+	case wasLock:
+		return p.planAbsentLock(c)
+	case exists && expired:
+		p.planDeletion(c.target, live)
+	case expired:
+		p.report(Expired, c)
+	case exists && p.scope.keepsLiveKeys():
+		p.report(Keep, c)
+	case exists:
+		p.report(Revert, c)
+		return p.planWrite(c, false)
 	default:
-		p.count(&p.plan.Deleted, Delete, key, live.Type)
+		p.report(Restore, c)
+		return p.planWrite(c, p.scope.keepsLiveKeys())
+	}
+	return nil
+}
+
+// planAbsentLock restores a key that the node took for a lock, if it is a marker.
+func (p *planner) planAbsentLock(c *comparison) error {
+	if !p.scope.WithLocks {
+		mayBeReleased, err := p.mayBeReleased(c)
+		if err != nil {
+			return err
+		}
+		if mayBeReleased {
+			p.report(Withhold, c)
+			return nil
+		}
+	}
+	p.report(Restore, c)
+	return p.planWrite(c, true)
+}
+
+func (p *planner) mayBeReleased(c *comparison) (bool, error) {
+	if !looksLikeMarker(c.key, c.rec.Value) {
+		return true, nil
+	}
+	return p.released.mayHave(c.key)
+}
+
+func (p *planner) planWrite(c *comparison, ifAbsent bool) error {
+	if err := p.guard.Reserve(c.wanted.Bytes); err != nil {
+		return fmt.Errorf("%s has %d bytes: %w", describe(c.key), c.wanted.Bytes, err)
+	}
+	o := op.Replace{Key: c.key, Image: op.ImageOf(c.past, c.key, c.rec), IfAbsent: ifAbsent}
+	limits := p.placed.Limits()
+	if err := checkSize(c.past, o, limits); err != nil {
+		return err
+	}
+	if err := (op.Replace{Key: c.target}).Check(limits); err != nil {
+		return fmt.Errorf("%w: %s cannot go into that database: %v", client.ErrConditionNotMet, describe(c.key), err)
+	}
+	o.Key = c.target
+	growth := c.wanted.Bytes - c.live.Bytes
+	when := p.plan.schedule.addWrite(o, op.TypeOf(c.rec), growth)
+	p.budget.add(c.target, when, growth)
+	return nil
+}
+
+// planDeletion handles a live key that the past lacks.
+func (p *planner) planDeletion(key []byte, live op.Summary) {
+	c := &comparison{target: key, live: live}
+	switch {
+	case live.Lock:
+		p.report(Lock, c)
+	case p.scope.keepsLiveKeys():
+		p.report(Keep, c)
+	default:
+		p.report(Delete, c)
 		p.plan.schedule.add(freeing, op.Replace{Key: key})
 		p.budget.add(key, freeing, -live.Bytes)
 	}
 }
 
-func (p *planner) count(counter *int64, action string, key []byte, kind string) {
-	*counter++
-	if *counter <= samplesPerAction {
-		db, name := database.Split(key)
-		p.plan.Samples = append(p.plan.Samples, Change{Action: action, Database: db, Key: append([]byte{}, name...), Type: kind})
-	}
+func (p *planner) report(action string, c *comparison) {
+	db, name := database.Split(c.target)
+	p.plan.add(Entry{
+		Change:    Change{Action: action, Database: db, Key: name, Type: cmp.Or(c.wanted.Type, c.live.Type)},
+		Conflict:  action == Revert || action == Keep && c.past != nil,
+		PastBytes: c.wanted.Bytes,
+		LiveBytes: c.live.Bytes,
+	})
 }
 
 // describe names a key in a message.

@@ -174,3 +174,20 @@ func (s *schedule) finish() error {
 	s.families = nil
 	return s.spool.flush()
 }
+
+// largestBatches returns the bytes of the n largest batches. An uploaded image counts with one piece.
+func (s *schedule) largestBatches(n int) (bytes int64) {
+	var sizes []int64
+	for _, b := range slices.Concat(s.phases[:]...) {
+		if b.large != nil {
+			sizes = append(sizes, pieceBytes)
+		} else {
+			sizes = append(sizes, b.size())
+		}
+	}
+	slices.Sort(sizes)
+	for _, size := range sizes[max(len(sizes)-n, 0):] {
+		bytes += size
+	}
+	return bytes
+}

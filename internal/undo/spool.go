@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"sync"
+
+	"github.com/ringraft/ringraft/internal/headroom"
 )
 
 // spool is a temporary file that only grows. Any number of goroutines may read it while none appends.
@@ -19,8 +21,8 @@ type spool struct {
 type extent struct{ offset, size int64 }
 
 // newSpool unlinks the file at once where the system allows it, so that a killed process leaves no values behind.
-func newSpool() (*spool, error) {
-	file, err := os.CreateTemp("", "ringraft-undo-")
+func newSpool(guard *headroom.Guard) (*spool, error) {
+	file, err := guard.CreateTemp("ringraft-undo-")
 	if err != nil {
 		return nil, unwritable(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -19,9 +20,10 @@ const (
 	slotsPerScan  = op.Slots / scansInFlight
 )
 
-// survey has the summaries of the live keys in a scope, by slot.
+// survey has the summaries of the live keys in a scope. It names them as the past does, and sorts them by the slots of these names.
 type survey struct {
 	client   *client.Client
+	scope    Scope
 	progress func(keys int)
 
 	mu    sync.Mutex // guards the rest during run
@@ -29,10 +31,15 @@ type survey struct {
 	slots [op.Slots][]extent // of encoded results
 }
 
-func (s *survey) run(ctx context.Context, scope Scope, placed placement.Map) error {
+func (s *survey) run(ctx context.Context, placed placement.Map) error {
 	scans, ctx := errgroup.WithContext(ctx)
 	scans.SetLimit(scansInFlight)
-	for _, part := range scope.parts() {
+	for _, part := range s.scope.liveParts() {
+		if part.Exact {
+			slot := placed.SlotOf(database.Key(part.Database, part.Prefix))
+			scans.Go(func() error { return s.scan(ctx, part, placed, slot, slot) })
+			continue
+		}
 		for first := uint16(0); first < op.Slots; first += slotsPerScan {
 			scans.Go(func() error { return s.scan(ctx, part, placed, first, first+slotsPerScan-1) })
 		}
@@ -69,8 +76,11 @@ func (s *survey) scan(ctx context.Context, part Scope, placed placement.Map, fir
 	}
 }
 
-// add stores a page, whose items are in the order of their slots.
+// add stores a page. Neighbours of one slot share an extent.
 func (s *survey) add(items []op.Item) {
+	for i := range items {
+		items[i].Key = s.scope.source(items[i].Key)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.progress(len(items))
@@ -84,6 +94,12 @@ func (s *survey) add(items []op.Item) {
 		s.slots[slot] = append(s.slots[slot], s.spool.append(page.AppendTo(nil)))
 		items = items[n:]
 	}
+}
+
+// memoryFor returns about how many bytes take needs.
+func (s *survey) memoryFor(slot uint16) int64 {
+	const decodedPerByte = 8
+	return decodedPerByte * batch{parts: s.slots[slot]}.size()
 }
 
 // take returns the summaries of a slot by key, and forgets them.

@@ -19,10 +19,12 @@ import (
 func historyCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name: "history", Usage: "print each change of a key, from the archive", ArgsUsage: "KEY",
-		Description: `The first line has the key's state at --since. Long values are cut. JSON has whole strings, and up
-to 1,000 elements of a collection: {"time","event","version","deadline","value","type","elements"}.
+		Description: `The first line has the key's state at --since. Later lines of a collection have the elements that
+were added, removed or changed. Long values are cut. JSON has whole strings, and up to 1,000
+elements and changes: {"time","event","version","deadline","value","type","elements","length",
+"changed","changes":[{"of","index","old","new"}]}.
 
-It replays the key's group, and needs that much memory. With --archive, it needs no cluster.
+With --archive, it needs no cluster. Exit code 4: too little memory here.
 
 Examples:
   ringraft history jobs:42 --since 1h
@@ -30,13 +32,14 @@ Examples:
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "since", Usage: "`TIME` to start at: " + timeForms, Value: "1h"},
 			&cli.IntFlag{Name: "db", Usage: "Redis database `N`"},
-			console.KeyFlag(), archiveFlag(), identityFlag(),
+			console.KeyFlag(), archiveFlag(), identityFlag(), memoryFlag(),
 		),
 		Action: con.Action(1, 1, showHistory),
 	}
 }
 
 func showHistory(ctx context.Context, cmd *console.Invocation, args []string) error {
+	free := memoryOf(cmd)
 	since := whenOf(cmd, "since")
 	key := database.Key(cmd.Int("db", 0, database.Count-1), []byte(cmd.Key(args[0])))
 	if err := op.CheckClientKey(key); err != nil {
@@ -55,15 +58,22 @@ func showHistory(ctx context.Context, cmd *console.Invocation, args []string) er
 		return err
 	}
 	defer a.Close()
+	free = free.orMeasured(ctx, cmd.Client)
+	a.Guard = free.guard()
+	defer a.Guard.Stop()
+	if !cmd.JSON {
+		a.StringBytes = shownBytes
+	}
 	bar := a.showProgress()
 	defer bar.Close()
-	return a.History(ctx, key, since, func(c archive.Change) error {
+	err = a.History(ctx, key, since, func(c archive.Change) error {
 		_ = bar.Close() // it is only for display
 		if cmd.JSON {
 			return cmd.PrintJSON(newChangeDocument(c))
 		}
 		return cmd.Print(changeLine(c))
 	})
+	return free.explain(err)
 }
 
 type changeDocument struct {
@@ -73,6 +83,7 @@ type changeDocument struct {
 	Deadline int64  `json:"deadline,omitempty"`
 	*document.ValueField
 	dump.Line
+	*differenceFields
 }
 
 func newChangeDocument(c archive.Change) changeDocument {
@@ -84,6 +95,9 @@ func newChangeDocument(c archive.Change) changeDocument {
 	default:
 		doc.Line = dump.LineOf(c.Content)
 	}
+	if c.Content != nil && c.Difference != nil {
+		doc.differenceFields = newDifferenceFields(c.Content.Type, c.Difference)
+	}
 	return doc
 }
 
@@ -94,6 +108,8 @@ func changeLine(c archive.Change) string {
 		line += "the archive lacks the next changes"
 	case c.Content == nil && c.Version != 0:
 		line += "(changed again in the same commit)"
+	case c.Content != nil && c.Difference != nil:
+		line += differenceText(c.Content.Type, c.Difference)
 	case c.Content != nil:
 		line += contentText(c.Content)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/headroom"
 	"github.com/ringraft/ringraft/internal/undo"
 	"github.com/ringraft/ringraft/op"
 )
@@ -21,43 +21,54 @@ func undoCommand(con *console.Console) *cli.Command {
 		Name: "undo", Usage: "bring some keys back to an earlier time, from the archive", ArgsUsage: "[PREFIX]",
 		Description: `It shows what would change, and asks. Deleted keys come back, changed ones are reverted, and newer
 ones are deleted. Each key changes atomically, while the cluster serves. Locks stay as they are.
+If programs have created keys again, it names them, and says what each choice loses.
 
-It needs an administrator, and the memory of one group. After an interruption, repeat it with the
-time that it has printed. --to before-undo takes the last undo back. Exit code 4: too little room.
-JSON: {"to","before","restored","reverted","deleted","unchanged","expired","kept","locks","native"}.
+It needs an administrator. After an interruption, repeat it with the time that it has printed.
+--to before-undo takes the last undo back. Exit code 4: too little room, or too little memory here.
+JSON: {"to","before","restored","reverted","deleted","unchanged","expired","kept","locks","native",
+"conflicts","withheld"}. With --dry-run, "keys" lists the whole plan.
 
 Examples:
   ringraft undo jobs: --to 14:02
-  ringraft undo --db 3 --to 10m --dry-run
+  ringraft undo cart:7 --exact --to "Dec 28 14:02:30"
+  ringraft undo --db 3 --to 10m --dry-run -o json
+  ringraft undo bull:mails: --to before-flush --into-db 9
   ringraft undo --all --to before-flush --missing-only --yes`,
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "to", Usage: "`TIME` to go back to: " + timeForms},
 			&cli.IntFlag{Name: "db", Usage: "Redis database `N`. Without a PREFIX, all its keys are meant"},
 			&cli.BoolFlag{Name: "all", Usage: "all databases"},
+			&cli.BoolFlag{Name: "exact", Usage: "PREFIX is the whole name of one key"},
 			&cli.BoolFlag{Name: "missing-only", Usage: "only bring back keys that are absent now"},
+			&cli.IntFlag{Name: "into-db", Usage: "put the old keys into the empty database `N`, and change no others", DefaultText: "their own"},
+			&cli.BoolFlag{Name: "with-locks", Usage: "also bring back absent keys that may be released locks"},
 			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cache evict by its policy to make room, also other keys"},
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"},
-			console.KeyFlag(), archiveFlag(), identityFlag(),
+			console.KeyFlag(), archiveFlag(), identityFlag(), memoryFlag(),
 		),
 		Action: con.Action(0, 1, runUndo),
 	}
 }
 
-type undoDocument struct {
-	To     int64 `json:"to"`
-	Before int64 `json:"before,omitempty"` // the time to go back to for undoing this
-	undo.Counts
-}
-
 func scopeOf(cmd *console.Invocation, args []string) undo.Scope {
-	scope := undo.Scope{Database: cmd.Int("db", 0, database.Count-1), MissingOnly: cmd.CLI.Bool("missing-only"), MayEvict: cmd.CLI.Bool("may-evict")}
+	scope := undo.Scope{
+		Database: cmd.Int("db", 0, database.Count-1), Exact: cmd.CLI.Bool("exact"),
+		MissingOnly: cmd.CLI.Bool("missing-only"), WithLocks: cmd.CLI.Bool("with-locks"), MayEvict: cmd.CLI.Bool("may-evict"),
+	}
+	if cmd.CLI.IsSet("into-db") {
+		scope.Into = new(cmd.Int("into-db", 0, database.Count-1))
+	}
 	if len(args) > 0 {
 		scope.Prefix = []byte(cmd.Key(args[0]))
 	}
 	switch all, one := cmd.CLI.Bool("all"), cmd.CLI.IsSet("db"); {
 	case all && one:
 		cmd.Reject(console.Usagef("--all and --db cannot be used together"))
+	case scope.Exact && len(args) == 0:
+		cmd.Reject(console.Usagef("--exact needs the name of a key"))
+	case all && scope.Into != nil:
+		cmd.Reject(console.Usagef("--into-db takes the keys of one database; use --db in the place of --all"))
 	case all:
 		scope.Database = undo.AllDatabases
 	case one:
@@ -65,6 +76,9 @@ func scopeOf(cmd *console.Invocation, args []string) undo.Scope {
 		cmd.Reject(console.Usagef("name the keys to undo: a PREFIX, --db N, or --all"))
 	default:
 		scope.Database, scope.Prefix = database.Split(scope.Prefix)
+	}
+	if scope.Into != nil && *scope.Into == scope.Database {
+		cmd.Reject(console.Usagef("--into-db is %d, the keys' own database; name an empty one", *scope.Into))
 	}
 	return scope
 }
@@ -74,8 +88,14 @@ func describeScope(s undo.Scope) string {
 	if s.Database == undo.AllDatabases {
 		text = "all databases"
 	}
-	if len(s.Prefix) > 0 {
+	switch {
+	case s.Exact:
+		text = fmt.Sprintf("key %s in %s", console.Quoted(string(s.Prefix)), text)
+	case len(s.Prefix) > 0:
 		text = fmt.Sprintf("prefix %s in %s", console.Quoted(string(s.Prefix)), text)
+	}
+	if s.Into != nil {
+		text += fmt.Sprint(" into database ", *s.Into)
 	}
 	if s.MissingOnly {
 		text = "missing keys of " + text
@@ -85,6 +105,7 @@ func describeScope(s undo.Scope) string {
 
 func runUndo(ctx context.Context, cmd *console.Invocation, args []string) error {
 	scope := scopeOf(cmd, args)
+	free := memoryOf(cmd)
 	when := whenOf(cmd, "to")
 	if when == (archive.When{}) {
 		cmd.Reject(console.Usagef("--to needs a time in the past: %s", timeForms))
@@ -92,14 +113,20 @@ func runUndo(ctx context.Context, cmd *console.Invocation, args []string) error 
 	if err := cmd.Connect(); err != nil {
 		return err
 	}
-	plan, to, err := planUndo(ctx, cmd, scope, when)
+	free = free.orMeasured(ctx, cmd.Client)
+	guard := free.guard()
+	defer guard.Stop()
+	plan, to, err := planUndo(ctx, cmd, scope, when, guard)
 	if err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
+		return fmt.Errorf("nothing was changed: %w", free.explain(err))
 	}
 	defer plan.Close()
-	previewUndo(cmd, scope, plan)
+	previewUndo(cmd, scope, plan, when.Before)
+	if wantsWholePlan(cmd) {
+		return printWholePlan(cmd, newUndoDocument(to, plan), plan)
+	}
 	if plan.Changes() == 0 || cmd.CLI.Bool("dry-run") {
-		return cmd.Show(undoDocument{To: to, Counts: plan.Counts}, "nothing was changed")
+		return cmd.Show(newUndoDocument(to, plan), "nothing was changed")
 	}
 	if !cmd.CLI.Bool("yes") {
 		if err := cmd.Ask(ctx, "Type yes to continue: ", "yes"); err != nil {
@@ -109,8 +136,10 @@ func runUndo(ctx context.Context, cmd *console.Invocation, args []string) error 
 	return applyUndo(ctx, cmd, scope, plan, to)
 }
 
+func wantsWholePlan(cmd *console.Invocation) bool { return cmd.JSON && cmd.CLI.Bool("dry-run") }
+
 // planUndo also returns the time of the instant.
-func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, when archive.When) (*undo.Plan, int64, error) {
+func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, when archive.When, guard *headroom.Guard) (*undo.Plan, int64, error) {
 	lag := catchUp(ctx, cmd.Client)
 	if errors.Is(lag, client.ErrRefused) { // it needs the same right and feature level
 		return nil, 0, fmt.Errorf("undo is refused: %w", lag)
@@ -120,6 +149,7 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 		return nil, 0, err
 	}
 	defer a.Close()
+	a.Guard = guard
 	if err := tolerateLag(cmd, when, lag); err != nil {
 		return nil, 0, err
 	}
@@ -129,39 +159,18 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 	}
 	bar := a.showProgress()
 	defer bar.Close()
-	past := func(visit func(uint16, []op.Adopted) error) error { return instant.Records(ctx, visit) }
 	compared := 0
-	plan, err := undo.NewPlan(ctx, cmd.Client, scope, past, instant.ClusterTime(), func(keys int) {
+	options := &undo.Options{Guard: guard, List: wantsWholePlan(cmd)}
+	options.Progress = func(keys int) {
 		compared += keys
 		bar.Describe(fmt.Sprintf("%d keys read; replaying", compared))
-	})
+	}
+	if lag == nil { // otherwise the archive may lack the last releases
+		options.Releases = func(visit func(key []byte)) (bool, error) { return instant.Releases(ctx, visit) }
+	}
+	past := func(visit func(uint16, []op.Adopted) error) error { return instant.Select(ctx, scope.Needs, visit) }
+	plan, err := undo.NewPlan(ctx, cmd.Client, scope, past, instant.ClusterTime(), options)
 	return plan, instant.WallTime, err
-}
-
-func previewUndo(cmd *console.Invocation, scope undo.Scope, plan *undo.Plan) {
-	cmd.Note("%s: %d to restore, %d to revert, %d to delete, %d unchanged", describeScope(scope), plan.Restored, plan.Reverted, plan.Deleted, plan.Unchanged)
-	for _, c := range plan.Samples {
-		line := fmt.Sprintf("  %-7s  %-6s  %s", c.Action, c.Type, console.Quoted(string(c.Key)))
-		if c.Database != 0 {
-			line += fmt.Sprint(" in database ", c.Database)
-		}
-		cmd.Note("%s", line)
-	}
-	if more := plan.Changes() - int64(len(plan.Samples)); more > 0 {
-		cmd.Note("  and %d more", more)
-	}
-	leftAlone := func(n int64, what string) {
-		if n > 0 {
-			cmd.Note("left alone: %d %s", n, what)
-		}
-	}
-	leftAlone(plan.Kept, "newer keys")
-	leftAlone(plan.Expired, "keys that would have expired by now")
-	leftAlone(plan.Locks, "locks of Redis clients")
-	leftAlone(plan.Native, "native locks, rate limits and queues")
-	if plan.Counts == (undo.Counts{}) && strings.Contains(string(scope.Prefix), "*") {
-		cmd.Note("PREFIX is no pattern: leave out the *")
-	}
 }
 
 func applyUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, plan *undo.Plan, to int64) error {
@@ -170,9 +179,12 @@ func applyUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, p
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w: %v", client.ErrUnavailable, err)
 	}
-	if before == 0 {
+	switch {
+	case before == 0:
 		cmd.Note("the cluster no longer archives, so this undo cannot be undone")
-	} else {
+	case scope.Into != nil:
+		cmd.Note("to take this undo back, use --db %d --to %s without --into-db", *scope.Into, formatTime(before))
+	default:
 		cmd.Note("to take this undo back, use --to %s", formatTime(before))
 	}
 	bar := cmd.NewProgress(plan.Changes(), "writing", false)
@@ -181,6 +193,11 @@ func applyUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, p
 	if err != nil {
 		return fmt.Errorf("%d of %d keys are done; repeat the command with --to %s: %w", done.Changes(), plan.Changes(), formatTime(to), err)
 	}
-	text := fmt.Sprintf("%d restored, %d reverted, %d deleted", done.Restored, done.Reverted, done.Deleted)
-	return cmd.Show(undoDocument{To: to, Before: before, Counts: done}, text)
+	if lost := plan.Conflicts + done.Kept - plan.Kept; scope.MissingOnly && lost > 0 {
+		cmd.Note("ringraft: %d keys exist again, and did not get their old contents; --into-db can still bring these back", lost)
+	}
+	doc := newUndoDocument(to, plan)
+	doc.Before = before
+	doc.Counts = done
+	return cmd.Show(doc, fmt.Sprintf("%d restored, %d reverted, %d deleted", done.Restored, done.Reverted, done.Deleted))
 }
