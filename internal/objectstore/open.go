@@ -44,8 +44,8 @@ func (o Options) env(name string) string {
 // IsURL reports whether a location begins with a scheme, known or not. Anything else is a path.
 func IsURL(location string) bool { return schemePattern.MatchString(location) }
 
-// Open returns the store at a path, at file:///path, or at s3://bucket/prefix. An S3 URL may have the parameters endpoint, region and
-// credentials=iam. Open does not touch the store. It reads only the files with credentials and certificates.
+// Open returns the store at a path, at file:///path, or at s3://bucket/prefix. An S3 URL may have the parameters endpoint, region,
+// dualstack and credentials=iam. Open does not touch the store. It reads only the files with credentials and certificates.
 func Open(location string, o Options) (Store, error) {
 	u, err := parseLocation(location)
 	if err != nil {

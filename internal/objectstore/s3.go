@@ -45,6 +45,7 @@ func openBucket(u *url.URL, o Options) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening %s: %w", location, err)
 	}
+	client.SetS3EnableDualstack(!location.ipv4Only)
 	return &s3Store{s3Location: location, client: client, transport: transport}, nil
 }
 

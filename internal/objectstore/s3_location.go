@@ -19,6 +19,7 @@ type s3Location struct {
 	endpoint *url.URL // nil: AWS
 	region   string   // "": the store is asked
 	iam      bool     // the cloud may be asked for a role's credentials
+	ipv4Only bool     // the host names of AWS are not those for dual-stack
 }
 
 func parseS3Location(u *url.URL, o Options) (s3Location, error) {
@@ -32,6 +33,7 @@ func parseS3Location(u *url.URL, o Options) (s3Location, error) {
 		region: cmp.Or(query.Get("region"), o.env("AWS_REGION"), o.env("AWS_DEFAULT_REGION")),
 		iam:    query.Has("credentials"),
 	}
+	l.ipv4Only = strings.EqualFold(cmp.Or(query.Get("dualstack"), o.env("AWS_USE_DUALSTACK_ENDPOINT")), "false")
 	if l.prefix != "" {
 		l.prefix += "/"
 	}
@@ -62,10 +64,12 @@ func parseParameters(raw string) (url.Values, error) {
 	}
 	for key, values := range query {
 		switch {
-		case key != "endpoint" && key != "region" && key != "credentials":
-			return nil, errors.New("the URL has an unknown parameter: use endpoint, region or credentials=iam, and put keys into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+		case key != "endpoint" && key != "region" && key != "credentials" && key != "dualstack":
+			return nil, errors.New("the URL has an unknown parameter: use endpoint, region, dualstack=false or credentials=iam, and put keys into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 		case len(values) > 1 || values[0] == "":
 			return nil, errors.New("the URL's parameter " + key + " needs exactly one value")
+		case key == "dualstack" && values[0] != "true" && values[0] != "false":
+			return nil, errors.New("the URL's parameter dualstack must be true or false")
 		case key == "credentials" && values[0] != "iam":
 			return nil, errors.New("the URL's parameter credentials must be iam: put keys into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 		}
@@ -106,6 +110,9 @@ func (l s3Location) String() string {
 	}
 	if l.iam {
 		parameters = append(parameters, "credentials=iam")
+	}
+	if l.ipv4Only {
+		parameters = append(parameters, "dualstack=false")
 	}
 	u := url.URL{Scheme: "s3", Host: l.bucket, Path: strings.TrimSuffix(l.prefix, "/"), RawQuery: strings.Join(parameters, "&")}
 	return strings.ReplaceAll(u.String(), "@", "%40")

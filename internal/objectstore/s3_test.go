@@ -2,15 +2,20 @@ package objectstore
 
 import (
 	"bytes"
+	"context"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,7 +44,7 @@ func TestStoreWorksAgainAfterAnOutage(t *testing.T) {
 	server.Set(fakes3.Down)
 	wantFailure(t, s.Put(t.Context(), "a", noise(9)), "is down")
 	server.Set(fakes3.Full)
-	wantFailure(t, s.Upload(t.Context(), "a", bytes.NewReader(noise(minPartBytes+1)), 0), "is full")
+	wantFailure(t, s.Upload(t.Context(), "a", bytes.NewReader(noise(minPartBytes+1)), 1), "is full")
 	wantUnfinished(t, s, 0)
 	server.Set(fakes3.Hanging)
 	s.(*s3Store).transport.timeout = time.Millisecond
@@ -75,21 +80,60 @@ func TestOldUploadsAreAbortedOnlyUnderThePrefix(t *testing.T) {
 
 func TestContentFitsIntoTenThousandParts(t *testing.T) {
 	t.Parallel()
-	for most, want := range map[int64]int{0: 4 << 40, 1: 100 << 30, 40 << 30: 80 << 30, 5 << 40: 6 << 40} {
-		total := 0
-		for sent := range 10_000 {
-			size := partBytes(sent, most)
-			if size < minPartBytes || size > maxPartBytes {
-				t.Fatalf("partBytes(%d, %d) = %d, which S3 refuses", sent, most, size)
-			}
-			total += size
-		}
-		if total < want {
-			t.Errorf("with an estimate of %d, %d bytes fit, want %d", most, total, want)
+	for most, want := range map[int64]int{0: 625 << 30, 1: 48 << 30, 400 << 30: 440 << 30, 5 << 40: 5 << 40} {
+		size := partBytes(most)
+		if size < minPartBytes || size > maxPartBytes || size*maxParts < want {
+			t.Errorf("with an estimate of %d, parts have %d bytes; want room for %d", most, size, want)
 		}
 	}
-	if got := partBytes(8000, 40<<30); got != minPartBytes {
-		t.Errorf("40 GiB have parts of %d bytes, want %d", got, minPartBytes)
+}
+
+// TestUploadsHaveChecksumsAndEqualParts puts a proxy before the store, which can change a bit of each body.
+func TestUploadsHaveChecksumsAndEqualParts(t *testing.T) {
+	t.Parallel()
+	store, sizes := fakes3.New(t), make(chan int, 100)
+	var damages atomic.Bool
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.Method == http.MethodPut && damages.Load() {
+			body[0] ^= 1
+		} else if r.Method == http.MethodPut {
+			sizes <- len(body)
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		store.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	s := mustOpen(t, fmt.Sprintf("s3://%s?region=r&endpoint=%s", fakes3.Bucket, proxy.URL), withKeys())
+	content := noise(2*minPartBytes + 7)
+	must(t, s.Upload(t.Context(), "whole", bytes.NewReader(content), 1))
+	if got, want := []int{<-sizes, <-sizes, <-sizes}, []int{minPartBytes, minPartBytes, 7}; !slices.Equal(got, want) {
+		t.Errorf("the parts have %v bytes, want %v", got, want)
+	}
+	damages.Store(true)
+	wantFailure(t, s.Put(t.Context(), "small", noise(9)), "BadDigest")
+	wantFailure(t, s.Upload(t.Context(), "large", bytes.NewReader(content), 1), "BadDigest")
+	wantNames(t, s, "", "", "whole")
+}
+
+// TestDualStackCanBeTurnedOff only signs a URL, so it connects to no host.
+func TestDualStackCanBeTurnedOff(t *testing.T) {
+	t.Parallel()
+	const dual, plain = "bucket.s3.dualstack.eu-west-1.amazonaws.com", "bucket.s3.eu-west-1.amazonaws.com"
+	for _, c := range []struct{ parameter, variable, want string }{
+		{"", "", dual},
+		{"&dualstack=false", "", plain},
+		{"", "false", plain},
+		{"&dualstack=true", "false", dual},
+	} {
+		first := mustOpen(t, "s3://bucket?region=eu-west-1"+c.parameter, withKeys("AWS_ENDPOINT_URL=", "AWS_USE_DUALSTACK_ENDPOINT="+c.variable))
+		s := mustOpen(t, first.String(), withKeys("AWS_ENDPOINT_URL=")).(*s3Store) // as a command that asks the cluster does
+		s.transport.base.DialContext = func(context.Context, string, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
+		signed, err := s.client.PresignedGetObject(t.Context(), s.bucket, "a", time.Minute, nil)
+		must(t, err)
+		if signed.Host != c.want {
+			t.Errorf("%+v: the host is %s", c, signed.Host)
+		}
 	}
 }
 

@@ -3,11 +3,15 @@ package objectstore
 // Small content is one request. Larger content is a multipart upload, with one part in memory at a time. S3 allows 10,000 parts of
 // 5 MiB to 5 GiB, and a smaller last one: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html
 //
-// Signatures do not cover the content, because hashing costs more CPU than sending. Archives and backups have their own checksums.
+// All parts but the last have the same size, as Cloudflare's R2 demands. Each request has Content-MD5, so the store refuses a damaged
+// body. All stores know that header, and a bucket with Object Lock takes no upload without a checksum.
 
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"fmt"
 	"io"
 	"time"
 
@@ -17,23 +21,29 @@ import (
 const (
 	minPartBytes = 5 << 20
 	maxPartBytes = 5 << 30
-	// plannedParts hold content of the announced size. The other thousand are for an estimate that was too low.
+	maxParts     = 10_000
+	// plannedParts hold content of the announced size. The others are for an estimate that was too low.
 	plannedParts = 9000
+	// unplannedPartBytes is for content of an unknown size. 625 GiB fit.
+	unplannedPartBytes = 64 << 20
 	// firstReadBytes are read before the memory for a whole part is allocated.
 	firstReadBytes = 64 << 10
 	// abortTimeout bounds the cleanup after a failure. DeleteUnfinished removes what remains.
 	abortTimeout = 3 * time.Second
 )
 
-// partBytes returns the size of the next part, after so many were sent. Without an estimate, the size doubles every 1,000 parts, so
-// that 4.8 TiB fit.
-func partBytes(sent int, most int64) int {
-	size := max(minPartBytes, most/plannedParts+1)
-	doublings := sent / 1000
-	if most > 0 {
-		doublings = max(sent-plannedParts, 0) / 100
+// partBytes returns the size of the parts for content of at most so many bytes. 0 means that this is not known.
+func partBytes(most int64) int {
+	if most == 0 {
+		return unplannedPartBytes
 	}
-	return int(min(size<<min(doublings, 10), maxPartBytes))
+	return int(min(max(minPartBytes, most/plannedParts+1), maxPartBytes))
+}
+
+// contentMD5 returns the value of that header.
+func contentMD5(content []byte) string {
+	sum := md5.Sum(content)
+	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
 func (s *s3Store) Put(ctx context.Context, name string, content []byte) error {
@@ -41,7 +51,7 @@ func (s *s3Store) Put(ctx context.Context, name string, content []byte) error {
 		return err
 	}
 	options := minio.PutObjectOptions{DisableContentSha256: true}
-	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(content), int64(len(content)), "", "", options)
+	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(content), int64(len(content)), contentMD5(content), "", options)
 	return s.explain("writing", name, err)
 }
 
@@ -49,7 +59,7 @@ func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, mo
 	if err := checkNames(name); err != nil {
 		return err
 	}
-	parts := &partReader{content: content, most: most}
+	parts := &partReader{content: content, size: partBytes(most)}
 	if err := parts.next(ctx); err != nil {
 		return err
 	}
@@ -72,9 +82,12 @@ func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, mo
 // sendParts sends the present part and all later ones, and completes the upload.
 func (s *s3Store) sendParts(ctx context.Context, name, id string, parts *partReader) error {
 	key := s.prefix + name
-	options := minio.PutObjectPartOptions{DisableContentSha256: true}
 	var sent []minio.CompletePart
 	for len(parts.part) > 0 {
+		if parts.number > maxParts {
+			return s.explain("writing", name, fmt.Errorf("it needs more than %d parts of %d MiB; use a file", maxParts, parts.size>>20))
+		}
+		options := minio.PutObjectPartOptions{DisableContentSha256: true, Md5Base64: contentMD5(parts.part)}
 		stored, err := s.client.PutObjectPart(ctx, s.bucket, key, id, parts.number, bytes.NewReader(parts.part), int64(len(parts.part)), options)
 		if err != nil {
 			return s.explain("writing", name, err)
@@ -91,7 +104,7 @@ func (s *s3Store) sendParts(ctx context.Context, name, id string, parts *partRea
 // partReader cuts content into parts.
 type partReader struct {
 	content io.Reader
-	most    int64
+	size    int // of a full part
 
 	part   []byte // valid until next; empty after the last part
 	number int    // of part, from 1
@@ -100,10 +113,9 @@ type partReader struct {
 
 // next reads a part. [io.ReadFull] is of no use here: it reports a short part and truncated content with the same error.
 func (r *partReader) next(ctx context.Context) error {
-	size := partBytes(r.number, r.most)
 	r.number++
 	r.part = r.part[:0]
-	for !r.ended && len(r.part) < size {
+	for !r.ended && len(r.part) < r.size {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -111,7 +123,7 @@ func (r *partReader) next(ctx context.Context) error {
 		case 0:
 			r.part = make([]byte, 0, firstReadBytes)
 		case len(r.part):
-			r.part = append(make([]byte, 0, size), r.part...)
+			r.part = append(make([]byte, 0, r.size), r.part...)
 		}
 		n, err := r.content.Read(r.part[len(r.part):cap(r.part)])
 		r.part = r.part[:len(r.part)+n]

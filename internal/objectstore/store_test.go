@@ -120,9 +120,9 @@ func conformFailedUpload(t *testing.T, s Store) {
 	must(t, s.Put(t.Context(), "base", []byte("old")))
 	for _, size := range []int{10, minPartBytes + 10} {
 		truncated := io.MultiReader(bytes.NewReader(noise(size)), iotest.ErrReader(io.ErrUnexpectedEOF))
-		wantIs(t, s.Upload(t.Context(), "base", truncated, 0), io.ErrUnexpectedEOF)
+		wantIs(t, s.Upload(t.Context(), "base", truncated, 1), io.ErrUnexpectedEOF)
 		ctx, cancel := context.WithCancel(t.Context())
-		wantIs(t, s.Upload(ctx, "base", interrupted(size, cancel), 0), context.Canceled)
+		wantIs(t, s.Upload(ctx, "base", interrupted(size, cancel), 1), context.Canceled)
 	}
 	wantContent(t, s, "base", []byte("old"))
 	wantUnfinished(t, s, 0)
@@ -133,7 +133,7 @@ func conformFailedUpload(t *testing.T, s Store) {
 		wantUnfinished(t, s, 1)
 		wantNames(t, s, "", "", "base")
 	})
-	must(t, s.Upload(t.Context(), "new", content, 0))
+	must(t, s.Upload(t.Context(), "new", content, 1))
 }
 
 func conformCancelled(t *testing.T, s Store) {

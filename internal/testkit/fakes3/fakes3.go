@@ -14,7 +14,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 )
 
-// The server checks the access key, but no signature.
+// The server checks the access key, but no signature. Like a bucket with Object Lock, it takes no upload without a checksum.
 const (
 	Bucket    = "ringraft"
 	AccessKey = "fake-access-key"
@@ -119,6 +119,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, http.StatusServiceUnavailable, "ServiceUnavailable", "The store is down.")
 	case !strings.Contains(r.Header.Get("Authorization"), "Credential="+AccessKey+"/"):
 		refuse(w, r, http.StatusForbidden, "InvalidAccessKeyId", "The access key is unknown.")
+	case r.Method == http.MethodPut && r.Header.Get("Content-MD5") == "":
+		refuse(w, r, http.StatusBadRequest, "InvalidRequest", "The upload has no checksum.")
 	case mode == Full && r.Method == http.MethodPut:
 		refuse(w, r, http.StatusInsufficientStorage, "StorageFull", "The store is full.")
 	default:

@@ -16,6 +16,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/objectstore"
@@ -127,6 +128,7 @@ func saveObject(ctx context.Context, cmd *console.Invocation, url string) error 
 		return console.Usagef("saving: %w", err)
 	}
 	defer store.Close()
+	most := mostBackupBytes(ctx, cmd)
 	content, sink := io.Pipe()
 	w, err := backup.NewWriter(sink)
 	if err != nil {
@@ -136,7 +138,16 @@ func saveObject(ctx context.Context, cmd *console.Invocation, url string) error 
 	defer saving.Wait()
 	defer content.Close()
 	saving.Go(func() { sink.CloseWithError(saveTo(ctx, cmd, w)) })
-	return store.Upload(ctx, name, content, 0)
+	return store.Upload(ctx, name, content, most)
+}
+
+// mostBackupBytes returns a generous estimate of the size of a backup, or 0 if the cluster does not tell its own.
+func mostBackupBytes(ctx context.Context, cmd *console.Invocation) int64 {
+	status, err := admin.ClusterStatus(ctx, cmd.Client)
+	if err != nil {
+		return 0
+	}
+	return 2 * status.Memory.Used
 }
 
 // renameSynced gives a file a name that outlives a crash, if its directory can be synced.
