@@ -2,10 +2,16 @@ package integration
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/objectstore"
@@ -72,4 +78,55 @@ func TestArchiveInS3SurvivesKillsASplitAndOutages(t *testing.T) {
 	}
 	defer store.Close()
 	j.checkArchive(t, store, 50, 2*time.Second) // a pause for a point can last 1.5 s
+}
+
+// TestARebuiltClusterRestoresBeforeItServes with its old flags: from S3, encrypted, behind a password, with leaders on all nodes.
+func TestARebuiltClusterRestoresBeforeItServes(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	s3, identity, key := fakes3.New(t), newIdentity(t), filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(key, []byte(identity.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := newCluster(t, 3, "--groups", "3", "--leader-placement", "spread", "--requirepass", "a-long-password",
+		"--archive", s3.URL("prod"), "--archive-restore", "--archive-identity", key, "--archive-recipient", identity.Recipient().String())
+	// firstReply returns that of the first try that a node does not put off.
+	firstReply := func(n *liveNode, command string, args ...any) (reply int) {
+		eventually(t, command, func() error {
+			conn, err := redis.Dial("tcp", n.resp, redis.DialPassword("a-long-password"))
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			reply, err = redis.Int(conn.Do(command, args...))
+			return err
+		})
+		return reply
+	}
+	for life := range 3 {
+		for _, n := range c.nodes {
+			n.launcher = append([]string{"env"}, s3.Env()...)
+			n.start()
+		}
+		for i := range 12 {
+			if got := firstReply(c.nodes[i%3], "SETNX", fmt.Sprint("key", i, "/", life), 1); got != 1 {
+				t.Fatalf("life %d: SETNX = %d", life, got)
+			}
+			if got := firstReply(c.nodes[i%3], "EXISTS", fmt.Sprint("key", i, "/0")); got != 1 {
+				t.Fatalf("life %d: key %d of the first life is missing", life, i)
+			}
+		}
+		if got := firstReply(c.nodes[0], "DBSIZE"); got != 12*(life+1) {
+			t.Fatalf("life %d: got %d keys, want %d", life, got, 12*(life+1))
+		}
+		for _, n := range c.nodes {
+			n.signal(syscall.SIGTERM)
+		}
+		for _, n := range c.nodes {
+			if code := n.wait(); code != 0 {
+				t.Fatalf("%s has exit code %d", n.id, code)
+			}
+			n.wipe()
+		}
+	}
 }

@@ -29,7 +29,7 @@ type archivedCluster struct {
 
 func newArchivedCluster(t *testing.T, nodes, groups int) *archivedCluster {
 	c := &archivedCluster{simCluster: newUnformedCluster(t, nodes, groups), store: memstore.New(nil)}
-	c.cfg = archiver.Config{Store: c.store, Keep: 24 * time.Hour}
+	c.cfg = archiver.Config{Store: c.store}
 	c.tune = func(node *shard.Config) {
 		cfg := c.cfg
 		cfg.Node = node.ID
@@ -84,9 +84,9 @@ func TestSimArchivedStatesAreInstants(t *testing.T) {
 
 func archiveUnderFaults(t *testing.T, seed uint64) *tally {
 	c := newArchivedCluster(t, 3, 1)
-	c.cfg.MaxBytes = 2 << 20 // for frequent bases
+	c.cfg.Flags.MaxBytes = 2 << 20 // for frequent bases
 	if seed%2 == 0 {
-		c.cfg.Keep = time.Minute
+		c.cfg.Flags.KeepMillis = time.Minute.Milliseconds()
 	}
 	c.fabric.SetDelay(2 * time.Millisecond)
 	nemesis := newSimNemesis(c.simCluster, newDice(seed, 0), 10*time.Millisecond)
@@ -191,6 +191,14 @@ func TestSimArchiveCatchesUpAfterAnOutage(t *testing.T) {
 					t.Errorf("got %v and %+v", spans, totals)
 				}
 				c.checkArchive(t, c.store, 10, time.Millisecond)
+				if gaps > 0 {
+					c.stop()
+					for _, m := range c.init {
+						c.restart(m.ID)
+					}
+					time.Sleep(10 * time.Second)
+					c.wantHealth(shard.Degraded, "the archive has a gap before")
+				}
 			})
 		})
 	}
@@ -229,24 +237,10 @@ func TestSimArchiveThatWasEmptiedFillsAgain(t *testing.T) {
 	})
 }
 
-func TestSimArchiveOfAnotherClusterStaysUntouched(t *testing.T) {
-	simulateArchive(t, 1, func(t *testing.T, c *archivedCluster) {
-		if _, err := archive.Create(t.Context(), c.store, "other", archive.Keys{}); err != nil {
-			t.Fatal(err)
-		}
-		c.form()
-		c.writeKeys(3)
-		time.Sleep(10 * time.Second)
-		if s := c.totals(); !strings.Contains(s.Problem, `the archive of cluster "other"`) || s.Newest != 0 || len(c.store.Objects()) != 1 {
-			t.Errorf("got %+v, and %d objects", s, len(c.store.Objects()))
-		}
-	})
-}
-
 func TestSimArchiveThatNodesDoNotShareIsReported(t *testing.T) {
 	simulateArchive(t, 3, func(t *testing.T, c *archivedCluster) {
 		c.tune = func(node *shard.Config) {
-			node.Archiver = archiver.New(archiver.Config{Node: node.ID, Logger: node.Logger, Store: memstore.New(nil), Keep: time.Hour})
+			node.Archiver = archiver.New(archiver.Config{Node: node.ID, Logger: node.Logger, Store: memstore.New(nil)})
 		}
 		c.form()
 		time.Sleep(40 * time.Second)

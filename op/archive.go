@@ -3,7 +3,7 @@ package op
 // RestorePoint adds the present instant to the cluster's archive. Number: its time, in ms since the Unix epoch, or 0 if the cluster has
 // no archive. Found: the archive has it already. Otherwise it is uploaded when the store allows. See docs/decisions/0103-archive.md.
 type RestorePoint struct {
-	Reason string // PointRequested, PointReplace or PointUndo
+	Reason string // PointRequested, PointReplace, PointUndo or PointBase
 	// Note says what an undo changes. It goes into the events of the cluster.
 	Note string
 }
@@ -18,6 +18,10 @@ const (
 	PointUndo      = "undo"
 )
 
+// PointBase asks all groups for a new base, in place of a point. Number: the time from which on a base is new. See
+// [ArchiveStatus.OldestBase]. It needs feature level [Transfers].
+const PointBase = "base"
+
 // maxPointNote is the length of the longest note, in bytes.
 const maxPointNote = 1024
 
@@ -25,8 +29,8 @@ func (RestorePoint) Code() Code { return CodeRestorePoint }
 
 func (o RestorePoint) Check(Limits) *Error {
 	switch {
-	case o.Reason != PointRequested && o.Reason != PointReplace && o.Reason != PointUndo:
-		return Invalid("reason", "must be %s, %s or %s", PointRequested, PointReplace, PointUndo)
+	case o.Reason != PointRequested && o.Reason != PointReplace && o.Reason != PointUndo && o.Reason != PointBase:
+		return Invalid("reason", "must be %s, %s, %s or %s", PointRequested, PointReplace, PointUndo, PointBase)
 	case len(o.Note) > maxPointNote:
 		return Invalid("note", "has %d bytes; the limit is %d", len(o.Note), maxPointNote)
 	}
@@ -52,4 +56,16 @@ type ArchiveStatus struct {
 	Uploaded int64  `codec:"uploaded,omitempty"` // bytes, since Started
 	Failures int64  `codec:"failures,omitempty"` // since Started
 	Gaps     int64  `codec:"gaps,omitempty"`     // how often a group's log could not be continued, since Started
+
+	// The other fields are zero up to release 1.2.
+
+	// LastGap is when the newest gap ended that the node knows of.
+	LastGap int64 `codec:"last_gap,omitempty"`
+	// Unshared says that the node does not find the archive at its location into which the leader of the meta group writes.
+	Unshared bool `codec:"unshared,omitempty"`
+	// Stored is the log time of the last restore point that this node has stored. A reader finds by it whether it has an old copy.
+	Stored int64 `codec:"stored,omitempty"`
+	// Leads is for how many groups the node uploads. Each has a base of the time OldestBase, or a later one.
+	Leads      int   `codec:"leads,omitempty"`
+	OldestBase int64 `codec:"oldest_base,omitempty"`
 }

@@ -16,11 +16,15 @@ type Flush struct {
 type flushingState interface {
 	// Flush reports whether it has removed all keys that o asks for.
 	Flush(o Flush) (complete bool)
+	NoteFlush(o NoteFlush)
 }
 
 func (Flush) Code() Code          { return CodeFlush }
 func (o Flush) NumSlots() int     { return len(o.Slots) }
 func (o Flush) Slot(i int) uint16 { return o.Slots[i] }
+
+// Flushed returns the databases, and whether the keys are deleted one by one afterwards.
+func (o Flush) Flushed() (databases uint16, keyByKey bool) { return o.Databases, false }
 
 func (o Flush) Check(Limits) *Error {
 	if len(o.Slots) == 0 {
@@ -59,4 +63,38 @@ func (o Flush) Apply(s State) Result {
 		return Result{Unmet: true}
 	}
 	return Result{Unmet: !group.Flush(o)}
+}
+
+// NoteFlush changes nothing. It comes before a flush that deletes keys one by one, so that the archive finds each flush in the log.
+type NoteFlush struct {
+	OnSlot    uint16 // one of the group
+	Databases uint16 // as in Flush
+}
+
+func (NoteFlush) Code() Code          { return CodeNoteFlush }
+func (NoteFlush) NumSlots() int       { return 1 }
+func (o NoteFlush) Slot(int) uint16   { return o.OnSlot }
+func (NoteFlush) Check(Limits) *Error { return nil }
+
+// Flushed is as [Flush.Flushed].
+func (o NoteFlush) Flushed() (databases uint16, keyByKey bool) { return o.Databases, true }
+
+func (o NoteFlush) AppendTo(b []byte) []byte {
+	return appendUint(appendUint(b, uint64(o.OnSlot)), uint64(o.Databases))
+}
+
+func (r *reader) noteFlush() Op {
+	slot := r.slot("slot")
+	databases := r.uint("databases")
+	if databases != uint64(uint16(databases)) {
+		r.fail("note-flush: there are only %d databases", len(DatabaseCounts{}))
+	}
+	return NoteFlush{OnSlot: slot, Databases: uint16(databases)}
+}
+
+func (o NoteFlush) Apply(s State) Result {
+	if group, ok := s.(flushingState); ok {
+		group.NoteFlush(o)
+	}
+	return Result{}
 }

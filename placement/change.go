@@ -59,6 +59,9 @@ func (m Map) WithSetting(name, value string) (Map, error) {
 	if name == ReplicasSetting {
 		return m.withCopies(value)
 	}
+	if isArchiveSetting(name) {
+		return m.withArchiveSetting(name, value)
+	}
 	if i := slices.IndexFunc(settings(), func(d setting) bool { return d.name == name && d.since > m.FeatureLevel }); i >= 0 {
 		return m, refuse(name, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", settings()[i].since)
 	}

@@ -70,6 +70,10 @@ func (m Map) WithPrivate(p Private, now int64) (next Map, added Private, err err
 		}
 		added.Pinned = append(added.Pinned, key)
 	}
+	if m.Archive.AwaitsRestore && m.Restored != 0 { // the users are the last step of a restore, and can lock its client out
+		next.Archive.AwaitsRestore = false
+		next.Epoch++
+	}
 	next.Epoch = min(next.Epoch, m.Epoch+1) // it is one change
 	return next, added, nil
 }

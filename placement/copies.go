@@ -9,8 +9,10 @@ import (
 // ReplicasSetting is the name of the setting for [Map.Copies].
 const ReplicasSetting = "replicas"
 
-// ListSettings returns all that [Map.WithSetting] changes: the [Settings], and the number of replicas.
-func (m Map) ListSettings() []Setting { return append(m.Settings.List(), m.replicasSetting()) }
+// ListSettings returns all that [Map.WithSetting] changes: the [Settings], the number of replicas, and the [Archive].
+func (m Map) ListSettings() []Setting {
+	return slices.Concat(m.Settings.List(), []Setting{m.replicasSetting()}, m.Archive.List())
+}
 
 func (m Map) replicasSetting() Setting {
 	return Setting{

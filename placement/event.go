@@ -143,6 +143,14 @@ func EventsBetween(before, after Map, why string) []Event {
 			}
 		}
 	}
+	if before.Archive != after.Archive {
+		old := before.Archive.List()
+		for i, s := range after.Archive.List() {
+			if s.Value != old[i].Value {
+				events = append(events, Event{Kind: SettingChanged, Setting: s.Name, Value: s.Value})
+			}
+		}
+	}
 	if before.Copies != after.Copies && after.FeatureLevel >= sharesLevel {
 		events = append(events, Event{Kind: SettingChanged, Setting: ReplicasSetting, Value: strconv.Itoa(after.Copies)})
 	}

@@ -59,6 +59,8 @@ type Map struct {
 	WallOffset int64 `codec:"wall_offset,omitempty"`
 	// LogOffset is what to add to it for the time of log entries. It grows when a group is set back.
 	LogOffset int64 `codec:"log_offset,omitempty"`
+
+	Archive Archive `codec:"archive,omitempty"`
 }
 
 // Node is a node of the cluster.

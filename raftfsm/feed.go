@@ -28,6 +28,8 @@ type feed struct {
 
 	// messages has the values of op.AttachMessages, so that no burst of writes displaces them. It has no such feed itself.
 	messages *feed
+
+	flushLog flushLog
 }
 
 // feedChunk has events, one after the other: the length of the event in four bytes, and the event as

@@ -19,6 +19,7 @@ const allDatabases = 1<<database.Count - 1
 
 // Flush applies the operation of this name.
 func (s *state) Flush(o op.Flush) (complete bool) {
+	s.logFlush(Flush{Databases: o.Databases})
 	first := s.flushed == nil
 	locked, complete := s.lockedAmong(o.Databases)
 	s.markFlushed(o.Databases)

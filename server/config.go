@@ -150,14 +150,17 @@ type Config struct {
 	ProcessMemory int64
 
 	// Archive is where the cluster keeps its log and snapshots for restores to any time: s3://BUCKET/PREFIX, or a directory that all nodes
-	// share. It must be the same on all nodes, as must the next three. "" means none. S3 needs the usual AWS_ variables.
+	// share. It must be the same on all nodes. "" means none. S3 needs the usual AWS_ variables. The next three become settings of the
+	// cluster. Their zero values leave these as they are.
 	Archive string
-	// ArchiveKeep is how far back the archive reaches, at least a minute. 0 means seven days.
+	// ArchiveKeep is how far back the archive reaches, at least a minute. The setting's default is seven days.
 	ArchiveKeep time.Duration
-	// ArchiveMaxBytes prunes a larger archive earlier, but never its newest restore point. 0 means no limit.
+	// ArchiveMaxBytes prunes a larger archive earlier, but keeps its newest restore point, and the flushes of the last day.
 	ArchiveMaxBytes int64
-	// ArchiveRecipient lists public keys of age. The private key of any of them decrypts the archive. Without one, it is not encrypted.
+	// ArchiveRecipient lists public keys of age, or has only "none". The private key of any of them decrypts the archive.
 	ArchiveRecipient []string
+	// AwaitRestore lets a new cluster refuse clients until it has been restored. A cluster that exists ignores it.
+	AwaitRestore bool
 
 	// StopTimeout is how long Close waits for other nodes and for clients. 0 means 10 s.
 	StopTimeout time.Duration

@@ -84,7 +84,7 @@ type gatedNode struct {
 
 func (n *gatedNode) Starting() error {
 	err := n.Node.Starting()
-	if err == nil && !n.gate.isOpen.Load() {
+	if err == nil && (!n.gate.isOpen.Load() || n.AwaitsRestore()) {
 		return errLoading
 	}
 	return err

@@ -153,6 +153,13 @@ func (n *Node) start() {
 			n.end(fmt.Errorf("applying requirepass, maxmemory and maxmemory-policy: %w", err))
 		}
 	})
+	if n.archive != nil {
+		n.running.Go(func() {
+			if err := n.applyArchiveFlags(); err != nil {
+				n.end(fmt.Errorf("applying the flags of the archive: %w", err))
+			}
+		})
+	}
 	for _, files := range n.allCerts {
 		n.running.Go(func() { files.Watch(n.ctx) })
 	}
@@ -190,7 +197,7 @@ func (n *Node) open(given parts) (err error) {
 		Clock: n.cfg.Clock, Heartbeat: n.cfg.Heartbeat, Memory: n.cfg.Memory, Describe: n.describe, HotKeys: n.requests.HotKeys, Pin: n.requests.Pin, Revoke: revoke, Certificate: own,
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
 		FeedBytes: int(n.cfg.shares().Feed), LogMemory: n.cfg.shares().LogIndex, Archiver: archiver, MaxMemoryPolicy: n.cfg.MaxMemoryPolicy,
-		Hash: n.cfg.newClusterHash(), RequireHash: n.cfg.Slots != "",
+		Hash: n.cfg.newClusterHash(), RequireHash: n.cfg.Slots != "", AwaitRestore: n.cfg.AwaitRestore,
 	})
 	if err != nil {
 		return err
@@ -259,6 +266,9 @@ func (n *Node) await(ctx context.Context, ready func() error) error {
 	}
 }
 
+// Map returns the newest cluster map that the node knows, as clients see it. Its epoch is 0 if there is none yet.
+func (n *Node) Map() placement.Map { return n.shard.Map().Public() }
+
 // Native returns the address for Go clients and the command line.
 func (n *Node) Native() string { return n.cfg.AdvertiseNative }
 
@@ -295,7 +305,8 @@ func (n *Node) ReloadCertificates() {
 func (n *Node) Compact() { n.shard.Compact() }
 
 // Close stops the node. First it hands over its leaderships and answers open requests, for at most
-// Config.StopTimeout. If the node has failed, Close returns the reason. If the disk hangs, Close
+// Config.StopTimeout. It has as long again to complete the archive, and returns an error if that fails. If the node has failed,
+// Close returns the reason. If the disk hangs, Close
 // returns a [StallError], and the node still runs: end the process then. Close may be called again.
 func (n *Node) Close() error { return n.close(n.stop) }
 
@@ -331,7 +342,7 @@ func (n *Node) close(stop func() error) error {
 	}
 }
 
-// stop hands over leaderships and answers open requests. Then it closes everything.
+// stop hands over leaderships and answers open requests, and completes the archive. Then it closes everything.
 func (n *Node) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.StopTimeout)
 	defer cancel()
@@ -343,9 +354,10 @@ func (n *Node) stop() error {
 	if err := n.fronts.end(func(f front) error { return f.Shutdown(ctx) }); err != nil {
 		n.log.Info("some clients were disconnected before they had all answers", "err", err)
 	}
+	unfinished := n.finishArchive()
 	err := n.closeParts()
 	n.log.Info("node has stopped")
-	return err
+	return errors.Join(unfinished, err)
 }
 
 // kill closes everything at once. Other nodes see it as the death of a process.

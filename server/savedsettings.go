@@ -24,6 +24,8 @@ type settingsDocument struct {
 	Redis map[string]int64 `json:"redis,omitempty"` // what CONFIG SET has changed on this node
 	// Directives are the node's own settings in the last redis.conf. It is nil if no start has recorded them.
 	Directives map[string]int64 `json:"directives,omitzero"`
+	// Archive has the flags of the last start with an archive. It is nil up to release 1.2.
+	Archive *archiveFlags `json:"archive,omitempty"`
 }
 
 // loadSettings treats a damaged file as a missing one, which changes no setting of the cluster.
@@ -44,6 +46,12 @@ func (s *savedSettings) lastFlags() *clusterFlags {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.document.Flags
+}
+
+func (s *savedSettings) lastArchiveFlags() *archiveFlags {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.document.Archive
 }
 
 func (s *savedSettings) saveFlags(flags clusterFlags) error {
@@ -87,7 +95,8 @@ func (s *savedSettings) Save(name string, value int64) error {
 func (s *savedSettings) update(change func(*settingsDocument)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next := settingsDocument{Flags: s.document.Flags, Directives: s.document.Directives, Redis: map[string]int64{}}
+	next := s.document
+	next.Redis = map[string]int64{}
 	maps.Copy(next.Redis, s.document.Redis)
 	change(&next)
 	encoded, err := json.Marshal(next)

@@ -95,7 +95,7 @@ func (s plannedSettings) Load(name string) (int64, bool) {
 // redisParts returns the node and its settings as the public Redis front sees them.
 func (n *Node) redisParts() (resp.Node, resp.SettingStore) {
 	if n.gate == nil {
-		return n.shard, n.settings
+		return restoringNode{n.shard}, n.settings
 	}
 	if err := n.settings.noteDirectives(n.cfg.plan.NodeSettings); err != nil { // the node must be able to start on a full disk
 		n.log.Warn("edited directives do not replace the values of CONFIG SET", "err", err)

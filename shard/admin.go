@@ -157,6 +157,11 @@ func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 			return op.Fail(op.Invalid(o.Name, "the nodes have no room for %s replicas of all records: add nodes or memory first", o.Value))
 		}
 	}
+	if o.Name == placement.ArchiveRecipientSetting {
+		if err := a.archiving.checkRecipients(o.Value); err != nil {
+			return op.Fail(err)
+		}
+	}
 	p := a.meta().change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
 	if o.Name == "maxmemory-policy" || o.Name == "maxmemory" {
 		return a.awaitSettings(ctx, p)
@@ -441,6 +446,9 @@ func (a *admin) logChange(req op.Request, err *op.Error) {
 	}
 	if last, now := a.refusal.Load(), time.Now().UnixNano(); err != nil && (now-last < int64(refusalPause) || !a.refusal.CompareAndSwap(last, now)) {
 		return
+	}
+	if o, ok := req.Op.(op.SetConfig); ok && o.Name == placement.ArchiveRecipientSetting && err != nil {
+		req.Op = op.SetConfig{Name: o.Name} // it could be a private key
 	}
 	change := fmt.Sprintf("%.*s", shownChange, fmt.Sprintf("%+v", req.Op))
 	switch {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -40,11 +41,13 @@ type archiving struct {
 	clock     func() int64
 	current   func() *placement.Map
 	leader    func(group uint64) string
+	stopping  func() bool
 	changeMap func(context.Context, meta.Command) meta.Result
 }
 
 func (ar *archiving) Map() placement.Map         { return *ar.current() }
 func (ar *archiving) Now() int64                 { return ar.clock() }
+func (ar *archiving) Stopping() bool             { return ar.stopping() }
 func (ar *archiving) Leader(group uint64) string { return ar.leader(group) }
 
 func (ar *archiving) Marks(ctx context.Context, m placement.Map) ([]source.Mark, error) {
@@ -134,6 +137,9 @@ func (ar *archiving) pointBeforeFlush(ctx context.Context, o op.BeginFlush) {
 
 // servePoint answers a client.
 func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user string) (res op.Result) {
+	if o.Reason == op.PointBase {
+		return ar.requestBase(ctx)
+	}
 	if ar.archiver != nil {
 		var err error
 		res.Number, err = ar.archiver.Point(ctx, o.Reason)
@@ -152,4 +158,63 @@ func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user str
 	}
 	res.Number = wallTimeOfLog(ar.current(), res.Number)
 	return res
+}
+
+// requestBase answers op.PointBase.
+func (ar *archiving) requestBase(ctx context.Context) op.Result {
+	switch {
+	case ar.archiver == nil:
+		return op.Result{}
+	case ar.current().FeatureLevel < op.Transfers:
+		return op.Fail(op.Invalid("base", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers))
+	}
+	changed := ar.changeMap(ctx, meta.Command{Base: true})
+	if changed.Err() != nil {
+		return op.Fail(changed.Err())
+	}
+	for ar.current().Epoch < changed.Epoch {
+		if !tasks.Pause(ctx, holdPause) {
+			return op.Fail(op.Unavailable("this node does not know of the request yet"))
+		}
+	}
+	m := ar.current()
+	return op.Result{Number: wallTimeOfLog(m, m.Archive.BaseAfter)}
+}
+
+// checkRecipients refuses keys that no node could use, before they reach the log of the meta group.
+func (ar *archiving) checkRecipients(value string) *op.Error {
+	if ar.archiver == nil {
+		return op.Invalid(placement.ArchiveRecipientSetting, "has no use: %v", errNoArchiver)
+	}
+	if err := ar.archiver.CheckRecipients(value); err != nil {
+		return op.Invalid(placement.ArchiveRecipientSetting, "is refused: %v", err)
+	}
+	return nil
+}
+
+// FinishArchive returns nil when the archive has all writes that the node has acknowledged, or if there is no archive. Call it after
+// [Node.Drain], when the node serves no clients any more.
+func (n *Node) FinishArchive(ctx context.Context) error {
+	if n.cfg.Archiver == nil || n.meta.Load() == nil || n.MapEpoch() == 0 {
+		return nil
+	}
+	return n.cfg.Archiver.Finish(ctx)
+}
+
+// AwaitsRestore reports whether the cluster refuses clients until it is restored.
+func (n *Node) AwaitsRestore() bool { return n.cluster.current.Load().Archive.AwaitsRestore }
+
+// errAwaitsRestore is the answer to clients meanwhile.
+func errAwaitsRestore() *op.Error {
+	return op.Unavailable("%s", health.Problem{Cause: health.AwaitsRestore})
+}
+
+// mustAwaitRestore reports whether an operation reads or writes records, and is no part of a restore.
+func mustAwaitRestore(o op.Op) bool {
+	switch o.Code() {
+	case op.CodeRefill, op.CodeOpenSession, op.CodeOpenSessionFor, op.CodeCloseSession:
+		return false
+	}
+	class := op.SpecOf(o.Code()).Class
+	return class == op.ClassRead || class == op.ClassWrite
 }

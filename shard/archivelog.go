@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
+	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 )
 
@@ -66,6 +67,14 @@ func (l archiveLog) Fingerprint(index uint64) (uint64, error) {
 
 func (l archiveLog) Entries(after uint64, visit func(index uint64, command []byte) bool) error {
 	return l.g.replica.Entries(after, visit)
+}
+
+func (l archiveLog) Flushes(after uint64) ([]raftfsm.Flush, uint64) { return l.g.fsm.Flushes(after) }
+
+func (l archiveLog) AppendBlank(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	return l.g.replica.Do(ctx, l.g.emptyEntry()).Err
 }
 
 func (l archiveLog) OpenSnapshot() (s source.Snapshot, err error) {

@@ -134,5 +134,7 @@ func (n *Node) describeClock(s *op.NodeStatus) {
 	if s.Archive != nil {
 		s.Archive.Started += m.WallOffset
 		s.Archive.Newest = wallTimeOfLog(m, s.Archive.Newest)
+		s.Archive.LastGap = wallTimeOfLog(m, s.Archive.LastGap)
+		s.Archive.OldestBase = wallTimeOfLog(m, s.Archive.OldestBase)
 	}
 }

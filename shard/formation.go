@@ -292,6 +292,7 @@ func (ms *membership) firstMap(ctx context.Context) (placement.Map, error) {
 	first.FeatureLevel = ms.cfg.Features.Newest
 	first.Hash = clusterid.Hash(id.Cluster)
 	first.Users = ms.cfg.Users
+	first.Archive.AwaitsRestore = ms.cfg.AwaitRestore && first.FeatureLevel >= op.Transfers
 	if first.FeatureLevel >= op.MemoryRules && (ms.cfg.Room > 0 || ms.cfg.MaxMemory > 0) {
 		first.Settings.Automatic, first.Settings.MaxMemory = true, ms.cfg.MaxMemory
 		for i := range first.Nodes {

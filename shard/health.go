@@ -98,6 +98,8 @@ const (
 	LostWrites     = Cause(health.LostWrites) // a node keeps committed entries that their group has lost
 
 	SnapshotDamaged = Cause(health.SnapshotDamaged) // of a running replica
+	ArchiveTrouble  = Cause(health.ArchiveTrouble)  // the archive fails, is behind, has a new gap, or is not the same on all nodes
+	AwaitsRestore   = Cause(health.AwaitsRestore)   // a new cluster takes no requests until it is restored
 )
 
 // Causes returns all causes, the worst first.

@@ -43,6 +43,9 @@ func (n *Node) Ready() error {
 	if n.draining.Load() {
 		return op.Unavailable("%s is stopping", n.cfg.ID)
 	}
+	if n.AwaitsRestore() {
+		return errAwaitsRestore()
+	}
 	if why := n.unready(); why != "" {
 		return op.Unavailable("%s", why)
 	}

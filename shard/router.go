@@ -80,6 +80,9 @@ func admit(m *placement.Map, req op.Request) *op.Error {
 	if len(req.Raw) > op.MaxMessage && op.WriteSize(req.Op) > op.MaxValueLimit && !spansGroups(req.Op) {
 		return op.Invalid("request", "has %d bytes; the limit is %d, unless it is a transaction", len(req.Raw), op.MaxMessage)
 	}
+	if m.Archive.AwaitsRestore && mustAwaitRestore(req.Op) {
+		return errAwaitsRestore()
+	}
 	if o, ok := req.Op.(op.Follow); ok && o.Prefix && req.Epoch < m.Divided {
 		return &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "the map is too old to know all groups of the prefix"}
 	}

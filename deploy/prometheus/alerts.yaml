@@ -167,6 +167,20 @@ groups:
         annotations:
           summary: A migration from Redis is unfinished
           description: Keys may be missing, and do not expire. If no client uses the cluster yet, wait while an import or a first load runs; otherwise repeat the import, or run ringraft migrate follow and finish. If clients use it already, run `ringraft migrate finish --force`.
+      - alert: RingraftAwaitsRestore
+        expr: max(ringraft_problems{kind="awaits_restore"}) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: A new cluster refuses clients until it is restored
+          description: If no restore is under way, run ringraft snapshot restore, or read the log of a node with --archive-restore; to start empty, set await-restore to off.
+      - alert: RingraftArchiveNeedsAttention
+        expr: max(ringraft_problems{kind="archive"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive fails, has a gap, or is not the same on all nodes
+          description: Writes continue, but may not be backed up; ringraft cluster status says why.
       - alert: RingraftBehind
         expr: max(ringraft_problems{kind="behind"}) > 0
         for: 5m

@@ -1,14 +1,15 @@
 package archive
 
 import (
+	"bufio"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"iter"
+	"slices"
 
 	"filippo.io/age"
 
@@ -33,11 +34,13 @@ type Descriptor struct {
 	Cluster string `json:"cluster"`
 	ID      string `json:"id"`   // differs after the archive was emptied
 	Hash    string `json:"hash"` // of the cluster's slots
+	// Began is when the archive was created, in ms since the Unix epoch. It is 0 up to release 1.2.
+	Began int64 `json:"began,omitempty"`
 }
 
-func newDescriptor(cluster, id string) Descriptor {
+func newDescriptor(cluster, id string, began int64) Descriptor {
 	hash := clusterid.Hash(cluster)
-	d := Descriptor{Format: format, Cluster: cluster, ID: id, Hash: hash.String()}
+	d := Descriptor{Format: format, Cluster: cluster, ID: id, Hash: hash.String(), Began: began}
 	if hash == op.RedisHash {
 		d.Format = formatRedisSlots
 	}
@@ -50,7 +53,7 @@ type Keys struct {
 	Identities []age.Identity  // for reading
 }
 
-// Archive is the archive of one cluster. Any goroutine may call its methods.
+// Archive is the archive of one cluster, see location.go. Any goroutine may call its methods.
 type Archive struct {
 	Descriptor
 	store objectstore.Store
@@ -80,36 +83,45 @@ func Open(ctx context.Context, store objectstore.Store, keys Keys) (*Archive, er
 	switch {
 	case a.Format > formatRedisSlots:
 		return nil, fmt.Errorf("%s has a newer format; use the version that wrote it, or a later one", store)
-	case err != nil || a.Descriptor != newDescriptor(a.Cluster, a.ID) || a.Cluster == "":
+	case err != nil || a.Descriptor != newDescriptor(a.Cluster, a.ID, a.Began) || a.Cluster == "":
 		return nil, fmt.Errorf("%s: %s is damaged; delete it, and the running cluster writes it again", store, descriptorName)
 	}
 	return a, nil
 }
 
-// Create writes the descriptor into a store that has none. It refuses one with the points of another cluster.
-func Create(ctx context.Context, store objectstore.Store, cluster string, keys Keys) (*Archive, error) {
-	a := &Archive{Descriptor: newDescriptor(cluster, rand.Text()), store: store, keys: keys}
-	points, err := collect(a.points(ctx))
-	if err == nil && len(points) > 0 {
-		_, err = a.readPoint(ctx, points[0])
-	}
+// WithKeys returns the same archive for other keys.
+func (a *Archive) WithKeys(keys Keys) *Archive {
+	return &Archive{Descriptor: a.Descriptor, store: a.store, keys: keys}
+}
+
+// Encryption reports whether the newest configuration is encrypted. known is false if there is none.
+func (a *Archive) Encryption(ctx context.Context) (encrypted, known bool, err error) {
+	configs, err := collect(list(a.store.List(ctx, configsFolder, ""), parseConfig))
 	if err != nil {
-		return nil, err
+		return false, false, err
 	}
-	text, _ := json.Marshal(a.Descriptor) // never fails
-	return a, store.Put(ctx, descriptorName, append(text, '\n'))
+	for _, c := range slices.Backward(configs) {
+		err := a.WithKeys(Keys{}).read(ctx, c.name(), nil, func(*bufio.Reader) error { return nil })
+		switch {
+		case errors.Is(err, ErrKey):
+			return true, true, nil
+		case !isDamage(err):
+			return false, err == nil, err
+		}
+	}
+	return false, false, nil
+}
+
+// HasPointFrom reports whether the archive has a point of a log time, or a later one.
+func (a *Archive) HasPointFrom(ctx context.Context, time int64) (bool, error) {
+	for _, err := range list(a.store.List(ctx, pointsFolder, fmt.Sprintf(pointsFolder+"%013d", time)), parsePoint) {
+		return err == nil, err
+	}
+	return false, nil
 }
 
 // String returns the location.
 func (a *Archive) String() string { return a.store.String() }
-
-// CheckCluster returns an error if the archive belongs to another cluster.
-func (a *Archive) CheckCluster(cluster string) error {
-	if a.Cluster != cluster {
-		return fmt.Errorf("%s is the archive of cluster %.64q, and this is cluster %q", a, a.Cluster, cluster)
-	}
-	return nil
-}
 
 // list yields the objects of one kind. It skips other names, so other people's files are never read or deleted.
 func list[T any](objects iter.Seq2[objectstore.Object, error], parse func(name string, size int64) (T, bool)) iter.Seq2[T, error] {
@@ -162,6 +174,7 @@ type Tail struct {
 	Base     Base   // its newest
 	Segments []Segment
 	End      Position // up to which the segments continue that base
+	AfterGap bool     // the archive has an earlier timeline
 }
 
 // Tail returns nil if the archive has no base of the group.
@@ -178,7 +191,7 @@ func (a *Archive) Tail(ctx context.Context, group uint64) (*Tail, error) {
 		return nil, err
 	}
 	c := newChain(newest, segments)
-	return &Tail{First: bases[0].Index, Base: newest, Segments: c.segments, End: c.end}, nil
+	return &Tail{First: bases[0].Index, Base: newest, Segments: c.segments, End: c.end, AfterGap: len(timelines) > 1}, nil
 }
 
 // byTimeline divides a listing.

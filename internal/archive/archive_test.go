@@ -38,6 +38,8 @@ type recorder struct {
 	end     Position
 	pending []logEntry
 	sole    bool
+
+	release12 bool // it stores no notes of flushes
 }
 
 func must[T any](value T, err error) T {
@@ -49,7 +51,7 @@ func must[T any](value T, err error) T {
 
 func newRecorder(t testing.TB, sole bool, keys Keys) *recorder {
 	r := &recorder{t: t, store: memstore.New(nil), state: raftfsm.New(raftfsm.Config{}), sole: sole}
-	r.archive = must(Create(t.Context(), r.store, "c1", keys))
+	r.archive = must(Create(t.Context(), r.store, "c1", epoch)).WithKeys(keys)
 	r.apply(0, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true, Routine: true, Compact: true}})
 	r.beginTimeline()
 	m := placement.Map{Slots: slices.Repeat([]uint64{1}, op.Slots)}
@@ -90,8 +92,14 @@ func (r *recorder) segment() {
 func (r *recorder) overlap() Position {
 	var w SegmentWriter
 	must(0, w.Begin(r.archive, r.end))
+	flushes, _ := r.state.Flushes(r.end.Index)
 	for _, e := range r.pending {
 		must(0, w.Add(e.index, e.command))
+		for _, f := range flushes {
+			if f.Index == e.index && !r.release12 {
+				w.AddFlush(f)
+			}
+		}
 	}
 	mark := r.state.Mark()
 	return must(w.Put(r.t.Context(), SegmentEnd{Index: mark.Index, Digest: mark.Digest, Sole: r.sole})).Position
@@ -284,7 +292,7 @@ func TestPruningBreaksNoOfferedTimeWhereverItEnds(t *testing.T) {
 			}
 			return nil
 		})
-		done = errors.Join(a.Prune(t.Context(), second(65), 0), a.Prune(t.Context(), second(65), 0)) == nil
+		done = errors.Join(a.Prune(t.Context(), Limits{Now: second(65)}), a.Prune(t.Context(), Limits{Now: second(65)})) == nil
 		objects := store.Objects()
 		status := must(readerOf(t, objects).Status(t.Context()))
 		for _, span := range status.Spans {
@@ -303,8 +311,8 @@ func TestPruningKeepsToASizeAndSparesTheNewestPoint(t *testing.T) {
 	for limit, wantFrom := range map[int64]int{1 << 20: 0, 1: 200} {
 		r := newRecorder(t, true, Keys{})
 		r.count(1, 200)
-		must(0, r.archive.Prune(t.Context(), 0, limit))
-		must(0, r.archive.Prune(t.Context(), 0, limit))
+		must(0, r.archive.Prune(t.Context(), Limits{MaxBytes: limit}))
+		must(0, r.archive.Prune(t.Context(), Limits{MaxBytes: limit}))
 		status := must(readerOf(t, r.store.Objects()).Status(t.Context()))
 		if want := []Span{{second(wantFrom), second(200)}}; !slices.Equal(status.Spans, want) {
 			t.Errorf("limit %d: got %v, want %v", limit, status.Spans, want)
@@ -333,29 +341,7 @@ func TestOnlyTheRightKeyReadsRecords(t *testing.T) {
 	}
 }
 
-func TestAnotherClusterCannotAdoptAnArchive(t *testing.T) {
-	r := newRecorder(t, true, Keys{})
-	must(0, r.store.Delete(t.Context(), []string{descriptorName}))
-	if _, err := Create(t.Context(), r.store, "c2", Keys{}); err == nil || !strings.Contains(err.Error(), "another cluster") {
-		t.Errorf("got %v, want a refusal", err)
-	}
-	must(Create(t.Context(), r.store, "c1", Keys{}))
-}
-
 var flushAll = op.Flush{Slots: []uint16{0}, Databases: 1<<16 - 1}
-
-func TestBeforeFlushHasEveryWriteUpToTheFlush(t *testing.T) {
-	r := newRecorder(t, true, Keys{})
-	r.apply(1, set("a", 1))
-	r.point(1, op.PointFlush)
-	r.apply(1, set("b", 2))
-	r.apply(2, set("c", 3), flushAll, set("d", 4))
-	r.segment()
-	values, _, err := stateAt(t.Context(), readerOf(t, r.store.Objects()), When{Before: op.PointFlush})
-	if want := map[string]string{"a": "1", "b": "2", "c": "3"}; !maps.Equal(values, want) {
-		t.Errorf("got %v, %v; want %v", values, err, want)
-	}
-}
 
 func TestASuspendedGroupHasItsOldRecords(t *testing.T) {
 	r := newRecorder(t, true, Keys{})
@@ -399,11 +385,11 @@ func FuzzSegment(f *testing.F) {
 	f.Add([]byte{1, 2, 3, 4, 1, 'a', 0, 9, 7})
 	f.Fuzz(func(t *testing.T, content []byte) {
 		s := Segment{Position: Position{Timeline: Timeline{1, 2}, Index: 9}, After: 3, Bytes: 100}
-		entries, _, _ := decodeSegment(bufio.NewReader(bytes.NewReader(content)), s)
-		for _, e := range entries {
+		_, _ = scanSegment(bufio.NewReader(bytes.NewReader(content)), s, func(e logEntry) error {
 			if !s.continues(e.index - 1) {
 				t.Errorf("entry %d is outside the segment", e.index)
 			}
-		}
+			return nil
+		})
 	})
 }

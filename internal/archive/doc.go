@@ -7,6 +7,7 @@
 // Invariants:
 //   - Objects never change. Segments of a timeline may overlap, and then have the same entries.
 //   - A timeline's first object is a base. A point is written after all that it needs, and deleted before.
+//   - The note of a flush is written before its segment.
 //   - The names alone tell which times can be restored, so that needs no key.
 //   - The archives of every release stay readable. A newer format is refused.
 package archive

@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bufio"
 	"context"
 	"iter"
 	"sync"
@@ -44,24 +43,4 @@ func fetchAhead[N, T any](ctx context.Context, names []N, bytes func(N) int64, f
 			}
 		}
 	}
-}
-
-// fetchedSegment is a segment with its content.
-type fetchedSegment struct {
-	Segment
-	entries []logEntry
-	digest  uint64 // 0 if it is not known
-}
-
-func (a *Archive) fetchSegments(ctx context.Context, segments []Segment) iter.Seq2[fetchedSegment, error] {
-	return fetchAhead(ctx, segments, func(s Segment) int64 { return s.Bytes }, a.fetchSegment)
-}
-
-func (a *Archive) fetchSegment(ctx context.Context, s Segment) (fetchedSegment, error) {
-	f := fetchedSegment{Segment: s}
-	err := a.read(ctx, s.name(), nil, func(content *bufio.Reader) (err error) {
-		f.entries, f.digest, err = decodeSegment(content, s)
-		return err
-	})
-	return f, err
 }

@@ -1,53 +1,242 @@
 package archive
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
 )
 
-// Writes go on between the point before a flush, and the flush itself. With one group, the log tells which, so an undo loses none.
+// This file lists the flushes of an archive. For each flush in a group's log, the uploader stores a note before the segment. So an
+// archived flush has its note, whatever has restarted. A note is only a name, and needs no key. A flush of the cluster is the notes
+// that belong together. Release 1.2 wrote only a point for it.
 
-// flushDelay is how long after its point a flush is looked for, in ms.
-const flushDelay = 5000
+// Times in ms.
+const (
+	// flushDelay is how long a flush may take from its point to its entry.
+	flushDelay = 5000
+	// flushGap is how long a flush may take from one group to the next. A cluster client asks one master after the other.
+	flushGap = 10_000
+	// noteSkew is how much the times of a point and an entry may be out of order.
+	noteSkew = 1000
+)
 
-// advanceToFlush moves the only target to just before the flush. It stays if there is none, because the keys were deleted one by one.
-func (in *Instant) advanceToFlush(ctx context.Context) error {
-	r, t := in.reader, &in.targets[0]
-	end := in.Time + flushDelay
-	next := slices.IndexFunc(r.catalog.listed, func(p PointName) bool { return p.Time > in.Time && p.Reason == op.PointFlush })
-	if next >= 0 {
-		end = min(end, r.catalog.listed[next].Time-1)
+// notesAtOnce is how many notes are stored at the same time.
+const notesAtOnce = 16
+
+const (
+	everyDatabase = 1<<database.Count - 1
+	uncounted     = "uncounted"
+)
+
+// flushNote is a flush in the log of one group.
+type flushNote struct {
+	Timeline
+	raftfsm.Flush
+	time int64
+}
+
+// name ends with the number of keys in each database, up to the last that has some.
+func (n flushNote) name() string {
+	counts := uncounted
+	if n.Keys != nil {
+		used := len(n.Keys)
+		for used > 1 && n.Keys[used-1] == 0 {
+			used--
+		}
+		counts = strings.ReplaceAll(strings.Trim(fmt.Sprint(n.Keys[:used]), "[]"), " ", "_")
 	}
-	for segment, err := range r.fetchSegments(ctx, r.catalog.chainTo(*t).between(t.index, untilTime(end))) {
-		if err != nil || !segment.Sole {
-			return err
+	return fmt.Sprintf(flushPattern, n.time, n.Group, n.Began, n.Index, n.Databases, n.KeyByKey, counts)
+}
+
+func parseFlushNote(name string, _ int64) (n flushNote, ok bool) {
+	var counts string
+	_, err := fmt.Sscanf(name, flushPattern, &n.time, &n.Group, &n.Began, &n.Index, &n.Databases, &n.KeyByKey, &counts)
+	if counts != uncounted {
+		n.Keys = make([]int64, database.Count)
+		for db, count := range strings.SplitN(counts, "_", database.Count) {
+			n.Keys[db], _ = strconv.ParseInt(count, 10, 64) // then the name differs
 		}
-		for _, e := range segment.entries {
-			before, time, found := beforeFlush(e.command)
-			if e.index > t.index && found && time <= end {
-				*t = target{Timeline: t.Timeline, bound: untilIndex(e.index - 1), extra: before}
-				return nil
+	}
+	return n, err == nil && n.Index > 0 && n.name() == name
+}
+
+func (a *Archive) putFlushNotes(ctx context.Context, notes []flushNote) error {
+	var puts errgroup.Group
+	puts.SetLimit(notesAtOnce)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	for _, n := range notes {
+		puts.Go(func() error {
+			err := a.store.Put(ctx, n.name(), nil)
+			if err != nil {
+				cancel(err)
 			}
-		}
+			return err
+		})
+	}
+	if puts.Wait() != nil {
+		return context.Cause(ctx)
 	}
 	return nil
 }
 
-// beforeFlush returns an entry without its flush and all later commands.
-func beforeFlush(command []byte) (before []byte, time int64, found bool) {
+// FlushesIn returns the flushes of an entry, without their numbers of keys.
+func FlushesIn(index uint64, command []byte) (flushes []raftfsm.Flush) {
+	eachCommand(command, func(c op.Command) bool {
+		if f, ok := flushOf(c.Op); ok {
+			f.Index = index
+			flushes = append(flushes, f)
+		}
+		return true
+	})
+	return flushes
+}
+
+func flushOf(o op.Op) (f raftfsm.Flush, ok bool) {
+	flush, ok := o.(interface{ Flushed() (uint16, bool) })
+	if ok {
+		f.Databases, f.KeyByKey = flush.Flushed()
+	}
+	return f, ok
+}
+
+// eachCommand ends at a damaged one, which a replay reports. It returns the head of the entry.
+func eachCommand(command []byte, visit func(op.Command) (more bool)) op.Entry {
 	entry, err := op.DecodeEntry(command)
-	var earlier op.EntryBuilder
 	for err == nil && entry.Len() > 0 {
 		c, err := entry.Next()
-		if err != nil {
-			break // the replay reports it
+		if err != nil || !visit(c) {
+			break
 		}
-		if c.Op.Code() == op.CodeFlush {
-			return earlier.Build(entry.Time, entry.Touches), entry.Time, true
-		}
-		earlier.Add(op.AppendCommand(nil, c))
 	}
-	return nil, 0, false
+	return entry
+}
+
+// Flush is a FLUSHDB or a FLUSHALL.
+type Flush struct {
+	Time      int64  // log time, but wall time in a [Status] and an [Instant]
+	Databases uint16 // bit n stands for database n. It is 0 if they are not known
+	// Keys has how many keys each of the databases had. It is nil if that is not known.
+	Keys []int64
+	// KeyByKey says that the flush may have left some of them, because of a rule or its user's rights.
+	KeyByKey bool
+
+	notes    []flushNote // none if only its point is known
+	previous int64       // the time of the flush before it
+}
+
+// Emptied returns the databases that may have lost keys.
+func (f *Flush) Emptied() (databases uint16) {
+	if f.Keys == nil {
+		return cmp.Or(f.Databases, everyDatabase)
+	}
+	for db, keys := range f.Keys {
+		if keys > 0 {
+			databases |= 1 << db
+		}
+	}
+	return databases
+}
+
+// String returns the databases and their numbers of keys.
+func (f *Flush) String() string {
+	switch {
+	case f.Databases == 0:
+		return "database and keys are not known"
+	case f.Keys == nil && f.Databases == everyDatabase:
+		return "all databases"
+	}
+	var parts []string
+	for db := range database.Count {
+		switch {
+		case f.Emptied()>>db&1 == 0:
+		case f.Keys == nil:
+			parts = append(parts, fmt.Sprint("database ", db))
+		case f.KeyByKey:
+			parts = append(parts, fmt.Sprintf("database %d: up to %d keys", db, f.Keys[db]))
+		default:
+			parts = append(parts, fmt.Sprintf("database %d: %d keys", db, f.Keys[db]))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// includes reports whether a note is a further part of the flush. One that goes key by key may still empty some databases at once.
+func (f *Flush) includes(n flushNote) bool {
+	repeats := func(other flushNote) bool { return other.Group == n.Group && other.KeyByKey == n.KeyByKey }
+	switch {
+	case n.time-f.notes[len(f.notes)-1].time > flushGap || slices.ContainsFunc(f.notes, repeats):
+		return false
+	case f.KeyByKey && !n.KeyByKey:
+		return n.Databases != f.Databases && n.Databases&^f.Databases == 0
+	}
+	return n.Databases == f.Databases && n.KeyByKey == f.KeyByKey
+}
+
+func (f *Flush) add(n flushNote) {
+	f.notes = append(f.notes, n)
+	if n.KeyByKey != f.KeyByKey { // its keys are counted already
+		return
+	}
+	if n.Keys == nil {
+		f.Keys = nil
+	}
+	for db := range f.Keys {
+		f.Keys[db] += n.Keys[db]
+	}
+}
+
+func (a *Archive) flushNotes(ctx context.Context, before int64) ([]flushNote, error) {
+	notes := list(a.store.List(ctx, flushesFolder, ""), parseFlushNote)
+	return collectWhile(notes, func(n flushNote) bool { return n.time < before })
+}
+
+// withoutRepeats sorts notes, and drops those that a second leader has stored again. Counts come before none.
+func withoutRepeats(notes []flushNote) []flushNote {
+	byEntry := func(a, b flushNote) int {
+		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Index, b.Index), cmp.Compare(b.Databases, a.Databases))
+	}
+	slices.SortFunc(notes, func(a, b flushNote) int { return cmp.Or(byEntry(a, b), slices.Compare(b.Keys, a.Keys)) })
+	return slices.CompactFunc(notes, func(a, b flushNote) bool { return byEntry(a, b) == 0 })
+}
+
+// joinFlushes returns the flushes from the first point on that may have removed keys, the oldest first.
+func joinFlushes(notes []flushNote, points []PointName) (flushes []*Flush) {
+	notes = withoutRepeats(notes)
+	open := 0 // earlier flushes get no more notes
+	for _, n := range notes {
+		for open < len(flushes) && n.time-flushes[open].notes[len(flushes[open].notes)-1].time > flushGap {
+			open++
+		}
+		i := slices.IndexFunc(flushes[open:], func(f *Flush) bool { return f.includes(n) })
+		if i < 0 {
+			i = len(flushes) - open
+			flushes = append(flushes, &Flush{Time: n.time, Databases: n.Databases, KeyByKey: n.KeyByKey, Keys: make([]int64, database.Count)})
+		}
+		flushes[open+i].add(n)
+	}
+	for _, p := range points {
+		if p.Reason == op.PointFlush && !hasNote(notes, p) {
+			flushes = append(flushes, &Flush{Time: p.Time})
+		}
+	}
+	slices.SortStableFunc(flushes, func(a, b *Flush) int { return cmp.Compare(a.Time, b.Time) })
+	for i := 1; i < len(flushes); i++ {
+		flushes[i].previous = flushes[i-1].Time
+	}
+	return slices.DeleteFunc(flushes, func(f *Flush) bool { return f.Emptied() == 0 || f.Time < points[0].Time-noteSkew })
+}
+
+func hasNote(notes []flushNote, p PointName) bool {
+	i, _ := slices.BinarySearchFunc(notes, p.Time-noteSkew, func(n flushNote, time int64) int { return cmp.Compare(n.time, time) })
+	return i < len(notes) && notes[i].time <= p.Time+flushDelay
 }

@@ -17,6 +17,10 @@ import (
 type Instant struct {
 	Time     int64 // log time in ms since the Unix epoch
 	WallTime int64
+	// Flush is the one that follows the instant, if that was asked for.
+	Flush *Flush
+	// PerGroup says that the point of that flush is lost. Then each group has its state from just before its own part of the flush.
+	PerGroup bool
 
 	reader  *Reader
 	point   Point // the newest one up to Time
@@ -68,9 +72,16 @@ func (r *Reader) Choose(ctx context.Context, when When) (*Instant, error) {
 	if when == (When{}) {
 		time = r.latest(time)
 	}
-	in, err := r.instantAt(ctx, time)
-	if err != nil {
-		in, err = r.chooseAgain(ctx, time, err)
+	var in *Instant
+	flushes := r.flushesOfScope()
+	i := slices.IndexFunc(flushes, func(f *Flush) bool { return when.Time != 0 && f.Time == time })
+	switch {
+	case when.Before == op.PointFlush:
+		in, err = r.chooseFlush(ctx)
+	case i >= 0:
+		in, err = r.beforeFlush(ctx, flushes[i])
+	default:
+		in, err = r.offeredInstant(ctx, time)
 	}
 	if err != nil {
 		return nil, err
@@ -79,6 +90,15 @@ func (r *Reader) Choose(ctx context.Context, when When) (*Instant, error) {
 	asked := r.eras.offsetOf(when.Time)
 	if when.Time != 0 && r.eras.offsetOf(in.ClusterTime()+asked) == asked { // answer by the same clock
 		in.WallTime = in.ClusterTime() + asked
+	}
+	return in, nil
+}
+
+// offeredInstant returns the newest instant up to a time, or an error that names the nearest good times.
+func (r *Reader) offeredInstant(ctx context.Context, time int64) (*Instant, error) {
+	in, err := r.instantAt(ctx, time)
+	if err != nil {
+		return r.chooseAgain(ctx, time, err)
 	}
 	return in, nil
 }
@@ -107,15 +127,29 @@ func (r *Reader) timeOf(when When, points []PointName) (int64, error) {
 	if when.Time != 0 {
 		return r.eras.logTime(when.Time-r.eras.offsetOf(when.Time), points), nil
 	}
+	if when.Before == op.PointFlush {
+		flushes := r.flushesOfScope()
+		if len(flushes) == 0 {
+			return 0, r.noFlush()
+		}
+		return flushes[0].Time, nil
+	}
 	for _, p := range slices.Backward(points) {
 		if p.Reason == when.Before || when.Before == "" && p.groups > 0 {
 			return p.Time, nil
 		}
 	}
 	if when.Before != "" {
-		return 0, fmt.Errorf("before-%s %w: %s has no %[1]s; ringraft archive status shows the good times", when.Before, ErrNotRestorable, r)
+		return 0, r.noEvent(when.Before, when.Before)
 	}
 	return 0, fmt.Errorf("%s %w: it has no restore point yet", r, ErrNotRestorable)
+}
+
+// ErrNoEvent means that an archive has no flush or the like of the kind that was asked for.
+var ErrNoEvent = errors.New("ringraft archive status shows the good times")
+
+func (r *Reader) noEvent(reason, what string) error {
+	return fmt.Errorf("before-%s %w: %s has no %s; %w", reason, ErrNotRestorable, r, what, ErrNoEvent)
 }
 
 // latest returns the time of the newest state that was archived. If objects are missing, that is not offered: going back is the operator's choice.

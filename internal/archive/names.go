@@ -15,12 +15,15 @@ const (
 	pointsFolder   = "points/"
 	configsFolder  = "configs/"
 	erasFolder     = "eras/"
+	flushesFolder  = "flushes/"
+	clustersFolder = "clusters/"
 
 	basePattern    = basesFolder + "%04d/%013d/%020d-%013d-%016x"
 	segmentPattern = logFolder + "%04d/%013d/%020d-%013d-%016x-%d-%d-%t"
 	pointPattern   = pointsFolder + "%013d-%d-%s"
 	configPattern  = configsFolder + "%013d"
 	eraPattern     = erasFolder + "%013d_%d_%d"
+	flushPattern   = flushesFolder + "%013d-%04d-%013d-%d-%04x-%t-%s"
 )
 
 // Timeline is an unbroken piece of a group's log. A gap or a recovery begins another one.

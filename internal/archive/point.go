@@ -22,6 +22,9 @@ type Point struct {
 	Reason string `json:"reason"`
 	Config int64  `json:"config"` // the time under which its configuration is stored
 	Marks  []Mark `json:"groups"`
+	// These tell a cluster that has the data of its predecessor from one that has not. Both are false up to release 1.2.
+	Restored bool `json:"restored,omitempty"` // the cluster has had a restore
+	Blank    bool `json:"blank,omitempty"`    // it has had none, and has no keys
 }
 
 // Mark is the state of a group at a point.

@@ -5,13 +5,24 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"time"
 )
 
 // Pruning withdraws times by deleting their points. The next pass deletes the bases and segments that only those times needed. So a pass
 // can end anywhere, and a restore that has just begun has until the next one.
 
-// Prune keeps the times from the cluster time horizon on, and always the newest point. If maxBytes is not 0, it keeps only as many as fit.
-func (a *Archive) Prune(ctx context.Context, horizon, maxBytes int64) error {
+// flushLife is how long the state before a flush outlasts the limit on the size, in ms.
+const flushLife = 24 * 60 * 60 * 1000
+
+// Limits say what an archive keeps. It always keeps its newest point.
+type Limits struct {
+	Now      int64 // cluster time, in ms
+	Keep     time.Duration
+	MaxBytes int64 // 0 is no limit
+}
+
+// Prune drops the times that are too old, and then the oldest until the rest fits.
+func (a *Archive) Prune(ctx context.Context, limits Limits) error {
 	if err := a.deleteUnneeded(ctx); err != nil {
 		return err
 	}
@@ -19,9 +30,9 @@ func (a *Archive) Prune(ctx context.Context, horizon, maxBytes int64) error {
 	if err != nil {
 		return err
 	}
-	horizon = eras.logTime(horizon, nil)
-	if maxBytes > 0 {
-		fitting, err := a.oldestFitting(ctx, maxBytes)
+	horizon := eras.logTime(limits.Now-limits.Keep.Milliseconds(), nil)
+	if limits.MaxBytes > 0 {
+		fitting, err := a.oldestFitting(ctx, limits.MaxBytes, eras.logTime(limits.Now-flushLife, nil))
 		if err != nil {
 			return err
 		}
@@ -78,6 +89,13 @@ func (a *Archive) deleteUnneeded(ctx context.Context) error {
 			return err
 		}
 	}
+	notes, err := a.flushNotes(ctx, oldest.Time-pointReach)
+	if err != nil {
+		return err
+	}
+	if err := deleteAll(ctx, a, notes); err != nil {
+		return err
+	}
 	configs := list(a.store.List(ctx, configsFolder, ""), parseConfig)
 	old, err := collectWhile(configs, func(c configName) bool { return int64(c) < oldest.Time-ConfigLife })
 	if err != nil {
@@ -110,7 +128,8 @@ func (a *Archive) deleteBefore(ctx context.Context, m Mark) error {
 }
 
 // oldestFitting returns the time of the oldest point from which on the bases and segments have at most maxBytes, or as few as possible.
-func (a *Archive) oldestFitting(ctx context.Context, maxBytes int64) (int64, error) {
+// But it is before all flushes from the time flushesFrom on.
+func (a *Archive) oldestFitting(ctx context.Context, maxBytes, flushesFrom int64) (int64, error) {
 	r := NewReader(a)
 	err := r.listAll(ctx)
 	if err != nil || len(r.catalog.points) == 0 {
@@ -119,7 +138,13 @@ func (a *Archive) oldestFitting(ctx context.Context, maxBytes int64) (int64, err
 	c := r.catalog
 	maxBytes = max(maxBytes, c.bytesFrom(c.points[len(c.points)-1].Time))
 	i := sort.Search(len(c.points), func(i int) bool { return c.bytesFrom(c.points[i].Time) <= maxBytes })
-	return c.points[i].Time, nil
+	fitting := c.points[i].Time
+	for _, f := range r.flushes {
+		if f.Time >= flushesFrom {
+			return min(fitting, f.Time-noteSkew), nil
+		}
+	}
+	return fitting, nil
 }
 
 // bytesFrom returns the size of the bases and segments that the times from a given one on need.

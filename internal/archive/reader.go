@@ -1,9 +1,11 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -22,10 +24,13 @@ type Reader struct {
 	Guard *headroom.Guard
 	// StringBytes is how much [Reader.History] reads of a long string. 0 is all.
 	StringBytes int
+	// Scope decides which flush before-flush means.
+	Scope Scope
 
 	damage  damage
 	catalog *catalog
 	eras    eras
+	flushes []*Flush // see joinFlushes
 }
 
 // NewReader returns a reader without progress reports.
@@ -33,9 +38,21 @@ func NewReader(a *Archive) *Reader {
 	return &Reader{Archive: a, Zone: time.Local, Progress: func(int64, int64) {}, damage: newDamage(), eras: eras{{}}}
 }
 
+// Use switches to another archive. Instants of the previous one are no longer valid.
+func (r *Reader) Use(a *Archive) {
+	r.Archive = a
+	r.damage = newDamage()
+	r.catalog = nil
+	r.eras = eras{{}}
+	r.flushes = nil
+}
+
+// WallOffset returns the newest one of the cluster, see [Offsets]. It is known after [Reader.Choose].
+func (r *Reader) WallOffset() int64 { return r.eras.newest().Wall }
+
 func (r *Reader) format(ms int64) string { return FormatTime(r.eras.wallTime(ms), r.Zone) }
 
-// listPoints also reads the newest one. Only that tells if the last segments of a log are missing.
+// listPoints also lists the eras and the flushes, and reads the newest point. Only that tells if the last segments of a log are missing.
 func (r *Reader) listPoints(ctx context.Context) ([]PointName, error) {
 	points, err := collect(r.points(ctx))
 	if err != nil || len(points) == 0 {
@@ -45,6 +62,11 @@ func (r *Reader) listPoints(ctx context.Context) ([]PointName, error) {
 	if err != nil {
 		return nil, err
 	}
+	notes, err := r.flushNotes(ctx, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	r.flushes = joinFlushes(notes, points)
 	_, err = r.loadPoint(ctx, points[len(points)-1])
 	if err != nil && !isDamage(err) {
 		return nil, err
@@ -76,11 +98,18 @@ func (r *Reader) listAll(ctx context.Context) error {
 // Status describes an archive, in wall time.
 type Status struct {
 	Spans    []Span
-	Events   []PointName // before flushes, restores, imports and undos, the oldest first
-	Problems []string    // about missing objects
-	Groups   int         // at the newest point
+	Events   []Event  // the oldest first
+	Problems []string // about missing objects
+	Groups   int      // at the newest point
 	Objects  int
 	Bytes    int64
+}
+
+// Event is a flush, a restore, a replacing import or an undo.
+type Event struct {
+	Time   int64 // that gives the state before it
+	Reason string
+	Flush  *Flush // nil for the other kinds
 }
 
 // Status needs no key.
@@ -92,11 +121,16 @@ func (r *Reader) Status(ctx context.Context) (Status, error) {
 	s := Status{Spans: r.eras.wallSpans(c.spans), Problems: r.missing(), Objects: c.objects, Bytes: c.bytes}
 	for _, p := range c.listed {
 		s.Groups = max(s.Groups, p.groups)
-		if slices.Contains(eventReasons(), p.Reason) {
-			p.Time = r.eras.wallTime(p.Time)
-			s.Events = append(s.Events, p)
+		if p.Reason != op.PointFlush && slices.Contains(eventReasons(), p.Reason) {
+			s.Events = append(s.Events, Event{Time: r.eras.wallTime(p.Time), Reason: p.Reason})
 		}
 	}
+	for _, f := range r.flushes {
+		shown := *f
+		shown.Time = r.eras.wallTime(f.Time)
+		s.Events = append(s.Events, Event{Time: shown.Time, Reason: op.PointFlush, Flush: &shown})
+	}
+	slices.SortStableFunc(s.Events, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })
 	return s, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"io"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
 )
 
 // The content of a segment is a list of numbers as varints, and of commands:
@@ -30,6 +31,7 @@ type SegmentWriter struct {
 	packer  *packer
 	packed  bytes.Buffer
 	numbers []byte
+	flushes []flushNote
 }
 
 // Begin starts a segment behind a position.
@@ -40,6 +42,7 @@ func (w *SegmentWriter) Begin(a *Archive, after Position) error {
 	w.archive = a
 	w.segment = Segment{Position: after, After: after.Index}
 	w.packed.Reset()
+	w.flushes = nil
 	if err := w.packer.begin(&w.packed, a.firstLine(), a.keys.Recipients); err != nil {
 		return err
 	}
@@ -73,6 +76,11 @@ func (w *SegmentWriter) Add(index uint64, command []byte) error {
 	return err
 }
 
+// AddFlush notes a flush in the last command.
+func (w *SegmentWriter) AddFlush(f raftfsm.Flush) {
+	w.flushes = append(w.flushes, flushNote{Timeline: w.segment.Timeline, Flush: f, time: w.segment.Time})
+}
+
 // Size returns about how many bytes the object has so far. After Put it is exact.
 func (w *SegmentWriter) Size() int { return w.packed.Len() }
 
@@ -103,6 +111,9 @@ func (w *SegmentWriter) Put(ctx context.Context, end SegmentEnd) (Segment, error
 	if err := w.packer.end(); err != nil {
 		return s, err
 	}
+	if err := w.archive.putFlushNotes(ctx, w.flushes); err != nil {
+		return s, err
+	}
 	return s, w.archive.store.Put(ctx, s.name(), w.packed.Bytes())
 }
 
@@ -110,15 +121,6 @@ func (w *SegmentWriter) Put(ctx context.Context, end SegmentEnd) (Segment, error
 type logEntry struct {
 	index   uint64
 	command []byte
-}
-
-// decodeSegment checks a whole segment, and returns its entries and its digest.
-func decodeSegment(content *bufio.Reader, s Segment) (entries []logEntry, digest uint64, err error) {
-	digest, err = scanSegment(content, s, func(e logEntry) error {
-		entries = append(entries, e)
-		return nil
-	})
-	return entries, digest, err
 }
 
 // scanSegment visits the entries of a segment, and returns its digest.

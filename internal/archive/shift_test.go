@@ -60,7 +60,7 @@ func TestARaisedLogOffsetPrunesNothingEarly(t *testing.T) {
 	must(0, r.archive.PutOffsets(t.Context(), second(3670), Offsets{Log: 3_600_000}))
 	r.point(3670, op.PointPeriodic)
 	for _, horizon := range []int64{second(20), second(70)} {
-		must(0, r.archive.Prune(t.Context(), horizon, 0))
+		must(0, r.archive.Prune(t.Context(), Limits{Now: horizon}))
 		spans := must(readerOf(t, r.store.Objects()).Status(t.Context())).Spans
 		if spans[0].From != horizon {
 			t.Errorf("got %v, want all from %d on", spans, horizon)

@@ -1,4 +1,4 @@
-// Package archivehealth sums up what the nodes report about a cluster's archive. Metrics, doctor and the dashboard share it.
+// Package archivehealth sums up what the nodes report about a cluster's archive. The diagnosis, metrics, doctor and the dashboard share it.
 package archivehealth
 
 import (
@@ -14,6 +14,9 @@ import (
 
 // maxAge is how old the newest restore point may be without a warning. A healthy cluster makes several in that time, even if it is idle.
 const maxAge = 2 * time.Minute
+
+// gapLife is how long a gap is a warning.
+const gapLife = time.Hour
 
 // Summary is the state of a cluster's archive.
 type Summary struct {
@@ -54,13 +57,14 @@ func Summarize(nodes []op.NodeStatus) *Summary {
 	})
 	s := &Summary{Location: best.Archive.Location, Newest: best.Archive.Newest, AgeMillis: Age(best).Milliseconds(), Warnings: []string{}}
 	if Age(best) > maxAge {
-		s.warn("the archive is behind, %s: check the store, the nodes' logs and ringraft cluster status", s.describeAge())
+		s.warn("the archive is behind, %s: check the store and the nodes' logs", s.describeAge())
 	}
 	s.checkUploads(archiving)
 	if len(others) > 0 {
 		s.warn("no archive is set on %s: start all nodes with the same --archive", strings.Join(others, ", "))
 	}
 	s.checkLocations(archiving)
+	s.checkGaps(archiving)
 	return s
 }
 
@@ -92,6 +96,7 @@ func (s *Summary) checkUploads(nodes []op.NodeStatus) {
 func (s *Summary) checkLocations(nodes []op.NodeStatus) {
 	byLocation := namesBy(nodes, func(a *op.ArchiveStatus) string { return a.Location })
 	if len(byLocation) == 1 {
+		s.checkSharing(nodes)
 		return
 	}
 	var uses []string
@@ -99,6 +104,26 @@ func (s *Summary) checkLocations(nodes []op.NodeStatus) {
 		uses = append(uses, location+" on "+strings.Join(byLocation[location], ", "))
 	}
 	s.warn("the nodes have different archives (%s): start all nodes with the same --archive", strings.Join(uses, "; "))
+}
+
+func (s *Summary) checkSharing(nodes []op.NodeStatus) {
+	var apart []string
+	for _, node := range nodes {
+		if node.Archive.Unshared {
+			apart = append(apart, node.Node)
+		}
+	}
+	if len(apart) > 0 {
+		s.warn("the archive is not shared with %s: mount the same directory at %s on all nodes, or use a bucket", strings.Join(apart, ", "), s.Location)
+	}
+}
+
+func (s *Summary) checkGaps(nodes []op.NodeStatus) {
+	newest := slices.MaxFunc(nodes, func(a, b op.NodeStatus) int { return cmp.Compare(a.Archive.LastGap, b.Archive.LastGap) })
+	end := time.UnixMilli(newest.Archive.LastGap)
+	if newest.Archive.LastGap != 0 && time.UnixMilli(cmp.Or(newest.Clock.Wall, newest.Time)).Sub(end) < gapLife {
+		s.warn("the archive has a gap before %s: ringraft archive status shows which times can be restored", end.UTC().Format(time.RFC3339))
+	}
 }
 
 // namesBy groups the names of nodes by a field of their status.

@@ -27,6 +27,10 @@ func TestSummaryHasTheAgeAndWarnings(t *testing.T) {
 	failing.Archive.Problem = "access denied"
 	elsewhere := archiving("n2", 5)
 	elsewhere.Archive.Location = "/b"
+	apart, newGap, oldGap := archiving("n2", 5), archiving("n2", 5), archiving("n2", 5)
+	apart.Archive.Unshared = true
+	newGap.Archive.LastGap = now - 3599_000
+	oldGap.Archive.LastGap = now - 3600_000
 	for name, c := range map[string]struct {
 		first, second op.NodeStatus
 		age           int64    // seconds
@@ -40,6 +44,9 @@ func TestSummaryHasTheAgeAndWarnings(t *testing.T) {
 		"never a point":           {waiting("n1", 1), waiting("n2", 600), 600, []string{"behind, no restore point"}},
 		"uploads fail":            {good, failing, 5, []string{"fail on n2: access denied"}},
 		"only some nodes archive": {good, op.NodeStatus{Node: "n2", State: "up"}, 5, []string{"no archive is set on n2:"}},
+		"a directory of its own":  {good, apart, 5, []string{"not shared with n2: mount the same directory at /a"}},
+		"a new gap":               {good, newGap, 5, []string{"a gap before 1970-01-01T01:46:41Z"}},
+		"an old gap":              {good, oldGap, 5, nil},
 		"locations differ":        {good, elsewhere, 5, []string{"(/a on n1; /b on n2)"}},
 	} {
 		got := Summarize([]op.NodeStatus{c.first, c.second})

@@ -2,38 +2,40 @@
 //
 // The leader of each group uploads its log and its bases (uploader.go, bases.go). Followers ask how far it is, and keep the rest of
 // the log for the case that they lead next (replica.go). The leader of the meta group is the coordinator: it marks restore points,
-// stores each when the logs have reached it (coordinator.go, queue.go), and prunes the archive (pruner.go).
+// stores each when the logs have reached it (coordinator.go, queue.go), and prunes the archive (pruner.go). All nodes check
+// that they see the coordinator's archive (watch.go), and complete it before they stop (finish.go).
 //
 // Invariants:
 //   - No write waits for the store. Uploads read the log and Raft's snapshots from the node's disk.
 //   - Nothing depends on a single uploader: two leaders only store overlapping segments.
 //   - A node writes only into an archive whose descriptor names its cluster.
+//   - Plain text follows encrypted objects only after an operator has chosen that (keys.go).
 package archiver
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/internal/objectstore"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
-// Config configures an archiver. All but Keys, MaxBytes and Memory are required.
+// Config configures an archiver. All but Flags and Memory are required.
 type Config struct {
-	Node     string
-	Store    objectstore.Store
-	Keys     archive.Keys
-	Keep     time.Duration
-	MaxBytes int64 // of the archive; 0 is no limit
-	Memory   int64 // of the process, in bytes; 0 if that is not known
-	Logger   *slog.Logger
+	Node  string
+	Store objectstore.Store
+	// Flags stand for the settings that the cluster has not chosen yet, or cannot store at its feature level.
+	Flags  placement.Archive
+	Memory int64 // of the process, in bytes; 0 if that is not known
+	Logger *slog.Logger
 }
 
 const (
@@ -56,11 +58,13 @@ type Archiver struct {
 	baseTurn     chan baseFailure            // is empty while a base is uploaded
 	health       health
 	coordinator  *coordinator
-	replicas     sync.Map // *replica by group
+	replicas     sync.Map    // *replica by group
+	finished     atomic.Bool // see Finish
 
 	mu     sync.Mutex
-	opened *archive.Archive
-	read   time.Time // when its descriptor was
+	opened *archive.Archive // without keys; nil if the store had none
+	read   time.Time        // when its descriptor was
+	plain  string           // the ID of the archive that is known to take plain text
 }
 
 // New returns an archiver that has not touched the store yet.
@@ -92,11 +96,30 @@ func (a *Archiver) Run(ctx context.Context) {
 	loops.Go(func() { a.coordinator.run(ctx) })
 	loops.Go(func() { a.coordinator.queue.run(ctx) })
 	loops.Go(func() { a.prune(ctx) })
+	loops.Go(func() { a.watch(ctx) })
 	loops.Wait()
 }
 
 // Status implements [source.Archiver].
-func (a *Archiver) Status() op.ArchiveStatus { return a.health.current() }
+func (a *Archiver) Status() op.ArchiveStatus {
+	status := a.health.current()
+	status.Stored = a.coordinator.queue.stored.Load()
+	for _, value := range a.replicas.Range {
+		r := value.(*replica)
+		p := r.current()
+		status.LastGap = max(status.LastGap, p.Gap)
+		if !r.uploads.Load() {
+			continue
+		}
+		if status.Leads == 0 || p.Base.Time < status.OldestBase {
+			status.OldestBase = p.Base.Time
+		}
+		status.Leads++
+	}
+	return status
+}
+
+func (a *Archiver) settings() placement.Archive { return a.cluster.Map().Archive.Or(a.cfg.Flags) }
 
 // metaGroup is led by the coordinator.
 const metaGroup = 0
@@ -105,34 +128,63 @@ func (a *Archiver) coordinates() bool {
 	return a.cluster.Leader(metaGroup) == a.cfg.Node && a.cluster.Map().Epoch != 0
 }
 
-// open returns the cluster's archive. Only the coordinator creates it, so a directory that the nodes do not share is noticed.
-func (a *Archiver) open(ctx context.Context) (*archive.Archive, error) {
+// find returns the cluster's archive, without keys. Only the coordinator creates it, so a directory that the nodes do not share is noticed.
+func (a *Archiver) find(ctx context.Context) (*archive.Archive, error) {
 	a.mu.Lock()
 	known, read := a.opened, a.read
 	a.mu.Unlock()
-	if time.Since(read) < descriptorLife {
+	if known != nil && time.Since(read) < descriptorLife {
 		return known, nil
 	}
-	opened, err := archive.Open(ctx, a.cfg.Store, a.cfg.Keys)
-	if err != nil {
-		return nil, err
+	opened, err := archive.OpenOwn(ctx, a.cfg.Store, a.cluster.Map().Cluster)
+	if err == nil || errors.Is(err, archive.ErrNoArchive) {
+		a.remember(opened)
 	}
-	if err := opened.CheckCluster(a.cluster.Map().Cluster); err != nil {
-		return nil, fmt.Errorf("%w; give --archive another location", err)
-	}
+	return opened, err
+}
+
+func (a *Archiver) remember(opened *archive.Archive) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.opened = opened
 	a.read = time.Now()
-	return opened, nil
+}
+
+// foundID returns the ID of the archive that this node has last seen, or "".
+func (a *Archiver) foundID() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.opened == nil {
+		return ""
+	}
+	return a.opened.ID
+}
+
+// open returns the cluster's archive with the keys for writing.
+func (a *Archiver) open(ctx context.Context) (*archive.Archive, error) {
+	found, err := a.find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := a.keysFor(ctx, found)
+	return found.WithKeys(keys), err
 }
 
 func (a *Archiver) openOrCreate(ctx context.Context) (*archive.Archive, error) {
 	opened, err := a.open(ctx)
-	if errors.Is(err, archive.ErrNoArchive) {
-		return archive.Create(ctx, a.cfg.Store, a.cluster.Map().Cluster, a.cfg.Keys)
+	if !errors.Is(err, archive.ErrNoArchive) {
+		return opened, err
 	}
-	return opened, err
+	m := a.cluster.Map()
+	created, err := archive.Create(ctx, a.cfg.Store, m.Cluster, a.cluster.Now()+m.WallOffset)
+	if err != nil {
+		return nil, err
+	}
+	if created.String() != a.cfg.Store.String() {
+		a.cfg.Logger.Info("the location has the archive of another cluster, which stays; this one gets the folder cluster-ID", "cluster", m.Cluster)
+	}
+	a.remember(created)
+	return a.open(ctx)
 }
 
 // await waits for a signal or a duration. It returns false if ctx ends.

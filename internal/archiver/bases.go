@@ -13,8 +13,8 @@ import (
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
-// A new base is due when the log since the last one takes as long to replay as the state to load, or after a day. It is a snapshot
-// that Raft has taken, so a slow store keeps no records in memory.
+// A new base is due when the log since the last one takes as long to replay as the state to load, after a day, or if the cluster map
+// asks for one. It is a snapshot that Raft has taken, so a slow store keeps no records in memory.
 
 const (
 	basePeriod = 2 * time.Second
@@ -40,12 +40,14 @@ type baseUploader struct {
 	*replica
 	wanted  uint64 // the least index of the base that is due, or 0
 	audited time.Time
+	asked   int64 // the last request of the cluster map that wanted includes, see placement.Archive.BaseAfter
 }
 
 func (b *baseUploader) run(ctx context.Context) {
 	task := fmt.Sprintf("the base of group %d", b.log.Group())
 	defer b.health.report(ctx, task, nil)
 	b.audited = time.Now()
+	b.asked = b.cluster.Map().Archive.BaseAfter
 	for tasks.Pause(ctx, basePeriod) {
 		b.health.report(ctx, task, b.step(ctx))
 	}
@@ -53,6 +55,9 @@ func (b *baseUploader) run(ctx context.Context) {
 
 func (b *baseUploader) step(ctx context.Context) error {
 	p := b.current()
+	if err := b.obeyRequest(ctx, p); err != nil {
+		return err
+	}
 	if b.wanted == 0 && b.due(p) {
 		b.wanted = p.End.Index
 	}
@@ -69,16 +74,32 @@ func (b *baseUploader) step(ctx context.Context) error {
 	return b.upload(ctx, store, p)
 }
 
+// obeyRequest adds an entry to the log, so that even an idle group gets a base with a new name and a time after the request.
+func (b *baseUploader) obeyRequest(ctx context.Context, p progress) error {
+	asked := b.cluster.Map().Archive.BaseAfter
+	lacking := b.wanted == 0 && p.Base.Time < asked && asked <= b.logTime()
+	if p.Archive == "" || asked == b.asked && !lacking {
+		return nil
+	}
+	if err := b.log.AppendBlank(ctx); err != nil {
+		return err
+	}
+	b.wanted, _ = b.log.Applied()
+	b.asked = asked
+	return nil
+}
+
 func (b *baseUploader) due(p progress) bool {
 	if p.End.Index == p.Base.Index {
 		return false
 	}
 	least := int64(leastReplay)
-	if b.cfg.MaxBytes > 0 { // only whole bases with their logs can be pruned
-		least = min(least, b.cfg.MaxBytes/4/int64(len(b.cluster.Map().Groups)))
+	settings := b.settings()
+	if settings.MaxBytes > 0 { // only whole bases with their logs can be pruned
+		least = min(least, settings.MaxBytes/4/int64(len(b.cluster.Map().Groups)))
 	}
 	age := b.logTime() - max(p.Base.Time, p.Base.Began)
-	return age > min(baseAge, b.cfg.Keep).Milliseconds() || p.Replay >= least && p.Replay >= b.log.StateBytes()
+	return age > min(baseAge, settings.Keep()).Milliseconds() || p.Replay >= least && p.Replay >= b.log.StateBytes()
 }
 
 // audit asks for a base if somebody has deleted objects that the newest state needs.
@@ -89,7 +110,7 @@ func (b *baseUploader) audit(ctx context.Context, store *archive.Archive, p prog
 	}
 	b.audited = time.Now()
 	if tail == nil || tail.End.Index < p.End.Index {
-		b.health.noteGap(p.End.Group)
+		b.health.noteGap(p.End.Group, b.logTime())
 		b.wanted = p.End.Index
 	}
 	return nil

@@ -4,17 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 // This file has the calls between the archivers of a cluster.
 
 const (
 	callTimeout = markPatience + time.Second
+	// othersPatience is how long a node waits for answers that it can do without.
+	othersPatience = time.Second
 	// pollPause is the time between two questions of somebody who waits for an upload.
 	pollPause = 50 * time.Millisecond
 )
@@ -34,6 +38,10 @@ type answer struct {
 	Point  int64 `codec:"point,omitempty"`  // the time of the new point
 	Stored int64 `codec:"stored,omitempty"` // the time of the last one in the store
 	Newest int64 `codec:"newest,omitempty"` // see op.ArchiveStatus
+
+	Archive    string `codec:"archive,omitempty"`    // the ID of the one that the node sees
+	Encrypts   bool   `codec:"encrypts,omitempty"`   // the node has recipients
+	Unfinished bool   `codec:"unfinished,omitempty"` // it stops, and has not completed the archive yet
 }
 
 // HandleCall implements [source.Archiver].
@@ -42,7 +50,11 @@ func (a *Archiver) HandleCall(ctx context.Context, request []byte) ([]byte, erro
 	if err := op.DecodeDetail(request, &c); err != nil {
 		return nil, err
 	}
-	reply := answer{Newest: a.Status().Newest, Stored: a.coordinator.queue.stored.Load()}
+	recipients := a.settings().Recipients
+	reply := answer{
+		Newest: a.health.newest(), Stored: a.coordinator.queue.stored.Load(), Archive: a.foundID(),
+		Encrypts: recipients != "" && recipients != placement.NoRecipient, Unfinished: a.cluster.Stopping() && !a.finished.Load(),
+	}
 	if r, hosted := a.replicas.Load(c.Group); hosted {
 		reply.Progress, reply.Leads = r.(*replica).tell(c.Hurry)
 	}
@@ -70,6 +82,22 @@ func (a *Archiver) ask(ctx context.Context, node string, c call) (reply answer, 
 	}
 	err = op.DecodeDetail(encoded, &reply)
 	return reply, err
+}
+
+// askOthers returns the answers of all other nodes. That of a node that does not answer in time is zero.
+func (a *Archiver) askOthers(ctx context.Context) []answer {
+	ctx, cancel := context.WithTimeout(ctx, othersPatience)
+	defer cancel()
+	nodes := a.cluster.Map().Nodes
+	answers := make([]answer, len(nodes))
+	var asking sync.WaitGroup
+	for i, node := range nodes {
+		if node.ID != a.cfg.Node && ctx.Err() == nil {
+			asking.Go(func() { answers[i], _ = a.ask(ctx, node.ID, call{}) })
+		}
+	}
+	asking.Wait()
+	return answers
 }
 
 // askLeader tries all replicas of a group if this node has none.

@@ -74,7 +74,7 @@ func (c *coordinator) run(ctx context.Context) {
 
 // hear asks the coordinator for the newest restore point, if that is due. It returns when it has last asked.
 func (c *coordinator) hear(ctx context.Context, last time.Time) time.Time {
-	if time.Since(last) < hearPeriod && c.Status().Newest != 0 {
+	if time.Since(last) < hearPeriod && c.health.newest() != 0 {
 		return last
 	}
 	reply, _ := c.ask(ctx, c.cluster.Leader(metaGroup), call{}) // without an answer, the point ages
@@ -105,7 +105,7 @@ func (c *coordinator) addPoint(ctx context.Context, reason, master string) (time
 	case err != nil && (reason == op.PointPeriodic || reason == op.PointRequested || reason == op.PointUndo):
 		return 0, err
 	case err == nil && reason == op.PointFlush && keys == 0:
-		return p.Time, nil // a repeated flush must not hide the first one
+		return p.Time, nil // a repeated flush must not hide the first one from a reader of release 1.2
 	}
 	if reason == op.PointFlush {
 		c.flush = clusterFlush{point: p.Time}
@@ -123,13 +123,15 @@ func (c *coordinator) mark(ctx context.Context) (p queuedPoint, keys int64, err 
 	p.config = c.configOf(m)
 	p.epoch = m.Epoch
 	p.offsets = archive.Offsets{Log: m.LogOffset, Wall: m.WallOffset}
-	p.Time = max(c.cluster.Now()+m.LogOffset, c.last+1, c.Status().Newest)
+	p.Time = max(c.cluster.Now()+m.LogOffset, c.last+1, c.health.newest())
 	marks, err := c.cluster.Marks(ctx, m)
 	for _, mark := range marks {
 		p.Time = max(p.Time, mark.Time)
 		p.Marks = append(p.Marks, archive.Mark{Timeline: archive.Timeline{Group: mark.Group}, Index: mark.Index, Digest: mark.Digest})
 		keys += mark.Keys
 	}
+	p.Restored = m.Restored != 0
+	p.Blank = !p.Restored && keys == 0
 	return p, keys, err
 }
 

@@ -50,11 +50,25 @@ func (h *health) noteRestorable(time int64) {
 	h.status.Newest = max(h.status.Newest, time)
 }
 
-func (h *health) noteGap(group uint64) {
+func (h *health) noteGap(group uint64, end int64) {
 	h.log.Warn("the archive cannot be continued from the log, and gets a new base; ringraft archive status shows the gap", "group", group)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.status.Gaps++
+	h.status.LastGap = max(h.status.LastGap, end)
+}
+
+func (h *health) noteUnshared(unshared bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.status.Unshared = unshared
+}
+
+// newest returns the time of the newest restore point that the node knows.
+func (h *health) newest() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.status.Newest
 }
 
 func (h *health) current() op.ArchiveStatus {

@@ -28,23 +28,24 @@ func (a *Archiver) prune(ctx context.Context) {
 			continue
 		}
 		began := time.Now()
-		store, err := a.open(ctx)
+		settings := a.settings()
+		store, err := a.find(ctx)
 		if errors.Is(err, archive.ErrNoArchive) {
 			continue
 		}
 		if err == nil {
-			err = store.Prune(ctx, a.cluster.Now()-a.cfg.Keep.Milliseconds(), a.cfg.MaxBytes)
+			err = store.Prune(ctx, archive.Limits{Now: a.cluster.Now(), Keep: settings.Keep(), MaxBytes: max(settings.MaxBytes, 0)})
 		}
 		if err == nil && time.Since(searched) > unfinishedPeriod && !a.clockIsAhead() {
 			searched = time.Now()
 			err = store.DeleteUnfinished(ctx)
 		}
 		a.health.report(ctx, task, err)
-		pause = min(prunePeriod, a.cfg.Keep/4)
+		pause = min(prunePeriod, settings.Keep()/4)
 		switch {
 		case err != nil:
 			pause = 2 * leastPrunePeriod
-		case a.cfg.MaxBytes > 0:
+		case settings.MaxBytes > 0:
 			pause = min(pause, max(leastPrunePeriod, pruneShare*time.Since(began)))
 		}
 	}

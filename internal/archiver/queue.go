@@ -37,11 +37,14 @@ type pointQueue struct {
 	*Archiver
 	added  tasks.Signal
 	stored atomic.Int64 // the time of the last point with marks
+	// waiting counts the points in the queue, and the one that is being stored.
+	waiting atomic.Int64
 
 	// Of the configuration that was stored last. Only run uses them.
 	archiveID  string
 	config     []byte
 	configTime int64
+	recipients string
 	epoch      uint64 // of the map whose offsets the archive has
 
 	mu     sync.Mutex
@@ -66,9 +69,11 @@ func (q *pointQueue) add(p queuedPoint) {
 		i := max(slices.IndexFunc(q.points, func(old queuedPoint) bool { return old.Reason == op.PointPeriodic }), 0)
 		q.bytes -= q.points[i].bytes
 		q.points = slices.Delete(q.points, i, i+1)
+		q.waiting.Add(-1)
 	}
 	q.points = append(q.points, p)
 	q.bytes += p.bytes
+	q.waiting.Add(1)
 	q.added.Send()
 }
 
@@ -88,6 +93,7 @@ func (q *pointQueue) run(ctx context.Context) {
 	for await(ctx, q.added, pointPeriod) {
 		for p, ok := q.dequeue(); ok && ctx.Err() == nil; p, ok = q.dequeue() {
 			q.storeRepeatedly(ctx, p)
+			q.waiting.Add(-1)
 		}
 	}
 }
@@ -104,9 +110,10 @@ func (q *pointQueue) storeRepeatedly(ctx context.Context, p queuedPoint) {
 }
 
 func (q *pointQueue) store(ctx context.Context, p queuedPoint) error {
-	if p.Time < q.Status().Newest-q.cfg.Keep.Milliseconds() {
+	if p.Time < q.health.newest()-q.settings().Keep().Milliseconds() {
 		return nil // another coordinator may have pruned its objects
 	}
+	recipients := q.settings().Recipients // the keys of the store are not older
 	store, err := q.openOrCreate(ctx)
 	if err != nil {
 		return err
@@ -123,7 +130,7 @@ func (q *pointQueue) store(ctx context.Context, p queuedPoint) error {
 	if err := q.storeOffsets(ctx, store, p); err != nil {
 		return err
 	}
-	if err := q.storeConfig(ctx, store, p); err != nil {
+	if err := q.storeConfig(ctx, store, p, recipients); err != nil {
 		return err
 	}
 	p.Config = q.configTime
@@ -150,8 +157,9 @@ func (q *pointQueue) storeOffsets(ctx context.Context, store *archive.Archive, p
 	return nil
 }
 
-func (q *pointQueue) storeConfig(ctx context.Context, store *archive.Archive, p queuedPoint) error {
-	if store.ID == q.archiveID && bytes.Equal(p.config, q.config) && p.Time-q.configTime < archive.ConfigLife {
+func (q *pointQueue) storeConfig(ctx context.Context, store *archive.Archive, p queuedPoint, recipients string) error {
+	unchanged := store.ID == q.archiveID && bytes.Equal(p.config, q.config) && recipients == q.recipients
+	if unchanged && p.Time-q.configTime < archive.ConfigLife {
 		return nil
 	}
 	size, err := store.PutConfig(ctx, p.Time, p.config)
@@ -162,6 +170,7 @@ func (q *pointQueue) storeConfig(ctx context.Context, store *archive.Archive, p 
 	q.archiveID = store.ID
 	q.config = p.config
 	q.configTime = p.Time
+	q.recipients = recipients
 	return nil
 }
 

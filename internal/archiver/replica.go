@@ -3,6 +3,7 @@ package archiver
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/archive"
@@ -25,6 +26,8 @@ type progress struct {
 	Base    archive.Position `codec:"base"`  // the newest
 	// Replay is the work from Base to End, see replayCost.
 	Replay int64 `codec:"replay"`
+	// Gap is when the timeline began, if there is an earlier one.
+	Gap int64 `codec:"gap,omitempty"`
 }
 
 // replica is the archiver's state for one replica on this node.
@@ -34,13 +37,16 @@ type replica struct {
 	hurry tasks.Signal
 	heard time.Time // when progress was last known to be current. Follow owns it
 
+	uploads atomic.Bool   // it leads its group
+	turn    chan struct{} // is full while its log is uploaded
+
 	mu       sync.Mutex
 	progress progress
 }
 
 // Follow implements [source.Archiver].
 func (a *Archiver) Follow(ctx context.Context, log source.Log) {
-	r := &replica{Archiver: a, log: log, hurry: tasks.NewSignal()}
+	r := &replica{Archiver: a, log: log, hurry: tasks.NewSignal(), turn: make(chan struct{}, 1)}
 	a.replicas.Store(log.Group(), r)
 	defer a.replicas.CompareAndDelete(log.Group(), r)
 	for ctx.Err() == nil {
@@ -84,6 +90,8 @@ func (r *replica) lead(ctx, term context.Context) {
 	defer cancel()
 	stop := context.AfterFunc(term, cancel)
 	defer stop()
+	r.uploads.Store(true)
+	defer r.uploads.Store(false)
 	var uploading sync.WaitGroup
 	uploading.Go(func() { (&baseUploader{replica: r}).run(ctx) })
 	(&logUploader{replica: r}).run(ctx)

@@ -50,10 +50,14 @@ func (u *logUploader) run(ctx context.Context) {
 
 // catchUp uploads all that is applied now. Without new entries, it asks the store only if the coordinator is waiting.
 func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
+	release, err := u.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	now := u.logTime()
-	index, digest := u.log.Applied()
-	last := archive.SegmentEnd{Index: index, Digest: digest, Sole: u.log.Sole()}
-	if u.current().End.Index == index && !hurried {
+	last := u.lastApplied()
+	if u.current().End.Index == last.Index && !hurried {
 		return nil
 	}
 	store, err := u.open(ctx)
@@ -63,13 +67,51 @@ func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
 	if p := u.current(); p.Archive != store.ID || !u.continues(p.End) {
 		err = u.resume(ctx, store)
 	}
-	for err == nil && u.current().End.Index < index {
+	for err == nil && u.current().End.Index < last.Index {
 		err = u.putSegment(ctx, store, last)
 	}
-	if err == nil && last.Sole && u.Status().Newest != 0 { // nothing before the first point is offered
+	if err == nil && last.Sole && u.health.newest() != 0 { // nothing before the first point is offered
 		u.health.noteRestorable(now)
 	}
 	return err
+}
+
+// extend is catchUp for a replica that may not lead. It begins no timeline.
+func (u *logUploader) extend(ctx context.Context) error {
+	release, err := u.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	p, last := u.current(), u.lastApplied()
+	if p.Archive == "" || p.End.Index >= last.Index {
+		return nil
+	}
+	store, err := u.open(ctx)
+	if err != nil {
+		return err
+	}
+	if p.Archive != store.ID || !u.continues(p.End) {
+		return errors.New("the archive needs a new base")
+	}
+	for err == nil && u.current().End.Index < last.Index {
+		err = u.putSegment(ctx, store, last)
+	}
+	return err
+}
+
+func (u *logUploader) takeTurn(ctx context.Context) (release func(), err error) {
+	select {
+	case u.turn <- struct{}{}:
+		return func() { <-u.turn }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (u *logUploader) lastApplied() archive.SegmentEnd {
+	index, digest := u.log.Applied()
+	return archive.SegmentEnd{Index: index, Digest: digest, Sole: u.log.Sole()}
 }
 
 // continues reports whether the log here goes on from a position.
@@ -99,12 +141,16 @@ func (u *logUploader) resume(ctx context.Context, store *archive.Archive) error 
 	if err := u.begin(ctx, store, timeline); err != nil {
 		return err
 	}
-	u.health.noteGap(timeline.Group)
+	u.update(func(p *progress) { p.Gap = timeline.Began })
+	u.health.noteGap(timeline.Group, timeline.Began)
 	return nil
 }
 
 func progressOf(store *archive.Archive, tail *archive.Tail) progress {
 	p := progress{Archive: store.ID, End: tail.End, First: tail.First, Base: tail.Base.Position}
+	if tail.AfterGap {
+		p.Gap = tail.End.Began
+	}
 	for _, s := range tail.Segments {
 		p.Replay += replayCost(s)
 	}
@@ -161,11 +207,18 @@ func (u *logUploader) putSegment(ctx context.Context, store *archive.Archive, la
 func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.SegmentEnd) (archive.SegmentEnd, error) {
 	var failure error
 	var commands int
+	flushes, remembered := u.log.Flushes(after)
 	err := u.log.Entries(after, func(index uint64, command []byte) bool {
 		if index > end.Index {
 			return false
 		}
 		failure = w.Add(index, command)
+		if index <= remembered { // the replica has loaded a snapshot since
+			flushes = append(archive.FlushesIn(index, command), flushes...)
+		}
+		for ; len(flushes) > 0 && flushes[0].Index == index; flushes = flushes[1:] {
+			w.AddFlush(flushes[0])
+		}
 		commands += len(command)
 		full := w.Size() >= u.segmentBytes || commands >= mostCommands
 		if full && index < end.Index {

@@ -41,7 +41,7 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 	f.scanner = covered.newScanner(c.session.Options)
 	f.scanner.Database0 = !f.all && f.db == 0
 	f.nodeScanner = covered.newScanner(f.node)
-	for _, step := range []func(context.Context) (bool, error){f.begin, f.flushGroups, f.removeKeys, f.removeAttached} {
+	for _, step := range []func(context.Context) (bool, error){f.begin, f.noteKeyByKey, f.flushGroups, f.removeKeys, f.removeAttached} {
 		for done := false; !done; {
 			ctx, cancel := c.session.Time.Within(10 * c.server.cfg.CommandTimeout)
 			var err error
@@ -123,6 +123,22 @@ func (f *flusher) databases() (asked, whole uint16) {
 		}
 	}
 	return asked, whole
+}
+
+// noteKeyByKey leaves a mark in the log of each group if op.Flush cannot do all. Otherwise the archive would see only deletes.
+func (f *flusher) noteKeyByKey(ctx context.Context) (done bool, err error) {
+	cluster := f.conn.server.cfg.Cluster
+	asked, whole := f.databases()
+	if asked == whole || cluster.Map().FeatureLevel < op.Transfers {
+		return true, nil
+	}
+	for _, o := range f.flushesOf(cluster.Map().GroupOf, asked) {
+		res := cluster.Do(ctx, op.NoteFlush{OnSlot: o.Slots[0], Databases: asked}, f.node)
+		if res.Err != nil {
+			return false, wire.ErrorOf(res.Err)
+		}
+	}
+	return true, nil
 }
 
 // removedAtOnce is about how many keys a group removes before it answers. That takes a millisecond, and watches hear of them without delay.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
 )
 
 // PartialFlush is a reason for [Archiver.Point]: this node flushes its own groups. Masters that do so together share one op.PointFlush.
@@ -23,6 +24,10 @@ type Archiver interface {
 	Point(ctx context.Context, reason string) (time int64, err error)
 	// AwaitPoint reports whether the point is stored before ctx ends.
 	AwaitPoint(ctx context.Context, time int64) bool
+	// Finish returns nil when the archive has all that the node has acknowledged. The node serves no clients any more.
+	Finish(ctx context.Context) error
+	// CheckRecipients returns why a value of archive-recipient cannot be used.
+	CheckRecipients(value string) error
 	// HandleCall answers [Cluster.Call].
 	HandleCall(ctx context.Context, request []byte) ([]byte, error)
 	Status() op.ArchiveStatus
@@ -34,6 +39,8 @@ type Cluster interface {
 	Now() int64
 	// Leader returns "" if this node knows none, or has no replica of the group. Group 0 is the meta group.
 	Leader(group uint64) string
+	// Stopping reports whether this node was told to stop.
+	Stopping() bool
 	// Marks returns the state of all groups of a map at one instant.
 	Marks(ctx context.Context, m placement.Map) ([]Mark, error)
 	// Call asks the archiver of a node, which may be this one.
@@ -68,9 +75,13 @@ type Log interface {
 	Fingerprint(index uint64) (uint64, error)
 	// Entries calls visit with the applied commands behind an index, until it returns false.
 	Entries(after uint64, visit func(index uint64, command []byte) (more bool)) error
+	// Flushes is that of raftfsm.FSM.
+	Flushes(after uint64) (flushes []raftfsm.Flush, behind uint64)
 	// Retain keeps the entries from an index on, as long as the disk allows. At first, all are kept.
 	Retain(index uint64)
 
+	// AppendBlank returns when an entry without commands is applied.
+	AppendBlank(ctx context.Context) error
 	// TakeSnapshot starts one, if that is possible now.
 	TakeSnapshot()
 	// OpenSnapshot opens the newest one. Without any, it returns an empty one at index 0.

@@ -85,6 +85,7 @@ func Operations() []op.Op {
 		op.Attach{Key: op.AttachedKey(7, op.PieceKind, key), Value: value}, op.Staged{OnSlot: 7, ID: math.MaxUint64, Pieces: 3},
 		op.Staged{OnSlot: 7, ID: 1, Pieces: 3, Due: 1 << 41},
 		op.Flush{Slots: []uint16{0, 7, 4095}, Databases: 1<<15 | 1, Limit: 2048},
+		op.NoteFlush{OnSlot: 7, Databases: 1 << 3},
 		op.Requeue{Key: key, Delivery: bytes.Repeat([]byte{3}, op.DeliverySize)},
 		op.Emit{Key: []byte("order:1"), Outbox: key, Body: value, Keep: 60_000},
 		op.ReadEvents{Outbox: []byte("orders"), Group: []byte("mail"), First: 7, Last: 4095, From: 9, Limit: 10, Wait: 100},

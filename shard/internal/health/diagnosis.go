@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/ringraft/ringraft/internal/archivehealth"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -25,6 +27,7 @@ type Health struct {
 	single        bool                  // see unreplicated
 	silent        map[string]op.Silence // by node
 	clocks        string                // the sentence of ClocksDiffer, with the difference
+	archive       string                // the sentences of ArchiveTrouble
 }
 
 // State returns Healthy, Degraded or Unavailable. A hot key or a migration is worth knowing, but the cluster is healthy: scripts need not
@@ -112,9 +115,23 @@ func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
 			d.add(FewCopies, id)
 		}
 	}
+	if m.Archive.AwaitsRestore {
+		d.found = append(d.found, Problem{Cause: AwaitsRestore})
+	}
 	clocks := d.checkClocks(m, answers)
+	archive := d.checkArchive(answers)
 	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause.rank(), b.Cause.rank()) })
-	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent, clocks: clocks}
+	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent, clocks: clocks, archive: archive}
+}
+
+// checkArchive returns the warnings about the archive, or "".
+func (d *diagnosis) checkArchive(answers []op.NodeStatus) string {
+	summary := archivehealth.Summarize(answers)
+	if summary == nil || len(summary.Warnings) == 0 {
+		return ""
+	}
+	d.found = append(d.found, Problem{Cause: ArchiveTrouble})
+	return strings.Join(summary.Warnings, "; and ")
 }
 
 // checkGroup checks whether a group takes writes, and whether its replicas are up to date.

@@ -42,6 +42,8 @@ const (
 	Migrating  // an import or a move from Redis is unfinished
 	LostWrites // a node keeps committed entries that their group has lost
 	SnapshotDamaged
+	ArchiveTrouble // the archive fails, is behind, has a new gap, or is not the same on all nodes
+	AwaitsRestore  // a new cluster takes no requests until it is restored
 )
 
 var causeNames = [...]string{
@@ -49,12 +51,12 @@ var causeNames = [...]string{
 	DiskFails: "disk_fails", DiskFull: "disk_full", DiskSlow: "disk_slow", BadCertificate: "bad_certificate", Silent: "silent", ClocksDiffer: "clocks_differ",
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
-	Migrating: "migrating", LostWrites: "lost_writes", SnapshotDamaged: "snapshot_damaged",
+	Migrating: "migrating", LostWrites: "lost_writes", SnapshotDamaged: "snapshot_damaged", ArchiveTrouble: "archive", AwaitsRestore: "awaits_restore",
 }
 
 var worstFirst = [len(causeNames)]Cause{
-	Unformed, NoMajority, NoLeader, NoSpace, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
-	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, Migrating, HotKey,
+	Unformed, NoMajority, NoLeader, NoSpace, AwaitsRestore, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
+	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, ArchiveTrouble, Migrating, HotKey,
 }
 
 // Causes returns all causes, the worst first.
@@ -66,7 +68,7 @@ func (c Cause) rank() int { return slices.Index(worstFirst[:], c) }
 // Name returns the name of the cause in metrics.
 func (c Cause) Name() string { return causeNames[c] }
 
-func (c Cause) stopsWrites() bool { return c <= NoSpace }
+func (c Cause) stopsWrites() bool { return c <= NoSpace || c == AwaitsRestore }
 
 // costsCopies reports whether a group has fewer working replicas while the problem lasts.
 func (c Cause) costsCopies() bool {
@@ -152,6 +154,10 @@ func (p Problem) String() string {
 		return "client memory nearly full on " + nodes + ": look for clients that do not read their replies, or raise --client-memory"
 	case ManyClients:
 		return "connection limit nearly reached on " + nodes + ": look for connection leaks, or raise ulimit -n"
+	case ArchiveTrouble:
+		return "the archive needs attention: ringraft cluster status says why"
+	case AwaitsRestore:
+		return "the cluster waits for a restore: run ringraft snapshot restore, or read the log of a node with --archive-restore; to start empty, set await-restore to off"
 	case Migrating:
 		return "a migration from Redis is unfinished, so keys may be missing and do not expire: wait while an import or a first load runs; otherwise repeat the import, or run ringraft migrate follow and finish"
 	case HotKey:
@@ -222,6 +228,9 @@ const shortSilence = 20_000
 func (h Health) Now(p Problem) string {
 	if p.Cause == ClocksDiffer && h.clocks != "" {
 		return h.clocks
+	}
+	if p.Cause == ArchiveTrouble && h.archive != "" {
+		return h.archive
 	}
 	if p.Cause == NoMajority {
 		return p.String() + "; " + Remedy(p.Groups...)

@@ -76,9 +76,6 @@ func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 func (r *report) diagnose(m placement.Map) {
 	r.Findings = slices.Clone(r.Status.Problems)
 	r.Archive = archivehealth.Summarize(r.Nodes)
-	if r.Archive != nil {
-		r.Findings = append(r.Findings, r.Archive.Warnings...)
-	}
 	r.Traffic = newTraffic(m, r.Nodes)
 	r.Findings = slices.Concat(r.Findings, findings(m, r.Nodes), r.Traffic.findings(m), r.Traffic.idleNodes(m, r.Status))
 }

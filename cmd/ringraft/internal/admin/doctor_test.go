@@ -75,7 +75,9 @@ func TestTheDoctorShowsTheAgeOfTheArchive(t *testing.T) {
 		"- uploads to the archive fail on n1: disk full\narchive: the newest restore point is 8s old, in /a": {Location: "/a", Newest: 1000, Problem: "disk full"},
 	} {
 		r := report{Nodes: []op.NodeStatus{{Node: "n1", State: "up", Time: 9000, Archive: archive}}}
-		r.diagnose(placement.Map{Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}})
+		m := placement.Map{Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}}
+		r.Status = NewStatusDocument(m, r.Nodes)
+		r.diagnose(m)
 		if got := r.text(); got != want {
 			t.Errorf("report = %q, want %q", got, want)
 		}

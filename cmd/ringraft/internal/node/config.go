@@ -105,6 +105,10 @@ func readArchiveFlags(f *console.Flags, cfg *server.Config) {
 	cfg.ArchiveKeep = archiveKeep(f)
 	cfg.ArchiveMaxBytes = f.Size("archive-max-bytes")
 	cfg.ArchiveRecipient = console.SplitList(f.CLI.String("archive-recipient"))
+	cfg.AwaitRestore = f.CLI.Bool("await-restore") || f.CLI.Bool("archive-restore")
+	if f.CLI.Bool("archive-restore") && cfg.Archive == "" {
+		f.Reject(console.Usagef("--archive-restore needs --archive"))
+	}
 }
 
 // setPlacementDefaults suits the groups and leaders of a new cluster to its clients.
@@ -135,7 +139,7 @@ func rejectZeros(f *console.Flags, cfg server.Config) {
 		"stop-timeout":     cfg.StopTimeout == 0,
 		"heartbeat":        cfg.Heartbeat == 0,
 		"stall-after":      cfg.StallAfter == 0,
-		"archive-keep":     cfg.ArchiveKeep == 0,
+		"archive-keep":     cfg.ArchiveKeep == 0 && f.CLI.IsSet("archive-keep"),
 	} {
 		if zero { // a [server.Config] would take its default
 			f.Reject(console.Usagef("--%s is %v; leave it out for its default", flag, f.CLI.Value(flag)))
@@ -144,6 +148,9 @@ func rejectZeros(f *console.Flags, cfg server.Config) {
 }
 
 func archiveKeep(f *console.Flags) time.Duration {
+	if !f.CLI.IsSet("archive-keep") {
+		return 0
+	}
 	keep, err := archive.ParseAge(f.CLI.String("archive-keep"))
 	if err != nil {
 		f.Reject(console.Usagef("--archive-keep: %w", err))

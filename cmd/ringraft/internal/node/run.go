@@ -86,6 +86,11 @@ func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Conf
 	closedLog := make(chan os.Signal, 1) // after a hangup, the reader of the log may be gone too
 	signal.Notify(closedLog, syscall.SIGPIPE)
 	defer signal.Stop(closedLog)
+	var restoring sync.WaitGroup
+	defer restoring.Wait()
+	if cmd.CLI.Bool("archive-restore") {
+		start = restoringFirst(cmd, &restoring, start)
+	}
 	err := runNode(late, cfg, start, limit == "", reload)
 	if !errors.Is(err, shard.ErrRemoved) {
 		return err

@@ -70,7 +70,7 @@ init:
 		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", RedisMaxWait: 5 * time.Second, Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
 		Init:   []server.Member{{ID: "from-flag", Peer: "127.0.0.1:2"}, {ID: "n2", Peer: "127.0.0.1:3"}},
 		Groups: 7, LeaderPlacement: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
-		Heartbeat: 500 * time.Millisecond, StallAfter: 10 * time.Second, ArchiveKeep: 7 * 24 * time.Hour,
+		Heartbeat: 500 * time.Millisecond, StallAfter: 10 * time.Second,
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)

@@ -5,19 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"filippo.io/age"
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/archive"
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
 )
 
 func archiveCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "archive",
-		Usage: "inspect the continuous backups of server --archive",
-		Description: `With --archive, these commands need no cluster.
+		Usage: "inspect and renew the continuous backups of server --archive",
+		Description: `With --archive, status and verify need no cluster.
 
 Examples:
   ringraft archive status
@@ -25,13 +31,15 @@ Examples:
 		Subcommands: []*cli.Command{
 			{
 				Name: "status", Usage: "print which times can be restored, the lag and the size",
-				Description: `It also lists the last flushes, restores, replacing imports and undos. It needs no key.
+				Description: `It also lists the last flushes with their databases and numbers of keys, the last restores, replacing
+imports and undos, and the other clusters that have used the location. It needs no key.
 Exit code 7: objects are missing, or nothing can be restored. JSON: {"location","cluster","hash","groups",
-"bytes","objects","lag_ms","restorable":[{"from","to"}],"events":[{"time","event"}],"problems"}.
+"bytes","objects","lag_ms","restorable":[{"from","to"}],"events":[{"time","event",
+"databases":[{"db","keys"}],"key_by_key"}],"other_clusters":[{"cluster","location"}],"problems"}.
 
 Examples:
   ringraft archive status`,
-				Flags: console.WithClientFlags(archiveFlag()), Action: con.Action(0, 0, archiveStatus),
+				Flags: console.WithClientFlags(archiveFlag(), fromClusterFlag()), Action: con.Action(0, 0, archiveStatus),
 			},
 			{
 				Name: "verify", Usage: "replay the whole archive, and compare its digests",
@@ -40,12 +48,21 @@ JSON: {"bases","points","entries","digests","restorable":[{"from","to"}],"proble
 
 Examples:
   ringraft archive verify --identity archive.key`,
-				Flags: console.WithClientFlags(archiveFlag(), identityFlag()), Action: con.Action(0, 0, verifyArchive),
+				Flags: console.WithClientFlags(archiveFlag(), fromClusterFlag(), identityFlag()), Action: con.Action(0, 0, verifyArchive),
+			},
+			{
+				Name: "base", Usage: "upload a new base of each group now",
+				Description: `Restores of later times then need no earlier object. The command waits until all bases are stored.
+It needs an administrator. JSON: {"time","groups"}.
+
+Examples:
+  ringraft archive base`,
+				Flags: console.ClientFlags(), Action: con.ConnectedAction(0, 0, takeBase),
 			},
 			{
 				Name: "keygen", Usage: "make a key pair for an encrypted archive", ArgsUsage: "FILE",
 				Description: `FILE gets the private key, for --identity. Keep it away from the nodes, and do not lose it.
-The command prints the public key, for server --archive-recipient. Keys of age-keygen work too.
+The command prints the public key, for the setting archive-recipient. Keys of age-keygen work too.
 
 Examples:
   ringraft archive keygen archive.key`,
@@ -68,12 +85,53 @@ type archiveDocument struct {
 	Lag      *int64         `json:"lag_ms"` // nil without a restore point
 	Spans    []archive.Span `json:"restorable"`
 	Events   []archiveEvent `json:"events"`
+	Others   []otherArchive `json:"other_clusters,omitempty"`
 	Problems []string       `json:"problems"`
+}
+
+type otherArchive struct {
+	Cluster  string `json:"cluster"`
+	Location string `json:"location"`
 }
 
 type archiveEvent struct {
 	Time  int64  `json:"time"`
 	Event string `json:"event"`
+	// These are those of a flush, as far as they are known.
+	Databases []flushedDatabase `json:"databases,omitempty"`
+	KeyByKey  bool              `json:"key_by_key,omitempty"` // some of the keys may have stayed
+}
+
+type flushedDatabase struct {
+	DB   int    `json:"db"`
+	Keys *int64 `json:"keys"`
+}
+
+func newArchiveEvent(e archive.Event) archiveEvent {
+	doc := archiveEvent{Time: e.Time, Event: e.Reason}
+	if e.Flush == nil || e.Flush.Databases == 0 {
+		return doc
+	}
+	doc.KeyByKey = e.Flush.KeyByKey
+	for db := range database.Count {
+		if e.Flush.Emptied()>>db&1 == 0 {
+			continue
+		}
+		flushed := flushedDatabase{DB: db}
+		if e.Flush.Keys != nil {
+			flushed.Keys = &e.Flush.Keys[db]
+		}
+		doc.Databases = append(doc.Databases, flushed)
+	}
+	return doc
+}
+
+func eventLine(e archive.Event) string {
+	line := statusLine("before "+e.Reason, "%s", formatTime(e.Time))
+	if e.Flush != nil {
+		line += "  " + e.Flush.String()
+	}
+	return line
 }
 
 func archiveStatus(ctx context.Context, cmd *console.Invocation, _ []string) error {
@@ -85,6 +143,9 @@ func archiveStatus(ctx context.Context, cmd *console.Invocation, _ []string) err
 	s, err := a.Status(ctx)
 	if err != nil {
 		return err
+	}
+	if a.stale != nil {
+		s.Problems = append(s.Problems, a.stale.Error())
 	}
 	doc := archiveDocument{
 		Location: a.String(), Cluster: a.Cluster, Hash: a.Hash, Groups: s.Groups, Bytes: s.Bytes, Objects: s.Objects,
@@ -102,10 +163,19 @@ func archiveStatus(ctx context.Context, cmd *console.Invocation, _ []string) err
 		lines = append(lines, statusLine("lag", "%v", lag))
 	}
 	lines = append(lines, coverageLines(s.Spans, s.Problems)...)
+	if len(s.Events) > shownEvents {
+		lines = append(lines, statusLine("events", "%d earlier ones; -o json lists all", len(s.Events)-shownEvents))
+	}
 	for i, e := range s.Events {
-		doc.Events = append(doc.Events, archiveEvent{e.Time, e.Reason})
+		doc.Events = append(doc.Events, newArchiveEvent(e))
 		if i >= len(s.Events)-shownEvents {
-			lines = append(lines, statusLine("before "+e.Reason, "%s", formatTime(e.Time)))
+			lines = append(lines, eventLine(e))
+		}
+	}
+	for _, other := range a.location {
+		if other.Cluster != a.Cluster {
+			doc.Others = append(doc.Others, otherArchive{other.Cluster, other.String()})
+			lines = append(lines, statusLine("other cluster", "%s in %s", console.Escape(other.Cluster), console.Escape(other.String())))
 		}
 	}
 	err = cmd.Show(doc, lines...)
@@ -153,6 +223,63 @@ func verifyArchive(ctx context.Context, cmd *console.Invocation, _ []string) err
 		return err
 	}
 	return console.ExitStatus(console.ExitFailed)
+}
+
+const (
+	basePause = 200 * time.Millisecond
+	// basePatience is how long archive base waits while no group has a leader that uploads, or uploads fail.
+	basePatience = 30 * time.Second
+)
+
+func takeBase(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	asked, _, err := cmd.Client.RestorePoint(ctx, op.RestorePoint{Reason: op.PointBase})
+	if err != nil {
+		return fmt.Errorf("asking for a base: %w", err)
+	}
+	if asked == 0 {
+		return fmt.Errorf("the cluster has no archive; start its nodes with --archive: %w", client.ErrConditionNotMet)
+	}
+	groups, err := awaitBases(ctx, cmd.Client, asked)
+	if err == nil {
+		err = catchUp(ctx, cmd.Client)
+	}
+	if err != nil {
+		return fmt.Errorf("the bases are not stored yet, and the cluster keeps trying: %w", err)
+	}
+	doc := map[string]int64{"time": asked, "groups": int64(groups)}
+	return cmd.Show(doc, "each group has a new base")
+}
+
+// awaitBases returns the number of groups when each has a base of a time, or a later one.
+func awaitBases(ctx context.Context, c *client.Client, asked int64) (groups int, _ error) {
+	for working := time.Now(); tasks.Pause(ctx, basePause); {
+		m, nodes, err := admin.Survey(ctx, c)
+		var led, done int
+		for _, n := range nodes {
+			if n.Archive == nil {
+				continue
+			}
+			led += n.Archive.Leads
+			if n.Archive.OldestBase >= asked {
+				done += n.Archive.Leads
+			}
+			if n.Archive.Problem != "" {
+				err = fmt.Errorf("%s cannot archive: %s", n.Node, n.Archive.Problem)
+			}
+		}
+		if err == nil && led != len(m.Groups) {
+			err = errors.New("a group has no leader with an archive; see ringraft cluster status")
+		}
+		switch {
+		case err == nil && done == led:
+			return done, nil
+		case err == nil:
+			working = time.Now()
+		case time.Since(working) > basePatience:
+			return 0, err
+		}
+	}
+	return 0, ctx.Err()
 }
 
 func makeArchiveKey(_ context.Context, cmd *console.Invocation, args []string) error {

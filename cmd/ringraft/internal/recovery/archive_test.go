@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -25,20 +26,32 @@ type archivedShell struct {
 	t     *testing.T
 	dir   string
 	redis redis.Conn
+	node  *server.Node
 }
 
 func newArchivedShell(t *testing.T, cfg server.Config) *archivedShell {
-	cfg.Archive = filepath.Join(t.TempDir(), "archive")
+	cfg.Archive = cmp.Or(cfg.Archive, filepath.Join(t.TempDir(), "archive"))
 	cfg.Redis = "127.0.0.1:0"
 	cfg.RedisMode = "standalone"
-	node := clitest.StartNode(t, cfg)
+	node, err := server.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = node.Close() }) // some tests damage the archive
+	if err := node.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return newShellOf(t, node, cfg.Archive)
+}
+
+func newShellOf(t *testing.T, node *server.Node, dir string) *archivedShell {
 	conn, err := redis.Dial("tcp", node.Redis())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
 	shell := &clitest.Shell{Env: map[string]string{"RINGRAFT_ENDPOINTS": node.Native(), "RINGRAFT_TIMEOUT": "2m"}}
-	return &archivedShell{shell, t, cfg.Archive, conn}
+	return &archivedShell{shell, t, dir, conn, node}
 }
 
 // send runs Redis commands, which commas separate.

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"math"
 	"os"
 
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/backup"
@@ -157,6 +159,12 @@ func extractBackup(ctx context.Context, cmd *console.Invocation, location string
 	if err := a.catchUpIfOwn(ctx, when); err != nil {
 		return backupFile{}, err
 	}
+	return a.extract(ctx, when)
+}
+
+// extract turns an instant into a backup.
+func (a *openedArchive) extract(ctx context.Context, when archive.When) (backupFile, error) {
+	cmd := a.cmd
 	instant, err := a.choose(ctx, when)
 	if err != nil {
 		return backupFile{}, err
@@ -179,8 +187,19 @@ func (a *openedArchive) catchUpIfOwn(ctx context.Context, when archive.When) err
 		return nil
 	}
 	m, err := a.cmd.Client.Map(ctx)
-	if err != nil || m.Cluster != a.Cluster {
+	if err != nil || a.choices.Index(m.Cluster) < 0 {
 		return err
 	}
-	return tolerateLag(a.cmd, when, catchUp(ctx, a.cmd.Client))
+	var lag error
+	if !m.Archive.AwaitsRestore { // it has nothing to archive
+		lag = catchUp(ctx, a.cmd.Client)
+	}
+	m, nodes, err := admin.Survey(ctx, a.cmd.Client)
+	if err == nil {
+		err = a.attach(ctx, m, nodes)
+	}
+	if err != nil {
+		return err
+	}
+	return tolerateLag(a.cmd, when, cmp.Or(lag, a.stale))
 }

@@ -32,7 +32,7 @@ Examples:
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "since", Usage: "`TIME` to start at: " + timeForms, Value: "1h"},
 			&cli.IntFlag{Name: "db", Usage: "Redis database `N`"},
-			console.KeyFlag(), archiveFlag(), identityFlag(), memoryFlag(),
+			console.KeyFlag(), archiveFlag(), fromClusterFlag(), identityFlag(), memoryFlag(),
 		),
 		Action: con.Action(1, 1, showHistory),
 	}
@@ -64,6 +64,8 @@ func showHistory(ctx context.Context, cmd *console.Invocation, args []string) er
 	if !cmd.JSON {
 		a.StringBytes = shownBytes
 	}
+	db, _ := database.Split(key)
+	a.Scope.Databases = 1 << db
 	bar := a.showProgress()
 	defer bar.Close()
 	err = a.History(ctx, key, since, func(c archive.Change) error {

@@ -45,7 +45,7 @@ Examples:
 			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cache evict by its policy to make room, also other keys"},
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"},
-			console.KeyFlag(), archiveFlag(), identityFlag(), memoryFlag(),
+			console.KeyFlag(), archiveFlag(), fromClusterFlag(), identityFlag(), memoryFlag(),
 		),
 		Action: con.Action(0, 1, runUndo),
 	}
@@ -152,6 +152,10 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 	a.Guard = guard
 	if err := tolerateLag(cmd, when, lag); err != nil {
 		return nil, 0, err
+	}
+	a.Scope = archive.Scope{Prefix: scope.Prefix, Exact: scope.Exact}
+	if scope.Database != undo.AllDatabases {
+		a.Scope.Databases = 1 << scope.Database
 	}
 	instant, err := a.choose(ctx, when)
 	if err != nil {

@@ -55,6 +55,6 @@ addEventListener("hashchange", navigate);
 navigate();
 follow((next) => {
   state = next;
-  drawHealth(next.state, next.summary, [...next.problems, ...next.archive?.warnings ?? []]);
+  drawHealth(next.state, next.summary, next.problems);
   drawPage();
 }, () => drawHealth("unavailable", "no connection", ["This node does not answer, so the figures below are old. Try the dashboard of another node."]));

@@ -1,0 +1,248 @@
+package integration
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/ringraft/ringraft/internal/archive"
+	"github.com/ringraft/ringraft/internal/archiver"
+	"github.com/ringraft/ringraft/internal/testkit/memstore"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
+	"github.com/ringraft/ringraft/shard"
+)
+
+func (c *archivedCluster) wantHealth(state, text string) {
+	c.t.Helper()
+	if got := c.health("n1"); got.State() != state || !strings.Contains(got.String(), text) {
+		c.t.Errorf("got %q, want %s with %q", got, state, text)
+	}
+}
+
+// TestSimBeforeFlushSurvivesTheLossOfItsPoint: all nodes restart while the store is down.
+func TestSimBeforeFlushSurvivesTheLossOfItsPoint(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		groups   int
+		keyByKey bool
+	}{{1, false}, {3, false}, {3, true}} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			simulateArchive(t, test.groups, func(t *testing.T, c *archivedCluster) {
+				c.form()
+				want := 20
+				if test.keyByKey {
+					c.do(op.SetRule{Rule: rule.Rule{Prefix: "kept", NoFlush: true}}, op.Local)
+					c.do(op.Set{Key: []byte("kept"), Value: []byte("x")}, op.Local)
+					want++
+				}
+				time.Sleep(5 * time.Second)
+				c.store.SetFault(storeDown)
+				redis := c.serveRedis("n1").dial()
+				for i := range 20 {
+					redis.must(t, "SET", fmt.Sprint("order:", i), "x")
+				}
+				for _, command := range []string{"FLUSHDB", "FLUSHDB", "SELECT 1", "SET page x", "FLUSHDB"} {
+					time.Sleep(time.Second)
+					redis.must(t, strings.Fields(command)...)
+				}
+				c.restartAll()
+				c.store.SetFault(nil)
+				time.Sleep(40 * time.Second)
+				r := readArchive(t, c.store)
+				r.Scope.Databases = 1
+				instant, err := r.Choose(t.Context(), archive.When{Before: op.PointFlush})
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, when := range []archive.When{{Time: instant.WallTime}, {Time: instant.Flush.Time}} {
+					state, _ := archivedState(t, c.store, when)
+					maps.DeleteFunc(state, func(key, _ string) bool { return op.KindOf([]byte(key)) != op.ValueKind })
+					if len(state) != want || instant.PerGroup != (test.groups > 1) {
+						t.Errorf("got %d keys before the flush %+v, want %d", len(state), instant.Flush, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+// TestSimACleanStopCompletesTheArchive, whether the nodes stop together or one after the other.
+func TestSimACleanStopCompletesTheArchive(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		groups   int
+		together bool
+	}{{1, false}, {1, true}, {3, false}, {3, true}} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			simulateArchive(t, test.groups, func(t *testing.T, c *archivedCluster) {
+				c.store.SetFault(storeSlow(100 * time.Millisecond))
+				c.form()
+				time.Sleep(5 * time.Second)
+				stop := c.work()
+				time.Sleep(3500 * time.Millisecond)
+				stop()
+				var stopping sync.WaitGroup
+				for _, m := range c.init {
+					stopping.Go(func() {
+						ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+						defer cancel()
+						node := c.nodes[m.ID].node
+						draining, drained := context.WithTimeout(ctx, time.Second)
+						defer drained()
+						_ = node.Drain(draining) // the last ones have no successor
+						if err := node.FinishArchive(ctx); err != nil {
+							t.Errorf("%s: %v", m.ID, err)
+						}
+						c.halt(m.ID)
+					})
+					if !test.together {
+						stopping.Wait()
+					}
+				}
+				stopping.Wait()
+				state, _ := archivedState(t, c.store, archive.When{})
+				if err := c.allows(state, time.Now(), time.Now()); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
+
+func TestSimAStopWithoutItsStoreSaysSo(t *testing.T) {
+	simulateArchive(t, 1, func(t *testing.T, c *archivedCluster) {
+		c.form()
+		time.Sleep(5 * time.Second)
+		c.store.SetFault(storeDown)
+		c.writeKeys(3)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if err := c.nodes[c.leader(1)].node.FinishArchive(ctx); err == nil || !strings.Contains(err.Error(), "the store is down") {
+			t.Errorf("got %v, want the store's error", err)
+		}
+		c.wantHealth(shard.Degraded, "uploads to the archive fail")
+		c.store.SetFault(nil)
+		time.Sleep(15 * time.Second)
+		c.wantHealth(shard.Healthy, "")
+	})
+}
+
+// TestSimAnUnsharedDirectoryShowsBeforeAFailover: one node leads all, so no upload fails.
+func TestSimAnUnsharedDirectoryShowsBeforeAFailover(t *testing.T) {
+	simulateArchive(t, 1, func(t *testing.T, c *archivedCluster) {
+		c.tune = func(node *shard.Config) {
+			node.Standalone = true
+			node.Archiver = archiver.New(archiver.Config{Node: node.ID, Logger: node.Logger, Store: memstore.New(nil)})
+		}
+		c.form()
+		time.Sleep(25 * time.Second)
+		c.wantHealth(shard.Degraded, "the archive is not shared with")
+	})
+}
+
+func newIdentity(t *testing.T) *age.X25519Identity {
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return identity
+}
+
+// plainObjects returns the names of those with records or users that are not encrypted.
+func plainObjects(store *memstore.Store) (names []string) {
+	for name, content := range store.Objects() {
+		secret := strings.Contains(name, "bases/") || strings.Contains(name, "log/") || strings.Contains(name, "configs/")
+		if secret && !bytes.HasPrefix(content, []byte("age-encryption.org/")) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// TestSimANodeWithoutAKeyWritesNoPlainText, even if the cluster cannot store the setting yet.
+func TestSimANodeWithoutAKeyWritesNoPlainText(t *testing.T) {
+	t.Parallel()
+	for name, forgetful := range map[string]func(id string, start int) bool{
+		"after a restart":       func(_ string, start int) bool { return start > 3 },
+		"from the beginning on": func(id string, _ int) bool { return id != "n3" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateArchive(t, 3, func(t *testing.T, c *archivedCluster) {
+				recipient, tune := newIdentity(t).Recipient().String(), c.tune
+				var mu sync.Mutex
+				starts := 0
+				c.tune = func(node *shard.Config) {
+					mu.Lock()
+					defer mu.Unlock()
+					starts++
+					c.cfg.Flags.Recipients = recipient
+					if forgetful(node.ID, starts) {
+						c.cfg.Flags.Recipients = ""
+					}
+					tune(node)
+					node.Features.Newest = op.Archives
+				}
+				c.form()
+				time.Sleep(5 * time.Second)
+				c.restartAll()
+				c.writeKeys(20)
+				time.Sleep(35 * time.Second)
+				if plain := plainObjects(c.store); len(plain) > 0 {
+					t.Errorf("%q are not encrypted", plain)
+				}
+				c.wantHealth(shard.Degraded, "set archive-recipient")
+			})
+		})
+	}
+}
+
+// TestSimNewRecipientsAloneCanRestore an idle cluster, though its nodes restart just after the change.
+func TestSimNewRecipientsAloneCanRestore(t *testing.T) {
+	simulateArchive(t, 2, func(t *testing.T, c *archivedCluster) {
+		old, next := newIdentity(t), newIdentity(t)
+		c.cfg.Flags.Recipients = old.Recipient().String()
+		c.form()
+		c.writeKeys(10)
+		time.Sleep(35 * time.Second)
+		before, objects := time.Now().Add(-time.Second).UnixMilli(), c.store.Objects()
+		c.do(op.SetConfig{Name: placement.ArchiveRecipientSetting, Value: next.Recipient().String()}, op.Local)
+		c.restartAll()
+		time.Sleep(65 * time.Second)
+		for identity, when := range map[age.Identity]archive.When{old: {Time: before - 5000}, next: {}} {
+			opened, err := archive.Open(t.Context(), c.store, archive.Keys{Identities: []age.Identity{identity}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			instant, err := archive.NewReader(opened).Choose(t.Context(), when)
+			if err == nil {
+				_, err = instant.Configuration(t.Context())
+			}
+			keys := 0
+			if err == nil {
+				err = instant.Records(t.Context(), func(_ uint16, records []op.Adopted) error {
+					keys += len(slices.DeleteFunc(slices.Clone(records), func(r op.Adopted) bool { return op.KindOf(r.Key) != op.ValueKind }))
+					return nil
+				})
+			}
+			if err != nil || keys != 10 {
+				t.Errorf("%+v: got %d keys, %v; want 10", when, keys, err)
+			}
+		}
+		for name, content := range objects {
+			if !bytes.Equal(c.store.Objects()[name], content) {
+				t.Errorf("%s has changed", name)
+			}
+		}
+		c.wantHealth(shard.Healthy, "")
+	})
+}

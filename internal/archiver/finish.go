@@ -1,0 +1,71 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
+)
+
+// A node that stops has closed its ports for clients. It then adds a restore point, which has all that it has acknowledged, and waits
+// until that is stored. If other nodes are stopping too, it stays until they have their points: they may need it for a majority. The last
+// node of a cluster has no majority, and uploads the entries that it has applied.
+
+// electionPatience is how long a stopping node tries to get its point.
+const electionPatience = 3 * time.Second
+
+// Finish implements [source.Archiver].
+func (a *Archiver) Finish(ctx context.Context) error {
+	err := a.storeRest(ctx)
+	a.finished.Store(true)
+	isUnfinished := func(other answer) bool { return other.Unfinished }
+	for slices.ContainsFunc(a.askOthers(ctx), isUnfinished) {
+		tasks.Pause(ctx, pollPause)
+	}
+	return err
+}
+
+func (a *Archiver) storeRest(ctx context.Context) error {
+	point, err := a.lastPoint(ctx)
+	if err != nil {
+		if len(a.cluster.Map().Groups) > 1 {
+			a.cfg.Logger.Warn("no last restore point can be marked; any later writes can be restored once the cluster runs again", "err", err)
+		}
+		return a.uploadApplied(ctx)
+	}
+	stored := a.AwaitPoint(ctx, point)
+	for stored && a.coordinator.queue.waiting.Load() > 0 { // points from a time when this node coordinated
+		stored = tasks.Pause(ctx, pollPause)
+	}
+	if !stored {
+		return errors.New(cmp.Or(a.Status().Problem, "the upload is not done after --stop-timeout"))
+	}
+	return nil
+}
+
+func (a *Archiver) lastPoint(ctx context.Context) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, electionPatience)
+	defer cancel()
+	for {
+		point, err := a.Point(ctx, op.PointRequested)
+		if err == nil || !tasks.Pause(ctx, pollPause) {
+			return point, err
+		}
+	}
+}
+
+// uploadApplied continues the timelines that this node knows. Applied entries are committed, so that needs no leader.
+func (a *Archiver) uploadApplied(ctx context.Context) error {
+	for _, value := range a.replicas.Range {
+		u := &logUploader{replica: value.(*replica)}
+		if err := u.extend(ctx); err != nil {
+			return fmt.Errorf("the log of group %d: %w", u.log.Group(), err)
+		}
+	}
+	return nil
+}
