@@ -20,6 +20,7 @@ func TestChartValues(t *testing.T) {
 	}
 	t.Run("right", checkChartValues)
 	t.Run("wrong", checkWrongChartValues)
+	t.Run("recovery", checkRecoveryJob)
 	t.Run("of 1.1.0", checkValuesOfChartWithoutSchema)
 }
 
@@ -35,7 +36,7 @@ func checkValuesOfChartWithoutSchema(t *testing.T) {
 	const texts = "image.repository image.tag image.pullPolicy nodes initialNodes replicas groups certs.secret adminSecret " +
 		"sentinel.enabled sentinel.name storage.size storage.className resources.requests.cpu resources.requests.memory " +
 		"resources.limits.memory maxBytes terminationGracePeriodSeconds clusterDomain zones.label environment.A " +
-		"serviceMonitor.enabled serviceMonitor.labels.a nodeSelector.a podAnnotations.a fullnameOverride enabled"
+		"serviceMonitor.enabled serviceMonitor.labels.a nodeSelector.a podAnnotations.a podLabels serviceAccountName fullnameOverride enabled"
 	const objects = "image certs sentinel storage resources resources.limits zones serviceMonitor global persistence"
 	const optional = "image.pullSecrets users sentinel resources serviceMonitor.labels nodeSelector tolerations podAnnotations"
 	each := func(names, suffix string) string { return strings.ReplaceAll(names, " ", suffix+",") + suffix }
@@ -103,6 +104,15 @@ func checkChartValues(t *testing.T) {
 				`RINGRAFT_ARCHIVE, value: "s3://bucket/a?endpoint=localhost&region=r"`, `ARCHIVE_KEEP, value: "30d"`,
 				`ARCHIVE_MAX_BYTES, value: "50000000000"`, `ARCHIVE_RECIPIENT, value: "age1a,age1b"`, `"secretRef":{"name":"keys"}`,
 			}, nil,
+		},
+		"a rebuild": {
+			`archive: {location: "s3://bucket", restore: true, identitySecret: private}`,
+			[]string{`ARCHIVE_RESTORE, value: "true"`, `ARCHIVE_IDENTITY, value: "/identity/key"`, `secretName: "private"`}, nil,
+		},
+		"nodes without the private key": {`archive: {location: "s3://bucket", identitySecret: private}`, nil, []string{"identity", "ARCHIVE_RESTORE"}},
+		"a role": {
+			"{serviceAccountName: backups, podLabels: {azure.workload.identity/use: true, app.kubernetes.io/name: other}}",
+			[]string{`serviceAccountName: "backups"`, `azure.workload.identity/use: "true"`}, []string{"name: other", "WARNING"},
 		},
 		"one recipient": {
 			`archive: {location: "s3://bucket", recipient: age1a}`,
@@ -185,6 +195,7 @@ func checkWrongChartValues(t *testing.T) {
 		"environment: {RINGRAFT_REQUIREPASS: {secretKeyRef: {name: s, key: k}}}":      "valueFrom",
 		"environment: {RINGRAFT_REQUIREPASS: {valueFrom: {secretKeyRef: {name: s}}}}": "key",
 		"environment: [{name: A, value: b}]":                                          "environment",
+		"archive: {restore: true}":                                                    "archive.location",
 		"password: hunter2":                                                           "password",
 		`insecure: "false"`:                                                           "insecure",
 		"resources: {limits: {memory: 3GB}}":                                          "3GB is no size",
@@ -197,5 +208,34 @@ func checkWrongChartValues(t *testing.T) {
 		if err == nil || !strings.Contains(string(out), cause) {
 			t.Errorf("%s: got %v and %.300s, want an error with %q", values, err, out, cause)
 		}
+	}
+}
+
+// checkRecoveryJob renders the Job as docs/install.md says.
+func checkRecoveryJob(t *testing.T) {
+	t.Parallel()
+	const values = `{password: {secret: p}, serviceAccountName: backups, podLabels: {team: shop}, archive: {location: "s3://bucket", secret: keys, identitySecret: private},
+		environment: {AWS_REGION: eu-west-1, RINGRAFT_MEMORY: 1GiB}}`
+	render := func(flags ...string) ([]byte, error) {
+		helm := exec.Command("helm", append([]string{"template", "ringraft", chartDir, "--namespace", "default", "--values", "-", "--show-only", "templates/recovery.yaml",
+			"--set-json", `recovery.args=["undo","$(a)","--db",3,"--to","before-flush"]`}, flags...)...)
+		helm.Stdin = strings.NewReader(strings.ReplaceAll(values, "\t", " "))
+		return helm.CombinedOutput()
+	}
+	out, err := render()
+	for _, want := range []string{
+		`args: ["undo","$$(a)","--db","3","--to","before-flush","--identity","/identity/key"]`, "backoffLimit: 0", "generateName: ringraft-recovery-",
+		"ringraft-2.ringraft-nodes.default.svc:7401", `RINGRAFT_USER, value: "default"`, `AWS_REGION, value: "eu-west-1"`, `"secretRef":{"name":"keys"}`,
+		`serviceAccountName: "backups"`, "team: shop", "items: [{key: ca.crt, path: ca.crt}]", `"limits":{"memory":"3Gi"}`,
+	} {
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Fatalf("the Job lacks %q: %v\n%s", want, err, out)
+		}
+	}
+	if strings.Contains(string(out), "RINGRAFT_MEMORY") || strings.Contains(string(out), "app.kubernetes.io/name: ringraft\n") {
+		t.Errorf("the Job has a flag or the label of the nodes:\n%s", out)
+	}
+	if out, err := render("--is-upgrade"); err == nil || !strings.Contains(string(out), "would run again") {
+		t.Errorf("an upgrade with a Job: %v\n%s", err, out)
 	}
 }

@@ -68,6 +68,15 @@ archive:
   recipient: "" # a public age key, or a list of them, to which the archive is encrypted
   # An existing Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. All its keys become variables of the nodes.
   secret: ""
+  # A new cluster restores the latest state of its predecessor before it serves.
+  restore: false
+  # An existing Secret with the private key in "key", for the recovery Job. With restore, the nodes get it too.
+  identitySecret: ""
+
+# A Job for undo, history and snapshot restore, with memory of its own. Render it with "helm template", see docs/install.md.
+recovery:
+  args: [] # [undo, "jobs:", --to, before-flush, --dry-run]
+  resources: {} # those of a node
 
 # The chart passes the memory limit, or else the request, as --memory. By default the request equals the limit.
 resources:
@@ -104,6 +113,10 @@ serviceMonitor:
   labels: {}
   # More fields of the endpoint, for example basicAuth in a cluster that has users.
   endpoint: {}
+
+# Of the nodes and the recovery Job, for a role that may use the archive's bucket.
+serviceAccountName: ""
+podLabels: {}
 
 nodeSelector: {}
 tolerations: []

@@ -39,6 +39,22 @@ app.kubernetes.io/name: {{ .Chart.Name }}-users
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- define "recoverySelector" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}-recovery
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{- /* The labels of a pod, from the list of the root and the chart's own labels. Selectors depend on those, so they win. */}}
+{{- define "podLabels" -}}
+{{- $labels := last . | fromYaml }}
+{{- if kindIs "map" (first .).Values.podLabels }}
+{{- range $key, $value := (first .).Values.podLabels }}
+{{- if not (hasKey $labels $key) }}{{ $_ := set $labels $key (include "text" $value) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toYaml $labels }}
+{{- end }}
+
 {{- define "security" -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
@@ -157,7 +173,8 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
   "serviceMonitor" "enabled labels endpoint" }}
 {{- $others := list "global" "enabled" "nodes" "initialNodes" "replicas" "groups" "slots" "insecure" "password" "redisTLS" "users" "adminSecret"
   "archive" "resources" "maxBytes" "terminationGracePeriodSeconds" "clusterDomain" "environment" "envFrom" "networkPolicy"
-  "nodeSelector" "tolerations" "podAnnotations" "affinity" "priorityClassName" "extraVolumes" "extraVolumeMounts" }}
+  "nodeSelector" "tolerations" "podAnnotations" "affinity" "priorityClassName" "extraVolumes" "extraVolumeMounts"
+  "recovery" "serviceAccountName" "podLabels" }}
 {{- $unknown := list }}
 {{- range $name, $value := .Values }}
 {{- if not (or (hasKey $fields $name) (has $name $others)) }}

@@ -16,6 +16,8 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{- include "usersSelector" . | nindent 14 }}
+        - podSelector:
+            matchLabels: {{- include "recoverySelector" . | nindent 14 }}
       ports: [{port: 7401}]
     - from: {{ .Values.networkPolicy.clients | default $namespace | toJson }}
       ports: [{port: 6379}, {port: 26379}, {port: 7401}, {port: 7431}{{ if include "redisCluster" . }}, {port: 7000}{{ end }}]

@@ -12,6 +12,10 @@
 {{- if and $archive.location (not (hasPrefix "s3://" $archive.location)) }}
 {{- fail "archive.location must begin with s3://, because the pods share no directory" }}
 {{- end }}
+{{- if and $archive.restore (not $archive.location) }}
+{{- fail "archive.restore needs archive.location" }}
+{{- end }}
+{{- $identity := and $archive.restore $archive.identitySecret }}
 {{- $redisTLS := .Values.redisTLS | default dict }}
 {{- $plainRedis := eq (toString $redisTLS.enabled) "false" }}
 {{- $mayHavePassword := or (include "passwordSource" .) (.Values.environment).RINGRAFT_REQUIREPASS (.Values.environment).RINGRAFT_REQUIREPASS_FILE .Values.envFrom }}
@@ -54,11 +58,14 @@ spec:
   minReadySeconds: 5
   template:
     metadata:
-      labels: {{- include "labels" . | nindent 8 }}
+      labels: {{- include "podLabels" (list . (include "labels" .)) | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ include "text" . | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       # It includes the time that preStop waits.
@@ -137,6 +144,8 @@ spec:
             {{- with $archive.keep }}{{ $_ := set $env "RINGRAFT_ARCHIVE_KEEP" . }}{{ end }}
             {{- with $archive.maxBytes }}{{ $_ := set $env "RINGRAFT_ARCHIVE_MAX_BYTES" . }}{{ end }}
             {{- with $archive.recipient }}{{ $_ := set $env "RINGRAFT_ARCHIVE_RECIPIENT" (join "," .) }}{{ end }}
+            {{- if $archive.restore }}{{ $_ := set $env "RINGRAFT_ARCHIVE_RESTORE" "true" }}{{ end }}
+            {{- if $identity }}{{ $_ := set $env "RINGRAFT_ARCHIVE_IDENTITY" "/identity/key" }}{{ end }}
             {{- end }}
             {{- if $init }}
             {{- $_ := set $env "RINGRAFT_INIT" (join "," $init) }}
@@ -203,6 +212,9 @@ spec:
             {{- if $redisTLS.secret }}
             - {name: redis-tls, mountPath: /redis-tls, readOnly: true}
             {{- end }}
+            {{- if $identity }}
+            - {name: identity, mountPath: /identity, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -244,6 +256,10 @@ spec:
         {{- with $redisTLS.secret }}
         - name: redis-tls
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+        {{- end }}
+        {{- with $identity }}
+        - name: identity
+          secret: {secretName: {{ include "text" . | quote }}, defaultMode: 0440, optional: true} # it is only needed for a rebuild
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -14,7 +14,7 @@ spec:
   backoffLimit: 20
   template:
     metadata:
-      labels: {{- include "usersSelector" . | nindent 8 }}
+      labels: {{- include "podLabels" (list . (include "usersSelector" .)) | nindent 8 }}
     spec:
       restartPolicy: OnFailure
       automountServiceAccountToken: false
