@@ -25,20 +25,40 @@ var (
 	markerWord  = regexp.MustCompile(`^(de|dedup.*|debounce.*|nonces?|otp|seen)$`) // BullMQ has de
 	// plainValue cannot identify a holder. A longer number may be a time or a random token.
 	plainValue = regexp.MustCompile(`^(?i)(-?\d{0,9}|[txy]|true|yes|ok|done|sent|seen|processed)$`)
+	tokenValue = regexp.MustCompile(`^[\w:.+/=-]{16,}$`)
 )
 
 // looksLikeMarker judges a key by its name and its value. A holder with a token checks it before a release. If the key is absent then, no
 // log shows the attempt.
 func looksLikeMarker(key, value []byte) bool {
+	words := wordsOf(key)
+	if slices.ContainsFunc(words, lockWord.MatchString) {
+		return false
+	}
+	return plainValue.Match(value) || slices.ContainsFunc(words, markerWord.MatchString)
+}
+
+// isUnmarkedLock reports whether a string is a lock although the node did not take it for one. It was set with NX for over an hour, or it
+// has a token and ends soon, as BullMQ's do. The name must say so.
+func isUnmarkedLock(key []byte, rec op.Record, at int64) bool {
+	if rec.Tree || len(rec.Value) > op.MaxLockToken {
+		return false
+	}
+	if !rec.Sticky && !(op.EndsSoon(rec.Deadline, at) && tokenValue.Match(rec.Value)) {
+		return false
+	}
+	words := wordsOf(key)
+	return slices.Contains(words, "lock") || slices.Contains(words, "mutex")
+}
+
+// wordsOf returns those of a key's name, in lower case.
+func wordsOf(key []byte) []string {
 	_, name := database.Split(key)
 	words := wordsOfName.FindAllString(string(name), -1)
 	for i, word := range words {
 		words[i] = strings.ToLower(word)
 	}
-	if slices.ContainsFunc(words, lockWord.MatchString) {
-		return false
-	}
-	return plainValue.Match(value) || slices.ContainsFunc(words, markerWord.MatchString)
+	return words
 }
 
 // releasedKeys reads the releases when it first needs them.

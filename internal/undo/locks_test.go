@@ -61,3 +61,18 @@ func TestOnlyMarkersThatNobodyHasReleasedComeBack(t *testing.T) {
 	c.apply(planWith(Scope{WithLocks: true}, true), Counts{Restored: 2, Unchanged: 1, Locks: 3})
 	c.expect("[1 2 token <nil>]", "MGET", "released", "again", "held", "expired")
 }
+
+func TestLocksThatTheNodeDoesNotKnowStayAbsent(t *testing.T) {
+	const token = "6f1c1a0e-3b9d-4c57-a3f2-0d5e8b7a9c41:7"
+	c := newCluster(t, server.LocalConfig{})
+	c.do("SET", "bull:mails:7:lock", token, "EX", 900)
+	c.do("SETNX", "lock:report", 1)
+	c.do("SET", "session:7", token, "EX", 900)
+	c.do("SET", "door:lock", "open", "EX", 900)
+	c.do("SET", "lock:serial", token)
+	past := c.save()
+	c.do("FLUSHALL")
+	c.expectCounts(c.undo(everything, past), Counts{Restored: 3, Locks: 2})
+	c.expect("0", "EXISTS", "bull:mails:7:lock", "lock:report")
+	c.expectCounts(c.undo(Scope{WithLocks: true}, past), Counts{Restored: 2, Unchanged: 3})
+}

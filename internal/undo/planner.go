@@ -174,6 +174,8 @@ func (p *planner) compareKey(past *pastSlot, key []byte, live op.Summary, exists
 		p.planDeletion(c.target, live)
 	case expired:
 		p.report(Expired, c)
+	case !exists && isUnmarkedLock(key, c.rec, p.at):
+		return p.planAbsentLock(c)
 	case exists && p.scope.keepsLiveKeys():
 		p.report(Keep, c)
 	case exists:
@@ -186,7 +188,7 @@ func (p *planner) compareKey(past *pastSlot, key []byte, live op.Summary, exists
 	return nil
 }
 
-// planAbsentLock restores a key that the node took for a lock, if it is a marker.
+// planAbsentLock restores a key that may be a lock, if it is a marker.
 func (p *planner) planAbsentLock(c *comparison) error {
 	if !p.scope.WithLocks {
 		mayBeReleased, err := p.mayBeReleased(c)

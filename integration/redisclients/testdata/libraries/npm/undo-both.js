@@ -38,6 +38,7 @@ await undo("--into-db", String(spareDatabase), "--yes");
 const spare = { ...address, db: spareDatabase };
 const oldQueue = new Queue("mails", { connection: spare });
 assert.equal(await oldQueue.getDeduplicationJobId("once"), "1");
+assert.equal(await new Redis(spare).exists("bull:mails:1:lock"), 0);
 work(spare, { stalledInterval: 500 });
 
 const unfinished = (q) => q.getJobCountByTypes("waiting", "prioritized", "delayed", "active");
