@@ -3,6 +3,7 @@ package archive
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"iter"
@@ -29,7 +30,7 @@ func (a *Archive) fetchPacked(ctx context.Context, s Segment) (packedSegment, er
 	defer source.Close()
 	object := bytes.NewBuffer(make([]byte, 0, min(s.size, maxCommand)+bytes.MinRead))
 	_, err = object.ReadFrom(io.LimitReader(source, 2*maxCommand))
-	return packedSegment{s, a, object.Bytes()}, err
+	return packedSegment{s, a, object.Bytes()}, cmp.Or(err, ctx.Err())
 }
 
 // each visits the entries, and returns the segment's digest. Damage may show after some entries, which are then intact.

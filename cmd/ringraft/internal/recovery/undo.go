@@ -169,7 +169,7 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 		compared += keys
 		bar.Describe(fmt.Sprintf("%d keys read; replaying", compared))
 	}
-	if lag == nil { // otherwise the archive may lack the last releases
+	if lag == nil && a.stale == nil && a.Cluster == a.cluster.Cluster { // otherwise the archive may lack the last releases
 		options.Releases = func(visit func(key []byte)) (bool, error) { return instant.Releases(ctx, visit) }
 	}
 	past := func(visit func(uint16, []op.Adopted) error) error { return instant.Select(ctx, scope.Needs, visit) }
