@@ -25,6 +25,8 @@ type Rights struct {
 	// Commands are rules of Redis's ACL, such as +@read and -keys. The last one that matches decides. A user who has any can use only the
 	// Redis protocol, see [User.ForRedis].
 	Commands []string `codec:"commands,omitempty" json:"commands,omitempty"`
+	// Keys are grants for single keys: Prefix is the whole key. They come from rules of Redis's ACL, too.
+	Keys []Grant `codec:"keys,omitempty" json:"keys,omitempty"`
 	// Channels are names, or prefixes with a *. They count only with OwnChannels. Otherwise Grants also cover channels.
 	Channels    []string `codec:"channels,omitempty" json:"channels,omitempty"`
 	OwnChannels bool     `codec:"own_channels,omitempty" json:"own_channels,omitempty"`
@@ -93,7 +95,7 @@ func (a Account) Check() error {
 	case a.May&Admin != 0 && a.Limits != Limits{}:
 		return errors.New("an administrator has no limits")
 	}
-	for _, g := range a.Grants {
+	for _, g := range slices.Concat(a.Grants, a.Keys) {
 		if len(g.Prefix) > maxPrefix {
 			return fmt.Errorf("a prefix of %d bytes is over the limit, %d", len(g.Prefix), maxPrefix)
 		}
@@ -104,7 +106,8 @@ func (a Account) Check() error {
 // Same reports whether two accounts are equal, apart from their secrets.
 func (a Account) Same(b Account) bool {
 	return a.Name == b.Name && a.Off == b.Off && a.May == b.May && a.Limits == b.Limits && slices.Equal(a.Grants, b.Grants) &&
-		a.NoPass == b.NoPass && a.OwnChannels == b.OwnChannels && slices.Equal(a.Channels, b.Channels) && slices.Equal(a.Commands, b.Commands)
+		a.NoPass == b.NoPass && a.OwnChannels == b.OwnChannels && slices.Equal(a.Channels, b.Channels) && slices.Equal(a.Commands, b.Commands) &&
+		slices.Equal(a.Keys, b.Keys)
 }
 
 // Find returns the account with a name, or the zero Account.

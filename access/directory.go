@@ -87,14 +87,20 @@ func (u *User) May(a Ability) bool {
 
 // Reads reports whether the user may read a key.
 func (u *User) Reads(key []byte) bool {
+	return u.ReadsAll(key) || slices.ContainsFunc(u.current().Keys, func(g Grant) bool { return g.Read && g.Prefix == string(key) })
+}
+
+// ReadsAll reports whether the user may read all keys with a prefix.
+func (u *User) ReadsAll(prefix []byte) bool {
 	r := u.current()
-	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Read && hasPrefix(key, g.Prefix) })
+	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Read && hasPrefix(prefix, g.Prefix) })
 }
 
 // Writes reports whether the user may write a key.
 func (u *User) Writes(key []byte) bool {
 	r := u.current()
-	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Write && hasPrefix(key, g.Prefix) })
+	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Write && hasPrefix(key, g.Prefix) }) ||
+		slices.ContainsFunc(r.Keys, func(g Grant) bool { return g.Write && g.Prefix == string(key) })
 }
 
 // Directory has the users of a cluster, as a node knows them. Make it with [NewDirectory]. Any goroutine may use it.

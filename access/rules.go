@@ -2,6 +2,7 @@ package access
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,13 +19,17 @@ const (
 
 // HasRules reports whether the account has something that only these rules can say.
 func (a Account) HasRules() bool {
-	return a.NoPass || a.OwnChannels || len(a.Channels) > 0 || len(a.Commands) > 0
+	return a.NoPass || a.OwnChannels || len(a.Channels) > 0 || len(a.Commands) > 0 || len(a.Keys) > 0
 }
 
 func (a Account) checkRules() error {
 	switch {
 	case len(a.Commands) > MaxCommandRules:
 		return fmt.Errorf("%d rules for commands are over the limit, %d", len(a.Commands), MaxCommandRules)
+	case len(a.Keys) > MaxGrants:
+		return fmt.Errorf("%d single keys are over the limit, %d", len(a.Keys), MaxGrants)
+	case slices.ContainsFunc(a.Keys, func(g Grant) bool { return g.Prefix == "" }): // it would stand for all keys
+		return errors.New("a single key must not be empty")
 	case len(a.Channels) > MaxGrants:
 		return fmt.Errorf("%d channels are over the limit, %d", len(a.Channels), MaxGrants)
 	case slices.ContainsFunc(a.Channels, func(channel string) bool { return len(channel) > maxChannel }):
@@ -55,7 +60,7 @@ func (u *User) Publishes(channel []byte) bool { return u.hasChannel(channel, tru
 func (u *User) Subscribes(channel []byte) bool { return u.hasChannel(channel, true, u.Reads) }
 
 // SubscribesAll reports whether the user may listen to all channels with a prefix.
-func (u *User) SubscribesAll(prefix []byte) bool { return u.hasChannel(prefix, false, u.Reads) }
+func (u *User) SubscribesAll(prefix []byte) bool { return u.hasChannel(prefix, false, u.ReadsAll) }
 
 func (u *User) hasChannel(name []byte, whole bool, granted func([]byte) bool) bool {
 	r := u.current()

@@ -303,6 +303,9 @@ func (o SetUser) Check(l Limits) *Error {
 	if err := o.Account.Check(); err != nil {
 		return Invalid("user", "%v", err)
 	}
+	if len(o.Account.Keys) > 0 {
+		return l.takes(&Spec{Name: "an ACL rule for a single key", Since: Transfers})
+	}
 	if o.Account.HasRules() { // older nodes would drop them
 		return l.takes(&Spec{Name: "a user with these ACL rules", Since: LikeRedis})
 	}

@@ -50,12 +50,12 @@ func forbids(o Op, u *asking) *Error {
 		if !u.May(access.Scan) {
 			return lacksAbility(u, access.Scan)
 		}
-		return forbidsUnless(u.Reads(o.Prefix), u, "read", "all keys with this prefix")
+		return forbidsUnless(u.ReadsAll(o.Prefix), u, "read", "all keys with this prefix")
 	case Follow:
 		if string(o.Key) == NamedChanges || string(o.Key) == LoggedMessages {
 			return lacksAbility(u, access.Admin)
 		}
-		return forbidsUnless(u.Reads(o.Key), u, "read", "the key")
+		return forbidsUnless(u.ReadsAll(o.Key) || !o.Prefix && u.Reads(o.Key), u, "read", "the key")
 	case ReadEvents:
 		return forbidsUnless(u.Reads(o.Outbox), u, "read", "the outbox")
 	case ShowOutbox:

@@ -202,6 +202,9 @@ func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		if len(u.Commands) > 0 {
 			u.May = []string{"only Redis: " + strings.Join(u.Commands, " ")}
 		}
+		if len(u.Keys) > 0 {
+			u.May = append(u.May, fmt.Sprintf(" and %d single keys", len(u.Keys)))
+		}
 		reads, writes := prefixes(u.Grants, func(g access.Grant) bool { return g.Read }), prefixes(u.Grants, func(g access.Grant) bool { return g.Write })
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", name, strings.Join(u.May, ","), reads, writes, limitsText(u.Limits))
 	}

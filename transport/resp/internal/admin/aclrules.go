@@ -66,7 +66,9 @@ func (r *aclRules) apply(word string) string {
 		r.revoke, r.passwords, r.NoPass = true, nil, lower == "nopass"
 		r.exact = r.exact || r.NoPass
 	case lower == "resetkeys":
-		r.Grants, r.hadAllKeys = nil, false
+		r.Grants = nil
+		r.Keys = nil
+		r.hadAllKeys = false
 	case lower == "resetchannels":
 		r.Channels, r.OwnChannels, r.exact = nil, true, true
 	case lower == "sanitize-payload", lower == "skip-sanitize-payload", lower == "clearselectors": // nothing here depends on them
@@ -86,7 +88,7 @@ func (r *aclRules) apply(word string) string {
 	case strings.HasPrefix(word, "+"), strings.HasPrefix(word, "-"):
 		return r.addCommand(lower)
 	default:
-		return "there are on, off, >password, #hash, nopass, resetpass, ~prefix*, %R~prefix*, %W~prefix*, resetkeys, &channel, &prefix*, " +
+		return "there are on, off, >password, #hash, nopass, resetpass, ~prefix*, %R~prefix*, %W~prefix*, ~key, resetkeys, &channel, &prefix*, " +
 			"resetchannels, +command, -command, +@category, -@category and reset"
 	}
 	return ""
@@ -133,18 +135,26 @@ func (r *aclRules) addCommand(rule string) string {
 }
 
 func (r *aclRules) grant(pattern string, reads, writes bool) string {
-	prefix, all := strings.CutSuffix(pattern, "*")
-	if !all || strings.ContainsAny(prefix, `*?[\`) {
-		return "a key pattern must be a prefix and one *, such as ~app:*"
+	prefix, isPrefix := strings.CutSuffix(pattern, "*")
+	if pattern == "" || strings.ContainsAny(prefix, `*?[\`) {
+		return "a key pattern must be a key, or a prefix and one *, such as ~app:*"
 	}
-	i := slices.IndexFunc(r.Grants, func(g access.Grant) bool { return g.Prefix == prefix })
+	grants := &r.Grants
+	if !isPrefix {
+		grants = &r.Keys
+		r.exact = true
+	}
+	i := slices.IndexFunc(*grants, func(g access.Grant) bool { return g.Prefix == prefix })
 	switch {
-	case i < 0 && len(r.Grants) == access.MaxGrants:
+	case i < 0 && len(*grants) == access.MaxGrants:
 		return "a user has " + strconv.Itoa(access.MaxGrants) + " patterns at most"
 	case i < 0:
-		r.Grants, i = append(r.Grants, access.Grant{Prefix: prefix}), len(r.Grants)
+		i = len(*grants)
+		*grants = append(*grants, access.Grant{Prefix: prefix})
 	}
-	r.Grants[i].Read, r.Grants[i].Write = r.Grants[i].Read || reads, r.Grants[i].Write || writes
+	g := &(*grants)[i]
+	g.Read = g.Read || reads
+	g.Write = g.Write || writes
 	return ""
 }
 
@@ -152,8 +162,9 @@ func (r *aclRules) grant(pattern string, reads, writes bool) string {
 func (s *Server) rulesOf(a access.Account) aclRules {
 	r := aclRules{Account: a, server: s, exact: a.HasRules()}
 	r.Grants, r.Channels, r.Commands = slices.Clone(a.Grants), slices.Clone(a.Channels), slices.Clone(a.Commands)
+	r.Keys = slices.Clone(a.Keys)
 	if len(a.Commands) > 0 {
-		r.exact = a.NoPass || a.OwnChannels || !r.allows("-@all") // else it only keeps its grants, see account
+		r.exact = a.NoPass || a.OwnChannels || len(a.Keys) > 0 || !r.allows("-@all") // else it only keeps its grants, see account
 		return r
 	}
 	for _, g := range a.Grants { // what its commands may do shows in its keys
@@ -215,7 +226,7 @@ func (r *aclRules) account(level uint64) access.Account {
 // exactRights adds the abilities that the allowed commands need. Admin opens all keys, so only a user who has them anyway gets it.
 func (r *aclRules) exactRights() access.Rights {
 	rights, everything := r.Rights, access.Grant{Read: true, Write: true}
-	if r.hadAllKeys && !slices.ContainsFunc(r.Grants, func(g access.Grant) bool { return g.Prefix != "" }) {
+	if r.hadAllKeys && len(r.Keys) == 0 && !slices.ContainsFunc(r.Grants, func(g access.Grant) bool { return g.Prefix != "" }) {
 		rights.Grants = []access.Grant{everything}
 	}
 	if rights.May &= access.Protect; !r.allows("-@all") {

@@ -32,18 +32,22 @@ func flagWords(a access.Account) []string {
 	return words
 }
 
-func keyWords(a access.Account) (words []string) {
+func keyWords(a access.Account) []string {
 	if isOrdinaryAdmin(a) {
 		return []string{"~*"}
 	}
-	for _, g := range a.Grants {
+	return append(grantWords(a.Grants, "*"), grantWords(a.Keys, "")...)
+}
+
+func grantWords(grants []access.Grant, end string) (words []string) {
+	for _, g := range grants {
 		switch {
 		case g.Read && g.Write:
-			words = append(words, "~"+g.Prefix+"*")
+			words = append(words, "~"+g.Prefix+end)
 		case g.Read:
-			words = append(words, "%R~"+g.Prefix+"*")
+			words = append(words, "%R~"+g.Prefix+end)
 		case g.Write:
-			words = append(words, "%W~"+g.Prefix+"*")
+			words = append(words, "%W~"+g.Prefix+end)
 		}
 	}
 	return words
