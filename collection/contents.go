@@ -1,6 +1,7 @@
 package collection
 
 import (
+	"github.com/ringraft/ringraft/internal/datatype"
 	"github.com/ringraft/ringraft/internal/number"
 )
 
@@ -25,7 +26,7 @@ func parseContents(args [][]byte) (do, error) {
 
 // contents takes the key of a pair as the cursor, without its letter. So nothing is left out if others change the collection meanwhile.
 func (c *Call) contents(cursor []byte, limit int) {
-	letter := map[Type]byte{Hash: 'f', Set: 'm', Sorted: 's', List: 'e', Stream: 's'}[c.Type]
+	letter := datatype.ByTag(byte(c.Type)).Pairs
 	if letter == 0 {
 		c.Answer = Answer{Shape: Nested}
 		return

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/datatype"
 	"github.com/ringraft/ringraft/internal/number"
 )
 
@@ -27,7 +28,10 @@ const (
 
 // String returns the name that Redis's TYPE has for it.
 func (t Type) String() string {
-	return map[Type]string{Hash: "hash", Set: "set", Sorted: "zset", List: "list", Stream: "stream", Queue: "queue", Text: "string"}[t]
+	if t == Queue {
+		return "queue"
+	}
+	return datatype.ByTag(byte(t)).Name
 }
 
 // Verb is a command.

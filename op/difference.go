@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/datatype"
 )
 
 // EarlierState is what a collection had before some changes.
@@ -21,7 +22,7 @@ func (e EarlierState) Difference(v View, key []byte, wallOffset int64) (d collec
 	rec, _ := v.Lookup(key)
 	after, exists := openTree(rec, &pages{slot: slot, lookup: v.Lookup})
 	before, existed := openTree(Record{Value: e.Root, Tree: true}, &pages{slot: slot, lookup: e.over(v)})
-	if !exists || !existed || before.kind != after.kind || !isRedisCollection(after.kind) {
+	if !exists || !existed || before.kind != after.kind || !datatype.ByTag(byte(after.kind)).IsCollection() {
 		return d, false
 	}
 	numbers := e.pageNumbers()

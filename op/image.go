@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/datatype"
 )
 
 // An image is all that a key has, as it is stored: its record, its pages and its media type. It has neither versions nor the id of the
@@ -106,13 +107,9 @@ func (im *image) hasValidRoot() bool {
 	case root.IsPagedString():
 		return !root.Protected
 	case root.Tree:
-		return root.Protected && len(root.Value) > treeHead && isRedisCollection(collection.Type(root.Value[0]))
+		return root.Protected && len(root.Value) > treeHead && datatype.ByTag(root.Value[0]).IsCollection()
 	}
 	return true
-}
-
-func isRedisCollection(t collection.Type) bool {
-	return t == collection.Hash || t == collection.Set || t == collection.Sorted || t == collection.List || t == collection.Stream
 }
 
 func (im *image) hasValidPages() bool {

@@ -37,6 +37,16 @@ func (o Element) OnPages(w *Workspace, r Records, rec Record, found bool, p tree
 	return answerOnPages(*answer, rec.Version, r), next, changed
 }
 
+// ReadLong is Read for a tool that has the records itself. Its answer fits into no message if an element is long.
+func (o Elements) ReadLong(r Records) Result {
+	rec, found := r.Lookup(o.Key)
+	stored := &pages{slot: hashOf(r).SlotOf(o.Key)}
+	stored.id, _ = PagedID(rec.Value)
+	stored.readFrom(r)
+	res, _, _ := Element(o).OnPages(new(Workspace), r, rec, found, stored)
+	return res
+}
+
 // AnswerOnPages is OnPages without the encoding. It puts the new root into rec. The answer is valid until the next command in w.
 func (o *Element) AnswerOnPages(w *Workspace, r Records, rec *Record, found bool, p tree.Pages) (a *collection.Answer, changed bool, err *Error) {
 	verb := collection.Find(o.Name)

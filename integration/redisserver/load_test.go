@@ -71,7 +71,7 @@ func TestAFailedLoadNeverStartsEmpty(t *testing.T) {
 	s.expect("GET from => dump", "CONFIG GET maxmemory-policy => allkeys-lru")
 }
 
-func TestAFullCacheLoadsAndThenEvicts(t *testing.T) {
+func TestAFullCacheEvictsWhileItLoads(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	var commands []string
@@ -79,13 +79,15 @@ func TestAFullCacheLoadsAndThenEvicts(t *testing.T) {
 		commands = append(commands, fmt.Sprint("SET key", i, " ", strings.Repeat("x", 100_000)))
 	}
 	s.write("appendonly.aof", appendOnlyFile(commands...))
-	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-lru").ready()
-	conn := s.dial("tcp", "127.0.0.1:"+s.port)
-	s.eventually("the ten keys that fit", func() bool {
-		keys, _ := conn.Do("DBSIZE")
-		return keys == int64(10)
-	})
-	s.expect("CONFIG GET maxmemory => 1048576")
+	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-random").ready().prints("some were evicted").prints(`(RINGRAFT_MEMORY)" keys=2`)
+	s.expect("DBSIZE => (10)", "EXISTS key0 key1 => (0)", "CONFIG GET maxmemory => 1048576", "CONFIG GET maxmemory-policy => allkeys-random")
+}
+
+func TestAMaxmemoryThatDoesNotFitGetsAWarning(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.env = []string{"RINGRAFT_MEMORY=256MiB"}
+	s.start("--maxmemory 200mb").ready().prints("maxmemory does not fit")
 }
 
 // The last file is a FIFO, so the load stops after it has stored the first.
@@ -94,7 +96,7 @@ func TestClientsWaitForALoadThatSurvivesAKill(t *testing.T) {
 	const args = "--appendonly yes --requirepass x"
 	s := newSite(t)
 	s.write("appendonlydir/appendonly.aof.manifest", "file first seq 1 type b\nfile last seq 1 type i\n")
-	s.write("appendonlydir/first", appendOnlyFile("INCRBY n 40", "SET mark stored-before-the-kill"))
+	s.write("appendonlydir/first", appendOnlyFile("INCRBY n 40", "APPEND mark stored-before-the-kill"))
 	fifo := s.path("appendonlydir/last")
 	s.check(syscall.Mkfifo(fifo, 0o600))
 	p := s.start(args)

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/headroom"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -264,14 +264,10 @@ func (w *keyWatch) compare(v op.View, record op.Record) (*collection.Difference,
 
 func (w *keyWatch) firstElements(state *raftfsm.FSM) (first *rdb.Part, err error) {
 	wallNow := func() int64 { return state.Time() + w.clock.WallOffset }
-	source := dump.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
-		res, _ := state.ReadInto(nil, op.Elements{Key: w.key, Name: []byte(name), Args: args}, 0, nil)
-		answer, err := res.Elements()
-		if err != nil {
-			return answer, err
-		}
-		return answer, nil
-	}}
+	source := transfer.CollectionAt(w.key, wallNow, func(o op.Elements) op.Result {
+		res, _ := state.ReadInto(nil, o, 0, nil)
+		return res
+	})
 	enough := errors.New("one part is enough")
 	err = source.Read(rdb.Part{}, func(p *rdb.Part) error {
 		first = p

@@ -109,12 +109,12 @@ func (p *Plan) objection(name string, next placement.Map, chosen []placement.Set
 	case name == "max-bytes" && len(p.backup.Groups) != len(next.Groups):
 		return fmt.Sprintf("it was for %d groups, and the cluster has %d", len(p.backup.Groups), len(next.Groups))
 	}
-	sizes := BytesByGroup(next, p.backup.Slots)
+	demand := p.backup.Demand(next)
 	for _, g := range next.Groups {
 		switch limit := next.MaxBytesOf(g.ID); {
 		case limit > p.next.MaxBytesOf(g.ID):
 			return "the nodes are not known to have that much memory"
-		case limit < sizes[g.ID]:
+		case limit < demand.OfGroup(g.ID):
 			return "the records would not fit"
 		}
 	}

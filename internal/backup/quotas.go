@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/rulematch"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -25,11 +25,12 @@ func (p *Plan) FitQuotas(r Records) error {
 	if err != nil {
 		return err
 	}
-	for i, need := range needs {
+	for _, r := range p.next.Rules {
+		need := needs[r.Prefix]
 		if need == 0 {
 			continue
 		}
-		prefix := p.next.Rules[i].Prefix
+		prefix := r.Prefix
 		restored, found := slices.BinarySearchFunc(p.Rules, prefix, rule.ComparePrefix)
 		switch {
 		case !found:
@@ -45,32 +46,23 @@ func (p *Plan) FitQuotas(r Records) error {
 	return nil
 }
 
-// neededQuotas returns for each rule of m the quota that holds its records, in whole MiB, or 0 if the present one does.
-func neededQuotas(r Records, m placement.Map) ([]int64, error) {
-	used := map[uint64][]int64{} // by group and rule
-	for _, g := range m.Groups {
-		used[g.ID] = make([]int64, len(m.Rules))
-	}
-	matcher := rulematch.New(m.Rules)
+// neededQuotas returns the quotas of m that are too small, by their prefixes. Each has the size that holds its records, in whole MiB.
+func neededQuotas(r Records, m placement.Map) (map[string]int64, error) {
+	demand := transfer.NewDemand(m)
 	err := r.EachSlot(func(slot uint16, records []op.Adopted) error {
-		addByRule(used[m.GroupOf(slot)], matcher, records)
+		addToQuotas(demand, slot, records)
 		return nil
 	})
-	needs := make([]int64, len(m.Rules))
-	for group, bytes := range used {
-		rules := op.NewGroupRules(m.Rules, m.NumSlots(group)).WithQuotas(m.QuotasOf(group))
-		for i, share := range rules.Quotas() {
-			if share > 0 && bytes[i] > share {
-				need := float64(m.Rules[i].MaxBytes) * float64(bytes[i]) / float64(share)
-				needs[i] = max(needs[i], (int64(need)>>20+1)<<20)
-			}
-		}
+	needs := map[string]int64{}
+	for _, s := range demand.Shortages(nil) {
+		need := float64(s.Quota.MaxBytes) * float64(s.Need) / float64(max(s.Limit, 1))
+		needs[s.Quota.Prefix] = max(needs[s.Quota.Prefix], (int64(need)>>20+1)<<20)
 	}
 	return needs, err
 }
 
-// addByRule adds the bytes of a slot's keys to their rules. Pages count for their collection.
-func addByRule(bytes []int64, matcher *rulematch.Matcher, records []op.Adopted) {
+// addToQuotas adds the bytes of a slot's keys. Pages count for their collection.
+func addToQuotas(demand *transfer.Demand, slot uint16, records []op.Adopted) {
 	pages := map[uint64]int64{}
 	for _, r := range records {
 		if op.KindOf(r.Key) == op.PageKind {
@@ -78,13 +70,13 @@ func addByRule(bytes []int64, matcher *rulematch.Matcher, records []op.Adopted) 
 		}
 	}
 	for _, r := range records {
-		i := matcher.Match(r.Key)
-		if i == rulematch.None || op.KindOf(r.Key) != op.ValueKind {
+		if op.KindOf(r.Key) != op.ValueKind {
 			continue
 		}
-		bytes[i] += lru.Cost(len(r.Key), len(r.Value))
+		bytes := lru.Cost(len(r.Key), len(r.Value))
 		if id, paged := op.PagedID(r.Value); paged && r.Tree {
-			bytes[i] += pages[id]
+			bytes += pages[id]
 		}
+		demand.AddToQuota(slot, r.Key, bytes)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -71,11 +72,11 @@ func (s *Summary) measureValues(_ uint16, records []op.Adopted) error {
 // ChosenSettings returns the backup's settings that differ from their defaults.
 func (s *Summary) ChosenSettings() []placement.Setting { return chosenSettings(s.Settings) }
 
-// BytesByGroup adds up the bytes of slots for the groups that own them.
-func BytesByGroup(m placement.Map, slots []int64) map[uint64]int64 {
-	groups := map[uint64]int64{}
-	for slot, size := range slots {
-		groups[m.GroupOf(uint16(slot))] += size
+// Demand returns the bytes that the groups of a cluster would get.
+func (s *Summary) Demand(m placement.Map) *transfer.Demand {
+	demand := transfer.NewDemand(m)
+	for slot, size := range s.Slots {
+		demand.AddToGroup(uint16(slot), size)
 	}
-	return groups
+	return demand
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -122,7 +122,7 @@ func (w *redisWriter) put(ctx context.Context, key Key, v value) error {
 	}
 	var p rdb.Part
 	switch err := v(p.Join); {
-	case errors.Is(err, dump.ErrChanged) || temporary(err):
+	case errors.Is(err, transfer.ErrChanged) || temporary(err):
 		w.changes.add(key)
 	case err != nil:
 		return err
@@ -148,7 +148,7 @@ func (w *redisWriter) dialect() rdb.Dialect {
 
 func (w *redisWriter) restore(p *rdb.Part) {
 	if w.level < op.Routine {
-		dump.DropImpliedDeadline(p, beat.Milliseconds())
+		transfer.DropImpliedDeadline(p, beat.Milliseconds())
 	}
 	payload := w.dialect().Payload(p)
 	w.batch, w.bytes = append(w.batch, newCommand(p.DB, "RESTORE", p.Key, p.Deadline, payload, "REPLACE", "ABSTTL")), w.bytes+len(payload)

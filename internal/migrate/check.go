@@ -148,7 +148,7 @@ func (c *checker) checkShard(ctx context.Context, s shard) (*Report, error) {
 	c.libraries.add(s.Address, texts)
 	c.policies = append(c.policies, all["maxmemory_policy"])
 	c.flushes += all.number("cmdstat_flushall") + all.number("cmdstat_flushdb")
-	keys := &sample{Report: r, source: source, scope: s.scope, inventory: c.inventory, sizes: c.limits(), limits: operandLimits()}
+	keys := &sample{Report: r, source: source, scope: s.scope, inventory: c.inventory, cluster: c.limits(), limits: operandLimits()}
 	return r, keys.take(ctx, all, c.keys)
 }
 
@@ -182,7 +182,7 @@ func (c *checker) checkTarget(ctx context.Context) error {
 		c.note("the cluster's memory, rules and settings were not checked; --cluster does that")
 		return nil
 	}
-	if err := c.inventory.checkRoom(); err != nil {
+	if err := c.inventory.Check(nil, false); err != nil {
 		c.problem("%v", err)
 	}
 	doomed, err := c.target.planReset(ctx)

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -26,19 +26,13 @@ type Cluster struct {
 	dialed atomic.Int64
 	ahead  int64 // its wall time less the time here, in ms
 
-	mu      sync.Mutex         // is held during a look at the evictions
-	evicted map[replica]uint64 // at the last look
-	looked  time.Time
-}
-
-type replica struct {
-	node  string
-	group uint64
+	evictions *transfer.Evictions
+	evicts    bool // evictions are counted, and end no import
 }
 
 // OpenCluster finds the nodes' ports for Redis clients, unless login has an address. note gets messages for the user, from any goroutine.
 func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func(string)) (*Cluster, error) {
-	c := &Cluster{client: cl, login: login, note: note, evicted: map[replica]uint64{}}
+	c := &Cluster{client: cl, login: login, note: note}
 	nodes, err := cl.Status(ctx)
 	if err == nil {
 		c.placed, err = cl.Map(ctx)
@@ -60,7 +54,7 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 	if login.Address != "" {
 		c.fronts = []string{login.Address}
 	}
-	c.evictionsLocked(nodes)
+	c.evictions = transfer.WatchEvictions(nodes, c.status)
 	err = errors.New("no node has --resp")
 	for range c.fronts {
 		var conn redis.Conn
@@ -120,34 +114,15 @@ func (c *Cluster) checkEmpty(ctx context.Context, advice string) error {
 	})
 }
 
-// laneID names a part of a group's keys. A cluster has at least leastLanes, so that batches overlap even with one group.
-type laneID struct {
-	group uint64
-	part  int
-}
-
-const leastLanes = 4
-
-func (c *Cluster) lanesPerGroup() int { return (leastLanes-1)/len(c.placed.Groups) + 1 }
-
 // laneKeys returns a key in each lane, named after a journal.
-func (c *Cluster) laneKeys(journal string) map[laneID]Key {
-	keys := map[laneID]Key{}
-	for i := 0; len(keys) < len(c.placed.Groups)*c.lanesPerGroup() && i < 20*op.Slots; i++ {
+func (c *Cluster) laneKeys(journal string) map[transfer.Lane]Key {
+	keys := map[transfer.Lane]Key{}
+	for i := 0; len(keys) < transfer.Lanes(&c.placed) && i < 20*op.Slots; i++ {
 		key := Key{journalDB, fmt.Sprint(journal, ":", i)}
-		keys[c.laneOf(key)] = key
+		keys[transfer.LaneOf(&c.placed, []byte(key.native()))] = key
 	}
 	return keys
 }
-
-func (c *Cluster) laneOf(k Key) laneID {
-	slot := c.placed.SlotOf([]byte(k.native()))
-	return laneID{c.placed.GroupOf(slot), int(slot) % c.lanesPerGroup()}
-}
-
-const moreRoom = "give the nodes more memory, or run ringraft cluster config set max-bytes SIZE, and try again"
-
-var errTooSmall = errors.New("the cluster is too small")
 
 func (c *Cluster) maxValue() int { return int(c.placed.Settings.MaxValueBytes) }
 
@@ -159,33 +134,22 @@ func (c *Cluster) currentMap(ctx context.Context) (placed placement.Map, err err
 	return placed, err
 }
 
-// evictionsLocked returns a group that has evicted records since the last call, or 0.
-func (c *Cluster) evictionsLocked(nodes []op.NodeStatus) (group uint64) {
-	for _, n := range nodes {
-		for _, r := range n.Replicas {
-			at := replica{n.Node, r.Group}
-			if before, known := c.evicted[at]; known && r.Evicted > before {
-				group = r.Group
-			}
-			c.evicted[at] = max(c.evicted[at], r.Evicted) // a node that restarts counts those in its log again
-		}
-	}
-	return group
-}
-
-// checkEvictions fails if a full group has dropped keys, which no reply shows. It does nothing within pause after the last look.
-func (c *Cluster) checkEvictions(ctx context.Context, pause time.Duration) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.looked) < pause {
-		return nil
-	}
-	return retry(ctx, func() error {
-		nodes, err := c.client.Status(ctx)
-		c.looked = time.Now()
-		if group := c.evictionsLocked(nodes); group != 0 {
-			return &divergedError{fmt.Errorf("%w: group %d is full, and has evicted keys; %s", errTooSmall, group, moreRoom)}
-		}
+func (c *Cluster) status(ctx context.Context) (nodes []op.NodeStatus, err error) {
+	err = retry(ctx, func() (err error) {
+		nodes, err = c.client.Status(ctx)
 		return err
 	})
+	return nodes, err
+}
+
+// checkEvictions fails if a full group has dropped keys. It asks no node within pause after the last look.
+func (c *Cluster) checkEvictions(ctx context.Context, pause time.Duration) error {
+	if c.evicts {
+		return nil
+	}
+	evicted, err := c.evictions.Count(ctx, pause)
+	if evicted != nil {
+		return &divergedError{fmt.Errorf("%w; %s", evicted, transfer.RoomAdvice(c.placed))}
+	}
+	return err
 }

@@ -15,6 +15,12 @@ import (
 // maxUnit is how many bytes a command may have, as at a node.
 const maxUnit = 128 << 20
 
+// A batch is full with batchCommands or batchBytes.
+const (
+	batchCommands = 2000
+	batchBytes    = 1 << 20
+)
+
 // batch is whole commands, and whole transactions of up to maxUnit bytes.
 type batch struct {
 	commands []command

@@ -188,7 +188,7 @@ func (co *coordinator) checkInventories(ctx context.Context) error {
 			sum.merge(s.inventory)
 		}
 	}
-	return sum.check(ctx)
+	return sum.check(ctx, false)
 }
 
 // storeProgress writes the shards' common state to the main journal, and handles a finish request.

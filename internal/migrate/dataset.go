@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer"
 )
 
 // dataset visits the parts of all keys and libraries.
@@ -20,6 +21,16 @@ func (parts dataset) filter(ctx context.Context, keep func(*rdb.Part) bool) data
 			return visit(p)
 		})
 	}
+}
+
+// keys is the dataset without its libraries.
+func (parts dataset) keys(visit func(transfer.Key) error) error {
+	return parts(func(p *rdb.Part) error {
+		if p.Type == rdb.Library {
+			return nil
+		}
+		return visit(transfer.Key{Part: p})
+	})
 }
 
 // dumpReader reads a dump once.
@@ -45,10 +56,14 @@ func (j *journal) loadDump(ctx context.Context, in *bufio.Reader, prepare func(*
 	if err := j.loadDataset(ctx, j.scope.mapParts(dump.parts).filter(ctx, prepare)); err != nil {
 		return 0, err
 	}
-	for _, what := range dump.Omitted {
-		j.cluster.note("left out: " + what)
-	}
+	j.cluster.noteOmitted(dump.Summary)
 	return dump.StreamDB, nil
+}
+
+func (c *Cluster) noteOmitted(s rdb.Summary) {
+	for _, what := range s.Omitted {
+		c.note("left out: " + what)
+	}
 }
 
 // dataset reads the keyspace anew for each call.

@@ -2,7 +2,8 @@
 //
 // Invariants:
 //
-//   - Each batch of writes to the cluster commits together with a record of its progress. So it happens exactly once.
+//   - Each batch of commands commits together with a record of its progress. So it happens exactly once.
+//   - A loader writes only as long as no other process has claimed its journal.
 //   - Each key belongs to one source or shard, and only its stream changes or deletes it.
 //   - While commands are replayed, no key expires in the cluster: a later command may extend it.
 //   - Whatever cannot be stored ends the work with an error that names the key or the offset.

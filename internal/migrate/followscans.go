@@ -132,7 +132,7 @@ func (l *loader) replace(ctx context.Context, key Key, v value) error {
 	if err := v(func(p *rdb.Part) error { found = true; return l.store(ctx, p) }); err != nil || found {
 		return err
 	}
-	return l.add(ctx, newCommand(key.DB, "DEL", key.Name))
+	return l.delete(ctx, key)
 }
 
 // notifications turns the keyspace events of a server into changes.

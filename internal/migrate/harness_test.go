@@ -1,6 +1,8 @@
 package migrate
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
@@ -238,6 +240,9 @@ func dumpOf(parts ...*rdb.Part) string {
 	file := []byte("REDIS0010")
 	for _, p := range parts {
 		payload := rdb.Plain.Payload(p)
+		if p.Deadline != 0 {
+			file = binary.LittleEndian.AppendUint64(append(file, 0xfc), uint64(p.Deadline))
+		}
 		file = append(file, payload[0])
 		if p.Type != rdb.Library {
 			file = append(append(file, byte(len(p.Key))), p.Key...)
@@ -250,7 +255,7 @@ func dumpOf(parts ...*rdb.Part) string {
 // stringParts returns n keys of 100 kB.
 func stringParts(prefix string, n int) (parts []*rdb.Part) {
 	for i := range n {
-		parts = append(parts, &rdb.Part{Type: rdb.String, Key: fmt.Append(nil, prefix, i), Value: make([]byte, 100_000)})
+		parts = append(parts, &rdb.Part{Type: rdb.String, Key: fmt.Append(nil, prefix, i), Value: bytes.Repeat([]byte("v"), 100_000)})
 	}
 	return parts
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -25,6 +27,10 @@ type Import struct {
 
 	Replace bool // delete the cluster's keys first
 	Merge   bool // keep them, unless the files have the same
+	// Evict lets the cluster evict keys, unless it is nil. It is called after commands were replayed, because these need all their keys.
+	Evict func(context.Context) error
+	// Disposable says that the caller discards the cluster's keys after a failure. Then a dump is checked only while it is stored.
+	Disposable bool
 	// Progress returns who gets the bytes that a phase reads.
 	Progress func(phase string) io.Writer
 
@@ -36,6 +42,7 @@ type Imported struct {
 	Keys     int64 `json:"stored"`  // of the dump
 	Expired  int64 `json:"expired"` // keys of the dump that were past their deadline
 	Commands int64 `json:"commands"`
+	Evicted  int64 `json:"evicted,omitempty"` // by the cluster, meanwhile
 }
 
 // importing is a run of an Import.
@@ -44,6 +51,7 @@ type importing struct {
 	Imported
 	journal     *journal
 	fingerprint string
+	replayed    replayedKeys
 	holds       bool     // commands follow the dump
 	inherits    bool     // an unfinished import has left held deadlines
 	doomed      deletion // by Replace
@@ -62,6 +70,7 @@ func (im Import) Run(ctx context.Context, c *Cluster) (Imported, error) {
 		im.Paths = []string{path}
 	}
 	run := &importing{Import: im, journal: c.journal(journalName)}
+	run.journal.merges = im.Merge
 	defer run.journal.close()
 	err := run.run(ctx, c)
 	if err != nil && !run.begun && !im.rehearsing {
@@ -74,6 +83,9 @@ func (im *importing) run(ctx context.Context, c *Cluster) (err error) {
 	if im.Stream != nil {
 		im.inspectHead()
 		return im.apply(ctx, c, im.store)
+	}
+	if im.Disposable {
+		return im.runDisposable(ctx, c)
 	}
 	if im.Replace {
 		if im.doomed, err = c.planReplace(ctx); err != nil {
@@ -91,6 +103,19 @@ func (im *importing) run(ctx context.Context, c *Cluster) (err error) {
 		return err
 	}
 	return im.apply(ctx, c, im.store)
+}
+
+// runDisposable builds no pages for an estimate, unless the files turn out not to fit.
+func (im *importing) runDisposable(ctx context.Context, c *Cluster) error {
+	if err := im.inspectFiles(ctx)(func(*rdb.Part) error { return nil }); err != nil {
+		return err
+	}
+	err := im.apply(ctx, c, im.store)
+	if !errors.Is(err, transfer.ErrTooSmall) {
+		return err
+	}
+	inv := c.newInventory()
+	return cmp.Or(inv.addAll(ctx, im.inspectFiles(ctx)), inv.check(ctx, im.Evict != nil), err)
 }
 
 // runRehearsed imports the keys that the files make in an empty cluster.
@@ -115,10 +140,16 @@ func (im *importing) runRehearsed(ctx context.Context, c *Cluster) error {
 	}
 	im.holds = false
 	im.fingerprint += ", rehearsed" // its commands must not be resumed on top of their result
-	return im.apply(ctx, c, func(ctx context.Context) error { return im.journal.loadDataset(ctx, parts) })
+	return im.apply(ctx, c, func(ctx context.Context) error {
+		if err := im.endReplay(ctx); err != nil {
+			return err
+		}
+		return im.journal.loadDataset(ctx, parts)
+	})
 }
 
 func (im *importing) inspectHead() {
+	im.replayed.all = true // the commands are not known yet
 	marked := func(field string) bool { return bytes.Contains(im.Head, []byte(field+"\xc0\x01")) }
 	im.holds = !rdb.IsFile(im.Head) || marked("aof-preamble") || marked("aof-base")
 	im.fingerprint = rand.Text() // other commands can begin alike, so they cannot be resumed
@@ -127,9 +158,12 @@ func (im *importing) inspectHead() {
 	}
 }
 
-// inspectFiles returns the unexpired keys of the dump. Reading them also checks the names of the commands, and sets holds and fingerprint.
+// inspectFiles returns the unexpired keys of the dump. Reading them also checks the names of the commands, and sets holds, replayed
+// and fingerprint.
 func (im *importing) inspectFiles(ctx context.Context) dataset {
 	supported := supportedCommands()
+	now := im.journal.cluster.now()
+	limits := im.journal.cluster.placed.Limits()
 	var all dataset = func(visit rdb.Visitor) error {
 		hash := xxhash.New()
 		files := &fileVisitor{
@@ -138,9 +172,13 @@ func (im *importing) inspectFiles(ctx context.Context) dataset {
 			commands: func(b batch) error {
 				for _, c := range b.commands {
 					im.holds = true
+					if _, overwrites := c.overwrite(now, limits); overwrites {
+						continue
+					}
 					if !supported[c.name()] {
 						return fmt.Errorf("the cluster lacks the command %v; docs/redis.md lists its commands", c)
 					}
+					im.replayed.add(c)
 				}
 				return ctx.Err()
 			},
@@ -149,22 +187,16 @@ func (im *importing) inspectFiles(ctx context.Context) dataset {
 		im.fingerprint = fmt.Sprint(hash.Sum64())
 		return err
 	}
-	now := im.journal.cluster.now()
 	return all.filter(ctx, func(p *rdb.Part) bool { return p.Deadline == 0 || p.Deadline > now })
 }
 
 // checkFit checks the inventory of parts. A merge reads them again if it fits only by overwriting keys.
 func (im *importing) checkFit(ctx context.Context, inv *inventory, parts dataset) error {
-	if err := inv.check(ctx); err != nil || !im.Merge {
+	mayEvict := im.Evict != nil
+	if err := inv.check(ctx, mayEvict); err != nil || !im.Merge || mayEvict {
 		return err
 	}
-	if err := inv.addStored(ctx); err != nil || inv.checkRoom() == nil {
-		return err
-	}
-	if err := inv.subtractOverwritten(ctx, parts); err != nil {
-		return err
-	}
-	return inv.checkRoom()
+	return inv.CheckMerge(ctx, inv.cluster.client, parts.keys)
 }
 
 // apply changes the cluster: it calls store while the journal says that an import is under way.
@@ -175,13 +207,15 @@ func (im *importing) apply(ctx context.Context, c *Cluster, store func(context.C
 		return err
 	}
 	im.begun = true
-	err := store(ctx)
-	if err == nil && (im.holds || im.inherits) {
-		c.note("the files are read; setting the keys' expiry times")
-		err = cmp.Or(j.release(ctx), c.checkEvictions(ctx, 0))
-	}
-	if err != nil {
+	if err := store(ctx); err != nil {
 		return j.noteFailure(ctx, err)
+	}
+	evicted, err := c.evictions.Count(ctx, 0)
+	if err != nil {
+		return err
+	}
+	if evicted != nil {
+		im.Evicted = evicted.Keys
 	}
 	if im.Keys > 0 && c.placed.Settings.Policy() == rule.StringsLRU && !im.rehearsing {
 		c.note("a dump has no maxmemory-policy, and the cluster's default evicts strings even without a TTL; set that of your Redis with CONFIG SET")
@@ -210,41 +244,4 @@ func (im *importing) claim(ctx context.Context, c *Cluster) error {
 		}
 		return c.checkEmpty(ctx, "add --merge to keep its keys, or --replace to delete them")
 	})
-}
-
-func (im *importing) store(ctx context.Context) (err error) {
-	j := im.journal
-	v := &fileVisitor{
-		bytes: im.Progress("importing"),
-		dump:  func(in *bufio.Reader) error { return im.storeDump(ctx, in) },
-		commands: func(b batch) error {
-			j.Phase, im.holds, im.Commands = replaying, true, im.Commands+int64(len(b.commands))
-			return j.replay(ctx, b)
-		},
-	}
-	if im.Stream != nil {
-		err = v.read(im.Stream)
-	} else {
-		err = v.readAll(im.Paths)
-	}
-	return err
-}
-
-func (im *importing) storeDump(ctx context.Context, in *bufio.Reader) error {
-	now := im.journal.cluster.now()
-	_, err := im.journal.loadDump(ctx, in, func(p *rdb.Part) bool {
-		if im.holds {
-			im.journal.holdPart(p)
-		}
-		expired := p.Deadline != 0 && p.Deadline <= now
-		switch {
-		case p.From > 0 || p.Type == rdb.Library:
-		case expired:
-			im.Expired++
-		default:
-			im.Keys++
-		}
-		return !expired && im.journal.Phase == copying
-	})
-	return err
 }

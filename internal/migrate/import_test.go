@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -28,7 +29,7 @@ func TestInputThatCannotLoadDeletesNothing(t *testing.T) {
 		"WRONGTYPE":                  encode("SET a 1", "LPOP a"),
 		"syntax error":               encode("SET a 1", "SET b 1 NEWOPTION"),
 		"DB index":                   encode("SET a 1", "SELECT 16", "SET b 1"),
-		"would get about 2.9 MiB":    encode("SETRANGE a 3000000 x"),
+		"would get about 2.9 MiB":    encode("APPEND a " + strings.Repeat("x", 3_000_000)),
 		"would get about 2.4 MiB":    dumpOf(stringParts("{tag}", 25)...),
 		`the quota of "{quota}"`:     dumpOf(stringParts("{quota}", 11)...),
 		"reserves its prefix":        dumpOf(stringParts(string(op.AttachedKey(1, op.QueueKind, nil)), 1)...),
@@ -161,7 +162,7 @@ func TestEstimateCoversTheStoredSize(t *testing.T) {
 			c.do("RESTORE", p.Key, 0, payload)
 			var estimate int64
 			mustSucceed(t, rdb.ReadPayload(payload, rdb.Part{Key: p.Key}, func(part *rdb.Part) error {
-				estimate += cost(part)
+				estimate += new(transfer.Builder).Cost(transfer.Key{Part: part})
 				return nil
 			}))
 			if size := stored() - before; estimate < size || estimate > size*5/4 {
@@ -211,4 +212,44 @@ func TestLongMembersAreImportedAndUpdated(t *testing.T) {
 	c.want("0", "ZADD", "zset", 2, long)
 	c.want("0", "HSET", "hash", long, 2)
 	c.want("1", "XGROUP", "CREATECONSUMER", "stream", long, long)
+}
+
+func TestOnlyKeysThatCommandsUseAreReplayed(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	past := int64(1_700_000_000_000)
+	dump := dumpOf(
+		&rdb.Part{Type: rdb.String, Key: []byte("extended"), Value: []byte("1"), Deadline: past},
+		&rdb.Part{Type: rdb.String, Key: []byte("expired"), Value: []byte("1"), Deadline: past},
+		&rdb.Part{Type: rdb.Set, Key: []byte("deleted"), Elements: []rdb.Element{{Name: []byte("m")}}},
+		&rdb.Part{Type: rdb.Set, Key: []byte("overwritten"), Elements: []rdb.Element{{Name: []byte("m")}}},
+	)
+	mustSucceed(t, c.load(Import{}, dump+encode(
+		"PERSIST extended", "DEL deleted", "SET overwritten 1", "SET overwritten 2 PXAT 3150000000000", "SET ended 1", "SET ended 2 EXAT 1700000000",
+		"SET source 1 EXAT 1700000000", "RENAME source target", "PERSIST target", "SET source 2",
+		"SELECT 1", "SET moved 1", "MOVE moved 0",
+	)))
+	c.want("1", "GET", "extended")
+	c.want("2", "GET", "overwritten")
+	c.want("3150000000", "EXPIRETIME", "overwritten")
+	c.want("1", "GET", "target")
+	c.want("2", "GET", "source")
+	c.want("1", "GET", "moved")
+	c.want("0", "EXISTS", "expired", "deleted", "ended")
+}
+
+func TestALoaderStopsAfterATakeover(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	old, err := c.open().journal(journalName).newLoader(t.Context())
+	mustSucceed(t, err)
+	defer old.close()
+	next, err := c.open().journal(journalName).newLoader(t.Context())
+	mustSucceed(t, err)
+	defer next.close()
+	mustSucceed(t, old.store(t.Context(), &rdb.Part{Type: rdb.String, Key: []byte("late")}))
+	if err := old.flush(t.Context()); err != errTakenOver {
+		t.Errorf("got %v, want %v", err, errTakenOver)
+	}
+	c.want("0", "EXISTS", "late")
 }

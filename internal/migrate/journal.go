@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -83,6 +84,7 @@ type journal struct {
 	name     string
 	scope    scope // of the commands and dumps that it stores
 	stored   progress
+	merges   bool // its loaders overwrite keys of the cluster
 	finish   bool // somebody asks for the end, see Finish
 }
 
@@ -229,7 +231,7 @@ func (j *journal) exec(conn redis.Conn, queued []command) error {
 		return nil
 	case redis.Error:
 		if strings.HasPrefix(string(result), "OOM") {
-			return &refusedError{fmt.Errorf("%w: it has no room for %v; %s", errTooSmall, queued[1], moreRoom)}
+			return &refusedError{fmt.Errorf("%w: it has no room for %v; %s", transfer.ErrTooSmall, queued[1], transfer.RoomAdvice(j.cluster.placed))}
 		}
 		return &refusedError{fmt.Errorf("the cluster refuses %v: %w", queued[1], result)}
 	}

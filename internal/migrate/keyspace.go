@@ -14,8 +14,8 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/database"
-	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -174,7 +174,7 @@ func (k *keyspace) valueOf(ctx context.Context, key Key, clock, ttl, dumped any)
 		case refusal == nil:
 			err = rdb.ReadPayload(payload, head, visit)
 		case k.cluster != nil: // it is too large for DUMP
-			err = dump.Remote(ctx, k.cluster.client, key.native()).Read(head, visit)
+			err = transfer.ReadRemote(ctx, k.cluster.client, key.native(), head, visit)
 		default:
 			err = fmt.Errorf("DUMP: %w", refusal)
 		}

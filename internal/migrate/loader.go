@@ -3,122 +3,118 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/op"
 )
 
-// This file stores keys by RESTORE. Each group gets its own batches, so they need no two-phase commit.
+// lookEvery is after how many parts a loader may look for evictions.
+const lookEvery = 256
 
-const (
-	// A batch is full with batchCommands or batchBytes.
-	batchCommands = 2000
-	batchBytes    = 1 << 20
-	// loaderBytes is how many bytes may wait or be on their way, unless one part has more.
-	loaderBytes = 24 << 20
-)
-
-// loader stores parts. Only one goroutine may use it.
+// loader stores the parts of a dataset under a journal. Only one goroutine may use it.
 type loader struct {
+	keys    *transfer.Loader
 	cluster *Cluster
-	lanes   map[laneID]*lane
+	limits  op.Limits
 	link    link // for functions
-	bytes   int  // in all lanes
-}
-
-// lane has the batches for some keys of a group: one that grows, and at most one on its way.
-type lane struct {
-	*journal
-	batch       []command
-	bytes, sent int
-	outcome     chan error // nil: nothing is on its way
+	parts   int
 }
 
 // newLoader shuts out the batches of the journal's earlier loader.
 func (j *journal) newLoader(ctx context.Context) (*loader, error) {
 	c := j.cluster
-	l := &loader{cluster: c, lanes: map[laneID]*lane{}, link: link{dial: c.dial}}
-	for id, key := range c.laneKeys(j.name) {
-		l.lanes[id] = &lane{journal: c.journal(key.Name)}
-		if err := l.lanes[id].claim(ctx, func() error { return nil }); err != nil {
-			l.close()
+	cfg := transfer.LoaderConfig{Cluster: c.client, Map: c.placed, Patience: patience, WallNow: c.now, Images: !j.merges}
+	if !c.evicts { // a fence could be evicted
+		var err error
+		cfg.Fences, err = c.claimLanes(ctx, j.name)
+		if err != nil {
 			return nil, err
 		}
 	}
-	return l, nil
+	return &loader{keys: transfer.NewLoader(cfg), cluster: c, limits: c.placed.Limits(), link: link{dial: c.dial}}, nil
+}
+
+// claimLanes writes a journal's key in each lane, and returns for each group the condition that nobody else has written it since.
+// Release 1.2 has a journal in each of these keys, and stops at another owner.
+func (c *Cluster) claimLanes(ctx context.Context, journal string) (map[uint64]op.Compare, error) {
+	fences := map[uint64]op.Compare{}
+	for lane, key := range c.laneKeys(journal) {
+		name := []byte(key.native())
+		err := retry(ctx, func() error {
+			text, _ := json.Marshal(progress{Owner: rand.Text()}) // strings and numbers
+			claim := op.Element{Key: name, Name: []byte("hset"), Args: [][]byte{[]byte("progress"), text}}
+			res, err := c.client.Ask(ctx, claim, client.Local)
+			fences[lane.Group] = op.Compare{Key: name, Cond: op.Cond{Kind: op.CondVersion, Version: res.Version}}
+			return err
+		})
+		if err != nil {
+			return nil, c.explain(fmt.Errorf("storing the progress: %w", err))
+		}
+	}
+	return fences, nil
+}
+
+// explain turns the error of a load into one of a migration.
+func (c *Cluster) explain(err error) error {
+	switch {
+	case errors.Is(err, transfer.ErrFenced):
+		return errTakenOver
+	case errors.Is(err, op.ErrOutOfMemory):
+		return fmt.Errorf("%w: %w; %s", transfer.ErrTooSmall, err, transfer.RoomAdvice(c.placed))
+	}
+	return err
 }
 
 func (l *loader) close() {
-	for _, lane := range l.lanes {
-		_ = l.await(lane) // flush reports it
-		lane.close()
-	}
+	_ = l.keys.Close() // flush reports it
 	l.link.close()
 }
 
 func (l *loader) store(ctx context.Context, p *rdb.Part) error {
-	switch err := checkPart(p, l.cluster.placed.Limits()); {
-	case err != nil:
-		return err
+	switch {
 	case p.Type == rdb.Library:
 		if _, err := l.link.do(ctx, 0, "FUNCTION", "LOAD", "REPLACE", p.Value); err != nil {
 			return fmt.Errorf("the library %.60q: %w", p.Value, err)
 		}
 		return nil
-	case p.Type != rdb.String && p.Len() == 0 && p.State == nil: // Redis drops an empty collection, too
+	case p.Type != rdb.String && p.From == 0 && p.Len() == 0 && p.State == nil: // Redis drops an empty collection, too
 		return nil
 	}
-	mode, deadline := "APPEND", p.Deadline
-	if p.From == 0 {
-		mode = "REPLACE"
-	}
-	if p.More {
-		deadline = 0
-	}
-	return l.add(ctx, newCommand(p.DB, "RESTORE", string(p.Key), deadline, rdb.Redis.Payload(p), "ABSTTL", mode))
-}
-
-// add queues a command on one key.
-func (l *loader) add(ctx context.Context, c command) error {
-	lane, size := l.lanes[l.cluster.laneOf(Key{c.db, string(c.args[1])})], c.size()
-	lane.batch, lane.bytes, l.bytes = append(lane.batch, c), lane.bytes+size, l.bytes+size
-	switch {
-	case l.bytes > loaderBytes:
-		return l.flush(ctx)
-	case len(lane.batch) < batchCommands && lane.bytes < batchBytes:
-		return nil
-	}
-	return cmp.Or(l.send(ctx, lane), l.cluster.checkEvictions(ctx, time.Second))
-}
-
-func (l *loader) await(lane *lane) (err error) {
-	if lane.outcome != nil {
-		err, lane.outcome, l.bytes = <-lane.outcome, nil, l.bytes-lane.sent
-	}
-	return err
-}
-
-func (l *loader) send(ctx context.Context, lane *lane) error {
-	if err := l.await(lane); err != nil || len(lane.batch) == 0 {
+	k := transfer.Key{Part: p}
+	if err := transfer.Check(k, l.limits); err != nil {
 		return err
 	}
-	batch, outcome := lane.batch, make(chan error, 1)
-	lane.batch, lane.bytes, lane.sent, lane.outcome = nil, 0, lane.bytes, outcome
-	go func() { outcome <- lane.commitDivisible(ctx, batch) }()
-	return nil
+	if err := l.keys.Add(ctx, k, 0); err != nil {
+		return l.cluster.explain(err)
+	}
+	l.parts++
+	if l.parts%lookEvery != 0 {
+		return nil
+	}
+	return l.cluster.checkEvictions(ctx, time.Second)
+}
+
+func (l *loader) delete(ctx context.Context, key Key) error {
+	return l.cluster.explain(l.keys.Delete(ctx, []byte(key.native())))
 }
 
 // flush returns when all is stored.
 func (l *loader) flush(ctx context.Context) error {
-	for range 2 { // the second round only waits
-		for _, lane := range l.lanes {
-			if err := l.send(ctx, lane); err != nil {
-				return err
-			}
-		}
+	if err := l.keys.Flush(ctx); err != nil {
+		return l.cluster.explain(err)
 	}
-	return l.cluster.checkEvictions(ctx, 0)
+	placed, err := l.cluster.currentMap(ctx)
+	if err == nil {
+		l.keys.SetWallOffset(placed.WallOffset)
+	}
+	return cmp.Or(err, l.cluster.checkEvictions(ctx, 0))
 }
 
 // loadDataset stores a dataset.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/dump"
+	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/rdb"
 )
 
@@ -16,7 +16,7 @@ func TestAStringInPagesIsExportedWhole(t *testing.T) {
 	saved, err := c.client.Save(t.Context())
 	mustSucceed(t, err)
 	var file strings.Builder
-	_, err = dump.Export(t.Context(), c.client, saved, "", rdb.NewWriter(&file, rdb.Redis))
+	_, err = backup.Export{Client: c.client, Saved: saved}.WriteDump(t.Context(), rdb.NewWriter(&file, rdb.Redis))
 	mustSucceed(t, err)
 	c.do("DEL", "k")
 	mustSucceed(t, c.load(Import{}, file.String()))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -74,9 +75,9 @@ func (r *rehearsal) connect(ctx context.Context, login Server, note func(string)
 func (r *rehearsal) run(ctx context.Context, im Import) (Imported, error) {
 	progress := func(string) io.Writer { return im.Progress("rehearsing") }
 	counts, err := Import{Paths: im.Paths, Progress: progress, rehearsing: true}.Run(ctx, r.Cluster)
-	if errors.Is(err, errTooSmall) {
+	if errors.Is(err, transfer.ErrTooSmall) {
 		err = fmt.Errorf("the commands are rehearsed in this machine's memory, and make more than %s of data; import a dump instead, or use an empty cluster",
-			mebibytes(r.room))
+			transfer.FormatBytes(r.room))
 	}
 	return counts, err
 }

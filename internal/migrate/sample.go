@@ -12,7 +12,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/datatype"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -24,7 +26,8 @@ type sample struct {
 	source       *keyspace // with the server's own database numbers
 	scope        scope
 	inventory    *inventory // nil without a cluster
-	sizes        op.Limits
+	cluster      op.Limits
+	builder      transfer.Builder
 	read         int64 // keys
 	theirs, ours int64 // their bytes
 	limits       []operandLimit
@@ -107,8 +110,8 @@ func (s *sample) add(ctx context.Context, keys []Key) error {
 			small = append(small, key)
 		case kind == string(rdb.String):
 			s.ours += size
-			if size > int64(s.sizes.MaxString()) {
-				s.problem("%v has about %d MiB, and the limit for a string is %d MiB", key, size>>20, s.sizes.MaxString()>>20)
+			if size > int64(s.cluster.MaxString()) {
+				s.problem("%v has about %d MiB, and the limit for a string is %d MiB", key, size>>20, s.cluster.MaxString()>>20)
 			}
 		default:
 			s.checkValue(key, s.source.pagedValue(ctx, key, rdb.Type(kind)))
@@ -131,7 +134,7 @@ func (s *sample) count(key Key, kind string, size int64) bool {
 	s.read++
 	s.theirs += size
 	s.Sampled[kind]++
-	if slices.Contains([]rdb.Type{rdb.String, rdb.List, rdb.Set, rdb.Sorted, rdb.Hash, rdb.Stream}, rdb.Type(kind)) {
+	if datatype.ByName(kind).Known() {
 		return true
 	}
 	if s.Sampled[kind] == 1 {
@@ -146,13 +149,15 @@ func (s *sample) checkValue(key Key, v value) {
 	var kind rdb.Type
 	var bytes, elements int64
 	err := s.scope.mapParts(dataset(v))(func(p *rdb.Part) error {
-		refusal = cmp.Or(refusal, checkPart(p, s.sizes))
-		s.ours += cost(p)
+		k := transfer.Key{Part: p}
+		refusal = cmp.Or(refusal, transfer.Check(k, s.cluster))
+		cost := s.builder.Cost(k)
+		s.ours += cost
 		kind = p.Type
 		bytes += int64(p.Size() + p.Len())
 		elements += int64(p.Len())
 		if s.inventory != nil {
-			s.inventory.add(p)
+			s.inventory.Add(k.Name(), cost)
 		}
 		return nil
 	})

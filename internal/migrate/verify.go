@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/transfer"
 )
 
 // While writes go on, one side lags. So a key that differs is only a suspect. It is equal once both sides have shown the same value, and
@@ -92,7 +92,7 @@ func (v *verifier) compareKeys(ctx context.Context, progress func(keys int)) err
 func (k *keyspace) fingerprints(ctx context.Context, keys []Key, held bool) (all []fingerprint, err error) {
 	err = k.read(ctx, keys, func(_ Key, v value) error {
 		f, err := fingerprintOf(v, held, time.Now().UnixMilli())
-		if all = append(all, f); errors.Is(err, dump.ErrChanged) { // it becomes a suspect
+		if all = append(all, f); errors.Is(err, transfer.ErrChanged) { // it becomes a suspect
 			return nil
 		}
 		return err

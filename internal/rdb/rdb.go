@@ -139,7 +139,11 @@ func (p *Part) Join(next *Part) error {
 		*p = *next
 		return nil
 	}
-	p.Elements, p.Entries, p.State, p.More = append(p.Elements, next.Elements...), append(p.Entries, next.Entries...), next.State, next.More
+	p.Elements = append(p.Elements, next.Elements...)
+	p.Entries = append(p.Entries, next.Entries...)
+	p.State = next.State
+	p.Deadline = next.Deadline
+	p.More = next.More
 	return nil
 }
 

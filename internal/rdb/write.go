@@ -3,6 +3,7 @@ package rdb
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -43,7 +44,16 @@ func (d Dialect) typeOf(p *Part) byte {
 	return typeHashExpiring
 }
 
-// Payload returns what DUMP returns for a part, or FUNCTION DUMP for libraries. It has the lowest version that fits, from 9 on.
+// CheckType fails for a type that dumps do not have.
+func CheckType(t Type) error {
+	if !slices.Contains([]Type{String, List, Set, Sorted, Hash, Stream, Library}, t) {
+		return fmt.Errorf("the format of Redis has no type %s", t)
+	}
+	return nil
+}
+
+// Payload returns what DUMP returns for a part, or FUNCTION DUMP for libraries. It has the lowest version that fits, from 9 on. The types must
+// have passed [CheckType].
 func (d Dialect) Payload(parts ...*Part) (b []byte) {
 	version := uint16(10)
 	for _, p := range parts {
@@ -128,6 +138,9 @@ func NewWriter(to io.Writer, d Dialect) *Writer {
 
 // Write adds a whole key, or a library. Databases may come in any order.
 func (w *Writer) Write(p *Part) error {
+	if err := CheckType(p.Type); err != nil {
+		return fmt.Errorf("key %.200q in database %d: %w", p.Key, p.DB, err)
+	}
 	b, code := w.unsent, w.dialect.typeOf(p)
 	if p.DB != w.db {
 		b, w.db = appendLength(append(b, opDatabase), p.DB), p.DB

@@ -15,18 +15,22 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/media"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/strictjson"
 	"github.com/ringraft/ringraft/internal/textfile"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
-// MaxLine bounds a line of an import, in bytes: the largest key and value with every
-// byte escaped as \u00XX, and the field names.
+// MaxLine bounds a line of an import, in bytes: the largest key and value with every byte escaped as \u00XX, and the field names. A
+// collection with longer elements has them in base64.
 const MaxLine = 6*op.MaxPayload + 1<<10
+
+// linePiece is how many bytes a line has of a string that is longer than op.MaxValueLimit.
+const linePiece = 4 << 20
 
 // Record is a line of an import or export:
 // {"key"|"key_base64", "value"|"value_base64", "ttl": "30s", "media_type": "text/html"}.
@@ -35,7 +39,7 @@ type Record struct {
 	Value     []byte
 	TTL       time.Duration // 0: none
 	MediaType string        // "": none is known
-	Part      *rdb.Part     // of a collection, instead of a value
+	Part      *rdb.Part     // of a collection or a long string, instead of a value
 }
 
 type recordLine struct {
@@ -43,7 +47,7 @@ type recordLine struct {
 	document.ValueField
 	TTL       string `json:"ttl,omitempty" form:"a time such as \"30s\" or \"1h30m\""` // as time.Duration writes it
 	MediaType string `json:"media_type,omitempty"`
-	dump.Line
+	Line
 }
 
 // parse returns the record in line. Its errors name the field.
@@ -56,18 +60,22 @@ func parse(line []byte) (Record, error) {
 }
 
 func (l recordLine) record() (Record, error) {
+	const longestKey = op.MaxLongKey + len("@db15:")
 	p := Record{MediaType: l.MediaType}
 	key, invalid := l.KeyBytes()
 	switch {
 	case invalid != nil:
 		return p, invalid
-	case len(key) == 0 || len(key) > op.MaxKey:
-		return p, op.Invalid("key", "has %d bytes; it must have 1 to %d", len(key), op.MaxKey)
+	case len(key) == 0 || len(key) > longestKey:
+		return p, op.Invalid("key", "has %d bytes; it must have 1 to %d", len(key), op.MaxLongKey)
 	}
 	p.Key = string(key)
 	switch {
 	case reflect.ValueOf(l.Line).IsZero():
 		p.Value, invalid = l.ValueBytes()
+	case l.isPieceOfString():
+		p.Part = &rdb.Part{Type: rdb.String, From: int(l.From), More: l.More}
+		p.Part.Value, invalid = l.ValueBytes()
 	case l.Value != nil || l.ValueBase64 != nil || l.MediaType != "":
 		invalid = op.Invalid("value", "is for strings; they have neither type nor elements")
 	default:
@@ -89,14 +97,43 @@ func (l recordLine) record() (Record, error) {
 	return p, err
 }
 
-// Write writes p as a line that parse reads.
-func Write(w io.Writer, p Record) error {
-	l := recordLine{KeyField: document.NewKey([]byte(p.Key)), ValueField: document.NewValue(p.Value), MediaType: p.MediaType}
-	if p.Part != nil {
-		l.ValueField, l.Line = document.ValueField{}, dump.LineOf(p.Part)
+func (l recordLine) isPieceOfString() bool {
+	return l.Type == "" && l.Elements == nil && l.Binary == nil && l.Stream == nil && l.MediaType == "" && l.From >= 0
+}
+
+// AsKey returns the record as the loader takes it.
+func (p Record) AsKey() transfer.Key {
+	part := p.Part
+	if part == nil {
+		part = &rdb.Part{Type: rdb.String, Value: p.Value}
 	}
-	if p.TTL > 0 {
-		l.TTL = p.TTL.String()
+	part.DB, part.Key = database.Split([]byte(p.Key))
+	return transfer.Key{Part: part, TTL: p.TTL, MediaType: p.MediaType}
+}
+
+// Write writes the lines for a key, or a part of one. It uses k.TTL, and no deadline.
+func Write(w io.Writer, k transfer.Key) error {
+	if k.Type != rdb.String || k.From == 0 && !k.More && len(k.Value) <= op.MaxValueLimit {
+		return writeLine(w, k)
+	}
+	for piece := range k.Pieces(linePiece) {
+		if err := writeLine(w, piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func writeLine(w io.Writer, k transfer.Key) error {
+	l := recordLine{KeyField: document.NewKey(k.Name()), MediaType: k.MediaType}
+	if k.Type == rdb.String {
+		l.ValueField = document.NewValue(k.Value)
+		l.Line = Line{From: int64(k.From), More: k.More}
+	} else {
+		l.Line = LineOf(k.Part)
+	}
+	if k.TTL > 0 && !k.More {
+		l.TTL = k.TTL.String()
 	}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)

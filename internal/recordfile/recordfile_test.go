@@ -45,7 +45,7 @@ func TestParsePairRefuses(t *testing.T) {
 		{"two keys", `{"key":"a","key_base64":"YQ==","value":"b"}`, "key: is given twice"},
 		{"two values", `{"key":"a","value":"b","value_base64":"Yg=="}`, "value_base64: is given together with value"},
 		{"empty key", `{"key":"","value":"b"}`, "key: has 0 bytes"},
-		{"long key", `{"key":"` + strings.Repeat("a", 4097) + `","value":"b"}`, "key: has 4097 bytes"},
+		{"long key", `{"key":"` + strings.Repeat("a", 40_000) + `","value":"b"}`, "key: has 40000 bytes"},
 		{"value of another type", `{"key":"a","value":5}`, "value is 5; it must be a string"},
 		{"bad base64", `{"key_base64":"?","value":"b"}`, "base64"},
 		{"unknown field", `{"key":"a","value":"b","tll":"1s"}`, "tll"},
@@ -73,7 +73,7 @@ func TestPairsSurviveWritingAndParsing(t *testing.T) {
 			TTL:   time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "ms")) * time.Millisecond,
 		}
 		var line bytes.Buffer
-		if err := Write(&line, want); err != nil {
+		if err := Write(&line, want.AsKey()); err != nil {
 			t.Fatal(err)
 		}
 		got, err := parse(bytes.TrimSuffix(line.Bytes(), []byte("\n")))
@@ -95,7 +95,7 @@ func FuzzParsePair(f *testing.F) {
 			return
 		}
 		var again bytes.Buffer
-		if err := Write(&again, p); err != nil {
+		if err := Write(&again, p.AsKey()); err != nil {
 			t.Fatal(err)
 		}
 		q, err := parse(bytes.TrimSuffix(again.Bytes(), []byte("\n")))

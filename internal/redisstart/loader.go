@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/migrate"
 	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/internal/transfer"
 )
 
 // loader imports Redis's files once.
@@ -55,7 +56,8 @@ func (l *loader) logUnloaded(why string) {
 
 func (l *loader) isDump() bool { return l.state.Loading == filepath.Join(l.cfg.Dir, l.cfg.Files.Dump) }
 
-func (l *loader) load(ctx context.Context, node startup.Node) error {
+// load calls evict to turn eviction on, unless that is nil.
+func (l *loader) load(ctx context.Context, node startup.Node, evict func(context.Context) error) error {
 	l.cfg.Logger.Info("loading Redis's data", "file", l.state.Loading)
 	if l.repeats {
 		if err := errors.Join(run(ctx, node, "FLUSHALL", "SYNC"), run(ctx, node, "FUNCTION", "FLUSH")); err != nil {
@@ -72,11 +74,15 @@ func (l *loader) load(ctx context.Context, node startup.Node) error {
 	if err != nil {
 		return err
 	}
-	counts, err := l.importFiles(ctx, cluster)
+	counts, err := l.importFiles(ctx, cluster, evict)
 	if err != nil {
 		return withMemoryAdvice(err)
 	}
 	l.cfg.Logger.Info("Redis's data is loaded", "keys", counts.Keys, "expired", counts.Expired, "commands", counts.Commands)
+	if counts.Evicted > 0 {
+		l.cfg.Logger.Warn("not all keys fit, so some were evicted; to keep them all, raise maxmemory or the process's memory (RINGRAFT_MEMORY)",
+			"keys", counts.Evicted)
+	}
 	l.state.Loaded = l.state.Loading
 	l.state.Loading = ""
 	return l.state.save()
@@ -89,12 +95,15 @@ func (l *loader) paths() ([]string, error) {
 	return migrate.FilesAt(l.state.Loading)
 }
 
-func (l *loader) importFiles(ctx context.Context, cluster *migrate.Cluster) (migrate.Imported, error) {
+func (l *loader) importFiles(ctx context.Context, cluster *migrate.Cluster, evict func(context.Context) error) (migrate.Imported, error) {
 	paths, err := l.paths()
 	if err != nil {
 		return migrate.Imported{}, err
 	}
-	job := migrate.Import{Paths: paths, Progress: func(phase string) io.Writer { return newProgressLog(l.cfg.Logger, phase, paths) }}
+	job := migrate.Import{
+		Paths: paths, Evict: evict, Disposable: true,
+		Progress: func(phase string) io.Writer { return newProgressLog(l.cfg.Logger, phase, paths) },
+	}
 	counts, err := job.Run(ctx, cluster)
 	if l.isDump() || !l.cfg.Files.LoadTruncated || !errors.Is(err, io.ErrUnexpectedEOF) {
 		return counts, err
@@ -117,7 +126,7 @@ func (l *loader) importFiles(ctx context.Context, cluster *migrate.Cluster) (mig
 
 // withMemoryAdvice replaces the importer's advice, which needs a running cluster.
 func withMemoryAdvice(err error) error {
-	if !migrate.IsTooSmall(err) {
+	if !errors.Is(err, transfer.ErrTooSmall) {
 		return err
 	}
 	problem, _, _ := strings.Cut(err.Error(), "; ")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/redisconf"
 	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/placement"
 )
 
 const policySetting = "maxmemory-policy"
@@ -56,16 +57,36 @@ func (s *settingSync) due(ctx context.Context, node startup.Node) (map[string]st
 	return due, nil
 }
 
-// applyForLoad turns eviction off, so that a load that does not fit fails. A full cache may count more bytes here than in Redis. So its
-// maxmemory applies only after the load, as in Redis.
+// applyForLoad turns eviction off, because commands need all their keys. A full cache may count more bytes here than in Redis. So its
+// maxmemory applies only together with its policy.
 func (s *settingSync) applyForLoad(ctx context.Context, node startup.Node) error {
 	wanted := s.initial()
-	if strings.HasPrefix(wanted[policySetting], "allkeys-") {
+	if wanted[policySetting] != "noeviction" {
 		wanted["maxmemory"] = redisconf.DefaultSettings()["maxmemory"]
 	}
 	wanted[policySetting] = "noeviction"
 	delete(wanted, "notify-keyspace-events")
 	return setAll(ctx, node, wanted)
+}
+
+// evictionForLoad returns what turns eviction on during a load, or nil under noeviction. Other policies than LRU could choose a key of
+// which only a part is loaded.
+func (s *settingSync) evictionForLoad(node startup.Node) func(context.Context) error {
+	scope, _, evicts := strings.Cut(s.valueOf(policySetting), "-")
+	if !evicts {
+		return nil
+	}
+	wanted := map[string]string{policySetting: scope + "-lru", "maxmemory": s.valueOf("maxmemory")}
+	return func(ctx context.Context) error { return setAll(ctx, node, wanted) }
+}
+
+// warnOfMemory tells if the node's memory allows less than the configuration.
+func (s *settingSync) warnOfMemory(node startup.Node) {
+	m := node.Map()
+	if wanted := m.Settings.MaxMemory; wanted > 0 && wanted < placement.MaxCapacity && m.MaxMemory() < wanted {
+		s.log.Warn("maxmemory does not fit into the process's memory, so this lower limit applies; raise that (RINGRAFT_MEMORY), or lower maxmemory",
+			"bytes", m.MaxMemory())
+	}
 }
 
 func (s *settingSync) apply(ctx context.Context, node startup.Node) error {
@@ -77,6 +98,7 @@ func (s *settingSync) apply(ctx context.Context, node startup.Node) error {
 		return err
 	}
 	s.logOverridden(node, due)
+	s.warnOfMemory(node)
 	mustSave := s.state.New || len(due) > 0
 	s.state.Settings = s.given
 	s.state.New = false

@@ -80,7 +80,7 @@ func (s *Steps) Prepare(ctx context.Context, node startup.Node) error {
 		if err := s.settings.applyForLoad(ctx, node); err != nil {
 			return err
 		}
-		if err := s.loader.load(ctx, node); err != nil {
+		if err := s.loader.load(ctx, node, s.settings.evictionForLoad(node)); err != nil {
 			return fmt.Errorf("the server does not start without Redis's data: %w", err)
 		}
 	}

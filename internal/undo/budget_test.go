@@ -50,7 +50,7 @@ func (c *cluster) expectRefusal(scope Scope, past instant, want string) {
 
 func TestDeletionsMakeRoom(t *testing.T) {
 	for message, limit := range map[string]func(*cluster){
-		"of 1.00 MiB; raise max-bytes": func(c *cluster) { c.configure("max-bytes", "1MiB") },
+		"1.0 MiB; raise max-bytes": func(c *cluster) { c.configure("max-bytes", "1MiB") },
 		`quota of "a:"`: func(c *cluster) {
 			c.must(c.client.SetRule(c.Context(), rule.Rule{Prefix: "a:", MaxBytes: 1 << 20}, false))
 		},

@@ -11,6 +11,8 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/headroom"
+	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -44,7 +46,7 @@ func (p *planner) run(ctx context.Context, past Past) error {
 		return err
 	}
 	for slot := range uint16(op.Slots) { // only slots without past keys still have summaries
-		if err := p.compareSlot(slot, new(pastSlot)); err != nil {
+		if err := p.compareSlot(slot, new(transfer.Slot)); err != nil {
 			return err
 		}
 	}
@@ -94,23 +96,36 @@ func (p *planner) visit(ctx context.Context, slot uint16, records []op.Adopted) 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	past, err := newPastSlot(p.placed.Hash, p.scope, p.at, records)
+	past, err := transfer.NewSlot(transfer.Instant{Hash: p.placed.Hash, Time: p.at}, records, p.scope.covers)
 	if err != nil {
 		return err
 	}
-	p.plan.Native += past.native
-	if len(past.keys) == 0 {
+	p.countNative(records)
+	if len(past.Keys) == 0 {
 		return nil
 	}
 	if p.visited[slot] {
 		return fmt.Errorf("the past state is damaged: two groups have keys of slot %d", slot)
 	}
 	p.visited[slot] = true
-	p.progress(len(past.keys))
+	p.progress(len(past.Keys))
 	return p.compareSlot(slot, past)
 }
 
-func (p *planner) compareSlot(slot uint16, past *pastSlot) error {
+func (p *planner) countNative(records []op.Adopted) {
+	for i := range records {
+		rec := &records[i]
+		kind := op.KindOf(rec.Key)
+		isNative := kind == op.LockKind || kind == op.LimitKind || kind == op.QueueKind
+		if isNative && !isOver(rec.Deadline, p.at) && p.scope.covers(rec.Key[len(op.AttachedKey(0, kind, nil)):]) {
+			p.plan.Native++
+		}
+	}
+}
+
+func isOver(deadline, now int64) bool { return deadline != 0 && deadline <= now }
+
+func (p *planner) compareSlot(slot uint16, past *transfer.Slot) error {
 	if err := p.guard.Reserve(p.live.memoryFor(slot)); err != nil {
 		return fmt.Errorf("comparing the keys of slot %d: %w", slot, err)
 	}
@@ -119,7 +134,7 @@ func (p *planner) compareSlot(slot uint16, past *pastSlot) error {
 		return err
 	}
 	p.plan.schedule.setGroup(p.placed.Slots[slot])
-	for _, key := range past.keys {
+	for _, key := range past.Keys {
 		if isMigrationProgress(key) {
 			continue
 		}
@@ -143,7 +158,7 @@ func isMigrationProgress(key []byte) bool {
 
 // comparison is a key of the past, with the live key that stands for it.
 type comparison struct {
-	past        *pastSlot
+	past        *transfer.Slot
 	key, target []byte
 	rec         op.Record  // to write
 	wanted      op.Summary // of rec at target
@@ -151,7 +166,7 @@ type comparison struct {
 }
 
 // compareKey handles a key of the past. live is zero unless the key exists.
-func (p *planner) compareKey(past *pastSlot, key []byte, live op.Summary, exists bool) error {
+func (p *planner) compareKey(past *transfer.Slot, key []byte, live op.Summary, exists bool) error {
 	c := &comparison{past: past, key: key, target: p.scope.target(key), live: live}
 	c.rec, _ = past.Lookup(key)
 	wasLock := c.rec.Lock
@@ -213,20 +228,44 @@ func (p *planner) mayBeReleased(c *comparison) (bool, error) {
 
 func (p *planner) planWrite(c *comparison, ifAbsent bool) error {
 	if err := p.guard.Reserve(c.wanted.Bytes); err != nil {
-		return fmt.Errorf("%s has %d bytes: %w", describe(c.key), c.wanted.Bytes, err)
+		return fmt.Errorf("%s has %d bytes: %w", transfer.Describe(c.key), c.wanted.Bytes, err)
 	}
 	o := op.Replace{Key: c.key, Image: op.ImageOf(c.past, c.key, c.rec), IfAbsent: ifAbsent}
 	limits := p.placed.Limits()
-	if err := checkSize(c.past, o, limits); err != nil {
+	if err := checkSize(c, o, limits); err != nil {
 		return err
 	}
 	if err := (op.Replace{Key: c.target}).Check(limits); err != nil {
-		return fmt.Errorf("%w: %s cannot go into that database: %v", client.ErrConditionNotMet, describe(c.key), err)
+		return fmt.Errorf("%w: %s cannot go into that database: %v", client.ErrConditionNotMet, transfer.Describe(c.key), err)
 	}
 	o.Key = c.target
 	growth := c.wanted.Bytes - c.live.Bytes
 	when := p.plan.schedule.addWrite(o, op.TypeOf(c.rec), growth)
 	p.budget.add(c.target, when, growth)
+	return nil
+}
+
+// checkSize refuses a key of the past that is too large, however much room its group has.
+func checkSize(c *comparison, o op.Replace, limits op.Limits) error {
+	uploaded := op.Replace{Key: o.Key, Pieces: piecesOf(o.Image)}
+	if err := uploaded.Check(limits); err != nil {
+		return fmt.Errorf("%w: %s has %d bytes, too many for an undo (%v); use ringraft snapshot restore",
+			client.ErrConditionNotMet, transfer.Describe(o.Key), len(o.Image), err)
+	}
+	check := func(k transfer.Key) error { return transfer.Check(k, limits) }
+	var err error
+	switch {
+	case limits.MaxValue == op.MaxValueLimit: // the past cannot have had higher limits
+	case c.wanted.Type == string(rdb.String):
+		end := rdb.Part{Type: rdb.String, From: c.rec.Length()}
+		end.DB, end.Key = database.Split(c.key)
+		err = check(transfer.Key{Part: &end})
+	case len(o.Image) > limits.MaxValue:
+		err = c.past.Read(c.key, check)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", client.ErrConditionNotMet, err)
+	}
 	return nil
 }
 
@@ -253,10 +292,4 @@ func (p *planner) report(action string, c *comparison) {
 		PastBytes: c.wanted.Bytes,
 		LiveBytes: c.live.Bytes,
 	})
-}
-
-// describe names a key in a message.
-func describe(key []byte) string {
-	db, name := database.Split(key)
-	return fmt.Sprintf("key %.200q in database %d", name, db)
 }

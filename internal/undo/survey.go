@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -117,7 +118,7 @@ func (s *survey) take(slot uint16) (map[string]op.Summary, error) {
 		for _, it := range page.Items {
 			summaries[string(it.Key)], err = op.DecodeSummary(it.Value)
 			if err != nil {
-				return nil, fmt.Errorf("the summary of %s: %w", describe(it.Key), err)
+				return nil, fmt.Errorf("the summary of %s: %w", transfer.Describe(it.Key), err)
 			}
 		}
 	}

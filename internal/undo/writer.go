@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -109,7 +110,7 @@ func (w *writer) writeLarge(ctx context.Context, o op.Replace, image extent) err
 	}
 	if err != nil {
 		w.discard(ctx, o)
-		return fmt.Errorf("%s: %w", describe(o.Key), err)
+		return fmt.Errorf("%s: %w", transfer.Describe(o.Key), err)
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/dump"
+	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -62,7 +62,8 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 	mark := (rand.Text() + rand.Text())[:40]
 	c.session.Closing = true
 	c.replies.Add([]byte("$EOF:" + mark + "\r\n"))
-	if _, err := dump.Export(c.ctx, cluster, saved, "", rdb.NewWriter(rawReplies{c.replies}, rdb.Redis)); err != nil {
+	export := backup.Export{Client: cluster, Saved: saved}
+	if _, err := export.WriteDump(c.ctx, rdb.NewWriter(rawReplies{c.replies}, rdb.Redis)); err != nil {
 		c.log.Warn("a dump for redis-cli is incomplete; try again", "err", err)
 		return nil
 	}

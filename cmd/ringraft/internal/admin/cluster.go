@@ -104,11 +104,11 @@ Examples:
   ringraft cluster transfer 2
   ringraft cluster transfer 2 --to n3`,
 		Flags:  console.WithClientFlags(&cli.StringFlag{Name: "to", Usage: "`NODE` that becomes the leader"}),
-		Action: con.Action(1, 1, transfer),
+		Action: con.Action(1, 1, transferLeadership),
 	}
 }
 
-func transfer(ctx context.Context, cmd *console.Invocation, args []string) error {
+func transferLeadership(ctx context.Context, cmd *console.Invocation, args []string) error {
 	group, err := strconv.ParseUint(args[0], 10, 64)
 	if err != nil {
 		return console.Usagef("GROUP is %q; it must be a group's number, see ringraft cluster status", args[0])

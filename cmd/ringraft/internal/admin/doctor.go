@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/archivehealth"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
@@ -146,10 +147,10 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 			switch {
 			case r.Role != "leader" || r.Limit == 0:
 			case r.Protected > r.Limit/100*nearlyFull:
-				add("group %d will soon reject writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), CapacityAdvice(m))
+				add("group %d will soon reject writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), transfer.CapacityAdvice(m))
 			case r.Evicted > 0 && !evicted[r.Group]:
 				evicted[r.Group] = true
-				add("group %d is full and is evicting records: if you need them, %s", r.Group, CapacityAdvice(m))
+				add("group %d is full and is evicting records: if you need them, %s", r.Group, transfer.CapacityAdvice(m))
 			}
 		}
 	}

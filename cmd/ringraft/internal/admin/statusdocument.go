@@ -10,6 +10,7 @@ import (
 	"github.com/schollz/progressbar/v3"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -234,7 +235,7 @@ func newMemoryStatus(m placement.Map, answers []op.NodeStatus) *memoryStatus {
 		evicting = evicting || evicted[g.ID] > 0 && used > limit/100*nearlyFull
 	}
 	if evicting {
-		s.Notes = append(s.Notes, fmt.Sprintf("keys without a TTL are being evicted, %d so far: if you need them, %s", s.Evicted, CapacityAdvice(m)))
+		s.Notes = append(s.Notes, fmt.Sprintf("keys without a TTL are being evicted, %d so far: if you need them, %s", s.Evicted, transfer.CapacityAdvice(m)))
 	} else if s.Evicted > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("keys without a TTL were evicted, %d since the nodes started", s.Evicted))
 	}
@@ -264,24 +265,6 @@ func recordsOn(n op.NodeStatus) (u op.Usage) {
 		u.Limit += r.Limit
 	}
 	return u
-}
-
-// CapacityAdvice says how a cluster gets room for more records.
-func CapacityAdvice(m placement.Map) string {
-	advice := "raise --memory"
-	switch {
-	case !m.Settings.Automatic:
-		return "raise max-bytes"
-	case m.MaxMemory() == m.Settings.MaxMemory:
-		advice = "raise maxmemory"
-	}
-	switch {
-	case len(m.Nodes) < m.WantedCopies() || m.Settings.Unbalanced != 0: // a new node would get copies, or nothing
-		return advice
-	case m.Nodes[0].Zone != "":
-		return advice + ", or add nodes in each zone"
-	}
-	return advice + ", or add nodes"
 }
 
 // overcommitted returns a finding for each node whose memory is too small for a fixed max-bytes.

@@ -11,8 +11,8 @@ import (
 	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -84,7 +84,7 @@ type changeDocument struct {
 	Version  uint64 `json:"version,omitempty"`
 	Deadline int64  `json:"deadline,omitempty"`
 	*document.ValueField
-	dump.Line
+	recordfile.Line
 	*differenceFields
 }
 
@@ -95,7 +95,7 @@ func newChangeDocument(c archive.Change) changeDocument {
 	case c.Content.Type == rdb.String:
 		doc.ValueField = console.NewValue(c.Content.Value)
 	default:
-		doc.Line = dump.LineOf(c.Content)
+		doc.Line = recordfile.LineOf(c.Content)
 	}
 	if c.Content != nil && c.Difference != nil {
 		doc.differenceFields = newDifferenceFields(c.Content.Type, c.Difference)

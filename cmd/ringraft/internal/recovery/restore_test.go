@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -29,7 +30,7 @@ func TestABackupWithoutRoomIsRefused(t *testing.T) {
 	}{
 		{1 << 30, 0, 0, ""},
 		{2 << 30, 0, 0, ""},
-		{3 << 30, 0, 0, "group 1 would get 1.5 GiB, and the setting max-bytes is 1GiB"},
+		{3 << 30, 0, 0, "group 1 would get about 1.5 GiB, and has room for 1.0 GiB; raise max-bytes"},
 		{1 << 30, 1 << 30, 3 << 30, ""},
 		{1 << 30, 1 << 30, 2 << 30, "n1 has 2.0 GiB for records, and needs 3.0 GiB"},
 	} {
@@ -38,7 +39,7 @@ func TestABackupWithoutRoomIsRefused(t *testing.T) {
 			slots[slot] = tt.size / op.Slots
 		}
 		node := op.NodeStatus{Node: "n1", Memory: tt.memory, Replicas: []op.ReplicaStatus{{Group: 1, MemoryUsed: tt.used}, {Group: 2, MemoryUsed: tt.used}}}
-		err := checkCapacity(m, []op.NodeStatus{node}, slots)
+		err := checkCapacity(m, []op.NodeStatus{node}, (&backup.Summary{Slots: slots}).Demand(m))
 		if text := fmt.Sprint(err); tt.want == "" && err != nil || tt.want != "" && (!strings.Contains(text, tt.want) || !errors.Is(err, client.ErrConditionNotMet)) {
 			t.Errorf("case %d: %v, want %q", i, err, tt.want)
 		}

@@ -1,24 +1,17 @@
 package transfer
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/cmd/ringraft/internal/keys"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
-	"github.com/ringraft/ringraft/internal/dump"
-	"github.com/ringraft/ringraft/internal/media"
+	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/rdb"
-	"github.com/ringraft/ringraft/internal/recordfile"
-	"github.com/ringraft/ringraft/op"
 )
 
 func exportCommand(con *console.Console) *cli.Command {
@@ -29,9 +22,12 @@ func exportCommand(con *console.Console) *cli.Command {
 key_base64 and value_base64 replace key and value that are not UTF-8. ttl is missing if
 the record does not expire. media_type is there if HTTP stored the value with one.
 
-Keys that others write during the export may be missing. Protection is not exported.
+An administrator's export shows one instant. With --prefix, --read or --token, and for
+other users, the keys are scanned: those that others write meanwhile may be missing.
+Protection is not exported. The command names what else it leaves out.
 
-A collection has "type" and "elements" instead of a value; docs/migrate.md has the fields.
+A collection has "type" and "elements" instead of a value, and a large key has several
+lines; docs/migrate.md has the fields.
 
 --format rdb writes a point-in-time dump, with functions, that Redis 7 and Valkey load.
 
@@ -75,7 +71,8 @@ func exportDump(ctx context.Context, cmd *console.Invocation, dialect rdb.Dialec
 		return fmt.Errorf("exporting: %w", err)
 	}
 	bar := cmd.NewProgress(-1, "exporting", true)
-	found, err := dump.Export(ctx, cmd.Client, saved, cmd.CLI.String("prefix"), rdb.NewWriter(io.MultiWriter(cmd.Stdout, bar), dialect))
+	export := backup.Export{Client: cmd.Client, Saved: saved, Prefix: cmd.CLI.String("prefix")}
+	found, err := export.WriteDump(ctx, rdb.NewWriter(io.MultiWriter(cmd.Stdout, bar), dialect))
 	if _ = bar.Finish(); err != nil {
 		return err
 	}
@@ -89,68 +86,12 @@ func exportDump(ctx context.Context, cmd *console.Invocation, dialect rdb.Dialec
 	if found.Disputed > 0 && !cmd.CLI.IsSet("for") {
 		cmd.Note("%d streams have a field whose length Redis 8.8 and Valkey 9 encode differently; for them, export again with --for", found.Disputed)
 	}
+	noteNative(cmd, found)
+	return nil
+}
+
+func noteNative(cmd *console.Invocation, found backup.Exported) {
 	if found.Native > 0 {
-		cmd.Note("Ringraft's own locks, queues and outboxes are left out; ringraft snapshot save has them")
+		cmd.Note("%d records of Ringraft's own locks, limits, queues and outboxes are left out; ringraft snapshot save has them", found.Native)
 	}
-	return nil
-}
-
-func exportJSON(ctx context.Context, cmd *console.Invocation) error {
-	bar := cmd.NewProgress(-1, "exporting", false)
-	out := bufio.NewWriterSize(cmd.Stdout, 64<<10)
-	count := 0
-	_, err := keys.EachPage(ctx, cmd, cmd.CLI.String("prefix"), "", 0, func(page []client.Entry) error {
-		types, err := mediaTypes(ctx, cmd.Client, page)
-		if err != nil {
-			return err
-		}
-		for i, e := range page {
-			p := recordfile.Record{Key: e.Key, Value: e.Bytes, TTL: e.TTL}
-			if t := media.Of(types[i].Value.Bytes, e.Bytes); t != media.Bytes {
-				p.MediaType = t
-			}
-			if e.Collection {
-				err = writeCollection(ctx, cmd, out, e)
-			} else {
-				err = recordfile.Write(out, p)
-			}
-			if err != nil {
-				return err
-			}
-			count++
-			_ = bar.Add(1) // a bar that cannot be drawn is no reason to stop
-		}
-		return nil
-	}, client.WithValues())
-	if err != nil {
-		_ = out.Flush() // the first error is the one to report
-		return fmt.Errorf("exporting, after %d records: %w", count, err)
-	}
-	_ = bar.Finish()
-	if err := out.Flush(); err != nil {
-		return err
-	}
-	cmd.Note("%d records", count)
-	return nil
-}
-
-// mediaTypes returns what is kept of the media types of a page.
-func mediaTypes(ctx context.Context, cl *client.Client, page []client.Entry) ([]client.Result, error) {
-	keys := make([]string, len(page))
-	for i, e := range page {
-		keys[i] = string(cl.SlotHash().MediaKey([]byte(e.Key)))
-	}
-	types, err := cl.GetMany(ctx, keys)
-	if !errors.Is(err, op.ErrForbidden) {
-		return types, err
-	}
-	var pairs []string // a user who may not read all keys must name the key, too
-	for i, e := range page {
-		pairs = append(pairs, e.Key, keys[i])
-	}
-	both, err := cl.GetMany(ctx, pairs)
-	for i := range len(both) / 2 {
-		types[i] = both[2*i+1]
-	}
-	return types, err
 }

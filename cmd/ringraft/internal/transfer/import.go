@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -21,7 +20,7 @@ import (
 	"github.com/ringraft/ringraft/internal/migrate"
 	"github.com/ringraft/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/tasks"
-	"github.com/ringraft/ringraft/internal/textfile"
+	"github.com/ringraft/ringraft/internal/transfer"
 )
 
 func importCommand(con *console.Console) *cli.Command {
@@ -47,6 +46,9 @@ If a key appears twice, the last value wins. A line that cannot be stored is rep
 standard error, with its number and the reason. The import continues, and ends with exit
 code 1.
 
+A file that does not fit is refused first. Standard input is stored until a key is evicted.
+With --may-evict, the import continues instead, and counts the evicted keys.
+
 The import ends by printing counts, even if it was interrupted. lines is the number of
 lines, from the start of the file, that are done. To continue, use --skip LINES. Some lines
 after that may be stored twice, which does no harm.
@@ -61,6 +63,7 @@ Examples:
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv for a .csv file, otherwise jsonl"},
 			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
 			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored"},
+			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cluster evict keys, by its policy"},
 			console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
 			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "ignore CSV columns that are not record fields"},
 		),
@@ -68,19 +71,12 @@ Examples:
 	}
 }
 
-// importCounts is what an import prints at its end.
-type importCounts struct {
-	Lines  int64 `json:"lines"`  // from the first of the file, without a gap, that are done
-	Stored int64 `json:"stored"` // records
-	Failed int64 `json:"failed"` // lines
-}
-
 func importFile(ctx context.Context, cmd *console.Invocation, args []string) error {
 	skip := cmd.CLI.Int64("skip")
 	if skip < 0 {
 		return console.Usagef("--skip is %d; it must be 0 or more", skip)
 	}
-	kind, encoding, layout := cmd.FileFormat(args[0]), cmd.Encoding(), cmd.Layout()
+	records := recordImport{cmd: cmd, skip: skip, kind: cmd.FileFormat(args[0]), encoding: cmd.Encoding(), layout: cmd.Layout()}
 	if cmd.UsageErr != nil {
 		return cmd.UsageErr
 	}
@@ -114,41 +110,10 @@ func importFile(ctx context.Context, cmd *console.Invocation, args []string) err
 	if err := cmd.Connect(); err != nil {
 		return err
 	}
-	bar := cmd.NewProgress(size, "importing", true)
-	var noting sync.Mutex
-	note := func(text string) {
-		noting.Lock()
-		defer noting.Unlock()
-		_ = bar.Clear() // a bar that cannot be drawn is no reason to stop
-		cmd.Note("%s", text)
+	if size >= 0 && args[0] != "-" {
+		records.path = args[0]
 	}
-	im := newImporter(cmd.Client, skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
-	file := bufio.NewReader(io.TeeReader(unread, bar))
-	text := textfile.NewReader(file, encoding, note)
-	entries := recordfile.JSONEntries(text)
-	if kind == console.FormatCSV && (cmd.CLI.IsSet("format") || !recordfile.BeginsAsJSON(file)) {
-		entries = recordfile.CSVEntries(text, layout, cmd.CLI.Bool("ignore-other-columns"), note)
-	}
-	failure := im.run(ctx, entries)
-	_ = bar.Finish()
-	counts := im.counts()
-	summary := fmt.Sprintf("%d lines done, %d records stored, %d lines failed", counts.Lines, counts.Stored, counts.Failed)
-	if err := cmd.Show(counts, summary); err != nil {
-		return err
-	}
-	switch {
-	case failure != nil && ctx.Err() != nil:
-		return fmt.Errorf("interrupted; to continue, use --skip %d", counts.Lines)
-	case failure != nil && counts.Lines == 0:
-		return fmt.Errorf("importing: %w", failure)
-	case failure != nil:
-		return fmt.Errorf("importing: %w; to continue, use --skip %d", failure, counts.Lines)
-	case counts.Failed > 0 && counts.Stored == 0 && kind == "":
-		return fmt.Errorf("%d lines were not stored; if the file is CSV, add --format csv", counts.Failed)
-	case counts.Failed > 0:
-		return fmt.Errorf("%d lines were not stored", counts.Failed)
-	}
-	return nil
+	return records.run(ctx, unread, size)
 }
 
 // redisHead is how many bytes show whether a file is one of Redis.
@@ -176,6 +141,9 @@ func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import
 	case cmd.CLI.IsSet("skip"):
 		return console.Usagef("--skip is not for Redis files; repeat the command without it")
 	}
+	if cmd.CLI.Bool("may-evict") {
+		im.Evict = func(context.Context) error { return nil } // the cluster has its policy
+	}
 	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {
 		return err
@@ -201,7 +169,22 @@ func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted; to continue, repeat the command")
 	case err != nil:
-		return err
+		return withEvictionAdvice(err)
 	}
-	return cmd.Show(counts, fmt.Sprintf("%d keys stored, %d had expired, %d commands replayed", counts.Keys, counts.Expired, counts.Commands))
+	summary := fmt.Sprintf("%d keys stored, %d had expired, %d commands replayed", counts.Keys, counts.Expired, counts.Commands)
+	return cmd.Show(counts, summary+evictedSummary(counts.Evicted))
+}
+
+func evictedSummary(keys int64) string {
+	if keys == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", %d keys evicted", keys)
+}
+
+func withEvictionAdvice(err error) error {
+	if shortage, ok := errors.AsType[*transfer.Shortage](err); ok && shortage.Evicts {
+		return fmt.Errorf("%w; or allow evictions with --may-evict", err)
+	}
+	return err
 }

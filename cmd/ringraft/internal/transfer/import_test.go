@@ -23,7 +23,9 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 func TestImportOfAnExportRestoresEverything(t *testing.T) {
@@ -77,36 +79,6 @@ func TestImportOfAnExportKeepsMediaTypes(t *testing.T) {
 		Check(t, console.ExitFailed, "1 lines done, 0 records stored, 1 lines failed\n", "line 1: media_type: is")
 }
 
-// refusing refuses one key, as the results of a batch tell it.
-type refusing struct {
-	*tableStore
-	key string
-	err error
-}
-
-func (refusing) SlotHash() op.Hash { return testhash.Hash() }
-
-func (s refusing) SetMany(_ context.Context, pairs []client.Pair, _ ...client.WriteOption) ([]client.Result, error) {
-	results := make([]client.Result, len(pairs))
-	for i, p := range pairs {
-		if p.Key == s.key {
-			results[i].Err = s.err
-		}
-	}
-	return results, nil
-}
-
-// TestAPairIsPutWithItsMediaType or has failed.
-func TestAPairIsPutWithItsMediaType(t *testing.T) {
-	t.Parallel()
-	batch := []recordfile.NumberedRecord{{Record: recordfile.Record{Key: "a"}}, {Record: recordfile.Record{Key: "b", MediaType: "x/y"}}, {Record: recordfile.Record{Key: "c", MediaType: "x/y"}}}
-	bad := errors.New("bad")
-	im := newImporter(refusing{nil, string(testhash.Hash().MediaKey([]byte("c"))), bad}, 0, nil)
-	if got := im.set(t.Context(), batch); !slices.Equal(got, []error{nil, nil, bad}) {
-		t.Errorf("errors %v; want the third to have failed", got)
-	}
-}
-
 func TestImportReportsBadLinesAndGoesOn(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewShell(t)
@@ -141,12 +113,8 @@ func TestImportBlamesTheLineAtFault(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewShell(t)
 	s.Cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
-		if set, ok := req.Op.(op.MSet); ok {
-			for _, p := range set.Pairs {
-				if string(p.Value) == "bad" {
-					return &proxy.Fault{Err: op.Invalid("value", "is bad")}
-				}
-			}
+		if txn, ok := req.Op.(op.Txn); ok && hasValue(txn, "bad") {
+			return &proxy.Fault{Err: op.Invalid("then[0].value", "is bad")}
 		}
 		return nil
 	})
@@ -162,37 +130,43 @@ func TestImportBlamesTheLineAtFault(t *testing.T) {
 		Check(t, console.ExitFailed, `{"lines":40,"stored":39,"failed":1}`+"\n", "line 21: value: is bad")
 }
 
-// table is a store that fails as it is told.
-type tableStore struct {
-	setter // nil: it has no collections
-	mu     sync.Mutex
-	values map[string]string
-	fail   func(pairs []client.Pair) error
+func hasValue(txn op.Txn, value string) bool {
+	return slices.ContainsFunc(txn.Then, func(o op.Op) bool { return string(o.(op.Set).Value) == value })
 }
 
-func (*tableStore) SlotHash() op.Hash { return testhash.Hash() }
+// tableStore is a cluster of one group that fails as it is told.
+type tableStore struct {
+	mu     sync.Mutex
+	values map[string]string
+	fail   func(op.Txn) error
+}
 
-func (s *tableStore) SetMany(_ context.Context, pairs []client.Pair, _ ...client.WriteOption) ([]client.Result, error) {
+func (s *tableStore) importer(t *testing.T, skip int64) *importer {
+	placed := placement.Map{
+		FeatureLevel: op.NewestFeatures, Settings: placement.Settings{MaxValueBytes: op.MaxValueLimit},
+		Groups: []placement.Group{{ID: 1}}, Slots: slices.Repeat([]uint64{1}, op.Slots),
+	}
+	return newImporter(transfer.LoaderConfig{Cluster: s, Map: placed}, skip, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+}
+
+func (s *tableStore) Ask(_ context.Context, o op.Op, _ client.Level) (op.Result, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	txn := o.(op.Txn)
 	if s.fail != nil {
-		if err := s.fail(pairs); err != nil {
-			results := make([]client.Result, len(pairs))
-			for i := range results {
-				results[i].Err = err
-			}
-			return results, err
+		if err := s.fail(txn); err != nil {
+			return op.Result{}, err
 		}
 	}
-	for _, p := range pairs {
-		s.values[p.Key] = string(p.Value)
+	for _, o := range txn.Then {
+		s.values[string(o.(op.Set).Key)] = string(o.(op.Set).Value)
 	}
-	return make([]client.Result, len(pairs)), nil
+	return op.Result{}, nil
 }
 
 // Resolve tells nothing.
 func (s *tableStore) Resolve(context.Context, client.Ticket) (client.Resolution, error) {
-	return client.Resolution{}, new(client.UnknownOutcomeError)
+	return client.Resolution{}, &client.UnknownOutcomeError{}
 }
 
 func linesOf(pairs int, keys int) string {
@@ -206,7 +180,7 @@ func linesOf(pairs int, keys int) string {
 func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
 	t.Parallel()
 	s := &tableStore{values: map[string]string{}}
-	im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+	im := s.importer(t, 0)
 	if err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(5000, 10)))); err != nil {
 		t.Fatal(err)
 	}
@@ -224,15 +198,14 @@ func TestARepeatedLineDoesNotOvertakeALaterOne(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		failures := []error{op.Invalid("value", "is bad"), op.Unavailable("nobody leads")} // of the batch, and of its first line alone
-		s := &tableStore{values: map[string]string{}, fail: func([]client.Pair) (err error) {
+		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) (err error) {
 			if len(failures) > 0 {
 				err, failures = failures[0], failures[1:]
 			}
 			return err
 		}}
-		batch := []recordfile.NumberedRecord{{Record: recordfile.Record{Key: "k", Value: []byte("old")}, Line: 1}, {Record: recordfile.Record{Key: "k", Value: []byte("new")}, Line: 2}}
-		if err := newImporter(s, 0, nil).put(t.Context(), batch); err != nil || s.values["k"] != "new" {
-			t.Errorf("k = %q, %v; want new", s.values["k"], err)
+		if err := s.importer(t, 0).run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(2, 1)))); err != nil || s.values["k0"] != "1" {
+			t.Errorf("k0 = %q, %v; want 1", s.values["k0"], err)
 		}
 	})
 }
@@ -241,13 +214,13 @@ func TestImportOutlivesAFailover(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		failures := 3
-		s := &tableStore{values: map[string]string{}, fail: func([]client.Pair) error {
+		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) error {
 			if failures--; failures >= 0 {
 				return op.UnknownOutcome("the leader is gone")
 			}
 			return nil
 		}}
-		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		im := s.importer(t, 0)
 		if err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(100, 100)))); err != nil {
 			t.Fatal(err)
 		}
@@ -257,22 +230,24 @@ func TestImportOutlivesAFailover(t *testing.T) {
 	})
 }
 
-// TestImportAsksForLostAnswers before it goes on to later lines of a key: each line is
-// stored once, so the versions count the lines.
+// TestImportAsksForLostAnswers and sends no second batch: the key is written once.
 func TestImportAsksForLostAnswers(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewShell(t)
 	var first sync.Once
 	var heal time.Time // longer after the first attempt than a call lasts
 	s.Cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
+		if req.Op.Code() != op.CodeTxn {
+			return nil
+		}
 		first.Do(func() { heal = time.Now().Add(3 * time.Second) })
-		if req.Op.Code() == op.CodeMSet && time.Now().Before(heal) {
+		if time.Now().Before(heal) {
 			return &proxy.Fault{Cut: true}
 		}
 		return nil
 	})
 	s.RunWith(t, linesOf(10, 1), "import", "-", "--timeout", "2s").Check(t, console.ExitDone, "10 lines done, 10 records stored, 0 lines failed\n", "")
-	s.Run(t, "get", "k0", "-o", "json").Check(t, console.ExitDone, `{"key":"k0","value":"9","version":10,"ttl_ms":null}`+"\n", "")
+	s.Run(t, "get", "k0", "-o", "json").Check(t, console.ExitDone, `{"key":"k0","value":"9","version":1,"ttl_ms":null}`+"\n", "")
 }
 
 // TestImportStopsAtWhatMayYetBeDone, where asking again tells nothing.
@@ -280,11 +255,11 @@ func TestImportStopsAtWhatMayYetBeDone(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		sets := 0
-		s := &tableStore{values: map[string]string{}, fail: func([]client.Pair) error {
+		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) error {
 			sets++
 			return new(client.UnknownOutcomeError)
 		}}
-		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		im := s.importer(t, 0)
 		if err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(100, 1)))); !errors.Is(err, op.ErrUnknownOutcome) {
 			t.Fatalf("err = %v, want unknown", err)
 		}
@@ -297,13 +272,13 @@ func TestImportStopsAtWhatMayYetBeDone(t *testing.T) {
 func TestImportThatStopsSaysWhereToGoOn(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		s := &tableStore{values: map[string]string{}, fail: func(pairs []client.Pair) error {
-			if slices.ContainsFunc(pairs, func(p client.Pair) bool { return string(p.Value) == "300" }) {
+		s := &tableStore{values: map[string]string{}, fail: func(txn op.Txn) error {
+			if hasValue(txn, "300") {
 				return op.Unavailable("nobody leads")
 			}
 			return nil
 		}}
-		im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		im := s.importer(t, 0)
 		err := im.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(1000, 1000))))
 		if !errors.Is(err, op.ErrUnavailable) {
 			t.Fatalf("err = %v, want unavailable", err)
@@ -313,7 +288,7 @@ func TestImportThatStopsSaysWhereToGoOn(t *testing.T) {
 			t.Errorf("%d lines are called done; line 301 is not", reached)
 		}
 		s.fail = nil
-		again := newImporter(s, reached, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+		again := s.importer(t, reached)
 		if err := again.run(t.Context(), recordfile.JSONEntries(strings.NewReader(linesOf(1000, 1000)))); err != nil {
 			t.Fatal(err)
 		}
@@ -330,7 +305,7 @@ func TestImportEndsWhenItIsInterrupted(t *testing.T) {
 	r, w := io.Pipe() // its reader blocks until the end of the test
 	defer w.Close()
 	ended := make(chan error)
-	im := newImporter(s, 0, func(line int64, err error) { t.Errorf("line %d: %v", line, err) })
+	im := s.importer(t, 0)
 	go func() { ended <- im.run(ctx, recordfile.JSONEntries(r)) }()
 	if _, err := io.WriteString(w, linesOf(10, 10)); err != nil {
 		t.Fatal(err)
@@ -383,5 +358,80 @@ func TestALineIsDoneWithItsLastPair(t *testing.T) {
 		if w.release(1); w.reached != want {
 			t.Errorf("%d lines are done, want %d", w.reached, want)
 		}
+	}
+}
+
+func writeLines(t *testing.T, count int, line func(i int) string) string {
+	t.Helper()
+	var lines strings.Builder
+	for i := range count {
+		lines.WriteString(line(i) + "\n")
+	}
+	path := filepath.Join(t.TempDir(), "records")
+	if err := os.WriteFile(path, []byte(lines.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestImportEvictsNothingSilently(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	s.Run(t, "cluster", "config", "set", "max-bytes", "1MiB").Check(t, console.ExitDone, "", "")
+	record := func(keys int) func(int) string {
+		return func(i int) string {
+			return fmt.Sprintf(`{"key":"{a}%d","value":%q}`, i%keys, strings.Repeat("x", 10_000))
+		}
+	}
+	tooLarge := writeLines(t, 150, record(150))
+	s.Run(t, "import", tooLarge).Check(t, console.ExitFailed, "", "nothing was stored: the cluster is too small")
+	for range 2 { // it fits because it overwrites its own keys, and those of the cluster
+		s.Run(t, "import", writeLines(t, 160, record(80))).Check(t, console.ExitDone, "160 lines done, 160 records stored, 0 lines failed\n", "")
+	}
+
+	lines, _ := os.ReadFile(tooLarge)
+	if o := s.RunWith(t, string(lines), "import", "-"); o.Code != console.ExitFailed || !strings.Contains(o.Err, "has evicted") {
+		t.Errorf("standard input: exit code %d, %q; want a failure that counts the evicted keys", o.Code, o.Err)
+	}
+	var counts importCounts
+	s.Run(t, "import", tooLarge, "--may-evict", "-o", "json").Parse(t, &counts)
+	if counts.Stored != 150 || counts.Evicted < 40 {
+		t.Errorf("with --may-evict: %+v; want 150 stored, and at least 40 evicted", counts)
+	}
+}
+
+func TestRecordsWithDifferentTTLsShareBatches(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		batches := 0
+		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) error {
+			batches++
+			return nil
+		}}
+		var lines strings.Builder
+		for i := range 10_000 {
+			fmt.Fprintf(&lines, `{"key":"k%d","value":"v","ttl":"%ds"}`+"\n", i, 1+i)
+		}
+		err := s.importer(t, 0).run(t.Context(), recordfile.JSONEntries(strings.NewReader(lines.String())))
+		if err != nil || len(s.values) != 10_000 || batches > 8 {
+			t.Errorf("%d keys in %d batches, %v; want 10000 in at most 8", len(s.values), batches, err)
+		}
+	})
+}
+
+func TestAUserImportsAndExportsItsOwnKeys(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewDirectShell(t)
+	var root, user struct{ Secret string }
+	s.Run(t, "user", "add", "root", "--may", "admin", "-o", "json").Parse(t, &root)
+	s.Env["RINGRAFT_USER"], s.Env["RINGRAFT_SECRET"] = "root", root.Secret
+	s.Run(t, "user", "add", "app", "--writes", "app:", "--may", "scan", "-o", "json").Parse(t, &user)
+	s.Env["RINGRAFT_USER"], s.Env["RINGRAFT_SECRET"] = "app", user.Secret
+	own := `{"key":"app:page","value":"<p>","media_type":"text/html"}` + "\n" + `{"key":"app:list","type":"list","elements":[["a"]]}` + "\n"
+	s.RunWith(t, own+`{"key":"other","value":"v"}`, "import", "-").
+		Check(t, console.ExitFailed, "3 lines done, 2 records stored, 1 lines failed\n", "line 3: ")
+	exported := s.Run(t, "export", "--prefix", "app:")
+	if got, want := slices.Sorted(strings.Lines(exported.Out)), slices.Sorted(strings.Lines(own)); !slices.Equal(got, want) {
+		t.Errorf("the export has %q, want %q (%s)", got, want, exported.Err)
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/dump"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -34,7 +34,7 @@ func dumpCommands() []Spec {
 func runDump(t *Tx, q Request, r *wire.Reply) error {
 	rec, found := t.Lookup(q.Args[0])
 	wallNow := func() int64 { return q.Now + q.WallOffset }
-	p, err := dump.Whole(rec, q.WallOffset, dump.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
+	source := transfer.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		res := t.run(op.Elements{Key: q.Args[0], Name: []byte(name), Args: args})
 		a, err := res.ElementsHere()
 		t.Allow(4 * len(a.Value)) // for the pages, the elements and the payload
@@ -43,13 +43,28 @@ func runDump(t *Tx, q Request, r *wire.Reply) error {
 			return a, wire.ErrorOf(cmp.Or(err, t.Err()))
 		}
 		return a, nil
-	}})
-	if found && p != nil && t.HoldLong(p.Size()) {
-		r.Bulk(rdb.Redis.Payload(p))
-	} else {
+	}}
+	if !found {
 		r.Null()
+		return nil
 	}
-	return err
+	var whole rdb.Part
+	err := transfer.ReadRecord(rec, q.WallOffset, source, whole.Join)
+	if err == nil && (whole.Type == "" || !t.HoldLong(whole.Size())) { // all its fields have expired, or t has failed
+		r.Null()
+		return nil
+	}
+	if err == nil {
+		err = rdb.CheckType(whole.Type)
+	}
+	if err == nil {
+		r.Bulk(rdb.Redis.Payload(&whole))
+		return nil
+	}
+	if _, isReply := errors.AsType[wire.Error](err); isReply {
+		return err
+	}
+	return wire.Error("ERR " + err.Error())
 }
 
 // restoring has the options of RESTORE.
@@ -162,7 +177,7 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 	case replace:
 		t.Remove(p.Key)
 	}
-	for _, o := range dump.Commands(p.Key, p) {
+	for _, o := range transfer.Commands(p.Key, p) {
 		if res := t.run(o); res.Err != nil {
 			return wire.ErrorOf(res.Err)
 		}

@@ -4,29 +4,20 @@ import (
 	"cmp"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/datatype"
 	"github.com/ringraft/ringraft/op"
 )
 
 // This file gives operations the keyspace events that Redis has for their commands.
 
-// The classes of events, as in the setting notify-keyspace-events. Hashes, lists, sets and sorted sets have the letters of their types.
+// The classes of events, as in the setting notify-keyspace-events. Package datatype has those of collections.
 const (
 	genericEvents = 'g'
 	stringEvents  = '$'
-	streamEvents  = 't'
 )
 
 // classOf returns the class of the events of a command on elements.
-func classOf(verb []byte) byte {
-	switch kind := collection.Find(verb).Type; kind {
-	case collection.Text:
-		return stringEvents
-	case collection.Stream:
-		return streamEvents
-	default:
-		return byte(kind)
-	}
-}
+func classOf(verb []byte) byte { return datatype.ByTag(byte(collection.Find(verb).Type)).Events }
 
 // Apply executes the operation of a command, with its keyspace events.
 func (t *Tx) Apply(cmd *Spec, o op.Op) op.Result {

@@ -1,4 +1,4 @@
-package dump
+package transfer
 
 import (
 	"cmp"
@@ -12,8 +12,10 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/datatype"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -23,30 +25,97 @@ const pageElements = 1000
 // ErrChanged means that a collection was deleted or replaced while it was read.
 var ErrChanged = errors.New("it was deleted or replaced while it was read")
 
-// Collection reads one.
+// Collection reads the elements of one. It knows collections only through their commands, so it works in a transaction, on a backup, and
+// through a client.
 type Collection struct {
 	Do  func(name string, args ...[]byte) (collection.Answer, error) // runs a command on it
 	Now func() int64                                                 // the time of the last command, in ms
 }
 
-// Remote returns the collection at key. Its parts are read at different instants.
-func Remote(ctx context.Context, c *client.Client, key string) Collection {
-	return Collection{Now: func() int64 { return time.Now().UnixMilli() }, Do: func(name string, args ...[]byte) (collection.Answer, error) {
-		a, err := c.Do(ctx, ClientOp(op.Element{Key: []byte(key), Name: []byte(name), Args: args}))
+// CollectionAt returns the collection at key, in a state that read asks.
+func CollectionAt(key []byte, wallNow func() int64, read func(op.Elements) op.Result) Collection {
+	return Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
+		res := read(op.Elements{Key: key, Name: []byte(name), Args: args})
+		answer, err := res.ElementsHere()
+		if err != nil { // a nil *op.Error is no nil error
+			return answer, err
+		}
+		return answer, nil
+	}}
+}
+
+// ReadRemote visits the parts of the collection at key, as [Collection.Read] does. They are read at different instants.
+func ReadRemote(ctx context.Context, c *client.Client, key string, head rdb.Part, visit rdb.Visitor) error {
+	remote := Collection{Now: func() int64 { return time.Now().UnixMilli() }, Do: func(name string, args ...[]byte) (collection.Answer, error) {
+		texts := make([]string, len(args))
+		for i, arg := range args {
+			texts[i] = string(arg)
+		}
+		a, err := c.Do(ctx, client.CommandOp(name, key, texts...))
 		if errors.Is(err, op.ErrConflict) { // another type, or no such consumer group
 			err = fmt.Errorf("%w: %v", ErrChanged, err)
 		}
 		return a.Elements(), err
 	}}
+	found := false
+	err := remote.Read(head, func(p *rdb.Part) error {
+		found = true
+		return visit(p)
+	})
+	if err != nil || found {
+		return err
+	}
+	stat, err := c.Ask(ctx, op.Stat{Key: []byte(key)}, client.Fresh)
+	if err != nil || len(stat.Value) == 0 {
+		return err
+	}
+	return checkListable(stat.Value[0])
 }
 
-// ClientOp returns a command for the Go client.
-func ClientOp(o op.Element) client.Op {
-	args := make([]string, len(o.Args))
-	for i, arg := range o.Args {
-		args[i] = string(arg)
+// checkListable fails for a type whose elements cannot be read. tag is the first byte of its root.
+func checkListable(tag byte) error {
+	switch kind := datatype.ByTag(tag); {
+	case !kind.Known():
+		return fmt.Errorf("its type %q is unknown to this release; use that of the cluster", tag)
+	case kind.Element == datatype.Opaque:
+		return fmt.Errorf("its type %s has no elements that can be listed; ringraft snapshot save has it", kind.Name)
 	}
-	return client.CommandOp(string(o.Name), string(o.Key), args...)
+	return nil
+}
+
+// ReadRecord visits the parts of a record, which have no key. c reads it if it is a collection.
+func ReadRecord(rec op.Record, wallOffset int64, c Collection, visit rdb.Visitor) error {
+	if !rec.Tree {
+		return visit(&rdb.Part{Type: rdb.String, Value: rec.Value, Deadline: timeshift.Add(rec.Deadline, wallOffset)})
+	}
+	if err := checkListable(rec.Value[0]); err != nil {
+		return err
+	}
+	var last int64
+	return c.Read(rdb.Part{Deadline: timeshift.Add(rec.OwnDeadline(), wallOffset)}, func(p *rdb.Part) error {
+		last = max(last, lastFieldDeadline(p))
+		if !p.More && !rec.EndsWithFields() && last == p.Deadline {
+			p.Deadline = 0 // see DropImpliedDeadline
+		}
+		return visit(p)
+	})
+}
+
+// DropImpliedDeadline removes the deadline of a whole hash if that is the one of its last field, give or take slack ms. Ringraft shows
+// such a deadline below the feature level op.Routine. In Redis it would end fields that are added later.
+func DropImpliedDeadline(p *rdb.Part, slack int64) {
+	last := lastFieldDeadline(p)
+	if last != 0 && max(last-p.Deadline, p.Deadline-last) <= slack {
+		p.Deadline = 0
+	}
+}
+
+// lastFieldDeadline returns 0 unless p is a hash with fields.
+func lastFieldDeadline(p *rdb.Part) (last int64) {
+	for i := 0; p.Type == rdb.Hash && i < len(p.Elements); i++ {
+		last = max(last, cmp.Or(p.Elements[i].Deadline, math.MaxInt64))
+	}
+	return last
 }
 
 // Read visits the parts, which get the key and the deadline of head. There is none if the collection is missing, or if all its fields
@@ -61,18 +130,26 @@ func (c Collection) Read(head rdb.Part, visit rdb.Visitor) error {
 		if head.Type != "" && string(head.Type) != kind {
 			return ErrChanged
 		}
-		head.Type, head.More, cursor = rdb.Type(kind), next != nil, next
+		cursor = next
+		head.Type = rdb.Type(kind)
+		head.More = next != nil
 		p := head
+		shape := datatype.ByName(kind).Element
+		if shape == datatype.Opaque && kind != "" {
+			return fmt.Errorf("its type %.40s is unknown to this release; use that of the cluster", kind)
+		}
 		for _, e := range elements {
-			addElement(&p, e)
+			addElement(&p, shape, e)
 		}
 		if err := c.complete(&p); err != nil {
 			return err
 		}
-		if head.From += p.Len(); head.From > 0 || p.State != nil {
-			if err := visit(&p); err != nil {
-				return err
-			}
+		head.From += p.Len()
+		if head.From == 0 && p.State == nil {
+			continue
+		}
+		if err := visit(&p); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -89,14 +166,14 @@ func idOf(v any) (id rdb.ID) {
 	return id
 }
 
-func addElement(p *rdb.Part, element any) {
-	switch pair := as[[]any](element); p.Type {
-	case rdb.Hash:
+func addElement(p *rdb.Part, shape datatype.Shape, element any) {
+	switch pair := as[[]any](element); shape {
+	case datatype.Field:
 		p.Elements = append(p.Elements, rdb.Element{Name: as[[]byte](pair[0]), Value: as[[]byte](pair[1])})
-	case rdb.Sorted:
+	case datatype.Scored:
 		score, _ := strconv.ParseFloat(string(as[[]byte](pair[1])), 64) // a node has written it
 		p.Elements = append(p.Elements, rdb.Element{Name: as[[]byte](pair[0]), Score: score})
-	case rdb.Stream:
+	case datatype.Entry:
 		e := rdb.Entry{ID: idOf(pair[0])}
 		for _, field := range as[[]any](pair[1]) {
 			e.Fields = append(e.Fields, as[[]byte](field))

@@ -1,31 +1,42 @@
-// Package dump converts between Ringraft's records and the parts of package rdb. It knows collections only through their commands, so it
-// works in a transaction, on a backup, and through a client.
-package dump
+package transfer
 
 import (
 	"slices"
 	"strconv"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/datatype"
 	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/op"
 )
 
-// Commands returns the commands that add the elements of a part to the collection at key.
+// Commands returns the commands that add the elements of a part to the collection at key. They refer to the memory of the part.
 func Commands(key []byte, p *rdb.Part) (commands []op.Element) {
-	add := func(name string, args ...[]byte) {
-		for some := range slices.Chunk(args, op.MaxArguments) {
-			commands = append(commands, op.Element{Key: key, Name: []byte(name), Args: some})
+	kind := datatype.ByName(p.Type)
+	for args := range slices.Chunk(arguments(kind.Element, p), op.MaxArguments) {
+		commands = append(commands, op.Element{Key: key, Name: []byte(kind.Add), Args: args})
+	}
+	for _, e := range p.Elements {
+		if e.Deadline != 0 {
+			args := [][]byte{digits(e.Deadline), []byte("fields"), digits(1), e.Name}
+			commands = append(commands, op.Element{Key: key, Name: []byte("hpexpireat"), Args: args})
 		}
+	}
+	return commands
+}
+
+func arguments(shape datatype.Shape, p *rdb.Part) [][]byte {
+	if shape == datatype.Entry {
+		return streamPairs(p)
 	}
 	args := make([][]byte, 0, 2*len(p.Elements))
 	var scores []byte
 	for _, e := range p.Elements {
-		switch p.Type {
-		case rdb.Hash:
+		switch shape {
+		case datatype.Field:
 			args = append(args, e.Name, e.Value)
-		case rdb.Sorted:
+		case datatype.Scored:
 			start := len(scores)
 			scores = number.AppendScore(scores, e.Score)
 			args = append(args, slices.Clip(scores[start:]), e.Name)
@@ -33,24 +44,7 @@ func Commands(key []byte, p *rdb.Part) (commands []op.Element) {
 			args = append(args, e.Name)
 		}
 	}
-	switch p.Type {
-	case rdb.List:
-		add("rpush", args...)
-	case rdb.Set:
-		add("sadd", args...)
-	case rdb.Sorted:
-		add("zadd", args...)
-	case rdb.Stream:
-		add("stream|copy", streamPairs(p)...)
-	case rdb.Hash:
-		add("hset", args...)
-		for _, e := range p.Elements {
-			if e.Deadline != 0 {
-				add("hpexpireat", digits(e.Deadline), []byte("fields"), digits(1), e.Name)
-			}
-		}
-	}
-	return commands
+	return args
 }
 
 func digits(n int64) []byte { return strconv.AppendInt(nil, n, 10) }

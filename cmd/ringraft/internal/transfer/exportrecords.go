@@ -1,0 +1,71 @@
+package transfer
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/backup"
+	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/op"
+)
+
+func exportJSON(ctx context.Context, cmd *console.Invocation) error {
+	bar := cmd.NewProgress(-1, "exporting", false)
+	out := bufio.NewWriterSize(cmd.Stdout, 64<<10)
+	count := 0
+	err := eachKey(ctx, cmd, func(k transfer.Key) error {
+		if !k.More {
+			count++
+			_ = bar.Add(1) // a bar that cannot be drawn is no reason to stop
+		}
+		return recordfile.Write(out, k)
+	})
+	if err != nil {
+		_ = out.Flush() // the first error is the one to report
+		return fmt.Errorf("exporting, after %d records: %w", count, err)
+	}
+	_ = bar.Finish()
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	cmd.Note("%d records", count)
+	return nil
+}
+
+// eachKey visits the keys with their TTLs. It reads a backup, unless the user may not take one, or that would copy far more than is
+// asked for.
+func eachKey(ctx context.Context, cmd *console.Invocation, visit func(transfer.Key) error) error {
+	scan := scanner{cmd: cmd, visit: visit}
+	if cmd.CLI.String("prefix") != "" || cmd.CLI.IsSet("read") || cmd.CLI.IsSet("token") {
+		return scan.run(ctx)
+	}
+	saved, err := cmd.Client.Save(ctx)
+	if err != nil && !errors.Is(err, op.ErrForbidden) && ctx.Err() == nil {
+		cmd.Note("the keys are scanned, because no copy of one instant can be made: %v", err)
+	}
+	if err != nil {
+		return scan.run(ctx)
+	}
+	begun := time.Now()
+	found, err := backup.Export{Client: cmd.Client, Saved: saved}.Each(ctx, func(k transfer.Key) error {
+		if k.Type == rdb.Library {
+			return nil
+		}
+		if k.Deadline != 0 {
+			left := k.Deadline - saved.Time - time.Since(begun).Milliseconds()
+			k.TTL = time.Duration(min(max(left, 1), op.MaxTTL)) * time.Millisecond
+		}
+		return visit(k)
+	})
+	if found.Libraries > 0 {
+		cmd.Note("%d function libraries are left out; --format rdb has them", found.Libraries)
+	}
+	noteNative(cmd, found)
+	return err
+}

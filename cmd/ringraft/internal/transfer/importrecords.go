@@ -1,0 +1,150 @@
+package transfer
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"sync"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/textfile"
+	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// recordImport is the import of a JSON or CSV file.
+type recordImport struct {
+	cmd      *console.Invocation
+	path     string // "" if the input can be read only once
+	skip     int64
+	kind     string
+	encoding string
+	layout   textfile.Layout
+}
+
+func (r *recordImport) entries(in io.Reader, note func(string)) iter.Seq2[recordfile.Entry, error] {
+	file := bufio.NewReader(in)
+	text := textfile.NewReader(file, r.encoding, note)
+	if r.kind == console.FormatCSV && (r.cmd.CLI.IsSet("format") || !recordfile.BeginsAsJSON(file)) {
+		return recordfile.CSVEntries(text, r.layout, r.cmd.CLI.Bool("ignore-other-columns"), note)
+	}
+	return recordfile.JSONEntries(text)
+}
+
+// run imports an input of a size, which is -1 if it is unknown.
+func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error {
+	cl := r.cmd.Client
+	placed, err := cl.Map(ctx)
+	if err != nil {
+		return fmt.Errorf("importing: %w", err)
+	}
+	mayEvict := r.cmd.CLI.Bool("may-evict")
+	if r.path != "" && !mayEvict {
+		if err := r.checkRoom(ctx, placed, size); err != nil {
+			return fmt.Errorf("nothing was stored: %w", withEvictionAdvice(err))
+		}
+	}
+	nodes, err := cl.Status(ctx)
+	if err != nil {
+		return fmt.Errorf("importing: %w", err)
+	}
+	evictions := transfer.WatchEvictions(nodes, cl.Status)
+	bar := r.cmd.NewProgress(size, "importing", true)
+	var noting sync.Mutex
+	note := func(text string) {
+		noting.Lock()
+		defer noting.Unlock()
+		_ = bar.Clear() // a bar that cannot be drawn is no reason to stop
+		r.cmd.Note("%s", text)
+	}
+	im := newImporter(transfer.LoaderConfig{Cluster: cl, Map: placed}, r.skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
+	if !mayEvict {
+		im.watch = func(ctx context.Context) error {
+			evicted, _ := evictions.Count(ctx, 2*importPause) // the last look must succeed
+			return refusalOf(evicted, placed)
+		}
+	}
+	failure := im.run(ctx, r.entries(io.TeeReader(in, bar), note))
+	_ = bar.Finish()
+	counts := im.counts()
+	evicted, err := evictions.Count(ctx, 0)
+	if evicted != nil {
+		counts.Evicted = evicted.Keys
+	}
+	switch {
+	case failure == nil && err != nil:
+		failure = fmt.Errorf("looking for evictions: %w", err)
+	case evicted != nil && !mayEvict:
+		failure = refusalOf(evicted, placed)
+	}
+	return r.report(ctx, counts, failure)
+}
+
+// refusalOf returns nil if nothing was evicted.
+func refusalOf(evicted *transfer.Evicted, placed placement.Map) error {
+	if evicted == nil {
+		return nil
+	}
+	return fmt.Errorf("%w; %s, or allow evictions with --may-evict", evicted, transfer.RoomAdvice(placed))
+}
+
+// checkRoom reads the whole file. It passes over what the import will report.
+func (r *recordImport) checkRoom(ctx context.Context, placed placement.Map, size int64) error {
+	bar := r.cmd.NewProgress(size, "checking", true)
+	defer bar.Finish()
+	limits := placed.Limits()
+	source := func(visit func(transfer.Key) error) error {
+		file, err := os.Open(r.path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		bar.Reset()
+		for e, err := range r.entries(io.TeeReader(file, bar), func(string) {}) {
+			if err != nil || e.Err != nil || !isWanted(e, r.skip) {
+				continue
+			}
+			k := e.AsKey()
+			if transfer.Check(k, limits) != nil {
+				continue
+			}
+			if err := visit(k); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	inventory := transfer.NewInventory(placed)
+	err := source(func(k transfer.Key) error {
+		inventory.AddKey(k)
+		return ctx.Err()
+	})
+	if err != nil {
+		return err
+	}
+	return inventory.CheckMerge(ctx, r.cmd.Client, source)
+}
+
+func (r *recordImport) report(ctx context.Context, counts importCounts, failure error) error {
+	summary := fmt.Sprintf("%d lines done, %d records stored, %d lines failed", counts.Lines, counts.Stored, counts.Failed)
+	if err := r.cmd.Show(counts, summary+evictedSummary(counts.Evicted)); err != nil {
+		return err
+	}
+	switch {
+	case failure != nil && ctx.Err() != nil:
+		return fmt.Errorf("interrupted; to continue, use --skip %d", counts.Lines)
+	case failure != nil && (counts.Lines == 0 || counts.Evicted > 0): // earlier lines may be evicted
+		return fmt.Errorf("importing: %w", failure)
+	case failure != nil:
+		return fmt.Errorf("importing: %w; to continue, use --skip %d", failure, counts.Lines)
+	case counts.Failed > 0 && counts.Stored == 0 && r.kind == "":
+		return fmt.Errorf("%d lines were not stored; if the file is CSV, add --format csv", counts.Failed)
+	case counts.Failed > 0:
+		return fmt.Errorf("%d lines were not stored", counts.Failed)
+	}
+	return nil
+}

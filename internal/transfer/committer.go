@@ -1,0 +1,176 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/op"
+)
+
+const (
+	retryPause = 250 * time.Millisecond
+	// A transaction of over 2 * batchBytes gets largeTimeout, and timePerMiB. Others get the client's timeout.
+	largeTimeout = 30 * time.Second
+	timePerMiB   = 500 * time.Millisecond
+)
+
+// ErrFenced means that a condition of [LoaderConfig.Fences] has failed.
+var ErrFenced = errors.New("another process has taken over")
+
+var errEarlierPart = op.Invalid("key", "lacks an earlier part, which was not stored")
+
+// RefusalError means that the cluster does not store a key.
+type RefusalError struct {
+	Key []byte
+	Err error
+}
+
+func (e *RefusalError) Error() string {
+	return fmt.Sprintf("the cluster refuses %s: %v", Describe(e.Key), e.Err)
+}
+func (e *RefusalError) Unwrap() error { return e.Err }
+
+// committer commits the batches of one lane, one after the other.
+type committer struct {
+	cluster  Cluster
+	patience time.Duration
+	fence    []op.Compare
+	done     func(tag int64, err error)
+	broken   map[string]error // the keys of which a part was refused, and more parts follow
+}
+
+// commit stores a batch in one transaction. It halves a refused batch until that is accepted, or one write is to blame.
+func (c *committer) commit(ctx context.Context, batch []write) error {
+	if first := batch[0]; first.continues && c.broken[string(first.name)] != nil { // only the first write can continue
+		if err := c.finish(first, c.broken[string(first.name)]); err != nil || len(batch) == 1 {
+			return err
+		}
+		batch = batch[1:]
+	}
+	err := c.transact(ctx, op.Txn{Compares: c.fence, Then: operations(batch)})
+	switch {
+	case err == nil:
+		for _, w := range batch {
+			_ = c.finish(w, nil) // only a refusal fails
+		}
+		return nil
+	case !errors.Is(err, op.ErrRefused):
+		return err
+	case len(batch) == 1:
+		return c.finish(batch[0], withoutPosition(err))
+	}
+	middle := len(batch) / 2
+	if err := c.commit(ctx, batch[:middle]); err != nil {
+		return err
+	}
+	return c.commit(ctx, batch[middle:])
+}
+
+// operations leaves out the writes that a later one replaces, since a transaction writes a key only once.
+func operations(batch []write) []op.Op {
+	replaced := make(map[string]struct{}, len(batch))
+	ops := make([]op.Op, 0, len(batch))
+	for _, w := range slices.Backward(batch) {
+		if _, later := replaced[string(w.name)]; later {
+			continue
+		}
+		replaced[string(w.name)] = struct{}{}
+		for _, o := range slices.Backward(w.ops) {
+			ops = append(ops, o)
+		}
+	}
+	slices.Reverse(ops)
+	return ops
+}
+
+// finish reports the outcome of a write. It returns a refusal that nobody is told of.
+func (c *committer) finish(w write, refusal error) error {
+	if len(c.broken) > 0 {
+		delete(c.broken, string(w.name))
+	}
+	if refusal != nil && w.more {
+		c.noteBroken(w, refusal)
+	}
+	var err error
+	if refusal != nil {
+		err = &RefusalError{Key: w.name, Err: refusal}
+	}
+	if c.done == nil {
+		return err
+	}
+	if w.tagged {
+		c.done(w.tag, err)
+	}
+	return nil
+}
+
+// noteBroken keeps the refusal for the later writes of a key. The first one that is reported has the cause.
+func (c *committer) noteBroken(w write, refusal error) {
+	if c.broken == nil {
+		c.broken = map[string]error{}
+	}
+	if w.tagged {
+		refusal = errEarlierPart
+	}
+	c.broken[string(w.name)] = refusal
+}
+
+var position = regexp.MustCompile(`^then\[\d+\]\.`)
+
+// withoutPosition removes the place in the transaction from an error.
+func withoutPosition(err error) error {
+	refusal, ok := errors.AsType[*op.Error](err)
+	if !ok || !position.MatchString(refusal.Field) {
+		return err
+	}
+	plain := *refusal
+	plain.Field = position.ReplaceAllString(plain.Field, "")
+	return &plain
+}
+
+// transact repeats a transaction until it is done or refused, or patience has passed. While the last attempt may still happen, it only
+// asks for its outcome. Otherwise that could happen after later writes.
+func (c *committer) transact(ctx context.Context, txn op.Txn) error {
+	begun := time.Now()
+	err := c.try(ctx, txn)
+	for isTemporary(err) && time.Since(begun) < c.patience && tasks.Pause(ctx, retryPause) {
+		unknown, isUnknown := errors.AsType[*client.UnknownOutcomeError](err)
+		if isUnknown && !errors.Is(err, client.ErrSessionEnded) {
+			err = c.resolve(ctx, unknown)
+		} else {
+			err = c.try(ctx, txn)
+		}
+	}
+	return err
+}
+
+func isTemporary(err error) bool {
+	return errors.Is(err, op.ErrUnavailable) || errors.Is(err, op.ErrUnknownOutcome) || errors.Is(err, op.ErrLocked)
+}
+
+func (c *committer) try(ctx context.Context, txn op.Txn) error {
+	if size := txn.Size(); size > 2*batchBytes {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, largeTimeout+time.Duration(size>>20)*timePerMiB)
+		defer cancel()
+	}
+	res, err := c.cluster.Ask(ctx, txn, client.Local)
+	if err == nil && res.Unmet {
+		return ErrFenced
+	}
+	return err
+}
+
+func (c *committer) resolve(ctx context.Context, unknown *client.UnknownOutcomeError) error {
+	outcome, err := c.cluster.Resolve(ctx, unknown.Ticket)
+	if err == nil && !outcome.Txn.Met {
+		return ErrFenced
+	}
+	return err
+}
