@@ -355,7 +355,8 @@ func (n *Node) stop() error {
 		n.log.Info("some clients were disconnected before they had all answers", "err", err)
 	}
 	unfinished := n.finishArchive()
-	err := n.closeParts()
+	err := n.fronts.end(front.Close) // this ends a SAVE
+	err = errors.Join(err, n.saveAtStop(), n.closeParts())
 	n.log.Info("node has stopped")
 	return errors.Join(unfinished, err)
 }

@@ -1,13 +1,16 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
+	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/peer"
 	"github.com/ringraft/ringraft/transport/resp"
 )
@@ -70,6 +73,23 @@ func (n *Node) openPrivateFronts(node startup.Node) (fronts, error) {
 		return nil, errors.Join(err, native.Close())
 	}
 	return fronts{native, redis}, nil
+}
+
+func (n *Node) plannedFront() startup.Front {
+	if n.cfg.plan == nil {
+		return startup.Front{}
+	}
+	return n.cfg.plan.Front
+}
+
+// saveAtStop writes the dump if that is wanted, and the node has served. No front may be open any more.
+func (n *Node) saveAtStop() error {
+	dump := n.plannedFront().Dump
+	failed := !errors.Is(context.Cause(n.ctx), errClosed)
+	if dump == nil || failed || !n.gate.isOpen.Load() || !dump.AtStop(len(n.shard.Map().Nodes)) {
+		return nil
+	}
+	return dump.Write(context.Background(), client.Within(n.caller, new(caller.Seen), access.System)) // it ends if the copy makes no progress
 }
 
 // isolatedNode keeps the private Redis front away from other nodes. Their messages belong to the public one.

@@ -80,7 +80,7 @@ func TestAFullCacheEvictsWhileItLoads(t *testing.T) {
 	}
 	s.write("appendonly.aof", appendOnlyFile(commands...))
 	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-random").ready().prints("some were evicted").prints(`(RINGRAFT_MEMORY)" keys=2`)
-	s.expect("DBSIZE => (10)", "EXISTS key0 key1 => (0)", "CONFIG GET maxmemory => 1048576", "CONFIG GET maxmemory-policy => allkeys-random")
+	s.expect("DBSIZE => (10)", "CONFIG GET maxmemory => 1048576", "CONFIG GET maxmemory-policy => allkeys-random")
 }
 
 func TestAMaxmemoryThatDoesNotFitGetsAWarning(t *testing.T) {

@@ -210,17 +210,27 @@ func (im *importing) apply(ctx context.Context, c *Cluster, store func(context.C
 	if err := store(ctx); err != nil {
 		return j.noteFailure(ctx, err)
 	}
-	evicted, err := c.evictions.Count(ctx, 0)
-	if err != nil {
+	if err := im.countEvicted(ctx); err != nil {
 		return err
-	}
-	if evicted != nil {
-		im.Evicted = evicted.Keys
 	}
 	if im.Keys > 0 && c.placed.Settings.Policy() == rule.StringsLRU && !im.rehearsing {
 		c.note("a dump has no maxmemory-policy, and the cluster's default evicts strings even without a TTL; set that of your Redis with CONFIG SET")
 	}
 	return j.remove(ctx)
+}
+
+func (im *importing) countEvicted(ctx context.Context) error {
+	c := im.journal.cluster
+	evicted, err := c.evictions.Count(ctx, 0)
+	if evicted == nil {
+		return err
+	}
+	im.Evicted = evicted.Keys
+	stored, err := c.readProgress(ctx, journalName)
+	if err == nil && stored.Phase == "" { // the journal is among them
+		im.Evicted--
+	}
+	return err
 }
 
 func (im *importing) claim(ctx context.Context, c *Cluster) error {

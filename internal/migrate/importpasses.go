@@ -94,6 +94,9 @@ func (im *importing) endReplay(ctx context.Context) error {
 	if err := c.checkEvictions(ctx, 0); err != nil || im.Evict == nil {
 		return err
 	}
+	if _, err := im.journal.doAll(ctx, c.deleteLanes(journalName)); err != nil { // they must not count as evicted
+		return err
+	}
 	c.evicts = true
 	return im.Evict(ctx)
 }

@@ -136,6 +136,13 @@ func NewWriter(to io.Writer, d Dialect) *Writer {
 	return &Writer{to: to, dialect: d, unsent: []byte(header), db: -1}
 }
 
+// Annotate adds a field that servers pass over. It must come before the first key.
+func (w *Writer) Annotate(name, value string) {
+	w.unsent = append(w.unsent, opAux)
+	w.unsent = appendString(w.unsent, []byte(name))
+	w.unsent = appendString(w.unsent, []byte(value))
+}
+
 // Write adds a whole key, or a library. Databases may come in any order.
 func (w *Writer) Write(p *Part) error {
 	if err := CheckType(p.Type); err != nil {

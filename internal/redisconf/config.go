@@ -12,6 +12,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"log/syslog"
 	"slices"
 
 	"github.com/ringraft/ringraft/placement"
@@ -33,12 +34,16 @@ type Config struct {
 	NodeSettings map[string]int64
 	Files        DataFiles
 
+	Renamed     map[string]string // the new names of commands, or ""; in lower case
+	MinReplicas int
+
 	Daemonize bool
 	Systemd   bool // send notifications to systemd, if it listens
 	PIDFile   string
 	LogFile   string // "": standard output
 	LogLevel  slog.Level
 	LogJSON   bool
+	Syslog    Syslog
 
 	// Needless names the given directives that have no effect, sorted.
 	Needless []string
@@ -55,9 +60,17 @@ type TLS struct {
 	MinVersion    string // 1.2 or 1.3
 }
 
+// Syslog says whether the log also goes to the system's logger.
+type Syslog struct {
+	Enabled  bool
+	Ident    string
+	Facility syslog.Priority
+}
+
 // DataFiles says where Redis keeps its data.
 type DataFiles struct {
 	Dump          string
+	SavePoints    string // the numbers of the directives save, or ""
 	AppendOnly    bool
 	AppendDir     string
 	AppendFile    string
@@ -77,6 +90,8 @@ func Default() *Config {
 		Settings:      map[string]string{},
 		NodeSettings:  map[string]int64{},
 		Files:         DataFiles{Dump: "dump.rdb", AppendDir: "appendonlydir", AppendFile: "appendonly.aof", LoadTruncated: true},
+		Renamed:       map[string]string{},
+		Syslog:        Syslog{Ident: "redis", Facility: syslog.LOG_LOCAL0},
 		acl:           acl{channels: "resetchannels"},
 		places:        map[string]string{},
 	}

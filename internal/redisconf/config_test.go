@@ -44,7 +44,7 @@ func TestArgumentsOverrideTheFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := fmt.Sprintln(c.Port, c.Settings, c.Bind, c.acl.password, c.NodeSettings, c.Needless)
-	if want := "2 map[maxmemory:2097152] [a -b] --x map[slowlog-log-slower-than:-1] [replicaof save]\n"; got != want {
+	if want := "2 map[maxmemory:2097152] [a -b] --x map[slowlog-log-slower-than:-1] [replicaof]\n"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -58,7 +58,8 @@ func TestErrorsNameTheLineAndNoPassword(t *testing.T) {
 		`requirepass "hunter2"x`:                      "unbalanced",
 		"requirepass hunter2 # ours":                  "one value",
 		"hz --requirepass hunter2":                    "needs a value",
-		"rename-command CONFIG hunter2":               "ACL rule",
+		"rename-command GET hunter2":                  "ACL rule",
+		"save 60 often":                               "pairs",
 		"tls-key-file-pass hunter2":                   "decrypt",
 		"user a >hunter2 >b >c":                       "2 passwords",
 		"user a\nuser a >hunter2":                     "same user",

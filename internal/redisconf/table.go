@@ -3,6 +3,7 @@ package redisconf
 import (
 	"io/fs"
 	"log/slog"
+	"log/syslog"
 	"math"
 	"slices"
 )
@@ -34,6 +35,7 @@ func appliedRows() []row {
 		apply("requirepass", seeAccess, field(text, func(c *Config) *string { return &c.acl.password })),
 		apply("aclfile", seeAccess, field(text, func(c *Config) *string { return &c.acl.file })),
 		apply("acl-pubsub-default", seeAccess, field(oneOf("resetchannels", "allchannels"), func(c *Config) *string { return &c.acl.channels })),
+		{names: "rename-command", treatment: applied, note: seeAccess, set: renameCommand, adds: true},
 		{names: "user", treatment: applied, note: seeAccess, set: addUser, adds: true},
 
 		apply("tls-port", "", field(port, func(c *Config) *int { return &c.TLS.Port })),
@@ -45,6 +47,7 @@ func appliedRows() []row {
 
 		apply("dir", seeData, byReader),
 		apply("dbfilename", seeData, field(fileName, func(c *Config) *string { return &c.Files.Dump })),
+		{names: "save", treatment: applied, note: "see [The dump](#the-dump)", set: addSavePoints, adds: true},
 		apply("appendonly", seeData, field(yesOrNo, func(c *Config) *bool { return &c.Files.AppendOnly })),
 		apply("appenddirname", seeData, field(fileName, func(c *Config) *string { return &c.Files.AppendDir })),
 		apply("appendfilename", seeData, field(fileName, func(c *Config) *string { return &c.Files.AppendFile })),
@@ -53,6 +56,8 @@ func appliedRows() []row {
 		apply("maxmemory", "the process's [memory](sizing.md) may allow less", setting("maxmemory", memorySize)),
 		apply("maxmemory-policy", "LRM becomes LRU", setting("maxmemory-policy", policy)),
 		apply("notify-keyspace-events", "", setting("notify-keyspace-events", eventLetters)),
+		apply("min-replicas-to-write min-slaves-to-write", "it counts the other nodes that this one reaches. A single node then takes no writes, as a Redis without replicas",
+			field(between(0, math.MaxInt32), func(c *Config) *int { return &c.MinReplicas })),
 		apply("timeout", "", nodeSetting("timeout", between(0, math.MaxInt32))),
 		apply("slowlog-log-slower-than commandlog-execution-slower-than", "", nodeSetting("slowlog-log-slower-than", between(-1, math.MaxInt))),
 		apply("slowlog-max-len commandlog-slow-execution-max-len", "a length over the node's limit is lowered", nodeSetting("slowlog-max-len", slowLogLength)),
@@ -63,6 +68,9 @@ func appliedRows() []row {
 		apply("logfile", ownLog, field(text, func(c *Config) *string { return &c.LogFile })),
 		apply("loglevel", ownLog, field(logLevel, func(c *Config) *slog.Level { return &c.LogLevel })),
 		apply("log-format", ownLog, field(isJSON, func(c *Config) *bool { return &c.LogJSON })),
+		apply("syslog-enabled", ownLog, field(yesOrNo, func(c *Config) *bool { return &c.Syslog.Enabled })),
+		apply("syslog-ident", ownLog, field(text, func(c *Config) *string { return &c.Syslog.Ident })),
+		apply("syslog-facility", ownLog, field(facility, func(c *Config) *syslog.Priority { return &c.Syslog.Facility })),
 	}
 }
 
@@ -74,13 +82,10 @@ const (
 
 func refusedRows() []row {
 	return []row{
-		refuse("rename-command", "forbid the command with an ACL rule, such as `user default on >PASSWORD ~* &* +@all -flushall`"),
 		refuse("replicaof slaveof", "add a replica with `RINGRAFT_JOIN`, or copy from a Redis with `ringraft migrate follow`", "no one", ""),
-		refuse("min-replicas-to-write min-slaves-to-write", "remove it and run three nodes, where each write waits for a majority", "0"),
 		refuse("cluster-enabled", "form a cluster with `RINGRAFT_INIT`, and set `RINGRAFT_RESP_MODE=cluster`", "no"),
 		refuse("sentinel", "set `RINGRAFT_SENTINEL` on the nodes, which then answer as Sentinels"),
 		refuse("loadmodule", "remove it if no client uses the module, which `ringraft migrate check` shows"),
-		refuse("syslog-enabled", "use `logfile`, or let systemd collect standard output", "no"),
 		refuse("tls-cluster tls-replication", "remove it, and set `RINGRAFT_CERTS` for TLS between nodes", "no"),
 		refuse("tls-ca-cert-dir", "put the certificates into one file, and name it in `tls-ca-cert-file`", ""),
 		refuse("tls-key-file-pass", "decrypt the key with `openssl pkey`", ""),
@@ -97,7 +102,7 @@ func needlessRows() []row {
 	return []row{
 		{names: "databases", treatment: needless, note: "there are always 16, and more are refused", set: checkDatabases},
 		skip("each write is on disk before its reply",
-			`save appendfsync no-appendfsync-on-rewrite stop-writes-on-bgsave-error auto-aof-rewrite-* aof-* rdb-* rdbchecksum rdbcompression
+			`appendfsync no-appendfsync-on-rewrite stop-writes-on-bgsave-error auto-aof-rewrite-* aof-* rdb-* rdbchecksum rdbcompression
 			shutdown-*`),
 		skip("Raft replicates the data",
 			`repl-* replica-* slave-* cluster-* masterauth masteruser primaryauth primaryuser min-replicas-max-lag min-slaves-max-lag
@@ -116,7 +121,7 @@ func needlessRows() []row {
 			`oom-score-adj oom-score-adj-values disable-thp server-cpulist server_cpulist bio-cpulist bio_cpulist bgsave-cpulist bgsave_cpulist
 			aof_rewrite_cpulist set-proc-title proc-title-template locale-collate`),
 		skip("Ringraft has its own [log and metrics](monitoring.md)",
-			`always-show-logo syslog-ident syslog-facility log-timestamp-format hide-user-data-from-log crash-* ignore-warnings latency-*
+			`always-show-logo log-timestamp-format hide-user-data-from-log crash-* ignore-warnings latency-*
 			slowlog-entry-* commandlog-* acllog-max-len key-memory-histograms extended-redis-compatibility`),
 		skip("certificates are reloaded when their files change", `tls-auto-reload-interval`),
 		skip("the features that they unlock do not exist",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"log/syslog"
 	"math"
 	"slices"
 	"strconv"
@@ -185,4 +186,49 @@ func checkDatabases(_ *Config, d directive) error {
 	}
 	_, err = between(1, database.Count)(value)
 	return err
+}
+
+func facility(value string) (syslog.Priority, error) {
+	names := []string{"local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7", "user"}
+	name, err := oneOf(names...)(value)
+	if name == "user" {
+		return syslog.LOG_USER, nil
+	}
+	const step = syslog.LOG_LOCAL1 - syslog.LOG_LOCAL0
+	return syslog.LOG_LOCAL0 + step*syslog.Priority(slices.Index(names, name)), err
+}
+
+// addSavePoints takes pairs of seconds and changes. An empty value removes the earlier ones.
+func addSavePoints(c *Config, d directive) error {
+	if err := checkNoOption(d); err != nil {
+		return err
+	}
+	numbers := d.list()
+	if len(numbers) == 0 {
+		c.Files.SavePoints = ""
+		return nil
+	}
+	isNoNumber := func(word string) bool { return strings.Trim(word, "0123456789") != "" }
+	if len(numbers)%2 != 0 || slices.ContainsFunc(numbers, isNoNumber) {
+		return errors.New(`it takes pairs of seconds and changes, or ""`)
+	}
+	c.Files.SavePoints = strings.TrimSpace(c.Files.SavePoints + " " + strings.Join(numbers, " "))
+	return nil
+}
+
+// renameCommand shows no new name in an error, since that serves as a password.
+func renameCommand(c *Config, d directive) error {
+	const longestName = 64 // bytes
+	if len(d.args) != 2 {
+		return errors.New(`it takes a command and its new name, or ""`)
+	}
+	name := strings.ToLower(d.args[0])
+	switch {
+	case name == "get" || name == "mget":
+		return errors.New("GET and MGET keep their names; forbid them with an ACL rule")
+	case len(d.args[1]) > longestName:
+		return fmt.Errorf("the new name has %d bytes at most", longestName)
+	}
+	c.Renamed[name] = strings.ToLower(d.args[1])
+	return nil
 }

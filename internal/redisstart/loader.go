@@ -35,6 +35,8 @@ func (l *loader) decide(isNew bool) error {
 		return fmt.Errorf("the load of %s has not finished, and there is no file to load now: bring it back, or delete %s to start empty", l.state.Loading, l.cfg.Data)
 	case path == "":
 		l.logUnloaded("check appendonly, appendfilename and dbfilename, and then delete " + l.cfg.Data)
+	case !l.cfg.Alone && isWrittenByMember(path): // the node has lost its data, and gets it from the others
+		return nil
 	case !l.cfg.Alone:
 		return fmt.Errorf("only a single node loads %s: move the file away, start the cluster, and run ringraft import", path)
 	}
@@ -47,8 +49,8 @@ func (l *loader) logUnloaded(why string) {
 	path := AnyFile(l.cfg.Dir)
 	switch {
 	case path == "":
-	case l.state.Loaded != "":
-		l.cfg.Logger.Info("Redis's files were loaded at the first start, and are neither read nor updated now", "file", l.state.Loaded)
+	case l.state.Loaded != "" || l.state.Known != nil && len(l.state.Known.Fingerprints) > 0:
+		l.cfg.Logger.Info("the data directory has the keys, so Redis's files are not read; SAVE and BGSAVE write the dump", "file", path)
 	default:
 		l.cfg.Logger.Warn("a file of Redis is not loaded: "+why, "file", path)
 	}

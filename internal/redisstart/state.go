@@ -19,6 +19,8 @@ var errDamaged = errors.New("damaged")
 type state struct {
 	Loading string `json:"loading,omitempty"` // the file whose load has not finished
 	Loaded  string `json:"loaded,omitempty"`
+	// Known is nil if no start has recorded it, as in release 1.2.
+	Known *knownFiles `json:"known_files,omitempty"`
 	// New is set until the first start with a new data directory is complete.
 	New bool `json:"new,omitempty"`
 	// Users has a digest of each user's rules in the last configuration, and Settings has its values.

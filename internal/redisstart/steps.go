@@ -2,7 +2,8 @@
 // See docs/decisions/0105-redis-server.md.
 //
 // Invariants:
-//   - Redis's files are only read.
+//   - Redis's append-only files are only read. Its dump is replaced as a whole, and only on request.
+//   - The node serves only beside files that it has loaded or written.
 //   - Only a new data directory is marked for a load. The mark is on disk before the node writes there.
 //   - No client writes to a marked directory, so a repeated load may delete its keys.
 package redisstart
@@ -26,6 +27,7 @@ const requestTimeout = time.Minute
 type Config struct {
 	Data     string // the node's data directory
 	Dir      string // has Redis's files
+	Port     int    // of Redis clients
 	Files    redisconf.DataFiles
 	Users    []redisconf.User
 	Settings map[string]string
@@ -39,6 +41,7 @@ type Steps struct {
 	*userSync
 	settings *settingSync
 	loader   *loader
+	dump     *dumpFile
 }
 
 // New decides whether the node loads files. Call it before the node opens its data directory.
@@ -59,6 +62,9 @@ func New(cfg Config) (*Steps, error) {
 	if err := load.decide(isNew); err != nil {
 		return nil, err
 	}
+	if err := checkFiles(cfg, saved, isNew); err != nil {
+		return nil, err
+	}
 	if isNew {
 		if err := saved.save(); err != nil {
 			return nil, err
@@ -68,8 +74,12 @@ func New(cfg Config) (*Steps, error) {
 		userSync: &userSync{users: cfg.Users, state: saved, log: cfg.Logger},
 		settings: &settingSync{given: cfg.Settings, state: saved, log: cfg.Logger, converts: !found && !cfg.Joins},
 		loader:   load,
+		dump:     &dumpFile{cfg: cfg, state: saved},
 	}, nil
 }
+
+// Dump returns the file that SAVE writes. It must not be used before Prepare has returned.
+func (s *Steps) Dump() startup.Dump { return s.dump }
 
 // Loads implements [startup.Steps].
 func (s *Steps) Loads() bool { return s.loader.state.Loading != "" }

@@ -6,12 +6,14 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/placement"
 )
 
 // Plan says how a node starts in place of redis-server.
 type Plan struct {
 	Steps Steps
+	Front Front
 	// AllowRemote lets the Redis and Sentinel ports listen on any address: the Steps require a login, or the operator has chosen it.
 	AllowRemote bool
 	// NoPeerPort and NoNativePort keep these ports closed. The cluster map still has their addresses.
@@ -20,6 +22,26 @@ type Plan struct {
 	NodeSettings map[string]int64
 	// Listening is called when the ports are open, and Serving when the Steps are done.
 	Listening, Serving func()
+}
+
+// Front is what the directives change in the node's port for Redis clients.
+type Front struct {
+	Dump Dump
+	// Renamed has the new names of commands, or "" for those that clients cannot use. All are in lower case.
+	Renamed map[string]string
+	// MinReplicas is how many other nodes must be reachable for a write.
+	MinReplicas int
+}
+
+// Dump is the file that SAVE writes. Any goroutine may use it.
+type Dump interface {
+	// Write replaces the file by the present keys of a cluster. Its calls must not overlap.
+	Write(context.Context, *client.Client) error
+	// AtStop reports whether a clean stop writes the file, in a cluster of so many nodes. SetAtStop overrides that.
+	AtStop(nodes int) bool
+	SetAtStop(bool)
+	// Settings returns its directives, for CONFIG GET.
+	Settings() map[string]string
 }
 
 // Steps change the cluster. One goroutine calls them, in this order. An error stops the node.

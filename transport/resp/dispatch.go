@@ -149,6 +149,9 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 		c.logDenial("command", q.Name, err)
 		return err
 	}
+	if err := c.server.checkReplicas(q); err != nil {
+		return err
+	}
 	if c.session.ClusterPort {
 		if err := c.router.route(q, !c.input.Exhausted()); err != nil {
 			return err

@@ -205,3 +205,13 @@ func parseWaitTimeout(arg []byte) (time.Duration, error) {
 	}
 	return time.Duration(ms) * time.Millisecond, nil
 }
+
+// checkReplicas refuses a write while fewer other nodes are reachable than min-replicas-to-write asks for.
+func (s *Server) checkReplicas(q command.Request) error {
+	least := s.cfg.RedisServer.MinReplicas
+	writes := q.Has(command.Write|command.Script) && !q.Has(command.ReadOnly)
+	if least == 0 || !writes || s.roles.HasReplicas(least) {
+		return nil
+	}
+	return wire.Error("NOREPLICAS Not enough good replicas to write.")
+}

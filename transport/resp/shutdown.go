@@ -8,8 +8,8 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// shutdown is SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]. Success closes the connection without a reply. The options change nothing: a
-// node that stops always syncs its log, and has no phase in which it could still abort.
+// shutdown is SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]. Success closes the connection without a reply. SAVE and NOSAVE are about
+// the dump of redis-server. A node that stops always syncs its log, and has no phase in which it could still abort.
 func shutdown(c *conn, q command.Request, _ *wire.Reply) error {
 	given := map[string]bool{}
 	for _, arg := range q.Args {
@@ -28,6 +28,9 @@ func shutdown(c *conn, q command.Request, _ *wire.Reply) error {
 		return wire.Error("ERR No shutdown in progress.")
 	case c.server.cfg.Stopper == nil:
 		return wire.Error("ERR SHUTDOWN cannot stop this server, because it is a part of another program")
+	}
+	if dump := c.server.cfg.RedisServer.Dump; dump != nil && (given["save"] || given["nosave"]) {
+		dump.SetAtStop(given["save"])
 	}
 	c.log.Info("a client has sent SHUTDOWN", "user", c.admin.UserName())
 	c.server.cfg.Stopper.Stop()

@@ -45,15 +45,23 @@ func (n *redisNode) configure() error {
 	if !filepath.IsAbs(n.cfg.Data) {
 		n.cfg.Data = filepath.Join(dir, n.cfg.Data)
 	}
-	n.plan.Steps, err = redisstart.New(redisstart.Config{
-		Data: n.cfg.Data, Dir: dir, Files: n.conf.Files, Users: users, Settings: n.settings(),
+	steps, err := redisstart.New(redisstart.Config{
+		Data: n.cfg.Data, Dir: dir, Port: n.port(), Files: n.conf.Files, Users: users, Settings: n.settings(),
 		Alone: n.alone(), Joins: n.joins(), Logger: n.cfg.Logger,
 	})
+	if err != nil {
+		return err
+	}
+	n.plan.Steps = steps
+	n.plan.Front = startup.Front{Dump: steps.Dump(), Renamed: n.conf.Renamed, MinReplicas: n.conf.MinReplicas}
+	if n.conf.MinReplicas > 0 && n.alone() {
+		n.cfg.Logger.Warn("writes are refused until other nodes join; to run a single node, remove min-replicas-to-write")
+	}
 	// The steps apply these.
 	n.cfg.RequirePass = ""
 	n.cfg.MaxMemory = 0
 	n.cfg.MaxMemoryPolicy = ""
-	return err
+	return nil
 }
 
 func (n *redisNode) joins() bool {

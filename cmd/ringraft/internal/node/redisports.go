@@ -14,7 +14,7 @@ import (
 
 // This file chooses the ports of redis-server.
 
-const protectedAdvice = "set requirepass, or allow everybody with protected-mode no"
+const protectedAdvice = "add the line `requirepass PASSWORD`, or allow everybody with the line `protected-mode no` (as an argument: --protected-mode no)"
 
 func (n *redisNode) configurePorts() error {
 	for _, name := range []string{"resp-also", "resp-plain", "resp-tls", "resp-cert", "resp-key", "resp-ca", "resp-client-auth", "resp-min-tls"} {

@@ -38,6 +38,9 @@ func (p *redisProcess) begin(cmd *console.Invocation, conf *redisconf.Config) er
 		format = "json"
 	}
 	p.log = newLogger(&console.Console{Stderr: out}, level, format)
+	if conf.Syslog.Enabled {
+		p.log = withSyslog(p.log, conf.Syslog, level)
+	}
 	p.pidFile = conf.PIDFile
 	return nil
 }

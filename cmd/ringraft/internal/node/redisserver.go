@@ -38,7 +38,7 @@ func redisServerCommand(con *console.Console) *cli.Command {
 		Description: `It takes a redis.conf and the arguments of Redis, with Redis's defaults. A - reads directives from
 standard input. A link to this program with the name redis-server or valkey-server does the same.
 
-The first start loads Redis's dump or append-only files, and does not change them.
+The first start loads Redis's dump or append-only files. SAVE and BGSAVE write the dump.
 The environment can set the flags of ringraft server, such as RINGRAFT_ARCHIVE.
 
 Examples:

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -33,7 +34,7 @@ type Node interface {
 	Starting() error
 }
 
-// Config is the parts of a server that these commands show or change. All fields are required.
+// Config is the parts of a server that these commands show or change. All fields but Dump are required.
 type Config struct {
 	Node        Node
 	Cluster     *caller.Caller
@@ -54,6 +55,9 @@ type Config struct {
 	CountKeys   func(context.Context, *session.Session) (keyspace.Counts, error)
 	StatusOf    func(ctx context.Context, node string) op.NodeStatus
 	Replication func(*session.Session) []string // the lines of INFO replication
+
+	Dump       startup.Dump
+	Background func(work func(context.Context)) // runs work until the server stops
 }
 
 // Server is the administrative state of a server.
@@ -62,6 +66,7 @@ type Server struct {
 	started     time.Time
 	idleSeconds atomic.Int64
 	denials     denials
+	saves       saves
 	traffic     atomic.Pointer[traffic] // the last session of HOTKEYS; nil: there is none
 }
 

@@ -48,6 +48,9 @@ func (c *Client) settings() map[string]string {
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
 		"tcp-keepalive":      strconv.Itoa(int(KeepAliveIdle.Seconds())),
 	}
+	if s.Dump != nil {
+		maps.Copy(all, s.Dump.Settings())
+	}
 	if c.Session.ClusterPort {
 		all["cluster-require-full-coverage"] = "no"
 	}

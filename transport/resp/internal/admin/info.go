@@ -187,10 +187,8 @@ func infoPersistence(c *Client) ([]string, error) {
 	if c.Server.SavesEachWrite() { // clients then expect WAITAOF to confirm syncs
 		aof = "aof_enabled:1"
 	}
-	lines := []string{
-		loading, "async_loading:0", aof, "aof_last_write_status:ok", "rdb_bgsave_in_progress:0", "rdb_last_bgsave_status:ok",
-		fmt.Sprintf("rdb_last_save_time:%d", c.Server.lastSaved().Unix()),
-	}
+	lines := append([]string{loading, "async_loading:0", aof, "aof_last_write_status:ok"}, c.Server.saves.info()...)
+	lines = append(lines, fmt.Sprintf("rdb_last_save_time:%d", c.Server.lastSaved().Unix()))
 	if c.Server.SavesEachWrite() {
 		lines = append(lines, "rdb_changes_since_last_save:0")
 	}

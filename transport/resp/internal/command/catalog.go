@@ -2,6 +2,8 @@ package command
 
 import (
 	"bytes"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,6 +15,8 @@ import (
 type Catalog struct {
 	Sorted []*Spec // by name. The position of a command is its ID
 	byName map[string]*Spec
+	// byClientName has the names that clients use, which [Catalog.Rename] can change.
+	byClientName map[string]*Spec
 }
 
 // NewCatalog takes commands that are sorted by name, and sets their ID and Usage.
@@ -23,12 +27,39 @@ func NewCatalog(sorted []*Spec) *Catalog {
 		cmd.Usage = new(usage.Counts)
 		c.byName[cmd.Name] = cmd
 	}
+	c.byClientName = maps.Clone(c.byName)
 	return c
 }
 
-// Find returns the command with a name in any letter case, or nil.
-func (c *Catalog) Find(name []byte) *Spec {
-	var lower [32]byte
+// Rename gives commands other names for clients, or none for "". The names are in lower case. Unknown commands are passed over. It must
+// be called before the catalog is used.
+func (c *Catalog) Rename(names map[string]string) error {
+	for name := range names {
+		delete(c.byClientName, name)
+	}
+	for name, next := range names {
+		if next == "" || c.byName[name] == nil {
+			continue
+		}
+		if c.byClientName[next] != nil {
+			return fmt.Errorf("the new name of the command %s is that of another one", name)
+		}
+		c.byClientName[next] = c.byName[name]
+	}
+	return nil
+}
+
+// Find returns the command that a client means by a name in any letter case, or nil.
+func (c *Catalog) Find(name []byte) *Spec { return find(c.byClientName, name) }
+
+// Original is Find without the changes of Rename.
+func (c *Catalog) Original(name []byte) *Spec { return find(c.byName, name) }
+
+// longestName is the length of the longest name of a command, in bytes.
+const longestName = 64
+
+func find(commands map[string]*Spec, name []byte) *Spec {
+	var lower [longestName]byte
 	if len(name) > len(lower) {
 		return nil
 	}
@@ -38,7 +69,7 @@ func (c *Catalog) Find(name []byte) *Spec {
 		}
 		lower[i] = b
 	}
-	return c.byName[string(lower[:len(name)])]
+	return commands[string(lower[:len(name)])]
 }
 
 // FullName returns the name of a command, or command|subcommand.
@@ -65,7 +96,7 @@ func (c *Catalog) FullNames() (names []string) {
 // RequestFor returns a request for a full name. Its Spec is nil if there is no such command.
 func (c *Catalog) RequestFor(fullName string) Request {
 	words := bytes.SplitN([]byte(fullName), []byte("|"), 2)
-	return Request{Spec: c.Find(words[0]), Args: words[1:]}
+	return Request{Spec: c.Original(words[0]), Args: words[1:]}
 }
 
 // Has reports whether there is a command or subcommand with a full name.

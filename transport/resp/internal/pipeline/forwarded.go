@@ -86,7 +86,7 @@ func (f *Front) unitOf(forwarded forwardedUnit) (u *unit, ok bool) {
 	}
 	requests := make([]command.Request, len(forwarded.Commands))
 	for i, c := range forwarded.Commands {
-		spec := f.Catalog.Find([]byte(c.Name))
+		spec := f.Catalog.Original([]byte(c.Name))
 		if spec == nil || !command.Fits(spec.Arity, len(c.Args)+1) {
 			return nil, false
 		}

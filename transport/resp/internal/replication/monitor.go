@@ -4,6 +4,7 @@ package replication
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -46,6 +47,7 @@ const (
 type Monitor struct {
 	self     string
 	topology func() Topology
+	others   atomic.Int64 // reachable nodes, at the last look
 
 	mu        sync.Mutex
 	master    string    // the last one; "" before the first
@@ -62,6 +64,7 @@ func NewMonitor(self string, topology func() Topology) *Monitor {
 // Check returns what has changed since the last call.
 func (m *Monitor) Check() Event {
 	t := m.topology()
+	m.others.Store(int64(len(t.Others)))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.disturbedLocked(t) && m.master != "" {
@@ -87,6 +90,11 @@ func (m *Monitor) Check() Event {
 		return Promoted
 	}
 	return Unchanged
+}
+
+// HasReplicas reports whether the master has so many replicas. A yes can be as old as Period.
+func (m *Monitor) HasReplicas(n int) bool {
+	return m.others.Load() >= int64(n) || len(m.topology().Others) >= n
 }
 
 func (m *Monitor) cutOffLocked() bool { return time.Duration(m.missed)*Period >= cutOffAfter }

@@ -1,0 +1,123 @@
+package redisstart
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/backup"
+	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/writeback"
+)
+
+// memberMark is the first field of a dump that a node of a larger cluster has written.
+const memberMark = "ringraft-member"
+
+// dumpFile implements startup.Dump.
+type dumpFile struct {
+	cfg    Config
+	state  *state
+	atStop atomic.Pointer[bool] // the option of SHUTDOWN, or nil
+}
+
+func (d *dumpFile) path() string { return filepath.Join(d.cfg.Dir, d.cfg.Files.Dump) }
+
+func (d *dumpFile) SetAtStop(saves bool) { d.atStop.Store(&saves) }
+
+// AtStop is false in a larger cluster. Each restart would copy all its keys, and the last nodes would have no majority for that.
+func (d *dumpFile) AtStop(nodes int) bool {
+	if chosen := d.atStop.Load(); chosen != nil {
+		return *chosen
+	}
+	return d.cfg.Files.SavePoints != "" && nodes == 1
+}
+
+func (d *dumpFile) Settings() map[string]string {
+	return map[string]string{"dir": d.cfg.Dir, "dbfilename": d.cfg.Files.Dump, "save": d.cfg.Files.SavePoints}
+}
+
+func (d *dumpFile) Write(ctx context.Context, c *client.Client) error {
+	unfinished := filepath.Join(d.cfg.Dir, "temp-"+d.cfg.Files.Dump+".part")
+	found, err := d.export(ctx, c, unfinished)
+	if err == nil {
+		err = d.install(unfinished)
+	}
+	if err != nil {
+		_ = os.Remove(unfinished) // the next one overwrites it
+		err = fmt.Errorf("writing %s: %w", d.path(), err)
+		d.cfg.Logger.Warn("the dump is not saved; the data directory has all keys", "err", err) // BGSAVE has no reply for it
+		return err
+	}
+	d.cfg.Logger.Info("DB saved on disk", "file", d.path(), "keys", found.Keys) // tools wait for these words of Redis
+	if found.Native > 0 {
+		d.cfg.Logger.Warn("the dump lacks Ringraft's own locks, limits, queues and outboxes; ringraft snapshot save has them", "records", found.Native)
+	}
+	return nil
+}
+
+func (d *dumpFile) export(ctx context.Context, c *client.Client, path string) (backup.Exported, error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
+	if err != nil {
+		return backup.Exported{}, err
+	}
+	defer f.Close()
+	if old, err := os.Stat(d.path()); err == nil {
+		_ = f.Chmod(old.Mode().Perm()) // for the jobs that read it. Some file systems have no modes
+	}
+	begin, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	saved, err := c.Save(begin)
+	if err != nil {
+		return backup.Exported{}, err
+	}
+	to := rdb.NewWriter(writeback.NewWriter(writeback.Config{File: f}), rdb.Redis)
+	if !d.cfg.Alone {
+		to.Annotate(memberMark, "1")
+	}
+	to.Annotate("ctime", strconv.FormatInt(saved.Time/1000, 10))
+	found, err := backup.Export{Client: c, Saved: saved}.WriteDump(ctx, to)
+	if err != nil {
+		return found, err
+	}
+	return found, f.Sync()
+}
+
+// install records the new file before it replaces the old one. So the node knows whichever a crash leaves.
+func (d *dumpFile) install(unfinished string) error {
+	written, err := fingerprint(unfinished)
+	if err != nil {
+		return err
+	}
+	known := d.state.Known
+	known.Fingerprints = append(known.Fingerprints, written)
+	if err := d.state.save(); err != nil {
+		return err
+	}
+	replaced, _ := fingerprint(d.path()) // there may be none
+	if err := os.Rename(unfinished, d.path()); err != nil {
+		return err
+	}
+	if err := syncPath(d.cfg.Dir); err != nil {
+		return err
+	}
+	known.Fingerprints = slices.DeleteFunc(known.Fingerprints, func(old string) bool { return old == replaced && old != written })
+	return d.state.save()
+}
+
+func isWrittenByMember(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	head := make([]byte, rdb.HeaderSize+2+len(memberMark))
+	_, err = io.ReadFull(f, head)
+	return err == nil && rdb.IsFile(head) && bytes.HasSuffix(head, []byte(memberMark))
+}
