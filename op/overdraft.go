@@ -92,3 +92,27 @@ func applyOverdrawn(s State, o Write, overdraft Overdraft) Result {
 	}
 	return applyWithinQuotas(s, o)
 }
+
+// refits reports whether a write may bring back keys that have filled the group before. Then its own session must not take their room.
+// A Finish does not tell what it stores.
+func refits(o Write) bool {
+	var ops []Op
+	switch o := o.(type) {
+	case Replace, Finish:
+		return true
+	case Txn:
+		ops = o.Then
+	case Prepare:
+		ops = o.Ops
+	case Decide:
+		ops = o.Ops
+	}
+	return len(ops) > 0 && ops[0].Code() == CodeReplace
+}
+
+// spareSessions lets the rest of the command count no sessions towards the limit, as far as they have room of their own.
+func spareSessions(s State) {
+	if group, ok := s.(interface{ SpareSessions() }); ok {
+		group.SpareSessions()
+	}
+}

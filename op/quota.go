@@ -20,6 +20,9 @@ type Quotas interface {
 
 // ApplyWrite applies a write that is no part of another one.
 func ApplyWrite(s State, o Write) Result {
+	if refits(o) {
+		spareSessions(s)
+	}
 	if overdraft := OverdraftOf(o); overdraft != NoOverdraft {
 		return applyOverdrawn(s, o, overdraft)
 	}

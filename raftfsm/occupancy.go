@@ -9,11 +9,15 @@ import (
 
 func (v *view) Cost(key, value int) int64 { return lru.Cost(key, value) }
 
-// Occupancy returns the bytes that count towards the group's limit. shrinking says that sweeps have yet to remove flushed or moved
+// Occupancy returns the bytes that an undo must leave within the group's limit. shrinking says that sweeps have yet to remove flushed or moved
 // records, or the pages of removed keys.
 func (v *view) Occupancy() (bytes int64, shrinking bool) {
 	s := v.state
 	next, expires := s.cache.NextDeadline()
 	hasGhosts := expires && next.Deadline == op.GhostDeadline
-	return s.committedBytes(), hasGhosts || s.flushed != nil || s.foreign()
+	bytes = s.committedBytes()
+	if s.LongRecords() {
+		bytes -= s.idleLimit() - s.limit()
+	}
+	return bytes, hasGhosts || s.flushed != nil || s.foreign()
 }

@@ -12,7 +12,8 @@ import (
 //   - Pending writes evict nothing, because they may still be refused. These are the pieces of staged transactions, drafts of strings, and
 //     prepared parts.
 //   - Sessions and decisions have some room of their own. They evict only when the next record is stored. With the setting
-//     Compact, so do the few records that elections, splits and restores store.
+//     Compact, so do the few records that elections, splits and restores store. With the setting LongRecords, neither takes room
+//     from the keys of an undo, so what has filled the group fits again.
 
 const (
 	// smallOverdraftShare: a small overdraft is one in so many bytes of the limit or the quota.
@@ -29,6 +30,17 @@ func (s *state) SetOverdraft(overdraft op.Overdraft) (before op.Overdraft) {
 	before = s.overdraft
 	s.overdraft = overdraft
 	return before
+}
+
+// SpareSessions lasts until the next command.
+func (s *state) SpareSessions() { s.sparesSessions = s.LongRecords() }
+
+// storeLimit returns the limit for what is never evicted, with the room for the current answer.
+func (s *state) storeLimit() int64 {
+	if s.sparesSessions {
+		return s.idleLimit() + s.reserved
+	}
+	return s.limit()
 }
 
 // overdrawn returns a limit with the overdraft of the current write.

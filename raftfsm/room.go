@@ -52,7 +52,9 @@ func (s *state) roomToWork(grow int64) *op.Error {
 
 func (s *state) Cost(key, value int) int64 { return lru.Cost(key, value) }
 
-func (s *state) Fits(grow int64) bool { return s.promised || s.fixed()+grow <= s.overdrawn(s.limit()) }
+func (s *state) Fits(grow int64) bool {
+	return s.promised || s.fixed()+grow <= s.overdrawn(s.storeLimit())
+}
 
 // Room removes what is past its deadline, and then decisions carried out long ago, until
 // grow more bytes fit beside what is never evicted. It removes nothing else, so a failure
@@ -126,7 +128,7 @@ func (s *state) reclaim(grow int64) {
 // over reports whether something must go to keep to the limit. With what a command adds,
 // that is so at once; what a lowered limit has left goes bit by bit.
 func (s *state) over(bytes int64) bool {
-	if bytes <= s.limit() || !s.evicts && bytes <= s.idleLimit() {
+	if bytes <= s.limit() || (!s.evicts || s.sparesSessions) && bytes <= s.idleLimit() {
 		return false
 	}
 	if bytes <= s.found {
