@@ -174,7 +174,7 @@ type Tail struct {
 	Base     Base   // its newest
 	Segments []Segment
 	End      Position // up to which the segments continue that base
-	AfterGap bool     // the archive has an earlier timeline
+	AfterGap bool     // it does not continue the timeline before it
 }
 
 // Tail returns nil if the archive has no base of the group.
@@ -191,7 +191,8 @@ func (a *Archive) Tail(ctx context.Context, group uint64) (*Tail, error) {
 		return nil, err
 	}
 	c := newChain(newest, segments)
-	return &Tail{First: bases[0].Index, Base: newest, Segments: c.segments, End: c.end, AfterGap: len(timelines) > 1}, nil
+	afterGap := len(timelines) > 1 && bases[0].Index > 0 // two first leaders may both have begun one
+	return &Tail{First: bases[0].Index, Base: newest, Segments: c.segments, End: c.end, AfterGap: afterGap}, nil
 }
 
 // byTimeline divides a listing.

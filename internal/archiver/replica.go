@@ -26,7 +26,7 @@ type progress struct {
 	Base    archive.Position `codec:"base"`  // the newest
 	// Replay is the work from Base to End, see replayCost.
 	Replay int64 `codec:"replay"`
-	// Gap is when the timeline began, if there is an earlier one.
+	// Gap is when the timeline began, if it follows a gap.
 	Gap int64 `codec:"gap,omitempty"`
 }
 

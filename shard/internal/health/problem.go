@@ -72,7 +72,7 @@ func (c Cause) stopsWrites() bool { return c <= NoSpace || c == AwaitsRestore }
 
 // costsCopies reports whether a group has fewer working replicas while the problem lasts.
 func (c Cause) costsCopies() bool {
-	return c.rank() <= DiskFull.rank() || c == Silent || c == Stopping || c == Behind
+	return c.rank() <= DiskFull.rank() && c != AwaitsRestore || c == Silent || c == Stopping || c == Behind
 }
 
 // level is the level of the problem in the log.

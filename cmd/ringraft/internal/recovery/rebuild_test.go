@@ -151,3 +151,27 @@ func TestAClusterCanWaitForItsRestore(t *testing.T) {
 		s.wantValues("early b", ",2")
 	}
 }
+
+func TestAWaitingClusterServesOnlyWithItsUsers(t *testing.T) {
+	t.Parallel()
+	first := newArchivedShell(t, archiving(""))
+	first.send("set a 1, config set requirepass a-long-password")
+	first.stop()
+	node, err := server.New(server.Config{Slots: testhash.Hash().String(), Redis: "127.0.0.1:0", AwaitRestore: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = node.Close() })
+	s := newShellOf(t, node, first.dir)
+	s.awaitOutput("cluster health", "waits for a restore")
+	wantOutput(t, s.run("snapshot restore "+first.dir), 0, `users restored: "default"`)
+	if err := node.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s = newShellOf(t, node, first.dir)
+	if _, err := s.redis.Do("get", "a"); err == nil || !strings.HasPrefix(err.Error(), "NOAUTH") {
+		t.Errorf("without the password: got %v, want NOAUTH", err)
+	}
+	s.send("auth a-long-password")
+	s.wantValues("a", "1")
+}
