@@ -16,7 +16,6 @@ type Flush struct {
 type flushingState interface {
 	// Flush reports whether it has removed all keys that o asks for.
 	Flush(o Flush) (complete bool)
-	NoteFlush(o NoteFlush)
 }
 
 func (Flush) Code() Code          { return CodeFlush }
@@ -93,7 +92,7 @@ func (r *reader) noteFlush() Op {
 }
 
 func (o NoteFlush) Apply(s State) Result {
-	if group, ok := s.(flushingState); ok {
+	if group, ok := s.(interface{ NoteFlush(NoteFlush) }); ok {
 		group.NoteFlush(o)
 	}
 	return Result{}
