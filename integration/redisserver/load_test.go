@@ -79,8 +79,8 @@ func TestAFullCacheEvictsWhileItLoads(t *testing.T) {
 		commands = append(commands, fmt.Sprint("SET key", i, " ", strings.Repeat("x", 100_000)))
 	}
 	s.write("appendonly.aof", appendOnlyFile(commands...))
-	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-random").ready().prints("some were evicted").prints(`(RINGRAFT_MEMORY)" keys=2`)
-	s.expect("DBSIZE => (10)", "CONFIG GET maxmemory => 1048576", "CONFIG GET maxmemory-policy => allkeys-random")
+	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-lfu").ready().prints("some were evicted").prints(`(RINGRAFT_MEMORY)" keys=2`)
+	s.expect("DBSIZE => (10)", "CONFIG GET maxmemory => 1048576", "CONFIG GET maxmemory-policy => allkeys-lfu")
 }
 
 func TestAMaxmemoryThatDoesNotFitGetsAWarning(t *testing.T) {

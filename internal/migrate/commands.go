@@ -21,6 +21,12 @@ const (
 	batchBytes    = 1 << 20
 )
 
+const (
+	shortCommand = 64 // bytes
+	// argumentChunk is how many bytes are allocated for arguments at a time, at least.
+	argumentChunk = 64 << 10
+)
+
 // batch is whole commands, and whole transactions of up to maxUnit bytes.
 type batch struct {
 	commands []command
@@ -33,12 +39,14 @@ type commandReader struct {
 	in     *bufio.Reader
 	offset int64
 	db     int
-	open   bool // between MULTI and EXEC
+	open   bool   // between MULTI and EXEC
+	spare  []byte // for short arguments, which share their allocations
 }
 
 // batch reads until the batch is full, or nothing more has arrived. It leaves out commands that change no data. The error is io.EOF if the
 // input ends between two batches.
 func (r *commandReader) batch() (b batch, err error) {
+	b.commands = make([]command, 0, min(r.in.Buffered()/shortCommand, batchCommands))
 	for continues := false; ; {
 		start := r.offset
 		c, err := r.command()
@@ -85,7 +93,8 @@ func (r *commandReader) command() (command, error) {
 		return newCommand(r.db, ""), err
 	}
 	n, err := lengthIn(line, '*')
-	c, left := command{db: r.db}, maxUnit-24*n
+	c := command{db: r.db, args: make([][]byte, 0, min(n, 64))}
+	left := maxUnit - 24*n
 	for err == nil && len(c.args) < n {
 		var arg []byte
 		arg, err = r.argument(left)
@@ -94,7 +103,12 @@ func (r *commandReader) command() (command, error) {
 	if err != nil || n == 0 {
 		return newCommand(r.db, ""), err
 	}
-	c.args[0], c.end = bytes.ToUpper(c.args[0]), r.offset
+	for i, letter := range c.args[0] {
+		if 'a' <= letter && letter <= 'z' {
+			c.args[0][i] -= 'a' - 'A'
+		}
+	}
+	c.end = r.offset
 	return c, nil
 }
 
@@ -107,19 +121,32 @@ func (r *commandReader) argument(most int) ([]byte, error) {
 	if err != nil || n > most {
 		return nil, cmp.Or(err, fmt.Errorf("a command has more than %d bytes, the limit", maxUnit))
 	}
-	arg := []byte{}
-	for len(arg) < n { // memory is taken as the bytes arrive
-		step := min(n-len(arg), max(len(arg), 64<<10))
-		arg = append(arg, make([]byte, step)...)
-		if _, err := io.ReadFull(r.in, arg[len(arg)-step:]); err != nil {
-			return nil, err
-		}
+	arg, err := r.read(n)
+	if err != nil {
+		return nil, err
 	}
 	r.offset += int64(n)
 	if line, err = r.line(); err == io.EOF && len(line) == 0 { // the last line may lack its end
 		err = nil
 	} else if err == nil && len(line) > 0 {
 		err = fmt.Errorf("%w: an argument has more than the %d bytes that it announces", errNoCommand, n)
+	}
+	return arg, err
+}
+
+// read takes memory as the bytes arrive.
+func (r *commandReader) read(n int) ([]byte, error) {
+	first := min(n, argumentChunk)
+	if r.spare == nil || first > len(r.spare) {
+		r.spare = make([]byte, argumentChunk)
+	}
+	arg := r.spare[:first:first]
+	r.spare = r.spare[first:]
+	_, err := io.ReadFull(r.in, arg)
+	for err == nil && len(arg) < n {
+		step := min(n-len(arg), len(arg))
+		arg = append(arg, make([]byte, step)...)
+		_, err = io.ReadFull(r.in, arg[len(arg)-step:])
 	}
 	return arg, err
 }
@@ -138,5 +165,10 @@ func (r *commandReader) line() ([]byte, error) {
 	if r.offset += int64(len(line)); err == bufio.ErrBufferFull {
 		err = errNoCommand
 	}
-	return bytes.TrimRight(line, " \t\r\n"), err
+	for len(line) > 0 && isSpace(line[len(line)-1]) { // bytes.TrimRight takes five times as long
+		line = line[:len(line)-1]
+	}
+	return line, err
 }
+
+func isSpace(b byte) bool { return b == '\n' || b == '\r' || b == ' ' || b == '\t' }

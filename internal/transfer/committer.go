@@ -15,7 +15,7 @@ import (
 
 const (
 	retryPause = 250 * time.Millisecond
-	// A transaction of over 2 * batchBytes gets largeTimeout, and timePerMiB. Others get the client's timeout.
+	// A transaction of over 2 * batchBytes gets largeTimeout, and timePerMiB.
 	largeTimeout = 30 * time.Second
 	timePerMiB   = 500 * time.Millisecond
 )
@@ -53,7 +53,7 @@ func (c *committer) commit(ctx context.Context, batch []write) error {
 		}
 		batch = batch[1:]
 	}
-	err := c.transact(ctx, op.Txn{Compares: c.fence, Then: operations(batch)})
+	err := c.transact(ctx, op.Txn{Compares: c.fence, Then: operations(batch)}, timeoutOf(batch))
 	switch {
 	case err == nil:
 		for _, w := range batch {
@@ -136,15 +136,15 @@ func withoutPosition(err error) error {
 
 // transact repeats a transaction until it is done or refused, or patience has passed. While the last attempt may still happen, it only
 // asks for its outcome. Otherwise that could happen after later writes.
-func (c *committer) transact(ctx context.Context, txn op.Txn) error {
+func (c *committer) transact(ctx context.Context, txn op.Txn, timeout time.Duration) error {
 	begun := time.Now()
-	err := c.try(ctx, txn)
+	err := c.try(ctx, txn, timeout)
 	for isTemporary(err) && time.Since(begun) < c.patience && tasks.Pause(ctx, retryPause) {
 		unknown, isUnknown := errors.AsType[*client.UnknownOutcomeError](err)
 		if isUnknown && !errors.Is(err, client.ErrSessionEnded) {
 			err = c.resolve(ctx, unknown)
 		} else {
-			err = c.try(ctx, txn)
+			err = c.try(ctx, txn, timeout)
 		}
 	}
 	return err
@@ -154,10 +154,22 @@ func isTemporary(err error) bool {
 	return errors.Is(err, op.ErrUnavailable) || errors.Is(err, op.ErrUnknownOutcome) || errors.Is(err, op.ErrLocked)
 }
 
-func (c *committer) try(ctx context.Context, txn op.Txn) error {
-	if size := txn.Size(); size > 2*batchBytes {
+// timeoutOf returns 0 if the client's timeout is enough.
+func timeoutOf(batch []write) time.Duration {
+	size := 0
+	for i := range batch {
+		size += batch[i].bytes
+	}
+	if size <= 2*batchBytes {
+		return 0
+	}
+	return largeTimeout + time.Duration(size>>20)*timePerMiB
+}
+
+func (c *committer) try(ctx context.Context, txn op.Txn, timeout time.Duration) error {
+	if timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, largeTimeout+time.Duration(size>>20)*timePerMiB)
+		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	res, err := c.cluster.Ask(ctx, txn, client.Local)
