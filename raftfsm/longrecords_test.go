@@ -2,8 +2,11 @@ package raftfsm
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/lru"
@@ -71,6 +74,28 @@ func TestARestoreJoinsContinuedRecords(t *testing.T) {
 		want := strings.Repeat("a", 300) + strings.Repeat("b", 300) + strings.Repeat("c", 300)
 		if got := get(w.logged, "long", 1).Value; string(got) != want || string(get(w.logged, "otherb", 1).Value) != "b" || (w.reread > 0) != (old > 0) {
 			t.Errorf("beside %d bytes: got %q after %d entries were read again", old, got, w.reread)
+		}
+	}
+}
+
+func TestAnImageWithALongElementNeedsTheSetting(t *testing.T) {
+	short.Skip(t)
+	key := []byte("k")
+	source := New(Config{Settings: longSettings(1 << 30)})
+	do(t, source, 1, op.Element{Key: key, Name: []byte("rpush"), Args: [][]byte{ones(1), ones(lru.MaxValue + 1)}})
+	root, _ := source.state.Peek(key)
+	image := op.ImageOf(source.state, key, root)
+	for _, settings := range []op.GroupSettings{compactSettings(1 << 30), longSettings(1 << 30)} {
+		f := New(Config{Settings: settings})
+		replace := op.Replace{Key: key, Sum: xxhash.Sum64(image)}
+		for piece := range slices.Chunk(image, 1<<20) {
+			do(t, f, 1, op.Upload{Key: key, Number: replace.Pieces, Piece: piece})
+			replace.Pieces++
+		}
+		res := do(t, f, 1, replace)[0]
+		root, found := f.state.Peek(key)
+		if (res.Err == nil) != settings.LongRecords || found && len(op.ImageOf(f.state, key, root)) != len(image) {
+			t.Errorf("setting %t: %v, or another image", settings.LongRecords, res.Err)
 		}
 	}
 }

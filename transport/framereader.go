@@ -17,7 +17,7 @@ func (fr *frameReader) wait() error {
 }
 
 // next returns the next frame. The error is a *frameError, or one of the stream. After a timeout
-// before the first byte of a frame, next may be called again.
+// before the first byte of a frame, next may be called again. So it may after a budget.Shortage: the frame then has no body.
 func (fr *frameReader) next() (frame, error) {
 	fr.Begin()
 	b, err := fr.Peek(lengthSize)
@@ -37,7 +37,7 @@ func (fr *frameReader) next() (frame, error) {
 	}
 	body, err := fr.body(size)
 	if err != nil {
-		return frame{}, err
+		return frame{kind: h.kind, id: h.id}, err
 	}
 	return frame{kind: h.kind, id: h.id, body: body}, h.verify(body)
 }

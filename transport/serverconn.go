@@ -101,16 +101,25 @@ func (c *serverConn) Run() {
 // the reason to tell the client, nil if it is gone.
 func (c *serverConn) read() *op.Error {
 	for {
+		c.frames.Borrows = c.user.MayAll() || c.user != nil && c.user.Name() != ""
 		f, err := c.next()
-		if err != nil {
+		shortage, skipped := errors.AsType[*budget.Shortage](err)
+		if err != nil && !skipped {
 			if c.isBusy(err) {
 				continue
 			}
 			return c.judge(err)
 		}
 		c.speaks = true
+		if len(f.body) > budget.LongValue {
+			c.frames.Begin() // admit charges for it from now on
+		}
 		if ending := c.admit(len(f.body)); ending != nil {
 			return ending
+		}
+		if skipped {
+			c.answer(f, 0).Reply(op.Fail(&op.Error{Kind: op.KindOutOfMemory, Message: shortage.Error()}))
+			continue
 		}
 		c.frames.Keep()
 		c.serve(f)
@@ -155,6 +164,7 @@ func (c *serverConn) next() (frame, error) {
 		if err := c.frames.wait(); err != nil {
 			return frame{}, err
 		}
+		c.account.EndCredit()
 		if !c.lookUp() {
 			return c.frames.next()
 		}

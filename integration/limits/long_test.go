@@ -67,6 +67,7 @@ func TestLongStringsComeBackWhole(t *testing.T) {
 		c.must("SELECT", 11)
 		dense := randomBytes(len(value))
 		c.wantValue(nil, "SET", name, dense, "EX", 1000)
+		c.wantValue([]byte(name), "KEYS", name)
 		c.wantValue(nil, "RENAME", name, key)
 		c.wantValue(dense, "SET", key, value, "GET", "KEEPTTL")
 		c.wantValue(value, "GETRANGE", key, 0, -1)
@@ -128,6 +129,50 @@ func TestLongElementsComeBackWhole(t *testing.T) {
 	c.reset()
 	c.must("RPUSH", key, value)
 	c.wantValue(value, "BLPOP", key, 0)
+}
+
+func TestARestoreTakesLongRecords(t *testing.T) {
+	skipLong(t)
+	nodes := startCluster(t, 1)
+	value := randomBytes(op.MaxValueLimit + 3*mib)
+	id, err := nodes.native.BeginRestore(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	records := []op.Adopted{
+		{Key: []byte(key + "before"), Record: op.Record{Value: []byte("short"), Version: 1}},
+		{Key: []byte(key), Record: op.Record{Value: value, Version: 2}},
+		{Key: []byte(key + text(op.MaxLongKey-len(key))), Record: op.Record{Value: []byte("after"), Version: 3}},
+	}
+	refill := op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: nodes.native.SlotHash().SlotOf([]byte(key)), Records: records}}
+	if err := cmp.Or(nodes.native.Refill(t.Context(), refill), nodes.native.EndRestore(t.Context(), op.Restore{ID: id, Done: true})); err != nil {
+		t.Fatal(err)
+	}
+	c := &session{T: t, cluster: nodes, role: leader}
+	c.conn = c.dial()
+	for _, r := range records {
+		c.wantValue(r.Value, "GETRANGE", r.Key, 0, -1)
+	}
+	if rec, err := nodes.native.Get(t.Context(), string(records[2].Key)); err != nil || rec.Version != 3 {
+		t.Errorf("the record after the long one has version %d, %v; want 3", rec.Version, err)
+	}
+}
+
+func TestALowerSettingLimitsAllValues(t *testing.T) {
+	skipLong(t)
+	c := &session{T: t, cluster: startCluster(t, 1), role: leader}
+	c.reset()
+	c.must("CONFIG", "SET", "max-value-bytes", "2MiB")
+	for c.try("SETRANGE", key, 2*mib, "x") == nil { // until the node has the new map
+		c.must("DEL", key)
+	}
+	long := text(op.MaxValueLimit + 1)
+	for _, command := range [][]any{{"SET", key, long}, {"APPEND", key, long}, {"HSET", key, "f", long}, {"SETBIT", key, 1<<32 - 1, 1}} {
+		err := c.try(command[0].(string), command[1:]...)
+		if err == nil || !strings.Contains(err.Error(), "max-value-bytes") {
+			t.Errorf("%s: %v; want a refusal that names the setting", command[0], err)
+		}
+	}
 }
 
 func TestAClientWaitsAtManyKeys(t *testing.T) {

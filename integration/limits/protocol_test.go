@@ -41,6 +41,7 @@ func protocolProbes() map[string][]probe {
 			{forms: allForms, try: func(c *session, n int) error { return c.try("PUBLISH", text(n), 1) }},
 			{try: func(c *session, n int) error { return c.try("PSUBSCRIBE", text(n)) }},
 		},
+		"published message":          {{cost: huge, forms: allForms, try: func(c *session, n int) error { return c.try("PUBLISH", "channel", text(n)) }}},
 		"names in `PUBSUB CHANNELS`": {{cost: huge, overhead: 128 << 10, try: listChannels}},
 		"client or client library name": {
 			{forms: noScript, try: func(c *session, n int) error { return c.try("CLIENT", "SETNAME", text(n)) }},

@@ -18,6 +18,8 @@ const (
 	// LongStep is the first memory for a message that is longer than a block. It doubles as bytes
 	// arrive. So a peer that announces much and sends little costs at most twice what it has sent.
 	LongStep = 64 << 10
+	// beforeLoan is how many bytes of a long value must have arrived before it gets all its memory.
+	beforeLoan = 1 << 20
 )
 
 // Reader reads messages from a stream, many with one read. The results of Peek and Take are valid
@@ -32,7 +34,7 @@ type Reader struct {
 	Waiting func() bool
 	// Memory is charged with the memory of the current message.
 	Memory budget.Part
-	// Borrows lets Take borrow the memory of a long value, once its first megabytes have arrived. If there is none, Take skips the value,
+	// Borrows lets Take borrow the memory of a long value, once its first megabyte has arrived. If there is none, Take skips the value,
 	// and returns a budget.Shortage.
 	Borrows bool
 
@@ -136,17 +138,9 @@ func (r *Reader) long(n int) ([]byte, error) {
 	r.Skip(len(b))
 	for len(b) < n {
 		if len(b) == cap(b) {
-			size := n
-			for size > 2*cap(b) { // the last step doubles too, so all earlier allocations together are smaller
-				size = (size + 1) / 2
-			}
-			if n > budget.LongValue && size > budget.LongValue/2 && r.Borrows {
-				size = n
-				if err := r.borrow(n, n-cap(b)); err != nil {
-					return nil, cmp.Or(r.Discard(n-len(b)), err)
-				}
-			} else {
-				r.Hold(size - cap(b))
+			size, err := r.enlarge(cap(b), n)
+			if err != nil {
+				return nil, cmp.Or(r.Discard(n-len(b)), err)
 			}
 			if !r.Memory.Account.Await() {
 				return nil, os.ErrDeadlineExceeded // the connection is being ended
@@ -161,6 +155,19 @@ func (r *Reader) long(n int) ([]byte, error) {
 		}
 	}
 	return b, nil
+}
+
+// enlarge charges for the next memory of a value of n bytes, after it has filled so many. It returns the size of that memory.
+func (r *Reader) enlarge(filled, n int) (size int, err error) {
+	if r.Borrows && n > budget.LongValue+BlockSize && filled >= beforeLoan {
+		return n, r.borrow(n, n-filled)
+	}
+	size = n
+	for size > 2*filled { // the last step doubles too, so all earlier allocations together are smaller
+		size = (size + 1) / 2
+	}
+	r.Hold(size - filled)
+	return size, nil
 }
 
 // borrow is Hold for more bytes of a long value that has n.

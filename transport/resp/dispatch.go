@@ -34,6 +34,7 @@ func (c *conn) dispatchNext() error {
 	if answered > 0 {
 		return nil
 	}
+	c.input.Borrows = c.session.User().MayAll() || c.session.User().Name() != ""
 	args, err := c.input.Next()
 	if shortage, skipped := errors.AsType[*budget.Shortage](err); skipped {
 		c.refuse(command.Request{}, wire.NoMemory(shortage))

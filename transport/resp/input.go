@@ -48,7 +48,6 @@ func (in *input) init(c *conn) {
 	in.drained = make(chan struct{})
 	in.Reader.Reader = stream.Reader{
 		Src: c.server.stats.CountInput(c.socket), Arm: in.beforeWait, Waiting: in.batchContinues, Memory: budget.Part{Account: c.session.Account},
-		Borrows: true,
 	}
 }
 

@@ -3,9 +3,11 @@ package resp
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -59,5 +61,29 @@ func TestAStringBeyondAMessageIsReadAndCopied(t *testing.T) {
 		if got := c.do("MGET " + a + " " + b); got != "[nil "+want+"]" {
 			t.Errorf("remote %v: MGET has %d bytes, %.60q", remote, len(got), got)
 		}
+	}
+}
+
+func TestALongValueWithoutMemoryIsRefused(t *testing.T) {
+	t.Parallel()
+	const size = op.MaxValueLimit + 1<<20
+	node := newTestNode(t)
+	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
+	var spare atomic.Int64
+	memory := budget.New(4 << 20)
+	memory.Spare = spare.Load
+	_, addr := startServer(t, ServerConfig{Node: node, Memory: memory, CommandTimeout: time.Minute})
+	c := dial(t, addr)
+	value := strings.Repeat("v", size)
+	c.want(fmt.Sprint("SETRANGE k ", size-1, " x"), fmt.Sprint(":", size))
+	for _, line := range []string{"SET k " + value, "GET k", "COPY k other", "BITOP NOT k k", "GETRANGE k 0 -1", "DUMP k"} {
+		if got := c.do(line); !strings.HasPrefix(got, "-OOM") || !strings.Contains(got, "--memory") {
+			t.Errorf("%.20s: %.200q, want a refusal that names the memory", line, got)
+		}
+	}
+	spare.Store(2 * size)
+	c.want("SET k "+value, "+OK")
+	if got := c.do("GET k"); got != value {
+		t.Errorf("GET with spare memory: %.200q", got)
 	}
 }

@@ -32,7 +32,7 @@ func parseScan(args [][]byte) (o scanOptions, err error) {
 		}
 		switch strings.ToUpper(string(args[0])) {
 		case "MATCH":
-			o.pattern, o.prefix = glob.Compile(args[1]), glob.LiteralPrefix(args[1])
+			o.pattern, o.prefix = glob.CompileForKeys(args[1]), glob.LiteralPrefix(args[1])
 			o.nothing = o.nothing || o.pattern.Never
 		case "TYPE":
 			o.kind = strings.ToLower(string(args[1]))
@@ -100,7 +100,7 @@ func keys(c *conn, q command.Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	pattern := glob.Compile(q.Args[0])
+	pattern := glob.CompileForKeys(q.Args[0])
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
 	if !pattern.Never {

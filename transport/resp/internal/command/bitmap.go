@@ -15,6 +15,8 @@ import (
 func bitmapCommands() []Spec {
 	return withElements(collection.Text, []Spec{
 		{Name: "bitfield", Event: "setbit"},
+		{Name: "bitcount", Flags: Searches},
+		{Name: "bitpos", Flags: Searches},
 		{Name: "pfadd", Category: "hyperloglog"},
 		{Name: "pfcount", Category: "hyperloglog", Arity: -2, Keys: AllKeys, Op: opCountDistinct, Run: runCountDistinct},
 		{Name: "setbit", Arity: 4, Flags: Write | DenyOOM, Keys: OneKey, Op: opSetBit, Summary: "Sets or clears the bit at an offset of the string value."},

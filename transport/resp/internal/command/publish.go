@@ -19,10 +19,18 @@ const MaxChannel = op.MaxKey
 
 const ErrLongChannel = wire.Error("ERR a channel or pattern has 4096 bytes at most")
 
-// CheckChannel refuses a name that is too long.
-func CheckChannel(name []byte) error {
-	if len(name) > MaxChannel {
+// maxMessage is the maximum length of a message, in bytes.
+const maxMessage = 64 << 20
+
+const errLongMessage = wire.LimitError("ERR the message is too long: the limit is 64 MiB")
+
+// CheckPublish refuses a channel or a message that is too long.
+func CheckPublish(args [][]byte) error {
+	switch {
+	case len(args[0]) > MaxChannel:
 		return ErrLongChannel
+	case len(args[1]) > maxMessage:
+		return errLongMessage
 	}
 	return nil
 }
@@ -32,7 +40,7 @@ func mayPublish(u *access.User, args [][]byte) bool { return u.Publishes(args[0]
 // runPublish counts the receivers now. The message leaves once the transaction has succeeded.
 func runPublish(shard bool) func(*Tx, Request, *wire.Reply) error {
 	return func(t *Tx, q Request, r *wire.Reply) error {
-		if err := CheckChannel(q.Args[0]); err != nil {
+		if err := CheckPublish(q.Args); err != nil {
 			return err
 		}
 		m := exec.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]}

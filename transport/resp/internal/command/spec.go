@@ -78,7 +78,7 @@ const (
 	WhileSubscribed // a subscriber may send it in RESP2
 	KeepsCaching    // it is not the command that CLIENT CACHING means
 	NoSlowLog       // its arguments can have a secret, or it reads that log
-	Searches        // it may look at all elements of a collection
+	Searches        // it may look at all elements of a collection, or at a whole string
 	TakesCount      // its second argument is how many elements it removes
 	Unbounded       // its arguments do not tell how many elements it removes
 	HiddenKeys      // it may use keys that KeyArgs does not return

@@ -70,7 +70,7 @@ func (d *drafts) fill(draft *op.DraftString, e *entry, size int64) *op.Error {
 		switch {
 		case e.tx.err != nil:
 			return e.tx.err
-		case errors.Is(d.job.whole.Err(), context.Canceled):
+		case d.abandoned(e.tx):
 			return errOverdue()
 		case o.ID == 0:
 			o.Rest = max(size-int64(len(o.Part)), 0)
@@ -90,6 +90,12 @@ func (d *drafts) fill(draft *op.DraftString, e *entry, size int64) *op.Error {
 		draft.Base = res.Version
 	}
 	return nil
+}
+
+// abandoned reports whether the client has left, or the node that has forwarded the job will run it itself.
+func (d *drafts) abandoned(t *Tx) bool {
+	err := d.job.whole.Err()
+	return errors.Is(err, context.Canceled) || err != nil && len(t.receipts) > 0
 }
 
 // part returns the bytes of the string from a position on and before another.

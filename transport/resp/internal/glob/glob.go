@@ -18,17 +18,22 @@ import (
 // all possible positions at once: bit i of a set means that the first i items have matched. So each
 // byte takes one step per 64 items, whatever the pattern.
 type Pattern struct {
-	Never bool          // it has more items than a key has bytes, so nothing matches
+	Never bool          // it has more items than a name has bytes, so nothing matches
 	n     int           // number of items
 	takes [256][]uint64 // by byte: bit i means that the i-th item matches it
 	stars []uint64      // bit i means that a star follows the first i items
 	at    []uint64      // the present positions
 }
 
-// Compile parses a pattern. The time grows linearly with its length.
-func Compile(pattern []byte) *Pattern {
+// Compile parses a pattern for names of up to 4 KiB. Time and memory grow linearly with its length.
+func Compile(pattern []byte) *Pattern { return compile(pattern, op.MaxKey) }
+
+// CompileForKeys is Compile for the longest keys.
+func CompileForKeys(pattern []byte) *Pattern { return compile(pattern, op.MaxLongKey) }
+
+func compile(pattern []byte, maxItems int) *Pattern {
 	g := &Pattern{}
-	words := min(len(pattern), op.MaxLongKey)/64 + 1 // enough for the most items that it can have
+	words := min(len(pattern), maxItems)/64 + 1 // enough for the most items that it can have
 	memory := make([]uint64, (len(g.takes)+2)*words)
 	for b := range g.takes {
 		g.takes[b], memory = memory[:words], memory[words:]
@@ -40,7 +45,7 @@ func Compile(pattern []byte) *Pattern {
 			pattern = bytes.TrimLeft(pattern, "*")
 			continue
 		}
-		if g.n == op.MaxLongKey {
+		if g.n == maxItems {
 			g.Never = true
 			return g
 		}

@@ -88,7 +88,7 @@ func (f *Front) classify(u *unit, class Class) {
 		return
 	case u.Has(command.PubSub):
 		u.kind = message
-		u.failWith(command.CheckChannel(u.Args[0]))
+		u.failWith(command.CheckPublish(u.Args))
 		return
 	case u.Has(command.Write|command.Script) && !u.Has(command.ReadOnly):
 		u.kind = write
@@ -116,6 +116,9 @@ func (f *Front) prepareOp(u *unit) bool {
 		return err != nil
 	}
 	u.op = f.direct(u.Spec, o)
+	if u.op != nil && wire.IsLong(u.size) && len(u.Key()) > 2*op.MaxLongKey { // the executor refuses it without a copy
+		u.op = nil
+	}
 	u.render = render
 	u.long = u.op == nil && (u.long || u.Elements(o) > LongElements)
 	return true

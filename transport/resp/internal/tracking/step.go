@@ -104,6 +104,12 @@ func (s *Step) noteLocked(o op.Op, index uint64, res *op.Result) {
 	}
 }
 
+// inspectsHead reports whether the result of o has the beginning of a root.
+func inspectsHead(o op.Keyful) bool {
+	part, isPart := o.(op.InspectPart)
+	return o.Code() == op.CodeInspect || isPart && part.From == 0
+}
+
 // readOf returns what a read of one key has shown.
 func readOf(o op.Keyful, index uint64, res *op.Result) Read {
 	read := Read{Key: op.XXHash.KeyAt(o, 0), State: State{Index: index, Version: res.Version}}
@@ -113,7 +119,7 @@ func readOf(o op.Keyful, index uint64, res *op.Result) Read {
 			read.Index = 0
 		}
 	}
-	if get, ok := o.(op.Get); ok && get.Inspect && res.Number == op.InspectedTree {
+	if inspectsHead(o) && res.Number == op.InspectedTree {
 		read.Hash = collection.Type(res.Value[0]) == collection.Hash
 	}
 	return read
