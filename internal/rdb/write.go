@@ -7,6 +7,8 @@ import (
 	"io"
 	"math"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // Dialect says for which servers a dump is written. They differ in the deadlines of hash fields, and see [Part.Disputed].
@@ -58,7 +60,11 @@ func (d Dialect) Payload(parts ...*Part) (b []byte) {
 	version := uint16(10)
 	for _, p := range parts {
 		code := d.typeOf(p)
-		b = d.appendValue(append(slices.Grow(b, p.Size()+10*p.Len()+16), code), p, code)
+		size := p.Size() + 10*p.Len() + 16
+		if b == nil { // unlike Grow, make clears a long value in steps
+			b = make([]byte, 0, size)
+		}
+		b = d.appendValue(append(slices.Grow(b, size), code), p, code)
 		switch {
 		case code <= typeStream:
 			version = 9
@@ -85,7 +91,7 @@ func appendLength[N int | int64 | uint64](b []byte, length N) []byte {
 	}
 }
 
-func appendString(b, s []byte) []byte      { return append(appendLength(b, len(s)), s...) }
+func appendString(b, s []byte) []byte      { return longcopy.Append(appendLength(b, len(s)), s) }
 func appendTime(b []byte, ms int64) []byte { return binary.LittleEndian.AppendUint64(b, uint64(ms)) }
 
 func (d Dialect) appendValue(b []byte, p *Part, code byte) []byte {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // Reply builds an answer in the protocol version of its connection. Where RESP3 has a type of its
@@ -72,7 +73,7 @@ func (r *Reply) grow(n int) bool {
 	if r.shortage != nil || n > LargeAnswer && !r.Memory.Account.Await() {
 		return false
 	}
-	r.B = append(make([]byte, 0, n), r.B...)
+	r.B = longcopy.Append(make([]byte, 0, n), r.B)
 	return true
 }
 
@@ -131,7 +132,7 @@ func (r *Reply) Text(s string) { addBulk(r, s) }
 func addBulk[Text string | []byte](r *Reply, text Text) {
 	if r.fitsValue(len(text)) {
 		r.head('$', int64(len(text)))
-		r.B = append(append(r.B, text...), "\r\n"...)
+		r.B = append(longcopy.Append(r.B, text), "\r\n"...)
 	}
 }
 

@@ -6,7 +6,11 @@ package lua
 // A kept object stays alive, with all that it refers to. That is harmless until the first census, because all memory counts until then.
 // The census ends recycling for its run, and leaves the objects to Go's collector.
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
+)
 
 // These bounds keep a state's recycled memory below 200 KiB.
 const (
@@ -51,7 +55,7 @@ func (r *recycler) stop() { *r = recycler{} }
 // stringOf returns a copy of bytes.
 func (r *recycler) stringOf(bytes []byte) string {
 	if r.block == nil || len(bytes) > shortText {
-		return string(bytes)
+		return longcopy.String(bytes)
 	}
 	if len(bytes) > r.block.Cap()-r.block.Len() {
 		r.block.Reset()

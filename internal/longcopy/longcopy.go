@@ -1,0 +1,47 @@
+// Package longcopy copies long values in steps. Go cannot interrupt one copy. So a garbage collection that begins during a copy of hundreds
+// of megabytes would stop the whole node until its end, heartbeats included.
+package longcopy
+
+import (
+	"runtime"
+	"slices"
+	"strings"
+)
+
+// step is how many bytes are copied at once.
+const step = 4 << 20
+
+// Append is the built-in append.
+func Append[Text string | []byte](b []byte, text Text) []byte {
+	if len(text) <= step {
+		return append(b, text...)
+	}
+	return appendInSteps(b, text)
+}
+
+func appendInSteps[Text string | []byte](b []byte, text Text) []byte {
+	if cap(b)-len(b) < len(text) { // append would also clear the rest at once
+		b = Append(make([]byte, 0, len(b)+len(text)), b)
+	}
+	for len(text) > 0 {
+		n := min(len(text), step)
+		b = append(b, text[:n]...)
+		text = text[n:]
+		runtime.Gosched()
+	}
+	return b
+}
+
+// String is the conversion to a string.
+func String(b []byte) string {
+	if len(b) <= step {
+		return string(b)
+	}
+	var text strings.Builder
+	text.Grow(len(b))
+	for part := range slices.Chunk(b, step) {
+		text.Write(part)
+		runtime.Gosched()
+	}
+	return text.String()
+}
