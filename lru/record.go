@@ -1,5 +1,7 @@
 package lru
 
+import "github.com/ringraft/ringraft/internal/longcopy"
+
 // create makes a node with a key, which its slot does not have yet, and a value. It is
 // in its slot's table, not yet in the list or in the expiry order.
 func (c *Cache) create(slot uint16, key, value []byte) uint32 {
@@ -19,7 +21,7 @@ func (c *Cache) write(i uint32, h head, key, value []byte) {
 	cell := c.cells.at(kind, at)
 	h.putInto(cell)
 	copy(cell[cellHead:], key)
-	copy(cell[cellHead+len(key):], value) // costs nothing if the value lies there
+	longcopy.Append(cell[:cellHead+len(key)], value) // costs nothing if the value lies there
 	n.cell = at
 	n.setBytes(len(key) + len(value))
 }

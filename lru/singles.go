@@ -40,6 +40,9 @@ func pairedSize(bytes int) int {
 
 // allocate returns zeroed memory of at least so many bytes, with the rest of Go's size class.
 func allocate(bytes int) []byte {
+	if bytes >= longSize { // unlike Grow, make can be interrupted
+		return make([]byte, (bytes+goPage-1)/goPage*goPage)
+	}
 	b := slices.Grow([]byte(nil), bytes)
 	return b[:cap(b)]
 }

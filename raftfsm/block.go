@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/ringraft/ringraft/internal/longcopy"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -56,7 +57,7 @@ func appendRecord(b []byte, ref lru.Ref) []byte {
 	}
 	b = append(b, flags)
 	b = append(b, ref.Key...)
-	return append(b, ref.Value...)
+	return longcopy.Append(b, ref.Value)
 }
 
 // block reads an encoded block: next steps to the next record, until it is false;

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/longcopy"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -106,7 +107,7 @@ func (s *state) joinContinued(slot uint16, records []op.Adopted) (whole []op.Ado
 			s.continued[slot] = append(s.continued[slot], bytes.Clone(r.Value))
 			continue
 		}
-		r.Value = slices.Concat(append(s.continued[slot], r.Value)...)
+		r.Value = longcopy.Join(append(s.continued[slot], r.Value))
 		delete(s.continued, slot)
 		whole = append(whole, r)
 	}

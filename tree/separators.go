@@ -4,8 +4,8 @@ package tree
 // such a tree can have half the size, and still more children, so a change copies and hashes less. All releases can read these pages.
 // Replicas must make the same ones, so any change of these rules needs a feature level.
 
-// longKey is more bytes than a key can have below feature level 56. Each write would copy such a key if it were in the root.
-const longKey = 17 << 20
+// overlongKey is more bytes than a key can have below feature level 56. Each write would copy such a key if it were in the root.
+const overlongKey = 17 << 20
 
 // ShortenInnerPages lets the tree make short keys for inner pages, and divide these pages earlier, until [Tree.Reopen].
 func (t *Tree) ShortenInnerPages() { t.shortInner = true }
@@ -21,7 +21,7 @@ func (t *Tree) boundAt(level int) int {
 // separator returns the key in an inner page for parts[i], which are neighbouring pages at a level.
 func (t *Tree) separator(parts []page, i, level int) []byte {
 	first := t.scratch.firstKey(parts[i])
-	if t.shortInner && i == 0 && len(first) > longKey {
+	if t.shortInner && i == 0 && len(first) > overlongKey {
 		return nil // no search reads the first key of a page
 	}
 	if !t.shortInner || level > 0 || i == 0 {

@@ -45,7 +45,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "loosecell", what: "The record whose key and value move in memory is not told.",
-		edits: []edit{{`c.nodes.at(c.ownerOf(kind, from, c.cells.at(kind, cell))).cell = cell`, `c.ownerOf(kind, from, c.cells.at(kind, cell))`}},
+		edits: []edit{{`c.nodes.at(c.ownerOf(kind, from, c.cells.at(kind, cell))).moveTo(cell)`, `c.ownerOf(kind, from, c.cells.at(kind, cell))`}},
 		nets:  []net{{"TestCacheIsItsModel"}},
 	},
 

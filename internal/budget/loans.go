@@ -14,7 +14,7 @@ type Shortage struct {
 }
 
 func (s *Shortage) Error() string {
-	return fmt.Sprintf("a long value needs %d bytes of this node's memory, and the limit is %d now; remove keys, or raise --memory or --client-memory",
+	return fmt.Sprintf("a long value needs %d bytes of this node's memory, and the limit is %d now; try again later, remove keys, or raise --memory or --client-memory",
 		s.Wanted, s.Limit)
 }
 

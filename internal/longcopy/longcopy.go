@@ -9,7 +9,7 @@ import (
 )
 
 // step is how many bytes are copied at once.
-const step = 4 << 20
+const step = 1 << 20
 
 // Append is the built-in append.
 func Append[Text string | []byte](b []byte, text Text) []byte {
@@ -21,7 +21,7 @@ func Append[Text string | []byte](b []byte, text Text) []byte {
 
 func appendInSteps[Text string | []byte](b []byte, text Text) []byte {
 	if cap(b)-len(b) < len(text) { // append would also clear the rest at once
-		b = Append(make([]byte, 0, len(b)+len(text)), b)
+		b = Append(make([]byte, 0, len(b)+len(b)/4+len(text)), b)
 	}
 	for len(text) > 0 {
 		n := min(len(text), step)
@@ -30,6 +30,19 @@ func appendInSteps[Text string | []byte](b []byte, text Text) []byte {
 		runtime.Gosched()
 	}
 	return b
+}
+
+// Join returns the parts in one piece.
+func Join(parts [][]byte) []byte {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	whole := make([]byte, 0, size)
+	for _, part := range parts {
+		whole = Append(whole, part)
+	}
+	return whole
 }
 
 // String is the conversion to a string.

@@ -58,7 +58,7 @@ func (p *Places) Most() int { return p.most }
 // SetLimit changes the number of places, up to Most. Connections that have one keep it.
 func (p *Places) SetLimit(limit int) {
 	if limit > p.most {
-		p.logger.Warn("maxclients is lowered, because the process may open too few files; raise ulimit -n", "wanted", limit, "maxclients", p.most)
+		p.logger.Warn("maxclients is lowered, because the process may open too few files; raise ulimit -n", "places", p.most)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,6 +11,10 @@ import (
 // SharedArguments is how many arguments a command on a collection may have while other jobs wait.
 const SharedArguments = 8192
 
+// elementCopies is how often a long element is in memory beside its request and its page: in the workspace, in the encoded commit, and
+// in the pieces of that.
+const elementCopies = 3
+
 // stopped is the panic that ends a command when a page cannot be read. Package tree has no errors.
 type stopped struct{}
 
@@ -109,7 +113,7 @@ func (t *Tx) openCollection(o *op.Element) (*entry, *op.Error) {
 	}
 	for _, arg := range o.Args {
 		if wire.IsLong(len(arg)) {
-			t.HoldLong(len(arg)) // the command makes its pages in other memory first
+			t.HoldLong(elementCopies * len(arg))
 		}
 	}
 	o.Time = t.Now() + e.shift
