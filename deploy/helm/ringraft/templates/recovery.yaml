@@ -6,7 +6,8 @@
 {{- $archive := $.Values.archive | default dict }}
 {{- $args := list }}
 {{- range . }}{{ $args = append $args (include "text" . | replace "$" "$$") }}{{ end }}
-{{- if $archive.identitySecret }}
+{{- $decrypts := or (has (first $args) (list "undo" "history")) (has "restore" $args) (has "verify" $args) (has "inspect" $args) }}
+{{- if and $archive.identitySecret $decrypts }}
 {{- $args = concat $args (list "--identity" "/identity/key") }}
 {{- end }}
 {{- /* The names of the pods also answer while the cluster waits for a restore. */}}
