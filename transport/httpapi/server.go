@@ -86,8 +86,8 @@ func (cfg Config) withDefaults() (Config, error) {
 	)
 }
 
-// maxHeader bounds a request's line and headers, in bytes: a key of op.MaxKey bytes,
-// each percent-encoded, and a session token of a thousand groups.
+// maxHeader bounds a request's line and headers, in bytes: the longest key, or one of op.MaxKey bytes that
+// are all percent-encoded, and a session token of a thousand groups.
 const maxHeader = 64 << 10
 
 // Server serves HTTP/1.1 on a listener.
