@@ -49,7 +49,7 @@ func overLimit() []op.Op {
 	set, mset := writes[0].(op.Set), writes[1].(op.MSet)
 	longKey, manyKeys := set, mset
 	set.Value = append(bytes.Clone(set.Value), 0)
-	longKey.Key = append(bytes.Clone(longKey.Key), 'k')
+	longKey.Key = append(bytes.Clone(longKey.Key), make([]byte, op.MaxLongKey-op.MaxKey+1)...)
 	manyKeys.Pairs = append(manyKeys.Pairs[:len(manyKeys.Pairs):len(manyKeys.Pairs)], op.Pair{Key: []byte("{limits}one more")})
 	last := len(mset.Pairs) - 1
 	mset.Pairs = append([]op.Pair(nil), mset.Pairs...)

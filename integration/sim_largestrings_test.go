@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -103,14 +104,15 @@ func lastText(replies []redisReply) string {
 	return last.text
 }
 
-// TestSimLargerLimitsBeginWithTheUpgrade: until then, the refusals say so. What is stored after it outlasts a split and a restart.
+// TestSimLargerLimitsBeginWithTheUpgrade: until then, the refusals say so. What is stored after it outlasts
+// a split, a restart and a move.
 func TestSimLargerLimitsBeginWithTheUpgrade(t *testing.T) {
 	t.Parallel()
 	inFakeTime(t, func(t *testing.T) {
 		c, newest := newUnformedCluster(t, 3, 1), uint64(op.Transfers-1)
 		c.tune = func(cfg *shard.Config) { cfg.Features = shard.Features{Oldest: op.OldestFeatures, Newest: newest} }
 		c.form()
-		key := []byte(strings.Repeat("k", op.MaxLongKey))
+		key := []byte("{limits}" + strings.Repeat("k", op.MaxLongKey-len("{limits}")))
 		bit := op.Splice{Key: []byte("bits"), At: op.MaxLongString - 1, Part: []byte{1}, Max: op.MaxLongString}
 		if res := c.at("n1", op.Set{Key: key}, op.Local); res.Err == nil || !strings.Contains(res.Err.Message, "4096 until you run ringraft cluster upgrade") {
 			t.Errorf("a long key before the upgrade: %v", res.Err)
@@ -131,5 +133,15 @@ func TestSimLargerLimitsBeginWithTheUpgrade(t *testing.T) {
 			t.Errorf("the string ends with %q, %v", res.Value, res.Err)
 		}
 		c.checkDigests()
+
+		c.join("n4")
+		c.setNode("n2", "leaving")
+		c.settle("off n2", func(m placement.Map) bool { return len(m.Replicas("n2")) == 0 })
+		if res := c.at("n4", op.GetRange{Key: bit.Key, Start: bit.At, End: -1}, op.Local); string(res.Value) != "\x01" {
+			t.Errorf("after the move the string ends with %q, %v", res.Value, res.Err)
+		}
+		if res := c.at("n4", op.Get{Key: key}, op.Local); string(res.Value) != "v" {
+			t.Errorf("after the move the long key holds %q, %v", res.Value, res.Err)
+		}
 	})
 }
