@@ -8,12 +8,18 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+
+	"github.com/ringraft/ringraft/op"
 )
 
 // This file reads a stream of commands: an append-only file, or what a master sends to its replicas.
 
-// maxUnit is how many bytes a command may have, as at a node.
-const maxUnit = 128 << 20
+const (
+	// maxCommand is how many bytes a command may have: the longest string, with its key.
+	maxCommand = op.MaxLongString + 1<<20
+	// maxUnit is after how many bytes a transaction is divided.
+	maxUnit = 128 << 20
+)
 
 // A batch is full with batchCommands or batchBytes.
 const (
@@ -94,7 +100,7 @@ func (r *commandReader) command() (command, error) {
 	}
 	n, err := lengthIn(line, '*')
 	c := command{db: r.db, args: make([][]byte, 0, min(n, 64))}
-	left := maxUnit - 24*n
+	left := maxCommand - 24*n
 	for err == nil && len(c.args) < n {
 		var arg []byte
 		arg, err = r.argument(left)
@@ -119,7 +125,7 @@ func (r *commandReader) argument(most int) ([]byte, error) {
 	}
 	n, err := lengthIn(line, '$')
 	if err != nil || n > most {
-		return nil, cmp.Or(err, fmt.Errorf("a command has more than %d bytes, the limit", maxUnit))
+		return nil, cmp.Or(err, fmt.Errorf("a command has more than %d bytes, the limit", maxCommand))
 	}
 	arg, err := r.read(n)
 	if err != nil {
