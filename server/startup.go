@@ -75,11 +75,11 @@ func (n *Node) openPrivateFronts(node startup.Node) (fronts, error) {
 	return fronts{native, redis}, nil
 }
 
-func (n *Node) plannedFront() startup.Front {
+func (n *Node) plannedFront() *startup.Front {
 	if n.cfg.plan == nil {
-		return startup.Front{}
+		return new(startup.Front)
 	}
-	return n.cfg.plan.Front
+	return &n.cfg.plan.Front
 }
 
 // saveAtStop writes the dump if that is wanted, and the node has served. No front may be open any more.

@@ -179,10 +179,10 @@ func TestEveryTypeTakesEveryWayAtItsLimits(t *testing.T) {
 	dump := source.run("exported.rdb", "export", "--format", "rdb")
 	source.run("out", "snapshot", "save", source.path("backup"))
 	for name, load := range map[string][]string{
-		"backup":         {"snapshot", "restore", source.path("backup")},
-		"dump":           {"import", dump},
-		"merged dump":    {"import", dump, "--merge"},
-		"JSON":           {"import", source.run("copied.jsonl", "export")},
+		"backup":      {"snapshot", "restore", source.path("backup")},
+		"dump":        {"import", dump},
+		"merged dump": {"import", dump, "--merge"},
+		"JSON":        {"import", source.run("copied.jsonl", "export")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			target := startInstance(t, program, "")

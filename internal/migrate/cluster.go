@@ -24,7 +24,7 @@ type Cluster struct {
 	placed placement.Map
 	fronts []string // the nodes' addresses for Redis clients
 	dialed atomic.Int64
-	ahead  int64 // its wall time less the time here, in ms
+	now    func() int64 // its wall time, in ms
 
 	evictions *transfer.Evictions
 	evicts    bool // evictions are counted, and end no import
@@ -44,9 +44,6 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 		return nil, errors.New("this needs a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	for _, n := range nodes {
-		if n.Clock.Wall != 0 {
-			c.ahead = n.Clock.Wall - time.Now().UnixMilli()
-		}
 		if n.Redis != "" {
 			c.fronts = append(c.fronts, n.Redis)
 		}
@@ -54,6 +51,7 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 	if login.Address != "" {
 		c.fronts = []string{login.Address}
 	}
+	c.now = transfer.WallClock(nodes)
 	c.evictions = transfer.WatchEvictions(nodes, c.status)
 	err = errors.New("no node has --resp")
 	for range c.fronts {
@@ -64,9 +62,6 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 	}
 	return nil, fmt.Errorf("this needs the cluster's port for Redis clients, which --resp can name; --resp-tls says whether it has TLS: %w", err)
 }
-
-// now returns the cluster's wall time in ms, or a little less. So a wrong clock here drops no key.
-func (c *Cluster) now() int64 { return time.Now().UnixMilli() + c.ahead }
 
 // dial tries the next node.
 func (c *Cluster) dial(ctx context.Context) (redis.Conn, error) {

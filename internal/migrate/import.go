@@ -70,7 +70,6 @@ func (im Import) Run(ctx context.Context, c *Cluster) (Imported, error) {
 		im.Paths = []string{path}
 	}
 	run := &importing{Import: im, journal: c.journal(journalName)}
-	run.journal.merges = im.Merge
 	defer run.journal.close()
 	err := run.run(ctx, c)
 	if err != nil && !run.begun && !im.rehearsing {

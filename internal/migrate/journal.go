@@ -84,7 +84,6 @@ type journal struct {
 	name     string
 	scope    scope // of the commands and dumps that it stores
 	stored   progress
-	merges   bool // its loaders overwrite keys of the cluster
 	finish   bool // somebody asks for the end, see Finish
 }
 

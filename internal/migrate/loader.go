@@ -30,7 +30,7 @@ type loader struct {
 // newLoader shuts out the batches of the journal's earlier loader.
 func (j *journal) newLoader(ctx context.Context) (*loader, error) {
 	c := j.cluster
-	cfg := transfer.LoaderConfig{Cluster: c.client, Map: c.placed, Patience: patience, WallNow: c.now, Images: !j.merges}
+	cfg := transfer.LoaderConfig{Cluster: c.client, Map: c.placed, Patience: patience, WallNow: c.now, Images: transfer.TakesImages(ctx, c.client)}
 	if !c.evicts { // a fence could be evicted
 		var err error
 		cfg.Fences, err = c.claimLanes(ctx, j.name)

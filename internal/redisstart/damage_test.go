@@ -12,7 +12,7 @@ import (
 )
 
 func TestDamagedStateStopsOnlyASingleNode(t *testing.T) {
-	cfg := Config{Files: redisconf.Default().Files, 
+	cfg := Config{Files: redisconf.Default().Files,
 		Data: t.TempDir(), Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		Users: []redisconf.User{{Name: "app"}}, Settings: map[string]string{"maxmemory": "1gb"},
 	}

@@ -53,7 +53,7 @@ func (c *committer) commit(ctx context.Context, batch []write) error {
 		}
 		batch = batch[1:]
 	}
-	err := c.transact(ctx, op.Txn{Compares: c.fence, Then: operations(batch)}, timeoutOf(batch))
+	err := c.store(ctx, operations(batch), timeoutOf(batch))
 	switch {
 	case err == nil:
 		for _, w := range batch {
@@ -70,6 +70,24 @@ func (c *committer) commit(ctx context.Context, batch []write) error {
 		return err
 	}
 	return c.commit(ctx, batch[middle:])
+}
+
+// store commits operations. An image spares the lock of a Redis client, so such a key is deleted, and written once more.
+func (c *committer) store(ctx context.Context, ops []op.Op, timeout time.Duration) error {
+	locked, err := c.transact(ctx, op.Txn{Compares: c.fence, Then: ops}, timeout)
+	if err != nil || len(locked) == 0 {
+		return err
+	}
+	var deletions, images []op.Op
+	for _, i := range locked {
+		deletions = append(deletions, op.Delete{Key: ops[i].(op.Replace).Key})
+		images = append(images, ops[i])
+	}
+	if _, err := c.transact(ctx, op.Txn{Compares: c.fence, Then: deletions}, 0); err != nil {
+		return err
+	}
+	_, err = c.transact(ctx, op.Txn{Compares: c.fence, Then: images}, timeout) // a lock that it meets now is a later write
+	return err
 }
 
 // operations leaves out the writes that a later one replaces, since a transaction writes a key only once.
@@ -135,19 +153,19 @@ func withoutPosition(err error) error {
 }
 
 // transact repeats a transaction until it is done or refused, or patience has passed. While the last attempt may still happen, it only
-// asks for its outcome. Otherwise that could happen after later writes.
-func (c *committer) transact(ctx context.Context, txn op.Txn, timeout time.Duration) error {
+// asks for its outcome. Otherwise that could happen after later writes. It returns the positions of the images that have met a lock.
+func (c *committer) transact(ctx context.Context, txn op.Txn, timeout time.Duration) (locked []int, err error) {
 	begun := time.Now()
-	err := c.try(ctx, txn, timeout)
+	locked, err = c.try(ctx, txn, timeout)
 	for isTemporary(err) && time.Since(begun) < c.patience && tasks.Pause(ctx, retryPause) {
 		unknown, isUnknown := errors.AsType[*client.UnknownOutcomeError](err)
 		if isUnknown && !errors.Is(err, client.ErrSessionEnded) {
-			err = c.resolve(ctx, unknown)
+			locked, err = c.resolve(ctx, txn, unknown)
 		} else {
-			err = c.try(ctx, txn, timeout)
+			locked, err = c.try(ctx, txn, timeout)
 		}
 	}
-	return err
+	return locked, err
 }
 
 func isTemporary(err error) bool {
@@ -166,7 +184,7 @@ func timeoutOf(batch []write) time.Duration {
 	return largeTimeout + time.Duration(size>>20)*timePerMiB
 }
 
-func (c *committer) try(ctx context.Context, txn op.Txn, timeout time.Duration) error {
+func (c *committer) try(ctx context.Context, txn op.Txn, timeout time.Duration) ([]int, error) {
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
@@ -174,15 +192,25 @@ func (c *committer) try(ctx context.Context, txn op.Txn, timeout time.Duration) 
 	}
 	res, err := c.cluster.Ask(ctx, txn, client.Local)
 	if err == nil && res.Unmet {
-		return ErrFenced
+		return nil, ErrFenced
 	}
-	return err
+	return lockedImages(txn, len(res.Results), func(i int) int64 { return res.Results[i].Number }), err
 }
 
-func (c *committer) resolve(ctx context.Context, unknown *client.UnknownOutcomeError) error {
+func (c *committer) resolve(ctx context.Context, txn op.Txn, unknown *client.UnknownOutcomeError) ([]int, error) {
 	outcome, err := c.cluster.Resolve(ctx, unknown.Ticket)
 	if err == nil && !outcome.Txn.Met {
-		return ErrFenced
+		return nil, ErrFenced
 	}
-	return err
+	results := outcome.Txn.Results
+	return lockedImages(txn, len(results), func(i int) int64 { return results[i].Number }), err
+}
+
+func lockedImages(txn op.Txn, results int, numberOf func(i int) int64) (locked []int) {
+	for i := range results {
+		if numberOf(i) == op.ReplaceLocked && txn.Then[i].Code() == op.CodeReplace {
+			locked = append(locked, i)
+		}
+	}
+	return locked
 }

@@ -38,13 +38,29 @@ type LoaderConfig struct {
 	Patience time.Duration
 	// WallNow returns the cluster's wall time in ms. Nil is this machine's.
 	WallNow func() int64
-	// Images lets the loader build the pages of collections, which saves the nodes that work. It needs an administrator, and does not
-	// overwrite the lock of a Redis client. Older clusters get commands anyway.
+	// Images lets the loader build the pages of collections, which saves the nodes that work. See [TakesImages].
 	Images bool
 	// Fences has a condition for the batches of each group. If it fails, the error is [ErrFenced].
 	Fences map[uint64]op.Compare
 	// Done gets the outcome of each Add, from any goroutine: nil, or a [RefusalError]. Without it, a refusal ends the load.
 	Done func(tag int64, err error)
+}
+
+// TakesImages reports whether a cluster takes images from this client. That needs an administrator, and the feature level op.Archives.
+func TakesImages(ctx context.Context, c Cluster) bool {
+	_, err := c.Ask(ctx, op.Replace{Key: []byte("ringraft:probe"), IfAbsent: true}, client.Local) // it changes nothing
+	return err == nil
+}
+
+// WallClock returns a clock with the cluster's wall time in ms, or a little less. So a wrong clock here drops no key.
+func WallClock(nodes []op.NodeStatus) func() int64 {
+	var ahead int64
+	for _, n := range nodes {
+		if wall := cmp.Or(n.Clock.Wall, n.Time); wall != 0 { // release 1.2 has no cluster time
+			ahead = wall - time.Now().UnixMilli()
+		}
+	}
+	return func() int64 { return time.Now().UnixMilli() + ahead }
 }
 
 // Loader stores keys in batches. Only one goroutine may use it. After an error, it must be closed.
@@ -91,10 +107,10 @@ func NewLoader(cfg LoaderConfig) *Loader {
 		builder:    newBuilder(cfg.Map.Limits()),
 		wallOffset: cfg.Map.WallOffset,
 		wallNow:    cfg.WallNow,
-		images:     cfg.Images && cfg.Map.FeatureLevel >= op.Archives,
+		images:     cfg.Images,
 	}
 	if cfg.WallNow == nil {
-		l.encoder.wallNow = func() int64 { return time.Now().UnixMilli() }
+		l.encoder.wallNow = WallClock(nil)
 	}
 	for _, g := range cfg.Map.Groups {
 		c := committer{cluster: cfg.Cluster, patience: cfg.Patience, done: cfg.Done}

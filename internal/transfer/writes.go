@@ -44,10 +44,7 @@ type encoder struct {
 func (e *encoder) encode(k Key, add func(write) error) error {
 	switch {
 	case k.Type != rdb.String:
-		w, err := e.collection(k)
-		if err != nil {
-			return err
-		}
+		w := e.collection(k)
 		w.tagged = true
 		return add(w)
 	case !e.builder.getsPages(k):
@@ -124,39 +121,42 @@ func (e *encoder) piece(k Key, isLast bool) []write {
 	return writes
 }
 
-func (e *encoder) collection(k Key) (write, error) {
+func (e *encoder) collection(k Key) write {
 	name := bytes.Clone(k.Name())
 	w := write{name: name, bytes: len(name) + k.Size(), continues: k.From > 0, more: k.More}
+	commands := Commands(name, k.Part)
+	if e.images && k.From == 0 && w.bytes <= largestImage {
+		e.builder.slot.at = Instant{Hash: e.limits.Hash, Time: e.wallNow() - e.wallOffset, WallOffset: e.wallOffset}
+		replace, err := e.builder.image(name, e.operations(name, k, commands))
+		if err == nil { // otherwise the cluster refuses the commands, too
+			w.ops = []op.Op{replace}
+			w.bytes = len(name) + len(replace.Image)
+			return w
+		}
+	}
+	for i := range commands {
+		commands[i].Args = cloneArgs(commands[i].Args)
+		w.bytes += argumentBytes * len(commands[i].Args)
+	}
+	w.ops = e.operations(name, k, commands)
+	return w
+}
+
+// operations surrounds the commands that add the elements of a part.
+func (e *encoder) operations(name []byte, k Key, commands []op.Element) (ops []op.Op) {
 	switch {
 	case k.From == 0:
-		w.ops = append(w.ops, op.Delete{Key: name})
+		ops = append(ops, op.Delete{Key: name})
 	case k.Type == rdb.List:
 		last := strconv.AppendInt(nil, int64(k.From-1), 10)
-		w.ops = append(w.ops, op.Element{Key: name, Name: []byte("ltrim"), Args: [][]byte{[]byte("0"), last}})
+		ops = append(ops, op.Element{Key: name, Name: []byte("ltrim"), Args: [][]byte{[]byte("0"), last}})
+	case len(commands) == 0:
+		ops = append(ops, op.Stat{Key: name}) // a transaction needs an operation
 	}
-	asImage := e.images && k.From == 0 && w.bytes <= largestImage
-	for _, command := range Commands(name, k.Part) {
-		if !asImage {
-			command.Args = cloneArgs(command.Args)
-		}
-		w.ops = append(w.ops, command)
-		w.bytes += argumentBytes * len(command.Args)
+	for _, command := range commands {
+		ops = append(ops, command)
 	}
-	w.ops = append(w.ops, e.expire(name, k)...)
-	if len(w.ops) == 0 {
-		w.ops = append(w.ops, op.Stat{Key: name})
-	}
-	if !asImage {
-		return w, nil
-	}
-	e.builder.slot.at = Instant{Hash: e.limits.Hash, Time: e.wallNow() - e.wallOffset, WallOffset: e.wallOffset}
-	replace, err := e.builder.image(name, w.ops)
-	if err != nil {
-		return w, &RefusalError{Key: name, Err: err}
-	}
-	w.ops = []op.Op{replace}
-	w.bytes = len(name) + len(replace.Image)
-	return w, nil
+	return append(ops, e.expire(name, k)...)
 }
 
 // argumentBytes is what an argument counts in a batch, besides its own bytes.

@@ -42,7 +42,9 @@ func (a *appliedLog) long(most uint64) bool { return uint64(a.entries.Load()) >=
 
 // large reports whether the entries have more bytes than they may. share is the replica's share of
 // nodeLogBytes, and state is the size of its state.
-func (a *appliedLog) large(share, state int64) bool { return a.bytes.Load() >= max(share, state/byteCost) }
+func (a *appliedLog) large(share, state int64) bool {
+	return a.bytes.Load() >= max(share, state/byteCost)
+}
 
 func (a *appliedLog) replayCost() int64 { return replayCost(a.entries.Load(), a.bytes.Load()) }
 

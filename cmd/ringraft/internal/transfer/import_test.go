@@ -435,3 +435,44 @@ func TestAUserImportsAndExportsItsOwnKeys(t *testing.T) {
 		t.Errorf("the export has %q, want %q (%s)", got, want, exported.Err)
 	}
 }
+
+func TestACollectionOverwritesALockAndKeepsItsTTL(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	lock := op.Set{Key: []byte("k"), Value: []byte("token"), TTL: 60_000, Lock: true}
+	if res := s.Cluster.Do(t.Context(), op.Request{Op: lock}); res.Err != nil {
+		t.Fatal(res.Err)
+	}
+	s.RunWith(t, `{"key":"k","type":"set","elements":[["m"]],"ttl":"100h"}`, "import", "-").
+		Check(t, console.ExitDone, "1 lines done, 1 records stored, 0 lines failed\n", "")
+	stat := s.Cluster.Do(t.Context(), op.Request{Op: op.Stat{Key: lock.Key}})
+	if hours := time.Duration(stat.TTL) * time.Millisecond; string(stat.Value) != "s" || hours.Round(time.Hour) != 100*time.Hour {
+		t.Errorf("the key has the type %q, and %v to live; want a set with 100h", stat.Value, hours)
+	}
+}
+
+func TestTheLinesOfALongListKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	const lines, perLine = 20, 1000
+	line := func(i int) string {
+		var elements []string
+		for n := range perLine {
+			elements = append(elements, fmt.Sprintf(`["%d"]`, i*perLine+n))
+		}
+		return fmt.Sprintf(`{"key":"k","type":"list","from":%d,"more":%v,"elements":[%s]}`, i*perLine, i < lines-1, strings.Join(elements, ","))
+	}
+	path := writeLines(t, lines, line)
+	s.Run(t, "import", path).Check(t, console.ExitDone, "20 lines done, 20 records stored, 0 lines failed\n", "")
+	s.Run(t, "import", path, "--skip", "11").Check(t, console.ExitDone, "20 lines done, 9 records stored, 0 lines failed\n", "")
+	res := s.Cluster.Do(t.Context(), op.Request{Op: op.Elements{Key: []byte("k"), Name: []byte("lrange"), Args: [][]byte{[]byte("0"), []byte("-1")}}})
+	got, _ := res.Elements()
+	for i, element := range got.List {
+		if string(element) != fmt.Sprint(i) {
+			t.Fatalf("element %d is %s", i, element)
+		}
+	}
+	if len(got.List) != lines*perLine {
+		t.Errorf("%d elements, want %d", len(got.List), lines*perLine)
+	}
+}

@@ -1,12 +1,14 @@
 package transfer
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"iter"
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
@@ -19,6 +21,9 @@ const (
 	importPause = 500 * time.Millisecond
 	// readAhead is how many lines are parsed in advance. Each may have 16 MiB.
 	readAhead = 16
+	// The lines of a collection are joined up to joinedElements and joinedBytes, since each further part costs a commit.
+	joinedElements = 8000
+	joinedBytes    = 512 << 10
 )
 
 // importCounts is what an import prints at its end.
@@ -37,15 +42,20 @@ type importer struct {
 	report func(line int64, err error)
 	watch  func(context.Context) error // is called now and then; its error ends the import
 
+	// The last part that was read, if its next line may join it.
+	held      transfer.Key
+	heldLines []int64
+
 	mu     sync.Mutex // guards the rest, and report
 	done   watermark
+	joined map[int64][]int64 // the earlier lines of a part, by its last line
 	stored int64
 	failed int64
 }
 
 // newImporter completes cfg.
 func newImporter(cfg transfer.LoaderConfig, skip int64, report func(line int64, err error)) *importer {
-	im := &importer{limits: cfg.Map.Limits(), skip: skip, report: report, done: newWatermark(skip)}
+	im := &importer{limits: cfg.Map.Limits(), skip: skip, report: report, done: newWatermark(skip), joined: map[int64][]int64{}}
 	im.watch = func(context.Context) error { return nil }
 	cfg.Patience = importPatience
 	cfg.Done = im.finish
@@ -75,7 +85,7 @@ func (im *importer) run(ctx context.Context, file iter.Seq2[recordfile.Entry, er
 		select {
 		case e, more := <-entries:
 			if !more {
-				return errors.Join(im.loader.Flush(ctx), <-ended)
+				return errors.Join(im.flush(ctx), <-ended)
 			}
 			added++
 			err = im.add(ctx, e)
@@ -95,7 +105,7 @@ func (im *importer) run(ctx context.Context, file iter.Seq2[recordfile.Entry, er
 func (im *importer) pause(ctx context.Context, added int) error {
 	const fewLines = 1000
 	if added < fewLines {
-		if err := im.loader.Flush(ctx); err != nil {
+		if err := im.flush(ctx); err != nil {
 			return err
 		}
 	}
@@ -138,7 +148,50 @@ func (im *importer) add(ctx context.Context, e recordfile.Entry) error {
 		im.finish(e.Line, err)
 		return nil
 	}
+	if im.joins(k) {
+		_ = im.held.Join(k.Part) // it never fails
+		im.held.TTL = k.TTL
+		im.heldLines = append(im.heldLines, e.Line)
+		return nil
+	}
+	if err := im.addHeld(ctx); err != nil {
+		return err
+	}
+	if k.More && k.Type != rdb.String {
+		im.held = k
+		im.heldLines = []int64{e.Line}
+		return nil
+	}
 	return im.loader.Add(ctx, k, e.Line)
+}
+
+func (im *importer) joins(k transfer.Key) bool {
+	held := im.held
+	if held.Part == nil || !held.More || k.From == 0 || k.From != held.From+held.Len() {
+		return false
+	}
+	sameKey := k.DB == held.DB && k.Type == held.Type && bytes.Equal(k.Key, held.Key)
+	return sameKey && held.Len()+k.Len() <= joinedElements && held.Size()+k.Size() <= joinedBytes
+}
+
+func (im *importer) addHeld(ctx context.Context) error {
+	k := im.held
+	if k.Part == nil {
+		return nil
+	}
+	im.held = transfer.Key{}
+	last := len(im.heldLines) - 1
+	im.mu.Lock()
+	im.joined[im.heldLines[last]] = append(im.joined[im.heldLines[last]], im.heldLines[:last]...)
+	im.mu.Unlock()
+	return im.loader.Add(ctx, k, im.heldLines[last])
+}
+
+func (im *importer) flush(ctx context.Context) error {
+	if err := im.addHeld(ctx); err != nil {
+		return err
+	}
+	return im.loader.Flush(ctx)
 }
 
 // begin notes how far the file has been read. If the entry is wanted, its line is not done until finish.
@@ -155,6 +208,14 @@ func (im *importer) begin(e recordfile.Entry, wanted bool) {
 func (im *importer) finish(line int64, err error) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
+	for _, earlier := range im.joined[line] {
+		im.finishLocked(earlier, err)
+	}
+	delete(im.joined, line)
+	im.finishLocked(line, err)
+}
+
+func (im *importer) finishLocked(line int64, err error) {
 	im.done.release(line)
 	if err == nil {
 		im.stored++

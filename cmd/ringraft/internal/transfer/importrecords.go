@@ -52,6 +52,7 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 	if err != nil {
 		return fmt.Errorf("importing: %w", err)
 	}
+	wallNow := transfer.WallClock(nodes)
 	evictions := transfer.WatchEvictions(nodes, cl.Status)
 	bar := r.cmd.NewProgress(size, "importing", true)
 	var noting sync.Mutex
@@ -61,7 +62,8 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 		_ = bar.Clear() // a bar that cannot be drawn is no reason to stop
 		r.cmd.Note("%s", text)
 	}
-	im := newImporter(transfer.LoaderConfig{Cluster: cl, Map: placed}, r.skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
+	cfg := transfer.LoaderConfig{Cluster: cl, Map: placed, WallNow: wallNow, Images: transfer.TakesImages(ctx, cl)}
+	im := newImporter(cfg, r.skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
 	if !mayEvict {
 		im.watch = func(ctx context.Context) error {
 			evicted, _ := evictions.Count(ctx, 2*importPause) // the last look must succeed
