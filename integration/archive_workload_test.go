@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/archive"
-	"github.com/ringraft/ringraft/internal/objectstore"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/internal/transfer/objectstore"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/objectstore"
 	"github.com/ringraft/ringraft/internal/testkit/fakes3"
 	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/internal/transfer/objectstore"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/archive"
-	"github.com/ringraft/ringraft/internal/archiver"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/internal/testkit/memstore"
 	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/internal/transfer/archiver"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
 )

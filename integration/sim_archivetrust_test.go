@@ -13,9 +13,9 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/ringraft/ringraft/internal/archive"
-	"github.com/ringraft/ringraft/internal/archiver"
 	"github.com/ringraft/ringraft/internal/testkit/memstore"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/internal/transfer/archiver"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"

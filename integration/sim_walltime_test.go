@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/archive"
-	"github.com/ringraft/ringraft/internal/backup"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/internal/archivehealth"
+	"github.com/ringraft/ringraft/internal/transfer/archivehealth"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -16,7 +16,7 @@ import (
 
 // surfaceFolders have the routes, and the types that become JSON for users.
 var surfaceFolders = []string{
-	"access", "bench", "cmd/ringraft", "internal/document", "internal/recordfile", "internal/relay", "internal/reqlog", "op", "placement", "reconcile",
+	"access", "bench", "cmd/ringraft", "internal/document", "internal/transfer/recordfile", "internal/relay", "internal/reqlog", "op", "placement", "reconcile",
 	"saga", "server", "transport/admin", "transport/httpapi", "transport/web",
 }
 

@@ -151,7 +151,7 @@ func testMayImport(folder, imported string) bool {
 	case "internal/certs":
 		return folder == "internal/stream"
 	case "server":
-		return slices.Contains([]string{"client", "bench", "queue", "reconcile", "saga", "internal/undo"}, folder)
+		return slices.Contains([]string{"client", "bench", "queue", "reconcile", "saga", "internal/transfer/undo"}, folder)
 	case "client":
 		return folder == "server"
 	}
@@ -160,7 +160,7 @@ func testMayImport(folder, imported string) bool {
 
 // knowRaft are the folders that may import hashicorp/raft: the first one runs it, the others share
 // types with it. The simulations in integration forge its messages.
-var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm", "internal/released", "internal/archive"}
+var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm", "internal/released", "internal/transfer/archive"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	t.Parallel()

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/backup"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/backup"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/internal/writeback"
 )
 

@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringraft/ringraft/internal/migrate"
-	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/redisconf"
+	"github.com/ringraft/ringraft/internal/transfer/migrate"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 
 // This file chooses among Redis's files.

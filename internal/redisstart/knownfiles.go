@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/migrate"
+	"github.com/ringraft/ringraft/internal/transfer/migrate"
 )
 
 // Only the first start loads Redis's files. If another file lies there later, somebody expects its keys: Redis has run meanwhile, a

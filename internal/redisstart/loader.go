@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/migrate"
 	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/internal/transfer/migrate"
 )
 
 // loader imports Redis's files once.

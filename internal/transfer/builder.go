@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/datatype"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )

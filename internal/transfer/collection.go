@@ -14,8 +14,8 @@ import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/datatype"
 	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 )
 

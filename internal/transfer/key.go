@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/database"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 
 // Key is a key on its way, or a part of a large one. In a part of a string, From is the position of Value, and gaps between the parts

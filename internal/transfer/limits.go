@@ -6,7 +6,7 @@ import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/datatype"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 )
 

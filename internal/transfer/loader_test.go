@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 )
 

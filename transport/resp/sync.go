@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/backup"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/backup"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"

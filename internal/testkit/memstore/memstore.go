@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/objectstore"
+	"github.com/ringraft/ringraft/internal/transfer/objectstore"
 )
 
 // Store implements [objectstore.Store].

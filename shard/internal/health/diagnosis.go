@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/archivehealth"
+	"github.com/ringraft/ringraft/internal/transfer/archivehealth"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"

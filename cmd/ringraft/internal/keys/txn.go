@@ -10,8 +10,8 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/textfile"
+	"github.com/ringraft/ringraft/internal/transfer/recordfile"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/configfile"
 	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/backup"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )

@@ -16,8 +16,8 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/headroom"
 	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/transfer/headroom"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

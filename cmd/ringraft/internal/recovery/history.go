@@ -8,11 +8,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/rdb"
-	"github.com/ringraft/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/recordfile"
 	"github.com/ringraft/ringraft/op"
 )
 

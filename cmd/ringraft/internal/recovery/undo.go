@@ -9,10 +9,10 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/archive"
 	"github.com/ringraft/ringraft/internal/database"
-	"github.com/ringraft/ringraft/internal/headroom"
-	"github.com/ringraft/ringraft/internal/undo"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/internal/transfer/headroom"
+	"github.com/ringraft/ringraft/internal/transfer/undo"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/undo"
+	"github.com/ringraft/ringraft/internal/transfer/undo"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
-	"github.com/ringraft/ringraft/internal/backup"
-	"github.com/ringraft/ringraft/internal/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/backup"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 
 func exportCommand(con *console.Console) *cli.Command {

@@ -19,11 +19,11 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/internal/transfer/recordfile"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

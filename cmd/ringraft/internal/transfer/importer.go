@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/rdb"
-	"github.com/ringraft/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/internal/transfer/recordfile"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/textfile"
 	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/internal/transfer/recordfile"
 	"github.com/ringraft/ringraft/placement"
 )
 

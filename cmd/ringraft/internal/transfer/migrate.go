@@ -14,7 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/migrate"
+	"github.com/ringraft/ringraft/internal/transfer/migrate"
 )
 
 const urlHelp = `URL is redis://[USER:PASSWORD@]HOST[:PORT], or rediss://… for TLS. The password may also

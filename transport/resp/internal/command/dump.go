@@ -7,9 +7,9 @@ import (
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/internal/rdb"
 	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )

@@ -1,0 +1,69 @@
+package archive
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/transfer/backup"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
+)
+
+func TestAShiftedHashKeepsItsPagesAndWallTimes(t *testing.T) {
+	const now, by = 1 << 40, -1 << 35
+	apply := func(f *raftfsm.FSM, time int64, o op.Write) {
+		if err := o.Check(op.Limits{MaxValue: op.DefaultMaxValue}); err != nil {
+			t.Fatal(err)
+		}
+		var entry op.EntryBuilder
+		entry.Add(op.AppendCommand(nil, op.Command{Op: o}))
+		f.Apply(&raft.Log{Index: f.Applied() + 1, Data: entry.Build(time, nil)})
+	}
+	key := []byte("h")
+	source, target := raftfsm.New(raftfsm.Config{}), raftfsm.New(raftfsm.Config{})
+	for i := range 1000 {
+		apply(source, now, op.Element{Key: key, Name: []byte("hset"), Args: bytes.Fields(fmt.Append(nil, i, i))})
+		apply(source, now, op.Element{Key: key, Name: []byte("hexpire"), Args: bytes.Fields(fmt.Append(nil, i+1, " fields 1 ", i))})
+	}
+	var file bytes.Buffer
+	must(0, writeSnapshot(source, &file))
+	apply(target, now+by, op.SetClock{WallOffset: -by})
+	_, err := raftfsm.Read(&file, backup.Shifted(op.XXHash, by, func(slot uint16, records []op.Adopted) error {
+		apply(target, now+by, op.Adopt{OnSlot: slot, Records: records})
+		return nil
+	}))
+	ends := op.Elements{Key: key, Name: []byte("hash|ends")}
+	got, _ := target.ReadInto(nil, ends, 0, nil)
+	want, _ := source.ReadInto(nil, ends, 0, nil)
+	if err != nil || got.TTL != 1000 || !bytes.Equal(got.Detail, want.Detail) {
+		t.Errorf("got %v, the next end in %d ms, and %.80q; want %.80q", err, got.TTL, got.Detail, want.Detail)
+	}
+}
+
+func TestAPointThatIsAheadOfAGroupFindsItsBase(t *testing.T) {
+	r := newRecorder(t, false, Keys{})
+	r.count(1, 10)
+	r.point(3600, op.PointPeriodic)
+	r.count(11, 30)
+	values, _, err := stateAt(t.Context(), readerOf(t, r.store.Objects()), When{Time: second(3600)})
+	if err != nil || values["n"] != "10" {
+		t.Errorf("got %v, %v; want the count 10", values, err)
+	}
+}
+
+func TestARaisedLogOffsetPrunesNothingEarly(t *testing.T) {
+	r := newRecorder(t, false, Keys{})
+	r.count(1, 60)
+	must(0, r.archive.PutOffsets(t.Context(), second(3670), Offsets{Log: 3_600_000}))
+	r.point(3670, op.PointPeriodic)
+	for _, horizon := range []int64{second(20), second(70)} {
+		must(0, r.archive.Prune(t.Context(), Limits{Now: horizon}))
+		spans := must(readerOf(t, r.store.Objects()).Status(t.Context())).Spans
+		if spans[0].From != horizon {
+			t.Errorf("got %v, want all from %d on", spans, horizon)
+		}
+	}
+}

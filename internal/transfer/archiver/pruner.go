@@ -1,0 +1,57 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+)
+
+const (
+	prunePeriod = 10 * time.Minute
+	// With a limit on the size, a pass lists the whole archive. Passes then take one part in pruneShare of the time, at most.
+	leastPrunePeriod = 5 * time.Second
+	pruneShare       = 200
+	// unfinishedPeriod is the time between two searches for the remains of killed uploads.
+	unfinishedPeriod = 6 * time.Hour
+)
+
+// prune deletes old objects while this node coordinates.
+func (a *Archiver) prune(ctx context.Context) {
+	const task = "pruning"
+	searched := time.Now()
+	for pause := leastPrunePeriod; tasks.Pause(ctx, pause); {
+		if !a.coordinates() {
+			a.health.report(ctx, task, nil)
+			continue
+		}
+		began := time.Now()
+		settings := a.settings()
+		store, err := a.find(ctx)
+		if errors.Is(err, archive.ErrNoArchive) {
+			continue
+		}
+		if err == nil {
+			err = store.Prune(ctx, archive.Limits{Now: a.cluster.Now(), Keep: settings.Keep(), MaxBytes: max(settings.MaxBytes, 0)})
+		}
+		if err == nil && time.Since(searched) > unfinishedPeriod && !a.clockIsAhead() {
+			searched = time.Now()
+			err = store.DeleteUnfinished(ctx)
+		}
+		a.health.report(ctx, task, err)
+		pause = min(prunePeriod, settings.Keep()/4)
+		switch {
+		case err != nil:
+			pause = 2 * leastPrunePeriod
+		case settings.MaxBytes > 0:
+			pause = min(pause, max(leastPrunePeriod, pruneShare*time.Since(began)))
+		}
+	}
+}
+
+// clockIsAhead reports whether running uploads could look old to the store, which judges them by this node's system clock.
+func (a *Archiver) clockIsAhead() bool {
+	return time.Since(time.UnixMilli(a.cluster.Now()+a.cluster.Map().WallOffset)) > time.Minute
+}

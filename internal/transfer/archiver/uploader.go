@@ -1,0 +1,235 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
+)
+
+const (
+	// solePeriod is the time between two segments of a cluster's only group. It bounds what is lost with all nodes.
+	solePeriod = 2 * time.Second
+	// groupPeriod is that of other groups. Their entries can only be restored with the next point, which hurries them.
+	groupPeriod = 10 * time.Second
+	// retryPause follows each failure.
+	retryPause = time.Second
+	// mostCommands ends a segment that compresses well, in bytes. A reader has whole segments in memory.
+	mostCommands = 32 << 20
+)
+
+// logUploader uploads a group's log during one term of its leader.
+type logUploader struct{ *replica }
+
+func (u *logUploader) run(ctx context.Context) {
+	task := fmt.Sprintf("the log of group %d", u.log.Group())
+	defer u.health.report(ctx, task, nil)
+	for hurried := true; ctx.Err() == nil; {
+		period := groupPeriod
+		if u.log.Sole() {
+			period = solePeriod
+		}
+		next := time.Now().Add(period)
+		err := u.catchUp(ctx, hurried)
+		if errors.Is(err, archive.ErrNoArchive) {
+			err = nil // the coordinator creates it, or reports that this node does not see it
+		}
+		u.health.report(ctx, task, err)
+		if err != nil {
+			tasks.Pause(ctx, retryPause)
+			continue
+		}
+		await(ctx, u.hurry, time.Until(next))
+		hurried = time.Now().Before(next)
+	}
+}
+
+// catchUp uploads all that is applied now. Without new entries, it asks the store only if the coordinator is waiting.
+func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
+	release, err := u.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	now := u.logTime()
+	last := u.lastApplied()
+	if u.current().End.Index == last.Index && !hurried {
+		return nil
+	}
+	store, err := u.open(ctx)
+	if err != nil {
+		return err
+	}
+	if p := u.current(); p.Archive != store.ID || !u.continues(p.End) {
+		err = u.resume(ctx, store)
+	}
+	for err == nil && u.current().End.Index < last.Index {
+		err = u.putSegment(ctx, store, last)
+	}
+	if err == nil && last.Sole && u.health.newest() != 0 { // nothing before the first point is offered
+		u.health.noteRestorable(now)
+	}
+	return err
+}
+
+// extend is catchUp for a replica that may not lead. It begins no timeline.
+func (u *logUploader) extend(ctx context.Context) error {
+	release, err := u.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	p, last := u.current(), u.lastApplied()
+	if p.Archive == "" || p.End.Index >= last.Index {
+		return nil
+	}
+	store, err := u.open(ctx)
+	if err != nil {
+		return err
+	}
+	if p.Archive != store.ID || !u.continues(p.End) {
+		return errors.New("the archive needs a new base")
+	}
+	for err == nil && u.current().End.Index < last.Index {
+		err = u.putSegment(ctx, store, last)
+	}
+	return err
+}
+
+func (u *logUploader) takeTurn(ctx context.Context) (release func(), err error) {
+	select {
+	case u.turn <- struct{}{}:
+		return func() { <-u.turn }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (u *logUploader) lastApplied() archive.SegmentEnd {
+	index, digest := u.log.Applied()
+	return archive.SegmentEnd{Index: index, Digest: digest, Sole: u.log.Sole()}
+}
+
+// continues reports whether the log here goes on from a position.
+func (u *logUploader) continues(end archive.Position) bool {
+	fingerprint, err := u.log.Fingerprint(end.Index)
+	return err == nil && fingerprint == end.Fingerprint
+}
+
+// resume finds the end of the group's newest timeline, or begins another.
+func (u *logUploader) resume(ctx context.Context, store *archive.Archive) error {
+	timeline := archive.Timeline{Group: u.log.Group(), Began: u.logTime()}
+	tail, err := store.Tail(ctx, timeline.Group)
+	if err != nil {
+		return err
+	}
+	if err := u.log.Confirm(ctx); err != nil { // a later leader may have uploaded entries that are not here
+		return err
+	}
+	if tail == nil {
+		return u.begin(ctx, store, timeline)
+	}
+	if u.continues(tail.End) {
+		u.update(func(p *progress) { *p = progressOf(store, tail) })
+		return nil
+	}
+	timeline.Began = max(timeline.Began, tail.End.Began+1)
+	if err := u.begin(ctx, store, timeline); err != nil {
+		return err
+	}
+	u.update(func(p *progress) { p.Gap = timeline.Began })
+	u.health.noteGap(timeline.Group, timeline.Began)
+	return nil
+}
+
+func progressOf(store *archive.Archive, tail *archive.Tail) progress {
+	p := progress{Archive: store.ID, End: tail.End, First: tail.First, Base: tail.Base.Position}
+	if tail.AfterGap {
+		p.Gap = tail.End.Began
+	}
+	for _, s := range tail.Segments {
+		p.Replay += replayCost(s)
+	}
+	return p
+}
+
+// begin starts a timeline with the newest snapshot. The log has all entries behind that.
+func (u *logUploader) begin(ctx context.Context, store *archive.Archive, timeline archive.Timeline) error {
+	u.update(func(p *progress) { *p = progress{} })
+	base, err := u.putBase(ctx, store, timeline, func(index uint64) error {
+		u.log.Retain(index)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	u.update(func(p *progress) { *p = progress{Archive: store.ID, End: base, First: base.Index, Base: base} })
+	return nil
+}
+
+// putSegment uploads the next entries, at most up to last.
+func (u *logUploader) putSegment(ctx context.Context, store *archive.Archive, last archive.SegmentEnd) error {
+	var w *archive.SegmentWriter
+	select {
+	case w = <-u.writers:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() {
+		w.Shrink(4 * u.segmentBytes)
+		u.writers <- w
+	}()
+	after := u.current().End
+	if err := w.Begin(store, after); err != nil {
+		return err
+	}
+	end, err := u.fill(w, after.Index, last)
+	if err != nil {
+		return err
+	}
+	segment, err := w.Put(ctx, end)
+	if err != nil {
+		return err
+	}
+	u.health.noteUpload(int64(w.Size()))
+	u.update(func(p *progress) {
+		p.End = segment.Position
+		p.Replay += replayCost(segment)
+	})
+	return nil
+}
+
+// fill adds entries until the segment is full or has reached end, and returns its real end.
+func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.SegmentEnd) (archive.SegmentEnd, error) {
+	var failure error
+	var commands int
+	flushes, remembered := u.log.Flushes(after)
+	err := u.log.Entries(after, func(index uint64, command []byte) bool {
+		if index > end.Index {
+			return false
+		}
+		failure = w.Add(index, command)
+		if index <= remembered { // the replica has loaded a snapshot since
+			flushes = append(archive.FlushesIn(index, command), flushes...)
+		}
+		for ; len(flushes) > 0 && flushes[0].Index == index; flushes = flushes[1:] {
+			w.AddFlush(flushes[0])
+		}
+		commands += len(command)
+		full := w.Size() >= u.segmentBytes || commands >= mostCommands
+		if full && index < end.Index {
+			end.Index = index
+			end.Digest = u.log.DigestAt(index)
+		}
+		return failure == nil && index < end.Index
+	})
+	if err := cmp.Or(err, failure); err != nil {
+		return end, err
+	}
+	end.Fingerprint, err = u.log.Fingerprint(end.Index)
+	return end, err
+}

@@ -1,0 +1,153 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
+)
+
+// This file turns the copies of a backup into keys, for an export. It holds one slot in memory at a time.
+
+// Export has the keys of a backup that begin with Prefix.
+type Export struct {
+	Client *client.Client
+	Saved  op.Saved
+	Prefix string
+}
+
+// Exported counts what an export has found.
+type Exported struct {
+	Keys      int64
+	Libraries int64
+	Native    int64 // locks, queues and parts of outboxes, which are left out
+
+	// Only in a dump:
+	Expiring int64 // hashes whose fields have deadlines
+	Disputed int64 // streams, see [rdb.Part.Disputed]
+}
+
+// WriteDump writes the keys, and closes to. Without a prefix, it also writes the functions.
+func (e Export) WriteDump(ctx context.Context, to *rdb.Writer) (Exported, error) {
+	var whole rdb.Part
+	var expiring, disputed int64
+	found, err := e.Each(ctx, func(k transfer.Key) error {
+		_ = whole.Join(k.Part) // it never fails
+		if whole.More {
+			return nil
+		}
+		if whole.HasFieldDeadlines() {
+			expiring++
+		}
+		if whole.Disputed() {
+			disputed++
+		}
+		return to.Write(&whole)
+	})
+	found.Expiring = expiring
+	found.Disputed = disputed
+	if err != nil {
+		return found, err
+	}
+	return found, to.Close()
+}
+
+// Each visits the parts of all keys. Without a prefix, it also visits the libraries.
+func (e Export) Each(ctx context.Context, visit func(transfer.Key) error) (Exported, error) {
+	run := &exporter{Export: e, visit: visit}
+	run.at = transfer.Instant{Hash: e.Client.SlotHash(), Time: e.Saved.Time - e.Saved.WallOffset, WallOffset: e.Saved.WallOffset}
+	for _, g := range e.Saved.Groups {
+		if err := run.group(ctx, g); err != nil {
+			return run.found, fmt.Errorf("exporting group %d from %s: %w", g.Group, g.Node, err)
+		}
+	}
+	return run.found, nil
+}
+
+type exporter struct {
+	Export
+	at    transfer.Instant
+	visit func(transfer.Key) error
+	found Exported
+}
+
+func (e *exporter) group(ctx context.Context, g op.SavedGroup) error {
+	r, w := io.Pipe()
+	var download sync.WaitGroup
+	defer download.Wait()
+	defer r.Close()
+	download.Go(func() {
+		w.CloseWithError(Download(ctx, e.Client, g, 0, func(b []byte) error {
+			_, err := w.Write(b)
+			return err
+		}))
+	})
+	_, err := raftfsm.Read(r, func(_ uint16, records []op.Adopted) error { return e.slot(records) })
+	return err
+}
+
+func (e *exporter) covers(key []byte) bool { return bytes.HasPrefix(key, []byte(e.Prefix)) }
+
+func (e *exporter) slot(records []op.Adopted) error {
+	slot, err := transfer.NewSlot(e.at, records, e.covers)
+	if err != nil {
+		return err
+	}
+	for _, name := range slot.Keys {
+		if err := slot.Read(name, e.key); err != nil {
+			return err
+		}
+	}
+	for i := range records {
+		if err := e.attached(&records[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *exporter) key(k transfer.Key) error {
+	if k.From == 0 {
+		e.found.Keys++
+	}
+	return e.visit(k)
+}
+
+// attached handles the records that are no keys of Redis.
+func (e *exporter) attached(rec *op.Adopted) error {
+	if rec.Deadline != 0 && rec.Deadline <= e.at.Time {
+		return nil
+	}
+	switch kind := op.KindOf(rec.Key); kind {
+	case op.FunctionKind:
+		if e.Prefix == "" {
+			return e.libraries(rec.Value)
+		}
+	case op.LockKind, op.LimitKind, op.QueueKind, op.OutboxKind:
+		if e.covers(rec.Key[len(op.AttachedKey(0, kind, nil)):]) {
+			e.found.Native++
+		}
+	}
+	return nil
+}
+
+func (e *exporter) libraries(encoded []byte) error {
+	var texts []string
+	if err := op.DecodeDetail(encoded, &texts); err != nil {
+		return err
+	}
+	for _, text := range texts {
+		e.found.Libraries++
+		if err := e.visit(transfer.Key{Part: &rdb.Part{Type: rdb.Library, Value: []byte(text)}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+// Package recordfile reads and writes the text formats of import and export. It writes JSON lines, and reads those and CSV.
+//
+// Invariants:
+//   - The exports of every release stay readable.
+//   - Keys and values come back byte for byte.
+//   - A line has at most [MaxLine] bytes. An invalid record is an error of its [Entry], and reading continues.
+package recordfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"reflect"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/media"
+	"github.com/ringraft/ringraft/internal/strictjson"
+	"github.com/ringraft/ringraft/internal/textfile"
+	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/op"
+)
+
+// MaxLine bounds a line of an import, in bytes: the largest key and value with every byte escaped as \u00XX, and the field names. A
+// collection with longer elements has them in base64.
+const MaxLine = 6*op.MaxPayload + 1<<10
+
+// linePiece is how many bytes a line has of a string that is longer than op.MaxValueLimit.
+const linePiece = 4 << 20
+
+// Record is a line of an import or export:
+// {"key"|"key_base64", "value"|"value_base64", "ttl": "30s", "media_type": "text/html"}.
+type Record struct {
+	Key       string
+	Value     []byte
+	TTL       time.Duration // 0: none
+	MediaType string        // "": none is known
+	Part      *rdb.Part     // of a collection or a long string, instead of a value
+}
+
+type recordLine struct {
+	document.KeyField
+	document.ValueField
+	TTL       string `json:"ttl,omitempty" form:"a time such as \"30s\" or \"1h30m\""` // as time.Duration writes it
+	MediaType string `json:"media_type,omitempty"`
+	Line
+}
+
+// parse returns the record in line. Its errors name the field.
+func parse(line []byte) (Record, error) {
+	var l recordLine
+	if err := DecodeJSON(line, &l); err != nil {
+		return Record{}, fmt.Errorf("expected a JSON object with the fields key, value, ttl and media_type: %w", err)
+	}
+	return l.record()
+}
+
+func (l recordLine) record() (Record, error) {
+	const longestKey = op.MaxLongKey + len("@db15:")
+	p := Record{MediaType: l.MediaType}
+	key, invalid := l.KeyBytes()
+	switch {
+	case invalid != nil:
+		return p, invalid
+	case len(key) == 0 || len(key) > longestKey:
+		return p, op.Invalid("key", "has %d bytes; it must have 1 to %d", len(key), op.MaxLongKey)
+	}
+	p.Key = string(key)
+	switch {
+	case reflect.ValueOf(l.Line).IsZero():
+		p.Value, invalid = l.ValueBytes()
+	case l.isPieceOfString():
+		p.Part = &rdb.Part{Type: rdb.String, From: int(l.From), More: l.More}
+		p.Part.Value, invalid = l.ValueBytes()
+	case l.Value != nil || l.ValueBase64 != nil || l.MediaType != "":
+		invalid = op.Invalid("value", "is for strings; they have neither type nor elements")
+	default:
+		p.Part, invalid = l.Part()
+	}
+	if invalid != nil {
+		return p, invalid
+	}
+	if l.MediaType != "" {
+		if err := media.Check(l.MediaType); err != nil {
+			return p, err
+		}
+	}
+	if l.TTL == "" {
+		return p, nil
+	}
+	var err error
+	p.TTL, err = ParseTTL("ttl", l.TTL)
+	return p, err
+}
+
+func (l recordLine) isPieceOfString() bool {
+	return l.Type == "" && l.Elements == nil && l.Binary == nil && l.Stream == nil && l.MediaType == "" && l.From >= 0
+}
+
+// AsKey returns the record as the loader takes it.
+func (p Record) AsKey() transfer.Key {
+	part := p.Part
+	if part == nil {
+		part = &rdb.Part{Type: rdb.String, Value: p.Value}
+	}
+	part.DB, part.Key = database.Split([]byte(p.Key))
+	return transfer.Key{Part: part, TTL: p.TTL, MediaType: p.MediaType}
+}
+
+// Write writes the lines for a key, or a part of one. It uses k.TTL, and no deadline.
+func Write(w io.Writer, k transfer.Key) error {
+	if k.Type != rdb.String || k.From == 0 && !k.More && len(k.Value) <= op.MaxValueLimit {
+		return writeLine(w, k)
+	}
+	for piece := range k.Pieces(linePiece) {
+		if err := writeLine(w, piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func writeLine(w io.Writer, k transfer.Key) error {
+	l := recordLine{KeyField: document.NewKey(k.Name()), MediaType: k.MediaType}
+	if k.Type == rdb.String {
+		l.ValueField = document.NewValue(k.Value)
+		l.Line = Line{From: int64(k.From), More: k.More}
+	} else {
+		l.Line = LineOf(k.Part)
+	}
+	if k.TTL > 0 && !k.More {
+		l.TTL = k.TTL.String()
+	}
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(l)
+}
+
+// ParseTTL parses a time to live. name is the flag or argument, for the error.
+func ParseTTL(name, text string) (time.Duration, error) {
+	ttl, err := time.ParseDuration(text)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("%s is %q; it must be a time between 1ms and %v, such as 30s or 1h30m", name, text, document.LongestTTL)
+	case ttl < time.Millisecond || ttl > document.LongestTTL:
+		return 0, fmt.Errorf("%s is %v; it must be between 1ms and %v", name, ttl, document.LongestTTL)
+	case ttl%time.Millisecond != 0:
+		return 0, fmt.Errorf("%s is %v; it must be a whole number of milliseconds", name, ttl)
+	}
+	return ttl, nil
+}
+
+// DecodeJSON reads a JSON document of a user's file. Its error says what to do about the usual mistakes.
+func DecodeJSON(text []byte, v any) error {
+	err := strictjson.DecodeFile(text, v)
+	switch {
+	case err == nil:
+		return nil
+	case !utf8.Valid(text):
+		return fmt.Errorf("%w; %s", err, textfile.EncodingAdvice)
+	case bytes.Contains(text, []byte(`"System.`)), bytes.Contains(text, []byte(`"@{`)):
+		return fmt.Errorf("%w; PowerShell turns deep objects into strings, unless ConvertTo-Json gets -Depth 10", err)
+	}
+	return err
+}
