@@ -48,10 +48,14 @@ func (t *Tx) runOnRecord(o op.Op) op.Result {
 
 // check refuses an operation that breaks a limit. Put checks the length of a long value.
 func (t *Tx) check(o op.Op) *op.Error {
-	if set, ok := o.(op.Set); ok && t.isLong(len(set.Value)+len(set.Cond.Value)) {
+	set, isSet := o.(op.Set)
+	switch {
+	case isSet && t.isLong(len(set.Value)+len(set.Cond.Value)):
 		set.Value = nil
 		set.Cond.Value = nil
 		return set.Check(t.limits)
+	case isSet && !set.Protect && len(set.Value) > t.limits.MaxValue:
+		return t.valueTooLong(len(set.Value), t.limits.MaxValue)
 	}
 	return op.Lowered(o, t.limits.Features).Check(t.limits)
 }
@@ -100,12 +104,16 @@ func (t *Tx) putWithin(limit int, key []byte, rec op.Record) *op.Error {
 	case length > limit && length <= t.limits.MaxString() && t.limits.TakesLongValues():
 		return op.Invalid("value", "has %d bytes; the limit is %d for a protected string", length, limit)
 	case length > limit:
-		return op.Invalid("value", "has %d bytes; the limit is %d%s", length, limit, t.limits.Remedy())
+		return t.valueTooLong(length, limit)
 	case t.isLong(length):
 		t.Alone()
 	}
 	t.put(key, rec)
 	return nil
+}
+
+func (t *Tx) valueTooLong(length, limit int) *op.Error {
+	return op.Invalid("value", "has %d bytes; the limit is %d%s", length, limit, t.limits.Remedy())
 }
 
 func (t *Tx) put(key []byte, rec op.Record) {
