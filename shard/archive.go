@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/internal/tasks"
-	"github.com/ringraft/ringraft/internal/transfer/archiver/source"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/health"

@@ -3,7 +3,7 @@ package shard
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/transfer/archiver/source"
+	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 )

@@ -79,9 +79,9 @@ type Evicted struct {
 
 func (e *Evicted) Error() string {
 	if len(e.Groups) == 1 {
-		return fmt.Sprintf("%v: group %d is full, and has evicted %d keys", ErrTooSmall, e.Groups[0], e.Keys)
+		return fmt.Sprintf("%v: group %d or a quota in it is full, and has evicted %d keys", ErrTooSmall, e.Groups[0], e.Keys)
 	}
-	return fmt.Sprintf("%v: %d groups are full, and have evicted %d keys", ErrTooSmall, len(e.Groups), e.Keys)
+	return fmt.Sprintf("%v: %d groups or their quotas are full, and have evicted %d keys", ErrTooSmall, len(e.Groups), e.Keys)
 }
 
 func (e *Evicted) Is(target error) bool { return target == ErrTooSmall }

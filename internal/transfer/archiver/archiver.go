@@ -21,8 +21,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/archiver/source"
 	"github.com/ringraft/ringraft/internal/transfer/objectstore"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"

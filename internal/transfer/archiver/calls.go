@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/internal/tasks"
-	"github.com/ringraft/ringraft/internal/transfer/archiver/source"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

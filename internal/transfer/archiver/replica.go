@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/archiver/source"
 )
 
 const (

@@ -34,7 +34,7 @@ func importKilos(t *testing.T, s *clitest.Shell, prefix string, n int) {
 	for i := range n {
 		fmt.Fprintf(&records, "{\"key\":\"%s%d\",\"value\":\"%01000d\"}\n", prefix, i, i)
 	}
-	if o := s.RunWith(t, records.String(), "import", "-"); o.Code != console.ExitDone {
+	if o := s.RunWith(t, records.String(), "import", "-", "--may-evict"); o.Code != console.ExitDone {
 		t.Fatalf("import: %+v", o)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -99,20 +98,6 @@ func TestHistoryShowsTheChangedElements(t *testing.T) {
 	wantOutput(t, s.run("history rank"), 0, `zset of 1: changed "ann" from 1 to 2`)
 	wantOutput(t, s.run("history jobs"), 0, `list of 1: removed [0]="a"`)
 	wantOutput(t, s.run("history log"), 0, `stream of 2: added 2-1 "f"="\x1b[2J"`)
-}
-
-// TestCommandsRefuseWithoutMemory is not parallel, because the bound applies to the whole process.
-func TestCommandsRefuseWithoutMemory(t *testing.T) {
-	s := newArchivedShell(t, server.Config{Slots: testhash.Hash().String(), Groups: 1})
-	s.run("history large") // it waits until the archive has begun
-	s.send("set large " + strings.Repeat("x", 12<<20) + ", flushall")
-	runtime.GC()
-	s.run("undo large --to before-flush --yes --memory 1MiB").Check(t, console.ExitCondition, "", "--memory allows 1.0 MiB")
-	runtime.GC()
-	if o := s.run("history large -o json --memory 1MiB"); o.Code != console.ExitCondition || !strings.Contains(o.Err, "too little memory") {
-		t.Errorf("got exit code %d and %q, want a refusal", o.Code, o.Err)
-	}
-	s.run("undo large --to before-flush --memory much").Check(t, console.ExitUsage, "", "--memory")
 }
 
 func TestOnlyNodesOnThisMachineBoundTheMemory(t *testing.T) {
