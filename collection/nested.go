@@ -3,6 +3,8 @@ package collection
 import (
 	"encoding/binary"
 	"strconv"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // nested is an answer that has lists in lists, such as those of streams. Each part begins with its kind and a number.
@@ -30,11 +32,11 @@ func (n *nested) noList()           { n.head(PartNoList, 0) }
 func (n *nested) id(id entryID)     { n.text(id.appendText(make([]byte, 0, maxIDText))) }
 func (n *nested) digits(i int)      { n.text(strconv.AppendInt(nil, int64(i), 10)) }
 func (n *nested) name(s string)     { n.text([]byte(s)) }
-func (n *nested) parts(more nested) { *n = append(*n, more...) }
+func (n *nested) parts(more nested) { *n = longcopy.Append(*n, more) }
 
 func (n *nested) text(b []byte) {
 	n.head(PartText, int64(len(b)))
-	*n = append(*n, b...)
+	*n = longcopy.Append(*n, b)
 }
 
 // namedInteger appends a pair of a dictionary.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/longcopy"
 	"github.com/ringraft/ringraft/internal/number"
 )
 
@@ -16,7 +17,7 @@ const elementHead = 1 + 4
 func (c *Call) elementKey(letter byte, name []byte) []byte {
 	key := c.Scratch(elementHead + len(name))
 	key = binary.BigEndian.AppendUint32(append(key, letter), uint32(xxhash.Sum64(name)>>32))
-	return append(key, name...)
+	return longcopy.Append(key, name)
 }
 
 // parsePage reads a cursor and a number of elements. Cursors are hashes; the end of the collection comes after the last.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/ringraft/ringraft/internal/longcopy"
 	"github.com/ringraft/ringraft/internal/number"
 )
 
@@ -78,7 +79,8 @@ func scoreOf(ordered []byte) float64 {
 const scoredHead = 1 + 8
 
 func (c *Call) scoredKey(score, member []byte) []byte {
-	return append(append(append(c.Scratch(scoredHead+len(member)), 's'), score...), member...)
+	key := append(append(c.Scratch(scoredHead+len(member)), 's'), score...)
+	return longcopy.Append(key, member)
 }
 
 func appendScore(score float64) []byte { return number.AppendScore(nil, score) }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // The subset of MessagePack that the hot path needs, written by hand and checked
@@ -92,7 +94,7 @@ func appendBytes(b, v []byte) []byte {
 	default:
 		b = binary.BigEndian.AppendUint32(append(b, mpBin32), uint32(n))
 	}
-	return append(b, v...)
+	return longcopy.Append(b, v)
 }
 
 func appendString(b []byte, s string) []byte {

@@ -1,11 +1,11 @@
 package op
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/longcopy"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -81,7 +81,7 @@ func (o *Element) AnswerOnPages(w *Workspace, r Records, rec *Record, found bool
 		return nil, false, errOversizedPage(recordLimit(r))
 	default:
 		*rec = t.record(call, deadline)
-		rec.Value = bytes.Clone(rec.Value)
+		rec.Value = longcopy.Clone(rec.Value)
 		w.pages.copyTo(p)
 	}
 	return a, changed, nil
@@ -92,7 +92,7 @@ func (p *pages) copyTo(others tree.Pages) {
 	for i := range p.drafts {
 		d := &p.drafts[i]
 		if d.page != nil {
-			others.SetPage(d.number, bytes.Clone(d.page))
+			others.SetPage(d.number, longcopy.Clone(d.page))
 		} else {
 			others.RemovePage(d.number)
 		}

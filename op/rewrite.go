@@ -1,10 +1,10 @@
 package op
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
-	"slices"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // Rewrite stores a collection as a node has computed it: its root, and the pages that have changed. Replicas copy the bytes, and need not
@@ -51,7 +51,7 @@ func (p *Patch) of(old []byte) []byte {
 	if p.Head+p.Tail == 0 {
 		return p.Middle
 	}
-	return slices.Concat(old[:p.Head], p.Middle, old[uint64(len(old))-p.Tail:])
+	return longcopy.Join([][]byte{old[:p.Head], p.Middle, old[uint64(len(old))-p.Tail:]})
 }
 
 func (Rewrite) Code() Code         { return CodeRewrite }
@@ -169,7 +169,7 @@ func (o Rewrite) Apply(s State) (res Result) {
 		old, _ := s.Peek(o.Key)
 		root := o.Root.of(old.Value)
 		if binary.BigEndian.Uint64(root[1:]) != at.id {
-			root = bytes.Clone(root) // it may be the memory of the entry
+			root = longcopy.Clone(root) // it may be the memory of the entry
 			binary.BigEndian.PutUint64(root[1:], at.id)
 		}
 		res.Version, _, _ = s.Store(o.Key, Record{Value: root, Deadline: cmp.Or(o.Deadline, afterTTL(o.TTL, s.Now())), Protected: true, Tree: true})

@@ -3,6 +3,8 @@ package op
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // Staged applies a [Txn], [Prepare] or [Decide] that is too large for one entry. The sender has stored its encoding before, in pieces. So
@@ -128,7 +130,7 @@ func (o Staged) assemble(s State) (inner Write, ok bool) {
 	encoded := make([]byte, 0, size)
 	for i := range o.Pieces {
 		rec, _ := s.Peek(o.pieceKey(i))
-		encoded = append(encoded, rec.Value...)
+		encoded = longcopy.Append(encoded, rec.Value)
 		s.Remove(o.pieceKey(i))
 	}
 	if !whole {

@@ -1,6 +1,10 @@
 package tree
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
+)
 
 // head is what is kept in front of the root page.
 type head struct {
@@ -105,7 +109,7 @@ func (t *Tree) AppendTo(b []byte) []byte {
 		b[start] |= hasNote
 		b = append(binary.AppendUvarint(b, uint64(len(t.note))), t.note...)
 	}
-	return append(b, t.root...)
+	return longcopy.Append(b, t.root)
 }
 
 // EncodedSize returns how many bytes AppendTo appends, at most.

@@ -3,6 +3,8 @@ package tree
 import (
 	"encoding/binary"
 	"iter"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // page has pairs in the order of their keys. Each is the length of the key, the key, the length of the value, and
@@ -19,8 +21,8 @@ type pair struct {
 }
 
 func appendPair(p page, key, value []byte) page {
-	p = append(binary.AppendUvarint(p, uint64(len(key))), key...)
-	return append(binary.AppendUvarint(p, uint64(len(value))), value...)
+	p = longcopy.Append(binary.AppendUvarint(p, uint64(len(key))), key)
+	return longcopy.Append(binary.AppendUvarint(p, uint64(len(value))), value)
 }
 
 // read returns the pair that begins at from. Of a damaged page it returns what there is.

@@ -1,6 +1,10 @@
 package tree
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
+)
 
 // scratch is memory that a tree uses again after [Tree.Reopen]. Without it, each change would allocate a page per level.
 type scratch struct {
@@ -45,11 +49,15 @@ func (t *Tree) Scratch(n int) []byte { return t.scratch.take(n) }
 
 // replace returns a copy of a page with other bytes from from to to.
 func (s *scratch) replace(p page, from, to int, by page) page {
-	return append(append(append(s.take(len(p)-(to-from)+len(by)), p[:from]...), by...), p[to:]...)
+	next := s.take(len(p) - (to - from) + len(by))
+	next = longcopy.Append(next, p[:from])
+	next = longcopy.Append(next, by)
+	return longcopy.Append(next, p[to:])
 }
 
 // put returns a copy of a page with another pair in the place of r.
 func (s *scratch) put(p page, r pair, key, value []byte) page {
 	next := s.take(len(p) - (r.to - r.from) + len(key) + len(value) + 2*binary.MaxVarintLen32)
-	return append(appendPair(append(next, p[:r.from]...), key, value), p[r.to:]...)
+	next = longcopy.Append(next, p[:r.from])
+	return longcopy.Append(appendPair(next, key, value), p[r.to:])
 }

@@ -11,17 +11,20 @@ import (
 // step is how many bytes are copied at once.
 const step = 1 << 20
 
+// spare is the room behind a long text, in bytes. Without it, the short fields that follow would have everything copied again.
+const spare = 8 << 10
+
 // Append is the built-in append.
-func Append[Text string | []byte](b []byte, text Text) []byte {
+func Append[Text ~string | ~[]byte](b []byte, text Text) []byte {
 	if len(text) <= step {
 		return append(b, text...)
 	}
 	return appendInSteps(b, text)
 }
 
-func appendInSteps[Text string | []byte](b []byte, text Text) []byte {
+func appendInSteps[Text ~string | ~[]byte](b []byte, text Text) []byte {
 	if cap(b)-len(b) < len(text) { // append would also clear the rest at once
-		b = Append(make([]byte, 0, len(b)+len(b)/4+len(text)), b)
+		b = Append(make([]byte, 0, len(b)+len(b)/4+len(text)+spare), b)
 	}
 	for len(text) > 0 {
 		n := min(len(text), step)
@@ -30,6 +33,14 @@ func appendInSteps[Text string | []byte](b []byte, text Text) []byte {
 		runtime.Gosched()
 	}
 	return b
+}
+
+// Clone is bytes.Clone.
+func Clone(b []byte) []byte {
+	if len(b) <= step {
+		return slices.Clone(b)
+	}
+	return appendInSteps(make([]byte, 0, len(b)), b)
 }
 
 // Join returns the parts in one piece.

@@ -12,5 +12,11 @@ func TestCopiesAreWhole(t *testing.T) {
 		if got := String(Append([]byte("head"), text)); got != "head"+text {
 			t.Errorf("a copy of %d bytes differs, and has %d", length, len(got)-len("head"))
 		}
+		original := []byte(text)
+		clone := Clone(original)
+		clear(original)
+		if string(clone) != text {
+			t.Errorf("a clone of %d bytes differs, and has %d", length, len(clone))
+		}
 	}
 }
