@@ -69,8 +69,8 @@ func (s *settingSync) applyForLoad(ctx context.Context, node startup.Node) error
 	return setAll(ctx, node, wanted)
 }
 
-// evictionForLoad returns what turns eviction on during a load, or nil under noeviction. Other policies than LRU could choose a key of
-// which only a part is loaded.
+// evictionForLoad returns what turns eviction on during a load, or nil under noeviction. Other policies than LRU would often choose the
+// key that is being loaded.
 func (s *settingSync) evictionForLoad(node startup.Node) func(context.Context) error {
 	scope, _, evicts := strings.Cut(s.valueOf(policySetting), "-")
 	if !evicts {

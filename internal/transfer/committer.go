@@ -41,20 +41,26 @@ type committer struct {
 	cluster  Cluster
 	patience time.Duration
 	fence    []op.Compare
+	evicts   bool
 	done     func(tag int64, err error)
 	broken   map[string]error // the keys of which a part was refused, and more parts follow
 }
 
 // commit stores a batch in one transaction. It halves a refused batch until that is accepted, or one write is to blame.
 func (c *committer) commit(ctx context.Context, batch []write) error {
-	if first := batch[0]; first.continues && c.broken[string(first.name)] != nil { // only the first write can continue
-		if err := c.finish(first, c.broken[string(first.name)]); err != nil || len(batch) == 1 {
-			return err
-		}
-		batch = batch[1:]
+	first := batch[0] // only this write can continue
+	if first.continues && c.broken[string(first.name)] != nil {
+		return c.skipFirst(ctx, batch, c.broken[string(first.name)])
 	}
-	err := c.store(ctx, operations(batch), timeoutOf(batch))
+	txn := op.Txn{Compares: c.fence, Then: operations(batch)}
+	mayBeEvicted := c.evicts && first.continues
+	if mayBeEvicted {
+		txn.Compares = []op.Compare{{Key: first.name, Cond: op.Cond{Kind: op.CondPresent}}}
+	}
+	err := c.store(ctx, txn, timeoutOf(batch))
 	switch {
+	case mayBeEvicted && errors.Is(err, ErrFenced): // the cluster has counted the key as evicted
+		return c.skipFirst(ctx, batch, nil)
 	case err == nil:
 		for _, w := range batch {
 			_ = c.finish(w, nil) // only a refusal fails
@@ -63,7 +69,7 @@ func (c *committer) commit(ctx context.Context, batch []write) error {
 	case !errors.Is(err, op.ErrRefused):
 		return err
 	case len(batch) == 1:
-		return c.finish(batch[0], withoutPosition(err))
+		return c.finish(first, withoutPosition(err))
 	}
 	middle := len(batch) / 2
 	if err := c.commit(ctx, batch[:middle]); err != nil {
@@ -72,16 +78,24 @@ func (c *committer) commit(ctx context.Context, batch []write) error {
 	return c.commit(ctx, batch[middle:])
 }
 
-// store commits operations. An image spares the lock of a Redis client, so such a key is deleted, and written once more.
-func (c *committer) store(ctx context.Context, ops []op.Op, timeout time.Duration) error {
-	locked, err := c.transact(ctx, op.Txn{Compares: c.fence, Then: ops}, timeout)
+// skipFirst commits a batch without its first write. refusal may be nil.
+func (c *committer) skipFirst(ctx context.Context, batch []write, refusal error) error {
+	if err := c.finish(batch[0], refusal); err != nil || len(batch) == 1 {
+		return err
+	}
+	return c.commit(ctx, batch[1:])
+}
+
+// store commits a transaction. An image spares the lock of a Redis client, so such a key is deleted, and written once more.
+func (c *committer) store(ctx context.Context, txn op.Txn, timeout time.Duration) error {
+	locked, err := c.transact(ctx, txn, timeout)
 	if err != nil || len(locked) == 0 {
 		return err
 	}
 	var deletions, images []op.Op
 	for _, i := range locked {
-		deletions = append(deletions, op.Delete{Key: ops[i].(op.Replace).Key})
-		images = append(images, ops[i])
+		deletions = append(deletions, op.Delete{Key: txn.Then[i].(op.Replace).Key})
+		images = append(images, txn.Then[i])
 	}
 	if _, err := c.transact(ctx, op.Txn{Compares: c.fence, Then: deletions}, 0); err != nil {
 		return err

@@ -42,6 +42,8 @@ type LoaderConfig struct {
 	Images bool
 	// Fences has a condition for the batches of each group. If it fails, the error is [ErrFenced].
 	Fences map[uint64]op.Compare
+	// Evicts says that the cluster may evict keys meanwhile. A key that has lost its first parts then gets no others. It excludes Fences.
+	Evicts bool
 	// Done gets the outcome of each Add, from any goroutine: nil, or a [RefusalError]. Without it, a refusal ends the load.
 	Done func(tag int64, err error)
 }
@@ -113,7 +115,7 @@ func NewLoader(cfg LoaderConfig) *Loader {
 		l.encoder.wallNow = WallClock(nil)
 	}
 	for _, g := range cfg.Map.Groups {
-		c := committer{cluster: cfg.Cluster, patience: cfg.Patience, done: cfg.Done}
+		c := committer{cluster: cfg.Cluster, patience: cfg.Patience, evicts: cfg.Evicts, done: cfg.Done}
 		if fence, fenced := cfg.Fences[g.ID]; fenced {
 			c.fence = []op.Compare{fence}
 		}

@@ -2,10 +2,12 @@ package migrate
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,6 +88,23 @@ func TestMergeEvictsNoKeyOfTheCluster(t *testing.T) {
 	}
 	wantTexts(t, c.load(Import{Merge: true}, dumpOf(stringParts("{tag}b", 25)...)), "nothing was stored", "too small")
 	c.want("25", "DBSIZE")
+}
+
+// The last part of the list waits in its lane, while the strings of another lane displace the first parts.
+func TestAnEvictedKeyGetsNoLaterPart(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.set("max-bytes", "4MiB")
+	c.set("maxmemory-policy", "allkeys-lru")
+	placed := c.open().placed
+	fillers := stringParts("{tag}", 100)
+	filled := transfer.LaneOf(&placed, fillers[0].Key)
+	list := &rdb.Part{Type: rdb.List, Elements: slices.Repeat([]rdb.Element{{Value: make([]byte, 100)}}, 24_000)}
+	for lane := filled; lane == filled || lane.Group != filled.Group; lane = transfer.LaneOf(&placed, list.Key) {
+		list.Key = append(list.Key, 'l')
+	}
+	mustSucceed(t, c.load(Import{Evict: func(context.Context) error { return nil }}, dumpOf(slices.Insert(fillers, 0, list)...)))
+	c.want("0", "LLEN", list.Key)
 }
 
 func TestMergeReleasesDeadlinesOfAFailedImport(t *testing.T) {

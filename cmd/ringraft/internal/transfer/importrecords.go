@@ -62,7 +62,7 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 		_ = bar.Clear() // a bar that cannot be drawn is no reason to stop
 		r.cmd.Note("%s", text)
 	}
-	cfg := transfer.LoaderConfig{Cluster: cl, Map: placed, WallNow: wallNow, Images: transfer.TakesImages(ctx, cl)}
+	cfg := transfer.LoaderConfig{Cluster: cl, Map: placed, WallNow: wallNow, Images: transfer.TakesImages(ctx, cl), Evicts: mayEvict}
 	im := newImporter(cfg, r.skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
 	if !mayEvict {
 		im.watch = func(ctx context.Context) error {
