@@ -416,6 +416,11 @@ func (a *admin) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Resu
 	if err != nil {
 		return op.Fail(meta.Refusal(err))
 	}
+	for _, account := range private.Users {
+		if len(account.Keys) > 0 && a.current().FeatureLevel < op.Transfers { // older nodes would drop them
+			return op.Fail(op.Invalid("user", "an ACL rule for a single key needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers))
+		}
+	}
 	res := a.spread(ctx, meta.Command{Private: &private})
 	if res.Err == nil {
 		res.Detail = op.EncodeDetail(added)

@@ -180,6 +180,11 @@ func (p *Plan) AddUsers(own []access.Account, serial string) error {
 	if p.hasPrivate() && p.next.FeatureLevel < op.Routine {
 		return errors.New("that needs a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
+	for _, a := range p.Private.Users {
+		if err := (op.SetUser{Account: a}).Check(p.next.Limits()); err != nil {
+			return fmt.Errorf("the user %q: %w", a.Name, err)
+		}
+	}
 	if len(own) == 0 && len(p.Private.Users) > 0 {
 		p.note("the cluster gets its first users, so clients must log in afterwards")
 	}

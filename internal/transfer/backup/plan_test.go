@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -82,5 +83,19 @@ func TestRevocationsLockNobodyOut(t *testing.T) {
 	target.FeatureLevel = op.Routine - 1
 	if err := NewPlan(saved, target).AddUsers(nil, ""); !strings.Contains(fmt.Sprint(err), "cluster upgrade") {
 		t.Errorf("a cluster with older nodes: %v", err)
+	}
+}
+
+// A node of release 1.2 would store the user without these rules.
+func TestRulesForSingleKeysNeedTheirFeatureLevel(t *testing.T) {
+	source := mapWith(t, "source", "")
+	source.Users = []access.Account{{Name: "app", Rights: access.Rights{Keys: []access.Grant{{Prefix: "config", Read: true}}}}}
+	saved := Summary{Configuration: source.Configuration(), HasConfiguration: true}
+	target := mapWith(t, "target", "")
+	for level, refused := range map[uint64]bool{op.Transfers - 1: true, op.Transfers: false} {
+		target.FeatureLevel = level
+		if err := NewPlan(saved, target).AddUsers(nil, ""); strings.Contains(fmt.Sprint(err), "cluster upgrade") != refused {
+			t.Errorf("feature level %d: %v", level, err)
+		}
 	}
 }
