@@ -111,6 +111,32 @@ func TestNoStartBesideAnUnknownFile(t *testing.T) {
 	s.start("--dbfilename second.rdb").exits(false, "give each instance its own dir")
 }
 
+func TestOldAppendOnlyFilesAreNotLoadedBesideALaterDump(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.runRedis()
+	p := s.start("--appendonly yes").ready()
+	s.expect("SET from save => OK", "SAVE => OK")
+	p.stop(os.Kill)
+	s.check(os.RemoveAll(s.path("ringraft-data")))
+	s.start("--appendonly yes").exits(false, "start with appendonly no")
+	s.start("").ready()
+	s.expect("GET from => save")
+}
+
+func TestAStartWithAppendOnlyFilesDoesNotAcceptAnotherDump(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.runRedis()
+	backup := s.read("dump.rdb")
+	p := s.start("--appendonly yes").ready()
+	s.expect("SAVE => OK")
+	p.stop(os.Kill)
+	s.write("dump.rdb", backup)
+	s.start("--appendonly yes").ready().stop(os.Kill) // Redis ignores the dump, too
+	s.start("").exits(false, "is not the file")
+}
+
 // Release 1.2 has recorded no fingerprints.
 func TestAnOlderDataDirectoryGoesByTheFilesAge(t *testing.T) {
 	t.Parallel()

@@ -17,8 +17,11 @@ import (
 	"github.com/ringraft/ringraft/internal/writeback"
 )
 
-// memberMark is the first field of a dump that a node of a larger cluster has written.
-const memberMark = "ringraft-member"
+// The first field of a dump says whether a single node has written it, or a node of a larger cluster.
+const (
+	singleMark = "ringraft-single"
+	memberMark = "ringraft-member"
+)
 
 // dumpFile implements startup.Dump.
 type dumpFile struct {
@@ -78,7 +81,9 @@ func (d *dumpFile) export(ctx context.Context, c *client.Client, path string) (b
 		return backup.Exported{}, err
 	}
 	to := rdb.NewWriter(writeback.NewWriter(writeback.Config{File: f}), rdb.Redis)
-	if !d.cfg.Alone {
+	if d.cfg.Alone {
+		to.Annotate(singleMark, "1")
+	} else {
 		to.Annotate(memberMark, "1")
 	}
 	to.Annotate("ctime", strconv.FormatInt(saved.Time/1000, 10))
@@ -111,13 +116,15 @@ func (d *dumpFile) install(unfinished string) error {
 	return d.state.save()
 }
 
-func isWrittenByMember(path string) bool {
+func isWrittenByMember(path string) bool { return hasMark(path, memberMark) }
+
+func hasMark(path, mark string) bool {
 	f, err := os.Open(path)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	head := make([]byte, rdb.HeaderSize+2+len(memberMark))
+	head := make([]byte, rdb.HeaderSize+2+len(mark))
 	_, err = io.ReadFull(f, head)
-	return err == nil && rdb.IsFile(head) && bytes.HasSuffix(head, []byte(memberMark))
+	return err == nil && rdb.IsFile(head) && bytes.HasSuffix(head, []byte(mark))
 }

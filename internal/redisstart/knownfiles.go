@@ -31,13 +31,24 @@ type knownFiles struct {
 // checkFiles refuses files that the node does not know. Otherwise it updates s.Known.
 func checkFiles(cfg Config, s *state, isNew bool) error {
 	path, _ := find(cfg.Dir, cfg.Files) // no load needs a file that cannot be found
-	if !isNew && s.Loading == "" {
+	hasServed := !isNew && s.Loading == ""
+	if hasServed {
 		if err := checkKnown(cfg, s.Known, path); err != nil {
 			return err
 		}
 	}
-	s.Known = &knownFiles{Dump: cfg.Files.Dump, Port: cfg.Port, Fingerprints: fingerprints(cfg)}
+	present := fingerprints(cfg)
+	if hasServed && s.Known != nil { // the file that appendonly does not choose may be unknown, and must stay so
+		present = slices.DeleteFunc(present, func(found string) bool { return !slices.Contains(s.Known.Fingerprints, found) })
+	}
+	s.Known = &knownFiles{Dump: cfg.Files.Dump, Port: cfg.Port, Fingerprints: present}
 	return nil
+}
+
+// isOutdated reports whether a node has written the dump after the file to load. That file then lacks all the node's writes.
+func isOutdated(path, dump string) bool {
+	paths, _ := migrate.FilesAt(path) // the load reports the error
+	return len(paths) > 0 && hasMark(dump, singleMark) && lastChange(dump).After(lastChange(paths...))
 }
 
 func checkKnown(cfg Config, known *knownFiles, path string) error {

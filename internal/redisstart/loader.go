@@ -39,6 +39,9 @@ func (l *loader) decide(isNew bool) error {
 		return nil
 	case !l.cfg.Alone:
 		return fmt.Errorf("only a single node loads %s: move the file away, start the cluster, and run ringraft import", path)
+	case isOutdated(path, l.dumpPath()):
+		return fmt.Errorf("%s lacks the writes that Ringraft has saved in %s since. To load the dump, start with appendonly no. "+
+			"To load the older keys, move the dump away", path, l.dumpPath())
 	}
 	l.state.Loading = path
 	l.repeats = !isNew
@@ -56,7 +59,9 @@ func (l *loader) logUnloaded(why string) {
 	}
 }
 
-func (l *loader) isDump() bool { return l.state.Loading == filepath.Join(l.cfg.Dir, l.cfg.Files.Dump) }
+func (l *loader) dumpPath() string { return filepath.Join(l.cfg.Dir, l.cfg.Files.Dump) }
+
+func (l *loader) isDump() bool { return l.state.Loading == l.dumpPath() }
 
 // load calls evict to turn eviction on, unless that is nil.
 func (l *loader) load(ctx context.Context, node startup.Node, evict func(context.Context) error) error {
