@@ -49,6 +49,16 @@ func TestArgumentsOverrideTheFile(t *testing.T) {
 	}
 }
 
+// A list of arguments in YAML passes its quotes on.
+func TestSaveTakesQuotesThatNoShellHasRemoved(t *testing.T) {
+	for value, want := range map[string]string{`""`: "", `''`: "", `"900 1"`: "60 1 900 1"} {
+		c, _, err := load("save 60 1", "--save", value)
+		if err != nil || c.Files.SavePoints != want {
+			t.Errorf("--save %s: got %+v (%v), want %q", value, c, err, want)
+		}
+	}
+}
+
 func TestErrorsNameTheLineAndNoPassword(t *testing.T) {
 	for line, want := range map[string]string{
 		"hunter2":                                     "unknown directive",

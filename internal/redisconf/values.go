@@ -203,7 +203,7 @@ func addSavePoints(c *Config, d directive) error {
 	if err := checkNoOption(d); err != nil {
 		return err
 	}
-	numbers := d.list()
+	numbers := strings.Fields(strings.Trim(strings.Join(d.args, " "), `"'`)) // no shell may have removed the quotes
 	if len(numbers) == 0 {
 		c.Files.SavePoints = ""
 		return nil
