@@ -60,7 +60,8 @@ type importing struct {
 
 // Run returns the counts also after an error.
 func (im Import) Run(ctx context.Context, c *Cluster) (Imported, error) {
-	if im.Stream != nil && (im.Replace || im.Merge) { // the cluster's keys are at stake, so it is checked first
+	// If the cluster's keys are at stake, a stream is checked first. Evictions need to know its commands.
+	if im.Stream != nil && (im.Replace || im.Merge || im.Evict != nil) {
 		path, err := saveStream(ctx, io.TeeReader(im.Stream, im.Progress("receiving")))
 		if err != nil {
 			return Imported{}, fmt.Errorf("nothing was stored: keeping the input in $TMPDIR: %w", err)

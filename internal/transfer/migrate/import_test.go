@@ -107,6 +107,15 @@ func TestAnEvictedKeyGetsNoLaterPart(t *testing.T) {
 	c.want("0", "LLEN", list.Key)
 }
 
+func TestAStreamMayEvictToo(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.set("max-bytes", "4MiB")
+	dump := dumpOf(stringParts("{tag}", 100)...)
+	mustSucceed(t, c.load(Import{Head: []byte(dump[:100]), Evict: func(context.Context) error { return nil }}, dump))
+	c.want("1", "EXISTS", "{tag}99")
+}
+
 func TestMergeReleasesDeadlinesOfAFailedImport(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
