@@ -36,20 +36,18 @@ type Exported struct {
 
 // WriteDump writes the keys, and closes to. Without a prefix, it also writes the functions.
 func (e Export) WriteDump(ctx context.Context, to *rdb.Writer) (Exported, error) {
-	var whole rdb.Part
 	var expiring, disputed int64
-	found, err := e.Each(ctx, func(k transfer.Key) error {
-		_ = whole.Join(k.Part) // it never fails
-		if whole.More {
-			return nil
-		}
-		if whole.HasFieldDeadlines() {
+	found, err := e.run(ctx, func(parts transfer.Source) error {
+		outline, err := to.WriteParts(func(visit rdb.Visitor) error {
+			return parts(func(k transfer.Key) error { return visit(k.Part) })
+		})
+		if outline.HasFieldDeadlines() {
 			expiring++
 		}
-		if whole.Disputed() {
+		if outline.Disputed() {
 			disputed++
 		}
-		return to.Write(&whole)
+		return err
 	})
 	found.Expiring = expiring
 	found.Disputed = disputed
@@ -61,7 +59,12 @@ func (e Export) WriteDump(ctx context.Context, to *rdb.Writer) (Exported, error)
 
 // Each visits the parts of all keys. Without a prefix, it also visits the libraries.
 func (e Export) Each(ctx context.Context, visit func(transfer.Key) error) (Exported, error) {
-	run := &exporter{Export: e, visit: visit}
+	return e.run(ctx, func(parts transfer.Source) error { return parts(visit) })
+}
+
+// run calls take for each key and library.
+func (e Export) run(ctx context.Context, take func(parts transfer.Source) error) (Exported, error) {
+	run := &exporter{Export: e, take: take}
 	run.at = transfer.Instant{Hash: e.Client.SlotHash(), Time: e.Saved.Time - e.Saved.WallOffset, WallOffset: e.Saved.WallOffset}
 	for _, g := range e.Saved.Groups {
 		if err := run.group(ctx, g); err != nil {
@@ -74,7 +77,7 @@ func (e Export) Each(ctx context.Context, visit func(transfer.Key) error) (Expor
 type exporter struct {
 	Export
 	at    transfer.Instant
-	visit func(transfer.Key) error
+	take  func(parts transfer.Source) error
 	found Exported
 }
 
@@ -101,7 +104,7 @@ func (e *exporter) slot(records []op.Adopted) error {
 		return err
 	}
 	for _, name := range slot.Keys {
-		if err := slot.Read(name, e.key); err != nil {
+		if err := e.key(slot, name); err != nil {
 			return err
 		}
 	}
@@ -113,11 +116,18 @@ func (e *exporter) slot(records []op.Adopted) error {
 	return nil
 }
 
-func (e *exporter) key(k transfer.Key) error {
-	if k.From == 0 {
+func (e *exporter) key(slot *transfer.Slot, name []byte) error {
+	exists := false // all its fields may have expired
+	err := e.take(func(visit func(transfer.Key) error) error {
+		return slot.Read(name, func(k transfer.Key) error {
+			exists = true
+			return visit(k)
+		})
+	})
+	if exists {
 		e.found.Keys++
 	}
-	return e.visit(k)
+	return err
 }
 
 // attached handles the records that are no keys of Redis.
@@ -145,7 +155,8 @@ func (e *exporter) libraries(encoded []byte) error {
 	}
 	for _, text := range texts {
 		e.found.Libraries++
-		if err := e.visit(transfer.Key{Part: &rdb.Part{Type: rdb.Library, Value: []byte(text)}}); err != nil {
+		library := transfer.Key{Part: &rdb.Part{Type: rdb.Library, Value: []byte(text)}}
+		if err := e.take(func(visit func(transfer.Key) error) error { return visit(library) }); err != nil {
 			return err
 		}
 	}

@@ -95,20 +95,36 @@ func appendString(b, s []byte) []byte      { return longcopy.Append(appendLength
 func appendTime(b []byte, ms int64) []byte { return binary.LittleEndian.AppendUint64(b, uint64(ms)) }
 
 func (d Dialect) appendValue(b []byte, p *Part, code byte) []byte {
-	least := int64(math.MaxInt64)
 	switch code {
 	case typeString, opLibrary:
 		return appendString(b, p.Value)
 	case typeStream, typeStreamCounted:
 		return d.appendStream(b, p, code)
-	case typeHashExpiring:
-		for _, e := range p.Elements {
-			least = min(least, cmp.Or(e.Deadline, least))
+	}
+	least := earliestDeadline(p.Elements)
+	return appendElements(appendCount(b, len(p.Elements), code, least), p.Elements, code, least)
+}
+
+// earliestDeadline returns 0 if no element has one.
+func earliestDeadline(elements []Element) (least int64) {
+	for _, e := range elements {
+		if least == 0 || e.Deadline != 0 && e.Deadline < least {
+			least = e.Deadline
 		}
+	}
+	return least
+}
+
+// appendCount begins a collection. least is the earliest deadline of all its elements.
+func appendCount(b []byte, count int, code byte, least int64) []byte {
+	if code == typeHashExpiring {
 		b = appendTime(b, least)
 	}
-	b = appendLength(b, len(p.Elements))
-	for _, e := range p.Elements {
+	return appendLength(b, count)
+}
+
+func appendElements(b []byte, elements []Element, code byte, least int64) []byte {
+	for _, e := range elements {
 		if code == typeHashExpiring {
 			b = appendLength(b, max(e.Deadline-least+1, 0))
 		}
@@ -151,8 +167,50 @@ func (w *Writer) Annotate(name, value string) {
 
 // Write adds a whole key, or a library. Databases may come in any order.
 func (w *Writer) Write(p *Part) error {
+	code, err := w.beginKey(p)
+	if err != nil {
+		return err
+	}
+	w.unsent = w.dialect.appendValue(w.unsent, p, code)
+	return w.sendIfLong()
+}
+
+// WriteParts is Write for a key that read visits in parts, if at all. It reads a large collection twice, and keeps only one part of it.
+// The result is the key, but of such a collection's elements it has only the earliest deadline.
+func (w *Writer) WriteParts(read func(Visitor) error) (outline Part, err error) {
+	count := 0
+	divided := false
+	err = read(func(p *Part) error {
+		count += len(p.Elements)
+		_ = outline.Join(p) // it never fails
+		if p.From > 0 && count > 0 {
+			divided = true
+			outline.Elements = []Element{{Deadline: earliestDeadline(outline.Elements)}}
+		}
+		return nil
+	})
+	switch {
+	case err != nil || outline.Type == "":
+		return outline, err
+	case !divided:
+		return outline, w.Write(&outline)
+	}
+	code, err := w.beginKey(&outline)
+	if err != nil {
+		return outline, err
+	}
+	least := outline.Elements[0].Deadline
+	w.unsent = appendCount(w.unsent, count, code, least)
+	return outline, read(func(p *Part) error {
+		w.unsent = appendElements(w.unsent, p.Elements, code, least)
+		return w.sendIfLong()
+	})
+}
+
+// beginKey adds all that comes before the value.
+func (w *Writer) beginKey(p *Part) (code byte, err error) {
 	if err := CheckType(p.Type); err != nil {
-		return fmt.Errorf("key %.200q in database %d: %w", p.Key, p.DB, err)
+		return 0, fmt.Errorf("key %.200q in database %d: %w", p.Key, p.DB, err)
 	}
 	b, code := w.unsent, w.dialect.typeOf(p)
 	if p.DB != w.db {
@@ -164,7 +222,12 @@ func (w *Writer) Write(p *Part) error {
 	if b = append(b, code); p.Type != Library {
 		b = appendString(b, p.Key)
 	}
-	if w.unsent = w.dialect.appendValue(b, p, code); len(w.unsent) < 64<<10 {
+	w.unsent = b
+	return code, nil
+}
+
+func (w *Writer) sendIfLong() error {
+	if len(w.unsent) < 64<<10 {
 		return nil
 	}
 	_, err := w.to.Write(w.unsent)
