@@ -25,9 +25,9 @@ func TestCheckFindsWhatWouldStopFollow(t *testing.T) {
 
 	source.do("FUNCTION", "LOAD", libraryNamed("large")+strings.Repeat(" ", 2<<20))
 	source.do("SET", strings.Repeat("k", op.MaxLongKey+1), 1)
-	source.do("EVAL", "redis.call('SADD', 'wide', string.rep('x', ARGV[1]))", 0, largeKey)
+	source.do("EVAL", "redis.call('SADD', 'wide', string.rep('x', ARGV[1]))", 0, op.MaxLongElement+1)
 	source.do("ACL", "SETUSER", "default", "-replconf")
-	wantTexts(t, problemsOf(source, nil), `name=large" does not load`, "its name has", `"wide" of database 0: it has a value`, "REPLCONF")
+	wantTexts(t, problemsOf(source, nil), `name=large" does not load`, "its name has", `"wide" in database 0: it has a value`, "REPLCONF")
 
 	source.do("FLUSHALL")
 	source.do("ACL", "SETUSER", "default", "-psync", "resetchannels")
@@ -38,7 +38,7 @@ func TestCheckAppliesTheLimitsOfACluster(t *testing.T) {
 	t.Parallel()
 	source, c := startRedis(t), startCluster(t)
 	source.do("FLUSHALL")
-	source.do("SETRANGE", "page", 3<<20, "x")
+	source.do("SET", "page", strings.Repeat("x", 3<<20))
 	wantTexts(t, problemsOf(source, c.open()), "[]")
 
 	c.set("max-bytes", "2MiB")
@@ -46,6 +46,14 @@ func TestCheckAppliesTheLimitsOfACluster(t *testing.T) {
 	c.setRule(rule.Rule{Prefix: "job:", NoFlush: true})
 	c.do("SET", "earlier", 1)
 	wantTexts(t, problemsOf(source, c.open()), "too small", "max-value-bytes", `"earlier"`, "flushed 1 times")
+}
+
+func TestCheckCountsStringsThatItDoesNotRead(t *testing.T) {
+	t.Parallel()
+	source, c := startRedis(t), startCluster(t)
+	source.do("EVAL", "redis.call('SET', 'long', string.rep('x', ARGV[1]))", 0, largeKey)
+	c.set("max-bytes", "2MiB")
+	wantTexts(t, problemsOf(source, c.open()), "too small")
 }
 
 func TestPagesHaveEachElementOnce(t *testing.T) {

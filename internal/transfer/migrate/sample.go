@@ -109,10 +109,7 @@ func (s *sample) add(ctx context.Context, keys []Key) error {
 		case size < largeKey:
 			small = append(small, key)
 		case kind == string(rdb.String):
-			s.ours += size
-			if size > int64(s.cluster.MaxString()) {
-				s.problem("%v has about %d MiB, and the limit for a string is %d MiB", key, size>>20, s.cluster.MaxString()>>20)
-			}
+			s.checkLongString(key, size)
 		default:
 			s.checkValue(key, s.source.pagedValue(ctx, key, rdb.Type(kind)))
 		}
@@ -142,6 +139,18 @@ func (s *sample) count(key Key, kind string, size int64) bool {
 	}
 	s.ours += size
 	return false
+}
+
+// checkLongString goes by the bytes that the server counts for it.
+func (s *sample) checkLongString(key Key, size int64) {
+	s.ours += size
+	if s.inventory != nil {
+		db, _ := s.scope.clusterDB(key.DB) // take has checked it
+		s.inventory.Add(database.Key(db, []byte(key.Name)), size)
+	}
+	if size > int64(s.cluster.MaxString()) {
+		s.problem("%v has about %d MiB, and the limit for a string is %d MiB", key, size>>20, s.cluster.MaxString()>>20)
+	}
 }
 
 func (s *sample) checkValue(key Key, v value) {
