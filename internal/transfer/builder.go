@@ -66,7 +66,11 @@ func (b *Builder) Cost(k Key) int64 {
 	_ = b.build(ops) // the cluster refuses it too
 	size := b.slot.bytes()
 	appends := k.Type == rdb.List || datatype.ByName(k.Type).Element == datatype.Entry
-	if (k.From > 0 || k.More) && !appends {
+	switch {
+	case k.From == 0 && !k.More:
+	case appends:
+		size += size / 256 // the inner pages above all parts
+	default:
 		size += size / 6 // parts that are merged leave their pages less full
 	}
 	return size

@@ -173,6 +173,8 @@ func TestEstimateCoversTheStoredSize(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t)
+	keys := transfer.NewLoader(transfer.LoaderConfig{Cluster: c.client, Map: c.open().placed, Patience: patience, Images: true})
+	defer keys.Close()
 	stored := func() (bytes int64) {
 		nodes, err := c.client.Status(t.Context())
 		mustSucceed(t, err)
@@ -187,12 +189,12 @@ func TestEstimateCoversTheStoredSize(t *testing.T) {
 			p.Key = fmt.Append(nil, kind, shape)
 			before := stored()
 			payload := rdb.Redis.Payload(p)
-			c.do("RESTORE", p.Key, 0, payload)
 			var estimate int64
 			mustSucceed(t, rdb.ReadPayload(payload, rdb.Part{Key: p.Key}, func(part *rdb.Part) error {
 				estimate += new(transfer.Builder).Cost(transfer.Key{Part: part})
-				return nil
+				return keys.Add(t.Context(), transfer.Key{Part: part}, 0)
 			}))
+			mustSucceed(t, keys.Flush(t.Context()))
 			if size := stored() - before; estimate < size || estimate > size*5/4 {
 				t.Errorf("%s takes %d bytes, and the estimate is %d", p.Key, size, estimate)
 			}
