@@ -54,7 +54,7 @@ func (cs *copyStore) write(name string, state consensus.Captured) error {
 		defer cancel()
 		defer cs.writing.Delete(name)
 		defer state.Release()
-		if err := cs.persist(ctx, state, copySink{file, ctx.Err}); err != nil && ctx.Err() == nil {
+		if err := cs.persist(ctx, state, copySink{file, ctx.Err, func() bool { return cs.writesEarlierPart(name) }}); err != nil && ctx.Err() == nil {
 			cs.log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
 		}
 		cs.dropFinished(*cs.current()) // the split may be over
@@ -64,6 +64,19 @@ func (cs *copyStore) write(name string, state consensus.Captured) error {
 		return errors.Join(tasks.ErrClosed, file.Cancel())
 	}
 	return nil
+}
+
+// writesEarlierPart reports whether a copy of the same backup is being written that its reader needs before this one. If all were written
+// at once, the reader would follow the first one slowly, and then read the others at full speed, which delays writes.
+func (cs *copyStore) writesEarlierPart(name string) bool {
+	backup, group, ok := parseBackupCopy(name)
+	for other := range cs.writing.Range {
+		otherBackup, otherGroup, _ := parseBackupCopy(other.(string))
+		if ok && otherBackup == backup && otherGroup < group {
+			return true
+		}
+	}
+	return false
 }
 
 // discard deletes a copy, also one that is being written.
@@ -78,7 +91,10 @@ func (cs *copyStore) discard(name string) error {
 type copySink struct {
 	storage.Copy
 	discarded func() error
+	queued    func() bool
 }
+
+func (s copySink) Queued() bool { return s.queued() }
 
 func (copySink) ID() string { return "" }
 

@@ -43,3 +43,17 @@ func TestReadersOfACopyWaitForMore(t *testing.T) {
 		}
 	})
 }
+
+func TestTheCopiesOfABackupAreWrittenInTheOrderOfTheirGroups(t *testing.T) {
+	t.Parallel()
+	var copies copyStore
+	writing := map[string]bool{"1-aa-2": false, "1-aa-10": true, "2-bb-11": false, "split-3": false, "split-4": false}
+	for name := range writing {
+		copies.writing.Store(name, nil)
+	}
+	for name, waits := range writing {
+		if got := copies.writesEarlierPart(name); got != waits {
+			t.Errorf("%s waits: %v, want %v", name, got, waits)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -132,6 +133,16 @@ func (bk *backups) groupsOf(m placement.Map) []*groupBackup {
 		groups[i] = b
 	}
 	return groups
+}
+
+// parseBackupCopy reads a name that groupsOf has made. It returns false for that of another copy.
+func parseBackupCopy(name string) (backup string, group uint64, ok bool) {
+	if strings.Count(name, "-") != 2 {
+		return "", 0, false
+	}
+	end := strings.LastIndexByte(name, '-')
+	group, err := strconv.ParseUint(name[end+1:], 10, 64)
+	return name[:end], group, err == nil
 }
 
 // atOneInstant pauses all groups, and takes the last step. It returns the time of the pause.

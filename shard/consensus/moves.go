@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/pace"
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // moves sends snapshots to replicas that join: one at a time, at the speed of the setting move-rate. A voter that fell
@@ -47,10 +48,26 @@ type Captured = raft.FSMSnapshot
 // copyCost is how often a byte of a copy counts: it is written, read again, and packed or sent.
 const copyCost = 3
 
+// queuedSink is the sink of a copy that nobody reads before other copies.
+type queuedSink interface {
+	// Queued reports whether one of these is still being written.
+	Queued() bool
+}
+
+// queuePause is the time between two looks at whether a copy is next.
+const queuePause = 20 * time.Millisecond
+
 // Copy writes a state for a backup or a new group, which read it at the same time. So copies are written at a third of the speed of the
-// setting move-rate, or slower beside moves.
+// setting move-rate, or slower beside moves. If sink has the method Queued, the copy waits while that returns true, unless the records
+// that change meanwhile take much memory.
 func (h *Host) Copy(ctx context.Context, s Captured, sink raft.SnapshotSink) error {
-	return h.snapshots.preserved.persist(s, sink, func(n int) { h.moves.pace.Wait(ctx, copyCost*n, float64(h.moves.perSecond())) })
+	memory := &h.snapshots.preserved
+	queue, isQueued := sink.(queuedSink)
+	return memory.persist(s, sink, func(n int) {
+		for isQueued && queue.Queued() && memory.speedup() == 1 && tasks.Pause(ctx, queuePause) {
+		}
+		h.moves.pace.Wait(ctx, copyCost*n, float64(h.moves.perSecond()))
+	})
 }
 
 // pacedReader calls wait with the number of bytes that were read. An error of that ends the reading.

@@ -92,3 +92,23 @@ func TestCopiesTakeAThirdOfTheSpeedOfMoves(t *testing.T) {
 		}
 	})
 }
+
+type sinkQueuedUntil struct {
+	countingSink
+	next time.Time
+}
+
+func (s *sinkQueuedUntil) Queued() bool { return time.Now().Before(s.next) }
+
+func TestAQueuedCopyWaits(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		h := &Host{moves: moves{perSecond: func() int64 { return 1 << 30 }}}
+		start := time.Now()
+		sink := &sinkQueuedUntil{next: start.Add(time.Minute)}
+		err := h.Copy(t.Context(), blankSnapshot(1<<20), sink)
+		if took := time.Since(start).Round(time.Second); err != nil || sink.written != 1<<20 || took != time.Minute {
+			t.Errorf("%v; %d bytes written after %v, want all after a minute", err, sink.written, took)
+		}
+	})
+}
