@@ -16,8 +16,12 @@ import (
 // until that is stored. If other nodes are stopping too, it stays until they have their points: they may need it for a majority. The last
 // node of a cluster has no majority, and uploads the entries that it has applied.
 
-// electionPatience is how long a stopping node tries to get its point.
-const electionPatience = 3 * time.Second
+const (
+	// electionPatience is how long a stopping node tries to get its point.
+	electionPatience = 3 * time.Second
+	// pointPatience is how long it waits for that point before it adds another one.
+	pointPatience = 2 * time.Second
+)
 
 // Finish implements [source.Archiver].
 func (a *Archiver) Finish(ctx context.Context) error {
@@ -38,7 +42,7 @@ func (a *Archiver) storeRest(ctx context.Context) error {
 		}
 		return a.uploadApplied(ctx)
 	}
-	stored := a.AwaitPoint(ctx, point)
+	stored := a.awaitPointOrLater(ctx, point)
 	for stored && a.coordinator.queue.waiting.Load() > 0 { // points from a time when this node coordinated
 		stored = tasks.Pause(ctx, pollPause)
 	}
@@ -46,6 +50,21 @@ func (a *Archiver) storeRest(ctx context.Context) error {
 		return errors.New(cmp.Or(a.Status().Problem, "the upload is not done after --stop-timeout"))
 	}
 	return nil
+}
+
+// awaitPointOrLater asks for further points meanwhile. The first may have gone to a coordinator that has handed over since, or may lie
+// before a group's first base.
+func (a *Archiver) awaitPointOrLater(ctx context.Context, point int64) bool {
+	for ctx.Err() == nil {
+		attempt, cancel := context.WithTimeout(ctx, pointPatience)
+		stored := a.AwaitPoint(attempt, point)
+		cancel()
+		if stored {
+			return true
+		}
+		_, _ = a.Point(ctx, op.PointRequested) // an earlier one may still be stored
+	}
+	return false
 }
 
 func (a *Archiver) lastPoint(ctx context.Context) (int64, error) {
