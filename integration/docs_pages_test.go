@@ -68,10 +68,15 @@ var pageHints = map[string][]hint{
 	},
 	"docs/backup.md": {
 		{at: "ringraft server", anew: true, program: startS3, as: "%s --id n1 $(place 1) --init $(members 1) --groups 1 --resp 127.0.0.1:6379 &", until: "ringraft archive status"},
-		{at: "history", before: []string{"ringraft set jobs:42 sent", "ringraft set greeting hello"}, as: "%s | grep sent"},
+		{at: "history", before: []string{
+			"ringraft set jobs:42 sent", "ringraft set greeting hello", "ringraft set cart:7 a", "ringraft set cart:70 b", "ringraft set bull:mails:1 c",
+		}, as: "%s | grep sent"},
 		{at: "undo jobs:", before: []string{flushAll}, as: "echo yes | %s --to before-flush && ringraft get jobs:42"},
+		{at: "--exact", as: "%s --to before-flush --yes && ringraft get cart:7 && ! ringraft get cart:70"},
+		{at: "--dry-run", as: "%s --db 0 --to before-flush | grep restore && ! ringraft get greeting"},
 		{at: "--missing-only", as: "%s && ringraft get greeting"},
 		{at: "before-undo", as: "%s && ! ringraft get greeting && ringraft set greeting hello"},
+		{at: "--into-db", as: "%s --yes && ringraft get @db9:bull:mails:1"},
 		{at: "--resume", before: []string{"head -c $(($(wc -c <monday.ringraft) - 1)) monday.ringraft >monday.ringraft.part && rm monday.ringraft"}},
 		{at: "--every", before: []string{"mkdir /backups"}, as: "%s &", until: "ls /backups/*.ringraft"},
 		{at: "snapshot restore", before: []string{

@@ -134,7 +134,7 @@ func provoke(t *testing.T, r resource, a action, status int) {
 	case 413:
 		body = strings.Repeat(" ", 5000*largeBodies)
 	case 414:
-		target += strings.Repeat("k", op.MaxKey)
+		target += strings.Repeat("k", op.MaxLongKey)
 	case 415:
 		headers = append(headers, "Content-Encoding: gzip")
 	case 422:

@@ -239,7 +239,7 @@ func dumpOf(parts ...*rdb.Part) string {
 	const payloadEnd = 10 // the version and the checksum
 	file := []byte("REDIS0010")
 	for _, p := range parts {
-		payload := rdb.Plain.Payload(p)
+		payload := rdb.Redis.Payload(p)
 		if p.Deadline != 0 {
 			file = binary.LittleEndian.AppendUint64(append(file, 0xfc), uint64(p.Deadline))
 		}

@@ -160,13 +160,13 @@ func (s *sample) checkValue(key Key, v value) {
 	err := s.scope.mapParts(dataset(v))(func(p *rdb.Part) error {
 		k := transfer.Key{Part: p}
 		refusal = cmp.Or(refusal, transfer.Check(k, s.cluster))
-		cost := s.builder.Cost(k)
-		s.ours += cost
 		kind = p.Type
 		bytes += int64(p.Size() + p.Len())
 		elements += int64(p.Len())
 		if s.inventory != nil {
-			s.inventory.Add(k.Name(), cost)
+			s.ours += s.inventory.AddKey(k)
+		} else {
+			s.ours += s.builder.Cost(k)
 		}
 		return nil
 	})
