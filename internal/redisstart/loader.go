@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,7 +36,8 @@ func (l *loader) decide(isNew bool) error {
 		return fmt.Errorf("the load of %s has not finished, and there is no file to load now: bring it back, or delete %s to start empty", l.state.Loading, l.cfg.Data)
 	case path == "":
 		l.logUnloaded("check appendonly, appendfilename and dbfilename, and then delete " + l.cfg.Data)
-	case !l.cfg.Alone && isWrittenByMember(path): // the node has lost its data, and gets it from the others
+	case !l.cfg.Alone && isWrittenByMember(path):
+		l.keepUnloaded(path)
 		return nil
 	case !l.cfg.Alone:
 		return fmt.Errorf("only a single node loads %s: move the file away, start the cluster, and run ringraft import", path)
@@ -46,6 +48,27 @@ func (l *loader) decide(isNew bool) error {
 	l.state.Loading = path
 	l.repeats = !isNew
 	return nil
+}
+
+// keepUnloaded is for the dump of a node that has lost its data, and gets it from the others. If they have lost theirs too, the next SAVE
+// must not destroy the last copy.
+func (l *loader) keepUnloaded(path string) {
+	kept := path + ".unloaded"
+	err := os.Link(path, kept)
+	for n := 2; errors.Is(err, fs.ErrExist) && !isSameFile(path, kept); n++ {
+		kept = fmt.Sprint(path, ".unloaded-", n)
+		err = os.Link(path, kept)
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) { // some file systems have no links
+		kept = path
+	}
+	l.cfg.Logger.Warn("this node's dump is not loaded; if all nodes have lost their data, load it with ringraft import before the next SAVE", "file", kept)
+}
+
+func isSameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
 }
 
 func (l *loader) logUnloaded(why string) {
