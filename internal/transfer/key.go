@@ -27,14 +27,14 @@ func Describe(key []byte) string {
 	return fmt.Sprintf("key %.200q in database %d", name, db)
 }
 
-// Pieces divides a string into parts of at most so many bytes. It leaves out the zeros at their ends, so a sparse bitmap stays small. The
-// first part begins where k does, and the last one ends where k does.
+// Pieces divides a string, or a part of one, into parts of at most so many bytes. It leaves out the zeros at their ends, so a sparse
+// bitmap stays small. The beginning and the end of the whole string always have a piece.
 func (k Key) Pieces(size int) iter.Seq[Key] {
 	return func(yield func(Key) bool) {
 		for start := 0; start == 0 || start < len(k.Value); start += size {
 			end := min(start+size, len(k.Value))
-			isFirst := start == 0
-			isLast := end == len(k.Value)
+			isFirst := start == 0 && k.From == 0
+			isLast := end == len(k.Value) && !k.More
 			from, to := nonZeroRange(k.Value, start, end)
 			if isLast {
 				from = max(min(from, end-1), start)
@@ -46,13 +46,13 @@ func (k Key) Pieces(size int) iter.Seq[Key] {
 			if isFirst {
 				from = start
 			}
-			if from == to && !isFirst {
+			if from == to && !isFirst && !isLast {
 				continue
 			}
 			part := *k.Part
 			part.Value = k.Value[from:to]
 			part.From = k.From + from
-			part.More = k.More || !isLast
+			part.More = !isLast
 			if !yield(Key{Part: &part, TTL: k.TTL}) {
 				return
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/media"
+	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -67,9 +68,13 @@ func NewSlot(at Instant, records []op.Adopted, covers func(key []byte) bool) (*S
 	return s, nil
 }
 
-// Read visits the parts of one of the Keys. A string is one part. There is none if all fields of a hash have expired.
+// Read visits the parts of one of the Keys. A string of up to op.MaxValueLimit bytes is one part. There is none if all
+// fields of a hash have expired.
 func (s *Slot) Read(name []byte, visit func(Key) error) error {
 	rec, _ := s.Lookup(name)
+	if rec.IsPagedString() && rec.Length() > op.MaxValueLimit {
+		return s.readLongString(name, rec, visit)
+	}
 	if rec.IsPagedString() {
 		value := make([]byte, rec.Length())
 		op.ReadString(s, name, rec, 0, value)
@@ -86,6 +91,22 @@ func (s *Slot) Read(name []byte, visit func(Key) error) error {
 		return fmt.Errorf("%s: %w", Describe(name), err)
 	}
 	return err
+}
+
+// readLongString uses the same memory for each part.
+func (s *Slot) readLongString(name []byte, rec op.Record, visit func(Key) error) error {
+	const partBytes = 4 << 20
+	buffer := make([]byte, partBytes)
+	for at := 0; at < rec.Length(); at += partBytes {
+		p := &rdb.Part{Type: rdb.String, Deadline: timeshift.Add(rec.Deadline, s.at.WallOffset), From: at, More: at+partBytes < rec.Length()}
+		p.DB, p.Key = database.Split(name)
+		p.Value = buffer[:min(partBytes, rec.Length()-at)]
+		op.ReadString(s, name, rec, at, p.Value)
+		if err := visit(Key{Part: p}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Slot) readElements(o op.Elements) op.Result {

@@ -56,9 +56,12 @@ func (e *encoder) encode(k Key, add func(write) error) error {
 	if k.From == 0 && !k.More {
 		size = min(size, len(k.Value)/2) // only the second piece makes pages
 	}
-	for piece := range k.Pieces(size) {
-		isLast := piece.From+len(piece.Value) == k.From+len(k.Value)
-		for _, w := range e.piece(piece, isLast) {
+	pieces := slices.Collect(k.Pieces(size))
+	if len(pieces) == 0 { // it has only zeros, but somebody waits for its outcome
+		pieces = []Key{{Part: &rdb.Part{DB: k.DB, Key: k.Key, Type: rdb.String, From: k.From, More: true}}}
+	}
+	for i, piece := range pieces {
+		for _, w := range e.piece(piece, i == len(pieces)-1) {
 			if err := add(w); err != nil {
 				return err
 			}

@@ -257,7 +257,7 @@ func TestOnlyKeysThatCommandsUseAreReplayed(t *testing.T) {
 	mustSucceed(t, c.load(Import{}, dump+encode(
 		"PERSIST extended", "DEL deleted", "SET overwritten 1", "SET overwritten 2 PXAT 3150000000000", "SET ended 1", "SET ended 2 EXAT 1700000000",
 		"SET source 1 EXAT 1700000000", "RENAME source target", "PERSIST target", "SET source 2",
-		"SELECT 1", "SET moved 1", "MOVE moved 0",
+		"SELECT 1", "SET moved 1", "MOVE moved 0", "SET @db2:n 1", "INCR @db2:n",
 	)))
 	c.want("1", "GET", "extended")
 	c.want("2", "GET", "overwritten")
@@ -265,6 +265,7 @@ func TestOnlyKeysThatCommandsUseAreReplayed(t *testing.T) {
 	c.want("1", "GET", "target")
 	c.want("2", "GET", "source")
 	c.want("1", "GET", "moved")
+	c.want("2", "GET", "@db1:@db2:n")
 	c.want("0", "EXISTS", "expired", "deleted", "ended")
 }
 

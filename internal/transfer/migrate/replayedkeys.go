@@ -39,10 +39,16 @@ func (r *replayedKeys) add(c command) {
 		r.filter = make([]uint64, filterBits/64)
 	}
 	for _, arg := range c.args[1:] {
-		_, key := database.Split(arg)
-		for _, bit := range bitsOf(key) {
-			r.filter[bit/64] |= 1 << (bit % 64)
+		r.addKey(arg)
+		if db, key := database.Split(arg); db != 0 { // in database 0, it means a key of another one
+			r.addKey(key)
 		}
+	}
+}
+
+func (r *replayedKeys) addKey(key []byte) {
+	for _, bit := range bitsOf(key) {
+		r.filter[bit/64] |= 1 << (bit % 64)
 	}
 }
 

@@ -175,13 +175,13 @@ func (w *Writer) Write(p *Part) error {
 	return w.sendIfLong()
 }
 
-// WriteParts is Write for a key that read visits in parts, if at all. It reads a large collection twice, and keeps only one part of it.
+// WriteParts is Write for a key that read visits in parts, if at all. It reads a large key twice, and keeps only one part of it.
 // The result is the key, but of such a collection's elements it has only the earliest deadline.
 func (w *Writer) WriteParts(read func(Visitor) error) (outline Part, err error) {
-	count := 0
+	count := 0 // elements, or bytes of a string
 	divided := false
 	err = read(func(p *Part) error {
-		count += len(p.Elements)
+		count += len(p.Elements) + len(p.Value)
 		_ = outline.Join(p) // it never fails
 		if p.From > 0 && count > 0 {
 			divided = true
@@ -203,6 +203,7 @@ func (w *Writer) WriteParts(read func(Visitor) error) (outline Part, err error) 
 	w.unsent = appendCount(w.unsent, count, code, least)
 	return outline, read(func(p *Part) error {
 		w.unsent = appendElements(w.unsent, p.Elements, code, least)
+		w.unsent = append(w.unsent, p.Value...)
 		return w.sendIfLong()
 	})
 }

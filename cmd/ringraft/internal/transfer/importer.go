@@ -19,6 +19,8 @@ const (
 	importPatience = 50 * time.Second
 	// importPause is how long a line of a slow pipe may wait for others. It is also the time between two looks for evictions.
 	importPause = 500 * time.Millisecond
+	// An input with fewLines per importPause is slow.
+	fewLines = 1000
 	// readAhead is how many lines are parsed in advance. Each may have 16 MiB.
 	readAhead = 16
 	// The lines of a collection are joined up to joinedElements and joinedBytes, since each further part costs a commit.
@@ -90,7 +92,7 @@ func (im *importer) run(ctx context.Context, file iter.Seq2[recordfile.Entry, er
 			added++
 			err = im.add(ctx, e)
 		case <-pause.C:
-			err = im.pause(ctx, added)
+			err = im.pause(ctx, added < fewLines && len(entries) == 0)
 			added = 0
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -101,10 +103,9 @@ func (im *importer) run(ctx context.Context, file iter.Seq2[recordfile.Entry, er
 	}
 }
 
-// pause stores the waiting lines if too few have come to fill a batch soon.
-func (im *importer) pause(ctx context.Context, added int) error {
-	const fewLines = 1000
-	if added < fewLines {
+// pause stores the waiting lines if the input is too slow to fill a batch soon.
+func (im *importer) pause(ctx context.Context, slowInput bool) error {
+	if slowInput {
 		if err := im.flush(ctx); err != nil {
 			return err
 		}
