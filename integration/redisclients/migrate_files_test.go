@@ -128,7 +128,7 @@ func TestMigrateNamesBadInput(t *testing.T) {
 	importing(dump, "--replace").ends(1, "too small", "max-bytes")
 
 	source.must("MOVE", "{one}1", 17)
-	source.must("SETRANGE", "huge", 17<<20, "x")
+	source.must("EVAL", "redis.call('SADD', 'huge', string.rep('x', ARGV[1]))", 0, 65<<20)
 	d.ringraft(t, "migrate", "check", source.address).ends(4, "31 keys", "command SWAPDB", "database 17", `"huge"`, "default, ops", "MiB of data", "3 problems")
 }
 
