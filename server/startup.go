@@ -57,6 +57,8 @@ func (n *Node) runSteps(steps startup.Steps) (err error) {
 		return err
 	}
 	close(n.gate.usersApplied)
+	n.shard.PostponeSnapshots(steps.Loads())
+	defer n.shard.PostponeSnapshots(false)
 	return steps.Prepare(n.ctx, node)
 }
 

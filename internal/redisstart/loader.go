@@ -131,7 +131,7 @@ func (l *loader) importFiles(ctx context.Context, cluster *migrate.Cluster, evic
 		return migrate.Imported{}, err
 	}
 	job := migrate.Import{
-		Paths: paths, Evict: evict, Disposable: true,
+		Paths: paths, Evict: evict, Disposable: true, OnlyDump: l.isDump(),
 		Progress: func(phase string) io.Writer { return newProgressLog(l.cfg.Logger, phase, paths) },
 	}
 	counts, err := job.Run(ctx, cluster)

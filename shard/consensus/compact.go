@@ -167,13 +167,20 @@ func (c *compactor) snapshotDue() bool {
 	switch {
 	case c.failed.Load():
 		return waited
-	case c.tooLarge() || c.snapshotFreesMemory() || c.snapshotFreesDisk():
+	case c.snapshotFreesMemory() || c.snapshotFreesDisk():
+		return true
+	case c.host.postponed.Load():
+		return false
+	case c.tooLarge():
 		return true
 	case waited:
 		return c.tooLong(c.snapshotAfter())
 	}
 	return c.tooLong(mostWait * c.snapshotAfter())
 }
+
+// PostponeSnapshots says whether replicas take only the snapshots that the memory or the disk need, or that somebody asks for.
+func (h *Host) PostponeSnapshots(on bool) { h.postponed.Store(on) }
 
 func (c *compactor) snapshotFreesMemory() bool {
 	return c.applied.long(mostTrailing) && c.host.exceedsLogMemory(c.logs) // a snapshot would not shorten a shorter log

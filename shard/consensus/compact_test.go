@@ -160,6 +160,23 @@ func TestSnapshotWaitsUntilTheReplayCostsAsMuchAsTheState(t *testing.T) {
 	}
 }
 
+func TestAPostponedSnapshotIsTakenAfterwards(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		host := newLoneHost(t, newMemory(t), 100)
+		r := openLeader(t, host, 1, new(tally), Config{})
+		defer r.Close()
+		appendSmall(t, r, 1000)
+		for _, postponed := range []bool{true, false} {
+			host.PostponeSnapshots(postponed)
+			maintainLater(r)
+			maintainLater(r)
+			if index := snapshotIndex(t, r); (index == 0) != postponed {
+				t.Errorf("postponed: %v; a snapshot at %d", postponed, index)
+			}
+		}
+	})
+}
+
 // firstSnapshotFails is a store for one replica.
 type firstSnapshotFails struct {
 	Store

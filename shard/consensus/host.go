@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -32,6 +33,7 @@ type Host struct {
 	snapshots snapshotPace
 	turn      snapshotTurn
 	disk      diskRoom
+	postponed atomic.Bool // see PostponeSnapshots
 	moves     moves
 	keeper    leaseKeeper
 

@@ -29,8 +29,10 @@ type Import struct {
 	Merge   bool // keep them, unless the files have the same
 	// Evict lets the cluster evict keys, unless it is nil. It is called after commands were replayed, because these need all their keys.
 	Evict func(context.Context) error
-	// Disposable says that the caller discards the cluster's keys after a failure. Then a dump is checked only while it is stored.
+	// Disposable says that the caller discards the cluster's keys after a failure. Then keys are checked only while they are stored.
 	Disposable bool
+	// OnlyDump says that the only file has no commands. A disposable import then reads it once.
+	OnlyDump bool
 	// Progress returns who gets the bytes that a phase reads.
 	Progress func(phase string) io.Writer
 
@@ -107,8 +109,10 @@ func (im *importing) run(ctx context.Context, c *Cluster) (err error) {
 
 // runDisposable builds no pages for an estimate, unless the files turn out not to fit.
 func (im *importing) runDisposable(ctx context.Context, c *Cluster) error {
-	if err := im.inspectFiles(ctx)(func(*rdb.Part) error { return nil }); err != nil {
-		return err
+	if !im.OnlyDump {
+		if err := im.inspectFiles(ctx)(func(*rdb.Part) error { return nil }); err != nil {
+			return err
+		}
 	}
 	err := im.apply(ctx, c, im.store)
 	if !errors.Is(err, transfer.ErrTooSmall) {

@@ -3,6 +3,7 @@ package migrate
 import (
 	"bufio"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
@@ -130,6 +131,9 @@ func (im *importing) load(ctx context.Context) error {
 }
 
 func (im *importing) loadOverwrites(ctx context.Context, l *loader, b batch) (err error) {
+	if im.OnlyDump && len(b.commands) > 0 {
+		return errors.New("commands follow the dump, so it is an append-only file")
+	}
 	now := l.cluster.now()
 	for _, c := range b.commands {
 		p, overwrites := c.overwrite(now, l.limits)
