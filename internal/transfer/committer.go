@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -106,19 +108,30 @@ func (c *committer) store(ctx context.Context, txn op.Txn, timeout time.Duration
 
 // operations leaves out the writes that a later one replaces, since a transaction writes a key only once.
 func operations(batch []write) []op.Op {
-	replaced := make(map[string]struct{}, len(batch))
 	ops := make([]op.Op, 0, len(batch))
-	for _, w := range slices.Backward(batch) {
-		if _, later := replaced[string(w.name)]; later {
-			continue
-		}
-		replaced[string(w.name)] = struct{}{}
-		for _, o := range slices.Backward(w.ops) {
-			ops = append(ops, o)
+	var last map[string]int
+	if mayRepeatKey(batch) {
+		last = make(map[string]int, len(batch))
+		for i := range batch {
+			last[string(batch[i].name)] = i
 		}
 	}
-	slices.Reverse(ops)
+	for i := range batch {
+		if last == nil || last[string(batch[i].name)] == i {
+			ops = append(ops, batch[i].ops...)
+		}
+	}
 	return ops
+}
+
+// mayRepeatKey returns false only if all writes have different keys. It is much cheaper than a map of them.
+func mayRepeatKey(batch []write) bool {
+	hashes := make([]uint64, len(batch))
+	for i := range batch {
+		hashes[i] = xxhash.Sum64(batch[i].name)
+	}
+	slices.Sort(hashes)
+	return len(slices.Compact(hashes)) < len(batch)
 }
 
 // finish reports the outcome of a write. It returns a refusal that nobody is told of.
