@@ -58,6 +58,9 @@ type peer struct {
 	dialled bool  // the network connects to a node only after the first call
 	calling bool
 	skipped bool // a round has passed during the call
+	// doubtful asks for another call, whatever was sent. After a failed one, the node may take its reply for delivered. And the cards of
+	// two of its processes have no order.
+	doubtful bool
 }
 
 // New returns an empty roster, whose work ends with ctx.
@@ -119,6 +122,7 @@ func (r *Roster) round() (due map[string]Card) {
 			}
 			p.dialled = true
 			p.calling = true
+			p.doubtful = false
 			p.sent = &card
 			due[node] = card
 		}
@@ -188,6 +192,7 @@ func (r *Roster) exchange(node string, own Card) {
 	if err == nil {
 		r.receiveLocked(p, card)
 	}
+	p.doubtful = p.doubtful || err != nil
 	if err != nil || card.Start == 0 { // an older release sends no news, so each round asks it
 		p.sent = nil
 	} else if p.skipped {
@@ -217,6 +222,9 @@ func (r *Roster) receiveLocked(p *peer, card Card) {
 	if last != nil && card.Start == last.Start && card.Number < last.Number {
 		return
 	}
+	if last != nil && card.Start != last.Start {
+		p.doubtful = true
+	}
 	p.card = &card
 	r.interest.wake()
 	if last == nil || card.Member != last.Member || !slices.Equal(card.Leads, last.Leads) {
@@ -231,7 +239,7 @@ func (p *peer) has(card Card) bool {
 
 // hasRole is has without the figures. A node that counts as down needs a call, since only its next card ends that.
 func (p *peer) hasRole(card Card) bool {
-	if p.sent == nil || !p.isUp() {
+	if p.sent == nil || p.doubtful || !p.isUp() {
 		return false
 	}
 	return card.Member == p.sent.Member && slices.Equal(card.Leads, p.sent.Leads) && card.Listens == p.sent.Listens
