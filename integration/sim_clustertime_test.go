@@ -210,10 +210,12 @@ func TestSimARestartWithCorrectedClocksKeepsRemainingTimes(t *testing.T) {
 			time.Sleep(20 * time.Second)
 			c.do(op.Set{Key: []byte("after the saved time")}, op.Local)
 			c.setClocks(-simYear)
+			stopped := time.Now()
 			c.restartAll()
+			outage := time.Since(stopped) // no clock tells the nodes how long it was
 			time.Sleep(time.Second)
 			c.wantWallTime(-simYear)
-			c.wantLeases(time.Second)
+			c.wantLeases(outage)
 			c.wantHealth("healthy")
 		})
 	}

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -66,11 +68,25 @@ func (s *site) check(err error) {
 	}
 }
 
+// takenPorts has those that freePort has returned.
+var takenPorts sync.Map
+
+// freePort stays below the ports that the system gives out, since another socket could get such a port before the server listens.
 func (s *site) freePort() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	s.check(err)
-	defer l.Close()
-	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
+	const first, count = 20_000, 6000
+	for range 1000 {
+		port := fmt.Sprint(first + rand.IntN(count))
+		if _, taken := takenPorts.LoadOrStore(port, nil); taken {
+			continue
+		}
+		l, err := net.Listen("tcp", "127.0.0.1:"+port)
+		if err == nil {
+			s.check(l.Close())
+			return port
+		}
+	}
+	s.Fatal("no port is free")
+	return ""
 }
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
