@@ -72,6 +72,7 @@ func digestsOf(t *testing.T, r *Reader, sample func()) (map[string]uint64, error
 }
 
 func TestAGroupThatExceedsTheFreeMemoryIsReplayedWhole(t *testing.T) {
+	t.Setenv("TMPDIR", "") // make test has it in memory, and the replay needs a disk
 	const free = 32 * mib
 	objects := fullCache(t, 2*free)
 	want := must(digestsOf(t, readerOf(t, objects), func() {}))
