@@ -66,6 +66,7 @@ type compactor struct {
 	applied appliedLog
 	running atomic.Bool // a snapshot is being written or waits for its turn, or the log is being trimmed
 	awaited atomic.Bool // somebody waits for that snapshot
+	again   atomic.Bool // Compact was called, and no snapshot has begun since
 	failed  atomic.Bool // the last one; it is repeated at dueAt
 	saved   atomic.Pointer[savedSnapshot]
 
@@ -142,7 +143,8 @@ func (c *compactor) compact() {
 		return
 	}
 	requested := c.awaited.Swap(false) // while the log was being trimmed
-	if requested {
+	again := c.again.Swap(false)
+	if requested || again {
 		c.request()
 		return
 	}
@@ -234,6 +236,12 @@ func (c *compactor) stateSize() int64 {
 // Snapshot does nothing if nothing was applied since the last one, or if the state machine asks to wait.
 func (r *Replica) Snapshot() { r.compactor.request() }
 
+// Compact is like Snapshot, but a snapshot that is already being written does not count: it has an older state, so another one follows.
+func (r *Replica) Compact() {
+	r.compactor.again.Store(r.compactor.running.Load())
+	r.compactor.request()
+}
+
 func (c *compactor) request() {
 	if c.running.Load() || c.hasUnsaved() && c.machine.MaySnapshot() {
 		c.snapshot(atOnce)
@@ -258,6 +266,7 @@ func (c *compactor) snapshot(start snapshotStart) {
 		defer c.awaited.Store(false)
 		endTurn, stopping := c.awaitTurn()
 		defer endTurn()
+		c.again.Store(false)
 		if !stopping && c.machine.MaySnapshot() { // a split or a restore may have begun meanwhile
 			c.writeSnapshot()
 		}
