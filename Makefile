@@ -141,7 +141,7 @@ demo-jobs:
 	@command -v npm >/dev/null || { echo "npm is missing: install Node.js 20 or later"; exit 1; }
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
-# bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/benchmarks.md explains the rows and options.
+# bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/reference/benchmarks.md explains the rows and options.
 ROWS ?= commands,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
 TIME ?= 1s

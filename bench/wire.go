@@ -14,7 +14,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// A frame of the native protocol, see docs/protocol.md.
+// A frame of the native protocol, see docs/native/protocol.md.
 const (
 	frameHeader   = 16 // bytes
 	frameVersion  = 1

@@ -147,7 +147,7 @@ func unknownFields(count int) string {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// nativeRequests returns so many frames of one request, see docs/protocol.md.
+// nativeRequests returns so many frames of one request, see docs/native/protocol.md.
 func nativeRequests(count int, req op.Request) []byte {
 	var b []byte
 	body := req.AppendTo(nil)

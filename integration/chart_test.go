@@ -213,7 +213,7 @@ func (p *pods) loseVolumes() {
 
 // recoveryArgs returns the arguments of the pod that the manual runs on the volume of a node.
 func (p *pods) recoveryArgs(n *liveNode) []string {
-	page, err := os.ReadFile("../docs/install.md")
+	page, err := os.ReadFile("../docs/reference/install.md")
 	_, text, _ := strings.Cut(string(page), "```yaml\n# recover.yaml")
 	text, _, _ = strings.Cut(text, "```")
 	var pod struct{ Spec podSpec }

@@ -211,7 +211,7 @@ func checkWrongChartValues(t *testing.T) {
 	}
 }
 
-// checkRecoveryJob renders the Job as docs/install.md says.
+// checkRecoveryJob renders the Job as docs/reference/install.md says.
 func checkRecoveryJob(t *testing.T) {
 	t.Parallel()
 	const values = `{password: {secret: p}, serviceAccountName: backups, podLabels: {team: shop}, archive: {location: "s3://bucket", secret: keys, identitySecret: private},

@@ -66,7 +66,7 @@ var pageHints = map[string][]hint{
 		{at: "get greeting", repeat: true},
 		{at: "ringraft undo", as: withRedisCLI},
 	},
-	"docs/backup.md": {
+	"docs/reference/backups.md": {
 		{at: "ringraft server", anew: true, program: startS3, as: "%s --id n1 $(place 1) --init $(members 1) --groups 1 --resp 127.0.0.1:6379 &", until: "ringraft archive status"},
 		{at: "history", before: []string{
 			"ringraft set jobs:42 sent", "ringraft set greeting hello", "ringraft set cart:7 a", "ringraft set cart:70 b", "ringraft set bull:mails:1 c",
@@ -87,7 +87,7 @@ var pageHints = map[string][]hint{
 		}, as: "%s --to before-flush && ringraft get jobs:42"},
 		{at: "--replace", as: `ringraft cluster status | awk '$1 == "cluster" {print $2}' | %s`},
 	},
-	"docs/coordination.md": {
+	"docs/native/coordination.md": {
 		{at: "lock deploy", before: []string{"stub make 'touch deploying; exec tail -f /dev/null'", "PATH=$PWD:$PATH"}, until: "ls deploying"},
 		{at: "lock list", varies: anyOwner + "|" + anyTime},
 		{at: "lock show", before: []string{"ringraft lock deploy --wait 10m -- true &"}, repeat: true, varies: anyOwner + "|" + anyTime},
@@ -95,20 +95,20 @@ var pageHints = map[string][]hint{
 		{at: "cluster events", repeat: true, varies: anyTime},
 		{at: "watch orders/", as: "%s | { next orders/17; next expired; cat >/dev/null; } &", until: paysAnOrder + " && ringraft set orders/9 open --ttl 1ms"},
 	},
-	"docs/http.md": {
+	"docs/native/http.md": {
 		{at: "curl -i localhost", varies: anyTime},
 		{at: "curl -N", as: "%s | tee events &", until: "grep follow events && { ringraft get orders/17 || " + paysAnOrder + "; }"},
 	},
-	"docs/migrate.md": {
+	"docs/reference/migration.md": {
 		{at: "migrate check", program: needRealRedis, before: []string{
 			"real_redis $((BASE + 49)) &", "REDIS=redis://127.0.0.1:$((BASE + 49))", "redis-cli -u $REDIS hset user:7 name ann", "redis-cli -u $REDIS set greeting hello",
 		}},
 		{at: "migrate back", varies: `\d+ keys`},
 	},
-	"docs/monitoring.md": {
+	"docs/reference/monitoring.md": {
 		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
 	},
-	"docs/operations.md": {
+	"docs/reference/nodes.md": {
 		{at: "server --id n4", anew: true, before: []string{
 			"ringraft cert ca && ringraft cert user ops && RINGRAFT_CERTS=certs/user-ops",
 			"for n in n1 n2 n3 n4; do ringraft cert node $n --out /etc/ringraft/node-$n; done",
@@ -129,7 +129,7 @@ var pageHints = map[string][]hint{
 		{at: "cluster health", repeat: true},
 		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy}},
 	},
-	"docs/outbox.md": {
+	"docs/native/outbox.md": {
 		{at: "--to https:", as: "%s --until-empty"},
 		{at: "--group mail", before: []string{
 			"stub send-mail.sh 'cat >>sent'",
@@ -149,11 +149,11 @@ var pageHints = map[string][]hint{
 		{at: "/metrics", repeat: true},
 		{at: `RINGRAFT_SECRET="$NEW_PASSWORD"`, as: withRedisCLI + " && ringraft user list >/dev/null"},
 	},
-	"docs/queues.md": {
+	"docs/native/queues.md": {
 		{at: "queue push", varies: anyJob},
 		{at: "queue work", before: []string{"stub send.sh"}},
 	},
-	"docs/reconciliation.md": {
+	"docs/native/reconciliation.md": {
 		{at: "cat settled.csv", before: []string{
 			`printf 'payment,gross,currency\nch_17,12.50,EUR\nch_18,3.10,EUR\n' >settled.csv`,
 			`ringraft set pay/2026-12-23/ch_17 '{"amount":12.5,"currency":"EUR","customer":"ann"}'`,
@@ -163,20 +163,20 @@ var pageHints = map[string][]hint{
 		{at: "reconcile pay/", exit: 4},
 		{at: "reconcile stock/", before: []string{`printf 'key,value\nchairs,4\n' >stock.csv`, "ringraft set stock/chairs 5"}, exit: 4},
 	},
-	"docs/redis.md": {
+	"docs/reference/redis-commands.md": {
 		{at: "subscribe news", until: "redis-cli pubsub channels | grep news"},
 		{at: "publish news", repeat: true}, // it does not count the subscribers at a slow node
 		{at: "subscribe __keyevent", as: "%s &"},
 		// Another client writes the key. redis-cli prints the message when it reads the next answer.
 		{at: "redis-cli -3", as: `{ cat; until grep -qs invalidate seen; do grep -qs hello seen && ringraft set greeting bye >/dev/null && echo ping; done; } | %s | tee seen | grep -v PONG`},
 	},
-	"docs/sagas.md": {
+	"docs/native/sagas.md": {
 		{at: "saga list", program: workOnSaga("order"), varies: anyTime},
 		{at: "saga resolve", as: "USER=ann %s"},
 		{at: "saga show", program: workOnSaga("order"), varies: anyTime},
 	},
-	"docs/scale.md": {{at: "cluster plan", anew: true}},
-	"docs/security.md": {
+	"docs/reference/large-clusters.md": {{at: "cluster plan", anew: true}},
+	"docs/reference/security.md": {
 		{at: "dev --secure", anew: true, as: "%s >dev.out &", until: `grep ^ready dev.out && (eval "$(grep export dev.out)"; ringraft set greeting hello)`},
 		{at: "cert ca", anew: true},
 		{at: "server --id n1", before: []string{
@@ -185,10 +185,10 @@ var pageHints = map[string][]hint{
 		}, as: "%s --data n1 --init $(members 3) &", until: isHealthy},
 		{at: "server --id n4", as: "%s $(place 4) &", until: "ringraft cluster status | grep '^n4 *up'"},
 	},
-	"docs/settings.md": {
+	"docs/reference/settings.md": {
 		{at: "ringraft server", anew: true, as: `"$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7411 &`, until: "redis-cli set a 1 | grep OK"},
 	},
-	"docs/slots.md": {
+	"docs/reference/slots.md": {
 		{at: "snapshot save", anew: true, before: []string{
 			"cluster 1 2 &", isHealthy, "ringraft set greeting hello",
 			"node 4 --init n4=127.0.0.1:$((BASE + 14)) --slots redis &", "NEW=127.0.0.1:$((BASE + 4))", isHealthy + " --endpoints $NEW",
@@ -201,7 +201,7 @@ var pageHints = map[string][]hint{
 		{at: "cluster status", repeat: true},
 		{at: "curl -T", before: []string{`cp "$REPO/LICENSE" .`}},
 	},
-	"docs/troubleshooting.md": {
+	"docs/reference/troubleshooting.md": {
 		{at: "cluster status | head", varies: `(?s)^(healthy|degraded): .*`}, // the page shows a large cluster in trouble
 		{at: "cluster recover", anew: true, before: []string{
 			"cluster 5 3 &", isHealthy, "lost=$(replicas 3 | tail -2)", "lose $lost",
@@ -209,14 +209,14 @@ var pageHints = map[string][]hint{
 		{at: "cluster recover 3", as: "echo 3 | %s"},
 		{at: "ringraft recover", before: []string{"lose n1 n2 n3 n4 n5"}, as: "echo n1 | %s"},
 	},
-	"docs/upgrade.md": {
+	"docs/reference/upgrade.md": {
 		{at: "cluster upgrade-check"},
 		{at: "cluster upgrade", as: "%s 2>&1 | grep 'nothing to upgrade'"}, // a new cluster has the highest level; see TestRollingUpgradeAndBack
 	},
-	"docs/recipes/cron.md":    {{at: "./report.sh", before: []string{"stub report.sh"}}},
-	"docs/recipes/fencing.md": {{at: "psql", before: []string{`stub psql 'test $2 = fence=1'`, "PATH=$PWD:$PATH"}}},
-	"docs/recipes/payment.md": {{at: "saga resolve", program: workOnSaga("payment")}},
-	"docs/recipes/settlement.md": {
+	"docs/native/recipes/cron.md":    {{at: "./report.sh", before: []string{"stub report.sh"}}},
+	"docs/native/recipes/fencing.md": {{at: "psql", before: []string{`stub psql 'test $2 = fence=1'`, "PATH=$PWD:$PATH"}}},
+	"docs/native/recipes/payment.md": {{at: "saga resolve", program: workOnSaga("payment")}},
+	"docs/native/recipes/settlement.md": {
 		{at: "reconcile", before: []string{`printf 'payment,gross\nch_17,12.50\n' >settled.csv`}, exit: 4},
 	},
 }

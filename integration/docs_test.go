@@ -27,7 +27,7 @@ import (
 func TestCommandsInDocuments(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, pattern := range []string{"../README.md", "../docs/*.md", "../docs/recipes/*.md"} {
+	for _, pattern := range []string{"../README.md", "../docs/*.md", "../docs/reference/*.md", "../docs/internals/*.md", "../docs/native/*.md", "../docs/native/recipes/*.md"} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
 			page := strings.TrimPrefix(file, "../")

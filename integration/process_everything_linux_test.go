@@ -1,7 +1,7 @@
 package integration
 
 // The other tests give each feature a cluster of its own. This one looks for what goes wrong between
-// features, faults and operations. It is the main part of a soak, see docs/testing.md.
+// features, faults and operations. It is the main part of a soak, see docs/internals/testing.md.
 
 import (
 	"context"

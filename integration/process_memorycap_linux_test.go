@@ -105,7 +105,7 @@ func (c *cappedCluster) writeUsual() (stop func()) {
 	return c.write(min(2*mib/c.load.value, 1024), c.load.value, c.load.tags)
 }
 
-// fill fills the cache, and takes snapshots during the largest writes that docs/sizing.md names.
+// fill fills the cache, and takes snapshots during the largest writes that docs/reference/sizing.md names.
 func (c *cappedCluster) fill() {
 	c.t.Logf("the cache holds %d MiB", c.clusterMap().Capacity()/mib)
 	stop := c.writeUsual()

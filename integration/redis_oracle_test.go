@@ -92,7 +92,7 @@ func roundTTLs(answer string) string {
 	})
 }
 
-// TestRedisDifferences: what a Redis server answers otherwise, as docs/redis.md says.
+// TestRedisDifferences: what a Redis server answers otherwise, as docs/reference/redis-commands.md says.
 func TestRedisDifferences(t *testing.T) {
 	t.Parallel()
 	c := dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].resp)

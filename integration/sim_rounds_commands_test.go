@@ -60,15 +60,15 @@ func readSamples(t *testing.T) (samples []commandSample) {
 	return samples
 }
 
-// readBarriers returns the commands in the section "Barriers" of docs/redis.md.
+// readBarriers returns the commands in the section "Barriers" of docs/reference/redis-commands.md.
 func readBarriers(t *testing.T) map[string]bool {
-	page, err := os.ReadFile("../docs/redis.md")
+	page, err := os.ReadFile("../docs/reference/redis-commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(page), "\n### Barriers\n")
 	if !found {
-		t.Error(`docs/redis.md has no section "Barriers"`)
+		t.Error(`docs/reference/redis-commands.md has no section "Barriers"`)
 	}
 	section, _, _ = strings.Cut(section, "\n#")
 	barriers := map[string]bool{}

@@ -148,7 +148,7 @@ func TestSimSettledMeansThatANodeCanBeRemoved(t *testing.T) {
 	})
 }
 
-// TestSimStatusNamesFaults of nodes, one after the other, and says what to do. They are those in docs/troubleshooting.md. For those of clients
+// TestSimStatusNamesFaults of nodes, one after the other, and says what to do. They are those in docs/reference/troubleshooting.md. For those of clients
 // and certificates, see package server.
 func TestSimStatusNamesFaults(t *testing.T) {
 	t.Parallel()

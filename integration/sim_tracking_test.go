@@ -171,7 +171,7 @@ func (c *cachingClient) get(key string) (n int, had bool) {
 	return n, had
 }
 
-// staleness is what docs/redis.md promises: so long after a change was acknowledged, no client uses the old value.
+// staleness is what docs/reference/redis-commands.md promises: so long after a change was acknowledged, no client uses the old value.
 const staleness = 5 * time.Second
 
 // TestSimClientsWithACacheUseNoOldValue, while nodes are cut off, die and come back, and groups are divided.

@@ -11,15 +11,15 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-var update = flag.Bool("update", false, "write the table of operations into docs/protocol.md")
+var update = flag.Bool("update", false, "write the table of operations into docs/native/protocol.md")
 
 const (
-	protocolFile = "../docs/protocol.md"
+	protocolFile = "../docs/native/protocol.md"
 	tableStart   = "<!-- operations: go test ./op -run Protocol -update -->\n"
 	tableEnd     = "<!-- end of operations -->\n"
 )
 
-// TestProtocolDocumentListsTheTable keeps docs/protocol.md in step with the table.
+// TestProtocolDocumentListsTheTable keeps docs/native/protocol.md in step with the table.
 func TestProtocolDocumentListsTheTable(t *testing.T) {
 	doc, err := os.ReadFile(protocolFile)
 	if err != nil {

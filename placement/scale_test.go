@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	scaleFile  = "../docs/scale.md"
+	scaleFile  = "../docs/reference/large-clusters.md"
 	scaleStart = "<!-- simulation: go test ./placement -run Scale -update -->\n"
 	scaleEnd   = "<!-- end of simulation -->\n"
 )
 
-// TestScale lets clusters with 1 TiB of data grow, shrink and break. docs/scale.md has the table and the pictures of it.
+// TestScale lets clusters with 1 TiB of data grow, shrink and break. docs/reference/large-clusters.md has the table and the pictures of it.
 func TestScale(t *testing.T) {
 	t.Parallel()
 	const data = 1 << 40

@@ -8,7 +8,7 @@
 //
 // The cluster keeps the jobs, on the disks of a majority. A job that is claimed has a lease. If its worker dies, the lease ends, and
 // another worker gets the job. Each claim has a token, and the cluster refuses what a worker says of a job that another one has. See
-// docs/queues.md.
+// docs/native/queues.md.
 package queue
 
 import (

@@ -65,7 +65,7 @@ func TestReplicasAgreeUnderRules(t *testing.T) {
 	})
 }
 
-// rulesModel has the keys in a plain map. It judges each eviction and each refusal by docs/memory.md.
+// rulesModel has the keys in a plain map. It judges each eviction and each refusal by docs/reference/eviction.md.
 type rulesModel struct {
 	replicaPair
 	settings op.GroupSettings

@@ -1,7 +1,7 @@
 // Package rule describes eviction policies, and rules that give a key prefix its own policy, a quota, or protection from FLUSHALL.
 //
 // A key has at most one rule: the one with the longest prefix in the key's database. Rules inherit nothing from each other. See
-// docs/memory.md.
+// docs/reference/eviction.md.
 package rule
 
 import (

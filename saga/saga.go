@@ -11,7 +11,7 @@
 //	...
 //	err = order.Work(ctx, c, queue.Options{})
 //
-// A saga is a job of the queue saga/NAME, and the body of the job is the saga's [State]. Any worker can do the next step. See docs/sagas.md.
+// A saga is a job of the queue saga/NAME, and the body of the job is the saga's [State]. Any worker can do the next step. See docs/native/sagas.md.
 package saga
 
 import (

@@ -141,7 +141,7 @@ func sum(t *testing.T, text, name string) (total float64) {
 	return total
 }
 
-var update = flag.Bool("update", false, "write the table of metrics in docs/monitoring.md anew")
+var update = flag.Bool("update", false, "write the table of metrics in docs/reference/monitoring.md anew")
 
 const (
 	metricsStart = "<!-- metrics: go test ./server -run Documented -update -->\n"
@@ -150,7 +150,7 @@ const (
 
 func TestMetricsAreDocumented(t *testing.T) {
 	t.Parallel()
-	const file = "../docs/monitoring.md"
+	const file = "../docs/reference/monitoring.md"
 	table := "| metric | labels | meaning |\n|---|---|---|\n"
 	for _, m := range allMetrics() {
 		table += fmt.Sprintf("| `%s` | %s | %s |\n", m.name, strings.Join(m.labels, ", "), strings.TrimSuffix(m.help, "."))

@@ -8,7 +8,7 @@ import (
 	"github.com/ringraft/ringraft/internal/stream"
 )
 
-// This file checks and opens the TLS of the Redis and Sentinel ports. See docs/security.md.
+// This file checks and opens the TLS of the Redis and Sentinel ports. See docs/reference/security.md.
 
 func (c *Config) redisUsesTLS() bool {
 	return c.RedisTLS != "off" && (c.Certs != "" || c.RedisCert != "")

@@ -24,7 +24,7 @@ import (
 	"github.com/ringraft/ringraft/transport/peer"
 )
 
-// Attempts at what docs/security.md says that somebody cannot do. An administrator can do all of it.
+// Attempts at what docs/reference/security.md says that somebody cannot do. An administrator can do all of it.
 var (
 	redisAttempts = []string{
 		"GET bank:1", "SET bank:1 x", "DEL bank:1", "INCR bank:1", "KEYS *", "CONFIG GET *", "CONFIG SET max-bytes 1GiB", "CLIENT LIST", "CLIENT KILL ID 99", "SLOWLOG LEN", "ACL LIST", "ACL SETUSER mole on",

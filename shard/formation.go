@@ -267,7 +267,7 @@ func (ms *membership) checkHash(cluster string) error {
 }
 
 func otherHash(wanted string, has op.Hash) string {
-	return fmt.Sprintf("is %s, but the cluster was formed with %s, and keeps that: leave out --slots, or convert the cluster as docs/slots.md describes", wanted, has)
+	return fmt.Sprintf("is %s, but the cluster was formed with %s, and keeps that: leave out --slots, or convert the cluster as docs/reference/slots.md describes", wanted, has)
 }
 
 // firstMap plans a new cluster from the members that formed it.

@@ -37,7 +37,7 @@ func largeRecordSize() int { return len(numbered("key", 0)) + largeValue }
 
 func (o options) largeRecords() int { return int(o.largeGB*1e9) / largeRecordSize() }
 
-// startLarge gives each node the --memory that docs/sizing.md asks for. Without it, garbage could double a node's size.
+// startLarge gives each node the --memory that docs/reference/sizing.md asks for. Without it, garbage could double a node's size.
 func startLarge(ctx context.Context, l *lab) (*cluster, error) {
 	recordMiB := (l.largeRecords() * (largeRecordSize() + recordOverhead)) >> 20
 	return l.formRoomy(ctx, 3, defaultGroups, "--memory", strconv.Itoa(recordMiB*5/4+832)+"MiB")

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// markdown returns a table for each row, in the form of docs/benchmarks.md.
+// markdown returns a table for each row, in the form of docs/reference/benchmarks.md.
 func (t *tally) markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, %d cores of %s, %s %s, %s. Runs: %d. Each load: %v s.\n\n",

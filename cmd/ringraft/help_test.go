@@ -111,7 +111,7 @@ func TestShownCommandsExist(t *testing.T) {
 	for name, cmd := range allCommands() {
 		texts["help of "+name] = cmd.Description
 	}
-	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/recipes/*.md"} {
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/reference/*.md", "../../docs/internals/*.md", "../../docs/native/*.md", "../../docs/native/recipes/*.md"} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
 			text, err := os.ReadFile(file)
@@ -121,7 +121,7 @@ func TestShownCommandsExist(t *testing.T) {
 			texts[file] = string(text)
 		}
 	}
-	delete(texts, "../../docs/commands.md") // generated from the help, which is checked itself
+	delete(texts, "../../docs/reference/commands.md") // generated from the help, which is checked itself
 	app, lines := (&console.Console{Commands: commands}).App(), 0
 	for place, text := range texts {
 		for _, found := range shownCommand.FindAllStringSubmatch(strings.ReplaceAll(text, "\\\n", ""), -1) {
@@ -137,7 +137,7 @@ func TestShownCommandsExist(t *testing.T) {
 	}
 }
 
-var updateFlag = flag.Bool("update", false, "regenerate docs/commands.md")
+var updateFlag = flag.Bool("update", false, "regenerate docs/reference/commands.md")
 
 const referenceIntro = `# Commands
 
@@ -148,7 +148,7 @@ This page has the help of every command. Commands that connect to a cluster also
 
 func TestCommandReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
-	const file = "../../docs/commands.md"
+	const file = "../../docs/reference/commands.md"
 	want := commandReference(t)
 	if *updateFlag {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
@@ -160,7 +160,7 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Error("docs/commands.md differs from the help: go test ./cmd/ringraft -run CommandReference -update")
+		t.Error("docs/reference/commands.md differs from the help: go test ./cmd/ringraft -run CommandReference -update")
 	}
 }
 

@@ -1,5 +1,5 @@
 # Three nodes on one machine, for tests: docker compose -f deploy/docker/compose.yaml up
-# Nothing is encrypted. For more than tests, use certificates: see docs/security.md.
+# Nothing is encrypted. For more than tests, use certificates: see docs/reference/security.md.
 x-node: &node
   image: ringraft
   build: {context: ../.., dockerfile: deploy/docker/Dockerfile}

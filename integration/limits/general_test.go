@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// generalProbes are those of docs/guarantees.md.
+// generalProbes are those of docs/reference/guarantees.md.
 func generalProbes() map[string][]probe {
 	return map[string][]probe{
 		"key": {

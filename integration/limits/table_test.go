@@ -30,7 +30,7 @@ type limit struct {
 
 func readLimits(t *testing.T) (limits []limit) {
 	units := map[string]int{"": 1, "bytes": 1, "s": 1, "years": 1, "KiB": 1 << 10, "MiB": mib, "GiB": 1 << 30}
-	for _, page := range []string{"guarantees.md", "redis.md"} {
+	for _, page := range []string{"reference/guarantees.md", "reference/redis-commands.md"} {
 		text, err := os.ReadFile("../../docs/" + page)
 		if err != nil {
 			t.Fatal(err)

@@ -44,7 +44,7 @@ func TestEveryFaultCanBePlanted(t *testing.T) {
 // TestPromisesNameFaults: those in the table of promises can be planted.
 func TestPromisesNameFaults(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/testing.md")
+	text, err := os.ReadFile("../../docs/internals/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,12 +59,12 @@ func TestPromisesNameFaults(t *testing.T) {
 		for _, m := range regexp.MustCompile("`([a-z]+)`").FindAllStringSubmatch(cells[3], -1) {
 			named++
 			if !slices.ContainsFunc(faults, func(f fault) bool { return f.name == m[1] }) {
-				t.Errorf("docs/testing.md names the fault %s, which does not exist", m[1])
+				t.Errorf("docs/internals/testing.md names the fault %s, which does not exist", m[1])
 			}
 		}
 	}
 	if named == 0 {
-		t.Error("docs/testing.md names no fault")
+		t.Error("docs/internals/testing.md names no fault")
 	}
 }
 

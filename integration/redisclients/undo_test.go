@@ -26,7 +26,7 @@ func TestAFlushedQueueComesBack(t *testing.T) {
 	}
 }
 
-// TestOldAndNewJobsRunAfterAFlush follows the recipe in docs/backup.md.
+// TestOldAndNewJobsRunAfterAFlush follows the recipe in docs/reference/backups.md.
 func TestOldAndNewJobsRunAfterAFlush(t *testing.T) {
 	t.Parallel()
 	needPackages(t)

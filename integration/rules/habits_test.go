@@ -14,7 +14,7 @@ const maxWords = 35
 
 func TestGlossaryIsShort(t *testing.T) {
 	t.Parallel()
-	const architecture = "docs/architecture.md"
+	const architecture = "docs/internals/architecture.md"
 	doc, err := os.ReadFile(architecture)
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 var inQuotes = regexp.MustCompile("`([^`]+)`")
 
 // monitoring has the table of the fields that log lines may have.
-const monitoring = "docs/monitoring.md"
+const monitoring = "docs/reference/monitoring.md"
 
 // logCalls are the methods that log, with the number of arguments before the first field.
 var logCalls = map[string]int{"Debug": 1, "Info": 1, "Warn": 1, "Error": 1, "With": 0, "Log": 3, "log": 3}

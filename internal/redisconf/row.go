@@ -96,5 +96,5 @@ func (rows index) unknown(d directive) error {
 			return fmt.Errorf("%s: unknown directive; did you mean %q?", d.place, name+" VALUE")
 		}
 	}
-	return fmt.Errorf("%s: unknown directive; docs/redis-server.md lists all, and RINGRAFT_ variables set the flags of ringraft server", d.place)
+	return fmt.Errorf("%s: unknown directive; docs/reference/redis-server.md lists all, and RINGRAFT_ variables set the flags of ringraft server", d.place)
 }

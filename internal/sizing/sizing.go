@@ -1,4 +1,4 @@
-// Package sizing finds out how much memory a node's process has, and divides it. See docs/sizing.md.
+// Package sizing finds out how much memory a node's process has, and divides it. See docs/reference/sizing.md.
 package sizing
 
 const mib = 1 << 20

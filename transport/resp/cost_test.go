@@ -122,7 +122,7 @@ func TestEachCommandHasACostCase(t *testing.T) {
 
 func TestDocsListTheCostExceptions(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile("../../docs/redis.md")
+	doc, err := os.ReadFile("../../docs/reference/redis-commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ func TestDocsListTheCostExceptions(t *testing.T) {
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, c := range readCostCases(t) {
 		if c.exception && !strings.Contains(section, "`"+c.name()) {
-			t.Errorf("%v is an exception, but docs/redis.md does not list it under Cost of commands", c)
+			t.Errorf("%v is an exception, but docs/reference/redis-commands.md does not list it under Cost of commands", c)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestCommandsCostWhatRedisDocuments(t *testing.T) {
 		case !allowed && !c.exception:
 			t.Errorf("%s; want at most %d and %d times as many", counts, c.growth.records, c.growth.bytes)
 		case allowed && c.exception && !c.byChance:
-			t.Errorf("%s; that is no exception any more: update testdata/costs.txt and docs/redis.md", counts)
+			t.Errorf("%s; that is no exception any more: update testdata/costs.txt and docs/reference/redis-commands.md", counts)
 		case c.growth != costGrowth["log"] && large[i].grewWithin(costGrowth["log"], small[i]):
 			t.Errorf("%s; want linear growth. Either the case is \"log\" now, or the data is too small to show any growth", counts)
 		case testing.Verbose():

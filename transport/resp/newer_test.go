@@ -103,7 +103,7 @@ func TestMemoryStatsCountKeys(t *testing.T) {
 
 func TestRulesCanNameTheMissingCommandsOfTheDocs(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile("../../docs/redis.md")
+	doc, err := os.ReadFile("../../docs/reference/redis-commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,9 +116,9 @@ func TestRulesCanNameTheMissingCommandsOfTheDocs(t *testing.T) {
 		}
 	}
 	if slices.Sort(listed); !slices.Equal(listed, strings.Fields(admin.MissingCommands)) {
-		t.Errorf("docs/redis.md lists %s, but missing.go %s", listed, admin.MissingCommands)
+		t.Errorf("docs/reference/redis-commands.md lists %s, but missing.go %s", listed, admin.MissingCommands)
 	}
 	if i := slices.IndexFunc(listed, catalogOf(commandTable()).Has); i >= 0 {
-		t.Errorf("%s is not missing: take it from docs/redis.md and missing.go", listed[i])
+		t.Errorf("%s is not missing: take it from docs/reference/redis-commands.md and missing.go", listed[i])
 	}
 }

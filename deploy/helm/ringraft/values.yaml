@@ -73,7 +73,7 @@ archive:
   # An existing Secret with the private key in "key", for the recovery Job. With restore, the nodes get it too.
   identitySecret: ""
 
-# A Job for undo, history and snapshot restore, with memory of its own. Render it with "helm template", see docs/install.md.
+# A Job for undo, history and snapshot restore, with memory of its own. Render it with "helm template", see docs/reference/install.md.
 recovery:
   args: [] # [undo, "jobs:", --to, before-flush, --dry-run]
   resources: {} # those of a node

@@ -19,7 +19,7 @@ func clusterPlanCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "plan",
 		Usage: "compute how many nodes a load needs",
-		Description: `Needs no cluster. It uses the measured costs of GET and SET without pipelines, see docs/scale.md.
+		Description: `Needs no cluster. It uses the measured costs of GET and SET without pipelines, see docs/reference/large-clusters.md.
 Sizes are 1KB (1000) or 1KiB (1024), rates 100k.
 JSON: {"nodes","limit","groups","max_bytes","memory","advice","resources":[{"name","needs","per_node","nodes"}]}.
 Exit code 4: the load needs more nodes than --nodes.
@@ -59,7 +59,7 @@ type cost struct{ fixed, perByte float64 }
 
 func (c cost) of(bytes float64) float64 { return c.fixed + c.perByte*bytes }
 
-// costs are the resources of a request on all nodes together, with measuredCopies replicas. See "Cost of a request" in docs/benchmarks.md.
+// costs are the resources of a request on all nodes together, with measuredCopies replicas. See "Cost of a request" in docs/reference/benchmarks.md.
 type costs struct {
 	readCPU, writeCPU     cost // seconds
 	readPeers, writePeers cost // bytes between nodes

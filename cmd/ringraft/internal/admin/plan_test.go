@@ -40,14 +40,14 @@ func TestPlanNamesTheResourceThatBinds(t *testing.T) {
 func TestScaleDocumentHasWhatThePlanPrints(t *testing.T) {
 	t.Parallel()
 	const args = "cluster plan --data 1TB --value-size 1KB --rps 100k --ram 32GiB"
-	doc, err := os.ReadFile("../../../../docs/scale.md")
+	doc, err := os.ReadFile("../../../../docs/reference/large-clusters.md")
 	if want := "$ ringraft " + args + "\n" + (clitest.Invocation{}).Run(t, strings.Fields(args)...).Out + "```"; err != nil || !strings.Contains(string(doc), want) {
-		t.Errorf("docs/scale.md lacks this, %v:\n%s", err, want)
+		t.Errorf("docs/reference/large-clusters.md lacks this, %v:\n%s", err, want)
 	}
 	for ram, nodes := range map[string]string{"64GiB": "63 with 64 GiB", "128GiB": "31 with 128 GiB", "256GiB": "16 with 256 GiB"} {
 		printed, _, _ := strings.Cut((clitest.Invocation{}).Run(t, append(strings.Fields(args), "--ram", ram)...).Out, " ")
 		if !strings.HasPrefix(nodes, printed+" ") || !strings.Contains(string(doc), nodes) {
-			t.Errorf("with %s it takes %s nodes; docs/scale.md should say so", ram, printed)
+			t.Errorf("with %s it takes %s nodes; docs/reference/large-clusters.md should say so", ram, printed)
 		}
 	}
 }

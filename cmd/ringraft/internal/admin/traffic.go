@@ -66,7 +66,7 @@ func (t traffic) findings(m placement.Map) (found []string) {
 func (t traffic) portAdvice(m placement.Map) string {
 	switch {
 	case m.Hash == op.XXHash:
-		return "convert the cluster to Redis's slots, see docs/slots.md, and then connect Redis Cluster clients to the port of --resp-cluster"
+		return "convert the cluster to Redis's slots, see docs/reference/slots.md, and then connect Redis Cluster clients to the port of --resp-cluster"
 	case t.port == "":
 		return "start the nodes with --resp-cluster, and connect Redis Cluster clients to that port"
 	}

@@ -46,7 +46,7 @@ keys are stored first, unless you give --no-fill. A read that finds no key count
 
 JSON, the default output: {"ops_per_s","p50_ms","p99_ms","p999_ms","max_ms","max_gap_ms",
 "max_group_gap_ms","ok","errors","unknown","unsent","seconds","load","series"}.
-docs/benchmarks.md explains the fields.
+docs/reference/benchmarks.md explains the fields.
 Exit code 5: nothing was answered for 10 s.
 
 Examples:

@@ -103,7 +103,7 @@ func TestBenchResultHasItsDocumentedFields(t *testing.T) {
 	t.Parallel()
 	var doc map[string]any
 	clitest.NewShell(t).Run(t, append([]string{"bench"}, short...)...).Parse(t, &doc)
-	documented, err := os.ReadFile("../../../../docs/benchmarks.md")
+	documented, err := os.ReadFile("../../../../docs/reference/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestBenchResultHasItsDocumentedFields(t *testing.T) {
 	}
 	for name := range fields {
 		if !strings.Contains(string(documented), "`"+name+"`") {
-			t.Errorf("docs/benchmarks.md does not tell what %s is", name)
+			t.Errorf("docs/reference/benchmarks.md does not tell what %s is", name)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// This file restores a backup into a cluster with another hash. See docs/slots.md.
+// This file restores a backup into a cluster with another hash. See docs/reference/slots.md.
 
 // shownOutboxes is how many outboxes a message names.
 const shownOutboxes = 10

@@ -27,7 +27,7 @@ other users, the keys are scanned: those that others write meanwhile may be miss
 Protection is not exported. The command names what else it leaves out.
 
 A collection has "type" and "elements" instead of a value, and a large key has several
-lines; docs/migrate.md has the fields.
+lines; docs/reference/migration.md has the fields.
 
 --format rdb writes a point-in-time dump, with functions, that Redis 7 and Valkey load.
 

@@ -117,7 +117,7 @@ capabilities: {drop: [ALL]}
 
 {{- /*
 How a pod's memory is divided, in MiB, as YAML. It is empty without a limit and a request.
-"needed" is the limit at which full groups of a fixed maxBytes fit, see docs/sizing.md.
+"needed" is the limit at which full groups of a fixed maxBytes fit, see docs/reference/sizing.md.
 */}}
 {{- define "memory" -}}
 {{- $resources := include "resources" . | fromYaml }}

@@ -1,6 +1,6 @@
 {{- with (.Values.recovery).args }}
 {{- if $.Release.IsUpgrade }}
-{{- fail "recovery.args would run again at each upgrade; render the Job with helm template, as docs/install.md shows" }}
+{{- fail "recovery.args would run again at each upgrade; render the Job with helm template, as docs/reference/install.md shows" }}
 {{- end }}
 {{- $name := include "name" $ }}
 {{- $archive := $.Values.archive | default dict }}

@@ -1,4 +1,4 @@
-// It follows the recipe in docs/backup.md: programs add new jobs after a flush, and a second worker runs the old ones in another database.
+// It follows the recipe in docs/reference/backups.md: programs add new jobs after a flush, and a second worker runs the old ones in another database.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
