@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/keylist"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 )
@@ -110,7 +108,7 @@ func (c *committer) store(ctx context.Context, txn op.Txn, timeout time.Duration
 func operations(batch []write) []op.Op {
 	ops := make([]op.Op, 0, len(batch))
 	var last map[string]int
-	if mayRepeatKey(batch) {
+	if keylist.MayRepeat(len(batch), func(i int) []byte { return batch[i].name }) {
 		last = make(map[string]int, len(batch))
 		for i := range batch {
 			last[string(batch[i].name)] = i
@@ -122,16 +120,6 @@ func operations(batch []write) []op.Op {
 		}
 	}
 	return ops
-}
-
-// mayRepeatKey returns false only if all writes have different keys. It is much cheaper than a map of them.
-func mayRepeatKey(batch []write) bool {
-	hashes := make([]uint64, len(batch))
-	for i := range batch {
-		hashes[i] = xxhash.Sum64(batch[i].name)
-	}
-	slices.Sort(hashes)
-	return len(slices.Compact(hashes)) < len(batch)
 }
 
 // finish reports the outcome of a write. It returns a refusal that nobody is told of.

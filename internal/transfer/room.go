@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -173,9 +174,9 @@ func (s *Shortage) Problem() string {
 		what = fmt.Sprintf("the quota of %q is too small", s.Quota.Prefix)
 	}
 	if s.Used == 0 {
-		return fmt.Sprintf("%s: group %d would get about %s, and has room for %s", what, s.Group, FormatBytes(s.Need), FormatBytes(s.Limit))
+		return fmt.Sprintf("%s: group %d would get about %s, and has room for %s", what, s.Group, bytesize.Format(s.Need), bytesize.Format(s.Limit))
 	}
-	return fmt.Sprintf("%s: group %d would get about %s more, and uses %s of %s", what, s.Group, FormatBytes(s.Need), FormatBytes(s.Used), FormatBytes(s.Limit))
+	return fmt.Sprintf("%s: group %d would get about %s more, and uses %s of %s", what, s.Group, bytesize.Format(s.Need), bytesize.Format(s.Used), bytesize.Format(s.Limit))
 }
 
 func (s *Shortage) Error() string { return s.Problem() + "; " + s.advice }
@@ -208,15 +209,4 @@ func CapacityAdvice(m placement.Map) string {
 		return advice + ", or add nodes in each zone"
 	}
 	return advice + ", or add nodes"
-}
-
-// FormatBytes formats a size for a message.
-func FormatBytes(bytes int64) string {
-	switch {
-	case bytes >= 1<<30:
-		return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
-	case bytes >= 1<<20:
-		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-	}
-	return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/server"
@@ -77,7 +78,7 @@ func (r *rehearsal) run(ctx context.Context, im Import) (Imported, error) {
 	counts, err := Import{Paths: im.Paths, Progress: progress, rehearsing: true}.Run(ctx, r.Cluster)
 	if errors.Is(err, transfer.ErrTooSmall) {
 		err = fmt.Errorf("the commands are rehearsed in this machine's memory, and make more than %s of data; import a dump instead, or use an empty cluster",
-			transfer.FormatBytes(r.room))
+			bytesize.Format(r.room))
 	}
 	return counts, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/archivehealth"
 	"github.com/ringraft/ringraft/op"
@@ -147,7 +148,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 			switch {
 			case r.Role != "leader" || r.Limit == 0:
 			case r.Protected > r.Limit/100*nearlyFull:
-				add("group %d will soon reject writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, console.FormatBytes(float64(r.Protected)), console.FormatBytes(float64(r.Limit)), transfer.CapacityAdvice(m))
+				add("group %d will soon reject writes: %s of %s are never evicted; store fewer protected records, or %s", r.Group, bytesize.Format(r.Protected), bytesize.Format(r.Limit), transfer.CapacityAdvice(m))
 			case r.Evicted > 0 && !evicted[r.Group]:
 				evicted[r.Group] = true
 				add("group %d is full and is evicting records: if you need them, %s", r.Group, transfer.CapacityAdvice(m))
@@ -167,7 +168,7 @@ func smallDisks(nodes []op.NodeStatus) (found []string) {
 		free := n.Disk.Limit - n.Disk.Used
 		if n.Disk.Limit > 0 && free < largest {
 			found = append(found, fmt.Sprintf("the disk of %s has %s free, but a snapshot needs up to %s: enlarge the disk, or the log will fill it",
-				n.Node, console.FormatBytes(float64(free)), console.FormatBytes(float64(largest))))
+				n.Node, bytesize.Format(free), bytesize.Format(largest)))
 		}
 	}
 	return found

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -126,7 +127,7 @@ func dryRun(ctx context.Context, cmd *console.Invocation, plan func(placement.Ma
 		cmd.Note("no replica would move")
 	} else {
 		least := float64(bytes) / float64(m.Settings.Speed()) * 1000
-		cmd.Note("changes: %d; to copy: %s, which takes at least %s", len(moves), console.FormatBytes(float64(bytes)), shard.Roughly(int64(least)))
+		cmd.Note("changes: %d; to copy: %s, which takes at least %s", len(moves), bytesize.Format(bytes), shard.Roughly(int64(least)))
 		for _, risk := range m.Risks(moves, now) {
 			cmd.Note("risk: %s", risk)
 		}

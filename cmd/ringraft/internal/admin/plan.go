@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -143,7 +144,7 @@ func (l load) plan() planDocument {
 	memory := int64(min(max(l.ram-otherMemory, l.ram*3/4), placement.MaxCapacity)) >> 20 << 20
 	room := float64(sizing.Divide(memory, 0).Room())
 	doc := planDocument{Memory: memory, Resources: []needs{
-		{Name: "memory", Needs: logical * l.copies, PerNode: room * evenness, unit: console.FormatBytes},
+		{Name: "memory", Needs: logical * l.copies, PerNode: room * evenness, unit: bytesize.Format[float64]},
 		{Name: "processors", Needs: cpu, PerNode: l.cores * busy, unit: func(x float64) string { return fmt.Sprintf("%.1f", x) }},
 		{Name: "disk", Needs: disk, PerNode: diskSpeed, unit: speedText},
 		{Name: "network", Needs: network, PerNode: linkSpeed, unit: speedText},
@@ -169,7 +170,7 @@ func (l load) plan() planDocument {
 	return doc
 }
 
-func speedText(x float64) string { return console.FormatBytes(x) + "/s" }
+func speedText(x float64) string { return bytesize.Format(x) + "/s" }
 
 func planCluster(_ context.Context, cmd *console.Invocation, _ []string) error {
 	l := load{

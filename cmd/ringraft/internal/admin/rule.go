@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/census"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/op"
@@ -194,7 +195,7 @@ func ruleRow(s rule.Status) string {
 		prefix = "(database 0)"
 	}
 	if s.MaxBytes != 0 {
-		quota = console.FormatBytes(float64(s.MaxBytes))
+		quota = bytesize.Format(s.MaxBytes)
 	}
 	if s.NoFlush {
 		flush = "no"
@@ -204,5 +205,5 @@ func ruleRow(s rule.Status) string {
 		redelivery = "no"
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%d\t%d\t%d\t%s",
-		prefix, s.Evict, quota, flush, s.Keys, console.FormatBytes(float64(s.Bytes)), s.Hits, s.Misses, s.Evicted, redelivery)
+		prefix, s.Evict, quota, flush, s.Keys, bytesize.Format(s.Bytes), s.Hits, s.Misses, s.Evicted, redelivery)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
-	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -196,7 +196,7 @@ func (c changeDocument) progress() string {
 	if c.Size == 0 {
 		return c.Step
 	}
-	sent, size := console.FormatBytes(float64(c.Sent)), console.FormatBytes(float64(c.Size))
+	sent, size := bytesize.Format(c.Sent), bytesize.Format(c.Size)
 	_, unit, _ := strings.Cut(size, " ")
 	text := strings.TrimSuffix(sent, " "+unit) + " of " + size
 	if c.Left > 0 {
@@ -252,7 +252,7 @@ func (s *memoryStatus) write(w io.Writer) {
 	if s.Automatic {
 		source = "max-bytes auto"
 	}
-	fmt.Fprintf(w, "memory: %s of %s used, %s available (%s)\n", console.FormatBytes(float64(s.Used)), console.FormatBytes(float64(s.Limit)), console.FormatBytes(float64(s.Available)), source)
+	fmt.Fprintf(w, "memory: %s of %s used, %s available (%s)\n", bytesize.Format(s.Used), bytesize.Format(s.Limit), bytesize.Format(s.Available), source)
 	for _, note := range s.Notes {
 		fmt.Fprintln(w, "note:", note)
 	}
@@ -272,7 +272,7 @@ func overcommitted(m placement.Map) (found []string) {
 	for _, n := range m.Nodes {
 		if full := m.Settings.MaxBytes * int64(len(m.Replicas(n.ID))); !m.Settings.Automatic && n.Room > 0 && full > n.Room {
 			found = append(found, fmt.Sprintf("%s has room for %s of records, but its groups may hold %s: lower max-bytes, set it to auto, or raise --memory",
-				n.ID, console.FormatBytes(float64(n.Room)), console.FormatBytes(float64(full))))
+				n.ID, bytesize.Format(n.Room), bytesize.Format(full)))
 		}
 	}
 	return found

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard"
@@ -118,7 +119,7 @@ func (d topDocument) lines() []string {
 	t := console.NewTable(&text)
 	fmt.Fprintln(t, "NODE\tSTATE\tREQUESTS/S\tMEDIAN\tP99\tLEADS\tKEYS\tMEMORY")
 	for _, n := range d.Nodes {
-		fmt.Fprintf(t, "%s\t%s\t%.0f\t%s\t%s\t%d\t%d\t%s\n", n.ID, n.State, n.Rate, micros(n.Median), micros(n.P99), n.Leads, n.Keys, console.FormatBytes(float64(n.Memory)))
+		fmt.Fprintf(t, "%s\t%s\t%.0f\t%s\t%s\t%d\t%d\t%s\n", n.ID, n.State, n.Rate, micros(n.Median), micros(n.P99), n.Leads, n.Keys, bytesize.Format(n.Memory))
 	}
 	_ = t.Flush() // to memory
 	return append([]string{d.Summary}, strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")...)

@@ -119,19 +119,6 @@ func (con *Console) NewProgress(total int64, what string, inBytes bool) *progres
 // Warn reports an error that does not end the command.
 func (cmd *Invocation) Warn(err error) { cmd.Note("ringraft: %v", err) }
 
-// FormatBytes returns a size such as "1.5 GiB".
-func FormatBytes(x float64) string {
-	if x < 1024 {
-		return fmt.Sprintf("%.0f B", x)
-	}
-	for _, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if x /= 1024; x < 1024 || unit == "TiB" {
-			return fmt.Sprintf("%.1f %s", x, unit)
-		}
-	}
-	return ""
-}
-
 // Redraw replaces the lines that it has drawn before. The terminal cuts long ones, since a line must not become two.
 func (con *Console) Redraw() func(lines []string) error {
 	drawn := 0

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
@@ -155,7 +156,7 @@ func archiveStatus(ctx context.Context, cmd *console.Invocation, _ []string) err
 		statusLine("archive", "%s", doc.Location),
 		statusLine("cluster", "%s", console.Escape(doc.Cluster)),
 		statusLine("slots", "%s", doc.Hash),
-		statusLine("size", "%s in %d objects", console.FormatBytes(float64(s.Bytes)), s.Objects),
+		statusLine("size", "%s in %d objects", bytesize.Format(s.Bytes), s.Objects),
 	}
 	if len(s.Spans) > 0 {
 		lag := ageOf(s.Spans[len(s.Spans)-1].To)

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/internal/transfer/headroom"
 	"github.com/ringraft/ringraft/op"
@@ -43,7 +44,7 @@ func memoryOf(cmd *console.Invocation) freeMemory {
 		return freeMemory{}
 	}
 	size := cmd.Size("memory")
-	return freeMemory{size - headroom.Resident(), "--memory allows " + console.FormatBytes(float64(size))}
+	return freeMemory{size - headroom.Resident(), "--memory allows " + bytesize.Format(size)}
 }
 
 // orMeasured returns what is free in the machine, in the container, and within the --memory of the nodes here, unless f has a bound.
@@ -53,7 +54,7 @@ func (f freeMemory) orMeasured(ctx context.Context, c *client.Client) freeMemory
 	}
 	bytes, known := sizing.Free(os.DirFS("/"))
 	if known {
-		f = freeMemory{bytes, console.FormatBytes(float64(bytes)) + " are free here"}
+		f = freeMemory{bytes, bytesize.Format(bytes) + " are free here"}
 	}
 	if c == nil {
 		return f
@@ -82,7 +83,7 @@ func freeBeside(nodes []op.NodeStatus, own int64) freeMemory {
 	if len(names) == 0 {
 		return freeMemory{}
 	}
-	return freeMemory{bytes, fmt.Sprintf("%s are free beside %s", console.FormatBytes(float64(max(bytes, 0))), strings.Join(names, ", "))}
+	return freeMemory{bytes, fmt.Sprintf("%s are free beside %s", bytesize.Format(max(bytes, 0)), strings.Join(names, ", "))}
 }
 
 // localNodes returns the nodes that have an address of this machine or pod.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/transfer/undo"
 	"github.com/ringraft/ringraft/op"
@@ -65,7 +66,7 @@ func previewConflicts(cmd *console.Invocation, plan *undo.Plan, event string) {
 		cmd.Note("created again or changed since then: %d keys", plan.Conflicts)
 	}
 	for _, e := range plan.ConflictSamples {
-		cmd.Note("  %s: %s then, %s now", describeKey(e.Change), console.FormatBytes(float64(e.PastBytes)), console.FormatBytes(float64(e.LiveBytes)))
+		cmd.Note("  %s: %s then, %s now", describeKey(e.Change), bytesize.Format(e.PastBytes), bytesize.Format(e.LiveBytes))
 	}
 	noteMore(cmd, plan.Conflicts, len(plan.ConflictSamples))
 }
