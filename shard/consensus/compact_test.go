@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -177,14 +178,36 @@ func TestAPostponedSnapshotIsTakenAfterwards(t *testing.T) {
 	})
 }
 
-// firstSnapshotFails is a store for one replica.
-type firstSnapshotFails struct {
-	Store
-	storage.SnapshotStore
-	attempts atomic.Int64
+func TestFailedSnapshotOfALargeStateIsRepeated(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var attempts atomic.Int64
+		store := &hookedSnapshots{Store: newMemory(t), beforeCreate: func() error {
+			attempt := attempts.Add(1)
+			if attempt == 1 {
+				return errors.New("disk full")
+			}
+			return nil
+		}}
+		r := openLeader(t, newLoneHost(t, store, 0), 1, new(tally), Config{StateBytes: func() int64 { return 1 << 30 }})
+		defer r.Close()
+		r.Snapshot()
+		for range 3 {
+			maintainLater(r)
+		}
+		if index := snapshotIndex(t, r); index == 0 || attempts.Load() != 2 {
+			t.Errorf("a snapshot at %d after %d attempts, want one after 2", index, attempts.Load())
+		}
+	})
 }
 
-func (s *firstSnapshotFails) OpenReplica(group, generation uint64) (*storage.Replica, error) {
+// hookedSnapshots is a store for one replica. It calls beforeCreate when a snapshot has its state, and is about to be written.
+type hookedSnapshots struct {
+	Store
+	storage.SnapshotStore
+	beforeCreate func() error
+}
+
+func (s *hookedSnapshots) OpenReplica(group, generation uint64) (*storage.Replica, error) {
 	replica, err := s.Store.OpenReplica(group, generation)
 	if err != nil {
 		return nil, err
@@ -194,25 +217,41 @@ func (s *firstSnapshotFails) OpenReplica(group, generation uint64) (*storage.Rep
 	return replica, nil
 }
 
-func (s *firstSnapshotFails) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, transport raft.Transport) (raft.SnapshotSink, error) {
-	attempt := s.attempts.Add(1)
-	if attempt == 1 {
-		return nil, errors.New("disk full")
+func (s *hookedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, transport raft.Transport) (raft.SnapshotSink, error) {
+	if err := s.beforeCreate(); err != nil {
+		return nil, err
 	}
 	return s.SnapshotStore.Create(version, index, term, members, membersIndex, transport)
 }
 
-func TestFailedSnapshotOfALargeStateIsRepeated(t *testing.T) {
+func TestCompactDuringAnOlderSnapshotTakesAnother(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		store := &firstSnapshotFails{Store: newMemory(t)}
-		r := openLeader(t, newLoneHost(t, store, 0), 1, new(tally), Config{StateBytes: func() int64 { return 1 << 30 }})
+		gate := make(chan struct{})
+		store := &hookedSnapshots{Store: newMemory(t), beforeCreate: func() error {
+			<-gate
+			return nil
+		}}
+		r := openAlone(t, store, new(tally), 0)
 		defer r.Close()
+		appendSmall(t, r, 10)
+		older := r.raft.LastIndex()
 		r.Snapshot()
-		for range 3 {
-			maintainLater(r)
+		synctest.Wait()
+		appendSmall(t, r, 10)
+		r.Compact()
+		close(gate)
+		synctest.Wait()
+		if index := snapshotIndex(t, r); index != older {
+			t.Fatalf("the first snapshot is at %d, want %d", index, older)
 		}
-		if index := snapshotIndex(t, r); index == 0 || store.attempts.Load() != 2 {
-			t.Errorf("a snapshot at %d after %d attempts, want one after 2", index, store.attempts.Load())
+		maintainLater(r)
+		if index := snapshotIndex(t, r); index != older+10 {
+			t.Errorf("the last snapshot is at %d, want %d", index, older+10)
+		}
+		appendSmall(t, r, 10)
+		maintainLater(r)
+		if index := snapshotIndex(t, r); index != older+10 {
+			t.Errorf("a third snapshot at %d, which nobody has asked for", index)
 		}
 	})
 }
