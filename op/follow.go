@@ -28,6 +28,10 @@ type Follow struct {
 	Wait   int64 // how long the answer may take, in ms
 }
 
+// EvictedKeys is a prefix for [Follow]. It asks for the events [WhyEvicted] of all keys, from a feed that no other change displaces.
+// Its cursors with a Number above 0 are good only for this prefix. Nodes have it from the feature level Transfers on.
+const EvictedKeys = attachedPrefix + "evicted"
+
 // Cursor is a position between the events of a group: before the event Number of the entry Index. It is the
 // same on all replicas.
 type Cursor struct {
@@ -169,10 +173,14 @@ func (r *reader) follow() Op {
 
 // Matches reports whether the operation asks for the events of a key.
 func (o Follow) Matches(key []byte) bool {
-	if o.Prefix {
-		return bytes.HasPrefix(key, o.Key) && KindOf(key) == ValueKind || string(o.Key) == NamedChanges || string(o.Key) == LoggedMessages
+	if !o.Prefix {
+		return bytes.Equal(key, o.Key)
 	}
-	return bytes.Equal(key, o.Key)
+	switch string(o.Key) {
+	case NamedChanges, LoggedMessages, EvictedKeys:
+		return true
+	}
+	return bytes.HasPrefix(key, o.Key) && KindOf(key) == ValueKind
 }
 
 // Events are what a [Follow] finds.

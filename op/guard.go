@@ -55,6 +55,9 @@ func forbids(o Op, u *asking) *Error {
 		if string(o.Key) == NamedChanges || string(o.Key) == LoggedMessages {
 			return lacksAbility(u, access.Admin)
 		}
+		if string(o.Key) == EvictedKeys {
+			return forbidsUnless(u.ReadsAll(nil), u, "read", "all keys")
+		}
 		return forbidsUnless(u.ReadsAll(o.Key) || !o.Prefix && u.Reads(o.Key), u, "read", "the key")
 	case ReadEvents:
 		return forbidsUnless(u.Reads(o.Outbox), u, "read", "the outbox")

@@ -26,8 +26,9 @@ type feed struct {
 	watches keyWatches
 	onPage  func(key, old []byte) // see Config; may be nil
 
-	// messages has the values of op.AttachMessages, so that no burst of writes displaces them. It has no such feed itself.
-	messages *feed
+	// No burst of writes displaces the events of these two feeds. They have no such feeds themselves.
+	messages  *feed // the values of op.AttachMessages
+	evictions *feed // the events op.WhyEvicted once more
 
 	flushLog flushLog
 }
@@ -51,21 +52,36 @@ const (
 	lookBytes   = 256 << 10
 )
 
-// messageShare is the size of the feed of messages, as a part of that of changes.
-const messageShare = 4
+// The sizes of the feeds of messages and of evictions, as parts of that of changes.
+const (
+	messageShare  = 4
+	evictionShare = 8
+)
 
 func newFeed(most int) *feed {
 	first := op.Cursor{Index: 1}
 	messages := &feed{most: max(most/messageShare, leastFeed), end: first}
-	return &feed{most: max(most, leastFeed), end: first, messages: messages}
+	evictions := &feed{most: max(most/evictionShare, leastFeed), end: first}
+	return &feed{most: max(most, leastFeed), end: first, messages: messages, evictions: evictions}
 }
 
 // of returns the feed that a read asks for.
 func (f *feed) of(o op.Follow) *feed {
-	if o.Prefix && string(o.Key) == op.LoggedMessages {
+	switch {
+	case o.Prefix && string(o.Key) == op.LoggedMessages:
 		return f.messages
+	case o.Prefix && string(o.Key) == op.EvictedKeys:
+		return f.evictions
 	}
 	return f
+}
+
+// heldBytes returns the memory of all three feeds.
+func (f *feed) heldBytes() int { return f.size + f.messages.size + f.evictions.size }
+
+func (f *feed) addEviction(key []byte) {
+	f.evictions.add(&op.Event{Why: op.WhyEvicted, Key: key})
+	f.evictions.waits.changed([]byte(op.EvictedKeys), 0)
 }
 
 // overflows reports whether the oldest chunk must go for a new one, which f.size includes. A message can be larger than its whole feed, so
@@ -88,6 +104,7 @@ func (f *feed) begin(index uint64) {
 	}
 	if f.messages != nil {
 		f.messages.begin(index)
+		f.evictions.begin(index)
 	}
 }
 
@@ -100,6 +117,7 @@ func (f *feed) complete(index uint64) {
 	f.waits.wake()
 	if f.messages != nil {
 		f.messages.complete(index)
+		f.evictions.complete(index)
 	}
 }
 
@@ -108,6 +126,9 @@ func (f *feed) reset() {
 	f.chunks, f.size, f.start = nil, 0, op.Cursor{}
 	f.waits.changedAll()
 	f.watches.noteGap()
+	if f.evictions != nil {
+		f.evictions.reset()
+	}
 }
 
 // add appends an event, and drops the oldest ones if there are too many.

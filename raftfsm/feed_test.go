@@ -312,3 +312,30 @@ func TestAWatchThatBeginsWithinALongEntryGetsItsEvents(t *testing.T) {
 		}
 	})
 }
+
+func TestWritesDisplaceNoEvictionFromItsFeed(t *testing.T) {
+	t.Parallel()
+	f := limited(4000)
+	value := string(make([]byte, 900))
+	for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
+		do(t, f, 1, set(key, value))
+	}
+	for range 400 {
+		do(t, f, 1, set("f", value))
+	}
+	follow := op.Follow{Prefix: true, From: op.Cursor{Index: 1}, Limit: 10}
+	if !f.Read(follow, 0, nil).Unmet {
+		t.Fatal("the feed of changes still has its first events")
+	}
+	follow.Key = []byte(op.EvictedKeys)
+	events, err := op.DecodeEvents(f.Read(follow, 0, nil).Detail)
+	if err != nil || len(events) != 2 || string(events[0].Key) != "a" || string(events[1].Key) != "b" {
+		t.Errorf("got %v, %v, want the evictions of a and b", events, err)
+	}
+	if err := restore(f, persist(t, takeSnapshot(t, f))); err != nil {
+		t.Fatal(err)
+	}
+	if !f.Read(follow, 0, nil).Unmet {
+		t.Error("after a snapshot was restored, the feed claims to have all evictions")
+	}
+}

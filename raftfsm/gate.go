@@ -171,6 +171,9 @@ func (s *state) tell(why cause, old *lru.Ref, hash uint64, next *lru.Item) {
 		s.feed.add(&op.Event{Why: whys[why], Key: old.Key, Version: next.Version, Deadline: deadline, Value: next.Value, Large: next.Kind == uint8(op.TreeKind)})
 		s.feed.waits.changed(old.Key, hash)
 		s.tellWatches(why, old)
+		if why == evicted {
+			s.feed.addEviction(old.Key)
+		}
 	case op.PageKind:
 		if s.feed.onPage != nil {
 			s.feed.onPage(old.Key, old.Value)

@@ -73,6 +73,7 @@ func (f *FSM) install(next *state, h header) error {
 	if next.follows() {
 		next.feed.start = op.Cursor{Index: next.owned.From + 1}
 		next.feed.messages.start = next.feed.start
+		next.feed.evictions.start = next.feed.start
 	}
 	f.mu.Unlock()
 	f.waiters.reach(h.Applied)

@@ -119,7 +119,7 @@ func (f *FSM) SessionOwner(id uint64) (owner uint64, known bool) {
 func (f *FSM) MemoryHeld() int64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	held, last := f.state.cache.Footprint().Held+int64(f.state.feed.size+f.state.feed.messages.size)+f.incoming.Load(), f.state
+	held, last := f.state.cache.Footprint().Held+int64(f.state.feed.heldBytes())+f.incoming.Load(), f.state
 	held += f.state.workspace.MemoryHeld()
 	if c := f.state.coming; c != nil && c.state != nil {
 		held += c.state.cache.Footprint().Held
