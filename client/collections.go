@@ -10,7 +10,7 @@ import (
 )
 
 // Command runs a Redis command on one hash, list, set, sorted set or stream, such as "hset" or "lrange", or on the
-// bits of a string, such as "bitcount" or "pfadd": see docs/reference/redis-commands.md. The answer depends on the command: Number is a
+// bits of a string, such as "bitcount" or "pfadd": see docs/redis.md. The answer depends on the command: Number is a
 // count, Value.Bytes a single element, and List several. For nested lists, see [Answer.Nested]. A command that reads
 // takes the client's default level.
 //

@@ -21,6 +21,7 @@ var notRun = []string{
 	"sudo",        // changes the machine
 	"go install",  // changes the machine
 	"make test",   // runs this test
+	"make run",    // builds the program; TestMakeRunNeedsNoClone compares it with the command that runs here
 	"make bench",  // takes minutes
 	"apt install", // changes the machine; see TestDebianPackage
 	"systemctl",   // changes the machine; see TestDebianPackage
@@ -54,38 +55,109 @@ const (
 	isHealthy   = "ringraft cluster health"
 	paysAnOrder = "ringraft set orders/17 paid"
 
+	archivingNode = "node 1 --init $(members 1) --groups 1 --resp 127.0.0.1:6379 --archive s3://bucket/prod &"
+
 	// withRedisCLI skips a command that depends on earlier ones of redis-cli, if those were skipped.
 	withRedisCLI = "! type -P redis-cli >/dev/null || %s"
 )
 
 var pageHints = map[string][]hint{
 	"README.md": {
-		{at: "make run", anew: true, as: "ringraft dev --slots redis --sentinel-port $((BASE + 25)) --with-archive >dev.out &", until: "grep ^ready dev.out"},
+		{at: "ringraft dev", anew: true, as: "%s >dev.out &", until: "grep ^ready dev.out"},
 		{at: "grep role", as: "%s | grep master || ringraft cluster transfer 1 --to n1", repeat: true}, // a busy machine may elect another node
 		{at: "kill -9", as: withRedisCLI},
 		{at: "get greeting", repeat: true},
 		{at: "ringraft undo", as: withRedisCLI},
 	},
-	"docs/reference/backups.md": {
-		{at: "ringraft server", anew: true, program: startS3, as: "%s --id n1 $(place 1) --init $(members 1) --groups 1 --resp 127.0.0.1:6379 &", until: "ringraft archive status"},
+	"docs/start.md": {
+		{at: "ringraft dev", anew: true, as: "%s >dev.out &", until: "grep ^ready dev.out"},
+		{at: "cluster status", repeat: true},
+		{at: "kill -9", as: withRedisCLI},
+		{at: "get greeting"},
+		{at: "6380 get greeting", repeat: true},
+		{at: "ringraft undo", as: withRedisCLI},
+	},
+	"docs/migrate.md": {
+		{at: "migrate check", program: needRealRedis, before: []string{
+			"real_redis $((BASE + 49)) &", "REDIS=redis://127.0.0.1:$((BASE + 49))", "redis-cli -u $REDIS hset user:7 name ann", "redis-cli -u $REDIS set greeting hello",
+		}},
+		{at: "redis-server", before: []string{
+			"redis-cli -u $REDIS --rdb dump.rdb", "mkdir -p /etc/redis && cp dump.rdb /etc/redis",
+			`printf 'port %d\ndir etc/redis\n' $((BASE + 48)) > /etc/redis/redis.conf`,
+		}, as: "%s &", until: "redis-cli -p $((BASE + 48)) get greeting | grep hello"},
+		{at: "migrate follow", before: []string{flushAll}},
+		{at: "migrate back", varies: `\d+ keys`},
+	},
+	"docs/production.md": {
+		{at: "cert cluster", anew: true, program: startS3, before: []string{"PASSWORD=secret ARCHIVE=s3://bucket/prod"}},
+		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
+		{at: "server --id n2", as: "%s &"},
+		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
+		{at: "cluster health", repeat: true},
+		{at: "get-master-addr-by-name", repeat: true, varies: `"[\d.]+"`},
+		{at: "archive verify", repeat: true},
+		{at: "/metrics", repeat: true},
+	},
+	"docs/backup.md": {
+		{at: "archive status", anew: true, program: startS3, before: []string{archivingNode}, repeat: true},
 		{at: "history", before: []string{
-			"ringraft set jobs:42 sent", "ringraft set greeting hello", "ringraft set cart:7 a", "ringraft set cart:70 b", "ringraft set bull:mails:1 c",
+			"ringraft set jobs:42 sent", "ringraft set greeting hello", "ringraft set cart:7 a", "ringraft set cart:70 b",
 		}, as: "%s | grep sent"},
 		{at: "undo jobs:", before: []string{flushAll}, as: "echo yes | %s --to before-flush && ringraft get jobs:42"},
 		{at: "--exact", as: "%s --to before-flush --yes && ringraft get cart:7 && ! ringraft get cart:70"},
-		{at: "--dry-run", as: "%s --db 0 --to before-flush | grep restore && ! ringraft get greeting"},
+		{at: "--dry-run", as: "%s --db 0 --to before-flush 2>&1 | grep restore && ! ringraft get greeting"},
 		{at: "--missing-only", as: "%s && ringraft get greeting"},
 		{at: "before-undo", as: "%s && ! ringraft get greeting && ringraft set greeting hello"},
-		{at: "--into-db", as: "%s --yes && ringraft get @db9:bull:mails:1"},
-		{at: "--resume", before: []string{"head -c $(($(wc -c <monday.ringraft) - 1)) monday.ringraft >monday.ringraft.part && rm monday.ringraft"}},
 		{at: "--every", before: []string{"mkdir /backups"}, as: "%s &", until: "ls /backups/*.ringraft"},
 		{at: "snapshot restore", before: []string{
-			"lose s3", "rm -r /var/lib/ringraft", "cluster 1 1 &", isHealthy,
+			"lose n1", "rm -r /var/lib/ringraft", "cluster 1 1 &", isHealthy,
 		}, as: "%s && ringraft get greeting"},
 		{at: "--to 2026", before: []string{
 			"lose n1", "rm -r /var/lib/ringraft", "cluster 1 2 &", isHealthy,
 		}, as: "%s --to before-flush && ringraft get jobs:42"},
 		{at: "--replace", as: `ringraft cluster status | awk '$1 == "cluster" {print $2}' | %s`},
+	},
+	"docs/operations.md": {
+		{at: "cluster health", anew: true, before: []string{"cluster 3 1 &"}, repeat: true},
+		{at: "cluster upgrade-check"},
+		{at: "cluster upgrade", as: "%s 2>&1 | grep 'nothing to upgrade'"}, // a new cluster has the highest level; see TestRollingUpgradeAndBack
+		{at: "cluster replace", before: []string{"lose n3", "node 4 --join 127.0.0.1:7411 &"}},
+		{at: "acl setuser", anew: true, before: []string{
+			"ringraft cert cluster n1=127.0.0.1 && NEW_PASSWORD=another-secret REDISCLI_AUTH=secret RINGRAFT_SECRET=secret RINGRAFT_USER=default RINGRAFT_CERTS=certs",
+			"node 1 --init $(members 1) --certs certs/node-n1 --requirepass secret --resp 127.0.0.1:6379 &", isHealthy,
+		}},
+		{at: `RINGRAFT_SECRET="$NEW_PASSWORD"`, as: withRedisCLI + " && ringraft user list >/dev/null"},
+		{at: "cert cluster", anew: true, program: startS3, before: []string{
+			`echo $$ >single.pid; exec "$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7419 &`,
+			"ringraft set greeting hello", "lose single",
+		}},
+		{at: "server --id single", before: []string{
+			"cp -r certs/node-* .", "ARCHIVE=s3://bucket/prod PASSWORD=secret RINGRAFT_SECRET=secret RINGRAFT_USER=default RINGRAFT_CERTS=certs",
+		}, as: "%s &", until: "ringraft get greeting"},
+		{at: "server --id n2", as: "%s &"},
+		{at: "server --id n3", as: "%s &"},
+		{at: "cluster health", repeat: true},
+	},
+	"docs/scale.md": {
+		{at: "cert node n4", anew: true, program: startS3, before: []string{
+			"ringraft cert ca && ringraft cert user ops && RINGRAFT_CERTS=certs/user-ops ARCHIVE=s3://bucket/prod",
+			"for n in n1 n2 n3; do ringraft cert node $n --out /etc/ringraft/node-$n; done",
+			"RINGRAFT_ARCHIVE=$ARCHIVE cluster 3 1 &", isHealthy,
+		}},
+		{at: "server --id n4", before: []string{"cp -r certs/node-n4 ."}, as: "%s &", until: "ringraft cluster status | grep '^n4 *up'"},
+	},
+	"docs/native/README.md": {
+		{at: "ttl code", varies: `^\d{1,5}$`},
+		{at: "curl -T", before: []string{`cp "$REPO/LICENSE" .`}},
+	},
+	"docs/reference/backups.md": {
+		{at: "--into-db", anew: true, program: startS3, before: []string{
+			archivingNode, "ringraft archive status", "ringraft set bull:mails:1 c", flushAll,
+		}, as: "%s --yes && ringraft get @db9:bull:mails:1"},
+		{at: "--resume", before: []string{
+			"ringraft snapshot save monday.ringraft",
+			"head -c $(($(wc -c <monday.ringraft) - 1)) monday.ringraft >monday.ringraft.part && rm monday.ringraft",
+		}},
 	},
 	"docs/native/coordination.md": {
 		{at: "lock deploy", before: []string{"stub make 'touch deploying; exec tail -f /dev/null'", "PATH=$PWD:$PATH"}, until: "ls deploying"},
@@ -100,33 +172,14 @@ var pageHints = map[string][]hint{
 		{at: "curl -N", as: "%s | tee events &", until: "grep follow events && { ringraft get orders/17 || " + paysAnOrder + "; }"},
 	},
 	"docs/reference/migration.md": {
-		{at: "migrate check", program: needRealRedis, before: []string{
-			"real_redis $((BASE + 49)) &", "REDIS=redis://127.0.0.1:$((BASE + 49))", "redis-cli -u $REDIS hset user:7 name ann", "redis-cli -u $REDIS set greeting hello",
-		}},
-		{at: "migrate back", varies: `\d+ keys`},
+		{at: "export --prefix", before: []string{"ringraft redis hset user:7 name ann"}},
 	},
 	"docs/reference/monitoring.md": {
 		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
 	},
 	"docs/reference/nodes.md": {
-		{at: "server --id n4", anew: true, before: []string{
-			"ringraft cert ca && ringraft cert user ops && RINGRAFT_CERTS=certs/user-ops",
-			"for n in n1 n2 n3 n4; do ringraft cert node $n --out /etc/ringraft/node-$n; done",
-			"cluster 3 2 &", isHealthy, // few groups, because each move takes a second or more
-		}, as: "%s &", until: "ringraft cluster status | grep '^n4 *up'"},
-		{at: "cluster groups", anew: true, before: []string{"cluster 1 7 &", isHealthy}},
 		{at: "cluster replace", anew: true, before: []string{"cluster 3 1 &", isHealthy, "lose n3", "node 4 --join 127.0.0.1:7411 &"}},
 		{at: "--no-wait", anew: true, before: []string{"cluster 4 2 &", isHealthy}},
-		{at: "cert cluster", anew: true, before: []string{
-			`echo $$ >single.pid; exec "$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7419 &`,
-			"ringraft set greeting hello", "lose single",
-		}},
-		{at: "server --id single", before: []string{
-			"cp -r certs/node-* .", "PASSWORD=secret RINGRAFT_SECRET=secret RINGRAFT_USER=default RINGRAFT_CERTS=certs",
-		}, as: "%s &", until: "ringraft get greeting"},
-		{at: "server --id n2", as: "%s &"},
-		{at: "server --id n3", as: "%s &"},
-		{at: "cluster health", repeat: true},
 		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy}},
 	},
 	"docs/native/outbox.md": {
@@ -138,16 +191,6 @@ var pageHints = map[string][]hint{
 			"ringraft outbox emit orders order:7 4",
 		}, as: "%s &", until: "grep order:7 sent"},
 		{at: "outbox status", repeat: true, varies: anyTime},
-	},
-	"docs/production.md": {
-		{at: "cert cluster", anew: true, before: []string{"PASSWORD=secret NEW_PASSWORD=another-secret"}},
-		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
-		{at: "server --id n2", as: "%s &"},
-		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
-		{at: "get-master-addr-by-name", repeat: true, varies: `"[\d.]+"`},
-		{at: "cluster health", repeat: true},
-		{at: "/metrics", repeat: true},
-		{at: `RINGRAFT_SECRET="$NEW_PASSWORD"`, as: withRedisCLI + " && ringraft user list >/dev/null"},
 	},
 	"docs/native/queues.md": {
 		{at: "queue push", varies: anyJob},
@@ -168,7 +211,7 @@ var pageHints = map[string][]hint{
 		{at: "publish news", repeat: true}, // it does not count the subscribers at a slow node
 		{at: "subscribe __keyevent", as: "%s &"},
 		// Another client writes the key. redis-cli prints the message when it reads the next answer.
-		{at: "redis-cli -3", as: `{ cat; until grep -qs invalidate seen; do grep -qs hello seen && ringraft set greeting bye >/dev/null && echo ping; done; } | %s | tee seen | grep -v PONG`},
+		{at: "redis-cli -3", before: []string{"ringraft set greeting hello"}, as: `{ cat; until grep -qs invalidate seen; do grep -qs hello seen && ringraft set greeting bye >/dev/null && echo ping; done; } | %s | tee seen | grep -v PONG`},
 	},
 	"docs/native/sagas.md": {
 		{at: "saga list", program: workOnSaga("order"), varies: anyTime},
@@ -195,12 +238,6 @@ var pageHints = map[string][]hint{
 		}},
 		{at: "--convert", as: "%s && ringraft get greeting --endpoints $NEW"},
 	},
-	"docs/start.md": {
-		{at: "make run", anew: true, as: `grep -om1 'go build .*' "$REPO/Makefile"; ringraft dev --slots redis --sentinel-port $((BASE + 25)) | tee dev.out &`, varies: `pid \d+`},
-		{at: "ttl code", varies: `^\d{1,5}$`},
-		{at: "cluster status", repeat: true},
-		{at: "curl -T", before: []string{`cp "$REPO/LICENSE" .`}},
-	},
 	"docs/reference/troubleshooting.md": {
 		{at: "cluster status | head", varies: `(?s)^(healthy|degraded): .*`}, // the page shows a large cluster in trouble
 		{at: "cluster recover", anew: true, before: []string{
@@ -208,10 +245,6 @@ var pageHints = map[string][]hint{
 		}, as: "%s | grep 'group 3 can recover'", repeat: true},
 		{at: "cluster recover 3", as: "echo 3 | %s"},
 		{at: "ringraft recover", before: []string{"lose n1 n2 n3 n4 n5"}, as: "echo n1 | %s"},
-	},
-	"docs/reference/upgrade.md": {
-		{at: "cluster upgrade-check"},
-		{at: "cluster upgrade", as: "%s 2>&1 | grep 'nothing to upgrade'"}, // a new cluster has the highest level; see TestRollingUpgradeAndBack
 	},
 	"docs/native/recipes/cron.md":    {{at: "./report.sh", before: []string{"stub report.sh"}}},
 	"docs/native/recipes/fencing.md": {{at: "psql", before: []string{`stub psql 'test $2 = fence=1'`, "PATH=$PWD:$PATH"}}},

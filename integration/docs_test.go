@@ -80,7 +80,7 @@ var (
 	shellFence   = regexp.MustCompile("^ *```(console|sh|shell|bash)$")
 	redisPrompt  = regexp.MustCompile(`^[\d.:]+> `)
 	commandTail  = regexp.MustCompile(` +# .*| \.\.\.$`)
-	pageAddress  = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|10\.0\.0\.(\d)):(2?\d{4})\b|-p (2?\d{4})\b`)
+	pageAddress  = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|10\.0\.0\.(\d)):(2?\d{4})\b|(-p|--sentinel-port) (2?\d{4})\b`)
 	pagePath     = regexp.MustCompile(` (/var/|/etc/|/backups)`)
 	pageSecret   = regexp.MustCompile(`\b(r[rj]_)…`)
 	columnSpaces = regexp.MustCompile(` +`)
@@ -212,7 +212,7 @@ func (term *terminal) localize(text string) string {
 	return pageAddress.ReplaceAllStringFunc(text, func(address string) string {
 		m := pageAddress.FindStringSubmatch(address)
 		machine, _ := strconv.Atoi(cmp.Or(m[1], "1")) // digits
-		port, _ := strconv.Atoi(m[2] + m[3])
+		port, _ := strconv.Atoi(m[2] + m[4])
 		if port < 7400 {
 			port += 7421 - 6379
 		} else if port >= 26379 {
@@ -220,7 +220,7 @@ func (term *terminal) localize(text string) string {
 		}
 		local := strconv.Itoa(term.base + port - 7400 + machine - 1)
 		if m[3] != "" {
-			return "-p " + local
+			return m[3] + " " + local
 		}
 		return "127.0.0.1:" + local
 	})

@@ -21,7 +21,7 @@ func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
 	for _, name := range append(strings.Fields(newerCommands), all...) {
 		// A rule can name the commands that exist, and those of the list. The last word fails, so no user is made.
 		if got := ours.must(t, "ACL", "SETUSER", "u", "-"+name, "stop"); !strings.Contains(got, "'stop'") {
-			t.Errorf("%s: add it to the missing commands in docs/reference/redis-commands.md and transport/resp/missing.go: %q", name, got)
+			t.Errorf("%s: add it to the missing commands in docs/reference/redis-commands.md and transport/resp/internal/admin/missing.go: %q", name, got)
 		}
 	}
 	served := append(names(ours, "ACL", "CAT", "fast"), names(ours, "ACL", "CAT", "slow")...)

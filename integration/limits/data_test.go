@@ -19,7 +19,7 @@ func dataProbes() map[string][]probe {
 			{cost: huge, forms: allForms, overhead: 8 << 10, try: replyOfStream},
 		},
 		"strings that a command reads from a collection": {{cost: huge, forms: noScript, try: manyStrings}},
-		"keys of an [atomic](#atomicity) command, transaction or script": {
+		"keys of a command, transaction or script": {
 			{cost: huge, forms: noScript, try: func(c *session, n int) error { return c.try("MSET", numbered(n, 1)...) }},
 			{cost: heavy, try: func(c *session, n int) error {
 				return c.try("EVAL", "for i = 1, ARGV[1] do redis.call('STRLEN', KEYS[1] .. i) end", 1, key, n)
@@ -28,12 +28,12 @@ func dataProbes() map[string][]probe {
 		"changes of a command, transaction or script": {{cost: huge, forms: allForms, overhead: 16 << 10, try: func(c *session, n int) error {
 			return c.try("MSET", numbered(32, text((n+31)/32))...)
 		}}},
-		"its changes and its copies of data together": {{cost: heavy, forms: allForms, overhead: 4 * mib, try: func(c *session, n int) error {
+		"changes and copies of data together, in a command, transaction or script": {{cost: heavy, forms: allForms, overhead: 4 * mib, try: func(c *session, n int) error {
 			c.must("SADD", key, text(mib))
 			return c.expect(1, "SINTERCARD", repeated([]any{n / mib}, n/mib, key)...)
 		}}},
-		"its duration":               {{cost: vast, check: outlast(8000)}},
-		"its duration if it is long": {{cost: vast, check: outlast(50_000)}},
+		"duration of a command, transaction or script": {{cost: vast, check: outlast(8000)}},
+		"duration of a long one":                       {{cost: vast, check: outlast(50_000)}},
 		"one input of a union, intersection, difference or `SORT`": {{cost: huge, forms: allForms, overhead: mib, try: func(c *session, n int) error {
 			c.fillList(n, mib)
 			return c.try("SORT", key, "ALPHA", "LIMIT", 0, 1)

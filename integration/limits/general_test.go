@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// generalProbes are those of docs/reference/guarantees.md.
+// generalProbes are those of data, of clusters, and of Go and HTTP clients.
 func generalProbes() map[string][]probe {
 	return map[string][]probe{
 		"key": {
@@ -24,7 +24,7 @@ func generalProbes() map[string][]probe {
 				return c.expect(n, "APPEND", key, "x")
 			}},
 		},
-		"element": {{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "HSET", key, "field", text(n)) }}},
+		"element of a collection": {{cost: heavy, forms: allForms, try: func(c *session, n int) error { return c.expect(1, "HSET", key, "field", text(n)) }}},
 		"entry of a stream, with all its fields": {{cost: huge, forms: allForms, overhead: 1 << 10, try: func(c *session, n int) error {
 			return c.try("XADD", key, "*", "a", text(n/2), "b", text(n-n/2))
 		}}},

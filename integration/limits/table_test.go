@@ -8,6 +8,7 @@ import (
 	"flag"
 	"maps"
 	"os"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -28,20 +29,21 @@ type limit struct {
 	value int    // in bytes, if it is a size
 }
 
+var limitTable = regexp.MustCompile(`\| item \| limit \|\n.*\n((?:\|.*\n)+)`)
+
 func readLimits(t *testing.T) (limits []limit) {
 	units := map[string]int{"": 1, "bytes": 1, "s": 1, "years": 1, "KiB": 1 << 10, "MiB": mib, "GiB": 1 << 30}
-	for _, page := range []string{"reference/guarantees.md", "reference/redis-commands.md"} {
+	for _, page := range []string{"redis.md", "reference/limits.md"} {
 		text, err := os.ReadFile("../../docs/" + page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, section, _ := strings.Cut(string(text), "\n## Limits\n")
-		section, _, _ = strings.Cut(section, "\n## ")
-		for line := range strings.Lines(section) {
-			item, cell, isRow := strings.Cut(strings.Trim(line, "| \n"), " | ")
-			if !isRow || item == "item" {
-				continue
-			}
+		rows := ""
+		for _, table := range limitTable.FindAllSubmatch(text, -1) {
+			rows += string(table[1])
+		}
+		for line := range strings.Lines(rows) {
+			item, cell, _ := strings.Cut(strings.Trim(line, "| \n"), " | ")
 			digits, unit, _ := strings.Cut(strings.ReplaceAll(cell, ",", ""), " ")
 			n, err := strconv.Atoi(digits)
 			if err != nil || units[unit] == 0 {

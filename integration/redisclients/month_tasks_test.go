@@ -54,7 +54,7 @@ func insertAnywhere(random *rand.Rand, plan []monthTask, task monthTask) []month
 	return slices.Insert(plan, 1+random.IntN(len(plan)), task)
 }
 
-// upgrade follows docs/reference/upgrade.md. It kills the old nodes, because 1.1.0 ends Celery's workers when it stops in good order.
+// upgrade follows docs/operations.md. It kills the old nodes, because 1.1.0 ends Celery's workers when it stops in good order.
 func (m *month) upgrade() {
 	m.program = m.current
 	for _, i := range m.random.Perm(len(m.nodes)) {

@@ -15,7 +15,7 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// The Go clients of Sentinel, with the options that docs/reference/sentinel.md shows.
+// The Go clients of Sentinel, with the options that docs/clients.md shows.
 
 // login lets a client into a cluster. The zero value is for a cluster without TLS and users.
 type login struct {
@@ -120,7 +120,7 @@ func readFromReplica(t *testing.T, sentinels []string, key string) {
 	})
 }
 
-// TestDocumentedOptionsAreTested looks for each example of docs/reference/sentinel.md in the programs that the tests run.
+// TestDocumentedOptionsAreTested looks for each example of docs/clients.md in the programs that the tests run.
 func TestDocumentedOptionsAreTested(t *testing.T) {
 	t.Parallel()
 	squeeze := func(text []byte) string { return strings.Join(strings.Fields(string(text)), " ") }
@@ -128,7 +128,7 @@ func TestDocumentedOptionsAreTested(t *testing.T) {
 	for _, name := range []string{"sentinel.py", "celery_sentinel.py", "npm/sentinel-options.js"} {
 		tested += squeeze(readFile(t, "testdata", "libraries", name))
 	}
-	examples := regexp.MustCompile("(?s)```(?:go|js|python)\n(.*?)```").FindAllSubmatch(readFile(t, "../../docs/reference/sentinel.md"), -1)
+	examples := regexp.MustCompile("(?s)```(?:go|js|python)\n(.*?)```").FindAllSubmatch(readFile(t, "../../docs/clients.md"), -1)
 	if len(examples) < 6 {
 		t.Errorf("%d examples, want those of five clients and Celery", len(examples))
 	}

@@ -18,7 +18,7 @@ import (
 
 var failovers = flag.Int("failovers", 1, "how often the tests of Sentinel kill the master, and how often they silence it")
 
-// A writer knows only the Sentinels, and has the options of docs/reference/sentinel.md. It adds 0, 1, 2… to the sets NAME:0 to NAME:7 in turn, which
+// A writer knows only the Sentinels, and has the options of docs/clients.md. It adds 0, 1, 2… to the sets NAME:0 to NAME:7 in turn, which
 // lie in several groups. It pauses between writes, and repeats one that fails.
 const (
 	writerSets  = 8

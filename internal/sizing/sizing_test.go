@@ -76,7 +76,7 @@ func TestHeapLimitLiesBetweenRecordsAndTotal(t *testing.T) {
 // TestTheDocumentHasTheRoom of each size, which is at least its share.
 func TestTheDocumentHasTheRoom(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile("../../docs/reference/sizing.md")
+	doc, err := os.ReadFile("../../docs/memory.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestTheDocumentHasTheRoom(t *testing.T) {
 		share := 100 * room / (c.total * mib)
 		row := fmt.Sprintf("| %s | %d MiB | %d %% | %d |", c.name, room/mib, share, room/1080/1000*1000)
 		if share < c.least || !strings.Contains(text, row) {
-			t.Errorf("want %d %% at least, and this row in docs/reference/sizing.md: %s", c.least, row)
+			t.Errorf("want %d %% at least, and this row in docs/memory.md: %s", c.least, row)
 		}
 	}
 }

@@ -107,7 +107,7 @@ func TestRulesCanNameTheMissingCommandsOfTheDocs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(strings.ToLower(string(doc)), "### missing commands\n")
+	_, section, _ := strings.Cut(strings.ToLower(string(doc)), "## missing commands\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	var listed []string
 	for _, row := range regexp.MustCompile("(?m)^\\| (?:`(.+)`|[^|]+) \\| (.+) \\|$").FindAllStringSubmatch(section, -1) {

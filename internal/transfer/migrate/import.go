@@ -180,7 +180,7 @@ func (im *importing) inspectFiles(ctx context.Context) dataset {
 						continue
 					}
 					if !supported[c.name()] {
-						return fmt.Errorf("the cluster lacks the command %v; docs/reference/redis-commands.md lists its commands", c)
+						return fmt.Errorf("the cluster lacks the command %v; docs/redis.md lists its commands", c)
 					}
 					im.replayed.add(c)
 				}

@@ -219,7 +219,7 @@ func (j *journal) exec(conn redis.Conn, queued []command) error {
 		return err
 	}
 	if err := firstRefusal(all, replies[:len(all)-1]); err != nil {
-		return &refusedError{fmt.Errorf("the cluster refuses %w; docs/reference/redis-commands.md lists its commands and limits", err)}
+		return &refusedError{fmt.Errorf("the cluster refuses %w; docs/redis.md lists its commands and limits", err)}
 	}
 	switch result := replies[len(all)-1].(type) {
 	case []any:

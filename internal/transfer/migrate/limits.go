@@ -39,7 +39,7 @@ func supportedCommands() map[string]bool {
 	return names
 }
 
-// operandLimit is the size of the largest collection that some commands take. See docs/reference/redis-commands.md.
+// operandLimit is the size of the largest collection that some commands take. See docs/reference/limits.md.
 type operandLimit struct {
 	commands string
 	kinds    []rdb.Type

@@ -82,7 +82,7 @@ func (s *sample) checkOperand(key Key, kind rdb.Type, bytes, elements int64) {
 		}
 		for name := range strings.FieldsSeq(limit.commands) {
 			if s.statistics.number("cmdstat_"+name) > 0 {
-				s.problem("%s is in use, and would fail on %v, which is too large for it; docs/reference/redis-commands.md lists the limits", strings.ToUpper(name), key)
+				s.problem("%s is in use, and would fail on %v, which is too large for it; docs/reference/limits.md lists the limits", strings.ToUpper(name), key)
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-"""A writer that knows only Sentinels, see sentinel_test.go. docs/reference/sentinel.md shows its options."""
+"""A writer that knows only Sentinels, see sentinel_test.go. docs/clients.md shows its options."""
 import os
 import time
 

@@ -1,4 +1,4 @@
-// The options of clients that know only Sentinels. docs/reference/sentinel.md shows them.
+// The options of clients that know only Sentinels. docs/clients.md shows them.
 import { readFileSync } from "node:fs";
 
 const { ADDRESS, LOGIN_CA, LOGIN_USER: username, LOGIN_PASSWORD: password } = process.env;
