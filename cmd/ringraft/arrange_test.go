@@ -60,6 +60,10 @@ func TestArrangeRefuses(t *testing.T) {
 		{"a flag without its value", "get k --read", "flag --read needs a value"},
 		{"a verb that nobody knows", "gett k", `no command "gett" (did you mean get?)`},
 		{"a verb below a verb that nobody knows", "cluster statsu", `no command "statsu" (did you mean status?)`},
+		{"the usual word for a backup", "backup monday.ringraft", `no command "backup" (did you mean snapshot save?)`},
+		{"a verb without the one above it", "restore monday.ringraft", `no command "restore" (did you mean snapshot restore?)`},
+		{"a verb of the cluster and of others", "status", `no command "status" (did you mean cluster status?)`},
+		{"a verb of several others", "verify", `no command "verify" (did you mean snapshot verify or archive verify or migrate verify?)`},
 		{"a verb like no other", "xyzzy", `no command "xyzzy"; see ringraft --help`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -48,6 +48,18 @@ func TestHelpFitsATerminalAndLosesNothing(t *testing.T) {
 	}
 }
 
+func TestHelpBeginsWithRedisAndHowToStart(t *testing.T) {
+	t.Parallel()
+	help := clitest.Invocation{}.Run(t, "--help").Out
+	if first, _, _ := strings.Cut(help, "\n"); !strings.Contains(first, "Redis") {
+		t.Errorf("the first line does not name Redis: %s", first)
+	}
+	listed := regexp.MustCompile(`(?m)^  ([a-z-]+)  `).FindAllStringSubmatch(help, 2)
+	if len(listed) != 2 || listed[0][1] != "server" || listed[1][1] != "dev" {
+		t.Errorf("the first commands are %q, want server and dev", listed)
+	}
+}
+
 func TestHelpWinsOverTheRestOfTheLine(t *testing.T) {
 	t.Parallel()
 	if o := (clitest.Invocation{}).Run(t, "set", "--ttl", "1s", "k", "--help"); o.Code != console.ExitDone || !strings.HasPrefix(o.Out, "ringraft set: ") {

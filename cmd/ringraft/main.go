@@ -42,10 +42,11 @@ func commandLine(args []string) []string {
 // commands lists the commands under their headings in the help.
 func commands(con *console.Console) []*cli.Command {
 	return slices.Concat(
-		console.Category("Keys", keys.Commands(con), transfer.Commands(con)),
-		console.Category("Locks and work", jobs.Commands(con)),
-		console.Category("Run a cluster", node.Commands(con), admin.Commands(con), recovery.Commands(con)),
+		console.Category("Run a cluster", node.Commands(con), admin.Commands(con)),
+		console.Category("Back up and move data", recovery.Commands(con), transfer.Commands(con)),
 		console.Category("Monitor a cluster", admin.MonitorCommands(con), benchmark.Commands(con)),
+		console.Category("Keys", keys.Commands(con)),
+		console.Category("Locks and work", jobs.Commands(con)),
 	)
 }
 

@@ -6,7 +6,7 @@ version: ${VERSION}
 section: database
 maintainer: The Ringraft developers <ringraft@users.noreply.github.com>
 description: |
-  A distributed cache that loses no acknowledged write when a node dies.
+  A Redis-compatible cache that loses no acknowledged write when a node dies.
 license: Apache-2.0
 contents:
   - src: ${PROGRAM}

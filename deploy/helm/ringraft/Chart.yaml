@@ -1,6 +1,6 @@
 apiVersion: v2
 name: ringraft
-description: A distributed cache that loses no acknowledged write when a node dies
+description: A Redis-compatible cache that loses no acknowledged write when a node dies
 type: application
 version: 1.2.1
 # A pause before the end of a container, and the zone of a node in a label of its pods.

@@ -15,8 +15,8 @@ func Arrange(app *cli.App, args []string) (*Arguments, error) {
 	if err := a.takeAll(args[1:]); err != nil {
 		return nil, err
 	}
-	if next := commandNames(a.command.Subcommands); len(a.args) > 0 && len(next) > 0 && a.command.ArgsUsage == "" {
-		return nil, Usagef("there is no command %q%s; see %s --help", a.args[0], suggestion(a.args[0], next), a.name())
+	if len(a.args) > 0 && len(a.command.Subcommands) > 0 && a.command.ArgsUsage == "" {
+		return nil, Usagef("there is no command %q%s; see %s --help", a.args[0], commandSuggestion(a.args[0], a.command), a.name())
 	}
 	if a.command.SkipFlagParsing && len(a.flags) > 0 && !a.help {
 		return nil, Usagef("%s takes no flags before its name", a.name())

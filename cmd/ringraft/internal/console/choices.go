@@ -108,5 +108,25 @@ func suggestion(typed string, choices []string) string {
 	return text
 }
 
+// commandSuggestion is like suggestion, for a word that is no command of parent. The word may be the usual name of a task, or a command
+// one level further down.
+func commandSuggestion(typed string, parent *cli.Command) string {
+	var below []string
+	for _, cmd := range parent.Subcommands {
+		if cmd.Command(typed) != nil {
+			below = append(below, cmd.Name+" "+typed)
+		}
+	}
+	switch {
+	case typed == "backup" && parent.Command("snapshot") != nil:
+		return " (did you mean snapshot save?)"
+	case slices.Contains(below, "cluster "+typed):
+		return " (did you mean cluster " + typed + "?)"
+	case len(below) > 0:
+		return " (did you mean " + strings.Join(below, " or ") + "?)"
+	}
+	return suggestion(typed, commandNames(parent.Subcommands))
+}
+
 // stem returns a name without the prefix that all flags or all variables have.
 func stem(name string) string { return strings.TrimPrefix(strings.TrimLeft(name, "-"), envPrefix) }

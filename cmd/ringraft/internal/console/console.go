@@ -71,7 +71,7 @@ func (con *Console) execute(ctx context.Context, args []string) error {
 func (con *Console) App() *cli.App {
 	app := &cli.App{
 		Name:  "ringraft",
-		Usage: "a distributed cache that loses no acknowledged write when a node dies",
+		Usage: "a Redis-compatible cache that loses no acknowledged write in a crash",
 		Description: `Flags may come before or after the arguments. -- ends the flags.
 Results go to standard output, messages to standard error.
 

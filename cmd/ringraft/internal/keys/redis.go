@@ -16,7 +16,7 @@ func redisCommand(con *console.Console) *cli.Command {
 		Name:      "redis",
 		Usage:     "run a Redis command on a collection or bitmap",
 		ArgsUsage: "COMMAND KEY [ARGUMENT…]",
-		Description: `Prints the reply, one line per element. docs/reference/redis-commands.md lists all commands. The most common ones are:
+		Description: `Prints the reply, one line per element. docs/redis.md lists all commands. The most common ones are:
 
   hashes       hset hget hgetall hincrby hdel hlen
   lists        rpush lpush lpop rpop lrange llen

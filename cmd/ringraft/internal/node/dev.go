@@ -33,11 +33,12 @@ and it restarts after a few seconds.
 
 Ctrl-C stops all nodes. Their data and logs stay in --data.
 Redis clients find the nodes on ports 6379, 6380 and so on.
+The first example adds Sentinels, and the archive that undo needs.
 
 Examples:
+  ringraft dev --slots redis --sentinel-port 26379 --with-archive
   ringraft dev
   ringraft dev --nodes 5 --base-port 9000 --data ./five
-  ringraft dev --sentinel-port 26379
   ringraft dev --resp-cluster-port 7000
   ringraft dev --secure`,
 		Flags: []cli.Flag{

@@ -14,5 +14,5 @@ import (
 
 // Commands returns the commands of this package.
 func Commands(con *console.Console) []*cli.Command {
-	return []*cli.Command{devCommand(con), serverCommand(con), redisServerCommand(con)}
+	return []*cli.Command{serverCommand(con), devCommand(con), redisServerCommand(con)}
 }

@@ -26,7 +26,7 @@ func migrateCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "migrate",
 		Usage: "move from a running Redis or Valkey, and back",
-		Description: urlHelp + ` docs/reference/migration.md has the steps.
+		Description: urlHelp + ` docs/migrate.md has the steps.
 
 Examples:
   ringraft migrate check redis://old:6379
