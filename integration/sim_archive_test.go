@@ -15,7 +15,9 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/internal/transfer/archiver"
+	"github.com/ringraft/ringraft/internal/transfer/objectstore"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -27,14 +29,23 @@ type archivedCluster struct {
 	cfg   archiver.Config
 }
 
+// archiveIn is the configuration of a node that was started with --archive.
+func archiveIn(store *memstore.Store) archiver.Config {
+	open := func(string) (objectstore.Store, error) { return store, nil }
+	return archiver.Config{Open: open, Flags: placement.Archive{Location: "/archive"}}
+}
+
+func newArchiver(node *shard.Config, cfg archiver.Config) *archiver.Archiver {
+	cfg.Node = node.ID
+	cfg.Logger = node.Logger
+	return archiver.New(cfg)
+}
+
 func newArchivedCluster(t *testing.T, nodes, groups int) *archivedCluster {
 	c := &archivedCluster{simCluster: newUnformedCluster(t, nodes, groups), store: memstore.New(nil)}
-	c.cfg = archiver.Config{Store: c.store}
+	c.cfg = archiveIn(c.store)
 	c.tune = func(node *shard.Config) {
-		cfg := c.cfg
-		cfg.Node = node.ID
-		cfg.Logger = node.Logger
-		node.Archiver = archiver.New(cfg)
+		node.Archiver = newArchiver(node, c.cfg)
 		node.SnapshotAfter = 40
 		node.SnapshotInterval = 3 * time.Second
 	}
@@ -240,7 +251,7 @@ func TestSimArchiveThatWasEmptiedFillsAgain(t *testing.T) {
 func TestSimArchiveThatNodesDoNotShareIsReported(t *testing.T) {
 	simulateArchive(t, 3, func(t *testing.T, c *archivedCluster) {
 		c.tune = func(node *shard.Config) {
-			node.Archiver = archiver.New(archiver.Config{Node: node.ID, Logger: node.Logger, Store: memstore.New(nil)})
+			node.Archiver = newArchiver(node, archiveIn(memstore.New(nil)))
 		}
 		c.form()
 		time.Sleep(40 * time.Second)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/testkit/memstore"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/archiver"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
@@ -142,7 +141,7 @@ func TestSimAnUnsharedDirectoryShowsBeforeAFailover(t *testing.T) {
 	simulateArchive(t, 1, func(t *testing.T, c *archivedCluster) {
 		c.tune = func(node *shard.Config) {
 			node.Standalone = true
-			node.Archiver = archiver.New(archiver.Config{Node: node.ID, Logger: node.Logger, Store: memstore.New(nil)})
+			node.Archiver = newArchiver(node, archiveIn(memstore.New(nil)))
 		}
 		c.form()
 		time.Sleep(25 * time.Second)

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/ringraft/ringraft/op"
 )
@@ -14,11 +16,15 @@ import (
 
 // The names of the settings in [Archive].
 const (
+	ArchiveSetting          = "archive"
 	ArchiveKeepSetting      = "archive-keep"
 	ArchiveMaxBytesSetting  = "archive-max-bytes"
 	ArchiveRecipientSetting = "archive-recipient"
 	AwaitRestoreSetting     = "await-restore"
 )
+
+// NoArchive is the value of the setting archive that turns the archive off.
+const NoArchive = "none"
 
 // NoRecipient is the value of archive-recipient that turns encryption off.
 const NoRecipient = "none"
@@ -29,11 +35,15 @@ const (
 	mostKeptDays     = 100 * 365
 	// maxRecipients is in bytes. A post-quantum key has about 2,000.
 	maxRecipients = 16 << 10
+	// maxLocation is in bytes.
+	maxLocation = 4096
 )
 
 // Archive has the settings of a cluster's archive. A field is zero until somebody has chosen a value, even the default. All need feature
 // level op.Transfers.
 type Archive struct {
+	// Location is an absolute path, an S3 URL without credentials, or NoArchive.
+	Location string `codec:"location,omitempty"`
 	// KeepMillis is how far back the archive reaches.
 	KeepMillis int64 `codec:"keep,omitempty"`
 	// MaxBytes is the size above which it drops its oldest times early. -1 is no limit.
@@ -48,6 +58,7 @@ type Archive struct {
 
 // Or returns a with the values of other for the settings that nobody has chosen.
 func (a Archive) Or(other Archive) Archive {
+	a.Location = cmp.Or(a.Location, other.Location)
 	a.KeepMillis = cmp.Or(a.KeepMillis, other.KeepMillis)
 	a.MaxBytes = cmp.Or(a.MaxBytes, other.MaxBytes)
 	a.Recipients = cmp.Or(a.Recipients, other.Recipients)
@@ -70,6 +81,7 @@ func (a Archive) List() []Setting {
 		awaits = "on"
 	}
 	return []Setting{
+		{Name: ArchiveSetting, Value: cmp.Or(a.Location, NoArchive), Help: "location of continuous backups: s3://BUCKET/PREFIX, or the absolute path of a directory that all nodes share, default none"},
 		{Name: ArchiveKeepSetting, Value: keep, Help: "how far back the archive reaches, such as 36h or 30d, at least 1m, default 7d"},
 		{Name: ArchiveMaxBytesSetting, Value: FormatSize(max(a.MaxBytes, 0)), Help: "size above which the archive drops its oldest times early, or 0 for no limit, default 0"},
 		{Name: ArchiveRecipientSetting, Value: cmp.Or(a.Recipients, NoRecipient), Help: "public keys to which the archive is encrypted, separated by commas, default none"},
@@ -78,7 +90,7 @@ func (a Archive) List() []Setting {
 }
 
 func isArchiveSetting(name string) bool {
-	return name == ArchiveKeepSetting || name == ArchiveMaxBytesSetting || name == ArchiveRecipientSetting || name == AwaitRestoreSetting
+	return name == ArchiveSetting || name == ArchiveKeepSetting || name == ArchiveMaxBytesSetting || name == ArchiveRecipientSetting || name == AwaitRestoreSetting
 }
 
 func (m Map) withArchiveSetting(name, value string) (Map, error) {
@@ -96,6 +108,9 @@ func (m Map) withArchiveSetting(name, value string) (Map, error) {
 
 func (a Archive) set(name, value string) (_ Archive, err error) {
 	switch name {
+	case ArchiveSetting:
+		a.Location = value
+		err = checkLocation(value)
 	case ArchiveKeepSetting:
 		a.KeepMillis, err = parseKeep(value)
 	case ArchiveMaxBytesSetting:
@@ -131,6 +146,22 @@ func parseArchiveBytes(value string) (int64, error) {
 		return 0, &FieldError{Field: ArchiveMaxBytesSetting, Message: err.Error()}
 	}
 	return cmp.Or(bytes, -1), nil
+}
+
+// checkLocation checks only the form. Its error repeats no value, which could have a password.
+func checkLocation(value string) error {
+	isURL := strings.HasPrefix(value, "s3://") || strings.HasPrefix(value, "file:///")
+	switch {
+	case len(value) > maxLocation:
+		return refuse(ArchiveSetting, "has %d bytes; the limit is %d", len(value), maxLocation)
+	case !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl):
+		return refuse(ArchiveSetting, "must be UTF-8 without control characters")
+	case isURL && strings.Contains(value, "@"):
+		return refuse(ArchiveSetting, "must not contain credentials: give each node AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	case !isURL && !strings.HasPrefix(value, "/") && value != NoArchive:
+		return refuse(ArchiveSetting, "must be none, s3://BUCKET/PREFIX, or an absolute path")
+	}
+	return nil
 }
 
 // checkRecipients checks only the form. Its error repeats no value, which could be a private key.

@@ -13,6 +13,14 @@ func TestSettingsOfTheArchive(t *testing.T) {
 	t.Parallel()
 	m := placement.Map{FeatureLevel: op.Transfers}
 	for _, c := range []struct{ name, value, want string }{
+		{"archive", "/mnt/backups", "/mnt/backups"},
+		{"archive", "s3://bucket/prod?region=eu-west-1", "s3://bucket/prod?region=eu-west-1"},
+		{"archive", "none", "none"},
+		{"archive", "", "must be none, s3://"},
+		{"archive", "id:hunter2@bucket", "or an absolute path"},
+		{"archive", "s3://id:hunter2@bucket", "must not contain credentials"},
+		{"archive", "/mnt/\x1b[2J", "without control characters"},
+		{"archive", strings.Repeat("/a", 3000), "the limit is 4096"},
 		{"archive-keep", "48h", "2d"},
 		{"archive-keep", "7d", "7d"},
 		{"archive-keep", "90m", "1h30m0s"},
@@ -28,7 +36,7 @@ func TestSettingsOfTheArchive(t *testing.T) {
 	} {
 		next, err := m.WithSetting(c.name, c.value)
 		if err != nil {
-			if !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "SECRET") {
+			if !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "SECRET-") || strings.Contains(err.Error(), "hunter2") {
 				t.Errorf("%+v: got %v", c, err)
 			}
 			continue

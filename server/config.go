@@ -150,8 +150,8 @@ type Config struct {
 	ProcessMemory int64
 
 	// Archive is where the cluster keeps its log and snapshots for restores to any time: s3://BUCKET/PREFIX, or a directory that all nodes
-	// share. It must be the same on all nodes. "" means none. S3 needs the usual AWS_ variables. The next three become settings of the
-	// cluster. Their zero values leave these as they are.
+	// share. "none" turns it off. S3 needs the usual AWS_ variables on each node. This field and the next three become settings of the
+	// cluster. Their zero values leave these as they are. A new location applies when all nodes have been started with it.
 	Archive string
 	// ArchiveKeep is how far back the archive reaches, at least a minute. The setting's default is seven days.
 	ArchiveKeep time.Duration

@@ -19,7 +19,7 @@ import (
 	"github.com/ringraft/ringraft/internal/loadhistory"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/internal/transfer/objectstore"
+	"github.com/ringraft/ringraft/internal/transfer/archiver"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -30,26 +30,27 @@ import (
 
 // Node is a running node. Its methods may be called from any goroutine.
 type Node struct {
-	cfg       Config // with the ports on which the node listens
-	log       *slog.Logger
-	memory    *budget.Budget          // of all clients
-	places    *stream.Places          // of all clients
-	requests  *reqlog.Log             // what is notable about them
-	listeners map[string]net.Listener // by the field of Config, until a part of the node owns them
-	certs     *certs.Directory        // nil: there is no TLS
-	allCerts  []*certs.Directory      // certs, and the files of the Redis port
-	store     store
-	archive   objectstore.Store // nil if there is none
-	settings  *savedSettings
-	shard     *shard.Node
-	network   *peer.Network
-	self      peer.Identity  // as the network has it; the shard's Start owns it
-	caller    *caller.Caller // asks the cluster, for the fronts and for the node
-	backlogs  *backlog.Monitor
-	fronts    fronts
-	gate      *gate              // nil without a plan
-	counted   map[string]counted // the fronts of clients, by name
-	opened    atomic.Bool        // counted does not change any more
+	cfg          Config // with the ports on which the node listens
+	log          *slog.Logger
+	memory       *budget.Budget          // of all clients
+	places       *stream.Places          // of all clients
+	requests     *reqlog.Log             // what is notable about them
+	listeners    map[string]net.Listener // by the field of Config, until a part of the node owns them
+	certs        *certs.Directory        // nil: there is no TLS
+	allCerts     []*certs.Directory      // certs, and the files of the Redis port
+	store        store
+	archiver     *archiver.Archiver
+	archiveFlags archiveFlags
+	settings     *savedSettings
+	shard        *shard.Node
+	network      *peer.Network
+	self         peer.Identity  // as the network has it; the shard's Start owns it
+	caller       *caller.Caller // asks the cluster, for the fronts and for the node
+	backlogs     *backlog.Monitor
+	fronts       fronts
+	gate         *gate              // nil without a plan
+	counted      map[string]counted // the fronts of clients, by name
+	opened       atomic.Bool        // counted does not change any more
 
 	load loadhistory.History // empty without a dashboard
 
@@ -153,13 +154,11 @@ func (n *Node) start() {
 			n.end(fmt.Errorf("applying requirepass, maxmemory and maxmemory-policy: %w", err))
 		}
 	})
-	if n.archive != nil {
-		n.running.Go(func() {
-			if err := n.applyArchiveFlags(); err != nil {
-				n.end(fmt.Errorf("applying the flags of the archive: %w", err))
-			}
-		})
-	}
+	n.running.Go(func() {
+		if err := n.applyArchiveFlags(); err != nil {
+			n.end(fmt.Errorf("applying the flags of the archive: %w", err))
+		}
+	})
 	for _, files := range n.allCerts {
 		n.running.Go(func() { files.Watch(n.ctx) })
 	}
@@ -170,8 +169,7 @@ func (n *Node) open(given parts) (err error) {
 	if err := n.openCerts(); err != nil {
 		return err
 	}
-	archiver, err := n.newArchiver()
-	if err != nil {
+	if err := n.openArchiver(); err != nil {
 		return err
 	}
 	if n.store = given.store; n.store == nil {
@@ -196,7 +194,7 @@ func (n *Node) open(given parts) (err error) {
 		Init: n.cfg.Init, Join: n.cfg.Join, Zone: n.cfg.Zone, Groups: n.cfg.Groups, OneLeader: n.cfg.LeaderPlacement == "together", Replicas: n.cfg.Replicas, Version: Version(), Logger: n.log,
 		Clock: n.cfg.Clock, Heartbeat: n.cfg.Heartbeat, Memory: n.cfg.Memory, Describe: n.describe, HotKeys: n.requests.HotKeys, Pin: n.requests.Pin, Revoke: revoke, Certificate: own,
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
-		FeedBytes: int(n.cfg.shares().Feed), LogMemory: n.cfg.shares().LogIndex, Archiver: archiver, MaxMemoryPolicy: n.cfg.MaxMemoryPolicy,
+		FeedBytes: int(n.cfg.shares().Feed), LogMemory: n.cfg.shares().LogIndex, Archiver: n.archiver, MaxMemoryPolicy: n.cfg.MaxMemoryPolicy,
 		Hash: n.cfg.newClusterHash(), RequireHash: n.cfg.Slots != "", AwaitRestore: n.cfg.AwaitRestore,
 	})
 	if err != nil {
@@ -379,9 +377,6 @@ func (n *Node) closeParts() error {
 	}
 	if n.shard != nil {
 		errs = append(errs, n.shard.Close())
-	}
-	if n.archive != nil {
-		errs = append(errs, n.archive.Close())
 	}
 	if n.network != nil {
 		errs = append(errs, n.network.Close())

@@ -24,7 +24,7 @@ type settingsDocument struct {
 	Redis map[string]int64 `json:"redis,omitempty"` // what CONFIG SET has changed on this node
 	// Directives are the node's own settings in the last redis.conf. It is nil if no start has recorded them.
 	Directives map[string]int64 `json:"directives,omitzero"`
-	// Archive has the flags of the last start with an archive. It is nil up to release 1.2.
+	// Archive has the flags of the last start. Its location changes only when the cluster has taken that. It is nil up to release 1.2.
 	Archive *archiveFlags `json:"archive,omitempty"`
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -157,6 +158,9 @@ func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 			return op.Fail(op.Invalid(o.Name, "the nodes have no room for %s replicas of all records: add nodes or memory first", o.Value))
 		}
 	}
+	if o.Name == placement.ArchiveSetting {
+		return a.moveArchive(ctx, o.Value)
+	}
 	if o.Name == placement.ArchiveRecipientSetting {
 		if err := a.archiving.checkRecipients(o.Value); err != nil {
 			return op.Fail(err)
@@ -167,6 +171,19 @@ func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 		return a.awaitSettings(ctx, p)
 	}
 	return p.OpResult()
+}
+
+// moveArchive turns the archive on or off, or moves it. It returns when this node obeys.
+func (a *admin) moveArchive(ctx context.Context, value string) op.Result {
+	location, err := a.archiving.prepareMove(ctx, value)
+	if err != nil {
+		return op.Fail(err)
+	}
+	changed := a.meta().change(ctx, meta.Command{Setting: &meta.Setting{Name: placement.ArchiveSetting, Value: location}})
+	if changed.Err() == nil {
+		a.archiving.awaitEpoch(ctx, changed.Epoch) // the change is made either way
+	}
+	return changed.OpResult()
 }
 
 func (a *admin) hello(o op.Hello, clientFeatures uint64) op.Result {
@@ -452,8 +469,8 @@ func (a *admin) logChange(req op.Request, err *op.Error) {
 	if last, now := a.refusal.Load(), time.Now().UnixNano(); err != nil && (now-last < int64(refusalPause) || !a.refusal.CompareAndSwap(last, now)) {
 		return
 	}
-	if o, ok := req.Op.(op.SetConfig); ok && o.Name == placement.ArchiveRecipientSetting && err != nil {
-		req.Op = op.SetConfig{Name: o.Name} // it could be a private key
+	if o, ok := req.Op.(op.SetConfig); ok && strings.HasPrefix(strings.ToLower(o.Name), placement.ArchiveSetting) && err != nil {
+		req.Op = op.SetConfig{Name: o.Name} // it could be a private key, or a URL with a password
 	}
 	change := fmt.Sprintf("%.*s", shownChange, fmt.Sprintf("%+v", req.Op))
 	switch {

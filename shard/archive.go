@@ -28,11 +28,11 @@ const (
 	pointPatience = 2 * time.Second
 )
 
-var errNoArchiver = errors.New("the node runs without --archive")
+var errNoArchiver = errors.New("the node has no archiver")
 
 // archiving serves restore points. It implements [source.Cluster].
 type archiving struct {
-	archiver  source.Archiver // nil if the node has no archive
+	archiver  source.Archiver // nil if the node can have no archive
 	self      string
 	log       *slog.Logger
 	store     Store
@@ -68,12 +68,21 @@ func (ar *archiving) handleCall(ctx context.Context, request []byte) ([]byte, er
 	return ar.archiver.HandleCall(ctx, request)
 }
 
+// active reports whether the node has an archive now.
+func (ar *archiving) active() bool { return ar.archiver != nil && ar.archiver.Active() }
+
+func (ar *archiving) noteMap() {
+	if ar.archiver != nil {
+		ar.archiver.NoteMap()
+	}
+}
+
 // status returns nil if the node has no archive.
 func (ar *archiving) status() *op.ArchiveStatus {
 	if ar.archiver == nil {
 		return nil
 	}
-	return new(ar.archiver.Status())
+	return ar.archiver.Status()
 }
 
 // follow archives a group until it is closed.
@@ -119,7 +128,7 @@ func retainedBytes(state, free int64, replicas int) int64 {
 
 // pointBefore adds a restore point before a flush or a restore. These go ahead without it.
 func (ar *archiving) pointBefore(ctx context.Context, reason string) {
-	if ar.archiver == nil {
+	if !ar.active() {
 		return
 	}
 	if _, err := ar.archiver.Point(ctx, reason); err != nil {
@@ -140,7 +149,8 @@ func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user str
 	if o.Reason == op.PointBase {
 		return ar.requestBase(ctx)
 	}
-	if ar.archiver != nil {
+	active := ar.active()
+	if active {
 		var err error
 		res.Number, err = ar.archiver.Point(ctx, o.Reason)
 		if err != nil {
@@ -151,7 +161,7 @@ func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user str
 		logged := ar.changeMap(ctx, meta.Command{Undo: &meta.Undo{User: cmp.Or(user, "default"), Note: o.Note}})
 		res.Err = logged.Err()
 	}
-	if ar.archiver != nil && res.Err == nil {
+	if active && res.Err == nil {
 		ctx, cancel := context.WithTimeout(ctx, pointPatience)
 		defer cancel()
 		res.Found = ar.archiver.AwaitPoint(ctx, res.Number)
@@ -163,7 +173,7 @@ func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user str
 // requestBase answers op.PointBase.
 func (ar *archiving) requestBase(ctx context.Context) op.Result {
 	switch {
-	case ar.archiver == nil:
+	case !ar.active():
 		return op.Result{}
 	case ar.current().FeatureLevel < op.Transfers:
 		return op.Fail(op.Invalid("base", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers))
@@ -172,10 +182,8 @@ func (ar *archiving) requestBase(ctx context.Context) op.Result {
 	if changed.Err() != nil {
 		return op.Fail(changed.Err())
 	}
-	for ar.current().Epoch < changed.Epoch {
-		if !tasks.Pause(ctx, holdPause) {
-			return op.Fail(op.Unavailable("this node does not know of the request yet"))
-		}
+	if !ar.awaitEpoch(ctx, changed.Epoch) {
+		return op.Fail(op.Unavailable("this node does not know of the request yet"))
 	}
 	m := ar.current()
 	return op.Result{Number: wallTimeOfLog(m, m.Archive.BaseAfter)}
@@ -190,6 +198,47 @@ func (ar *archiving) checkRecipients(value string) *op.Error {
 		return op.Invalid(placement.ArchiveRecipientSetting, "is refused: %v", err)
 	}
 	return nil
+}
+
+// prepareMove returns the value of the setting archive that goes into the map. The old location gets a last restore point, if it works.
+func (ar *archiving) prepareMove(ctx context.Context, value string) (location string, _ *op.Error) {
+	if ar.archiver == nil {
+		return "", op.Invalid(placement.ArchiveSetting, "has no use: %v", errNoArchiver)
+	}
+	if _, err := ar.current().WithSetting(placement.ArchiveSetting, value); err != nil {
+		return "", meta.Refusal(err)
+	}
+	location = value
+	if value != placement.NoArchive {
+		var err error
+		location, err = ar.archiver.PrepareLocation(ctx, value)
+		if err != nil {
+			return "", op.Invalid(placement.ArchiveSetting, "is refused: %v", err)
+		}
+	}
+	if old := ar.status(); old != nil && old.Location != location {
+		ar.storeLastPoint(ctx)
+	}
+	return location, nil
+}
+
+func (ar *archiving) storeLastPoint(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, pointPatience)
+	defer cancel()
+	point, err := ar.archiver.Point(ctx, op.PointRequested)
+	if err != nil || !ar.archiver.AwaitPoint(ctx, point) {
+		ar.log.Warn("the old location of the archive gets no last restore point, and may lack the latest writes")
+	}
+}
+
+// awaitEpoch reports whether this node knows a change of the map before ctx ends.
+func (ar *archiving) awaitEpoch(ctx context.Context, epoch uint64) bool {
+	for ar.current().Epoch < epoch {
+		if !tasks.Pause(ctx, holdPause) {
+			return false
+		}
+	}
+	return true
 }
 
 // FinishArchive returns nil when the archive has all writes that the node has acknowledged, or if there is no archive. Call it after

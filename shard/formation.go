@@ -44,6 +44,8 @@ type greeting struct {
 	Refusal     string            `codec:"refusal"`        // why the asker cannot join; "" if it can
 	Hash        op.Hash           `codec:"hash,omitempty"` // that an unformed node wants; the asker sends its own
 	Zone        string            `codec:"zone,omitempty"`
+	// Restore says that the node, or a member that it has greeted, wants the new cluster to wait for a restore.
+	Restore bool `codec:"restore,omitempty"`
 }
 
 // ErrFormation means that a node can never form a cluster with the others, or join theirs.
@@ -70,6 +72,7 @@ type membership struct {
 	refused int          // checkExpelled owns it
 
 	rejoining atomic.Bool            // the node knows that its cluster exists, so it forms none
+	restore   atomic.Bool            // another member wants the new cluster to wait for a restore
 	claimed   atomic.Pointer[claim]  // see noteStranger
 	waiting   atomic.Pointer[string] // see noteWaiting
 }
@@ -78,7 +81,7 @@ type membership struct {
 // incarnation proves who a member is. So greet sends incarnations only to a node that proves its
 // own or, before the cluster has formed, is listed in Init.
 func (ms *membership) greet(from Caller, wanted op.Hash) greeting {
-	id, g := ms.cfg.Store.Identity(), greeting{Node: ms.cfg.ID}
+	id, g := ms.cfg.Store.Identity(), greeting{Node: ms.cfg.ID, Restore: ms.wantsRestore()}
 	remembered, member := id.Members[from.Node]
 	_, listed := ms.current().Node(from.Node)
 	switch {
@@ -106,6 +109,9 @@ func (ms *membership) greet(from Caller, wanted op.Hash) greeting {
 	}
 	return g
 }
+
+// wantsRestore is true if any member has Config.AwaitRestore. Otherwise the first leader's flag would decide whether clients are let in.
+func (ms *membership) wantsRestore() bool { return ms.cfg.AwaitRestore || ms.restore.Load() }
 
 func initIDs(init []Member) []string {
 	var ids []string
@@ -201,6 +207,9 @@ func (ms *membership) form(ctx context.Context) error {
 			if err := ms.checkGreeting(m.ID, g); err != nil {
 				return err
 			}
+			if g.Restore {
+				ms.restore.Store(true)
+			}
 			if g.Cluster != "" {
 				return ms.cfg.Store.Form(g.Cluster, g.Members)
 			}
@@ -292,7 +301,7 @@ func (ms *membership) firstMap(ctx context.Context) (placement.Map, error) {
 	first.FeatureLevel = ms.cfg.Features.Newest
 	first.Hash = clusterid.Hash(id.Cluster)
 	first.Users = ms.cfg.Users
-	first.Archive.AwaitsRestore = ms.cfg.AwaitRestore && first.FeatureLevel >= op.Transfers
+	first.Archive.AwaitsRestore = ms.wantsRestore() && first.FeatureLevel >= op.Transfers
 	if first.FeatureLevel >= op.MemoryRules && (ms.cfg.Room > 0 || ms.cfg.MaxMemory > 0) {
 		first.Settings.Automatic, first.Settings.MaxMemory = true, ms.cfg.MaxMemory
 		for i := range first.Nodes {

@@ -17,6 +17,10 @@ const PartialFlush = "partial flush"
 type Archiver interface {
 	// Attach comes before all other calls.
 	Attach(Cluster)
+	// NoteMap follows each change of the cluster map, which may turn the archive on or off, or move it. It does not block.
+	NoteMap()
+	// Active reports whether the node has an archive now.
+	Active() bool
 	// Run works until ctx ends. Follow does so for one replica.
 	Run(ctx context.Context)
 	Follow(ctx context.Context, log Log)
@@ -28,9 +32,13 @@ type Archiver interface {
 	Finish(ctx context.Context) error
 	// CheckRecipients returns why a value of archive-recipient cannot be used.
 	CheckRecipients(value string) error
+	// PrepareLocation returns a new value of the setting archive in its complete form, or why the nodes cannot use it. The error repeats
+	// no credentials.
+	PrepareLocation(ctx context.Context, value string) (location string, err error)
 	// HandleCall answers [Cluster.Call].
 	HandleCall(ctx context.Context, request []byte) ([]byte, error)
-	Status() op.ArchiveStatus
+	// Status returns nil if the node has no archive now.
+	Status() *op.ArchiveStatus
 }
 
 // Cluster is the cluster as one node sees it. Times are in ms since the Unix epoch.

@@ -18,6 +18,9 @@ const maxAge = 2 * time.Minute
 // gapLife is how long a gap is a warning.
 const gapLife = time.Hour
 
+// locationAdvice is for a cluster that has not chosen a location, or cannot store one at its feature level.
+const locationAdvice = "start all nodes with the same --archive, or run ringraft cluster config set archive LOCATION"
+
 // Summary is the state of a cluster's archive.
 type Summary struct {
 	Location string `json:"location"`
@@ -61,7 +64,7 @@ func Summarize(nodes []op.NodeStatus) *Summary {
 	}
 	s.checkUploads(archiving)
 	if len(others) > 0 {
-		s.warn("no archive is set on %s: start all nodes with the same --archive", strings.Join(others, ", "))
+		s.warn("no archive is set on %s: %s", strings.Join(others, ", "), locationAdvice)
 	}
 	s.checkLocations(archiving)
 	s.checkGaps(archiving)
@@ -103,7 +106,7 @@ func (s *Summary) checkLocations(nodes []op.NodeStatus) {
 	for _, location := range slices.Sorted(maps.Keys(byLocation)) {
 		uses = append(uses, location+" on "+strings.Join(byLocation[location], ", "))
 	}
-	s.warn("the nodes have different archives (%s): start all nodes with the same --archive", strings.Join(uses, "; "))
+	s.warn("the nodes have different archives (%s): %s", strings.Join(uses, "; "), locationAdvice)
 }
 
 func (s *Summary) checkSharing(nodes []op.NodeStatus) {

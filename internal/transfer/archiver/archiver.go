@@ -5,6 +5,9 @@
 // stores each when the logs have reached it (coordinator.go, queue.go), and prunes the archive (pruner.go). All nodes check
 // that they see the coordinator's archive (watch.go), and complete it before they stop (finish.go).
 //
+// All of that belongs to one location (destination.go). The cluster map names it, and can change it at any time (archiver.go). A new
+// location is tried from all nodes first (location.go).
+//
 // Invariants:
 //   - No write waits for the store. Uploads read the log and Raft's snapshots from the node's disk.
 //   - Nothing depends on a single uploader: two leaders only store overlapping segments.
@@ -13,16 +16,14 @@
 package archiver
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"log/slog"
+	"math"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/internal/transfer/objectstore"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -30,171 +31,176 @@ import (
 
 // Config configures an archiver. All but Flags and Memory are required.
 type Config struct {
-	Node  string
-	Store objectstore.Store
+	Node string
+	// Open returns the store at a location, with this node's credentials. It does not touch the store.
+	Open func(location string) (objectstore.Store, error)
 	// Flags stand for the settings that the cluster has not chosen yet, or cannot store at its feature level.
 	Flags  placement.Archive
 	Memory int64 // of the process, in bytes; 0 if that is not known
 	Logger *slog.Logger
 }
 
-const (
-	// lanes is how many segments a node uploads at once.
-	lanes = 2
-	// A segment ends at one part in segmentShare of the node's memory, but between these sizes.
-	segmentShare = 256
-	leastSegment = 1 << 20
-	mostSegment  = 16 << 20
-	// descriptorLife is how long a node relies on the descriptor that it has read.
-	descriptorLife = 10 * time.Second
-)
+var errOff = errors.New("the node has no archive")
 
-// Archiver implements [source.Archiver].
+// Archiver implements [source.Archiver]. It passes each call to the destination for the present location.
 type Archiver struct {
-	cfg          Config
-	cluster      source.Cluster
-	segmentBytes int
-	writers      chan *archive.SegmentWriter // the free lanes
-	baseTurn     chan baseFailure            // is empty while a base is uploaded
-	health       health
-	coordinator  *coordinator
-	replicas     sync.Map    // *replica by group
-	finished     atomic.Bool // see Finish
+	cfg     Config
+	cluster source.Cluster
 
-	mu     sync.Mutex
-	opened *archive.Archive // without keys; nil if the store had none
-	read   time.Time        // when its descriptor was
-	plain  string           // the ID of the archive that is known to take plain text
+	mu          sync.Mutex
+	location    string        // "" while the archive is off
+	destination *destination  // nil meanwhile
+	moved       chan struct{} // is closed when they change
 }
 
-// New returns an archiver that has not touched the store yet.
-func New(cfg Config) *Archiver {
-	a := &Archiver{cfg: cfg, writers: make(chan *archive.SegmentWriter, lanes), baseTurn: make(chan baseFailure, 1)}
-	a.baseTurn <- baseFailure{}
-	a.segmentBytes = int(min(max(cmp.Or(cfg.Memory, 1<<30)/segmentShare, leastSegment), mostSegment))
-	for range lanes {
-		a.writers <- new(archive.SegmentWriter)
-	}
-	a.health.log = cfg.Logger
-	a.health.problems = map[string]string{}
-	a.coordinator = newCoordinator(a)
-	return a
-}
+// New returns an archiver that has not touched any store yet.
+func New(cfg Config) *Archiver { return &Archiver{cfg: cfg, moved: make(chan struct{})} }
 
 // Attach implements [source.Archiver].
-func (a *Archiver) Attach(cluster source.Cluster) {
-	a.cluster = cluster
-	a.health.status = op.ArchiveStatus{Location: a.cfg.Store.String(), Started: cluster.Now()}
+func (a *Archiver) Attach(cluster source.Cluster) { a.cluster = cluster }
+
+// current returns the destination for the newest map, or nil.
+func (a *Archiver) current() (_ *destination, moved <-chan struct{}) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	location := a.cluster.Map().Archive.Or(a.cfg.Flags).Location
+	if location == placement.NoArchive {
+		location = ""
+	}
+	if location == a.location {
+		return a.destination, a.moved
+	}
+	a.location = location
+	a.destination = nil
+	if location != "" {
+		a.destination = newDestination(a.cfg, a.cluster, location)
+	}
+	close(a.moved)
+	a.moved = make(chan struct{})
+	return a.destination, a.moved
 }
 
-// logTime returns the present in the scale of the archive.
-func (a *Archiver) logTime() int64 { return a.cluster.Now() + a.cluster.Map().LogOffset }
+// destinations yields the present one and each later one, until ctx ends. The context of each ends with the next move. Nobody waits for
+// the work of an earlier one, since a store that hangs is a reason to move.
+func (a *Archiver) destinations(ctx context.Context) iter.Seq2[context.Context, *destination] {
+	return func(yield func(context.Context, *destination) bool) {
+		for more := true; more && ctx.Err() == nil; {
+			d, moved := a.current()
+			stay, leave := context.WithCancel(ctx)
+			more = yield(stay, d)
+			if more {
+				select {
+				case <-moved:
+				case <-ctx.Done():
+				}
+			}
+			leave()
+		}
+	}
+}
+
+// Active implements [source.Archiver].
+func (a *Archiver) Active() bool {
+	d, _ := a.current()
+	return d != nil
+}
+
+// NoteMap implements [source.Archiver].
+func (a *Archiver) NoteMap() { a.current() }
 
 // Run implements [source.Archiver].
 func (a *Archiver) Run(ctx context.Context) {
-	var loops sync.WaitGroup
-	loops.Go(func() { a.coordinator.run(ctx) })
-	loops.Go(func() { a.coordinator.queue.run(ctx) })
-	loops.Go(func() { a.prune(ctx) })
-	loops.Go(func() { a.watch(ctx) })
-	loops.Wait()
+	var running sync.WaitGroup
+	defer running.Wait()
+	wasOn := false
+	for stay, d := range a.destinations(ctx) {
+		if d != nil {
+			a.cfg.Logger.Info("the node archives", "to", d.location)
+			running.Go(func() { d.run(stay) })
+		} else if wasOn {
+			a.cfg.Logger.Warn("the archive is turned off; its objects stay, and are no longer pruned")
+		}
+		wasOn = d != nil
+	}
+}
+
+// Follow implements [source.Archiver].
+func (a *Archiver) Follow(ctx context.Context, log source.Log) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for stay, d := range a.destinations(ctx) {
+		if d == nil {
+			log.Retain(math.MaxUint64)
+			continue
+		}
+		log.Retain(0)
+		running.Go(func() { d.followLog(stay, lentLog{log, stay.Done()}) })
+	}
+}
+
+// lentLog ignores what a destination wants to retain after a move.
+type lentLog struct {
+	source.Log
+	returned <-chan struct{}
+}
+
+func (l lentLog) Retain(index uint64) {
+	select {
+	case <-l.returned:
+	default:
+		l.Log.Retain(index)
+	}
 }
 
 // Status implements [source.Archiver].
-func (a *Archiver) Status() op.ArchiveStatus {
-	status := a.health.current()
-	status.Stored = a.coordinator.queue.stored.Load()
-	for _, value := range a.replicas.Range {
-		r := value.(*replica)
-		p := r.current()
-		status.LastGap = max(status.LastGap, p.Gap)
-		if !r.uploads.Load() {
-			continue
-		}
-		if status.Leads == 0 || p.Base.Time < status.OldestBase {
-			status.OldestBase = p.Base.Time
-		}
-		status.Leads++
+func (a *Archiver) Status() *op.ArchiveStatus {
+	d, _ := a.current()
+	if d == nil {
+		return nil
 	}
-	return status
+	return new(d.status())
 }
 
-func (a *Archiver) settings() placement.Archive { return a.cluster.Map().Archive.Or(a.cfg.Flags) }
-
-// metaGroup is led by the coordinator.
-const metaGroup = 0
-
-func (a *Archiver) coordinates() bool {
-	return a.cluster.Leader(metaGroup) == a.cfg.Node && a.cluster.Map().Epoch != 0
-}
-
-// find returns the cluster's archive, without keys. Only the coordinator creates it, so a directory that the nodes do not share is noticed.
-func (a *Archiver) find(ctx context.Context) (*archive.Archive, error) {
-	a.mu.Lock()
-	known, read := a.opened, a.read
-	a.mu.Unlock()
-	if known != nil && time.Since(read) < descriptorLife {
-		return known, nil
+// Point implements [source.Archiver].
+func (a *Archiver) Point(ctx context.Context, reason string) (int64, error) {
+	d, _ := a.current()
+	if d == nil {
+		return 0, errOff
 	}
-	opened, err := archive.OpenOwn(ctx, a.cfg.Store, a.cluster.Map().Cluster)
-	if err == nil || errors.Is(err, archive.ErrNoArchive) {
-		a.remember(opened)
+	return d.point(ctx, reason)
+}
+
+// AwaitPoint implements [source.Archiver].
+func (a *Archiver) AwaitPoint(ctx context.Context, time int64) bool {
+	d, _ := a.current()
+	return d != nil && d.awaitPoint(ctx, time)
+}
+
+// Finish implements [source.Archiver].
+func (a *Archiver) Finish(ctx context.Context) error {
+	d, _ := a.current()
+	if d == nil {
+		return nil
 	}
-	return opened, err
+	return d.finish(ctx)
 }
 
-func (a *Archiver) remember(opened *archive.Archive) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.opened = opened
-	a.read = time.Now()
-}
-
-// foundID returns the ID of the archive that this node has last seen, or "".
-func (a *Archiver) foundID() string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.opened == nil {
-		return ""
+// HandleCall implements [source.Archiver].
+func (a *Archiver) HandleCall(ctx context.Context, request []byte) ([]byte, error) {
+	var c call
+	if err := op.DecodeDetail(request, &c); err != nil {
+		return nil, err
 	}
-	return a.opened.ID
-}
-
-// open returns the cluster's archive with the keys for writing.
-func (a *Archiver) open(ctx context.Context) (*archive.Archive, error) {
-	found, err := a.find(ctx)
+	if c.Survey != nil {
+		return op.EncodeDetail(a.answerSurvey(ctx, *c.Survey)), nil
+	}
+	d, _ := a.current()
+	if d == nil {
+		return nil, errOff
+	}
+	reply, err := d.answer(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := a.keysFor(ctx, found)
-	return found.WithKeys(keys), err
-}
-
-func (a *Archiver) openOrCreate(ctx context.Context) (*archive.Archive, error) {
-	opened, err := a.open(ctx)
-	if !errors.Is(err, archive.ErrNoArchive) {
-		return opened, err
-	}
-	m := a.cluster.Map()
-	created, err := archive.Create(ctx, a.cfg.Store, m.Cluster, a.cluster.Now()+m.WallOffset)
-	if err != nil {
-		return nil, err
-	}
-	if created.String() != a.cfg.Store.String() {
-		a.cfg.Logger.Info("the location has the archive of another cluster, which stays; this one gets the folder cluster-ID", "cluster", m.Cluster)
-	}
-	a.remember(created)
-	return a.open(ctx)
-}
-
-// await waits for a signal or a duration. It returns false if ctx ends.
-func await(ctx context.Context, signal <-chan struct{}, most time.Duration) bool {
-	timer := time.NewTimer(most)
-	defer timer.Stop()
-	select {
-	case <-signal:
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+	return op.EncodeDetail(reply), nil
 }

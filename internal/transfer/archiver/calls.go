@@ -29,6 +29,12 @@ type call struct {
 	Hurry  bool   `codec:"hurry,omitempty"`  // the leader should upload its log now
 	Reason string `codec:"reason,omitempty"` // the coordinator should add a point
 	Master string `codec:"master,omitempty"` // the node of a source.PartialFlush
+
+	// Location is where the caller archives, and Chosen says that this is the cluster's setting. Release 1.2 sends neither.
+	Location string `codec:"location,omitempty"`
+	Chosen   bool   `codec:"chosen,omitempty"`
+
+	Survey *survey `codec:"survey,omitempty"` // replaces all other fields
 }
 
 type answer struct {
@@ -44,39 +50,44 @@ type answer struct {
 	Unfinished bool   `codec:"unfinished,omitempty"` // it stops, and has not completed the archive yet
 }
 
-// HandleCall implements [source.Archiver].
-func (a *Archiver) HandleCall(ctx context.Context, request []byte) ([]byte, error) {
-	var c call
-	if err := op.DecodeDetail(request, &c); err != nil {
-		return nil, err
+var errMoving = errors.New("the archive is moving to another location")
+
+// answer refuses a node on the other side of a move. The ID would not tell: a copy of an archive has the same one. Flags may differ,
+// since they can name one directory by different paths.
+func (d *destination) answer(ctx context.Context, c call) (answer, error) {
+	chosen := c.Chosen || d.cluster.Map().Archive.Location != ""
+	if chosen && c.Location != d.location {
+		return answer{}, errMoving
 	}
-	recipients := a.settings().Recipients
+	recipients := d.settings().Recipients
 	reply := answer{
-		Newest: a.health.newest(), Stored: a.coordinator.queue.stored.Load(), Archive: a.foundID(),
-		Encrypts: recipients != "" && recipients != placement.NoRecipient, Unfinished: a.cluster.Stopping() && !a.finished.Load(),
+		Newest: d.health.newest(), Stored: d.coordinator.queue.stored.Load(), Archive: d.foundID(),
+		Encrypts: recipients != "" && recipients != placement.NoRecipient, Unfinished: d.cluster.Stopping() && !d.finished.Load(),
 	}
-	if r, hosted := a.replicas.Load(c.Group); hosted {
+	if r, hosted := d.replicas.Load(c.Group); hosted {
 		reply.Progress, reply.Leads = r.(*replica).tell(c.Hurry)
 	}
 	if c.Reason != "" {
 		var err error
-		reply.Point, err = a.coordinator.addPoint(ctx, c.Reason, c.Master)
+		reply.Point, err = d.coordinator.addPoint(ctx, c.Reason, c.Master)
 		if err != nil {
-			return nil, err
+			return answer{}, err
 		}
 	}
-	return op.EncodeDetail(reply), nil
+	return reply, nil
 }
 
 var errNoLeader = errors.New("the group has no leader")
 
-func (a *Archiver) ask(ctx context.Context, node string, c call) (reply answer, err error) {
+func (d *destination) ask(ctx context.Context, node string, c call) (reply answer, err error) {
 	if node == "" {
 		return reply, errNoLeader
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	encoded, err := a.cluster.Call(ctx, node, op.EncodeDetail(c))
+	c.Location = d.location
+	c.Chosen = d.cluster.Map().Archive.Location != ""
+	encoded, err := d.cluster.Call(ctx, node, op.EncodeDetail(c))
 	if err != nil {
 		return reply, fmt.Errorf("%s: %w", node, err)
 	}
@@ -85,15 +96,15 @@ func (a *Archiver) ask(ctx context.Context, node string, c call) (reply answer, 
 }
 
 // askOthers returns the answers of all other nodes. That of a node that does not answer in time is zero.
-func (a *Archiver) askOthers(ctx context.Context) []answer {
+func (d *destination) askOthers(ctx context.Context) []answer {
 	ctx, cancel := context.WithTimeout(ctx, othersPatience)
 	defer cancel()
-	nodes := a.cluster.Map().Nodes
+	nodes := d.cluster.Map().Nodes
 	answers := make([]answer, len(nodes))
 	var asking sync.WaitGroup
 	for i, node := range nodes {
-		if node.ID != a.cfg.Node && ctx.Err() == nil {
-			asking.Go(func() { answers[i], _ = a.ask(ctx, node.ID, call{}) })
+		if node.ID != d.cfg.Node && ctx.Err() == nil {
+			asking.Go(func() { answers[i], _ = d.ask(ctx, node.ID, call{}) })
 		}
 	}
 	asking.Wait()
@@ -101,17 +112,17 @@ func (a *Archiver) askOthers(ctx context.Context) []answer {
 }
 
 // askLeader tries all replicas of a group if this node has none.
-func (a *Archiver) askLeader(ctx context.Context, c call) (reply answer, leader string, err error) {
-	nodes := []string{a.cluster.Leader(c.Group)}
+func (d *destination) askLeader(ctx context.Context, c call) (reply answer, leader string, err error) {
+	nodes := []string{d.cluster.Leader(c.Group)}
 	if nodes[0] == "" {
-		placed, _ := a.cluster.Map().Group(c.Group)
+		placed, _ := d.cluster.Map().Group(c.Group)
 		for _, r := range placed.Replicas {
 			nodes = append(nodes, r.Node)
 		}
 	}
 	failure := errNoLeader
 	for _, node := range nodes {
-		reply, err = a.ask(ctx, node, c)
+		reply, err = d.ask(ctx, node, c)
 		if err != nil {
 			failure = err
 		} else if reply.Leads {
@@ -121,20 +132,18 @@ func (a *Archiver) askLeader(ctx context.Context, c call) (reply answer, leader 
 	return answer{}, "", failure
 }
 
-// Point implements [source.Archiver].
-func (a *Archiver) Point(ctx context.Context, reason string) (int64, error) {
+func (d *destination) point(ctx context.Context, reason string) (int64, error) {
 	request := call{Reason: reason}
 	if reason == source.PartialFlush {
-		request = call{Reason: op.PointFlush, Master: a.cfg.Node}
+		request = call{Reason: op.PointFlush, Master: d.cfg.Node}
 	}
-	reply, err := a.ask(ctx, a.cluster.Leader(metaGroup), request)
+	reply, err := d.ask(ctx, d.cluster.Leader(metaGroup), request)
 	return reply.Point, err
 }
 
-// AwaitPoint implements [source.Archiver].
-func (a *Archiver) AwaitPoint(ctx context.Context, time int64) bool {
+func (d *destination) awaitPoint(ctx context.Context, time int64) bool {
 	for tasks.Pause(ctx, pollPause) {
-		reply, _ := a.ask(ctx, a.cluster.Leader(metaGroup), call{}) // the next call may succeed
+		reply, _ := d.ask(ctx, d.cluster.Leader(metaGroup), call{}) // the next call may succeed
 		if reply.Stored >= time {
 			return true
 		}

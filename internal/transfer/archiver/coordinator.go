@@ -27,7 +27,7 @@ const (
 
 // coordinator marks restore points while this node leads the meta group.
 type coordinator struct {
-	*Archiver
+	*destination
 	queue *pointQueue
 
 	turn   chan struct{} // is full while a point is marked; it guards the fields below
@@ -37,8 +37,8 @@ type coordinator struct {
 	flush  clusterFlush
 }
 
-func newCoordinator(a *Archiver) *coordinator {
-	return &coordinator{Archiver: a, queue: newPointQueue(a), turn: make(chan struct{}, 1)}
+func newCoordinator(d *destination) *coordinator {
+	return &coordinator{destination: d, queue: newPointQueue(d), turn: make(chan struct{}, 1)}
 }
 
 func (c *coordinator) run(ctx context.Context) {

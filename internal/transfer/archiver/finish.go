@@ -23,55 +23,55 @@ const (
 	pointPatience = 2 * time.Second
 )
 
-// Finish implements [source.Archiver].
-func (a *Archiver) Finish(ctx context.Context) error {
-	err := a.storeRest(ctx)
-	a.finished.Store(true)
+// finish returns nil when the archive has all that the node has acknowledged.
+func (d *destination) finish(ctx context.Context) error {
+	err := d.storeRest(ctx)
+	d.finished.Store(true)
 	isUnfinished := func(other answer) bool { return other.Unfinished }
-	for slices.ContainsFunc(a.askOthers(ctx), isUnfinished) {
+	for slices.ContainsFunc(d.askOthers(ctx), isUnfinished) {
 		tasks.Pause(ctx, pollPause)
 	}
 	return err
 }
 
-func (a *Archiver) storeRest(ctx context.Context) error {
-	point, err := a.lastPoint(ctx)
+func (d *destination) storeRest(ctx context.Context) error {
+	point, err := d.lastPoint(ctx)
 	if err != nil {
-		if len(a.cluster.Map().Groups) > 1 {
-			a.cfg.Logger.Warn("no last restore point can be marked; any later writes can be restored once the cluster runs again", "err", err)
+		if len(d.cluster.Map().Groups) > 1 {
+			d.cfg.Logger.Warn("no last restore point can be marked; any later writes can be restored once the cluster runs again", "err", err)
 		}
-		return a.uploadApplied(ctx)
+		return d.uploadApplied(ctx)
 	}
-	stored := a.awaitPointOrLater(ctx, point)
-	for stored && a.coordinator.queue.waiting.Load() > 0 { // points from a time when this node coordinated
+	stored := d.awaitPointOrLater(ctx, point)
+	for stored && d.coordinator.queue.waiting.Load() > 0 { // points from a time when this node coordinated
 		stored = tasks.Pause(ctx, pollPause)
 	}
 	if !stored {
-		return errors.New(cmp.Or(a.Status().Problem, "the upload is not done after --stop-timeout"))
+		return errors.New(cmp.Or(d.status().Problem, "the upload is not done after --stop-timeout"))
 	}
 	return nil
 }
 
 // awaitPointOrLater asks for further points meanwhile. The first may have gone to a coordinator that has handed over since, or may lie
 // before a group's first base.
-func (a *Archiver) awaitPointOrLater(ctx context.Context, point int64) bool {
+func (d *destination) awaitPointOrLater(ctx context.Context, point int64) bool {
 	for ctx.Err() == nil {
 		attempt, cancel := context.WithTimeout(ctx, pointPatience)
-		stored := a.AwaitPoint(attempt, point)
+		stored := d.awaitPoint(attempt, point)
 		cancel()
 		if stored {
 			return true
 		}
-		_, _ = a.Point(ctx, op.PointRequested) // an earlier one may still be stored
+		_, _ = d.point(ctx, op.PointRequested) // an earlier one may still be stored
 	}
 	return false
 }
 
-func (a *Archiver) lastPoint(ctx context.Context) (int64, error) {
+func (d *destination) lastPoint(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionPatience)
 	defer cancel()
 	for {
-		point, err := a.Point(ctx, op.PointRequested)
+		point, err := d.point(ctx, op.PointRequested)
 		if err == nil || !tasks.Pause(ctx, pollPause) {
 			return point, err
 		}
@@ -79,8 +79,8 @@ func (a *Archiver) lastPoint(ctx context.Context) (int64, error) {
 }
 
 // uploadApplied continues the timelines that this node knows. Applied entries are committed, so that needs no leader.
-func (a *Archiver) uploadApplied(ctx context.Context) error {
-	for _, value := range a.replicas.Range {
+func (d *destination) uploadApplied(ctx context.Context) error {
+	for _, value := range d.replicas.Range {
 		u := &logUploader{replica: value.(*replica)}
 		if err := u.extend(ctx); err != nil {
 			return fmt.Errorf("the log of group %d: %w", u.log.Group(), err)

@@ -43,31 +43,31 @@ func (a *Archiver) CheckRecipients(value string) error {
 	return err
 }
 
-func (a *Archiver) keysFor(ctx context.Context, own *archive.Archive) (keys archive.Keys, err error) {
-	if chosen := a.settings().Recipients; chosen != "" {
+func (d *destination) keysFor(ctx context.Context, own *archive.Archive) (keys archive.Keys, err error) {
+	if chosen := d.settings().Recipients; chosen != "" {
 		keys.Recipients, err = ParseRecipients(chosen)
 		return keys, err
 	}
-	a.mu.Lock()
-	checked := a.plain == own.ID
-	a.mu.Unlock()
+	d.mu.Lock()
+	checked := d.plain == own.ID
+	d.mu.Unlock()
 	if checked {
 		return keys, nil
 	}
-	if err := a.checkPlainText(ctx, own); err != nil {
+	if err := d.checkPlainText(ctx, own); err != nil {
 		return keys, err
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.plain = own.ID
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.plain = own.ID
 	return keys, nil
 }
 
 // checkPlainText returns an error if the archive is encrypted. A new one is as its predecessor was, or as another node wants it.
-func (a *Archiver) checkPlainText(ctx context.Context, own *archive.Archive) error {
+func (d *destination) checkPlainText(ctx context.Context, own *archive.Archive) error {
 	encrypted, known, err := own.Encryption(ctx)
 	if err == nil && !known {
-		encrypted, err = a.predecessorEncrypts(ctx, own)
+		encrypted, err = d.predecessorEncrypts(ctx, own)
 	}
 	switch {
 	case err != nil:
@@ -77,14 +77,18 @@ func (a *Archiver) checkPlainText(ctx context.Context, own *archive.Archive) err
 	case known:
 		return nil
 	}
-	if slices.ContainsFunc(a.askOthers(ctx), func(other answer) bool { return other.Encrypts }) {
+	if slices.ContainsFunc(d.askOthers(ctx), func(other answer) bool { return other.Encrypts }) {
 		return errors.New("another node encrypts the archive, and this one has no key: " + recipientAdvice)
 	}
 	return nil
 }
 
-func (a *Archiver) predecessorEncrypts(ctx context.Context, own *archive.Archive) (bool, error) {
-	all, err := archive.OpenAll(ctx, a.cfg.Store, archive.Keys{})
+func (d *destination) predecessorEncrypts(ctx context.Context, own *archive.Archive) (bool, error) {
+	store, err := d.openStore()
+	if err != nil {
+		return false, err
+	}
+	all, err := archive.OpenAll(ctx, store, archive.Keys{})
 	if err != nil {
 		return false, err
 	}

@@ -19,28 +19,28 @@ const (
 )
 
 // prune deletes old objects while this node coordinates.
-func (a *Archiver) prune(ctx context.Context) {
+func (d *destination) prune(ctx context.Context) {
 	const task = "pruning"
 	searched := time.Now()
 	for pause := leastPrunePeriod; tasks.Pause(ctx, pause); {
-		if !a.coordinates() {
-			a.health.report(ctx, task, nil)
+		if !d.coordinates() {
+			d.health.report(ctx, task, nil)
 			continue
 		}
 		began := time.Now()
-		settings := a.settings()
-		store, err := a.find(ctx)
+		settings := d.settings()
+		store, err := d.find(ctx)
 		if errors.Is(err, archive.ErrNoArchive) {
 			continue
 		}
 		if err == nil {
-			err = store.Prune(ctx, archive.Limits{Now: a.cluster.Now(), Keep: settings.Keep(), MaxBytes: max(settings.MaxBytes, 0)})
+			err = store.Prune(ctx, archive.Limits{Now: d.cluster.Now(), Keep: settings.Keep(), MaxBytes: max(settings.MaxBytes, 0)})
 		}
-		if err == nil && time.Since(searched) > unfinishedPeriod && !a.clockIsAhead() {
+		if err == nil && time.Since(searched) > unfinishedPeriod && !d.clockIsAhead() {
 			searched = time.Now()
 			err = store.DeleteUnfinished(ctx)
 		}
-		a.health.report(ctx, task, err)
+		d.health.report(ctx, task, err)
 		pause = min(prunePeriod, settings.Keep()/4)
 		switch {
 		case err != nil:
@@ -52,6 +52,6 @@ func (a *Archiver) prune(ctx context.Context) {
 }
 
 // clockIsAhead reports whether running uploads could look old to the store, which judges them by this node's system clock.
-func (a *Archiver) clockIsAhead() bool {
-	return time.Since(time.UnixMilli(a.cluster.Now()+a.cluster.Map().WallOffset)) > time.Minute
+func (d *destination) clockIsAhead() bool {
+	return time.Since(time.UnixMilli(d.cluster.Now()+d.cluster.Map().WallOffset)) > time.Minute
 }

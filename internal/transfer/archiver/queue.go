@@ -34,7 +34,7 @@ type queuedPoint struct {
 
 // pointQueue stores points in their order, each when the logs have reached it. It continues after the node has stopped coordinating.
 type pointQueue struct {
-	*Archiver
+	*destination
 	added  tasks.Signal
 	stored atomic.Int64 // the time of the last point with marks
 	// waiting counts the points in the queue, and the one that is being stored.
@@ -52,8 +52,8 @@ type pointQueue struct {
 	bytes  int
 }
 
-func newPointQueue(a *Archiver) *pointQueue {
-	return &pointQueue{Archiver: a, added: tasks.NewSignal()}
+func newPointQueue(d *destination) *pointQueue {
+	return &pointQueue{destination: d, added: tasks.NewSignal()}
 }
 
 // add makes room by dropping the oldest periodic points, or else the oldest.
@@ -213,7 +213,7 @@ func (q *pointQueue) findTimeline(ctx context.Context, store *archive.Archive, m
 	case err != nil:
 		return err
 	case p.Archive != store.ID:
-		return fmt.Errorf("%s has not stored a base yet; all nodes need the same --archive, and must share a directory", leader)
+		return fmt.Errorf("%s has not stored a base yet; all nodes need the same location, and must share a directory", leader)
 	case m.Index < p.First:
 		return errInGap
 	case m.Index > p.End.Index:

@@ -32,10 +32,10 @@ type progress struct {
 
 // replica is the archiver's state for one replica on this node.
 type replica struct {
-	*Archiver
+	*destination
 	log   source.Log
 	hurry tasks.Signal
-	heard time.Time // when progress was last known to be current. Follow owns it
+	heard time.Time // when progress was last known to be current. followLog owns it
 
 	uploads atomic.Bool   // it leads its group
 	turn    chan struct{} // is full while its log is uploaded
@@ -44,11 +44,11 @@ type replica struct {
 	progress progress
 }
 
-// Follow implements [source.Archiver].
-func (a *Archiver) Follow(ctx context.Context, log source.Log) {
-	r := &replica{Archiver: a, log: log, hurry: tasks.NewSignal(), turn: make(chan struct{}, 1)}
-	a.replicas.Store(log.Group(), r)
-	defer a.replicas.CompareAndDelete(log.Group(), r)
+// followLog works for one replica until ctx ends.
+func (d *destination) followLog(ctx context.Context, log source.Log) {
+	r := &replica{destination: d, log: log, hurry: tasks.NewSignal(), turn: make(chan struct{}, 1)}
+	d.replicas.Store(log.Group(), r)
+	defer d.replicas.CompareAndDelete(log.Group(), r)
 	for ctx.Err() == nil {
 		term, leads := log.Leads()
 		if leads {
@@ -57,7 +57,7 @@ func (a *Archiver) Follow(ctx context.Context, log source.Log) {
 			r.follow(ctx)
 		}
 		pause := followPeriod
-		if a.cluster.Leader(log.Group()) == a.cfg.Node {
+		if d.cluster.Leader(log.Group()) == d.cfg.Node {
 			pause = pollPause // it is about to lead
 		}
 		tasks.Pause(ctx, pollPause) // the term of a closed replica is always over

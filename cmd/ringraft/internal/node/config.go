@@ -106,7 +106,7 @@ func readArchiveFlags(f *console.Flags, cfg *server.Config) {
 	cfg.ArchiveMaxBytes = f.Size("archive-max-bytes")
 	cfg.ArchiveRecipient = console.SplitList(f.CLI.String("archive-recipient"))
 	cfg.AwaitRestore = f.CLI.Bool("await-restore") || f.CLI.Bool("archive-restore")
-	if f.CLI.Bool("archive-restore") && cfg.Archive == "" {
+	if f.CLI.Bool("archive-restore") && (cfg.Archive == "" || cfg.Archive == placement.NoArchive) {
 		f.Reject(console.Usagef("--archive-restore needs --archive"))
 	}
 }

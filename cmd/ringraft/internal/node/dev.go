@@ -20,6 +20,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/placement"
 )
 
 const devArchiveBytes = "1GiB"
@@ -145,6 +146,8 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 		}
 		if cmd.CLI.Bool("with-archive") {
 			n.args = append(n.args, "--archive", filepath.Join(cluster.data, "archive"), "--archive-max-bytes", devArchiveBytes)
+		} else if _, err := os.Stat(filepath.Join(cluster.data, "archive")); err == nil { // an earlier run has turned it on
+			n.args = append(n.args, "--archive", placement.NoArchive)
 		}
 		if kind != "" {
 			n.args = append(n.args, "--log", string(kind))

@@ -66,6 +66,7 @@ func (r *firstRestore) run(ctx context.Context) {
 
 // awaitTurn returns false if the cluster no longer waits, or if ctx ends.
 func (r *firstRestore) awaitTurn(ctx context.Context) bool {
+	told := false
 	for tasks.Pause(ctx, restoreLook) {
 		m := r.node.Map()
 		if m.Epoch == 0 {
@@ -73,6 +74,10 @@ func (r *firstRestore) awaitTurn(ctx context.Context) bool {
 		}
 		if !m.Archive.AwaitsRestore {
 			return false
+		}
+		if first := m.Nodes[0].ID; first != r.cfg.ID && !told {
+			r.log.Info("the first node restores from the archive, if it has --archive-restore too; clients wait", "peer", first)
+			told = true
 		}
 		hasAddresses := true
 		for _, n := range m.Nodes {

@@ -238,7 +238,7 @@ func takeBase(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		return fmt.Errorf("asking for a base: %w", err)
 	}
 	if asked == 0 {
-		return fmt.Errorf("the cluster has no archive; start its nodes with --archive: %w", client.ErrConditionNotMet)
+		return fmt.Errorf("the cluster has no archive; turn it on with ringraft cluster config set archive: %w", client.ErrConditionNotMet)
 	}
 	groups, err := awaitBases(ctx, cmd.Client, asked)
 	if err == nil {

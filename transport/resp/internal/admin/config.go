@@ -146,6 +146,10 @@ func configGet(c *Client, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
+// errProtectedArchive is how Redis refuses dir. Programs often have an administrator's password, and a forged request of theirs must not
+// choose where the nodes send all data.
+const errProtectedArchive = wire.Error("ERR CONFIG SET failed (possibly related to argument 'archive') - can't set protected config; use ringraft cluster config set")
+
 // configSet changes settings of this node and of the cluster, one by one.
 func configSet(c *Client, q command.Request, r *wire.Reply) error {
 	args := q.Args[1:]
@@ -155,6 +159,9 @@ func configSet(c *Client, q command.Request, r *wire.Reply) error {
 	own, shared := c.Server.ownSettings(), c.Server.clusterSettings()
 	for i := 0; i < len(args); i += 2 {
 		name := strings.ToLower(string(args[i]))
+		if name == placement.ArchiveSetting {
+			return errProtectedArchive
+		}
 		if _, known := shared[name]; known {
 			continue
 		}

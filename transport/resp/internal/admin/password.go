@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -69,7 +70,7 @@ func (c *Client) logInAsDefault(ctx context.Context) error {
 	return c.Session.LogIn(users.Recognized(users.Anybody(), func() string { return session.DefaultUser }))
 }
 
-// redactedArgs returns the arguments of a command without the passwords of CONFIG SET, even if that is malformed or refused.
+// redactedArgs returns the arguments of a command without the secrets of CONFIG SET, even if that is malformed or refused.
 func redactedArgs(q *command.Request) [][]byte {
 	if q.Name != "config" {
 		return q.Args
@@ -77,7 +78,7 @@ func redactedArgs(q *command.Request) [][]byte {
 	args := slices.Clone(q.Args)
 	for i := 1; i < len(args); i++ {
 		name := strings.ToLower(wire.Excerpt(q.Args[i-1]))
-		if strings.HasSuffix(name, "pass") || name == "masterauth" {
+		if strings.HasSuffix(name, "pass") || name == "masterauth" || name == placement.ArchiveSetting || name == placement.ArchiveRecipientSetting {
 			args[i] = []byte("(redacted)")
 		}
 	}
