@@ -3,6 +3,7 @@ package redisserver
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -79,7 +80,12 @@ func TestAFullCacheEvictsWhileItLoads(t *testing.T) {
 		commands = append(commands, fmt.Sprint("SET key", i, " ", strings.Repeat("x", 100_000)))
 	}
 	s.write("appendonly.aof", appendOnlyFile(commands...))
-	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-lfu").ready().prints("some were evicted").prints(`(RINGRAFT_MEMORY)" keys=2`)
+	s.start("--appendonly yes --maxmemory 1mb --maxmemory-policy allkeys-lfu").ready().prints("some were evicted").prints(`(RINGRAFT_MEMORY)" keys=2`).prints(`2 keys were evicted: \"key`)
+	listed := regexp.MustCompile(`"key":"(\w+)"`).FindAllStringSubmatch(s.read("ringraft-data/evicted-keys.jsonl"), -1)
+	if len(listed) != 2 {
+		t.Fatalf("the list has %v, want 2 keys", listed)
+	}
+	s.expect("EXISTS " + listed[0][1] + " " + listed[1][1] + " => (0)")
 	s.expect("DBSIZE => (10)", "CONFIG GET maxmemory => 1048576", "CONFIG GET maxmemory-policy => allkeys-lfu")
 }
 

@@ -104,15 +104,12 @@ func (l *loader) load(ctx context.Context, node startup.Node, evict func(context
 	if err != nil {
 		return err
 	}
-	counts, err := l.importFiles(ctx, cluster, evict)
+	counts, err := l.importListingEvictions(ctx, cluster, evict)
 	if err != nil {
 		return withMemoryAdvice(err)
 	}
 	l.cfg.Logger.Info("Redis's data is loaded", "keys", counts.Keys, "expired", counts.Expired, "commands", counts.Commands)
-	if counts.Evicted > 0 {
-		l.cfg.Logger.Warn("not all keys fit, so some were evicted; to keep them all, raise maxmemory or the process's memory (RINGRAFT_MEMORY)",
-			"keys", counts.Evicted)
-	}
+	l.warnOfEvictions(counts.Evicted)
 	l.state.Loaded = l.state.Loading
 	l.state.Loading = ""
 	return l.state.save()

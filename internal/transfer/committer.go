@@ -5,19 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"time"
 
-	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/keylist"
-	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
-)
-
-const (
-	retryPause = 250 * time.Millisecond
-	// A transaction of over 2 * batchBytes gets largeTimeout, and timePerMiB.
-	largeTimeout = 30 * time.Second
-	timePerMiB   = 500 * time.Millisecond
 )
 
 // ErrFenced means that a condition of [LoaderConfig.Fences] has failed.
@@ -38,12 +28,11 @@ func (e *RefusalError) Unwrap() error { return e.Err }
 
 // committer commits the batches of one lane, one after the other.
 type committer struct {
-	cluster  Cluster
-	patience time.Duration
-	fence    []op.Compare
-	evicts   bool
-	done     func(tag int64, err error)
-	broken   map[string]error // the keys of which a part was refused, and more parts follow
+	sender sender
+	fence  []op.Compare
+	evicts bool
+	done   func(tag int64, err error)
+	broken map[string]error // the keys of which a part was refused, and more parts follow
 }
 
 // commit stores a batch in one transaction. It halves a refused batch until that is accepted, or one write is to blame.
@@ -57,7 +46,7 @@ func (c *committer) commit(ctx context.Context, batch []write) error {
 	if mayBeEvicted {
 		txn.Compares = []op.Compare{{Key: first.name, Cond: op.Cond{Kind: op.CondPresent}}}
 	}
-	err := c.store(ctx, txn, timeoutOf(batch))
+	err := c.store(ctx, txn, bytesOf(batch))
 	switch {
 	case mayBeEvicted && errors.Is(err, ErrFenced): // the cluster has counted the key as evicted
 		return c.skipFirst(ctx, batch, nil)
@@ -87,8 +76,8 @@ func (c *committer) skipFirst(ctx context.Context, batch []write, refusal error)
 }
 
 // store commits a transaction. An image spares the lock of a Redis client, so such a key is deleted, and written once more.
-func (c *committer) store(ctx context.Context, txn op.Txn, timeout time.Duration) error {
-	locked, err := c.transact(ctx, txn, timeout)
+func (c *committer) store(ctx context.Context, txn op.Txn, bytes int) error {
+	locked, err := c.transact(ctx, txn, bytes)
 	if err != nil || len(locked) == 0 {
 		return err
 	}
@@ -100,7 +89,7 @@ func (c *committer) store(ctx context.Context, txn op.Txn, timeout time.Duration
 	if _, err := c.transact(ctx, op.Txn{Compares: c.fence, Then: deletions}, 0); err != nil {
 		return err
 	}
-	_, err = c.transact(ctx, op.Txn{Compares: c.fence, Then: images}, timeout) // a lock that it meets now is a later write
+	_, err = c.transact(ctx, op.Txn{Compares: c.fence, Then: images}, bytes) // a lock that it meets now is a later write
 	return err
 }
 
@@ -167,65 +156,26 @@ func withoutPosition(err error) error {
 	return &plain
 }
 
-// transact repeats a transaction until it is done or refused, or patience has passed. While the last attempt may still happen, it only
-// asks for its outcome. Otherwise that could happen after later writes. It returns the positions of the images that have met a lock.
-func (c *committer) transact(ctx context.Context, txn op.Txn, timeout time.Duration) (locked []int, err error) {
-	begun := time.Now()
-	locked, err = c.try(ctx, txn, timeout)
-	for isTemporary(err) && time.Since(begun) < c.patience && tasks.Pause(ctx, retryPause) {
-		unknown, isUnknown := errors.AsType[*client.UnknownOutcomeError](err)
-		if isUnknown && !errors.Is(err, client.ErrSessionEnded) {
-			locked, err = c.resolve(ctx, txn, unknown)
-		} else {
-			locked, err = c.try(ctx, txn, timeout)
-		}
-	}
-	return locked, err
-}
-
-func isTemporary(err error) bool {
-	return errors.Is(err, op.ErrUnavailable) || errors.Is(err, op.ErrUnknownOutcome) || errors.Is(err, op.ErrLocked)
-}
-
-// timeoutOf returns 0 if the client's timeout is enough.
-func timeoutOf(batch []write) time.Duration {
-	size := 0
-	for i := range batch {
-		size += batch[i].bytes
-	}
-	if size <= 2*batchBytes {
-		return 0
-	}
-	return largeTimeout + time.Duration(size>>20)*timePerMiB
-}
-
-func (c *committer) try(ctx context.Context, txn op.Txn, timeout time.Duration) ([]int, error) {
-	if timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, timeout)
-		defer cancel()
-	}
-	res, err := c.cluster.Ask(ctx, txn, client.Local)
-	if err == nil && res.Unmet {
+// transact returns the positions of the images that have met a lock.
+func (c *committer) transact(ctx context.Context, txn op.Txn, bytes int) (locked []int, err error) {
+	res, err := c.sender.send(ctx, txn, bytes)
+	switch {
+	case err != nil:
+		return nil, err
+	case res.Unmet:
 		return nil, ErrFenced
 	}
-	return lockedImages(txn, len(res.Results), func(i int) int64 { return res.Results[i].Number }), err
-}
-
-func (c *committer) resolve(ctx context.Context, txn op.Txn, unknown *client.UnknownOutcomeError) ([]int, error) {
-	outcome, err := c.cluster.Resolve(ctx, unknown.Ticket)
-	if err == nil && !outcome.Txn.Met {
-		return nil, ErrFenced
-	}
-	results := outcome.Txn.Results
-	return lockedImages(txn, len(results), func(i int) int64 { return results[i].Number }), err
-}
-
-func lockedImages(txn op.Txn, results int, numberOf func(i int) int64) (locked []int) {
-	for i := range results {
-		if numberOf(i) == op.ReplaceLocked && txn.Then[i].Code() == op.CodeReplace {
+	for i := range res.Results {
+		if res.Results[i].Number == op.ReplaceLocked && txn.Then[i].Code() == op.CodeReplace {
 			locked = append(locked, i)
 		}
 	}
-	return locked
+	return locked, nil
+}
+
+func bytesOf(batch []write) (bytes int) {
+	for i := range batch {
+		bytes += batch[i].bytes
+	}
+	return bytes
 }

@@ -2,8 +2,8 @@
 //
 //	source → keys → one check (limits, room, quotas) → one loader → cluster
 //
-// A [Key] is the unit. [Check] knows the limits, and [Demand] the room. The [Loader] stores keys, and [Evictions] counts what that
-// displaces. On the way out, a [Slot] or a [Collection] gives the keys back. The folders below have the formats and the tools.
+// A [Key] is the unit. [Check] knows the limits, and [Demand] the room. The [Loader] stores keys, and [Evictions] counts and names
+// what that displaces. On the way out, a [Slot] or a [Collection] gives the keys back. The folders below have the formats and the tools.
 //
 // Invariants:
 //

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,18 +9,26 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
-// Evictions counts the keys that full groups drop during a load, which no reply shows. Those that other clients displace count too.
-// Any goroutine may use it.
+// lastLookTimeout bounds the look after a failure.
+const lastLookTimeout = 5 * time.Second
+
+// Evictions counts and names the keys that full groups drop during a load, which no reply shows. Those that other clients displace
+// count too. The nodes' status has the counts, and the groups' feeds have the names (evictionfeed.go). Any goroutine may use it.
 type Evictions struct {
+	placed placement.Map
 	status func(context.Context) ([]op.NodeStatus, error)
+	names  *evictedNames
 
 	mu      sync.Mutex // is held during a look
 	before  map[replica]uint64
 	evicted map[uint64]int64 // by group
 	looked  time.Time
+	unread  error // why the last look has not got all names
 }
 
 type replica struct {
@@ -28,11 +37,17 @@ type replica struct {
 }
 
 // WatchEvictions begins with a status of all nodes. status returns later ones.
-func WatchEvictions(nodes []op.NodeStatus, status func(context.Context) ([]op.NodeStatus, error)) *Evictions {
-	e := &Evictions{status: status, before: map[replica]uint64{}, evicted: map[uint64]int64{}}
+func WatchEvictions(c Cluster, placed placement.Map, nodes []op.NodeStatus, status func(context.Context) ([]op.NodeStatus, error)) *Evictions {
+	e := &Evictions{
+		placed: placed, status: status, names: newEvictedNames(c, placed, nodes),
+		before: map[replica]uint64{}, evicted: map[uint64]int64{},
+	}
 	e.noteLocked(nodes)
 	return e
 }
+
+// ListIn adds all further names to a file, which may be nil.
+func (e *Evictions) ListIn(file *KeyFile) { e.names.setFile(file) }
 
 func (e *Evictions) noteLocked(nodes []op.NodeStatus) {
 	for _, n := range nodes {
@@ -45,7 +60,26 @@ func (e *Evictions) noteLocked(nodes []op.NodeStatus) {
 			case r.Evicted > before: // a node that restarts counts anew
 				e.evicted[r.Group] = max(e.evicted[r.Group], int64(r.Evicted-before))
 			}
+			if r.Evicted > 0 && e.names.feeds[r.Group] == nil {
+				e.names.noteGap(errNewGroup)
+			}
 		}
+	}
+}
+
+// collect takes the names that a batch has evicted in a group, before later batches displace them from its feed.
+func (e *Evictions) collect(ctx context.Context, group uint64) {
+	_ = e.names.read(ctx, group, client.Session) // Count reads again
+}
+
+// collectFor is collect for the groups of a prepared batch.
+func (e *Evictions) collectFor(ctx context.Context, ops []op.Op) {
+	groups := map[uint64]bool{}
+	for _, o := range ops {
+		groups[e.placed.GroupOf(e.placed.SlotOf(o.(op.Replace).Key))] = true
+	}
+	for group := range groups {
+		e.collect(ctx, group)
 	}
 }
 
@@ -54,27 +88,63 @@ func (e *Evictions) Count(ctx context.Context, maxAge time.Duration) (*Evicted, 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if time.Since(e.looked) >= maxAge {
-		nodes, err := e.status(ctx)
-		if err != nil {
+		if err := e.lookLocked(ctx); err != nil {
 			return nil, err
 		}
-		e.looked = time.Now()
-		e.noteLocked(nodes)
 	}
-	if len(e.evicted) == 0 {
-		return nil, nil
-	}
-	found := &Evicted{Groups: slices.Sorted(maps.Keys(e.evicted))}
-	for _, keys := range e.evicted {
-		found.Keys += keys
-	}
-	return found, nil
+	return e.resultLocked(), nil
 }
 
-// Evicted says how many keys were evicted, and where. As an error, it matches [ErrTooSmall].
+// CountAfterFailure is Count for a load that has failed, or whose ctx has ended. If the nodes do not answer, it returns what is known.
+func (e *Evictions) CountAfterFailure(ctx context.Context) *Evicted {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastLookTimeout)
+	defer cancel()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.lookLocked(ctx); err != nil {
+		e.unread = fmt.Errorf("the last look has failed: %w", err)
+	}
+	return e.resultLocked()
+}
+
+func (e *Evictions) lookLocked(ctx context.Context) error {
+	nodes, err := e.status(ctx)
+	if err != nil {
+		return err
+	}
+	e.looked = time.Now()
+	e.noteLocked(nodes)
+	e.unread = nil
+	for _, group := range slices.Sorted(maps.Keys(e.evicted)) {
+		e.unread = cmp.Or(e.unread, e.names.read(ctx, group, client.Linearizable))
+	}
+	return nil
+}
+
+func (e *Evictions) resultLocked() *Evicted {
+	names, gap := e.names.result()
+	if len(e.evicted) == 0 && names.Count == 0 {
+		return nil
+	}
+	found := &Evicted{Keys: names.Count, Groups: slices.Sorted(maps.Keys(e.evicted)), Names: names, Gap: cmp.Or(gap, e.unread)}
+	if found.Gap == nil && names.Count > 0 {
+		return found // the status also counts records that are no keys, such as media types
+	}
+	var records int64
+	for _, count := range e.evicted {
+		records += count
+	}
+	found.Keys = max(found.Keys, records)
+	return found
+}
+
+// Evicted says which keys were evicted, and where. As an error, it matches [ErrTooSmall]. The text of that has no names, because a
+// journal stores it for other users.
 type Evicted struct {
 	Keys   int64
 	Groups []uint64
+	Names  Names
+	Gap    error // why Names lacks some keys, or nil
 }
 
 func (e *Evicted) Error() string {
@@ -85,3 +155,38 @@ func (e *Evicted) Error() string {
 }
 
 func (e *Evicted) Is(target error) bool { return target == ErrTooSmall }
+
+// Describe names the first keys, and says if the names are incomplete.
+func (e *Evicted) Describe() string {
+	switch {
+	case e.Names.Count == 0 && e.Gap == nil:
+		return fmt.Sprintf("%d records were evicted that are no keys, such as media types or events of outboxes", e.Keys)
+	case e.Names.Count == 0:
+		return fmt.Sprintf("%d keys were evicted. Their names are missing: %v", e.Keys, e.Gap)
+	case e.Gap != nil:
+		return fmt.Sprintf("%d keys were evicted: %v. Only %d names are known: %v", e.Keys, e.Names, e.Names.Count, e.Gap)
+	}
+	return fmt.Sprintf("%d keys were evicted: %v", e.Keys, e.Names)
+}
+
+// EvictedDocument has the fields of a command's JSON output that tell of evictions.
+type EvictedDocument struct {
+	Evicted int64         `json:"evicted,omitempty"`
+	Keys    []KeyDocument `json:"evicted_keys,omitempty"`          // the first few
+	Gap     string        `json:"evicted_names_missing,omitempty"` // the reason
+}
+
+// Document returns no fields if e is nil.
+func (e *Evicted) Document() (doc EvictedDocument) {
+	if e == nil {
+		return doc
+	}
+	doc.Evicted = e.Keys
+	for _, key := range e.Names.First {
+		doc.Keys = append(doc.Keys, newKeyDocument(key))
+	}
+	if e.Gap != nil {
+		doc.Gap = e.Gap.Error()
+	}
+	return doc
+}

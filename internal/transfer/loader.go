@@ -12,7 +12,8 @@ import (
 )
 
 // The loader sorts writes into lanes. A lane has a part of one group's slots, so its batches need no two-phase commit. It has one batch
-// that grows, and at most one on its way, so the writes to a key keep their order.
+// that grows, and at most one on its way, so the writes to a key keep their order. Batches that the caller has put together need no
+// lane (prepared.go). All writes go through one sender (sender.go).
 
 const (
 	// A batch is full with batchWrites or batchBytes.
@@ -42,8 +43,9 @@ type LoaderConfig struct {
 	Images bool
 	// Fences has a condition for the batches of each group. If it fails, the error is [ErrFenced].
 	Fences map[uint64]op.Compare
-	// Evicts says that the cluster may evict keys meanwhile. A key that has lost its first parts then gets no others. It excludes Fences.
-	Evicts bool
+	// Evictions is set if the cluster may evict keys meanwhile. It gets their names after each batch. A key that has lost its first
+	// parts gets no others. It excludes Fences.
+	Evictions *Evictions
 	// Done gets the outcome of each Add, from any goroutine: nil, or a [RefusalError]. Without it, a refusal ends the load.
 	Done func(tag int64, err error)
 }
@@ -67,11 +69,13 @@ func WallClock(nodes []op.NodeStatus) func() int64 {
 
 // Loader stores keys in batches. Only one goroutine may use it. After an error, it must be closed.
 type Loader struct {
-	placed  placement.Map
-	encoder encoder
-	lanes   map[Lane]*lane
-	writes  int // of a full batch
-	bytes   int // in all lanes
+	placed    placement.Map
+	encoder   encoder
+	sender    sender
+	evictions *Evictions // may be nil
+	lanes     map[Lane]*lane
+	writes    int // of a full batch
+	bytes     int // in all lanes
 }
 
 // Lane names a part of a group's keys.
@@ -92,6 +96,7 @@ func LaneOf(placed *placement.Map, key []byte) Lane {
 }
 
 type lane struct {
+	group       uint64
 	committer   committer
 	batch       []write
 	bytes, sent int
@@ -100,7 +105,8 @@ type lane struct {
 
 // NewLoader returns a loader. Close it.
 func NewLoader(cfg LoaderConfig) *Loader {
-	l := &Loader{placed: cfg.Map, lanes: map[Lane]*lane{}, writes: batchWrites}
+	l := &Loader{placed: cfg.Map, lanes: map[Lane]*lane{}, writes: batchWrites, evictions: cfg.Evictions}
+	l.sender = sender{cluster: cfg.Cluster, patience: cfg.Patience}
 	if cfg.Map.FeatureLevel < op.LargeTransactions {
 		l.writes = op.MaxTxnOps / 4 // a write can name a key three times
 	}
@@ -115,12 +121,12 @@ func NewLoader(cfg LoaderConfig) *Loader {
 		l.encoder.wallNow = WallClock(nil)
 	}
 	for _, g := range cfg.Map.Groups {
-		c := committer{cluster: cfg.Cluster, patience: cfg.Patience, evicts: cfg.Evicts, done: cfg.Done}
+		c := committer{sender: l.sender, evicts: cfg.Evictions != nil, done: cfg.Done}
 		if fence, fenced := cfg.Fences[g.ID]; fenced {
 			c.fence = []op.Compare{fence}
 		}
 		for part := range lanesPerGroup(&cfg.Map) {
-			l.lanes[Lane{g.ID, part}] = &lane{committer: c}
+			l.lanes[Lane{g.ID, part}] = &lane{group: g.ID, committer: c}
 		}
 	}
 	return l
@@ -186,7 +192,13 @@ func (l *Loader) send(ctx context.Context, lane *lane) error {
 	lane.sent = lane.bytes
 	lane.bytes = 0
 	lane.outcome = outcome
-	go func() { outcome <- lane.committer.commit(ctx, batch) }()
+	go func() {
+		err := lane.committer.commit(ctx, batch)
+		if err == nil && l.evictions != nil {
+			l.evictions.collect(ctx, lane.group)
+		}
+		outcome <- err
+	}()
 	return nil
 }
 

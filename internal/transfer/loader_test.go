@@ -14,7 +14,6 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/placement"
 )
 
 func TestPiecesMakeUpTheString(t *testing.T) {
@@ -61,7 +60,7 @@ func TestNoPartFollowsARefusedOne(t *testing.T) {
 	outcomes := make([]error, 4)
 	l := NewLoader(LoaderConfig{
 		Cluster: cluster, Patience: time.Second,
-		Map: placement.Map{FeatureLevel: op.NewestFeatures, Groups: []placement.Group{{ID: 1}}, Slots: slices.Repeat([]uint64{1}, op.Slots)},
+		Map: oneGroup(),
 		Done: func(tag int64, err error) {
 			mu.Lock()
 			defer mu.Unlock()

@@ -191,7 +191,7 @@ func (w *redisWriter) checkEvictions(ctx context.Context) error {
 	before := w.to.info.number("evicted_keys")
 	now, err := parseInfo(w.to.do(ctx, 0, "INFO", "stats"))
 	if n := now.number("evicted_keys") - before; n > 0 {
-		return fmt.Errorf("the target is too small: it has evicted %d keys; raise its maxmemory, and run the command again", n)
+		return fmt.Errorf("the target is too small: it has evicted %d keys, which ringraft migrate verify names; raise its maxmemory, and run the command again", n)
 	}
 	return err
 }

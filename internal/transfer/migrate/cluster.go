@@ -52,7 +52,7 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 		c.fronts = []string{login.Address}
 	}
 	c.now = transfer.WallClock(nodes)
-	c.evictions = transfer.WatchEvictions(nodes, c.status)
+	c.evictions = transfer.WatchEvictions(cl, c.placed, nodes, c.status)
 	err = errors.New("no node has --resp")
 	for range c.fronts {
 		var conn redis.Conn
@@ -135,6 +135,14 @@ func (c *Cluster) status(ctx context.Context) (nodes []op.NodeStatus, err error)
 		return err
 	})
 	return nodes, err
+}
+
+// ListEvictionsIn adds the names of evicted keys to a file, which may be nil.
+func (c *Cluster) ListEvictionsIn(file *transfer.KeyFile) { c.evictions.ListIn(file) }
+
+// EvictedBeforeFailure returns the keys that were evicted since the cluster was opened, or nil.
+func (c *Cluster) EvictedBeforeFailure(ctx context.Context) *transfer.Evicted {
+	return c.evictions.CountAfterFailure(ctx)
 }
 
 // checkEvictions fails if a full group has dropped keys. It asks no node within pause after the last look.

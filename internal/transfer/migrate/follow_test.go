@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -171,4 +173,30 @@ func TestBackAsksBeforeItDeletesMostKeys(t *testing.T) {
 	mustSucceed(t, back.Run(ctx, c.open()))
 	target.want("2", "DBSIZE")
 	target.want("1", "FCALL", "ours", 0)
+}
+
+func TestAnEvictionEndsAMoveAndIsNamedOnlyToItsUser(t *testing.T) {
+	t.Parallel()
+	source := startRedis(t, "--maxmemory-policy", "allkeys-lru")
+	c := startCluster(t)
+	c.set("max-bytes", "1MiB")
+	value := strings.Repeat("x", 100_000)
+	source.do("SET", "{a}oldest", value)
+	wait := c.follow(Follow{From: source.whole()})
+	for i := range 12 {
+		source.do("SET", fmt.Sprint("{a}", i), value)
+	}
+	cluster := c.open()
+	var finishing sync.WaitGroup
+	t.Cleanup(finishing.Wait)
+	finishing.Go(func() { _ = Finish(t.Context(), cluster, false) }) // the follower's error has the cause
+	evicted, found := errors.AsType[*transfer.Evicted](wait())
+	if !found {
+		t.Fatalf("the move ends with %v, want an eviction", wait())
+	}
+	wantTexts(t, evicted.Describe(), `keys were evicted: "{a}oldest"`)
+	overview, err := Describe(t.Context(), cluster)
+	if err != nil || !strings.Contains(overview.Problem, "has evicted") || strings.Contains(overview.Problem, "oldest") {
+		t.Errorf("the status has %q, %v, want the eviction without its names", overview.Problem, err)
+	}
 }

@@ -44,7 +44,8 @@ type Imported struct {
 	Keys     int64 `json:"stored"`  // of the dump
 	Expired  int64 `json:"expired"` // keys of the dump that were past their deadline
 	Commands int64 `json:"commands"`
-	Evicted  int64 `json:"evicted,omitempty"` // by the cluster, meanwhile
+
+	Evicted *transfer.Evicted `json:"-"` // by the cluster, meanwhile; or nil
 }
 
 // importing is a run of an Import.
@@ -77,6 +78,9 @@ func (im Import) Run(ctx context.Context, c *Cluster) (Imported, error) {
 	err := run.run(ctx, c)
 	if err != nil && !run.begun && !im.rehearsing {
 		err = fmt.Errorf("nothing was stored: %w", err)
+	}
+	if err != nil && run.begun && !im.Disposable {
+		run.Evicted = c.EvictedBeforeFailure(ctx)
 	}
 	return run.Imported, err
 }
@@ -229,10 +233,12 @@ func (im *importing) countEvicted(ctx context.Context) error {
 	if evicted == nil {
 		return err
 	}
-	im.Evicted = evicted.Keys
 	stored, err := c.readProgress(ctx, journalName)
-	if err == nil && stored.Phase == "" { // the journal is among them
-		im.Evicted--
+	if err == nil && stored.Phase == "" && evicted.Keys > evicted.Names.Count { // the journal is counted, but never named
+		evicted.Keys--
+	}
+	if evicted.Keys > 0 {
+		im.Evicted = evicted
 	}
 	return err
 }

@@ -31,8 +31,9 @@ type loader struct {
 func (j *journal) newLoader(ctx context.Context) (*loader, error) {
 	c := j.cluster
 	cfg := transfer.LoaderConfig{Cluster: c.client, Map: c.placed, Patience: patience, WallNow: c.now, Images: transfer.TakesImages(ctx, c.client)}
-	cfg.Evicts = c.evicts
-	if !c.evicts { // a fence could be evicted
+	if c.evicts { // a fence could be evicted
+		cfg.Evictions = c.evictions
+	} else {
 		var err error
 		cfg.Fences, err = c.claimLanes(ctx, j.name)
 		if err != nil {

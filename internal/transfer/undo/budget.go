@@ -102,7 +102,7 @@ func (b *budget) readUsage(ctx context.Context, c *client.Client) (used transfer
 			continue
 		}
 		nothing := op.AttachedKey(0, op.PieceKind, nil) // a prefix of no client's key
-		res, err := ask(ctx, c, op.Scan{Prefix: nothing, Cursor: op.ScanCursor(uint16(slot), nil), Last: uint16(slot), Limit: 1, Summaries: true}, 0)
+		res, err := ask(ctx, c, op.Scan{Prefix: nothing, Cursor: op.ScanCursor(uint16(slot), nil), Last: uint16(slot), Limit: 1, Summaries: true})
 		if err != nil {
 			return nil, nil, err
 		}

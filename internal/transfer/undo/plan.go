@@ -4,7 +4,7 @@
 //  2. The planner compares these with the past, slot by slot (planner.go). It spares locks (locks.go), and fills the report (report.go).
 //  3. The schedule sorts the differences into phases and batches (schedule.go).
 //  4. The budget checks that the groups and quotas have room (budget.go).
-//  5. The writer sends one phase after the other (writer.go).
+//  5. The shared loader commits one phase after the other (apply.go).
 //
 // Summaries and batches wait in a temporary file (spool.go).
 package undo
@@ -16,8 +16,10 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/headroom"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 // Past visits the records of each group by slot, as raftfsm.Read does. It must fail unless it has visited all groups, because an
@@ -44,8 +46,14 @@ func (c Counts) Changes() int64 { return c.Restored + c.Reverted + c.Deleted }
 type Plan struct {
 	Report
 
-	client   *client.Client
-	schedule *schedule
+	// Evicted is set by Apply if Scope.MayEvict has let the cluster evict keys.
+	Evicted *transfer.Evicted
+
+	client      *client.Client
+	placed      placement.Map
+	mayEvict    bool
+	evictedKeys *transfer.KeyFile
+	schedule    *schedule
 }
 
 // Options are those of [NewPlan]. Each field may be zero.
@@ -53,9 +61,10 @@ type Options struct {
 	// Progress gets the number of keys that were read since its last call, live ones and then past ones. Its calls do not overlap.
 	Progress func(keys int)
 	// Releases is called at most once, within the past's visit. Without it, no key comes back that may be a lock.
-	Releases Releases
-	Guard    *headroom.Guard
-	List     bool // keep all keys, for [Report.Entries]
+	Releases    Releases
+	Guard       *headroom.Guard
+	List        bool              // keep all keys, for [Report.Entries]
+	EvictedKeys *transfer.KeyFile // gets the keys that [Plan.Apply] evicts
 }
 
 // NewPlan compares the cluster with its past at the time at, in ms since the Unix epoch. It calls past once, and changes nothing.
@@ -76,6 +85,8 @@ func NewPlan(ctx context.Context, c *client.Client, scope Scope, past Past, at i
 	if err != nil {
 		return nil, err
 	}
+	plan.placed = placed
+	plan.mayEvict = scope.MayEvict
 	p := planner{
 		plan: plan, scope: scope, placed: placed, at: at, budget: newBudget(placed, scope.MayEvict),
 		progress: orSilent(options.Progress), guard: options.Guard, released: releasedKeys{source: options.Releases, scope: scope},
@@ -92,7 +103,7 @@ func emptyPlan(c *client.Client, options *Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan := &Plan{client: c, schedule: newSchedule(file)}
+	plan := &Plan{client: c, schedule: newSchedule(file), evictedKeys: options.EvictedKeys}
 	if options.List {
 		plan.listing, err = newSpool(options.Guard)
 	}
@@ -100,22 +111,6 @@ func emptyPlan(c *client.Client, options *Options) (*Plan, error) {
 		return nil, errors.Join(err, file.close())
 	}
 	return plan, nil
-}
-
-// Apply writes the changes, and returns what it has done, also with an error. If the error matches [client.ErrUnknownOutcome], Unknown
-// counts the keys in doubt. After any error, a new plan has the remaining changes.
-//
-// progress may be nil. It gets the number of keys that were written since its last call. These add up to [Counts.Changes] of the plan.
-// Its calls do not overlap.
-func (p *Plan) Apply(ctx context.Context, progress func(keys int)) (Counts, error) {
-	w := writer{client: p.client, spool: p.schedule.spool, progress: orSilent(progress)}
-	w.counts = Counts{Unchanged: p.Unchanged, Expired: p.Expired, Kept: p.Kept, Locks: p.Locks, Native: p.Native}
-	for _, batches := range p.schedule.phases {
-		if err := w.writeAll(ctx, batches); err != nil {
-			return w.counts, fmt.Errorf("the undo stopped after %d of %d keys; repeat it to finish: %w", w.counts.Changes(), p.Changes(), err)
-		}
-	}
-	return w.counts, nil
 }
 
 // Close frees the temporary files. It may be called again.

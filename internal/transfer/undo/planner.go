@@ -73,7 +73,7 @@ func (p *planner) finish() error {
 		}
 	}
 	p.guard.Shrink() // the node grows with the keys that come back
-	return p.guard.Reserve(copiesOfBatch * p.plan.schedule.largestBatches(batchesInFlight))
+	return p.guard.Reserve(copiesOfBatch * p.plan.schedule.largestBatches(transfer.PreparedInFlight))
 }
 
 // readClock takes the slowest clock of the nodes, so that none that is ahead costs a key. The groups check each deadline again.

@@ -2,11 +2,13 @@ package undo
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -173,6 +175,41 @@ func (s *schedule) finish() error {
 	}
 	s.families = nil
 	return s.spool.flush()
+}
+
+// prepared returns the batches of a phase for the loader. They stay in the spool until their turn.
+func (s *schedule) prepared(when phase) []transfer.Prepared {
+	all := make([]transfer.Prepared, len(s.phases[when]))
+	for i, b := range s.phases[when] {
+		all[i] = transfer.Prepared{Bytes: int(b.size()), Read: func() ([]op.Op, error) { return s.operations(b) }}
+		if b.large != nil {
+			all[i].Piece = func(number uint64) ([]byte, error) { return s.piece(b.parts[0], number) }
+		}
+	}
+	return all
+}
+
+func (s *schedule) operations(b batch) (ops []op.Op, err error) {
+	if b.large != nil {
+		return []op.Op{*b.large}, nil
+	}
+	for _, part := range b.parts {
+		encoded, err := s.spool.read(part)
+		if err != nil {
+			return nil, err
+		}
+		txn, err := op.Decode(encoded)
+		if err != nil {
+			return nil, fmt.Errorf("reading the plan: %w", err)
+		}
+		ops = append(ops, txn.(op.Txn).Then...)
+	}
+	return ops, nil
+}
+
+func (s *schedule) piece(image extent, number uint64) ([]byte, error) {
+	start := int64(number) * pieceBytes
+	return s.spool.read(extent{image.offset + start, min(pieceBytes, image.size-start)})
 }
 
 // largestBatches returns the bytes of the n largest batches. An uploaded image counts with one piece.

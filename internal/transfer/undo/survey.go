@@ -21,6 +21,13 @@ const (
 	slotsPerScan  = op.Slots / scansInFlight
 )
 
+// ask sends one read, which shows all acknowledged writes.
+func ask(ctx context.Context, c *client.Client, o op.Op) (op.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return c.Ask(ctx, o, client.Fresh)
+}
+
 // survey has the summaries of the live keys in a scope. It names them as the past does, and sorts them by the slots of these names.
 type survey struct {
 	client   *client.Client
@@ -56,7 +63,7 @@ func (s *survey) scan(ctx context.Context, part Scope, placed placement.Map, fir
 	o := op.Scan{Prefix: part.scanPrefix(), Cursor: op.ScanCursor(first, nil), Limit: op.MaxKeys, Summaries: true}
 	for {
 		o.Last = min(last, placed.Run(o.Slot(0)))
-		res, err := ask(ctx, s.client, o, 0)
+		res, err := ask(ctx, s.client, o)
 		if err != nil {
 			newer, mapErr := s.client.Map(ctx)
 			if mapErr != nil || newer.Run(o.Slot(0)) >= o.Last {

@@ -121,7 +121,7 @@ func TestUndoEvictsOnlyIfItMay(t *testing.T) {
 	fill("new:")
 	s.run("undo old: --to before-flush --yes").Check(t, console.ExitCondition, "", "--may-evict")
 	s.wantValues("old:0", "")
-	s.run("undo old: --to before-flush --yes --may-evict").Check(t, 0, "30 restored, 0 reverted, 0 deleted\n", "restore point")
+	s.run("undo old: --to before-flush --yes --may-evict").Check(t, 0, "30 restored, 0 reverted, 0 deleted\n", `keys were evicted: "oldest", "new:0", `)
 	s.wantValues("oldest", "")
 }
 

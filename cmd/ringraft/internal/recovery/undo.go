@@ -10,8 +10,8 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/headroom"
 	"github.com/ringraft/ringraft/internal/transfer/undo"
 	"github.com/ringraft/ringraft/op"
 )
@@ -26,7 +26,8 @@ If programs have created keys again, it names them, and says what each choice lo
 It needs an administrator. After an interruption, repeat it with the time that it has printed.
 --to before-undo takes the last undo back. Exit code 4: too little room, or too little memory here.
 JSON: {"to","before","restored","reverted","deleted","unchanged","expired","kept","locks","native",
-"conflicts","withheld"}. With --dry-run, "keys" lists the whole plan.
+"conflicts","withheld"}. With --dry-run, "keys" lists the whole plan. With --may-evict, "evicted"
+and "evicted_keys" count and name what the cluster has evicted.
 
 Examples:
   ringraft undo jobs: --to 14:02
@@ -43,6 +44,7 @@ Examples:
 			&cli.IntFlag{Name: "into-db", Usage: "put the old keys into the empty database `N`, and change no others", DefaultText: "their own"},
 			&cli.BoolFlag{Name: "with-locks", Usage: "also bring back absent keys that may be released locks"},
 			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cache evict by its policy to make room, also other keys"},
+			console.EvictedKeysFlag(),
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"},
 			console.KeyFlag(), archiveFlag(), fromClusterFlag(), identityFlag(), memoryFlag(),
@@ -104,6 +106,10 @@ func describeScope(s undo.Scope) string {
 }
 
 func runUndo(ctx context.Context, cmd *console.Invocation, args []string) error {
+	return cmd.WithEvictedKeys(func(evicted *transfer.KeyFile) error { return undoKeys(ctx, cmd, args, evicted) })
+}
+
+func undoKeys(ctx context.Context, cmd *console.Invocation, args []string, evicted *transfer.KeyFile) error {
 	scope := scopeOf(cmd, args)
 	free := memoryOf(cmd)
 	when := whenOf(cmd, "to")
@@ -116,7 +122,7 @@ func runUndo(ctx context.Context, cmd *console.Invocation, args []string) error 
 	free = free.orMeasured(ctx, cmd.Client)
 	guard := free.guard()
 	defer guard.Stop()
-	plan, to, err := planUndo(ctx, cmd, scope, when, guard)
+	plan, to, err := planUndo(ctx, cmd, scope, when, &undo.Options{Guard: guard, List: wantsWholePlan(cmd), EvictedKeys: evicted})
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", free.explain(err))
 	}
@@ -138,8 +144,8 @@ func runUndo(ctx context.Context, cmd *console.Invocation, args []string) error 
 
 func wantsWholePlan(cmd *console.Invocation) bool { return cmd.JSON && cmd.CLI.Bool("dry-run") }
 
-// planUndo also returns the time of the instant.
-func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, when archive.When, guard *headroom.Guard) (*undo.Plan, int64, error) {
+// planUndo completes options. It also returns the time of the instant.
+func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, when archive.When, options *undo.Options) (*undo.Plan, int64, error) {
 	lag := catchUp(ctx, cmd.Client)
 	if errors.Is(lag, client.ErrRefused) { // it needs the same right and feature level
 		return nil, 0, fmt.Errorf("undo is refused: %w", lag)
@@ -149,7 +155,7 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 		return nil, 0, err
 	}
 	defer a.Close()
-	a.Guard = guard
+	a.Guard = options.Guard
 	if err := tolerateLag(cmd, when, lag); err != nil {
 		return nil, 0, err
 	}
@@ -164,7 +170,6 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 	bar := a.showProgress()
 	defer bar.Close()
 	compared := 0
-	options := &undo.Options{Guard: guard, List: wantsWholePlan(cmd)}
 	options.Progress = func(keys int) {
 		compared += keys
 		bar.Describe(fmt.Sprintf("%d keys read; replaying", compared))
@@ -195,13 +200,16 @@ func applyUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, p
 	done, err := plan.Apply(ctx, func(keys int) { _ = bar.Add(keys) }) // it is only for display
 	_ = bar.Finish()
 	if err != nil {
+		cmd.ShowEvicted(plan.Evicted)
 		return fmt.Errorf("%d of %d keys are done; repeat the command with --to %s: %w", done.Changes(), plan.Changes(), formatTime(to), err)
 	}
+	cmd.NoteEvicted(plan.Evicted)
 	if lost := plan.Conflicts + done.Kept - plan.Kept; scope.MissingOnly && lost > 0 {
 		cmd.Note("ringraft: %d keys exist again, and did not get their old contents; --into-db can still bring these back", lost)
 	}
 	doc := newUndoDocument(to, plan)
 	doc.Before = before
 	doc.Counts = done
+	doc.EvictedDocument = plan.Evicted.Document()
 	return cmd.Show(doc, fmt.Sprintf("%d restored, %d reverted, %d deleted", done.Restored, done.Reverted, done.Deleted))
 }

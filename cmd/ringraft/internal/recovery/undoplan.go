@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/undo"
 	"github.com/ringraft/ringraft/op"
 )
@@ -98,6 +99,7 @@ type undoDocument struct {
 	undo.Counts
 	Conflicts int64 `json:"conflicts"`
 	Withheld  int64 `json:"withheld"`
+	transfer.EvictedDocument
 }
 
 func newUndoDocument(to int64, plan *undo.Plan) undoDocument {

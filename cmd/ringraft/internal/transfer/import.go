@@ -47,7 +47,8 @@ standard error, with its number and the reason. The import continues, and ends w
 code 1.
 
 A file that does not fit is refused first. Standard input is stored until a key is evicted.
-With --may-evict, the import continues instead, and counts the evicted keys.
+With --may-evict, the import continues instead. It counts the evicted keys, and names the
+first ten, in JSON as "evicted" and "evicted_keys". --evicted-keys lists all of them.
 
 The import ends by printing counts, even if it was interrupted. lines is the number of
 lines, from the start of the file, that are done. To continue, use --skip LINES. Some lines
@@ -64,19 +65,24 @@ Examples:
 			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
 			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored"},
 			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cluster evict keys, by its policy"},
+			console.EvictedKeysFlag(),
 			console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
 			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "ignore CSV columns that are not record fields"},
 		),
-		Action: con.Action(1, 1, importFile),
+		Action: con.Action(1, 1, runImport),
 	}
 }
 
-func importFile(ctx context.Context, cmd *console.Invocation, args []string) error {
+func runImport(ctx context.Context, cmd *console.Invocation, args []string) error {
+	return cmd.WithEvictedKeys(func(evicted *transfer.KeyFile) error { return importFile(ctx, cmd, args, evicted) })
+}
+
+func importFile(ctx context.Context, cmd *console.Invocation, args []string, evicted *transfer.KeyFile) error {
 	skip := cmd.CLI.Int64("skip")
 	if skip < 0 {
 		return console.Usagef("--skip is %d; it must be 0 or more", skip)
 	}
-	records := recordImport{cmd: cmd, skip: skip, kind: cmd.FileFormat(args[0]), encoding: cmd.Encoding(), layout: cmd.Layout()}
+	records := recordImport{cmd: cmd, skip: skip, kind: cmd.FileFormat(args[0]), encoding: cmd.Encoding(), layout: cmd.Layout(), evicted: evicted}
 	if cmd.UsageErr != nil {
 		return cmd.UsageErr
 	}
@@ -86,7 +92,7 @@ func importFile(ctx context.Context, cmd *console.Invocation, args []string) err
 	case err != nil:
 		return err
 	case paths[0] != args[0]:
-		return importRedis(ctx, cmd, migrate.Import{Paths: paths})
+		return importRedis(ctx, cmd, migrate.Import{Paths: paths}, evicted)
 	}
 	in, size, err := cmd.OpenInput(args[0])
 	if err != nil {
@@ -99,9 +105,9 @@ func importFile(ctx context.Context, cmd *console.Invocation, args []string) err
 	case err != nil:
 		return fmt.Errorf("interrupted; to continue, use --skip %d", skip)
 	case head != nil && size < 0:
-		return importRedis(ctx, cmd, migrate.Import{Stream: unread, Head: head})
+		return importRedis(ctx, cmd, migrate.Import{Stream: unread, Head: head}, evicted)
 	case head != nil:
-		return importRedis(ctx, cmd, migrate.Import{Paths: paths})
+		return importRedis(ctx, cmd, migrate.Import{Paths: paths}, evicted)
 	case (ending == ".rdb" || ending == ".gz") && !recordfile.BeginsAsJSON(unread):
 		return fmt.Errorf("%s is not a Redis dump; if it is compressed, unpack it first", console.Quoted(args[0]))
 	case cmd.CLI.Bool("replace"):
@@ -133,7 +139,7 @@ func peekRedis(file *bufio.Reader) []byte {
 	return nil
 }
 
-func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import) error {
+func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import, evicted *transfer.KeyFile) error {
 	im.Replace, im.Merge = cmd.CLI.Bool("replace"), cmd.CLI.Bool("merge")
 	switch {
 	case im.Replace && im.Merge:
@@ -148,6 +154,7 @@ func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import
 	if err != nil {
 		return err
 	}
+	cluster.ListEvictionsIn(evicted)
 	// The import makes much garbage and keeps little, so the default would collect all the time.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(min(importMemory, debug.SetMemoryLimit(-1))))
@@ -165,14 +172,24 @@ func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import
 	}
 	counts, err := im.Run(ctx, cluster)
 	_ = bar.Finish()
+	if err != nil {
+		cmd.ShowEvicted(counts.Evicted)
+	}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted; to continue, repeat the command")
 	case err != nil:
 		return withEvictionAdvice(err)
 	}
+	cmd.NoteEvicted(counts.Evicted)
+	doc := redisImportDocument{counts, counts.Evicted.Document()}
 	summary := fmt.Sprintf("%d keys stored, %d had expired, %d commands replayed", counts.Keys, counts.Expired, counts.Commands)
-	return cmd.Show(counts, summary+evictedSummary(counts.Evicted))
+	return cmd.Show(doc, summary+evictedSummary(doc.EvictedDocument.Evicted))
+}
+
+type redisImportDocument struct {
+	migrate.Imported
+	transfer.EvictedDocument
 }
 
 func evictedSummary(keys int64) string {

@@ -393,7 +393,7 @@ func TestImportEvictsNothingSilently(t *testing.T) {
 	if o := s.RunWith(t, string(lines), "import", "-"); o.Code != console.ExitFailed || !strings.Contains(o.Err, "has evicted") {
 		t.Errorf("standard input: exit code %d, %q; want a failure that counts the evicted keys", o.Code, o.Err)
 	}
-	var counts importCounts
+	var counts recordImportDocument
 	s.Run(t, "import", tooLarge, "--may-evict", "-o", "json").Parse(t, &counts)
 	if counts.Stored != 150 || counts.Evicted < 40 {
 		t.Errorf("with --may-evict: %+v; want 150 stored, and at least 40 evicted", counts)

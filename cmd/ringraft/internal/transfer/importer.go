@@ -30,10 +30,9 @@ const (
 
 // importCounts is what an import prints at its end.
 type importCounts struct {
-	Lines   int64 `json:"lines"`             // from the first of the file, without a gap, that are done
-	Stored  int64 `json:"stored"`            // records
-	Failed  int64 `json:"failed"`            // lines
-	Evicted int64 `json:"evicted,omitempty"` // keys, by the cluster
+	Lines  int64 `json:"lines"`  // from the first of the file, without a gap, that are done
+	Stored int64 `json:"stored"` // records
+	Failed int64 `json:"failed"` // lines
 }
 
 // importer passes the lines of a file to a loader, and knows which of them are done.

@@ -24,6 +24,7 @@ type recordImport struct {
 	kind     string
 	encoding string
 	layout   textfile.Layout
+	evicted  *transfer.KeyFile // may be nil
 }
 
 func (r *recordImport) entries(in io.Reader, note func(string)) iter.Seq2[recordfile.Entry, error] {
@@ -53,7 +54,8 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 		return fmt.Errorf("importing: %w", err)
 	}
 	wallNow := transfer.WallClock(nodes)
-	evictions := transfer.WatchEvictions(nodes, cl.Status)
+	evictions := transfer.WatchEvictions(cl, placed, nodes, cl.Status)
+	evictions.ListIn(r.evicted)
 	bar := r.cmd.NewProgress(size, "importing", true)
 	var noting sync.Mutex
 	note := func(text string) {
@@ -62,7 +64,10 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 		_ = bar.Clear() // a bar that cannot be drawn is no reason to stop
 		r.cmd.Note("%s", text)
 	}
-	cfg := transfer.LoaderConfig{Cluster: cl, Map: placed, WallNow: wallNow, Images: transfer.TakesImages(ctx, cl), Evicts: mayEvict}
+	cfg := transfer.LoaderConfig{Cluster: cl, Map: placed, WallNow: wallNow, Images: transfer.TakesImages(ctx, cl)}
+	if mayEvict {
+		cfg.Evictions = evictions
+	}
 	im := newImporter(cfg, r.skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
 	if !mayEvict {
 		im.watch = func(ctx context.Context) error {
@@ -72,18 +77,24 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 	}
 	failure := im.run(ctx, r.entries(io.TeeReader(in, bar), note))
 	_ = bar.Finish()
-	counts := im.counts()
-	evicted, err := evictions.Count(ctx, 0)
-	if evicted != nil {
-		counts.Evicted = evicted.Keys
+	var evicted *transfer.Evicted
+	if failure == nil {
+		evicted, err = evictions.Count(ctx, 0)
+		failure = console.Wrapf(err, "looking for evictions")
 	}
-	switch {
-	case failure == nil && err != nil:
-		failure = fmt.Errorf("looking for evictions: %w", err)
-	case evicted != nil && !mayEvict:
+	if failure != nil {
+		evicted = evictions.CountAfterFailure(ctx)
+	}
+	if evicted != nil && !mayEvict {
 		failure = refusalOf(evicted, placed)
 	}
-	return r.report(ctx, counts, failure)
+	r.cmd.NoteEvicted(evicted)
+	return r.report(ctx, recordImportDocument{im.counts(), evicted.Document()}, failure)
+}
+
+type recordImportDocument struct {
+	importCounts
+	transfer.EvictedDocument
 }
 
 // refusalOf returns nil if nothing was evicted.
@@ -131,7 +142,7 @@ func (r *recordImport) checkRoom(ctx context.Context, placed placement.Map, size
 	return inventory.CheckMerge(ctx, r.cmd.Client, source)
 }
 
-func (r *recordImport) report(ctx context.Context, counts importCounts, failure error) error {
+func (r *recordImport) report(ctx context.Context, counts recordImportDocument, failure error) error {
 	summary := fmt.Sprintf("%d lines done, %d records stored, %d lines failed", counts.Lines, counts.Stored, counts.Failed)
 	if err := r.cmd.Show(counts, summary+evictedSummary(counts.Evicted)); err != nil {
 		return err

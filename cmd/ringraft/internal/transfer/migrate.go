@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/migrate"
 )
 
@@ -121,6 +122,7 @@ Examples:
 			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster, and start over"},
 			&cli.BoolFlag{Name: "scan", Usage: "use SCAN, DUMP and notifications, even if PSYNC is allowed"},
 			&cli.StringFlag{Name: "psync", Usage: "`NAME` of the command PSYNC, if the provider has renamed it", Value: "PSYNC"},
+			console.EvictedKeysFlag(),
 		),
 		Action: con.Action(1, maxSources, migrateFollow),
 	}
@@ -138,7 +140,15 @@ func migrateFollow(ctx context.Context, cmd *console.Invocation, args []string) 
 	if err != nil {
 		return err
 	}
-	if err := follow.Run(ctx, cluster); err != nil && ctx.Err() != nil {
+	err = cmd.WithEvictedKeys(func(evicted *transfer.KeyFile) error {
+		cluster.ListEvictionsIn(evicted)
+		err := follow.Run(ctx, cluster)
+		if errors.As(err, new(*transfer.Evicted)) {
+			cmd.ShowEvicted(cluster.EvictedBeforeFailure(ctx))
+		}
+		return err
+	})
+	if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted; run the command again, without --replace, to resume. Keys do not expire in the cluster until ringraft migrate finish")
 	} else if err != nil {
 		return err

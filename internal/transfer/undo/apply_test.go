@@ -67,7 +67,7 @@ func TestBlockedClientsAndWatchersNotice(t *testing.T) {
 	if text(reply) != "[list job]" {
 		t.Errorf("BLPOP = %s, %v, want the job", text(reply), err)
 	}
-	events, _, err := c.client.WatchBatch(t.Context(), "list", 1, requestTimeout, client.WatchFrom(cursor))
+	events, _, err := c.client.WatchBatch(t.Context(), "list", 1, patience, client.WatchFrom(cursor))
 	if len(events) == 0 || events[0].Why != "set" {
 		t.Errorf("events = %v, %v, want a set", events, err)
 	}
