@@ -59,8 +59,8 @@ func (d *dumpFile) Write(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	d.cfg.Logger.Info("DB saved on disk", "file", d.path(), "keys", found.Keys) // tools wait for these words of Redis
-	if found.Native > 0 {
-		d.cfg.Logger.Warn("the dump lacks Ringraft's own locks, limits, queues and outboxes; ringraft snapshot save has them", "records", found.Native)
+	if note := found.NativeNote(); note != "" {
+		d.cfg.Logger.Warn(note, "file", d.path())
 	}
 	return nil
 }

@@ -63,9 +63,13 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 	c.session.Closing = true
 	c.replies.Add([]byte("$EOF:" + mark + "\r\n"))
 	export := backup.Export{Client: cluster, Saved: saved}
-	if _, err := export.WriteDump(c.ctx, rdb.NewWriter(rawReplies{c.replies}, rdb.Redis)); err != nil {
+	found, err := export.WriteDump(c.ctx, rdb.NewWriter(rawReplies{c.replies}, rdb.Redis))
+	if err != nil {
 		c.log.Warn("a dump for redis-cli is incomplete; try again", "err", err)
 		return nil
+	}
+	if note := found.NativeNote(); note != "" {
+		c.log.Warn("in a dump for redis-cli, " + note)
 	}
 	r.B = append(r.B, mark...)
 	return nil

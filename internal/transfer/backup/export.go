@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 
 	"github.com/ringraft/ringraft/client"
@@ -23,29 +24,41 @@ type Export struct {
 	Prefix string
 }
 
-// Exported counts what an export has found.
+// Exported counts and names what an export has found.
 type Exported struct {
 	Keys      int64
-	Libraries int64
-	Native    int64 // locks, queues and parts of outboxes, which are left out
+	Libraries transfer.Names
+	Native    transfer.Names // locks, queues and parts of outboxes, which are left out
 
 	// Only in a dump:
-	Expiring int64 // hashes whose fields have deadlines
-	Disputed int64 // streams, see [rdb.Part.Disputed]
+	Expiring transfer.Names // hashes whose fields have deadlines
+	Disputed transfer.Names // streams, see [rdb.Part.Disputed]
+}
+
+// NativeNote names the records that are left out, or is "".
+func (e Exported) NativeNote() string {
+	if e.Native.Count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d records of Ringraft's own locks, limits, queues and outboxes are left out; ringraft snapshot save has them: %v", e.Native.Count, e.Native)
 }
 
 // WriteDump writes the keys, and closes to. Without a prefix, it also writes the functions.
 func (e Export) WriteDump(ctx context.Context, to *rdb.Writer) (Exported, error) {
-	var expiring, disputed int64
+	var expiring, disputed transfer.Names
 	found, err := e.run(ctx, func(parts transfer.Source) error {
+		var key transfer.Key
 		outline, err := to.WriteParts(func(visit rdb.Visitor) error {
-			return parts(func(k transfer.Key) error { return visit(k.Part) })
+			return parts(func(k transfer.Key) error {
+				key = k
+				return visit(k.Part)
+			})
 		})
 		if outline.HasFieldDeadlines() {
-			expiring++
+			expiring.Add(key.Name())
 		}
 		if outline.Disputed() {
-			disputed++
+			disputed.Add(key.Name())
 		}
 		return err
 	})
@@ -141,8 +154,8 @@ func (e *exporter) attached(rec *op.Adopted) error {
 			return e.libraries(rec.Value)
 		}
 	case op.LockKind, op.LimitKind, op.QueueKind, op.OutboxKind:
-		if e.covers(rec.Key[len(op.AttachedKey(0, kind, nil)):]) {
-			e.found.Native++
+		if name := rec.Key[len(op.AttachedKey(0, kind, nil)):]; e.covers(name) {
+			e.found.Native.Add(name)
 		}
 	}
 	return nil
@@ -154,11 +167,18 @@ func (e *exporter) libraries(encoded []byte) error {
 		return err
 	}
 	for _, text := range texts {
-		e.found.Libraries++
+		e.found.Libraries.Add([]byte(libraryName(text)))
 		library := transfer.Key{Part: &rdb.Part{Type: rdb.Library, Value: []byte(text)}}
 		if err := e.take(func(visit func(transfer.Key) error) error { return visit(library) }); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// libraryName reads the first line of a stored library, such as #!lua name=math.
+func libraryName(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	_, name, _ := strings.Cut(line, "name=")
+	return strings.TrimSpace(name)
 }

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"maps"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -61,6 +63,16 @@ func (s *Stranded) addOutbox(name string, whole op.EventBacklog, byGroup map[str
 	for group, backlog := range byGroup {
 		outbox.handled[group] += whole.Events - backlog.Events
 	}
+}
+
+// Outboxes names the outboxes that have events.
+func (s *Stranded) Outboxes() (names transfer.Names) {
+	for _, name := range slices.Sorted(maps.Keys(s.outboxes)) {
+		if s.outboxes[name].events > 0 {
+			names.Add([]byte(name))
+		}
+	}
+	return names
 }
 
 // Undrained returns the outboxes with events that one of their consumer groups has not handled, or that nobody has read.

@@ -176,3 +176,18 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestTheStreamsThatLoseTheirProducersAreNamed(t *testing.T) {
+	file := []byte("REDIS0013")
+	for i := range 12 {
+		file = append(file, typeStreamProducers, 1, byte('a'+i))
+		file = append(file, make([]byte, 12)...) // no entries, ids, groups or settings
+		file = append(file, 1, 1, 'p', 0, 0, 0)  // a producer without ids, and two counts
+	}
+	file = append(append(file, 0xff), make([]byte, 8)...)
+	summary, err := Read(bufio.NewReader(bytes.NewReader(file)), func(*Part) error { return nil })
+	got := summary.Omitted
+	if err != nil || len(got) != 11 || !strings.HasSuffix(got[0], `in key "a" of database 0`) || !strings.HasSuffix(got[10], "in further keys") {
+		t.Errorf("got %q, %v, want ten names, and a note of the others", got, err)
+	}
+}

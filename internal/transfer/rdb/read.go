@@ -135,6 +135,16 @@ func (d *decoder) annotation(code byte) {
 	}
 }
 
+// omitOfKey names the key that is being read, if it is among the first.
+func (d *decoder) omitOfKey(what string) {
+	const namedKeys = 10
+	if len(d.Omitted) < namedKeys {
+		d.omit(fmt.Sprintf("%s, in key %.200q of database %d", what, d.part.Key, d.part.DB))
+	} else {
+		d.omit(what + ", in further keys")
+	}
+}
+
 func (d *decoder) omit(what string) {
 	if len(d.Omitted) < 100 && !slices.Contains(d.Omitted, what) {
 		d.Omitted = append(d.Omitted, what)

@@ -130,8 +130,11 @@ func (d *decoder) takePending(unowned map[ID]Pending) (own []Pending) {
 
 func (d *decoder) skipProducers() {
 	d.skipLengths(2) // settings
-	for range d.length() {
-		d.omit("the ids by which XADD IDMP recognizes repeats")
+	producers := d.length()
+	if producers > 0 {
+		d.omitOfKey("the ids by which XADD IDMP recognizes repeats")
+	}
+	for range producers {
 		d.string()
 		for range d.length() {
 			d.string()

@@ -28,6 +28,7 @@ func (p *Plan) Apply(ctx context.Context, progress func(keys int)) (Counts, erro
 		write = p.writeEvicting
 	}
 	err := write(ctx, transfer.LoaderConfig{Cluster: p.client, Map: p.placed, Patience: patience}, done)
+	p.Spared = done.spared
 	return done.counts, err
 }
 
@@ -71,6 +72,7 @@ type tally struct {
 
 	mu     sync.Mutex
 	counts Counts
+	spared transfer.Names
 	doubt  error // an unknown outcome
 }
 
@@ -96,8 +98,10 @@ func (t *tally) countLocked(o op.Replace, res *op.Result) {
 	switch {
 	case res.Number == op.ReplaceLocked:
 		t.counts.Locks++
+		t.spared.Add(o.Key)
 	case res.Number == op.ReplacePresent:
 		t.counts.Kept++
+		t.spared.Add(o.Key)
 	case res.Found && (removes || expired):
 		t.counts.Deleted++
 	case expired:

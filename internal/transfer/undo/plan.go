@@ -46,8 +46,9 @@ func (c Counts) Changes() int64 { return c.Restored + c.Reverted + c.Deleted }
 type Plan struct {
 	Report
 
-	// Evicted is set by Apply if Scope.MayEvict has let the cluster evict keys.
-	Evicted *transfer.Evicted
+	// Apply sets these two.
+	Spared  transfer.Names    // the keys that it has not written, since programs have created or locked them after the plan
+	Evicted *transfer.Evicted // nil unless Scope.MayEvict has let the cluster evict keys
 
 	client      *client.Client
 	placed      placement.Map

@@ -115,6 +115,9 @@ func TestLocksAreLeftAlone(t *testing.T) {
 	lock("doomed")
 	lock("late")
 	c.apply(plan, Counts{Locks: 5, Native: 1})
+	if spared := plan.Spared.String(); spared != `"doomed", "late"` || plan.NativeNames.String() != `"native"` {
+		t.Errorf("spared: %s, native: %v; want doomed and late, and the native lock", spared, plan.NativeNames)
+	}
 	c.expect("[<nil> token token token token]", "MGET", "released", "taken", "new", "late", "doomed")
 	if c.ask(op.Holder{Name: []byte("native")}).Found {
 		t.Error("the native lock is held again")

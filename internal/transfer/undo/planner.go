@@ -117,8 +117,12 @@ func (p *planner) countNative(records []op.Adopted) {
 		rec := &records[i]
 		kind := op.KindOf(rec.Key)
 		isNative := kind == op.LockKind || kind == op.LimitKind || kind == op.QueueKind
-		if isNative && !isOver(rec.Deadline, p.at) && p.scope.covers(rec.Key[len(op.AttachedKey(0, kind, nil)):]) {
+		if !isNative || isOver(rec.Deadline, p.at) {
+			continue
+		}
+		if name := rec.Key[len(op.AttachedKey(0, kind, nil)):]; p.scope.covers(name) {
 			p.plan.Native++
+			p.plan.NativeNames.Add(name)
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"io"
 	"iter"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/transfer"
 )
 
 // This file has what a plan tells of its keys.
@@ -56,6 +58,7 @@ type Report struct {
 	Samples         []Change // the first few of each action that writes
 	ConflictSamples []Entry  // the most important ones first
 	WithheldSamples []Change
+	NativeNames     transfer.Names
 
 	listing *spool // has all entries, or is nil
 }

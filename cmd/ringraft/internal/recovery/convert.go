@@ -58,7 +58,7 @@ func checkStranded(cmd *console.Invocation, s *backup.Stranded) (notes []string,
 		return nil, fmt.Errorf("%s: %w", strings.Join(problems, ". Also, "), client.ErrConditionNotMet)
 	}
 	if s.Events > 0 {
-		notes = append(notes, fmt.Sprintf("outboxes start empty: %d stored events are left out", s.Events))
+		notes = append(notes, fmt.Sprintf("outboxes start empty: %d stored events are left out, of %v", s.Events, s.Outboxes()))
 	}
 	if s.Answers > 0 {
 		notes = append(notes, fmt.Sprintf("%d HTTP idempotency keys are left out", s.Answers))

@@ -236,5 +236,5 @@ func TestConversionNamesWhatItCannotMove(t *testing.T) {
 	source.request("PUT", "key", http.Header{"Idempotency-Key": {"once"}})
 	file := source.save()
 	target.restore(console.ExitCondition, "1 HTTP idempotency keys", file, "--convert")
-	target.restore(0, "2 stored events are left out", file, "--convert", "--discard-idempotency-keys")
+	target.restore(0, `2 stored events are left out, of "orders"`, file, "--convert", "--discard-idempotency-keys")
 }

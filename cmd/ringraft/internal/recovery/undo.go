@@ -204,6 +204,9 @@ func applyUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, p
 		return fmt.Errorf("%d of %d keys are done; repeat the command with --to %s: %w", done.Changes(), plan.Changes(), formatTime(to), err)
 	}
 	cmd.NoteEvicted(plan.Evicted)
+	if plan.Spared.Count > 0 {
+		cmd.Note("left alone: %d keys that programs have created or locked meanwhile: %v", plan.Spared.Count, plan.Spared)
+	}
 	if lost := plan.Conflicts + done.Kept - plan.Kept; scope.MissingOnly && lost > 0 {
 		cmd.Note("ringraft: %d keys exist again, and did not get their old contents; --into-db can still bring these back", lost)
 	}

@@ -30,7 +30,7 @@ func previewUndo(cmd *console.Invocation, scope undo.Scope, plan *undo.Plan, eve
 	}
 	leftAlone(plan.Kept, "newer keys")
 	leftAlone(plan.Expired, "keys that would have expired by now")
-	leftAlone(plan.Native, "native locks, rate limits and queues")
+	leftAlone(plan.Native, "native locks, rate limits and queues: "+plan.NativeNames.String())
 	leftAlone(plan.Locks-plan.Withheld, "locks of Redis clients")
 	leftAlone(plan.Withheld, "absent keys that may be released locks; if they are not, add --with-locks")
 	for _, c := range plan.WithheldSamples {

@@ -24,7 +24,8 @@ the record does not expire. media_type is there if HTTP stored the value with on
 
 An administrator's export shows one instant. With --prefix, --read or --token, and for
 other users, the keys are scanned: those that others write meanwhile may be missing.
-Protection is not exported. The command names what else it leaves out.
+Protection is not exported. Nor are Ringraft's own locks, limits, queues and outboxes, and
+in JSON, functions. The command names them, unless it scans.
 
 A collection has "type" and "elements" instead of a value, and a large key has several
 lines; docs/reference/migration.md has the fields.
@@ -77,21 +78,22 @@ func exportDump(ctx context.Context, cmd *console.Invocation, dialect rdb.Dialec
 		return err
 	}
 	cmd.Note("%d keys", found.Keys)
-	if found.Expiring > 0 && dialect == rdb.Redis {
-		cmd.Note("%d hashes have fields that expire, so the dump needs Redis 7.4; see --for", found.Expiring)
+	if found.Expiring.Count > 0 && dialect == rdb.Redis {
+		cmd.Note("%d hashes have fields that expire, so the dump needs Redis 7.4; see --for", found.Expiring.Count)
 	}
-	if found.Expiring > 0 && dialect == rdb.Plain {
-		cmd.Note("the fields of %d hashes lost their expiry times, which Redis 7.0 does not support", found.Expiring)
+	if found.Expiring.Count > 0 && dialect == rdb.Plain {
+		cmd.Note("the fields of %d hashes lost their expiry times, which Redis 7.0 does not support: %v", found.Expiring.Count, found.Expiring)
 	}
-	if found.Disputed > 0 && !cmd.CLI.IsSet("for") {
-		cmd.Note("%d streams have a field whose length Redis 8.8 and Valkey 9 encode differently; for them, export again with --for", found.Disputed)
+	if found.Disputed.Count > 0 && !cmd.CLI.IsSet("for") {
+		cmd.Note("%d streams have a field whose length Redis 8.8 and Valkey 9 encode differently; for them, export again with --for: %v",
+			found.Disputed.Count, found.Disputed)
 	}
 	noteNative(cmd, found)
 	return nil
 }
 
 func noteNative(cmd *console.Invocation, found backup.Exported) {
-	if found.Native > 0 {
-		cmd.Note("%d records of Ringraft's own locks, limits, queues and outboxes are left out; ringraft snapshot save has them", found.Native)
+	if note := found.NativeNote(); note != "" {
+		cmd.Note("%s", note)
 	}
 }

@@ -63,8 +63,8 @@ func eachKey(ctx context.Context, cmd *console.Invocation, visit func(transfer.K
 		}
 		return visit(k)
 	})
-	if found.Libraries > 0 {
-		cmd.Note("%d function libraries are left out; --format rdb has them", found.Libraries)
+	if found.Libraries.Count > 0 {
+		cmd.Note("%d function libraries are left out; --format rdb has them: %v", found.Libraries.Count, found.Libraries)
 	}
 	noteNative(cmd, found)
 	return err
