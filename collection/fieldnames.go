@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/longcopy"
 )
 
 // Most entries of a stream have the same field names. A dense stream keeps the first lists of names in the note of its tree, and never
@@ -20,7 +22,7 @@ type storedFields []byte
 func (f storedFields) sharesNames() bool { return len(f) > 0 && f[0] < maxNameLists }
 
 func appendSized(b, text []byte) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
+	return longcopy.Append(binary.AppendUvarint(b, uint64(len(text))), text)
 }
 
 // cutSized is the inverse of appendSized. It returns nothing if b is damaged.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"runtime"
+	"slices"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
@@ -56,7 +58,12 @@ func (d *drafts) send(t *Tx, txn *op.Txn) *op.Error {
 // nonZeroBytes returns about how many bytes the string needs at least.
 func nonZeroBytes(o op.Edit) (n int64) {
 	for _, x := range o.Extents {
-		n += int64(len(x.Bytes) - bytes.Count(x.Bytes, []byte{0}))
+		for part := range slices.Chunk(x.Bytes, op.DraftPartBytes) { // Go cannot interrupt one count, see package longcopy
+			n += int64(len(part) - bytes.Count(part, []byte{0}))
+			if len(part) == op.DraftPartBytes {
+				runtime.Gosched()
+			}
+		}
 	}
 	return min(n, o.Length)
 }
