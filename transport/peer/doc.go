@@ -46,7 +46,8 @@
 //
 //   - Heartbeats go to Raft's main loop, like every other message. Raft also offers a handler
 //     that runs beside the main loop. It races with changes of the term (hashicorp/raft issue
-//     695), after which replicas may apply different commands at the same index.
+//     695), after which replicas may apply different commands at the same index. While the loop
+//     stores an append, the transport answers heartbeats of that term, see appending.go.
 //   - There is no pipelining. One refused append can block the pipeline for ever, while
 //     heartbeats look healthy (issue 612). Entries are batched above instead.
 //   - AppendEntries shortens a long request in place. Raft then looks at the same request to

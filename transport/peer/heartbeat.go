@@ -15,7 +15,7 @@ import (
 
 // Heartbeats of all groups to one node are sent together, and so are their answers. With
 // many groups they are most of the work of an idle node. Each heartbeat still goes to the
-// Raft instance of its own replica, which answers it.
+// Raft instance of its own replica, which answers it, unless it is busy with an append (appending.go).
 //
 // A frame of heartbeats holds, for each: id, target and request; a frame of answers: id,
 // kind of the answer and its payload. Ids are varints, the rest has its length in front.
@@ -177,7 +177,7 @@ func (c *inbound) offerBeat(id uint64, target, encoded []byte) (openBeat, error)
 	if err != nil {
 		return openBeat{}, err
 	}
-	responses, err := r.prompt(request, nil)
+	responses, err := r.promptBeat(request.(*raft.AppendEntriesRequest))
 	return openBeat{id, r, responses}, err
 }
 

@@ -31,6 +31,8 @@ type replica struct {
 	mu      sync.Mutex    // keeps rpcs and pending in one order
 	pending chan delivery // what raft has not answered yet, in the order of rpcs
 	base    entryID       // see Network.StartLogAfter; the zero value precedes all entries
+
+	appending appending
 }
 
 // entryID is the position of an entry in the log.
@@ -41,6 +43,7 @@ type entryID struct{ index, term uint64 }
 type delivery struct {
 	conn      *inbound
 	id        uint64
+	isAppend  bool
 	held      int                     // room that the message has until it is answered
 	responses <-chan raft.RPCResponse // capacity 1: raft never waits for us
 }
@@ -68,7 +71,8 @@ func (r *replica) Close() error {
 func (r *replica) offer(d delivery, request any) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if m, ok := request.(*raft.AppendEntriesRequest); ok && r.base == (entryID{m.PrevLogEntry, m.PrevLogTerm}) {
+	m, isAppend := request.(*raft.AppendEntriesRequest)
+	if isAppend && r.base == (entryID{m.PrevLogEntry, m.PrevLogTerm}) {
 		m.PrevLogEntry, m.PrevLogTerm = 0, 0
 	}
 	if len(r.pending) == cap(r.pending) {
@@ -76,6 +80,10 @@ func (r *replica) offer(d delivery, request any) (err error) {
 	}
 	if d.responses, err = r.promptLocked(request, nil); err != nil {
 		return err
+	}
+	if isAppend {
+		d.isAppend = true
+		r.appending.begin(m.Term)
 	}
 	r.pending <- d // only we fill it, and there is room
 	return nil
@@ -113,6 +121,9 @@ func (r *replica) answer() {
 		select {
 		case d := <-r.pending:
 			r.finish(d)
+			if d.isAppend {
+				r.endAppend()
+			}
 		case <-r.ctx.Done():
 			r.mu.Lock() // from here on, nothing is offered
 			defer r.mu.Unlock()
