@@ -20,6 +20,8 @@ type s3Location struct {
 	region   string   // "": the store is asked
 	iam      bool     // the cloud may be asked for a role's credentials
 	ipv4Only bool     // the host names of AWS are not those for dual-stack
+	// dualStack says that the URL asks for those names, whatever the environment says.
+	dualStack bool
 }
 
 func parseS3Location(u *url.URL, o Options) (s3Location, error) {
@@ -34,6 +36,7 @@ func parseS3Location(u *url.URL, o Options) (s3Location, error) {
 		iam:    query.Has("credentials"),
 	}
 	l.ipv4Only = strings.EqualFold(cmp.Or(query.Get("dualstack"), o.env("AWS_USE_DUALSTACK_ENDPOINT")), "false")
+	l.dualStack = query.Get("dualstack") == "true"
 	if l.prefix != "" {
 		l.prefix += "/"
 	}
@@ -113,6 +116,9 @@ func (l s3Location) String() string {
 	}
 	if l.ipv4Only {
 		parameters = append(parameters, "dualstack=false")
+	}
+	if l.dualStack {
+		parameters = append(parameters, "dualstack=true")
 	}
 	u := url.URL{Scheme: "s3", Host: l.bucket, Path: strings.TrimSuffix(l.prefix, "/"), RawQuery: strings.Join(parameters, "&")}
 	return strings.ReplaceAll(u.String(), "@", "%40")

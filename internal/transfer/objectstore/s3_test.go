@@ -127,7 +127,8 @@ func TestDualStackCanBeTurnedOff(t *testing.T) {
 		{"&dualstack=true", "false", dual},
 	} {
 		first := mustOpen(t, "s3://bucket?region=eu-west-1"+c.parameter, withKeys("AWS_ENDPOINT_URL=", "AWS_USE_DUALSTACK_ENDPOINT="+c.variable))
-		s := mustOpen(t, first.String(), withKeys("AWS_ENDPOINT_URL=")).(*s3Store) // as a command that asks the cluster does
+		other := map[string]string{dual: c.variable}[c.want]                                                            // the URL alone must turn it off, and keep it on
+		s := mustOpen(t, first.String(), withKeys("AWS_ENDPOINT_URL=", "AWS_USE_DUALSTACK_ENDPOINT="+other)).(*s3Store) // as another node does
 		s.transport.base.DialContext = func(context.Context, string, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
 		signed, err := s.client.PresignedGetObject(t.Context(), s.bucket, "a", time.Minute, nil)
 		must(t, err)
