@@ -105,6 +105,7 @@ func checkChartValues(t *testing.T) {
 				`ARCHIVE_MAX_BYTES, value: "50000000000"`, `ARCHIVE_RECIPIENT, value: "age1a,age1b"`, `"secretRef":{"name":"keys"}`,
 			}, nil,
 		},
+		"an archive that is turned off": {`archive: {location: none}`, []string{`RINGRAFT_ARCHIVE, value: "none"`}, nil},
 		"a rebuild": {
 			`archive: {location: "s3://bucket", restore: true, identitySecret: private}`,
 			[]string{`ARCHIVE_RESTORE, value: "true"`, `ARCHIVE_IDENTITY, value: "/identity/key"`, `secretName: "private"`}, nil,
@@ -224,7 +225,7 @@ func checkRecoveryJob(t *testing.T) {
 	}
 	out, err := render()
 	for _, want := range []string{
-		`args: ["undo","$$(a)","--db","3","--to","before-flush","--identity","/identity/key"]`, "backoffLimit: 0", "generateName: ringraft-recovery-",
+		`args: ["undo","$$(a)","--db","3","--to","before-flush"]`, `RINGRAFT_IDENTITY, value: "/identity/key"`, "backoffLimit: 0", "generateName: ringraft-recovery-",
 		"ringraft-2.ringraft-nodes.default.svc:7401", `RINGRAFT_USER, value: "default"`, `AWS_REGION, value: "eu-west-1"`, `"secretRef":{"name":"keys"}`,
 		`serviceAccountName: "backups"`, "team: shop", "items: [{key: ca.crt, path: ca.crt}]", `"limits":{"memory":"3Gi"}`,
 	} {

@@ -60,7 +60,7 @@ storage:
   size: "" # five times the memory limit; an upgrade keeps what the release has
   className: "" # that of the cluster
 
-# Continuous backups. They are off without a location.
+# Continuous backups. They are off until the cluster gets a location. Removing it changes nothing: none turns them off.
 archive:
   location: "" # s3://bucket/prefix, perhaps with ?endpoint=https://host&region=name
   keep: "" # 7d

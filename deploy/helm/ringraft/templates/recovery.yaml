@@ -6,10 +6,6 @@
 {{- $archive := $.Values.archive | default dict }}
 {{- $args := list }}
 {{- range . }}{{ $args = append $args (include "text" . | replace "$" "$$") }}{{ end }}
-{{- $decrypts := or (has (first $args) (list "undo" "history")) (has "restore" $args) (has "verify" $args) (has "inspect" $args) }}
-{{- if and $archive.identitySecret $decrypts }}
-{{- $args = concat $args (list "--identity" "/identity/key") }}
-{{- end }}
 {{- /* The names of the pods also answer while the cluster waits for a restore. */}}
 {{- $endpoints := list }}
 {{- range until (min $.Values.nodes 3 | int) }}
@@ -21,6 +17,7 @@
 {{- if regexMatch "(?i)^(AWS_|SSL_CERT_|(HTTPS?|NO)_PROXY$)" $key }}{{ $_ := set $env $key $value }}{{ end }}
 {{- end }}
 {{- if not $.Values.insecure }}{{ $_ := set $env "RINGRAFT_CERTS" "/certs" }}{{ end }}
+{{- if $archive.identitySecret }}{{ $_ := set $env "RINGRAFT_IDENTITY" "/identity/key" }}{{ end }}
 {{- with include "passwordSource" $ }}
 {{- $_ := set $env "RINGRAFT_USER" "default" }}
 {{- $_ := set $env "RINGRAFT_SECRET" (dict "valueFrom" (fromYaml .)) }}
@@ -52,6 +49,7 @@ spec:
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
+        runAsGroup: 65532
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       {{- with $.Values.image.pullSecrets }}

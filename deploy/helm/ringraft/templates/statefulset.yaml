@@ -9,10 +9,10 @@
 {{- fail (printf "nodes is %v; a new cluster needs all of its initialNodes, %v" .Values.nodes $initial) }}
 {{- end }}
 {{- $archive := .Values.archive | default dict }}
-{{- if and $archive.location (not (hasPrefix "s3://" $archive.location)) }}
+{{- if and $archive.location (ne $archive.location "none") (not (hasPrefix "s3://" $archive.location)) }}
 {{- fail "archive.location must begin with s3://, because the pods share no directory" }}
 {{- end }}
-{{- if and $archive.restore (not $archive.location) }}
+{{- if and $archive.restore (eq ($archive.location | default "none") "none") }}
 {{- fail "archive.restore needs archive.location" }}
 {{- end }}
 {{- $identity := and $archive.restore $archive.identitySecret }}
