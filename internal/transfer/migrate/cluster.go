@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -65,17 +66,23 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 
 // dial tries the next node.
 func (c *Cluster) dial(ctx context.Context) (redis.Conn, error) {
+	conn, _, err := c.connect(ctx)
+	return conn, err
+}
+
+// connect is dial, and also returns the socket below the connection.
+func (c *Cluster) connect(ctx context.Context) (redis.Conn, net.Conn, error) {
 	node := c.login
 	node.Address = c.fronts[int(c.dialed.Add(1))%len(c.fronts)]
-	conn, _, err := node.connect(ctx)
+	conn, socket, err := node.connect(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if _, err := conn.Do("READMODE", "fresh"); err != nil { // nodes may have a weaker default
 		conn.Close()
-		return nil, fmt.Errorf("%s does not answer as a node of Ringraft: %w", node.Address, err)
+		return nil, nil, fmt.Errorf("%s does not answer as a node of Ringraft: %w", node.Address, err)
 	}
-	return conn, nil
+	return conn, socket, nil
 }
 
 func (c *Cluster) keyspace() *keyspace { return c.keyspaceOf(scope{}) }

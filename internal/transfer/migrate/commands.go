@@ -31,6 +31,8 @@ const (
 	shortCommand = 64 // bytes
 	// argumentChunk is how many bytes are allocated for arguments at a time, at least.
 	argumentChunk = 64 << 10
+	// listChunk is the same for their lists, in arguments.
+	listChunk = 1024
 )
 
 // batch is whole commands, and whole transactions of up to maxUnit bytes.
@@ -45,8 +47,9 @@ type commandReader struct {
 	in     *bufio.Reader
 	offset int64
 	db     int
-	open   bool   // between MULTI and EXEC
-	spare  []byte // for short arguments, which share their allocations
+	open   bool     // between MULTI and EXEC
+	spare  []byte   // for short arguments, which share their allocations
+	lists  [][]byte // the same for the lists of arguments
 }
 
 // batch reads until the batch is full, or nothing more has arrived. It leaves out commands that change no data. The error is io.EOF if the
@@ -94,6 +97,9 @@ var errNoCommand = errors.New("this is no command of the Redis protocol")
 
 // command returns one without a name for an empty line or a comment.
 func (r *commandReader) command() (command, error) {
+	if args := r.bufferedCommand(); args != nil {
+		return r.newCommand(args), nil
+	}
 	line, err := r.line()
 	if line = bytes.TrimPrefix(line, []byte(byteOrderMark)); err != nil || len(line) == 0 || line[0] == '#' {
 		return newCommand(r.db, ""), err
@@ -109,13 +115,69 @@ func (r *commandReader) command() (command, error) {
 	if err != nil || n == 0 {
 		return newCommand(r.db, ""), err
 	}
-	for i, letter := range c.args[0] {
+	return r.newCommand(c.args), nil
+}
+
+func (r *commandReader) newCommand(args [][]byte) command {
+	for i, letter := range args[0] {
 		if 'a' <= letter && letter <= 'z' {
-			c.args[0][i] -= 'a' - 'A'
+			args[0][i] -= 'a' - 'A'
 		}
 	}
-	c.end = r.offset
-	return c, nil
+	return command{db: r.db, args: args, end: r.offset}
+}
+
+// bufferedCommand is the fast way for a short command that has arrived whole, and is written as Redis does it. For any other input, it
+// consumes nothing and returns nil.
+func (r *commandReader) bufferedCommand() [][]byte {
+	text, _ := r.in.Peek(min(r.in.Buffered(), argumentChunk/8)) // these bytes exist
+	n, at := strictLength(text, 0, '*')
+	if n <= 0 || n > listChunk/4 {
+		return nil
+	}
+	if len(r.lists) < n {
+		r.lists = make([][]byte, listChunk)
+	}
+	if len(r.spare) < len(text) {
+		r.spare = make([]byte, argumentChunk)
+	}
+	args := r.lists[:n:n]
+	spare := r.spare
+	for i := range args {
+		size, start := strictLength(text, at, '$')
+		if size < 0 || !endsLine(text, start+size) {
+			return nil
+		}
+		args[i] = spare[:size:size]
+		spare = spare[size:]
+		copy(args[i], text[start:])
+		at = start + size + len("\r\n")
+	}
+	r.lists = r.lists[n:]
+	r.spare = spare
+	r.offset += int64(at)
+	_, _ = r.in.Discard(at)
+	return args
+}
+
+// strictLength reads a line such as $12 at a position, and returns the position behind it. n is -1 if there is no such line.
+func strictLength(text []byte, at int, kind byte) (n, next int) {
+	const mostDigits = 6
+	if at >= len(text) || text[at] != kind {
+		return -1, 0
+	}
+	first := at + 1
+	for at = first; at < min(len(text), first+mostDigits) && '0' <= text[at] && text[at] <= '9'; at++ {
+		n = 10*n + int(text[at]-'0')
+	}
+	if at == first || !endsLine(text, at) {
+		return -1, 0
+	}
+	return n, at + len("\r\n")
+}
+
+func endsLine(text []byte, at int) bool {
+	return at+1 < len(text) && text[at] == '\r' && text[at+1] == '\n'
 }
 
 func (r *commandReader) argument(most int) ([]byte, error) {

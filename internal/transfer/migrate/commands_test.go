@@ -16,15 +16,16 @@ import (
 
 func commandOf(line string) command { return command{args: bytes.Fields([]byte(line))} }
 
-func encode(lines ...string) (text string) {
+func encode(lines ...string) string {
+	var text strings.Builder
 	for _, line := range lines {
 		words := strings.Fields(line)
-		text += fmt.Sprintf("*%d\r\n", len(words))
+		fmt.Fprintf(&text, "*%d\r\n", len(words))
 		for _, word := range words {
-			text += fmt.Sprintf("$%d\r\n%s\r\n", len(word), word)
+			fmt.Fprintf(&text, "$%d\r\n%s\r\n", len(word), word)
 		}
 	}
-	return text
+	return text.String()
 }
 
 // batchesOf reads a byte at a time, so each batch ends as early as it may.
@@ -102,6 +103,29 @@ func FuzzCommands(f *testing.F) {
 				t.Fatalf("a command ends at %d", end)
 			}
 			err = new(progress).holdCommand(&b.commands[i], 1)
+		}
+	})
+}
+
+// FuzzBufferedCommands compares the fast way with the other one, which reads what arrives a byte at a time.
+func FuzzBufferedCommands(f *testing.F) {
+	f.Add(encode("PING", "set k v", "HSET h "+strings.Repeat("f", 9000)+" v", "DEL"+strings.Repeat(" k", 300), "DEL k"))
+	f.Add(encode("PING") + "*2\r\n$1\r\nA\r\n$0\r\n\r\n*0\r\n*1\r\n$01\r\nB\r\n*1\r\n$1\r\nCD\r\n")
+	readAll := func(in io.Reader) (text []byte) {
+		r := commandReader{in: bufio.NewReaderSize(in, batchBytes)}
+		for {
+			c, err := r.command()
+			if err != nil {
+				return fmt.Append(text, r.offset, err)
+			}
+			text = fmt.Appendf(text, "%q %d", c.args, c.end)
+		}
+	}
+	f.Fuzz(func(t *testing.T, file string) {
+		got := readAll(strings.NewReader(file))
+		want := readAll(iotest.OneByteReader(strings.NewReader(file)))
+		if !bytes.Equal(got, want) {
+			t.Errorf("got %.500s, want %.500s", got, want)
 		}
 	})
 }

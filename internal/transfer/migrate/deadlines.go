@@ -42,17 +42,28 @@ func hold(deadline int64) int64 {
 	return deadline
 }
 
+// hold leaves a deadline as it is if the replay must end before it.
+func (p *progress) hold(deadline int64) int64 {
+	if p.horizon != 0 && deadline > p.horizon && !isHeld(deadline) {
+		return deadline
+	}
+	p.holds = p.holds || deadline > 0
+	return hold(deadline)
+}
+
 func (p *progress) holdPart(part *rdb.Part) {
-	if part.Deadline = hold(part.Deadline); part.HasFieldDeadlines() {
-		p.Fields = true
-		for i := range part.Elements {
-			part.Elements[i].Deadline = hold(part.Elements[i].Deadline)
-		}
+	part.Deadline = p.hold(part.Deadline)
+	if !part.HasFieldDeadlines() {
+		return
+	}
+	p.Fields = true
+	for i := range part.Elements {
+		part.Elements[i].Deadline = p.hold(part.Elements[i].Deadline)
 	}
 }
 
 // holdTime turns the time at args[i] into a held deadline in ms. unit is EX, PX, EXAT or PXAT. It returns false if there is no such time.
-func (c *command) holdTime(i int, unit string, now int64) bool {
+func (p *progress) holdTime(c *command, i int, unit string, now int64) bool {
 	if i >= len(c.args) || !slices.Contains([]string{"EX", "PX", "EXAT", "PXAT"}, unit) {
 		return false
 	}
@@ -66,15 +77,15 @@ func (c *command) holdTime(i int, unit string, now int64) bool {
 	if len(unit) == 2 {
 		n += now
 	}
-	c.args[i] = strconv.AppendInt(nil, hold(n), 10)
+	c.args[i] = strconv.AppendInt(nil, p.hold(n), 10)
 	return true
 }
 
 // holdOption is holdTime for options that begin at args[from].
-func (c *command) holdOption(from int, now int64) bool {
+func (p *progress) holdOption(c *command, from int, now int64) bool {
 	for i := from; i < len(c.args) && !c.has(i, "fields"); i++ {
 		option := strings.ToUpper(string(c.args[i]))
-		if c.holdTime(i+1, option, now) {
+		if p.holdTime(c, i+1, option, now) {
 			c.args[i] = []byte("PXAT")
 			return true
 		}
@@ -95,20 +106,20 @@ func (p *progress) holdCommand(c *command, now int64) error {
 		c.args = slices.Concat([][]byte{[]byte("SET"), c.args[1]}, c.args[3:], [][]byte{[]byte(unitOf(name)), c.args[2]})
 		fallthrough
 	case "SET":
-		c.holdOption(3, now)
+		p.holdOption(c, 3, now)
 	case "GETEX":
-		c.holdOption(2, now)
+		p.holdOption(c, 2, now)
 	case "MSETEX":
 		pairs, _ := strconv.ParseUint(string(c.args[1]), 10, 30)
-		c.holdOption(2+2*int(pairs), now)
+		p.holdOption(c, 2+2*int(pairs), now)
 	case "HSETEX", "HGETEX":
-		p.Fields = c.holdOption(2, now) || p.Fields
+		p.Fields = p.holdOption(c, 2, now) || p.Fields
 	case "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT":
-		if c.holdTime(2, unitOf(name), now) {
+		if p.holdTime(c, 2, unitOf(name), now) {
 			c.args[0] = []byte("PEXPIREAT")
 		}
 	case "HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT":
-		if c.holdTime(2, unitOf(name[1:]), now) {
+		if p.holdTime(c, 2, unitOf(name[1:]), now) {
 			c.args[0], p.Fields = []byte("HPEXPIREAT"), true
 		}
 	case "RESTORE", "RESTORE-ASKING":
@@ -136,7 +147,7 @@ func (p *progress) holdRestore(c *command, now int64) error {
 	if slices.ContainsFunc(c.args[4:], func(arg []byte) bool { return bytes.EqualFold(arg, []byte("absttl")) }) {
 		now = 0
 	}
-	if c.holdTime(2, "PX", now) {
+	if p.holdTime(c, 2, "PX", now) {
 		c.args = append(c.args, []byte("ABSTTL"))
 	}
 	var whole rdb.Part

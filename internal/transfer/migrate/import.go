@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -55,10 +56,12 @@ type importing struct {
 	journal     *journal
 	fingerprint string
 	replayed    replayedKeys
-	holds       bool     // commands follow the dump
-	inherits    bool     // an unfinished import has left held deadlines
-	doomed      deletion // by Replace
-	begun       bool     // the cluster may have changed
+	router      *router       // nil: commands run under the journal
+	allowance   time.Duration // for the replay through pipes
+	holds       bool          // commands follow the dump
+	inherits    bool          // an unfinished import has left held deadlines
+	doomed      deletion      // by Replace
+	begun       bool          // the cluster may have changed
 }
 
 // Run returns the counts also after an error.
@@ -114,16 +117,42 @@ func (im *importing) run(ctx context.Context, c *Cluster) (err error) {
 // runDisposable builds no pages for an estimate, unless the files turn out not to fit.
 func (im *importing) runDisposable(ctx context.Context, c *Cluster) error {
 	if !im.OnlyDump {
-		if err := im.inspectFiles(ctx)(func(*rdb.Part) error { return nil }); err != nil {
+		if err := im.planPipes(ctx); err != nil {
 			return err
 		}
 	}
 	err := im.apply(ctx, c, im.store)
+	if errors.Is(err, errPipeFailed) && ctx.Err() == nil {
+		c.note(fmt.Sprintf("%v; starting again with transactions", err))
+		err = im.repeatWithoutPipes(ctx, c)
+	}
 	if !errors.Is(err, transfer.ErrTooSmall) {
 		return err
 	}
 	inv := c.newInventory()
 	return cmp.Or(inv.addAll(ctx, im.inspectFiles(ctx)), inv.check(ctx, im.Evict != nil), err)
+}
+
+// planPipes checks the files. The time for that shows how fast the machine is.
+func (im *importing) planPipes(ctx context.Context) (err error) {
+	im.router, err = newRouter(ctx, &im.journal.link)
+	if err != nil {
+		return err
+	}
+	begun := time.Now()
+	err = im.inspectFiles(ctx)(func(*rdb.Part) error { return nil })
+	im.allowance = leastAllowance + checksPerReplay*time.Since(begun)
+	return err
+}
+
+// repeatWithoutPipes begins with FLUSHALL, which the log puts behind any write with an unknown outcome.
+func (im *importing) repeatWithoutPipes(ctx context.Context, c *Cluster) error {
+	if _, err := im.journal.doAll(ctx, newCommand(0, "FLUSHALL", "SYNC"), newCommand(0, "FUNCTION", "FLUSH")); err != nil {
+		return err
+	}
+	im.router = nil
+	im.Imported = Imported{}
+	return im.apply(ctx, c, im.store)
 }
 
 // runRehearsed imports the keys that the files make in an empty cluster.
@@ -187,6 +216,9 @@ func (im *importing) inspectFiles(ctx context.Context) dataset {
 						return fmt.Errorf("the cluster lacks the command %v; docs/redis.md lists its commands", c)
 					}
 					im.replayed.add(c)
+					if im.router != nil {
+						im.router.add(c)
+					}
 				}
 				return ctx.Err()
 			},

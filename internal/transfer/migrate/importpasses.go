@@ -2,25 +2,66 @@ package migrate
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 
 // An import stores its files in two passes: first the keys that need a replay, and then the others. See replayedkeys.go.
 
-func (im *importing) store(ctx context.Context) error {
-	if im.replayed.any() {
-		if err := im.replay(ctx); err != nil {
-			return err
-		}
+// A replay through pipes may take leastAllowance, and checksPerReplay times as long as the check of the files.
+const (
+	leastAllowance  = 10 * time.Second
+	checksPerReplay = 50
+	// horizonMargin covers the difference between this process's time and the cluster's.
+	horizonMargin = 2 * time.Second
+)
+
+func (im *importing) store(ctx context.Context) (err error) {
+	needsLoad := true
+	switch {
+	case im.replayed.any() && im.router != nil:
+		needsLoad, err = im.replayThroughPipes(ctx)
+	case im.replayed.any():
+		needsLoad, err = im.replay(ctx, im.journal.replay)
 	}
-	if err := im.endReplay(ctx); err != nil || im.replayed.all {
+	if err != nil {
+		return err
+	}
+	if err := im.endReplay(ctx); err != nil || !needsLoad {
 		return err
 	}
 	return im.load(ctx)
+}
+
+// replayThroughPipes holds only the deadlines within its allowance, since releasing one costs more than several commands.
+func (im *importing) replayThroughPipes(ctx context.Context) (needsLoad bool, err error) {
+	j := im.journal
+	p, err := openPipes(ctx, j, im.router)
+	if err != nil {
+		return false, err
+	}
+	defer p.close()
+	end := j.cluster.now() + im.allowance.Milliseconds()
+	j.horizon = end + horizonMargin.Milliseconds()
+	checkTime := func() error {
+		if j.cluster.now() > end {
+			return fmt.Errorf("%w: it took over %v, so keys may have expired too early", errPipeFailed, im.allowance.Round(time.Second))
+		}
+		return nil
+	}
+	needsLoad, err = im.replay(ctx, func(ctx context.Context, b batch) error {
+		return cmp.Or(p.replay(ctx, b), checkTime())
+	})
+	if err == nil {
+		err = p.drain()
+	}
+	return needsLoad, cmp.Or(checkTime(), err) // a key that has expired can cause other errors
 }
 
 func (im *importing) read(v *fileVisitor) error {
@@ -43,13 +84,14 @@ func (im *importing) count(p *rdb.Part, now int64) bool {
 	return !expired
 }
 
-// replay is the first pass. It resumes at the journal's offset.
-func (im *importing) replay(ctx context.Context) error {
+// replay is the first pass. It resumes at the journal's offset, and reports whether it has left anything for the second one.
+func (im *importing) replay(ctx context.Context, run func(context.Context, batch) error) (needsLoad bool, err error) {
 	j := im.journal
 	now := j.cluster.now()
 	limits := j.cluster.placed.Limits()
 	prepare := func(p *rdb.Part) bool {
 		if !im.replayed.hasPart(p) {
+			needsLoad = true
 			return false
 		}
 		if im.holds {
@@ -60,9 +102,11 @@ func (im *importing) replay(ctx context.Context) error {
 	}
 	loadedLater := func(c command) bool {
 		p, overwrites := c.overwrite(now, limits)
-		return overwrites && !im.replayed.has(p.Key)
+		isLater := overwrites && !im.replayed.has(p.Key)
+		needsLoad = needsLoad || isLater
+		return isLater
 	}
-	return im.read(&fileVisitor{
+	err = im.read(&fileVisitor{
 		bytes: im.Progress("importing"),
 		dump: func(in *bufio.Reader) error {
 			_, err := j.loadDump(ctx, in, prepare)
@@ -76,18 +120,20 @@ func (im *importing) replay(ctx context.Context) error {
 			j.Phase = replaying
 			im.holds = true
 			im.Commands += int64(len(b.commands))
-			return j.replay(ctx, b)
+			return run(ctx, b)
 		},
 	})
+	return needsLoad, err
 }
 
 // endReplay lets keys expire again, and lets the cluster evict them if the import allows that.
 func (im *importing) endReplay(ctx context.Context) error {
 	c := im.journal.cluster
-	if im.holds && im.replayed.any() || im.inherits {
+	holds := im.holds && (im.journal.horizon == 0 || im.journal.holds)
+	if holds && im.replayed.any() || im.inherits {
 		c.note("the commands are replayed; setting the expiry times of their keys")
 	}
-	if im.holds || im.inherits {
+	if holds || im.inherits {
 		if err := im.journal.release(ctx); err != nil {
 			return err
 		}

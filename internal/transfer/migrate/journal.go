@@ -60,6 +60,10 @@ type progress struct {
 	Plan     plan   `json:"plan,omitempty"`
 	Awaited  string `json:"awaited,omitempty"`  // the address of a shard that is being copied, in doubt or busy
 	Conflict string `json:"conflict,omitempty"` // why the sources' functions do not fit together
+
+	// Not stored:
+	horizon int64 // the replay must end before it, so later deadlines are not held. It is in ms, or 0
+	holds   bool  // this process has held a deadline
 }
 
 // divergedError means that the cluster lacks something from before the stored offset.

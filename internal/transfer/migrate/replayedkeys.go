@@ -4,9 +4,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-
-	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
@@ -15,59 +12,31 @@ import (
 // Replaying commands is slow, and needs held deadlines. But most keys of an append-only file are only in its dump, or are overwritten
 // and deleted as a whole. No command depends on their values or their expiry. So they go through the loader, with their real deadlines.
 
-// filterBits is the size of the Bloom filter. A false positive only costs time.
-const filterBits = 1 << 27
-
 // replayedKeys knows which keys need the replay. It has the same answers for the same files, so a replay can be resumed.
 type replayedKeys struct {
-	all    bool
-	filter []uint64 // nil: none
+	all   bool
+	named keyFilter
 }
 
-func (r *replayedKeys) any() bool { return r.all || r.filter != nil }
+func (r *replayedKeys) any() bool { return r.all || !r.named.isEmpty() }
 
-// add takes each argument of a command for a key, in whichever database.
 func (r *replayedKeys) add(c command) {
-	name := c.name()
-	for _, prefix := range []string{"FLUSH", "EVAL", "FCALL", "SORT"} { // they reach keys that they do not name
-		r.all = r.all || strings.HasPrefix(name, prefix)
+	r.all = r.all || usesUnnamedKeys(c.name())
+	if !r.all {
+		r.named.add(c.args[1:])
 	}
-	if r.all {
-		return
-	}
-	if r.filter == nil {
-		r.filter = make([]uint64, filterBits/64)
-	}
-	for _, arg := range c.args[1:] {
-		r.addKey(arg)
-		if db, key := database.Split(arg); db != 0 { // in database 0, it means a key of another one
-			r.addKey(key)
+}
+
+func usesUnnamedKeys(name string) bool {
+	for _, prefix := range []string{"FLUSH", "EVAL", "FCALL", "SORT"} {
+		if strings.HasPrefix(name, prefix) {
+			return true
 		}
 	}
+	return false
 }
 
-func (r *replayedKeys) addKey(key []byte) {
-	for _, bit := range bitsOf(key) {
-		r.filter[bit/64] |= 1 << (bit % 64)
-	}
-}
-
-func (r *replayedKeys) has(key []byte) bool {
-	if r.all || r.filter == nil {
-		return r.all
-	}
-	for _, bit := range bitsOf(key) {
-		if r.filter[bit/64]&(1<<(bit%64)) == 0 {
-			return false
-		}
-	}
-	return true
-}
-
-func bitsOf(key []byte) [2]uint64 {
-	sum := xxhash.Sum64(key)
-	return [2]uint64{sum % filterBits, sum >> 32 % filterBits}
-}
+func (r *replayedKeys) has(key []byte) bool { return r.all || r.named.has(key) }
 
 func (r *replayedKeys) hasPart(p *rdb.Part) bool {
 	if p.Type == rdb.Library { // FUNCTION commands may follow
