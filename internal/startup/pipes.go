@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 )
 
 // Pipes is a listener that only this process can reach. Any goroutine may use it.
@@ -19,9 +20,10 @@ func NewPipes() *Pipes { return &Pipes{dialed: make(chan net.Conn), closed: make
 // DialContext connects to the listener, whatever the address is.
 func (p *Pipes) DialContext(ctx context.Context, _, _ string) (net.Conn, error) {
 	client, server := net.Pipe()
+	unread := new(atomic.Int64)
 	select {
-	case p.dialed <- server:
-		return client, nil
+	case p.dialed <- serverEnd{server, unread}:
+		return clientEnd{client, unread}, nil
 	case <-p.closed:
 		return nil, net.ErrClosed
 	case <-ctx.Done():
@@ -47,3 +49,28 @@ func (p *Pipes) Close() error {
 
 // Addr returns a placeholder in the form HOST:PORT.
 func (p *Pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+
+// clientEnd and serverEnd count the bytes of the client's present Write that the server has not read.
+type (
+	clientEnd struct {
+		net.Conn
+		unread *atomic.Int64
+	}
+	serverEnd clientEnd
+)
+
+func (c clientEnd) Write(b []byte) (int, error) {
+	c.unread.Add(int64(len(b)))
+	n, err := c.Conn.Write(b)
+	c.unread.Add(int64(n - len(b)))
+	return n, err
+}
+
+func (s serverEnd) Read(b []byte) (int, error) {
+	n, err := s.Conn.Read(b)
+	s.unread.Add(int64(-n))
+	return n, err
+}
+
+// Waiting reports whether a Read would return bytes at once. So the server gathers a long pipeline, as it does from a socket.
+func (s serverEnd) Waiting() bool { return s.unread.Load() > 0 }

@@ -179,6 +179,9 @@ func (s *Socket) Waiting() bool {
 	if s.secured != nil {
 		return s.secured.waiting()
 	}
+	if pipe, knows := s.Conn.(interface{ Waiting() bool }); knows {
+		return pipe.Waiting()
+	}
 	n, _ := s.peek(make([]byte, 1))
 	return n > 0
 }
