@@ -14,10 +14,43 @@ import (
 
 var importMB = flag.Int("import-mb", 0, "run TestMigrateImportSpeed with a dump of about this `size`")
 
-var firstLoadKeys = flag.Int("first-load-keys", 0, "run TestFirstLoadSpeed with this `number` of keys")
+var firstLoadKeys = flag.Int("first-load-keys", 0, "run TestFirstLoadSpeed with this `number` of keys or commands")
 
-// expiringStrings writes 10,000 keys.
-const expiringStrings = `for i = 1, 10000 do redis.call('SET', 'key:' .. ARGV[1] + i, ARGV[2], 'EX', 86400) end`
+// Each of these scripts runs about 10,000 commands. ARGV[1] counts those before, and ARGV[2] is a value.
+const (
+	expiringStrings = `for i = 1, 10000 do redis.call('SET', 'key:' .. ARGV[1] + i, ARGV[2], 'EX', 86400) end`
+	sessions        = `for i = ARGV[1] + 1, ARGV[1] + 5000 do
+		redis.call('HSET', 'session:' .. i, 'user', i, 'token', ARGV[2]:sub(1, 32), 'seen', i)
+		redis.call('EXPIRE', 'session:' .. i, 86400)
+	end`
+	scatteredWrites = `math.randomseed(ARGV[1])
+	local call, value = redis.call, ARGV[2]:sub(1, 40)
+	local function pick(name, n) return name .. math.random(n) end
+	for i = 1, 1250 do
+		call('INCR', pick('count:', 50000))
+		call('HSET', pick('user:', 50000), pick('field', 10), value)
+		call('EXPIRE', pick('user:', 50000), 86400)
+		call('ZADD', pick('board:', 100), math.random(1000000), pick('member', 50000))
+		call('LPUSH', pick('list:', 1000), value)
+		call('RPOP', pick('list:', 1000))
+		call('SADD', pick('set:', 5000), pick('member', 1000))
+		call('SET', pick('string:', 50000), value, 'EX', 86400)
+	end`
+	queuedJobs = `local call = redis.call
+	for i = 1, 1000 do
+		local id = call('INCR', 'queue:id')
+		local job = 'queue:' .. id
+		call('HSET', job, 'name', 'job', 'data', ARGV[2]:sub(1, 100))
+		call('LPUSH', 'queue:wait', id)
+		call('XADD', 'queue:events', 'MAXLEN', '~', 10000, '*', 'event', 'added', 'job', id)
+		call('RPOPLPUSH', 'queue:wait', 'queue:active')
+		call('SET', job .. ':lock', 'token', 'PX', 30000)
+		call('DEL', job .. ':lock')
+		call('LREM', 'queue:active', -1, id)
+		call('ZADD', 'queue:completed', id, id)
+		call('HSET', job, 'result', 'null')
+	end`
+)
 
 // mixedKeys writes a megabyte in about 1,000 keys of all types. Values are cut from random bytes, so the dump cannot compress them.
 const mixedKeys = `local call, n = redis.call, 0
@@ -72,13 +105,19 @@ func TestFirstLoadSpeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, appendOnly := range []string{"no", "yes"} {
-		t.Run("appendonly "+appendOnly, func(t *testing.T) {
-			source := startRedis(t, "appendonly "+appendOnly)
+	for _, load := range []struct{ name, appendOnly, script string }{
+		{"dump", "no", expiringStrings},
+		{"strings", "yes", expiringStrings},
+		{"sessions", "yes", sessions},
+		{"scattered", "yes", scatteredWrites},
+		{"jobs", "yes", queuedJobs},
+	} {
+		t.Run(load.name, func(t *testing.T) {
+			source := startRedis(t, "appendonly "+load.appendOnly+"\nauto-aof-rewrite-percentage 0")
 			value := make([]byte, 200)
 			rand.Read(value)
 			for first := 0; first < *firstLoadKeys; first += 10_000 {
-				source.must("EVAL", expiringStrings, 0, first, value)
+				source.must("EVAL", load.script, 0, first, value)
 			}
 			keys := source.must("DBSIZE")
 			source.must("SAVE")
