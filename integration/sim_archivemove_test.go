@@ -172,6 +172,25 @@ func TestSimALocationThatANodeCannotUseIsRefused(t *testing.T) {
 	})
 }
 
+// TestSimAFlagWaitsForTheCredentialsOfAllNodes, as in a rolling restart that brings both.
+func TestSimAFlagWaitsForTheCredentialsOfAllNodes(t *testing.T) {
+	simulateArchive(t, 1, func(t *testing.T, c *archivedCluster) {
+		c.tune = func(node *shard.Config) {
+			cfg := archiver.Config{Open: func(string) (objectstore.Store, error) { return nil, errors.New("no credentials") }}
+			if node.ID == "n1" {
+				cfg.Flags.Location = "/archive"
+				cfg.Open = func(location string) (objectstore.Store, error) { return storeAt{c.store, location}, nil }
+			}
+			node.Archiver = newArchiver(node, cfg)
+		}
+		c.form()
+		err := c.nodes["n1"].ask(op.Request{Op: setArchive("/archive")}).Err
+		if !err.Is(op.ErrRefused) || !strings.Contains(err.Error(), "n2: no credentials") {
+			t.Errorf("got %v, want a refusal that names n2", err)
+		}
+	})
+}
+
 func TestSimOneMemberMakesANewClusterWaitForItsRestore(t *testing.T) {
 	t.Parallel()
 	for _, asking := range []string{"n1", "n2", "n3"} {

@@ -100,12 +100,12 @@ func (a *Archiver) PrepareLocation(ctx context.Context, value string) (location 
 	}
 	location = store.String()
 	_ = store.Close() // it has no connections yet
+	if err := a.tryEverywhere(ctx, survey{Location: location}); err != nil {
+		return "", err
+	}
 	present, _ := a.current()
 	if present != nil && present.location == location { // a flag becomes the setting even while its store is down
 		return location, nil
-	}
-	if err := a.tryEverywhere(ctx, survey{Location: location}); err != nil {
-		return "", err
 	}
 	id, err := a.createAt(ctx, location)
 	if err != nil {
