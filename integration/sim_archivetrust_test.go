@@ -245,3 +245,27 @@ func TestSimNewRecipientsAloneCanRestore(t *testing.T) {
 		c.wantHealth(shard.Healthy, "")
 	})
 }
+
+// TestSimALeaderFromASnapshotLeavesNoGap: it lacks entries that the last leader has not uploaded yet.
+func TestSimALeaderFromASnapshotLeavesNoGap(t *testing.T) {
+	simulateArchive(t, 2, func(t *testing.T, c *archivedCluster) {
+		c.form()
+		time.Sleep(5 * time.Second)
+		c.halt("n3")
+		c.writeKeys(200)
+		time.Sleep(15 * time.Second)
+		c.writeKeys(200)
+		c.do(op.RestorePoint{Reason: op.PointRequested}, op.Local)
+		c.writeKeys(200)
+		time.Sleep(4 * time.Second) // for a snapshot, but not for the next upload
+		c.restart("n3")
+		c.waitReady()
+		for _, g := range c.clusterMap().Groups {
+			c.do(op.Transfer{Group: g.ID, To: "n3"}, op.Local)
+		}
+		time.Sleep(35 * time.Second)
+		if gaps, spans := c.totals().Gaps, verifiedSpans(t, c.store); gaps != 0 || len(spans) != 1 {
+			t.Errorf("got %d gaps and the spans %v", gaps, spans)
+		}
+	})
+}

@@ -29,6 +29,8 @@ type call struct {
 	Hurry  bool   `codec:"hurry,omitempty"`  // the leader should upload its log now
 	Reason string `codec:"reason,omitempty"` // the coordinator should add a point
 	Master string `codec:"master,omitempty"` // the node of a source.PartialFlush
+	// Extend asks any replica to upload its log, at least up to this index. Release 1.2 ignores it.
+	Extend uint64 `codec:"extend,omitempty"`
 
 	// Location is where the caller archives, and Chosen says that this is the cluster's setting. Release 1.2 sends neither.
 	Location string `codec:"location,omitempty"`
@@ -65,6 +67,11 @@ func (d *destination) answer(ctx context.Context, c call) (answer, error) {
 		Encrypts: recipients != "" && recipients != placement.NoRecipient, Unfinished: d.cluster.Stopping() && !d.finished.Load(),
 	}
 	if r, hosted := d.replicas.Load(c.Group); hosted {
+		if c.Extend != 0 {
+			if err := (&logUploader{r.(*replica)}).extendTo(ctx, c.Extend); err != nil {
+				return answer{}, err
+			}
+		}
 		reply.Progress, reply.Leads = r.(*replica).tell(c.Hurry)
 	}
 	if c.Reason != "" {

@@ -100,6 +100,18 @@ func (u *logUploader) extend(ctx context.Context) error {
 	return err
 }
 
+// extendTo is extend, once the replica has applied an index.
+func (u *logUploader) extendTo(ctx context.Context, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for u.lastApplied().Index < index {
+		if !tasks.Pause(ctx, pollPause) {
+			return ctx.Err()
+		}
+	}
+	return u.extend(ctx)
+}
+
 func (u *logUploader) takeTurn(ctx context.Context) (release func(), err error) {
 	select {
 	case u.turn <- struct{}{}:
@@ -123,11 +135,8 @@ func (u *logUploader) continues(end archive.Position) bool {
 // resume finds the end of the group's newest timeline, or begins another.
 func (u *logUploader) resume(ctx context.Context, store *archive.Archive) error {
 	timeline := archive.Timeline{Group: u.log.Group(), Began: u.logTime()}
-	tail, err := store.Tail(ctx, timeline.Group)
+	tail, err := u.bridgedTail(ctx, store)
 	if err != nil {
-		return err
-	}
-	if err := u.log.Confirm(ctx); err != nil { // a later leader may have uploaded entries that are not here
 		return err
 	}
 	if tail == nil {
@@ -144,6 +153,31 @@ func (u *logUploader) resume(ctx context.Context, store *archive.Archive) error 
 	u.update(func(p *progress) { p.Gap = timeline.Began })
 	u.health.noteGap(timeline.Group, timeline.Began)
 	return nil
+}
+
+// tail returns the end of the group's newest timeline, or nil.
+func (u *logUploader) tail(ctx context.Context, store *archive.Archive) (*archive.Tail, error) {
+	tail, err := store.Tail(ctx, u.log.Group())
+	if err != nil {
+		return nil, err
+	}
+	return tail, u.log.Confirm(ctx) // a later leader may have uploaded entries that are not here
+}
+
+// bridgedTail is tail, after other replicas have uploaded the entries that this one lacks. A leader that has just got a snapshot has
+// none before it.
+func (u *logUploader) bridgedTail(ctx context.Context, store *archive.Archive) (*archive.Tail, error) {
+	tail, err := u.tail(ctx, store)
+	placed, _ := u.cluster.Map().Group(u.log.Group())
+	for _, other := range placed.Replicas {
+		for helps := other.Node != u.cfg.Node; helps && err == nil && tail != nil && !u.continues(tail.End); {
+			before := tail.End.Index
+			_, _ = u.ask(ctx, other.Node, call{Group: placed.ID, Extend: u.lastApplied().Index}) // the store shows how far it got
+			tail, err = u.tail(ctx, store)
+			helps = tail != nil && tail.End.Index > before
+		}
+	}
+	return tail, err
 }
 
 func progressOf(store *archive.Archive, tail *archive.Tail) progress {
