@@ -55,7 +55,7 @@ const (
 	isHealthy   = "ringraft cluster health"
 	paysAnOrder = "ringraft set orders/17 paid"
 
-	archivingNode = "node 1 --init $(members 1) --groups 1 --resp 127.0.0.1:6379 --archive s3://bucket/prod &"
+	nodeForRedis = "node 1 --init $(members 1) --groups 1 --resp 127.0.0.1:6379 &"
 
 	// withRedisCLI skips a command that depends on earlier ones of redis-cli, if those were skipped.
 	withRedisCLI = "! type -P redis-cli >/dev/null || %s"
@@ -99,7 +99,8 @@ var pageHints = map[string][]hint{
 		{at: "/metrics", repeat: true},
 	},
 	"docs/backup.md": {
-		{at: "archive status", anew: true, program: startS3, before: []string{archivingNode}, repeat: true},
+		{at: "config set archive", anew: true, program: startS3, before: []string{nodeForRedis, isHealthy}},
+		{at: "archive status", repeat: true},
 		{at: "history", before: []string{
 			"ringraft set jobs:42 sent", "ringraft set greeting hello", "ringraft set cart:7 a", "ringraft set cart:70 b",
 		}, as: "%s | grep sent"},
@@ -144,15 +145,16 @@ var pageHints = map[string][]hint{
 			"for n in n1 n2 n3; do ringraft cert node $n --out /etc/ringraft/node-$n; done",
 			"RINGRAFT_ARCHIVE=$ARCHIVE cluster 3 1 &", isHealthy,
 		}},
-		{at: "server --id n4", before: []string{"cp -r certs/node-n4 ."}, as: "%s &", until: "ringraft cluster status | grep '^n4 *up'"},
+		{at: "server --id n4", before: []string{"cp -r certs/node-n4 ."}, as: "%s &", until: "ringraft cluster status | grep '^n4 *up' && " + isHealthy},
 	},
 	"docs/native/README.md": {
 		{at: "ttl code", varies: `^\d{1,5}$`},
 		{at: "curl -T", before: []string{`cp "$REPO/LICENSE" .`}},
 	},
 	"docs/reference/backups.md": {
-		{at: "--into-db", anew: true, program: startS3, before: []string{
-			archivingNode, "ringraft archive status", "ringraft set bull:mails:1 c", flushAll,
+		{at: "config set archive", anew: true, program: startS3, before: []string{nodeForRedis, isHealthy}},
+		{at: "--into-db", before: []string{
+			"ringraft cluster config set archive s3://bucket/again", "ringraft archive status", "ringraft set bull:mails:1 c", flushAll,
 		}, as: "%s --yes && ringraft get @db9:bull:mails:1"},
 		{at: "--resume", before: []string{
 			"ringraft snapshot save monday.ringraft",
@@ -173,6 +175,7 @@ var pageHints = map[string][]hint{
 	},
 	"docs/reference/migration.md": {
 		{at: "export --prefix", before: []string{"ringraft redis hset user:7 name ann"}},
+		{at: "--evicted-keys", before: []string{"ringraft export --format rdb >dump.rdb", "ringraft del user:7"}},
 	},
 	"docs/reference/monitoring.md": {
 		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
