@@ -30,7 +30,7 @@ var deterministic = map[string][]string{
 }
 
 func TestApplyTouchesNothingButItsArguments(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	for _, s := range sources(t) {
 		forbidden, ok := deterministic[s.folder()]
 		if !ok || s.isTest() {
@@ -56,7 +56,7 @@ func TestApplyTouchesNothingButItsArguments(t *testing.T) {
 // Go walks a map in another order each time. The keys must be sorted first, as
 // slices.Sorted(maps.Keys(m)) does, or the loop replaced.
 func TestApplyDependsOnNoMapOrder(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	fset := token.NewFileSet()
 	imports := importer.ForCompiler(fset, "gc", exportData(t, maps.Keys(deterministic)))
 	for folder := range deterministic {

@@ -13,7 +13,7 @@ import (
 const maxWords = 35
 
 func TestGlossaryIsShort(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	const architecture = "docs/internals/architecture.md"
 	doc, err := os.ReadFile(architecture)
 	if err != nil {
@@ -32,7 +32,7 @@ var judgeKinds = []string{"transport/resp/internal/wire/errors.go", "transport/h
 // TestErrorsAreJudgedByTheirOutcome: all others ask an error what it is, with errors.Is, and whom to ask next. So a new kind of error
 // needs one line in op.
 func TestErrorsAreJudgedByTheirOutcome(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	judged := 0
 	for _, s := range sources(t) {
 		if s.isTest() || s.folder() == "op" {
@@ -78,7 +78,7 @@ var meetOperations = []string{"shard/admin.go", "shard/reservations.go", "transp
 
 // TestTheTableSaysAllAboutAnOperation: others ask it, with op.Has. So a new operation needs one line in op.
 func TestTheTableSaysAllAboutAnOperation(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	found := map[string]bool{}
 	for _, s := range sources(t) {
 		if s.isTest() || s.folder() == "op" {
@@ -113,7 +113,7 @@ func TestTheTableSaysAllAboutAnOperation(t *testing.T) {
 
 // TestNoPartHoldsTheWholeNode: a part of shard names what it needs. Otherwise nobody can change one part without knowing all.
 func TestNoPartHoldsTheWholeNode(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	for _, s := range sources(t) {
 		if s.isTest() || s.folder() != "shard" {
 			continue

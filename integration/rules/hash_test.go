@@ -18,7 +18,7 @@ var xxhashMethods = []string{"Slot", "KeyAt", "Awaits"}
 
 // Code that assumes xxhash passes most tests, and loses keys in a cluster with Redis's slots.
 func TestProductUsesTheHashOfItsCluster(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	names := productFilesWithOperations(t)
 	fset := token.NewFileSet()
 	conf := types.Config{Importer: importer.ForCompiler(fset, "gc", exportData(t, maps.Keys(names)))}

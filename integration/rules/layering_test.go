@@ -111,7 +111,7 @@ func readLayers(t *testing.T) map[string][]string {
 }
 
 func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	layers := readLayers(t)
 	for _, s := range sources(t) {
 		if strings.HasPrefix(s.folder(), "integration") || s.folder() == "." {
@@ -163,7 +163,7 @@ func testMayImport(folder, imported string) bool {
 var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm", "internal/released", "internal/transfer/archive"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	for _, s := range sources(t) {
 		forges := s.folder() == "integration" && s.isTest()
 		if slices.Contains(s.imports(), "github.com/hashicorp/raft") && !slices.Contains(knowRaft, s.folder()) && !forges {

@@ -49,7 +49,7 @@ func targetExists(t *testing.T, path, anchor string) bool {
 }
 
 func TestLinksBetweenDocumentsWork(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	for _, file := range documents() {
 		for _, m := range link.FindAllStringSubmatch(readText(t, file), -1) {
 			target := file
@@ -65,7 +65,7 @@ func TestLinksBetweenDocumentsWork(t *testing.T) {
 
 // TestNamedDocumentsExist covers messages, help, comments, alerts, the chart and scripts.
 func TestNamedDocumentsExist(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	extensions := []string{"", ".go", ".yaml", ".tpl", ".txt", ".json", ".env", ".service", ".sh", ".js", ".html", ".py"}
 	ignored := []string{".git", ".ringraft", "bin", "dist", "bench-out", "soak-out", "node_modules", "third_party", "fuzz", "released"}
 	found := 0
@@ -97,7 +97,7 @@ func TestNamedDocumentsExist(t *testing.T) {
 }
 
 func TestDocumentsNameTestsThatExist(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	exists := map[string]bool{}
 	err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
 		if strings.HasSuffix(path, "_test.go") {

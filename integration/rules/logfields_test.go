@@ -22,7 +22,7 @@ var logCalls = map[string]int{"Debug": 1, "Info": 1, "Warn": 1, "Error": 1, "Wit
 // TestLogFieldsAreListed keeps one name for one thing, so that logs can be searched. Look in the table for a name before you
 // add one.
 func TestLogFieldsAreListed(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	doc, err := os.ReadFile(monitoring)
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ var manual = []string{
 }
 
 func TestTheManualIsReadInOneEvening(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	const mostWords = 10_500
 	pages, err := filepath.Glob("docs/*.md")
 	if err != nil || !slices.Equal(pages, manual) {
@@ -32,7 +32,7 @@ func TestTheManualIsReadInOneEvening(t *testing.T) {
 }
 
 func TestTheManualUsesTheWordsOfRedis(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	ours := regexp.MustCompile(`(?i)\b(records?|deadlines?|room)\b`)
 	for _, page := range manual {
 		if word := ours.FindString(readText(t, page)); word != "" {
@@ -42,7 +42,7 @@ func TestTheManualUsesTheWordsOfRedis(t *testing.T) {
 }
 
 func TestMakeRunNeedsNoClone(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	flags := func(file string) []string {
 		line := regexp.MustCompile(`(?m)(?:^|bin/)ringraft dev .*`).FindString(readText(t, file))
 		return slices.Sorted(slices.Values(regexp.MustCompile(`--[a-z-]+( \w+)?`).FindAllString(line, -1)))
@@ -56,7 +56,7 @@ func TestMakeRunNeedsNoClone(t *testing.T) {
 }
 
 func TestTheDecisionListsEachLibrary(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	const page = "docs/decisions/0001-libraries.md"
 	text := readText(t, page)
 	direct := regexp.MustCompile(`(?m)^\t(?:github\.com/|golang\.org/)?(\S+) v\S+$`)

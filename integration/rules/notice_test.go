@@ -20,7 +20,7 @@ var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice)(\..*)?$`)
 
 // TestNoticeHasTheLicencesOfAllLinkedModules: whoever passes on the program must pass on these texts.
 func TestNoticeHasTheLicencesOfAllLinkedModules(t *testing.T) {
-	t.Parallel()
+	parallelInRoot(t)
 	list := exec.Command("go", "list", "-deps", "-f", `{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}`, "./cmd/ringraft")
 	out, err := list.Output()
 	if err != nil {
