@@ -70,7 +70,7 @@ func readBarriers(t *testing.T) map[string]bool {
 	if !found {
 		t.Error(`docs/reference/redis-commands.md has no section "Barriers"`)
 	}
-	section, _, _ = strings.Cut(section, "\n#")
+	section, _, _ = strings.Cut(section, "\nOther commands") // these are barriers only in some cases
 	barriers := map[string]bool{}
 	for _, match := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(section, -1) {
 		barriers[strings.ToLower(strings.ReplaceAll(match[1], " ", "|"))] = true
