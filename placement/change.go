@@ -16,7 +16,7 @@ func (m Map) WithNode(n Node) Map {
 	}
 	m.Nodes = put(m.Nodes, i, found, n)
 	m.Epoch++
-	return m
+	return m.withColdWitnesses()
 }
 
 // WithOneLeader gives all groups of a first map the same order of preference, if each is on all nodes. Their entries then share

@@ -75,6 +75,8 @@ type Node struct {
 	State  NodeState `codec:"state,omitempty"`
 	// Room is how many logical bytes of records fit into its memory. 0: it has not told.
 	Room int64 `codec:"room,omitempty"`
+	// Witness says that all its replicas are cold. Its Room is 0.
+	Witness bool `codec:"witness,omitempty"`
 }
 
 // NodeState is what a node is to the cluster.
@@ -107,6 +109,13 @@ type Group struct {
 	Shares *Shares `codec:"shares,omitempty"`
 	// Undivided says that the group and its parent both still have the limits from before their split.
 	Undivided bool `codec:"undivided,omitempty"`
+	// Cold are the nodes of the Replicas that have the records only on disk, see [Group.IsCold].
+	Cold []string `codec:"cold,omitempty"`
+}
+
+// Roles says which replicas of a group are cold.
+type Roles struct {
+	Cold []string `codec:"cold"`
 }
 
 // Change replaces a replica of a group, adds one, or drops a reader. With a Child, it divides the group instead, and has no other
@@ -118,6 +127,9 @@ type Change struct {
 	Reader bool     `codec:"reader,omitempty"` // Add gets no vote, and Drop has none
 	Keep   bool     `codec:"keep,omitempty"`   // Drop only loses its vote, and becomes a reader
 	Child  *Child   `codec:"child,omitempty"`
+	Cold   bool     `codec:"cold,omitempty"` // Add is cold
+	// Roles, unless it is nil, is all that changes. That is done at once, so no map has such a change in progress.
+	Roles *Roles `codec:"roles,omitempty"`
 	// Why is for people. It says what is true of the replica to drop or its node, or else of the group: "is leaving". For a
 	// split, it is a whole sentence.
 	Why string `codec:"why"`
@@ -154,6 +166,7 @@ func New(cluster string, nodes []Node, groups, replicas int, s Settings) (Map, e
 		Copies:       replicas,
 	}
 	m.Slots = deal(m.groupIDs())
+	m = m.withColdWitnesses()
 	if err := m.Check(); err != nil {
 		return Map{}, err
 	}

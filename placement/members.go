@@ -111,6 +111,9 @@ func (m Map) WithChange(group uint64, c Change) (Map, error) {
 	if m.Groups[i].Change != nil || slices.ContainsFunc(m.Nodes, func(n Node) bool { return n.State != Member && c.adds(n.ID) }) {
 		return m, nil
 	}
+	if c.Roles != nil {
+		return m.withRoles(i, *c.Roles).withColdWitnesses(), nil
+	}
 	m.Epoch++
 	c.ID = m.Epoch
 	if reader, found := m.Groups[i].reader(c.Add.Node); found && !c.Reader {
@@ -160,9 +163,14 @@ func (m Map) WithChild(group, id uint64, done bool, at uint64) Map {
 		if c.Keep && c.Drop != nil {
 			g.Readers = append(g.Readers, *c.Drop)
 		}
+		cold := slices.DeleteFunc(slices.Clone(g.Cold), func(node string) bool { return node == c.Add.Node })
+		if c.Cold {
+			cold = append(cold, c.Add.Node)
+		}
+		*g = g.withCold(cold)
 	}
 	m.Epoch++
-	return m
+	return m.withColdWitnesses()
 }
 
 // in returns replicas after the change. The new one gets the place of the old one.

@@ -15,6 +15,8 @@ type Child struct {
 	Slots    []SlotRun `codec:"slots"`
 	// Dormant are the nodes whose replicas load no records until the split is over. That needs feature level 48.
 	Dormant []string `codec:"dormant,omitempty"`
+	// Cold are the nodes whose replicas stay without records afterwards, see [Group.Cold].
+	Cold []string `codec:"cold,omitempty"`
 }
 
 // SlotRun is a run of slots.
@@ -125,7 +127,7 @@ func (m Map) Kept(parent Group) uint16 {
 // publish adds a child to the groups, with its slots. at is the index of the parent's log at which it has left. It is 0 in a
 // forecast, which waits for no division.
 func (m Map) publish(parent uint64, c Child, at uint64) Map {
-	m.Groups = append(slices.Clone(m.Groups), Group{ID: c.Group, Replicas: c.Replicas, Parent: parent, Since: at})
+	m.Groups = append(slices.Clone(m.Groups), Group{ID: c.Group, Replicas: c.Replicas, Parent: parent, Since: at}.withCold(c.Cold))
 	slices.SortFunc(m.Groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	m.Divided = m.Epoch + 1
 	m.Slots = slices.Clone(m.Slots)
