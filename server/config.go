@@ -58,6 +58,12 @@ type Config struct {
 	// Replicas is the number of replicas per group in a new cluster: 1, 3, 5 or 7, and at most the
 	// number of nodes. 0 means 3.
 	Replicas int
+	// MemoryCopies is how many of these replicas have their records in memory in a new cluster: a majority at least. The others are cold, and
+	// have them only on disk. It becomes the cluster's setting memory-copies. 0 means all.
+	MemoryCopies int
+	// Witness makes a node that votes and keeps the data on disk, but has no records in memory. It is never the master, and its memory sets
+	// no limit. It needs two data nodes, and as much disk as each of them.
+	Witness bool
 
 	// Native, Peer, Redis, HTTP and Admin are the addresses to listen on, as HOST:PORT: for Go clients
 	// and the command line, for other nodes, for Redis clients, for HTTP, and for health checks, metrics
@@ -77,8 +83,9 @@ type Config struct {
 	// that do not use them: those then serve other machines even if the cluster has no users.
 	Insecure bool
 
-	// Sentinel is the address on which the node answers as a Redis Sentinel, or "". It needs Redis, and implies the RedisMode standalone.
-	// AdvertiseSentinel is where other machines reach it. If it listens on all interfaces, they get the host of AdvertiseRedis.
+	// Sentinel is the address on which the node answers as a Redis Sentinel, or "". It implies the RedisMode standalone. Except on a witness, it
+	// needs Redis. AdvertiseSentinel is where other machines reach it. If it listens on all interfaces, they get the host of AdvertiseRedis or
+	// AdvertiseNative.
 	Sentinel, AdvertiseSentinel string
 	// SentinelName is the name by which clients ask for the master. "" means mymaster.
 	SentinelName string
@@ -214,6 +221,9 @@ func (c Config) withDefaults() (Config, error) {
 	c.RedisRead = cmp.Or(c.RedisRead, "fresh")
 	c.MinFree, c.ClientMemory = cmp.Or(c.MinFree, 64<<20), c.shares().Clients
 	c.Memory = cmp.Or(c.Memory, c.shares().Records)
+	if c.Witness {
+		c.Memory = 0
+	}
 	c.StopTimeout = cmp.Or(c.StopTimeout, 10*time.Second)
 	c.Heartbeat = cmp.Or(c.Heartbeat, 500*time.Millisecond)
 	c.StallAfter = cmp.Or(c.StallAfter, 10*time.Second)
@@ -225,7 +235,11 @@ func (c Config) withDefaults() (Config, error) {
 }
 
 func (c *Config) shares() sizing.Shares {
-	return sizing.Divide(min(c.ProcessMemory, placement.MaxCapacity), c.ClientMemory)
+	shares := sizing.Divide(min(c.ProcessMemory, placement.MaxCapacity), c.ClientMemory)
+	if c.Witness {
+		return shares.ForWitness()
+	}
+	return shares
 }
 
 func (c *Config) check() error {
@@ -246,7 +260,7 @@ func (c *Config) check() error {
 	if _, _, err := readlevel.Parse(c.RedisRead); err != nil {
 		return invalid("RedisRead", c.RedisRead, "%s", err.Message)
 	}
-	return cmp.Or(c.checkAddresses(), c.checkRedis(), c.checkNumbers(), c.checkHTTP(), c.checkInit())
+	return cmp.Or(c.checkAddresses(), c.checkRedis(), c.checkNumbers(), c.checkHTTP(), c.checkInit(), c.checkMemoryCopies(), c.checkWitness())
 }
 
 func (c *Config) checkAddresses() error {

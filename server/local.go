@@ -35,6 +35,10 @@ type LocalConfig struct {
 	Groups int
 	// Slots is as in [Config].
 	Slots string
+	// MemoryCopies is as in [Config].
+	MemoryCopies int
+	// Witness makes the last node a witness, see [Config]. It needs at least three Nodes.
+	Witness bool
 	// Clock is the clock of all nodes. It decides when records expire. Nil means the system's
 	// clock.
 	Clock func() int64
@@ -80,6 +84,9 @@ func NewLocal(t testing.TB, cfg LocalConfig) *Local {
 // formLocked makes the nodes members of one cluster, and starts them. So they need not find each
 // other first.
 func (c *Local) formLocked() error {
+	if c.cfg.Witness && c.cfg.Nodes < leastWithWitness {
+		return invalid("Nodes", c.cfg.Nodes, "a witness needs two other nodes")
+	}
 	members := map[string]string{}
 	for i := range c.cfg.Nodes {
 		store, err := storage.NewMemory(storage.Config{Node: fmt.Sprintf("n%d", i+1)}, nil)
@@ -88,6 +95,7 @@ func (c *Local) formLocked() error {
 		}
 		c.nodes = append(c.nodes, &localNode{store: store, cfg: Config{
 			ID: store.Identity().Node, Groups: c.cfg.Groups, Slots: c.cfg.Slots, Heartbeat: localHeartbeat, Redis: anyPort, HTTP: anyPort, Clock: c.cfg.Clock, Logger: c.cfg.Logger,
+			MemoryCopies: c.cfg.MemoryCopies, Witness: c.cfg.Witness && i == c.cfg.Nodes-1,
 		}})
 		members[store.Identity().Node] = store.Identity().Incarnation
 	}

@@ -36,7 +36,7 @@ func (n *Node) listen(forPeers bool) error {
 	c.AdvertisePeer = cmp.Or(c.AdvertisePeer, c.Peer)
 	c.AdvertiseRedis = cmp.Or(c.AdvertiseRedis, atHostOf(c.AdvertiseNative, c.Redis))
 	c.AdvertiseRedisCluster = cmp.Or(c.AdvertiseRedisCluster, atHostOf(cmp.Or(c.AdvertiseRedis, c.AdvertiseNative), c.RedisCluster))
-	c.AdvertiseSentinel = cmp.Or(c.AdvertiseSentinel, atHostOf(c.AdvertiseRedis, c.Sentinel))
+	c.AdvertiseSentinel = cmp.Or(c.AdvertiseSentinel, atHostOf(cmp.Or(c.AdvertiseRedis, c.AdvertiseNative), c.Sentinel))
 	return nil
 }
 

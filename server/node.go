@@ -182,6 +182,9 @@ func (n *Node) open(given parts) (err error) {
 		return err
 	}
 	if n.cfg.Data == "" && len(n.cfg.Init)+len(n.cfg.Join) == 0 && given.store == nil {
+		if n.cfg.Witness {
+			return loneWitness()
+		}
 		n.cfg.Init = []Member{{ID: n.cfg.ID, Peer: n.cfg.AdvertisePeer}}
 	}
 	var revoke func([]placement.Certificate)
@@ -196,6 +199,7 @@ func (n *Node) open(given parts) (err error) {
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
 		FeedBytes: int(n.cfg.shares().Feed), LogMemory: n.cfg.shares().LogIndex, Archiver: n.archiver, MaxMemoryPolicy: n.cfg.MaxMemoryPolicy,
 		Hash: n.cfg.newClusterHash(), RequireHash: n.cfg.Slots != "", AwaitRestore: n.cfg.AwaitRestore,
+		Witness: n.cfg.Witness, MemoryCopies: n.cfg.MemoryCopies,
 	})
 	if err != nil {
 		return err

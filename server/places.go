@@ -40,6 +40,9 @@ func (n *Node) extraPlaceMemory() int64 { return n.memory.Limit() - budgetLimit(
 // memory lends twice the limit of its records.
 func (n *Node) spareMemory() int64 {
 	shares := n.cfg.shares()
+	if n.cfg.Witness {
+		return 0
+	}
 	if shares.Total == 0 {
 		return 2 * n.shard.Map().MaxMemory()
 	}

@@ -32,7 +32,7 @@ func (c *Config) checkRedis() error {
 		return invalid("RedisMode", c.RedisMode, "must be standalone or cluster")
 	case c.Sentinel != "" && c.RedisMode == clusterMode:
 		return invalid("RedisMode", c.RedisMode, "a node with a Sentinel is standalone: leave one of them out")
-	case c.Sentinel != "" && c.Redis == "":
+	case c.Sentinel != "" && c.Redis == "" && !c.Witness:
 		return needs("Sentinel", c.Sentinel, "Redis", "the node does not listen for Redis clients")
 	case c.Sentinel == "" && c.SentinelName != "":
 		return needs("SentinelName", c.SentinelName, "Sentinel", "the node is not a Sentinel")

@@ -22,6 +22,7 @@ type settingSync struct {
 	log   *slog.Logger
 	// converts says that a founder starts as redis-server for the first time. Redis's default then replaces Ringraft's default policy.
 	converts bool
+	witness  bool
 }
 
 // valueOf returns the value of a directive, or its default.
@@ -40,6 +41,12 @@ func (s *settingSync) initial() map[string]string {
 }
 
 func (s *settingSync) due(ctx context.Context, node startup.Node) (map[string]string, error) {
+	if s.witness {
+		if len(s.given) > 0 {
+			s.log.Info("a witness leaves these settings to the data nodes", "directives", strings.Join(slices.Sorted(maps.Keys(s.given)), " "))
+		}
+		return nil, nil
+	}
 	joined, err := s.state.hasJustJoined(ctx, node)
 	switch {
 	case err != nil || joined:

@@ -33,6 +33,7 @@ type Config struct {
 	Settings map[string]string
 	Alone    bool // the node is a cluster by itself
 	Joins    bool // the node is not among those that form the cluster
+	Witness  bool // the node applies no Settings
 	Logger   *slog.Logger
 }
 
@@ -72,7 +73,7 @@ func New(cfg Config) (*Steps, error) {
 	}
 	return &Steps{
 		userSync: &userSync{users: cfg.Users, state: saved, log: cfg.Logger},
-		settings: &settingSync{given: cfg.Settings, state: saved, log: cfg.Logger, converts: !found && !cfg.Joins},
+		settings: &settingSync{given: cfg.Settings, state: saved, log: cfg.Logger, converts: !found && !cfg.Joins, witness: cfg.Witness},
 		loader:   load,
 		dump:     &dumpFile{cfg: cfg, state: saved},
 	}, nil

@@ -34,6 +34,15 @@ func Divide(total, clients int64) Shares {
 	return s
 }
 
+// ForWitness returns the shares of a node without records. A witness keeps as long a log as a data node, so the indexes get more.
+func (s Shares) ForWitness() Shares {
+	s.Working += s.Records
+	s.LogIndex += s.Records / 2
+	s.Feed = min(s.Feed, mib)
+	s.Records = 0
+	return s
+}
+
 // Room returns how many logical bytes fit into Records. Size classes round a record up by at most an eighth.
 func (s Shares) Room() int64 { return s.Records / 9 * 8 }
 

@@ -93,3 +93,11 @@ func TestTheDocumentHasTheRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestAWitnessHasNoRoomForRecords(t *testing.T) {
+	node := Divide(256*mib, 0)
+	witness := node.ForWitness()
+	if witness.Room() != 0 || witness.LogIndex <= node.LogIndex || witness.HeapLimit(0) > node.Ceiling() {
+		t.Errorf("a witness has %+v, and a data node %+v", witness, node)
+	}
+}

@@ -59,6 +59,8 @@ func readNodeFlags(f *console.Flags) server.Config {
 		Slots:           c.String("slots"),
 		Groups:          c.Int("groups"),
 		Replicas:        c.Int("replicas"),
+		MemoryCopies:    c.Int("memory-copies"),
+		Witness:         c.Bool("witness"),
 		Certs:           c.String("certs"),
 		Insecure:        c.Bool("insecure"),
 		Zone:            c.String("zone"),
@@ -109,6 +111,9 @@ func readArchiveFlags(f *console.Flags, cfg *server.Config) {
 	if f.CLI.Bool("archive-restore") && (cfg.Archive == "" || cfg.Archive == placement.NoArchive) {
 		f.Reject(console.Usagef("--archive-restore needs --archive"))
 	}
+	if f.CLI.Bool("archive-restore") && cfg.Witness {
+		f.Reject(console.Usagef("--archive-restore needs memory for the keys, which a witness does not have: give it only to the data nodes"))
+	}
 }
 
 // setPlacementDefaults suits the groups and leaders of a new cluster to its clients.
@@ -131,6 +136,7 @@ func rejectZeros(f *console.Flags, cfg server.Config) {
 		"groups":           cfg.Groups == 0,
 		"leader-placement": cfg.LeaderPlacement == "",
 		"replicas":         cfg.Replicas == 0,
+		"memory-copies":    cfg.MemoryCopies == 0 && f.CLI.IsSet("memory-copies"),
 		"min-free":         cfg.MinFree == 0,
 		"client-memory":    cfg.ClientMemory == 0,
 		"resp-max-wait":    cfg.RedisMaxWait == 0,

@@ -23,7 +23,10 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-const devArchiveBytes = "1GiB"
+const (
+	devArchiveBytes  = "1GiB"
+	devWitnessMemory = "256MiB"
+)
 
 func devCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
@@ -41,11 +44,14 @@ Examples:
   ringraft dev
   ringraft dev --nodes 5 --base-port 9000 --data ./five
   ringraft dev --resp-cluster-port 7000
+  ringraft dev --witness --sentinel-port 26379
   ringraft dev --secure`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes, 1 to 9", Value: 3},
 			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; with --sentinel-port 1, if all nodes hold all data"},
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
+			memoryCopiesFlag(),
+			&cli.BoolFlag{Name: "witness", Usage: "make the last node a witness, which holds no keys in memory"},
 			leaderPlacementFlag(),
 			slotsFlag(),
 			&cli.BoolFlag{Name: "secure", Usage: "use TLS everywhere, with certificates in --data"},
@@ -105,6 +111,10 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 			chosen = append(chosen, "--"+flag, cmd.Choice(flag))
 		}
 	}
+	checkDevCopies(&cmd.Flags, nodes)
+	if cmd.CLI.IsSet("memory-copies") {
+		chosen = append(chosen, "--memory-copies", strconv.Itoa(cmd.CLI.Int("memory-copies")))
+	}
 	if cmd.UsageErr != nil {
 		return nil, cmd.UsageErr
 	}
@@ -153,6 +163,11 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 			n.args = append(n.args, "--log", string(kind))
 		}
 	}
+	if cmd.CLI.Bool("witness") {
+		last := cluster.nodes[nodes-1]
+		last.witness = true
+		last.args = append(last.args, "--witness", "--memory", devWitnessMemory)
+	}
 	if cmd.CLI.Bool("secure") {
 		if err := cluster.secure(); err != nil {
 			return nil, err
@@ -163,6 +178,17 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 	}
 	cluster.openSentinels(sentinel)
 	return cluster, cluster.openClusterPorts(clusterPort)
+}
+
+// checkDevCopies refuses what the nodes would refuse, because they would be restarted for ever.
+func checkDevCopies(f *console.Flags, nodes int) {
+	replicas := f.CLI.Int("replicas")
+	if f.CLI.IsSet("memory-copies") {
+		f.Int("memory-copies", replicas/2+1, replicas)
+	}
+	if f.CLI.Bool("witness") && min(nodes, replicas) < 3 {
+		f.Reject(console.Usagef("--witness needs at least 3 --nodes and 3 --replicas, because two copies must be in memory"))
+	}
 }
 
 func loopbackAt(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
@@ -301,7 +327,7 @@ func (d *devCluster) run(ctx context.Context) error {
 			stop()
 			return err
 		}
-		d.say("%s  pid %-7d clients %s  peers %s  %shttp %s  admin %s  log %s", n.id, n.pid.Load(), n.native, n.peer, n.redisColumn(), n.http, n.admin, n.log)
+		d.say("%s  pid %-7d clients %s  peers %s  %shttp %s  admin %s  log %s%s", n.id, n.pid.Load(), n.native, n.peer, n.redisColumn(), n.http, n.admin, n.log, n.roleColumn())
 		wg.Go(func() { n.keep(ctx) })
 	}
 	if d.awaitReady(ctx) {

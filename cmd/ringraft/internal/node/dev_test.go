@@ -127,6 +127,13 @@ func TestDevNamesTheFlagForATakenPort(t *testing.T) {
 		Check(t, console.ExitFailed, "", "--resp-cluster-port")
 }
 
+func TestDevRefusesTooFewCopiesInMemory(t *testing.T) {
+	t.Parallel()
+	for args, message := range map[string]string{"--witness --nodes 2": "--witness needs", "--witness --replicas 1": "--witness needs", "--memory-copies 1": "--memory-copies"} {
+		clitest.Invocation{}.Run(t, append([]string{"dev", "--data", t.TempDir()}, strings.Fields(args)...)...).Check(t, console.ExitUsage, "", message)
+	}
+}
+
 func TestDevRefusesTheDataOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -39,6 +39,7 @@ type devNode struct {
 	http         string
 	admin        string // for health checks and metrics
 	log          string // path
+	witness      bool
 	program      string
 	args         []string
 	away         time.Duration // from its end until it is started again
@@ -83,6 +84,13 @@ func (n *devNode) redisColumn() (column string) {
 		column += "redis cluster " + n.respCluster + "  "
 	}
 	return column
+}
+
+func (n *devNode) roleColumn() string {
+	if n.witness {
+		return "  (witness)"
+	}
+	return ""
 }
 
 // withoutOwnVariables removes RINGRAFT_*, because the flags say everything that a node needs.

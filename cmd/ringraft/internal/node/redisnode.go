@@ -47,7 +47,7 @@ func (n *redisNode) configure() error {
 	}
 	steps, err := redisstart.New(redisstart.Config{
 		Data: n.cfg.Data, Dir: dir, Port: n.port(), Files: n.conf.Files, Users: users, Settings: n.settings(),
-		Alone: n.alone(), Joins: n.joins(), Logger: n.cfg.Logger,
+		Alone: n.alone(), Joins: n.joins(), Witness: n.cfg.Witness, Logger: n.cfg.Logger,
 	})
 	if err != nil {
 		return err

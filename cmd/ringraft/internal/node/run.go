@@ -31,6 +31,9 @@ type starter func(server.Config) (*server.Node, error)
 // node take snapshots when SIGUSR1 comes. A signal in reload makes it read its certificates.
 func runNode(ctx context.Context, cfg server.Config, start starter, ownLimit bool, reload <-chan os.Signal) error {
 	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory)
+	if cfg.Witness {
+		shares = shares.ForWitness()
+	}
 	if ownLimit && shares.Total > 0 {
 		debug.SetMemoryLimit(shares.Ceiling()) // for loading the data
 	}

@@ -21,7 +21,7 @@ func serverCommand(con *console.Console) *cli.Command {
 127.0.0.1:6379 in standalone mode, and keeps its data in ./ringraft-data.
 
 Any other node needs --id, --data, --native and --peer. The first start of a new cluster names all members
-in --init. Later starts do not need it.
+in --init. Later starts do not need it. One of three nodes may be a --witness, which needs little memory.
 
 Each flag can also come from the environment (--native from RINGRAFT_NATIVE), or from
 the YAML file --config, whose keys are the names of the flags. Flags override the

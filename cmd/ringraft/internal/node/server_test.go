@@ -77,6 +77,21 @@ init:
 	}
 }
 
+func TestAWitnessIsChosenByFlagEnvironmentOrFile(t *testing.T) {
+	t.Parallel()
+	const member = "--id n1 --data d --native :1 --peer :2"
+	for args, env := range map[string]map[string]string{
+		member + " --witness --memory-copies 2": nil,
+		member:                                  {"RINGRAFT_WITNESS": "true", "RINGRAFT_MEMORY_COPIES": "2"},
+		"":                                      {"RINGRAFT_CONFIG": writeConfig(t, "witness: true\nmemory-copies: 2\n")},
+	} {
+		cfg, err := parseServer(t, env, strings.Fields(args)...)
+		if err != nil || !cfg.Witness || cfg.MemoryCopies != 2 {
+			t.Errorf("%q, %v: witness %v, %d copies, %v", args, env, cfg.Witness, cfg.MemoryCopies, err)
+		}
+	}
+}
+
 func TestServerWithoutFlagsIsOneRedis(t *testing.T) {
 	t.Parallel()
 	got, err := parseServer(t, nil)
@@ -168,6 +183,14 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --requirepass secret --http 0.0.0.0:1", "--insecure"},
 		{good + " --requirepass " + strings.Repeat("x", 513), "--requirepass (not shown)"},
 		{good + " --maxmemory 1.5gb", "--maxmemory"},
+		{"--witness", "two data nodes"},
+		{good + " --witness --init n1=[::1]:2,n2=[::1]:3", "two data nodes"},
+		{good + " --witness --init n1=[::1]:2,n2=[::1]:3,n3=[::1]:4 --replicas 1", "--replicas 1: a witness needs at least 3"},
+		{good + " --witness --maxmemory 1gb", "only to the data nodes"},
+		{good + " --witness --archive /a --archive-restore", "only to the data nodes"},
+		{good + " --memory-copies 0", "--memory-copies is 0"},
+		{good + " --memory-copies 1", "between 2 and 3"},
+		{good + " --memory-copies 2 --replicas 5", "between 3 and 5"},
 		{good + " --maxmemory-policy oldest", "--maxmemory-policy oldest"},
 		{good + " --appendonly maybe", "yes or no"},
 		{good + " --port 65536", "--port"},

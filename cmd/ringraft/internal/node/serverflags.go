@@ -51,6 +51,8 @@ func serverFlags() []cli.Flag {
 		leaderPlacementFlag(),
 		slotsFlag(),
 		&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
+		memoryCopiesFlag(),
+		&cli.BoolFlag{Name: "witness", Usage: "vote and keep the data on disk, but hold no keys in memory. A witness is never the master. It needs two data nodes, and as much disk as each of them"},
 		&cli.StringFlag{Name: "certs", Usage: "`DIR` with the node's certificates, as created by cert node. All ports then use TLS, but see --resp-tls. Needed for addresses other than loopback", DefaultText: "no TLS"},
 		&cli.StringFlag{Name: "resp-tls", Usage: "`CHOICE` of TLS on the Redis and Sentinel ports: on or off", DefaultText: "on with --certs or --resp-cert"},
 		&cli.StringFlag{Name: "resp-cert", Usage: "PEM `FILE` with the certificate of the Redis and Sentinel ports, from any CA", DefaultText: "that of --certs"},
@@ -88,6 +90,10 @@ func slotsFlag() cli.Flag {
 
 func leaderPlacementFlag() cli.Flag {
 	return &cli.StringFlag{Name: "leader-placement", Usage: "`PLACEMENT` of the leaders in a new cluster whose nodes hold all data: together (on one node, which takes the least CPU) or spread (over all nodes)", Value: "together"}
+}
+
+func memoryCopiesFlag() cli.Flag {
+	return &cli.IntFlag{Name: "memory-copies", Usage: "`NUMBER` of replicas of each group of a new cluster that hold its keys in memory, a majority at least. The others have them only on disk", DefaultText: "all"}
 }
 
 func logKindFlag() cli.Flag {
