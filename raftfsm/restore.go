@@ -28,11 +28,11 @@ func (f *FSM) Load(source io.Reader) (index uint64, install func() error, err er
 	return f.load(source, func(header) bool { return true })
 }
 
-// CheckSnapshot returns the error that Load would, and keeps no records.
-func (f *FSM) CheckSnapshot(source io.Reader) error {
+// VerifySnapshot returns the index and the error that Load would, and keeps no records.
+func (f *FSM) VerifySnapshot(source io.Reader) (index uint64, err error) {
 	r := restorer{frames: newFrameReader(source), fits: func(header) bool { return false }}
-	_, err := r.whole()
-	return err
+	_, err = r.whole()
+	return r.header.Applied, err
 }
 
 // load only checks a snapshot, unless fits accepts its header.

@@ -207,6 +207,9 @@ func (a *admin) routeTransfer(ctx context.Context, o op.Transfer) meta.Result {
 	if o.To != "" && !slices.Contains(meta.NodesOf(placed), o.To) {
 		return meta.Failed(op.Invalid("to", "%q has no vote in group %d", o.To, o.Group))
 	}
+	if slices.Contains(placed.Cold, o.To) {
+		return meta.Failed(op.Invalid("to", "%s has a cold replica of group %d, which cannot lead", o.To, o.Group))
+	}
 	if why := a.health.ProblemOf(o.Group); why != "" { // answer at once: the caller repeats the request while it has time
 		return meta.Failed(op.Unavailable("%s", why))
 	}

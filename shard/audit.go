@@ -2,10 +2,12 @@ package shard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/placement"
@@ -25,6 +27,9 @@ type digestQuestion struct {
 type digestAnswer struct {
 	Known  bool   `codec:"known"` // whether the index is applied and still remembered
 	Digest uint64 `codec:"digest"`
+	// See party.
+	Replayed bool `codec:"replayed,omitempty"`
+	Doubtful bool `codec:"doubtful,omitempty"`
 }
 
 // ballot is the digest of another replica at an index, and whether that replica leads.
@@ -53,70 +58,161 @@ func outvoted(mine uint64, leader bool, others []ballot) bool {
 	return false
 }
 
-// auditor compares the digests of one replica with those of the others.
+// approvePatience is how long a snapshot waits for the digests of the other replicas.
+const approvePatience = time.Second
+
+var errStatesDiffer = errors.New("the replicas' states differ, so the last snapshot is kept for a replay")
+
+// auditor compares the digests of one replica with those of the others. It implements consensus.Audit.
 type auditor struct {
 	id         uint64 // of the group
 	self       string
 	ctx        context.Context // ends with the replica
 	log        *slog.Logger
 	fsm        *raftfsm.FSM
-	replica    *consensus.Replica
 	peers      *peerClient
 	background *tasks.Group
 	placed     func() placement.Group
 	quarantine func(reason string)
+	replay     func() // opens the replica again
 
-	running  atomic.Bool  // an audit is running; it owns the fields below
+	replica  atomic.Pointer[consensus.Replica] // set once it is open
+	agreed   atomic.Uint64                     // the last index at which all warm replicas had the same digest
+	unagreed atomic.Uint64                     // the index of the last snapshot that was written without that
+	replayed atomic.Bool                       // see party
+
+	running  atomic.Bool  // an audit is running; it owns the field below
 	lastMark raftfsm.Mark // of the last audit
-	audited  uint64       // the last index at which all replicas had the same digest
 }
+
+// init needs the group's state machine, and must precede its replica.
+func (au *auditor) init(g *group) {
+	*au = auditor{
+		id: g.id, self: g.self, ctx: g.ctx, log: g.log, fsm: g.fsm, peers: g.peers, background: &g.background,
+		placed: g.placed, quarantine: g.quarantine,
+		replay: func() {
+			g.replays.begin(g.id)
+			g.reopen(g)
+		},
+	}
+	au.replayed.Store(g.replays.end(g.id))
+}
+
+func (au *auditor) Agreed() uint64 { return au.agreed.Load() }
+
+// Approve compares digests at once if the group has cold replicas. See tiebreak.go.
+func (au *auditor) Approve(ctx context.Context, index uint64) error {
+	digest, known := au.fsm.DigestAt(index)
+	placed := au.placed()
+	if len(placed.Cold) == 0 || au.replica.Load() == nil {
+		return nil
+	}
+	isAway := func(node string) bool { return node != au.self && !au.peers.Reachable(node) }
+	ctx, cancel := context.WithTimeout(ctx, approvePatience)
+	defer cancel()
+	for try := 0; known; try++ {
+		others, all := au.ask(ctx, index)
+		if differ(digest, others) {
+			return errStatesDiffer
+		}
+		if all {
+			au.noteAgreement(index)
+			return nil
+		}
+		if slices.ContainsFunc(placed.Warm(), isAway) || pauses.Pause(ctx, try) != nil {
+			break
+		}
+	}
+	au.unagreed.Store(index)
+	return nil
+}
+
+func (au *auditor) noteAgreement(index uint64) {
+	au.replayed.Store(false)
+	for old := au.agreed.Load(); old < index; old = au.agreed.Load() {
+		au.agreed.CompareAndSwap(old, index)
+	}
+}
+
+func (au *auditor) isDoubtful() bool { return au.unagreed.Load() > au.agreed.Load() }
 
 // audit compares this replica's digest with those of the others. It asks about the index that it
 // had one period ago, which all others have reached unless they are behind. If all replicas agreed
 // at that index already, it does not ask again.
 func (au *auditor) audit() {
+	if au.replica.Load().Cold() {
+		return
+	}
 	inBackground(au.background, &au.running, func() {
 		mark := au.lastMark
 		au.lastMark = au.fsm.Mark()
-		if mark.Index != 0 && mark.Index != au.audited {
+		if mark.Index != 0 && mark.Index > au.agreed.Load() {
 			au.compare(mark)
 		}
 	})
 }
 
 func (au *auditor) compare(mark raftfsm.Mark) {
-	others, all := au.ballots(mark.Index)
-	if slices.ContainsFunc(others, func(b ballot) bool { return b.digest != mark.Digest }) {
+	others, all := au.ask(au.ctx, mark.Index)
+	if differ(mark.Digest, others) {
 		au.reportDifference(mark.Index, mark.Digest, others)
 	} else if all {
-		au.audited = mark.Index
+		au.noteAgreement(mark.Index)
 	}
 }
 
-// ballots asks the other replicas for their digests, and reports whether all have answered.
-func (au *auditor) ballots(index uint64) (others []ballot, all bool) {
-	placed := au.placed()
-	leader := au.replica.Leader()
+// opinion is the answer of another replica.
+type opinion struct {
+	digestAnswer
+	leads bool
+}
+
+func differ(mine uint64, others []opinion) bool {
+	return slices.ContainsFunc(others, func(o opinion) bool { return o.Digest != mine })
+}
+
+// ask asks the other warm replicas for their digests, and reports whether all have answered.
+func (au *auditor) ask(ctx context.Context, index uint64) (others []opinion, all bool) {
+	leader := au.replica.Load().Leader()
 	all = true
-	for _, r := range placed.Replicas {
-		if r.Node == au.self {
+	for _, node := range au.placed().Warm() {
+		if node == au.self {
 			continue
 		}
 		var a digestAnswer
-		err := au.peers.ask(au.ctx, r.Node, callDigest, digestQuestion{au.id, index}, &a)
+		err := au.peers.ask(ctx, node, callDigest, digestQuestion{au.id, index}, &a)
 		if err != nil || !a.Known {
 			all = false
 			continue
 		}
-		others = append(others, ballot{a.Digest, r.Node == leader})
+		others = append(others, opinion{a, node == leader})
 	}
 	return others, all
 }
 
-func (au *auditor) reportDifference(index, mine uint64, others []ballot) {
+func (au *auditor) reportDifference(index, mine uint64, opinions []opinion) {
+	var others []ballot
+	for _, o := range opinions {
+		others = append(others, ballot{o.Digest, o.leads})
+	}
 	au.log.Error("replicas differ; keep all nodes running, so that the wrong one can be found", "index", index, "digest", fmt.Sprintf("%016x", mine), "others", fmt.Sprintf("%+v", others))
-	if outvoted(mine, au.replica.Leads(), others) {
-		reason := fmt.Sprintf("its state differs from the other replicas' at index %d", index)
+	reason := fmt.Sprintf("its state differs from the other replicas' at index %d", index)
+	leads := au.replica.Load().Leads()
+	placed := au.placed()
+	if len(placed.Cold) > 0 && len(others) == 1 && slices.Contains(placed.Warm(), au.self) {
+		au.breakTie(leads, opinions[0], reason)
+	} else if outvoted(mine, leads, others) {
+		au.quarantine(reason)
+	}
+}
+
+func (au *auditor) breakTie(leads bool, other opinion, reason string) {
+	mine := party{leads: leads, replayed: au.replayed.Load(), doubtful: au.isDoubtful()}
+	switch nextTieStep(mine, party{leads: other.leads, replayed: other.Replayed, doubtful: other.Doubtful}) {
+	case tieReplay:
+		au.log.Warn("two states differ, so this replica builds its state again from the disk")
+		au.replay()
+	case tieQuarantine:
 		au.quarantine(reason)
 	}
 }
@@ -128,5 +224,5 @@ func (rs *replicaSet) digestAt(q digestQuestion) digestAnswer {
 		return digestAnswer{}
 	}
 	digest, known := g.fsm.DigestAt(q.Index)
-	return digestAnswer{known, digest}
+	return digestAnswer{Known: known, Digest: digest, Replayed: g.auditor.replayed.Load(), Doubtful: g.auditor.isDoubtful()}
 }

@@ -71,6 +71,7 @@ func (hs childReplicas) leader() *childReplica {
 // childHost creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
 type childHost struct {
 	self       string
+	witness    bool
 	ctx        context.Context // ends with the node
 	log        *slog.Logger
 	store      Store
@@ -98,7 +99,7 @@ func (ch *childHost) inherit(ctx context.Context, q inheritance) childReplica {
 			g.log.Debug("the new group does not take entries", "err", res.Err)
 		}
 	}
-	if q.Leader != "" && g.replica.Leads() {
+	if q.Leader != "" && g.replica.Leads() && !g.isCold(q.Leader) {
 		if err := g.handOverTo(ctx, q.Leader); err != nil {
 			g.log.Debug("the new group keeps its leader", "err", err)
 		}
@@ -117,7 +118,7 @@ func (ch *childHost) seed(s seeding) childReplica {
 		defer ch.seeding.Store(0)
 		ch.received.Store(0)
 		first := consensus.Seed{Group: s.Group, Generation: s.Generation, Members: consensus.Members{Voters: s.Replicas}, Index: s.Index}
-		if slices.Contains(c.Dormant, ch.self) {
+		if ch.witness || loadsNoSeed(c, ch.self) {
 			first.Dormant = &consensus.Dormancy{Copy: s.Copy, Bytes: s.Bytes}
 		}
 		if err := first.Store(ch.store, &copyReader{seeding: s, ctx: ch.ctx, fetch: ch.fetchCopy, received: &ch.received, grown: time.Now()}); err != nil {
@@ -129,6 +130,10 @@ func (ch *childHost) seed(s seeding) childReplica {
 		ch.seeding.Store(0)
 	}
 	return childReplica{}
+}
+
+func loadsNoSeed(child placement.Child, node string) bool {
+	return slices.Contains(child.Dormant, node) || slices.Contains(child.Cold, node)
 }
 
 // copyReader reads a copy from the node that has it, also while that is being written.

@@ -104,7 +104,7 @@ func (n *Node) awaitsWallTime() bool {
 	}
 	stepped := m.WallOffset != n.cluster.loadedOffset
 	awaitsOffset := func(g *group) bool {
-		if !stepped && !g.replica.CaughtUp() { // the offset is in entries that it has yet to replay
+		if g.replica.Cold() || !stepped && !g.replica.CaughtUp() { // the offset is in entries that it has yet to replay
 			return false
 		}
 		return g.lacksWallOffset() && time.Since(g.opened) < offsetPatience

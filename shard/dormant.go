@@ -60,6 +60,9 @@ type splitRoom struct {
 
 // maintain is called at every beat.
 func (sr *splitRoom) maintain(g *group) {
+	if g.replica.Cold() {
+		return
+	}
 	if g.replica.Dormant() != nil {
 		inBackground(&g.background, &g.dormancy.running, func() { sr.wake(g) })
 		return
@@ -88,7 +91,7 @@ func (sr *splitRoom) free(without uint64) int64 {
 // outgrows reports whether the node holds the child of a group in memory, and has no room for that any more.
 func (sr *splitRoom) outgrows(parent *group, child placement.Child) bool {
 	m := sr.current()
-	if m.FeatureLevel < op.Compact || !m.Settings.Automatic || slices.Contains(child.Dormant, sr.self) {
+	if m.FeatureLevel < op.Compact || !m.Settings.Automatic || loadsNoSeed(child, sr.self) {
 		return false
 	}
 	holds := slices.ContainsFunc(child.Replicas, func(r placement.Replica) bool { return r.Node == sr.self })

@@ -44,6 +44,7 @@ type greeting struct {
 	Refusal     string            `codec:"refusal"`        // why the asker cannot join; "" if it can
 	Hash        op.Hash           `codec:"hash,omitempty"` // that an unformed node wants; the asker sends its own
 	Zone        string            `codec:"zone,omitempty"`
+	Witness     bool              `codec:"witness,omitempty"`
 	// Restore says that the node, or a member that it has greeted, wants the new cluster to wait for a restore.
 	Restore bool `codec:"restore,omitempty"`
 }
@@ -70,6 +71,8 @@ type membership struct {
 
 	seeds   atomic.Value // map[string]string: the addresses that the node has joined by
 	refused int          // checkExpelled owns it
+	// witnesses are the members that have said so while this node formed the cluster. The others tell the first map themselves.
+	witnesses []string
 
 	rejoining atomic.Bool            // the node knows that its cluster exists, so it forms none
 	restore   atomic.Bool            // another member wants the new cluster to wait for a restore
@@ -81,7 +84,7 @@ type membership struct {
 // incarnation proves who a member is. So greet sends incarnations only to a node that proves its
 // own or, before the cluster has formed, is listed in Init.
 func (ms *membership) greet(from Caller, wanted op.Hash) greeting {
-	id, g := ms.cfg.Store.Identity(), greeting{Node: ms.cfg.ID, Restore: ms.wantsRestore()}
+	id, g := ms.cfg.Store.Identity(), greeting{Node: ms.cfg.ID, Witness: ms.cfg.Witness, Restore: ms.wantsRestore()}
 	remembered, member := id.Members[from.Node]
 	_, listed := ms.current().Node(from.Node)
 	switch {
@@ -186,6 +189,9 @@ func (ms *membership) knownElsewhere(ctx context.Context) bool {
 func (ms *membership) form(ctx context.Context) error {
 	self := ms.cfg.Store.Identity()
 	members := map[string]string{self.Node: self.Incarnation}
+	if ms.cfg.Witness {
+		ms.witnesses = []string{self.Node}
+	}
 	tick := time.NewTicker(greetPeriod)
 	defer tick.Stop()
 	for {
@@ -210,6 +216,9 @@ func (ms *membership) form(ctx context.Context) error {
 			if g.Restore {
 				ms.restore.Store(true)
 			}
+			if g.Witness {
+				ms.witnesses = append(ms.witnesses, m.ID)
+			}
 			if g.Cluster != "" {
 				return ms.cfg.Store.Form(g.Cluster, g.Members)
 			}
@@ -221,6 +230,9 @@ func (ms *membership) form(ctx context.Context) error {
 		if node := ms.claimant(); node != "" {
 			ms.noteWaiting(node + " has this node in its cluster: add its address to --join, or stop it to form a new cluster")
 		} else if len(members) == len(ms.cfg.Init) {
+			if err := checkFirstWitnesses(len(members), len(ms.witnesses), ms.cfg.Replicas); err != nil {
+				return err
+			}
 			return ms.cfg.Store.Form(clusterID(members, ms.cfg.Hash), members)
 		}
 		select {
@@ -285,7 +297,7 @@ func (ms *membership) firstMap(ctx context.Context) (placement.Map, error) {
 	var nodes []placement.Node
 	for _, name := range sortedKeys(id.Members) {
 		addr, _ := ms.address(name)
-		nodes = append(nodes, placement.Node{ID: name, Incarnation: id.Members[name], Peer: addr})
+		nodes = append(nodes, placement.Node{ID: name, Incarnation: id.Members[name], Peer: addr, Witness: slices.Contains(ms.witnesses, name)})
 	}
 	if len(nodes) > ms.cfg.Replicas {
 		inParallel(nodes, func(i int, n placement.Node) { nodes[i].Zone = ms.zoneOf(ctx, n.ID) })
@@ -305,7 +317,9 @@ func (ms *membership) firstMap(ctx context.Context) (placement.Map, error) {
 	if first.FeatureLevel >= op.MemoryRules && (ms.cfg.Room > 0 || ms.cfg.MaxMemory > 0) {
 		first.Settings.Automatic, first.Settings.MaxMemory = true, ms.cfg.MaxMemory
 		for i := range first.Nodes {
-			first.Nodes[i].Room = ms.cfg.Room // until each node tells its own
+			if !first.Nodes[i].Witness {
+				first.Nodes[i].Room = ms.cfg.Room // until each node tells its own
+			}
 		}
 	}
 	if err == nil && first.FeatureLevel >= op.MemoryRules && ms.cfg.MaxMemoryPolicy != "" {

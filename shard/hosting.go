@@ -27,6 +27,7 @@ type hosting struct {
 // replicaSet is the replicas of data groups on a node. It opens, closes and quarantines them.
 type replicaSet struct {
 	self       string
+	witness    bool
 	log        *slog.Logger
 	store      Store
 	clock      func() int64
@@ -39,7 +40,7 @@ type replicaSet struct {
 
 	mu           sync.RWMutex
 	groups       map[uint64]*group
-	joining      map[uint64]*group       // replicas that catch up, and serve nobody yet
+	standby      map[uint64]*group       // replicas that serve nobody: they are cold, or join their group
 	outOfService map[uint64]string       // by group: why its replica here is in quarantine
 	lastEntries  map[uint64]op.LastEntry // of replicas that are in quarantine since their last writes may be missing
 	closed       bool
@@ -75,6 +76,9 @@ func (rs *replicaSet) follow(m placement.Map) error {
 	for id, h := range wanted {
 		placed, _ := m.Group(id)
 		if old := placed.Revived; old != nil && h.replicaHere == placed.Replicas[0] && !h.joins && len(placed.Replicas) == 1 && !rs.store.Born(id, h.replicaHere.Generation) {
+			if rs.witness {
+				return fmt.Errorf("group %d must recover from this node, which cannot hold its records: start it without --witness, and with enough memory", id)
+			}
 			if err := rs.revive(placed); err != nil {
 				return fmt.Errorf("recover group %d: %w", id, err)
 			}
@@ -117,7 +121,7 @@ func (rs *replicaSet) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
 		delete(rs.outOfService, id.Group)
 		delete(rs.lastEntries, id.Group)
 		var old *group
-		for _, all := range []map[uint64]*group{rs.groups, rs.joining} {
+		for _, all := range []map[uint64]*group{rs.groups, rs.standby} {
 			if g := all[id.Group]; g != nil && g.replicaHere.Generation == id.Generation {
 				old = g
 				delete(all, id.Group)
@@ -157,8 +161,8 @@ func (rs *replicaSet) openLocked(id uint64, h hosting) error {
 	closed := rs.closed
 	switch {
 	case closed:
-	case h.joins:
-		rs.joining[id] = g
+	case h.joins || g.replica.Cold():
+		rs.standby[id] = g
 	default:
 		rs.groups[id] = g
 	}
@@ -170,14 +174,13 @@ func (rs *replicaSet) openLocked(id uint64, h hosting) error {
 	return nil
 }
 
-// promote lets replicas serve that have just become one of their groups.
+// promote lets replicas serve that have just become one of their groups, or have woken.
 func (rs *replicaSet) promote(m placement.Map) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for id, g := range rs.joining {
-		placed, _ := m.Group(id)
-		if r, found := placed.Member(rs.self); found && r == g.replicaHere {
-			delete(rs.joining, id)
+	for id, g := range rs.standby {
+		if g.isMemberIn(&m) && !g.replica.Cold() {
+			delete(rs.standby, id)
 			rs.groups[id] = g
 		}
 	}
@@ -187,29 +190,31 @@ func (rs *replicaSet) promote(m placement.Map) {
 func (rs *replicaSet) runs(id uint64) bool {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
-	return rs.groups[id] != nil || rs.joining[id] != nil
+	return rs.groups[id] != nil || rs.standby[id] != nil
 }
 
 // reopen closes the replica of a group, and opens it again from its data.
 func (rs *replicaSet) reopen(g *group) {
 	rs.changing.Lock()
 	defer rs.changing.Unlock()
-	if rs.group(g.id) != g || rs.remove(g.id) != g {
+	if rs.replicaOf(g.id, g.replicaHere.Generation) != g || rs.remove(g.id) != g {
 		return // it is being closed, or was restarted meanwhile
 	}
 	if err := g.close(); err != nil {
 		rs.log.Info("a replica cannot be closed before its restart", "group", g.id, "err", err)
 	}
-	if err := rs.openLocked(g.id, hosting{replicaHere: g.replicaHere}); err != nil && !errors.Is(err, tasks.ErrClosed) {
+	joins := g.joins && !g.isMemberIn(rs.current())
+	if err := rs.openLocked(g.id, hosting{g.replicaHere, joins}); err != nil && !errors.Is(err, tasks.ErrClosed) {
 		rs.fail(err)
 	}
+	rs.promote(*rs.current()) // the map may have changed meanwhile
 }
 
 // replicaOf returns the replica of a group with a generation, also if it only joins, or nil.
 func (rs *replicaSet) replicaOf(id, generation uint64) *group {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
-	for _, all := range []map[uint64]*group{rs.groups, rs.joining} {
+	for _, all := range []map[uint64]*group{rs.groups, rs.standby} {
 		if g := all[id]; g != nil && g.replicaHere.Generation == generation {
 			return g
 		}
@@ -221,8 +226,8 @@ func (rs *replicaSet) replicaOf(id, generation uint64) *group {
 func (rs *replicaSet) removeAll() []*group {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	all := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.joining))
-	rs.groups, rs.joining, rs.closed = map[uint64]*group{}, map[uint64]*group{}, true
+	all := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.standby))
+	rs.groups, rs.standby, rs.closed = map[uint64]*group{}, map[uint64]*group{}, true
 	return all
 }
 
@@ -241,13 +246,23 @@ func (rs *replicaSet) group(id uint64) *group {
 	return rs.groups[id]
 }
 
+// member is group, but also returns a cold replica.
+func (rs *replicaSet) member(id uint64) *group {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	if g := rs.standby[id]; g != nil && g.isMemberIn(rs.current()) {
+		return g
+	}
+	return rs.groups[id]
+}
+
 // remove takes a replica out of service, also one that only joins, and returns it or nil.
 func (rs *replicaSet) remove(id uint64) *group {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	g := cmp.Or(rs.groups[id], rs.joining[id])
+	g := cmp.Or(rs.groups[id], rs.standby[id])
 	delete(rs.groups, id)
-	delete(rs.joining, id)
+	delete(rs.standby, id)
 	return g
 }
 
@@ -255,7 +270,7 @@ func (rs *replicaSet) remove(id uint64) *group {
 func (rs *replicaSet) all() []*group {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
-	gs := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.joining))
+	gs := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.standby))
 	slices.SortFunc(gs, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
 	return gs
 }

@@ -24,6 +24,7 @@ type application struct {
 	Peer     string   `codec:"peer"`
 	Zone     string   `codec:"zone"`
 	Room     int64    `codec:"room,omitempty"`
+	Witness  bool     `codec:"witness,omitempty"`
 	Features Features `codec:"features"`
 	Slots    string   `codec:"slots,omitempty"` // the hash that the cluster must have; "" is any
 
@@ -50,7 +51,7 @@ const joinPause = 500 * time.Millisecond
 // until ctx ends.
 func (ms *membership) join(ctx context.Context) error {
 	self := ms.cfg.Store.Identity()
-	a := application{Native: ms.cfg.Native, Peer: ms.cfg.Peer, Zone: ms.cfg.Zone, Room: ms.cfg.Room, Features: ms.cfg.Features}
+	a := application{Native: ms.cfg.Native, Peer: ms.cfg.Peer, Zone: ms.cfg.Zone, Room: ms.cfg.Room, Witness: ms.cfg.Witness, Features: ms.cfg.Features}
 	if ms.cfg.RequireHash {
 		a.Slots = ms.cfg.Hash.String()
 	}
@@ -112,12 +113,14 @@ func (ms *membership) admit(ctx context.Context, from Caller, a application) wel
 	case a.Features.Newest < m.FeatureLevel:
 		return welcome{Refusal: fmt.Sprintf("the cluster is at feature level %d, and this version knows levels up to %d: install the version of the other nodes",
 			m.FeatureLevel, a.Features.Newest)}
+	case a.Witness && m.FeatureLevel < op.ColdReplicas:
+		return welcome{Refusal: fmt.Sprintf("a witness needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.ColdReplicas)}
 	case a.Slots != "" && a.Slots != m.Hash.String():
 		return welcome{Refusal: "--slots " + otherHash(a.Slots, m.Hash)}
 	case a.Peer == "" || a.Native == "":
 		return welcome{Refusal: "the node names no addresses"}
 	}
-	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room}, ms.current())
+	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room, Witness: a.Witness}, ms.current())
 	var result meta.Result
 	if listed && old.Incarnation != from.Incarnation && (old.State != placement.Lost || a.Damaged) {
 		result = ms.readmit(ctx, joined)

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/op"
@@ -28,18 +29,13 @@ func (l *leaders) of(group uint64) (node string, reign context.Context) {
 		return l.roster.Leader(group)
 	}
 	reign = g.replica.LeaderContext() // before the leader: it may change meanwhile
-	return g.replica.Leader(), reign
+	return g.servingLeader(), reign
 }
 
 // otherVoters returns the nodes that can say who leads a group. The roster learns of a leader of release 1.2 only by polling.
-func (l *leaders) otherVoters(m *placement.Map, group uint64) (nodes []string) {
+func (l *leaders) otherVoters(m *placement.Map, group uint64) []string {
 	placed, _ := m.Group(group)
-	for _, r := range placed.Replicas {
-		if r.Node != l.self && l.reachable(r.Node) {
-			nodes = append(nodes, r.Node)
-		}
-	}
-	return nodes
+	return slices.DeleteFunc(placed.Warm(), func(node string) bool { return node == l.self || !l.reachable(node) })
 }
 
 // redirect returns the error for a group without a replica here. It names the leader, if that is known.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
-	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // If the only node with a child's records dies, a full node must load the child's seed, which is as large as both halves. So its replica
@@ -26,7 +25,7 @@ const lendTurn = 5 * time.Minute
 func (sr *splitRoom) lenderFor(child *group, leaderless time.Duration, missing int64) *group {
 	placed := child.placed()
 	wait := hostPatience
-	for _, node := range meta.NodesOf(placed) {
+	for _, node := range placed.Warm() {
 		if node == sr.self {
 			break
 		}
@@ -75,7 +74,7 @@ func hasLent(d *consensus.Dormancy) bool { return d != nil && d.Copy == 0 }
 // reclaim wakes a replica that has lent its memory. The node's other replicas must hold only their own records.
 func (sr *splitRoom) reclaim(parent *group) {
 	needsMemory := func(child placement.Group) bool {
-		if child.Parent != parent.id || !slices.Contains(meta.NodesOf(child), sr.self) {
+		if child.Parent != parent.id || !slices.Contains(child.Warm(), sr.self) {
 			return false
 		}
 		g := sr.awake(child.ID)

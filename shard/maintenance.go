@@ -69,6 +69,7 @@ func (mt *maintenance) run() {
 			g.waits.dropAbandoned()
 			mt.followRestore(g)
 			mt.splitRoom.maintain(g)
+			g.followRole()
 			if balance {
 				g.checkLeader()
 				g.members.check()

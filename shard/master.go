@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
-	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // In standalone mode, the leader of the meta group is the master, and the other groups hand their leadership to it. Every node is a
@@ -27,6 +26,7 @@ type Candidate struct {
 	ID              string
 	Redis, Sentinel string // host:port, or ""
 	Down            bool   // this node does not reach it
+	Witness         bool   // it votes, but is never the master
 
 	standalone bool
 	asked      time.Time // zero: it may have restarted with other flags
@@ -58,7 +58,7 @@ func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
 	}
 	changed = g.replica.LeaderContext().Done() // before the leader: it may change meanwhile
 	leader, known := (*m.known.Load())[g.replica.Leader()]
-	if !known || !g.reaches(leader.ID) {
+	if !known || !g.reaches(leader.ID) || leader.Witness {
 		return Candidate{}, 0, changed
 	}
 	return leader, g.replica.Term(), changed
@@ -71,7 +71,7 @@ func (m *Master) Leader() string {
 		return ""
 	}
 	leader := g.replica.Leader()
-	if leader == "" || !g.reaches(leader) {
+	if leader == "" || !g.reaches(leader) || g.current().IsWitness(leader) {
 		return ""
 	}
 	return leader
@@ -120,7 +120,7 @@ func (m *Master) survey(ctx context.Context, g *metaReplica) {
 	}
 	for _, s := range g.statuses(ctx, due) {
 		if s.State != health.StateDown {
-			next[s.Node] = Candidate{ID: s.Node, Redis: s.Redis, Sentinel: s.Sentinel, standalone: s.Standalone, asked: time.Now()}
+			next[s.Node] = Candidate{ID: s.Node, Redis: s.Redis, Sentinel: s.Sentinel, Witness: s.Witness, standalone: s.Standalone, asked: time.Now()}
 		}
 	}
 	m.known.Store(&next)
@@ -128,7 +128,7 @@ func (m *Master) survey(ctx context.Context, g *metaReplica) {
 
 // better returns the nodes that should lead a group instead of self, the best first.
 func (m *Master) better(placed placement.Group, self string) []string {
-	nodes := meta.NodesOf(placed)
+	nodes := placed.Warm()
 	if m.standalone {
 		switch master, _, _ := m.Current(); {
 		case master.ID == "" || master.ID == self:
@@ -150,7 +150,7 @@ func (m *Master) inOrder(voters []string) []string {
 
 // successors returns the nodes to which a leader may hand a group, the best first.
 func (m *Master) successors(placed placement.Group) []string {
-	nodes := m.inOrder(meta.NodesOf(placed))
+	nodes := m.inOrder(placed.Warm())
 	master, _, _ := m.Current()
 	if i := slices.Index(nodes, master.ID); i > 0 && m.standalone {
 		nodes[0], nodes[i] = nodes[i], nodes[0]

@@ -35,6 +35,7 @@ type metaConfig struct {
 	statuses func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
 	health   *health.Monitor
 	peers    *peerClient
+	fail     func(error) // ends the node
 
 	// See consensus.Config.
 	witnessed  []witness.Progress
@@ -108,9 +109,14 @@ func (m *metaReplica) runMaintenance() {
 }
 
 func (m *metaReplica) maintain() error {
+	if m.self.Witness {
+		if err := m.yieldAsWitness(); err != nil {
+			m.log.Debug("the meta group keeps its leader", "err", err)
+		}
+	}
 	current := m.current() // perhaps from the data directory, because the log shows nothing until a leader has reached this node
 	if current.Epoch == 0 {
-		if !m.replica.Leads() {
+		if !m.replica.Leads() || m.self.Witness {
 			return nil
 		}
 		first, err := m.firstMap(m.ctx)
@@ -122,14 +128,26 @@ func (m *metaReplica) maintain() error {
 	if known, _ := current.Node(m.self.ID); known.Joined > m.joined {
 		return nil // the entry is that of this node's successor
 	}
-	if known, ok := current.Node(m.self.ID); ok && (known.Incarnation != m.self.Incarnation || known.Native != m.self.Native || known.Zone != m.self.Zone || known.Peer != m.self.Peer ||
-		known.Room != atLevel(m.self, current).Room) {
+	if err := checkWitness(m.self, m.joined, current); err != nil {
+		m.fail(err)
+		return err
+	}
+	if m.isOutdatedIn(current) {
 		return asError(m.introduce().Err())
 	}
 	if c := m.cert(); c.Ends > m.clock.Now()+current.WallOffset && current.FeatureLevel >= op.NodeCertificates && !current.Uses(c) {
 		return asError(m.change(m.ctx, meta.Command{Used: &c}).Err())
 	}
 	return nil
+}
+
+// isOutdatedIn reports whether a map has this node with other addresses or flags.
+func (m *metaReplica) isOutdatedIn(cluster *placement.Map) bool {
+	known, isMember := cluster.Node(m.self.ID)
+	self := atLevel(m.self, cluster)
+	self.Joined = known.Joined
+	self.State = known.State
+	return isMember && known != self
 }
 
 // introduce sends this node's new addresses to the meta group. The leader may know only the old
@@ -150,6 +168,9 @@ func (m *metaReplica) introduce() meta.Result {
 func atLevel(n placement.Node, cluster *placement.Map) placement.Node {
 	if cluster.FeatureLevel < op.MemoryRules {
 		n.Room = 0
+	}
+	if cluster.FeatureLevel < op.ColdReplicas {
+		n.Witness = false
 	}
 	return n
 }

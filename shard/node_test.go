@@ -111,7 +111,7 @@ func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		n := startAlone(t, nil)
 		n.replicas.mu.Lock()
-		n.replicas.groups, n.replicas.joining = n.replicas.joining, n.replicas.groups
+		n.replicas.groups, n.replicas.standby = n.replicas.standby, n.replicas.groups
 		n.replicas.mu.Unlock()
 		n.replicas.quarantine(1, "its state differs")
 		n.replicas.promote(n.Map())

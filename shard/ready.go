@@ -51,12 +51,12 @@ func (n *Node) Ready() error {
 	}
 	for _, id := range n.Map().Replicas(n.cfg.ID) {
 		_, out := n.replicas.quarantined(id)
-		switch g := n.replicas.group(id); {
+		switch g := n.replicas.member(id); {
 		case out && n.health.ProblemOf(id) != "":
 			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
 		case out:
 			return op.Unavailable("%s", health.Problem{Cause: health.Quarantine, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
-		case g != nil && g.replica.Dormant() != nil: // the node forwards the group's requests
+		case g != nil && g.replica.Dormant() != nil && !g.replica.Cold(): // the node forwards the group's requests
 		case g == nil || !g.upToDate():
 			return op.Unavailable("%s", health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		}
@@ -80,11 +80,11 @@ func (g *group) upToDate() bool {
 		g.synced.Store(true)
 		return true
 	}
-	if leader := g.replica.Leader(); leader != "" && leader != g.self && g.replica.Dormant() == nil {
+	if leader := g.servingLeader(); leader != "" && leader != g.self && (g.replica.Dormant() == nil || g.replica.Cold()) {
 		inBackground(&g.background, &g.syncing, func() {
 			ctx, cancel := context.WithTimeout(g.ctx, readTimeout)
 			defer cancel()
-			if index, err := g.askIndex(ctx, leader); err == nil && g.fsm.Wait(ctx, index) == nil {
+			if index, err := g.askIndex(ctx, leader); err == nil && g.awaitReached(ctx, index) == nil {
 				g.synced.Store(true)
 			}
 		})
@@ -102,7 +102,7 @@ func (n *Node) unready() string {
 		if _, out := n.replicas.quarantined(id); out {
 			continue
 		}
-		switch g := n.replicas.group(id); {
+		switch g := n.replicas.member(id); {
 		case g != nil && g.replica.Dormant() != nil:
 		case g == nil || g.replica.Leader() != "" && !g.replica.CaughtUp():
 			return health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()

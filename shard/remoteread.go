@@ -405,7 +405,7 @@ func (rd *reader) neighbour(m *placement.Map, group uint64) string {
 	}
 	g, _ := m.Group(group)
 	for _, r := range g.Members() {
-		if at, _ := m.Node(r.Node); at.Zone == here.Zone && r.Node != rd.self && rd.peers.Reachable(r.Node) {
+		if at, _ := m.Node(r.Node); at.Zone == here.Zone && r.Node != rd.self && !g.IsCold(r.Node) && rd.peers.Reachable(r.Node) {
 			return r.Node
 		}
 	}

@@ -39,7 +39,7 @@ func (n *Node) describeMember() (roster.Member, []roster.Claim) {
 	var claims []roster.Claim
 	for _, g := range n.replicas.all() {
 		term := g.replica.Term() // before the leader, so that an old one never gets a new term
-		if leader := g.replica.Leader(); leader != "" {
+		if leader := g.servingLeader(); leader != "" {
 			claims = append(claims, roster.Claim{Group: g.id, Term: term, Node: leader})
 		}
 	}

@@ -15,7 +15,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "awakechild", what: "A full node loads the child of a split.",
-		edits: []edit{{`if slices.Contains(c.Dormant, ch.self) {`, `if false {`}},
+		edits: []edit{{`if ch.witness || loadsNoSeed(c, ch.self) {`, `if false {`}},
 		nets:  []net{{"TestSimFullClusterGrowsThroughKills"}},
 	},
 	{
@@ -124,7 +124,7 @@ var nodeFaults = []fault{
 	// What is kept on disk.
 	{
 		name: "keepdifferent", what: "A replica stays in service although its state differs from that of the others.",
-		edits: []edit{{`if outvoted(mine, au.replica.Leads(), others) {`, `if false {`}},
+		edits: []edit{{`} else if outvoted(mine, leads, others) {`, `} else if false {`}},
 		nets:  []net{{"TestSimReplicaThatDiffersTakesItselfOut"}},
 	},
 	{

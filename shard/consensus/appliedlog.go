@@ -16,19 +16,20 @@ func (a *appliedLog) add(logs []*raft.Log) int64 {
 	for _, l := range logs {
 		bytes += int64(len(l.Data))
 	}
-	a.entries.Add(int64(len(logs)))
-	a.bytes.Add(bytes)
+	a.count(int64(len(logs)), bytes)
 	return replayCost(int64(len(logs)), bytes)
+}
+
+func (a *appliedLog) count(entries, bytes int64) {
+	a.entries.Add(entries)
+	a.bytes.Add(bytes)
 }
 
 // forget begins anew, for a snapshot. If that fails, undo counts the entries again.
 func (a *appliedLog) forget() (undo func()) {
 	entries := a.entries.Swap(0)
 	bytes := a.bytes.Swap(0)
-	return func() {
-		a.entries.Add(entries)
-		a.bytes.Add(bytes)
-	}
+	return func() { a.count(entries, bytes) }
 }
 
 // trailing returns how many entries of average size have keepBytes.
@@ -38,7 +39,7 @@ func (a *appliedLog) trailing() uint64 {
 }
 
 // long reports whether there are most entries or more.
-func (a *appliedLog) long(most uint64) bool { return uint64(a.entries.Load()) >= most }
+func (a *appliedLog) long(most uint64) bool { return a.entries.Load() >= int64(most) }
 
 // large reports whether the entries have more bytes than they may. share is the replica's share of
 // nodeLogBytes, and state is the size of its state.

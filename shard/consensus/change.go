@@ -102,7 +102,7 @@ const nearEnd = 256
 // the newest entries, but none that the leader had at the last call: a few entries can have most of the state. Then Settle
 // records that the replica has history, so it can get a vote.
 func (r *Replica) Settle(end uint64) (bool, error) {
-	before, applied := r.settling.Swap(end), r.Applied()
+	before, applied := r.settling.Swap(end), r.Reached()
 	if applied == 0 || applied < end && (before == 0 || applied < before || applied+nearEnd < end) {
 		return false, nil
 	}

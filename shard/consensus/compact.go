@@ -62,6 +62,7 @@ type compactor struct {
 	others     func() []raft.Server // the group's other members
 	calls      *tasks.Group
 	ctx        context.Context // ends with the replica
+	audit      Audit           // may be nil
 
 	applied appliedLog
 	running atomic.Bool // a snapshot is being written or waits for its turn, or the log is being trimmed
@@ -69,6 +70,8 @@ type compactor struct {
 	again   atomic.Bool // Compact was called, and no snapshot has begun since
 	failed  atomic.Bool // the last one; it is repeated at dueAt
 	saved   atomic.Pointer[savedSnapshot]
+	// stateIndex is what the machine shows of the newest snapshot, or of the one that is being written. Raft's index also counts no-ops.
+	stateIndex atomic.Uint64
 
 	// Only maintain uses these.
 	dueAt   time.Time // when a long log may be compacted; zero before the first look
@@ -81,13 +84,14 @@ type compactor struct {
 type compactedReplica interface {
 	CaughtUp() bool
 	Dormant() *Dormancy
+	Cold() bool
 }
 
 // newCompactor returns the compactor of a replica that has its log and its context.
 func newCompactor(r *Replica) *compactor {
 	c := &compactor{
 		host: r.host, group: r.group, log: r.log, machine: r.large, stateBytes: r.stateBytes, logs: r.logs, snapshots: r.store.Snapshots,
-		replica: r, others: r.holders.others, calls: &r.calls, ctx: r.ctx,
+		replica: r, others: r.holders.others, calls: &r.calls, ctx: r.ctx, audit: r.audit,
 	}
 	c.logs.exceedsMemory = func() bool { return c.host.exceedsLogMemory(c.logs) }
 	c.logs.diskFull = c.host.disk.full.Load
@@ -224,10 +228,13 @@ func (c *compactor) tooLarge() bool {
 	return c.applied.large(share, c.stateSize())
 }
 
-// stateSize returns the size of the state in bytes, or 0 if it is small.
+// stateSize returns the size of the state in bytes, or 0 if it is small. A cold replica knows only that of its snapshot.
 func (c *compactor) stateSize() int64 {
 	if c.stateBytes == nil {
 		return 0
+	}
+	if saved := c.saved.Load(); saved != nil && c.replica.Cold() {
+		return saved.bytes
 	}
 	return c.stateBytes()
 }
@@ -243,6 +250,9 @@ func (r *Replica) Compact() {
 }
 
 func (c *compactor) request() {
+	if c.replica.Cold() {
+		return
+	}
 	if c.running.Load() || c.hasUnsaved() && c.machine.MaySnapshot() {
 		c.snapshot(atOnce)
 	}
@@ -273,7 +283,8 @@ func (c *compactor) snapshot(start snapshotStart) {
 	})
 }
 
-func (c *compactor) writeSnapshot() {
+// setTrailing tells Raft how many entries stay in the log before a snapshot, and returns that number.
+func (c *compactor) setTrailing() uint64 {
 	conf := c.raft.ReloadableConfig()
 	conf.TrailingLogs = min(c.applied.trailing(), c.snapshotAfter()/4)
 	if c.host.disk.short.Load() {
@@ -282,6 +293,11 @@ func (c *compactor) writeSnapshot() {
 	if err := c.raft.ReloadConfig(conf); err != nil {
 		c.log.Info("the number of log entries to keep cannot be changed", "err", err)
 	}
+	return conf.TrailingLogs
+}
+
+func (c *compactor) writeSnapshot() {
+	trailing := c.setTrailing()
 	c.failed.Store(false)
 	countAgain := c.applied.forget()
 	state := c.stateSize()
@@ -289,7 +305,7 @@ func (c *compactor) writeSnapshot() {
 	switch {
 	case err == nil:
 		c.noteSaved(state)
-		c.log.Debug("log compacted", "entries", conf.TrailingLogs)
+		c.log.Debug("log compacted", "entries", trailing)
 	case !errors.Is(err, raft.ErrNothingNewToSnapshot) && c.ctx.Err() == nil:
 		c.log.Warn("snapshot failed; the log grows until the next one; check the disk", "err", err)
 		countAgain()
@@ -305,8 +321,14 @@ func (c *compactor) noteSaved(state int64) {
 }
 
 // persist writes the snapshot that Raft has asked the state machine for.
-func (c *compactor) persist(s raft.FSMSnapshot, sink raft.SnapshotSink) error {
-	err := c.host.snapshots.persist(c.ctx, s, c.stateSize(), sink, c.snapshotIsUrgent)
+func (c *compactor) persist(s ownSnapshot, sink raft.SnapshotSink) error {
+	if c.audit != nil {
+		if err := c.audit.Approve(c.ctx, s.index); err != nil {
+			return err
+		}
+	}
+	c.stateIndex.Store(s.index)
+	err := c.host.snapshots.persist(c.ctx, s.FSMSnapshot, c.stateSize(), sink, c.snapshotIsUrgent)
 	if err == nil {
 		c.findStragglers() // Raft shortens the log next
 	}

@@ -134,13 +134,16 @@ func (r *Replica) confirm(term uint64, leader string, quiet uint64) bool {
 }
 
 // Vouch returns the replica's term. If the caller tells it to the group's leader, that counts as a
-// confirmation of this term.
+// confirmation of this term. A cold leader gets 0: it gives no lease, but its successor would wait for the end of one.
 func (r *Replica) Vouch() uint64 {
 	for {
 		term := r.Term()
 		leader := r.Leader()
 		if r.Term() != term {
 			continue // it may be the leader of the next term
+		}
+		if leader != "" && r.isCold(leader) {
+			return 0
 		}
 		r.confirmations.note(term, leader)
 		if r.Term() == term {

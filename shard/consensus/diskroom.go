@@ -21,6 +21,8 @@ const (
 	leastGain  = 1 << 20
 )
 
+const noRoomForSnapshot = "the disk has no room for a snapshot, so the log grows; free space there, or delete keys"
+
 // diskRoom is what the last beat has found.
 type diskRoom struct {
 	short atomic.Bool
@@ -78,7 +80,7 @@ func (c *compactor) snapshotFits() bool {
 	lacking := size - c.host.room().Snapshots
 	if lacking > 0 && !c.warned && !c.host.Snapshotting() {
 		c.warned = true
-		c.log.Warn("the disk has no room for a snapshot, so the log grows; free space there, or delete keys", "bytes", lacking)
+		c.log.Warn(noRoomForSnapshot, "bytes", lacking)
 	}
 	if lacking <= 0 {
 		c.warned = false

@@ -16,7 +16,7 @@
 //     So it can show the latest state without asking.
 //   - [Replica.Within] tells whether the state here is as fresh as a reader wants it.
 //   - A replica that has lost its data does not vote.
-//   - A dormant replica stores the log and votes, but serves nobody: see dormant.go.
+//   - A dormant replica stores the log and votes, but serves nobody: see dormant.go and cold.go.
 //
 // # Faults of hashicorp/raft
 //

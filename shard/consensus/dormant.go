@@ -18,6 +18,8 @@ import (
 //
 // It wakes when it installs a snapshot of the leader. Raft then applies the entries behind that snapshot again. The replica is dormant as
 // long as its newest snapshot is the seed, so a crash needs no repair. See docs/decisions/0048-splits.md.
+//
+// A cold replica is dormant too, but as a lasting role: see cold.go.
 
 // keyDormant is the key in Raft's stable store for the index of the seed and a Dormancy, eight bytes each.
 const keyDormant = "Dormant"
@@ -75,7 +77,9 @@ func (r *Replica) actingTerm() uint64 {
 // AcceptSnapshots lets a dormant replica install the leader's snapshots from now on.
 func (r *Replica) AcceptSnapshots() { r.mayWake.Store(true) }
 
-func (r *Replica) refusesSnapshots() bool { return r.Dormant() != nil && !r.mayWake.Load() }
+func (r *Replica) refusesSnapshots() bool {
+	return r.Dormant() != nil && !r.Cold() && !r.mayWake.Load()
+}
 
 // LoadSeedAtNextStart ends the dormancy without a leader. The replica must be opened again.
 func (r *Replica) LoadSeedAtNextStart() error { return storeDormancy(r.store, 0, Dormancy{}) }

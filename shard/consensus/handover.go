@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/backoff"
 	"github.com/ringraft/ringraft/internal/tasks"
 )
 
@@ -67,4 +68,32 @@ func (r *Replica) AwaitRole(ctx context.Context) (leads bool, err error) {
 			return false, ctx.Err()
 		}
 	}
+}
+
+// successorPauses are the pauses of AwaitSuccessor.
+var successorPauses = backoff.Backoff{Min: 250 * time.Microsecond, Max: 20 * time.Millisecond}
+
+// AwaitSuccessor returns the first of some nodes that has this leader's whole log, and that suits. A handover to any other one may time
+// out. It returns "" when ctx ends, or this replica does not lead any more.
+func (r *Replica) AwaitSuccessor(ctx context.Context, nodes []string, suits func(ctx context.Context, node string) bool) string {
+	for try := 0; r.actingTerm() != 0; try++ {
+		for _, node := range nodes {
+			if r.hasWholeLog(node) && suits(ctx, node) {
+				return node
+			}
+		}
+		if successorPauses.Pause(ctx, try) != nil {
+			break
+		}
+	}
+	return ""
+}
+
+func (r *Replica) hasWholeLog(node string) bool {
+	term := r.Term()
+	end := r.raft.LastIndex()
+	h := r.holders
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.term == term && h.countLocked(end, []string{node}) > 0
 }

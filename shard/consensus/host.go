@@ -79,6 +79,8 @@ type HostConfig struct {
 	AskBlank func(ctx context.Context, node string, group uint64)
 	// LogStatus calls LogStatus there. It returns zero if there is no answer. It may be nil.
 	LogStatus func(ctx context.Context, node string, group uint64) LogStatus
+	// AskSnapshot calls AnswerSnapshot there. Only cold replicas need it.
+	AskSnapshot func(ctx context.Context, node string, c SnapshotCall) (SnapshotAnswer, error)
 	// TermStarts calls TermStarts there. Only replicas with Config.OnConflict need it.
 	TermStarts func(ctx context.Context, node string, group uint64) []witness.Entry
 	// Report sends a report to the host on another node, which gets it by HearReport.

@@ -25,6 +25,7 @@ type provenSnapshots struct {
 	logs    *aheadLogs
 	machine Machine
 	refuses func() bool // whether the replica is dormant, and must stay so
+	cold    func() bool // whether it loads no snapshots; may be nil
 	log     *slog.Logger
 
 	ready atomic.Pointer[arrival] // the last snapshot that has arrived, until it is installed
@@ -85,6 +86,17 @@ func (s *provenSnapshots) restore(source io.Reader) error {
 	return install()
 }
 
+func (s *provenSnapshots) loadIfRoom(source io.Reader) (index uint64, install func() error, err error) {
+	machine := largeMachineOf(s.machine)
+	if s.isCold() {
+		index, err = machine.VerifySnapshot(source)
+		return index, nil, err
+	}
+	return machine.LoadIfRoom(source)
+}
+
+func (s *provenSnapshots) isCold() bool { return s.cold != nil && s.cold() }
+
 // logStep logs a step of an incoming snapshot. Simulations let nodes die at these points.
 func (s *provenSnapshots) logStep(step string) {
 	s.log.Debug("the leader's snapshot has taken a step", "step", step)
@@ -101,7 +113,7 @@ func (s *provenSnapshots) damage() error {
 		return err
 	}
 	defer state.Close()
-	if _, _, err := s.machine.Load(state); err != nil {
+	if _, err := largeMachineOf(s.machine).VerifySnapshot(state); err != nil {
 		return s.Damaged(metas[0].ID, err)
 	}
 	return nil
@@ -133,7 +145,7 @@ func (s *provenSink) start() {
 	go func() { // Close and Cancel wait for it
 		defer close(s.loaded)
 		var index uint64
-		index, s.install, s.err = largeMachineOf(s.snapshots.machine).LoadIfRoom(source)
+		index, s.install, s.err = s.snapshots.loadIfRoom(source)
 		if s.err == nil && index > s.last {
 			s.err = fmt.Errorf("its last entry is %d, not %d", index, s.last)
 		}
@@ -190,10 +202,11 @@ func (s *provenSink) outcome() error {
 type ownSnapshot struct {
 	raft.FSMSnapshot
 	compactor *compactor
+	index     uint64 // that the state shows
 }
 
 func (s ownSnapshot) Persist(sink raft.SnapshotSink) error {
 	proven := sink.(*provenSink) // Raft got it from provenSnapshots
 	proven.own = true
-	return s.compactor.persist(s.FSMSnapshot, proven.SnapshotSink)
+	return s.compactor.persist(s, proven.SnapshotSink)
 }

@@ -10,6 +10,7 @@ import (
 // largeMachine has the optional methods of a [Machine] whose state may not fit into memory twice. raftfsm.FSM documents them.
 type largeMachine interface {
 	LoadIfRoom(snapshot io.Reader) (index uint64, install func() error, err error)
+	VerifySnapshot(snapshot io.Reader) (index uint64, err error)
 	Reload(snapshot io.Reader) error
 	Unload()
 	UseLog(entry func(index uint64) ([]byte, error))
@@ -29,6 +30,11 @@ type fittingMachine struct{ Machine }
 
 func (m fittingMachine) LoadIfRoom(snapshot io.Reader) (uint64, func() error, error) {
 	return m.Load(snapshot)
+}
+
+func (m fittingMachine) VerifySnapshot(snapshot io.Reader) (uint64, error) {
+	index, _, err := m.Load(snapshot)
+	return index, err
 }
 
 func (m fittingMachine) Reload(snapshot io.Reader) error   { return m.Restore(io.NopCloser(snapshot)) }

@@ -152,3 +152,6 @@ func (r *Replica) pace() {
 		r.raft.VerifyLeader()
 	}
 }
+
+// HasCommandOfTerm reports whether this replica has seen a command of the current term committed. A dormant leader proposes none.
+func (r *Replica) HasCommandOfTerm() bool { return r.commits.current().Last.Term == r.Term() }

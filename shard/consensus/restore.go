@@ -37,7 +37,8 @@ type replicaFSM struct {
 var errNotApplied = errors.New("the replica is stopping")
 
 func (f *replicaFSM) ApplyBatch(logs []*raft.Log) (results []any) {
-	if f.replica.Dormant() != nil {
+	skipped := f.replica.Cold() && f.skip(logs)
+	if skipped || f.replica.Dormant() != nil {
 		return slices.Repeat([]any{errDormant}, len(logs))
 	}
 	for len(results) < len(logs) {
@@ -56,10 +57,22 @@ func (f *replicaFSM) ApplyBatch(logs []*raft.Log) (results []any) {
 	return results
 }
 
+// await waits until an entry is on this disk and released. It returns false if the replica is closed before.
+func (f *replicaFSM) await(index uint64) bool {
+	f.behind = f.behind || !f.replica.logs.onDisk(index) || !f.replica.holders.await(index)
+	return !f.behind
+}
+
+// skip returns false if the replica has woken meanwhile.
+func (f *replicaFSM) skip(logs []*raft.Log) bool {
+	ready := f.await(logs[len(logs)-1].Index)
+	return !ready || f.replica.skip(logs)
+}
+
 func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	last := logs[len(logs)-1]
-	if f.behind || !f.replica.logs.onDisk(last.Index) || !f.replica.holders.await(last.Index) {
-		f.behind = true
+	ready := f.await(last.Index)
+	if !ready {
 		return slices.Repeat([]any{errNotApplied}, len(logs))
 	}
 	if r := f.replica; r.stateBytes != nil {
@@ -81,25 +94,43 @@ func (f *replicaFSM) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, errNotApplied
 	}
 	s, err := f.BatchingFSM.Snapshot()
-	return ownSnapshot{s, f.replica.compactor}, err
+	return ownSnapshot{s, f.replica.compactor, f.replica.Applied()}, err
 }
 
 func (f *replicaFSM) Restore(snapshot io.ReadCloser) error {
-	if err := f.load(snapshot); err != nil {
+	metas, err := f.snapshots.List()
+	if err != nil {
 		return err
 	}
-	f.replica.compactor.applied.forget()
-	metas, err := f.snapshots.List()
-	if err != nil || len(metas) == 0 {
+	skipped := f.replica.Cold() && len(metas) > 0 && f.skipSnapshot(metas[0].Index)
+	if !skipped {
+		err = f.load(snapshot)
+	}
+	if err != nil {
 		return err
+	}
+	c := f.replica.compactor
+	c.applied.forget()
+	if len(metas) == 0 {
+		return nil
 	}
 	last := metas[0]
-	f.replica.compactor.saved.Store(&savedSnapshot{index: last.Index, bytes: last.Size, state: f.replica.compactor.stateSize()})
+	c.stateIndex.Store(f.replica.Applied())
+	c.saved.Store(&savedSnapshot{index: last.Index, bytes: last.Size, state: c.stateSize()})
 	if err := reconcileLog(f.replica.logs, last.Index, last.Term); err != nil {
 		return err
 	}
 	f.replica.host.network.StartLogAfter(f.replica.id, last.Index, last.Term)
 	return nil
+}
+
+// skipSnapshot returns false if the replica has woken meanwhile.
+func (f *replicaFSM) skipSnapshot(index uint64) bool {
+	skipped := f.replica.coldLog.skipSnapshot(index)
+	if skipped {
+		f.snapshots.ready.Store(nil)
+	}
+	return skipped
 }
 
 // load installs a snapshot, unless it is the seed of a dormant replica.

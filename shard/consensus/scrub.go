@@ -38,11 +38,6 @@ type scrubbing struct {
 	rewritten bool // since the damage was found
 }
 
-// checkingMachine is a [Machine] that can check a snapshot without the memory for it.
-type checkingMachine interface {
-	CheckSnapshot(io.Reader) error
-}
-
 // scrubbedFiles is a store of snapshots on a disk.
 type scrubbedFiles interface {
 	Uncache(id string)
@@ -71,10 +66,10 @@ func (r *Replica) scrub(period time.Duration) {
 	defer cancel()
 	defer context.AfterFunc(r.host.ctx, cancel)()
 	s := &r.scrubbing
-	if s.read.IsZero() {
+	if s.read.IsZero() && !r.Cold() {
 		s.read = time.Now() // by the start
 	}
-	if r.Dormant() != nil {
+	if r.Dormant() != nil && !r.Cold() {
 		return
 	}
 	meta, err := r.unchangedSnapshot()
@@ -110,10 +105,14 @@ func (r *Replica) unchangedSnapshot() (*raft.SnapshotMeta, error) {
 	if s.meta == nil || s.meta.ID != meta.ID {
 		s.meta = meta
 	}
-	if !reflect.DeepEqual(meta, s.meta) || !strings.HasPrefix(meta.ID, fmt.Sprintf("%d-%d-", meta.Term, meta.Index)) {
+	if !reflect.DeepEqual(meta, s.meta) || !isNamedAfterItsEntry(meta) {
 		return meta, errSnapshotChanged
 	}
 	return meta, nil
+}
+
+func isNamedAfterItsEntry(meta *raft.SnapshotMeta) bool {
+	return strings.HasPrefix(meta.ID, fmt.Sprintf("%d-%d-", meta.Term, meta.Index))
 }
 
 func (r *Replica) readSnapshot(ctx context.Context, id string) error {
@@ -126,11 +125,7 @@ func (r *Replica) readSnapshot(ctx context.Context, id string) error {
 	}
 	defer state.Close()
 	paced := &scrubReader{ctx: ctx, source: state, begun: time.Now()}
-	if machine, checks := r.machine.(checkingMachine); checks {
-		err = machine.CheckSnapshot(paced)
-	} else {
-		_, _, err = r.machine.Load(paced)
-	}
+	_, err = r.large.VerifySnapshot(paced)
 	if err == nil && paced.bytes != meta.Size {
 		return errSnapshotChanged
 	}
@@ -142,6 +137,9 @@ func (r *Replica) rewriteSnapshot(ctx context.Context, damage error) {
 	known := s.damaged.Swap(true)
 	if !known {
 		r.log.Warn("the snapshot is damaged, and is written anew; check the disk", "err", damage)
+	}
+	if r.Cold() { // it fetches one
+		return
 	}
 	if r.compactor.running.Load() {
 		r.Snapshot() // hurries it

@@ -18,7 +18,8 @@ type Status struct {
 	Voters     int    // of the group; only a leader tells
 	WriteError error  // of the last write to disk
 
-	SnapshotDamaged bool // and not yet replaced
+	SnapshotDamaged bool  // and not yet replaced
+	SnapshotBytes   int64 // on disk
 }
 
 // Status returns the state of this replica.
@@ -34,7 +35,8 @@ func (r *Replica) Status() Status {
 		role, voters = Follower, 0
 	}
 	return Status{
-		Role: role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters,
+		SnapshotBytes: r.fetcher.own().bytes,
+		Role:          role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters,
 		WriteError: r.store.WriteError(), SnapshotDamaged: r.scrubbing.damaged.Load(),
 	}
 }

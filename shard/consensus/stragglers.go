@@ -88,7 +88,8 @@ func (c *compactor) findStragglers() {
 // that a short disk needs. It looks once after the start, since the last process may have kept some. Only maintain calls it.
 func (c *compactor) trimLog() {
 	saved := c.saved.Load()
-	if saved == nil || c.running.Load() || !c.replica.CaughtUp() || c.replica.Dormant() != nil {
+	settled := c.replica.Cold() || c.replica.CaughtUp() && c.replica.Dormant() == nil
+	if saved == nil || c.running.Load() || !settled {
 		return
 	}
 	pause, trailing := trimPause, c.raft.ReloadableConfig().TrailingLogs

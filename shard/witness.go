@@ -1,0 +1,74 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// A witness is a node with only cold replicas, see cold.go. It has the cluster map in memory like any node, and can win the election of
+// the meta group. It then hands over, because it must not be the master, or plan the first map by its own flags.
+
+// checkWitness returns why this node cannot be a witness in the cluster of a map, or nil.
+func checkWitness(self placement.Node, joined uint64, m *placement.Map) error {
+	_, isMember := m.Node(self.ID)
+	if !self.Witness || !isMember || m.Epoch < joined {
+		return nil
+	}
+	err := m.CheckWitness(self.ID)
+	if refusal, ok := errors.AsType[*placement.FieldError](err); ok {
+		return op.Invalid("witness", "%s", refusal.Message)
+	}
+	return err
+}
+
+// checkFirstWitnesses refuses a new cluster in which a majority could lack the records.
+func checkFirstWitnesses(members, witnesses, replicas int) error {
+	needed := max(min(members, replicas)/2+1, 2)
+	switch {
+	case witnesses == 0:
+		return nil
+	case replicas == 1:
+		return formationError("a witness needs --replicas 3 or more")
+	case members-witnesses < needed:
+		return formationError("%d of its %d nodes run with --witness; at least %d must hold the records", witnesses, members, needed)
+	}
+	return nil
+}
+
+// yieldAsWitness waits a moment for a voter that has the whole log.
+func (m *metaReplica) yieldAsWitness() error {
+	ctx, cancel := context.WithTimeout(m.ctx, writeTimeout)
+	defer cancel()
+	leads, err := m.replica.AwaitRole(ctx)
+	if !leads {
+		return err
+	}
+	voters := slices.Sorted(slices.Values(m.replica.Voters())) // as the groups of a standalone cluster choose
+	holdsRecords := func(ctx context.Context, node string) bool {
+		var status op.NodeStatus
+		err := m.peers.ask(ctx, node, callStatus, struct{}{}, &status)
+		return err == nil && !status.Witness
+	}
+	successor := m.replica.AwaitSuccessor(ctx, voters, holdsRecords)
+	if successor == "" {
+		return fmt.Errorf("a witness leads the meta group: %w", errNoSuccessor)
+	}
+	return m.replica.HandOver(ctx, successor)
+}
+
+// electionOrder returns the nodes of a group, the best leader first. Those without the records come last.
+func (n *Node) electionOrder(group uint64) []string {
+	m := n.cluster.current.Load()
+	if placed := placedIn(m, group); placed.ID != 0 {
+		return slices.Concat(n.master.inOrder(placed.Warm()), placed.Cold)
+	}
+	if !slices.ContainsFunc(m.Voters(), m.IsWitness) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(m.Voters()), m.IsWitness)
+}
