@@ -27,20 +27,21 @@ type observer struct {
 	node       *shard.Node
 	running    context.Context // ends when the node begins to stop
 	isSentinel bool
+	isWitness  bool
 }
 
 func (n *Node) observer() observer {
-	return observer{node: n.shard, running: n.ctx, isSentinel: n.cfg.Sentinel != ""}
+	return observer{node: n.shard, running: n.ctx, isSentinel: n.cfg.Sentinel != "", isWitness: n.cfg.Witness}
 }
 
-// master is shard.Master.Current. But if the master serves no Redis clients, it returns the first node that does.
+// master is shard.Master.Current. But if the master serves no Redis clients, it returns the first data node that does.
 func (o observer) master() (master shard.Candidate, term uint64, changed <-chan struct{}) {
 	master, term, changed = o.node.Master().Current()
 	if master.ID == "" || master.Redis != "" {
 		return master, term, changed
 	}
 	for _, c := range o.node.Master().Candidates() {
-		if c.Redis != "" && !c.Down {
+		if c.Redis != "" && !c.Down && !c.Witness {
 			return c, term, changed
 		}
 	}
@@ -67,7 +68,7 @@ func (o observer) sentinelView() sentinel.View {
 		if c.ID != o.node.ID() {
 			v.Sentinels = append(v.Sentinels, sentinel.Instance{Node: c.ID, Address: c.Sentinel, Down: c.Down})
 		}
-		if c.ID != master.ID && !o.drained(c.ID) {
+		if c.ID != master.ID && !o.drained(c.ID) && !c.Witness {
 			v.Replicas = append(v.Replicas, sentinel.Instance{Node: c.ID, Address: c.Redis, Down: c.Down || o.stopping(c.ID)})
 		}
 	}
@@ -90,9 +91,14 @@ func (o observer) Topology() resp.Topology {
 		Sentinel: o.isSentinel,
 		Drained:  o.drained(self),
 		Stopping: o.stopping(self),
+		Witness:  o.isWitness,
 	}
 	for _, c := range o.node.Master().Candidates() {
-		if c.ID != self && !c.Down && !o.drained(c.ID) {
+		switch {
+		case c.ID == self || c.Down || o.drained(c.ID):
+		case c.Witness:
+			t.Witnesses++
+		default:
 			t.Others = append(t.Others, resp.Instance{Node: c.ID, Address: c.Redis})
 		}
 	}

@@ -2,15 +2,20 @@
 package census
 
 import (
+	"slices"
+
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
 
-// Check returns an error that matches op.ErrUnavailable if no node reports a replica of some group.
+// hasRecords reports whether a replica's counts mean anything: it is neither cold nor waking.
+func hasRecords(r *op.ReplicaStatus) bool { return !r.Cold && !r.Waking }
+
+// Check returns an error that matches op.ErrUnavailable if no node reports the records of some group.
 func Check(m placement.Map, nodes []op.NodeStatus) error {
 	reported := map[uint64]bool{}
 	for _, replicas := range op.ReplicasByGroup(nodes) {
-		reported[replicas[0].Group] = true
+		reported[replicas[0].Group] = slices.ContainsFunc(replicas, hasRecords)
 	}
 	for _, g := range m.Groups {
 		if !reported[g.ID] {

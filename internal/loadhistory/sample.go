@@ -49,6 +49,9 @@ func newReading(at time.Time, nodes []op.NodeStatus) reading {
 		estimate := usage.Histogram(node.Requests).Total() // release 1.0.0 reports nothing else
 		r.nodes[node.Node] = nodeCounters{cmp.Or(node.Answered, estimate), node.Durations}
 		for _, s := range node.Replicas {
+			if s.Cold || s.Waking { // when it has woken, it counts old removals again
+				continue
+			}
 			c := replicaCounters{applied: s.Applied, evicted: s.Evicted, expired: s.Expired, keys: s.Keys, bytes: s.Bytes}
 			for _, rule := range s.Rules.All() {
 				c.hits, c.misses = c.hits+rule.Hits, c.misses+rule.Misses

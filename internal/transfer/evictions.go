@@ -55,6 +55,8 @@ func (e *Evictions) noteLocked(nodes []op.NodeStatus) {
 			at := replica{n.Node, r.Group}
 			before, known := e.before[at]
 			switch {
+			case r.Cold || r.Waking: // when it has woken, it counts old evictions again
+				delete(e.before, at)
 			case !known:
 				e.before[at] = r.Evicted
 			case r.Evicted > before: // a node that restarts counts anew

@@ -92,7 +92,9 @@ type Usage map[uint64]op.ReplicaStatus
 func UsageOf(placed placement.Map, nodes []op.NodeStatus) (Usage, error) {
 	used := Usage{}
 	for _, replicas := range op.ReplicasByGroup(nodes) {
-		used[replicas[0].Group] = *replicas[0]
+		if newest := replicas[0]; !newest.Cold && !newest.Waking {
+			used[newest.Group] = *newest
+		}
 	}
 	for _, g := range placed.Groups {
 		if _, reported := used[g.ID]; !reported && placed.NumSlots(g.ID) > 0 {
@@ -186,7 +188,7 @@ func (s *Shortage) Is(target error) bool { return target == ErrTooSmall && s.Quo
 // RoomAdvice says how a cluster gets more room.
 func RoomAdvice(placed placement.Map) string {
 	for _, n := range placed.Nodes {
-		if len(placed.Replicas(n.ID)) == 0 {
+		if len(placed.Replicas(n.ID)) == 0 && !n.Witness {
 			return "some nodes hold no data yet, so add groups with ringraft cluster groups"
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 // This file ends calls to a group without a majority before their deadline. See docs/decisions/0026-one-diagnosis.md.
@@ -127,9 +128,15 @@ func mustArrive(o op.Op) bool {
 	return o.Code() != op.CodePrepare && !op.Has(o, op.ReadOnly)
 }
 
-// outsider returns any node without a replica of a group, or nil.
+// outsider returns any node without a warm replica of a group, or nil.
 func (t *table) outsider(g *group) node {
-	others := slices.DeleteFunc(t.openTo(""), func(n node) bool { return n.lost() || slices.Contains(g.replicas, n) })
+	var others []node
+	for _, member := range t.cluster.Nodes {
+		n := t.nodes[member.ID]
+		if member.State != placement.Lost && !n.lost() && !slices.Contains(g.replicas, n) {
+			others = append(others, n)
+		}
+	}
 	if len(others) == 0 {
 		return nil
 	}

@@ -98,3 +98,30 @@ func TestANodeReadsInItsOwnZone(t *testing.T) {
 		t.Errorf("reads went to %v, want the reader in the zone", got)
 	}
 }
+
+func TestNoCallGoesToAColdReplica(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		s.cluster = inZones(s.cluster)
+		s.cluster.FeatureLevel = op.ColdReplicas
+		s.cluster.Nodes[2].Witness = true
+		g := &s.cluster.Groups[0]
+		g.Replicas = g.Members()
+		g.Readers = nil
+		g.Cold = []string{"n3"}
+		c := s.caller(t, Config{Zone: "c"})
+		s.asked = nil
+		for _, level := range slices.Repeat([]op.Level{op.Local, op.Session, op.Fresh, op.Linearizable}, 5) {
+			if err := read(t.Context(), c, level); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		if asked := s.trail(); slices.Contains(asked, "n3") {
+			t.Errorf("reads went to %v, want none at the witness in the zone", asked)
+		}
+		if open := c.newest().open; len(open) != 2 {
+			t.Errorf("hot keys are spread over %d nodes, want the two data nodes", len(open))
+		}
+	})
+}

@@ -76,10 +76,10 @@ func (t *table) anyNode() node {
 	return nil
 }
 
-// openTo returns the nodes that a client in a zone may ask: those in its zone, if there are any.
+// openTo returns the nodes that a client in a zone may read from: those in its zone, if there are any. Witnesses are not among them.
 func (t *table) openTo(zone string) (all []node) {
 	for _, n := range t.cluster.Nodes {
-		if n.State != placement.Lost && (zone == "" || n.Zone == zone) {
+		if n.State != placement.Lost && !n.Witness && (zone == "" || n.Zone == zone) {
 			all = append(all, t.nodes[n.ID])
 		}
 	}

@@ -24,7 +24,7 @@ type table struct {
 	replaced chan struct{}
 }
 
-// group lists where a group's replicas are: first those that can lead, in order of preference, and then the readers.
+// group lists where a group's replicas are: first those that can lead, in order of preference, and then the readers. It has no cold ones.
 type group struct {
 	id       uint64
 	since    uint64 // the index of the split that made the group, in its parent's log; 0 if none did
@@ -89,7 +89,7 @@ func (c *Caller) newTableLocked(m placement.Map, old *table) *table {
 	t.meta = c.newGroupLocked(0, &m, all[:min(len(all), maxTried)], nil)
 	byID := map[uint64]*group{0: t.meta} // it stands for all groups while there is no map
 	for _, g := range m.Groups {
-		byID[g.ID] = c.newGroupLocked(g.ID, &m, slices.Concat(first, t.others(g.Replicas, first)), t.others(g.Readers, first))
+		byID[g.ID] = c.newGroupLocked(g.ID, &m, slices.Concat(first, t.others(warmVoters(g), first)), t.others(g.Readers, first))
 		byID[g.ID].since = g.Since
 		t.groups = append(t.groups, byID[g.ID])
 	}
@@ -106,6 +106,15 @@ func (c *Caller) newTableLocked(m placement.Map, old *table) *table {
 		}
 	}
 	return t
+}
+
+// warmVoters leaves out cold replicas, which would only forward. A group that is being recovered may have no others.
+func warmVoters(g placement.Group) []placement.Replica {
+	warm := slices.DeleteFunc(slices.Clone(g.Replicas), func(r placement.Replica) bool { return slices.Contains(g.Cold, r.Node) })
+	if len(warm) == 0 {
+		return g.Replicas
+	}
+	return warm
 }
 
 // others returns the nodes of replicas, without some.

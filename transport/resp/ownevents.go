@@ -53,15 +53,17 @@ func (f *ownFeeds) update(ctx context.Context) {
 	if f.view.LostSlotsToNewMaster(older) {
 		f.port.disconnectKeyListeners("a new master sends some of their events")
 	}
-	hosted := f.view.Map.Replicas(f.port.server.cfg.Node.ID())
+	self := f.port.server.cfg.Node.ID()
+	hosted := f.view.Map.Replicas(self)
 	for _, group := range f.view.Map.Groups {
 		wanted := slices.Contains(hosted, group.ID) || f.view.Represents(group.ID)
 		stop, runs := f.stops[group.ID]
+		proposesNothing := group.IsCold(self) && !f.view.IsMasterOf(group.ID) // a feed that runs may still have events to send
 		switch {
 		case runs && !wanted:
 			stop()
 			delete(f.stops, group.ID)
-		case wanted && !runs:
+		case wanted && !runs && !proposesNothing:
 			feed := &ownFeed{port: f.port, group: group.ID, named: map[string]bool{}}
 			if _, known := older.Map.Group(group.ID); !known && group.Parent != 0 {
 				feed.cursor = op.Cursor{Index: group.Since + 1}

@@ -14,7 +14,7 @@ import (
 // report counts.
 func (t *Tracker) Offsets(ctx context.Context, groups []uint64, nodes []string) (offsets map[string]uint64, lags map[string]time.Duration) {
 	onlySelf := slices.Equal(nodes, []string{t.cfg.Self})
-	lacksReplica := slices.ContainsFunc(groups, func(group uint64) bool { return t.cfg.Replica(group) == nil })
+	lacksReplica := slices.ContainsFunc(groups, func(group uint64) bool { return t.appliedHere(group) == 0 })
 	if !onlySelf || lacksReplica {
 		t.refresh(ctx, groups)
 	}
@@ -22,12 +22,12 @@ func (t *Tracker) Offsets(ctx context.Context, groups []uint64, nodes []string) 
 	lags = map[string]time.Duration{}
 	for _, group := range groups {
 		report := t.reports.of(group)
-		replica := t.cfg.Replica(group)
+		applied := t.appliedHere(group)
 		for _, node := range nodes {
 			position, member := report.PositionOf(node)
 			switch {
-			case node == t.cfg.Self && replica != nil:
-				position.Index = replica.Applied()
+			case node == t.cfg.Self && applied > 0:
+				position.Index = applied
 			case !member:
 				position.Index = report.Commit
 			}
@@ -36,6 +36,15 @@ func (t *Tracker) Offsets(ctx context.Context, groups []uint64, nodes []string) 
 		}
 	}
 	return offsets, lags
+}
+
+// appliedHere returns 0 without a replica, and for a cold one.
+func (t *Tracker) appliedHere(group uint64) uint64 {
+	replica := t.cfg.Replica(group)
+	if replica == nil {
+		return 0
+	}
+	return replica.Applied()
 }
 
 // refresh updates the reports about groups.

@@ -185,11 +185,14 @@ func (r Replica) aheadOf(other Replica) bool {
 	return r.Term > other.Term || r.Term == other.Term && r.Applied > other.Applied
 }
 
-// FirstReplicas returns the leader of each group. If a group has none, it returns the most recent replica.
+// FirstReplicas returns the leader of each group. If a group has none, it returns the most recent replica that has the records.
 func FirstReplicas(nodes []op.NodeStatus) map[uint64]Replica {
 	first := map[uint64]Replica{}
 	for _, node := range nodes {
 		for _, status := range node.Replicas {
+			if status.Cold || status.Waking {
+				continue
+			}
 			replica := Replica{status, node.Node, node.CountsDatabases}
 			if best, known := first[status.Group]; !known || replica.aheadOf(best) {
 				first[status.Group] = replica

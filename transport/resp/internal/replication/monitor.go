@@ -30,7 +30,13 @@ type Topology struct {
 	Sentinel bool       // the node is a Sentinel, so its clients expect a single master
 	Drained  bool       // it is leaving the cluster
 	Stopping bool
+
+	Witness   bool // the node holds no keys
+	Witnesses int  // other ones that it reaches. They store each write, but are not among Others
 }
+
+// copies returns how many other nodes store writes.
+func (t Topology) copies() int { return len(t.Others) + t.Witnesses }
 
 // Event is a change that concerns the node's clients.
 type Event int
@@ -64,7 +70,7 @@ func NewMonitor(self string, topology func() Topology) *Monitor {
 // Check returns what has changed since the last call.
 func (m *Monitor) Check() Event {
 	t := m.topology()
-	m.others.Store(int64(len(t.Others)))
+	m.others.Store(int64(t.copies()))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.disturbedLocked(t) && m.master != "" {
@@ -94,7 +100,7 @@ func (m *Monitor) Check() Event {
 
 // HasReplicas reports whether the master has so many replicas. A yes can be as old as Period.
 func (m *Monitor) HasReplicas(n int) bool {
-	return m.others.Load() >= int64(n) || len(m.topology().Others) >= n
+	return m.others.Load() >= int64(n) || m.topology().copies() >= n
 }
 
 func (m *Monitor) cutOffLocked() bool { return time.Duration(m.missed)*Period >= cutOffAfter }
@@ -132,15 +138,15 @@ func (m *Monitor) Role() Role {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.isMasterLocked(t) {
-		return Role{self: m.self, master: t.Master, linked: t.Master.Node != "" && !t.Stopping, silence: time.Since(m.seen)}
+		return Role{self: m.self, master: t.Master, linked: t.Master.Node != "" && !t.Stopping, silence: time.Since(m.seen), witness: t.Witness}
 	}
 	return Role{IsMaster: true, self: m.self, replicas: t.Others}
 }
 
-// isMasterLocked is true for every working node without a Sentinel: it takes writes, and its clients know no other address.
+// isMasterLocked is true for every working data node without a Sentinel: it takes writes, and its clients know no other address.
 func (m *Monitor) isMasterLocked(t Topology) bool {
 	switch {
-	case t.Stopping:
+	case t.Stopping || t.Witness:
 		return false
 	case t.Sentinel:
 		return t.Master.Node == m.self

@@ -54,6 +54,19 @@ func TestMonitorFollowsTheRole(t *testing.T) {
 	})
 }
 
+func TestAWitnessCountsForWritesButIsNotListed(t *testing.T) {
+	t.Parallel()
+	topology := Topology{Master: Instance{Node: "n1"}, Others: []Instance{{Node: "n2"}}, Witnesses: 1}
+	m := NewMonitor("n1", func() Topology { return topology })
+	if !m.HasReplicas(2) || m.HasReplicas(3) || len(m.Role().replicas) != 1 {
+		t.Errorf("want two replicas for min-replicas-to-write, and one in %+v", m.Role())
+	}
+	topology.Witness = true
+	if m.Role().IsMaster {
+		t.Error("a witness without a Sentinel says that it is the master")
+	}
+}
+
 func TestAwaitCountsReplicasThatHaveTheWrite(t *testing.T) {
 	const index, timeout = 7, time.Minute
 	group := placement.Group{ID: 1, Replicas: []placement.Replica{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}}}

@@ -21,6 +21,7 @@ type Role struct {
 	master   Instance
 	linked   bool
 	readOnly bool
+	witness  bool
 	silence  time.Duration // of the master
 }
 
@@ -32,6 +33,13 @@ func MasterOf(self string, replicas []Instance) Role {
 // ReplicaOf returns the role of a replica in a Redis Cluster.
 func ReplicaOf(self string, master Instance, linked bool) Role {
 	return Role{self: self, master: master, linked: linked, readOnly: true}
+}
+
+// WitnessOf returns the role of a witness in a Redis Cluster.
+func WitnessOf(self string, master Instance, linked bool) Role {
+	role := ReplicaOf(self, master, linked)
+	role.witness = true
+	return role
 }
 
 // Nodes returns those whose offsets [Role.Status] needs.
@@ -111,7 +119,11 @@ func (s Status) replicaInfo() []string {
 	if s.readOnly {
 		readOnly = "slave_read_only:1"
 	}
-	return append(lines, "master_sync_in_progress:0", fmt.Sprint("slave_repl_offset:", s.offset(s.self)), "slave_priority:100", readOnly)
+	lines = append(lines, "master_sync_in_progress:0", fmt.Sprint("slave_repl_offset:", s.offset(s.self)))
+	if s.witness { // as a replica of Redis that is neither promoted nor shown to clients
+		return append(lines, "slave_priority:0", readOnly, "replica_announced:0", "ringraft_witness:1")
+	}
+	return append(lines, "slave_priority:100", readOnly)
 }
 
 // Reply writes the reply to ROLE.

@@ -88,10 +88,14 @@ func (v *View) LostSlotsToNewMaster(older *View) bool {
 	return false
 }
 
-// Role returns the role that the node has in the replies to CLUSTER.
+// Role returns the role that the node has in the replies to CLUSTER. A witness is no master in other replies.
 func (v *View) Role() replication.Role {
 	if master := v.self.master; master != nil {
 		return replication.ReplicaOf(v.self.node, master.instance(), !master.down)
+	}
+	if v.Map.IsWitness(v.self.node) && len(v.self.groups) == 0 {
+		master := v.shares[0].nodes[0]
+		return replication.WitnessOf(v.self.node, master.instance(), !master.down)
 	}
 	var replicas []replication.Instance
 	for _, replica := range v.replicasOf(v.self) {

@@ -42,7 +42,7 @@ type member struct {
 	host     string
 	port     int
 	down     bool
-	stays    bool // it is up, and neither starts, stops nor leaves
+	stays    bool // it is up, and neither starts, stops nor leaves, and is no witness
 
 	groups []uint64 // of which it is the master
 	term   uint64   // the highest of these
@@ -53,7 +53,7 @@ type member struct {
 type owner struct {
 	group   uint64
 	master  *member
-	holders []*member // those with a replica that are up, in the order of preference
+	holders []*member // those with a warm replica that are up, in the order of preference
 	led     bool      // the group has a leader
 	standIn bool      // the master is not that leader
 }
@@ -67,7 +67,7 @@ type share struct {
 // NewView returns the view of the node self, at the cluster port or at the plain one.
 func NewView(m *placement.Map, known *roster.View, self string, clusterPort bool) *View {
 	v := &View{Map: m, Roster: known, clusterPort: clusterPort, owners: map[uint64]*owner{}}
-	v.addMembers()
+	v.addMembers(self)
 	v.self = v.named(self)
 	if v.self == nil || len(m.Slots) == 0 {
 		return v
@@ -91,7 +91,8 @@ func NewView(m *placement.Map, known *roster.View, self string, clusterPort bool
 // Complete reports whether all slots have a master. Only then may the view be used.
 func (v *View) Complete() bool { return len(v.shares) > 0 }
 
-func (v *View) addMembers() {
+// addMembers leaves out witnesses. One lists only itself, as CLUSTER NODES requires.
+func (v *View) addMembers(self string) {
 	for _, node := range v.Map.Nodes {
 		known := v.Roster.Members[node.ID]
 		address := known.Redis
@@ -100,10 +101,10 @@ func (v *View) addMembers() {
 		}
 		host, digits, _ := net.SplitHostPort(address) // Atoi fails too
 		port, err := strconv.Atoi(digits)
-		if err != nil || known.Down && !v.clusterPort {
+		if err != nil || known.Down && !v.clusterPort || node.Witness && node.ID != self {
 			continue
 		}
-		stays := known.Ready && !known.Down && node.State == placement.Member
+		stays := known.Ready && !known.Down && node.State == placement.Member && !node.Witness
 		v.members = append(v.members, &member{node: node.ID, id: ID(node.ID), host: host, port: port, down: known.Down, stays: stays})
 	}
 }
@@ -122,9 +123,12 @@ func (v *View) newOwner(id uint64) *owner {
 	leader := v.Roster.Leaders[id]
 	o := &owner{group: id, master: v.named(leader.Node), led: v.Roster.Leader(id) != ""}
 	for _, replica := range slices.Concat(group.Replicas, group.Readers) {
-		if holder := v.named(replica.Node); holder != nil && !holder.down {
+		if holder := v.named(replica.Node); holder != nil && !holder.down && !group.IsCold(replica.Node) {
 			o.holders = append(o.holders, holder)
 		}
+	}
+	if v.Map.IsWitness(leader.Node) { // it is handing over
+		o.master = nil
 	}
 	o.standIn = o.master == nil || !o.led
 	if o.master == nil || o.master.down && !v.inMinority() {

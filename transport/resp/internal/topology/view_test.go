@@ -102,3 +102,31 @@ func TestEverySlotIsInOneShare(t *testing.T) {
 		}
 	}
 }
+
+func TestColdReplicasAndWitnessesGetNoClients(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		leader, self string
+		witness      bool
+		listed       int
+	}{
+		"a cold replica":           {"n1", "n2", false, 3},
+		"a witness":                {"n1", "n2", true, 2},
+		"at the witness":           {"n1", "n3", true, 3},
+		"while the witness leads":  {"n3", "n2", true, 2},
+		"at the witness, leading ": {"n3", "n3", true, 3},
+	} {
+		m, known := clusterLedBy(op.RedisHash, tc.leader)
+		m.Groups[0].Cold = []string{"n3"}
+		m.Nodes[2].Witness = tc.witness
+		for _, clusterPort := range []bool{false, true} {
+			v := NewView(m, known, tc.self, clusterPort)
+			if got := shown(v); got != "0-16383 n1 n2" || len(v.members) != tc.listed {
+				t.Errorf("%s: %s of %d nodes, want n1 and n2 of %d", name, got, len(v.members), tc.listed)
+			}
+			if tc.self == "n3" && (v.Serves(0, true) || v.Role().IsMaster) {
+				t.Errorf("%s: it serves keys, or says that it is a master", name)
+			}
+		}
+	}
+}

@@ -10,7 +10,23 @@ import { count, plural, size } from "./format.js";
 export const nodeState = (node) => node.down ? tag("down", "down") : tag(node.state, node.state === "up" ? "good" : "warn");
 
 /** @param {ClusterNode} node */
-export const nodeMemory = (node) => node.limit ? `${size(node.memory)} of ${size(node.limit)}` : size(node.memory);
+export function nodeMemory(node) {
+  if (node.witness) return "on disk";
+  return node.limit ? `${size(node.memory)} of ${size(node.limit)}` : size(node.memory);
+}
+
+/** @param {ClusterNode} node @param {State} state */
+function nodeRole(node, state) {
+  if (node.witness) return tag("witness");
+  return node.id === state.master && !node.down ? tag("master", "good") : "";
+}
+
+/** @param {string} id @param {State["groups"][number]} group @param {Set<string>} down */
+function follower(id, group, down) {
+  if (down.has(id)) return tag(`${id} down`, "bad");
+  if (group.waking.includes(id)) return tag(`${id} waking`, "warn");
+  return tag(group.cold.includes(id) ? `${id} cold` : id);
+}
 
 /** @param {ClusterNode} node */
 export const nodeRSS = (node) => node.rss ? size(node.rss) : "–";
@@ -23,12 +39,11 @@ export function draw(state) {
   say($("cluster"), `Cluster ${state.cluster}, as ${state.node} sees it`);
   rows("nodes", state.nodes.map((n) => {
     const reported = [n.redis || "–", n.version, nodeMemory(n), nodeRSS(n), nodeDisk(n), count(n.clients), count(n.lag)].map((text) => n.down ? "–" : text);
-    const role = n.id === state.master && !n.down ? tag("master", "good") : "";
-    return [n.id, make("span", {}, nodeState(n), " ", role), n.zone || "–", ...reported, count(n.leads), count(n.replicas)];
+    return [n.id, make("span", {}, nodeState(n), " ", nodeRole(n, state)), n.zone || "–", ...reported, count(n.leads), count(n.replicas)];
   }));
   const down = new Set(state.nodes.filter((n) => n.down).map((n) => n.id));
   rows("groups", state.groups.map((g) => [
-    String(g.id), g.leader || tag("none", "down"), make("span", {}, ...g.followers.flatMap((id) => [down.has(id) ? tag(`${id} down`, "bad") : tag(id), " "])),
+    String(g.id), g.leader || tag("none", "down"), make("span", {}, ...g.followers.flatMap((id) => [follower(id, g, down), " "])),
     ...[count(g.keys), size(g.bytes), count(g.lag)].map((text) => g.leader ? text : "–"),
   ]));
   $("changes").hidden = state.changes.length === 0;

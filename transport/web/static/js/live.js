@@ -2,7 +2,8 @@
 
 /**
  * @typedef {{id: string, state: string, down: boolean, zone: string, version: string, leads: number, replicas: number, memory: number,
- *   limit: number, lag: number, clients: number, redis: string, rss: number, disk_used: number, disk_size: number}} ClusterNode
+ *   limit: number, lag: number, clients: number, redis: string, rss: number, disk_used: number, disk_size: number,
+ *   witness: boolean}} ClusterNode
  * @typedef {{prefix: string, default: boolean, evict: string, max_bytes: number, no_flush: boolean, no_redelivery: boolean,
  *   keys: number, bytes: number,
  *   hits: number, misses: number, evicted: number}} Rule
@@ -17,7 +18,7 @@
  * @property {string} summary
  * @property {string[]} problems
  * @property {ClusterNode[]} nodes
- * @property {{id: number, leader: string, followers: string[], keys: number, bytes: number, lag: number}[]} groups
+ * @property {{id: number, leader: string, followers: string[], cold: string[], waking: string[], keys: number, bytes: number, lag: number}[]} groups
  * @property {{last: number, group: number}[]} slots
  * @property {{text: string, done: number, total: number}[]} changes
  * @property {{time: number, text: string}[]} events

@@ -46,6 +46,7 @@ export function draw({ nodes, master, memory, slow, archive }) {
 function nodeCard(node, master) {
   const card = make("li", {}, make("b", {}, node.id), nodeState(node));
   if (node.id === master && !node.down) card.append(tag("master", "good"), make("span", { class: "code" }, node.redis));
+  if (node.witness) card.append(tag("witness"));
   const usage = `records ${nodeMemory(node)} · RSS ${nodeRSS(node)} · disk ${nodeDisk(node)}`;
   card.append(make("span", { class: "quiet" }, node.down ? "does not answer" : usage));
   return card;
