@@ -166,3 +166,20 @@ func BenchmarkFirstWrite(b *testing.B) {
 		})
 	}
 }
+
+func TestALocalClusterWithAWitnessSurvivesAStop(t *testing.T) {
+	t.Parallel()
+	local := server.NewLocal(t, server.LocalConfig{Nodes: 3, Witness: true})
+	c := connect(t, local.Endpoints())
+	for _, id := range []string{"n1", "n2", "n3"} {
+		local.Stop(id)
+		if _, err := c.Set(t.Context(), id, []byte("down")); err != nil {
+			t.Fatalf("without %s: %v", id, err)
+		}
+		local.Start(id)
+	}
+	m, err := c.Map(t.Context())
+	if err != nil || !m.IsWitness("n3") {
+		t.Errorf("the nodes are %+v, %v; want n3 as a witness", m.Nodes, err)
+	}
+}

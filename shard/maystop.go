@@ -12,6 +12,9 @@ import (
 
 // This file decides whether a node may stop. A rolling restart must keep each majority, but the shutdown of a whole cluster must not
 // wait for one.
+//
+// A witness and a data node may be told to stop at once, because Kubernetes updates them separately. The witness yields: it counts nodes
+// that were told as stopping, and says that it is stopping itself before it looks. So at least one of them sees the other.
 
 const (
 	stopCheckAge = 250 * time.Millisecond
@@ -29,6 +32,14 @@ type stopCheck struct {
 
 	told    time.Time // the last call of MayStopAsTold
 	opposed time.Time // the last time that a node was not told to stop
+	claimed time.Time // the start of a witness's last check, unless that has said no
+}
+
+// hasClaimed reports whether a witness is about to stop.
+func (c *stopCheck) hasClaimed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Since(c.claimed) < stopRequestAge
 }
 
 // isTold reports whether the node waits to stop.
@@ -43,6 +54,7 @@ func (c *stopCheck) tell() {
 	defer c.mu.Unlock()
 	if time.Since(c.told) >= stopRequestAge {
 		c.opposed = time.Now()
+		c.at = time.Time{} // the last answer was for a node that was not told
 	}
 	c.told = time.Now()
 }
@@ -79,10 +91,19 @@ func (n *Node) MayStop(ctx context.Context) error {
 		return c.err
 	}
 	c.at, c.err = time.Now(), op.Unavailable("%s is asking the other nodes; try again", n.cfg.ID)
+	yields := n.cfg.Witness && time.Since(c.told) < stopRequestAge
+	if yields {
+		c.claimed = c.at
+	}
 	c.mu.Unlock()
 
 	var err error
 	answers := n.statuses(ctx, health.Neighbours(n.cfg.ID, n.Map()))
+	for i, s := range answers {
+		if yields && s.ToldToStop {
+			answers[i].State = health.StateDraining
+		}
+	}
 	if groups := health.GroupsNeeding(n.cfg.ID, n.Map(), answers); len(groups) > 0 {
 		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", n.cfg.ID, health.GroupNames(groups))
 	}
@@ -90,6 +111,9 @@ func (n *Node) MayStop(ctx context.Context) error {
 	defer c.mu.Unlock()
 	c.at = time.Now()
 	c.err = err
+	if err != nil {
+		c.claimed = time.Time{}
+	}
 	if ctx.Err() != nil || slices.ContainsFunc(answers, keepsRunning) {
 		c.opposed = c.at
 	}

@@ -54,6 +54,7 @@ type Recovery struct {
 	Map     placement.Map // the next one
 	Revived []Revived     // groups that go on from the replicas here
 	Lost    []uint64      // groups that none of the survivors has
+	Witness bool          // the node was one, and must have the records in memory from now on
 }
 
 // Revived is a group that goes on from one replica.
@@ -85,6 +86,7 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 	if voting := slices.DeleteFunc(slices.Clone(now.Voters()), func(v string) bool { return !slices.Contains(survivors, v) }); 2*len(voting) > len(now.Voters()) {
 		return r, nil, op.Invalid("cluster", "has not lost its majority: start %s, and it recovers by itself", strings.Join(voting, " and "))
 	}
+	r.Witness = now.IsWitness(node)
 	var revived []uint64
 	r.Map, revived, r.Lost = now.WithSurvivors(survivors)
 	if err := r.Map.Check(); err != nil {

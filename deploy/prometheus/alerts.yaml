@@ -27,6 +27,13 @@ groups:
         annotations:
           summary: A group has no leader and takes no writes
           description: Normally, an election takes a second; if it lasts, read the logs of the group's nodes.
+      - alert: RingraftNoCopyInMemory
+        expr: max(ringraft_problems{kind="none_in_memory"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: Only a witness or cold replica has a group's newest writes, so the group takes no writes
+          description: No write is lost, but writes pause until the data nodes have loaded the data; keep all nodes running.
       - alert: RingraftNoSpace
         expr: max(ringraft_problems{kind="no_space"}) > 0
         for: 15s
@@ -62,6 +69,20 @@ groups:
         annotations:
           summary: A group has fewer replicas than it should have
           description: The cluster adds replicas by itself, so stop no node until they are copied; if there are too few nodes, add some.
+      - alert: RingraftOneCopyInMemory
+        expr: max(ringraft_problems{kind="one_in_memory"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A group has only one copy in memory
+          description: Another failure would stop it, so stop no node until another copy has loaded; start the data nodes that are down, or add one.
+      - alert: RingraftReplicaNotWoken
+        expr: max(ringraft_problems{kind="not_woken"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A cold replica should be in memory, and is not
+          description: Look at `ringraft cluster status`, and wait while the replica is waking; if it stays cold, read the node's log, and check its --memory.
       - alert: RingraftNodeStopping
         expr: max(ringraft_problems{kind="stopping"}) > 0
         for: 10m

@@ -24,6 +24,7 @@ const (
 type Health struct {
 	Problems      []Problem // the worst first
 	nodes, groups int
+	witnesses     int
 	single        bool                  // see unreplicated
 	silent        map[string]op.Silence // by node
 	clocks        string                // the sentence of ClocksDiffer, with the difference
@@ -47,7 +48,11 @@ func (h Health) String() string {
 	if len(h.Problems) > 0 {
 		return h.State() + ": " + h.Now(h.Problems[0])
 	}
-	text := fmt.Sprintf("%s: %s, %s", Healthy, count(h.nodes, "node"), count(h.groups, "group"))
+	nodes := count(h.nodes, "node")
+	if h.witnesses > 0 {
+		nodes += fmt.Sprintf(" (%d %s)", h.witnesses, plural(h.witnesses, "witness", "witnesses"))
+	}
+	text := fmt.Sprintf("%s: %s, %s", Healthy, nodes, count(h.groups, "group"))
 	if h.single {
 		text += "; one replica per group, so stopping a node causes an outage"
 	}
@@ -92,6 +97,9 @@ func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
 	for _, id := range sortedKeys(d.groups) {
 		d.checkGroup(id, d.groups[id])
 	}
+	for _, g := range m.Groups {
+		d.checkMemoryCopies(g)
+	}
 	for _, id := range sortedKeys(d.nodes) {
 		if n, _ := m.Node(id); n.State != placement.Lost {
 			d.checkNode(d.nodes[id])
@@ -121,7 +129,13 @@ func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
 	clocks := d.checkClocks(m, answers)
 	archive := d.checkArchive(answers)
 	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause.rank(), b.Cause.rank()) })
-	return Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent, clocks: clocks, archive: archive}
+	h := Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent, clocks: clocks, archive: archive}
+	for _, n := range m.Nodes {
+		if n.Witness {
+			h.witnesses++
+		}
+	}
+	return h
 }
 
 // checkArchive returns the warnings about the archive, or "".
@@ -162,13 +176,17 @@ func (d *diagnosis) checkGroup(group uint64, voters []string) {
 			behind = append(behind, node)
 		}
 	}
+	unled := leader.Role == "" || OnlyOnDisk(leader)
+	loading := d.loading(group, serving)
 	switch {
 	case len(voters) == 0:
 	case len(serving) <= len(voters)/2:
 		d.add(NoMajority, group, silent...)
-	case leader.Role == "":
+	case unled && len(loading) > 0:
+		d.add(NoneInMemory, group, loading...)
+	case unled:
 		d.add(NoLeader, group, serving...)
-	case len(full) == len(serving):
+	case !d.anyCanLead(group, serving):
 		d.add(NoSpace, group, full...)
 	case len(behind) > 0:
 		d.add(Behind, group, behind...)
@@ -187,7 +205,7 @@ func (d *diagnosis) leader(group uint64) (leader op.ReplicaStatus) {
 
 // follows reports whether a replica is the leader, or hears from it and is close behind.
 func follows(r, leader op.ReplicaStatus) bool {
-	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && r.Applied+CloseBehind >= leader.Commit
+	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && Position(r)+CloseBehind >= leader.Commit
 }
 
 // voters returns how many replicas of a group vote. The cluster map can be ahead of the leader in that.

@@ -33,14 +33,15 @@ func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 	return groups
 }
 
-// GroupsNeeding returns the groups that have no working majority without a node.
+// GroupsNeeding returns the groups that have no working majority without a node, or no copy in memory.
 func GroupsNeeding(self string, m placement.Map, answers []op.NodeStatus) (groups []uint64) {
 	if len(m.Nodes) < 3 {
 		return nil
 	}
 	d, held := newDiagnosis(m, answers), append(m.Replicas(self), meta.Group)
 	for _, id := range sortedKeys(d.groups) {
-		voters, leader, working := d.groups[id], d.leader(id), 0
+		voters, leader := d.groups[id], d.leader(id)
+		working, warm := 0, false
 		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != meta.Group && m.WantedCopies() == 1 {
 			continue
 		}
@@ -48,10 +49,11 @@ func GroupsNeeding(self string, m placement.Map, answers []op.NodeStatus) (group
 			s := d.nodes[node]
 			if r := ReplicaIn(s, id); node != self && (s.State == StateUp || s.State == StateSlow) && follows(r, leader) && r.Reason == "" {
 				working++
+				warm = warm || !OnlyOnDisk(r)
 			}
 		}
 		working -= len(voters) - d.voters(id) // those may have no vote yet
-		if leader.Role == "" || working <= max(len(voters), leader.Voters)/2 {
+		if leader.Role == "" || !warm || working <= max(len(voters), leader.Voters)/2 {
 			groups = append(groups, id)
 		}
 	}

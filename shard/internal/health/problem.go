@@ -44,6 +44,9 @@ const (
 	SnapshotDamaged
 	ArchiveTrouble // the archive fails, is behind, has a new gap, or is not the same on all nodes
 	AwaitsRestore  // a new cluster takes no requests until it is restored
+	NoneInMemory   // only cold replicas have a group's newest entries, so it takes no writes
+	OneInMemory    // a group with cold replicas has a single warm one
+	NotWoken       // a replica should be warm, and is cold or waking
 )
 
 var causeNames = [...]string{
@@ -52,11 +55,12 @@ var causeNames = [...]string{
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
 	Migrating: "migrating", LostWrites: "lost_writes", SnapshotDamaged: "snapshot_damaged", ArchiveTrouble: "archive", AwaitsRestore: "awaits_restore",
+	NoneInMemory: "none_in_memory", OneInMemory: "one_in_memory", NotWoken: "not_woken",
 }
 
 var worstFirst = [len(causeNames)]Cause{
-	Unformed, NoMajority, NoLeader, NoSpace, AwaitsRestore, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
-	ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, ArchiveTrouble, Migrating, HotKey,
+	Unformed, NoMajority, NoLeader, NoneInMemory, NoSpace, AwaitsRestore, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
+	OneInMemory, ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, NotWoken, ArchiveTrouble, Migrating, HotKey,
 }
 
 // Causes returns all causes, the worst first.
@@ -68,11 +72,11 @@ func (c Cause) rank() int { return slices.Index(worstFirst[:], c) }
 // Name returns the name of the cause in metrics.
 func (c Cause) Name() string { return causeNames[c] }
 
-func (c Cause) stopsWrites() bool { return c <= NoSpace || c == AwaitsRestore }
+func (c Cause) stopsWrites() bool { return c <= NoSpace || c == AwaitsRestore || c == NoneInMemory }
 
 // costsCopies reports whether a group has fewer working replicas while the problem lasts.
 func (c Cause) costsCopies() bool {
-	return c.rank() <= DiskFull.rank() && c != AwaitsRestore || c == Silent || c == Stopping || c == Behind
+	return c.rank() <= DiskFull.rank() && c != AwaitsRestore || c == Silent || c == Stopping || c == Behind || c == OneInMemory
 }
 
 // level is the level of the problem in the log.
@@ -88,7 +92,7 @@ func (c Cause) patience() time.Duration {
 	switch c {
 	case NoMajority, NoSpace, DiskFull:
 		return 2 * time.Second
-	case Behind, Stopping:
+	case Behind, Stopping, NotWoken:
 		return time.Minute
 	}
 	return 10 * time.Second
@@ -121,6 +125,12 @@ func (p Problem) String() string {
 		return groupsHave + " no majority: " + silence
 	case NoLeader:
 		return groupsHave + " no leader: an election takes a second; if it lasts, read the logs of " + nodes
+	case NoneInMemory:
+		return groupsHave + " no current copy in memory: writes pause until " + nodes + plural(len(p.Nodes), " has", " have") + " loaded the data; keep all nodes running"
+	case OneInMemory:
+		return groupsHave + " only one copy in memory, on " + nodes + ": stop no node until another copy has loaded; start the data nodes that are down, or add one"
+	case NotWoken:
+		return nodes + plural(len(p.Nodes), " has", " have") + " not loaded " + groups + " into memory yet: wait while the replica is waking; if it stays cold, read the node's log, and check its --memory"
 	case NoSpace, DiskFull:
 		return "disk full on " + nodes + ": free space there, or lower --min-free"
 	case Quarantine:

@@ -23,7 +23,7 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 	}
 	changing := slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil || g.Undivided })
 	report := NewReport(answers)
-	changing = changing || len(report.Dormant) > 0
+	changing = changing || len(report.Dormant) > 0 || !rolesFollowed(m, answers)
 	return !changing && m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(report)) == 0
 }
 

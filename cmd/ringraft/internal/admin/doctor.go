@@ -163,7 +163,7 @@ func smallDisks(nodes []op.NodeStatus) (found []string) {
 	for _, n := range nodes {
 		var largest int64
 		for _, r := range n.Replicas {
-			largest = max(largest, r.Bytes)
+			largest = max(largest, r.Bytes, r.SnapshotBytes)
 		}
 		free := n.Disk.Limit - n.Disk.Used
 		if n.Disk.Limit > 0 && free < largest {

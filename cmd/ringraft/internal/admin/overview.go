@@ -53,6 +53,9 @@ func writeOverview(w io.Writer, doc StatusDocument) error {
 	writeHead(w, doc, shownChanges)
 	t := console.NewTable(w)
 	fmt.Fprintf(t, "nodes\t%s\n", countNodes(doc.Nodes, func(n nodeStatus) string { return n.State }))
+	if slices.ContainsFunc(doc.Nodes, func(n nodeStatus) bool { return n.Witness }) {
+		fmt.Fprintf(t, "roles\t%s\n", countNodes(doc.Nodes, nodeStatus.role))
+	}
 	if zones := countNodes(doc.Nodes, func(n nodeStatus) string { return n.Zone }); zones != "" {
 		fmt.Fprintf(t, "zones\t%s\n", zones)
 	}
@@ -84,18 +87,23 @@ func writeGroupTotals(w io.Writer, doc StatusDocument) {
 	var keys int64
 	var lag uint64
 	qualifier := ""
+	roles := map[string]int{}
 	for _, g := range doc.Groups {
 		keys += g.Keys
-		if !slices.ContainsFunc(g.Replicas, func(r replicaStatus) bool { return r.Role != down }) {
+		if !slices.ContainsFunc(g.Replicas, func(r replicaStatus) bool { return r.Role != down && r.Role != cold && r.Role != waking }) {
 			qualifier = "at least "
 		}
 		for _, r := range g.Replicas {
+			roles[r.Role]++
 			if r.Role != down {
 				lag = max(lag, r.Lag)
 			}
 		}
 	}
 	fmt.Fprintf(w, "groups\t%d, with %s%d keys; the largest lag is %d\n", len(doc.Groups), qualifier, keys, lag)
+	if roles[cold]+roles[waking] > 0 {
+		fmt.Fprintf(w, "replicas\t%d cold, %d waking\n", roles[cold], roles[waking])
+	}
 	led := groupsLed(doc)
 	most := 0
 	for _, groups := range led {

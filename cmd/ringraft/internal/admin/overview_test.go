@@ -38,6 +38,43 @@ func newReport(m placement.Map, nodes []op.NodeStatus) report {
 	return r
 }
 
+func TestStatusShowsWitnessesAndColdReplicas(t *testing.T) {
+	t.Parallel()
+	m, err := placement.New("c", []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}, 1, 3, placement.Settings{MaxBytes: 1 << 30})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Nodes[2].Witness = true
+	m.Groups[0].Cold = []string{"n3"}
+	node := func(id, role string, r op.ReplicaStatus) op.NodeStatus {
+		r.Group, r.Role, r.Commit = 1, role, 900
+		return op.NodeStatus{Node: id, State: "up", Replicas: []op.ReplicaStatus{{Role: role}, r}}
+	}
+	nodes := []op.NodeStatus{
+		node("n1", "leader", op.ReplicaStatus{Applied: 900, Keys: 7}),
+		node("n2", "follower", op.ReplicaStatus{Applied: 900, Keys: 7}),
+		node("n3", "follower", op.ReplicaStatus{Cold: true, Stored: 898}),
+	}
+	check := func(wanted ...string) {
+		t.Helper()
+		var out strings.Builder
+		if err := writeStatus(&out, NewStatusDocument(m, nodes)); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range wanted {
+			if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
+				t.Errorf("the status lacks %q:\n%s", want, &out)
+			}
+		}
+	}
+	check("healthy: 3 nodes (1 witness)", "n2 data up", "n3 witness up", "1 n1 0 7 0", "n3 cold 898 2")
+	if found := newReport(m, nodes).Findings; len(found) > 0 {
+		t.Errorf("doctor finds %q", found)
+	}
+	nodes[1] = node("n2", "follower", op.ReplicaStatus{Cold: true, Waking: true, Stored: 900})
+	check("degraded: group 1 has only one copy in memory, on n1", "also: n2 has not loaded group 1", "n2 waking 900 0")
+}
+
 func TestFiftyNodesFitOneScreen(t *testing.T) {
 	t.Parallel()
 	for dead, first := range map[int][2]string{0: {"healthy: 50 nodes, 150 groups", "(and 149 similar)"}, 20: {"no majority", "no majority"}} {

@@ -45,6 +45,9 @@ Examples:
 				if at < 0 {
 					return console.Usagef("group %s has not lost its majority, or none of its replicas answers", console.Quoted(group))
 				}
+				if left[at].Witness {
+					return console.Usagef("group %s has its newest data on the witness %s: %s, and run this again", group, left[at].Node, WitnessAdvice)
+				}
 				chosen[i] = left[at]
 				cmd.Note("%s; later writes are lost", left[at])
 			}
@@ -62,16 +65,24 @@ Examples:
 	}
 }
 
+// WitnessAdvice says how a witness gets ready for a recovery.
+const WitnessAdvice = "start it without --witness, and with as much memory as a data node"
+
 // minority is the replica that is furthest of a group without a majority.
 type minority struct {
 	Group  uint64   `json:"group"`
 	Node   string   `json:"node"`
 	Until  string   `json:"until"`            // the time of its last write, in UTC; "" if it has none
 	Silent []string `json:"silent,omitempty"` // nodes whose replicas do not answer or still start: they may have more
+	// Witness says that Node runs with --witness, so it cannot load the group.
+	Witness bool `json:"witness,omitempty"`
 }
 
 func (m minority) String() string {
 	s := fmt.Sprintf("group %d can recover from %s, %s", m.Group, m.Node, AsItWas(m.Until))
+	if m.Witness {
+		s += ", once that runs without --witness"
+	}
 	if len(m.Silent) > 0 {
 		s += " (no answer from " + shorten(m.Silent) + ")"
 	}
@@ -151,13 +162,15 @@ func minorityOf(g placement.Group, answers []op.NodeStatus) (m minority, lost bo
 		if !slices.Contains([]string{"", "quarantined", "reader", "outdated"}, r.Role) {
 			serving++
 		}
-		last := cmp.Or(r.Last, op.LastEntry{Term: r.Term, Index: r.Applied, Time: r.Time}) // it still knows a leader, or runs an older version
+		last := cmp.Or(r.Last, op.LastEntry{Term: r.Term, Index: max(r.Applied, r.Stored), Time: r.Time}) // it still knows a leader, or runs an older version
+		ahead := cmp.Or(cmp.Compare(last.Term, best.Term), cmp.Compare(last.Index, best.Index))           // as in an election
 		switch {
 		case a.State == "down" || r.Role == "starting":
 			m.Silent = append(m.Silent, a.Node)
 		case r.Role == "" || r.Role == "quarantined":
-		case m.Node == "" || cmp.Or(cmp.Compare(last.Term, best.Term), cmp.Compare(last.Index, best.Index)) > 0: // as in an election
+		case m.Node == "" || ahead > 0 || ahead == 0 && m.Witness:
 			m.Node = a.Node
+			m.Witness = a.Witness
 			m.Until = LastWrite(time.UnixMilli(timeshift.Add(last.Time, a.Clock.Wall-a.Clock.Cluster)))
 			best = last
 		}

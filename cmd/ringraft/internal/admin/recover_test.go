@@ -20,6 +20,11 @@ func TestRecoveryTakesTheMostCompleteReplicaAndNamesTheSilentOnes(t *testing.T) 
 			{Group: 1, Role: "candidate", Last: op.LastEntry{Term: term, Index: index, Time: int64(index) * 1000}},
 		}}
 	}
+	witness := func(node string, index uint64) op.NodeStatus {
+		s := restarted(node, 0, index)
+		s.Witness = true
+		return s
+	}
 	down := func(node string) op.NodeStatus { return op.NodeStatus{Node: node, State: "down"} }
 	for _, test := range []struct {
 		answers []op.NodeStatus
@@ -30,6 +35,8 @@ func TestRecoveryTakesTheMostCompleteReplicaAndNamesTheSilentOnes(t *testing.T) 
 		{[]op.NodeStatus{has("n1", "outdated", 5), restarted("n2", 0, 8), has("n3", "outdated", 6)}, "group 1 can recover from n2, as it was at 1970-01-01 00:00:08 UTC"},
 		{[]op.NodeStatus{has("n1", "outdated", 5), restarted("n2", 2, 4), has("n3", "outdated", 6)}, "group 1 can recover from n2, as it was at 1970-01-01 00:00:04 UTC"},
 		{[]op.NodeStatus{restarted("n1", 0, 0), has("n2", "quarantined", 9), has("n3", "quarantined", 9)}, "group 1 can recover from n1, without any write"},
+		{[]op.NodeStatus{witness("n1", 5), has("n2", "outdated", 5), has("n3", "outdated", 4)}, "group 1 can recover from n2, as it was at 1970-01-01 00:00:05 UTC"},
+		{[]op.NodeStatus{witness("n1", 6), has("n2", "outdated", 5), has("n3", "outdated", 4)}, "group 1 can recover from n1, as it was at 1970-01-01 00:00:06 UTC, once that runs without --witness"},
 		{[]op.NodeStatus{has("n1", "starting", 0), down("n2"), down("n3")}, ""},
 		{[]op.NodeStatus{has("n1", "starting", 0), has("n2", "candidate", 5), down("n3")}, ""},
 	} {

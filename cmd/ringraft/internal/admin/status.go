@@ -33,7 +33,7 @@ Exit codes:
 JSON:
   {"state","summary","problems":[...],"cluster_id","hash","epoch","risk",
    "nodes":[{"id","native","peer","redis","state","zone","version",
-     "redis_cluster","used_bytes","limit_bytes"}],
+     "redis_cluster","witness","used_bytes","limit_bytes"}],
    "memory":{"used_bytes","limit_bytes","available_bytes","automatic",
      "evicted_without_ttl","notes":[...]},
    "groups":[{"id","leader","term","keys","bytes","sessions","session_bytes",
@@ -49,7 +49,9 @@ JSON:
   leader         "" if the group has none
   session_bytes  the part of bytes for clients' sessions and their answers
   locks          keys that transactions have locked
-  role           leader, follower, reader (has no vote), candidate, starting, quarantined, outdated or down
+  witness        true if the node holds no keys in memory
+  role           leader, follower, cold (has the keys only on disk), waking (loads them), reader (has no vote), candidate, starting, quarantined, outdated or down
+  applied        last log index that it has applied or, if it is cold or waking, stored
   lag            log entries behind the commit index
   memory_used    bytes of memory that the records take
   memory_held    bytes of memory that are reserved for them
@@ -204,7 +206,7 @@ func clusterMembersCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "members",
 		Usage: "print the nodes and their addresses",
-		Description: `JSON: {"nodes":[{"id","native","peer","redis","state","zone","version"}]}. state is up, draining, full,
+		Description: `JSON: {"nodes":[{"id","native","peer","redis","state","zone","version","witness"}]}. state is up, draining, full,
 slow, down, leaving or lost.
 
 Examples:
@@ -225,20 +227,25 @@ func printMembers(ctx context.Context, cmd *console.Invocation, _ []string) erro
 	return writeNodes(cmd.Stdout, doc.Nodes)
 }
 
-// writeNodes prints a table of nodes, with their zones if they have some.
+// writeNodes prints a table of nodes, with their zones if they have some, and their roles if there is a witness.
 func writeNodes(w io.Writer, nodes []nodeStatus) error {
 	t := console.NewTable(w)
 	zoned := slices.ContainsFunc(nodes, func(n nodeStatus) bool { return n.Zone != "" })
-	line := func(id, state, native, peer, zone, version string) {
-		cells := []string{id, state, native, peer}
+	witnessed := slices.ContainsFunc(nodes, func(n nodeStatus) bool { return n.Witness })
+	line := func(id, role, state, native, peer, zone, version string) {
+		cells := []string{id}
+		if witnessed {
+			cells = append(cells, role)
+		}
+		cells = append(cells, state, native, peer)
 		if zoned {
 			cells = append(cells, zone)
 		}
 		fmt.Fprintln(t, strings.Join(append(cells, version), "\t"))
 	}
-	line("NODE", "STATE", "NATIVE", "PEER", "ZONE", "VERSION")
+	line("NODE", "ROLE", "STATE", "NATIVE", "PEER", "ZONE", "VERSION")
 	for _, n := range nodes {
-		line(n.ID, n.State, n.Native, n.Peer, n.Zone, n.Version)
+		line(n.ID, n.role(), n.State, n.Native, n.Peer, n.Zone, n.Version)
 	}
 	return t.Flush()
 }

@@ -44,6 +44,8 @@ type nodeStatus struct {
 	Redis  string `json:"redis,omitempty"` // "" also if the node does not answer
 	State  string `json:"state"`           // up, draining, full, slow, down, leaving or lost
 	Zone   string `json:"zone,omitempty"`
+	// Witness says that it holds no records in memory.
+	Witness bool `json:"witness,omitempty"`
 	// RedisCluster is the address of --resp-cluster, "" also if the node does not answer.
 	RedisCluster string `json:"redis_cluster,omitempty"`
 	// Version is that of the program, "" if the node does not answer.
@@ -51,6 +53,13 @@ type nodeStatus struct {
 	// Used is the logical bytes of its replicas, and Limit the sum of their limits. Both are 0 if the node does not answer.
 	Used  int64 `json:"used_bytes,omitempty"`
 	Limit int64 `json:"limit_bytes,omitempty"`
+}
+
+func (n nodeStatus) role() string {
+	if n.Witness {
+		return "witness"
+	}
+	return "data"
 }
 
 type groupStatus struct {
@@ -67,8 +76,8 @@ type groupStatus struct {
 
 type replicaStatus struct {
 	Node    string `json:"node"`
-	Role    string `json:"role"`        // leader, follower, reader, candidate, starting, quarantined, outdated; down if its node does not answer
-	Applied uint64 `json:"applied"`     // log index
+	Role    string `json:"role"`        // leader, follower, cold, waking, reader, candidate, starting, quarantined, outdated; down if its node does not answer
+	Applied uint64 `json:"applied"`     // log index; for a cold or waking replica, the one that it has stored
 	Lag     uint64 `json:"lag"`         // entries behind the highest commit index that a replica knows
 	Used    int64  `json:"memory_used"` // bytes that its records take in memory
 	Held    int64  `json:"memory_held"` // bytes of the memory that they lie in
@@ -77,6 +86,12 @@ type replicaStatus struct {
 
 // down is the state of a node that does not answer, and the role of its replicas.
 const down = "down"
+
+// The roles of replicas that have their records only on disk.
+const (
+	cold   = "cold"
+	waking = "waking"
+)
 
 // NewStatusDocument joins the cluster map, which has all nodes and replicas, with what the nodes
 // report.
@@ -105,7 +120,7 @@ func NewStatusDocument(m placement.Map, answers []op.NodeStatus) StatusDocument 
 		memory := recordsOn(answer)
 		doc.Nodes = append(doc.Nodes, nodeStatus{
 			ID: n.ID, Native: n.Native, Peer: n.Peer, Redis: answer.Redis, State: cmp.Or(string(n.State), answer.State, down), Zone: n.Zone, Version: answer.Version,
-			Used: memory.Used, Limit: memory.Limit, RedisCluster: answer.RedisCluster,
+			Used: memory.Used, Limit: memory.Limit, RedisCluster: answer.RedisCluster, Witness: n.Witness,
 		})
 		ids = append(ids, n.ID)
 	}
@@ -152,7 +167,7 @@ func newGroupStatus(id uint64, nodes []string, byNode map[string]op.NodeStatus, 
 				g.Sessions, g.Held, g.Locks = r.Sessions, r.SessionBytes, r.Locks
 			}
 			g.Replicas = append(g.Replicas, replicaStatus{
-				Node: node, Role: r.Role, Applied: r.Applied, Used: r.MemoryUsed, Held: r.MemoryHeld, Reason: r.Reason,
+				Node: node, Role: roleOf(r), Applied: max(r.Applied, r.Stored), Used: r.MemoryUsed, Held: r.MemoryHeld, Reason: r.Reason,
 			})
 		}
 	}
@@ -160,6 +175,18 @@ func newGroupStatus(id uint64, nodes []string, byNode map[string]op.NodeStatus, 
 		g.Replicas[i].Lag = commit - min(commit, g.Replicas[i].Applied)
 	}
 	return g
+}
+
+// roleOf tells followers without records in memory from others.
+func roleOf(r op.ReplicaStatus) string {
+	switch {
+	case r.Role != "follower":
+	case r.Waking:
+		return waking
+	case r.Cold:
+		return cold
+	}
+	return r.Role
 }
 
 // changeDocument is a change of a group's replicas that is in progress.
@@ -270,7 +297,11 @@ func recordsOn(n op.NodeStatus) (u op.Usage) {
 // overcommitted returns a finding for each node whose memory is too small for a fixed max-bytes.
 func overcommitted(m placement.Map) (found []string) {
 	for _, n := range m.Nodes {
-		if full := m.Settings.MaxBytes * int64(len(m.Replicas(n.ID))); !m.Settings.Automatic && n.Room > 0 && full > n.Room {
+		warm := slices.DeleteFunc(m.Replicas(n.ID), func(id uint64) bool {
+			g, _ := m.Group(id)
+			return g.IsCold(n.ID)
+		})
+		if full := m.Settings.MaxBytes * int64(len(warm)); !m.Settings.Automatic && n.Room > 0 && full > n.Room {
 			found = append(found, fmt.Sprintf("%s has room for %s of records, but its groups may hold %s: lower max-bytes, set it to auto, or raise --memory",
 				n.ID, bytesize.Format(n.Room), bytesize.Format(full)))
 		}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -75,7 +76,7 @@ func (t traffic) portAdvice(m placement.Map) string {
 
 // idleNodes returns a finding if the clients of the cluster port cannot use all nodes.
 func (t traffic) idleNodes(m placement.Map, doc StatusDocument) []string {
-	nodes := len(m.Nodes)
+	nodes := len(slices.DeleteFunc(slices.Clone(m.Nodes), func(n placement.Node) bool { return n.Witness }))
 	leaders := len(groupsLed(doc))
 	if t.port == "" || nodes <= m.WantedCopies() || len(m.Readers) > 0 || leaders >= nodes || !doc.settled || len(doc.Problems) > 0 {
 		return nil

@@ -27,6 +27,8 @@ The cluster drops all nodes that you do not name. Writes that only they had are 
 over several groups may be partly applied. If the nodes come back, they are refused. --others names other nodes that still have their data: start them afterwards. For
 groups of which only they have a replica, run ringraft cluster recover.
 
+A witness has the data too. Afterwards, start it without --witness, and with a data node's memory.
+
 Examples:
   ringraft recover --id n1 --data /var/lib/ringraft/n1`,
 		Flags: []cli.Flag{
@@ -54,6 +56,10 @@ func recoverCluster(ctx context.Context, cmd *console.Invocation, _ []string) er
 		}
 		for _, g := range r.Lost {
 			cmd.Note("group %d is lost: no surviving node has a replica", g)
+		}
+		if r.Witness {
+			cmd.Note("%s is a witness: acknowledged writes are missing if the data nodes stored them while it was down or behind", id)
+			cmd.Note("afterwards, %s; with less, it cannot load the keys, or evicts them", admin.WitnessAdvice)
 		}
 		admin.WarnOfRecovery(cmd, r.Map)
 		return cmd.Confirm(ctx, id)
