@@ -19,12 +19,19 @@ import (
 // with one group, one with several, and cluster mode.
 func TestSimOrderHoldsOnSharedConnections(t *testing.T) {
 	t.Parallel()
-	simulateSeeds(t, 3, func(t *testing.T, seed uint64) *tally {
-		var shared *sharedCrowd
-		inFakeTime(t, func(t *testing.T) { shared = shareUnderFaults(t, newSimScene(seed)) })
-		shared.checkHistories(t)
-		return shared.tally
-	})
+	simulateSeeds(t, 3, simulateSharedConnections)
+}
+
+func TestSimOrderHoldsOnSharedConnectionsWithAWitness(t *testing.T) {
+	t.Parallel()
+	simulateWitnessSeeds(t, 1, simulateSharedConnections)
+}
+
+func simulateSharedConnections(t *testing.T, seed uint64) *tally {
+	var shared *sharedCrowd
+	inFakeTime(t, func(t *testing.T) { shared = shareUnderFaults(t, newSimScene(seed)) })
+	shared.checkHistories(t)
+	return shared.tally
 }
 
 func shareUnderFaults(t *testing.T, scene simScene) *sharedCrowd {
@@ -35,6 +42,7 @@ func shareUnderFaults(t *testing.T, scene simScene) *sharedCrowd {
 	t.Logf("%+v", scene)
 	c := newUnformedCluster(t, scene.nodes, scene.groups)
 	c.tune = scene.tune
+	c.chooseWitnesses(scene.seed)
 	if scene.seed%3 != 0 {
 		c.makeStandalone()
 	}

@@ -56,6 +56,11 @@ func TestSimCrashPoints(t *testing.T) {
 	simulateSeeds(t, usual, crashInChange)
 }
 
+func TestSimCrashPointsWithColdReplicas(t *testing.T) {
+	t.Parallel()
+	simulateWitnessSeeds(t, 2, crashInChange)
+}
+
 var errPowerLost = errors.New("the power is gone")
 
 func crashInChange(t *testing.T, seed uint64) *tally {
@@ -65,6 +70,7 @@ func crashInChange(t *testing.T, seed uint64) *tally {
 		steps := &stepWatch{taken: make(chan [2]string, 1)}
 		c.logs = slog.New(stepHandler{c.logs.Handler(), "", steps})
 		c.form()
+		c.chooseMemoryCopies(seed)
 		for _, m := range c.init {
 			c.inUse = append(c.inUse, c.nodes[m.ID])
 		}

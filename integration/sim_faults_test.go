@@ -144,9 +144,10 @@ func (c *simCluster) checkDigests() {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
+		warm := slices.IndexFunc(all, func(r op.ReplicaStatus) bool { return !r.Cold })
 		for i, r := range all {
-			if r.Digest != all[0].Digest {
-				c.t.Errorf("group %d at index %d: digest %x on %s, %x on %s", g.ID, r.Applied, r.Digest, c.init[i].ID, all[0].Digest, c.init[0].ID)
+			if !r.Cold && r.Digest != all[warm].Digest {
+				c.t.Errorf("group %d at index %d: digest %x on %s, %x on %s", g.ID, r.Applied, r.Digest, c.init[i].ID, all[warm].Digest, c.init[warm].ID)
 			}
 		}
 	}
@@ -158,8 +159,11 @@ func (c *simCluster) level(group uint64) (all []op.ReplicaStatus, level bool) {
 	for _, m := range c.init {
 		all = append(all, c.replicaStatus(m.ID, group))
 	}
-	return all, !slices.ContainsFunc(all, func(r op.ReplicaStatus) bool { return r.Applied != all[0].Applied })
+	return all, !slices.ContainsFunc(all, func(r op.ReplicaStatus) bool { return reached(r) != reached(all[0]) })
 }
+
+// reached returns the index that a replica has applied, or would have if it were warm.
+func reached(r op.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
 
 func TestSimLeaderCutOffAnswersNoLinearizableRead(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, c *simCluster) {

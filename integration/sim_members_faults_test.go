@@ -149,12 +149,26 @@ func TestSimMembersChangeUnderFaults(t *testing.T) {
 	simulateSeeds(t, fewSeeds, changeMembers)
 }
 
+func TestSimMembersChangeWithColdReplicas(t *testing.T) {
+	t.Parallel()
+	simulateWitnessSeeds(t, 1, changeMembers)
+}
+
+// chooseMemoryCopies gives each group a cold replica, if the seed says so.
+func (c *simCluster) chooseMemoryCopies(seed uint64) {
+	if hasWitness(seed) {
+		c.do(op.SetConfig{Name: "memory-copies", Value: "2"}, op.Local)
+		c.settle("cold", func(m placement.Map) bool { return len(m.Groups[len(m.Groups)-1].Cold) > 0 })
+	}
+}
+
 func changeMembers(t *testing.T, seed uint64) *tally {
 	total := newTally()
 	inFakeTime(t, func(t *testing.T) {
 		c := &changingCluster{simCluster: newUnformedCluster(t, 3, 4), random: rand.New(rand.NewPCG(seed, 0)), next: 3}
 		c.tune = func(cfg *shard.Config) { cfg.Zone = cfg.ID }
 		c.form()
+		c.chooseMemoryCopies(seed)
 		for _, m := range c.init {
 			c.inUse = append(c.inUse, c.nodes[m.ID])
 		}
@@ -207,7 +221,7 @@ func (c *changingCluster) checkReplicas() {
 			for _, r := range g.Replicas {
 				all = append(all, c.replicaStatus(r.Node, g.ID))
 			}
-			if all[0].Applied == all[1].Applied && all[1].Applied == all[2].Applied {
+			if reached(all[0]) == reached(all[1]) && reached(all[1]) == reached(all[2]) {
 				break
 			}
 			if try > 600 {
@@ -215,8 +229,9 @@ func (c *changingCluster) checkReplicas() {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		if all[0].Digest != all[1].Digest || all[1].Digest != all[2].Digest {
-			c.t.Errorf("replicas of group %d differ at index %d", g.ID, all[0].Applied)
+		warm := slices.DeleteFunc(all, func(r op.ReplicaStatus) bool { return r.Cold })
+		if len(warm) < 2 || slices.ContainsFunc(warm, func(r op.ReplicaStatus) bool { return r.Digest != warm[0].Digest }) {
+			c.t.Errorf("group %d has too few warm replicas, or they differ: %+v", g.ID, warm)
 		}
 	}
 }

@@ -111,6 +111,7 @@ func holdOrder(t *testing.T, seed uint64) *tally {
 	inFakeTime(t, func(t *testing.T) {
 		c := newUnformedCluster(t, scene.nodes, scene.groups)
 		c.tune = scene.tune
+		c.chooseWitnesses(seed)
 		c.fabric.SetDelay(scene.delay)
 		nemesis = newSimNemesis(c, newDice(seed, 0), scene.disks)
 		c.form()
@@ -122,7 +123,7 @@ func holdOrder(t *testing.T, seed uint64) *tally {
 			loads[name].settle(last)
 		}
 		nemesis.awaitRenewed()
-		c.checkDigests()
+		c.checkColdFiles()
 	})
 	err := errors.Join(nemesis.service.faults.verdict(), verdict(loads))
 	if err != nil || t.Failed() {

@@ -40,20 +40,29 @@ func (f *simFronts) dialAny(random *rand.Rand) *redisConn {
 
 // TestSimRedisProgramsHold under all faults, within a group and over several.
 func TestSimRedisProgramsHold(t *testing.T) {
-	simulateSeeds(t, 3, func(t *testing.T, seed uint64) (counts *tally) {
-		inFakeTime(t, func(t *testing.T) { counts = holdRedisPrograms(t, newSimScene(seed)) })
-		return counts
-	})
+	simulateSeeds(t, 3, simulateRedisPrograms)
+}
+
+func TestSimRedisProgramsHoldWithAWitness(t *testing.T) {
+	t.Parallel()
+	simulateWitnessSeeds(t, 1, simulateRedisPrograms)
+}
+
+func simulateRedisPrograms(t *testing.T, seed uint64) (counts *tally) {
+	inFakeTime(t, func(t *testing.T) { counts = holdRedisPrograms(t, newSimScene(seed)) })
+	return counts
 }
 
 func holdRedisPrograms(t *testing.T, scene simScene) *tally {
 	t.Logf("%+v", scene)
 	c := newUnformedCluster(t, scene.nodes, scene.groups)
 	c.tune = func(cfg *shard.Config) {
-		if scene.tune(cfg); scene.seed%4 == 1 { // the log has commands instead of pages
+		scene.tune(cfg)
+		if scene.seed%4 == 1 && !hasWitness(scene.seed) { // the log has commands instead of pages
 			cfg.Features.Newest = op.LargeTransactions - 1
 		}
 	}
+	c.chooseWitnesses(scene.seed)
 	c.fabric.SetDelay(scene.delay)
 	nemesis, fronts := newSimNemesis(c, newDice(scene.seed, 0), scene.disks), &simFronts{cluster: c}
 	c.form()

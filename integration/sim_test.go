@@ -44,20 +44,21 @@ type simCluster struct {
 
 // simNode is a node that can be stopped and started again with what it stored.
 type simNode struct {
-	id     string
-	store  *storage.Memory
-	wrap   func(shard.Store) shard.Store // nil: the store as it is
-	init   []shard.Member                // nil: the cluster's
-	join   []string                      // the nodes whose cluster it joins
-	clock  func() int64                  // nil: the cluster time
-	skew   atomic.Int64                  // ns by which its system clock is ahead
-	fault  atomic.Pointer[func(what string) error]
-	stall  chan string // what hangs, once the watchdog has noticed
-	mu     sync.Mutex
-	node   *shard.Node // nil while the node is stopped; changed under mu
-	net    *peer.Network
-	calls  atomic.Int64                     // that other nodes have got from it
-	inside atomic.Pointer[callerpkg.Caller] // the same as caller, for any goroutine; nil while the node is stopped
+	id      string
+	store   *storage.Memory
+	wrap    func(shard.Store) shard.Store // nil: the store as it is
+	init    []shard.Member                // nil: the cluster's
+	join    []string                      // the nodes whose cluster it joins
+	clock   func() int64                  // nil: the cluster time
+	skew    atomic.Int64                  // ns by which its system clock is ahead
+	fault   atomic.Pointer[func(what string) error]
+	stall   chan string // what hangs, once the watchdog has noticed
+	witness bool        // at its next start
+	mu      sync.Mutex
+	node    *shard.Node // nil while the node is stopped; changed under mu
+	net     *peer.Network
+	calls   atomic.Int64                     // that other nodes have got from it
+	inside  atomic.Pointer[callerpkg.Caller] // the same as caller, for any goroutine; nil while the node is stopped
 	// caller asks the cluster from within the node.
 	caller *callerpkg.Caller
 	// ending is called before the node stops; nil: nothing
@@ -202,7 +203,7 @@ func (c *simCluster) start(id string) error {
 	cfg := shard.Config{
 		Hash: testhash.Hash(),
 		Join: s.join, ID: id, Native: id + ":native", Peer: id, Store: store, Init: init,
-		Groups: c.groups, Replicas: 3, Logger: logs, Clock: s.clock,
+		Groups: c.groups, Replicas: 3, Logger: logs, Clock: s.clock, Witness: s.witness,
 	}
 	if c.tune != nil {
 		c.tune(&cfg)
