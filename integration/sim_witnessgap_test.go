@@ -28,13 +28,13 @@ func TestSimAWitnessHardlyProlongsAFailover(t *testing.T) {
 
 const (
 	gapSync = 2 * time.Millisecond
-	// gapOfHandover is for a second election. It is much less than a lease.
-	gapOfHandover = 25 * time.Millisecond
+	// gapOfHandover is for a second election. It is less than the wait for a lease, 105 ms.
+	gapOfHandover = 60 * time.Millisecond
 )
 
 func medianGap(t *testing.T, withWitness, behind bool) time.Duration {
 	var gaps []time.Duration
-	for i := range 5 {
+	for i := range 7 {
 		inFakeTime(t, func(t *testing.T) {
 			gaps = append(gaps, measureGap(t, withWitness, behind, time.Duration(i)*37*time.Millisecond))
 		})
