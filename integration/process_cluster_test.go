@@ -42,12 +42,20 @@ var liveSlots = make(chan struct{}, 2)
 func startCluster(t *testing.T, n int, flags ...string) *liveCluster {
 	t.Helper()
 	c := newCluster(t, n, flags...)
+	c.startAll()
+	return c
+}
+
+func (c *liveCluster) startAll() {
+	c.t.Helper()
 	for _, node := range c.nodes {
 		node.start()
 	}
 	c.connect()
-	return c
 }
+
+// makeWitness takes effect at the node's next start.
+func (n *liveNode) makeWitness() { n.args = append(n.args, "--witness") }
 
 // newCluster is startCluster before the first process starts.
 func newCluster(t *testing.T, n int, flags ...string) *liveCluster {
@@ -70,6 +78,9 @@ func newCluster(t *testing.T, n int, flags ...string) *liveCluster {
 	}
 	for _, node := range c.nodes {
 		node.args = append(serverArgs(node, strings.Join(init, ",")), flags...)
+	}
+	if *witnessFlag && n == 3 {
+		c.nodes[2].makeWitness()
 	}
 	t.Cleanup(c.end)
 	return c
@@ -208,10 +219,10 @@ func caughtUp(nodes []op.NodeStatus, members, copies int) error {
 		}
 		for _, r := range n.Replicas {
 			at, known := applied[r.Group]
-			if !slices.Contains([]string{"leader", "follower", "reader"}, r.Role) || r.Applied != r.Commit || known && at != r.Applied {
+			if !slices.Contains([]string{"leader", "follower", "reader"}, r.Role) || reached(r) != r.Commit || known && at != reached(r) {
 				return fmt.Errorf("%s: %+v", n.Node, r)
 			}
-			applied[r.Group] = r.Applied
+			applied[r.Group] = reached(r)
 			replicas++
 		}
 	}

@@ -182,6 +182,9 @@ func wantEqualDigests(t *testing.T, nodes []op.NodeStatus) {
 	first := map[uint64]op.ReplicaStatus{}
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
+			if r.Cold {
+				continue
+			}
 			want, known := first[r.Group]
 			if known && (r.Digest != want.Digest || r.Keys != want.Keys || r.Bytes != want.Bytes) {
 				t.Errorf("group %d on %s: %+v; another replica: %+v", r.Group, n.Node, r, want)

@@ -106,7 +106,7 @@ func nearlyCaughtUp(nodes []op.NodeStatus) error {
 			return fmt.Errorf("%s is %s with %d of %d replicas", n.Node, n.State, len(n.Replicas), len(commit))
 		}
 		for _, r := range n.Replicas {
-			if r.Applied+few < commit[r.Group] {
+			if reached(r)+few < commit[r.Group] {
 				return fmt.Errorf("%s: %+v", n.Node, r)
 			}
 		}

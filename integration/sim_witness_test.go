@@ -408,3 +408,31 @@ func newestGeneration(m placement.Map) (generation uint64) {
 	}
 	return generation
 }
+
+func TestSimAWitnessWaitsForTheUpgrade(t *testing.T) {
+	unformed(t, func(t *testing.T, c *simCluster) {
+		c.tune = func(cfg *shard.Config) { cfg.Features.Newest = op.Archives }
+		c.form()
+		c.writeKeys(10)
+		c.tune = nil
+		for _, id := range []string{"n2", "n3"} {
+			c.restartAs(id, false)
+			c.waitReady()
+		}
+		c.halt("n3")
+		c.nodes["n3"].witness = true
+		if err := c.failureOfStart("n3"); !strings.Contains(fmt.Sprint(err), "run ringraft cluster upgrade") {
+			t.Errorf("a witness starts beside an old node with %v", err)
+		}
+		c.nodes["n3"].witness = false
+		c.restart("n3")
+		c.restartAs("n1", false)
+		c.awaitWhole()
+		c.do(op.Upgrade{}, op.Local)
+		c.awaitWhole()
+		c.restartAs("n3", true)
+		c.awaitRoles()
+		c.checkKeys(10)
+		c.checkColdFiles()
+	})
+}
