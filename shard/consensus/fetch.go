@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/tasks"
 )
 
 // A cold replica cannot take snapshots. So it fetches one that another replica has taken anyway, and shortens its log itself. Raft takes
@@ -25,8 +27,6 @@ const (
 	// fetchPause is the time between two looks at the snapshots of others. It is idlePause while the log does not grow.
 	fetchPause = time.Second
 	idlePause  = 5 * time.Second
-	// requestPause is the time between two requests for a new snapshot.
-	requestPause = 10 * time.Second
 	// leastFetch is how many bytes a log may have, however small the state is.
 	leastFetch = keepBytes
 	// partTries is how often a part of a snapshot is asked for.
@@ -42,9 +42,7 @@ type fetcher struct {
 	looked  time.Time
 	entries int64 // that the log had then
 
-	// The task of the compactor owns these.
-	requested time.Time
-	warned    bool // that no snapshot fits the disk
+	warned bool // that no snapshot fits the disk; the task of the compactor owns it
 }
 
 // offer is the snapshot of the replica on a node.
@@ -63,7 +61,10 @@ func (f *fetcher) maintain() {
 	}
 	entries := c.applied.entries.Load()
 	pause := fetchPause
-	if entries == f.entries && !damaged {
+	switch {
+	case r.host.disk.short.Load() && f.cannotWait():
+		pause = 0
+	case entries == f.entries && !damaged:
 		pause = idlePause
 	}
 	if time.Since(f.looked) >= pause {
@@ -76,8 +77,12 @@ func (f *fetcher) maintain() {
 func (f *fetcher) look() {
 	r := f.replica
 	offers := f.askOthers()
-	for _, o := range offers {
-		if !f.wants(o.StoredSnapshot) || !f.fits(o.StoredSnapshot) {
+	wanted := slices.DeleteFunc(slices.Clone(offers), func(o offer) bool { return !f.wants(o.StoredSnapshot) })
+	if len(wanted) == 0 && len(offers) > 0 && f.cannotWait() {
+		f.request(offers[0])
+	}
+	for _, o := range wanted {
+		if !f.fits(o.StoredSnapshot) {
 			continue
 		}
 		begun := time.Now()
@@ -90,10 +95,15 @@ func (f *fetcher) look() {
 			return
 		}
 		r.log.Info("a cold replica could not fetch a snapshot, and tries again", "peer", o.node, "err", err)
+		tasks.Pause(r.ctx, fetchPause)
 	}
-	if len(offers) > 0 && f.cannotWait() && time.Since(f.requested) > requestPause {
-		f.requested = time.Now()
-		_, _ = r.host.cfg.AskSnapshot(r.ctx, offers[0].node, SnapshotCall{Group: r.group, Take: true}) // it is repeated
+}
+
+// request asks for a newer snapshot than the one offered, unless this replica has yet to reach that one.
+func (f *fetcher) request(o offer) {
+	r := f.replica
+	if o.Index <= r.Reached() {
+		_, _ = r.host.cfg.AskSnapshot(r.ctx, o.node, SnapshotCall{Group: r.group, Take: true}) // the next look repeats it
 	}
 }
 
