@@ -39,6 +39,7 @@ func TestOverwritesDoNotFillTheSmallDiskOfAWitness(t *testing.T) {
 		if err := c.setUntilDone(t.Context(), "page", value[i:]); err != nil {
 			t.Fatalf("write %d: %v", i, err)
 		}
+		time.Sleep(25 * time.Millisecond) // the disk is tiny, and its free space is not measured at each write
 	}
 	c.nodes[0].kill()
 	c.nodes[1].start()

@@ -136,6 +136,9 @@ func newUnformedCluster(t *testing.T, n, groups int) *simCluster {
 	for _, m := range c.init {
 		c.nodes[m.ID] = newSimNode(t, m.ID)
 	}
+	if *witnessFlag && n >= 3 {
+		c.nodes["n3"].witness = true
+	}
 	t.Cleanup(c.stop)
 	return c
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
-var witnessFlag = flag.Bool("witness", false, "give each seeded simulation, and each cluster of three processes, a witness")
+var witnessFlag = flag.Bool("witness", false, "give each simulation, and each cluster of three processes, a witness; tests that count copies then fail")
 
 // witnessSeeds: a simulation has a witness if its seed is a multiple of this.
 const witnessSeeds = 10
@@ -39,6 +39,7 @@ func (c *simCluster) chooseWitnesses(seed uint64) {
 	if !hasWitness(seed) {
 		return
 	}
+	c.nodes["n3"].witness = false // see newUnformedCluster
 	for i := range uint64(len(c.init)-1) / 2 {
 		c.nodes[c.init[(seed/witnessSeeds+i)%uint64(len(c.init))].ID].witness = true
 	}

@@ -62,7 +62,7 @@ func (f *fetcher) maintain() {
 	entries := c.applied.entries.Load()
 	pause := fetchPause
 	switch {
-	case r.host.disk.short.Load() && f.cannotWait():
+	case r.host.disk.short.Load() && f.cannotWait(f.own().bytes):
 		pause = 0
 	case entries == f.entries && !damaged:
 		pause = idlePause
@@ -78,7 +78,7 @@ func (f *fetcher) look() {
 	r := f.replica
 	offers := f.askOthers()
 	wanted := slices.DeleteFunc(slices.Clone(offers), func(o offer) bool { return !f.wants(o.StoredSnapshot) })
-	if len(wanted) == 0 && len(offers) > 0 && f.cannotWait() {
+	if len(wanted) == 0 && len(offers) > 0 && f.cannotWait(max(offers[0].Size, f.own().bytes)) {
 		f.request(offers[0])
 	}
 	for _, o := range wanted {
@@ -170,10 +170,10 @@ func (f *fetcher) relieves(replaced logStep, size int64) bool {
 	return freesDisk || replaced.entries >= mostTrailing && r.host.exceedsLogMemory(r.logs)
 }
 
-// cannotWait reports whether the replica needs a snapshot sooner than the others take one by themselves.
-func (f *fetcher) cannotWait() bool {
+// cannotWait reports whether the replica needs a snapshot of about a size sooner than the others take one by themselves.
+func (f *fetcher) cannotWait(size int64) bool {
 	r := f.replica
-	return r.scrubbing.damaged.Load() || f.relieves(r.coldLog.upTo(math.MaxUint64), f.own().bytes)
+	return r.scrubbing.damaged.Load() || f.relieves(r.coldLog.upTo(math.MaxUint64), size)
 }
 
 func (f *fetcher) isSeed() bool {
