@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,8 +29,9 @@ var chartFlag = flag.String("chart", "", "what helm template has made of the cha
 
 // manifest is what the test needs of a Kubernetes object.
 type manifest struct {
-	Kind string
-	Spec struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Spec     struct {
 		Template struct{ Spec podSpec }
 	}
 }
@@ -155,6 +157,65 @@ func TestChart(t *testing.T) {
 	joined.start()
 	p.awaitIdle(joined, 2)
 	p.uninstall()
+}
+
+// TestChartWithAWitness forms a cluster of two nodes and a witness. Then it updates both StatefulSets at once, as Kubernetes does.
+func TestChartWithAWitness(t *testing.T) {
+	t.Parallel()
+	if *chartFlag == "" {
+		t.Skip("needs helm: run .ci/run chart")
+	}
+	rendered, err := exec.Command("helm", "template", "ringraft", chartDir, "--set", "nodes=2,initialNodes=2,witness.enabled=true").Output()
+	file := filepath.Join(t.TempDir(), "chart.yaml")
+	if err = errors.Join(err, os.WriteFile(file, rendered, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	chart := readChart(t, file)
+	p := newPods(t, chart["StatefulSet"])
+	p.add()
+	p.add()
+	p.spec = chart["Witness"]
+	p.set = p.spec.Containers[0]
+	witness := p.addPod("ringraft-witness-0")
+	for _, n := range p.nodes {
+		n.start()
+	}
+	for _, n := range p.nodes {
+		p.awaitReady(n)
+	}
+	user := filepath.Join(p.dir, "user")
+	err = p.authority.Issue(user, certs.Name{User: "ops"}, nil, time.Hour)
+	if err == nil {
+		p.tls, err = client.LoadCerts(user, nil)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.connect()
+	m, err := p.client.Map(t.Context())
+	if err != nil || !m.IsWitness(witness.id) || m.MaxMemory() < 1<<30 {
+		t.Fatalf("the nodes are %+v, with maxmemory %d, %v; want a witness, and the limit of the others", m.Nodes, m.MaxMemory(), err)
+	}
+
+	stop := p.write()
+	defer stop()
+	var stopped atomic.Int32
+	var updates sync.WaitGroup
+	for _, set := range [][]*liveNode{{p.nodes[1], p.nodes[0]}, {witness}} {
+		updates.Go(func() {
+			for _, n := range set {
+				p.await(n, p.set.Lifecycle.PreStop)
+				if stopped.Add(1) > 1 {
+					t.Errorf("%s may stop while another pod is stopped", n.id)
+				}
+				n.stop()
+				stopped.Add(-1)
+				n.start()
+				p.awaitReady(n)
+			}
+		})
+	}
+	updates.Wait()
 }
 
 func (p *pods) checkPlainRedisNeedsThePassword() {
@@ -306,6 +367,9 @@ func readChart(t *testing.T, path string) map[string]podSpec {
 		} else if err != nil {
 			t.Fatal(err)
 		}
+		if strings.HasSuffix(m.Metadata.Name, "-witness") {
+			m.Kind = "Witness"
+		}
 		found[m.Kind] = m.Spec.Template.Spec
 	}
 }
@@ -320,10 +384,10 @@ func newPods(t *testing.T, spec podSpec) *pods {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range 4 {
+	for _, i := range []string{"0", "1", "2", "3", "witness-0"} {
 		addresses := freeAddresses(t, 6)
 		for j, port := range []string{"7401", "7411", "6379", "26379", "7431", "7441"} {
-			p.addresses[fmt.Sprintf("ringraft-%d.ringraft-nodes.default.svc:%s", i, port)] = addresses[j]
+			p.addresses[fmt.Sprintf("ringraft-%s.ringraft-nodes.default.svc:%s", i, port)] = addresses[j]
 		}
 	}
 	return p
@@ -332,7 +396,11 @@ func newPods(t *testing.T, spec podSpec) *pods {
 // add adds the next node, and does not start it.
 func (p *pods) add() *liveNode {
 	p.t.Helper()
-	id := fmt.Sprint("ringraft-", len(p.nodes))
+	return p.addPod(fmt.Sprint("ringraft-", len(p.nodes)))
+}
+
+func (p *pods) addPod(id string) *liveNode {
+	p.t.Helper()
 	at := func(port string) string { return p.addresses[id+".ringraft-nodes.default.svc:"+port] }
 	dir := filepath.Join(p.dir, id)
 	launcher := []string{"env", "RINGRAFT_ID=" + id}

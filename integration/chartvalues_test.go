@@ -21,6 +21,7 @@ func TestChartValues(t *testing.T) {
 	t.Run("right", checkChartValues)
 	t.Run("wrong", checkWrongChartValues)
 	t.Run("recovery", checkRecoveryJob)
+	t.Run("witness", checkWitnessPod)
 	t.Run("of 1.1.0", checkValuesOfChartWithoutSchema)
 }
 
@@ -86,7 +87,14 @@ func checkChartValues(t *testing.T) {
 			"{redisCluster: {enabled: true}, networkPolicy: {enabled: true}}",
 			[]string{`RESP_CLUSTER, value: "0.0.0.0:7000"`, "containerPort: 7000", "targetPort: redis-cluster", "{port: 7000}"}, []string{"RINGRAFT_SLOTS", "WARNING"},
 		},
-		"Redis's slots": {"{slots: redis, redisCluster: null}", []string{`RINGRAFT_SLOTS, value: "redis"`}, []string{"7000", "WARNING"}},
+		"a witness": {
+			"{nodes: 2, initialNodes: 2, witness: {enabled: true}, certs: {certManager: {enabled: true}}}",
+			[]string{"name: ringraft-witness\n", ",ringraft-witness-0=ringraft-witness-0.ringraft-nodes.default.svc:7411", "ringraft:///node/ringraft-witness-0", "path: ringraft-witness-0/tls.key"},
+			[]string{"WARNING", "saves memory only"},
+		},
+		"a witness that joins": {"witness: {enabled: true, resources: null}", []string{memory + `"256MiB"`, "seq 0 2) witness-0", "saves memory only"}, []string{"ringraft-witness-0="}},
+		"two copies in memory": {"memoryCopies: 2", []string{`RINGRAFT_MEMORY_COPIES, value: "2"`}, []string{"witness", "WARNING"}},
+		"Redis's slots":        {"{slots: redis, redisCluster: null}", []string{`RINGRAFT_SLOTS, value: "redis"`}, []string{"7000", "WARNING"}},
 		"the values of 1.0.0, reused": {
 			"{resources: {limits: {memory: 2Gi}}, maxBytes: null, password: null, redisTLS: null, networkPolicy: null, certs: {certManager: null}, envFrom: null, archive: null, clusterDomain: null, terminationGracePeriodSeconds: null}",
 			[]string{memory + `"2048MiB"`, clients + `"256MiB"`, "svc.cluster.local,", "terminationGracePeriodSeconds: 86400"}, []string{"WARNING"},
@@ -197,17 +205,40 @@ func checkWrongChartValues(t *testing.T) {
 		"environment: {RINGRAFT_REQUIREPASS: {valueFrom: {secretKeyRef: {name: s}}}}": "key",
 		"environment: [{name: A, value: b}]":                                          "environment",
 		"archive: {restore: true}":                                                    "archive.location",
-		"password: hunter2":                                                           "password",
-		`insecure: "false"`:                                                           "insecure",
-		"resources: {limits: {memory: 3GB}}":                                          "3GB is no size",
-		"networkPolicy: {enabled: true, clients: [{app: shop}]}":                      "app",
-		"redisTLS: {enabled: false}":                                                  "password.secret",
-		"{insecure: true, redisTLS: {enabled: true}}":                                 "needs a certificate",
-		"{insecure: true, certs: {certManager: {enabled: true}}}":                     "insecure",
+		"{nodes: 1, initialNodes: 1, witness: {enabled: true}}":                       "two nodes",
+		"memoryCopies: 1":                    "memoryCopies",
+		"password: hunter2":                  "password",
+		`insecure: "false"`:                  "insecure",
+		"resources: {limits: {memory: 3GB}}": "3GB is no size",
+		"networkPolicy: {enabled: true, clients: [{app: shop}]}":  "app",
+		"redisTLS: {enabled: false}":                              "password.secret",
+		"{insecure: true, redisTLS: {enabled: true}}":             "needs a certificate",
+		"{insecure: true, certs: {certManager: {enabled: true}}}": "insecure",
 	} {
 		out, err := renderChart(t, values)
 		if err == nil || !strings.Contains(string(out), cause) {
 			t.Errorf("%s: got %v and %.300s, want an error with %q", values, err, out, cause)
+		}
+	}
+}
+
+// checkWitnessPod gives the nodes all that a witness must not get.
+func checkWitnessPod(t *testing.T) {
+	t.Parallel()
+	out, err := renderChart(t, `{nodes: 2, initialNodes: 2, witness: {enabled: true, nodeSelector: {pool: small}}, resources: {limits: {memory: 8Gi}},
+  environment: {RINGRAFT_MAXMEMORY: 4gb, RINGRAFT_MEMORY: 7GiB, RINGRAFT_LOG_FORMAT: json}, archive: {location: "s3://bucket", restore: true, identitySecret: private}}`)
+	nodes, witness, _ := strings.Cut(string(out), "name: ringraft-witness\n")
+	witness, _, _ = strings.Cut(witness, "NOTES:")
+	if err != nil || strings.Contains(nodes, "RINGRAFT_WITNESS") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for text, want := range map[string]bool{
+		`RINGRAFT_WITNESS, value: "true"`: true, `RINGRAFT_MEMORY, value: "256MiB"`: true, "memory: 256Mi": true, "storage: 40Gi": true, "pool: small": true,
+		"RINGRAFT_LOG_FORMAT": true, "RINGRAFT_ARCHIVE,": true, "name: sentinel,": true,
+		"RINGRAFT_MAXMEMORY,": false, "CLIENT_MEMORY": false, "ARCHIVE_RESTORE": false, "identity": false, "name: redis,": false, "8Gi": false,
+	} {
+		if strings.Contains(witness, text) != want {
+			t.Errorf("the witness has %q: %v, want %v", text, !want, want)
 		}
 	}
 }

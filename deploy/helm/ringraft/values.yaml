@@ -13,8 +13,24 @@ initialNodes: 3
 # Replicas of each group, and groups. They count only when the cluster forms.
 replicas: 3
 groups: null # 1 with Sentinel if all nodes hold all data, otherwise 4. With maxBytes always 4
+# How many replicas of each group hold its keys in memory, a majority at least. It counts only when the cluster forms.
+memoryCopies: null # all
 # The hash of a new cluster: redis or xxhash. Choose redis, and do not change it later.
 slots: "" # redis with redisCluster, otherwise xxhash; an existing cluster keeps its own
+
+# One more pod that votes and is a Sentinel, but holds no keys in memory. Its volume is as large as a node's.
+# With initialNodes: 2 and nodes: 2, it forms the new cluster with them. With any other initialNodes, it joins.
+witness:
+  enabled: false
+  resources:
+    requests: {cpu: 500m}
+    limits: {memory: 256Mi}
+  # It gets the nodes' environment without their memory, and then these variables.
+  environment: {}
+  # By default those of the nodes.
+  nodeSelector: null
+  tolerations: null
+  affinity: null
 
 certs:
   # Secret with the certificates: ca.crt, and POD.crt and POD.key for each pod. By default NAME-certs.

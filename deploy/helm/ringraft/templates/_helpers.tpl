@@ -103,6 +103,20 @@ capabilities: {drop: [ALL]}
 {{- toYaml $resources }}
 {{- end }}
 
+{{- /* The name of the witness's pod, or nothing. */}}
+{{- define "witness" -}}
+{{ if (.Values.witness).enabled }}{{ include "name" . }}-witness-0{{ end }}
+{{- end }}
+
+{{- /* "resources" for the witness. */}}
+{{- define "witnessResources" -}}
+{{- $given := .Values.witness.resources | default (dict "requests" (dict "cpu" "500m")) | deepCopy }}
+{{- if not (or ($given.limits).memory ($given.requests).memory) }}
+{{- $_ := set $given "limits" (set ($given.limits | default dict) "memory" "256Mi") }}
+{{- end }}
+{{- include "resources" (dict "Values" (dict "resources" $given)) }}
+{{- end }}
+
 {{- /* The size of a volume. Kubernetes refuses an upgrade that changes it. Charts up to 1.1.0 had 10Gi. */}}
 {{- define "storageSize" -}}
 {{- $size := "10Gi" }}
@@ -174,7 +188,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- $others := list "global" "enabled" "nodes" "initialNodes" "replicas" "groups" "slots" "insecure" "password" "redisTLS" "users" "adminSecret"
   "archive" "resources" "maxBytes" "terminationGracePeriodSeconds" "clusterDomain" "environment" "envFrom" "networkPolicy"
   "nodeSelector" "tolerations" "podAnnotations" "affinity" "priorityClassName" "extraVolumes" "extraVolumeMounts"
-  "recovery" "serviceAccountName" "podLabels" }}
+  "recovery" "serviceAccountName" "podLabels" "witness" "memoryCopies" }}
 {{- $unknown := list }}
 {{- range $name, $value := .Values }}
 {{- if not (or (hasKey $fields $name) (has $name $others)) }}

@@ -35,8 +35,10 @@ metadata:
 spec:
   ca: {secretName: {{ $name }}-ca}
 {{- end }}
-{{- range until (int .Values.nodes) }}
-{{- $pod := printf "%s-%d" $name . }}
+{{- $pods := list }}
+{{- range until (int .Values.nodes) }}{{ $pods = append $pods (printf "%s-%d" $name .) }}{{ end }}
+{{- with include "witness" . }}{{ $pods = append $pods . }}{{ end }}
+{{- range $pod := $pods }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate

@@ -40,16 +40,37 @@
 {{- $init = append $init (printf "%s-%d=%s-%d.%s:7411" $name . $name . $domain) }}
 {{- end }}
 {{- end }}
+{{- $sets := list $name }}
+{{- with include "witness" . }}
+{{- if and $.Release.IsInstall (lt (int $.Values.nodes) 2) }}{{ fail "a witness needs two nodes beside it; set nodes: 2" }}{{ end }}
+{{- if lt (int $.Values.replicas) 3 }}{{ fail "a witness needs replicas: 3 or more" }}{{ end }}
+{{- $sets = append $sets (printf "%s-witness" $name) }}
+{{- $join = append $join (printf "%s.%s:7411" . $domain) }}
+{{- if eq $initial 2 }}{{ $init = append $init (printf "%s=%s.%s:7411" . . $domain) }}{{ end }}
+{{- end }}
+{{- /* The witness has the labels of the nodes, so the budget for disruptions, the spread and the policy cover it too. */}}
+{{- range $set := $sets }}
+{{- $witness := ne $set $name }}
+{{- $own := ternary $.Values.witness dict $witness }}
+{{- $resources := include (ternary "witnessResources" "resources" $witness) $ }}
+{{- $identity := and (not $witness) $identity }}
+{{- with $ }}
+{{- if $witness }}
+---
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ $set }}
   labels: {{- include "labels" . | nindent 4 }}
 spec:
   serviceName: {{ $name }}-nodes
-  replicas: {{ .Values.nodes }}
+  replicas: {{ if $witness }}1{{ else }}{{ .Values.nodes }}{{ end }}
   selector:
     matchLabels: {{- include "selector" . | nindent 6 }}
+      {{- if $witness }}
+      app.kubernetes.io/component: witness
+      {{- end }}
   # A cluster forms only when all of its first nodes run.
   podManagementPolicy: Parallel
   # An upgrade goes on to the next node when the last one has caught up.
@@ -58,7 +79,9 @@ spec:
   minReadySeconds: 5
   template:
     metadata:
-      labels: {{- include "podLabels" (list . (include "labels" .)) | nindent 8 }}
+      {{- $labels := include "labels" . }}
+      {{- if $witness }}{{ $labels = printf "%s\napp.kubernetes.io/component: witness" $labels }}{{ end }}
+      labels: {{- include "podLabels" (list . $labels) | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -80,13 +103,13 @@ spec:
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.nodeSelector }}
+      {{- with $own.nodeSelector | default .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.tolerations }}
+      {{- with $own.tolerations | default .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.affinity }}
+      {{- with $own.affinity | default .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.priorityClassName }}
@@ -138,6 +161,7 @@ spec:
             {{- if include "redisCluster" . }}
             {{- $_ := set $env "RINGRAFT_RESP_CLUSTER" "0.0.0.0:7000" }}
             {{- end }}
+            {{- with .Values.memoryCopies }}{{ $_ := set $env "RINGRAFT_MEMORY_COPIES" . }}{{ end }}
             {{- with .Values.slots }}{{ $_ := set $env "RINGRAFT_SLOTS" . }}{{ end }}
             {{- if $archive.location }}
             {{- $_ := set $env "RINGRAFT_ARCHIVE" $archive.location }}
@@ -161,6 +185,13 @@ spec:
             {{- $_ := set $env "RINGRAFT_RESP_KEY" "/redis-tls/tls.key" }}
             {{- end }}
             {{- range $key, $value := .Values.environment }}{{ $_ := set $env $key $value }}{{ end }}
+            {{- if $witness }}
+            {{- $env = omit $env "RINGRAFT_CLIENT_MEMORY" "RINGRAFT_MAXMEMORY" "GOMEMLIMIT" "RINGRAFT_ARCHIVE_RESTORE" "RINGRAFT_ARCHIVE_IDENTITY" }}
+            {{- $limits := $resources | fromYaml }}
+            {{- $_ := set $env "RINGRAFT_MEMORY" (printf "%sMiB" (include "quantityMiB" (($limits.limits).memory | default $limits.requests.memory))) }}
+            {{- $_ := set $env "RINGRAFT_WITNESS" "true" }}
+            {{- range $key, $value := $own.environment }}{{ $_ := set $env $key $value }}{{ end }}
+            {{- end }}
             {{- range $key, $value := $env }}
             {{- if kindIs "map" $value }}
             - {name: {{ $key }}, valueFrom: {{ toJson $value.valueFrom }}}
@@ -171,17 +202,24 @@ spec:
           {{- with $envFrom }}
           envFrom: {{ toJson . }}
           {{- end }}
+          {{- /* The Service sends clients only to pods that name its ports. So the witness gets only those of Sentinel. */}}
           ports:
+            {{- if not $witness }}
             - {name: native, containerPort: 7401}
+            {{- end }}
             - {name: peer, containerPort: 7411}
+            {{- if not $witness }}
             - {name: redis, containerPort: 6379}
+            {{- end }}
             {{- if include "sentinel" . }}
             - {name: sentinel, containerPort: 26379}
             {{- end }}
+            {{- if not $witness }}
             {{- if include "redisCluster" . }}
             - {name: redis-cluster, containerPort: 7000}
             {{- end }}
             - {name: http, containerPort: 7431}
+            {{- end }}
             - {name: admin, containerPort: 7441}
           readinessProbe:
             httpGet: {path: /readyz, port: admin, scheme: {{ $scheme }}}
@@ -200,7 +238,7 @@ spec:
             # After that, --stop-delay lets new clients go to other nodes.
             preStop:
               httpGet: {path: "/readyz?stop=wait", port: admin, scheme: {{ $scheme }}}
-          resources: {{- include "resources" . | nindent 12 }}
+          resources: {{- $resources | nindent 12 }}
           securityContext: {{- include "security" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
@@ -220,7 +258,7 @@ spec:
             {{- end }}
       volumes:
         {{- if not .Values.insecure }}
-        {{- $ordinals := until (include "certOrdinals" . | int) }}
+        {{- $ordinals := until (ternary 1 (include "certOrdinals" . | int) $witness) }}
         - name: node-certs
           projected:
             defaultMode: 0440
@@ -228,11 +266,11 @@ spec:
               {{- if include "certManager" . }}
               {{- range $ordinal := $ordinals }}
               - secret:
-                  name: {{ $name }}-{{ $ordinal }}-tls
+                  name: {{ $set }}-{{ $ordinal }}-tls
                   optional: true # the spare ordinals have none
                   items:
                     {{- range list "ca.crt" "tls.crt" "tls.key" }}
-                    - {key: {{ . }}, path: {{ $name }}-{{ $ordinal }}/{{ . }}}
+                    - {key: {{ . }}, path: {{ $set }}-{{ $ordinal }}/{{ . }}}
                     {{- end }}
               {{- end }}
               {{- else }}
@@ -240,15 +278,15 @@ spec:
                   name: {{ include "certs" . }}
                   items:
                     {{- range $ordinals }}
-                    - {key: ca.crt, path: {{ $name }}-{{ . }}/ca.crt}
+                    - {key: ca.crt, path: {{ $set }}-{{ . }}/ca.crt}
                     {{- end }}
               - secret:
                   name: {{ include "certs" . }}
                   optional: true # it has no keys for the spare ordinals
                   items:
                     {{- range $ordinals }}
-                    - {key: {{ $name }}-{{ . }}.crt, path: {{ $name }}-{{ . }}/tls.crt}
-                    - {key: {{ $name }}-{{ . }}.key, path: {{ $name }}-{{ . }}/tls.key}
+                    - {key: {{ $set }}-{{ . }}.crt, path: {{ $set }}-{{ . }}/tls.crt}
+                    - {key: {{ $set }}-{{ . }}.key, path: {{ $set }}-{{ . }}/tls.key}
                     {{- end }}
               {{- end }}
         {{- end }}
@@ -272,3 +310,5 @@ spec:
         storageClassName: {{ . }}
         {{- end }}
         resources: {requests: {storage: {{ include "storageSize" . }}}}
+{{- end }}
+{{- end }}
