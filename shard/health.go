@@ -100,6 +100,9 @@ const (
 	SnapshotDamaged = Cause(health.SnapshotDamaged) // of a running replica
 	ArchiveTrouble  = Cause(health.ArchiveTrouble)  // the archive fails, is behind, has a new gap, or is not the same on all nodes
 	AwaitsRestore   = Cause(health.AwaitsRestore)   // a new cluster takes no requests until it is restored
+	NoneInMemory    = Cause(health.NoneInMemory)    // only cold replicas have the newest entries, so the group takes no writes
+	OneInMemory     = Cause(health.OneInMemory)     // a group with cold replicas has a single warm one
+	NotWoken        = Cause(health.NotWoken)        // a replica should be warm, and is cold or waking
 )
 
 // Causes returns all causes, the worst first.
