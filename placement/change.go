@@ -11,12 +11,24 @@ func (m Map) WithNode(n Node) Map {
 	if found {
 		n.Joined, n.State = m.Nodes[i].Joined, m.Nodes[i].State
 	}
+	n = n.withoutUnusedRoom()
 	if found && m.Nodes[i] == n {
 		return m
 	}
 	m.Nodes = put(m.Nodes, i, found, n)
 	m.Epoch++
-	return m.withColdWitnesses()
+	if n.Witness {
+		return m.withWitness(n.ID)
+	}
+	return m
+}
+
+// withoutUnusedRoom returns the node as the map has it: a witness has no room.
+func (n Node) withoutUnusedRoom() Node {
+	if n.Witness {
+		n.Room = 0
+	}
+	return n
 }
 
 // WithOneLeader gives all groups of a first map the same order of preference, if each is on all nodes. Their entries then share
@@ -28,12 +40,13 @@ func (m Map) WithOneLeader() Map {
 	m.Groups = slices.Clone(m.Groups)
 	for i := range m.Groups {
 		m.Groups[i].Replicas = slices.Clone(m.Groups[0].Replicas)
+		m.Groups[i] = m.Groups[i].withCold(m.Groups[i].Cold)
 	}
 	return m
 }
 
 // WithPreferred makes node the preferred leader of group. The other replicas keep their order. It
-// refuses unknown groups, and nodes without a vote in the group.
+// refuses unknown groups, nodes without a vote in the group, and cold replicas.
 func (m Map) WithPreferred(group uint64, node string) (Map, error) {
 	i, found := m.findGroup(group)
 	if !found {
@@ -43,6 +56,8 @@ func (m Map) WithPreferred(group uint64, node string) (Map, error) {
 	switch {
 	case at < 0:
 		return m, refuse("node", "%.100q has no vote in group %d", node, group)
+	case slices.Contains(m.Groups[i].Cold, node):
+		return m, refuse("node", "%s cannot lead group %d: its replica is cold, and has no records in memory", node, group)
 	case at == 0:
 		return m, nil
 	}
@@ -58,6 +73,9 @@ func (m Map) WithPreferred(group uint64, node string) (Map, error) {
 func (m Map) WithSetting(name, value string) (Map, error) {
 	if name == ReplicasSetting {
 		return m.withCopies(value)
+	}
+	if name == MemoryCopiesSetting {
+		return m.withMemoryCopies(value)
 	}
 	if isArchiveSetting(name) {
 		return m.withArchiveSetting(name, value)

@@ -37,6 +37,12 @@ func (m Map) Check() error {
 	if err := m.checkPinned(); err != nil {
 		return err
 	}
+	if err := m.checkRoles(); err != nil {
+		return err
+	}
+	if err := m.checkMemoryCopies(); err != nil {
+		return err
+	}
 	return m.Settings.check()
 }
 

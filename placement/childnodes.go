@@ -7,7 +7,8 @@ import (
 
 // This file chooses the nodes of a child. It begins with all of its parent's records, and at least one node must hold them in memory.
 // With automatic limits, the child starts on the parent's nodes, so that no limit falls, and may move later. Its replicas on full nodes are
-// dormant. If all are full, a node with room takes the place of one. See docs/decisions/0048-splits.md.
+// dormant. If all are full, a node with room takes the place of one. Cold replicas stay on the parent's nodes, and need no room.
+// See docs/decisions/0048-splits.md.
 
 // dormantLevel is the feature level op.Compact. Below it, each node keeps room for one more group.
 const dormantLevel = 48
@@ -16,14 +17,14 @@ const dormantLevel = 48
 const copyFill = 7
 
 // childNodes are indices of nodes. The first awake one is the preferred leader.
-type childNodes struct{ awake, dormant []int }
+type childNodes struct{ awake, dormant, cold []int }
 
-func (c childNodes) all() []int { return slices.Concat(c.awake, c.dormant) }
+func (c childNodes) all() []int { return slices.Concat(c.awake, c.dormant, c.cold) }
 
 // placeChild returns false if the child cannot start now.
 func (p *planner) placeChild(parent *hostedGroup) (c childNodes, ok bool) {
 	if p.space == nil {
-		c.awake = p.anyNodes(parent)
+		c = p.anyNodes(parent)
 	} else {
 		c = p.parentsNodes(parent)
 	}
@@ -38,21 +39,30 @@ func (p *planner) placeChild(parent *hostedGroup) (c childNodes, ok bool) {
 }
 
 // anyNodes returns the nodes for a child while limits are fixed.
-func (p *planner) anyNodes(parent *hostedGroup) []int {
+func (p *planner) anyNodes(parent *hostedGroup) (c childNodes) {
 	child := &hostedGroup{bytes: parent.bytes, weight: parent.weight / 2}
-	for range parent.nodes {
-		if to := p.best(child, -1, true); to >= 0 {
-			child.nodes = append(child.nodes, to)
+	for place, node := range parent.nodes {
+		if n := &p.hosts[node]; parent.cold[place] && n.fit && !n.takes {
+			c.cold = append(c.cold, node)
+			child.nodes, child.cold = append(child.nodes, node), append(child.cold, true)
 		}
 	}
-	return child.nodes
+	for range parent.warmNodes() {
+		if m := p.best(child, -1, roleChoice{}, true); m != nil {
+			c.awake = append(c.awake, m.to)
+			child.nodes, child.cold = append(child.nodes, m.to), append(child.cold, false)
+		}
+	}
+	return c
 }
 
 // parentsNodes returns those of the parent's nodes that can take a replica now.
 func (p *planner) parentsNodes(parent *hostedGroup) (c childNodes) {
-	for _, node := range parent.nodes {
+	for place, node := range parent.nodes {
 		switch n := &p.hosts[node]; {
 		case !n.fit || n.takes:
+		case parent.cold[place]:
+			c.cold = append(c.cold, node)
 		case p.space.holdsTwice(node, parent.ID):
 			c.awake = append(c.awake, node)
 		case p.FeatureLevel >= dormantLevel:
@@ -86,7 +96,18 @@ func (p *planner) withHost(parent *hostedGroup) (c childNodes, ok bool) {
 		p.waiting = true
 		return c, false
 	}
-	return childNodes{[]int{host}, slices.Delete(slices.Clone(parent.nodes), replaced, replaced+1)}, true
+	c.awake = []int{host}
+	for place, node := range parent.nodes {
+		switch {
+		case node == host: // it trades roles with the replaced one
+			c.cold = append(c.cold, parent.nodes[replaced])
+		case parent.cold[place]:
+			c.cold = append(c.cold, node)
+		case place != replaced:
+			c.dormant = append(c.dormant, node)
+		}
+	}
+	return c, true
 }
 
 // bestHost returns the other node with most room for a child, or -1, and the result of placeForHost.
@@ -113,23 +134,22 @@ func (p *planner) lacksHost(parent *hostedGroup) bool {
 		return false
 	}
 	host, _ := p.bestHost(parent)
-	return host < 0 && !slices.ContainsFunc(parent.nodes, func(node int) bool { return p.space.holdsTwice(node, parent.ID) })
+	return host < 0 && !slices.ContainsFunc(parent.warmNodes(), func(node int) bool { return p.space.holdsTwice(node, parent.ID) })
 }
 
-// placeForHost returns the place of the parent's replica whose node gets none of the child if another node hosts it. That is the emptiest
+// placeForHost returns the place of the parent's warm replica whose node holds none of the child in memory if another node hosts it. That is the emptiest
 // one that the zones allow. So the limits do not rise yet, and each half has a node with room to split it again: the host for the parent,
 // and that node for the child. It returns -1 if the node cannot host the child.
 func (p *planner) placeForHost(parent *hostedGroup, node int) (best int) {
 	host := &p.hosts[node]
 	_, member := parent.Member(host.ID)
-	if member || !host.fit || !p.space.staysWithinRoom(node, parent.ID) || !p.space.canCopy(node, parent.ID) {
+	if member && !slices.Contains(parent.Cold, host.ID) || !host.takesWarm() || !p.space.staysWithinRoom(node, parent.ID) || !p.space.canCopy(node, parent.ID) {
 		return -1
 	}
 	limit := func(place int) int64 { return p.space.limitOn(parent.nodes[place], p.space.held[parent.nodes[place]]) }
 	best = -1
-	for place, home := range parent.nodes {
-		spread := p.neighbours(parent, host.Zone, place) <= p.neighbours(parent, p.hosts[home].Zone, place)
-		if spread && (best < 0 || limit(place) >= limit(best)) {
+	for place := range parent.nodes {
+		if !parent.cold[place] && p.staysSpread(parent, place, node) && (best < 0 || limit(place) >= limit(best)) {
 			best = place
 		}
 	}

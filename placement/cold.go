@@ -10,8 +10,8 @@ import (
 // with only cold replicas. Nodes follow Group.Cold and decide no roles themselves. See docs/decisions/0111-cold-replicas.md.
 //
 // Invariants:
-//   - Cold replicas are a minority of a group's voters, unless it lacks some. So each majority has a warm replica.
-//   - The replicas of a witness are cold.
+//   - Cold replicas are a minority of a group's voters, also after its change. So each majority has a warm replica.
+//   - The replicas of a witness are cold, and it has no readers.
 //   - Cold replicas come last in the order of preference.
 
 // IsCold reports whether the replica on a node is cold, or will be when the group's change has added it.
@@ -38,6 +38,42 @@ func (m Map) IsWitness(node string) bool {
 	return n.Witness
 }
 
+// inMemory returns the members that are not cold.
+func (g Group) inMemory() []Replica {
+	return slices.DeleteFunc(g.Members(), func(r Replica) bool { return slices.Contains(g.Cold, r.Node) })
+}
+
+// group returns the child as a group.
+func (c Child) group() Group { return Group{ID: c.Group, Replicas: c.Replicas}.withCold(c.Cold) }
+
+// dataNodes counts the nodes that are not witnesses.
+func (m Map) dataNodes() (count int) {
+	for _, n := range m.Nodes {
+		if !n.Witness {
+			count++
+		}
+	}
+	return count
+}
+
+// mostCold returns how many of a group's voters may be cold.
+func mostCold(voters int) int { return (voters - 1) / 2 }
+
+// mostVoters returns how many voters a group can have on some nodes. Witnesses must be a minority.
+func mostVoters(nodes []Node, include func(Node) bool) int {
+	data, witnesses := 0, 0
+	for _, n := range nodes {
+		switch {
+		case !include(n):
+		case n.Witness:
+			witnesses++
+		default:
+			data++
+		}
+	}
+	return data + min(witnesses, max(data-1, 0))
+}
+
 // withCold returns the group with other cold replicas. It ignores nodes without a vote.
 func (g Group) withCold(nodes []string) Group {
 	var warm, cold []Replica
@@ -54,10 +90,10 @@ func (g Group) withCold(nodes []string) Group {
 	return g
 }
 
-// withRoles changes which replicas of the group at an index are cold.
+// withRoles changes which replicas of the group at an index are cold. It does nothing during a restore, or a split of the group.
 func (m Map) withRoles(i int, roles Roles) Map {
 	next := m.Groups[i].withCold(roles.Cold)
-	if slices.Equal(next.Cold, m.Groups[i].Cold) {
+	if slices.Equal(next.Cold, m.Groups[i].Cold) || m.Restoring != 0 || m.Undivided(next.ID) {
 		return m
 	}
 	m.Groups = put(m.Groups, i, true, next)
@@ -76,19 +112,109 @@ func (m Map) withColdWitnesses() Map {
 	return m
 }
 
-// CheckWitness returns why a member cannot become a witness, or nil.
+// withWitness completes a change of the map by which a node has become a witness. It gives up the changes that need the node's memory.
+func (m Map) withWitness(node string) Map {
+	epoch := m.Epoch
+	for _, g := range m.Groups {
+		if g.Change != nil && g.Change.loads(node) {
+			m = m.WithoutChange(g.ID, g.Change.ID, false)
+		}
+	}
+	m.Epoch = epoch
+	return m.withColdWitnesses()
+}
+
+// loads reports whether a change gives a node a warm replica or a reader.
+func (c *Change) loads(node string) bool {
+	switch {
+	case c.Child != nil:
+		return c.adds(node) && !slices.Contains(c.Child.Cold, node)
+	case c.Keep && c.Drop != nil && c.Drop.Node == node:
+		return true
+	}
+	return c.adds(node) && !c.Cold
+}
+
+// CheckWitness returns why a node cannot become a witness, or nil.
 func (m Map) CheckWitness(node string) error {
 	if m.IsWitness(node) {
 		return nil
 	}
 	if m.FeatureLevel < op.ColdReplicas {
-		return refuse("witness", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.ColdReplicas)
+		return refuseBelowColdReplicas("witness")
+	}
+	advice := "run ringraft cluster drain " + node + " first, or start it without --witness"
+	if n, _ := m.Node(node); n.State == Lost {
+		advice = "start it without --witness, or wait until other nodes have its replicas"
 	}
 	for _, g := range m.Groups {
-		warm := g.Warm()
-		if slices.Contains(warm, node) && len(warm)-1 <= len(g.Replicas)/2 {
-			return refuse("witness", "would leave group %d with too few copies in memory (%d of %d replicas); "+
-				"run ringraft cluster drain %s first, or start it without --witness", g.ID, len(warm)-1, len(g.Replicas), node)
+		if _, reads := g.reader(node); reads {
+			return refuse("witness", "has a reader of group %d, which needs memory; %s", g.ID, advice)
+		}
+		for _, state := range []Group{g, g.afterMove()} {
+			warm := state.Warm()
+			if slices.Contains(warm, node) && len(state.Cold) >= mostCold(len(state.Replicas)) {
+				return refuse("witness", "would leave group %d with too few copies in memory (%d of %d replicas); %s", g.ID, len(warm)-1, len(state.Replicas), advice)
+			}
+		}
+	}
+	return nil
+}
+
+func refuseBelowColdReplicas(field string) error {
+	return refuse(field, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.ColdReplicas)
+}
+
+// checkRoles wants the invariants above.
+func (m Map) checkRoles() error {
+	if m.FeatureLevel < op.ColdReplicas && m.hasRoles() {
+		return refuseBelowColdReplicas("a witness or a cold replica")
+	}
+	for _, g := range m.Groups {
+		states := []Group{g}
+		switch c := g.Change; {
+		case c == nil:
+		case c.Roles != nil:
+			return refuse("change", "that of group %d has roles, which never are in progress", g.ID)
+		case c.Child != nil:
+			states = append(states, Group{ID: c.Child.Group, Replicas: c.Child.Replicas, Cold: c.Child.Cold})
+			if slices.ContainsFunc(c.Child.Dormant, func(node string) bool { return slices.Contains(c.Child.Cold, node) }) {
+				return refuse("change", "a replica of group %d is both cold and dormant", c.Child.Group)
+			}
+		case c.Reader && (c.Cold || m.IsWitness(c.Add.Node)):
+			return refuse("change", "that of group %d adds a cold reader", g.ID)
+		default:
+			states = append(states, g.afterMove())
+		}
+		for _, state := range states {
+			if err := m.checkCold(state); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// hasRoles reports whether the map has a field of feature level op.ColdReplicas.
+func (m Map) hasRoles() bool {
+	hasCold := func(g Group) bool {
+		return len(g.Cold) > 0 || g.Change != nil && g.Change.Cold || g.Dividing() && len(g.Change.Child.Cold) > 0
+	}
+	return m.Settings.MemoryCopies != 0 || m.dataNodes() < len(m.Nodes) || slices.ContainsFunc(m.Groups, hasCold)
+}
+
+func (m Map) checkCold(g Group) error {
+	if len(g.Cold) > mostCold(len(g.Replicas)) {
+		return refuse("replicas", "%d of the %d of group %d are cold; they must be a minority", len(g.Cold), len(g.Replicas), g.ID)
+	}
+	for i, r := range g.Replicas[len(g.Replicas)-len(g.Cold):] {
+		if r.Node != g.Cold[i] {
+			return refuse("replicas", "the cold one of group %d on %.100q must vote, and come last", g.ID, g.Cold[i])
+		}
+	}
+	for _, r := range g.inMemory() {
+		if m.IsWitness(r.Node) {
+			return refuse("replicas", "group %d has one in memory on %s, which is a witness", g.ID, r.Node)
 		}
 	}
 	return nil

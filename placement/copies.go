@@ -4,14 +4,22 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+
+	"github.com/ringraft/ringraft/op"
 )
 
 // ReplicasSetting is the name of the setting for [Map.Copies].
 const ReplicasSetting = "replicas"
 
-// ListSettings returns all that [Map.WithSetting] changes: the [Settings], the number of replicas, and the [Archive].
+// MemoryCopiesSetting is the name of the setting for [Settings.MemoryCopies].
+const MemoryCopiesSetting = "memory-copies"
+
+// allCopies is the default of that setting.
+const allCopies = "all"
+
+// ListSettings returns all that [Map.WithSetting] changes: the [Settings], the numbers of replicas, and the [Archive].
 func (m Map) ListSettings() []Setting {
-	return slices.Concat(m.Settings.List(), []Setting{m.replicasSetting()}, m.Archive.List())
+	return slices.Concat(m.Settings.List(), []Setting{m.replicasSetting(), m.memoryCopiesSetting()}, m.Archive.List())
 }
 
 func (m Map) replicasSetting() Setting {
@@ -33,9 +41,94 @@ func (m Map) withCopies(value string) (Map, error) {
 		return m, refuse(ReplicasSetting, "is %.40q; it must be 1, 3, 5 or 7", value)
 	case copies < m.WantedCopies():
 		return m, refuse(ReplicasSetting, "are %d already, and cannot be lowered; to get fewer, restore a backup into a new cluster", m.WantedCopies())
+	case m.Settings.MemoryCopies != 0 && copies-m.Settings.MemoryCopies > mostCold(copies):
+		return m, refuse(ReplicasSetting, "%d need at least %d copies in memory, so that each majority has one: raise %s first",
+			copies, copies-mostCold(copies), MemoryCopiesSetting)
 	case copies > m.WantedCopies():
 		m.Copies = copies
 		m.Epoch++
 	}
 	return m, nil
+}
+
+func (m Map) memoryCopiesSetting() Setting {
+	value := allCopies
+	if m.Settings.MemoryCopies != 0 {
+		value = strconv.Itoa(m.Settings.MemoryCopies)
+	}
+	return Setting{
+		Name:    MemoryCopiesSetting,
+		Value:   value,
+		Help:    "replicas of each group that hold the records in memory and not only on disk, all or a majority between 2 and 7, default all",
+		Choices: []string{allCopies, "2", "3", "4", "5", "6", "7"},
+	}
+}
+
+// withMemoryCopies changes only the setting. The planner then changes the roles.
+func (m Map) withMemoryCopies(value string) (Map, error) {
+	if value != "1" && !slices.Contains(m.memoryCopiesSetting().Choices, value) {
+		return m, refuse(MemoryCopiesSetting, "is %.40q; it must be %s, or lie between 2 and %d", value, allCopies, MaxReplicas)
+	}
+	next := m
+	next.Settings.MemoryCopies, _ = strconv.Atoi(value) // all is 0
+	if next.Settings == m.Settings {
+		return m, nil
+	}
+	if err := next.checkMemoryCopies(); err != nil {
+		return m, err
+	}
+	if m.FeatureLevel < op.ColdReplicas {
+		return m, refuseBelowColdReplicas(MemoryCopiesSetting)
+	}
+	next.Epoch++
+	return next, nil
+}
+
+func (m Map) checkMemoryCopies() error {
+	return CheckMemoryCopies(m.Settings.MemoryCopies, m.WantedCopies())
+}
+
+// CheckMemoryCopies returns a [FieldError] unless groups with so many replicas can have so many copies in memory. 0 is all.
+func CheckMemoryCopies(copies, replicas int) error {
+	switch {
+	case copies == 0:
+	case copies == 1:
+		return refuse(MemoryCopiesSetting, "is 1; it must be at least 2: with one copy in memory, each crash is an outage until another is loaded, and no second copy checks it")
+	case copies < 0 || copies > MaxReplicas:
+		return refuse(MemoryCopiesSetting, "is %d; it must lie between 2 and %d", copies, MaxReplicas)
+	case replicas-copies > mostCold(replicas):
+		return refuse(MemoryCopiesSetting, "is %d; %d replicas need at least %d copies in memory, so that each majority has one", copies, replicas, replicas-mostCold(replicas))
+	}
+	return nil
+}
+
+// wantedWarm returns how many of a group's voters the setting wants in memory.
+func (s Settings) wantedWarm(voters int) int {
+	if s.MemoryCopies == 0 {
+		return voters
+	}
+	return min(max(s.MemoryCopies, voters-mostCold(voters)), voters)
+}
+
+// warmCopies returns how many warm replicas a complete group should have, beside those that it has on witnesses.
+func (m Map) warmCopies(g Group) int {
+	copies := m.WantedCopies()
+	onDataNodes := copies
+	for _, node := range g.Cold {
+		if m.IsWitness(node) {
+			onDataNodes--
+		}
+	}
+	return min(m.Settings.wantedWarm(copies), onDataNodes)
+}
+
+// fewestWarmCopies returns the lowest result of warmCopies. With more data nodes than that, they do not all hold all records.
+func (m Map) fewestWarmCopies() int {
+	fewest := m.Settings.wantedWarm(m.WantedCopies())
+	for _, g := range m.Groups {
+		if len(g.Cold) > 0 {
+			fewest = min(fewest, m.warmCopies(g))
+		}
+	}
+	return fewest
 }

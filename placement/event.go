@@ -53,6 +53,8 @@ const (
 	UndoBegun   EventKind = "undo-begun" // Value says of what
 
 	ClockStepped EventKind = "clock-stepped" // by the duration in Value
+
+	RoleChanged EventKind = "role-changed" // of a replica, or else of a node: Value is witness or data
 )
 
 // String returns a sentence.
@@ -99,6 +101,11 @@ func (e Event) String() string {
 		return fmt.Sprintf("undo by user %q: %s", e.User, e.Value)
 	case ClockStepped:
 		return "the cluster has followed a step of the clocks by " + e.Value
+	case RoleChanged:
+		if e.Node != "" {
+			return e.Node + " is a " + e.Value + " node now"
+		}
+		return e.GroupChange.String()
 	case NodeLost:
 		text = e.Node + " is declared lost"
 	case ChangeGivenUp:
@@ -112,14 +119,11 @@ func (e Event) String() string {
 	default:
 		return string(e.Kind) // of a newer version
 	}
-	if e.Why != "" {
-		text += ": " + e.Why
-	}
-	return text
+	return withReason(text, e.Why)
 }
 
 // EventsBetween returns what has happened between two maps, without numbers and times. why is the reason if a node or a change is
-// given up.
+// given up, or a replica gets another role.
 func EventsBetween(before, after Map, why string) []Event {
 	if before.Epoch == 0 {
 		return []Event{{Kind: ClusterFormed, Value: strconv.Itoa(len(after.Nodes))}}
@@ -128,6 +132,7 @@ func EventsBetween(before, after Map, why string) []Event {
 	for _, g := range after.Groups {
 		old, _ := before.Group(g.ID)
 		events = append(events, changeEvents(old, g, after, why)...)
+		events = append(events, roleEvents(old, g, why)...)
 	}
 	if before.FeatureLevel != after.FeatureLevel {
 		events = append(events, Event{Kind: LevelRaised, Value: strconv.FormatUint(after.FeatureLevel, 10)})
@@ -153,6 +158,9 @@ func EventsBetween(before, after Map, why string) []Event {
 	}
 	if before.Copies != after.Copies && after.FeatureLevel >= sharesLevel {
 		events = append(events, Event{Kind: SettingChanged, Setting: ReplicasSetting, Value: strconv.Itoa(after.Copies)})
+	}
+	if before.Settings.MemoryCopies != after.Settings.MemoryCopies {
+		events = append(events, Event{Kind: SettingChanged, Setting: MemoryCopiesSetting, Value: after.memoryCopiesSetting().Value})
 	}
 	for _, z := range slices.Concat(before.Readers, after.Readers) {
 		e := Event{Kind: ReadersChanged, Setting: z.Zone, Value: strconv.Itoa(after.readersIn(z.Zone))}
@@ -185,6 +193,10 @@ func nodeEvents(before, after Map, why string) (events []Event) {
 		switch {
 		case !known || n.Joined != old.Joined:
 			e.Kind = NodeJoined
+		case n.Witness && !old.Witness:
+			e.Kind, e.Value = RoleChanged, "witness"
+		case old.Witness && !n.Witness:
+			e.Kind, e.Value = RoleChanged, "data"
 		case n.State == old.State:
 			continue
 		case n.State == Lost:
@@ -220,6 +232,22 @@ func changeEvents(old, g Group, after Map, why string) (events []Event) {
 	}
 	if g.Change != nil {
 		events = append(events, Event{Kind: ChangeBegun, GroupChange: Proposal{g.ID, *g.Change}.Summary()})
+	}
+	return events
+}
+
+// roleEvents returns an event for each replica that stays, and becomes warm or cold.
+func roleEvents(old, g Group, why string) (events []Event) {
+	for _, r := range g.Replicas {
+		cold := slices.Contains(g.Cold, r.Node)
+		if cold == slices.Contains(old.Cold, r.Node) || !slices.Contains(old.Replicas, r) {
+			continue
+		}
+		change := GroupChange{Group: g.ID, What: roleChange, To: r.Node, Why: why}
+		if cold {
+			change.From, change.To = r.Node, ""
+		}
+		events = append(events, Event{Kind: RoleChanged, GroupChange: change})
 	}
 	return events
 }

@@ -9,12 +9,15 @@ import (
 // GroupChange says for people what a change of a group does.
 type GroupChange struct {
 	Group uint64   `codec:"group,omitempty" json:"group,omitempty"`
-	What  string   `codec:"what,omitempty" json:"what,omitempty"` // reader, or vote: the old replica stays as a reader; "" is a replica
+	What  string   `codec:"what,omitempty" json:"what,omitempty"` // reader; vote: the old replica stays as a reader; role: To wakes, or From goes cold; "" is a replica
 	From  string   `codec:"from,omitempty" json:"from,omitempty"` // the node that loses its replica, or "" if the group gets one more
 	To    string   `codec:"to,omitempty" json:"to,omitempty"`
 	Nodes []string `codec:"nodes,omitempty" json:"nodes,omitempty"` // of a new group that gets half of the slots; then From and To are ""
 	Why   string   `codec:"why,omitempty" json:"why,omitempty"`     // see Change
 }
+
+// roleChange is the What of a change of roles.
+const roleChange = "role"
 
 // Summary describes a proposal.
 func (p Proposal) Summary() GroupChange {
@@ -23,6 +26,8 @@ func (p Proposal) Summary() GroupChange {
 		c.From = p.Change.Drop.Node
 	}
 	switch {
+	case p.Change.Roles != nil:
+		c.What = roleChange
 	case p.Change.Reader:
 		c.What = "reader"
 	case p.Change.Keep:
@@ -40,6 +45,10 @@ func (p Proposal) Summary() GroupChange {
 func (c GroupChange) String() string {
 	what := cmp.Or(c.What, "replica")
 	switch {
+	case what == roleChange && c.To != "":
+		return withReason(fmt.Sprintf("group %d: the replica on %s is loaded into memory", c.Group, c.To), c.Why)
+	case what == roleChange:
+		return withReason(fmt.Sprintf("group %d: the replica on %s stays only on disk", c.Group, c.From), c.Why)
 	case len(c.Nodes) > 0:
 		return fmt.Sprintf("splitting group %d onto %s (%s)", c.Group, strings.Join(c.Nodes, ", "), c.Why)
 	case c.From == "":
@@ -50,4 +59,11 @@ func (c GroupChange) String() string {
 		return fmt.Sprintf("group %d: the %s on %s, which %s, is removed", c.Group, what, c.From, c.Why)
 	}
 	return fmt.Sprintf("group %d: the %s on %s, which %s, moves to %s", c.Group, what, c.From, c.Why, c.To)
+}
+
+func withReason(text, why string) string {
+	if why == "" {
+		return text
+	}
+	return text + ": " + why
 }

@@ -3,17 +3,17 @@ package placement
 import "slices"
 
 // EvenLeaders returns the replicas that should become preferred leaders, so that the nodes lead as evenly as their replicas allow.
-// Moves and splits even out only memory. It returns none if all nodes hold all groups, see [Map.WithOneLeader].
+// Moves and splits even out only memory. It returns none if all data nodes hold all groups, see [Map.WithOneLeader].
 func (m Map) EvenLeaders() (preferred []Site) {
-	if len(m.Nodes) <= m.WantedCopies() {
+	if m.dataNodes() <= m.fewestWarmCopies() {
 		return nil
 	}
 	voters := make([][]int, len(m.Groups))
 	leaders := make([]int, len(m.Groups))
 	led := make([]int, len(m.Nodes))
 	for i, g := range m.Groups {
-		for _, r := range g.Replicas {
-			node, _ := m.findNode(r.Node)
+		for _, id := range g.Warm() {
+			node, _ := m.findNode(id)
 			voters[i] = append(voters[i], node)
 		}
 		leaders[i] = voters[i][0]
@@ -36,11 +36,11 @@ func (p *planner) wantedLeaders() (leaders int) {
 		return 0
 	}
 	for _, n := range p.hosts {
-		if n.fit {
+		if n.takesWarm() {
 			leaders++
 		}
 	}
-	if leaders <= p.WantedCopies() {
+	if leaders <= p.fewestWarm {
 		return 0
 	}
 	return leaders

@@ -5,25 +5,29 @@ import (
 	"slices"
 )
 
-// level moves replicas from nodes with a high load to nodes with a low one. The load of a node is the bytes of its replicas,
+// level moves warm replicas from nodes with a high load to nodes with a low one. The load of a node is the bytes of its replicas,
 // divided by its memory. Each node with room for it gets the replica that makes the loads most even.
 func (p *planner) level() {
 	at := make([][]held, len(p.hosts))
 	for i := range p.hosted {
 		for place, node := range p.hosted[i].nodes {
-			at[node] = append(at[node], held{&p.hosted[i], place})
+			if !p.hosted[i].cold[place] {
+				at[node] = append(at[node], held{&p.hosted[i], place})
+			}
 		}
 	}
 	order := make([]int, 0, len(p.hosts))
 	for i := range p.hosts {
 		slices.SortStableFunc(at[i], func(a, b held) int { return cmp.Compare(a.weight, b.weight) })
-		if p.hosts[i].fit && !p.hosts[i].takes {
+		if p.hosts[i].takesWarm() && !p.hosts[i].takes {
 			order = append(order, i)
 		}
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(p.hosts[a].load(), p.hosts[b].load()) })
 	for _, to := range order {
-		p.begin(p.relief(to, at))
+		if !p.hosts[to].takes {
+			p.begin(p.relief(to, at))
+		}
 	}
 }
 
@@ -48,19 +52,21 @@ func (p *planner) relief(to int, at [][]held) *move {
 			if gain <= 0 || !home.fit {
 				break // the others are larger
 			}
+			if slices.Contains(g.nodes, to) { // waking needs no copy
+				gain *= 2
+			}
 			switch { // leaders spread, too
 			case g.place == 0 && home.leads > target.leads+1:
 				gain *= 2
 			case g.place == 0:
 				gain /= 2
 			}
-			if gain *= g.weight; gain <= free || g.changes || g.source < 0 || !p.suits(g.hostedGroup, to) ||
-				p.neighbours(g.hostedGroup, target.Zone, g.place) > p.neighbours(g.hostedGroup, home.Zone, g.place) {
+			if gain *= g.weight; gain <= free || g.changes || g.source < 0 || !p.mayRelieve(g.hostedGroup, g.place, to) {
 				continue
 			}
 			most = max(most, gain)
-			if !p.busy(g.hostedGroup) {
-				best, free = &move{group: g.hostedGroup, from: g.place, to: to, why: "has a higher load than " + target.ID}, gain
+			if m := p.relieving(g.hostedGroup, g.place, to, "has a higher load than "+target.ID); m.wakes || !p.busy(g.hostedGroup) {
+				best, free = m, gain
 			}
 		}
 	}
@@ -86,7 +92,7 @@ func (p *planner) movesOn(m *move) bool {
 	here.weight += m.group.weight
 	for i := range p.hosts {
 		if next := &p.hosts[i]; i != m.to && gain(m.group.weight, &here, next) > 0 && p.suits(m.group, i) &&
-			p.neighbours(m.group, next.Zone, m.from) <= p.neighbours(m.group, here.Zone, m.from) {
+			p.keepsSpread(m.group, m.from, here.Zone, next.Zone) {
 			return true
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// With max-bytes auto, the groups' limits follow from the map: from each node's room, and the shares that it holds. The map does not know
+// With max-bytes auto, the groups' limits follow from the map: from each node's room, and the shares that it holds in memory. The map does not know
 // who is down, so an outage changes no limit. All replicas of the meta group compute this, so another formula needs a new feature level.
 // See docs/decisions/0096-memory-of-nodes.md.
 
@@ -49,7 +49,7 @@ func (m Map) MaxMemory() (most int64) {
 	for i, n := range m.Nodes {
 		switch {
 		case !m.Settings.Automatic:
-			most = max(most, m.Settings.MaxBytes*int64(len(m.Replicas(n.ID))))
+			most = max(most, m.Settings.MaxBytes*int64(m.groupsInMemory(n.ID)))
 		case m.Settings.MaxMemory > 0 && m.Settings.MaxBytes == l.underMaxMemory(l.held[i]):
 			return m.Settings.MaxMemory // without the error of rounding
 		default:
@@ -57,6 +57,17 @@ func (m Map) MaxMemory() (most int64) {
 		}
 	}
 	return most
+}
+
+// groupsInMemory counts the warm replicas and readers of a node.
+func (m Map) groupsInMemory(node string) (count int) {
+	for _, g := range m.Groups {
+		r, found := g.Member(node)
+		if found && !m.gone(r) && !slices.Contains(g.Cold, node) {
+			count++
+		}
+	}
+	return count
 }
 
 // WithLimits computes automatic limits anew. It completes another change of the map, so the epoch stays.
@@ -75,14 +86,14 @@ func (m Map) sized() bool {
 // leastRoom returns the smallest room that a node has told, or 0.
 func (m Map) leastRoom() (least int64) {
 	for _, n := range m.Nodes {
-		if n.Room > 0 {
+		if n.Room > 0 && !n.Witness {
 			least = min(cmp.Or(least, n.Room), n.Room)
 		}
 	}
 	return least
 }
 
-// RoomOf returns how many logical bytes a node has memory for, or 0 if that is not known.
+// RoomOf returns how many logical bytes a node has memory for, or 0 if that is not known or it is a witness.
 func (m Map) RoomOf(node string) int64 {
 	n, _ := m.Node(node)
 	return m.roomOf(n)
@@ -91,12 +102,15 @@ func (m Map) RoomOf(node string) int64 {
 // roomOf returns a node's room, or 0 if only maxmemory limits it. A node that has told none counts as the smallest of the others. Nodes that
 // joined later do not count for that, or a small one would lower all limits by joining.
 func (m Map) roomOf(n Node) int64 {
+	if n.Witness {
+		return 0
+	}
 	if n.Room > 0 {
 		return n.Room
 	}
 	var least int64
 	for _, other := range m.Nodes {
-		if other.Room > 0 && other.Joined <= n.Joined {
+		if other.Room > 0 && !other.Witness && other.Joined <= n.Joined {
 			least = min(cmp.Or(least, other.Room), other.Room)
 		}
 	}
@@ -113,7 +127,7 @@ func (m Map) checkAutomatic() error {
 	}
 	var unknown []string
 	for _, n := range m.Nodes {
-		if n.Room == 0 && n.State != Lost {
+		if n.Room == 0 && n.State != Lost && !n.Witness {
 			unknown = append(unknown, n.ID)
 		}
 	}
@@ -128,7 +142,7 @@ type layout struct {
 	shares    map[uint64]int64 // by group
 	largest   int64            // of these
 	spare     int64            // the share that each node keeps free
-	held      []int64          // shares on each node. A replica that moves counts on both nodes
+	held      []int64          // shares in each node's memory. A replica that moves counts on both nodes
 	rooms     []int64          // see Map.roomOf
 	maxMemory int64
 }
@@ -143,8 +157,8 @@ func newLayout(m Map) layout {
 		l.rooms = append(l.rooms, m.roomOf(n))
 	}
 	for _, g := range m.Groups {
-		replicas := g.Members()
-		if g.Change != nil && placeOf(replicas, g.Change.Add.Node) < 0 {
+		replicas := g.inMemory()
+		if g.Change != nil && !g.Change.Cold && placeOf(replicas, g.Change.Add.Node) < 0 {
 			replicas = append(replicas, g.Change.Add)
 		}
 		l.hold(m, replicas, l.shares[g.ID])
@@ -167,11 +181,11 @@ func (l layout) hold(m Map, replicas []Replica, share int64) {
 func (l layout) holdWholeParent(m Map, g Group) {
 	switch {
 	case g.Dividing():
-		l.hold(m, elsewhere(g.Change.Child.Replicas, g.Members()), l.shares[g.ID])
+		l.hold(m, elsewhere(g.Change.Child.group().inMemory(), g.inMemory()), l.shares[g.ID])
 	case g.Undivided:
 		parent, _ := m.Group(g.Parent)
-		l.hold(m, elsewhere(g.Members(), parent.Members()), l.shares[parent.ID])
-		l.hold(m, elsewhere(parent.Members(), g.Members()), l.shares[g.ID])
+		l.hold(m, elsewhere(g.inMemory(), parent.inMemory()), l.shares[parent.ID])
+		l.hold(m, elsewhere(parent.inMemory(), g.inMemory()), l.shares[g.ID])
 	}
 }
 

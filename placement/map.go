@@ -128,10 +128,11 @@ type Change struct {
 	Keep   bool     `codec:"keep,omitempty"`   // Drop only loses its vote, and becomes a reader
 	Child  *Child   `codec:"child,omitempty"`
 	Cold   bool     `codec:"cold,omitempty"` // Add is cold
-	// Roles, unless it is nil, is all that changes. That is done at once, so no map has such a change in progress.
+	// Roles, unless it is nil, is all that changes. That is done at once, so no map has such a change in progress. Add
+	// and Drop then only tell people which replica becomes warm or cold.
 	Roles *Roles `codec:"roles,omitempty"`
 	// Why is for people. It says what is true of the replica to drop or its node, or else of the group: "is leaving". For a
-	// split, it is a whole sentence.
+	// split or roles, it is a whole sentence.
 	Why string `codec:"why"`
 }
 
@@ -144,6 +145,8 @@ type Replica struct {
 // New returns the first map of a cluster, with epoch 1 and groups 1 to groups. replicas is odd. If
 // there are fewer nodes than that, each group has a replica on every node. Zero settings mean the
 // defaults. A [FieldError] names a parameter that is out of bounds.
+//
+// Witnesses and [Settings.MemoryCopies] make replicas cold. The map then has the feature level for that.
 func New(cluster string, nodes []Node, groups, replicas int, s Settings) (Map, error) {
 	switch {
 	case groups < 1 || groups > MaxGroups:
@@ -156,17 +159,29 @@ func New(cluster string, nodes []Node, groups, replicas int, s Settings) (Map, e
 	if err := checkNodes(nodes); err != nil {
 		return Map{}, err
 	}
+	for i, n := range nodes {
+		nodes[i] = n.withoutUnusedRoom()
+	}
+	if err := CheckMemoryCopies(s.MemoryCopies, replicas); err != nil {
+		return Map{}, err
+	}
+	placed, err := firstGroups(nodes, groups, min(replicas, len(nodes)), s)
+	if err != nil {
+		return Map{}, err
+	}
 	m := Map{
 		Cluster:      cluster,
 		Epoch:        1,
 		FeatureLevel: 1,
 		Nodes:        nodes,
-		Groups:       newGroups(nodes, groups, min(replicas, len(nodes))),
+		Groups:       placed,
 		Settings:     s.withDefaults(),
 		Copies:       replicas,
 	}
 	m.Slots = deal(m.groupIDs())
-	m = m.withColdWitnesses()
+	if m.hasRoles() {
+		m.FeatureLevel = op.ColdReplicas
+	}
 	if err := m.Check(); err != nil {
 		return Map{}, err
 	}
@@ -276,12 +291,7 @@ func (m Map) Lost() (nodes []string) {
 
 // PossibleCopies returns how many of the wanted replicas of a group the cluster has nodes for. It is an odd number.
 func (m Map) PossibleCopies() int {
-	members := 0
-	for _, n := range m.Nodes {
-		if n.State == Member {
-			members++
-		}
-	}
+	members := mostVoters(m.Nodes, func(n Node) bool { return n.State == Member })
 	return min(m.WantedCopies(), members-(members+1)%2)
 }
 

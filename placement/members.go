@@ -1,9 +1,6 @@
 package placement
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // maxVoters is how many nodes vote in the meta group.
 const maxVoters = 5
@@ -54,10 +51,15 @@ func (m Map) WithJoined(n Node) (Map, error) {
 	case !found && len(m.Nodes) >= MaxNodes:
 		return m, refuse("nodes", "there are %d already, the limit", MaxNodes)
 	}
+	if n.Witness {
+		if err := m.CheckWitness(n.ID); err != nil {
+			return m, err
+		}
+	}
 	m.Epoch++
 	n.Joined, n.State = m.Epoch, Member
-	m.Nodes = put(m.Nodes, i, found, n)
-	return m, nil
+	m.Nodes = put(m.Nodes, i, found, n.withoutUnusedRoom())
+	return m.withColdWitnesses(), nil
 }
 
 // WithState changes what a node is to the cluster.
@@ -112,10 +114,11 @@ func (m Map) WithChange(group uint64, c Change) (Map, error) {
 		return m, nil
 	}
 	if c.Roles != nil {
-		return m.withRoles(i, *c.Roles).withColdWitnesses(), nil
+		return m.withRoles(i, *c.Roles), nil
 	}
 	m.Epoch++
 	c.ID = m.Epoch
+	c.Cold = c.Cold || m.IsWitness(c.Add.Node)
 	if reader, found := m.Groups[i].reader(c.Add.Node); found && !c.Reader {
 		c.Add = reader
 	} else if c.Add.Node != "" {
@@ -149,7 +152,7 @@ func (m Map) WithChild(group, id uint64, done bool, at uint64) Map {
 	}
 	m.Groups = slices.Clone(m.Groups)
 	g := &m.Groups[i]
-	c := g.Change
+	c, moved := g.Change, g.afterMove()
 	g.Change = nil
 	switch {
 	case !done:
@@ -158,19 +161,29 @@ func (m Map) WithChild(group, id uint64, done bool, at uint64) Map {
 	case c.Reader:
 		g.Readers = c.in(g.Readers)
 	default:
-		g.Replicas = c.in(g.Replicas)
-		g.Readers = slices.DeleteFunc(slices.Clone(g.Readers), func(r Replica) bool { return r == c.Add })
-		if c.Keep && c.Drop != nil {
-			g.Readers = append(g.Readers, *c.Drop)
-		}
-		cold := slices.DeleteFunc(slices.Clone(g.Cold), func(node string) bool { return node == c.Add.Node })
-		if c.Cold {
-			cold = append(cold, c.Add.Node)
-		}
-		*g = g.withCold(cold)
+		*g = moved
 	}
 	m.Epoch++
-	return m.withColdWitnesses()
+	return m
+}
+
+// afterMove returns the group after a change of its voters. Without such a change, it returns the group itself.
+func (g Group) afterMove() Group {
+	c := g.Change
+	if c == nil || c.Child != nil || c.Reader {
+		return g
+	}
+	g.Change = nil
+	g.Replicas = c.in(g.Replicas)
+	g.Readers = slices.DeleteFunc(slices.Clone(g.Readers), func(r Replica) bool { return r == c.Add })
+	if c.Keep && c.Drop != nil {
+		g.Readers = append(g.Readers, *c.Drop)
+	}
+	cold := slices.DeleteFunc(slices.Clone(g.Cold), func(node string) bool { return node == c.Add.Node })
+	if c.Cold {
+		cold = append(cold, c.Add.Node)
+	}
+	return g.withCold(cold)
 }
 
 // in returns replicas after the change. The new one gets the place of the old one.
@@ -197,9 +210,12 @@ func (g Group) Same(other Group) bool {
 
 // WantedCopies returns how many replicas each group should have.
 func (m Map) WantedCopies() int {
+	if m.Copies != 0 {
+		return m.Copies
+	}
 	most := 0
 	for _, g := range m.Groups {
 		most = max(most, len(g.Replicas))
 	}
-	return cmp.Or(m.Copies, most)
+	return most
 }

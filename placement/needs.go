@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -23,10 +24,18 @@ func (p *planner) replaceLost(g *hostedGroup) *move {
 		home := &p.hosts[g.nodes[from]]
 		again := !p.gone(r) && !p.Outdated[Site{g.ID, r.Node}] && r.Generation > max(home.Joined, 1) // it was replaced there before, and that did not help
 		if home.fit && !home.takes && !again {
-			return &move{group: g, from: from, to: g.nodes[from], why: why}
+			return &move{group: g, from: from, to: g.nodes[from], why: why, cold: g.cold[from]}
 		}
-		if to := p.best(g, from, false); to >= 0 {
-			return &move{group: g, from: from, to: to, why: why}
+		roles := p.rolesInstead(g, from)
+		homeIsBusy := home.fit && !again
+		if homeIsBusy && !g.cold[from] { // that is no reason to have fewer copies in memory
+			roles.coldOnWitness = roles.cold
+		}
+		if m := p.best(g, from, roles, false); m != nil {
+			return m.because(why)
+		}
+		if m := p.wakeInstead(g, from, why); m != nil && !homeIsBusy {
+			return m
 		}
 	}
 	return nil
@@ -37,25 +46,29 @@ func (p *planner) addMissing(g *hostedGroup) *move {
 	if len(g.Replicas) >= p.wanted {
 		return nil
 	}
-	if to := p.best(g, -1, false); to >= 0 {
-		return &move{group: g, from: -1, to: to, why: fmt.Sprintf("has %d of %d replicas", len(g.Replicas), p.WantedCopies())}
-	}
-	return nil
+	return p.best(g, -1, p.rolesInstead(g, -1), false).because(fmt.Sprintf("has %d of %d replicas", len(g.Replicas), p.WantedCopies()))
 }
 
 // emptyLeaving moves a replica away from a node that leaves, or should not vote.
 func (p *planner) emptyLeaving(g *hostedGroup) *move {
 	for from := range g.Replicas {
-		m := &move{group: g, from: from}
+		why, keep := "is leaving", false
 		switch home := &p.hosts[g.nodes[from]]; {
 		case home.State == Leaving:
-			m.why = "is leaving"
 		case !p.votes(home.Node):
-			m.keep, m.why = true, "is in a zone for readers"
+			why, keep = "is in a zone for readers", !g.cold[from]
 		default:
 			continue
 		}
-		if m.to = p.best(g, from, true); m.to >= 0 {
+		if g.shifts { // the new replica's role depends on the outcome
+			p.waiting = true
+			return nil
+		}
+		if m := p.best(g, from, p.rolesInstead(g, from), true); m != nil {
+			m.keep = keep
+			return m.because(why)
+		}
+		if m := p.wakeInstead(g, from, why); m != nil {
 			return m
 		}
 	}
@@ -66,66 +79,137 @@ func (p *planner) emptyLeaving(g *hostedGroup) *move {
 func (p *planner) spreadZones(g *hostedGroup) *move {
 	for from := range g.Replicas {
 		home := &p.hosts[g.nodes[from]]
-		if p.neighbours(g, home.Zone, from) == 0 {
+		if p.neighbours(g, home.Zone, from) == 0 || g.shifts {
 			continue
 		}
-		if to := p.best(g, from, true); to >= 0 && p.hosts[to].Zone != "" && p.neighbours(g, p.hosts[to].Zone, from) == 0 && !p.space.costsRoom(to, g.ID) {
-			return &move{group: g, from: from, to: to, why: "shares zone " + home.Zone + " with another one"}
+		m := p.best(g, from, p.rolesInstead(g, from), true)
+		if m == nil {
+			continue
+		}
+		zone := p.hosts[m.to].Zone
+		if zone != "" && p.neighbours(g, zone, from) == 0 && (m.cold || !p.space.costsRoom(m.to, g.ID)) {
+			return m.because("shares zone " + home.Zone + " with another one")
 		}
 	}
 	return nil
 }
 
-// best returns the node that should get a replica of a group instead of the one at a place, or -1. It is in a zone without
-// a replica, if possible, and then the one with the lowest load afterwards. A patient group waits until that node is free.
-func (p *planner) best(g *hostedGroup, from int, patient bool) int {
-	best, fewest, lowest := -1, 0, 0.0
+// because gives a move, which may be nil, its reason.
+func (m *move) because(why string) *move {
+	if m != nil {
+		m.why = why
+	}
+	return m
+}
+
+// candidate is a node for a new replica. The fields are in the order of their importance, and lower is better.
+type candidate struct {
+	neighbours int
+	demoted    int // 1 if the replica would be cold, although the group lacks a warm one
+	crowding   int
+	load       float64 // afterwards
+	node       int
+	cold       bool
+}
+
+func (c candidate) beats(other candidate) bool {
+	return cmp.Or(c.neighbours-other.neighbours, c.demoted-other.demoted, c.crowding-other.crowding, cmp.Compare(c.load, other.load)) < 0
+}
+
+// best returns the move of the replica at a place to the best candidate, or nil. A patient group waits until that node is free. Each group
+// waits if it would otherwise have fewer copies in memory.
+func (p *planner) best(g *hostedGroup, from int, roles roleChoice, patient bool) *move {
+	best := candidate{node: -1}
 	for i := range p.hosts {
-		n := &p.hosts[i]
-		if !p.suits(g, i) {
+		c, suits := p.candidate(g, from, i, roles)
+		if !suits {
 			continue
 		}
-		if n.takes && !patient {
+		if p.hosts[i].takes && !patient {
 			p.waiting = true
 			continue
 		}
-		load := n.weight + g.weight
-		if from == 0 {
-			load += float64(n.leads) * g.weight / 4
-		}
-		if _, reads := g.reader(n.ID); reads { // it needs no copy
-			load -= g.weight
-		}
-		if load /= n.size; p.space != nil {
-			load = -float64(p.space.limitWith(i, g.ID))
-		}
-		if near := p.neighbours(g, n.Zone, from); best < 0 || near < fewest || near == fewest && load < lowest {
-			best, fewest, lowest = i, near, load
+		if best.node < 0 || c.beats(best) {
+			best = c
 		}
 	}
-	if best >= 0 && p.hosts[best].takes {
+	if best.node < 0 {
+		return nil
+	}
+	if p.hosts[best.node].takes {
 		p.waiting = true
-		return -1
+		return nil
 	}
-	return best
+	if best.demoted > 0 && !patient {
+		return p.best(g, from, roles, true)
+	}
+	return &move{group: g, from: from, to: best.node, cold: best.cold}
+}
+
+// candidate rates a node for a replica instead of the one at a place.
+func (p *planner) candidate(g *hostedGroup, from, node int, roles roleChoice) (c candidate, suits bool) {
+	n := &p.hosts[node]
+	c = candidate{node: node, neighbours: p.neighbours(g, n.Zone, from)}
+	if !roles.cold && p.suits(g, node) {
+		c.crowding = p.crowding(g, n.Zone, from)
+		c.load = p.loadWith(g, from, node)
+		return c, true
+	}
+	if !roles.allowsCold(n) || !p.suitsCold(g, node) {
+		return c, false
+	}
+	if !roles.cold {
+		c.demoted = 1
+	}
+	c.cold = true
+	c.load = p.coldCost(g, node)
+	return c, true
+}
+
+// loadWith returns the load of a node's memory with a warm replica instead of the one at a place.
+func (p *planner) loadWith(g *hostedGroup, from, node int) float64 {
+	if p.space != nil {
+		return -float64(p.space.limitWith(node, g.ID))
+	}
+	n := &p.hosts[node]
+	load := n.weight + g.weight
+	if from == 0 {
+		load += float64(n.leads) * g.weight / 4
+	}
+	if _, reads := g.reader(n.ID); reads { // it needs no copy
+		load -= g.weight
+	}
+	return load / n.size
 }
 
 // Fullest is how much of its memory a node may use after it has got a replica, in percent. The rest is for growth, and for the
 // replicas of nodes that fail.
 const Fullest = 85
 
-// suits reports whether a node may have a replica of a group. If it has a reader, that can vote, and needs no more memory.
+// suits reports whether a node may get a warm replica of a group. If it has a reader, that can vote, and needs no more memory.
 func (p *planner) suits(g *hostedGroup, node int) bool {
 	n := &p.hosts[node]
-	if !n.fit || slices.Contains(g.nodes, node) {
+	if !n.takesWarm() || slices.Contains(g.nodes, node) {
 		return false
 	}
 	if reader, reads := g.reader(n.ID); len(g.Readers) > 0 && reads {
 		return !p.gone(reader) && !p.Broken[Site{g.ID, n.ID}]
 	}
+	return p.fits(g, node)
+}
+
+// suitsCold reports whether a node may get a cold replica of a group.
+func (p *planner) suitsCold(g *hostedGroup, node int) bool {
+	_, member := g.Member(p.hosts[node].ID)
+	return p.hosts[node].fit && !member
+}
+
+// fits reports whether a node has memory for a group, so that nothing is evicted.
+func (p *planner) fits(g *hostedGroup, node int) bool {
 	if p.space != nil {
 		return p.space.fits(node, g.ID)
 	}
+	n := &p.hosts[node]
 	return n.memory <= 0 || n.bytes+g.bytes <= n.memory/100*Fullest
 }
 

@@ -7,6 +7,11 @@ type Report struct {
 	// Silent are the nodes that do not answer. Unfit are others that can take no replicas now: they are stopping, or their disk
 	// is full.
 	Silent, Unfit map[string]bool
+	// Absent are the silent nodes that have been so for [WakeAfter].
+	Absent map[string]bool
+	// Awake are the replicas that serve their records from memory, and Cold are those that have not loaded them. If Awake is nil,
+	// all replicas are as the map says.
+	Awake, Cold map[Site]bool
 	// Broken are the replicas in quarantine.
 	Broken map[Site]bool
 	// Outdated are the broken replicas that only lack their last writes, or have damaged files. A new copy on the same node cures them.
@@ -44,7 +49,7 @@ type Proposal struct {
 // Next returns the changes that should begin now, the most urgent first. It settles: once they and their successors
 // are done, it returns none. The same arguments give the same result.
 //
-// A node gets one replica at a time, and sends one. At most a quarter of the groups change, but for splits on different nodes.
+// A node gets or wakes one replica at a time, and sends one. At most a quarter of the groups change, but for splits on different nodes.
 func (m Map) Next(r Report) []Proposal {
 	p := m.plan(r)
 	return append(p.found, m.nextReaders(r, p.space, p.found)...)
@@ -62,16 +67,17 @@ func (m Map) WaitingSplits(r Report) []string {
 // plan plans the changes of the replicas that vote.
 func (m Map) plan(r Report) *planner {
 	p := newPlanner(m, r)
-	needs := []func(*hostedGroup) *move{p.replaceLost, p.addMissing, p.emptyLeaving}
+	needs := []func(*hostedGroup) *move{p.replaceLost, p.addMissing, p.emptyLeaving, p.wakeForOutage, p.restoreWarm}
 	balanced := m.Settings.Unbalanced == 0
 	if balanced {
-		needs = append(needs, p.spreadZones)
+		needs = append(needs, p.spreadZones, p.spreadWarm)
 	}
 	for _, need := range needs {
 		for i := range p.hosted {
 			p.begin(need(&p.hosted[i]))
 		}
 	}
+	p.coolSurplus()
 	if len(p.found) == 0 && !p.waiting {
 		for p.divide() {
 		}
@@ -83,13 +89,16 @@ func (m Map) plan(r Report) *planner {
 	default:
 		p.level()
 	}
+	if len(p.found) == 0 && !p.waiting && balanced {
+		p.levelDisks()
+	}
 	return p
 }
 
 // Foresee returns all changes that [Map.Next] will propose after those in progress, and the map after them.
 func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 	r.Broken, r.Bytes, r.Logical = maps.Clone(r.Broken), maps.Clone(r.Bytes), maps.Clone(r.Logical)
-	r.Dormant = nil
+	r.Dormant, r.Awake, r.Cold = nil, nil, nil
 	for _, g := range m.Groups {
 		if g.Undivided {
 			m = m.WithDivision(Division{Epoch: m.Epoch, Groups: []GroupShares{{g.ID, g.shares()}}})
@@ -101,7 +110,7 @@ func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 	}
 	for next := m.Next(r); len(next) > 0; next = m.Next(r) {
 		for _, p := range next {
-			if p.Change.Drop != nil {
+			if p.Change.Drop != nil && p.Change.Roles == nil {
 				delete(r.Broken, Site{p.Group, p.Change.Drop.Node})
 			}
 			begun, err := m.WithChange(p.Group, p.Change)

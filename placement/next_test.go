@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/op"
 )
 
 // walk is a cluster to which anything happens, at any moment of the changes that its planner wants.
@@ -17,6 +19,7 @@ type walk struct {
 	Report
 	zones []string
 	moves int
+	roles bool // it may have witnesses and cold replicas
 }
 
 func newWalk(t *rapid.T) *walk {
@@ -34,11 +37,95 @@ func newWalk(t *rapid.T) *walk {
 		}
 	}
 	groups := newGroups(nodes, rapid.IntRange(1, 12).Draw(t, "groups"), min(3, len(nodes)))
-	w.Map = Map{Epoch: 1, FeatureLevel: levelSplits, Nodes: nodes, Groups: groups, Copies: 3, Slots: make([]uint64, Slots)}
+	w.Map = Map{Epoch: 1, Cluster: "c", Settings: Settings{}.withDefaults(), FeatureLevel: levelSplits, Nodes: nodes, Groups: groups, Copies: 3, Slots: make([]uint64, Slots)}
 	for slot := range w.Slots { // New would take most of the time for them
 		w.Slots[slot] = uint64(slot%len(groups)) + 1
 	}
+	w.roles = rapid.IntRange(0, 2).Draw(t, "roles") > 0
+	if w.roles {
+		w.FeatureLevel = op.ColdReplicas
+		w.Settings.MemoryCopies = rapid.SampledFrom([]int{0, 2}).Draw(t, "memory-copies")
+		w.Absent = map[string]bool{}
+		w.followRoles()
+	}
 	return w
+}
+
+// followRoles lets the replicas wake and sleep as the map says.
+func (w *walk) followRoles() {
+	w.Awake, w.Report.Cold = map[Site]bool{}, map[Site]bool{}
+	for _, g := range w.Groups {
+		for _, r := range g.Replicas {
+			w.Awake[Site{g.ID, r.Node}] = !g.IsCold(r.Node)
+			w.Report.Cold[Site{g.ID, r.Node}] = g.IsCold(r.Node)
+		}
+	}
+}
+
+// roleEvent is like event.
+func (w *walk) roleEvent() {
+	n := w.node(rapid.IntRange(0, 11).Draw(w.T, "node"))
+	m, err := w.Map, error(nil)
+	switch rapid.IntRange(0, 5).Draw(w.T, "role event") {
+	case 0:
+		n.Witness = true
+		m, err = w.WithJoined(n)
+	case 1:
+		old, known := w.Node(n.ID)
+		if known && w.CheckWitness(n.ID) == nil {
+			old.Witness = !old.Witness
+			m = w.WithNode(old)
+		}
+	case 2:
+		m, err = w.WithSetting(MemoryCopiesSetting, rapid.SampledFrom([]string{"all", "2"}).Draw(w.T, "memory-copies"))
+	case 3:
+		w.Silent[n.ID], w.Absent[n.ID] = true, true
+	case 4:
+		m, err = w.WithRestore()
+	case 5:
+		m = w.WithoutRestore(w.Restoring, true)
+	}
+	if err == nil {
+		w.Map = m
+	}
+}
+
+// changeRoles checks a change of roles, and makes it.
+func (w *walk) changeRoles(p Proposal) {
+	w.Logf("%v", p.Summary())
+	g, _ := w.Group(p.Group)
+	if g.Change != nil || w.Restoring != 0 || !w.majority(g) {
+		w.Fatalf("%v: group %+v cannot change now", p.Summary(), g)
+	}
+	for _, node := range g.Warm() {
+		site := Site{g.ID, node}
+		if p.Change.Drop != nil && (!w.Awake[site] || w.Silent[node] || w.Broken[site]) {
+			w.Fatalf("%v, although the one on %s does not serve", p.Summary(), node)
+		}
+	}
+	if to := p.Change.Add.Node; to != "" {
+		if w.Memory[to] > 0 && w.bytes(to, 0)+w.Bytes[g.ID] > w.Memory[to]/100*Fullest {
+			w.Fatalf("%v, which has no room", p.Summary())
+		}
+		for _, other := range w.Groups {
+			site := Site{other.ID, to}
+			if other.Change == nil && other.IsCold(to) && w.Awake[site] && !w.Broken[site] && !w.gone(other.Replicas[other.on(to)]) {
+				w.Fatalf("%v, where group %d is still in memory", p.Summary(), other.ID)
+			}
+		}
+	}
+	epoch := w.Epoch
+	w.Map, _ = w.WithChange(p.Group, p.Change)
+	w.moves++
+	if w.Epoch == epoch || w.moves > 1000 {
+		w.Fatalf("the changes do not end: %v", p.Summary())
+	}
+}
+
+func (w *walk) check() {
+	if err := w.checkRoles(); err != nil {
+		w.Fatal(err)
+	}
 }
 
 func (w *walk) node(i int) Node {
@@ -86,6 +173,10 @@ func (w *walk) event() {
 func (w *walk) begin() (some bool) {
 	next := w.Next(w.Report)
 	for _, p := range next {
+		if p.Change.Roles != nil {
+			w.changeRoles(p)
+			continue
+		}
 		if p.Change.Reader {
 			w.Map, _ = w.WithChange(p.Group, p.Change)
 			continue
@@ -103,7 +194,7 @@ func (w *walk) begin() (some bool) {
 			if g.Change != nil || !w.majority(g) || to.State != Member || w.Silent[to.ID] || w.Unfit[to.ID] || into || p.Change.Child == nil && !stays && g.on(to.ID) >= 0 {
 				w.Fatalf("%+v cannot begin: group %+v, node %+v", p, g, to)
 			}
-			if w.Memory[to.ID] > 0 && !stays && w.bytes(to.ID, 0)+w.Bytes[g.ID] > w.Memory[to.ID]/100*Fullest {
+			if w.Memory[to.ID] > 0 && !stays && p.Change.loads(to.ID) && w.bytes(to.ID, 0)+w.Bytes[g.ID] > w.Memory[to.ID]/100*Fullest {
 				w.Fatalf("%s gets too much: %d of %d bytes, %+v", to.ID, w.bytes(to.ID, 0)+w.Bytes[g.ID], w.Memory[to.ID], p)
 			}
 			if strings.HasSuffix(p.Change.Why, "a higher load than "+to.ID) && len(w.Memory) == 0 && !w.uneven(p.Group, p.Change.Drop.Node, to.ID) {
@@ -118,6 +209,7 @@ func (w *walk) begin() (some bool) {
 			w.Fatalf("the moves do not end: %+v", p)
 		}
 	}
+	w.check()
 	return len(next) > 0
 }
 
@@ -127,7 +219,7 @@ func (w *walk) majority(g Group) bool {
 	return 2*len(p.sound(g)) > len(g.Replicas)
 }
 
-// bytes returns the size of the replicas on a node when all changes are done. Small groups count at least so many bytes.
+// bytes returns the size of the warm replicas on a node when all changes are done. Small groups count at least so many bytes.
 func (w *walk) bytes(node string, least int64) (bytes int64) {
 	for _, g := range w.Groups {
 		size, leaves := w.Bytes[g.ID], false
@@ -136,11 +228,11 @@ func (w *walk) bytes(node string, least int64) (bytes int64) {
 			if c.Child != nil {
 				size /= 2
 			}
-			if c.adds(node) && !c.Reader {
+			if c.adds(node) && c.loads(node) && !c.Reader {
 				bytes += max(size, least)
 			}
 		}
-		if g.on(node) >= 0 && !leaves {
+		if g.on(node) >= 0 && !leaves && !slices.Contains(g.Cold, node) {
 			bytes += max(size, least)
 		}
 	}
@@ -167,6 +259,7 @@ func (w *walk) end(i int, done bool) (some bool) {
 	if c := g.Change; done && c.Drop != nil {
 		delete(w.Broken, Site{g.ID, c.Drop.Node})
 	}
+	w.check()
 	return true
 }
 
@@ -178,14 +271,24 @@ func TestRandomWalksOfThePlan(t *testing.T) {
 		w := newWalk(t)
 		for range rapid.IntRange(1, 12).Draw(t, "events") {
 			w.event()
+			if w.roles {
+				w.roleEvent()
+				w.check()
+			}
 			for range rapid.IntRange(0, 3).Draw(t, "steps") {
 				w.begin()
+				if w.roles && rapid.Bool().Draw(t, "follows") {
+					w.followRoles()
+				}
 				w.end(rapid.IntRange(0, 11).Draw(t, "which"), rapid.IntRange(0, 7).Draw(t, "outcome") > 0)
 			}
 		}
 		clear(w.Unfit)
 		clear(w.Silent)
+		w.Map = w.WithoutRestore(w.Restoring, true)
+		w.followRoles()
 		for w.begin() || w.end(0, true) {
+			w.followRoles()
 		}
 		if err := w.checkGroups(); err != nil {
 			t.Fatal(err)
@@ -207,8 +310,10 @@ func (w *walk) checkSettled() {
 		if !w.majority(g) {
 			continue
 		}
-		others := slices.DeleteFunc(slices.Clone(serving), func(n Node) bool { return g.on(n.ID) >= 0 || !room(g, n) })
-		if want := min(3, len(serving)-(len(serving)+1)%2); len(g.Replicas) < want && len(others) > 0 {
+		others := slices.DeleteFunc(slices.Clone(serving), func(n Node) bool { return g.on(n.ID) >= 0 || n.Witness || !room(g, n) })
+		w.checkSettledRoles(g, func(n Node) bool { return slices.Contains(serving, n) && room(g, n) })
+		voters := mostVoters(serving, func(Node) bool { return true })
+		if want := min(3, voters-(voters+1)%2); len(g.Replicas) < want && len(others) > 0 {
 			w.Fatalf("group %d has %d replicas, want %d", g.ID, len(g.Replicas), want)
 		}
 		in := map[string]int{}
@@ -225,10 +330,31 @@ func (w *walk) checkSettled() {
 				if n.Zone != "" && in[home.Zone] > 1 && in[n.Zone] == 0 {
 					w.Fatalf("group %d has two replicas in zone %s, and %s could take one", g.ID, home.Zone, n.ID)
 				}
-				if n.Zone == home.Zone && home.State == Member && len(w.Memory) == 0 && w.uneven(g.ID, home.ID, n.ID) {
+				if n.Zone == home.Zone && home.State == Member && len(w.Memory) == 0 && !g.IsCold(home.ID) && w.uneven(g.ID, home.ID, n.ID) {
 					w.Fatalf("group %d should move from %s to %s", g.ID, home.ID, n.ID)
 				}
 			}
+		}
+	}
+}
+
+// checkSettledRoles wants as many warm replicas as the setting does, in different zones, as far as nodes have room.
+func (w *walk) checkSettledRoles(g Group, hasRoom func(Node) bool) {
+	p := planner{Map: w.Map, Report: w.Report}
+	if len(p.sound(g)) < len(g.Replicas) {
+		return
+	}
+	warm, want := g.Warm(), w.Settings.wantedWarm(len(g.Replicas))
+	if len(warm) > want {
+		w.Fatalf("group %d is warm on %v, want %d copies", g.ID, warm, want)
+	}
+	for _, node := range g.Cold {
+		cold, _ := w.Node(node)
+		first, _ := w.Node(warm[0])
+		second, _ := w.Node(warm[1])
+		needed := len(warm) < want || first.Zone == second.Zone && first.Zone != cold.Zone
+		if needed && !cold.Witness && hasRoom(cold) {
+			w.Fatalf("group %d is warm on %v, and %s could wake", g.ID, warm, node)
 		}
 	}
 }

@@ -1,5 +1,7 @@
 package placement
 
+import "slices"
+
 // readerPlanner plans the changes of readers, after those of the replicas that vote. These never depend on readers.
 type readerPlanner struct {
 	Map
@@ -15,6 +17,10 @@ func (m Map) nextReaders(r Report, s *space, others []Proposal) (found []Proposa
 	changing := map[uint64]bool{}
 	begin := func(group uint64, c Change) {
 		changing[group] = true
+		if c.Roles != nil {
+			p.busy[c.Add.Node] = c.Add.Node != ""
+			return
+		}
 		for _, n := range m.Nodes {
 			if c.adds(n.ID) {
 				p.busy[n.ID] = true
@@ -107,7 +113,7 @@ func (p *readerPlanner) successor(g Group, r Replica) string {
 func (p *readerPlanner) lacking(g Group, zone string) int {
 	wanted, has := p.readersIn(zone), 0
 	for _, r := range g.Members() {
-		if n, _ := p.Node(r.Node); n.Zone != zone {
+		if n, _ := p.Node(r.Node); n.Zone != zone || slices.Contains(g.Cold, r.Node) {
 			continue
 		}
 		if has++; g.on(r.Node) >= 0 {
@@ -122,7 +128,7 @@ func (p *readerPlanner) best(g Group, zone string) (best string) {
 	for i, n := range p.Nodes {
 		_, has := g.Member(n.ID)
 		fits := p.space == nil || p.space.fits(i, g.ID)
-		if n.Zone == zone && p.takesReplicas(n) && !has && fits && (best == "" || p.has[n.ID] < p.has[best]) {
+		if n.Zone == zone && p.takesReplicas(n) && !n.Witness && !has && fits && (best == "" || p.has[n.ID] < p.has[best]) {
 			best = n.ID
 		}
 	}

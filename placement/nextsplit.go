@@ -8,19 +8,23 @@ import (
 
 // This file decides when groups are split, and which. Groups never merge, so a split needs a reason that lasts.
 
-// divide makes another group if there should be more: as many as were asked for, and so many that each node can have a
-// replica. It returns false if it did nothing.
+// divide makes another group if there should be more: as many as were asked for, and so many that each data node can have a
+// warm replica. It returns false if it did nothing.
 func (p *planner) divide() bool {
 	why, groups, members := "", p.numGroups()+len(p.found), 0
 	for _, n := range p.Nodes {
-		if n.State == Member {
+		if n.State == Member && !n.Witness {
 			members++
 		}
+	}
+	places := (groups - len(p.Groups)) * p.fewestWarm
+	for _, g := range p.Groups {
+		places += p.warmCopies(g)
 	}
 	switch {
 	case groups < p.Wanted:
 		why = fmt.Sprintf("target: %d groups", p.Wanted)
-	case groups*p.WantedCopies() < members && p.maySplitUnasked():
+	case places < members && p.maySplitUnasked():
 		why = "a node would have no replica"
 	case groups < p.wantedLeaders():
 		why = "a node would lead no group"
@@ -73,24 +77,30 @@ func (p *planner) splitGroup(parent *hostedGroup, why string) bool {
 	for _, n := range nodes.dormant {
 		c.Child.Dormant = append(c.Child.Dormant, p.hosts[n].ID)
 	}
+	for _, n := range nodes.cold {
+		c.Child.Cold = append(c.Child.Cold, p.hosts[n].ID)
+	}
 	p.found = append(p.found, Proposal{parent.ID, c})
-	p.startSplit(parent, nodes.all())
+	p.startSplit(parent, *c.Child)
 	return true
 }
 
 // startSplit counts a split as done. But its nodes have work with it.
-func (p *planner) startSplit(parent *hostedGroup, nodes []int) {
-	half := &hostedGroup{bytes: parent.bytes / 2, weight: max(parent.weight/2, lightest)}
-	for place, n := range parent.nodes {
-		p.count(parent, place, n, -1)
-		p.count(half, place, n, 1)
-	}
-	for place, n := range nodes {
-		p.count(half, place, n, 1)
+func (p *planner) startSplit(parent *hostedGroup, c Child) {
+	kept := hostedGroup{nodes: parent.nodes, cold: parent.cold, bytes: parent.bytes / 2, weight: max(parent.weight/2, lightest), bulk: parent.bulk / 2}
+	child := kept
+	child.nodes, child.cold = nil, nil
+	for _, r := range c.Replicas {
+		n, _ := p.findNode(r.Node)
+		child.nodes = append(child.nodes, n)
+		child.cold = append(child.cold, slices.Contains(c.Cold, r.Node))
 		p.hosts[n].takes = true
 	}
-	p.occupy(parent.nodes)
-	p.occupy(nodes)
+	p.count(parent, -1)
+	p.count(&kept, 1)
+	p.count(&child, 1)
+	p.occupy(parent.warmNodes())
+	p.occupy(child.warmNodes())
 	p.startSending(parent)
 }
 
@@ -109,7 +119,7 @@ func (p *planner) noteUnsettledSplits() {
 		for _, id := range []uint64{child.ID, child.Parent} {
 			if i, found := p.findGroup(id); found {
 				p.hosted[i].settles = true
-				p.occupy(p.hosted[i].nodes)
+				p.occupy(p.hosted[i].warmNodes())
 			}
 		}
 	}
@@ -117,11 +127,11 @@ func (p *planner) noteUnsettledSplits() {
 
 // awaitsSplit reports whether a group must wait for another split. With automatic limits, a node has room for only one.
 func (p *planner) awaitsSplit(g *hostedGroup) bool {
-	return g.settles || p.space != nil && p.sharesNodeWithSplit(g)
+	return g.settles || g.shifts || p.space != nil && p.sharesNodeWithSplit(g)
 }
 
 func (p *planner) sharesNodeWithSplit(g *hostedGroup) bool {
-	return slices.ContainsFunc(g.nodes, func(n int) bool { return p.hosts[n].splits })
+	return slices.ContainsFunc(g.warmNodes(), func(n int) bool { return p.hosts[n].splits })
 }
 
 // largest returns the groups to divide next, by falling share. They are about as large as the first one, so their order hardly matters.

@@ -18,6 +18,11 @@ type planner struct {
 	waiting bool // a group needs a change that cannot begin now
 	found   []Proposal
 
+	peers      map[coldPeer]float64 // the bulk of the groups that have each pair
+	usual      float64              // the size of an average host
+	fewestWarm int                  // see Map.fewestWarmCopies
+	measured   bool                 // the report has the sizes of all groups
+
 	obstacles []string // see Map.WaitingSplits
 }
 
@@ -27,21 +32,29 @@ type host struct {
 	fit            bool
 	memory         int64   // 0 if it is not known
 	size           float64 // its memory; if that is not known, what the others have on average
-	bytes          int64   // of its replicas
-	weight         float64 // of its replicas, see hostedGroup
+	bytes          int64   // of its warm replicas
+	weight         float64 // of its warm replicas, see hostedGroup
+	disk           float64 // the bulk of all its replicas
+	warm           int     // replicas and readers
 	leads          int     // groups that prefer it as leader
-	takes, sending bool    // a replica, now
+	takes, sending bool    // a replica, now. Waking one and going to sleep count as taking
 	splits         bool    // it holds a part of a split whose memory is not settled
 }
+
+// takesWarm reports whether the node is fit for warm replicas.
+func (n *host) takesWarm() bool { return n.fit && !n.Witness }
 
 // hostedGroup is a group, with what a replica adds to the load of its node.
 type hostedGroup struct {
 	Group
-	nodes   []int // of its replicas
-	source  int   // its leader, which sends the data to a new replica; -1 if it has no majority, so it cannot change
+	nodes   []int  // of its replicas
+	cold    []bool // by place
+	source  int    // its leader, which sends the data to a new replica; -1 if it has no majority, so it cannot change
 	bytes   int64
 	weight  float64 // its bytes, or lightest if that is more
+	bulk    float64 // on disk: its share while limits are automatic, or else its weight
 	changes bool
+	shifts  bool // a replica does not have the role yet that the map gives it
 	settles bool // it is a half of a split that is undivided, or has a dormant replica
 }
 
@@ -55,30 +68,37 @@ type move struct {
 	to    int
 	why   string
 	keep  bool // the old replica only loses its vote
+	cold  bool // the new one
+	// wakes says that the node has a cold replica, which becomes warm. Nothing moves, and a later plan cools the one at from.
+	wakes bool
 }
 
 func newPlanner(m Map, r Report) *planner {
 	p := &planner{Map: m, Report: r, votes: m.voting(), space: newSpace(m, r), hosts: make([]host, len(m.Nodes)), hosted: make([]hostedGroup, len(m.Groups)), room: max(1, len(m.Groups)/4)}
-	usual, fit := usualMemory(m, r), 0
+	p.peers = map[coldPeer]float64{}
+	usual := usualMemory(m, r)
 	for i, n := range m.Nodes {
 		p.hosts[i] = host{Node: n, fit: r.takesReplicas(n) && p.votes(n), memory: r.Memory[n.ID], size: cmp.Or(float64(r.Memory[n.ID]), usual)}
-		if p.hosts[i].fit {
-			fit++
+		if n.Witness {
+			p.hosts[i].memory, p.hosts[i].size = 0, usual
 		}
 	}
+	fit := mostVoters(m.Nodes, func(n Node) bool { return r.takesReplicas(n) && p.votes(n) })
 	p.wanted = min(m.WantedCopies(), fit-(fit+1)%2)
 	for i, g := range m.Groups {
 		p.add(&p.hosted[i], g)
 	}
+	p.usual, p.fewestWarm = usual, m.fewestWarmCopies()
 	p.noteUnsettledSplits()
+	p.noteUnsettledRoles()
 	return p
 }
 
-// usualMemory returns the mean of the memories that are known, or 1.
+// usualMemory returns the mean of the data nodes' memories that are known, or 1.
 func usualMemory(m Map, r Report) float64 {
 	known, sum := 0.0, 0.0
 	for _, n := range m.Nodes {
-		if memory := r.Memory[n.ID]; memory > 0 {
+		if memory := r.Memory[n.ID]; memory > 0 && !n.Witness {
 			known, sum = known+1, sum+float64(memory)
 		}
 	}
@@ -90,15 +110,21 @@ func usualMemory(m Map, r Report) float64 {
 
 // add counts the replicas of a group.
 func (p *planner) add(g *hostedGroup, placed Group) {
-	*g = hostedGroup{Group: placed, bytes: p.Bytes[placed.ID], nodes: make([]int, len(placed.Replicas))}
+	*g = hostedGroup{Group: placed, bytes: p.Bytes[placed.ID], nodes: make([]int, len(placed.Replicas)), cold: make([]bool, len(placed.Replicas))}
 	g.weight = float64(max(g.bytes, lightest))
+	g.bulk = g.weight
+	if p.space != nil {
+		g.bulk = float64(p.space.shares[g.ID])
+	}
 	for place, replica := range g.Replicas {
 		g.nodes[place], _ = p.findNode(replica.Node)
-		p.count(g, place, g.nodes[place], 1)
+		g.cold[place] = slices.Contains(g.Cold, replica.Node)
 	}
+	p.count(g, 1)
 	for _, r := range g.Readers {
 		n, _ := p.findNode(r.Node)
 		p.hosts[n].bytes += g.bytes
+		p.hosts[n].warm++
 	}
 	if sound := p.sound(placed); 2*len(sound) > len(g.Replicas) {
 		g.source = g.nodes[sound[0]]
@@ -113,39 +139,48 @@ func (p *planner) add(g *hostedGroup, placed Group) {
 		}
 		p.startSending(g)
 	case c.Child != nil:
-		var nodes []int
-		for _, r := range c.Child.Replicas {
-			n, _ := p.findNode(r.Node)
-			nodes = append(nodes, n)
-		}
-		p.startSplit(g, nodes)
+		p.startSplit(g, *c.Child)
 	default:
 		to, _ := p.findNode(c.Add.Node)
 		from := -1
 		if c.Drop != nil {
 			from = slices.Index(g.Replicas, *c.Drop)
 		}
-		p.start(&move{group: g, from: from, to: to})
+		p.start(&move{group: g, from: from, to: to, cold: c.Cold})
 	}
 }
 
 // sound returns the places of the replicas of a group that run and have their data.
 func (p *planner) sound(g Group) (places []int) {
 	for place, r := range g.Replicas {
-		if !p.Silent[r.Node] && !p.gone(r) && !p.Broken[Site{g.ID, r.Node}] {
+		if p.isSound(g.ID, r) {
 			places = append(places, place)
 		}
 	}
 	return places
 }
 
-// count adds a replica to a node, or takes it away.
-func (p *planner) count(g *hostedGroup, place, node, sign int) {
-	n := &p.hosts[node]
-	n.bytes += int64(sign) * g.bytes
-	n.weight += float64(sign) * g.weight
-	if place == 0 {
-		n.leads += sign
+func (p *planner) isSound(group uint64, r Replica) bool {
+	return !p.Silent[r.Node] && !p.gone(r) && !p.Broken[Site{group, r.Node}]
+}
+
+// count adds the replicas of a group to their nodes, or takes them away.
+func (p *planner) count(g *hostedGroup, sign int) {
+	for place, node := range g.nodes {
+		n := &p.hosts[node]
+		n.disk += float64(sign) * g.bulk
+		if g.cold[place] {
+			for _, warm := range g.warmNodes() {
+				p.peers[coldPeer{warm, node}] += float64(sign) * g.bulk
+			}
+			continue
+		}
+		n.bytes += int64(sign) * g.bytes
+		n.weight += float64(sign) * g.weight
+		n.warm += sign
+		if place == 0 {
+			n.leads += sign
+		}
 	}
 }
 
@@ -156,14 +191,13 @@ func (p *planner) start(m *move) {
 	p.hosts[m.to].takes = true
 	added := Replica{Node: p.hosts[m.to].ID, Generation: p.Epoch + 1}
 	g.Replicas = slices.Clone(g.Replicas)
+	p.count(g, -1)
 	if m.from < 0 {
-		m.from = len(g.nodes)
-		g.nodes, g.Replicas = append(g.nodes, m.to), append(g.Replicas, added)
+		g.nodes, g.Replicas, g.cold = append(g.nodes, m.to), append(g.Replicas, added), append(g.cold, m.cold)
 	} else {
-		p.count(g, m.from, g.nodes[m.from], -1)
-		g.nodes[m.from], g.Replicas[m.from] = m.to, added
+		g.nodes[m.from], g.Replicas[m.from], g.cold[m.from] = m.to, added, m.cold
 	}
-	p.count(g, m.from, m.to, 1)
+	p.count(g, 1)
 }
 
 // startSending notes that a group changes, and that its leader has work with it.
@@ -180,11 +214,15 @@ func (p *planner) begin(m *move) {
 	if m == nil || m.group.source < 0 {
 		return
 	}
+	if m.wakes {
+		p.beginWake(m)
+		return
+	}
 	if m.group.changes || p.room <= 0 || p.busy(m.group) {
 		p.waiting = true
 		return
 	}
-	c := Change{Add: Replica{Node: p.hosts[m.to].ID}, Keep: m.keep, Why: m.why}
+	c := Change{Add: Replica{Node: p.hosts[m.to].ID}, Keep: m.keep, Cold: m.cold, Why: m.why}
 	if m.from >= 0 {
 		c.Drop = &m.group.Replicas[m.from]
 	}

@@ -12,7 +12,7 @@ import (
 // MaxReaders is how many readers a group can have in all zones together.
 const MaxReaders = 16
 
-// ZoneReaders says how many readers each group should have in a zone. A group that has a voter there needs none.
+// ZoneReaders says how many readers each group should have in a zone. A group that has a warm voter there needs none.
 type ZoneReaders struct {
 	Zone  string `codec:"zone"`
 	Count int    `codec:"count"` // at least 1
@@ -78,7 +78,7 @@ func (m Map) readersIn(zone string) int {
 // voting returns a function that reports whether a node may vote in groups. Nodes in zones with readers do not, so that no
 // write has to wait for them. But all nodes do if the others are too few, or if the loss of a zone would do more harm then.
 func (m Map) voting() func(Node) bool {
-	others, zones, otherZones := 0, map[string]bool{}, map[string]bool{}
+	zones, otherZones := map[string]bool{}, map[string]bool{}
 	for _, n := range m.Nodes {
 		if n.State != Member {
 			continue
@@ -87,9 +87,9 @@ func (m Map) voting() func(Node) bool {
 		zones[zone] = true
 		if m.readersIn(n.Zone) == 0 {
 			otherZones[zone] = true
-			others++
 		}
 	}
+	others := mostVoters(m.Nodes, func(n Node) bool { return n.State == Member && m.readersIn(n.Zone) == 0 })
 	all := others < m.WantedCopies() || len(otherZones) < 3 && len(zones) >= 3
 	return func(n Node) bool { return all || m.readersIn(n.Zone) == 0 }
 }

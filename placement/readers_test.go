@@ -20,7 +20,10 @@ func (w *walk) checkReaders() {
 			has[r.Node]++
 			n, _ := m.Node(r.Node)
 			if g.on(r.Node) >= 0 {
-				if voters[n.Zone]++; !votes(n) {
+				if !g.IsCold(r.Node) {
+					voters[n.Zone]++
+				}
+				if !votes(n) && !w.roles { // the other nodes may be witnesses
 					t.Fatalf("group %d keeps its voter on %+v, where nobody should vote", g.ID, n)
 				}
 			} else if readers[n.Zone]++; n.State != Member || m.gone(r) {
@@ -28,7 +31,7 @@ func (w *walk) checkReaders() {
 			}
 		}
 		for _, n := range m.Nodes {
-			if n.State == Member {
+			if n.State == Member && !n.Witness && !g.IsCold(n.ID) {
 				living[n.Zone]++
 			}
 		}
@@ -47,7 +50,7 @@ func (w *walk) checkReaders() {
 	}
 	for _, a := range m.Nodes {
 		for _, b := range m.Nodes {
-			if onlyRead := !votes(a) && a.State == Member && b.State == Member; onlyRead && a.Zone == b.Zone && has[a.ID] > has[b.ID]+1 {
+			if onlyRead := !votes(a) && a.State == Member && b.State == Member && !b.Witness; onlyRead && a.Zone == b.Zone && has[a.ID] > has[b.ID]+1 {
 				t.Fatalf("%s has %d readers, %s has %d", a.ID, has[a.ID], b.ID, has[b.ID])
 			}
 		}

@@ -5,7 +5,8 @@ import "slices"
 // recoveredAhead is how many maps the lost nodes may have made that a recovered meta group does not know.
 const recoveredAhead = 1 << 20
 
-// WithRecovered lets a group go on from its replica on a node alone, since the others are lost.
+// WithRecovered lets a group go on from its replica on a node alone, since the others are lost. The replica becomes warm, so
+// it refuses a witness.
 func (m Map) WithRecovered(group uint64, node string) (Map, error) {
 	i, found := m.findGroup(group)
 	if !found {
@@ -14,6 +15,9 @@ func (m Map) WithRecovered(group uint64, node string) (Map, error) {
 	old, found := m.Groups[i].Member(node)
 	if !found {
 		return m, refuse("node", "%.100q has no replica of group %d", node, group)
+	}
+	if m.IsWitness(node) {
+		return m, refuse("node", "%s is a witness, and cannot serve group %d: restart it without --witness and with enough memory", node, group)
 	}
 	m.Epoch++
 	m.Groups = slices.Clone(m.Groups)
@@ -25,7 +29,7 @@ func (m Map) WithRecovered(group uint64, node string) (Map, error) {
 
 // WithSurvivors is the map for a cluster that has lost the majority of its meta group. Only the nodes in survivors are left. The
 // first one has the meta group, and revives the groups that have lost their majority, as far as it has a replica of them.
-// lost are the groups that nobody of them has.
+// lost are the groups that nobody of them has. If the first one is a witness and revives a group, it becomes a data node.
 func (m Map) WithSurvivors(survivors []string) (next Map, revived, lost []uint64) {
 	m.Epoch += recoveredAhead
 	m.Nodes, m.Deciders = slices.Clone(m.Nodes), survivors[:1]
@@ -40,6 +44,8 @@ func (m Map) WithSurvivors(survivors []string) (next Map, revived, lost []uint64
 		switch {
 		case 2*len(voters) > len(g.Replicas):
 		case here:
+			first, _ := m.findNode(survivors[0])
+			m.Nodes[first].Witness = false
 			m, _ = m.WithRecovered(g.ID, survivors[0]) // it has a replica there
 			revived = append(revived, g.ID)
 		case len(slices.DeleteFunc(g.Members(), m.gone)) == 0:

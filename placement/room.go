@@ -22,9 +22,10 @@ const (
 // space says where replicas fit without evictions.
 type space struct {
 	layout
-	stored map[uint64]int64 // see Report.Logical
-	used   []int64          // their sum on each node
-	needed int64            // the lowest limit that evicts nothing
+	stored  map[uint64]int64 // see Report.Logical
+	used    []int64          // their sum in each node's memory
+	highest int64            // the layout's limit
+	needed  int64            // the lowest limit that evicts nothing
 }
 
 // newSpace returns nil unless limits are automatic.
@@ -35,15 +36,18 @@ func newSpace(m Map, r Report) *space {
 	s := &space{layout: newLayout(m), stored: r.Logical, used: make([]int64, len(m.Nodes))}
 	for _, g := range m.Groups {
 		s.needed = max(s.needed, scale(r.Logical[g.ID], s.largest, max(s.shares[g.ID], 1)))
-		for _, replica := range g.Members() {
+		for _, replica := range g.inMemory() {
 			if node, found := m.findNode(replica.Node); found && !m.gone(replica) {
 				s.used[node] += r.Logical[g.ID]
 			}
 		}
 	}
-	s.needed = min(s.needed, s.limit())
+	s.highest = s.layout.limit()
+	s.needed = min(s.needed, s.highest)
 	return s
 }
+
+func (s *space) limit() int64 { return s.highest }
 
 // limitWith returns the limit that a node allows with one more replica.
 func (s *space) limitWith(node int, group uint64) int64 {
@@ -105,17 +109,11 @@ func (p *planner) widen() {
 	if len(p.found) > 0 || p.waiting || len(p.Dormant) > 0 {
 		return
 	}
-	held := slices.Clone(p.space.held) // after the moves in progress
-	for _, g := range p.Groups {
-		if c := g.Change; c != nil && c.Drop != nil && !c.Keep && c.Drop.Node != c.Add.Node {
-			node, _ := p.findNode(c.Drop.Node)
-			held[node] -= p.space.shares[g.ID]
-		}
-	}
+	held := p.heldAfterMoves()
 	limit := func(node int) int64 { return p.space.limitOn(node, held[node]) }
 	var order []int
 	for i := range p.hosts {
-		if p.hosts[i].fit {
+		if p.hosts[i].takesWarm() {
 			order = append(order, i)
 		}
 	}
@@ -130,6 +128,19 @@ func (p *planner) widen() {
 	}
 }
 
+// heldAfterMoves returns the shares in each node's memory when the moves in progress are done.
+func (p *planner) heldAfterMoves() []int64 {
+	held := slices.Clone(p.space.held)
+	for _, g := range p.Groups {
+		c := g.Change
+		if c != nil && c.Drop != nil && !c.Keep && c.Drop.Node != c.Add.Node && !slices.Contains(g.Cold, c.Drop.Node) {
+			node, _ := p.findNode(c.Drop.Node)
+			held[node] -= p.space.shares[g.ID]
+		}
+	}
+	return held
+}
+
 // splitForRoom splits one of the largest groups. The limit rises only when all the fullest nodes are relieved, so their groups split at
 // the same time.
 func (p *planner) splitForRoom() {
@@ -141,10 +152,15 @@ func (p *planner) splitForRoom() {
 	limit := p.space.limit()
 	setsLimit := func(node int) bool { return p.space.limitOn(node, p.space.held[node]) < limit+limit/moveGain }
 	for _, g := range candidates {
-		if p.maySplit() && len(p.Groups)+len(p.found) < groupsPerNode*len(p.Nodes) && slices.ContainsFunc(g.nodes, setsLimit) {
+		if p.maySplit() && len(p.Groups)+len(p.found) < p.mostGroups(p.dataNodes()) && slices.ContainsFunc(g.warmNodes(), setsLimit) {
 			p.splitGroup(g, forRoom)
 		}
 	}
+}
+
+// mostGroups returns up to how many groups so many data nodes split for room. With cold replicas, a node then has as many warm ones as without.
+func (p *planner) mostGroups(nodes int) int {
+	return groupsPerNode * nodes * p.WantedCopies() / p.fewestWarm
 }
 
 const forRoom = "smaller groups use the nodes' memory better"
@@ -158,7 +174,7 @@ func (p *planner) needsSplit() bool {
 // memory sets the limits.
 func (p *planner) nextSplitIsLarge() bool {
 	next := p.largest()
-	return len(next) > 0 && len(p.Dormant) == 0 && p.leastRoom() > 0 && 2*p.space.shares[next[0].ID]*int64(len(p.Nodes)) > wholeShare
+	return len(next) > 0 && len(p.Dormant) == 0 && p.leastRoom() > 0 && 2*p.space.shares[next[0].ID]*int64(p.dataNodes()) > wholeShare
 }
 
 // tooCoarseAfterMoves reports whether moves alone cannot use the nodes' memory.
@@ -172,19 +188,23 @@ func (p *planner) tooCoarseAfterMoves() bool {
 // unburden returns a move from a node to one that then still allows a higher limit, or nil. The lower limit of the two nodes rises with each
 // move, so the moves end.
 func (p *planner) unburden(from int, limit int64) (best *move) {
-	home, highest := &p.hosts[from], limit+limit/moveGain
+	home, least := &p.hosts[from], limit+limit/moveGain
+	highest := least
 	for i := range p.hosted {
 		g := &p.hosted[i]
 		place := slices.Index(g.nodes, from)
-		if place < 0 || g.changes || g.source < 0 {
+		if place < 0 || g.cold[place] || g.changes || g.source < 0 {
 			continue
 		}
 		for to := range p.hosts {
 			target, after := &p.hosts[to], p.space.limitWith(to, g.ID)
+			if after > least && slices.Contains(g.nodes, to) { // waking needs no copy
+				after += after / splitGain
+			}
 			spreadsLeaders := (place == 0) == (home.leads > target.leads+1)
 			better := after > highest || after == highest && best != nil && spreadsLeaders
-			if better && !target.takes && p.suits(g, to) && p.neighbours(g, target.Zone, place) <= p.neighbours(g, home.Zone, place) {
-				best, highest = &move{group: g, from: place, to: to, why: "has less room than " + target.ID}, after
+			if better && !target.takes && p.mayRelieve(g, place, to) {
+				best, highest = p.relieving(g, place, to, "has less room than "+target.ID), after
 			}
 		}
 	}
@@ -206,21 +226,32 @@ func (p *planner) atRest() bool {
 	})
 }
 
-// tooCoarse reports whether a node has no replica, or the nodes could have a higher limit if single slots could move. While nodes keep room
+// tooCoarse reports whether a data node has no warm replica, or the nodes could have a higher limit if single slots could move. While nodes keep room
 // for a copy of the largest group, it also holds until all groups are halved alike.
 func (p *planner) tooCoarse() bool {
 	higher := p.space.limit() + p.space.limit()/splitGain
 	nodes, idle, zones := 0, false, map[string]int{}
 	for i, n := range p.hosts {
-		if n.fit {
+		if n.takesWarm() {
 			nodes, idle = nodes+1, idle || p.space.held[i] == 0
 			zones[cmp.Or(n.Zone, "node "+n.ID)] += sort.Search(Slots, func(slots int) bool { return p.space.limitOn(i, int64(slots+1)*slotShare) < higher })
 		}
 	}
-	places, perZone := 0, max(p.wanted-len(zones)+1, 1)*Slots
+	warm := p.fewestWarm
+	places, perZone := 0, max(min(p.wanted, warm)-len(zones)+1, 1)*Slots
 	for _, slots := range zones {
 		places += min(slots, perZone)
 	}
 	uneven := p.space.spare > 0 && p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
-	return nodes > p.WantedCopies() && len(p.Groups) < groupsPerNode*nodes && p.space.limit() >= 2*MinCapacity && (idle || uneven || places >= p.wanted*Slots)
+	return nodes > warm && len(p.Groups) < p.mostGroups(nodes) && p.space.limit() >= 2*MinCapacity && (idle || uneven || places >= p.warmSlots())
+}
+
+// warmSlots returns how many copies of slots the nodes have in memory, if no group lacks a replica.
+func (p *planner) warmSlots() int {
+	slots := p.wanted * Slots
+	even := p.evenShares()
+	for _, g := range p.Groups {
+		slots -= len(g.Cold) * int(even[g.ID]/slotShare)
+	}
+	return slots
 }

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/op"
 )
 
 // sizedMap returns a cluster with automatic limits, whose nodes have so many MiB of room.
@@ -38,11 +39,11 @@ func filled(m Map, percent int64) Report {
 // inMemory returns the most bytes that a node holds of groups with these sizes.
 func inMemory(m Map, node string, sizes map[uint64]int64) (bytes int64) {
 	for _, g := range m.Groups {
-		if _, member := g.Member(node); member {
+		if _, member := g.Member(node); member && !slices.Contains(g.Cold, node) {
 			bytes += sizes[g.ID]
 		}
 		dormant := g.Dividing() && slices.Contains(g.Change.Child.Dormant, node)
-		if m.FeatureLevel >= dormantLevel && g.Change.adds(node) && !dormant {
+		if m.FeatureLevel >= dormantLevel && g.Change.adds(node) && g.Change.loads(node) && !dormant {
 			bytes += sizes[g.ID]
 		}
 	}
@@ -60,11 +61,21 @@ func atDormantLevel(m Map) Map {
 
 // grown adds a node to a cache that is always full, and makes all changes. No step may cost capacity, or overfill a node.
 func grown(t rapid.TB, m Map, room int64) Map {
+	return changed(t, m, func(m Map) (Map, error) {
+		return m.WithJoined(Node{ID: fmt.Sprint("n", len(m.Nodes)+1), Room: room << 20})
+	})
+}
+
+// changed is grown for any change.
+func changed(t rapid.TB, m Map, change func(Map) (Map, error)) Map {
 	step := func(next Map, err error) {
 		if next = next.WithLimits(); err != nil || next.Capacity() < m.Capacity()-Slots { // rounding costs a byte per group
 			t.Fatalf("the capacity goes from %d to %d: %v", m.Capacity(), next.Capacity(), err)
 		}
 		m = next
+		if err := m.checkRoles(); err != nil {
+			t.Fatal(err)
+		}
 		full := filled(m, 100).Logical
 		for _, n := range m.Nodes {
 			if bytes := inMemory(m, n.ID, full); n.Room > 0 && bytes > n.Room {
@@ -72,9 +83,10 @@ func grown(t rapid.TB, m Map, room int64) Map {
 			}
 		}
 	}
-	step(m.WithJoined(Node{ID: fmt.Sprint("n", len(m.Nodes)+1), Room: room << 20}))
+	step(change(m))
 	for range 1000 {
-		for _, p := range m.Next(filled(m, 100)) {
+		next := m.Next(filled(m, 100))
+		for _, p := range next {
 			step(m.WithChange(p.Group, p.Change))
 		}
 		epoch := m.Epoch
@@ -83,7 +95,7 @@ func grown(t rapid.TB, m Map, room int64) Map {
 				step(m.WithoutChange(g.ID, g.Change.ID, true), nil)
 			}
 		}
-		if m.Epoch == epoch {
+		if m.Epoch == epoch && len(next) == 0 {
 			return m
 		}
 	}
@@ -129,6 +141,13 @@ func TestGrowthNeverEvictsOrOverfills(t *testing.T) {
 			m = atDormantLevel(m)
 			if m.Capacity() < before {
 				t.Fatalf("the upgrade lowers the capacity from %d to %d", before, m.Capacity())
+			}
+		}
+		if m.FeatureLevel == dormantLevel && rapid.Bool().Draw(t, "roles") {
+			m.FeatureLevel = op.ColdReplicas
+			m = changed(t, m, func(m Map) (Map, error) { return m.WithSetting(MemoryCopiesSetting, "2") })
+			if rapid.Bool().Draw(t, "witness") {
+				m = changed(t, m, func(m Map) (Map, error) { return m.WithJoined(Node{ID: "w", Witness: true}) })
 			}
 		}
 		grown(t, m, room.Draw(t, "room"))

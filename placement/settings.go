@@ -40,6 +40,9 @@ type Settings struct {
 	MaxMemoryPolicy int64 `codec:"maxmemory_policy,omitempty"`
 	// DefaultPolicyChosen says that somebody has set maxmemory-policy to its default, or to the LFU form of that.
 	DefaultPolicyChosen bool `codec:"default_policy_chosen,omitempty"`
+	// MemoryCopies is how many replicas of each group are warm, or 0 for all. It depends on [Map.Copies], so only [Map.WithSetting]
+	// changes it.
+	MemoryCopies int `codec:"memory_copies,omitempty"`
 }
 
 // TellsOf reports whether Redis clients hear of one of the kinds of changes, each a letter of notify-keyspace-events.

@@ -127,7 +127,9 @@ func (m Map) Kept(parent Group) uint16 {
 // publish adds a child to the groups, with its slots. at is the index of the parent's log at which it has left. It is 0 in a
 // forecast, which waits for no division.
 func (m Map) publish(parent uint64, c Child, at uint64) Map {
-	m.Groups = append(slices.Clone(m.Groups), Group{ID: c.Group, Replicas: c.Replicas, Parent: parent, Since: at}.withCold(c.Cold))
+	child := c.group()
+	child.Parent, child.Since = parent, at
+	m.Groups = append(slices.Clone(m.Groups), child)
 	slices.SortFunc(m.Groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	m.Divided = m.Epoch + 1
 	m.Slots = slices.Clone(m.Slots)

@@ -302,8 +302,11 @@ func (ms *membership) firstMap(ctx context.Context) (placement.Map, error) {
 	if len(nodes) > ms.cfg.Replicas {
 		inParallel(nodes, func(i int, n placement.Node) { nodes[i].Zone = ms.zoneOf(ctx, n.ID) })
 	}
-	first, err := placement.New(id.Cluster, nodes, ms.cfg.Groups, ms.cfg.Replicas,
-		placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit})
+	settings := placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit}
+	if ms.cfg.MemoryCopies != ms.cfg.Replicas {
+		settings.MemoryCopies = ms.cfg.MemoryCopies
+	}
+	first, err := placement.New(id.Cluster, nodes, ms.cfg.Groups, ms.cfg.Replicas, settings)
 	if ms.cfg.OneLeader {
 		first = first.WithOneLeader()
 	}

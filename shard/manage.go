@@ -22,6 +22,7 @@ type management struct {
 	report    placement.Report // what they answered
 	silent    silentNodes      // that it does not reach
 	evened    atomic.Uint64    // the newest generation of replicas with which this node has seen even leaders
+	cooled    bool             // this leader has made replicas cold since, which changes the preferred leaders
 	inspected uint64           // the epoch of the last map that noteEvenLeaders has seen
 }
 
@@ -71,9 +72,18 @@ func (m *metaReplica) plan(ctx context.Context) {
 		cluster = cluster.WithDivision(division).WithLimits()
 	}
 	for _, p := range cluster.Next(m.report) {
-		if err := m.propose(ctx, meta.Command{Begin: &p}).Err(); err != nil {
+		command := meta.Command{Begin: &p}
+		if p.Change.Roles != nil {
+			command.Why = p.Change.Why
+		}
+		if err := m.propose(ctx, command).Err(); err != nil {
 			m.log.Debug("membership change cannot start", "group", p.Group, "err", err)
 			return
+		}
+		if p.Change.Roles != nil {
+			m.cooled = m.cooled || p.Change.Drop != nil
+			m.log.Info("a replica changes its role", "group", p.Group, "reason", p.Summary().String())
+			continue
 		}
 		m.log.Info("membership change started", "group", p.Group, "peer", p.Change.Add.Node, "reason", p.Change.Why)
 	}
@@ -83,7 +93,7 @@ func (m *metaReplica) plan(ctx context.Context) {
 func (m *metaReplica) evenLeaders(ctx context.Context) {
 	cluster := *m.current()
 	generation := newestGeneration(cluster)
-	moved := generation > max(m.evened.Load(), 1)
+	moved := generation > max(m.evened.Load(), 1) || m.cooled
 	changing := slices.ContainsFunc(cluster.Groups, func(g placement.Group) bool { return g.Change != nil || g.Undivided })
 	if !moved || changing || !m.report.ClusterPort || cluster.Settings.Unbalanced != 0 {
 		return
@@ -96,6 +106,7 @@ func (m *metaReplica) evenLeaders(ctx context.Context) {
 		}
 	}
 	m.evened.Store(generation)
+	m.cooled = false
 }
 
 // noteEvenLeaders runs on all nodes, so that the next meta leader does not repeat evenLeaders.
@@ -133,11 +144,16 @@ func surveyPeriod(cluster placement.Map) time.Duration {
 	return health.CalmPeriod
 }
 
-// followData hands the leadership to a node with replicas, if this one is the master of a standalone cluster and has none. It would have to
+// followData hands the leadership to a node with warm replicas, if this one is the master of a standalone cluster and has none. It would have to
 // forward every command.
 func (m *metaReplica) followData(ctx context.Context) {
 	cluster := m.current()
-	idle := func(node string) bool { return len(cluster.Replicas(node)) == 0 }
+	idle := func(node string) bool {
+		return !slices.ContainsFunc(cluster.Replicas(node), func(id uint64) bool {
+			g, _ := cluster.Group(id)
+			return !g.IsCold(node)
+		})
+	}
 	if !m.report.Standalone || !idle(m.self.ID) || !m.replica.LedFor(minLead) {
 		return
 	}
@@ -150,10 +166,11 @@ func (m *metaReplica) followData(ctx context.Context) {
 	}
 }
 
-// lastReport returns the sizes that the last survey found, and the nodes that are silent now.
+// lastReport returns the sizes that the last survey found, and the nodes that are silent now. It takes all roles to be as the map says,
+// so plan asks the nodes until a change of roles is complete.
 func (m *metaReplica) lastReport(cluster placement.Map) placement.Report {
 	return placement.Report{
-		Silent: m.unreachable(cluster), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical,
+		Silent: m.unreachable(cluster), Absent: m.silent.absent(), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical,
 		Usage: m.report.Usage, Dormant: m.report.Dormant, Standalone: m.report.Standalone, ClusterPort: m.report.ClusterPort,
 	}
 }

@@ -31,6 +31,15 @@ type silentNode struct {
 	kept    string    // why other nodes do not get its replicas, or ""
 }
 
+// absent returns [placement.Report.Absent].
+func (s *silentNodes) absent() map[string]bool {
+	absent := map[string]bool{}
+	for id, node := range s.known {
+		absent[id] = s.looked.Sub(node.since) >= placement.WakeAfter
+	}
+	return absent
+}
+
 // giveUpSilent gives up one node that has been silent for too long.
 func (m *metaReplica) giveUpSilent(ctx context.Context) {
 	cluster, now := *m.current(), time.Now()

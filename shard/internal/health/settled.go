@@ -24,6 +24,7 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 	changing := slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil || g.Undivided })
 	report := NewReport(answers)
 	changing = changing || len(report.Dormant) > 0 || !rolesFollowed(m, answers)
+	report.Awake, report.Cold = nil, nil // a replica that has to go cold counts even while the others catch up
 	return !changing && m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(report)) == 0
 }
 
@@ -32,10 +33,15 @@ func NewReport(answers []op.NodeStatus) placement.Report {
 	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}, Logical: map[uint64]int64{}}
 	report.Usage = usageOfGroups(answers)
 	report.Dormant = map[uint64]bool{}
+	report.Absent = map[string]bool{}
+	report.Awake, report.Cold = roles(answers)
 	for _, s := range answers {
 		report.Standalone = report.Standalone || s.Standalone
 		report.ClusterPort = report.ClusterPort || s.RedisCluster != ""
 		report.Silent[s.Node], report.Unfit[s.Node], report.Memory[s.Node] = s.State == StateDown, s.State != StateUp, s.Memory
+		for _, silence := range s.Silent {
+			report.Absent[silence.Node] = silence.For >= placement.WakeAfter.Milliseconds()
+		}
 		for _, r := range s.Replicas {
 			report.Bytes[r.Group] = max(report.Bytes[r.Group], r.MemoryUsed)
 			report.Logical[r.Group] = max(report.Logical[r.Group], r.Bytes)
@@ -53,6 +59,28 @@ func NewReport(answers []op.NodeStatus) placement.Report {
 		}
 	}
 	return report
+}
+
+// roles returns [placement.Report.Awake] and Cold. A replica that is starting, or far behind, is neither.
+func roles(answers []op.NodeStatus) (awake, cold map[placement.Site]bool) {
+	leaders := map[uint64]op.ReplicaStatus{}
+	for _, s := range answers {
+		for _, r := range s.Replicas {
+			if r.Role == RoleLeader && r.Term >= leaders[r.Group].Term {
+				leaders[r.Group] = r
+			}
+		}
+	}
+	awake, cold = map[placement.Site]bool{}, map[placement.Site]bool{}
+	for _, s := range answers {
+		for _, r := range s.Replicas {
+			site := placement.Site{Group: r.Group, Node: s.Node}
+			leader, led := leaders[r.Group]
+			cold[site] = OnlyOnDisk(r)
+			awake[site] = !cold[site] && led && follows(r, leader)
+		}
+	}
+	return awake, cold
 }
 
 // usageOfGroups returns [placement.Report.Usage], from the newest replica of each group.
