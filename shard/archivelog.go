@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"math"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -34,7 +35,11 @@ func (l archiveLog) Confirm(ctx context.Context) error {
 	return err
 }
 
+// Applied has no digest at a cold replica.
 func (l archiveLog) Applied() (index, digest uint64) {
+	if l.g.replica.Cold() {
+		return l.g.replica.Reached(), 0
+	}
 	mark := l.g.fsm.Mark()
 	return mark.Index, mark.Digest
 }
@@ -49,7 +54,7 @@ func (l archiveLog) DigestAt(index uint64) uint64 {
 
 func (l archiveLog) Sole() bool {
 	split, m := l.g.fsm.Lineage().Split, l.g.current()
-	if len(m.Groups) != 1 || m.Epoch < split {
+	if len(m.Groups) != 1 || m.Epoch < split || l.g.replica.Cold() {
 		return false
 	}
 	change := m.Groups[0].Change
@@ -69,7 +74,12 @@ func (l archiveLog) Entries(after uint64, visit func(index uint64, command []byt
 	return l.g.replica.Entries(after, visit)
 }
 
-func (l archiveLog) Flushes(after uint64) ([]raftfsm.Flush, uint64) { return l.g.fsm.Flushes(after) }
+func (l archiveLog) Flushes(after uint64) ([]raftfsm.Flush, uint64) {
+	if l.g.replica.Cold() { // it has applied none
+		return nil, math.MaxUint64
+	}
+	return l.g.fsm.Flushes(after)
+}
 
 func (l archiveLog) AppendBlank(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)

@@ -32,6 +32,8 @@ const (
 type coldLog struct {
 	cold   atomic.Bool // changes under mu
 	waking atomic.Bool
+	// received is the index of the last snapshot from a leader. The entries before it may never have been committed.
+	received atomic.Uint64
 
 	mu       sync.Mutex
 	skipped  uint64    // the last entry that is committed, released and on this disk

@@ -127,10 +127,14 @@ func (f *replicaFSM) Restore(snapshot io.ReadCloser) error {
 // skipSnapshot returns false if the replica has woken meanwhile.
 func (f *replicaFSM) skipSnapshot(index uint64) bool {
 	skipped := f.replica.coldLog.skipSnapshot(index)
-	if skipped {
-		f.snapshots.ready.Store(nil)
+	if !skipped {
+		return false
 	}
-	return skipped
+	arrived := f.snapshots.ready.Swap(nil)
+	if arrived != nil {
+		f.replica.coldLog.received.Store(index)
+	}
+	return true
 }
 
 // load installs a snapshot, unless it is the seed of a dormant replica.

@@ -64,6 +64,9 @@ func (r *Replica) Retain(from uint64) { r.logs.retention.from.Store(from) }
 
 // Fingerprint returns a hash of an entry, or 0 if the log begins just behind it.
 func (r *Replica) Fingerprint(index uint64) (uint64, error) {
+	if index < r.coldLog.received.Load() {
+		return 0, ErrCompacted
+	}
 	first, err := r.logs.FirstIndex()
 	if err != nil || first == index+1 {
 		return 0, err

@@ -73,7 +73,7 @@ func (r *Replica) Entries(after uint64, visit func(index uint64, command []byte)
 	if first > after+1 {
 		return ErrCompacted
 	}
-	for i := after + 1; i <= r.Applied(); i++ {
+	for i := after + 1; i <= r.Reached(); i++ {
 		var entry raft.Log
 		if err := r.logs.GetLog(i, &entry); err != nil {
 			return errors.Join(ErrCompacted, err)
