@@ -192,16 +192,18 @@ func (c *Caller) Pause(ctx context.Context, try int) error {
 }
 
 // Sleep waits for d, or until ctx ends or the caller is closed.
-func (c *Caller) Sleep(ctx context.Context, d time.Duration) { c.sleep(ctx, d, nil, nil) }
+func (c *Caller) Sleep(ctx context.Context, d time.Duration) { c.sleep(ctx, d, nil, nil, nil) }
 
-// sleep is Sleep that also ends when one of two channels is closed. It reports whether that was the reason.
-func (c *Caller) sleep(ctx context.Context, d time.Duration, wake, orWake <-chan struct{}) (woken bool) {
+// sleep is Sleep that also ends when one of three channels is closed. It reports whether that was the reason.
+func (c *Caller) sleep(ctx context.Context, d time.Duration, replaced, served, elected <-chan struct{}) (woken bool) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
-	case <-wake:
+	case <-replaced:
 		return true
-	case <-orWake:
+	case <-served:
+		return true
+	case <-elected:
 		return true
 	case <-timer.C:
 	case <-ctx.Done():

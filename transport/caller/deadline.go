@@ -40,6 +40,7 @@ func (a *call) noAnswer(broken error) error {
 }
 
 // pause waits before the next attempt. A new map ends the pause: the keys may belong to another group now, which can serve them.
+// So does a new leader.
 func (a *call) pause(ctx context.Context) {
 	var served <-chan struct{}
 	if a.walk.byLeader {
@@ -53,7 +54,7 @@ func (a *call) pause(ctx context.Context) {
 			pause = min(pause, left)
 		}
 		a.pauses++
-		if a.caller.sleep(ctx, pause, a.table.replaced, served) {
+		if a.caller.sleep(ctx, pause, a.table.replaced, served, a.leaderChanged()) {
 			a.pauses = 0
 		}
 	}

@@ -85,6 +85,19 @@ func (a *call) knownLeader() node {
 	return a.table.nodes[leader]
 }
 
+// leaderChanged returns a channel that is closed when this node learns of another leader, or nil.
+func (a *call) leaderChanged() <-chan struct{} {
+	in := a.caller.inside
+	if in == nil || in.guide == nil || a.group == a.table.meta || !a.walk.byLeader || spans(a.req.Op) {
+		return nil
+	}
+	_, reign := in.guide.Leader(a.table.groupSlots[a.group.id])
+	if reign.Err() != nil { // the replica is closed
+		return nil
+	}
+	return reign.Done()
+}
+
 // waits reports whether the call is a read that waits for a change.
 func (a *call) waits() bool { return a.readOnly && op.PatienceOf(a.req.Op) > 0 }
 
