@@ -437,3 +437,32 @@ func TestSimAWitnessWaitsForTheUpgrade(t *testing.T) {
 		c.checkColdFiles()
 	})
 }
+
+// TestSimAWitnessClosesAGapOfTheArchive: only it has entries that the dead leader has not uploaded, and the new leader gets a snapshot.
+func TestSimAWitnessClosesAGapOfTheArchive(t *testing.T) {
+	simulateArchive(t, 1, func(t *testing.T, c *archivedCluster) {
+		c.nodes[witness].witness = true
+		c.form()
+		time.Sleep(5 * time.Second)
+		leader, follower := c.dataNodes()
+		c.halt(follower)
+		for range 2 {
+			c.writeKeys(400)
+			time.Sleep(15 * time.Second)
+		}
+		c.do(op.RestorePoint{Reason: op.PointRequested}, op.Local)
+		c.writeKeys(400)
+		time.Sleep(4 * time.Second) // for a snapshot, but not for the next upload
+		c.halt(leader)
+		c.restart(follower)
+		c.checkKeys(400)
+		time.Sleep(35 * time.Second)
+		if gaps, spans := c.totals().Gaps, verifiedSpans(t, c.store); gaps != 0 || len(spans) != 1 {
+			t.Errorf("got %d gaps and the spans %v", gaps, spans)
+		}
+		c.halt(witness)
+		if entries, _ := c.storedReplica(witness); entries >= 1200 {
+			t.Errorf("the witness keeps all %d entries for the archive", entries)
+		}
+	})
+}

@@ -134,7 +134,8 @@ func (r *Replica) confirm(term uint64, leader string, quiet uint64) bool {
 }
 
 // Vouch returns the replica's term. If the caller tells it to the group's leader, that counts as a
-// confirmation of this term. A cold leader gets 0: it gives no lease, but its successor would wait for the end of one.
+// confirmation of this term. It returns 0 while the leader is unknown or cold. A cold one gives no lease, but its successor would wait
+// for the end of one.
 func (r *Replica) Vouch() uint64 {
 	for {
 		term := r.Term()
@@ -142,7 +143,7 @@ func (r *Replica) Vouch() uint64 {
 		if r.Term() != term {
 			continue // it may be the leader of the next term
 		}
-		if leader != "" && r.isCold(leader) {
+		if leader == "" || r.isCold(leader) {
 			return 0
 		}
 		r.confirmations.note(term, leader)
