@@ -100,11 +100,11 @@ soak:
 	cat ../soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | tee ../soak-out/report.txt; exit $$status
 
 # month does WEEKS of an operator's routine work on a nearly full cluster, while job libraries use it. SEED repeats an order, and 0 draws
-# one. It needs npm, micromamba and git's history.
+# one. WITNESS=1 makes one node a witness after the upgrade. It needs npm, micromamba and git's history.
 WEEKS ?= 4
 SEED ?= 0
 month:
-	go -C integration/redisclients test -count=1 -v -timeout 0 -run '^TestAnOperatorsMonth$$' . -weeks $(WEEKS) -seed $(SEED)
+	go -C integration/redisclients test -count=1 -v -timeout 0 -run '^TestAnOperatorsMonth$$' . -weeks $(WEEKS) -seed $(SEED) $(if $(WITNESS),-witness)
 
 # flakes runs the tests of each package TIMES times, each time in a new process, and keeps the output of failures in soak-out.
 # ONLY="./op ./lru" runs only these packages.
@@ -245,7 +245,7 @@ check-chart:
 	helm lint --strict deploy/helm/ringraft
 	@mkdir -p dist
 	helm template ringraft deploy/helm/ringraft --values integration/testdata/chart.yaml >dist/chart.yaml
-	go test -count=1 ./integration -run '^TestChart(Values)?$$' -chart "$(CURDIR)/dist/chart.yaml"
+	go test -count=1 ./integration -run '^TestChart(Values|WithAWitness)?$$' -chart "$(CURDIR)/dist/chart.yaml"
 
 clean:
 	rm -rf bin bench-out soak-out dist

@@ -62,10 +62,13 @@ func newFleet(t *testing.T, program string, flags ...string) *fleet {
 	return f
 }
 
+// form starts a cluster of so many nodes, including those that are prepared.
 func (f *fleet) form(size int) {
+	for len(f.nodes) < size {
+		f.newNode()
+	}
 	var members []string
-	for range size {
-		n := f.newNode()
+	for _, n := range f.nodes {
 		members = append(members, n.id+"="+n.peer)
 	}
 	for _, n := range f.nodes {
@@ -148,6 +151,12 @@ func (f *fleet) command(args []string) *exec.Cmd {
 
 // try runs the command line as the administrator.
 func (f *fleet) try(args ...string) error {
+	_, err := f.output(args...)
+	return err
+}
+
+// output is try, and returns what the command has printed.
+func (f *fleet) output(args ...string) (string, error) {
 	var endpoints []string
 	for _, n := range f.nodes {
 		endpoints = append(endpoints, n.native)
@@ -157,9 +166,9 @@ func (f *fleet) try(args ...string) error {
 		"RINGRAFT_CERTS=certs/user-operator", "RINGRAFT_USER="+f.admin.user, "RINGRAFT_SECRET="+f.admin.password)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("ringraft %s: %w: %s", strings.Join(args, " "), err, out)
+		err = fmt.Errorf("ringraft %s: %w: %s", strings.Join(args, " "), err, out)
 	}
-	return nil
+	return string(out), err
 }
 
 func (f *fleet) run(args ...string) {
@@ -208,6 +217,9 @@ func (f *fleet) master() (master *fleetNode) {
 		master = f.nodes[i]
 		return nil
 	})
+	if slices.Contains(master.flags, "--witness") {
+		f.t.Fatalf("the Sentinel names the witness %s", master.id)
+	}
 	return master
 }
 

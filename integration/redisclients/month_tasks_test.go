@@ -64,11 +64,21 @@ func (m *month) upgrade() {
 		allProceed(m.t, m.jobs())
 	}
 	m.run("cluster", "upgrade")
+	if *monthWitness {
+		m.convertToWitness(m.master())
+	}
 	writers := currentWriters(m.t)
 	if *monthWeeks == 1 {
 		writers = slices.DeleteFunc(writers, func(l library) bool { return l.name != "rueidis" })
 	}
 	m.writers = append(m.writers, m.begin(writers...)...)
+}
+
+// convertToWitness restarts a node as one.
+func (m *month) convertToWitness(n *fleetNode) {
+	n.makeWitness()
+	m.restart(n)
+	m.awaitWitness(n)
 }
 
 func (m *month) restartAll() {

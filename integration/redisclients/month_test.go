@@ -20,8 +20,9 @@ import (
 // An operator's month: routine work on a nearly full cluster, while job libraries use it through Sentinel. month_tasks_test.go has the work.
 
 var (
-	monthSeed  = flag.Uint64("seed", 5, "the seed of TestAnOperatorsMonth; 0 draws one. The default changes settings before the upgrade")
-	monthWeeks = flag.Int("weeks", 1, "how often TestAnOperatorsMonth does each task; with more than 1, all current clients write too")
+	monthSeed    = flag.Uint64("seed", 5, "the seed of TestAnOperatorsMonth; 0 draws one. The default changes settings before the upgrade")
+	monthWeeks   = flag.Int("weeks", 1, "how often TestAnOperatorsMonth does each task; with more than 1, all current clients write too")
+	monthWitness = flag.Bool("witness", false, "in TestAnOperatorsMonth, one node becomes a witness after the upgrade")
 )
 
 const (
@@ -55,7 +56,7 @@ func TestAnOperatorsMonth(t *testing.T) {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("repeat with -seed %d -weeks %d", seed, *monthWeeks)
+	t.Logf("repeat with -seed %d -weeks %d -witness=%v", seed, *monthWeeks, *monthWitness)
 	tasks := planMonth(rand.New(rand.NewPCG(seed, 0)), *monthWeeks)
 	m := startMonth(t, seed)
 	defer m.finish() // before the nodes end

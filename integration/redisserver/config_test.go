@@ -57,6 +57,32 @@ func TestTheEnvironmentFormsACluster(t *testing.T) {
 	}
 }
 
+func TestAWitnessLeavesTheSettingsToTheDataNodes(t *testing.T) {
+	t.Parallel()
+	sites := []*site{newSite(t), newSite(t), newSite(t)}
+	var members []string
+	for i, s := range sites {
+		peer := "127.0.0.1:" + s.freePort()
+		members = append(members, fmt.Sprintf("n%d=%s", i, peer))
+		s.env = []string{fmt.Sprint("RINGRAFT_ID=n", i), "RINGRAFT_PEER=" + peer, "RINGRAFT_NATIVE=127.0.0.1:0", fmt.Sprint("RINGRAFT_WITNESS=", i == 2)}
+	}
+	var nodes []*process
+	for i, s := range sites {
+		s.env = append(s.env, "RINGRAFT_INIT="+strings.Join(members, ","))
+		nodes = append(nodes, s.start("--min-replicas-to-write 2 --maxmemory "+[]string{"70000000", "70000000", "2000000"}[i]))
+	}
+	for _, p := range nodes {
+		p.ready()
+	}
+	nodes[2].prints("leaves these settings").stop(os.Interrupt)
+	sites[2].start("").ready().expect("CONFIG GET maxmemory => 70000000", "ROLE => slave")
+	conn := sites[0].dial("tcp", "127.0.0.1:"+sites[0].port)
+	sites[0].eventually("a write with two replicas", func() bool {
+		_, err := conn.Do("SET", "k", "v")
+		return err == nil
+	})
+}
+
 func TestAllSettingsOfRedisAreKnown(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
