@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -22,11 +23,12 @@ func clusterPlanCommand(con *console.Console) *cli.Command {
 		Usage: "compute how many nodes a load needs",
 		Description: `Needs no cluster. It uses the measured costs of GET and SET without pipelines, see docs/reference/large-clusters.md.
 Sizes are 1KB (1000) or 1KiB (1024), rates 100k.
-JSON: {"nodes","limit","groups","max_bytes","memory","advice","resources":[{"name","needs","per_node","nodes"}]}.
+JSON: {"nodes","limit","groups","max_bytes","memory","disk","advice","resources":[{"name","needs","per_node","nodes"}]}.
 Exit code 4: the load needs more nodes than --nodes.
 
 Examples:
   ringraft cluster plan --data 1TB --value-size 1KB --rps 100k --ram 32GiB
+  ringraft cluster plan --data 1TB --ram 32GiB --memory-copies 2
   ringraft cluster plan --nodes 50 --data 1TB --value-size 1KB \
     --rps 100k --ram 32GiB`,
 		Flags: []cli.Flag{
@@ -36,6 +38,7 @@ Examples:
 			&cli.StringFlag{Name: "rps", Usage: "`NUMBER` of requests per second", Value: "10k"},
 			&cli.IntFlag{Name: "writes", Usage: "`PERCENT` of the requests that write", Value: 10},
 			&cli.IntFlag{Name: "replicas", Aliases: []string{"copies"}, Usage: "`NUMBER` of replicas of each group", Value: 3},
+			&cli.IntFlag{Name: "memory-copies", Usage: "`NUMBER` of these that hold the records in memory", DefaultText: "all"},
 			&cli.StringFlag{Name: "ram", Usage: "`SIZE` of a node's memory", Value: "16GiB"},
 			&cli.IntFlag{Name: "cores", Usage: "`NUMBER` of CPU cores per node", Value: 4},
 			&cli.BoolFlag{Name: "plain-clients", Usage: "clients send any key to any node, unlike Redis Cluster clients and the Go client"},
@@ -51,6 +54,7 @@ type load struct {
 	data, value, key float64 // bytes
 	rate, writes     float64 // requests/s, and the share of writes
 	copies           float64
+	cold             float64 // the copies that are only on disk
 	ram, cores       float64 // of a node
 	plain            bool    // requests are forwarded
 }
@@ -94,6 +98,7 @@ func (l load) perSecond() (cpu, disk, network float64) {
 	cpu = reads*c.readCPU.of(size) + writes*c.writeCPU.of(size)*replication
 	disk = writes * c.writeDisk.of(size) * replication
 	network = l.rate*size + reads*c.readPeers.of(size) + writes*(c.writePeers.of(size)+(l.copies-measuredCopies)*size)
+	network += writes * l.cold * size // a cold replica also fetches about as many bytes of snapshots as of log
 	return cpu, disk, network
 }
 
@@ -113,6 +118,7 @@ const (
 	busy        = 0.5        // share of the processors that should be used at most
 	evenness    = 0.95       // the fullest node sets the limits, and the others hold this share of that
 	otherMemory = 1 << 30    // for the operating system
+	diskFactor  = 6          // bytes of disk for each logical byte of a replica, see docs/reference/sizing.md
 	groupBytes  = 4 << 30    // of the largest group that is restored in seconds
 )
 
@@ -131,7 +137,8 @@ type planDocument struct {
 	Groups    int     `json:"groups"`
 	MaxBytes  int64   `json:"max_bytes"`
 	Memory    int64   `json:"memory"`           // the flag of the nodes
-	Advice    string  `json:"advice,omitempty"` // "" if all nodes hold all data
+	Disk      int64   `json:"disk"`             // bytes that each node needs for this data
+	Advice    string  `json:"advice,omitempty"` // "" if all nodes hold all data in memory
 	Resources []needs `json:"resources"`
 }
 
@@ -144,7 +151,7 @@ func (l load) plan() planDocument {
 	memory := int64(min(max(l.ram-otherMemory, l.ram*3/4), placement.MaxCapacity)) >> 20 << 20
 	room := float64(sizing.Divide(memory, 0).Room())
 	doc := planDocument{Memory: memory, Resources: []needs{
-		{Name: "memory", Needs: logical * l.copies, PerNode: room * evenness, unit: bytesize.Format[float64]},
+		{Name: "memory", Needs: logical * (l.copies - l.cold), PerNode: room * evenness, unit: bytesize.Format[float64]},
 		{Name: "processors", Needs: cpu, PerNode: l.cores * busy, unit: func(x float64) string { return fmt.Sprintf("%.1f", x) }},
 		{Name: "disk", Needs: disk, PerNode: diskSpeed, unit: speedText},
 		{Name: "network", Needs: network, PerNode: linkSpeed, unit: speedText},
@@ -158,13 +165,19 @@ func (l load) plan() planDocument {
 			doc.Nodes, doc.Limit = r.Nodes, r.Name
 		}
 	}
+	fitsWarmNodes := float64(doc.Nodes) <= l.copies-l.cold
 	if least := int(l.copies); doc.Nodes < least {
 		doc.Nodes, doc.Limit = least, "copies"
 	}
-	if nodes := float64(doc.Nodes); nodes > l.copies {
+	nodes := float64(doc.Nodes)
+	switch {
+	case !fitsWarmNodes:
 		groups = math.Ceil(groups/nodes) * nodes // so all nodes have as many replicas
 		doc.Advice = l.advice()
+	case l.cold > 0:
+		doc.Advice = fmt.Sprintf("The records fit into %.0f nodes. The rest can run with --witness and --memory 256MiB, but need the same disk.", l.copies-l.cold)
 	}
+	doc.Disk = int64(min(math.Ceil(logical*l.copies/nodes*diskFactor/(1<<30))+1, 1<<30)) << 30
 	doc.Groups = int(min(groups, placement.MaxGroups))
 	doc.MaxBytes = int64(math.Ceil(logical*1.25/float64(doc.Groups)/(1<<20))) << 20
 	return doc
@@ -179,6 +192,14 @@ func planCluster(_ context.Context, cmd *console.Invocation, _ []string) error {
 		ram: amount(&cmd.Flags, "ram"), cores: float64(cmd.Int("cores", 1, 1024)), plain: cmd.CLI.Bool("plain-clients"),
 	}
 	have := cmd.Int("nodes", 0, 1<<20)
+	inMemory := int(l.copies)
+	if cmd.CLI.IsSet("memory-copies") {
+		inMemory = cmd.Int("memory-copies", 1, int(l.copies))
+	}
+	if refusal, ok := errors.AsType[*placement.FieldError](placement.CheckMemoryCopies(inMemory, int(l.copies))); ok && inMemory < int(l.copies) {
+		cmd.Reject(console.Usagef("--%s %s", refusal.Field, refusal.Message))
+	}
+	l.cold = l.copies - float64(inMemory)
 	if cmd.UsageErr != nil {
 		return cmd.UsageErr
 	}
@@ -197,7 +218,11 @@ func planCluster(_ context.Context, cmd *console.Invocation, _ []string) error {
 		if err := t.Flush(); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.Stdout, "\nStart the nodes with --groups %d --memory %s.\n", doc.Groups, placement.FormatSize(doc.Memory))
+		flags := fmt.Sprintf("--groups %d --memory %s", doc.Groups, placement.FormatSize(doc.Memory))
+		if l.cold > 0 {
+			flags += fmt.Sprintf(" --replicas %.0f --memory-copies %d", l.copies, inMemory)
+		}
+		fmt.Fprintf(cmd.Stdout, "\nStart the nodes with %s. Give each %d GiB of disk.\n", flags, doc.Disk>>30)
 		if doc.Advice != "" {
 			fmt.Fprintln(cmd.Stdout, doc.Advice)
 		}

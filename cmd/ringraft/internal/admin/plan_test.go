@@ -31,7 +31,9 @@ func TestPlanNamesTheResourceThatBinds(t *testing.T) {
 	if o := (clitest.Invocation{}).Run(t, strings.Fields("cluster plan --nodes 50 --data 1TB --value-size 1KB --rps 100k --ram 32GiB")...); o.Code != console.ExitCondition || !strings.Contains(o.Err, "50 nodes are too few") {
 		t.Errorf("50 nodes for 1 TB: %+v", o)
 	}
-	for args, field := range map[string]string{"--data x": "--data", "--ram 0": "--ram", "--writes 101": "--writes", "--replicas 9": "--replicas", "--rps -1": "--rps"} {
+	for args, field := range map[string]string{"--data x": "--data", "--ram 0": "--ram", "--writes 101": "--writes", "--replicas 9": "--replicas", "--rps -1": "--rps",
+		"--memory-copies 1": "each crash is an outage", "--memory-copies 0": "--memory-copies", "--memory-copies 4": "--memory-copies", "--replicas 5 --memory-copies 2": "at least 3",
+	} {
 		clitest.Invocation{}.Run(t, append([]string{"cluster", "plan"}, strings.Fields(args)...)...).Check(t, console.ExitUsage, "", field)
 	}
 }
@@ -55,20 +57,38 @@ func TestScaleDocumentHasWhatThePlanPrints(t *testing.T) {
 // TestThePlannedClusterHoldsTheData from its first map on.
 func TestThePlannedClusterHoldsTheData(t *testing.T) {
 	t.Parallel()
-	for _, l := range []load{{data: 1e12, ram: 32 << 30}, {data: 1e12, ram: 256 << 30}, {data: 1e11, ram: 16 << 30}, {data: 1e10, ram: 8 << 30}} {
+	for _, l := range []load{{data: 1e12, ram: 32 << 30}, {data: 1e12, ram: 256 << 30}, {data: 1e11, ram: 16 << 30}, {data: 1e10, ram: 8 << 30},
+		{data: 1e12, ram: 32 << 30, cold: 1}, {data: 1e11, ram: 16 << 30, cold: 1}, {data: 3e10, ram: 32 << 30, cold: 1},
+	} {
 		l.key, l.value, l.copies, l.cores = 32, 1000, 3, 4
 		doc := l.plan()
 		nodes := make([]placement.Node, doc.Nodes)
 		for i := range nodes {
 			nodes[i] = placement.Node{ID: fmt.Sprint("n", i), Room: sizing.Divide(doc.Memory, 0).Room()}
 		}
-		m, err := placement.New("c", nodes, doc.Groups, 3, placement.Settings{Automatic: true})
+		m, err := placement.New("c", nodes, doc.Groups, 3, placement.Settings{Automatic: true, MemoryCopies: int(l.copies - l.cold)})
 		if err != nil {
 			t.Fatal(err)
 		}
 		m.FeatureLevel = op.NewestFeatures
-		if capacity, needs := m.WithLimits().Capacity(), int64(doc.Resources[0].Needs/l.copies); capacity < needs {
+		if capacity, needs := m.WithLimits().Capacity(), int64(doc.Resources[0].Needs/(l.copies-l.cold)); capacity < needs {
 			t.Errorf("%d nodes with %d groups hold %d bytes, want %d", doc.Nodes, doc.Groups, capacity, needs)
+		}
+	}
+}
+
+func TestTwoCopiesInMemoryNeedFewerNodesWithLargerDisks(t *testing.T) {
+	t.Parallel()
+	const args = "cluster plan --data 1TB --value-size 1KB --rps 100k --ram 32GiB"
+	var three, two planDocument
+	clitest.Invocation{}.Run(t, strings.Fields(args+" -o json")...).Parse(t, &three)
+	clitest.Invocation{}.Run(t, strings.Fields(args+" -o json --memory-copies 2")...).Parse(t, &two)
+	if three.Nodes != 129 || two.Nodes != 86 || three.Disk != 140<<30 || two.Disk != 209<<30 {
+		t.Errorf("three copies: %+v\ntwo copies: %+v", three, two)
+	}
+	for args, want := range map[string]string{args: "--memory-copies 2. Give each 209 GiB of disk", "cluster plan --data 5GB": "--witness"} {
+		if o := (clitest.Invocation{}).Run(t, strings.Fields(args+" --memory-copies 2")...); !strings.Contains(o.Out, want) {
+			t.Errorf("%s: %+v, want %q", args, o, want)
 		}
 	}
 }
