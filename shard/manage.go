@@ -213,11 +213,25 @@ func (m *metaReplica) arrangeVoters(ctx context.Context) {
 	}
 }
 
+// wantedMetaVoters returns how many nodes should vote in the meta group. Each majority needs a data node, since a witness must not lead.
+func wantedMetaVoters(cluster placement.Map) int {
+	data, witnesses := 0, 0
+	for _, node := range cluster.Nodes {
+		switch {
+		case node.State != placement.Member:
+		case node.Witness:
+			witnesses++
+		default:
+			data++
+		}
+	}
+	return placement.VotersOf(data + min(witnesses, max(data-1, 1)))
+}
+
 // nextMetaStep returns what the meta group lacks.
 func nextMetaStep(cluster placement.Map, members []consensus.Member, self string, reachable func(node string) bool) step {
 	var missing, spare []placement.Replica // not members yet; without a vote, and fit for one
 	voting := 0
-	fit := 0
 	for _, node := range cluster.Nodes {
 		if node.State == placement.Lost {
 			continue
@@ -225,9 +239,6 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 		r := placement.Replica{Node: node.ID, Generation: max(node.Joined, metaGeneration)}
 		i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.Replica == r })
 		stays := node.State == placement.Member
-		if stays {
-			fit++
-		}
 		switch {
 		case i < 0:
 			missing = append(missing, r)
@@ -242,16 +253,26 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 			return step{stepExpel, m.Replica}
 		}
 	}
-	want := placement.VotersOf(fit)
+	want := wantedMetaVoters(cluster)
 	if want == 2 && voting == 1 { // two of two would be needed
 		want = 1
 	}
 	zones := newVoterZones(cluster, members)
+	witnesses := zones.witnesses()
+	if 2*(len(witnesses)+1) > want { // one more would not be a minority
+		spare = slices.DeleteFunc(spare, func(r placement.Replica) bool { return cluster.IsWitness(r.Node) })
+	}
+	tooManyWitnesses := 2*len(witnesses) > want
+	witnesses = slices.DeleteFunc(witnesses, func(r placement.Replica) bool { return r.Node == self })
 	switch {
 	case len(missing) > 0:
 		return step{stepAdmit, missing[0]}
 	case voting < want && len(spare) > 0:
 		return step{stepVote, spare[0]}
+	case voting == want && tooManyWitnesses && len(spare) > 0:
+		return step{stepVote, spare[0]}
+	case voting > want && tooManyWitnesses && len(witnesses) > 0:
+		return step{stepExpel, slices.MaxFunc(witnesses, zones.compare)}
 	case voting > want:
 		return step{stepExpel, zones.surplus(self)} // it comes back without a vote
 	}

@@ -37,6 +37,11 @@ func (z voterZones) compare(a, b placement.Replica) int {
 	return z.counts[z.zoneOf(a)] - z.counts[z.zoneOf(b)]
 }
 
+// witnesses returns the voters that are witnesses.
+func (z voterZones) witnesses() []placement.Replica {
+	return slices.DeleteFunc(slices.Clone(z.voters), func(r placement.Replica) bool { return !z.cluster.IsWitness(r.Node) })
+}
+
 // surplus returns the last voter of the fullest zone, other than self. There must be two voters.
 func (z voterZones) surplus(self string) placement.Replica {
 	others := slices.DeleteFunc(slices.Clone(z.voters), func(r placement.Replica) bool { return r.Node == self })
