@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -203,6 +204,16 @@ func TestRecoveryMakesAWitnessADataNode(t *testing.T) {
 		t.Errorf("revived %v, lost %v, nodes %+v", revived, lost, m.Nodes)
 	}
 	wantError(t, m.CheckWitness("w1"), "start it without --witness")
+}
+
+func TestRecoveryFromAColdReplicaEvictsNothing(t *testing.T) {
+	t.Parallel()
+	m := roleMap(t, 3, 2, "n1 n2 n3")
+	cold, warm := m.Groups[0].Cold[0], m.Groups[0].Warm()[0]
+	wantError(t, m.CheckRecovery(1, cold, filled(m, 70)), "would evict keys")
+	if err := errors.Join(m.CheckRecovery(1, cold, filled(m, 60)), m.CheckRecovery(1, warm, filled(m, 100))); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestWitnessSizesNoLimit(t *testing.T) {

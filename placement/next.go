@@ -31,7 +31,7 @@ type Report struct {
 	// ClusterPort says that Redis clients may go straight to the leaders. They use only nodes that lead a group.
 	ClusterPort bool
 
-	onlyMoves bool // plan no splits
+	onlyMoves bool // plan no splits, and leave the disks as they are
 }
 
 // Site names the replica of a group on a node.
@@ -89,7 +89,7 @@ func (m Map) plan(r Report) *planner {
 	default:
 		p.level()
 	}
-	if len(p.found) == 0 && !p.waiting && balanced {
+	if len(p.found) == 0 && !p.waiting && balanced && !r.onlyMoves {
 		p.levelDisks()
 	}
 	return p
@@ -119,8 +119,9 @@ func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 			}
 			r.divide(begun, p.Group)
 			moves = append(moves, p)
-			m = begun.WithoutChange(p.Group, begun.Epoch, true).WithLimits()
+			m = begun.WithoutChange(p.Group, begun.Epoch, true)
 		}
+		m = m.WithLimits()
 	}
 	return moves, m
 }

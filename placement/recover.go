@@ -27,6 +27,23 @@ func (m Map) WithRecovered(group uint64, node string) (Map, error) {
 	return m, nil
 }
 
+// CheckRecovery returns an error if a group cannot recover from its replica on a node: because of [Map.WithRecovered], or because the replica
+// is cold, and the limits that make room for it would evict records of other groups.
+func (m Map) CheckRecovery(group uint64, node string, r Report) error {
+	next, err := m.WithRecovered(group, node)
+	if err != nil {
+		return err
+	}
+	before, after := m.limits(), next.WithLimits().limits()
+	for _, g := range m.Groups {
+		if after[g.ID] < min(before[g.ID], r.Logical[g.ID]) {
+			return refuse("node", "%s has group %d only on disk, and room for it in memory would evict keys of group %d: "+
+				"restart it with more --memory, delete keys, or set a lower max-bytes", node, group, g.ID)
+		}
+	}
+	return nil
+}
+
 // WithSurvivors is the map for a cluster that has lost the majority of its meta group. Only the nodes in survivors are left. The
 // first one has the meta group, and revives the groups that have lost their majority, as far as it has a replica of them.
 // lost are the groups that nobody of them has. If the first one is a witness and revives a group, it becomes a data node.

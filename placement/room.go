@@ -171,10 +171,13 @@ func (p *planner) needsSplit() bool {
 }
 
 // nextSplitIsLarge reports whether the group to split next has over half of a node's even share of the cluster's records, and the nodes'
-// memory sets the limits.
+// memory sets the limits. With cold replicas a node holds less, so smaller groups are large.
 func (p *planner) nextSplitIsLarge() bool {
 	next := p.largest()
-	return len(next) > 0 && len(p.Dormant) == 0 && p.leastRoom() > 0 && 2*p.space.shares[next[0].ID]*int64(p.dataNodes()) > wholeShare
+	if len(next) == 0 || len(p.Dormant) > 0 || p.leastRoom() == 0 {
+		return false
+	}
+	return 2*p.space.shares[next[0].ID]*int64(p.dataNodes()*p.WantedCopies()) > wholeShare*int64(p.fewestWarm)
 }
 
 // tooCoarseAfterMoves reports whether moves alone cannot use the nodes' memory.
@@ -196,8 +199,9 @@ func (p *planner) unburden(from int, limit int64) (best *move) {
 		if place < 0 || g.cold[place] || g.changes || g.source < 0 {
 			continue
 		}
+		share := p.space.shares[g.ID]
 		for to := range p.hosts {
-			target, after := &p.hosts[to], p.space.limitWith(to, g.ID)
+			target, after := &p.hosts[to], p.space.limitOn(to, p.space.held[to]+share)
 			if after > least && slices.Contains(g.nodes, to) { // waking needs no copy
 				after += after / splitGain
 			}

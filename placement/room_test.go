@@ -228,3 +228,52 @@ func TestAChildIsDormantOnFullNodes(t *testing.T) {
 		}
 	}
 }
+
+// TestRolesNeverEvict takes the events of the random walk to a cluster with automatic limits. Each plan ends, and all records still fit.
+func TestRolesNeverEvict(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		w := &walk{T: t, zones: rapid.SampledFrom([][]string{{""}, {"a", "b"}, {"a", "b", "c"}}).Draw(t, "zones")}
+		var nodes []Node
+		for i, room := range rapid.SliceOfN(rapid.Int64Range(500, 1500), 3, 6).Draw(t, "rooms") {
+			nodes = append(nodes, w.node(i))
+			nodes[i].Room = room << 20
+		}
+		replicas := rapid.SampledFrom([]int{3, 5}).Draw(t, "replicas")
+		w.Map = sure(t)(New("c", nodes, rapid.IntRange(1, 6).Draw(t, "groups"), replicas, Settings{Automatic: true, MemoryCopies: replicas/2 + 1}))
+		w.Report = filled(w.Map, rapid.Int64Range(20, 100).Draw(t, "percent"))
+		w.Silent, w.Absent, w.Standalone = map[string]bool{}, map[string]bool{}, rapid.Bool().Draw(t, "standalone")
+		for range 4 {
+			w.roleEvent()
+			state := rapid.SampledFrom([]NodeState{Member, Leaving, Lost}).Draw(t, "state")
+			w.Map, _ = w.WithState(rapid.SampledFrom(w.Nodes).Draw(t, "node").ID, state) // refused for a lost one
+			w.settleWithoutEvictions()
+			clear(w.Silent)
+		}
+	})
+}
+
+func (w *walk) settleWithoutEvictions() {
+	w.Map = w.WithLimits()
+	for range 200 {
+		next := w.Next(w.Report)
+		if len(next) == 0 {
+			return
+		}
+		for _, p := range next {
+			w.Logf("%v", p.Summary())
+			before := w.limits()
+			w.Map = sure(w.T)(w.WithChange(p.Group, p.Change))
+			for group, limit := range w.limits() {
+				if rounding := limit / 500; limit+rounding < min(before[group], w.Logical[group]) {
+					w.Fatalf("group %d has %d bytes, and its limit falls to %d", group, w.Logical[group], limit)
+				}
+			}
+		}
+		for w.end(0, true) {
+			w.Map = w.WithLimits()
+		}
+	}
+	w.Fatal("the changes do not end")
+}

@@ -288,7 +288,8 @@ func (a *admin) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 		return op.Fail(op.Invalid("group", "%d does not exist", o.Group))
 	}
 	left, from := 0, false
-	for _, s := range a.statuses(ctx, meta.NodeIDs(*a.current())) {
+	answers := a.statuses(ctx, meta.NodeIDs(*a.current()))
+	for _, s := range answers {
 		switch health.ReplicaIn(s, o.Group).Role {
 		case "", health.RoleQuarantined:
 			continue
@@ -303,6 +304,9 @@ func (a *admin) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 		return op.Fail(op.Invalid("group", "%d has %d of %d replicas: it recovers by itself", o.Group, left, len(placed.Replicas)))
 	case !from:
 		return op.Fail(op.Invalid("node", "%.100q has no replica of group %d that answers", o.Node, o.Group))
+	}
+	if err := a.current().CheckRecovery(o.Group, o.Node, NewReport(answers)); err != nil {
+		return op.Fail(meta.Refusal(err))
 	}
 	a.log.Info("a group recovers from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
 	return a.meta().change(ctx, meta.Command{Recover: &o}).OpResult()

@@ -125,6 +125,9 @@ func (p *Plan) noteLayout() {
 	if saved, own := p.backup.Copies, p.next.WantedCopies(); saved > own {
 		p.note("the cluster keeps %d replicas of each group; the backup's cluster had %d", own, saved)
 	}
+	if saved := p.backup.Settings.MemoryCopies; saved != 0 && saved != p.next.Settings.MemoryCopies {
+		p.note("%s %d is not restored: it depends on the nodes", placement.MemoryCopiesSetting, saved)
+	}
 	for _, r := range p.backup.Readers {
 		if !slices.Contains(p.next.Readers, r) {
 			p.note("the %d readers in zone %q are not restored: they depend on the nodes", r.Count, r.Zone)

@@ -46,6 +46,7 @@ func TestSettingsMustSuitTheRecordsAndTheNodes(t *testing.T) {
 		{saved: "maxmemory-policy=allkeys-lfu", restored: true},
 		{saved: "maxmemory-policy=volatile-allstrings-lru", restored: true},
 		{saved: "maxmemory-policy=allkeys-lfu", own: "maxmemory-policy=volatile-allstrings-lru", note: "keeps its maxmemory-policy"},
+		{saved: "memory-copies=2", note: "depends on the nodes"},
 		{saved: "durability=memory", restored: true, note: "durability"},
 		{saved: "durability=memory", own: "durability=os", note: "keeps its durability"},
 		{saved: "durability=memory", from: "target", note: "keeps its durability"},

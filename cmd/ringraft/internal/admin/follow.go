@@ -121,7 +121,9 @@ func dryRun(ctx context.Context, cmd *console.Invocation, plan func(placement.Ma
 		if err := cmd.Show(move.Summary(), move.Summary()); err != nil {
 			return err
 		}
-		bytes += report.Bytes[move.Group]
+		if move.Change.Roles == nil {
+			bytes += report.Bytes[move.Group]
+		}
 	}
 	if len(moves) == 0 {
 		cmd.Note("no replica would move")

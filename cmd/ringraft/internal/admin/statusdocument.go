@@ -268,6 +268,7 @@ func newMemoryStatus(m placement.Map, answers []op.NodeStatus) *memoryStatus {
 	}
 	report := shard.NewReport(answers)
 	s.Notes = append(s.Notes, m.WaitingSplits(report)...)
+	s.Notes = append(s.Notes, m.WaitingWakes(report)...)
 	if m.LacksRoom(report) {
 		s.Notes = append(s.Notes, "no node has room for the missing replicas: add a node, delete keys, or set a lower max-bytes")
 	}

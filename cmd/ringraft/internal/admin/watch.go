@@ -141,9 +141,9 @@ locks that were broken: the last 1,000 events, the oldest first. Needs feature l
 JSON: a line per event, {"number","time","event",...}. time is in ms since the Unix epoch.
 event is cluster-formed, node-joined, node-leaving, node-staying, node-lost, node-removed,
 change-begun, change-done, change-given-up, group-recovered, level-raised, setting-changed,
-readers-changed, restore-begun, restore-done, restore-given-up or lock-broken. The other
-fields are those that the event needs: node, group, from, to, nodes, why, setting, value,
-lock, token.
+readers-changed, restore-begun, restore-done, restore-given-up, lock-broken or role-changed.
+The other fields are those that the event needs: node, group, from, to, nodes, why, setting,
+value, lock, token.
 
 Examples:
   ringraft cluster events
