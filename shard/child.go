@@ -110,8 +110,8 @@ func (ch *childHost) inherit(ctx context.Context, q inheritance) childReplica {
 
 // seed creates the replica here in the background, if it is not there. The caller asks again until the replica runs.
 func (ch *childHost) seed(s seeding) childReplica {
-	c, wanted := ch.current().Child(s.Group)
-	if !wanted || c.Replicas[0].Generation != s.Generation || ch.store.Born(s.Group, s.Generation) || !ch.seeding.CompareAndSwap(0, s.Generation) {
+	c, wanted := ch.childOf(s)
+	if !wanted || ch.store.Born(s.Group, s.Generation) || !ch.seeding.CompareAndSwap(0, s.Generation) {
 		return childReplica{}
 	}
 	started := ch.background.Start(func() {
@@ -121,7 +121,8 @@ func (ch *childHost) seed(s seeding) childReplica {
 		if ch.witness || loadsNoSeed(c, ch.self) {
 			first.Dormant = &consensus.Dormancy{Copy: s.Copy, Bytes: s.Bytes}
 		}
-		if err := first.Store(ch.store, &copyReader{seeding: s, ctx: ch.ctx, fetch: ch.fetchCopy, received: &ch.received, grown: time.Now()}); err != nil {
+		state := &copyReader{seeding: s, ctx: ch.ctx, fetch: ch.fetchWhileWanted(s), received: &ch.received, grown: time.Now()}
+		if err := first.Store(ch.store, state); err != nil {
 			ch.log.Info("the first state of a new group did not arrive", "group", s.Group, "err", err)
 		}
 		ch.news.Send() // opens the replica, or deletes what nobody wants any more
@@ -130,6 +131,21 @@ func (ch *childHost) seed(s seeding) childReplica {
 		ch.seeding.Store(0)
 	}
 	return childReplica{}
+}
+
+func (ch *childHost) childOf(s seeding) (c placement.Child, wanted bool) {
+	c, found := ch.current().Child(s.Group)
+	return c, found && c.Replicas[0].Generation == s.Generation
+}
+
+// fetchWhileWanted ends a copy whose split was given up. Otherwise the next split would wait for a leader that has died.
+func (ch *childHost) fetchWhileWanted(s seeding) func(context.Context, op.ReadSaved) (savedPart, error) {
+	return func(ctx context.Context, o op.ReadSaved) (savedPart, error) {
+		if _, wanted := ch.childOf(s); !wanted {
+			return savedPart{Err: "the split was given up"}, nil
+		}
+		return ch.fetchCopy(ctx, o)
+	}
 }
 
 func loadsNoSeed(child placement.Child, node string) bool {
