@@ -128,6 +128,21 @@ var nodeFaults = []fault{
 		nets:  []net{{"TestSimReplicaThatDiffersTakesItselfOut"}},
 	},
 	{
+		name: "leaderbreakstie", what: "The leader decides which of two states is wrong, although the group has a cold replica.",
+		edits: []edit{{`if len(placed.Cold) > 0 && len(others) == 1 &&`, `if false && len(others) == 1 &&`}},
+		nets:  []net{{"TestSimAReplayFindsTheWrongOfTwoStates"}},
+	},
+	{
+		name: "snapshotofdispute", what: "A replica takes a snapshot although its state differs from the other one's.",
+		edits: []edit{{`			return errStatesDiffer`, `			return nil`}},
+		nets:  []net{{"TestSimAReplayFindsTheWrongOfTwoStates"}},
+	},
+	{
+		name: "wakeskips", what: "A waking replica misses an entry behind its snapshot.",
+		edits: []edit{{`r.applyOwnLog(applied+1, skipped)`, `r.applyOwnLog(applied+2, skipped)`}},
+		nets:  []net{{"TestSimMemoryCopiesChangeWhileClientsWrite"}},
+	},
+	{
 		name: "skipchecksum", what: "A snapshot is restored though its checksums do not match.",
 		edits: []edit{
 			{`if t.Checksum != whole {`, `if false {`},
