@@ -104,7 +104,7 @@ soak:
 WEEKS ?= 4
 SEED ?= 0
 month:
-	go -C integration/redisclients test -count=1 -v -timeout 0 -run '^TestAnOperatorsMonth$$' . -weeks $(WEEKS) -seed $(SEED) $(if $(WITNESS),-witness)
+	go -C integration/redisclients test -count=1 -v -timeout 0 -run '^TestAnOperatorsMonth$(if $(WITNESS),WithAWitness)$$' . -weeks $(WEEKS) -seed $(SEED)
 
 # flakes runs the tests of each package TIMES times, each time in a new process, and keeps the output of failures in soak-out.
 # ONLY="./op ./lru" runs only these packages.

@@ -64,7 +64,7 @@ func (m *month) upgrade() {
 		allProceed(m.t, m.jobs())
 	}
 	m.run("cluster", "upgrade")
-	if *monthWitness {
+	if m.witness {
 		m.convertToWitness(m.master())
 	}
 	writers := currentWriters(m.t)

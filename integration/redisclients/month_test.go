@@ -20,9 +20,8 @@ import (
 // An operator's month: routine work on a nearly full cluster, while job libraries use it through Sentinel. month_tasks_test.go has the work.
 
 var (
-	monthSeed    = flag.Uint64("seed", 5, "the seed of TestAnOperatorsMonth; 0 draws one. The default changes settings before the upgrade")
-	monthWeeks   = flag.Int("weeks", 1, "how often TestAnOperatorsMonth does each task; with more than 1, all current clients write too")
-	monthWitness = flag.Bool("witness", false, "in TestAnOperatorsMonth, one node becomes a witness after the upgrade")
+	monthSeed  = flag.Uint64("seed", 5, "the seed of TestAnOperatorsMonth; 0 draws one. The default changes settings before the upgrade")
+	monthWeeks = flag.Int("weeks", 1, "how often TestAnOperatorsMonth does each task; with more than 1, all current clients write too")
 )
 
 const (
@@ -36,6 +35,7 @@ type month struct {
 	current  string // the program of this commit
 	capacity int    // the flag --maxmemory
 	app      login  // of the workers
+	witness  bool   // one node becomes one
 
 	data     *monthData
 	settings map[string]string      // as the operator has set them
@@ -48,6 +48,16 @@ type month struct {
 // TestAnOperatorsMonth checks after each task that no key is lost, no setting has reverted, and no worker has exited.
 func TestAnOperatorsMonth(t *testing.T) {
 	t.Parallel()
+	runMonth(t, false)
+}
+
+// TestAnOperatorsMonthWithAWitness makes the master a witness after the upgrade.
+func TestAnOperatorsMonthWithAWitness(t *testing.T) {
+	t.Parallel()
+	runMonth(t, true)
+}
+
+func runMonth(t *testing.T, witness bool) {
 	needPackages(t)
 	if !installPython(t) {
 		t.SkipNow()
@@ -56,9 +66,10 @@ func TestAnOperatorsMonth(t *testing.T) {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("repeat with -seed %d -weeks %d -witness=%v", seed, *monthWeeks, *monthWitness)
+	t.Logf("repeat with -seed %d -weeks %d", seed, *monthWeeks)
 	tasks := planMonth(rand.New(rand.NewPCG(seed, 0)), *monthWeeks)
 	m := startMonth(t, seed)
+	m.witness = witness
 	defer m.finish() // before the nodes end
 	began := time.Now()
 	for _, task := range tasks {

@@ -8,7 +8,8 @@ const library = process.argv[2];
 async function connect() {
   if (library === "ioredis") {
     const { Redis } = await import("ioredis");
-    const client = quiet(new Redis(ioredisOptions));
+    // It subscribes again only a minute after a Sentinel's restart, so it can miss a failover.
+    const client = quiet(new Redis({ ...ioredisOptions, socketTimeout: 15000 }));
     return (key, member) => client.sadd(key, member);
   }
   const { createSentinel } = await import("redis");
