@@ -68,7 +68,7 @@ func (g *group) wakeFromDisk() {
 	case g.ctx.Err() != nil:
 	case err == nil:
 		g.promote()
-		g.log.Info("the replica is warm", "ms", time.Since(begun).Milliseconds())
+		g.log.Info("the replica is warm", "duration", time.Since(begun))
 		return
 	case errors.Is(err, consensus.ErrSeeded): // it continues as a dormant replica of a split
 		g.reopen(g)

@@ -88,7 +88,7 @@ func (f *fetcher) look() {
 		begun := time.Now()
 		err := f.fetch(o)
 		if err == nil {
-			r.log.Debug("snapshot fetched", "peer", o.node, "index", o.Index, "bytes", o.Size, "ms", time.Since(begun).Milliseconds())
+			r.log.Debug("snapshot fetched", "peer", o.node, "index", o.Index, "bytes", o.Size, "duration", time.Since(begun))
 			return
 		}
 		if r.ctx.Err() != nil || r.Waking() {
