@@ -8,18 +8,21 @@ FUZZTIME ?= 30000x
 # The compiler optimizes for this CPU profile. It is not named default.pgo, since tests would then compile all packages twice.
 PGO ?= cmd/ringraft/cpu.pgo
 # The program names its commit, whatever GOFLAGS says. It has none if git cannot read the checkout.
-BUILD = -trimpath -pgo=$(PGO) -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
+VCS = -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
+BUILD = -trimpath -pgo=$(PGO) $(VCS)
 
-.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front profile plots dist check-chart clean
+.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist check-chart clean
 
-# run starts a three-node cluster on this machine; its data stays in ./.ringraft.
-run: build
+# run starts a three-node cluster on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
+# Go's build cache with "go install" and with test.
+run:
+	go build $(VCS) -o bin/ringraft ./cmd/ringraft
 	@exec bin/ringraft dev --sentinel-port 26379 --with-archive $(if $(wildcard .ringraft/n1),,--slots redis)
 
 build:
 	go build $(BUILD) -o bin/ringraft ./cmd/ringraft
 
-# test runs the short form of the tests, and FULL=1 all of them. They are vetted by check. RACE=1 runs all under the race detector, except in packages whose tests are
+# test runs the short form of the tests, and FULL=1 the usual form. They are vetted by check. RACE=1 runs that under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
 SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel internal/released internal/transfer/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
@@ -208,6 +211,11 @@ check-redisclients:
 	go -C integration/redisclients vet ./...
 	cd integration/redisclients && go run $(STATICCHECK) ./...
 	go -C integration/redisclients test -count=1 $(if $(RACE),-race) $(if $(SKIP),-skip '$(SKIP)') ./...
+
+# check-dumps loads dump files into Ringraft and into Redis, and compares the contents: make check-dumps DUMPS='dir/*.rdb'.
+check-dumps:
+	@[ -n "$(wildcard $(DUMPS))" ] || { echo "DUMPS matches no file: give a pattern such as DUMPS='dir/*.rdb'"; exit 1; }
+	go -C integration/redisclients test -count=1 -v -run '^TestMigrateGivenDumps$$' -dumps '$(abspath $(DUMPS))' -redis=$(REDIS)
 
 # check-tracing is check and test of the module that makes spans for OpenTelemetry.
 check-tracing:
