@@ -184,6 +184,19 @@ bench-front: CASES = ^GET.*16|^SET, 256|^Redis protocol|^Go client|^64 callers
 bench-front: OUT = bench-out/front.json
 bench-front: bench-peers
 
+# bench-tests runs the tests that measure, see docs/reference/benchmarks.md. They compare with the server REDIS. It takes about half an hour.
+REDIS ?= $(or $(RINGRAFT_ORACLE),$(shell command -v redis-server))
+MEASURING = test -count=1 -v -timeout 0
+bench-tests:
+	go $(MEASURING) ./integration -run '^TestCostOfAn(Archive|Undo)$$' -archive-cost
+	go $(MEASURING) ./integration -run '^TestGapAfterAKill$$' -long
+	go -C integration/redisclients $(MEASURING) -run '^TestHitRate$$' -hit-requests 600000 -redis=$(REDIS)
+	go -C integration/redisclients $(MEASURING) -run '^TestRuleSpeed$$' -rule-rounds 15
+	go -C integration/redisclients $(MEASURING) -run '^TestMigrateImportSpeed$$' -import-mb 1000
+	go -C integration/redisclients $(MEASURING) -run '^TestFirstLoadSpeed$$' -first-load-keys 2000000 -redis=$(REDIS)
+	go -C integration/redisclients $(MEASURING) -run '^TestSentinelClientsOfRedis$$' -compare-redis=$(REDIS)
+	go -C integration/redisclients $(MEASURING) -run '^TestWitnessCosts$$' -witness-mb 5000
+
 # profile records the compiler's CPU profile again. Run it before a release.
 profile: PGO = off
 profile: build bench-build
