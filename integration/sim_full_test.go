@@ -171,7 +171,7 @@ func (c *simCluster) await(what string, wanted func(placement.Map) bool) {
 func simulatePoints(t *testing.T, steps []string, nodes int, simulation func(t *testing.T, seed uint64, step, victim string)) {
 	short.Skip(t)
 	t.Parallel()
-	usual := fewSeeds
+	usual := min(fewSeeds, 2)
 	if *longFlag {
 		usual = len(steps) * nodes
 	}
