@@ -105,7 +105,7 @@ func (m *move) because(why string) *move {
 // candidate is a node for a new replica. The fields are in the order of their importance, and lower is better.
 type candidate struct {
 	neighbours int
-	demoted    int // 1 if the replica would be cold, although the group lacks a warm one
+	wrongRole  int // 1 if the replica is cold where a warm one is wanted, or the reverse
 	crowding   int
 	load       float64 // afterwards
 	node       int
@@ -113,7 +113,7 @@ type candidate struct {
 }
 
 func (c candidate) beats(other candidate) bool {
-	return cmp.Or(c.neighbours-other.neighbours, c.demoted-other.demoted, c.crowding-other.crowding, cmp.Compare(c.load, other.load)) < 0
+	return cmp.Or(c.neighbours-other.neighbours, c.wrongRole-other.wrongRole, c.crowding-other.crowding, cmp.Compare(c.load, other.load)) < 0
 }
 
 // best returns the move of the replica at a place to the best candidate, or nil. A patient group waits until that node is free. Each group
@@ -140,7 +140,7 @@ func (p *planner) best(g *hostedGroup, from int, roles roleChoice, patient bool)
 		p.waiting = true
 		return nil
 	}
-	if best.demoted > 0 && !patient {
+	if best.wrongRole > 0 && !patient {
 		return p.best(g, from, roles, true)
 	}
 	return &move{group: g, from: from, to: best.node, cold: best.cold}
@@ -150,7 +150,11 @@ func (p *planner) best(g *hostedGroup, from int, roles roleChoice, patient bool)
 func (p *planner) candidate(g *hostedGroup, from, node int, roles roleChoice) (c candidate, suits bool) {
 	n := &p.hosts[node]
 	c = candidate{node: node, neighbours: p.neighbours(g, n.Zone, from)}
-	if !roles.cold && p.suits(g, node) {
+	_, reads := g.reader(n.ID) // a reader has its records in memory, so it begins to vote as a warm replica
+	if (!roles.cold || reads) && p.suits(g, node) {
+		if roles.cold {
+			c.wrongRole = 1
+		}
 		c.crowding = p.crowding(g, n.Zone, from)
 		c.load = p.loadWith(g, from, node)
 		return c, true
@@ -159,7 +163,7 @@ func (p *planner) candidate(g *hostedGroup, from, node int, roles roleChoice) (c
 		return c, false
 	}
 	if !roles.cold {
-		c.demoted = 1
+		c.wrongRole = 1
 	}
 	c.cold = true
 	c.load = p.coldCost(g, node)

@@ -354,7 +354,7 @@ func (p *planner) coolest(g *hostedGroup, held []int64) (coolest int) {
 			c.load = -float64(p.space.limitOn(node, held[node]))
 		}
 		if n.State != Member || !p.votes(n.Node) {
-			c.demoted = 1
+			c.wrongRole = 1
 		}
 		if worst == nil || !c.beats(*worst) {
 			coolest, worst = place, &c

@@ -80,6 +80,22 @@ func TestWitnessGetsReplicasOnlyIfItIsNeeded(t *testing.T) {
 	}
 }
 
+func TestReaderReplacesALostColdReplicaIfNoOtherNodeCan(t *testing.T) {
+	t.Parallel()
+	m := joined(t, roleMap(t, 1, 0, "n1/a n2/b w1/c"), "n3/d")
+	m = settled(t, sure(t)(m.WithReaders("d", 1)), Report{})
+	if _, reads := m.Groups[0].reader("n3"); !reads {
+		t.Fatalf("n3 has no reader of the group on %s", rolesOf(m.Groups[0]))
+	}
+	wantRoles(t, settled(t, sure(t)(m.WithState("w1", Lost)), Report{}), "n1 n2 n3")
+
+	m = sure(t)(m.WithSetting("memory-copies", "2"))
+	g := settled(t, sure(t)(m.WithState("w1", Lost)), Report{}).Groups[0]
+	if _, stays := g.Member("w1"); stays || len(g.Replicas) != 3 || len(g.Cold) != 1 {
+		t.Errorf("with memory-copies 2, the group is on %s, want two warm replicas and a cold one", rolesOf(g))
+	}
+}
+
 func TestColdReplicaWakesDuringAnOutageIfTheLimitsHaveRoom(t *testing.T) {
 	t.Parallel()
 	first := sure(t)(roleMap(t, 3, 2, "n1 n2 n3").WithSetting("max-bytes", "300MiB"))
