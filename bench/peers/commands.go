@@ -42,7 +42,41 @@ func commands() (list []measure) {
 	add("HSET", benchmark{command: "-t hset", connections: 50, pipeline: 16})
 	add("ZADD", benchmark{command: "-t zadd", connections: 50, pipeline: 16})
 	add("MSET of ten", benchmark{command: "-t mset", connections: 50, pipeline: 1})
+	list = append(list, withoutRewrites("SET"), withoutRewrites("HSET"), withoutRewrites("ZADD"))
 	return append(list, measure{"SET EX in a full cache, 50 connections × 16", []string{opsPerS, leaderCPU, followerCPU}, fullCache})
+}
+
+// withoutRewrites is a case of pipelined writes in which Redis lets its log grow. Its rewrites take much of the shared cores, and a
+// server with a large log seldom has one. Ringraft takes its snapshots as always.
+func withoutRewrites(command string) measure {
+	b := benchmark{command: "-t " + strings.ToLower(command), connections: 50, pipeline: 16}
+	name := command + " beside no log rewrite, 50 connections × 16"
+	return measure{name, []string{opsPerS, leaderCPU, followerCPU}, func(ctx context.Context, c *cluster) ([]reading, error) {
+		if c.lab.system != redis && c.lab.system != valkey {
+			return b.run(ctx, c, c.lab.duration)
+		}
+		if err := c.rewriteLogsAt(ctx, 0); err != nil {
+			return nil, err
+		}
+		if err := c.await(ctx, c.redisIdle); err != nil {
+			return nil, err
+		}
+		readings, err := b.run(ctx, c, c.lab.duration)
+		return readings, errors.Join(err, c.rewriteLogsAt(ctx, defaultRewritePercent))
+	}}
+}
+
+const defaultRewritePercent = 100
+
+// rewriteLogsAt sets by how much the log of each Redis server grows until it is rewritten. 0 means never.
+func (c *cluster) rewriteLogsAt(ctx context.Context, percent int) error {
+	for _, address := range c.resp {
+		_, err := c.call(ctx, address, encode("CONFIG", "SET", "auto-aof-rewrite-percentage", strconv.Itoa(percent)), 1)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fullCache writes new keys with a time to live, so that each evicts another one. It replaces the data, so it is the last case.
