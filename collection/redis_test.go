@@ -2,20 +2,19 @@ package collection
 
 import (
 	"bufio"
+	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/oracle"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -93,37 +92,23 @@ func text(name string, answer any) string {
 // times are those in answers of streams: since when, or for how long, something is as it is.
 var times = regexp.MustCompile(`(\[\$\d+-\d+ \$\w* |\$idle |\$inactive |\$seen-time |\$active-time |\[\$\d+-\d+ ):\d+`)
 
-func readReply(r *bufio.Reader) any {
-	line, err := r.ReadString('\n')
-	if err != nil {
-		panic(err)
-	}
-	line = strings.TrimRight(line, "\r\n")
-	switch line[0] {
-	case '+', '-':
-		return line
-	case ':':
-		return line
-	case '$':
-		n, _ := strconv.Atoi(line[1:])
-		if n < 0 {
-			return "nil"
-		}
-		b := make([]byte, n+2)
-		io.ReadFull(r, b)
-		return "$" + string(b[:n])
-	case '*':
-		n, _ := strconv.Atoi(line[1:])
-		if n < 0 {
-			return "nilarray"
-		}
+// renderReply is render for a reply of Redis.
+func renderReply(r redis.Reply) any {
+	switch {
+	case r.Line() == "$-1":
+		return "nil"
+	case r.Line() == "*-1":
+		return "nilarray"
+	case r.Text[0] == '$':
+		return "$" + r.Content()
+	case r.Text[0] == '*':
 		list := []string{}
-		for range n {
-			list = append(list, fmt.Sprint(readReply(r)))
+		for _, item := range r.Items {
+			list = append(list, fmt.Sprint(renderReply(item)))
 		}
 		return list
 	}
-	panic(line)
+	return r.Line()
 }
 
 func render(a Answer) any {
@@ -245,33 +230,15 @@ func option(name string, args []string) []string {
 
 // recordAnswers draws commands, and asks a Redis server.
 func recordAnswers(t *testing.T, server string) []byte {
-	socket := filepath.Join(t.TempDir(), "redis")
-	cmd := exec.Command(server, "--port", "0", "--unixsocket", socket, "--save", "")
-	output, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // killed
-	}()
-	for log := bufio.NewScanner(output); log.Scan() && !strings.Contains(log.Text(), "eady to accept connections"); {
-	}
-	conn, err := net.Dial("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
+	conn := oracle.StartProgram(t, server)
 	answers := bufio.NewReader(conn)
 	ask := func(args ...string) any {
-		fmt.Fprintf(conn, "*%d\r\n", len(args))
-		for _, arg := range args {
-			fmt.Fprintf(conn, "$%d\r\n%s\r\n", len(arg), arg)
+		_, writeErr := conn.Write(redis.Command(args...))
+		reply, err := redis.Read(answers)
+		if err := errors.Join(writeErr, err); err != nil {
+			t.Fatal(err)
 		}
-		return readReply(answers)
+		return renderReply(reply)
 	}
 	var file []byte
 	for part, verbs := range [][]Verb{hashVerbs(), setVerbs(), sortedVerbs(), sortedVerbs(), listVerbs(), streamVerbs(), streamVerbs(), textVerbs()[:4], textVerbs()[4:], append(endVerbs(), hashVerbs()...)} {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -43,17 +44,17 @@ func attacks() map[string]attack {
 	}
 	return map[string]attack{
 		"idle Redis connections":          {resp, 200, nil},
-		"a pipeline of long answers":      {resp, 3, bytes.Repeat(redisCommand("GET", bigKey), 2000)},
-		"a pipeline of short answers":     {resp, 3, bytes.Repeat(redisCommand("GET", "none"), 200_000)},
+		"a pipeline of long answers":      {resp, 3, bytes.Repeat(redis.Command("GET", bigKey), 2000)},
+		"a pipeline of short answers":     {resp, 3, bytes.Repeat(redis.Command("GET", "none"), 200_000)},
 		"a transaction of long answers":   {resp, 1, transactionOf(1, append([]string{"MGET"}, repeated(bigKey, 1500)...)...)},
 		"a transaction of long writes":    {resp, 1, transactionOf(4000, "SETRANGE", "long", "1048500", "x")},
-		"a transaction that is not ended": {resp, 8, append(redisCommand("MULTI"), bytes.Repeat(redisCommand("SET", "k", big), 3)...)},
-		"a script with a long answer":     {resp, 2, redisCommand("EVAL", `local t = {} for i = 1, 7000 do t[i] = "big" end return #redis.call("MGET", unpack(t))`, "0")},
-		"a script without an end":         {resp, 2, redisCommand("EVAL", "while true do end", "0")},
-		"a script that takes memory":      {resp, 2, redisCommand("EVAL", `local t = {} for i = 1, 1e9 do t[i] = string.rep("x", 1e6) .. i end`, "0")},
-		"a long pattern":                  {resp, 2, redisCommand("KEYS", "*["+big[:4_000_000]+"]")},
-		"a pattern of stars":              {resp, 2, redisCommand("KEYS", strings.Repeat("*a", 2000)+"b")},
-		"a long name":                     {resp, 4, redisCommand("CLIENT", "SETNAME", big)},
+		"a transaction that is not ended": {resp, 8, append(redis.Command("MULTI"), bytes.Repeat(redis.Command("SET", "k", big), 3)...)},
+		"a script with a long answer":     {resp, 2, redis.Command("EVAL", `local t = {} for i = 1, 7000 do t[i] = "big" end return #redis.call("MGET", unpack(t))`, "0")},
+		"a script without an end":         {resp, 2, redis.Command("EVAL", "while true do end", "0")},
+		"a script that takes memory":      {resp, 2, redis.Command("EVAL", `local t = {} for i = 1, 1e9 do t[i] = string.rep("x", 1e6) .. i end`, "0")},
+		"a long pattern":                  {resp, 2, redis.Command("KEYS", "*["+big[:4_000_000]+"]")},
+		"a pattern of stars":              {resp, 2, redis.Command("KEYS", strings.Repeat("*a", 2000)+"b")},
+		"a long name":                     {resp, 4, redis.Command("CLIENT", "SETNAME", big)},
 		"half a command":                  {resp, 16, []byte("*2\r\n$3\r\nGET\r\n$16000000\r\n" + big[:15_000_000])},
 		"a web page at the Redis port":    {resp, 2, []byte("POST / HTTP/1.1\r\nHost: localhost\r\n\r\nSET big stolen\r\n")},
 		"long answers at once":            {web, readers, []byte("GET /" + bigKey + " HTTP/1.1\r\nHost: localhost\r\n\r\n")},
@@ -64,17 +65,17 @@ func attacks() map[string]attack {
 		"deep JSON":                       {web, 1, webRequest("POST", "/-/transactions", strings.Repeat(`{"then":[`, 1_000_000))},
 		"sessions that nobody uses":       {native, 1, openedSessions(3000)},
 		"long native requests":            {native, 4, nativeRequests(16, op.Request{Op: op.Set{Key: []byte("k"), Value: []byte(big[:mib])}})},
-		"a user with many passwords":      {resp, 1, redisCommand(append([]string{"ACL", "SETUSER", "u"}, append(repeated(">a long password", 100_000), "nonsense")...)...)},
+		"a user with many passwords":      {resp, 1, redis.Command(append([]string{"ACL", "SETUSER", "u"}, append(repeated(">a long password", 100_000), "nonsense")...)...)},
 		"many who wait for changes":       {native, 4, nativeRequests(16_000, op.Request{Op: op.Follow{Prefix: true, From: op.Cursor{Index: 1 << 40}, Limit: 1, Wait: op.MaxWait}})},
 		"a long queue for a lock":         {native, 1, nativeRequests(2000, op.Request{Op: op.Acquire{Name: []byte("l"), Units: 1, Of: 1, TTL: 60_000, Wait: true}})},
 		"streams that nobody reads":       {web, 40, []byte("GET /-/watch?prefix= HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")},
-		"long lists of empty elements":    {resp, 2, slices.Concat(redisCommand("DEL", "long list"), redisCommand(append([]string{"RPUSH", "long list"}, make([]string, 60_000)...)...), bytes.Repeat(redisCommand("LRANGE", "long list", "0", "-1"), 100))},
-		"searches of long lists":          {resp, 2, bytes.Repeat(redisCommand("LREM", "long list", "0", "none"), 1000)},
-		"subscribers that read nothing":   {resp, 10, redisCommand("SUBSCRIBE", "news")},
-		"long messages":                   {resp, 1, bytes.Repeat(redisCommand("PUBLISH", "news", big[:mib]), 100)},
-		"many patterns":                   {resp, 2, redisCommand(append([]string{"PSUBSCRIBE"}, names("*b", 20_000)...)...)},
-		"messages that no pattern likes":  {resp, 2, bytes.Repeat(redisCommand("PUBLISH", big[:4000], "x"), 2000)},
-		"clients that wait for elements":  {resp, 40, redisCommand(append(append([]string{"BLPOP"}, names("queue:", 256)...), "0")...)},
+		"long lists of empty elements":    {resp, 2, slices.Concat(redis.Command("DEL", "long list"), redis.Command(append([]string{"RPUSH", "long list"}, make([]string, 60_000)...)...), bytes.Repeat(redis.Command("LRANGE", "long list", "0", "-1"), 100))},
+		"searches of long lists":          {resp, 2, bytes.Repeat(redis.Command("LREM", "long list", "0", "none"), 1000)},
+		"subscribers that read nothing":   {resp, 10, redis.Command("SUBSCRIBE", "news")},
+		"long messages":                   {resp, 1, bytes.Repeat(redis.Command("PUBLISH", "news", big[:mib]), 100)},
+		"many patterns":                   {resp, 2, redis.Command(append([]string{"PSUBSCRIBE"}, names("*b", 20_000)...)...)},
+		"messages that no pattern likes":  {resp, 2, bytes.Repeat(redis.Command("PUBLISH", big[:4000], "x"), 2000)},
+		"clients that wait for elements":  {resp, 40, redis.Command(append(append([]string{"BLPOP"}, names("queue:", 256)...), "0")...)},
 		"strangers with long frames":      {peer, 12, append(peerHello(), binary.LittleEndian.AppendUint32(nil, 64*mib)...)},
 		"garbage at the peer port":        {peer, 8, []byte(big[:mib])},
 	}
@@ -101,17 +102,9 @@ func (a attack) begin(n *liveNode) (hangUp func()) {
 	}
 }
 
-func redisCommand(args ...string) []byte {
-	b := fmt.Appendf(nil, "*%d\r\n", len(args))
-	for _, a := range args {
-		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(a), a)
-	}
-	return b
-}
-
 func transactionOf(times int, command ...string) []byte {
-	b := append(redisCommand("MULTI"), bytes.Repeat(redisCommand(command...), times)...)
-	return append(b, redisCommand("EXEC")...)
+	b := append(redis.Command("MULTI"), bytes.Repeat(redis.Command(command...), times)...)
+	return append(b, redis.Command("EXEC")...)
 }
 
 func repeated(s string, times int) []string {

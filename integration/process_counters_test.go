@@ -3,13 +3,13 @@ package integration
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
@@ -44,7 +44,7 @@ func TestOrderHoldsForFreshReads(t *testing.T) {
 func freshReads(c *liveCluster, readers int) feature {
 	w := &busyCounters{t: c.t}
 	for i := range w.shown {
-		w.gets = appendCommand(w.gets, "GET", w.key(i))
+		w.gets = redis.AppendCommand(w.gets, "GET", w.key(i))
 	}
 	return feature{activities: append(c.atEachNode(1, w.count), c.atEachNode(readers, w.read)...), healed: func() {
 		before := w.reads.Load()
@@ -61,7 +61,7 @@ func (w *busyCounters) count(ctx context.Context, conn *bufio.ReadWriter) error 
 	first := rand.IntN(len(w.shown))
 	var commands []byte
 	for i := range together {
-		commands = appendCommand(commands, "INCR", w.key(first+i))
+		commands = redis.AppendCommand(commands, "INCR", w.key(first+i))
 	}
 	if err := send(conn, commands); err != nil {
 		return err
@@ -101,14 +101,6 @@ func (w *busyCounters) read(_ context.Context, conn *bufio.ReadWriter) error {
 
 func (w *busyCounters) key(i int) string { return "busy-" + strconv.Itoa(i%len(w.shown)) }
 
-func appendCommand(b []byte, words ...string) []byte {
-	b = fmt.Appendf(b, "*%d\r\n", len(words))
-	for _, word := range words {
-		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(word), word)
-	}
-	return b
-}
-
 func send(conn *bufio.ReadWriter, commands []byte) error {
 	if _, err := conn.Write(commands); err != nil {
 		return err
@@ -118,21 +110,14 @@ func send(conn *bufio.ReadWriter, commands []byte) error {
 
 // readNumber reads an answer that is a number or its text. It returns 0 for none, and -1 for an error.
 func readNumber(from *bufio.Reader) (int64, error) {
-	line, err := from.ReadSlice('\n')
-	if err != nil {
+	reply, err := redis.Read(from)
+	switch {
+	case err != nil || reply.IsNil():
 		return 0, err
-	}
-	switch kind := line[0]; {
-	case kind == '-':
+	case reply.Text[0] == '-':
 		return -1, nil
-	case kind == '$' && line[1] == '-':
-		return 0, nil
-	case kind == '$':
-		if line, err = from.ReadSlice('\n'); err != nil {
-			return 0, err
-		}
-	default:
-		line = line[1:]
+	case reply.Text[0] == '$':
+		return strconv.ParseInt(reply.Content(), 10, 64)
 	}
-	return strconv.ParseInt(string(line[:len(line)-2]), 10, 64)
+	return strconv.ParseInt(reply.Line()[1:], 10, 64)
 }

@@ -50,7 +50,7 @@ func (c *redisConn) mustSum(t *testing.T, step programStep) (sum int) {
 	if err != nil {
 		t.Fatalf("%.300v", err)
 	}
-	replies := results[0].items
+	replies := results[0].Items
 	for _, text := range leavesOf(replies[len(replies)-1:]) {
 		n, ok := integerIn(text)
 		if !ok {

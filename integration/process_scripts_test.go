@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
@@ -137,28 +138,20 @@ func (s *conversation) must(want string, command ...string) {
 	}
 }
 
-// ask returns the text of a string, "" for nil, and the first line of other answers. Arrays may hold only numbers.
+// ask returns the text of a string, "" for nil, and the first line of other answers.
 func (s *conversation) ask(command ...string) string {
+	var reply redis.Reply
 	if s.err == nil {
-		s.err = send(s.conn, appendCommand(nil, command...))
+		s.err = send(s.conn, redis.Command(command...))
 	}
-	line := s.line()
+	if s.err == nil {
+		reply, s.err = redis.Read(s.conn.Reader)
+	}
 	switch {
-	case s.err != nil || line == "$-1" || line == "*-1":
+	case s.err != nil || reply.IsNil():
 		return ""
-	case line[0] == '$':
-		return s.line()
-	case line[0] == '*':
-		for n, _ := strconv.Atoi(line[1:]); n > 0; n-- {
-			s.line()
-		}
+	case reply.Text[0] == '$':
+		return reply.Content()
 	}
-	return line
-}
-
-func (s *conversation) line() (line string) {
-	if s.err == nil {
-		line, s.err = s.conn.ReadString('\n')
-	}
-	return strings.TrimSpace(line)
+	return reply.Line()
 }

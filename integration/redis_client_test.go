@@ -3,12 +3,11 @@ package integration
 import (
 	"bufio"
 	"fmt"
-	"io"
 	"net"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // redisConn is a bare connection to a server that speaks the Redis protocol.
@@ -35,44 +34,24 @@ func dialRedis(t *testing.T, addr string) *redisConn {
 
 // send sends a command without waiting for its answer.
 func (c *redisConn) send(args ...string) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(args))
-	for _, a := range args {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(a), a)
-	}
-	_, err := io.WriteString(c.conn, b.String())
+	_, err := c.conn.Write(redis.Command(args...))
 	return err
 }
 
 // read returns an answer as it came.
 func (c *redisConn) read() (string, error) {
 	_ = c.conn.SetReadDeadline(time.Now().Add(patience)) // it fails on a closed pipe, whose last answers may be in the buffer
-	line, err := c.in.ReadString('\n')
-	if err != nil {
-		return line, err
+	reply, err := redis.Read(c.in)
+	return reply.Raw(), err
+}
+
+// readReply waits for the first byte as long as the connection's deadline allows, and then is as patient as read.
+func (c *redisConn) readReply() (redis.Reply, error) {
+	if _, err := c.in.Peek(1); err != nil {
+		return redis.Reply{}, err
 	}
-	n, _ := strconv.Atoi(strings.TrimSpace(line[1:])) // 0 where none stands
-	switch line[0] {
-	case '$', '=':
-		if n < 0 {
-			return line, nil
-		}
-		body := make([]byte, n+2)
-		_, err := io.ReadFull(c.in, body)
-		return line + string(body), err
-	case '%':
-		n *= 2
-		fallthrough
-	case '*', '~', '>':
-		for range n {
-			part, err := c.read()
-			if err != nil {
-				return line, err
-			}
-			line += part
-		}
-	}
-	return line, nil
+	_ = c.conn.SetReadDeadline(time.Now().Add(patience)) // as in read
+	return redis.Read(c.in)
 }
 
 // do sends a command and returns its answer.

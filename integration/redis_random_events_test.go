@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // The keyspace events of random programs, see redis_random_test.go.
@@ -44,15 +46,15 @@ func listenToKeys(t *testing.T, writer *redisConn) *keyListener {
 	return l
 }
 
-func (l *keyListener) note(message redisReply, err error) (more bool) {
+func (l *keyListener) note(message redis.Reply, err error) (more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err != nil || len(message.items) != 4 {
-		l.err = errors.Join(fmt.Errorf("the subscription ended with %q", message.text), err)
+	if err != nil || len(message.Items) != 4 {
+		l.err = errors.Join(fmt.Errorf("the subscription ended with %q", message.Text), err)
 		return false
 	}
-	kind, key, _ := strings.Cut(message.items[2].content(), ":")
-	event := message.items[3].content()
+	kind, key, _ := strings.Cut(message.Items[2].Content(), ":")
+	event := message.Items[3].Content()
 	if kind == keyeventKind {
 		key, event = event, key
 	}

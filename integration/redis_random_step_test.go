@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // The steps of a random program: how they are sent, and which part of their replies is compared.
@@ -89,13 +91,13 @@ func (s programStep) requests() [][]string {
 }
 
 // normalize changes the reply to the step's last request.
-func (s programStep) normalize(r *redisReply) {
+func (s programStep) normalize(r *redis.Reply) {
 	if s.form == sentAlone {
-		r.normalize(s.commands[len(s.commands)-1])
+		normalizeReply(r, s.commands[len(s.commands)-1])
 		return
 	}
-	for i := range min(len(r.items), len(s.commands)) {
-		r.items[i].normalize(s.commands[i])
+	for i := range min(len(r.Items), len(s.commands)) {
+		normalizeReply(&r.Items[i], s.commands[i])
 	}
 }
 
@@ -115,82 +117,41 @@ func (s programStep) String() string {
 	return fmt.Sprintf("n%d, %s: %s", s.node+1, s.form, strings.Join(commands, "; "))
 }
 
-// redisReply is a parsed reply.
-type redisReply struct {
-	text  string // as it came, without the items
-	items []redisReply
-}
-
-func (c *redisConn) readReply() (r redisReply, err error) {
-	first, err := c.in.Peek(1)
-	if err != nil {
-		return r, err
-	}
-	if !strings.Contains("*~>%", string(first)) {
-		r.text, err = c.read()
-		return r, err
-	}
-	if r.text, err = c.in.ReadString('\n'); err != nil {
-		return r, err
-	}
-	n := r.number()
-	if r.text[0] == '%' {
-		n *= 2
-	}
-	r.items = make([]redisReply, max(n, 0))
-	for i := 0; i < n && err == nil; i++ {
-		r.items[i], err = c.readReply()
-	}
-	return r, err
-}
-
-// number returns an integer or a length, and 0 for other replies.
-func (r *redisReply) number() int {
-	n, _ := strconv.Atoi(strings.TrimSpace(r.text[1:]))
-	return n
-}
-
-// content returns the bytes of a bulk string.
-func (r *redisReply) content() string {
-	_, rest, _ := strings.Cut(r.text, "\r\n")
-	return strings.TrimSuffix(rest, "\r\n")
-}
-
-// normalize removes what Redis leaves unspecified: the order in hashes and sets, and the time that has passed.
-func (r *redisReply) normalize(command []string) {
+// normalizeReply removes what Redis leaves unspecified: the order in hashes and sets, and the time that has passed.
+func normalizeReply(r *redis.Reply, command []string) {
 	switch command[0] {
 	case "KEYS", "HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP", "SRANDMEMBER":
-		r.sort(1)
+		sortItems(r, 1)
 	case "HELLO": // it describes the server
-		r.items = nil
+		r.Items = nil
 	case "HGETALL":
-		r.sort(2)
+		sortItems(r, 2)
 	case "TTL":
-		if n := r.number(); n > 0 {
-			r.text = fmt.Sprintf(":%d\r\n", (n+ttlUnit/2)/ttlUnit*ttlUnit)
+		if n := r.Number(); n > 0 {
+			r.Text = fmt.Sprintf(":%d\r\n", (n+ttlUnit/2)/ttlUnit*ttlUnit)
 		}
 	case "XPENDING":
-		for _, entry := range r.items {
-			if len(command) > 3 && len(entry.items) == 4 {
-				entry.items[2].text = "idle time"
+		for _, entry := range r.Items {
+			if len(command) > 3 && len(entry.Items) == 4 {
+				entry.Items[2].Text = "idle time"
 			}
 		}
 	}
 }
 
-// sort sorts the items, in runs of so many.
-func (r *redisReply) sort(run int) {
-	byFirst := func(a, b []redisReply) int { return strings.Compare(a[0].text, b[0].text) }
-	r.items = slices.Concat(slices.SortedFunc(slices.Chunk(r.items, run), byFirst)...)
+// sortItems sorts in runs of so many.
+func sortItems(r *redis.Reply, run int) {
+	byFirst := func(a, b []redis.Reply) int { return strings.Compare(a[0].Text, b[0].Text) }
+	r.Items = slices.Concat(slices.SortedFunc(slices.Chunk(r.Items, run), byFirst)...)
 }
 
-// compare returns the first difference from the reply of Redis.
-func (r *redisReply) compare(want redisReply) error {
-	if r.text != want.text {
-		return fmt.Errorf("got %.200q, Redis has %.200q", r.text, want.text)
+// compareReplies returns the first difference from the reply of Redis.
+func compareReplies(r, want redis.Reply) error {
+	if r.Text != want.Text {
+		return fmt.Errorf("got %.200q, Redis has %.200q", r.Text, want.Text)
 	}
-	for i := range r.items {
-		if err := r.items[i].compare(want.items[i]); err != nil {
+	for i := range r.Items {
+		if err := compareReplies(r.Items[i], want.Items[i]); err != nil {
 			return fmt.Errorf("[%d] %w", i, err)
 		}
 	}
@@ -199,20 +160,17 @@ func (r *redisReply) compare(want redisReply) error {
 
 func appendRequests(out []byte, requests [][]string) []byte {
 	for _, args := range requests {
-		out = fmt.Appendf(out, "*%d\r\n", len(args))
-		for _, arg := range args {
-			out = append(out, bulk(arg)...)
-		}
+		out = redis.AppendCommand(out, args...)
 	}
 	return out
 }
 
 // exchange sends steps as one pipeline. The items of each result are the replies to the requests of one step.
-func (c *redisConn) exchange(steps []programStep) ([]redisReply, error) {
+func (c *redisConn) exchange(steps []programStep) ([]redis.Reply, error) {
 	var out []byte
-	results := make([]redisReply, len(steps))
+	results := make([]redis.Reply, len(steps))
 	for i, s := range steps {
-		results[i].items = make([]redisReply, s.replies())
+		results[i].Items = make([]redis.Reply, s.replies())
 		out = appendRequests(out, s.requests())
 	}
 	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
@@ -224,7 +182,7 @@ func (c *redisConn) exchange(steps []programStep) ([]redisReply, error) {
 		written <- err
 	}()
 	for i, s := range steps {
-		replies := results[i].items
+		replies := results[i].Items
 		for j := range replies {
 			var err error
 			if replies[j], err = c.readReply(); err != nil {

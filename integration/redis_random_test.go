@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
@@ -140,7 +141,7 @@ func commandStep(node int, args ...string) programStep {
 }
 
 // run sends steps to both. It returns the last reply of each step, or the first difference.
-func (p *redisPair) run(t *testing.T, steps ...programStep) (replies []redisReply, err error) {
+func (p *redisPair) run(t *testing.T, steps ...programStep) (replies []redis.Reply, err error) {
 	for len(steps) > 0 {
 		node, n := steps[0].node, 1
 		for n < len(steps) && steps[n-1].pipelined && steps[n].node == node {
@@ -155,10 +156,10 @@ func (p *redisPair) run(t *testing.T, steps ...programStep) (replies []redisRepl
 			t.Fatalf("Ringraft: %v", err)
 		}
 		for i, r := range want {
-			if err := got[i].compare(r); err != nil {
+			if err := compareReplies(got[i], r); err != nil {
 				return nil, fmt.Errorf("%v: %w", steps[i], err)
 			}
-			replies = append(replies, r.items[len(r.items)-1])
+			replies = append(replies, r.Items[len(r.Items)-1])
 		}
 		steps = steps[n:]
 	}
@@ -212,17 +213,17 @@ func (p *redisPair) compareData(t *testing.T, node int) error {
 		return err
 	}
 	var asks, reads []programStep
-	keys := listed[0].items
+	keys := listed[0].Items
 	for _, key := range keys {
-		asks = append(asks, commandStep(node, "TYPE", key.content()))
+		asks = append(asks, commandStep(node, "TYPE", key.Content()))
 	}
 	types, err := p.run(t, asks...)
 	if err != nil {
 		return err
 	}
 	for i, key := range keys {
-		for _, dump := range redisDumps[strings.Trim(types[i].text, "+\r\n")] {
-			reads = append(reads, commandStep(node, slices.Insert(strings.Fields(dump), 1, key.content())...))
+		for _, dump := range redisDumps[strings.Trim(types[i].Text, "+\r\n")] {
+			reads = append(reads, commandStep(node, slices.Insert(strings.Fields(dump), 1, key.Content())...))
 		}
 	}
 	_, err = p.run(t, reads...)

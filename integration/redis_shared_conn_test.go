@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // sharedConn is a Redis connection that many callers use at once, as with ioredis, Lettuce or StackExchange.Redis. It writes requests
@@ -23,7 +25,7 @@ type sharedConn struct {
 type sharedCall struct {
 	requests [][]string
 	unsent   bool
-	replies  []redisReply // fewer than requests if the connection has ended
+	replies  []redis.Reply // fewer than requests if the connection has ended
 	done     chan struct{}
 }
 
@@ -82,7 +84,7 @@ func (s *sharedConn) receive(conn *redisConn, sent <-chan *sharedCall) {
 }
 
 // readReplies returns count replies, or those before the error.
-func (c *redisConn) readReplies(count int) (replies []redisReply, err error) {
+func (c *redisConn) readReplies(count int) (replies []redis.Reply, err error) {
 	for range count {
 		_ = c.conn.SetReadDeadline(time.Now().Add(patience)) // a closed connection may have replies in the buffer
 		reply, err := c.readReply()
@@ -100,18 +102,18 @@ var (
 )
 
 // replyOutcome returns what a reply says about its command.
-func replyOutcome(reply redisReply) outcome {
+func replyOutcome(reply redis.Reply) outcome {
 	switch {
-	case refusalReply.MatchString(reply.text):
+	case refusalReply.MatchString(reply.Text):
 		return refused
-	case unknownReply.MatchString(reply.text):
+	case unknownReply.MatchString(reply.Text):
 		return unknown
 	}
 	return done
 }
 
 // pipeline returns the replies that came, and the outcome of the last request.
-func (s *sharedConn) pipeline(requests ...[]string) (replies []redisReply, last outcome) {
+func (s *sharedConn) pipeline(requests ...[]string) (replies []redis.Reply, last outcome) {
 	call := &sharedCall{requests: requests, done: make(chan struct{})}
 	s.calls <- call
 	<-call.done
@@ -133,5 +135,5 @@ func (s *sharedConn) do(args ...string) (string, error) {
 	if len(replies) == 0 {
 		return "", net.ErrClosed
 	}
-	return replies[0].text, nil
+	return replies[0].Text, nil
 }

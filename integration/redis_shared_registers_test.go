@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // sharedRegisters checks that commands, transactions and scripts on strings are linearizable. An object has three keys. Those of every
@@ -48,7 +50,7 @@ func (r *sharedRegisters) step(c *sharedCaller) {
 func (r *sharedRegisters) check(t *testing.T, conn *redisConn) {
 	for _, object := range r.objects.made() {
 		read := readRegisters(object)
-		values := leavesOf(conn.mustReply(t, read...).items)
+		values := leavesOf(conn.mustReply(t, read...).Items)
 		object.add(porcupine.Operation{Input: [][]string{read}, Output: values, Call: object.tick(), Return: object.tick()})
 	}
 }
@@ -58,15 +60,15 @@ func readRegisters(object *history) []string {
 }
 
 // leavesOf flattens replies. It returns the content of bulk strings, "" for nil, and other replies as they came.
-func leavesOf(replies []redisReply) (leaves []string) {
+func leavesOf(replies []redis.Reply) (leaves []string) {
 	for _, reply := range replies {
-		switch reply.text[0] {
+		switch reply.Text[0] {
 		case '*':
-			leaves = append(leaves, leavesOf(reply.items)...)
+			leaves = append(leaves, leavesOf(reply.Items)...)
 		case '$':
-			leaves = append(leaves, reply.content())
+			leaves = append(leaves, reply.Content())
 		default:
-			leaves = append(leaves, reply.text)
+			leaves = append(leaves, reply.Text)
 		}
 	}
 	return leaves

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
@@ -245,7 +246,7 @@ func (c *sharedCaller) newID() string {
 }
 
 // atomically runs commands as a transaction or a script, and a single command also as it is. If they are done, it returns a reply each.
-func (c *sharedCaller) atomically(commands ...[]string) ([]redisReply, outcome) {
+func (c *sharedCaller) atomically(commands ...[]string) ([]redis.Reply, outcome) {
 	if len(commands) == 1 && c.random.IntN(3) > 0 {
 		return c.pipeline(commands...)
 	}
@@ -255,8 +256,8 @@ func (c *sharedCaller) atomically(commands ...[]string) ([]redisReply, outcome) 
 	if out != done {
 		return nil, out
 	}
-	results := replies[len(replies)-1].items
-	if len(results) != len(step.commands) || results[len(commands)].content() != id {
+	results := replies[len(replies)-1].Items
+	if len(results) != len(step.commands) || results[len(commands)].Content() != id {
 		c.t.Errorf("%s %q got the replies %q", step.form, step.commands, replies)
 		return nil, unknown
 	}
@@ -264,11 +265,11 @@ func (c *sharedCaller) atomically(commands ...[]string) ([]redisReply, outcome) 
 }
 
 // mustReply returns the parsed reply to a command that must succeed.
-func (c *redisConn) mustReply(t *testing.T, args ...string) redisReply {
+func (c *redisConn) mustReply(t *testing.T, args ...string) redis.Reply {
 	t.Helper()
 	results, err := c.exchange([]programStep{commandStep(0, args...)})
-	if err != nil || results[0].items[0].text[0] == '-' {
+	if err != nil || results[0].Items[0].Text[0] == '-' {
 		t.Fatalf("%q: %q, %v", args, results, err)
 	}
-	return results[0].items[0]
+	return results[0].Items[0]
 }

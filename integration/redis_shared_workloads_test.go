@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // sharedCounters gives each caller a counter, which it raises by an amount of its own. So a sum names its caller, and tells how many
@@ -27,7 +29,7 @@ func (s *sharedCounters) step(c *sharedCaller) {
 	}
 	if out == done {
 		counter.least++
-		counter.observe(c.t, replies[0].text)
+		counter.observe(c.t, replies[0].Text)
 	}
 }
 
@@ -70,13 +72,13 @@ func (b sharedBank) check(t *testing.T, conn *redisConn) {
 	b.audit(t, conn.mustReply(t, readAccounts...))
 }
 
-func (sharedBank) audit(t *testing.T, balances redisReply) {
+func (sharedBank) audit(t *testing.T, balances redis.Reply) {
 	total := 0
-	for _, text := range leavesOf(balances.items) {
+	for _, text := range leavesOf(balances.Items) {
 		balance, _ := strconv.Atoi(text) // 0 for a new account
 		total += balance
 	}
-	if total != 0 || len(balances.items) != len(readAccounts)-1 {
+	if total != 0 || len(balances.Items) != len(readAccounts)-1 {
 		t.Errorf("the accounts are %q, want a total of 0", balances)
 	}
 }
@@ -116,7 +118,7 @@ func (q *sharedQueue) claim(c *sharedCaller) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.lists[list] = true
-	if out != done || replies[0].number() == -1 {
+	if out != done || replies[0].Number() == -1 {
 		return
 	}
 	job := leavesOf(replies)[0]
@@ -129,7 +131,7 @@ func (q *sharedQueue) claim(c *sharedCaller) {
 func (q *sharedQueue) check(t *testing.T, conn *redisConn) {
 	found := map[string]string{}
 	for list := range q.lists {
-		for _, job := range leavesOf(conn.mustReply(t, "LRANGE", list, "0", "-1").items) {
+		for _, job := range leavesOf(conn.mustReply(t, "LRANGE", list, "0", "-1").Items) {
 			if found[job] != "" {
 				t.Errorf("job %s is in both %s and %s", job, found[job], list)
 			}
@@ -220,10 +222,10 @@ func (n *sharedNews) follow(ctx context.Context, t *testing.T, dial func() *redi
 	heard := map[string]bool{}
 	for {
 		message, err := subscriber.readReply()
-		if err != nil || len(message.items) != 3 {
+		if err != nil || len(message.Items) != 3 {
 			return
 		}
-		key := message.items[2].content()
+		key := message.Items[2].Content()
 		if heard[key] {
 			t.Errorf("%s was announced twice", key)
 		}

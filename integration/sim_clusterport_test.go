@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/keyslot"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -57,25 +58,25 @@ func onClusterPorts(t *testing.T, nodes, groups int, tune func(*shard.Config), s
 }
 
 // want sends a pipeline to a node, and checks how its replies begin.
-func (c *portCluster) want(node, commands string, prefixes ...string) []redisReply {
+func (c *portCluster) want(node, commands string, prefixes ...string) []redis.Reply {
 	c.t.Helper()
 	replies := c.exchange(c.conns[node], commands)
 	for i, prefix := range prefixes {
-		if !strings.HasPrefix(replies[i].text, prefix) {
-			c.t.Errorf("%s: reply %d to %q is %q, want %q", node, i, commands, replies[i].text, prefix)
+		if !strings.HasPrefix(replies[i].Text, prefix) {
+			c.t.Errorf("%s: reply %d to %q is %q, want %q", node, i, commands, replies[i].Text, prefix)
 		}
 	}
 	return replies
 }
 
-func (c *portCluster) one(node, command string) redisReply {
+func (c *portCluster) one(node, command string) redis.Reply {
 	c.t.Helper()
 	conn := c.conns[node]
 	_ = conn.conn.SetDeadline(time.Now().Add(patience)) // it fails if the pipe is closed
 	sendErr := conn.send(strings.Fields(command)...)
 	reply, err := conn.readReply()
-	if sendErr != nil || err != nil || reply.text[0] == '-' {
-		c.t.Fatalf("%s at %s: %q, %v, %v", command, node, reply.text, sendErr, err)
+	if sendErr != nil || err != nil || reply.Text[0] == '-' {
+		c.t.Fatalf("%s at %s: %q, %v, %v", command, node, reply.Text, sendErr, err)
 	}
 	return reply
 }
@@ -90,17 +91,17 @@ func (c *portCluster) table(node string) []string {
 }
 
 // parseSlots refuses a reply to CLUSTER SLOTS unless it has each slot once.
-func parseSlots(reply redisReply) (masters []string, err error) {
-	for _, share := range reply.items {
-		if first := share.items[0].number(); first != len(masters) {
+func parseSlots(reply redis.Reply) (masters []string, err error) {
+	for _, share := range reply.Items {
+		if first := share.Items[0].Number(); first != len(masters) {
 			return nil, fmt.Errorf("slot %d follows %d slots", first, len(masters))
 		}
-		for len(masters) <= share.items[1].number() {
-			masters = append(masters, share.items[2].items[0].content())
+		for len(masters) <= share.Items[1].Number() {
+			masters = append(masters, share.Items[2].Items[0].Content())
 		}
 	}
 	if len(masters) != keyslot.Count {
-		return nil, fmt.Errorf("%q has %d slots", reply.text, len(masters))
+		return nil, fmt.Errorf("%q has %d slots", reply.Text, len(masters))
 	}
 	return masters, nil
 }
@@ -165,26 +166,26 @@ func (c *portCluster) checkRoles() (replicas int) {
 		said[node][master] = where
 	}
 	for node := range c.conns {
-		note(node, strings.Contains(c.one(node, "INFO replication").text, "role:master"), "INFO")
-		note(node, c.one(node, "ROLE").items[0].content() == "master", "ROLE")
-		note(node, c.one(node, "HELLO").items[11].content() == "master", "HELLO")
+		note(node, strings.Contains(c.one(node, "INFO replication").Text, "role:master"), "INFO")
+		note(node, c.one(node, "ROLE").Items[0].Content() == "master", "ROLE")
+		note(node, c.one(node, "HELLO").Items[11].Content() == "master", "HELLO")
 		nodes := c.one(node, "CLUSTER NODES")
-		for line := range strings.Lines(nodes.content()) {
+		for line := range strings.Lines(nodes.Content()) {
 			fields := strings.Fields(line)
 			isMaster := strings.Contains(fields[2], "master")
 			note(strings.TrimSuffix(fields[1], ":7000@7000"), isMaster, "NODES")
 			if isMaster && strings.Contains(fields[2], "myself") {
-				replicas += len(c.one(node, "CLUSTER REPLICAS "+fields[0]).items)
+				replicas += len(c.one(node, "CLUSTER REPLICAS "+fields[0]).Items)
 			}
 		}
-		for _, share := range c.one(node, "CLUSTER SLOTS").items {
-			for i, listed := range share.items[2:] {
-				note(listed.items[0].content(), i == 0, "SLOTS")
+		for _, share := range c.one(node, "CLUSTER SLOTS").Items {
+			for i, listed := range share.Items[2:] {
+				note(listed.Items[0].Content(), i == 0, "SLOTS")
 			}
 		}
-		for _, shard := range c.one(node, "CLUSTER SHARDS").items {
-			for _, listed := range shard.items[3].items {
-				note(listed.items[3].content(), listed.items[7].content() == "master", "SHARDS")
+		for _, shard := range c.one(node, "CLUSTER SHARDS").Items {
+			for _, listed := range shard.Items[3].Items {
+				note(listed.Items[3].Content(), listed.Items[7].Content() == "master", "SHARDS")
 			}
 		}
 	}
@@ -236,7 +237,7 @@ func TestSimClusterPortOfStandaloneNodes(t *testing.T) {
 		c.want(replica, "SET b 1 ; GET a", "+OK", bulk("19"))
 		c.want(replica, "GET a", moved)
 		plain := c.exchange(c.fronts.dial(replica), "MSET b 1 c 2 ; CLUSTER SLOTS")
-		if plain[0].text != "+OK\r\n" || !strings.Contains(plain[1].text, "cluster support disabled") {
+		if plain[0].Text != "+OK\r\n" || !strings.Contains(plain[1].Text, "cluster support disabled") {
 			t.Errorf("the plain port answers %v", plain)
 		}
 
@@ -280,7 +281,7 @@ func TestSimClusterPortRedirectsAReadBehindARedirectedWrite(t *testing.T) {
 		}
 		_, _ = io.WriteString(conn.conn, pipeline[middle:])
 		replies, err := conn.readReplies(3)
-		if err != nil || !strings.HasPrefix(replies[0].text, moved) || !strings.HasPrefix(replies[2].text, moved) {
+		if err != nil || !strings.HasPrefix(replies[0].Text, moved) || !strings.HasPrefix(replies[2].Text, moved) {
 			t.Errorf("got %q, %v; want %s for SET and GET", replies, err, moved)
 		}
 	})
@@ -324,7 +325,7 @@ func checkEachKeyOnce(t *testing.T, c *portCluster) {
 		own := c.scan(master)
 		scanned = append(scanned, own...)
 		replies := c.want(master, "DBSIZE ; KEYS * ; INFO keyspace ; RANDOMKEY ; PING", fmt.Sprint(":", len(own), "\r"), fmt.Sprint("*", len(own), "\r"))
-		if !strings.Contains(replies[2].text, fmt.Sprint("keys=", len(own), ",")) || !slices.Contains(own, replies[3].content()) {
+		if !strings.Contains(replies[2].Text, fmt.Sprint("keys=", len(own), ",")) || !slices.Contains(own, replies[3].Content()) {
 			t.Errorf("%s has %q, but answers %q", master, own, replies[2:])
 		}
 		dump := c.dumpOf(master)
@@ -351,9 +352,9 @@ func (c *portCluster) dumpOf(node string) string {
 	return string(dump)
 }
 
-func contentsOf(array redisReply) (texts []string) {
-	for _, item := range array.items {
-		texts = append(texts, item.content())
+func contentsOf(array redis.Reply) (texts []string) {
+	for _, item := range array.Items {
+		texts = append(texts, item.Content())
 	}
 	return texts
 }
@@ -361,8 +362,8 @@ func contentsOf(array redisReply) (texts []string) {
 func (c *portCluster) scan(node string) (keys []string) {
 	for cursor := "0"; ; {
 		page := c.one(node, "SCAN "+cursor+" COUNT 3")
-		keys = append(keys, contentsOf(page.items[1])...)
-		cursor = page.items[0].content()
+		keys = append(keys, contentsOf(page.Items[1])...)
+		cursor = page.Items[0].Content()
 		if cursor == "0" {
 			return keys
 		}
@@ -385,7 +386,7 @@ func (c *portCluster) listenAtMasters(channel string) (heard func() []string) {
 					return
 				}
 				mu.Lock()
-				messages = append(messages, push.items[2].content())
+				messages = append(messages, push.Items[2].Content())
 				mu.Unlock()
 			}
 		}()
@@ -442,7 +443,7 @@ func TestSimClusterPortBroadcastsAnInvalidationOnce(t *testing.T) {
 		time.Sleep(time.Second)
 		for node := range c.conns {
 			next := c.one(node, "PING")
-			if pushed := next.text[0] == '>'; pushed != (node == c.leader(2)) {
+			if pushed := next.Text[0] == '>'; pushed != (node == c.leader(2)) {
 				t.Errorf("%s sends %q, and %s is the master", node, next, c.leader(2))
 			}
 		}
@@ -496,7 +497,7 @@ func TestSimClusterPortKeepsAFailureInItsGroup(t *testing.T) {
 		c.want(master, keys.Replace("GET lost ; INCR sound ; SET lost 1"), down, ":3", down)
 		c.want(master, keys.Replace(script+"sound ; "+script+"lost ; "+script+"sound ; PUBLISH news 1"), ":4", down, ":5", ":0")
 		c.want(master, "WAIT 2 1000 ; DBSIZE ; KEYS *", ":2", ":1", "*1")
-		if info := c.one(master, "CLUSTER INFO").text; !strings.Contains(info, "state:ok") || strings.Contains(info, "slots_fail:0") {
+		if info := c.one(master, "CLUSTER INFO").Text; !strings.Contains(info, "state:ok") || strings.Contains(info, "slots_fail:0") {
 			t.Errorf("CLUSTER INFO is %q, want the state ok with failed slots", info)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/keyslot"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -34,7 +35,7 @@ func newJedisImitation(c *portCluster) *jedisImitation {
 }
 
 // exchange returns an error if the connection fails.
-func (j *jedisImitation) exchange(node string, commands ...[]string) ([]redisReply, error) {
+func (j *jedisImitation) exchange(node string, commands ...[]string) ([]redis.Reply, error) {
 	conn, err := j.connect(node)
 	if err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func (j *jedisImitation) exchange(node string, commands ...[]string) ([]redisRep
 		delete(j.conns, node)
 		return nil, err
 	}
-	return results[0].items, nil
+	return results[0].Items, nil
 }
 
 func (j *jedisImitation) connect(node string) (*redisConn, error) {
@@ -85,7 +86,7 @@ func (j *jedisImitation) masterOf(command []string) string {
 
 // do repeats a command after MOVED or a failed connection. The program gets all other errors, also CLUSTERDOWN and TRYAGAIN.
 // Jedis pauses for a random time before it refreshes its table. The imitation takes the worst case, which is no pause.
-func (j *jedisImitation) do(command ...string) (redisReply, error) {
+func (j *jedisImitation) do(command ...string) (redis.Reply, error) {
 	node := j.masterOf(command)
 	failures := 0
 	for range jedisAttempts {
@@ -97,19 +98,19 @@ func (j *jedisImitation) do(command ...string) (redisReply, error) {
 				j.refresh()
 				node = j.masterOf(command)
 			}
-		case strings.HasPrefix(replies[0].text, "-MOVED "):
+		case strings.HasPrefix(replies[0].Text, "-MOVED "):
 			failures = 0
 			j.refresh(node)
-			node, _, _ = strings.Cut(strings.Fields(replies[0].text)[2], ":")
+			node, _, _ = strings.Cut(strings.Fields(replies[0].Text)[2], ":")
 		default:
 			return replies[0], nil
 		}
 	}
-	return redisReply{}, errors.New("no attempt is left")
+	return redis.Reply{}, errors.New("no attempt is left")
 }
 
 // pipeline neither repeats a command nor refreshes the table. The replies are in the order of the nodes.
-func (j *jedisImitation) pipeline(commands [][]string) (all []redisReply, err error) {
+func (j *jedisImitation) pipeline(commands [][]string) (all []redis.Reply, err error) {
 	byNode := map[string][][]string{}
 	for _, command := range commands {
 		node := j.masterOf(command)
@@ -140,9 +141,9 @@ func newJedisCounters(c *portCluster, name string) *jedisCounters {
 	return w
 }
 
-func (w *jedisCounters) check(err error, replies ...redisReply) {
-	wrong := func(r redisReply) bool {
-		return r.text != fmt.Sprintf(":%d\r\n", w.count) && r.text != bulk(fmt.Sprint(w.count))
+func (w *jedisCounters) check(err error, replies ...redis.Reply) {
+	wrong := func(r redis.Reply) bool {
+		return r.Text != fmt.Sprintf(":%d\r\n", w.count) && r.Text != bulk(fmt.Sprint(w.count))
 	}
 	if err != nil || slices.ContainsFunc(replies, wrong) {
 		w.cluster.t.Errorf("%s: got %q, %v; want %d", w.keys[0], replies, err, w.count)

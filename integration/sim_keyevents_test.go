@@ -22,7 +22,7 @@ func (c *roundsCluster) eventsOf(key string, work func()) string {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		event := message.items[2].content()
+		event := message.Items[2].Content()
 		if event == "end" {
 			return strings.Join(events, " ")
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
@@ -96,12 +97,12 @@ func TestSimPartsOfLargeStringsAreLogged(t *testing.T) {
 }
 
 // lastText returns the last reply that is no array.
-func lastText(replies []redisReply) string {
+func lastText(replies []redis.Reply) string {
 	last := replies[len(replies)-1]
-	if len(last.items) > 0 {
-		return lastText(last.items)
+	if len(last.Items) > 0 {
+		return lastText(last.Items)
 	}
-	return last.text
+	return last.Text
 }
 
 // TestSimLargerLimitsBeginWithTheUpgrade: until then, the refusals say so. What is stored after it outlasts

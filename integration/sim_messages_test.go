@@ -53,7 +53,7 @@ func (m *machines) subscribeToCounters(node, command string) *countingSubscriber
 			}
 			var source string
 			var number int
-			_, err = fmt.Sscan(push.items[len(push.items)-1].content(), &source, &number)
+			_, err = fmt.Sscan(push.Items[len(push.Items)-1].Content(), &source, &number)
 			before := s.note(source, number)
 			if err != nil || number != before+1 {
 				m.t.Errorf("the subscriber at %s gets %d of %s after %d: %v", node, number, source, before, err)
@@ -258,8 +258,8 @@ func TestSimSmallFeedsLoseNothingSilently(t *testing.T) {
 		for _, size := range []int{1, 1 << 20, 5 << 20, 2} {
 			writer.must(t, "EVAL", burst, "0", fmt.Sprint(size))
 			push, err := subscriber.readReply()
-			if err != nil || len(push.items[2].content()) != size {
-				t.Fatalf("got %.80q, %v; want a message of %d bytes", push.text, err, size)
+			if err != nil || len(push.Items[2].Content()) != size {
+				t.Fatalf("got %.80q, %v; want a message of %d bytes", push.Text, err, size)
 			}
 		}
 		wantClosed(t, "the listener to keys", listener.redisConn)

@@ -146,7 +146,7 @@ func (l *listLoader) check() (stored int, ok bool) {
 	t := l.cluster.t
 	conn := l.cluster.fronts.dial(l.node)
 	defer conn.conn.Close()
-	numbers := leavesOf(conn.mustReply(t, "LRANGE", l.key, "0", "-1").items)
+	numbers := leavesOf(conn.mustReply(t, "LRANGE", l.key, "0", "-1").Items)
 	for i, number := range numbers {
 		if number != strconv.Itoa(i) {
 			t.Errorf("%s has %s in place of %d: a write ran twice, or behind a dropped one", l.key, number, i)

@@ -170,9 +170,9 @@ func samplePlaceholders(c *farCluster, site farSite) *strings.Replacer {
 	return strings.NewReplacer(
 		"$script", strconv.Quote(sampleScript),
 		"$library", strconv.Quote(sampleLibrary),
-		"$sha", replies[0].content(),
-		"$functions", strconv.Quote(replies[2].content()),
-		"$dump", strconv.Quote(replies[4].content()),
+		"$sha", replies[0].Content(),
+		"$functions", strconv.Quote(replies[2].Content()),
+		"$dump", strconv.Quote(replies[4].Content()),
 	)
 }
 
@@ -229,7 +229,7 @@ func (s commandSample) sendBetweenWrites(c *farCluster, conn *redisConn) {
 		send = c.exchange
 	}
 	replies := send(conn, "INCR before ; "+s.commands+" ; INCR after")
-	if len(replies) == 0 || replies[0].text[0] != ':' || replies[len(replies)-1].text[0] != ':' {
+	if len(replies) == 0 || replies[0].Text[0] != ':' || replies[len(replies)-1].Text[0] != ':' {
 		c.t.Errorf("%.60s between two INCR: %.200q", s.commands, replies)
 	}
 }

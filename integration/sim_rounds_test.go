@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -84,26 +85,26 @@ func (c *farCluster) sites() []farSite {
 }
 
 // pipeline sends commands, which are separated by " ; ", in one write. None may fail.
-func (c *farCluster) pipeline(conn *redisConn, commands string) []redisReply {
+func (c *farCluster) pipeline(conn *redisConn, commands string) []redis.Reply {
 	c.t.Helper()
 	replies := c.exchange(conn, commands)
 	for i, reply := range replies {
-		if reply.text[0] == '-' || reply.text == "*-1\r\n" {
-			c.t.Errorf("reply %d to %.80q is %q", i, commands, reply.text)
+		if reply.Text[0] == '-' || reply.Text == "*-1\r\n" {
+			c.t.Errorf("reply %d to %.80q is %q", i, commands, reply.Text)
 		}
 	}
 	return replies
 }
 
 // exchange is pipeline for commands that may fail.
-func (c *farCluster) exchange(conn *redisConn, commands string) []redisReply {
+func (c *farCluster) exchange(conn *redisConn, commands string) []redis.Reply {
 	c.t.Helper()
 	results, err := conn.exchange([]programStep{{form: sentAlone, commands: splitCommands(c.t, commands)}})
 	if err != nil {
 		c.t.Error(err)
 		return nil
 	}
-	return results[0].items
+	return results[0].Items
 }
 
 func splitCommands(t *testing.T, commands string) (requests [][]string) {

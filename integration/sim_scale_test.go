@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -73,7 +74,7 @@ func newScaleCluster(t *testing.T, nodes, groups int) *scaleCluster {
 }
 
 // send is farCluster.pipeline for commands with {t}.
-func (c *scaleCluster) send(conn *redisConn, commands string) []redisReply {
+func (c *scaleCluster) send(conn *redisConn, commands string) []redis.Reply {
 	c.t.Helper()
 	return c.pipeline(conn, strings.ReplaceAll(commands, "{t}", c.tag))
 }

@@ -37,8 +37,8 @@ func TestSimScriptLoadsShareRoundTrips(t *testing.T) {
 			known := 0
 			cost := c.measure(func() {
 				c.pipeline(conn, pipeline)
-				for _, flag := range c.pipeline(follower, "SCRIPT EXISTS "+strings.Join(digests, " "))[0].items {
-					known += strings.Count(flag.text, ":1")
+				for _, flag := range c.pipeline(follower, "SCRIPT EXISTS "+strings.Join(digests, " "))[0].Items {
+					known += strings.Count(flag.Text, ":1")
 				}
 			})
 			t.Logf("%s: %v", form, cost)

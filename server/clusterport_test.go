@@ -2,26 +2,21 @@ package server
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/oracle"
 )
 
 // startClusterOracle returns a Redis Cluster of one master.
 func startClusterOracle(t *testing.T) redis.Conn {
-	free, err := net.Listen("tcp", anyPort)
-	if err != nil {
-		t.Fatal(err)
-	}
-	bus := fmt.Sprint(free.Addr().(*net.TCPAddr).Port)
-	free.Close()
+	bus := cluster.FreePort(t)
 	conn := redis.NewConn(oracle.Start(t, "--cluster-enabled", "yes", "--bind", "127.0.0.1", "--cluster-port", bus), time.Minute, time.Minute)
-	_, err = conn.Do("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+	_, err := conn.Do("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
 	for info := ""; err == nil && !strings.Contains(info, "state:ok"); time.Sleep(50 * time.Millisecond) {
 		info, err = redis.String(conn.Do("CLUSTER", "INFO"))
 	}

@@ -6,9 +6,9 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -22,6 +22,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -170,29 +171,20 @@ func (s surface) addRedis(t *testing.T, address string) {
 	}
 	defer conn.Close()
 	answers := bufio.NewReader(conn)
-	ask := func(command string) (lines []string) {
-		if _, err := io.WriteString(conn, command+"\r\nECHO end!\r\n"); err != nil {
+	ask := func(command ...string) []redis.Reply {
+		_, writeErr := conn.Write(redis.Command(command...))
+		reply, err := redis.Read(answers)
+		if err := errors.Join(writeErr, err); err != nil {
 			t.Fatal(err)
 		}
-		for {
-			line, err := answers.ReadString('\n')
-			if err != nil {
-				t.Fatal(err)
-			}
-			if line = strings.TrimSpace(line); line == "end!" {
-				return lines
-			}
-			if line[0] != '*' && line[0] != '$' {
-				lines = append(lines, line)
-			}
-		}
+		return reply.Items
 	}
-	for _, name := range ask("COMMAND LIST") {
-		s.add("redis %s", name)
+	for _, name := range ask("COMMAND", "LIST") {
+		s.add("redis %s", name.Content())
 	}
 	for _, name := range strings.Fields("acl client cluster command config function hotkeys latency memory object pubsub script slowlog xgroup xinfo") {
-		for _, line := range ask(name + " HELP") {
-			if sub, _, listed := strings.Cut(line[1:], " ("); listed && line[0] == '+' {
+		for _, line := range ask(name, "HELP") {
+			if sub, _, listed := strings.Cut(line.Line()[1:], " ("); listed && line.Text[0] == '+' {
 				s.add("redis %s %s", name, strings.ToLower(sub))
 			}
 		}

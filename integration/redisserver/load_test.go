@@ -10,18 +10,15 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/testkit/oracle"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 func appendOnlyFile(commands ...string) string {
-	var file strings.Builder
+	var file []byte
 	for _, command := range commands {
-		words := strings.Fields(command)
-		fmt.Fprintf(&file, "*%d\r\n", len(words))
-		for _, word := range words {
-			fmt.Fprintf(&file, "$%d\r\n%s\r\n", len(word), word)
-		}
+		file = redis.AppendCommand(file, strings.Fields(command)...)
 	}
-	return file.String()
+	return string(file)
 }
 
 // runRedis leaves a dump, and newer append-only files.

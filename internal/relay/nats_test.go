@@ -12,29 +12,22 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // startNATS starts a server with JetStream on a free port, and returns its address.
 func startNATS(t *testing.T, flags ...string) string {
-	server := exec.CommandContext(t.Context(), "nats-server", append(flags, "--jetstream", "--store_dir", t.TempDir(), "--addr", "127.0.0.1", "--port", "-1")...)
+	server := exec.Command("nats-server", append(flags, "--jetstream", "--store_dir", t.TempDir(), "--addr", "127.0.0.1", "--port", "-1")...)
 	if server.Err != nil {
 		t.Skip("nats-server is not installed")
 	}
-	log, err := server.StderrPipe()
-	if err == nil {
-		err = server.Start()
-	}
-	if err != nil {
+	p := cluster.Run(t, server)
+	if err := p.AwaitLog(time.Minute, "Server is ready"); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = server.Wait() }) // killed
-	for lines := bufio.NewScanner(log); lines.Scan(); {
-		if _, address, found := strings.Cut(lines.Text(), "client connections on "); found {
-			return address
-		}
-	}
-	t.Fatal("nats-server has ended")
-	return ""
+	_, rest, _ := strings.Cut(p.Log(), "client connections on ")
+	return strings.Fields(rest)[0]
 }
 
 func TestNATSStoresARepeatedEventOnce(t *testing.T) {

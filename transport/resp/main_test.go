@@ -19,6 +19,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/testkit/onenode"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -211,32 +212,27 @@ const answerPatience = time.Minute
 func (c *testClient) read() string {
 	c.t.Helper()
 	_ = c.conn.SetReadDeadline(time.Now().Add(answerPatience)) // if that fails, so does the read
-	line, err := c.in.ReadString('\n')
+	reply, err := redis.Read(c.in)
 	if err != nil {
 		c.t.Fatalf("read an answer: %v", err)
 	}
-	line = strings.TrimSuffix(line, "\r\n")
-	n, _ := strconv.Atoi(line[1:]) // 0 where none stands
+	return inShort(reply)
+}
+
+func inShort(r redis.Reply) string {
 	switch {
-	case line == "$-1" || line == "*-1" || line == "_":
+	case r.IsNil():
 		return "nil"
-	case line[0] == '$' || line[0] == '=':
-		b := make([]byte, n+2)
-		if _, err := io.ReadFull(c.in, b); err != nil {
-			c.t.Fatal(err)
-		}
-		return string(b[:n])
-	case strings.ContainsRune("*~%>", rune(line[0])):
-		if line[0] == '%' {
-			n *= 2 // pairs
-		}
-		parts := make([]string, n)
-		for i := range parts {
-			parts[i] = c.read()
+	case r.Text[0] == '$' || r.Text[0] == '=':
+		return r.Content()
+	case strings.ContainsRune("*~%>", rune(r.Text[0])):
+		parts := make([]string, len(r.Items))
+		for i, item := range r.Items {
+			parts[i] = inShort(item)
 		}
 		return fmt.Sprint(parts)
 	}
-	return line
+	return r.Line()
 }
 
 // do sends a command and returns its answer.
@@ -277,14 +273,7 @@ func (c *testClient) ended() {
 	}
 }
 
-func bulks(args ...string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(args))
-	for _, a := range args {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(a), a)
-	}
-	return b.String()
-}
+func bulks(args ...string) string { return string(redis.Command(args...)) }
 
 func newTestReader(src io.Reader) *wire.Reader {
 	return &wire.Reader{Reader: stream.Reader{Src: src, Arm: func(bool) error { return nil }}}

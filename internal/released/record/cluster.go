@@ -17,6 +17,8 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/released"
+	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -27,43 +29,27 @@ const settle = 300 * time.Millisecond
 type cluster struct {
 	dir     string
 	program string
-	nodes   map[string]*node
+	nodes   map[string]*launcher.Node
+	http    string // address of n1
 	client  *client.Client
 	level   uint64
 	round   int // makes names that were not used before
 }
 
-type node struct {
-	native, peer, redis, http string
-	cmd                       *exec.Cmd
-}
-
-// freeAddresses returns different ones.
-func freeAddresses(n int) (all []string) {
-	for range n {
-		l := must(net.Listen("tcp", "127.0.0.1:0"))
-		defer l.Close()
-		all = append(all, l.Addr().String())
-	}
-	return all
-}
-
 func (c *cluster) start(ctx context.Context, program, log string) {
-	c.program, c.nodes = program, map[string]*node{}
-	var members, endpoints []string
-	free := freeAddresses(4 * len(released.Nodes()))
-	for i, id := range released.Nodes() {
-		n := &node{native: free[4*i], peer: free[4*i+1], redis: free[4*i+2], http: free[4*i+3]}
-		c.nodes[id], members, endpoints = n, append(members, id+"="+n.peer), append(endpoints, n.native)
-	}
-	for id, n := range c.nodes {
-		cmd := exec.Command(program, "server", "--id", id, "--data", filepath.Join(c.dir, id), "--native", n.native, "--peer", n.peer,
-			"--resp", n.redis, "--http", n.http, "--init", strings.Join(members, ","), "--groups", "3", "--replicas", "1", "--log", log,
-			"--log-level", "error", "--stop-with-stdin")
-		must(cmd.StdinPipe())
-		cmd.Stderr = os.Stderr
-		check(cmd.Start())
-		n.cmd = cmd
+	c.program = program
+	c.nodes = map[string]*launcher.Node{}
+	count := len(released.Nodes())
+	nodes := must(launcher.Nodes(program, c.dir, launcher.Localhost, count, "--groups", "3", "--replicas", "1", "--log", log, "--log-level", "error"))
+	web := must(launcher.FreeAddresses(launcher.OwnHost(), count))
+	c.http = web[0]
+	var endpoints []string
+	for i, n := range nodes {
+		n.Args = append(n.Args, "--http", web[i])
+		n.LogFile = c.dir + "-" + n.ID + ".log" // all that is in the directory gets recorded
+		check(n.Start())
+		c.nodes[n.ID] = n
+		endpoints = append(endpoints, n.Native)
 	}
 	time.Sleep(3 * time.Second) // until the cluster has formed
 	cfg := client.Config{Endpoints: endpoints, Read: client.Linearizable, SessionTTL: day}
@@ -84,26 +70,27 @@ func (c *cluster) addUser(ctx context.Context, name string, grant access.Grant, 
 // kill ends the processes without a chance to finish anything.
 func (c *cluster) kill() {
 	for _, n := range c.nodes {
-		if n.cmd != nil {
-			_ = n.cmd.Process.Kill() // it may have ended already
-			_ = n.cmd.Wait()
-		}
+		n.Kill()
 	}
 }
 
 func (c *cluster) remove() {
 	c.kill()
+	for _, n := range c.nodes {
+		fmt.Fprint(os.Stderr, n.WholeLog())
+		_ = os.Remove(n.LogFile) // a leftover does no harm
+	}
 	check(os.RemoveAll(c.dir))
 }
 
 func (c *cluster) signal(id string, signal syscall.Signal) {
-	_ = c.nodes[id].cmd.Process.Signal(signal) // it may have been killed
+	_ = c.nodes[id].Signal(signal) // it may have been killed
 }
 
 // run runs a command of the release, and returns its output.
 func (c *cluster) run(ctx context.Context, args ...string) []byte {
 	cmd := exec.CommandContext(ctx, c.program, args...)
-	cmd.Env = []string{"RINGRAFT_ENDPOINTS=" + c.nodes["n1"].native, "RINGRAFT_USER=" + released.Admin, "RINGRAFT_SECRET=" + released.Secret}
+	cmd.Env = []string{"RINGRAFT_ENDPOINTS=" + c.nodes["n1"].Native, "RINGRAFT_USER=" + released.Admin, "RINGRAFT_SECRET=" + released.Secret}
 	cmd.Stderr = os.Stderr
 	return must(cmd.Output())
 }
@@ -190,7 +177,7 @@ func (c *cluster) tear(ctx context.Context, prefix string, prepared, decided fun
 
 // request returns an HTTP request of the administrator to n1.
 func (c *cluster) request(ctx context.Context, method, path, body string, header http.Header) *http.Request {
-	r := must(http.NewRequestWithContext(ctx, method, "http://"+c.nodes["n1"].http+path, strings.NewReader(body)))
+	r := must(http.NewRequestWithContext(ctx, method, "http://"+c.http+path, strings.NewReader(body)))
 	if r.Header = header; c.level >= op.Users {
 		r.SetBasicAuth(released.Admin, released.Secret)
 	}
@@ -204,7 +191,7 @@ type redisConn struct {
 }
 
 func (c *cluster) dial(id string) redisConn {
-	conn := must(net.Dial("tcp", c.nodes[id].redis))
+	conn := must(net.Dial("tcp", c.nodes[id].RESP))
 	check(conn.SetDeadline(time.Now().Add(time.Minute)))
 	r := redisConn{conn, bufio.NewReader(conn)}
 	if c.level >= op.Users {
@@ -213,28 +200,10 @@ func (c *cluster) dial(id string) redisConn {
 	return r
 }
 
-func (r redisConn) send(args ...string) {
-	b := fmt.Appendf(nil, "*%d\r\n", len(args))
-	for _, arg := range args {
-		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(arg), arg)
-	}
-	must(r.Write(b))
-}
-
 // do runs a command. It drops the answer, unless that is an error.
 func (r redisConn) do(args ...string) {
-	r.send(args...)
-	for lines := 1; lines > 0; lines-- {
-		line, more := must(r.answers.ReadString('\n')), 0
-		switch _, _ = fmt.Sscan(line[1:], &more); line[0] {
-		case '-':
-			panic(fmt.Sprintf("%.60q: %s", args, line))
-		case '*':
-			lines += max(more, 0)
-		case '$':
-			if more >= 0 {
-				must(r.answers.Discard(more + 2))
-			}
-		}
+	must(r.Write(redis.Command(args...)))
+	if err := redis.Skip(r.answers); err != nil {
+		panic(fmt.Sprintf("%.60q: %v", args, err))
 	}
 }

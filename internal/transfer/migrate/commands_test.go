@@ -11,21 +11,18 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 
 func commandOf(line string) command { return command{args: bytes.Fields([]byte(line))} }
 
 func encode(lines ...string) string {
-	var text strings.Builder
+	var text []byte
 	for _, line := range lines {
-		words := strings.Fields(line)
-		fmt.Fprintf(&text, "*%d\r\n", len(words))
-		for _, word := range words {
-			fmt.Fprintf(&text, "$%d\r\n%s\r\n", len(word), word)
-		}
+		text = redis.AppendCommand(text, strings.Fields(line)...)
 	}
-	return text.String()
+	return string(text)
 }
 
 // batchesOf reads a byte at a time, so each batch ends as early as it may.

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/oracle"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
@@ -91,22 +91,12 @@ func awaitText(t *testing.T, want string, read func() string) {
 	}))
 }
 
-func freePort(t *testing.T) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	mustSucceed(t, err)
-	defer listener.Close()
-	return fmt.Sprint(listener.Addr().(*net.TCPAddr).Port)
-}
-
 func startRedis(t *testing.T, flags ...string) *testServer {
 	t.Helper()
 	path := oracle.Path(t)
-	port := freePort(t)
+	port := cluster.FreePort(t)
 	usual := []string{"--bind", "127.0.0.1", "--port", port, "--dir", t.TempDir(), "--save", "", "--repl-diskless-sync-delay", "0"}
-	cmd := exec.CommandContext(t.Context(), path, append(usual, flags...)...)
-	mustSucceed(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test kills it
+	cluster.Run(t, exec.Command(path, append(usual, flags...)...))
 	return dialTestServer(t, "127.0.0.1:"+port)
 }
 

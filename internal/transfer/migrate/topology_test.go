@@ -8,6 +8,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
@@ -15,7 +16,7 @@ import (
 func startRedisCluster(t *testing.T, spares int) (nodes []*testServer) {
 	t.Helper()
 	for i := range 3 + spares {
-		bus := freePort(t)
+		bus := cluster.FreePort(t)
 		node := startRedis(t, "--cluster-enabled", "yes", "--cluster-port", bus, "--notify-keyspace-events", "AE")
 		node.do("CLUSTER", "SET-CONFIG-EPOCH", i+1)
 		if i < 3 {

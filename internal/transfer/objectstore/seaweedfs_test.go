@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/fakes3"
 )
 
@@ -40,30 +40,19 @@ func startSeaweedFS(t *testing.T) string {
 	dir := t.TempDir()
 	const users = `{"identities":[{"name":"test","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List"]}]}`
 	must(t, os.WriteFile(filepath.Join(dir, "s3.json"), fmt.Appendf(nil, users, fakes3.AccessKey, secret), 0o600))
-	server := exec.CommandContext(t.Context(), *weed, "-logtostderr", "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
+	server := exec.Command(*weed, "-logtostderr", "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
 		"-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=32", "-filer.localSocket=filer.sock",
 		"-s3", "-s3.config=s3.json", "-s3.port.iceberg=0", "-s3.localSocket=s3.sock")
-	ports := freePorts(t, 8)
+	first := cluster.ReservePorts(t).Base + 1
 	for i, service := range []string{"s3", "master", "volume", "filer"} {
-		server.Args = append(server.Args, fmt.Sprintf("-%s.port=%d", service, ports[2*i]), fmt.Sprintf("-%s.port.grpc=%d", service, ports[2*i+1]))
-		t.Cleanup(func() { os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", service, ports[2*i+1])) }) // No flag moves it.
+		server.Args = append(server.Args, fmt.Sprintf("-%s.port=%d", service, first+2*i), fmt.Sprintf("-%s.port.grpc=%d", service, first+2*i+1))
+		t.Cleanup(func() { os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", service, first+2*i+1)) }) // No flag moves it.
 	}
 	server.Dir = dir
 	server.Env = []string{"HOME=" + dir, "TMPDIR=" + dir}
-	server.Stderr = t.Output()
-	must(t, server.Start())
-	t.Cleanup(func() { server.Wait() })
-	return fmt.Sprint("http://127.0.0.1:", ports[0])
-}
-
-func freePorts(t *testing.T, n int) (ports []int) {
-	for range n {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		defer listener.Close()
-		ports = append(ports, listener.Addr().(*net.TCPAddr).Port)
-	}
-	return ports
+	p := cluster.Run(t, server)
+	t.Cleanup(func() { t.Log(cluster.Tail(p.Log())) })
+	return fmt.Sprint("http://127.0.0.1:", first)
 }
 
 // createBucket tries until the server has started. The library pauses after each refused connection.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -18,14 +19,7 @@ func newTestReader(src io.Reader) *Reader {
 	return &Reader{Reader: stream.Reader{Src: src, Arm: func(bool) error { return nil }}}
 }
 
-func bulks(args ...string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(args))
-	for _, a := range args {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(a), a)
-	}
-	return b.String()
-}
+func bulks(args ...string) string { return string(redis.Command(args...)) }
 
 func words(args [][]byte) string {
 	var b strings.Builder
