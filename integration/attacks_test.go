@@ -33,10 +33,10 @@ const (
 // attacks are all that is known to have killed a node, filled its memory, or kept others
 // out, by names.
 func attacks() map[string]attack {
-	resp := func(n *liveNode) string { return n.resp }
+	resp := func(n *liveNode) string { return n.RESP }
 	web := func(n *liveNode) string { return n.http }
-	native := func(n *liveNode) string { return n.native }
-	peer := func(n *liveNode) string { return n.peer }
+	native := func(n *liveNode) string { return n.Native }
+	peer := func(n *liveNode) string { return n.Peer }
 	big := strings.Repeat("x", 16*mib)
 	readers := 20 // of a long answer at once
 	if *siegeFlag > 0 {

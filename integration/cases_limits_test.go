@@ -143,7 +143,7 @@ func (c *liveCluster) wantLargest(want map[string][]byte) {
 		for key, value := range want {
 			res, err := conn.Do(c.t.Context(), &op.Request{Op: op.Get{Key: []byte(key)}})
 			if err != nil || !bytes.Equal(res.Value, value) {
-				c.t.Fatalf("%s: %.30s has %d bytes (%v, %v), want %d", n.id, key, len(res.Value), res.Err, err, len(value))
+				c.t.Fatalf("%s: %.30s has %d bytes (%v, %v), want %d", n.ID, key, len(res.Value), res.Err, err, len(value))
 			}
 		}
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 var chartFlag = flag.String("chart", "", "what helm template has made of the chart: `FILE`")
@@ -107,7 +108,7 @@ func TestChart(t *testing.T) {
 	users := chart["Job"]
 	for range 2 { // it can be repeated
 		for _, c := range append(users.InitContainers, users.Containers...) {
-			args := strings.NewReplacer("ringraft:7401", p.nodes[0].native, "/certs", admin).Replace(strings.Join(c.Args, "\n"))
+			args := strings.NewReplacer("ringraft:7401", p.nodes[0].Native, "/certs", admin).Replace(strings.Join(c.Args, "\n"))
 			job := exec.Command(program(t), strings.Split(args, "\n")...)
 			for _, e := range c.Env {
 				job.Env = append(job.Env, e.Name+"="+e.content())
@@ -147,7 +148,7 @@ func TestChart(t *testing.T) {
 		return err
 	})
 	for _, verb := range []string{"drain", "remove"} {
-		command := exec.Command(program(t), "cluster", verb, joined.id, "--endpoints", p.nodes[0].native, "--certs", admin, "--timeout", "1m")
+		command := exec.Command(program(t), "cluster", verb, joined.ID, "--endpoints", p.nodes[0].Native, "--certs", admin, "--timeout", "1m")
 		if out, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", verb, err, out)
 		}
@@ -193,7 +194,7 @@ func TestChartWithAWitness(t *testing.T) {
 	}
 	p.connect()
 	m, err := p.client.Map(t.Context())
-	if err != nil || !m.IsWitness(witness.id) || m.MaxMemory() < 1<<30 {
+	if err != nil || !m.IsWitness(witness.ID) || m.MaxMemory() < 1<<30 {
 		t.Fatalf("the nodes are %+v, with maxmemory %d, %v; want a witness, and the limit of the others", m.Nodes, m.MaxMemory(), err)
 	}
 
@@ -206,7 +207,7 @@ func TestChartWithAWitness(t *testing.T) {
 			for _, n := range set {
 				p.await(n, p.set.Lifecycle.PreStop)
 				if stopped.Add(1) > 1 {
-					t.Errorf("%s may stop while another pod is stopped", n.id)
+					t.Errorf("%s may stop while another pod is stopped", n.ID)
 				}
 				n.stop()
 				stopped.Add(-1)
@@ -247,7 +248,7 @@ func (p *pods) loseVolumes() {
 	}
 	for _, n := range p.nodes[1:] {
 		n.start()
-		eventually(p.t, n.id+" waits", func() error { return n.logHas("no majority") })
+		eventually(p.t, n.ID+" waits", func() error { return n.logHas("no majority") })
 		p.await(n, p.set.LivenessProbe)
 	}
 	for _, n := range p.nodes { // kubectl scale --replicas 0
@@ -258,7 +259,7 @@ func (p *pods) loseVolumes() {
 	}
 	survivor := p.nodes[0]
 	recovery := exec.Command(program(p.t), p.recoveryArgs(survivor)...)
-	recovery.Stdin = strings.NewReader(survivor.id + "\n")
+	recovery.Stdin = strings.NewReader(survivor.ID + "\n")
 	if out, err := recovery.CombinedOutput(); err != nil {
 		p.t.Fatalf("%q: %v\n%s", recovery.Args, err, out)
 	}
@@ -278,7 +279,7 @@ func (p *pods) recoveryArgs(n *liveNode) []string {
 	_, text, _ := strings.Cut(string(page), "```yaml\n# recover.yaml")
 	text, _, _ = strings.Cut(text, "```")
 	var pod struct{ Spec podSpec }
-	err = errors.Join(err, yaml.Unmarshal([]byte(strings.ReplaceAll(text, "/data/node", n.data)), &pod))
+	err = errors.Join(err, yaml.Unmarshal([]byte(strings.ReplaceAll(text, "/data/node", n.Data)), &pod))
 	if err != nil || len(pod.Spec.Containers) != 1 {
 		p.t.Fatalf("the manual has no pod for the recovery: %v", err)
 	}
@@ -294,7 +295,7 @@ func (p *pods) uninstall() {
 	for _, n := range p.nodes[1:] {
 		hooks.Go(func() {
 			if _, err := askPod(ctx, n, p.set.Lifecycle.PreStop); err != nil {
-				p.t.Errorf("the hook of %s: %v", n.id, err)
+				p.t.Errorf("the hook of %s: %v", n.ID, err)
 			}
 		})
 	}
@@ -306,7 +307,7 @@ func (p *pods) checkNoSecondPodStops() {
 	p.t.Helper()
 	down, next, hook := p.nodes[0], p.nodes[len(p.nodes)-1], p.set.Lifecycle.PreStop
 	down.kill()
-	eventually(p.t, "the hook of "+next.id+" waits", func() error {
+	eventually(p.t, "the hook of "+next.ID+" waits", func() error {
 		ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Second)
 		defer cancel()
 		if _, err := askPod(ctx, next, hook); !errors.Is(err, context.DeadlineExceeded) {
@@ -323,8 +324,8 @@ func (p *pods) checkNoSecondPodStops() {
 // awaitIdle waits until a removed node has given up so many times. Kubernetes must then have no reason to restart it, or to keep it.
 func (p *pods) awaitIdle(n *liveNode, times int) {
 	p.t.Helper()
-	eventually(p.t, n.id+" knows that it was removed", func() error {
-		if strings.Count(n.logText(), "stopped for good") < times {
+	eventually(p.t, n.ID+" knows that it was removed", func() error {
+		if strings.Count(n.WholeLog(), "stopped for good") < times {
 			return errors.New("its log does not say so")
 		}
 		return nil
@@ -332,7 +333,7 @@ func (p *pods) awaitIdle(n *liveNode, times int) {
 	p.await(n, p.set.LivenessProbe)
 	p.await(n, p.set.Lifecycle.PreStop)
 	if _, err := askPod(p.t.Context(), n, p.set.ReadinessProbe); err == nil {
-		p.t.Errorf("%s is ready, although it was removed", n.id)
+		p.t.Errorf("%s is ready, although it was removed", n.ID)
 	}
 }
 
@@ -416,10 +417,10 @@ func (p *pods) addPod(id string) *liveNode {
 			launcher = append(launcher, e.Name+"="+value)
 		}
 	}
-	n := &liveNode{
-		t: p.t, id: id, native: at("7401"), peer: at("7411"), http: at("7441"), log: dir + ".log", data: filepath.Join(dir, "node"),
-		launcher: launcher, args: append(p.set.Args, "--stop-with-stdin", "--stop-delay", "10ms"),
-	}
+	n := &liveNode{t: p.t, http: at("7441"), Node: cluster.Node{
+		ID: id, Native: at("7401"), Peer: at("7411"), LogFile: dir + ".log", Data: filepath.Join(dir, "node"),
+		Wrapper: launcher, Args: append(p.set.Args, "--stop-with-stdin", "--stop-delay", "10ms"),
+	}}
 	p.issue(n)
 	p.nodes = append(p.nodes, n)
 	return n
@@ -428,14 +429,14 @@ func (p *pods) addPod(id string) *liveNode {
 // issue puts a new certificate for a node into the secret, and from there into its volume, as Kubernetes does.
 func (p *pods) issue(n *liveNode) *x509.Certificate {
 	p.t.Helper()
-	host, _, _ := net.SplitHostPort(n.native)
+	host, _, _ := net.SplitHostPort(n.Native)
 	issued := filepath.Join(p.t.TempDir(), "issued")
-	err := p.authority.Issue(issued, certs.Name{Node: n.id}, []string{host}, time.Hour)
-	secret := map[string]string{"ca.crt": "ca.crt", n.id + ".crt": "tls.crt", n.id + ".key": "tls.key"}
+	err := p.authority.Issue(issued, certs.Name{Node: n.ID}, []string{host}, time.Hour)
+	secret := map[string]string{"ca.crt": "ca.crt", n.ID + ".crt": "tls.crt", n.ID + ".key": "tls.key"}
 	for _, source := range p.spec.Volumes[0].Projected.Sources {
 		for _, item := range source.Secret.Items {
 			if file, ok := secret[item.Key]; ok {
-				path := filepath.Join(p.dir, n.id, "certs", item.Path)
+				path := filepath.Join(p.dir, n.ID, "certs", item.Path)
 				content, readErr := os.ReadFile(filepath.Join(issued, file))
 				err = errors.Join(err, readErr, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
 			}
@@ -456,7 +457,7 @@ func (p *pods) awaitReady(n *liveNode) {
 // await repeats a probe or a hook until it succeeds.
 func (p *pods) await(n *liveNode, h httpHandler) {
 	p.t.Helper()
-	eventually(p.t, n.id+" answers "+h.HTTPGet.Path, func() error {
+	eventually(p.t, n.ID+" answers "+h.HTTPGet.Path, func() error {
 		ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := askPod(ctx, n, h)

@@ -29,7 +29,7 @@ func TestNodeServesTenThousandConnections(t *testing.T) {
 	c := newCluster(t, 1, "--client-memory", strconv.Itoa(memory))
 	n := c.nodes[0]
 	n.http = freeAddresses(t, 1)[0]
-	n.args = append(n.args, "--http", n.http)
+	n.Args = append(n.Args, "--http", n.http)
 	n.start()
 	c.connect()
 
@@ -37,7 +37,7 @@ func TestNodeServesTenThousandConnections(t *testing.T) {
 	for refused := ""; refused == "" && len(conns) <= want; {
 		var next []*redisConn // a few at once, since a connection that is silent for a minute gives way to others
 		for range 100 {
-			conn, err := net.Dial("tcp", n.resp)
+			conn, err := net.Dial("tcp", n.RESP)
 			if err != nil {
 				t.Fatal(err)
 			}

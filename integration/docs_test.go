@@ -8,7 +8,6 @@ package integration
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/fakes3"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 )
@@ -154,10 +154,10 @@ func openTerminal(t *testing.T) *terminal {
 	ringraft := program(t)
 	liveSlots <- struct{}{}
 	t.Cleanup(func() { <-liveSlots })
-	term := &terminal{t: t, dir: t.TempDir(), base: reservePorts(t)}
+	term := &terminal{t: t, dir: t.TempDir(), base: cluster.ReservePorts(t).Base}
 	repo, err := filepath.Abs("..")
 	term.must(err)
-	term.env = append(cleanEnv(), "REPO="+repo, "PROGRAM="+ringraft, "BASE="+strconv.Itoa(term.base),
+	term.env = cluster.Env("REPO="+repo, "PROGRAM="+ringraft, "BASE="+strconv.Itoa(term.base),
 		"GORACE=atexit_sleep_ms=0 log_path="+filepath.Join(term.dir, "race"), "RINGRAFT_TIMEOUT="+patience.String(),
 		term.localize("RINGRAFT_ENDPOINTS=127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"))
 
@@ -180,28 +180,6 @@ func openTerminal(t *testing.T) *terminal {
 		eventually(t, "the directory is removed", func() error { return os.RemoveAll(term.dir) })
 	})
 	return term
-}
-
-// reservePorts returns the first of 50 free ports, and listens on it to keep other pages away. The
-// ports lie above those of startDev, and below those that the system gives to connections.
-func reservePorts(t *testing.T) int {
-search:
-	for base := 30_000; base < 32_700; base += 50 {
-		for port := base; port < base+50; port++ {
-			l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-			switch {
-			case err != nil:
-				continue search
-			case port == base:
-				t.Cleanup(func() { l.Close() })
-			default:
-				l.Close()
-			}
-		}
-		return base
-	}
-	t.Fatal("no ports are free")
-	return 0
 }
 
 // localize replaces the addresses and paths of a page by those of the terminal, and rr_… by the secret that was printed.

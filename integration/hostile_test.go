@@ -41,7 +41,7 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 	c := newCluster(t, 3, "--client-memory", strconv.Itoa(budget))
 	for i, addr := range freeAddresses(t, 3) {
 		c.nodes[i].http = addr
-		c.nodes[i].args = append(c.nodes[i].args, "--http", addr)
+		c.nodes[i].Args = append(c.nodes[i].Args, "--http", addr)
 		c.nodes[i].start()
 	}
 	c.connect()
@@ -67,12 +67,12 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 	t.Logf("beside hostile clients: %v", v.report())
 	v.leave()
 	for _, n := range c.nodes {
-		if !n.running() {
-			t.Errorf("%s has ended", n.id)
+		if !n.Running() {
+			t.Errorf("%s has ended", n.ID)
 		}
 	}
 	peak := peakMemory(t, c.nodes[0])
-	t.Logf("%s took up to %d MiB; it may take %d: what clients may hold, its own, and a quarter more", c.nodes[0].id, peak/mib, most/mib)
+	t.Logf("%s took up to %d MiB; it may take %d: what clients may hold, its own, and a quarter more", c.nodes[0].ID, peak/mib, most/mib)
 	if peak > most {
 		t.Errorf("that is too much")
 	}
@@ -94,7 +94,7 @@ func fillFeeds(t *testing.T, c *liveCluster) {
 // peakMemory returns the most memory, in bytes, that the process has had at a time.
 func peakMemory(t *testing.T, n *liveNode) int {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Pid()))
 	if err != nil {
 		t.Logf("memory is not checked: %v", err)
 		return 0
@@ -266,7 +266,7 @@ func goVisitor(cl *client.Client) *visitor {
 }
 
 func redisVisitor(t *testing.T, n *liveNode) *visitor {
-	conn := dialRedis(t, n.resp)
+	conn := dialRedis(t, n.RESP)
 	do := func(args ...string) (string, bool, error) {
 		answer, err := conn.do(args...)
 		for _, word := range []string{"-CLUSTERDOWN ", "-TRYAGAIN ", "-OOM ", "-UNKNOWN "} {
@@ -280,7 +280,7 @@ func redisVisitor(t *testing.T, n *liveNode) *visitor {
 		return answer, false, err
 	}
 	return &visitor{
-		name: "redis at " + n.id,
+		name: "redis at " + n.ID,
 		set: func(key, value string) (bool, error) {
 			_, unserved, err := do("SET", key, value)
 			return unserved, err
@@ -319,7 +319,7 @@ func webVisitor(t *testing.T, n *liveNode) *visitor {
 		return "", false, fmt.Errorf("%s %s", res.Status, text)
 	}
 	return &visitor{
-		name: "web at " + n.id,
+		name: "web at " + n.ID,
 		set: func(key, value string) (bool, error) {
 			_, unserved, err := do("PUT", key, value)
 			return unserved, err

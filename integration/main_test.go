@@ -4,13 +4,12 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"runtime/debug"
-	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 func TestMain(m *testing.M) {
@@ -28,9 +27,7 @@ func TestMain(m *testing.M) {
 	}
 	debug.SetGCPercent(300) // simulations make much garbage, and keep little
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
-		if dir, err := scratch(); err == nil {
-			os.RemoveAll(dir)
-		}
+		cluster.RemovePrograms()
 		os.Exit(code)
 	}))
 }
@@ -57,34 +54,8 @@ func onlyLong(t *testing.T, where string) {
 	}
 }
 
-// scratch is a directory that lasts as long as the test program.
-var scratch = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "ringraft-integration-") })
-
-// buildProgram builds the program that process tests run. Simulations never ask for it.
-var buildProgram = sync.OnceValues(func() (string, error) { return build("ringraft") })
-
-// build builds the program, under the race detector if the tests are. It leaves out what only a
-// debugger needs: that halves the time to link.
-func build(name string, flags ...string) (path string, err error) {
-	dir, err := scratch()
-	if err != nil {
-		return "", err
-	}
-	path = filepath.Join(dir, name)
-	args := append([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", path, fmt.Sprint("-race=", raceEnabled)}, flags...)
-	cmd := exec.Command("go", append(args, "github.com/ringraft/ringraft/cmd/ringraft")...)
-	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
-	return path, cmd.Run()
-}
-
-// program returns the path of the built program.
-func program(t *testing.T) string { return built(t, buildProgram) }
-
-func built(t *testing.T, build func() (string, error)) string {
+// program builds the program once, under the race detector if the tests are. Simulations never ask for it.
+func program(t *testing.T) string {
 	t.Helper()
-	path, err := build()
-	if err != nil {
-		t.Fatalf("building the program: %v", err)
-	}
-	return path
+	return cluster.Program(t, fmt.Sprint("-race=", raceEnabled))
 }

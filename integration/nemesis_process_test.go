@@ -116,7 +116,7 @@ func (n *liveNemesis) kill(nodes ...*liveNode) {
 		n.later(node.start)
 	}
 	for _, node := range nodes {
-		<-node.ended
+		<-node.Ended()
 	}
 }
 
@@ -141,7 +141,7 @@ func (n *liveNemesis) storm() {
 		random := rand.New(rand.NewPCG(n.random.Uint64(), g.ID))
 		wg.Go(func() {
 			for ctx.Err() == nil {
-				to := n.cluster.nodes[random.IntN(len(n.cluster.nodes))].id
+				to := n.cluster.nodes[random.IntN(len(n.cluster.nodes))].ID
 				try, cancel := context.WithTimeout(ctx, time.Second)
 				_, _ = n.cluster.client.Transfer(try, g.ID, to) // some cannot be
 				cancel()
@@ -159,7 +159,7 @@ func (n *liveNemesis) storm() {
 func (n *liveNemesis) weather() map[string]*weatherProxy {
 	proxies := map[string]*weatherProxy{}
 	for _, node := range n.cluster.nodes {
-		proxies[node.native] = startWeatherProxy(n.cluster.t, node.native)
+		proxies[node.Native] = startWeatherProxy(n.cluster.t, node.Native)
 	}
 	turn := func(w weather) func() {
 		return func() {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 var debFlag = flag.String("deb", "", "the package for Debian that is installed in a test: `FILE`")
@@ -46,7 +48,7 @@ func TestDebianPackage(t *testing.T) {
 	t.Cleanup(func() {
 		service.end()
 		if t.Failed() {
-			t.Log(service.logText())
+			t.Log(service.WholeLog())
 		}
 	})
 	service.start()
@@ -237,8 +239,8 @@ func (r systemRoot) service() *liveNode {
 	}
 	settings := regexp.MustCompile(`(?m)^[A-Z_]+=.*$`).FindAllString(r.read(field("EnvironmentFile")), -1)
 	start := strings.Fields(field("ExecStart"))
-	return &liveNode{
-		t: r.t, id: "n1", log: filepath.Join(r.dir, "log"), program: start[0], args: start[1:],
-		launcher: slices.Concat([]string{"env", "RINGRAFT_STOP_WITH_STDIN=true"}, settings, []string{"chroot", "--userspec=" + field("User") + ":" + field("Group"), r.dir}),
-	}
+	return &liveNode{t: r.t, Node: cluster.Node{
+		ID: "n1", LogFile: filepath.Join(r.dir, "log"), Program: start[0], Args: start[1:],
+		Wrapper: slices.Concat([]string{"env", "RINGRAFT_STOP_WITH_STDIN=true"}, settings, []string{"chroot", "--userspec=" + field("User") + ":" + field("Group"), r.dir}),
+	}}
 }

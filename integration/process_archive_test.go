@@ -27,7 +27,7 @@ func TestArchiveInS3SurvivesKillsASplitAndOutages(t *testing.T) {
 	s3 := fakes3.New(t)
 	c := newCluster(t, 3, "--groups", "1", "--archive", s3.URL("prod"))
 	for _, n := range c.nodes {
-		n.launcher = append([]string{"env"}, s3.Env()...)
+		n.Wrapper = append([]string{"env"}, s3.Env()...)
 		n.start()
 	}
 	c.connect()
@@ -68,8 +68,8 @@ func TestArchiveInS3SurvivesKillsASplitAndOutages(t *testing.T) {
 	stop()
 	for _, n := range c.nodes {
 		n.kill()
-		if strings.Contains(n.logText(), fakes3.SecretKey) {
-			t.Errorf("the log of %s has the secret key", n.id)
+		if strings.Contains(n.WholeLog(), fakes3.SecretKey) {
+			t.Errorf("the log of %s has the secret key", n.ID)
 		}
 	}
 	store, err := objectstore.Open(s3.URL("prod"), objectstore.Options{LookupEnv: s3.LookupEnv})
@@ -93,7 +93,7 @@ func TestARebuiltClusterRestoresBeforeItServes(t *testing.T) {
 	// firstReply returns that of the first try that a node does not put off.
 	firstReply := func(n *liveNode, command string, args ...any) (reply int) {
 		eventually(t, command, func() error {
-			conn, err := redis.Dial("tcp", n.resp, redis.DialPassword("a-long-password"))
+			conn, err := redis.Dial("tcp", n.RESP, redis.DialPassword("a-long-password"))
 			if err != nil {
 				return err
 			}
@@ -105,7 +105,7 @@ func TestARebuiltClusterRestoresBeforeItServes(t *testing.T) {
 	}
 	for life := range 3 {
 		for _, n := range c.nodes {
-			n.launcher = append([]string{"env"}, s3.Env()...)
+			n.Wrapper = append([]string{"env"}, s3.Env()...)
 			n.start()
 		}
 		for i := range 12 {
@@ -124,7 +124,7 @@ func TestARebuiltClusterRestoresBeforeItServes(t *testing.T) {
 		}
 		for _, n := range c.nodes {
 			if code := n.wait(); code != 0 {
-				t.Fatalf("%s has exit code %d", n.id, code)
+				t.Fatalf("%s has exit code %d", n.ID, code)
 			}
 			n.wipe()
 		}

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // commandLine runs the program against a cluster.
@@ -24,7 +26,7 @@ func (c *liveCluster) commandLine() commandLine {
 func (cl commandLine) command(args ...string) *exec.Cmd {
 	cl.t.Helper()
 	cmd := exec.CommandContext(cl.t.Context(), program(cl.t), args...)
-	cmd.Env = append(cleanEnv(), "RINGRAFT_ENDPOINTS="+cl.endpoints)
+	cmd.Env = cluster.Env("RINGRAFT_ENDPOINTS=" + cl.endpoints)
 	if cl.certs != "" {
 		cmd.Env = append(cmd.Env, "RINGRAFT_CERTS="+cl.certs)
 	}
@@ -91,8 +93,8 @@ func TestLostAnswerIsAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, "--groups", "1", "--replicas", "1")
 	n := c.nodes[0]
-	proxy := startMutingProxy(t, n.native, "unheard")
-	n.args = append(n.args, "--advertise-native", proxy.address())
+	proxy := startMutingProxy(t, n.Native, "unheard")
+	n.Args = append(n.Args, "--advertise-native", proxy.address())
 	n.start()
 	c.connect()
 	ringraft := commandLine{t: t, endpoints: proxy.address()}
@@ -133,7 +135,7 @@ func TestStatusAndTransfer(t *testing.T) {
 		t.Fatalf("status: %+v", status)
 	}
 	for i, n := range status.Nodes {
-		if n.ID != c.nodes[i].id || n.Native != c.nodes[i].native || n.Peer != c.nodes[i].peer || n.State != "up" {
+		if n.ID != c.nodes[i].ID || n.Native != c.nodes[i].Native || n.Peer != c.nodes[i].Peer || n.State != "up" {
 			t.Errorf("node %d: %+v", i, n)
 		}
 	}
@@ -166,7 +168,7 @@ func TestStatusAndTransfer(t *testing.T) {
 		return nil
 	})
 	leader := status.Groups[1].Leader
-	to := c.others(c.node(leader))[0].id
+	to := c.others(c.node(leader))[0].ID
 	if got := strings.TrimSpace(string(ringraft.want(nil, "cluster", "transfer", "2", "--to", to))); got != to {
 		t.Errorf("transfer printed %q, want %q", got, to)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
@@ -96,7 +97,7 @@ func TestPausedClientCountsOnce(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--groups", "1")
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(cleanEnv(), countAt+"="+strings.Join(c.endpoints(), ","))
+	cmd.Env = cluster.Env(countAt + "=" + strings.Join(c.endpoints(), ","))
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {

@@ -7,16 +7,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -55,7 +52,7 @@ func (c *liveCluster) startAll() {
 }
 
 // makeWitness takes effect at the node's next start.
-func (n *liveNode) makeWitness() { n.args = append(n.args, "--witness") }
+func (n *liveNode) makeWitness() { n.Args = append(n.Args, "--witness") }
 
 // newCluster is startCluster before the first process starts.
 func newCluster(t *testing.T, n int, flags ...string) *liveCluster {
@@ -65,19 +62,12 @@ func newCluster(t *testing.T, n int, flags ...string) *liveCluster {
 		t.Cleanup(func() { <-liveSlots })
 	}
 	c := &liveCluster{t: t}
-	dir, addresses := t.TempDir(), freeAddresses(t, 3*n)
-	var init []string
-	for i := range n {
-		id := fmt.Sprintf("n%d", i+1)
-		node := &liveNode{
-			t: t, id: id, native: addresses[3*i], peer: addresses[3*i+1], resp: addresses[3*i+2],
-			data: filepath.Join(dir, id), log: filepath.Join(dir, id+".log"),
-		}
-		c.nodes = append(c.nodes, node)
-		init = append(init, id+"="+node.peer)
+	nodes, err := cluster.Nodes("", t.TempDir(), cluster.OwnHost(), n, append(commonFlags(), flags...)...)
+	if err != nil {
+		t.Fatal(err)
 	}
-	for _, node := range c.nodes {
-		node.args = append(serverArgs(node, strings.Join(init, ",")), flags...)
+	for _, node := range nodes {
+		c.nodes = append(c.nodes, &liveNode{Node: *node, t: t})
 	}
 	if *witnessFlag && n == 3 {
 		c.nodes[2].makeWitness()
@@ -90,10 +80,11 @@ func newCluster(t *testing.T, n int, flags ...string) *liveCluster {
 var logFlag = flag.String("log", "", "the `KIND` of the nodes' logs on disk: shared or bolt")
 
 func serverArgs(n *liveNode, init string) []string {
-	args := []string{
-		"server", "--id", n.id, "--data", n.data, "--native", n.native, "--peer", n.peer, "--resp", n.resp,
-		"--init", init, "--stop-with-stdin",
-	}
+	return append(n.ServerArgs(init), commonFlags()...)
+}
+
+// commonFlags returns what the flags of the tests ask of every node.
+func commonFlags() (args []string) {
 	if testhash.Hash() == op.RedisHash {
 		args = append(args, "--slots", "redis")
 	}
@@ -110,40 +101,23 @@ func (c *liveCluster) end() {
 	}
 	for _, n := range c.nodes {
 		n.end()
-		if strings.Contains(n.logText(), "DATA RACE") {
-			c.t.Errorf("%s has a data race", n.id)
+		if strings.Contains(n.WholeLog(), "DATA RACE") {
+			c.t.Errorf("%s has a data race", n.ID)
 		}
 	}
 	if c.t.Failed() {
 		for _, n := range c.nodes {
-			c.t.Logf("log of %s:\n%s", n.id, n.logText())
+			c.t.Logf("log of %s:\n%s", n.ID, n.WholeLog())
 		}
 	}
 }
 
-// hosts counts the loopback addresses given out.
-var hosts atomic.Uint32
-
-// freeAddresses returns count addresses to listen on. The ports come from the system.
-// Their host is one that nobody else uses where the system has all of 127/8 as
-// loopback: there no connection that anybody opens can take a port while its node is
-// down.
+// freeAddresses returns addresses to listen on, which stay free while their node is down.
 func freeAddresses(t *testing.T, count int) []string {
 	t.Helper()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()>>7&0x7f, 1+os.Getpid()&0x7f, 1+hosts.Add(1)%250)
-	if l, err := net.Listen("tcp", net.JoinHostPort(host, "0")); err != nil {
-		host = "127.0.0.1"
-	} else {
-		l.Close()
-	}
-	var list []string
-	for range count {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // after all are found, so that they differ
-		list = append(list, l.Addr().String())
+	list, err := cluster.FreeAddresses(cluster.OwnHost(), count)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return list
 }
@@ -169,7 +143,7 @@ func (c *liveCluster) dial(cfg client.Config) (*client.Client, error) {
 func (c *liveCluster) endpoints() []string {
 	var list []string
 	for _, n := range c.nodes {
-		list = append(list, n.native)
+		list = append(list, n.Native)
 	}
 	return list
 }
@@ -249,7 +223,7 @@ func (c *liveCluster) clusterMap() placement.Map {
 }
 
 func (c *liveCluster) node(id string) *liveNode {
-	return c.nodes[slices.IndexFunc(c.nodes, func(n *liveNode) bool { return n.id == id })]
+	return c.nodes[slices.IndexFunc(c.nodes, func(n *liveNode) bool { return n.ID == id })]
 }
 
 // leader returns the node that leads a group, once one does.
@@ -286,10 +260,10 @@ func (c *liveCluster) others(n *liveNode) []*liveNode {
 func (c *liveCluster) connectTo(n *liveNode) *transport.Conn {
 	c.t.Helper()
 	var conn *transport.Conn
-	eventually(c.t, n.id+" takes connections", func() (err error) {
+	eventually(c.t, n.ID+" takes connections", func() (err error) {
 		ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
 		defer cancel()
-		conn, err = transport.Dial(ctx, n.native, transport.ConnConfig{})
+		conn, err = transport.Dial(ctx, n.Native, transport.ConnConfig{})
 		return err
 	})
 	c.t.Cleanup(func() { conn.Close() })

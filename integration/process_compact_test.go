@@ -31,7 +31,7 @@ func (n *liveNode) takeSnapshot() string {
 	n.signal(syscall.SIGUSR1)
 	var found []string
 	eventually(n.t, "there is a snapshot", func() (err error) {
-		found, err = filepath.Glob(filepath.Join(n.data, "groups", "1.*", "snapshots", "*[0-9]"))
+		found, err = filepath.Glob(filepath.Join(n.Data, "groups", "1.*", "snapshots", "*[0-9]"))
 		if err == nil && len(found) != 1 {
 			err = fmt.Errorf("there are %q", found)
 		}
@@ -47,7 +47,7 @@ func TestDamageIsNamedAndMended(t *testing.T) {
 	c := startCluster(t, 1, "--groups", "1", "--replicas", "1")
 	c.set("a", "1")
 	n := c.nodes[0]
-	state, clusterMap := filepath.Join(n.takeSnapshot(), "state.bin"), filepath.Join(n.data, "cluster-map")
+	state, clusterMap := filepath.Join(n.takeSnapshot(), "state.bin"), filepath.Join(n.Data, "cluster-map")
 	n.kill()
 	for _, path := range []string{state, clusterMap} {
 		content, err := os.ReadFile(path)

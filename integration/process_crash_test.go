@@ -35,7 +35,7 @@ func TestAcknowledgedWritesSurviveTheDeathOfAllNodes(t *testing.T) {
 		return nil
 	})
 	for _, n := range c.nodes {
-		n.process.Kill()
+		n.Cmd.Process.Kill()
 	}
 	for _, n := range c.nodes {
 		n.wait()

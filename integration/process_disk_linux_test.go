@@ -19,16 +19,16 @@ const ballastFile = "ballast"
 // own. The test is skipped where that is not permitted.
 func (n *liveNode) mountDisk(mib int) {
 	n.t.Helper()
-	if err := os.MkdirAll(n.data, 0o700); err != nil {
+	if err := os.MkdirAll(n.Data, 0o700); err != nil {
 		n.t.Fatal(err)
 	}
-	if err := syscall.Mount("tmpfs", n.data, "tmpfs", 0, fmt.Sprintf("size=%dm,mode=700", mib)); err != nil {
+	if err := syscall.Mount("tmpfs", n.Data, "tmpfs", 0, fmt.Sprintf("size=%dm,mode=700", mib)); err != nil {
 		n.t.Skipf("needs the right to mount a small file system: %v", err)
 	}
 	n.t.Cleanup(func() {
 		n.end()
-		if err := syscall.Unmount(n.data, 0); err != nil {
-			n.t.Errorf("unmount %s: %v", n.data, err)
+		if err := syscall.Unmount(n.Data, 0); err != nil {
+			n.t.Errorf("unmount %s: %v", n.Data, err)
 		}
 	})
 }
@@ -36,7 +36,7 @@ func (n *liveNode) mountDisk(mib int) {
 // fillDisk leaves about that many MiB of the node's disk free.
 func (n *liveNode) fillDisk(mib int64) {
 	n.t.Helper()
-	f, err := os.OpenFile(filepath.Join(n.data, ballastFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(filepath.Join(n.Data, ballastFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func (n *liveNode) fillDisk(mib int64) {
 func (n *liveNode) freeSpace() int64 {
 	n.t.Helper()
 	var fs syscall.Statfs_t
-	if err := syscall.Statfs(n.data, &fs); err != nil {
+	if err := syscall.Statfs(n.Data, &fs); err != nil {
 		n.t.Fatal(err)
 	}
 	return int64(fs.Bavail) * fs.Bsize
@@ -58,7 +58,7 @@ func (n *liveNode) freeSpace() int64 {
 
 func (n *liveNode) freeDisk() {
 	n.t.Helper()
-	if err := os.Remove(filepath.Join(n.data, ballastFile)); err != nil {
+	if err := os.Remove(filepath.Join(n.Data, ballastFile)); err != nil {
 		n.t.Fatal(err)
 	}
 }
@@ -125,7 +125,7 @@ func TestDeletesFreeAFullDisk(t *testing.T) {
 	for i := range 100 {
 		c.set(fmt.Sprint("page", i), strings.Repeat("v", 1<<20))
 	}
-	redis := dialRedis(t, node.resp)
+	redis := dialRedis(t, node.RESP)
 	redis.must(t, "CONFIG", "SET", "notify-keyspace-events", "KEA")
 	for i := range 500 {
 		redis.must(t, "HSET", "hash", fmt.Sprint("f", i), strings.Repeat("v", 100))
@@ -193,7 +193,7 @@ func TestWritesMoveAwayFromAFullDisk(t *testing.T) {
 	eventually(t, "another node leads", func() error {
 		c.set("during", "1")
 		if c.leader(1) == full {
-			return errors.New(full.id + " still leads")
+			return errors.New(full.ID + " still leads")
 		}
 		return nil
 	})
@@ -232,16 +232,16 @@ func TestLogWithoutRoom(t *testing.T) {
 			during := large(50, 750)
 			c.startImport(during).finish()
 			eventually(t, "writes to its log fail for want of room", func() error {
-				if text := full.logText(); !strings.Contains(text, "writes fail") || !strings.Contains(text, "no space left on device") {
-					return errors.New(full.id + " says nothing of it")
+				if text := full.WholeLog(); !strings.Contains(text, "writes fail") || !strings.Contains(text, "no space left on device") {
+					return errors.New(full.ID + " says nothing of it")
 				}
 				return nil
 			})
 			c.wantAll(before)
 			c.wantAll(during)
 			full.freeDisk()
-			if !full.running() {
-				t.Errorf("%s has ended with exit code %d", full.id, full.exit)
+			if !full.Running() {
+				t.Errorf("%s has ended with %v", full.ID, full.Cmd.ProcessState)
 				full.start()
 			}
 			after := large(750, 800)

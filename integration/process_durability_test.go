@@ -16,7 +16,7 @@ import (
 // losePower makes the next start of a killed node find that its machine has started again.
 func (n *liveNode) losePower() {
 	n.t.Helper()
-	mark := filepath.Join(n.data, "unsynced")
+	mark := filepath.Join(n.Data, "unsynced")
 	if _, err := os.Stat(mark); err != nil {
 		n.t.Fatal(err)
 	}
@@ -30,8 +30,8 @@ func (c *liveCluster) setDurability(value string) {
 	c.t.Helper()
 	c.commandLine().want(nil, "cluster", "config", "set", "durability", value)
 	for _, n := range c.nodes {
-		eventually(c.t, n.id+" writes without waiting for the disk", func() error {
-			_, err := os.Stat(filepath.Join(n.data, "unsynced"))
+		eventually(c.t, n.ID+" writes without waiting for the disk", func() error {
+			_, err := os.Stat(filepath.Join(n.Data, "unsynced"))
 			return err
 		})
 	}
@@ -41,9 +41,9 @@ func (c *liveCluster) setDurability(value string) {
 func (c *liveCluster) waitReplaced(n *liveNode, before placement.Map) {
 	c.t.Helper()
 	for _, old := range before.Groups { // one at a time, so each gets its own time
-		eventually(c.t, "the replicas of "+n.id+" are replaced", func() error {
+		eventually(c.t, "the replicas of "+n.ID+" are replaced", func() error {
 			g, _ := c.clusterMap().Group(old.ID)
-			if now, member := g.Member(n.id); member && now.Generation <= before.Epoch || g.Change != nil || len(g.Replicas) < before.Copies {
+			if now, member := g.Member(n.ID); member && now.Generation <= before.Epoch || g.Change != nil || len(g.Replicas) < before.Copies {
 				return fmt.Errorf("group %d: %+v", g.ID, g)
 			}
 			return nil

@@ -19,7 +19,7 @@ func TestGroupsOfAKilledProcessDoNotWaitForHeartbeats(t *testing.T) {
 		victim := c.leader(1)
 		victim.kill()
 		waited := 0
-		for _, group := range groupsLedIn(nodes, victim.id) {
+		for _, group := range groupsLedIn(nodes, victim.ID) {
 			key := string(keyOf(c.clusterMap(), max(group, 1)))
 			eventually(t, fmt.Sprintf("group %d takes a write", group), func() error {
 				_, err := c.client.Set(t.Context(), key, []byte("after the death"))
@@ -32,7 +32,7 @@ func TestGroupsOfAKilledProcessDoNotWaitForHeartbeats(t *testing.T) {
 		if waited == 0 {
 			return
 		}
-		t.Logf("%d groups of %s have waited", waited, victim.id)
+		t.Logf("%d groups of %s have waited", waited, victim.ID)
 		victim.start()
 	}
 	t.Error("the groups of a dead process have waited for heartbeats each time")
@@ -53,8 +53,8 @@ func groupsLedIn(nodes []op.NodeStatus, id string) (led []uint64) {
 // stoodAtOnce reports whether a node stood in a group because it saw that victim is gone.
 func (c *liveCluster) stoodAtOnce(victim *liveNode, group uint64) bool {
 	for _, n := range c.others(victim) {
-		line := fmt.Sprintf("starting an election: the leader's process has ended\" node=%s group=%d peer=%s", n.id, group, victim.id)
-		if strings.Contains(n.logText(), line) {
+		line := fmt.Sprintf("starting an election: the leader's process has ended\" node=%s group=%d peer=%s", n.ID, group, victim.ID)
+		if strings.Contains(n.WholeLog(), line) {
 			return true
 		}
 	}

@@ -69,7 +69,7 @@ func startOperatedCluster(t *testing.T) *operator {
 	c.nodes[0].mountDisk(1024)
 	for _, node := range c.nodes {
 		node.tls = o.app
-		node.args = append(node.args, "--http", node.http, "--certs", o.certificate(node))
+		node.Args = append(node.Args, "--http", node.http, "--certs", o.certificate(node))
 		node.start()
 	}
 	c.connect()
@@ -89,8 +89,8 @@ func (o *operator) user(name string) (dir string, cfg *tls.Config) {
 }
 
 func (o *operator) certificate(node *liveNode) (dir string) {
-	host, _, _ := strings.Cut(node.native, ":")
-	return o.authority.Issue(certs.Name{Node: node.id}, 90*24*time.Hour, host)
+	host, _, _ := strings.Cut(node.Native, ":")
+	return o.authority.Issue(certs.Name{Node: node.ID}, 90*24*time.Hour, host)
 }
 
 // must runs a command until it succeeds.
@@ -119,7 +119,7 @@ func (o *operator) operate() {
 	case dice < 2:
 		o.leaving = n.some(1)[0]
 		n.tally.event("drain")
-		o.must("cluster", "drain", o.leaving.id, "--no-wait")
+		o.must("cluster", "drain", o.leaving.ID, "--no-wait")
 	case dice == 2:
 		n.tally.event("snapshot")
 		n.some(1)[0].signal(syscall.SIGUSR1)
@@ -137,7 +137,7 @@ func (o *operator) operate() {
 func (o *operator) undrain() {
 	if o.leaving != nil {
 		o.nemesis.tally.event("undrain")
-		o.must("cluster", "undrain", o.leaving.id)
+		o.must("cluster", "undrain", o.leaving.ID)
 		o.leaving = nil
 	}
 }
@@ -171,13 +171,13 @@ func (o *operator) acts() []liveAct {
 			o.finish()
 			node := n.leader()
 			node.kill()
-			o.must("cluster", "replace", node.id, "--no-wait")
+			o.must("cluster", "replace", node.ID, "--no-wait")
 			n.later(func() { o.rejoin(node) })
 		}},
 		{"removed node", func() {
 			o.finish()
 			node := n.leader()
-			o.must("cluster", "drain", node.id)
+			o.must("cluster", "drain", node.ID)
 			o.remove(node)
 			n.later(func() { o.rejoin(node) })
 		}},
@@ -187,16 +187,16 @@ func (o *operator) acts() []liveAct {
 // remove takes a drained node out of the cluster, and waits until its process ends. A command with an unknown outcome may have done that.
 func (o *operator) remove(node *liveNode) {
 	c, possible := o.cluster, false
-	eventually(c.t, node.id+" is removed", func() error {
-		_, said, code := c.commandLine().run(nil, "cluster", "remove", node.id)
+	eventually(c.t, node.ID+" is removed", func() error {
+		_, said, code := c.commandLine().run(nil, "cluster", "remove", node.ID)
 		possible = possible || code == 0 || code == exitUnknown
-		if _, member := c.clusterMap().Node(node.id); member {
+		if _, member := c.clusterMap().Node(node.ID); member {
 			return fmt.Errorf("exit code %d: %s", code, said)
 		}
 		return nil
 	})
 	if !possible {
-		c.t.Errorf("%s is removed, and all commands said that nothing happened", node.id)
+		c.t.Errorf("%s is removed, and all commands said that nothing happened", node.ID)
 	}
 	node.wait()
 }
@@ -204,19 +204,19 @@ func (o *operator) remove(node *liveNode) {
 // rejoin starts a node with an empty data directory and a new certificate, and waits until it has its replicas.
 func (o *operator) rejoin(node *liveNode) {
 	c, before := o.cluster, o.cluster.clusterMap()
-	files, _ := filepath.Glob(filepath.Join(node.data, "*")) // the directory can be a mount point
+	files, _ := filepath.Glob(filepath.Join(node.Data, "*")) // the directory can be a mount point
 	for _, file := range files {
 		if err := os.RemoveAll(file); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	if i := slices.Index(node.args, "--init"); i >= 0 {
-		node.args[i], node.args[i+1] = "--join", c.others(node)[0].peer
+	if i := slices.Index(node.Args, "--init"); i >= 0 {
+		node.Args[i], node.Args[i+1] = "--join", c.others(node)[0].Peer
 	}
-	node.args[slices.Index(node.args, "--certs")+1] = o.certificate(node)
+	node.Args[slices.Index(node.Args, "--certs")+1] = o.certificate(node)
 	node.start()
-	eventually(c.t, node.id+" joins", func() error {
-		if now, _ := c.clusterMap().Node(node.id); now.Joined <= before.Epoch {
+	eventually(c.t, node.ID+" joins", func() error {
+		if now, _ := c.clusterMap().Node(node.ID); now.Joined <= before.Epoch {
 			return fmt.Errorf("the map has %+v", now)
 		}
 		return nil

@@ -25,7 +25,7 @@ func TestLargestCommitsSucceedWhileTheirKeysExpire(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := startCluster(t, 3, "--resp-mode", "standalone", "--groups", test.groups)
 			c.waitCaughtUp()
-			conn := dialRedis(t, c.nodes[0].resp)
+			conn := dialRedis(t, c.nodes[0].RESP)
 			conn.mustSum(t, stepOverKeys(t, keys, fillStrings))
 			persisted := conn.mustSum(t, test.persist)
 			if persisted == 0 || persisted == keys {

@@ -12,14 +12,14 @@ func TestIdleClientsLeaveFilesForTheLog(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, "--groups", "1", "--replicas", "1")
 	node, web := c.nodes[0], freeAddresses(t, 1)[0]
-	node.args = append(node.args, "--http", web)
-	node.launcher = []string{"sh", "-c", `ulimit -n 100 && exec "$0" "$@"`}
+	node.Args = append(node.Args, "--http", web)
+	node.Wrapper = []string{"sh", "-c", `ulimit -n 100 && exec "$0" "$@"`}
 	node.start()
 	c.connect()
-	redis := dialRedis(t, node.resp)
+	redis := dialRedis(t, node.RESP)
 	redis.must(t, "PING")
 	for range 50 {
-		for _, addr := range []string{node.native, node.resp, web} {
+		for _, addr := range []string{node.Native, node.RESP, web} {
 			conn, err := net.Dial("tcp", addr)
 			if err != nil {
 				t.Fatal(err)

@@ -215,9 +215,9 @@ func TestNoUpdateIsLostUnderALock(t *testing.T) {
 		}
 	}
 	var workers sync.WaitGroup
-	spare := dialRedis(t, survivors[0].resp)
+	spare := dialRedis(t, survivors[0].RESP)
 	for i, node := range append(survivors, victim) {
-		conn := dialRedis(t, node.resp)
+		conn := dialRedis(t, node.RESP)
 		workers.Go(func() {
 			for n := range each {
 				if node == victim && n == each/3 {
@@ -229,7 +229,7 @@ func TestNoUpdateIsLostUnderALock(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	if got := field(persist(t, dialRedis(t, survivors[1].resp), "GET", "counter")); got != strconv.Itoa(3*each) {
+	if got := field(persist(t, dialRedis(t, survivors[1].RESP), "GET", "counter")); got != strconv.Itoa(3*each) {
 		t.Errorf("the counter is %s after %d additions under a lock", got, 3*each)
 	}
 }

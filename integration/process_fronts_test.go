@@ -19,7 +19,7 @@ import (
 type adder func(counter string) (sum int64, answer string, err error)
 
 func redisAdder(t *testing.T, n *liveNode) adder {
-	conn := dialRedis(t, n.resp)
+	conn := dialRedis(t, n.RESP)
 	return func(counter string) (int64, string, error) {
 		answer, err := conn.do("INCR", counter)
 		if err != nil {
@@ -158,7 +158,7 @@ func startFronts(t *testing.T) (c *liveCluster, web []string) {
 	t.Helper()
 	c, web = newCluster(t, 3), freeAddresses(t, 3)
 	for i, n := range c.nodes {
-		n.args = append(n.args, "--http", web[i])
+		n.Args = append(n.Args, "--http", web[i])
 		n.start()
 	}
 	c.connect()

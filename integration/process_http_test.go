@@ -33,7 +33,7 @@ func startHTTPCluster(t *testing.T) (*liveCluster, []curl) {
 	c := newCluster(t, 3)
 	var callers []curl
 	for i, addr := range freeAddresses(t, 3) {
-		c.nodes[i].args = append(c.nodes[i].args, "--http", addr)
+		c.nodes[i].Args = append(c.nodes[i].Args, "--http", addr)
 		callers = append(callers, curl{t, path, "http://" + addr})
 	}
 	for _, node := range c.nodes {

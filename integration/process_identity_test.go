@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // TestWipedOrDamagedNodeRejoins with TLS, and with the flags that it always had.
@@ -18,7 +19,7 @@ func TestWipedOrDamagedNodeRejoins(t *testing.T) {
 	c, _ := startSecuredCluster(t, 3)
 	c.set("before", "1")
 	n := c.nodes[2]
-	for _, damage := range []func(){n.wipe, func() { remove(t, filepath.Join(n.data, "groups", fmt.Sprint("0.", c.joinedAt(n)), "stable.db")) }} {
+	for _, damage := range []func(){n.wipe, func() { remove(t, filepath.Join(n.Data, "groups", fmt.Sprint("0.", c.joinedAt(n)), "stable.db")) }} {
 		before := c.joinedAt(n)
 		n.kill()
 		damage()
@@ -32,7 +33,7 @@ func TestWipedOrDamagedNodeRejoins(t *testing.T) {
 }
 
 func (c *liveCluster) joinedAt(n *liveNode) (epoch uint64) {
-	listed, _ := c.clusterMap().Node(n.id)
+	listed, _ := c.clusterMap().Node(n.ID)
 	return listed.Joined
 }
 
@@ -40,9 +41,9 @@ func TestSecondProcessPushesOutNoLivingNode(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--groups", "1")
 	addresses := freeAddresses(t, 2)
-	second := &liveNode{t: t, id: "n3", log: filepath.Join(t.TempDir(), "log")}
+	second := &liveNode{t: t, Node: cluster.Node{ID: "n3", LogFile: filepath.Join(t.TempDir(), "log")}}
 	t.Cleanup(second.end)
-	second.args = []string{"server", "--id", "n3", "--data", t.TempDir(), "--native", addresses[0], "--peer", addresses[1], "--join", c.nodes[0].peer, "--stop-with-stdin"}
+	second.Args = []string{"server", "--id", "n3", "--data", t.TempDir(), "--native", addresses[0], "--peer", addresses[1], "--join", c.nodes[0].Peer, "--stop-with-stdin"}
 	second.refuse("n3 is running at")
 	c.nodes[2].kill() // as for a restart
 	second.start()
@@ -94,7 +95,7 @@ func numbered(count int) map[string][]byte {
 
 func (n *liveNode) wipe() {
 	n.t.Helper()
-	if err := os.RemoveAll(n.data); err != nil {
+	if err := os.RemoveAll(n.Data); err != nil {
 		n.t.Fatal(err)
 	}
 }
@@ -111,7 +112,7 @@ func TestNodeWithoutAllOfItsLogIsRefused(t *testing.T) {
 	c.startImport(records).finish()
 	robbed := c.nodes[0]
 	robbed.stop()
-	segments, err := filepath.Glob(filepath.Join(robbed.data, "log", "*.seg"))
+	segments, err := filepath.Glob(filepath.Join(robbed.Data, "log", "*.seg"))
 	if err != nil || len(segments) == 0 {
 		t.Fatalf("segments %v, %v", segments, err)
 	}
@@ -129,12 +130,12 @@ func TestNodeOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--groups", "1")
 	addresses := freeAddresses(t, 2)
-	stranger := &liveNode{
-		t: t, id: "n4", native: addresses[0], peer: addresses[1],
-		data: filepath.Join(t.TempDir(), "n4"), log: filepath.Join(t.TempDir(), "n4.log"),
-	}
+	stranger := &liveNode{t: t, Node: cluster.Node{
+		ID: "n4", Native: addresses[0], Peer: addresses[1],
+		Data: filepath.Join(t.TempDir(), "n4"), LogFile: filepath.Join(t.TempDir(), "n4.log"),
+	}}
 	t.Cleanup(stranger.end)
-	stranger.args = serverArgs(stranger, "n4="+stranger.peer+",n1="+c.nodes[0].peer)
+	stranger.Args = serverArgs(stranger, "n4="+stranger.Peer+",n1="+c.nodes[0].Peer)
 	stranger.refuse("of which this node is no member")
 	c.set("still", "here")
 }
@@ -152,7 +153,7 @@ func TestBadDataDirectoriesAreRefused(t *testing.T) {
 		reason string
 	}{
 		"another id": {
-			flags:  []string{"--id", "n2", "--init", "n2=" + n.peer},
+			flags:  []string{"--id", "n2", "--init", "n2=" + n.Peer},
 			reason: "belongs to another node: n1",
 		},
 		"a newer format": {
@@ -186,18 +187,18 @@ func TestBadDataDirectoriesAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
-			if err := os.CopyFS(dir, os.DirFS(n.data)); err != nil {
+			if err := os.CopyFS(dir, os.DirFS(n.Data)); err != nil {
 				t.Fatal(err)
 			}
 			if bad.change != nil {
 				bad.change(t, dir)
 			}
 			copied := *n
-			copied.t, copied.data, copied.log = t, dir, filepath.Join(t.TempDir(), "log")
-			copied.args = append(serverArgs(&copied, "n1="+n.peer), bad.flags...)
+			copied.t, copied.Data, copied.LogFile = t, dir, filepath.Join(t.TempDir(), "log")
+			copied.Args = append(serverArgs(&copied, "n1="+n.Peer), bad.flags...)
 			defer copied.end()
 			copied.refuse(bad.reason)
-			if said := copied.logText(); !strings.Contains(said, "data") {
+			if said := copied.WholeLog(); !strings.Contains(said, "data") {
 				t.Errorf("said %q; want the directory's flag in it", said)
 			}
 		})
@@ -207,8 +208,8 @@ func TestBadDataDirectoriesAreRefused(t *testing.T) {
 	c.waitReady()
 	c.want("kept", "1")
 	second := *n
-	second.native, second.peer = "127.0.0.1:0", "127.0.0.1:0"
-	second.args = append(serverArgs(&second, "n1="+n.peer), "--advertise-native", n.native, "--advertise-peer", n.peer)
+	second.Native, second.Peer = "127.0.0.1:0", "127.0.0.1:0"
+	second.Args = append(serverArgs(&second, "n1="+n.Peer), "--advertise-native", n.Native, "--advertise-peer", n.Peer)
 	second.refuse("locked by another process")
 	c.want("kept", "1")
 }

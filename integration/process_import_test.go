@@ -164,11 +164,11 @@ func (c *liveCluster) wantAllOn(n *liveNode, records map[string][]byte) {
 		for part := range slices.Chunk(keys, 100) {
 			res, err := conn.Do(c.t.Context(), &op.Request{Level: op.Local, Op: op.MGet{Keys: part}})
 			if err != nil || res.Err != nil || len(res.Items) != len(part) {
-				c.t.Fatalf("local read of group %d on %s: %d items, %v, %v", group, n.id, len(res.Items), res.Err, err)
+				c.t.Fatalf("local read of group %d on %s: %d items, %v, %v", group, n.ID, len(res.Items), res.Err, err)
 			}
 			for i, item := range res.Items {
 				if want := records[string(part[i])]; !bytes.Equal(item.Value, want) {
-					c.t.Fatalf("local read of %q on %s: %q, found %t; want %q", part[i], n.id, item.Value, item.Found, want)
+					c.t.Fatalf("local read of %q on %s: %q, found %t; want %q", part[i], n.ID, item.Value, item.Found, want)
 				}
 			}
 		}

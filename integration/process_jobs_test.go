@@ -32,7 +32,7 @@ func TestNoJobIsLostWhenNodesDie(t *testing.T) {
 	}
 	for _, n := range c.nodes {
 		for i := range batch {
-			job := fmt.Sprintf("%s-%d", n.id, i)
+			job := fmt.Sprintf("%s-%d", n.ID, i)
 			if _, _, err := list.Push(t.Context(), []string{job}); err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +79,7 @@ func (j *jobs) takeAt(ctx context.Context, n *liveNode) {
 		answer, err := conn.do("BLPOP", "jobs", "1")
 		if err != nil || answer[0] == '-' {
 			j.mu.Lock()
-			j.failure = fmt.Sprintf("%q, %v at %s, %s", answer, err, n.id, time.Now().Format(time.TimeOnly))
+			j.failure = fmt.Sprintf("%q, %v at %s, %s", answer, err, n.ID, time.Now().Format(time.TimeOnly))
 			j.mu.Unlock()
 		}
 		if err != nil {

@@ -56,7 +56,7 @@ func percentEncoded(key string) string {
 func TestAKeyIsTheSameThroughEveryFront(t *testing.T) {
 	t.Parallel()
 	c, web := startFronts(t)
-	redis := dialRedis(t, c.nodes[0].resp)
+	redis := dialRedis(t, c.nodes[0].RESP)
 	redis.must(t, "READMODE", "linearizable")
 	const asBytes = "Accept: application/octet-stream"
 	keys := []string{
@@ -109,13 +109,13 @@ func TestAKeyIsTheSameThroughEveryFront(t *testing.T) {
 		}
 	}
 	for _, n := range c.nodes {
-		log, err := os.ReadFile(n.log)
+		log, err := os.ReadFile(n.LogFile)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for line := range bytes.Lines(log) {
 			if !bytes.HasPrefix(line, []byte("time=")) {
-				t.Errorf("%s: a key broke out in the log: %q", n.id, line)
+				t.Errorf("%s: a key broke out in the log: %q", n.ID, line)
 			}
 		}
 	}
@@ -128,7 +128,7 @@ func TestAPipelineStaysInStepThroughAKill(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	victim := c.leader(1)
-	conn := dialRedis(t, c.others(victim)[0].resp)
+	conn := dialRedis(t, c.others(victim)[0].RESP)
 	const commands = 1000
 	round := func(killed func()) {
 		t.Helper()

@@ -56,7 +56,7 @@ func TestLargestTransactionsPassAllFronts(t *testing.T) {
 	if answer := post("/-/delete", many("keys", `"k%d"`)); !strings.Contains(answer, `"deleted":200000`) {
 		t.Errorf("deleting 200,000 keys over HTTP: %.100s", answer)
 	}
-	conn := dialRedis(t, c.nodes[0].resp)
+	conn := dialRedis(t, c.nodes[0].RESP)
 	for _, step := range [][2]string{
 		{`return redis.call("dbsize") + #redis.call("get", "{native}63") + #redis.call("get", "http63")`, ":2097280\r"},
 		{`local t = {} for i = 1, 1000 do t[i] = i end for i = 1, 1000 do redis.call("rpush", "l", unpack(t)) end return redis.call("llen", "l")`, ":1000000\r"},

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -137,9 +138,9 @@ func (c *cappedCluster) restart() {
 		nodes, err := c.status()
 		return err == nil && caughtUp(nodes, c.load.nodes, c.load.nodes) == nil
 	})
-	loaded := strings.Count(last.logText(), "snapshot restored")
+	loaded := strings.Count(last.WholeLog(), "snapshot restored")
 	if c.load.nodes > 1 && loaded < 2*c.load.groups {
-		c.t.Errorf("%s has loaded %d snapshots, want its own and those of the leaders", last.id, loaded)
+		c.t.Errorf("%s has loaded %d snapshots, want its own and those of the leaders", last.ID, loaded)
 	}
 }
 
@@ -187,12 +188,12 @@ func (c *cappedCluster) grow() {
 // join starts one more node.
 func (c *cappedCluster) join() {
 	dir, addresses := c.t.TempDir(), freeAddresses(c.t, 3)
-	n := &liveNode{
-		t: c.t, id: fmt.Sprint("n", len(c.nodes)+1), native: addresses[0], peer: addresses[1], resp: addresses[2],
-		data: filepath.Join(dir, "data"), log: filepath.Join(dir, "log"),
-	}
-	n.args = append(serverArgs(n, c.nodes[0].peer), "--memory", c.size)
-	n.args[slices.Index(n.args, "--init")] = "--join"
+	n := &liveNode{t: c.t, Node: cluster.Node{
+		ID: fmt.Sprint("n", len(c.nodes)+1), Native: addresses[0], Peer: addresses[1], RESP: addresses[2],
+		Data: filepath.Join(dir, "data"), LogFile: filepath.Join(dir, "log"),
+	}}
+	n.Args = append(serverArgs(n, c.nodes[0].Peer), "--memory", c.size)
+	n.Args[slices.Index(n.Args, "--init")] = "--join"
 	c.nodes = append(c.nodes, n)
 	n.start()
 }
@@ -260,8 +261,8 @@ func (c *cappedCluster) awaitWrites(bytes int64) {
 func (c *cappedCluster) snapshot() {
 	finished := func() (all []string) {
 		for _, n := range c.nodes {
-			if n.running() {
-				found, _ := filepath.Glob(filepath.Join(n.data, "groups", "[1-4].*", "snapshots", "*[0-9]")) // the pattern is valid
+			if n.Running() {
+				found, _ := filepath.Glob(filepath.Join(n.Data, "groups", "[1-4].*", "snapshots", "*[0-9]")) // the pattern is valid
 				all = append(all, found...)
 			}
 		}
@@ -269,7 +270,7 @@ func (c *cappedCluster) snapshot() {
 	}
 	old, replicas := finished(), 0
 	for _, n := range c.nodes {
-		if n.running() {
+		if n.Running() {
 			n.signal(syscall.SIGUSR1)
 			replicas += c.load.groups
 		}
@@ -309,12 +310,12 @@ func (c *cappedCluster) await(phase string, done func() bool) {
 // killOverCap returns an error if it has killed a node.
 func (c *cappedCluster) killOverCap() error {
 	for _, n := range c.nodes {
-		if !n.running() {
+		if !n.Running() {
 			continue
 		}
 		if peak := peakMemory(c.t, n); peak > c.limit {
 			n.kill()
-			return fmt.Errorf("%s was killed at %d MiB; the cap is %d", n.id, peak/mib, c.limit/mib)
+			return fmt.Errorf("%s was killed at %d MiB; the cap is %d", n.ID, peak/mib, c.limit/mib)
 		}
 	}
 	return nil
@@ -323,7 +324,7 @@ func (c *cappedCluster) killOverCap() error {
 // peaks returns the peak RSS of the running nodes, in MiB.
 func (c *cappedCluster) peaks() (peaks []int) {
 	for _, n := range c.nodes {
-		if n.running() {
+		if n.Running() {
 			peaks = append(peaks, peakMemory(c.t, n)/mib)
 		}
 	}

@@ -28,11 +28,11 @@ func TestGOMEMLIMITIsRespected(t *testing.T) {
 	}
 	for i, setting := range []string{"GOMEMLIMIT=100MiB", "GOMEMLIMIT="} {
 		n := c.nodes[i]
-		n.launcher, n.args = []string{"env", setting}, append(n.args, "--admin", admins[i])
+		n.Wrapper, n.Args = []string{"env", setting}, append(n.Args, "--admin", admins[i])
 		n.start()
 	}
 	hasLimit := func(i int) {
-		eventually(t, c.nodes[i].id+" has a limit", func() error {
+		eventually(t, c.nodes[i].ID+" has a limit", func() error {
 			got, err := limit(admins[i])
 			if got == none {
 				return errors.New("there is none")

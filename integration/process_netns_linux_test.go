@@ -122,12 +122,12 @@ func (w *wire) attach(c *liveCluster, flags ...string) {
 	var init []string
 	for i, n := range c.nodes {
 		host := w.host(i+1, 2)
-		n.native, n.peer, n.resp, n.http = host+":7000", host+":7001", host+":7002", host+":7003"
-		n.launcher = []string{"ip", "netns", "exec", w.namespace(i)}
-		init = append(init, n.id+"="+n.peer)
+		n.Native, n.Peer, n.RESP, n.http = host+":7000", host+":7001", host+":7002", host+":7003"
+		n.Wrapper = []string{"ip", "netns", "exec", w.namespace(i)}
+		init = append(init, n.ID+"="+n.Peer)
 	}
 	for _, n := range c.nodes {
-		n.args = append(serverArgs(n, strings.Join(init, ",")), flags...)
+		n.Args = append(serverArgs(n, strings.Join(init, ",")), flags...)
 	}
 }
 

@@ -40,8 +40,8 @@ func TestNodesGoOnAfterAPause(t *testing.T) {
 				n.resume()
 			}
 			c.set("after a pause", "1")
-			if i := slices.IndexFunc(c.nodes, func(n *liveNode) bool { return !n.running() }); i >= 0 {
-				t.Fatalf("round %d: %s has ended after a pause of %d nodes: %s", round, c.nodes[i].id, len(paused), c.nodes[i].how)
+			if i := slices.IndexFunc(c.nodes, func(n *liveNode) bool { return !n.Running() }); i >= 0 {
+				t.Fatalf("round %d: %s has ended after a pause of %d nodes: %s", round, c.nodes[i].ID, len(paused), c.nodes[i].Cmd.ProcessState)
 			}
 		}
 	}

@@ -12,13 +12,13 @@ func TestFrontsUnderMemoryPressure(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, "--groups", "1", "--replicas", "1")
 	web := freeAddresses(t, 1)[0]
-	c.nodes[0].args = append(c.nodes[0].args, "--http", web)
+	c.nodes[0].Args = append(c.nodes[0].Args, "--http", web)
 	c.nodes[0].start()
 	c.connect()
 	if err := c.client.SetConfig(t.Context(), "max-bytes", "1MiB"); err != nil {
 		t.Fatal(err)
 	}
-	redis := dialRedis(t, c.nodes[0].resp)
+	redis := dialRedis(t, c.nodes[0].RESP)
 	const asJSON, key = "Content-Type: application/json", "Idempotency-Key: visit"
 	status, first, _ := webTo(t, web, "POST", "/-/counters/n", `{}`, asJSON, key)
 	if status != 200 {

@@ -14,14 +14,14 @@ func TestOneNodeGoesOnAfterTheOthersAreLost(t *testing.T) {
 	left, ringraft := c.nodes[0], c.commandLine()
 	recovers := func(answer, want string) {
 		t.Helper()
-		_, said, code := ringraft.run([]byte(answer+"\n"), "recover", "--id", left.id, "--data", left.data)
+		_, said, code := ringraft.run([]byte(answer+"\n"), "recover", "--id", left.ID, "--data", left.Data)
 		if !strings.Contains(said, want) || (code == 0) != (want == "is declared lost") {
 			t.Fatalf("recover: exit code %d, %s; want %q", code, said, want)
 		}
 	}
 	recovers("n1", "locked by another process")
 	left.stop()
-	recovers("n1", "n2 at "+c.nodes[1].peer)
+	recovers("n1", "n2 at "+c.nodes[1].Peer)
 	c.nodes[1].kill()
 	c.nodes[2].kill()
 	recovers("no", "nothing was changed")

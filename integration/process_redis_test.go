@@ -40,7 +40,7 @@ func TestRedisClientsSurviveAKill(t *testing.T) {
 	a, b := string(keyOf(m, 1)), string(keyOf(m, 2))
 	victim := c.leader(1)
 	survivor := c.others(victim)[0]
-	conn := dialRedis(t, survivor.resp)
+	conn := dialRedis(t, survivor.RESP)
 	conn.must(t, "SET", a, "0")
 	conn.must(t, "SET", b, "0")
 	var single, both redisTally
@@ -78,7 +78,7 @@ func TestRedisScanGoesOnAtAnotherNode(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	first, second := c.nodes[0], c.nodes[1]
-	conn := dialRedis(t, first.resp)
+	conn := dialRedis(t, first.RESP)
 	stable := map[string]bool{}
 	for i := range 5000 {
 		key := fmt.Sprintf("stable:%d", i)
@@ -99,7 +99,7 @@ func TestRedisScanGoesOnAtAnotherNode(t *testing.T) {
 	for done := false; !done; done = cursor == "0" {
 		if pages++; pages == 5 {
 			first.kill()
-			conn = dialRedis(t, second.resp)
+			conn = dialRedis(t, second.RESP)
 		}
 		conn.must(t, "SET", "passing:"+strconv.Itoa(pages), "v")
 		answer := strings.Split(conn.must(t, "SCAN", cursor, "COUNT", "20", "MATCH", "stable*"), "\r\n")

@@ -46,7 +46,7 @@ func TestKillsLeaveNoHalfBackups(t *testing.T) {
 		resumed <- string(out)
 	}()
 	for _, n := range c.nodes {
-		if unfinished, err := filepath.Glob(filepath.Join(n.data, "copies", "*.tmp")); err != nil || len(unfinished) > 0 {
+		if unfinished, err := filepath.Glob(filepath.Join(n.Data, "copies", "*.tmp")); err != nil || len(unfinished) > 0 {
 			n.kill()
 			n.start()
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
@@ -15,7 +16,7 @@ import (
 func (c *liveCluster) runAt(program string, succeeds bool, text string, args ...string) {
 	c.t.Helper()
 	cmd := exec.CommandContext(c.t.Context(), program, args...)
-	cmd.Env = append(cleanEnv(), "RINGRAFT_TIMEOUT=2m", "RINGRAFT_ENDPOINTS="+strings.Join(c.endpoints(), ","))
+	cmd.Env = cluster.Env("RINGRAFT_TIMEOUT=2m", "RINGRAFT_ENDPOINTS="+strings.Join(c.endpoints(), ","))
 	out, err := cmd.CombinedOutput()
 	if (err == nil) != succeeds || !strings.Contains(string(out), text) {
 		c.t.Fatalf("%s %q: %v: %s; want %q", program, args, err, out, text)
@@ -26,12 +27,12 @@ func (c *liveCluster) runAt(program string, succeeds bool, text string, args ...
 func TestReleasesRefuseRedisSlots(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	old := oldProgram(t, release120)
+	old := cluster.ProgramAt(t, release120)
 	archive := t.TempDir()
 	c := startCluster(t, 1, "--slots", "redis", "--archive", archive)
 	c.set("key", "value")
 	for _, commit := range []string{release100, release110, release120} {
-		c.runAt(oldProgram(t, commit), false, "update the Go client", "get", "key")
+		c.runAt(cluster.ProgramAt(t, commit), false, "update the Go client", "get", "key")
 	}
 	c.runAt(program(t), true, `"hash":"redis"`, "cluster", "status", "-o", "json")
 
@@ -46,13 +47,13 @@ func TestReleasesRefuseRedisSlots(t *testing.T) {
 
 	node := c.nodes[0]
 	node.stop()
-	node.args = serverArgs(node, node.id+"="+node.peer)
-	node.program = old
+	node.Args = serverArgs(node, node.ID+"="+node.Peer)
+	node.Program = old
 	node.start()
 	if code := node.wait(); code == 0 || node.logHas("start the version that wrote it") != nil {
-		t.Errorf("release 1.2.0 ends with %d: %s", code, node.logText())
+		t.Errorf("release 1.2.0 ends with %d: %s", code, node.WholeLog())
 	}
-	node.program = program(t)
+	node.Program = program(t)
 	node.start()
 	c.waitReady()
 	c.want("key", "value")
@@ -61,10 +62,10 @@ func TestReleasesRefuseRedisSlots(t *testing.T) {
 func TestAReleaseFormsNoClusterWithRedisSlots(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	old := oldProgram(t, release120)
+	old := cluster.ProgramAt(t, release120)
 	c := newCluster(t, 2)
-	c.nodes[0].program = old
-	c.nodes[1].args = append(c.nodes[1].args, "--slots", op.RedisHash.String())
+	c.nodes[0].Program = old
+	c.nodes[1].Args = append(c.nodes[1].Args, "--slots", op.RedisHash.String())
 	for _, node := range c.nodes {
 		node.start()
 	}
@@ -76,7 +77,7 @@ func TestAReleaseFormsNoClusterWithRedisSlots(t *testing.T) {
 	})
 	for _, node := range c.nodes {
 		if node.logHas("belongs to a cluster now") == nil {
-			t.Errorf("%s has formed a cluster", node.id)
+			t.Errorf("%s has formed a cluster", node.ID)
 		}
 		node.end()
 	}

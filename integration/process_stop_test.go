@@ -18,7 +18,7 @@ func TestNodeStopsWhoeverHoldsOn(t *testing.T) {
 	if _, err := c.connectTo(last).Do(t.Context(), &op.Request{Epoch: op.NewestFeatures, Op: op.Hello{}}); err != nil {
 		t.Fatal(err)
 	}
-	for _, addr := range []string{last.native, last.peer} {
+	for _, addr := range []string{last.Native, last.Peer} {
 		for _, part := range []string{"", "\x00\x00\x01"} {
 			conn, err := net.Dial("tcp", addr)
 			if err != nil {
@@ -34,7 +34,7 @@ func TestNodeStopsWhoeverHoldsOn(t *testing.T) {
 		n.kill()
 	}
 	last.stop()
-	if said := last.logText(); !strings.Contains(said, "node has stopped") {
+	if said := last.WholeLog(); !strings.Contains(said, "node has stopped") {
 		t.Errorf("the log does not say that the node has stopped:\n%s", said)
 	}
 }
@@ -62,7 +62,7 @@ func TestRestartedNodeIgnoresInit(t *testing.T) {
 	c.set("kept", "1")
 	n := c.nodes[0]
 	n.stop()
-	n.args = append(n.args, "--init", "n1="+n.peer)
+	n.Args = append(n.Args, "--init", "n1="+n.Peer)
 	n.start()
 	eventually(t, "the node says that it ignores --init", func() error { return n.logHas("--init is ignored") })
 	c.waitCaughtUp()

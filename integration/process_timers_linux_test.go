@@ -14,7 +14,7 @@ import (
 func TestThreadsOfANodeLetTheKernelWakeThemLate(t *testing.T) {
 	t.Parallel()
 	n := startCluster(t, 1).nodes[0]
-	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", n.process.Pid))
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", n.Pid()))
 	if err != nil || len(threads) < 2 {
 		t.Fatalf("%d threads, %v", len(threads), err)
 	}

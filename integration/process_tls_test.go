@@ -20,8 +20,8 @@ func startSecuredCluster(t *testing.T, n int) (c *liveCluster, issue func(*liveN
 	t.Helper()
 	authority := issuer.New(t)
 	issue = func(n *liveNode) string {
-		host, _, _ := net.SplitHostPort(n.native)
-		return authority.Issue(certs.Name{Node: n.id}, time.Hour, host)
+		host, _, _ := net.SplitHostPort(n.Native)
+		return authority.Issue(certs.Name{Node: n.ID}, time.Hour, host)
 	}
 	c = newCluster(t, n)
 	var err error
@@ -29,7 +29,7 @@ func startSecuredCluster(t *testing.T, n int) (c *liveCluster, issue func(*liveN
 		t.Fatal(err)
 	}
 	for _, n := range c.nodes {
-		n.args = append(n.args, "--certs", issue(n))
+		n.Args = append(n.Args, "--certs", issue(n))
 		n.start()
 	}
 	c.connect()
@@ -48,7 +48,7 @@ func TestSecuredClusterGoesOnWhenNodesAreKilled(t *testing.T) {
 		for i := range 50 {
 			c.set(fmt.Sprint("key", i), fmt.Sprint(round))
 		}
-		leader.args[len(leader.args)-1] = issue(leader)
+		leader.Args[len(leader.Args)-1] = issue(leader)
 		leader.start()
 		c.waitCaughtUp()
 	}
@@ -62,7 +62,7 @@ func TestHangupReloadsCertificatesAndEndsNothing(t *testing.T) {
 	c, issue := startSecuredCluster(t, 1)
 	node := c.nodes[0]
 	c.set("key", "before")
-	dir := node.args[len(node.args)-1]
+	dir := node.Args[len(node.Args)-1]
 	if err := errors.Join(os.RemoveAll(dir), os.Rename(issue(node), dir)); err != nil {
 		t.Fatal(err)
 	}

@@ -6,17 +6,15 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/op"
 )
@@ -31,32 +29,6 @@ const (
 	beforeLevels = "15f3881a"
 )
 
-// oldBuilds maps a commit to the function that builds its program once.
-var oldBuilds sync.Map
-
-// oldProgram returns the path of an earlier program. It skips the test if git does not have the commit.
-func oldProgram(t *testing.T, commit string) string {
-	t.Helper()
-	hash, err := exec.Command("git", "rev-parse", "--verify", "--quiet", commit+"^{commit}").Output()
-	if err != nil {
-		t.Skipf("there is no commit %s to build: the sources come without git's history", commit)
-	}
-	commit = strings.TrimSpace(string(hash))
-	build, _ := oldBuilds.LoadOrStore(commit, sync.OnceValues(func() (string, error) { return buildAt(commit) }))
-	return built(t, build.(func() (string, error)))
-}
-
-func buildAt(commit string) (string, error) {
-	dir, err := scratch()
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "ringraft-"+commit)
-	cmd := exec.Command("go", "run", "../internal/testkit/release", commit, path)
-	cmd.Stderr = os.Stderr
-	return path, cmd.Run()
-}
-
 // TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of each release, to this one, node
 // by node, and back, while all workloads run. Each program starts from what the other one has
 // written: log, snapshot and cluster map.
@@ -66,7 +38,7 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 	for _, commit := range []string{*beforeFlag, release100, release110, release120} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			rollAndBack(t, oldProgram(t, commit))
+			rollAndBack(t, cluster.ProgramAt(t, commit))
 		})
 	}
 }
@@ -74,7 +46,7 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 func rollAndBack(t *testing.T, before string) {
 	c := newCluster(t, 3, "--groups", "3")
 	for _, node := range c.nodes {
-		node.program = before
+		node.Program = before
 		node.start()
 	}
 	c.connect()
@@ -100,7 +72,7 @@ func rollAndBack(t *testing.T, before string) {
 			n.awaitOperations(200)
 			node.renewSnapshot()
 			node.stop()
-			node.program = program
+			node.Program = program
 			node.start()
 			c.waitCaughtUpUnderLoad()
 		}
@@ -109,7 +81,7 @@ func rollAndBack(t *testing.T, before string) {
 	stop()
 	stopRedis()
 	n.judge(loads)
-	journal.check(dialRedis(t, c.nodes[0].resp))
+	journal.check(dialRedis(t, c.nodes[0].RESP))
 	t.Log(n.tally)
 }
 
@@ -117,10 +89,10 @@ func rollAndBack(t *testing.T, before string) {
 func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 	t.Parallel()
 	onlyLong(t, "TestClustersOfEarlierReleasesServe in server starts on its data")
-	old := oldProgram(t, beforeLevels)
+	old := cluster.ProgramAt(t, beforeLevels)
 	c := newCluster(t, 3, "--groups", "3", "--log", "wal")
 	for _, node := range c.nodes {
-		node.program = old
+		node.Program = old
 		node.start()
 	}
 	c.connect()
@@ -129,7 +101,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 	}
 	first := c.nodes[0]
 	first.stop()
-	first.program = ""
+	first.Program = ""
 	first.start()
 	eventually(t, "the new node says that the versions do not fit", func() error {
 		return errors.Join(first.logHas("the versions do not fit"), first.logHas("stop all nodes"))
@@ -138,7 +110,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 		node.stop()
 	}
 	for _, node := range c.nodes {
-		node.program = ""
+		node.Program = ""
 		node.start()
 	}
 	c.waitReady()
@@ -161,34 +133,29 @@ func TestDevServesWhatTheReleaseWrote(t *testing.T) {
 	for _, commit := range []string{release100, release110, release120} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			continueDevOf(t, oldProgram(t, commit))
+			continueDevOf(t, cluster.ProgramAt(t, commit))
 		})
 	}
 }
 
 func continueDevOf(t *testing.T, before string) {
-	old := startDevOf(t, before)
-	cl := old.connect()
+	d := startDev(t, before)
+	cl := d.connect()
 	_, setErr := cl.Set(t.Context(), "greeting", []byte("hello"))
 	_, addErr := cl.Add(t.Context(), "visits", 11)
 	if err := errors.Join(setErr, addErr, cl.Close()); err != nil {
 		t.Fatal(err)
 	}
-	kill(t, old.cmd.Process.Pid, syscall.SIGINT)
-	old.wait()
+	d.endWith(syscall.SIGINT)
 
-	d := &liveDev{t: t, program: program(t), data: old.data, base: old.base, ended: make(chan struct{})}
-	d.start()
-	t.Cleanup(d.end)
-	d.await("\nready.")
+	d.Start(t, patience, program(t))
 	d.wantThroughFronts("greeting", "hello")
 	cl = d.connect()
-	kill(t, d.pids()["n2"], syscall.SIGKILL)
+	kill(t, d.Pids()[2], syscall.SIGKILL)
 	if visits, err := cl.Add(t.Context(), "visits", 1); err != nil || visits != 12 {
 		t.Errorf("after the kill: %d visits, %v; want 12", visits, err)
 	}
-	kill(t, d.cmd.Process.Pid, syscall.SIGINT)
-	d.wait()
+	d.endWith(syscall.SIGINT)
 }
 
 // awaitOperations returns once so many more operations have been done.
@@ -207,7 +174,7 @@ func (n *liveNemesis) awaitOperations(more int) {
 func (n *liveNode) renewSnapshot() {
 	n.t.Helper()
 	all := func() []string {
-		found, err := filepath.Glob(filepath.Join(n.data, "groups", "1.*", "snapshots", "*[0-9]"))
+		found, err := filepath.Glob(filepath.Join(n.Data, "groups", "1.*", "snapshots", "*[0-9]"))
 		if err != nil {
 			n.t.Fatal(err)
 		}

@@ -28,11 +28,11 @@ func TestGarbageOnThePortsDisturbsNobody(t *testing.T) {
 	}
 	var attack sync.WaitGroup
 	for _, n := range c.nodes {
-		for _, addr := range []string{n.native, n.peer} {
+		for _, addr := range []string{n.Native, n.Peer} {
 			for name, garbage := range garbages() {
 				attack.Go(func() {
 					if err := throw(addr, garbage); err != nil {
-						t.Errorf("%s to %s of %s: %v", name, addr, n.id, err)
+						t.Errorf("%s to %s of %s: %v", name, addr, n.ID, err)
 					}
 				})
 			}
@@ -44,10 +44,10 @@ func TestGarbageOnThePortsDisturbsNobody(t *testing.T) {
 	t.Logf("%d calls meanwhile", calls)
 	for _, n := range c.nodes {
 		if grown := n.peakMemory() - before[n]; grown > room {
-			t.Errorf("%s took %d bytes more; want at most %d", n.id, grown, room)
+			t.Errorf("%s took %d bytes more; want at most %d", n.ID, grown, room)
 		}
-		if !n.running() {
-			t.Errorf("%s has ended", n.id)
+		if !n.Running() {
+			t.Errorf("%s has ended", n.ID)
 		}
 	}
 	c.waitCaughtUp()
@@ -138,7 +138,7 @@ func (c *liveCluster) workUntil(gone <-chan struct{}) int {
 // peakMemory returns the most bytes of memory that the process has had.
 func (n *liveNode) peakMemory() int {
 	n.t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Pid))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Pid()))
 	if err != nil {
 		n.t.Fatal(err)
 	}

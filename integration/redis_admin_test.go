@@ -8,7 +8,7 @@ import (
 func TestAdministrationAnswersAsRedis(t *testing.T) {
 	t.Parallel()
 	theirs := startRedisServer(t)
-	ours := dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].resp)
+	ours := dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].RESP)
 	for _, line := range []string{
 		"SAVE x", "SHUTDOWN x", "SHUTDOWN SAVE NOSAVE", "SHUTDOWN ABORT NOW", "SHUTDOWN abort", "MULTI", "SAVE", "SHUTDOWN", "EXEC",
 		"CLIENT PAUSE", "CLIENT PAUSE x", "CLIENT PAUSE -1", "CLIENT PAUSE 9223372036854775807", "CLIENT PAUSE x READ", "CLIENT PAUSE 1 ALL x",

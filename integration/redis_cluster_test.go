@@ -13,18 +13,18 @@ func TestRedisClientsSeeAllNodes(t *testing.T) {
 	c := startCluster(t, 3)
 	c.waitCaughtUp()
 	for _, asked := range c.nodes {
-		eventually(t, asked.id+" shows all nodes", func() error {
-			return shownAt(dialRedis(t, asked.resp).must(t, "CLUSTER", "NODES"), c.nodes...)
+		eventually(t, asked.ID+" shows all nodes", func() error {
+			return shownAt(dialRedis(t, asked.RESP).must(t, "CLUSTER", "NODES"), c.nodes...)
 		})
 	}
 	first, rest := c.nodes[0], c.nodes[1:]
 	first.kill()
 	for _, asked := range rest {
-		conn := dialRedis(t, asked.resp)
-		eventually(t, asked.id+" shows the others only", func() error {
+		conn := dialRedis(t, asked.RESP)
+		eventually(t, asked.ID+" shows the others only", func() error {
 			answer := conn.must(t, "CLUSTER", "NODES")
-			if strings.Contains(answer, first.resp+"@") {
-				return fmt.Errorf("%s is still there: %s", first.id, answer)
+			if strings.Contains(answer, first.RESP+"@") {
+				return fmt.Errorf("%s is still there: %s", first.ID, answer)
 			}
 			return shownAt(answer, rest...)
 		})
@@ -37,7 +37,7 @@ func TestRedisClientsSeeAllNodes(t *testing.T) {
 	}
 	first.start()
 	eventually(t, "the killed node is shown again", func() error {
-		return shownAt(dialRedis(t, rest[0].resp).must(t, "CLUSTER", "NODES"), c.nodes...)
+		return shownAt(dialRedis(t, rest[0].RESP).must(t, "CLUSTER", "NODES"), c.nodes...)
 	})
 }
 
@@ -45,8 +45,8 @@ func TestRedisClientsSeeAllNodes(t *testing.T) {
 // address, and masters of all slots.
 func shownAt(answer string, nodes ...*liveNode) error {
 	for _, n := range nodes {
-		if !strings.Contains(answer, " "+n.resp+"@") {
-			return fmt.Errorf("%s at %s is missing: %s", n.id, n.resp, answer)
+		if !strings.Contains(answer, " "+n.RESP+"@") {
+			return fmt.Errorf("%s at %s is missing: %s", n.ID, n.RESP, answer)
 		}
 	}
 	slots := 0
@@ -71,10 +71,10 @@ func TestAdvertisedRedisAddressIsShown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, "--replicas", "1")
 	n := c.nodes[0]
-	n.args = append(n.args, "--advertise-resp", "cache1.example:7000")
+	n.Args = append(n.Args, "--advertise-resp", "cache1.example:7000")
 	n.start()
 	c.connect()
-	if answer := dialRedis(t, n.resp).must(t, "CLUSTER", "SLOTS"); !strings.Contains(answer, bulk("cache1.example")+":7000\r\n") {
+	if answer := dialRedis(t, n.RESP).must(t, "CLUSTER", "SLOTS"); !strings.Contains(answer, bulk("cache1.example")+":7000\r\n") {
 		t.Errorf("CLUSTER SLOTS: %q", answer)
 	}
 }

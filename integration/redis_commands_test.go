@@ -13,7 +13,7 @@ const newerCommands = `waitaof client|no-touch client|setinfo cluster|myshardid
 // TestRedisCommandsExistOrAreListedAsMissing, and are in the ACL categories that Redis has them in.
 func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
 	t.Parallel()
-	theirs, ours := startRedisServer(t), dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].resp)
+	theirs, ours := startRedisServer(t), dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].RESP)
 	names := func(c *redisConn, args ...string) []string {
 		return slices.DeleteFunc(strings.Fields(c.must(t, args...)), func(line string) bool { return line[0] == '*' || line[0] == '$' })
 	}

@@ -4,13 +4,13 @@ import (
 	"bufio"
 	_ "embed"
 	"fmt"
-	"os"
 	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/oracle"
 )
 
@@ -21,7 +21,7 @@ var redisCommands string
 // node, and compares the answers byte for byte, except times to live: in RESP2, and again in RESP3.
 func TestRedisAnswersAreThoseOfRedis(t *testing.T) {
 	t.Parallel()
-	theirs, address := startRedisServer(t), startCluster(t, 1, "--replicas", "1").nodes[0].resp
+	theirs, address := startRedisServer(t), startCluster(t, 1, "--replicas", "1").nodes[0].RESP
 	compareAnswers(t, dialRedis(t, address), theirs)
 	ours := dialRedis(t, address)
 	for _, c := range []*redisConn{ours, theirs} {
@@ -95,7 +95,7 @@ func roundTTLs(answer string) string {
 // TestRedisDifferences: what a Redis server answers otherwise, as docs/reference/redis-commands.md says.
 func TestRedisDifferences(t *testing.T) {
 	t.Parallel()
-	c := dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].resp)
+	c := dialRedis(t, startCluster(t, 1, "--replicas", "1").nodes[0].RESP)
 	for _, tc := range []struct{ line, want string }{
 		{"SWAPDB 0 1", "-ERR SWAPDB is not supported"},
 		{"SELECT 1", "+OK"},
@@ -157,16 +157,7 @@ func startRedisServer(t *testing.T) *redisConn {
 	t.Helper()
 	path := oracle.Path(t)
 	host, port, _ := strings.Cut(freeAddresses(t, 1)[0], ":")
-	cmd := &exec.Cmd{
-		Path: path, Args: []string{"redis-server", "--bind", host, "--port", port, "--save", ""}, Dir: t.TempDir(),
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(os.Kill) // it fails for a process that has ended
-		_ = cmd.Wait()                  // killed
-	})
+	cluster.Run(t, exec.Command(path, "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir()))
 	return dialRedis(t, host+":"+port)
 }
 

@@ -25,7 +25,7 @@ func TestRedisClientInPython(t *testing.T) {
 	defer cancel()
 	args := []string{"testdata/redis_clients.py"}
 	for _, n := range c.nodes {
-		args = append(args, n.resp)
+		args = append(args, n.RESP)
 	}
 	out, err := exec.CommandContext(ctx, python, args...).CombinedOutput()
 	if err != nil || strings.TrimSpace(string(out)) != "ok" {

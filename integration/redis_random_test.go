@@ -128,7 +128,7 @@ func startRedisPair(t *testing.T, groups int, flags ...string) *redisPair {
 	c := startCluster(t, redisNodes, append(flags, "--groups", strconv.Itoa(groups))...)
 	c.waitCaughtUp()
 	for i, node := range c.nodes {
-		p.ours[i], p.theirs[i] = dialRedis(t, node.resp), dialRedis(t, redis)
+		p.ours[i], p.theirs[i] = dialRedis(t, node.RESP), dialRedis(t, redis)
 	}
 	p.ours[redisNodes-1].must(t, "HELLO", "3")
 	p.theirs[redisNodes-1].must(t, "HELLO", "3")

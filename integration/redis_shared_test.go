@@ -98,7 +98,7 @@ func TestOrderHoldsOnSharedConnections(t *testing.T) {
 	master.kill()
 	shared.await(1000)
 	shared.stop()
-	shared.checkData(dialRedis(t, c.others(master)[0].resp))
+	shared.checkData(dialRedis(t, c.others(master)[0].RESP))
 	shared.checkHistories(t)
 }
 

@@ -24,7 +24,7 @@ func (s *site) native() string {
 // listensOn counts the TCP ports of the process, if the system has /proc.
 func (p *process) listensOn(want int) {
 	p.Helper()
-	proc := fmt.Sprint("/proc/", p.cmd.Process.Pid)
+	proc := fmt.Sprint("/proc/", p.Pid())
 	files, err := os.ReadDir(proc + "/fd")
 	if err != nil {
 		return
@@ -68,7 +68,7 @@ func TestUsersFollowEditsOfTheFile(t *testing.T) {
 	p.ready()
 	s.expect("AUTH ringraft-locked x => WRONGPASS", "AUTH app x => OK", "SET app:1 v => OK", "GET other => NOPERM", "FLUSHALL => NOPERM",
 		"PUBLISH app:1 v => NOPERM")
-	newSite(t).exec(bin+"/ringraft", "get", "app:1", "--endpoints", s.native()).exits(false, "log")
+	newSite(t).exec(s.bin+"/ringraft", "get", "app:1", "--endpoints", s.native()).exits(false, "log")
 	p.stop(os.Kill)
 
 	for _, password := range []string{"y", "other"} {

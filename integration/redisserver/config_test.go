@@ -24,7 +24,7 @@ func TestTwoInstancesHaveTheirOwnSettings(t *testing.T) {
 	s.expect("CONFIG GET maxmemory* => [maxmemory 67108864 maxmemory-policy allkeys-lfu]", "CONFIG GET timeout => 300",
 		"CONFIG GET notify* => xE", "CONFIG GET slowlog-max-len => 7", "CONFIG GET maxclients => 50]")
 	other := newSite(t)
-	other.exec(bin+"/ringraft", "redis-server", "--port", other.port).ready().expect("CONFIG GET maxmemory-policy => noeviction")
+	other.exec(s.bin+"/ringraft", "redis-server", "--port", other.port).ready().expect("CONFIG GET maxmemory-policy => noeviction")
 	p.stop(os.Kill)
 	s.start("").ready()
 	s.expect("CONFIG GET maxmemory-policy => noeviction", "CONFIG GET timeout => [timeout 0]", "CONFIG GET notify* => events ]")
@@ -33,7 +33,7 @@ func TestTwoInstancesHaveTheirOwnSettings(t *testing.T) {
 func TestAClientFlagIsNoDirective(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.exec(bin+"/ringraft", "--user", "ops", "redis-server", "--port", s.port).exits(false, "no flags before")
+	s.exec(s.bin+"/ringraft", "--user", "ops", "redis-server", "--port", s.port).exits(false, "no flags before")
 }
 
 func TestTheEnvironmentFormsACluster(t *testing.T) {
@@ -41,7 +41,7 @@ func TestTheEnvironmentFormsACluster(t *testing.T) {
 	sites := []*site{newSite(t), newSite(t), newSite(t)}
 	var members []string
 	for i, s := range sites {
-		peer := "127.0.0.1:" + s.freePort()
+		peer := s.ports.NextAddress()
 		members = append(members, fmt.Sprintf("n%d=%s", i, peer))
 		s.env = []string{fmt.Sprint("RINGRAFT_ID=n", i), "RINGRAFT_PEER=" + peer, "RINGRAFT_NATIVE=127.0.0.1:0", "RINGRAFT_REQUIREPASS=x"}
 	}
@@ -62,7 +62,7 @@ func TestAWitnessLeavesTheSettingsToTheDataNodes(t *testing.T) {
 	sites := []*site{newSite(t), newSite(t), newSite(t)}
 	var members []string
 	for i, s := range sites {
-		peer := "127.0.0.1:" + s.freePort()
+		peer := s.ports.NextAddress()
 		members = append(members, fmt.Sprintf("n%d=%s", i, peer))
 		s.env = []string{fmt.Sprint("RINGRAFT_ID=n", i), "RINGRAFT_PEER=" + peer, "RINGRAFT_NATIVE=127.0.0.1:0", fmt.Sprint("RINGRAFT_WITNESS=", i == 2)}
 	}
@@ -112,7 +112,7 @@ func TestSystemdIsNotified(t *testing.T) {
 	}
 	s.expect("PING => PONG")
 	s.start("lib/redis.conf").exits(false, "locked")
-	if got := s.read("lib/pid"); got != fmt.Sprintln(p.cmd.Process.Pid) {
+	if got := s.read("lib/pid"); got != fmt.Sprintln(p.Pid()) {
 		t.Errorf("the pidfile has %q", got)
 	}
 	s.check(os.Remove(s.path("lib/log"))) // as logrotate does

@@ -54,7 +54,7 @@ func TestASaveThatFailsSaysSo(t *testing.T) {
 	p := s.start("--save 60 1").ready()
 	s.write("temp-dump.rdb.part/obstacle", "")
 	s.expect("SAVE => ERR writing", "INFO persistence => rdb_last_bgsave_status:err")
-	s.check(p.cmd.Process.Signal(syscall.SIGTERM))
+	s.check(p.Signal(syscall.SIGTERM))
 	p.exits(false, "dump.rdb")
 }
 
@@ -63,7 +63,7 @@ func TestACleanStopWritesTheDump(t *testing.T) {
 	s := newSite(t)
 	p := s.start("--save 900 1").ready()
 	s.expect("SET k signal => OK", "CONFIG GET save => 900 1")
-	s.check(p.cmd.Process.Signal(syscall.SIGTERM))
+	s.check(p.Signal(syscall.SIGTERM))
 	p.exits(true, "DB saved on disk")
 	s.inRedis("GET k => signal")
 
@@ -107,7 +107,7 @@ func TestNoStartBesideAnUnknownFile(t *testing.T) {
 	s.start("").exits(false, refusal)
 	s.check(os.Remove(s.path("dump.rdb")))
 	s.start("").ready().stop(os.Kill)
-	s.port = s.freePort()
+	s.port = s.ports.Next()
 	s.start("--dbfilename second.rdb").exits(false, "give each instance its own dir")
 }
 

@@ -22,13 +22,13 @@ func newImage(t *testing.T) *site {
 	s.check(err)
 	s.writeScript("bin/entrypoint", strings.Replace(string(script), "volume=/data", "volume="+s.dir, 1))
 	s.check(os.Symlink("entrypoint", s.path("bin/redis-server")))
-	s.env = []string{"PATH=" + s.path("bin") + ":" + bin + ":" + os.Getenv("PATH"), "RINGRAFT_DATA=" + s.path("node"), "RINGRAFT_BIND=0.0.0.0"}
+	s.env = []string{"PATH=" + s.path("bin") + ":" + s.bin + ":" + os.Getenv("PATH"), "RINGRAFT_DATA=" + s.path("node"), "RINGRAFT_BIND=0.0.0.0"}
 	return s
 }
 
 // stubRingraft prints its user and its arguments.
 func (s *site) stubRingraft() {
-	s.writeScript("bin/ringraft", "#!/bin/sh\n[ \"$1\" != help ] || exec "+bin+"/ringraft \"$@\"\necho \"user $(id -u) <$*>\"\n")
+	s.writeScript("bin/ringraft", "#!/bin/sh\n[ \"$1\" != help ] || exec "+s.bin+"/ringraft \"$@\"\necho \"user $(id -u) <$*>\"\n")
 }
 
 func TestEntryPointChoosesTheProgram(t *testing.T) {

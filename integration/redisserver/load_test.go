@@ -151,5 +151,5 @@ func TestPlainServerWarnsOfADumpAndItsDataStays(t *testing.T) {
 	p.stop(syscall.SIGTERM)
 	s.start("").ready().prints("is not loaded")
 	s.expect("GET k => kept")
-	s.exec(bin+"/ringraft", "get", "k", "--endpoints", s.native()).exits(true, "kept")
+	s.exec(s.bin+"/ringraft", "get", "k", "--endpoints", s.native()).exits(true, "kept")
 }

@@ -5,59 +5,51 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
-	"net"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 const patience = time.Minute
-
-// bin has the program as ringraft and as redis-server. TestMain sets it.
-var bin string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if testing.Short() {
 		return // linking the program takes seconds
 	}
-	var err error
-	bin, err = os.MkdirTemp("", "ringraft-bin-")
-	if err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(bin)
-	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", bin, "github.com/ringraft/ringraft/cmd/ringraft")
-	build.Stderr = os.Stderr
-	if err := errors.Join(build.Run(), os.Chmod(bin, 0o755), os.Symlink("ringraft", bin+"/redis-server")); err != nil {
-		panic(err)
-	}
+	defer cluster.RemovePrograms()
 	m.Run()
 }
 
 // site is a directory and a port, at which servers run one after the other.
 type site struct {
 	*testing.T
-	dir  string
-	port string
-	env  []string
-	user *syscall.Credential
+	dir   string
+	bin   string // a directory with the program as ringraft and as redis-server
+	ports *cluster.Ports
+	port  string
+	env   []string
+	user  *syscall.Credential
 }
 
 func newSite(t *testing.T) *site {
 	dir, err := os.MkdirTemp("", "site") // short enough for a socket
-	s := &site{T: t, dir: dir}
+	s := &site{T: t, dir: dir, bin: filepath.Dir(cluster.Program(t)), ports: cluster.ReservePorts(t)}
 	s.check(err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	s.port = s.freePort()
+	s.port = s.ports.Next()
+	if err := os.Symlink("ringraft", s.bin+"/redis-server"); !errors.Is(err, fs.ErrExist) {
+		s.check(err)
+	}
 	return s
 }
 
@@ -66,27 +58,6 @@ func (s *site) check(err error) {
 	if err != nil {
 		s.Fatal(err)
 	}
-}
-
-// takenPorts has those that freePort has returned.
-var takenPorts sync.Map
-
-// freePort stays below the ports that the system gives out, since another socket could get such a port before the server listens.
-func (s *site) freePort() string {
-	const first, count = 20_000, 6000
-	for range 1000 {
-		port := fmt.Sprint(first + rand.IntN(count))
-		if _, taken := takenPorts.LoadOrStore(port, nil); taken {
-			continue
-		}
-		l, err := net.Listen("tcp", "127.0.0.1:"+port)
-		if err == nil {
-			s.check(l.Close())
-			return port
-		}
-	}
-	s.Fatal("no port is free")
-	return ""
 }
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
@@ -117,54 +88,35 @@ func (s *site) eventually(what string, done func() bool) {
 // process writes to its site's file output.
 type process struct {
 	*site
-	cmd   *exec.Cmd
-	ended chan struct{}
+	*cluster.Process
 }
 
 func (s *site) exec(program string, args ...string) *process {
-	output, err := os.Create(s.path("output"))
+	s.Helper()
+	s.write("output", "")
+	cmd := exec.Command(program, args...)
+	cmd.Dir = s.dir
+	cmd.Env = cluster.Env(s.env...)
+	cmd.Stdin = strings.NewReader(s.read("input"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.user}
+	p, err := cluster.Start(cmd, s.path("output"))
 	s.check(err)
-	defer output.Close()
-	p := &process{site: s, cmd: exec.Command(program, args...), ended: make(chan struct{})}
-	p.cmd.Dir = s.dir
-	p.cmd.Env = append(os.Environ(), s.env...)
-	p.cmd.Stdin = strings.NewReader(s.read("input"))
-	p.cmd.Stdout = output
-	p.cmd.Stderr = output
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.user}
-	s.check(p.cmd.Start())
-	go func() {
-		_ = p.cmd.Wait()
-		close(p.ended)
-	}()
-	s.Cleanup(func() { p.stop(os.Kill) })
-	return p
+	s.Cleanup(p.Kill)
+	return &process{s, p}
 }
 
 // start runs redis-server at the site's port.
 func (s *site) start(args string) *process {
-	return s.exec(bin+"/redis-server", strings.Fields(args+" --port "+s.port)...)
+	return s.exec(s.bin+"/redis-server", strings.Fields(args+" --port "+s.port)...)
 }
 
 func (s *site) startPlainServer() *process {
-	return s.exec(bin+"/ringraft", "server", "--port", s.port, "--native", "127.0.0.1:0", "--peer", "127.0.0.1:"+s.freePort())
-}
-
-func (p *process) hasEnded() bool {
-	select {
-	case <-p.ended:
-		return true
-	default:
-		return false
-	}
+	return s.exec(s.bin+"/ringraft", "server", "--port", s.port, "--native", "127.0.0.1:0", "--peer", s.ports.NextAddress())
 }
 
 func (p *process) prints(text string) *process {
 	p.Helper()
-	p.eventually(text, func() bool { return p.hasEnded() || strings.Contains(p.read("output"), text) })
-	if !strings.Contains(p.read("output"), text) {
-		p.Fatalf("%q: got %s, want %q", p.cmd.Args, p.read("output"), text)
-	}
+	p.check(p.AwaitLog(patience, text))
 	return p
 }
 
@@ -175,16 +127,19 @@ func (p *process) ready() *process {
 
 func (p *process) exits(success bool, text string) {
 	p.Helper()
-	p.eventually("the exit", p.hasEnded)
+	code, err := p.Wait(patience)
+	p.check(err)
 	p.prints(text)
-	if p.cmd.ProcessState.Success() != success {
-		p.Fatalf("%v: %s", p.cmd.ProcessState, p.read("output"))
+	if (code == 0) != success {
+		p.Fatalf("%v: %s", p.Cmd.ProcessState, p.read("output"))
 	}
 }
 
 func (p *process) stop(signal os.Signal) {
-	_ = p.cmd.Process.Signal(signal) // it may have ended
-	p.eventually("the exit", p.hasEnded)
+	p.Helper()
+	_ = p.Signal(signal) // it may have ended
+	_, err := p.Wait(patience)
+	p.check(err)
 }
 
 // dial connects as soon as the port is open.

@@ -59,14 +59,14 @@ func TestARestartAppliesOnlyWhatWasEdited(t *testing.T) {
 func TestANodeThatJoinsKeepsTheClustersUsersAndSettings(t *testing.T) {
 	t.Parallel()
 	first := newSite(t)
-	peer := "127.0.0.1:" + first.freePort()
+	peer := first.ports.NextAddress()
 	first.env = []string{"RINGRAFT_ID=n1", "RINGRAFT_NATIVE=127.0.0.1:0", "RINGRAFT_PEER=" + peer, "RINGRAFT_INIT=n1=" + peer}
 	first.write("users.acl", fileUsers)
 	first.start(fileSettings).ready()
 	first.changeEverything()
 
 	second := newSite(t)
-	second.env = []string{"RINGRAFT_ID=n2", "RINGRAFT_NATIVE=127.0.0.1:0", "RINGRAFT_PEER=127.0.0.1:" + second.freePort(), "RINGRAFT_JOIN=" + peer}
+	second.env = []string{"RINGRAFT_ID=n2", "RINGRAFT_NATIVE=127.0.0.1:0", "RINGRAFT_PEER=127.0.0.1:" + second.ports.Next(), "RINGRAFT_JOIN=" + peer}
 	second.write("users.acl", fileUsers)
 	for range 2 {
 		p := second.start(fileSettings).ready()

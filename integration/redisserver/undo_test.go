@@ -5,12 +5,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // The bound applies to a whole process, so the node must have another one.
 func TestUndoAndHistoryRefuseWithoutMemory(t *testing.T) {
 	t.Parallel()
-	n := startInstance(t, bin+"/ringraft", "", "RINGRAFT_ARCHIVE="+t.TempDir())
+	n := startInstance(t, cluster.Program(t), "", "RINGRAFT_ARCHIVE="+t.TempDir())
 	_, _ = n.try("out", "history", "large") // it waits until the archive has begun
 	n.do("SET", "large", strings.Repeat("x", 12<<20))
 	n.do("FLUSHALL")

@@ -3,12 +3,10 @@ package redisserver
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +14,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
@@ -36,7 +35,7 @@ func startInstance(t *testing.T, program, dump string, env ...string) *instance 
 	if dump != "" {
 		s.check(os.Link(dump, s.path("dump.rdb")))
 	}
-	endpoint := "127.0.0.1:" + s.freePort()
+	endpoint := s.ports.NextAddress()
 	s.env = append(env, "RINGRAFT_NATIVE="+endpoint, "RINGRAFT_MEMORY=4GiB")
 	s.exec(program, "redis-server", "--port", s.port).ready()
 	return &instance{site: s, program: program, endpoint: endpoint, conn: s.dial("tcp", "127.0.0.1:"+s.port)}
@@ -171,7 +170,7 @@ func (n *instance) want(want map[string]string) {
 }
 
 func TestEveryTypeTakesEveryWayAtItsLimits(t *testing.T) {
-	program := bin + "/ringraft"
+	program := cluster.Program(t)
 	source := startInstance(t, program, "", "RINGRAFT_ARCHIVE="+t.TempDir())
 	source.run("out", "cluster", "config", "set", "move-rate", "1GiB")
 	source.storeAllTypes()
@@ -208,19 +207,14 @@ func TestEveryTypeTakesEveryWayAtItsLimits(t *testing.T) {
 }
 
 // buildWithTrialType builds the program with one more row in the table of types, and no other change.
-func buildWithTrialType(s *site) string {
-	table, err := filepath.Abs("../../internal/datatype/datatype.go")
-	s.check(err)
-	source, err := os.ReadFile(table)
-	s.check(err)
-	const head = "var table = []Type{"
-	s.write("datatype.go", strings.Replace(string(source), head, head+`{Name: "trial", Tag: 'y', Level: 1, Events: 'g'},`, 1))
-	overlay, _ := json.Marshal(map[string]any{"Replace": map[string]string{table: s.path("datatype.go")}})
-	s.write("overlay.json", string(overlay))
-	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-overlay", s.path("overlay.json"), "-o", s.path("ringraft"), "github.com/ringraft/ringraft/cmd/ringraft")
-	build.Stderr = os.Stderr
-	s.check(build.Run())
-	return s.path("ringraft")
+func buildWithTrialType(t *testing.T) string {
+	const table, head = "internal/datatype/datatype.go", "var table = []Type{"
+	source, err := os.ReadFile("../../" + table)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changed := strings.Replace(string(source), head, head+`{Name: "trial", Tag: 'y', Level: 1, Events: 'g'},`, 1)
+	return cluster.ProgramWith(t, map[string]string{table: changed})
 }
 
 // storeTrialKey stores a set under the tag of the trial type.
@@ -239,12 +233,12 @@ func (n *instance) storeTrialKey(key string) {
 
 func TestANewTypeIsCarriedOrFailsByName(t *testing.T) {
 	t.Parallel()
-	program := buildWithTrialType(newSite(t))
+	program := buildWithTrialType(t)
 	source := startInstance(t, program, "", "RINGRAFT_ARCHIVE="+t.TempDir())
 	source.storeTrialKey("k")
 	source.expect("TYPE k => trial", "DUMP k => type trial", "SAVE => type trial")
 	for _, args := range [][]string{{"export"}, {"export", "--read", "fresh"}, {"export", "--format", "rdb"}} {
-		for program, text := range map[string]string{program: "its type trial", bin + "/ringraft": "its type 'y' is unknown"} {
+		for program, text := range map[string]string{program: "its type trial", cluster.Program(t): "its type 'y' is unknown"} {
 			tool := *source
 			tool.program = program
 			if messages, err := tool.try("out", args...); err == nil || !strings.Contains(messages, `key "k" in database 0: `+text) {
