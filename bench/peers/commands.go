@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // commands are the cases that redis-benchmark measures. The reads are first, so that no snapshot or log rewrite runs beside them.
@@ -100,14 +102,14 @@ func (c *cluster) flushAndLimit(ctx context.Context, bytes int) error {
 	if err != nil {
 		return err
 	}
-	if _, err := conn.exchange(encode("FLUSHALL"), 1); err != nil {
+	if err := conn.exchange(resp.Command("FLUSHALL"), 1); err != nil {
 		return err
 	}
 	if err := c.await(ctx, c.atRest); err != nil {
 		return err
 	}
 	if c.lab.system == redis || c.lab.system == valkey {
-		_, err := conn.exchange(encode("CONFIG", "SET", "maxmemory", strconv.Itoa(bytes), "maxmemory-policy", "allkeys-lru"), 1)
+		err := conn.exchange(resp.Command("CONFIG", "SET", "maxmemory", strconv.Itoa(bytes), "maxmemory-policy", "allkeys-lru"), 1)
 		return err
 	}
 	return c.insist(ctx, "cluster", "config", "set", "max-bytes", strconv.Itoa(bytes))

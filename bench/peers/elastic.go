@@ -99,7 +99,7 @@ func (c *cluster) join(ctx context.Context, id string, flags ...string) error {
 func (c *cluster) replaceLast(ctx context.Context, flags ...string) error {
 	left := len(c.nodes) - 1
 	old := c.nodes[left]
-	old.kill()
+	old.Kill()
 	c.nodes = c.nodes[:left]
 	if err := c.tell(ctx, "cluster", "replace", old.name, "--no-wait"); err != nil {
 		return err

@@ -181,7 +181,7 @@ func (c *cluster) awaitSnapshots(ctx context.Context) error {
 
 func (c *cluster) orderSnapshots() error {
 	for _, n := range c.nodes {
-		if err := n.signal(syscall.SIGUSR1); err != nil {
+		if err := n.Signal(syscall.SIGUSR1); err != nil {
 			return err
 		}
 	}

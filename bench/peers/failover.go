@@ -15,7 +15,7 @@ func leaderKilled() []measure {
 	return []measure{{"SIGKILL", []string{gap}, func(ctx context.Context, c *cluster) ([]reading, error) {
 		var pids []string
 		for _, node := range c.nodes {
-			pids = append(pids, strconv.Itoa(node.cmd.Process.Pid))
+			pids = append(pids, strconv.Itoa(node.Pid()))
 		}
 		r, err := c.load(ctx, time.Minute, 2*time.Second, "--kill", strings.Join(pids, ","))
 		return []reading{{unit: gap, value: r.MaxGroupGap}}, err

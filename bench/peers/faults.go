@@ -19,14 +19,14 @@ const (
 // killed kills the leader while others write, and reads the longest gap in the
 // acknowledgements of the group for which it is longest.
 func killed(ctx context.Context, c *cluster) ([]reading, error) {
-	return c.eachFault(ctx, killLoad, func(node int) error { c.nodes[node].kill(); return nil }, c.restart)
+	return c.eachFault(ctx, killLoad, func(node int) error { c.nodes[node].Kill(); return nil }, c.restart)
 }
 
 // stopped does the same with a node that stands still, and keeps its connections.
 func stopped(ctx context.Context, c *cluster) ([]reading, error) {
-	stop := func(node int) error { return c.nodes[node].signal(syscall.SIGSTOP) }
+	stop := func(node int) error { return c.nodes[node].Signal(syscall.SIGSTOP) }
 	return c.eachFault(ctx, silenceLoad, stop, func(_ context.Context, node int) error {
-		return c.nodes[node].signal(syscall.SIGCONT)
+		return c.nodes[node].Signal(syscall.SIGCONT)
 	})
 }
 

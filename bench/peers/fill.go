@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // This file stores the data that rows need before they measure.
@@ -66,7 +68,7 @@ func (f filling) encode(first, end int) (b []byte, commands int) {
 		for n := first; n < min(first+f.each, end); n++ {
 			words = append(words, f.element(n)...)
 		}
-		b = appendCommand(b, words)
+		b = resp.AppendCommand(b, words...)
 		commands++
 	}
 	return b, commands
@@ -86,10 +88,10 @@ func (c *cluster) fillDatabase(ctx context.Context, database, first, end int, f 
 		all.Go(func() {
 			conn, err := c.dialWriter(ctx)
 			if err == nil && database != 0 {
-				_, err = conn.exchange(encode("SELECT", strconv.Itoa(database)), 1)
+				err = conn.exchange(resp.Command("SELECT", strconv.Itoa(database)), 1)
 			}
 			for n := first + i*fillAtOnce; n < end && err == nil; n += fillConnections * fillAtOnce {
-				_, err = conn.exchange(f.encode(n, min(n+fillAtOnce, end)))
+				err = conn.exchange(f.encode(n, min(n+fillAtOnce, end)))
 			}
 			failed[i] = err
 		})

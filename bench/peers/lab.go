@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
+
+	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // lab is where systems run: a directory and processes, of which nothing is left.
@@ -48,7 +49,7 @@ func (l *lab) close() error {
 // clear ends the processes, empties their directories, and takes their network away.
 func (l *lab) clear() {
 	for _, p := range l.nodes {
-		p.kill()
+		p.Kill()
 	}
 	for _, p := range l.nodes {
 		_ = os.RemoveAll(p.dir) // close tries again, and reports it
@@ -92,20 +93,7 @@ func (l *lab) lastWords() error {
 }
 
 // freeAddresses returns n addresses on which nobody listens.
-func freeAddresses(n int) ([]string, error) { return freeAddressesAt("127.0.0.1", n) }
-
-func freeAddressesAt(host string, n int) ([]string, error) {
-	var list []string
-	for range n {
-		ln, err := net.Listen("tcp", host+":0")
-		if err != nil {
-			return nil, err
-		}
-		defer ln.Close() // not before all are found, so that they differ
-		list = append(list, ln.Addr().String())
-	}
-	return list, nil
-}
+func freeAddresses(n int) ([]string, error) { return launcher.FreeAddresses(launcher.Localhost, n) }
 
 // build finds or makes the programs of the chosen scenarios.
 func (l *lab) build(ctx context.Context, chosen []scenario) error {
@@ -133,7 +121,7 @@ func (l *lab) build(ctx context.Context, chosen []scenario) error {
 	return nil
 }
 
-// goBuild builds a program that this module requires.
+// goBuild builds a program that this module requires. The workspace would raise the pinned versions of its dependencies.
 func (l *lab) goBuild(ctx context.Context, tool, pkg string) error {
 	if _, built := l.tools[tool]; built {
 		return nil
@@ -141,7 +129,7 @@ func (l *lab) goBuild(ctx context.Context, tool, pkg string) error {
 	fmt.Fprintf(os.Stderr, "building %s\n", tool)
 	path := filepath.Join(l.bin(), tool)
 	l.tools[tool] = command{program: path}
-	return runProgram(ctx, "building "+pkg, "go", "build", "-C", l.module, "-o", path, pkg)
+	return runProgram(ctx, "building "+pkg, "env", "GOWORK=off", "go", "build", "-C", l.module, "-o", path, pkg)
 }
 
 // bin is the directory of the ringraft program. Other programs stay there between runs.

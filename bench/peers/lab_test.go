@@ -24,7 +24,7 @@ func newLab(t *testing.T, tool string, c command) *lab {
 }
 
 // alive reports whether the process is there, and no zombie of ours.
-func alive(p *process) bool { return p.cmd.Process.Signal(syscall.Signal(0)) == nil }
+func alive(p *process) bool { return p.Cmd.Process.Signal(syscall.Signal(0)) == nil }
 
 func TestLabLeavesNothing(t *testing.T) {
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestLabLeavesNothing(t *testing.T) {
 			t.Errorf("%s does not run", p.name)
 		}
 	}
-	if err := nodes[0].signal(syscall.SIGSTOP); err != nil { // one that stands still ends too
+	if err := nodes[0].Signal(syscall.SIGSTOP); err != nil { // one that stands still ends too
 		t.Fatal(err)
 	}
 	if err := l.close(); err != nil {
@@ -52,7 +52,7 @@ func TestLabLeavesNothing(t *testing.T) {
 	}
 	for _, p := range nodes {
 		if alive(p) {
-			t.Errorf("process %d is left", p.cmd.Process.Pid)
+			t.Errorf("process %d is left", p.Pid())
 		}
 	}
 	if _, err := os.Stat(l.root); !errors.Is(err, os.ErrNotExist) {
@@ -75,7 +75,7 @@ func TestWaitTellsWhatAProcessSaidAtItsEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	<-p.ended
+	<-p.Ended()
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &cluster{lab: l}
 	refused := errors.New("connection refused")

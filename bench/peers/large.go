@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // This file measures what a large state costs a steady load of small writes. The load runs on the empty cluster first. After the fill
@@ -237,11 +239,11 @@ func (r *largeRun) serves(ctx context.Context, node int) error {
 	var commands []byte
 	answers := probeKeys
 	if r.lab.isRingraft() {
-		commands = encode("READMODE", "local")
+		commands = resp.Command("READMODE", "local")
 		answers++
 	}
 	for n := range probeKeys {
-		commands = appendCommand(commands, []string{"GET", numbered("key", n)})
+		commands = resp.AppendCommand(commands, "GET", numbered("key", n))
 	}
 	value, err := r.call(ctx, r.resp[node], commands, answers)
 	if err == nil && len(value) != largeValue {

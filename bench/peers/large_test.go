@@ -3,11 +3,13 @@ package main
 import (
 	"errors"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"testing"
 	"time"
+
+	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 func TestLargeRowRunsAtATinySize(t *testing.T) {
@@ -40,6 +42,11 @@ func TestLargeRowRunsAtATinySize(t *testing.T) {
 	}
 }
 
+func TestMain(m *testing.M) {
+	defer launcher.RemovePrograms()
+	m.Run()
+}
+
 // serverProgram builds Ringraft, or finds Redis in the PATH.
 func serverProgram(t *testing.T, system string) string {
 	t.Helper()
@@ -50,12 +57,7 @@ func serverProgram(t *testing.T, system string) string {
 		}
 		return path
 	}
-	path := filepath.Join(t.TempDir(), ringraft)
-	err := runProgram(t.Context(), "building ringraft", "go", "build", "-C", "../..", "-buildvcs=false", "-ldflags=-w", "-o", path, "./cmd/ringraft")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return launcher.Program(t)
 }
 
 func TestPauseShowsInTheGapAndTheWorstMinute(t *testing.T) {
@@ -80,7 +82,7 @@ func TestPauseShowsInTheGapAndTheWorstMinute(t *testing.T) {
 
 func TestWritesMayFailOnlyDuringTheRestart(t *testing.T) {
 	t.Parallel()
-	refused := errorAnswer("-TRYAGAIN")
+	refused := resp.Error("-TRYAGAIN")
 	for name, c := range map[string]struct {
 		write write
 		want  error

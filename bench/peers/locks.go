@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // Locks: taking one and giving it back, and passing one on from holder to holder.
@@ -44,12 +46,12 @@ const deleteIfMine = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.ca
 func (c *cluster) lockAsRedisDoes(ctx context.Context, clients int) ([]reading, error) {
 	return c.repeat(ctx, clients, func(conn *respConn, client, n int) (int, error) {
 		key, token := fmt.Sprintf("lock:%d:%d", client, n%1000), strconv.Itoa(n)
-		take := append(encode("SET", key, token, "NX", "PX", "30000"), encode("WAIT", "1", "0")...)
-		give := append(encode("EVAL", deleteIfMine, "1", key, token), encode("WAIT", "1", "0")...)
-		if _, err := conn.exchange(take, 2); err != nil {
+		take := append(resp.Command("SET", key, token, "NX", "PX", "30000"), resp.Command("WAIT", "1", "0")...)
+		give := append(resp.Command("EVAL", deleteIfMine, "1", key, token), resp.Command("WAIT", "1", "0")...)
+		if err := conn.exchange(take, 2); err != nil {
 			return 0, err
 		}
-		_, err := conn.exchange(give, 2)
+		err := conn.exchange(give, 2)
 		return 1, err
 	})
 }

@@ -16,6 +16,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 func TestFlagsOutOfBoundsAreRefused(t *testing.T) {
@@ -100,7 +103,7 @@ func TestIdlenessIsMeasuredForHalfAMinute(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{lab: &lab{options: options{duration: time.Second}}, nodes: []*process{{name: "self", cmd: &exec.Cmd{Process: self}}}}
+		c := &cluster{lab: &lab{options: options{duration: time.Second}}, nodes: []*process{{name: "self", Process: &launcher.Process{Cmd: &exec.Cmd{Process: self}}}}}
 		start := time.Now()
 		if _, err := c.usage(); err != nil {
 			t.Skip(err)
@@ -298,7 +301,7 @@ func TestCPUPerOperationLeavesOutTheWarmUp(t *testing.T) {
 func TestFillingStoresEachElementOnce(t *testing.T) {
 	t.Parallel()
 	f := filling{[]string{"RPUSH", "k"}, 2, func(n int) []string { return []string{numbered("e", n)} }}
-	want := append(encode("RPUSH", "k", "e:000000000004", "e:000000000005"), encode("RPUSH", "k", "e:000000000006")...)
+	want := append(resp.Command("RPUSH", "k", "e:000000000004", "e:000000000005"), resp.Command("RPUSH", "k", "e:000000000006")...)
 	if got, commands := f.encode(4, 7); commands != 2 || !bytes.Equal(got, want) {
 		t.Errorf("got %d commands %q, want %q", commands, got, want)
 	}

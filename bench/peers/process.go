@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -11,16 +10,17 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // stopWait is longer than a node may take to hand its leaderships over.
 const stopWait = 30 * time.Second
 
 type process struct {
-	name  string
-	dir   string // where it runs
-	cmd   *exec.Cmd
-	ended chan struct{} // closed when it has, and been waited for
+	*launcher.Process
+	name string
+	dir  string // where it runs
 }
 
 // command is a program and its arguments. title, unless it is "", stands in the place
@@ -55,64 +55,30 @@ func runProgram(ctx context.Context, what, program string, args ...string) error
 	return err
 }
 
-// startProcess starts the command as a node, which runs until kill. Its output goes to a
-// file in dir.
-func startProcess(name, dir string, c command) (*process, error) {
-	p := &process{name: name, dir: dir, cmd: c.exec(context.Background()), ended: make(chan struct{})}
-	log, err := os.OpenFile(p.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
-	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = dir, log, log
-	if err := p.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("starting %s: %w", name, err)
-	}
-	go func() { // ends with the process, which kill sees to
-		_ = p.cmd.Wait() // how it ended is told by its log
-		close(p.ended)
-	}()
-	return p, nil
+// startProcess starts the command as a node. Its output goes to a file in dir.
+func startProcess(name, dir string, c command) (p *process, err error) {
+	p = &process{name: name, dir: dir}
+	cmd := c.exec(context.Background())
+	cmd.Dir = dir
+	p.Process, err = launcher.Start(cmd, p.log())
+	return p, err
 }
 
 func (p *process) log() string { return filepath.Join(p.dir, p.name+".log") }
 
-// kill ends the process at once, and waits for that. It may be called again.
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it fails only for one that has ended
-	<-p.ended
-}
-
 // stop ends the process as an operator does, and waits for that.
 func (p *process) stop() error {
-	if err := p.signal(syscall.SIGTERM); err != nil {
-		return err
-	}
-	select {
-	case <-p.ended:
-		return nil
-	case <-time.After(stopWait):
-		return fmt.Errorf("%s does not end within %v", p.name, stopWait)
-	}
-}
-
-func (p *process) signal(s syscall.Signal) error {
-	if err := p.cmd.Process.Signal(s); err != nil {
-		return fmt.Errorf("sending %v to %s: %w", s, p.name, err)
-	}
-	return nil
+	_, err := p.Stop(stopWait)
+	return err
 }
 
 // lastWords returns the end of the process's log, if it has ended.
 func (p *process) lastWords() string {
-	select {
-	case <-p.ended:
-	default:
+	if p.Running() {
 		return ""
 	}
-	log, _ := os.ReadFile(p.log()) // one that cannot be read says nothing
-	log = bytes.TrimSpace(log[max(0, len(log)-2000):])
-	return fmt.Sprintf("%s has ended: %s", p.name, log)
+	log := p.Log()
+	return fmt.Sprintf("%s has ended: %s", p.name, strings.TrimSpace(log[max(0, len(log)-2000):]))
 }
 
 type usage struct {
@@ -122,7 +88,7 @@ type usage struct {
 
 // usage reads /proc, which Linux has.
 func (p *process) usage() (usage, error) {
-	proc := filepath.Join("/proc", strconv.Itoa(p.cmd.Process.Pid))
+	proc := filepath.Join("/proc", strconv.Itoa(p.Pid()))
 	stat, err := os.ReadFile(filepath.Join(proc, "stat"))
 	if err != nil {
 		return usage{}, fmt.Errorf("reading what %s uses: %w", p.name, err)
@@ -146,18 +112,16 @@ func (p *process) cost() (cost, error) {
 	if err == nil {
 		return running, nil
 	}
-	select {
-	case <-p.ended:
-	case <-time.After(stopWait): // a large process takes seconds to exit
+	if _, waitErr := p.Wait(stopWait); waitErr != nil { // a large process takes seconds to exit
 		return cost{}, err
 	}
-	state := p.cmd.ProcessState
+	state := p.Cmd.ProcessState
 	blocks := int64(state.SysUsage().(*syscall.Rusage).Oublock) // write_bytes in units of 512
 	return cost{state.UserTime() + state.SystemTime(), 512 * blocks}, nil
 }
 
 func (p *process) runningCost() (cost, error) {
-	err := p.signal(0) // the ID of a process that has ended may belong to another one
+	err := p.Signal(syscall.Signal(0)) // the ID of a process that has ended may belong to another one
 	if err != nil {
 		return cost{}, err
 	}
@@ -165,7 +129,7 @@ func (p *process) runningCost() (cost, error) {
 	if err != nil {
 		return cost{}, err
 	}
-	counters, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.cmd.Process.Pid), "io"))
+	counters, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.Pid()), "io"))
 	if err != nil {
 		return cost{}, fmt.Errorf("reading what %s wrote: %w", p.name, err)
 	}

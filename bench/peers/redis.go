@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 const (
@@ -102,7 +104,7 @@ func (c *cluster) redisIdle(ctx context.Context) error {
 // saveDump has the primary write a dump, and waits for its end.
 func (c *cluster) saveDump(ctx context.Context) error {
 	err := c.awaitWithin(ctx, changeWait, readyPoll, func(ctx context.Context) error {
-		_, err := c.call(ctx, c.primary(), encode("BGSAVE"), 1) // refused during a rewrite of the log
+		_, err := c.call(ctx, c.primary(), resp.Command("BGSAVE"), 1) // refused during a rewrite of the log
 		return err
 	})
 	if err != nil {

@@ -26,7 +26,7 @@ func comeback(name string, offset int) measure {
 			return nil, err
 		}
 		node := (c.leader + offset) % len(c.nodes)
-		c.nodes[node].kill()
+		c.nodes[node].Kill()
 		start := time.Now()
 		if err := c.startAgain(node); err != nil {
 			return nil, err

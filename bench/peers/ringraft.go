@@ -135,7 +135,7 @@ func (c *cluster) startAgain(node int) error {
 	if c.lab.isRingraft() {
 		tool = ringraft
 	}
-	p, err := c.lab.start(old.name, old.dir, tool, old.cmd.Args[1:]...)
+	p, err := c.lab.start(old.name, old.dir, tool, old.Cmd.Args[1:]...)
 	if err == nil {
 		c.nodes[node] = p
 	}

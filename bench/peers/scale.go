@@ -13,6 +13,8 @@ import (
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
+
+	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // The row scale shows what a cluster client's call costs as the cluster grows. Each size has as many masters in both systems, and three
@@ -45,7 +47,7 @@ func scaleScenarios() (all []scenario) {
 }
 
 // quietAddresses is freeAddresses on another host of the loopback network. Connections of the first nodes would take the ports of later ones.
-func quietAddresses(n int) ([]string, error) { return freeAddressesAt("127.0.0.2", n) }
+func quietAddresses(n int) ([]string, error) { return launcher.FreeAddresses("127.0.0.2", n) }
 
 func startClusterPorts(nodes int) starter {
 	return func(ctx context.Context, l *lab) (*cluster, error) {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
 // This file is the open loop of the row large. It logs every write, because that row needs the latencies of any period, also while
@@ -110,7 +112,7 @@ func (l *writeLog) send(ctx context.Context, conn *respConn) error {
 		}
 		var commands []byte
 		for range batch {
-			commands = appendCommand(commands, []string{"SET", writeKey(rand.N(keySpace)), randomValue(writeValue)})
+			commands = resp.AppendCommand(commands, "SET", writeKey(rand.N(keySpace)), randomValue(writeValue))
 		}
 		err := l.pauseUntil(ctx, batch[0])
 		if err != nil {
@@ -122,8 +124,8 @@ func (l *writeLog) send(ctx context.Context, conn *respConn) error {
 			return err
 		}
 		for _, due := range batch {
-			_, err := conn.answer()
-			_, isAnswer := errors.AsType[errorAnswer](err)
+			err := resp.Skip(conn.in)
+			_, isAnswer := errors.AsType[resp.Error](err)
 			if err != nil && !isAnswer {
 				return err
 			}
