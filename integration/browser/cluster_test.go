@@ -2,127 +2,78 @@ package browser
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
+
+	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // patience limits every wait for something that must happen. A test that passes never waits it out.
 const patience = time.Minute
 
+func TestMain(m *testing.M) {
+	defer launcher.RemovePrograms()
+	m.Run()
+}
+
 // cluster is three running nodes. Nobody starts a killed one again.
 type cluster struct {
-	program string
-	base    int // port
-	nodes   []*exec.Cmd
-	logs    []string // files
+	nodes []*launcher.Node
+	admin []string // addresses
 }
 
-// clusters counts the started ones, so that each gets ports of its own.
-var clusters atomic.Uint32
-
-// start starts a cluster, and waits until it serves. Its ports are below those that the system gives to connections. If another
-// program has one of them, it uses others.
+// start starts a cluster, and waits until it serves.
 func start(t *testing.T) *cluster {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "ringraft")
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", program, "./cmd/ringraft")
-	build.Dir = filepath.Join("..", "..")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building the program: %v\n%s", err, out)
+	nodes, err := launcher.Nodes(launcher.Program(t), t.TempDir(), launcher.OwnHost(), 3, "--resp-mode", "standalone")
+	if err != nil {
+		t.Fatal(err)
 	}
-	for {
-		c := &cluster{program: program, base: 10_000 + 40*((os.Getpid()+int(clusters.Add(1)))%500)}
-		if c.free() {
-			c.run(t)
-			return c
-		}
-	}
-}
-
-// free reports whether nobody listens at the ports of the nodes.
-func (c *cluster) free() bool {
-	for port := range 40 {
-		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", c.base+port))
-		if err != nil {
-			return false
-		}
-		l.Close()
-	}
-	return true
-}
-
-func (c *cluster) run(t *testing.T) {
-	t.Helper()
-	var members []string
-	for i := range 3 {
-		members = append(members, fmt.Sprintf("n%d=%s", i+1, c.address(10, i)))
-	}
-	for i := range 3 {
-		id := fmt.Sprint("n", i+1)
-		node := exec.Command(c.program, "server", "--id", id, "--data", filepath.Join(t.TempDir(), id), "--native", c.address(0, i), "--peer", c.address(10, i),
-			"--resp", c.address(20, i), "--resp-mode", "standalone", "--admin", c.address(30, i), "--init", strings.Join(members, ","))
-		node.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGRAFT_") })
-		log, err := os.Create(filepath.Join(t.TempDir(), id+".log"))
-		if err != nil {
+	c := &cluster{nodes: nodes}
+	ports := launcher.ReservePorts(t)
+	for i, n := range nodes {
+		c.admin = append(c.admin, ports.NextAddress())
+		n.Args = append(n.Args, "--admin", c.admin[i])
+		if err := n.Start(); err != nil {
 			t.Fatal(err)
 		}
-		defer log.Close()
-		node.Stderr = log
-		if err := node.Start(); err != nil {
-			t.Fatal(err)
-		}
-		c.nodes, c.logs = append(c.nodes, node), append(c.logs, log.Name())
-		t.Cleanup(func() { c.kill(i) })
-	}
-	t.Cleanup(func() {
-		for _, name := range c.logs {
-			if text, err := os.ReadFile(name); t.Failed() && err == nil {
-				t.Logf("%s:\n%s", filepath.Base(name), text[max(0, len(text)-10_000):])
+		t.Cleanup(func() {
+			n.Kill()
+			if t.Failed() {
+				t.Logf("log of %s:\n%s", n.ID, launcher.Tail(n.Log()))
 			}
-		}
-	})
-	for i := range 3 {
-		eventually(t, "the node is ready", func() error {
-			answer, err := http.Get(c.url(i) + "readyz")
-			if err != nil {
-				return err
-			}
-			defer answer.Body.Close()
-			if answer.StatusCode != http.StatusOK {
-				return errors.New(answer.Status)
-			}
-			return nil
 		})
 	}
+	for i := range nodes {
+		eventually(t, "the node is ready", func() error { return c.ready(i) })
+	}
+	return c
 }
 
-// kill ends a node at once. It may be called again.
-func (c *cluster) kill(node int) {
-	_ = c.nodes[node].Process.Kill() // it fails only for a process that has ended
-	_ = c.nodes[node].Wait()
-}
-
-func (c *cluster) address(door, node int) string {
-	return fmt.Sprint("127.0.0.1:", c.base+door+node+1)
+func (c *cluster) ready(node int) error {
+	answer, err := http.Get(c.url(node) + "readyz")
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return errors.New(answer.Status)
+	}
+	return nil
 }
 
 // url returns the dashboard of a node.
-func (c *cluster) url(node int) string { return "http://" + c.address(30, node) + "/" }
+func (c *cluster) url(node int) string { return "http://" + c.admin[node] + "/" }
 
 // say sends commands to the first node, as a Redis client does, and waits for their answers.
 func (c *cluster) say(t *testing.T, commands ...string) {
 	t.Helper()
-	conn, err := net.Dial("tcp", c.address(20, 0))
+	conn, err := net.Dial("tcp", c.nodes[0].RESP)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,8 +89,8 @@ func (c *cluster) say(t *testing.T, commands ...string) {
 // call runs a command of the program.
 func (c *cluster) call(t *testing.T, args ...string) {
 	t.Helper()
-	command := exec.Command(c.program, args...)
-	command.Env = append(os.Environ(), "RINGRAFT_ENDPOINTS="+c.address(0, 0))
+	command := exec.Command(c.nodes[0].Program, args...)
+	command.Env = launcher.Env("RINGRAFT_ENDPOINTS=" + c.nodes[0].Native)
 	if out, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("ringraft %q: %v\n%s", args, err, out)
 	}

@@ -156,13 +156,13 @@ func readOverview(p *page, c *cluster) {
 }
 
 func loseNodes(p *page, c *cluster) {
-	c.kill(2)
+	c.nodes[2].Kill()
 	p.sees("#node-cards li:has(.down)", "n3")
 	p.press("header", "Cluster")
 	p.sees("#nodes", "n3 down")
 	p.sees("#problems", "n3")
 	p.sees("#summary.degraded", "n3")
 	p.look("cluster")
-	c.kill(0)
+	c.nodes[0].Kill()
 	p.sees("#summary", "no connection")
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // In each round, a client adds the round's number to twelve sets: by pipeline, transaction, script and single commands. Then it reads
@@ -91,10 +93,7 @@ func clusterLibraries(t *testing.T) []library {
 func TestClusterClients(t *testing.T) {
 	t.Parallel()
 	libraries := clusterLibraries(t)
-	ringraft, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
+	ringraft := cluster.Program(t)
 	f := newFleet(t, ringraft, "--groups", "2", "--heartbeat", "2s", "--archive", t.TempDir())
 	f.clusterPorts = true
 	f.form(4)
@@ -128,7 +127,7 @@ func TestClusterClients(t *testing.T) {
 	}
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
 		n := f.masterOf("go-redis:0")
-		<-n.process.signal(signal).ended
+		<-n.process.signal(signal).Ended()
 		allProceed(t, jobs)
 		f.start(n)
 		f.awaitHealth()

@@ -4,8 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -13,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // A fleet is a cluster as docs/production.md sets it up: each node is a ringraft server with TLS, a password and a Sentinel.
@@ -78,39 +78,13 @@ func (f *fleet) form(size int) {
 	f.awaitHealth()
 }
 
-// reserveMachines finds a block of free ports. They lie below those that the system gives to connections, so they stay free while a node
-// is down. A listener on the first port keeps other tests out of the block.
+// reserveMachines returns addresses that stay free while a node is down.
 func reserveMachines(t *testing.T) (all []machine) {
-	const blockSize = 1 + 5*machines
-	for base := 30_000; base < 32_000; base += blockSize {
-		address := func(offset int) string { return fmt.Sprint("127.0.0.1:", base+offset) }
-		guard, err := net.Listen("tcp", address(0))
-		if err != nil {
-			continue
-		}
-		open(t, guard)
-		var ports []string
-		for offset := 1; offset < blockSize; offset++ {
-			ports = append(ports, address(offset))
-		}
-		if slices.ContainsFunc(ports, isTaken) {
-			continue
-		}
-		for five := range slices.Chunk(ports, 5) {
-			all = append(all, machine{five[0], five[1], five[2], five[3], five[4]})
-		}
-		return all
+	next := cluster.ReservePorts(t).NextAddress
+	for range machines {
+		all = append(all, machine{next(), next(), next(), next(), next()})
 	}
-	t.Fatal("no block of ports is free")
-	return nil
-}
-
-func isTaken(address string) bool {
-	l, err := net.Listen("tcp", address)
-	if err == nil {
-		l.Close()
-	}
-	return err != nil
+	return all
 }
 
 // newNode prepares a node on a spare machine.
@@ -136,8 +110,8 @@ func (f *fleet) start(n *fleetNode) {
 	p := startProcess(f.t, f.command(append([]string{"server"}, n.flags...)))
 	n.process = p
 	f.t.Cleanup(func() {
-		if log := p.text(); f.t.Failed() && n.process == p {
-			f.t.Logf("log of %s:\n%s", n.id, log[max(0, len(log)-10_000):])
+		if f.t.Failed() && n.process == p {
+			f.t.Logf("log of %s:\n%s", n.id, cluster.Tail(p.text()))
 		}
 	})
 }
@@ -145,7 +119,7 @@ func (f *fleet) start(n *fleetNode) {
 func (f *fleet) command(args []string) *exec.Cmd {
 	cmd := exec.Command(f.program, args...)
 	cmd.Dir = f.dir
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGRAFT_") })
+	cmd.Env = cluster.Env()
 	return cmd
 }
 

@@ -2,17 +2,18 @@ package redisclients
 
 import (
 	"os"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"testing"
 
 	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 func TestMain(m *testing.M) {
 	logging.Disable() // connections that tests break
 	code := m.Run()
+	cluster.RemovePrograms()
 	if dir, err := scratch(); err == nil {
 		os.RemoveAll(dir)
 	}
@@ -21,19 +22,6 @@ func TestMain(m *testing.M) {
 
 // scratch is a directory that lasts as long as the test program.
 var scratch = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "ringraft-redisclients-") })
-
-// program builds ringraft from the module around this one, once, and returns its path.
-var program = sync.OnceValues(func() (path string, err error) {
-	dir, err := scratch()
-	if err != nil {
-		return "", err
-	}
-	path = filepath.Join(dir, "ringraft")
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", path, "./cmd/ringraft")
-	cmd.Dir = filepath.Join("..", "..")
-	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
-	return path, cmd.Run()
-})
 
 // TestClients has clients of all kinds use one cluster at the same time, each with keys
 // of its own.

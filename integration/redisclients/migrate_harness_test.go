@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -12,9 +11,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 var realServer = flag.String("redis", "", "the `redis-server` or valkey-server from which the tests of migrations move; default: Debian's")
@@ -44,8 +44,11 @@ func (r *realRedis) run(args ...string) {
 		r.t.Skip("there is no redis-server; Debian's redis-tools has one")
 	}
 	p := startProcess(r.t, &exec.Cmd{Path: path, Args: append([]string{"redis-server", "redis.conf"}, args...), Dir: r.dir})
-	r.kill = p.kill
-	eventually(r.t, "Redis serves", func() error { p.mustRun(); return r.Ping(r.t.Context()).Err() })
+	r.kill = p.Kill
+	eventually(r.t, "Redis serves", func() error {
+		p.mustRun()
+		return r.Ping(r.t.Context()).Err()
+	})
 }
 
 // load restarts the server from a dump.
@@ -171,33 +174,22 @@ func wantContents(t *testing.T, after, address string, want map[string]string) {
 	}
 }
 
-// process is a program whose output goes to files.
+// process is a program whose errors fail the test. Its standard output is apart from its log.
 type process struct {
-	*exec.Cmd
-	t     *testing.T
-	dir   string
-	ended chan struct{}
+	*cluster.Process
+	t       *testing.T
+	outFile string
 }
 
 func startProcess(t *testing.T, cmd *exec.Cmd) *process {
 	t.Helper()
-	p := &process{cmd, t, t.TempDir(), make(chan struct{})}
-	for name, to := range map[string]*io.Writer{"out": &cmd.Stdout, "err": &cmd.Stderr} {
-		f, err := os.Create(filepath.Join(p.dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		*to = open(t, f)
-	}
-	if err := cmd.Start(); err != nil {
+	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	if err != nil {
 		t.Fatal(err)
 	}
-	go func() {
-		defer close(p.ended)
-		_ = cmd.Wait() // the exit code tells more
-	}()
-	t.Cleanup(p.kill)
-	return p
+	defer out.Close()
+	cmd.Stdout = out
+	return &process{cluster.Run(t, cmd), t, out.Name()}
 }
 
 // ringraft starts the command line.
@@ -205,30 +197,28 @@ func (d *dev) ringraft(t *testing.T, args ...string) *process {
 	t.Helper()
 	var endpoints []string
 	for node := 1; node <= d.nodes; node++ {
-		endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", d.base+node))
+		endpoints = append(endpoints, d.Native(node))
 	}
-	cmd := exec.Command(d.cmd.Path, args...)
-	cmd.Env = append(slices.Clone(d.cmd.Env), "RINGRAFT_TIMEOUT=30s", "RINGRAFT_ENDPOINTS="+strings.Join(endpoints, ","))
+	cmd := exec.Command(d.Cmd.Path, args...)
+	cmd.Env = cluster.Env("RINGRAFT_TIMEOUT=30s", "RINGRAFT_ENDPOINTS="+strings.Join(endpoints, ","))
 	return startProcess(t, cmd)
 }
 
-func (p *process) kill()        { _ = p.Process.Kill(); <-p.ended } // it fails for a process that has ended
-func (p *process) out() []byte  { return readFile(p.t, p.dir, "out") }
-func (p *process) text() string { return string(readFile(p.t, p.dir, "err")) + string(p.out()) }
+func (p *process) out() []byte  { return readFile(p.t, p.outFile) }
+func (p *process) text() string { return p.Log() + string(p.out()) }
 
 func (p *process) mustRun() {
 	p.t.Helper()
-	select {
-	case <-p.ended:
-		p.t.Fatalf("%s has ended: %.2000q", p.Args[1:], p.text())
-	default:
+	if !p.Running() {
+		p.t.Fatalf("%s has ended: %.2000q", p.Cmd.Args[1:], p.text())
 	}
 }
 
 func (p *process) says(text string) *process {
 	p.t.Helper()
-	eventually(p.t, fmt.Sprint(p.Args[1:], " says ", text), func() error {
-		if p.mustRun(); !strings.Contains(p.text(), text) {
+	eventually(p.t, fmt.Sprint(p.Cmd.Args[1:], " says ", text), func() error {
+		p.mustRun()
+		if !strings.Contains(p.text(), text) {
 			return fmt.Errorf("it says %.1000q", p.text())
 		}
 		return nil
@@ -239,17 +229,17 @@ func (p *process) says(text string) *process {
 // ends waits for an exit code, and for texts in the output.
 func (p *process) ends(code int, texts ...string) *process {
 	p.t.Helper()
-	defer time.AfterFunc(3*patience, func() { _ = p.Process.Kill() }).Stop()
-	<-p.ended
-	if got := p.ProcessState.ExitCode(); got != code || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(p.text(), text) }) {
-		p.t.Fatalf("%s: exit code %d, %.2000q; want %d and %q", p.Args[1:], got, p.text(), code, texts)
+	got, err := p.Wait(3 * patience)
+	isMissing := func(text string) bool { return !strings.Contains(p.text(), text) }
+	if err != nil || got != code || slices.ContainsFunc(texts, isMissing) {
+		p.t.Fatalf("%s: exit code %d, %v, %.2000q; want %d and %q", p.Cmd.Args[1:], got, err, p.text(), code, texts)
 	}
 	return p
 }
 
 func (p *process) signal(s os.Signal) *process {
 	p.t.Helper()
-	if err := p.Process.Signal(s); err != nil {
+	if err := p.Signal(s); err != nil {
 		p.t.Fatal(err)
 	}
 	return p

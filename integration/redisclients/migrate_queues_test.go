@@ -23,7 +23,7 @@ func TestMigrateLiveQueues(t *testing.T) {
 	stop := jobs.run(sentinel.address, "redis")
 	follower := d.ringraft(t, "migrate", "follow", source.address).says("commands replayed")
 	d.kill(t, 1)
-	follower.kill()
+	follower.Kill()
 	follower = d.ringraft(t, "migrate", "follow", source.address).says("following: 0 keys copied")
 	d.ringraft(t, "migrate", "verify", source.address).ends(0)
 	stop()

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 var importMB = flag.Int("import-mb", 0, "run TestMigrateImportSpeed with a dump of about this `size`")
@@ -86,7 +88,7 @@ func TestMigrateImportSpeed(t *testing.T) {
 			d := startNodes(t, nodes)
 			d.ringraft(t, "cluster", "config", "set", "max-bytes", "1024GiB").ends(0)
 			begun, p := time.Now(), d.ringraft(t, "import", dump).ends(0)
-			megabytes, state := float64(stat.Size())/1e6, p.ProcessState
+			megabytes, state := float64(stat.Size())/1e6, p.Cmd.ProcessState
 			t.Logf("%.0f MB in %d keys at %.1f MB/s; the importer took %.1f s of CPU and %d MB", megabytes, keys, megabytes/time.Since(begun).Seconds(),
 				(state.UserTime() + state.SystemTime()).Seconds(), state.SysUsage().(*syscall.Rusage).Maxrss*1024/1e6)
 			if got := d.client(t, 1).DBSize(t.Context()).Val(); got != keys {
@@ -101,10 +103,7 @@ func TestFirstLoadSpeed(t *testing.T) {
 	if *firstLoadKeys == 0 {
 		t.Skip("run it with -v -first-load-keys 3000000")
 	}
-	path, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
+	path := cluster.Program(t)
 	for _, load := range []struct{ name, appendOnly, script string }{
 		{"dump", "no", expiringStrings},
 		{"strings", "yes", expiringStrings},

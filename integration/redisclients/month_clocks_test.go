@@ -1,14 +1,14 @@
 package redisclients
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // A test must not set the machine's clock. So the month's program adds the duration in the file ID.skew to its system clock.
@@ -29,33 +29,14 @@ func (c *Clock) skewedNow() time.Time {
 
 func buildWithSkewedClocks(t *testing.T) (path string) {
 	const systemClock = "useSystemClock(time.Now)"
-	source, err := filepath.Abs("../../internal/clustertime")
-	if err != nil {
-		t.Fatal(err)
+	clock := string(readFile(t, "../../internal/clustertime/clock.go"))
+	if !strings.Contains(clock, systemClock) {
+		t.Fatalf("clock.go lacks %s", systemClock)
 	}
-	clock, err := os.ReadFile(filepath.Join(source, "clock.go"))
-	if err != nil || !strings.Contains(string(clock), systemClock) {
-		t.Fatalf("clock.go lacks %s: %v", systemClock, err)
-	}
-	dir := t.TempDir()
-	replace := map[string]string{}
-	for name, code := range map[string]string{
-		"clock.go":  strings.Replace(string(clock), systemClock, "useSystemClock(c.skewedNow)", 1),
-		"skewed.go": skewedClock,
-	} {
-		replace[filepath.Join(source, name)] = replaceFile(t, filepath.Join(dir, name), code)
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		t.Fatal(err)
-	}
-	path = filepath.Join(dir, "ringraft")
-	overlayFile := replaceFile(t, filepath.Join(dir, "overlay.json"), string(overlay))
-	out, err := exec.Command("go", "-C", "../..", "build", "-buildvcs=false", "-overlay", overlayFile, "-o", path, "./cmd/ringraft").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return path
+	return cluster.ProgramWith(t, map[string]string{
+		"internal/clustertime/clock.go":  strings.Replace(clock, systemClock, "useSystemClock(c.skewedNow)", 1),
+		"internal/clustertime/skewed.go": skewedClock,
+	})
 }
 
 // replaceFile writes atomically, and returns the path.
@@ -116,7 +97,7 @@ func (m *month) breakMastersClock() {
 		}
 		return nil
 	})
-	bad.process.kill()
+	bad.process.Kill()
 	m.start(bad)
 	m.awaitWallTime(0)
 	allProceed(m.t, m.jobs())

@@ -28,7 +28,7 @@ func (m *month) flipBit() {
 
 func (m *month) spoilDisk(spoil func(data string) error) {
 	n := m.anyNode()
-	n.process.kill()
+	n.process.Kill()
 	if err := spoil(filepath.Join(m.dir, n.id)); err != nil {
 		m.t.Fatal(err)
 	}

@@ -58,7 +58,7 @@ func insertAnywhere(random *rand.Rand, plan []monthTask, task monthTask) []month
 func (m *month) upgrade() {
 	m.program = m.current
 	for _, i := range m.random.Perm(len(m.nodes)) {
-		m.nodes[i].process.kill()
+		m.nodes[i].process.Kill()
 		m.start(m.nodes[i])
 		m.awaitHealth()
 		allProceed(m.t, m.jobs())
@@ -120,7 +120,7 @@ func (m *month) backUp() {
 	file := filepath.Join(m.t.TempDir(), "backup.ringraft")
 	m.run("snapshot", "save", file)
 	other := startFleet(m.t, m.current, 1, append([]string{"--replicas", "1"}, m.flags...)...)
-	defer other.nodes[0].process.kill()
+	defer other.nodes[0].process.Kill()
 	other.run("snapshot", "restore", file)
 	c := other.nodes[0].connect(other.admin)
 	defer c.Close()
@@ -155,12 +155,10 @@ func (m *month) drainMaster() {
 	m.nodes = slices.DeleteFunc(m.nodes, func(other *fleetNode) bool { return other == n })
 	m.run("cluster", "remove", n.id)
 	eventually(m.t, "the removed node exits", func() error {
-		select {
-		case <-n.process.ended:
-			return nil
-		default:
+		if n.process.Running() {
 			return fmt.Errorf("%s is running", n.id)
 		}
+		return nil
 	})
 	m.spare = append(m.spare, n.machine)
 }
@@ -169,5 +167,5 @@ func (m *month) drainMaster() {
 // the kernel of a stopped process answers its keepalives. So it only has to continue when the node returns.
 func (m *month) silenceMaster() {
 	jobs := slices.DeleteFunc(m.jobs(), func(j *job) bool { return j.name == "Celery" })
-	whileSilent(m.t, m.master().process.Process.Pid, func() { allProceed(m.t, jobs) })
+	whileSilent(m.t, m.master().process.Pid(), func() { allProceed(m.t, jobs) })
 }

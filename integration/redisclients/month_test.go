@@ -4,8 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +13,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // An operator's month: routine work on a nearly full cluster, while job libraries use it through Sentinel. month_tasks_test.go has the work.
@@ -109,7 +109,7 @@ func startMonth(t *testing.T, seed uint64) *month {
 	current := buildWithSkewedClocks(t)
 	m := &month{random: rand.New(rand.NewPCG(seed, 1)), current: current, capacity: *monthWeeks * roomPerWeek}
 	m.settings = map[string]string{"maxmemory": strconv.Itoa(m.capacity)}
-	m.fleet = startFleet(t, buildRelease(t, previousRelease), nodes, "--maxmemory", m.settings["maxmemory"])
+	m.fleet = startFleet(t, cluster.ProgramAt(t, previousRelease), nodes, "--maxmemory", m.settings["maxmemory"])
 	c := m.master().connect(m.admin)
 	defer c.Close()
 	m.data = fillCluster(t, c, rand.New(rand.NewPCG(seed, 2)))
@@ -129,17 +129,6 @@ func startMonth(t *testing.T, seed uint64) *month {
 	})})
 	allProceed(t, m.jobs())
 	return m
-}
-
-func buildRelease(t *testing.T, commit string) (path string) {
-	if err := exec.Command("git", "cat-file", "-e", commit).Run(); err != nil {
-		t.Skipf("git does not have the release %s: %v", commit, err)
-	}
-	path = filepath.Join(t.TempDir(), "ringraft")
-	if out, err := exec.Command("go", "-C", "../..", "run", "./internal/testkit/release", commit, path).CombinedOutput(); err != nil {
-		t.Fatalf("building the release %s: %v\n%s", commit, err, out)
-	}
-	return path
 }
 
 func (m *month) begin(libraries ...library) (jobs []*job) {

@@ -73,7 +73,7 @@ func (d *dev) killInSteps(t *testing.T, victims ...int) (step func(name string))
 	kills, began := 0, time.Now()
 	return func(name string) {
 		eventually(t, "the killed node runs again", func() error {
-			if n := strings.Count(d.text(), "is running again"); n != kills {
+			if n := strings.Count(d.Log(), "is running again"); n != kills {
 				return fmt.Errorf("%d restarts after %d kills", n, kills)
 			}
 			return nil

@@ -3,7 +3,6 @@ package redisclients
 import (
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 var comparedRedis = flag.String("compare-redis", "", "run TestSentinelClientsOfRedis with this `redis-server`")
@@ -50,9 +51,9 @@ func TestSentinelClientsOfRedis(t *testing.T) {
 	system := replicatedSystem{
 		sentinels: sentinels,
 		master:    master,
-		pid:       func(node int) int { return running[node].Process.Pid },
+		pid:       func(node int) int { return running[node].Pid() },
 		kill: func(node int) {
-			running[node].kill()
+			running[node].Kill()
 			delete(running, node)
 		},
 	}
@@ -81,14 +82,10 @@ func runCompared(t *testing.T, address, config string, args ...string) *process 
 	return startProcess(t, exec.Command(*comparedRedis, append([]string{file}, args...)...))
 }
 
-func unusedAddresses(t *testing.T, n int) (list []string) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		list = append(list, l.Addr().String())
+func unusedAddresses(t *testing.T, n int) []string {
+	list, err := cluster.FreeAddresses(cluster.Localhost, n)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return list
 }

@@ -5,19 +5,18 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // TestAFlushedQueueComesBack while its BullMQ worker stays connected.
 func TestAFlushedQueueComesBack(t *testing.T) {
 	t.Parallel()
 	needPackages(t)
-	d := startDev(t, nodes, true, "--with-archive")
-	ringraft, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := startWithSentinels(t, "--with-archive")
+	ringraft := cluster.Program(t)
 	script := exec.CommandContext(t.Context(), "node", "undo.js", fmt.Sprint(5**numJobs),
-		ringraft, "undo", "bull:mails:", "--to", "before-flush", "--yes", "--timeout", patience.String(), "--endpoints", fmt.Sprint("127.0.0.1:", d.base+1))
+		ringraft, "undo", "bull:mails:", "--to", "before-flush", "--yes", "--timeout", patience.String(), "--endpoints", d.Native(1))
 	script.Dir = needPackages(t)
 	script.Env = append(script.Environ(), "ADDRESS="+d.address(1))
 	out, err := script.CombinedOutput()
@@ -30,13 +29,10 @@ func TestAFlushedQueueComesBack(t *testing.T) {
 func TestOldAndNewJobsRunAfterAFlush(t *testing.T) {
 	t.Parallel()
 	needPackages(t)
-	d := startDev(t, nodes, true, "--with-archive")
-	ringraft, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := startWithSentinels(t, "--with-archive")
+	ringraft := cluster.Program(t)
 	script := exec.CommandContext(t.Context(), "node", "undo-both.js", fmt.Sprint(*numJobs),
-		ringraft, "--timeout", patience.String(), "--endpoints", fmt.Sprint("127.0.0.1:", d.base+1))
+		ringraft, "--timeout", patience.String(), "--endpoints", d.Native(1))
 	script.Dir = needPackages(t)
 	script.Env = append(script.Environ(), "ADDRESS="+d.address(1))
 	out, err := script.CombinedOutput()

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 var (
@@ -64,10 +66,7 @@ func (f *fleet) awaitStatus(patterns ...string) {
 
 // startWithWitness starts two data nodes with so much memory, and a witness.
 func startWithWitness(t *testing.T, memory string) (f *fleet, witness *fleetNode) {
-	path, err := program()
-	if err != nil {
-		t.Fatalf("building the program: %v", err)
-	}
+	path := cluster.Program(t)
 	f = newFleet(t, path, "--memory", memory)
 	witness = f.newNode()
 	witness.makeWitness()
@@ -87,7 +86,7 @@ func TestLifeWithAWitness(t *testing.T) {
 	allProceed(t, jobs)
 	for range 2 {
 		master := f.master()
-		master.process.kill()
+		master.process.Kill()
 		allProceed(t, jobs)
 		f.awaitStatus("only one copy in memory, on " + f.master().id)
 		f.start(master)
@@ -118,7 +117,7 @@ func TestLifeWithAWitness(t *testing.T) {
 		return nil
 	})
 	for _, n := range f.nodes {
-		n.process.kill()
+		n.process.Kill()
 	}
 	f.recoverFromWitness(witness, memory)
 	if missing := missingWrites(t, open(t, witness.connect(f.admin)), writer); missing > 0 {
@@ -190,7 +189,7 @@ func TestWitnessCosts(t *testing.T) {
 }
 
 func (n *fleetNode) peakMiB(t *testing.T) int64 {
-	status := readFile(t, "/proc", strconv.Itoa(n.process.Process.Pid), "status")
+	status := readFile(t, "/proc", strconv.Itoa(n.process.Pid()), "status")
 	return sumOfMatches(`VmHWM:\s+(\d+) kB`, string(status)) >> 10
 }
 
@@ -200,7 +199,7 @@ func (n *fleetNode) receivedBytes(t *testing.T) int64 {
 	if err != nil {
 		t.Fatalf("ss: %v", err)
 	}
-	return sumOfMatches(fmt.Sprintf(`pid=%d,.*bytes_received:(\d+)`, n.process.Process.Pid), string(sockets))
+	return sumOfMatches(fmt.Sprintf(`pid=%d,.*bytes_received:(\d+)`, n.process.Pid()), string(sockets))
 }
 
 func sumOfMatches(pattern, text string) (sum int64) {
