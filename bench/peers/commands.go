@@ -73,7 +73,7 @@ const defaultRewritePercent = 100
 // rewriteLogsAt sets by how much the log of each Redis server grows until it is rewritten. 0 means never.
 func (c *cluster) rewriteLogsAt(ctx context.Context, percent int) error {
 	for _, address := range c.resp {
-		_, err := c.call(ctx, address, encode("CONFIG", "SET", "auto-aof-rewrite-percentage", strconv.Itoa(percent)), 1)
+		_, err := c.call(ctx, address, resp.Command("CONFIG", "SET", "auto-aof-rewrite-percentage", strconv.Itoa(percent)), 1)
 		if err != nil {
 			return err
 		}

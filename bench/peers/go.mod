@@ -14,6 +14,9 @@ require (
 	go.etcd.io/etcd/client/v3 v3.6.16
 )
 
+// In the workspace, an older genproto would provide the same packages as its split modules.
+require google.golang.org/genproto v0.0.0-20260803160001-6ac0973c030d // indirect
+
 require (
 	github.com/antithesishq/antithesis-sdk-go v0.9.0-default-no-op // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
