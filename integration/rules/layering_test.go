@@ -79,8 +79,8 @@ var parsed = sync.OnceValues(func() (all []source, err error) {
 	return all, err
 })
 
-// isModule reports whether the folder is a module of its own. Without a replace in its
-// go.mod, it cannot import ours.
+// isModule reports whether the folder is a module of its own. It imports ours
+// through its go.work.
 func isModule(folder string) bool {
 	_, err := os.Stat(filepath.Join(folder, "go.mod"))
 	return err == nil
