@@ -13,6 +13,7 @@ export const ioredisOptions = {
   tls, sentinelTLS: tls, enableTLSForSentinelMode: Boolean(tls),
   failoverDetector: true,
   sentinelCommandTimeout: 500,
+  sentinelReconnectStrategy: () => 500,
   connectTimeout: 500,
   disconnectTimeout: 100,
 };

@@ -8,7 +8,7 @@ const library = process.argv[2];
 async function connect() {
   if (library === "ioredis") {
     const { Redis } = await import("ioredis");
-    // It subscribes again only a minute after a Sentinel's restart, so it can miss a failover.
+    // It can miss a failover while it is not subscribed at a Sentinel.
     const client = quiet(new Redis({ ...ioredisOptions, socketTimeout: 15000 }));
     return (key, member) => client.sadd(key, member);
   }
