@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -169,6 +170,31 @@ func TestSimALocationThatANodeCannotUseIsRefused(t *testing.T) {
 		c.restart("n3")
 		time.Sleep(15 * time.Second)
 		c.wantHealth(shard.Degraded, "fail on n3: reading the archive: no credentials")
+	})
+}
+
+func TestSimASlowMoveOfTheArchiveUndoesNoLaterOne(t *testing.T) {
+	simulateArchive(t, 1, func(t *testing.T, c *archivedCluster) {
+		stores := map[string]*memstore.Store{"/first": memstore.New(nil), "/second": memstore.New(nil), "/slow": memstore.New(nil)}
+		var delayed atomic.Bool
+		c.formWithoutFlags(func(_, location string) (*memstore.Store, error) {
+			if location == "/slow" && !delayed.Load() {
+				delayed.Store(true)
+				time.Sleep(3 * time.Second)
+			}
+			return stores[location], nil
+		})
+		c.do(setArchive("/first"), op.Local)
+		time.Sleep(5 * time.Second)
+		slow := make(chan *op.Error, 1)
+		go func() { slow <- c.nodes["n1"].ask(op.Request{Op: setArchive("/slow")}).Err }()
+		time.Sleep(100 * time.Millisecond)
+		c.do(setArchive("/second"), op.Local)
+		c.do(setArchive("/first"), op.Local)
+		err := <-slow
+		if got := c.clusterMap().Archive.Location; got != "/first" || err == nil || !strings.Contains(err.Error(), "changed by another request") {
+			t.Errorf("the location is %q, and the slow move ends with %v; want /first, and a refusal", got, err)
+		}
 	})
 }
 

@@ -159,7 +159,7 @@ func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 		}
 	}
 	if o.Name == placement.ArchiveSetting {
-		return a.moveArchive(ctx, o.Value)
+		return a.archiving.move(ctx, o.Value, a.meta().change)
 	}
 	if o.Name == placement.ArchiveRecipientSetting {
 		if err := a.archiving.checkRecipients(o.Value); err != nil {
@@ -171,19 +171,6 @@ func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 		return a.awaitSettings(ctx, p)
 	}
 	return p.OpResult()
-}
-
-// moveArchive turns the archive on or off, or moves it. It returns when this node obeys.
-func (a *admin) moveArchive(ctx context.Context, value string) op.Result {
-	location, err := a.archiving.prepareMove(ctx, value)
-	if err != nil {
-		return op.Fail(err)
-	}
-	changed := a.meta().change(ctx, meta.Command{Setting: &meta.Setting{Name: placement.ArchiveSetting, Value: location}})
-	if changed.Err() == nil {
-		a.archiving.awaitEpoch(ctx, changed.Epoch) // the change is made either way
-	}
-	return changed.OpResult()
 }
 
 func (a *admin) hello(o op.Hello, clientFeatures uint64) op.Result {

@@ -200,35 +200,58 @@ func (ar *archiving) checkRecipients(value string) *op.Error {
 	return nil
 }
 
-// prepareMove returns the value of the setting archive that goes into the map. The old location gets a last restore point, if it works.
-func (ar *archiving) prepareMove(ctx context.Context, value string) (location string, _ *op.Error) {
+// move turns the archive on or off, or moves it. The old location gets a last restore point, if it works. It returns when this node obeys.
+// changeOnce must not wait for a leader, since another move could come in between.
+func (ar *archiving) move(ctx context.Context, value string, changeOnce func(context.Context, meta.Command) meta.Result) op.Result {
 	if ar.archiver == nil {
-		return "", op.Invalid(placement.ArchiveSetting, "has no use: %v", errNoArchiver)
+		return op.Fail(op.Invalid(placement.ArchiveSetting, "has no use: %v", errNoArchiver))
 	}
+	moves := ar.archiver.Moves()
+	location, err := ar.prepareLocation(ctx, value)
+	if err != nil {
+		return op.Fail(err)
+	}
+	old := ar.status()
+	complete := true
+	if old != nil && old.Location != location {
+		complete = ar.storeLastPoint(ctx)
+	}
+
+	// The preparation can take seconds. A request that its sender has given up must not undo a later one.
+	if ar.archiver.Moves() != moves && ar.current().Archive.Location != location {
+		return op.Fail(op.Invalid(placement.ArchiveSetting, "was changed by another request meanwhile: check it, and try again"))
+	}
+	changed := changeOnce(ctx, meta.Command{Setting: &meta.Setting{Name: placement.ArchiveSetting, Value: location}})
+	if changed.Err() != nil {
+		return changed.OpResult()
+	}
+	if !complete {
+		ar.log.Warn("the old location of the archive has no last restore point, and may lack the latest writes")
+	}
+	ar.awaitEpoch(ctx, changed.Epoch) // the change is made either way
+	return changed.OpResult()
+}
+
+// prepareLocation returns the value of the setting archive that goes into the map.
+func (ar *archiving) prepareLocation(ctx context.Context, value string) (location string, _ *op.Error) {
 	if _, err := ar.current().WithSetting(placement.ArchiveSetting, value); err != nil {
 		return "", meta.Refusal(err)
 	}
-	location = value
-	if value != placement.NoArchive {
-		var err error
-		location, err = ar.archiver.PrepareLocation(ctx, value)
-		if err != nil {
-			return "", op.Invalid(placement.ArchiveSetting, "is refused: %v", err)
-		}
+	if value == placement.NoArchive {
+		return value, nil
 	}
-	if old := ar.status(); old != nil && old.Location != location {
-		ar.storeLastPoint(ctx)
+	location, err := ar.archiver.PrepareLocation(ctx, value)
+	if err != nil {
+		return "", op.Invalid(placement.ArchiveSetting, "is refused: %v", err)
 	}
 	return location, nil
 }
 
-func (ar *archiving) storeLastPoint(ctx context.Context) {
+func (ar *archiving) storeLastPoint(ctx context.Context) (stored bool) {
 	ctx, cancel := context.WithTimeout(ctx, pointPatience)
 	defer cancel()
 	point, err := ar.archiver.Point(ctx, op.PointRequested)
-	if err != nil || !ar.archiver.AwaitPoint(ctx, point) {
-		ar.log.Warn("the old location of the archive gets no last restore point, and may lack the latest writes")
-	}
+	return err == nil && ar.archiver.AwaitPoint(ctx, point)
 }
 
 // awaitEpoch reports whether this node knows a change of the map before ctx ends.

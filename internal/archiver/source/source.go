@@ -19,6 +19,8 @@ type Archiver interface {
 	Attach(Cluster)
 	// NoteMap follows each change of the cluster map, which may turn the archive on or off, or move it. It does not block.
 	NoteMap()
+	// Moves counts how often the location has changed since the node's start.
+	Moves() int
 	// Active reports whether the node has an archive now.
 	Active() bool
 	// Run works until ctx ends. Follow does so for one replica.

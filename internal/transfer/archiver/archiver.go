@@ -51,6 +51,7 @@ type Archiver struct {
 	location    string        // "" while the archive is off
 	destination *destination  // nil meanwhile
 	moved       chan struct{} // is closed when they change
+	moves       int
 }
 
 // New returns an archiver that has not touched any store yet.
@@ -75,6 +76,7 @@ func (a *Archiver) current() (_ *destination, moved <-chan struct{}) {
 	if location != "" {
 		a.destination = newDestination(a.cfg, a.cluster, location)
 	}
+	a.moves++
 	close(a.moved)
 	a.moved = make(chan struct{})
 	return a.destination, a.moved
@@ -107,6 +109,14 @@ func (a *Archiver) Active() bool {
 
 // NoteMap implements [source.Archiver].
 func (a *Archiver) NoteMap() { a.current() }
+
+// Moves implements [source.Archiver].
+func (a *Archiver) Moves() int {
+	a.NoteMap()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.moves
+}
 
 // Run implements [source.Archiver].
 func (a *Archiver) Run(ctx context.Context) {
