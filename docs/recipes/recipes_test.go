@@ -1,4 +1,4 @@
-// Package recipes has the code of the recipes, with tests in which the usual code fails.
+// Package recipes has the code of the pages in docs/native/recipes, with tests in which the usual code fails.
 package recipes
 
 import (
@@ -86,7 +86,7 @@ func (k kitchen) want(key, value string) {
 // TestThePagesHaveTheCodeThatIsTested: each block of Go in a page is in the file of the same name.
 func TestThePagesHaveTheCodeThatIsTested(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("*.md")
+	pages, err := filepath.Glob("../native/recipes/*.md")
 	if err != nil || len(pages) < 9 {
 		t.Fatalf("%d pages, %v", len(pages), err)
 	}
@@ -97,7 +97,7 @@ func TestThePagesHaveTheCodeThatIsTested(t *testing.T) {
 		}
 		for i, block := range strings.Split(string(text), "```go\n")[1:] {
 			block, _, _ = strings.Cut(block, "```")
-			code, err := os.ReadFile(strings.TrimSuffix(page, ".md") + "_test.go")
+			code, err := os.ReadFile(strings.TrimSuffix(filepath.Base(page), ".md") + "_test.go")
 			if err != nil || !strings.Contains(string(code), block) {
 				t.Errorf("%s: block %d is not in the tested code: %v", page, i+1, err)
 			}
