@@ -16,6 +16,27 @@ import (
 // minBoltBytes is the size of an empty database with the smallest pages.
 const minBoltBytes = 4 * 4096
 
+// boltReader is a database that is open only for reading.
+type boltReader struct {
+	*bbolt.DB
+	file *os.File
+}
+
+func readBolt(path string) (r boltReader, err error) {
+	open := func(name string, flag int, mode fs.FileMode) (_ *os.File, err error) {
+		r.file, err = os.OpenFile(name, flag, mode)
+		return r.file, err
+	}
+	r.DB, err = bbolt.Open(path, fileMode, &bbolt.Options{ReadOnly: true, Timeout: boltTimeout, OpenFile: open})
+	return r, err
+}
+
+// close releases the lock first. Bolt leaves that to the closing of the descriptor, of which a process that is just being started has a copy.
+func (r boltReader) close() {
+	unlock(r.file)
+	_ = r.Close() // nothing was written
+}
+
 // checkBolt returns ErrDamaged for a bolt database that cannot be read. Bolt itself panics at
 // some damage when it opens a database for writing, in a goroutine of its own, and reads memory
 // that is not there if the file has become shorter: either would end the process without a word
@@ -30,14 +51,14 @@ func checkBolt(path string) (err error) {
 	if stat, err := os.Stat(path); err == nil && stat.Size() < minBoltBytes {
 		return damaged(path, fmt.Errorf("its end is missing; it has %d bytes", stat.Size()))
 	}
-	db, err := bbolt.Open(path, fileMode, &bbolt.Options{ReadOnly: true, Timeout: boltTimeout})
+	db, err := readBolt(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return asDamage(err) // it names the file
 	}
 	if err != nil {
 		return asDamage(fmt.Errorf("%s: %w", path, err))
 	}
-	defer db.Close()
+	defer db.close()
 	if err := checkBoltHeaders(path, db.Info().PageSize); err != nil {
 		return err
 	}

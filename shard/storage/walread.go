@@ -44,11 +44,11 @@ func walSegments(path string) ([]walSegment, error) {
 	if err := checkBolt(path); err != nil {
 		return nil, err
 	}
-	db, err := bbolt.Open(path, fileMode, &bbolt.Options{ReadOnly: true, Timeout: boltTimeout})
+	db, err := readBolt(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	defer db.Close()
+	defer db.close()
 	var meta struct{ Segments []walSegment }
 	err = db.View(func(tx *bbolt.Tx) error {
 		bucket := tx.Bucket([]byte("wal-meta"))
