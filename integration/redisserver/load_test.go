@@ -99,7 +99,8 @@ func TestClientsWaitForALoadThatSurvivesAKill(t *testing.T) {
 	const args = "--appendonly yes --requirepass x"
 	s := newSite(t)
 	s.write("appendonlydir/appendonly.aof.manifest", "file first seq 1 type b\nfile last seq 1 type i\n")
-	s.write("appendonlydir/first", appendOnlyFile("INCRBY n 40", "APPEND mark stored-before-the-kill"))
+	mark := "stored-before-the-kill" + strings.Repeat("x", 300<<10) // the load gathers shorter commands before it sends them
+	s.write("appendonlydir/first", appendOnlyFile("INCRBY n 40", "APPEND mark "+mark))
 	fifo := s.path("appendonlydir/last")
 	s.check(syscall.Mkfifo(fifo, 0o600))
 	p := s.start(args)
@@ -121,7 +122,7 @@ func TestClientsWaitForALoadThatSurvivesAKill(t *testing.T) {
 	s.check(os.Remove(fifo))
 	s.write("appendonlydir/last", appendOnlyFile("INCRBY n 2"))
 	s.start(args).ready()
-	s.expect("AUTH x => OK", "GET n => 42", "SELECT 15 => OK", "DBSIZE => (0)")
+	s.expect("AUTH x => OK", "GET n => 42", fmt.Sprintf("STRLEN mark => (%d)", len(mark)), "SELECT 15 => OK", "DBSIZE => (0)")
 }
 
 func TestACutOffFileLoadsWithoutItsLastTransaction(t *testing.T) {
