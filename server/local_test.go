@@ -2,12 +2,14 @@ package server_test
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/server"
@@ -171,14 +173,17 @@ func TestALocalClusterWithAWitnessSurvivesAStop(t *testing.T) {
 	t.Parallel()
 	local := server.NewLocal(t, server.LocalConfig{Nodes: 3, Witness: true})
 	c := connect(t, local.Endpoints())
+	// A node that has just started may not know the leader yet. It then notices its end only by the election timeout.
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
 	for _, id := range []string{"n1", "n2", "n3"} {
 		local.Stop(id)
-		if _, err := c.Set(t.Context(), id, []byte("down")); err != nil {
+		if _, err := c.Set(ctx, id, []byte("down")); err != nil {
 			t.Fatalf("without %s: %v", id, err)
 		}
 		local.Start(id)
 	}
-	m, err := c.Map(t.Context())
+	m, err := c.Map(ctx)
 	if err != nil || !m.IsWitness("n3") {
 		t.Errorf("the nodes are %+v, %v; want n3 as a witness", m.Nodes, err)
 	}
