@@ -195,7 +195,7 @@ bench-tests:
 	go -C integration/redisclients $(MEASURING) -run '^TestMigrateImportSpeed$$' -import-mb 1000
 	go -C integration/redisclients $(MEASURING) -run '^TestFirstLoadSpeed$$' -first-load-keys 2000000 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestSentinelClientsOfRedis$$' -compare-redis=$(REDIS)
-	go -C integration/redisclients $(MEASURING) -run '^TestWitnessCosts$$' -witness-mb 5000
+	go -C integration/redisclients $(MEASURING) -run '^TestWitnessCosts$$' -witness-mb 500
 
 # profile records the compiler's CPU profile again. Run it before a release.
 profile: PGO = off
