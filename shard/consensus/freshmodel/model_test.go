@@ -12,7 +12,7 @@ import (
 var longFlag = flag.Bool("long", false, "also search the larger worlds")
 
 // most is how many states a search may find. All worlds are smaller.
-const most = 14_000_000
+const most = 16_000_000
 
 func TestEveryFaultIsFound(t *testing.T) {
 	for _, f := range faults {
