@@ -53,6 +53,11 @@ func TestSimWipedNodesRejoin(t *testing.T) {
 		"with both flags": {3, []string{"n3"}, func(c *simCluster, _ string) {
 			c.tune = func(cfg *shard.Config) { cfg.Join = []string{"n1", "n2", "n3"} }
 		}},
+		"after the other founders were replaced at their addresses": {3, []string{"n3"}, func(c *simCluster, _ string) {
+			c.tune = func(cfg *shard.Config) {
+				cfg.Init = []shard.Member{{ID: "old1", Peer: "n1"}, {ID: "old2", Peer: "n2"}, {ID: "n3", Peer: "n3"}}
+			}
+		}},
 		"after cluster replace": {3, []string{"n3"}, func(c *simCluster, id string) { c.setNode(id, "lost") }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -168,11 +168,15 @@ func (ms *membership) claimant() string {
 	return last.node
 }
 
-// knownElsewhere reports whether a node in Join, and not in Init, has this one in its cluster.
+// knownElsewhere reports whether a node that is not in Init has this one in its cluster. It asks at the addresses in Join. After a
+// claim, it also asks at those in Init, where other nodes may have replaced the first ones.
 func (ms *membership) knownElsewhere(ctx context.Context) bool {
-	others := slices.DeleteFunc(ms.contacts(), func(address string) bool {
-		return slices.ContainsFunc(ms.cfg.Init, func(m Member) bool { return m.Peer == address })
-	})
+	others := ms.contacts()
+	if ms.claimant() == "" {
+		others = slices.DeleteFunc(others, func(address string) bool {
+			return slices.ContainsFunc(ms.cfg.Init, func(m Member) bool { return m.Peer == address })
+		})
+	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	known := make([]bool, len(others))

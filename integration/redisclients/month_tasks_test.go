@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -161,6 +162,22 @@ func (m *month) drainMaster() {
 		return nil
 	})
 	m.spare = append(m.spare, n.machine)
+	for _, remaining := range m.nodes {
+		m.keepAContact(remaining)
+	}
+}
+
+// keepAContact adds --join if the flags of a node name only removed machines, as docs/scale.md advises.
+func (m *month) keepAContact(n *fleetNode) {
+	others := slices.DeleteFunc(slices.Clone(m.nodes), func(other *fleetNode) bool { return other == n })
+	flags := strings.Join(n.flags, " ")
+	if slices.ContainsFunc(others, func(other *fleetNode) bool { return strings.Contains(flags, other.peer) }) {
+		return
+	}
+	if at := slices.Index(n.flags, "--join"); at >= 0 {
+		n.flags = slices.Delete(n.flags, at, at+2)
+	}
+	n.flags = append(n.flags, "--join", others[0].peer)
 }
 
 // silenceMaster keeps the master silent until the clients work without it. Celery's worker has no timeout while it waits for a job, and
