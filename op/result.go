@@ -1,5 +1,7 @@
 package op
 
+import "slices"
+
 // Result is the answer to any operation; which fields mean something is said at
 // the operation. On the wire it is the array
 //
@@ -149,12 +151,20 @@ func (r *reader) result(outer bool) (res Result) {
 		case 10:
 			res.Detail = r.bytes("detail")
 		case 11:
-			for n := r.list("results", maxTxnList); n > 0 && r.err == nil; n-- {
-				res.Results = append(res.Results, r.result(false))
-			}
+			res.Results = r.results()
 		}
 	}
 	return res
+}
+
+// results reads those of a transaction's operations.
+func (r *reader) results() (results []Result) {
+	n := r.list("results", maxTxnList)
+	results = slices.Grow(results, min(n, MaxTxnCommands)) // a damaged count must not cost much memory
+	for ; n > 0 && r.err == nil; n-- {
+		results = append(results, r.result(false))
+	}
+	return results
 }
 
 func (r *reader) items() []Item {

@@ -64,9 +64,10 @@ func (a *answer) note(took time.Duration, res *op.Result) {
 		stages = op.StagesOf(res)
 	}
 	if took = max(took, micros(stages.Total())); a.conn.cfg.Requests.Wants(took) {
+		keys := op.XXHash.Keys(asked)
 		a.conn.cfg.Requests.Add(reqlog.Request{
-			Front: "native", Words: reqlog.Shorten(a.code.String(), op.XXHash.Keys(asked)...), Client: a.conn.conn.RemoteAddr().String(), Took: took, Log: micros(stages.Log), Apply: micros(stages.Apply),
-			Keys: reqlog.FirstKeys(op.XXHash.Keys(asked)...),
+			Front: "native", Words: reqlog.Shorten(a.code.String(), keys...), Client: a.conn.conn.RemoteAddr().String(), Took: took, Log: micros(stages.Log), Apply: micros(stages.Apply),
+			Keys: reqlog.FirstKeys(keys...),
 		})
 	}
 }
