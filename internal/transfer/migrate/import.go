@@ -30,7 +30,8 @@ type Import struct {
 	Merge   bool // keep them, unless the files have the same
 	// Evict lets the cluster evict keys, unless it is nil. It is called after commands were replayed, because these need all their keys.
 	Evict func(context.Context) error
-	// Disposable says that the caller discards the cluster's keys after a failure. Then keys are checked only while they are stored.
+	// Disposable says that the caller is the cluster's only client, and discards its keys after a failure. Then keys are checked only
+	// while they are stored.
 	Disposable bool
 	// OnlyDump says that the only file has no commands. A disposable import then reads it once.
 	OnlyDump bool
@@ -116,6 +117,7 @@ func (im *importing) run(ctx context.Context, c *Cluster) (err error) {
 
 // runDisposable builds no pages for an estimate, unless the files turn out not to fit.
 func (im *importing) runDisposable(ctx context.Context, c *Cluster) error {
+	im.journal.alone = true
 	if !im.OnlyDump {
 		if err := im.planPipes(ctx); err != nil {
 			return err

@@ -89,6 +89,7 @@ type journal struct {
 	scope    scope // of the commands and dumps that it stores
 	stored   progress
 	finish   bool // somebody asks for the end, see Finish
+	alone    bool // no other process can reach the cluster, so batches need no fence
 }
 
 func (c *Cluster) journal(name string) *journal {

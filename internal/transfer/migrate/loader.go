@@ -33,7 +33,7 @@ func (j *journal) newLoader(ctx context.Context) (*loader, error) {
 	cfg := transfer.LoaderConfig{Cluster: c.client, Map: c.placed, Patience: patience, WallNow: c.now, Images: transfer.TakesImages(ctx, c.client)}
 	if c.evicts { // a fence could be evicted
 		cfg.Evictions = c.evictions
-	} else {
+	} else if !j.alone {
 		var err error
 		cfg.Fences, err = c.claimLanes(ctx, j.name)
 		if err != nil {
