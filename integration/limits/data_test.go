@@ -25,9 +25,15 @@ func dataProbes() map[string][]probe {
 				return c.try("EVAL", "for i = 1, ARGV[1] do redis.call('STRLEN', KEYS[1] .. i) end", 1, key, n)
 			}},
 		},
-		"changes of a command, transaction or script": {{cost: huge, forms: allForms, overhead: 16 << 10, try: func(c *session, n int) error {
-			return c.try("MSET", numbered(32, text((n+31)/32))...)
-		}}},
+		"changes of a command, transaction or script": {
+			{cost: huge, forms: noScript, overhead: 16 << 10, try: func(c *session, n int) error {
+				return c.try("MSET", numbered(32, text((n+31)/32))...)
+			}},
+			// The arguments of one such MSET and their copy would exceed the memory of a script.
+			{cost: huge, overhead: 16 << 10, try: func(c *session, n int) error {
+				return c.try("EVAL", "for i = 1, 32 do redis.call('SET', KEYS[1] .. i, ARGV[1]) end", 1, key, text((n+31)/32))
+			}},
+		},
 		"changes and copies of data together, in a command, transaction or script": {{cost: heavy, forms: allForms, overhead: 4 * mib, try: func(c *session, n int) error {
 			c.must("SADD", key, text(mib))
 			return c.expect(1, "SINTERCARD", repeated([]any{n / mib}, n/mib, key)...)
