@@ -246,7 +246,7 @@ func TestBackupsOfEarlierReleasesAreRestored(t *testing.T) {
 					t.Fatalf("%s: exit code %d: %s", command, o.Code, o.Err)
 				}
 			}
-			c, err := client.New(t.Context(), client.Config{Endpoints: endpoints, User: user, Secret: secret, RequestTimeout: 2 * time.Minute})
+			c, err := client.New(t.Context(), client.Config{Endpoints: endpoints, User: user, Secret: secret, DialTimeout: time.Minute, RequestTimeout: 2 * time.Minute})
 			must(err)
 			defer c.Close()
 			want, _, err := released.RecordedViews(name)
