@@ -39,11 +39,17 @@ func TestClustersOfEarlierReleasesServe(t *testing.T) {
 				wantRestoreToEnd(ctx, t, c)
 				return
 			}
+			if released.HasWitness(name) {
+				if err := released.CheckLongWrites(node.Redis()); err != nil {
+					t.Error(err)
+				}
+			} else {
+				wantValues(ctx, t, c, released.Torn, "whole", "whole")
+			}
 			// Clients do not see these. The cluster got one of each with every user but its administrator.
 			if m := node.shard.Map(); len(m.Users) > 0 && (len(m.Pinned) != len(m.Users)-1 || len(m.Revoked) != len(m.Users)-1) {
 				t.Errorf("%d users, the pinned keys %q and the revoked certificates %v", len(m.Users), m.Pinned, m.Revoked)
 			}
-			wantValues(ctx, t, c, released.Torn, "whole", "whole")
 			wantUpgrade(ctx, t, c)
 			if _, err := c.Set(ctx, "new", []byte("value")); err != nil {
 				t.Errorf("a write: %v", err)
@@ -68,6 +74,10 @@ func startReleased(ctx context.Context, t *testing.T, name string) (*Node, *clie
 		cfg := Config{ID: id, Data: filepath.Join(dir, id), Clock: clock, MinFree: 1}
 		if path.Base(name) == "wal" {
 			cfg.Log = storage.LogWAL // as in its old command line
+		}
+		if released.HasWitness(name) {
+			cfg.Witness = id == released.Witness
+			cfg.Redis = "127.0.0.1:0"
 		}
 		n, err := open(cfg, parts{fabric: local.fabric})
 		if err != nil {

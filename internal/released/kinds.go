@@ -94,7 +94,8 @@ func (k Kinds) AddSnapshot(snapshot []byte) error {
 	}
 	k["session"] = k["session"] || fsm.Stats().Sessions > 0
 	k["prepared transaction"] = k["prepared transaction"] || fsm.Stats().Locks > 0
-	k[fmt.Sprint("snapshot ", binary.BigEndian.Uint32(snapshot[4:]))] = true
+	k[fmt.Sprint("snapshot ", binary.BigEndian.Uint16(snapshot[6:]))] = true
+	k["hash "+hashOf(snapshot).String()] = true
 
 	// The state machine does not show finished transactions. Their frames are the last ones before the trailer.
 	var frames [][]byte
@@ -112,6 +113,9 @@ func (k Kinds) AddSnapshot(snapshot []byte) error {
 	}
 	return err
 }
+
+// hashOf returns the hash of a valid snapshot. It stands between the magic and the format.
+func hashOf(snapshot []byte) op.Hash { return op.Hash(binary.BigEndian.Uint16(snapshot[4:])) }
 
 // addEntry adds the format of an entry, and what its commands leave in the state besides records.
 func (k Kinds) addEntry(b []byte) error {

@@ -20,6 +20,10 @@ var promised = map[string]struct {
 	"a2a49acf": {43, []string{"bolt", "restoring", "shared"}, []string{"snapshot 8"}, []string{"entry 3", "split", "inherit", "refill", "staged"}},
 	"274f57ed": {49, []string{"bolt", "restoring", "shared"}, []string{"snapshot 8"}, []string{"entry 3", "refill", "staged", "flush", "replace", "upload"}},
 	"8d108540": {49, []string{"bolt", "restoring", "shared"}, []string{"snapshot 8"}, []string{"entry 3", "refill", "staged", "flush", "replace", "upload"}},
+	"6bfd456b": {
+		57, []string{"bolt", "restoring", "shared", "witness"}, []string{"snapshot 8", "hash xxhash", "hash redis"},
+		[]string{"entry 3", "refill", "staged", "flush", "replace", "upload", "note-flush", "draft-string"},
+	},
 }
 
 func TestEveryReleaseOpensWhole(t *testing.T) {
@@ -30,7 +34,7 @@ func TestEveryReleaseOpensWhole(t *testing.T) {
 			snapshots, logs := Kinds{}, Kinds{}
 			for _, name := range want.clusters {
 				got := readAsRecorded(t, release+"/"+name)
-				if name != "restoring" {
+				if name != "restoring" && !HasWitness(name) {
 					wantKinds(t, name+", snapshots", got.Snapshots, SnapshotKindsAt(want.level))
 					wantKinds(t, name+", logs", got.Logs, LogKindsAt(want.level))
 				}

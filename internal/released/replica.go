@@ -46,6 +46,7 @@ func Read(dir string) (Contents, error) {
 type reading struct {
 	Contents
 	text strings.Builder
+	hash op.Hash // of the cluster
 }
 
 func (r *reading) say(format string, args ...any) { fmt.Fprintf(&r.text, format+"\n", args...) }
@@ -101,6 +102,7 @@ func (r *reading) replay(group, index uint64, snapshot []byte, entries []*raft.L
 	if err := cmp.Or(r.Snapshots.AddSnapshot(snapshot), fsm.Restore(io.NopCloser(bytes.NewReader(snapshot)))); err != nil {
 		return err
 	}
+	r.hash = hashOf(snapshot)
 	first, err := recordsOf(fsm)
 	if err != nil {
 		return err
@@ -109,23 +111,29 @@ func (r *reading) replay(group, index uint64, snapshot []byte, entries []*raft.L
 	r.Digests[group] = map[uint64]uint64{index: fsm.Mark().Digest}
 	records := first
 	for _, e := range entries {
-		if e.Type == raft.LogCommand {
-			if records, err = r.apply(fsm, e, records); err != nil {
-				return fmt.Errorf("entry %d: %w", e.Index, err)
-			}
+		isCommand := e.Type == raft.LogCommand
+		if isCommand {
+			halted, _ := fsm.Apply(e).(error)
+			err = cmp.Or(halted, r.Logs.addEntry(e.Data))
+		}
+		if err == nil && isCommand && len(snapshot) <= smallState {
+			records, err = r.noteChanges(fsm, records)
+		}
+		if err != nil {
+			return fmt.Errorf("entry %d: %w", e.Index, err)
 		}
 		r.Digests[group][e.Index] = fsm.Mark().Digest
 	}
+	records, err = r.noteChanges(fsm, records)
 	r.state("after the log", fsm, first, records)
-	return nil
+	return err
 }
 
-// apply returns the records after an entry.
-func (r *reading) apply(fsm *raftfsm.FSM, e *raft.Log, before map[string]op.Adopted) (map[string]op.Adopted, error) {
-	halted, _ := fsm.Apply(e).(error)
-	if err := cmp.Or(halted, r.Logs.addEntry(e.Data)); err != nil {
-		return nil, err
-	}
+// smallState is the size in bytes up to which a state is compared after each entry. That finds the records that last for moments.
+const smallState = 16 << 20
+
+// noteChanges adds the kinds of the records that differ from before, and returns all records.
+func (r *reading) noteChanges(fsm *raftfsm.FSM, before map[string]op.Adopted) (map[string]op.Adopted, error) {
 	after, err := recordsOf(fsm)
 	for key, record := range after {
 		if old, found := before[key]; !found || old.Version != record.Version || !bytes.Equal(old.Value, record.Value) {
@@ -135,23 +143,29 @@ func (r *reading) apply(fsm *raftfsm.FSM, e *raft.Log, before map[string]op.Adop
 	return after, err
 }
 
+// mostListed is the number of records beyond which only the digest covers the pages.
+const mostListed = 2000
+
 // state lists the records that differ from before.
 func (r *reading) state(when string, fsm *raftfsm.FSM, before, records map[string]op.Adopted) {
 	s := fsm.Stats()
 	r.say("  %s: digest %016x, %d records, %d sessions, %d locked keys, max-bytes %d", when, fsm.Mark().Digest, len(records), s.Sessions, s.Locks, s.Settings.MaxBytes)
 	for _, key := range slices.Sorted(maps.Keys(records)) {
-		if old, found := before[key]; !found || describe(old) != describe(records[key]) {
-			r.say("    %s", describe(records[key]))
+		if len(records) > mostListed && op.KindOf(records[key].Key) == op.PageKind {
+			continue
+		}
+		if old, found := before[key]; !found || describe(old, r.hash) != describe(records[key], r.hash) {
+			r.say("    %s", describe(records[key], r.hash))
 		}
 	}
 }
 
-func describe(r op.Adopted) string {
+func describe(r op.Adopted, hash op.Hash) string {
 	name := r.Key
 	if op.KindOf(r.Key) != op.ValueKind {
 		name = r.Key[len(op.AttachedKey(0, op.MediaKind, nil)):]
 	}
-	text := fmt.Sprintf("%s = %s, slot %d, version %d, %s", short(name), short(r.Value), op.SlotOf(r.Key), r.Version, strings.Join(kindsOf(r), " "))
+	text := fmt.Sprintf("%s = %s, slot %d, version %d, %s", short(name), short(r.Value), hash.SlotOf(r.Key), r.Version, strings.Join(kindsOf(r), " "))
 	if r.Deadline != 0 {
 		text += fmt.Sprint(" ", r.Deadline)
 	}

@@ -59,6 +59,9 @@ func ClusterView(ctx context.Context, c *client.Client) ([]string, error) {
 	if m.FeatureLevel < op.Corrections {
 		return v.lines, v.err
 	}
+	if m.IsWitness(Witness) {
+		v.say("cluster witness %s, cold %v, hash %s", Witness, m.Groups[0].Cold, m.Limits().Hash)
+	}
 	v.say("cluster readers %v", m.Readers)
 	users, usersErr := c.Users(ctx)
 	for _, u := range users {
@@ -66,9 +69,15 @@ func ClusterView(ctx context.Context, c *client.Client) ([]string, error) {
 		if u.HasRules() {
 			v.say("cluster user %s: commands %v, channels %v", u.Name, u.Commands, u.Channels)
 		}
+		if len(u.Keys) > 0 {
+			v.say("cluster user %s: keys %v", u.Name, u.Keys)
+		}
 	}
 	for _, r := range m.Rules {
 		v.say("cluster rule %s: evict %s, max-bytes %d, no-flush %v", r.Prefix, r.Evict, r.MaxBytes, r.NoFlush)
+		if r.NoRedelivery {
+			v.say("cluster rule %s: no-redelivery", r.Prefix)
+		}
 	}
 	events, err := c.History(ctx, 0)
 	for _, e := range events {

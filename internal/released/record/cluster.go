@@ -25,7 +25,7 @@ import (
 // settle is enough time for a node to do one step.
 const settle = 300 * time.Millisecond
 
-// cluster is three processes of a release. Each group has one replica, so a stopped process holds a transaction up.
+// cluster is three processes of a release. Without a witness, each group has one replica, so a stopped process holds a transaction up.
 type cluster struct {
 	dir     string
 	program string
@@ -36,16 +36,28 @@ type cluster struct {
 	round   int // makes names that were not used before
 }
 
-func (c *cluster) start(ctx context.Context, program, log string) {
+// flagsOf returns the flags of a node in the recording of a name.
+func flagsOf(name, node string) []string {
+	switch name {
+	case "witness":
+		return []string{"--groups", "1", "--slots", "redis", fmt.Sprint("--witness=", node == released.Witness)}
+	case "bolt", "wal":
+		return []string{"--groups", "3", "--replicas", "1", "--log", name}
+	}
+	return []string{"--groups", "3", "--replicas", "1", "--log", "shared"}
+}
+
+func (c *cluster) start(ctx context.Context, program, name string) {
 	c.program = program
 	c.nodes = map[string]*launcher.Node{}
 	count := len(released.Nodes())
-	nodes := must(launcher.Nodes(program, c.dir, launcher.Localhost, count, "--groups", "3", "--replicas", "1", "--log", log, "--log-level", "error"))
+	nodes := must(launcher.Nodes(program, c.dir, launcher.Localhost, count, "--log-level", "error"))
 	web := must(launcher.FreeAddresses(launcher.OwnHost(), count))
 	c.http = web[0]
 	var endpoints []string
 	for i, n := range nodes {
 		n.Args = append(n.Args, "--http", web[i])
+		n.Args = append(n.Args, flagsOf(name, n.ID)...)
 		n.LogFile = c.dir + "-" + n.ID + ".log" // all that is in the directory gets recorded
 		check(n.Start())
 		c.nodes[n.ID] = n

@@ -41,6 +41,9 @@ func (c *cluster) fill(ctx context.Context, part string) {
 		c.fillPartsAndFlushes(name)
 		c.fillUndone(ctx, name)
 	}
+	if c.level >= op.Transfers {
+		c.fillCountersAndMessages(ctx, name, part)
+	}
 }
 
 // fillRulesAndPages writes what release 1.0.0 does not have: rules for memory and for users, packed leaves, and pages in the log.

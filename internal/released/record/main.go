@@ -1,12 +1,13 @@
 // Command record lets the program of a release write the test data of package released. Run it in the repository's root:
 //
 //	mkdir /tmp/release && git archive COMMIT | tar -x -C /tmp/release && go build -C /tmp/release ./cmd/ringraft
-//	go run ./internal/released/record /tmp/release/ringraft internal/released/testdata/COMMIT shared bolt restoring backup export
+//	go run ./internal/released/record /tmp/release/ringraft internal/released/testdata/COMMIT shared bolt restoring witness backup export
 //
 // The names say what it records:
 //
 //	shared, bolt, wal   a cluster with that log. With shared, groups split before a snapshot. With bolt, the meta group has a snapshot
 //	restoring           a cluster in the middle of a restore
+//	witness             a cluster with a witness, Redis's slots and long values, and its archive and backup
 //	backup              a backup
 //	export              the output of export
 //
@@ -52,13 +53,10 @@ func record(program, path string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	check(os.MkdirAll(filepath.Dir(path), 0o755))
-	name, log := filepath.Base(path), "shared"
-	if name == "bolt" || name == "wal" {
-		log = name
-	}
+	name := filepath.Base(path)
 	c := &cluster{dir: must(os.MkdirTemp("", "record"))}
 	defer c.remove()
-	c.start(ctx, program, log)
+	c.start(ctx, program, name)
 	switch name {
 	case "backup":
 		recordBackup(ctx, c, path)
@@ -68,6 +66,8 @@ func record(program, path string) {
 		saveView(ctx, c, path)
 	case "restoring":
 		recordRestore(ctx, c, path)
+	case "witness":
+		recordWitness(ctx, c, path)
 	default:
 		recordCluster(ctx, c, path)
 	}
@@ -165,7 +165,7 @@ func save(c *cluster, path string, status []op.NodeStatus) released.Contents {
 	contents := must(released.Read(c.dir))
 	for _, node := range status {
 		for _, r := range node.Replicas {
-			if got := contents.Digests[r.Group][r.Applied]; r.Group != 0 && got != r.Digest {
+			if got := contents.Digests[r.Group][r.Applied]; r.Group != 0 && !node.Witness && got != r.Digest {
 				panic(fmt.Sprintf("group %d has the digest %x at %d; the release had %x", r.Group, got, r.Applied, r.Digest))
 			}
 		}
