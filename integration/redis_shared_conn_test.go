@@ -5,6 +5,8 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -112,6 +114,13 @@ func replyOutcome(reply redis.Reply) outcome {
 	return done
 }
 
+// isAbortedByRefusal reports whether a node has refused to queue a command, and so has discarded its transaction. Redis does that
+// while it loads.
+func isAbortedByRefusal(replies []redis.Reply) bool {
+	isRefusal := func(reply redis.Reply) bool { return replyOutcome(reply) == refused }
+	return strings.HasPrefix(replies[len(replies)-1].Text, "-EXECABORT ") && slices.ContainsFunc(replies, isRefusal)
+}
+
 // pipeline returns the replies that came, and the outcome of the last request.
 func (s *sharedConn) pipeline(requests ...[]string) (replies []redis.Reply, last outcome) {
 	call := &sharedCall{requests: requests, done: make(chan struct{})}
@@ -122,6 +131,8 @@ func (s *sharedConn) pipeline(requests ...[]string) (replies []redis.Reply, last
 		last = refused
 	case len(call.replies) < len(requests):
 		last = unknown
+	case isAbortedByRefusal(call.replies):
+		last = refused
 	default:
 		last = replyOutcome(call.replies[len(requests)-1])
 	}
