@@ -24,10 +24,12 @@ type liveCaller struct {
 // brief: Set tells no more than the version, Delete whether the key was there, Add the sum.
 func (c *liveCaller) brief() bool { return true }
 func (c *liveCaller) token() any  { return c.client.SessionToken() }
-func (c *liveCaller) adopt(token any) {
-	if err := c.client.AdoptToken(token.(string)); err != nil {
+func (c *liveCaller) adopt(token any) bool {
+	err := c.client.AdoptToken(token.(string))
+	if errors.Is(err, client.ErrRefused) {
 		panic(err) // it is of this cluster
 	}
+	return err == nil
 }
 
 func (c *liveCaller) do(o op.Op, level client.Level) (op.Result, outcome) {

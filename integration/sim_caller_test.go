@@ -123,10 +123,11 @@ func (c *simCaller) brief() bool { return false }
 
 func (c *simCaller) token() any { return maps.Clone(c.seen) }
 
-func (c *simCaller) adopt(token any) {
+func (c *simCaller) adopt(token any) bool {
 	for group, index := range token.(map[uint64]uint64) {
 		c.seen[group] = max(c.seen[group], index)
 	}
+	return true
 }
 
 // node returns one to ask: mostly the one that is said to lead.

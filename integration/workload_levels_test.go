@@ -68,7 +68,10 @@ func (w *levels) step(a caller, who int, random *rand.Rand) {
 	case 3:
 		version := uint64(0)
 		if seen, ok := k.pickToken(random); ok {
-			a.adopt(seen.token)
+			adopted := a.adopt(seen.token)
+			if !adopted {
+				return
+			}
 			version = seen.version
 		}
 		w.read(a, k, client.Session, version)

@@ -21,7 +21,8 @@ type caller interface {
 	// token returns what this caller has seen, for adopt of another one: from then
 	// on its reads at level Session show as much.
 	token() any
-	adopt(token any)
+	// adopt returns false if it needs the cluster map, and no node answers.
+	adopt(token any) bool
 	// brief reports that answers to single writes may not tell all that a node tells:
 	// neither Found of a Set nor Version of a Delete nor either of an Add.
 	brief() bool
