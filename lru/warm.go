@@ -17,7 +17,7 @@ type Place struct {
 const warmTogether = 32
 
 // mostWarmed is how many items fit into the processor's second cache, with all that leads to them.
-const mostWarmed = 2048
+const mostWarmed = 1024
 
 // Warm reads what a change of the items at these places will read and write, and changes
 // nothing but what Seek finds sooner. It is for the one who writes. On its way to an item
