@@ -338,3 +338,23 @@ func TestSimFullReplicaGetsASnapshotThroughKills(t *testing.T) {
 		c.checkReplicas()
 	})
 }
+
+// TestSimARestoreRightAfterFormationTakesLongRecords begins before the groups have their first settings.
+func TestSimARestoreRightAfterFormationTakesLongRecords(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, c *simCluster) {
+		id := uint64(c.do(op.Restore{}, op.Local).Number)
+		time.Sleep(time.Second)
+		key := []byte("long")
+		for _, continued := range []bool{true, false} {
+			part := op.Adopted{Key: key, Record: op.Record{Value: []byte("part"), Version: 1}, Continued: continued}
+			c.do(op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: c.clusterMap().Hash.SlotOf(key), Records: []op.Adopted{part}}}, op.Local)
+		}
+		if err := c.from("n1").EndRestore(t.Context(), op.Restore{ID: id, Done: true}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if got := c.do(op.Get{Key: key}, op.Linearizable).Value; string(got) != "partpart" {
+			t.Errorf("got %q, want both parts", got)
+		}
+	})
+}

@@ -174,6 +174,7 @@ func (r *restores) follow(g *group) {
 	silent := time.Since(g.restoring.since)
 	switch {
 	case !g.replica.Leads():
+	case line.Coming == 0 && g.awaitsFormats(): // the step would overtake them, and collect the records in an old format
 	case line.Coming == 0: // so the group knows when the restore has begun
 		g.proposeStep(op.Refill{Restore: m.Restoring, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.id))}})
 	case line.Coming != m.Restoring:

@@ -29,6 +29,14 @@ func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 	return want, want.Packed() != have.Packed() || want.Rules != have.Rules
 }
 
+// awaitsFormats reports whether the group has yet to apply the settings that choose the formats of its cluster. A new group starts
+// without them.
+func (g *group) awaitsFormats() bool {
+	want, _ := g.newSettings()
+	have := g.fsm.Settings()
+	return want.Compact != have.Compact || want.LongRecords != have.LongRecords
+}
+
 // stretchShare: a group may keep one in so many bytes more than its limit after a split.
 const stretchShare = 32
 
