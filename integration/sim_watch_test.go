@@ -131,11 +131,13 @@ func mirrorWhileNodesFail(t *testing.T, c *simCluster, seed uint64) {
 // TestSimCutOffNodeKeepsNobodyWaiting: its clients hear that, and ask elsewhere.
 func TestSimCutOffNodeKeepsNobodyWaiting(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, c *simCluster) {
+		time.Sleep(time.Second) // until the last follower has opened its replica
 		cutOff := c.without(c.leader(1))[0]
 		key := []byte("k")
-		start, err := op.DecodeCursor(c.at(cutOff, op.Follow{OnSlot: testhash.Hash().SlotOf(key), Key: key, Limit: 1}, op.Local).Next)
+		first := c.at(cutOff, op.Follow{OnSlot: testhash.Hash().SlotOf(key), Key: key, Limit: 1}, op.Local)
+		start, err := op.DecodeCursor(first.Next)
 		if err != nil {
-			t.Fatal(err)
+			t.Fatal(first.Err, err)
 		}
 		follow := op.Follow{OnSlot: testhash.Hash().SlotOf(key), Key: key, From: start, Limit: 1, Wait: 1000}
 		if res := c.at(cutOff, follow, op.Local); res.Err != nil || len(res.Detail) > 0 {
