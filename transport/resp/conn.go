@@ -79,7 +79,7 @@ func newConn(p *port, accepted net.Conn) *conn {
 	c.replies = pipeline.NewReplies(pipeline.RepliesConfig{
 		Writer: c.writer, Account: account, Pieces: &s.pieces, Sent: &s.stats.Output, Limit: s.cfg.MaxUnsent, HangsUpOn: c.hangsUpOn,
 	})
-	c.deliveries = s.deliveries.NewLedger(c.acknowledged)
+	c.deliveries = s.deliveries.NewLedger(c.acknowledged, c.writer.Signal)
 	c.pipeline = s.front.NewPipeline(sender{c}, c.session, c.replies, c.deliveries)
 	c.input.init(c)
 	c.lender.init(c)

@@ -127,6 +127,35 @@ func TestAnElementReturnsIfItsHandOffIsUnknown(t *testing.T) {
 	})
 }
 
+// TestAPopBeforeSlowCommandsIsDeliveredOnce: the rest of the pipeline takes longer than a node has to confirm a delivery.
+func TestAPopBeforeSlowCommandsIsDeliveredOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const slowWrites = 8
+		node := newTestNode(t)
+		worker := bubbleServer(t, ServerConfig{Node: node})()
+		worker.want("RPUSH q a", ":1")
+		node.setHold(func(req op.Request) bool { return req.Op.Code() == op.CodeSet })
+		go func() {
+			for range slowWrites {
+				time.Sleep(2 * time.Second)
+				node.release(0)
+			}
+		}()
+		lines := []string{"BLPOP q 0"}
+		for range slowWrites {
+			lines = append(lines, "KEYS none", "SET slow 1") // KEYS keeps the writes from sharing a commit
+		}
+		worker.send(lines...)
+		worker.gets("[q a]")
+		for range slowWrites {
+			worker.gets("[]")
+			worker.gets("+OK")
+		}
+		worker.want("LLEN q", ":0")
+	})
+}
+
 func TestABlockedClientThatHasLostItsRightGetsNothing(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -13,6 +13,7 @@ const registerTime = 2 * time.Second
 type Ledger struct {
 	tracker      *Tracker
 	acknowledged func() int
+	send         func()
 
 	mu          sync.Mutex
 	entries     []entry
@@ -29,9 +30,9 @@ type entry struct {
 }
 
 // NewLedger returns the ledger of a connection. acknowledged returns how many bytes the client's system has got at least, or -1 if the
-// connection is closed.
-func (t *Tracker) NewLedger(acknowledged func() int) *Ledger {
-	return &Ledger{tracker: t, acknowledged: acknowledged, away: t.away()}
+// connection is closed. send starts to write the queued replies, and must not block.
+func (t *Tracker) NewLedger(acknowledged func() int, send func()) *Ledger {
+	return &Ledger{tracker: t, acknowledged: acknowledged, send: send, away: t.away()}
 }
 
 // Add notes a delivery whose reply ends after so many bytes of the connection.
@@ -77,6 +78,7 @@ func (l *Ledger) takeDue(away []string) (keys [][]byte, left int) {
 	l.entries = slices.DeleteFunc(l.entries, func(e entry) bool {
 		switch {
 		case !e.closed && e.end > acknowledged:
+			l.send() // otherwise the reply waits for the rest of its pipeline, which can outlast the delivery
 			return acknowledged < 0
 		case !e.followed && time.Since(e.sent) < registerTime:
 			return false

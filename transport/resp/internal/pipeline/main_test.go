@@ -177,7 +177,7 @@ func (r *rig) connect(user *access.User) *testConn {
 	limit := session.NewTimeLimit(r.t.Context(), 5*time.Second, func() {})
 	s := session.New(1, budget.New(1<<30).Open(nil), limit, user, session.Defaults{Level: op.Fresh})
 	c := new(testConn)
-	c.Pipeline = r.front.NewPipeline(c, s, newTestReplies(), r.front.Deliveries.NewLedger(func() int { return -1 }))
+	c.Pipeline = r.front.NewPipeline(c, s, newTestReplies(), r.front.Deliveries.NewLedger(func() int { return -1 }, func() {}))
 	return c
 }
 
