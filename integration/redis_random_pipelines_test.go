@@ -46,14 +46,19 @@ func (p *redisPair) checkPipelines(t *testing.T, seed uint64, steps []programSte
 	theirs := subscribeBeside(t, p.theirs[0])
 	defer theirs.must(t, "RESET")
 
-	_, err := p.run(t, steps...)
-	got := messagesSoFar(t, ours, p.ours[0])
-	want := messagesSoFar(t, theirs, p.theirs[0])
-	if err != nil {
-		return err
-	}
-	if !slices.Equal(got, want) {
-		return fmt.Errorf("a subscriber got %q, that of Redis %q", got, want)
+	// The messages of a turn must have arrived before the next one. Their order across nodes depends on time, and is tested in fake time.
+	for len(steps) > 0 {
+		turn := firstTurn(steps)
+		steps = steps[len(turn):]
+		_, err := p.run(t, turn...)
+		got := messagesSoFar(t, ours, p.ours[turn[0].node])
+		want := messagesSoFar(t, theirs, p.theirs[turn[0].node])
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(got, want) {
+			return fmt.Errorf("a subscriber got %q, that of Redis %q", got, want)
+		}
 	}
 	for node, database := range []string{"0", "1"} {
 		p.must(t, commandStep(node, "SELECT", database))
@@ -62,6 +67,15 @@ func (p *redisPair) checkPipelines(t *testing.T, seed uint64, steps []programSte
 		}
 	}
 	return nil
+}
+
+// firstTurn returns the steps up to the first one at another node.
+func firstTurn(steps []programStep) []programStep {
+	end := slices.IndexFunc(steps, func(s programStep) bool { return s.node != steps[0].node })
+	if end < 0 {
+		return steps
+	}
+	return steps[:end]
 }
 
 // subscribeBeside returns a subscriber of the channel NEWS, at the server of conn.

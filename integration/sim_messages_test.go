@@ -184,6 +184,40 @@ func publishThrough(m *machines, fault func(*machines)) (connected int) {
 	return connected
 }
 
+// While no node is slow, a message cannot overtake one that was acknowledged before it was published.
+func TestSimMessagesThroughDifferentNodesKeepTheirOrder(t *testing.T) {
+	const messages = 300
+	const publish = `redis.call("publish", "numbers", ARGV[1])`
+	forms := [][]string{
+		{"PUBLISH", "numbers"},
+		{"EVAL", publish, "0"},
+		{"EVAL", `redis.call("set", "a", 1) ` + publish, "1", "a"},
+		{"EVAL", `redis.call("set", "b", 1) ` + publish, "1", "b"},
+		{"EVAL", `redis.call("mset", "a", 1, "b", 1, "c", 1) ` + publish, "0"},
+	}
+	onMachines(t, func(t *testing.T, m *machines) {
+		var publishers []*redisConn
+		var subscribers []*countingSubscriber
+		for _, node := range []string{m.master, m.followers[0], m.followers[1]} {
+			publishers = append(publishers, m.fronts[node].dial())
+			subscribers = append(subscribers, m.subscribeToCounters(node, "SUBSCRIBE numbers"))
+		}
+		m.fabric.SetNodeDelay(m.followers[0], 10*time.Millisecond)
+		random := rand.New(rand.NewPCG(1, 0))
+		for number := 1; number <= messages; number++ {
+			publisher := publishers[random.IntN(len(publishers))]
+			form := forms[random.IntN(len(forms))]
+			publisher.must(t, append(slices.Clone(form), fmt.Sprint("turns ", number))...)
+		}
+		time.Sleep(time.Second)
+		for _, s := range subscribers {
+			if got := s.note("turns", 0); got != messages {
+				t.Errorf("the subscriber at %s has %d of %d messages", s.node, got, messages)
+			}
+		}
+	})
+}
+
 func TestSimMessagesOutliveTheNodeThatCommittedThem(t *testing.T) {
 	onMachines(t, func(t *testing.T, m *machines) {
 		s := m.subscribeToCounters(m.followers[1], "SUBSCRIBE numbers")
