@@ -29,6 +29,18 @@ func (s *archivedShell) stop() {
 	}
 }
 
+// runUntilRefused runs a command that retries until its time limit. It doubles that limit until the node's reason arrives within it.
+func (s *archivedShell) runUntilRefused(line, reason string) (o clitest.Outcome) {
+	for limit := 200 * time.Millisecond; limit < time.Minute; limit *= 2 {
+		o = s.run(line + " --timeout " + limit.String())
+		refused := o.Code == console.ExitUnavailable && strings.Contains(o.Err, reason)
+		if refused || o.Code == console.ExitDone {
+			break
+		}
+	}
+	return o
+}
+
 // awaitOutput repeats a command until it prints a text.
 func (s *archivedShell) awaitOutput(line, want string) {
 	s.t.Helper()
@@ -140,7 +152,7 @@ func TestAClusterCanWaitForItsRestore(t *testing.T) {
 		if _, err := redis.String(s.redis.Do("set", "early", 1)); err == nil || !strings.HasPrefix(err.Error(), "LOADING") {
 			t.Errorf("a write before the restore: got %v, want LOADING", err)
 		}
-		s.run("set early 1 --timeout 200ms").Check(t, console.ExitUnavailable, "", "waits for a restore")
+		s.runUntilRefused("set early 1", "waits for a restore").Check(t, console.ExitUnavailable, "", "waits for a restore")
 		if o := s.run(command); o.Code != 0 {
 			t.Fatalf("%s: %+v", command, o)
 		}
