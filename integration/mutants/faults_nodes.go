@@ -15,7 +15,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "awakechild", what: "A full node loads the child of a split.",
-		edits: []edit{{`if ch.witness || loadsNoSeed(c, ch.self) {`, `if false {`}},
+		edits: []edit{{`if ch.witness || loadsNoSeed(c, ch.self) {`, `if ch.witness || false && loadsNoSeed(c, ch.self) {`}},
 		nets:  []net{{"TestSimFullClusterGrowsThroughKills"}},
 	},
 	{
