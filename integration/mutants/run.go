@@ -49,7 +49,7 @@ func run(ctx context.Context, source tree, n net, flag string, times int, timeou
 	// only for a while.
 	cmd.Env = append(os.Environ(), "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1s")
 	// By the environment, so that programs which the tests build have the fault too.
-	cmd.Env = append(cmd.Env, "GOFLAGS="+flag)
+	cmd.Env = append(cmd.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" "+flag)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	stdout, err := cmd.StdoutPipe()
