@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -96,19 +97,23 @@ func TestAWriteOfUnknownOutcomeSaysSo(t *testing.T) {
 	c.want("GET a", "x")
 }
 
-// TestACommitOfUnknownOutcomeIsNotRunAgain uses a command that needs the executor.
+// TestACommitOfUnknownOutcomeIsNotRunAgain uses commands that need the executor. The script has time left when its commit gives up.
 func TestACommitOfUnknownOutcomeIsNotRunAgain(t *testing.T) {
 	t.Parallel()
-	node := newTestNode(t)
-	node.bend = func(req op.Request, res op.Result) *op.Error {
-		if _, commits := req.Op.(op.Txn); commits && res.Err == nil {
-			return op.UnknownOutcome("the answer is lost")
-		}
-		return nil
+	for _, increment := range []string{"INCRBYFLOAT a 1", "EVAL redis.call('incr','a') 1 a"} {
+		bubble.Test(t, func(t *testing.T) {
+			node := newTestNode(t)
+			node.bend = func(req op.Request, res op.Result) *op.Error {
+				if _, commits := req.Op.(op.Txn); commits && res.Err == nil {
+					return op.UnknownOutcome("the answer is lost")
+				}
+				return nil
+			}
+			c := bubbleServer(t, ServerConfig{Node: node})()
+			c.want(increment, "-UNKNOWN the outcome is not known: the answer is lost")
+			c.want("GET a", "1")
+		})
 	}
-	c := connect(t, node)
-	c.want("INCRBYFLOAT a 1", "-UNKNOWN the outcome is not known: the answer is lost")
-	c.want("GET a", "1")
 }
 
 // TestATransactionReadsAtOneInstant: both keys change after the first was read.
