@@ -111,7 +111,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "overfill", what: "Nodes get replicas for which they have no memory.",
-		edits: []edit{{`return n.memory <= 0 || n.bytes+g.bytes <= n.memory/100*Fullest`, `return true`}},
+		edits: []edit{{`return n.memory <= 0 || n.bytes+g.bytes`, `return true || n.bytes+g.bytes`}, {`return p.space.fits(node, g.ID)`, `return true`}},
 		nets:  []net{{"TestNodesLeaveOnlyIfOthersHaveRoom"}, {"TestRandomWalksOfThePlan"}, {"TestSimNodesStayIfOthersHaveNoRoom"}},
 	},
 	{
