@@ -208,6 +208,12 @@ func (l *lab) measure(ctx context.Context, s scenario, t *tally) error {
 	if l.delay > 0 && !s.takesDelay() {
 		return skipped{"it cannot run with a delay"}
 	}
+	if needsQuietDisk(s.row) {
+		err := l.awaitQuietDisk(ctx)
+		if err != nil {
+			return err
+		}
+	}
 	l.system, l.isOld = modeOf(s.system)
 	l.roundTrip = s.roundTrip(l.delay)
 	c, err := s.start(ctx, l)

@@ -35,6 +35,11 @@ func startsOnce(row string) bool {
 	return slices.Contains([]string{rowOverload, rowMemory, rowGrowth, rowRestart, rowFailover, rowLarge}, row)
 }
 
+// needsQuietDisk reports whether a single stall of the disk would change a row's figures.
+func needsQuietDisk(row string) bool {
+	return slices.Contains([]string{rowMixed, rowFailover, rowSilence, rowElastic}, row)
+}
+
 func systemNames() []string { return []string{ringraft, standalone, redis, valkey, etcd, nats} }
 
 // The units of what is read.
