@@ -147,7 +147,7 @@ demo-jobs:
 # bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/reference/benchmarks.md explains the rows and options.
 ROWS ?= commands,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
-TIME ?= 1s
+TIME ?= 4s
 ENTRIES ?= 1000000
 RESTARTS ?= 3
 DELAY ?= 0
@@ -181,6 +181,7 @@ bench-peers: build bench-build
 bench-front: ROWS = commands,mixed,distance
 bench-front: SYSTEMS = standalone,redis
 bench-front: CASES = ^GET.*16|^SET, 256|^Redis protocol|^Go client|^64 callers
+bench-front: TIME = 1s
 bench-front: OUT = bench-out/front.json
 bench-front: bench-peers
 

@@ -70,7 +70,7 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.kills, "kills", 3, "`NUMBER` of nodes that are killed or stopped in each run, 1 to 100")
 	f.IntVar(&o.restarts, "restarts", 3, "`NUMBER` of restarts under load in each run, 1 to 500")
 	f.IntVar(&o.entries, "entries", 1_000_000, "`NUMBER` of records, 1,000 to 100 million, that scales the rows memory, growth, restart and elastic")
-	f.DurationVar(&o.duration, "time", time.Second, "`TIME` of one load, 300ms to 1h")
+	f.DurationVar(&o.duration, "time", 4*time.Second, "`TIME` of one load, 300ms to 1h")
 	f.DurationVar(&o.delay, "delay", 0, "`TIME` to add to a round trip between nodes, up to 100ms (default: none, but 1ms in the row distance)")
 	f.Float64Var(&o.largeGB, "large-gb", 5, "`GB` of keys and values on each node in the row large, 0.001 to 15")
 	f.DurationVar(&o.largeTime, "large-time", 10*time.Minute, "`TIME` of the run in the row large, 1s to 1h")
