@@ -11,10 +11,10 @@ import (
 
 // The chart of the README has a bar for each ratio to Redis. Lengths are in pixels.
 const (
-	plotWidth  = 760
+	plotWidth  = 840
 	plotTop    = 88 // above the first bar
 	plotLine   = 18
-	plotLeft   = 290 // before the bars
+	plotLeft   = 370 // before the bars
 	longestBar = 410
 )
 
