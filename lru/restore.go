@@ -31,36 +31,78 @@ func RestoreIn(m Memory, stamp uint64, by Classifier, unclassified Stamps, items
 	c := NewIn(m)
 	c.stamp, c.backlog.Stamps = stamp, unclassified
 	c.divide(by)
+	pending := unlinked{cache: c, waiting: order{nodes: &c.nodes, unmarked: true}}
 	for r, err := range items {
 		if err != nil {
 			return nil, fmt.Errorf("restore item %d: %w", c.length, err)
 		}
-		if err := c.restore(r); err != nil {
+		i, err := c.restore(r)
+		if err != nil {
 			return nil, fmt.Errorf("restore item %d, key %q of slot %d: %w", c.length, r.Key, r.Slot, err)
 		}
+		pending.add(i)
 	}
-	waiting := order{nodes: &c.nodes, unmarked: true}
+	if err := pending.link(); err != nil {
+		return nil, err
+	}
+	if unclassified.Through > stamp || pending.waiting.length == 0 && unclassified != (Stamps{}) {
+		return nil, fmt.Errorf("restore: the unclassified stamps %v do not fit the items", unclassified)
+	}
+	c.backlog.take(pending.waiting.oldest)
+	return c, nil
+}
+
+// unlinked is the restored nodes, which join their lists once all stamps are known. A node is classified when it arrives. Later, its key
+// would be read in random order, and in a [Memory] that can cost a page fault.
+type unlinked struct {
+	cache   *Cache
+	waiting order    // the list for unclassified nodes
+	lists   []*order // until a node is linked, its field older is an index into these
+}
+
+// add does all that [Cache.attach] does, except that it only notes the list.
+func (u *unlinked) add(i uint32) {
+	c := u.cache
+	n := c.nodes.at(i)
+	c.count(n, 1)
+	switch {
+	case c.backlog.has(n):
+		n.older = u.indexOf(&u.waiting)
+	case n.listed():
+		list, deadlines := c.home(i)
+		n.older = u.indexOf(list)
+		if deadlines != nil {
+			c.pushDue(deadlines, c.dueOf(i, c.expiry.deadline(i)))
+		}
+	}
+}
+
+func (u *unlinked) indexOf(list *order) uint32 {
+	index := slices.Index(u.lists, list)
+	if index < 0 {
+		index = len(u.lists)
+		u.lists = append(u.lists, list)
+	}
+	return uint32(index)
+}
+
+// link puts the nodes into their lists. It fails if two have the same stamp.
+func (u *unlinked) link() error {
+	c := u.cache
 	var previous uint32
-	for _, key := range c.nodesByStamp() {
-		i := uint32(key)
+	for _, word := range c.nodesByStamp() {
+		i := uint32(word)
 		n := c.nodes.at(i)
 		if previous != 0 && n.moved() == c.nodes.at(previous).moved() {
 			a, b := c.ref(previous), c.ref(i)
-			return nil, fmt.Errorf("restore: keys %q of slot %d and %q of slot %d both have stamp %d", a.Key, a.Slot, b.Key, b.Slot, n.moved())
+			return fmt.Errorf("restore: keys %q of slot %d and %q of slot %d both have stamp %d", a.Key, a.Slot, b.Key, b.Slot, n.moved())
 		}
 		previous = i
-		if c.backlog.has(n) {
-			c.count(n, 1)
-			waiting.add(i, true)
-		} else {
-			c.attach(i)
+		if n.listed() {
+			u.lists[n.older].add(i, n.moved() > c.backlog.Through)
 		}
 	}
-	if unclassified.Through > stamp || waiting.length == 0 && unclassified != (Stamps{}) {
-		return nil, fmt.Errorf("restore: the unclassified stamps %v do not fit the items", unclassified)
-	}
-	c.backlog.take(waiting.oldest)
-	return c, nil
+	return nil
 }
 
 // nodesByStamp returns a word for each node of a cache that has never removed one, in the order of the stamps. The lower half of a word is
@@ -91,15 +133,15 @@ func (c *Cache) nodesByStamp() []uint64 {
 }
 
 // restore makes a node of r and puts it everywhere but in the list.
-func (c *Cache) restore(r Ref) error {
+func (c *Cache) restore(r Ref) (uint32, error) {
 	if r.Stamp == 0 || r.Stamp > c.stamp {
-		return fmt.Errorf("stamp %d is not within 1 and %d", r.Stamp, c.stamp)
+		return 0, fmt.Errorf("stamp %d is not within 1 and %d", r.Stamp, c.stamp)
 	}
 	if err := check(r.Slot, r.Key, r.Value); err != nil {
-		return err
+		return 0, err
 	}
 	if c.find(r.Slot, r.Key) != 0 {
-		return errors.New("the key comes twice")
+		return 0, errors.New("the key comes twice")
 	}
 	i := c.create(r.Slot, r.Key, r.Value)
 	c.setDeadline(i, r.Deadline)
@@ -108,5 +150,5 @@ func (c *Cache) restore(r Ref) error {
 	n.setMoved(r.Stamp)
 	n.set(flagProtected, r.Protected)
 	n.describe(&r.Item)
-	return nil
+	return i, nil
 }
