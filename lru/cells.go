@@ -36,6 +36,8 @@ type cells struct {
 	coarse  [cellChunk / fineMax]uint8 // the class of a size over fineMax, by how often it fits into a chunk
 	pool    *pool
 	singles singles
+
+	observer accessObserver // may be nil
 }
 
 // class is the cells of one size.

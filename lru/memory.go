@@ -1,6 +1,8 @@
 package lru
 
 // Memory holds the keys and values of a cache in the place of Go's heap. The tables and lists stay on the heap.
+//
+// It may also have a method NoteAccess(item []byte). The cache calls that before it reads or changes an item's key or value.
 type Memory interface {
 	// Take returns so many bytes, with any contents.
 	Take(bytes int) []byte
@@ -8,10 +10,16 @@ type Memory interface {
 	Give(b []byte)
 }
 
+// accessObserver is a [Memory] with that method.
+type accessObserver interface {
+	NoteAccess(item []byte)
+}
+
 // NewIn returns an empty cache whose keys and values are in m. Nil is Go's heap.
 func NewIn(m Memory) *Cache {
 	c := New()
 	c.cells.pool.memory = m
 	c.cells.singles.memory = m
+	c.cells.observer, _ = m.(accessObserver)
 	return c
 }

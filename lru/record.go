@@ -117,7 +117,13 @@ func (c *Cache) setVersion(i uint32, version uint64) {
 
 func (c *Cache) classOf(n *node) int { return c.cells.classOf(n.bytes()) }
 
-func (c *Cache) cell(n *node) []byte { return c.cells.at(c.classOf(n), n.cell) }
+func (c *Cache) cell(n *node) []byte {
+	cell := c.cells.at(c.classOf(n), n.cell)
+	if c.cells.observer != nil {
+		c.cells.observer.NoteAccess(cell)
+	}
+	return cell
+}
 
 // key returns a node's key, item and ref what the cache shows of it.
 func (c *Cache) key(i uint32) []byte { return keyIn(c.cell(c.nodes.at(i))) }

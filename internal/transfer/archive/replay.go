@@ -140,7 +140,6 @@ func (p *replay) reserve(e logEntry) error {
 		return nil
 	}
 	p.arena.Recycle()
-	p.arena.NoteAccess()
 	bytes := 2 * int64(len(e.command))
 	if p.arena.Overflows() { // otherwise the heap has more room than all pieces take
 		eachOperation(e.command, func(_ int64, o op.Op) {

@@ -10,9 +10,11 @@ import (
 	"runtime/debug"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/transfer/headroom"
 	"github.com/ringraft/ringraft/op"
 )
@@ -71,10 +73,37 @@ func digestsOf(t *testing.T, r *Reader, sample func()) (map[string]uint64, error
 	return digests, err
 }
 
+// oneEntryForAllKeys returns the archive of a group whose last entry changes each key, and allocates no value.
+func oneEntryForAllKeys(t *testing.T, size int64) map[string][]byte {
+	const valueBytes = 10_000
+	r := newRecorder(t, true, Keys{})
+	var expirations []op.Write
+	for i := range size / valueBytes {
+		key := fmt.Append(nil, "k", i)
+		r.apply(1, op.Set{Key: key, Value: bytes.Repeat([]byte{byte(i)}, valueBytes)})
+		expirations = append(expirations, op.Expire{Key: key, TTL: time.Hour.Milliseconds()})
+	}
+	r.apply(1, expirations...)
+	r.segment()
+	r.point(2, op.PointPeriodic)
+	return r.store.Objects()
+}
+
+// Fake time stands still during the replay. So the arena's timer never fires, as on a very busy machine.
 func TestAGroupThatExceedsTheFreeMemoryIsReplayedWhole(t *testing.T) {
 	t.Setenv("TMPDIR", "") // make test has it in memory, and the replay needs a disk
 	const free = 32 * mib
-	objects := fullCache(t, 2*free)
+	for name, objects := range map[string]map[string][]byte{
+		"a full cache":           fullCache(t, 2*free),
+		"one entry for all keys": oneEntryForAllKeys(t, 2*free),
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) { checkReplayWithin(t, objects, free) })
+		})
+	}
+}
+
+func checkReplayWithin(t *testing.T, objects map[string][]byte, free int64) {
 	want := must(digestsOf(t, readerOf(t, objects), func() {}))
 	r := guardedReader(t, objects, free)
 	before, most := headroom.Resident(), int64(0)

@@ -46,7 +46,7 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 	isPage := func(r op.Adopted) bool { return op.KindOf(r.Key) == op.PageKind }
 	owners := map[uint64]bool{}
 	count := 0
-	p.eachRecord(slot, func(r op.Adopted) {
+	p.state.EachRecord(slot, func(r op.Adopted) {
 		if isPage(r) || !wanted(r.Key) {
 			return
 		}
@@ -61,7 +61,7 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 	}
 	isWantedPage := func(r op.Adopted) bool { return isPage(r) && owners[op.PageOwner(r.Key)] }
 	if len(owners) > 0 {
-		p.eachRecord(slot, func(r op.Adopted) {
+		p.state.EachRecord(slot, func(r op.Adopted) {
 			if isWantedPage(r) {
 				count++
 			}
@@ -71,20 +71,13 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 		return nil, fmt.Errorf("slot %d has %d keys and pages to compare: %w", slot, count, err)
 	}
 	records := make([]op.Adopted, 0, count)
-	p.eachRecord(slot, func(r op.Adopted) {
+	p.state.EachRecord(slot, func(r op.Adopted) {
 		if isWantedPage(r) || !isPage(r) && wanted(r.Key) {
 			records = append(records, r)
 		}
 	})
 	slices.SortFunc(records, func(a, b op.Adopted) int { return cmp.Compare(a.Version, b.Version) })
 	return records, nil
-}
-
-func (p *replay) eachRecord(slot uint16, visit func(op.Adopted)) {
-	p.state.EachRecord(slot, func(r op.Adopted) {
-		visit(r)
-		p.arena.NoteAccess()
-	})
 }
 
 // Configuration returns the users, settings and rules, for [Instant.WriteBackup].

@@ -21,6 +21,7 @@ var errInMemory = errors.New("the directory for it is in memory")
 type Arena struct {
 	guard    *Guard
 	heapLeft int64 // bytes
+	lastItem *byte // an operation reads its item several times, which counts once
 
 	file   *mappedFile      // nil until it is needed
 	unused []byte           // the rest of its last region
@@ -103,11 +104,13 @@ func (a *Arena) Recycle() {
 	a.given = a.given[:0]
 }
 
-// NoteAccess tells the arena that a block was read. That may have mapped its neighbours, too. The arena may be nil.
-func (a *Arena) NoteAccess() {
-	if a != nil && a.file != nil {
-		a.file.noteUse(faultBytes)
+// NoteAccess tells the arena that an item is about to be read. That may map its neighbours, too.
+func (a *Arena) NoteAccess(item []byte) {
+	if a.file == nil || a.lastItem == &item[0] {
+		return
 	}
+	a.lastItem = &item[0]
+	a.file.noteUse(len(item) + faultBytes)
 }
 
 // Overflows reports whether the heap was too small.
