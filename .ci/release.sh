@@ -2,7 +2,7 @@
 # For the checks that compare with releases. They source this file in the repository's root.
 
 # 1.0.0, 1.1.0, 1.2.0 and 1.3.0. The newest is last.
-releases=(b84eec65 23447685 8d108540 cf44a80c)
+releases=(b84eec65 23447685 8d108540 9e146b32)
 # Tools and results are kept outside of the tree, where Go and gofmt do not find their files.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringraft
 mkdir -p "$cache"

@@ -26,7 +26,7 @@ const (
 	release100   = "b84eec65"
 	release110   = "23447685"
 	release120   = "8d108540"
-	release130   = "cf44a80c"
+	release130   = "9e146b32"
 	beforeLevels = "15f3881a"
 )
 
