@@ -116,6 +116,8 @@ func TestUndoEvictsOnlyIfItMay(t *testing.T) {
 			s.send(fmt.Sprint("set ", prefix, i, " ", strings.Repeat("x", 100_000)))
 		}
 	}
+	// An archive begins at the newest snapshot. These writes cause snapshots, so it must have begun before them.
+	s.run("archive base").Check(t, 0, "each group has a new base\n", "")
 	fill("old:")
 	s.send("flushall, set oldest x")
 	fill("new:")
