@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // oneByOne is a store on a cluster that calls do for one request after another.
@@ -63,7 +64,7 @@ const mostPartners = 64
 func (c *Cluster) partner(key []byte) []byte {
 	var other []byte
 	for i := range mostPartners {
-		other = appendPartner(other[:0], key, i)
+		other = appendPartner(reuse.Empty(other), key, i)
 		if c.Group(other) != c.Group(key) {
 			break
 		}

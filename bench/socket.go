@@ -10,6 +10,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
@@ -126,7 +127,7 @@ func (s *socket) exchange(batch []Request) error {
 	if err := s.setDeadline(); err != nil {
 		return err
 	}
-	s.out = s.append(s.out[:0], batch)
+	s.out = s.append(reuse.Empty(s.out), batch)
 	n, err := s.conn.Ask(s.out)
 	if err == nil && n < len(s.out) {
 		_, err = s.conn.Write(s.out[n:])

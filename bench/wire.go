@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -130,7 +131,7 @@ func readBytes(r *bufio.Reader, size int, long *[]byte) ([]byte, error) {
 		_, err = r.Discard(size) // the bytes stay where they are until the next read
 		return b, err
 	}
-	*long = slices.Grow((*long)[:0], size)[:size]
+	*long = slices.Grow(reuse.Empty(*long), size)[:size]
 	_, err := io.ReadFull(r, *long)
 	return *long, noEnd(err)
 }

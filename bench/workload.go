@@ -1,6 +1,10 @@
 package bench
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+
+	"github.com/ringraft/ringraft/internal/reuse"
+)
 
 // Workload is what a load asks. Make it with [NewWorkload].
 type Workload struct {
@@ -27,7 +31,7 @@ func newDrawer(work *Workload, n int) *drawer {
 }
 
 func (s *drawer) draw(r *Request) {
-	r.Key = AppendKey(r.Key[:0], s.work.keys.draw(s.random))
+	r.Key = AppendKey(reuse.Empty(r.Key), s.work.keys.draw(s.random))
 	if r.Read = s.work.reads == 1 || s.work.reads > 0 && s.random.Float64() < s.work.reads; r.Read {
 		r.Value = nil
 		return

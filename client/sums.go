@@ -69,6 +69,7 @@ func (s *sums) add(ctx context.Context, w way, size uint64) error {
 	}
 	err, answered := x.await(ctx, w.client.caller.RequestTimeout())
 	if answered {
+		x.size = 0
 		s.spare.Put(x)
 	}
 	return err
@@ -187,7 +188,7 @@ func (a *sum) addSize(ctx context.Context, size uint64) (op.Result, error) {
 
 // choose returns those who fit into the room together, and those who do not. It leaves out those whose callers have left.
 func choose(waiting []*addend, room uint64) (sent, later []*addend, size uint64) {
-	sent = waiting[:0]
+	sent = waiting[:0] // not overwritten: a filter in place
 	for _, x := range waiting {
 		switch {
 		case x.size > room-size:

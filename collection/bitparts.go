@@ -1,6 +1,10 @@
 package collection
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/ringraft/ringraft/internal/reuse"
+)
 
 // Commands on bits can run on a string that is not in one piece of memory. They then cost what they cover, however long the string is.
 
@@ -98,6 +102,7 @@ func (c *Call) windows(from, to int64) iter.Seq[bitWindow] {
 			if !yield(w) {
 				return
 			}
+			reuse.Poison(buffer)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package collection
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -157,7 +158,7 @@ func (c *Call) roomFor(n int) [][]byte {
 	if n <= 0 {
 		return nil
 	}
-	list := c.Spare[:0]
+	list := reuse.Empty(c.Spare)
 	c.Spare = nil
 	return slices.Grow(list, min(n, 64))
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Prefetcher finds the pages that the next commands on a collection are likely to change. It looks only at the first element of each
@@ -46,12 +47,12 @@ func (p *Prefetcher) Load(c *Call, load func(numbers []uint64)) {
 		p.addOldScores(c)
 		p.descend(c, p.scored, load)
 	}
-	p.elements = p.elements[:0]
-	p.scored = p.scored[:0]
+	p.elements = reuse.Empty(p.elements)
+	p.scored = reuse.Empty(p.scored)
 }
 
 func (p *Prefetcher) descend(c *Call, keys [][]byte, load func(numbers []uint64)) {
-	p.numbers = slices.Grow(p.numbers[:0], len(keys))[:len(keys)]
+	p.numbers = slices.Grow(reuse.Empty(p.numbers), len(keys))[:len(keys)]
 	c.Prefetch(keys, p.numbers, load)
 }
 

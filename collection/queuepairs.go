@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -38,7 +39,7 @@ func (c *Call) save() {
 	if len(c.later) > 0 {
 		c.changed = true
 		c.Apply(c.later)
-		c.later = c.later[:0]
+		c.later = reuse.Empty(c.later)
 	}
 }
 

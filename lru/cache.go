@@ -12,6 +12,8 @@
 // Keys and values that a cache returns are in these chunks: see [Item] for how long they are valid.
 package lru
 
+import "github.com/ringraft/ringraft/internal/reuse"
+
 // Overhead is what an item costs beside its key and value, in logical bytes.
 const Overhead = 64
 
@@ -71,6 +73,8 @@ type Cache struct {
 	sought         uint32 // the node that Seek found last. It is only a guess, see stands
 	warmed         warmed
 	draft          []byte // a cell for the next Put, see Draft; nil: none
+
+	loans reuse.Loans // see lend
 }
 
 // New returns an empty cache.
@@ -151,6 +155,9 @@ func (c *Cache) Put(slot uint16, key []byte, it Item) Item {
 		c.detach(n)
 		c.rewrite(n, it.Value)
 	}
+	if reuse.Poisoning {
+		c.loans.Recall()
+	}
 	c.nodes.at(n).describe(&it)
 	return c.renew(n, it.Version, it.Deadline, it.Protected)
 }
@@ -197,6 +204,9 @@ func (c *Cache) Remove(slot uint16, key []byte) bool {
 	c.detach(n)
 	c.setDeadline(n, 0)
 	c.destroy(n)
+	if reuse.Poisoning {
+		c.loans.Recall()
+	}
 	return true
 }
 

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // filled returns a cache with the keys k0, k1 … of slot 0 in this order.
@@ -302,6 +304,9 @@ func TestReadsAndTouchesDoNotAllocate(t *testing.T) {
 // TestASetAndADeleteInTurnDoNotAllocate, also where there is nothing else. Not parallel:
 // allocations are counted for the whole process.
 func TestASetAndADeleteInTurnDoNotAllocate(t *testing.T) {
+	if reuse.Poisoning {
+		t.Skip("with the build tag poison, the cache returns copies")
+	}
 	for _, size := range []int{0, 100, 5000, coarseMax / 2} {
 		c, key, it := New(), []byte("lock"), Item{Value: make([]byte, size), Deadline: 1}
 		turn := func() {

@@ -3,6 +3,8 @@ package lru
 import (
 	"math/bits"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // A cell holds a head of 4 bytes, the key and the value. Cells of one class have one size and lie side
@@ -119,6 +121,10 @@ func (a *cells) give(kind int, cell uint32) (from uint32, moves bool) {
 	c := &a.classes[kind]
 	if from, moves = c.give(cell); moves {
 		copy(c.at(cell), c.at(from))
+		cell = from
+	}
+	if reuse.Poisoning {
+		reuse.Poison(c.at(cell))
 	}
 	c.fit()
 	return from, moves
@@ -156,7 +162,7 @@ func (c *class) fitFirst(need int) {
 		return
 	}
 	clear(c.chunks)
-	c.chunks = c.chunks[:0]
+	c.chunks = reuse.Empty(c.chunks)
 	if need > 0 {
 		c.chunks = append(c.chunks, c.pool.take(need))
 		copy(c.chunks[0], first)
@@ -203,6 +209,7 @@ func (p *pool) take(need int) []byte {
 }
 
 func (p *pool) give(chunk []byte) {
+	reuse.Poison(chunk)
 	if len(chunk) == cellChunk && len(p.spare) < spareChunks {
 		p.spare = append(p.spare, chunk)
 		return

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Slots returns the slots that have items, ascending. The cache must not change during the
@@ -96,7 +98,7 @@ func (c *Cache) Page(slot uint16, others bool, after, prefix []byte, limit, look
 	first := int(start.hash >> (64 - d.depth))
 	for at := first; at < d.entries(); {
 		if len(next) > 0 && looked >= look {
-			return page, next, looked
+			return page, c.lend(next), looked
 		}
 		head := c.leaves.at(d.at(at))
 		if n := c.without(head, others); n > 0 && at > first && looked+n < look { // to sort them would take longer
@@ -104,7 +106,7 @@ func (c *Cache) Page(slot uint16, others bool, after, prefix []byte, limit, look
 			_, at = d.span(head.prefix, head.depth)
 			continue
 		}
-		places = c.after(places[:0], head, start)
+		places = c.after(reuse.Empty(places), head, start)
 		for _, p := range places {
 			looked++
 			next = p.key
@@ -112,7 +114,7 @@ func (c *Cache) Page(slot uint16, others bool, after, prefix []byte, limit, look
 				page = append(page, c.ref(p.node))
 			}
 			if len(page) == limit {
-				return page, next, looked
+				return page, c.lend(next), looked
 			}
 		}
 		_, at = d.span(head.prefix, head.depth)

@@ -1,6 +1,9 @@
 package lru
 
-import "github.com/ringraft/ringraft/internal/longcopy"
+import (
+	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/reuse"
+)
 
 // create makes a node with a key, which its slot does not have yet, and a value. It is
 // in its slot's table, not yet in the list or in the expiry order.
@@ -148,7 +151,7 @@ func (c *Cache) item(i uint32) Item {
 func (c *Cache) itemIn(i uint32, n *node, cell []byte) Item {
 	start, end := cellHead+headOf(cell).keyLen(), cellHead+n.bytes()
 	it := Item{
-		Value: cell[start:end:end], Version: c.version(i),
+		Value: c.lend(cell[start:end:end]), Version: c.version(i),
 		Kind: n.kind(), Protected: n.is(flagProtected), Sticky: n.has(flagSticky), Used: n.has(flagUsed), Stamp: n.moved(),
 	}
 	if n.has(flagExpires) {
@@ -159,5 +162,14 @@ func (c *Cache) itemIn(i uint32, n *node, cell []byte) Item {
 
 func (c *Cache) ref(i uint32) Ref {
 	cell := c.cell(c.nodes.at(i))
-	return Ref{Slot: headOf(cell).slot(), Key: keyIn(cell), Item: c.item(i)}
+	return Ref{Slot: headOf(cell).slot(), Key: c.lend(keyIn(cell)), Item: c.item(i)}
+}
+
+// lend returns a key or value for a caller. Any Put or Remove may move its cell, but few do. With the build tag poison, all of them
+// overwrite what the caller has got.
+func (c *Cache) lend(b []byte) []byte {
+	if reuse.Poisoning && len(b) <= Lasting {
+		return c.loans.Lend(b)
+	}
+	return b
 }

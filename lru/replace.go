@@ -16,7 +16,7 @@ func (c *Cache) Value(slot uint16, key []byte) []byte {
 	}
 	n := c.nodes.at(i)
 	end := cellHead + n.bytes()
-	return c.cell(n)[cellHead+len(key) : end : end]
+	return c.lend(c.cell(n)[cellHead+len(key) : end : end])
 }
 
 // AppendValues appends the [Cache.Value] of each key. As in [Fetch], the waits for memory overlap.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/prefetch"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Place is where an item is, or would be.
@@ -24,7 +25,7 @@ const mostWarmed = 1024
 // a change waits for memory five times, and once more to move the mark in the order of
 // use. As in [Fetch], these waits overlap.
 func (c *Cache) Warm(places []Place) {
-	c.warmed = warmed{guesses: c.warmed.guesses[:0]}
+	c.warmed = warmed{guesses: reuse.Empty(c.warmed.guesses)}
 	if len(places) < 2 {
 		return
 	}

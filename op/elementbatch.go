@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // With the setting Compact, neighbours in a [Series] that write to one collection form a batch. Its commands run one after the other on
@@ -197,7 +198,7 @@ func (b *elementBatch) keep(root Record) {
 	for _, d := range w.pages.drafts {
 		w.held.SetPage(d.number, d.page)
 	}
-	w.root = append(w.root[:0], root.Value...)
+	w.root = reuse.Replace(w.root, root.Value)
 	b.root.Value = w.root
 	b.root.Deadline = root.Deadline
 	b.changes++

@@ -3,6 +3,8 @@ package op
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // The first field of every entry is its format. A replica halts at one that it does not know: it must
@@ -81,7 +83,7 @@ func CheckEntry(b []byte) error {
 	}
 	entry.ops.checking = true
 	sets := make([]Set, 0, 1) // for one command after the other
-	for entry.Sets = &sets; entry.Len() > 0; sets = sets[:0] {
+	for entry.Sets = &sets; entry.Len() > 0; sets = reuse.Empty(sets) {
 		if _, err := entry.Next(); err != nil {
 			return err
 		}
@@ -134,7 +136,7 @@ func (eb *EntryBuilder) Build(time int64, touches [][]byte) []byte {
 	b = append(b, mpArray32)
 	b = binary.BigEndian.AppendUint32(b, uint32(eb.count))
 	b = append(b, eb.ops...)
-	*eb = EntryBuilder{ops: eb.ops[:0], marks: eb.marks[:0]}
+	*eb = EntryBuilder{ops: reuse.Empty(eb.ops), marks: reuse.Empty(eb.marks)}
 	if cap(eb.ops) > keptOps {
 		eb.ops = nil
 	}

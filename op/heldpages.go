@@ -3,6 +3,7 @@ package op
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -63,7 +64,7 @@ func (h *heldPages) load(numbers []uint64) {
 			h.addKey(number)
 		}
 	}
-	h.loaded = h.state.AppendPages(h.loaded[:0], h.stored.slot, h.keys)
+	h.loaded = h.state.AppendPages(reuse.Empty(h.loaded), h.stored.slot, h.keys)
 	for i, page := range h.loaded {
 		h.table.pages[first+i].page = page
 	}
@@ -71,8 +72,8 @@ func (h *heldPages) load(numbers []uint64) {
 }
 
 func (h *heldPages) resetKeys() {
-	h.keys = h.keys[:0]
-	h.keyBytes = h.keyBytes[:0]
+	h.keys = reuse.Empty(h.keys)
+	h.keyBytes = reuse.Empty(h.keyBytes)
 }
 
 func (h *heldPages) addKey(number uint64) {
@@ -98,7 +99,7 @@ func (h *heldPages) SetPage(number uint64, page []byte) {
 		d.page = nil
 		h.bytes += pageSlack
 	case d.page != nil && len(page) <= cap(d.page):
-		d.page = append(d.page[:0], page...)
+		d.page = reuse.Replace(d.page, page)
 	default:
 		d.page = append(h.take(len(page)+pageSlack), page...)
 	}
@@ -149,8 +150,8 @@ func (h *heldPages) close() {
 	h.state = nil
 	h.stored.reset()
 	h.table.reset()
-	h.changed = h.changed[:0]
-	h.block = h.block[:0]
+	h.changed = reuse.Empty(h.changed)
+	h.block = reuse.Empty(h.block)
 	h.bytes = 0
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/datatype"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // An image is all that a key has, as it is stored: its record, its pages and its media type. It has neither versions nor the id of the
@@ -147,7 +148,7 @@ func (im *image) digest() uint64 {
 	}
 	_, _ = h.Write(appendUint(head, xxhash.Sum64(value))) // never fails
 	for _, p := range im.pages {
-		_, _ = h.Write(appendUint(appendUint(head[:0], p.number), xxhash.Sum64(p.page)))
+		_, _ = h.Write(appendUint(appendUint(reuse.Empty(head), p.number), xxhash.Sum64(p.page)))
 	}
 	return h.Sum64()
 }
@@ -184,7 +185,7 @@ func (im *image) raiseLastID(floor [2]uint64) {
 	}
 	im.root.Value = t.encode()
 	t.pages.copyTo(byNumber)
-	im.pages = im.pages[:0]
+	im.pages = reuse.Empty(im.pages)
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
 		im.pages = append(im.pages, pageDraft{number, byNumber[number]})
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -139,5 +140,6 @@ func (p *pages) reset() {
 	if clear(p.drafts); p.places != nil {
 		p.drafts = nil
 	}
-	*p = pages{drafts: p.drafts[:0], lastKey: p.lastKey}
+	reuse.Poison(p.lastKey[:cap(p.lastKey)])
+	*p = pages{drafts: reuse.Empty(p.drafts), lastKey: p.lastKey}
 }

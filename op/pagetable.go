@@ -1,5 +1,7 @@
 package op
 
+import "github.com/ringraft/ringraft/internal/reuse"
+
 // pageTable finds the pages of a batch by their numbers. A tree numbers its pages in sequence, so the low bits are a good hash. That makes
 // a lookup several times cheaper than in a map.
 type pageTable struct {
@@ -55,5 +57,5 @@ func (t *pageTable) reset() {
 		*t.bucket(t.pages[i].number) = 0
 	}
 	clear(t.pages)
-	t.pages = t.pages[:0]
+	t.pages = reuse.Empty(t.pages)
 }

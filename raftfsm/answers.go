@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -92,6 +93,6 @@ func (q *answers) insert(place int, a answer) {
 func (q *answers) drop(n int) {
 	clear(q.memory[q.first : q.first+n])
 	if q.first += n; q.first == len(q.memory) {
-		q.memory, q.first = q.memory[:0], 0
+		q.memory, q.first = reuse.Empty(q.memory), 0
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/tree"
 )
@@ -367,6 +368,9 @@ func TestAnAnswerThatIsTooLargeTakesNothing(t *testing.T) {
 // TestSearchesCopyNothing: with copies, a short transaction of searches in a long list would take all memory of each node, again after
 // each start. The test has the process for itself, since it counts what is allocated.
 func TestSearchesCopyNothing(t *testing.T) {
+	if reuse.Poisoning {
+		t.Skip("with the build tag poison, the cache returns copies")
+	}
 	f, key := New(Config{}), []byte("list")
 	do(t, f, 1, op.Element{Key: key, Name: []byte("rpush"), Args: make([][]byte, 10_000), Seed: 1})
 	remove := op.Element{Key: key, Name: []byte("lrem"), Args: [][]byte{[]byte("0"), []byte("none")}}

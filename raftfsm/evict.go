@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -59,7 +60,7 @@ func (s *state) endCommand() {
 		for s.over(s.committedBytes()) && (s.removeEnded() || s.evictNext()) {
 		}
 	}
-	s.evictionDue, s.grown = false, s.grown[:0]
+	s.evictionDue, s.grown = false, reuse.Empty(s.grown)
 }
 
 // overQuota reports whether a partition has something to evict for its quota.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -168,7 +169,7 @@ func (f *feed) grow(n int) (last int) {
 	if cap(data) != size {
 		data = make([]byte, 0, size)
 	}
-	f.chunks = append(f.chunks, feedChunk{first: f.next, data: data[:0]})
+	f.chunks = append(f.chunks, feedChunk{first: f.next, data: reuse.Empty(data)})
 	return len(f.chunks) - 1
 }
 

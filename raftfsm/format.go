@@ -11,6 +11,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -216,6 +217,7 @@ func (r *frameReader) frame(limit uint64) ([]byte, error) {
 
 // take returns the next n bytes. Memory is taken as they arrive, not as announced.
 func (r *frameReader) take(n uint64) ([]byte, error) {
+	reuse.Poison(r.payload.Bytes())
 	r.payload.Reset()
 	got, err := io.CopyN(&r.payload, r.in, int64(n))
 	r.offset += got

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -191,7 +192,7 @@ func (f *FSM) read(l *raft.Log) (op.Entry, error) {
 		return op.Entry{}, fmt.Errorf("it comes after index %d", applied)
 	}
 	if l.Type != raft.LogCommand {
-		f.commands = f.commands[:0]
+		f.commands = reuse.Empty(f.commands)
 		return op.Entry{}, nil
 	}
 	return f.decode(l.Data)
@@ -199,7 +200,7 @@ func (f *FSM) read(l *raft.Log) (op.Entry, error) {
 
 // decode decodes an entry, and stores its commands in f.commands.
 func (f *FSM) decode(data []byte) (op.Entry, error) {
-	f.commands, f.sets = f.commands[:0], f.sets[:0]
+	f.commands, f.sets = reuse.Empty(f.commands), reuse.Empty(f.sets)
 	entry, err := op.DecodeEntry(data)
 	if err != nil {
 		return op.Entry{}, err

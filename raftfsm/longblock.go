@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 )
 
@@ -34,7 +35,7 @@ func (s *snapshot) writeBlock(w *frameWriter, count *tally, b []byte, slot uint1
 		return errors.Join(count.records(block, part[head:], nil), w.write(part))
 	}
 	for err = write(b, blockHead); err == nil && !done; err = write(b, 0) {
-		b, changed, done = s.part(b[:0], slot)
+		b, changed, done = s.part(reuse.Empty(b), slot)
 	}
 	if changed != nil {
 		defer s.preserved.Add(-changed.memory)

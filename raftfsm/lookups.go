@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -76,7 +77,7 @@ func (l *Lookups) Read(clock int64, answer func(i int, res *op.Result) (more boo
 	l.unlock()
 	clear(l.asked)
 	clear(l.searches)
-	l.asked, l.searches = l.asked[:0], l.searches[:0]
+	l.asked, l.searches = reuse.Empty(l.asked), reuse.Empty(l.searches)
 	return n
 }
 
@@ -102,7 +103,7 @@ func (l *Lookups) unlock() {
 		f.mu.RUnlock()
 	}
 	clear(l.held)
-	l.held = l.held[:0]
+	l.held = reuse.Empty(l.held)
 }
 
 func (l *Lookups) begin(i int) {

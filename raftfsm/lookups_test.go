@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -146,6 +147,9 @@ func TestLookupsGiveHints(t *testing.T) {
 }
 
 func TestLookupsTakeNoMemory(t *testing.T) {
+	if reuse.Poisoning {
+		t.Skip("with the build tag poison, the cache returns copies")
+	}
 	f := lookupMachines(t, 1)[0]
 	var l Lookups
 	var keys [16][]byte

@@ -1,6 +1,9 @@
 package raftfsm
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/op"
+)
 
 // answerRoom is how many logical bytes must be free before a command of a session runs. They are
 // for its answer, which must be kept once the command has changed something. Answers with many keys
@@ -77,7 +80,7 @@ func (s *state) first(x *session, c *op.Command) (res op.Result) {
 	if x.place < 0 {
 		return res // the command has ended its own session; nodes do not accept such commands
 	}
-	s.encoded = res.AppendTo(s.encoded[:0])
+	s.encoded = res.AppendTo(reuse.Empty(s.encoded))
 	s.sessions.keep(x, newAnswer(x.id, c.Sequence, s.encoded))
 	if cap(s.encoded) > answerRoom {
 		s.encoded = nil

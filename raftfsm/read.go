@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -37,7 +38,7 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 	var filter flushFilter
 	var clock storedClock
 	slots := func(encoded []byte) error {
-		stored, records = stored[:0], records[:0]
+		stored, records = reuse.Empty(stored), reuse.Empty(records)
 		b, err := r.count.block(encoded, func(b *block) bool {
 			stored = append(stored, lru.Ref{Slot: b.slot, Key: b.key, Item: b.item})
 			clock.count(b.key, &b.item, 1)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -17,7 +18,7 @@ var _ op.Quotas = (*state)(nil)
 
 // setSettings does not evict. Sweeps assign the existing records to changed rules.
 func (s *state) setSettings(settings op.GroupSettings) {
-	s.settings, s.rulesHash, s.grown = settings, hashRules(settings.Rules), s.grown[:0]
+	s.settings, s.rulesHash, s.grown = settings, hashRules(settings.Rules), reuse.Empty(s.grown)
 	hadQuota := s.partitions.hasQuota()
 	changed := s.partitions.configure(settings)
 	if changed || s.flushed != nil && s.partitions.hasQuota() && !hadQuota { // flushed records must count for no quota

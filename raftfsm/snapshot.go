@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -204,12 +205,12 @@ func (s *snapshot) write(sink io.Writer) error {
 			continue
 		}
 		var err error
-		if encoded, err = s.writeBlock(w, &count, encoded[:0], uint16(slot)); err != nil {
+		if encoded, err = s.writeBlock(w, &count, reuse.Empty(encoded), uint16(slot)); err != nil {
 			return err
 		}
 	}
 	for i := range s.sessions {
-		encoded = appendSession(encoded[:0], &s.sessions[i])
+		encoded = appendSession(reuse.Empty(encoded), &s.sessions[i])
 		_, err := count.session(encoded)
 		if err = errors.Join(err, w.frame(encoded)); err != nil {
 			return err

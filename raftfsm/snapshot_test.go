@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -282,6 +283,9 @@ func TestReleaseAfterARestoreLeavesTheNextSnapshot(t *testing.T) {
 }
 
 func TestPersistCancelsTheSink(t *testing.T) {
+	if reuse.Poisoning {
+		t.Skip("with the build tag poison, the cache returns copies")
+	}
 	t.Parallel()
 	full := errors.New("disk full")
 	tests := []struct {

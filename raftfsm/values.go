@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -50,6 +51,6 @@ func (v *values) next(res *op.Result) {
 	case cap(*v) > maxValues:
 		*v = nil
 	default:
-		*v = (*v)[:0]
+		*v = reuse.Empty(*v)
 	}
 }

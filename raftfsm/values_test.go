@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -91,6 +92,9 @@ func TestReadersAndWritersShareNoValue(t *testing.T) {
 
 // Not parallel: allocations are counted for the whole process.
 func TestReadIntoMemoryDoesNotAllocate(t *testing.T) {
+	if reuse.Poisoning {
+		t.Skip("with the build tag poison, the cache returns copies")
+	}
 	f := New(Config{})
 	do(t, f, 0, set("k", "value"))
 	var get op.Read = op.Get{Key: []byte("k")}

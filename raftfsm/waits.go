@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -118,7 +119,7 @@ func (s *waits) changed(key []byte, hash uint64) {
 		}
 	}
 	if len(s.byPrefix) == 0 {
-		s.lengths = s.lengths[:0]
+		s.lengths = reuse.Empty(s.lengths)
 	}
 }
 
@@ -152,7 +153,7 @@ func (s *waits) changedAll() {
 	s.woken = append(s.woken, slices.Concat(all...)...)
 	clear(s.byKey)
 	clear(s.byPrefix)
-	s.lengths = s.lengths[:0]
+	s.lengths = reuse.Empty(s.lengths)
 	s.number.Store(0)
 }
 

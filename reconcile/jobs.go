@@ -8,6 +8,7 @@ import (
 	"iter"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/queue"
 )
@@ -48,7 +49,7 @@ func Open(
 				opened++
 			}
 		}
-		jobs = jobs[:0]
+		jobs = reuse.Empty(jobs)
 		return err
 	}
 	for d, err := range differences {

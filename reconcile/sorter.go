@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -103,12 +104,14 @@ func (s *sorter) spill() error {
 		}
 	}
 	s.size += int64(len(s.packed))
-	s.packed, s.starts = s.packed[:0], s.starts[:0]
+	s.packed, s.starts = reuse.Empty(s.packed), reuse.Empty(s.starts)
 	return w.Flush()
 }
 
 // reset forgets all records.
-func (s *sorter) reset() { s.packed, s.starts, s.runs, s.size = s.packed[:0], s.starts[:0], nil, 0 }
+func (s *sorter) reset() {
+	s.packed, s.starts, s.runs, s.size = reuse.Empty(s.packed), reuse.Empty(s.starts), nil, 0
+}
 
 func (s *sorter) close() {
 	if s.file != nil {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -256,7 +257,7 @@ func (f *forwarder) addToBatch(node string, group uint64, req op.Request, reply 
 		b, all.open[to] = next, next
 	}
 	f.sent.Add(requestsIn(req.Op))
-	all.request = req.AppendTo(all.request[:0])
+	all.request = req.AppendTo(reuse.Empty(all.request))
 	b.call, b.replies = appendPart(b.call, all.request), append(b.replies, reply)
 	return true
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -375,7 +376,8 @@ func withoutRepeats(waiting []remoteRead) []remoteRead {
 	at := make(map[string]int, len(waiting)) // in once, by request
 	var request []byte
 	for _, w := range waiting {
-		if request = request[:0]; w.req.Op != nil {
+		request = reuse.Empty(request)
+		if w.req.Op != nil {
 			request = w.req.AppendTo(request)
 		}
 		i, known := at[string(request)]

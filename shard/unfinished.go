@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/txn"
@@ -59,10 +60,11 @@ func (g *group) readFinished(o op.Read, awaited raftfsm.Awaited, reply op.Replie
 // tryRead answers o and returns nil, or returns the channel to wait on.
 func (g *group) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
 	lent := g.values.Get().(*[]byte)
-	res, memory, released := g.fsm.ReadFinished((*lent)[:0], o, awaited, g.clockFor(o), g.hint)
+	res, memory, released := g.fsm.ReadFinished(*lent, o, awaited, g.clockFor(o), g.hint)
 	if released == nil {
 		reply.Reply(res)
 	}
+	memory = reuse.Empty(memory)
 	if cap(memory) <= keptMemory {
 		*lent = memory
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 )
@@ -55,7 +56,7 @@ func newLookups(handler op.Looker, counts *usage.Counts, log *reqlog.Log, reads 
 // gather collects the simple reads at the beginning of b. It returns false if there are none. It
 // ignores broken frames: the normal reader reports them.
 func (l *lookups) gather(b []byte, user *access.User) bool {
-	l.asked, l.frames = l.asked[:0], l.frames[:0]
+	l.asked, l.frames = reuse.Empty(l.asked), reuse.Empty(l.frames)
 	hash, known := slotHashOf(l.handler)
 	for at := 0; known && len(l.asked) < lookupsAtOnce; {
 		id, body, size, ok := parseRequest(b[at:])

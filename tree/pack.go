@@ -1,6 +1,10 @@
 package tree
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/ringraft/ringraft/internal/reuse"
+)
 
 // This file decides when the leaves of a dense tree are packed, and where they are divided. leaf.go has their format. Replicas must make
 // the same pages, so any change of these rules needs a feature level.
@@ -66,7 +70,7 @@ func (s *scratch) unpack(p page) page {
 
 // putDense returns the leaves that replace p when a pair takes the place of r, which is empty for a new key.
 func (t *Tree) putDense(p page, r pair, key, value []byte) []page {
-	s, parts, added := &t.scratch, t.parts[:0], r.from == r.to
+	s, parts, added := &t.scratch, reuse.Empty(t.parts[:]), r.from == r.to
 	var next page
 	if !p.packed() {
 		if next = s.put(p, r, key, value); added && len(next) > t.bound()/4 { // a few keys would soon need another pattern

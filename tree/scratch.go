@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // scratch is memory that a tree uses again after [Tree.Reopen]. Without it, each change would allocate a page per level.
@@ -38,6 +39,9 @@ func (s *scratch) allocate(n int) (b []byte) {
 }
 
 func (s *scratch) reset() {
+	if reuse.Poisoning {
+		reuse.Poison(s.block[:min(s.asked, len(s.block))])
+	}
 	if len(s.block) < min(s.asked, maxScratch) {
 		s.block = make([]byte, min(2*s.asked, maxScratch))
 	}

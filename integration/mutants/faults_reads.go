@@ -147,7 +147,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "otherkeysanswer", what: "Reads of different keys that wait together have one answer.",
-		edits: []edit{{`if request = request[:0]; w.req.Op != nil {`, `if request = request[:0]; false {`}},
+		edits: []edit{{`request = w.req.AppendTo(request)`, ``}},
 		nets:  []net{{"TestReadsOfAKeyShareAnAnswer"}},
 	},
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // endTime is how long a program has to end after its input was closed.
@@ -143,7 +144,7 @@ func (a *answers) Write(b []byte) (int, error) {
 			if handled := a.program.forget(string(bytes.TrimSpace(a.line))); handled != nil {
 				close(handled)
 			}
-			a.line = a.line[:0]
+			a.line = reuse.Empty(a.line)
 		}
 	}
 	return len(b), nil

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -116,7 +117,7 @@ func (k *keys) noteBurningLocked() {
 	for _, s := range []*Sketch{k.reads.now, k.writes.now} {
 		for i := range s.places[:s.used] {
 			if n := s.places[i].sure(); n > total/2 && n >= burningRate {
-				k.burning, k.until = append(k.burning[:0], s.places[i].key...), k.window+window+burningTime
+				k.burning, k.until = reuse.Replace(k.burning, s.places[i].key), k.window+window+burningTime
 			}
 		}
 	}

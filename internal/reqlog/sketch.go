@@ -5,6 +5,8 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // counted is how many keys a [Sketch] counts. A key that gets more than 1/256 of all requests is always among them.
@@ -55,7 +57,7 @@ func (s *Sketch) Add(key []byte, n uint64) {
 		s.unchain(i)
 	}
 	p := &s.places[i]
-	*p = place{key: append(p.key[:0], key...), count: p.count + n, excess: p.count, hash: hash, next: *first}
+	*p = place{key: reuse.Replace(p.key, key), count: p.count + n, excess: p.count, hash: hash, next: *first}
 	*first = int16(i + 1)
 }
 

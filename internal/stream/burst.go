@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // keptBuffer is the greatest capacity, in bytes, that a buffer keeps between two
@@ -104,7 +106,7 @@ func (w *BurstWriter) once() (n int, more bool, err error) {
 // next takes the next burst. The memory of the last one, of which nothing is left, is
 // used again.
 func (w *BurstWriter) next() (more bool) {
-	spare := w.burst[:0]
+	spare := reuse.Empty(w.burst[:cap(w.burst)])
 	if cap(spare) > keptBuffer {
 		spare = nil
 	}

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 const (
@@ -19,7 +20,7 @@ type Pieces struct{ pool sync.Pool }
 
 func (p *Pieces) get() []byte {
 	if piece, ok := p.pool.Get().(*[pieceSize]byte); ok {
-		return piece[:0]
+		return piece[:0] // not overwritten: put has done that
 	}
 	return make([]byte, 0, pieceSize)
 }
@@ -27,6 +28,7 @@ func (p *Pieces) get() []byte {
 // put takes a buffer back if it is one of the shared ones.
 func (p *Pieces) put(b []byte) {
 	if cap(b) == pieceSize {
+		reuse.Poison(b[:pieceSize])
 		p.pool.Put((*[pieceSize]byte)(b[:pieceSize]))
 	}
 }
@@ -93,7 +95,7 @@ func (o *Outbox) Add(message []byte) {
 
 // Share appends a message whose memory others read, too. So it is never used again.
 func (o *Outbox) Share(message []byte) {
-	if cap(message) == pieceSize { // it would be taken for a piece
+	if cap(message) == pieceSize || reuse.Poisoning { // it would be taken for a piece, or be overwritten by the writer
 		o.Return(append(o.Borrow(len(message)), message...))
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 const (
@@ -51,6 +52,9 @@ type Reader struct {
 // Begin starts a new message. From now on the owner of the last message must charge for its memory.
 func (r *Reader) Begin() {
 	r.started, r.within, r.keep = false, false, false
+	if reuse.Poisoning && !r.kept {
+		reuse.Poison(r.block[:r.r])
+	}
 	if r.held != 0 {
 		r.Hold(-r.held)
 	}
@@ -208,6 +212,7 @@ func (r *Reader) Discard(n int) error {
 // reserve makes room behind the unread bytes for n of them in all.
 func (r *Reader) reserve(n int) {
 	if r.r == r.w && !r.kept {
+		reuse.Poison(r.block[:r.r])
 		r.r, r.w = 0, 0
 	}
 	if len(r.block)-r.w >= minRead && len(r.block)-r.r >= n {
@@ -222,6 +227,7 @@ func (r *Reader) reserve(n int) {
 	r.w = copy(block, r.block[r.r:r.w])
 	r.r = 0
 	r.block = block
+	reuse.Poison(block[r.w:])
 }
 
 func (r *Reader) read(p []byte, started bool) (int, error) {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"iter"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Object is a part of a file that should be a JSON object. Only its extent has been checked.
@@ -86,7 +88,7 @@ func longLine(limit int) error { return fmt.Errorf("the line is longer than %d b
 
 // next yields the next object, or an empty one for a line without any. It reports whether more may follow.
 func (s *splitter) next() bool {
-	s.object = Object{Text: s.object.Text[:0]}
+	s.object = Object{Text: reuse.Empty(s.object.Text)}
 	s.skipBetween()
 	s.object.Line = s.lines + 1
 	if s.peek() == '{' {

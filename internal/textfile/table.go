@@ -10,6 +10,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Layout says what a file of CSV does not show by itself. Only MaxRow is needed.
@@ -116,7 +118,7 @@ func (t *Table) Rows() iter.Seq2[Row, error] {
 }
 
 func (t *Table) read(r *csv.Reader) (Row, error) {
-	t.lines.text = t.lines.text[:0]
+	t.lines.text = reuse.Empty(t.lines.text)
 	cells, err := r.Read()
 	text := bytes.TrimLeft(t.lines.text, "\r\n")
 	row := Row{Cells: cells, Lines: t.before + t.lines.begun}

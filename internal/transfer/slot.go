@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/media"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/timeshift"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/lru"
@@ -143,7 +144,7 @@ func (s *Slot) reset() {
 		s.records = map[string]*op.Record{}
 	}
 	clear(s.records)
-	s.Keys = s.Keys[:0]
+	s.Keys = reuse.Empty(s.Keys)
 }
 
 // bytes returns the logical bytes of all records.

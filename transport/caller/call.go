@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -94,7 +95,7 @@ func (c *Caller) call(o op.Op, opts Options) *call {
 // free keeps the memory of a call for the next one.
 func (a *call) free() {
 	a.leaveLine()
-	c, raw := a.caller, a.raw
+	c, raw := a.caller, reuse.Empty(a.raw)
 	if cap(raw) > maxSpareRaw {
 		if cap(raw) <= maxSeriesRaw && isLongSeries(a.req.Op) {
 			c.seriesRaw.Store(new(raw))
@@ -296,10 +297,10 @@ func (a *call) rawMemory() []byte {
 	if isLongSeries(a.req.Op) {
 		spare := a.caller.seriesRaw.Swap(nil)
 		if spare != nil {
-			return (*spare)[:0]
+			return *spare
 		}
 	}
-	return a.raw[:0]
+	return reuse.Empty(a.raw)
 }
 
 func isLongSeries(o op.Op) bool {

@@ -11,6 +11,7 @@ import (
 
 	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -121,7 +122,7 @@ func (c *call) stream(key, from string, opts []api.WatchOption) (answer, *proble
 	}
 	text := []byte("id: " + strings.Join(strings.Fields(from), "") + "\n: the changes follow\n\n") // a valid cursor may have line breaks
 	more := send(text)
-	text = text[:0]
+	text = reuse.Empty(text)
 	for e, err := range c.cluster().Watch(ctx, key, append(opts, api.WatchFrom(from))...) {
 		switch {
 		case err == nil:
@@ -139,7 +140,7 @@ func (c *call) stream(key, from string, opts []api.WatchOption) (answer, *proble
 		}
 		text = append(append(append(text, "data: "...), jsonAnswer(0, newEvent(e)).body...), '\n')
 		if last {
-			more, text = send(text), text[:0]
+			more, text = send(text), reuse.Empty(text)
 		}
 	}
 	return answer{sent: true}, nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/tasks"
 )
 
@@ -145,7 +146,7 @@ func (o *outbox) next() (pending, part []byte, left int) {
 		return nil, nil, 0
 	}
 	pending = o.pending
-	o.pending, o.spare = o.spare[:0], nil
+	o.pending, o.spare = o.spare, nil
 	if len(o.long) > 0 {
 		part, left = o.cutLocked()
 	}
@@ -172,7 +173,7 @@ func (o *outbox) giveBack(b []byte) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.spare = b
+	o.spare = reuse.Empty(b)
 }
 
 func (o *outbox) wakeLocked() {

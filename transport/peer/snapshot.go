@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // A snapshot has a connection of its own:
@@ -86,7 +88,7 @@ func sendChunks(w io.Writer, data io.Reader, chunk []byte) error {
 	for {
 		n, err := io.ReadFull(data, chunk)
 		if n > 0 {
-			b = appendFrame(b[:0], kindChunk, 0, "", func(b []byte) []byte { return append(b, chunk[:n]...) })
+			b = appendFrame(reuse.Empty(b), kindChunk, 0, "", func(b []byte) []byte { return append(b, chunk[:n]...) })
 			if _, err := w.Write(b); err != nil {
 				return err
 			}
@@ -94,7 +96,7 @@ func sendChunks(w io.Writer, data io.Reader, chunk []byte) error {
 		switch err {
 		case nil:
 		case io.EOF, io.ErrUnexpectedEOF:
-			_, err := w.Write(appendFrame(b[:0], kindEnd, 0, "", nil))
+			_, err := w.Write(appendFrame(reuse.Empty(b), kindEnd, 0, "", nil))
 			return err
 		default:
 			return fmt.Errorf("reading it: %w", err)

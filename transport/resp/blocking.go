@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
@@ -141,7 +142,7 @@ func (b *blockedCommand) tryOnce(r *wire.Reply) (found bool, err error) {
 	}
 	found, err = b.try(keys, r)
 	if err != nil && (wire.IsTemporary(err) || b.redelivered() && wire.IsOutage(err)) {
-		r.B = r.B[:0]
+		r.B = reuse.Empty(r.B)
 		time.AfterFunc(awayPause, b.waiter.Wake)
 		return false, nil
 	}

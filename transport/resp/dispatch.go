@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
@@ -211,13 +212,13 @@ func countSample(all *reqlog.Samples, q command.Request) {
 func (c *conn) runLocal(q command.Request, serve handler) {
 	c.localReply = c.pipeline.NewReply(c.session.Proto())
 	r := &c.localReply
-	r.B = c.scratch[:0]
+	r.B = reuse.Empty(c.scratch[:])
 	err := serve(c, q, r)
 	if err == nil && r.Over {
 		err = r.Overflow()
 	}
 	if err != nil {
-		r.B = c.scratch[:0]
+		r.B = reuse.Empty(c.scratch[:])
 		r.Fail(err.Error())
 	}
 	ended := c.server.admin.Uptime()
@@ -225,6 +226,7 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 	c.admin.Record(&q, nil, ended, c.input.Size+len(r.B), op.Stages{})
 	r.Memory.Set(0)
 	c.addLocalReply(r.B)
+	reuse.Poison(c.scratch[:])
 	r.B = nil
 }
 
@@ -237,7 +239,7 @@ func (c *conn) refuse(q command.Request, why error) {
 
 func (c *conn) replyWithError(why error) {
 	c.releaseReplies()
-	r := wire.Reply{B: c.scratch[:0]}
+	r := wire.Reply{B: reuse.Empty(c.scratch[:])}
 	r.Fail(why.Error())
 	c.pipeline.AddReply(r.B)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
@@ -73,7 +74,7 @@ func (c *conn) queue(q command.Request) {
 		c.refuse(q, err)
 		return
 	}
-	c.pipeline.AddReply(append(c.scratch[:0], "+QUEUED\r\n"...))
+	c.pipeline.AddReply(append(reuse.Empty(c.scratch[:]), "+QUEUED\r\n"...))
 }
 
 // checkQueued refuses a command that is sure to fail. It must not wait for EXEC, where the others would run without it.

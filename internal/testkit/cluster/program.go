@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 const (
@@ -79,6 +81,9 @@ func build(files map[string]string, flags ...string) (string, error) {
 	}
 	scratch.Store(dir, nil)
 	args := append([]string{"run", "-buildvcs=false", "-exec=cp"}, flags...)
+	if reuse.Poisoning {
+		args = append(args, "-tags=poison")
+	}
 	if len(files) > 0 {
 		overlay := filepath.Join(dir, "overlay.json")
 		if err := writeOverlay(overlay, files); err != nil {

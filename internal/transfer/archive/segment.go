@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -41,6 +42,7 @@ func (w *SegmentWriter) Begin(a *Archive, after Position) error {
 	}
 	w.archive = a
 	w.segment = Segment{Position: after, After: after.Index}
+	reuse.Poison(w.packed.Bytes())
 	w.packed.Reset()
 	w.flushes = nil
 	if err := w.packer.begin(&w.packed, a.firstLine(), a.keys.Recipients); err != nil {
@@ -50,7 +52,7 @@ func (w *SegmentWriter) Begin(a *Archive, after Position) error {
 }
 
 func (w *SegmentWriter) writeNumbers(numbers ...uint64) error {
-	w.numbers = w.numbers[:0]
+	w.numbers = reuse.Empty(w.numbers)
 	for _, n := range numbers {
 		w.numbers = binary.AppendUvarint(w.numbers, n)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -78,8 +79,8 @@ func (w *Writer) WritePart(b []byte) error {
 
 // write writes a part, and in front of it what is not packed.
 func (w *Writer) write(plain string, part []byte) error {
-	w.plain = append(binary.BigEndian.AppendUint32(w.plain[:0], uint32(len(part))), part...)
-	w.packed = w.zstd.EncodeAll(w.plain, append(w.packed[:0], plain...))
+	w.plain = append(binary.BigEndian.AppendUint32(reuse.Empty(w.plain), uint32(len(part))), part...)
+	w.packed = w.zstd.EncodeAll(w.plain, append(reuse.Empty(w.packed), plain...))
 	_, err := w.out.Write(w.packed)
 	return err
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Resume reads what a file has of an interrupted backup, and removes what is behind the last whole part. Then w goes on there.
@@ -26,7 +28,7 @@ func (w *Writer) Resume(f *os.File) error {
 	for w.Groups == nil || w.Group < len(w.Groups) {
 		frame, err := in.next()
 		if err == nil {
-			w.plain, err = z.DecodeAll(frame, w.plain[:0])
+			w.plain, err = z.DecodeAll(frame, reuse.Empty(w.plain))
 		}
 		if err != nil || len(w.plain) < 4 {
 			break // what comes from here on is not whole
@@ -53,7 +55,7 @@ type frameReader struct {
 
 // next returns the next frame. It is valid until the next call.
 func (r *frameReader) next() ([]byte, error) {
-	r.frame = r.frame[:0]
+	r.frame = reuse.Empty(r.frame)
 	start, _ := r.in.Peek(zstd.HeaderMaxSize) // there may be less
 	var h zstd.Header
 	if err := h.Decode(start); err != nil {

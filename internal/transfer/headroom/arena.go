@@ -3,6 +3,8 @@ package headroom
 import (
 	"errors"
 	"math/bits"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 const (
@@ -99,9 +101,10 @@ func (a *Arena) Give(b []byte) {
 // Recycle lets Take use the blocks that were given back.
 func (a *Arena) Recycle() {
 	for _, block := range a.given {
+		reuse.Poison(block)
 		a.free[len(block)] = append(a.free[len(block)], block)
 	}
-	a.given = a.given[:0]
+	a.given = reuse.Empty(a.given)
 }
 
 // NoteAccess tells the arena that an item is about to be read. That may map its neighbours, too.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 )
@@ -83,7 +84,7 @@ func withSelects(commands []command) (all []command) {
 func exchange(conn redis.Conn, commands ...command) ([]any, error) {
 	var args []any
 	for _, c := range commands {
-		args = args[:0]
+		args = reuse.Empty(args)
 		for _, arg := range c.args[1:] {
 			args = append(args, arg)
 		}
@@ -176,7 +177,7 @@ func (l *link) ask(ctx context.Context, commands ...command) (replies []any, err
 		replies, err = exchange(conn, all...)
 		return err
 	})
-	wanted := replies[:0]
+	wanted := replies[:0] // not overwritten: a filter in place
 	for i, reply := range replies {
 		if all[i].name() != "SELECT" {
 			wanted = append(wanted, reply)

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 const (
@@ -114,7 +116,7 @@ type partReader struct {
 // next reads a part. [io.ReadFull] is of no use here: it reports a short part and truncated content with the same error.
 func (r *partReader) next(ctx context.Context) error {
 	r.number++
-	r.part = r.part[:0]
+	r.part = reuse.Empty(r.part)
 	for !r.ended && len(r.part) < r.size {
 		if err := ctx.Err(); err != nil {
 			return err

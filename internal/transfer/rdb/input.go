@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 	"strconv"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // This file reads the lengths and strings of which a dump is made.
@@ -49,6 +51,7 @@ func (in *input) offset() int64 { return in.before + int64(in.used) }
 // consume takes the used bytes from the source.
 func (in *input) consume() {
 	in.crc, in.before = checksum(in.crc, in.window[:in.used]), in.offset()
+	reuse.Poison(in.window[:in.used])
 	_, _ = in.source.Discard(in.used) // they are buffered
 	in.window, in.used = nil, 0
 }

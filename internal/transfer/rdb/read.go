@@ -10,6 +10,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // This file reads what surrounds the values: files and payloads.
@@ -95,6 +97,8 @@ func (d *decoder) file() {
 		default:
 			d.spare = texts
 			d.value(code, &Part{DB: db, Key: d.string(), Deadline: deadline, Elements: elements})
+			reuse.Poison(texts[:len(texts)-len(d.spare)])
+			elements = reuse.Empty(elements[:cap(elements)])
 			deadline = 0
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Dialect says for which servers a dump is written. They differ in the deadlines of hash fields, and see [Part.Disputed].
@@ -232,7 +233,7 @@ func (w *Writer) sendIfLong() error {
 		return nil
 	}
 	_, err := w.to.Write(w.unsent)
-	w.crc, w.unsent = checksum(w.crc, w.unsent), w.unsent[:0]
+	w.crc, w.unsent = checksum(w.crc, w.unsent), reuse.Empty(w.unsent)
 	return err
 }
 

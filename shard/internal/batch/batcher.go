@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
 )
@@ -203,7 +204,7 @@ func (b *Batcher) recycle(used *batch) {
 		return
 	}
 	clear(used.waiters)
-	*used = batch{entry: used.entry, waiters: used.waiters[:0], owed: used.owed, late: used.late, ended: used.ended}
+	*used = batch{entry: used.entry, waiters: reuse.Empty(used.waiters), owed: used.owed, late: used.late, ended: used.ended}
 	b.mu.Lock()
 	if len(b.spares) < maxSpares {
 		b.spares = append(b.spares, used)

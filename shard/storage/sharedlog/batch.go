@@ -1,5 +1,7 @@
 package sharedlog
 
+import "github.com/ringraft/ringraft/internal/reuse"
+
 // operation is what a record, or a run of records, changes once it is on disk.
 type operation struct {
 	view        *View // nil for kindRelease and kindFlush
@@ -37,5 +39,5 @@ func (b batch) emptied() batch {
 		b.buf = nil
 	}
 	clear(b.ops)
-	return batch{buf: b.buf[:0], ops: b.ops[:0]}
+	return batch{buf: reuse.Empty(b.buf), ops: reuse.Empty(b.ops)}
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Reading the segments and checking their sums takes most of a replay. So several segments are read at a time, and take turns to apply
@@ -126,7 +128,7 @@ func (s *segmentReader) applyPending() error {
 			return fmt.Errorf("%w: %s at %d: %w", ErrCorrupt, segmentName(p.segment), p.off, err)
 		}
 	}
-	s.pending = s.pending[:0]
+	s.pending = reuse.Empty(s.pending)
 	return nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // placed is a record and where it stands.
@@ -54,7 +56,7 @@ func (f *found) flush(off int64, number uint64) (records []placed, size int64, e
 	if !ok || h.number != number || off+h.total() > f.size {
 		return nil, 0, nil
 	}
-	f.buf = slices.Grow(f.buf[:0], int(h.length))[:h.length]
+	f.buf = slices.Grow(reuse.Empty(f.buf), int(h.length))[:h.length]
 	b := f.buf
 	off += flushHead
 	if ok, err := f.readAt(b, off); !ok {

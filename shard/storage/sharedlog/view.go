@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // View is the log of one replica: a raft.LogStore and raft.MonotonicLogStore. If a write returns an
@@ -169,7 +171,7 @@ func (v *View) DeleteRange(min, max uint64) error {
 
 // write submits an operation of the view, under writing.
 func (v *View) write(op operation, encode func([]byte) []byte) error {
-	op.done, v.staged = v.done, v.staged[:0]
+	op.done, v.staged = v.done, reuse.Empty(v.staged)
 	if op.kind != kindBounds && !v.exists() { // kindBounds may create it
 		return ErrClosed
 	}

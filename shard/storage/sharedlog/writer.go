@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/tasks"
 )
 
@@ -78,7 +79,7 @@ func (w *writer) write(b *batch) (base int64, err error) {
 	durability := w.log.durabilityOf(b)
 	if durability == InMemory {
 		w.finish(*b, off, nil)
-		b.ops = b.ops[:0]
+		b.ops = reuse.Empty(b.ops)
 	}
 	err = write(seg, off, fillNewPage(alignedBytes(b.buf), off, seg.size))
 	switch {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -87,6 +88,7 @@ type scanPrinter struct {
 
 // page prints a page with one write.
 func (p *scanPrinter) page(entries []client.Entry) error {
+	reuse.Poison(p.buf.Bytes())
 	p.buf.Reset()
 	for _, e := range entries {
 		if p.JSON {

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/bytesize"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/undo"
 	"github.com/ringraft/ringraft/op"
@@ -121,6 +122,7 @@ func printWholePlan(cmd *console.Invocation, doc undoDocument, plan *undo.Plan) 
 	out := bufio.NewWriter(cmd.Stdout)
 	var encoded bytes.Buffer
 	write := func(before string, v any, cut string) {
+		reuse.Poison(encoded.Bytes())
 		encoded.Reset()
 		_ = console.WriteJSON(&encoded, v) // never fails
 		_, _ = out.WriteString(before)     // Flush has the error

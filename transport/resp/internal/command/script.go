@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
@@ -128,7 +129,7 @@ type scriptHost struct {
 
 func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 	r := &h.reply
-	r.B, r.Proto, r.Over = r.B[:0], proto, false
+	r.B, r.Proto, r.Over = reuse.Empty(r.B), proto, false
 	cmd := h.client.Find(args[0])
 	q := Request{Spec: cmd, Args: args[1:], DB: h.db, MaxValue: int64(h.Limits().MaxValue), Features: h.Limits().Features}
 	switch {

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/prefetch"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/tasks"
 )
 
@@ -77,7 +78,7 @@ func (l *loop) startLocked() error {
 func (l *loop) serveSockets(poller *poller) {
 	var loans []*Loan
 	poller.run(func(events []event) {
-		loans = l.appendLoans(loans[:0], events)
+		loans = l.appendLoans(reuse.Empty(loans), events)
 		for i, loan := range loans {
 			prefetchBehind(loans, i)
 			if loan != nil {
@@ -121,7 +122,7 @@ func (l *loop) serveWoken() {
 	var loans []*Loan
 	for closed := false; !closed; {
 		<-l.wakeup
-		loans, closed = l.takeWoken(loans[:0])
+		loans, closed = l.takeWoken(reuse.Empty(loans))
 		for i, loan := range loans {
 			prefetchBehind(loans, i)
 			loan.serve(event{})

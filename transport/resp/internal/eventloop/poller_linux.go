@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringraft/ringraft/internal/reuse"
 )
 
 // Supported says whether this system has loops. Without them, every Run fails.
@@ -65,7 +67,7 @@ func (p *poller) run(serve func([]event)) {
 	_ = p.raw.Read(func(fd uintptr) (done bool) { // its error says that the poller is closed
 		for n := maxEvents; n == maxEvents; {
 			n = takeReady(fd, ready)
-			events = events[:0]
+			events = reuse.Empty(events)
 			for _, e := range ready[:n] {
 				events = append(events, event{fd: e.Fd, readable: true, hungUp: e.Events&^unix.EPOLLIN != 0})
 			}

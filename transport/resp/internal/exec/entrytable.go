@@ -1,5 +1,7 @@
 package exec
 
+import "github.com/ringraft/ringraft/internal/reuse"
+
 const (
 	// blockEntries is how many entries share an allocation.
 	blockEntries = 32
@@ -50,7 +52,7 @@ func (x *Executor) returnTable(t *Tx) {
 		delete(table.byKey, string(e.key)) // clear would take as long as for the map's largest use
 		*e = entry{}
 	}
-	table.entries = table.entries[:0]
+	table.entries = reuse.Empty(table.entries)
 	if len(table.byKey) == 0 {
 		x.tables.Put(table)
 	}

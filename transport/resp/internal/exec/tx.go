@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -352,7 +353,7 @@ func (t *Tx) Rollback(to Savepoint) {
 // beginUnit ends the savepoints of the unit before.
 func (t *Tx) beginUnit(ctx context.Context, user *access.User) {
 	clear(t.undo)
-	t.ctx, t.user, t.undo, t.written = ctx, user, t.undo[:0], t.written[:0]
+	t.ctx, t.user, t.undo, t.written = ctx, user, reuse.Empty(t.undo), reuse.Empty(t.written)
 	t.unit++
 	t.overdraft = op.NoOverdraft
 	t.confinedTo = 0

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -55,12 +56,12 @@ type firstCommand struct {
 func newBatch() *batch {
 	b := new(batch)
 	first := &b.first
-	first.call.units = first.callUnit[:0]
-	first.call.ops = first.callOp[:0]
+	first.call.units = reuse.Empty(first.callUnit[:])
+	first.call.ops = reuse.Empty(first.callOp[:])
 	first.calls[0] = &first.call
-	b.units = first.unit[:0]
-	b.planner.members = first.member[:0]
-	b.calls = first.calls[:0]
+	b.units = reuse.Empty(first.unit[:])
+	b.planner.members = reuse.Empty(first.member[:])
+	b.calls = first.calls[:0] // not overwritten: it has the first spare call
 	return b
 }
 
@@ -158,7 +159,7 @@ func (b *batch) reset() {
 	b.endCalls()
 	b.planner.reset()
 	clear(b.units)
-	b.units = b.units[:0]
+	b.units = reuse.Empty(b.units)
 	clear(b.first.unit[:]) // copies remain when a slice grows
 	clear(b.first.callOp[:])
 	b.batchState = batchState{}

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -100,9 +101,9 @@ func (p *Pipeline) noteDirect(u *unit) {
 func (b *batch) endCalls() {
 	for _, c := range b.calls {
 		clear(c.ops)
-		*c = call{units: c.units[:0], ops: c.ops[:0]}
+		*c = call{units: reuse.Empty(c.units), ops: reuse.Empty(c.ops)}
 	}
-	b.calls = b.calls[:0]
+	b.calls = b.calls[:0] // not overwritten: the emptied calls stay as spares
 }
 
 func (c *call) add(u *unit) {
@@ -189,7 +190,7 @@ func (c *call) render(i int, res op.Result) {
 	if u.delivers {
 		u.delivery = command.DeliveryOf(c.pipeline.front.Cluster.Map().Hash, c.ops[i], res)
 	}
-	c.out.B = u.short[:0]
+	c.out.B = reuse.Empty(u.short[:])
 	u.render(&c.out, res)
 	u.setReply(c.out.B, c.pipeline.session.Account)
 }

@@ -34,7 +34,7 @@ func (p *Pipeline) withFirstGroup(members []*unit) []*unit {
 	}
 	m := p.front.Cluster.Map()
 	var first uint64
-	chosen := members[:0]
+	chosen := members[:0] // not overwritten: a filter in place
 	for i, u := range members {
 		group := groupOf(m, u)
 		if first == 0 {

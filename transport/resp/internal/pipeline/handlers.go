@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -106,7 +107,7 @@ func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) err
 	u := p.running
 	var last unitRun
 	run := func(t *exec.Tx, _ int) bool {
-		r.B = r.B[:0]
+		r.B = reuse.Empty(r.B)
 		writes := t.Writes()
 		tx := p.newTx(t)
 		bodyErr = runAtomically(tx, r, func() error { return body(tx) })

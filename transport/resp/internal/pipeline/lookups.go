@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -99,7 +100,7 @@ func (l *lookups) answerInput(input []byte) (size int, answered []op.Lookup) {
 		l.bypass--
 		return 0, nil
 	}
-	l.asked = l.asked[:0]
+	l.asked = reuse.Empty(l.asked)
 	cmd := l.scanner.scan(input, l.session.DB(), l.admits, l.ask)
 	if len(l.asked) == 0 {
 		return 0, nil
@@ -138,7 +139,7 @@ func (l *lookups) refresh() bool {
 
 // answerGets answers the first units, as far as they are GETs.
 func (l *lookups) answerGets(units []unit, tracked *tracking.Step) {
-	l.asked = l.asked[:0]
+	l.asked = reuse.Empty(l.asked)
 	for i := range units {
 		u := &units[i]
 		if u.done || u.muted || u.Spec != l.front.get {
@@ -157,7 +158,7 @@ func (l *lookups) answerGets(units []unit, tracked *tracking.Step) {
 
 // answerMGet answers an MGET if one burst shows all its keys.
 func (l *lookups) answerMGet(u *unit, tracked *tracking.Step) {
-	l.asked = l.asked[:0]
+	l.asked = reuse.Empty(l.asked)
 	for _, key := range u.Args {
 		added := l.ask(key, nil)
 		if !added {
@@ -187,7 +188,7 @@ func (l *lookups) finish(u *unit, i int, tracked *tracking.Step) {
 func (l *lookups) bind() {
 	m := l.front.Cluster.Map()
 	level := l.level()
-	l.shown = l.shown[:0]
+	l.shown = reuse.Empty(l.shown)
 	for i := range l.asked {
 		lookup := &l.asked[i]
 		lookup.Slot = m.SlotOf(lookup.Key)

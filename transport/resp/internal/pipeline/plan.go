@@ -3,6 +3,7 @@ package pipeline
 import (
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
@@ -174,13 +175,13 @@ func (x *planner) orderOf(u *unit, position int) readOrder {
 // keysOf returns the keys of a unit. They are valid until the next call.
 func (x *planner) keysOf(u *unit) [][]byte {
 	clear(x.keys)
-	x.keys = u.appendKeys(x.keys[:0])
+	x.keys = u.appendKeys(reuse.Empty(x.keys))
 	return x.keys
 }
 
 // choose returns the wanted units that have no reply yet. They are valid until the next call.
 func (x *planner) choose(units []unit, wanted func(*unit) bool) []*unit {
-	x.members = x.members[:0]
+	x.members = reuse.Empty(x.members)
 	for i := range units {
 		if u := &units[i]; !u.done && wanted(u) {
 			x.members = append(x.members, u)

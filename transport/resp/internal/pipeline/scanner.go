@@ -3,6 +3,7 @@ package pipeline
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -27,10 +28,10 @@ type scanner struct {
 
 // scan passes the first reads to ask, as long as they are the same admitted command, and returns that command.
 func (s *scanner) scan(input []byte, db command.DB, admits func(*command.Spec) bool, ask func(key []byte, elements *op.Elements) bool) (first *command.Spec) {
-	s.ends = s.ends[:0]
-	s.reads = s.reads[:0]
-	s.words = s.words[:0]
-	s.keys = s.keys[:0]
+	s.ends = reuse.Empty(s.ends)
+	s.reads = reuse.Empty(s.reads)
+	s.words = reuse.Empty(s.words)
+	s.keys = reuse.Empty(s.keys)
 	for at := 0; len(s.ends) < maxLookups; {
 		cmd, name, elements, size := s.next(input[at:])
 		if cmd == nil || first != nil && cmd != first {

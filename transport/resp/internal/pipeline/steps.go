@@ -3,6 +3,7 @@ package pipeline
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -172,7 +173,7 @@ func (p *Pipeline) publish(units []unit) {
 		messages = append(messages, pubsub.Message{Shard: u.Name == "spublish", Channel: u.Args[0], Message: u.Args[1]})
 	}
 	for i, receivers := range p.front.Publish(p.session.Time.Connection(), messages...) {
-		r := wire.Reply{B: publishers[i].short[:0]}
+		r := wire.Reply{B: reuse.Empty(publishers[i].short[:])}
 		r.Integer(receivers.Count)
 		publishers[i].setReply(r.B, p.session.Account)
 	}

@@ -1,0 +1,6 @@
+//go:build poison
+
+package reuse
+
+// Poisoning reports whether the build has the tag poison.
+const Poisoning = true
