@@ -7,7 +7,8 @@ type fault struct {
 	name  string
 	what  string // is broken
 	edits []edit
-	nets  []net // each of them must catch it
+	nets  []net  // each of them must catch it
+	tags  string // of the build in which they must
 }
 
 // edit replaces a text that the product's code has exactly once, in whichever file.
@@ -27,7 +28,7 @@ var agreement = net{"TestReplicasAgreeWhateverBecomesOfTheirDisks"}
 var freshReads = net{"TestSimFreshReadsAreNeverOld", "TestSimReplicasWithLeasesAskNobody"}
 
 // faults are those that the tests must catch, by subject: each faults_*.go has some.
-var faults = slices.Concat(writeFaults, readFaults, lockFaults, workFaults, counterFaults, memberFaults, nodeFaults, archiveFaults)
+var faults = slices.Concat(writeFaults, readFaults, lockFaults, workFaults, counterFaults, memberFaults, nodeFaults, archiveFaults, reuseFaults)
 
 // needs returns a test that must catch f and is among those, if there is one.
 func (f fault) needs(tests map[string]bool) (name string, ok bool) {

@@ -14,6 +14,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -109,11 +110,24 @@ func seconds(since time.Time) string { return fmt.Sprintf("(%.0f s)", time.Since
 // passWithout runs all tests of the faults in a build without any. It returns those
 // that are skipped here.
 func passWithout(ctx context.Context, source tree, chosen []fault) (skipped map[string]bool, err error) {
-	var all net
+	byTags := map[string]net{}
 	for _, f := range chosen {
-		all = append(all, slices.Concat(f.nets...)...)
+		byTags[f.tags] = append(byTags[f.tags], slices.Concat(f.nets...)...)
 	}
-	o, err := run(ctx, source, all, "", 1, allPatience)
+	skipped = map[string]bool{}
+	for tags, all := range byTags {
+		names, err := passInBuild(ctx, source, all, tags)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(skipped, names)
+	}
+	return skipped, nil
+}
+
+// passInBuild is passWithout for the tests of one set of build tags.
+func passInBuild(ctx context.Context, source tree, all net, tags string) (skipped map[string]bool, err error) {
+	o, err := run(ctx, source, all, "-tags="+tags, 1, allPatience)
 	switch {
 	case err != nil:
 		return nil, err
@@ -139,7 +153,7 @@ func try(ctx context.Context, source tree, dir string, f fault) (verdict string,
 	}
 	var by []string
 	for _, n := range f.nets {
-		o, err := run(ctx, source, n, overlay, tries, patience)
+		o, err := run(ctx, source, n, overlay+" -tags="+f.tags, tries, patience)
 		switch {
 		case err != nil:
 			return "NOT CAUGHT: " + err.Error(), false

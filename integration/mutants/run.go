@@ -36,9 +36,9 @@ type event struct {
 	Output string
 }
 
-// run runs the tests of n in a build with a flag, "" for none, until one fails or all have run so many times. It returns an
+// run runs the tests of n in a build with flags, until one fails or all have run so many times. It returns an
 // error if they could not be built or ran out of time.
-func run(ctx context.Context, source tree, n net, flag string, times int, timeout time.Duration) (outcome, error) {
+func run(ctx context.Context, source tree, n net, flags string, times int, timeout time.Duration) (outcome, error) {
 	folders, err := source.folders(n)
 	if err != nil {
 		return outcome{}, err
@@ -49,7 +49,7 @@ func run(ctx context.Context, source tree, n net, flag string, times int, timeou
 	// only for a while.
 	cmd.Env = append(os.Environ(), "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1s")
 	// By the environment, so that programs which the tests build have the fault too.
-	cmd.Env = append(cmd.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" "+flag)
+	cmd.Env = append(cmd.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" "+flags)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	stdout, err := cmd.StdoutPipe()
