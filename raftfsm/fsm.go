@@ -31,6 +31,9 @@ type Config struct {
 	// OnHalt is called once if an entry cannot be applied. It runs on the goroutine that applies
 	// entries. The error is in the log already.
 	OnHalt func(error)
+	// OnCorrupt is called whenever a snapshot finds that the state in memory contradicts its digest or its counts. It runs on the goroutine
+	// that writes the snapshot, and must not block.
+	OnCorrupt func(error)
 	// Acknowledged reports whether this node knows that an attempt is committed. Only reads call it, under the read lock. Nil knows none.
 	Acknowledged func(op.Attempt) bool
 	// Memory holds the keys and values. Nil is Go's heap. Otherwise only one goroutine may use the state machine, and all results are
@@ -47,6 +50,7 @@ type FSM struct {
 	logger *slog.Logger
 	onHalt func(error)
 
+	onCorrupt    func(error)
 	acknowledged func(op.Attempt) bool
 	memory       lru.Memory // may be nil
 
@@ -91,6 +95,9 @@ func New(c Config) *FSM {
 	if c.OnHalt == nil {
 		c.OnHalt = func(error) {}
 	}
+	if c.OnCorrupt == nil {
+		c.OnCorrupt = func(error) {}
+	}
 	if c.Acknowledged == nil {
 		c.Acknowledged = func(op.Attempt) bool { return false }
 	}
@@ -105,6 +112,7 @@ func New(c Config) *FSM {
 		mark:   Mark{Digest: s.digest()},
 		views:  sync.Pool{New: func() any { return new(view) }},
 
+		onCorrupt:    c.OnCorrupt,
 		acknowledged: c.Acknowledged,
 		memory:       c.Memory,
 		released:     make(chan struct{}),

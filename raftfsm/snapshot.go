@@ -178,9 +178,13 @@ func (c *changes) has(key []byte) bool {
 // Persist writes the snapshot and closes the sink. It cancels the sink and fails if
 // writing does, or if the blocks written don't add up to the digest that the state had.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	err := s.write(sink)
-	if s.abandoned.Load() {
+	out := &watchedWriter{to: sink}
+	err := s.write(out)
+	switch {
+	case s.abandoned.Load():
 		err = errAbandoned
+	case err != nil && !out.failed:
+		s.fsm.onCorrupt(err)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("snapshot at index %d: %w", s.header.Applied, err), sink.Cancel())
@@ -190,6 +194,18 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 		s.fsm.noteSaved(s.header)
 	}
 	return err
+}
+
+// watchedWriter tells the errors of a sink from those of the state.
+type watchedWriter struct {
+	to     io.Writer
+	failed bool
+}
+
+func (w *watchedWriter) Write(b []byte) (int, error) {
+	n, err := w.to.Write(b)
+	w.failed = w.failed || err != nil || n < len(b)
+	return n, err
 }
 
 // write counts again what it writes: a snapshot that does not add up is none.

@@ -306,7 +306,8 @@ func TestPersistCancelsTheSink(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.behaviour, func(t *testing.T) {
 			t.Parallel()
-			f := New(Config{})
+			corrupt := false
+			f := New(Config{OnCorrupt: func(error) { corrupt = true }})
 			do(t, f, 0, set("a", "1"), set("a", "1"), set("b", "1"), op.OpenSession{TTL: op.MinSessionTTL})
 			run(t, f, 0, in(1, set("c", "1")))
 			var s sink
@@ -314,6 +315,9 @@ func TestPersistCancelsTheSink(t *testing.T) {
 			err := takeSnapshot(t, f).Persist(&s)
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("Persist: %v, want an error with %q", err, test.want)
+			}
+			if want := s.fail == nil; corrupt != want {
+				t.Errorf("reported as corrupt: %v, want %v", corrupt, want)
 			}
 			if s.cancelled != 1 || s.closed != 0 {
 				t.Errorf("sink cancelled %d and closed %d times, want 1 and 0", s.cancelled, s.closed)

@@ -101,6 +101,19 @@ func (g *group) handOverToBest(ctx context.Context, preferred bool) (string, err
 	return g.peers.handOver(ctx, g.replica, nodes, g.handOverTo)
 }
 
+// resign hands over the leadership of a replica that has left service, if it leads.
+func (g *group) resign() {
+	if !g.replica.Leads() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	defer cancel()
+	_, err := g.handOverToBest(ctx, false)
+	if err != nil {
+		g.log.Info("the leadership of a group cannot be handed over", "err", err)
+	}
+}
+
 // unstick restarts the replica if Raft has refused all entries for a long time because of a
 // leadership transfer. After a transfer to a hung follower, it could stay in that state for good
 // (hashicorp/raft#696).

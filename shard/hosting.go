@@ -200,9 +200,37 @@ func (rs *replicaSet) reopen(g *group) {
 	if rs.replicaOf(g.id, g.replicaHere.Generation) != g || rs.remove(g.id) != g {
 		return // it is being closed, or was restarted meanwhile
 	}
+	rs.closeForRestart(g)
+	rs.restartLocked(g)
+}
+
+// rebuild takes a replica whose memory is corrupt out of service, and builds its state again from its files. These are sound: they have
+// checksums, and a corrupt state never becomes a snapshot. See docs/decisions/0005-snapshots-and-digests.md.
+func (rs *replicaSet) rebuild(g *group, cause error) {
+	rs.changing.Lock()
+	defer rs.changing.Unlock()
+	if rs.replicaOf(g.id, g.replicaHere.Generation) != g {
+		return // it was restarted meanwhile
+	}
+	removed := rs.remove(g.id)
+	if removed != g {
+		return // it is being closed
+	}
+	g.log.Error("the records in memory are corrupt, so the replica leaves service and loads them from its disk; check this machine's RAM", "err", cause)
+	g.resign()
+	rs.closeForRestart(g)
+	g.fsm.Unload() // a full node has no room for both states
+	rs.restartLocked(g)
+}
+
+func (rs *replicaSet) closeForRestart(g *group) {
 	if err := g.close(); err != nil {
 		rs.log.Info("a replica cannot be closed before its restart", "group", g.id, "err", err)
 	}
+}
+
+// restartLocked opens a closed replica again.
+func (rs *replicaSet) restartLocked(g *group) {
 	joins := g.joins && !g.isMemberIn(rs.current())
 	if err := rs.openLocked(g.id, hosting{g.replicaHere, joins}); err != nil && !errors.Is(err, tasks.ErrClosed) {
 		rs.fail(err)

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -53,13 +52,7 @@ func (rs *replicaSet) quarantine(group uint64, reason string) {
 	if g == nil {
 		return
 	}
-	if g.replica.Leads() {
-		ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
-		defer cancel()
-		if _, err := g.handOverToBest(ctx, false); err != nil {
-			rs.log.Info("the leadership of a group cannot be handed over", "group", group, "err", err)
-		}
-	}
+	g.resign()
 	if err := g.close(); err != nil {
 		rs.log.Info("a replica in quarantine cannot be closed", "group", group, "err", err)
 	}
