@@ -103,6 +103,7 @@ const (
 	NoneInMemory    = Cause(health.NoneInMemory)    // only cold replicas have the newest entries, so the group takes no writes
 	OneInMemory     = Cause(health.OneInMemory)     // a group with cold replicas has a single warm one
 	NotWoken        = Cause(health.NotWoken)        // a replica should be warm, and is cold or waking
+	WritesFail      = Cause(health.WritesFail)      // a majority of a group runs, but does not store its entries
 )
 
 // Causes returns all causes, the worst first.

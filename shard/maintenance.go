@@ -59,6 +59,7 @@ func (mt *maintenance) run() {
 		balance := urgent || beat%balanceBeats == 0
 		if balance {
 			if m := mt.meta(); m != nil {
+				m.replica.CheckCommits()
 				m.manage()
 			}
 			mt.checkExpelled()
@@ -71,6 +72,7 @@ func (mt *maintenance) run() {
 			mt.splitRoom.maintain(g)
 			g.followRole()
 			if balance {
+				g.replica.CheckCommits()
 				g.checkLeader()
 				g.members.check()
 				g.warnOfEvictions()

@@ -41,6 +41,13 @@ groups:
         annotations:
           summary: A group takes no writes, because the disks of its nodes are full
           description: Find the full disks, free space there, or lower --min-free.
+      - alert: RingraftWritesFail
+        expr: max(ringraft_problems{kind="writes_fail"}) > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: A group takes no writes, because too few of its replicas store them
+          description: Run `ringraft cluster status`, check the disk and the log of the nodes that it names, and start the nodes that are down.
       - alert: RingraftQuarantine
         expr: max(ringraft_problems{kind="quarantine"}) > 0
         for: 1m

@@ -17,6 +17,7 @@ type Status struct {
 	Applied    uint64 // the last index that the state shows
 	Voters     int    // of the group; only a leader tells
 	WriteError error  // of the last write to disk
+	Stalled    bool   // it leads, and its entries have waited for a commit for seconds
 
 	SnapshotDamaged bool  // and not yet replaced
 	SnapshotBytes   int64 // on disk
@@ -38,5 +39,6 @@ func (r *Replica) Status() Status {
 		SnapshotBytes: r.fetcher.own().bytes,
 		Role:          role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters,
 		WriteError: r.store.WriteError(), SnapshotDamaged: r.scrubbing.damaged.Load(),
+		Stalled: role == Leader && r.stall.stalledAt(r.raft.CommitIndex()),
 	}
 }

@@ -58,6 +58,21 @@ func TestDiagnosisKnowsColdReplicas(t *testing.T) {
 			},
 			[]string{"unavailable: group 2 has no leader", "group 1 has no current copy in memory: writes pause until n2 has loaded", "n1 does not answer"}, []uint64{1, 2},
 		},
+		"a data node is down, and the witness stores nothing": {
+			func(_ placement.Map, n []op.NodeStatus) {
+				down(&n[1])
+				n[2].State = StateFull
+				n[2].Replicas[1].Reason = "its last write failed"
+			},
+			[]string{"unavailable: disk full on n3", "the last write to disk failed on n3", "n2 does not answer", "groups 1 and 2 have only one copy"}, []uint64{0, 1, 2},
+		},
+		"the leader is full, and the other data node stores nothing": {
+			func(_ placement.Map, n []op.NodeStatus) {
+				n[0].State = StateFull
+				n[1].Replicas[1].Reason = "its last write failed"
+			},
+			[]string{"unavailable: disk full on n1", "the last write to disk failed on n2"}, []uint64{1},
+		},
 		"only the witness has disk space": {
 			func(_ placement.Map, n []op.NodeStatus) { n[0].State, n[1].State = StateFull, StateFull },
 			[]string{"unavailable: disk full on n1 and n2"}, []uint64{0, 1, 2},

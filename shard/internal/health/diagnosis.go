@@ -150,7 +150,7 @@ func (d *diagnosis) checkArchive(answers []op.NodeStatus) string {
 
 // checkGroup checks whether a group takes writes, and whether its replicas are up to date.
 func (d *diagnosis) checkGroup(group uint64, voters []string) {
-	var silent, serving, full, behind []string
+	var silent, serving, storing, failing, full, behind []string
 	for _, node := range voters {
 		s, asked := d.nodes[node]
 		if !asked {
@@ -169,6 +169,11 @@ func (d *diagnosis) checkGroup(group uint64, voters []string) {
 			full = append(full, node)
 		}
 		serving = append(serving, node)
+		if r.Reason == "" {
+			storing = append(storing, node)
+		} else {
+			failing = append(failing, node)
+		}
 	}
 	leader := d.leader(group)
 	for _, node := range serving {
@@ -182,15 +187,27 @@ func (d *diagnosis) checkGroup(group uint64, voters []string) {
 	case len(voters) == 0:
 	case len(serving) <= len(voters)/2:
 		d.add(NoMajority, group, silent...)
+	case len(storing) <= len(voters)/2:
+		d.add(d.causeOfFailures(failing), group, failing...)
 	case unled && len(loading) > 0:
 		d.add(NoneInMemory, group, loading...)
 	case unled:
 		d.add(NoLeader, group, serving...)
-	case !d.anyCanLead(group, serving):
+	case len(full) > 0 && !d.anyCanLead(group, storing):
 		d.add(NoSpace, group, full...)
+	case leader.Stalled:
+		d.add(WritesFail, group, serving...)
 	case len(behind) > 0:
 		d.add(Behind, group, behind...)
 	}
+}
+
+// causeOfFailures says why the writes of some nodes fail.
+func (d *diagnosis) causeOfFailures(nodes []string) Cause {
+	if slices.ContainsFunc(nodes, func(node string) bool { return d.nodes[node].State != StateFull }) {
+		return WritesFail
+	}
+	return NoSpace
 }
 
 // leader returns the status of a group's newest leader. Its role is "" if there is none.

@@ -47,6 +47,7 @@ const (
 	NoneInMemory   // only cold replicas have a group's newest entries, so it takes no writes
 	OneInMemory    // a group with cold replicas has a single warm one
 	NotWoken       // a replica should be warm, and is cold or waking
+	WritesFail     // a majority of a group runs, but does not store its entries
 )
 
 var causeNames = [...]string{
@@ -55,11 +56,11 @@ var causeNames = [...]string{
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
 	Migrating: "migrating", LostWrites: "lost_writes", SnapshotDamaged: "snapshot_damaged", ArchiveTrouble: "archive", AwaitsRestore: "awaits_restore",
-	NoneInMemory: "none_in_memory", OneInMemory: "one_in_memory", NotWoken: "not_woken",
+	NoneInMemory: "none_in_memory", OneInMemory: "one_in_memory", NotWoken: "not_woken", WritesFail: "writes_fail",
 }
 
 var worstFirst = [len(causeNames)]Cause{
-	Unformed, NoMajority, NoLeader, NoneInMemory, NoSpace, AwaitsRestore, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
+	Unformed, NoMajority, NoLeader, NoneInMemory, NoSpace, WritesFail, AwaitsRestore, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
 	OneInMemory, ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, NotWoken, ArchiveTrouble, Migrating, HotKey,
 }
 
@@ -72,7 +73,9 @@ func (c Cause) rank() int { return slices.Index(worstFirst[:], c) }
 // Name returns the name of the cause in metrics.
 func (c Cause) Name() string { return causeNames[c] }
 
-func (c Cause) stopsWrites() bool { return c <= NoSpace || c == AwaitsRestore || c == NoneInMemory }
+func (c Cause) stopsWrites() bool {
+	return c <= NoSpace || c == AwaitsRestore || c == NoneInMemory || c == WritesFail
+}
 
 // costsCopies reports whether a group has fewer working replicas while the problem lasts.
 func (c Cause) costsCopies() bool {
@@ -90,7 +93,7 @@ func (c Cause) level() slog.Level {
 // patience is how long a problem must last before it is logged. Restarts and elections are shorter.
 func (c Cause) patience() time.Duration {
 	switch c {
-	case NoMajority, NoSpace, DiskFull:
+	case NoMajority, NoSpace, WritesFail, DiskFull:
 		return 2 * time.Second
 	case Behind, Stopping, NotWoken:
 		return time.Minute
@@ -127,6 +130,8 @@ func (p Problem) String() string {
 		return groupsHave + " no leader: an election takes a second; if it lasts, read the logs of " + nodes
 	case NoneInMemory:
 		return groupsHave + " no current copy in memory: writes pause until " + nodes + plural(len(p.Nodes), " has", " have") + " loaded the data; keep all nodes running"
+	case WritesFail:
+		return groupsHave + " no majority that stores writes: check the disk and the log of " + nodes + ", and start the nodes that are down"
 	case OneInMemory:
 		return groupsHave + " only one copy in memory, on " + nodes + ": stop no node until another copy has loaded; start the data nodes that are down, or add one"
 	case NotWoken:
