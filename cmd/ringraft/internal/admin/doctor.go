@@ -61,6 +61,7 @@ func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		return fmt.Errorf("fetching the status: %w", err)
 	}
 	r := report{Version: server.Version(), Time: time.Now().UnixMilli(), Status: NewStatusDocument(m, nodes), Nodes: nodes, Settings: settingValues(m.ListSettings())}
+	checkEndpoints(ctx, cmd).amend(&r.Status)
 	if r.Events, err = cmd.Client.History(ctx, 0); err != nil {
 		cmd.Note("there are no events: %v", err)
 	}

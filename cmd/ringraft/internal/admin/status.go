@@ -27,7 +27,7 @@ each replica that moves. With ten or more nodes, totals replace the tables, unle
 
 Exit codes:
   0  healthy
-  5  unavailable: a group accepts no writes, or no node answers
+  5  unavailable: a group accepts no writes, no node answers, or the endpoints belong to different clusters
   7  degraded: all requests are served, but something needs attention
 
 JSON:
@@ -124,7 +124,9 @@ func diagnosed(ctx context.Context, cmd *console.Invocation) (StatusDocument, er
 		err = cmd.Connect()
 	}
 	if err == nil {
+		endpoints := checkEndpoints(ctx, cmd)
 		doc, err = ClusterStatus(ctx, cmd.Client)
+		endpoints.amend(&doc)
 	}
 	if errors.Is(err, client.ErrUnavailable) {
 		why := strings.TrimPrefix(err.Error(), shard.Unavailable+": ")
