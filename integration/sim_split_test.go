@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard"
 )
 
 // split asks for a number of groups, and waits until there are as many.
@@ -86,4 +87,71 @@ func TestSimAnOldMapDoesNotRefuseANewIndex(t *testing.T) {
 			t.Error("no read was told that its slot is moving")
 		}
 	})
+}
+
+// TestSimRepairsComeBeforeSplits: a node restarts during a split, and some of its replicas cannot run.
+func TestSimRepairsComeBeforeSplits(t *testing.T) {
+	t.Parallel()
+	for name, broken := range map[string][]uint64{"parent and child": {1, 2}, "child": {2}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(t *testing.T, c *simCluster) {
+				c.writeKeys(40)
+				c.do(op.Transfer{Group: 1, To: "n1"}, op.Local)
+				c.do(op.SetGroups{Number: 2}, op.Local)
+				c.awaitMoment("splitting", func(m placement.Map) bool {
+					return m.Groups[0].Dividing() && c.nodes["n3"].store.Born(2, m.Groups[0].Change.ID)
+				})
+				c.restartWithout("n3", broken...)
+				c.settle("divided", func(m placement.Map) bool { return len(m.Groups) == 2 })
+				c.awaitHealth("n1", "healthy")
+				c.checkKeys(40)
+				c.checkDigests()
+			})
+		})
+	}
+}
+
+// TestSimASlowSplitYieldsToARepair: the split is sound, but one node takes no copy.
+func TestSimASlowSplitYieldsToARepair(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, func(t *testing.T) {
+		c := newUnformedCluster(t, 5, 1)
+		c.tune = func(cfg *shard.Config) { cfg.Replicas = 5 }
+		c.form()
+		c.writeKeys(40)
+		c.do(op.Transfer{Group: 1, To: "n1"}, op.Local)
+		c.do(op.SetGroups{Number: 2}, op.Local)
+		c.awaitMoment("splitting", func(m placement.Map) bool { return m.Groups[0].Dividing() })
+		c.halt("n5")
+		c.restartWithout("n2", 1)
+		if !comesTrue(30*time.Second, func() bool { return c.replicaStatus("n2", 1).Role == "follower" }) {
+			t.Fatalf("n2 is not repaired: %+v", c.clusterMap().Groups[0].Change)
+		}
+		c.restart("n5")
+		c.settle("divided", func(m placement.Map) bool { return len(m.Groups) == 2 })
+		c.checkKeys(40)
+	})
+}
+
+// awaitMoment waits for a map, while changes may be in progress.
+func (c *simCluster) awaitMoment(what string, wanted func(placement.Map) bool) {
+	c.t.Helper()
+	for end := time.Now().Add(time.Minute); !wanted(c.clusterMap()); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			c.t.Fatalf("not %s: %+v", what, c.clusterMap().Groups)
+		}
+	}
+}
+
+// restartWithout restarts a node with some replicas in quarantine.
+func (c *simCluster) restartWithout(id string, groups ...uint64) {
+	c.t.Helper()
+	c.halt(id)
+	for _, group := range groups {
+		err := c.nodes[id].store.Quarantine(group, "a test says so")
+		if err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	c.restart(id)
 }

@@ -67,17 +67,13 @@ func (m Map) WaitingSplits(r Report) []string {
 // plan plans the changes of the replicas that vote.
 func (m Map) plan(r Report) *planner {
 	p := newPlanner(m, r)
-	needs := []func(*hostedGroup) *move{p.replaceLost, p.addMissing, p.emptyLeaving, p.wakeForOutage, p.restoreWarm}
+	p.meet(p.replaceLost, p.addMissing, p.emptyLeaving, p.wakeForOutage, p.restoreWarm)
 	balanced := m.Settings.Unbalanced == 0
 	if balanced {
-		needs = append(needs, p.spreadZones, p.spreadWarm)
-	}
-	for _, need := range needs {
-		for i := range p.hosted {
-			p.begin(need(&p.hosted[i]))
-		}
+		p.meet(p.spreadZones, p.spreadWarm)
 	}
 	p.coolSurplus()
+	p.waiting = p.waiting || p.countReaderRepairs() > 0
 	if len(p.found) == 0 && !p.waiting {
 		for p.divide() {
 		}
@@ -93,6 +89,15 @@ func (m Map) plan(r Report) *planner {
 		p.levelDisks()
 	}
 	return p
+}
+
+// meet begins the moves for some needs of all groups. The most urgent need comes first.
+func (p *planner) meet(needs ...func(*hostedGroup) *move) {
+	for _, need := range needs {
+		for i := range p.hosted {
+			p.begin(need(&p.hosted[i]))
+		}
+	}
 }
 
 // Foresee returns all changes that [Map.Next] will propose after those in progress, and the map after them.

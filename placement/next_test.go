@@ -171,7 +171,12 @@ func (w *walk) event() {
 
 // begin begins all changes that the planner wants, and checks each.
 func (w *walk) begin() (some bool) {
+	aborted := w.BlockingSplits(w.Report)
+	w.Map = w.withoutChanges(aborted)
 	next := w.Next(w.Report)
+	if len(aborted) > 0 && (len(next) == 0 || next[0].Change.Child != nil) {
+		w.Fatalf("%+v are aborted for no repair: %+v", aborted, next)
+	}
 	for _, p := range next {
 		if p.Change.Roles != nil {
 			w.changeRoles(p)

@@ -40,7 +40,7 @@ type inheritance struct {
 	Leader string `codec:"leader,omitempty"`
 }
 
-// childReplica is what a replica of a new group has. All but Received is zero if it does not run yet.
+// childReplica is what a replica of a new group has. All but Received and Quarantine is zero if it does not run yet.
 type childReplica struct {
 	Copy  uint64 `codec:"copy"` // from which it began
 	From  uint64 `codec:"from"` // the last index of the parent's log that it has
@@ -48,7 +48,9 @@ type childReplica struct {
 	Leads bool   `codec:"leads"`
 	// Received is how many bytes of the copy have come.
 	Received int64 `codec:"received"`
-	node     string
+	// Quarantine is the reason why the replica will never run, or "".
+	Quarantine string `codec:"quarantine,omitempty"`
+	node       string
 }
 
 // childReplicas are the replicas of a new group, in the order of the change.
@@ -70,16 +72,17 @@ func (hs childReplicas) leader() *childReplica {
 
 // childHost creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
 type childHost struct {
-	self       string
-	witness    bool
-	ctx        context.Context // ends with the node
-	log        *slog.Logger
-	store      Store
-	background *tasks.Group
-	news       tasks.Signal // makes the node follow the map again
-	current    func() *placement.Map
-	replicaOf  func(id, generation uint64) *group
-	fetchCopy  func(context.Context, op.ReadSaved) (savedPart, error)
+	self        string
+	witness     bool
+	ctx         context.Context // ends with the node
+	log         *slog.Logger
+	store       Store
+	background  *tasks.Group
+	news        tasks.Signal // makes the node follow the map again
+	current     func() *placement.Map
+	replicaOf   func(id, generation uint64) *group
+	quarantined func(group uint64) (reason string, out bool)
+	fetchCopy   func(context.Context, op.ReadSaved) (savedPart, error)
 
 	seeding  atomic.Uint64 // the generation of the replica that is being created
 	received atomic.Int64  // bytes of its copy
@@ -89,7 +92,11 @@ type childHost struct {
 func (ch *childHost) inherit(ctx context.Context, q inheritance) childReplica {
 	g := ch.replicaOf(q.Group, q.Generation)
 	if g == nil {
-		return childReplica{Received: ch.received.Load()}
+		absent := childReplica{Received: ch.received.Load()}
+		if ch.store.Born(q.Group, q.Generation) { // an aborted split had the same group id
+			absent.Quarantine, _ = ch.quarantined(q.Group)
+		}
+		return absent
 	}
 	if seed := g.replica.Dormant(); seed != nil {
 		return childReplica{Copy: seed.Copy}

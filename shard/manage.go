@@ -63,6 +63,16 @@ func (m *metaReplica) plan(ctx context.Context) {
 		return
 	}
 	m.surveyed, m.report = time.Now(), NewReport(m.statuses(ctx, meta.NodeIDs(cluster)))
+	for _, split := range cluster.BlockingSplits(m.report) {
+		const why = "a repair comes first"
+		aborted := m.propose(ctx, meta.Command{End: &meta.ChangeEnd{Group: split.Group, ID: split.Change.ID}, Why: why})
+		if err := aborted.Err(); err != nil {
+			m.log.Debug("the split cannot be aborted now", "group", split.Group, "err", err)
+			return
+		}
+		m.log.Info("the split was aborted", "group", split.Group, "child", split.Change.Child.Group, "reason", why)
+		cluster = *m.current()
+	}
 	if division, due := cluster.NextDivision(m.report); due {
 		divided := m.propose(ctx, meta.Command{Division: &division})
 		if err := divided.Err(); err != nil {

@@ -104,6 +104,11 @@ func (sp *splitter) divide(ctx context.Context, placed placement.Group) error {
 		sp.copied = parentCopy{change: c.ID}
 	}
 	child := sp.askChild(ctx, c)
+	for _, r := range child {
+		if r.Quarantine != "" {
+			return fmt.Errorf("%w: the new replica on %s is in quarantine: %s", errRestartSplit, r.node, r.Quarantine)
+		}
+	}
 	if child.incomplete() {
 		return sp.seedChild(ctx, c, child)
 	}
