@@ -163,7 +163,6 @@ func TestSimReplicasCanBeRaised(t *testing.T) {
 		c.settle("three replicas", func(m placement.Map) bool {
 			return len(m.Replicas("n1"))+len(m.Replicas("n2"))+len(m.Replicas("n3")) == 9
 		})
-		refused("1", "cannot be lowered")
 		c.halt("n3")
 		for i := range 100 {
 			if !c.do(op.Get{Key: fmt.Append(nil, i)}, op.Linearizable).Found {

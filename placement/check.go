@@ -95,6 +95,9 @@ func (m Map) checkChange(g Group) error {
 	if g.Change == nil {
 		return nil
 	}
+	if g.Change.Surplus {
+		return m.checkSurplus(g)
+	}
 	added := []Replica{g.Change.Add}
 	if c := g.Change; c.Reader && c.Drop != nil && c.Add.Node == "" {
 		added = nil

@@ -26,12 +26,12 @@ func (m Map) replicasSetting() Setting {
 	return Setting{
 		Name:    ReplicasSetting,
 		Value:   strconv.Itoa(cmp.Or(m.WantedCopies(), 3)),
-		Help:    "replicas of each group, which can only be raised, 1 or 3 or 5 or 7, default 3",
+		Help:    "replicas of each group, 1 or 3 or 5 or 7, default 3",
 		Choices: []string{"1", "3", "5", "7"},
 	}
 }
 
-// withCopies raises the number of replicas. Groups get them as far as there are nodes.
+// withCopies changes only the setting. The planner then adds replicas as far as there are nodes, or drops some.
 func (m Map) withCopies(value string) (Map, error) {
 	copies, _ := strconv.Atoi(value) // the choices are numbers
 	switch {
@@ -39,12 +39,12 @@ func (m Map) withCopies(value string) (Map, error) {
 		return m, refuse(ReplicasSetting, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", sharesLevel)
 	case !slices.Contains(m.replicasSetting().Choices, value):
 		return m, refuse(ReplicasSetting, "is %.40q; it must be 1, 3, 5 or 7", value)
-	case copies < m.WantedCopies():
-		return m, refuse(ReplicasSetting, "are %d already, and cannot be lowered; to get fewer, restore a backup into a new cluster", m.WantedCopies())
+	case copies < m.WantedCopies() && m.FeatureLevel < op.FewerReplicas:
+		return m, refuse(ReplicasSetting, "are %d already, and cannot be lowered below feature level %d: update all nodes, then run ringraft cluster upgrade", m.WantedCopies(), op.FewerReplicas)
 	case m.Settings.MemoryCopies != 0 && copies-m.Settings.MemoryCopies > mostCold(copies):
 		return m, refuse(ReplicasSetting, "%d need at least %d copies in memory, so that each majority has one: raise %s first",
 			copies, copies-mostCold(copies), MemoryCopiesSetting)
-	case copies > m.WantedCopies():
+	case copies != m.WantedCopies():
 		m.Copies = copies
 		m.Epoch++
 	}
@@ -119,6 +119,7 @@ func (m Map) warmCopies(g Group) int {
 			onDataNodes--
 		}
 	}
+	onDataNodes = max(onDataNodes, copies-mostCold(copies)) // further witnesses have surplus replicas
 	return min(m.Settings.wantedWarm(copies), onDataNodes)
 }
 

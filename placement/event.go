@@ -114,7 +114,7 @@ func (e Event) String() string {
 		case len(e.Nodes) > 0:
 			text = fmt.Sprintf("split of group %d aborted", e.Group)
 		case e.To == "":
-			text = fmt.Sprintf("group %d: the reader on %s stays for now", e.Group, e.From)
+			text = fmt.Sprintf("group %d: the %s on %s stays for now", e.Group, cmp.Or(e.What, "replica"), e.From)
 		}
 	default:
 		return string(e.Kind) // of a newer version
@@ -258,7 +258,7 @@ func (m Map) has(g Group, c *Change) (done bool) {
 	case c.Child != nil:
 		_, done = m.Group(c.Child.Group)
 	case c.Add.Node == "":
-		return !slices.Contains(g.Readers, *c.Drop)
+		return !slices.Contains(g.Members(), *c.Drop)
 	case c.Reader:
 		return slices.Contains(g.Readers, c.Add)
 	default:

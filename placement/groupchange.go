@@ -28,7 +28,7 @@ func (p Proposal) Summary() GroupChange {
 	switch {
 	case p.Change.Roles != nil:
 		c.What = roleChange
-	case p.Change.Reader:
+	case p.Change.ofReaders():
 		c.What = "reader"
 	case p.Change.Keep:
 		c.What = "vote"

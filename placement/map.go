@@ -118,7 +118,7 @@ type Roles struct {
 	Cold []string `codec:"cold"`
 }
 
-// Change replaces a replica of a group, adds one, or drops a reader. With a Child, it divides the group instead, and has no other
+// Change replaces a replica of a group, adds one, or drops one. With a Child, it divides the group instead, and has no other
 // replicas.
 type Change struct {
 	ID     uint64   `codec:"id"`               // the epoch of the first map that has it
@@ -128,6 +128,9 @@ type Change struct {
 	Keep   bool     `codec:"keep,omitempty"`   // Drop only loses its vote, and becomes a reader
 	Child  *Child   `codec:"child,omitempty"`
 	Cold   bool     `codec:"cold,omitempty"` // Add is cold
+	// Surplus says that Drop is a voter, and gets no successor. That needs feature level 58. In a map, Reader is set too and means
+	// nothing: older clients refuse a map in which any other change adds no replica.
+	Surplus bool `codec:"surplus,omitempty"`
 	// Roles, unless it is nil, is all that changes. That is done at once, so no map has such a change in progress. Add
 	// and Drop then only tell people which replica becomes warm or cold.
 	Roles *Roles `codec:"roles,omitempty"`

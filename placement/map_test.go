@@ -252,7 +252,7 @@ func TestFieldNamesOnTheWire(t *testing.T) {
 		"archive":  {placement.Archive{}, []string{"location,omitempty", "keep,omitempty", "max_bytes,omitempty", "recipients,omitempty", "base_after,omitempty", "awaits_restore,omitempty"}},
 		"node":     {placement.Node{}, []string{"id", "incarnation", "native", "peer", "joined,omitempty", "zone,omitempty", "state,omitempty", "room,omitempty", "witness,omitempty"}},
 		"group":    {placement.Group{}, []string{"id", "replicas", "readers,omitempty", "change,omitempty", "parent,omitempty", "since,omitempty", "revived,omitempty", "shares,omitempty", "undivided,omitempty", "cold,omitempty"}},
-		"change":   {placement.Change{}, []string{"id", "add", "drop,omitempty", "reader,omitempty", "keep,omitempty", "child,omitempty", "cold,omitempty", "roles,omitempty", "why"}},
+		"change":   {placement.Change{}, []string{"id", "add", "drop,omitempty", "reader,omitempty", "keep,omitempty", "child,omitempty", "cold,omitempty", "surplus,omitempty", "roles,omitempty", "why"}},
 		"zone":     {placement.ZoneReaders{}, []string{"zone", "count"}},
 		"replica":  {placement.Replica{}, []string{"node", "generation"}},
 		"settings": {placement.Settings{}, []string{"max_bytes", "automatic,omitempty", "max_memory,omitempty", "max_value_bytes", "no_leases,omitempty", "replace_after,omitempty", "move_rate,omitempty", "key_events,omitempty", "unbalanced,omitempty", "durability,omitempty", "eviction,omitempty", "maxmemory_policy,omitempty", "default_policy_chosen,omitempty", "memory_copies,omitempty"}},

@@ -116,8 +116,12 @@ func (m Map) WithChange(group uint64, c Change) (Map, error) {
 	if c.Roles != nil {
 		return m.withRoles(i, *c.Roles), nil
 	}
+	if c.Surplus && !m.hasSurplus(m.Groups[i]) { // the setting was raised again
+		return m, nil
+	}
 	m.Epoch++
 	c.ID = m.Epoch
+	c.Reader = c.Reader || c.Surplus
 	c.Cold = c.Cold || m.IsWitness(c.Add.Node)
 	if reader, found := m.Groups[i].reader(c.Add.Node); found && !c.Reader {
 		c.Add = reader
@@ -141,6 +145,9 @@ func (c *Change) adds(node string) bool {
 	return c != nil && (c.Add.Node == node || c.Child != nil && placeOf(c.Child.Replicas, node) >= 0)
 }
 
+// ofReaders reports whether a change concerns only replicas without a vote.
+func (c *Change) ofReaders() bool { return c.Reader && !c.Surplus }
+
 // WithoutChange ends the change with an id. If it is done, the replicas of the group are others now, or it has a child.
 func (m Map) WithoutChange(group, id uint64, done bool) Map { return m.WithChild(group, id, done, 0) }
 
@@ -158,7 +165,7 @@ func (m Map) WithChild(group, id uint64, done bool, at uint64) Map {
 	case !done:
 	case c.Child != nil:
 		m = m.publish(group, *c.Child, at)
-	case c.Reader:
+	case c.ofReaders():
 		g.Readers = c.in(g.Readers)
 	default:
 		*g = moved
@@ -170,7 +177,7 @@ func (m Map) WithChild(group, id uint64, done bool, at uint64) Map {
 // afterMove returns the group after a change of its voters. Without such a change, it returns the group itself.
 func (g Group) afterMove() Group {
 	c := g.Change
-	if c == nil || c.Child != nil || c.Reader {
+	if c == nil || c.Child != nil || c.ofReaders() {
 		return g
 	}
 	g.Change = nil

@@ -21,6 +21,9 @@ func (p *planner) replaceLost(g *hostedGroup) *move {
 		default:
 			continue
 		}
+		if m := p.dropSurplus(g); m != nil {
+			return m
+		}
 		home := &p.hosts[g.nodes[from]]
 		again := !p.gone(r) && !p.Outdated[Site{g.ID, r.Node}] && r.Generation > max(home.Joined, 1) // it was replaced there before, and that did not help
 		if home.fit && !home.takes && !again {

@@ -67,7 +67,7 @@ func (m Map) WaitingSplits(r Report) []string {
 // plan plans the changes of the replicas that vote.
 func (m Map) plan(r Report) *planner {
 	p := newPlanner(m, r)
-	p.meet(p.replaceLost, p.addMissing, p.emptyLeaving, p.wakeForOutage, p.restoreWarm)
+	p.meet(p.replaceLost, p.addMissing, p.dropSurplus, p.emptyLeaving, p.wakeForOutage, p.restoreWarm)
 	balanced := m.Settings.Unbalanced == 0
 	if balanced {
 		p.meet(p.spreadZones, p.spreadWarm)

@@ -43,7 +43,7 @@ func newWalk(t *rapid.T) *walk {
 	}
 	w.roles = rapid.IntRange(0, 2).Draw(t, "roles") > 0
 	if w.roles {
-		w.FeatureLevel = op.ColdReplicas
+		w.FeatureLevel = op.FewerReplicas
 		w.Settings.MemoryCopies = rapid.SampledFrom([]int{0, 2}).Draw(t, "memory-copies")
 		w.Absent = map[string]bool{}
 		w.followRoles()
@@ -66,7 +66,7 @@ func (w *walk) followRoles() {
 func (w *walk) roleEvent() {
 	n := w.node(rapid.IntRange(0, 11).Draw(w.T, "node"))
 	m, err := w.Map, error(nil)
-	switch rapid.IntRange(0, 5).Draw(w.T, "role event") {
+	switch rapid.IntRange(0, 6).Draw(w.T, "role event") {
 	case 0:
 		n.Witness = true
 		m, err = w.WithJoined(n)
@@ -84,6 +84,8 @@ func (w *walk) roleEvent() {
 		m, err = w.WithRestore()
 	case 5:
 		m = w.WithoutRestore(w.Restoring, true)
+	case 6:
+		m, err = w.WithSetting(ReplicasSetting, rapid.SampledFrom([]string{"1", "3", "5"}).Draw(w.T, "replicas"))
 	}
 	if err == nil {
 		w.Map = m
@@ -119,6 +121,17 @@ func (w *walk) changeRoles(p Proposal) {
 	w.moves++
 	if w.Epoch == epoch || w.moves > 1000 {
 		w.Fatalf("the changes do not end: %v", p.Summary())
+	}
+}
+
+// dropSurplus checks that a group can spare a voter, and begins the change.
+func (w *walk) dropSurplus(p Proposal) {
+	w.Logf("%v", p.Summary())
+	w.Map = sure(w.T)(w.WithChange(p.Group, p.Change))
+	g, _ := w.Group(p.Group)
+	after := g.afterMove()
+	if len(after.Replicas) != len(g.Replicas)-1 || len(after.Replicas) < w.Copies || !w.majority(after) {
+		w.Fatalf("%v leaves %+v", p.Summary(), after)
 	}
 }
 
@@ -180,6 +193,10 @@ func (w *walk) begin() (some bool) {
 	for _, p := range next {
 		if p.Change.Roles != nil {
 			w.changeRoles(p)
+			continue
+		}
+		if p.Change.Surplus {
+			w.dropSurplus(p)
 			continue
 		}
 		if p.Change.Reader {
@@ -318,7 +335,7 @@ func (w *walk) checkSettled() {
 		others := slices.DeleteFunc(slices.Clone(serving), func(n Node) bool { return g.on(n.ID) >= 0 || n.Witness || !room(g, n) })
 		w.checkSettledRoles(g, func(n Node) bool { return slices.Contains(serving, n) && room(g, n) })
 		voters := mostVoters(serving, func(Node) bool { return true })
-		if want := min(3, voters-(voters+1)%2); len(g.Replicas) < want && len(others) > 0 {
+		if want := min(w.Copies, voters-(voters+1)%2); len(g.Replicas) < want && len(others) > 0 {
 			w.Fatalf("group %d has %d replicas, want %d", g.ID, len(g.Replicas), want)
 		}
 		in := map[string]int{}
@@ -348,6 +365,9 @@ func (w *walk) checkSettledRoles(g Group, hasRoom func(Node) bool) {
 	p := planner{Map: w.Map, Report: w.Report}
 	if len(p.sound(g)) < len(g.Replicas) {
 		return
+	}
+	if len(g.Replicas) > w.Copies {
+		w.Fatalf("group %d has %d replicas, want %d", g.ID, len(g.Replicas), w.Copies)
 	}
 	warm, want := g.Warm(), w.Settings.wantedWarm(len(g.Replicas))
 	if len(warm) > want {

@@ -142,7 +142,7 @@ func (p *planner) largest() (largest []*hostedGroup) {
 	var divisible []*hostedGroup
 	for i := range p.hosted {
 		g := &p.hosted[i]
-		if even[g.ID] > slotShare && !g.changes && g.source >= 0 {
+		if even[g.ID] > slotShare && !g.changes && g.source >= 0 && !p.hasSurplus(g.Group) {
 			divisible = append(divisible, g)
 		}
 	}

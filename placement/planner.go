@@ -71,6 +71,7 @@ type move struct {
 	cold  bool // the new one
 	// wakes says that the node has a cold replica, which becomes warm. Nothing moves, and a later plan cools the one at from.
 	wakes bool
+	drops bool // the replica at from gets no successor
 }
 
 func newPlanner(m Map, r Report) *planner {
@@ -133,6 +134,8 @@ func (p *planner) add(g *hostedGroup, placed Group) {
 	}
 	switch c := g.Change; {
 	case c == nil:
+	case c.Surplus:
+		p.startDrop(g, slices.Index(g.Replicas, *c.Drop))
 	case c.Reader:
 		if n, found := p.findNode(c.Add.Node); found {
 			p.hosts[n].takes = true
@@ -220,6 +223,10 @@ func (p *planner) begin(m *move) {
 	}
 	if m.group.changes || p.room <= 0 || p.busy(m.group) {
 		p.waiting = true
+		return
+	}
+	if m.drops {
+		p.beginDrop(m)
 		return
 	}
 	c := Change{Add: Replica{Node: p.hosts[m.to].ID}, Keep: m.keep, Cold: m.cold, Why: m.why}

@@ -154,7 +154,7 @@ func (a *admin) run(ctx context.Context, req op.Request) op.Result {
 func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 	if o.Name == placement.ReplicasSetting {
 		next, err := a.current().WithSetting(o.Name, o.Value)
-		if err == nil && next.LacksRoom(NewReport(a.statuses(ctx, meta.NodeIDs(next)))) {
+		if err == nil && next.WantedCopies() >= a.current().WantedCopies() && next.LacksRoom(NewReport(a.statuses(ctx, meta.NodeIDs(next)))) {
 			return op.Fail(op.Invalid(o.Name, "the nodes have no room for %s replicas of all records: add nodes or memory first", o.Value))
 		}
 	}
@@ -255,7 +255,7 @@ func (a *admin) setNode(ctx context.Context, o op.SetNode) op.Result {
 		report := NewReport(a.statuses(ctx, meta.NodeIDs(*a.current())))
 		report.Silent, report.Unfit = nil, nil // a node that is away for a moment can take replicas later
 		if _, err := a.current().Vacate(o.Node, placement.Leaving, report); err != nil {
-			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first", o.Node, meta.Refusal(err).Message))
+			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first, or lower the setting replicas", o.Node, meta.Refusal(err).Message))
 		}
 	}
 	if o.State == "lost" {

@@ -262,7 +262,7 @@ func (mc *memberChanges) take(ctx context.Context, placed placement.Group, s ste
 		return mc.replica.Expel(ctx, s.replica)
 	case stepLeave:
 		_, err := mc.handOverToBest(ctx, false)
-		if err != nil && placed.Change != nil { // there may be no other one
+		if err != nil && placed.Change != nil && placed.Change.Add.Node != "" { // there may be no other one
 			err = mc.handOverTo(ctx, placed.Change.Add.Node)
 		}
 		return err

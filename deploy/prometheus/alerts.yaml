@@ -75,7 +75,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A group has fewer replicas than it should have
-          description: The cluster adds replicas by itself, so stop no node until they are copied; if there are too few nodes, add some.
+          description: The cluster adds replicas by itself, so stop no node until they are copied; if there are too few nodes, add some, or lower the setting replicas.
       - alert: RingraftOneCopyInMemory
         expr: max(ringraft_problems{kind="one_in_memory"}) > 0
         for: 5m

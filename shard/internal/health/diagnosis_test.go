@@ -72,7 +72,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 			n[1].Replicas = n[1].Replicas[:2]
 		}, []string{"degraded: n2 has not caught up with group 2 yet: stop no other node"}},
 		"a node has no vote yet": {func(n []op.NodeStatus) { n[0].Replicas[0].Voters = 2 }, []string{
-			"degraded: the meta group has too few replicas: stop no node until they are copied; if there are too few nodes, add some",
+			"degraded: the meta group has too few replicas: stop no node until they are copied; if there are too few nodes, add some, or lower the setting replicas",
 		}},
 		"a disk is slow": {func(n []op.NodeStatus) { n[1].State = StateSlow }, []string{
 			"degraded: disk slow on n2: other nodes lead until it has been healthy for a minute; check the disk",

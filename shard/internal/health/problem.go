@@ -145,7 +145,7 @@ func (p Problem) String() string {
 	case LostWrites:
 		return "acknowledged writes were lost through an old copy of a disk: their entries are in the folder lost-writes on " + nodes + "; review them, then remove the folder"
 	case FewCopies:
-		return groupsHave + " too few replicas: stop no node until they are copied; if there are too few nodes, add some"
+		return groupsHave + " too few replicas: stop no node until they are copied; if there are too few nodes, add some, or lower the setting replicas"
 	case Stopping:
 		return nodes + plural(len(p.Nodes), " is", " are") + " stopping: stop no other node until " + plural(len(p.Nodes), "it is", "they are") + " back"
 	case DiskFails:

@@ -31,7 +31,7 @@ func TestStatusJoinsTheMapAndTheNodesAnswers(t *testing.T) {
 		}},
 		{Node: "n3", State: "down"},
 	}))
-	const few = "group 2 has too few replicas: stop no node until they are copied; if there are too few nodes, add some"
+	const few = "group 2 has too few replicas: stop no node until they are copied; if there are too few nodes, add some, or lower the setting replicas"
 	want := `{"state":"degraded","summary":"degraded: ` + few + `","problems":["` + few + `","n3 does not answer; start it again",` +
 		`"n2 is stopping: stop no other node until it is back","n2 has not caught up with the meta group yet: stop no other node",` +
 		`"n1 has not caught up with group 1 yet: stop no other node"],` +
@@ -271,4 +271,11 @@ func TestStatusShowsMemoryAndEvictions(t *testing.T) {
 			t.Errorf("%s%v\nwant %s", &out, err, want)
 		}
 	}
+}
+
+func TestReplicasBeyondTheNodesWarnAndCanBeTakenBack(t *testing.T) {
+	t.Parallel()
+	shell := clitest.NewDirectShell(t)
+	shell.Run(t, "cluster", "config", "set", "replicas", "5").Check(t, 0, "", "nodes for only 1 of 5 replicas")
+	shell.Run(t, "cluster", "config", "set", "replicas", "1").Check(t, 0, "", "only one copy")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -88,5 +89,24 @@ func setConfig(ctx context.Context, cmd *console.Invocation, args []string) erro
 	if err := cmd.Client.SetConfig(ctx, args[0], args[1]); err != nil {
 		return fmt.Errorf("changing %s: %w", args[0], err)
 	}
+	if args[0] == placement.ReplicasSetting {
+		warnOfReplicas(ctx, cmd, args[1])
+	}
 	return cmd.Show(map[string]string{args[0]: args[1]})
+}
+
+// warnOfReplicas says what a new value of that setting costs. A value beyond the nodes is allowed, since they may join later.
+func warnOfReplicas(ctx context.Context, cmd *console.Invocation, value string) {
+	m, err := cmd.Client.Map(ctx)
+	if err != nil {
+		cmd.Note("ringraft: it is not known whether there are enough nodes; see ringraft cluster health: %v", err)
+		return
+	}
+	m.Copies, _ = strconv.Atoi(value) // the cluster has accepted it, but this map may be older
+	switch possible := m.PossibleCopies(); {
+	case possible < m.Copies:
+		cmd.Note("ringraft: there are nodes for only %d of %d replicas: add nodes, or run ringraft cluster config set replicas %d", possible, m.Copies, possible)
+	case m.Copies == 1:
+		cmd.Note("ringraft: each key keeps only one copy, so the loss of a disk loses data")
+	}
 }
