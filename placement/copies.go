@@ -45,6 +45,7 @@ func (m Map) withCopies(value string) (Map, error) {
 		return m, refuse(ReplicasSetting, "%d need at least %d copies in memory, so that each majority has one: raise %s first",
 			copies, copies-mostCold(copies), MemoryCopiesSetting)
 	case copies != m.WantedCopies():
+		m.SplitsOnDemand = m.SplitsOnDemand || copies < m.WantedCopies()
 		m.Copies = copies
 		m.Epoch++
 	}
@@ -80,6 +81,7 @@ func (m Map) withMemoryCopies(value string) (Map, error) {
 	if m.FeatureLevel < op.ColdReplicas {
 		return m, refuseBelowColdReplicas(MemoryCopiesSetting)
 	}
+	next.SplitsOnDemand = m.FeatureLevel >= op.FewerReplicas
 	next.Epoch++
 	return next, nil
 }

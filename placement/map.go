@@ -34,6 +34,9 @@ type Map struct {
 	Copies int `codec:"copies,omitempty"`
 	// Wanted is how many groups the cluster should have, at least.
 	Wanted int `codec:"wanted,omitempty"`
+	// SplitsOnDemand says that groups split by themselves only while one is short of room. A change of the copies in memory sets it, from
+	// feature level 58 on. A new data node clears it.
+	SplitsOnDemand bool `codec:"splits_on_demand,omitempty"`
 	// Divided is the epoch at which a group was last divided.
 	Divided uint64 `codec:"divided,omitempty"`
 	// Deciders are the nodes that vote in the meta group. Without any, see [Map.Voters].

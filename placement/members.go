@@ -57,6 +57,9 @@ func (m Map) WithJoined(n Node) (Map, error) {
 		}
 	}
 	m.Epoch++
+	if !found && !n.Witness {
+		m.SplitsOnDemand = false
+	}
 	n.Joined, n.State = m.Epoch, Member
 	m.Nodes = put(m.Nodes, i, found, n.withoutUnusedRoom())
 	return m.withColdWitnesses(), nil

@@ -243,3 +243,38 @@ func TestLargeClustersWithTwoCopiesUseTheirMemory(t *testing.T) {
 		})
 	}
 }
+
+func TestAChangeOfCopiesSplitsNoGroupThatHasRoom(t *testing.T) {
+	t.Parallel()
+	for name, m := range map[string]Map{
+		"twelve nodes": roleMap(t, 11, 0, twelveNodes),
+		"three nodes":  roleMap(t, 1, 0, "n1 n2 n3"),
+		"grown":        joined(t, joined(t, roleMap(t, 1, 0, "n1"), "n2"), "n3"),
+	} {
+		groups := len(m.Groups)
+		report := filled(m, 5)
+		report.ClusterPort = true
+		for _, change := range [][2]string{{MemoryCopiesSetting, "2"}, {MemoryCopiesSetting, "all"}, {ReplicasSetting, "1"}} {
+			m.SplitsOnDemand = false
+			m = settled(t, withUpgraded(t, m, change[0], change[1]), report)
+			if len(m.Groups) != groups {
+				t.Fatalf("%s, %v: %d groups became %d", name, change, groups, len(m.Groups))
+			}
+		}
+	}
+}
+
+func TestGroupsSplitLaterForTheirDataOrForANewNode(t *testing.T) {
+	t.Parallel()
+	for nodes, groups := range map[string]int{twelveNodes: 11, "n1 n2 n3": 1} {
+		m := settled(t, withUpgraded(t, roleMap(t, groups, 0, nodes), MemoryCopiesSetting, "2"), Report{})
+		full := changed(t, m, func(m Map) (Map, error) { return m, nil })
+		if possible := int64(len(m.Nodes)) * 1000 << 20 / 2; full.Capacity() < possible/10*9 {
+			t.Errorf("%d full nodes have room for %d of %d bytes", len(m.Nodes), full.Capacity(), possible)
+		}
+		larger := settled(t, sure(t)(m.WithJoined(roleNode("new"))), Report{})
+		if len(larger.Groups) == groups {
+			t.Errorf("%d nodes split no group for a new node", len(m.Nodes))
+		}
+	}
+}

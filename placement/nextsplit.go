@@ -26,7 +26,7 @@ func (p *planner) divide() bool {
 		why = fmt.Sprintf("target: %d groups", p.Wanted)
 	case places < members && p.maySplitUnasked():
 		why = "a node would have no replica"
-	case groups < p.wantedLeaders():
+	case groups < p.wantedLeaders() && p.maySplitUnasked():
 		why = "a node would lead no group"
 	default:
 		return false
@@ -35,7 +35,9 @@ func (p *planner) divide() bool {
 }
 
 // maySplitUnasked reports whether groups may be split just to use the nodes better.
-func (p *planner) maySplitUnasked() bool { return !p.Standalone || p.shortOfRoom(p.Report) }
+func (p *planner) maySplitUnasked() bool {
+	return !p.Standalone && !p.SplitsOnDemand || p.shortOfRoom(p.Report)
+}
 
 // split proposes to divide one of the largest groups. It returns false if that is not possible now.
 func (p *planner) split(why string) bool {
