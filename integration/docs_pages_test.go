@@ -181,8 +181,9 @@ var pageHints = map[string][]hint{
 		{at: "hotkeys", varies: `(?s).+`}, // depends on the speed of the machine; see TestHotKeysAreShown
 	},
 	"docs/reference/nodes.md": {
+		{at: "set replicas 1", anew: true, before: []string{"cluster 3 1 &", isHealthy}},
 		{at: "cluster replace", anew: true, before: []string{"cluster 3 1 &", isHealthy, "lose n3", "node 4 --join 127.0.0.1:7411 &"}},
-		{at: "--no-wait", anew: true, before: []string{"cluster 4 2 &", isHealthy}},
+		{at: "--no-wait &&", anew: true, before: []string{"cluster 4 2 &", isHealthy}},
 		{at: "cluster readers", anew: true, before: []string{"cluster 1 2 &", isHealthy}},
 	},
 	"docs/native/outbox.md": {
