@@ -26,7 +26,8 @@ const (
 	release100   = "b84eec65"
 	release110   = "23447685"
 	release120   = "8d108540"
-	release130   = "9e146b32"
+	release121   = "ffa108f8"
+	release130   = "e0f8e567"
 	beforeLevels = "15f3881a"
 )
 
@@ -36,7 +37,7 @@ const (
 func TestRollingUpgradeAndBack(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, commit := range []string{*beforeFlag, release100, release110, release120, release130} {
+	for _, commit := range []string{*beforeFlag, release100, release110, release120, release121, release130} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			rollAndBack(t, cluster.ProgramAt(t, commit))
@@ -131,7 +132,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 func TestDevServesWhatTheReleaseWrote(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, commit := range []string{release100, release110, release120, release130} {
+	for _, commit := range []string{release100, release110, release120, release121, release130} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			continueDevOf(t, cluster.ProgramAt(t, commit))
