@@ -17,7 +17,7 @@ BUILD = -trimpath -pgo=$(PGO) $(VCS)
 # Go's build cache with "go install" and with test.
 run:
 	go build $(VCS) -o bin/ringraft ./cmd/ringraft
-	@exec bin/ringraft dev --sentinel-port 26379 --with-archive $(if $(wildcard .ringraft/n1),,--slots redis)
+	@exec bin/ringraft dev --sentinel-port 26379 --with-archive
 
 build:
 	go build $(BUILD) -o bin/ringraft ./cmd/ringraft

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -80,5 +81,54 @@ func TestAReleaseFormsNoClusterWithRedisSlots(t *testing.T) {
 			t.Errorf("%s has formed a cluster", node.ID)
 		}
 		node.end()
+	}
+}
+
+// slotFlags returns the flags of make run and of compose.yaml that decide the hash.
+func slotFlags(t *testing.T) map[string][]string {
+	find := func(file, pattern string) [][]string {
+		text, err := os.ReadFile(filepath.Join("..", file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1)
+	}
+	flags := map[string][]string{"make run": {"--groups", "1"}, "compose": {"--groups", "4", "--resp-cluster", "127.0.0.1:0"}}
+	for _, found := range find("Makefile", `ringraft dev .*--slots (\w+)`) {
+		flags["make run"] = append(flags["make run"], "--slots", found[1])
+	}
+	for _, found := range find("deploy/docker/compose.yaml", `RINGRAFT_SLOTS: (\w+)`) {
+		flags["compose"] = append(flags["compose"], "--slots", found[1])
+	}
+	return flags
+}
+
+func TestOldClientsUseNewClustersOfMakeRunAndCompose(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	old := cluster.ProgramAt(t, release120)
+	for name, flags := range slotFlags(t) {
+		t.Run(name, func(t *testing.T) {
+			c := startCluster(t, 1, flags...)
+			c.runAt(old, true, "", "set", "{user}:name", "ann")
+			c.want("{user}:name", "ann")
+			c.runAt(old, true, "{user}:name", "scan", "{user}:") // the client computes the slot
+		})
+	}
+}
+
+// Release 1.3.0 has formed these clusters with Redis's slots.
+func TestMakeRunAndComposeOpenClustersWithRedisSlots(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	c := startCluster(t, 1, "--slots", "redis")
+	c.set("key", "value")
+	node := c.nodes[0]
+	for _, flags := range slotFlags(t) {
+		node.stop()
+		node.Args = append(node.ServerArgs(node.ID+"="+node.Peer), flags...)
+		node.start()
+		c.waitReady()
+		c.want("key", "value")
 	}
 }

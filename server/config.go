@@ -54,6 +54,7 @@ type Config struct {
 	LeaderPlacement string
 	// Slots is the hash that maps keys to slots in a new cluster: "redis", as in Redis Cluster, or "xxhash". A cluster keeps its hash, and
 	// the node refuses one that has another. "" accepts any, and forms a cluster with xxhash unless RedisCluster is set.
+	// "compatible" accepts any, and always forms one with xxhash, which Go clients of every release can use.
 	Slots string
 	// Replicas is the number of replicas per group in a new cluster: 1, 3, 5 or 7, and at most the
 	// number of nodes. 0 means 3.

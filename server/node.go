@@ -198,7 +198,7 @@ func (n *Node) open(given parts) (err error) {
 		Clock: n.cfg.Clock, Heartbeat: n.cfg.Heartbeat, Memory: n.cfg.Memory, Describe: n.describe, HotKeys: n.requests.HotKeys, Pin: n.requests.Pin, Revoke: revoke, Certificate: own,
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
 		FeedBytes: int(n.cfg.shares().Feed), LogMemory: n.cfg.shares().LogIndex, Archiver: n.archiver, MaxMemoryPolicy: n.cfg.MaxMemoryPolicy,
-		Hash: n.cfg.newClusterHash(), RequireHash: n.cfg.Slots != "", AwaitRestore: n.cfg.AwaitRestore,
+		Hash: n.cfg.newClusterHash(), RequireHash: n.cfg.requiresHash(), AwaitRestore: n.cfg.AwaitRestore,
 		Witness: n.cfg.Witness, MemoryCopies: n.cfg.MemoryCopies,
 	})
 	if err != nil {

@@ -2,7 +2,10 @@ package server
 
 import "github.com/ringraft/ringraft/op"
 
-// newClusterHash returns the hash of a cluster that this node forms. Unless Slots is set, the node takes that of a cluster that exists.
+// compatibleSlots is the value of Config.Slots that locks out neither old Go clients nor an existing cluster.
+const compatibleSlots = "compatible"
+
+// newClusterHash returns the hash of a cluster that this node forms.
 func (c *Config) newClusterHash() op.Hash {
 	if c.Slots == op.RedisHash.String() || c.Slots == "" && c.RedisCluster != "" {
 		return op.RedisHash
@@ -10,9 +13,12 @@ func (c *Config) newClusterHash() op.Hash {
 	return op.XXHash
 }
 
+// requiresHash reports whether the node refuses an existing cluster with another hash.
+func (c *Config) requiresHash() bool { return c.Slots != "" && c.Slots != compatibleSlots }
+
 func (c *Config) checkSlots() error {
-	if c.Slots != "" && c.Slots != op.RedisHash.String() && c.Slots != op.XXHash.String() {
-		return invalid("Slots", c.Slots, "must be redis or xxhash")
+	if c.requiresHash() && c.Slots != op.RedisHash.String() && c.Slots != op.XXHash.String() {
+		return invalid("Slots", c.Slots, "must be redis, xxhash or compatible")
 	}
 	return nil
 }

@@ -10,7 +10,9 @@ x-environment: &environment
   RINGRAFT_NATIVE: 0.0.0.0:7401
   RINGRAFT_PEER: 0.0.0.0:7411
   RINGRAFT_RESP: 0.0.0.0:6379
-  RINGRAFT_RESP_CLUSTER: 0.0.0.0:7000 # for cluster clients in this network. A new cluster gets Redis's slots
+  RINGRAFT_RESP_CLUSTER: 0.0.0.0:7000 # for cluster clients in this network
+  RINGRAFT_SLOTS: compatible # Go clients of every release can use a new cluster. See docs/reference/slots.md
+  RINGRAFT_LEADER_PLACEMENT: together # so cluster clients reach the leader with any hash
   RINGRAFT_HTTP: 0.0.0.0:7431
   RINGRAFT_ADMIN: 0.0.0.0:7441
   RINGRAFT_HTTP_HOSTS: "*"

@@ -47,7 +47,7 @@ func FlagChoices(flag string) []string {
 	case "maxmemory-policy":
 		return rule.PolicyNames()
 	case "slots":
-		return []string{"redis", "xxhash"}
+		return []string{"redis", "xxhash", "compatible"}
 	case "leader-placement":
 		return []string{"together", "spread"}
 	case "resp-order":

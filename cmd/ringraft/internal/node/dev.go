@@ -40,7 +40,7 @@ Redis clients find the nodes on ports 6379, 6380 and so on.
 The first example adds Sentinels, and the archive that undo needs.
 
 Examples:
-  ringraft dev --slots redis --sentinel-port 26379 --with-archive
+  ringraft dev --sentinel-port 26379 --with-archive
   ringraft dev
   ringraft dev --nodes 5 --base-port 9000 --data ./five
   ringraft dev --resp-cluster-port 7000

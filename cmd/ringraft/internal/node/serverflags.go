@@ -85,7 +85,7 @@ func serverFlags() []cli.Flag {
 }
 
 func slotsFlag() cli.Flag {
-	return &cli.StringFlag{Name: "slots", Usage: "`HASH` that maps keys to slots in a new cluster: redis (as in Redis Cluster) or xxhash", DefaultText: "xxhash; redis with a port for Redis Cluster clients"}
+	return &cli.StringFlag{Name: "slots", Usage: "`HASH` that maps keys to slots in a new cluster: redis (as in Redis Cluster), xxhash, or compatible (xxhash, but an existing cluster may have either)", DefaultText: "xxhash; redis with a port for Redis Cluster clients"}
 }
 
 func leaderPlacementFlag() cli.Flag {

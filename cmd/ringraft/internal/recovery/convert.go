@@ -17,12 +17,9 @@ import (
 const shownOutboxes = 10
 
 // convert makes f yield its records for the cluster's hash. It changes nothing in the cluster. The notes say what is left out.
+// Only a conversion that leaves something out needs --convert.
 func (f *backupFile) convert(cmd *console.Invocation, from op.Hash) (notes []string, err error) {
 	to := cmd.Client.SlotHash()
-	if !cmd.CLI.Bool("convert") {
-		return nil, fmt.Errorf("the backup is of a cluster with --slots %s, and this one has --slots %s; add --convert, or restore into a cluster with --slots %[1]s: %[3]w",
-			from, to, client.ErrConditionNotMet)
-	}
 	r, err := f.newReader()
 	if err != nil {
 		return nil, err
@@ -36,7 +33,16 @@ func (f *backupFile) convert(cmd *console.Invocation, from op.Hash) (notes []str
 	if err != nil {
 		return nil, err
 	}
-	return checkStranded(cmd, &f.conversion.Stranded)
+	notes, err = checkStranded(cmd, &f.conversion.Stranded)
+	if cmd.CLI.Bool("convert") {
+		return notes, err
+	}
+	difference := fmt.Sprintf("the backup is of a cluster with --slots %s, and this one has --slots %s", from, to)
+	if err != nil || len(notes) > 0 {
+		return nil, fmt.Errorf("%s, so some records would be left out; add --convert, or restore into a cluster with --slots %s: %w",
+			difference, from, client.ErrConditionNotMet)
+	}
+	return []string{difference + "; all records are converted, and some versions rise"}, nil
 }
 
 // checkStranded refuses a conversion that loses something that programs may need, unless flags allow that.

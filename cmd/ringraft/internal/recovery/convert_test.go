@@ -117,8 +117,7 @@ func TestConversionKeepsDataAndTokens(t *testing.T) {
 			checkNative := fillNativeTypes(source, names[8:])
 			file := source.save()
 
-			target.restore(console.ExitCondition, "add --convert", file)
-			target.restore(0, "", file, "--convert")
+			target.restore(0, "all records are converted", file)
 			for _, c := range []*hashedCluster{source, target} {
 				c.do("LPUSH", names[0], "later")
 				c.do("DEL", names[1])
@@ -233,8 +232,10 @@ func TestConversionNamesWhatItCannotMove(t *testing.T) {
 	drain("fast")
 	target.restore(console.ExitCondition, `["orders"] have unhandled events`, source.save(), "--convert")
 	drain("slow")
+	target.restore(console.ExitCondition, "add --convert", source.save())
 	source.request("PUT", "key", http.Header{"Idempotency-Key": {"once"}})
 	file := source.save()
+	target.restore(console.ExitCondition, "add --convert", file)
 	target.restore(console.ExitCondition, "1 HTTP idempotency keys", file, "--convert")
 	target.restore(0, `2 stored events are left out, of "orders"`, file, "--convert", "--discard-idempotency-keys")
 }
