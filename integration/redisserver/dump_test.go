@@ -2,6 +2,8 @@ package redisserver
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"strings"
 	"syscall"
@@ -109,6 +111,63 @@ func TestNoStartBesideAnUnknownFile(t *testing.T) {
 	s.start("").ready().stop(os.Kill)
 	s.port = s.ports.Next()
 	s.start("--dbfilename second.rdb").exits(false, "give each instance its own dir")
+}
+
+// fetchDump returns the file that redis-cli --rdb would write.
+func (s *site) fetchDump() string {
+	s.Helper()
+	conn, err := net.Dial("tcp", "127.0.0.1:"+s.port)
+	s.check(err)
+	defer conn.Close()
+	s.check(conn.SetDeadline(time.Now().Add(patience)))
+	_, err = io.WriteString(conn, "REPLCONF rdb-only 1\r\nSYNC\r\n")
+	s.check(err)
+	replies, err := io.ReadAll(conn)
+	s.check(err)
+	mark, dump, _ := strings.Cut(strings.TrimPrefix(string(replies), "+OK\r\n$EOF:"), "\r\n")
+	return strings.TrimSuffix(dump, mark)
+}
+
+func TestARestartBesideADumpThatTheNodeHasSent(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	p := s.start("").ready()
+	s.expect("SET k sent => OK")
+	sent := s.fetchDump()
+	s.expect("SET k later => OK")
+	for _, dump := range []string{"", sent[:len(sent)-12], sent} {
+		p.stop(os.Kill)
+		s.write("dump.rdb", dump)
+		p = s.start("").ready()
+		s.expect("GET k => later")
+	}
+	p.prints("has sent is not loaded")
+
+	other := newSite(t)
+	other.start("").ready().stop(os.Kill)
+	other.write("dump.rdb", sent)
+	other.start("").exits(false, "is not the file")
+	s.inRedis("GET k => sent")
+}
+
+func TestAnUpgradeBesideADumpThatTheOldReleaseHasSent(t *testing.T) {
+	t.Parallel()
+	withoutFields := func(value string) string {
+		return "REDIS0010\xfe\x00\x00\x01k\x03" + value + "\xff" + strings.Repeat("\x00", 8)
+	}
+	for release, state := range map[string]string{"1.2": `{}`, "1.3.0": `{"known_files":{"dbfilename":"dump.rdb"}}`} {
+		t.Run(release, func(t *testing.T) {
+			s := newSite(t)
+			s.start("").ready().stop(os.Kill)
+			s.write("ringraft-data/redis-server.json", state)
+			s.write("dump.rdb", withoutFields("own"))
+			s.check(os.Chtimes(s.path("dump.rdb"), time.Time{}, time.Now().Add(time.Hour)))
+			s.start("").ready().prints("has sent is not loaded").stop(os.Kill)
+			s.start("").ready().stop(os.Kill)
+			s.write("dump.rdb", withoutFields("new"))
+			s.start("").exits(false, "is not the file")
+		})
+	}
 }
 
 func TestOldAppendOnlyFilesAreNotLoadedBesideALaterDump(t *testing.T) {

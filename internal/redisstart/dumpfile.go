@@ -1,10 +1,8 @@
 package redisstart
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -114,17 +112,4 @@ func (d *dumpFile) install(unfinished string) error {
 	}
 	known.Fingerprints = slices.DeleteFunc(known.Fingerprints, func(old string) bool { return old == replaced && old != written })
 	return d.state.save()
-}
-
-func isWrittenByMember(path string) bool { return hasMark(path, memberMark) }
-
-func hasMark(path, mark string) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	head := make([]byte, rdb.HeaderSize+2+len(mark))
-	_, err = io.ReadFull(f, head)
-	return err == nil && rdb.IsFile(head) && bytes.HasSuffix(head, []byte(mark))
 }

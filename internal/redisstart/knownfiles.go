@@ -16,6 +16,7 @@ import (
 
 // Only the first start loads Redis's files. If another file lies there later, somebody expects its keys: Redis has run meanwhile, a
 // backup was put back, or two instances share dir. The node's own keys would be the wrong ones, so it refuses to start.
+// A dump that its own cluster has sent is no such file: jobs write one into dir at any time.
 
 // sampleBytes of each end of a file go into its fingerprint. A dump ends with its checksum, and an append-only file grows.
 const sampleBytes = 64 << 10
@@ -26,6 +27,8 @@ type knownFiles struct {
 	Port int    `json:"port"`
 	// Fingerprints are of the files that were there at the first start, or that the node has written.
 	Fingerprints []string `json:"fingerprints,omitempty"`
+	// NamesCluster says that the program of the last start names its cluster in the dumps that it sends.
+	NamesCluster bool `json:"dumps_name_cluster,omitempty"`
 }
 
 // checkFiles refuses files that the node does not know. Otherwise it updates s.Known.
@@ -33,6 +36,7 @@ func checkFiles(cfg Config, s *state, isNew bool) error {
 	path, _ := find(cfg.Dir, cfg.Files) // no load needs a file that cannot be found
 	hasServed := !isNew && s.Loading == ""
 	if hasServed {
+		adoptOldDump(cfg, s.Known)
 		if err := checkKnown(cfg, s.Known, path); err != nil {
 			return err
 		}
@@ -41,8 +45,26 @@ func checkFiles(cfg Config, s *state, isNew bool) error {
 	if hasServed && s.Known != nil { // the file that appendonly does not choose may be unknown, and must stay so
 		present = slices.DeleteFunc(present, func(found string) bool { return !slices.Contains(s.Known.Fingerprints, found) })
 	}
-	s.Known = &knownFiles{Dump: cfg.Files.Dump, Port: cfg.Port, Fingerprints: present}
+	s.Known = &knownFiles{Dump: cfg.Files.Dump, Port: cfg.Port, Fingerprints: present, NamesCluster: true}
 	return nil
+}
+
+// adoptOldDump records a dump that the node may have sent before its upgrade from release 1.3.0.
+func adoptOldDump(cfg Config, known *knownFiles) {
+	dump := filepath.Join(cfg.Dir, cfg.Files.Dump)
+	if known == nil || known.NamesCluster || !isSentByOldRelease(dump) {
+		return
+	}
+	found, err := fingerprint(dump)
+	if err == nil && !slices.Contains(known.Fingerprints, found) {
+		known.Fingerprints = append(known.Fingerprints, found)
+		warnOfSentDump(cfg, dump)
+	}
+}
+
+// warnOfSentDump is for an operator who has put that dump back, and expects its keys.
+func warnOfSentDump(cfg Config, path string) {
+	cfg.Logger.Warn("a dump that Ringraft has sent is not loaded, and the node keeps its keys; to go back to the dump, run ringraft import --replace", "file", path)
 }
 
 // isOutdated reports whether a node has written the dump after the file to load. That file then lacks all the node's writes.
@@ -56,7 +78,7 @@ func checkKnown(cfg Config, known *knownFiles, path string) error {
 		return fmt.Errorf("%s has the keys of the instance with port %d and dbfilename %s; give each instance its own dir or RINGRAFT_DATA, "+
 			"or change only one of these directives at a time", cfg.Data, known.Port, known.Dump)
 	}
-	if path == "" || !cfg.Alone && isWrittenByMember(path) {
+	if path == "" || isEmpty(path) || !cfg.Alone && isWrittenByMember(path) {
 		return nil
 	}
 	found, err := fingerprint(path)
@@ -64,6 +86,10 @@ func checkKnown(cfg Config, known *knownFiles, path string) error {
 		return fmt.Errorf("comparing Redis's files with those that the node knows: %w; make them readable, or move them away", err)
 	}
 	if known != nil && slices.Contains(known.Fingerprints, found) || known == nil && !isNewerThan(path, cfg.Data) {
+		return nil
+	}
+	if isSentByCluster(cfg, path) || known == nil && isSentByOldRelease(path) {
+		warnOfSentDump(cfg, path)
 		return nil
 	}
 	return fmt.Errorf("%[1]s is not the file that this node has loaded or written, so %[2]s has other keys. "+

@@ -3,7 +3,7 @@
 //
 // Invariants:
 //   - Redis's append-only files are only read. Its dump is replaced as a whole, and only on request.
-//   - The node serves only beside files that it has loaded or written.
+//   - The node serves only beside files that it has loaded or written, or that its cluster has sent.
 //   - Only a new data directory is marked for a load. The mark is on disk before the node writes there.
 //   - No client writes to a marked directory, so a repeated load may delete its keys.
 package redisstart

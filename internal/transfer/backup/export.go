@@ -43,8 +43,12 @@ func (e Exported) NativeNote() string {
 	return fmt.Sprintf("%d records of Ringraft's own locks, limits, queues and outboxes are left out; ringraft snapshot save has them: %v", e.Native.Count, e.Native)
 }
 
+// ClusterField is the field of a dump that has the id of its cluster.
+const ClusterField = "ringraft-cluster"
+
 // WriteDump writes the keys, and closes to. Without a prefix, it also writes the functions.
 func (e Export) WriteDump(ctx context.Context, to *rdb.Writer) (Exported, error) {
+	to.Annotate(ClusterField, e.Saved.Cluster)
 	var expiring, disputed transfer.Names
 	found, err := e.run(ctx, func(parts transfer.Source) error {
 		var key transfer.Key

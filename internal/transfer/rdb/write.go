@@ -150,11 +150,16 @@ type Writer struct {
 	db      int
 }
 
+const (
+	redisHeader  = "REDIS0010"
+	valkeyHeader = "VALKEY080"
+)
+
 // NewWriter begins a file.
 func NewWriter(to io.Writer, d Dialect) *Writer {
-	header := "REDIS0010"
+	header := redisHeader
 	if d == Valkey {
-		header = "VALKEY080"
+		header = valkeyHeader
 	}
 	return &Writer{to: to, dialect: d, unsent: []byte(header), db: -1}
 }
@@ -242,4 +247,26 @@ func (w *Writer) Close() error {
 	b := append(w.unsent, opEnd)
 	_, err := w.to.Write(binary.LittleEndian.AppendUint64(b, checksum(w.crc, b)))
 	return err
+}
+
+// FirstField returns the field with which a file of a [Writer] begins, or "" if it has none. ok is false if head is not the beginning of such a
+// file, or if the name or the value has over 63 bytes.
+func FirstField(head []byte) (name, value string, ok bool) {
+	if len(head) <= HeaderSize || !slices.Contains([]string{redisHeader, valkeyHeader}, string(head[:HeaderSize])) {
+		return "", "", false
+	}
+	if head[HeaderSize] != opAux {
+		return "", "", true
+	}
+	var texts [2]string
+	rest := head[HeaderSize+1:]
+	for i := range texts {
+		if len(rest) == 0 || rest[0] >= 1<<6 || int(rest[0]) >= len(rest) {
+			return "", "", false
+		}
+		end := 1 + int(rest[0])
+		texts[i] = string(rest[1:end])
+		rest = rest[end:]
+	}
+	return texts[0], texts[1], true
 }
