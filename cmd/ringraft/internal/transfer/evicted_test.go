@@ -115,7 +115,7 @@ func TestAnImportThatAnEvictionEndsNamesTheKeys(t *testing.T) {
 	for format, input := range inputsOf(t, 3000) {
 		t.Run(format, func(t *testing.T) {
 			s := newSmallCache(t)
-			listed := importListing(t, s, input, console.ExitFailed)
+			listed := importListing(t, s, input, console.ExitFailed, "--may-evict=false")
 			for _, key := range keysIn(t, s.Run(t, "export").Out) {
 				if slices.Contains(listed, key) {
 					t.Fatalf("%q is named as evicted, but is there", key)
@@ -150,5 +150,50 @@ func TestAnImportThatMayNotEvictReadsNoFeed(t *testing.T) {
 	s.RunWith(t, inputsOf(t, 10)["JSON"], "import", "-").Check(t, console.ExitDone, "10 lines done, 10 records stored, 0 lines failed\n", "")
 	if reads := s.Cluster.Served(op.CodeFollow); reads != 0 {
 		t.Errorf("%d reads of a feed, want none", reads)
+	}
+}
+
+func TestOnlyAnAllKeysPolicyLetsAnImportEvictUnasked(t *testing.T) {
+	t.Parallel()
+	inputs := inputsOf(t, 3000)
+	inputs["mixed"] = `{"key":"order","value":"1"}` + "\n" + inputs["JSON"]
+	const policy, cacheRule = "cluster config set maxmemory-policy ", "rule set key --evict lru --max-bytes 1MiB"
+	for _, c := range []struct {
+		setup, input  string
+		piped, evicts bool
+	}{
+		{policy + "allkeys-lru", "JSON", false, true},
+		{policy + "allkeys-lfu", "JSON", true, true},
+		{policy + "allkeys-random", "dump", false, true},
+		{policy + "volatile-allstrings-lru", "JSON", false, false},
+		{policy + "volatile-lru", "dump", false, false},
+		{policy + "noeviction", "JSON", false, false},
+		{cacheRule, "JSON", false, true},
+		{cacheRule, "JSON", true, true},
+		{cacheRule, "mixed", false, false},
+		{cacheRule, "mixed", true, false},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			s := newSmallCache(t)
+			for _, line := range []string{policy + "volatile-allstrings-lru", c.setup} {
+				if o := s.Run(t, strings.Fields(line)...); o.Code != console.ExitDone {
+					t.Fatalf("%s: %+v", line, o)
+				}
+			}
+			path := "-"
+			if !c.piped {
+				path = filepath.Join(t.TempDir(), "input")
+				if err := os.WriteFile(path, []byte(inputs[c.input]), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			code, text := console.ExitFailed, "too small"
+			if c.evicts {
+				code, text = console.ExitDone, `keys were evicted: "key`
+			}
+			if o := s.RunWith(t, inputs[c.input], "import", path); o.Code != code || !strings.Contains(o.Err, text) {
+				t.Errorf("got %+v, want exit code %d and %q", o, code, text)
+			}
+		})
 	}
 }

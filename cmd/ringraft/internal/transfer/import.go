@@ -47,7 +47,8 @@ standard error, with its number and the reason. The import continues, and ends w
 code 1.
 
 A file that does not fit is refused first. Standard input is stored until a key is evicted.
-With --may-evict, the import continues instead. It counts the evicted keys, and names the
+With --may-evict, the import continues instead. That is the default under an allkeys policy,
+except for a Redis file on standard input. The import counts the evicted keys, and names the
 first ten, in JSON as "evicted" and "evicted_keys". --evicted-keys lists all of them.
 
 The import ends by printing counts, even if it was interrupted. lines is the number of
@@ -64,7 +65,7 @@ Examples:
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv for a .csv file, otherwise jsonl"},
 			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
 			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored"},
-			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cluster evict keys, by its policy"},
+			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cluster evict keys, by its policy; --may-evict=false forbids it under an allkeys policy too"},
 			console.EvictedKeysFlag(),
 			console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
 			&cli.BoolFlag{Name: "ignore-other-columns", Usage: "ignore CSV columns that are not record fields"},
@@ -147,12 +148,18 @@ func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import
 	case cmd.CLI.IsSet("skip"):
 		return console.Usagef("--skip is not for Redis files; repeat the command without it")
 	}
-	if cmd.CLI.Bool("may-evict") {
-		im.Evict = func(context.Context) error { return nil } // the cluster has its policy
-	}
 	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {
 		return err
+	}
+	placed, err := cmd.Client.Map(ctx)
+	if err != nil {
+		return err
+	}
+	// Evictions need a copy of a stream in $TMPDIR, for which a job that has not asked for them may have no room.
+	needsCopy := im.Stream != nil && !im.Replace && !im.Merge
+	if cmd.CLI.Bool("may-evict") || newEvictionConsent(cmd, placed).always && !needsCopy {
+		im.Evict = func(context.Context) error { return nil } // the cluster has its policy
 	}
 	cluster.ListEvictionsIn(evicted)
 	// The import makes much garbage and keeps little, so the default would collect all the time.

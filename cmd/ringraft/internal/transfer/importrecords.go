@@ -43,9 +43,9 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 	if err != nil {
 		return fmt.Errorf("importing: %w", err)
 	}
-	mayEvict := r.cmd.CLI.Bool("may-evict")
-	if r.path != "" && !mayEvict {
-		if err := r.checkRoom(ctx, placed, size); err != nil {
+	consent := newEvictionConsent(r.cmd, placed)
+	if r.path != "" && !consent.always {
+		if err := r.checkRoom(ctx, placed, consent, size); err != nil {
 			return fmt.Errorf("nothing was stored: %w", withEvictionAdvice(err))
 		}
 	}
@@ -65,17 +65,20 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 		r.cmd.Note("%s", text)
 	}
 	cfg := transfer.LoaderConfig{Cluster: cl, Map: placed, WallNow: wallNow, Images: transfer.TakesImages(ctx, cl)}
-	if mayEvict {
+	if consent.holds() {
 		cfg.Evictions = evictions
 	}
 	im := newImporter(cfg, r.skip, func(line int64, err error) { note(fmt.Sprintf("line %d: %v", line, err)) })
-	if !mayEvict {
+	if !consent.always {
 		im.watch = func(ctx context.Context) error {
+			if consent.holds() {
+				return nil
+			}
 			evicted, _ := evictions.Count(ctx, 2*importPause) // the last look must succeed
 			return refusalOf(evicted, placed)
 		}
 	}
-	failure := im.run(ctx, r.entries(io.TeeReader(in, bar), note))
+	failure := im.run(ctx, consent.observe(r.entries(io.TeeReader(in, bar), note)))
 	_ = bar.Finish()
 	var evicted *transfer.Evicted
 	if failure == nil {
@@ -85,7 +88,7 @@ func (r *recordImport) run(ctx context.Context, in io.Reader, size int64) error 
 	if failure != nil {
 		evicted = evictions.CountAfterFailure(ctx)
 	}
-	if evicted != nil && !mayEvict {
+	if evicted != nil && !consent.holds() {
 		failure = refusalOf(evicted, placed)
 	}
 	r.cmd.NoteEvicted(evicted)
@@ -106,7 +109,7 @@ func refusalOf(evicted *transfer.Evicted, placed placement.Map) error {
 }
 
 // checkRoom reads the whole file. It passes over what the import will report.
-func (r *recordImport) checkRoom(ctx context.Context, placed placement.Map, size int64) error {
+func (r *recordImport) checkRoom(ctx context.Context, placed placement.Map, consent *evictionConsent, size int64) error {
 	bar := r.cmd.NewProgress(size, "checking", true)
 	defer bar.Finish()
 	limits := placed.Limits()
@@ -117,7 +120,7 @@ func (r *recordImport) checkRoom(ctx context.Context, placed placement.Map, size
 		}
 		defer file.Close()
 		bar.Reset()
-		for e, err := range r.entries(io.TeeReader(file, bar), func(string) {}) {
+		for e, err := range consent.observe(r.entries(io.TeeReader(file, bar), func(string) {})) {
 			if err != nil || e.Err != nil || !isWanted(e, r.skip) {
 				continue
 			}
@@ -136,7 +139,7 @@ func (r *recordImport) checkRoom(ctx context.Context, placed placement.Map, size
 		inventory.AddKey(k)
 		return ctx.Err()
 	})
-	if err != nil {
+	if err != nil || consent.holds() {
 		return err
 	}
 	return inventory.CheckMerge(ctx, r.cmd.Client, source)
