@@ -213,3 +213,32 @@ func TestSimAGroupThatIsAheadIsSetBack(t *testing.T) {
 		})
 	}
 }
+
+func TestSimAStartWithAWrongClockPrunesNothing(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{1, 3} {
+		for _, restarts := range []bool{true, false} { // to set the clocks right
+			inFakeTime(t, func(t *testing.T) {
+				a := newArchivedCluster(t, nodes, nodes)
+				a.form()
+				c := leaseCluster{a.simCluster, time.Now().Add(2 * simYear)}
+				restartWith := func(skew time.Duration) {
+					c.stop()
+					c.setClocks(skew)
+					c.restartAll()
+				}
+				good := c.write("good")
+				c.write("bad")
+				restartWith(simYear)
+				time.Sleep(30 * time.Second)
+				if restarts {
+					restartWith(0)
+				}
+				c.setClocks(0)
+				time.Sleep(30 * time.Second)
+				a.wantArchived(good, "good", c.ends.Add(-simYear), time.Minute) // the outage counts against deadlines
+				a.wantArchived(c.write("later"), "later", c.ends, time.Second)
+			})
+		}
+	}
+}

@@ -251,7 +251,7 @@ func (r *Reader) beforeFlush(ctx context.Context, f *Flush) (in *Instant, err er
 		return nil, err
 	}
 	in.Flush = new(*f)
-	in.Flush.Time = r.eras.wallTime(f.Time)
+	in.Flush.Time = r.calendar.wallTime(f.Time)
 	return in, nil
 }
 

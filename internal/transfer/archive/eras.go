@@ -78,28 +78,11 @@ func (all eras) shownOffset(i int) (offset int64) {
 	return min(offset, all.newest().Wall)
 }
 
-// wallTime converts a log time.
-func (all eras) wallTime(log int64) int64 {
-	cluster := all.clusterTime(log)
+// indexAt returns the era of a cluster time.
+func (all eras) indexAt(cluster int64) int {
 	i := len(all) - 1
 	for i > 0 && all[i].began() > cluster {
 		i--
 	}
-	return cluster + all.shownOffset(i)
-}
-
-// offsetOf returns the wall offset of a wall time. A time that a step has skipped counts by the new clocks.
-func (all eras) offsetOf(wall int64) int64 {
-	i := 0
-	for i+1 < len(all) && wall-all.shownOffset(i) >= all[i+1].began() {
-		i++
-	}
-	return all.shownOffset(i)
-}
-
-func (all eras) wallSpans(spans []Span) (converted []Span) {
-	for _, s := range spans {
-		converted = append(converted, Span{all.wallTime(s.From), all.wallTime(s.To)})
-	}
-	return converted
+	return i
 }

@@ -148,6 +148,10 @@ func TestTheStateBeforeAFlushOutlastsTheSizeLimitForADay(t *testing.T) {
 			must(0, r.archive.Prune(t.Context(), Limits{Now: second(61) + age.Milliseconds(), Keep: 7 * day, MaxBytes: 1}))
 		}
 	}
+	prune(30 * day) // by one clock
+	for at := 260; at < 61+int(day.Seconds()); at += 60 {
+		r.point(at, op.PointPeriodic)
+	}
 	prune(day)
 	status := must(readerOf(t, r.store.Objects()).Status(t.Context()))
 	if got := keysBefore(r, Scope{}, beforeFlush); got != "n" || status.Spans[0].From != second(60) {

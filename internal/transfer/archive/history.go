@@ -34,7 +34,7 @@ func (r *Reader) History(ctx context.Context, key []byte, since When, visit func
 	if len(r.catalog.points) == 0 {
 		return r.refuse(from, nil)
 	}
-	w := &keyWatch{key: key, since: max(from, points[0].Time), eras: r.eras, visit: visit}
+	w := &keyWatch{key: key, since: max(from, points[0].Time), calendar: r.calendar, visit: visit}
 	w.slot = clusterid.Hash(r.Cluster).SlotOf(key)
 	w.guard = r.Guard
 	w.stringBytes = cmp.Or(r.StringBytes, math.MaxInt)

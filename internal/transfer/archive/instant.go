@@ -28,7 +28,7 @@ type Instant struct {
 }
 
 // ClusterTime returns the time by which the deadlines of the records are judged.
-func (in *Instant) ClusterTime() int64 { return in.reader.eras.clusterTime(in.Time) }
+func (in *Instant) ClusterTime() int64 { return in.reader.calendar.clusterTime(in.Time) }
 
 // target is the state of one group at an instant.
 type target struct {
@@ -86,9 +86,9 @@ func (r *Reader) Choose(ctx context.Context, when When) (*Instant, error) {
 	if err != nil {
 		return nil, err
 	}
-	in.WallTime = r.eras.wallTime(in.Time)
-	asked := r.eras.offsetOf(when.Time)
-	if when.Time != 0 && r.eras.offsetOf(in.ClusterTime()+asked) == asked { // answer by the same clock
+	in.WallTime = r.calendar.wallTime(in.Time)
+	asked := r.calendar.offsetOf(when.Time)
+	if when.Time != 0 && r.calendar.offsetOf(in.ClusterTime()+asked) == asked { // answer by the same clock
 		in.WallTime = in.ClusterTime() + asked
 	}
 	return in, nil
@@ -125,7 +125,7 @@ func (r *Reader) chooseAgain(ctx context.Context, time int64, failure error) (*I
 // timeOf returns that of the newest point for the latest state.
 func (r *Reader) timeOf(when When, points []PointName) (int64, error) {
 	if when.Time != 0 {
-		return r.eras.logTime(when.Time-r.eras.offsetOf(when.Time), points), nil
+		return r.calendar.logTime(when.Time-r.calendar.offsetOf(when.Time), points), nil
 	}
 	if when.Before == op.PointFlush {
 		flushes := r.flushesOfScope()

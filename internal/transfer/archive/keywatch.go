@@ -44,7 +44,7 @@ type keyWatch struct {
 	key         []byte
 	slot        uint16
 	since       int64
-	eras        eras
+	calendar    calendar
 	guard       *headroom.Guard // may be nil
 	stringBytes int             // of a string that are read
 	visit       func(Change) error
@@ -187,9 +187,9 @@ func (w *keyWatch) begin() error {
 
 // show passes a change on in wall time. Until then it has log time, and its deadline has group time.
 func (w *keyWatch) show(c Change) error {
-	c.Time = w.eras.wallTime(c.Time)
+	c.Time = w.calendar.wallTime(c.Time)
 	groupTime := w.time - w.clock.LogOffset
-	c.Deadline = timeshift.Add(c.Deadline, w.eras.wallTime(w.time)-groupTime)
+	c.Deadline = timeshift.Add(c.Deadline, w.calendar.wallTime(w.time)-groupTime)
 	return w.visit(c)
 }
 

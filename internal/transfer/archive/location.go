@@ -192,7 +192,7 @@ func (a *Archive) newestPoint(ctx context.Context) (Point, error) {
 		}
 		p, err := a.readPoint(ctx, name)
 		if !isDamage(err) {
-			p.Time = r.eras.wallTime(p.Time)
+			p.Time = r.calendar.wallTime(p.Time)
 			return p, err
 		}
 	}

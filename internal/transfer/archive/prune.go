@@ -30,24 +30,41 @@ func (a *Archive) Prune(ctx context.Context, limits Limits) error {
 	if err != nil {
 		return err
 	}
-	horizon := eras.logTime(limits.Now-limits.Keep.Milliseconds(), nil)
+	points, err := collect(a.points(ctx))
+	if err != nil {
+		return err
+	}
+	timeAgo := func(age int64) int64 { return eras.logTime(eras.countBack(points, limits.Now, age), nil) }
+	horizon := timeAgo(limits.Keep.Milliseconds())
 	if limits.MaxBytes > 0 {
-		fitting, err := a.oldestFitting(ctx, limits.MaxBytes, eras.logTime(limits.Now-flushLife, nil))
+		fitting, err := a.oldestFitting(ctx, limits.MaxBytes, timeAgo(flushLife))
 		if err != nil {
 			return err
 		}
 		horizon = max(horizon, fitting)
 	}
-	old, err := collectWhile(a.points(ctx), func(p PointName) bool { return p.Time <= horizon })
-	if err != nil {
-		return err
-	}
+	old := slices.DeleteFunc(points, func(p PointName) bool { return p.Time > horizon })
 	for i, p := range slices.Backward(old) {
 		if p.groups > 0 {
 			return deleteAll(ctx, a, old[:i])
 		}
 	}
 	return nil
+}
+
+// countBack returns the cluster time that is age ms before now. A time without points counts as pointReach at most: only a system clock
+// tells how long a cluster was down, while a running one measures the time between its points with monotonic clocks.
+func (all eras) countBack(points []PointName, now, age int64) int64 {
+	for _, p := range slices.Backward(points) {
+		earlier := min(now, all.clusterTime(p.Time))
+		counted := min(now-earlier, pointReach)
+		if age <= counted {
+			break
+		}
+		age -= counted
+		now = earlier
+	}
+	return now - age
 }
 
 // DeleteUnfinished removes what killed uploads have left behind.

@@ -27,15 +27,15 @@ type Reader struct {
 	// Scope decides which flush before-flush means.
 	Scope Scope
 
-	damage  damage
-	catalog *catalog
-	eras    eras
-	flushes []*Flush // see joinFlushes
+	damage   damage
+	catalog  *catalog
+	calendar calendar
+	flushes  []*Flush // see joinFlushes
 }
 
 // NewReader returns a reader without progress reports.
 func NewReader(a *Archive) *Reader {
-	return &Reader{Archive: a, Zone: time.Local, Progress: func(int64, int64) {}, damage: newDamage(), eras: eras{{}}}
+	return &Reader{Archive: a, Zone: time.Local, Progress: func(int64, int64) {}, damage: newDamage(), calendar: newCalendar(eras{{}}, nil)}
 }
 
 // Use switches to another archive. Instants of the previous one are no longer valid.
@@ -43,14 +43,14 @@ func (r *Reader) Use(a *Archive) {
 	r.Archive = a
 	r.damage = newDamage()
 	r.catalog = nil
-	r.eras = eras{{}}
+	r.calendar = newCalendar(eras{{}}, nil)
 	r.flushes = nil
 }
 
 // WallOffset returns the newest one of the cluster, see [Offsets]. It is known after [Reader.Choose].
-func (r *Reader) WallOffset() int64 { return r.eras.newest().Wall }
+func (r *Reader) WallOffset() int64 { return r.calendar.newest().Wall }
 
-func (r *Reader) format(ms int64) string { return FormatTime(r.eras.wallTime(ms), r.Zone) }
+func (r *Reader) format(ms int64) string { return FormatTime(r.calendar.wallTime(ms), r.Zone) }
 
 // listPoints also lists the eras and the flushes, and reads the newest point. Only that tells if the last segments of a log are missing.
 func (r *Reader) listPoints(ctx context.Context) ([]PointName, error) {
@@ -58,10 +58,11 @@ func (r *Reader) listPoints(ctx context.Context) ([]PointName, error) {
 	if err != nil || len(points) == 0 {
 		return nil, err
 	}
-	r.eras, err = r.listEras(ctx)
+	eras, err := r.listEras(ctx)
 	if err != nil {
 		return nil, err
 	}
+	r.calendar = newCalendar(eras, points)
 	notes, err := r.flushNotes(ctx, math.MaxInt64)
 	if err != nil {
 		return nil, err
@@ -118,16 +119,16 @@ func (r *Reader) Status(ctx context.Context) (Status, error) {
 		return Status{}, err
 	}
 	c := r.catalog
-	s := Status{Spans: r.eras.wallSpans(c.spans), Problems: r.missing(), Objects: c.objects, Bytes: c.bytes}
+	s := Status{Spans: r.calendar.wallSpans(c.spans), Problems: r.missing(), Objects: c.objects, Bytes: c.bytes}
 	for _, p := range c.listed {
 		s.Groups = max(s.Groups, p.groups)
 		if p.Reason != op.PointFlush && slices.Contains(eventReasons(), p.Reason) {
-			s.Events = append(s.Events, Event{Time: r.eras.wallTime(p.Time), Reason: p.Reason})
+			s.Events = append(s.Events, Event{Time: r.calendar.wallTime(p.Time), Reason: p.Reason})
 		}
 	}
 	for _, f := range r.flushes {
 		shown := *f
-		shown.Time = r.eras.wallTime(f.Time)
+		shown.Time = r.calendar.wallTime(f.Time)
 		s.Events = append(s.Events, Event{Time: shown.Time, Reason: op.PointFlush, Flush: &shown})
 	}
 	slices.SortStableFunc(s.Events, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })

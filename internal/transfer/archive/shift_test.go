@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -64,6 +65,45 @@ func TestARaisedLogOffsetPrunesNothingEarly(t *testing.T) {
 		spans := must(readerOf(t, r.store.Objects()).Status(t.Context())).Spans
 		if spans[0].From != horizon {
 			t.Errorf("got %v, want all from %d on", spans, horizon)
+		}
+	}
+}
+
+const month = 30 * 24 * 3600 // seconds
+
+func TestATimeWithoutPointsDoesNotAgeTheArchive(t *testing.T) {
+	r := newRecorder(t, false, Keys{})
+	r.count(1, 100)
+	wantOldest := func(now, want int) {
+		t.Helper()
+		must(0, r.archive.Prune(t.Context(), Limits{Now: second(now), Keep: 5 * time.Minute}))
+		if got := must(r.archive.oldestPoint(t.Context())).Time; got != second(want) {
+			t.Errorf("at second %d, the archive begins at second %d, want %d", now, (got-epoch)/1000, want)
+		}
+	}
+	wantOldest(month, 0)
+	r.count(month, month+100)
+	wantOldest(month+100, 0)
+	r.count(month+101, month+200)
+	wantOldest(month+200, 60)
+	r.count(month+201, month+400)
+	wantOldest(month+400, month+100)
+}
+
+func TestTimesBeforeAWrongClockKeepTheirMeaning(t *testing.T) {
+	// Twice, the node starts a month ahead, and its clock is set right after the first point.
+	all := eras{{}, {second(month + 90), Offsets{Wall: -month * 1000}}, {second(2*month + 150), Offsets{Wall: -2 * month * 1000}}}
+	var points []PointName
+	for _, at := range []int{0, 30, month + 60, month + 90, 2*month + 120, 2*month + 150} {
+		points = append(points, PointName{Time: second(at)})
+	}
+	c := newCalendar(all, points)
+	for i, p := range points {
+		for _, later := range []int64{0, 10_000} {
+			log, wall := p.Time+later, second(30*i)+later
+			if c.wallTime(log) != wall || wall-c.offsetOf(wall) != log {
+				t.Errorf("%d is shown as %d, want %d, which means %d", log, c.wallTime(log), wall, wall-c.offsetOf(wall))
+			}
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (in *Instant) WriteBackup(ctx context.Context, out io.Writer, configuration
 	if err != nil {
 		return err
 	}
-	offset := in.reader.eras.newest().Wall // deadlines have moved with each step since
+	offset := in.reader.calendar.newest().Wall // deadlines have moved with each step since
 	saved := op.Saved{Cluster: in.reader.Cluster, Time: in.ClusterTime() + offset, WallOffset: offset}
 	if len(configuration) <= op.MaxConfig {
 		saved.Config = configuration

@@ -53,7 +53,7 @@ func (r *Reader) Verify(ctx context.Context) (Report, error) {
 			return Report{}, err
 		}
 	}
-	v.report.Spans = append([]Span{}, r.eras.wallSpans(r.catalog.spans)...)
+	v.report.Spans = append([]Span{}, r.calendar.wallSpans(r.catalog.spans)...)
 	return v.report, nil
 }
 
