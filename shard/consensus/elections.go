@@ -41,8 +41,11 @@ type sighting struct {
 	sequence uint64   // of the last report about it
 	ended    bool     // its process has ended
 	silent   bool     // see silence
+	seconded bool     // see second
 	told     []string // the nodes that got the last report that it is gone
 }
+
+func (s sighting) gone() bool { return s.ended || s.silent || s.seconded }
 
 func newElections(h *Host) *elections {
 	e := &elections{host: h, reporting: tasks.Group{Max: maxReporting}, seen: map[string]sighting{}, news: make(chan struct{})}
@@ -70,7 +73,7 @@ func (e *elections) departed(node string, gone bool) {
 	switch {
 	case gone:
 		e.host.work.Start(func() {
-			r.positions = e.positions(e.followersOf(node), false)
+			r.positions = e.positions(slices.Concat(e.leaderless(node), e.followersOf(node)), false)
 			e.publish(r)
 		})
 	case !r.gone:
@@ -101,12 +104,16 @@ func (e *elections) heard(node string) {
 func (e *elections) see(node string, change func(*sighting)) report {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	return e.seeLocked(node, change)
+}
+
+func (e *elections) seeLocked(node string, change func(*sighting)) report {
 	e.sequence++
 	seen := e.seen[node]
 	change(&seen)
 	seen.sequence = e.sequence
 	e.seen[node] = seen
-	return report{node: node, sequence: seen.sequence, gone: seen.ended || seen.silent}
+	return report{node: node, sequence: seen.sequence, gone: seen.gone()}
 }
 
 // publish counts this node's own report, and sends it to the voters concerned. It does nothing if
@@ -175,7 +182,36 @@ func (e *elections) hear(from string, encoded []byte) error {
 	due := e.noteLocked(from, r)
 	e.mu.Unlock()
 	e.elect(r.node, due)
+	e.second(r)
 	return nil
+}
+
+// second repeats the report of another node for the replicas that know no leader. A node that has just started may never have
+// reached the leader, so it sees neither its end nor its silence. It would grant a pre-vote, too. The report is withdrawn after electionPause.
+func (e *elections) second(heard report) {
+	replicas := e.leaderless(heard.node)
+	isReported := func(r *Replica) bool {
+		_, reported := heard.positions[r.group]
+		return reported
+	}
+	if !slices.ContainsFunc(replicas, isReported) {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.seen[heard.node].gone() {
+		return
+	}
+	own := e.seeLocked(heard.node, func(seen *sighting) { seen.seconded = true })
+	e.host.work.Start(func() {
+		own.positions = e.positions(replicas, false)
+		e.publish(own)
+		tasks.Pause(e.host.ctx, electionPause)
+		withdrawal := e.see(heard.node, func(seen *sighting) { seen.seconded = false })
+		if !withdrawal.gone {
+			e.publish(withdrawal)
+		}
+	})
 }
 
 // elect starts the elections in which this node is a candidate, each at its turn.
@@ -245,6 +281,13 @@ func (r *Replica) mayReplace(leader string) bool {
 
 func (e *elections) followersOf(node string) []*Replica {
 	return slices.DeleteFunc(e.host.replicas.all(), func(r *Replica) bool { return r.Leader() != node })
+}
+
+// leaderless returns the followers that know no leader, in the groups that a node may have led.
+func (e *elections) leaderless(node string) []*Replica {
+	return slices.DeleteFunc(e.host.replicas.all(), func(r *Replica) bool {
+		return r.Leader() != "" || r.raft.State() != raft.Follower || !slices.Contains(r.Voters(), node)
+	})
 }
 
 // positions returns how far the logs of replicas go, after they have handled all messages that had

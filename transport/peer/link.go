@@ -33,6 +33,8 @@ type link struct {
 	node     string
 	presence presence
 	quiet    uint64 // the number of the quiet connection, or 0; guarded by net.mu
+	// called gets a signal when the node opens a connection. It is back then, so the link need not pause.
+	called tasks.Signal
 
 	mu      sync.Mutex
 	conn    *outbound     // nil while there is no connection
@@ -41,7 +43,7 @@ type link struct {
 }
 
 func newLink(n *Network, node string) *link {
-	l := &link{net: n, node: node, changed: make(chan struct{})}
+	l := &link{net: n, node: node, called: tasks.NewSignal(), changed: make(chan struct{})}
 	l.presence.tell = func(gone bool) { n.tellDeparture(node, gone) }
 	return l
 }
@@ -77,11 +79,21 @@ func (l *link) run() {
 		default:
 			l.down(err)
 		}
-		if !tasks.Pause(ctx, pause+rand.N(pause*3/2+1)) {
+		var called tasks.Signal // nil after a connection: two nodes whose connections break at once must not wake each other
+		if err != nil {
+			called = l.called
+		}
+		select {
+		case <-time.After(pause + rand.N(pause*3/2+1)):
+			pause = min(max(2*pause, minPause), maxPause*2/5)
+		case <-called:
+			pause = minPause
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil {
 			l.down(ErrClosed)
 			return
 		}
-		pause = min(max(2*pause, minPause), maxPause*2/5)
 	}
 }
 

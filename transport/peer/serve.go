@@ -93,6 +93,7 @@ func (n *Network) hear(from From) (ended func()) {
 		return func() {} // the Network is closed
 	}
 	l.presence.opened()
+	l.called.Send()
 	return l.presence.ended
 }
 
