@@ -30,6 +30,7 @@ type Config struct {
 	// sign of life after that. 0 is 2 s.
 	DialTimeout time.Duration
 	// RequestTimeout is the time limit of a call whose context has no deadline. 0 is 5 s.
+	// A call with over 5 s waits for a group that has lost its majority. Others fail at once then.
 	RequestTimeout time.Duration
 	// AttemptTimeout is how long to wait for one node before trying another. The third node and
 	// later ones get twice the time of the one before. It applies to calls that can be repeated. A

@@ -55,6 +55,8 @@ type call struct {
 	toldAt int       // the number of that attempt
 
 	evidence evidence
+	// hasLongLimit means that a client has given the call more than usualLimit.
+	hasLongLimit bool
 }
 
 const (
@@ -110,6 +112,7 @@ func (a *call) free() {
 func (a *call) run(ctx context.Context) (res op.Result) {
 	a.now = time.Now()
 	a.end = a.limit(ctx, a.now)
+	a.hasLongLimit = a.caller.inside == nil && a.end.Sub(a.now) > usualLimit
 	for !a.attempt(ctx, &res) {
 	}
 	a.returnNumber()

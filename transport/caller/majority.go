@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
@@ -16,6 +17,10 @@ import (
 //   - A client may have asked a node that is cut off. It believes the refusal once each replica has refused too, or has not answered.
 //     That node is then the outage's witness: later calls ask only it, while a probe keeps asking the replicas.
 //   - A write that may have been applied continues, since it can still learn its outcome.
+//   - So does a client's call with a long time limit. Programs choose one to outlast an outage.
+
+// usualLimit is the default time limit of the Go client and the command line.
+const usualLimit = 5 * time.Second
 
 // evidence collects the failed attempts of a call, to tell whether its group has a majority.
 type evidence struct {
@@ -115,6 +120,9 @@ func (a *call) needsLeader() bool { return !a.readOnly || a.opts.Level >= op.Lin
 // outlastsOutage reports whether the call continues although its group has no majority.
 func (a *call) outlastsOutage() bool {
 	if o, ok := a.req.Op.(interface{ OutlastsOutage() bool }); ok && o.OutlastsOutage() {
+		return true
+	}
+	if a.hasLongLimit && !spans(a.req.Op) { // doSpanning waits with probes, which lock no keys
 		return true
 	}
 	return a.opts.patient || a.doubtful || a.waits()

@@ -99,3 +99,25 @@ func TestLocksAndWaitsOutlastAnOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestALongTimeLimitOutlastsAnOutage(t *testing.T) {
+	for name, call := range map[string]func(context.Context, *Caller) error{"read": get, "write": add, "transaction": spanning} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				s := newStage(t)
+				recast := s.cast(notSent, notSent, noMajority)
+				c := s.caller(t, Config{RequestTimeout: 20 * time.Second})
+				err := call(t.Context(), c)
+				if !errors.Is(err, op.ErrUnavailable) || !strings.Contains(err.Error(), "no majority") {
+					t.Errorf("at the deadline: got %v, want the cause", err)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				time.AfterFunc(30*time.Second, func() { recast(done, done, done) })
+				if err := call(ctx, c); err != nil {
+					t.Errorf("the outage ends before the deadline: got %v", err)
+				}
+			})
+		})
+	}
+}
