@@ -49,6 +49,7 @@ func (s sighting) gone() bool { return s.ended || s.silent || s.seconded }
 
 func newElections(h *Host) *elections {
 	e := &elections{host: h, reporting: tasks.Group{Max: maxReporting}, seen: map[string]sighting{}, news: make(chan struct{})}
+	e.sequence = uint64(time.Now().UnixMicro()) // above those of the last process, which other nodes may remember
 	e.rule = newSuspicions(h.cfg.Node, e.votersInOrder)
 	return e
 }

@@ -29,6 +29,12 @@ func (p *presence) isGone() bool {
 	return p.gone
 }
 
+func (p *presence) isHeard() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.heard > 0
+}
+
 func (p *presence) change(what func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -189,7 +189,7 @@ func (r *replica) AppendEntries(id raft.ServerID, _ raft.ServerAddress, request 
 	return r.send(id, kindAppend, appendTimeout, reconnectWait, request, response)
 }
 
-// RequestVote asks for a vote, and fails at once if there is no connection.
+// RequestVote asks for a vote, and fails at once if there is no connection in either direction.
 func (r *replica) RequestVote(id raft.ServerID, _ raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
 	return r.send(id, kindVote, voteTimeout, 0, request, response)
 }
@@ -215,6 +215,9 @@ func (r *replica) send(to raft.ServerID, k kind, timeout, patience time.Duration
 	l, err := r.net.link(node)
 	if err != nil {
 		return err
+	}
+	if k == kindVote && l.presence.isHeard() { // the node is back, and Raft would not ask again before its timeout
+		patience = reconnectWait
 	}
 	s, err := l.await(ctx, patience, true)
 	if err != nil {
