@@ -70,7 +70,10 @@ func (e *elections) departed(node string, gone bool) {
 	if !e.host.cfg.Member(node) || node == e.host.cfg.Node {
 		return
 	}
-	r := e.see(node, func(seen *sighting) { seen.ended = gone })
+	r := e.see(node, func(seen *sighting) {
+		seen.ended = gone
+		seen.seconded = false
+	})
 	switch {
 	case gone:
 		e.host.work.Start(func() {
@@ -179,6 +182,7 @@ func (e *elections) hear(from string, encoded []byte) error {
 	if !e.host.cfg.Member(r.node) || r.node == e.host.cfg.Node || from == r.node {
 		return fmt.Errorf("unexpected report from %s about %s", from, r.node)
 	}
+	e.endSeconding(from) // it runs, so it keeps its turn as a candidate
 	e.mu.Lock()
 	due := e.noteLocked(from, r)
 	e.mu.Unlock()
@@ -208,11 +212,23 @@ func (e *elections) second(heard report) {
 		own.positions = e.positions(replicas, false)
 		e.publish(own)
 		tasks.Pause(e.host.ctx, electionPause)
-		withdrawal := e.see(heard.node, func(seen *sighting) { seen.seconded = false })
-		if !withdrawal.gone {
-			e.publish(withdrawal)
-		}
+		e.endSeconding(heard.node)
 	})
+}
+
+// endSeconding withdraws the report that second has sent about a node, unless this node sees the same by now.
+func (e *elections) endSeconding(node string) {
+	e.mu.Lock()
+	seen := e.seen[node]
+	if !seen.seconded {
+		e.mu.Unlock()
+		return
+	}
+	withdrawal := e.seeLocked(node, func(seen *sighting) { seen.seconded = false })
+	e.mu.Unlock()
+	if !withdrawal.gone {
+		e.publish(withdrawal)
+	}
 }
 
 // elect starts the elections in which this node is a candidate, each at its turn.
