@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -143,6 +144,7 @@ func TestWhatWasGivenUpDoesNotHappenLate(t *testing.T) {
 	var late op.Request
 	n.meet = func(req op.Request) outcome {
 		late = req
+		late.Raw = bytes.Clone(req.Raw)
 		return outcome{lose: true, answer: op.KindUnknown}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
