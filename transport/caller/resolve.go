@@ -88,7 +88,7 @@ func (c *Caller) resolution(t Ticket, opts Options) (*call, *op.Error) {
 func (c *Caller) resolveSpanning(ctx context.Context, t Ticket, o op.Txn, opts Options) op.Result {
 	ctx, cancel := c.limited(ctx, nil)
 	defer cancel()
-	switch c.decision(ctx, o.ID, c.Map().Hash.Home(o), time.Time{}) {
+	switch c.decision(ctx, o.ID, c.Map().Hash.Home(o), time.Time{}, opts.Seen) {
 	case op.Committed:
 		c.seeAll(ctx, o, nil, opts)
 		return op.Result{}

@@ -60,7 +60,7 @@ func (c *Caller) doSpanning(ctx context.Context, o op.Txn, opts Options) op.Resu
 		case !res.Err.Is(op.ErrUnknownOutcome):
 			return res
 		}
-		switch c.decision(ctx, sent.ID, c.Map().Hash.Home(sent), sentAt) {
+		switch c.decision(ctx, sent.ID, c.Map().Hash.Home(sent), sentAt, opts.Seen) {
 		case op.Committed:
 			c.seeAll(ctx, sent, nil, opts)
 			return op.Result{}
@@ -81,13 +81,14 @@ func (c *Caller) spanningTicket(o op.Txn) Ticket {
 }
 
 // decision asks for the decision about a transaction. If there is none after a while, it aborts the
-// transaction, unless that was sent too long ago. The result is undecided only if ctx ends.
-func (c *Caller) decision(ctx context.Context, id []byte, home uint16, sent time.Time) op.Outcome {
+// transaction, unless that was sent too long ago. The result is undecided only if ctx ends. seen may be nil. It gets
+// an index of the home group that shows the decision, even if seeAll fails afterwards.
+func (c *Caller) decision(ctx context.Context, id []byte, home uint16, sent time.Time, seen *Seen) op.Outcome {
 	begun := time.Now()
 	for try := 0; ctx.Err() == nil && c.ctx.Err() == nil; try++ {
-		res := c.do(ctx, op.GetTxn{ID: id, Home: home}, Options{Level: op.Linearizable})
+		res := c.do(ctx, op.GetTxn{ID: id, Home: home}, Options{Level: op.Linearizable, Seen: seen})
 		if res.Err == nil && res.Number == int64(op.Undecided) && time.Since(begun) >= decisionPatience {
-			res = c.abort(ctx, id, home, abortLimit-age(sent))
+			res = c.abort(ctx, id, home, abortLimit-age(sent), seen)
 		}
 		if res.Err == nil && res.Number != int64(op.Undecided) {
 			return op.Outcome(res.Number)
@@ -99,13 +100,13 @@ func (c *Caller) decision(ctx context.Context, id []byte, home uint16, sent time
 
 // abort aborts a transaction, unless there is a decision already. It gives up after within, because
 // a late request would do harm.
-func (c *Caller) abort(ctx context.Context, id []byte, home uint16, within time.Duration) op.Result {
+func (c *Caller) abort(ctx context.Context, id []byte, home uint16, within time.Duration, seen *Seen) op.Result {
 	if within <= 0 {
 		return op.Result{Number: int64(op.Undecided)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	return c.do(ctx, op.AbortTxn{ID: id, Home: home}, Options{})
+	return c.do(ctx, op.AbortTxn{ID: id, Home: home}, Options{Seen: seen})
 }
 
 // age returns how long ago at was. It takes the larger result of two clocks: the monotonic clock

@@ -44,13 +44,34 @@ func TestTransactionsAreAbortedInTimeOnly(t *testing.T) {
 				c := s.caller(t, Config{})
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				if got := c.decision(ctx, make([]byte, op.TxnIDSize), 0, sent); got != tc.outcome || aborts > 0 != tc.aborts {
+				if got := c.decision(ctx, make([]byte, op.TxnIDSize), 0, sent, nil); got != tc.outcome || aborts > 0 != tc.aborts {
 					t.Errorf("outcome %v after %d requests to abort; want %v, and some: %v", got, aborts, tc.outcome, tc.aborts)
 				}
 				if late := last.Sub(sent); tc.silent && late >= abortLimit {
 					t.Errorf("a request to abort was sent %v after the transaction", late)
 				}
 			})
+		})
+	}
+}
+
+// The fence behind the messages of a transaction needs that index.
+func TestADecisionNotesItsIndex(t *testing.T) {
+	for _, decides := range []op.Code{op.CodeGetTxn, op.CodeAbortTxn} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newStage(t)
+			s.answer = func(_ context.Context, _ string, req *op.Request) (op.Result, error) {
+				if req.Op.Code() != decides {
+					return op.Result{}, nil // undecided
+				}
+				return op.Result{Number: int64(op.Committed), Index: 7}, nil
+			}
+			c := s.caller(t, Config{})
+			var seen Seen
+			outcome := c.decision(t.Context(), make([]byte, op.TxnIDSize), 0, time.Now(), &seen)
+			if index := seen.Newest(c.Map().GroupOf(0)); outcome != op.Committed || index != 7 {
+				t.Errorf("%s: outcome %v at index %d, want a commit at 7", decides, outcome, index)
+			}
 		})
 	}
 }
