@@ -18,6 +18,12 @@ type Record struct {
 	Home     uint16          `codec:"home,omitempty"` // in a marker: the slot of the messages
 }
 
+// Publisher is the connection that has published a message. The zero value is an unknown one.
+type Publisher struct {
+	ID    uint64 `codec:"id"`              // random
+	Epoch uint64 `codec:"epoch,omitempty"` // grows with each unknown outcome
+}
+
 // IsMarker reports whether the record stands for messages that the home group has logged.
 func (r Record) IsMarker() bool { return len(r.Messages) == 0 }
 

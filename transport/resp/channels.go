@@ -65,7 +65,7 @@ func (s *Server) publishAll(ctx context.Context, messages []exec.Message) {
 func channelMessages(messages []exec.Message) []pubsub.Message {
 	list := make([]pubsub.Message, 0, len(messages))
 	for _, m := range messages {
-		message := pubsub.Message{Shard: m.Shard, Channel: m.Channel, Message: m.Message}
+		message := pubsub.Message{Shard: m.Shard, Channel: m.Channel, Message: m.Message, Publisher: m.Publisher.ID, Epoch: m.Publisher.Epoch}
 		if m.Miss {
 			message.Audience = pubsub.PlainClients
 		}

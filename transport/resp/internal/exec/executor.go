@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/messagelog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -75,6 +76,7 @@ type Job struct {
 	Keys [][]byte // that it is known to use
 
 	User        *access.User
+	Publisher   messagelog.Publisher
 	Seen        *caller.Seen
 	Memory      *budget.Account // nil: not counted
 	ReadOnly    bool            // it is not expected to write

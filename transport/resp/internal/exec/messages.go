@@ -25,8 +25,9 @@ type MessageLog interface {
 type Message struct {
 	Shard            bool
 	Channel, Message []byte
-	Monitors         bool // it is a line for MONITOR, and has no channel
-	Miss             bool // it is the event of a read that found nothing
+	Monitors         bool                 // it is a line for MONITOR, and has no channel
+	Miss             bool                 // it is the event of a read that found nothing
+	Publisher        messagelog.Publisher // set by Tx.Publish
 
 	delegated bool // see Tx.DelegateMessages
 }
@@ -36,6 +37,7 @@ func (m Message) ordered() bool { return !m.Monitors && !m.Miss }
 
 // Publish adds a message. It keeps its memory.
 func (t *Tx) Publish(m Message) {
+	m.Publisher = t.publisher
 	if t.Hold(len(m.Channel) + len(m.Message) + entryCost) {
 		t.messages = append(t.messages, m)
 	}

@@ -97,6 +97,7 @@ func (r *run) takesUnit() bool {
 // interrupted.
 func (r *run) executeJob(short context.Context, j *Job, shared bool) {
 	t := r.tx
+	t.publisher = j.Publisher
 	j.done = 0
 	for {
 		t.shared = shared || j.done > 0

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/messagelog"
 	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -58,6 +59,7 @@ type Tx struct {
 	// Of the running unit.
 	ctx        context.Context
 	user       *access.User
+	publisher  messagelog.Publisher
 	unit       int      // from 1 on
 	written    []*entry // may have a key twice
 	overdraft  op.Overdraft

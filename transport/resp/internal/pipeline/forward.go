@@ -117,6 +117,7 @@ func (p *Pipeline) needsOwnNode(u *unit) bool {
 func (p *Pipeline) newForwardedJob(ctx context.Context, m *placement.Map, members []*unit) *forwardedJob {
 	s := p.session
 	job := &forwardedJob{Epoch: m.Epoch, User: s.User().Name(), Proto: s.Proto(), Level: s.Options.Level, Tracked: p.tracked != nil}
+	job.Publisher = p.publisher
 	for _, u := range members {
 		for q := range u.commands {
 			if err := p.cacheScript(ctx, q); err != nil {

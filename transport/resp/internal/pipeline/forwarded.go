@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/ringraft/ringraft/internal/messagelog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
@@ -32,7 +33,8 @@ type forwardedJob struct {
 	Level   op.Level `codec:"level"`
 	Tracked bool     `codec:"tracked,omitempty"` // the sender needs the written keys
 	// Backlogged says that earlier messages of the sender wait for a slow node. Those of the job would overtake them.
-	Backlogged bool `codec:"backlogged,omitempty"`
+	Backlogged bool                 `codec:"backlogged,omitempty"`
+	Publisher  messagelog.Publisher `codec:"publisher"`
 }
 
 type forwardedUnit struct {

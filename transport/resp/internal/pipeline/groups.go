@@ -1,6 +1,9 @@
 package pipeline
 
-import "github.com/ringraft/ringraft/placement"
+import (
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
 
 // Cluster clients divide a pipeline among the nodes, so they cannot rely on an order between groups. At the cluster port, no commit spans
 // groups, and a failure halts only the commands of its own group.
@@ -56,6 +59,9 @@ func (p *Pipeline) noteReply(u *unit) {
 	err := failureOf(u.reply)
 	if err == nil || !halts(err) {
 		return
+	}
+	if wire.IsUnknownOutcome(err) { // its messages may still arrive
+		p.publisher.Epoch++
 	}
 	group := p.independentGroup(u)
 	if group == 0 {

@@ -92,6 +92,7 @@ func (j *job) describe() *exec.Job {
 // submit lets the executor run a job for this connection. It returns as exec.Executor.Do does.
 func (p *Pipeline) submit(j *exec.Job) (done int, err *op.Error) {
 	j.User = p.session.User()
+	j.Publisher = p.publisher
 	j.Seen = p.session.Options.Seen
 	j.Level = p.session.Options.Level
 	j.Memory = p.session.Account

@@ -91,6 +91,8 @@ const (
 	gapNotice     // messages were lost
 	backlogOpen   // the sender has a backlog for the node in Channel
 	backlogClosed // that was delivered
+
+	overtakenMessage // its subscribers are disconnected. It never leaves a node
 )
 
 // ageMargin is taken off the age of a message, since the clocks of two nodes differ in speed.
@@ -106,6 +108,10 @@ type Message struct {
 	Audience Audience       `codec:"audience,omitempty"`
 	Age      time.Duration  `codec:"age,omitempty"` // how long it has waited on a link. It is not for younger subscriptions
 	Commit   *op.GroupIndex `codec:"commit,omitempty"`
+
+	// These are a messagelog.Publisher, see epochs.go. Releases up to 1.3.0 ignore them.
+	Publisher uint64 `codec:"p,omitempty"`
+	Epoch     uint64 `codec:"e,omitempty"`
 }
 
 func (n Message) size() int { return len(n.Channel) + len(n.Message) + wire.ArgCost }
@@ -150,6 +156,7 @@ type Broker struct {
 	topicsCost int                     // see topicName.cost
 	announcers map[string]*announcer   // by registered node
 	heard      map[string]linkPosition // the last message of each other node
+	epochs     publisherEpochs
 }
 
 // New returns a broker without subscribers. memory may be nil.
@@ -160,6 +167,7 @@ func New(others *peers.Set, memory *budget.Budget) *Broker {
 		directoryBytes: maxDirectoryBytes,
 		announcers:     map[string]*announcer{},
 		heard:          map[string]linkPosition{},
+		epochs:         publisherEpochs{},
 	}
 	h.backlogs = backlogs{links: h.allLinks, own: map[*link]bool{}, witnessed: map[foreignBacklog]int{}}
 	if memory != nil && memory.Limit() > 0 {
@@ -300,7 +308,14 @@ func (h *Broker) answerLocked(m Message) Answer {
 	if m.Kind == ListChannels || m.Kind == ListPatterns {
 		return listNames(h.topics[m.topicKind()], m.Channel)
 	}
-	return Answer{Count: h.spreadLocked(m)}
+	if h.epochs.overtaken(m) {
+		m.Kind = overtakenMessage
+	}
+	receivers := h.spreadLocked(m)
+	if receivers > 0 {
+		h.epochs.noteDelivered(m)
+	}
+	return Answer{Count: receivers}
 }
 
 // spreadLocked sends a message to all who may read the channel, or counts them.
@@ -328,6 +343,10 @@ func (t *topic) send(n Message, parts ...any) (receivers int64) {
 		}
 		if !s.user.Subscribes(n.Channel) {
 			c.Disconnect("the user has lost the right to a channel")
+			continue
+		}
+		if n.Kind == overtakenMessage {
+			c.Disconnect("a commit with an unknown outcome has arrived behind a later message of its client")
 			continue
 		}
 		receivers++

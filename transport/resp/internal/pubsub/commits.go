@@ -14,6 +14,8 @@ import (
 //
 //   - After the commit, the publisher sends a commitFence on the links. A node passes it only when it has read the group that far.
 //   - A commit names the backlogs of its node. A slow node delivers it only after its backlog.
+//
+// skipped.go and epochs.go deal with commits that have no fence.
 
 // catchUpTime bounds the wait at a fence, and that for a backlog.
 const catchUpTime = 4 * time.Second
@@ -61,17 +63,18 @@ func (h *Broker) AwaitCommit(ctx context.Context, at op.GroupIndex, list []Messa
 	}
 	fences = slices.CompactFunc(fences, func(a, b Message) bool { return a.Shard == b.Shard && slices.Equal(a.Channel, b.Channel) })
 	h.sendToOthers(ctx, fences, make([]Answer, len(fences)))
-	for _, fence := range fences {
-		if err := h.passFence(fence); err != nil {
-			h.disconnectAll("the messages of a commit cannot be read")
-			return
-		}
+	if !slices.ContainsFunc(fences, h.hasReceivers) { // reachPresent passes the commit for later subscribers
+		return
+	}
+	if err := h.passFence(fences[0]); err != nil {
+		h.disconnectAll("the messages of a commit cannot be read")
 	}
 }
 
-// passFence delivers the logged messages up to a commitFence. It ignores other kinds.
+// passFence delivers the logged messages up to a commitFence. It ignores other kinds. The channel does not matter: a client
+// may subscribe to it before the replica here has the commit.
 func (h *Broker) passFence(m Message) error {
-	if m.Kind != commitFence || m.Commit == nil || !h.hasReceivers(m) {
+	if m.Kind != commitFence || m.Commit == nil {
 		return nil
 	}
 	f := h.follower.Load()

@@ -29,6 +29,7 @@ type directory struct {
 	subscribers  [TopicKinds]map[string]int64
 	patterns     map[string]*glob.Pattern
 	filtered     time.Time // when the node last did not get a message
+	skipped      skippedFences
 }
 
 // register asks a node for its topics, unless its directory is valid.
@@ -108,6 +109,7 @@ func (d *directory) update(news announcement) (current bool) {
 	for _, t := range news.Topics {
 		d.setLocked(t)
 	}
+	d.skipped.noteNewTopics()
 	news.Topics = nil
 	d.last = news
 	return true
@@ -133,6 +135,9 @@ func (d *directory) route(connection uint64, messages []Message, answers []Answe
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	valid := connection == d.connection && d.last.Number > 0 && !d.last.Overflow
+	if !valid {
+		d.skipped.noteNewTopics()
+	}
 	filtered := false
 	for i, m := range messages {
 		var expected Answer
@@ -146,6 +151,9 @@ func (d *directory) route(connection uint64, messages []Message, answers []Answe
 		concerned := !valid || expected.Count > 0 || len(expected.Names) > 0 || expected.Over
 		if !concerned && !d.last.Unfiltered {
 			filtered = filtered || m.Kind == sendMessage
+			if m.Kind == commitFence {
+				d.skipped.add(*m.Commit)
+			}
 			continue
 		}
 		if p == nil {
@@ -158,6 +166,12 @@ func (d *directory) route(connection uint64, messages []Message, answers []Answe
 		d.filtered = time.Now()
 	}
 	return p
+}
+
+func (d *directory) takeDueFences() *parcel {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.skipped.takeDue()
 }
 
 func (d *directory) sinceFiltered() time.Duration {

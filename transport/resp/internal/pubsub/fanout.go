@@ -115,6 +115,7 @@ func (h *Broker) Maintain() {
 	maps.DeleteFunc(h.announcers, func(node string, a *announcer) bool {
 		return a.failures >= maxFailures && !slices.Contains(others, node)
 	})
+	h.epochs.expire()
 	h.wakeAllLocked()
 }
 

@@ -115,6 +115,9 @@ func (l *link) enqueue(p *parcel) {
 	if len(l.queue) == 0 && !l.peers.Slow(l.node) {
 		l.answered = p.published
 	}
+	if p.essential {
+		l.appendSkippedFencesLocked()
+	}
 	l.appendLocked(p)
 	room := maxBacklog
 	switch {
@@ -149,6 +152,14 @@ func (l *link) appendLocked(p *parcel) {
 	l.queue = append(l.queue, p)
 	l.backlog += p.size
 	l.memory.Add(int64(p.size))
+}
+
+func (l *link) appendSkippedFencesLocked() {
+	fences := l.directory.takeDueFences()
+	if fences != nil {
+		fences.published = time.Now()
+		l.appendLocked(fences)
+	}
 }
 
 // removeLocked removes the first parcels, which include those in flight.

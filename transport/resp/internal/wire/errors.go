@@ -27,9 +27,12 @@ func IsTemporary(err error) bool {
 
 const unknownOutcome = "UNKNOWN the outcome is not known: "
 
+// IsUnknownOutcome reports whether a command may have been applied, or may still be.
+func IsUnknownOutcome(err error) bool { return strings.HasPrefix(err.Error(), unknownOutcome) }
+
 // IsOutage reports whether a failover can be the cause of an error.
 func IsOutage(err error) bool {
-	return IsTemporary(err) || strings.HasPrefix(err.Error(), unknownOutcome) || err == ErrLate
+	return IsTemporary(err) || IsUnknownOutcome(err) || err == ErrLate
 }
 
 // Errors of many commands, with the texts of Redis.
