@@ -7,7 +7,7 @@ var reuseFaults = []fault{
 		edits: []edit{
 			{`(*values)(&b).ownAll(&res)`, `v.workspace.Release(); (*values)(&b).ownAll(&res)`},
 		},
-		nets: []net{{"TestConcurrentReadsKeepTheirOwnNumbers"}, {"TestRedisRandomPipelines"}},
+		nets: []net{{"TestConcurrentReadsKeepTheirOwnNumbers"}, {"TestRedisReadsOfConcurrentConnections"}},
 		tags: "poison",
 	},
 	{
@@ -19,7 +19,7 @@ var reuseFaults = []fault{
 	{
 		name: "keptframe", what: "The Go client returns a value that lies in the read buffer of its connection.",
 		edits: []edit{{`res.Value = append([]byte(nil), res.Value...)`, ``}},
-		nets:  []net{{"TestManyKeysAgreeWithSingleOnes"}},
+		nets:  []net{{"TestNoUpdateIsLost"}},
 		tags:  "poison",
 	},
 }
