@@ -13,7 +13,7 @@
 //
 // Both sides first introduce themselves, see [Identity]. Only members of the same cluster
 // may exchange Raft messages. Calls are also possible with nodes that have no cluster yet,
-// so that clusters can form.
+// so that clusters can form. A node talks to one process of each member at a time, see process.go.
 //
 // Until a connection has proved to be of a member, it is a stranger's. A stranger is told no
 // ids, may only send small frames, and gets one call at a time. If strangers have too many

@@ -67,6 +67,7 @@ type introduction struct {
 	member   bool // the acceptor takes the dialer for a member
 	refusal  string
 	number   uint64 // of a quiet connection; only these have it
+	process  uint64 // see process.go; it travels as the id of the frame, which releases up to 1.3.0 ignore
 }
 
 // refusedError means that one side refused the handshake.
@@ -82,6 +83,9 @@ func (e *refusedError) Error() string {
 }
 
 func (e *refusedError) Unwrap() error { return e.reason }
+
+// RefusedBy returns the other node and its words, which are "" if this node has refused. It is for packages that do not import this one.
+func (e *refusedError) RefusedBy() (node, words string) { return e.remote.Node, e.told }
 
 // greet introduces this node to the node that it has dialled, or to any if node is "". It takes at most
 // cfg.handshakeTimeout.
@@ -99,7 +103,7 @@ func (n *Network) greet(s *stream, node string, p purpose) error {
 	if p == forFarewell {
 		s.number = rand.Uint64()
 	}
-	if err := writeIntroduction(s, kindHello, introduction{identity: self, purpose: p, number: s.number}); err != nil {
+	if err := writeIntroduction(s, kindHello, introduction{identity: self, purpose: p, number: s.number, process: n.process}); err != nil {
 		return fmt.Errorf("introducing ourselves: %w", err)
 	}
 	remote, err := readIntroduction(s, kindWelcome)
@@ -119,7 +123,13 @@ func (n *Network) greet(s *stream, node string, p purpose) error {
 		return &refusedError{remote: remote.identity, reason: fmt.Errorf("this should be the address of node %q", node)}
 	}
 	member, err := n.judge(self, remote.identity, proof)
+	if refused, ok := errors.AsType[*refusedError](err); ok && refused.alarm && node == "" {
+		err = nil // CallAt asks strangers too, and this one may know a later state of the cluster
+	}
 	if member && remote.member {
+		if err := n.checkProcess(s, remote, true); err != nil {
+			return err
+		}
 		s.admit()
 	}
 	if p != forFarewell { // the end of a quiet connection has a meaning, and it ends with the others
@@ -145,10 +155,15 @@ func (n *Network) receive(s *stream) (From, purpose, error) {
 	if err == nil {
 		member, err = n.judge(self, remote.identity, proof)
 	}
+	if member {
+		err = n.checkProcess(s, remote, false)
+		member = err == nil
+	}
 	s.number = remote.number
 	answer := introduction{identity: Identity{Node: self.Node}, purpose: remote.purpose, member: member, number: remote.number}
 	if member {
 		answer.identity = self
+		answer.process = n.process
 		s.admit()
 	}
 	if err != nil {
@@ -200,7 +215,7 @@ func reasonOf(err error) string {
 
 func writeIntroduction(s *stream, k kind, i introduction) error {
 	b := append([]byte(magic), protocolVersion, protocolVersion-oldestVersion)
-	_, err := s.Write(appendFrame(b, k, 0, "", func(b []byte) []byte { return appendIntroduction(b, i) }))
+	_, err := s.Write(appendFrame(b, k, i.process, "", func(b []byte) []byte { return appendIntroduction(b, i) }))
 	return err
 }
 
@@ -241,6 +256,7 @@ func readIntroduction(s *stream, want kind) (introduction, error) {
 		return introduction{}, fmt.Errorf("frame of kind %d where an introduction, %d, belongs", f.kind, want)
 	}
 	i, err := decodeIntroduction(f.payload)
+	i.process = f.id
 	refusal := want == kindWelcome && i.refusal != "" // has no purpose if the other node could not read ours
 	if err == nil && !refusal && (i.purpose < forTraffic || i.purpose > forFarewell) {
 		err = fmt.Errorf("%w: purpose %d", fields.ErrMalformed, i.purpose)

@@ -32,6 +32,7 @@ type link struct {
 	net      *Network
 	node     string
 	presence presence
+	origin   origin
 	quiet    uint64 // the number of the quiet connection, or 0; guarded by net.mu
 	// called gets a signal when the node opens a connection. It is back then, so the link need not pause.
 	called tasks.Signal
@@ -77,6 +78,7 @@ func (l *link) run() {
 			ended = place{}
 			l.down(err)
 		default:
+			l.origin.alternate(l.presence.isHeard())
 			l.down(err)
 		}
 		var called tasks.Signal // nil after a connection: two nodes whose connections break at once must not wake each other
@@ -140,13 +142,14 @@ func (l *link) connect(ctx context.Context, ended place) (*outbound, error) {
 func (n *Network) open(ctx context.Context, node, addr string, p purpose) (*stream, error) {
 	if addr == "" {
 		var ok bool
-		if addr, ok = n.cfg.Address(node); !ok {
+		addr, ok = n.addressOf(node)
+		if !ok {
 			return nil, fmt.Errorf("dialling node %q: %w", node, errNoAddress)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	dialling, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	conn, err := n.cfg.dial(ctx, "tcp", addr)
+	conn, err := n.cfg.dial(dialling, "tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("dialling node %q: %w", node, err)
 	}
@@ -154,7 +157,13 @@ func (n *Network) open(ctx context.Context, node, addr string, p purpose) (*stre
 	if err := n.track(s); err != nil {
 		return nil, err
 	}
-	if err := n.greet(s, node, p); err != nil {
+	keep := context.AfterFunc(ctx, func() { n.drop(s) })
+	err = n.greet(s, node, p)
+	kept := keep()
+	if !kept {
+		err = fmt.Errorf("greeting node %q: %w", node, context.Cause(ctx))
+	}
+	if err != nil {
 		n.drop(s)
 		return nil, err
 	}

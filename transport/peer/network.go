@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
@@ -29,6 +30,7 @@ var (
 
 	errNotMember    = errors.New("this node and the other one are not members of the same cluster")
 	errSelfChanged  = errors.New("this node has joined a cluster and reconnects")
+	errMoved        = errors.New("the node has another address")
 	errTooManyConns = errors.New("too many connections of members")
 )
 
@@ -53,6 +55,8 @@ type Network struct {
 	tls       *secured.TLS // nil: connections are plain
 	strangers strangers
 	room      *room
+	process   uint64 // the number of this one, never 0
+	processes processes
 
 	calls    chan struct{}  // a token per running call
 	workers  *tasks.Workers // handle the calls
@@ -96,6 +100,8 @@ func New(cfg Config) (*Network, error) {
 	if cfg.Certs != nil {
 		n.tls = &secured.TLS{Config: cfg.Certs.Peers(), Logger: n.log, Trust: cfg.Certs}
 	}
+	n.process = rand.Uint64() | 1
+	n.processes = processes{silence: cfg.silenceTimeout / 2, byNode: map[string]*process{}}
 	n.strangers.limit = cfg.MaxConns
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
 	n.workers = tasks.NewWorkers(n.ctx)
@@ -269,6 +275,7 @@ func (n *Network) identity() Identity {
 
 // forget removes a link that ends. The next message to its node starts another one.
 func (n *Network) forget(l *link) {
+	n.processes.forget(l.node)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.links, l.node)

@@ -88,6 +88,10 @@ func (c *outbound) ping(ctx context.Context) {
 		if !c.stream.wrote.Swap(false) || c.stream.quiet() >= pingInterval/2 {
 			c.out.post(kindPing, 0, nil)
 		}
+		if !c.stream.member && c.link.presence.isHeard() { // a stranger has the member's name and its old address
+			c.link.origin.alternate(true)
+			c.end(errMoved)
+		}
 	}
 }
 

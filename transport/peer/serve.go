@@ -84,14 +84,15 @@ func (n *Network) serve(conn net.Conn) {
 
 // hear notes that a node has opened a connection, until the returned function is called. It also
 // dials a member back, so that its end is noticed.
-func (n *Network) hear(from From) (ended func()) {
-	if !from.Member {
+func (n *Network) hear(from From, remote net.Addr) (ended func()) {
+	if !from.Member || from.Node == n.identity().Node {
 		return func() {}
 	}
 	l, err := n.link(from.Node)
 	if err != nil {
 		return func() {} // the Network is closed
 	}
+	l.origin.note(remote)
 	l.presence.opened()
 	l.called.Send()
 	return l.presence.ended
@@ -140,7 +141,7 @@ func (c *inbound) run() error {
 			c.end(err)
 		}
 	})
-	ended := c.net.hear(c.from)
+	ended := c.net.hear(c.from, c.stream.RemoteAddr())
 	err := c.read()
 	ended()
 	c.end(err)

@@ -27,6 +27,7 @@ type stream struct {
 	opened   time.Time
 	heard    atomic.Int64 // ns after opened at which something last arrived
 	wrote    atomic.Bool  // since outbound.ping last looked
+	closed   atomic.Bool
 }
 
 func newStream(c net.Conn, patience time.Duration) *stream {
@@ -74,6 +75,11 @@ func (s *stream) Write(b []byte) (int, error) {
 		}
 	}
 	return written, nil
+}
+
+func (s *stream) Close() error {
+	s.closed.Store(true)
+	return s.Conn.Close()
 }
 
 // quiet returns how long nothing has arrived.

@@ -1,0 +1,36 @@
+package peer
+
+import (
+	"context"
+	"net"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMemberIsReachedWhileItsNameLeadsNowhere(t *testing.T) {
+	t.Parallel()
+	w := newTown()
+	a := w.node(t, Config{Self: in("a"), Handle: echo, dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if strings.HasPrefix(address, "b.invalid:") {
+			return nil, errTimeout
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}})
+	b := w.node(t, Config{Self: in("b"), Handle: echo})
+	w.mu.Lock()
+	w.addrs["b"] = strings.Replace(w.addrs["b"], "127.0.0.1", "b.invalid", 1)
+	w.mu.Unlock()
+	_, err := a.Call(t.Context(), "b", nil)
+	wantError(t, err, ErrUnreachable)
+
+	if _, err := b.Call(t.Context(), "a", nil); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for err != nil && ctx.Err() == nil {
+		_, err = a.Call(ctx, "b", nil)
+	}
+	wantError(t, err, nil)
+}
