@@ -90,7 +90,10 @@ func checkChartValues(t *testing.T) {
 		"a witness": {
 			"{nodes: 2, initialNodes: 2, witness: {enabled: true}, certs: {certManager: {enabled: true}}}",
 			[]string{"name: ringraft-witness\n", ",ringraft-witness-0=ringraft-witness-0.ringraft-nodes.default.svc:7411", "ringraft:///node/ringraft-witness-0", "path: ringraft-witness-0/tls.key"},
-			[]string{"WARNING", "saves memory only"},
+			[]string{"WARNING", "saves memory only", "ringraft-2.ringraft-nodes.default.svc:7411"},
+		},
+		"one node waits for no other": {
+			"{nodes: 1, initialNodes: 1}", []string{`JOIN, value: "ringraft-0.ringraft-nodes.default.svc:7411"`}, nil,
 		},
 		"a witness that joins": {"witness: {enabled: true, resources: null}", []string{memory + `"256MiB"`, "seq 0 2) witness-0", "saves memory only"}, []string{"ringraft-witness-0="}},
 		"two copies in memory": {"memoryCopies: 2", []string{`RINGRAFT_MEMORY_COPIES, value: "2"`}, []string{"witness", "WARNING"}},

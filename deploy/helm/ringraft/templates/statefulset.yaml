@@ -34,7 +34,9 @@
 {{- end }}
 {{- $init := list }}
 {{- $join := list }}
-{{- range until (max $initial 3 | int) }}
+{{- /* A new cluster forms only after all addresses in --join have answered, so these pods must exist. */}}
+{{- $joinable := ternary (min (int .Values.nodes) 3) 3 (gt $initial 0) }}
+{{- range until (max $initial $joinable | int) }}
 {{- $join = append $join (printf "%s-%d.%s:7411" $name . $domain) }}
 {{- if lt . $initial }}
 {{- $init = append $init (printf "%s-%d=%s-%d.%s:7411" $name . $name . $domain) }}
