@@ -210,7 +210,7 @@ func (n *Node) open(given parts) (err error) {
 		return err
 	}
 	if n.cfg.plan != nil {
-		n.gate = newGate(n.cfg.plan.Steps, n.shard.Map().Users, n.ctx.Done())
+		n.gate = newGate(n.cfg.plan.Steps, n.shard, n.ctx.Done())
 	}
 	return n.openFronts()
 }

@@ -51,6 +51,9 @@ func TestTheEnvironmentFormsACluster(t *testing.T) {
 		s.write("dump.rdb", "")
 		s.start("").exits(false, "ringraft import")
 		nodes = append(nodes, s.start("--dbfilename none"))
+		if len(nodes) == 1 {
+			s.expect("PING => LOADING", "AUTH x => LOADING", "SUBSCRIBE c => LOADING", "CONFIG GET dir => LOADING")
+		}
 	}
 	for i, p := range nodes {
 		p.ready().expect("GET n => NOAUTH", "AUTH x => OK", fmt.Sprintf("INCR n => (%d)", i+1), "CONFIG GET maxmemory-policy => noeviction")

@@ -4,11 +4,15 @@ package startup
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/placement"
 )
+
+// ErrUsersPending makes the Redis front answer every command with LOADING: the node's users may not be those of its configuration yet.
+var ErrUsersPending = errors.New("the node has not applied its users yet")
 
 // Plan says how a node starts in place of redis-server.
 type Plan struct {

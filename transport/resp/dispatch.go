@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
@@ -173,7 +174,7 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 
 // admitCommand has the checks that need no keys. Bursts of reads pass them too.
 func (c *conn) admitCommand(q command.Request) error {
-	if err := c.server.cfg.Node.Starting(); err != nil && !q.Has(command.Loading) {
+	if err := c.server.cfg.Node.Starting(); err != nil && !runsWhileLoading(q, err) {
 		return "LOADING " + wire.Error(err.Error())
 	}
 	if err := c.authorize(q); err != nil {
@@ -183,6 +184,10 @@ func (c *conn) admitCommand(q command.Request) error {
 		return wire.Error("ERR Can't execute '" + q.FullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 	}
 	return nil
+}
+
+func runsWhileLoading(q command.Request, why error) bool {
+	return q.Has(command.Loading) && (q.Name == "quit" || !errors.Is(why, startup.ErrUsersPending))
 }
 
 func (c *conn) wrongArity(q command.Request) error {

@@ -136,7 +136,7 @@ func (p *port) newView(known *roster.View) *topology.View {
 func (p *port) completeView() (v *topology.View, err error) {
 	s := p.server
 	if err := s.cfg.Node.Starting(); err != nil {
-		return nil, wire.Error("CLUSTERDOWN " + err.Error())
+		return nil, wire.Error("LOADING " + err.Error())
 	}
 	if s.roster == nil {
 		v = p.newView(s.survey.Roster(s.ctx, s.groups()))

@@ -25,7 +25,14 @@ func (s sender) AwaitPause()                    { s.conn.awaitPause() }
 func (s sender) Wake()                          { s.conn.lender.loan.Wake() }
 
 func (s sender) Serve(q command.Request, r *wire.Reply) error {
-	return s.conn.server.rowOf(q).serve(s.conn, q, r)
+	err := s.conn.server.rowOf(q).serve(s.conn, q, r)
+	if err == nil || !wire.IsTemporary(err) {
+		return err
+	}
+	if why := s.conn.server.cfg.Node.Starting(); why != nil {
+		return "LOADING " + wire.Error(why.Error())
+	}
+	return err
 }
 
 func (s sender) Admits(cmd *command.Spec) bool {

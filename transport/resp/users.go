@@ -52,7 +52,7 @@ func (c *conn) authorize(q command.Request) error {
 		return nil
 	case q.Has(command.Script|command.ForScripts) && u.Name() != "" && !u.May(access.Script):
 		return wire.NoPermission(access.Script)
-	case u.Unknown() && !q.Has(command.Admin):
+	case u.Unknown() && !needsRights(q):
 		return nil
 	case u.Unknown():
 		return errUsersUnknown
@@ -63,6 +63,12 @@ func (c *conn) authorize(q command.Request) error {
 		return why
 	}
 	return nil
+}
+
+// needsRights reports whether a command that runs while the node loads depends on its user. Clients repeat it after LOADING, but not
+// after NOPERM.
+func needsRights(q command.Request) bool {
+	return q.Has(command.Admin|command.PubSub) || q.In("admin") || len(q.KeyArgs()) > 0
 }
 
 // logDenial adds a refusal to ACL LOG, if the user lacks a right.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -79,6 +80,22 @@ func TestFormingNodeSaysWhatItWaitsFor(t *testing.T) {
 	for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
 		if code, text := ask(t, method, "http://"+web+"/k"); code != http.StatusServiceUnavailable || !strings.Contains(text, waiting) {
 			t.Errorf("%s: %d, %s", method, code, text)
+		}
+	}
+}
+
+// TestFormingNodeRefusesOnlyWithLoading: clients take NOPERM for final.
+func TestFormingNodeRefusesOnlyWithLoading(t *testing.T) {
+	t.Parallel()
+	_, redis, _ := formingNode(t)
+	for _, name := range commandNames(t, redis) {
+		for args := range 4 {
+			command := strings.ReplaceAll(name, "|", " ") + strings.Repeat(" 1", args)
+			reply := redisSays(t, redis, command)[0]
+			kind, _, _ := strings.Cut(reply, " ")
+			if kind[0] == '-' && !slices.Contains([]string{"-LOADING", "-ERR", "-NOPROTO", "-EXECABORT"}, kind) {
+				t.Errorf("%s: %s", command, reply)
+			}
 		}
 	}
 }
