@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/internal/testkit/short"
 )
 
 // TestWipedOrDamagedNodeRejoins with TLS, and with the flags that it always had.
@@ -29,6 +31,42 @@ func TestWipedOrDamagedNodeRejoins(t *testing.T) {
 			t.Error("the node has its old identity")
 		}
 	}
+	c.want("before", "1")
+}
+
+// TestReplacedCopyRejoinsWithoutARestart: it starts while the nodes that know its successor are down.
+func TestReplacedCopyRejoinsWithoutARestart(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	c := startCluster(t, 3, "--groups", "1")
+	c.set("before", "1")
+	c.waitCaughtUp()
+	n := c.nodes[2]
+	n.stop()
+	if err := os.Rename(n.Data, n.Data+".copy"); err != nil {
+		t.Fatal(err)
+	}
+	n.start()
+	c.waitCaughtUp()
+	for _, node := range c.nodes {
+		node.kill()
+	}
+	n.wipe()
+	if err := os.Rename(n.Data+".copy", n.Data); err != nil {
+		t.Fatal(err)
+	}
+	starts := strings.Count(n.WholeLog(), "node is serving")
+	n.start()
+	eventually(t, "the copy runs", func() error {
+		if strings.Count(n.WholeLog(), "node is serving") == starts {
+			return errors.New("it has not said so")
+		}
+		return nil
+	})
+	c.nodes[0].start()
+	c.nodes[1].start()
+	eventually(t, "the copy gives up", func() error { return n.logHas("starts again") })
+	c.waitCaughtUp()
 	c.want("before", "1")
 }
 

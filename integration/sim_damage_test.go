@@ -55,7 +55,7 @@ func (c *diskCluster) check(errs ...error) {
 }
 
 func (c *diskCluster) mount(id string) {
-	dir, err := storage.OpenUnread(c.path(id), storage.Config{Node: id, Log: c.kind})
+	dir, err := storage.OpenUnread(c.path(id), storage.Config{Node: c.nodes[id].id, Log: c.kind})
 	c.check(err)
 	c.open[id] = dir
 	c.nodes[id].wrap = func(shard.Store) shard.Store { return dir }

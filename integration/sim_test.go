@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,7 @@ type simNode struct {
 	wrap    func(shard.Store) shard.Store // nil: the store as it is
 	init    []shard.Member                // nil: the cluster's
 	join    []string                      // the nodes whose cluster it joins
+	address string                        // at its next start; "": its id
 	clock   func() int64                  // nil: the cluster time
 	skew    atomic.Int64                  // ns by which its system clock is ahead
 	fault   atomic.Pointer[func(what string) error]
@@ -199,13 +201,14 @@ func (c *simCluster) start(id string) error {
 	if s.init != nil {
 		init = s.init
 	}
+	address := cmp.Or(s.address, id)
 	logs := c.logs.With("node", id)
 	if s.join != nil {
 		init = nil
 	}
 	cfg := shard.Config{
 		Hash: testhash.Hash(),
-		Join: s.join, ID: id, Native: id + ":native", Peer: id, Store: store, Init: init,
+		Join: s.join, ID: s.id, Native: id + ":native", Peer: address, Store: store, Init: init,
 		Groups: c.groups, Replicas: 3, Logger: logs, Clock: s.clock, Witness: s.witness,
 	}
 	if c.tune != nil {
@@ -218,7 +221,7 @@ func (c *simCluster) start(id string) error {
 	if err != nil {
 		return err
 	}
-	self := peer.Identity{Cluster: store.Identity().Cluster, Node: id, Incarnation: store.Identity().Incarnation}
+	self := peer.Identity{Cluster: store.Identity().Cluster, Node: address, Incarnation: store.Identity().Incarnation}
 	net, err := c.fabric.Network(peer.Config{
 		Self: self, Address: node.Address, Logger: logs, Departed: node.Departed, Leaving: node.DropLeases, Farewell: node.Farewell, MaxCalls: shard.MaxCalls + shard.MaxWaitingCalls,
 		Verify: func(remote peer.Identity) error { return node.Verify(remote.Node, remote.Incarnation) },
@@ -234,6 +237,9 @@ func (c *simCluster) start(id string) error {
 	})
 	if err != nil {
 		return err
+	}
+	if address != s.id { // the fabric has taken the name for the address
+		simPeers{net, store}.Join(self.Cluster)
 	}
 	s.net, s.caller = net, callerpkg.Within(node, 5*time.Second)
 	s.setRunning(node)

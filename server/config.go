@@ -39,13 +39,14 @@ type Config struct {
 	// data in memory and loses it when it stops. That is for tests and first steps.
 	Data string
 	// Init lists all nodes of a new cluster, including this one. It must be the same on each of
-	// them. A node that already belongs to a cluster ignores it. A node with neither Data nor Init
+	// them. A node that already belongs to a cluster only looks for moved members there. A node with neither Data nor Init
 	// is a cluster by itself.
 	Init []Member
 	// Zone is where the node is: a rack or a building. The replicas of a group are in different zones, if possible.
 	Zone string
 	// Join are addresses, as AdvertisePeer, of some nodes whose cluster this node joins. A node that already belongs to a
-	// cluster ignores them. One that Init lists uses them only to rejoin. With both, all nodes can be started alike.
+	// cluster looks for moved members there. One that Init lists uses them to rejoin, and forms a new cluster only after all of them
+	// have answered. With both, all nodes can be started alike.
 	Join []string
 	// Groups is the number of groups in a new cluster, from 1 to 1,024. 0 means 4.
 	Groups int

@@ -33,6 +33,7 @@ type clusterView struct {
 	users        *access.Directory // follows current
 	news         tasks.Signal      // the map has changed
 	outdated     tasks.Signal      // somebody may have a newer map
+	saved        atomic.Bool       // the data directory has been given a map
 
 	updating sync.Mutex                    // held while current changes: maps come from the log and from learn
 	current  atomic.Pointer[placement.Map] // never nil
@@ -55,6 +56,7 @@ func (v *clusterView) load() error {
 	v.current.Store(&m)
 	v.loadedOffset = m.WallOffset
 	if m.Epoch > 0 {
+		v.saved.Store(true)
 		v.applyAccess(m)
 	}
 	return v.cfg.checkFeatures(m)

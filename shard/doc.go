@@ -11,7 +11,8 @@
 // A Node routes requests, and starts and stops its parts. No part holds the Node: wiring.go gives each what it needs.
 //
 //	clusterview.go           clusterView: the newest cluster map
-//	formation.go, join.go    membership: forming and joining a cluster
+//	start.go, survey.go      starter: carries out the decisions of internal/formation
+//	membership.go, join.go   membership, admission: who is a member, where it listens, and who may join
 //	hosting.go               replicaSet: opening and closing replicas
 //	group.go                 group: one replica, with its memberChanges, splitter and auditor
 //	meta.go, manage.go       metaReplica: changes of the map, and their planning

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/formation"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
@@ -16,7 +17,7 @@ import (
 // seedDocuments adds the document of every kind of call.
 func seedDocuments(f *testing.F) {
 	for _, v := range []any{
-		greeting{Node: "n1", Incarnation: "a", Members: map[string]string{"n1": "a"}, Init: []string{"n1"}},
+		formation.Greeting{Node: "n1", Incarnation: "a", Members: map[string]string{"n1": "a"}, Init: []string{"n1"}},
 		digestQuestion{}, digestAnswer{}, touchRequest{Group: 1, Keys: [][]byte{[]byte("k")}},
 		meta.Result{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, op.Transfer{Group: 1, To: "n2"}, op.NodeStatus{},
 		backupCall{Step: backupCapture, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},

@@ -152,6 +152,9 @@ func (rs *replicaSet) openLocked(id uint64, h hosting) error {
 	if rs.runs(id) {
 		return nil
 	}
+	if err := rs.markIfLost(id, h.replicaHere.Generation); err != nil {
+		return fmt.Errorf("the replica of group %d is missing: %w", id, err)
+	}
 	served := make(chan struct{})
 	g, err := rs.open(id, h, served)
 	if err != nil {

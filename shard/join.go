@@ -3,15 +3,13 @@ package shard
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/formation"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -44,70 +42,60 @@ type welcome struct {
 	Starting bool `codec:"starting,omitempty"` // it is Busy because the answering node has not started
 }
 
-// joinPause is the time between two rounds of questions.
-const joinPause = 500 * time.Millisecond
+// applicant sends this node's application.
+type applicant struct {
+	cfg   *Config
+	peers *peerClient
+}
 
-// join makes this node a member of the cluster to which its contacts belong. It waits until one of them answers, or
-// until ctx ends.
-func (ms *membership) join(ctx context.Context) error {
-	self := ms.cfg.Store.Identity()
-	a := application{Native: ms.cfg.Native, Peer: ms.cfg.Peer, Zone: ms.cfg.Zone, Room: ms.cfg.Room, Witness: ms.cfg.Witness, Features: ms.cfg.Features}
-	if ms.cfg.RequireHash {
-		a.Slots = ms.cfg.Hash.String()
+// apply asks at addresses of one cluster in turn. It returns the first admission or refusal with its address, or else why they are busy.
+func (ap applicant) apply(ctx context.Context, via []string, disk formation.Disk) (_ welcome, address string) {
+	a := application{
+		Native: ap.cfg.Native, Peer: ap.cfg.Peer, Zone: ap.cfg.Zone, Room: ap.cfg.Room, Witness: ap.cfg.Witness, Features: ap.cfg.Features,
+		Damaged: disk.Damage != nil, Cluster: disk.Map.Cluster,
 	}
-	a.Damaged = damageOf(ms.cfg.Store) != nil
-	a.Cluster = ms.current().Cluster
-	for {
-		last := "--join names no other node"
-		fromMember := "" // the reason of a member says more than that of other nodes
-		for _, address := range ms.contacts() {
-			var w welcome
-			err := ms.peers.askAt(ctx, address, callJoin, a, &w)
-			switch {
-			case err != nil:
-				last = fmt.Sprintf("%s does not answer: %v", address, err)
-				continue
-			case strings.Contains(w.Refusal, otherDirectory): // an older version, which waits for an operator
-				fromMember = cmp.Or(fromMember, w.Refusal)
-				continue
-			case w.Starting:
-				last = w.Busy
-				continue
-			case w.Refusal != "":
-				return formationError("%s says: %s", address, w.Refusal)
-			case w.Busy != "":
-				fromMember = cmp.Or(fromMember, w.Busy)
-				continue
-			case len(w.Members) == 0:
-				last = address + " names no members of its cluster"
-				continue
-			}
-			if err := ms.checkHash(w.Cluster); err != nil { // an older version ignores Slots
-				return err
-			}
-			w.Members[self.Node] = self.Incarnation
-			ms.seeds.Store(w.Peers)
-			return ms.cfg.Store.Join(w.Cluster, w.Members, w.Epoch)
-		}
-		last = cmp.Or(fromMember, last)
-		ms.noteWaiting(last)
-		if !tasks.Pause(ctx, joinPause) {
-			return fmt.Errorf("joining the cluster: %s: %w", last, ctx.Err())
+	if ap.cfg.RequireHash {
+		a.Slots = ap.cfg.Hash.String()
+	}
+	var fromMember, last string // the reason of a running member says most
+	for _, address := range via {
+		var w welcome
+		err := ap.peers.askAt(ctx, address, callJoin, a, &w)
+		switch {
+		case err != nil:
+			last = fmt.Sprintf("%s does not answer: %v", address, err)
+		case strings.Contains(w.Refusal, formation.OtherDirectory): // an older version, which waits for an operator
+			fromMember = cmp.Or(fromMember, w.Refusal)
+		case w.Starting:
+			last = w.Busy
+		case w.Busy != "":
+			fromMember = cmp.Or(fromMember, w.Busy)
+		case w.Refusal != "" || len(w.Members) > 0:
+			return w, address
 		}
 	}
+	return welcome{Busy: cmp.Or(fromMember, last, "the cluster names no members")}, ""
+}
+
+// admission answers the applications of other nodes.
+type admission struct {
+	store   Store
+	current func() *placement.Map
+	meta    func() *metaReplica // nil before the node has started
+	awaited func() string
 }
 
 // admit answers a node that wants to join.
-func (ms *membership) admit(ctx context.Context, from Caller, a application) welcome {
-	id, m := ms.cfg.Store.Identity(), *ms.current()
+func (ad admission) admit(ctx context.Context, from Caller, a application) welcome {
+	id, m := ad.store.Identity(), *ad.current()
 	old, listed := m.Node(from.Node)
 	switch {
-	case ms.waiting.Load() != nil:
-		return welcome{Busy: id.Node + " waits to join, too", Starting: true}
-	case id.Cluster == "" || m.Epoch == 0 || !ms.started():
-		return welcome{Busy: ms.awaited(), Starting: true}
+	case id.Cluster == "" || m.Epoch == 0 || ad.meta() == nil:
+		return welcome{Busy: ad.awaited(), Starting: true}
 	case a.Damaged && (!listed || a.Cluster != "" && a.Cluster != id.Cluster):
 		return welcome{Refusal: "the damaged data directory belongs to no member of this cluster: empty it to add the node"}
+	case listed && old.Incarnation == from.Incarnation && old.Joined == 0: // it needs the first voters, which a welcome does not have
+		return welcome{Busy: from.Node + " is a founder that has never run: give it the address of another founder, or empty its data directory"}
 	case m.FeatureLevel < op.Elastic:
 		return welcome{Refusal: "the cluster is at an older feature level, at which no node can join: update all nodes, then run ringraft cluster upgrade"}
 	case a.Features.Newest < m.FeatureLevel:
@@ -116,16 +104,16 @@ func (ms *membership) admit(ctx context.Context, from Caller, a application) wel
 	case a.Witness && m.FeatureLevel < op.ColdReplicas:
 		return welcome{Refusal: fmt.Sprintf("a witness needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.ColdReplicas)}
 	case a.Slots != "" && a.Slots != m.Hash.String():
-		return welcome{Refusal: "--slots " + otherHash(a.Slots, m.Hash)}
+		return welcome{Refusal: "--slots " + formation.OtherHash(a.Slots, m.Hash)}
 	case a.Peer == "" || a.Native == "":
 		return welcome{Refusal: "the node names no addresses"}
 	}
-	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room, Witness: a.Witness}, ms.current())
+	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room, Witness: a.Witness}, ad.current())
 	var result meta.Result
 	if listed && old.Incarnation != from.Incarnation && (old.State != placement.Lost || a.Damaged) {
-		result = ms.readmit(ctx, joined)
+		result = ad.meta().readmit(ctx, joined)
 	} else {
-		result = ms.changeMap(ctx, meta.Command{Join: &joined})
+		result = ad.meta().changeRepeatedly(ctx, meta.Command{Join: &joined})
 	}
 	if err := result.Err(); err.Is(op.ErrRefused) {
 		return welcome{Refusal: err.Message}
@@ -133,7 +121,7 @@ func (ms *membership) admit(ctx context.Context, from Caller, a application) wel
 		return welcome{Busy: err.Message}
 	}
 	w := welcome{Cluster: id.Cluster, Members: map[string]string{}, Peers: map[string]string{}}
-	m = *ms.current()
+	m = *ad.current()
 	now, known := m.Node(from.Node)
 	if !known || now.Incarnation != from.Incarnation {
 		return welcome{Busy: "this node has not heard of the new one yet"}
@@ -146,31 +134,4 @@ func (ms *membership) admit(ctx context.Context, from Caller, a application) wel
 		}
 	}
 	return w
-}
-
-// ErrRemoved ends a node that is not in the cluster any more.
-var ErrRemoved = errors.New("this node was removed from the cluster; to add it again, start it with an empty data directory and --join")
-
-// expelledLooks is how often in a row, once in a second, most voters of the meta group must refuse a node until it ends. A node
-// that has just joined is refused for a moment, too.
-const expelledLooks = 10
-
-// checkExpelled ends this node if it was removed while it was away. Then it gets no map that would tell it.
-func (ms *membership) checkExpelled() {
-	voters, refusing := ms.current().Voters(), 0
-	for _, node := range voters {
-		why := ms.peers.Refusal(node)
-		if strings.Contains(why, givenUp) { // also if most voters do not know it: see recover.go
-			ms.fail(ErrRemoved)
-			return
-		}
-		if strings.Contains(why, noMember) {
-			refusing++
-		}
-	}
-	if refusing <= len(voters)/2 {
-		ms.refused = 0
-	} else if ms.refused++; ms.refused == expelledLooks {
-		ms.fail(ErrRemoved)
-	}
 }

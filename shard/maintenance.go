@@ -38,7 +38,6 @@ type maintenance struct {
 	groups          func() []*group
 	followRestore   func(*group)
 	splitRoom       splitRoom
-	checkExpelled   func()
 	checkMajorities func()
 	checkClock      func()
 
@@ -62,7 +61,6 @@ func (mt *maintenance) run() {
 				m.replica.CheckCommits()
 				m.manage()
 			}
-			mt.checkExpelled()
 		}
 		for _, g := range mt.groups() {
 			g.maintain()

@@ -246,7 +246,7 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 		if node.State == placement.Lost {
 			continue
 		}
-		r := placement.Replica{Node: node.ID, Generation: max(node.Joined, metaGeneration)}
+		r := placement.Replica{Node: node.ID, Generation: max(node.Joined, firstGeneration)}
 		i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.Replica == r })
 		stays := node.State == placement.Member
 		switch {
@@ -259,7 +259,7 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 		}
 	}
 	for _, m := range members {
-		if node, known := cluster.Node(m.Node); !known || node.State == placement.Lost || m.Generation != max(node.Joined, metaGeneration) {
+		if node, known := cluster.Node(m.Node); !known || node.State == placement.Lost || m.Generation != max(node.Joined, firstGeneration) {
 			return step{stepExpel, m.Replica}
 		}
 	}

@@ -23,7 +23,7 @@ func TestWitnessesAreAMinorityOfTheMetaGroup(t *testing.T) {
 		var members []consensus.Member
 		for _, id := range strings.Fields(c.nodes) {
 			cluster.Nodes = append(cluster.Nodes, placement.Node{ID: id, Witness: id[0] == 'w'})
-			members = append(members, consensus.Member{Replica: placement.Replica{Node: id, Generation: metaGeneration}, Votes: strings.Contains(c.voters, id)})
+			members = append(members, consensus.Member{Replica: placement.Replica{Node: id, Generation: firstGeneration}, Votes: strings.Contains(c.voters, id)})
 		}
 		var next step
 		for range 10 {

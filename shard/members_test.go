@@ -28,14 +28,14 @@ func TestWhoeverHasJoinedIgnoresOlderMaps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := store.Join("c", map[string]string{"n1": store.Identity().Incarnation}, 9); err != nil {
-		t.Fatal(err)
-	}
 	n, err := New(Config{ID: "n1", Native: "n1", Peer: "n1", Store: store, Join: []string{"n2"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer n.Close()
+	if err := store.Join("c", map[string]string{"n1": store.Identity().Incarnation}, 9); err != nil {
+		t.Fatal(err)
+	}
 	old, err := placement.New("c", []placement.Node{{ID: "n1", Incarnation: "older"}}, 1, 1, placement.Settings{})
 	if err != nil {
 		t.Fatal(err)

@@ -22,20 +22,21 @@ import (
 
 // metaConfig is what the meta group needs from its node.
 type metaConfig struct {
-	self     placement.Node                               // this node, as the cluster map should have it
-	members  map[string]string                            // the nodes that formed the cluster, with their incarnations
-	joined   uint64                                       // the epoch at which this node has joined; 0: it is one of them
-	firstMap func(context.Context) (placement.Map, error) // plans a new cluster
-	log      *slog.Logger
-	clock    timeSource
-	current  func() *placement.Map
-	changed  func(placement.Map)                                       // gets each new map
-	cert     func() placement.Certificate                              // that this node uses now
-	slow     func() bool                                               // whether the disk is slow
-	statuses func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
-	health   *health.Monitor
-	peers    *peerClient
-	fail     func(error) // ends the node
+	self        placement.Node                               // this node, as the cluster map should have it
+	members     map[string]string                            // the nodes that formed the cluster, with their incarnations
+	joined      uint64                                       // the epoch at which this node has joined; 0: it is one of them
+	firstMap    func(context.Context) (placement.Map, error) // plans a new cluster
+	log         *slog.Logger
+	clock       timeSource
+	current     func() *placement.Map
+	hasSavedMap func() bool
+	changed     func(placement.Map)                                       // gets each new map
+	cert        func() placement.Certificate                              // that this node uses now
+	slow        func() bool                                               // whether the disk is slow
+	statuses    func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
+	health      *health.Monitor
+	peers       *peerClient
+	fail        func(error) // ends the node
 
 	// See consensus.Config.
 	witnessed  []witness.Progress
@@ -62,7 +63,7 @@ type metaReplica struct {
 func openMeta(c metaConfig, host *consensus.Host) (*metaReplica, error) {
 	state := meta.NewState(c.changed)
 	r, err := host.Open(consensus.Config{
-		Group: meta.Group, Generation: max(c.joined, metaGeneration), Members: metaMembers(c.members), Joining: c.joined != 0,
+		Group: meta.Group, Generation: max(c.joined, firstGeneration), Members: metaMembers(c.members), Joining: c.joined != 0,
 		Machine: consensus.SmallMachine(state), Blank: func() []byte { return op.EncodeDetail(meta.Command{}) },
 		Witnessed: c.witnessed, Sole: soleVoter(c.self.ID, c.current().Voters()), OnConflict: c.onConflict, RecoveryGap: recoveredIndexes / 2,
 	})
@@ -75,16 +76,12 @@ func openMeta(c metaConfig, host *consensus.Host) (*metaReplica, error) {
 	return m, nil
 }
 
-// metaGeneration is the generation of the meta group's first replicas. Later ones have the epoch at which their node has
-// joined.
-const metaGeneration = 1
-
 // metaMembers returns the first members of the meta group. An odd number of nodes votes, the first
 // ones by id.
 func metaMembers(members map[string]string) consensus.Members {
 	var all []placement.Replica
 	for _, id := range sortedKeys(members) {
-		all = append(all, placement.Replica{Node: id, Generation: metaGeneration})
+		all = append(all, placement.Replica{Node: id, Generation: firstGeneration})
 	}
 	voters := placement.VotersOf(len(all))
 	return consensus.Members{Voters: all[:voters], Readers: all[voters:]}
@@ -132,7 +129,7 @@ func (m *metaReplica) maintain() error {
 		m.fail(err)
 		return err
 	}
-	if m.isOutdatedIn(current) {
+	if m.isOutdatedIn(current) && m.hasSavedMap() { // see the invariants of package formation
 		return asError(m.introduce().Err())
 	}
 	if c := m.cert(); c.Ends > m.clock.Now()+current.WallOffset && current.FeatureLevel >= op.NodeCertificates && !current.Uses(c) {

@@ -211,11 +211,8 @@ func (*emptyWelcome) CallAt(context.Context, string, []byte) ([]byte, error) {
 func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
 	t.Parallel()
 	n := newOutsider(t, new(emptyWelcome))
-	n.cfg.Join = []string{"n1:2"}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := n.membership.join(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("err = %v, want %v", err, context.Canceled)
+	if w, _ := n.starter.applicant.apply(t.Context(), []string{"n1:2"}, n.membership.facts().Disk); w.Busy == "" {
+		t.Errorf("got %+v, want a reason to wait", w)
 	}
 }
 
@@ -251,6 +248,6 @@ func threeNodes(tb testing.TB) placement.Map {
 
 // saveMap also creates the meta replica, without which a directory with a map is damaged.
 func saveMap(store *storage.Memory, m placement.Map) error {
-	_, err := store.OpenReplica(meta.Group, max(store.Identity().Joined, metaGeneration))
+	_, err := store.OpenReplica(meta.Group, max(store.Identity().Joined, firstGeneration))
 	return errors.Join(err, store.Close(), store.SaveMap(op.EncodeDetail(m)))
 }

@@ -1,7 +1,10 @@
 package shard
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"sync"
 )
 
@@ -27,3 +30,5 @@ func askEach[A any](ctx context.Context, nodes []string, ask func(ctx context.Co
 		calls.Wait()
 	}
 }
+
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -121,30 +120,4 @@ func (m *metaReplica) silentFor(node string) time.Duration {
 		}
 	}
 	return 0
-}
-
-// contacts returns the addresses of other nodes, from the flags and the saved map.
-func (ms *membership) contacts() []string {
-	all := slices.Clone(ms.cfg.Join)
-	add := func(node, address string) {
-		if node != ms.cfg.ID && address != "" && !slices.Contains(all, address) {
-			all = append(all, address)
-		}
-	}
-	for _, member := range ms.cfg.Init {
-		add(member.ID, member.Peer)
-	}
-	for _, node := range ms.current().Nodes {
-		add(node.ID, node.Peer)
-	}
-	return slices.DeleteFunc(all, func(address string) bool { return address == ms.cfg.Peer })
-}
-
-// noteWaiting tells clients, probes and the log why the node is no member yet.
-func (ms *membership) noteWaiting(reason string) {
-	text := fmt.Sprintf("%s waits to join the cluster: %s", ms.cfg.ID, reason)
-	before := ms.waiting.Swap(&text)
-	if before == nil || *before != text {
-		ms.log.Info("waiting for the cluster to join", "reason", reason)
-	}
 }

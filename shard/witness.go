@@ -26,20 +26,6 @@ func checkWitness(self placement.Node, joined uint64, m *placement.Map) error {
 	return err
 }
 
-// checkFirstWitnesses refuses a new cluster in which a majority could lack the records.
-func checkFirstWitnesses(members, witnesses, replicas int) error {
-	needed := max(min(members, replicas)/2+1, 2)
-	switch {
-	case witnesses == 0:
-		return nil
-	case replicas == 1:
-		return formationError("a witness needs --replicas 3 or more")
-	case members-witnesses < needed:
-		return formationError("%d of its %d nodes run with --witness; at least %d must hold the records", witnesses, members, needed)
-	}
-	return nil
-}
-
 // yieldAsWitness waits a moment for a voter that has the whole log.
 func (m *metaReplica) yieldAsWitness() error {
 	ctx, cancel := context.WithTimeout(m.ctx, writeTimeout)

@@ -23,6 +23,32 @@ func (h *Host) Witnessed(node string) (all []witness.Progress) {
 	return all
 }
 
+// Forgotten returns the running replicas that have less than other nodes have seen of them, by group. The errors wrap storage.ErrDamaged.
+func (h *Host) Forgotten(seen []witness.Progress) map[uint64]error {
+	losses := map[uint64]error{}
+	for _, r := range h.replicas.all() {
+		last := r.raft.LastIndex() // before the term: only a later leader shortens the log
+		loss := r.checkWitnessed(seen, r.raft.CurrentTerm(), last)
+		if loss != nil {
+			losses[r.group] = r.forgetful(loss)
+		}
+	}
+	return losses
+}
+
+func (r *Replica) checkWitnessed(seen []witness.Progress, term, last uint64) (loss error) {
+	for _, progress := range seen {
+		if loss == nil && progress.Replica == string(r.id) {
+			loss = progress.Check(term, last)
+		}
+	}
+	return loss
+}
+
+func (r *Replica) forgetful(loss error) error {
+	return fmt.Errorf("replica %s is %w, and must not vote again: %w", r.id, storage.ErrDamaged, loss)
+}
+
 // witnessLeader notes an append from a leader. A leader announces only commits that its own disk has.
 func (r *Replica) witnessLeader(node string, m *raft.AppendEntriesRequest) {
 	leader := r.commits.current().Leader
@@ -63,13 +89,11 @@ func (r *Replica) checkStored(c Config) (witness.History, error) {
 	if term > last.term+maxTermJump { // the stable store has no checksums
 		loss = fmt.Errorf("its term is %d, and that of its last entry %d", term, last.term)
 	}
-	for _, progress := range c.Witnessed {
-		if loss == nil && progress.Replica == string(r.id) {
-			loss = progress.Check(term, last.index)
-		}
+	if loss == nil {
+		loss = r.checkWitnessed(c.Witnessed, term, last.index)
 	}
 	if loss != nil {
-		return witness.History{}, fmt.Errorf("replica %s is %w, and must not vote again: %w", r.id, storage.ErrDamaged, loss)
+		return witness.History{}, r.forgetful(loss)
 	}
 	return history, nil
 }

@@ -127,6 +127,14 @@ func (d *Dir) readLogs(ctx context.Context) error {
 	return nil
 }
 
+// Form makes the node a founder of a cluster, as [Memory.Form] does. It reads the logs first, unless that was done before.
+func (d *Dir) Form(cluster string, members map[string]string) error {
+	if err := d.ReadLogs(context.Background()); err != nil {
+		return err
+	}
+	return d.node.Form(cluster, members)
+}
+
 func makeDataDir(path string) error {
 	stat, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -41,9 +41,20 @@ func (n *node) Identity() Identity {
 // Form records the cluster that the node belongs to, and the members that formed it, as node id to
 // incarnation, with this node. That cannot change later: another cluster or other members give
 // ErrFormed. The same call again does nothing.
+//
+// Form first creates the empty replica 0.1, that of the meta group. So a founder without it has lost it.
 func (n *node) Form(cluster string, members map[string]string) error {
 	if err := n.Damage(); err != nil {
 		return err
+	}
+	if n.Identity().Cluster == "" {
+		first, err := n.OpenReplica(0, 1)
+		if err == nil {
+			err = first.Close()
+		}
+		if err != nil {
+			return fmt.Errorf("form cluster %s: %w", cluster, err)
+		}
 	}
 	return n.Join(cluster, members, 0)
 }

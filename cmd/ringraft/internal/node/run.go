@@ -95,6 +95,10 @@ func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Conf
 		start = restoringFirst(cmd, &restoring, start)
 	}
 	err := runNode(late, cfg, start, limit == "", reload)
+	for errors.Is(err, shard.ErrRestart) && ctx.Err() == nil {
+		cfg.Logger.Warn("the node has closed its replicas, and starts again", "node", cfg.ID, "err", err)
+		err = runNode(late, cfg, start, limit == "", reload)
+	}
 	if !errors.Is(err, shard.ErrRemoved) {
 		return err
 	}

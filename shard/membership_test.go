@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/formation"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -17,12 +17,12 @@ func TestIncarnationsAreToldToMembersOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	ms := membership{cfg: &Config{ID: "n1", Native: "n1:1", Peer: "n1:2", Store: store, Init: []Member{{"n1", "n1:2"}, {"n2", "n2:2"}}}}
+	ms := membership{store: store, flags: flagsOf(&Config{ID: "n1", Peer: "n1:2", Init: []Member{{"n1", "n1:2"}, {"n2", "n2:2"}}})}
 	ms.current = func() *placement.Map { return new(placement.Map) }
 	own := store.Identity().Incarnation
 	expect := func(from Caller, told bool, refusal string) {
 		t.Helper()
-		g := ms.greet(from, op.XXHash)
+		g := ms.greet(from, formation.Greeting{})
 		if (g.Incarnation != "") != told || (g.Members != nil) != (told && store.Identity().Cluster != "") || !strings.Contains(g.Refusal, refusal) || g.Refusal != "" && refusal == "" {
 			t.Errorf("%+v is told %+v", from, g)
 		}

@@ -1,0 +1,21 @@
+// Package formation decides what a node does at its start: form a cluster, resume, rejoin, wait or exit. It has no clock, disk or network.
+//
+// Package shard repeats these steps until the node is a member, and afterwards while a neighbour is missing:
+//
+//  1. [Facts.Contacts] lists whom to ask.
+//  2. Each contact answers with [Facts.Greet], refuses the connection by [Disk.Verify], or stays silent.
+//  3. [Decide] turns the flags, the disk and the answers into a [Decision].
+//
+// Each data directory has a random number, its incarnation. A member is its id and its incarnation, whatever its address. The founders
+// of a cluster exchange their incarnations, and the cluster's id is a hash of them. So they agree without a leader.
+//
+// Invariants:
+//
+//   - A new cluster forms only if every contact has just said that it is empty. Silence proves nothing.
+//   - A node that has lost a part of its directory never acts under its old incarnation.
+//   - The folder of the meta replica exists before the identity names a cluster. So a missing folder is a loss, never a first start.
+//   - A founder tells the cluster its client address only after it has saved a map. So the map shows which founders have run.
+//   - An address counts only after the member has proved its incarnation. Hearsay is just a further contact.
+//
+// See docs/decisions/0046-members.md and 0109-rejoin.md.
+package formation
