@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	redigo "github.com/gomodule/redigo/redis"
+
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/short"
@@ -120,6 +122,31 @@ func TestWipedNodeDoesNotMakeAQuorum(t *testing.T) {
 	stays.start()
 	c.waitReady()
 	c.wantAll(records)
+}
+
+// TestDamagedNodeAnswersLoading: unlike an empty one, it knows its users.
+func TestDamagedNodeAnswersLoading(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	c := startCluster(t, 3, "--groups", "1")
+	c.waitCaughtUp()
+	for _, node := range c.nodes {
+		node.kill()
+	}
+	n := c.nodes[0]
+	remove(t, filepath.Join(n.Data, "identity.json"))
+	n.start()
+	eventually(t, "the node waits", func() error { return n.logHas("waiting for the cluster to join") })
+	conn, err := redigo.Dial("tcp", n.RESP)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for name, args := range map[string][]any{"WATCH": {"k"}, "ACL": {"LIST"}, "CONFIG": {"SET", "maxmemory", "1gb"}} {
+		if _, err := conn.Do(name, args...); err == nil || !strings.HasPrefix(err.Error(), "LOADING ") {
+			t.Errorf("%s: got %v, want LOADING", name, err)
+		}
+	}
 }
 
 // numbered returns count records.

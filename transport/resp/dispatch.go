@@ -190,6 +190,17 @@ func runsWhileLoading(q command.Request, why error) bool {
 	return q.Has(command.Loading) && (q.Name == "quit" || !errors.Is(why, startup.ErrUsersPending))
 }
 
+// asLoading returns LOADING in place of an outage, if the node has not started.
+func (s *Server) asLoading(err error) error {
+	if err == nil || !wire.IsTemporary(err) {
+		return err
+	}
+	if why := s.cfg.Node.Starting(); why != nil {
+		return "LOADING " + wire.Error(why.Error())
+	}
+	return err
+}
+
 func (c *conn) wrongArity(q command.Request) error {
 	if q.Has(command.RunsQueue) {
 		c.session.Discard()
@@ -218,7 +229,7 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 	c.localReply = c.pipeline.NewReply(c.session.Proto())
 	r := &c.localReply
 	r.B = reuse.Empty(c.scratch[:])
-	err := serve(c, q, r)
+	err := c.server.asLoading(serve(c, q, r))
 	if err == nil && r.Over {
 		err = r.Overflow()
 	}

@@ -26,13 +26,7 @@ func (s sender) Wake()                          { s.conn.lender.loan.Wake() }
 
 func (s sender) Serve(q command.Request, r *wire.Reply) error {
 	err := s.conn.server.rowOf(q).serve(s.conn, q, r)
-	if err == nil || !wire.IsTemporary(err) {
-		return err
-	}
-	if why := s.conn.server.cfg.Node.Starting(); why != nil {
-		return "LOADING " + wire.Error(why.Error())
-	}
-	return err
+	return s.conn.server.asLoading(err)
 }
 
 func (s sender) Admits(cmd *command.Spec) bool {

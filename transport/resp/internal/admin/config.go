@@ -201,6 +201,9 @@ func configSet(c *Client, q command.Request, r *wire.Reply) error {
 			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err.Error())
 		}
 		res := c.Server.Cluster.Do(ctx, change, c.Session.Options)
+		if res.Err.Is(op.ErrUnavailable) && c.Server.Node.Starting() != nil {
+			return wire.ErrorOf(res.Err)
+		}
 		if res.Err != nil {
 			return wire.Error("ERR CONFIG SET failed - " + res.Err.Error())
 		}
