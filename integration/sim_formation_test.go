@@ -177,6 +177,7 @@ func TestSimMemberOfAnotherClusterIsRefused(t *testing.T) {
 		if err := stranger.store.Form("another", map[string]string{"n3": stranger.store.Identity().Incarnation}); err != nil {
 			t.Fatal(err)
 		}
+		stranger.init = c.init[2:]
 		c.nodes["n3"] = stranger
 		c.restart("n3")
 		time.Sleep(30 * time.Second)

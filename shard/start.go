@@ -51,7 +51,7 @@ type starter struct {
 	membership *membership
 	survey     survey
 	applicant  applicant
-	forgotten  func([]witness.Progress) map[uint64]error // see consensus.Host.Forgotten
+	forgotten  func([]witness.Progress) (map[uint64]error, []witness.Progress) // see consensus.Host.Forgotten
 	quarantine func(group uint64, reason string)
 
 	damage    error    // that the node has found in its files; nil again once they are set aside
@@ -177,13 +177,15 @@ func (s *starter) watch(ctx context.Context) error {
 	for tasks.Pause(ctx, seekPeriod) {
 		f := s.membership.facts()
 		f.Running = true
+		s.survey.forgetRemoved(f.Disk)
 		if s.survey.isComplete(f.Disk) {
 			s.survey.skipRound()
 		} else {
 			s.survey.ask(ctx, f)
 		}
 		f.Answers = s.survey.answers
-		losses := s.forgotten(s.survey.testimony)
+		losses, unchecked := s.forgotten(s.survey.testimony)
+		s.survey.testimony = unchecked
 		f.Disk.Damage = losses[meta.Group]
 		d := formation.Decide(f)
 		s.membership.learn(d.Addresses)

@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +46,14 @@ func neighboursOf(disk formation.Disk) []string {
 // isComplete reports whether all neighbours are connected, and have testified.
 func (s *survey) isComplete(disk formation.Disk) bool {
 	return !slices.ContainsFunc(neighboursOf(disk), func(id string) bool { return !s.peers.Reachable(id) || !s.testified[id] })
+}
+
+// forgetRemoved drops the nodes that have left the cluster.
+func (s *survey) forgetRemoved(disk formation.Disk) {
+	maps.DeleteFunc(s.testified, func(node string, _ bool) bool {
+		_, listed := disk.Map.Node(node)
+		return !listed
+	})
 }
 
 // introduce makes the network use an identity. A change closes all connections.

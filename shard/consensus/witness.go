@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -24,16 +25,19 @@ func (h *Host) Witnessed(node string) (all []witness.Progress) {
 }
 
 // Forgotten returns the running replicas that have less than other nodes have seen of them, by group. The errors wrap storage.ErrDamaged.
-func (h *Host) Forgotten(seen []witness.Progress) map[uint64]error {
-	losses := map[uint64]error{}
+// unchecked is what they have seen of replicas that do not run.
+func (h *Host) Forgotten(seen []witness.Progress) (losses map[uint64]error, unchecked []witness.Progress) {
+	losses = map[uint64]error{}
+	unchecked = slices.Clone(seen)
 	for _, r := range h.replicas.all() {
 		last := r.raft.LastIndex() // before the term: only a later leader shortens the log
 		loss := r.checkWitnessed(seen, r.raft.CurrentTerm(), last)
 		if loss != nil {
 			losses[r.group] = r.forgetful(loss)
 		}
+		unchecked = slices.DeleteFunc(unchecked, func(p witness.Progress) bool { return p.Replica == string(r.id) })
 	}
-	return losses
+	return losses, unchecked
 }
 
 func (r *Replica) checkWitnessed(seen []witness.Progress, term, last uint64) (loss error) {
