@@ -204,7 +204,9 @@ var nodeFaults = []fault{
 	{
 		name: "wipedmember", what: "A wiped node votes under its old identity.",
 		edits: []edit{
-			{`case remembered != from.Incarnation || id.Joined != 0:`, `case remembered == "?":`},
+			{`wasListed && remembered == asker.Incarnation`, `remembered != ""`},
+			{`{ return g.AskerRan }`, `{ return false }`},
+			{`a.Greeting.Members[f.Flags.Node] == f.Disk.Incarnation`, `a.Greeting.Members != nil`},
 			{`case members[id.Node] != id.Incarnation:`, `case false:`},
 			{`if known != incarnation {`, `if known == "?" {`},
 		},

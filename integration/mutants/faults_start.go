@@ -5,27 +5,27 @@ var everyStart = net{"TestEveryStart"}
 
 var startFaults = []fault{
 	{
-		name: "silentjoin", what: "an emptied founder takes silent nodes in --join for no cluster",
+		name: "silentjoin", what: "An emptied founder takes silent nodes in --join for no cluster.",
 		edits: []edit{{"\tcase silent != \"\":\n", "\tcase false:\n"}},
 		nets:  []net{everyStart, {"TestSimEmptiedFirstNodeWaitsForSilentNodes"}},
 	},
 	{
-		name: "onlyidentity", what: "a node that has kept only its identity votes",
+		name: "onlyidentity", what: "A node that has kept only its identity votes.",
 		edits: []edit{{"\tdamage := f.damage()\n", "\tif f.Disk.Cluster != \"\" && f.Disk.Map.Epoch == 0 && !f.Disk.HasMeta && !f.Disk.DataRan {\n\t\treturn Decision{Action: Resume}\n\t}\n\tdamage := f.damage()\n"}},
 		nets:  []net{everyStart, {"TestSimNodeThatLostFilesMakesNoMajority"}},
 	},
 	{
-		name: "oldaddress", what: "nodes dial only the addresses in their map",
+		name: "oldaddress", what: "Nodes dial only the addresses in their map.",
 		edits: []edit{{"proven, found := b.byNode[node]; found {", "proven, found := b.byNode[node]; found && m.Epoch == 0 {"}},
 		nets:  []net{everyStart, {"TestSimMovedNodesFindEachOther"}},
 	},
 	{
-		name: "lostfolder", what: "a first replica without a folder starts empty",
+		name: "lostfolder", what: "A first replica without a folder starts empty.",
 		edits: []edit{{"return rs.store.MarkBorn(group, generation)", "return nil"}},
 		nets:  []net{{"TestSimNodeThatLostFilesMakesNoMajority"}},
 	},
 	{
-		name: "twins", what: "a node talks to two processes of one member",
+		name: "twins", what: "A node talks to two processes of one member.",
 		edits: []edit{{"alive || slices.Contains(p.retired, remote.process)", "alive && false"}},
 		nets:  []net{{"TestSimCopyOfARunningNodeNeverVotes"}, {"TestSimOriginalYieldsToTheCopyThatReplacedIt"}},
 	},
