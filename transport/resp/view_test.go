@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
-	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // toldNode is n2 of three nodes, and tells who leads their four groups.
@@ -104,5 +103,5 @@ func (*unformedNode) Starting() error { return op.Unavailable("it waits for n3")
 
 func TestAStartingNodeClaimsNoSlots(t *testing.T) {
 	t.Parallel()
-	connect(t, new(unformedNode)).want("CLUSTER SLOTS", "-"+wire.ErrorOf(op.Unavailable("it waits for n3")).Error())
+	connect(t, new(unformedNode)).want("CLUSTER SLOTS", "-LOADING it waits for n3")
 }
