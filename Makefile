@@ -24,7 +24,7 @@ build:
 
 # test runs the short form of the tests, and FULL=1 the usual form. They are vetted by check. RACE=1 runs that under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
-SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel internal/released internal/transfer/rdb
+SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel shard/internal/formation internal/released internal/transfer/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
 test:
 ifdef RACE
