@@ -181,8 +181,10 @@ func (r *restores) follow(g *group) {
 		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		inBackground(&g.background, &g.ending, func() {
-			r.log.Warn("the restore was aborted because its client stopped; run it again")
-			r.changeMap(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
+			aborted := r.changeMap(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
+			if aborted.Err() == nil {
+				r.log.Warn("the restore was aborted because its client stopped; run it again")
+			}
 		})
 	}
 }
