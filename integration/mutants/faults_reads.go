@@ -28,7 +28,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "tellearly", what: "Followers hear of a commit before all replicas with leases have the entry.",
-		edits: []edit{{`t.logs.durable(), t.holders.released())`, `t.logs.durable())`}},
+		edits: []edit{{`request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.holders.released())`, ``}},
 		nets:  []net{{"TestNobodyShowsAnEntryThatAHolderLacks"}},
 	},
 	{

@@ -35,7 +35,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "tellbeforedisk", what: "A leader lets followers apply such an entry.",
-		edits: []edit{{`min(request.LeaderCommitIndex, t.logs.durable(), t.holders.released())`, `min(request.LeaderCommitIndex, t.holders.released())`}},
+		edits: []edit{{`request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable())`, ``}},
 		nets:  []net{agreement, {"TestEntryOnTwoDisksOfThreeIsAcknowledgedNotBefore"}},
 	},
 	{

@@ -72,7 +72,7 @@ func newAheadLogs(store raft.LogStore, received func(uint64, []byte), leads func
 func (l *aheadLogs) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 // StoreLogs stores entries. It returns at once for a leader's commands. For all other entries it
-// returns when they are on disk, with the part of the tail that comes before them.
+// returns when they are on disk, with the part of the tail that comes before them. But see keepUnwritten.
 func (l *aheadLogs) StoreLogs(entries []*raft.Log) error {
 	for _, e := range entries {
 		if e.Type == raft.LogCommand && l.received != nil {
@@ -88,8 +88,23 @@ func (l *aheadLogs) StoreLogs(entries []*raft.Log) error {
 	err := l.LogStore.StoreLogs(slices.Concat(l.shown().before(entries[0].Index), entries))
 	if err == nil {
 		l.written(math.MaxUint64) // the entries replace the rest of the tail
+		return nil
+	}
+	if l.leads() && entries[0].Type == raft.LogConfiguration {
+		l.keepUnwritten(entries)
+		return nil
 	}
 	return err
+}
+
+// keepUnwritten adds a leader's configuration to the tail after its write has failed. Raft uses the configuration even after an error, so
+// the log must have the entry. Otherwise this replica would count other voters than its group does. The leader steps down at its next entry.
+func (l *aheadLogs) keepUnwritten(entries []*raft.Log) {
+	l.mu.Lock()
+	l.tail = slices.Concat(l.tail.before(entries[0].Index), entries)
+	l.ahead = true
+	l.mu.Unlock()
+	l.fail()
 }
 
 func isNoCommand(entry *raft.Log) bool { return entry.Type != raft.LogCommand }

@@ -85,7 +85,10 @@ func (r *Replica) changeMembers(ctx context.Context, change func(previous uint64
 	}
 	members := r.raft.GetConfiguration()
 	failed, err := tasks.Await(ctx, &r.calls, func() error {
-		r.changing.Add(1)
+		isOnly := r.changing.CompareAndSwap(0, 1)
+		if !isOnly { // Raft may take the last change for committed before this disk has it
+			return ErrTooSoon
+		}
 		defer r.changing.Add(-1)
 		return errors.Join(members.Error(), change(members.Index()).Error())
 	})

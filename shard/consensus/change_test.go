@@ -2,6 +2,8 @@ package consensus
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -77,4 +79,41 @@ func TestNobodyGetsALeaseBeforeItIsAMemberForSure(t *testing.T) {
 		cancel()
 		admitting.Wait()
 	})
+}
+
+// TestAllAgreeOnTheMembersAfterTheLeadersDiskFailedAtAChange: Raft uses a new configuration even if it could not store the entry.
+func TestAllAgreeOnTheMembersAfterTheLeadersDiskFailedAtAChange(t *testing.T) {
+	for name, isolated := range map[string]bool{"connected": false, "isolated": true} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				g := newTrio(t, nil)
+				defer g.close()
+				old, _ := g.leader()
+				time.Sleep(leaseWait)
+				if isolated {
+					g.fabric.Isolate(old.node)
+				}
+				g.disks[old.node].onLog(func() error { return errors.New("input/output error") })
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				err := old.Admit(ctx, Member{Replica: placement.Replica{Node: "n4", Generation: 2}})
+				if err == nil || errors.Is(err, ErrTooSoon) {
+					t.Fatalf("the change returns %v, want a failure", err)
+				}
+				time.Sleep(time.Minute)
+				if old.Leads() {
+					t.Error("the replica leads without a disk")
+				}
+				g.disks[old.node].onLog(nil)
+				g.fabric.HealAll()
+				time.Sleep(time.Minute)
+				leader, followers := g.leader()
+				for _, r := range followers {
+					if !slices.Equal(r.Members(), leader.Members()) {
+						t.Errorf("%s has the members %v, and its leader %v", r.node, r.Members(), leader.Members())
+					}
+				}
+			})
+		})
+	}
 }

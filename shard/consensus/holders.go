@@ -320,11 +320,12 @@ func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddre
 	if isHeartbeat(request) {
 		return t.Transport.AppendEntries(id, addr, request, answer)
 	}
+	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable())
 	if removesEarly(request, id) {
 		return errRemovalUncommitted
 	}
 	t.holders.lead(request.Term)
-	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable(), t.holders.released())
+	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.holders.released())
 	sent := time.Now()
 	t.holders.expect(id, sent)
 	err := t.Transport.AppendEntries(id, addr, request, answer)
