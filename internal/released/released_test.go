@@ -24,6 +24,10 @@ var promised = map[string]struct {
 		57, []string{"bolt", "restoring", "shared", "witness"}, []string{"snapshot 8", "hash xxhash", "hash redis"},
 		[]string{"entry 3", "refill", "staged", "flush", "replace", "upload", "note-flush", "draft-string"},
 	},
+	"a3bbd3d4": {
+		58, []string{"bolt", "restoring", "shared", "witness"}, []string{"snapshot 8", "hash xxhash", "hash redis"},
+		[]string{"entry 3", "refill", "staged", "flush", "replace", "upload", "note-flush", "draft-string"},
+	},
 }
 
 func TestEveryReleaseOpensWhole(t *testing.T) {
