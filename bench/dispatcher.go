@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // dispatcher is an open loop for callers that share their connections, so that it does not matter which of them sends a request.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // oneByOne is a store on a cluster that calls do for one request after another.

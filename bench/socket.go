@@ -10,8 +10,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/reuse"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 

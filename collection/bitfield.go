@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // BITFIELD reads and writes numbers of 1 to 64 bits, at any bit of a string.

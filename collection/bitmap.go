@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // Bitmaps are strings whose bits have numbers: 0 is the highest bit of the first byte. See also bitfield.go.

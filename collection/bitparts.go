@@ -3,7 +3,7 @@ package collection
 import (
 	"iter"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Commands on bits can run on a string that is not in one piece of memory. They then cost what they cover, however long the string is.

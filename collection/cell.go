@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // cell is a name, value or score of an inline collection, see inline.go. Its first byte tells its kind and its length:

@@ -3,7 +3,7 @@ package collection
 import (
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // claim is what XCLAIM and XAUTOCLAIM do with pending entries.

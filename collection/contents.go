@@ -1,8 +1,8 @@
 package collection
 
 import (
-	"github.com/ringraft/ringraft/internal/datatype"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/datatype"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // anyVerbs are the commands for whichever collection there is.

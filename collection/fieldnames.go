@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // Most entries of a stream have the same field names. A dense stream keeps the first lists of names in the note of its tree, and never

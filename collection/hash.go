@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 func (c *Call) fieldKey(field []byte) []byte { return c.elementKey('f', field) }

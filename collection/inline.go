@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // A small hash, set, sorted set or list is inline: its tree has no pairs, but one string of cells. Commands search that from its beginning.

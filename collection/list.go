@@ -8,7 +8,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 func listVerbs() []Verb {

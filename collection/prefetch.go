@@ -3,8 +3,8 @@ package collection
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Prefetcher finds the pages that the next commands on a collection are likely to change. It looks only at the first element of each

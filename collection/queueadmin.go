@@ -3,8 +3,8 @@ package collection
 import (
 	"encoding/binary"
 
-	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/tree"
 )
 

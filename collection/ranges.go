@@ -6,7 +6,7 @@ import (
 	"errors"
 	"sort"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // span is a part of a sorted set: between two ranks, scores or members.

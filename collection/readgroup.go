@@ -1,6 +1,6 @@
 package collection
 
-import "github.com/ringraft/ringraft/internal/number"
+import "github.com/ringraft/ringraft/internal/redis/number"
 
 var errNewestOfGroup = refusal("The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
 

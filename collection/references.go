@@ -3,7 +3,7 @@ package collection
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // Commands that remove entries of a stream with regard to its consumer groups, as in Redis 8.2. A group refers to an entry until it has

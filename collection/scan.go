@@ -7,8 +7,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // Elements are pairs whose keys begin with a letter, and a hash of 32 bits.

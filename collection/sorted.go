@@ -5,8 +5,8 @@ import (
 	"errors"
 	"math"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 func sortedVerbs() []Verb {

@@ -1,6 +1,6 @@
 package collection
 
-import "github.com/ringraft/ringraft/internal/number"
+import "github.com/ringraft/ringraft/internal/redis/number"
 
 func groupsInfo(c *Call, _ [][]byte) {
 	if c.Len() == 0 {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/datatype"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/datatype"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // Type is what a collection is. Types are in logs and snapshots.

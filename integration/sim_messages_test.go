@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/shard"
 )
 

@@ -12,7 +12,7 @@
 // Keys and values that a cache returns are in these chunks: see [Item] for how long they are valid.
 package lru
 
-import "github.com/ringraft/ringraft/internal/reuse"
+import "github.com/ringraft/ringraft/internal/sys/reuse"
 
 // Overhead is what an item costs beside its key and value, in logical bytes.
 const Overhead = 64

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Slots returns the slots that have items, ascending. The cache must not change during the

@@ -1,8 +1,8 @@
 package lru
 
 import (
-	"github.com/ringraft/ringraft/internal/longcopy"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // create makes a node with a key, which its slot does not have yet, and a value. It is

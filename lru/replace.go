@@ -3,7 +3,7 @@ package lru
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/prefetch"
+	"github.com/ringraft/ringraft/internal/sys/prefetch"
 )
 
 // These are shorter ways to the pages of collections, of which one command reads and changes several.

@@ -1,6 +1,6 @@
 package lru
 
-import "github.com/ringraft/ringraft/internal/prefetch"
+import "github.com/ringraft/ringraft/internal/sys/prefetch"
 
 // Search is a [Cache.Get] in three steps: Begin, [Fetch] and Item. The cache must not change during a
 // search.

@@ -3,8 +3,8 @@ package lru
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/prefetch"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/prefetch"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Place is where an item is, or would be.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // Add adds Delta to the integer at Key, and keeps its time to live and protection. A key that does

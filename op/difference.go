@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/datatype"
+	"github.com/ringraft/ringraft/internal/redis/datatype"
 )
 
 // EarlierState is what a collection had before some changes.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // With the setting Compact, neighbours in a [Series] that write to one collection form a batch. Its commands run one after the other on

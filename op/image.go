@@ -10,8 +10,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/datatype"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/redis/datatype"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // An image is all that a key has, as it is stored: its record, its pages and its media type. It has neither versions nor the id of the

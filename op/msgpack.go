@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // The subset of MessagePack that the hot path needs, written by hand and checked

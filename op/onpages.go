@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 	"github.com/ringraft/ringraft/tree"
 )
 

@@ -1,6 +1,6 @@
 package op
 
-import "github.com/ringraft/ringraft/internal/reuse"
+import "github.com/ringraft/ringraft/internal/sys/reuse"
 
 // pageTable finds the pages of a batch by their numbers. A tree numbers its pages in sequence, so the low bits are a good hash. That makes
 // a lookup several times cheaper than in a map.

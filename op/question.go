@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
 // Question is what a condition asks for the elements of a collection: a command that reads a single value or number, such as hget or

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // Rewrite stores a collection as a node has computed it: its root, and the pages that have changed. Replicas copy the bytes, and need not

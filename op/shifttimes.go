@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 )
 
 // ShiftTimes returns the changes that add so many ms to all times of a record, or nil if it has none. The last change is that of the

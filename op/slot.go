@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/keyslot"
+	"github.com/ringraft/ringraft/internal/redis/keyslot"
 )
 
 // A cluster chooses its hash at formation. Whatever needs the slot of a key is a method of that hash. That includes the keys of

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // Staged applies a [Txn], [Prepare] or [Decide] that is too large for one entry. The sender has stored its encoding before, in pieces. So

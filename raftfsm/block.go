@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )

@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )

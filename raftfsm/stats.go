@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 )
 

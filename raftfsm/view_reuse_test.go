@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 )
 

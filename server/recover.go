@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/dial"
+	"github.com/ringraft/ringraft/internal/sys/dial"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"

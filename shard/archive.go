@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/health"

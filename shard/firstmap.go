@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/clusterid"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/formation"

@@ -3,7 +3,7 @@ package tree
 import (
 	"encoding/binary"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // head is what is kept in front of the root page.

@@ -3,7 +3,7 @@ package tree
 import (
 	"encoding/binary"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // This file decides when the leaves of a dense tree are packed, and where they are divided. leaf.go has their format. Replicas must make

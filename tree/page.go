@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // page has pairs in the order of their keys. Each is the length of the key, the key, the length of the value, and

@@ -3,8 +3,8 @@ package tree
 import (
 	"encoding/binary"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // scratch is memory that a tree uses again after [Tree.Reopen]. Without it, each change would allocate a page per level.

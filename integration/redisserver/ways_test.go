@@ -208,7 +208,7 @@ func TestEveryTypeTakesEveryWayAtItsLimits(t *testing.T) {
 
 // buildWithTrialType builds the program with one more row in the table of types, and no other change.
 func buildWithTrialType(t *testing.T) string {
-	const table, head = "internal/datatype/datatype.go", "var table = []Type{"
+	const table, head = "internal/redis/datatype/datatype.go", "var table = []Type{"
 	source, err := os.ReadFile("../../" + table)
 	if err != nil {
 		t.Fatal(err)

@@ -32,7 +32,7 @@ var pools = map[string]string{
 // productSources leaves out tests, and package reuse itself.
 func productSources(t *testing.T) []source {
 	return slices.DeleteFunc(slices.Clone(sources(t)), func(s source) bool {
-		return s.isTest() || strings.HasPrefix(s.name, "integration/") || s.folder() == "internal/reuse"
+		return s.isTest() || strings.HasPrefix(s.name, "integration/") || s.folder() == "internal/sys/reuse"
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // This file asks other nodes for their times, and acts on the answers.

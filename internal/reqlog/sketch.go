@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // counted is how many keys a [Sketch] counts. A key that gets more than 1/256 of all requests is always among them.

@@ -4,7 +4,7 @@ package rulematch
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // keptBuffer is the greatest capacity, in bytes, that a buffer keeps between two

@@ -8,7 +8,7 @@ import (
 	"io"
 	"iter"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Object is a part of a file that should be a JSON object. Only its extent has been checked.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Layout says what a file of CSV does not show by itself. Only MaxRow is needed.

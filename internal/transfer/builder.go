@@ -3,7 +3,7 @@ package transfer
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/datatype"
+	"github.com/ringraft/ringraft/internal/redis/datatype"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/ringraft/ringraft/internal/keylist"
+	"github.com/ringraft/ringraft/internal/sys/keylist"
 	"github.com/ringraft/ringraft/op"
 )
 

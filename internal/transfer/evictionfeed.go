@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )

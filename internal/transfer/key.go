@@ -6,7 +6,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 

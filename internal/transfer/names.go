@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // This file names keys that are left out or evicted: the first few in a message, and all in a file.

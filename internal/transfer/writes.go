@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/timeshift"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // A lease begins before a majority confirms the leader that gives it. So a new leader asks a majority

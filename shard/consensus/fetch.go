@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // A cold replica cannot take snapshots. So it fetches one that another replica has taken anyway, and shortens its log itself. Raft takes

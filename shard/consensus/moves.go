@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/pace"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/pace"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // moves sends snapshots to replicas that join: one at a time, at the speed of the setting move-rate. A voter that fell

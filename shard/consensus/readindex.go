@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 var errManyReads = errors.New("too many linearizable reads are waiting, or the replica is stopping")

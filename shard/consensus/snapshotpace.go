@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/pace"
+	"github.com/ringraft/ringraft/internal/sys/pace"
 )
 
 // A snapshot only has to keep ahead of the log. So its speed follows the node's writes, and not the size of the state.

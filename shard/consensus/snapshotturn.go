@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // A commit needs only a majority, so a snapshot at one replica hardly delays it. Therefore a replica begins its snapshot only while the

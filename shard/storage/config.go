@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/defaults"
+	"github.com/ringraft/ringraft/internal/sys/defaults"
 )
 
 const defaultStallAfter = 10 * time.Second

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/writeback"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 )
 
 const (

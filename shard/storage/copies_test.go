@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/writeback"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 )
 
 // TestBackupsDoNotFillTheDisk, however often somebody makes one.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringraft/ringraft/internal/writeback"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"slices"
 	"syscall"
 

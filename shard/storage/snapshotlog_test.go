@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/writeback"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 )
 
 func TestListingDuringASnapshotWarnsOfNothing(t *testing.T) {

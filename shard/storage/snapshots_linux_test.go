@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/writeback"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 )
 
 // TestSnapshotGoesToTheDiskPartByPart takes the file away by which a sink sends them.

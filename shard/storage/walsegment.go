@@ -18,7 +18,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/fields"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/admission"
+	"github.com/ringraft/ringraft/internal/sys/admission"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/strictjson"
+	"github.com/ringraft/ringraft/internal/sys/strictjson"
 )
 
 // withDocument serves an action that takes a JSON document.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/defaults"
 	"github.com/ringraft/ringraft/internal/httpserver"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/sys/defaults"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/transport/caller"
 )

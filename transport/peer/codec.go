@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/fields"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 )
 
 // Raft's messages are encoded field by field in the order of their declaration:

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/defaults"
+	"github.com/ringraft/ringraft/internal/sys/defaults"
 )
 
 // How long a node waits for others.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/fields"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/fields"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/fields"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // Heartbeats of all groups to one node are sent together, and so are their answers. With

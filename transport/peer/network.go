@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/dial"
 	secured "github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/dial"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 var (

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/reuse"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // keptBuffer bounds, in bytes, the buffers that an outbox keeps for reuse.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // acceptPause is how long accepting rests after an error, such as too many open files.

@@ -3,8 +3,8 @@ package resp
 import (
 	"math"
 
-	"github.com/ringraft/ringraft/internal/keyslot"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/keyslot"
+	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/resp/internal/replication"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )

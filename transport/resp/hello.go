@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/number"
 	"github.com/ringraft/ringraft/internal/readlevel"
+	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/keyslot"
+	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 

@@ -3,8 +3,8 @@ package resp
 import (
 	"time"
 
-	"github.com/ringraft/ringraft/internal/prefetch"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/sys/prefetch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/eventloop"

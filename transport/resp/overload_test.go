@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/admission"
+	"github.com/ringraft/ringraft/internal/sys/admission"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/database"
-	"github.com/ringraft/ringraft/internal/keyslot"
+	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // maxPrefixes is how many longer prefixes a selection counts. It ignores those that it meets later.

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/raftfsm"
 )

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
 )
 

@@ -3,7 +3,7 @@ package migrate
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // filterBits is the size of a keyFilter. A false positive only costs time.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/keyslot"
+	"github.com/ringraft/ringraft/internal/redis/keyslot"
 )
 
 // redisSlots is how many hash slots a Redis Cluster has.

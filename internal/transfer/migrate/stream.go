@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 var errFailedOver = errors.New("the shard has a new master")

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // verification is a run of [Verify]. It has a verifier for each shard, and compares the functions of all.

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/ringraft/ringraft/internal/writeback"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // This file reads the lengths and strings of which a dump is made.

@@ -8,8 +8,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Dialect says for which servers a dump is written. They differ in the deadlines of hash fields, and see [Part.Disputed].

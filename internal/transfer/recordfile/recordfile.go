@@ -15,10 +15,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ringraft/ringraft/internal/database"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/strictjson"
+	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/sys/strictjson"
 	"github.com/ringraft/ringraft/internal/textfile"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"

@@ -3,7 +3,7 @@ package txn
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/messagelog"
+	"github.com/ringraft/ringraft/internal/redis/messagelog"
 	"github.com/ringraft/ringraft/op"
 )
 

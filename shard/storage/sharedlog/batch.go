@@ -1,6 +1,6 @@
 package sharedlog
 
-import "github.com/ringraft/ringraft/internal/reuse"
+import "github.com/ringraft/ringraft/internal/sys/reuse"
 
 // operation is what a record, or a run of records, changes once it is on disk.
 type operation struct {

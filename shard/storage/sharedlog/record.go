@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/fields"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 )
 
 // recordKind says what a record tells of a view, or of the log.

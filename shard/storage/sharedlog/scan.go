@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // placed is a record and where it stands.

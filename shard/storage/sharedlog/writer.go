@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"runtime"
 
-	"github.com/ringraft/ringraft/internal/reuse"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // writer is the only one who writes segments. It writes what is pending, all at once,

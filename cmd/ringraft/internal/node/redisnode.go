@@ -12,8 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/redisconf"
-	"github.com/ringraft/ringraft/internal/redisstart"
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/internal/redis/redisstart"
 	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/server"
 )

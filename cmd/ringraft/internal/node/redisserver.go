@@ -17,8 +17,8 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/service"
-	"github.com/ringraft/ringraft/internal/redisconf"
-	"github.com/ringraft/ringraft/internal/redisstart"
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/internal/redis/redisstart"
 	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport/resp/script"

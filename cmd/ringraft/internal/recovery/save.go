@@ -18,10 +18,10 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/internal/transfer/objectstore"
-	"github.com/ringraft/ringraft/internal/writeback"
 	"github.com/ringraft/ringraft/op"
 )
 

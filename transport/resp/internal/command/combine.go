@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 

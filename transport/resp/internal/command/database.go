@@ -3,8 +3,8 @@ package command
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/database"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 

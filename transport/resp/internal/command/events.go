@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/datatype"
+	"github.com/ringraft/ringraft/internal/redis/datatype"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/number"
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"

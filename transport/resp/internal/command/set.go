@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/number"
+	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )

@@ -4,9 +4,9 @@ import (
 	"net"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/prefetch"
-	"github.com/ringraft/ringraft/internal/reuse"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/prefetch"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // A loop has two goroutines. One serves the connections that have received bytes, and one those that were woken. So replies leave while

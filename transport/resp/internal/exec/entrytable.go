@@ -1,6 +1,6 @@
 package exec
 
-import "github.com/ringraft/ringraft/internal/reuse"
+import "github.com/ringraft/ringraft/internal/sys/reuse"
 
 const (
 	// blockEntries is how many entries share an allocation.

@@ -3,7 +3,7 @@ package pipeline
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/reuse"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/tasks"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // inFlight counts the calls of a pipeline that have no result yet. Their memory is in use even after the connection has ended.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/prefetch"
+	"github.com/ringraft/ringraft/internal/sys/prefetch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/messagelog"
+	"github.com/ringraft/ringraft/internal/redis/messagelog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )

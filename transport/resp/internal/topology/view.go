@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/keyslot"
+	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/database"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // Reply builds an answer in the protocol version of its connection. Where RESP3 has a type of its

@@ -9,7 +9,7 @@ package lua
 import (
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
 // These bounds keep a state's recycled memory below 200 KiB.

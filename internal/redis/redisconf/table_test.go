@@ -11,7 +11,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the tables in docs/reference/redis-server.md")
 
 func TestDocsHaveTheTable(t *testing.T) {
-	const page, marker = "../../docs/reference/redis-server.md", "-update -->\n"
+	const page, marker = "../../../docs/reference/redis-server.md", "-update -->\n"
 	content, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

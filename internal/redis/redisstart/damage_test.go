@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/redisconf"
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
 )
 
 func TestDamagedStateStopsOnlyASingleNode(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/strictjson"
+	"github.com/ringraft/ringraft/internal/sys/strictjson"
 )
 
 type document struct {

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
-	"github.com/ringraft/ringraft/internal/writeback"
 )
 
 // The first field of a dump says whether a single node has written it, or a node of a larger cluster.

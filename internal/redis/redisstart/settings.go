@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/redisconf"
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
 	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/placement"
 )

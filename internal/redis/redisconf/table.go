@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// This file has all directives of Redis and Valkey. After a change, run go test ./internal/redisconf -run Docs -update.
+// This file has all directives of Redis and Valkey. After a change, run go test ./internal/redis/redisconf -run Docs -update.
 
 func table() []row { return slices.Concat(appliedRows(), refusedRows(), needlessRows()) }
 

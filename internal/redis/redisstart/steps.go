@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/redisconf"
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
 	"github.com/ringraft/ringraft/internal/startup"
 )
 
