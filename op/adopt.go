@@ -92,7 +92,7 @@ func (r *Adopted) checkFormat(l Limits) *Error {
 	if root.EndsWithFields() {
 		return l.takes(&Spec{Name: "a collection of this backup", Since: Routine})
 	}
-	if l.has(Compact) {
+	if l.facts().Compact {
 		return nil
 	}
 	t, ok := openTree(root, &pages{})

@@ -21,11 +21,11 @@ func (o Attach) valueBytes() int  { return len(o.Value) }
 
 func (o Attach) Check(l Limits) *Error {
 	kind := KindOf(o.Key)
-	transient := kind == WatchKind && string(o.Value) == transientValue && l.has(FewerRounds)
+	transient := kind == WatchKind && string(o.Value) == transientValue && l.facts().FewerRounds
 	if kind != PieceKind && kind != DeliveryKind && kind != NamesKind && !transient {
 		return Invalid("key", "is not that of a piece, a delivery or names of events")
 	}
-	if !l.has(OrderedMessages) && IsMessagesKey(o.Key) {
+	if !l.facts().OrderedMessages && IsMessagesKey(o.Key) {
 		return Invalid("key", "is that of messages; run ringraft cluster upgrade")
 	}
 	if len(o.Value) > maxRecord {

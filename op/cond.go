@@ -31,7 +31,7 @@ type Cond struct {
 
 func (c Cond) check(l Limits) *Error {
 	switch {
-	case c.Kind > CondUnwritten, c.Kind == CondUnwritten && !l.has(FewerRounds):
+	case c.Kind > CondUnwritten, c.Kind == CondUnwritten && !l.facts().FewerRounds:
 		return Invalid("cond", "kind %d is unknown", c.Kind)
 	case (c.Question != nil) != (c.Kind == CondAnswer):
 		return Invalid("cond", "has a question exactly if it is of kind %d", CondAnswer)

@@ -190,7 +190,7 @@ func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
 	if n <= l.MaxValue {
 		return nil
 	}
-	if verb.Type == collection.Queue || !l.has(LargeTransactions) {
+	if verb.Type == collection.Queue || !l.facts().LargeTransactions {
 		return Invalid("args", "have %d bytes; the limit is %d (setting max-value-bytes)", n, l.MaxValue)
 	}
 	limit := l.MaxElement()

@@ -56,11 +56,11 @@ type Limits struct {
 }
 
 // TakesLongValues reports whether strings and elements may have more than MaxValueLimit bytes, and so more than a message.
-func (l Limits) TakesLongValues() bool { return l.MaxValue == MaxValueLimit && l.has(Transfers) }
+func (l Limits) TakesLongValues() bool { return l.MaxValue == MaxValueLimit && l.facts().Transfers }
 
 // MaxKey returns the length of the longest key, in bytes.
 func (l Limits) MaxKey() int {
-	if l.has(Transfers) {
+	if l.facts().Transfers {
 		return MaxLongKey
 	}
 	return MaxKey
@@ -72,7 +72,7 @@ func (l Limits) MaxString() int {
 	switch {
 	case l.TakesLongValues():
 		return MaxLongString
-	case l.MaxValue == MaxValueLimit && l.has(Compact):
+	case l.MaxValue == MaxValueLimit && l.facts().Compact:
 		return maxCompactString
 	}
 	return l.MaxValue
@@ -114,7 +114,7 @@ func (l Limits) CheckKey(key []byte) *Error {
 		return Invalid("key", "is empty; a key has 1 to %d bytes", l.MaxKey())
 	case len(key) <= MaxKey:
 		return nil
-	case !l.has(Transfers):
+	case !l.facts().Transfers:
 		return Invalid("key", "has %d bytes; the limit is %d%s", len(key), MaxKey, untilUpgrade)
 	}
 	length := len(key)

@@ -1,14 +1,17 @@
 package op
 
+import "github.com/ringraft/ringraft/internal/compat"
+
 // Lowered returns a write as all nodes of a cluster with this feature level know it. Before ClientLocks, locks of Redis clients are only
 // sticky, and before EarlyLocks those without an end. Before Routine, a write has only a time to live.
 func Lowered(o Op, level uint64) Op {
-	if level >= Routine {
+	facts := compat.At(level)
+	if facts.Routine {
 		return o
 	}
 	switch o := o.(type) {
 	case Set:
-		sticky := o.Lock && level < ClientLocks || o.early() && level < EarlyLocks
+		sticky := o.Lock && !facts.ClientLocks || o.early() && !facts.EarlyLocks
 		if sticky {
 			o.Lock, o.Sticky = false, true
 		}
@@ -17,8 +20,8 @@ func Lowered(o Op, level uint64) Op {
 			return o
 		}
 	case Expire:
-		if o.Lock && level < ExpireLocks || o.Deadline != 0 {
-			o.Lock = o.Lock && level >= ExpireLocks
+		if o.Lock && !facts.ExpireLocks || o.Deadline != 0 {
+			o.Lock = o.Lock && facts.ExpireLocks
 			o.Deadline = 0
 			return o
 		}

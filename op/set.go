@@ -52,7 +52,7 @@ func (o Set) Check(l Limits) *Error {
 		return Invalid("protect", "%d is for records of the nodes only", protectRationed)
 	case o.Lock && kind != ValueKind:
 		return Invalid("protect", "%d is for records of clients only", protectLock)
-	case o.Counter && !l.has(SafeEviction):
+	case o.Counter && !l.facts().SafeEviction:
 		return l.takes(&Spec{Name: "a counter", Since: SafeEviction})
 	}
 	if err := o.Cond.check(l); err != nil {

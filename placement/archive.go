@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -94,7 +95,7 @@ func isArchiveSetting(name string) bool {
 }
 
 func (m Map) withArchiveSetting(name, value string) (Map, error) {
-	if m.FeatureLevel < op.Transfers {
+	if !compat.At(m.FeatureLevel).Transfers {
 		return m, refuse(name, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers)
 	}
 	next, err := m.Archive.set(name, value)
@@ -180,7 +181,7 @@ func checkRecipients(value string) error {
 
 // WithNewBase asks all groups for a base of the archive. now is the time of day, in ms since the Unix epoch.
 func (m Map) WithNewBase(now int64) (Map, error) {
-	if m.FeatureLevel < op.Transfers {
+	if !compat.At(m.FeatureLevel).Transfers {
 		return m, refuse("base", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers)
 	}
 	m.Archive.BaseAfter = now - m.WallOffset + m.LogOffset

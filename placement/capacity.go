@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/compat"
 )
 
 // The capacity of a cluster is the logical bytes of all records, without their copies. Keys spread evenly over the slots, so the
@@ -24,7 +26,7 @@ func (m Map) Capacity() int64 {
 // MaxMemoryChange returns the setting that gives each node so many bytes of records, and its value. Before feature level 42, that is
 // max-bytes. changes is false if the setting has that value.
 func (m Map) MaxMemoryChange(bytes int64) (name, value string, changes bool) {
-	if m.FeatureLevel >= rulesLevel {
+	if compat.At(m.FeatureLevel).MemoryRules {
 		return "maxmemory", FormatSize(bytes), bytes != m.Settings.MaxMemory
 	}
 	replicas := 1

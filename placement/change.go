@@ -1,6 +1,10 @@
 package placement
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/compat"
+)
 
 // The changes below return the map itself, at its epoch, if nothing would differ.
 
@@ -80,11 +84,11 @@ func (m Map) WithSetting(name, value string) (Map, error) {
 	if isArchiveSetting(name) {
 		return m.withArchiveSetting(name, value)
 	}
-	if i := slices.IndexFunc(settings(), func(d setting) bool { return d.name == name && d.since > m.FeatureLevel }); i >= 0 {
+	if i := slices.IndexFunc(settings(), func(d setting) bool { return d.name == name && !compat.Allows(m.FeatureLevel, d.since) }); i >= 0 {
 		return m, refuse(name, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", settings()[i].since)
 	}
 	s, err := m.Settings.Set(name, value)
-	if name == policySetting && m.FeatureLevel >= chosenPolicyLevel {
+	if name == policySetting && compat.At(m.FeatureLevel).SafeEviction {
 		s.DefaultPolicyChosen = s.MaxMemoryPolicy == 0
 	}
 	if err != nil || s == m.Settings {

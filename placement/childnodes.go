@@ -3,15 +3,14 @@ package placement
 import (
 	"cmp"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/compat"
 )
 
 // This file chooses the nodes of a child. It begins with all of its parent's records, and at least one node must hold them in memory.
 // With automatic limits, the child starts on the parent's nodes, so that no limit falls, and may move later. Its replicas on full nodes are
 // dormant. If all are full, a node with room takes the place of one. Cold replicas stay on the parent's nodes, and need no room.
 // See docs/decisions/0048-splits.md.
-
-// dormantLevel is the feature level op.Compact. Below it, each node keeps room for one more group.
-const dormantLevel = 48
 
 // copyFill is how full a node may be with a child that its limits have no room for, in eighths. The rest is for writes during the split.
 const copyFill = 7
@@ -65,7 +64,7 @@ func (p *planner) parentsNodes(parent *hostedGroup) (c childNodes) {
 			c.cold = append(c.cold, node)
 		case p.space.holdsTwice(node, parent.ID):
 			c.awake = append(c.awake, node)
-		case p.FeatureLevel >= dormantLevel:
+		case compat.At(p.FeatureLevel).Compact:
 			c.dormant = append(c.dormant, node)
 		}
 	}
@@ -130,7 +129,7 @@ func (p *planner) isBetterHost(node, other int, group uint64) bool {
 
 // lacksHost reports whether no node has room for the child of a group.
 func (p *planner) lacksHost(parent *hostedGroup) bool {
-	if p.space == nil || p.FeatureLevel < dormantLevel {
+	if p.space == nil || !compat.At(p.FeatureLevel).Compact {
 		return false
 	}
 	host, _ := p.bestHost(parent)

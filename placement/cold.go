@@ -3,6 +3,7 @@ package placement
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -140,7 +141,7 @@ func (m Map) CheckWitness(node string) error {
 	if m.IsWitness(node) {
 		return nil
 	}
-	if m.FeatureLevel < op.ColdReplicas {
+	if !compat.At(m.FeatureLevel).ColdReplicas {
 		return refuseBelowColdReplicas("witness")
 	}
 	advice := "run ringraft cluster drain " + node + " first, or start it without --witness"
@@ -167,7 +168,7 @@ func refuseBelowColdReplicas(field string) error {
 
 // checkRoles wants the invariants above.
 func (m Map) checkRoles() error {
-	if m.FeatureLevel < op.ColdReplicas && m.hasRoles() {
+	if !compat.At(m.FeatureLevel).ColdReplicas && m.hasRoles() {
 		return refuseBelowColdReplicas("a witness or a cold replica")
 	}
 	for _, g := range m.Groups {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -35,11 +36,11 @@ func (m Map) replicasSetting() Setting {
 func (m Map) withCopies(value string) (Map, error) {
 	copies, _ := strconv.Atoi(value) // the choices are numbers
 	switch {
-	case m.FeatureLevel < sharesLevel:
-		return m, refuse(ReplicasSetting, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", sharesLevel)
+	case !compat.At(m.FeatureLevel).Routine:
+		return m, refuse(ReplicasSetting, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Routine)
 	case !slices.Contains(m.replicasSetting().Choices, value):
 		return m, refuse(ReplicasSetting, "is %.40q; it must be 1, 3, 5 or 7", value)
-	case copies < m.WantedCopies() && m.FeatureLevel < op.FewerReplicas:
+	case copies < m.WantedCopies() && !compat.At(m.FeatureLevel).FewerReplicas:
 		return m, refuse(ReplicasSetting, "are %d already, and cannot be lowered below feature level %d: update all nodes, then run ringraft cluster upgrade", m.WantedCopies(), op.FewerReplicas)
 	case m.Settings.MemoryCopies != 0 && copies-m.Settings.MemoryCopies > mostCold(copies):
 		return m, refuse(ReplicasSetting, "%d need at least %d copies in memory, so that each majority has one: raise %s first",
@@ -78,10 +79,10 @@ func (m Map) withMemoryCopies(value string) (Map, error) {
 	if err := next.checkMemoryCopies(); err != nil {
 		return m, err
 	}
-	if m.FeatureLevel < op.ColdReplicas {
+	if !compat.At(m.FeatureLevel).ColdReplicas {
 		return m, refuseBelowColdReplicas(MemoryCopiesSetting)
 	}
-	next.SplitsOnDemand = m.FeatureLevel >= op.FewerReplicas
+	next.SplitsOnDemand = compat.At(m.FeatureLevel).FewerReplicas
 	next.Epoch++
 	return next, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -168,7 +169,7 @@ func TestWaitingSplitsSayWhy(t *testing.T) {
 	for want, prepare := range map[string]func(*skewedCluster){
 		"one key or hash tag has 800.0 MiB": func(c *skewedCluster) { c.slots[7] = 800 << 20 },
 		"run ringraft cluster upgrade": func(c *skewedCluster) {
-			c.FeatureLevel = sharesLevel - 1
+			c.FeatureLevel = op.Routine - 1
 			c.spread(800 << 20)
 		},
 	} {

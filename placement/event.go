@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/compat"
 )
 
 // Event is something that happened to the cluster.
@@ -143,7 +145,7 @@ func EventsBetween(before, after Map, why string) []Event {
 	if before.Settings != after.Settings {
 		old := before.Settings.List()
 		for i, s := range after.Settings.List() {
-			if s.Value != old[i].Value && (s.Name != policySetting || after.FeatureLevel >= rulesLevel) {
+			if s.Value != old[i].Value && (s.Name != policySetting || compat.At(after.FeatureLevel).MemoryRules) {
 				events = append(events, Event{Kind: SettingChanged, Setting: s.Name, Value: s.Value})
 			}
 		}
@@ -156,7 +158,7 @@ func EventsBetween(before, after Map, why string) []Event {
 			}
 		}
 	}
-	if before.Copies != after.Copies && after.FeatureLevel >= sharesLevel {
+	if before.Copies != after.Copies && compat.At(after.FeatureLevel).Routine {
 		events = append(events, Event{Kind: SettingChanged, Setting: ReplicasSetting, Value: strconv.Itoa(after.Copies)})
 	}
 	if before.Settings.MemoryCopies != after.Settings.MemoryCopies {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -114,7 +115,7 @@ func (m Map) roomOf(n Node) int64 {
 			least = min(cmp.Or(least, other.Room), other.Room)
 		}
 	}
-	if m.FeatureLevel < sharesLevel || least == 0 && m.Settings.MaxMemory == 0 {
+	if !compat.At(m.FeatureLevel).Routine || least == 0 && m.Settings.MaxMemory == 0 {
 		return m.leastRoom()
 	}
 	return least
@@ -122,8 +123,8 @@ func (m Map) roomOf(n Node) int64 {
 
 // checkAutomatic returns an error if max-bytes cannot become auto.
 func (m Map) checkAutomatic() error {
-	if m.FeatureLevel < rulesLevel {
-		return refuse("max-bytes", "auto needs feature level %d: update all nodes, then run ringraft cluster upgrade", rulesLevel)
+	if !compat.At(m.FeatureLevel).MemoryRules {
+		return refuse("max-bytes", "auto needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.MemoryRules)
 	}
 	var unknown []string
 	for _, n := range m.Nodes {
@@ -150,7 +151,7 @@ type layout struct {
 func newLayout(m Map) layout {
 	l := layout{held: make([]int64, len(m.Nodes)), maxMemory: m.Settings.MaxMemory}
 	l.shares, l.largest = m.memoryShares()
-	if m.FeatureLevel < dormantLevel {
+	if !compat.At(m.FeatureLevel).Compact {
 		l.spare = l.largest // a group is in memory twice while it is split, or replaced by a snapshot
 	}
 	for _, n := range m.Nodes {
@@ -162,7 +163,7 @@ func newLayout(m Map) layout {
 			replicas = append(replicas, g.Change.Add)
 		}
 		l.hold(m, replicas, l.shares[g.ID])
-		if m.FeatureLevel >= dormantLevel {
+		if compat.At(m.FeatureLevel).Compact {
 			l.holdWholeParent(m, g)
 		}
 	}

@@ -37,7 +37,7 @@ func newWalk(t *rapid.T) *walk {
 		}
 	}
 	groups := newGroups(nodes, rapid.IntRange(1, 12).Draw(t, "groups"), min(3, len(nodes)))
-	w.Map = Map{Epoch: 1, Cluster: "c", Settings: Settings{}.withDefaults(), FeatureLevel: levelSplits, Nodes: nodes, Groups: groups, Copies: 3, Slots: make([]uint64, Slots)}
+	w.Map = Map{Epoch: 1, Cluster: "c", Settings: Settings{}.withDefaults(), FeatureLevel: op.Splits, Nodes: nodes, Groups: groups, Copies: 3, Slots: make([]uint64, Slots)}
 	for slot := range w.Slots { // New would take most of the time for them
 		w.Slots[slot] = uint64(slot%len(groups)) + 1
 	}

@@ -22,7 +22,7 @@ func sizedMap(t rapid.TB, groups int, rooms ...int64) Map {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.FeatureLevel = sharesLevel
+	m.FeatureLevel = op.Routine
 	return m.WithLimits()
 }
 
@@ -43,11 +43,11 @@ func inMemory(m Map, node string, sizes map[uint64]int64) (bytes int64) {
 			bytes += sizes[g.ID]
 		}
 		dormant := g.Dividing() && slices.Contains(g.Change.Child.Dormant, node)
-		if m.FeatureLevel >= dormantLevel && g.Change.adds(node) && g.Change.loads(node) && !dormant {
+		if m.FeatureLevel >= op.Compact && g.Change.adds(node) && g.Change.loads(node) && !dormant {
 			bytes += sizes[g.ID]
 		}
 	}
-	if m.FeatureLevel < dormantLevel && bytes > 0 {
+	if m.FeatureLevel < op.Compact && bytes > 0 {
 		bytes += m.Settings.MaxBytes
 	}
 	return bytes
@@ -55,7 +55,7 @@ func inMemory(m Map, node string, sizes map[uint64]int64) (bytes int64) {
 
 // atDormantLevel returns the map after an upgrade.
 func atDormantLevel(m Map) Map {
-	m.FeatureLevel = dormantLevel
+	m.FeatureLevel = op.Compact
 	return m.WithLimits()
 }
 
@@ -143,7 +143,7 @@ func TestGrowthNeverEvictsOrOverfills(t *testing.T) {
 				t.Fatalf("the upgrade lowers the capacity from %d to %d", before, m.Capacity())
 			}
 		}
-		if m.FeatureLevel == dormantLevel && rapid.Bool().Draw(t, "roles") {
+		if m.FeatureLevel == op.Compact && rapid.Bool().Draw(t, "roles") {
 			m.FeatureLevel = op.ColdReplicas
 			m = changed(t, m, func(m Map) (Map, error) { return m.WithSetting(MemoryCopiesSetting, "2") })
 			if rapid.Bool().Draw(t, "witness") {
@@ -198,7 +198,7 @@ func TestLimitsAreAutomaticUntilSetByHand(t *testing.T) {
 		}
 	}
 	m, _ = sizedMap(t, 4, 1000, 0, 1000).WithSetting("max-bytes", "1GiB")
-	for level, want := range map[uint64]string{rulesLevel: "restart n2 with --memory", rulesLevel - 1: "cluster upgrade"} {
+	for level, want := range map[uint64]string{op.MemoryRules: "restart n2 with --memory", op.MemoryRules - 1: "cluster upgrade"} {
 		m.FeatureLevel = level
 		if _, err := m.WithSetting("max-bytes", "auto"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("auto at level %d: %v, want %q", level, err, want)

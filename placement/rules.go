@@ -5,11 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
-
-// rulesLevel is the feature level op.MemoryRules.
-const rulesLevel = 42
 
 // Policy returns the setting maxmemory-policy.
 func (s Settings) Policy() rule.Policy {
@@ -18,9 +17,6 @@ func (s Settings) Policy() rule.Policy {
 
 // PolicyChosen reports whether somebody has set maxmemory-policy.
 func (s Settings) PolicyChosen() bool { return s.MaxMemoryPolicy != 0 || s.DefaultPolicyChosen }
-
-// chosenPolicyLevel is the feature level op.SafeEviction. Below it, maps do not have DefaultPolicyChosen.
-const chosenPolicyLevel = 50
 
 // policySetting is the name of that setting. It includes the older setting eviction.
 const policySetting = "maxmemory-policy"
@@ -90,8 +86,8 @@ func (m Map) NumSlots(group uint64) (n int) {
 }
 
 func (m Map) checkRules() error {
-	if len(m.Rules) > 0 && m.FeatureLevel < rulesLevel {
-		return refuse("rule", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", rulesLevel)
+	if len(m.Rules) > 0 && !compat.At(m.FeatureLevel).MemoryRules {
+		return refuse("rule", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.MemoryRules)
 	}
 	if err := rule.CheckAll(m.Rules); err != nil {
 		return refuse("rule", "%v", err)

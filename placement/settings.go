@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -102,47 +103,47 @@ func settings() []setting {
 		},
 		{
 			name: "read-leases", meaning: "whether followers serve fresh reads under a lease; writes then wait for them",
-			words: []string{"on", "off"}, most: 1, since: 2,
+			words: []string{"on", "off"}, most: 1, since: op.ReadLeases,
 			field: func(s *Settings) *int64 { return &s.NoLeases },
 		},
 		{
 			name: "replace-after", meaning: "how long a node may be silent before other nodes get its replicas, or off",
-			isTime: true, least: -1, most: 30 * 24 * 3600 * 1000, usual: usualPatience, since: 5,
+			isTime: true, least: -1, most: 30 * 24 * 3600 * 1000, usual: usualPatience, since: op.Elastic,
 			field: func(s *Settings) *int64 { return &s.ReplaceAfter },
 		},
 		{
 			name: "move-rate", meaning: "bytes per second that a node sends to new replicas",
-			least: 1 << 20, most: 1 << 40, usual: usualMoveRate, since: 10,
+			least: 1 << 20, most: 1 << 40, usual: usualMoveRate, since: op.MoveRate,
 			field: func(s *Settings) *int64 { return &s.MoveRate },
 		},
 		{
 			name: "notify-keyspace-events", meaning: "keyspace notifications for Redis clients",
-			isLetters: true, most: 1<<len(keyEventLetters) - 1, since: 21,
+			isLetters: true, most: 1<<len(keyEventLetters) - 1, since: op.KeyEvents,
 			field: func(s *Settings) *int64 { return &s.KeyEvents },
 		},
 		{
 			name: "balance", meaning: "whether replicas move to even out the load, and to spread over zones",
-			words: []string{"on", "off"}, most: 1, since: 30,
+			words: []string{"on", "off"}, most: 1, since: op.Balance,
 			field: func(s *Settings) *int64 { return &s.Unbalanced },
 		},
 		{
 			name: "durability", meaning: "what acknowledged writes survive: power cuts (disk), a crash of all processes (os), or of a minority (memory)",
-			words: []string{"disk", "os", "memory"}, most: 2, since: 31,
+			words: []string{"disk", "os", "memory"}, most: 2, since: op.Durability,
 			field: func(s *Settings) *int64 { return &s.Durability },
 		},
 		{
 			name: "eviction", meaning: "whether maxmemory-policy uses LRU or LFU",
-			words: []string{"lru", "s3-fifo"}, most: 1, since: 32,
+			words: []string{"lru", "s3-fifo"}, most: 1, since: op.EvictionPolicy,
 			field: func(s *Settings) *int64 { return &s.Eviction },
 		},
 		{
 			name: policySetting, meaning: "which keys a full cluster evicts, unless they have a rule",
-			words: rule.PolicyNames(), most: int64(rule.NoEviction), since: rulesLevel,
+			words: rule.PolicyNames(), most: int64(rule.NoEviction), since: op.MemoryRules,
 			field: func(s *Settings) *int64 { return &s.MaxMemoryPolicy },
 		},
 		{
 			name: "maxmemory", meaning: "logical bytes of records that each node holds, or 0 to leave that to --memory; a size makes max-bytes auto",
-			least: MinCapacity, most: MaxCapacity, since: rulesLevel,
+			least: MinCapacity, most: MaxCapacity, since: op.MemoryRules,
 			field: func(s *Settings) *int64 { return &s.MaxMemory },
 		},
 	}

@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -20,8 +21,6 @@ import (
 // This file has what the map stores, and what all replicas compute from it. See docs/decisions/0096-memory-of-nodes.md.
 
 const (
-	// sharesLevel is the feature level op.Routine.
-	sharesLevel = 44
 	// slotShare is the share of one slot, and wholeShare that of the cluster.
 	slotShare  = 256
 	wholeShare = Slots * slotShare
@@ -65,7 +64,7 @@ func (m Map) WithDivision(d Division) Map {
 
 // SharesRoom reports whether the map has groups that may need a [Division].
 func (m Map) SharesRoom() bool {
-	return m.FeatureLevel >= sharesLevel && m.Divided != 0 && (m.sized() || slices.ContainsFunc(m.Rules, rule.Rule.DividesQuota))
+	return compat.At(m.FeatureLevel).Routine && m.Divided != 0 && (m.sized() || slices.ContainsFunc(m.Rules, rule.Rule.DividesQuota))
 }
 
 // shares returns a copy of the group's stored shares.

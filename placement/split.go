@@ -5,9 +5,6 @@ import (
 	"slices"
 )
 
-// levelSplits is the feature level from which on groups can be divided, see op.Splits.
-const levelSplits = 9
-
 // Child is a group that is being made from another one. It gets some of the slots of its parent.
 type Child struct {
 	Group    uint64    `codec:"group"`

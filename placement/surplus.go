@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -17,7 +18,7 @@ import (
 
 // hasSurplus reports whether a group has more voters than the setting wants.
 func (m Map) hasSurplus(g Group) bool {
-	return m.FeatureLevel >= op.FewerReplicas && len(g.Replicas) > m.WantedCopies()
+	return compat.At(m.FeatureLevel).FewerReplicas && len(g.Replicas) > m.WantedCopies()
 }
 
 // dropSurplus returns the move that drops the least useful voter of a group with too many, or nil.
@@ -106,7 +107,7 @@ func (p *planner) startDrop(g *hostedGroup, place int) {
 func (m Map) checkSurplus(g Group) error {
 	c := g.Change
 	dropsVoter := c.Drop != nil && slices.Contains(g.Replicas, *c.Drop) && len(g.Replicas) > 1
-	if !dropsVoter || c.Add.Node != "" || c.Child != nil || c.Keep || m.FeatureLevel < op.FewerReplicas {
+	if !dropsVoter || c.Add.Node != "" || c.Child != nil || c.Keep || !compat.At(m.FeatureLevel).FewerReplicas {
 		return refuse("change", "that of group %d must only drop one of several voters, from feature level %d on", g.ID, op.FewerReplicas)
 	}
 	return nil

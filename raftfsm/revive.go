@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/compat"
 )
 
 // sessionsAhead is how many sessions the lost replicas may have opened that this one does not know.
@@ -19,7 +19,7 @@ func (f *FSM) Revive() (state raft.FSMSnapshot, first uint64, err error) { retur
 // level is the cluster's feature level. first is the index that the state has in the group's next log.
 func (f *FSM) ReviveAt(now int64, level uint64) (state raft.FSMSnapshot, first uint64, err error) {
 	f.mu.Lock()
-	if floor := f.state.raiseVersions(now); level >= op.FreshIDs {
+	if floor := f.state.raiseVersions(now); compat.At(level).FreshIDs {
 		f.state.skipIDs(now, floor)
 	}
 	f.state.sessions.opened += sessionsAhead

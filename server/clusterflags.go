@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -57,7 +58,7 @@ func (c *Config) changedSince(last clusterFlags) flagSet {
 // differingFrom returns the given flags that a cluster does not have.
 func (c *Config) differingFrom(m placement.Map) flagSet {
 	_, _, otherMemory := m.MaxMemoryChange(c.MaxMemory)
-	unchosen := m.FeatureLevel >= op.SafeEviction && !m.Settings.PolicyChosen()
+	unchosen := compat.At(m.FeatureLevel).SafeEviction && !m.Settings.PolicyChosen()
 	return flagSet{
 		password:  c.RequirePass != "" && !c.logsInAs(access.Find(m.Users, defaultUser)),
 		maxMemory: c.MaxMemory != 0 && otherMemory,
@@ -141,7 +142,7 @@ func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
 	confirms := n.cfg.MaxMemoryPolicy == m.Settings.Policy().String() // it only marks the default as chosen
 	switch {
 	case !differing.policy:
-	case m.FeatureLevel < op.MemoryRules:
+	case !compat.At(m.FeatureLevel).MemoryRules:
 		n.log.Warn("--maxmemory-policy is not applied: run ringraft cluster upgrade, and then CONFIG SET maxmemory-policy")
 	case changed.policy || confirms || founder && m.Settings.Policy() == 0:
 		changes = append(changes, op.SetConfig{Name: "maxmemory-policy", Value: n.cfg.MaxMemoryPolicy})

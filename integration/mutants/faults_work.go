@@ -211,7 +211,7 @@ var workFaults = []fault{
 	// Elements on their way to clients.
 	{
 		name: "poponly", what: "An element that was popped is nowhere but at the node, so it is lost if the node dies.",
-		edits: []edit{{`return t.cluster.Map().FeatureLevel >= op.Deliveries`, `return false`}},
+		edits: []edit{{`return compat.At(t.cluster.Map().FeatureLevel).Deliveries`, `return false && compat.At(t.cluster.Map().FeatureLevel).Deliveries`}},
 		nets:  []net{{"TestSimElementsComeBackFromDeadNodes"}},
 	},
 	{

@@ -125,3 +125,17 @@ func TestEveryKindOfRecordIsAskedFor(t *testing.T) {
 		}
 	}
 }
+
+// TestReleaseAddsAtMostOneLevel covers the releases after 1.3.1, which has level 58, and the next one.
+func TestReleaseAddsAtMostOneLevel(t *testing.T) {
+	t.Parallel()
+	isReleased := map[uint64]bool{}
+	for _, release := range promised {
+		isReleased[release.level] = true
+	}
+	for level := uint64(op.FewerReplicas); level <= op.NewestFeatures; level++ {
+		if !isReleased[level] && level != op.NewestFeatures {
+			t.Errorf("no release has feature level %d: use it for the new facts, instead of adding level %d", level, level+1)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -51,7 +52,7 @@ type evictionFeed struct {
 // newEvictedNames begins behind the entries that nodes have applied. It sends no request.
 func newEvictedNames(cluster Cluster, placed placement.Map, nodes []op.NodeStatus) *evictedNames {
 	n := &evictedNames{cluster: cluster, feeds: map[uint64]*evictionFeed{}}
-	if placed.FeatureLevel < op.Transfers {
+	if !compat.At(placed.FeatureLevel).Transfers {
 		n.stop(errOldCluster)
 	}
 	for _, replicas := range op.ReplicasByGroup(nodes) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/datatype"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
@@ -49,7 +50,7 @@ func checkValue(k Key, limits op.Limits) string {
 	switch {
 	case !kind.Known() || kind.IsCollection() && kind.Element == datatype.Opaque:
 		return fmt.Sprintf("its type %.40s cannot be loaded; convert or delete it at the source", k.Type)
-	case limits.Features != 0 && limits.Features < kind.Level:
+	case limits.Features != 0 && !compat.Allows(limits.Features, kind.Level):
 		return fmt.Sprintf("its type %s needs a newer feature level; run ringraft cluster upgrade", k.Type)
 	}
 	longest := longestValue(k, limits)

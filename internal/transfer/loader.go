@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -107,7 +108,7 @@ type lane struct {
 func NewLoader(cfg LoaderConfig) *Loader {
 	l := &Loader{placed: cfg.Map, lanes: map[Lane]*lane{}, writes: batchWrites, evictions: cfg.Evictions}
 	l.sender = sender{cluster: cfg.Cluster, patience: cfg.Patience}
-	if cfg.Map.FeatureLevel < op.LargeTransactions {
+	if !compat.At(cfg.Map.FeatureLevel).LargeTransactions {
 		l.writes = op.MaxTxnOps / 4 // a write can name a key three times
 	}
 	l.encoder = encoder{

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/media"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
@@ -79,7 +80,7 @@ func (e *encoder) expiry(k Key) (ttl, deadline int64) {
 		return k.TTL.Milliseconds(), 0
 	}
 	ttl = max(k.Deadline-e.wallNow(), 1)
-	if ttl > op.MaxTTL || e.limits.Features < op.Routine {
+	if ttl > op.MaxTTL || !compat.At(e.limits.Features).Routine {
 		return min(ttl, op.MaxTTL), 0
 	}
 	return ttl, timeshift.Add(k.Deadline, -e.wallOffset)

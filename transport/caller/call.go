@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 )
@@ -327,7 +328,7 @@ func (c *Caller) atLevel(req *op.Request, opts Options, g *group) (seen uint64) 
 		}
 	case opts.Level == op.Bounded:
 		req.Bound = opts.Age
-	case opts.fallback && c.Map().FeatureLevel >= op.MemoryRules:
+	case opts.fallback && compat.At(c.Map().FeatureLevel).MemoryRules:
 		req.Level = op.Fallback
 	}
 	return seen
@@ -339,7 +340,7 @@ func (c *Caller) Served(level op.Level) op.Level {
 	if level == op.Available {
 		level = op.Fresh
 	}
-	if m := &c.newest().cluster; level == op.Fresh && (m.FeatureLevel < op.ReadLeases || m.Settings.NoLeases == 1) {
+	if m := &c.newest().cluster; level == op.Fresh && (!compat.At(m.FeatureLevel).ReadLeases || m.Settings.NoLeases == 1) {
 		return op.Linearizable
 	}
 	return level

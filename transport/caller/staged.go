@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -18,7 +19,7 @@ const piecesInFlight = 2
 
 // stages reports whether o is sent in pieces.
 func (c *Caller) stages(o op.Op) bool {
-	return c.inside != nil && op.NeedsStaging(o) && c.Map().FeatureLevel >= op.LargeTransactions
+	return c.inside != nil && op.NeedsStaging(o) && compat.At(c.Map().FeatureLevel).LargeTransactions
 }
 
 // doStaged is do for an operation that is sent in pieces.
@@ -77,7 +78,7 @@ func (c *Caller) removePieces(ctx context.Context, pieces []op.Attach) {
 
 // Oversized reports whether a transaction is too large for one entry, so that it goes to a coordinator, like one over several groups.
 func (c *Caller) Oversized(o op.Txn) bool {
-	return len(o.Else) == 0 && o.Size() > op.MaxPayload && c.Map().FeatureLevel >= op.LargeTransactions
+	return len(o.Else) == 0 && o.Size() > op.MaxPayload && compat.At(c.Map().FeatureLevel).LargeTransactions
 }
 
 func (c *Caller) checkOversized(o op.Txn, opts *Options) *op.Error {

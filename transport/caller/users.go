@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -28,7 +29,7 @@ func ChangeUser(name string, change func(access.Account) (op.SetUser, error), do
 			return err
 		}
 		o := op.Op(set)
-		if m.FeatureLevel >= op.UserChanges {
+		if compat.At(m.FeatureLevel).UserChanges {
 			o = op.ChangeUser{SetUser: set, Before: access.Find(all, name)}
 		}
 		if res, err := do(o); err != nil || !res.Unmet {

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
@@ -73,7 +74,7 @@ type flusher struct {
 
 // begin records who flushes. The rules come from the meta group, since this node's map may be old.
 func (f *flusher) begin(ctx context.Context) (done bool, err error) {
-	if cluster, user := f.conn.server.cfg.Cluster, f.conn.session.User(); cluster.Map().FeatureLevel >= op.MemoryRules {
+	if cluster, user := f.conn.server.cfg.Cluster, f.conn.session.User(); compat.At(cluster.Map().FeatureLevel).MemoryRules {
 		if !user.May(access.Scan) { // a refused flush is no event
 			return false, wire.ErrorOf(op.Forbids(op.Scan{}, user))
 		}
@@ -109,7 +110,7 @@ func (f *flusher) databases() (asked, whole uint16) {
 		asked = 1<<command.NumDBs - 1
 	}
 	user := f.conn.session.User()
-	if f.conn.server.cfg.Cluster.Map().FeatureLevel < op.Compact || !user.Reads(nil) || !user.Writes(nil) {
+	if !compat.At(f.conn.server.cfg.Cluster.Map().FeatureLevel).Compact || !user.Reads(nil) || !user.Writes(nil) {
 		return asked, 0
 	}
 	whole = asked
@@ -129,7 +130,7 @@ func (f *flusher) databases() (asked, whole uint16) {
 func (f *flusher) noteKeyByKey(ctx context.Context) (done bool, err error) {
 	cluster := f.conn.server.cfg.Cluster
 	asked, whole := f.databases()
-	if asked == whole || cluster.Map().FeatureLevel < op.Transfers {
+	if asked == whole || !compat.At(cluster.Map().FeatureLevel).Transfers {
 		return true, nil
 	}
 	for _, o := range f.flushesOf(cluster.Map().GroupOf, asked) {

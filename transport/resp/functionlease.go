@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -74,7 +75,7 @@ func (l *libraryLease) set(leased *libraries, begun time.Time, epoch uint64) {
 // leasedLibraries is Server.libraries for a call of a function at the plain port.
 func (s *Server) leasedLibraries(ctx context.Context) (current *libraries, err error) {
 	m := s.cfg.Cluster.Map()
-	if m.FeatureLevel < op.RemoteGroups || s.cfg.Replicas.Applied(m.GroupOf(librariesSlot())) > 0 {
+	if !compat.At(m.FeatureLevel).RemoteGroups || s.cfg.Replicas.Applied(m.GroupOf(librariesSlot())) > 0 {
 		return s.libraries(ctx)
 	}
 	current, renew := s.functions.lease.use(m.Epoch)

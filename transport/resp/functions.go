@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -177,7 +178,7 @@ func (l *libraries) function(name string) (*script.Library, *script.Function) {
 
 // changeLibraries lets change a copy of the libraries, and stores it. If others are faster, it begins again.
 func (c *conn) changeLibraries(change func(ctx context.Context, l *libraries) error) error {
-	if c.server.cfg.Cluster.Map().FeatureLevel < op.Functions {
+	if !compat.At(c.server.cfg.Cluster.Map().FeatureLevel).Functions {
 		return wire.Error("ERR functions need a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	ctx, cancel := c.session.Time.Within(c.server.cfg.CommandTimeout + libraryLeaseWait)
@@ -283,7 +284,7 @@ const maxLibraryBefore = 64 << 10
 // addLibraries compiles and stores libraries. The policy is append, replace or flush.
 func (c *conn) addLibraries(texts []string, policy string) (added *libraries, err error) {
 	isLong := func(text string) bool { return len(text) > maxLibraryBefore }
-	if c.server.cfg.Cluster.Map().FeatureLevel < op.Routine && slices.ContainsFunc(texts, isLong) {
+	if !compat.At(c.server.cfg.Cluster.Map().FeatureLevel).Routine && slices.ContainsFunc(texts, isLong) {
 		return nil, wire.Error("ERR libraries above 64 KiB need a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	err = c.changeLibraries(func(ctx context.Context, l *libraries) (err error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -150,7 +151,7 @@ func (p *port) disconnectKeyListeners(reason string) {
 
 // eventPrefix returns what to watch. Older nodes know no names of events.
 func (s *Server) eventPrefix() string {
-	if s.cfg.Cluster.Map().FeatureLevel < op.LargeTransactions {
+	if !compat.At(s.cfg.Cluster.Map().FeatureLevel).LargeTransactions {
 		return ""
 	}
 	return op.NamedChanges

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -151,7 +152,7 @@ func (m *manyRead) features() uint64 { return m.conn.server.cfg.Cluster.Map().Fe
 
 func (m *manyRead) promisesInstant() bool {
 	most := op.MaxTxnKeys
-	if m.features() < op.LargeTransactions {
+	if !compat.At(m.features()).LargeTransactions {
 		most = op.MaxTxnOps
 	}
 	s := m.conn.session
@@ -162,7 +163,7 @@ func (m *manyRead) promisesInstant() bool {
 func (m *manyRead) beginsWithSizes() bool {
 	cfg := &m.conn.server.cfg
 	placed := cfg.Cluster.Map()
-	if !m.values || placed.FeatureLevel < op.RemoteGroups {
+	if !m.values || !compat.At(placed.FeatureLevel).RemoteGroups {
 		return false
 	}
 	groups := make([]uint64, 0, 2*partsTogether)
@@ -235,7 +236,7 @@ func (m *manyRead) readVersions(ctx context.Context, keys [][]byte) (*readRound,
 	c := m.conn
 	memory := c.newPart()
 	defer memory.Set(0)
-	hasMStat := m.features() >= op.RemoteGroups
+	hasMStat := compat.At(m.features()).RemoteGroups
 	switch {
 	case m.values && !hasMStat:
 		return m.readValues(ctx, keys, &memory)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -46,7 +47,7 @@ func awaitPop(c *conn, q command.Request, r *wire.Reply) error {
 // withoutAbsent spares a client with many keys a read of each. It keeps their order.
 func (b *blockedCommand) withoutAbsent(ctx context.Context, keys [][]byte) (present [][]byte, err error) {
 	c := b.conn
-	if len(keys) <= manyKeys || c.server.cfg.Cluster.Map().FeatureLevel < op.RemoteGroups {
+	if len(keys) <= manyKeys || !compat.At(c.server.cfg.Cluster.Map().FeatureLevel).RemoteGroups {
 		return keys, nil
 	}
 	found := make([]bool, len(keys))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
@@ -180,7 +181,7 @@ func (p *Plan) AddUsers(own []access.Account, serial string) error {
 	if n := len(own) + len(p.Private.Users); n > access.MaxAccounts {
 		return fmt.Errorf("the cluster would have %d users, and the limit is %d", n, access.MaxAccounts)
 	}
-	if p.hasPrivate() && p.next.FeatureLevel < op.Routine {
+	if p.hasPrivate() && !compat.At(p.next.FeatureLevel).Routine {
 		return errors.New("that needs a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	for _, a := range p.Private.Users {

@@ -3,6 +3,7 @@ package backup
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -31,7 +32,7 @@ func (s *Summary) ShiftFor(m placement.Map) (shift Shift) {
 	if m.Cluster != s.Cluster {
 		shift.all = s.WallOffset - m.WallOffset
 	}
-	if m.FeatureLevel >= op.ClusterTime { // otherwise the groups may still be ahead
+	if compat.At(m.FeatureLevel).ClusterTime { // otherwise the groups may still be ahead
 		shift.byGroup = s.corrections
 	}
 	return shift

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Back makes a Redis equal to a cluster, and keeps it so.
@@ -147,7 +147,7 @@ func (w *redisWriter) dialect() rdb.Dialect {
 }
 
 func (w *redisWriter) restore(p *rdb.Part) {
-	if w.level < op.Routine {
+	if !compat.At(w.level).Routine {
 		transfer.DropImpliedDeadline(p, beat.Milliseconds())
 	}
 	payload := w.dialect().Payload(p)

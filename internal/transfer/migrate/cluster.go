@@ -12,6 +12,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -41,7 +42,7 @@ func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func
 	if err != nil {
 		return nil, err
 	}
-	if c.placed.FeatureLevel < op.LikeRedis {
+	if !compat.At(c.placed.FeatureLevel).LikeRedis {
 		return nil, errors.New("this needs a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	for _, n := range nodes {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 )
@@ -109,7 +110,7 @@ func (c *Cluster) announce(d deletion) {
 
 // addRestorePoint lets the operator undo a --replace, if the cluster has an archive. A failure stops nothing.
 func (c *Cluster) addRestorePoint(ctx context.Context) {
-	if c.placed.FeatureLevel < op.Archives {
+	if !compat.At(c.placed.FeatureLevel).Archives {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, restorePointTimeout)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
@@ -56,7 +57,7 @@ func (b *budget) peak() *transfer.Demand {
 		peak.RaiseTo(net)
 		net.AddAll(b.freed[when])
 	}
-	if b.placed.FeatureLevel < op.Transfers {
+	if !compat.At(b.placed.FeatureLevel).Transfers {
 		peak.AddSpare(spareBytes)
 	}
 	return peak

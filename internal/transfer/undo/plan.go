@@ -16,6 +16,7 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/headroom"
 	"github.com/ringraft/ringraft/op"
@@ -79,7 +80,7 @@ func NewPlan(ctx context.Context, c *client.Client, scope Scope, past Past, at i
 	if err != nil {
 		return nil, fmt.Errorf("reading the cluster map: %w", err)
 	}
-	if placed.FeatureLevel < op.Archives {
+	if !compat.At(placed.FeatureLevel).Archives {
 		return nil, op.Invalid("undo", "needs a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	plan, err := emptyPlan(c, options)

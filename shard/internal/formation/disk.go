@@ -3,7 +3,7 @@ package formation
 import (
 	"fmt"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -48,7 +48,7 @@ func (d Disk) Verify(node, incarnation string) error {
 		case found:
 			known = entry.Incarnation
 			ok = true
-		case d.Map.FeatureLevel >= op.Elastic:
+		case compat.At(d.Map.FeatureLevel).Elastic:
 			ok = false
 		}
 	}

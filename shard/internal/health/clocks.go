@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -46,7 +47,7 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []op.NodeStatus) (sente
 	}
 	d.add(ClocksDiffer, noGroup, slow.Node)
 	sentence = "the cluster's time is " + aheadOrBehind(-slow.Clock.Step) + " the clocks of its nodes: "
-	if m.FeatureLevel < op.ClusterTime {
+	if !compat.At(m.FeatureLevel).ClusterTime {
 		return sentence + "run ringraft cluster upgrade, so that it follows them"
 	}
 	return sentence + "it follows them within seconds"
@@ -70,7 +71,7 @@ func (d *diagnosis) checkGroupTimes(m placement.Map, answers []op.NodeStatus) (s
 		return ""
 	}
 	d.add(ClocksDiffer, noGroup, leader)
-	if m.FeatureLevel < op.ClusterTime {
+	if !compat.At(m.FeatureLevel).ClusterTime {
 		return sentence + "run ringraft cluster upgrade, which sets it right"
 	}
 	return sentence + "its leader sets it right within seconds"

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -27,7 +28,7 @@ func (s *State) EventsAfter(number uint64) []placement.Event { return s.history.
 
 // Recover replaces the map without the log, after the meta group has lost its majority. now is in ms since the Unix epoch.
 func (s *State) Recover(next placement.Map, now int64) {
-	if next.FeatureLevel >= op.ClusterEvents {
+	if compat.At(next.FeatureLevel).ClusterEvents {
 		s.history.add(placement.EventsBetween(s.current, next, "the others have lost their majority"), now)
 	}
 	s.current = next
@@ -62,7 +63,7 @@ func (s *State) Apply(command []byte) any {
 		return p
 	}
 	if next.Epoch != s.current.Epoch {
-		if next.FeatureLevel >= op.ClusterEvents {
+		if compat.At(next.FeatureLevel).ClusterEvents {
 			s.history.add(placement.EventsBetween(s.current, next, c.Why), c.Time)
 		}
 		s.set(next)

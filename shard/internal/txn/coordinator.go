@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -83,11 +84,11 @@ func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
 	if id := op.ReservationOf(o.Compares); id != 0 {
 		t.attempt.Number, t.reserved = id, true
 	}
-	if t.self = c.cfg.Self; m.FeatureLevel >= op.LargeTransactions {
+	if t.self = c.cfg.Self; compat.At(m.FeatureLevel).LargeTransactions {
 		t.attempt.Deadline += o.ExtraTime()
 		t.extra = time.Duration(o.ExtraTime()) * time.Millisecond
 	}
-	if m.FeatureLevel >= op.EndedTxns {
+	if compat.At(m.FeatureLevel).EndedTxns {
 		t.ended = c.ended.Add
 	}
 	if due := op.DueOf(o); due != 0 {
@@ -105,7 +106,7 @@ func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
 		p.ops, p.places = append(p.ops, part), append(p.places, i)
 	}
 	t.placeMessages(o)
-	if o.Quiet() && t.repliesAfterDecide() && m.FeatureLevel >= op.FewerRounds {
+	if o.Quiet() && t.repliesAfterDecide() && compat.At(m.FeatureLevel).FewerRounds {
 		t.acknowledged = c.acknowledged
 	}
 	return t

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -116,7 +117,7 @@ func WarnOfRecovery(cmd *console.Invocation, m placement.Map) {
 
 // WarnOfRepeatedIDs is for a restore or a recovery.
 func WarnOfRepeatedIDs(cmd *console.Invocation, m placement.Map) {
-	if m.FeatureLevel < op.FreshIDs {
+	if !compat.At(m.FeatureLevel).FreshIDs {
 		cmd.Note("new events can get the ids of lost ones, because the cluster is at feature level %d; ringraft cluster upgrade prevents that", m.FeatureLevel)
 	}
 }

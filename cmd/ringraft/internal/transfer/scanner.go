@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
@@ -80,7 +81,7 @@ func (s *scanner) collection(ctx context.Context, head transfer.Key) error {
 			if err != nil {
 				return err
 			}
-			if m.FeatureLevel < op.Routine {
+			if !compat.At(m.FeatureLevel).Routine {
 				transfer.DropImpliedDeadline(p, 5000) // the scan was moments ago
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
 
@@ -212,7 +212,7 @@ func (r *aclRules) account(level uint64) access.Account {
 	switch {
 	case r.exact:
 		a.Rights = r.exactRights()
-	case r.allows("-@all") && len(a.Grants) > 0 && level >= op.LikeRedis: // its commands may come with the next ACL SETUSER
+	case r.allows("-@all") && len(a.Grants) > 0 && compat.At(level).LikeRedis: // its commands may come with the next ACL SETUSER
 	default:
 		a.Commands = nil
 		for i := range a.Grants {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -179,7 +180,7 @@ func (t *Tx) copyElements(to, from []byte, rec op.Record) error {
 	if err := t.fill(to, how.write, all); err != nil {
 		return err
 	}
-	if how.read == "hgetall" && t.Limits().Features >= op.FieldEnds {
+	if how.read == "hgetall" && compat.At(t.Limits().Features).FieldEnds {
 		ends, err := t.list(from, "hash|ends")
 		if err != nil {
 			return err

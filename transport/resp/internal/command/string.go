@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/op"
@@ -116,7 +117,7 @@ func opGetRange(q Request) (op.Op, Render, error) {
 // getRange returns the operation that reads the bytes from start to end, as GETRANGE does. render gets these bytes.
 func (q Request) getRange(start, end int64, render func(r *wire.Reply, part []byte)) (op.Op, Render, error) {
 	o := op.GetRange{Key: q.Args[0], Start: start, End: end}
-	if q.Features >= op.StringParts {
+	if compat.At(q.Features).StringParts {
 		return o, func(r *wire.Reply, res op.Result) {
 			if wire.Check(r, res) {
 				render(r, res.Value)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -58,7 +59,7 @@ func NewTracker(ctx context.Context, node Node, cluster *caller.Caller) *Tracker
 }
 
 // Enabled reports whether all nodes of the cluster know deliveries.
-func (t *Tracker) Enabled() bool { return t.cluster.Map().FeatureLevel >= op.Deliveries }
+func (t *Tracker) Enabled() bool { return compat.At(t.cluster.Map().FeatureLevel).Deliveries }
 
 // Pop returns a command on elements as an op.Pop with a new delivery, or unchanged if its key gets none.
 func (t *Tracker) Pop(e op.Element) op.Op {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -81,7 +82,7 @@ func (t *Tx) appendChange(ops []op.Op, e *entry) []op.Op {
 
 // transient returns the operation that tells watchers of a key that existed only within the transaction.
 func (t *Tx) transient(key []byte) op.Op {
-	if t.limits.Features < op.FewerRounds {
+	if !compat.At(t.limits.Features).FewerRounds {
 		return op.Delete{Key: t.SlotHash().WatchKey(key)}
 	}
 	return t.SlotHash().Transient(key)
@@ -90,11 +91,11 @@ func (t *Tx) transient(key []byte) op.Op {
 func (t *Tx) stringChange(e *entry) op.Op {
 	old := &e.stored
 	sameDeadline := e.read && old.OwnDeadline() == e.Deadline
-	if t.limits.Features >= op.StringParts && e.length() >= largeString {
+	if compat.At(t.limits.Features).StringParts && e.length() >= largeString {
 		return e.edit(t.set(e, sameDeadline))
 	}
 	if sameDeadline && !old.Tree && len(old.Value) >= largeString && len(e.Value) >= len(old.Value) &&
-		old.Protected == e.Protected && old.Sticky == e.Sticky && t.limits.Features >= op.SeriesAndSplices {
+		old.Protected == e.Protected && old.Sticky == e.Sticky && compat.At(t.limits.Features).SeriesAndSplices {
 		p := op.NewPatch(0, old.Value, e.Value)
 		if len(e.Value) > len(old.Value) {
 			p.Middle = e.Value[p.Head:]
@@ -110,7 +111,7 @@ func (t *Tx) set(e *entry, sameDeadline bool) op.Set {
 	o := op.Set{Key: e.key, Value: e.Value, TTL: t.ttl(e.Deadline), Deadline: e.absoluteDeadline(), Protect: e.Protected && !lock, Lock: lock}
 	if e.Counter && e.Deadline != 0 && !o.Protect {
 		o.Lock = false
-		o.Counter = t.limits.Features >= op.SafeEviction
+		o.Counter = compat.At(t.limits.Features).SafeEviction
 	}
 	if sameDeadline && e.Deadline != 0 {
 		o.TTL, o.Deadline = 0, 0

@@ -1,6 +1,9 @@
 package exec
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
+)
 
 // A deadline is relative (draft.timed) or absolute. The commit logs a relative one as a time to live, which counts from the leader's clock.
 // It logs an absolute one as it is, however long the run takes. Stored deadlines are absolute.
@@ -20,7 +23,7 @@ func (t *Tx) SetDeadline(key []byte, deadline int64) {
 
 // FixDeadline makes the deadline that a command has just written absolute. It does nothing for 0.
 func (t *Tx) FixDeadline(key []byte, at int64) {
-	if at == 0 || t.limits.Features < op.Routine {
+	if at == 0 || !compat.At(t.limits.Features).Routine {
 		return
 	}
 	e := t.entryOf(key)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -37,7 +38,7 @@ func (m *timing) learn(t *Tx, took time.Duration, now int64) {
 		m.skew = t.largestSkew()
 	}
 	now += m.skew
-	if t.limits.Features < op.FewerRounds || t.firstDeadline() > now {
+	if !compat.At(t.limits.Features).FewerRounds || t.firstDeadline() > now {
 		return
 	}
 	m.losses++

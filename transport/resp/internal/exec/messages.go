@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/messagelog"
 	"github.com/ringraft/ringraft/op"
 )
@@ -48,7 +49,7 @@ func (t *Tx) Publish(m Message) {
 
 // loggedMessages returns the messages that belong in the commit.
 func (b *batch) loggedMessages(t *Tx) (logged []Message) {
-	if len(t.messages) == 0 || b.cfg.Log == nil || t.limits.Features < op.OrderedMessages {
+	if len(t.messages) == 0 || b.cfg.Log == nil || !compat.At(t.limits.Features).OrderedMessages {
 		return nil
 	}
 	const framing = 32 // bytes of an encoded message

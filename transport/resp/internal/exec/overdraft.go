@@ -3,6 +3,7 @@ package exec
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
@@ -20,7 +21,7 @@ func (t *Tx) Overdraft() op.Overdraft { return t.overdraft }
 // commitOverdraft returns the overdraft of the commit.
 func (t *Tx) commitOverdraft() op.Overdraft {
 	switch {
-	case t.limits.Features < op.Routine:
+	case !compat.At(t.limits.Features).Routine:
 		return op.NoOverdraft
 	case t.leastOverdraft == op.FullOverdraft && t.mayMoveIntoQuota():
 		return op.SmallOverdraft

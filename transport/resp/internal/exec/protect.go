@@ -3,6 +3,7 @@ package exec
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
@@ -49,7 +50,7 @@ func (e *entry) isPersistentInteger() bool {
 // evictsAllKeys reports whether key has an allkeys policy. It is false below the level at which such a group accepts any sticky record.
 func (t *Tx) evictsAllKeys(key []byte) bool {
 	m := t.source.groups
-	return m.FeatureLevel >= op.SafeEviction && rulematch.PolicyOf(key, m.Rules, m.Settings.Policy()).WithLFU(false) == rule.AllKeysLRU
+	return compat.At(m.FeatureLevel).SafeEviction && rulematch.PolicyOf(key, m.Rules, m.Settings.Policy()).WithLFU(false) == rule.AllKeysLRU
 }
 
 // ruleOutLock is called after a write. Commands such as INCR, APPEND and SETBIT read a key to compute its value, not to take a lock.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/bits"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -80,7 +81,7 @@ func (s *source) fetchBlock(ctx context.Context, key []byte, root op.Record, num
 	case res.Err.Is(op.ErrRefused) && count > 1:
 		s.ahead.trips = int(count) * tripsPerPage / 4
 		return nil
-	case res.Err.Is(op.ErrRefused) && res.Err.Field == "txn" && s.groups.FeatureLevel >= op.Transfers:
+	case res.Err.Is(op.ErrRefused) && res.Err.Field == "txn" && compat.At(s.groups.FeatureLevel).Transfers:
 		return errLongPage
 	case res.Err != nil: // it has only read, whatever the outcome is
 		return op.Unavailable("%v", res.Err)

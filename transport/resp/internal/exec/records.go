@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -177,13 +178,13 @@ var _ op.Records = (*records)(nil)
 func (r *records) SlotHash() op.Hash                 { return r.source.groups.Hash }
 func (r *records) Now() int64                        { return r.source.now }
 func (r *records) Clock() op.GroupClock              { return op.GroupClock{WallOffset: (*Tx)(r).WallOffset()} }
-func (r *records) Corrected() bool                   { return r.limits.Features >= op.Corrections }
-func (r *records) LikeRedis() bool                   { return r.limits.Features >= op.LikeRedis }
-func (r *records) DensePages() bool                  { return r.limits.Features >= op.DensePages }
-func (r *records) Routine() bool                     { return r.limits.Features >= op.Routine }
-func (r *records) Compact() bool                     { return r.limits.Features >= op.Compact }
-func (r *records) SafeEviction() bool                { return r.limits.Features >= op.SafeEviction }
-func (r *records) LongRecords() bool                 { return r.limits.Features >= op.Transfers }
+func (r *records) Corrected() bool                   { return compat.At(r.limits.Features).Corrections }
+func (r *records) LikeRedis() bool                   { return compat.At(r.limits.Features).LikeRedis }
+func (r *records) DensePages() bool                  { return compat.At(r.limits.Features).DensePages }
+func (r *records) Routine() bool                     { return compat.At(r.limits.Features).Routine }
+func (r *records) Compact() bool                     { return compat.At(r.limits.Features).Compact }
+func (r *records) SafeEviction() bool                { return compat.At(r.limits.Features).SafeEviction }
+func (r *records) LongRecords() bool                 { return compat.At(r.limits.Features).Transfers }
 func (r *records) Cost(int, int) int64               { return 0 }
 func (r *records) Room(int64, op.Ration) *op.Error   { return nil }
 func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }

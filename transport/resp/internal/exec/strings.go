@@ -2,6 +2,7 @@ package exec
 
 import (
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -125,7 +126,7 @@ func (t *Tx) countWork(e *entry) {
 	switch {
 	case e.isLongString(): // the memory of its chunks limits the pages
 		work = len(e.Value)
-	case t.limits.Features >= op.Compact && !e.Protected:
+	case compat.At(t.limits.Features).Compact && !e.Protected:
 		work = min(work, len(e.Value)+len(e.chunks)*chunkWork)
 	}
 	t.countChanged(work - e.work)
@@ -236,7 +237,7 @@ func (r *records) Parts(key []byte, end int) (collection.Parts, bool) {
 	e := t.load(key)
 	length := max(e.length(), end)
 	allowed := end == 0 || length <= t.maxString(e.Record)
-	return parts{e}, r.limits.Features >= op.StringParts && !e.Tree && largeString <= length && allowed
+	return parts{e}, compat.At(r.limits.Features).StringParts && !e.Tree && largeString <= length && allowed
 }
 
 // parts is the string of an entry as a [collection.Parts].

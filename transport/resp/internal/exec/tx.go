@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/messagelog"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
@@ -158,7 +159,7 @@ func (t *Tx) fail(err *op.Error) {
 }
 
 // logsPages reports whether all nodes know op.Rewrite. Otherwise the commit repeats the commands, within the limits of release 1.0.0.
-func (t *Tx) logsPages() bool { return t.limits.Features >= op.LargeTransactions }
+func (t *Tx) logsPages() bool { return compat.At(t.limits.Features).LargeTransactions }
 
 // Alone must be called before anything that may take long. If it returns false, the run has ended, and the unit runs again by itself.
 func (t *Tx) Alone() bool {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -57,7 +58,7 @@ func (x *Expirer) Run(ctx context.Context) {
 // ledGroups returns the groups to serve. It takes over those that are known.
 func (x *Expirer) ledGroups(known map[uint64]*group) map[uint64]*group {
 	m := x.Cluster.Map()
-	if !m.Settings.TellsOf(command.HashEvents) || m.FeatureLevel < op.LargeTransactions {
+	if !m.Settings.TellsOf(command.HashEvents) || !compat.At(m.FeatureLevel).LargeTransactions {
 		return nil
 	}
 	led := map[uint64]*group{}

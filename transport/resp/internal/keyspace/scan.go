@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -136,7 +137,7 @@ func (s *Scanner) find(wanted bool, slot, last uint16) uint16 {
 }
 
 func (s *Scanner) read(ctx context.Context, o op.Scan) op.Result {
-	narrows := s.reader.cluster.Map().FeatureLevel >= op.NarrowScans
+	narrows := compat.At(s.reader.cluster.Map().FeatureLevel).NarrowScans
 	o.Database0 = s.Database0 && narrows
 	o.Fronts = o.Fronts && narrows
 	opts := s.reader.optionsFor(ctx, o.Slot(0))

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -157,7 +158,7 @@ func (c *call) fail(err *op.Error) {
 // complete ends the call with the results of its first units. commit is the result that contains them.
 func (c *call) complete(results []op.Result, commit *op.Result) {
 	last := len(results) - 1
-	if results[last].Err.AnswerTooLarge() && c.pipeline.front.Cluster.Map().FeatureLevel >= op.LargeTransactions {
+	if results[last].Err.AnswerTooLarge() && compat.At(c.pipeline.front.Cluster.Map().FeatureLevel).LargeTransactions {
 		c.units[last].repeatOnPages()
 		results = results[:last]
 	}

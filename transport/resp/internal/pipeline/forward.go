@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -71,7 +72,7 @@ func (p *Pipeline) forward(members []*unit, d *exec.Job) (ended bool) {
 
 // remoteGroupOf returns the group of all keys, if this node has no replica of it.
 func (f *Front) remoteGroupOf(m *placement.Map, keys [][]byte) (group uint64, remote bool) {
-	if len(keys) == 0 || f.Forwarder == nil || m.FeatureLevel < op.RemoteGroups {
+	if len(keys) == 0 || f.Forwarder == nil || !compat.At(m.FeatureLevel).RemoteGroups {
 		return 0, false
 	}
 	group = m.GroupOf(m.SlotOf(keys[0]))

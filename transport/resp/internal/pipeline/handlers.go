@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -133,7 +134,7 @@ func (p *Pipeline) Change(ctx context.Context, e op.Element) (res op.Result) {
 	cmd := p.front.Catalog.Original(e.Name)
 	if p.front.direct(cmd, e) != nil {
 		res = p.changeDirectly(ctx, e)
-		if !res.Err.AnswerTooLarge() || p.front.Cluster.Map().FeatureLevel < op.LargeTransactions {
+		if !res.Err.AnswerTooLarge() || !compat.At(p.front.Cluster.Map().FeatureLevel).LargeTransactions {
 			return res
 		}
 	}

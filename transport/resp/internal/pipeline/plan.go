@@ -3,6 +3,7 @@ package pipeline
 import (
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -74,7 +75,7 @@ func (p *Pipeline) plan(units []unit) (way, []*unit) {
 // survey looks at the units up to the first one that must wait for the commit.
 func (p *Pipeline) survey(units []unit) (s survey) {
 	retries := p.batch.singly > 0
-	if retries || units[0].alone || p.front.Cluster.Map().FeatureLevel < op.SeriesAndSplices {
+	if retries || units[0].alone || !compat.At(p.front.Cluster.Map().FeatureLevel).SeriesAndSplices {
 		units = units[:1]
 	}
 	s.units = units

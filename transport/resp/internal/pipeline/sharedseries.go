@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/prefetch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -46,7 +47,7 @@ func newSharedSeries(cluster *caller.Caller, leader Leader) *sharedSeries {
 // accepts reports whether a call may join.
 func (s *sharedSeries) accepts(c *call) bool {
 	m := s.cluster.Map()
-	if c.bytes > sharedCallBytes || m.FeatureLevel < op.SeriesAndSplices || !s.leader.Leads(c.group) {
+	if c.bytes > sharedCallBytes || !compat.At(m.FeatureLevel).SeriesAndSplices || !s.leader.Leads(c.group) {
 		return false
 	}
 	if idler, ok := c.ops[0].(op.Idler); ok && len(c.ops) == 1 && idler.MayIdle() { // by itself, it may need no commit

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
@@ -132,7 +133,7 @@ func (f *Front) classifyComposite(u *unit) {
 		u.kind = write // even XREAD must not run after later writes
 		u.blocks = true
 		u.delivers = u.Pops() && f.Deliveries.Enabled()
-		u.alone = m.FeatureLevel < op.LargeTransactions || len(u.Args) > op.MaxTxnOps
+		u.alone = !compat.At(m.FeatureLevel).LargeTransactions || len(u.Args) > op.MaxTxnOps
 	case u.kind == read && u.Run != nil && m.Settings.TellsOf(command.MissEvents):
 		u.handled = false
 	case u.handled && len(u.Args) > op.MaxKeys:
@@ -145,8 +146,8 @@ func (f *Front) classifyComposite(u *unit) {
 func (f *Front) direct(cmd *command.Spec, o op.Op) op.Op {
 	m := f.Cluster.Map()
 	switch {
-	case m.FeatureLevel < op.LargeTransactions:
-		if max(m.FeatureLevel, op.FirstFeatures) < op.SpecOf(o.Code()).Since {
+	case !compat.At(m.FeatureLevel).LargeTransactions:
+		if !compat.Allows(max(m.FeatureLevel, op.FirstFeatures), op.SpecOf(o.Code()).Since) {
 			return nil
 		}
 	case wire.IsLong(op.WriteSize(o)):

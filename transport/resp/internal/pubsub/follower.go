@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/messagelog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -310,7 +311,7 @@ func (g *groupFeed) skip(from, to op.Cursor, reason string) {
 		return
 	}
 	g.cursor = to
-	if g.broker.log.Cluster.Map().FeatureLevel >= op.OrderedMessages {
+	if compat.At(g.broker.log.Cluster.Map().FeatureLevel).OrderedMessages {
 		g.broker.disconnectAll(reason)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -96,7 +97,7 @@ func (x *Watcher) read(ctx context.Context, w *watchedKey, opts caller.Options) 
 	if ctx.Err() != nil {
 		return op.Unavailable(wire.Overdue)
 	}
-	if x.Cluster.Map().FeatureLevel >= op.FewerRounds {
+	if compat.At(x.Cluster.Map().FeatureLevel).FewerRounds {
 		w.local = x.WatchKey(w.key) // before the read, so that there is no gap
 	}
 	res := x.Cluster.Do(ctx, op.Stat{Key: w.key}, opts)
