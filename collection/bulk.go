@@ -99,15 +99,3 @@ func (c *Call) applyUnsorted(changes []tree.Change) {
 	slices.SortFunc(changes, func(a, b tree.Change) int { return bytes.Compare(a.Key, b.Key) })
 	c.Apply(changes)
 }
-
-// removeRanked removes the members of a sorted set from rank from up to rank to. The answer has them at each step-th place.
-func (c *Call) removeRanked(from, to, step int) {
-	if !c.bulky(to - from) {
-		for i := 0; i < len(c.List); i += step {
-			c.removeMember(c.List[i])
-		}
-		return
-	}
-	c.cut(c.members()+from, c.members()+to)
-	c.removeAll(to-from, func(i int) []byte { return c.memberKey(c.List[i*step]) })
-}

@@ -142,11 +142,6 @@ func (c *Call) partOf(key []byte) string {
 
 func nameIn(key []byte) []byte { return key[min(elementHead, len(key)):] }
 
-func (c *Call) hasFieldOf(key []byte) bool {
-	_, found := c.Get(c.fieldKey(nameIn(key)))
-	return found
-}
-
 // rowAt returns nil if there is no such pair.
 func (c *Call) rowAt(key []byte) [][]byte {
 	value, found := c.Get(key)
@@ -183,13 +178,4 @@ func (c *Call) elementRow(key, value []byte) [][]byte {
 		row = append(row, text)
 	}
 	return row
-}
-
-func (c *Call) nameOfGroup(number uint64) []byte {
-	for _, g := range c.groups() {
-		if g.number == number {
-			return g.name
-		}
-	}
-	return nil
 }

@@ -1,6 +1,9 @@
 package collection
 
-import "encoding/binary"
+import (
+	"bytes"
+	"encoding/binary"
+)
 
 // consumer is a member of a group.
 type consumer struct {
@@ -69,4 +72,33 @@ func deleteConsumer(c *Call, args [][]byte) {
 	}
 	c.remove(x.key())
 	c.number(len(ids))
+}
+
+func (c *Call) shiftConsumers(by int64) {
+	for _, key := range c.keysUnder('c', 'p') {
+		value, _ := c.Get(key)
+		c.set(key, shiftStreamPair(key, value, by))
+	}
+}
+
+// shiftStreamPair returns the value of a pair with later times. Only consumers and pending entries have any.
+func shiftStreamPair(key, value []byte, by int64) []byte {
+	isConsumer := key[0] == 'c' && len(value) == consumerSize
+	isPending := key[0] == 'p' && len(value) == pendingSize
+	if by == 0 || !isConsumer && !isPending {
+		return value
+	}
+	value = bytes.Clone(value)
+	binary.BigEndian.PutUint64(value[8:], wordAt(value, 8)+uint64(by))
+	if isConsumer {
+		binary.BigEndian.PutUint64(value[16:], uint64(shiftActive(int64(wordAt(value, 16)), by)))
+	}
+	return value
+}
+
+func shiftActive(active, by int64) int64 {
+	if active == unknown {
+		return unknown
+	}
+	return active + by
 }

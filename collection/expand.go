@@ -57,18 +57,6 @@ func (c *Call) inlinePairs() []tree.Change {
 	return pairs
 }
 
-func (c *Call) inlineListPairs() []tree.Change {
-	cells := c.Inline()
-	pairs := make([]tree.Change, 0, c.Len())
-	for position, at := c.inlineListStart(); at < len(cells); at += cellSize(cells[at]) {
-		if cells[at] != gapTag {
-			pairs = append(pairs, tree.Change{Key: c.positionKey(position), Value: c.textOf(cellAt(cells, at))})
-		}
-		position++
-	}
-	return pairs
-}
-
 // ranksOf returns the note of order.go for pairs in the order of their arrival.
 func ranksOf(arrived, sorted []tree.Change) []byte {
 	note := make([]byte, 0, len(arrived)*rankSize)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -369,4 +370,14 @@ func parseEnds(args [][]byte) (do, error) {
 		}
 		c.done()
 	}, nil
+}
+
+func (c *Call) shiftFields(by int64) {
+	if c.ending() == 0 {
+		return
+	}
+	c.ShortenInnerPages()
+	for _, key := range c.keysUnder('d') {
+		c.setEnd(key[endingHead:], timeshift.Add(int64(wordAt(key, 1)), by))
+	}
 }

@@ -263,3 +263,12 @@ func (c *Call) advance(s about, g *group, id entryID) {
 	}
 	g.last = id
 }
+
+func (c *Call) nameOfGroup(number uint64) []byte {
+	for _, g := range c.groups() {
+		if g.number == number {
+			return g.name
+		}
+	}
+	return nil
+}

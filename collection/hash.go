@@ -72,26 +72,6 @@ func present(value []byte) []byte {
 	return value
 }
 
-func allFields(c *Call, shape Shape, fields, values bool) {
-	c.Answer = Answer{Shape: shape}
-	if c.inlined() {
-		c.allInline(fields, values)
-		return
-	}
-	ended := c.ended() > 0
-	for key, value := range c.inOrder() {
-		if ended && c.hasEnded(key[elementHead:]) {
-			continue
-		}
-		if fields {
-			c.add(key[elementHead:])
-		}
-		if values {
-			c.add(value)
-		}
-	}
-}
-
 func parseAddToField(args [][]byte) (do, error) {
 	delta, err := parseInteger(args[1])
 	return func(c *Call) {
@@ -144,4 +124,36 @@ func parseAddFloatToField(args [][]byte) (do, error) {
 		c.setField(args[0], []byte(sum), true)
 		c.value([]byte(sum), true)
 	}, nil
+}
+
+func (c *Call) hasFieldOf(key []byte) bool {
+	_, found := c.Get(c.fieldKey(nameIn(key)))
+	return found
+}
+
+// setInlineField changes nothing unless the field fits.
+func (c *Call) setInlineField(field, value []byte) (replaced, fits bool) {
+	if isLong(field) || isLong(value) {
+		return false, false
+	}
+	old, found := c.findInline(field)
+	cells := appendTextCell(appendTextCell(make([]byte, 0, 2*maxCell), field), value)
+	switch {
+	case len(c.Inline())-(old.to-old.from)+len(cells) > maxInlineHashBytes:
+		return false, false
+	case found:
+		c.splice(old.from, old.to, cells, 0)
+	case c.Len() < smallHash:
+		c.splice(old.from, old.to, cells, 1)
+	default:
+		return false, false
+	}
+	return found, true
+}
+
+func wholeHash(c *Call) bool {
+	if c.keepsOrder() {
+		allFields(c, Page, true, true)
+	}
+	return c.keepsOrder()
 }

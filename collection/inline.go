@@ -153,55 +153,6 @@ func (c *Call) splice(from, to int, by []byte, grown int) {
 	c.changed = true
 }
 
-// setInlineField changes nothing unless the field fits.
-func (c *Call) setInlineField(field, value []byte) (replaced, fits bool) {
-	if isLong(field) || isLong(value) {
-		return false, false
-	}
-	old, found := c.findInline(field)
-	cells := appendTextCell(appendTextCell(make([]byte, 0, 2*maxCell), field), value)
-	switch {
-	case len(c.Inline())-(old.to-old.from)+len(cells) > maxInlineHashBytes:
-		return false, false
-	case found:
-		c.splice(old.from, old.to, cells, 0)
-	case c.Len() < smallHash:
-		c.splice(old.from, old.to, cells, 1)
-	default:
-		return false, false
-	}
-	return found, true
-}
-
-// addInlineMember changes nothing unless the member fits.
-func (c *Call) addInlineMember(member []byte) (added, fits bool) {
-	end, found := c.findInline(member)
-	if found || isLong(member) {
-		return false, found
-	}
-	stored := appendTextCell(make([]byte, 0, maxCell), member)
-	if !c.staysSmallSet(stored) {
-		return false, false
-	}
-	c.splice(end.from, end.to, stored, 1)
-	return true, true
-}
-
-// staysSmallSet reports whether a set is small with one more member. An inline set of over smallSet members has only integers.
-func (c *Call) staysSmallSet(member cell) bool {
-	if c.Len() < smallSet {
-		return true
-	}
-	if c.Len() == smallSet {
-		for e := range c.inlineElements() {
-			if !e.name.isInteger() {
-				return false
-			}
-		}
-	}
-	return c.Len() < smallNumbers && member.isInteger()
-}
-
 func (c *Call) removeInline(name []byte) (existed bool) {
 	e, found := c.findInline(name)
 	if found {

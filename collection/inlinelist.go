@@ -3,6 +3,8 @@ package collection
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/ringraft/ringraft/tree"
 )
 
 // An inline list has a varint, and a cell for each position. The varint is the distance of the first position from the middle. An element
@@ -119,4 +121,16 @@ func (c *Call) removeInlineValues(element []byte, most uint64, backward bool) in
 	}
 	c.keepInline(0, c.Len())
 	return n
+}
+
+func (c *Call) inlineListPairs() []tree.Change {
+	cells := c.Inline()
+	pairs := make([]tree.Change, 0, c.Len())
+	for position, at := c.inlineListStart(); at < len(cells); at += cellSize(cells[at]) {
+		if cells[at] != gapTag {
+			pairs = append(pairs, tree.Change{Key: c.positionKey(position), Value: c.textOf(cellAt(cells, at))})
+		}
+		position++
+	}
+	return pairs
 }

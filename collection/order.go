@@ -124,33 +124,24 @@ func SortIntegers(members [][]byte) bool {
 	return true
 }
 
-func allMembers(c *Call, _ [][]byte) {
-	if allFields(c, Members, true, false); c.LikeRedis {
-		SortIntegers(c.List)
-	}
-}
-
 // A scan returns a small collection at once, and in its order. These answer with all elements, and report whether they are few enough.
 
-func wholeHash(c *Call) bool {
-	if c.keepsOrder() {
-		allFields(c, Page, true, true)
+func allFields(c *Call, shape Shape, fields, values bool) {
+	c.Answer = Answer{Shape: shape}
+	if c.inlined() {
+		c.allInline(fields, values)
+		return
 	}
-	return c.keepsOrder()
-}
-
-func wholeSet(c *Call) bool {
-	if c.Len() > smallNumbers {
-		return false
+	ended := c.ended() > 0
+	for key, value := range c.inOrder() {
+		if ended && c.hasEnded(key[elementHead:]) {
+			continue
+		}
+		if fields {
+			c.add(key[elementHead:])
+		}
+		if values {
+			c.add(value)
+		}
 	}
-	allFields(c, Page, true, false)
-	return SortIntegers(c.List) || c.keepsOrder()
-}
-
-func wholeSorted(c *Call) bool {
-	if c.members() > smallSet {
-		return false
-	}
-	c.scored(Page, 0, c.members(), false, true)
-	return true
 }

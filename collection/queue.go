@@ -1,11 +1,14 @@
 package collection
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
+	"iter"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/tree"
 )
 
@@ -301,3 +304,46 @@ func NextJob(t *tree.Tree) (at int64, found bool) {
 
 // failed reports whether the job has had all of its attempts.
 func (j *Job) failed() bool { return j.Most > 0 && j.Attempts >= j.Most }
+
+// first returns the first pairs whose keys begin with a prefix, so many at most.
+func (c *Call) first(prefix []byte, most int) iter.Seq2[[]byte, []byte] {
+	c.save()
+	var pairs []tree.Change // changes while the caller looks at them do no harm
+	for key, value := range c.From(prefix) {
+		if len(pairs) == most || !bytes.HasPrefix(key, prefix) {
+			break
+		}
+		pairs = append(pairs, tree.Change{Key: key, Value: value})
+	}
+	return func(yield func(key, value []byte) bool) {
+		for _, pair := range pairs {
+			if !yield(pair.Key, pair.Value) {
+				return
+			}
+		}
+	}
+}
+
+// firstNumber returns the lowest number of a job that is pushed now. Numbers follow the log time, which never goes back.
+func (c *Call) firstNumber() uint64 { return uint64(c.Now+c.LogOffset) * perPush }
+
+// numberOffset is the wall time less the time in the numbers of jobs, in ms.
+func (c *Call) numberOffset() int64 { return c.WallOffset - c.LogOffset }
+
+// encodeForClient returns a stored job as answers have it.
+func (c *Call) encodeForClient(j Job) []byte {
+	j.Due = c.toWall(j.Due)
+	j.Fires = c.toWall(j.Fires)
+	j.Delay = c.numberOffset()
+	return j.Append(nil)
+}
+
+func (c *Call) shiftJobs(by int64) {
+	for _, key := range c.keysUnder(byte(JobReady), byte(JobDelayed), byte(JobClaimed), byte(JobBehind), byte(JobDone)) {
+		value, _ := c.Get(key)
+		j := jobIn(key, value)
+		if j.Due != 0 {
+			c.move(&j, j.State, timeshift.Add(j.Due, by))
+		}
+	}
+}

@@ -2,7 +2,6 @@ package collection
 
 import (
 	"bytes"
-	"iter"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
@@ -52,23 +51,4 @@ func (c *Call) Get(key []byte) (value []byte, found bool) {
 		return change.Value, !change.Remove
 	}
 	return c.Tree.Get(key)
-}
-
-// first returns the first pairs whose keys begin with a prefix, so many at most.
-func (c *Call) first(prefix []byte, most int) iter.Seq2[[]byte, []byte] {
-	c.save()
-	var pairs []tree.Change // changes while the caller looks at them do no harm
-	for key, value := range c.From(prefix) {
-		if len(pairs) == most || !bytes.HasPrefix(key, prefix) {
-			break
-		}
-		pairs = append(pairs, tree.Change{Key: key, Value: value})
-	}
-	return func(yield func(key, value []byte) bool) {
-		for _, pair := range pairs {
-			if !yield(pair.Key, pair.Value) {
-				return
-			}
-		}
-	}
 }

@@ -1,6 +1,10 @@
 package collection
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
+)
 
 // schedule makes jobs again and again. The store does not know what its text means: whoever claims a job of it works out the next time.
 // There is always one job that is to come, or has just been claimed. So a schedule goes on whoever dies, and makes each job once, however
@@ -103,4 +107,12 @@ func unschedule(c *Call, args [][]byte) {
 		c.unset(scheduleKey(s.name))
 	}
 	c.flag(found)
+}
+
+func (c *Call) shiftSchedules(by int64) {
+	for _, key := range c.keysUnder('t') {
+		s, _ := c.schedule(key[1:])
+		s.at = timeshift.Add(s.at, by)
+		c.setSchedule(s)
+	}
 }

@@ -59,3 +59,5 @@ func (c *Call) page(from uint64, count int, letter byte, add func(c *Call, name,
 		add(c, key[elementHead:], value)
 	}
 }
+
+func (c *Call) memberKey(member []byte) []byte { return c.elementKey('m', member) }

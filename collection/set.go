@@ -1,7 +1,5 @@
 package collection
 
-func (c *Call) memberKey(member []byte) []byte { return c.elementKey('m', member) }
-
 func setVerbs() []Verb {
 	return []Verb{
 		{"sadd", Set, writes, 1, -1, always(addMembers)},
@@ -88,4 +86,47 @@ func parsePopMembers(args [][]byte) (do, error) {
 			c.single()
 		}
 	}, err
+}
+
+// addInlineMember changes nothing unless the member fits.
+func (c *Call) addInlineMember(member []byte) (added, fits bool) {
+	end, found := c.findInline(member)
+	if found || isLong(member) {
+		return false, found
+	}
+	stored := appendTextCell(make([]byte, 0, maxCell), member)
+	if !c.staysSmallSet(stored) {
+		return false, false
+	}
+	c.splice(end.from, end.to, stored, 1)
+	return true, true
+}
+
+// staysSmallSet reports whether a set is small with one more member. An inline set of over smallSet members has only integers.
+func (c *Call) staysSmallSet(member cell) bool {
+	if c.Len() < smallSet {
+		return true
+	}
+	if c.Len() == smallSet {
+		for e := range c.inlineElements() {
+			if !e.name.isInteger() {
+				return false
+			}
+		}
+	}
+	return c.Len() < smallNumbers && member.isInteger()
+}
+
+func allMembers(c *Call, _ [][]byte) {
+	if allFields(c, Members, true, false); c.LikeRedis {
+		SortIntegers(c.List)
+	}
+}
+
+func wholeSet(c *Call) bool {
+	if c.Len() > smallNumbers {
+		return false
+	}
+	allFields(c, Page, true, false)
+	return SortIntegers(c.List) || c.keepsOrder()
 }

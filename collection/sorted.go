@@ -336,3 +336,23 @@ func (c *Call) scored(shape Shape, from, to int, reverse, scores bool) {
 		}
 	})
 }
+
+// removeRanked removes the members of a sorted set from rank from up to rank to. The answer has them at each step-th place.
+func (c *Call) removeRanked(from, to, step int) {
+	if !c.bulky(to - from) {
+		for i := 0; i < len(c.List); i += step {
+			c.removeMember(c.List[i])
+		}
+		return
+	}
+	c.cut(c.members()+from, c.members()+to)
+	c.removeAll(to-from, func(i int) []byte { return c.memberKey(c.List[i*step]) })
+}
+
+func wholeSorted(c *Call) bool {
+	if c.members() > smallSet {
+		return false
+	}
+	c.scored(Page, 0, c.members(), false, true)
+	return true
+}

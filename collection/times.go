@@ -16,20 +16,6 @@ func (c *Call) fromWall(wall int64) int64 { return timeshift.Add(wall, -c.WallOf
 
 func (c *Call) wallNow() int64 { return c.toWall(c.Now) }
 
-// firstNumber returns the lowest number of a job that is pushed now. Numbers follow the log time, which never goes back.
-func (c *Call) firstNumber() uint64 { return uint64(c.Now+c.LogOffset) * perPush }
-
-// numberOffset is the wall time less the time in the numbers of jobs, in ms.
-func (c *Call) numberOffset() int64 { return c.WallOffset - c.LogOffset }
-
-// encodeForClient returns a stored job as answers have it.
-func (c *Call) encodeForClient(j Job) []byte {
-	j.Due = c.toWall(j.Due)
-	j.Fires = c.toWall(j.Fires)
-	j.Delay = c.numberOffset()
-	return j.Append(nil)
-}
-
 // ShiftTimes adds so many ms to all stored times, and reports whether there are any. Ids stay.
 func (c *Call) ShiftTimes(by int64) bool {
 	switch c.Type {
@@ -58,59 +44,22 @@ func (c *Call) keysUnder(letters ...byte) (keys [][]byte) {
 	return keys
 }
 
-func (c *Call) shiftFields(by int64) {
-	if c.ending() == 0 {
-		return
-	}
-	c.ShortenInnerPages()
-	for _, key := range c.keysUnder('d') {
-		c.setEnd(key[endingHead:], timeshift.Add(int64(wordAt(key, 1)), by))
-	}
-}
-
-func (c *Call) shiftConsumers(by int64) {
-	for _, key := range c.keysUnder('c', 'p') {
-		value, _ := c.Get(key)
-		c.set(key, shiftStreamPair(key, value, by))
-	}
-}
-
-// shiftStreamPair returns the value of a pair with later times. Only consumers and pending entries have any.
-func shiftStreamPair(key, value []byte, by int64) []byte {
-	isConsumer := key[0] == 'c' && len(value) == consumerSize
-	isPending := key[0] == 'p' && len(value) == pendingSize
-	if by == 0 || !isConsumer && !isPending {
-		return value
-	}
-	value = bytes.Clone(value)
-	binary.BigEndian.PutUint64(value[8:], wordAt(value, 8)+uint64(by))
-	if isConsumer {
-		binary.BigEndian.PutUint64(value[16:], uint64(shiftActive(int64(wordAt(value, 16)), by)))
-	}
-	return value
-}
-
-func shiftActive(active, by int64) int64 {
-	if active == unknown {
-		return unknown
-	}
-	return active + by
-}
-
-func (c *Call) shiftJobs(by int64) {
-	for _, key := range c.keysUnder(byte(JobReady), byte(JobDelayed), byte(JobClaimed), byte(JobBehind), byte(JobDone)) {
-		value, _ := c.Get(key)
-		j := jobIn(key, value)
-		if j.Due != 0 {
-			c.move(&j, j.State, timeshift.Add(j.Due, by))
+// SkipIDs is for a stream or a queue that has forgotten the last ids that it gave out. Ids follow the clock, so the next ones are new by
+// themselves. But a counter that is ahead of the clock would go on from where it is. SkipIDs moves such a counter far ahead, and reports
+// whether it has. floor is another number for each restore or recovery.
+func (c *Call) SkipIDs(floor uint64) bool {
+	switch c.Type {
+	case Stream:
+		if s := c.about(); s.last.ms >= uint64(c.wallNow()) && s.last.seq < floor {
+			s.last.seq = floor
+			c.setAbout(s)
+		}
+	case Queue:
+		if newest, _ := c.Get(newestKey); wordAt(newest, 0) >= c.firstNumber() {
+			// The floor replaces the low bits. If it were added, two series of restores could have the same sum.
+			const skip = 1 << 32
+			c.put(newestKey, binary.BigEndian.AppendUint64(nil, (wordAt(newest, 0)/skip+2)*skip+floor%skip))
 		}
 	}
-}
-
-func (c *Call) shiftSchedules(by int64) {
-	for _, key := range c.keysUnder('t') {
-		s, _ := c.schedule(key[1:])
-		s.at = timeshift.Add(s.at, by)
-		c.setSchedule(s)
-	}
+	return c.changed
 }
