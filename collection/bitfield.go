@@ -45,12 +45,12 @@ var (
 	errBitOffset = refusal("bit offset is not an integer or out of range")
 )
 
-func parseFields(args [][]byte, readOnly bool) (do, error) {
+func parseFields(args [][]byte, readOnly bool) (do[bitString], error) {
 	fields, err := fieldsOf(args)
 	if readOnly && slices.ContainsFunc(fields, field.writes) {
 		return nil, refusal("BITFIELD_RO only supports the GET subcommand")
 	}
-	return func(c *Call) { c.doFields(fields) }, err
+	return func(b bitString) { b.doFields(fields) }, err
 }
 
 func fieldsOf(args [][]byte) (fields []field, err error) {
@@ -164,20 +164,20 @@ func (f field) store(text []byte, n int64) {
 	copy(text[f.at/8:f.end()], append(binary.BigEndian.AppendUint64(nil, high), last))
 }
 
-func (c *Call) doFields(fields []field) {
+func (b bitString) doFields(fields []field) {
 	first, size := writtenBy(fields)
-	size = max(size, len(c.Text))
+	size = max(size, len(b.Text))
 	written := false
 	write := func() bool {
-		written = written || c.write(first, size)
+		written = written || b.write(first, size)
 		return written
 	}
-	if size > len(c.Text) && !write() {
+	if size > len(b.Text) && !write() {
 		return
 	}
-	list := make([][]byte, len(fields))
+	answers := make([][]byte, len(fields))
 	for i, f := range fields {
-		old := f.load(c.Text)
+		old := f.load(b.Text)
 		value, fits := old, true
 		switch f.name {
 		case "set":
@@ -192,12 +192,12 @@ func (c *Call) doFields(fields []field) {
 			if !write() {
 				return
 			}
-			f.store(c.Text, value)
+			f.store(b.Text, value)
 		}
 		if f.name == "incrby" {
 			old = value
 		}
-		list[i] = strconv.AppendInt(nil, old, 10)
+		answers[i] = strconv.AppendInt(nil, old, 10)
 	}
-	c.values(Numbers, list)
+	b.values(Numbers, answers)
 }

@@ -9,31 +9,31 @@ import (
 
 // Bitmaps are strings whose bits have numbers: 0 is the highest bit of the first byte. See also bitfield.go.
 
-func textVerbs() []Verb {
-	return []Verb{
-		{"bitcount", Text, reads, 0, -1, always(countBits)},
-		{"bitpos", Text, reads, 1, -1, parseFindBit},
-		{"bitfield", Text, writes, 0, -1, func(args [][]byte) (do, error) { return parseFields(args, false) }},
-		{"bitfield_ro", Text, reads, 0, -1, func(args [][]byte) (do, error) { return parseFields(args, true) }},
-		{"pfadd", Text, writes, 0, -1, always(observe)},
-		{"pfcount", Text, reads, 0, 0, always(countDistinct)},
+func textVerbs() []verb[bitString] {
+	return []verb[bitString]{
+		{"bitcount", reads, 0, -1, always(countBits)},
+		{"bitpos", reads, 1, -1, parseFindBit},
+		{"bitfield", writes, 0, -1, func(args [][]byte) (do[bitString], error) { return parseFields(args, false) }},
+		{"bitfield_ro", reads, 0, -1, func(args [][]byte) (do[bitString], error) { return parseFields(args, true) }},
+		{"pfadd", writes, 0, -1, always(observe)},
+		{"pfcount", reads, 0, 0, always(countDistinct)},
 	}
 }
 
 // write lets a command change its string from a position on. The string then has size bytes. It returns false if the command
 // must not go on, because somebody only asks whether it would change anything.
-func (c *Call) write(from, size int) bool {
-	c.changed = true
-	if c.Draft == nil {
+func (b bitString) write(from, size int) bool {
+	b.changed = true
+	if b.Draft == nil {
 		return false
 	}
-	c.Text = c.Draft(from, size)
+	b.Text = b.Draft(from, size)
 	return true
 }
 
 // bitRange reads the options start, end and BYTE or BIT. It returns the first bit, and the one behind the last.
-func (c *Call) bitRange(args [][]byte) (from, to int64, err error) {
-	size, unit := int64(c.textLen()), int64(8)
+func (b bitString) bitRange(args [][]byte) (from, to int64, err error) {
+	size, unit := int64(b.textLen()), int64(8)
 	if len(args) > 2 {
 		switch option := lower(args[2]); {
 		case len(args) > 3 || option != "bit" && option != "byte":
@@ -59,24 +59,24 @@ func (c *Call) bitRange(args [][]byte) (from, to int64, err error) {
 	return first * unit, min(last+1, size) * unit, nil
 }
 
-func countBits(c *Call, args [][]byte) {
-	c.number(0)
-	if !c.Exists { // then Redis does not look at the options
+func countBits(b bitString, args [][]byte) {
+	b.number(0)
+	if !b.Exists { // then Redis does not look at the options
 		return
 	}
-	from, to, err := c.bitRange(args)
+	from, to, err := b.bitRange(args)
 	switch {
 	case len(args) == 1:
-		c.fail(ErrSyntax)
+		b.fail(ErrSyntax)
 	case err != nil:
-		c.fail(err)
-	case c.LikeRedis && len(args) > 1 && backward(args[0], args[1]):
+		b.fail(err)
+	case b.LikeRedis && len(args) > 1 && backward(args[0], args[1]):
 	default:
 		ones := 0
-		for w := range c.windows(from, to) {
+		for w := range b.windows(from, to) {
 			ones += onesBefore(w.text, w.to) - onesBefore(w.text, w.from)
 		}
-		c.number(ones)
+		b.number(ones)
 	}
 }
 
@@ -101,7 +101,7 @@ func onesBefore(text []byte, to int64) (n int) {
 	return n
 }
 
-func parseFindBit(args [][]byte) (do, error) {
+func parseFindBit(args [][]byte) (do[bitString], error) {
 	wanted, ok := number.ParseInteger(args[0])
 	switch {
 	case !ok:
@@ -109,27 +109,27 @@ func parseFindBit(args [][]byte) (do, error) {
 	case wanted != 0 && wanted != 1:
 		return nil, refusal("The bit argument must be 1 or 0.")
 	}
-	return func(c *Call) {
-		if !c.Exists { // as if it had zeros without end
-			c.number(int(-wanted))
+	return func(b bitString) {
+		if !b.Exists { // as if it had zeros without end
+			b.number(int(-wanted))
 			return
 		}
-		from, to, err := c.bitRange(args[1:])
+		from, to, err := b.bitRange(args[1:])
 		if err != nil {
-			c.fail(err)
+			b.fail(err)
 			return
 		}
-		at := c.findBit(byte(wanted), from, to)
+		at := b.findBit(byte(wanted), from, to)
 		if at < 0 && wanted == 0 && from < to && len(args) < 3 {
 			at = to // behind the string there are zeros
 		}
-		c.number(int(at))
+		b.number(int(at))
 	}, nil
 }
 
 // findBit returns the position of the first bit with a value, from a position on and before another. It is -1 if there is none.
-func (c *Call) findBit(wanted byte, from, to int64) int64 {
-	for w := range c.windows(from, to) {
+func (b bitString) findBit(wanted byte, from, to int64) int64 {
+	for w := range b.windows(from, to) {
 		if at := findBit(w.text, wanted, w.from, w.to); at >= 0 {
 			return w.first + at
 		}

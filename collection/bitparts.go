@@ -49,28 +49,28 @@ func (v *Verb) doFieldsOnParts(text Parts, args [][]byte) Answer {
 	if _, size := writtenBy(fields); size > text.Len() {
 		text.Write(size-1, []byte{0})
 	}
-	list := make([][]byte, len(fields))
+	answers := make([][]byte, len(fields))
 	for i, f := range fields {
 		first := int(f.at / 8)
 		covered := make([]byte, f.end()-first)
 		text.Read(first, covered)
 		c := Call{Text: covered, Draft: func(int, int) []byte { return covered }}
 		f.at %= 8
-		c.doFields([]field{f})
+		bitString{&c}.doFields([]field{f})
 		if c.changed {
 			text.Write(first, covered)
 		}
-		list[i] = c.List[0]
+		answers[i] = c.List[0]
 	}
-	return Answer{Shape: Numbers, List: list}
+	return Answer{Shape: Numbers, List: answers}
 }
 
 // textLen returns the length of the command's string, in bytes.
-func (c *Call) textLen() int {
-	if c.parts != nil {
-		return c.parts.Len()
+func (b bitString) textLen() int {
+	if b.parts != nil {
+		return b.parts.Len()
 	}
-	return len(c.Text)
+	return len(b.Text)
 }
 
 // bitWindow is some bytes of a string, and a range of their bits.
@@ -81,21 +81,21 @@ type bitWindow struct {
 }
 
 // windows ranges over the bits of the command's string, from a position on and before another. A window is valid until the next one.
-func (c *Call) windows(from, to int64) iter.Seq[bitWindow] {
+func (b bitString) windows(from, to int64) iter.Seq[bitWindow] {
 	return func(yield func(bitWindow) bool) {
 		var buffer []byte
 		for size := int64(firstWindow); from < to; size = min(4*size, largestWindow) {
 			start, end := from/8, (to+7)/8
 			w := bitWindow{first: 8 * start, from: from % 8}
-			if c.parts == nil {
-				w.text = c.Text[start:end]
+			if b.parts == nil {
+				w.text = b.Text[start:end]
 			} else {
 				end = min(end, start+size)
 				if int64(len(buffer)) < end-start {
 					buffer = make([]byte, end-start)
 				}
 				w.text = buffer[:end-start]
-				c.parts.Read(int(start), w.text)
+				b.parts.Read(int(start), w.text)
 			}
 			from = min(to, 8*end)
 			w.to = from - w.first

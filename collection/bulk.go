@@ -31,7 +31,7 @@ type bulk struct {
 
 // inBulk calls change, which is for about n elements. It may use only Get, put and remove.
 func (c *Call) inBulk(n int, change func()) {
-	if !c.bulky(n) || c.Type == Hash && c.ending() > 0 {
+	if !c.bulky(n) || c.Type == Hash && c.hash().ending() > 0 {
 		change()
 		return
 	}

@@ -76,7 +76,7 @@ type Call struct {
 	changed bool
 	packs   bool            // the next put makes the tree dense
 	counted bool            // endings is known
-	later   []tree.Change   // of queues, see queuepairs.go
+	later   []tree.Change   // of queues, see deferred.go
 	bulk    *bulk           // see inBulk
 	endings int             // see ending
 	omitted int             // bytes that the answer lacks, see bounded

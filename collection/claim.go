@@ -20,35 +20,35 @@ func errIdle(name string) error {
 	return refusal("Invalid min-idle-time argument for " + name)
 }
 
-func parseClaim(args [][]byte) (do, error) {
+func parseClaim(args [][]byte) (do[stream], error) {
 	k, ids, wrong := parseClaimOptions(args[2:])
-	return func(c *Call) {
-		g, found := c.group(args[0])
+	return func(s stream) {
+		g, found := s.group(args[0])
 		switch {
 		case !found:
-			c.fail(c.errNoKeyOrGroup(args[0]))
+			s.fail(s.errNoKeyOrGroup(args[0]))
 			return
 		case wrong != nil:
-			c.fail(wrong)
+			s.fail(wrong)
 			return
 		}
 		if k.last.compare(g.last) > 0 {
 			g.last = k.last
-			c.setGroup(g)
+			s.setGroup(g)
 		}
-		x, _ := c.consumer(g, args[1])
+		x, _ := s.consumer(g, args[1])
 		var out nested
 		n := 0
 		for _, id := range ids {
 			if len(out) > answerSize {
 				break
 			}
-			if c.claim(g, &x, id, k, &out) {
+			if s.claim(g, &x, id, k, &out) {
 				n++
 			}
 		}
-		c.setConsumer(x)
-		c.nested(listOf(n, out))
+		s.setConsumer(x)
+		s.nested(listOf(n, out))
 	}, nil
 }
 
@@ -103,34 +103,34 @@ func parseClaimOptions(args [][]byte) (k claim, ids []entryID, err error) {
 }
 
 // claim gives a pending entry to a consumer. One that is deleted is pending no longer.
-func (c *Call) claim(g group, x *consumer, id entryID, k claim, out *nested) (claimed bool) {
-	p, found := c.pending(g, id)
-	fields, there := c.entry(id)
+func (s stream) claim(g group, x *consumer, id entryID, k claim, out *nested) (claimed bool) {
+	p, found := s.pending(g, id)
+	fields, there := s.entry(id)
 	switch {
 	case !there:
-		c.removePending(g, id)
+		s.removePending(g, id)
 		return false
-	case !found && !k.force, found && k.idle > 0 && c.Now-p.since < k.idle:
+	case !found && !k.force, found && k.idle > 0 && s.Now-p.since < k.idle:
 		return false
 	case !found:
 		p.times = 1
 	}
 	before := p.consumer
 	p.consumer = x.number
-	p.since = c.Now
-	if since := k.since(c.wallNow()); within(since, c.wallNow()) {
-		p.since = since - c.WallOffset
+	p.since = s.Now
+	if since := k.since(s.wallNow()); within(since, s.wallNow()) {
+		p.since = since - s.WallOffset
 	}
 	if k.times != unknown {
 		p.times = k.times
 	} else if !k.onlyID {
 		p.times++
 	}
-	c.setPending(g, p, before)
-	if x.active = c.Now; k.onlyID {
+	s.setPending(g, p, before)
+	if x.active = s.Now; k.onlyID {
 		out.id(id)
 	} else {
-		c.appendEntry(out, id, fields)
+		s.appendEntry(out, id, fields)
 	}
 	return true
 }
@@ -140,7 +140,7 @@ var errClaimCount = refusal("COUNT must be > 0")
 // looksPerClaim is how many pending entries XAUTOCLAIM looks at for each that it may claim.
 const looksPerClaim = 10
 
-func parseClaimAny(args [][]byte) (do, error) {
+func parseClaimAny(args [][]byte) (do[stream], error) {
 	k := claim{times: unknown, since: func(now int64) int64 { return now }}
 	var ok bool
 	if k.idle, ok = number.ParseInteger(args[2]); !ok {
@@ -164,9 +164,9 @@ func parseClaimAny(args [][]byte) (do, error) {
 			return nil, ErrSyntax
 		}
 	}
-	return func(c *Call) {
-		if g, ok := c.groupOr(args[0], c.errNoKeyOrGroup); ok {
-			c.claimAny(g, args[1], first, int(min(count, int64(c.Len()))), k)
+	return func(s stream) {
+		if g, ok := s.groupOr(args[0], s.errNoKeyOrGroup); ok {
+			s.claimAny(g, args[1], first, int(min(count, int64(s.Len()))), k)
 		}
 	}, nil
 }
@@ -175,10 +175,10 @@ func parseClaimAny(args [][]byte) (do, error) {
 const maxClaimCount = 1<<63/16 - 1
 
 // claimAny claims up to count entries, and answers with where to go on, with what it has claimed, and with what was deleted.
-func (c *Call) claimAny(g group, name []byte, first entryID, count int, k claim) {
-	x, _ := c.consumer(g, name)
-	from, to := c.pendingFrom('p', g.number, first)
-	ids := c.pendingIDs(from, min(to, from+looksPerClaim*count+1)) // one more than it looks at
+func (s stream) claimAny(g group, name []byte, first entryID, count int, k claim) {
+	x, _ := s.consumer(g, name)
+	from, to := s.pendingFrom('p', g.number, first)
+	ids := s.pendingIDs(from, min(to, from+looksPerClaim*count+1)) // one more than it looks at
 	var claimed, deleted nested
 	n, gone, next := 0, 0, entryID{}
 	for i, id := range ids {
@@ -186,15 +186,15 @@ func (c *Call) claimAny(g group, name []byte, first entryID, count int, k claim)
 			next = id
 			break
 		}
-		if _, there := c.entry(id); !there {
+		if _, there := s.entry(id); !there {
 			deleted.id(id)
 			gone++
 		}
-		if c.claim(g, &x, id, k, &claimed) {
+		if s.claim(g, &x, id, k, &claimed) {
 			n++
 		}
 	}
-	c.setConsumer(x)
+	s.setConsumer(x)
 	var out nested
 	out.list(3)
 	out.id(next)
@@ -202,5 +202,5 @@ func (c *Call) claimAny(g group, name []byte, first entryID, count int, k claim)
 	out.parts(claimed)
 	out.list(gone)
 	out.parts(deleted)
-	c.nested(out)
+	s.nested(out)
 }

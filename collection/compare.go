@@ -82,7 +82,7 @@ func (c *comparison) run() {
 // add counts a pair that differs, unless another pair tells the same.
 func (c *comparison) add(key []byte) {
 	change := Change{Of: c.after.partOf(key)}
-	if change.Of == "" || change.Of == OfDeadline && !c.after.hasFieldOf(key) {
+	if change.Of == "" || change.Of == OfDeadline && !c.after.hash().hasFieldOf(key) {
 		return
 	}
 	c.found.Total++
@@ -113,11 +113,11 @@ func (c *comparison) keep(row [][]byte) [][]byte {
 func (c *Call) elements() int {
 	switch c.Type {
 	case Hash:
-		return c.fields()
+		return c.hash().fields()
 	case Sorted:
-		return c.members()
+		return c.sortedSet().members()
 	case Stream:
-		return c.entries()
+		return c.stream().entries()
 	}
 	return c.Len()
 }
@@ -155,7 +155,7 @@ func (c *Call) rowAt(key []byte) [][]byte {
 		return [][]byte{key[1:], groupOf(key[1:], value).last.text()}
 	case OfPending:
 		p := pendingOf(pendingID(key), value)
-		return [][]byte{c.nameOfGroup(wordAt(key, 1)), p.id.text(), strconv.AppendInt(nil, p.times, 10)}
+		return [][]byte{c.stream().nameOfGroup(wordAt(key, 1)), p.id.text(), strconv.AppendInt(nil, p.times, 10)}
 	}
 	return c.elementRow(key, value)
 }
@@ -172,7 +172,7 @@ func (c *Call) elementRow(key, value []byte) [][]byte {
 		return [][]byte{value}
 	}
 	row := [][]byte{idAt(key[1:]).text()}
-	fields, _ := Lists(c.appendFields(nil, value)).([]any)
+	fields, _ := Lists(c.stream().appendFields(nil, value)).([]any)
 	for _, field := range fields {
 		text, _ := field.([]byte)
 		row = append(row, text)

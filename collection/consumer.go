@@ -22,9 +22,9 @@ func consumerOf(group uint64, name, v []byte) consumer {
 	return consumer{name, group, wordAt(v, 0), int64(wordAt(v, 8)), int64(wordAt(v, 16))}
 }
 
-func (c *Call) findConsumer(g group, name []byte) (x consumer, found bool) {
-	x = consumer{name: name, group: g.number, seen: c.Now, active: unknown}
-	v, found := c.Get(x.key())
+func (s stream) findConsumer(g group, name []byte) (x consumer, found bool) {
+	x = consumer{name: name, group: g.number, seen: s.Now, active: unknown}
+	v, found := s.Get(x.key())
 	if found {
 		x = consumerOf(g.number, name, v)
 	}
@@ -32,52 +32,52 @@ func (c *Call) findConsumer(g group, name []byte) (x consumer, found bool) {
 }
 
 // consumer returns a member of a group, which it makes if there is none. It was seen now: setConsumer notes that.
-func (c *Call) consumer(g group, name []byte) (x consumer, existed bool) {
-	if x, existed = c.findConsumer(g, name); !existed {
-		x.number = c.nextMade()
-		c.setConsumer(x)
+func (s stream) consumer(g group, name []byte) (x consumer, existed bool) {
+	if x, existed = s.findConsumer(g, name); !existed {
+		x.number = s.nextMade()
+		s.setConsumer(x)
 	}
-	x.seen = c.Now
+	x.seen = s.Now
 	return x, existed
 }
 
-func (c *Call) setConsumer(x consumer) {
+func (s stream) setConsumer(x consumer) {
 	v := binary.BigEndian.AppendUint64(make([]byte, 0, consumerSize), x.number)
-	c.put(x.key(), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(x.seen)), uint64(x.active)))
+	s.put(x.key(), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(x.seen)), uint64(x.active)))
 }
 
 // consumers returns the members of a group in the order of their names.
-func (c *Call) consumers(g group) (all []consumer) {
-	for key, v := range c.Range(c.under('c', g.number)) {
+func (s stream) consumers(g group) (all []consumer) {
+	for key, v := range s.Range(s.under('c', g.number)) {
 		all = append(all, consumerOf(g.number, key[1+8:], v))
 	}
 	return all
 }
 
-func deleteConsumer(c *Call, args [][]byte) {
-	g, ok := c.mustHaveGroup(args[0])
+func deleteConsumer(s stream, args [][]byte) {
+	g, ok := s.mustHaveGroup(args[0])
 	if !ok {
 		return
 	}
-	x, found := c.findConsumer(g, args[1])
+	x, found := s.findConsumer(g, args[1])
 	if !found {
-		c.number(0)
+		s.number(0)
 		return
 	}
-	from, to := c.under('o', x.number)
-	ids := c.pendingIDs(from, to)
-	c.cut(from, to)
+	from, to := s.under('o', x.number)
+	ids := s.pendingIDs(from, to)
+	s.cut(from, to)
 	for _, id := range ids {
-		c.remove(pendingKey(g.number, id))
+		s.remove(pendingKey(g.number, id))
 	}
-	c.remove(x.key())
-	c.number(len(ids))
+	s.remove(x.key())
+	s.number(len(ids))
 }
 
-func (c *Call) shiftConsumers(by int64) {
-	for _, key := range c.keysUnder('c', 'p') {
-		value, _ := c.Get(key)
-		c.set(key, shiftStreamPair(key, value, by))
+func (s stream) shiftConsumers(by int64) {
+	for _, key := range s.keysUnder('c', 'p') {
+		value, _ := s.Get(key)
+		s.putLater(key, shiftStreamPair(key, value, by))
 	}
 }
 

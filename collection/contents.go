@@ -6,26 +6,26 @@ import (
 )
 
 // anyVerbs are the commands for whichever collection there is.
-func anyVerbs() []Verb {
-	return []Verb{{"any|page", Any, reads, 2, 2, parseContents}}
+func anyVerbs() []verb[anyCollection] {
+	return []verb[anyCollection]{{"any|page", reads, 2, 2, parseContents}}
 }
 
 // parseContents reads a page of the elements: those behind a cursor, or the first ones. The answer is a list of the type, the cursor of
 // the next page or null, and the elements. Those of hashes, sorted sets and streams are lists, too: the name, and what it has.
 //
 // A page looks at so many elements, and ends after about answerSize bytes. It can have fewer, since fields of hashes end.
-func parseContents(args [][]byte) (do, error) {
+func parseContents(args [][]byte) (do[anyCollection], error) {
 	limit, ok := number.ParseInteger(args[1])
 	if !ok || limit < 1 || limit > maxPage {
 		return nil, ErrTooMany
 	}
-	return func(c *Call) {
+	return func(c anyCollection) {
 		c.readExpanded(func() { c.contents(args[0], int(limit)) })
 	}, nil
 }
 
 // contents takes the key of a pair as the cursor, without its letter. So nothing is left out if others change the collection meanwhile.
-func (c *Call) contents(cursor []byte, limit int) {
+func (c anyCollection) contents(cursor []byte, limit int) {
 	letter := datatype.ByTag(byte(c.Type)).Pairs
 	if letter == 0 {
 		c.Answer = Answer{Shape: Nested}
@@ -46,7 +46,7 @@ func (c *Call) contents(cursor []byte, limit int) {
 			next = last
 			break
 		}
-		if looked, last = looked+1, key[1:]; c.Type == Hash && c.ending() > 0 && c.hasEnded(key[elementHead:]) {
+		if looked, last = looked+1, key[1:]; c.Type == Hash && c.hash().ending() > 0 && c.hash().hasEnded(key[elementHead:]) {
 			continue
 		}
 		n++
@@ -78,7 +78,7 @@ func Contents(answer []byte) (kind string, next []byte, elements []any) {
 }
 
 // appendElement appends what a pair of the collection has.
-func (c *Call) appendElement(n *nested, key, value []byte) {
+func (c anyCollection) appendElement(n *nested, key, value []byte) {
 	switch c.Type {
 	case Hash:
 		n.list(2)
@@ -93,6 +93,6 @@ func (c *Call) appendElement(n *nested, key, value []byte) {
 	case List:
 		n.text(value)
 	case Stream:
-		c.appendEntry(n, idAt(key[1:]), value)
+		c.stream().appendEntry(n, idAt(key[1:]), value)
 	}
 }

@@ -3,6 +3,7 @@
 // them in its own memory, and a command is one entry of the log, however many elements there are.
 //
 //	verb.go     what a command is, and the table of all; call.go what it gets and answers
+//	types.go    a Go type for each data type. Each wraps the [Call], which keeps only the methods that they share
 //	hash.go     hashes; fieldend.go the deadlines of their fields
 //	set.go      sets; order.go the order of small hashes and sets
 //	sorted.go   sorted sets; ranges.go what ZRANGE and its relatives ask for

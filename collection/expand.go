@@ -40,18 +40,18 @@ func (c *Call) expansionRoom(kind Type) int {
 
 func (c *Call) inlinePairs() []tree.Change {
 	if c.Type == List {
-		return c.inlineListPairs()
+		return c.list().inlineListPairs()
 	}
 	pairs := make([]tree.Change, 0, c.Len())
 	for e := range c.inlineElements() {
 		name, value := c.textOf(e.name), c.pairValue(e)
 		switch c.Type {
 		case Hash:
-			pairs = append(pairs, tree.Change{Key: c.fieldKey(name), Value: value})
+			pairs = append(pairs, tree.Change{Key: c.hash().fieldKey(name), Value: value})
 		case Set:
 			pairs = append(pairs, tree.Change{Key: c.memberKey(name)})
 		case Sorted:
-			pairs = append(pairs, tree.Change{Key: c.memberKey(name), Value: value}, tree.Change{Key: c.scoredKey(value, name)})
+			pairs = append(pairs, tree.Change{Key: c.memberKey(name), Value: value}, tree.Change{Key: c.sortedSet().scoredKey(value, name)})
 		}
 	}
 	return pairs

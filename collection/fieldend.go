@@ -18,7 +18,7 @@ import (
 // mostEnded is how many of them a command removes.
 const mostEnded = 64
 
-func (c *Call) endKey(field []byte) []byte { return c.elementKey('t', field) }
+func (h hash) endKey(field []byte) []byte { return h.elementKey('t', field) }
 
 func endingKey(deadline int64, field []byte) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{'d'}, uint64(deadline)), field...)
@@ -28,15 +28,15 @@ func endingKey(deadline int64, field []byte) []byte {
 const endingHead = 1 + 8
 
 // ending returns how many fields have a deadline.
-func (c *Call) ending() int {
-	if !c.counted {
-		c.endings, c.counted = endingIn(c.Tree), true
+func (h hash) ending() int {
+	if !h.counted {
+		h.endings, h.counted = endingIn(h.Tree), true
 	}
-	return c.endings
+	return h.endings
 }
 
 // flagLasting sets the flag of the tree if no field has a deadline. That saves later commands the way to the first leaf.
-func (c *Call) flagLasting() { c.SetFlag(c.ending() == 0) }
+func (h hash) flagLasting() { h.SetFlag(h.ending() == 0) }
 
 func endingIn(t *tree.Tree) int {
 	if t.Flag() { // see flagLasting
@@ -50,42 +50,42 @@ func endingIn(t *tree.Tree) int {
 }
 
 // ended returns how many fields are past theirs, and are still in the tree.
-func (c *Call) ended() int {
-	n, _ := c.Rank(endingKey(c.Now+1, nil))
+func (h hash) ended() int {
+	n, _ := h.Rank(endingKey(h.Now+1, nil))
 	return n
 }
 
 // fields returns how many there are.
-func (c *Call) fields() int {
-	n := c.ending()
+func (h hash) fields() int {
+	n := h.ending()
 	if n == 0 {
-		return c.Len()
+		return h.Len()
 	}
-	return c.Len() - 2*n - c.ended()
+	return h.Len() - 2*n - h.ended()
 }
 
 // livingFields returns how many fields there are, and lets random choose among them.
-func (c *Call) livingFields() int {
-	from := c.ending()
+func (h hash) livingFields() int {
+	from := h.ending()
 	switch {
 	case from == 0:
-		return c.Len()
-	case c.ended() == 0:
-		c.place = func(n int) int { return from + n }
-		return c.Len() - 2*from
+		return h.Len()
+	case h.ended() == 0:
+		h.place = func(n int) int { return from + n }
+		return h.Len() - 2*from
 	}
-	ended := c.endedRanks()
-	c.place = func(n int) int {
+	ended := h.endedRanks()
+	h.place = func(n int) int {
 		skipped := sort.Search(len(ended), func(i int) bool { return ended[i]-i > from+n })
 		return from + n + skipped
 	}
-	return max(c.Len()-2*from-len(ended), 0)
+	return max(h.Len()-2*from-len(ended), 0)
 }
 
 // endedRanks returns the ranks of the fields that have ended, ascending.
-func (c *Call) endedRanks() (ranks []int) {
-	for key := range c.Range(0, c.ended()) {
-		if rank, found := c.Rank(c.fieldKey(key[min(endingHead, len(key)):])); found {
+func (h hash) endedRanks() (ranks []int) {
+	for key := range h.Range(0, h.ended()) {
+		if rank, found := h.Rank(h.fieldKey(key[min(endingHead, len(key)):])); found {
 			ranks = append(ranks, rank)
 		}
 	}
@@ -94,92 +94,92 @@ func (c *Call) endedRanks() (ranks []int) {
 }
 
 // end returns the deadline of a field, or 0 if it has none.
-func (c *Call) end(field []byte) int64 {
-	if deadline, found := c.Get(c.endKey(field)); found {
+func (h hash) end(field []byte) int64 {
+	if deadline, found := h.Get(h.endKey(field)); found {
 		return int64(binary.BigEndian.Uint64(deadline))
 	}
 	return 0
 }
 
-func (c *Call) hasEnded(field []byte) bool {
-	deadline := c.end(field)
-	return deadline != 0 && deadline <= c.Now
+func (h hash) hasEnded(field []byte) bool {
+	deadline := h.end(field)
+	return deadline != 0 && deadline <= h.Now
 }
 
 // field returns the value of a field.
-func (c *Call) field(field []byte) (value []byte, found bool) {
-	if c.inlined() {
-		e, found := c.findInline(field)
+func (h hash) field(field []byte) (value []byte, found bool) {
+	if h.inlined() {
+		e, found := h.findInline(field)
 		if !found {
 			return nil, false
 		}
-		return c.textOf(e.value), true
+		return h.textOf(e.value), true
 	}
-	if value, found = c.Get(c.fieldKey(field)); found && c.ending() > 0 && c.hasEnded(field) {
+	if value, found = h.Get(h.fieldKey(field)); found && h.ending() > 0 && h.hasEnded(field) {
 		return nil, false
 	}
 	return value, found
 }
 
 // setField reports whether the field was there before. Its deadline goes, unless it stays the same field.
-func (c *Call) setField(field, value []byte, same bool) (replaced bool) {
-	if c.addsInline() {
-		replaced, fits := c.setInlineField(field, value)
+func (h hash) setField(field, value []byte, same bool) (replaced bool) {
+	if h.addsInline() {
+		replaced, fits := h.setInlineField(field, value)
 		if fits {
 			return replaced
 		}
-		c.expand()
+		h.expand()
 	}
-	if c.ending() > 0 {
-		if _, replaced = c.field(field); !replaced || !same {
-			c.setEnd(field, 0)
+	if h.ending() > 0 {
+		if _, replaced = h.field(field); !replaced || !same {
+			h.setEnd(field, 0)
 		}
-		c.putElement(c.fieldKey(field), value, smallHash)
+		h.putElement(h.fieldKey(field), value, smallHash)
 		return replaced
 	}
-	return c.putElement(c.fieldKey(field), value, smallHash)
+	return h.putElement(h.fieldKey(field), value, smallHash)
 }
 
-func (c *Call) removeField(field []byte) (existed bool) {
-	if c.inlined() {
-		return c.removeInline(field)
+func (h hash) removeField(field []byte) (existed bool) {
+	if h.inlined() {
+		return h.removeInline(field)
 	}
-	if c.ending() > 0 {
-		_, existed = c.field(field)
-		c.setEnd(field, 0)
-		c.removeElement(c.fieldKey(field))
+	if h.ending() > 0 {
+		_, existed = h.field(field)
+		h.setEnd(field, 0)
+		h.removeElement(h.fieldKey(field))
 		return existed
 	}
-	return c.removeElement(c.fieldKey(field))
+	return h.removeElement(h.fieldKey(field))
 }
 
 // setEnd changes the deadline of a field. 0 removes it.
-func (c *Call) setEnd(field []byte, deadline int64) {
-	c.counted = false
-	if old := c.end(field); old != 0 {
-		c.remove(endingKey(old, field))
-		c.remove(c.endKey(field))
+func (h hash) setEnd(field []byte, deadline int64) {
+	h.counted = false
+	if old := h.end(field); old != 0 {
+		h.remove(endingKey(old, field))
+		h.remove(h.endKey(field))
 	}
 	if deadline != 0 {
-		c.expand()
-		c.SetFlag(false)
-		c.put(endingKey(deadline, field), nil)
-		c.put(c.endKey(field), binary.BigEndian.AppendUint64(nil, uint64(deadline)))
+		h.expand()
+		h.SetFlag(false)
+		h.put(endingKey(deadline, field), nil)
+		h.put(h.endKey(field), binary.BigEndian.AppendUint64(nil, uint64(deadline)))
 	}
 }
 
 // removeEnded removes some of the fields that have ended.
-func (c *Call) removeEnded() {
-	if c.ending() == 0 {
+func (h hash) removeEnded() {
+	if h.ending() == 0 {
 		return
 	}
 	var fields [][]byte
-	for key := range c.Range(0, min(c.ended(), mostEnded)) {
+	for key := range h.Range(0, min(h.ended(), mostEnded)) {
 		fields = append(fields, append([]byte{}, key[endingHead:]...))
 	}
 	for _, field := range fields {
-		c.setEnd(field, 0)
-		c.removeElement(c.fieldKey(field))
+		h.setEnd(field, 0)
+		h.removeElement(h.fieldKey(field))
 	}
 }
 
@@ -188,7 +188,7 @@ func LastEnd(t *tree.Tree) (deadline int64) { return (&Call{Tree: t}).LastEnd() 
 
 // LastEnd is the function of that name. It needs no search if the command has made one.
 func (c *Call) LastEnd() (deadline int64) {
-	n := c.ending()
+	n := c.hash().ending()
 	if n == 0 || c.Len() != 3*n {
 		return 0
 	}
@@ -200,10 +200,10 @@ func (c *Call) LastEnd() (deadline int64) {
 
 // NextEnd returns when the next field of a hash ends, or 0 if none does.
 func (c *Call) NextEnd() (deadline int64) {
-	if c.ending() == 0 {
+	if c.hash().ending() == 0 {
 		return 0
 	}
-	if next := c.ended(); next < c.ending() {
+	if next := c.hash().ended(); next < c.hash().ending() {
 		for key := range c.Range(next, next+1) {
 			deadline = int64(binary.BigEndian.Uint64(key[1:]))
 		}
@@ -211,24 +211,24 @@ func (c *Call) NextEnd() (deadline int64) {
 	return deadline
 }
 
-func endVerbs() []Verb {
-	list := []Verb{
-		{"hpersist", Hash, writes, 3, -1, eachField(func(c *Call, field []byte) int64 {
-			if c.end(field) == 0 {
+func endVerbs() []verb[hash] {
+	rows := []verb[hash]{
+		{"hpersist", writes, 3, -1, eachField(func(h hash, field []byte) int64 {
+			if h.end(field) == 0 {
 				return -1
 			}
-			c.setEnd(field, 0)
+			h.setEnd(field, 0)
 			return 1
 		})},
-		{"hash|ends", Hash, reads, 0, 0, always(listEnds)},
-		{"hash|end", Hash, writes, 2, -1, parseEnds},
+		{"hash|ends", reads, 0, 0, always(listEnds)},
+		{"hash|end", writes, 2, -1, parseEnds},
 	}
 	for _, v := range []struct {
 		name     string
 		unit     int64 // ms
 		absolute bool
 	}{{"hexpire", 1000, false}, {"hpexpire", 1, false}, {"hexpireat", 1000, true}, {"hpexpireat", 1, true}} {
-		list = append(list, Verb{v.name, Hash, writes, 4, -1, func(args [][]byte) (do, error) {
+		rows = append(rows, verb[hash]{v.name, writes, 4, -1, func(args [][]byte) (do[hash], error) {
 			return parseExpireFields(v.name, v.unit, v.absolute, args)
 		}})
 	}
@@ -237,20 +237,20 @@ func endVerbs() []Verb {
 		unit     int64
 		absolute bool
 	}{{"httl", 1000, false}, {"hpttl", 1, false}, {"hexpiretime", 1000, true}, {"hpexpiretime", 1, true}} {
-		list = append(list, Verb{v.name, Hash, reads, 3, -1, eachField(func(c *Call, field []byte) int64 {
-			deadline := c.end(field)
+		rows = append(rows, verb[hash]{v.name, reads, 3, -1, eachField(func(h hash, field []byte) int64 {
+			deadline := h.end(field)
 			switch {
 			case deadline == 0:
 				return -1
-			case v.absolute && c.Routine:
-				return (c.toWall(deadline) + v.unit - 1) / v.unit
+			case v.absolute && h.Routine:
+				return (h.toWall(deadline) + v.unit - 1) / v.unit
 			case v.absolute:
-				return c.toWall(deadline) / v.unit
+				return h.toWall(deadline) / v.unit
 			}
-			return (deadline - c.Now + v.unit - 1) / v.unit
+			return (deadline - h.Now + v.unit - 1) / v.unit
 		})})
 	}
-	return list
+	return rows
 }
 
 const (
@@ -277,29 +277,29 @@ func namedFields(args [][]byte, wrong error) ([][]byte, error) {
 }
 
 // eachField is for commands that take nothing but fields, see numberFields.
-func eachField(of func(c *Call, field []byte) int64) parser {
-	return func(args [][]byte) (do, error) {
+func eachField(of func(h hash, field []byte) int64) parser[hash] {
+	return func(args [][]byte) (do[hash], error) {
 		fields, err := namedFields(args, errFieldNumber)
-		return func(c *Call) { c.numberFields(fields, of) }, err
+		return func(h hash) { h.numberFields(fields, of) }, err
 	}
 }
 
 // numberFields answers with a number for each field: -2 if it is not there.
-func (c *Call) numberFields(fields [][]byte, of func(c *Call, field []byte) int64) {
-	c.values(Numbers, nil)
+func (h hash) numberFields(fields [][]byte, of func(h hash, field []byte) int64) {
+	h.values(Numbers, nil)
 	for _, field := range fields {
 		n := int64(-2)
-		if _, found := c.field(field); found {
-			n = of(c, field)
+		if _, found := h.field(field); found {
+			n = of(h, field)
 		}
-		c.add(strconv.AppendInt(nil, n, 10))
+		h.add(strconv.AppendInt(nil, n, 10))
 	}
 }
 
 // MaxFieldEnd is the latest deadline of a field, in ms since the Unix epoch: that of Redis.
 const MaxFieldEnd = 1<<46 - 2
 
-func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (do, error) {
+func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (do[hash], error) {
 	time, err := parseAtLeast(args[0], 0, errNegativeTime)
 	switch {
 	case err != nil:
@@ -316,19 +316,19 @@ func parseExpireFields(name string, unit int64, absolute bool, args [][]byte) (d
 		condition = ""
 	}
 	fields, err := namedFields(rest, errFieldCount)
-	return func(c *Call) {
+	return func(h hash) {
 		deadline := time * unit
 		if !absolute {
-			deadline = min(deadline+c.wallNow(), MaxFieldEnd)
+			deadline = min(deadline+h.wallNow(), MaxFieldEnd)
 		}
-		deadline = c.fromWall(deadline)
-		c.numberFields(fields, func(c *Call, field []byte) int64 { return c.expireField(field, deadline, condition) })
+		deadline = h.fromWall(deadline)
+		h.numberFields(fields, func(h hash, field []byte) int64 { return h.expireField(field, deadline, condition) })
 	}, err
 }
 
 // expireField returns 0 if the condition does not hold, 1 if the field has the deadline now, and 2 if it is gone because that is past.
-func (c *Call) expireField(field []byte, deadline int64, condition string) int64 {
-	old := c.end(field)
+func (h hash) expireField(field []byte, deadline int64, condition string) int64 {
+	old := h.end(field)
 	switch {
 	case condition == "nx" && old != 0, condition == "xx" && old == 0:
 		return 0
@@ -336,23 +336,23 @@ func (c *Call) expireField(field []byte, deadline int64, condition string) int64
 		return 0
 	case condition == "lt" && old != 0 && deadline >= old:
 		return 0
-	case deadline <= c.Now:
-		c.removeField(field)
+	case deadline <= h.Now:
+		h.removeField(field)
 		return 2
 	}
-	c.setEnd(field, deadline)
+	h.setEnd(field, deadline)
 	return 1
 }
 
 // listEnds returns the fields that have a deadline, each behind it. parseEnds is for a command that takes them.
-func listEnds(c *Call, _ [][]byte) {
-	c.values(Pairs, nil)
-	for key := range c.Range(c.ended(), c.ending()) {
-		c.add(strconv.AppendInt(nil, c.toWall(int64(wordAt(key, 1))), 10), key[endingHead:])
+func listEnds(h hash, _ [][]byte) {
+	h.values(Pairs, nil)
+	for key := range h.Range(h.ended(), h.ending()) {
+		h.add(strconv.AppendInt(nil, h.toWall(int64(wordAt(key, 1))), 10), key[endingHead:])
 	}
 }
 
-func parseEnds(args [][]byte) (do, error) {
+func parseEnds(args [][]byte) (do[hash], error) {
 	if len(args)%2 != 0 {
 		return nil, ErrArguments
 	}
@@ -361,23 +361,23 @@ func parseEnds(args [][]byte) (do, error) {
 			return nil, ErrInteger
 		}
 	}
-	return func(c *Call) {
+	return func(h hash) {
 		for i := 0; i < len(args); i += 2 {
 			deadline, _ := number.ParseInteger(args[i])
-			if _, found := c.field(args[i+1]); found {
-				c.setEnd(args[i+1], c.fromWall(deadline))
+			if _, found := h.field(args[i+1]); found {
+				h.setEnd(args[i+1], h.fromWall(deadline))
 			}
 		}
-		c.done()
+		h.done()
 	}, nil
 }
 
-func (c *Call) shiftFields(by int64) {
-	if c.ending() == 0 {
+func (h hash) shiftFields(by int64) {
+	if h.ending() == 0 {
 		return
 	}
-	c.ShortenInnerPages()
-	for _, key := range c.keysUnder('d') {
-		c.setEnd(key[endingHead:], timeshift.Add(int64(wordAt(key, 1)), by))
+	h.ShortenInnerPages()
+	for _, key := range h.keysUnder('d') {
+		h.setEnd(key[endingHead:], timeshift.Add(int64(wordAt(key, 1)), by))
 	}
 }

@@ -41,7 +41,7 @@ func TestFieldsEndAsInTheModel(t *testing.T) {
 			}
 			return a
 		}
-		ended := func() int { return (&Call{Tree: hash, Now: now}).ended() }
+		ended := func() int { return (&Call{Tree: hash, Now: now}).hash().ended() }
 		want := func(what string, got, want any) {
 			if fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Fatalf("%s at %d: %v, want %v", what, now, got, want)

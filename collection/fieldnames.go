@@ -35,12 +35,12 @@ func cutSized(b []byte) (text, rest []byte) {
 }
 
 // shareNames returns how the fields of a new entry are stored. It may add their names to the note.
-func (c *Call) shareNames(fields nested) storedFields {
+func (s stream) shareNames(fields nested) storedFields {
 	list, rest, _ := NextPart(fields)
-	if !c.packs || list.Number <= 0 || list.Number%2 != 0 {
+	if !s.packs || list.Number <= 0 || list.Number%2 != 0 {
 		return storedFields(fields)
 	}
-	names, stored := make([]byte, 0, 128), c.Scratch(len(fields))[:1]
+	names, stored := make([]byte, 0, 128), s.Scratch(len(fields))[:1]
 	for range list.Number / 2 {
 		var name, value Part
 		name, rest, _ = NextPart(rest)
@@ -48,33 +48,33 @@ func (c *Call) shareNames(fields nested) storedFields {
 		names, stored = appendSized(names, name.Text), appendSized(stored, value.Text)
 	}
 	var ok bool
-	if stored[0], ok = c.nameList(names); !ok {
+	if stored[0], ok = s.nameList(names); !ok {
 		return storedFields(fields)
 	}
 	return stored
 }
 
 // nameList returns the number of a list of names. It adds a new list if there is room.
-func (c *Call) nameList(names []byte) (number byte, ok bool) {
-	for lists := c.Note(); len(lists) > 0 && number < maxNameLists; number++ {
+func (s stream) nameList(names []byte) (number byte, ok bool) {
+	for lists := s.Note(); len(lists) > 0 && number < maxNameLists; number++ {
 		var list []byte
 		if list, lists = cutSized(lists); bytes.Equal(list, names) {
 			return number, true
 		}
 	}
-	if number == maxNameLists || len(c.Note())+len(names) > maxNameBytes {
+	if number == maxNameLists || len(s.Note())+len(names) > maxNameBytes {
 		return 0, false
 	}
-	c.SetNote(appendSized(slices.Clip(c.Note()), names))
+	s.SetNote(appendSized(slices.Clip(s.Note()), names))
 	return number, true
 }
 
 // appendFields appends the names and values of an entry as a list.
-func (c *Call) appendFields(out nested, f storedFields) nested {
+func (s stream) appendFields(out nested, f storedFields) nested {
 	if !f.sharesNames() {
 		return append(out, f...)
 	}
-	names, lists := cutSized(c.Note())
+	names, lists := cutSized(s.Note())
 	for range f[0] {
 		names, lists = cutSized(lists)
 	}

@@ -34,7 +34,7 @@ func FuzzSharedNames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, note, stored []byte) {
 		c := Call{Tree: tree.New(memory{})}
 		c.SetNote(note)
-		if fields := c.appendFields(nil, stored); storedFields(stored).sharesNames() && !isEntry(fields) {
+		if fields := c.stream().appendFields(nil, stored); storedFields(stored).sharesNames() && !isEntry(fields) {
 			t.Fatalf("%q is no entry", fields)
 		}
 	})

@@ -2,25 +2,25 @@ package collection
 
 import "encoding/binary"
 
-func groupVerbs() []Verb {
-	return []Verb{
-		{"xgroup|create", Stream, writes, 2, 5, parseCreateGroup},
-		{"xgroup|setid", Stream, writes, 2, 4, parseSetGroup},
-		{"xgroup|destroy", Stream, removes, 1, 1, always(destroyGroup)},
-		{"xgroup|createconsumer", Stream, writes, 2, 2, always(func(c *Call, args [][]byte) {
-			if g, ok := c.mustHaveGroup(args[0]); ok {
-				_, existed := c.consumer(g, args[1])
-				c.flag(!existed)
+func groupVerbs() []verb[stream] {
+	return []verb[stream]{
+		{"xgroup|create", writes, 2, 5, parseCreateGroup},
+		{"xgroup|setid", writes, 2, 4, parseSetGroup},
+		{"xgroup|destroy", removes, 1, 1, always(destroyGroup)},
+		{"xgroup|createconsumer", writes, 2, 2, always(func(s stream, args [][]byte) {
+			if g, ok := s.mustHaveGroup(args[0]); ok {
+				_, existed := s.consumer(g, args[1])
+				s.flag(!existed)
 			}
 		})},
-		{"xgroup|delconsumer", Stream, removes, 2, 2, always(deleteConsumer)},
-		{"xreadgroup", Stream, writes, 3, 5, parseReadGroup},
-		{"xack", Stream, removes, 2, -1, parseAcknowledge},
-		{"xpending", Stream, reads, 1, 7, parsePending},
-		{"xclaim", Stream, writes, 4, -1, parseClaim},
-		{"xautoclaim", Stream, writes, 4, 7, parseClaimAny},
-		{"xinfo|groups", Stream, reads, 0, 0, always(groupsInfo)},
-		{"xinfo|consumers", Stream, reads, 1, 1, always(consumersInfo)},
+		{"xgroup|delconsumer", removes, 2, 2, always(deleteConsumer)},
+		{"xreadgroup", writes, 3, 5, parseReadGroup},
+		{"xack", removes, 2, -1, parseAcknowledge},
+		{"xpending", reads, 1, 7, parsePending},
+		{"xclaim", writes, 4, -1, parseClaim},
+		{"xautoclaim", writes, 4, 7, parseClaimAny},
+		{"xinfo|groups", reads, 0, 0, always(groupsInfo)},
+		{"xinfo|consumers", reads, 1, 1, always(consumersInfo)},
 	}
 }
 
@@ -35,12 +35,12 @@ func errSubcommand(command, sub string) error {
 	return refusalf("unknown subcommand or wrong number of arguments for '%s'. Try %s HELP.", sub, command)
 }
 
-func (c *Call) errNoGroup(name []byte) error {
-	return refusalf("-NOGROUP No such consumer group '%s' for key name '%s'", name, c.Key)
+func (s stream) errNoGroup(name []byte) error {
+	return refusalf("-NOGROUP No such consumer group '%s' for key name '%s'", name, s.Key)
 }
 
-func (c *Call) errNoKeyOrGroup(name []byte) error {
-	return refusalf("-NOGROUP No such key '%s' or consumer group '%s'", c.Key, name)
+func (s stream) errNoKeyOrGroup(name []byte) error {
+	return refusalf("-NOGROUP No such key '%s' or consumer group '%s'", s.Key, name)
 }
 
 // group is a consumer group.
@@ -62,46 +62,46 @@ func groupOf(name, v []byte) group {
 	return group{name, wordAt(v, 0), idAt(v[min(8, len(v)):]), int64(wordAt(v, 24))}
 }
 
-func (c *Call) group(name []byte) (g group, found bool) {
-	v, found := c.Get(groupKey(name))
+func (s stream) group(name []byte) (g group, found bool) {
+	v, found := s.Get(groupKey(name))
 	return groupOf(name, v), found
 }
 
-func (c *Call) setGroup(g group) {
+func (s stream) setGroup(g group) {
 	v := g.last.appendTo(binary.BigEndian.AppendUint64(make([]byte, 0, groupSize), g.number))
-	c.put(groupKey(g.name), binary.BigEndian.AppendUint64(v, uint64(g.read)))
+	s.put(groupKey(g.name), binary.BigEndian.AppendUint64(v, uint64(g.read)))
 }
 
 // groups returns all groups in the order of their names.
-func (c *Call) groups() (all []group) {
-	for key, v := range c.Range(c.groupRanks()) {
+func (s stream) groups() (all []group) {
+	for key, v := range s.Range(s.groupRanks()) {
 		all = append(all, groupOf(key[1:], v))
 	}
 	return all
 }
 
 // groupRanks returns the rank of the first group, and the one behind the last.
-func (c *Call) groupRanks() (from, to int) {
-	from, _ = c.Rank([]byte{'g'})
-	to, _ = c.Rank([]byte{'g' + 1})
+func (s stream) groupRanks() (from, to int) {
+	from, _ = s.Rank([]byte{'g'})
+	to, _ = s.Rank([]byte{'g' + 1})
 	return from, to
 }
 
 // groupOr returns a group. If there is none, the command fails with the error that missing returns.
-func (c *Call) groupOr(name []byte, missing func(name []byte) error) (g group, ok bool) {
-	if g, ok = c.group(name); !ok {
-		c.fail(missing(name))
+func (s stream) groupOr(name []byte, missing func(name []byte) error) (g group, ok bool) {
+	if g, ok = s.group(name); !ok {
+		s.fail(missing(name))
 	}
 	return g, ok
 }
 
 // mustHaveGroup returns a group. Without it, it answers as XGROUP does.
-func (c *Call) mustHaveGroup(name []byte) (g group, ok bool) {
-	if c.Len() == 0 {
-		c.fail(errNoStream)
+func (s stream) mustHaveGroup(name []byte) (g group, ok bool) {
+	if s.Len() == 0 {
+		s.fail(errNoStream)
 		return g, false
 	}
-	return c.groupOr(name, c.errNoGroup)
+	return s.groupOr(name, s.errNoGroup)
 }
 
 // numberKey returns the key, or the beginning of one, that has a letter and a number.
@@ -110,14 +110,14 @@ func numberKey(letter byte, number uint64) []byte {
 }
 
 // under returns the ranks of the pairs with a letter and a number.
-func (c *Call) under(letter byte, number uint64) (from, to int) {
-	from, _ = c.Rank(numberKey(letter, number))
-	to, _ = c.Rank(numberKey(letter, number+1))
+func (s stream) under(letter byte, number uint64) (from, to int) {
+	from, _ = s.Rank(numberKey(letter, number))
+	to, _ = s.Rank(numberKey(letter, number+1))
 	return from, to
 }
 
-func (c *Call) count(letter byte, number uint64) int {
-	from, to := c.under(letter, number)
+func (s stream) count(letter byte, number uint64) int {
+	from, to := s.under(letter, number)
 	return to - from
 }
 
@@ -130,9 +130,9 @@ type groupPlace struct {
 	create bool // the stream, if there is none
 }
 
-func (p groupPlace) of(c *Call) entryID {
+func (p groupPlace) of(s stream) entryID {
 	if p.newest {
-		return c.about().last
+		return s.about().last
 	}
 	return p.id
 }
@@ -163,109 +163,109 @@ func parsePlace(sub string, args [][]byte) (p groupPlace, err error) {
 	return p, nil
 }
 
-func parseCreateGroup(args [][]byte) (do, error) {
+func parseCreateGroup(args [][]byte) (do[stream], error) {
 	place, err := parsePlace("CREATE", args[1:])
-	return func(c *Call) {
-		switch _, found := c.group(args[0]); {
-		case c.Len() == 0 && !place.create:
-			c.fail(errNoStream)
+	return func(s stream) {
+		switch _, found := s.group(args[0]); {
+		case s.Len() == 0 && !place.create:
+			s.fail(errNoStream)
 		case place.wrong != nil:
-			c.fail(place.wrong)
+			s.fail(place.wrong)
 		case found:
-			c.fail(errGroupExists)
+			s.fail(errGroupExists)
 		default:
-			c.setGroup(group{args[0], c.nextMade(), place.of(c), place.read})
-			c.done()
+			s.setGroup(group{args[0], s.nextMade(), place.of(s), place.read})
+			s.done()
 		}
 	}, err
 }
 
-func parseSetGroup(args [][]byte) (do, error) {
+func parseSetGroup(args [][]byte) (do[stream], error) {
 	place, err := parsePlace("SETID", args[1:])
-	return func(c *Call) {
-		g, ok := c.mustHaveGroup(args[0])
+	return func(s stream) {
+		g, ok := s.mustHaveGroup(args[0])
 		switch {
 		case !ok:
 		case place.wrong != nil:
-			c.fail(place.wrong)
+			s.fail(place.wrong)
 		default:
-			g.last, g.read = place.of(c), place.read
-			c.setGroup(g)
-			c.done()
+			g.last, g.read = place.of(s), place.read
+			s.setGroup(g)
+			s.done()
 		}
 	}, err
 }
 
-func destroyGroup(c *Call, args [][]byte) {
-	if c.Len() == 0 {
-		c.fail(errNoStream)
+func destroyGroup(s stream, args [][]byte) {
+	if s.Len() == 0 {
+		s.fail(errNoStream)
 		return
 	}
-	g, found := c.group(args[0])
+	g, found := s.group(args[0])
 	if found {
-		for _, x := range c.consumers(g) {
-			c.cut(c.under('o', x.number))
+		for _, x := range s.consumers(g) {
+			s.cut(s.under('o', x.number))
 		}
-		c.cut(c.under('c', g.number))
-		c.cut(c.under('p', g.number))
-		c.remove(groupKey(g.name))
+		s.cut(s.under('c', g.number))
+		s.cut(s.under('p', g.number))
+		s.remove(groupKey(g.name))
 	}
-	c.flag(found)
+	s.flag(found)
 }
 
 // hasGap reports whether XDEL may have removed an entry after an id, so that nobody can count those that follow.
-func (c *Call) hasGap(s about, after entryID) bool {
-	return c.entries() > 0 && !s.deleted.isZero() && c.firstID().compare(s.deleted) <= 0 && after.compare(s.deleted) <= 0
+func (s stream) hasGap(meta about, after entryID) bool {
+	return s.entries() > 0 && !meta.deleted.isZero() && s.firstID().compare(meta.deleted) <= 0 && after.compare(meta.deleted) <= 0
 }
 
 // position returns how many entries there ever were up to an id, if it can be known.
-func (c *Call) position(s about, id entryID) int64 {
-	n := int64(c.entries())
-	switch first := c.firstID(); {
-	case s.added == 0:
+func (s stream) position(meta about, id entryID) int64 {
+	n := int64(s.entries())
+	switch first := s.firstID(); {
+	case meta.added == 0:
 		return 0
-	case n == 0 && id.compare(s.last) <= 0, id == s.last:
-		return s.added
-	case !id.isZero() && id.compare(s.deleted) < 0, id.compare(s.last) > 0, !s.deleted.isZero() && s.deleted.compare(first) >= 0:
+	case n == 0 && id.compare(meta.last) <= 0, id == meta.last:
+		return meta.added
+	case !id.isZero() && id.compare(meta.deleted) < 0, id.compare(meta.last) > 0, !meta.deleted.isZero() && meta.deleted.compare(first) >= 0:
 		return unknown
 	case id.compare(first) < 0:
-		return s.added - n
+		return meta.added - n
 	case id == first:
-		return s.added - n + 1
+		return meta.added - n + 1
 	}
 	return unknown
 }
 
 // lag returns how many entries a group has still to read. known is false if deleted ones are in the way.
-func (c *Call) lag(s about, g group) (n int64, known bool) {
-	first := c.firstID()
+func (s stream) lag(meta about, g group) (n int64, known bool) {
+	first := s.firstID()
 	switch {
-	case s.added == 0, c.entries() == 0:
+	case meta.added == 0, s.entries() == 0:
 		return 0, true
-	case g.last.compare(first) < 0 && s.deleted.compare(first) < 0:
-		return int64(c.entries()), true
-	case g.read != unknown && !c.hasGap(s, g.last):
-		return s.added - g.read, true
+	case g.last.compare(first) < 0 && meta.deleted.compare(first) < 0:
+		return int64(s.entries()), true
+	case g.read != unknown && !s.hasGap(meta, g.last):
+		return meta.added - g.read, true
 	}
-	read := c.position(s, g.last)
-	return s.added - read, read != unknown
+	read := s.position(meta, g.last)
+	return meta.added - read, read != unknown
 }
 
 // advance notes that consumers have got an entry.
-func (c *Call) advance(s about, g *group, id entryID) {
+func (s stream) advance(meta about, g *group, id entryID) {
 	if id.compare(g.last) <= 0 {
 		return
 	}
-	if g.read != unknown && g.last.compare(c.firstID()) >= 0 && !c.hasGap(s, g.last) {
+	if g.read != unknown && g.last.compare(s.firstID()) >= 0 && !s.hasGap(meta, g.last) {
 		g.read++
-	} else if s.added > 0 {
-		g.read = c.position(s, id)
+	} else if meta.added > 0 {
+		g.read = s.position(meta, id)
 	}
 	g.last = id
 }
 
-func (c *Call) nameOfGroup(number uint64) []byte {
-	for _, g := range c.groups() {
+func (s stream) nameOfGroup(number uint64) []byte {
+	for _, g := range s.groups() {
 		if g.number == number {
 			return g.name
 		}

@@ -7,38 +7,38 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
-func (c *Call) fieldKey(field []byte) []byte { return c.elementKey('f', field) }
+func (h hash) fieldKey(field []byte) []byte { return h.elementKey('f', field) }
 
-func hashVerbs() []Verb {
-	return []Verb{
-		{"hset", Hash, writes, 2, -1, inPairs(func(c *Call, args [][]byte) { c.number(setFields(c, args)) })},
-		{"hmset", Hash, writes, 2, -1, inPairs(func(c *Call, args [][]byte) { setFields(c, args); c.done() })},
-		{"hsetnx", Hash, writes, 2, 2, always(setMissingField)},
-		{"hget", Hash, reads, 1, 1, always(func(c *Call, args [][]byte) { c.value(c.field(args[0])) })},
-		{"hmget", Hash, reads, 1, -1, always(getFields)},
-		{"hexists", Hash, reads, 1, 1, always(func(c *Call, args [][]byte) { _, found := c.field(args[0]); c.flag(found) })},
-		{"hstrlen", Hash, reads, 1, 1, always(func(c *Call, args [][]byte) { v, _ := c.field(args[0]); c.number(len(v)) })},
-		{"hlen", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.fields()) })},
-		{"hdel", Hash, removes, 1, -1, removeEach((*Call).removeField)},
-		{"hgetall", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Dict, true, true) })},
-		{"hkeys", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Values, true, false) })},
-		{"hvals", Hash, reads, 0, 0, always(func(c *Call, _ [][]byte) { allFields(c, Values, false, true) })},
-		{"hincrby", Hash, writes, 2, 2, parseAddToField},
-		{"hincrbyfloat", Hash, writes, 2, 2, parseAddFloatToField},
-		{"hrandfield", Hash, reads, 0, 2, parseRandom("withvalues", Pairs, (*Call).livingFields, present)},
-		{"hscan", Hash, reads, 2, 2, parsePage('f', wholeHash, func(c *Call, field, value []byte) {
-			if c.ending() == 0 || !c.hasEnded(field) {
-				c.add(field, value)
+func hashVerbs() []verb[hash] {
+	return []verb[hash]{
+		{"hset", writes, 2, -1, inPairs(func(h hash, args [][]byte) { h.number(setFields(h, args)) })},
+		{"hmset", writes, 2, -1, inPairs(func(h hash, args [][]byte) { setFields(h, args); h.done() })},
+		{"hsetnx", writes, 2, 2, always(setMissingField)},
+		{"hget", reads, 1, 1, always(func(h hash, args [][]byte) { h.value(h.field(args[0])) })},
+		{"hmget", reads, 1, -1, always(getFields)},
+		{"hexists", reads, 1, 1, always(func(h hash, args [][]byte) { _, found := h.field(args[0]); h.flag(found) })},
+		{"hstrlen", reads, 1, 1, always(func(h hash, args [][]byte) { v, _ := h.field(args[0]); h.number(len(v)) })},
+		{"hlen", reads, 0, 0, always(func(h hash, _ [][]byte) { h.number(h.fields()) })},
+		{"hdel", removes, 1, -1, removeEach(hash.removeField)},
+		{"hgetall", reads, 0, 0, always(func(h hash, _ [][]byte) { h.allElements(Dict, true, true) })},
+		{"hkeys", reads, 0, 0, always(func(h hash, _ [][]byte) { h.allElements(Values, true, false) })},
+		{"hvals", reads, 0, 0, always(func(h hash, _ [][]byte) { h.allElements(Values, false, true) })},
+		{"hincrby", writes, 2, 2, parseAddToField},
+		{"hincrbyfloat", writes, 2, 2, parseAddFloatToField},
+		{"hrandfield", reads, 0, 2, parseRandom("withvalues", Pairs, hash.livingFields, present)},
+		{"hscan", reads, 2, 2, parsePage('f', wholeHash, func(h hash, field, value []byte) {
+			if h.ending() == 0 || !h.hasEnded(field) {
+				h.add(field, value)
 			}
 		})},
 	}
 }
 
 // setFields returns how many fields are new.
-func setFields(c *Call, args [][]byte) (added int) {
-	c.addInBulk(len(args)/2, smallHash, func() {
+func setFields(h hash, args [][]byte) (added int) {
+	h.addInBulk(len(args)/2, smallHash, func() {
 		for i := 0; i < len(args); i += 2 {
-			if !c.setField(args[i], args[i+1], false) {
+			if !h.setField(args[i], args[i+1], false) {
 				added++
 			}
 		}
@@ -46,22 +46,22 @@ func setFields(c *Call, args [][]byte) (added int) {
 	return added
 }
 
-func setMissingField(c *Call, args [][]byte) {
-	_, found := c.field(args[0])
+func setMissingField(h hash, args [][]byte) {
+	_, found := h.field(args[0])
 	if !found {
-		c.setField(args[0], args[1], false)
+		h.setField(args[0], args[1], false)
 	}
-	c.flag(!found)
+	h.flag(!found)
 }
 
-func getFields(c *Call, args [][]byte) {
-	list := make([][]byte, len(args))
+func getFields(h hash, args [][]byte) {
+	answers := make([][]byte, len(args))
 	for i, field := range args {
-		if value, found := c.field(field); found {
-			list[i] = present(value)
+		if value, found := h.field(field); found {
+			answers[i] = present(value)
 		}
 	}
-	c.values(Values, list)
+	h.values(Values, answers)
 }
 
 // present returns an empty value that is not nil.
@@ -72,29 +72,29 @@ func present(value []byte) []byte {
 	return value
 }
 
-func parseAddToField(args [][]byte) (do, error) {
+func parseAddToField(args [][]byte) (do[hash], error) {
 	delta, err := parseInteger(args[1])
-	return func(c *Call) {
+	return func(h hash) {
 		n := int64(0)
-		if value, found := c.field(args[0]); found {
+		if value, found := h.field(args[0]); found {
 			var ok bool
 			if n, ok = number.ParseInteger(value); !ok {
-				c.fail(ErrHashInteger)
+				h.fail(ErrHashInteger)
 				return
 			}
 		}
 		if sum := n + delta; (sum > n) == (delta > 0) || delta == 0 {
-			c.setField(args[0], strconv.AppendInt(nil, sum, 10), true)
-			c.Answer = Answer{Number: sum}
+			h.setField(args[0], strconv.AppendInt(nil, sum, 10), true)
+			h.Answer = Answer{Number: sum}
 			return
 		}
-		c.fail(ErrOverflow)
+		h.fail(ErrOverflow)
 	}, err
 }
 
 var errInfinite = errors.New("value is NaN or Infinity")
 
-func parseAddFloatToField(args [][]byte) (do, error) {
+func parseAddFloatToField(args [][]byte) (do[hash], error) {
 	delta, ok := number.ParseFloat(args[1])
 	switch {
 	case !ok:
@@ -102,58 +102,59 @@ func parseAddFloatToField(args [][]byte) (do, error) {
 	case delta.IsInf():
 		return nil, errInfinite
 	}
-	return func(c *Call) {
-		value, found := c.field(args[0])
+	return func(h hash) {
+		value, found := h.field(args[0])
 		if !found {
 			value = []byte("0")
 		}
 		parse := number.ParseSum
-		if c.Uncorrected {
+		if h.Uncorrected {
 			parse = number.ParseFloat
 		}
 		n, ok := parse(value)
 		if !ok {
-			c.fail(ErrHashFloat)
+			h.fail(ErrHashFloat)
 			return
 		}
 		sum, finite := number.AddFloats(n, delta)
 		if !finite {
-			c.fail(ErrNaN)
+			h.fail(ErrNaN)
 			return
 		}
-		c.setField(args[0], []byte(sum), true)
-		c.value([]byte(sum), true)
+		h.setField(args[0], []byte(sum), true)
+		h.value([]byte(sum), true)
 	}, nil
 }
 
-func (c *Call) hasFieldOf(key []byte) bool {
-	_, found := c.Get(c.fieldKey(nameIn(key)))
+func (h hash) hasFieldOf(key []byte) bool {
+	_, found := h.Get(h.fieldKey(nameIn(key)))
 	return found
 }
 
 // setInlineField changes nothing unless the field fits.
-func (c *Call) setInlineField(field, value []byte) (replaced, fits bool) {
+func (h hash) setInlineField(field, value []byte) (replaced, fits bool) {
 	if isLong(field) || isLong(value) {
 		return false, false
 	}
-	old, found := c.findInline(field)
+	old, found := h.findInline(field)
 	cells := appendTextCell(appendTextCell(make([]byte, 0, 2*maxCell), field), value)
 	switch {
-	case len(c.Inline())-(old.to-old.from)+len(cells) > maxInlineHashBytes:
+	case len(h.Inline())-(old.to-old.from)+len(cells) > maxInlineHashBytes:
 		return false, false
 	case found:
-		c.splice(old.from, old.to, cells, 0)
-	case c.Len() < smallHash:
-		c.splice(old.from, old.to, cells, 1)
+		h.splice(old.from, old.to, cells, 0)
+	case h.Len() < smallHash:
+		h.splice(old.from, old.to, cells, 1)
 	default:
 		return false, false
 	}
 	return found, true
 }
 
-func wholeHash(c *Call) bool {
-	if c.keepsOrder() {
-		allFields(c, Page, true, true)
+// wholeHash answers a scan of a small hash with all fields, in their order. It reports whether the hash is small.
+func wholeHash(h hash) bool {
+	if h.keepsOrder() {
+		h.allElements(Page, true, true)
 	}
-	return c.keepsOrder()
+	return h.keepsOrder()
 }

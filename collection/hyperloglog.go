@@ -226,59 +226,59 @@ func murmur(b []byte) uint64 {
 }
 
 // observe is PFADD.
-func observe(c *Call, elements [][]byte) {
-	c.flag(!c.Exists)
-	if dense, _ := checkSketch(c.Text); c.Exists && dense { // Merge returns the error
-		c.observeDense(elements)
+func observe(b bitString, elements [][]byte) {
+	b.flag(!b.Exists)
+	if dense, _ := checkSketch(b.Text); b.Exists && dense { // Merge returns the error
+		b.observeDense(elements)
 		return
 	}
 	var s Sketch
-	if c.Exists {
-		if err := s.Merge(c.Text); err != nil {
-			c.fail(err)
+	if b.Exists {
+		if err := s.Merge(b.Text); err != nil {
+			b.fail(err)
 			return
 		}
 	}
 	for _, element := range elements {
 		if register, value := hashed(element); s.values[register] < value {
 			s.values[register] = value
-			c.flag(true)
+			b.flag(true)
 		}
 	}
-	if c.Number == 0 {
+	if b.Number == 0 {
 		return
 	}
-	c.Text, c.changed = s.Text(), true
+	b.Text, b.changed = s.Text(), true
 }
 
 // observeDense changes only the registers that must grow. Most elements change nothing.
-func (c *Call) observeDense(elements [][]byte) {
+func (b bitString) observeDense(elements [][]byte) {
 	for _, element := range elements {
 		register, value := hashed(element)
-		if denseAt(c.Text, register) >= value {
+		if denseAt(b.Text, register) >= value {
 			continue
 		}
-		if c.Number == 0 && !c.write(sketchHead-1, denseSize) {
+		if b.Number == 0 && !b.write(sketchHead-1, denseSize) {
 			return
 		}
-		setDense(c.Text, register, value)
-		outdate(c.Text)
-		c.flag(true)
+		setDense(b.Text, register, value)
+		outdate(b.Text)
+		b.flag(true)
 	}
 }
 
-func countDistinct(c *Call, _ [][]byte) {
-	if c.number(0); !c.Exists {
+func countDistinct(b bitString, _ [][]byte) {
+	if b.number(0); !b.Exists {
 		return
 	}
 	var s Sketch
-	if err := s.Merge(c.Text); err != nil {
-		c.fail(err)
+	if err := s.Merge(b.Text); err != nil {
+		b.fail(err)
 		return
 	}
-	if c.Uncorrected {
-		c.Number = int64(s.estimate())
+	if b.Uncorrected {
+		b.Number = int64(s.estimate())
 		return
 	}
-	c.Number = s.Count()
+	b.Number = s.Count()
 }

@@ -161,7 +161,7 @@ func (c *Call) removeInline(name []byte) (existed bool) {
 	return found
 }
 
-// allInline is allFields for an inline hash or set.
+// allInline is allElements for an inline hash or set.
 func (c *Call) allInline(fields, values bool) {
 	c.List = c.roomFor(c.Len())
 	for e := range c.inlineElements() {

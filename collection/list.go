@@ -11,22 +11,22 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/number"
 )
 
-func listVerbs() []Verb {
-	return []Verb{
-		{"rpush", List, writes, 1, -1, always(func(c *Call, args [][]byte) { c.push(args, false) })},
-		{"lpush", List, writes, 1, -1, always(func(c *Call, args [][]byte) { c.push(args, true) })},
-		{"rpushx", List, writes, 1, -1, always(func(c *Call, args [][]byte) { c.pushMore(args, false) })},
-		{"lpushx", List, writes, 1, -1, always(func(c *Call, args [][]byte) { c.pushMore(args, true) })},
-		{"rpop", List, removes, 0, 1, parsePop(false)},
-		{"lpop", List, removes, 0, 1, parsePop(true)},
-		{"llen", List, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.Len()) })},
-		{"lindex", List, reads, 1, 1, parseIndex},
-		{"lrange", List, reads, 2, 2, parseListRange},
-		{"lset", List, writes, 2, 2, parseSetElement},
-		{"linsert", List, writes, 3, 3, parseInsert},
-		{"lrem", List, removes, 2, 2, parseRemoveElements},
-		{"ltrim", List, removes, 2, 2, parseTrim},
-		{"lpos", List, reads, 1, -1, parseFindElement},
+func listVerbs() []verb[list] {
+	return []verb[list]{
+		{"rpush", writes, 1, -1, always(func(l list, args [][]byte) { l.push(args, false) })},
+		{"lpush", writes, 1, -1, always(func(l list, args [][]byte) { l.push(args, true) })},
+		{"rpushx", writes, 1, -1, always(func(l list, args [][]byte) { l.pushMore(args, false) })},
+		{"lpushx", writes, 1, -1, always(func(l list, args [][]byte) { l.pushMore(args, true) })},
+		{"rpop", removes, 0, 1, parsePop(false)},
+		{"lpop", removes, 0, 1, parsePop(true)},
+		{"llen", reads, 0, 0, always(func(l list, _ [][]byte) { l.number(l.Len()) })},
+		{"lindex", reads, 1, 1, parseIndex},
+		{"lrange", reads, 2, 2, parseListRange},
+		{"lset", writes, 2, 2, parseSetElement},
+		{"linsert", writes, 3, 3, parseInsert},
+		{"lrem", removes, 2, 2, parseRemoveElements},
+		{"ltrim", removes, 2, 2, parseTrim},
+		{"lpos", reads, 1, -1, parseFindElement},
 	}
 }
 
@@ -34,185 +34,185 @@ func listVerbs() []Verb {
 const middle = 1 << 63
 
 // positionKey returns the key of a pushed element. An inserted element can have a longer or a shorter key, see keyBetween.
-func (c *Call) positionKey(position uint64) []byte {
-	return binary.BigEndian.AppendUint64(append(c.Scratch(1+8), 'e'), position)
+func (l list) positionKey(position uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(l.Scratch(1+8), 'e'), position)
 }
 
-func (c *Call) push(args [][]byte, left bool) {
-	for len(args) > 0 && c.addsInline() {
-		fits := c.pushInline(args[0], left)
+func (l list) push(args [][]byte, left bool) {
+	for len(args) > 0 && l.addsInline() {
+		fits := l.pushInline(args[0], left)
 		if fits {
 			args = args[1:]
 		} else {
-			c.expand()
+			l.expand()
 		}
 	}
 	if len(args) > 0 {
-		c.pushPairs(args, left)
+		l.pushPairs(args, left)
 	}
-	c.number(c.Len())
+	l.number(l.Len())
 }
 
-func (c *Call) pushPairs(args [][]byte, left bool) {
-	next, end, step := uint64(middle), c.Len()-1, uint64(1)
+func (l list) pushPairs(args [][]byte, left bool) {
+	next, end, step := uint64(middle), l.Len()-1, uint64(1)
 	if left {
 		end, step = 0, ^uint64(0)
 	}
-	if c.Len() > 0 {
-		key, _ := c.at(end)
+	if l.Len() > 0 {
+		key, _ := l.at(end)
 		var position [8]byte // a shorter key is filled with zeros
 		copy(position[:], key[1:])
 		next = binary.BigEndian.Uint64(position[:]) + step
 	}
-	c.inBulk(len(args), func() {
+	l.inBulk(len(args), func() {
 		for _, element := range args {
-			c.put(c.positionKey(next), element)
+			l.put(l.positionKey(next), element)
 			next += step
 		}
 	})
 }
 
 // pushMore does nothing if there is no list.
-func (c *Call) pushMore(args [][]byte, left bool) {
-	c.number(0)
-	if c.Len() > 0 {
-		c.push(args, left)
+func (l list) pushMore(args [][]byte, left bool) {
+	l.number(0)
+	if l.Len() > 0 {
+		l.push(args, left)
 	}
 }
 
-func parsePop(left bool) parser {
-	return func(args [][]byte) (do, error) {
+func parsePop(left bool) parser[list] {
+	return func(args [][]byte) (do[list], error) {
 		count, err := parsePopCount(args)
-		return func(c *Call) {
-			count := int(min(count, int64(c.Len())))
-			from := c.Len() - count
+		return func(l list) {
+			count := int(min(count, int64(l.Len())))
+			from := l.Len() - count
 			if left {
 				from = 0
 			}
-			c.Answer = Answer{Shape: Popped, Found: c.Len() > 0, List: c.roomFor(max(count, 1))}
-			c.addValues(from, from+count, !left)
+			l.Answer = Answer{Shape: Popped, Found: l.Len() > 0, List: l.roomFor(max(count, 1))}
+			l.addValues(from, from+count, !left)
 			if left {
-				c.keepValues(count, c.Len())
+				l.keepValues(count, l.Len())
 			} else {
-				c.keepValues(0, from)
+				l.keepValues(0, from)
 			}
 			if len(args) == 0 {
-				c.single()
+				l.single()
 			}
 		}, err
 	}
 }
 
 // listValues returns the elements from rank from up to rank to.
-func (c *Call) listValues(from, to int, backward bool) iter.Seq[[]byte] {
+func (l list) listValues(from, to int, backward bool) iter.Seq[[]byte] {
 	return func(yield func(element []byte) bool) {
-		if c.inlined() {
-			c.eachInlineValue(from, to, backward, yield)
+		if l.inlined() {
+			l.eachInlineValue(from, to, backward, yield)
 		} else {
-			c.Values(from, to, backward)(yield)
+			l.Values(from, to, backward)(yield)
 		}
 	}
 }
 
 // keepValues removes all elements but those from rank from up to rank to.
-func (c *Call) keepValues(from, to int) {
+func (l list) keepValues(from, to int) {
 	switch {
-	case !c.inlined():
-		c.cut(to, c.Len())
-		c.cut(0, from)
-	case to-from < c.Len():
-		c.keepInline(from, to)
+	case !l.inlined():
+		l.cut(to, l.Len())
+		l.cut(0, from)
+	case to-from < l.Len():
+		l.keepInline(from, to)
 	}
 }
 
-func (c *Call) addValues(from, to int, backward bool) {
-	for element := range c.listValues(from, to, backward) {
-		c.add(element)
+func (l list) addValues(from, to int, backward bool) {
+	for element := range l.listValues(from, to, backward) {
+		l.add(element)
 	}
 }
 
 // rank returns which element a position means, -1 if there is none. Negative positions count from the end.
-func (c *Call) rank(position int64) int {
+func (l list) rank(position int64) int {
 	if position < 0 {
-		position += int64(c.Len())
+		position += int64(l.Len())
 	}
-	if position < 0 || position >= int64(c.Len()) {
+	if position < 0 || position >= int64(l.Len()) {
 		return -1
 	}
 	return int(position)
 }
 
-func parseIndex(args [][]byte) (do, error) {
+func parseIndex(args [][]byte) (do[list], error) {
 	position, err := parseInteger(args[0])
-	return func(c *Call) {
-		c.value(nil, false)
-		if rank := c.rank(position); rank >= 0 {
-			for element := range c.listValues(rank, rank+1, false) {
-				c.value(element, true)
+	return func(l list) {
+		l.value(nil, false)
+		if rank := l.rank(position); rank >= 0 {
+			for element := range l.listValues(rank, rank+1, false) {
+				l.value(element, true)
 			}
 		}
 	}, err
 }
 
-func parseSetElement(args [][]byte) (do, error) {
+func parseSetElement(args [][]byte) (do[list], error) {
 	position, err := parseInteger(args[0])
-	return func(c *Call) {
-		rank := c.rank(position)
+	return func(l list) {
+		rank := l.rank(position)
 		switch {
-		case c.Len() == 0:
-			c.fail(ErrNoSuchKey)
+		case l.Len() == 0:
+			l.fail(ErrNoSuchKey)
 		case rank < 0:
-			c.fail(ErrOutOfRange)
+			l.fail(ErrOutOfRange)
 		default:
-			c.setValue(rank, args[1])
-			c.done()
+			l.setValue(rank, args[1])
+			l.done()
 		}
 	}, err
 }
 
-func (c *Call) setValue(rank int, element []byte) {
-	if c.inlined() {
-		fits := c.setInlineValue(rank, element)
+func (l list) setValue(rank int, element []byte) {
+	if l.inlined() {
+		fits := l.setInlineValue(rank, element)
 		if fits {
 			return
 		}
-		c.expand()
+		l.expand()
 	}
-	key, _ := c.at(rank)
-	c.put(key, element)
+	key, _ := l.at(rank)
+	l.put(key, element)
 }
 
-func parseListRange(args [][]byte) (do, error) {
+func parseListRange(args [][]byte) (do[list], error) {
 	first, last, err := parseTwo(args[0], args[1])
-	return func(c *Call) {
-		from, to := between(first, last, c.Len())
-		c.values(Values, c.roomFor(to-from))
-		c.addValues(from, to, false)
+	return func(l list) {
+		from, to := between(first, last, l.Len())
+		l.values(Values, l.roomFor(to-from))
+		l.addValues(from, to, false)
 	}, err
 }
 
-func parseTrim(args [][]byte) (do, error) {
+func parseTrim(args [][]byte) (do[list], error) {
 	first, last, err := parseTwo(args[0], args[1])
-	return func(c *Call) {
-		from, to := between(first, last, c.Len())
-		c.keepValues(from, to)
-		c.done()
+	return func(l list) {
+		from, to := between(first, last, l.Len())
+		l.keepValues(from, to)
+		l.done()
 	}, err
 }
 
-func parseInsert(args [][]byte) (do, error) {
+func parseInsert(args [][]byte) (do[list], error) {
 	where := lower(args[0])
 	if where != "before" && where != "after" {
 		return nil, ErrSyntax
 	}
-	return func(c *Call) {
-		if c.Len() == 0 {
-			c.number(0)
+	return func(l list) {
+		if l.Len() == 0 {
+			l.number(0)
 			return
 		}
-		rank := c.find(args[1])
+		rank := l.find(args[1])
 		if rank < 0 {
-			c.number(-1)
+			l.number(-1)
 			return
 		}
 		if where == "after" {
@@ -220,21 +220,21 @@ func parseInsert(args [][]byte) (do, error) {
 		}
 		switch rank {
 		case 0:
-			c.push(args[2:], true)
-		case c.Len():
-			c.push(args[2:], false)
+			l.push(args[2:], true)
+		case l.Len():
+			l.push(args[2:], false)
 		default:
-			c.expand() // an inline list has no position between two others
-			before, _ := c.at(rank - 1)
-			after, _ := c.at(rank)
-			c.put(keyBetween(before, after), args[2])
-			c.number(c.Len())
+			l.expand() // an inline list has no position between two others
+			before, _ := l.at(rank - 1)
+			after, _ := l.at(rank)
+			l.put(keyBetween(before, after), args[2])
+			l.number(l.Len())
 		}
 	}, nil
 }
 
-func (c *Call) find(element []byte) (rank int) {
-	for e := range c.listValues(0, c.Len(), false) {
+func (l list) find(element []byte) (rank int) {
+	for e := range l.listValues(0, l.Len(), false) {
 		if bytes.Equal(e, element) {
 			return rank
 		}
@@ -263,22 +263,22 @@ func keyBetween(before, after []byte) (key []byte) {
 	}
 }
 
-func parseRemoveElements(args [][]byte) (do, error) {
+func parseRemoveElements(args [][]byte) (do[list], error) {
 	count, err := parseInteger(args[0])
-	return func(c *Call) {
-		pairs, most := c.Range, uint64(count)
+	return func(l list) {
+		pairs, most := l.Range, uint64(count)
 		switch {
 		case count < 0:
-			pairs, most = c.Backward, -uint64(count)
+			pairs, most = l.Backward, -uint64(count)
 		case count == 0:
 			most = math.MaxUint64
 		}
-		if c.inlined() {
-			c.number(c.removeInlineValues(args[1], most, count < 0))
+		if l.inlined() {
+			l.number(l.removeInlineValues(args[1], most, count < 0))
 			return
 		}
 		var keys [][]byte
-		for key, element := range pairs(0, c.Len()) {
+		for key, element := range pairs(0, l.Len()) {
 			if uint64(len(keys)) == most {
 				break
 			}
@@ -287,9 +287,9 @@ func parseRemoveElements(args [][]byte) (do, error) {
 			}
 		}
 		for _, key := range keys {
-			c.remove(key)
+			l.remove(key)
 		}
-		c.number(len(keys))
+		l.number(len(keys))
 	}, err
 }
 
@@ -307,7 +307,7 @@ var (
 	errLookNegative  = errors.New("MAXLEN can't be negative")
 )
 
-func parseFindElement(args [][]byte) (do, error) {
+func parseFindElement(args [][]byte) (do[list], error) {
 	s := search{element: args[0], rank: 1, count: -1}
 	for args = args[1:]; len(args) > 0; args = args[2:] {
 		if len(args) == 1 {
@@ -331,16 +331,16 @@ func parseFindElement(args [][]byte) (do, error) {
 		}
 		*map[string]*int64{"rank": &s.rank, "count": &s.count, "maxlen": &s.look}[option] = n
 	}
-	return func(c *Call) { c.positions(s) }, nil
+	return func(l list) { l.positions(s) }, nil
 }
 
-func (c *Call) positions(s search) {
+func (l list) positions(s search) {
 	at, step, rank := 0, 1, s.rank
 	if rank < 0 {
-		at, step, rank = c.Len()-1, -1, -rank
+		at, step, rank = l.Len()-1, -1, -rank
 	}
 	looked, found := int64(0), []int{}
-	for element := range c.listValues(0, c.Len(), step < 0) {
+	for element := range l.listValues(0, l.Len(), step < 0) {
 		if s.look > 0 && looked == s.look || s.count > 0 && int64(len(found)) == s.count || s.count < 0 && len(found) == 1 {
 			break
 		}
@@ -353,14 +353,14 @@ func (c *Call) positions(s search) {
 		at += step
 	}
 	if s.count < 0 {
-		c.Answer = Answer{Shape: Place, Found: len(found) > 0}
-		if c.Found {
-			c.Number = int64(found[0])
+		l.Answer = Answer{Shape: Place, Found: len(found) > 0}
+		if l.Found {
+			l.Number = int64(found[0])
 		}
 		return
 	}
-	c.Answer = Answer{Shape: Numbers}
+	l.Answer = Answer{Shape: Numbers}
 	for _, n := range found {
-		c.add(strconv.AppendInt(nil, int64(n), 10))
+		l.add(strconv.AppendInt(nil, int64(n), 10))
 	}
 }

@@ -70,7 +70,7 @@ func (c *Call) removeElement(key []byte) (existed bool) {
 
 func (c *Call) elementRank(key []byte) int {
 	rank, _ := c.Rank(key)
-	return rank - c.ending()
+	return rank - c.hash().ending()
 }
 
 // shiftRanks returns a note after an element has come at a rank (by 1), or gone there (by -1).
@@ -89,7 +89,7 @@ func shiftRanks(note []byte, at, by int) []byte {
 
 // inOrder returns the pairs of all fields or members of a set, also of fields that have ended.
 func (c *Call) inOrder() iter.Seq2[[]byte, []byte] {
-	from, to := c.ending(), c.Len()-c.ending()
+	from, to := c.hash().ending(), c.Len()-c.hash().ending()
 	if !c.ordered() || len(c.Note()) != (to-from)*rankSize {
 		return c.Range(from, to)
 	}
@@ -124,17 +124,16 @@ func SortIntegers(members [][]byte) bool {
 	return true
 }
 
-// A scan returns a small collection at once, and in its order. These answer with all elements, and report whether they are few enough.
-
-func allFields(c *Call, shape Shape, fields, values bool) {
+// allElements answers with the names or values of a hash or set, or both.
+func (c *Call) allElements(shape Shape, fields, values bool) {
 	c.Answer = Answer{Shape: shape}
 	if c.inlined() {
 		c.allInline(fields, values)
 		return
 	}
-	ended := c.ended() > 0
+	ended := c.hash().ended() > 0
 	for key, value := range c.inOrder() {
-		if ended && c.hasEnded(key[elementHead:]) {
+		if ended && c.hash().hasEnded(key[elementHead:]) {
 			continue
 		}
 		if fields {

@@ -25,15 +25,15 @@ func ownedKey(consumer uint64, id entryID) []byte {
 func pendingID(key []byte) entryID { return entryID{wordAt(key, 1+8), wordAt(key, 1+8+8)} }
 
 // pendingFrom returns the ranks of the pending entries from an id on: with 'p' those of a group, with 'o' those of a consumer.
-func (c *Call) pendingFrom(letter byte, number uint64, first entryID) (from, to int) {
-	from, _ = c.Rank(first.appendTo(numberKey(letter, number)))
-	to, _ = c.Rank(numberKey(letter, number+1))
+func (s stream) pendingFrom(letter byte, number uint64, first entryID) (from, to int) {
+	from, _ = s.Rank(first.appendTo(numberKey(letter, number)))
+	to, _ = s.Rank(numberKey(letter, number+1))
 	return from, to
 }
 
 // pendingIDs returns the ids between two such ranks.
-func (c *Call) pendingIDs(from, to int) (ids []entryID) {
-	for key := range c.Range(from, to) {
+func (s stream) pendingIDs(from, to int) (ids []entryID) {
+	for key := range s.Range(from, to) {
 		ids = append(ids, pendingID(key))
 	}
 	return ids
@@ -43,48 +43,48 @@ func pendingOf(id entryID, v []byte) pending {
 	return pending{id, wordAt(v, 0), int64(wordAt(v, 8)), int64(wordAt(v, 16))}
 }
 
-func (c *Call) pending(g group, id entryID) (p pending, found bool) {
-	v, found := c.Get(pendingKey(g.number, id))
+func (s stream) pending(g group, id entryID) (p pending, found bool) {
+	v, found := s.Get(pendingKey(g.number, id))
 	return pendingOf(id, v), found
 }
 
 // setPending writes an entry that was at a consumer before, or at 0.
-func (c *Call) setPending(g group, p pending, before uint64) {
+func (s stream) setPending(g group, p pending, before uint64) {
 	v := binary.BigEndian.AppendUint64(make([]byte, 0, pendingSize), p.consumer)
 	v = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(p.since)), uint64(p.times))
-	c.put(pendingKey(g.number, p.id), v)
+	s.put(pendingKey(g.number, p.id), v)
 	if before != p.consumer {
-		c.remove(ownedKey(before, p.id))
-		c.put(ownedKey(p.consumer, p.id), nil)
+		s.remove(ownedKey(before, p.id))
+		s.put(ownedKey(p.consumer, p.id), nil)
 	}
 }
 
-func (c *Call) removePending(g group, id entryID) (existed bool) {
-	v, existed := c.remove(pendingKey(g.number, id))
+func (s stream) removePending(g group, id entryID) (existed bool) {
+	v, existed := s.remove(pendingKey(g.number, id))
 	if existed {
-		c.remove(ownedKey(pendingOf(id, v).consumer, id))
+		s.remove(ownedKey(pendingOf(id, v).consumer, id))
 	}
 	return existed
 }
 
-func parseAcknowledge(args [][]byte) (do, error) {
+func parseAcknowledge(args [][]byte) (do[stream], error) {
 	ids, err := parseIDs(args[1:])
-	return func(c *Call) {
-		g, found := c.group(args[0])
-		if c.number(0); !found {
+	return func(s stream) {
+		g, found := s.group(args[0])
+		if s.number(0); !found {
 			return
 		}
 		if err != nil {
-			c.fail(err)
+			s.fail(err)
 			return
 		}
 		n := 0
 		for _, id := range ids {
-			if c.removePending(g, id) {
+			if s.removePending(g, id) {
 				n++
 			}
 		}
-		c.number(n)
+		s.number(n)
 	}, nil
 }
 
@@ -96,16 +96,16 @@ type pendingFilter struct {
 	consumer    []byte // nil: all
 }
 
-func parsePending(args [][]byte) (do, error) {
+func parsePending(args [][]byte) (do[stream], error) {
 	f, err := parsePendingFilter(args[1:])
-	return func(c *Call) {
-		switch g, found := c.group(args[0]); {
+	return func(s stream) {
+		switch g, found := s.group(args[0]); {
 		case !found:
-			c.fail(c.errNoKeyOrGroup(args[0]))
+			s.fail(s.errNoKeyOrGroup(args[0]))
 		case len(args) == 1:
-			c.sumPending(g)
+			s.sumPending(g)
 		default:
-			c.listPending(g, f)
+			s.listPending(g, f)
 		}
 	}, err
 }
@@ -133,25 +133,25 @@ func parsePendingFilter(args [][]byte) (f pendingFilter, err error) {
 }
 
 // sumPending answers with how many entries are pending, the first and the last one, and at whom.
-func (c *Call) sumPending(g group) {
+func (s stream) sumPending(g group) {
 	var out nested
 	out.list(4)
-	from, to := c.under('p', g.number)
+	from, to := s.under('p', g.number)
 	if out.integer(int64(to - from)); from == to {
 		out.null()
 		out.null()
 		out.noList()
-		c.nested(out)
+		s.nested(out)
 		return
 	}
 	for _, rank := range []int{from, to - 1} {
-		key, _ := c.at(rank)
+		key, _ := s.at(rank)
 		out.id(pendingID(key))
 	}
 	var each nested
 	n := 0
-	for _, x := range c.consumers(g) {
-		if owned := c.count('o', x.number); owned > 0 {
+	for _, x := range s.consumers(g) {
+		if owned := s.count('o', x.number); owned > 0 {
 			each.list(2)
 			each.text(x.name)
 			each.digits(owned)
@@ -160,49 +160,49 @@ func (c *Call) sumPending(g group) {
 	}
 	out.list(n)
 	out.parts(each)
-	c.nested(out)
+	s.nested(out)
 }
 
 // names returns the names of a group's consumers by their numbers.
-func (c *Call) names(g group) map[uint64][]byte {
+func (s stream) names(g group) map[uint64][]byte {
 	names := map[uint64][]byte{}
-	for _, x := range c.consumers(g) {
+	for _, x := range s.consumers(g) {
 		names[x.number] = x.name
 	}
 	return names
 }
 
-func (c *Call) listPending(g group, f pendingFilter) {
-	from, to := c.pendingFrom('p', g.number, f.first)
+func (s stream) listPending(g group, f pendingFilter) {
+	from, to := s.pendingFrom('p', g.number, f.first)
 	var names map[uint64][]byte
 	switch {
 	case f.consumer != nil:
-		x, _ := c.findConsumer(g, f.consumer)
-		from, to = c.pendingFrom('o', x.number, f.first)
+		x, _ := s.findConsumer(g, f.consumer)
+		from, to = s.pendingFrom('o', x.number, f.first)
 		names = map[uint64][]byte{x.number: x.name}
 	case from < to:
-		names = c.names(g)
+		names = s.names(g)
 	}
 	var out nested
 	n := int64(0)
-	for key, v := range c.Range(from, to) {
+	for key, v := range s.Range(from, to) {
 		id := pendingID(key)
 		if n == f.count || id.compare(f.last) > 0 {
 			break
 		}
 		p := pendingOf(id, v)
 		if f.consumer != nil {
-			p, _ = c.pending(g, id)
+			p, _ = s.pending(g, id)
 		}
-		if f.idle > 0 && c.Now-p.since < f.idle {
+		if f.idle > 0 && s.Now-p.since < f.idle {
 			continue
 		}
 		out.list(4)
 		out.id(id)
-		c.boundedText(&out, names[p.consumer])
-		out.integer(max(c.Now-p.since, 0))
+		s.boundedText(&out, names[p.consumer])
+		out.integer(max(s.Now-p.since, 0))
 		out.integer(p.times)
 		n++
 	}
-	c.nested(listOf(int(n), out))
+	s.nested(listOf(int(n), out))
 }

@@ -12,8 +12,8 @@ import (
 func TestPendingEntriesOfAForgedGroupCauseNoPanic(t *testing.T) {
 	t.Parallel()
 	c := &Call{Tree: tree.New(memory{})}
-	c.setGroup(group{name: []byte("g"), number: math.MaxUint64})
-	c.setPending(group{number: 1}, pending{}, 0)
+	c.stream().setGroup(group{name: []byte("g"), number: math.MaxUint64})
+	c.stream().setPending(group{number: 1}, pending{}, 0)
 	mustDo(t, c.Tree, 1, "xpending", "g")
 }
 

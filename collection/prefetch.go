@@ -25,7 +25,7 @@ func (p *Prefetcher) Add(c *Call, name []byte, args [][]byte) {
 	}
 	switch string(name) {
 	case "hset", "hmset", "hsetnx", "hdel", "hincrby":
-		p.elements = append(p.elements, c.fieldKey(args[0]))
+		p.elements = append(p.elements, c.hash().fieldKey(args[0]))
 	case "sadd", "srem", "zrem":
 		p.elements = append(p.elements, c.memberKey(args[0]))
 	case "zadd", "zincrby":
@@ -35,7 +35,7 @@ func (p *Prefetcher) Add(c *Call, name []byte, args [][]byte) {
 		}
 		p.elements = append(p.elements, c.memberKey(args[1]))
 		if string(name) == "zadd" {
-			p.scored = append(p.scored, c.scoredKey(appendOrdered(c.Scratch(8), score), args[1]))
+			p.scored = append(p.scored, c.sortedSet().scoredKey(appendOrdered(c.Scratch(8), score), args[1]))
 		}
 	}
 }
@@ -61,7 +61,7 @@ func (p *Prefetcher) addOldScores(c *Call) {
 	for i, key := range p.elements {
 		score := c.GetPrefetched(p.numbers[i], key)
 		if score != nil {
-			p.scored = append(p.scored, c.scoredKey(score, key[elementHead:]))
+			p.scored = append(p.scored, c.sortedSet().scoredKey(score, key[elementHead:]))
 		}
 	}
 }

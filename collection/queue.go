@@ -38,23 +38,23 @@ import (
 //	s               the number of the newest job, which is mostly in the same page
 //	t name          a schedule, see queueschedule.go
 
-func queueVerbs() []Verb {
-	return []Verb{
-		{"queue|push", Queue, writes, 2, 1 + maxJobs, parsePush},
-		{"queue|claim", Queue, removes, 2, 2 + maxJobs, parseClaimJobs},
-		{"queue|settle", Queue, removes, 2, 1 + maxJobs, parseSettle},
-		{"queue|save", Queue, writes, 2, 1 + maxJobs, parseSettle},
-		{"queue|schedule", Queue, writes, 3, 3, parseSchedule},
-		{"queue|next", Queue, writes, 2, 2, parseNext},
-		{"queue|unschedule", Queue, removes, 1, 1, always(unschedule)},
-		{"queue|pause", Queue, writes, 1, 1, always(pauseQueue)},
-		{"queue|retry", Queue, removes, 0, maxJobs, jobsByNumber((*Call).retry, JobDead)},
-		{"queue|remove", Queue, removes, 1, maxJobs, jobsByNumber((*Call).removeJob, 0)},
-		{"queue|status", Queue, reads, 0, 0, always(queueStatus)},
-		{"queue|jobs", Queue, reads, 3, 3, parseListJobs},
-		{"queue|job", Queue, reads, 1, 1, parseJob},
-		{"queue|find", Queue, reads, 1, 1, always(findJob)},
-		{"queue|take", Queue, removes, 3, 3, parseTake},
+func queueVerbs() []verb[queue] {
+	return []verb[queue]{
+		{"queue|push", writes, 2, 1 + maxJobs, parsePush},
+		{"queue|claim", removes, 2, 2 + maxJobs, parseClaimJobs},
+		{"queue|settle", removes, 2, 1 + maxJobs, parseSettle},
+		{"queue|save", writes, 2, 1 + maxJobs, parseSettle},
+		{"queue|schedule", writes, 3, 3, parseSchedule},
+		{"queue|next", writes, 2, 2, parseNext},
+		{"queue|unschedule", removes, 1, 1, always(unschedule)},
+		{"queue|pause", writes, 1, 1, always(pauseQueue)},
+		{"queue|retry", removes, 0, maxJobs, jobsByNumber(queue.retry, JobDead)},
+		{"queue|remove", removes, 1, maxJobs, jobsByNumber(queue.removeJob, 0)},
+		{"queue|status", reads, 0, 0, always(queueStatus)},
+		{"queue|jobs", reads, 3, 3, parseListJobs},
+		{"queue|job", reads, 1, 1, parseJob},
+		{"queue|find", reads, 1, 1, always(findJob)},
+		{"queue|take", removes, 3, 3, parseTake},
 	}
 }
 
@@ -74,16 +74,16 @@ var (
 	newestKey = []byte{'s'}
 )
 
-func (c *Call) paused() bool {
-	_, paused := c.Get(pausedKey)
+func (q queue) paused() bool {
+	_, paused := q.Get(pausedKey)
 	return paused
 }
 
 // newNumber returns the number of a new job.
-func (c *Call) newNumber() uint64 {
-	newest, _ := c.Get(newestKey)
-	number := max(wordAt(newest, 0)+1, c.firstNumber())
-	c.set(newestKey, binary.BigEndian.AppendUint64(nil, number))
+func (q queue) newNumber() uint64 {
+	newest, _ := q.Get(newestKey)
+	number := max(wordAt(newest, 0)+1, q.firstNumber())
+	q.putLater(newestKey, binary.BigEndian.AppendUint64(nil, number))
 	return number
 }
 
@@ -91,19 +91,19 @@ func (c *Call) newNumber() uint64 {
 const longBody = 256
 
 // job returns a job without its body, if that is long.
-func (c *Call) job(number uint64) (j Job, found bool) {
+func (q queue) job(number uint64) (j Job, found bool) {
 	for _, state := range [...]JobState{JobClaimed, JobDead, JobReady} { // those whose key follows from the number
 		j = Job{State: state, Number: number}
 		key := placeOf(&j)
-		if v, found := c.Get(key); found {
+		if v, found := q.Get(key); found {
 			return jobIn(key, v), true
 		}
 	}
-	key, found := c.Get(numberKey('j', number))
+	key, found := q.Get(numberKey('j', number))
 	if !found {
 		return Job{}, false
 	}
-	v, found := c.Get(key)
+	v, found := q.Get(key)
 	return jobIn(key, v), found
 }
 
@@ -115,18 +115,18 @@ func jobIn(key, value []byte) Job {
 }
 
 // body returns the body of a job.
-func (c *Call) body(j *Job) []byte {
+func (q queue) body(j *Job) []byte {
 	if len(j.Body) > 0 {
 		return j.Body
 	}
-	long, _ := c.Get(numberKey('b', j.Number))
+	long, _ := q.Get(numberKey('b', j.Number))
 	return long
 }
 
-func (c *Call) setBody(j *Job, body []byte) {
+func (q queue) setBody(j *Job, body []byte) {
 	if j.Body = body; len(body) > longBody {
 		j.Body = nil
-		c.set(numberKey('b', j.Number), body)
+		q.putLater(numberKey('b', j.Number), body)
 	}
 }
 
@@ -164,79 +164,79 @@ func second(j *Job) (key, value []byte) {
 func numberIn(key []byte) uint64 { return wordAt(key, len(key)-8) }
 
 // setJob writes the pairs of a job, and unsetJob removes them, before the job changes.
-func (c *Call) setJob(j *Job) {
+func (q queue) setJob(j *Job) {
 	stored := *j
 	stored.Number = 0 // the key has it
-	c.set(placeOf(j), stored.Append(make([]byte, 0, 64+len(j.Body)+len(j.Order))))
+	q.putLater(placeOf(j), stored.Append(make([]byte, 0, 64+len(j.Body)+len(j.Order))))
 	if key, value := second(j); key != nil {
-		c.set(key, value)
+		q.putLater(key, value)
 	}
 }
 
-func (c *Call) unsetJob(j *Job) {
-	c.unset(placeOf(j))
+func (q queue) unsetJob(j *Job) {
+	q.removeLater(placeOf(j))
 	if key, _ := second(j); key != nil {
-		c.unset(key)
+		q.removeLater(key)
 	}
 }
 
 // move gives a job that has a place another one.
-func (c *Call) move(j *Job, to JobState, due int64) {
-	c.unsetJob(j)
+func (q queue) move(j *Job, to JobState, due int64) {
+	q.unsetJob(j)
 	j.State, j.Due = to, due
-	c.setJob(j)
+	q.setJob(j)
 }
 
 // begin returns where a job belongs that nobody has: behind others, delayed or ready.
-func (c *Call) begin(j *Job) JobState {
+func (q queue) begin(j *Job) JobState {
 	if len(j.Order) > 0 {
 		turn := numberKey('h', orderHash(j))
-		if first, found := c.Get(turn); found && wordAt(first, 0) != j.Number {
+		if first, found := q.Get(turn); found && wordAt(first, 0) != j.Number {
 			return JobBehind
 		}
-		c.set(turn, binary.BigEndian.AppendUint64(nil, j.Number))
+		q.putLater(turn, binary.BigEndian.AppendUint64(nil, j.Number))
 	}
-	if j.Due > c.Now {
+	if j.Due > q.Now {
 		return JobDelayed
 	}
 	return JobReady
 }
 
 // pass lets the next job with the order key begin.
-func (c *Call) pass(j *Job) {
+func (q queue) pass(j *Job) {
 	if len(j.Order) == 0 {
 		return
 	}
 	hash := orderHash(j)
-	if first, _ := c.Get(numberKey('h', hash)); wordAt(first, 0) != j.Number {
+	if first, _ := q.Get(numberKey('h', hash)); wordAt(first, 0) != j.Number {
 		return
 	}
-	c.unset(numberKey('h', hash))
-	for key, value := range c.first(numberKey(byte(JobBehind), hash), 1) {
+	q.removeLater(numberKey('h', hash))
+	for key, value := range q.first(numberKey(byte(JobBehind), hash), 1) {
 		next := jobIn(key, value)
-		c.unsetJob(&next)
-		next.State = c.begin(&next)
-		c.setJob(&next)
+		q.unsetJob(&next)
+		next.State = q.begin(&next)
+		q.setJob(&next)
 	}
 }
 
 // forget removes a job.
-func (c *Call) forget(j *Job) {
-	c.unsetJob(j)
+func (q queue) forget(j *Job) {
+	q.unsetJob(j)
 	if len(j.Body) == 0 {
-		c.unset(numberKey('b', j.Number))
+		q.removeLater(numberKey('b', j.Number))
 	}
 	if len(j.ID) > 0 {
-		c.unset(jobIDKey(j.ID))
+		q.removeLater(jobIDKey(j.ID))
 	}
 }
 
 func jobIDKey(id []byte) []byte { return append([]byte{'i'}, id...) }
 
 // kill makes a job dead.
-func (c *Call) kill(j *Job) {
-	c.move(j, JobDead, 0)
-	c.pass(j)
+func (q queue) kill(j *Job) {
+	q.move(j, JobDead, 0)
+	q.pass(j)
 }
 
 var noteLost = []byte("the worker did not renew its lease")
@@ -250,35 +250,35 @@ func inTime(state JobState) []byte {
 }
 
 // soonest returns the first of the times that the jobs of a state wait for.
-func (c *Call) soonest(state JobState) (at int64, found bool) {
-	for key := range c.first(inTime(state), 1) {
+func (q queue) soonest(state JobState) (at int64, found bool) {
+	for key := range q.first(inTime(state), 1) {
 		return int64(wordAt(key, 1)), true
 	}
 	return 0, false
 }
 
 // judge gives jobs whose time has come their next state, at most so many of each.
-func (c *Call) judge(most int) {
+func (q queue) judge(most int) {
 	for _, state := range [...]JobState{JobDelayed, JobClaimed, JobDone} {
-		if at, found := c.soonest(state); !found || at > c.Now {
+		if at, found := q.soonest(state); !found || at > q.Now {
 			continue
 		}
-		for key, value := range c.first(inTime(state), most) {
-			if int64(wordAt(key, 1)) > c.Now {
+		for key, value := range q.first(inTime(state), most) {
+			if int64(wordAt(key, 1)) > q.Now {
 				break
 			}
 			j := jobIn(key, value)
 			if state == JobClaimed {
-				j, _ = c.job(j.Number)
+				j, _ = q.job(j.Number)
 			}
 			switch {
 			case state == JobDone:
-				c.forget(&j)
+				q.forget(&j)
 			case state == JobClaimed && j.failed():
 				j.Note = noteLost
-				c.kill(&j)
+				q.kill(&j)
 			default:
-				c.move(&j, JobReady, 0)
+				q.move(&j, JobReady, 0)
 			}
 		}
 	}
@@ -287,15 +287,15 @@ func (c *Call) judge(most int) {
 // NextJob returns when a job can be claimed, in ms since the Unix epoch. It is 0 if one is ready. found is false if there is none, or if
 // the queue is paused.
 func NextJob(t *tree.Tree) (at int64, found bool) {
-	c := Call{Tree: t}
-	if c.paused() {
+	q := queue{&Call{Tree: t}}
+	if q.paused() {
 		return 0, false
 	}
-	for range c.first([]byte{byte(JobReady)}, 1) {
+	for range q.first([]byte{byte(JobReady)}, 1) {
 		return 0, true
 	}
 	for _, state := range [...]JobState{JobDelayed, JobClaimed} {
-		if due, waits := c.soonest(state); waits && (!found || due < at) {
+		if due, waits := q.soonest(state); waits && (!found || due < at) {
 			at, found = due, true
 		}
 	}
@@ -306,10 +306,10 @@ func NextJob(t *tree.Tree) (at int64, found bool) {
 func (j *Job) failed() bool { return j.Most > 0 && j.Attempts >= j.Most }
 
 // first returns the first pairs whose keys begin with a prefix, so many at most.
-func (c *Call) first(prefix []byte, most int) iter.Seq2[[]byte, []byte] {
-	c.save()
+func (q queue) first(prefix []byte, most int) iter.Seq2[[]byte, []byte] {
+	q.save()
 	var pairs []tree.Change // changes while the caller looks at them do no harm
-	for key, value := range c.From(prefix) {
+	for key, value := range q.From(prefix) {
 		if len(pairs) == most || !bytes.HasPrefix(key, prefix) {
 			break
 		}
@@ -325,25 +325,25 @@ func (c *Call) first(prefix []byte, most int) iter.Seq2[[]byte, []byte] {
 }
 
 // firstNumber returns the lowest number of a job that is pushed now. Numbers follow the log time, which never goes back.
-func (c *Call) firstNumber() uint64 { return uint64(c.Now+c.LogOffset) * perPush }
+func (q queue) firstNumber() uint64 { return uint64(q.Now+q.LogOffset) * perPush }
 
 // numberOffset is the wall time less the time in the numbers of jobs, in ms.
-func (c *Call) numberOffset() int64 { return c.WallOffset - c.LogOffset }
+func (q queue) numberOffset() int64 { return q.WallOffset - q.LogOffset }
 
 // encodeForClient returns a stored job as answers have it.
-func (c *Call) encodeForClient(j Job) []byte {
-	j.Due = c.toWall(j.Due)
-	j.Fires = c.toWall(j.Fires)
-	j.Delay = c.numberOffset()
+func (q queue) encodeForClient(j Job) []byte {
+	j.Due = q.toWall(j.Due)
+	j.Fires = q.toWall(j.Fires)
+	j.Delay = q.numberOffset()
 	return j.Append(nil)
 }
 
-func (c *Call) shiftJobs(by int64) {
-	for _, key := range c.keysUnder(byte(JobReady), byte(JobDelayed), byte(JobClaimed), byte(JobBehind), byte(JobDone)) {
-		value, _ := c.Get(key)
+func (q queue) shiftJobs(by int64) {
+	for _, key := range q.keysUnder(byte(JobReady), byte(JobDelayed), byte(JobClaimed), byte(JobBehind), byte(JobDone)) {
+		value, _ := q.Get(key)
 		j := jobIn(key, value)
 		if j.Due != 0 {
-			c.move(&j, j.State, timeshift.Add(j.Due, by))
+			q.move(&j, j.State, timeshift.Add(j.Due, by))
 		}
 	}
 }

@@ -8,21 +8,21 @@ import (
 	"github.com/ringraft/ringraft/tree"
 )
 
-func pauseQueue(c *Call, args [][]byte) {
+func pauseQueue(q queue, args [][]byte) {
 	pause := string(args[0]) == "1"
-	switch c.flag(c.paused() != pause); {
-	case c.Number == 0:
+	switch q.flag(q.paused() != pause); {
+	case q.Number == 0:
 	case pause:
-		c.set(pausedKey, nil)
+		q.putLater(pausedKey, nil)
 	default:
-		c.unset(pausedKey)
+		q.removeLater(pausedKey)
 	}
 }
 
 // jobsByNumber reads the numbers of jobs, and does something with each. Without any it takes the first ones of a state. The answer
 // says how many there were.
-func jobsByNumber(do1 func(c *Call, j *Job) bool, state JobState) parser {
-	return func(args [][]byte) (do, error) {
+func jobsByNumber(do1 func(q queue, j *Job) bool, state JobState) parser[queue] {
+	return func(args [][]byte) (do[queue], error) {
 		numbers := make([]uint64, len(args))
 		for i, arg := range args {
 			n, ok := number.ParseInteger(arg)
@@ -31,38 +31,38 @@ func jobsByNumber(do1 func(c *Call, j *Job) bool, state JobState) parser {
 			}
 			numbers[i] = uint64(n)
 		}
-		return func(c *Call) {
+		return func(q queue) {
 			if len(numbers) == 0 {
-				for key := range c.first([]byte{byte(state)}, maxJobs) {
+				for key := range q.first([]byte{byte(state)}, maxJobs) {
 					numbers = append(numbers, numberIn(key))
 				}
 			}
 			n := 0
 			for _, number := range numbers {
-				if j, found := c.job(number); found && do1(c, &j) {
+				if j, found := q.job(number); found && do1(q, &j) {
 					n++
 				}
 			}
-			c.number(n)
+			q.number(n)
 		}, nil
 	}
 }
 
 // retry lets a dead or delayed job begin at once. Its attempts are counted anew.
-func (c *Call) retry(j *Job) bool {
+func (q queue) retry(j *Job) bool {
 	if j.State != JobDead && j.State != JobDelayed {
 		return false
 	}
-	c.unsetJob(j)
+	q.unsetJob(j)
 	j.Attempts, j.Due = 0, 0
-	j.State = c.begin(j)
-	c.setJob(j)
+	j.State = q.begin(j)
+	q.setJob(j)
 	return true
 }
 
-func (c *Call) removeJob(j *Job) bool {
-	c.forget(j)
-	c.pass(j)
+func (q queue) removeJob(j *Job) bool {
+	q.forget(j)
+	q.pass(j)
 	return true
 }
 
@@ -74,8 +74,8 @@ type QueueStatus struct {
 	Paused bool
 }
 
-func queueStatus(c *Call, _ [][]byte) {
-	c.Answer = Answer{Shape: Value, Value: c.Status(), Found: c.Len() > 0}
+func queueStatus(q queue, _ [][]byte) {
+	q.Answer = Answer{Shape: Value, Value: q.Status(), Found: q.Len() > 0}
 }
 
 // StatusOf returns the status of a queue, encoded.
@@ -83,12 +83,13 @@ func StatusOf(t *tree.Tree) []byte { return (&Call{Tree: t}).Status() }
 
 // Status is [StatusOf] in wall time.
 func (c *Call) Status() []byte {
+	q := c.queue()
 	var p packed
 	for _, s := range [...]JobState{JobReady, JobDelayed, JobClaimed, JobBehind, JobDead, JobDone} {
-		p.number(uint64(c.countState(s)))
+		p.number(uint64(q.countState(s)))
 	}
-	p.signed(timeshift.Add(c.oldest(), c.numberOffset()))
-	if c.paused() {
+	p.signed(timeshift.Add(q.oldest(), q.numberOffset()))
+	if q.paused() {
 		p.number(1)
 	}
 	return p
@@ -107,10 +108,10 @@ func ReadStatus(b []byte) (s QueueStatus) {
 // perPush is how many numbers of jobs there are in a millisecond.
 const perPush = 1000
 
-func (c *Call) oldest() (at int64) {
+func (q queue) oldest() (at int64) {
 	for priority := 0; priority <= 2*MaxJobPriority; priority++ {
-		rank, _ := c.Rank([]byte{byte(JobReady), byte(priority)})
-		key, _ := c.at(rank)
+		rank, _ := q.Rank([]byte{byte(JobReady), byte(priority)})
+		key, _ := q.at(rank)
 		if len(key) == 0 || key[0] != byte(JobReady) {
 			break
 		}
@@ -124,46 +125,46 @@ func (c *Call) oldest() (at int64) {
 
 // parseListJobs reads a state, the cursor of a page, and how many jobs it has at most. The answer has the jobs and, in Value, the cursor of
 // the next page.
-func parseListJobs(args [][]byte) (do, error) {
+func parseListJobs(args [][]byte) (do[queue], error) {
 	limit, ok := number.ParseInteger(args[2])
 	if len(args[0]) != 1 || JobState(args[0][0]).String() == "unknown" || !ok || limit < 1 || limit > maxJobs {
 		return nil, errJob
 	}
 	state := args[0]
-	return func(c *Call) {
-		c.Answer = Answer{Shape: Values}
-		from, found := c.Rank(append(state[:1:1], args[1]...))
+	return func(q queue) {
+		q.Answer = Answer{Shape: Values}
+		from, found := q.Rank(append(state[:1:1], args[1]...))
 		if found && len(args[1]) > 0 {
 			from++
 		}
 		size := 0
-		for key, value := range c.Range(from, from+int(limit)) {
+		for key, value := range q.Range(from, from+int(limit)) {
 			if key[0] != state[0] || size > answerSize {
 				return
 			}
 			j := jobIn(key, value)
-			j.Body = c.body(&j)
-			encoded := c.encodeForClient(j)
+			j.Body = q.body(&j)
+			encoded := q.encodeForClient(j)
 			size += len(encoded)
-			c.add(encoded)
-			c.Value = key[1:]
+			q.add(encoded)
+			q.Value = key[1:]
 		}
 	}, nil
 }
 
-func parseJob(args [][]byte) (do, error) {
+func parseJob(args [][]byte) (do[queue], error) {
 	n, ok := number.ParseInteger(args[0])
 	if !ok || n < 1 {
 		return nil, ErrPositive
 	}
-	return func(c *Call) { c.showJob(c.job(uint64(n))) }, nil
+	return func(q queue) { q.showJob(q.job(uint64(n))) }, nil
 }
 
 // showJob answers with a job and its body.
-func (c *Call) showJob(j Job, found bool) {
-	if c.value(nil, found); found {
-		j.Body = c.body(&j)
-		c.Value = c.encodeForClient(j)
+func (q queue) showJob(j Job, found bool) {
+	if q.value(nil, found); found {
+		j.Body = q.body(&j)
+		q.Value = q.encodeForClient(j)
 	}
 }
 

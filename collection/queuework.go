@@ -4,7 +4,7 @@ import "strconv"
 
 // parsePush reads the greatest number of jobs that the queue may have, 0 for any, and new jobs. The answer has their numbers.
 // In front of the number of a job that was there before, with the same id, is a minus.
-func parsePush(args [][]byte) (do, error) {
+func parsePush(args [][]byte) (do[queue], error) {
 	limit := unpacker{b: args[0]}
 	most := limit.number()
 	jobs := make([]Job, len(args)-1)
@@ -17,84 +17,84 @@ func parsePush(args [][]byte) (do, error) {
 	if !limit.ok() {
 		return nil, errJob
 	}
-	return func(c *Call) {
-		c.Answer = Answer{Shape: Values}
+	return func(q queue) {
+		q.Answer = Answer{Shape: Values}
 		waiting := 0
 		if most > 0 {
-			waiting = c.waiting()
+			waiting = q.waiting()
 		}
 		for i := range jobs {
-			number, known := c.numberOf(jobs[i].ID)
+			number, known := q.numberOf(jobs[i].ID)
 			if !known {
 				if most > 0 && waiting >= int(most) {
-					c.fail(ErrQueueFull)
+					q.fail(ErrQueueFull)
 					return
 				}
 				waiting++
-				number = c.newNumber()
-				c.enqueue(jobs[i], number)
+				number = q.newNumber()
+				q.enqueue(jobs[i], number)
 			}
 			text := strconv.AppendUint(nil, number, 10)
 			if known {
 				text = append([]byte{'-'}, text...)
 			}
-			c.add(text)
+			q.add(text)
 		}
 	}, nil
 }
 
 // numberOf returns the number of the job with an id.
-func (c *Call) numberOf(id []byte) (number uint64, known bool) {
+func (q queue) numberOf(id []byte) (number uint64, known bool) {
 	if len(id) == 0 {
 		return 0, false
 	}
-	v, known := c.Get(jobIDKey(id))
+	v, known := q.Get(jobIDKey(id))
 	return wordAt(v, 0), known
 }
 
 // waiting counts the jobs that are not done and not dead.
-func (c *Call) waiting() (n int) {
+func (q queue) waiting() (n int) {
 	for _, state := range [...]JobState{JobReady, JobDelayed, JobClaimed, JobBehind} {
-		n += c.countState(state)
+		n += q.countState(state)
 	}
 	return n
 }
 
-func (c *Call) countState(state JobState) int {
-	c.save()
-	from, _ := c.Rank([]byte{byte(state)})
-	to, _ := c.Rank([]byte{byte(state) + 1})
+func (q queue) countState(state JobState) int {
+	q.save()
+	from, _ := q.Rank([]byte{byte(state)})
+	to, _ := q.Rank([]byte{byte(state) + 1})
 	return to - from
 }
 
-func (c *Call) enqueue(from Job, number uint64) {
+func (q queue) enqueue(from Job, number uint64) {
 	j := Job{
 		Schedule: from.Schedule, ID: from.ID, Order: from.Order, Priority: from.Priority, Most: from.Most, Keep: from.Keep, Number: number,
-		Due: max(c.fromWall(from.Due), c.Now+from.Delay),
+		Due: max(q.fromWall(from.Due), q.Now+from.Delay),
 	}
-	c.setBody(&j, from.Body)
+	q.setBody(&j, from.Body)
 	if len(j.ID) > 0 {
-		c.set(jobIDKey(j.ID), numberKey('j', number)[1:])
+		q.putLater(jobIDKey(j.ID), numberKey('j', number)[1:])
 	}
-	if j.State = c.begin(&j); j.State == JobReady {
+	if j.State = q.begin(&j); j.State == JobReady {
 		j.Due = 0
 	}
-	c.setJob(&j)
+	q.setJob(&j)
 }
 
 // parseClaimJobs reads how many jobs a worker wants and for how long, its name, and outcomes of jobs that it had. The answer has the
 // jobs and, in Value, for each outcome whether it counts.
-func parseClaimJobs(args [][]byte) (do, error) {
+func parseClaimJobs(args [][]byte) (do[queue], error) {
 	want := unpacker{b: args[0]}
 	count, lease := want.number(), want.signed()
 	if !want.ok() || count > maxJobs || lease < 1 || lease > MaxJobTime || len(args[1]) > MaxJobText {
 		return nil, errJob
 	}
 	outcomes, err := parseOutcomes(args[2:], false)
-	return func(c *Call) {
-		c.Answer = Answer{Shape: Values, Value: c.settleAll(outcomes)}
-		if !c.paused() {
-			c.claimJobs(int(count), lease, args[1])
+	return func(q queue) {
+		q.Answer = Answer{Shape: Values, Value: q.settleAll(outcomes)}
+		if !q.paused() {
+			q.claimJobs(int(count), lease, args[1])
 		}
 	}, err
 }
@@ -102,45 +102,45 @@ func parseClaimJobs(args [][]byte) (do, error) {
 // judgedBesides is how many more jobs a claim judges than it claims. So it also gets on if all were delayed until the same time.
 const judgedBesides = 16
 
-func (c *Call) claimJobs(count int, lease int64, worker []byte) {
-	c.judge(count + judgedBesides)
+func (q queue) claimJobs(count int, lease int64, worker []byte) {
+	q.judge(count + judgedBesides)
 	size := 0
-	for key, value := range c.first([]byte{byte(JobReady)}, count) {
+	for key, value := range q.first([]byte{byte(JobReady)}, count) {
 		j := jobIn(key, value)
-		body := c.body(&j)
-		if size += len(body) + len(j.Result); size > answerSize && len(c.List) > 0 {
+		body := q.body(&j)
+		if size += len(body) + len(j.Result); size > answerSize && len(q.List) > 0 {
 			return
 		}
-		c.lend(&j, body, lease, worker)
+		q.lend(&j, body, lease, worker)
 	}
 }
 
 // lend gives a job to a worker, and adds it to the answer.
-func (c *Call) lend(j *Job, body []byte, lease int64, worker []byte) {
-	j.Attempts, j.Token, j.Worker = j.Attempts+1, max(c.Token, j.Token+1), worker
-	c.move(j, JobClaimed, c.Now+lease)
+func (q queue) lend(j *Job, body []byte, lease int64, worker []byte) {
+	j.Attempts, j.Token, j.Worker = j.Attempts+1, max(q.Token, j.Token+1), worker
+	q.move(j, JobClaimed, q.Now+lease)
 	j.Body = body
-	c.tellNext(j)
-	c.add(c.encodeForClient(*j))
+	q.tellNext(j)
+	q.add(q.encodeForClient(*j))
 }
 
 // parseSettle reads whether all outcomes must count, else none does, and the outcomes. The answer says in Value for each whether it
 // counts, and in Number how many do.
-func parseSettle(args [][]byte) (do, error) {
+func parseSettle(args [][]byte) (do[queue], error) {
 	strict := unpacker{b: args[0]}
 	all := strict.number() != 0
 	outcomes, err := parseOutcomes(args[1:], true)
 	if !strict.ok() {
 		return nil, errOutcome
 	}
-	return func(c *Call) {
-		counts := c.settleAll(outcomes)
-		c.Answer = Answer{Value: counts}
+	return func(q queue) {
+		counts := q.settleAll(outcomes)
+		q.Answer = Answer{Value: counts}
 		for _, yes := range counts {
-			c.Number += int64(yes)
+			q.Number += int64(yes)
 		}
-		if all && int(c.Number) < len(outcomes) {
-			c.fail(ErrJobLost)
+		if all && int(q.Number) < len(outcomes) {
+			q.fail(ErrJobLost)
 		}
 	}, err
 }
@@ -155,10 +155,10 @@ func parseOutcomes(args [][]byte, grow bool) (all []Outcome, err error) {
 	return all, nil
 }
 
-func (c *Call) settleAll(outcomes []Outcome) (counts []byte) {
+func (q queue) settleAll(outcomes []Outcome) (counts []byte) {
 	counts = make([]byte, len(outcomes))
 	for i := range outcomes {
-		if c.settle(&outcomes[i]) {
+		if q.settle(&outcomes[i]) {
 			counts[i] = 1
 		}
 	}
@@ -166,8 +166,8 @@ func (c *Call) settleAll(outcomes []Outcome) (counts []byte) {
 }
 
 // settle reports whether an outcome counts: that of the last worker that has claimed the job, also if its lease has ended.
-func (c *Call) settle(o *Outcome) bool {
-	j, found := c.job(o.Number)
+func (q queue) settle(o *Outcome) bool {
+	j, found := q.job(o.Number)
 	if !found || o.Token == 0 || o.Token != j.Token {
 		return false
 	}
@@ -183,41 +183,41 @@ func (c *Call) settle(o *Outcome) bool {
 	switch o.Step {
 	case StepDone:
 		if j.Keep == 0 {
-			c.forget(&j)
+			q.forget(&j)
 		} else {
-			c.move(&j, JobDone, c.Now+j.Keep)
+			q.move(&j, JobDone, q.Now+j.Keep)
 		}
-		c.pass(&j)
+		q.pass(&j)
 	case StepExtend:
-		c.move(&j, JobClaimed, c.Now+o.After)
+		q.move(&j, JobClaimed, q.Now+o.After)
 	case StepReturn:
 		if j.State == JobClaimed {
 			j.Attempts--
-			c.move(&j, JobReady, 0)
+			q.move(&j, JobReady, 0)
 		}
 	case StepDead:
 		j.Note = o.Note
-		c.kill(&j)
+		q.kill(&j)
 	case StepAgain:
-		c.again(&j, o)
+		q.again(&j, o)
 	}
 	return true
 }
 
 // again lets a job be claimed once more.
-func (c *Call) again(j *Job, o *Outcome) {
+func (q queue) again(j *Job, o *Outcome) {
 	j.Note = o.Note
 	if o.Next != nil {
-		c.unset(numberKey('b', j.Number))
-		c.setBody(j, o.Next)
+		q.removeLater(numberKey('b', j.Number))
+		q.setBody(j, o.Next)
 		j.Attempts = 0
 	}
 	switch {
 	case j.failed():
-		c.kill(j)
+		q.kill(j)
 	case o.After > 0:
-		c.move(j, JobDelayed, c.Now+o.After)
+		q.move(j, JobDelayed, q.Now+o.After)
 	default:
-		c.move(j, JobReady, 0)
+		q.move(j, JobReady, 0)
 	}
 }

@@ -9,12 +9,13 @@ const MaxRandom = 1 << 16
 
 // parseRandom is for HRANDFIELD and its relatives: without a count they return a value, else a list, also with what the option
 // asks for. Their elements are the first pairs, so many as each says.
-func parseRandom(option string, with Shape, most func(c *Call) int, value func([]byte) []byte) parser {
-	return func(args [][]byte) (do, error) {
+func parseRandom[T dataType](option string, with Shape, most func(t T) int, value func([]byte) []byte) parser[T] {
+	return func(args [][]byte) (do[T], error) {
 		if len(args) == 0 {
-			return func(c *Call) {
+			return func(t T) {
+				c := callOf(t)
 				c.value(nil, false)
-				for name := range c.random(1, most(c)) {
+				for name := range c.random(1, most(t)) {
 					c.value(name, true)
 				}
 			}, nil
@@ -26,12 +27,13 @@ func parseRandom(option string, with Shape, most func(c *Call) int, value func([
 		case len(args) == 2 && lower(args[1]) != option:
 			return nil, ErrSyntax
 		}
-		return func(c *Call) {
+		return func(t T) {
+			c := callOf(t)
 			c.values(Values, nil)
 			if len(args) == 2 {
 				c.Shape = with
 			}
-			for name, v := range c.random(count, most(c)) {
+			for name, v := range c.random(count, most(t)) {
 				c.add(name)
 				if len(args) == 2 {
 					c.add(value(v))

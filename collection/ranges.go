@@ -23,8 +23,8 @@ type span struct {
 	low, high   bound
 }
 
-// bound returns the rank of the first member behind it, among the members of c.
-type bound func(c *Call) int
+// bound returns the rank of the first member behind it, among the members of z.
+type bound func(z sortedSet) int
 
 // parseBound parses a bound. A lower one is in front of what it names, unless that is excluded; an upper one is behind it.
 type parseBound func(text []byte, upper bool) (bound, error)
@@ -49,16 +49,16 @@ func parseScoreBound(text []byte, upper bool) (bound, error) {
 	if behind {
 		ordered++
 	}
-	return func(c *Call) int { return c.rankOf(binary.BigEndian.AppendUint64([]byte{'s'}, ordered)) }, nil
+	return func(z sortedSet) int { return z.rankOf(binary.BigEndian.AppendUint64([]byte{'s'}, ordered)) }, nil
 }
 
 // parseMemberBound is for sets whose members are in the order of their bytes. Usually they all have one score.
 func parseMemberBound(text []byte, upper bool) (bound, error) {
 	switch {
 	case string(text) == "-":
-		return func(*Call) int { return 0 }, nil
+		return func(sortedSet) int { return 0 }, nil
 	case string(text) == "+":
-		return func(c *Call) int { return c.members() }, nil
+		return func(z sortedSet) int { return z.members() }, nil
 	case len(text) == 0 || text[0] != '[' && text[0] != '(':
 		return nil, errMemberRange
 	}
@@ -66,42 +66,42 @@ func parseMemberBound(text []byte, upper bool) (bound, error) {
 	if upper == (text[0] == '[') {
 		member = append(member, 0) // the next member that there can be
 	}
-	return func(c *Call) int {
-		if c.LikeRedis && c.scoresDiffer() {
-			return sort.Search(c.members(), func(rank int) bool {
-				key := c.scoredAt(rank)
+	return func(z sortedSet) int {
+		if z.LikeRedis && z.scoresDiffer() {
+			return sort.Search(z.members(), func(rank int) bool {
+				key := z.scoredAt(rank)
 				return bytes.Compare(key[min(scoredHead, len(key)):], member) >= 0
 			})
 		}
-		if key := c.scoredAt(0); key != nil {
-			return c.rankOf(append(key[:scoredHead:scoredHead], member...))
+		if key := z.scoredAt(0); key != nil {
+			return z.rankOf(append(key[:scoredHead:scoredHead], member...))
 		}
 		return 0
 	}, nil
 }
 
-func (c *Call) scoresDiffer() bool {
-	first := c.scoredAt(0)
-	last := c.scoredAt(c.members() - 1)
+func (z sortedSet) scoresDiffer() bool {
+	first := z.scoredAt(0)
+	last := z.scoredAt(z.members() - 1)
 	return !bytes.HasPrefix(last, first[:min(scoredHead, len(first))])
 }
 
 // scoredAt returns the scoredKey of the member at a rank, or nil in an empty set.
-func (c *Call) scoredAt(rank int) (key []byte) {
-	if c.inlined() {
-		return c.inlineScoredAt(rank)
+func (z sortedSet) scoredAt(rank int) (key []byte) {
+	if z.inlined() {
+		return z.inlineScoredAt(rank)
 	}
-	key, _ = c.at(c.members() + rank)
+	key, _ = z.at(z.members() + rank)
 	return key
 }
 
 // rankOf returns how many members have a lesser scoredKey.
-func (c *Call) rankOf(key []byte) int {
-	if c.inlined() {
-		return c.inlineRankOf(key)
+func (z sortedSet) rankOf(key []byte) int {
+	if z.inlined() {
+		return z.inlineRankOf(key)
 	}
-	rank, _ := c.Rank(key)
-	return rank - c.members()
+	rank, _ := z.Rank(key)
+	return rank - z.members()
 }
 
 // parse reads the two bounds. In reverse, the upper one comes first.
@@ -121,8 +121,8 @@ func (s *span) parse(first, last []byte) (err error) {
 }
 
 // in returns the ranks of a span in the order of scores.
-func (s *span) in(c *Call) (from, to int) {
-	n := c.members()
+func (s *span) in(z sortedSet) (from, to int) {
+	n := z.members()
 	if s.by == nil {
 		from, to = between(s.first, s.last, n)
 		if s.reverse {
@@ -130,8 +130,8 @@ func (s *span) in(c *Call) (from, to int) {
 		}
 		return from, to
 	}
-	from = s.low(c)
-	to = max(from, s.high(c))
+	from = s.low(z)
+	to = max(from, s.high(z))
 	if !s.limited {
 		return from, to
 	}
@@ -165,8 +165,8 @@ func between(first, last int64, n int) (from, to int) {
 }
 
 // parseRange is for ZRANGE and its relatives. Only ZRANGE has the options by which it becomes each of these.
-func parseRange(s span, all bool) parser {
-	return func(args [][]byte) (do, error) {
+func parseRange(s span, all bool) parser[sortedSet] {
+	return func(args [][]byte) (do[sortedSet], error) {
 		s := s
 		if err := s.options(args[2:], all); err != nil {
 			return nil, err
@@ -174,13 +174,13 @@ func parseRange(s span, all bool) parser {
 		if err := s.parse(args[0], args[1]); err != nil {
 			return nil, err
 		}
-		return func(c *Call) {
-			from, to := s.in(c)
+		return func(z sortedSet) {
+			from, to := s.in(z)
 			shape := Values
 			if s.scores {
 				shape = Scored
 			}
-			c.scored(shape, from, to, s.reverse, s.scores)
+			z.scored(shape, from, to, s.reverse, s.scores)
 		}, nil
 	}
 }
@@ -216,17 +216,17 @@ func (s *span) options(args [][]byte, all bool) error {
 }
 
 // parseCountSpan is for commands that answer with the number of members in a span. With cut, they also remove these.
-func parseCountSpan(by parseBound, cut bool) parser {
-	return func(args [][]byte) (do, error) {
+func parseCountSpan(by parseBound, cut bool) parser[sortedSet] {
+	return func(args [][]byte) (do[sortedSet], error) {
 		s := span{by: by}
 		err := s.parse(args[0], args[1])
-		return func(c *Call) {
-			from, to := s.in(c)
+		return func(z sortedSet) {
+			from, to := s.in(z)
 			if cut {
-				c.scored(Values, from, to, false, false)
-				c.removeRanked(from, to, 1)
+				z.scored(Values, from, to, false, false)
+				z.removeRanked(from, to, 1)
 			}
-			c.number(to - from)
+			z.number(to - from)
 		}, err
 	}
 }

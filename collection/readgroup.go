@@ -6,7 +6,7 @@ var errNewestOfGroup = refusal("The $ ID is meaningless in the context of XREADG
 
 // parseReadGroup is for XREADGROUP on one stream: group, consumer, the last id that the consumer has, or >, how many entries
 // it wants, and "noack".
-func parseReadGroup(args [][]byte) (do, error) {
+func parseReadGroup(args [][]byte) (do[stream], error) {
 	isNew := string(args[2]) == ">"
 	var after entryID
 	var wrong error // a missing group is told first
@@ -24,80 +24,80 @@ func parseReadGroup(args [][]byte) (do, error) {
 	if len(args) > 4 && lower(args[4]) != "noack" {
 		err = ErrSyntax
 	}
-	return func(c *Call) {
-		g, found := c.group(args[0])
+	return func(s stream) {
+		g, found := s.group(args[0])
 		switch {
 		case !found:
-			c.fail(c.errNotRead(args[0]))
+			s.fail(s.errNotRead(args[0]))
 		case wrong != nil:
-			c.fail(wrong)
+			s.fail(wrong)
 		case isNew:
-			c.readNew(g, args[1], count, len(args) > 4)
+			s.readNew(g, args[1], count, len(args) > 4)
 		default:
-			c.readAgain(g, args[1], after, count)
+			s.readAgain(g, args[1], after, count)
 		}
 	}, err
 }
 
 // countUnread answers with how many entries XREADGROUP has for a group.
-func countUnread(c *Call, args [][]byte) {
-	g, ok := c.groupOr(args[0], c.errNotRead)
+func countUnread(s stream, args [][]byte) {
+	g, ok := s.groupOr(args[0], s.errNotRead)
 	if !ok {
 		return
 	}
 	n := 0
 	if from, ok := g.last.next(); ok {
-		_, n = c.entriesBetween(from, lastID, unknown, false)
+		_, n = s.entriesBetween(from, lastID, unknown, false)
 	}
-	c.number(n)
+	s.number(n)
 }
 
-func (c *Call) errNotRead(group []byte) error {
-	return refusalf("%v in XREADGROUP with GROUP option", c.errNoKeyOrGroup(group))
+func (s stream) errNotRead(group []byte) error {
+	return refusalf("%v in XREADGROUP with GROUP option", s.errNoKeyOrGroup(group))
 }
 
 // readNew hands entries on that no consumer of the group has got.
-func (c *Call) readNew(g group, name []byte, count int64, noAck bool) {
-	x, _ := c.consumer(g, name)
+func (s stream) readNew(g group, name []byte, count int64, noAck bool) {
+	x, _ := s.consumer(g, name)
 	var ids []entryID
 	var out nested
 	if from, ok := g.last.next(); ok {
-		out, _ = c.read(from, count, func(id entryID) { ids = append(ids, id) })
+		out, _ = s.read(from, count, func(id entryID) { ids = append(ids, id) })
 	}
-	s := c.about()
+	meta := s.about()
 	for _, id := range ids {
-		c.advance(s, &g, id)
+		s.advance(meta, &g, id)
 		if noAck {
 			continue
 		}
-		old, _ := c.pending(g, id) // after XGROUP SETID
-		c.setPending(g, pending{id, x.number, c.Now, 1}, old.consumer)
-		x.active = c.Now
+		old, _ := s.pending(g, id) // after XGROUP SETID
+		s.setPending(g, pending{id, x.number, s.Now, 1}, old.consumer)
+		x.active = s.Now
 	}
 	if len(ids) > 0 {
-		c.setGroup(g)
+		s.setGroup(g)
 	}
-	c.setConsumer(x)
-	if c.Answer = (Answer{Shape: Nested}); len(ids) > 0 {
-		c.nested(out)
+	s.setConsumer(x)
+	if s.Answer = (Answer{Shape: Nested}); len(ids) > 0 {
+		s.nested(out)
 	}
 }
 
 // readAgain returns entries that the consumer has not acknowledged. Those that are deleted have no fields.
-func (c *Call) readAgain(g group, name []byte, after entryID, count int64) {
-	x, _ := c.consumer(g, name)
-	c.setConsumer(x)
+func (s stream) readAgain(g group, name []byte, after entryID, count int64) {
+	x, _ := s.consumer(g, name)
+	s.setConsumer(x)
 	var again []pending
 	var out nested
 	if next, ok := after.next(); ok {
-		for key := range c.Range(c.pendingFrom('o', x.number, next)) {
+		for key := range s.Range(s.pendingFrom('o', x.number, next)) {
 			if len(out) > answerSize || count > 0 && int64(len(again)) == count {
 				break
 			}
-			p, _ := c.pending(g, pendingID(key))
-			if fields, found := c.entry(p.id); found {
-				c.appendEntry(&out, p.id, fields)
-				p.since = c.Now
+			p, _ := s.pending(g, pendingID(key))
+			if fields, found := s.entry(p.id); found {
+				s.appendEntry(&out, p.id, fields)
+				p.since = s.Now
 				p.times++
 			} else {
 				out.list(2)
@@ -108,9 +108,9 @@ func (c *Call) readAgain(g group, name []byte, after entryID, count int64) {
 		}
 	}
 	for _, p := range again {
-		c.setPending(g, p, x.number)
+		s.setPending(g, p, x.number)
 	}
-	c.nested(listOf(len(again), out))
+	s.nested(listOf(len(again), out))
 }
 
 // pendingRoom is how many bytes a collection grows by at most if an entry is pending, also in pages that are half full.
@@ -131,8 +131,8 @@ func (v *Verb) Grows(c *Call, args [][]byte) int {
 		if string(args[2]) != ">" && !c.Uncorrected {
 			return 0 // its entries are pending already
 		}
-		g, _ := c.group(args[0])
-		_, n := c.entriesBetween(g.last, lastID, unknown, false)
+		g, _ := c.stream().group(args[0])
+		_, n := c.stream().entriesBetween(g.last, lastID, unknown, false)
 		if len(args) > 3 {
 			if count, _ := number.ParseInteger(args[3]); count > 0 {
 				n = int(min(int64(n), count))
@@ -140,7 +140,7 @@ func (v *Verb) Grows(c *Call, args [][]byte) int {
 		}
 		if n > fewUnread && !c.Uncorrected {
 			from, _ := g.last.next()
-			_, n = c.read(from, int64(n), nil)
+			_, n = c.stream().read(from, int64(n), nil)
 		}
 		return n * pendingRoom
 	}

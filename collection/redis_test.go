@@ -241,7 +241,11 @@ func recordAnswers(t *testing.T, server string) []byte {
 		return renderReply(reply)
 	}
 	var file []byte
-	for part, verbs := range [][]Verb{hashVerbs(), setVerbs(), sortedVerbs(), sortedVerbs(), listVerbs(), streamVerbs(), streamVerbs(), textVerbs()[:4], textVerbs()[4:], append(endVerbs(), hashVerbs()...)} {
+	hashes := verbsOf(Hash, hashVerbs())
+	sorted := verbsOf(Sorted, sortedVerbs())
+	streams := verbsOf(Stream, streamVerbs())
+	texts := verbsOf(Text, textVerbs())
+	for part, verbs := range [][]Verb{hashes, verbsOf(Set, setVerbs()), sorted, sorted, verbsOf(List, listVerbs()), streams, streams, texts[:4], texts[4:], append(verbsOf(Hash, endVerbs()), hashes...)} {
 		d := draw{rand.New(rand.NewPCG(uint64(part), 1)), part == 2, 0}
 		ask("DEL", "k")
 		file = fmt.Appendf(file, "# a %s\n", verbs[0].Type)

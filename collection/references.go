@@ -9,13 +9,13 @@ import (
 // Commands that remove entries of a stream with regard to its consumer groups, as in Redis 8.2. A group refers to an entry until it has
 // read and acknowledged it.
 
-func referenceVerbs() []Verb {
-	return []Verb{
-		{"xdelex", Stream, removes, 3, -1, parseDeleteReferenced},
-		{"xackdel", Stream, removes, 4, -1, parseAcknowledgeAndDelete},
+func referenceVerbs() []verb[stream] {
+	return []verb[stream]{
+		{"xdelex", removes, 3, -1, parseDeleteReferenced},
+		{"xackdel", removes, 4, -1, parseAcknowledgeAndDelete},
 		// XADD and XTRIM with the option in front. Those verbs cannot take it: older replicas would refuse the entry.
-		{"stream|add", Stream, writes, 1, -1, withReferences(references.parseAddEntry)},
-		{"stream|trim", Stream, removes, 1, -1, withReferences(references.parseTrimStream)},
+		{"stream|add", writes, 1, -1, withReferences(references.parseAddEntry)},
+		{"stream|trim", removes, 1, -1, withReferences(references.parseTrimStream)},
 	}
 }
 
@@ -33,8 +33,8 @@ func parseReferences(option []byte) (refs references, ok bool) {
 	return references(i), i >= 0
 }
 
-func withReferences(parse func(references, [][]byte) (do, error)) parser {
-	return func(args [][]byte) (do, error) {
+func withReferences(parse func(references, [][]byte) (do[stream], error)) parser[stream] {
+	return func(args [][]byte) (do[stream], error) {
 		refs, ok := parseReferences(args[0])
 		if !ok {
 			return nil, ErrSyntax
@@ -79,59 +79,59 @@ const (
 	entryKept    = "2"
 )
 
-func parseDeleteReferenced(args [][]byte) (do, error) {
+func parseDeleteReferenced(args [][]byte) (do[stream], error) {
 	refs, ids, err := parseDeletion(args)
-	return func(c *Call) {
-		groups := c.groupsFor(refs)
-		c.values(Numbers, nil)
+	return func(s stream) {
+		groups := s.groupsFor(refs)
+		s.values(Numbers, nil)
 		for _, id := range ids {
-			c.add([]byte(c.deleteEntry(id, refs, groups)))
+			s.add([]byte(s.deleteEntry(id, refs, groups)))
 		}
 	}, err
 }
 
-func parseAcknowledgeAndDelete(args [][]byte) (do, error) {
+func parseAcknowledgeAndDelete(args [][]byte) (do[stream], error) {
 	refs, ids, err := parseDeletion(args[1:])
-	return func(c *Call) {
-		groups := c.groupsFor(refs)
-		g, found := c.group(args[0])
-		c.values(Numbers, nil)
+	return func(s stream) {
+		groups := s.groupsFor(refs)
+		g, found := s.group(args[0])
+		s.values(Numbers, nil)
 		for _, id := range ids {
 			switch {
-			case !found || !c.removePending(g, id):
-				c.add([]byte(entryAbsent))
-			case c.deleteEntry(id, refs, groups) == entryKept:
-				c.add([]byte(entryKept))
+			case !found || !s.removePending(g, id):
+				s.add([]byte(entryAbsent))
+			case s.deleteEntry(id, refs, groups) == entryKept:
+				s.add([]byte(entryKept))
 			default: // also if only the id was left
-				c.add([]byte(entryDeleted))
+				s.add([]byte(entryDeleted))
 			}
 		}
 	}, err
 }
 
 // groupsFor returns the groups that a deletion must look at.
-func (c *Call) groupsFor(refs references) []group {
+func (s stream) groupsFor(refs references) []group {
 	if refs == onlyAcknowledged || refs == deleteReferences {
-		return c.groups()
+		return s.groups()
 	}
 	return nil
 }
 
-func (c *Call) deleteEntry(id entryID, refs references, groups []group) (answer string) {
+func (s stream) deleteEntry(id entryID, refs references, groups []group) (answer string) {
 	switch {
-	case refs == onlyAcknowledged && (isUnread(id, groups) || c.isPending(id, groups)):
+	case refs == onlyAcknowledged && (isUnread(id, groups) || s.isPending(id, groups)):
 		return entryKept
 	case refs == deleteReferences:
 		for _, g := range groups {
-			c.removePending(g, id)
+			s.removePending(g, id)
 		}
 	}
-	if _, found := c.remove(entryKey(id)); !found {
+	if _, found := s.remove(entryKey(id)); !found {
 		return entryAbsent
 	}
-	if s := c.about(); id.compare(s.deleted) > 0 {
-		s.deleted = id
-		c.setAbout(s)
+	if meta := s.about(); id.compare(meta.deleted) > 0 {
+		meta.deleted = id
+		s.setAbout(meta)
 	}
 	return entryDeleted
 }
@@ -140,20 +140,20 @@ func isUnread(id entryID, groups []group) bool {
 	return slices.ContainsFunc(groups, func(g group) bool { return g.last.compare(id) < 0 })
 }
 
-func (c *Call) isPending(id entryID, groups []group) bool {
-	return slices.ContainsFunc(groups, func(g group) bool { _, found := c.pending(g, id); return found })
+func (s stream) isPending(id entryID, groups []group) bool {
+	return slices.ContainsFunc(groups, func(g group) bool { _, found := s.pending(g, id); return found })
 }
 
 // cutAcknowledged removes up to most entries between two ranks to which no group refers. It returns how many.
-func (c *Call) cutAcknowledged(from, to, most int) (n int) {
+func (s stream) cutAcknowledged(from, to, most int) (n int) {
 	type run struct{ from, to int }
-	groups, runs := c.groups(), []run{{from, from}}
-	for key := range c.Range(from, to) {
+	groups, runs := s.groups(), []run{{from, from}}
+	for key := range s.Range(from, to) {
 		id, last := idAt(key[1:]), &runs[len(runs)-1]
 		if n == most || isUnread(id, groups) {
 			break
 		}
-		if c.isPending(id, groups) {
+		if s.isPending(id, groups) {
 			runs = append(runs, run{last.to + 1, last.to + 1})
 		} else {
 			last.to++
@@ -161,19 +161,19 @@ func (c *Call) cutAcknowledged(from, to, most int) (n int) {
 		}
 	}
 	for _, r := range slices.Backward(runs) {
-		c.cut(r.from, r.to)
+		s.cut(r.from, r.to)
 	}
 	return n
 }
 
 // removePendingUpTo acknowledges the entries up to an id in all groups. Ids whose entries are gone already stay pending.
-func (c *Call) removePendingUpTo(last entryID) {
-	for _, g := range c.groups() {
-		from, _ := c.pendingFrom('p', g.number, c.firstID())
-		to, _ := c.pendingFrom('p', g.number, last)
-		for _, id := range append(c.pendingIDs(from, to), last) {
-			if _, found := c.entry(id); found {
-				c.removePending(g, id)
+func (s stream) removePendingUpTo(last entryID) {
+	for _, g := range s.groups() {
+		from, _ := s.pendingFrom('p', g.number, s.firstID())
+		to, _ := s.pendingFrom('p', g.number, last)
+		for _, id := range append(s.pendingIDs(from, to), last) {
+			if _, found := s.entry(id); found {
+				s.removePending(g, id)
 			}
 		}
 	}

@@ -21,16 +21,19 @@ func (c *Call) elementKey(letter byte, name []byte) []byte {
 }
 
 // parsePage reads a cursor and a number of elements. Cursors are hashes; the end of the collection comes after the last.
-func parsePage(letter byte, whole func(c *Call) bool, add func(c *Call, name, value []byte)) parser {
-	return func(args [][]byte) (do, error) {
+func parsePage[T dataType](letter byte, whole func(t T) bool, add func(t T, name, value []byte)) parser[T] {
+	return func(args [][]byte) (do[T], error) {
 		from, err := strconv.ParseUint(string(args[0]), 10, 64)
 		count, ok := number.ParseInteger(args[1])
 		if err != nil || !ok || count < 1 {
 			return nil, ErrInteger
 		}
-		return func(c *Call) {
-			if from != 0 || !c.LikeRedis || !whole(c) || slices.ContainsFunc(c.List, isLong) {
-				c.readExpanded(func() { c.page(from, int(min(count, maxPage)), letter, add) })
+		return func(t T) {
+			c := callOf(t)
+			if from != 0 || !c.LikeRedis || !whole(t) || slices.ContainsFunc(c.List, isLong) {
+				c.readExpanded(func() {
+					c.page(from, int(min(count, maxPage)), letter, func(name, value []byte) { add(t, name, value) })
+				})
 			}
 		}, nil
 	}
@@ -39,7 +42,7 @@ func parsePage(letter byte, whole func(c *Call) bool, add func(c *Call, name, va
 // maxPage is how many elements a page has, at most, but for those of one hash, which come together.
 const maxPage = 10_000
 
-func (c *Call) page(from uint64, count int, letter byte, add func(c *Call, name, value []byte)) {
+func (c *Call) page(from uint64, count int, letter byte, add func(name, value []byte)) {
 	c.Answer = Answer{Shape: Page}
 	if from >= 1<<32 {
 		return
@@ -56,7 +59,7 @@ func (c *Call) page(from uint64, count int, letter byte, add func(c *Call, name,
 			return
 		}
 		n, last = n+1, hash
-		add(c, key[elementHead:], value)
+		add(key[elementHead:], value)
 	}
 }
 

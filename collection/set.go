@@ -1,132 +1,134 @@
 package collection
 
-func setVerbs() []Verb {
-	return []Verb{
-		{"sadd", Set, writes, 1, -1, always(addMembers)},
-		{"srem", Set, removes, 1, -1, removeEach((*Call).removeFromSet)},
-		{"scard", Set, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.Len()) })},
-		{"sismember", Set, reads, 1, 1, always(func(c *Call, args [][]byte) { c.flag(c.hasMember(args[0])) })},
-		{"smismember", Set, reads, 1, -1, always(hasMembers)},
-		{"smembers", Set, reads, 0, 0, always(allMembers)},
-		{"srandmember", Set, reads, 0, 1, parseRandom("", Values, (*Call).Len, nil)},
-		{"spop", Set, removes, 0, 1, parsePopMembers},
-		{"sscan", Set, reads, 2, 2, parsePage('m', wholeSet, func(c *Call, member, _ []byte) { c.add(member) })},
+func setVerbs() []verb[set] {
+	return []verb[set]{
+		{"sadd", writes, 1, -1, always(addMembers)},
+		{"srem", removes, 1, -1, removeEach(set.removeFromSet)},
+		{"scard", reads, 0, 0, always(func(s set, _ [][]byte) { s.number(s.Len()) })},
+		{"sismember", reads, 1, 1, always(func(s set, args [][]byte) { s.flag(s.hasMember(args[0])) })},
+		{"smismember", reads, 1, -1, always(hasMembers)},
+		{"smembers", reads, 0, 0, always(allMembers)},
+		{"srandmember", reads, 0, 1, parseRandom("", Values, set.Len, nil)},
+		{"spop", removes, 0, 1, parsePopMembers},
+		{"sscan", reads, 2, 2, parsePage('m', wholeSet, func(s set, member, _ []byte) { s.add(member) })},
 	}
 }
 
-func addMembers(c *Call, args [][]byte) {
+func addMembers(s set, args [][]byte) {
 	added := 0
-	c.addInBulk(len(args), smallSet, func() {
+	s.addInBulk(len(args), smallSet, func() {
 		for _, member := range args {
-			if c.addMember(member) {
+			if s.addMember(member) {
 				added++
 			}
 		}
 	})
-	c.number(added)
+	s.number(added)
 }
 
-func (c *Call) addMember(member []byte) (added bool) {
-	if c.addsInline() {
-		added, fits := c.addInlineMember(member)
+func (s set) addMember(member []byte) (added bool) {
+	if s.addsInline() {
+		added, fits := s.addInlineMember(member)
 		if fits {
 			return added
 		}
-		c.expand()
+		s.expand()
 	}
-	key := c.memberKey(member)
-	if _, found := c.Get(key); found {
+	key := s.memberKey(member)
+	if _, found := s.Get(key); found {
 		return false
 	}
-	c.putElement(key, nil, smallSet)
+	s.putElement(key, nil, smallSet)
 	return true
 }
 
-func (c *Call) hasMember(member []byte) (found bool) {
-	if c.inlined() {
-		_, found = c.findInline(member)
+func (s set) hasMember(member []byte) (found bool) {
+	if s.inlined() {
+		_, found = s.findInline(member)
 	} else {
-		_, found = c.Get(c.memberKey(member))
+		_, found = s.Get(s.memberKey(member))
 	}
 	return found
 }
 
-func (c *Call) removeFromSet(member []byte) (existed bool) {
-	if c.inlined() {
-		return c.removeInline(member)
+func (s set) removeFromSet(member []byte) (existed bool) {
+	if s.inlined() {
+		return s.removeInline(member)
 	}
-	return c.removeElement(c.memberKey(member))
+	return s.removeElement(s.memberKey(member))
 }
 
-func hasMembers(c *Call, args [][]byte) {
-	list := make([][]byte, len(args))
+func hasMembers(s set, args [][]byte) {
+	answers := make([][]byte, len(args))
 	for i, member := range args {
-		if c.hasMember(member) {
-			list[i] = []byte{}
+		if s.hasMember(member) {
+			answers[i] = []byte{}
 		}
 	}
-	c.values(Flags, list)
+	s.values(Flags, answers)
 }
 
-func parsePopMembers(args [][]byte) (do, error) {
+func parsePopMembers(args [][]byte) (do[set], error) {
 	count, err := parsePopCount(args)
-	return func(c *Call) {
-		c.values(Members, nil)
-		for member := range c.random(count, c.Len()) {
-			c.add(member)
+	return func(s set) {
+		s.values(Members, nil)
+		for member := range s.random(count, s.Len()) {
+			s.add(member)
 		}
-		if c.bulky(len(c.List)) {
-			c.removeAll(len(c.List), func(i int) []byte { return c.memberKey(c.List[i]) })
+		if s.bulky(len(s.List)) {
+			s.removeAll(len(s.List), func(i int) []byte { return s.memberKey(s.List[i]) })
 			return
 		}
-		for _, member := range c.List {
-			c.removeFromSet(member)
+		for _, member := range s.List {
+			s.removeFromSet(member)
 		}
 		if len(args) == 0 {
-			c.single()
+			s.single()
 		}
 	}, err
 }
 
 // addInlineMember changes nothing unless the member fits.
-func (c *Call) addInlineMember(member []byte) (added, fits bool) {
-	end, found := c.findInline(member)
+func (s set) addInlineMember(member []byte) (added, fits bool) {
+	end, found := s.findInline(member)
 	if found || isLong(member) {
 		return false, found
 	}
 	stored := appendTextCell(make([]byte, 0, maxCell), member)
-	if !c.staysSmallSet(stored) {
+	if !s.staysSmallSet(stored) {
 		return false, false
 	}
-	c.splice(end.from, end.to, stored, 1)
+	s.splice(end.from, end.to, stored, 1)
 	return true, true
 }
 
 // staysSmallSet reports whether a set is small with one more member. An inline set of over smallSet members has only integers.
-func (c *Call) staysSmallSet(member cell) bool {
-	if c.Len() < smallSet {
+func (s set) staysSmallSet(member cell) bool {
+	if s.Len() < smallSet {
 		return true
 	}
-	if c.Len() == smallSet {
-		for e := range c.inlineElements() {
+	if s.Len() == smallSet {
+		for e := range s.inlineElements() {
 			if !e.name.isInteger() {
 				return false
 			}
 		}
 	}
-	return c.Len() < smallNumbers && member.isInteger()
+	return s.Len() < smallNumbers && member.isInteger()
 }
 
-func allMembers(c *Call, _ [][]byte) {
-	if allFields(c, Members, true, false); c.LikeRedis {
-		SortIntegers(c.List)
+func allMembers(s set, _ [][]byte) {
+	s.allElements(Members, true, false)
+	if s.LikeRedis {
+		SortIntegers(s.List)
 	}
 }
 
-func wholeSet(c *Call) bool {
-	if c.Len() > smallNumbers {
+// wholeSet is wholeHash for a set.
+func wholeSet(s set) bool {
+	if s.Len() > smallNumbers {
 		return false
 	}
-	allFields(c, Page, true, false)
-	return SortIntegers(c.List) || c.keepsOrder()
+	s.allElements(Page, true, false)
+	return SortIntegers(s.List) || s.keepsOrder()
 }

@@ -9,44 +9,46 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/longcopy"
 )
 
-func sortedVerbs() []Verb {
-	return []Verb{
-		{"zadd", Sorted, writes, 2, -1, parseAdd},
-		{"zincrby", Sorted, writes, 2, 2, func(args [][]byte) (do, error) { return parseAddScored([][]byte{[]byte("incr"), args[0], args[1]}) }},
-		{"zrem", Sorted, removes, 1, -1, removeEach((*Call).removeMember)},
-		{"zcard", Sorted, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.members()) })},
-		{"zscore", Sorted, reads, 1, 1, always(func(c *Call, args [][]byte) {
-			score, found := c.score(args[0])
-			c.Answer = Answer{Shape: Score, Value: appendScore(score), Found: found}
+func sortedVerbs() []verb[sortedSet] {
+	return []verb[sortedSet]{
+		{"zadd", writes, 2, -1, parseAdd},
+		{"zincrby", writes, 2, 2, func(args [][]byte) (do[sortedSet], error) {
+			return parseAddScored([][]byte{[]byte("incr"), args[0], args[1]})
+		}},
+		{"zrem", removes, 1, -1, removeEach(sortedSet.removeMember)},
+		{"zcard", reads, 0, 0, always(func(z sortedSet, _ [][]byte) { z.number(z.members()) })},
+		{"zscore", reads, 1, 1, always(func(z sortedSet, args [][]byte) {
+			score, found := z.score(args[0])
+			z.Answer = Answer{Shape: Score, Value: appendScore(score), Found: found}
 		})},
-		{"zmscore", Sorted, reads, 1, -1, always(scoresOf)},
-		{"zrank", Sorted, reads, 1, 2, parseRank(false)},
-		{"zrevrank", Sorted, reads, 1, 2, parseRank(true)},
-		{"zpopmin", Sorted, removes, 0, -1, parsePopScored(false)},
-		{"zpopmax", Sorted, removes, 0, -1, parsePopScored(true)},
-		{"zrandmember", Sorted, reads, 0, 2, parseRandom("withscores", Scored, (*Call).members, func(v []byte) []byte { return appendScore(scoreOf(v)) })},
-		{"zscan", Sorted, reads, 2, 2, parsePage('m', wholeSorted, func(c *Call, member, score []byte) { c.add(member, appendScore(scoreOf(score))) })},
-		{"zcount", Sorted, reads, 2, 2, parseCountSpan(parseScoreBound, false)},
-		{"zlexcount", Sorted, reads, 2, 2, parseCountSpan(parseMemberBound, false)},
-		{"zrange", Sorted, reads, 2, -1, parseRange(span{}, true)},
-		{"zrevrange", Sorted, reads, 2, -1, parseRange(span{reverse: true}, false)},
-		{"zrangebyscore", Sorted, reads, 2, -1, parseRange(span{by: parseScoreBound}, false)},
-		{"zrevrangebyscore", Sorted, reads, 2, -1, parseRange(span{by: parseScoreBound, reverse: true}, false)},
-		{"zrangebylex", Sorted, reads, 2, -1, parseRange(span{by: parseMemberBound, members: true}, false)},
-		{"zrevrangebylex", Sorted, reads, 2, -1, parseRange(span{by: parseMemberBound, members: true, reverse: true}, false)},
-		{"zremrangebyrank", Sorted, removes, 2, 2, parseCountSpan(nil, true)},
-		{"zremrangebyscore", Sorted, removes, 2, 2, parseCountSpan(parseScoreBound, true)},
-		{"zremrangebylex", Sorted, removes, 2, 2, parseCountSpan(parseMemberBound, true)},
+		{"zmscore", reads, 1, -1, always(scoresOf)},
+		{"zrank", reads, 1, 2, parseRank(false)},
+		{"zrevrank", reads, 1, 2, parseRank(true)},
+		{"zpopmin", removes, 0, -1, parsePopScored(false)},
+		{"zpopmax", removes, 0, -1, parsePopScored(true)},
+		{"zrandmember", reads, 0, 2, parseRandom("withscores", Scored, sortedSet.members, func(v []byte) []byte { return appendScore(scoreOf(v)) })},
+		{"zscan", reads, 2, 2, parsePage('m', wholeSorted, func(z sortedSet, member, score []byte) { z.add(member, appendScore(scoreOf(score))) })},
+		{"zcount", reads, 2, 2, parseCountSpan(parseScoreBound, false)},
+		{"zlexcount", reads, 2, 2, parseCountSpan(parseMemberBound, false)},
+		{"zrange", reads, 2, -1, parseRange(span{}, true)},
+		{"zrevrange", reads, 2, -1, parseRange(span{reverse: true}, false)},
+		{"zrangebyscore", reads, 2, -1, parseRange(span{by: parseScoreBound}, false)},
+		{"zrevrangebyscore", reads, 2, -1, parseRange(span{by: parseScoreBound, reverse: true}, false)},
+		{"zrangebylex", reads, 2, -1, parseRange(span{by: parseMemberBound, members: true}, false)},
+		{"zrevrangebylex", reads, 2, -1, parseRange(span{by: parseMemberBound, members: true, reverse: true}, false)},
+		{"zremrangebyrank", removes, 2, 2, parseCountSpan(nil, true)},
+		{"zremrangebyscore", removes, 2, 2, parseCountSpan(parseScoreBound, true)},
+		{"zremrangebylex", removes, 2, 2, parseCountSpan(parseMemberBound, true)},
 	}
 }
 
 // members returns their number. Unless it is inline, a member has two pairs: one with its score, and one in the order of scores. The
 // former come first.
-func (c *Call) members() int {
-	if c.inlined() {
-		return c.Len()
+func (z sortedSet) members() int {
+	if z.inlined() {
+		return z.Len()
 	}
-	return c.Len() / 2
+	return z.Len() / 2
 }
 
 // orderedScore returns 8 bytes that are in the order of the scores.
@@ -78,65 +80,65 @@ func scoreOf(ordered []byte) float64 {
 
 const scoredHead = 1 + 8
 
-func (c *Call) scoredKey(score, member []byte) []byte {
-	key := append(append(c.Scratch(scoredHead+len(member)), 's'), score...)
+func (z sortedSet) scoredKey(score, member []byte) []byte {
+	key := append(append(z.Scratch(scoredHead+len(member)), 's'), score...)
 	return longcopy.Append(key, member)
 }
 
 func appendScore(score float64) []byte { return number.AppendScore(nil, score) }
 
-func (c *Call) score(member []byte) (score float64, found bool) {
-	if c.inlined() {
-		e, found := c.findInline(member)
+func (z sortedSet) score(member []byte) (score float64, found bool) {
+	if z.inlined() {
+		e, found := z.findInline(member)
 		if !found {
 			return 0, false
 		}
 		return e.value.score(), true
 	}
-	value, found := c.Get(c.memberKey(member))
+	value, found := z.Get(z.memberKey(member))
 	return scoreOf(value), found
 }
 
-func (c *Call) setScore(member []byte, score float64) {
-	if c.addsInline() {
-		fits := c.setInlineScore(member, score)
+func (z sortedSet) setScore(member []byte, score float64) {
+	if z.addsInline() {
+		fits := z.setInlineScore(member, score)
 		if fits {
 			return
 		}
-		c.expand()
+		z.expand()
 	}
-	ordered := appendOrdered(c.Scratch(8), score)
-	old, replaced := c.put(c.memberKey(member), ordered)
-	c.moveScored(member, old, ordered, replaced)
+	ordered := appendOrdered(z.Scratch(8), score)
+	old, replaced := z.put(z.memberKey(member), ordered)
+	z.moveScored(member, old, ordered, replaced)
 }
 
 // moveScored gives a member its place in the order of scores.
-func (c *Call) moveScored(member, before, after []byte, existed bool) {
+func (z sortedSet) moveScored(member, before, after []byte, existed bool) {
 	if existed {
-		c.remove(c.scoredKey(before, member))
+		z.remove(z.scoredKey(before, member))
 	}
-	c.put(c.scoredKey(after, member), nil)
+	z.put(z.scoredKey(after, member), nil)
 }
 
-func (c *Call) removeMember(member []byte) (existed bool) {
-	if c.inlined() {
-		return c.removeInline(member)
+func (z sortedSet) removeMember(member []byte) (existed bool) {
+	if z.inlined() {
+		return z.removeInline(member)
 	}
-	old, existed := c.remove(c.memberKey(member))
+	old, existed := z.remove(z.memberKey(member))
 	if existed {
-		c.remove(c.scoredKey(old, member))
+		z.remove(z.scoredKey(old, member))
 	}
 	return existed
 }
 
-func scoresOf(c *Call, args [][]byte) {
-	list := make([][]byte, len(args))
+func scoresOf(z sortedSet, args [][]byte) {
+	answers := make([][]byte, len(args))
 	for i, member := range args {
-		if score, found := c.score(member); found {
-			list[i] = appendScore(score)
+		if score, found := z.score(member); found {
+			answers[i] = appendScore(score)
 		}
 	}
-	c.values(Scores, list)
+	z.values(Scores, answers)
 }
 
 // addOptions are those of ZADD.
@@ -154,7 +156,7 @@ var (
 )
 
 // parseAdd is parseAddScored for ZADD. Its usual form, with one member and no option, allocates nothing.
-func parseAdd(args [][]byte) (do, error) {
+func parseAdd(args [][]byte) (do[sortedSet], error) {
 	if len(args) != 2 {
 		return parseAddScored(args)
 	}
@@ -164,12 +166,12 @@ func parseAdd(args [][]byte) (do, error) {
 	return addOne, nil
 }
 
-func addOne(c *Call) {
-	score, _ := number.ParseScore(c.args[0])
-	c.addScored(addOptions{}, []float64{score}, c.args)
+func addOne(z sortedSet) {
+	score, _ := number.ParseScore(z.args[0])
+	z.addScored(addOptions{}, []float64{score}, z.args)
 }
 
-func parseAddScored(args [][]byte) (do, error) {
+func parseAddScored(args [][]byte) (do[sortedSet], error) {
 	var o addOptions
 options:
 	for ; len(args) > 0 && !beginsWithDigit(args[0]); args = args[1:] {
@@ -207,31 +209,31 @@ options:
 			return nil, ErrFloat
 		}
 	}
-	return func(c *Call) { c.inBulk(len(args), func() { c.addScored(o, scores, args) }) }, nil
+	return func(z sortedSet) { z.inBulk(len(args), func() { z.addScored(o, scores, args) }) }, nil
 }
 
 func beginsWithDigit(b []byte) bool { return len(b) > 0 && '0' <= b[0] && b[0] <= '9' }
 
-func (c *Call) addScored(o addOptions, scores []float64, args [][]byte) {
+func (z sortedSet) addScored(o addOptions, scores []float64, args [][]byte) {
 	n := 0
 	for i, score := range scores {
 		change := scoreChange{addOptions: o, score: score}
-		c.changeScore(args[2*i+1], &change)
+		z.changeScore(args[2*i+1], &change)
 		switch {
 		case math.IsNaN(change.score):
-			c.fail(errScoreNaN)
+			z.fail(errScoreNaN)
 			return
 		case o.add && change.refused:
-			c.Answer = Answer{Shape: Score}
+			z.Answer = Answer{Shape: Score}
 			return
 		case o.add:
-			c.Answer = Answer{Shape: Score, Value: appendScore(change.score), Found: true}
+			z.Answer = Answer{Shape: Score, Value: appendScore(change.score), Found: true}
 			return
 		case change.stores && (!change.found || o.changed):
 			n++
 		}
 	}
-	c.number(n)
+	z.number(n)
 }
 
 // scoreChange is what ZADD does with one member.
@@ -256,103 +258,104 @@ func (s *scoreChange) decide(old float64, found bool) {
 }
 
 // changeScore decides on a change, and makes it. Usually it searches the member only once.
-func (c *Call) changeScore(member []byte, change *scoreChange) {
-	if c.addsInline() || c.bulk != nil {
-		change.decide(c.score(member))
+func (z sortedSet) changeScore(member []byte, change *scoreChange) {
+	if z.addsInline() || z.bulk != nil {
+		change.decide(z.score(member))
 		if change.stores {
-			c.setScore(member, change.score)
+			z.setScore(member, change.score)
 		}
 		return
 	}
 	var before, after []byte
-	c.Update(c.memberKey(member), func(old []byte, found bool) ([]byte, bool) {
+	z.Update(z.memberKey(member), func(old []byte, found bool) ([]byte, bool) {
 		change.decide(scoreOf(old), found)
-		before, after = old, appendOrdered(c.Scratch(8), change.score)
+		before, after = old, appendOrdered(z.Scratch(8), change.score)
 		return after, change.stores
 	})
 	if change.stores {
-		c.moveScored(member, before, after, change.found)
+		z.moveScored(member, before, after, change.found)
 	}
 }
 
-func parseRank(reverse bool) parser {
-	return func(args [][]byte) (do, error) {
+func parseRank(reverse bool) parser[sortedSet] {
+	return func(args [][]byte) (do[sortedSet], error) {
 		if len(args) == 2 && lower(args[1]) != "withscore" {
 			return nil, ErrSyntax
 		}
-		return func(c *Call) {
-			c.Answer = Answer{Shape: Place}
+		return func(z sortedSet) {
+			z.Answer = Answer{Shape: Place}
 			if len(args) == 2 {
-				c.Shape = Ranked
+				z.Shape = Ranked
 			}
-			score, found := c.score(args[0])
+			score, found := z.score(args[0])
 			if !found {
 				return
 			}
-			rank := c.rankOf(c.scoredKey(orderedScore(score), args[0]))
+			rank := z.rankOf(z.scoredKey(orderedScore(score), args[0]))
 			if reverse {
-				rank = c.members() - 1 - rank
+				rank = z.members() - 1 - rank
 			}
-			c.Number, c.Found = int64(rank), true
+			z.Number, z.Found = int64(rank), true
 			if len(args) == 2 {
-				c.add(appendScore(score))
+				z.add(appendScore(score))
 			}
 		}, nil
 	}
 }
 
-func parsePopScored(highest bool) parser {
-	return func(args [][]byte) (do, error) {
+func parsePopScored(highest bool) parser[sortedSet] {
+	return func(args [][]byte) (do[sortedSet], error) {
 		if len(args) > 1 {
 			return nil, ErrSyntax
 		}
 		count, err := parsePopCount(args)
-		return func(c *Call) {
-			count := int(min(count, int64(c.members())))
+		return func(z sortedSet) {
+			count := int(min(count, int64(z.members())))
 			from := 0
 			if highest {
-				from = c.members() - count
+				from = z.members() - count
 			}
 			shape := Scored
 			if len(args) == 0 {
 				shape = One
 			}
-			c.scored(shape, from, from+count, highest, true)
-			c.removeRanked(from, from+count, 2)
+			z.scored(shape, from, from+count, highest, true)
+			z.removeRanked(from, from+count, 2)
 		}, err
 	}
 }
 
 // scored answers with the members from rank from to rank to in the order of scores.
-func (c *Call) scored(shape Shape, from, to int, reverse, scores bool) {
-	c.values(shape, c.roomFor(to-from))
-	if c.inlined() {
-		c.addInlineScored(from, to, reverse, scores)
+func (z sortedSet) scored(shape Shape, from, to int, reverse, scores bool) {
+	z.values(shape, z.roomFor(to-from))
+	if z.inlined() {
+		z.addInlineScored(from, to, reverse, scores)
 		return
 	}
-	c.Each(c.members()+from, c.members()+to, reverse, func(key, _ []byte) {
-		if c.add(key[scoredHead:]); scores {
-			c.add(appendScore(scoreOf(key[1:])))
+	z.Each(z.members()+from, z.members()+to, reverse, func(key, _ []byte) {
+		if z.add(key[scoredHead:]); scores {
+			z.add(appendScore(scoreOf(key[1:])))
 		}
 	})
 }
 
 // removeRanked removes the members of a sorted set from rank from up to rank to. The answer has them at each step-th place.
-func (c *Call) removeRanked(from, to, step int) {
-	if !c.bulky(to - from) {
-		for i := 0; i < len(c.List); i += step {
-			c.removeMember(c.List[i])
+func (z sortedSet) removeRanked(from, to, step int) {
+	if !z.bulky(to - from) {
+		for i := 0; i < len(z.List); i += step {
+			z.removeMember(z.List[i])
 		}
 		return
 	}
-	c.cut(c.members()+from, c.members()+to)
-	c.removeAll(to-from, func(i int) []byte { return c.memberKey(c.List[i*step]) })
+	z.cut(z.members()+from, z.members()+to)
+	z.removeAll(to-from, func(i int) []byte { return z.memberKey(z.List[i*step]) })
 }
 
-func wholeSorted(c *Call) bool {
-	if c.members() > smallSet {
+// wholeSorted is wholeHash for a sorted set.
+func wholeSorted(z sortedSet) bool {
+	if z.members() > smallSet {
 		return false
 	}
-	c.scored(Page, 0, c.members(), false, true)
+	z.scored(Page, 0, z.members(), false, true)
 	return true
 }

@@ -12,22 +12,22 @@ import "encoding/binary"
 //	s id                an entry: its fields and values, see fieldnames.go
 //
 // Groups and consumers have numbers. Entries come last, since what grows at the end of a tree leaves full pages behind.
-func streamVerbs() []Verb {
-	return append([]Verb{
-		{"xadd", Stream, writes, 3, -1, keepReferences.parseAddEntry},
-		{"xlen", Stream, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.number(c.entries()) })},
-		{"xrange", Stream, reads, 2, -1, parseEntries(false)},
-		{"xrevrange", Stream, reads, 2, -1, parseEntries(true)},
-		{"xdel", Stream, removes, 1, -1, parseDeleteEntries},
-		{"xtrim", Stream, removes, 2, -1, keepReferences.parseTrimStream},
-		{"xsetid", Stream, writes, 1, 5, parseSetID},
-		{"xread", Stream, reads, 1, 2, parseReadStream},
-		{"xinfo|stream", Stream, reads, 0, 3, parseStreamInfo},
+func streamVerbs() []verb[stream] {
+	return append([]verb[stream]{
+		{"xadd", writes, 3, -1, keepReferences.parseAddEntry},
+		{"xlen", reads, 0, 0, always(func(s stream, _ [][]byte) { s.number(s.entries()) })},
+		{"xrange", reads, 2, -1, parseEntries(false)},
+		{"xrevrange", reads, 2, -1, parseEntries(true)},
+		{"xdel", removes, 1, -1, parseDeleteEntries},
+		{"xtrim", removes, 2, -1, keepReferences.parseTrimStream},
+		{"xsetid", writes, 1, 5, parseSetID},
+		{"xread", reads, 1, 2, parseReadStream},
+		{"xinfo|stream", reads, 0, 3, parseStreamInfo},
 		// Those that begin with stream are for fronts: for clients that wait, and for copies.
-		{"stream|last", Stream, reads, 0, 0, always(func(c *Call, _ [][]byte) { c.value(c.about().last.text(), true) })},
-		{"stream|unread", Stream, reads, 1, 1, always(countUnread)},
-		{"stream|pairs", Stream, reads, 0, 0, always(allPairs)},
-		{"stream|copy", Stream, writes, 2, -1, parsePairs},
+		{"stream|last", reads, 0, 0, always(func(s stream, _ [][]byte) { s.value(s.about().last.text(), true) })},
+		{"stream|unread", reads, 1, 1, always(countUnread)},
+		{"stream|pairs", reads, 0, 0, always(allPairs)},
+		{"stream|copy", writes, 2, -1, parsePairs},
 	}, groupVerbs()...)
 }
 
@@ -41,25 +41,25 @@ type about struct {
 
 const aboutSize = 4*8 + 8 + 8
 
-func (c *Call) about() (a about) {
-	if v, _ := c.Get([]byte("a")); len(v) == aboutSize {
+func (s stream) about() (a about) {
+	if v, _ := s.Get([]byte("a")); len(v) == aboutSize {
 		a.last, a.deleted = idAt(v), idAt(v[16:])
 		a.added, a.made = int64(binary.BigEndian.Uint64(v[32:])), binary.BigEndian.Uint64(v[40:])
 	}
 	return a
 }
 
-func (c *Call) setAbout(a about) {
-	v := a.deleted.appendTo(a.last.appendTo(c.Scratch(aboutSize)))
-	c.put(append(c.Scratch(1), 'a'), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(a.added)), a.made))
+func (s stream) setAbout(a about) {
+	v := a.deleted.appendTo(a.last.appendTo(s.Scratch(aboutSize)))
+	s.put(append(s.Scratch(1), 'a'), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(a.added)), a.made))
 }
 
 // nextMade returns the number of a new group or consumer.
-func (c *Call) nextMade() uint64 {
-	s := c.about()
-	s.made++
-	c.setAbout(s)
-	return s.made
+func (s stream) nextMade() uint64 {
+	meta := s.about()
+	meta.made++
+	s.setAbout(meta)
+	return meta.made
 }
 
 // idAt reads an id. Of a damaged pair it returns what there is.
@@ -91,44 +91,44 @@ func entryOf(fields [][]byte) nested {
 }
 
 // entriesFrom returns the rank of the first entry whose id is not less than id.
-func (c *Call) entriesFrom(id entryID) int {
-	rank, _ := c.Rank(entryKey(id))
+func (s stream) entriesFrom(id entryID) int {
+	rank, _ := s.Rank(entryKey(id))
 	return rank
 }
 
-func (c *Call) entries() int { return c.Len() - c.entriesFrom(entryID{}) }
+func (s stream) entries() int { return s.Len() - s.entriesFrom(entryID{}) }
 
 // entry returns the fields of an entry.
-func (c *Call) entry(id entryID) (fields storedFields, found bool) { return c.Get(entryKey(id)) }
+func (s stream) entry(id entryID) (fields storedFields, found bool) { return s.Get(entryKey(id)) }
 
 // idOf returns the id of the entry at a rank, 0-0 if there is none.
-func (c *Call) idOf(rank int) (id entryID) {
-	if rank >= c.entriesFrom(entryID{}) {
-		key, _ := c.at(rank)
+func (s stream) idOf(rank int) (id entryID) {
+	if rank >= s.entriesFrom(entryID{}) {
+		key, _ := s.at(rank)
 		id = idAt(key[min(1, len(key)):])
 	}
 	return id
 }
 
-func (c *Call) firstID() entryID { return c.idOf(c.entriesFrom(entryID{})) }
-func (c *Call) topID() entryID   { return c.idOf(c.Len() - 1) }
+func (s stream) firstID() entryID { return s.idOf(s.entriesFrom(entryID{})) }
+func (s stream) topID() entryID   { return s.idOf(s.Len() - 1) }
 
-func parseDeleteEntries(args [][]byte) (do, error) {
+func parseDeleteEntries(args [][]byte) (do[stream], error) {
 	ids, err := parseIDs(args)
-	return func(c *Call) {
-		n, s := 0, c.about()
+	return func(s stream) {
+		n, meta := 0, s.about()
 		for _, id := range ids {
-			if _, found := c.remove(entryKey(id)); found {
+			if _, found := s.remove(entryKey(id)); found {
 				n++
-				if id.compare(s.deleted) > 0 {
-					s.deleted = id
+				if id.compare(meta.deleted) > 0 {
+					meta.deleted = id
 				}
 			}
 		}
 		if n > 0 {
-			c.setAbout(s)
+			s.setAbout(meta)
 		}
-		c.number(n)
+		s.number(n)
 	}, err
 }
 
@@ -140,7 +140,7 @@ const (
 	errNegative     = refusal("entries_added must be positive")
 )
 
-func parseSetID(args [][]byte) (do, error) {
+func parseSetID(args [][]byte) (do[stream], error) {
 	id, err := parseID(args[0], 0)
 	if err != nil {
 		return nil, err
@@ -164,47 +164,47 @@ func parseSetID(args [][]byte) (do, error) {
 			return nil, ErrSyntax
 		}
 	}
-	return func(c *Call) {
-		s := c.about()
+	return func(s stream) {
+		meta := s.about()
 		switch {
-		case c.Len() == 0:
-			c.fail(ErrNoSuchKey)
+		case s.Len() == 0:
+			s.fail(ErrNoSuchKey)
 			return
-		case id.compare(s.deleted) < 0:
-			c.fail(errSetDeletedID)
+		case id.compare(meta.deleted) < 0:
+			s.fail(errSetDeletedID)
 			return
-		case id.compare(c.topID()) < 0:
-			c.fail(errSetSmallID)
+		case id.compare(s.topID()) < 0:
+			s.fail(errSetSmallID)
 			return
-		case added >= 0 && added < int64(c.entries()):
-			c.fail(errSetAdded)
+		case added >= 0 && added < int64(s.entries()):
+			s.fail(errSetAdded)
 			return
 		}
-		if s.last = id; added >= 0 {
-			s.added = added
+		if meta.last = id; added >= 0 {
+			meta.added = added
 		}
 		if !deleted.isZero() {
-			s.deleted = deleted
+			meta.deleted = deleted
 		}
-		c.setAbout(s)
-		c.done()
+		s.setAbout(meta)
+		s.done()
 	}, nil
 }
 
 // LastID returns the last id that a stream has given out: its time and its sequence number.
 func (c *Call) LastID() [2]uint64 {
-	last := c.about().last
+	last := c.stream().about().last
 	return [2]uint64{last.ms, last.seq}
 }
 
 // RaiseLastID makes the last id of a stream at least floor, and reports whether it was lower.
 func (c *Call) RaiseLastID(floor [2]uint64) bool {
-	s := c.about()
+	s := c.stream().about()
 	id := entryID{floor[0], floor[1]}
 	if s.last.compare(id) >= 0 {
 		return false
 	}
 	s.last = id
-	c.setAbout(s)
+	c.stream().setAbout(s)
 	return true
 }

@@ -22,7 +22,7 @@ type addition struct {
 	fields  nested
 }
 
-func (refs references) parseAddEntry(args [][]byte) (do, error) {
+func (refs references) parseAddEntry(args [][]byte) (do[stream], error) {
 	a := addition{trim: trim{refs: refs}}
 	for found := false; !found; {
 		if len(args) == 0 {
@@ -58,7 +58,7 @@ func (refs references) parseAddEntry(args [][]byte) (do, error) {
 	if len(a.fields) > MaxLongEntry {
 		return nil, errLargeEntry
 	}
-	return func(c *Call) { c.addEntry(a) }, nil
+	return func(s stream) { s.addEntry(a) }, nil
 }
 
 func (a *addition) parseID(arg []byte) (err error) {
@@ -79,36 +79,36 @@ const (
 	maxEntry = 16 << 20
 )
 
-func (c *Call) addEntry(a addition) {
-	if len(a.fields) > maxEntry && !c.LongRecords {
-		c.fail(errLargeEntry)
+func (s stream) addEntry(a addition) {
+	if len(a.fields) > maxEntry && !s.LongRecords {
+		s.fail(errLargeEntry)
 		return
 	}
-	if a.existed && c.Len() == 0 {
-		c.value(nil, false)
+	if a.existed && s.Len() == 0 {
+		s.value(nil, false)
 		return
 	}
-	s := c.about()
+	meta := s.about()
 	id := a.id
 	switch {
-	case s.last == lastID:
-		c.fail(errNoMoreIDs)
+	case meta.last == lastID:
+		s.fail(errNoMoreIDs)
 		return
 	case a.newID:
-		if id = (entryID{ms: uint64(c.wallNow())}); id.compare(s.last) <= 0 {
-			id, _ = s.last.next()
+		if id = (entryID{ms: uint64(s.wallNow())}); id.compare(meta.last) <= 0 {
+			id, _ = meta.last.next()
 		}
-	case a.newSeq && id.ms == s.last.ms && s.last.seq < math.MaxUint64:
-		id.seq = s.last.seq + 1
+	case a.newSeq && id.ms == meta.last.ms && meta.last.seq < math.MaxUint64:
+		id.seq = meta.last.seq + 1
 	}
-	if id.compare(s.last) <= 0 {
-		c.fail(errSmallID)
+	if id.compare(meta.last) <= 0 {
+		s.fail(errSmallID)
 		return
 	}
-	s.last = id
-	s.added++
-	c.setAbout(s)
-	c.put(entryKey(id), c.shareNames(a.fields))
-	c.trim(a.trim)
-	c.value(id.text(), true)
+	meta.last = id
+	meta.added++
+	s.setAbout(meta)
+	s.put(entryKey(id), s.shareNames(a.fields))
+	s.trim(a.trim)
+	s.value(id.text(), true)
 }

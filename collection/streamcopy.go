@@ -10,24 +10,24 @@ var pairSizes = map[byte]struct {
 }
 
 // allPairs answers with the arguments of parsePairs. Each entry has its own field names there.
-func allPairs(c *Call, _ [][]byte) {
-	c.values(Values, nil)
+func allPairs(s stream, _ [][]byte) {
+	s.values(Values, nil)
 	expanded := 0
-	for key, value := range c.Range(0, c.Len()) {
+	for key, value := range s.Range(0, s.Len()) {
 		if isEntryKey(key) && storedFields(value).sharesNames() {
-			value = c.appendFields(nil, value)
+			value = s.appendFields(nil, value)
 			expanded += len(value)
-			if expanded > max(maxNested, c.MostBytes) {
-				c.fail(tooLarge(expanded))
+			if expanded > max(maxNested, s.MostBytes) {
+				s.fail(tooLarge(expanded))
 				return
 			}
 		}
-		c.add(key, shiftStreamPair(key, value, c.WallOffset))
+		s.add(key, shiftStreamPair(key, value, s.WallOffset))
 	}
 }
 
 // parsePairs is for copies of streams. Clients can send it, too, so it takes only what a stream can have.
-func parsePairs(args [][]byte) (do, error) {
+func parsePairs(args [][]byte) (do[stream], error) {
 	if len(args)%2 != 0 {
 		return nil, ErrArguments
 	}
@@ -36,17 +36,17 @@ func parsePairs(args [][]byte) (do, error) {
 			return nil, ErrSyntax
 		}
 	}
-	return func(c *Call) {
-		c.inBulk(len(args), func() {
+	return func(s stream) {
+		s.inBulk(len(args), func() {
 			for i := 0; i < len(args); i += 2 {
 				key, value := args[i], args[i+1]
 				if isEntryKey(key) {
-					value = c.shareNames(value)
+					value = s.shareNames(value)
 				}
-				c.put(key, shiftStreamPair(key, value, -c.WallOffset))
+				s.put(key, shiftStreamPair(key, value, -s.WallOffset))
 			}
 		})
-		c.done()
+		s.done()
 	}, nil
 }
 

@@ -20,12 +20,12 @@ func (c *Call) wallNow() int64 { return c.toWall(c.Now) }
 func (c *Call) ShiftTimes(by int64) bool {
 	switch c.Type {
 	case Hash:
-		c.shiftFields(by)
+		c.hash().shiftFields(by)
 	case Stream:
-		c.shiftConsumers(by)
+		c.stream().shiftConsumers(by)
 	case Queue:
-		c.shiftJobs(by)
-		c.shiftSchedules(by)
+		c.queue().shiftJobs(by)
+		c.queue().shiftSchedules(by)
 	}
 	c.save()
 	return c.changed
@@ -50,12 +50,12 @@ func (c *Call) keysUnder(letters ...byte) (keys [][]byte) {
 func (c *Call) SkipIDs(floor uint64) bool {
 	switch c.Type {
 	case Stream:
-		if s := c.about(); s.last.ms >= uint64(c.wallNow()) && s.last.seq < floor {
+		if s := c.stream().about(); s.last.ms >= uint64(c.wallNow()) && s.last.seq < floor {
 			s.last.seq = floor
-			c.setAbout(s)
+			c.stream().setAbout(s)
 		}
 	case Queue:
-		if newest, _ := c.Get(newestKey); wordAt(newest, 0) >= c.firstNumber() {
+		if newest, _ := c.Get(newestKey); wordAt(newest, 0) >= c.queue().firstNumber() {
 			// The floor replaces the low bits. If it were added, two series of restores could have the same sum.
 			const skip = 1 << 32
 			c.put(newestKey, binary.BigEndian.AppendUint64(nil, (wordAt(newest, 0)/skip+2)*skip+floor%skip))

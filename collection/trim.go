@@ -74,47 +74,47 @@ func (t *trim) check(must bool) error {
 }
 
 // trim removes entries, and returns how many.
-func (c *Call) trim(t trim) int {
+func (s stream) trim(t trim) int {
 	if t.by == "" {
 		return 0
 	}
-	from := c.entriesFrom(entryID{})
+	from := s.entriesFrom(entryID{})
 	n := 0
 	switch t.by {
 	case "maxlen":
-		n = int(max(int64(c.Len()-from)-t.length, 0))
+		n = int(max(int64(s.Len()-from)-t.length, 0))
 	case "minid":
-		n = c.entriesFrom(t.from) - from
+		n = s.entriesFrom(t.from) - from
 	}
 	if t.roughly {
 		if t.limit > 0 {
 			n = int(min(int64(n), t.limit))
 		}
-		if n < c.Len()-from {
-			n = c.wholeBlocks(from, n)
+		if n < s.Len()-from {
+			n = s.wholeBlocks(from, n)
 		}
 	}
 	switch {
 	case n == 0:
 	case t.refs == onlyAcknowledged && t.by == "maxlen" && !t.roughly: // later entries go instead of those that must stay
-		return c.cutAcknowledged(from, c.Len(), n)
+		return s.cutAcknowledged(from, s.Len(), n)
 	case t.refs == onlyAcknowledged:
-		return c.cutAcknowledged(from, from+n, n)
+		return s.cutAcknowledged(from, from+n, n)
 	case t.refs == deleteReferences:
-		c.removePendingUpTo(c.idOf(from + n - 1))
-		from = c.entriesFrom(entryID{})
+		s.removePendingUpTo(s.idOf(from + n - 1))
+		from = s.entriesFrom(entryID{})
 	}
-	c.cut(from, from+n)
+	s.cut(from, from+n)
 	return n
 }
 
 // wholeBlocks returns how many of the n entries from a rank on are in whole blocks. Another entry must follow them.
-func (c *Call) wholeBlocks(from, n int) (whole int) {
-	if !c.Routine || n == 0 {
+func (s stream) wholeBlocks(from, n int) (whole int) {
+	if !s.Routine || n == 0 {
 		return n - n%blockSize
 	}
 	var entries, bytes int // of the open block
-	for entry := range c.Values(from, from+n+1, false) {
+	for entry := range s.Values(from, from+n+1, false) {
 		if entries == blockSize || bytes+len(entry) >= blockBytes {
 			whole += entries
 			entries, bytes = 0, 0
@@ -125,7 +125,7 @@ func (c *Call) wholeBlocks(from, n int) (whole int) {
 	return whole
 }
 
-func (refs references) parseTrimStream(args [][]byte) (do, error) {
+func (refs references) parseTrimStream(args [][]byte) (do[stream], error) {
 	t := trim{refs: refs}
 	for len(args) > 0 {
 		rest, err := t.parse(args)
@@ -134,5 +134,5 @@ func (refs references) parseTrimStream(args [][]byte) (do, error) {
 		}
 		args = rest
 	}
-	return func(c *Call) { c.number(c.trim(t)) }, t.check(true)
+	return func(s stream) { s.number(s.trim(t)) }, t.check(true)
 }

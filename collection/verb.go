@@ -41,7 +41,25 @@ type Verb struct {
 	access access
 	least  int // arguments, without the key
 	most   int // -1: any number
-	parse  parser
+	parse  func(args [][]byte) (runner, error)
+}
+
+// verb is a row in the command table of one data type. It has the fields of a [Verb].
+type verb[T dataType] struct {
+	name        string
+	access      access
+	least, most int
+	parse       parser[T]
+}
+
+// verbsOf turns the rows of a data type into commands.
+func verbsOf[T dataType](kind Type, rows []verb[T]) []Verb {
+	all := make([]Verb, len(rows))
+	for i, row := range rows {
+		parse := func(args [][]byte) (runner, error) { return row.parse(args) }
+		all[i] = Verb{Name: row.name, Type: kind, access: row.access, least: row.least, most: row.most, parse: parse}
+	}
+	return all
 }
 
 // access is what a command does to a collection.
@@ -54,10 +72,15 @@ const (
 )
 
 // parser returns what does a command, or why its arguments make none. With an error, the first result is not used.
-type parser func(args [][]byte) (do, error)
+type parser[T dataType] func(args [][]byte) (do[T], error)
 
-// do does a command. It changes the tree through put, remove, cut, set and unset, which note the change.
-type do func(c *Call)
+// do does a command. It changes the tree through put, remove, cut, putLater and removeLater, which note the change.
+type do[T dataType] func(T)
+
+func (d do[T]) run(c *Call) { d(T{c}) }
+
+// runner is the do of any data type. A function fits into an interface without an allocation.
+type runner interface{ run(*Call) }
 
 // refusal is an error in the words of Redis. If it has a first word of its own, instead of ERR, that begins with -.
 type refusal string
@@ -83,19 +106,30 @@ var (
 	ErrLongAnswer  = errors.New("the answer would have too many elements. Ask for a part, or use SCAN, HSCAN, SSCAN or ZSCAN")
 )
 
-var verbs = table(hashVerbs(), setVerbs(), sortedVerbs(), listVerbs(), streamVerbs(), textVerbs(), endVerbs(), anyVerbs(), queueVerbs(), referenceVerbs())
+var verbs = table(
+	verbsOf(Hash, hashVerbs()),
+	verbsOf(Hash, endVerbs()),
+	verbsOf(Set, setVerbs()),
+	verbsOf(Sorted, sortedVerbs()),
+	verbsOf(List, listVerbs()),
+	verbsOf(Stream, streamVerbs()),
+	verbsOf(Stream, referenceVerbs()),
+	verbsOf(Queue, queueVerbs()),
+	verbsOf(Text, textVerbs()),
+	verbsOf(Any, anyVerbs()),
+)
 
 // ends are the commands on the deadlines of fields.
-var ends = table(endVerbs())
+var ends = table(verbsOf(Hash, endVerbs()))
 
 // heedGroups are the commands of references.go.
-var heedGroups = table(referenceVerbs())
+var heedGroups = table(verbsOf(Stream, referenceVerbs()))
 
 func table(lists ...[]Verb) map[string]*Verb {
 	t := map[string]*Verb{}
-	for _, list := range lists {
-		for i := range list {
-			t[list[i].Name] = &list[i]
+	for _, some := range lists {
+		for i := range some {
+			t[some[i].Name] = &some[i]
 		}
 	}
 	return t
@@ -137,7 +171,7 @@ func (v *Verb) Check(args [][]byte) error {
 // Takes reports whether the command can have n arguments behind its key.
 func (v *Verb) Takes(n int) bool { return n >= v.least && (v.most < 0 || n <= v.most) }
 
-func (v *Verb) ready(args [][]byte) (do, error) {
+func (v *Verb) ready(args [][]byte) (runner, error) {
 	if !v.Takes(len(args)) {
 		return nil, ErrArguments
 	}
@@ -146,7 +180,7 @@ func (v *Verb) ready(args [][]byte) (do, error) {
 
 // Do does the command, and reports whether the tree has changed.
 func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
-	run, err := v.ready(args)
+	command, err := v.ready(args)
 	if err != nil {
 		return Answer{Err: err}, false
 	}
@@ -159,13 +193,13 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 		c.ShortenInnerPages()
 	}
 	if v.Type == Hash && v.Writes() {
-		c.removeEnded()
+		c.hash().removeEnded()
 	}
 	c.packs = c.DensePages && (v.Type == List || v.Type == Stream)
-	run(c)
+	command.run(c)
 	c.save()
 	if c.DensePages && c.changed && v.Type == Hash {
-		c.flagLasting()
+		c.hash().flagLasting()
 	}
 	if c.Most > 0 && len(c.List) > c.Most {
 		return Answer{Err: ErrLongAnswer}, false
@@ -220,15 +254,15 @@ func (v *Verb) EndsFields() bool { return ends[v.Name] != nil }
 func (v *Verb) HeedsGroups() bool { return v.Type == Stream && heedGroups[v.Name] != nil }
 
 // always is for commands whose arguments are all right whatever they are.
-func always(run func(c *Call, args [][]byte)) parser {
+func always[T dataType](run func(t T, args [][]byte)) parser[T] {
 	d := withArguments(run)
-	return func([][]byte) (do, error) { return d, nil }
+	return func([][]byte) (do[T], error) { return d, nil }
 }
 
 // inPairs is for commands that take pairs of arguments.
-func inPairs(run func(c *Call, args [][]byte)) parser {
+func inPairs[T dataType](run func(t T, args [][]byte)) parser[T] {
 	d := withArguments(run)
-	return func(args [][]byte) (do, error) {
+	return func(args [][]byte) (do[T], error) {
 		if len(args)%2 != 0 {
 			return nil, ErrArguments
 		}
@@ -237,17 +271,18 @@ func inPairs(run func(c *Call, args [][]byte)) parser {
 }
 
 // withArguments passes the arguments of the call to run. A parser that returns this allocates nothing per command.
-func withArguments(run func(c *Call, args [][]byte)) do {
-	return func(c *Call) { run(c, c.args) }
+func withArguments[T dataType](run func(t T, args [][]byte)) do[T] {
+	return func(t T) { run(t, callOf(t).args) }
 }
 
 // removeEach is for commands that remove the elements that they name. The answer is how many existed.
-func removeEach(remove func(c *Call, name []byte) (existed bool)) parser {
-	return always(func(c *Call, args [][]byte) {
+func removeEach[T dataType](remove func(t T, name []byte) (existed bool)) parser[T] {
+	return always(func(t T, args [][]byte) {
+		c := callOf(t)
 		c.number(0)
 		c.inBulk(len(args), func() {
 			for _, name := range args {
-				if remove(c, name) {
+				if remove(t, name) {
 					c.Number++
 				}
 			}

@@ -128,17 +128,17 @@ var workFaults = []fault{
 	},
 	{
 		name: "effectsalone", what: "The effects of a job happen though its worker has lost it.",
-		edits: []edit{{`if all && int(c.Number) < len(outcomes) {`, `if all && false {`}},
+		edits: []edit{{`if all && int(q.Number) < len(outcomes) {`, `if all && false {`}},
 		nets:  []net{{"TestSimEveryJobIsDoneOnce"}, {"TestQueuesAreThoseOfTheModel"}, {"TestAJobAndItsEffectsAreOneStep"}},
 	},
 	{
 		name: "nojoborder", what: "Jobs with the same order key are in work at the same time.",
-		edits: []edit{{`if first, found := c.Get(turn); found && wordAt(first, 0) != j.Number {`, `if first, _ := c.Get(turn); false && first != nil {`}},
+		edits: []edit{{`if first, found := q.Get(turn); found && wordAt(first, 0) != j.Number {`, `if first, _ := q.Get(turn); false && first != nil {`}},
 		nets:  []net{{"TestSimEveryJobIsDoneOnce"}, {"TestQueuesAreThoseOfTheModel"}},
 	},
 	{
 		name: "jobsofthedead", what: "The jobs of a worker that has died stay with it.",
-		edits: []edit{{`if int64(wordAt(key, 1)) > c.Now {`, `if int64(wordAt(key, 1)) > c.Now || state == JobClaimed {`}},
+		edits: []edit{{`if int64(wordAt(key, 1)) > q.Now {`, `if int64(wordAt(key, 1)) > q.Now || state == JobClaimed {`}},
 		nets:  []net{{"TestQueuesAreThoseOfTheModel"}},
 	},
 	{
@@ -158,7 +158,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "twofires", what: "A schedule makes the next job again if a worker has died.",
-		edits: []edit{{`found = found && s.number == number; found {`, `found = found && number > 0; found {`}, {`c.schedule(j.Schedule); found && s.number == j.Number {`, `c.schedule(j.Schedule); found {`}},
+		edits: []edit{{`found = found && s.number == number; found {`, `found = found && number > 0; found {`}, {`q.schedule(j.Schedule); found && s.number == j.Number {`, `q.schedule(j.Schedule); found {`}},
 		nets:  []net{{"TestAScheduleMakesOneJobForEachTime"}},
 	},
 

@@ -14,9 +14,9 @@ import (
 // mostLater is from how many changes on they are saved. To keep more of them in order takes too long.
 const mostLater = 512
 
-// set puts a pair, and unset removes one.
-func (c *Call) set(key, value []byte) { c.keep(tree.Change{Key: key, Value: value}) }
-func (c *Call) unset(key []byte)      { c.keep(tree.Change{Key: key, Remove: true}) }
+// putLater puts a pair, and removeLater removes one.
+func (c *Call) putLater(key, value []byte) { c.keep(tree.Change{Key: key, Value: value}) }
+func (c *Call) removeLater(key []byte)     { c.keep(tree.Change{Key: key, Remove: true}) }
 
 func (c *Call) keep(change tree.Change) {
 	i, again := c.findLater(change.Key)
