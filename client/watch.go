@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/internal/sealed"
 	"github.com/ringraft/ringraft/op"
 )
@@ -184,11 +185,11 @@ func (w *watch) start(ctx context.Context) error {
 		return nil
 	}
 	for group := range w.groups() {
-		res, err := w.follow(ctx, group, op.Cursor{}, 0)
+		page, err := w.read(ctx, group, op.Cursor{}, 0)
 		if err != nil {
 			return err
 		}
-		w.at[group], _ = op.DecodeCursor(res.Next)
+		w.at[group] = page.Next
 	}
 	if w.versioned {
 		return w.startAfter(ctx)
@@ -214,21 +215,25 @@ func (w *watch) startAfter(ctx context.Context) error {
 	return nil
 }
 
-// follow asks a group for the events after a cursor.
-func (w *watch) follow(ctx context.Context, group uint64, from op.Cursor, wait int64) (op.Result, error) {
+// read asks a group for the events after a cursor.
+func (w *watch) read(ctx context.Context, group uint64, from op.Cursor, wait int64) (changefeed.Page, error) {
 	level := Local
 	if from == (op.Cursor{}) {
 		level = Linearizable // a replica that is behind would begin too early
 	}
 	o := op.Follow{OnSlot: w.first, Key: []byte(w.key), Prefix: w.prefix, From: from, Limit: op.MaxKeys, Wait: wait}
 	if w.first == w.last { // the cursor of one slot is good in whatever group has it
-		return w.client.do(ctx, o, level)
+		res, err := w.client.do(ctx, o, level)
+		if err != nil {
+			return changefeed.Page{}, err
+		}
+		return changefeed.PageOf(res)
 	}
 	res := w.client.caller.Follow(ctx, group, o, w.client.options(level))
 	if res.Err != nil {
-		return res, failure(res.Err)
+		return changefeed.Page{}, failure(res.Err)
 	}
-	return res, nil
+	return changefeed.PageOf(res)
 }
 
 // batch is what one group had to tell.
@@ -259,7 +264,6 @@ func (w *watch) run(ctx context.Context, yield func(Event, error) bool) error {
 			return ctx.Err()
 		case b := <-batches:
 			if b.err != nil {
-				w.hold(-b.size)
 				return b.err
 			}
 			if !w.give(b, yield) {
@@ -337,52 +341,50 @@ const gonePatience = 6
 const gather = 10 * time.Millisecond
 
 // followGroup sends what happens in a group, until ctx ends or something fails.
-func (w *watch) followGroup(ctx context.Context, group uint64, at op.Cursor, batches chan<- batch) {
-	var since time.Time // when the first of the failed questions was asked
-	for gone, failed := 0, 0; ctx.Err() == nil; {
-		if failed == 0 {
-			since = time.Now()
-		}
-		asked, cancel := context.WithTimeout(ctx, 4*op.MaxWait*time.Millisecond)
-		res, err := w.follow(asked, group, at, op.MaxWait)
-		cancel()
-		b := batch{group: group}
-		switch {
-		case errors.Is(err, ErrUnavailable) && time.Since(since) < silence && w.client.caller.Pause(ctx, failed) == nil:
-			failed++
-			continue
-		case ctx.Err() != nil:
-			return
-		case err != nil:
-			b.err = err
-		case res.Unmet && gone < gonePatience: // another replica may have more
-			gone++
-			continue
-		case res.Unmet:
-			b.err = ErrGone
-		default:
-			gone, failed = 0, 0
-			if b.events, err = op.DecodeEvents(res.Detail); err == nil {
-				b.next, err = op.DecodeCursor(res.Next)
-			}
-			b.err, at = err, b.next
-			b.size = len(res.Detail) + eventCost*len(b.events)
-			w.hold(b.size)
-		}
-		select {
-		case batches <- b:
-		case <-ctx.Done():
-			w.hold(-b.size)
-			return
-		}
-		if b.err != nil {
-			return
-		}
-		if res.Found || len(b.events) > 0 {
-			w.client.caller.Sleep(ctx, gather)
-			w.client.caller.PaceWatch(ctx)
-		}
+func (w *watch) followGroup(ctx context.Context, group uint64, from op.Cursor, batches chan<- batch) {
+	err := changefeed.Follow(ctx, changefeed.Config{
+		From: from,
+		Read: func(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
+			ctx, cancel := context.WithTimeout(ctx, 4*op.MaxWait*time.Millisecond)
+			defer cancel()
+			return w.read(ctx, group, at.From, op.MaxWait)
+		},
+		Handle: func(ctx context.Context, _ changefeed.Attempt, page changefeed.Page) error {
+			return w.send(ctx, group, page, batches)
+		},
+		OnGap:      changefeed.StopAtGap,
+		GapRetries: gonePatience,
+		Failed:     func(_ changefeed.Attempt, err error) bool { return errors.Is(err, ErrUnavailable) },
+		Pause:      w.client.caller.Pause,
+		MaxOutage:  silence,
+	})
+	if err == nil {
+		return
 	}
+	if errors.Is(err, changefeed.ErrGap) {
+		err = ErrGone
+	}
+	select {
+	case batches <- batch{group: group, err: err}:
+	case <-ctx.Done():
+	}
+}
+
+// send passes a page to the goroutine of the watch, and lets the next events gather.
+func (w *watch) send(ctx context.Context, group uint64, page changefeed.Page, batches chan<- batch) error {
+	b := batch{group: group, events: page.Events, next: page.Next, size: page.Bytes + eventCost*len(page.Events)}
+	w.hold(b.size)
+	select {
+	case batches <- b:
+	case <-ctx.Done():
+		w.hold(-b.size)
+		return ctx.Err()
+	}
+	if page.More || len(page.Events) > 0 {
+		w.client.caller.Sleep(ctx, gather)
+		w.client.caller.PaceWatch(ctx)
+	}
+	return nil
 }
 
 func (w *watch) event(e *op.Event) Event {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
@@ -95,17 +96,16 @@ func (n *evictedNames) readPage(ctx context.Context, feed *evictionFeed, level c
 	if err != nil {
 		return false, fmt.Errorf("reading them has failed: %w", err)
 	}
-	events, eventsErr := op.DecodeEvents(res.Detail)
-	next, cursorErr := op.DecodeCursor(res.Next)
-	if err := cmp.Or(eventsErr, cursorErr); err != nil {
+	page, err := changefeed.PageOf(res)
+	if err != nil {
 		return false, err
 	}
-	if res.Unmet {
+	if page.Gap {
 		n.noteGap(errOverflow)
 	}
-	feed.cursor = next
-	n.add(events)
-	return res.Found || res.Unmet, nil
+	feed.cursor = page.Next
+	n.add(page.Events)
+	return page.More || page.Gap, nil
 }
 
 func (n *evictedNames) add(events []op.Event) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -142,66 +143,84 @@ func (x *hearing) follow(ctx context.Context, begun func()) {
 	}
 }
 
-// after asks what has changed after a cursor.
-func (x *hearing) after(ctx context.Context, o op.Follow, opts Options) (events []op.Event, res op.Result, next op.Cursor) {
-	o.Prefix, o.Limit = true, op.MaxKeys
+// read asks for the changes of all keys.
+func (x *hearing) read(ctx context.Context, o op.Follow, opts Options) (changefeed.Page, error) {
+	o.Prefix = true
+	o.Limit = op.MaxKeys
 	opts.User = x.User
-	if res = x.caller.Follow(ctx, x.group, o, opts); res.Err == nil {
-		next, _ = op.DecodeCursor(res.Next)     // a node has written it
-		events, _ = op.DecodeEvents(res.Detail) // the same
-	}
-	return events, res, next
+	return changefeed.PageOf(x.caller.Follow(ctx, x.group, o, opts))
 }
 
 // begin returns the cursor of the present. It is in front of the last entry, since an answer may show a part of that.
 func (x *hearing) begin(ctx context.Context) (at op.Cursor, ready bool) {
-	_, res, now := x.after(ctx, op.Follow{}, Options{Level: op.Linearizable})
-	if res.Err != nil || !x.allTold(uint64(res.Number)) {
+	page, err := x.read(ctx, op.Follow{}, Options{Level: op.Linearizable})
+	now := page.Next
+	if err != nil || !x.allTold(page.SlotsLost) {
 		return now, false
 	}
-	if res.Version != 0 && res.Version+1 >= now.Index { // an answer from the entry of a flush may show a flushed key
-		return op.Cursor{Index: res.Version + 1}, true
+	if page.Flush != 0 && page.Flush+1 >= now.Index { // an answer from the entry of a flush may show a flushed key
+		return op.Cursor{Index: page.Flush + 1}, true
 	}
 	before := op.Cursor{Index: max(now.Index, 2) - 1}
-	if _, res, _ = x.after(ctx, op.Follow{From: before}, Options{}); res.Err != nil || res.Unmet {
+	page, err = x.read(ctx, op.Follow{From: before}, Options{})
+	if err != nil || page.Gap {
 		return now, true
 	}
 	return before, true
 }
 
 // hear returns when changes may be missing: they are gone, a flush tells them late, or nobody could prove for too long that there were none.
-func (x *hearing) hear(ctx context.Context, at op.Cursor, complete time.Time) {
-	beat, since := x.beat(), at.Index
-	for failed := 0; ctx.Err() == nil && time.Since(complete) < x.Deaf; {
-		o, opts := op.Follow{From: at, Wait: min(beat.Milliseconds(), op.MaxWait)}, Options{}
-		asked := time.Now()
-		proves := asked.Sub(complete) >= 2*beat
-		if proves {
-			o.Wait, opts.Level, opts.Age = 0, op.Bounded, uint64(beat.Milliseconds())
-		}
-		asking, cancel := context.WithDeadline(ctx, complete.Add(x.Deaf))
-		events, res, next := x.after(asking, o, opts)
-		cancel()
-		switch {
-		case res.Unmet, res.Version != 0 && res.Version >= since:
-			return
-		case res.Err != nil:
-			_ = x.caller.Pause(ctx, failed) // the loop looks at the context
-			failed++
-			continue
-		}
-		x.listener.Changed(x.group, events)
-		at, failed = next, 0
-		proven := proves && !res.Found && x.allTold(uint64(res.Number))
-		if proven {
-			complete = asked.Add(-beat)
-			x.listener.Complete(x.group, complete)
-		}
-		awaitsSweep := res.Version != 0 && len(events) == 0
-		if awaitsSweep || (len(events) > 0 || proves && !proven) && !res.Found {
-			x.caller.Sleep(ctx, changesPause)
-		}
+func (x *hearing) hear(ctx context.Context, from op.Cursor, complete time.Time) {
+	f := provenFeed{hearing: x, since: from.Index, complete: complete}
+	_ = changefeed.Follow(ctx, changefeed.Config{ // each end is a miss
+		From:   from,
+		Wanted: func() bool { return time.Since(f.complete) < x.Deaf },
+		Read:   f.readNext,
+		Handle: f.handle,
+		OnGap:  changefeed.StopAtGap,
+		Pause:  x.caller.Pause,
+	})
+}
+
+// provenFeed is a feed without a gap. Some of its reads prove that the replica is recent.
+type provenFeed struct {
+	*hearing
+	since    uint64    // the log index of its first cursor
+	complete time.Time // the listener has all changes until then
+	asked    time.Time // when the last read began
+}
+
+// needsProof reports whether the last read has to prove the replica's age.
+func (f *provenFeed) needsProof() bool { return f.asked.Sub(f.complete) >= 2*f.beat() }
+
+func (f *provenFeed) readNext(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
+	ctx, cancel := context.WithDeadline(ctx, f.complete.Add(f.Deaf))
+	defer cancel()
+	f.asked = time.Now()
+	beat := f.beat().Milliseconds()
+	if f.needsProof() {
+		return f.read(ctx, op.Follow{From: at.From}, Options{Level: op.Bounded, Age: uint64(beat)})
 	}
+	return f.read(ctx, op.Follow{From: at.From, Wait: min(beat, op.MaxWait)}, Options{})
+}
+
+func (f *provenFeed) handle(ctx context.Context, _ changefeed.Attempt, page changefeed.Page) error {
+	if page.Flush != 0 && page.Flush >= f.since {
+		return changefeed.ErrGap
+	}
+	f.listener.Changed(f.group, page.Events)
+	proves := f.needsProof()
+	proven := proves && !page.More && f.allTold(page.SlotsLost)
+	if proven {
+		f.complete = f.asked.Add(-f.beat())
+		f.listener.Complete(f.group, f.complete)
+	}
+	awaitsSweep := page.Flush != 0 && len(page.Events) == 0
+	answeredAtOnce := len(page.Events) > 0 || proves && !proven
+	if awaitsSweep || answeredAtOnce && !page.More {
+		f.caller.Sleep(ctx, changesPause)
+	}
+	return nil
 }
 
 // Heard is what a listener has heard of the changes of a group. It says whether a copy of a value may be kept.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
@@ -66,7 +67,7 @@ func (f *ownFeeds) update(ctx context.Context) {
 		case wanted && !runs && !proposesNothing:
 			feed := &ownFeed{port: f.port, group: group.ID, named: map[string]bool{}}
 			if _, known := older.Map.Group(group.ID); !known && group.Parent != 0 {
-				feed.cursor = op.Cursor{Index: group.Since + 1}
+				feed.from = op.Cursor{Index: group.Since + 1}
 			}
 			f.start(ctx, feed)
 		}
@@ -82,66 +83,61 @@ func (f *ownFeeds) start(ctx context.Context, feed *ownFeed) {
 
 // ownFeed reads the changes of one group.
 type ownFeed struct {
-	port   *port
-	group  uint64
-	cursor op.Cursor       // zero before the first answer
-	named  map[string]bool // see port.tellOf
+	port  *port
+	group uint64
+	from  op.Cursor       // the first cursor; zero is the present
+	named map[string]bool // see port.tellOf
 }
 
 // run calls started after its first attempt, so that a group without a majority holds up no subscription for long.
 func (f *ownFeed) run(ctx context.Context, started func()) {
 	defer started()
-	for failures := 0; ctx.Err() == nil; {
-		unread := failures > 0 && f.cursor == (op.Cursor{})
-		err := f.read(ctx)
-		started()
-		if err != nil {
-			_ = f.port.server.cfg.Cluster.Pause(ctx, failures) // the loop looks at the context
-			failures++
-			continue
-		}
-		if unread {
-			f.noteGap()
-		}
-		failures = 0
-	}
+	_ = changefeed.Follow(ctx, changefeed.Config{ // it fails only when the node stops
+		From: f.from,
+		Read: f.read,
+		Handle: func(_ context.Context, at changefeed.Attempt, page changefeed.Page) error {
+			f.handle(at, page)
+			started()
+			return nil
+		},
+		OnGap: changefeed.SkipGap,
+		Failed: func(changefeed.Attempt, error) bool {
+			started()
+			return true
+		},
+		Pause: f.port.server.cfg.Cluster.Pause,
+	})
 }
 
-func (f *ownFeed) read(ctx context.Context) error {
+func (f *ownFeed) read(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
 	s := f.port.server
-	o := op.Follow{Key: []byte(s.eventPrefix()), Prefix: true, From: f.cursor, Limit: op.MaxKeys}
-	if f.cursor != (op.Cursor{}) {
+	o := op.Follow{Key: []byte(s.eventPrefix()), Prefix: true, From: at.From, Limit: op.MaxKeys}
+	if !at.Starts() {
 		o.Wait = op.MaxWait
 	}
-	res := s.cfg.Cluster.Follow(ctx, f.group, o, caller.Options{User: access.System})
-	if ctx.Err() != nil { // another feed may have taken over
-		return ctx.Err()
+	return changefeed.PageOf(s.cfg.Cluster.Follow(ctx, f.group, o, caller.Options{User: access.System}))
+}
+
+func (f *ownFeed) handle(at changefeed.Attempt, page changefeed.Page) {
+	if page.Gap {
+		f.noteGap(at.From)
 	}
-	if res.Err != nil {
-		return res.Err
-	}
-	if res.Unmet {
-		f.noteGap()
-	}
-	events, err := op.DecodeEvents(res.Detail)
-	if err != nil {
-		return err
-	}
-	for _, e := range events {
+	for _, e := range page.Events {
 		if f.sends(e.At.Index) {
 			f.port.tellOf(keyChange{key: e.Key, why: e.Why.String(), value: e.Value, version: e.Version}, f.named)
 		}
 	}
-	f.cursor, err = op.DecodeCursor(res.Next)
-	return err
+	if at.Starts() && at.Failures > 0 { // subscriptions were confirmed before the feed had a cursor
+		f.noteGap(page.Next)
+	}
 }
 
 func (f *ownFeed) sends(index uint64) bool {
 	return f.port.server.member.Proposed(f.group, index) || f.port.view().Represents(f.group)
 }
 
-func (f *ownFeed) noteGap() {
-	if f.sends(f.cursor.Index) || f.port.view().IsMasterOf(f.group) {
+func (f *ownFeed) noteGap(at op.Cursor) {
+	if f.sends(at.Index) || f.port.view().IsMasterOf(f.group) {
 		f.port.disconnectKeyListeners(lostTrack)
 	}
 }

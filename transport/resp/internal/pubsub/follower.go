@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/messagelog"
 	"github.com/ringraft/ringraft/op"
@@ -134,35 +135,38 @@ func (g *groupFeed) position() op.Cursor {
 
 func (g *groupFeed) run(ctx context.Context) {
 	defer g.started()
-	var outage time.Time // when it began
-	for failures := 0; ctx.Err() == nil; {
-		err := g.awaitCommits(ctx)
-		if err == nil || ctx.Err() != nil {
-			failures = 0
-			continue
-		}
-		if failures == 0 {
-			outage = time.Now()
-		}
-		if time.Since(outage) > maxOutage {
-			g.skip(g.position(), op.Cursor{}, "a group cannot be read") // a recovery may rewind its log
-			outage = time.Now()
-		}
-		_ = retryPauses.Pause(ctx, failures) // the loop looks at the context
-		failures++
-	}
+	var outage time.Time                          // when it began
+	_ = changefeed.Follow(ctx, changefeed.Config{ // it retries all errors
+		Cursor: g.position,
+		Read:   g.awaitCommits,
+		Handle: g.handle,
+		OnGap:  changefeed.SkipGap,
+		Failed: func(at changefeed.Attempt, _ error) bool {
+			if at.Failures == 0 {
+				outage = time.Now()
+			}
+			if time.Since(outage) > maxOutage {
+				g.skip(g.position(), op.Cursor{}, "a group cannot be read") // a recovery may rewind its log
+				outage = time.Now()
+			}
+			return true
+		},
+		Pause: retryPauses.Pause,
+	})
 }
 
-func (g *groupFeed) awaitCommits(ctx context.Context) error {
-	from := g.position()
-	if from != (op.Cursor{}) {
-		return g.read(ctx, op.Follow{From: from, Wait: op.MaxWait}, caller.Options{}, 0)
+func (g *groupFeed) awaitCommits(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
+	if at.Starts() {
+		return g.read(ctx, op.Follow{}, g.startOptions())
 	}
-	_, present, err := g.follow(ctx, op.Follow{}, g.startOptions())
-	if err != nil {
-		return err
+	return g.readAfterParent(ctx, op.Follow{From: at.From, Wait: op.MaxWait}, caller.Options{})
+}
+
+func (g *groupFeed) handle(ctx context.Context, at changefeed.Attempt, page changefeed.Page) error {
+	if !at.Starts() {
+		return g.deliverPage(ctx, at.From, page, 0)
 	}
-	g.skip(from, present, "a group could not be read when they subscribed")
+	g.skip(at.From, page.Next, "a group could not be read when they subscribed")
 	g.started()
 	return nil
 }
@@ -188,7 +192,10 @@ func (g *groupFeed) catchUp(ctx context.Context, index uint64) error {
 		if from.Index > index {
 			return nil
 		}
-		readErr := g.read(ctx, op.Follow{From: from}, g.optionsAt(index), index)
+		page, readErr := g.readAfterParent(ctx, op.Follow{From: from}, g.optionsAt(index))
+		if readErr == nil {
+			readErr = g.deliverPage(ctx, from, page, index)
+		}
 		if g.position() != from {
 			continue
 		}
@@ -206,42 +213,37 @@ func (g *groupFeed) optionsAt(index uint64) caller.Options {
 	return caller.Options{Level: op.Session, Seen: seen}
 }
 
-func (g *groupFeed) follow(ctx context.Context, o op.Follow, opts caller.Options) (res op.Result, next op.Cursor, err error) {
+// read returns one page of commits.
+func (g *groupFeed) read(ctx context.Context, o op.Follow, opts caller.Options) (changefeed.Page, error) {
 	o.Key = []byte(op.LoggedMessages)
 	o.Prefix = true
 	o.Limit = op.MaxKeys
 	opts.User = access.System
-	res = g.broker.log.Cluster.Follow(ctx, g.group, o, opts)
+	res := g.broker.log.Cluster.Follow(ctx, g.group, o, opts)
 	if ctx.Err() != nil { // another follower may have taken over
-		return res, next, ctx.Err()
+		return changefeed.Page{}, ctx.Err()
 	}
-	if res.Err != nil {
-		return res, next, res.Err
-	}
-	next, err = op.DecodeCursor(res.Next)
-	return res, next, err
+	return changefeed.PageOf(res)
 }
 
-// read delivers one page of commits, up to the index last unless that is 0. Those behind a fence may be waiting for it.
-func (g *groupFeed) read(ctx context.Context, o op.Follow, opts caller.Options, last uint64) error {
+// readAfterParent is read for a page that will be delivered. After a split, it first delivers the parent's older messages.
+func (g *groupFeed) readAfterParent(ctx context.Context, o op.Follow, opts caller.Options) (changefeed.Page, error) {
 	if g.parent != nil {
 		if err := g.parent.catchUp(ctx, g.since); err != nil {
-			return err
+			return changefeed.Page{}, err
 		}
 	}
-	res, next, err := g.follow(ctx, o, opts)
-	if err != nil {
-		return err
-	}
-	if res.Unmet {
-		g.skip(o.From, next, "a group no longer has their messages")
+	return g.read(ctx, o, opts)
+}
+
+// deliverPage delivers the commits behind from, up to the index last unless that is 0. Those behind a fence may be waiting for it.
+func (g *groupFeed) deliverPage(ctx context.Context, from op.Cursor, page changefeed.Page, last uint64) error {
+	if page.Gap {
+		g.skip(from, page.Next, "a group no longer has their messages")
 		return nil
 	}
-	events, err := op.DecodeEvents(res.Detail)
-	if err != nil {
-		return err
-	}
-	for _, e := range events {
+	next := page.Next
+	for _, e := range page.Events {
 		if last != 0 && e.At.Index > last {
 			next = e.At
 			break

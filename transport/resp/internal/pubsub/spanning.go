@@ -63,25 +63,21 @@ func (f *follower) passDecision(ctx context.Context, home uint16, id uint64) err
 // findCommit returns the log index of a commit between the cursor and last, or 0. It delivers nothing.
 func (g *groupFeed) findCommit(ctx context.Context, id, last uint64) (uint64, error) {
 	for from := g.position(); from != (op.Cursor{}) && from.Index <= last; {
-		res, next, err := g.follow(ctx, op.Follow{From: from}, g.optionsAt(last))
+		page, err := g.read(ctx, op.Follow{From: from}, g.optionsAt(last))
 		if err != nil {
 			return 0, err
 		}
-		if res.Unmet {
-			g.skip(from, next, "a group no longer has their messages")
+		if page.Gap {
+			g.skip(from, page.Next, "a group no longer has their messages")
 			from = g.position()
 			continue
 		}
-		events, err := op.DecodeEvents(res.Detail)
-		if err != nil {
-			return 0, err
-		}
-		for _, e := range events {
+		for _, e := range page.Events {
 			if messagelog.IDOf(e.Key) == id {
 				return e.At.Index, nil
 			}
 		}
-		from = next
+		from = page.Next
 	}
 	return 0, nil
 }

@@ -1,7 +1,10 @@
 package waiting
 
 import (
+	"context"
+
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -32,33 +35,35 @@ func (a *Queues) followLocked(q *queue, from op.Cursor) {
 
 // follow wakes a queue after changes of its key, until it is empty.
 func (a *Queues) follow(q *queue, from op.Cursor) {
-	for failed := 0; a.wanted(q); {
-		next, gained, err := a.changes(q, from)
-		if err != nil {
-			_ = a.cluster.Pause(a.ctx, failed) // the clients leave when the context ends
-			failed++
-			continue
-		}
-		if from, failed = next, 0; gained {
-			a.wake(q, false)
-		}
-	}
+	_ = changefeed.Follow(a.ctx, changefeed.Config{ // it fails only when the node stops
+		From:   from,
+		Wanted: func() bool { return a.wanted(q) },
+		Read: func(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
+			return a.readChanges(ctx, q.key, at)
+		},
+		Handle: func(_ context.Context, at changefeed.Attempt, page changefeed.Page) error {
+			gained := len(page.Events) > 0 && q.mayGain(&page.Events[len(page.Events)-1])
+			if gained || at.Starts() {
+				a.wake(q, false)
+			}
+			return nil
+		},
+		OnGap: changefeed.RestartAtGap,
+		Pause: a.cluster.Pause,
+	})
 }
 
-// changes waits for changes of a queue's key, and reports whether there may be something for its clients.
-func (a *Queues) changes(q *queue, from op.Cursor) (next op.Cursor, gained bool, err *op.Error) {
-	if from == next { // begin behind what a read shows now
-		res := a.cluster.Do(a.ctx, op.Stat{Key: q.key}, caller.Options{User: access.System, Level: op.Fresh})
-		return op.Cursor{Index: res.Index + 1}, true, res.Err
+// readChanges waits for changes of a key. Without a cursor, it returns the one behind a fresh read.
+func (a *Queues) readChanges(ctx context.Context, key []byte, at changefeed.Attempt) (changefeed.Page, error) {
+	if at.Starts() {
+		res := a.cluster.Do(ctx, op.Stat{Key: key}, caller.Options{User: access.System, Level: op.Fresh})
+		if res.Err != nil {
+			return changefeed.Page{}, res.Err
+		}
+		return changefeed.Page{Next: op.Cursor{Index: res.Index + 1}}, nil
 	}
-	o := op.Follow{OnSlot: a.cluster.Map().SlotOf(q.key), Key: q.key, From: from, Limit: eventsAtOnce, Wait: op.MaxWait}
-	res := a.cluster.Do(a.ctx, o, caller.Options{User: access.System})
-	if res.Err != nil || res.Unmet { // Unmet: the changes since then are no longer known
-		return next, false, res.Err
-	}
-	next, _ = op.DecodeCursor(res.Next) // a node has written both
-	events, _ := op.DecodeEvents(res.Detail)
-	return next, len(events) > 0 && q.mayGain(&events[len(events)-1]), nil
+	o := op.Follow{OnSlot: a.cluster.Map().SlotOf(key), Key: key, From: at.From, Limit: eventsAtOnce, Wait: op.MaxWait}
+	return changefeed.PageOf(a.cluster.Do(ctx, o, caller.Options{User: access.System}))
 }
 
 // mayGain reports whether a change of its key can end a wait in the queue.

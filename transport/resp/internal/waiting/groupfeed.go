@@ -1,9 +1,11 @@
 package waiting
 
 import (
+	"context"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -55,31 +57,20 @@ func (f *groupFeed) addLocked(q *queue, from op.Cursor) {
 }
 
 func (f *groupFeed) run() {
-	a := f.all
-	failures := 0
-	for {
-		from, wanted := f.prepare()
-		if !wanted {
-			return
-		}
-		res := f.read(from)
-		if res.Err != nil || res.Unmet {
-			_ = a.cluster.Pause(a.ctx, failures) // the clients leave when the context ends
-			failures++
-		} else {
-			failures = 0
-		}
-		if res.Err == nil {
-			f.advance(&res)
-		}
-		if !res.Found {
-			a.cluster.Sleep(a.ctx, feedPause)
-		}
-	}
+	_ = changefeed.Follow(f.all.ctx, changefeed.Config{ // it fails only when the node stops
+		Wanted: f.prepare,
+		Read:   f.read,
+		Handle: f.handle,
+		OnGap:  changefeed.RestartAtGap,
+		Pause: func(ctx context.Context, failures int) error {
+			f.all.cluster.Sleep(ctx, feedPause)
+			return f.all.cluster.Pause(ctx, failures)
+		},
+	})
 }
 
-// prepare returns the cursor for the next read. Without queues, it ends the run.
-func (f *groupFeed) prepare() (from op.Cursor, wanted bool) {
+// prepare comes before each read. Without queues, it ends the run.
+func (f *groupFeed) prepare() (wanted bool) {
 	f.all.mu.Lock()
 	defer f.all.mu.Unlock()
 	f.releaseMovedLocked()
@@ -87,7 +78,7 @@ func (f *groupFeed) prepare() (from op.Cursor, wanted bool) {
 	if !f.running {
 		f.next = op.Cursor{}
 	}
-	return f.next, f.running
+	return f.running
 }
 
 // releaseMovedLocked passes on the queues whose keys a split has moved.
@@ -106,29 +97,35 @@ func (f *groupFeed) releaseMovedLocked() {
 	}
 }
 
-func (f *groupFeed) read(from op.Cursor) op.Result {
-	o := op.Follow{Prefix: true, From: from, Limit: op.MaxKeys, Wait: feedWait}
-	return f.all.cluster.Follow(f.all.ctx, f.group, o, caller.Options{User: access.System})
+func (f *groupFeed) read(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
+	o := op.Follow{Prefix: true, From: at.From, Limit: op.MaxKeys, Wait: feedWait}
+	return changefeed.PageOf(f.all.cluster.Follow(ctx, f.group, o, caller.Options{User: access.System}))
+}
+
+func (f *groupFeed) handle(ctx context.Context, at changefeed.Attempt, page changefeed.Page) error {
+	if page.Gap { // the restart wakes all queues
+		_ = f.all.cluster.Pause(ctx, at.Failures) // Follow looks at the context
+	}
+	f.advance(page)
+	if !page.More {
+		f.all.cluster.Sleep(ctx, feedPause)
+	}
+	return nil
 }
 
 // advance wakes the queues of the changed keys, or all of them after a gap.
-func (f *groupFeed) advance(res *op.Result) {
-	next, _ := op.DecodeCursor(res.Next) // a node has written both
-	events, _ := op.DecodeEvents(res.Detail)
+func (f *groupFeed) advance(page changefeed.Page) {
 	f.all.mu.Lock()
 	defer f.all.mu.Unlock()
-	switch {
-	case res.Unmet:
-		next = op.Cursor{}
-	case f.next == op.Cursor{}:
+	if f.next == (op.Cursor{}) {
 		for q := range f.queues {
 			q.wakeLocked(false)
 		}
 	}
-	f.next = next
-	for i := range events {
-		for _, q := range f.all.byKey[string(events[i].Key)] {
-			if q.feed == f && q.mayGain(&events[i]) {
+	f.next = page.Next
+	for i := range page.Events {
+		for _, q := range f.all.byKey[string(page.Events[i].Key)] {
+			if q.feed == f && q.mayGain(&page.Events[i]) {
 				q.wakeLocked(false)
 			}
 		}
