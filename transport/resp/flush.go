@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/ringraft/ringraft/access"
@@ -25,7 +24,7 @@ import (
 // rule. Each group removes its keys with one op.Flush. Keys that this cannot remove are deleted page by page. Each page has its own time
 // limit, so there is none on the number of keys. See docs/decisions/0101-flush.md.
 func flush(c *conn, q command.Request, r *wire.Reply) error {
-	if !isFlushMode(q.Args) {
+	if !command.IsFlushMode(q.Args) {
 		return wire.ErrSyntax
 	}
 	covered, err := c.server.scopeOf(c.session)
@@ -208,11 +207,6 @@ func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
 		_, err = f.conn.deleteAll(ctx, mediaKeys(f.conn.server.cfg.Cluster.Map().Hash, keys), f.node)
 	}
 	return next == 0, err
-}
-
-// isFlushMode reports whether the arguments are SYNC, ASYNC or nothing.
-func isFlushMode(args [][]byte) bool {
-	return len(args) == 0 || len(args) == 1 && (strings.EqualFold(string(args[0]), "sync") || strings.EqualFold(string(args[0]), "async"))
 }
 
 func mediaKeys(hash op.Hash, keys [][]byte) (media [][]byte) {

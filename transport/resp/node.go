@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
+	"github.com/ringraft/ringraft/transport/resp/internal/functions"
 	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"
 	"github.com/ringraft/ringraft/transport/resp/internal/pause"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
@@ -81,8 +82,8 @@ func (s *Server) handle(from string, message []byte) ([]byte, error) {
 		return nil, s.pauses.Handle(s.ctx, message[1:])
 	case len(message) > 0 && message[0] == pipeline.JobMark:
 		return s.host.Handle(s.ctx, message[1:])
-	case len(message) > 0 && message[0] == deletionMark:
-		return s.functions.deletions.handle(message[1:]), nil
+	case len(message) > 0 && message[0] == functions.Mark:
+		return s.functions.Handle(message[1:]), nil
 	case len(message) > 0 && message[0] == batchMark:
 		return op.EncodeDetail(struct{}{}), nil
 	}
@@ -99,6 +100,9 @@ func (s *Server) connectPeers() {
 	s.hub = pubsub.New(s.peers, s.cfg.Memory)
 	s.hub.UseLog(s.ctx, pubsub.Log{Node: s.cfg.Node.ID(), Cluster: s.cfg.Cluster, Replicas: s.cfg.Replicas})
 	s.scripts = scripts.New(s.peers, s.cfg.Memory)
+	s.functions = functions.New(functions.Config{
+		Cluster: s.cfg.Cluster, Replicas: s.cfg.Replicas, Peers: s.peers, Pool: s.scripts.Pool(), Timeout: s.cfg.CommandTimeout,
+	})
 	s.survey = peers.NewSurvey(s.peers, s.cfg.Node.ID(), s.statusOf)
 	local, _ := s.cfg.Replicas.(keyspace.LocalCounts)
 	s.keyCounter = keyspace.Counter{Local: local, Roster: s.roster, Survey: s.survey}

@@ -6,6 +6,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/functions"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -31,7 +32,7 @@ type remoteClient struct {
 	server    *Server
 	user      *access.User
 	memory    *budget.Account
-	libraries *libraries // nil until a command needs them
+	libraries *functions.Libraries // nil until a command needs them
 	lacks     bool
 }
 
@@ -80,11 +81,11 @@ func (c *remoteClient) ScriptOfSHA(ctx context.Context, sha string) (*script.Scr
 
 func (c *remoteClient) Function(ctx context.Context, name string) (lib *script.Library, f *script.Function, err error) {
 	if c.libraries == nil {
-		c.libraries, err = c.server.leasedLibraries(ctx)
+		c.libraries, err = c.server.functions.Leased(ctx)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	lib, f = c.libraries.function(name)
+	lib, f = c.libraries.Function(name)
 	return lib, f, nil
 }

@@ -2,7 +2,9 @@ package resp
 
 import (
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/functions"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -26,7 +28,7 @@ func scriptExists(c *conn, q command.Request, r *wire.Reply) error {
 }
 
 func scriptFlush(c *conn, q command.Request, r *wire.Reply) error {
-	if !isFlushMode(q.Args[1:]) {
+	if !command.IsFlushMode(q.Args[1:]) {
 		return wire.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
 	ctx, cancel := c.limited()
@@ -45,4 +47,26 @@ func scriptLoad(c *conn, q command.Request, r *wire.Reply) error {
 		r.Text(s.SHA)
 	}
 	return err
+}
+
+func functionCommands() []row {
+	return []row{
+		{Spec: command.Spec{Name: "function", Arity: -2, Flags: command.NoScript | command.ForScripts, Summary: "Keeps libraries of functions."}, subcommands: []subcommand{
+			{"load", -3, forAdmins(ofFunctions((*functions.Store).Load))},
+			{"delete", 3, forAdmins(ofFunctions((*functions.Store).Delete))},
+			{"flush", -2, forAdmins(ofFunctions((*functions.Store).Flush))},
+			{"restore", -3, forAdmins(ofFunctions((*functions.Store).Restore))},
+			{"dump", 2, ofFunctions((*functions.Store).Dump)},
+			{"list", -2, ofFunctions((*functions.Store).List)},
+			{"stats", 2, ofFunctions((*functions.Store).Stats)},
+			{"kill", 2, failWith(wire.Error("NOTBUSY No scripts in execution right now."))},
+		}},
+	}
+}
+
+// ofFunctions returns a subcommand of package functions as a handler of the table.
+func ofFunctions(serve func(*functions.Store, *session.Session, command.Request, *wire.Reply) error) handler {
+	return func(c *conn, q command.Request, r *wire.Reply) error {
+		return serve(c.server.functions, c.session, q, r)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/functions"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
@@ -58,13 +59,13 @@ func (s sender) Function(ctx context.Context, name string) (*script.Library, *sc
 	if err != nil {
 		return nil, nil, err
 	}
-	lib, f := l.function(name)
+	lib, f := l.Function(name)
 	return lib, f, nil
 }
 
-func (s sender) librariesFor(ctx context.Context, function string) (*libraries, error) {
+func (s sender) librariesFor(ctx context.Context, function string) (*functions.Libraries, error) {
 	if s.conn.session.ClusterPort {
-		return s.conn.server.recentLibraries(ctx, function)
+		return s.conn.server.functions.Recent(ctx, function)
 	}
-	return s.conn.server.leasedLibraries(ctx)
+	return s.conn.server.functions.Leased(ctx)
 }

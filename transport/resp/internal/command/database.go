@@ -2,6 +2,7 @@ package command
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/number"
@@ -127,4 +128,9 @@ func runMoveKey(t *Tx, q Request, r *wire.Reply) error {
 	}
 	r.Flag(copied)
 	return err
+}
+
+// IsFlushMode reports whether the arguments are SYNC, ASYNC or nothing.
+func IsFlushMode(args [][]byte) bool {
+	return len(args) == 0 || len(args) == 1 && (strings.EqualFold(string(args[0]), "sync") || strings.EqualFold(string(args[0]), "async"))
 }

@@ -1,4 +1,4 @@
-package resp
+package functions
 
 import (
 	"context"
@@ -14,8 +14,8 @@ import (
 // a change that has just been made succeeds again. In return, FCALL need not ask the group that stores the libraries.
 
 const (
-	// deletionMark is the first byte of the question whether a node has just deleted a library. The digest of its name follows.
-	deletionMark = 'f'
+	// Mark is the first byte of the question whether a node has just deleted a library. The digest of its name follows.
+	Mark = 'f'
 	// deletionLife is how long a node remembers that, for up to maxDeletions libraries.
 	deletionLife = 30 * time.Second
 	maxDeletions = 1024
@@ -43,8 +43,9 @@ func (d *deletions) add(name string) {
 	d.last = append(d.last, deletion{script.SHA(name), time.Now()})
 }
 
-// handle answers the question of another node. The answer is empty for no.
-func (d *deletions) handle(digest []byte) []byte {
+// Handle answers the question of another node, without its [Mark]. The answer is empty for no.
+func (s *Store) Handle(digest []byte) []byte {
+	d := &s.deletions
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if slices.ContainsFunc(d.last, func(x deletion) bool { return x.digest == string(digest) && time.Since(x.time) < deletionLife }) {
@@ -54,15 +55,15 @@ func (d *deletions) handle(digest []byte) []byte {
 }
 
 // deletedElsewhere reports whether another node has just deleted a library.
-func (s *Server) deletedElsewhere(ctx context.Context, name string) bool {
+func (s *Store) deletedElsewhere(ctx context.Context, name string) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	question := append([]byte{deletionMark}, script.SHA(name)...)
-	nodes := slices.DeleteFunc(s.peers.Others(), func(node string) bool { return !s.peers.Reachable(node) })
+	question := append([]byte{Mark}, script.SHA(name)...)
+	nodes := slices.DeleteFunc(s.cfg.Peers.Others(), func(node string) bool { return !s.cfg.Peers.Reachable(node) })
 	answers := make(chan []byte, len(nodes))
 	for _, node := range nodes {
 		go func() {
-			answer, _ := s.peers.Tell(ctx, node, question) // an error means no
+			answer, _ := s.cfg.Peers.Tell(ctx, node, question) // an error means no
 			answers <- answer
 		}()
 	}
@@ -75,13 +76,13 @@ func (s *Server) deletedElsewhere(ctx context.Context, name string) bool {
 	return false
 }
 
-// recentLibraries is Server.libraries for a call of a function. While their group is unavailable, the last ones stay in use.
-func (s *Server) recentLibraries(ctx context.Context, function string) (*libraries, error) {
-	last, fresh := s.functions.recentWith(function)
+// Recent returns the libraries for a call of a function at the cluster port. While their group is unavailable, the last ones stay in use.
+func (s *Store) Recent(ctx context.Context, function string) (*Libraries, error) {
+	last, fresh := s.recentWith(function)
 	if fresh {
 		return last, nil
 	}
-	now, err := s.libraries(ctx)
+	now, err := s.current(ctx)
 	if err != nil && last != nil && wire.IsOutage(err) {
 		return last, nil
 	}
@@ -89,31 +90,31 @@ func (s *Server) recentLibraries(ctx context.Context, function string) (*librari
 }
 
 // recentWith returns the last libraries, or nil if they lack a function or a client has changed them here.
-func (f *functions) recentWith(function string) (last *libraries, fresh bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !f.read.After(f.changed) {
+func (s *Store) recentWith(function string) (last *Libraries, fresh bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.read.After(s.changed) {
 		return nil, false
 	}
-	if _, found := f.latest.function(function); found == nil {
+	if _, found := s.latest.Function(function); found == nil {
 		return nil, false
 	}
-	return f.latest, time.Since(f.read) < librariesLife
+	return s.latest, time.Since(s.read) < librariesLife
 }
 
 // noteRead keeps the result of a read that has begun at some time, unless a later read has overtaken it.
-func (f *functions) noteRead(l *libraries, begun time.Time) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if begun.Before(f.read) {
+func (s *Store) noteRead(l *Libraries, begun time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if begun.Before(s.read) {
 		return
 	}
-	f.latest = l
-	f.read = begun
+	s.latest = l
+	s.read = begun
 }
 
-func (f *functions) noteChange() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.changed = time.Now()
+func (s *Store) noteChange() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.changed = time.Now()
 }

@@ -1,4 +1,4 @@
-package resp
+package functions
 
 import (
 	"context"
@@ -43,14 +43,14 @@ func setPermit(version uint64, ttl time.Duration) op.Set {
 // libraryLease is the lease of this node.
 type libraryLease struct {
 	mu        sync.Mutex
-	libraries *libraries
+	libraries *Libraries
 	begun     time.Time
 	epoch     uint64    // of the cluster map. A restore ignores the permit, but changes the map
 	renewal   time.Time // when the last one started
 }
 
 // use returns the libraries, or nil without a lease. It tells one caller per half of a lease to renew it.
-func (l *libraryLease) use(epoch uint64) (leased *libraries, renew bool) {
+func (l *libraryLease) use(epoch uint64) (leased *Libraries, renew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -64,7 +64,7 @@ func (l *libraryLease) use(epoch uint64) (leased *libraries, renew bool) {
 	return l.libraries, renew
 }
 
-func (l *libraryLease) set(leased *libraries, begun time.Time, epoch uint64) {
+func (l *libraryLease) set(leased *Libraries, begun time.Time, epoch uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.libraries = leased
@@ -72,24 +72,24 @@ func (l *libraryLease) set(leased *libraries, begun time.Time, epoch uint64) {
 	l.epoch = epoch
 }
 
-// leasedLibraries is Server.libraries for a call of a function at the plain port.
-func (s *Server) leasedLibraries(ctx context.Context) (current *libraries, err error) {
+// Leased returns the libraries for a call of a function at the plain port.
+func (s *Store) Leased(ctx context.Context) (current *Libraries, err error) {
 	m := s.cfg.Cluster.Map()
 	if !compat.At(m.FeatureLevel).RemoteGroups || s.cfg.Replicas.Applied(m.GroupOf(librariesSlot())) > 0 {
-		return s.libraries(ctx)
+		return s.current(ctx)
 	}
-	current, renew := s.functions.lease.use(m.Epoch)
+	current, renew := s.lease.use(m.Epoch)
 	if current == nil {
-		current, err = s.libraries(ctx)
+		current, err = s.current(ctx)
 	}
 	if renew && err == nil && len(current.all) > 0 {
-		s.peers.Go(s.renewLibraryLease)
+		s.cfg.Peers.Go(s.renewLibraryLease)
 	}
 	return current, err
 }
 
 // renewLibraryLease may fail silently: calls then read the libraries themselves. It must read the permit before the libraries.
-func (s *Server) renewLibraryLease(ctx context.Context) {
+func (s *Store) renewLibraryLease(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, libraryLeaseTime)
 	defer cancel()
 	begun := time.Now()
@@ -97,13 +97,13 @@ func (s *Server) renewLibraryLease(ctx context.Context) {
 	if !s.obtainPermit(ctx) {
 		return
 	}
-	current, err := s.libraries(ctx)
+	current, err := s.current(ctx)
 	if err == nil {
-		s.functions.lease.set(current, begun, epoch)
+		s.lease.set(current, begun, epoch)
 	}
 }
 
-func (s *Server) obtainPermit(ctx context.Context) (granted bool) {
+func (s *Store) obtainPermit(ctx context.Context) (granted bool) {
 	permit := s.doAsNode(ctx, op.Stat{Key: permitKey()})
 	switch {
 	case permit.Err != nil:
@@ -116,7 +116,7 @@ func (s *Server) obtainPermit(ctx context.Context) (granted bool) {
 }
 
 // endLibraryLeases returns a version of the permit under which no node has a lease. 0 stands for its absence.
-func (s *Server) endLibraryLeases(ctx context.Context) (version uint64, err error) {
+func (s *Store) endLibraryLeases(ctx context.Context) (version uint64, err error) {
 	permit := s.doAsNode(ctx, op.Stat{Key: permitKey()})
 	if permit.Err == nil && !permit.Found {
 		return 0, nil
@@ -138,7 +138,7 @@ func (s *Server) endLibraryLeases(ctx context.Context) (version uint64, err erro
 }
 
 // storeLibraries replaces a version of the libraries. stored is false if another node has changed them or the permit meanwhile.
-func (s *Server) storeLibraries(ctx context.Context, texts []string, version uint64) (stored bool, err error) {
+func (s *Store) storeLibraries(ctx context.Context, texts []string, version uint64) (stored bool, err error) {
 	permit, err := s.endLibraryLeases(ctx)
 	if err != nil {
 		return false, err
@@ -153,6 +153,6 @@ func (s *Server) storeLibraries(ctx context.Context, texts []string, version uin
 	return !res.Unmet, nil
 }
 
-func (s *Server) doAsNode(ctx context.Context, o op.Op) op.Result {
+func (s *Store) doAsNode(ctx context.Context, o op.Op) op.Result {
 	return s.cfg.Cluster.Do(ctx, o, caller.Options{User: access.System, Level: op.Fresh})
 }
