@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/transport/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -126,8 +127,8 @@ func (c *conn) subscribe(kind pubsub.TopicKind, name []byte) {
 		s.bytes += costOf(kind, len(name))
 		s.memory.Set(s.bytes)
 		s.names[kind][string(name)] = struct{}{}
-		if aboutKeys(kind, name) {
-			c.listenToKeys()
+		if keyevents.CanReach(kind, name) {
+			c.port.keyEvents.Subscribe()
 		}
 	}
 	c.server.hub.Prepare(c, kind, name)
@@ -161,8 +162,8 @@ func (c *conn) unsubscribe(kind pubsub.TopicKind, name string) {
 		return
 	}
 	delete(s.names[kind], name)
-	if aboutKeys(kind, []byte(name)) {
-		c.port.keyEvents.leave()
+	if keyevents.CanReach(kind, []byte(name)) {
+		c.port.keyEvents.Unsubscribe()
 	}
 	s.bytes -= costOf(kind, len(name))
 	s.memory.Set(s.bytes)

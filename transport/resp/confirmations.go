@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 )
 
@@ -49,7 +50,7 @@ func (c *conn) releaseReplies() {
 	c.held = heldReplies{}
 	c.server.hub.Announce(c.ctx)
 	if held.aboutKeys {
-		c.awaitKeyEvents()
+		c.port.keyEvents.AwaitStart(c.ctx)
 	}
 	for _, send := range held.sends {
 		send()
@@ -71,7 +72,7 @@ func (c *conn) addLocalReply(text []byte) {
 func (c *conn) confirmSubscribe(kind pubsub.TopicKind, name string) {
 	count := c.subscriptions.count(kind)
 	confirm := func() { c.confirm(verbs[kind].subscribe, []byte(name), count) }
-	c.held.aboutKeys = c.held.aboutKeys || aboutKeys(kind, []byte(name))
+	c.held.aboutKeys = c.held.aboutKeys || keyevents.CanReach(kind, []byte(name))
 	c.holdReply(len(name), func() { c.server.hub.Subscribe(c, c.session.User(), kind, []byte(name), confirm) })
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/transport/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
@@ -29,7 +30,7 @@ type port struct {
 	defaults  session.Defaults
 	accept    stream.Acceptor // without a listener if the port is closed
 	blocking  blockingGate
-	keyEvents keyEvents
+	keyEvents *keyevents.Notifier
 
 	building sync.Mutex // held while the next view is made
 	latest   atomic.Pointer[topology.View]
@@ -52,12 +53,17 @@ func newPort(s *Server, listener net.Listener, defaults session.Defaults) *port 
 }
 
 func (s *Server) connectPorts(defaults session.Defaults) {
+	events := keyevents.Config{Cluster: s.cfg.Cluster, Broker: s.hub, Memory: s.cfg.Memory, Timeout: s.cfg.CommandTimeout}
 	s.plain = newPort(s, s.cfg.Listener, defaults)
-	s.plain.keyEvents.follow = s.followKeys
+	s.plain.keyEvents = keyevents.ForPlainPort(s.ctx, events)
 	defaults.ClusterPort = true
 	defaults.OrderByKey = true
 	s.cluster = newPort(s, s.cfg.ClusterListener, defaults)
-	s.cluster.keyEvents.follow = s.followOwnKeys
+	s.cluster.keyEvents = keyevents.ForClusterPort(s.ctx, events, keyevents.Member{
+		ID:       s.cfg.Node.ID(),
+		View:     s.cluster.view,
+		Proposed: func(group, index uint64) bool { return s.member.Proposed(group, index) }, // member may be nil if the port is closed
+	})
 }
 
 func (s *Server) openPorts() (open []*port) {

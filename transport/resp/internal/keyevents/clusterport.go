@@ -1,4 +1,4 @@
-package resp
+package keyevents
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/changefeed"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 )
 
@@ -19,9 +20,25 @@ import (
 // mapPeriod is how soon a change of the cluster map is noticed.
 const mapPeriod = 100 * time.Millisecond
 
+// Member is a node as a master or replica of a Redis Cluster.
+type Member struct {
+	ID   string
+	View func() *topology.View // returns the same pointer until something changes
+	// Proposed reports whether the node has proposed a log entry as a leader.
+	Proposed func(group, index uint64) bool
+}
+
+// ForClusterPort returns a notifier that sends the member's own events, until lifetime ends.
+func ForClusterPort(lifetime context.Context, cfg Config, member Member) *Notifier {
+	n := &Notifier{cfg: cfg, lifetime: lifetime, audience: pubsub.ClusterClients}
+	n.follow = func(ctx context.Context) { n.followOwnKeys(ctx, member) }
+	return n
+}
+
 // ownFeeds has a goroutine for each group whose events this node may have to send.
 type ownFeeds struct {
-	port     *port
+	notifier *Notifier
+	member   Member
 	view     *topology.View // of the last update
 	stops    map[uint64]context.CancelFunc
 	starting sync.WaitGroup // the feeds without a cursor
@@ -29,12 +46,12 @@ type ownFeeds struct {
 }
 
 // followOwnKeys is followKeys for the cluster port.
-func (s *Server) followOwnKeys(ctx context.Context) {
-	f := &ownFeeds{port: s.cluster, view: s.cluster.view(), stops: map[uint64]context.CancelFunc{}}
+func (n *Notifier) followOwnKeys(ctx context.Context, member Member) {
+	f := &ownFeeds{notifier: n, member: member, view: member.View(), stops: map[uint64]context.CancelFunc{}}
 	defer f.running.Wait()
 	f.update(ctx)
 	f.starting.Wait()
-	f.port.noteKeyGap(ctx, true)
+	f.notifier.markGap(ctx, true)
 	for {
 		select {
 		case <-ctx.Done():
@@ -42,7 +59,7 @@ func (s *Server) followOwnKeys(ctx context.Context) {
 		case <-f.view.Roster.Changed:
 		case <-time.After(mapPeriod):
 		}
-		if f.port.view() != f.view {
+		if f.member.View() != f.view {
 			f.update(ctx)
 		}
 	}
@@ -50,11 +67,11 @@ func (s *Server) followOwnKeys(ctx context.Context) {
 
 func (f *ownFeeds) update(ctx context.Context) {
 	older := f.view
-	f.view = f.port.view()
+	f.view = f.member.View()
 	if f.view.LostSlotsToNewMaster(older) {
-		f.port.disconnectKeyListeners("a new master sends some of their events")
+		f.notifier.disconnectSubscribers("a new master sends some of their events")
 	}
-	self := f.port.server.cfg.Node.ID()
+	self := f.member.ID
 	hosted := f.view.Map.Replicas(self)
 	for _, group := range f.view.Map.Groups {
 		wanted := slices.Contains(hosted, group.ID) || f.view.Represents(group.ID)
@@ -65,7 +82,7 @@ func (f *ownFeeds) update(ctx context.Context) {
 			stop()
 			delete(f.stops, group.ID)
 		case wanted && !runs && !proposesNothing:
-			feed := &ownFeed{port: f.port, group: group.ID, named: map[string]bool{}}
+			feed := &ownFeed{notifier: f.notifier, member: f.member, group: group.ID, named: map[string]bool{}}
 			if _, known := older.Map.Group(group.ID); !known && group.Parent != 0 {
 				feed.from = op.Cursor{Index: group.Since + 1}
 			}
@@ -83,10 +100,11 @@ func (f *ownFeeds) start(ctx context.Context, feed *ownFeed) {
 
 // ownFeed reads the changes of one group.
 type ownFeed struct {
-	port  *port
-	group uint64
-	from  op.Cursor       // the first cursor; zero is the present
-	named map[string]bool // see port.tellOf
+	notifier *Notifier
+	member   Member
+	group    uint64
+	from     op.Cursor       // the first cursor; zero is the present
+	named    map[string]bool // see Notifier.publish
 }
 
 // run calls started after its first attempt, so that a group without a majority holds up no subscription for long.
@@ -105,17 +123,16 @@ func (f *ownFeed) run(ctx context.Context, started func()) {
 			started()
 			return true
 		},
-		Pause: f.port.server.cfg.Cluster.Pause,
+		Pause: f.notifier.cfg.Cluster.Pause,
 	})
 }
 
 func (f *ownFeed) read(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
-	s := f.port.server
-	o := op.Follow{Key: []byte(s.eventPrefix()), Prefix: true, From: at.From, Limit: op.MaxKeys}
+	o := op.Follow{Key: []byte(f.notifier.eventPrefix()), Prefix: true, From: at.From, Limit: op.MaxKeys}
 	if !at.Starts() {
 		o.Wait = op.MaxWait
 	}
-	return changefeed.PageOf(s.cfg.Cluster.Follow(ctx, f.group, o, caller.Options{User: access.System}))
+	return changefeed.PageOf(f.notifier.cfg.Cluster.Follow(ctx, f.group, o, caller.Options{User: access.System}))
 }
 
 func (f *ownFeed) handle(at changefeed.Attempt, page changefeed.Page) {
@@ -124,7 +141,7 @@ func (f *ownFeed) handle(at changefeed.Attempt, page changefeed.Page) {
 	}
 	for _, e := range page.Events {
 		if f.sends(e.At.Index) {
-			f.port.tellOf(keyChange{key: e.Key, why: e.Why.String(), value: e.Value, version: e.Version}, f.named)
+			f.notifier.publish(keyChange{key: e.Key, why: e.Why.String(), value: e.Value, version: e.Version}, f.named)
 		}
 	}
 	if at.Starts() && at.Failures > 0 { // subscriptions were confirmed before the feed had a cursor
@@ -133,11 +150,11 @@ func (f *ownFeed) handle(at changefeed.Attempt, page changefeed.Page) {
 }
 
 func (f *ownFeed) sends(index uint64) bool {
-	return f.port.server.member.Proposed(f.group, index) || f.port.view().Represents(f.group)
+	return f.member.Proposed(f.group, index) || f.member.View().Represents(f.group)
 }
 
 func (f *ownFeed) noteGap(at op.Cursor) {
-	if f.sends(at.Index) || f.port.view().IsMasterOf(f.group) {
-		f.port.disconnectKeyListeners(lostTrack)
+	if f.sends(at.Index) || f.member.View().IsMasterOf(f.group) {
+		f.notifier.disconnectSubscribers(lostTrack)
 	}
 }
