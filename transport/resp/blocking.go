@@ -45,7 +45,7 @@ type blockedCommand struct {
 
 	waiter   *waiting.Waiter
 	guest    *pipeline.Guest
-	patience context.Context
+	mayBlock context.Context
 	deadline time.Time
 }
 
@@ -61,7 +61,7 @@ func (b *blockedCommand) run(r *wire.Reply) (err error) {
 	defer memory.Set(0)
 	memory.Set(b.cost())
 	b.guest = c.pipeline.NewGuest(b.join)
-	b.patience = c.patience()
+	b.mayBlock = c.failover.MayBlock()
 	b.deadline = time.Now().Add(cmp.Or(b.timeout, command.ForEver))
 
 	err = b.wait(r)
@@ -78,7 +78,7 @@ func (b *blockedCommand) run(r *wire.Reply) (err error) {
 	case err == errTimedOut:
 		r.NullArray()
 		return nil
-	case err != nil && c.causedByFailover(err):
+	case err != nil && c.failover.IsFailoverError(err):
 		return pipeline.ErrDismissed
 	}
 	return err
@@ -125,7 +125,7 @@ func (b *blockedCommand) wait(r *wire.Reply) error {
 }
 
 func (b *blockedCommand) tryOnce(r *wire.Reply) (found bool, err error) {
-	if b.patience.Err() != nil {
+	if b.mayBlock.Err() != nil {
 		return false, pipeline.ErrDismissed
 	}
 	if b.waiter.Again && b.conn.socket.Ending() {
@@ -158,7 +158,7 @@ func (b *blockedCommand) withdraw() (served bool) {
 
 // take is the client's waiting.Taker. It runs on a pusher's goroutine.
 func (b *blockedCommand) take(t *exec.Tx, key []byte) waiting.Taking {
-	if b.patience.Err() != nil || b.conn.ctx.Err() != nil || b.conn.socket.Ending() {
+	if b.mayBlock.Err() != nil || b.conn.ctx.Err() != nil || b.conn.socket.Ending() {
 		return waiting.Declined
 	}
 	return b.guest.Take(t, key)
@@ -185,7 +185,7 @@ func (b *blockedCommand) sleep() error {
 				return wire.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 			}
 			return errTimedOut
-		case <-b.patience.Done():
+		case <-b.mayBlock.Done():
 			return pipeline.ErrDismissed
 		case <-ctx.Done():
 			return errTimedOut

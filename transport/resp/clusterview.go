@@ -76,9 +76,9 @@ func clusterShardID(c *conn, q command.Request, r *wire.Reply) error {
 func clusterShards(c *conn, q command.Request, r *wire.Reply) error {
 	offsetsOf := func(groups []uint64, nodes []string) (offsets map[string]uint64) {
 		if c.session.ClusterPort {
-			offsets, _ = c.server.progress().OffsetsIn(c.ctx, groups, nodes)
+			offsets, _ = c.server.roles.progress.OffsetsIn(c.ctx, groups, nodes)
 		} else {
-			offsets, _ = c.server.progress().Offsets(c.ctx, nodes)
+			offsets, _ = c.server.roles.progress.Offsets(c.ctx, nodes)
 		}
 		return offsets
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/delivery"
+	"github.com/ringraft/ringraft/transport/resp/internal/failover"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -47,7 +48,7 @@ type conn struct {
 	writer     *stream.BurstWriter
 	deliveries *delivery.Ledger
 	admin      admin.Client
-	blocking   connGate
+	failover   *failover.Client
 	cut        atomic.Bool // its replies were dropped to free memory
 
 	// Only the reading goroutine uses these.
@@ -72,12 +73,13 @@ func newConn(p *port, accepted net.Conn) *conn {
 	limit := session.NewTimeLimit(c.ctx, s.cfg.CommandTimeout, c.closeIfGone)
 	limit.Waiting = &s.waitingCommands
 	c.session = session.New(id, account, limit, s.cfg.Users.Anybody(), p.defaults)
+	c.failover = s.failover.NewClient(c.session, c.Drain)
 	c.router = router{port: p, session: c.session}
 	c.subscriptions.memory.Account = account
 
 	c.writer = stream.NewBurstWriter(c.socket, s.cfg.WriteTimeout, func(spare []byte) ([]byte, bool) { return c.replies.Take(spare) })
 	c.replies = pipeline.NewReplies(pipeline.RepliesConfig{
-		Writer: c.writer, Account: account, Pieces: &s.pieces, Sent: &s.stats.Output, Limit: s.cfg.MaxUnsent, HangsUpOn: c.hangsUpOn,
+		Writer: c.writer, Account: account, Pieces: &s.pieces, Sent: &s.stats.Output, Limit: s.cfg.MaxUnsent, HangsUpOn: c.failover.HangsUpOn,
 	})
 	c.deliveries = s.deliveries.NewLedger(c.acknowledged, c.writer.Signal)
 	c.pipeline = s.front.NewPipeline(sender{c}, c.session, c.replies, c.deliveries)
@@ -105,7 +107,7 @@ func keepAlive(c net.Conn) {
 // Run serves the connection until it ends, and closes it.
 func (c *conn) Run() {
 	defer c.Close()
-	defer c.blocking.close()
+	defer c.failover.StopBlocking()
 	var writer sync.WaitGroup
 	writer.Go(c.write)
 	linger := c.read()

@@ -39,7 +39,7 @@ func TestBlockedClientsGetAClosedConnection(t *testing.T) {
 			t.Parallel()
 			observer := observing(Topology{Master: Instance{Node: "n1"}})
 			s, address := startServer(t, ServerConfig{Node: newTestNode(t), Standalone: c.standalone, Observer: observer})
-			s.followRole()
+			s.failover.FollowRole(s.ctx)
 			dial(t, address).want("XGROUP CREATE s g $ MKSTREAM", "+OK")
 			var clients []*testClient
 			for _, line := range []string{
@@ -56,7 +56,7 @@ func TestBlockedClientsGetAClosedConnection(t *testing.T) {
 			} else {
 				observer.topology.Store(c.next)
 				for range 10 {
-					s.followRole()
+					s.failover.FollowRole(s.ctx)
 				}
 			}
 			for _, client := range clients {
@@ -123,7 +123,7 @@ func TestCutOffNodeDisconnectsIdleClientsOnlyWithASentinel(t *testing.T) {
 		c.want("PING", "+PONG")
 		observer.topology.Store(&Topology{Sentinel: sentinel})
 		for range 10 {
-			s.followRole()
+			s.failover.FollowRole(s.ctx)
 		}
 		if sentinel {
 			c.ended()

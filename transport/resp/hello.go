@@ -118,7 +118,7 @@ func hello(c *conn, q command.Request, r *wire.Reply) error {
 	r.Texts("server", "redis", "version", script.RedisVersion)
 	r.Field("proto", int64(c.session.Proto()))
 	r.Field("id", c.session.ID)
-	r.Texts("mode", c.admin.Mode().Name, "role", c.server.roleFor(c.session).InHello(), "modules")
+	r.Texts("mode", c.admin.Mode().Name, "role", c.server.roles.roleFor(c.session).InHello(), "modules")
 	r.Array(0)
 	return nil
 }

@@ -75,12 +75,12 @@ func takeLock(c *conn, q command.Request, r *wire.Reply) error {
 	}
 	ctx, cancel := c.session.Time.Within(c.server.cfg.CommandTimeout + wait)
 	defer cancel()
-	patience := c.patience()
+	mayBlock := c.failover.MayBlock()
 	if wait > 0 {
 		var leave context.CancelFunc
 		ctx, leave = context.WithCancel(ctx)
 		defer leave()
-		defer context.AfterFunc(patience, leave)()
+		defer context.AfterFunc(mayBlock, leave)()
 	}
 	var g client.Grant
 	acquire := func() { g, err = c.locks().Acquire(ctx, string(q.Args[0]), append(opts, client.LockWait(wait))...) }
@@ -92,7 +92,7 @@ func takeLock(c *conn, q command.Request, r *wire.Reply) error {
 	switch {
 	case errors.Is(err, client.ErrBusy):
 		r.Null()
-	case err != nil && wait > 0 && patience.Err() != nil:
+	case err != nil && wait > 0 && mayBlock.Err() != nil:
 		return pipeline.ErrDismissed
 	case err != nil:
 		return failureIn(err)

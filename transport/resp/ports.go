@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/transport/resp/internal/failover"
 	"github.com/ringraft/ringraft/transport/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
@@ -29,7 +30,6 @@ type port struct {
 	server    *Server
 	defaults  session.Defaults
 	accept    stream.Acceptor // without a listener if the port is closed
-	blocking  blockingGate
 	keyEvents *keyevents.Notifier
 
 	building sync.Mutex // held while the next view is made
@@ -38,8 +38,6 @@ type port struct {
 
 func newPort(s *Server, listener net.Listener, defaults session.Defaults) *port {
 	p := &port{server: s, defaults: defaults}
-	p.blocking.lifetime = s.serving
-	p.blocking.open()
 	p.accept.Listener = listener
 	p.accept.Places = s.cfg.Places
 	p.accept.Logger = s.cfg.Logger
@@ -101,15 +99,6 @@ func (p *port) conns() (list []*conn) {
 	return list
 }
 
-// disconnect is Server.Disconnect for one port.
-func (p *port) disconnect() {
-	p.blocking.close()
-	for _, c := range p.conns() {
-		c.Drain()
-	}
-	p.blocking.open()
-}
-
 func (p *port) audience() pubsub.Audience {
 	if p.defaults.ClusterPort {
 		return pubsub.ClusterClients
@@ -154,4 +143,16 @@ func (p *port) completeView() (v *topology.View, err error) {
 		return nil, wire.Error("CLUSTERDOWN this node does not know its own address")
 	}
 	return v, nil
+}
+
+// Disconnect ends the present connections, once their commands are answered. Blocked clients get no reply. It does not wait. Clients may
+// connect again.
+func (s *Server) Disconnect() { s.failover.Disconnect() }
+
+// failoverClients returns the connections of a port, as package failover sees them.
+func (p *port) failoverClients() (clients []*failover.Client) {
+	for _, c := range p.conns() {
+		clients = append(clients, c.failover)
+	}
+	return clients
 }

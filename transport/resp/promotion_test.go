@@ -28,12 +28,12 @@ func TestPromotionClosesOnlyTheConnectionsOfTheReplica(t *testing.T) {
 	subscriber.wantPrefix("SUBSCRIBE room", "[subscribe")
 	writer.send("INCR n")
 	<-applied
-	s.followRole()
+	s.failover.FollowRole(s.ctx)
 
 	observer.topology.Store(&Topology{Master: Instance{Node: "n1"}, Sentinel: true})
 	newcomer := dial(t, address)
 	newcomer.wantPrefix("ROLE", "[master")
-	s.followRole()
+	s.failover.FollowRole(s.ctx)
 	close(promoted)
 	if got := writer.read(); got != ":1" {
 		t.Errorf("the write in flight got %q, want :1", got)
@@ -55,7 +55,7 @@ func TestAMasterClosesConnectionsThatHaveSeenAReplica(t *testing.T) {
 			master := Topology{Master: self, Sentinel: between.Sentinel}
 			observer := observing(master)
 			s, address := startServer(t, ServerConfig{Node: newTestNode(t), Standalone: true, Observer: observer})
-			s.followRole()
+			s.failover.FollowRole(s.ctx)
 			unaware := dial(t, address)
 			unaware.send("BLPOP q 0")
 			observer.topology.Store(&between)
@@ -69,7 +69,7 @@ func TestAMasterClosesConnectionsThatHaveSeenAReplica(t *testing.T) {
 			awaitBlocked(t, s, len(told)+1)
 
 			observer.topology.Store(&master)
-			s.followRole()
+			s.failover.FollowRole(s.ctx)
 			for _, c := range told {
 				c.ended()
 			}

@@ -7,10 +7,12 @@ import (
 
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/replication"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
+	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -58,44 +60,63 @@ func (unknownProgress) OffsetsIn(context.Context, []uint64, []string) (map[strin
 	return nil, nil
 }
 
-func (s *Server) progress() progress {
-	if known, ok := s.cfg.Replicas.(progress); ok {
+func progressOf(replicas Replicas) progress {
+	if known, ok := replicas.(progress); ok {
 		return known
 	}
 	return unknownProgress{}
 }
 
-func (s *Server) copies(client *session.Session) replication.Copies {
+// roles describes the node as a master or a replica, as each port presents it. Its fields never change, and none is nil.
+type roles struct {
+	node        Node
+	cluster     *caller.Caller
+	monitor     *replication.Monitor
+	progress    progress
+	plainRole   func(*session.Session) replication.Role // remembers its answer, so that a promotion can disconnect the client
+	clusterView func() *topology.View                   // only for clients of the cluster port
+}
+
+// roleFor returns the node's role, for a reply to a client.
+func (r *roles) roleFor(client *session.Session) replication.Role {
+	if client.ClusterPort {
+		role, _ := r.clusterRole()
+		return role
+	}
+	return r.plainRole(client)
+}
+
+func (r *roles) copies(client *session.Session) replication.Copies {
 	copies := replication.Copies{
-		Map:       s.cfg.Cluster.Map,
-		Reachable: func(node string) bool { return node == s.cfg.Node.ID() || s.cfg.Node.Reachable(node) },
-		Stored:    s.progress().Stored,
+		Map:       r.cluster.Map,
+		Reachable: func(node string) bool { return node == r.node.ID() || r.node.Reachable(node) },
+		Stored:    r.progress.Stored,
 	}
 	if client.ClusterPort {
-		v := s.cluster.view()
+		v := r.clusterView()
 		copies.Counts = func(group uint64) bool { return v.IsMasterOf(group) || client.Options.Seen.Newest(group) > 0 }
 	}
 	return copies
 }
 
 // clusterRole returns the node's role at the cluster port, and the groups of its master. A starting node is a master without slots.
-func (s *Server) clusterRole() (role replication.Role, groups []uint64) {
-	v := s.cluster.view()
+func (r *roles) clusterRole() (role replication.Role, groups []uint64) {
+	v := r.clusterView()
 	if !v.Complete() {
-		return replication.MasterOf(s.cfg.Node.ID(), nil), nil
+		return replication.MasterOf(r.node.ID(), nil), nil
 	}
 	return v.Role(), v.OwnGroups()
 }
 
-func (s *Server) replicationStatus(ctx context.Context, client *session.Session) replication.Status {
+func (r *roles) status(ctx context.Context, client *session.Session) replication.Status {
 	if client.ClusterPort {
-		role, groups := s.clusterRole()
-		offsets, lags := s.progress().OffsetsIn(ctx, groups, role.Nodes())
+		role, groups := r.clusterRole()
+		offsets, lags := r.progress.OffsetsIn(ctx, groups, role.Nodes())
 		return role.Status(len(role.Nodes()), offsets, lags)
 	}
-	role := s.roleFor(client)
-	offsets, lags := s.progress().Offsets(ctx, role.Nodes())
-	return role.Status(s.copies(client).Connected(), offsets, lags)
+	role := r.roleFor(client)
+	offsets, lags := r.progress.Offsets(ctx, role.Nodes())
+	return role.Status(r.copies(client).Connected(), offsets, lags)
 }
 
 func role(c *conn, _ command.Request, r *wire.Reply) error {
@@ -104,14 +125,14 @@ func role(c *conn, _ command.Request, r *wire.Reply) error {
 	if c.session.Time.Running() { // a transaction must not hold up the executor
 		cancel()
 	}
-	c.server.replicationStatus(ctx, c.session).Reply(r)
+	c.server.roles.status(ctx, c.session).Reply(r)
 	return nil
 }
 
-// replicationInfo returns the lines of INFO replication.
-func (s *Server) replicationInfo(client *session.Session) []string {
-	own := fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", s.copies(client).Acknowledging())
-	return append(s.replicationStatus(client.Time.Connection(), client).Info(), own)
+// info returns the lines of INFO replication.
+func (r *roles) info(client *session.Session) []string {
+	own := fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", r.copies(client).Acknowledging())
+	return append(r.status(client.Time.Connection(), client).Info(), own)
 }
 
 // wait is WAIT replicas timeout.
@@ -171,7 +192,7 @@ func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	copies := c.server.copies(c.session)
+	copies := c.server.roles.copies(c.session)
 	inTransaction := c.session.Time.Running()
 	if inTransaction || wanted <= int64(copies.Acknowledging()) {
 		return int64(copies.Await(c.ctx, 0, c.session.Options.Seen.Newest)), nil
@@ -180,14 +201,14 @@ func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
 	defer cancel()
 	ctx, dismiss := context.WithCancel(ctx)
 	defer dismiss()
-	patience := c.patience()
-	defer context.AfterFunc(patience, dismiss)()
+	mayBlock := c.failover.MayBlock()
+	defer context.AfterFunc(mayBlock, dismiss)()
 
 	var count int64
 	c.pipeline.Block(func() {
 		count = int64(copies.Await(ctx, wanted, c.session.Options.Seen.Newest))
 	})
-	if count < wanted && patience.Err() != nil {
+	if count < wanted && mayBlock.Err() != nil {
 		return 0, pipeline.ErrDismissed
 	}
 	return count, nil
@@ -210,7 +231,7 @@ func parseWaitTimeout(arg []byte) (time.Duration, error) {
 func (s *Server) checkReplicas(q command.Request) error {
 	least := s.cfg.RedisServer.MinReplicas
 	writes := q.Has(command.Write|command.Script) && !q.Has(command.ReadOnly)
-	if least == 0 || !writes || s.roles.HasReplicas(least) {
+	if least == 0 || !writes || s.roles.monitor.HasReplicas(least) {
 		return nil
 	}
 	return wire.Error("NOREPLICAS Not enough good replicas to write.")
