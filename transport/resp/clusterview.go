@@ -1,13 +1,10 @@
 package resp
 
 import (
-	"math"
-
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
-	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
-	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"
+	"github.com/ringraft/ringraft/transport/resp/internal/handlers"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -35,8 +32,8 @@ func clusterCommands() []subcommand {
 		{"shards", 2, clusterShards},
 		{"replicas", 3, clusterReplicas},
 		{"slaves", 3, clusterReplicas},
-		{"countkeysinslot", 3, countKeysInSlot},
-		{"getkeysinslot", 4, getKeysInSlot},
+		{"countkeysinslot", 3, ofHandlers(handlers.CountKeysInSlot)},
+		{"getkeysinslot", 4, ofHandlers(handlers.GetKeysInSlot)},
 		{"keyslot", 3, func(_ *conn, q command.Request, r *wire.Reply) error {
 			r.Integer(int64(keyslot.Of(q.Args[1])))
 			return nil
@@ -91,63 +88,4 @@ func clusterReplicas(c *conn, q command.Request, r *wire.Reply) error {
 		return err
 	}
 	return v.Replicas(r, q.Args[1])
-}
-
-func countKeysInSlot(c *conn, q command.Request, r *wire.Reply) error {
-	slot, isNumber := number.ParseInteger(q.Args[1])
-	switch {
-	case !isNumber:
-		return wire.ErrNotInteger
-	case slot < 0 || slot >= keyslot.Count:
-		return wire.Error("ERR Invalid slot")
-	}
-	var count int64
-	err := visitSlot(c, uint16(slot), math.MaxInt64, func([]byte) { count++ })
-	r.Integer(count)
-	return err
-}
-
-func getKeysInSlot(c *conn, q command.Request, r *wire.Reply) error {
-	slot, isSlot := number.ParseInteger(q.Args[1])
-	limit, isLimit := number.ParseInteger(q.Args[2])
-	switch {
-	case !isSlot || !isLimit:
-		return wire.ErrNotInteger
-	case slot < 0 || slot >= keyslot.Count || limit < 0:
-		return wire.Error("ERR Invalid slot or number of keys")
-	}
-	names := c.gather()
-	defer names.Memory.Set(0)
-	all := func([]byte) bool { return true }
-	err := visitSlot(c, uint16(slot), limit, func(name []byte) { names.Add([][]byte{name}, all) })
-	r.Gathered(names)
-	return err
-}
-
-// visitSlot visits up to limit keys of database 0 in one of Redis's slots. With xxhash, it must scan the whole cluster for them.
-func visitSlot(c *conn, slot uint16, limit int64, visit func(name []byte)) error {
-	v, err := c.port.completeView()
-	if err != nil || c.session.ClusterPort && !v.OwnsRedisSlot(slot) {
-		return err
-	}
-	ctx, cancel := c.session.Time.For(true)
-	defer cancel()
-	scanner := keyspace.NewScanner(c.server.cfg.Cluster, c.session.Options, c.session.Account)
-	scanner.Database0 = true
-	if v.Map.Hash == op.RedisHash {
-		scanner.Restrict(func(native uint16) bool { return native == slot/topology.PerSlot })
-	}
-	for at := keyspace.Cursor(0); ; {
-		keys, next, err := scanner.Page(ctx, nil, at, op.MaxKeys)
-		for _, name := range command.DB(0).Names(keys) {
-			if limit > 0 && keyslot.Of(name) == slot {
-				visit(name)
-				limit--
-			}
-		}
-		if err != nil || next == 0 || limit == 0 {
-			return err
-		}
-		at = next
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/delivery"
 	"github.com/ringraft/ringraft/transport/resp/internal/failover"
+	"github.com/ringraft/ringraft/transport/resp/internal/handlers"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -47,6 +48,7 @@ type conn struct {
 	replies    *pipeline.Replies
 	writer     *stream.BurstWriter
 	deliveries *delivery.Ledger
+	handlers   *handlers.Client
 	admin      admin.Client
 	failover   *failover.Client
 	cut        atomic.Bool // its replies were dropped to free memory
@@ -83,6 +85,7 @@ func newConn(p *port, accepted net.Conn) *conn {
 	})
 	c.deliveries = s.deliveries.NewLedger(c.acknowledged, c.writer.Signal)
 	c.pipeline = s.front.NewPipeline(sender{c}, c.session, c.replies, c.deliveries)
+	c.handlers = s.handlers.NewClient(sender{c}, c.session, c.pipeline, c.failover)
 	c.input.init(c)
 	c.lender.init(c)
 	c.admin = admin.Client{

@@ -72,8 +72,8 @@ func (c *conn) lookUp() int {
 	if sampled {
 		c.samples.Reads.Count(reads[rand.IntN(len(reads))].Key, 1)
 	}
-	if c.server.countsUses() {
-		c.server.countBurstUses(reads)
+	if c.server.handlers.CountsUses() {
+		c.server.handlers.CountBurstUses(reads)
 	}
 	return len(reads)
 }
@@ -131,7 +131,7 @@ func (c *conn) accept(cmd *command.Spec, args [][]byte, at *arrival) (q command.
 	c.session.LastCommand.Store(cmd)
 	countSample(&c.samples, q)
 	if m.Settings.Policy().LFU() {
-		s.countUses(q)
+		s.handlers.CountUses(q)
 	}
 	if cmd.Has(command.Timed) {
 		if at.now == 0 {

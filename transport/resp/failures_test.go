@@ -68,6 +68,7 @@ func TestATransactionThatIsNotExecutedDoesNothing(t *testing.T) {
 
 // TestAnswersAreBounded: what a short command asks for can be long.
 func TestAnswersAreBounded(t *testing.T) {
+	const partsTogether = 8 // that an MGET asks for at the same time
 	t.Parallel()
 	node := newTestNode(t)
 	var reads atomic.Int64

@@ -2,8 +2,6 @@ package resp
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/roster"
@@ -11,7 +9,6 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/functions"
-	"github.com/ringraft/ringraft/transport/resp/internal/keyspace"
 	"github.com/ringraft/ringraft/transport/resp/internal/pause"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
@@ -104,8 +101,6 @@ func (s *Server) connectPeers() {
 		Cluster: s.cfg.Cluster, Replicas: s.cfg.Replicas, Peers: s.peers, Pool: s.scripts.Pool(), Timeout: s.cfg.CommandTimeout,
 	})
 	s.survey = peers.NewSurvey(s.peers, s.cfg.Node.ID(), s.statusOf)
-	local, _ := s.cfg.Replicas.(keyspace.LocalCounts)
-	s.keyCounter = keyspace.Counter{Local: local, Roster: s.roster, Survey: s.survey}
 }
 
 // statusOf asks a node, which may be this one. The status has no replicas if the node does not answer.
@@ -121,16 +116,6 @@ func (s *Server) statusOf(ctx context.Context, node string) op.NodeStatus {
 		}
 	}
 	return op.NodeStatus{Node: node}
-}
-
-// groups returns the groups that own slots, ascending.
-func (s *Server) groups() []uint64 {
-	m := s.cfg.Cluster.Map()
-	owners := map[uint64]bool{}
-	for slot := range op.Slots {
-		owners[m.GroupOf(uint16(slot))] = true
-	}
-	return slices.Sorted(maps.Keys(owners))
 }
 
 // SettingStore keeps the settings of one node between its starts. Any goroutine may use it.

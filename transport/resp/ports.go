@@ -127,6 +127,14 @@ func (p *port) newView(known *roster.View) *topology.View {
 	return topology.NewView(p.server.cfg.Cluster.Map(), known, p.server.cfg.Node.ID(), p.defaults.ClusterPort)
 }
 
+// viewFor returns the complete view of a client's port.
+func (s *Server) viewFor(client *session.Session) (*topology.View, error) {
+	if client.ClusterPort {
+		return s.cluster.completeView()
+	}
+	return s.plain.completeView()
+}
+
 // completeView is view for any node, and for commands that need all slots.
 func (p *port) completeView() (v *topology.View, err error) {
 	s := p.server
@@ -134,7 +142,7 @@ func (p *port) completeView() (v *topology.View, err error) {
 		return nil, wire.Error("LOADING " + err.Error())
 	}
 	if s.roster == nil {
-		v = p.newView(s.survey.Roster(s.ctx, s.groups()))
+		v = p.newView(s.survey.Roster(s.ctx, topology.GroupsWithSlots(s.cfg.Cluster.Map())))
 	} else {
 		s.roster.Refresh()
 		v = p.view()

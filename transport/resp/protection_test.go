@@ -157,6 +157,7 @@ func TestNoCommandNamesARecordOfTheNodes(t *testing.T) {
 // TestFlushFreesTheNodesRecordsToo: media types at once, answers under idempotency keys after a
 // minute, so that a request which is being repeated is not done twice. Locks, guards and limits are no keys: they stay as they are.
 func TestFlushFreesTheNodesRecordsToo(t *testing.T) {
+	const repeatsFor = 60_000 // ms for which an answer outlasts a flush
 	t.Parallel()
 	n := newTestNode(t)
 	c := connect(t, n)

@@ -13,7 +13,7 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
 
-// sender is a connection as its pipeline and its commands see it. See command.Client.
+// sender is a connection as its pipeline and its commands see it. See command.Client and handlers.Connection.
 type sender struct{ conn *conn }
 
 func (s sender) User() *access.User             { return s.conn.session.User() }
@@ -24,6 +24,15 @@ func (s sender) Monitored() bool                { return s.conn.server.monitors.
 func (s sender) Pool() *script.Pool             { return s.conn.server.scripts.Pool() }
 func (s sender) AwaitPause()                    { s.conn.awaitPause() }
 func (s sender) Wake()                          { s.conn.lender.loan.Wake() }
+
+func (s sender) Address() string { return s.conn.admin.Address() }
+func (s sender) Ending() bool    { return s.conn.socket.Ending() }
+func (s sender) Closed() bool    { return s.conn.ctx.Err() != nil }
+func (s sender) Close()          { s.conn.Close() }
+
+func (s sender) RouteBlocked(key []byte) (changed <-chan struct{}, err error) {
+	return s.conn.router.routeBlocked(key)
+}
 
 func (s sender) Serve(q command.Request, r *wire.Reply) error {
 	err := s.conn.server.rowOf(q).serve(s.conn, q, r)

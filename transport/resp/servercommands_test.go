@@ -13,6 +13,7 @@ import (
 
 // TestServerCommandsAnswer what is real here, of which a Redis server says something else.
 func TestServerCommandsAnswer(t *testing.T) {
+	const recordCost = 64 // bytes, without the key and value
 	t.Parallel()
 	node := newTestNode(t)
 	c := connect(t, node)

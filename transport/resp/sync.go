@@ -52,12 +52,12 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 	if cancel(); err != nil {
 		return wire.Error("ERR the dump did not begin: " + err.Error())
 	}
-	covered, err := c.server.scopeOf(c.session)
-	if err != nil {
-		return err
-	}
-	if covered.view != nil {
-		saved.Groups = slices.DeleteFunc(saved.Groups, func(g op.SavedGroup) bool { return !slices.Contains(covered.groups(), g.Group) })
+	if c.session.ClusterPort {
+		view, err := c.port.completeView()
+		if err != nil {
+			return err
+		}
+		saved.Groups = slices.DeleteFunc(saved.Groups, func(g op.SavedGroup) bool { return !slices.Contains(view.OwnGroups(), g.Group) })
 	}
 	mark := (rand.Text() + rand.Text())[:40]
 	c.session.Closing = true

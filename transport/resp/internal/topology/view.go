@@ -254,3 +254,12 @@ func (v *View) sharesOf(master *member) (shares []share) {
 func (v *View) masters() []*member {
 	return slices.DeleteFunc(slices.Clone(v.members), func(m *member) bool { return len(v.sharesOf(m)) == 0 })
 }
+
+// GroupsWithSlots returns the groups that own slots, ascending.
+func GroupsWithSlots(m *placement.Map) []uint64 {
+	owners := map[uint64]bool{}
+	for slot := range op.Slots {
+		owners[m.GroupOf(uint16(slot))] = true
+	}
+	return slices.Sorted(maps.Keys(owners))
+}

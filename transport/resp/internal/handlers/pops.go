@@ -1,4 +1,4 @@
-package resp
+package handlers
 
 import (
 	"bytes"
@@ -14,21 +14,13 @@ import (
 
 // The blocking commands of lists and sorted sets.
 
-func popCommands() []row {
-	return []row{
-		serving("blpop", awaitPop), serving("brpop", awaitPop), serving("blmpop", awaitPop),
-		serving("bzpopmin", awaitPop), serving("bzpopmax", awaitPop), serving("bzmpop", awaitPop),
-		serving("blmove", awaitMove), serving("brpoplpush", awaitMove),
-	}
-}
-
-// awaitPop pops by an operation on one key, so that the workers of a busy queue do not conflict.
-func awaitPop(c *conn, q command.Request, r *wire.Reply) error {
+// BlockingPop is BLPOP and its relatives. It pops by an operation on one key, so that the workers of a busy queue do not conflict.
+func BlockingPop(c *Client, q command.Request, r *wire.Reply) error {
 	pop, err := command.ParsePop(q)
 	if err != nil {
 		return err
 	}
-	b := &blockedCommand{conn: c, kind: waiting.Poppers, keys: pop.Keys, timeout: pop.Timeout, pops: true}
+	b := &blockedCommand{client: c, kind: waiting.Poppers, keys: pop.Keys, timeout: pop.Timeout, pops: true}
 	b.try = func(keys [][]byte, r *wire.Reply) (bool, error) {
 		ctx, cancel := b.limited()
 		defer cancel()
@@ -46,7 +38,7 @@ func awaitPop(c *conn, q command.Request, r *wire.Reply) error {
 
 // withoutAbsent spares a client with many keys a read of each. It keeps their order.
 func (b *blockedCommand) withoutAbsent(ctx context.Context, keys [][]byte) (present [][]byte, err error) {
-	c := b.conn
+	c := b.client
 	if len(keys) <= manyKeys || !compat.At(c.server.cfg.Cluster.Map().FeatureLevel).RemoteGroups {
 		return keys, nil
 	}
@@ -81,12 +73,12 @@ func (b *blockedCommand) popIfAny(ctx context.Context, pop op.Element) op.Result
 	if served {
 		return op.Result{}
 	}
-	return b.conn.pipeline.Change(ctx, pop)
+	return b.client.pipeline.Change(ctx, pop)
 }
 
 // lengthOf returns the length of a collection. Only a 0 is sure to be fresh: at a busy key, that can take a round trip.
 func (b *blockedCommand) lengthOf(ctx context.Context, key []byte, sorted bool) op.Result {
-	c := b.conn
+	c := b.client
 	cfg := &c.server.cfg
 	length := op.Elements{Key: key, Name: []byte("llen")}
 	if sorted {
@@ -105,12 +97,13 @@ func (b *blockedCommand) lengthOf(ctx context.Context, key []byte, sorted bool) 
 	return res
 }
 
-func awaitMove(c *conn, q command.Request, r *wire.Reply) error {
+// BlockingMove is BLMOVE and BRPOPLPUSH.
+func BlockingMove(c *Client, q command.Request, r *wire.Reply) error {
 	move, err := command.ParseMove(q)
 	if err != nil {
 		return err
 	}
-	b := &blockedCommand{conn: c, kind: waiting.Poppers, keys: q.Args[:1], timeout: move.Timeout}
+	b := &blockedCommand{client: c, kind: waiting.Poppers, keys: q.Args[:1], timeout: move.Timeout}
 	b.try = func(_ [][]byte, r *wire.Reply) (bool, error) { return b.tryMove(&move, r) }
 	m := c.server.cfg.Cluster.Map()
 	if m.GroupOf(m.SlotOf(move.From)) == m.GroupOf(m.SlotOf(move.To)) { // a pusher must not depend on another group
@@ -120,7 +113,7 @@ func awaitMove(c *conn, q command.Request, r *wire.Reply) error {
 }
 
 func (b *blockedCommand) tryMove(move *command.Move, r *wire.Reply) (found bool, err error) {
-	c := b.conn
+	c := b.client
 	ctx, cancel := c.limited()
 	defer cancel()
 	if b.waiter.Again {

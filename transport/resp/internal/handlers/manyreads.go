@@ -1,4 +1,4 @@
-package resp
+package handlers
 
 import (
 	"context"
@@ -38,8 +38,9 @@ const (
 	errNeedsExecutor = wire.Error("ERR the keys must be read in a transaction")
 )
 
-func mget(c *conn, q command.Request, r *wire.Reply) error {
-	m := manyRead{conn: c, keys: q.Args, values: true}
+// MGet is MGET.
+func MGet(c *Client, q command.Request, r *wire.Reply) error {
+	m := manyRead{client: c, keys: q.Args, values: true}
 	return m.serve(q, r, func(round *readRound) {
 		r.Fits(round.bytes) // reserve the memory once, instead of in steps
 		r.Array(len(round.items))
@@ -50,14 +51,15 @@ func mget(c *conn, q command.Request, r *wire.Reply) error {
 	})
 }
 
-func exists(c *conn, q command.Request, r *wire.Reply) error {
-	m := manyRead{conn: c, keys: q.Args}
+// Exists is EXISTS and TOUCH.
+func Exists(c *Client, q command.Request, r *wire.Reply) error {
+	m := manyRead{client: c, keys: q.Args}
 	return m.serve(q, r, func(round *readRound) { r.Integer(int64(round.reads().Hits)) })
 }
 
 // manyRead is a command that reads many keys.
 type manyRead struct {
-	conn        *conn
+	client      *Client
 	keys        [][]byte
 	values      bool // it reads strings, and takes a collection for absent
 	largestPart int  // bytes of values; 0: unknown
@@ -94,7 +96,7 @@ func (r *readRound) versions() []uint64 {
 }
 
 func (m *manyRead) serve(q command.Request, r *wire.Reply, render func(*readRound)) error {
-	c := m.conn
+	c := m.client
 	ctx, cancel := c.session.Time.For(len(m.keys) > pipeline.LongElements)
 	defer cancel()
 	m.memory = c.newPart()
@@ -113,8 +115,8 @@ func (m *manyRead) serve(q command.Request, r *wire.Reply, render func(*readRoun
 
 // run returns the round for the reply. One that has fallen back to level Local promises no instant.
 func (m *manyRead) run(ctx context.Context) (*readRound, error) {
-	replicas := m.conn.server.cfg.Replicas
-	level := m.conn.session.Options.Level
+	replicas := m.client.server.cfg.Replicas
+	level := m.client.session.Options.Level
 	stale := func() bool { return false }
 	if level == op.Available {
 		ctx, stale = caller.TrackStale(ctx)
@@ -148,20 +150,20 @@ func (m *manyRead) run(ctx context.Context) (*readRound, error) {
 	return nil, errNeedsExecutor
 }
 
-func (m *manyRead) features() uint64 { return m.conn.server.cfg.Cluster.Map().FeatureLevel }
+func (m *manyRead) features() uint64 { return m.client.server.cfg.Cluster.Map().FeatureLevel }
 
 func (m *manyRead) promisesInstant() bool {
 	most := op.MaxTxnKeys
 	if !compat.At(m.features()).LargeTransactions {
 		most = op.MaxTxnOps
 	}
-	s := m.conn.session
+	s := m.client.session
 	return !s.OrderByKey && s.Options.Level >= op.Linearizable && len(m.keys) > 1 && len(m.keys) <= most
 }
 
 // beginsWithSizes reports whether the values would need a second round trip anyway.
 func (m *manyRead) beginsWithSizes() bool {
-	cfg := &m.conn.server.cfg
+	cfg := &m.client.server.cfg
 	placed := cfg.Cluster.Map()
 	if !m.values || !compat.At(placed.FeatureLevel).RemoteGroups {
 		return false
@@ -213,7 +215,7 @@ func (m *manyRead) read(ctx context.Context) (*readRound, error) {
 }
 
 func (m *manyRead) readValues(ctx context.Context, keys [][]byte, memory *budget.Part) (*readRound, error) {
-	c := m.conn
+	c := m.client
 	together := partsTogether
 	if m.largestPart > 0 {
 		together = bytesTogether / min(m.largestPart, op.MaxPayload)
@@ -233,7 +235,7 @@ func (m *manyRead) readValues(ctx context.Context, keys [][]byte, memory *budget
 
 // readVersions asks all groups at once, and learns the size of their values.
 func (m *manyRead) readVersions(ctx context.Context, keys [][]byte) (*readRound, error) {
-	c := m.conn
+	c := m.client
 	memory := c.newPart()
 	defer memory.Set(0)
 	hasMStat := compat.At(m.features()).RemoteGroups
@@ -267,9 +269,9 @@ func (m *manyRead) statEach(ctx context.Context, keys [][]byte) (*readRound, err
 		var asked sync.WaitGroup
 		results := make([]op.Result, len(chunk))
 		for i, key := range chunk[1:] {
-			asked.Go(func() { results[i+1] = m.conn.do(ctx, op.Stat{Key: key}) })
+			asked.Go(func() { results[i+1] = m.client.do(ctx, op.Stat{Key: key}) })
 		}
-		results[0] = m.conn.do(ctx, op.Stat{Key: chunk[0]})
+		results[0] = m.client.do(ctx, op.Stat{Key: chunk[0]})
 		asked.Wait()
 		for _, res := range results {
 			if res.Err != nil {

@@ -1,4 +1,4 @@
-package resp
+package handlers
 
 import (
 	"context"
@@ -25,7 +25,7 @@ type scope struct {
 func (s *Server) scopeOf(client *session.Session) (covered scope, err error) {
 	covered = scope{server: s, client: client}
 	if client.ClusterPort {
-		covered.view, err = s.cluster.completeView()
+		covered.view, err = s.cfg.View(client)
 	}
 	return covered, err
 }
@@ -34,7 +34,7 @@ func (s scope) has(slot uint16) bool { return s.view == nil || s.view.Owns(slot)
 
 func (s scope) groups() []uint64 {
 	if s.view == nil {
-		return s.server.groups()
+		return topology.GroupsWithSlots(s.server.cfg.Cluster.Map())
 	}
 	return s.view.OwnGroups()
 }
@@ -48,7 +48,7 @@ func (s scope) newScanner(opts caller.Options) *keyspace.Scanner {
 }
 
 // newScanner returns a scanner for one command on a database.
-func newScanner(c *conn, db command.DB) (*keyspace.Scanner, error) {
+func newScanner(c *Client, db command.DB) (*keyspace.Scanner, error) {
 	covered, err := c.server.scopeOf(c.session)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (s scope) count(ctx context.Context) (keyspace.Counts, error) {
 	if s.view != nil {
 		return s.countAfterReading(ctx, s.groups(), opts.At(op.Session))
 	}
-	counts := s.server.keyCounter.Count(ctx, s.groups(), opts)
+	counts := s.server.cfg.KeyCounter.Count(ctx, s.groups(), opts)
 	if len(counts.Leaderless) > 0 {
 		return s.countAfterReading(ctx, counts.Leaderless, opts)
 	}
@@ -84,18 +84,18 @@ func (s scope) countAfterReading(ctx context.Context, groups []uint64, counting 
 			return keyspace.Counts{}, wire.ErrorOf(res.Err)
 		}
 	}
-	counts := s.server.keyCounter.Count(ctx, s.groups(), counting)
+	counts := s.server.cfg.KeyCounter.Count(ctx, s.groups(), counting)
 	if len(counts.Missing) > 0 {
 		return keyspace.Counts{}, wire.ErrorOf(op.Unavailable("no replica of group %d reports its keys", counts.Missing[0]))
 	}
 	return counts, nil
 }
 
-// recentCounts counts the keys for INFO.
-func (s *Server) recentCounts(ctx context.Context, client *session.Session) (keyspace.Counts, error) {
+// RecentCounts counts the keys for INFO.
+func (s *Server) RecentCounts(ctx context.Context, client *session.Session) (keyspace.Counts, error) {
 	covered, err := s.scopeOf(client)
 	if err != nil {
 		return keyspace.Counts{}, err
 	}
-	return s.keyCounter.Recent(ctx, covered.groups(), client.Options), nil
+	return s.cfg.KeyCounter.Recent(ctx, covered.groups(), client.Options), nil
 }

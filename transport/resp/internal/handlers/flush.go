@@ -1,4 +1,4 @@
-package resp
+package handlers
 
 import (
 	"cmp"
@@ -20,10 +20,10 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// flush removes all keys, or those of the selected database. Keys that are written meanwhile may remain, and so do those with a no-flush
+// Flush removes all keys, or those of the selected database. Keys that are written meanwhile may remain, and so do those with a no-flush
 // rule. Each group removes its keys with one op.Flush. Keys that this cannot remove are deleted page by page. Each page has its own time
 // limit, so there is none on the number of keys. See docs/decisions/0101-flush.md.
-func flush(c *conn, q command.Request, r *wire.Reply) error {
+func Flush(c *Client, q command.Request, r *wire.Reply) error {
 	if !command.IsFlushMode(q.Args) {
 		return wire.ErrSyntax
 	}
@@ -36,7 +36,7 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 	}
 	defer func(level op.Level) { c.session.Options.Level = level }(c.session.Options.Level)
 	c.session.Options.Level = op.Linearizable // a replica that lags would hide keys
-	f := flusher{conn: c, scope: covered, all: q.Name == "flushall", db: q.DB, node: c.session.Options, attached: op.ScanCursor(0, nil)}
+	f := flusher{client: c, scope: covered, all: q.Name == "flushall", db: q.DB, node: c.session.Options, attached: op.ScanCursor(0, nil)}
 	f.node.User = access.System // no prefix covers the keys of attached records
 	f.scanner = covered.newScanner(c.session.Options)
 	f.scanner.Database0 = !f.all && f.db == 0
@@ -46,7 +46,8 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 			ctx, cancel := c.session.Time.Within(10 * c.server.cfg.CommandTimeout)
 			var err error
 			done, err = step(ctx)
-			if cancel(); err != nil {
+			cancel()
+			if err != nil {
 				return err
 			}
 		}
@@ -57,11 +58,11 @@ func flush(c *conn, q command.Request, r *wire.Reply) error {
 
 // flusher is one FLUSHALL or FLUSHDB.
 type flusher struct {
-	conn  *conn
-	scope scope
-	all   bool
-	db    command.DB
-	node  caller.Options
+	client *Client
+	scope  scope
+	all    bool
+	db     command.DB
+	node   caller.Options
 
 	rules                []rule.Rule
 	matcher              *rulematch.Matcher
@@ -73,15 +74,15 @@ type flusher struct {
 
 // begin records who flushes. The rules come from the meta group, since this node's map may be old.
 func (f *flusher) begin(ctx context.Context) (done bool, err error) {
-	if cluster, user := f.conn.server.cfg.Cluster, f.conn.session.User(); compat.At(cluster.Map().FeatureLevel).MemoryRules {
+	if cluster, user := f.client.server.cfg.Cluster, f.client.session.User(); compat.At(cluster.Map().FeatureLevel).MemoryRules {
 		if !user.May(access.Scan) { // a refused flush is no event
 			return false, wire.ErrorOf(op.Forbids(op.Scan{}, user))
 		}
-		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(user.Name(), "default"), Client: f.conn.admin.Address()}
+		o := op.BeginFlush{Command: "FLUSHALL", User: cmp.Or(user.Name(), "default"), Client: f.client.connection.Address()}
 		if !f.all {
 			o.Command = fmt.Sprint("FLUSHDB ", int(f.db))
 		}
-		if f.conn.session.ClusterPort {
+		if f.client.session.ClusterPort {
 			o.Command += op.AtOneMaster
 		}
 		if host, _, err := net.SplitHostPort(o.Client); err == nil {
@@ -108,8 +109,8 @@ func (f *flusher) databases() (asked, whole uint16) {
 	if f.all {
 		asked = 1<<command.NumDBs - 1
 	}
-	user := f.conn.session.User()
-	if !compat.At(f.conn.server.cfg.Cluster.Map().FeatureLevel).Compact || !user.Reads(nil) || !user.Writes(nil) {
+	user := f.client.session.User()
+	if !compat.At(f.client.server.cfg.Cluster.Map().FeatureLevel).Compact || !user.Reads(nil) || !user.Writes(nil) {
 		return asked, 0
 	}
 	whole = asked
@@ -127,7 +128,7 @@ func (f *flusher) databases() (asked, whole uint16) {
 
 // noteKeyByKey leaves a mark in the log of each group if op.Flush cannot do all. Otherwise the archive would see only deletes.
 func (f *flusher) noteKeyByKey(ctx context.Context) (done bool, err error) {
-	cluster := f.conn.server.cfg.Cluster
+	cluster := f.client.server.cfg.Cluster
 	asked, whole := f.databases()
 	if asked == whole || !compat.At(cluster.Map().FeatureLevel).Transfers {
 		return true, nil
@@ -151,7 +152,7 @@ func (f *flusher) flushGroups(ctx context.Context) (done bool, err error) {
 	if whole == 0 {
 		return true, nil
 	}
-	cluster := f.conn.server.cfg.Cluster
+	cluster := f.client.server.cfg.Cluster
 	flushes := f.flushesOf(cluster.Map().GroupOf, whole)
 	results := make([]op.Result, len(flushes))
 	var sending sync.WaitGroup
@@ -160,7 +161,7 @@ func (f *flusher) flushGroups(ctx context.Context) (done bool, err error) {
 	}
 	sending.Wait()
 	for i, res := range results {
-		f.conn.pipeline.Tracked().Note(flushes[i], &res)
+		f.client.pipeline.Tracked().Note(flushes[i], &res)
 		split := res.Err != nil && !cluster.InOneGroup(flushes[i])
 		switch {
 		case res.Unmet || split:
@@ -197,14 +198,16 @@ func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
 		prefix = f.db.Prefix()
 	}
 	keys, next, err := f.scanner.Collect(ctx, prefix, f.keys, op.MaxKeys)
-	if f.keys, keys = next, slices.DeleteFunc(keys, f.keeps); !f.all && f.db == 0 {
+	f.keys = next
+	keys = slices.DeleteFunc(keys, f.keeps)
+	if !f.all && f.db == 0 {
 		keys = slices.DeleteFunc(keys, func(key []byte) bool { db, _ := command.DBOf(key); return db != 0 })
 	}
 	if err == nil {
-		_, err = f.conn.deleteAll(ctx, keys, f.conn.session.Options)
+		_, err = f.client.deleteAll(ctx, keys, f.client.session.Options)
 	}
 	if err == nil && !f.all && len(f.rules) == 0 { // under rules, media types go with their values
-		_, err = f.conn.deleteAll(ctx, mediaKeys(f.conn.server.cfg.Cluster.Map().Hash, keys), f.node)
+		_, err = f.client.deleteAll(ctx, mediaKeys(f.client.server.cfg.Cluster.Map().Hash, keys), f.node)
 	}
 	return next == 0, err
 }
@@ -222,7 +225,7 @@ const repeatsFor = 60_000
 
 // removeAttached removes the next page of what the fronts keep beside the keys. Locks and rate limits are no keys, so they stay.
 func (f *flusher) removeAttached(ctx context.Context) (done bool, err error) {
-	c, u := f.conn, f.conn.session.User()
+	c, u := f.client, f.client.session.User()
 	anyKey := u.Writes(nil) && !slices.ContainsFunc(f.rules, func(r rule.Rule) bool { return r.NoFlush })
 	page := f.nodeScanner.Records(ctx, op.Scan{Cursor: f.attached, Last: op.Slots - 1, Limit: op.MaxTxnOps, Attached: true, Fronts: true})
 	var txn op.Txn

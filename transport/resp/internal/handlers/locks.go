@@ -1,4 +1,4 @@
-package resp
+package handlers
 
 import (
 	"context"
@@ -18,17 +18,8 @@ import (
 
 // Locks whose tokens the cluster checks. Redis has no such commands.
 
-func lockCommands() []row {
-	return []row{
-		{Spec: command.Spec{Name: "rr.lock", Arity: -3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Takes a lock for a few milliseconds, and returns its token."}, serve: takeLock},
-		{Spec: command.Spec{Name: "rr.extend", Arity: 4, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Extends a lock, if the token still holds it."}, serve: extendLock},
-		{Spec: command.Spec{Name: "rr.unlock", Arity: 3, Flags: command.Write | command.NoMulti, Keys: command.OneKey, Summary: "Releases a lock, if the token still holds it."}, serve: releaseLock},
-		{Spec: command.Spec{Name: "rr.fenced", Arity: -4, Flags: command.Write | command.Timed | command.NoMulti, Keys: command.OneKey, Summary: "Executes a command on one key, unless the lock has a newer holder."}, serve: fenced},
-	}
-}
-
 // locks returns a client of the cluster that shares what this connection has seen.
-func (c *conn) locks() *client.Client {
+func (c *Client) locks() *client.Client {
 	return client.Within(c.server.cfg.Cluster, c.session.Options.Seen, c.session.User())
 }
 
@@ -52,8 +43,8 @@ func tokenOf(arg []byte) (uint64, error) {
 	return token, nil
 }
 
-// takeLock is RR.LOCK name ms [WAIT ms] [SHARED]. The answer is null if the lock is busy.
-func takeLock(c *conn, q command.Request, r *wire.Reply) error {
+// Lock is RR.LOCK name ms [WAIT ms] [SHARED]. The answer is null if the lock is busy.
+func Lock(c *Client, q command.Request, r *wire.Reply) error {
 	ttl, err := millisecondsOf("ttl", q.Args[1], op.MinLease)
 	if err != nil {
 		return err
@@ -95,7 +86,7 @@ func takeLock(c *conn, q command.Request, r *wire.Reply) error {
 	case err != nil && wait > 0 && mayBlock.Err() != nil:
 		return pipeline.ErrDismissed
 	case err != nil:
-		return failureIn(err)
+		return wireErrorOf(err)
 	default:
 		r.Integer(int64(g.Token))
 	}
@@ -105,13 +96,14 @@ func takeLock(c *conn, q command.Request, r *wire.Reply) error {
 // held answers 1, or 0 if err says that the lock is not held.
 func held(r *wire.Reply, err error) error {
 	if err != nil && !errors.Is(err, client.ErrFenced) {
-		return failureIn(err)
+		return wireErrorOf(err)
 	}
 	r.Flag(err == nil)
 	return nil
 }
 
-func extendLock(c *conn, q command.Request, r *wire.Reply) error {
+// Extend is RR.EXTEND name token ms.
+func Extend(c *Client, q command.Request, r *wire.Reply) error {
 	token, err := tokenOf(q.Args[1])
 	if err != nil {
 		return err
@@ -125,7 +117,8 @@ func extendLock(c *conn, q command.Request, r *wire.Reply) error {
 	return held(r, c.locks().Renew(ctx, string(q.Args[0]), token, ttl))
 }
 
-func releaseLock(c *conn, q command.Request, r *wire.Reply) error {
+// Unlock is RR.UNLOCK name token.
+func Unlock(c *Client, q command.Request, r *wire.Reply) error {
 	token, err := tokenOf(q.Args[1])
 	if err != nil {
 		return err
@@ -135,14 +128,14 @@ func releaseLock(c *conn, q command.Request, r *wire.Reply) error {
 	return held(r, c.locks().Release(ctx, string(q.Args[0]), token))
 }
 
-// fenced is RR.FENCED name token COMMAND …, for commands that are one operation.
-func fenced(c *conn, q command.Request, r *wire.Reply) error {
+// Fenced is RR.FENCED name token COMMAND …, for commands that are one operation.
+func Fenced(c *Client, q command.Request, r *wire.Reply) error {
 	token, err := tokenOf(q.Args[1])
 	if err != nil {
 		return err
 	}
 	inner := q
-	inner.Spec = c.server.catalog.Find(q.Args[2])
+	inner.Spec = c.server.cfg.Catalog.Find(q.Args[2])
 	inner.Args = q.Args[3:]
 	switch {
 	case inner.Spec == nil:
@@ -175,8 +168,8 @@ func fenced(c *conn, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
-// failureIn converts an error of the Go client.
-func failureIn(err error) error {
+// wireErrorOf converts an error of the Go client.
+func wireErrorOf(err error) error {
 	if refused, ok := errors.AsType[*op.Error](err); ok {
 		return wire.ErrorOf(refused)
 	}

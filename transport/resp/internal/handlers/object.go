@@ -1,4 +1,4 @@
-package resp
+package handlers
 
 import (
 	"slices"
@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -14,17 +13,8 @@ import (
 // recordCost is the cost of a record in logical bytes, without its key and value.
 const recordCost = 64
 
-func objectCommands() []subcommand {
-	return []subcommand{
-		{name: "encoding", arity: 3},
-		{name: "refcount", arity: 3},
-		{name: "idletime", arity: 3},
-		{"freq", 3, objectFreq},
-	}
-}
-
-// opObject returns the operation of the subcommands that have no handler.
-func opObject(q command.Request) (op.Op, command.Render, error) {
+// ObjectOp returns the operation of the subcommands that have no handler.
+func ObjectOp(q command.Request) (op.Op, command.Render, error) {
 	sub := strings.ToLower(wire.Excerpt(q.Args[0]))
 	if len(q.Args) != 2 || !slices.Contains([]string{"encoding", "refcount", "idletime"}, sub) {
 		return nil, nil, nil
@@ -63,8 +53,8 @@ func encodingOf(res op.Result) string {
 	return "raw"
 }
 
-// memoryUsage returns what a key takes of maxmemory. That is counted, so SAMPLES makes no difference.
-func memoryUsage(c *conn, q command.Request, r *wire.Reply) error {
+// MemoryUsage returns what a key takes of maxmemory. That is counted, so SAMPLES makes no difference.
+func MemoryUsage(c *Client, q command.Request, r *wire.Reply) error {
 	for option := range slices.Chunk(q.Args[2:], 2) {
 		if len(option) < 2 || !strings.EqualFold(string(option[0]), "samples") {
 			return wire.ErrSyntax
@@ -88,16 +78,45 @@ func memoryUsage(c *conn, q command.Request, r *wire.Reply) error {
 	return wire.ResultError(res)
 }
 
-func memoryCommands() []subcommand {
-	return []subcommand{
-		{"usage", -3, memoryUsage},
-		{"stats", 2, ofAdmin(admin.MemoryStats)},
-		{"doctor", 2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
+// Under an LFU policy, a node counts the commands of its clients per key. redis-cli --hotkeys reads these counts with OBJECT FREQ.
+
+const errNoLFU = wire.Error("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
+
+// CountsUses reports whether the eviction policy needs these counts.
+func (s *Server) CountsUses() bool { return s.cfg.Cluster.Map().Settings.Policy().LFU() }
+
+// CountUses counts the keys of a command, unless it only inspects them.
+func (s *Server) CountUses(q command.Request) {
+	switch q.Name {
+	case "object", "memory", "type", "exists", "ttl", "pttl", "expiretime", "pexpiretime", "watch":
+		return
+	}
+	var few [4][]byte
+	for _, key := range q.AppendKeyArgs(few[:0]) {
+		s.uses.Add(key, q.Begun)
 	}
 }
 
-func dbSize(c *conn, q command.Request, r *wire.Reply) error {
-	n, err := c.countNames(q.DB)
-	r.Integer(n)
-	return err
+// CountBurstUses counts the keys of a burst of reads.
+func (s *Server) CountBurstUses(reads []op.Lookup) {
+	uptime := s.cfg.Uptime()
+	for i := range reads {
+		s.uses.Add(reads[i].Key, uptime)
+	}
+}
+
+// ObjectFreq is OBJECT FREQ key.
+func ObjectFreq(c *Client, q command.Request, r *wire.Reply) error {
+	ctx, cancel := c.limited()
+	defer cancel()
+	res := c.do(ctx, op.Stat{Key: q.Args[1]})
+	switch {
+	case !res.Found:
+		r.Null()
+	case c.server.CountsUses():
+		r.Integer(c.server.uses.Count(q.Args[1], c.server.cfg.Uptime()))
+	default:
+		return errNoLFU
+	}
+	return wire.ResultError(res)
 }

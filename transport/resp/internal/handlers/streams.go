@@ -1,43 +1,18 @@
-package resp
+package handlers
 
 import (
 	"context"
 	"slices"
-	"strings"
 
-	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
-	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/stats"
 	"github.com/ringraft/ringraft/transport/resp/internal/waiting"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-func streamCommands() []row {
-	return []row{
-		serving("xread", awaitStreams), serving("xreadgroup", awaitStreams),
-		{Spec: command.Spec{Name: "xgroup"}, class: pipeline.Data, subcommands: subcommandsOf("xgroup")},
-		{Spec: command.Spec{Name: "xinfo"}, class: pipeline.Data, subcommands: subcommandsOf("xinfo")},
-	}
-}
-
-// subcommandsOf returns what container needs to explain a command, or what is wrong with it. Its operation does all the rest.
-func subcommandsOf(name string) (list []subcommand) {
-	for _, verb := range collection.Names() {
-		if sub, ok := strings.CutPrefix(verb, name+"|"); ok {
-			arity := collection.Find([]byte(verb)).Arity()
-			if arity++; arity <= 0 {
-				arity -= 2
-			}
-			list = append(list, subcommand{name: sub, arity: arity})
-		}
-	}
-	return list
-}
-
-// awaitStreams is XREAD and XREADGROUP of several streams, or of a client that waits.
-func awaitStreams(c *conn, q command.Request, r *wire.Reply) error {
+// XRead is XREAD and XREADGROUP of several streams, or of a client that waits.
+func XRead(c *Client, q command.Request, r *wire.Reply) error {
 	s, err := q.Streams()
 	switch {
 	case err != nil:
@@ -59,8 +34,8 @@ func awaitStreams(c *conn, q command.Request, r *wire.Reply) error {
 }
 
 // awaitAsConsumer waits for entries that no other member of the consumer group has got.
-func awaitAsConsumer(c *conn, q command.Request, s command.StreamsRead, r *wire.Reply) error {
-	b := &blockedCommand{conn: c, kind: waiting.Consumers(s.Group), keys: s.Keys, timeout: s.Timeout}
+func awaitAsConsumer(c *Client, q command.Request, s command.StreamsRead, r *wire.Reply) error {
+	b := &blockedCommand{client: c, kind: waiting.Consumers(s.Group), keys: s.Keys, timeout: s.Timeout}
 	b.try = func(keys [][]byte, r *wire.Reply) (bool, error) {
 		ctx, cancel := b.limited()
 		defer cancel()
@@ -75,7 +50,7 @@ func awaitAsConsumer(c *conn, q command.Request, s command.StreamsRead, r *wire.
 // consumeIfAny looks before it repeats an XREADGROUP. That is a write even if it finds nothing, so it would wake the client again.
 func (b *blockedCommand) consumeIfAny(ctx context.Context, read op.Element, group []byte) op.Result {
 	if b.waiter.Again {
-		unread := b.conn.readFresh(ctx, op.Elements{Key: read.Key, Name: []byte("stream|unread"), Args: [][]byte{group}})
+		unread := b.client.readFresh(ctx, op.Elements{Key: read.Key, Name: []byte("stream|unread"), Args: [][]byte{group}})
 		if unread.Err != nil || unread.Number == 0 {
 			return unread
 		}
@@ -84,12 +59,12 @@ func (b *blockedCommand) consumeIfAny(ctx context.Context, read op.Element, grou
 	if served {
 		return op.Result{}
 	}
-	return b.conn.pipeline.Change(ctx, read)
+	return b.client.pipeline.Change(ctx, read)
 }
 
 // awaitAsReader waits for new entries. Each reader gets all of them.
-func awaitAsReader(c *conn, s command.StreamsRead, r *wire.Reply) error {
-	b := &blockedCommand{conn: c, kind: waiting.Readers, keys: s.Keys, timeout: s.Timeout}
+func awaitAsReader(c *Client, s command.StreamsRead, r *wire.Reply) error {
+	b := &blockedCommand{client: c, kind: waiting.Readers, keys: s.Keys, timeout: s.Timeout}
 	b.try = func(_ [][]byte, r *wire.Reply) (bool, error) {
 		ctx, cancel := b.limited()
 		defer cancel()
@@ -124,7 +99,7 @@ func readStreams(s command.StreamsRead, r *wire.Reply, do func(op.Op) op.Result)
 }
 
 // readStreamsAndCount is readStreams for XREAD, whose keys are hits or misses.
-func (c *conn) readStreamsAndCount(s command.StreamsRead, r *wire.Reply, do func(op.Op) op.Result) (found bool, err error) {
+func (c *Client) readStreamsAndCount(s command.StreamsRead, r *wire.Reply, do func(op.Op) op.Result) (found bool, err error) {
 	var reads stats.Reads
 	found, err = readStreams(s, r, func(o op.Op) op.Result {
 		res := do(o)
@@ -139,7 +114,7 @@ func (c *conn) readStreamsAndCount(s command.StreamsRead, r *wire.Reply, do func
 }
 
 // beginAtNewest puts the last id of a stream in the place of $, which means what comes from now on.
-func beginAtNewest(ctx context.Context, c *conn, s *command.StreamsRead) error {
+func beginAtNewest(ctx context.Context, c *Client, s *command.StreamsRead) error {
 	s.IDs = slices.Clone(s.IDs)
 	for i, id := range s.IDs {
 		if string(id) != "$" {

@@ -1,4 +1,4 @@
-package resp
+package handlers
 
 import (
 	"cmp"
@@ -23,8 +23,8 @@ const (
 	sharedKeyCost = 512
 	// manyKeys is the number of keys beyond which a client looks at them in batches.
 	manyKeys = 256
-	// awayPause is the pause after a try that no node could serve. The client does not learn of it: the worker of a job library would end.
-	awayPause = 100 * time.Millisecond
+	// retryPause is the pause after a try that no node could serve. The client does not learn of it: the worker of a job library would end.
+	retryPause = 100 * time.Millisecond
 
 	errGone     = wire.Error("ERR the client has left")
 	errTimedOut = wire.Error("ERR the client has waited long enough")
@@ -32,7 +32,7 @@ const (
 
 // blockedCommand is a command that waits for elements.
 type blockedCommand struct {
-	conn    *conn
+	client  *Client
 	kind    waiting.Kind
 	keys    [][]byte
 	timeout time.Duration // 0: none
@@ -51,8 +51,8 @@ type blockedCommand struct {
 
 // run waits until the command has a reply. After the timeout, that is null.
 func (b *blockedCommand) run(r *wire.Reply) (err error) {
-	c := b.conn
-	b.waiter, err = c.server.queues.Enter(b.kind, b.keys)
+	c := b.client
+	b.waiter, err = c.server.cfg.Queues.Enter(b.kind, b.keys)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (b *blockedCommand) cost() int {
 
 // limited returns the context of one try.
 func (b *blockedCommand) limited() (context.Context, context.CancelFunc) {
-	return b.conn.session.Time.For(len(b.keys) > manyKeys)
+	return b.client.session.Time.For(len(b.keys) > manyKeys)
 }
 
 // wait returns nil when the client has found something, or a pusher has served it.
@@ -113,10 +113,10 @@ func (b *blockedCommand) wait(r *wire.Reply) error {
 			return err
 		}
 		if b.guest != nil {
-			b.waiter.Offer(b.take, b.conn.session.Options.Seen)
+			b.waiter.Offer(b.take, b.client.session.Options.Seen)
 		}
 		b.waiter.Sleeps()
-		b.conn.pipeline.Block(func() { err = b.sleep() })
+		b.client.pipeline.Block(func() { err = b.sleep() })
 		if err != nil {
 			return err
 		}
@@ -128,12 +128,12 @@ func (b *blockedCommand) tryOnce(r *wire.Reply) (found bool, err error) {
 	if b.mayBlock.Err() != nil {
 		return false, pipeline.ErrDismissed
 	}
-	if b.waiter.Again && b.conn.socket.Ending() {
-		b.conn.Close()
+	if b.waiter.Again && b.client.connection.Ending() {
+		b.client.connection.Close()
 		return false, errGone
 	}
-	if b.conn.pipeline.Paused() {
-		time.AfterFunc(awayPause, b.waiter.Wake)
+	if b.client.pipeline.Paused() {
+		time.AfterFunc(retryPause, b.waiter.Wake)
 		return false, nil
 	}
 	keys := b.waiter.Turns()
@@ -143,7 +143,7 @@ func (b *blockedCommand) tryOnce(r *wire.Reply) (found bool, err error) {
 	found, err = b.try(keys, r)
 	if err != nil && (wire.IsTemporary(err) || b.redelivered() && wire.IsOutage(err)) {
 		r.B = reuse.Empty(r.B)
-		time.AfterFunc(awayPause, b.waiter.Wake)
+		time.AfterFunc(retryPause, b.waiter.Wake)
 		return false, nil
 	}
 	return found, err
@@ -158,7 +158,7 @@ func (b *blockedCommand) withdraw() (served bool) {
 
 // take is the client's waiting.Taker. It runs on a pusher's goroutine.
 func (b *blockedCommand) take(t *exec.Tx, key []byte) waiting.Taking {
-	if b.mayBlock.Err() != nil || b.conn.ctx.Err() != nil || b.conn.socket.Ending() {
+	if b.mayBlock.Err() != nil || b.client.connection.Closed() || b.client.connection.Ending() {
 		return waiting.Declined
 	}
 	return b.guest.Take(t, key)
@@ -166,13 +166,13 @@ func (b *blockedCommand) take(t *exec.Tx, key []byte) waiting.Taking {
 
 // sleep returns nil when the client should look again.
 func (b *blockedCommand) sleep() error {
-	s := b.conn.session
+	s := b.client.session
 	s.Blocked.Store(b.waiter)
 	defer s.Blocked.Store(nil)
 	ctx, cancel := s.Time.Within(time.Until(b.deadline))
 	defer cancel()
 	for {
-		leadersChanged, moved := b.conn.router.routeBlocked(b.keys[0])
+		leadersChanged, moved := b.client.connection.RouteBlocked(b.keys[0])
 		if moved != nil {
 			return moved
 		}
@@ -195,5 +195,5 @@ func (b *blockedCommand) sleep() error {
 
 // redelivered reports whether elements return if the outcome of taking them is unknown.
 func (b *blockedCommand) redelivered() bool {
-	return b.pops && b.conn.server.deliveries.Covers(b.keys...)
+	return b.pops && b.client.server.cfg.Deliveries.Covers(b.keys...)
 }

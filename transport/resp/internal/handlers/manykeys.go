@@ -1,0 +1,61 @@
+package handlers
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// DEL and UNLINK, and the operations on many keys that other handlers share. Each group is asked by itself.
+
+// Del is DEL and UNLINK.
+func Del(c *Client, q command.Request, r *wire.Reply) error {
+	ctx, cancel := c.session.Time.For(len(q.Args) > pipeline.LongElements)
+	defer cancel()
+	n, err := c.deleteAll(ctx, q.Args, c.session.Options)
+	r.Integer(n)
+	return err
+}
+
+// deleteAll removes keys, in one step per group, and returns how many existed.
+func (c *Client) deleteAll(ctx context.Context, keys [][]byte, opts caller.Options) (n int64, err error) {
+	remove := func(batch []op.Pair) op.Op { return op.MDelete{Keys: caller.Keys(batch)} }
+	err = c.doMany(ctx, keys, opts, remove, 0, func(_ []int, res *op.Result) error {
+		n += res.Number
+		return nil
+	})
+	return n, err
+}
+
+// doMany executes an operation on many keys. At most that many groups work at the same time. 0
+// means all. done gets the results as they arrive, with the positions of their keys. The result of
+// doMany is the first error.
+func (c *Client) doMany(ctx context.Context, keys [][]byte, opts caller.Options, newOp func([]op.Pair) op.Op, parallel int, done func(batch []int, res *op.Result) error) (err error) {
+	pairs := make([]op.Pair, len(keys))
+	for i, key := range keys {
+		pairs[i].Key = key
+	}
+	c.server.cfg.Cluster.DoMany(ctx, caller.Many{Pairs: pairs, Op: newOp, Parallel: parallel, Options: opts, Done: func(batch []int, res *op.Result) bool {
+		if tracked := c.pipeline.Tracked(); tracked != nil {
+			asked := make([]op.Pair, len(batch))
+			for i, at := range batch {
+				asked[i] = pairs[at]
+			}
+			tracked.Note(newOp(asked), res)
+		}
+		switch {
+		case res.Err.AnswerTooLarge():
+			err = errNeedsExecutor
+		case res.Err != nil:
+			err = wire.ErrorOf(res.Err)
+		default:
+			err = done(batch, res)
+		}
+		return err == nil
+	}})
+	return err
+}
