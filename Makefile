@@ -11,7 +11,12 @@ PGO ?= cmd/ringraft/cpu.pgo
 VCS = -buildvcs=$(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 BUILD = -trimpath -pgo=$(PGO) $(VCS)
 
-.PHONY: run build test race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist check-chart clean
+# The tests of whole clusters, in fake time and on processes. Each package of PROCESSES runs two clusters at a time, so these packages
+# run one after the other.
+SIMULATIONS = ./integration/sim/...
+PROCESSES = ./integration/process/... ./integration/redis ./integration/deploy
+
+.PHONY: run build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
 # Go's build cache with "go install" and with test.
@@ -33,22 +38,29 @@ ifdef RACE
 	go build -race ./...
 	@$(MAKE) --no-print-directory -k -j2 race-simulations race-packages race-processes
 else ifdef FULL
-	go test -vet=off -timeout 60m ./...
+	go build ./...
+	@$(MAKE) --no-print-directory -k -j2 test-packages test-processes
 else
 	@.ci/short
 endif
 
-# Under the race detector, fake time holds a test program to one processor, see internal/testkit/bubble. So the simulations run in a
-# program of their own, beside all other tests, and only those in which everything happens. All of them run without it,
+# Tests of processes wait most of the time, so they run beside all others.
+test-packages:
+	go test -vet=off -timeout 60m $$(go list ./... | grep -vxF "$$(go list $(PROCESSES))")
+test-processes:
+	go test -vet=off -timeout 60m -p 1 $(PROCESSES)
+
+# Under the race detector, fake time holds a test program to one processor, see internal/testkit/bubble. So the simulations run in
+# programs of their own, beside all other tests, and only those in which everything happens. All of them run without it,
 # and so do the commands of the documents and the random programs for Redis.
 RACED = OrderHolds|NoLateHolderWrites|CrashPoints|MembersChangeUnderFaults|GroupsSplit
 race-simulations:
-	go test -vet=off -race -timeout 60m -run '^TestSim($(RACED))' ./integration
-	go test -vet=off -timeout 60m -run '^Test(Sim|CommandsInDocuments|RedisRandom)' ./integration
+	go test -vet=off -race -timeout 60m -p 1 -run '^TestSim($(RACED))' $(SIMULATIONS)
+	go test -vet=off -timeout 60m -p 1 -run '^Test(Sim|CommandsInDocuments|RedisRandom)' $(SIMULATIONS) ./integration/redis ./integration/deploy
 race-packages:
-	go test -vet=off -race -timeout 60m $$(go list ./... | grep -vE '/ringraft/($(subst $() ,|,$(SEQUENTIAL) integration))$$')
+	go test -vet=off -race -timeout 60m $$(go list ./... | grep -vxF "$$(go list $(SEQUENTIAL:%=./%) $(SIMULATIONS) $(PROCESSES))")
 race-processes:
-	go test -vet=off -race -timeout 60m -skip '^Test(Sim|CommandsInDocuments|RedisRandom)' ./integration
+	go test -vet=off -race -timeout 60m -p 1 -skip '^Test(Sim|CommandsInDocuments|RedisRandom)' $(PROCESSES) $(SIMULATIONS)
 
 # check is what every commit must pass: format, vet, staticcheck, the import diagram, and check-release.
 check:
@@ -94,13 +106,16 @@ mutants:
 SOAK ?= 10m
 SOAKS ?= EverythingAtOnce|SimOrderHolds|RedisRandom
 COPIES ?= 1
+SOAKED = $(patsubst $(shell go list -m)/%,%,$(shell go list $(SIMULATIONS) $(PROCESSES)))
 soak:
 	@mkdir -p soak-out && rm -f soak-out/*.log
-	go test -c -vet=off -o soak-out/test ./integration && go build ./...
-	@cd integration && for copy in $$(seq $(COPIES)); do ../soak-out/test -test.list '$(SOAKS)' | sed "s/$$/ $$copy/"; done | xargs -n2 -P64 sh -c \
-		'../soak-out/test -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >../soak-out/$$0-$$1.log 2>&1'; status=$$?; \
+	go build ./... && for pkg in $(SOAKED); do go test -c -vet=off -o soak-out/$$pkg/test ./$$pkg || exit; done
+	@export out="$(CURDIR)/soak-out"; for pkg in $(SOAKED); do \
+		for copy in $$(seq $(COPIES)); do soak-out/$$pkg/test -test.list '$(SOAKS)' | sed "s|$$| $$copy $$pkg|"; done; \
+	done | xargs -n3 -P64 sh -c \
+		'cd $$2 && "$$out/$$2/test" -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >"$$out/$$0-$$1.log" 2>&1'; status=$$?; \
 	{ echo "soak of $(SOAK), $$(date -u +%FT%TZ), commit $$(git describe --always --dirty)"; \
-	cat ../soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | tee ../soak-out/report.txt; exit $$status
+	cat soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | tee soak-out/report.txt; exit $$status
 
 # month does WEEKS of an operator's routine work on a nearly full cluster, while job libraries use it. SEED repeats an order, and 0 draws
 # one. WITNESS=1 makes one node a witness after the upgrade. It needs npm, micromamba and git's history.
@@ -134,7 +149,7 @@ walks:
 SIEGE ?= 10m
 siege:
 	@mkdir -p soak-out
-	go test ./integration -count=1 -v -timeout 0 -run '^TestGoodClientsBesideHostileOnes$$' -siege $(SIEGE) >soak-out/siege 2>&1; status=$$?; \
+	go test ./integration/process/fronts -count=1 -v -timeout 0 -run '^TestGoodClientsBesideHostileOnes$$' -siege $(SIEGE) >soak-out/siege 2>&1; status=$$?; \
 	grep -v ' level=' soak-out/siege; exit $$status
 
 # demo-jobs has BullMQ and Asynq do JOBS jobs each on a cluster of three nodes, and kills one of them ten times meanwhile. In the end it
@@ -189,8 +204,8 @@ bench-front: bench-peers
 REDIS ?= $(or $(RINGRAFT_ORACLE),$(shell command -v redis-server))
 MEASURING = test -count=1 -v -timeout 0
 bench-tests:
-	go $(MEASURING) ./integration -run '^TestCostOfAn(Archive|Undo)$$' -archive-cost
-	go $(MEASURING) ./integration -run '^TestGapAfterAKill$$' -long
+	go $(MEASURING) ./integration/process -run '^TestCostOfAn(Archive|Undo)$$' -archive-cost
+	go $(MEASURING) ./integration/process -run '^TestGapAfterAKill$$' -long
 	go -C integration/redisclients $(MEASURING) -run '^TestHitRate$$' -hit-requests 600000 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestRuleSpeed$$' -rule-rounds 15
 	go -C integration/redisclients $(MEASURING) -run '^TestMigrateImportSpeed$$' -import-mb 1000
@@ -266,8 +281,8 @@ dist:
 check-chart:
 	helm lint --strict deploy/helm/ringraft
 	@mkdir -p dist
-	helm template ringraft deploy/helm/ringraft --values integration/testdata/chart.yaml >dist/chart.yaml
-	go test -count=1 ./integration -run '^TestChart(Values|WithAWitness)?$$' -chart "$(CURDIR)/dist/chart.yaml"
+	helm template ringraft deploy/helm/ringraft --values integration/deploy/testdata/chart.yaml >dist/chart.yaml
+	go test -count=1 ./integration/deploy -run '^TestChart(Values|WithAWitness)?$$' -chart "$(CURDIR)/dist/chart.yaml"
 
 clean:
 	rm -rf bin bench-out soak-out dist

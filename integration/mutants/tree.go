@@ -14,7 +14,7 @@ import (
 // tree is the source of the module. Faults and tests are found in it by their text, so that
 // they may move from file to file.
 type tree struct {
-	product map[string]string   // files by their absolute paths; without tests and this folder's neighbours
+	product map[string]string   // files by their absolute paths; without tests, the test kit and this folder's neighbours
 	tests   map[string][]string // the folders that have a test of a name
 }
 
@@ -59,7 +59,7 @@ func (t tree) add(root, path string) error {
 			name := string(found[1])
 			t.tests[name] = append(t.tests[name], "./"+filepath.ToSlash(folder))
 		}
-	case !strings.HasPrefix(folder, "integration"):
+	case !strings.HasPrefix(folder, "integration") && !strings.HasPrefix(folder, "internal/testkit"):
 		t.product[path] = string(text)
 	}
 	return nil

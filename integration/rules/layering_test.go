@@ -25,13 +25,19 @@ const importsFile = "integration/rules/testdata/imports.txt"
 // forTests are packages that only tests, and the integration folder, may import.
 var forTests = []string{"internal/testkit/cluster", "internal/testkit/redis", "internal/testkit/fakes3", "internal/testkit/memstore", "internal/testkit/onenode", "internal/testkit/oracle", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/short", "internal/testkit/samples", "internal/testkit/testhash", "cmd/ringraft/internal/clitest", "internal/released"}
 
+// harness are the packages that the tests of whole clusters share. The rules treat their files as tests.
+var harness = []string{"internal/testkit/suite", "internal/testkit/simcluster", "internal/testkit/livecluster", "internal/testkit/workload", "internal/testkit/redisload", "internal/testkit/redisconn"}
+
 type source struct {
 	name string // path from the module's root
 	file *ast.File
 }
 
 func (s source) folder() string { return path.Dir(s.name) }
-func (s source) isTest() bool   { return strings.HasSuffix(s.name, "_test.go") }
+
+func (s source) isTest() bool {
+	return strings.HasSuffix(s.name, "_test.go") || slices.Contains(harness, s.folder())
+}
 
 func (s source) imports() []string {
 	var paths []string
@@ -165,7 +171,7 @@ var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/share
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	parallelInRoot(t)
 	for _, s := range sources(t) {
-		forges := s.folder() == "integration" && s.isTest()
+		forges := strings.HasPrefix(s.folder(), "integration/sim/") && s.isTest()
 		if slices.Contains(s.imports(), "github.com/hashicorp/raft") && !slices.Contains(knowRaft, s.folder()) && !forges {
 			t.Errorf("%s imports hashicorp/raft; shard/consensus has what a node needs of it", s.name)
 		}

@@ -86,9 +86,10 @@ func declaredFlags(file *ast.File) []string {
 	return names
 }
 
-// passesFlag reports whether a line of shell names a package's folder and a flag.
+// passesFlag reports whether a line of shell names a package's folder and a flag. All tests of whole clusters have the flags of the
+// harness, so those need no folder.
 func passesFlag(command, folder, name string) bool {
 	words := strings.FieldsFunc(command, func(r rune) bool { return strings.ContainsRune(" \t,;=", r) })
 	namesFolder := slices.Contains(words, folder) || slices.Contains(words, "./"+folder)
-	return namesFolder && slices.Contains(words, "-"+name)
+	return (namesFolder || slices.Contains(harness, folder)) && slices.Contains(words, "-"+name)
 }

@@ -9,7 +9,7 @@ import (
 
 // FuzzCommand sends any command in a transaction, where none waits. Each gets a well-formed answer, and the connection goes on.
 func FuzzCommand(f *testing.F) {
-	lines, err := os.ReadFile("../../integration/testdata/redis.txt")
+	lines, err := os.ReadFile("../../integration/redis/testdata/redis.txt")
 	if err != nil {
 		f.Fatal(err)
 	}

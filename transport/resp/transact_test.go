@@ -259,7 +259,7 @@ func TestLargeTransactions(t *testing.T) {
 // its keys, and as one who may only read.
 func TestEveryCommandChecksRights(t *testing.T) {
 	t.Parallel()
-	lines, err := os.ReadFile("../../integration/testdata/redis.txt")
+	lines, err := os.ReadFile("../../integration/redis/testdata/redis.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ func run(t testing.TB, p *Pool, text string, in Invocation) (Value, error) {
 	return p.Run(t.Context(), s, in, &echo{})
 }
 
-// TestAnswers has what the comparison with a Redis server, in package integration, has
+// TestAnswers has what the comparison with a Redis server, in integration/redis, has
 // not: what the host sees, and answers of other types.
 func TestAnswers(t *testing.T) {
 	t.Parallel()

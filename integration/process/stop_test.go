@@ -1,0 +1,72 @@
+package process
+
+import (
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/livecluster"
+	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/op"
+)
+
+// TestNodeStopsWhoeverHoldsOn stops the last node that runs, to which nothing can be
+// handed over, while connections stand open that never end by themselves.
+func TestNodeStopsWhoeverHoldsOn(t *testing.T) {
+	t.Parallel()
+	c := livecluster.Start(t, 3, "--groups", "1", "--stop-timeout", "2s")
+	last := c.Leader(1)
+	if _, err := c.ConnectTo(last).Do(t.Context(), &op.Request{Epoch: op.NewestFeatures, Op: op.Hello{}}); err != nil {
+		t.Fatal(err)
+	}
+	for _, addr := range []string{last.Native, last.Peer} {
+		for _, part := range []string{"", "\x00\x00\x01"} {
+			conn, err := net.Dial("tcp", addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			if _, err := conn.Write([]byte(part)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for _, n := range c.Others(last) {
+		n.Kill()
+	}
+	last.Stop()
+	if said := last.WholeLog(); !strings.Contains(said, "node has stopped") {
+		t.Errorf("the log does not say that the node has stopped:\n%s", said)
+	}
+}
+
+// TestSecondSignalEndsTheNodeAtOnce sends SIGTERM again while a write that nobody
+// can commit keeps the first stop waiting.
+func TestSecondSignalEndsTheNodeAtOnce(t *testing.T) {
+	t.Parallel()
+	c := livecluster.Start(t, 3, "--groups", "1", "--stop-timeout", "1h")
+	last := c.Leader(1)
+	for _, n := range c.Others(last) {
+		n.Pause()
+	}
+	last.Signal(syscall.SIGTERM)
+	suite.Eventually(t, "the node is stopping", func() error { return last.LogHas("node is stopping") })
+	last.Signal(syscall.SIGTERM)
+	last.Wait()
+}
+
+// TestRestartedNodeIgnoresInit starts a node with the members it was born with and
+// with others: either way it is who it was.
+func TestRestartedNodeIgnoresInit(t *testing.T) {
+	t.Parallel()
+	c := livecluster.Start(t, 3, "--groups", "1")
+	c.Set("kept", "1")
+	n := c.Nodes[0]
+	n.Stop()
+	n.Args = append(n.Args, "--init", "n1="+n.Peer)
+	n.Start()
+	suite.Eventually(t, "the node says that it ignores --init", func() error { return n.LogHas("--init is ignored") })
+	c.WaitCaughtUp()
+	c.Want("kept", "1")
+}

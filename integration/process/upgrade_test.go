@@ -1,0 +1,199 @@
+package process
+
+import (
+	"bufio"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/internal/testkit/livecluster"
+	"github.com/ringraft/ringraft/internal/testkit/redisconn"
+	"github.com/ringraft/ringraft/internal/testkit/redisload"
+	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/internal/testkit/workload"
+	"github.com/ringraft/ringraft/op"
+)
+
+var beforeFlag = flag.String("before", "HEAD^", "the `COMMIT` whose program a rolling upgrade begins with")
+
+// The commits of the releases, and of a build before them that cannot run beside later ones.
+const (
+	release100   = "b84eec65"
+	release110   = "23447685"
+	release120   = "8d108540"
+	release121   = "ffa108f8"
+	release130   = "e0f8e567"
+	release131   = "a3bbd3d4"
+	beforeLevels = "15f3881a"
+)
+
+// TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of each release, to this one, node
+// by node, and back, while all workloads run. Each program starts from what the other one has
+// written: log, snapshot and cluster map.
+func TestRollingUpgradeAndBack(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	for _, commit := range []string{*beforeFlag, release100, release110, release120, release121, release130, release131} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			rollAndBack(t, cluster.ProgramAt(t, commit))
+		})
+	}
+}
+
+func rollAndBack(t *testing.T, before string) {
+	c := livecluster.New(t, 3, "--groups", "3")
+	for _, node := range c.Nodes {
+		node.Program = before
+		node.Start()
+	}
+	c.Connect()
+	// That is so after a commit that takes an unreleased level back. Released levels stay: TestClustersOfEarlierReleasesServe needs them.
+	if level := c.ClusterMap().FeatureLevel; level > op.NewestFeatures {
+		t.Skipf("this is no upgrade: the earlier program forms a cluster at feature level %d, and this one knows levels up to %d", level, op.NewestFeatures)
+	}
+	n := newLiveNemesis(c)
+	loads := workload.All()
+	stop := sync.OnceFunc(n.begin(loads, client.Config{}))
+	defer stop()
+	journal, dial := redisload.NewJournal(t, "{journal}"), func(random *rand.Rand) *redisconn.Conn {
+		conn, err := c.Nodes[random.IntN(len(c.Nodes))].DialRedis()
+		if err != nil {
+			return nil
+		}
+		return &redisconn.Conn{Socket: conn, In: bufio.NewReader(conn)}
+	}
+	stopRedis := journal.Begin(1, 4, 40*time.Millisecond, dial)
+	defer stopRedis()
+	for _, program := range []string{livecluster.Program(t), before} {
+		for _, node := range c.Nodes {
+			n.awaitOperations(200)
+			renewSnapshot(node)
+			node.Stop()
+			node.Program = program
+			node.Start()
+			waitCaughtUpUnderLoad(c)
+		}
+	}
+	n.awaitOperations(200)
+	stop()
+	stopRedis()
+	n.judge(loads)
+	journal.Check(redisconn.Dial(t, c.Nodes[0].RESP))
+	t.Log(n.tally)
+}
+
+// TestUpgradeFromBeforeLevelsStopsAllNodes: a node that is updated alone says what to do. With all nodes updated, nothing is lost.
+func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
+	t.Parallel()
+	suite.OnlyLong(t, "TestClustersOfEarlierReleasesServe in server starts on its data")
+	old := cluster.ProgramAt(t, beforeLevels)
+	c := livecluster.New(t, 3, "--groups", "3", "--log", "wal")
+	for _, node := range c.Nodes {
+		node.Program = old
+		node.Start()
+	}
+	c.Connect()
+	for i := range 20 {
+		c.Set(fmt.Sprint("key", i), "old")
+	}
+	first := c.Nodes[0]
+	first.Stop()
+	first.Program = ""
+	first.Start()
+	suite.Eventually(t, "the new node says that the versions do not fit", func() error {
+		return errors.Join(first.LogHas("the versions do not fit"), first.LogHas("stop all nodes"))
+	})
+	for _, node := range c.Nodes {
+		node.Stop()
+	}
+	for _, node := range c.Nodes {
+		node.Program = ""
+		node.Start()
+	}
+	c.WaitReady()
+	suite.Eventually(t, "the cluster reaches the newest level", func() error {
+		if _, err := c.Client.Upgrade(t.Context()); c.ClusterMap().FeatureLevel != op.NewestFeatures {
+			return fmt.Errorf("upgrade: %v", err)
+		}
+		return nil
+	})
+	for i := range 20 {
+		c.Want(fmt.Sprint("key", i), "old")
+	}
+	c.Set("key0", "new")
+}
+
+// TestDevServesWhatTheReleaseWrote goes the way of the README's tour in a directory of the release's ringraft dev.
+func TestDevServesWhatTheReleaseWrote(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	for _, commit := range []string{release100, release110, release120, release121, release130, release131} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			continueDevOf(t, cluster.ProgramAt(t, commit))
+		})
+	}
+}
+
+func continueDevOf(t *testing.T, before string) {
+	d := startDev(t, before)
+	cl := d.connect()
+	_, setErr := cl.Set(t.Context(), "greeting", []byte("hello"))
+	_, addErr := cl.Add(t.Context(), "visits", 11)
+	if err := errors.Join(setErr, addErr, cl.Close()); err != nil {
+		t.Fatal(err)
+	}
+	d.endWith(syscall.SIGINT)
+
+	d.Start(t, suite.Timeout, livecluster.Program(t))
+	d.wantThroughFronts("greeting", "hello")
+	cl = d.connect()
+	kill(t, d.Pids()[2], syscall.SIGKILL)
+	if visits, err := cl.Add(t.Context(), "visits", 1); err != nil || visits != 12 {
+		t.Errorf("after the kill: %d visits, %v; want 12", visits, err)
+	}
+	d.endWith(syscall.SIGINT)
+}
+
+// awaitOperations returns once so many more operations have been done.
+func (n *liveNemesis) awaitOperations(more int) {
+	n.cluster.T.Helper()
+	want := n.tally.Done() + more
+	suite.Eventually(n.cluster.T, "clients go on", func() error {
+		if done := n.tally.Done(); done < want {
+			return fmt.Errorf("%d operations are done, want %d", done, want)
+		}
+		return nil
+	})
+}
+
+// renewSnapshot returns once the node has another snapshot of group 1 than before.
+func renewSnapshot(n *livecluster.Node) {
+	n.T.Helper()
+	all := func() []string {
+		found, err := filepath.Glob(filepath.Join(n.Data, "groups", "1.*", "snapshots", "*[0-9]"))
+		if err != nil {
+			n.T.Fatal(err)
+		}
+		return found
+	}
+	old := all()
+	n.Signal(syscall.SIGUSR1)
+	suite.Eventually(n.T, "there is a new snapshot", func() error {
+		if now := all(); len(now) == 0 || slices.Equal(now, old) {
+			return fmt.Errorf("there are %q", now)
+		}
+		return nil
+	})
+}
