@@ -97,7 +97,7 @@ func (o Add) apply(s Records) Result {
 	}
 	rec.Value = strconv.AppendInt(nil, sum, 10)
 	if rec.Lock || rec.Sticky && !rec.Protected {
-		rec.Counter = safeEviction(s)
+		rec.Counter = switchesOf(s).SafeEviction
 	}
 	if o.TTL != 0 {
 		rec.Deadline = afterTTL(o.TTL, s.Now())

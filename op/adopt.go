@@ -154,7 +154,7 @@ func (o Adopt) Apply(s State) Result {
 	stored := int64(0)
 	for _, r := range o.Records {
 		expired := r.Deadline != 0 && r.Deadline <= s.Now() && KindOf(r.Key) != GhostKind
-		if expired && (!compact(s) || !r.HasPages()) { // pages go only with their root
+		if expired && (!switchesOf(s).Compact || !r.HasPages()) { // pages go only with their root
 			continue
 		}
 		s.Begin()

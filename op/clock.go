@@ -9,13 +9,6 @@ type GroupClock struct {
 	Fence int64
 }
 
-func clockOf(v recordReader) GroupClock {
-	if s, ok := v.(interface{ Clock() GroupClock }); ok {
-		return s.Clock()
-	}
-	return GroupClock{}
-}
-
 // attemptTime returns the time by which the deadlines of attempts are judged.
 func attemptTime(v View) int64 { return max(v.Now(), clockOf(v).Fence) }
 
@@ -42,9 +35,5 @@ func (r *reader) setClock() Op {
 }
 
 func (o SetClock) Apply(s State) Result {
-	group, hasClock := s.(interface{ SetClock(SetClock) bool })
-	if !hasClock {
-		return Result{Unmet: true}
-	}
-	return Result{Unmet: !group.SetClock(o)}
+	return Result{Unmet: !asGroup(s).SetClock(o)}
 }

@@ -1,6 +1,10 @@
 package op
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/ringraft/ringraft/internal/compat/ability"
+)
 
 // CondKind is the kind of a Cond. Kinds cross the wire, so their numbers are fixed.
 type CondKind uint8
@@ -133,7 +137,7 @@ func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool {
 	case CondAnswer:
 		return c.Question.has(v, key, c.Value)
 	case CondUnwritten:
-		slots, known := v.(interface{ LastVersion(slot uint16) uint64 })
+		slots, known := v.(ability.Versions)
 		return !found && known && slots.LastVersion(hashOf(v).SlotOf(key))+1 == c.Version
 	}
 	return true

@@ -1,6 +1,10 @@
 package op
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/ringraft/ringraft/internal/compat/ability"
+)
 
 // A string that fits into no message is written in two steps. DraftString stores its pages, a part per entry, where no client sees them.
 // CommitString then gives them to a key, and only stores the root. So no entry takes long, and a replica has the string in memory once.
@@ -48,12 +52,6 @@ func peekDraft(s State, key []byte) (draft Record, found bool) {
 	return draft, found
 }
 
-// draftingState is a State that bounds its drafts.
-type draftingState interface {
-	// RoomForPieces refuses so many more logical bytes of drafts and staged operations.
-	RoomForPieces(bytes int64) *Error
-}
-
 func (DraftString) Code() Code         { return CodeDraftString }
 func (DraftString) NumSlots() int      { return 1 }
 func (o DraftString) Slot(int) uint16  { return o.OnSlot }
@@ -89,8 +87,8 @@ func (o DraftString) Apply(s State) Result {
 	if err := o.Check(Limits{}); err != nil {
 		return Fail(err) // a log must not hold it
 	}
-	state, drafts := s.(draftingState)
-	if !drafts || !compact(s) {
+	state, drafts := s.(ability.Drafts[Error])
+	if !drafts || !switchesOf(s).Compact {
 		return Fail(Invalid("part", "the group does not store strings in pages yet"))
 	}
 	key := DraftKey(o.OnSlot, o.ID)
@@ -107,7 +105,7 @@ func (o DraftString) Apply(s State) Result {
 	return o.write(s, state, openString(s, key, draft))
 }
 
-func (o *DraftString) write(s State, state draftingState, text *pagedString) (res Result) {
+func (o *DraftString) write(s State, state ability.Drafts[Error], text *pagedString) (res Result) {
 	text.Write(int(o.Length), nil)
 	text.Write(int(o.At), o.Part)
 	grown := text.finish(s)
@@ -179,7 +177,7 @@ func (o CommitString) Apply(s State) Result {
 		root.Deadline = replaced.OwnDeadline()
 	}
 	res := Result{Found: found}
-	err := withRoom(s, o.size(s)-keptBytes(s, o.Key), func() {
+	err := withRoom(s, o.size(s)-asWriter(s).KeptBytes(o.Key), func() {
 		s.Remove(o.draftKey(s))
 		res.Version, _, _ = s.Store(o.Key, root)
 	})

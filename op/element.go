@@ -274,11 +274,16 @@ func (o *Elements) run(v recordReader, verb *collection.Verb, a *collection.Answ
 
 // prepare completes the call of a command, and returns it.
 func (o *Element) prepare(c *collection.Call, v recordReader) *collection.Call {
-	c.Key, c.Seed, c.Now, c.Uncorrected, c.LikeRedis = o.Key, o.Seed, cmp.Or(o.Time, v.Now()), uncorrected(v), likeRedis(v)
-	c.DensePages = densePages(v)
-	c.Routine = routine(v)
-	c.Compact = compact(v)
-	c.LongRecords = longRecords(v)
+	c.Key = o.Key
+	c.Seed = o.Seed
+	c.Now = cmp.Or(o.Time, v.Now())
+	switches := switchesOf(v)
+	c.Uncorrected = !switches.Corrected
+	c.LikeRedis = switches.LikeRedis
+	c.DensePages = switches.DensePages
+	c.Routine = switches.Routine
+	c.Compact = switches.Compact
+	c.LongRecords = switches.LongRecords
 	return withClock(c, v)
 }
 
@@ -325,7 +330,7 @@ func answerWithin(limit int, a collection.Answer, version uint64, v recordReader
 			}
 		}
 	}
-	if size = res.Payload(); size > limit && !uncorrected(v) { // with the heads
+	if size = res.Payload(); size > limit && switchesOf(v).Corrected { // with the heads
 		return Fail(errAsksTooMuch(size, limit))
 	}
 	return res
@@ -403,7 +408,7 @@ func (o Element) Apply(s State) (res Result) {
 	}
 	call := w.begin(&o, s)
 	grow := o.room(verb, call)
-	if grow > largeWrite && evictsAllKeys(s, o.Key) {
+	if grow > largeWrite && asWriter(s).EvictsAllKeys(o.Key) {
 		grow = int64(bytesOf(o.Args)) // the upper bound would refuse writes that fit, and eviction can remove any excess
 	}
 	w.write = elementWrite{state: s, verb: verb, args: o.Args, tree: t, old: rec, call: call}

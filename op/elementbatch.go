@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -32,12 +33,7 @@ type batchState interface {
 	PageReader
 	PageWriter
 	Workspace() *Workspace
-	// AppendPages is ReadPage for several keys, whose cache misses overlap.
-	AppendPages(pages [][]byte, slot uint16, keys [][]byte) [][]byte
-	// WarmPages prepares calls of StorePage, in the order of the keys.
-	WarmPages(slot uint16, keys [][]byte)
-	// SkipRoot stands for the Store of a root that a later one replaces at once. It takes the next version, and adds the event to the feed.
-	SkipRoot(slot uint16, key []byte, deadline int64)
+	ability.Batches
 }
 
 // elementBatch is a batch that is not stored yet.
@@ -82,7 +78,7 @@ func applyBatch(s State, ops []Op, results []Result, answerBytes int) []Result {
 // openBatch returns an empty batch if the first two operations are for the same existing collection.
 func openBatch(s State, ops []Op) (b elementBatch, ok bool) {
 	key, shared := sharedKey(ops)
-	if !shared || !compact(s) || hasQuota(s, key) {
+	if !shared || !switchesOf(s).Compact || hasQuota(s, key) {
 		return b, false
 	}
 	state, ok := s.(batchState)

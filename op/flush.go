@@ -12,12 +12,6 @@ type Flush struct {
 	Limit     int
 }
 
-// flushingState is a State that can apply a Flush.
-type flushingState interface {
-	// Flush reports whether it has removed all keys that o asks for.
-	Flush(o Flush) (complete bool)
-}
-
 func (Flush) Code() Code          { return CodeFlush }
 func (o Flush) NumSlots() int     { return len(o.Slots) }
 func (o Flush) Slot(i int) uint16 { return o.Slots[i] }
@@ -57,11 +51,10 @@ func (r *reader) flush() Op {
 }
 
 func (o Flush) Apply(s State) Result {
-	group, flushes := s.(flushingState)
-	if !flushes || !compact(s) {
+	if !switchesOf(s).Compact {
 		return Result{Unmet: true}
 	}
-	return Result{Unmet: !group.Flush(o)}
+	return Result{Unmet: !asGroup(s).Flush(o)}
 }
 
 // NoteFlush changes nothing. It comes before a flush that deletes keys one by one, so that the archive finds each flush in the log.
@@ -92,8 +85,6 @@ func (r *reader) noteFlush() Op {
 }
 
 func (o NoteFlush) Apply(s State) Result {
-	if group, ok := s.(interface{ NoteFlush(NoteFlush) }); ok {
-		group.NoteFlush(o)
-	}
+	asGroup(s).NoteFlush(o)
 	return Result{}
 }

@@ -1,6 +1,9 @@
 package op
 
-import "github.com/ringraft/ringraft/collection"
+import (
+	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/compat/ability"
+)
 
 // Clients must be able to empty a full group. That takes writes which add a little first: XREADGROUP notes what it delivers, and a
 // job's script logs an event. From the feature level Routine on, such writes may exceed the group's limit and its quotas. They are
@@ -17,12 +20,6 @@ const (
 	// FullOverdraft is for writes that only remove, move or mark existing data. They are never refused for lack of room.
 	FullOverdraft
 )
-
-// overdraftState is a State that can exceed its limits.
-type overdraftState interface {
-	// SetOverdraft applies to the following changes. It returns the overdraft before.
-	SetOverdraft(Overdraft) Overdraft
-}
 
 // OverdraftOf returns the overdraft of an operation.
 func OverdraftOf(o Op) Overdraft {
@@ -78,8 +75,8 @@ func overdraftOfAll(compares []Compare, branches ...[]Op) Overdraft {
 
 // applyOverdrawn is [ApplyWrite] for a write with an overdraft.
 func applyOverdrawn(s State, o Write, overdraft Overdraft) Result {
-	state, overdraws := s.(overdraftState)
-	if !overdraws || !routine(s) {
+	state, overdraws := s.(ability.Overdrafts[Overdraft])
+	if !overdraws || !switchesOf(s).Routine {
 		return applyWithinQuotas(s, o)
 	}
 	outer := state.SetOverdraft(overdraft)
@@ -108,11 +105,4 @@ func refits(o Write) bool {
 		ops = o.Ops
 	}
 	return len(ops) > 0 && ops[0].Code() == CodeReplace
-}
-
-// spareSessions lets the rest of the command count no sessions towards the limit, as far as they have room of their own.
-func spareSessions(s State) {
-	if group, ok := s.(interface{ SpareSessions() }); ok {
-		group.SpareSessions()
-	}
 }

@@ -1,6 +1,11 @@
 package op
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compat/ability"
+)
 
 // overlay is a State on top of another that keeps its changes to itself: a rehearsal,
 // by which a write learns whether all its parts would succeed before the first of
@@ -26,23 +31,26 @@ func newOverlay(s State) *overlay {
 	return &overlay{State: s, changed: map[string]*Record{}}
 }
 
-func (o *overlay) SlotHash() Hash    { return hashOf(o.State) }
-func (o *overlay) Clock() GroupClock { return clockOf(o.State) }
-
 func (o *overlay) Lookup(key []byte) (Record, bool) { return o.find(key, o.State.Lookup) }
 func (o *overlay) Peek(key []byte) (Record, bool)   { return o.find(key, o.State.Peek) }
 
-func (o *overlay) LikeRedis() bool  { return likeRedis(o.State) }
-func (o *overlay) DensePages() bool { return densePages(o.State) }
-func (o *overlay) Routine() bool    { return routine(o.State) }
-func (o *overlay) Compact() bool    { return compact(o.State) }
+var (
+	_ readerAbilities = (*overlay)(nil)
+	_ ability.Writer  = (*overlay)(nil)
+)
 
-func (o *overlay) SafeEviction() bool             { return safeEviction(o.State) }
-func (o *overlay) LongRecords() bool              { return longRecords(o.State) }
-func (o *overlay) EvictsAllKeys(key []byte) bool  { return evictsAllKeys(o.State, key) }
-func (o *overlay) AcceptsAnyLock(key []byte) bool { return acceptsAnyLock(o.State, key) }
+func (o *overlay) Switches() compat.Switches      { return switchesOf(o.State) }
+func (o *overlay) SlotHash() Hash                 { return hashOf(o.State) }
+func (o *overlay) Clock() GroupClock              { return clockOf(o.State) }
+func (o *overlay) EvictsAllKeys(key []byte) bool  { return asWriter(o.State).EvictsAllKeys(key) }
+func (o *overlay) AcceptsAnyLock(key []byte) bool { return asWriter(o.State).AcceptsAnyLock(key) }
+func (o *overlay) KeptBytes(key []byte) int64     { return asWriter(o.State).KeptBytes(key) }
 
-func (o *overlay) KeptBytes(key []byte) int64 { return keptBytes(o.State, key) }
+// Workspace returns nil, because an overlay does not copy the values that it stores.
+func (o *overlay) Workspace() *Workspace { return nil }
+
+// PageBytes returns 0, as the state of a group does.
+func (o *overlay) PageBytes(uint16, uint64) int64 { return 0 }
 
 func (o *overlay) find(key []byte, below func([]byte) (Record, bool)) (Record, bool) {
 	rec, ok := o.changed[string(key)]

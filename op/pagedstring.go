@@ -130,7 +130,7 @@ func withoutTrailingZeros(page []byte) []byte {
 func (p *pagedString) store(s State, key []byte, rec Record, res Result) Result {
 	p.root.pageBytes += p.finish(s)
 	root := Record{Value: p.root.encode(), Deadline: rec.Deadline, Sticky: rec.Sticky, Tree: true}
-	need := s.Cost(len(key), len(root.Value)) + p.root.pageBytes - keptBytes(s, key)
+	need := s.Cost(len(key), len(root.Value)) + p.root.pageBytes - asWriter(s).KeptBytes(key)
 	err := withRoom(s, need, func() {
 		p.pages.save(s)
 		res.Version, _, _ = s.Store(key, root)
@@ -140,14 +140,6 @@ func (p *pagedString) store(s State, key []byte, rec Record, res Result) Result 
 		return Fail(err)
 	}
 	return res
-}
-
-// keptBytes returns the logical bytes of the record at key and of its pages, unless they can be evicted.
-func keptBytes(s State, key []byte) int64 {
-	if counter, counts := s.(interface{ KeptBytes(key []byte) int64 }); counts {
-		return counter.KeptBytes(key)
-	}
-	return 0
 }
 
 // withRoom calls write if need more bytes fit beside the records that are never evicted. Then no Store of write fails.

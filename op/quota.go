@@ -21,7 +21,7 @@ type Quotas interface {
 // ApplyWrite applies a write that is no part of another one.
 func ApplyWrite(s State, o Write) Result {
 	if refits(o) {
-		spareSessions(s)
+		asGroup(s).SpareSessions()
 	}
 	if overdraft := OverdraftOf(o); overdraft != NoOverdraft {
 		return applyOverdrawn(s, o, overdraft)

@@ -55,21 +55,3 @@ func (r *Record) Judge(now int64) {
 		r.Lock, r.Protected, r.Sticky = false, false, true
 	}
 }
-
-// keyPolicies is a [State] that knows the eviction policy of each key. Both answers are false without the setting SafeEviction.
-type keyPolicies interface {
-	// EvictsAllKeys reports whether key has an allkeys policy.
-	EvictsAllKeys(key []byte) bool
-	// AcceptsAnyLock reports whether a lock at key needs no ration. Store makes it sticky if the share is full.
-	AcceptsAnyLock(key []byte) bool
-}
-
-func evictsAllKeys(s Records, key []byte) bool {
-	policies, ok := s.(keyPolicies)
-	return ok && policies.EvictsAllKeys(key)
-}
-
-func acceptsAnyLock(s Records, key []byte) bool {
-	policies, ok := s.(keyPolicies)
-	return ok && policies.AcceptsAnyLock(key)
-}

@@ -147,12 +147,7 @@ func (r *reader) measureRule() Op {
 	return MeasureRule{OnSlot: r.slot("slot"), Rules: r.groupRules(), Index: int(r.int("index")), Cursor: r.bytes("cursor")}
 }
 
-func (o MeasureRule) Read(v View) Result {
-	if group, ok := v.(interface{ MeasureRule(MeasureRule) Result }); ok {
-		return group.MeasureRule(o)
-	}
-	return Fail(Invalid("code", "%s needs the state of a group", o.Code()))
-}
+func (o MeasureRule) Read(v View) Result { return usageOf(v).MeasureRule(o) }
 
 // BeginFlush adds a flush to the events of the cluster. Detail: the []rule.Rule that the flush must obey, with all changes that
 // were acknowledged before.

@@ -104,7 +104,7 @@ func (o Series) Apply(s State) Result {
 		if res.Err != nil {
 			size += len(res.Err.Message)
 		}
-		if res.Err.AnswerTooLarge() && routine(s) {
+		if res.Err.AnswerTooLarge() && switchesOf(s).Routine {
 			break
 		}
 	}

@@ -147,7 +147,7 @@ func (o Set) apply(s Records) Result {
 	if o.KeepTTL && found {
 		deadline = old.OwnDeadline()
 	}
-	if o.KeepProtection && (!old.Tree || !safeEviction(s)) { // a collection is protected only by its type
+	if o.KeepProtection && (!old.Tree || !switchesOf(s).SafeEviction) { // a collection is protected only by its type
 		o.Protect, o.Lock = old.Protected && !old.Lock, old.Lock
 	}
 	return o.store(s, deadline)
@@ -158,7 +158,7 @@ func (o Set) grows(s State) (int64, bool) {
 }
 
 func (o Set) store(s Records, deadline int64) Result {
-	if o.early() && !acceptsAnyLock(s, o.Key) {
+	if o.early() && !asWriter(s).AcceptsAnyLock(o.Key) {
 		if err := roomForEarly(s, o.Key, o.Value); err != nil {
 			return Fail(err)
 		}

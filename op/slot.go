@@ -109,11 +109,3 @@ func (h Hash) Awaits(o Awaiter, res *Result) (c Change, most int64, waits bool) 
 	}
 	return c, most, waits
 }
-
-// hashOf returns the hash of a group's records, see [View].
-func hashOf(v recordReader) Hash {
-	if hashed, ok := v.(interface{ SlotHash() Hash }); ok {
-		return hashed.SlotHash()
-	}
-	return XXHash
-}

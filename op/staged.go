@@ -102,23 +102,18 @@ func (r *reader) staged() Op {
 	return o
 }
 
-// stagingState is a State that can apply an operation as if it were a command of the entry.
-type stagingState interface {
-	// ApplyStaged applies o, unless its slots have moved or its keys are locked.
-	ApplyStaged(o Write) Result
-}
-
 func (o Staged) Apply(s State) Result {
 	if err := o.Check(Limits{}); err != nil {
 		return Fail(err) // a log must not hold it
 	}
-	res := Fail(Unavailable("pieces of the transaction are missing"))
-	state, stages := s.(stagingState)
-	if inner, ok := o.assemble(s); ok && stages {
-		res = state.ApplyStaged(inner)
+	res := Fail(errPiecesMissing())
+	if inner, ok := o.assemble(s); ok {
+		res = asGroup(s).ApplyStaged(inner)
 	}
 	return Result{Value: res.AppendTo(nil)}
 }
+
+func errPiecesMissing() *Error { return Unavailable("pieces of the transaction are missing") }
 
 // assemble removes the pieces, and decodes them.
 func (o Staged) assemble(s State) (inner Write, ok bool) {

@@ -27,12 +27,9 @@ func (o Stat) read(v recordReader) Result {
 
 // bytesOfPages returns 0 unless the view counts them.
 func bytesOfPages(v recordReader, key []byte, root Record) int64 {
-	counter, counts := v.(interface {
-		PageBytes(slot uint16, id uint64) int64
-	})
 	id, paged := PagedID(root.Value)
-	if !counts || !paged {
+	if !paged {
 		return 0
 	}
-	return counter.PageBytes(hashOf(v).SlotOf(key), id)
+	return asReader(v).PageBytes(hashOf(v).SlotOf(key), id)
 }

@@ -140,54 +140,9 @@ func store(s Records, key []byte, rec Record, res Result) Result {
 	return res
 }
 
-// uncorrected reports whether an operation on v must do what it did before the feature level Corrections. Reads outside the log need not.
-func uncorrected(v recordReader) bool {
-	s, writes := v.(Records)
-	return writes && !s.Corrected()
-}
-
-// likeRedis returns the setting of this name, see [Records]. Reads outside the log always have it.
-func likeRedis(v recordReader) bool {
-	if _, writes := v.(Records); !writes {
-		return true
-	}
-	s, ok := v.(interface{ LikeRedis() bool })
-	return ok && s.LikeRedis()
-}
-
-// densePages returns the setting of this name, see [Records].
-func densePages(v recordReader) bool {
-	s, ok := v.(interface{ DensePages() bool })
-	return ok && s.DensePages()
-}
-
-// routine returns the setting of this name, see [Records].
-func routine(v recordReader) bool {
-	s, ok := v.(interface{ Routine() bool })
-	return ok && s.Routine()
-}
-
-// compact returns the setting of this name, see [Records].
-func compact(v recordReader) bool {
-	s, ok := v.(interface{ Compact() bool })
-	return ok && s.Compact()
-}
-
-// safeEviction returns the setting of this name, see [Records].
-func safeEviction(v recordReader) bool {
-	s, ok := v.(interface{ SafeEviction() bool })
-	return ok && s.SafeEviction()
-}
-
-// longRecords returns the setting of this name, see [Records].
-func longRecords(v recordReader) bool {
-	s, ok := v.(interface{ LongRecords() bool })
-	return ok && s.LongRecords()
-}
-
 // recordLimit returns the length of the longest value that all replicas of a group can hold.
 func recordLimit(v recordReader) int {
-	if longRecords(v) {
+	if switchesOf(v).LongRecords {
 		return maxLongRecord
 	}
 	return maxRecord

@@ -1,6 +1,10 @@
 package op
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/compat/ability"
+)
 
 // Summary describes a key well enough to compare it with the same key in another state. See [Scan.Summaries].
 type Summary struct {
@@ -21,7 +25,7 @@ func Summarize(v View, key []byte, rec Record, floor [2]uint64) Summary {
 		im.raiseLastID(floor)
 	}
 	s.Digest = im.digest()
-	if costs, known := v.(interface{ Cost(key, value int) int64 }); known {
+	if costs, known := v.(ability.Costs); known {
 		s.Bytes = im.cost(key, costs.Cost)
 	}
 	return s
@@ -45,17 +49,11 @@ func DecodeSummary(value []byte) (Summary, error) {
 // summarizedBytes is after how many bytes of records a page of summaries ends. Writes wait while they are hashed.
 const summarizedBytes = 8 << 20
 
-// occupancyView is a View that knows how full its group is.
-type occupancyView interface {
-	// Occupancy returns the bytes that count towards the limit, and whether some belong to keys that are gone.
-	Occupancy() (bytes int64, shrinking bool)
-}
-
 // readSummaries is Read for a scan with Summaries.
 func (o Scan) readSummaries(v View) Result {
 	res := Scan{Prefix: o.Prefix, Cursor: o.Cursor, Last: o.Last, Limit: o.Limit}.Read(v)
-	if group, known := v.(occupancyView); known && res.Err == nil {
-		res.Number, res.Found = group.Occupancy()
+	if res.Err == nil {
+		res.Number, res.Found = usageOf(v).Occupancy()
 	}
 	size := int64(0)
 	for i, it := range res.Items {

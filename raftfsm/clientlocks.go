@@ -24,12 +24,12 @@ func acceptsAnyLock(policy rule.Policy) bool {
 
 // EvictsAllKeys reports whether key has an allkeys policy. It is false without the setting SafeEviction.
 func (s *state) EvictsAllKeys(key []byte) bool {
-	return s.SafeEviction() && evictsAllKeys(s.partitions.policyOf(key))
+	return s.settings.SafeEviction && evictsAllKeys(s.partitions.policyOf(key))
 }
 
 // AcceptsAnyLock reports whether a lock at key is stored even if the share of locks is full.
 func (s *state) AcceptsAnyLock(key []byte) bool {
-	return s.SafeEviction() && acceptsAnyLock(s.partitions.policyOf(key))
+	return s.settings.SafeEviction && acceptsAnyLock(s.partitions.policyOf(key))
 }
 
 // demoteExcessLock makes r sticky instead of protected if it is such a lock, and the share is full. r replaces old.
@@ -66,7 +66,7 @@ func (s *state) makeRoomInLockShare(key []byte, grow, deadline int64) bool {
 
 // refusableLockBytes returns the bytes of the locks that count when a further one may be refused.
 func (s *state) refusableLockBytes() int64 {
-	if !s.SafeEviction() {
+	if !s.settings.SafeEviction {
 		return s.attached.rationed.Locks
 	}
 	return s.attached.rationed.Locks - s.partitions.acceptedLocks

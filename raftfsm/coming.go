@@ -59,7 +59,7 @@ func (s *state) expect(restore uint64) *coming {
 
 func (s *state) newComing(restore uint64) *coming {
 	head := comingHead{Restore: restore}
-	if !s.Compact() {
+	if !s.settings.Compact {
 		return &coming{comingHead: head, state: newStateIn(s.memory, s.slotHash, s.refillSettings())}
 	}
 	log := s.newRefillLog()

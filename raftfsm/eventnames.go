@@ -16,7 +16,7 @@ func (s *state) applyEventNames(key, value []byte, prepared bool) {
 		return
 	}
 	names, err := op.DecodeEventNames(value)
-	if err == nil && s.Compact() {
+	if err == nil && s.settings.Compact {
 		stays := prepared && s.ref(s.slotHash.SlotOf(names.Key), names.Key).Kind == uint8(op.TreeKind)
 		if !stays {
 			s.live(names.Key)
@@ -30,7 +30,7 @@ func (s *state) applyEventNames(key, value []byte, prepared bool) {
 // their events alike, so that begins with a group setting.
 func (s *state) nameFieldExpiry(old *lru.Ref) {
 	hash := record(old.Item)
-	if !hash.EndsWithFields() || hash.OwnDeadline() == hash.Deadline || !s.SafeEviction() {
+	if !hash.EndsWithFields() || hash.OwnDeadline() == hash.Deadline || !s.settings.SafeEviction {
 		return
 	}
 	const ofHashes, generic = "h", "g" // the classes

@@ -27,7 +27,7 @@ func (s *state) evict() {
 	case s.Ruled():
 		s.evictionDue = true
 	case !s.together && !s.freeing:
-		for s.over(s.committedBytes()) && (s.Routine() && s.removeEnded() || s.evictNext()) {
+		for s.over(s.committedBytes()) && (s.settings.Routine && s.removeEnded() || s.evictNext()) {
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (s *state) leavePages(slot uint16, ghost []byte) {
 func (s *state) removePages(ghost lru.Ref) {
 	key := bytes.Clone(ghost.Key)
 	// Inner pages shrink. To make room for them would come back to this ghost, without end. Older levels must still replay as they did.
-	s.freeing = s.LikeRedis()
+	s.freeing = s.settings.LikeRedis
 	left := op.RemovePages(s, ghost.Slot, bytes.Clone(ghost.Value), ghostPages)
 	s.freeing = false
 	s.setGhost(ghost.Slot, key, left)

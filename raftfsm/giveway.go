@@ -47,7 +47,7 @@ func (s *state) makeWay() {
 // too much of the group, the largest ones end early. For a session without an owner no other
 // session ends: such sessions come from old logs, which must have the same result as before.
 func (s *state) roomFor(owner uint64, held, grow int64) *op.Error {
-	if s.Routine() && owner == op.OwnerNode { // a node bounds its writes in flight, and acknowledges their answers
+	if s.settings.Routine && owner == op.OwnerNode { // a node bounds its writes in flight, and acknowledges their answers
 		return nil
 	}
 	err := s.roomToWork(grow)

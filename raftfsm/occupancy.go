@@ -16,7 +16,7 @@ func (v *view) Occupancy() (bytes int64, shrinking bool) {
 	next, expires := s.cache.NextDeadline()
 	hasGhosts := expires && next.Deadline == op.GhostDeadline
 	bytes = s.committedBytes()
-	if s.LongRecords() {
+	if s.settings.LongRecords {
 		bytes -= s.idleLimit() - s.limit()
 	}
 	return bytes, hasGhosts || s.flushed != nil || s.foreign()

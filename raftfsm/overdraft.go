@@ -33,7 +33,7 @@ func (s *state) SetOverdraft(overdraft op.Overdraft) (before op.Overdraft) {
 }
 
 // SpareSessions lasts until the next command.
-func (s *state) SpareSessions() { s.sparesSessions = s.LongRecords() }
+func (s *state) SpareSessions() { s.sparesSessions = s.settings.LongRecords }
 
 // storeLimit returns the limit for what is never evicted, with the room for the current answer.
 func (s *state) storeLimit() int64 {
@@ -56,7 +56,7 @@ func (s *state) overdrawn(limit int64) int64 {
 
 // pieces returns the bytes of staged transactions that take no room from others.
 func (s *state) pieces() int64 {
-	if !s.Routine() {
+	if !s.settings.Routine {
 		return 0
 	}
 	return s.attached.pieces
@@ -64,7 +64,7 @@ func (s *state) pieces() int64 {
 
 // committedBytes returns the bytes that eviction keeps within the limit: all but those of pending writes.
 func (s *state) committedBytes() int64 {
-	if !s.Routine() {
+	if !s.settings.Routine {
 		return s.bytes()
 	}
 	return s.bytes() - s.attached.pieces - s.txns.preparedBytes
@@ -72,7 +72,7 @@ func (s *state) committedBytes() int64 {
 
 // workingRoom returns how many bytes sessions and transactions may have, however full the group is.
 func (s *state) workingRoom() int64 {
-	if !s.Routine() {
+	if !s.settings.Routine {
 		return 0
 	}
 	return max(s.settings.MaxBytes/marginShare, leastWorkingRoom)
@@ -81,7 +81,7 @@ func (s *state) workingRoom() int64 {
 // idleLimit returns the limit while no record is stored.
 func (s *state) idleLimit() int64 {
 	limit := s.limit() + min(s.sessions.bytes+s.txns.bytes-s.txns.preparedBytes, s.workingRoom())
-	if s.Compact() {
+	if s.settings.Compact {
 		limit += s.attached.ofGroup
 	}
 	return limit
@@ -89,7 +89,7 @@ func (s *state) idleLimit() int64 {
 
 // needsNoRoom reports whether records of a kind are stored now however full the group is, without an eviction.
 func (s *state) needsNoRoom(kind op.RecordKind) bool {
-	return s.freeing || kind == op.TermKind && s.Compact()
+	return s.freeing || kind == op.TermKind && s.settings.Compact
 }
 
 // RoomForPieces bounds the staged transactions and drafts. Whether one of them fits is known only when it is applied.

@@ -185,7 +185,7 @@ func (s *state) removeForeign(limit int) (n int) {
 // giveRoomAway lowers the limit by the bytes that have moved, until the next Configure. Otherwise both halves of a full group could fill
 // up again, and their nodes would have no room for that.
 func (s *state) giveRoomAway(bytes int64) {
-	if limit := s.settings.MaxBytes; s.Compact() && limit > op.MinMaxBytes {
+	if limit := s.settings.MaxBytes; s.settings.Compact && limit > op.MinMaxBytes {
 		s.settings.MaxBytes = max(limit-bytes, op.MinMaxBytes)
 	}
 }
@@ -215,7 +215,7 @@ func (s *state) clear(slot uint16, n, limit int) (removed int, done bool) {
 
 // sortWalked gives keys the same order on all replicas. The order of [lru.Cache.Walk] depends on the layout in memory.
 func (s *state) sortWalked(keys [][]byte) {
-	if s.Corrected() {
+	if s.settings.Corrected {
 		slices.SortFunc(keys, func(a, b []byte) int {
 			return cmp.Or(cmp.Compare(s.cache.Rank(a), s.cache.Rank(b)), bytes.Compare(a, b))
 		})

@@ -13,7 +13,7 @@ import (
 func (s *state) Sweep(limit int) int {
 	n := s.removeForeign(limit)
 	n += s.sweepFlushed(limit - n)
-	s.evicts = !s.Routine() || s.committedBytes() > s.idleLimit()
+	s.evicts = !s.settings.Routine || s.committedBytes() > s.idleLimit()
 	for n < limit && (s.removeEnded() || s.classifySome() || s.evictOverdue()) {
 		n++
 	}
@@ -41,7 +41,7 @@ func (s *state) limit() int64 {
 
 // roomToWork is Room for sessions and transactions. Under rules they have a margin, so that a full group can still delete.
 func (s *state) roomToWork(grow int64) *op.Error {
-	if s.Routine() && s.sessions.bytes+s.txns.bytes+grow <= s.workingRoom() {
+	if s.settings.Routine && s.sessions.bytes+s.txns.bytes+grow <= s.workingRoom() {
 		return nil
 	}
 	if s.partitions.ruled {
@@ -93,7 +93,7 @@ func (s *state) makeRoom(old *lru.Ref, r op.Record) *op.Error {
 		return nil
 	}
 	cost := lru.Cost(len(old.Key), len(r.Value))
-	if s.Routine() && op.KindOf(old.Key) == op.PieceKind {
+	if s.settings.Routine && op.KindOf(old.Key) == op.PieceKind {
 		return s.RoomForPieces(cost)
 	}
 	var freed, freedFixed int64

@@ -14,8 +14,6 @@ import (
 
 // This file applies changed rules to a group, and answers questions about them.
 
-var _ op.Quotas = (*state)(nil)
-
 // setSettings does not evict. Sweeps assign the existing records to changed rules.
 func (s *state) setSettings(settings op.GroupSettings) {
 	s.settings, s.rulesHash, s.grown = settings, hashRules(settings.Rules), reuse.Empty(s.grown)

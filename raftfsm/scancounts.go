@@ -59,8 +59,6 @@ func (c *scanCounts) add(slot uint16, key []byte, it *lru.Item, sign int64) {
 	}
 }
 
-var _ op.ScanGuide = (*view)(nil)
-
 // EmptySlots implements op.ScanGuide.
 func (v *view) EmptySlots(o *op.Scan) func(slot uint16) bool {
 	c := &v.state.scanCounts

@@ -2,10 +2,12 @@ package raftfsm
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -112,5 +114,18 @@ func TestReadsHintAtOldKeys(t *testing.T) {
 	applyEntry(t, f, entryOf(0, keys("k0", "absent", "p")))
 	if f.Old([]byte("k0")) || !f.Old([]byte("k3")) {
 		t.Error("want k0 young after a touch, and k3 old")
+	}
+}
+
+func TestStateShowsEachSwitchOfItsSettings(t *testing.T) {
+	t.Parallel()
+	for field := range reflect.TypeFor[compat.Switches]().Fields() {
+		var settings op.GroupSettings
+		var want compat.Switches
+		reflect.ValueOf(&settings).Elem().FieldByName(field.Name).SetBool(true)
+		reflect.ValueOf(&want).Elem().FieldByName(field.Name).SetBool(true)
+		if got := newState(op.XXHash, settings).Switches(); got != want {
+			t.Errorf("with the setting %s: got %+v, want %+v", field.Name, got, want)
+		}
 	}
 }

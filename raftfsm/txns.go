@@ -42,7 +42,7 @@ func (s *state) Prepare(p op.Part) *op.Error {
 		return op.Unavailable("the group has %d parts of transactions, its limit", op.MaxParts)
 	}
 	for _, key := range p.Keys {
-		if s.Corrected() && s.ref(s.slotHash.SlotOf(key), key).Kind == uint8(op.TreeKind) {
+		if s.settings.Corrected && s.ref(s.slotHash.SlotOf(key), key).Kind == uint8(op.TreeKind) {
 			s.live(key) // removes it if it has expired. Otherwise prolong would bring it back
 		}
 	}

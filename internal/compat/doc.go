@@ -7,6 +7,8 @@
 //
 // A table, such as that of the operations or of the settings, has a level in each row. Its reader calls [Allows].
 //
+// Code that applies an entry must not read the map. It asks its state for the group's [Switches].
+//
 // # Invariants
 //
 //   - A fact holds from its level on. A released fact never changes its level.

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"math"
+	"reflect"
 	"testing"
 )
 
@@ -22,6 +23,15 @@ func TestEachLevelAddsAFact(t *testing.T) {
 	for level := uint64(2); level <= Newest; level++ {
 		if *At(level) == *At(level - 1) {
 			t.Errorf("level %d has the same facts as level %d", level, level-1)
+		}
+	}
+}
+
+func TestNewestLevelTurnsOnAllSwitches(t *testing.T) {
+	t.Parallel()
+	for field, on := range reflect.ValueOf(At(Newest).Switches()).Fields() {
+		if !on.Bool() {
+			t.Errorf("the switch %s is off", field.Name)
 		}
 	}
 }

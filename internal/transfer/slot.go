@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/internal/media"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
@@ -155,7 +157,12 @@ func (s *Slot) bytes() (sum int64) {
 	return sum
 }
 
-// The rest are the methods of op.State.
+// The rest are the methods of op.State, and its abilities.
+
+var (
+	_ ability.Reader[op.Hash, op.GroupClock, op.Workspace] = (*Slot)(nil)
+	_ ability.Writer                                       = (*Slot)(nil)
+)
 
 func (s *Slot) SlotHash() op.Hash                 { return s.at.Hash }
 func (s *Slot) Now() int64                        { return s.at.Time }
@@ -166,14 +173,20 @@ func (s *Slot) Raise(_ uint16, version uint64)    { s.version = max(s.version, v
 func (s *Slot) Peek(key []byte) (op.Record, bool) { return s.Lookup(key) }
 func (s *Slot) Room(int64, op.Ration) *op.Error   { return nil }
 
-// The settings are those of any cluster that takes images.
+// Switches returns those of any cluster that takes images. SafeEviction is off, because a Slot evicts nothing.
+func (s *Slot) Switches() compat.Switches {
+	return compat.Switches{Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: true, LongRecords: true}
+}
 
-func (s *Slot) Corrected() bool   { return true }
-func (s *Slot) LikeRedis() bool   { return true }
-func (s *Slot) DensePages() bool  { return true }
-func (s *Slot) Routine() bool     { return true }
-func (s *Slot) Compact() bool     { return true }
-func (s *Slot) LongRecords() bool { return true }
+func (s *Slot) Corrected() bool { return s.Switches().Corrected }
+
+// A Slot has no workspace, no sums of pages and no limit.
+
+func (s *Slot) Workspace() *op.Workspace       { return nil }
+func (s *Slot) PageBytes(uint16, uint64) int64 { return 0 }
+func (s *Slot) EvictsAllKeys([]byte) bool      { return false }
+func (s *Slot) AcceptsAnyLock([]byte) bool     { return false }
+func (s *Slot) KeptBytes([]byte) int64         { return 0 }
 
 func (s *Slot) Lookup(key []byte) (op.Record, bool) {
 	if rec := s.records[string(key)]; rec != nil {

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 )
@@ -102,8 +104,17 @@ type outboxView struct {
 	records map[string]op.Record
 }
 
-func (v outboxView) Now() int64        { return v.now }
-func (v outboxView) SlotHash() op.Hash { return op.XXHash }
+var _ ability.Reader[op.Hash, op.GroupClock, op.Workspace] = outboxView{}
+
+func (v outboxView) Now() int64                     { return v.now }
+func (v outboxView) SlotHash() op.Hash              { return op.XXHash }
+func (v outboxView) Clock() op.GroupClock           { return op.GroupClock{} }
+func (v outboxView) Workspace() *op.Workspace       { return nil }
+func (v outboxView) PageBytes(uint16, uint64) int64 { return 0 }
+
+func (v outboxView) Switches() compat.Switches {
+	return compat.Switches{Corrected: true, LikeRedis: true}
+}
 
 func (v outboxView) Lookup(key []byte) (op.Record, bool) {
 	rec, found := v.records[string(key)]

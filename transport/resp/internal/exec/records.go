@@ -2,6 +2,7 @@ package exec
 
 import (
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -173,22 +174,29 @@ func (t *Tx) Notify(key []byte, class byte, name string) {
 // records is a Tx as operations see it. Records get their versions with the commit, which also finds out whether there is room.
 type records Tx
 
-var _ op.Records = (*records)(nil)
+var (
+	_ op.Records                                           = (*records)(nil)
+	_ ability.Reader[op.Hash, op.GroupClock, op.Workspace] = (*records)(nil)
+	_ ability.Writer                                       = (*records)(nil)
+)
 
 func (r *records) SlotHash() op.Hash                 { return r.source.groups.Hash }
 func (r *records) Now() int64                        { return r.source.now }
 func (r *records) Clock() op.GroupClock              { return op.GroupClock{WallOffset: (*Tx)(r).WallOffset()} }
+func (r *records) Switches() compat.Switches         { return compat.At(r.limits.Features).Switches() }
 func (r *records) Corrected() bool                   { return compat.At(r.limits.Features).Corrections }
-func (r *records) LikeRedis() bool                   { return compat.At(r.limits.Features).LikeRedis }
-func (r *records) DensePages() bool                  { return compat.At(r.limits.Features).DensePages }
-func (r *records) Routine() bool                     { return compat.At(r.limits.Features).Routine }
-func (r *records) Compact() bool                     { return compat.At(r.limits.Features).Compact }
-func (r *records) SafeEviction() bool                { return compat.At(r.limits.Features).SafeEviction }
-func (r *records) LongRecords() bool                 { return compat.At(r.limits.Features).Transfers }
 func (r *records) Cost(int, int) int64               { return 0 }
 func (r *records) Room(int64, op.Ration) *op.Error   { return nil }
 func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }
 func (r *records) Remove(key []byte) (uint64, bool)  { return 0, (*Tx)(r).Remove(key) }
+
+// A Tx passes its workspace to each command, and leaves sizes and eviction to the commit.
+
+func (r *records) Workspace() *op.Workspace       { return nil }
+func (r *records) PageBytes(uint16, uint64) int64 { return 0 }
+func (r *records) EvictsAllKeys([]byte) bool      { return false }
+func (r *records) AcceptsAnyLock([]byte) bool     { return false }
+func (r *records) KeptBytes([]byte) int64         { return 0 }
 
 func (r *records) Lookup(key []byte) (op.Record, bool) {
 	t := (*Tx)(r)

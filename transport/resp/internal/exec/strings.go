@@ -3,6 +3,7 @@ package exec
 import (
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -249,6 +250,8 @@ func (p parts) Write(at int, bytes []byte) { p.tx.writePart(p.entry, at, bytes) 
 
 // outlines is records for operations that do not look at values. Strings in parts have none.
 type outlines struct{ *records }
+
+var _ ability.Reader[op.Hash, op.GroupClock, op.Workspace] = outlines{}
 
 func (o outlines) Lookup(key []byte) (op.Record, bool) {
 	e := (*Tx)(o.records).load(key)

@@ -1,0 +1,96 @@
+package ability
+
+import "github.com/ringraft/ringraft/internal/compat"
+
+// Reader is what any operation may ask.
+type Reader[Hash, GroupClock, Workspace any] interface {
+	// Switches returns the switches that operations obey. Reads outside the log always have Corrected and LikeRedis.
+	Switches() compat.Switches
+	// SlotHash returns the cluster's hash.
+	SlotHash() Hash
+	// Clock relates the state's time to wall time and log time.
+	Clock() GroupClock
+	// Workspace returns the memory that commands on collections share. With nil, each command allocates its own.
+	Workspace() *Workspace
+	// PageBytes returns the logical bytes of a collection's pages, or 0 if op.Stat does not count them here.
+	PageBytes(slot uint16, id uint64) int64
+}
+
+// Writer is what a write may ask to find out how much room it needs.
+type Writer interface {
+	// EvictsAllKeys reports whether key has an allkeys policy. It is false without the switch SafeEviction.
+	EvictsAllKeys(key []byte) bool
+	// AcceptsAnyLock reports whether a lock at key is stored even if the share of locks is full. It is false without that switch.
+	AcceptsAnyLock(key []byte) bool
+	// KeptBytes returns the logical bytes of the record at key and of its pages, or 0 if they can be evicted.
+	KeptBytes(key []byte) int64
+}
+
+// Group is what only the state of a group can do.
+type Group[SetClock, Flush, NoteFlush, Write, Result, Overdraft, Error any] interface {
+	GroupOps[SetClock, Flush, NoteFlush, Write, Result]
+	Batches
+	Drafts[Error]
+	Overdrafts[Overdraft]
+}
+
+// GroupOps is the part of a [Group] to which operations leave their work.
+type GroupOps[SetClock, Flush, NoteFlush, Write, Result any] interface {
+	// SetClock reports whether the group has the LogOffset of o now.
+	SetClock(o SetClock) bool
+	// Flush reports whether it has removed all keys that o asks for.
+	Flush(o Flush) (complete bool)
+	// NoteFlush remembers o for the archive.
+	NoteFlush(o NoteFlush)
+	// ApplyStaged applies o as a command of the entry, unless its slots have moved or its keys are locked.
+	ApplyStaged(o Write) Result
+	// SpareSessions lets the rest of the command count no sessions towards the limit, as far as they have room of their own.
+	SpareSessions()
+}
+
+// Batches is the part of a [Group] that stores several commands on one collection together.
+type Batches interface {
+	// AppendPages is ReadPage for several keys, whose cache misses overlap.
+	AppendPages(pages [][]byte, slot uint16, keys [][]byte) [][]byte
+	// WarmPages prepares calls of StorePage, in the order of the keys.
+	WarmPages(slot uint16, keys [][]byte)
+	// SkipRoot stands for the Store of a root that a later one replaces at once. It takes the next version, and adds the event to the feed.
+	SkipRoot(slot uint16, key []byte, deadline int64)
+}
+
+// Drafts is the part of a [Group] that bounds unfinished writes.
+type Drafts[Error any] interface {
+	// RoomForPieces returns an error unless so many more logical bytes of drafts and staged operations fit.
+	RoomForPieces(bytes int64) *Error
+}
+
+// Overdrafts is the part of a [Group] that lets a write exceed the limits.
+type Overdrafts[Overdraft any] interface {
+	// SetOverdraft applies to the following changes.
+	SetOverdraft(Overdraft) (before Overdraft)
+}
+
+// GroupView is what only the view of a group can tell.
+type GroupView[MeasureRule, Result any] interface {
+	Usage[MeasureRule, Result]
+	Costs
+	Versions
+}
+
+// Usage is the part of a [GroupView] that measures memory.
+type Usage[MeasureRule, Result any] interface {
+	// MeasureRule answers o.
+	MeasureRule(o MeasureRule) Result
+	// Occupancy returns the bytes that count towards the limit, and whether some belong to keys that are gone.
+	Occupancy() (bytes int64, shrinking bool)
+}
+
+// Costs is a part of a [GroupView], and of each op.State.
+type Costs interface {
+	Cost(key, value int) int64
+}
+
+// Versions is a part of a [GroupView], and of each op.State.
+type Versions interface {
+	LastVersion(slot uint16) uint64
+}

@@ -1,0 +1,130 @@
+package op
+
+import "github.com/ringraft/ringraft/internal/compat"
+
+// partialState completes a state that has only some methods of an interface in package ability. The states of other modules are like
+// that. It uses each method that the state has, and a default for the others.
+//
+// A new ability needs only its default here, because no such state has the method.
+type partialState struct{ state recordReader }
+
+func (p partialState) Switches() compat.Switches {
+	records, writes := p.state.(Records)
+	return compat.Switches{
+		Corrected:    !writes || records.Corrected(),
+		LikeRedis:    !writes || isOn(p, interface{ LikeRedis() bool }.LikeRedis),
+		DensePages:   isOn(p, interface{ DensePages() bool }.DensePages),
+		Routine:      isOn(p, interface{ Routine() bool }.Routine),
+		Compact:      isOn(p, interface{ Compact() bool }.Compact),
+		SafeEviction: isOn(p, interface{ SafeEviction() bool }.SafeEviction),
+		LongRecords:  isOn(p, interface{ LongRecords() bool }.LongRecords),
+	}
+}
+
+// isOn calls the method of a switch. Without that method, the switch is off.
+func isOn[S any](p partialState, method func(S) bool) bool {
+	s, ok := p.state.(S)
+	return ok && method(s)
+}
+
+func (p partialState) SlotHash() Hash {
+	if s, ok := p.state.(interface{ SlotHash() Hash }); ok {
+		return s.SlotHash()
+	}
+	return XXHash
+}
+
+func (p partialState) Clock() GroupClock {
+	if s, ok := p.state.(interface{ Clock() GroupClock }); ok {
+		return s.Clock()
+	}
+	return GroupClock{}
+}
+
+func (p partialState) Workspace() *Workspace {
+	if s, ok := p.state.(interface{ Workspace() *Workspace }); ok {
+		return s.Workspace()
+	}
+	return nil
+}
+
+func (p partialState) PageBytes(slot uint16, id uint64) int64 {
+	if s, ok := p.state.(interface{ PageBytes(uint16, uint64) int64 }); ok {
+		return s.PageBytes(slot, id)
+	}
+	return 0
+}
+
+// keyPolicies has two methods that count only together.
+type keyPolicies interface {
+	EvictsAllKeys(key []byte) bool
+	AcceptsAnyLock(key []byte) bool
+}
+
+func (p partialState) EvictsAllKeys(key []byte) bool {
+	if s, ok := p.state.(keyPolicies); ok {
+		return s.EvictsAllKeys(key)
+	}
+	return false
+}
+
+func (p partialState) AcceptsAnyLock(key []byte) bool {
+	if s, ok := p.state.(keyPolicies); ok {
+		return s.AcceptsAnyLock(key)
+	}
+	return false
+}
+
+func (p partialState) KeptBytes(key []byte) int64 {
+	if s, ok := p.state.(interface{ KeptBytes([]byte) int64 }); ok {
+		return s.KeptBytes(key)
+	}
+	return 0
+}
+
+func (p partialState) SetClock(o SetClock) bool {
+	if s, ok := p.state.(interface{ SetClock(SetClock) bool }); ok {
+		return s.SetClock(o)
+	}
+	return false
+}
+
+func (p partialState) Flush(o Flush) bool {
+	if s, ok := p.state.(interface{ Flush(Flush) bool }); ok {
+		return s.Flush(o)
+	}
+	return false
+}
+
+func (p partialState) NoteFlush(o NoteFlush) {
+	if s, ok := p.state.(interface{ NoteFlush(NoteFlush) }); ok {
+		s.NoteFlush(o)
+	}
+}
+
+func (p partialState) ApplyStaged(o Write) Result {
+	if s, ok := p.state.(interface{ ApplyStaged(Write) Result }); ok {
+		return s.ApplyStaged(o)
+	}
+	return Fail(errPiecesMissing())
+}
+
+func (p partialState) SpareSessions() {
+	if s, ok := p.state.(interface{ SpareSessions() }); ok {
+		s.SpareSessions()
+	}
+}
+
+func (p partialState) MeasureRule(o MeasureRule) Result {
+	if s, ok := p.state.(interface{ MeasureRule(MeasureRule) Result }); ok {
+		return s.MeasureRule(o)
+	}
+	return Fail(Invalid("code", "%s needs the state of a group", o.Code()))
+}
+
+func (p partialState) Occupancy() (int64, bool) {
+	if s, ok := p.state.(interface{ Occupancy() (int64, bool) }); ok {
+		return s.Occupancy()
+	}
+	return 0, false
+}
