@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	"github.com/ringraft/ringraft/op"
 )
 
 // kept is an answer as a model keeps it.
@@ -84,31 +82,5 @@ func TestAQueueOfAnswersHoldsFewTimesWhatIsUnderWay(t *testing.T) {
 		if cap(q.memory) > 4*(underWay+1) {
 			t.Errorf("%d under way: room for %d", underWay, cap(q.memory))
 		}
-	}
-}
-
-// TestARepeatsAnswerIsItsOwn holds an answer with a value, short enough to lie among the
-// others, while these move.
-func TestARepeatsAnswerIsItsOwn(t *testing.T) {
-	t.Parallel()
-	f := New(Config{})
-	open(t, f, 0)
-	show := func(value string) op.Set {
-		s := set("k", value)
-		s.Cond = op.Cond{Kind: op.CondAbsent, Show: true}
-		return s
-	}
-	do(t, f, 0, set("k", "val"))
-	for i := range uint64(50) { // there is memory for more than one answer then
-		run(t, f, 0, op.Command{Session: 1, Sequence: 1 + i, Op: show("x")})
-	}
-	repeat := run(t, f, 0, op.Command{Session: 1, Sequence: 50, Op: show("x")})
-	want := encoded(repeat)
-	if string(repeat.Value) != "val" || len(want) > shortAnswer {
-		t.Fatalf("the repeat's answer is %+v, of %d bytes", repeat, len(want))
-	}
-	run(t, f, 0, op.Command{Session: 1, Sequence: 51, Acknowledged: 51, Op: show("x")})
-	if got := encoded(repeat); !bytes.Equal(got, want) {
-		t.Errorf("the answer has become %x, it was %x", got, want)
 	}
 }

@@ -3,7 +3,6 @@ package raftfsm
 import (
 	"bytes"
 	"cmp"
-	"container/heap"
 	"encoding/binary"
 	"slices"
 
@@ -69,15 +68,15 @@ func (s *state) SetClock(o op.SetClock) bool {
 // shift adds so many ms to all times of the state.
 func (s *state) shift(by, fence int64) {
 	s.shiftRecords(by)
-	s.sessions.shift(by)
-	s.txns.shift(by, fence)
+	s.sessions.Shift(by)
+	s.txns.Shift(by, fence)
 	s.time += by
 	s.before = timeshift.Add(s.before, by)
 }
 
 // hasPendingRecords reports whether a transaction, a restore or a split has records that a shift would miss.
 func (s *state) hasPendingRecords() bool {
-	return len(s.txns.locks) > 0 || s.coming != nil || s.owned.Open != 0 || s.foreign()
+	return s.txns.NumLocked() > 0 || s.coming != nil || s.owned.Open != 0 || s.foreign()
 }
 
 // shiftRecords looks at all records of the group.
@@ -133,40 +132,5 @@ func (s *state) storeShifted(slot uint16, e op.Effect, pagesChanged bool) {
 	default:
 		next.Value = nil
 		s.change(amended, &old, next)
-	}
-}
-
-func (t *sessions) shift(by int64) {
-	for _, x := range t.ends {
-		before := x.own
-		x.deadline = max(x.deadline+by, x.ttl)
-		x.own = x.term()
-		t.count(x, 0, x.own-before)
-	}
-	heap.Init(&t.ends)
-}
-
-// shift needs a table without prepared parts. The deadline of an attempt is from its coordinator's clock, so it changes only if that was
-// ahead, too.
-func (t *txnTable) shift(by, fence int64) {
-	latest := fence + op.MaxTxnSkew
-	for _, r := range slices.Concat(t.open, t.parts, t.decisions) {
-		if r.part != nil {
-			part := *r.part
-			part.Attempt.Deadline = min(part.Attempt.Deadline, latest)
-			t.put(newTxnRecord(partKind, part))
-			continue
-		}
-		decision := *r.decision
-		decision.Attempt.Deadline = min(decision.Attempt.Deadline, latest)
-		decision.Ends = timeshift.Add(decision.Ends, by)
-		t.put(newTxnRecord(decisionKind, decision))
-	}
-	t.ended.queue = slices.Clone(t.ended.queue) // a snapshot may share it
-	for i := range t.ended.queue {
-		e := &t.ended.queue[i]
-		t.sum -= e.term()
-		e.at = timeshift.Add(e.at, by)
-		t.sum += e.term()
 	}
 }

@@ -80,7 +80,7 @@ func timedAnswers(t *testing.T, f *FSM) (answers []any) {
 			}
 			answers = append(answers, res)
 		}
-		answers = append(answers, f.state.sessions.len(), f.Undelivered(0, 9, func(op.DeliverySource) bool { return false }))
+		answers = append(answers, f.state.sessions.Len(), f.Undelivered(0, 9, func(op.DeliverySource) bool { return false }))
 	}
 	return answers
 }

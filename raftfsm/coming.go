@@ -95,7 +95,7 @@ func (s *state) Suspend(o op.Suspend) op.Result {
 	if o.Blank && s.records() > 0 {
 		return op.Result{Unmet: true, Found: true}
 	}
-	if s.owned.Open != 0 || len(s.txns.locks) > 0 || s.expect(o.Restore) == nil {
+	if s.owned.Open != 0 || s.txns.NumLocked() > 0 || s.expect(o.Restore) == nil {
 		return op.Result{Unmet: true}
 	}
 	next := s.owned.ownership

@@ -3,25 +3,28 @@ package raftfsm
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
 )
 
-// What a group keeps of transactions that have ended in all their groups, for clients that have lost the answer. There can be hundreds of
-// thousands of them. So they take little memory, and have no pointers. See docs/decisions/0011-cross-group-transactions.md.
+// A group keeps the outcomes of transactions that have ended in all their groups, for clients that have lost the answer. There can be
+// hundreds of thousands of them. So they take little memory, and have no pointers. See docs/decisions/0011-cross-group-transactions.md.
 
 const (
 	// endedCost is what an ended transaction costs in logical bytes: about what it takes in memory.
 	endedCost = 96
 	// keptEnded is how many of them stay for op.DecisionTTL. If there are more, the oldest are forgotten as soon as nobody can ask for them.
 	keptEnded = 1 << 15
-	// maxEnded is the maximum number.
+	// maxEnded is how many of them a table holds at most.
 	maxEnded = 1 << 19
 	// askedFor is how long after its end a client can ask for a transaction, in ms of the group's time.
 	askedFor = op.TxnPatience + op.TxnLateness
 	// endedBlock is how many of them a block of a snapshot has.
 	endedBlock = 4096
+	// maxTxnBlocks is how many blocks of transactions a snapshot can have.
+	maxTxnBlocks = op.MaxParts + op.MaxDecisions + maxEnded/endedBlock
 	// endedBytes is the length of one of them in a block: its id, time and outcome.
 	endedBytes = op.TxnIDSize + 8 + 1
 )
@@ -40,13 +43,32 @@ type endedTxns struct {
 	outcomes map[txnID]op.Outcome
 }
 
-func (e *endedTxns) outcome(id []byte) (op.Outcome, bool) {
+// Outcome returns how a transaction has ended, if the table still knows it.
+func (t *txnTable) Outcome(id []byte) (op.Outcome, bool) {
 	if len(id) != op.TxnIDSize {
 		return op.Undecided, false
 	}
-	outcome, ok := e.outcomes[txnID(id)]
+	outcome, ok := t.ended.outcomes[txnID(id)]
 	return outcome, ok
 }
+
+// End keeps the outcome of a transaction, whose decision is not in the table.
+func (t *txnTable) End(e op.EndedTxn, now int64) {
+	t.end(endedTxn{txnID(e.ID), now, e.Outcome})
+	for len(t.ended.queue) > keptEnded {
+		if !t.ForgetOutcome(now) {
+			return
+		}
+	}
+}
+
+// MakeRoomForOutcome forgets one if the table has MaxEnded. It reports whether one more fits.
+func (t *txnTable) MakeRoomForOutcome(now int64) bool {
+	return len(t.ended.queue) < maxEnded || t.ForgetOutcome(now)
+}
+
+// ForgetOutcome forgets the transaction that has ended first, if no client can ask for it any more.
+func (t *txnTable) ForgetOutcome(now int64) bool { return t.forgetEnded(now - askedFor) }
 
 // end keeps an ended transaction.
 func (t *txnTable) end(e endedTxn) {
@@ -73,41 +95,17 @@ func (e endedTxn) term() uint64 {
 	return term(termEnded|uint64(e.outcome)<<8, binary.BigEndian.Uint64(e.id[:]), binary.BigEndian.Uint64(e.id[8:]), uint64(e.at), 0, 0)
 }
 
-// EndTxn replaces the decision of a transaction by its outcome. If there is no decision, the coordinator has aborted it by itself. Then the
-// outcome is kept if there is room.
-func (s *state) EndTxn(t op.EndedTxn) {
-	r, decided := s.txns.byKey[decisionKey(t.ID)]
-	_, ended := s.txns.ended.outcome(t.ID)
-	switch {
-	case ended:
-		return
-	case decided && r.decision.Outcome == t.Outcome:
-		s.txns.remove(r)
-	case decided, t.Outcome == op.Committed, s.endedFull(), s.roomToWork(endedCost) != nil:
-		return
-	}
-	s.txns.end(endedTxn{txnID(t.ID), s.time, t.Outcome})
-	for len(s.txns.ended.queue) > keptEnded && s.txns.forgetEnded(s.time-askedFor) {
-	}
-	s.keepLimit()
-}
-
-// endedFull reports whether there is no place for one more ended transaction.
-func (s *state) endedFull() bool {
-	return len(s.txns.ended.queue) >= maxEnded && !s.txns.forgetEnded(s.time-askedFor)
-}
-
 // blocks returns records for a snapshot, which have all ended transactions.
 func (e *endedTxns) blocks() (list []*txnRecord) {
 	for part := range slices.Chunk(e.queue, endedBlock) {
 		key := binary.BigEndian.AppendUint32([]byte{endedKind}, uint32(len(list)))
-		list = append(list, &txnRecord{key: string(key), ended: part, bytes: endedCost * int64(len(part))})
+		list = append(list, &txnRecord{Key: string(key), ended: part, Bytes: endedCost * int64(len(part))})
 	}
 	return list
 }
 
 func appendEnded(b []byte, r *txnRecord) []byte {
-	b = append(b, r.key...)
+	b = append(b, r.Key...)
 	for _, e := range r.ended {
 		b = append(binary.BigEndian.AppendUint64(append(b, e.id[:]...), uint64(e.at)), byte(e.outcome))
 	}
@@ -121,14 +119,14 @@ func (r *txnRecord) decodeEnded() error {
 	if len(r.block) <= head || (len(r.block)-head)%endedBytes != 0 || len(r.block) > head+endedBlock*endedBytes {
 		return errEnded
 	}
-	r.key = string(r.block[:head])
+	r.Key = string(r.block[:head])
 	for b := range slices.Chunk(r.block[head:], endedBytes) {
 		e := endedTxn{txnID(b), int64(binary.BigEndian.Uint64(b[op.TxnIDSize:])), op.Outcome(b[endedBytes-1])}
-		if e.at < 0 || e.at > maxTime || e.outcome != op.Committed && e.outcome != op.Aborted {
+		if e.at < 0 || e.at > math.MaxInt64-op.MaxTTL || e.outcome != op.Committed && e.outcome != op.Aborted {
 			return errEnded
 		}
 		r.ended = append(r.ended, e)
 	}
-	r.block, r.bytes = nil, endedCost*int64(len(r.ended))
+	r.block, r.Bytes = nil, endedCost*int64(len(r.ended))
 	return nil
 }

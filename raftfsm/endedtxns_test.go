@@ -55,7 +55,7 @@ func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 		t.Error("a transaction is forgotten while a client may ask for it")
 	}
 	endMany(t, f, 1000+askedFor+1, n+1, 1)
-	if got := len(f.state.txns.ended.queue); got != keptEnded || outcome(f, 0) != op.Undecided {
+	if got := f.state.txns.Bytes() / endedCost; got != keptEnded || outcome(f, 0) != op.Undecided {
 		t.Errorf("%d transactions are left, want %d", got, keptEnded)
 	}
 	end := int64(1000 + op.DecisionTTL)
@@ -64,7 +64,7 @@ func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 	}
 	for do(t, f, end, op.Sweep{Limit: 4096})[0].Number > 0 {
 	}
-	if got := len(f.state.txns.ended.queue); got != 2 {
+	if got := f.state.txns.Bytes() / endedCost; got != 2 {
 		t.Errorf("after an hour %d transactions are left, want 2", got)
 	}
 	if got, want := f.Mark().Digest, recount(t, f); got != want {
@@ -91,7 +91,7 @@ func TestEndedTransactionsMakeRoomForRecords(t *testing.T) {
 // TestAMalformedListOfEndedTransactionsIsRefused.
 func TestAMalformedListOfEndedTransactionsIsRefused(t *testing.T) {
 	t.Parallel()
-	good := appendEnded(nil, &txnRecord{key: "e\x00\x00\x00\x00", ended: []endedTxn{{at: 5, outcome: op.Aborted}}})
+	good := appendEnded(nil, &txnRecord{Key: "e\x00\x00\x00\x00", ended: []endedTxn{{at: 5, outcome: op.Aborted}}})
 	if r, err := decodeTxn(good); err != nil || len(r.ended) != 1 || r.ended[0].at != 5 {
 		t.Fatalf("%+v, %v", r, err)
 	}

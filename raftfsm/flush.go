@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"maps"
 	"math"
 	"slices"
 
@@ -48,7 +47,7 @@ func flushes(databases uint16, class int) bool {
 // also if a locked key has no record, since it may get one.
 func (s *state) lockedAmong(databases uint16) (locked []lru.Ref, none bool) {
 	none = true
-	for _, name := range slices.Sorted(maps.Keys(s.txns.locks)) {
+	for _, name := range s.txns.LockedKeys() {
 		key := []byte(name)
 		class, ok := classOf(key, uint8(op.KindOf(key)))
 		if !ok || !flushes(databases, class) {

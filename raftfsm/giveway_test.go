@@ -40,7 +40,7 @@ func TestOneClientCannotTakeAllSessions(t *testing.T) {
 		}
 		do(t, f, 2+f.Time())
 	}
-	if n := f.Stats().Sessions; n > op.MaxSessions || n < op.MaxSessions-givenUpTogether {
+	if n := f.Stats().Sessions; n > op.MaxSessions || n < op.MaxSessions-op.MaxSessions/64 {
 		t.Errorf("%d sessions, want about %d", n, op.MaxSessions)
 	}
 	if res := openFor(t, f, 3, 9); res.Err != nil {

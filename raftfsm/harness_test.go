@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -118,14 +117,14 @@ func dump(f *FSM) string {
 	}
 	fmt.Fprintf(&b, "attached records %+v\n", s.attached)
 	fmt.Fprintf(&b, "databases %v\n", s.databases)
-	fmt.Fprintf(&b, "sessions %d of %d, %d bytes\n", s.sessions.len(), s.sessions.opened, s.sessions.bytes)
-	for _, x := range s.sessions.copies() {
-		fmt.Fprintf(&b, "  %d of %d ttl %d d%d floor %d %x\n", x.id, x.owner, x.ttl, x.deadline, x.floor, x.answers.list())
+	fmt.Fprintf(&b, "sessions %d of %d, %d bytes\n", s.sessions.Len(), s.sessions.Opened(), s.sessions.Bytes())
+	for _, x := range s.sessions.Copies() {
+		fmt.Fprintf(&b, "  %d of %d, digest %x: %x\n", x.ID(), x.Owner(), x.Digest(), x.AppendTo(nil))
 	}
-	fmt.Fprintf(&b, "transactions %d bytes, %d parts, %d decisions, locks %q\n", s.txns.bytes, s.txns.numParts, s.txns.numDecisions,
-		slices.Sorted(maps.Keys(s.txns.locks)))
+	fmt.Fprintf(&b, "transactions %d bytes, %d parts, %d decisions, locks %q\n", s.txns.Bytes(), s.txns.NumParts(), s.txns.NumDecisions(),
+		s.txns.LockedKeys())
 	for _, r := range sortedTxns(s) {
-		fmt.Fprintf(&b, "  %x %x\n", r.key, r.encoded())
+		fmt.Fprintf(&b, "  %x %x\n", r.Key, r.Encoded())
 	}
 	return b.String()
 }
@@ -151,7 +150,7 @@ func blockOf(s *state, slot uint16) []byte {
 }
 
 func sortedTxns(s *state) []*txnRecord {
-	list := s.txns.list()
+	list := s.txns.Records()
 	sortTxns(list)
 	return list
 }
@@ -167,18 +166,18 @@ func recount(t failer, f *FSM) uint64 {
 			}
 		}
 	}
-	for _, x := range f.state.sessions.copies() {
-		if _, err := count.session(appendSession(nil, &x)); err != nil {
+	for _, x := range f.state.sessions.Copies() {
+		if _, err := count.session(x.AppendTo(nil)); err != nil {
 			t.Fatalf("recount: %v", err)
 		}
 	}
 	for _, r := range sortedTxns(f.state) {
-		if _, err := count.txn(r.encoded()); err != nil {
+		if _, err := count.txn(r.Encoded()); err != nil {
 			t.Fatalf("recount: %v", err)
 		}
 	}
 	return count.digest(header{
-		MaxBytes: f.state.settings.Packed(), Epoch: f.state.settings.Epoch, Time: f.state.time, Stamp: f.state.cache.Stamp(), Opened: f.state.sessions.opened,
+		MaxBytes: f.state.settings.Packed(), Epoch: f.state.settings.Epoch, Time: f.state.time, Stamp: f.state.cache.Stamp(), Opened: f.state.sessions.Opened(),
 	})
 }
 

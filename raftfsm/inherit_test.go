@@ -16,7 +16,7 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		parent, now := limited(2000), int64(1000)
 		apply := func(f *FSM) []byte {
-			e := anyEntry(now, f.state.sessions.opened).Draw(t, "entry")
+			e := anyEntry(now, f.state.sessions.Opened()).Draw(t, "entry")
 			now = max(now, e.time)
 			applyEntry(t, f, e.encode())
 			return e.encode()

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
@@ -28,11 +27,10 @@ func (s *snapshot) writeBlock(w *frameWriter, count *tally, b []byte, slot uint1
 	if err != nil {
 		return b, err
 	}
-	_ = w.write(binary.BigEndian.AppendUint64(nil, uint64(left))) // the next write has the same error
-	var sum uint32
+	w.Begin(uint64(left))
 	write := func(part []byte, head int) error {
-		left, sum = left-int64(len(part)), extendCRC(sum, part)
-		return errors.Join(count.records(block, part[head:], nil), w.write(part))
+		left -= int64(len(part))
+		return errors.Join(count.records(block, part[head:], nil), w.Part(part))
 	}
 	for err = write(b, blockHead); err == nil && !done; err = write(b, 0) {
 		b, changed, done = s.part(reuse.Empty(b), slot)
@@ -46,7 +44,7 @@ func (s *snapshot) writeBlock(w *frameWriter, count *tally, b []byte, slot uint1
 	if err == nil && left != 0 {
 		err = fmt.Errorf("slot %d: its block is %d bytes shorter than announced", slot, left)
 	}
-	return b, errors.Join(err, w.write(binary.BigEndian.AppendUint32(nil, sum)))
+	return b, errors.Join(err, w.End())
 }
 
 // part appends pieces until b has partBytes. Its results are those of the last piece.
@@ -88,20 +86,14 @@ type measurement struct {
 	length int64  // of those among them that have not changed
 }
 
-func extendCRC(sum uint32, b []byte) uint32 {
-	return crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b)
-}
-
 // readBlock reads the next block, which has at most limit bytes. See tally.block for visit. The records of a long block are visited before
 // its checksum is known.
-func (r *frameReader) readBlock(limit uint64, count *tally, visit func(*block) bool) (*block, error) {
-	if head, _ := r.in.Peek(8); len(head) == 8 {
-		if size := binary.BigEndian.Uint64(head); size > partBytes && size <= min(limit, maxFrame) {
-			b, err := r.readLongBlock(size, count, visit)
-			return b, r.inBlock(err)
-		}
+func (r *snapshotReader) readBlock(limit uint64, count *tally, visit func(*block) bool) (*block, error) {
+	if size, ok := r.PeekSize(limit); ok && size > partBytes {
+		b, err := r.readLongBlock(size, count, visit)
+		return b, r.inBlock(err)
 	}
-	encoded, err := r.frame(limit)
+	encoded, err := r.Frame(limit)
 	if err != nil {
 		return nil, err
 	}
@@ -109,45 +101,41 @@ func (r *frameReader) readBlock(limit uint64, count *tally, visit func(*block) b
 	return b, r.inBlock(err)
 }
 
-func (r *frameReader) inBlock(err error) error {
+func (r *snapshotReader) inBlock(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("block before byte %d: %w", r.offset, err)
+	return fmt.Errorf("block before byte %d: %w", r.Offset(), err)
 }
 
-func (r *frameReader) readLongBlock(size uint64, count *tally, visit func(*block) bool) (*block, error) {
-	part, err := r.take(8 + blockHead)
+func (r *snapshotReader) readLongBlock(size uint64, count *tally, visit func(*block) bool) (*block, error) {
+	part, err := r.FirstPart(blockHead)
 	if err != nil {
 		return nil, err
 	}
-	sum := castagnoli(part[8:])
-	b, err := count.block(part[8:], nil)
+	b, err := count.block(part, nil)
 	for left := size - blockHead; left > 0 && err == nil; left -= uint64(len(part)) {
 		if part, err = r.takeRecords(left); err == nil {
-			sum, err = extendCRC(sum, part), count.records(b, part, visit)
+			err = count.records(b, part, visit)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	if part, err = r.take(4); err == nil && binary.BigEndian.Uint32(part) != sum {
-		err = fmt.Errorf("it is damaged: its CRC-32C is %08x, want %08x", sum, part)
-	}
-	return b, err
+	return b, r.CheckParts()
 }
 
 // takeRecords takes the records whose heads are in the buffer, at least one, but no more than most bytes.
-func (r *frameReader) takeRecords(most uint64) ([]byte, error) {
-	if _, err := r.in.Peek(recordHead); errors.Is(err, io.EOF) {
-		return r.take(most) // says where it is cut off
+func (r *snapshotReader) takeRecords(most uint64) ([]byte, error) {
+	ahead, err := r.Peek(recordHead)
+	if errors.Is(err, io.EOF) {
+		return r.Part(most) // says where it is cut off
 	} else if err != nil {
 		return nil, err
 	}
-	ahead, _ := r.in.Peek(r.in.Buffered()) // cannot fail
 	var n uint64
 	for n < most && n+recordHead <= uint64(len(ahead)) {
 		n += recordHead + uint64(binary.BigEndian.Uint32(ahead[n:])) + uint64(binary.BigEndian.Uint32(ahead[n+4:]))
 	}
-	return r.take(min(n, most))
+	return r.Part(min(n, most))
 }

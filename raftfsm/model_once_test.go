@@ -29,14 +29,16 @@ func (x modelSession) bytes() int64 {
 }
 
 func (x modelSession) check(t *rapid.T, got *session) {
-	if got == nil || got.owner != x.owner || got.ttl != x.ttl || got.deadline != x.deadline || got.floor != x.floor || got.answers.len() != len(x.answers) {
-		t.Fatalf("session %+v, want %+v", got, x)
+	if got == nil {
+		t.Fatalf("no session, want %+v", x)
 	}
-	for _, a := range got.answers.list() {
-		res, ok := x.answers[a.sequence]
-		if encoded := a.appendTo(nil); !ok || !bytes.Equal(res.AppendTo(nil), encoded) {
-			t.Fatalf("session %d: the answer to %d is %x, want %+v", got.id, a.sequence, encoded, res)
-		}
+	want := rawSession{id: got.ID(), owner: x.owner, ttl: x.ttl, deadline: x.deadline, floor: x.floor}
+	for _, sequence := range slices.Sorted(maps.Keys(x.answers)) {
+		res := x.answers[sequence]
+		want.answers = append(want.answers, rawAnswer{sequence, res.AppendTo(nil)})
+	}
+	if !bytes.Equal(got.AppendTo(nil), want.encode()) {
+		t.Fatalf("session %+v, want %+v", got, want)
 	}
 }
 

@@ -58,7 +58,7 @@ func TestReplicasAgreeUnderRules(t *testing.T) {
 			},
 			"apply": func(t *rapid.T) {
 				for range 5 {
-					p.apply(t, anyEntry(p.main.Time(), p.main.state.sessions.opened).Draw(t, "entry").encode())
+					p.apply(t, anyEntry(p.main.Time(), p.main.state.sessions.Opened()).Draw(t, "entry").encode())
 				}
 			},
 		})

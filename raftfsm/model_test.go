@@ -371,7 +371,7 @@ func (m *model) forgetEnded(f *FSM) {
 		return m.past(it, m.time) && !there
 	})
 	maps.DeleteFunc(m.sessions, func(id uint64, x modelSession) bool {
-		return x.deadline <= m.time && f.state.sessions.byID[id] == nil
+		return x.deadline <= m.time && f.state.sessions.Get(id) == nil
 	})
 }
 
@@ -436,7 +436,7 @@ func (m *model) check(t *rapid.T, f *FSM) {
 		}
 	}
 	for id, x := range m.sessions {
-		x.check(t, f.state.sessions.byID[id])
+		x.check(t, f.state.sessions.Get(id))
 	}
 	if got, want := f.Mark().Digest, recount(t, f); got != want {
 		t.Fatalf("digest %016x, from the records and sessions %016x", got, want)

@@ -13,47 +13,47 @@ const answerRoom = 1 << 10
 // OpenSession opens a session that ends after ttl ms without use. If the group has no room for it,
 // a session that has ended is removed, or other sessions end early.
 func (s *state) OpenSession(ttl int64, owner uint64) (uint64, *op.Error) {
-	if s.sessions.len() >= op.MaxSessions && !s.endNext() && owner != 0 {
-		s.makeWay()
+	if s.sessions.Len() >= op.MaxSessions && !s.endNext() && owner != 0 {
+		s.sessions.EndOfBusiestOwners()
 	}
-	if s.sessions.len() >= op.MaxSessions {
+	if s.sessions.Len() >= op.MaxSessions {
 		return 0, op.Unavailable("the group has %d sessions, its limit", op.MaxSessions)
 	}
 	if err := s.roomFor(owner, sessionCost, sessionCost); err != nil {
 		return 0, err
 	}
-	x := s.sessions.open(owner, ttl, s.time)
+	x := s.sessions.Open(owner, ttl, s.time)
 	s.keepLimit()
-	return x.id, nil
+	return x.ID(), nil
 }
 
 func (s *state) CloseSession(id uint64) (existed bool) {
-	x, ok := s.sessions.byID[id]
-	if !ok {
+	x := s.sessions.Get(id)
+	if x == nil {
 		return false
 	}
-	s.sessions.end(x)
-	return x.deadline > s.time
+	s.sessions.End(x)
+	return !x.Expired(s.time)
 }
 
 // once runs a command of a session. If the command was run before, it returns the first answer,
 // whatever has changed since.
 func (s *state) once(c *op.Command) (res op.Result) {
-	x, ok := s.sessions.byID[c.Session]
-	if !ok || x.deadline <= s.time {
+	x := s.sessions.Get(c.Session)
+	if x == nil || x.Expired(s.time) {
 		return op.Fail(&op.Error{Kind: op.KindSessionEnded, Field: op.FieldSession, Message: "is unknown here, or has ended"})
 	}
-	s.sessions.use(x, s.time, min(c.Acknowledged, c.Sequence))
-	if c.Sequence < x.floor {
-		return op.Fail(op.Invalid("sequence", "is %d; the answers below %d are acknowledged and forgotten", c.Sequence, x.floor))
+	s.sessions.Use(x, s.time, min(c.Acknowledged, c.Sequence))
+	if c.Sequence < x.Floor() {
+		return op.Fail(op.Invalid("sequence", "is %d; the answers below %d are acknowledged and forgotten", c.Sequence, x.Floor()))
 	}
-	if place, answered := x.answers.find(c.Sequence); answered {
-		return x.answers.list()[place].result()
+	if answer := x.Answer(c.Sequence); answer != nil {
+		return *answer
 	}
 	if err := s.lockOn(c.Op); err != nil {
 		return op.Fail(err) // this is not stored: after a repeat, the keys may be unlocked
 	}
-	if x.answers.len() >= op.MaxUnacknowledged {
+	if x.NumAnswers() >= op.MaxUnacknowledged {
 		return op.Fail(op.Unavailable("the session has %d answers that it has not acknowledged, its limit", op.MaxUnacknowledged))
 	}
 	return s.first(x, c)
@@ -63,7 +63,7 @@ func (s *state) once(c *op.Command) (res op.Result) {
 // answer, the command is refused and changes nothing, unless it needs no room itself. The error names
 // the session. It is about this try only, see op.Result.OfThisTry.
 func (s *state) first(x *session, c *op.Command) (res op.Result) {
-	full := s.roomFor(x.owner, x.bytes, answerRoom)
+	full := s.roomFor(x.Owner(), x.Bytes(), answerRoom)
 	if full != nil {
 		full.Field = op.FieldSession
 	}
@@ -77,11 +77,11 @@ func (s *state) first(x *session, c *op.Command) (res op.Result) {
 	if full != nil && s.sum == before {
 		return op.Fail(full) // nothing has changed
 	}
-	if x.place < 0 {
+	if x.Removed() {
 		return res // the command has ended its own session; nodes do not accept such commands
 	}
 	s.encoded = res.AppendTo(reuse.Empty(s.encoded))
-	s.sessions.keep(x, newAnswer(x.id, c.Sequence, s.encoded))
+	s.sessions.Keep(x, c.Sequence, s.encoded)
 	if cap(s.encoded) > answerRoom {
 		s.encoded = nil
 	}
@@ -91,10 +91,32 @@ func (s *state) first(x *session, c *op.Command) (res op.Result) {
 
 // endNext removes the session with the earliest deadline, if that has passed.
 func (s *state) endNext() bool {
-	x := s.sessions.due(s.time)
+	x := s.sessions.Due(s.time)
 	if x == nil {
 		return false
 	}
-	s.sessions.end(x)
+	s.sessions.End(x)
 	return true
+}
+
+// If sessions have more than 1/crowdedShare of max-bytes, and there is no room for another one, the largest end early, until all
+// together have 1/relaxedShare.
+const (
+	crowdedShare = 4
+	relaxedShare = 8
+)
+
+// roomFor makes room for grow more bytes of a session that has held bytes already. If sessions use
+// too much of the group, the largest ones end early. For a session without an owner no other
+// session ends: such sessions come from old logs, which must have the same result as before.
+func (s *state) roomFor(owner uint64, held, grow int64) *op.Error {
+	if s.settings.Routine && owner == op.OwnerNode { // a node bounds its writes in flight, and acknowledges their answers
+		return nil
+	}
+	err := s.roomToWork(grow)
+	if err != nil && owner != 0 && s.sessions.Bytes() > s.settings.MaxBytes/crowdedShare {
+		s.sessions.EndLargest(held, s.settings.MaxBytes/relaxedShare)
+		err = s.roomToWork(grow)
+	}
+	return err
 }

@@ -180,7 +180,7 @@ func TestUnacknowledgedAnswersAreBounded(t *testing.T) {
 		t.Errorf("after acknowledging: %+v", res)
 	}
 	// Left are the session and two answers: the last one acknowledges those below it.
-	if got := f.Stats().SessionBytes; got >= sessionCost+2*(answerCost+32) || got >= full {
+	if got := f.Stats().SessionBytes; got >= sessionCost+2*(bytesPerAnswer+32) || got >= full {
 		t.Errorf("%d bytes of sessions are left of %d", got, full)
 	}
 }
@@ -225,8 +225,8 @@ func TestSweepRemovesEndedSessions(t *testing.T) {
 		t.Error("a sweep is due before anything has ended")
 	}
 	left := func() (ids []uint64) {
-		for _, x := range f.state.sessions.copies() {
-			ids = append(ids, x.id)
+		for _, x := range f.state.sessions.Copies() {
+			ids = append(ids, x.ID())
 		}
 		return ids
 	}
@@ -441,5 +441,37 @@ func TestAnswersInASnapshotAreOfItsMoment(t *testing.T) {
 	}
 	if reflect.DeepEqual(persist(t, takeSnapshot(t, f)), want) {
 		t.Error("the sessions did not change: the test proves nothing")
+	}
+}
+
+// These are the values of the table of sessions.
+const (
+	bytesPerAnswer      = 64
+	longestInlineAnswer = 15
+)
+
+// TestARepeatsAnswerIsItsOwn holds an answer with a value, short enough to lie among the
+// others, while these move.
+func TestARepeatsAnswerIsItsOwn(t *testing.T) {
+	t.Parallel()
+	f := New(Config{})
+	open(t, f, 0)
+	show := func(value string) op.Set {
+		s := set("k", value)
+		s.Cond = op.Cond{Kind: op.CondAbsent, Show: true}
+		return s
+	}
+	do(t, f, 0, set("k", "val"))
+	for i := range uint64(50) { // there is memory for more than one answer then
+		run(t, f, 0, op.Command{Session: 1, Sequence: 1 + i, Op: show("x")})
+	}
+	repeat := run(t, f, 0, op.Command{Session: 1, Sequence: 50, Op: show("x")})
+	want := encoded(repeat)
+	if string(repeat.Value) != "val" || len(want) > longestInlineAnswer {
+		t.Fatalf("the repeat's answer is %+v, of %d bytes", repeat, len(want))
+	}
+	run(t, f, 0, op.Command{Session: 1, Sequence: 51, Acknowledged: 51, Op: show("x")})
+	if got := encoded(repeat); !bytes.Equal(got, want) {
+		t.Errorf("the answer has become %x, it was %x", got, want)
 	}
 }

@@ -67,7 +67,7 @@ func (s *state) committedBytes() int64 {
 	if !s.settings.Routine {
 		return s.bytes()
 	}
-	return s.bytes() - s.attached.pieces - s.txns.preparedBytes
+	return s.bytes() - s.attached.pieces - s.txns.PreparedBytes()
 }
 
 // workingRoom returns how many bytes sessions and transactions may have, however full the group is.
@@ -80,7 +80,7 @@ func (s *state) workingRoom() int64 {
 
 // idleLimit returns the limit while no record is stored.
 func (s *state) idleLimit() int64 {
-	limit := s.limit() + min(s.sessions.bytes+s.txns.bytes-s.txns.preparedBytes, s.workingRoom())
+	limit := s.limit() + min(s.sessions.Bytes()+s.txns.Bytes()-s.txns.PreparedBytes(), s.workingRoom())
 	if s.settings.Compact {
 		limit += s.attached.ofGroup
 	}

@@ -110,7 +110,7 @@ func (o *owned) serves(slot uint16) bool {
 // Split takes slots away.
 func (s *state) Split(o op.Split) bool {
 	next, slots := s.owned.ownership, slotsIn(o.Slots)
-	if next.Open != 0 || o.Change <= next.Split || len(s.txns.locks) > 0 {
+	if next.Open != 0 || o.Change <= next.Split || s.txns.NumLocked() > 0 {
 		return false
 	}
 	next.Split, next.Since, next.Cleared = o.Change, s.feed.next.Index, 0
@@ -119,7 +119,7 @@ func (s *state) Split(o op.Split) bool {
 		for i := range slots {
 			next.Gone[i] = ^slots[i]
 		}
-		s.sessions.opened = max(s.sessions.opened, o.Child<<32) // no id means two sessions
+		s.sessions.SkipIDs(o.Child << 32) // no id means two sessions
 	} else {
 		next.Leaving, next.Open = slots, 1
 		for i := range slots {

@@ -1,8 +1,6 @@
 package raftfsm
 
 import (
-	"sync"
-
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -19,12 +17,12 @@ type preview struct {
 }
 
 func (p preview) Lookup(key []byte) (op.Record, bool) {
-	place, written := p.part.effects.find(p.state.slotHash, p.part.part, key)
+	place, written := p.part.EffectOn(p.state.slotHash, key)
 	if !written {
 		return p.view.Lookup(key)
 	}
-	rec := place.effect.Record
-	if place.effect.Removes || past(rec.Deadline, p.now) {
+	rec := place.Effect.Record
+	if place.Effect.Removes || past(rec.Deadline, p.now) {
 		return op.Record{}, false
 	}
 	slot := p.state.slotHash.SlotOf(key)
@@ -32,7 +30,7 @@ func (p preview) Lookup(key []byte) (op.Record, bool) {
 	if !p.state.absent(key, &old.Item, p.now) {
 		renewLock(&old, &rec)
 	}
-	rec.Version = p.state.versions[slot] + place.stores
+	rec.Version = p.state.versions[slot] + place.Stores
 	return rec, true
 }
 
@@ -46,45 +44,6 @@ func (f *FSM) canPreview(part *txnRecord, key []byte) bool {
 	if op.KindOf(key) != op.ValueKind || !f.awaits(part, AcknowledgedHere) {
 		return false
 	}
-	place, _ := part.effects.find(f.state.slotHash, part.part, key)
-	return place.effect.Removes || !place.afterRemoval
-}
-
-// effectIndex finds the effects of a part by key. The first reader builds it.
-type effectIndex struct {
-	once  sync.Once
-	byKey map[string]effectPlace
-}
-
-// effectPlace is an effect, and its position among those of its slot.
-type effectPlace struct {
-	effect       *op.Effect
-	stores       uint64 // records that the part stores in the slot, up to this one
-	afterRemoval bool   // a removal takes a version only if its record is still there
-}
-
-func (x *effectIndex) find(hash op.Hash, p *op.Part, key []byte) (effectPlace, bool) {
-	x.once.Do(func() { x.byKey = placeEffects(hash, p.Effects) })
-	place, found := x.byKey[string(key)]
-	return place, found
-}
-
-func placeEffects(hash op.Hash, effects []op.Effect) map[string]effectPlace {
-	byKey := make(map[string]effectPlace, len(effects))
-	lastOfSlot := map[uint16]effectPlace{}
-	for i := range effects {
-		e := &effects[i]
-		slot := hash.SlotOf(e.Key)
-		place := lastOfSlot[slot]
-		place.effect = e
-		switch {
-		case e.Removes:
-			place.afterRemoval = true
-		case op.KindOf(e.Key) != op.NamesKind: // names go only to the feed
-			place.stores++
-		}
-		lastOfSlot[slot] = place
-		byKey[string(e.Key)] = place
-	}
-	return byKey
+	place, _ := part.EffectOn(f.state.slotHash, key)
+	return place.Effect.Removes || !place.AfterRemoval
 }

@@ -28,7 +28,7 @@ type Contents struct {
 // Read reads a snapshot to its end, and checks all of it. It calls visit with the records of each slot, in the order of their
 // versions. Their memory is valid until visit returns. visit may be nil. Flushed records are left out.
 func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error) (Contents, error) {
-	r := restorer{frames: newFrameReader(source)}
+	r := restorer{frames: newSnapshotReader(source)}
 	if err := r.head(); err != nil {
 		return Contents{}, err
 	}
@@ -67,7 +67,7 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 		return Contents{}, err
 	}
 	contents.Time -= clock.LogOffset
-	return contents, cmp.Or(r.finish(), r.frames.end())
+	return contents, cmp.Or(r.finish(), r.frames.End())
 }
 
 // EachRecord visits the records of a slot that [Read] would find in a snapshot, in any order. It also visits the pages of flushed
@@ -88,7 +88,7 @@ func (f *FSM) EachRecord(slot uint16, visit func(op.Adopted)) {
 
 // TimeOf returns the log time of a snapshot, in ms since the Unix epoch. It reads only the beginning.
 func TimeOf(source io.Reader) (int64, error) {
-	r := restorer{frames: newFrameReader(source)}
+	r := restorer{frames: newSnapshotReader(source)}
 	err := r.head()
 	return r.header.Time, err
 }

@@ -30,7 +30,7 @@ func (f *FSM) Load(source io.Reader) (index uint64, install func() error, err er
 
 // VerifySnapshot returns the index and the error that Load would, and keeps no records.
 func (f *FSM) VerifySnapshot(source io.Reader) (index uint64, err error) {
-	r := restorer{frames: newFrameReader(source), fits: func(header) bool { return false }}
+	r := restorer{frames: newSnapshotReader(source), fits: func(header) bool { return false }}
 	_, err = r.whole()
 	return r.header.Applied, err
 }
@@ -38,7 +38,7 @@ func (f *FSM) VerifySnapshot(source io.Reader) (index uint64, err error) {
 // load only checks a snapshot, unless fits accepts its header.
 func (f *FSM) load(source io.Reader, fits func(header) bool) (index uint64, install func() error, err error) {
 	f.incoming.Store(0)
-	r := restorer{frames: newFrameReader(source), memory: f.memory, incoming: &f.incoming, fits: fits}
+	r := restorer{frames: newSnapshotReader(source), memory: f.memory, incoming: &f.incoming, fits: fits}
 	next, err := r.whole()
 	if err != nil {
 		f.incoming.Store(0)
@@ -84,7 +84,7 @@ func (f *FSM) install(next *state, h header) error {
 
 // restorer builds a state from a snapshot.
 type restorer struct {
-	frames   *frameReader
+	frames   *snapshotReader
 	memory   lru.Memory // may be nil
 	header   header
 	rules    rulesHead
@@ -100,15 +100,15 @@ func (r *restorer) whole() (*state, error) {
 	s, err := r.restore()
 	if err == nil && (r.frames.format == formatComing || r.rules.Coming) {
 		s.coming = new(coming)
-		if err = r.frames.fields(&s.coming.comingHead); err == nil {
-			more := restorer{frames: newFrameReader(r.frames.in), memory: r.memory, incoming: r.incoming, fits: func(header) bool { return r.loads }}
+		if err = r.frames.Fields(&s.coming.comingHead); err == nil {
+			more := restorer{frames: newSnapshotReader(r.frames.Rest()), memory: r.memory, incoming: r.incoming, fits: func(header) bool { return r.loads }}
 			s.coming.state, err = more.restore()
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return s, r.frames.end()
+	return s, r.frames.End()
 }
 
 func (r *restorer) restore() (*state, error) {
@@ -144,7 +144,7 @@ func (r *restorer) head() error {
 	if err := r.frames.preamble(); err != nil {
 		return err
 	}
-	if err := r.frames.fields(&r.header); err != nil {
+	if err := r.frames.Fields(&r.header); err != nil {
 		return fmt.Errorf("header: %w", err)
 	}
 	if err := r.header.check(); err != nil {
@@ -152,12 +152,13 @@ func (r *restorer) head() error {
 	}
 	r.count.hash = r.frames.hash
 	r.state = newStateIn(r.memory, r.frames.hash, r.header.settings())
-	r.state.time, r.state.sessions.opened = r.header.Time, r.header.Opened
+	r.state.time = r.header.Time
+	r.state.sessions.SkipIDs(r.header.Opened)
 	if r.frames.format < formatOwned {
 		return nil
 	}
 	var o ownership
-	if err := errors.Join(r.frames.fields(&o), o.check()); err != nil {
+	if err := errors.Join(r.frames.Fields(&o), o.check()); err != nil {
 		return fmt.Errorf("ownership: %w", err)
 	}
 	r.state.owned = newOwned(o)
@@ -172,10 +173,10 @@ func (r *restorer) head() error {
 }
 
 func (r *restorer) readRules() error {
-	if err := r.frames.fields(&r.rules); err != nil {
+	if err := r.frames.Fields(&r.rules); err != nil {
 		return err
 	}
-	encoded, err := r.frames.frame(maxRules)
+	encoded, err := r.frames.Frame(maxRules)
 	if err != nil {
 		return err
 	}
@@ -192,7 +193,7 @@ func (r *restorer) readRules() error {
 // blocks takes the next n blocks, of at most limit bytes each.
 func (r *restorer) blocks(n, limit uint64, take func(encoded []byte) error) error {
 	for range n {
-		encoded, err := r.frames.frame(limit)
+		encoded, err := r.frames.Frame(limit)
 		if err != nil {
 			return err
 		}
@@ -228,12 +229,12 @@ func (r *restorer) session(encoded []byte) error {
 	}
 	x, err := r.count.session(encoded)
 	if err == nil {
-		err = r.header.checkSession(x)
+		err = x.CheckAgainst(r.header.Opened, r.header.Time)
 	}
 	if err != nil {
 		return err
 	}
-	r.state.sessions.add(x)
+	r.state.sessions.Add(x)
 	return nil
 }
 
@@ -242,12 +243,12 @@ func (r *restorer) txn(encoded []byte) error {
 	if err != nil {
 		return err
 	}
-	for _, key := range record.locks {
+	for _, key := range record.Locks {
 		if r.state.Locked(key) {
 			return fmt.Errorf("key %q is locked twice", key)
 		}
 	}
-	r.state.txns.put(record)
+	r.state.txns.Put(record)
 	return nil
 }
 
@@ -259,9 +260,9 @@ func (r *restorer) finish() error {
 	if err := r.blocks(r.header.Txns, uint64(r.header.TxnBytes), r.txn); err != nil {
 		return err
 	}
-	whole := r.frames.whole.Sum64()
+	whole := r.frames.Checksum()
 	var t trailer
-	if err := r.frames.fields(&t); err != nil {
+	if err := r.frames.Fields(&t); err != nil {
 		return fmt.Errorf("trailer: %w", err)
 	}
 	if t.Checksum != whole {

@@ -167,11 +167,11 @@ func sealSessions(t failer, h header, digest uint64, blocks, sessions [][]byte) 
 	}
 	var out bytes.Buffer
 	w := newFrameWriter(&out)
-	err := errors.Join(w.preamble(format), w.fields(h))
+	err := errors.Join(writePreamble(w, format), w.Fields(h))
 	for _, b := range slices.Concat(blocks, sessions) {
-		err = errors.Join(err, w.frame(b))
+		err = errors.Join(err, w.Frame(b))
 	}
-	err = errors.Join(err, w.fields(trailer{Records: h.Records, Digest: digest, Checksum: w.whole.Sum64()}), w.out.Flush())
+	err = errors.Join(err, w.Fields(trailer{Records: h.Records, Digest: digest, Checksum: w.Checksum()}), w.Flush())
 	if err != nil {
 		t.Fatalf("seal: %v", err)
 	}
@@ -237,7 +237,7 @@ func TestRestoreRefusesWhatNoStateWrites(t *testing.T) {
 func TestRestoreTakesNoMemoryForALength(t *testing.T) {
 	snapshot := seal(t, header{MaxBytes: math.MaxInt64, Bytes: math.MaxInt64, Slots: 1}, 1)
 	block := preambleSize + 8 + binary.Size(header{}) + 4
-	for _, length := range []uint64{4 << 30, maxFrame, math.MaxInt64, math.MaxUint64} {
+	for _, length := range []uint64{4 << 30, 1 << 40, math.MaxInt64, math.MaxUint64} {
 		binary.BigEndian.PutUint64(snapshot[block:], length)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -262,20 +262,44 @@ func TestCountsOutliveARestore(t *testing.T) {
 	}
 }
 
+// rawSession has the fields of a session's block, with any values.
+type rawSession struct {
+	id, floor, owner uint64
+	ttl, deadline    int64
+	answers          []rawAnswer
+}
+
+type rawAnswer struct {
+	sequence uint64
+	result   []byte
+}
+
+func (x *rawSession) encode() (b []byte) {
+	for _, word := range []uint64{x.id, uint64(x.ttl), uint64(x.deadline), x.floor, x.owner} {
+		b = binary.BigEndian.AppendUint64(b, word)
+	}
+	for _, a := range x.answers {
+		b = binary.BigEndian.AppendUint64(b, a.sequence)
+		b = binary.BigEndian.AppendUint32(b, uint32(len(a.result)))
+		b = append(b, a.result...)
+	}
+	return b
+}
+
 func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 	t.Parallel()
 	const now = 50_000
-	good := func() *session {
+	good := func() *rawSession {
 		ok := (&op.Result{Version: 1}).AppendTo(nil)
-		return &session{id: 7, ttl: op.MinSessionTTL, deadline: now, floor: 3, answers: answers{memory: []answer{newAnswer(7, 3, ok), newAnswer(7, 5, ok)}}}
+		return &rawSession{id: 7, ttl: op.MinSessionTTL, deadline: now, floor: 3, answers: []rawAnswer{{3, ok}, {5, ok}}}
 	}
-	changed := func(change func(x *session)) []byte {
+	changed := func(change func(x *rawSession)) []byte {
 		x := good()
 		change(x)
-		return appendSession(nil, x)
+		return x.encode()
 	}
-	plain := appendSession(nil, good())
-	earlier := changed(func(x *session) { x.id = 6 })
+	plain := good().encode()
+	earlier := changed(func(x *rawSession) { x.id = 6 })
 	h := header{MaxBytes: 1000, Time: now, Opened: 7}
 	with := func(change func(h *header)) header {
 		c := h
@@ -292,25 +316,25 @@ func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 		{"nothing wrong", h, [][]byte{earlier, plain}, ""},
 		{"out of order", h, [][]byte{plain, earlier}, "session 6 follows session 7"},
 		{"twice", h, [][]byte{plain, plain}, "session 7 follows session 7"},
-		{"id 0", one, [][]byte{changed(func(x *session) { x.id = 0 })}, "session 0 follows"},
+		{"id 0", one, [][]byte{changed(func(x *rawSession) { x.id = 0 })}, "session 0 follows"},
 		{"more than were opened", with(func(h *header) { h.Opened = 6 }), [][]byte{plain}, "only 6 were opened"},
-		{"too short a ttl", one, [][]byte{changed(func(x *session) { x.ttl = op.MinSessionTTL - 1 })}, "ttl of 9999"},
-		{"too long a ttl", one, [][]byte{changed(func(x *session) { x.ttl = op.MaxSessionTTL + 1 })}, "ttl of"},
-		{"used in the future", h, [][]byte{changed(func(x *session) { x.deadline = now + x.ttl + 1 })}, "deadline 60001"},
-		{"used before all time", h, [][]byte{changed(func(x *session) { x.deadline = x.ttl - 1 })}, "deadline 9999"},
-		{"a deadline that wraps", h, [][]byte{changed(func(x *session) { x.deadline = math.MinInt64 })}, "deadline -"},
-		{"floor 0", one, [][]byte{changed(func(x *session) { x.floor = 0 })}, "sequence 0"},
-		{"an acknowledged answer", one, [][]byte{changed(func(x *session) { x.floor = 4 })}, "answer to 3 comes where one to 4"},
-		{"an answer twice", one, [][]byte{changed(func(x *session) { x.answers.memory[1].sequence = 3 })}, "answer to 3 comes where one to 4"},
-		{"no result", one, [][]byte{changed(func(x *session) { x.answers.memory[0] = newAnswer(7, 3, []byte{0x07}) })}, "the answer to 3: result"},
-		{"too many answers", one, [][]byte{changed(func(x *session) {
+		{"too short a ttl", one, [][]byte{changed(func(x *rawSession) { x.ttl = op.MinSessionTTL - 1 })}, "ttl of 9999"},
+		{"too long a ttl", one, [][]byte{changed(func(x *rawSession) { x.ttl = op.MaxSessionTTL + 1 })}, "ttl of"},
+		{"used in the future", h, [][]byte{changed(func(x *rawSession) { x.deadline = now + x.ttl + 1 })}, "deadline 60001"},
+		{"used before all time", h, [][]byte{changed(func(x *rawSession) { x.deadline = x.ttl - 1 })}, "deadline 9999"},
+		{"a deadline that wraps", h, [][]byte{changed(func(x *rawSession) { x.deadline = math.MinInt64 })}, "deadline -"},
+		{"floor 0", one, [][]byte{changed(func(x *rawSession) { x.floor = 0 })}, "sequence 0"},
+		{"an acknowledged answer", one, [][]byte{changed(func(x *rawSession) { x.floor = 4 })}, "answer to 3 comes where one to 4"},
+		{"an answer twice", one, [][]byte{changed(func(x *rawSession) { x.answers[1].sequence = 3 })}, "answer to 3 comes where one to 4"},
+		{"no result", one, [][]byte{changed(func(x *rawSession) { x.answers[0].result = []byte{0x07} })}, "the answer to 3: result"},
+		{"too many answers", one, [][]byte{changed(func(x *rawSession) {
 			for i := range uint64(op.MaxUnacknowledged) {
-				x.answers.insert(x.answers.len(), answer{sequence: 6 + i, length: 1, short: [shortAnswer]byte{0x90}})
+				x.answers = append(x.answers, rawAnswer{6 + i, []byte{0x90}})
 			}
 		})}, "4098 answers"},
 		{"an answer's head cut off", one, [][]byte{plain[:len(plain)-7]}, "cut off"},
 		{"an answer cut off", one, [][]byte{plain[:len(plain)-1]}, "cut off"},
-		{"a session cut off", one, [][]byte{plain[:sessionHead-1]}, "too few"},
+		{"a session cut off", one, [][]byte{plain[:len(new(rawSession).encode())-1]}, "too few"},
 		{"fewer than announced", with(func(h *header) { h.Sessions = 2 }), [][]byte{plain}, "too few"},
 		{"another count of bytes", with(func(h *header) { h.SessionBytes = 500 }), [][]byte{plain}, "of 500"},
 		{"a negative count of bytes", with(func(h *header) { h.SessionBytes = -1 }), nil, "-1 of sessions"},
@@ -355,7 +379,7 @@ func TestMemoryHeldCountsWhatIsBeingRestored(t *testing.T) {
 	if err := f.Restore(io.NopCloser(source)); err != nil {
 		t.Fatal(err)
 	}
-	if want := before + f.Stats().Bytes - f.Stats().SessionBytes - f.state.txns.bytes; most != want {
+	if want := before + f.Stats().Bytes - f.Stats().SessionBytes - f.state.txns.Bytes(); most != want {
 		t.Errorf("%d bytes at most while restoring, want %d", most, want)
 	}
 	if got, want := f.MemoryHeld(), f.Stats().MemoryHeld; got != want {

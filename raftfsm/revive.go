@@ -22,7 +22,7 @@ func (f *FSM) ReviveAt(now int64, level uint64) (state raft.FSMSnapshot, first u
 	if floor := f.state.raiseVersions(now); compat.At(level).FreshIDs {
 		f.state.skipIDs(now, floor)
 	}
-	f.state.sessions.opened += sessionsAhead
+	f.state.sessions.SkipIDs(f.state.sessions.Opened() + sessionsAhead)
 	if c := f.state.coming; c != nil && c.state != nil {
 		c.log = nil // the next log lacks the records of the restore, so the snapshot has them
 	}

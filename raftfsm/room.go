@@ -23,7 +23,7 @@ func (s *state) Sweep(limit int) int {
 // bytes is the logical bytes of all there is, fixed those of what is never evicted,
 // with room for the answer to the command being applied.
 func (s *state) bytes() int64 {
-	return s.cache.Bytes() - s.attached.evicted + s.sessions.bytes + s.txns.bytes
+	return s.cache.Bytes() - s.attached.evicted + s.sessions.Bytes() + s.txns.Bytes()
 }
 
 func (s *state) fixed() int64 { return s.bytes() - s.pieces() - s.evictable() + s.reserved }
@@ -41,7 +41,7 @@ func (s *state) limit() int64 {
 
 // roomToWork is Room for sessions and transactions. Under rules they have a margin, so that a full group can still delete.
 func (s *state) roomToWork(grow int64) *op.Error {
-	if s.settings.Routine && s.sessions.bytes+s.txns.bytes+grow <= s.workingRoom() {
+	if s.settings.Routine && s.sessions.Bytes()+s.txns.Bytes()+grow <= s.workingRoom() {
 		return nil
 	}
 	if s.partitions.ruled {
@@ -72,7 +72,7 @@ func (s *state) Room(grow int64, rationed op.Ration) *op.Error {
 func (s *state) room(grow, margin int64) *op.Error {
 	for !s.Fits(grow - margin) {
 		switch {
-		case s.removeEnded(), s.classifySome(), s.forgetDecision(), s.txns.forgetEnded(s.time - askedFor):
+		case s.removeEnded(), s.classifySome(), s.txns.ForgetDecision(s.time), s.txns.ForgetOutcome(s.time):
 		case s.partitions.ruled:
 			return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
 				"%d bytes do not fit beside the %d that maxmemory-policy %s and the rules keep; the group's limit is %d (setting max-bytes)",
@@ -139,7 +139,7 @@ func (s *state) over(bytes int64) bool {
 }
 
 func (s *state) removeEnded() bool {
-	return s.expireNext() || s.removeFlushed() > 0 || s.endNext() || s.forgetNext()
+	return s.expireNext() || s.removeFlushed() > 0 || s.endNext() || s.txns.ForgetDue(s.time)
 }
 
 // expireNext removes the record that ends first, if it is past its deadline.

@@ -1,5 +1,9 @@
 package raftfsm
 
+import (
+	"github.com/ringraft/ringraft/op"
+)
+
 // sessionCost is the cost of a session in logical bytes, without its answers. It is about the
 // memory that a session takes.
 const sessionCost = 128
@@ -13,10 +17,43 @@ type session struct {
 	floor    uint64  // all lower numbers are acknowledged; at least 1
 	answers  answers // those that are not acknowledged
 
-	place int    // in sessions.ends; -1 if the session was removed
+	place int    // in the heap of its table; -1 if the session was removed
 	bytes int64  // logical bytes of the session and its answers
 	own   uint64 // the term of the session without its answers
 	sum   uint64 // own plus the terms of the answers
+}
+
+// ID identifies the session in its group.
+func (x *session) ID() uint64 { return x.id }
+
+// Owner returns the Owner of op.OpenSession.
+func (x *session) Owner() uint64 { return x.owner }
+
+// Floor returns the lowest sequence number that is not acknowledged.
+func (x *session) Floor() uint64 { return x.floor }
+
+// Bytes returns the logical bytes of the session and its answers.
+func (x *session) Bytes() int64 { return x.bytes }
+
+// Digest returns the sum of the terms of the session and its answers.
+func (x *session) Digest() uint64 { return x.sum }
+
+// Expired reports whether the session has had no use for its TTL.
+func (x *session) Expired(now int64) bool { return x.deadline <= now }
+
+// Removed reports whether the session has left its table.
+func (x *session) Removed() bool { return x.place < 0 }
+
+// NumAnswers returns how many answers are not acknowledged.
+func (x *session) NumAnswers() int { return x.answers.len() }
+
+// Answer returns a copy of the stored result of a command, or nil.
+func (x *session) Answer(sequence uint64) *op.Result {
+	place, answered := x.answers.find(sequence)
+	if !answered {
+		return nil
+	}
+	return new(x.answers.list()[place].result())
 }
 
 func (x *session) term() uint64 {

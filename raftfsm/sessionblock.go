@@ -22,7 +22,8 @@ const (
 	answerHead  = 8 + 4
 )
 
-func appendSession(b []byte, x *session) []byte {
+// AppendTo appends the block of the session.
+func (x *session) AppendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, x.id)
 	b = binary.BigEndian.AppendUint64(b, uint64(x.ttl))
 	b = binary.BigEndian.AppendUint64(b, uint64(x.deadline))
@@ -36,6 +37,7 @@ func appendSession(b []byte, x *session) []byte {
 	return b
 }
 
+// decodeSession returns the session of a block. It keeps no memory of b.
 func decodeSession(b []byte) (*session, error) {
 	if len(b) < sessionHead {
 		return nil, fmt.Errorf("%d bytes are too few for a session", len(b))
@@ -107,13 +109,13 @@ func (x *session) check() error {
 	return nil
 }
 
-// checkSession refuses a session that does not fit the header.
-func (h header) checkSession(x *session) error {
+// CheckAgainst refuses a session that its snapshot cannot have, given the highest used id and the time.
+func (x *session) CheckAgainst(opened uint64, now int64) error {
 	switch {
-	case x.id > h.Opened:
-		return fmt.Errorf("session %d: only %d were opened", x.id, h.Opened)
-	case x.deadline < x.ttl || x.deadline-x.ttl > h.Time:
-		return fmt.Errorf("session %d: deadline %d, at time %d with a ttl of %d", x.id, x.deadline, h.Time, x.ttl)
+	case x.id > opened:
+		return fmt.Errorf("session %d: only %d were opened", x.id, opened)
+	case x.deadline < x.ttl || x.deadline-x.ttl > now:
+		return fmt.Errorf("session %d: deadline %d, at time %d with a ttl of %d", x.id, x.deadline, now, x.ttl)
 	}
 	return nil
 }

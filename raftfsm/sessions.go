@@ -6,36 +6,55 @@ import (
 	"slices"
 )
 
-// sessions are the sessions of a group. Limits and time are the business of once.go.
+// sessions holds the sessions of a group.
 type sessions struct {
-	opened uint64 // number of sessions opened so far; the last one has this id
+	opened uint64 // no session has a higher id. It never falls
 	byID   map[uint64]*session
-	ends   ends
+	ends   ends   // the same sessions as byID
 	bytes  int64  // logical bytes of all sessions
 	sum    uint64 // the sum of their terms
 }
 
+// newSessions returns an empty table.
 func newSessions() sessions { return sessions{byID: map[uint64]*session{}} }
 
-func (t *sessions) len() int { return len(t.ends) }
+// Len includes the expired sessions that are not removed yet.
+func (t *sessions) Len() int { return len(t.ends) }
 
-func (t *sessions) open(owner uint64, ttl, now int64) *session {
+// Bytes returns the logical bytes of all sessions and their answers.
+func (t *sessions) Bytes() int64 { return t.bytes }
+
+// Digest returns the sum of the terms of all sessions and their answers.
+func (t *sessions) Digest() uint64 { return t.sum }
+
+// Opened returns the highest id that is used up.
+func (t *sessions) Opened() uint64 { return t.opened }
+
+// SkipIDs uses up all ids through last.
+func (t *sessions) SkipIDs(last uint64) { t.opened = max(t.opened, last) }
+
+// Get returns a session, also an expired one, or nil.
+func (t *sessions) Get(id uint64) *session { return t.byID[id] }
+
+// Open adds a session with the next id.
+func (t *sessions) Open(owner uint64, ttl, now int64) *session {
 	t.opened++
 	x := &session{id: t.opened, owner: owner, ttl: ttl, deadline: now + ttl, floor: 1}
 	x.recount()
-	t.add(x)
+	t.Add(x)
 	return x
 }
 
-// add adds a session that exists already.
-func (t *sessions) add(x *session) {
+// Add adds a session of a snapshot.
+func (t *sessions) Add(x *session) {
 	t.byID[x.id] = x
 	heap.Push(&t.ends, x)
 	t.bytes += x.bytes
 	t.sum += x.sum
 }
 
-func (t *sessions) end(x *session) {
+// End removes a session with its answers.
+func (t *sessions) End(x *session) {
 	delete(t.byID, x.id)
 	heap.Remove(&t.ends, x.place)
 	x.place = -1
@@ -43,17 +62,17 @@ func (t *sessions) end(x *session) {
 	t.sum -= x.sum
 }
 
-// due returns the session with the earliest deadline if that has passed, else nil. If several have it, the lowest id comes
+// Due returns the session with the earliest deadline if that has passed, else nil. If several have it, the lowest id comes
 // first.
-func (t *sessions) due(now int64) *session {
+func (t *sessions) Due(now int64) *session {
 	if len(t.ends) == 0 || t.ends[0].deadline > now {
 		return nil
 	}
 	return t.ends[0]
 }
 
-// use extends a session at the time now. It removes the answers to numbers below acknowledged.
-func (t *sessions) use(x *session, now int64, acknowledged uint64) {
+// Use extends a session at the time now. It removes the answers to numbers below acknowledged.
+func (t *sessions) Use(x *session, now int64, acknowledged uint64) {
 	deadline, floor := now+x.ttl, max(x.floor, acknowledged)
 	if deadline == x.deadline && floor == x.floor {
 		return
@@ -82,7 +101,9 @@ func (t *sessions) forget(x *session) {
 	x.answers.drop(n)
 }
 
-func (t *sessions) keep(x *session, a answer) {
+// Keep stores a copy of the encoded result of a command that has no answer yet.
+func (t *sessions) Keep(x *session, sequence uint64, encoded []byte) {
+	a := newAnswer(x.id, sequence, encoded)
 	place, _ := x.answers.find(a.sequence)
 	x.answers.insert(place, a)
 	t.count(x, a.cost(), a.term)
@@ -95,9 +116,9 @@ func (t *sessions) count(x *session, bytes int64, sum uint64) {
 	t.sum += sum
 }
 
-// copies returns copies of all sessions, in ascending order of their ids. They share only the
+// Copies returns copies of all sessions, in ascending order of their ids. They share only the
 // encodings of long answers, which never change.
-func (t *sessions) copies() []session {
+func (t *sessions) Copies() []session {
 	all := make([]session, len(t.ends))
 	for i, x := range t.ends {
 		all[i] = *x
@@ -138,4 +159,15 @@ func (e *ends) Pop() any {
 	(*e)[last] = nil // so that the session can be freed
 	*e = (*e)[:last]
 	return s
+}
+
+// Shift adds so many ms to all deadlines.
+func (t *sessions) Shift(by int64) {
+	for _, x := range t.ends {
+		before := x.own
+		x.deadline = max(x.deadline+by, x.ttl)
+		x.own = x.term()
+		t.count(x, 0, x.own-before)
+	}
+	heap.Init(&t.ends)
 }

@@ -89,15 +89,15 @@ const pieceBytes = 32 << 10
 func newSnapshot(f *FSM, s *state) *snapshot {
 	snap := &snapshot{
 		header: header{
-			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.logTime(), Applied: f.applied.Load(), Stamp: s.cache.Stamp(), Opened: s.sessions.opened,
+			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.logTime(), Applied: f.applied.Load(), Stamp: s.cache.Stamp(), Opened: s.sessions.Opened(),
 			Records: uint64(s.cache.Len()), Bytes: s.cache.Bytes(),
-			Sessions: uint64(s.sessions.len()), SessionBytes: s.sessions.bytes,
-			TxnBytes: s.txns.bytes,
+			Sessions: uint64(s.sessions.Len()), SessionBytes: s.sessions.Bytes(),
+			TxnBytes: s.txns.Bytes(),
 		},
 		owned:    s.owned,
 		digest:   s.digest(),
-		sessions: s.sessions.copies(),
-		txns:     s.txns.list(),
+		sessions: s.sessions.Copies(),
+		txns:     s.txns.Records(),
 		versions: s.versions,
 		fsm:      f,
 		state:    s,
@@ -226,27 +226,27 @@ func (s *snapshot) write(sink io.Writer) error {
 		}
 	}
 	for i := range s.sessions {
-		encoded = appendSession(reuse.Empty(encoded), &s.sessions[i])
+		encoded = s.sessions[i].AppendTo(reuse.Empty(encoded))
 		_, err := count.session(encoded)
-		if err = errors.Join(err, w.frame(encoded)); err != nil {
+		if err = errors.Join(err, w.Frame(encoded)); err != nil {
 			return err
 		}
 	}
 	sortTxns(s.txns) // not before, since Apply waits for newSnapshot
 	for _, r := range s.txns {
-		block := r.encoded()
+		block := r.Encoded()
 		_, err := count.txn(block)
-		if err = errors.Join(err, w.frame(block)); err != nil {
+		if err = errors.Join(err, w.Frame(block)); err != nil {
 			return err
 		}
 	}
 	if err := s.header.verify(count, s.digest); err != nil {
 		return err
 	}
-	if err := w.fields(trailer{Records: count.Records, Digest: s.digest, Checksum: w.whole.Sum64()}); err != nil || s.coming == nil {
-		return errors.Join(err, w.out.Flush())
+	if err := w.Fields(trailer{Records: count.Records, Digest: s.digest, Checksum: w.Checksum()}); err != nil || s.coming == nil {
+		return errors.Join(err, w.Flush())
 	}
-	if err := errors.Join(w.fields(s.comingHead), w.out.Flush()); err != nil {
+	if err := errors.Join(w.Fields(s.comingHead), w.Flush()); err != nil {
 		return err
 	}
 	return s.coming.write(sink)
@@ -261,15 +261,15 @@ func (s *snapshot) writeHead(w *frameWriter, count *tally) error {
 	case s.coming != nil:
 		version = formatComing
 	case s.owned.ownership == (ownership{}):
-		return errors.Join(w.preamble(hash|format), w.fields(s.header))
+		return errors.Join(writePreamble(w, hash|format), w.Fields(s.header))
 	}
 	count.sum += s.owned.term()
-	err := errors.Join(w.preamble(hash|version), w.fields(s.header), w.fields(s.owned.ownership))
+	err := errors.Join(writePreamble(w, hash|version), w.Fields(s.header), w.Fields(s.owned.ownership))
 	if version != formatRules {
 		return err
 	}
 	count.rules = rulesTerm(hashRules(s.rules), s.unclassified)
-	return errors.Join(err, w.fields(rulesHead{s.unclassified, s.coming != nil}), w.frame([]byte(s.rules)))
+	return errors.Join(err, w.Fields(rulesHead{s.unclassified, s.coming != nil}), w.Frame([]byte(s.rules)))
 }
 
 // Release lets the state go on without the snapshot.

@@ -26,7 +26,7 @@ func TestReplicasAgree(t *testing.T) {
 		var want []byte            // what it must write
 		var now int64
 		for range rapid.IntRange(1, 60).Draw(t, "entries") {
-			e := anyEntry(now, reading.state.sessions.opened).Draw(t, "entry")
+			e := anyEntry(now, reading.state.sessions.Opened()).Draw(t, "entry")
 			if rapid.IntRange(0, 3).Draw(t, "watch") == 0 {
 				key := op.WatchKey(anyKey().Draw(t, "watched"))
 				e.commands = append(e.commands, op.Command{Op: op.Set{Key: key, TTL: anyTTL().Draw(t, "ttl")}})
@@ -299,8 +299,18 @@ func TestPersistCancelsTheSink(t *testing.T) {
 			it, _ := f.state.cache.Get(op.SlotOf([]byte("a")), []byte("a"))
 			it.Value[0]++
 		}, "digest"},
-		{"when an answer was changed in place", func(f *FSM, s *sink) { f.state.sessions.byID[1].answers.memory[0].short[3]++ }, "digest"},
-		{"when a session was lost", func(f *FSM, s *sink) { f.state.sessions.ends = nil }, "sessions"},
+		{"when an answer was changed in place", func(f *FSM, s *sink) {
+			x := f.state.sessions.Get(1)
+			block := x.AppendTo(nil)
+			block[len(block)-len(encoded(*x.Answer(1)))+3]++
+			changed, _ := decodeSession(block)
+			*x = *changed
+		}, "digest"},
+		{"when a session was lost", func(f *FSM, s *sink) {
+			x := f.state.sessions.Get(1)
+			*x = session{} // so the table goes on counting its bytes
+			f.state.sessions.End(x)
+		}, "sessions"},
 		{"when a counter went back", func(f *FSM, s *sink) { f.state.versions[op.SlotOf([]byte("a"))]-- }, "over the slot's counter"},
 	}
 	for _, test := range tests {

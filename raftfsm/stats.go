@@ -72,13 +72,13 @@ func (f *FSM) Stats() Stats {
 		Keys:           total.Keys,
 		Expiring:       total.Expiring,
 		Databases:      databases,
-		Sessions:       int64(s.sessions.len()),
-		Locks:          int64(len(s.txns.locks)),
+		Sessions:       int64(s.sessions.Len()),
+		Locks:          int64(s.txns.NumLocked()),
 		NamedLocks:     s.attached.locks,
 		Waits:          s.feed.waits.number.Load(),
 		Bytes:          s.bytes(),
 		ProtectedBytes: s.fixed(),
-		SessionBytes:   s.sessions.bytes,
+		SessionBytes:   s.sessions.Bytes(),
 		Evicted:        s.counts.evicted,
 		Expired:        s.counts.expired,
 		MemoryUsed:     footprint.Used,
@@ -107,11 +107,11 @@ func (s *state) migrating() bool {
 func (f *FSM) SessionOwner(id uint64) (owner uint64, known bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	x := f.state.sessions.byID[id]
+	x := f.state.sessions.Get(id)
 	if x == nil {
 		return 0, false
 	}
-	return x.owner, true
+	return x.Owner(), true
 }
 
 // MemoryHeld returns the bytes of memory reserved for records and the feed. That includes records that a snapshot or a restore is bringing, and replaced
@@ -142,11 +142,7 @@ func (f *FSM) SweepDue(clock int64) bool {
 		return false
 	}
 	next, _ := s.cache.NextDeadline()
-	if s.foreign() || s.flushed != nil || s.classifying() || past(next.Deadline, now) || s.overdue() || s.sessions.due(now) != nil || s.txns.due(now) != nil {
-		return true
-	}
-	ended := s.txns.ended.queue
-	return len(ended) > 0 && ended[0].at+op.DecisionTTL <= now
+	return s.foreign() || s.flushed != nil || s.classifying() || past(next.Deadline, now) || s.overdue() || s.sessions.Due(now) != nil || s.txns.HasDue(now)
 }
 
 // Old reports whether a touch of key would move it in the order of use.

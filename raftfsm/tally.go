@@ -60,13 +60,13 @@ func (t *tally) session(encoded []byte) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	if x.id <= t.lastSession {
-		return nil, fmt.Errorf("session %d follows session %d", x.id, t.lastSession)
+	if x.ID() <= t.lastSession {
+		return nil, fmt.Errorf("session %d follows session %d", x.ID(), t.lastSession)
 	}
-	t.lastSession = x.id
+	t.lastSession = x.ID()
 	t.Sessions++
-	t.SessionBytes += x.bytes
-	t.sum += x.sum
+	t.SessionBytes += x.Bytes()
+	t.sum += x.Digest()
 	return x, nil
 }
 
@@ -76,13 +76,13 @@ func (t *tally) txn(block []byte) (*txnRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.key <= t.lastTxn {
-		return nil, fmt.Errorf("transaction %x follows %x", r.key, t.lastTxn)
+	if r.Key <= t.lastTxn {
+		return nil, fmt.Errorf("transaction %x follows %x", r.Key, t.lastTxn)
 	}
-	t.lastTxn = r.key
+	t.lastTxn = r.Key
 	t.Txns++
-	t.TxnBytes += r.bytes
-	t.sum += r.term()
+	t.TxnBytes += r.Bytes
+	t.sum += r.Digest()
 	return r, nil
 }
 

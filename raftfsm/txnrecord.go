@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -29,19 +30,22 @@ const (
 // attempt, or its decision. It owns its memory and never changes: another one takes its
 // place.
 type txnRecord struct {
-	key      string
-	part     *op.Part     // or
-	decision *op.Decision // or
-	ended    []endedTxn   // of the three, one. Only snapshots have records of ended transactions
-	attempt  op.Attempt
-	locks    [][]byte // keys that it locks
-	open     bool     // work is left to do: to finish the part, or the participants
-	due      int64    // when its work is, or else when it may be forgotten
-	block    []byte   // in a snapshot
-	bytes    int64    // logical
+	Key string // unique in a table. Snapshots are sorted by it
+
+	// Exactly one of these three is set.
+	Part     *op.Part
+	Decision *op.Decision
+	ended    []endedTxn // only in snapshots
+
+	Attempt op.Attempt
+	Locks   [][]byte // keys that it locks
+	open    bool     // work is left to do: to finish the part, or the participants
+	Due     int64    // when others take over the open work, or else when the record may be forgotten
+	block   []byte   // in a snapshot
+	Bytes   int64    // logical
 
 	// Of a prepared part, for readers.
-	quiet   bool // see op.Part.Quiet
+	Quiet   bool // see op.Part.Quiet
 	effects effectIndex
 }
 
@@ -50,6 +54,12 @@ func partKey(a op.Attempt) string {
 }
 
 func decisionKey(id []byte) string { return string(append([]byte{decisionKind}, id...)) }
+
+// newPart returns a record with a copy of p.
+func newPart(p op.Part) *txnRecord { return newTxnRecord(partKind, p) }
+
+// newDecision returns a record with a copy of d.
+func newDecision(d op.Decision) *txnRecord { return newTxnRecord(decisionKind, d) }
 
 func newTxnRecord(kind byte, what interface{ AppendTo(b []byte) []byte }) *txnRecord {
 	r, err := decodeTxn(what.AppendTo([]byte{kind}))
@@ -65,7 +75,7 @@ func decodeTxn(block []byte) (*txnRecord, error) {
 	if len(block) == 0 {
 		return nil, errors.New("an empty transaction")
 	}
-	r := &txnRecord{block: block, bytes: txnCost + int64(len(block))}
+	r := &txnRecord{block: block, Bytes: txnCost + int64(len(block))}
 	var err error
 	switch block[0] {
 	case partKind:
@@ -77,13 +87,13 @@ func decodeTxn(block []byte) (*txnRecord, error) {
 	default:
 		err = fmt.Errorf("a transaction of kind %q", block[0])
 	}
-	if err == nil && len(r.attempt.ID) != op.TxnIDSize {
-		err = fmt.Errorf("a transaction's id of %d bytes", len(r.attempt.ID))
+	if err == nil && len(r.Attempt.ID) != op.TxnIDSize {
+		err = fmt.Errorf("a transaction's id of %d bytes", len(r.Attempt.ID))
 	}
 	return r, err
 }
 
-// decodePart: a part that has finished turns away until its deadline what was sent before.
+// decodePart lets a finished part stay until its deadline, so that a late Prepare is refused.
 func (r *txnRecord) decodePart() error {
 	p, err := op.DecodePart(r.block[1:])
 	if err != nil {
@@ -92,14 +102,14 @@ func (r *txnRecord) decodePart() error {
 	if p.Finished && len(p.Keys)+len(p.Effects) > 0 || !p.Finished && len(p.Keys) == 0 {
 		return fmt.Errorf("a part with %d keys and %d effects, finished: %v", len(p.Keys), len(p.Effects), p.Finished)
 	}
-	r.part, r.attempt, r.key, r.locks = &p, p.Attempt, partKey(p.Attempt), p.Keys
-	r.open, r.due = !p.Finished, p.Attempt.Deadline+1
-	r.quiet = p.Quiet()
+	r.Part, r.Attempt, r.Key, r.Locks = &p, p.Attempt, partKey(p.Attempt), p.Keys
+	r.open, r.Due = !p.Finished, p.Attempt.Deadline+1
+	r.Quiet = p.Quiet()
 	for _, key := range p.Keys {
-		r.bytes += lockCost + int64(len(key))
+		r.Bytes += lockCost + int64(len(key))
 	}
 	for _, e := range p.Effects {
-		r.bytes += lru.Cost(len(e.Key), len(e.Record.Value))
+		r.Bytes += lru.Cost(len(e.Key), len(e.Record.Value))
 	}
 	return nil
 }
@@ -112,28 +122,70 @@ func (r *txnRecord) decodeDecision() error {
 	if d.Outcome != op.Committed && d.Outcome != op.Aborted || (d.Ends == 0) != (len(d.Participants) > 0) {
 		return fmt.Errorf("the outcome %d with %d participants, until %d", d.Outcome, len(d.Participants), d.Ends)
 	}
-	r.decision, r.attempt, r.key = &d, d.Attempt, decisionKey(d.Attempt.ID)
-	r.open, r.due = len(d.Participants) > 0, d.Ends
+	r.Decision, r.Attempt, r.Key = &d, d.Attempt, decisionKey(d.Attempt.ID)
+	r.open, r.Due = len(d.Participants) > 0, d.Ends
 	if r.open {
-		r.due = d.Attempt.Deadline + 1
+		r.Due = d.Attempt.Deadline + 1
 	}
 	return nil
 }
 
-// encoded returns the block of the record in a snapshot.
-func (r *txnRecord) encoded() []byte {
+// Encoded returns the block of the record in a snapshot.
+func (r *txnRecord) Encoded() []byte {
 	if r.ended != nil {
 		return appendEnded(nil, r)
 	}
 	return r.block
 }
 
-func (r *txnRecord) term() (sum uint64) {
+// Digest returns the sum of the record's terms.
+func (r *txnRecord) Digest() (sum uint64) {
 	if r.ended != nil {
 		for _, e := range r.ended {
 			sum += e.term()
 		}
 		return sum
 	}
-	return term(termTxn, xxhash.Sum64String(r.key), xxhash.Sum64(r.block[1:]), 0, 0, 0)
+	return term(termTxn, xxhash.Sum64String(r.Key), xxhash.Sum64(r.block[1:]), 0, 0, 0)
+}
+
+// effectIndex finds the effects of a part by key. The first reader builds it.
+type effectIndex struct {
+	once  sync.Once
+	byKey map[string]effectPlace
+}
+
+// effectPlace is an effect, and its position among those of its slot.
+type effectPlace struct {
+	Effect       *op.Effect
+	Stores       uint64 // records that the part stores in the slot, up to this one
+	AfterRemoval bool   // a removal takes a version only if its record is still there
+}
+
+// EffectOn returns what a prepared part does to a key. Readers may call it concurrently.
+func (r *txnRecord) EffectOn(hash op.Hash, key []byte) (effectPlace, bool) {
+	x := &r.effects
+	x.once.Do(func() { x.byKey = placeEffects(hash, r.Part.Effects) })
+	place, found := x.byKey[string(key)]
+	return place, found
+}
+
+func placeEffects(hash op.Hash, effects []op.Effect) map[string]effectPlace {
+	byKey := make(map[string]effectPlace, len(effects))
+	lastOfSlot := map[uint16]effectPlace{}
+	for i := range effects {
+		e := &effects[i]
+		slot := hash.SlotOf(e.Key)
+		place := lastOfSlot[slot]
+		place.Effect = e
+		switch {
+		case e.Removes:
+			place.AfterRemoval = true
+		case op.KindOf(e.Key) != op.NamesKind: // names go only to the feed
+			place.Stores++
+		}
+		lastOfSlot[slot] = place
+		byKey[string(e.Key)] = place
+	}
+	return byKey
 }

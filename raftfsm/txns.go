@@ -2,14 +2,14 @@ package raftfsm
 
 import "github.com/ringraft/ringraft/op"
 
-func (s *state) Locked(key []byte) bool { return s.txns.locked(key) }
+func (s *state) Locked(key []byte) bool { return s.txns.Locked(key) }
 
-func (s *state) NumLocked() int { return len(s.txns.locks) }
+func (s *state) NumLocked() int { return s.txns.NumLocked() }
 
 // lockOn returns the refusal of an operation that names a locked key. The parts of
 // transactions judge locks themselves, since they know their own.
 func (s *state) lockOn(o op.Op) *op.Error {
-	if len(s.txns.locks) == 0 || op.SpecOf(o.Code()).Class == op.ClassPart {
+	if s.txns.NumLocked() == 0 || op.SpecOf(o.Code()).Class == op.ClassPart {
 		return nil
 	}
 	for _, key := range s.slotHash.Keys(o) {
@@ -21,24 +21,24 @@ func (s *state) lockOn(o op.Op) *op.Error {
 }
 
 func (s *state) Part(a op.Attempt) (op.Part, bool) {
-	r, ok := s.txns.byKey[partKey(a)]
-	if !ok {
+	r := s.txns.Part(a)
+	if r == nil {
 		return op.Part{}, false
 	}
-	return *r.part, true
+	return *r.Part, true
 }
 
 func (s *state) Decision(id []byte) (op.Decision, bool) {
-	if r, ok := s.txns.byKey[decisionKey(id)]; ok {
-		return *r.decision, true
+	if r := s.txns.Decision(id); r != nil {
+		return *r.Decision, true
 	}
-	outcome, ended := s.txns.ended.outcome(id)
+	outcome, ended := s.txns.Outcome(id)
 	return op.Decision{Outcome: outcome}, ended
 }
 
 // Prepare keeps a new part, with room for what it will write, and locks its keys.
 func (s *state) Prepare(p op.Part) *op.Error {
-	if s.txns.numParts >= op.MaxParts && !s.txns.forget(s.txns.parts.due(s.time)) {
+	if s.txns.NumParts() >= op.MaxParts && !s.txns.ForgetPart(s.time) {
 		return op.Unavailable("the group has %d parts of transactions, its limit", op.MaxParts)
 	}
 	for _, key := range p.Keys {
@@ -46,23 +46,23 @@ func (s *state) Prepare(p op.Part) *op.Error {
 			s.live(key) // removes it if it has expired. Otherwise prolong would bring it back
 		}
 	}
-	return s.admit(newTxnRecord(partKind, p))
+	return s.admit(newPart(p))
 }
 
 // Finish does the effects of a part, for which there is room, or drops them. A limit
 // that has been lowered since does not keep it from that.
 func (s *state) Finish(a op.Attempt, commit, forget bool) []op.Item {
-	r := s.txns.byKey[partKey(a)]
-	s.txns.remove(r)
-	s.released = s.released || len(r.locks) > 0
+	r := s.txns.Part(a)
+	s.txns.Remove(r)
+	s.released = s.released || len(r.Locks) > 0
 	var items []op.Item
 	if commit {
 		s.promised = true
-		s.Together(func() { items = s.carryOut(r.part) })
+		s.Together(func() { items = s.carryOut(r.Part) })
 		s.promised = false
 	}
 	if !forget {
-		s.txns.put(newTxnRecord(partKind, op.Part{Attempt: r.part.Attempt, Finished: true, Answer: op.Result{Items: items}}))
+		s.txns.Put(newPart(op.Part{Attempt: r.Part.Attempt, Finished: true, Answer: op.Result{Items: items}}))
 	}
 	s.keepLimit()
 	return items
@@ -101,42 +101,46 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 
 // Decide keeps a new decision, or a changed one, which is not refused.
 func (s *state) Decide(d op.Decision) *op.Error {
-	r := newTxnRecord(decisionKind, d)
-	if _, changes := s.txns.byKey[r.key]; changes {
-		s.txns.put(r)
+	r := newDecision(d)
+	if s.txns.Decision(d.Attempt.ID) != nil {
+		s.txns.Put(r)
 		s.keepLimit()
 		return nil
 	}
-	if s.txns.numDecisions >= op.MaxDecisions && !s.forgetDecision() {
+	if s.txns.NumDecisions() >= op.MaxDecisions && !s.txns.ForgetDecision(s.time) {
 		return op.Unavailable("the group has %d decisions of transactions, its limit", op.MaxDecisions)
 	}
-	if s.endedFull() {
+	if !s.txns.MakeRoomForOutcome(s.time) {
 		return op.Unavailable("the group has %d ended transactions, its limit", maxEnded)
 	}
 	return s.admit(r)
 }
 
+// EndTxn replaces the decision of a transaction by its outcome. If there is no decision, the coordinator has aborted it by itself. Then the
+// outcome is kept if there is room.
+func (s *state) EndTxn(t op.EndedTxn) {
+	r := s.txns.Decision(t.ID)
+	decided := r != nil
+	_, ended := s.txns.Outcome(t.ID)
+	switch {
+	case ended:
+		return
+	case decided && r.Decision.Outcome == t.Outcome:
+		s.txns.Remove(r)
+	case decided, t.Outcome == op.Committed, !s.txns.MakeRoomForOutcome(s.time), s.roomToWork(endedCost) != nil:
+		return
+	}
+	s.txns.End(t, s.time)
+	s.keepLimit()
+}
+
 func (s *state) admit(r *txnRecord) *op.Error {
-	if err := s.roomToWork(r.bytes); err != nil {
+	if err := s.roomToWork(r.Bytes); err != nil {
 		return err
 	}
-	s.txns.put(r)
+	s.txns.Put(r)
 	s.keepLimit()
 	return nil
-}
-
-// forgetNext forgets the record that ends first, if its end has come.
-func (s *state) forgetNext() bool {
-	return s.txns.forget(s.txns.due(s.time)) || s.txns.forgetEnded(s.time-op.DecisionTTL+1)
-}
-
-// forgetDecision forgets the decision that ends first, if its attempt is too late for
-// its coordinator or caller to be still waiting for it.
-func (s *state) forgetDecision() bool {
-	if len(s.txns.decisions) == 0 || s.txns.decisions[0].attempt.Deadline+op.TxnLateness >= s.time {
-		return false
-	}
-	return s.txns.forget(s.txns.decisions[0])
 }
 
 // Unresolved is work that a transaction's coordinator has left undone.
@@ -157,19 +161,19 @@ func (f *FSM) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (lef
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	now := max(f.state.time, clock)
-	for _, r := range f.state.txns.open {
-		if r.due > now && gone == nil || len(left) == limit {
+	for _, r := range f.state.txns.Unfinished() {
+		if r.Due > now && gone == nil || len(left) == limit {
 			break
 		}
-		if r.due > now && !gone(r.attempt) {
+		if r.Due > now && !gone(r.Attempt) {
 			continue
 		}
-		if r.part != nil {
-			left = append(left, Unresolved{Attempt: r.attempt, Part: true, Slot: f.state.slotHash.SlotOf(r.part.Keys[0])})
+		if r.Part != nil {
+			left = append(left, Unresolved{Attempt: r.Attempt, Part: true, Slot: f.state.slotHash.SlotOf(r.Part.Keys[0])})
 		} else {
 			owned := &f.state.owned
-			moved := owned.Open == 0 && owned.Gone.has(r.attempt.Home)
-			left = append(left, Unresolved{Attempt: r.attempt, Participants: r.decision.Participants, Moved: moved})
+			moved := owned.Open == 0 && owned.Gone.has(r.Attempt.Home)
+			left = append(left, Unresolved{Attempt: r.Attempt, Participants: r.Decision.Participants, Moved: moved})
 		}
 	}
 	return left
@@ -179,12 +183,12 @@ func (f *FSM) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (lef
 func (f *FSM) Committed() (parts []op.Finish) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	for _, r := range f.state.txns.open {
-		if r.decision == nil {
+	for _, r := range f.state.txns.Unfinished() {
+		if r.Decision == nil {
 			continue
 		}
-		for _, slot := range r.decision.Participants {
-			parts = append(parts, op.Finish{Attempt: r.attempt, OnSlot: slot, Commit: true})
+		for _, slot := range r.Decision.Participants {
+			parts = append(parts, op.Finish{Attempt: r.Attempt, OnSlot: slot, Commit: true})
 		}
 	}
 	return parts

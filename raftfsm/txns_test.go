@@ -50,7 +50,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 			t.Fatalf("prepared: %+v", res)
 		}
 		before := f.Stats()
-		if before.Locks != 5 || f.state.txns.bytes == 0 || get(f, "written", 0).Found != true || string(get(f, "written", 0).Value) != "old" {
+		if before.Locks != 5 || f.state.txns.Bytes() == 0 || get(f, "written", 0).Found != true || string(get(f, "written", 0).Value) != "old" {
 			t.Errorf("%+v", before)
 		}
 		locked := map[string]op.Write{
@@ -98,7 +98,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 		for _, wait := range released {
 			<-wait
 		}
-		if got := f.Stats(); got.Locks != 0 || len(f.state.txns.byKey) != 1 {
+		if got := f.Stats(); got.Locks != 0 || f.state.txns.NumParts()+f.state.txns.NumDecisions() != 1 {
 			t.Errorf("after: %+v", got)
 		}
 		if written := get(f, "written", 0); commit != (string(written.Value) == "new" && written.TTL == 898) || get(f, "deleted", 0).Found == commit || get(f, "added", 0).Found != commit {
@@ -185,7 +185,7 @@ func TestWhatIsLeftOfTransactionsEnds(t *testing.T) {
 		t.Error("the finished part does not end after the deadline")
 	}
 	hour := int64(txnDeadline + op.DecisionTTL)
-	if f.SweepDue(hour-1) || do(t, f, hour, op.Sweep{Limit: 9})[0].Number != 2 || len(f.state.txns.byKey) != 2 {
+	if f.SweepDue(hour-1) || do(t, f, hour, op.Sweep{Limit: 9})[0].Number != 2 || f.state.txns.NumParts()+f.state.txns.NumDecisions() != 2 {
 		t.Errorf("after an hour: %+v", f.Stats())
 	}
 	for id, want := range map[byte]op.Outcome{3: op.Committed, 4: op.Undecided, 5: op.Undecided, 6: op.Undecided} {
@@ -229,7 +229,7 @@ func TestDecisionsMakeRoomForRecords(t *testing.T) {
 	if res := do(t, f, txnDeadline+op.TxnLateness, large)[0]; !errors.Is(res.Err, op.ErrOutOfMemory) {
 		t.Errorf("while it may be asked for: %+v", res)
 	}
-	if res := do(t, f, txnDeadline+op.TxnLateness+1, large)[0]; res.Err != nil || len(f.state.txns.byKey) != 0 {
+	if res := do(t, f, txnDeadline+op.TxnLateness+1, large)[0]; res.Err != nil || f.state.txns.NumParts()+f.state.txns.NumDecisions() != 0 {
 		t.Errorf("after it: %+v, %+v", res, f.Stats())
 	}
 }
@@ -442,16 +442,16 @@ func TestTransactionsInAnyOrder(t *testing.T) {
 // FuzzTxnBlock decodes any bytes as a transaction's block of a snapshot: they are
 // refused, or give the same block again.
 func FuzzTxnBlock(f *testing.F) {
-	f.Add(newTxnRecord(partKind, op.Part{Attempt: attemptOf(1, 1), Keys: [][]byte{[]byte("a")}, Effects: []op.Effect{{Key: []byte("a"), Removes: true}}}).block)
-	f.Add(newTxnRecord(partKind, op.Part{Attempt: attemptOf(2, 1), Finished: true, Answer: op.Result{Items: []op.Item{{Key: []byte("a"), Version: 3}}}}).block)
-	f.Add(newTxnRecord(decisionKind, op.Decision{Attempt: attemptOf(3, 1), Outcome: op.Committed, Participants: []uint16{1, 2}}).block)
+	f.Add(newPart(op.Part{Attempt: attemptOf(1, 1), Keys: [][]byte{[]byte("a")}, Effects: []op.Effect{{Key: []byte("a"), Removes: true}}}).block)
+	f.Add(newPart(op.Part{Attempt: attemptOf(2, 1), Finished: true, Answer: op.Result{Items: []op.Item{{Key: []byte("a"), Version: 3}}}}).block)
+	f.Add(newDecision(op.Decision{Attempt: attemptOf(3, 1), Outcome: op.Committed, Participants: []uint16{1, 2}}).block)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := decodeTxn(bytes.Clone(b))
 		if err != nil {
 			return
 		}
-		if r.bytes < int64(len(b)) || !bytes.Equal(r.block, b) {
-			t.Fatalf("%x became %x, of %d bytes", b, r.block, r.bytes)
+		if r.Bytes < int64(len(b)) || !bytes.Equal(r.block, b) {
+			t.Fatalf("%x became %x, of %d bytes", b, r.block, r.Bytes)
 		}
 	})
 }

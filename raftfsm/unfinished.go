@@ -28,28 +28,29 @@ func (f *FSM) awaits(part *txnRecord, awaited Awaited) bool {
 	case part == nil:
 		return false
 	case awaited == MaybeAcknowledged:
-		return part.quiet
+		return part.Quiet
 	case awaited == AcknowledgedHere:
-		return part.quiet && f.acknowledged(part.attempt)
+		return part.Quiet && f.acknowledged(part.Attempt)
 	}
 	return true
 }
 
 // hidesKey reports whether an awaited transaction writes key. The caller holds mu.
 func (f *FSM) hidesKey(key []byte, awaited Awaited) bool {
-	return len(f.state.txns.locks) > 0 && f.awaits(f.state.txns.writerOf(f.state.slotHash, key), awaited)
+	return f.state.txns.NumLocked() > 0 && f.awaits(f.state.txns.WriterOf(f.state.slotHash, key), awaited)
 }
 
 // hides is hidesKey for all that o reads.
 func (f *FSM) hides(o op.Read, awaited Awaited) bool {
-	if len(f.state.txns.locks) == 0 {
+	if f.state.txns.NumLocked() == 0 {
 		return false
 	}
 	if scan, ok := o.(op.Scan); ok {
-		for key, writer := range f.state.txns.locks { // any order: one that is found is enough
-			if f.state.slotHash.Covers(scan, []byte(key)) && f.awaits(writer, awaited) {
-				return true
-			}
+		hidden := func(key string, writer *txnRecord) bool {
+			return f.state.slotHash.Covers(scan, []byte(key)) && f.awaits(writer, awaited)
+		}
+		if f.state.txns.AnyLock(hidden) {
+			return true
 		}
 	}
 	return slices.ContainsFunc(f.state.slotHash.Keys(o), func(key []byte) bool { return f.hidesKey(key, awaited) })
@@ -78,8 +79,8 @@ func (f *FSM) ReadFinished(b []byte, o op.Read, awaited Awaited, clock int64, hi
 func (f *FSM) PreparedQuietly(a op.Attempt) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	part := f.state.txns.byKey[partKey(a)]
-	return part != nil && part.quiet
+	part := f.state.txns.Part(a)
+	return part != nil && part.Quiet
 }
 
 // HasLocks reports whether any transaction is prepared.
@@ -92,7 +93,7 @@ func (f *FSM) HasLocks() bool {
 // AwaitFinished waits for the quiet transactions that are prepared now.
 func (f *FSM) AwaitFinished(ctx context.Context) error {
 	f.mu.RLock()
-	parts := slices.Clone(f.state.txns.open)
+	parts := slices.Clone(f.state.txns.Unfinished())
 	f.mu.RUnlock()
 	for _, part := range parts {
 		for released := f.unfinished(part); released != nil; released = f.unfinished(part) {
@@ -110,7 +111,7 @@ func (f *FSM) AwaitFinished(ctx context.Context) error {
 func (f *FSM) unfinished(r *txnRecord) (released <-chan struct{}) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	if now := f.state.txns.byKey[r.key]; now != nil && now.quiet && len(now.part.Effects) > 0 {
+	if now := f.state.txns.Part(r.Attempt); r.Part != nil && now != nil && now.Quiet && len(now.Part.Effects) > 0 {
 		return f.released
 	}
 	return nil
