@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -35,9 +36,9 @@ func (c *coming) term() uint64 {
 		return 0
 	}
 	if c.logged() {
-		return term(termComing, c.Restore, c.Refills, 0, uint64(c.log.bytes), 0)
+		return digest.Term(digest.Coming, c.Restore, c.Refills, 0, uint64(c.log.bytes), 0)
 	}
-	return term(termComing, c.Restore, c.Refills, c.state.digest(), 0, 0)
+	return digest.Term(digest.Coming, c.Restore, c.Refills, c.state.digest(), 0, 0)
 }
 
 // expect returns the state for a restore, or nil if that is over or a later one has begun.

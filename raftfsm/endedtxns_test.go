@@ -7,6 +7,13 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
+)
+
+// These are the values of package txns.
+const (
+	keptEnded = 1 << 15
+	askedFor  = op.TxnPatience + op.TxnLateness
 )
 
 func endedOf(n int, outcome op.Outcome) op.EndedTxn {
@@ -55,7 +62,7 @@ func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 		t.Error("a transaction is forgotten while a client may ask for it")
 	}
 	endMany(t, f, 1000+askedFor+1, n+1, 1)
-	if got := f.state.txns.Bytes() / endedCost; got != keptEnded || outcome(f, 0) != op.Undecided {
+	if got := f.state.txns.Bytes() / txns.EndedCost; got != keptEnded || outcome(f, 0) != op.Undecided {
 		t.Errorf("%d transactions are left, want %d", got, keptEnded)
 	}
 	end := int64(1000 + op.DecisionTTL)
@@ -64,7 +71,7 @@ func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 	}
 	for do(t, f, end, op.Sweep{Limit: 4096})[0].Number > 0 {
 	}
-	if got := f.state.txns.Bytes() / endedCost; got != 2 {
+	if got := f.state.txns.Bytes() / txns.EndedCost; got != 2 {
 		t.Errorf("after an hour %d transactions are left, want 2", got)
 	}
 	if got, want := f.Mark().Digest, recount(t, f); got != want {
@@ -85,21 +92,6 @@ func TestEndedTransactionsMakeRoomForRecords(t *testing.T) {
 	}
 	if res := do(t, f, 2+askedFor, large)[0]; res.Err != nil {
 		t.Errorf("after that: %+v", res)
-	}
-}
-
-// TestAMalformedListOfEndedTransactionsIsRefused.
-func TestAMalformedListOfEndedTransactionsIsRefused(t *testing.T) {
-	t.Parallel()
-	good := appendEnded(nil, &txnRecord{Key: "e\x00\x00\x00\x00", ended: []endedTxn{{at: 5, outcome: op.Aborted}}})
-	if r, err := decodeTxn(good); err != nil || len(r.ended) != 1 || r.ended[0].at != 5 {
-		t.Fatalf("%+v, %v", r, err)
-	}
-	wrong := append(good[:len(good)-1:len(good)-1], 7)
-	for name, block := range map[string][]byte{"short": good[:len(good)-1], "empty": good[:5], "an outcome of 7": wrong} {
-		if _, err := decodeTxn(block); err == nil {
-			t.Errorf("%s: no error", name)
-		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -149,9 +150,9 @@ func blockOf(s *state, slot uint16) []byte {
 	return b
 }
 
-func sortedTxns(s *state) []*txnRecord {
+func sortedTxns(s *state) []*txns.Record {
 	list := s.txns.Records()
-	sortTxns(list)
+	txns.Sort(list)
 	return list
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/raftfsm/internal/frame"
 )
 
 // One slot can hold most of a group: a large collection, or the keys of one hash tag. Its block is then written and read in parts, so that it
@@ -17,7 +18,7 @@ import (
 const partBytes = 256 << 10
 
 // writeBlock writes the block of a slot. It returns b, whose memory it uses. Persist calls it, once per slot and in their order.
-func (s *snapshot) writeBlock(w *frameWriter, count *tally, b []byte, slot uint16) ([]byte, error) {
+func (s *snapshot) writeBlock(w *frame.Writer, count *tally, b []byte, slot uint16) ([]byte, error) {
 	b, changed, done := s.part(appendBlockHead(b, slot, s.versions[slot]), slot)
 	left := int64(len(b)) + changed.length()
 	if !done {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 
 // modelSession keeps results as they were given.
@@ -28,7 +29,7 @@ func (x modelSession) bytes() int64 {
 	return sum
 }
 
-func (x modelSession) check(t *rapid.T, got *session) {
+func (x modelSession) check(t *rapid.T, got *sessions.Session) {
 	if got == nil {
 		t.Fatalf("no session, want %+v", x)
 	}

@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 
 // answerRoom is how many logical bytes must be free before a command of a session runs. They are
@@ -19,7 +20,7 @@ func (s *state) OpenSession(ttl int64, owner uint64) (uint64, *op.Error) {
 	if s.sessions.Len() >= op.MaxSessions {
 		return 0, op.Unavailable("the group has %d sessions, its limit", op.MaxSessions)
 	}
-	if err := s.roomFor(owner, sessionCost, sessionCost); err != nil {
+	if err := s.roomFor(owner, sessions.Cost, sessions.Cost); err != nil {
 		return 0, err
 	}
 	x := s.sessions.Open(owner, ttl, s.time)
@@ -62,7 +63,7 @@ func (s *state) once(c *op.Command) (res op.Result) {
 // first runs a command for the first time, and stores its answer. If there is no room for the
 // answer, the command is refused and changes nothing, unless it needs no room itself. The error names
 // the session. It is about this try only, see op.Result.OfThisTry.
-func (s *state) first(x *session, c *op.Command) (res op.Result) {
+func (s *state) first(x *sessions.Session, c *op.Command) (res op.Result) {
 	full := s.roomFor(x.Owner(), x.Bytes(), answerRoom)
 	if full != nil {
 		full.Field = op.FieldSession

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 
 // in is a command of session 1.
@@ -180,7 +181,7 @@ func TestUnacknowledgedAnswersAreBounded(t *testing.T) {
 		t.Errorf("after acknowledging: %+v", res)
 	}
 	// Left are the session and two answers: the last one acknowledges those below it.
-	if got := f.Stats().SessionBytes; got >= sessionCost+2*(bytesPerAnswer+32) || got >= full {
+	if got := f.Stats().SessionBytes; got >= sessions.Cost+2*(bytesPerAnswer+32) || got >= full {
 		t.Errorf("%d bytes of sessions are left of %d", got, full)
 	}
 }
@@ -206,7 +207,7 @@ func TestSessionsAreBounded(t *testing.T) {
 	if results[2].Err == nil {
 		t.Errorf("one more than ended: %+v", results[2])
 	}
-	if got := f.Stats(); got.Sessions != op.MaxSessions || got.SessionBytes != op.MaxSessions*sessionCost || got.Bytes != got.SessionBytes {
+	if got := f.Stats(); got.Sessions != op.MaxSessions || got.SessionBytes != op.MaxSessions*sessions.Cost || got.Bytes != got.SessionBytes {
 		t.Errorf("%+v, want %d sessions", got, op.MaxSessions)
 	}
 	restored(t, persist(t, takeSnapshot(t, f)))
@@ -269,14 +270,14 @@ func TestAnswersAndRecordsShareTheLimit(t *testing.T) {
 		refused bool // for want of room
 		keys    string
 	}{
-		"an answer evicts":                          {filler(limit-sessionCost, false), set("a", "1"), false, "a"},
-		"room for an answer, to the byte":           {filler(limit-sessionCost-answerRoom-66, true), set("a", "1"), false, "a f"},
-		"no room for a record and the answer":       {filler(limit-sessionCost-answerRoom-65, true), set("a", "1"), true, "f"},
-		"no room for an answer":                     {filler(limit-sessionCost-answerRoom+1, true), incr("a"), true, "f"},
-		"a delete needs no room":                    {filler(limit-sessionCost, true), op.Delete{Key: []byte("f")}, false, ""},
-		"nor do deletes of many":                    {filler(limit-sessionCost, true), op.MDelete{Keys: [][]byte{[]byte("a"), []byte("f")}}, false, ""},
-		"but one of nothing has no answer":          {filler(limit-sessionCost, true), op.Delete{Key: []byte("a")}, true, "f"},
-		"nor has one whose condition does not hold": {filler(limit-sessionCost, true), op.Delete{Key: []byte("f"), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}, true, "f"},
+		"an answer evicts":                          {filler(limit-sessions.Cost, false), set("a", "1"), false, "a"},
+		"room for an answer, to the byte":           {filler(limit-sessions.Cost-answerRoom-66, true), set("a", "1"), false, "a f"},
+		"no room for a record and the answer":       {filler(limit-sessions.Cost-answerRoom-65, true), set("a", "1"), true, "f"},
+		"no room for an answer":                     {filler(limit-sessions.Cost-answerRoom+1, true), incr("a"), true, "f"},
+		"a delete needs no room":                    {filler(limit-sessions.Cost, true), op.Delete{Key: []byte("f")}, false, ""},
+		"nor do deletes of many":                    {filler(limit-sessions.Cost, true), op.MDelete{Keys: [][]byte{[]byte("a"), []byte("f")}}, false, ""},
+		"but one of nothing has no answer":          {filler(limit-sessions.Cost, true), op.Delete{Key: []byte("a")}, true, "f"},
+		"nor has one whose condition does not hold": {filler(limit-sessions.Cost, true), op.Delete{Key: []byte("f"), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}, true, "f"},
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
@@ -444,7 +445,7 @@ func TestAnswersInASnapshotAreOfItsMoment(t *testing.T) {
 	}
 }
 
-// These are the values of the table of sessions.
+// These are the values of package sessions.
 const (
 	bytesPerAnswer      = 64
 	longestInlineAnswer = 15

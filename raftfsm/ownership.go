@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 )
 
 // ownership says which slots a group has, after splits. It is in the snapshot and in the digest. In a group that no
@@ -76,7 +77,7 @@ func (o *owned) term() uint64 {
 	if o.ownership == (ownership{}) {
 		return 0
 	}
-	return term(termOwnership|o.Open<<8|o.Cleared<<16, o.Follows, o.From, o.Copy, o.Split, o.slots^o.Since)
+	return digest.Term(digest.Ownership|o.Open<<8|o.Cleared<<16, o.Follows, o.From, o.Copy, o.Split, o.slots^o.Since)
 }
 
 // own changes the ownership.

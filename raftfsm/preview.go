@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
 // The node that has committed a transaction runs the next one without waiting for Finish. It reads the prepared effects, with the versions
@@ -13,7 +14,7 @@ import (
 // preview is a view in which a prepared part has finished. Only Lookup and ReadPage show that.
 type preview struct {
 	*view
-	part *txnRecord
+	part *txns.Record
 }
 
 func (p preview) Lookup(key []byte) (op.Record, bool) {
@@ -40,7 +41,7 @@ func (p preview) ReadPage(_ uint16, key []byte) []byte {
 }
 
 // canPreview reports whether a part is committed, and the version of key can be guessed.
-func (f *FSM) canPreview(part *txnRecord, key []byte) bool {
+func (f *FSM) canPreview(part *txns.Record, key []byte) bool {
 	if op.KindOf(key) != op.ValueKind || !f.awaits(part, AcknowledgedHere) {
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 
 // Restore replaces the state by the snapshot's, if every byte of that is as it was
@@ -225,7 +226,7 @@ func (r *restorer) items(yield func(lru.Ref, error) bool) {
 
 func (r *restorer) session(encoded []byte) error {
 	if r.frames.format == formatBefore {
-		encoded = withOwner(encoded)
+		encoded = sessions.FromFormat4(encoded)
 	}
 	x, err := r.count.session(encoded)
 	if err == nil {

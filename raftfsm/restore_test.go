@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/frame"
 )
 
 // smallSnapshot has everything that a snapshot can have in about a kilobyte: of four
@@ -166,7 +167,7 @@ func sealSessions(t failer, h header, digest uint64, blocks, sessions [][]byte) 
 		digest = count.digest(h)
 	}
 	var out bytes.Buffer
-	w := newFrameWriter(&out)
+	w := frame.NewWriter(&out)
 	err := errors.Join(writePreamble(w, format), w.Fields(h))
 	for _, b := range slices.Concat(blocks, sessions) {
 		err = errors.Join(err, w.Frame(b))

@@ -12,6 +12,9 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/frame"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
 // snapshot is a state as it was at an index, shared with the state that goes on, record
@@ -27,8 +30,8 @@ type snapshot struct {
 	header   header
 	owned    owned
 	digest   uint64
-	sessions []session
-	txns     []*txnRecord
+	sessions []sessions.Session
+	txns     []*txns.Record
 	versions [op.Slots]uint64
 
 	rules        op.GroupRules
@@ -210,7 +213,7 @@ func (w *watchedWriter) Write(b []byte) (int, error) {
 
 // write counts again what it writes: a snapshot that does not add up is none.
 func (s *snapshot) write(sink io.Writer) error {
-	w := newFrameWriter(sink)
+	w := frame.NewWriter(sink)
 	count := tally{hash: s.state.slotHash}
 	if err := s.writeHead(w, &count); err != nil {
 		return err
@@ -232,7 +235,7 @@ func (s *snapshot) write(sink io.Writer) error {
 			return err
 		}
 	}
-	sortTxns(s.txns) // not before, since Apply waits for newSnapshot
+	txns.Sort(s.txns) // not before, since Apply waits for newSnapshot
 	for _, r := range s.txns {
 		block := r.Encoded()
 		_, err := count.txn(block)
@@ -252,7 +255,7 @@ func (s *snapshot) write(sink io.Writer) error {
 	return s.coming.write(sink)
 }
 
-func (s *snapshot) writeHead(w *frameWriter, count *tally) error {
+func (s *snapshot) writeHead(w *frame.Writer, count *tally) error {
 	hash := uint32(s.state.slotHash) << hashShift
 	version := uint32(formatOwned)
 	switch {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 
 // TestReplicasAgree applies one log on three replicas: one reads and gives hints, one
@@ -303,12 +304,12 @@ func TestPersistCancelsTheSink(t *testing.T) {
 			x := f.state.sessions.Get(1)
 			block := x.AppendTo(nil)
 			block[len(block)-len(encoded(*x.Answer(1)))+3]++
-			changed, _ := decodeSession(block)
+			changed, _ := sessions.Decode(block)
 			*x = *changed
 		}, "digest"},
 		{"when a session was lost", func(f *FSM, s *sink) {
 			x := f.state.sessions.Get(1)
-			*x = session{} // so the table goes on counting its bytes
+			*x = sessions.Session{} // so the table goes on counting its bytes
 			f.state.sessions.End(x)
 		}, "sessions"},
 		{"when a counter went back", func(f *FSM, s *sink) { f.state.versions[op.SlotOf([]byte("a"))]-- }, "over the slot's counter"},

@@ -8,6 +8,8 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
 // tally counts again, from blocks, what a state counts as it changes.
@@ -55,8 +57,8 @@ func (t *tally) records(b *block, encoded []byte, visit func(*block) (more bool)
 }
 
 // session adds a session block and returns what it holds.
-func (t *tally) session(encoded []byte) (*session, error) {
-	x, err := decodeSession(encoded)
+func (t *tally) session(encoded []byte) (*sessions.Session, error) {
+	x, err := sessions.Decode(encoded)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +73,8 @@ func (t *tally) session(encoded []byte) (*session, error) {
 }
 
 // txn adds the block of a transaction's record, whose memory the record takes over.
-func (t *tally) txn(block []byte) (*txnRecord, error) {
-	r, err := decodeTxn(block)
+func (t *tally) txn(block []byte) (*txns.Record, error) {
+	r, err := txns.Decode(block)
 	if err != nil {
 		return nil, err
 	}

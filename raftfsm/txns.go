@@ -1,6 +1,9 @@
 package raftfsm
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
+)
 
 func (s *state) Locked(key []byte) bool { return s.txns.Locked(key) }
 
@@ -46,7 +49,7 @@ func (s *state) Prepare(p op.Part) *op.Error {
 			s.live(key) // removes it if it has expired. Otherwise prolong would bring it back
 		}
 	}
-	return s.admit(newPart(p))
+	return s.admit(txns.NewPart(p))
 }
 
 // Finish does the effects of a part, for which there is room, or drops them. A limit
@@ -62,7 +65,7 @@ func (s *state) Finish(a op.Attempt, commit, forget bool) []op.Item {
 		s.promised = false
 	}
 	if !forget {
-		s.txns.Put(newPart(op.Part{Attempt: r.Part.Attempt, Finished: true, Answer: op.Result{Items: items}}))
+		s.txns.Put(txns.NewPart(op.Part{Attempt: r.Part.Attempt, Finished: true, Answer: op.Result{Items: items}}))
 	}
 	s.keepLimit()
 	return items
@@ -101,7 +104,7 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 
 // Decide keeps a new decision, or a changed one, which is not refused.
 func (s *state) Decide(d op.Decision) *op.Error {
-	r := newDecision(d)
+	r := txns.NewDecision(d)
 	if s.txns.Decision(d.Attempt.ID) != nil {
 		s.txns.Put(r)
 		s.keepLimit()
@@ -111,7 +114,7 @@ func (s *state) Decide(d op.Decision) *op.Error {
 		return op.Unavailable("the group has %d decisions of transactions, its limit", op.MaxDecisions)
 	}
 	if !s.txns.MakeRoomForOutcome(s.time) {
-		return op.Unavailable("the group has %d ended transactions, its limit", maxEnded)
+		return op.Unavailable("the group has %d ended transactions, its limit", txns.MaxEnded)
 	}
 	return s.admit(r)
 }
@@ -127,14 +130,14 @@ func (s *state) EndTxn(t op.EndedTxn) {
 		return
 	case decided && r.Decision.Outcome == t.Outcome:
 		s.txns.Remove(r)
-	case decided, t.Outcome == op.Committed, !s.txns.MakeRoomForOutcome(s.time), s.roomToWork(endedCost) != nil:
+	case decided, t.Outcome == op.Committed, !s.txns.MakeRoomForOutcome(s.time), s.roomToWork(txns.EndedCost) != nil:
 		return
 	}
 	s.txns.End(t, s.time)
 	s.keepLimit()
 }
 
-func (s *state) admit(r *txnRecord) *op.Error {
+func (s *state) admit(r *txns.Record) *op.Error {
 	if err := s.roomToWork(r.Bytes); err != nil {
 		return err
 	}

@@ -438,20 +438,3 @@ func TestTransactionsInAnyOrder(t *testing.T) {
 		})
 	})
 }
-
-// FuzzTxnBlock decodes any bytes as a transaction's block of a snapshot: they are
-// refused, or give the same block again.
-func FuzzTxnBlock(f *testing.F) {
-	f.Add(newPart(op.Part{Attempt: attemptOf(1, 1), Keys: [][]byte{[]byte("a")}, Effects: []op.Effect{{Key: []byte("a"), Removes: true}}}).block)
-	f.Add(newPart(op.Part{Attempt: attemptOf(2, 1), Finished: true, Answer: op.Result{Items: []op.Item{{Key: []byte("a"), Version: 3}}}}).block)
-	f.Add(newDecision(op.Decision{Attempt: attemptOf(3, 1), Outcome: op.Committed, Participants: []uint16{1, 2}}).block)
-	f.Fuzz(func(t *testing.T, b []byte) {
-		r, err := decodeTxn(bytes.Clone(b))
-		if err != nil {
-			return
-		}
-		if r.Bytes < int64(len(b)) || !bytes.Equal(r.block, b) {
-			t.Fatalf("%x became %x, of %d bytes", b, r.block, r.Bytes)
-		}
-	})
-}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
 // The client of a quiet transaction over several groups gets its reply before the participants have finished. Until then, their records
@@ -23,7 +24,7 @@ const (
 )
 
 // awaits reports whether a part is among the awaited ones. part may be nil.
-func (f *FSM) awaits(part *txnRecord, awaited Awaited) bool {
+func (f *FSM) awaits(part *txns.Record, awaited Awaited) bool {
 	switch {
 	case part == nil:
 		return false
@@ -46,7 +47,7 @@ func (f *FSM) hides(o op.Read, awaited Awaited) bool {
 		return false
 	}
 	if scan, ok := o.(op.Scan); ok {
-		hidden := func(key string, writer *txnRecord) bool {
+		hidden := func(key string, writer *txns.Record) bool {
 			return f.state.slotHash.Covers(scan, []byte(key)) && f.awaits(writer, awaited)
 		}
 		if f.state.txns.AnyLock(hidden) {
@@ -108,7 +109,7 @@ func (f *FSM) AwaitFinished(ctx context.Context) error {
 }
 
 // unfinished returns a channel to wait on if r is still a quiet part with writes, and otherwise nil.
-func (f *FSM) unfinished(r *txnRecord) (released <-chan struct{}) {
+func (f *FSM) unfinished(r *txns.Record) (released <-chan struct{}) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if now := f.state.txns.Part(r.Attempt); r.Part != nil && now != nil && now.Quiet && len(now.Part.Effects) > 0 {

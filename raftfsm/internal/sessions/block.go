@@ -1,4 +1,4 @@
-package raftfsm
+package sessions
 
 import (
 	"encoding/binary"
@@ -23,7 +23,7 @@ const (
 )
 
 // AppendTo appends the block of the session.
-func (x *session) AppendTo(b []byte) []byte {
+func (x *Session) AppendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, x.id)
 	b = binary.BigEndian.AppendUint64(b, uint64(x.ttl))
 	b = binary.BigEndian.AppendUint64(b, uint64(x.deadline))
@@ -37,12 +37,12 @@ func (x *session) AppendTo(b []byte) []byte {
 	return b
 }
 
-// decodeSession returns the session of a block. It keeps no memory of b.
-func decodeSession(b []byte) (*session, error) {
+// Decode returns the session of a block. It keeps no memory of b.
+func Decode(b []byte) (*Session, error) {
 	if len(b) < sessionHead {
 		return nil, fmt.Errorf("%d bytes are too few for a session", len(b))
 	}
-	x := &session{
+	x := &Session{
 		id:       binary.BigEndian.Uint64(b),
 		ttl:      int64(binary.BigEndian.Uint64(b[8:])),
 		deadline: int64(binary.BigEndian.Uint64(b[16:])),
@@ -64,8 +64,8 @@ func decodeSession(b []byte) (*session, error) {
 	return x, nil
 }
 
-// withOwner converts a session block of format 4.
-func withOwner(b []byte) []byte {
+// FromFormat4 converts a session block of format 4.
+func FromFormat4(b []byte) []byte {
 	if len(b) < ownerAt {
 		return b // it will be refused
 	}
@@ -90,7 +90,7 @@ func decodeAnswer(session uint64, b []byte) (answer, int, error) {
 }
 
 // check refuses a session that no state machine writes in this format.
-func (x *session) check() error {
+func (x *Session) check() error {
 	switch {
 	case x.ttl < op.MinSessionTTL || x.ttl > op.MaxSessionTTL:
 		return fmt.Errorf("a ttl of %d ms", x.ttl)
@@ -110,7 +110,7 @@ func (x *session) check() error {
 }
 
 // CheckAgainst refuses a session that its snapshot cannot have, given the highest used id and the time.
-func (x *session) CheckAgainst(opened uint64, now int64) error {
+func (x *Session) CheckAgainst(opened uint64, now int64) error {
 	switch {
 	case x.id > opened:
 		return fmt.Errorf("session %d: only %d were opened", x.id, opened)

@@ -1,4 +1,4 @@
-package raftfsm
+package txns
 
 import (
 	"encoding/binary"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 )
 
 const (
@@ -26,10 +27,10 @@ const (
 	endedKind    = 'e'
 )
 
-// txnRecord is what a group keeps of a transaction over several groups: its part in an
+// Record is what a group keeps of a transaction over several groups: its part in an
 // attempt, or its decision. It owns its memory and never changes: another one takes its
 // place.
-type txnRecord struct {
+type Record struct {
 	Key string // unique in a table. Snapshots are sorted by it
 
 	// Exactly one of these three is set.
@@ -55,27 +56,27 @@ func partKey(a op.Attempt) string {
 
 func decisionKey(id []byte) string { return string(append([]byte{decisionKind}, id...)) }
 
-// newPart returns a record with a copy of p.
-func newPart(p op.Part) *txnRecord { return newTxnRecord(partKind, p) }
+// NewPart returns a record with a copy of p.
+func NewPart(p op.Part) *Record { return newRecord(partKind, p) }
 
-// newDecision returns a record with a copy of d.
-func newDecision(d op.Decision) *txnRecord { return newTxnRecord(decisionKind, d) }
+// NewDecision returns a record with a copy of d.
+func NewDecision(d op.Decision) *Record { return newRecord(decisionKind, d) }
 
-func newTxnRecord(kind byte, what interface{ AppendTo(b []byte) []byte }) *txnRecord {
-	r, err := decodeTxn(what.AppendTo([]byte{kind}))
+func newRecord(kind byte, what interface{ AppendTo(b []byte) []byte }) *Record {
+	r, err := Decode(what.AppendTo([]byte{kind}))
 	if err != nil {
 		panic(fmt.Sprintf("what is kept of a transaction cannot be read back: %v", err)) // it was built from operations that were
 	}
 	return r
 }
 
-// decodeTxn returns the record of a block, whose memory it takes over. It refuses what no state
+// Decode returns the record of a block, whose memory it takes over. It refuses what no state
 // machine of this format writes.
-func decodeTxn(block []byte) (*txnRecord, error) {
+func Decode(block []byte) (*Record, error) {
 	if len(block) == 0 {
 		return nil, errors.New("an empty transaction")
 	}
-	r := &txnRecord{block: block, Bytes: txnCost + int64(len(block))}
+	r := &Record{block: block, Bytes: txnCost + int64(len(block))}
 	var err error
 	switch block[0] {
 	case partKind:
@@ -94,7 +95,7 @@ func decodeTxn(block []byte) (*txnRecord, error) {
 }
 
 // decodePart lets a finished part stay until its deadline, so that a late Prepare is refused.
-func (r *txnRecord) decodePart() error {
+func (r *Record) decodePart() error {
 	p, err := op.DecodePart(r.block[1:])
 	if err != nil {
 		return err
@@ -114,7 +115,7 @@ func (r *txnRecord) decodePart() error {
 	return nil
 }
 
-func (r *txnRecord) decodeDecision() error {
+func (r *Record) decodeDecision() error {
 	d, err := op.DecodeDecision(r.block[1:])
 	if err != nil {
 		return err
@@ -131,7 +132,7 @@ func (r *txnRecord) decodeDecision() error {
 }
 
 // Encoded returns the block of the record in a snapshot.
-func (r *txnRecord) Encoded() []byte {
+func (r *Record) Encoded() []byte {
 	if r.ended != nil {
 		return appendEnded(nil, r)
 	}
@@ -139,40 +140,40 @@ func (r *txnRecord) Encoded() []byte {
 }
 
 // Digest returns the sum of the record's terms.
-func (r *txnRecord) Digest() (sum uint64) {
+func (r *Record) Digest() (sum uint64) {
 	if r.ended != nil {
 		for _, e := range r.ended {
 			sum += e.term()
 		}
 		return sum
 	}
-	return term(termTxn, xxhash.Sum64String(r.Key), xxhash.Sum64(r.block[1:]), 0, 0, 0)
+	return digest.Term(digest.Txn, xxhash.Sum64String(r.Key), xxhash.Sum64(r.block[1:]), 0, 0, 0)
 }
 
 // effectIndex finds the effects of a part by key. The first reader builds it.
 type effectIndex struct {
 	once  sync.Once
-	byKey map[string]effectPlace
+	byKey map[string]EffectPlace
 }
 
-// effectPlace is an effect, and its position among those of its slot.
-type effectPlace struct {
+// EffectPlace is an effect, and its position among those of its slot.
+type EffectPlace struct {
 	Effect       *op.Effect
 	Stores       uint64 // records that the part stores in the slot, up to this one
 	AfterRemoval bool   // a removal takes a version only if its record is still there
 }
 
 // EffectOn returns what a prepared part does to a key. Readers may call it concurrently.
-func (r *txnRecord) EffectOn(hash op.Hash, key []byte) (effectPlace, bool) {
+func (r *Record) EffectOn(hash op.Hash, key []byte) (EffectPlace, bool) {
 	x := &r.effects
 	x.once.Do(func() { x.byKey = placeEffects(hash, r.Part.Effects) })
 	place, found := x.byKey[string(key)]
 	return place, found
 }
 
-func placeEffects(hash op.Hash, effects []op.Effect) map[string]effectPlace {
-	byKey := make(map[string]effectPlace, len(effects))
-	lastOfSlot := map[uint16]effectPlace{}
+func placeEffects(hash op.Hash, effects []op.Effect) map[string]EffectPlace {
+	byKey := make(map[string]EffectPlace, len(effects))
+	lastOfSlot := map[uint16]EffectPlace{}
 	for i := range effects {
 		e := &effects[i]
 		slot := hash.SlotOf(e.Key)

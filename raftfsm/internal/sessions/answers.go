@@ -1,4 +1,4 @@
-package raftfsm
+package sessions
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 )
 
 const (
@@ -31,7 +32,7 @@ type answer struct {
 
 // newAnswer returns the answer to a command of a session, with a copy of the encoding.
 func newAnswer(session, sequence uint64, encoded []byte) answer {
-	a := answer{sequence: sequence, term: term(termAnswer, session, sequence, xxhash.Sum64(encoded), 0, 0)}
+	a := answer{sequence: sequence, term: digest.Term(digest.Answer, session, sequence, xxhash.Sum64(encoded), 0, 0)}
 	if len(encoded) > shortAnswer {
 		a.long = string(encoded)
 	} else {

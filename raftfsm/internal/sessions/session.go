@@ -1,15 +1,16 @@
-package raftfsm
+package sessions
 
 import (
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 )
 
-// sessionCost is the cost of a session in logical bytes, without its answers. It is about the
+// Cost is the cost of a session in logical bytes, without its answers. It is about the
 // memory that a session takes.
-const sessionCost = 128
+const Cost = 128
 
-// session is what a group keeps about a client's session.
-type session struct {
+// Session is what a group keeps about a client's session.
+type Session struct {
 	id       uint64
 	owner    uint64  // see op.OpenSession
 	ttl      int64   // ms of group time
@@ -24,31 +25,31 @@ type session struct {
 }
 
 // ID identifies the session in its group.
-func (x *session) ID() uint64 { return x.id }
+func (x *Session) ID() uint64 { return x.id }
 
 // Owner returns the Owner of op.OpenSession.
-func (x *session) Owner() uint64 { return x.owner }
+func (x *Session) Owner() uint64 { return x.owner }
 
 // Floor returns the lowest sequence number that is not acknowledged.
-func (x *session) Floor() uint64 { return x.floor }
+func (x *Session) Floor() uint64 { return x.floor }
 
 // Bytes returns the logical bytes of the session and its answers.
-func (x *session) Bytes() int64 { return x.bytes }
+func (x *Session) Bytes() int64 { return x.bytes }
 
 // Digest returns the sum of the terms of the session and its answers.
-func (x *session) Digest() uint64 { return x.sum }
+func (x *Session) Digest() uint64 { return x.sum }
 
 // Expired reports whether the session has had no use for its TTL.
-func (x *session) Expired(now int64) bool { return x.deadline <= now }
+func (x *Session) Expired(now int64) bool { return x.deadline <= now }
 
 // Removed reports whether the session has left its table.
-func (x *session) Removed() bool { return x.place < 0 }
+func (x *Session) Removed() bool { return x.place < 0 }
 
 // NumAnswers returns how many answers are not acknowledged.
-func (x *session) NumAnswers() int { return x.answers.len() }
+func (x *Session) NumAnswers() int { return x.answers.len() }
 
 // Answer returns a copy of the stored result of a command, or nil.
-func (x *session) Answer(sequence uint64) *op.Result {
+func (x *Session) Answer(sequence uint64) *op.Result {
 	place, answered := x.answers.find(sequence)
 	if !answered {
 		return nil
@@ -56,14 +57,14 @@ func (x *session) Answer(sequence uint64) *op.Result {
 	return new(x.answers.list()[place].result())
 }
 
-func (x *session) term() uint64 {
-	return term(termSession, x.id, uint64(x.ttl), uint64(x.deadline), x.floor, x.owner)
+func (x *Session) term() uint64 {
+	return digest.Term(digest.Session, x.id, uint64(x.ttl), uint64(x.deadline), x.floor, x.owner)
 }
 
 // recount computes bytes, own and sum from the other fields.
-func (x *session) recount() {
+func (x *Session) recount() {
 	x.own = x.term()
-	x.bytes, x.sum = sessionCost, x.own
+	x.bytes, x.sum = Cost, x.own
 	for _, a := range x.answers.list() {
 		x.bytes += a.cost()
 		x.sum += a.term

@@ -1,4 +1,4 @@
-package raftfsm
+package sessions
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ const (
 
 // EndOfBusiestOwners ends sessions of the owners that have the most sessions, the least recently used first.
 // These owners keep at least half of their sessions.
-func (t *sessions) EndOfBusiestOwners() {
+func (t *Table) EndOfBusiestOwners() {
 	of, most := map[uint64]int{}, 0
 	for _, x := range t.ends {
 		if x.owner != op.OwnerNode {
@@ -28,10 +28,10 @@ func (t *sessions) EndOfBusiestOwners() {
 			most = max(most, of[x.owner])
 		}
 	}
-	theirs := slices.DeleteFunc(slices.Clone(t.ends), func(x *session) bool {
+	theirs := slices.DeleteFunc(slices.Clone(t.ends), func(x *Session) bool {
 		return x.owner == op.OwnerNode || 2*of[x.owner] <= most
 	})
-	slices.SortFunc(theirs, func(a, b *session) int { // by last use
+	slices.SortFunc(theirs, func(a, b *Session) int { // by last use
 		return cmp.Or(cmp.Compare(a.deadline-a.ttl, b.deadline-b.ttl), cmp.Compare(a.id, b.id))
 	})
 	for _, x := range theirs[:min(endedTogether, (len(theirs)+1)/2)] {
@@ -42,12 +42,12 @@ func (t *sessions) EndOfBusiestOwners() {
 // EndLargest ends sessions with more than least bytes, the largest first, until the table has target bytes.
 // If least is the average
 // or more, it does nothing: then the session that needs room must acknowledge answers first.
-func (t *sessions) EndLargest(least, target int64) {
+func (t *Table) EndLargest(least, target int64) {
 	if least*int64(t.Len()) >= t.bytes {
 		return
 	}
-	larger := slices.DeleteFunc(slices.Clone(t.ends), func(x *session) bool { return x.owner == op.OwnerNode || x.bytes <= least })
-	slices.SortFunc(larger, func(a, b *session) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.id, b.id)) })
+	larger := slices.DeleteFunc(slices.Clone(t.ends), func(x *Session) bool { return x.owner == op.OwnerNode || x.bytes <= least })
+	slices.SortFunc(larger, func(a, b *Session) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.id, b.id)) })
 	for _, x := range larger {
 		if t.bytes <= target {
 			return

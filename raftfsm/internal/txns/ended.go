@@ -1,4 +1,4 @@
-package raftfsm
+package txns
 
 import (
 	"encoding/binary"
@@ -7,24 +7,25 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 )
 
 // A group keeps the outcomes of transactions that have ended in all their groups, for clients that have lost the answer. There can be
 // hundreds of thousands of them. So they take little memory, and have no pointers. See docs/decisions/0011-cross-group-transactions.md.
 
 const (
-	// endedCost is what an ended transaction costs in logical bytes: about what it takes in memory.
-	endedCost = 96
+	// EndedCost is what an ended transaction costs in logical bytes: about what it takes in memory.
+	EndedCost = 96
 	// keptEnded is how many of them stay for op.DecisionTTL. If there are more, the oldest are forgotten as soon as nobody can ask for them.
 	keptEnded = 1 << 15
-	// maxEnded is how many of them a table holds at most.
-	maxEnded = 1 << 19
+	// MaxEnded is how many of them a table holds at most.
+	MaxEnded = 1 << 19
 	// askedFor is how long after its end a client can ask for a transaction, in ms of the group's time.
 	askedFor = op.TxnPatience + op.TxnLateness
 	// endedBlock is how many of them a block of a snapshot has.
 	endedBlock = 4096
-	// maxTxnBlocks is how many blocks of transactions a snapshot can have.
-	maxTxnBlocks = op.MaxParts + op.MaxDecisions + maxEnded/endedBlock
+	// MaxBlocks is how many blocks of transactions a snapshot can have.
+	MaxBlocks = op.MaxParts + op.MaxDecisions + MaxEnded/endedBlock
 	// endedBytes is the length of one of them in a block: its id, time and outcome.
 	endedBytes = op.TxnIDSize + 8 + 1
 )
@@ -44,7 +45,7 @@ type endedTxns struct {
 }
 
 // Outcome returns how a transaction has ended, if the table still knows it.
-func (t *txnTable) Outcome(id []byte) (op.Outcome, bool) {
+func (t *Table) Outcome(id []byte) (op.Outcome, bool) {
 	if len(id) != op.TxnIDSize {
 		return op.Undecided, false
 	}
@@ -53,7 +54,7 @@ func (t *txnTable) Outcome(id []byte) (op.Outcome, bool) {
 }
 
 // End keeps the outcome of a transaction, whose decision is not in the table.
-func (t *txnTable) End(e op.EndedTxn, now int64) {
+func (t *Table) End(e op.EndedTxn, now int64) {
 	t.end(endedTxn{txnID(e.ID), now, e.Outcome})
 	for len(t.ended.queue) > keptEnded {
 		if !t.ForgetOutcome(now) {
@@ -63,48 +64,48 @@ func (t *txnTable) End(e op.EndedTxn, now int64) {
 }
 
 // MakeRoomForOutcome forgets one if the table has MaxEnded. It reports whether one more fits.
-func (t *txnTable) MakeRoomForOutcome(now int64) bool {
-	return len(t.ended.queue) < maxEnded || t.ForgetOutcome(now)
+func (t *Table) MakeRoomForOutcome(now int64) bool {
+	return len(t.ended.queue) < MaxEnded || t.ForgetOutcome(now)
 }
 
 // ForgetOutcome forgets the transaction that has ended first, if no client can ask for it any more.
-func (t *txnTable) ForgetOutcome(now int64) bool { return t.forgetEnded(now - askedFor) }
+func (t *Table) ForgetOutcome(now int64) bool { return t.forgetEnded(now - askedFor) }
 
 // end keeps an ended transaction.
-func (t *txnTable) end(e endedTxn) {
+func (t *Table) end(e endedTxn) {
 	t.ended.queue = append(t.ended.queue, e)
 	t.ended.outcomes[e.id] = e.outcome
-	t.bytes += endedCost
+	t.bytes += EndedCost
 	t.sum += e.term()
 }
 
 // forgetEnded forgets the transaction that has ended first, if that was before a time.
-func (t *txnTable) forgetEnded(before int64) bool {
+func (t *Table) forgetEnded(before int64) bool {
 	if len(t.ended.queue) == 0 || t.ended.queue[0].at >= before {
 		return false
 	}
 	first := t.ended.queue[0]
 	t.ended.queue = t.ended.queue[1:]
 	delete(t.ended.outcomes, first.id)
-	t.bytes -= endedCost
+	t.bytes -= EndedCost
 	t.sum -= first.term()
 	return true
 }
 
 func (e endedTxn) term() uint64 {
-	return term(termEnded|uint64(e.outcome)<<8, binary.BigEndian.Uint64(e.id[:]), binary.BigEndian.Uint64(e.id[8:]), uint64(e.at), 0, 0)
+	return digest.Term(digest.Ended|uint64(e.outcome)<<8, binary.BigEndian.Uint64(e.id[:]), binary.BigEndian.Uint64(e.id[8:]), uint64(e.at), 0, 0)
 }
 
 // blocks returns records for a snapshot, which have all ended transactions.
-func (e *endedTxns) blocks() (list []*txnRecord) {
+func (e *endedTxns) blocks() (list []*Record) {
 	for part := range slices.Chunk(e.queue, endedBlock) {
 		key := binary.BigEndian.AppendUint32([]byte{endedKind}, uint32(len(list)))
-		list = append(list, &txnRecord{Key: string(key), ended: part, Bytes: endedCost * int64(len(part))})
+		list = append(list, &Record{Key: string(key), ended: part, Bytes: EndedCost * int64(len(part))})
 	}
 	return list
 }
 
-func appendEnded(b []byte, r *txnRecord) []byte {
+func appendEnded(b []byte, r *Record) []byte {
 	b = append(b, r.Key...)
 	for _, e := range r.ended {
 		b = append(binary.BigEndian.AppendUint64(append(b, e.id[:]...), uint64(e.at)), byte(e.outcome))
@@ -114,7 +115,7 @@ func appendEnded(b []byte, r *txnRecord) []byte {
 
 var errEnded = errors.New("malformed list of ended transactions")
 
-func (r *txnRecord) decodeEnded() error {
+func (r *Record) decodeEnded() error {
 	const head = 5
 	if len(r.block) <= head || (len(r.block)-head)%endedBytes != 0 || len(r.block) > head+endedBlock*endedBytes {
 		return errEnded
@@ -127,6 +128,6 @@ func (r *txnRecord) decodeEnded() error {
 		}
 		r.ended = append(r.ended, e)
 	}
-	r.block, r.Bytes = nil, endedCost*int64(len(r.ended))
+	r.block, r.Bytes = nil, EndedCost*int64(len(r.ended))
 	return nil
 }

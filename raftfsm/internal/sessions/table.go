@@ -1,4 +1,4 @@
-package raftfsm
+package sessions
 
 import (
 	"cmp"
@@ -6,47 +6,47 @@ import (
 	"slices"
 )
 
-// sessions holds the sessions of a group.
-type sessions struct {
+// Table holds the sessions of a group.
+type Table struct {
 	opened uint64 // no session has a higher id. It never falls
-	byID   map[uint64]*session
+	byID   map[uint64]*Session
 	ends   ends   // the same sessions as byID
 	bytes  int64  // logical bytes of all sessions
 	sum    uint64 // the sum of their terms
 }
 
-// newSessions returns an empty table.
-func newSessions() sessions { return sessions{byID: map[uint64]*session{}} }
+// New returns an empty table.
+func New() Table { return Table{byID: map[uint64]*Session{}} }
 
 // Len includes the expired sessions that are not removed yet.
-func (t *sessions) Len() int { return len(t.ends) }
+func (t *Table) Len() int { return len(t.ends) }
 
 // Bytes returns the logical bytes of all sessions and their answers.
-func (t *sessions) Bytes() int64 { return t.bytes }
+func (t *Table) Bytes() int64 { return t.bytes }
 
 // Digest returns the sum of the terms of all sessions and their answers.
-func (t *sessions) Digest() uint64 { return t.sum }
+func (t *Table) Digest() uint64 { return t.sum }
 
 // Opened returns the highest id that is used up.
-func (t *sessions) Opened() uint64 { return t.opened }
+func (t *Table) Opened() uint64 { return t.opened }
 
 // SkipIDs uses up all ids through last.
-func (t *sessions) SkipIDs(last uint64) { t.opened = max(t.opened, last) }
+func (t *Table) SkipIDs(last uint64) { t.opened = max(t.opened, last) }
 
 // Get returns a session, also an expired one, or nil.
-func (t *sessions) Get(id uint64) *session { return t.byID[id] }
+func (t *Table) Get(id uint64) *Session { return t.byID[id] }
 
 // Open adds a session with the next id.
-func (t *sessions) Open(owner uint64, ttl, now int64) *session {
+func (t *Table) Open(owner uint64, ttl, now int64) *Session {
 	t.opened++
-	x := &session{id: t.opened, owner: owner, ttl: ttl, deadline: now + ttl, floor: 1}
+	x := &Session{id: t.opened, owner: owner, ttl: ttl, deadline: now + ttl, floor: 1}
 	x.recount()
 	t.Add(x)
 	return x
 }
 
 // Add adds a session of a snapshot.
-func (t *sessions) Add(x *session) {
+func (t *Table) Add(x *Session) {
 	t.byID[x.id] = x
 	heap.Push(&t.ends, x)
 	t.bytes += x.bytes
@@ -54,7 +54,7 @@ func (t *sessions) Add(x *session) {
 }
 
 // End removes a session with its answers.
-func (t *sessions) End(x *session) {
+func (t *Table) End(x *Session) {
 	delete(t.byID, x.id)
 	heap.Remove(&t.ends, x.place)
 	x.place = -1
@@ -64,7 +64,7 @@ func (t *sessions) End(x *session) {
 
 // Due returns the session with the earliest deadline if that has passed, else nil. If several have it, the lowest id comes
 // first.
-func (t *sessions) Due(now int64) *session {
+func (t *Table) Due(now int64) *Session {
 	if len(t.ends) == 0 || t.ends[0].deadline > now {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (t *sessions) Due(now int64) *session {
 }
 
 // Use extends a session at the time now. It removes the answers to numbers below acknowledged.
-func (t *sessions) Use(x *session, now int64, acknowledged uint64) {
+func (t *Table) Use(x *Session, now int64, acknowledged uint64) {
 	deadline, floor := now+x.ttl, max(x.floor, acknowledged)
 	if deadline == x.deadline && floor == x.floor {
 		return
@@ -91,7 +91,7 @@ func (t *sessions) Use(x *session, now int64, acknowledged uint64) {
 }
 
 // forget removes the answers to numbers below the floor.
-func (t *sessions) forget(x *session) {
+func (t *Table) forget(x *Session) {
 	list := x.answers.list()
 	n := 0
 	for n < len(list) && list[n].sequence < x.floor {
@@ -102,14 +102,14 @@ func (t *sessions) forget(x *session) {
 }
 
 // Keep stores a copy of the encoded result of a command that has no answer yet.
-func (t *sessions) Keep(x *session, sequence uint64, encoded []byte) {
+func (t *Table) Keep(x *Session, sequence uint64, encoded []byte) {
 	a := newAnswer(x.id, sequence, encoded)
 	place, _ := x.answers.find(a.sequence)
 	x.answers.insert(place, a)
 	t.count(x, a.cost(), a.term)
 }
 
-func (t *sessions) count(x *session, bytes int64, sum uint64) {
+func (t *Table) count(x *Session, bytes int64, sum uint64) {
 	x.bytes += bytes
 	x.sum += sum
 	t.bytes += bytes
@@ -118,19 +118,19 @@ func (t *sessions) count(x *session, bytes int64, sum uint64) {
 
 // Copies returns copies of all sessions, in ascending order of their ids. They share only the
 // encodings of long answers, which never change.
-func (t *sessions) Copies() []session {
-	all := make([]session, len(t.ends))
+func (t *Table) Copies() []Session {
+	all := make([]Session, len(t.ends))
 	for i, x := range t.ends {
 		all[i] = *x
 		all[i].answers = answers{memory: slices.Clone(x.answers.list())}
 	}
-	slices.SortFunc(all, func(a, b session) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(all, func(a, b Session) int { return cmp.Compare(a.id, b.id) })
 	return all
 }
 
 // ends is a heap of sessions by deadline, and by id if deadlines are equal. So the order does not
 // depend on how the heap was built.
-type ends []*session
+type ends []*Session
 
 // Len, Less, Swap, Push and Pop are for container/heap.
 func (e ends) Len() int { return len(e) }
@@ -148,7 +148,7 @@ func (e ends) Swap(i, j int) {
 }
 
 func (e *ends) Push(x any) {
-	s := x.(*session)
+	s := x.(*Session)
 	s.place = len(*e)
 	*e = append(*e, s)
 }
@@ -162,7 +162,7 @@ func (e *ends) Pop() any {
 }
 
 // Shift adds so many ms to all deadlines.
-func (t *sessions) Shift(by int64) {
+func (t *Table) Shift(by int64) {
 	for _, x := range t.ends {
 		before := x.own
 		x.deadline = max(x.deadline+by, x.ttl)
