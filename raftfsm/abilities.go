@@ -53,3 +53,22 @@ func (v *view) Switches() compat.Switches {
 
 // PageBytes returns 0. Sessions store the results of the log, so a change would need a switch.
 func (s *state) PageBytes(uint16, uint64) int64 { return 0 }
+
+// The parts of the state answer these methods.
+
+func (s *state) Raise(slot uint16, version uint64) { s.records.Raise(slot, version) }
+func (s *state) EndSplit(o op.EndSplit)            { s.records.EndSplit(o) }
+func (s *state) Peek(key []byte) (op.Record, bool) { return s.records.Peek(key) }
+
+func (s *state) AcceptsAnyLock(key []byte) bool                { return s.room.AcceptsAnyLock(key) }
+func (s *state) RoomForPieces(cost int64) *op.Error            { return s.room.RoomForPieces(cost) }
+func (s *state) Sweep(limit int) int                           { return s.room.Sweep(limit) }
+func (s *state) Fits(grow int64) bool                          { return s.room.Fits(grow) }
+func (s *state) Room(grow int64, rationed op.Ration) *op.Error { return s.room.Room(grow, rationed) }
+func (s *state) Ruled() bool                                   { return s.room.Ruled() }
+
+func (s *state) Flush(o op.Flush) bool { return s.flushes.Flush(o) }
+
+func (s *state) Refill(o op.Refill) op.Result   { return s.restore.Refill(o) }
+func (s *state) Suspend(o op.Suspend) op.Result { return s.restore.Suspend(o) }
+func (s *state) EndRestore(o op.EndRestore)     { s.restore.EndRestore(o) }

@@ -60,7 +60,7 @@ func TestAllOrNothing(t *testing.T) {
 			t.Parallel()
 			f := limited(limit)
 			do(t, f, 0, set("a", "41"), set("b", long), set("c", long), op.Set{Key: key("d"), Value: []byte(long), TTL: 50})
-			before := f.state.versions
+			before := f.state.records.versions
 			res := do(t, f, tc.time, op.Txn{Then: tc.then})[0]
 			if tc.refused == nil && res.Err != nil || tc.refused != nil && !errors.Is(res.Err, tc.refused) {
 				t.Errorf("%+v, want the error %v", res, tc.refused)
@@ -68,7 +68,7 @@ func TestAllOrNothing(t *testing.T) {
 			if got := allKeys(f); got != tc.keys {
 				t.Errorf("keys %q, want %q", got, tc.keys)
 			}
-			if tc.refused != nil && f.state.versions != before {
+			if tc.refused != nil && f.state.records.versions != before {
 				t.Error("refused, but a slot's version went on")
 			}
 			if got := f.Stats(); got.Bytes > limit || got.Evicted > 0 && tc.refused != nil {

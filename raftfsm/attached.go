@@ -75,33 +75,33 @@ const (
 	grantedShare = 2 // of all locks, with those that were granted before locksShare was used up
 )
 
-// roomForRationed removes expired records until grow more bytes fit into their shares.
-func (s *state) roomForRationed(grow op.Ration) *op.Error {
-	if s.promised {
+// forShares removes expired records until grow more bytes fit into their shares.
+func (rm *room) forShares(grow op.Ration) *op.Error {
+	if rm.command.promised {
 		return nil
 	}
-	has, share := &s.attached.rationed, s.settings.MaxBytes/nodesShare
-	if !s.removeEndedUntil(func() bool { return grow.Nodes <= 0 || has.Nodes+grow.Nodes <= share }) {
+	has, share := &rm.records.attached.rationed, rm.settings.MaxBytes/nodesShare
+	if !rm.removeEndedUntil(func() bool { return grow.Nodes <= 0 || has.Nodes+grow.Nodes <= share }) {
 		return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
 			"answers kept under idempotency keys have %d bytes of the group, and their share is %d, a tenth of the setting max-bytes: let keys end sooner, or raise it",
 			has.Nodes, share)}
 	}
-	share = s.settings.MaxBytes / locksShare
+	share = rm.settings.MaxBytes / locksShare
 	if grow.Granted {
-		share = s.settings.MaxBytes / grantedShare
+		share = rm.settings.MaxBytes / grantedShare
 	}
-	if !s.removeEndedUntil(func() bool { return grow.Locks <= 0 || s.refusableLockBytes()+grow.Locks <= share }) {
+	if !rm.removeEndedUntil(func() bool { return grow.Locks <= 0 || rm.refusableLockBytes()+grow.Locks <= share }) {
 		return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
 			"locks, which are keys set with NX, have %d bytes of the group, and their share is %d, a quarter of the setting max-bytes: set cached values without NX, or raise it",
-			s.refusableLockBytes(), share)}
+			rm.refusableLockBytes(), share)}
 	}
 	return nil
 }
 
 // removeEndedUntil removes what is past its deadline until a condition holds. It reports whether it does.
-func (s *state) removeEndedUntil(holds func() bool) bool {
+func (rm *room) removeEndedUntil(holds func() bool) bool {
 	for !holds() {
-		if !s.removeEnded() {
+		if !rm.removeEnded() {
 			return false
 		}
 	}

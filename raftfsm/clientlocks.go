@@ -24,17 +24,17 @@ func acceptsAnyLock(policy rule.Policy) bool {
 
 // EvictsAllKeys reports whether key has an allkeys policy. It is false without the setting SafeEviction.
 func (s *state) EvictsAllKeys(key []byte) bool {
-	return s.settings.SafeEviction && evictsAllKeys(s.partitions.policyOf(key))
+	return s.settings.SafeEviction && evictsAllKeys(s.records.partitions.policyOf(key))
 }
 
 // AcceptsAnyLock reports whether a lock at key is stored even if the share of locks is full.
-func (s *state) AcceptsAnyLock(key []byte) bool {
-	return s.settings.SafeEviction && acceptsAnyLock(s.partitions.policyOf(key))
+func (rm *room) AcceptsAnyLock(key []byte) bool {
+	return rm.settings.SafeEviction && acceptsAnyLock(rm.records.partitions.policyOf(key))
 }
 
 // demoteExcessLock makes r sticky instead of protected if it is such a lock, and the share is full. r replaces old.
-func (s *state) demoteExcessLock(old *lru.Ref, r *op.Record) {
-	if !r.Lock || !s.AcceptsAnyLock(old.Key) {
+func (rm *room) demoteExcessLock(old *lru.Ref, r *op.Record) {
+	if !r.Lock || !rm.AcceptsAnyLock(old.Key) {
 		return
 	}
 	grow := lru.Cost(len(old.Key), len(r.Value))
@@ -44,7 +44,7 @@ func (s *state) demoteExcessLock(old *lru.Ref, r *op.Record) {
 	if grow <= 0 {
 		return
 	}
-	fits := s.makeRoomInLockShare(old.Key, grow, r.Deadline)
+	fits := rm.makeRoomInLockShare(old.Key, grow, r.Deadline)
 	r.Lock = fits
 	r.Protected = fits
 	r.Sticky = true
@@ -52,24 +52,24 @@ func (s *state) demoteExcessLock(old *lru.Ref, r *op.Record) {
 
 // makeRoomInLockShare removes expired records until such a lock fits into the share of the group and of its quota. It reports whether it
 // does.
-func (s *state) makeRoomInLockShare(key []byte, grow, deadline int64) bool {
+func (rm *room) makeRoomInLockShare(key []byte, grow, deadline int64) bool {
 	share := int64(locksShare)
-	if deadline <= s.time+briefLockTTL {
+	if deadline <= rm.time+briefLockTTL {
 		share = briefLocksShare
 	}
-	p := &s.partitions.list[s.partitions.of(key)]
-	return s.removeEndedUntil(func() bool {
+	p := &rm.records.partitions.list[rm.records.partitions.of(key)]
+	return rm.removeEndedUntil(func() bool {
 		withinQuota := p.quota == 0 || p.kept+grow <= p.quota/share
-		return withinQuota && s.attached.rationed.Locks+grow <= s.settings.MaxBytes/share
+		return withinQuota && rm.records.attached.rationed.Locks+grow <= rm.settings.MaxBytes/share
 	})
 }
 
 // refusableLockBytes returns the bytes of the locks that count when a further one may be refused.
-func (s *state) refusableLockBytes() int64 {
-	if !s.settings.SafeEviction {
-		return s.attached.rationed.Locks
+func (rm *room) refusableLockBytes() int64 {
+	if !rm.settings.SafeEviction {
+		return rm.records.attached.rationed.Locks
 	}
-	return s.attached.rationed.Locks - s.partitions.acceptedLocks
+	return rm.records.attached.rationed.Locks - rm.records.partitions.acceptedLocks
 }
 
 func isClientLock(it *lru.Item) bool { return it.Kind == uint8(op.ClientLockKind) && it.Protected }

@@ -35,7 +35,7 @@ func TestNoFloodTakesALockFromARedisClient(t *testing.T) {
 	}
 	do(t, f, 1000, clientLock("at the same moment", 0))
 	err := flood("lock", clientLock("", 10_000))
-	held := f.state.attached.rationed.Locks
+	held := f.state.records.attached.rationed.Locks
 	if !err.Is(op.ErrOutOfMemory) || held > limit/4 || held < limit/5 {
 		t.Errorf("%d bytes of locks of %d, and then %v; want nearly a quarter", held, limit, err)
 	}
@@ -48,8 +48,8 @@ func TestNoFloodTakesALockFromARedisClient(t *testing.T) {
 	if res := do(t, f, 1000, op.Set{Key: []byte("cached"), Value: make([]byte, op.MaxLockToken+1), Lock: true})[0]; res.Err != nil {
 		t.Errorf("a value too long for a lock: %v", res.Err)
 	}
-	if res := do(t, f, 1000, op.Expire{Key: []byte("at the same moment"), TTL: 50_000, Lock: true})[0]; !res.Found || f.state.attached.rationed.Locks != held {
-		t.Errorf("the second step, without room: %+v, and %d bytes of locks; want it done, and %d", res, f.state.attached.rationed.Locks, held)
+	if res := do(t, f, 1000, op.Expire{Key: []byte("at the same moment"), TTL: 50_000, Lock: true})[0]; !res.Found || f.state.records.attached.rationed.Locks != held {
+		t.Errorf("the second step, without room: %+v, and %d bytes of locks; want it done, and %d", res, f.state.records.attached.rationed.Locks, held)
 	}
 	if err := flood("protected", op.Set{Value: value, Protect: true}); !err.Is(op.ErrOutOfMemory) {
 		t.Errorf("protected records: %v", err)
@@ -120,7 +120,7 @@ func TestWhatCountsAsALock(t *testing.T) {
 		case rec.Sticky:
 			got = "sticky"
 		}
-		if bytes := f.state.attached.rationed.Locks; got != test.want || (bytes > 0) != (got == "lock") {
+		if bytes := f.state.records.attached.rationed.Locks; got != test.want || (bytes > 0) != (got == "lock") {
 			t.Errorf("%s: %q, and %d bytes of locks; want %q", name, got, bytes, test.want)
 		}
 	}
@@ -186,7 +186,7 @@ func TestValuesThatGetTheirEndMuchLaterLeaveRoom(t *testing.T) {
 	for i := range 1000 {
 		do(t, f, 1000, op.Expire{Key: fmt.Append(nil, i), TTL: 50_000, Lock: true})
 	}
-	if held := f.state.attached.rationed.Locks; held > limit/2 || held < limit/3 {
+	if held := f.state.records.attached.rationed.Locks; held > limit/2 || held < limit/3 {
 		t.Errorf("%d bytes of locks of %d, want nearly half", held, limit)
 	}
 }

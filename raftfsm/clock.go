@@ -30,10 +30,10 @@ func (c *storedClock) count(key []byte, it *lru.Item, sign int64) {
 	}
 }
 
-func (s *state) Clock() op.GroupClock { return s.attached.clock.GroupClock }
+func (s *state) Clock() op.GroupClock { return s.records.attached.clock.GroupClock }
 func (v *view) Clock() op.GroupClock  { return v.state.Clock() }
 
-func (s *state) logTime() int64 { return s.time + s.attached.clock.LogOffset }
+func (s *state) logTime() int64 { return s.time + s.records.attached.clock.LogOffset }
 
 // Clock returns the time of the newest entry, in ms since the Unix epoch, and how it relates to the other scales.
 func (f *FSM) Clock() (logTime int64, clock op.GroupClock) {
@@ -44,7 +44,7 @@ func (f *FSM) Clock() (logTime int64, clock op.GroupClock) {
 
 // SetClock reports whether the group has the LogOffset of o now.
 func (s *state) SetClock(o op.SetClock) bool {
-	next := s.attached.clock
+	next := s.records.attached.clock
 	if o.Epoch >= next.Epoch {
 		next.Epoch = o.Epoch
 		next.WallOffset = o.WallOffset
@@ -60,14 +60,14 @@ func (s *state) SetClock(o op.SetClock) bool {
 		s.shift(-back, next.Fence)
 	}
 	value, _ := binary.Append(nil, binary.BigEndian, next) // never fails
-	old := s.ref(0, []byte(clockKey))
-	s.change(stored, &old, lru.Item{Value: value, Kind: uint8(op.TermKind), Protected: true})
+	old := s.records.ref(0, []byte(clockKey))
+	s.records.change(stored, &old, lru.Item{Value: value, Kind: uint8(op.TermKind), Protected: true})
 	return next.LogOffset >= o.LogOffset
 }
 
 // shift adds so many ms to all times of the state.
 func (s *state) shift(by, fence int64) {
-	s.shiftRecords(by)
+	s.records.shiftRecords(by)
 	s.sessions.Shift(by)
 	s.txns.Shift(by, fence)
 	s.time += by
@@ -76,25 +76,25 @@ func (s *state) shift(by, fence int64) {
 
 // hasPendingRecords reports whether a transaction, a restore or a split has records that a shift would miss.
 func (s *state) hasPendingRecords() bool {
-	return s.txns.NumLocked() > 0 || s.coming != nil || s.owned.Open != 0 || s.foreign()
+	return s.txns.NumLocked() > 0 || s.restore.coming != nil || s.records.owned.Open != 0 || s.records.foreign()
 }
 
 // shiftRecords looks at all records of the group.
-func (s *state) shiftRecords(by int64) {
-	for _, timed := range s.timedKeys() {
-		old := s.live(timed.key)
+func (rs *records) shiftRecords(by int64) {
+	for _, timed := range rs.timedKeys() {
+		old := rs.live(timed.key)
 		if old.Stamp == 0 {
 			continue
 		}
-		effects := s.slotHash.ShiftTimes(timed.key, record(old.Item), by, s.Peek)
+		effects := rs.slotHash.ShiftTimes(timed.key, record(old.Item), by, rs.Peek)
 		for _, e := range effects {
-			s.storeShifted(old.Slot, e, len(effects) > 1)
+			rs.storeShifted(old.Slot, e, len(effects) > 1)
 		}
 	}
 }
 
 // timedKeys returns the keys that may have times, the least recently used first. So they keep their order of eviction.
-func (s *state) timedKeys() (keys []rankedKey) {
+func (rs *records) timedKeys() (keys []rankedKey) {
 	collect := func(r lru.Ref) {
 		kind := op.RecordKind(r.Kind)
 		lastingString := kind == op.ValueKind && r.Deadline == 0
@@ -104,7 +104,7 @@ func (s *state) timedKeys() (keys []rankedKey) {
 	}
 	for slot := range uint16(op.Slots) {
 		for rank, more := uint64(0), true; more; more = rank > 0 {
-			rank = s.cache.Walk(slot, rank, pieceBytes, collect)
+			rank = rs.cache.Walk(slot, rank, pieceBytes, collect)
 		}
 	}
 	slices.SortFunc(keys, func(a, b rankedKey) int { return cmp.Compare(a.rank, b.rank) })
@@ -113,24 +113,24 @@ func (s *state) timedKeys() (keys []rankedKey) {
 
 // storeShifted needs no room. A client's record gets a new version, so a transaction that has read the old times runs again. The versions
 // of attached records are tokens, and stay.
-func (s *state) storeShifted(slot uint16, e op.Effect, pagesChanged bool) {
-	old := s.ref(slot, e.Key)
+func (rs *records) storeShifted(slot uint16, e op.Effect, pagesChanged bool) {
+	old := rs.ref(slot, e.Key)
 	next := old.Item
 	next.Deadline = e.Record.Deadline
 	switch kind := op.KindOf(e.Key); {
 	case e.Removes && old.Stamp == 0:
 	case e.Removes:
-		s.change(removed, &old, lru.Item{})
+		rs.change(removed, &old, lru.Item{})
 	case kind == op.PageKind:
-		s.change(stored, &old, lru.Item{Value: e.Record.Value, Kind: uint8(kind), Protected: true})
+		rs.change(stored, &old, lru.Item{Value: e.Record.Value, Kind: uint8(kind), Protected: true})
 	case kind != op.ValueKind:
 		next.Value = bytes.Clone(e.Record.Value)
-		s.change(noted, &old, next)
+		rs.change(noted, &old, next)
 	case pagesChanged || !bytes.Equal(old.Value, e.Record.Value):
 		next.Value = e.Record.Value
-		s.change(stored, &old, next)
+		rs.change(stored, &old, next)
 	default:
 		next.Value = nil
-		s.change(amended, &old, next)
+		rs.change(amended, &old, next)
 	}
 }

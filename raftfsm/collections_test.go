@@ -211,7 +211,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 		}
 		got := 0
 		for slot := range uint16(op.Slots) {
-			for _, r := range items(f.state.cache, slot) {
+			for _, r := range items(f.state.records.cache, slot) {
 				if kind := op.KindOf(r.Key); kind == op.PageKind || kind == op.GhostKind {
 					got++
 				}
@@ -347,12 +347,12 @@ func TestAnAnswerThatIsTooLargeTakesNothing(t *testing.T) {
 	for range 17 {
 		do(t, f, 1, push)
 	}
-	digest := f.state.sum
+	digest := f.state.records.sum
 	pop := op.Element{Key: []byte("l"), Name: []byte("lpop"), Args: [][]byte{[]byte("17")}}
 	half := op.Element{Key: pop.Key, Name: pop.Name, Args: [][]byte{[]byte("9")}}
 	for _, o := range []op.Write{pop, op.Txn{Then: []op.Op{half, half}}} {
-		if res := do(t, f, 1, o)[0]; res.Err == nil || f.state.sum != digest {
-			t.Errorf("%s: error %v, and the state has changed: %v", o.Code(), res.Err, f.state.sum != digest)
+		if res := do(t, f, 1, o)[0]; res.Err == nil || f.state.records.sum != digest {
+			t.Errorf("%s: error %v, and the state has changed: %v", o.Code(), res.Err, f.state.records.sum != digest)
 		}
 	}
 	read := op.Elements{Key: pop.Key, Name: []byte("lrange"), Args: [][]byte{[]byte("0"), []byte("8")}}

@@ -7,8 +7,26 @@ import (
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 	"github.com/ringraft/ringraft/rule"
 )
+
+// backupRestore takes a group through the restore of a backup:
+//
+//	Refill… → Suspend → EndRestore → FSM.endRestore replaces the state
+//
+// It changes no record of the state that serves.
+type backupRestore struct {
+	*env
+	command *command
+	txns    *txns.Table // a group with locked keys is not suspended
+	records *records
+
+	coming *coming     // of the newest restore that has not ended, or nil
+	ended  *restoreEnd // nil, except from EndRestore to the end of its entry
+	// continued has the first parts of a long record, by slot. It is nil unless this is the state that a restore fills.
+	continued map[uint16][][]byte
+}
 
 // coming is the state that a group gets when a restore ends. It fills up beside the state that serves. Without the setting
 // Compact, it is in the snapshots of that state. See refills.go, and docs/decisions/0047-backups.md.
@@ -42,91 +60,91 @@ func (c *coming) term() uint64 {
 }
 
 // expect returns the state for a restore, or nil if that is over or a later one has begun.
-func (s *state) expect(restore uint64) *coming {
-	if restore <= s.owned.Split || s.coming != nil && restore < s.coming.Restore {
+func (br *backupRestore) expect(restore uint64) *coming {
+	if restore <= br.records.owned.Split || br.coming != nil && restore < br.coming.Restore {
 		return nil
 	}
-	if s.coming == nil || s.coming.Restore != restore {
-		s.coming = s.newComing(restore)
+	if br.coming == nil || br.coming.Restore != restore {
+		br.coming = br.newComing(restore)
 	}
-	c := s.coming
+	c := br.coming
 	c.Refills++
 	if !c.logged() {
-		c.state.time = s.time
-		c.state.setSettings(s.refillSettings())
+		c.state.time = br.time
+		c.state.records.setSettings(br.refillSettings())
 	}
 	return c
 }
 
-func (s *state) newComing(restore uint64) *coming {
+func (br *backupRestore) newComing(restore uint64) *coming {
 	head := comingHead{Restore: restore}
-	if !s.settings.Compact {
-		return &coming{comingHead: head, state: newStateIn(s.memory, s.slotHash, s.refillSettings())}
+	if !br.settings.Compact {
+		return &coming{comingHead: head, state: newStateIn(br.records.memory, br.slotHash, br.refillSettings())}
 	}
-	log := s.newRefillLog()
+	log := br.newRefillLog()
 	return &coming{comingHead: head, state: log.emptyState(), log: log}
 }
 
 // refillSettings are those of the state that a restore fills. Under rules it evicts nothing: collections arrive page by page.
-func (s *state) refillSettings() op.GroupSettings {
-	settings := s.settings
-	if s.partitions.ruled {
+func (br *backupRestore) refillSettings() op.GroupSettings {
+	settings := br.settings
+	if br.records.partitions.ruled {
 		settings.Eviction, settings.Rules = op.Eviction(rule.NoEviction), ""
 	}
 	return settings
 }
 
-func (s *state) Refill(o op.Refill) op.Result {
-	c := s.expect(o.Restore)
+func (br *backupRestore) Refill(o op.Refill) op.Result {
+	c := br.expect(o.Restore)
 	switch {
 	case c == nil:
 		return op.Result{Unmet: true}
 	case c.logged():
-		return s.logRefill(c, o.Adopt)
+		return br.logRefill(c, o.Adopt)
 	case slices.ContainsFunc(o.Records, isContinued): // no snapshot has the parts
 		return op.Fail(op.Invalid("restore", "began before the cluster was upgraded; run it again"))
 	}
 	return c.state.adopt(o.Adopt)
 }
 
-func (s *state) Suspend(o op.Suspend) op.Result {
-	if s.suspendedFor(o.Restore) {
+func (br *backupRestore) Suspend(o op.Suspend) op.Result {
+	if br.suspendedFor(o.Restore) {
 		return op.Result{} // it comes again
 	}
-	if o.Blank && s.records() > 0 {
+	if o.Blank && br.records.numKeys() > 0 {
 		return op.Result{Unmet: true, Found: true}
 	}
-	if s.owned.Open != 0 || s.txns.NumLocked() > 0 || s.expect(o.Restore) == nil {
+	if br.records.owned.Open != 0 || br.txns.NumLocked() > 0 || br.expect(o.Restore) == nil {
 		return op.Result{Unmet: true}
 	}
-	next := s.owned.ownership
+	next := br.records.owned.ownership
 	next.Split, next.Since, next.Open = o.Restore, 0, 1
 	for i := range next.Gone {
 		next.Leaving[i], next.Gone[i] = ^next.Gone[i], ^uint64(0)
 	}
-	s.own(next)
-	s.feed.waits.changedAll()
+	br.records.setOwnership(next)
+	br.records.feed.waits.changedAll()
 	return op.Result{}
 }
 
 // suspendedFor reports whether the group serves nobody because of a restore.
-func (s *state) suspendedFor(restore uint64) bool {
-	return s.owned.Open != 0 && s.owned.Split == restore && s.coming != nil && s.coming.Restore == restore
+func (br *backupRestore) suspendedFor(restore uint64) bool {
+	return br.records.owned.Open != 0 && br.records.owned.Split == restore && br.coming != nil && br.coming.Restore == restore
 }
 
 // EndRestore must be the last command of its entry: later ones would change the state that is replaced.
-func (s *state) EndRestore(o op.EndRestore) {
-	if s.coming == nil || s.coming.Restore != o.Restore {
+func (br *backupRestore) EndRestore(o op.EndRestore) {
+	if br.coming == nil || br.coming.Restore != o.Restore {
 		return
 	}
-	next, suspended := s.coming, s.suspendedFor(o.Restore)
-	s.coming = nil
+	next, suspended := br.coming, br.suspendedFor(o.Restore)
+	br.coming = nil
 	if !suspended {
 		return
 	}
-	s.EndSplit(op.EndSplit{Change: o.Restore})
+	br.records.EndSplit(op.EndSplit{Change: o.Restore})
 	if o.Done {
-		s.restored = &restoreEnd{next, o.FreshIDs}
+		br.ended = &restoreEnd{next, o.FreshIDs}
 	}
 }
 
@@ -134,24 +152,24 @@ func (s *state) EndRestore(o op.EndRestore) {
 // recordsOfTheGroup. No version is given out twice.
 func (s *state) succeedBy(next *state, own []lru.Ref, freshIDs bool) *state {
 	for slot := range uint16(op.Slots) {
-		if !s.owned.Gone.has(slot) {
-			next.Raise(slot, s.versions[slot])
+		if !s.records.owned.Gone.has(slot) {
+			next.Raise(slot, s.records.versions[slot])
 			if !freshIDs {
 				next.RaiseEra(slot, op.EraBits)
 			}
 		}
 	}
 	for _, r := range own {
-		old := next.live(r.Key)
-		next.change(stored, &old, r.Item)
+		old := next.records.live(r.Key)
+		next.records.change(stored, &old, r.Item)
 	}
-	next.sum += s.owned.term()
-	next.owned, next.sessions, next.txns = s.owned, s.sessions, s.txns
+	next.records.sum += s.records.owned.term()
+	next.records.owned, next.sessions, next.txns = s.records.owned, s.sessions, s.txns
 	next.time, next.before = s.time, s.before
-	next.setSettings(s.settings)
-	next.partitions.keepTraffic(s.partitions.list)
-	next.feed, next.counts = s.feed, s.counts
-	next.continued = nil
+	next.records.setSettings(s.settings)
+	next.records.partitions.keepTraffic(s.records.partitions.list)
+	next.records.feed, next.records.counts = s.records.feed, s.records.counts
+	next.restore.continued = nil
 	if freshIDs {
 		next.skipIDs(next.time, next.raiseVersions(next.time))
 	}
@@ -159,26 +177,26 @@ func (s *state) succeedBy(next *state, own []lru.Ref, freshIDs bool) *state {
 }
 
 // recordsOfTheGroup returns copies of the records that each group has, whatever slots it serves.
-func (s *state) recordsOfTheGroup() (records []lru.Ref) {
+func (rs *records) recordsOfTheGroup() (records []lru.Ref) {
 	var keys [][]byte
 	for rank, more := uint64(0), true; more; more = rank > 0 {
-		rank = s.cache.Walk(0, rank, pieceBytes, func(r lru.Ref) {
+		rank = rs.cache.Walk(0, rank, pieceBytes, func(r lru.Ref) {
 			if op.KindOf(r.Key) == op.TermKind && string(r.Key) != flushKey { // its stamps are those of this cache
 				keys = append(keys, bytes.Clone(r.Key))
 			}
 		})
 	}
-	s.sortWalked(keys)
+	rs.sortWalked(keys)
 	for _, key := range keys {
-		it, _ := s.cache.Get(0, key)
+		it, _ := rs.cache.Get(0, key)
 		it.Value = bytes.Clone(it.Value)
 		records = append(records, lru.Ref{Key: key, Item: it})
 	}
 	return records
 }
 
-// records is how many records of clients there are, with expired ones that were not removed yet.
-func (s *state) records() int64 {
-	total, _ := s.countKeys()
+// numKeys is how many records of clients there are, with expired ones that were not removed yet.
+func (rs *records) numKeys() int64 {
+	total, _ := rs.countKeys()
 	return total.Keys
 }

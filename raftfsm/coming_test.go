@@ -88,7 +88,7 @@ func TestRestoreIsSeenAtItsEnd(t *testing.T) {
 			t.Fatalf("a write that is repeated in its session happens again: %+v", res)
 		}
 		expect("counter", "", false)
-		if got := recount(t, f) + f.state.owned.term(); got != f.state.digest() {
+		if got := recount(t, f) + f.state.records.owned.term(); got != f.state.digest() {
 			t.Fatalf("digest %016x, want %016x", f.state.digest(), got)
 		}
 	})

@@ -6,5 +6,5 @@ import "sync/atomic"
 func (f *FSM) CountRecords(n *atomic.Int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.state.cache.CountKeys(n)
+	f.state.records.cache.CountKeys(n)
 }

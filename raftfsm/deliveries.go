@@ -44,7 +44,7 @@ func (f *FSM) Undelivered(clock int64, limit int, gone func(op.DeliverySource) b
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	now := max(f.state.time, clock)
-	for _, key := range f.state.attached.deliveries.before(now + op.DeliveryTime - op.GoneTime) {
+	for _, key := range f.state.records.attached.deliveries.before(now + op.DeliveryTime - op.GoneTime) {
 		rec, _ := f.state.Peek(key)
 		o, ok := op.RequeueOf(key, rec.Value)
 		if ok && (op.DeliveryDue(rec.Value) <= now || gone(o.Source())) && len(back) < limit {

@@ -18,16 +18,16 @@ const eventsShare = 4
 
 var _ = [1]struct{}{}[uint8(op.EventKind)-lru.EventKind]
 
-// evict keeps to the limit, as over has it. After a Store it stops before the record just written: makeRoom has seen that it fits
+// evict keeps to the limit, as over has it. After a Store it stops before the record just written: forRecord has seen that it fits
 // beside what is never evicted.
 //
 // Under rules it waits for the end of the command, which may still need a collection.
-func (s *state) evict() {
+func (rm *room) evict() {
 	switch {
-	case s.Ruled():
-		s.evictionDue = true
-	case !s.together && !s.freeing:
-		for s.over(s.committedBytes()) && (s.settings.Routine && s.removeEnded() || s.evictNext()) {
+	case rm.Ruled():
+		rm.command.evictionDue = true
+	case !rm.command.together && !rm.command.freeing:
+		for rm.over(rm.committedBytes()) && (rm.settings.Routine && rm.removeEnded() || rm.evictNext()) {
 		}
 	}
 }
@@ -38,91 +38,91 @@ type growth struct {
 	bytes     int64
 }
 
-func (s *state) noteGrowth(partition int, bytes int64) {
-	if s.partitions.list[partition].quota == 0 {
+func (rs *records) noteGrowth(partition int, bytes int64) {
+	if rs.partitions.list[partition].quota == 0 {
 		return
 	}
-	if i := slices.IndexFunc(s.grown, func(g growth) bool { return g.partition == partition }); i >= 0 {
-		s.grown[i].bytes += bytes
+	if i := slices.IndexFunc(rs.grown, func(g growth) bool { return g.partition == partition }); i >= 0 {
+		rs.grown[i].bytes += bytes
 	} else {
-		s.grown = append(s.grown, growth{partition, bytes})
+		rs.grown = append(rs.grown, growth{partition, bytes})
 	}
 }
 
 // endCommand evicts what evict has put off. Quotas come first, so that a prefix over its quota takes nothing from others.
 // Only the root of a collection is evicted. Its pages go as their room is needed, see ghosts.go.
-func (s *state) endCommand() {
-	if s.evictionDue {
-		for i, g := range s.grown {
-			for s.grown[i].bytes > 0 && s.overQuota(g.partition) && s.evictFrom(g.partition) {
+func (rm *room) endCommand() {
+	if rm.command.evictionDue {
+		for i, g := range rm.records.grown {
+			for rm.records.grown[i].bytes > 0 && rm.overQuota(g.partition) && rm.evictFrom(g.partition) {
 			}
 		}
-		for s.over(s.committedBytes()) && (s.removeEnded() || s.evictNext()) {
+		for rm.over(rm.committedBytes()) && (rm.removeEnded() || rm.evictNext()) {
 		}
 	}
-	s.evictionDue, s.grown = false, reuse.Empty(s.grown)
+	rm.command.evictionDue, rm.records.grown = false, reuse.Empty(rm.records.grown)
 }
 
 // overQuota reports whether a partition has something to evict for its quota.
-func (s *state) overQuota(partition int) bool {
-	p := &s.partitions.list[partition]
+func (rm *room) overQuota(partition int) bool {
+	p := &rm.records.partitions.list[partition]
 	return p.quota != 0 && p.bytes > max(p.kept, p.quota)
 }
 
 // overdue reports whether a lowered limit has left something to be evicted.
-func (s *state) overdue() bool {
-	for i := range s.partitions.list {
-		if s.overQuota(i) {
+func (rm *room) overdue() bool {
+	for i := range rm.records.partitions.list {
+		if rm.overQuota(i) {
 			return true
 		}
 	}
-	return s.committedBytes() > s.idleLimit() && s.evictable() > 0
+	return rm.committedBytes() > rm.idleLimit() && rm.evictable() > 0
 }
 
 // evictOverdue evicts one such record.
-func (s *state) evictOverdue() bool {
-	for i := range s.partitions.list {
-		if s.overQuota(i) && s.evictFrom(i) {
+func (rm *room) evictOverdue() bool {
+	for i := range rm.records.partitions.list {
+		if rm.overQuota(i) && rm.evictFrom(i) {
 			return true
 		}
 	}
-	return s.evicts && s.committedBytes() > s.limit() && s.evictNext()
+	return rm.command.evicts && rm.committedBytes() > rm.limit() && rm.evictNext()
 }
 
 // evictable returns how many bytes eviction can free. Under rules, events keep their share.
-func (s *state) evictable() int64 {
-	events := s.cache.EventBytes()
-	if s.partitions.ruled {
-		events = max(0, events-s.settings.MaxBytes/eventsShare)
+func (rm *room) evictable() int64 {
+	events := rm.records.cache.EventBytes()
+	if rm.records.partitions.ruled {
+		events = max(0, events-rm.settings.MaxBytes/eventsShare)
 	}
-	return s.partitions.evictable + events
+	return rm.records.partitions.evictable + events
 }
 
 // fillsUp reports whether so much is used that the order of eviction soon matters.
-func (s *state) fillsUp(p *partition) bool {
-	return s.bytes() > s.settings.MaxBytes/2 || p.quota != 0 && p.bytes > p.quota/2
+func (rm *room) fillsUp(p *partition) bool {
+	return rm.bytes() > rm.settings.MaxBytes/2 || p.quota != 0 && p.bytes > p.quota/2
 }
 
 // evictNext evicts one record of the group: an event, if there is nothing else or events have more than their share.
-func (s *state) evictNext() bool {
-	event, anyEvent := s.cache.OldestEvent()
-	crowded := s.cache.EventBytes() > s.settings.MaxBytes/eventsShare
-	victim, ok := event, anyEvent && (crowded || !s.partitions.ruled)
-	if !crowded || event.Stamp > s.began {
-		if other, anyOther := s.victim(anyPartition); anyOther && (other.Stamp <= s.began || !ok || event.Stamp > s.began) {
+func (rm *room) evictNext() bool {
+	event, anyEvent := rm.records.cache.OldestEvent()
+	crowded := rm.records.cache.EventBytes() > rm.settings.MaxBytes/eventsShare
+	victim, ok := event, anyEvent && (crowded || !rm.records.partitions.ruled)
+	if !crowded || event.Stamp > rm.command.stampBefore {
+		if other, anyOther := rm.victim(anyPartition); anyOther && (other.Stamp <= rm.command.stampBefore || !ok || event.Stamp > rm.command.stampBefore) {
 			victim, ok = other, true
 		}
 	}
 	if ok {
-		s.evictRecord(&victim)
+		rm.records.evictRecord(&victim)
 	}
 	return ok
 }
 
-func (s *state) evictFrom(partition int) bool {
-	victim, ok := s.victim(partition)
+func (rm *room) evictFrom(partition int) bool {
+	victim, ok := rm.victim(partition)
 	if ok {
-		s.evictRecord(&victim)
+		rm.records.evictRecord(&victim)
 	}
 	return ok
 }
@@ -134,21 +134,21 @@ const lockedVictims = 64
 
 // victim returns the next record to evict, other than events. A collection that a transaction has locked must stay, since changes
 // of its pages are prepared. It counts as used instead.
-func (s *state) victim(partition int) (lru.Ref, bool) {
+func (rm *room) victim(partition int) (lru.Ref, bool) {
 	for passed := 0; passed < lockedVictims; {
-		r, from, ok := s.volatileVictim(partition)
+		r, from, ok := rm.volatileVictim(partition)
 		if !ok {
-			r, from, ok = s.usualVictim(partition)
+			r, from, ok = rm.usualVictim(partition)
 		}
-		if ok && s.pinned(&r) && s.partitions.Policy(from) == lru.TTL { // a use does not change that order
-			r, ok = s.cache.VictimOf(from, lru.LRU, s.began)
+		if ok && rm.pinned(&r) && rm.records.partitions.Policy(from) == lru.TTL { // a use does not change that order
+			r, ok = rm.records.cache.VictimOf(from, lru.LRU, rm.command.stampBefore)
 		}
 		switch {
-		case partition == anyPartition && (!ok || r.Stamp > s.cache.Unclassified().Through) && s.classifySome(): // older ones may be there
-		case ok && s.mayBeSpared(&r, from) && s.classifying():
-			s.classifySome()
-		case ok && s.pinned(&r):
-			s.use(r.Slot, bytes.Clone(r.Key))
+		case partition == anyPartition && (!ok || r.Stamp > rm.records.cache.Unclassified().Through) && rm.records.classifySome(): // older ones may be there
+		case ok && rm.mayBeSpared(&r, from) && rm.records.classifying():
+			rm.records.classifySome()
+		case ok && rm.pinned(&r):
+			rm.records.use(r.Slot, bytes.Clone(r.Key))
 			passed++
 		default:
 			return r, ok
@@ -157,11 +157,11 @@ func (s *state) victim(partition int) (lru.Ref, bool) {
 	return lru.Ref{}, false
 }
 
-func (s *state) usualVictim(partition int) (r lru.Ref, from int, ok bool) {
+func (rm *room) usualVictim(partition int) (r lru.Ref, from int, ok bool) {
 	if partition == anyPartition {
-		partition = s.cache.Coldest(s.began)
+		partition = rm.records.cache.Coldest(rm.command.stampBefore)
 	}
-	r, ok = s.cache.VictimOf(partition, s.partitions.Policy(partition), s.began)
+	r, ok = rm.records.cache.VictimOf(partition, rm.records.partitions.Policy(partition), rm.command.stampBefore)
 	return r, partition, ok
 }
 
@@ -170,40 +170,40 @@ func (s *state) usualVictim(partition int) (r lru.Ref, from int, ok bool) {
 const volatileShare = 4
 
 // volatileVictim returns the victim for that case. It is never a record that the command has written.
-func (s *state) volatileVictim(partition int) (r lru.Ref, from int, ok bool) {
-	if !s.sparesPersistent(partition) {
+func (rm *room) volatileVictim(partition int) (r lru.Ref, from int, ok bool) {
+	if !rm.sparesPersistent(partition) {
 		return r, 0, false
 	}
 	if partition == anyPartition {
-		partition = s.cache.ColdestVolatile(s.began)
+		partition = rm.records.cache.ColdestVolatile(rm.command.stampBefore)
 	}
-	r, ok = s.cache.VolatileVictimOf(partition, s.began)
-	return r, partition, ok && r.Stamp <= s.began
+	r, ok = rm.records.cache.VolatileVictimOf(partition, rm.command.stampBefore)
+	return r, partition, ok && r.Stamp <= rm.command.stampBefore
 }
 
-func (s *state) sparesPersistent(partition int) bool {
+func (rm *room) sparesPersistent(partition int) bool {
 	if partition == anyPartition {
-		return s.partitions.anyVolatileFirst && s.partitions.volatile > s.settings.MaxBytes/volatileShare
+		return rm.records.partitions.anyVolatileFirst && rm.records.partitions.volatile > rm.settings.MaxBytes/volatileShare
 	}
-	p := &s.partitions.list[partition]
+	p := &rm.records.partitions.list[partition]
 	return p.volatileFirst && p.volatile > p.quota/volatileShare
 }
 
 // mayBeSpared reports whether a victim would be spared if more keys with a deadline were counted.
-func (s *state) mayBeSpared(r *lru.Ref, partition int) bool {
-	return r.Deadline == 0 && s.partitions.list[partition].volatileFirst && int64(s.cache.Expiring()) > s.attached.expiring
+func (rm *room) mayBeSpared(r *lru.Ref, partition int) bool {
+	return r.Deadline == 0 && rm.records.partitions.list[partition].volatileFirst && int64(rm.records.cache.Expiring()) > rm.records.attached.expiring
 }
 
-func (s *state) pinned(r *lru.Ref) bool { return r.Kind == uint8(op.TreeKind) && s.Locked(r.Key) }
+func (rm *room) pinned(r *lru.Ref) bool { return r.Kind == uint8(op.TreeKind) && rm.txns.Locked(r.Key) }
 
-func (s *state) countEvicted(r *lru.Ref) {
-	s.counts.evicted++
+func (rs *records) countEvicted(r *lru.Ref) {
+	rs.counts.evicted++
 	if r.Kind > lru.OwnKinds {
 		return
 	}
-	i := s.partitions.of(r.Key)
-	s.partitions.list[i].evicted.Add(1)
-	if s.partitions.list[i].inherits && r.Deadline == 0 {
-		s.counts.evictedPersistent++
+	i := rs.partitions.of(r.Key)
+	rs.partitions.list[i].evicted.Add(1)
+	if rs.partitions.list[i].inherits && r.Deadline == 0 {
+		rs.counts.evictedPersistent++
 	}
 }

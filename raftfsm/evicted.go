@@ -14,26 +14,26 @@ import (
 // could need room. See docs/decisions/0095-eviction-rules.md.
 
 // evictRecord evicts a record, and remembers its key if the policy wants that.
-func (s *state) evictRecord(victim *lru.Ref) {
-	if !s.partitions.lfu(victim.Key) || victim.Used || victim.Sticky || victim.Kind == lru.EventKind {
-		s.change(evicted, victim, lru.Item{})
+func (rs *records) evictRecord(victim *lru.Ref) {
+	if !rs.partitions.lfu(victim.Key) || victim.Used || victim.Sticky || victim.Kind == lru.EventKind {
+		rs.change(evicted, victim, lru.Item{})
 		return
 	}
-	trace := s.cache.Trace(victim.Slot, xxhash.Sum64(victim.Key))
-	s.change(evicted, victim, lru.Item{})
-	list := s.evictedList(victim.Slot, trace)
-	s.change(noted, &list, lru.Item{Value: trace.AddTo(list.Value), Kind: uint8(op.EvictedKind), Protected: true})
+	trace := rs.cache.Trace(victim.Slot, xxhash.Sum64(victim.Key))
+	rs.change(evicted, victim, lru.Item{})
+	list := rs.evictedList(victim.Slot, trace)
+	rs.change(noted, &list, lru.Item{Value: trace.AddTo(list.Value), Kind: uint8(op.EvictedKind), Protected: true})
 }
 
 // usedAgain reports whether a record that is being stored goes to the queue of used records. hash is that of its key.
-func (s *state) usedAgain(old *lru.Ref, hash uint64) bool {
-	if !s.partitions.lfu(old.Key) {
+func (rs *records) usedAgain(old *lru.Ref, hash uint64) bool {
+	if !rs.partitions.lfu(old.Key) {
 		return false
 	}
-	trace := s.cache.Trace(old.Slot, hash)
-	return old.Stamp != 0 || trace.In(s.evictedList(old.Slot, trace).Value)
+	trace := rs.cache.Trace(old.Slot, hash)
+	return old.Stamp != 0 || trace.In(rs.evictedList(old.Slot, trace).Value)
 }
 
-func (s *state) evictedList(slot uint16, trace lru.Trace) lru.Ref {
-	return s.ref(slot, op.AttachedKey(slot, op.EvictedKind, binary.BigEndian.AppendUint32(nil, trace.List)))
+func (rs *records) evictedList(slot uint16, trace lru.Trace) lru.Ref {
+	return rs.ref(slot, op.AttachedKey(slot, op.EvictedKind, binary.BigEndian.AppendUint32(nil, trace.List)))
 }

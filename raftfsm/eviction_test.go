@@ -87,7 +87,7 @@ func TestAKeyThatComesBackSoonStays(t *testing.T) {
 	if crawl(3 * records); !has("soon") || has("late") {
 		t.Errorf("the key that came back soon is there: %v; the late one: %v", has("soon"), has("late"))
 	}
-	if lists := f.state.attached.evicted; lists > 4*records {
+	if lists := f.state.records.attached.evicted; lists > 4*records {
 		t.Errorf("the lists of evicted keys have %d bytes beside %d records", lists, records)
 	}
 }

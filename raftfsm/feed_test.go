@@ -100,7 +100,7 @@ func TestEventsRebuildTheState(t *testing.T) {
 		}
 		want := map[string]string{}
 		for slot := range uint16(op.Slots) {
-			for _, it := range items(replicas[0].state.cache, slot) {
+			for _, it := range items(replicas[0].state.records.cache, slot) {
 				if op.KindOf(it.Key) == op.ValueKind {
 					want[string(it.Key)] = string(it.Value)
 				}
@@ -132,7 +132,7 @@ func TestEventsThatAreGoneAreSaidToBe(t *testing.T) {
 	if events, err := op.DecodeEvents(res.Detail); err != nil || len(events) != 10 || events[0].At != oldest || !res.Found {
 		t.Errorf("%d events from the oldest cursor, %v, more: %v", len(events), err, res.Found)
 	}
-	if size := f.state.feed.size; size > 2*leastFeed {
+	if size := f.state.records.feed.size; size > 2*leastFeed {
 		t.Errorf("the feed has %d bytes, and its limit is %d", size, leastFeed)
 	}
 	behind, woken := limited(1<<40), make(chan bool, 1)
@@ -236,7 +236,7 @@ func wakeByChange(t *testing.T) {
 	want("other prefix")
 	do(t, f, 2, set(long+"k", "4"))
 	want("long prefix")
-	if n := f.state.feed.waits.number.Load(); n != 1 {
+	if n := f.state.records.feed.waits.number.Load(); n != 1 {
 		t.Errorf("%d still wait, want 1", n)
 	}
 }

@@ -1,12 +1,16 @@
 package raftfsm
 
 import (
+	"bytes"
+	"cmp"
+	"fmt"
 	"math"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
 // A flush notes the cache's last stamp for each of its databases. Records with stamps up to that one are flushed, and are treated like
@@ -16,113 +20,162 @@ import (
 
 const allDatabases = 1<<database.Count - 1
 
+// flushes hides the records of flushed databases at once, and removes them step by step.
+type flushes struct {
+	*env
+	txns    *txns.Table // a flush spares the locked keys
+	records *records
+
+	// No flushed record comes before this position, but those in queue. The position only saves time: it may differ between replicas.
+	slot  uint16
+	rank  uint64
+	queue []rankedKey // in the order of removal
+}
+
 // Flush applies the operation of this name.
-func (s *state) Flush(o op.Flush) (complete bool) {
-	s.logFlush(Flush{Databases: o.Databases})
-	first := s.flushed == nil
-	locked, complete := s.lockedAmong(o.Databases)
-	s.markFlushed(o.Databases)
+func (fl *flushes) Flush(o op.Flush) (complete bool) {
+	fl.logFlush(Flush{Databases: o.Databases})
+	first := fl.records.flushed == nil
+	locked, complete := fl.lockedAmong(o.Databases)
+	fl.markFlushed(o.Databases)
 	for i := range locked {
-		s.spare(&locked[i])
+		fl.spare(&locked[i])
 	}
-	if first && s.stepsToRemoveFlushed() <= o.Limit {
-		s.removeAllFlushed()
+	if first && fl.stepsToRemoveFlushed() <= o.Limit {
+		fl.removeAllFlushed()
 		return complete
 	}
-	old := s.ref(0, []byte(flushKey))
-	s.change(stored, &old, lru.Item{Value: s.flushed.encode(), Kind: uint8(op.TermKind), Protected: true})
-	if s.partitions.hasQuota() {
-		s.reclassify() // sweeps remove before they classify, so flushed records count for no quota
+	old := fl.records.ref(0, []byte(flushKey))
+	fl.records.change(stored, &old, lru.Item{Value: fl.records.flushed.encode(), Kind: uint8(op.TermKind), Protected: true})
+	if fl.records.partitions.hasQuota() {
+		fl.records.reclassify() // sweeps remove before they classify, so flushed records count for no quota
 	}
-	s.feed.waits.changedAll()
+	fl.records.feed.waits.changedAll()
 	return complete
 }
 
-// flushes reports whether a flush of some databases concerns a class.
-func flushes(databases uint16, class int) bool {
+// includesClass reports whether a flush of some databases concerns a class.
+func includesClass(databases uint16, class int) bool {
 	return databases == allDatabases || databases>>class&1 != 0
 }
 
 // lockedAmong returns the records that transactions have locked, of those that a flush would hide. Their values are not valid. none is false
 // also if a locked key has no record, since it may get one.
-func (s *state) lockedAmong(databases uint16) (locked []lru.Ref, none bool) {
+func (fl *flushes) lockedAmong(databases uint16) (locked []lru.Ref, none bool) {
 	none = true
-	for _, name := range s.txns.LockedKeys() {
+	for _, name := range fl.txns.LockedKeys() {
 		key := []byte(name)
 		class, ok := classOf(key, uint8(op.KindOf(key)))
-		if !ok || !flushes(databases, class) {
+		if !ok || !includesClass(databases, class) {
 			continue
 		}
 		none = false
-		r := s.ref(s.slotHash.SlotOf(key), key)
-		if r.Stamp != 0 && !s.flushed.has(key, &r.Item) {
+		r := fl.records.ref(fl.slotHash.SlotOf(key), key)
+		if r.Stamp != 0 && !fl.records.flushed.has(key, &r.Item) {
 			locked = append(locked, r)
 		}
 	}
 	return locked, none
 }
 
-func (s *state) markFlushed(databases uint16) {
-	if s.flushed == nil {
-		s.flushed = new(flushedRecords)
+func (fl *flushes) markFlushed(databases uint16) {
+	if fl.records.flushed == nil {
+		fl.records.flushed = new(flushedRecords)
 	}
-	f, stored := s.flushed, s.storedKeys()
-	f.Index = s.feed.next.Index
+	f, stored := fl.records.flushed, fl.records.storedKeys()
+	fl.slot = 0
+	fl.rank = 0
+	fl.queue = nil
+	f.Index = fl.records.feed.next.Index
 	for db := range database.Count {
-		if flushes(databases, db) {
-			f.mark(db, s.cache.Stamp(), s.scanCounts.databases[db])
+		if includesClass(databases, db) {
+			f.mark(db, fl.records.cache.Stamp(), fl.records.scanCounts.databases[db])
 			f.databases[db] = stored[db]
-			f.expiring[db] = slices.Clone(s.scanCounts.expiring[db])
+			f.expiring[db] = slices.Clone(fl.records.scanCounts.expiring[db])
 		}
 	}
-	if flushes(databases, mediaClass) {
-		f.mark(mediaClass, s.cache.Stamp(), s.scanCounts.media)
+	if includesClass(databases, mediaClass) {
+		f.mark(mediaClass, fl.records.cache.Stamp(), fl.records.scanCounts.media)
 	}
 }
 
 // spare takes a record out of the flush that has just marked it, with a new stamp. A prepared transaction relies on it.
-func (s *state) spare(locked *lru.Ref) {
-	r := s.ref(locked.Slot, locked.Key)
-	s.flushed.add(&r, -1)
-	s.count(r.Slot, r.Key, &r.Item, s.cache.Unclassified(), -1)
-	s.use(r.Slot, r.Key)
-	r = s.ref(r.Slot, r.Key)
-	s.count(r.Slot, r.Key, &r.Item, lru.Stamps{}, 1)
+func (fl *flushes) spare(locked *lru.Ref) {
+	r := fl.records.ref(locked.Slot, locked.Key)
+	fl.records.flushed.add(&r, -1)
+	fl.records.count(r.Slot, r.Key, &r.Item, fl.records.cache.Unclassified(), -1)
+	fl.records.use(r.Slot, r.Key)
+	r = fl.records.ref(r.Slot, r.Key)
+	fl.records.count(r.Slot, r.Key, &r.Item, lru.Stamps{}, 1)
 }
 
 // removeAllFlushed removes the records as a delete would. No reader has seen them flushed, and there is no mark.
-func (s *state) removeAllFlushed() {
-	for r, ok := s.flushed.next(s.cache); ok; r, ok = s.flushed.next(s.cache) {
+func (fl *flushes) removeAllFlushed() {
+	for r, ok := fl.next(); ok; r, ok = fl.next() {
 		why := removed
-		if past(r.Deadline, s.time) {
+		if past(r.Deadline, fl.time) {
 			why = expired
 		}
-		s.change(why, &r, lru.Item{})
+		fl.records.change(why, &r, lru.Item{})
 	}
-	s.flushed = nil
+	fl.records.flushed = nil
 }
 
 // removeFlushed removes the next flushed record, or the mark after the last one. It returns how many steps of a sweep that is worth,
 // and 0 if there is no flush.
-func (s *state) removeFlushed() (steps int) {
-	if s.flushed == nil {
+func (fl *flushes) removeFlushed() (steps int) {
+	if fl.records.flushed == nil {
 		return 0
 	}
-	r, ok := s.flushed.next(s.cache)
+	r, ok := fl.next()
 	if !ok {
-		mark := s.ref(0, []byte(flushKey))
-		s.change(flushed, &mark, lru.Item{})
-		s.flushed = nil
+		mark := fl.records.ref(0, []byte(flushKey))
+		fl.records.change(flushed, &mark, lru.Item{})
+		fl.records.flushed = nil
 		return 1
 	}
-	steps = 1 + s.stepsToSearch(r.Slot)/int(s.flushed.bySlot[r.Slot])
-	s.change(flushed, &r, lru.Item{})
+	steps = 1 + fl.stepsToSearch(r.Slot)/int(fl.records.flushed.bySlot[r.Slot])
+	fl.records.change(flushed, &r, lru.Item{})
 	return steps
 }
 
+// next returns the first flushed record by slot, rank and key. That order is the same on all replicas. The caller must remove the record.
+func (fl *flushes) next() (r lru.Ref, ok bool) {
+	for fl.slot < op.Slots {
+		switch {
+		case fl.records.flushed.bySlot[fl.slot] == 0:
+			fl.slot++
+			fl.rank, fl.queue = 0, nil
+		case len(fl.queue) == 0:
+			fl.fillQueue()
+		default:
+			r = lru.Ref{Slot: fl.slot, Key: fl.queue[0].key}
+			fl.queue = fl.queue[1:]
+			r.Item, _ = fl.records.cache.Seek(r.Slot, r.Key)
+			if fl.records.flushed.marks(r.Key, &r.Item) { // otherwise a write has replaced it
+				return r, true
+			}
+		}
+	}
+	return lru.Ref{}, false
+}
+
+// fillQueue takes the flushed records from the next leaf of the slot's table.
+func (fl *flushes) fillQueue() {
+	fl.rank = fl.records.cache.Walk(fl.slot, fl.rank, 1, func(r lru.Ref) {
+		if fl.records.flushed.marks(r.Key, &r.Item) {
+			fl.queue = append(fl.queue, rankedKey{fl.records.cache.Rank(r.Key), bytes.Clone(r.Key)})
+		}
+	})
+	if fl.rank == 0 && len(fl.queue) == 0 {
+		panic(fmt.Sprintf("raftfsm: slot %d lacks %d flushed records that were counted", fl.slot, fl.records.flushed.bySlot[fl.slot]))
+	}
+	slices.SortFunc(fl.queue, func(a, b rankedKey) int { return cmp.Or(cmp.Compare(a.rank, b.rank), bytes.Compare(a.key, b.key)) })
+}
+
 // uncountFlushed is called before a flushed record is removed. It returns the cause to tell: the record was gone before it could expire.
-func (s *state) uncountFlushed(why cause, old *lru.Ref) cause {
-	s.flushed.add(old, -1)
+func (rs *records) uncountFlushed(why cause, old *lru.Ref) cause {
+	rs.flushed.add(old, -1)
 	if why == expired || why == evicted {
 		return flushed
 	}
@@ -130,12 +183,12 @@ func (s *state) uncountFlushed(why cause, old *lru.Ref) cause {
 }
 
 // sweepFlushed takes up to limit steps, and returns how many. Expired records do not wait for the end of the flush.
-func (s *state) sweepFlushed(limit int) (steps int) {
-	for steps < limit && s.flushed != nil {
-		if s.expireNext() {
+func (rm *room) sweepFlushed(limit int) (steps int) {
+	for steps < limit && rm.records.flushed != nil {
+		if rm.expireNext() {
 			steps++
 		} else {
-			steps += s.removeFlushed()
+			steps += rm.flushes.removeFlushed()
 		}
 	}
 	return min(steps, limit)
@@ -149,51 +202,51 @@ const (
 )
 
 // stepsToSearch estimates how long it takes to pass over all records of a slot.
-func (s *state) stepsToSearch(slot uint16) int {
-	records := int(s.slotBytes[slot] / bytesPerPage)
-	for _, keys := range &s.scanCounts.databases {
+func (fl *flushes) stepsToSearch(slot uint16) int {
+	records := int(fl.records.slotBytes[slot] / bytesPerPage)
+	for _, keys := range &fl.records.scanCounts.databases {
 		records += int(keys.of(slot))
 	}
 	return records / searchedTogether
 }
 
-func (s *state) stepsToRemoveFlushed() (steps int) {
-	for slot, n := range &s.flushed.bySlot {
+func (fl *flushes) stepsToRemoveFlushed() (steps int) {
+	for slot, n := range &fl.records.flushed.bySlot {
 		if n > 0 {
-			steps += int(n) + s.stepsToSearch(uint16(slot))
+			steps += int(n) + fl.stepsToSearch(uint16(slot))
 		}
 	}
 	return steps
 }
 
 // flushedMedia returns the key of the media type that must go with a flushed record, or nil. A newer one belongs to the next value.
-func (s *state) flushedMedia(old *lru.Ref) []byte {
+func (rs *records) flushedMedia(old *lru.Ref) []byte {
 	class, _ := classOf(old.Key, old.Kind)
-	stamp := s.flushed.Stamps[class]
-	if s.attached.media == 0 || stamp <= s.flushed.Stamps[mediaClass] {
+	stamp := rs.flushed.Stamps[class]
+	if rs.attached.media == 0 || stamp <= rs.flushed.Stamps[mediaClass] {
 		return nil
 	}
-	media := s.ref(old.Slot, s.slotHash.MediaKey(old.Key))
+	media := rs.ref(old.Slot, rs.slotHash.MediaKey(old.Key))
 	if media.Stamp > stamp {
 		return nil
 	}
 	return media.Key
 }
 
-// loadFlushed finds the flushed records of a state that was read from a snapshot.
-func (s *state) loadFlushed() (err error) {
-	mark := s.ref(0, []byte(flushKey))
+// load finds the flushed records of a state that was read from a snapshot.
+func (fl *flushes) load() (err error) {
+	mark := fl.records.ref(0, []byte(flushKey))
 	if mark.Stamp == 0 {
 		return nil
 	}
-	s.flushed, err = decodeFlushed(mark.Value)
+	fl.records.flushed, err = decodeFlushed(mark.Value)
 	if err != nil {
 		return err
 	}
-	for slot := range s.cache.Slots() {
-		s.cache.Walk(slot, 0, math.MaxInt64, func(r lru.Ref) {
-			if s.flushed.has(r.Key, &r.Item) {
-				s.flushed.add(&r, 1)
+	for slot := range fl.records.cache.Slots() {
+		fl.records.cache.Walk(slot, 0, math.MaxInt64, func(r lru.Ref) {
+			if fl.records.flushed.has(r.Key, &r.Item) {
+				fl.records.flushed.add(&r, 1)
 			}
 		})
 	}
@@ -201,33 +254,33 @@ func (s *state) loadFlushed() (err error) {
 }
 
 // absent reports whether a record is expired at a time, or flushed. It spells out past and has, so that the compiler inlines it.
-func (s *state) absent(key []byte, it *lru.Item, now int64) bool {
-	return it.Deadline != 0 && it.Deadline <= now || s.flushed != nil && s.flushed.marks(key, it)
+func (rs *records) absent(key []byte, it *lru.Item, now int64) bool {
+	return it.Deadline != 0 && it.Deadline <= now || rs.flushed != nil && rs.flushed.marks(key, it)
 }
 
-func (s *state) hasFlushed(key []byte) bool {
-	if s.flushed == nil {
+func (rs *records) hasFlushed(key []byte) bool {
+	if rs.flushed == nil {
 		return false
 	}
-	r := s.ref(s.slotHash.SlotOf(key), key)
-	return s.flushed.has(key, &r.Item)
+	r := rs.ref(rs.slotHash.SlotOf(key), key)
+	return rs.flushed.has(key, &r.Item)
 }
 
 // storedKeys counts the records of clients, with expired and flushed ones that were not removed yet.
-func (s *state) storedKeys() op.DatabaseCounts {
-	return s.databases.divide(op.KeyCount{
-		Keys:     int64(s.cache.Len()) - s.attached.records,
-		Expiring: int64(s.cache.Expiring()) - s.attached.expiring,
+func (rs *records) storedKeys() op.DatabaseCounts {
+	return rs.databases.divide(op.KeyCount{
+		Keys:     int64(rs.cache.Len()) - rs.attached.records,
+		Expiring: int64(rs.cache.Expiring()) - rs.attached.expiring,
 	})
 }
 
 // countKeys is storedKeys without the flushed records.
-func (s *state) countKeys() (total op.KeyCount, databases op.DatabaseCounts) {
-	databases = s.storedKeys()
+func (rs *records) countKeys() (total op.KeyCount, databases op.DatabaseCounts) {
+	databases = rs.storedKeys()
 	for db := range databases {
-		if s.flushed != nil {
-			databases[db].Keys -= s.flushed.databases[db].Keys
-			databases[db].Expiring -= s.flushed.databases[db].Expiring
+		if rs.flushed != nil {
+			databases[db].Keys -= rs.flushed.databases[db].Keys
+			databases[db].Expiring -= rs.flushed.databases[db].Expiring
 		}
 		total.Keys += databases[db].Keys
 		total.Expiring += databases[db].Expiring

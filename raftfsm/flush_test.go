@@ -32,13 +32,13 @@ func sweepAll(t failer, f *FSM) {
 
 // flushedBytes returns the logical bytes of the flushed records, with their pages.
 func flushedBytes(s *state) (bytes int64) {
-	if s.flushed == nil {
+	if s.records.flushed == nil {
 		return 0
 	}
-	for slot := range s.cache.Slots() {
-		for _, r := range items(s.cache, slot) {
-			if s.flushed.has(r.Key, &r.Item) {
-				bytes += s.partitions.sizeOf(&r)
+	for slot := range s.records.cache.Slots() {
+		for _, r := range items(s.records.cache, slot) {
+			if s.records.flushed.has(r.Key, &r.Item) {
+				bytes += s.records.partitions.sizeOf(&r)
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func TestSweepOfASmallDatabaseIsShort(t *testing.T) {
 	if got := do(t, f, 1, op.Sweep{Limit: 100})[0].Number; got != 100 {
 		t.Errorf("the sweep reports %d steps, want 100, so that the next one follows", got)
 	}
-	if got := f.state.flushed.databases[1].Keys; got != slots-2 {
+	if got := f.state.records.flushed.databases[1].Keys; got != slots-2 {
 		t.Errorf("%d flushed keys are left, want %d", got, slots-2)
 	}
 }
@@ -186,7 +186,7 @@ func TestFlushedKeysStayAbsentInBothHalvesOfASplit(t *testing.T) {
 		keys = append(keys, backedUp(t, snapshot)...)
 		f = restored(t, snapshot)
 		sweepAll(t, f)
-		records += f.state.cache.Len()
+		records += f.state.records.cache.Len()
 	}
 	if !slices.Equal(keys, []string{"k1"}) || records != 1 {
 		t.Errorf("the groups have %q, and keep %d records; want k1 alone", keys, records)

@@ -1,8 +1,6 @@
 package raftfsm
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -12,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// This file tells which records are flushed, counts them, and finds the next one to remove. flush.go changes the state.
+// This file tells which records are flushed, and counts them. flush.go marks and removes them.
 
 // Records are flushed by class. Each database is a class. Media types are another, because their keys do not tell their database.
 const (
@@ -51,11 +49,6 @@ type flushedRecords struct {
 	byClass   [flushClasses]slotCounts
 	expiring  [database.Count]slotCounts
 	databases op.DatabaseCounts
-
-	// No flushed record comes before this position, but those in queue. The position only saves time: it may differ between replicas.
-	slot  uint16
-	rank  uint64
-	queue []rankedKey // in the order of removal
 }
 
 type rankedKey struct {
@@ -103,7 +96,6 @@ func (f *flushedRecords) mark(class int, stamp uint64, bySlot slotCounts) {
 	}
 	f.Stamps[class] = stamp
 	f.byClass[class] = slices.Clone(bySlot)
-	f.slot, f.rank, f.queue = 0, 0, nil
 }
 
 // inSlot returns how many records of a class are flushed in a slot.
@@ -120,40 +112,6 @@ func (f *flushedRecords) index() uint64 {
 		return 0
 	}
 	return f.Index
-}
-
-// next returns the first flushed record by slot, rank and key. That order is the same on all replicas. The caller must remove the record.
-func (f *flushedRecords) next(cache *lru.Cache) (r lru.Ref, ok bool) {
-	for f.slot < op.Slots {
-		switch {
-		case f.bySlot[f.slot] == 0:
-			f.slot++
-			f.rank, f.queue = 0, nil
-		case len(f.queue) == 0:
-			f.fillQueue(cache)
-		default:
-			r = lru.Ref{Slot: f.slot, Key: f.queue[0].key}
-			f.queue = f.queue[1:]
-			r.Item, _ = cache.Seek(r.Slot, r.Key)
-			if f.marks(r.Key, &r.Item) { // otherwise a write has replaced it
-				return r, true
-			}
-		}
-	}
-	return lru.Ref{}, false
-}
-
-// fillQueue takes the flushed records from the next leaf of the slot's table.
-func (f *flushedRecords) fillQueue(cache *lru.Cache) {
-	f.rank = cache.Walk(f.slot, f.rank, 1, func(r lru.Ref) {
-		if f.marks(r.Key, &r.Item) {
-			f.queue = append(f.queue, rankedKey{cache.Rank(r.Key), bytes.Clone(r.Key)})
-		}
-	})
-	if f.rank == 0 && len(f.queue) == 0 {
-		panic(fmt.Sprintf("raftfsm: slot %d lacks %d flushed records that were counted", f.slot, f.bySlot[f.slot]))
-	}
-	slices.SortFunc(f.queue, func(a, b rankedKey) int { return cmp.Or(cmp.Compare(a.rank, b.rank), bytes.Compare(a.key, b.key)) })
 }
 
 // flushFilter removes what is flushed from the slots of a snapshot. It needs them in ascending order.

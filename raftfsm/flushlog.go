@@ -27,21 +27,23 @@ type flushLog struct {
 }
 
 // NoteFlush applies the operation of this name.
-func (s *state) NoteFlush(o op.NoteFlush) { s.logFlush(Flush{Databases: o.Databases, KeyByKey: true}) }
+func (s *state) NoteFlush(o op.NoteFlush) {
+	s.flushes.logFlush(Flush{Databases: o.Databases, KeyByKey: true})
+}
 
-func (s *state) logFlush(flush Flush) {
-	if s.follows() { // the entry is in the log of the parent
+func (fl *flushes) logFlush(flush Flush) {
+	if fl.records.follows() { // the entry is in the log of the parent
 		return
 	}
-	flush.Index = s.feed.next.Index
-	_, counts := s.countKeys()
+	flush.Index = fl.records.feed.next.Index
+	_, counts := fl.records.countKeys()
 	flush.Keys = make([]int64, len(counts))
 	for db := range counts {
-		if flushes(flush.Databases, db) {
+		if includesClass(flush.Databases, db) {
 			flush.Keys[db] = counts[db].Keys
 		}
 	}
-	log := &s.feed.flushLog
+	log := &fl.records.feed.flushLog
 	if len(log.flushes) == maxFlushes {
 		log.forgotten = log.flushes[0].Index
 		log.flushes = log.flushes[1:]
@@ -53,7 +55,7 @@ func (s *state) logFlush(flush Flush) {
 func (f *FSM) Flushes(after uint64) (flushes []Flush, behind uint64) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	log := &f.state.feed.flushLog
+	log := &f.state.records.feed.flushLog
 	behind = max(after, log.forgotten, f.restored.Load())
 	return slices.DeleteFunc(slices.Clone(log.flushes), func(flush Flush) bool { return flush.Index <= behind }), behind
 }

@@ -11,7 +11,7 @@ import (
 // raiseVersions lets all later versions be higher than those that the group may have forgotten, and returns their floor. now is in ms
 // since the Unix epoch.
 func (s *state) raiseVersions(now int64) (floor uint64) {
-	floor = op.FloorAbove(slices.Max(s.versions[:]), now+s.Clock().LogOffset)
+	floor = op.FloorAbove(slices.Max(s.records.versions[:]), now+s.Clock().LogOffset)
 	for slot := range uint16(op.Slots) {
 		s.Raise(slot, floor)
 	}
@@ -22,8 +22,8 @@ func (s *state) raiseVersions(now int64) (floor uint64) {
 func (s *state) skipIDs(now int64, floor uint64) {
 	var keys [][]byte
 	for slot := range uint16(op.Slots) {
-		for rank, more := uint64(0), !s.owned.Gone.has(slot); more; more = rank > 0 {
-			rank = s.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
+		for rank, more := uint64(0), !s.records.owned.Gone.has(slot); more; more = rank > 0 {
+			rank = s.records.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
 				if (r.Kind == uint8(op.TreeKind) || r.Kind == uint8(op.QueueKind)) && op.CountsIDs(r.Value) {
 					keys = append(keys, bytes.Clone(r.Key))
 				}
@@ -39,5 +39,5 @@ func (s *state) skipIDs(now int64, floor uint64) {
 			op.SkipIDs(s, key, now, floor)
 		}
 	}
-	s.endCommand()
+	s.room.endCommand()
 }

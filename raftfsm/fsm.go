@@ -102,8 +102,8 @@ func New(c Config) *FSM {
 		c.Acknowledged = func(op.Attempt) bool { return false }
 	}
 	s := newStateIn(c.Memory, c.Hash, c.Settings)
-	s.feed = newFeed(c.FeedBytes)
-	s.feed.onPage = c.OnPage
+	s.records.feed = newFeed(c.FeedBytes)
+	s.records.feed.onPage = c.OnPage
 	return &FSM{
 		group:  c.Group,
 		logger: c.Logger.With("group", c.Group),
@@ -154,7 +154,7 @@ func (f *FSM) apply(l *raft.Log) ([]op.Result, error) {
 	f.mu.Lock()
 	f.shown.Store(l.Index)
 	var results []op.Result
-	if f.state.follows() {
+	if f.state.records.follows() {
 		results, err = f.inherit()
 	} else {
 		results, err = f.applyOwn(l.Index, &entry)
@@ -174,10 +174,10 @@ func (f *FSM) apply(l *raft.Log) ([]op.Result, error) {
 // applyOwn applies f.commands, which are not those of a parent. The caller holds mu.
 func (f *FSM) applyOwn(index uint64, entry *op.Entry) ([]op.Result, error) {
 	s := f.state
-	shedding := s.foreign() && s.owned.Since != 0
-	s.feed.begin(index)
+	shedding := s.records.foreign() && s.records.owned.Since != 0
+	s.records.feed.begin(index)
 	results := s.apply(entry, f.commands, f.turn)
-	if shedding && !s.foreign() {
+	if shedding && !s.records.foreign() {
 		f.replacedAt = index
 	}
 	f.dropRefillsIfFull()
@@ -233,12 +233,12 @@ func (f *FSM) arrive(index uint64) {
 		f.released = make(chan struct{})
 	}
 	if f.memory != nil {
-		f.state.hash.value = nil // another value may get its address
+		f.state.records.hashes.value = nil // another value may get its address
 	}
-	f.state.feed.complete(index)
+	f.state.records.feed.complete(index)
 	f.shown.Store(index)
 	f.applied.Store(index)
-	f.mark = Mark{Index: index, Digest: f.state.digest() + f.state.coming.term()}
+	f.mark = Mark{Index: index, Digest: f.state.digest() + f.state.restore.coming.term()}
 	f.history.add(f.mark)
 }
 
@@ -325,15 +325,15 @@ func (f *FSM) capture(coming bool) (*snapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case len(f.state.saving) == mostSnapshots:
+	case len(f.state.records.saving) == mostSnapshots:
 		return nil, fmt.Errorf("%d snapshots are still being written", mostSnapshots)
 	case f.Unloaded():
 		return nil, errUnloaded
-	case coming && f.state.coming.logged():
+	case coming && f.state.restore.coming.logged():
 		return nil, errors.New("the log has the records of a restore")
 	}
 	s := newSnapshot(f, f.state)
-	if c := f.state.coming; c != nil && coming {
+	if c := f.state.restore.coming; c != nil && coming {
 		s.comingHead, s.coming = c.comingHead, newSnapshot(f, c.state)
 	}
 	f.open = append(f.open, s)

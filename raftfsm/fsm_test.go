@@ -16,10 +16,10 @@ func TestApplyBatchAnswersEachLog(t *testing.T) {
 	t.Parallel()
 	f := New(Config{})
 	answers := f.ApplyBatch([]*raft.Log{
-		command(3, entryOf(1, nil, set("a", "1"), op.Delete{Key: []byte("b")})),
+		commandLog(3, entryOf(1, nil, set("a", "1"), op.Delete{Key: []byte("b")})),
 		{Index: 4, Type: raft.LogConfiguration, Data: []byte("not an entry")},
-		command(7, entryOf(1, nil)),
-		command(8, entryOf(1, nil, op.Add{Key: []byte("a"), Delta: 2})),
+		commandLog(7, entryOf(1, nil)),
+		commandLog(8, entryOf(1, nil, op.Add{Key: []byte("a"), Delta: 2})),
 	})
 	want := []any{
 		[]op.Result{{Version: 1}, {}},
@@ -64,14 +64,14 @@ func TestHalt(t *testing.T) {
 		log       *raft.Log
 		want      string // part of the error
 	}{
-		{"an unknown operation", command(5, withOp(0x94, 0, 0, 0, 0x91, 127)), "command 1: operation code 127 is unknown here"},
-		{"an operation that does not write", command(5, withOp(op.AppendCommand(nil, op.Command{Op: op.Get{Key: []byte("a")}})...)), "get, which does not write"},
-		{"a cut operation", command(5, withOp(0x94, 0, 0, 0, 0x93, byte(op.CodeDelete), 0xc4, 9, 9)), "truncated"},
-		{"another format", command(5, otherFormat), "format 3"},
-		{"no entry", command(5, nil), "truncated"},
-		{"a cut entry", command(5, good[:len(good)-1]), "command 0"},
-		{"bytes behind the entry", command(5, append(good[:len(good):len(good)], 0)), "bytes follow"},
-		{"an index that was applied", command(4, good), "comes after index 4"},
+		{"an unknown operation", commandLog(5, withOp(0x94, 0, 0, 0, 0x91, 127)), "command 1: operation code 127 is unknown here"},
+		{"an operation that does not write", commandLog(5, withOp(op.AppendCommand(nil, op.Command{Op: op.Get{Key: []byte("a")}})...)), "get, which does not write"},
+		{"a cut operation", commandLog(5, withOp(0x94, 0, 0, 0, 0x93, byte(op.CodeDelete), 0xc4, 9, 9)), "truncated"},
+		{"another format", commandLog(5, otherFormat), "format 3"},
+		{"no entry", commandLog(5, nil), "truncated"},
+		{"a cut entry", commandLog(5, good[:len(good)-1]), "command 0"},
+		{"bytes behind the entry", commandLog(5, append(good[:len(good):len(good)], 0)), "bytes follow"},
+		{"an index that was applied", commandLog(4, good), "comes after index 4"},
 		{"a configuration's index that was applied", &raft.Log{Index: 3, Type: raft.LogConfiguration}, "comes after index 4"},
 	}
 	for _, test := range tests {
@@ -85,7 +85,7 @@ func TestHalt(t *testing.T) {
 			before := dump(f)
 			answers := f.ApplyBatch([]*raft.Log{
 				test.log,
-				command(test.log.Index+1, good),
+				commandLog(test.log.Index+1, good),
 				{Index: test.log.Index + 2, Type: raft.LogConfiguration},
 			})
 			for i, answer := range answers {
@@ -129,7 +129,7 @@ func TestUnknownCodeIsFoundInTheError(t *testing.T) {
 	t.Parallel()
 	var eb op.EntryBuilder
 	eb.Add([]byte{0x94, 0, 0, 0, 0x91, 127})
-	err, _ := New(Config{}).Apply(command(1, eb.Build(0, nil))).(error)
+	err, _ := New(Config{}).Apply(commandLog(1, eb.Build(0, nil))).(error)
 	var unknown *op.UnknownCodeError
 	if !errors.As(err, &unknown) || unknown.Code != 127 {
 		t.Errorf("error %v, want an UnknownCodeError of code 127", err)
@@ -196,7 +196,7 @@ func TestHistory(t *testing.T) {
 	marks := map[uint64]uint64{}
 	const first, last = 10, 10 + 2*historyLen
 	for index := uint64(first); index <= last; index += 2 {
-		f.Apply(command(index, entryOf(int64(index), nil)))
+		f.Apply(commandLog(index, entryOf(int64(index), nil)))
 		marks[index] = f.Mark().Digest
 	}
 	for index := range uint64(last + historyLen) {

@@ -31,8 +31,8 @@ func FuzzApply(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		a, b := restored(t, start), restored(t, start)
 		before := dump(a)
-		_, halted := a.Apply(command(a.Applied()+1, data)).(error)
-		if _, other := b.Apply(command(b.Applied()+1, data)).(error); other != halted {
+		_, halted := a.Apply(commandLog(a.Applied()+1, data)).(error)
+		if _, other := b.Apply(commandLog(b.Applied()+1, data)).(error); other != halted {
 			t.Fatalf("one replica halted: %v, the other: %v", halted, other)
 		}
 		if a.Mark() != b.Mark() || dump(a) != dump(b) {
@@ -66,7 +66,7 @@ func FuzzRestore(f *testing.F) {
 // FuzzRestoreBlock gets past the checksums that stop FuzzRestore.
 func FuzzRestoreBlock(f *testing.F) {
 	source := restored(f, smallSnapshot(f))
-	for slot := range source.state.cache.Slots() {
+	for slot := range source.state.records.cache.Slots() {
 		f.Add(uint64(9), uint64(0), uint64(0), int64(0), blockOf(source.state, slot), []byte(nil))
 	}
 	for _, x := range source.state.sessions.Copies() {

@@ -16,30 +16,30 @@ import (
 const ghostPages = 16
 
 // leavePages makes a ghost of a collection that has pages, nil if it has none.
-func (s *state) leavePages(slot uint16, ghost []byte) {
+func (rs *records) leavePages(slot uint16, ghost []byte) {
 	if ghost != nil {
-		s.setGhost(slot, op.GhostKey(slot, ghost), ghost)
+		rs.setGhost(slot, op.GhostKey(slot, ghost), ghost)
 	}
 }
 
 // removePages removes some pages of a ghost, and the ghost with the last of them.
-func (s *state) removePages(ghost lru.Ref) {
+func (rm *room) removePages(ghost lru.Ref) {
 	key := bytes.Clone(ghost.Key)
 	// Inner pages shrink. To make room for them would come back to this ghost, without end. Older levels must still replay as they did.
-	s.freeing = s.settings.LikeRedis
-	left := op.RemovePages(s, ghost.Slot, bytes.Clone(ghost.Value), ghostPages)
-	s.freeing = false
-	s.setGhost(ghost.Slot, key, left)
+	rm.command.freeing = rm.settings.LikeRedis
+	left := op.RemovePages(rm.pages, ghost.Slot, bytes.Clone(ghost.Value), ghostPages)
+	rm.command.freeing = false
+	rm.records.setGhost(ghost.Slot, key, left)
 }
 
 // setGhost stores a ghost. nil removes it.
-func (s *state) setGhost(slot uint16, key, ghost []byte) {
-	old := s.ref(slot, key)
+func (rs *records) setGhost(slot uint16, key, ghost []byte) {
+	old := rs.ref(slot, key)
 	if ghost == nil {
-		s.change(expired, &old, lru.Item{})
+		rs.change(expired, &old, lru.Item{})
 		return
 	}
-	s.change(stored, &old, lru.Item{Value: ghost, Deadline: op.GhostDeadline, Kind: uint8(op.GhostKind), Protected: true})
+	rs.change(stored, &old, lru.Item{Value: ghost, Deadline: op.GhostDeadline, Kind: uint8(op.GhostKind), Protected: true})
 }
 
 func isDraft(it *lru.Item) bool {

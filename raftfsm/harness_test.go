@@ -46,7 +46,7 @@ func plain(ops []op.Write) []op.Command {
 	return commands
 }
 
-func command(index uint64, entry []byte) *raft.Log {
+func commandLog(index uint64, entry []byte) *raft.Log {
 	return &raft.Log{Index: index, Type: raft.LogCommand, Data: entry}
 }
 
@@ -59,7 +59,7 @@ func (f *FSM) Read(o op.Read, clock int64, hint func(key []byte)) op.Result {
 // applyEntry applies an entry at the next index.
 func applyEntry(t failer, f *FSM, entry []byte) []op.Result {
 	t.Helper()
-	answer := f.Apply(command(f.Applied()+1, entry))
+	answer := f.Apply(commandLog(f.Applied()+1, entry))
 	results, ok := answer.([]op.Result)
 	if !ok {
 		t.Fatalf("answer %v, want results", answer)
@@ -105,19 +105,19 @@ func dump(f *FSM) string {
 	var b strings.Builder
 	s := f.state
 	fmt.Fprintf(&b, "applied %d time %d limit %d stamp %d bytes %d protected %d digest %016x\n",
-		f.Applied(), s.time, s.settings.MaxBytes, s.cache.Stamp(), s.cache.Bytes(), s.cache.ProtectedBytes(), s.digest())
-	for slot, version := range s.versions {
+		f.Applied(), s.time, s.settings.MaxBytes, s.records.cache.Stamp(), s.records.cache.Bytes(), s.records.cache.ProtectedBytes(), s.digest())
+	for slot, version := range s.records.versions {
 		if version == 0 {
 			continue
 		}
 		fmt.Fprintf(&b, "slot %d version %d\n", slot, version)
-		for _, ref := range items(s.cache, uint16(slot)) {
+		for _, ref := range items(s.records.cache, uint16(slot)) {
 			fmt.Fprintf(&b, "  %q %q v%d d%d p%v sticky %v s%d old %v\n", ref.Key, ref.Value, ref.Version, ref.Deadline,
-				ref.Protected, ref.Sticky, ref.Stamp, s.cache.Old(ref.Slot, ref.Key))
+				ref.Protected, ref.Sticky, ref.Stamp, s.records.cache.Old(ref.Slot, ref.Key))
 		}
 	}
-	fmt.Fprintf(&b, "attached records %+v\n", s.attached)
-	fmt.Fprintf(&b, "databases %v\n", s.databases)
+	fmt.Fprintf(&b, "attached records %+v\n", s.records.attached)
+	fmt.Fprintf(&b, "databases %v\n", s.records.databases)
 	fmt.Fprintf(&b, "sessions %d of %d, %d bytes\n", s.sessions.Len(), s.sessions.Opened(), s.sessions.Bytes())
 	for _, x := range s.sessions.Copies() {
 		fmt.Fprintf(&b, "  %d of %d, digest %x: %x\n", x.ID(), x.Owner(), x.Digest(), x.AppendTo(nil))
@@ -140,11 +140,11 @@ func items(c *lru.Cache, slot uint16) []lru.Ref {
 
 // blockOf encodes a slot, as nothing if it was never written.
 func blockOf(s *state, slot uint16) []byte {
-	if s.versions[slot] == 0 {
+	if s.records.versions[slot] == 0 {
 		return nil
 	}
-	b := appendBlockHead(nil, slot, s.versions[slot])
-	for _, r := range items(s.cache, slot) {
+	b := appendBlockHead(nil, slot, s.records.versions[slot])
+	for _, r := range items(s.records.cache, slot) {
 		b = appendRecord(b, r)
 	}
 	return b
@@ -178,7 +178,7 @@ func recount(t failer, f *FSM) uint64 {
 		}
 	}
 	return count.digest(header{
-		MaxBytes: f.state.settings.Packed(), Epoch: f.state.settings.Epoch, Time: f.state.time, Stamp: f.state.cache.Stamp(), Opened: f.state.sessions.Opened(),
+		MaxBytes: f.state.settings.Packed(), Epoch: f.state.settings.Epoch, Time: f.state.time, Stamp: f.state.records.cache.Stamp(), Opened: f.state.sessions.Opened(),
 	})
 }
 

@@ -21,7 +21,7 @@ const ahead = 1 << 32
 var errMade = op.Unavailable("the group is being made")
 
 // follows reports whether the state is still that of the parent.
-func (s *state) follows() bool { return s.owned.Follows != 0 }
+func (rs *records) follows() bool { return rs.owned.Follows != 0 }
 
 // Lineage is what a group that is made by a split has of its parent.
 type Lineage struct {
@@ -39,9 +39,9 @@ type Lineage struct {
 func (f *FSM) Lineage() Lineage {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	o := &f.state.owned
+	o := &f.state.records.owned
 	line := Lineage{Follows: o.Follows, From: o.From, Copy: o.Copy, Split: o.Split, Since: o.Since, Open: o.Open != 0}
-	if c := f.state.coming; c != nil {
+	if c := f.state.restore.coming; c != nil {
 		line.Coming, line.Refills = c.Restore, c.Refills
 	}
 	return line
@@ -70,11 +70,11 @@ func (f *FSM) inherit() ([]op.Result, error) {
 	results := make([]op.Result, len(commands))
 	for i := range commands {
 		o, ok := commands[i].Op.(op.Inherit)
-		if !ok || !f.state.follows() {
+		if !ok || !f.state.records.follows() {
 			results[i] = op.Fail(errMade)
 			continue
 		}
-		switch from := f.state.owned.From; {
+		switch from := f.state.records.owned.From; {
 		case o.Index <= from: // it comes again
 		case o.After > from:
 			results[i].Unmet = true // some are missing
@@ -83,7 +83,7 @@ func (f *FSM) inherit() ([]op.Result, error) {
 				return nil, fmt.Errorf("the parent's entry at index %d: %w", o.Index, err)
 			}
 		}
-		results[i].Number = int64(f.state.owned.From)
+		results[i].Number = int64(f.state.records.owned.From)
 	}
 	return results, nil
 }
@@ -93,13 +93,13 @@ func (f *FSM) inheritOne(o op.Inherit) error {
 	if err != nil {
 		return err
 	}
-	f.state.feed.begin(o.Index)
+	f.state.records.feed.begin(o.Index)
 	f.state.apply(&entry, f.commands, f.turn)
-	if f.state.follows() {
-		next := f.state.owned
+	if f.state.records.follows() {
+		next := f.state.records.owned
 		next.From = o.Index
-		f.state.sum += next.term() - f.state.owned.term()
-		f.state.owned = next
+		f.state.records.sum += next.term() - f.state.records.owned.term()
+		f.state.records.owned = next
 	}
 	return nil
 }

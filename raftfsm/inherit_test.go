@@ -120,7 +120,7 @@ func bothServe(t *rapid.T, parent, child *FSM, now int64, moved slotSet) {
 		}
 		before[key] = op.Result{Found: before[key].Found, Value: bytes.Clone(before[key].Value), Version: before[key].Version}
 	}
-	if parent.SweepDue(0) && parent.state.foreign() {
+	if parent.SweepDue(0) && parent.state.records.foreign() {
 		t.Fatalf("the parent forgets slots that it may get back")
 	}
 	if rapid.Bool().Draw(t, "given up") {
@@ -134,20 +134,20 @@ func bothServe(t *rapid.T, parent, child *FSM, now int64, moved slotSet) {
 	}
 	do(t, parent, now, op.EndSplit{Change: parent.Lineage().Split, Gone: true})
 	for _, f := range []*FSM{parent, child} {
-		for i := 0; f.state.foreign(); i++ {
+		for i := 0; f.state.records.foreign(); i++ {
 			if !f.SweepDue(0) || i > 1000 {
 				t.Fatalf("records of other groups stay")
 			}
 			do(t, f, now, op.Sweep{Limit: 3})
 		}
 		for slot := range uint16(op.Slots) {
-			for _, r := range items(f.state.cache, slot) {
-				if f.state.owned.Gone.has(slot) && op.KindOf(r.Key) != op.TermKind {
+			for _, r := range items(f.state.records.cache, slot) {
+				if f.state.records.owned.Gone.has(slot) && op.KindOf(r.Key) != op.TermKind {
 					t.Fatalf("%q stays in slot %d", r.Key, slot)
 				}
 			}
 		}
-		if got := recount(t, f) + f.state.owned.term(); got != f.state.digest() {
+		if got := recount(t, f) + f.state.records.owned.term(); got != f.state.digest() {
 			t.Fatalf("digest %016x, want %016x", f.state.digest(), got)
 		}
 		again := restored(t, persist(t, takeSnapshot(t, f)))
@@ -164,9 +164,9 @@ func bothServe(t *rapid.T, parent, child *FSM, now int64, moved slotSet) {
 
 // stateOf is dump without the index and the ownership.
 func stateOf(f *FSM) string {
-	owns := f.state.owned
-	f.state.own(ownership{})
-	defer f.state.own(owns.ownership)
+	owns := f.state.records.owned
+	f.state.records.setOwnership(ownership{})
+	defer f.state.records.setOwnership(owns.ownership)
 	_, rest, _ := bytes.Cut([]byte(dump(f)), []byte(" "))
 	_, rest, _ = bytes.Cut(rest, []byte(" "))
 	return string(rest)

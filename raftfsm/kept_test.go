@@ -31,7 +31,7 @@ func TestOnceIsDoneOnceAndKeepsItsAnswer(t *testing.T) {
 		time += rapid.Int64Range(0, 20).Draw(t, "later")
 		o := onceOf(anyTxn().Draw(t, "txn"))
 		o.Rationed = rapid.Bool().Draw(t, "rationed")
-		before := f.state.versions
+		before := f.state.records.versions
 		first := do(t, f, time, o)[0]
 		_, kept := f.state.Lookup(o.Key)
 		nothing := first.Err != nil || first.Unmet && len(o.Txn.Else) == 0
@@ -39,18 +39,18 @@ func TestOnceIsDoneOnceAndKeepsItsAnswer(t *testing.T) {
 			t.Fatalf("%+v, and an answer is kept: %v", first, kept)
 		}
 		if nothing {
-			if f.state.versions != before {
+			if f.state.records.versions != before {
 				t.Fatal("nothing was done, but a slot's version went on")
 			}
 			return
 		}
-		after := f.state.versions
+		after := f.state.records.versions
 		again := do(t, f, time+999, o)[0]
 		mark, answer, err := op.SplitKept(again.Value)
 		if err != nil || !again.Found || !bytes.Equal(mark, o.Mark) {
 			t.Fatalf("again: %+v, %v", again, err)
 		}
-		if f.state.versions != after {
+		if f.state.records.versions != after {
 			t.Fatal("a repeat changed something")
 		}
 		first.Index = 0

@@ -33,7 +33,7 @@ type keyWatch struct {
 func (f *FSM) WatchKey(key []byte) op.KeyWatch {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	all := &f.state.feed.watches
+	all := &f.state.records.feed.watches
 	w := &keyWatch{fsm: f, all: all, key: key, marker: string(f.state.slotHash.WatchKey(key))}
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -71,7 +71,7 @@ func (w *keyWatch) tryStatus() (written, nextVersion uint64, complete bool, rele
 	}
 	s := w.fsm.state
 	slot := s.slotHash.SlotOf(w.key)
-	return w.written, s.LastVersion(slot) + 1, !w.missed && s.owned.serves(slot), nil
+	return w.written, s.LastVersion(slot) + 1, !w.missed && s.records.owned.serves(slot), nil
 }
 
 func (w *keyWatch) Close() {
@@ -104,17 +104,17 @@ func (all *keyWatches) noteGap() {
 	}
 }
 
-// tellWatches reports the creation or deletion of a key.
-func (s *state) tellWatches(why cause, old *lru.Ref) {
+// notifyWatches reports the creation or deletion of a key.
+func (rs *records) notifyWatches(why cause, old *lru.Ref) {
 	created := why == stored && old.Stamp == 0
-	if (created || why == removed) && s.feed.watches.count.Load() > 0 {
-		s.feed.watches.noteWrite(s.slotHash.WatchKey(old.Key), s.feed.next.Index)
+	if (created || why == removed) && rs.feed.watches.count.Load() > 0 {
+		rs.feed.watches.noteWrite(rs.slotHash.WatchKey(old.Key), rs.feed.next.Index)
 	}
 }
 
 // applyTransient applies an op.Transient.
 func (s *state) applyTransient(marker []byte) {
 	s.Remove(marker)
-	s.nextVersion(s.slotHash.SlotOf(marker))
-	s.feed.watches.noteWrite(marker, s.feed.next.Index)
+	s.records.nextVersion(s.slotHash.SlotOf(marker))
+	s.records.feed.watches.noteWrite(marker, s.records.feed.next.Index)
 }

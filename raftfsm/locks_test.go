@@ -70,9 +70,9 @@ func TestLocksGoByTheBook(t *testing.T) {
 		// change reports whether the lock was written. Only then others get what has become free.
 		change := func(t *rapid.T, o op.Write, res *op.Result) (written bool) {
 			slot := op.SlotOf(lockName)
-			before := f.state.versions[slot]
+			before := f.state.records.versions[slot]
 			*res = do(t, f, now, o)[0]
-			return f.state.versions[slot] != before
+			return f.state.records.versions[slot] != before
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"": func(t *rapid.T) {

@@ -69,7 +69,7 @@ func (s *snapshot) measurePiece(slot uint16) (length int64, done bool) {
 	s.fsm.mu.RLock()
 	defer s.fsm.mu.RUnlock()
 	changed, m := s.saved[slot], &s.measured
-	m.rank = s.state.cache.Walk(slot, max(m.rank, s.rank), pieceBytes, func(r lru.Ref) {
+	m.rank = s.state.records.cache.Walk(slot, max(m.rank, s.rank), pieceBytes, func(r lru.Ref) {
 		if !changed.has(r.Key) {
 			m.length += int64(recordHead + len(r.Key) + len(r.Value))
 		}

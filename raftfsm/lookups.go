@@ -108,13 +108,13 @@ func (l *Lookups) unlock() {
 
 func (l *Lookups) begin(i int) {
 	a := &l.asked[i]
-	l.searches[i].Begin(a.fsm.state.cache, a.slot, a.key)
+	l.searches[i].Begin(a.fsm.state.records.cache, a.slot, a.key)
 }
 
 // answer answers one lookup. Its lock is held, and its search is prepared.
 func (l *Lookups) answer(i int, clock int64, answer func(i int, res *op.Result) bool) (answered, more bool) {
 	a := &l.asked[i]
-	if !a.fsm.state.owned.serves(a.slot) || a.fsm.hidesKey(a.key, a.awaited()) {
+	if !a.fsm.state.records.owned.serves(a.slot) || a.fsm.hidesKey(a.key, a.awaited()) {
 		return false, false
 	}
 	if a.now != 0 {

@@ -94,7 +94,7 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 			"flush": func(t *rapid.T) {
 				databases := rapid.SampledFrom([]uint16{1, 2, 1<<15 | 1, allDatabases}).Draw(t, "databases")
 				o := flushOf(databases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit"))
-				m.flushesAtOnce = o.Limit > 0 && p.main.state.flushed == nil
+				m.flushesAtOnce = o.Limit > 0 && p.main.state.records.flushed == nil
 				apply(t, entry{commands: plain([]op.Write{o})})
 			},
 			"restore": func(t *rapid.T) {
@@ -114,7 +114,7 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 		if got, want := slices.Sorted(maps.Keys(feed.records)), slices.Sorted(maps.Keys(m.values())); !slices.Equal(got, want) {
 			t.Fatalf("the events leave %q, want %q", got, want)
 		}
-		if got, want := p.main.state.cache.Len(), len(feed.records); got != want {
+		if got, want := p.main.state.records.cache.Len(), len(feed.records); got != want {
 			t.Fatalf("%d records take memory, want %d", got, want)
 		}
 	})

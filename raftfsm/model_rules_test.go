@@ -164,7 +164,7 @@ func (m *rulesModel) write(o op.Op) {
 // step applies an operation. If it succeeds, it has the effect of a write, which may be nil.
 func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 	s := m.main.state
-	crowded, settled := s.bytes()-flushedBytes(s)+mostGrowth > m.settings.MaxBytes, !s.classifying() && o.Code() != op.CodeConfigure
+	crowded, settled := s.room.bytes()-flushedBytes(s)+mostGrowth > m.settings.MaxBytes, !s.records.classifying() && o.Code() != op.CodeConfigure
 	res := m.apply(t, entryOf(1, nil, o))[0]
 	if res.Err == nil && effect != nil {
 		m.write(effect)
@@ -180,7 +180,9 @@ func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 		t.Fatalf("refused, though there is room: %v", res.Err)
 	}
 	left := maps.Clone(m.keys)
-	maps.DeleteFunc(left, func(key string, _ ruledKey) bool { return s.ref(op.SlotOf([]byte(key)), []byte(key)).Stamp == 0 })
+	maps.DeleteFunc(left, func(key string, _ ruledKey) bool {
+		return s.records.ref(op.SlotOf([]byte(key)), []byte(key)).Stamp == 0
+	})
 	for key, k := range m.keys {
 		if _, stays := left[key]; stays {
 			continue
@@ -197,7 +199,7 @@ func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 			}
 		}
 	}
-	if len(left) < len(m.keys) && s.flushed != nil && !s.partitions.hasQuota() {
+	if len(left) < len(m.keys) && s.records.flushed != nil && !s.records.partitions.hasQuota() {
 		t.Fatalf("keys were evicted while flushed ones take memory: %+v", m.main.Stats())
 	}
 	m.keys = left
@@ -261,13 +263,13 @@ func (m *rulesModel) mayPreferVolatile(key string) bool {
 func (m *rulesModel) checkKeys(t *rapid.T) {
 	s := m.main.state
 	for key, k := range m.keys {
-		root := s.ref(op.SlotOf([]byte(key)), []byte(key))
+		root := s.records.ref(op.SlotOf([]byte(key)), []byte(key))
 		length := len(root.Value)
 		if k.bytes = lru.Cost(len(key), length); k.list {
 			res := m.main.Read(op.Elements{Key: root.Key, Name: []byte("lrange"), Args: bytes.Fields([]byte("0 -1"))}, 0, nil)
 			all, _ := res.ElementsHere()
 			length = len(all.List)
-			for _, page := range items(s.cache, root.Slot) {
+			for _, page := range items(s.records.cache, root.Slot) {
 				if bytes.HasPrefix(page.Key, op.AttachedKey(root.Slot, op.PageKind, root.Value[1:9])) {
 					k.bytes += lru.Cost(len(page.Key), len(page.Value))
 				}
@@ -281,7 +283,7 @@ func (m *rulesModel) checkKeys(t *rapid.T) {
 		t.Fatalf("%d keys, want %d", got, len(m.keys))
 	}
 	for i, got := range m.other.Rules().Rules {
-		if keys, used, _ := m.usage(i); !s.classifying() && s.flushed == nil && (got.Keys != keys || got.Bytes != used) {
+		if keys, used, _ := m.usage(i); !s.records.classifying() && s.records.flushed == nil && (got.Keys != keys || got.Bytes != used) {
 			t.Fatalf("got %+v, want %d keys of %d bytes", got, keys, used)
 		}
 	}
@@ -374,8 +376,8 @@ func TestEvictionsFollowPoliciesAndRules(t *testing.T) {
 			m.step(t, op.Delete{Key: []byte(key)}, op.Delete{Key: []byte(key)})
 		}
 		m.settle(t)
-		if s := m.main.state; s.bytes() != 0 || len(s.partitions.pages) != 0 || s.partitions.evictable != 0 || s.partitions.volatile != 0 {
-			t.Fatalf("%d bytes are left without keys: %+v", s.bytes(), s.partitions)
+		if s := m.main.state; s.room.bytes() != 0 || len(s.records.partitions.pages) != 0 || s.records.partitions.evictable != 0 || s.records.partitions.volatile != 0 {
+			t.Fatalf("%d bytes are left without keys: %+v", s.room.bytes(), s.records.partitions)
 		}
 	})
 }

@@ -367,7 +367,7 @@ func (m *model) Configure(s op.GroupSettings) {
 // at any time, since nobody sees it.
 func (m *model) forgetEnded(f *FSM) {
 	maps.DeleteFunc(m.records, func(k string, it lru.Item) bool {
-		_, there := f.state.cache.Get(op.SlotOf([]byte(k)), []byte(k))
+		_, there := f.state.records.cache.Get(op.SlotOf([]byte(k)), []byte(k))
 		return m.past(it, m.time) && !there
 	})
 	maps.DeleteFunc(m.sessions, func(id uint64, x modelSession) bool {
@@ -427,7 +427,7 @@ func (m *model) check(t *rapid.T, f *FSM) {
 		t.Fatalf("%d bytes with %d protected, over the limit %d", stats.Bytes, stats.ProtectedBytes, m.limit)
 	}
 	for k, it := range m.records {
-		got, _ := f.state.cache.Get(op.SlotOf([]byte(k)), []byte(k))
+		got, _ := f.state.records.cache.Get(op.SlotOf([]byte(k)), []byte(k))
 		if fmt.Sprint(got) != fmt.Sprint(it) {
 			t.Fatalf("%q is %v, want %v", k, got, it)
 		}

@@ -13,11 +13,11 @@ func (v *view) Cost(key, value int) int64 { return lru.Cost(key, value) }
 // records, or the pages of removed keys.
 func (v *view) Occupancy() (bytes int64, shrinking bool) {
 	s := v.state
-	next, expires := s.cache.NextDeadline()
+	next, expires := s.records.cache.NextDeadline()
 	hasGhosts := expires && next.Deadline == op.GhostDeadline
-	bytes = s.committedBytes()
+	bytes = s.room.committedBytes()
 	if s.settings.LongRecords {
-		bytes -= s.idleLimit() - s.limit()
+		bytes -= s.room.idleLimit() - s.room.limit()
 	}
-	return bytes, hasGhosts || s.flushed != nil || s.foreign()
+	return bytes, hasGhosts || s.records.flushed != nil || s.records.foreign()
 }

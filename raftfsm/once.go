@@ -14,17 +14,17 @@ const answerRoom = 1 << 10
 // OpenSession opens a session that ends after ttl ms without use. If the group has no room for it,
 // a session that has ended is removed, or other sessions end early.
 func (s *state) OpenSession(ttl int64, owner uint64) (uint64, *op.Error) {
-	if s.sessions.Len() >= op.MaxSessions && !s.endNext() && owner != 0 {
+	if s.sessions.Len() >= op.MaxSessions && !s.room.expireSession() && owner != 0 {
 		s.sessions.EndOfBusiestOwners()
 	}
 	if s.sessions.Len() >= op.MaxSessions {
 		return 0, op.Unavailable("the group has %d sessions, its limit", op.MaxSessions)
 	}
-	if err := s.roomFor(owner, sessions.Cost, sessions.Cost); err != nil {
+	if err := s.room.forSession(owner, sessions.Cost, sessions.Cost); err != nil {
 		return 0, err
 	}
 	x := s.sessions.Open(owner, ttl, s.time)
-	s.keepLimit()
+	s.room.keepLimit()
 	return x.ID(), nil
 }
 
@@ -64,39 +64,39 @@ func (s *state) once(c *op.Command) (res op.Result) {
 // answer, the command is refused and changes nothing, unless it needs no room itself. The error names
 // the session. It is about this try only, see op.Result.OfThisTry.
 func (s *state) first(x *sessions.Session, c *op.Command) (res op.Result) {
-	full := s.roomFor(x.Owner(), x.Bytes(), answerRoom)
+	full := s.room.forSession(x.Owner(), x.Bytes(), answerRoom)
 	if full != nil {
 		full.Field = op.FieldSession
 	}
 	if full != nil && !op.Has(c.Op, op.MakesRoom) {
 		return op.Fail(full)
 	}
-	before := s.sum
-	s.reserved = answerRoom
+	before := s.records.sum
+	s.command.reserved = answerRoom
 	res = op.ApplyWrite(s, c.Op.(op.Write))
-	s.reserved = 0
-	if full != nil && s.sum == before {
+	s.command.reserved = 0
+	if full != nil && s.records.sum == before {
 		return op.Fail(full) // nothing has changed
 	}
 	if x.Removed() {
 		return res // the command has ended its own session; nodes do not accept such commands
 	}
-	s.encoded = res.AppendTo(reuse.Empty(s.encoded))
-	s.sessions.Keep(x, c.Sequence, s.encoded)
-	if cap(s.encoded) > answerRoom {
-		s.encoded = nil
+	s.command.encoded = res.AppendTo(reuse.Empty(s.command.encoded))
+	s.sessions.Keep(x, c.Sequence, s.command.encoded)
+	if cap(s.command.encoded) > answerRoom {
+		s.command.encoded = nil
 	}
-	s.keepLimit()
+	s.room.keepLimit()
 	return res
 }
 
-// endNext removes the session with the earliest deadline, if that has passed.
-func (s *state) endNext() bool {
-	x := s.sessions.Due(s.time)
+// expireSession removes the session with the earliest deadline, if that has passed.
+func (rm *room) expireSession() bool {
+	x := rm.sessions.Due(rm.time)
 	if x == nil {
 		return false
 	}
-	s.sessions.End(x)
+	rm.sessions.End(x)
 	return true
 }
 
@@ -107,17 +107,17 @@ const (
 	relaxedShare = 8
 )
 
-// roomFor makes room for grow more bytes of a session that has held bytes already. If sessions use
+// forSession makes room for grow more bytes of a session that has held bytes already. If sessions use
 // too much of the group, the largest ones end early. For a session without an owner no other
 // session ends: such sessions come from old logs, which must have the same result as before.
-func (s *state) roomFor(owner uint64, held, grow int64) *op.Error {
-	if s.settings.Routine && owner == op.OwnerNode { // a node bounds its writes in flight, and acknowledges their answers
+func (rm *room) forSession(owner uint64, held, grow int64) *op.Error {
+	if rm.settings.Routine && owner == op.OwnerNode { // a node bounds its writes in flight, and acknowledges their answers
 		return nil
 	}
-	err := s.roomToWork(grow)
-	if err != nil && owner != 0 && s.sessions.Bytes() > s.settings.MaxBytes/crowdedShare {
-		s.sessions.EndLargest(held, s.settings.MaxBytes/relaxedShare)
-		err = s.roomToWork(grow)
+	err := rm.forTables(grow)
+	if err != nil && owner != 0 && rm.sessions.Bytes() > rm.settings.MaxBytes/crowdedShare {
+		rm.sessions.EndLargest(held, rm.settings.MaxBytes/relaxedShare)
+		err = rm.forTables(grow)
 	}
 	return err
 }

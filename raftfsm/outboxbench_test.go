@@ -26,7 +26,7 @@ func BenchmarkEmit(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				index++
-				f.Apply(command(index, entries[index%uint64(len(entries))]))
+				f.Apply(commandLog(index, entries[index%uint64(len(entries))]))
 			}
 		})
 	}

@@ -27,25 +27,25 @@ const (
 )
 
 func (s *state) SetOverdraft(overdraft op.Overdraft) (before op.Overdraft) {
-	before = s.overdraft
-	s.overdraft = overdraft
+	before = s.command.overdraft
+	s.command.overdraft = overdraft
 	return before
 }
 
 // SpareSessions lasts until the next command.
-func (s *state) SpareSessions() { s.sparesSessions = s.settings.LongRecords }
+func (s *state) SpareSessions() { s.command.sparesSessions = s.settings.LongRecords }
 
 // storeLimit returns the limit for what is never evicted, with the room for the current answer.
-func (s *state) storeLimit() int64 {
-	if s.sparesSessions {
-		return s.idleLimit() + s.reserved
+func (rm *room) storeLimit() int64 {
+	if rm.command.sparesSessions {
+		return rm.idleLimit() + rm.command.reserved
 	}
-	return s.limit()
+	return rm.limit()
 }
 
 // overdrawn returns a limit with the overdraft of the current write.
-func (s *state) overdrawn(limit int64) int64 {
-	switch s.overdraft {
+func (rm *room) overdrawn(limit int64) int64 {
+	switch rm.command.overdraft {
 	case op.SmallOverdraft:
 		return limit + limit/smallOverdraftShare
 	case op.FullOverdraft:
@@ -55,49 +55,49 @@ func (s *state) overdrawn(limit int64) int64 {
 }
 
 // pieces returns the bytes of staged transactions that take no room from others.
-func (s *state) pieces() int64 {
-	if !s.settings.Routine {
+func (rm *room) pieces() int64 {
+	if !rm.settings.Routine {
 		return 0
 	}
-	return s.attached.pieces
+	return rm.records.attached.pieces
 }
 
 // committedBytes returns the bytes that eviction keeps within the limit: all but those of pending writes.
-func (s *state) committedBytes() int64 {
-	if !s.settings.Routine {
-		return s.bytes()
+func (rm *room) committedBytes() int64 {
+	if !rm.settings.Routine {
+		return rm.bytes()
 	}
-	return s.bytes() - s.attached.pieces - s.txns.PreparedBytes()
+	return rm.bytes() - rm.records.attached.pieces - rm.txns.PreparedBytes()
 }
 
 // workingRoom returns how many bytes sessions and transactions may have, however full the group is.
-func (s *state) workingRoom() int64 {
-	if !s.settings.Routine {
+func (rm *room) workingRoom() int64 {
+	if !rm.settings.Routine {
 		return 0
 	}
-	return max(s.settings.MaxBytes/marginShare, leastWorkingRoom)
+	return max(rm.settings.MaxBytes/marginShare, leastWorkingRoom)
 }
 
 // idleLimit returns the limit while no record is stored.
-func (s *state) idleLimit() int64 {
-	limit := s.limit() + min(s.sessions.Bytes()+s.txns.Bytes()-s.txns.PreparedBytes(), s.workingRoom())
-	if s.settings.Compact {
-		limit += s.attached.ofGroup
+func (rm *room) idleLimit() int64 {
+	limit := rm.limit() + min(rm.sessions.Bytes()+rm.txns.Bytes()-rm.txns.PreparedBytes(), rm.workingRoom())
+	if rm.settings.Compact {
+		limit += rm.records.attached.ofGroup
 	}
 	return limit
 }
 
 // needsNoRoom reports whether records of a kind are stored now however full the group is, without an eviction.
-func (s *state) needsNoRoom(kind op.RecordKind) bool {
-	return s.freeing || kind == op.TermKind && s.settings.Compact
+func (rm *room) needsNoRoom(kind op.RecordKind) bool {
+	return rm.command.freeing || kind == op.TermKind && rm.settings.Compact
 }
 
 // RoomForPieces bounds the staged transactions and drafts. Whether one of them fits is known only when it is applied.
-func (s *state) RoomForPieces(cost int64) *op.Error {
-	most := max(s.settings.MaxBytes, s.committedBytes()) + extraPieceRoom
-	if s.removeEndedUntil(func() bool { return s.attached.pieces+cost <= most }) {
+func (rm *room) RoomForPieces(cost int64) *op.Error {
+	most := max(rm.settings.MaxBytes, rm.committedBytes()) + extraPieceRoom
+	if rm.removeEndedUntil(func() bool { return rm.records.attached.pieces+cost <= most }) {
 		return nil
 	}
 	return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
-		"large transactions in progress have %d bytes, and the group's limit is %d (setting max-bytes)", s.attached.pieces+cost, s.settings.MaxBytes)}
+		"large transactions in progress have %d bytes, and the group's limit is %d (setting max-bytes)", rm.records.attached.pieces+cost, rm.settings.MaxBytes)}
 }

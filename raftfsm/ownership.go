@@ -80,11 +80,11 @@ func (o *owned) term() uint64 {
 	return digest.Term(digest.Ownership|o.Open<<8|o.Cleared<<16, o.Follows, o.From, o.Copy, o.Split, o.slots^o.Since)
 }
 
-// own changes the ownership.
-func (s *state) own(next ownership) {
-	s.sum -= s.owned.term()
-	s.owned = newOwned(next)
-	s.sum += s.owned.term()
+// setOwnership changes the ownership.
+func (rs *records) setOwnership(next ownership) {
+	rs.sum -= rs.owned.term()
+	rs.owned = newOwned(next)
+	rs.sum += rs.owned.term()
 }
 
 // misses returns why the group does not have the slots of an operation, or nil. This try has done nothing then. It is
@@ -110,11 +110,11 @@ func (o *owned) serves(slot uint16) bool {
 
 // Split takes slots away.
 func (s *state) Split(o op.Split) bool {
-	next, slots := s.owned.ownership, slotsIn(o.Slots)
+	next, slots := s.records.owned.ownership, slotsIn(o.Slots)
 	if next.Open != 0 || o.Change <= next.Split || s.txns.NumLocked() > 0 {
 		return false
 	}
-	next.Split, next.Since, next.Cleared = o.Change, s.feed.next.Index, 0
+	next.Split, next.Since, next.Cleared = o.Change, s.records.feed.next.Index, 0
 	if next.Follows == o.Change { // this is the child
 		next.Follows, next.From = 0, 0
 		for i := range slots {
@@ -127,14 +127,14 @@ func (s *state) Split(o op.Split) bool {
 			next.Gone[i] |= slots[i]
 		}
 	}
-	s.own(next)
-	s.feed.waits.changedAll()
+	s.records.setOwnership(next)
+	s.records.feed.waits.changedAll()
 	return true
 }
 
 // EndSplit decides what becomes of the slots that a split has taken away.
-func (s *state) EndSplit(o op.EndSplit) {
-	next := s.owned.ownership
+func (rs *records) EndSplit(o op.EndSplit) {
+	next := rs.owned.ownership
 	if next.Open == 0 || next.Split != o.Change {
 		return
 	}
@@ -144,70 +144,70 @@ func (s *state) EndSplit(o op.EndSplit) {
 		}
 	}
 	next.Open, next.Leaving = 0, slotSet{}
-	s.own(next)
+	rs.setOwnership(next)
 	if !o.Gone {
-		s.feed.reset() // it lacks what was evicted meanwhile
+		rs.feed.reset() // it lacks what was evicted meanwhile
 	}
 }
 
 // foreign reports whether there may be records of slots that are gone.
-func (s *state) foreign() bool {
-	return s.owned.Split != 0 && s.owned.Open == 0 && s.owned.Cleared < op.Slots
+func (rs *records) foreign() bool {
+	return rs.owned.Split != 0 && rs.owned.Open == 0 && rs.owned.Cleared < op.Slots
 }
 
 // Shedding reports whether the state may still have records that a split gives to another group.
 func (f *FSM) Shedding() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	return f.state.shedding()
+	return f.state.records.shedding()
 }
 
-func (s *state) shedding() bool { return s.follows() || s.owned.Open != 0 || s.foreign() }
+func (rs *records) shedding() bool { return rs.follows() || rs.owned.Open != 0 || rs.foreign() }
 
 // removeForeign removes up to limit records of slots that are gone. Nobody is told, since the records go on elsewhere.
-func (s *state) removeForeign(limit int) (n int) {
-	if !s.foreign() {
+func (rm *room) removeForeign(limit int) (n int) {
+	if !rm.records.foreign() {
 		return 0
 	}
-	next, done, before := s.owned.ownership, true, s.bytes()
+	next, done, before := rm.records.owned.ownership, true, rm.bytes()
 	for done && next.Cleared < op.Slots {
 		if slot := uint16(next.Cleared); next.Gone.has(slot) {
-			n, done = s.clear(slot, n, limit)
+			n, done = rm.records.clearSlot(slot, n, limit)
 		}
 		if done {
 			next.Cleared++
 		}
 	}
-	s.own(next)
-	s.giveRoomAway(before - s.bytes())
+	rm.records.setOwnership(next)
+	rm.giveRoomAway(before - rm.bytes())
 	return n
 }
 
 // giveRoomAway lowers the limit by the bytes that have moved, until the next Configure. Otherwise both halves of a full group could fill
 // up again, and their nodes would have no room for that.
-func (s *state) giveRoomAway(bytes int64) {
-	if limit := s.settings.MaxBytes; s.settings.Compact && limit > op.MinMaxBytes {
-		s.settings.MaxBytes = max(limit-bytes, op.MinMaxBytes)
+func (rm *room) giveRoomAway(bytes int64) {
+	if limit := rm.settings.MaxBytes; rm.settings.Compact && limit > op.MinMaxBytes {
+		rm.settings.MaxBytes = max(limit-bytes, op.MinMaxBytes)
 	}
 }
 
-// clear removes the records of a slot that has moved until there are limit, with the n before. It keeps those that each group has,
+// clearSlot removes the records of a slot that has moved until there are limit, with the n before. It keeps those that each group has,
 // whatever slots it serves.
-func (s *state) clear(slot uint16, n, limit int) (removed int, done bool) {
+func (rs *records) clearSlot(slot uint16, n, limit int) (removed int, done bool) {
 	for rank, more := uint64(0), true; more; more = rank > 0 {
 		var keys [][]byte
-		rank = s.cache.Walk(slot, rank, 1, func(r lru.Ref) {
+		rank = rs.cache.Walk(slot, rank, 1, func(r lru.Ref) {
 			if op.KindOf(r.Key) != op.TermKind {
 				keys = append(keys, bytes.Clone(r.Key))
 			}
 		})
-		s.sortWalked(keys)
+		rs.sortWalked(keys)
 		for _, key := range keys {
 			if n == limit {
 				return n, false
 			}
-			old := s.ref(slot, key)
-			s.change(moved, &old, lru.Item{})
+			old := rs.ref(slot, key)
+			rs.change(moved, &old, lru.Item{})
 			n++
 		}
 	}
@@ -215,10 +215,10 @@ func (s *state) clear(slot uint16, n, limit int) (removed int, done bool) {
 }
 
 // sortWalked gives keys the same order on all replicas. The order of [lru.Cache.Walk] depends on the layout in memory.
-func (s *state) sortWalked(keys [][]byte) {
-	if s.settings.Corrected {
+func (rs *records) sortWalked(keys [][]byte) {
+	if rs.settings.Corrected {
 		slices.SortFunc(keys, func(a, b []byte) int {
-			return cmp.Or(cmp.Compare(s.cache.Rank(a), s.cache.Rank(b)), bytes.Compare(a, b))
+			return cmp.Or(cmp.Compare(rs.cache.Rank(a), rs.cache.Rank(b)), bytes.Compare(a, b))
 		})
 	}
 }

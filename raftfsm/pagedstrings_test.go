@@ -50,8 +50,8 @@ func isPaged(f *FSM, key string) bool {
 func wantEmpty(t *testing.T, f *FSM, now int64) {
 	t.Helper()
 	do(t, f, now, op.Sweep{Limit: 100_000})
-	if s := f.state; s.bytes() != 0 || s.partitions.evictable != 0 || len(s.partitions.pages) != 0 {
-		t.Errorf("%d bytes are left: %+v", s.bytes(), s.partitions)
+	if s := f.state; s.room.bytes() != 0 || s.records.partitions.evictable != 0 || len(s.records.partitions.pages) != 0 {
+		t.Errorf("%d bytes are left: %+v", s.room.bytes(), s.records.partitions)
 	}
 }
 
@@ -224,12 +224,12 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 				t.Fatalf("step %d: %s differs from the model", now, name)
 			}
 		}
-		if used := f.state.bytes(); used > f.state.limit()+limit/marginShare {
+		if used := f.state.room.bytes(); used > f.state.room.limit()+limit/marginShare {
 			t.Fatalf("step %d: the group has %d bytes, want at most %d", now, used, limit)
 		}
 	}
-	if f.state.counts.evicted == 0 || refusals == 0 {
-		t.Errorf("%d evictions and %d refusals, want some of each", f.state.counts.evicted, refusals)
+	if f.state.records.counts.evicted == 0 || refusals == 0 {
+		t.Errorf("%d evictions and %d refusals, want some of each", f.state.records.counts.evicted, refusals)
 	}
 	for i := range keys {
 		do(t, f, 1000, op.Delete{Key: []byte(key(i))})
@@ -267,7 +267,7 @@ func TestAWriteToAPagedStringTouchesFewRecords(t *testing.T) {
 	t.Parallel()
 	f, key := withPagedStrings(8<<20, rule.StringsLRU), []byte("k")
 	do(t, f, 1, op.Set{Key: key, Value: ones(2 << 20)}, setRange("k", 0, []byte{1}))
-	for _, it := range items(f.state.cache, op.SlotOf(key)) {
+	for _, it := range items(f.state.records.cache, op.SlotOf(key)) {
 		if len(it.Value) > stringPage {
 			t.Fatalf("a record has %d bytes, want at most %d", len(it.Value), stringPage)
 		}

@@ -36,7 +36,7 @@ type partition struct {
 	policy        rule.Policy
 	quota         int64 // this group's share; 0 is none
 	inherits      bool  // the cluster's policy
-	volatileFirst bool  // see [state.volatileVictim]
+	volatileFirst bool  // see [room.volatileVictim]
 	size
 	*traffic
 }

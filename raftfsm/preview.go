@@ -27,11 +27,11 @@ func (p preview) Lookup(key []byte) (op.Record, bool) {
 		return op.Record{}, false
 	}
 	slot := p.state.slotHash.SlotOf(key)
-	old := p.state.ref(slot, key)
-	if !p.state.absent(key, &old.Item, p.now) {
+	old := p.state.records.ref(slot, key)
+	if !p.state.records.absent(key, &old.Item, p.now) {
 		renewLock(&old, &rec)
 	}
-	rec.Version = p.state.versions[slot] + place.Stores
+	rec.Version = p.state.records.versions[slot] + place.Stores
 	return rec, true
 }
 

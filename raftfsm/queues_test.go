@@ -326,7 +326,7 @@ func TestANewJobWakesThoseWhoWait(t *testing.T) {
 		t.Fatalf("no job: ready %v, look again after %v", ready, most)
 	}
 	push(1000, collection.Job{Delay: 300})
-	if f.state.feed.waits.number.Load() > 0 {
+	if f.state.records.feed.waits.number.Load() > 0 {
 		t.Fatal("nobody was woken")
 	}
 	<-woken
@@ -350,7 +350,7 @@ func TestADroppedQueueLeavesNothing(t *testing.T) {
 		push = append(push, j.Append(nil))
 	}
 	do(t, f, 1000, queueCommand("push", push...))
-	if n := f.state.attached.records; n < 100 {
+	if n := f.state.records.attached.records; n < 100 {
 		t.Fatalf("500 jobs are in %d records", n)
 	}
 	if res := do(t, f, 1000, op.Delete{Key: op.QueueKey([]byte("q"))})[0]; !res.Found {
@@ -359,7 +359,7 @@ func TestADroppedQueueLeavesNothing(t *testing.T) {
 	for range 100 {
 		do(t, f, 1000, op.Sweep{Limit: 10})
 	}
-	if n := f.state.attached.records; n != 0 {
+	if n := f.state.records.attached.records; n != 0 {
 		t.Errorf("%d records are left", n)
 	}
 }

@@ -47,7 +47,7 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 		if err == nil {
 			stored, err = filter.apply(stored)
 		}
-		if err != nil || r.state.owned.Gone.has(b.slot) { // another group has them, too
+		if err != nil || r.state.records.owned.Gone.has(b.slot) { // another group has them, too
 			return err
 		}
 		contents.LastVersion = max(contents.LastVersion, b.version)
@@ -76,11 +76,11 @@ func (f *FSM) EachRecord(slot uint16, visit func(op.Adopted)) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s := f.state
-	if s.owned.Gone.has(slot) {
+	if s.records.owned.Gone.has(slot) {
 		return
 	}
-	s.cache.Walk(slot, 0, math.MaxInt64, func(r lru.Ref) {
-		if string(r.Key) != flushKey && !s.flushed.has(r.Key, &r.Item) {
+	s.records.cache.Walk(slot, 0, math.MaxInt64, func(r lru.Ref) {
+		if string(r.Key) != flushKey && !s.records.flushed.has(r.Key, &r.Item) {
 			visit(op.Adopted{Key: r.Key, Record: record(r.Item)})
 		}
 	})

@@ -35,10 +35,10 @@ type position struct {
 // unlimited is the limit of the new state while it fills up. The refillLog keeps it within the group's limit.
 const unlimited = 1 << 50
 
-func (s *state) newRefillLog() *refillLog {
-	settings := s.refillSettings()
+func (br *backupRestore) newRefillLog() *refillLog {
+	settings := br.refillSettings()
 	settings.MaxBytes = unlimited
-	return &refillLog{memory: s.memory, hash: s.slotHash, settings: settings, time: s.time, continued: map[uint16]int{}}
+	return &refillLog{memory: br.records.memory, hash: br.slotHash, settings: settings, time: br.time, continued: map[uint16]int{}}
 }
 
 func (l *refillLog) emptyState() *state {
@@ -55,11 +55,11 @@ func (c *coming) bytesInMemory() int64 {
 	if c == nil || c.state == nil {
 		return 0
 	}
-	return c.state.bytes()
+	return c.state.room.bytes()
 }
 
 // logRefill notes the command being applied. Its result does not depend on whether the new state is in memory.
-func (s *state) logRefill(c *coming, records op.Adopt) op.Result {
+func (br *backupRestore) logRefill(c *coming, records op.Adopt) op.Result {
 	bytes := c.log.bytes
 	length := c.log.continued[records.OnSlot]
 	for _, r := range records.Records {
@@ -73,14 +73,14 @@ func (s *state) logRefill(c *coming, records op.Adopt) op.Result {
 			length = 0
 		}
 	}
-	if limit := s.settings.MaxBytes; bytes > limit+limit/marginShare {
+	if limit := br.settings.MaxBytes; bytes > limit+limit/marginShare {
 		return op.Fail(&op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
 			"the backup has over %d bytes for a group whose limit is %d (setting max-bytes)", bytes, limit)})
 	}
 	if len(records.Records) > 0 || records.Last {
 		c.log.bytes = bytes
 		c.log.continued[records.OnSlot] = length
-		c.log.commands = append(c.log.commands, position{s.feed.next.Index, s.command})
+		c.log.commands = append(c.log.commands, position{br.records.feed.next.Index, br.command.position})
 		if c.state != nil {
 			c.state.adopt(records)
 		}
@@ -89,26 +89,26 @@ func (s *state) logRefill(c *coming, records op.Adopt) op.Result {
 }
 
 func (s *state) adopt(records op.Adopt) op.Result {
-	defer s.endCommand()
-	records.Records = s.joinContinued(records.OnSlot, records.Records)
+	defer s.room.endCommand()
+	records.Records = s.restore.joinContinued(records.OnSlot, records.Records)
 	return records.Apply(s)
 }
 
 // joinContinued keeps the values of continued records. It returns the other records, with their whole values.
-func (s *state) joinContinued(slot uint16, records []op.Adopted) (whole []op.Adopted) {
-	if s.continued[slot] == nil && !slices.ContainsFunc(records, isContinued) {
+func (br *backupRestore) joinContinued(slot uint16, records []op.Adopted) (whole []op.Adopted) {
+	if br.continued[slot] == nil && !slices.ContainsFunc(records, isContinued) {
 		return records
 	}
-	if s.continued == nil {
-		s.continued = map[uint16][][]byte{}
+	if br.continued == nil {
+		br.continued = map[uint16][][]byte{}
 	}
 	for _, r := range records {
 		if r.Continued {
-			s.continued[slot] = append(s.continued[slot], bytes.Clone(r.Value))
+			br.continued[slot] = append(br.continued[slot], bytes.Clone(r.Value))
 			continue
 		}
-		r.Value = longcopy.Join(append(s.continued[slot], r.Value))
-		delete(s.continued, slot)
+		r.Value = longcopy.Join(append(br.continued[slot], r.Value))
+		delete(br.continued, slot)
 		whole = append(whole, r)
 	}
 	return whole
@@ -123,18 +123,18 @@ func (f *FSM) UseLog(entry func(index uint64) ([]byte, error)) { f.entry = entry
 // dropRefillsIfFull frees the new state of a restore if the group has no room for both. The caller holds mu.
 func (f *FSM) dropRefillsIfFull() {
 	s := f.state
-	if f.entry != nil && s.coming.logged() && s.bytes()+s.coming.log.bytes > s.settings.MaxBytes {
-		s.coming.state = nil
+	if f.entry != nil && s.restore.coming.logged() && s.room.bytes()+s.restore.coming.log.bytes > s.settings.MaxBytes {
+		s.restore.coming.state = nil
 	}
 }
 
 // endRestore replaces the state if the entry has ended a restore. The caller holds mu, which is released while records are loaded.
 func (f *FSM) endRestore(index uint64) error {
-	old, end := f.state, f.state.restored
+	old, end := f.state, f.state.restore.ended
 	if end == nil {
 		return nil
 	}
-	own := old.recordsOfTheGroup()
+	own := old.records.recordsOfTheGroup()
 	next := end.state
 	if next == nil {
 		f.unloadLocked()

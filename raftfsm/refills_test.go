@@ -67,14 +67,14 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 				ops = []op.Write{set(fmt.Sprint("old ", i), value+value), record}
 			}
 			w.do(t, now, ops...)
-			if s := w.logged.state; s.coming.bytesInMemory() > 0 && s.bytes()+s.coming.bytesInMemory() > limit {
-				t.Fatalf("the group holds %d and %d bytes", s.bytes(), s.coming.bytesInMemory())
+			if s := w.logged.state; s.restore.coming.bytesInMemory() > 0 && s.room.bytes()+s.restore.coming.bytesInMemory() > limit {
+				t.Fatalf("the group holds %d and %d bytes", s.room.bytes(), s.restore.coming.bytesInMemory())
 			}
 		}
 		if _, err := w.logged.Snapshot(); err == nil || w.logged.MaySnapshot() {
 			t.Fatal("a snapshot could drop the records from the log")
 		}
-		dropped := w.logged.state.coming.state == nil
+		dropped := w.logged.state.restore.coming.state == nil
 		w.do(t, now, op.Suspend{Restore: 9})
 		w.do(t, now, op.EndRestore{Restore: 9, Done: true, FreshIDs: true})
 		if dropped != (w.reread > 0) || dump(w.logged) != dump(w.plain) {
@@ -110,7 +110,7 @@ func TestAReplicaHaltsIfItsLogLacksTheRecordsOfARestore(t *testing.T) {
 	f.UseLog(func(uint64) ([]byte, error) { return nil, gone })
 	value := strings.Repeat("v", 800)
 	do(t, f, 1000, set("old", value), refill(9, "new", value), op.Suspend{Restore: 9})
-	f.Apply(command(f.Applied()+1, entryOf(1000, nil, op.EndRestore{Restore: 9, Done: true})))
+	f.Apply(commandLog(f.Applied()+1, entryOf(1000, nil, op.EndRestore{Restore: 9, Done: true})))
 	if res := get(f, "old", 1000); !errors.Is(halted, gone) || !res.Err.Is(op.ErrUnavailable) {
 		t.Errorf("it has halted for %v, and answers %+v", halted, res)
 	}
@@ -143,7 +143,7 @@ func TestAFullReplicaChecksASnapshotBeforeItDropsItsState(t *testing.T) {
 	saving := takeSnapshot(t, follower)
 	defer saving.Release()
 	follower.Unload()
-	if res := get(follower, "k", 1000); !res.Err.Is(op.ErrUnavailable) || saving.(*snapshot).state.cache.Len() > 0 {
+	if res := get(follower, "k", 1000); !res.Err.Is(op.ErrUnavailable) || saving.(*snapshot).state.records.cache.Len() > 0 {
 		t.Errorf("an unloaded replica answers %+v, or its snapshot keeps the records", res)
 	}
 	if err := follower.Reload(bytes.NewReader(saved)); err != nil || follower.Mark() != leader.Mark() || get(follower, "k", 1000).Value[0] != 'b' {

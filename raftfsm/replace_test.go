@@ -23,7 +23,7 @@ func FuzzReplace(f *testing.F) {
 	}
 	for _, writes := range [][]op.Write{{set("key", "v")}, {op.Edit{Key: key, Length: 1 << 17}}, long[:1], long} {
 		fsm := restored(f, start)
-		fsm.Apply(command(fsm.Applied()+1, entryOf(2000, nil, append([]op.Write{settings}, writes...)...)))
+		fsm.Apply(commandLog(fsm.Applied()+1, entryOf(2000, nil, append([]op.Write{settings}, writes...)...)))
 		rec, _ := fsm.state.Peek(key)
 		f.Add(op.ImageOf(fsm.state, key, rec))
 	}
@@ -31,7 +31,7 @@ func FuzzReplace(f *testing.F) {
 		fsm := restored(t, start)
 		replace := op.Replace{Key: key, Image: image}
 		entry := entryOf(2000, nil, settings, add(99), replace, replace, op.Replace{Key: key}, op.Sweep{Limit: 100})
-		if err, halted := fsm.Apply(command(fsm.Applied()+1, entry)).(error); halted {
+		if err, halted := fsm.Apply(commandLog(fsm.Applied()+1, entry)).(error); halted {
 			t.Fatal(err)
 		}
 		if got, want := fsm.Mark().Digest, recount(t, fsm); got != want {

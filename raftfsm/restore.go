@@ -57,13 +57,13 @@ func (f *FSM) install(next *state, h header) error {
 		return f.halted
 	}
 	f.mu.Lock()
-	for _, s := range f.state.saving { // they alone keep the old state from now on
-		s.preserved.Add(f.state.cache.Footprint().Held)
+	for _, s := range f.state.records.saving { // they alone keep the old state from now on
+		s.preserved.Add(f.state.records.cache.Footprint().Held)
 	}
-	next.counts, next.released, next.feed = f.state.counts, true, f.state.feed
-	next.feed.reset()
-	next.feed.messages.reset()
-	next.partitions.keepTraffic(f.state.partitions.list)
+	next.records.counts, next.released, next.records.feed = f.state.records.counts, true, f.state.records.feed
+	next.records.feed.reset()
+	next.records.feed.messages.reset()
+	next.records.partitions.keepTraffic(f.state.records.partitions.list)
 	f.state = next
 	f.unloaded.Store(false)
 	f.replacedAt = 0
@@ -71,10 +71,10 @@ func (f *FSM) install(next *state, h header) error {
 	f.restored.Store(h.Applied)
 	f.history = history{}
 	f.arrive(h.Applied)
-	if next.follows() {
-		next.feed.start = op.Cursor{Index: next.owned.From + 1}
-		next.feed.messages.start = next.feed.start
-		next.feed.evictions.start = next.feed.start
+	if next.records.follows() {
+		next.records.feed.start = op.Cursor{Index: next.records.owned.From + 1}
+		next.records.feed.messages.start = next.records.feed.start
+		next.records.feed.evictions.start = next.records.feed.start
 	}
 	f.mu.Unlock()
 	f.waiters.reach(h.Applied)
@@ -100,10 +100,10 @@ type restorer struct {
 func (r *restorer) whole() (*state, error) {
 	s, err := r.restore()
 	if err == nil && (r.frames.format == formatComing || r.rules.Coming) {
-		s.coming = new(coming)
-		if err = r.frames.Fields(&s.coming.comingHead); err == nil {
+		s.restore.coming = new(coming)
+		if err = r.frames.Fields(&s.restore.coming.comingHead); err == nil {
 			more := restorer{frames: newSnapshotReader(r.frames.Rest()), memory: r.memory, incoming: r.incoming, fits: func(header) bool { return r.loads }}
-			s.coming.state, err = more.restore()
+			s.restore.coming.state, err = more.restore()
 		}
 	}
 	if err != nil {
@@ -121,13 +121,13 @@ func (r *restorer) restore() (*state, error) {
 		return r.state, r.check()
 	}
 	r.incoming.Add(r.header.Bytes)
-	cache, err := lru.RestoreIn(r.memory, r.header.Stamp, &r.state.partitions, r.rules.Unclassified, r.items)
+	cache, err := lru.RestoreIn(r.memory, r.header.Stamp, &r.state.records.partitions, r.rules.Unclassified, r.items)
 	if err != nil {
 		return nil, err
 	}
-	r.state.cache, r.state.sum = cache, r.count.sum
+	r.state.records.cache, r.state.records.sum = cache, r.count.sum
 	r.state.time -= r.state.Clock().LogOffset
-	return r.state, errors.Join(r.finish(), r.state.loadFlushed())
+	return r.state, errors.Join(r.finish(), r.state.flushes.load())
 }
 
 // check reads all behind the head, and keeps no records.
@@ -162,8 +162,8 @@ func (r *restorer) head() error {
 	if err := errors.Join(r.frames.Fields(&o), o.check()); err != nil {
 		return fmt.Errorf("ownership: %w", err)
 	}
-	r.state.owned = newOwned(o)
-	r.count.sum += r.state.owned.term()
+	r.state.records.owned = newOwned(o)
+	r.count.sum += r.state.records.owned.term()
 	if r.frames.format < formatRules {
 		return nil
 	}
@@ -186,8 +186,8 @@ func (r *restorer) readRules() error {
 	if _, _, err := settings.Rules.Decode(); err != nil {
 		return err
 	}
-	r.state.setSettings(settings)
-	r.count.rules = rulesTerm(r.state.rulesHash, r.rules.Unclassified)
+	r.state.records.setSettings(settings)
+	r.count.rules = rulesTerm(r.state.records.rulesHash, r.rules.Unclassified)
 	return nil
 }
 
@@ -210,7 +210,7 @@ func (r *restorer) items(yield func(lru.Ref, error) bool) {
 	more := true
 	for range r.header.Slots {
 		b, err := r.frames.readBlock(blockHead+uint64(r.header.Bytes), &r.count, func(b *block) bool {
-			r.state.count(b.slot, b.key, &b.item, r.rules.Unclassified, 1)
+			r.state.records.count(b.slot, b.key, &b.item, r.rules.Unclassified, 1)
 			more = yield(lru.Ref{Slot: b.slot, Key: b.key, Item: b.item}, nil)
 			return more
 		})
@@ -220,7 +220,7 @@ func (r *restorer) items(yield func(lru.Ref, error) bool) {
 			}
 			return
 		}
-		r.state.versions[b.slot] = b.version
+		r.state.records.versions[b.slot] = b.version
 	}
 }
 

@@ -15,19 +15,19 @@ import (
 // This file applies changed rules to a group, and answers questions about them.
 
 // setSettings does not evict. Sweeps assign the existing records to changed rules.
-func (s *state) setSettings(settings op.GroupSettings) {
-	s.settings, s.rulesHash, s.grown = settings, hashRules(settings.Rules), reuse.Empty(s.grown)
-	hadQuota := s.partitions.hasQuota()
-	changed := s.partitions.configure(settings)
-	if changed || s.flushed != nil && s.partitions.hasQuota() && !hadQuota { // flushed records must count for no quota
-		s.reclassify()
+func (rs *records) setSettings(settings op.GroupSettings) {
+	rs.settings, rs.rulesHash, rs.grown = settings, hashRules(settings.Rules), reuse.Empty(rs.grown)
+	hadQuota := rs.partitions.hasQuota()
+	changed := rs.partitions.configure(settings)
+	if changed || rs.flushed != nil && rs.partitions.hasQuota() && !hadQuota { // flushed records must count for no quota
+		rs.reclassify()
 	}
 }
 
 // reclassify makes all records unclassified.
-func (s *state) reclassify() {
-	s.partitions.forgetRecords()
-	s.cache.Reclassify(&s.partitions)
+func (rs *records) reclassify() {
+	rs.partitions.forgetRecords()
+	rs.cache.Reclassify(&rs.partitions)
 }
 
 func hashRules(rules op.GroupRules) uint64 {
@@ -37,43 +37,43 @@ func hashRules(rules op.GroupRules) uint64 {
 	return xxhash.Sum64String(string(rules))
 }
 
-func (s *state) classifying() bool { return s.cache.Unclassified().Through != 0 }
+func (rs *records) classifying() bool { return rs.cache.Unclassified().Through != 0 }
 
 // classifiedTogether is how many records take about as long to classify as one takes to remove.
 const classifiedTogether = 8
 
 // classifySome classifies the oldest unclassified records. It reports whether there were any.
-func (s *state) classifySome() bool {
+func (rs *records) classifySome() bool {
 	for i := range classifiedTogether {
-		r, ok := s.cache.ClassifyNext()
+		r, ok := rs.cache.ClassifyNext()
 		if !ok {
 			return i > 0
 		}
-		s.partitions.add(r.Slot, r.Key, &r.Item, lru.Stamps{}, 1)
+		rs.partitions.add(r.Slot, r.Key, &r.Item, lru.Stamps{}, 1)
 	}
 	return true
 }
 
-func (s *state) Ruled() bool { return s.partitions.ruled || s.classifying() }
+func (rm *room) Ruled() bool { return rm.records.partitions.ruled || rm.records.classifying() }
 
 func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
-	i := s.partitions.of(key)
-	if s.partitions.list[i].quota == 0 {
+	i := s.records.partitions.of(key)
+	if s.records.partitions.list[i].quota == 0 {
 		return 0, 0
 	}
-	return i, s.overdrawn(s.partitions.list[i].quota) - s.partitions.list[i].kept
+	return i, s.room.overdrawn(s.records.partitions.list[i].quota) - s.records.partitions.list[i].kept
 }
 
 func (s *state) OverQuota(quota int, grow int64) *op.Error {
-	p := &s.partitions.list[quota]
+	p := &s.records.partitions.list[quota]
 	return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
 		"the prefix %q is at its quota: %d more bytes do not fit beside the %d that %s keeps, and this group's share is %d; delete keys, or raise it with ringraft rule set",
 		p.prefix, grow, p.kept, p.policy, p.quota)}
 }
 
 func (s *state) SizeOf(key []byte) int64 {
-	if r := s.ref(s.slotHash.SlotOf(key), key); r.Stamp != 0 && !s.flushed.has(key, &r.Item) {
-		return s.partitions.sizeOf(&r)
+	if r := s.records.ref(s.slotHash.SlotOf(key), key); r.Stamp != 0 && !s.records.flushed.has(key, &r.Item) {
+		return s.records.partitions.sizeOf(&r)
 	}
 	return 0
 }
@@ -89,7 +89,7 @@ func (f *FSM) Settings() op.GroupSettings {
 func (f *FSM) Rules() *op.RuleReport {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	return &op.RuleReport{Rules: f.state.partitions.statuses(), Applying: f.state.classifying()}
+	return &op.RuleReport{Rules: f.state.records.partitions.statuses(), Applying: f.state.records.classifying()}
 }
 
 // measuredTogether is about how many records one [op.MeasureRule] looks at. Writes wait meanwhile.
@@ -106,9 +106,9 @@ func (v *view) MeasureRule(o op.MeasureRule) (res op.Result) {
 	slot, rank := binary.BigEndian.Uint16(cursor[:]), binary.BigEndian.Uint64(cursor[2:])
 	s, matcher, looked := v.state, rulematch.New(rules), 0
 	for slot < op.Slots && looked < measuredTogether {
-		rank = s.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
-			if looked++; r.Kind <= lru.OwnKinds && s.owned.serves(slot) && !s.absent(r.Key, &r.Item, v.now) && matcher.Match(r.Key) == o.Index {
-				res.Number += s.partitions.sizeOf(&r)
+		rank = s.records.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
+			if looked++; r.Kind <= lru.OwnKinds && s.records.owned.serves(slot) && !s.records.absent(r.Key, &r.Item, v.now) && matcher.Match(r.Key) == o.Index {
+				res.Number += s.records.partitions.sizeOf(&r)
 			}
 		})
 		if rank == 0 {

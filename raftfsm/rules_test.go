@@ -104,9 +104,9 @@ func TestALargeCollectionIsEvictedInSmallSteps(t *testing.T) {
 		do(t, f, 1, pushKilos("large", 100))
 	}
 	for i := range 7000 {
-		before := f.state.cache.Len()
-		if do(t, f, 1, kilo("k", i)); before-f.state.cache.Len() > 2*ghostPages {
-			t.Fatalf("one write removed %d records", before-f.state.cache.Len())
+		before := f.state.records.cache.Len()
+		if do(t, f, 1, kilo("k", i)); before-f.state.records.cache.Len() > 2*ghostPages {
+			t.Fatalf("one write removed %d records", before-f.state.records.cache.Len())
 		}
 	}
 	if got := f.Stats(); got.Keys != 7000 || got.Evicted != 1 || got.Bytes > 8<<20 {
@@ -141,8 +141,8 @@ func TestAMediaTypeLivesAsLongAsItsValue(t *testing.T) {
 	for i := range 2000 {
 		do(t, f, 1, kilo("k", i))
 	}
-	if !get(f, string(op.MediaKey([]byte("kept"))), 0).Found || f.state.attached.media != 1 {
-		t.Errorf("%d media types are left, want that of the kept key", f.state.attached.media)
+	if !get(f, string(op.MediaKey([]byte("kept"))), 0).Found || f.state.records.attached.media != 1 {
+		t.Errorf("%d media types are left, want that of the kept key", f.state.records.attached.media)
 	}
 }
 
@@ -222,7 +222,7 @@ func TestPagesAreFreedWhileAGroupIsOverItsLimit(t *testing.T) {
 			f := limited(1)
 			do(t, f, 1, withRules(8<<20, c.policy), pushKilos("list", 2500), pushKilos("list", 2000), set("other", strings.Repeat("v", 3<<20)))
 			do(t, f, 1, append(c.writes, op.Sweep{Limit: 10_000})...)
-			if left := f.state.attached.records; left != 0 {
+			if left := f.state.records.attached.records; left != 0 {
 				t.Errorf("%d pages are left", left)
 			}
 		})

@@ -123,8 +123,8 @@ func TestAllKeysPoliciesAcceptAnyLock(t *testing.T) {
 			s := p.main.state
 			rec, _ := s.Peek(key)
 			locks[string(key)] = rec.Lock
-			if rec.Lock && o.Code() == op.CodeAdd || s.attached.rationed.Locks > limit/3 || s.refusableLockBytes() != 0 {
-				t.Fatalf("%+v, and %d bytes of locks", rec, s.attached.rationed.Locks)
+			if rec.Lock && o.Code() == op.CodeAdd || s.records.attached.rationed.Locks > limit/3 || s.room.refusableLockBytes() != 0 {
+				t.Fatalf("%+v, and %d bytes of locks", rec, s.records.attached.rationed.Locks)
 			}
 			for key, held := range locks {
 				if held && !get(p.main, key, 1).Found {

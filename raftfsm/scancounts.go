@@ -61,7 +61,7 @@ func (c *scanCounts) add(slot uint16, key []byte, it *lru.Item, sign int64) {
 
 // EmptySlots implements op.ScanGuide.
 func (v *view) EmptySlots(o *op.Scan) func(slot uint16) bool {
-	c := &v.state.scanCounts
+	c := &v.state.records.scanCounts
 	db, known := database.OfPrefix(o.Prefix)
 	switch code := o.Code(); {
 	case code == op.CodeScanFronts:
@@ -70,7 +70,7 @@ func (v *view) EmptySlots(o *op.Scan) func(slot uint16) bool {
 		return v.onlyFlushed(c.databases[0], 0)
 	case code == op.CodeScan && known:
 		return v.onlyFlushed(c.databases[db], db)
-	case code == op.CodeScan && v.state.flushed != nil:
+	case code == op.CodeScan && v.state.records.flushed != nil:
 		return v.withoutKeys
 	}
 	return nil
@@ -78,12 +78,12 @@ func (v *view) EmptySlots(o *op.Scan) func(slot uint16) bool {
 
 // onlyFlushed returns a function that reports the slots in which all counted records are flushed ones of a class.
 func (v *view) onlyFlushed(counted slotCounts, class int) func(slot uint16) bool {
-	return func(slot uint16) bool { return counted.of(slot) == v.state.flushed.inSlot(class, slot) }
+	return func(slot uint16) bool { return counted.of(slot) == v.state.records.flushed.inSlot(class, slot) }
 }
 
 func (v *view) withoutKeys(slot uint16) bool {
-	for db, keys := range &v.state.scanCounts.databases {
-		if keys.of(slot) > v.state.flushed.inSlot(db, slot) {
+	for db, keys := range &v.state.records.scanCounts.databases {
+		if keys.of(slot) > v.state.records.flushed.inSlot(db, slot) {
 			return false
 		}
 	}

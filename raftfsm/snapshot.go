@@ -92,27 +92,27 @@ const pieceBytes = 32 << 10
 func newSnapshot(f *FSM, s *state) *snapshot {
 	snap := &snapshot{
 		header: header{
-			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.logTime(), Applied: f.applied.Load(), Stamp: s.cache.Stamp(), Opened: s.sessions.Opened(),
-			Records: uint64(s.cache.Len()), Bytes: s.cache.Bytes(),
+			MaxBytes: s.settings.Packed(), Epoch: s.settings.Epoch, Time: s.logTime(), Applied: f.applied.Load(), Stamp: s.records.cache.Stamp(), Opened: s.sessions.Opened(),
+			Records: uint64(s.records.cache.Len()), Bytes: s.records.cache.Bytes(),
 			Sessions: uint64(s.sessions.Len()), SessionBytes: s.sessions.Bytes(),
 			TxnBytes: s.txns.Bytes(),
 		},
-		owned:    s.owned,
+		owned:    s.records.owned,
 		digest:   s.digest(),
 		sessions: s.sessions.Copies(),
 		txns:     s.txns.Records(),
-		versions: s.versions,
+		versions: s.records.versions,
 		fsm:      f,
 		state:    s,
 	}
-	snap.rules, snap.unclassified = s.settings.Rules, s.cache.Unclassified()
+	snap.rules, snap.unclassified = s.settings.Rules, s.records.cache.Unclassified()
 	snap.header.Txns = uint64(len(snap.txns))
-	for _, version := range s.versions {
+	for _, version := range s.records.versions {
 		if version > 0 {
 			snap.header.Slots++
 		}
 	}
-	s.saving = append(s.saving, snap)
+	s.records.saving = append(s.records.saving, snap)
 	return snap
 }
 
@@ -132,9 +132,9 @@ func (s *snapshot) preserve(slot uint16, key []byte) {
 	c.keys[string(key)] = struct{}{}
 	before := c.memory
 	c.memory += keyMemory + int64(len(key))
-	if it, ok := s.state.cache.Get(slot, key); ok {
+	if it, ok := s.state.records.cache.Get(slot, key); ok {
 		c.add(lru.Ref{Slot: slot, Key: key, Item: it})
-		if int(slot) == s.slot && s.state.cache.Rank(key) < s.measured.rank {
+		if int(slot) == s.slot && s.state.records.cache.Rank(key) < s.measured.rank {
 			s.measured.length -= int64(recordHead + len(key) + len(it.Value))
 		}
 	}
@@ -146,7 +146,7 @@ func (s *snapshot) Preserved() int64 { return s.preserved.Load() }
 
 // written reports whether Persist has taken what stands at key.
 func (s *snapshot) written(slot uint16, key []byte) bool {
-	return int(slot) < s.slot || int(slot) == s.slot && s.rank > 0 && s.state.cache.Rank(key) < s.rank
+	return int(slot) < s.slot || int(slot) == s.slot && s.rank > 0 && s.state.records.cache.Rank(key) < s.rank
 }
 
 // piece appends the slot's next records that have not changed. With the last of them come
@@ -156,7 +156,7 @@ func (s *snapshot) piece(b []byte, slot uint16) (_ []byte, changed *changes, don
 	s.fsm.mu.RLock()
 	defer s.fsm.mu.RUnlock()
 	changed = s.saved[slot]
-	next := s.state.cache.Walk(slot, s.rank, pieceBytes, func(r lru.Ref) {
+	next := s.state.records.cache.Walk(slot, s.rank, pieceBytes, func(r lru.Ref) {
 		if !changed.has(r.Key) {
 			b = appendRecord(b, r)
 		}
@@ -283,7 +283,7 @@ func (s *snapshot) Release() {
 	s.fsm.mu.Lock()
 	defer s.fsm.mu.Unlock()
 	same := func(other *snapshot) bool { return other == s }
-	s.state.saving = slices.DeleteFunc(s.state.saving, same)
+	s.state.records.saving = slices.DeleteFunc(s.state.records.saving, same)
 	s.fsm.open = slices.DeleteFunc(s.fsm.open, same)
 	s.saved, s.sessions, s.txns = [op.Slots]*changes{}, nil, nil
 }

@@ -167,7 +167,7 @@ func TestPiecesAreOfTheSnapshotsMoment(t *testing.T) {
 		if pieces == 1 {
 			t.Skip("nothing came between")
 		}
-		if got, want := records(t, got), records(t, want); !slices.Equal(got, want) {
+		if got, want := recordsIn(t, got), recordsIn(t, want); !slices.Equal(got, want) {
 			t.Fatalf("%d pieces:\n%s\nwant:\n%s", pieces, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 		if snap.saved[slot] != nil {
@@ -179,8 +179,8 @@ func TestPiecesAreOfTheSnapshotsMoment(t *testing.T) {
 	})
 }
 
-// records returns what is in a block, by ascending key.
-func records(t failer, encoded []byte) []string {
+// recordsIn returns what is in a block, by ascending key.
+func recordsIn(t failer, encoded []byte) []string {
 	t.Helper()
 	b, err := openBlock(encoded)
 	if err != nil {
@@ -254,7 +254,7 @@ func TestReleaseWithoutPersist(t *testing.T) {
 	if got := get(restored(t, persist(t, second)), "a", 0); got.Version != 2 {
 		t.Errorf("the second snapshot has version %d, want 2", got.Version)
 	}
-	if len(f.state.saving) > 0 {
+	if len(f.state.records.saving) > 0 {
 		t.Error("the state still saves slots for a snapshot that was released")
 	}
 	next := takeSnapshot(t, f)
@@ -295,9 +295,9 @@ func TestPersistCancelsTheSink(t *testing.T) {
 		want      string
 	}{
 		{"when it cannot be written", func(f *FSM, s *sink) { s.fail = full }, "disk full"},
-		{"when the digest differs from the records", func(f *FSM, s *sink) { f.state.sum++ }, "digest"},
+		{"when the digest differs from the records", func(f *FSM, s *sink) { f.state.records.sum++ }, "digest"},
 		{"when a value was changed in place", func(f *FSM, s *sink) {
-			it, _ := f.state.cache.Get(op.SlotOf([]byte("a")), []byte("a"))
+			it, _ := f.state.records.cache.Get(op.SlotOf([]byte("a")), []byte("a"))
 			it.Value[0]++
 		}, "digest"},
 		{"when an answer was changed in place", func(f *FSM, s *sink) {
@@ -312,7 +312,7 @@ func TestPersistCancelsTheSink(t *testing.T) {
 			*x = sessions.Session{} // so the table goes on counting its bytes
 			f.state.sessions.End(x)
 		}, "sessions"},
-		{"when a counter went back", func(f *FSM, s *sink) { f.state.versions[op.SlotOf([]byte("a"))]-- }, "over the slot's counter"},
+		{"when a counter went back", func(f *FSM, s *sink) { f.state.records.versions[op.SlotOf([]byte("a"))]-- }, "over the slot's counter"},
 	}
 	for _, test := range tests {
 		t.Run(test.behaviour, func(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 func allKeys(f *FSM) string {
 	var keys []string
-	for slot := range f.state.cache.Slots() {
-		for _, ref := range items(f.state.cache, slot) {
+	for slot := range f.state.records.cache.Slots() {
+		for _, ref := range items(f.state.records.cache, slot) {
 			keys = append(keys, string(ref.Key))
 		}
 	}
@@ -94,7 +94,7 @@ func TestReadsHintAtOldKeys(t *testing.T) {
 	if got := read(all, 1000); len(got) != 0 {
 		t.Errorf("hints %q although nothing will be evicted soon, want none", got)
 	}
-	f.state.settings.MaxBytes = 2*f.state.bytes() - 1
+	f.state.settings.MaxBytes = 2*f.state.room.bytes() - 1
 	if got, want := read(all, 1000), []string{"k0", "k1", "k2"}; !slices.Equal(got, want) {
 		t.Errorf("hints %q, want %q", got, want)
 	}

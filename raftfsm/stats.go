@@ -50,13 +50,13 @@ func (s *Stats) subtract(counts op.DatabaseCounts) {
 }
 
 // countKeysIn is countKeys for some slots.
-func (s *state) countKeysIn(slots slotSet) (counts op.DatabaseCounts) {
+func (rs *records) countKeysIn(slots slotSet) (counts op.DatabaseCounts) {
 	for db := range counts {
-		counts[db].Keys = s.scanCounts.databases[db].in(&slots)
-		counts[db].Expiring = s.scanCounts.expiring[db].in(&slots)
-		if s.flushed != nil {
-			counts[db].Keys -= s.flushed.byClass[db].in(&slots)
-			counts[db].Expiring -= s.flushed.expiring[db].in(&slots)
+		counts[db].Keys = rs.scanCounts.databases[db].in(&slots)
+		counts[db].Expiring = rs.scanCounts.expiring[db].in(&slots)
+		if rs.flushed != nil {
+			counts[db].Keys -= rs.flushed.byClass[db].in(&slots)
+			counts[db].Expiring -= rs.flushed.expiring[db].in(&slots)
 		}
 	}
 	return counts
@@ -66,41 +66,41 @@ func (s *state) countKeysIn(slots slotSet) (counts op.DatabaseCounts) {
 func (f *FSM) Stats() Stats {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	s, footprint := f.state, f.state.cache.Footprint()
-	total, databases := s.countKeys()
+	s, footprint := f.state, f.state.records.cache.Footprint()
+	total, databases := s.records.countKeys()
 	stats := Stats{
 		Keys:           total.Keys,
 		Expiring:       total.Expiring,
 		Databases:      databases,
 		Sessions:       int64(s.sessions.Len()),
 		Locks:          int64(s.txns.NumLocked()),
-		NamedLocks:     s.attached.locks,
-		Waits:          s.feed.waits.number.Load(),
-		Bytes:          s.bytes(),
-		ProtectedBytes: s.fixed(),
+		NamedLocks:     s.records.attached.locks,
+		Waits:          s.records.feed.waits.number.Load(),
+		Bytes:          s.room.bytes(),
+		ProtectedBytes: s.room.fixed(),
 		SessionBytes:   s.sessions.Bytes(),
-		Evicted:        s.counts.evicted,
-		Expired:        s.counts.expired,
+		Evicted:        s.records.counts.evicted,
+		Expired:        s.records.counts.expired,
 		MemoryUsed:     footprint.Used,
 		MemoryHeld:     footprint.Held,
 		Settings:       s.settings,
 
-		EvictedPersistent: s.counts.evictedPersistent,
-		LargestSlot:       slices.Max(s.slotBytes[:]),
-		Shedding:          s.shedding(),
-		Migrating:         s.migrating(),
+		EvictedPersistent: s.records.counts.evictedPersistent,
+		LargestSlot:       slices.Max(s.records.slotBytes[:]),
+		Shedding:          s.records.shedding(),
+		Migrating:         s.records.migrating(),
 	}
 	if stats.Shedding {
-		stats.subtract(s.countKeysIn(s.owned.goneForGood()))
-		stats.leaving = s.countKeysIn(s.owned.Leaving)
+		stats.subtract(s.records.countKeysIn(s.records.owned.goneForGood()))
+		stats.leaving = s.records.countKeysIn(s.records.owned.Leaving)
 	}
 	return stats
 }
 
-func (s *state) migrating() bool {
+func (rs *records) migrating() bool {
 	key := database.Key(database.MigrationDB, []byte(database.MigrationName))
-	it, found := s.cache.Get(s.slotHash.SlotOf(key), key)
-	return found && !s.flushed.has(key, &it)
+	it, found := rs.cache.Get(rs.slotHash.SlotOf(key), key)
+	return found && !rs.flushed.has(key, &it)
 }
 
 // SessionOwner returns whose session it is, if there is one with this id. See op.OpenSession.
@@ -119,14 +119,14 @@ func (f *FSM) SessionOwner(id uint64) (owner uint64, known bool) {
 func (f *FSM) MemoryHeld() int64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	held, last := f.state.cache.Footprint().Held+int64(f.state.feed.heldBytes())+f.incoming.Load(), f.state
+	held, last := f.state.records.cache.Footprint().Held+int64(f.state.records.feed.heldBytes())+f.incoming.Load(), f.state
 	held += f.state.workspace.MemoryHeld()
-	if c := f.state.coming; c != nil && c.state != nil {
-		held += c.state.cache.Footprint().Held
+	if c := f.state.restore.coming; c != nil && c.state != nil {
+		held += c.state.records.cache.Footprint().Held
 	}
 	for _, s := range f.open {
 		if s.state != f.state && s.state != last {
-			held, last = held+s.state.cache.Footprint().Held, s.state
+			held, last = held+s.state.records.cache.Footprint().Held, s.state
 		}
 	}
 	return held
@@ -138,16 +138,16 @@ func (f *FSM) SweepDue(clock int64) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s, now := f.state, max(f.state.time, clock)
-	if s.follows() {
+	if s.records.follows() {
 		return false
 	}
-	next, _ := s.cache.NextDeadline()
-	return s.foreign() || s.flushed != nil || s.classifying() || past(next.Deadline, now) || s.overdue() || s.sessions.Due(now) != nil || s.txns.HasDue(now)
+	next, _ := s.records.cache.NextDeadline()
+	return s.records.foreign() || s.records.flushed != nil || s.records.classifying() || past(next.Deadline, now) || s.room.overdue() || s.sessions.Due(now) != nil || s.txns.HasDue(now)
 }
 
 // Old reports whether a touch of key would move it in the order of use.
 func (f *FSM) Old(key []byte) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	return f.state.cache.Old(f.state.slotHash.SlotOf(key), key)
+	return f.state.records.cache.Old(f.state.slotHash.SlotOf(key), key)
 }

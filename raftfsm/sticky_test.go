@@ -31,7 +31,7 @@ func TestStickyRecordsAreEvictedAfterOthers(t *testing.T) {
 			do(t, f, 0, op.Expire{Key: []byte("lock"), TTL: 1000})
 		}
 	}
-	s := f.state.cache
+	s := f.state.records.cache
 	if others := s.Bytes() - s.StickyBytes(); others < limit*4/10 || s.StickyBytes() < limit*4/10 {
 		t.Errorf("%d bytes of sticky records and %d of others, want half of %d each", s.StickyBytes(), others, limit)
 	}

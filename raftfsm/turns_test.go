@@ -30,7 +30,7 @@ func countUp(f *FSM) []op.Result {
 	for i := range ops {
 		ops[i] = incr("n")
 	}
-	return f.Apply(command(turnsIndex, entryOf(2, nil, ops...))).([]op.Result)
+	return f.Apply(commandLog(turnsIndex, entryOf(2, nil, ops...))).([]op.Result)
 }
 
 // seen is what a reader has seen of the counter.

@@ -45,8 +45,8 @@ func (s *state) Prepare(p op.Part) *op.Error {
 		return op.Unavailable("the group has %d parts of transactions, its limit", op.MaxParts)
 	}
 	for _, key := range p.Keys {
-		if s.settings.Corrected && s.ref(s.slotHash.SlotOf(key), key).Kind == uint8(op.TreeKind) {
-			s.live(key) // removes it if it has expired. Otherwise prolong would bring it back
+		if s.settings.Corrected && s.records.ref(s.slotHash.SlotOf(key), key).Kind == uint8(op.TreeKind) {
+			s.records.live(key) // removes it if it has expired. Otherwise prolong would bring it back
 		}
 	}
 	return s.admit(txns.NewPart(p))
@@ -60,14 +60,14 @@ func (s *state) Finish(a op.Attempt, commit, forget bool) []op.Item {
 	s.released = s.released || len(r.Locks) > 0
 	var items []op.Item
 	if commit {
-		s.promised = true
+		s.command.promised = true
 		s.Together(func() { items = s.carryOut(r.Part) })
-		s.promised = false
+		s.command.promised = false
 	}
 	if !forget {
 		s.txns.Put(txns.NewPart(op.Part{Attempt: r.Part.Attempt, Finished: true, Answer: op.Result{Items: items}}))
 	}
-	s.keepLimit()
+	s.room.keepLimit()
 	return items
 }
 
@@ -79,19 +79,19 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 	}
 	for _, key := range p.Keys {
 		if op.KindOf(key) == op.GhostKind { // it is no longer locked, so an earlier effect could remove its pages
-			s.prolong(key)
+			s.records.prolong(key)
 		}
 	}
 	for i, e := range p.Effects {
 		it := op.Item{Key: e.Key}
 		if e.Record.Tree {
-			s.prolong(e.Key)
+			s.records.prolong(e.Key)
 		}
 		switch {
 		case e.Removes:
 			it.Version, _ = s.Remove(e.Key)
 		case op.KindOf(e.Key) == op.NamesKind:
-			s.applyEventNames(e.Key, e.Record.Value, true)
+			s.records.applyEventNames(e.Key, e.Record.Value, true)
 		default:
 			it.Version, _, _ = s.Store(e.Key, e.Record) // promised: it is not refused
 		}
@@ -107,7 +107,7 @@ func (s *state) Decide(d op.Decision) *op.Error {
 	r := txns.NewDecision(d)
 	if s.txns.Decision(d.Attempt.ID) != nil {
 		s.txns.Put(r)
-		s.keepLimit()
+		s.room.keepLimit()
 		return nil
 	}
 	if s.txns.NumDecisions() >= op.MaxDecisions && !s.txns.ForgetDecision(s.time) {
@@ -130,19 +130,19 @@ func (s *state) EndTxn(t op.EndedTxn) {
 		return
 	case decided && r.Decision.Outcome == t.Outcome:
 		s.txns.Remove(r)
-	case decided, t.Outcome == op.Committed, !s.txns.MakeRoomForOutcome(s.time), s.roomToWork(txns.EndedCost) != nil:
+	case decided, t.Outcome == op.Committed, !s.txns.MakeRoomForOutcome(s.time), s.room.forTables(txns.EndedCost) != nil:
 		return
 	}
 	s.txns.End(t, s.time)
-	s.keepLimit()
+	s.room.keepLimit()
 }
 
 func (s *state) admit(r *txns.Record) *op.Error {
-	if err := s.roomToWork(r.Bytes); err != nil {
+	if err := s.room.forTables(r.Bytes); err != nil {
 		return err
 	}
 	s.txns.Put(r)
-	s.keepLimit()
+	s.room.keepLimit()
 	return nil
 }
 
@@ -174,7 +174,7 @@ func (f *FSM) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (lef
 		if r.Part != nil {
 			left = append(left, Unresolved{Attempt: r.Attempt, Part: true, Slot: f.state.slotHash.SlotOf(r.Part.Keys[0])})
 		} else {
-			owned := &f.state.owned
+			owned := &f.state.records.owned
 			moved := owned.Open == 0 && owned.Gone.has(r.Attempt.Home)
 			left = append(left, Unresolved{Attempt: r.Attempt, Participants: r.Decision.Participants, Moved: moved})
 		}

@@ -45,14 +45,14 @@ func (f *FSM) unloadLocked() {
 		s.abandon()
 	}
 	old := f.state
-	old.cache = lru.New()
+	old.records.cache = lru.New()
 	blank := newState(old.slotHash, old.settings)
 	blank.time = old.time
-	blank.attached.clock = old.attached.clock
-	blank.feed = old.feed
-	blank.counts = old.counts
-	blank.partitions.keepTraffic(old.partitions.list)
-	blank.owned.Follows = followsNothing
+	blank.records.attached.clock = old.records.attached.clock
+	blank.records.feed = old.records.feed
+	blank.records.counts = old.records.counts
+	blank.records.partitions.keepTraffic(old.records.partitions.list)
+	blank.records.owned.Follows = followsNothing
 	f.state = blank
 	f.unloaded.Store(true)
 }
@@ -60,7 +60,7 @@ func (f *FSM) unloadLocked() {
 // abandon frees the records of a snapshot. The caller holds mu.
 func (s *snapshot) abandon() {
 	s.abandoned.Store(true)
-	s.state.cache = lru.New()
+	s.state.records.cache = lru.New()
 	if s.coming != nil {
 		s.coming.abandon()
 	}
@@ -77,7 +77,7 @@ const negligibleShare = 32
 func (f *FSM) hasRoomFor(h header) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	present := f.state.bytes() + f.state.coming.bytesInMemory()
+	present := f.state.room.bytes() + f.state.restore.coming.bytesInMemory()
 	limit := max(f.state.settings.MaxBytes, h.settings().MaxBytes)
 	return present+h.Bytes <= limit || present <= h.Bytes/negligibleShare
 }
@@ -98,7 +98,7 @@ func (f *FSM) MaySnapshot() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s := f.state
-	return !s.follows() && !s.foreign() && !s.coming.logged()
+	return !s.records.follows() && !s.records.foreign() && !s.restore.coming.logged()
 }
 
 // SnapshotOutdated reports whether a restart may have no room for Raft's last snapshot. That has records that a split or a restore has
@@ -106,7 +106,7 @@ func (f *FSM) MaySnapshot() bool {
 func (f *FSM) SnapshotOutdated() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	allowed := max(f.state.settings.MaxBytes, f.state.bytes())
+	allowed := max(f.state.settings.MaxBytes, f.state.room.bytes())
 	return f.replacedAt > f.saved.index || f.saved.bytes > allowed+allowed/8
 }
 

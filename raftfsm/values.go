@@ -8,6 +8,29 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
+// command describes the command that is being applied. It is in no snapshot and no digest.
+type command struct {
+	position int // in its entry
+
+	// state.Begin resets these for each operation.
+	bytesBefore    int64  // room.committedBytes at the beginning
+	stampBefore    uint64 // records with higher stamps are the command's own, and are evicted last
+	evicts         bool   // it has stored a record or lowered the limit, so room.idleLimit does not apply
+	sparesSessions bool   // room.idleLimit applies, whatever it stores
+	evictionDue    bool   // room.endCommand must evict
+
+	// The function that sets one of these also takes it back. So they are zero between commands.
+	reserved  int64        // bytes to be left for its answer
+	together  bool         // eviction waits for the end of state.Together
+	promised  bool         // room has been kept for what it stores, so no Store fails
+	freeing   bool         // it removes the pages of a ghost, and needs no room
+	overdraft op.Overdraft // how far it may exceed the limits
+
+	// The next command reuses the memory of these.
+	encoded []byte // its answer
+	values  values // that it has looked up
+}
+
 // values is memory for values. The cache may move a value at its next change, so a value that must
 // live longer is copied here. Large values have memory of their own and are not copied.
 type values []byte

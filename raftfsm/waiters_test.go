@@ -31,7 +31,7 @@ func TestWaitReturnsAtItsIndex(t *testing.T) {
 			})
 		}
 		for _, step := range []struct{ index, want uint64 }{{1, 1}, {2, 2}, {4, 4}, {5, 7}} {
-			f.Apply(command(step.index, entryOf(0, nil)))
+			f.Apply(commandLog(step.index, entryOf(0, nil)))
 			synctest.Wait()
 			mu.Lock()
 			n := 0
@@ -109,7 +109,7 @@ func TestWaitEndsWithARestore(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		source := New(Config{})
-		source.Apply(command(40, entryOf(0, nil, set("a", "1"))))
+		source.Apply(commandLog(40, entryOf(0, nil, set("a", "1"))))
 		snapshot := persist(t, takeSnapshot(t, source))
 		f := New(Config{})
 		errs := make(chan error, 1)

@@ -81,7 +81,7 @@ var lockFaults = []fault{
 	},
 	{
 		name: "endlesslocks", what: "Locks of Redis clients take all memory.",
-		edits: []edit{{`s.refusableLockBytes()+grow.Locks <= share`, `true`}},
+		edits: []edit{{`rm.refusableLockBytes()+grow.Locks <= share`, `true`}},
 		nets:  []net{{"TestNoFloodTakesALockFromARedisClient"}},
 	},
 }

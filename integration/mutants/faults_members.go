@@ -74,7 +74,7 @@ var memberFaults = []fault{
 	// Splits. TestSplitsHold plants more faults into a model.
 	{
 		name: "routeronly", what: "A group takes writes to slots that it has given away. Only the router looks who has them.",
-		edits: []edit{{"case s.owned.Split != 0 && s.owned.misses(s.slotHash, c.Op.(op.Write)) != nil:", "case false:"}},
+		edits: []edit{{"case s.records.owned.Split != 0 && s.records.owned.misses(s.slotHash, c.Op.(op.Write)) != nil:", "case false:"}},
 		nets:  []net{{"TestChildHasWhatItsParentHad"}},
 	},
 	{
@@ -89,12 +89,12 @@ var memberFaults = []fault{
 	},
 	{
 		name: "splitlocked", what: "A group is divided while a transaction over several groups has locked keys.",
-		edits: []edit{{"|| len(s.txns.locks) > 0 {", "{"}},
+		edits: []edit{{"|| s.txns.NumLocked() > 0 {", "{"}},
 		nets:  []net{{"TestChildHasWhatItsParentHad"}},
 	},
 	{
 		name: "sessiontwice", what: "A new group and its parent give the same ids to new sessions.",
-		edits: []edit{{"s.sessions.opened = max(s.sessions.opened, o.Child<<32)", ""}},
+		edits: []edit{{"s.sessions.SkipIDs(o.Child << 32)", ""}},
 		nets:  []net{{"TestChildHasWhatItsParentHad"}},
 	},
 	{

@@ -10,7 +10,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "walkorder", what: "After a split or a restore, each replica handles records in the order of its own memory.",
-		edits: []edit{{`cmp.Or(cmp.Compare(s.cache.Rank(a), s.cache.Rank(b)), bytes.Compare(a, b))`, `cmp.Or(0)`}},
+		edits: []edit{{`cmp.Or(cmp.Compare(rs.cache.Rank(a), rs.cache.Rank(b)), bytes.Compare(a, b))`, `cmp.Or(0)`}},
 		nets:  []net{{"TestReplicasSweepTheSameRecordsAfterASplit"}, {"TestReplicasAgreeAfterARestore"}},
 	},
 	{
@@ -20,12 +20,12 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "snapshotinrestore", what: "A snapshot drops the entries that have the records of a restore.",
-		edits: []edit{{` && !s.coming.logged()`, ``}, {`case coming && f.state.coming.logged():`, `case f.state.coming.logged():` + "\ncoming = false\ncase false:"}},
+		edits: []edit{{` && !s.restore.coming.logged()`, ``}, {`case coming && f.state.restore.coming.logged():`, `case f.state.restore.coming.logged():` + "\ncoming = false\ncase false:"}},
 		nets:  []net{{"TestSimFullClusterRestoresThroughKills"}},
 	},
 	{
 		name: "onequeue", what: "A read does not count where new records are evicted first.",
-		edits: []edit{{`s.cache.Use(slot, key, s.partitions.lfu(key))`, `s.cache.Use(slot, key, false)`}},
+		edits: []edit{{`rs.cache.Use(slot, key, rs.partitions.lfu(key))`, `rs.cache.Use(slot, key, false)`}},
 		nets:  []net{{"TestWhatIsReadOnceDisplacesNothingElse"}, {"TestStateIsThatOfAPlainMap"}},
 	},
 	{
@@ -72,7 +72,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "localtouch", what: "A read moves the record on its own replica instead of telling the leader.",
-		edits: []edit{{`if hint != nil && it.Kind != lru.EventKind && s.fillsUp(p) && search.Hint(uint32(now/1000)) {`, `if hint != nil && search.Hint(uint32(now/1000)) { s.touch(key)`}},
+		edits: []edit{{`if hint != nil && it.Kind != lru.EventKind && s.room.fillsUp(p) && search.Hint(uint32(now/1000)) {`, `if hint != nil && search.Hint(uint32(now/1000)) { s.records.touch(key)`}},
 		nets:  []net{order, {"TestReadsHintAtOldKeys"}},
 	},
 	{
@@ -82,7 +82,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictunmoved", what: "A record that was read keeps its place in the order of eviction.",
-		edits: []edit{{`; s.cache.Old(slot, key) {`, `; false {`}},
+		edits: []edit{{`; rs.cache.Old(slot, key) {`, `; false {`}},
 		nets:  []net{{"TestStateIsThatOfAPlainMap"}},
 	},
 	{
@@ -107,7 +107,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictprepared", what: "A collection is evicted while a transaction has prepared changes of its pages.",
-		edits: []edit{{`case ok && s.pinned(&r):`, `case false:`}},
+		edits: []edit{{`case ok && rm.pinned(&r):`, `case false:`}},
 		nets:  []net{{"TestALockedCollectionIsNotEvicted"}},
 	},
 	{
@@ -117,7 +117,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "noquota", what: "A prefix over its quota evicts the keys of others.",
-		edits: []edit{{`for s.grown[i].bytes > 0 &&`, `for i < 0 &&`}},
+		edits: []edit{{`for rm.records.grown[i].bytes > 0 &&`, `for i < 0 &&`}},
 		nets:  []net{{"TestAPrefixOverItsQuotaTakesNothingFromOthers"}},
 	},
 
@@ -147,7 +147,7 @@ var nodeFaults = []fault{
 		edits: []edit{
 			{`if t.Checksum != whole {`, `if false {`},
 			{`return r.header.verify(r.count, t.Digest)`, `return nil`},
-			{`castagnoli(payload) != want {`, `castagnoli(payload) != want && false {`},
+			{`extendCRC(0, payload) != want {`, `extendCRC(0, payload) != want && false {`},
 		},
 		nets: []net{{"TestRestoreRefusesDamage"}},
 	},

@@ -15,7 +15,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "reuseversion", what: "Each key counts its own versions, and from 1 again after a delete.",
-		edits: []edit{{`version = s.nextVersion(old.Slot)`, `s.nextVersion(old.Slot); version = old.Version + 1`}},
+		edits: []edit{{`version = rs.nextVersion(old.Slot)`, `rs.nextVersion(old.Slot); version = old.Version + 1`}},
 		nets:  []net{order, {"TestStateScenarios"}},
 	},
 	{
@@ -74,12 +74,12 @@ var writeFaults = []fault{
 	// Exactly once.
 	{
 		name: "executetwice", what: "A repeat is executed, though its first answer is kept.",
-		edits: []edit{{`x.answers.find(c.Sequence); answered {`, `x.answers.find(c.Sequence); answered && false {`}},
+		edits: []edit{{`x.Answer(c.Sequence); answer != nil {`, `x.Answer(c.Sequence); answer != nil && false {`}},
 		nets:  []net{order, {"TestEveryCallCountsOnce"}},
 	},
 	{
 		name: "forgetsessions", what: "A restored snapshot has no sessions.",
-		edits: []edit{{`r.state.sessions.add(x)`, `_ = x`}},
+		edits: []edit{{`r.state.sessions.Add(x)`, `_ = x`}},
 		nets:  []net{order, {"TestRepeatsGetTheFirstAnswer"}},
 	},
 	{
@@ -120,12 +120,12 @@ var writeFaults = []fault{
 	},
 	{
 		name: "splitdecisions", what: "A group that was divided tells the participants of the other group's transactions for ever.",
-		edits: []edit{{`moved := owned.Open == 0 && owned.Gone.has(r.attempt.Home)`, `moved := false && owned.Gone.has(r.attempt.Home)`}},
+		edits: []edit{{`moved := owned.Open == 0 && owned.Gone.has(r.Attempt.Home)`, `moved := false && owned.Gone.has(r.Attempt.Home)`}},
 		nets:  []net{{"TestADividedGroupEndsWhatTheOtherCarriesOut"}},
 	},
 	{
 		name: "endedforgotten", what: "A home group forgets the outcome of a transaction when that has ended everywhere.",
-		edits: []edit{{`outcome, ended := s.txns.ended.outcome(id)`, `outcome, ended := op.Undecided, false`}},
+		edits: []edit{{`outcome, ended := s.txns.Outcome(id)`, `outcome, ended := op.Undecided, false`}},
 		nets:  []net{{"TestTransactionsInAnyOrder", "TestEndedTransactionsAreRememberedAsLongAsClientsAsk"}},
 	},
 	{
@@ -143,7 +143,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "keepwatch", what: "A key that was watched while it was absent is created, and the watch does not notice.",
-		edits: []edit{{`case why == stored && old.Stamp == 0 && s.attached.watches > 0:`, `case false:`}},
+		edits: []edit{{`case why == stored && old.Stamp == 0 && rs.attached.watches > 0:`, `case false:`}},
 		nets:  []net{{"TestAWatchEndsWhenSomethingIsCreated"}, {"TestAWatchedKeyThatWasAbsentHasToBeSoAllTheTime"}},
 	},
 }
