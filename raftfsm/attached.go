@@ -1,8 +1,6 @@
 package raftfsm
 
 import (
-	"fmt"
-
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -66,44 +64,4 @@ func (n *attachedRecords) count(key []byte, it *lru.Item, sign int64) {
 	if it.Protected && op.RecordKind(it.Kind).Has(op.Rationed) {
 		n.rationed.Nodes += sign * cost
 	}
-}
-
-// Each part of a ration may have one byte in so many bytes of the group.
-const (
-	nodesShare   = 10
-	locksShare   = 4
-	grantedShare = 2 // of all locks, with those that were granted before locksShare was used up
-)
-
-// forShares removes expired records until grow more bytes fit into their shares.
-func (rm *room) forShares(grow op.Ration) *op.Error {
-	if rm.command.promised {
-		return nil
-	}
-	has, share := &rm.records.attached.rationed, rm.settings.MaxBytes/nodesShare
-	if !rm.removeEndedUntil(func() bool { return grow.Nodes <= 0 || has.Nodes+grow.Nodes <= share }) {
-		return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
-			"answers kept under idempotency keys have %d bytes of the group, and their share is %d, a tenth of the setting max-bytes: let keys end sooner, or raise it",
-			has.Nodes, share)}
-	}
-	share = rm.settings.MaxBytes / locksShare
-	if grow.Granted {
-		share = rm.settings.MaxBytes / grantedShare
-	}
-	if !rm.removeEndedUntil(func() bool { return grow.Locks <= 0 || rm.refusableLockBytes()+grow.Locks <= share }) {
-		return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
-			"locks, which are keys set with NX, have %d bytes of the group, and their share is %d, a quarter of the setting max-bytes: set cached values without NX, or raise it",
-			rm.refusableLockBytes(), share)}
-	}
-	return nil
-}
-
-// removeEndedUntil removes what is past its deadline until a condition holds. It reports whether it does.
-func (rm *room) removeEndedUntil(holds func() bool) bool {
-	for !holds() {
-		if !rm.removeEnded() {
-			return false
-		}
-	}
-	return true
 }

@@ -194,9 +194,3 @@ func (rs *records) recordsOfTheGroup() (records []lru.Ref) {
 	}
 	return records
 }
-
-// numKeys is how many records of clients there are, with expired ones that were not removed yet.
-func (rs *records) numKeys() int64 {
-	total, _ := rs.countKeys()
-	return total.Keys
-}

@@ -10,6 +10,26 @@
 // keeps the state before that entry. If it skipped the entry, it would silently differ from the
 // other replicas.
 //
-// Start reading at [FSM.ApplyBatch]. It calls state.apply, which runs the commands. Each change of
-// a record then goes through state.change in gate.go.
+// # The way of a write
+//
+//	FSM.ApplyBatch → state.apply → state.once → Apply in package op → state.Store → room.forRecord → records.change → room.evict
+//	fsm.go           state.go      once.go                            store.go      room.go          gate.go          evict.go
+//
+// A read runs on a view (view.go, lookups.go).
+//
+// # The parts of a state
+//
+// Operations see a state as one op.State (abilities.go). Each of its parts uses only those above it in this list. The one exception is
+// room.pages.
+//
+//	command         the command being applied               command.go
+//	sessions.Table  answers for repeated writes             internal/sessions
+//	txns.Table      prepared and decided transactions       internal/txns
+//	records         cache, versions, digest, counts, feed   records.go, gate.go
+//	flushes         hides and removes flushed records       flush.go
+//	room            limit, quotas, expiry and eviction      room.go, evict.go, shares.go, overdraft.go
+//	backupRestore   the records that a backup brings        coming.go, refills.go
+//
+// snapshot.go writes a snapshot, and restore.go reads one. format.go and internal/frame have its format. Splits are in ownership.go and
+// inherit.go.
 package raftfsm

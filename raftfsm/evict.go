@@ -2,7 +2,6 @@ package raftfsm
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
@@ -29,23 +28,6 @@ func (rm *room) evict() {
 	case !rm.command.together && !rm.command.freeing:
 		for rm.over(rm.committedBytes()) && (rm.settings.Routine && rm.removeEnded() || rm.evictNext()) {
 		}
-	}
-}
-
-// growth is how many bytes the current command has added to a partition with a quota.
-type growth struct {
-	partition int
-	bytes     int64
-}
-
-func (rs *records) noteGrowth(partition int, bytes int64) {
-	if rs.partitions.list[partition].quota == 0 {
-		return
-	}
-	if i := slices.IndexFunc(rs.grown, func(g growth) bool { return g.partition == partition }); i >= 0 {
-		rs.grown[i].bytes += bytes
-	} else {
-		rs.grown = append(rs.grown, growth{partition, bytes})
 	}
 }
 
@@ -195,15 +177,3 @@ func (rm *room) mayBeSpared(r *lru.Ref, partition int) bool {
 }
 
 func (rm *room) pinned(r *lru.Ref) bool { return r.Kind == uint8(op.TreeKind) && rm.txns.Locked(r.Key) }
-
-func (rs *records) countEvicted(r *lru.Ref) {
-	rs.counts.evicted++
-	if r.Kind > lru.OwnKinds {
-		return
-	}
-	i := rs.partitions.of(r.Key)
-	rs.partitions.list[i].evicted.Add(1)
-	if rs.partitions.list[i].inherits && r.Deadline == 0 {
-		rs.counts.evictedPersistent++
-	}
-}

@@ -173,27 +173,6 @@ func (fl *flushes) fillQueue() {
 	slices.SortFunc(fl.queue, func(a, b rankedKey) int { return cmp.Or(cmp.Compare(a.rank, b.rank), bytes.Compare(a.key, b.key)) })
 }
 
-// uncountFlushed is called before a flushed record is removed. It returns the cause to tell: the record was gone before it could expire.
-func (rs *records) uncountFlushed(why cause, old *lru.Ref) cause {
-	rs.flushed.add(old, -1)
-	if why == expired || why == evicted {
-		return flushed
-	}
-	return why
-}
-
-// sweepFlushed takes up to limit steps, and returns how many. Expired records do not wait for the end of the flush.
-func (rm *room) sweepFlushed(limit int) (steps int) {
-	for steps < limit && rm.records.flushed != nil {
-		if rm.expireNext() {
-			steps++
-		} else {
-			steps += rm.flushes.removeFlushed()
-		}
-	}
-	return min(steps, limit)
-}
-
 const (
 	// searchedTogether is how many records take about as long to pass over as one takes to remove.
 	searchedTogether = 8
@@ -219,20 +198,6 @@ func (fl *flushes) stepsToRemoveFlushed() (steps int) {
 	return steps
 }
 
-// flushedMedia returns the key of the media type that must go with a flushed record, or nil. A newer one belongs to the next value.
-func (rs *records) flushedMedia(old *lru.Ref) []byte {
-	class, _ := classOf(old.Key, old.Kind)
-	stamp := rs.flushed.Stamps[class]
-	if rs.attached.media == 0 || stamp <= rs.flushed.Stamps[mediaClass] {
-		return nil
-	}
-	media := rs.ref(old.Slot, rs.slotHash.MediaKey(old.Key))
-	if media.Stamp > stamp {
-		return nil
-	}
-	return media.Key
-}
-
 // load finds the flushed records of a state that was read from a snapshot.
 func (fl *flushes) load() (err error) {
 	mark := fl.records.ref(0, []byte(flushKey))
@@ -251,39 +216,4 @@ func (fl *flushes) load() (err error) {
 		})
 	}
 	return nil
-}
-
-// absent reports whether a record is expired at a time, or flushed. It spells out past and has, so that the compiler inlines it.
-func (rs *records) absent(key []byte, it *lru.Item, now int64) bool {
-	return it.Deadline != 0 && it.Deadline <= now || rs.flushed != nil && rs.flushed.marks(key, it)
-}
-
-func (rs *records) hasFlushed(key []byte) bool {
-	if rs.flushed == nil {
-		return false
-	}
-	r := rs.ref(rs.slotHash.SlotOf(key), key)
-	return rs.flushed.has(key, &r.Item)
-}
-
-// storedKeys counts the records of clients, with expired and flushed ones that were not removed yet.
-func (rs *records) storedKeys() op.DatabaseCounts {
-	return rs.databases.divide(op.KeyCount{
-		Keys:     int64(rs.cache.Len()) - rs.attached.records,
-		Expiring: int64(rs.cache.Expiring()) - rs.attached.expiring,
-	})
-}
-
-// countKeys is storedKeys without the flushed records.
-func (rs *records) countKeys() (total op.KeyCount, databases op.DatabaseCounts) {
-	databases = rs.storedKeys()
-	for db := range databases {
-		if rs.flushed != nil {
-			databases[db].Keys -= rs.flushed.databases[db].Keys
-			databases[db].Expiring -= rs.flushed.databases[db].Expiring
-		}
-		total.Keys += databases[db].Keys
-		total.Expiring += databases[db].Expiring
-	}
-	return total, databases
 }

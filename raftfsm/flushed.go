@@ -140,3 +140,34 @@ func (x *flushFilter) apply(records []lru.Ref) (_ []lru.Ref, err error) {
 		return isMark(r) || x.flushed.has(r.Key, &r.Item)
 	}), nil
 }
+
+func (rs *records) hasFlushed(key []byte) bool {
+	if rs.flushed == nil {
+		return false
+	}
+	r := rs.ref(rs.slotHash.SlotOf(key), key)
+	return rs.flushed.has(key, &r.Item)
+}
+
+// uncountFlushed is called before a flushed record is removed. It returns the cause to tell: the record was gone before it could expire.
+func (rs *records) uncountFlushed(why cause, old *lru.Ref) cause {
+	rs.flushed.add(old, -1)
+	if why == expired || why == evicted {
+		return flushed
+	}
+	return why
+}
+
+// flushedMedia returns the key of the media type that must go with a flushed record, or nil. A newer one belongs to the next value.
+func (rs *records) flushedMedia(old *lru.Ref) []byte {
+	class, _ := classOf(old.Key, old.Kind)
+	stamp := rs.flushed.Stamps[class]
+	if rs.attached.media == 0 || stamp <= rs.flushed.Stamps[mediaClass] {
+		return nil
+	}
+	media := rs.ref(old.Slot, rs.slotHash.MediaKey(old.Key))
+	if media.Stamp > stamp {
+		return nil
+	}
+	return media.Key
+}

@@ -1,6 +1,8 @@
 package raftfsm
 
 import (
+	"slices"
+
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
@@ -247,5 +249,28 @@ func (s *state) RaiseEra(slot uint16, bits int) {
 func (rs *records) preserve(slot uint16, key []byte) {
 	for _, snap := range rs.saving {
 		snap.preserve(slot, key)
+	}
+}
+
+func (rs *records) noteGrowth(partition int, bytes int64) {
+	if rs.partitions.list[partition].quota == 0 {
+		return
+	}
+	if i := slices.IndexFunc(rs.grown, func(g growth) bool { return g.partition == partition }); i >= 0 {
+		rs.grown[i].bytes += bytes
+	} else {
+		rs.grown = append(rs.grown, growth{partition, bytes})
+	}
+}
+
+func (rs *records) countEvicted(r *lru.Ref) {
+	rs.counts.evicted++
+	if r.Kind > lru.OwnKinds {
+		return
+	}
+	i := rs.partitions.of(r.Key)
+	rs.partitions.list[i].evicted.Add(1)
+	if rs.partitions.list[i].inherits && r.Deadline == 0 {
+		rs.counts.evictedPersistent++
 	}
 }

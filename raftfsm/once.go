@@ -90,16 +90,6 @@ func (s *state) first(x *sessions.Session, c *op.Command) (res op.Result) {
 	return res
 }
 
-// expireSession removes the session with the earliest deadline, if that has passed.
-func (rm *room) expireSession() bool {
-	x := rm.sessions.Due(rm.time)
-	if x == nil {
-		return false
-	}
-	rm.sessions.End(x)
-	return true
-}
-
 // If sessions have more than 1/crowdedShare of max-bytes, and there is no room for another one, the largest end early, until all
 // together have 1/relaxedShare.
 const (

@@ -32,6 +32,10 @@ type room struct {
 	backlog int
 }
 
+// maxBacklog is how many records an entry evicts beyond those that make room for its own,
+// so that a limit lowered by gigabytes does not stop all for seconds.
+const maxBacklog = 512
+
 // Sweep removes records that have moved to another group, then flushed records and those past their deadline, then
 // sessions that have ended, then what is kept of transactions past its end; the earliest first. Then
 // it classifies records under changed rules, and evicts what a lowered limit has left.
@@ -74,8 +78,6 @@ func (rm *room) forTables(grow int64) *op.Error {
 	}
 	return rm.free(grow, 0)
 }
-
-func (s *state) Cost(key, value int) int64 { return lru.Cost(key, value) }
 
 func (rm *room) Fits(grow int64) bool {
 	return rm.command.promised || rm.fixed()+grow <= rm.overdrawn(rm.storeLimit())
@@ -197,3 +199,35 @@ func (rs *records) prolong(key []byte) {
 
 // lockedLonger is how much longer such a collection lives, in ms.
 const lockedLonger = 1000
+
+// sweepFlushed takes up to limit steps, and returns how many. Expired records do not wait for the end of the flush.
+func (rm *room) sweepFlushed(limit int) (steps int) {
+	for steps < limit && rm.records.flushed != nil {
+		if rm.expireNext() {
+			steps++
+		} else {
+			steps += rm.flushes.removeFlushed()
+		}
+	}
+	return min(steps, limit)
+}
+
+// expireSession removes the session with the earliest deadline, if that has passed.
+func (rm *room) expireSession() bool {
+	x := rm.sessions.Due(rm.time)
+	if x == nil {
+		return false
+	}
+	rm.sessions.End(x)
+	return true
+}
+
+// removeEndedUntil removes what is past its deadline until a condition holds. It reports whether it does.
+func (rm *room) removeEndedUntil(holds func() bool) bool {
+	for !holds() {
+		if !rm.removeEnded() {
+			return false
+		}
+	}
+	return true
+}

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
@@ -47,19 +48,6 @@ func (s *Stats) subtract(counts op.DatabaseCounts) {
 		s.Databases[db].Keys -= n.Keys
 		s.Databases[db].Expiring -= n.Expiring
 	}
-}
-
-// countKeysIn is countKeys for some slots.
-func (rs *records) countKeysIn(slots slotSet) (counts op.DatabaseCounts) {
-	for db := range counts {
-		counts[db].Keys = rs.scanCounts.databases[db].in(&slots)
-		counts[db].Expiring = rs.scanCounts.expiring[db].in(&slots)
-		if rs.flushed != nil {
-			counts[db].Keys -= rs.flushed.byClass[db].in(&slots)
-			counts[db].Expiring -= rs.flushed.expiring[db].in(&slots)
-		}
-	}
-	return counts
 }
 
 // Stats returns the current sizes and counts.
@@ -150,4 +138,11 @@ func (f *FSM) Old(key []byte) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.state.records.cache.Old(f.state.slotHash.SlotOf(key), key)
+}
+
+// CountRecords adds 1 to n whenever a read or an entry touches a record, until a snapshot or a restore replaces the state. It is for tests.
+func (f *FSM) CountRecords(n *atomic.Int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.state.records.cache.CountKeys(n)
 }

@@ -1,12 +1,44 @@
 package raftfsm
 
 import (
+	"fmt"
+
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 
-// Locks of Redis clients are protected within a share of the group. Under most policies a further lock is refused, see attached.go.
+// Each part of a ration may have one byte in so many bytes of the group.
+const (
+	nodesShare   = 10
+	locksShare   = 4
+	grantedShare = 2 // of all locks, with those that were granted before locksShare was used up
+)
+
+// forShares removes expired records until grow more bytes fit into their shares.
+func (rm *room) forShares(grow op.Ration) *op.Error {
+	if rm.command.promised {
+		return nil
+	}
+	has, share := &rm.records.attached.rationed, rm.settings.MaxBytes/nodesShare
+	if !rm.removeEndedUntil(func() bool { return grow.Nodes <= 0 || has.Nodes+grow.Nodes <= share }) {
+		return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
+			"answers kept under idempotency keys have %d bytes of the group, and their share is %d, a tenth of the setting max-bytes: let keys end sooner, or raise it",
+			has.Nodes, share)}
+	}
+	share = rm.settings.MaxBytes / locksShare
+	if grow.Granted {
+		share = rm.settings.MaxBytes / grantedShare
+	}
+	if !rm.removeEndedUntil(func() bool { return grow.Locks <= 0 || rm.refusableLockBytes()+grow.Locks <= share }) {
+		return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
+			"locks, which are keys set with NX, have %d bytes of the group, and their share is %d, a quarter of the setting max-bytes: set cached values without NX, or raise it",
+			rm.refusableLockBytes(), share)}
+	}
+	return nil
+}
+
+// Locks of Redis clients are protected within a share of the group. Under most policies a further lock is refused, see forShares.
 // With the setting SafeEviction, the allkeys policies and noeviction accept it as a sticky record.
 // See docs/decisions/0095-eviction-rules.md.
 
@@ -73,3 +105,15 @@ func (rm *room) refusableLockBytes() int64 {
 }
 
 func isClientLock(it *lru.Item) bool { return it.Kind == uint8(op.ClientLockKind) && it.Protected }
+
+// forLock reports whether the record may be protected as a lock of a Redis client.
+func (rm *room) forLock(r *lru.Ref, deadline int64) (fits bool) {
+	cost := lru.Cost(len(r.Key), len(r.Value))
+	if rm.AcceptsAnyLock(r.Key) {
+		fits = rm.makeRoomInLockShare(r.Key, cost, deadline)
+	} else {
+		fits = rm.Room(cost, op.Ration{Locks: cost, Granted: rm.settings.Corrected}) == nil
+	}
+	r.Item, _ = rm.records.cache.Seek(r.Slot, r.Key) // a removal may have moved the value
+	return fits
+}

@@ -1,0 +1,112 @@
+package raftfsm
+
+import (
+	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/op"
+)
+
+// The values that Lookup and Page return are valid while the command is applied. In its answer they
+// are valid for ever.
+func (s *state) Lookup(key []byte) (op.Record, bool) {
+	r, ok := s.Peek(key)
+	s.command.values.own(&r.Value)
+	return r, ok
+}
+
+func (s *state) Page(slot uint16, attached bool, after, prefix []byte, limit, look int) ([]op.Keyed, []byte, int) {
+	page, next, looked := s.records.page(slot, attached, after, prefix, limit, look, s.time)
+	for i := range page {
+		s.command.values.own(&page[i].Value)
+	}
+	return page, next, looked
+}
+
+// Events is for reads only: an operation that depended on the feed would differ between replicas.
+func (s *state) Events(op.Follow) op.Events { panic("raftfsm: an operation asks for events") }
+
+// Store puts a copy of r at key. To make room, it first removes expired records, even protected
+// ones. Then it evicts the least recently used records.
+func (s *state) Store(key []byte, r op.Record) (version uint64, replaced bool, err *op.Error) {
+	kind := op.KindOf(key)
+	if kind == op.NamesKind {
+		s.records.applyEventNames(key, r.Value, false)
+		return 0, false, nil
+	}
+	if kind == op.WatchKind && op.IsTransient(r) {
+		s.applyTransient(key)
+		return 0, false, nil
+	}
+	old := s.records.live(key)
+	length, stamp := s.records.cache.Len(), s.records.cache.Stamp()
+	renewLock(&old, &r)
+	r.Judge(s.time)
+	s.room.demoteExcessLock(&old, &r)
+	if err := s.room.forRecord(&old, r); err != nil {
+		return 0, false, err
+	}
+	if s.records.cache.Len() < length || s.records.cache.Stamp() != stamp { // a ghost takes the place of a removed collection
+		old.Item, _ = s.records.cache.Seek(old.Slot, key) // a removal may have moved the value
+	}
+	switch {
+	case kind != op.ValueKind:
+	case r.Tree:
+		kind = op.TreeKind
+	case r.Lock:
+		kind, r.Sticky = op.ClientLockKind, true
+	}
+	r.Sticky = r.Sticky || old.Sticky && !r.Counter
+	version = s.records.change(stored, &old, lru.Item{Value: r.Value, Deadline: r.Deadline, Kind: uint8(kind), Protected: r.Protected, Sticky: r.Sticky})
+	s.command.evicts = s.command.evicts || kind != op.PieceKind && !s.room.needsNoRoom(kind)
+	s.room.evict()
+	return version, old.Stamp != 0, nil
+}
+
+// renewLock lets r, which takes the place of old, be the lock of a Redis client if old is one. It needs no more room than that.
+func renewLock(old *lru.Ref, r *op.Record) {
+	if old.Kind == uint8(op.ClientLockKind) && old.Protected && !r.Protected && r.Length() <= len(old.Value) {
+		r.Protected, r.Lock = true, true
+	}
+}
+
+func (s *state) Draft(key, value []byte, from, size int) []byte {
+	return s.records.cache.Draft(s.slotHash.SlotOf(key), key, value, from, size)
+}
+
+func (s *state) Amend(key []byte, deadline int64, protected bool) (version uint64) {
+	old := s.records.live(key)
+	if old.Stamp == 0 {
+		return 0
+	}
+	next := lru.Item{Deadline: deadline, Kind: old.Kind, Protected: protected}
+	switch {
+	case protected && !old.Protected:
+		next.Kind, next.Protected = uint8(op.ClientLockKind), s.room.forLock(&old, deadline)
+		if old.Stamp == 0 { // a media type has gone with its flushed value
+			return 0
+		}
+	case old.Kind == uint8(op.ClientLockKind):
+		next.Protected = protected && op.EndsSoon(deadline, s.time)
+	}
+	return s.records.change(amended, &old, next)
+}
+
+func (s *state) Remove(key []byte) (version uint64, existed bool) {
+	old := s.records.live(key)
+	if old.Stamp == 0 {
+		return 0, false
+	}
+	return s.records.change(removed, &old, lru.Item{}), true
+}
+
+// KeptBytes returns the logical bytes of the record at key and of its pages, or 0 if they can be evicted. A write that replaces the
+// record frees that much of the room that eviction cannot free.
+func (s *state) KeptBytes(key []byte) int64 {
+	r := s.records.ref(s.slotHash.SlotOf(key), key)
+	_, evictable := s.records.partitions.Classify(key, r.Kind, r.Protected, r.Deadline != 0)
+	if r.Stamp == 0 || evictable || s.records.absent(key, &r.Item, s.time) {
+		return 0
+	}
+	return s.records.partitions.sizeOf(&r)
+}
+
+func (s *state) Cost(key, value int) int64 { return lru.Cost(key, value) }
