@@ -5,6 +5,28 @@
 // it does to a group's state. The table in table.go lists them all; the server,
 // the protocol document and the fuzz targets go by it.
 //
+// A file's name begins with its family:
+//
+//	key         keys of any type: delete, expire, scan, conditions
+//	string      strings, also long ones in pages
+//	collection  hashes, sets, sorted sets, lists and streams
+//	lock        locks, fencing and rate limits
+//	queue       job queues
+//	outbox      events that transactions emit
+//	feed        the change feed
+//	txn         transactions, in one group and over several
+//	room        quotas, and what a full group accepts
+//	rule        rules per prefix
+//	backup      restores and the archive
+//	image       whole keys, for import and undo
+//	group       a group's own entries: sweep, settings, split, clock
+//	cluster     operations on the cluster map, and status
+//	state       what an operation may ask of a state
+//	features    feature levels
+//	codec       requests, results and entries
+//
+// The other files concern all families.
+//
 // The encoding is MessagePack. A request is the array
 //
 //	[epoch, level, bound, command]

@@ -1,7 +1,7 @@
 // Package ability lists what operations need from a state beyond op.View, op.Records and op.State. Those interfaces are released, so
 // they get no new methods.
 //
-// Package op asks a state for one of these interfaces as a whole (op/abilities.go):
+// Package op asks a state for one of these interfaces as a whole (op/state_abilities.go):
 //
 //	Reader     all states and views
 //	Writer     all that store records: a group, a rehearsal, the executor, a slot of a backup
@@ -16,5 +16,5 @@
 //
 //   - Each state of this module declares its interfaces with var _. A test in integration/rules checks that.
 //   - A state without an ability says so in a method of its own. It embeds no defaults.
-//   - A state of another module may have any subset of the methods, see op/abilities_partial.go.
+//   - A state of another module may have any subset of the methods, see op/state_abilities_partial.go.
 package ability

@@ -7,7 +7,7 @@ import (
 )
 
 // A long string that is written in parts is stored like a collection: a root record at its key, and pages as attached records. This file
-// has the root. pagedstring.go reads and writes the pages. See docs/decisions/0102-paged-strings.md.
+// has the root. string_paged.go reads and writes the pages. See docs/decisions/0102-paged-strings.md.
 
 const (
 	// longestFlatString is the length in bytes beyond which a write to a part of a string divides it into pages.
