@@ -130,8 +130,16 @@ func (s *state) EndTxn(t op.EndedTxn) {
 		return
 	case decided && r.Decision.Outcome == t.Outcome:
 		s.txns.Remove(r)
-	case decided, t.Outcome == op.Committed, !s.txns.MakeRoomForOutcome(s.time), s.room.forTables(txns.EndedCost) != nil:
+	case decided, t.Outcome == op.Committed:
 		return
+	default:
+		hasPlace := s.txns.MakeRoomForOutcome(s.time)
+		if !hasPlace {
+			return
+		}
+		if err := s.room.forTables(txns.EndedCost); err != nil {
+			return
+		}
 	}
 	s.txns.End(t, s.time)
 	s.room.keepLimit()
