@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -65,7 +66,7 @@ func (a *admin) serve(req op.Request, reply op.Replier) {
 		return
 	}
 	started := a.running.Start(func() {
-		ctx, cancel := context.WithTimeout(a.ctx, 2*writeTimeout)
+		ctx, cancel := context.WithTimeout(a.ctx, 2*consensus.WriteTimeout)
 		defer cancel()
 		res := a.run(ctx, req)
 		a.logChange(req, res.Err)
@@ -154,7 +155,7 @@ func (a *admin) run(ctx context.Context, req op.Request) op.Result {
 func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 	if o.Name == placement.ReplicasSetting {
 		next, err := a.current().WithSetting(o.Name, o.Value)
-		if err == nil && next.WantedCopies() >= a.current().WantedCopies() && next.LacksRoom(NewReport(a.statuses(ctx, meta.NodeIDs(next)))) {
+		if err == nil && next.WantedCopies() >= a.current().WantedCopies() && next.LacksRoom(health.NewReport(a.statuses(ctx, meta.NodeIDs(next)))) {
 			return op.Fail(op.Invalid(o.Name, "the nodes have no room for %s replicas of all records: add nodes or memory first", o.Value))
 		}
 	}
@@ -252,7 +253,7 @@ func (a *admin) setNode(ctx context.Context, o op.SetNode) op.Result {
 		return op.Fail(op.Invalid("node", "%.100q is not in the cluster", o.Node))
 	}
 	if o.State == "leaving" {
-		report := NewReport(a.statuses(ctx, meta.NodeIDs(*a.current())))
+		report := health.NewReport(a.statuses(ctx, meta.NodeIDs(*a.current())))
 		report.Silent, report.Unfit = nil, nil // a node that is away for a moment can take replicas later
 		if _, err := a.current().Vacate(o.Node, placement.Leaving, report); err != nil {
 			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first, or lower the setting replicas", o.Node, meta.Refusal(err).Message))
@@ -292,7 +293,7 @@ func (a *admin) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 	case !from:
 		return op.Fail(op.Invalid("node", "%.100q has no replica of group %d that answers", o.Node, o.Group))
 	}
-	if err := a.current().CheckRecovery(o.Group, o.Node, NewReport(answers)); err != nil {
+	if err := a.current().CheckRecovery(o.Group, o.Node, health.NewReport(answers)); err != nil {
 		return op.Fail(meta.Refusal(err))
 	}
 	a.log.Info("a group recovers from one replica; what only the others had is lost", "group", o.Group, "peer", o.Node)
@@ -341,7 +342,7 @@ func (a *admin) hotKeys() (hot op.NodeHotKeys) {
 func (a *admin) allHotKeys(ctx context.Context) []op.NodeHotKeys {
 	nodes := meta.NodeIDs(*a.current())
 	all := make([]op.NodeHotKeys, len(nodes))
-	inParallel(nodes, func(i int, node string) {
+	tasks.InParallel(nodes, func(i int, node string) {
 		var hot op.NodeHotKeys
 		if a.ask(ctx, node, callHotKeys, struct{}{}, &hot) == nil {
 			all[i] = hot

@@ -12,8 +12,10 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // This file connects a node with its archiver. See docs/decisions/0103-archive.md.
@@ -95,7 +97,7 @@ func (ar *archiving) follow(g *group) {
 
 // awaitUploads waits for uploads that were cancelled, but not for ever: a call to a network file system can hang.
 func awaitUploads(uploads *tasks.Group, log *slog.Logger) {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), consensus.WriteTimeout)
 	defer cancel()
 	if err := uploads.Close(ctx); err != nil {
 		log.Warn("an access to the archive hangs, and is abandoned; check its file system")
@@ -166,7 +168,7 @@ func (ar *archiving) servePoint(ctx context.Context, o op.RestorePoint, user str
 		defer cancel()
 		res.Found = ar.archiver.AwaitPoint(ctx, res.Number)
 	}
-	res.Number = wallTimeOfLog(ar.current(), res.Number)
+	res.Number = meta.WallTimeOfLog(ar.current(), res.Number)
 	return res
 }
 
@@ -186,7 +188,7 @@ func (ar *archiving) requestBase(ctx context.Context) op.Result {
 		return op.Fail(op.Unavailable("this node does not know of the request yet"))
 	}
 	m := ar.current()
-	return op.Result{Number: wallTimeOfLog(m, m.Archive.BaseAfter)}
+	return op.Result{Number: meta.WallTimeOfLog(m, m.Archive.BaseAfter)}
 }
 
 // checkRecipients refuses keys that no node could use, before they reach the log of the meta group.
@@ -257,7 +259,7 @@ func (ar *archiving) storeLastPoint(ctx context.Context) (stored bool) {
 // awaitEpoch reports whether this node knows a change of the map before ctx ends.
 func (ar *archiving) awaitEpoch(ctx context.Context, epoch uint64) bool {
 	for ar.current().Epoch < epoch {
-		if !tasks.Pause(ctx, holdPause) {
+		if !tasks.Pause(ctx, timing.PollPause) {
 			return false
 		}
 	}

@@ -29,7 +29,7 @@ func (l archiveLog) Leads() (context.Context, bool) {
 }
 
 func (l archiveLog) Confirm(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, consensus.ReadTimeout)
 	defer cancel()
 	_, err := l.g.replica.AwaitReadIndex(ctx)
 	return err
@@ -82,7 +82,7 @@ func (l archiveLog) Flushes(after uint64) ([]raftfsm.Flush, uint64) {
 }
 
 func (l archiveLog) AppendBlank(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()
 	return l.g.replica.Do(ctx, l.g.emptyEntry()).Err
 }

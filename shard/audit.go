@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // Replicas of a group compare the digests of their states. If one differs, it goes into quarantine. Readers compare theirs with
@@ -119,7 +120,7 @@ func (au *auditor) Approve(ctx context.Context, index uint64) error {
 			au.noteAgreement(index)
 			return nil
 		}
-		if slices.ContainsFunc(placed.Warm(), isAway) || pauses.Pause(ctx, try) != nil {
+		if slices.ContainsFunc(placed.Warm(), isAway) || timing.Retries.Pause(ctx, try) != nil {
 			break
 		}
 	}
@@ -143,7 +144,7 @@ func (au *auditor) audit() {
 	if au.replica.Load().Cold() {
 		return
 	}
-	inBackground(au.background, &au.running, func() {
+	au.background.StartUnlessRunning(&au.running, func() {
 		mark := au.lastMark
 		au.lastMark = au.fsm.Mark()
 		if mark.Index != 0 && mark.Index > au.agreed.Load() {

@@ -7,11 +7,10 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 const (
-	// minLead is how long a leader leads at least before it hands over by itself.
-	minLead = 3 * time.Second
 	// stuckLooks is how often in a row, once in a second, Raft may seem stuck. This takes longer than
 	// two writes.
 	stuckLooks = 10
@@ -22,7 +21,7 @@ const (
 // mayHandOver reports whether this replica should look for a better leader: it leads, has led for
 // long enough, and is not the preferred leader or has a full or slow disk. With a wrong clock, it does not wait.
 func (g *group) mayHandOver() bool {
-	due := g.replica.LedFor(minLead) || g.replica.Leads() && g.time.Status().Skew != 0
+	due := g.replica.LedFor(timing.MinLeadership) || g.replica.Leads() && g.time.Status().Skew != 0
 	if !due || g.leaving() {
 		return false
 	}
@@ -38,7 +37,7 @@ func (g *group) unfitToLead() bool { return g.full() != nil || g.slow() || g.tim
 // balance hands the leadership to a better replica, if one can take it. Better are the master or those that come
 // before this one in the cluster map or, if this node is unfit to lead, all others.
 func (g *group) balance() {
-	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
 	defer cancel()
 	_, err := g.handOverToBest(ctx, !g.unfitToLead())
 	if err != nil {
@@ -72,10 +71,10 @@ func (g *group) handOverTo(ctx context.Context, node string) error {
 		return errors.New("another handover is in progress")
 	}
 	defer g.moving.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()
 	defer g.batcher.Release()
-	slow, patience := g.slow(), writeTimeout
+	slow, patience := g.slow(), consensus.WriteTimeout
 	if slow {
 		patience = slowPatience
 	}
@@ -106,7 +105,7 @@ func (g *group) resign() {
 	if !g.replica.Leads() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), consensus.WriteTimeout)
 	defer cancel()
 	_, err := g.handOverToBest(ctx, false)
 	if err != nil {

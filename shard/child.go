@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // This is the part of a new group's nodes in a split, see split.go.
@@ -198,7 +199,7 @@ func (r *copyReader) more() error {
 		r.grown = time.Now()
 		return nil
 	}
-	if time.Since(r.grown) > changePatience {
+	if time.Since(r.grown) > timing.ChangeTimeout {
 		return fmt.Errorf("no more bytes come from %s: %v", r.Node, err)
 	}
 	if !tasks.Pause(r.ctx, copyPause) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/clustertime"
-	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -15,28 +14,13 @@ import (
 
 // This file connects package clustertime to the node.
 
-// timeSource gives a node its cluster time. See [clustertime.Clock] for the methods.
-type timeSource interface {
-	Start(context.Context)
-	Run(context.Context)
-	Check()
-	Now() int64
-	Time() time.Time
-	Settle(context.Context)
-	Settled() bool
-	Recall(ms int64)
-	Reading() clustertime.Reading
-	Status() clustertime.Status
-	AwaitsOffset() bool
-}
-
 // timeStore is a [Store] that keeps the cluster time, see storage.Dir.
 type timeStore interface {
 	SaveTime(ms int64) error
 	SavedTime() int64
 }
 
-func (n *Node) newTimeSource() timeSource {
+func (n *Node) newTimeSource() clustertime.Source {
 	if n.cfg.Clock != nil {
 		return clustertime.Given(n.cfg.Clock)
 	}
@@ -121,10 +105,6 @@ func (n *Node) WallTime() time.Time {
 	return n.clock.Time().Add(offset)
 }
 
-func wallTimeOfLog(m *placement.Map, ms int64) int64 {
-	return timeshift.Add(ms, m.WallOffset-m.LogOffset)
-}
-
 func (n *Node) describeClock(s *op.NodeStatus) {
 	found := n.clock.Status()
 	s.Time = n.clock.Reading().System.Milliseconds()
@@ -133,8 +113,8 @@ func (n *Node) describeClock(s *op.NodeStatus) {
 	s.Clock.Wall = s.Clock.Cluster + m.WallOffset
 	if s.Archive != nil {
 		s.Archive.Started += m.WallOffset
-		s.Archive.Newest = wallTimeOfLog(m, s.Archive.Newest)
-		s.Archive.LastGap = wallTimeOfLog(m, s.Archive.LastGap)
-		s.Archive.OldestBase = wallTimeOfLog(m, s.Archive.OldestBase)
+		s.Archive.Newest = meta.WallTimeOfLog(m, s.Archive.Newest)
+		s.Archive.LastGap = meta.WallTimeOfLog(m, s.Archive.LastGap)
+		s.Archive.OldestBase = meta.WallTimeOfLog(m, s.Archive.OldestBase)
 	}
 }

@@ -3,6 +3,8 @@ package shard
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -90,7 +92,7 @@ func (v *clusterView) applyAccess(m placement.Map) {
 func (v *clusterView) knownMap() placement.Map {
 	m := *v.current.Load()
 	if m.Epoch == 0 {
-		for _, id := range sortedKeys(v.cfg.Store.Identity().Members) {
+		for _, id := range slices.Sorted(maps.Keys(v.cfg.Store.Identity().Members)) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: id})
 		}
 	}

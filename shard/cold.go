@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // This file makes each replica as cold or warm as the cluster map says. While a replica is cold, it is on standby: its node serves the
@@ -50,9 +51,9 @@ func (g *group) followRole() {
 	switch {
 	case cold == g.shouldBeCold() || !g.isMemberIn(g.current()):
 	case cold:
-		inBackground(&g.background, &g.role.running, g.wakeFromDisk)
+		g.background.StartUnlessRunning(&g.role.running, g.wakeFromDisk)
 	default:
-		inBackground(&g.background, &g.role.running, g.sleep)
+		g.background.StartUnlessRunning(&g.role.running, g.sleep)
 	}
 }
 
@@ -86,7 +87,7 @@ func (g *group) sleep() {
 		return
 	}
 	g.role.asked = time.Now()
-	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
 	defer cancel()
 	if g.replica.Leads() {
 		if _, err := g.handOverToBest(ctx, false); err != nil {
@@ -139,7 +140,7 @@ func (g *group) yield() error {
 		successor := g.replica.AwaitSuccessor(waiting, nodes, g.isAwake)
 		cancel()
 		if successor != "" {
-			ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+			ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
 			defer cancel()
 			logStep(g.log, "yield", successor)
 			return g.replica.HandOver(ctx, successor)
@@ -154,7 +155,7 @@ func (g *group) awaitReached(ctx context.Context, index uint64) error {
 		if g.replica.Reached() >= index {
 			return nil
 		}
-		if err := pauses.Pause(ctx, try); err != nil {
+		if err := timing.Retries.Pause(ctx, try); err != nil {
 			return err
 		}
 	}

@@ -125,7 +125,7 @@ func (cs *copyStore) fetch(ctx context.Context, o op.ReadSaved) (part savedPart,
 // read reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
 // asked for.
 func (cs *copyStore) read(ctx context.Context, o op.ReadSaved) savedPart {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout/2)
 	defer cancel()
 	for part := make([]byte, 0, copyPart); ; {
 		more, last, err := cs.store.ReadCopy(o.Name, part[len(part):copyPart], o.Offset+int64(len(part)))

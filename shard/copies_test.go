@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -25,7 +26,7 @@ func TestReadersOfACopyWaitForMore(t *testing.T) {
 		read := func() savedPart {
 			start := time.Now()
 			part, err := copies.fetch(t.Context(), op.ReadSaved{Node: "n1", Name: "backup"})
-			if took := time.Since(start); err != nil || took >= callTimeout {
+			if took := time.Since(start); err != nil || took >= consensus.CallTimeout {
 				t.Errorf("%v after %v", err, took)
 			}
 			return part
@@ -34,7 +35,7 @@ func TestReadersOfACopyWaitForMore(t *testing.T) {
 			t.Errorf("a copy without bytes: %+v", part)
 		}
 		go func() {
-			time.Sleep(callTimeout / 4)
+			time.Sleep(consensus.CallTimeout / 4)
 			_, _ = c.Write([]byte("state"))
 			_ = c.Close()
 		}()

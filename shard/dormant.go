@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -64,12 +65,12 @@ func (sr *splitRoom) maintain(g *group) {
 		return
 	}
 	if g.replica.Dormant() != nil {
-		inBackground(&g.background, &g.dormancy.running, func() { sr.wake(g) })
+		g.background.StartUnlessRunning(&g.dormancy.running, func() { sr.wake(g) })
 		return
 	}
 	placed := g.placed()
 	if placed.Dividing() && sr.outgrows(g, *placed.Change.Child) {
-		inBackground(&g.background, &g.dormancy.running, func() { sr.giveUp(g, placed.Change) })
+		g.background.StartUnlessRunning(&g.dormancy.running, func() { sr.giveUp(g, placed.Change) })
 	}
 }
 
@@ -99,7 +100,7 @@ func (sr *splitRoom) outgrows(parent *group, child placement.Child) bool {
 }
 
 func (sr *splitRoom) giveUp(g *group, c *placement.Change) {
-	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
 	defer cancel()
 	err := g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Why: sr.self + " has no room for the new group any more"})
 	if err != nil {
@@ -109,7 +110,7 @@ func (sr *splitRoom) giveUp(g *group, c *placement.Change) {
 
 // wake does the next step for a dormant replica.
 func (sr *splitRoom) wake(g *group) {
-	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
 	defer cancel()
 	if g.replica.LeadsDormant() {
 		g.handOverToAwake(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
 )
 
 // maxFenceChecks is how many requests may wait for checkFence at the same time.
@@ -13,7 +14,7 @@ const maxFenceChecks = 1024
 // sender could have an invented token admitted, and keep the real holder out. See docs/decisions/0044-fencing.md.
 func (n *Node) checkFence(req op.Request, fenced op.Fenced, reply op.Replier) {
 	started := n.fenceChecks.Start(func() {
-		ctx, cancel := context.WithTimeout(n.ctx, readTimeout)
+		ctx, cancel := context.WithTimeout(n.ctx, consensus.ReadTimeout)
 		defer cancel()
 		switch err := n.do(ctx, op.Held{Name: fenced.Name, Token: fenced.Token}, nil).Err; {
 		case err.Is(op.ErrFenced): // the group still answers: the request may repeat one that it has applied

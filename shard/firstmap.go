@@ -2,12 +2,14 @@ package shard
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/clusterid"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/formation"
 )
 
@@ -23,12 +25,12 @@ type firstPlanner struct {
 func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
 	id := p.cfg.Store.Identity()
 	var nodes []placement.Node
-	for _, name := range sortedKeys(id.Members) {
+	for _, name := range slices.Sorted(maps.Keys(id.Members)) {
 		addr := p.membership.address(name)
 		nodes = append(nodes, placement.Node{ID: name, Incarnation: id.Members[name], Peer: addr, Witness: slices.Contains(p.witnesses, name)})
 	}
 	if len(nodes) > p.cfg.Replicas {
-		inParallel(nodes, func(i int, n placement.Node) { nodes[i].Zone = p.zoneOf(ctx, n.ID) })
+		tasks.InParallel(nodes, func(i int, n placement.Node) { nodes[i].Zone = p.zoneOf(ctx, n.ID) })
 	}
 	settings := placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit}
 	if p.cfg.MemoryCopies != p.cfg.Replicas {
@@ -66,7 +68,7 @@ func (p *firstPlanner) zoneOf(ctx context.Context, node string) string {
 	if node == p.cfg.ID {
 		return p.cfg.Zone
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*consensus.CallTimeout)
 	defer cancel()
 	for ctx.Err() == nil {
 		var g formation.Greeting

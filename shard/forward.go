@@ -12,6 +12,8 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // This file forwards requests to other nodes, and serves those that they forward. Writes for one group that arrive together share one
@@ -123,11 +125,11 @@ func (f *forwarder) awaitOtherLeader(ctx context.Context, to destination) {
 func forwardTimeout(req op.Request) time.Duration {
 	switch {
 	case op.Has(req.Op, op.ReadOnly):
-		return readTimeout + time.Duration(op.PatienceOf(req.Op))*time.Millisecond
+		return consensus.ReadTimeout + time.Duration(op.PatienceOf(req.Op))*time.Millisecond
 	case op.Has(req.Op, op.Repeatable), req.Session != 0:
 		return leaderPatience
 	}
-	return writeTimeout
+	return consensus.WriteTimeout
 }
 
 // serveCall serves a request that another node has forwarded, and returns the encoded result.
@@ -234,7 +236,7 @@ type openBatches struct {
 	request []byte // reused to encode a write
 }
 
-// Bundle is Forward for a write that may be repeated. It does not block, and it waits for the answer for silentTime, or while the
+// Bundle is Forward for a write that may be repeated. It does not block, and it waits for the answer for timing.SilentNode, or while the
 // node leads, see [Node.WhileLeading]. If it returns false, nothing was sent, and reply is not called.
 func (n *Node) Bundle(node string, group uint64, req op.Request, reply op.Replier) bool {
 	return n.forwarder.addToBatch(node, group, req, reply)
@@ -288,7 +290,7 @@ func (f *forwarder) sendBatch(to destination, b *writeBatch) {
 // exchangeBatch returns the encoded result of each write, or the error of all.
 func (f *forwarder) exchangeBatch(to destination, b *writeBatch) ([][]byte, *op.Error) {
 	node := to.node
-	ctx, cancel := f.whileLeading(f.ctx, to, time.Now().Add(silentTime))
+	ctx, cancel := f.whileLeading(f.ctx, to, time.Now().Add(timing.SilentNode))
 	defer cancel()
 	answer, err := f.peers.Call(ctx, node, b.call)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -265,8 +266,8 @@ func TestEachWriteOfABundleGetsItsOwnResult(t *testing.T) {
 				t.Errorf("write %d got %+v, want an unknown outcome at the deadline", i, res)
 			}
 		}
-		if took := time.Since(start); took != silentTime {
-			t.Errorf("it took %v, want %v", took, silentTime)
+		if took := time.Since(start); took != timing.SilentNode {
+			t.Errorf("it took %v, want %v", took, timing.SilentNode)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -66,12 +67,12 @@ func (g *group) adjustClock() {
 	case g.lacksWallOffset():
 		g.setClock(o)
 	case excess > 0:
-		inBackground(&g.background, &g.clockWatch.raising, func() { g.raiseLogOffset(offset + excess) })
+		g.background.StartUnlessRunning(&g.clockWatch.raising, func() { g.raiseLogOffset(offset + excess) })
 	}
 }
 
 func (g *group) raiseLogOffset(offset int64) {
-	ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
 	defer cancel()
 	result := g.changeMap(ctx, meta.Command{LogOffset: offset})
 	if err := result.Err(); err != nil {

@@ -90,7 +90,7 @@ func (rs *replicaSet) follow(m placement.Map) error {
 	}
 	open := func(id uint64) error { return rs.openLocked(id, wanted[id]) }
 	var stored []uint64
-	for _, id := range sortedKeys(wanted) {
+	for _, id := range slices.Sorted(maps.Keys(wanted)) {
 		if rs.store.Born(id, wanted[id].replicaHere.Generation) {
 			stored = append(stored, id)
 			continue

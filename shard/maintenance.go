@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 	"github.com/ringraft/ringraft/shard/internal/txn"
 )
 
@@ -23,8 +24,6 @@ import (
 // See docs/decisions/0011-cross-group-transactions.md and docs/decisions/0072-deliveries.md.
 
 const (
-	// maintainPeriod is the time between two beats of maintenance.
-	maintainPeriod = 150 * time.Millisecond
 	// balanceBeats and auditBeats are how many beats pass between checks for a better leader, and
 	// between comparisons of digests: about a second, and two.
 	balanceBeats = 7
@@ -51,7 +50,7 @@ func (mt *maintenance) balanceSoon() { mt.urgent.Store(true) }
 // groups would cost a node more than everything else. Work that waits for other nodes runs beside
 // it.
 func (mt *maintenance) run() {
-	for beat := 1; tasks.Pause(mt.ctx, consensus.UntilNext(maintainPeriod)); beat++ {
+	for beat := 1; tasks.Pause(mt.ctx, consensus.UntilNext(timing.Tick)); beat++ {
 		mt.checkClock()
 		mt.checkMajorities()
 		urgent := mt.urgent.Swap(false)
@@ -99,23 +98,9 @@ func (g *group) maintain() {
 // checkLeader checks whether another replica should lead, and whether Raft is stuck.
 func (g *group) checkLeader() {
 	if g.mayHandOver() {
-		inBackground(&g.background, &g.balancing, g.balance)
+		g.background.StartUnlessRunning(&g.balancing, g.balance)
 	}
 	g.unstick()
-}
-
-// inBackground runs what on a goroutine, unless it is running already.
-func inBackground(background *tasks.Group, running *atomic.Bool, what func()) {
-	if !running.CompareAndSwap(false, true) {
-		return
-	}
-	started := background.Start(func() {
-		defer running.Store(false)
-		what()
-	})
-	if !started {
-		running.Store(false)
-	}
 }
 
 // sweepLimit is how many expired records one operation removes. With more, Apply would block when a
@@ -199,10 +184,10 @@ func (g *group) resolve() {
 	if len(left) == 0 {
 		return
 	}
-	inBackground(&g.background, &g.resolving, func() {
-		ctx, cancel := context.WithTimeout(g.ctx, writeTimeout)
+	g.background.StartUnlessRunning(&g.resolving, func() {
+		ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
 		defer cancel()
-		inParallel(left, func(_ int, u raftfsm.Unresolved) { g.resolveOne(ctx, u) })
+		tasks.InParallel(left, func(_ int, u raftfsm.Unresolved) { g.resolveOne(ctx, u) })
 	})
 }
 

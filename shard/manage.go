@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // The leader of the meta group decides which groups get other replicas, and who votes in the meta group.
@@ -32,15 +33,15 @@ func (m *metaReplica) manage() {
 	if m.current().FeatureLevel < op.Elastic || !m.replica.Leads() && m.silent.told.Load() == nil {
 		return
 	}
-	inBackground(&m.background, &m.running, func() {
+	m.background.StartUnlessRunning(&m.running, func() {
 		if !m.replica.Leads() {
 			m.silent.known = nil
 			m.silent.told.Store(nil)
 			return
 		}
-		ctx, cancel := context.WithTimeout(m.ctx, 2*writeTimeout)
+		ctx, cancel := context.WithTimeout(m.ctx, 2*consensus.WriteTimeout)
 		defer cancel()
-		if m.clock.Status().Skew != 0 || m.slow() && m.replica.LedFor(minLead) {
+		if m.clock.Status().Skew != 0 || m.slow() && m.replica.LedFor(timing.MinLeadership) {
 			// The groups of a standalone cluster choose in the same order, so they all move once.
 			successors := slices.Sorted(slices.Values(m.replica.Voters()))
 			_, err := m.peers.handOver(ctx, m.replica, successors, m.replica.HandOver)
@@ -62,7 +63,7 @@ func (m *metaReplica) plan(ctx context.Context) {
 	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < surveyPeriod(cluster) {
 		return
 	}
-	m.surveyed, m.report = time.Now(), NewReport(m.statuses(ctx, meta.NodeIDs(cluster)))
+	m.surveyed, m.report = time.Now(), health.NewReport(m.statuses(ctx, meta.NodeIDs(cluster)))
 	for _, split := range cluster.BlockingSplits(m.report) {
 		const why = "a repair comes first"
 		aborted := m.propose(ctx, meta.Command{End: &meta.ChangeEnd{Group: split.Group, ID: split.Change.ID}, Why: why})
@@ -164,7 +165,7 @@ func (m *metaReplica) followData(ctx context.Context) {
 			return !g.IsCold(node)
 		})
 	}
-	if !m.report.Standalone || !idle(m.self.ID) || !m.replica.LedFor(minLead) {
+	if !m.report.Standalone || !idle(m.self.ID) || !m.replica.LedFor(timing.MinLeadership) {
 		return
 	}
 	hosts := slices.DeleteFunc(slices.Clone(m.replica.Voters()), func(id string) bool {
@@ -246,7 +247,7 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 		if node.State == placement.Lost {
 			continue
 		}
-		r := placement.Replica{Node: node.ID, Generation: max(node.Joined, firstGeneration)}
+		r := placement.Replica{Node: node.ID, Generation: max(node.Joined, meta.FirstGeneration)}
 		i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.Replica == r })
 		stays := node.State == placement.Member
 		switch {
@@ -259,7 +260,7 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 		}
 	}
 	for _, m := range members {
-		if node, known := cluster.Node(m.Node); !known || node.State == placement.Lost || m.Generation != max(node.Joined, firstGeneration) {
+		if node, known := cluster.Node(m.Node); !known || node.State == placement.Lost || m.Generation != max(node.Joined, meta.FirstGeneration) {
 			return step{stepExpel, m.Replica}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // TestWitnessesAreAMinorityOfTheMetaGroup, so that each majority has a node that may lead.
@@ -23,7 +24,7 @@ func TestWitnessesAreAMinorityOfTheMetaGroup(t *testing.T) {
 		var members []consensus.Member
 		for _, id := range strings.Fields(c.nodes) {
 			cluster.Nodes = append(cluster.Nodes, placement.Node{ID: id, Witness: id[0] == 'w'})
-			members = append(members, consensus.Member{Replica: placement.Replica{Node: id, Generation: firstGeneration}, Votes: strings.Contains(c.voters, id)})
+			members = append(members, consensus.Member{Replica: placement.Replica{Node: id, Generation: meta.FirstGeneration}, Votes: strings.Contains(c.voters, id)})
 		}
 		var next step
 		for range 10 {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // In standalone mode, the leader of the meta group is the master, and the other groups hand their leadership to it. Every node is a
@@ -89,7 +90,7 @@ func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 // Candidates returns those that have answered since this node's start, by id.
 func (m *Master) Candidates() (all []Candidate) {
 	known := *m.known.Load()
-	for _, id := range sortedKeys(known) {
+	for _, id := range slices.Sorted(maps.Keys(known)) {
 		c := known[id]
 		c.Down = !m.meta().reaches(id)
 		all = append(all, c)
@@ -99,7 +100,7 @@ func (m *Master) Candidates() (all []Candidate) {
 
 // run keeps the addresses of the candidates up to date, so that they are known before a failover.
 func (m *Master) run(ctx context.Context) {
-	for running := m.surveys; running; running = tasks.Pause(ctx, consensus.UntilNext(maintainPeriod)) {
+	for running := m.surveys; running; running = tasks.Pause(ctx, consensus.UntilNext(timing.Tick)) {
 		m.survey(ctx, m.meta())
 	}
 }
@@ -161,7 +162,7 @@ func (m *Master) successors(placed placement.Group) []string {
 // target returns the node for an operator's transfer of a group that this node leads, or "" for the best other one. A node that has
 // just become the master keeps the group: it has followed an earlier transfer of the same drain.
 func (m *Master) target(o op.Transfer) string {
-	if g := m.meta(); o.To == "" && m.standalone && g.replica.Leads() && !g.replica.LedFor(minLead) {
+	if g := m.meta(); o.To == "" && m.standalone && g.replica.Leads() && !g.replica.LedFor(timing.MinLeadership) {
 		return g.self.ID
 	}
 	return o.To

@@ -12,7 +12,9 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // The leader of a group carries out the change that the cluster map has for it. It compares the change with Raft's
@@ -140,8 +142,6 @@ type progress struct {
 }
 
 const (
-	// changePatience is how long a step may make no progress before the change is given up. The next plan may choose another node.
-	changePatience = 5 * time.Minute
 	// stepPause is the time between two steps, at least.
 	stepPause = 110 * time.Millisecond
 	// settlePause is the time between two questions whether a replica that has its snapshot has caught up.
@@ -176,13 +176,13 @@ func (mc *memberChanges) check() {
 	}
 	placed := mc.placed()
 	if add, drop := missing(placed, mc.replica.Members()); add != nil || drop != nil || placed.Change != nil {
-		inBackground(mc.background, &mc.running, mc.change)
+		mc.background.StartUnlessRunning(&mc.running, mc.change)
 	}
 }
 
 // change does steps until it has to wait.
 func (mc *memberChanges) change() {
-	ctx, cancel := context.WithTimeout(mc.ctx, 2*writeTimeout)
+	ctx, cancel := context.WithTimeout(mc.ctx, 2*consensus.WriteTimeout)
 	defer cancel()
 	for ctx.Err() == nil && mc.replica.Leads() {
 		placed := mc.placed()
@@ -246,9 +246,9 @@ var errUnwanted = errors.New("the meta group does not confirm that the change is
 
 // take does a step.
 func (mc *memberChanges) take(ctx context.Context, placed placement.Group, s step) error {
-	if c := placed.Change; c != nil && time.Since(mc.progress.since) > changePatience && s.do != stepEnd {
+	if c := placed.Change; c != nil && time.Since(mc.progress.since) > timing.ChangeTimeout && s.do != stepEnd {
 		mc.log.Info("membership change aborted: it makes no progress", "peer", c.Add.Node, "reason", c.Why)
-		return mc.end(ctx, meta.ChangeEnd{Group: mc.id, ID: c.ID, Why: "it made no progress for " + Roughly(changePatience.Milliseconds())})
+		return mc.end(ctx, meta.ChangeEnd{Group: mc.id, ID: c.ID, Why: "it made no progress for " + health.Roughly(timing.ChangeTimeout.Milliseconds())})
 	}
 	if (s.do == stepVote || s.do == stepExpel) && !mc.confirms(ctx, placed) {
 		return errUnwanted

@@ -3,11 +3,13 @@ package shard
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/clustertime"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -15,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 	"github.com/ringraft/ringraft/shard/internal/witness"
 )
 
@@ -27,7 +30,7 @@ type metaConfig struct {
 	joined      uint64                                       // the epoch at which this node has joined; 0: it is one of them
 	firstMap    func(context.Context) (placement.Map, error) // plans a new cluster
 	log         *slog.Logger
-	clock       timeSource
+	clock       clustertime.Source
 	current     func() *placement.Map
 	hasSavedMap func() bool
 	changed     func(placement.Map)                                       // gets each new map
@@ -63,9 +66,9 @@ type metaReplica struct {
 func openMeta(c metaConfig, host *consensus.Host) (*metaReplica, error) {
 	state := meta.NewState(c.changed)
 	r, err := host.Open(consensus.Config{
-		Group: meta.Group, Generation: max(c.joined, firstGeneration), Members: metaMembers(c.members), Joining: c.joined != 0,
+		Group: meta.Group, Generation: max(c.joined, meta.FirstGeneration), Members: metaMembers(c.members), Joining: c.joined != 0,
 		Machine: consensus.SmallMachine(state), Blank: func() []byte { return op.EncodeDetail(meta.Command{}) },
-		Witnessed: c.witnessed, Sole: soleVoter(c.self.ID, c.current().Voters()), OnConflict: c.onConflict, RecoveryGap: recoveredIndexes / 2,
+		Witnessed: c.witnessed, Sole: meta.SoleVoter(c.self.ID, c.current().Voters()), OnConflict: c.onConflict, RecoveryGap: recoveredIndexes / 2,
 	})
 	if err != nil {
 		return nil, err
@@ -80,8 +83,8 @@ func openMeta(c metaConfig, host *consensus.Host) (*metaReplica, error) {
 // ones by id.
 func metaMembers(members map[string]string) consensus.Members {
 	var all []placement.Replica
-	for _, id := range sortedKeys(members) {
-		all = append(all, placement.Replica{Node: id, Generation: firstGeneration})
+	for _, id := range slices.Sorted(maps.Keys(members)) {
+		all = append(all, placement.Replica{Node: id, Generation: meta.FirstGeneration})
 	}
 	voters := placement.VotersOf(len(all))
 	return consensus.Members{Voters: all[:voters], Readers: all[voters:]}
@@ -100,7 +103,7 @@ func (m *metaReplica) runMaintenance() {
 			return
 		case <-leader.Done():
 		case <-m.news:
-		case <-time.After(consensus.UntilNext(2 * maintainPeriod)):
+		case <-time.After(consensus.UntilNext(2 * timing.Tick)):
 		}
 	}
 }
@@ -191,9 +194,6 @@ func (m *metaReplica) change(ctx context.Context, c meta.Command) meta.Result {
 	return m.peers.change(ctx, leader, callPropose, c)
 }
 
-// pauses are the pauses between tries.
-var pauses = backoff.Backoff{Min: 10 * time.Millisecond, Max: 200 * time.Millisecond}
-
 // changeRepeatedly is change, but tries again while the meta group has no leader, or the leader does not answer. So the change may
 // be made twice, unless it adds a secret.
 func (m *metaReplica) changeRepeatedly(ctx context.Context, c meta.Command) meta.Result {
@@ -202,19 +202,19 @@ func (m *metaReplica) changeRepeatedly(ctx context.Context, c meta.Command) meta
 
 // repeatChange calls change until it has a final outcome. Once a try may have been applied, a later error is no refusal.
 func repeatChange(ctx context.Context, c meta.Command, change func(context.Context, meta.Command) meta.Result) meta.Result {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()
 	once := c.User != nil && len(c.User.Secrets) > 0 && !c.Revoke // a secret that is added twice would displace the user's other one
-	patience, doubted := callTimeout, false
+	patience, doubted := consensus.CallTimeout, false
 	if once {
-		patience = writeTimeout
+		patience = consensus.WriteTimeout
 	}
 	for try := 0; ; try++ {
 		attempt, done := context.WithTimeout(ctx, patience)
 		p := change(attempt, c)
 		done()
 		doubted = doubted || p.Err().Is(op.ErrUnknownOutcome)
-		if p.Err().Next() != op.AskLater || doubted && once || pauses.Pause(ctx, try) != nil {
+		if p.Err().Next() != op.AskLater || doubted && once || timing.Retries.Pause(ctx, try) != nil {
 			if doubted && p.Unmet { // perhaps because of the earlier try
 				p = meta.Failed(op.UnknownOutcome("the leader of the meta group did not answer, and the user has changed since"))
 			}
@@ -241,7 +241,7 @@ func (m *metaReplica) propose(ctx context.Context, c meta.Command) meta.Result {
 	} else {
 		c.Time, c.Why = 0, ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()
 	res := m.replica.Do(ctx, op.EncodeDetail(c))
 	if res.Err != nil {
@@ -268,7 +268,7 @@ func (m *metaReplica) confirmsGroup(ctx context.Context, placed placement.Group)
 
 // latestGroup returns what the newest map says of a group, if this node leads the meta group.
 func (m *metaReplica) latestGroup(ctx context.Context, id uint64) (g placement.Group) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, consensus.ReadTimeout)
 	defer cancel()
 	if _, err := m.replica.AwaitReadIndex(ctx); err == nil {
 		g, _ = m.current().Group(id)

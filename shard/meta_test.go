@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -84,7 +85,7 @@ func TestNodeWithANewAddressMakesItKnownBeforeTheLeaderReachesIt(t *testing.T) {
 		}
 		members := map[string]string{"n1": store.Identity().Incarnation, "n2": "b", "n3": "c", "n4": "d"}
 		var nodes []placement.Node
-		for _, id := range sortedKeys(members) {
+		for _, id := range slices.Sorted(maps.Keys(members)) {
 			nodes = append(nodes, placement.Node{ID: id, Incarnation: members[id], Native: id + ":1", Peer: id + ":2"})
 		}
 		m, err := placement.New("c", nodes, 1, 3, placement.Settings{})

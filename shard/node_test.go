@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
 )
@@ -187,7 +188,7 @@ func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
 			}
 		}
 		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
-		time.Sleep(balanceBeats * maintainPeriod) // for the first step of the split
+		time.Sleep(balanceBeats * timing.Tick) // for the first step of the split
 		if err := n.restores.restore(t.Context(), op.Restore{ID: id, Done: true}).Err; err != nil {
 			t.Fatal(err)
 		}
@@ -248,6 +249,6 @@ func threeNodes(tb testing.TB) placement.Map {
 
 // saveMap also creates the meta replica, without which a directory with a map is damaged.
 func saveMap(store *storage.Memory, m placement.Map) error {
-	_, err := store.OpenReplica(meta.Group, max(store.Identity().Joined, firstGeneration))
+	_, err := store.OpenReplica(meta.Group, max(store.Identity().Joined, meta.FirstGeneration))
 	return errors.Join(err, store.Close(), store.SaveMap(op.EncodeDetail(m)))
 }

@@ -13,7 +13,7 @@ import (
 
 // This file has what the leader of a group does for a backup. save.go has the steps in their order.
 
-// pauseLimit is the longest time for which a backup keeps writes waiting. Reads of locked keys wait for readTimeout, and each step of a
+// pauseLimit is the longest time for which a backup keeps writes waiting. Reads of locked keys wait for consensus.ReadTimeout, and each step of a
 // transaction for half of op.TxnPatience. It is well below both.
 const pauseLimit = 1500 * time.Millisecond
 

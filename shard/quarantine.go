@@ -61,7 +61,7 @@ func (rs *replicaSet) quarantine(group uint64, reason string) {
 // quarantineDamaged keeps a replica out of service if err is damage, and the group has other voters. Otherwise it returns err. It writes
 // no mark: the next start finds the damage again, unless an operator has repaired it.
 func (rs *replicaSet) quarantineDamaged(group uint64, err error) error {
-	if !errors.Is(err, storage.ErrDamaged) || soleVoter(rs.self, meta.NodesOf(placedIn(rs.current(), group))) {
+	if !errors.Is(err, storage.ErrDamaged) || meta.SoleVoter(rs.self, meta.NodesOf(meta.PlacedIn(rs.current(), group))) {
 		return err
 	}
 	rs.log.Error("a damaged replica goes into quarantine; it is replaced once its group has a sound majority without it", "group", group, "err", err)
@@ -70,8 +70,6 @@ func (rs *replicaSet) quarantineDamaged(group uint64, err error) error {
 	rs.outOfService[group] = health.Damaged + err.Error()
 	return nil
 }
-
-func soleVoter(node string, voters []string) bool { return len(voters) == 1 && voters[0] == node }
 
 // discard deletes a closed replica, or sets it aside if the reason of its quarantine calls for that.
 func (rs *replicaSet) discard(id storage.ReplicaID, reason string) error {

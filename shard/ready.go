@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
@@ -81,8 +82,8 @@ func (g *group) upToDate() bool {
 		return true
 	}
 	if leader := g.servingLeader(); leader != "" && leader != g.self && (g.replica.Dormant() == nil || g.replica.Cold()) {
-		inBackground(&g.background, &g.syncing, func() {
-			ctx, cancel := context.WithTimeout(g.ctx, readTimeout)
+		g.background.StartUnlessRunning(&g.syncing, func() {
+			ctx, cancel := context.WithTimeout(g.ctx, consensus.ReadTimeout)
 			defer cancel()
 			if index, err := g.askIndex(ctx, leader); err == nil && g.awaitReached(ctx, index) == nil {
 				g.synced.Store(true)

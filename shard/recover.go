@@ -71,7 +71,7 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 		return r, nil, op.Invalid("data", "is of no cluster yet")
 	}
 	state := meta.NewState(func(placement.Map) {})
-	generation := max(id.Joined, firstGeneration)
+	generation := max(id.Joined, meta.FirstGeneration)
 	last, err := consensus.Revive(store, meta.Group, generation, consensus.SmallMachine(state))
 	if err != nil {
 		return r, nil, err

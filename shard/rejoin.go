@@ -108,7 +108,7 @@ func (m *metaReplica) checkGone(ctx context.Context, old, applicant placement.No
 	if displaced || m.silentFor(old.ID) >= movedPatience {
 		return nil
 	}
-	return op.Unavailable("%s may still be running at %s: it is replaced after %s of silence", old.ID, old.Peer, Roughly(movedPatience.Milliseconds()))
+	return op.Unavailable("%s may still be running at %s: it is replaced after %s of silence", old.ID, old.Peer, health.Roughly(movedPatience.Milliseconds()))
 }
 
 func (m *metaReplica) silentFor(node string) time.Duration {

@@ -12,7 +12,9 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // Linearizable reads of this node's clients, while another node leads the group.
@@ -31,9 +33,6 @@ const (
 	// one answer always fit.
 	questionBytes = 1 << 20
 	answerBytes   = 1 << 20
-	// silentTime is how long a node waits for one that is not known to lead, before it asks another. After
-	// each call without an answer it waits longer.
-	silentTime = 100 * time.Millisecond
 	// maxHops is how often the reads follow a hint about the leader before they pause. Nodes that
 	// do not know the new leader yet could send them in circles.
 	maxHops = 4
@@ -118,7 +117,7 @@ func (r *remoteReads) add(w remoteRead) {
 
 // round answers the reads in order. It tries again while the group has no leader.
 func (r *remoteReads) round(ctx context.Context, waiting []remoteRead) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, consensus.ReadTimeout)
 	defer cancel()
 	r.named = ""
 	r.refusers = nil
@@ -177,7 +176,7 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 		return 0, op.Unavailable("%s", r.health.Trouble(r.group))
 	}
 	if g == nil && leader != known {
-		ctx, cancel = context.WithTimeout(ctx, silentTime<<min(r.silent, 4))
+		ctx, cancel = context.WithTimeout(ctx, timing.SilentNode<<min(r.silent, 4))
 		defer cancel()
 	}
 	r.named = ""
@@ -428,7 +427,7 @@ func (r *remoteReads) askNeighbour(ctx context.Context, waiting []remoteRead) in
 	if node == "" {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, silentTime)
+	ctx, cancel := context.WithTimeout(ctx, timing.SilentNode)
 	defer cancel()
 	_, answers, err := r.peers.latest(ctx, node, newQuestion(r.group, nil), waiting[:fresh])
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/reserve"
 )
 
@@ -49,7 +50,7 @@ func (g *group) reserve(ctx context.Context, from string, c reservationCall) res
 	if !ok {
 		return reservationAnswer{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(c.Wait, writeTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(c.Wait, consensus.WriteTimeout))
 	defer cancel()
 	select {
 	case <-granted:

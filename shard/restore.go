@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // A restore gives all groups the records of a backup at one instant:
@@ -33,8 +34,6 @@ const (
 	suspendPatience = 5 * time.Second
 	// holdTime is how long transactions wait at most if this node dies meanwhile, in ms.
 	holdTime = 3000
-	// holdPause is the time between two looks at the open transactions.
-	holdPause = 5 * time.Millisecond
 )
 
 // restores begins and ends restores, and makes the groups here follow them.
@@ -96,7 +95,7 @@ func (r *restores) awaitTxns(ctx context.Context, m placement.Map, hold op.Hold)
 		if !open && lasted && !first { // otherwise a transaction may have come in before all groups were closed
 			return nil
 		}
-		if open && !tasks.Pause(ctx, holdPause) {
+		if open && !tasks.Pause(ctx, timing.PollPause) {
 			return op.Unavailable("transactions over several groups do not end; try again")
 		}
 	}
@@ -126,7 +125,7 @@ func (r *restores) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (
 // inAllGroups calls ask with a slot of each group, with all at once, and returns the answers.
 func inAllGroups(m placement.Map, ask func(slot uint16) op.Result) []op.Result {
 	results := make([]op.Result, len(m.Groups))
-	inParallel(m.Groups, func(i int, g placement.Group) {
+	tasks.InParallel(m.Groups, func(i int, g placement.Group) {
 		results[i] = ask(uint16(slices.Index(m.Slots, g.ID))) // each group has a slot
 	})
 	return results
@@ -142,7 +141,7 @@ func (r *restores) suspendAll(ctx context.Context, m placement.Map, o op.Suspend
 			switch {
 			case !res.Unmet || res.Found:
 				return res
-			case pauses.Pause(ctx, try) != nil:
+			case timing.Retries.Pause(ctx, try) != nil:
 				return op.Fail(errGivenUp)
 			}
 		}
@@ -180,7 +179,7 @@ func (r *restores) follow(g *group) {
 	case line.Coming != m.Restoring:
 		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
-		inBackground(&g.background, &g.ending, func() {
+		g.background.StartUnlessRunning(&g.ending, func() {
 			aborted := r.changeMap(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
 			if aborted.Err() == nil {
 				r.log.Warn("the restore was aborted because its client stopped; run it again")

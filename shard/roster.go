@@ -12,12 +12,13 @@ import (
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // This file connects package roster to the node.
 
 // rosterPeriod is about that of pings, which a card makes unnecessary.
-const rosterPeriod = 3 * maintainPeriod
+const rosterPeriod = 3 * timing.Tick
 
 // Roster returns what the node knows about the leaders of all groups. It is for the node's fronts.
 func (n *Node) Roster() *roster.Roster { return n.roster }

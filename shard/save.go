@@ -175,12 +175,12 @@ func (bk *backups) atOneInstant(ctx context.Context, m placement.Map, groups []*
 func (bk *backups) stepAll(ctx context.Context, groups []*groupBackup, step backupStep) *op.Error {
 	patience := pauseLimit
 	if step != backupPause && step != backupDiscard { // the others also ask a majority, while writes go on
-		patience += readTimeout
+		patience += consensus.ReadTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	failures := make([]*op.Error, len(groups))
-	inParallel(groups, func(i int, b *groupBackup) {
+	tasks.InParallel(groups, func(i int, b *groupBackup) {
 		if err := bk.step(ctx, b, step); err != nil {
 			failures[i] = op.Unavailable("group %d cannot be copied now: %v", b.Group, err)
 		}

@@ -2,6 +2,8 @@ package shard
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -48,7 +50,7 @@ func (m *metaReplica) giveUpSilent(ctx context.Context) {
 	patience := cluster.Settings.Patience()
 	var all []op.Silence
 	var due string
-	for _, id := range sortedKeys(m.silent.known) {
+	for _, id := range slices.Sorted(maps.Keys(m.silent.known)) {
 		s := m.silent.known[id]
 		left := max(patience-now.Sub(s.since), 0)
 		if s.epoch != cluster.Epoch || now.Sub(s.checked) >= health.CalmPeriod {
@@ -74,7 +76,7 @@ func (m *metaReplica) giveUpSilent(ctx context.Context) {
 		return
 	}
 	m.log.Info("a node is declared lost: it has been silent for too long, and others get its replicas", "peer", due, "since", m.silent.known[due].since)
-	if err := m.propose(ctx, meta.Command{State: &meta.NodeState{Node: due, State: "lost"}, Why: "it has been silent for " + Roughly(patience.Milliseconds())}).Err(); err != nil {
+	if err := m.propose(ctx, meta.Command{State: &meta.NodeState{Node: due, State: "lost"}, Why: "it has been silent for " + health.Roughly(patience.Milliseconds())}).Err(); err != nil {
 		m.log.Debug("the node cannot be replaced now", "peer", due, "err", err)
 	}
 }

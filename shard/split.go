@@ -18,6 +18,7 @@ import (
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
@@ -86,7 +87,7 @@ func (sp *splitter) advance(ctx context.Context, placed placement.Group) {
 		return
 	}
 	sp.log.Debug("the split has to wait", "err", err)
-	if errors.Is(err, errRestartSplit) || time.Since(sp.progress.since) > changePatience && sp.fsm.Lineage().Split != c.ID {
+	if errors.Is(err, errRestartSplit) || time.Since(sp.progress.since) > timing.ChangeTimeout && sp.fsm.Lineage().Split != c.ID {
 		sp.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
 		if err := sp.end(ctx, meta.ChangeEnd{Group: sp.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
 			sp.log.Debug("the split cannot be aborted now", "err", err)
@@ -169,7 +170,7 @@ func (sp *splitter) handOverSlots(ctx context.Context, c *placement.Change, lead
 			done = sp.sendEntries(limited, c, leader, 0) == nil && leader.Done
 			leader = nil // it may be another one by now
 		}
-		if !done && pauses.Pause(limited, try) != nil {
+		if !done && timing.Retries.Pause(limited, try) != nil {
 			sp.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
 			break
 		}
@@ -297,7 +298,7 @@ func (sp *splitter) giveAway(ctx context.Context, placed placement.Group, to *ch
 		if !res.Unmet {
 			return began, nil
 		}
-		tasks.Pause(ctx, holdPause)
+		tasks.Pause(ctx, timing.PollPause)
 	}
 	return began, errors.New("transactions over several groups do not end")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -25,7 +26,7 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 		ends   bool
 	}{
 		"a replica still reads the copy":              {copies: []uint64{own, 0, own}},
-		"a replica never gets the copy":               {copies: []uint64{own, 0, own}, age: changePatience + 1, ends: true},
+		"a replica never gets the copy":               {copies: []uint64{own, 0, own}, age: timing.ChangeTimeout + 1, ends: true},
 		"the leader before has begun with other ones": {copies: []uint64{own, other, other}, ends: true},
 		"the same, and one has none yet":              {copies: []uint64{0, other, other}, ends: true},
 	} {

@@ -7,10 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
 // This file delays the reply to a committed change of the cluster map until other nodes obey it.
@@ -35,7 +37,7 @@ func (a *admin) spread(ctx context.Context, c meta.Command) op.Result {
 	if p.Err() == nil { // also if it is unmet: the caller then reads the user again
 		ctx, cancel := context.WithTimeout(ctx, spreadTime)
 		defer cancel()
-		inParallel(meta.NodeIDs(*a.current()), func(_ int, node string) { a.awaitMapAt(ctx, node, p.Epoch) })
+		tasks.InParallel(meta.NodeIDs(*a.current()), func(_ int, node string) { a.awaitMapAt(ctx, node, p.Epoch) })
 	}
 	return p.OpResult()
 }
@@ -72,7 +74,7 @@ func (a *admin) awaitMapAt(ctx context.Context, node string, epoch uint64) {
 		if err == nil && len(newer) > 0 {
 			return
 		}
-		if err := pauses.Pause(ctx, try); err != nil {
+		if err := timing.Retries.Pause(ctx, try); err != nil {
 			return
 		}
 	}
@@ -134,7 +136,7 @@ func (a *admin) awaitLeadersAt(ctx context.Context, node string, epoch uint64) [
 		if !behind {
 			return led
 		}
-		if err := pauses.Pause(ctx, try); err != nil {
+		if err := timing.Retries.Pause(ctx, try); err != nil {
 			break
 		}
 	}
@@ -163,4 +165,18 @@ func (s *slowNodes) hasAll(nodes []string) bool {
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.since, func(_ string, since time.Time) bool { return time.Since(since) > slowMemory })
 	return !slices.ContainsFunc(nodes, func(node string) bool { return s.since[node].IsZero() })
+}
+
+// askEach asks all nodes at the same time, and passes on one answer for each as it arrives. stop ends the other calls, and waits for them.
+func askEach[A any](ctx context.Context, nodes []string, ask func(ctx context.Context, node string) A) (_ <-chan A, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	answers := make(chan A, len(nodes))
+	var calls sync.WaitGroup
+	for _, node := range nodes {
+		calls.Go(func() { answers <- ask(ctx, node) })
+	}
+	return answers, func() {
+		cancel()
+		calls.Wait()
+	}
 }

@@ -72,7 +72,7 @@ func (s *starter) facts() formation.Facts {
 		f.Disk.Damage = s.damage
 	}
 	stored, _ := s.store.Stored() // the folder may be missing
-	f.Disk.HasMeta = slices.Contains(stored, storage.ReplicaID{Group: meta.Group, Generation: max(f.Disk.Joined, firstGeneration)})
+	f.Disk.HasMeta = slices.Contains(stored, storage.ReplicaID{Group: meta.Group, Generation: max(f.Disk.Joined, meta.FirstGeneration)})
 	for _, id := range stored {
 		ran := s.store.Born(id.Group, id.Generation)
 		f.Disk.MetaRan = f.Disk.MetaRan || ran && id.Group == meta.Group

@@ -25,7 +25,7 @@ func TestStepsKeepAMajority(t *testing.T) {
 		clear(w.dead)
 		for n := 1; w.step(true, false) || w.repair(); n++ {
 			if n%patience == 0 {
-				w.group.Change = nil // see changePatience
+				w.group.Change = nil // see timing.ChangeTimeout
 			}
 			if n%patience == patience/2 {
 				w.repair()

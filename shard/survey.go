@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/formation"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/witness"
@@ -16,7 +18,7 @@ import (
 )
 
 // roundTimeout bounds a round of greetings, which may need new TLS connections to distant nodes. A starting member waits only
-// callTimeout, since it can run without answers.
+// consensus.CallTimeout, since it can run without answers.
 const roundTimeout = 5 * time.Second
 
 // survey greets a node's contacts in rounds, and keeps the answers of the last one. The starter owns it.
@@ -33,7 +35,7 @@ type survey struct {
 
 // neighboursOf returns the other members whose answers a node needs.
 func neighboursOf(disk formation.Disk) []string {
-	nodes := sortedKeys(disk.Members)
+	nodes := slices.Sorted(maps.Keys(disk.Members))
 	if disk.Map.Epoch != 0 {
 		nodes = health.Neighbours(disk.Node, disk.Map)
 	}
@@ -77,7 +79,7 @@ func (s *survey) reset(f formation.Facts) {
 func (s *survey) ask(ctx context.Context, f formation.Facts) {
 	timeout := roundTimeout
 	if f.Disk.Cluster != "" && f.Disk.Map.Epoch != 0 && !f.Running {
-		timeout = callTimeout
+		timeout = consensus.CallTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -85,7 +87,7 @@ func (s *survey) ask(ctx context.Context, f formation.Facts) {
 	s.reset(f)
 	seen := make([][]witness.Progress, len(s.answers))
 	testified := make([]bool, len(s.answers))
-	inParallel(slices.Clone(s.answers), func(i int, silent formation.Answer) {
+	tasks.InParallel(slices.Clone(s.answers), func(i int, silent formation.Answer) {
 		a := s.greet(ctx, silent.Contact, f.Flags)
 		s.answers[i] = a
 		if f.Disk.Cluster != "" && !s.testified[a.Greeting.Node] && f.Disk.MayTestify(a.Greeting) {

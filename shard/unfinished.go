@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/txn"
 )
 
@@ -74,7 +75,7 @@ func (g *group) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (r
 
 // awaitRead reads again whenever a transaction has released its keys.
 func (g *group) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
-	patience := readTimeout
+	patience := consensus.ReadTimeout
 	if awaited == raftfsm.AcknowledgedHere {
 		patience = localPatience
 	} else {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // A witness is a node with only cold replicas, see cold.go. It has the cluster map in memory like any node, and can win the election of
@@ -28,7 +30,7 @@ func checkWitness(self placement.Node, joined uint64, m *placement.Map) error {
 
 // yieldAsWitness waits a moment for a voter that has the whole log.
 func (m *metaReplica) yieldAsWitness() error {
-	ctx, cancel := context.WithTimeout(m.ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(m.ctx, consensus.WriteTimeout)
 	defer cancel()
 	leads, err := m.replica.AwaitRole(ctx)
 	if !leads {
@@ -50,7 +52,7 @@ func (m *metaReplica) yieldAsWitness() error {
 // electionOrder returns the nodes of a group, the best leader first. Those without the records come last.
 func (n *Node) electionOrder(group uint64) []string {
 	m := n.cluster.current.Load()
-	if placed := placedIn(m, group); placed.ID != 0 {
+	if placed := meta.PlacedIn(m, group); placed.ID != 0 {
 		return slices.Concat(n.master.inOrder(placed.Warm()), placed.Cold)
 	}
 	if !slices.ContainsFunc(m.Voters(), m.IsWitness) {

@@ -3,6 +3,7 @@ package meta
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -32,4 +33,24 @@ func NodesOf(g placement.Group) []string {
 		ids[i] = r.Node
 	}
 	return ids
+}
+
+// FirstGeneration is the generation of the first replicas of a cluster. Later ones have the epoch at which they were added.
+const FirstGeneration = 1
+
+// PlacedIn returns a group's entry in a map, also for the child of an unfinished split.
+func PlacedIn(m *placement.Map, id uint64) placement.Group {
+	placed, known := m.Group(id)
+	if child, made := m.Child(id); made && !known {
+		return placement.Group{ID: id, Replicas: child.Replicas, Cold: child.Cold}
+	}
+	return placed
+}
+
+// SoleVoter reports whether node is the only one in voters.
+func SoleVoter(node string, voters []string) bool { return len(voters) == 1 && voters[0] == node }
+
+// WallTimeOfLog converts a time of the logs to the time of day, in ms.
+func WallTimeOfLog(m *placement.Map, ms int64) int64 {
+	return timeshift.Add(ms, m.WallOffset-m.LogOffset)
 }
