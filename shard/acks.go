@@ -2,7 +2,6 @@ package shard
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/shard/internal/acks"
@@ -12,7 +11,7 @@ import (
 
 func (n *Node) newAcks() *acks.Tracker {
 	return acks.NewTracker(acks.Config{
-		Self: n.cfg.ID, Map: n.cluster.current.Load, Reachable: n.Reachable, Ask: n.peers.acks, Statuses: n.statuses,
+		Self: n.cfg.ID, Map: n.cluster.current, Reachable: n.Reachable, Ask: n.askAcks, Statuses: n.statuses,
 		Replica: func(id uint64) acks.Replica {
 			g := n.replicas.group(id)
 			if g == nil {
@@ -24,9 +23,9 @@ func (n *Node) newAcks() *acks.Tracker {
 	})
 }
 
-func (c *peerClient) acks(ctx context.Context, node string, q acks.Question) (reports []acks.Report, err error) {
-	err = c.ask(ctx, node, callAcks, q, &reports)
-	if err != nil && strings.Contains(err.Error(), unknownCall) {
+func (n *Node) askAcks(ctx context.Context, node string, q acks.Question) (reports []acks.Report, err error) {
+	err = n.peers.ask(ctx, node, callAcks, q, &reports)
+	if isUnknownCall(err) {
 		return nil, acks.ErrOldNode
 	}
 	return reports, err

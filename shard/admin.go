@@ -30,34 +30,46 @@ import (
 // maxClusterOps is how many cluster operations a node handles at the same time.
 const maxClusterOps = 32
 
-// admin serves cluster operations.
-type admin struct {
+// adminConfig has the dependencies of [newAdmin].
+type adminConfig struct {
 	self       string
 	ctx        context.Context // ends with the node
 	log        *slog.Logger
-	store      Store
+	clusterID  func() string
 	peers      *peerClient
 	health     *health.Monitor
-	master     *Master
+	master     *masterTracker
 	archiving  *archiving
-	do         Do
+	copies     *copyStore
+	backups    *backups
+	restores   *restores
+	do         doFunc
 	current    func() *placement.Map
 	meta       func() *metaReplica
-	group      func(id uint64) *group // nil if there is no replica here
+	handover   func(group uint64) *handover // nil if there is no replica here
 	leader     func(group uint64) string
 	changeMap  func(context.Context, meta.Command) meta.Result
 	statuses   func(ctx context.Context, nodes []string) []op.NodeStatus
-	ask        func(ctx context.Context, node string, kind callKind, q, a any) error
-	fetchCopy  func(context.Context, op.ReadSaved) (savedPart, error)
-	save       func(context.Context, placement.Map) op.Result
-	restore    func(context.Context, op.Restore) op.Result
 	wallTime   func() time.Time
 	ownHotKeys func() op.NodeHotKeys // may be nil
+}
 
-	running tasks.Group
+// admin serves cluster operations.
+type admin struct {
+	adminConfig
+
+	running tasks.Group // at most maxClusterOps
 	slow    slowNodes
 	refusal atomic.Int64 // ns since the Unix epoch: when a refused change was last logged
 }
+
+// newAdmin returns the part of a node that serves cluster operations.
+func newAdmin(c adminConfig) *admin {
+	return &admin{adminConfig: c, running: tasks.Group{Max: maxClusterOps}}
+}
+
+// close waits for the operations in progress. The node's context must have ended.
+func (a *admin) close() error { return a.running.Close(context.Background()) }
 
 // serve answers a cluster operation, on a goroutine of its own unless it takes no time.
 func (a *admin) serve(req op.Request, reply op.Replier) {
@@ -100,15 +112,15 @@ func (a *admin) run(ctx context.Context, req op.Request) op.Result {
 	case op.Upgrade:
 		return a.upgrade(ctx)
 	case op.Save:
-		return a.save(ctx, *a.current())
+		return a.backups.save(ctx, *a.current())
 	case op.ReadSaved:
-		part, err := a.fetchCopy(ctx, o)
+		part, err := a.copies.fetch(ctx, o)
 		if err != nil {
 			return op.Fail(op.Unavailable("%s, which has this part of the backup, does not answer: %v", o.Node, err))
 		}
 		return part.result()
 	case op.Restore:
-		return a.restore(ctx, o)
+		return a.restores.restore(ctx, o)
 	case op.RestorePoint:
 		return a.archiving.servePoint(ctx, o, req.By)
 	case op.RestorePrivate:
@@ -175,7 +187,7 @@ func (a *admin) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 }
 
 func (a *admin) hello(o op.Hello, clientFeatures uint64) op.Result {
-	cluster := a.store.Identity().Cluster
+	cluster := a.clusterID()
 	if o.Cluster != "" && o.Cluster != cluster {
 		return op.Fail(op.Invalid("cluster", "this node belongs to cluster %q, not to %q", cluster, o.Cluster))
 	}
@@ -226,14 +238,14 @@ func (a *admin) leaderOf(ctx context.Context, placed placement.Group) string {
 
 // transferHere hands over a group's leadership, if this node leads the group.
 func (a *admin) transferHere(ctx context.Context, o op.Transfer) meta.Result {
-	g := a.group(o.Group)
-	if g == nil || !g.replica.Leads() {
+	h := a.handover(o.Group)
+	if h == nil || !h.leads() {
 		return meta.Failed(op.Unavailable("this node does not lead group %d", o.Group))
 	}
 	if a.meta().replica.Leader() == "" { // the meta group must store the preferred leader
 		return meta.Failed(op.Unavailable("%s", a.health.Trouble(meta.Group)))
 	}
-	to, err := g.transfer(ctx, a.master.target(o))
+	to, err := h.transfer(ctx, a.master.target(o))
 	if err != nil {
 		return meta.Failed(op.Unavailable("group %d was not handed over: %v", o.Group, err))
 	}
@@ -344,7 +356,7 @@ func (a *admin) allHotKeys(ctx context.Context) []op.NodeHotKeys {
 	all := make([]op.NodeHotKeys, len(nodes))
 	tasks.InParallel(nodes, func(i int, node string) {
 		var hot op.NodeHotKeys
-		if a.ask(ctx, node, callHotKeys, struct{}{}, &hot) == nil {
+		if a.peers.askAny(ctx, node, callHotKeys, struct{}{}, &hot) == nil {
 			all[i] = hot
 		}
 	})

@@ -16,7 +16,7 @@ func TestRefusedChangesDoNotFillTheLog(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		var text bytes.Buffer
-		a := &admin{log: slog.New(slog.NewTextHandler(&text, nil))}
+		a := newAdmin(adminConfig{log: slog.New(slog.NewTextHandler(&text, nil))})
 		req := op.Request{Op: op.SetConfig{Name: "max-bytes", Value: strings.Repeat("9", 1<<20)}}
 		for range 3 {
 			for range 100 {

@@ -32,12 +32,12 @@ const (
 
 var errNoArchiver = errors.New("the node has no archiver")
 
-// archiving serves restore points. It implements [source.Cluster].
-type archiving struct {
+// archivingConfig has the dependencies of [newArchiving].
+type archivingConfig struct {
 	archiver  source.Archiver // nil if the node can have no archive
 	self      string
 	log       *slog.Logger
-	store     Store
+	freeDisk  func() (bytes int64, known bool)
 	peers     *peerClient
 	backups   *backups
 	clock     func() int64
@@ -45,6 +45,20 @@ type archiving struct {
 	leader    func(group uint64) string
 	stopping  func() bool
 	changeMap func(context.Context, meta.Command) meta.Result
+}
+
+// archiving serves restore points. It implements [source.Cluster].
+type archiving struct {
+	archivingConfig
+}
+
+// newArchiving attaches the archiver to the node.
+func newArchiving(c archivingConfig) *archiving {
+	ar := &archiving{archivingConfig: c}
+	if c.archiver != nil {
+		c.archiver.Attach(ar)
+	}
+	return ar
 }
 
 func (ar *archiving) Map() placement.Map         { return *ar.current() }
@@ -87,11 +101,11 @@ func (ar *archiving) status() *op.ArchiveStatus {
 	return ar.archiver.Status()
 }
 
-// follow archives a group until it is closed.
-func (ar *archiving) follow(g *group) {
+// follow archives a group in a task of uploads, until the replica stops.
+func (ar *archiving) follow(g *group, uploads *tasks.Group) {
 	if ar.archiver != nil {
 		log := archiveLog{g, g.fsm.Restored()}
-		g.uploads.Start(func() { ar.archiver.Follow(g.ctx, log) })
+		uploads.Start(func() { ar.archiver.Follow(g.ctx, log) })
 	}
 }
 
@@ -110,10 +124,7 @@ func (ar *archiving) retention(stateBytes func() int64) func() int64 {
 		return nil
 	}
 	return func() int64 {
-		free, known := int64(0), false
-		if disk, ok := ar.store.(interface{ Free() (int64, bool) }); ok {
-			free, known = disk.Free()
-		}
+		free, known := ar.freeDisk()
 		if !known {
 			free = 2 * retainedLog
 		}
@@ -276,7 +287,7 @@ func (n *Node) FinishArchive(ctx context.Context) error {
 }
 
 // AwaitsRestore reports whether the cluster refuses clients until it is restored.
-func (n *Node) AwaitsRestore() bool { return n.cluster.current.Load().Archive.AwaitsRestore }
+func (n *Node) AwaitsRestore() bool { return n.cluster.current().Archive.AwaitsRestore }
 
 // errAwaitsRestore is the answer to clients meanwhile.
 func errAwaitsRestore() *op.Error {

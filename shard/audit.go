@@ -86,18 +86,22 @@ type auditor struct {
 	lastMark raftfsm.Mark // of the last audit
 }
 
-// init needs the group's state machine, and must precede its replica.
-func (au *auditor) init(g *group) {
-	*au = auditor{
+// newAuditor returns the auditor of a replica that has not started yet. All auditors of a node share pending.
+func newAuditor(g *group, pending *replays) *auditor {
+	au := &auditor{
 		id: g.id, self: g.self, ctx: g.ctx, log: g.log, fsm: g.fsm, peers: g.peers, background: &g.background,
 		placed: g.placed, quarantine: g.quarantine,
 		replay: func() {
-			g.replays.begin(g.id)
-			g.reopen(g)
+			pending.begin(g.id)
+			g.reopen()
 		},
 	}
-	au.replayed.Store(g.replays.end(g.id))
+	au.replayed.Store(pending.end(g.id))
+	return au
 }
+
+// start lets the auditor compare digests, once Raft runs.
+func (au *auditor) start(r *consensus.Replica) { au.replica.Store(r) }
 
 func (au *auditor) Agreed() uint64 { return au.agreed.Load() }
 
@@ -219,11 +223,7 @@ func (au *auditor) breakTie(leads bool, other opinion, reason string) {
 }
 
 // digestAt answers the question of another replica.
-func (rs *replicaSet) digestAt(q digestQuestion) digestAnswer {
-	g := rs.group(q.Group)
-	if g == nil {
-		return digestAnswer{}
-	}
-	digest, known := g.fsm.DigestAt(q.Index)
-	return digestAnswer{Known: known, Digest: digest, Replayed: g.auditor.replayed.Load(), Doubtful: g.auditor.isDoubtful()}
+func (au *auditor) digestAt(index uint64) digestAnswer {
+	digest, known := au.fsm.DigestAt(index)
+	return digestAnswer{Known: known, Digest: digest, Replayed: au.replayed.Load(), Doubtful: au.isDoubtful()}
 }

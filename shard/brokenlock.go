@@ -24,7 +24,7 @@ func (b breaking) Reply(res op.Result) {
 	log.Info("lock broken: it was taken away from its holder")
 	res.Detail = nil // Reply must not keep it
 	note := func() {
-		if err := b.group.note(b.group.ctx, b.lock); err != nil {
+		if err := b.group.meta.noteBroken(b.group.ctx, b.lock); err != nil {
 			log.Warn("the events of the cluster lack the broken lock", "err", err)
 		}
 		b.Replier.Reply(res)

@@ -71,49 +71,59 @@ func (hs childReplicas) leader() *childReplica {
 	return nil
 }
 
-// childHost creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
-type childHost struct {
+// childConfig has the dependencies of [newChildHost].
+type childConfig struct {
 	self        string
 	witness     bool
 	ctx         context.Context // ends with the node
 	log         *slog.Logger
-	store       Store
+	store       consensus.Store
 	background  *tasks.Group
 	news        tasks.Signal // makes the node follow the map again
 	current     func() *placement.Map
-	replicaOf   func(id, generation uint64) *group
+	replicaOf   func(id, generation uint64) *splitReplica
 	quarantined func(group uint64) (reason string, out bool)
-	fetchCopy   func(context.Context, op.ReadSaved) (savedPart, error)
+	copies      *copyStore
+}
+
+// childHost creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
+type childHost struct {
+	childConfig
 
 	seeding  atomic.Uint64 // the generation of the replica that is being created
 	received atomic.Int64  // bytes of its copy
 }
 
+// newChildHost returns the part of a node that takes replicas of new groups.
+func newChildHost(c childConfig) *childHost {
+	return &childHost{childConfig: c}
+}
+
 // inherit gives the group entries of its parent, if the replica here leads it, and tells how far it is.
 func (ch *childHost) inherit(ctx context.Context, q inheritance) childReplica {
-	g := ch.replicaOf(q.Group, q.Generation)
-	if g == nil {
+	r := ch.replicaOf(q.Group, q.Generation)
+	if r == nil {
 		absent := childReplica{Received: ch.received.Load()}
 		if ch.store.Born(q.Group, q.Generation) { // an aborted split had the same group id
 			absent.Quarantine, _ = ch.quarantined(q.Group)
 		}
 		return absent
 	}
-	if seed := g.replica.Dormant(); seed != nil {
+	if seed := r.group.replica.Dormant(); seed != nil {
 		return childReplica{Copy: seed.Copy}
 	}
-	if len(q.Entry) > 0 && g.replica.Leads() {
-		if res := g.replica.Do(ctx, q.Entry); res.Err != nil {
-			g.log.Debug("the new group does not take entries", "err", res.Err)
+	if len(q.Entry) > 0 && r.group.replica.Leads() {
+		if res := r.group.replica.Do(ctx, q.Entry); res.Err != nil {
+			r.group.log.Debug("the new group does not take entries", "err", res.Err)
 		}
 	}
-	if q.Leader != "" && g.replica.Leads() && !g.isCold(q.Leader) {
-		if err := g.handOverTo(ctx, q.Leader); err != nil {
-			g.log.Debug("the new group keeps its leader", "err", err)
+	if q.Leader != "" && r.group.replica.Leads() && !r.group.isCold(q.Leader) {
+		if err := r.handover.handOverTo(ctx, q.Leader); err != nil {
+			r.group.log.Debug("the new group keeps its leader", "err", err)
 		}
 	}
-	line := g.fsm.Lineage()
-	return childReplica{Copy: line.Copy, From: line.From, Done: line.Follows == 0, Leads: g.replica.Leads()}
+	line := r.group.fsm.Lineage()
+	return childReplica{Copy: line.Copy, From: line.From, Done: line.Follows == 0, Leads: r.group.replica.Leads()}
 }
 
 // seed creates the replica here in the background, if it is not there. The caller asks again until the replica runs.
@@ -152,7 +162,7 @@ func (ch *childHost) fetchWhileWanted(s seeding) func(context.Context, op.ReadSa
 		if _, wanted := ch.childOf(s); !wanted {
 			return savedPart{Err: "the split was given up"}, nil
 		}
-		return ch.fetchCopy(ctx, o)
+		return ch.copies.fetch(ctx, o)
 	}
 }
 

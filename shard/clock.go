@@ -3,7 +3,6 @@ package shard
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/clustertime"
@@ -28,7 +27,7 @@ func (n *Node) newTimeSource() clustertime.Source {
 		Self: n.cfg.ID, Log: n.log, Ask: n.askTime, SetOffset: n.setWallOffset, Changed: n.clockChanged,
 		Voters: func() []string { return n.cluster.knownMap().Voters() },
 		Nodes:  func() []string { return meta.NodeIDs(n.cluster.knownMap()) },
-		Offset: func() (time.Duration, uint64) { return wallOffsetOf(n.cluster.current.Load()) },
+		Offset: func() (time.Duration, uint64) { return wallOffsetOf(n.cluster.current()) },
 		Save:   func(time.Duration) error { return nil },
 	}
 	if store, keepsTime := n.cfg.Store.(timeStore); keepsTime {
@@ -45,7 +44,7 @@ func wallOffsetOf(m *placement.Map) (offset time.Duration, epoch uint64) {
 // askTime counts the clock of a release up to 1.2 as a system clock.
 func (n *Node) askTime(ctx context.Context, node string) (reading clustertime.Reading, err error) {
 	err = n.peers.ask(ctx, node, callTime, struct{}{}, &reading)
-	if err == nil || !strings.Contains(err.Error(), unknownCall) {
+	if !isUnknownCall(err) {
 		return reading, err
 	}
 	var status op.NodeStatus
@@ -72,8 +71,8 @@ func (n *Node) clockChanged() {
 		n.maintenance.balanceSoon()
 	}
 	n.background.Start(func() { // the caller may be opening a group
-		for _, g := range n.replicas.all() {
-			g.leaderAhead.Store(0)
+		for _, r := range n.replicas.all() {
+			r.reads.forgetLeaderClock()
 		}
 	})
 }
@@ -87,11 +86,11 @@ func (n *Node) awaitsWallTime() bool {
 		return false
 	}
 	stepped := m.WallOffset != n.cluster.loadedOffset
-	awaitsOffset := func(g *group) bool {
-		if g.replica.Cold() || !stepped && !g.replica.CaughtUp() { // the offset is in entries that it has yet to replay
+	awaitsOffset := func(r *hostedReplica) bool {
+		if r.group.replica.Cold() || !stepped && !r.group.replica.CaughtUp() { // the offset is in entries that it has yet to replay
 			return false
 		}
-		return g.lacksWallOffset() && time.Since(g.opened) < offsetPatience
+		return r.group.lacksWallOffset() && time.Since(r.group.opened) < offsetPatience
 	}
 	return n.clock.AwaitsOffset() || slices.ContainsFunc(n.replicas.all(), awaitsOffset)
 }
@@ -101,7 +100,7 @@ const offsetPatience = 3 * time.Second
 
 // WallTime returns the time of day as clients see it. This node's system clock does not decide it.
 func (n *Node) WallTime() time.Time {
-	offset, _ := wallOffsetOf(n.cluster.current.Load())
+	offset, _ := wallOffsetOf(n.cluster.current())
 	return n.clock.Time().Add(offset)
 }
 
@@ -109,7 +108,7 @@ func (n *Node) describeClock(s *op.NodeStatus) {
 	found := n.clock.Status()
 	s.Time = n.clock.Reading().System.Milliseconds()
 	s.Clock = op.ClockStatus{Cluster: n.Now(), Skew: found.Skew.Milliseconds(), Step: found.Step.Milliseconds(), Disputed: found.Disputed}
-	m := n.cluster.current.Load()
+	m := n.cluster.current()
 	s.Clock.Wall = s.Clock.Cluster + m.WallOffset
 	if s.Archive != nil {
 		s.Archive.Started += m.WallOffset

@@ -24,22 +24,48 @@ import (
 //
 // See docs/decisions/0046-members.md.
 
+// mapStore is the data directory, see shard.Store.
+type mapStore interface {
+	Identity() storage.Identity
+	LoadMap() ([]byte, error)
+}
+
+// viewConfig has the dependencies of [newClusterView].
+type viewConfig struct {
+	Self  string
+	Store mapStore
+	Peers *peerClient
+
+	// See shard.Config.
+	Users  []access.Account
+	Revoke func([]placement.Certificate)
+	Pin    func([][]byte)
+}
+
 // clusterView is the newest cluster map that a node knows, and the users that follow from it.
 type clusterView struct {
-	cfg   *Config
-	ctx   context.Context // ends with the node
-	peers *peerClient
+	cfg viewConfig
 
 	joined       uint64            // the epoch at which this node has joined, or 0; fixed before the meta group is opened
-	loadedOffset int64             // the wall offset of the map in the data directory, in ms; fixed by load
-	users        *access.Directory // follows current
-	news         tasks.Signal      // the map has changed
-	outdated     tasks.Signal      // somebody may have a newer map
+	loadedOffset int64             // the wall offset of the map in the data directory, in ms; fixed before the node starts
+	users        *access.Directory // never older than the map
+	news         tasks.Signal      // the map has changed; the node is the only receiver
+	outdated     tasks.Signal      // another node may have a newer map
 	saved        atomic.Bool       // the data directory has been given a map
 
-	updating sync.Mutex                    // held while current changes: maps come from the log and from learn
-	current  atomic.Pointer[placement.Map] // never nil
+	updating sync.Mutex                    // held while newest changes: maps come from the log and from other nodes
+	newest   atomic.Pointer[placement.Map] // never nil
 }
+
+// newClusterView returns a view with an empty map.
+func newClusterView(c viewConfig) *clusterView {
+	v := &clusterView{cfg: c, joined: c.Store.Identity().Joined, users: access.NewDirectory(), news: tasks.NewSignal(), outdated: tasks.NewSignal()}
+	v.newest.Store(new(placement.Map))
+	return v
+}
+
+// current returns the newest map, which the caller must not change. Its epoch is 0 if there is none yet.
+func (v *clusterView) current() *placement.Map { return v.newest.Load() }
 
 // Users returns the directory of the cluster's users. It follows the cluster map.
 func (n *Node) Users() *access.Directory { return n.cluster.users }
@@ -55,24 +81,24 @@ func (v *clusterView) load() error {
 	if err != nil {
 		return fmt.Errorf("the file cluster-map in the data directory is %w: %w; on a single node, delete it, and start with the original flags", storage.ErrDamaged, err)
 	}
-	v.current.Store(&m)
+	v.newest.Store(&m)
 	v.loadedOffset = m.WallOffset
 	if m.Epoch > 0 {
 		v.saved.Store(true)
 		v.applyAccess(m)
 	}
-	return v.cfg.checkFeatures(m)
+	return nil
 }
 
 // update stores a new map. The meta group's Apply calls it, so it must not block.
 func (v *clusterView) update(m placement.Map) {
 	v.updating.Lock()
 	defer v.updating.Unlock()
-	if m.Epoch <= v.current.Load().Epoch {
+	if m.Epoch <= v.current().Epoch {
 		return
 	}
 	v.applyAccess(m)
-	v.current.Store(&m)
+	v.newest.Store(&m)
 	v.news.Send()
 }
 
@@ -90,7 +116,7 @@ func (v *clusterView) applyAccess(m placement.Map) {
 
 // knownMap returns the cluster map or, if there is none yet, a map that has only the members.
 func (v *clusterView) knownMap() placement.Map {
-	m := *v.current.Load()
+	m := *v.current()
 	if m.Epoch == 0 {
 		for _, id := range slices.Sorted(maps.Keys(v.cfg.Store.Identity().Members)) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: id})
@@ -106,10 +132,10 @@ func (v *clusterView) knownMap() placement.Map {
 const learnPause = 300 * time.Millisecond
 
 // learn gets a newer map from other nodes when there may be one.
-func (v *clusterView) learn() {
+func (v *clusterView) learn(ctx context.Context) {
 	for {
 		select {
-		case <-v.ctx.Done():
+		case <-ctx.Done():
 			return
 		case <-v.outdated:
 		}
@@ -118,14 +144,14 @@ func (v *clusterView) learn() {
 				continue
 			}
 			var newer []byte
-			if err := v.peers.ask(v.ctx, node.ID, callMap, v.current.Load().Epoch, &newer); err != nil || len(newer) == 0 {
+			if err := v.cfg.Peers.ask(ctx, node.ID, callMap, v.current().Epoch, &newer); err != nil || len(newer) == 0 {
 				continue
 			}
 			if m, err := meta.DecodeMap(newer); err == nil {
 				v.update(m)
 			}
 		}
-		if !tasks.Pause(v.ctx, learnPause) {
+		if !tasks.Pause(ctx, learnPause) {
 			return
 		}
 	}
@@ -133,12 +159,12 @@ func (v *clusterView) learn() {
 
 // worthAsking reports whether a node may answer learn. Before its first map, this node may have dialled nobody.
 func (v *clusterView) worthAsking(node string) bool {
-	return node != v.cfg.ID && (v.peers.Reachable(node) || v.current.Load().Epoch == 0)
+	return node != v.cfg.Self && (v.cfg.Peers.Reachable(node) || v.current().Epoch == 0)
 }
 
 // newerMap returns the map for a node that has one of an epoch, or nothing if this node has no newer one.
 func (v *clusterView) newerMap(epoch uint64) []byte {
-	if m := *v.current.Load(); m.Epoch > epoch {
+	if m := *v.current(); m.Epoch > epoch {
 		return op.EncodeDetail(m)
 	}
 	return nil

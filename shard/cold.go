@@ -15,10 +15,14 @@ import (
 // This file makes each replica as cold or warm as the cluster map says. While a replica is cold, it is on standby: its node serves the
 // group as one without a replica does. See docs/decisions/0111-cold-replicas.md.
 
-// roleChange is what a node remembers of a replica whose role differs from the map's.
+// roleChange makes one replica cold or warm.
 type roleChange struct {
+	group    *group
+	handover *handover
+	promote  func() // lets the replica serve after it has woken, in the background
+
 	running atomic.Bool // a step is running; it owns asked
-	asked   time.Time   // whether the warm replicas serve
+	asked   time.Time   // when the warm replicas were last asked whether they serve
 }
 
 // sleepPause is the time between two looks at whether a replica may become cold.
@@ -46,120 +50,120 @@ func (g *group) servingLeader() string {
 }
 
 // followRole is called at every beat.
-func (g *group) followRole() {
-	cold := g.replica.Cold()
+func (c *roleChange) followRole() {
+	cold := c.group.replica.Cold()
 	switch {
-	case cold == g.shouldBeCold() || !g.isMemberIn(g.current()):
+	case cold == c.group.shouldBeCold() || !c.group.isMemberIn(c.group.current()):
 	case cold:
-		g.background.StartUnlessRunning(&g.role.running, g.wakeFromDisk)
+		c.group.background.StartUnlessRunning(&c.running, c.wakeFromDisk)
 	default:
-		g.background.StartUnlessRunning(&g.role.running, g.sleep)
+		c.group.background.StartUnlessRunning(&c.running, c.sleep)
 	}
 }
 
-func (g *group) wakeFromDisk() {
-	if !g.replica.Cold() {
+func (c *roleChange) wakeFromDisk() {
+	if !c.group.replica.Cold() {
 		return
 	}
 	begun := time.Now()
-	g.log.Info("the cold replica loads its records")
-	logStep(g.log, "warm", g.self)
-	err := g.replica.WakeFromDisk()
+	c.group.log.Info("the cold replica loads its records")
+	logStep(c.group.log, "warm", c.group.self)
+	err := c.group.replica.WakeFromDisk()
 	switch {
-	case g.ctx.Err() != nil:
+	case c.group.ctx.Err() != nil:
 	case err == nil:
-		g.promote()
-		g.log.Info("the replica is warm", "duration", time.Since(begun))
+		c.promote()
+		c.group.log.Info("the replica is warm", "duration", time.Since(begun))
 		return
 	case errors.Is(err, consensus.ErrSeeded): // it continues as a dormant replica of a split
-		g.reopen(g)
+		c.group.reopen()
 	default:
-		g.log.Warn("the cold replica cannot load its records, and is restarted", "err", err)
-		g.reopen(g)
+		c.group.log.Warn("the cold replica cannot load its records, and is restarted", "err", err)
+		c.group.reopen()
 	}
-	<-g.ctx.Done() // no second try
+	<-c.group.ctx.Done() // no second try
 }
 
 // sleep opens the replica again, cold. The group does not need its vote for that moment, and has enough other copies in memory.
-func (g *group) sleep() {
-	placed := g.placed()
-	if placed.Change != nil || time.Since(g.role.asked) < sleepPause {
+func (c *roleChange) sleep() {
+	placed := c.group.placed()
+	if placed.Change != nil || time.Since(c.asked) < sleepPause {
 		return
 	}
-	g.role.asked = time.Now()
-	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
+	c.asked = time.Now()
+	ctx, cancel := context.WithTimeout(c.group.ctx, consensus.WriteTimeout)
 	defer cancel()
-	if g.replica.Leads() {
-		if _, err := g.handOverToBest(ctx, false); err != nil {
-			g.log.Debug("the replica stays warm, because no other one takes the leadership", "err", err)
+	if c.group.replica.Leads() {
+		if _, err := c.handover.handOverToBest(ctx, false); err != nil {
+			c.group.log.Debug("the replica stays warm, because no other one takes the leadership", "err", err)
 		}
 		return
 	}
-	isAway := func(node string) bool { return node != g.self && !g.peers.Reachable(node) }
-	isAsleep := func(node string) bool { return !g.isAwake(ctx, node) }
-	leader := g.replica.Leader()
-	if leader == "" || leader == g.self || slices.ContainsFunc(meta.NodesOf(placed), isAway) || slices.ContainsFunc(placed.Warm(), isAsleep) {
+	isAway := func(node string) bool { return node != c.group.self && !c.group.peers.Reachable(node) }
+	isAsleep := func(node string) bool { return !c.isAwake(ctx, node) }
+	leader := c.group.replica.Leader()
+	if leader == "" || leader == c.group.self || slices.ContainsFunc(meta.NodesOf(placed), isAway) || slices.ContainsFunc(placed.Warm(), isAsleep) {
 		return
 	}
-	g.log.Info("the replica becomes cold")
-	logStep(g.log, "cold", g.self)
-	g.reopen(g)
-	<-g.ctx.Done()
+	c.group.log.Info("the replica becomes cold")
+	logStep(c.group.log, "cold", c.group.self)
+	c.group.reopen()
+	<-c.group.ctx.Done()
 }
 
 // isAwake reports whether the replica on another node has the records in memory.
-func (g *group) isAwake(ctx context.Context, node string) bool {
-	answer, err := g.peers.askSnapshot(ctx, node, consensus.SnapshotCall{Group: g.id})
+func (c *roleChange) isAwake(ctx context.Context, node string) bool {
+	answer, err := c.group.peers.askSnapshot(ctx, node, consensus.SnapshotCall{Group: c.group.id})
 	return err == nil && answer.Awake
 }
 
 // yieldWhileCold hands over each leadership that a cold replica wins. Even a replica on a slow or full disk leads better.
-func (g *group) yieldWhileCold() {
-	for g.replica.Cold() {
-		changed := g.replica.LeaderContext()
-		err := g.yield()
-		if err != nil && g.ctx.Err() == nil && g.replica.LeadsDormant() {
+func (c *roleChange) yieldWhileCold() {
+	for c.group.replica.Cold() {
+		changed := c.group.replica.LeaderContext()
+		err := c.yield()
+		if err != nil && c.group.ctx.Err() == nil && c.group.replica.LeadsDormant() {
 			// It could not try that node again for 20 s, and Raft has no other way to resign.
-			g.log.Info("a cold replica could not hand over, and is restarted", "err", err)
-			g.reopen(g)
+			c.group.log.Info("a cold replica could not hand over, and is restarted", "err", err)
+			c.group.reopen()
 			return
 		}
 		select {
 		case <-changed.Done():
-		case <-g.ctx.Done():
+		case <-c.group.ctx.Done():
 			return
 		}
 	}
 }
 
 // yield looks at the map again from time to time, since a warm replica may need a snapshot first, or a new one may take its place.
-func (g *group) yield() error {
-	for g.replica.LeadsDormant() && g.ctx.Err() == nil {
-		waiting, cancel := context.WithTimeout(g.ctx, time.Second)
-		nodes := slices.Concat(g.master.successors(g.placed()), g.replica.Voters())
-		successor := g.replica.AwaitSuccessor(waiting, nodes, g.isAwake)
+func (c *roleChange) yield() error {
+	for c.group.replica.LeadsDormant() && c.group.ctx.Err() == nil {
+		waiting, cancel := context.WithTimeout(c.group.ctx, time.Second)
+		nodes := slices.Concat(c.handover.successors(), c.group.replica.Voters())
+		successor := c.group.replica.AwaitSuccessor(waiting, nodes, c.isAwake)
 		cancel()
 		if successor != "" {
-			ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
+			ctx, cancel := context.WithTimeout(c.group.ctx, consensus.WriteTimeout)
 			defer cancel()
-			logStep(g.log, "yield", successor)
-			return g.replica.HandOver(ctx, successor)
+			logStep(c.group.log, "yield", successor)
+			return c.group.replica.HandOver(ctx, successor)
 		}
 	}
 	return nil
 }
 
 // awaitReached waits until the replica has applied an index, or would have if it were warm.
-func (g *group) awaitReached(ctx context.Context, index uint64) error {
-	for try := 0; g.replica.Cold(); try++ {
-		if g.replica.Reached() >= index {
+func (r *replicaReader) awaitReached(ctx context.Context, index uint64) error {
+	for try := 0; r.group.replica.Cold(); try++ {
+		if r.group.replica.Reached() >= index {
 			return nil
 		}
 		if err := timing.Retries.Pause(ctx, try); err != nil {
 			return err
 		}
 	}
-	return g.fsm.Wait(ctx, index)
+	return r.group.fsm.Wait(ctx, index)
 }
 
 func (c *peerClient) askSnapshot(ctx context.Context, node string, call consensus.SnapshotCall) (answer consensus.SnapshotAnswer, err error) {

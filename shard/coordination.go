@@ -78,13 +78,13 @@ func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared 
 
 // localLeaders is txn.LocalLeaders.
 type localLeaders struct {
-	group   func(id uint64) *group
+	writer  func(id uint64) *writer
 	flusher *batch.Flusher
 }
 
-func (l localLeaders) leading(id uint64) *group {
-	if g := l.group(id); g != nil && g.replica.Leads() {
-		return g
+func (l localLeaders) leading(id uint64) *writer {
+	if w := l.writer(id); w != nil && w.group.replica.Leads() {
+		return w
 	}
 	return nil
 }
@@ -95,12 +95,12 @@ func (l localLeaders) ExpectPrepare(group uint64) {
 	}
 }
 
-func (l localLeaders) Finish(group uint64, o op.Finish) <-chan op.Result {
-	g := l.leading(group)
-	if g == nil {
+func (l localLeaders) Finish(id uint64, o op.Finish) <-chan op.Result {
+	w := l.leading(id)
+	if w == nil {
 		return nil
 	}
 	result := make(chan op.Result, 1)
-	g.write(op.Request{Op: o, Raw: commandOf(o)}, replyFunc(func(res op.Result) { result <- op.Result{Err: res.Err, Index: res.Index} }))
+	w.write(op.Request{Op: o, Raw: commandOf(o)}, replyFunc(func(res op.Result) { result <- op.Result{Err: res.Err, Index: res.Index} }))
 	return result
 }

@@ -27,18 +27,36 @@ const (
 	copyPause = 10 * time.Millisecond
 )
 
-// copyStore writes and deletes the copies on this node, and reads those on any node.
-type copyStore struct {
+// copyFiles is the data directory, see shard.Store.
+type copyFiles interface {
+	CreateCopy(name string) (storage.Copy, error)
+	ReadCopy(name string, b []byte, offset int64) (n int, last bool, err error)
+	Copies() ([]string, error)
+	DropCopy(name string) error
+}
+
+// copyConfig has the dependencies of [newCopyStore].
+type copyConfig struct {
 	self       string
 	ctx        context.Context // ends with the node
 	log        *slog.Logger
-	store      Store
+	store      copyFiles
 	peers      *peerClient
 	background *tasks.Group
 	current    func() *placement.Map
-	persist    func(context.Context, consensus.Captured, copySink) error
+	host       *consensus.Host
+}
+
+// copyStore writes and deletes the copies on this node, and reads those on any node.
+type copyStore struct {
+	copyConfig
 
 	writing sync.Map // by name: the context.CancelFunc of each copy that is being written
+}
+
+// newCopyStore returns the copies of a node.
+func newCopyStore(c copyConfig) *copyStore {
+	return &copyStore{copyConfig: c}
 }
 
 // write writes a state to disk in the background.
@@ -54,7 +72,7 @@ func (cs *copyStore) write(name string, state consensus.Captured) error {
 		defer cancel()
 		defer cs.writing.Delete(name)
 		defer state.Release()
-		if err := cs.persist(ctx, state, copySink{file, ctx.Err, func() bool { return cs.writesEarlierPart(name) }}); err != nil && ctx.Err() == nil {
+		if err := cs.host.Copy(ctx, state, copySink{file, ctx.Err, func() bool { return cs.writesEarlierPart(name) }}); err != nil && ctx.Err() == nil {
 			cs.log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
 		}
 		cs.dropFinished(*cs.current()) // the split may be over
@@ -153,6 +171,12 @@ func (p savedPart) result() op.Result {
 
 // splitCopy begins the name of a copy for a split. It has the id of the change.
 const splitCopy = "split-%d"
+
+// splitCopyName returns the name of a copy for the split with the id change.
+func splitCopyName(change, id uint64) string { return fmt.Sprintf(splitCopy+"-%016x", change, id) }
+
+// backupCopyName returns the name of a group's copy. backup must have exactly one dash.
+func backupCopyName(backup string, group uint64) string { return fmt.Sprintf("%s-%d", backup, group) }
 
 // dropFinished deletes the copies for splits that are over.
 func (cs *copyStore) dropFinished(m placement.Map) {

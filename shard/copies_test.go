@@ -18,7 +18,7 @@ func TestReadersOfACopyWaitForMore(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		copies := &copyStore{self: "n1", store: store}
+		copies := newCopyStore(copyConfig{self: "n1", store: store})
 		c, err := store.CreateCopy("backup")
 		if err != nil {
 			t.Fatal(err)

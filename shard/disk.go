@@ -35,9 +35,17 @@ func (n *Node) newDiskWatch() *health.DiskWatch {
 		Stalling:     n.cfg.Store.Slow,
 		Snapshotting: n.host.Snapshotting,
 		Neighbours:   func(ctx context.Context) []op.NodeStatus { return n.statuses(ctx, n.Neighbours()) },
-		OnLag:        n.maintenance.balanceSoon,
+		OnLag:        func() { n.maintenance.balanceSoon() },
 	})
 }
 
 // DiskSlow reports whether the node's disk is far slower than those of its neighbours, or takes over half a second for each write.
 func (n *Node) DiskSlow() bool { return n.disk.Slow() }
+
+func (n *Node) freeDisk() (bytes int64, known bool) {
+	disk, measured := n.cfg.Store.(interface{ Free() (int64, bool) })
+	if !measured {
+		return 0, false
+	}
+	return disk.Free()
+}

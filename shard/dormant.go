@@ -52,25 +52,47 @@ type dormancy struct {
 	warned  time.Time
 }
 
-// splitRoom does that for the replicas of a node.
-type splitRoom struct {
+// splitReplica is a replica as the parent or the child of a split.
+type splitReplica struct {
+	group    *group
+	handover *handover
+	dormancy dormancy
+}
+
+// newSplitReplica returns that part of a replica.
+func newSplitReplica(g *group, h *handover) *splitReplica {
+	return &splitReplica{group: g, handover: h}
+}
+
+// roomConfig has the dependencies of [newSplitRoom].
+type roomConfig struct {
 	self    string
-	groups  func() []*group
+	groups  func() []*splitReplica
 	current func() *placement.Map
 }
 
+// splitRoom wakes the dormant replicas of a node, and aborts splits for which it has no room.
+type splitRoom struct {
+	roomConfig
+}
+
+// newSplitRoom returns that part of a node.
+func newSplitRoom(c roomConfig) *splitRoom {
+	return &splitRoom{roomConfig: c}
+}
+
 // maintain is called at every beat.
-func (sr *splitRoom) maintain(g *group) {
-	if g.replica.Cold() {
+func (sr *splitRoom) maintain(r *splitReplica) {
+	if r.group.replica.Cold() {
 		return
 	}
-	if g.replica.Dormant() != nil {
-		g.background.StartUnlessRunning(&g.dormancy.running, func() { sr.wake(g) })
+	if r.group.replica.Dormant() != nil {
+		r.group.background.StartUnlessRunning(&r.dormancy.running, func() { sr.wake(r) })
 		return
 	}
-	placed := g.placed()
-	if placed.Dividing() && sr.outgrows(g, *placed.Change.Child) {
-		g.background.StartUnlessRunning(&g.dormancy.running, func() { sr.giveUp(g, placed.Change) })
+	placed := r.group.placed()
+	if placed.Dividing() && sr.outgrows(r, *placed.Change.Child) {
+		r.group.background.StartUnlessRunning(&r.dormancy.running, func() { sr.giveUp(r, placed.Change) })
 	}
 }
 
@@ -81,88 +103,88 @@ func (sr *splitRoom) free(without uint64) int64 {
 		return placement.MaxCapacity
 	}
 	free := room + room/roomMarginShare
-	for _, g := range sr.groups() {
-		if g.id != without {
-			free -= g.fsm.Stats().Bytes
+	for _, r := range sr.groups() {
+		if r.group.id != without {
+			free -= r.group.fsm.Stats().Bytes
 		}
 	}
 	return free
 }
 
 // outgrows reports whether the node holds the child of a group in memory, and has no room for that any more.
-func (sr *splitRoom) outgrows(parent *group, child placement.Child) bool {
+func (sr *splitRoom) outgrows(parent *splitReplica, child placement.Child) bool {
 	m := sr.current()
 	if m.FeatureLevel < op.Compact || !m.Settings.Automatic || loadsNoSeed(child, sr.self) {
 		return false
 	}
 	holds := slices.ContainsFunc(child.Replicas, func(r placement.Replica) bool { return r.Node == sr.self })
-	return holds && sr.free(child.Group) < parent.fsm.Stats().Bytes
+	return holds && sr.free(child.Group) < parent.group.fsm.Stats().Bytes
 }
 
-func (sr *splitRoom) giveUp(g *group, c *placement.Change) {
-	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
+func (sr *splitRoom) giveUp(r *splitReplica, c *placement.Change) {
+	ctx, cancel := context.WithTimeout(r.group.ctx, consensus.WriteTimeout)
 	defer cancel()
-	err := g.end(ctx, meta.ChangeEnd{Group: g.id, ID: c.ID, Why: sr.self + " has no room for the new group any more"})
+	err := r.group.meta.endChange(ctx, meta.ChangeEnd{Group: r.group.id, ID: c.ID, Why: sr.self + " has no room for the new group any more"})
 	if err != nil {
-		g.log.Debug("the split cannot be aborted now", "err", err)
+		r.group.log.Debug("the split cannot be aborted now", "err", err)
 	}
 }
 
 // wake does the next step for a dormant replica.
-func (sr *splitRoom) wake(g *group) {
-	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
+func (sr *splitRoom) wake(r *splitReplica) {
+	ctx, cancel := context.WithTimeout(r.group.ctx, consensus.WriteTimeout)
 	defer cancel()
-	if g.replica.LeadsDormant() {
-		g.handOverToAwake(ctx)
+	if r.group.replica.LeadsDormant() {
+		r.handOverToAwake(ctx)
 	}
-	d := &g.dormancy
-	placed, published := sr.current().Group(g.id)
+	d := &r.dormancy
+	placed, published := sr.current().Group(r.group.id)
 	if !published || d.led.IsZero() {
 		d.led = time.Now()
 		d.warned = d.led
 	}
-	if !published || time.Since(d.asked) < wakePause || !sr.othersHaveShed(g) {
+	if !published || time.Since(d.asked) < wakePause || !sr.othersHaveShed(r) {
 		return
 	}
 	d.asked = time.Now()
-	if hasLent(g.replica.Dormant()) {
-		sr.reclaim(g)
+	if hasLent(r.group.replica.Dormant()) {
+		sr.reclaim(r)
 		return
 	}
-	free := sr.free(g.id)
-	answer := sr.askLeader(ctx, g, placed, free)
+	free := sr.free(r.group.id)
+	answer := sr.askLeader(ctx, r, placed, free)
 	if answer.Leads {
 		d.led = time.Now()
 	}
-	seed := g.replica.Dormant()
+	seed := r.group.replica.Dormant()
 	if seed == nil || answer.Fits {
 		return
 	}
-	switch lender := sr.lenderFor(g, time.Since(d.led), seed.Bytes-free); {
+	switch lender := sr.lenderFor(r, time.Since(d.led), seed.Bytes-free); {
 	case time.Since(d.led) > hostPatience && seed.Bytes <= free:
-		g.log.Info("no replica with the records answers, so this one loads them from its disk")
-		logStep(g.log, "load", sr.self)
-		g.loadSeed()
+		r.group.log.Info("no replica with the records answers, so this one loads them from its disk")
+		logStep(r.group.log, "load", sr.self)
+		r.loadSeed()
 	case lender != nil:
 		lender.lendMemory(ctx)
 	case time.Since(d.warned) > dormantPatience:
 		d.warned = time.Now()
-		g.log.Warn("this node cannot load its replica of a new group; keep the other nodes running, and free memory or raise --memory here")
+		r.group.log.Warn("this node cannot load its replica of a new group; keep the other nodes running, and free memory or raise --memory here")
 	}
 }
 
 // askLeader asks for a snapshot. Until the halves have divided their limit, it only asks whether there is a leader.
-func (sr *splitRoom) askLeader(ctx context.Context, g *group, placed placement.Group, free int64) (answer wakeAnswer) {
-	leader := g.replica.Leader()
+func (sr *splitRoom) askLeader(ctx context.Context, r *splitReplica, placed placement.Group, free int64) (answer wakeAnswer) {
+	leader := r.group.replica.Leader()
 	if leader == "" || leader == sr.self {
 		return answer
 	}
-	call := wakeCall{Group: g.id, Node: sr.self}
+	call := wakeCall{Group: r.group.id, Node: sr.self}
 	if !placed.Undivided {
 		call.Free = free
-		g.replica.AcceptSnapshots()
+		r.group.replica.AcceptSnapshots()
 	}
-	if err := g.ask(ctx, leader, callWake, &call, &answer); err != nil {
+	if err := r.group.peers.askAny(ctx, leader, callWake, &call, &answer); err != nil {
 		return wakeAnswer{}
 	}
 	answer.Fits = answer.Fits || answer.Leads && placed.Undivided
@@ -170,47 +192,48 @@ func (sr *splitRoom) askLeader(ctx context.Context, g *group, placed placement.G
 }
 
 // othersHaveShed reports whether the node's other replicas hold only their own records, also in the snapshots that a restart would load.
-func (sr *splitRoom) othersHaveShed(dormant *group) bool {
-	return !slices.ContainsFunc(sr.groups(), func(g *group) bool {
-		return g != dormant && g.replica.Dormant() == nil && (!g.replica.CaughtUp() || g.holdsOthersRecords())
+func (sr *splitRoom) othersHaveShed(dormant *splitReplica) bool {
+	return !slices.ContainsFunc(sr.groups(), func(r *splitReplica) bool {
+		return r != dormant && r.group.replica.Dormant() == nil && (!r.group.replica.CaughtUp() || r.holdsOthersRecords())
 	})
 }
 
 // holdsOthersRecords reports whether the replica, or its snapshot, may have records that it does not serve.
-func (g *group) holdsOthersRecords() bool { return g.fsm.Shedding() || g.fsm.SnapshotOutdated() }
+func (r *splitReplica) holdsOthersRecords() bool {
+	return r.group.fsm.Shedding() || r.group.fsm.SnapshotOutdated()
+}
 
 // loadSeed restarts a dormant replica with the state of its snapshot.
-func (g *group) loadSeed() {
-	if err := g.replica.LoadSeedAtNextStart(); err != nil {
-		g.log.Warn("a dormant replica cannot be woken; check the disk", "err", err)
+func (r *splitReplica) loadSeed() {
+	if err := r.group.replica.LoadSeedAtNextStart(); err != nil {
+		r.group.log.Warn("a dormant replica cannot be woken; check the disk", "err", err)
 		return
 	}
-	g.reopen(g)
+	r.group.reopen()
 }
 
 // handOverToAwake lets a replica with records lead. The first replica of a child always has them.
-func (g *group) handOverToAwake(ctx context.Context) {
-	nodes := meta.NodesOf(g.placed())
-	_, err := g.peers.handOver(ctx, g.replica, nodes, g.replica.HandOver)
-	_, unpublished := g.current().Child(g.id)
-	if unpublished && g.peers.Reachable(nodes[0]) { // the status of its node does not list it yet
-		err = g.replica.HandOver(ctx, nodes[0])
+func (r *splitReplica) handOverToAwake(ctx context.Context) {
+	nodes := meta.NodesOf(r.group.placed())
+	_, err := r.group.peers.handOver(ctx, r.group.replica, nodes, r.group.replica.HandOver)
+	_, unpublished := r.group.current().Child(r.group.id)
+	if unpublished && r.group.peers.Reachable(nodes[0]) { // the status of its node does not list it yet
+		err = r.group.replica.HandOver(ctx, nodes[0])
 	}
 	if err != nil {
-		g.log.Debug("no replica with records takes the leadership", "err", err)
+		r.group.log.Debug("no replica with records takes the leadership", "err", err)
 	}
 }
 
-// answerWake sends a snapshot if the replica here leads, and the other node has room.
-func (rs *replicaSet) answerWake(c wakeCall) wakeAnswer {
-	g := rs.group(c.Group)
+// answerWake sends a snapshot if the replica here leads, and the other node has room. g may be nil.
+func answerWake(g *group, c wakeCall) wakeAnswer {
 	if g == nil || !g.replica.Leads() {
 		return wakeAnswer{}
 	}
 	if g.fsm.Stats().Bytes > c.Free {
 		return wakeAnswer{Leads: true}
 	}
-	err := g.spares(c.Node)
+	err := spares(g, c.Node)
 	if err == nil {
 		err = g.replica.Wake(c.Node)
 	}
@@ -223,7 +246,7 @@ func (rs *replicaSet) answerWake(c wakeCall) wakeAnswer {
 }
 
 // spares returns an error if an outage leaves the group without a majority while a node receives a snapshot.
-func (g *group) spares(node string) error {
+func spares(g *group, node string) error {
 	voters := g.replica.Voters()
 	working := 0
 	for _, voter := range voters {

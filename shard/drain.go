@@ -15,9 +15,9 @@ func (n *Node) Drain(ctx context.Context) error {
 	n.draining.Store(true)
 	n.roster.Notify()
 	groups, errs := n.replicas.all(), make(chan error)
-	for _, g := range groups {
+	for _, r := range groups {
 		go func() {
-			errs <- drain(ctx, g.replica, func() error { _, err := g.handOverToBest(ctx, false); return err })
+			errs <- drain(ctx, r.group.replica, func() error { _, err := r.handover.handOverToBest(ctx, false); return err })
 		}()
 	}
 	var all error

@@ -13,18 +13,18 @@ type evictionWarning struct {
 }
 
 // warnOfEvictions logs that keys without a TTL were evicted since the last warning.
-func (g *group) warnOfEvictions() {
-	settings := g.current().Settings
-	now := g.clock()
-	if settings.PolicyChosen() || now < g.warned.quietUntil {
+func (d *leaderDuties) warnOfEvictions() {
+	settings := d.group.current().Settings
+	now := d.group.clock()
+	if settings.PolicyChosen() || now < d.warned.quietUntil {
 		return
 	}
-	evicted := g.fsm.Stats().EvictedPersistent
-	if evicted <= g.warned.evicted {
+	evicted := d.group.fsm.Stats().EvictedPersistent
+	if evicted <= d.warned.evicted {
 		return
 	}
-	g.log.Warn("keys without a TTL were evicted, and nobody has chosen a maxmemory-policy: "+
+	d.group.log.Warn("keys without a TTL were evicted, and nobody has chosen a maxmemory-policy: "+
 		"set it to noeviction or volatile-lru to keep such keys, or to the current policy to accept this",
-		"keys", evicted-g.warned.evicted, "policy", settings.Policy().String())
-	g.warned = evictionWarning{evicted: evicted, quietUntil: now + evictionWarningPause}
+		"keys", evicted-d.warned.evicted, "policy", settings.Policy().String())
+	d.warned = evictionWarning{evicted: evicted, quietUntil: now + evictionWarningPause}
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/clusterid"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -13,51 +14,66 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/formation"
 )
 
+// clusterSpec has the fields of shard.Config that describe a new cluster.
+type clusterSpec struct {
+	Groups, Replicas, MemoryCopies int
+	OneLeader                      bool
+	MaxBytes                       int64 // of each group
+	MaxMemory, Room                int64
+	MaxMemoryPolicy                string
+	Users                          []access.Account
+	FeatureLevel                   uint64
+}
+
 // firstPlanner plans the first map of a cluster, if this founder is its first leader.
 type firstPlanner struct {
-	cfg        *Config
+	spec       clusterSpec
 	peers      *peerClient
 	membership *membership
 	witnesses  []string // the founders that have said so to this node; the others tell the first map themselves
 }
 
+// planner returns the function that plans the first map. The node must have entered its cluster.
+func (s *starter) planner(spec clusterSpec) func(context.Context) (placement.Map, error) {
+	p := &firstPlanner{spec: spec, peers: s.peers, membership: s.membership, witnesses: s.witnesses}
+	return p.firstMap
+}
+
 // firstMap plans a new cluster from the members that formed it.
 func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
-	id := p.cfg.Store.Identity()
+	id := p.membership.store.Identity()
 	var nodes []placement.Node
 	for _, name := range slices.Sorted(maps.Keys(id.Members)) {
 		addr := p.membership.address(name)
 		nodes = append(nodes, placement.Node{ID: name, Incarnation: id.Members[name], Peer: addr, Witness: slices.Contains(p.witnesses, name)})
 	}
-	if len(nodes) > p.cfg.Replicas {
+	if len(nodes) > p.spec.Replicas {
 		tasks.InParallel(nodes, func(i int, n placement.Node) { nodes[i].Zone = p.zoneOf(ctx, n.ID) })
 	}
 	settings := placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit}
-	if p.cfg.MemoryCopies != p.cfg.Replicas {
-		settings.MemoryCopies = p.cfg.MemoryCopies
+	if p.spec.MemoryCopies != p.spec.Replicas {
+		settings.MemoryCopies = p.spec.MemoryCopies
 	}
-	first, err := placement.New(id.Cluster, nodes, p.cfg.Groups, p.cfg.Replicas, settings)
-	if p.cfg.OneLeader {
+	first, err := placement.New(id.Cluster, nodes, p.spec.Groups, p.spec.Replicas, settings)
+	if p.spec.OneLeader {
 		first = first.WithOneLeader()
 	}
-	if p.cfg.Standalone && p.cfg.Groups == 1 {
-		first.Settings.MaxBytes *= defaultGroups // the cluster holds as much as in cluster mode
-	}
-	first.FeatureLevel = p.cfg.Features.Newest
+	first.Settings.MaxBytes = p.spec.MaxBytes
+	first.FeatureLevel = p.spec.FeatureLevel
 	first.Hash = clusterid.Hash(id.Cluster)
-	first.Users = p.cfg.Users
+	first.Users = p.spec.Users
 	first.Archive.AwaitsRestore = p.membership.wantsRestore() && first.FeatureLevel >= op.Transfers
-	if first.FeatureLevel >= op.MemoryRules && (p.cfg.Room > 0 || p.cfg.MaxMemory > 0) {
-		first.Settings.Automatic, first.Settings.MaxMemory = true, p.cfg.MaxMemory
+	if first.FeatureLevel >= op.MemoryRules && (p.spec.Room > 0 || p.spec.MaxMemory > 0) {
+		first.Settings.Automatic, first.Settings.MaxMemory = true, p.spec.MaxMemory
 		for i := range first.Nodes {
 			if !first.Nodes[i].Witness {
-				first.Nodes[i].Room = p.cfg.Room // until each node tells its own
+				first.Nodes[i].Room = p.spec.Room // until each node tells its own
 			}
 		}
 	}
-	if err == nil && first.FeatureLevel >= op.MemoryRules && p.cfg.MaxMemoryPolicy != "" {
+	if err == nil && first.FeatureLevel >= op.MemoryRules && p.spec.MaxMemoryPolicy != "" {
 		var chosen placement.Map
-		chosen, err = first.WithSetting("maxmemory-policy", p.cfg.MaxMemoryPolicy)
+		chosen, err = first.WithSetting("maxmemory-policy", p.spec.MaxMemoryPolicy)
 		first.Settings = chosen.Settings
 	}
 	return first, err
@@ -65,14 +81,14 @@ func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
 
 // zoneOf asks a member for its zone. It returns "" if there is no answer: then replicas move once the member has told its zone.
 func (p *firstPlanner) zoneOf(ctx context.Context, node string) string {
-	if node == p.cfg.ID {
-		return p.cfg.Zone
+	if node == p.membership.flags.Node {
+		return p.membership.flags.Zone
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*consensus.CallTimeout)
 	defer cancel()
 	for ctx.Err() == nil {
 		var g formation.Greeting
-		err := p.peers.ask(ctx, node, callGreet, formation.Greeting{Hash: p.cfg.Hash}, &g)
+		err := p.peers.ask(ctx, node, callGreet, formation.Greeting{Hash: p.membership.flags.Hash}, &g)
 		if err == nil {
 			return g.Zone
 		}

@@ -12,13 +12,13 @@ import (
 // Only the first replicas of a cluster begin to vote with an empty log. A lost one must not pass for a new one. So their folders are
 // created before the map that names them is saved. Store.Form does the same for the meta group. See docs/decisions/0109-rejoin.md.
 
-func hasFolder(store Store, group uint64) bool {
+func hasFolder(store replicaStore, group uint64) bool {
 	stored, _ := store.Stored() // an unreadable folder counts as a missing one
 	return slices.Contains(stored, storage.ReplicaID{Group: group, Generation: meta.FirstGeneration})
 }
 
 // createFolder creates the empty files of a group's first replica, unless they exist.
-func createFolder(store Store, group uint64) error {
+func createFolder(store replicaStore, group uint64) error {
 	if hasFolder(store, group) {
 		return nil
 	}

@@ -25,25 +25,41 @@ import (
 //
 // See docs/decisions/0090-order-of-pipelines.md.
 
-// forwarder sends requests to other nodes, and serves those that they send.
-type forwarder struct {
+// forwarderConfig has the dependencies of [newForwarder].
+type forwarderConfig struct {
 	ctx        context.Context // ends with the node
 	peers      *peerClient
 	background *tasks.Group
 	current    func() *placement.Map
 	leader     func(group uint64) (node string, reign context.Context)
 	serve      func(op.Request, op.Replier) // on this node
+	maxWaits   int64                        // how many forwarded reads may wait for a change
+}
+
+// forwarder sends requests to other nodes, and serves those that they send.
+type forwarder struct {
+	forwarderConfig
 
 	serving  atomic.Int64 // calls of other nodes
 	sleeping atomic.Int64 // further ones, which wait for a change
 	batches  openBatches
-	sent     atomic.Int64 // see requestsIn
+	sent     atomic.Int64 // requests of clients that went to other nodes, see requestsIn
+}
+
+// newForwarder returns a forwarder without open batches.
+func newForwarder(c forwarderConfig) *forwarder {
+	return &forwarder{forwarderConfig: c, batches: openBatches{open: map[destination]*writeBatch{}}}
 }
 
 const (
 	// maxForwarded is how many requests of other nodes are served at the same time. The network
 	// limits their memory.
 	maxForwarded = 1024
+	// leaderPatience is how long a write that may be repeated waits for a node that still leads.
+	leaderPatience = 2 * time.Second
+)
+
+const (
 	// maxFrontCalls is the room for the messages and jobs of fronts, which bound them.
 	maxFrontCalls = 4096
 	// MaxCalls is how many calls the network must handle at the same time. So there is always room
@@ -51,8 +67,6 @@ const (
 	MaxCalls = 2 * maxForwarded
 	// MaxWaitingCalls come on top of MaxCalls. They wait for a change, or for their turn at a front.
 	MaxWaitingCalls = maxWaits + maxFrontCalls
-	// leaderPatience is how long a write that may be repeated waits for a node that still leads.
-	leaderPatience = 2 * time.Second
 )
 
 // Forward sends req to another node and returns the answer. If the request was not delivered, the
@@ -143,7 +157,7 @@ func (f *forwarder) serveCall(ctx context.Context, request []byte) ([]byte, erro
 	limit := int64(maxForwarded)
 	if op.PatienceOf(req.Op) > 0 {
 		calls = &f.sleeping
-		limit = maxWaits
+		limit = f.maxWaits
 	}
 	inProgress := calls.Add(1)
 	defer calls.Add(-1)

@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/timing"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -20,20 +19,11 @@ import (
 // scriptedPeers answers forwarded requests with results, errors or raw bytes, one
 // after the other, the last one for ever.
 type scriptedPeers struct {
-	consensus.Network // none: there is no Raft here
+	peerNetwork // only Call is used
 
 	script []any
 	asked  []string
 }
-
-func (p *scriptedPeers) CallAt(context.Context, string, []byte) ([]byte, error) {
-	return nil, errors.New("nobody is there")
-}
-func (p *scriptedPeers) Refusal(string) string { return "" }
-func (p *scriptedPeers) Expired(string) bool   { return false }
-func (p *scriptedPeers) Reachable(string) bool { return true }
-func (p *scriptedPeers) Join(string)           {}
-func (p *scriptedPeers) Quiet(string) uint64   { return 0 }
 
 func (p *scriptedPeers) Call(ctx context.Context, node string, request []byte) ([]byte, error) {
 	if callKind(request[0]) != callServe {
@@ -63,10 +53,14 @@ func (p *scriptedPeers) Call(ctx context.Context, node string, request []byte) (
 // silence is no answer, for as long as the caller waits.
 type silence struct{}
 
-var errUnsent = unsent{errors.New("no connection")}
+type undelivered struct{ error }
+
+func (undelivered) NotHandled() bool { return true }
+
+var errUnsent = undelivered{errors.New("no connection")}
 
 // newOutsider returns a node, n4, that serves no group: the only one is on n1 to n3.
-func newOutsider(t *testing.T, peers Peers) *Node {
+func newOutsider(t *testing.T) *Node {
 	t.Helper()
 	store, err := storage.NewMemory(storage.Config{Node: "n4"}, nil)
 	if err != nil {
@@ -91,7 +85,7 @@ func newOutsider(t *testing.T, peers Peers) *Node {
 		t.Fatal(err)
 	}
 	t.Cleanup(n.stop)
-	n.peers.Peers = peers
+	n.peers.connect(new(oneWayPeers))
 	n.meta.Store(new(metaReplica)) // it has started
 	return n
 }
@@ -99,22 +93,25 @@ func newOutsider(t *testing.T, peers Peers) *Node {
 // TestLongClusterOperationsKeepNoClientOut: each client begins with a greeting and the cluster map.
 func TestLongClusterOperationsKeepNoClientOut(t *testing.T) {
 	t.Parallel()
-	n := newOutsider(t, &scriptedPeers{})
+	a := newAdmin(adminConfig{
+		ctx: t.Context(), clusterID: func() string { return "c" },
+		current: func() *placement.Map { return &placement.Map{Epoch: 1} },
+	})
 	release := make(chan struct{})
-	for n.admin.running.Start(func() { <-release }) {
+	for a.running.Start(func() { <-release }) {
 	}
 	for _, tt := range []struct {
 		op   op.Op
 		done bool
 	}{{op.Hello{}, true}, {op.ClusterMap{}, true}, {op.Status{}, false}} {
-		answer := make(told, 1)
-		n.Serve(op.Request{Op: tt.op}, answer)
+		answer := make(chan op.Result, 1)
+		a.serve(op.Request{Op: tt.op}, replyFunc(func(res op.Result) { answer <- res }))
 		if res := <-answer; (res.Err == nil) != tt.done || tt.done && len(res.Detail) == 0 {
 			t.Errorf("%s: %v, %d bytes", tt.op.Code(), res.Err, len(res.Detail))
 		}
 	}
 	close(release)
-	if err := n.admin.running.Close(t.Context()); err != nil {
+	if err := a.close(); err != nil {
 		t.Error(err)
 	}
 }
@@ -122,11 +119,11 @@ func TestLongClusterOperationsKeepNoClientOut(t *testing.T) {
 // TestAJoiningNodeTellsNothingFromAnOlderMap: clients learn its address from other nodes, before it has the map.
 func TestAJoiningNodeTellsNothingFromAnOlderMap(t *testing.T) {
 	t.Parallel()
-	n := newOutsider(t, &scriptedPeers{})
+	n := newOutsider(t)
 	n.cluster.joined = n.MapEpoch() + 1
 	for _, o := range []op.Op{op.ClusterMap{}, op.SetNode{Node: "n4", State: "leaving"}} {
-		answer := make(told, 1)
-		n.Serve(op.Request{Op: o}, answer)
+		answer := make(chan op.Result, 1)
+		n.Serve(op.Request{Op: o}, replyFunc(func(res op.Result) { answer <- res }))
 		if res := <-answer; !res.Err.Is(op.ErrUnavailable) {
 			t.Errorf("%s: %v, want %v", o.Code(), res.Err, op.ErrUnavailable)
 		}
@@ -140,7 +137,7 @@ func (c told) Reply(res op.Result) { c <- res }
 
 func TestForwardedRequestsAreBoundedAndForMembers(t *testing.T) {
 	t.Parallel()
-	n := newOutsider(t, &scriptedPeers{})
+	n := newOutsider(t)
 	call := func(from Caller, body []byte) (op.Result, error) {
 		b, err := n.HandleCall(t.Context(), from, append([]byte{byte(callServe)}, body...))
 		if err != nil {
@@ -156,11 +153,6 @@ func TestForwardedRequestsAreBoundedAndForMembers(t *testing.T) {
 			t.Fatalf("one after the other: %+v, %v; want another node's name", res, err)
 		}
 	}
-	n.forwarder.serving.Add(maxForwarded)
-	if res, err := call(member, encoded); err != nil || res.Err == nil || res.Err.Kind != op.KindUnavailable {
-		t.Errorf("one too many at once: %+v, %v; want unavailable", res, err)
-	}
-	n.forwarder.serving.Add(-maxForwarded)
 	if res, err := call(member, encoded[:3]); err != nil || res.Err == nil || res.Err.Kind != op.KindInvalid {
 		t.Errorf("half a request: %+v, %v; want a refusal", res, err)
 	}
@@ -192,9 +184,9 @@ func TestForwardSaysWhetherSomethingHappened(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				n := newOutsider(t, &scriptedPeers{script: []any{tc.answer}})
+				f := forwarderOver(t, &scriptedPeers{script: []any{tc.answer}})
 				start := time.Now()
-				res := n.Forward(t.Context(), "n1", tc.req)
+				res := f.forward(t.Context(), "n1", tc.req)
 				if tc.want == nil && res.Err != nil || tc.want != nil && (!errors.Is(res.Err, tc.want) || res.Err.Node != "n1") {
 					t.Errorf("%+v, want %v of n1", res, tc.want)
 				}
@@ -220,12 +212,32 @@ func (p *batchPeers) Call(ctx context.Context, _ string, request []byte) ([]byte
 	return p.answer(ctx, writes)
 }
 
-func newForwarder(t *testing.T, answer func(context.Context, [][]byte) ([]byte, error)) *forwarder {
+func forwarderOver(t *testing.T, network peerNetwork) *forwarder {
 	m := &placement.Map{FeatureLevel: op.Bundles}
-	return &forwarder{
-		ctx: t.Context(), peers: &peerClient{&batchPeers{answer: answer}}, background: new(tasks.Group),
+	peers := newPeerClient(peerConfig{})
+	peers.connect(network)
+	return newForwarder(forwarderConfig{
+		ctx: t.Context(), peers: peers, background: new(tasks.Group),
 		leader:  func(uint64) (string, context.Context) { return "", t.Context() },
-		current: func() *placement.Map { return m }, batches: openBatches{open: map[destination]*writeBatch{}},
+		current: func() *placement.Map { return m },
+	})
+}
+
+func batchForwarder(t *testing.T, answer func(context.Context, [][]byte) ([]byte, error)) *forwarder {
+	return forwarderOver(t, &batchPeers{answer: answer})
+}
+
+func TestOneRequestTooManyIsRefused(t *testing.T) {
+	t.Parallel()
+	f := forwarderOver(t, nil)
+	f.serving.Add(maxForwarded)
+	req := op.Request{Op: op.Get{Key: []byte("k")}}
+	b, err := f.serveCall(t.Context(), req.AppendTo(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if res, err := op.DecodeResult(b); err != nil || res.Err == nil || res.Err.Kind != op.KindUnavailable {
+		t.Errorf("%+v, %v; want unavailable", res, err)
 	}
 }
 
@@ -237,7 +249,7 @@ func numbered(sequence int) op.Request {
 func TestEachWriteOfABundleGetsItsOwnResult(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		f := newForwarder(t, func(ctx context.Context, writes [][]byte) (b []byte, err error) {
+		f := batchForwarder(t, func(ctx context.Context, writes [][]byte) (b []byte, err error) {
 			if len(writes) > batchWrites {
 				t.Errorf("a bundle has %d writes", len(writes))
 			}
@@ -284,7 +296,7 @@ func TestABundleSaysWhetherSomethingHappened(t *testing.T) {
 		"a garbled result": {[]byte{1, 1}, nil, op.ErrUnknownOutcome},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newForwarder(t, func(context.Context, [][]byte) ([]byte, error) { return tc.answer, tc.err })
+			f := batchForwarder(t, func(context.Context, [][]byte) ([]byte, error) { return tc.answer, tc.err })
 			answer := make(told, 1)
 			f.addToBatch("n1", 1, numbered(1), answer)
 			if res := <-answer; !res.Err.Is(tc.want) || res.Err.Node != "n1" {
@@ -296,7 +308,7 @@ func TestABundleSaysWhetherSomethingHappened(t *testing.T) {
 
 func TestSomeWritesAreForwardedAlone(t *testing.T) {
 	t.Parallel()
-	f := newForwarder(t, nil)
+	f := batchForwarder(t, nil)
 	if f.addToBatch("n1", 1, op.Request{Raw: make([]byte, batchBytes+1)}, nil) {
 		t.Error("a large write is in a bundle")
 	}
@@ -308,7 +320,7 @@ func TestSomeWritesAreForwardedAlone(t *testing.T) {
 
 func TestBundlesOfOthersAreBounded(t *testing.T) {
 	t.Parallel()
-	f, req := newForwarder(t, nil), numbered(1)
+	f, req := batchForwarder(t, nil), numbered(1)
 	one := appendPart(nil, req.AppendTo(nil))
 	for want, body := range map[string][]byte{
 		"0 writes":   nil,

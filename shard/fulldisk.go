@@ -9,9 +9,9 @@ import (
 // A leader whose disk is full refuses writes. It still takes deletes, since a smaller state may be the only way to a snapshot that fits,
 // and so to a shorter log. See docs/decisions/0005-snapshots-and-digests.md.
 
-func (g *group) takesOnFullDisk(o op.Op) bool {
-	view := func(key []byte, read func(op.View)) { g.fsm.View(key, g.now(), g.hint, read) }
-	return op.Has(o, op.OnFullDisk) || g.takesDeletes() && op.AddsNothing(o, view)
+func (w *writer) takesOnFullDisk(o op.Op) bool {
+	view := func(key []byte, read func(op.View)) { w.group.fsm.View(key, w.group.now(), w.hint, read) }
+	return op.Has(o, op.OnFullDisk) || w.takesDeletes() && op.AddsNothing(o, view)
 }
 
 // takesDeletes reports whether the disk has the reserve for deletes.
@@ -21,9 +21,9 @@ func (n *Node) takesDeletes() bool {
 }
 
 // noSpace says which nodes have a full disk. This node has one.
-func (g *group) noSpace() string {
-	if why := g.health.ProblemOf(g.id); why != "" {
+func (w *writer) noSpace() string {
+	if why := w.group.health.ProblemOf(w.group.id); why != "" {
 		return why
 	}
-	return health.Problem{Cause: health.DiskFull, Nodes: []string{g.self}}.String()
+	return health.Problem{Cause: health.DiskFull, Nodes: []string{w.group.self}}.String()
 }

@@ -20,7 +20,7 @@ func seedDocuments(f *testing.F) {
 		formation.Greeting{Node: "n1", Incarnation: "a", Members: map[string]string{"n1": "a"}, Init: []string{"n1"}},
 		digestQuestion{}, digestAnswer{}, touchRequest{Group: 1, Keys: [][]byte{[]byte("k")}},
 		meta.Result{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, op.Transfer{Group: 1, To: "n2"}, op.NodeStatus{},
-		backupCall{Step: backupCapture, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},
+		backupCall{Step: 3, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},
 	} {
 		f.Add(op.EncodeDetail(v))
 	}

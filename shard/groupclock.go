@@ -17,8 +17,9 @@ import (
 // setBackDelay is how long a group must be ahead. It includes a comparison of the clocks, in case this node's cluster time is behind.
 const setBackDelay = 6 * time.Second
 
-// clockWatch is the state of [group.adjustClock].
+// clockWatch keeps a group's time in line with the cluster map.
 type clockWatch struct {
+	group      *group
 	aheadSince time.Time   // zero unless this leader finds the group ahead; maintenance owns it
 	proposing  atomic.Bool // an op.SetClock has no outcome yet
 	raising    atomic.Bool // the meta group is being asked for a higher log offset
@@ -51,52 +52,51 @@ func (g *group) lacksWallOffset() bool {
 }
 
 // adjustClock runs at each beat of the leader.
-func (g *group) adjustClock() {
-	m := g.current()
-	if m.FeatureLevel < op.ClusterTime || g.clockWatch.proposing.Load() {
+func (w *clockWatch) adjustClock() {
+	m := w.group.current()
+	if m.FeatureLevel < op.ClusterTime || w.proposing.Load() {
 		return
 	}
 	o := op.SetClock{Epoch: m.Epoch, WallOffset: m.WallOffset, LogOffset: m.LogOffset}
-	offset := g.logOffset()
-	excess := g.lastingExcess()
+	offset := w.group.logOffset()
+	excess := w.lastingExcess()
 	switch {
-	case excess == 0 && !g.clockWatch.aheadSince.IsZero(): // it would use up a raised offset without its set-back
+	case excess == 0 && !w.aheadSince.IsZero(): // it would use up a raised offset without its set-back
 	case offset < m.LogOffset:
 		o.SetBack = min(excess, m.LogOffset-offset)
-		g.setClock(o)
-	case g.lacksWallOffset():
-		g.setClock(o)
+		w.setClock(o)
+	case w.group.lacksWallOffset():
+		w.setClock(o)
 	case excess > 0:
-		g.background.StartUnlessRunning(&g.clockWatch.raising, func() { g.raiseLogOffset(offset + excess) })
+		w.group.background.StartUnlessRunning(&w.raising, func() { w.raiseLogOffset(offset + excess) })
 	}
 }
 
-func (g *group) raiseLogOffset(offset int64) {
-	ctx, cancel := context.WithTimeout(g.ctx, consensus.WriteTimeout)
+func (w *clockWatch) raiseLogOffset(offset int64) {
+	ctx, cancel := context.WithTimeout(w.group.ctx, consensus.WriteTimeout)
 	defer cancel()
-	result := g.changeMap(ctx, meta.Command{LogOffset: offset})
+	result := w.group.meta.changeRepeatedly(ctx, meta.Command{LogOffset: offset})
 	if err := result.Err(); err != nil {
-		g.log.Debug("the group's time cannot be set back now", "err", err)
+		w.group.log.Debug("the group's time cannot be set back now", "err", err)
 	}
 }
 
-func (g *group) setClock(o op.SetClock) {
-	g.clockWatch.proposing.Store(true)
-	g.propose(o, commandOf(o), replyFunc(func(res op.Result) {
-		g.clockWatch.proposing.Store(false)
+func (w *clockWatch) setClock(o op.SetClock) {
+	w.proposing.Store(true)
+	w.group.propose(o, commandOf(o), replyFunc(func(res op.Result) {
+		w.proposing.Store(false)
 		if o.SetBack > 0 && res.Err == nil && !res.Unmet {
 			ahead := (time.Duration(o.SetBack) * time.Millisecond).Round(time.Second)
-			g.log.Info("the group's time is set back; keys and locks keep their remaining time", "reason", "it was "+ahead.String()+" ahead")
+			w.group.log.Info("the group's time is set back; keys and locks keep their remaining time", "reason", "it was "+ahead.String()+" ahead")
 		}
 	}))
 }
 
 // lastingExcess returns how many ms the group is ahead, if that has lasted for setBackDelay. Otherwise it returns 0.
-func (g *group) lastingExcess() int64 {
-	w := &g.clockWatch
-	excess := timeshift.Excess(g.now(), g.clock())
+func (w *clockWatch) lastingExcess() int64 {
+	excess := timeshift.Excess(w.group.now(), w.group.clock())
 	switch {
-	case excess == 0 || !g.time.Status().Agreed:
+	case excess == 0 || !w.group.time.Status().Agreed:
 		w.aheadSince = time.Time{}
 	case w.aheadSince.IsZero():
 		w.aheadSince = time.Now()

@@ -1,7 +1,7 @@
 package shard
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,10 +9,16 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringraft/ringraft/internal/clustertime"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/formation"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/witness"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -24,26 +30,67 @@ type hosting struct {
 	joins       bool // it catches up, and serves nobody yet
 }
 
-// replicaSet is the replicas of data groups on a node. It opens, closes and quarantines them.
-type replicaSet struct {
+// replicaStore is the data directory, see shard.Store.
+type replicaStore interface {
+	consensus.Store
+	Identity() storage.Identity
+	Stored() ([]storage.ReplicaID, error)
+	Drop(group, generation uint64) error
+	Quarantine(group uint64, reason string) error
+	Quarantined(group uint64) (reason string, ok bool)
+	Full() error
+}
+
+// hostingConfig has the dependencies of [newReplicaSet].
+type hostingConfig struct {
 	self       string
 	witness    bool
+	ctx        context.Context // ends with the node
 	log        *slog.Logger
-	store      Store
-	clock      func() int64
+	store      replicaStore
+	time       clustertime.Source
 	current    func() *placement.Map
-	open       func(id uint64, h hosting, served <-chan struct{}) (*group, error)
-	dropCopies func(placement.Map)
+	background *tasks.Group
+	table      *replicaTable
 	fail       func(error) // ends the node
 
-	changing sync.Mutex // held while a replica is opened, or closed to be opened again. It is taken before mu
+	// The parts of each replica need these, see replica.go.
+	host         *consensus.Host
+	peers        *peerClient
+	health       *health.Monitor
+	majorities   *health.MajorityWatch
+	master       *masterTracker
+	flusher      *batch.Flusher
+	reader       *reader
+	copies       *copyStore
+	archiving    *archiving
+	do           doFunc
+	meta         func() *metaReplica       // it is open before the first data group
+	witnessed    func() []witness.Progress // fixed by then, too
+	acknowledged func(op.Attempt) bool
+	takesDeletes func() bool
+	slow         func() bool
+	leaving      func() bool
+	feedBytes    int // of all replicas together
+}
+
+// replicaSet opens, closes and quarantines the replicas of a node.
+type replicaSet struct {
+	hostingConfig
+
+	opening openingStates
+	replays replays
+
+	changing sync.Mutex // held while a replica is opened, or closed to be opened again. It is taken before mu and the table's lock
 
 	mu           sync.RWMutex
-	groups       map[uint64]*group
-	standby      map[uint64]*group       // replicas that serve nobody: they are cold, or join their group
 	outOfService map[uint64]string       // by group: why its replica here is in quarantine
 	lastEntries  map[uint64]op.LastEntry // of replicas that are in quarantine since their last writes may be missing
-	closed       bool
+}
+
+// newReplicaSet returns a manager without replicas.
+func newReplicaSet(c hostingConfig) *replicaSet {
+	return &replicaSet{hostingConfig: c, outOfService: map[uint64]string{}, lastEntries: map[uint64]op.LastEntry{}}
 }
 
 // wanted returns the replicas that a map gives this node, by group.
@@ -68,7 +115,7 @@ func (rs *replicaSet) follow(m placement.Map) error {
 	self, known := m.Node(rs.self)
 	replaced := self.Joined > rs.store.Identity().Joined
 	if replaced || !known && m.FeatureLevel >= op.Elastic {
-		return ErrRemoved
+		return formation.ErrRemoved
 	}
 	wanted := rs.wanted(m)
 	rs.changing.Lock()
@@ -86,7 +133,7 @@ func (rs *replicaSet) follow(m placement.Map) error {
 	}
 	if m.FeatureLevel >= op.Elastic {
 		rs.dropUnwanted(m, wanted)
-		rs.dropCopies(m)
+		rs.copies.dropFinished(m)
 	}
 	open := func(id uint64) error { return rs.openLocked(id, wanted[id]) }
 	var stored []uint64
@@ -120,14 +167,8 @@ func (rs *replicaSet) dropUnwanted(m placement.Map, wanted map[uint64]hosting) {
 		rs.mu.Lock()
 		delete(rs.outOfService, id.Group)
 		delete(rs.lastEntries, id.Group)
-		var old *group
-		for _, all := range []map[uint64]*group{rs.groups, rs.standby} {
-			if g := all[id.Group]; g != nil && g.replicaHere.Generation == id.Generation {
-				old = g
-				delete(all, id.Group)
-			}
-		}
 		rs.mu.Unlock()
+		old := rs.table.removeGeneration(id.Group, id.Generation)
 		var err error
 		if old != nil {
 			err = old.close()
@@ -149,159 +190,66 @@ func (rs *replicaSet) openLocked(id uint64, h hosting) error {
 		}
 		return nil
 	}
-	if rs.runs(id) {
+	if rs.table.runs(id) {
 		return nil
 	}
 	if err := rs.markIfLost(id, h.replicaHere.Generation); err != nil {
 		return fmt.Errorf("the replica of group %d is missing: %w", id, err)
 	}
 	served := make(chan struct{})
-	g, err := rs.open(id, h, served)
+	r, err := rs.open(id, h, served)
 	if err != nil {
 		return rs.quarantineDamaged(id, fmt.Errorf("open the replica of group %d: %w", id, err))
 	}
-	rs.mu.Lock()
-	closed := rs.closed
-	switch {
-	case closed:
-	case h.joins || g.replica.Cold():
-		rs.standby[id] = g
-	default:
-		rs.groups[id] = g
-	}
-	rs.mu.Unlock()
+	added := rs.table.add(r)
 	close(served)
-	if closed {
-		return errors.Join(tasks.ErrClosed, g.close())
+	if !added {
+		return errors.Join(tasks.ErrClosed, r.close())
 	}
 	return nil
 }
 
-// promote lets replicas serve that have just become one of their groups, or have woken.
-func (rs *replicaSet) promote(m placement.Map) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for id, g := range rs.standby {
-		if g.isMemberIn(&m) && !g.replica.Cold() {
-			delete(rs.standby, id)
-			rs.groups[id] = g
-		}
-	}
-}
-
-// runs reports whether a replica of a group runs here.
-func (rs *replicaSet) runs(id uint64) bool {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	return rs.groups[id] != nil || rs.standby[id] != nil
-}
-
 // reopen closes the replica of a group, and opens it again from its data.
-func (rs *replicaSet) reopen(g *group) {
+func (rs *replicaSet) reopen(r *hostedReplica) {
 	rs.changing.Lock()
 	defer rs.changing.Unlock()
-	if rs.replicaOf(g.id, g.replicaHere.Generation) != g || rs.remove(g.id) != g {
+	if rs.table.replicaOf(r.group.id, r.group.replicaHere.Generation) != r || rs.table.remove(r.group.id) != r {
 		return // it is being closed, or was restarted meanwhile
 	}
-	rs.closeForRestart(g)
-	rs.restartLocked(g)
+	rs.closeForRestart(r)
+	rs.restartLocked(r)
 }
 
 // rebuild takes a replica whose memory is corrupt out of service, and builds its state again from its files. These are sound: they have
 // checksums, and a corrupt state never becomes a snapshot. See docs/decisions/0005-snapshots-and-digests.md.
-func (rs *replicaSet) rebuild(g *group, cause error) {
+func (rs *replicaSet) rebuild(r *hostedReplica, cause error) {
 	rs.changing.Lock()
 	defer rs.changing.Unlock()
-	if rs.replicaOf(g.id, g.replicaHere.Generation) != g {
+	if rs.table.replicaOf(r.group.id, r.group.replicaHere.Generation) != r {
 		return // it was restarted meanwhile
 	}
-	removed := rs.remove(g.id)
-	if removed != g {
+	removed := rs.table.remove(r.group.id)
+	if removed != r {
 		return // it is being closed
 	}
-	g.log.Error("the records in memory are corrupt, so the replica leaves service and loads them from its disk; check this machine's RAM", "err", cause)
-	g.resign()
-	rs.closeForRestart(g)
-	g.fsm.Unload() // a full node has no room for both states
-	rs.restartLocked(g)
+	r.group.log.Error("the records in memory are corrupt, so the replica leaves service and loads them from its disk; check this machine's RAM", "err", cause)
+	r.handover.resign()
+	rs.closeForRestart(r)
+	r.group.fsm.Unload() // a full node has no room for both states
+	rs.restartLocked(r)
 }
 
-func (rs *replicaSet) closeForRestart(g *group) {
-	if err := g.close(); err != nil {
-		rs.log.Info("a replica cannot be closed before its restart", "group", g.id, "err", err)
+func (rs *replicaSet) closeForRestart(r *hostedReplica) {
+	if err := r.close(); err != nil {
+		rs.log.Info("a replica cannot be closed before its restart", "group", r.group.id, "err", err)
 	}
 }
 
 // restartLocked opens a closed replica again.
-func (rs *replicaSet) restartLocked(g *group) {
-	joins := g.joins && !g.isMemberIn(rs.current())
-	if err := rs.openLocked(g.id, hosting{g.replicaHere, joins}); err != nil && !errors.Is(err, tasks.ErrClosed) {
+func (rs *replicaSet) restartLocked(r *hostedReplica) {
+	joins := r.group.joins && !r.group.isMemberIn(rs.current())
+	if err := rs.openLocked(r.group.id, hosting{r.group.replicaHere, joins}); err != nil && !errors.Is(err, tasks.ErrClosed) {
 		rs.fail(err)
 	}
-	rs.promote(*rs.current()) // the map may have changed meanwhile
-}
-
-// replicaOf returns the replica of a group with a generation, also if it only joins, or nil.
-func (rs *replicaSet) replicaOf(id, generation uint64) *group {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	for _, all := range []map[uint64]*group{rs.groups, rs.standby} {
-		if g := all[id]; g != nil && g.replicaHere.Generation == generation {
-			return g
-		}
-	}
-	return nil
-}
-
-// removeAll takes all replicas out of service, for the caller to close. A replica that is opened later is closed at once.
-func (rs *replicaSet) removeAll() []*group {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	all := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.standby))
-	rs.groups, rs.standby, rs.closed = map[uint64]*group{}, map[uint64]*group{}, true
-	return all
-}
-
-// rlock returns the replicas that serve, by group. They stay the same until runlock. So a pipeline of reads takes the lock once.
-func (rs *replicaSet) rlock() map[uint64]*group {
-	rs.mu.RLock()
-	return rs.groups
-}
-
-func (rs *replicaSet) runlock() { rs.mu.RUnlock() }
-
-// group returns this node's replica of a data group, or nil.
-func (rs *replicaSet) group(id uint64) *group {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	return rs.groups[id]
-}
-
-// member is group, but also returns a cold replica.
-func (rs *replicaSet) member(id uint64) *group {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	if g := rs.standby[id]; g != nil && g.isMemberIn(rs.current()) {
-		return g
-	}
-	return rs.groups[id]
-}
-
-// remove takes a replica out of service, also one that only joins, and returns it or nil.
-func (rs *replicaSet) remove(id uint64) *group {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	g := cmp.Or(rs.groups[id], rs.standby[id])
-	delete(rs.groups, id)
-	delete(rs.standby, id)
-	return g
-}
-
-// all returns the replicas on this node, also those that only join, by group.
-func (rs *replicaSet) all() []*group {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	gs := slices.AppendSeq(slices.Collect(maps.Values(rs.groups)), maps.Values(rs.standby))
-	slices.SortFunc(gs, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
-	return gs
+	rs.table.promote(*rs.current()) // the map may have changed meanwhile
 }

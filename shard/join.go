@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/formation"
+	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -18,17 +21,20 @@ import (
 
 // application is what a node tells of itself when it wants to join. The handshake has its id and incarnation.
 type application struct {
-	Native   string   `codec:"native"`
-	Peer     string   `codec:"peer"`
-	Zone     string   `codec:"zone"`
-	Room     int64    `codec:"room,omitempty"`
-	Witness  bool     `codec:"witness,omitempty"`
-	Features Features `codec:"features"`
-	Slots    string   `codec:"slots,omitempty"` // the hash that the cluster must have; "" is any
+	Native   string       `codec:"native"`
+	Peer     string       `codec:"peer"`
+	Zone     string       `codec:"zone"`
+	Room     int64        `codec:"room,omitempty"`
+	Witness  bool         `codec:"witness,omitempty"`
+	Features featureRange `codec:"features"`
+	Slots    string       `codec:"slots,omitempty"` // the hash that the cluster must have; "" is any
 
 	Damaged bool   `codec:"damaged,omitempty"` // the node has files, and sets them aside if it is admitted
 	Cluster string `codec:"cluster,omitempty"` // to which they belong, if that is known
 }
+
+// featureRange is shard.Features. The names of its fields are part of the wire format.
+type featureRange struct{ Oldest, Newest uint64 }
 
 // welcome is the answer.
 type welcome struct {
@@ -44,18 +50,20 @@ type welcome struct {
 
 // applicant sends this node's application.
 type applicant struct {
-	cfg   *Config
-	peers *peerClient
+	self     placement.Node
+	features featureRange
+	flags    formation.Flags
+	peers    *peerClient
 }
 
 // apply asks at addresses of one cluster in turn. It returns the first admission or refusal with its address, or else why they are busy.
 func (ap applicant) apply(ctx context.Context, via []string, disk formation.Disk) (_ welcome, address string) {
 	a := application{
-		Native: ap.cfg.Native, Peer: ap.cfg.Peer, Zone: ap.cfg.Zone, Room: ap.cfg.Room, Witness: ap.cfg.Witness, Features: ap.cfg.Features,
+		Native: ap.self.Native, Peer: ap.self.Peer, Zone: ap.self.Zone, Room: ap.self.Room, Witness: ap.self.Witness, Features: ap.features,
 		Damaged: disk.Damage != nil, Cluster: disk.Map.Cluster,
 	}
-	if ap.cfg.RequireHash {
-		a.Slots = ap.cfg.Hash.String()
+	if ap.flags.RequireHash {
+		a.Slots = ap.flags.Hash.String()
 	}
 	var fromMember, last string // the reason of a running member says most
 	for _, address := range via {
@@ -77,16 +85,33 @@ func (ap applicant) apply(ctx context.Context, via []string, disk formation.Disk
 	return welcome{Busy: cmp.Or(fromMember, last, "the cluster names no members")}, ""
 }
 
+// admissionConfig has the dependencies of [newAdmission].
+type admissionConfig struct {
+	self     string
+	log      *slog.Logger
+	store    identityStore
+	peers    *peerClient
+	health   *health.Monitor
+	statuses func(ctx context.Context, nodes []string) []op.NodeStatus
+	current  func() *placement.Map
+	meta     func() *metaReplica // nil before the node has started
+	awaited  func() string       // why the node has not started
+}
+
 // admission answers the applications of other nodes.
 type admission struct {
-	store   Store
-	current func() *placement.Map
-	meta    func() *metaReplica // nil before the node has started
-	awaited func() string
+	admissionConfig
+
+	replacing atomic.Bool // a replacement is in progress, see replaceMember
+}
+
+// newAdmission returns the part of a node that lets other nodes join and rejoin.
+func newAdmission(c admissionConfig) *admission {
+	return &admission{admissionConfig: c}
 }
 
 // admit answers a node that wants to join.
-func (ad admission) admit(ctx context.Context, from Caller, a application) welcome {
+func (ad *admission) admit(ctx context.Context, from sender, a application) welcome {
 	id, m := ad.store.Identity(), *ad.current()
 	old, listed := m.Node(from.Node)
 	switch {
@@ -111,7 +136,7 @@ func (ad admission) admit(ctx context.Context, from Caller, a application) welco
 	joined := atLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room, Witness: a.Witness}, ad.current())
 	var result meta.Result
 	if listed && old.Incarnation != from.Incarnation && (old.State != placement.Lost || a.Damaged) {
-		result = ad.meta().readmit(ctx, joined)
+		result = ad.readmit(ctx, joined)
 	} else {
 		result = ad.meta().changeRepeatedly(ctx, meta.Command{Join: &joined})
 	}

@@ -13,13 +13,23 @@ import (
 // This file says where a group's requests go. A replica on this node knows its leader, and the roster knows all others.
 // See docs/decisions/0090-order-of-pipelines.md.
 
-// leaders finds the leaders of data groups, without a call.
-type leaders struct {
+// leadersConfig has the dependencies of [newLeaders].
+type leadersConfig struct {
 	self       string
 	group      func(id uint64) *group // this node's replica, or nil
 	roster     *roster.Roster
 	majorities *health.MajorityWatch
 	reachable  func(node string) bool
+}
+
+// leaders finds the leaders of data groups, without a call.
+type leaders struct {
+	leadersConfig
+}
+
+// newLeaders returns the leaders as this node knows them.
+func newLeaders(c leadersConfig) *leaders {
+	return &leaders{leadersConfig: c}
 }
 
 // of returns the node that leads a group, or "". The context ends when that changes.

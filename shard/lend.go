@@ -22,67 +22,67 @@ import (
 const lendTurn = 5 * time.Minute
 
 // lenderFor returns the replica that should lend its memory to a child that has had no leader for some time, or nil.
-func (sr *splitRoom) lenderFor(child *group, leaderless time.Duration, missing int64) *group {
-	placed := child.placed()
+func (sr *splitRoom) lenderFor(child *splitReplica, leaderless time.Duration, missing int64) *splitReplica {
+	placed := child.group.placed()
 	wait := hostPatience
 	for _, node := range placed.Warm() {
 		if node == sr.self {
 			break
 		}
-		if child.peers.Reachable(node) {
+		if child.group.peers.Reachable(node) {
 			wait += lendTurn
 		}
 	}
 	parent := sr.awake(placed.Parent)
-	if leaderless <= wait || parent == nil || parent.fsm.Stats().Bytes < missing {
+	if leaderless <= wait || parent == nil || parent.group.fsm.Stats().Bytes < missing {
 		return nil
 	}
 	return parent
 }
 
 // awake returns the replica of a group here, unless it is dormant or not open.
-func (sr *splitRoom) awake(id uint64) *group {
-	for _, g := range sr.groups() {
-		if g.id == id && g.replica.Dormant() == nil {
-			return g
+func (sr *splitRoom) awake(id uint64) *splitReplica {
+	for _, r := range sr.groups() {
+		if r.group.id == id && r.group.replica.Dormant() == nil {
+			return r
 		}
 	}
 	return nil
 }
 
 // lendMemory restarts the replica as a dormant one, if another node leads the group.
-func (g *group) lendMemory(ctx context.Context) {
-	leader := g.replica.Leader()
-	if leader == g.self {
-		leader, _ = g.handOverToBest(ctx, false) // the next step tries again
+func (r *splitReplica) lendMemory(ctx context.Context) {
+	leader := r.group.replica.Leader()
+	if leader == r.group.self {
+		leader, _ = r.handover.handOverToBest(ctx, false) // the next step tries again
 	}
 	if leader == "" {
 		return
 	}
-	if err := g.replica.StayDormantAtNextStart(); err != nil {
-		g.log.Warn("a replica cannot make room for a new group; check the disk", "err", err)
+	if err := r.group.replica.StayDormantAtNextStart(); err != nil {
+		r.group.log.Warn("a replica cannot make room for a new group; check the disk", "err", err)
 		return
 	}
-	g.log.Info("this replica is dormant until a new group has loaded its records")
-	logStep(g.log, "lend", g.self)
-	g.reopen(g)
+	r.group.log.Info("this replica is dormant until a new group has loaded its records")
+	logStep(r.group.log, "lend", r.group.self)
+	r.group.reopen()
 }
 
 // hasLent reports whether a replica is dormant because of lendMemory. The seeds of children have an id.
 func hasLent(d *consensus.Dormancy) bool { return d != nil && d.Copy == 0 }
 
 // reclaim wakes a replica that has lent its memory. The node's other replicas must hold only their own records.
-func (sr *splitRoom) reclaim(parent *group) {
+func (sr *splitRoom) reclaim(parent *splitReplica) {
 	needsMemory := func(child placement.Group) bool {
-		if child.Parent != parent.id || !slices.Contains(child.Warm(), sr.self) {
+		if child.Parent != parent.group.id || !slices.Contains(child.Warm(), sr.self) {
 			return false
 		}
-		g := sr.awake(child.ID)
-		return g == nil || g.holdsOthersRecords()
+		r := sr.awake(child.ID)
+		return r == nil || r.holdsOthersRecords()
 	}
 	if slices.ContainsFunc(sr.current().Groups, needsMemory) {
 		return
 	}
-	logStep(parent.log, "reclaim", sr.self)
+	logStep(parent.group.log, "reclaim", sr.self)
 	parent.loadSeed()
 }

@@ -16,7 +16,7 @@ func (n *Node) BeforeCommit(write func()) { n.flusher.Defer(write) }
 
 // WatchKey notices the writes of a key at this node's replica. It returns nil if there is none.
 func (n *Node) WatchKey(key []byte) op.KeyWatch {
-	m := n.cluster.current.Load()
+	m := n.cluster.current()
 	g := n.replicas.group(m.GroupOf(m.SlotOf(key)))
 	if g == nil || !g.replica.CaughtUp() {
 		return nil

@@ -197,23 +197,39 @@ func (m *metaReplica) unreachable(cluster placement.Map) map[string]bool {
 
 func (m *metaReplica) reaches(node string) bool { return node == m.self.ID || m.peers.Reachable(node) }
 
+// voterStep is one change of the meta group's members.
+type voterStep struct {
+	do      voterAction
+	replica placement.Replica
+}
+
+type voterAction int
+
+const (
+	voterNone  voterAction = iota
+	voterAdmit             // make the replica a member without a vote
+	voterVote              // give it a vote
+	voterLeave             // hand over the leadership: the leader itself must go
+	voterExpel             // remove the replica
+)
+
 // arrangeVoters makes one step towards the members that the meta group should have: all nodes get the map, and some vote.
 func (m *metaReplica) arrangeVoters(ctx context.Context) {
 	cluster, members := *m.current(), m.replica.Members()
 	next := nextMetaStep(cluster, members, m.self.ID, m.reaches)
 	var err error
 	switch next.do {
-	case stepAdmit:
+	case voterAdmit:
 		err = m.replica.Admit(ctx, consensus.Member{Replica: next.replica})
-	case stepVote:
-		if m.peers.settled(ctx, next.replica, settling{meta.Group, next.replica.Generation, m.replica.Applied()}) {
+	case voterVote:
+		if m.peers.settled(ctx, next.replica, settling{Group: meta.Group, Generation: next.replica.Generation, End: m.replica.Applied()}) {
 			err = m.replica.Admit(ctx, consensus.Member{Replica: next.replica, Votes: true})
 		}
-	case stepExpel:
+	case voterExpel:
 		err = m.replica.Expel(ctx, next.replica)
-	case stepLeave:
+	case voterLeave:
 		err = m.handOver(ctx)
-	case stepNone:
+	case voterNone:
 		if voters := m.replica.Voters(); len(voters) > 0 && !slices.Equal(slices.Sorted(slices.Values(voters)), cluster.Voters()) {
 			slices.Sort(voters)
 			err = asError(m.propose(ctx, meta.Command{Voters: voters}).Err())
@@ -240,7 +256,7 @@ func wantedMetaVoters(cluster placement.Map) int {
 }
 
 // nextMetaStep returns what the meta group lacks.
-func nextMetaStep(cluster placement.Map, members []consensus.Member, self string, reachable func(node string) bool) step {
+func nextMetaStep(cluster placement.Map, members []consensus.Member, self string, reachable func(node string) bool) voterStep {
 	var missing, spare []placement.Replica // not members yet; without a vote, and fit for one
 	voting := 0
 	for _, node := range cluster.Nodes {
@@ -261,7 +277,7 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 	}
 	for _, m := range members {
 		if node, known := cluster.Node(m.Node); !known || node.State == placement.Lost || m.Generation != max(node.Joined, meta.FirstGeneration) {
-			return step{stepExpel, m.Replica}
+			return voterStep{voterExpel, m.Replica}
 		}
 	}
 	want := wantedMetaVoters(cluster)
@@ -277,26 +293,26 @@ func nextMetaStep(cluster placement.Map, members []consensus.Member, self string
 	witnesses = slices.DeleteFunc(witnesses, func(r placement.Replica) bool { return r.Node == self })
 	switch {
 	case len(missing) > 0:
-		return step{stepAdmit, missing[0]}
+		return voterStep{voterAdmit, missing[0]}
 	case voting < want && len(spare) > 0:
-		return step{stepVote, spare[0]}
+		return voterStep{voterVote, spare[0]}
 	case voting == want && tooManyWitnesses && len(spare) > 0:
-		return step{stepVote, spare[0]}
+		return voterStep{voterVote, spare[0]}
 	case voting > want && tooManyWitnesses && len(witnesses) > 0:
-		return step{stepExpel, slices.MaxFunc(witnesses, zones.compare)}
+		return voterStep{voterExpel, slices.MaxFunc(witnesses, zones.compare)}
 	case voting > want:
-		return step{stepExpel, zones.surplus(self)} // it comes back without a vote
+		return voterStep{voterExpel, zones.surplus(self)} // it comes back without a vote
 	}
 	for _, m := range members { // a node that leaves gives up its vote, and then still gets the map
 		if node, _ := cluster.Node(m.Node); m.Votes && node.State == placement.Leaving && voting > 0 {
 			if m.Node == self {
-				return step{stepLeave, m.Replica}
+				return voterStep{voterLeave, m.Replica}
 			}
-			return step{stepExpel, m.Replica}
+			return voterStep{voterExpel, m.Replica}
 		}
 	}
 	if next, found := zones.better(spare, reachable); found {
-		return step{stepVote, next}
+		return voterStep{voterVote, next}
 	}
-	return step{}
+	return voterStep{}
 }

@@ -26,18 +26,18 @@ func TestWitnessesAreAMinorityOfTheMetaGroup(t *testing.T) {
 			cluster.Nodes = append(cluster.Nodes, placement.Node{ID: id, Witness: id[0] == 'w'})
 			members = append(members, consensus.Member{Replica: placement.Replica{Node: id, Generation: meta.FirstGeneration}, Votes: strings.Contains(c.voters, id)})
 		}
-		var next step
+		var next voterStep
 		for range 10 {
 			next = nextMetaStep(cluster, members, "d1", func(string) bool { return true })
 			if i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.Replica == next.replica }); i >= 0 {
-				members[i].Votes = next.do == stepVote
+				members[i].Votes = next.do == voterVote
 			}
 		}
 		var voters []string
 		for _, r := range newVoterZones(cluster, members).voters {
 			voters = append(voters, r.Node)
 		}
-		if got := strings.Join(voters, " "); got != c.want || next.do != stepNone {
+		if got := strings.Join(voters, " "); got != c.want || next.do != voterNone {
 			t.Errorf("%+v: %s vote, next step %v", c, got, next)
 		}
 	}

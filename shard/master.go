@@ -22,8 +22,8 @@ import (
 // candidateLife is how long a node's addresses count without a new question, while the node stays reachable.
 const candidateLife = 10 * time.Second
 
-// Candidate is a node that can be the master: it votes in the meta group.
-type Candidate struct {
+// masterCandidate is a node that can be the master: it votes in the meta group.
+type masterCandidate struct {
 	ID              string
 	Redis, Sentinel string // host:port, or ""
 	Down            bool   // this node does not reach it
@@ -33,40 +33,38 @@ type Candidate struct {
 	asked      time.Time // zero: it may have restarted with other flags
 }
 
-// Master knows which node is the master. It knows none without [Config.Standalone] or [Config.Redis]. Any goroutine may use it.
-type Master struct {
+// masterTracker knows which node is the master. Any goroutine may use it.
+type masterTracker struct {
 	standalone bool
 	surveys    bool                // the node needs the addresses of the candidates
 	meta       func() *metaReplica // nil until the node has started
-	known      atomic.Pointer[map[string]Candidate]
+	known      atomic.Pointer[map[string]masterCandidate]
 }
 
-func newMaster(standalone, servesRedis bool, meta func() *metaReplica) *Master {
-	m := &Master{standalone: standalone, surveys: standalone || servesRedis, meta: meta}
-	m.known.Store(new(map[string]Candidate))
+// newMaster returns a tracker. It knows no master unless the node is standalone or serves Redis clients.
+func newMaster(standalone, servesRedis bool, meta func() *metaReplica) *masterTracker {
+	m := &masterTracker{standalone: standalone, surveys: standalone || servesRedis, meta: meta}
+	m.known.Store(new(map[string]masterCandidate))
 	return m
 }
 
-// Master returns the part of the node that knows the master.
-func (n *Node) Master() *Master { return n.master }
-
 // Current returns the master, and the term in which it was elected. The ID is "" while this node reaches none. The channel is closed
 // when the meta group has another leader. It is nil before the node has started.
-func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
+func (m *masterTracker) Current() (_ masterCandidate, term uint64, changed <-chan struct{}) {
 	g := m.meta()
 	if g == nil {
-		return Candidate{}, 0, nil
+		return masterCandidate{}, 0, nil
 	}
 	changed = g.replica.LeaderContext().Done() // before the leader: it may change meanwhile
 	leader, known := (*m.known.Load())[g.replica.Leader()]
 	if !known || !g.reaches(leader.ID) || leader.Witness {
-		return Candidate{}, 0, changed
+		return masterCandidate{}, 0, changed
 	}
 	return leader, g.replica.Term(), changed
 }
 
 // Leader returns the id of the master, even if its addresses are not known yet. It returns "" while this node reaches none.
-func (m *Master) Leader() string {
+func (m *masterTracker) Leader() string {
 	g := m.meta()
 	if g == nil {
 		return ""
@@ -79,7 +77,7 @@ func (m *Master) Leader() string {
 }
 
 // Statuses asks some nodes, all at once. It returns nothing before this node has started.
-func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
+func (m *masterTracker) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 	g := m.meta()
 	if g == nil {
 		return nil
@@ -88,7 +86,7 @@ func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 }
 
 // Candidates returns those that have answered since this node's start, by id.
-func (m *Master) Candidates() (all []Candidate) {
+func (m *masterTracker) Candidates() (all []masterCandidate) {
 	known := *m.known.Load()
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		c := known[id]
@@ -99,16 +97,16 @@ func (m *Master) Candidates() (all []Candidate) {
 }
 
 // run keeps the addresses of the candidates up to date, so that they are known before a failover.
-func (m *Master) run(ctx context.Context) {
+func (m *masterTracker) run(ctx context.Context) {
 	for running := m.surveys; running; running = tasks.Pause(ctx, consensus.UntilNext(timing.Tick)) {
 		m.survey(ctx, m.meta())
 	}
 }
 
-func (m *Master) survey(ctx context.Context, g *metaReplica) {
-	voters, next := g.replica.Voters(), map[string]Candidate{}
+func (m *masterTracker) survey(ctx context.Context, g *metaReplica) {
+	voters, next := g.replica.Voters(), map[string]masterCandidate{}
 	maps.Copy(next, *m.known.Load())
-	maps.DeleteFunc(next, func(id string, _ Candidate) bool { return !slices.Contains(voters, id) })
+	maps.DeleteFunc(next, func(id string, _ masterCandidate) bool { return !slices.Contains(voters, id) })
 	var due []string
 	for _, id := range voters {
 		switch c, known := next[id]; {
@@ -121,14 +119,14 @@ func (m *Master) survey(ctx context.Context, g *metaReplica) {
 	}
 	for _, s := range g.statuses(ctx, due) {
 		if s.State != health.StateDown {
-			next[s.Node] = Candidate{ID: s.Node, Redis: s.Redis, Sentinel: s.Sentinel, Witness: s.Witness, standalone: s.Standalone, asked: time.Now()}
+			next[s.Node] = masterCandidate{ID: s.Node, Redis: s.Redis, Sentinel: s.Sentinel, Witness: s.Witness, standalone: s.Standalone, asked: time.Now()}
 		}
 	}
 	m.known.Store(&next)
 }
 
 // better returns the nodes that should lead a group instead of self, the best first.
-func (m *Master) better(placed placement.Group, self string) []string {
+func (m *masterTracker) better(placed placement.Group, self string) []string {
 	nodes := placed.Warm()
 	if m.standalone {
 		switch master, _, _ := m.Current(); {
@@ -142,7 +140,7 @@ func (m *Master) better(placed placement.Group, self string) []string {
 }
 
 // inOrder sorts the voters of a group for an election. In standalone mode all groups have one order, so they tend to elect the same node.
-func (m *Master) inOrder(voters []string) []string {
+func (m *masterTracker) inOrder(voters []string) []string {
 	if m.standalone {
 		return slices.Sorted(slices.Values(voters))
 	}
@@ -150,7 +148,7 @@ func (m *Master) inOrder(voters []string) []string {
 }
 
 // successors returns the nodes to which a leader may hand a group, the best first.
-func (m *Master) successors(placed placement.Group) []string {
+func (m *masterTracker) successors(placed placement.Group) []string {
 	nodes := m.inOrder(placed.Warm())
 	master, _, _ := m.Current()
 	if i := slices.Index(nodes, master.ID); i > 0 && m.standalone {
@@ -161,7 +159,7 @@ func (m *Master) successors(placed placement.Group) []string {
 
 // target returns the node for an operator's transfer of a group that this node leads, or "" for the best other one. A node that has
 // just become the master keeps the group: it has followed an earlier transfer of the same drain.
-func (m *Master) target(o op.Transfer) string {
+func (m *masterTracker) target(o op.Transfer) string {
 	if g := m.meta(); o.To == "" && m.standalone && g.replica.Leads() && !g.replica.LedFor(timing.MinLeadership) {
 		return g.self.ID
 	}
@@ -169,7 +167,7 @@ func (m *Master) target(o op.Transfer) string {
 }
 
 // yield makes node the master, if this one is. Otherwise a group that was handed to node would come back.
-func (m *Master) yield(ctx context.Context, node string) error {
+func (m *masterTracker) yield(ctx context.Context, node string) error {
 	g := m.meta()
 	if !m.standalone || !g.replica.Leads() || node == g.self.ID {
 		return nil
@@ -178,4 +176,45 @@ func (m *Master) yield(ctx context.Context, node string) error {
 		return g.handOver(ctx)
 	}
 	return g.replica.HandOver(ctx, node)
+}
+
+// Candidate is a node that can be the master: it votes in the meta group.
+type Candidate struct {
+	ID              string
+	Redis, Sentinel string // host:port, or ""
+	Down            bool   // this node does not reach it
+	Witness         bool   // it votes, but is never the master
+}
+
+func publicCandidate(c masterCandidate) Candidate {
+	return Candidate{ID: c.ID, Redis: c.Redis, Sentinel: c.Sentinel, Down: c.Down, Witness: c.Witness}
+}
+
+// Master knows which node is the master. It knows none without [Config.Standalone] or [Config.Redis]. Any goroutine may use it.
+type Master struct{ tracker *masterTracker }
+
+// Master returns the part of the node that knows the master.
+func (n *Node) Master() *Master { return &n.master }
+
+// Current returns the master, and the term in which it was elected. The ID is "" while this node reaches none. The channel is closed
+// when the meta group has another leader. It is nil before the node has started.
+func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
+	master, term, changed := m.tracker.Current()
+	return publicCandidate(master), term, changed
+}
+
+// Leader returns the id of the master, even if its addresses are not known yet. It returns "" while this node reaches none.
+func (m *Master) Leader() string { return m.tracker.Leader() }
+
+// Statuses asks some nodes, all at once. It returns nothing before this node has started.
+func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
+	return m.tracker.Statuses(ctx, nodes)
+}
+
+// Candidates returns those that have answered since this node's start, by id.
+func (m *Master) Candidates() (all []Candidate) {
+	for _, c := range m.tracker.Candidates() {
+		all = append(all, publicCandidate(c))
+	}
+	return all
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
@@ -24,15 +25,30 @@ const (
 	shutdownTime = 15 * time.Second
 )
 
-// stopCheck is the last answer of MayStop. Anybody may ask for it, so other nodes are asked at most once in stopCheckAge.
+// stopConfig has the dependencies of [newStopCheck].
+type stopConfig struct {
+	self     string
+	witness  bool
+	current  func() *placement.Map
+	statuses func(ctx context.Context, nodes []string) []op.NodeStatus
+}
+
+// stopCheck decides whether this node may stop. Any client may ask, so other nodes are asked at most once in stopCheckAge.
 type stopCheck struct {
+	stopConfig
+
 	mu  sync.Mutex // not held while others are asked
-	at  time.Time
-	err error
+	at  time.Time  // of the last answer
+	err error      // that answer
 
 	told    time.Time // the last call of MayStopAsTold
 	opposed time.Time // the last time that a node was not told to stop
 	claimed time.Time // the start of a witness's last check, unless that has said no
+}
+
+// newStopCheck returns the check of a node that has not been told to stop.
+func newStopCheck(c stopConfig) *stopCheck {
+	return &stopCheck{stopConfig: c}
 }
 
 // hasClaimed reports whether a witness is about to stop.
@@ -84,28 +100,32 @@ func (n *Node) MayStop(ctx context.Context) error {
 	if n.meta.Load() == nil || n.MapEpoch() == 0 {
 		return nil // it serves no group yet
 	}
-	c := &n.stopCheck
+	return n.stopCheck.mayStop(ctx)
+}
+
+// mayStop returns nil if each group keeps a working majority without this node.
+func (c *stopCheck) mayStop(ctx context.Context) error {
 	c.mu.Lock()
 	if time.Since(c.at) < stopCheckAge {
 		defer c.mu.Unlock()
 		return c.err
 	}
-	c.at, c.err = time.Now(), op.Unavailable("%s is asking the other nodes; try again", n.cfg.ID)
-	yields := n.cfg.Witness && time.Since(c.told) < stopRequestAge
+	c.at, c.err = time.Now(), op.Unavailable("%s is asking the other nodes; try again", c.self)
+	yields := c.witness && time.Since(c.told) < stopRequestAge
 	if yields {
 		c.claimed = c.at
 	}
 	c.mu.Unlock()
 
 	var err error
-	answers := n.statuses(ctx, health.Neighbours(n.cfg.ID, n.Map()))
+	answers := c.statuses(ctx, health.Neighbours(c.self, *c.current()))
 	for i, s := range answers {
 		if yields && s.ToldToStop {
 			answers[i].State = health.StateDraining
 		}
 	}
-	if groups := health.GroupsNeeding(n.cfg.ID, n.Map(), answers); len(groups) > 0 {
-		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", n.cfg.ID, health.GroupNames(groups))
+	if groups := health.GroupsNeeding(c.self, *c.current(), answers); len(groups) > 0 {
+		err = op.Unavailable("%s must not stop: %s would have no working majority; see ringraft cluster status", c.self, health.GroupNames(groups))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -169,6 +169,15 @@ type memberChanges struct {
 	progress progress
 }
 
+// newMemberChanges returns the changes of a replica that has started. If the group's change is a split, advanceSplit takes its steps.
+func newMemberChanges(g *group, h *handover, advanceSplit func(context.Context, placement.Group)) *memberChanges {
+	return &memberChanges{
+		id: g.id, self: g.self, ctx: g.ctx, log: g.log, replica: g.replica, peers: g.peers, background: &g.background, current: g.current,
+		placed: g.placed, end: g.meta.endChange, confirms: g.meta.confirmsGroup, handOverTo: h.handOverTo, handOverToBest: h.handOverToBest,
+		advanceSplit: advanceSplit,
+	}
+}
+
 // check goes on with the change of the group, if there is one.
 func (mc *memberChanges) check() {
 	if !mc.replica.Leads() || mc.current().FeatureLevel < op.Elastic {
@@ -222,7 +231,7 @@ func (mc *memberChanges) lookAhead(ctx context.Context, placed placement.Group) 
 	}
 	add, drop := missing(placed, members)
 	settled := func(r placement.Replica) bool {
-		return mc.peers.settled(ctx, r, settling{mc.id, r.Generation, mc.replica.Applied()})
+		return mc.peers.settled(ctx, r, settling{Group: mc.id, Generation: r.Generation, End: mc.replica.Applied()})
 	}
 	if drop != nil {
 		alive = drop.Node == mc.self || mc.peers.Reachable(drop.Node) && settled(*drop) // it may be in quarantine
@@ -290,8 +299,8 @@ func (n *Node) settle(s settling) bool {
 	var r *consensus.Replica
 	if m := n.meta.Load(); s.Group == meta.Group && m != nil {
 		r = m.replica
-	} else if g := n.replicas.replicaOf(s.Group, s.Generation); g != nil {
-		r = g.replica
+	} else if hosted := n.replicas.replicaOf(s.Group, s.Generation); hosted != nil {
+		r = hosted.group.replica
 	}
 	if r == nil {
 		return false

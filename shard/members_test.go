@@ -40,7 +40,7 @@ func TestWhoeverHasJoinedIgnoresOlderMaps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := n.replicas.follow(old); err != nil || len(n.replicas.all()) > 0 {
+	if err := n.hosting.follow(old); err != nil || len(n.replicas.all()) > 0 {
 		t.Errorf("%d replicas of the map from before are here, %v", len(n.replicas.all()), err)
 	}
 }

@@ -12,19 +12,30 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
-// membership knows who the members are and where they listen, and answers greetings. Any goroutine may use it.
-type membership struct {
+// membershipConfig has the dependencies of [newMembership].
+type membershipConfig struct {
 	flags   formation.Flags
-	store   Store
+	store   identityStore
 	log     *slog.Logger
 	current func() *placement.Map
-	awaited func() string // what a starting node waits for
-	book    formation.AddressBook
+	awaited func() string // why the node has not started
+}
+
+// membership knows who the members are and where they listen, and answers greetings. Any goroutine may use it.
+type membership struct {
+	membershipConfig
+
+	book formation.AddressBook
 
 	sawCluster atomic.Bool            // see formation.Facts
 	restore    atomic.Bool            // another founder wants the new cluster to wait for a restore
 	claimed    atomic.Pointer[claim]  // see noteStranger
 	waiting    atomic.Pointer[string] // see noteWaiting
+}
+
+// newMembership returns a membership that knows only the addresses in the flags and the map.
+func newMembership(c membershipConfig) *membership {
+	return &membership{membershipConfig: c}
 }
 
 func flagsOf(c *Config) formation.Flags {
@@ -50,8 +61,14 @@ func (ms *membership) facts() formation.Facts {
 	return f
 }
 
+// disk returns the node's identity and map.
+func (ms *membership) disk() formation.Disk { return ms.facts().Disk }
+
+// followMap takes the addresses of a new map.
+func (ms *membership) followMap(m placement.Map) { ms.book.Follow(m) }
+
 // greet answers another node. A member tells its address with the question, and learns those of the others.
-func (ms *membership) greet(from Caller, question formation.Greeting) formation.Greeting {
+func (ms *membership) greet(from sender, question formation.Greeting) formation.Greeting {
 	f := ms.facts()
 	g := f.Greet(formation.Asker{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member, Peer: question.Peer, Hash: question.Hash})
 	if !from.Member {
@@ -91,12 +108,12 @@ func (n *Node) Address(node string) (string, bool) {
 
 // Verify checks a node that says it is a member of this cluster.
 func (n *Node) Verify(node, incarnation string) error {
-	disk := n.membership.facts().Disk
+	disk := n.membership.disk()
 	err := disk.Verify(node, incarnation)
 	if err != nil && disk.Cluster != "" { // it may have joined a moment ago
 		n.cluster.outdated.Send()
 		tasks.Pause(n.ctx, learnPause)
-		err = n.membership.facts().Disk.Verify(node, incarnation)
+		err = n.membership.disk().Verify(node, incarnation)
 	}
 	return err
 }
@@ -148,4 +165,13 @@ func (ms *membership) noteWaiting(reason string) {
 	if before == nil || *before != text {
 		ms.log.Info("waiting for the cluster to join", "reason", reason)
 	}
+}
+
+// waitReason returns why the node is no member yet, or "".
+func (ms *membership) waitReason() string {
+	reason := ms.waiting.Load()
+	if reason == nil {
+		return ""
+	}
+	return *reason
 }

@@ -17,22 +17,24 @@ func TestIncarnationsAreToldToMembersOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	ms := membership{store: store, flags: flagsOf(&Config{ID: "n1", Peer: "n1:2", Init: []Member{{"n1", "n1:2"}, {"n2", "n2:2"}}})}
-	ms.current = func() *placement.Map { return new(placement.Map) }
+	ms := newMembership(membershipConfig{
+		store: store, flags: formation.Flags{Node: "n1", Peer: "n1:2", Init: map[string]string{"n1": "n1:2", "n2": "n2:2"}},
+		current: func() *placement.Map { return new(placement.Map) },
+	})
 	own := store.Identity().Incarnation
-	expect := func(from Caller, told bool, refusal string) {
+	expect := func(from sender, told bool, refusal string) {
 		t.Helper()
 		g := ms.greet(from, formation.Greeting{})
 		if (g.Incarnation != "") != told || (g.Members != nil) != (told && store.Identity().Cluster != "") || !strings.Contains(g.Refusal, refusal) || g.Refusal != "" && refusal == "" {
 			t.Errorf("%+v is told %+v", from, g)
 		}
 	}
-	expect(Caller{Node: "n2", Incarnation: "b"}, true, "")
-	expect(Caller{Node: "n3", Incarnation: "c"}, false, "")
+	expect(sender{Node: "n2", Incarnation: "b"}, true, "")
+	expect(sender{Node: "n3", Incarnation: "c"}, false, "")
 	if err := store.Form("c", map[string]string{"n1": own, "n2": "b"}); err != nil {
 		t.Fatal(err)
 	}
-	expect(Caller{Node: "n2", Incarnation: "b"}, true, "")
-	expect(Caller{Node: "n2", Incarnation: "wiped"}, false, "must not come back under its old id")
-	expect(Caller{Node: "n3", Incarnation: "c"}, false, "is no member")
+	expect(sender{Node: "n2", Incarnation: "b"}, true, "")
+	expect(sender{Node: "n2", Incarnation: "wiped"}, false, "must not come back under its old id")
+	expect(sender{Node: "n3", Incarnation: "c"}, false, "is no member")
 }

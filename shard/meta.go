@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/clustertime"
@@ -53,7 +52,6 @@ type metaReplica struct {
 	state   *meta.State
 	news    tasks.Signal // the map has changed
 	management
-	replacing atomic.Bool // see replaceMember
 
 	ctx        context.Context
 	stop       context.CancelFunc
@@ -288,3 +286,6 @@ func (m *metaReplica) close() error {
 	_ = m.background.Close(context.Background()) // m.ctx has ended, and with it all waiting
 	return m.replica.Close()
 }
+
+// noteMap wakes the maintenance after a change of the map.
+func (m *metaReplica) noteMap() { m.news.Send() }

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/formation"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/timing"
@@ -111,12 +112,17 @@ func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		n := startAlone(t, nil)
-		n.replicas.mu.Lock()
-		n.replicas.groups, n.replicas.standby = n.replicas.standby, n.replicas.groups
-		n.replicas.mu.Unlock()
-		n.replicas.quarantine(1, "its state differs")
-		n.replicas.promote(n.Map())
-		if role := n.replicas.status(1).Role; role != health.RoleQuarantined {
+		m := n.Map()
+		joining := placement.Replica{Node: "n1", Generation: m.Epoch + 100}
+		second := placement.Group{ID: 2, Replicas: []placement.Replica{{Node: "n2", Generation: 1}}, Change: &placement.Change{Add: joining}}
+		m.Groups = []placement.Group{m.Groups[0], second}
+		if err := n.hosting.follow(m); err != nil || n.replicas.replicaOf(2, joining.Generation) == nil {
+			t.Fatalf("the replica does not join: %v", err)
+		}
+		n.hosting.quarantine(2, "its state differs")
+		m.Groups[1] = placement.Group{ID: 2, Replicas: []placement.Replica{joining}}
+		n.replicas.promote(m)
+		if role := n.hosting.status(2).Role; role != health.RoleQuarantined {
 			t.Errorf("its role is %s, want %s", role, health.RoleQuarantined)
 		}
 	})
@@ -125,21 +131,25 @@ func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
 // TestMapNeverGoesBack if one comes from the log and a newer one from another node at the same time.
 func TestMapNeverGoesBack(t *testing.T) {
 	t.Parallel()
-	n := newOutsider(t, &scriptedPeers{})
-	older, newer := n.Map(), n.Map()
-	older.Epoch, older.Pinned, newer.Epoch = 2, [][]byte{{'k'}}, 3
+	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := newClusterView(viewConfig{Store: store, Revoke: func([]placement.Certificate) {}})
+	older := placement.Map{Epoch: 2, Pinned: [][]byte{{'k'}}}
+	newer := placement.Map{Epoch: 3}
 	var other sync.WaitGroup
-	n.cfg.Pin = func(keys [][]byte) {
+	v.cfg.Pin = func(keys [][]byte) {
 		if len(keys) > 0 {
-			other.Go(func() { n.cluster.update(newer) })
+			other.Go(func() { v.update(newer) })
 			for range 100 {
 				runtime.Gosched()
 			}
 		}
 	}
-	n.cluster.update(older)
+	v.update(older)
 	other.Wait()
-	if got := n.MapEpoch(); got != newer.Epoch {
+	if got := v.current().Epoch; got != newer.Epoch {
 		t.Errorf("epoch %d, want %d", got, newer.Epoch)
 	}
 }
@@ -188,7 +198,7 @@ func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
 			}
 		}
 		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
-		time.Sleep(balanceBeats * timing.Tick) // for the first step of the split
+		time.Sleep(7 * timing.Tick) // for the first step of the split
 		if err := n.restores.restore(t.Context(), op.Restore{ID: id, Done: true}).Err; err != nil {
 			t.Fatal(err)
 		}
@@ -203,7 +213,7 @@ func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
 }
 
 // emptyWelcome answers a node that wants to join with a welcome that has no members.
-type emptyWelcome struct{ scriptedPeers }
+type emptyWelcome struct{ peerNetwork }
 
 func (*emptyWelcome) CallAt(context.Context, string, []byte) ([]byte, error) {
 	return op.EncodeDetail(welcome{Cluster: "c"}), nil
@@ -211,8 +221,9 @@ func (*emptyWelcome) CallAt(context.Context, string, []byte) ([]byte, error) {
 
 func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
 	t.Parallel()
-	n := newOutsider(t, new(emptyWelcome))
-	if w, _ := n.starter.applicant.apply(t.Context(), []string{"n1:2"}, n.membership.facts().Disk); w.Busy == "" {
+	ap := applicant{peers: newPeerClient(peerConfig{})}
+	ap.peers.connect(new(emptyWelcome))
+	if w, _ := ap.apply(t.Context(), []string{"n1:2"}, formation.Disk{}); w.Busy == "" {
 		t.Errorf("got %+v, want a reason to wait", w)
 	}
 }
@@ -226,7 +237,7 @@ func TestAStartingNodeRefusesCalls(t *testing.T) {
 	}
 	n, _ := newAlone(t, store)
 	m := threeNodes(t)
-	n.cluster.current.Store(&m)
+	n.cluster.update(m)
 	txn := op.Request{Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("a")}}, ID: make([]byte, op.TxnIDSize)}}
 	for kind := range callKind(64) {
 		_, err := n.HandleCall(t.Context(), Caller{Node: "n2", Member: true}, txn.AppendTo([]byte{byte(kind)}))

@@ -42,3 +42,12 @@ func (o *openingStates) memoryHeld() (bytes int64) {
 	}
 	return bytes
 }
+
+// memoryHeld returns how many bytes are reserved for the records of all replicas, with those that are being opened.
+func (rs *replicaSet) memoryHeld() int64 {
+	bytes := rs.opening.memoryHeld()
+	for _, r := range rs.table.all() {
+		bytes += r.group.fsm.MemoryHeld()
+	}
+	return bytes
+}

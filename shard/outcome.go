@@ -23,9 +23,9 @@ func (g *group) failure(err error) *op.Error {
 }
 
 // unread is the outcome of a read that got no read index.
-func (g *group) unread(err error) *op.Error {
+func (r *replicaReader) unread(err error) *op.Error {
 	if errors.Is(err, consensus.ErrNotLeader) {
-		return g.elsewhere()
+		return r.group.elsewhere()
 	}
 	return op.Unavailable("%v", err)
 }

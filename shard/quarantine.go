@@ -48,12 +48,12 @@ func (rs *replicaSet) quarantine(group uint64, reason string) {
 	if err := rs.store.Quarantine(group, reason); err != nil {
 		rs.log.Error("the quarantine cannot be saved, and would end with this process; check the disk", "group", group, "err", err)
 	}
-	g := rs.remove(group)
-	if g == nil {
+	r := rs.table.remove(group)
+	if r == nil {
 		return
 	}
-	g.resign()
-	if err := g.close(); err != nil {
+	r.handover.resign()
+	if err := r.close(); err != nil {
 		rs.log.Info("a replica in quarantine cannot be closed", "group", group, "err", err)
 	}
 }
@@ -71,9 +71,15 @@ func (rs *replicaSet) quarantineDamaged(group uint64, err error) error {
 	return nil
 }
 
+// asideStore is a store that can set the files of a damaged replica aside, see storage.Dir.
+type asideStore interface {
+	SetAside(group, generation uint64) error
+	HasLostWrites() bool
+}
+
 // discard deletes a closed replica, or sets it aside if the reason of its quarantine calls for that.
 func (rs *replicaSet) discard(id storage.ReplicaID, reason string) error {
-	store, repairable := rs.store.(repairableStore)
+	store, repairable := rs.store.(asideStore)
 	if repairable && (reason == storage.Conflict || strings.HasPrefix(reason, health.Damaged)) {
 		return store.SetAside(id.Group, id.Generation)
 	}
@@ -82,7 +88,7 @@ func (rs *replicaSet) discard(id storage.ReplicaID, reason string) error {
 
 // hasLostWrites reports whether this node keeps committed entries that their group has lost.
 func (rs *replicaSet) hasLostWrites() bool {
-	if store, ok := rs.store.(repairableStore); ok && store.HasLostWrites() {
+	if store, ok := rs.store.(asideStore); ok && store.HasLostWrites() {
 		return true
 	}
 	rs.mu.RLock()

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -25,53 +26,103 @@ import (
 // keptMemory is how many bytes of memory are kept from one answer for the next.
 const keptMemory = 64 << 10
 
+// replicaReader answers reads from one replica. Any goroutine may use it.
+type replicaReader struct {
+	group     *group
+	resolve   func() // finishes abandoned transactions
+	freshness freshness
+	touches   *touches
+	hint      func(key []byte) // adds a touch; it is a field so that no read allocates a method value
+	values    sync.Pool        // of *[]byte; each is memory for the values of one answer
+	waits     waitList         // reads that wait for a change: at most maxWaits
+	waiting   tasks.Group      // reads that wait for a transaction: at most maxLockedReads
+
+	fallbacks atomic.Uint64 // counts the answered reads at level Fallback
+	synced    atomic.Bool   // see upToDate; it never becomes false again
+	syncing   atomic.Bool   // the leader is being asked for that
+}
+
+// newReplica returns the reader of a replica that has not started yet. resolve finishes the group's abandoned transactions.
+func (rd *reader) newReplica(g *group, resolve func()) *replicaReader {
+	r := &replicaReader{
+		group: g, resolve: resolve,
+		freshness: freshness{group: g, marks: &rd.marks, arrived: rd.arrivals.received},
+		values:    sync.Pool{New: func() any { return new([]byte) }},
+		waiting:   tasks.Group{Max: maxLockedReads},
+	}
+	r.touches = newTouches(g.fsm.Old, r.sendTouches)
+	r.hint = r.touches.add
+	context.AfterFunc(g.ctx, r.waits.stop)
+	return r
+}
+
+// hooks returns the hooks that reads need in the log.
+func (r *replicaReader) hooks() groupHooks {
+	return groupHooks{received: r.freshness.receive, askIndex: r.askIndex, touches: r.touches.take}
+}
+
+// touch notes that a key was read.
+func (r *replicaReader) touch(key []byte) { r.touches.add(key) }
+
+// maintain runs at every tick.
+func (r *replicaReader) maintain() {
+	r.upToDate() // so that the first probe finds the answer
+	r.waits.dropAbandoned()
+}
+
+// forgetLeaderClock must be called when this node's time has changed.
+func (r *replicaReader) forgetLeaderClock() { r.freshness.leaderAhead.Store(0) }
+
+// close waits for the reads that wait for transactions. The replica must have stopped.
+func (r *replicaReader) close() { _ = r.waiting.Close(context.Background()) }
+
 // read answers o at its read level. See op.Request for the bound.
-func (g *group) read(o op.Read, level op.Level, bound uint64, reply op.Replier) {
+func (r *replicaReader) read(o op.Read, level op.Level, bound uint64, reply op.Replier) {
 	switch level {
 	case op.Bounded:
-		g.replica.Within(time.Duration(bound)*time.Millisecond, func(fresh bool) {
+		r.group.replica.Within(time.Duration(bound)*time.Millisecond, func(fresh bool) {
 			if fresh {
-				g.readFinished(o, raftfsm.MaybeAcknowledged, reply)
+				r.readFinished(o, raftfsm.MaybeAcknowledged, reply)
 			} else {
-				reply.Reply(op.Fail(g.behind("cannot show how old it is")))
+				reply.Reply(op.Fail(r.behind("cannot show how old it is")))
 			}
 		})
 	case op.Fresh:
-		if !g.readFresh(o, reply) {
-			g.read(o, op.Linearizable, 0, reply)
+		if !r.readFresh(o, reply) {
+			r.read(o, op.Linearizable, 0, reply)
 		}
 	case op.Fallback:
-		if g.answers(0) {
-			g.fallbacks.Add(1)
+		if r.answers(0) {
+			r.fallbacks.Add(1)
 		}
-		g.read(o, op.Local, 0, reply)
+		r.read(o, op.Local, 0, reply)
 	case op.Linearizable:
-		if !g.replica.Leads() {
-			reply.Reply(op.Fail(g.elsewhere()))
+		if !r.group.replica.Leads() {
+			reply.Reply(op.Fail(r.group.elsewhere()))
 			return
 		}
-		if g.fsm.Hides(o) { // Finish and the read index then share their round trip
-			g.batcher.Hurry()
+		if r.group.fsm.Hides(o) { // Finish and the read index then share their round trip
+			r.group.batcher.Hurry()
 		}
-		g.replica.ReadIndex(func(_ uint64, err error) {
+		r.group.replica.ReadIndex(func(_ uint64, err error) {
 			if err != nil {
-				reply.Reply(op.Fail(g.unread(err)))
+				reply.Reply(op.Fail(r.unread(err)))
 			} else {
-				g.readFinished(o, raftfsm.AllPrepared, reply)
+				r.readFinished(o, raftfsm.AllPrepared, reply)
 			}
 		})
 	default: // Local has no bound, nor has Session before the client has seen anything
 		switch {
-		case g.answers(bound):
+		case r.answers(bound):
 			if waits, ok := o.(op.Awaiter); ok && waits.Patience() > 0 {
-				g.await(waits, reply)
+				r.await(waits, reply)
 			} else {
-				g.readFinished(o, awaitedAt(bound), reply)
+				r.readFinished(o, awaitedAt(bound), reply)
 			}
 		case bound == 0:
-			reply.Reply(op.Fail(g.behind("has started and is catching up")))
+			reply.Reply(op.Fail(r.behind("has started and is catching up")))
 		default:
-			g.notReached(o, bound, reply)
+			r.notReached(o, bound, reply)
 		}
 	}
 }
@@ -81,16 +132,18 @@ func showsLatest(level op.Level) bool { return level == op.Linearizable || level
 
 // answers reports whether a read at level Local or Session can be answered at once. bound is the
 // index that it must show, or 0.
-func (g *group) answers(bound uint64) bool {
+func (r *replicaReader) answers(bound uint64) bool {
 	if bound == 0 {
-		return g.replica.CaughtUp() && !g.awaitsTime()
+		return r.group.replica.CaughtUp() && !r.freshness.awaitsTime()
 	}
-	return g.fsm.Applied() >= bound
+	return r.group.fsm.Applied() >= bound
 }
 
 // awaitsTime reports whether the leader should answer, because this node only has an estimate of the cluster time.
 // The estimate lacks the time that the node was down, so expired keys would show.
-func (g *group) awaitsTime() bool { return !g.time.Settled() && g.replica.Leader() != "" }
+func (f *freshness) awaitsTime() bool {
+	return !f.group.time.Settled() && f.group.replica.Leader() != ""
+}
 
 // awaitedAt returns for which transactions a read at level Local or Session waits.
 func awaitedAt(bound uint64) raftfsm.Awaited {
@@ -102,64 +155,67 @@ func awaitedAt(bound uint64) raftfsm.Awaited {
 
 // clockFor returns the time for a read below level Fresh. A scan of the latest state reads its pages at level Session, and must not lose
 // keys to a clock that is ahead.
-func (g *group) clockFor(o op.Read) int64 {
+func (r *replicaReader) clockFor(o op.Read) int64 {
 	if o.Code() == op.CodeScan || o.Code() == op.CodeScanDatabase0 {
-		return g.leaderClock(g.clock())
+		return r.freshness.leaderClock(r.group.clock())
 	}
-	return g.clock()
+	return r.group.clock()
 }
 
 // notReached answers a read whose bound is beyond this replica's state. A follower tells the reader
 // to ask the leader: that is faster than to wait for the leader's next message. A leader first asks
 // a majority whether it still leads. If it does, nobody can have seen more than its state shows.
 // Then the bound comes from another log, for example from before a restore.
-func (g *group) notReached(o op.Read, bound uint64, reply op.Replier) {
-	if !g.replica.Leads() {
-		reply.Reply(op.Fail(g.behind("has not reached index %d", bound)))
+func (r *replicaReader) notReached(o op.Read, bound uint64, reply op.Replier) {
+	if !r.group.replica.Leads() {
+		reply.Reply(op.Fail(r.behind("has not reached index %d", bound)))
 		return
 	}
-	g.replica.ReadIndex(func(_ uint64, err error) {
-		applied := g.fsm.Applied()
+	r.group.replica.ReadIndex(func(_ uint64, err error) {
+		applied := r.group.fsm.Applied()
 		switch {
 		case err != nil:
-			reply.Reply(op.Fail(g.unread(err)))
+			reply.Reply(op.Fail(r.unread(err)))
 		case applied < bound:
 			// The read is unavailable if a split has moved its slot. Then bound is an index of the new group.
-			g.readFinished(o, raftfsm.AcknowledgedHere, replyFunc(func(res op.Result) {
+			r.readFinished(o, raftfsm.AcknowledgedHere, replyFunc(func(res op.Result) {
 				if !res.Err.Is(op.ErrUnavailable) {
-					res = op.Fail(op.BeyondLog(g.id, bound, applied))
+					res = op.Fail(op.BeyondLog(r.group.id, bound, applied))
 				}
 				reply.Reply(res)
 			}))
 		default:
-			g.readFinished(o, raftfsm.MaybeAcknowledged, reply)
+			r.readFinished(o, raftfsm.MaybeAcknowledged, reply)
 		}
 	})
 }
 
 // askIndex asks the leader, on another node, for its read index.
-func (g *group) askIndex(ctx context.Context, leader string) (uint64, error) {
+func (r *replicaReader) askIndex(ctx context.Context, leader string) (uint64, error) {
 	if leader == "" {
-		return 0, op.Unavailable("%s", g.health.Trouble(g.id))
+		return 0, op.Unavailable("%s", r.group.health.Trouble(r.group.id))
 	}
-	latest, _, err := g.peers.latest(ctx, leader, newQuestion(g.id, g), nil)
-	return latest.Index, asError(err)
+	latest, _, err := askLatest(ctx, r.group.peers, leader, newQuestion(r.group.id, r), nil)
+	if err != nil {
+		return latest.Index, err
+	}
+	return latest.Index, nil
 }
 
 // leaderClock returns the leader's time when the clock of this node shows now, as of the last lease. With the
 // clock of this node, a record that was just written could seem to have expired.
-func (g *group) leaderClock(now int64) int64 {
-	ahead := g.leaderAhead.Load()
-	if ahead != 0 && g.replica.Leads() {
+func (f *freshness) leaderClock(now int64) int64 {
+	ahead := f.leaderAhead.Load()
+	if ahead != 0 && f.group.replica.Leads() {
 		ahead = 0
 	}
 	return now + ahead
 }
 
 // noteLeaderClock takes the time that the leader has just told.
-func (g *group) noteLeaderClock(now int64) {
-	if g.time.Settled() { // otherwise this node's time is about to jump
-		g.leaderAhead.Store(now - g.clock())
+func (f *freshness) noteLeaderClock(now int64) {
+	if f.group.time.Settled() { // otherwise this node's time is about to jump
+		f.leaderAhead.Store(now - f.group.clock())
 	}
 }
 
@@ -171,14 +227,27 @@ func (g *group) noteLeaderClock(now int64) {
 // mark's slot has the entry in its log. All groups of a node share them.
 type marks [op.Marks]atomic.Uint64
 
+// freshness knows which index a replica must have applied to answer a read at level Fresh.
+type freshness struct {
+	group   *group
+	marks   *marks             // of the node
+	arrived func(entry []byte) // see arrivals
+
+	// These only grow, and do so before the entry is acknowledged.
+	received atomic.Uint64 // the index of the last entry that the replica has received
+	unmarked atomic.Uint64 // that of the last one without marks, which may change any key
+
+	leaderAhead atomic.Int64 // the leader's clock minus this node's, in ms
+}
+
 // receive notes what an entry may change, before it is stored in the log and so before it is
 // acknowledged. Raft's main loop calls it, so there is one writer for each mark.
-func (g *group) receive(index uint64, entry []byte) {
-	raise(&g.received, index)
-	if !op.EntryMarks(entry, func(m op.Mark) { raise(&g.marks[m], index) }) {
-		raise(&g.unmarked, index)
+func (f *freshness) receive(index uint64, entry []byte) {
+	raise(&f.received, index)
+	if !op.EntryMarks(entry, func(m op.Mark) { raise(&f.marks[m], index) }) {
+		raise(&f.unmarked, index)
 	}
-	g.arrived(entry)
+	f.arrived(entry)
 }
 
 func raise(mark *atomic.Uint64, index uint64) {
@@ -188,17 +257,17 @@ func raise(mark *atomic.Uint64, index uint64) {
 }
 
 // mustShow returns the index that the state must have reached to show all that was received for a key.
-func (g *group) mustShow(slot uint16, key []byte) uint64 {
-	return max(g.marks[op.MarkOf(slot, key)].Load(), g.unmarked.Load())
+func (f *freshness) mustShow(slot uint16, key []byte) uint64 {
+	return max(f.marks[op.MarkOf(slot, key)].Load(), f.unmarked.Load())
 }
 
 // passUncommitted lowers the result of mustShow at a leader, so that a read does not wait for writes that nobody has seen. It is only
 // for a single read: several count on the marks to show one instant, see [Replicas.Received].
-func (g *group) passUncommitted(mustShow uint64) uint64 {
-	if g.fsm.Applied() >= mustShow {
+func (f *freshness) passUncommitted(mustShow uint64) uint64 {
+	if f.group.fsm.Applied() >= mustShow {
 		return mustShow
 	}
-	visible, leads := g.replica.Visible()
+	visible, leads := f.group.replica.Visible()
 	if !leads {
 		return mustShow
 	}
@@ -207,17 +276,17 @@ func (g *group) passUncommitted(mustShow uint64) uint64 {
 
 // fresh returns the index that the state must have reached to answer a read at level Fresh, for keys that
 // need mustShow. It returns false if the read needs the leader. now is a time after the read began.
-func (g *group) fresh(now time.Time, mustShow uint64) (index uint64, ok bool) {
-	if !g.usesLeases() || g.awaitsTime() {
+func (f *freshness) fresh(now time.Time, mustShow uint64) (index uint64, ok bool) {
+	if !f.group.usesLeases() || f.awaitsTime() {
 		return 0, false
 	}
-	index, ok = g.replica.Leased(now)
+	index, ok = f.group.replica.Leased(now)
 	return max(index, mustShow), ok
 }
 
 // readFresh answers o at level Fresh. It returns false if the read needs the leader.
-func (g *group) readFresh(o op.Read, reply op.Replier) bool {
-	res, ok := g.latestHere(o)
+func (r *replicaReader) readFresh(o op.Read, reply op.Replier) bool {
+	res, ok := r.latestHere(o)
 	if ok {
 		reply.Reply(res)
 	}
@@ -226,13 +295,13 @@ func (g *group) readFresh(o op.Read, reply op.Replier) bool {
 
 // answerIdle answers a write that changes nothing. It returns false if the write must go to the log. No
 // earlier try of the write may have reached the log: it may be what the state shows.
-func (g *group) answerIdle(o op.Op, reply op.Replier) bool {
+func (r *replicaReader) answerIdle(o op.Op, reply op.Replier) bool {
 	write, ok := o.(op.Idler)
 	if !ok || !write.MayIdle() {
 		return false
 	}
 	trial := op.Trial{Idler: write}
-	res, ok := g.latestHere(&trial)
+	res, ok := r.latestHere(&trial)
 	if ok = ok && trial.Idles; ok {
 		reply.Reply(res)
 	}
@@ -240,9 +309,9 @@ func (g *group) answerIdle(o op.Op, reply op.Replier) bool {
 }
 
 // latestHere reads the latest state, if this node can do so without asking others.
-func (g *group) latestHere(o op.Read) (res op.Result, ok bool) {
+func (r *replicaReader) latestHere(o op.Read) (res op.Result, ok bool) {
 	if scan, ok := o.(op.Scan); ok {
-		return g.scanHere(scan)
+		return r.scanHere(scan)
 	}
 	named, ok := o.(op.Keyful)
 	if !ok {
@@ -250,47 +319,68 @@ func (g *group) latestHere(o op.Read) (res op.Result, ok bool) {
 	}
 	var must uint64
 	for i := range named.NumSlots() {
-		must = max(must, g.mustShow(g.hash.SlotAt(named, i), g.hash.KeyAt(named, i)))
+		must = max(must, r.freshness.mustShow(r.group.hash.SlotAt(named, i), r.group.hash.KeyAt(named, i)))
 	}
 	if o.Code() == op.CodeGet {
-		must = g.passUncommitted(must)
+		must = r.freshness.passUncommitted(must)
 	}
-	index, ok := g.fresh(time.Now(), must)
+	index, ok := r.freshness.fresh(time.Now(), must)
 	if !ok {
 		return res, false
 	}
-	return g.fsm.ReadAt(index, o, g.leaderClock(g.clock()), g.hint)
+	return r.group.fsm.ReadAt(index, o, r.freshness.leaderClock(r.group.clock()), r.hint)
 }
 
 // scanHere is latestHere for a scan. The result's index shows the latest state of the whole group.
-func (g *group) scanHere(o op.Scan) (res op.Result, ok bool) {
-	index, ok := g.fresh(time.Now(), 0)
+func (r *replicaReader) scanHere(o op.Scan) (res op.Result, ok bool) {
+	index, ok := r.freshness.fresh(time.Now(), 0)
 	if !ok {
 		return res, false
 	}
-	visible := g.received.Load()
-	if g.fsm.Applied() < visible && g.replica.Leads() { // nobody has seen the entries in flight
-		visible = g.replica.Status().Commit
+	visible := r.freshness.received.Load()
+	if r.group.fsm.Applied() < visible && r.group.replica.Leads() { // nobody has seen the entries in flight
+		visible = r.group.replica.Status().Commit
 	}
-	return g.fsm.ReadAt(max(index, visible), o, g.leaderClock(g.clock()), g.hint)
+	return r.group.fsm.ReadAt(max(index, visible), o, r.freshness.leaderClock(r.group.clock()), r.hint)
 }
 
-// reader serves the reads that involve several groups or another node.
-type reader struct {
-	replicas *replicaSet
-	leaders  *leaders
-	self     string
-	peers    *peerClient
-	health   *health.Monitor
-	clock    func() int64
-	current  func() *placement.Map
+// servingReplicas are the replicas that serve on a node. Both lookups return nil if a group has none.
+type servingReplicas interface {
+	Reads(group uint64) *replicaReader
+	// The replicas stay the same between RLock and RUnlock. So a pipeline of reads takes the lock once.
+	RLock()
+	ReadsLocked(group uint64) *replicaReader
+	RUnlock()
+}
 
-	lookups   sync.Pool    // of *raftfsm.Lookups, for reuse
-	forwarded atomic.Int64 // reads of groups without a replica here
+// readerConfig has the dependencies of [newReader].
+type readerConfig struct {
+	replicas   servingReplicas
+	background *tasks.Group
+	leaders    *leaders
+	self       string
+	peers      *peerClient
+	health     *health.Monitor
+	clock      func() int64
+	current    func() *placement.Map
+}
+
+// reader serves the reads that involve several groups or another node. Any goroutine may use it.
+type reader struct {
+	readerConfig
+
+	marks    marks
+	arrivals arrivals
+	lookups  sync.Pool // of *raftfsm.Lookups, for reuse
 
 	mu      sync.RWMutex
 	remotes map[uint64]*remoteReads // by group
 	closed  bool
+}
+
+// newReader returns the reader of a node.
+func newReader(c readerConfig) *reader {
+	return &reader{readerConfig: c, remotes: map[uint64]*remoteReads{}, lookups: sync.Pool{New: func() any { return new(raftfsm.Lookups) }}}
 }
 
 // LookUp answers the reads in asked, in order. It stops at the first that cannot be answered at
@@ -313,32 +403,34 @@ func (rd *reader) lookUp(asked []op.Lookup, answer func(i int, res *op.Result) (
 // addLookups adds the reads in asked, up to the first that cannot be answered here at once.
 func (rd *reader) addLookups(l *raftfsm.Lookups, asked []op.Lookup, clock int64) {
 	m := rd.current()
-	groups := rd.replicas.rlock()
-	defer rd.replicas.runlock()
+	rd.replicas.RLock()
+	defer rd.replicas.RUnlock()
 	leases := leases{clock: clock}
 	for i := range asked {
 		a := &asked[i]
 		if movedSince(m, a.Epoch, a.Slot) {
 			return
 		}
-		g := groups[m.GroupOf(a.Slot)]
-		if g != nil && a.Fresh {
-			l := leases.of(g)
+		r := rd.replicas.ReadsLocked(m.GroupOf(a.Slot))
+		if r != nil && a.Fresh {
+			l := leases.of(r)
 			if !l.valid {
 				return
 			}
-			if a.Bound, a.Now = l.index, l.clock; !l.whole {
-				must := g.mustShow(a.Slot, a.Key)
+			a.Bound = l.index
+			a.Now = l.clock
+			if !l.whole {
+				must := r.freshness.mustShow(a.Slot, a.Key)
 				if len(asked) == 1 {
-					must = g.passUncommitted(must)
+					must = r.freshness.passUncommitted(must)
 				}
 				a.Bound = max(a.Bound, must)
 			}
 		}
-		if g == nil || !g.answers(a.Bound) {
+		if r == nil || !r.answers(a.Bound) {
 			return
 		}
-		l.Add(g.fsm, a, g.hint)
+		l.Add(r.group.fsm, a, r.hint)
 	}
 }
 
@@ -353,16 +445,16 @@ type leases struct {
 // lease is what a replica needs to answer at level Fresh. The marks of the keys must be loaded after it,
 // or before.
 type lease struct {
-	group *group
-	index uint64 // see group.fresh
-	valid bool
-	whole bool  // the state shows all that was received, so the marks need no look
-	clock int64 // the leader's
+	replica *replicaReader
+	index   uint64 // see freshness.fresh
+	valid   bool
+	whole   bool  // the state shows all that was received, so the marks need no look
+	clock   int64 // the leader's
 }
 
-func (l *leases) of(g *group) *lease {
+func (l *leases) of(r *replicaReader) *lease {
 	for i := range l.known {
-		if l.known[i].group == g {
+		if l.known[i].replica == r {
 			return &l.known[i]
 		}
 	}
@@ -371,10 +463,12 @@ func (l *leases) of(g *group) *lease {
 	}
 	x := &l.known[l.next%len(l.known)]
 	l.next++
-	x.group, x.clock = g, g.leaderClock(l.clock)
-	received := g.received.Load()
-	x.index, x.valid = g.fresh(l.now, 0)
-	if x.whole = g.fsm.Applied() >= received; x.whole {
+	x.replica = r
+	x.clock = r.freshness.leaderClock(l.clock)
+	received := r.freshness.received.Load()
+	x.index, x.valid = r.freshness.fresh(l.now, 0)
+	x.whole = r.group.fsm.Applied() >= received
+	if x.whole {
 		x.index = max(x.index, received)
 	}
 	return x
@@ -422,11 +516,11 @@ func (rd *reader) refreshAll(ctx context.Context, asked []op.Lookup) bool {
 
 // refresh answers as group.latest does, if the state of the group here is the latest.
 func (rd *reader) refresh(group uint64, reply op.Replier) {
-	switch g := rd.replicas.group(group); {
-	case g == nil:
+	switch r := rd.replicas.Reads(group); {
+	case r == nil:
 		reply.Reply(op.Fail(op.Unavailable("this node has no replica of group %d", group)))
-	case g.replica.Leads():
-		g.latest(reply)
+	case r.group.replica.Leads():
+		r.latest(reply)
 	default:
 		rd.remote(group).add(remoteRead{reply: reply})
 	}
@@ -434,12 +528,12 @@ func (rd *reader) refresh(group uint64, reply op.Replier) {
 
 // latest answers with the index up to which the leader's state is the latest, and with the leader's
 // time as the Number. Only the leader can do this.
-func (g *group) latest(reply op.Replier) {
-	g.replica.ReadIndex(func(index uint64, err error) {
+func (r *replicaReader) latest(reply op.Replier) {
+	r.group.replica.ReadIndex(func(index uint64, err error) {
 		if err != nil {
-			reply.Reply(op.Fail(g.unread(err)))
+			reply.Reply(op.Fail(r.unread(err)))
 		} else {
-			reply.Reply(op.Result{Index: index, Number: g.clock()})
+			reply.Reply(op.Result{Index: index, Number: r.group.clock()})
 		}
 	})
 }
@@ -448,9 +542,14 @@ func (g *group) latest(reply op.Replier) {
 func (rd *reader) askLeases(ctx context.Context, leader string, claims []consensus.Claim) []uint64 {
 	indexes, now := rd.peers.lease(ctx, leader, claims)
 	for i := range indexes {
-		if g := rd.replicas.group(claims[i].Group); g != nil {
-			g.noteLeaderClock(now)
-		}
+		rd.noteClock(claims[i].Group, now)
 	}
 	return indexes
+}
+
+// noteClock takes the time that the leader of a group has just sent.
+func (rd *reader) noteClock(group uint64, now int64) {
+	if r := rd.replicas.Reads(group); r != nil {
+		r.freshness.noteLeaderClock(now)
+	}
 }

@@ -26,8 +26,8 @@ func (n *Node) Starting() error {
 
 // awaited says what a starting node is waiting for.
 func (n *Node) awaited() string {
-	if reason := n.membership.waiting.Load(); reason != nil {
-		return *reason
+	if reason := n.membership.waitReason(); reason != "" {
+		return reason
 	}
 	if found := n.health.Health().Problems; len(found) > 0 && n.Map().Epoch == 0 {
 		return found[0].String()
@@ -51,14 +51,14 @@ func (n *Node) Ready() error {
 		return op.Unavailable("%s", why)
 	}
 	for _, id := range n.Map().Replicas(n.cfg.ID) {
-		_, out := n.replicas.quarantined(id)
-		switch g := n.replicas.member(id); {
+		_, out := n.hosting.quarantined(id)
+		switch r := n.replicas.member(id); {
 		case out && n.health.ProblemOf(id) != "":
 			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
 		case out:
 			return op.Unavailable("%s", health.Problem{Cause: health.Quarantine, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
-		case g != nil && g.replica.Dormant() != nil && !g.replica.Cold(): // the node forwards the group's requests
-		case g == nil || !g.upToDate():
+		case r != nil && r.group.replica.Dormant() != nil && !r.group.replica.Cold(): // the node forwards the group's requests
+		case r == nil || !r.reads.upToDate():
 			return op.Unavailable("%s", health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		}
 	}
@@ -73,20 +73,20 @@ func (n *Node) Ready() error {
 
 // upToDate reports whether the replica has had all that its leader has committed, at some time since its start. If that is not known yet,
 // it asks the leader in the background.
-func (g *group) upToDate() bool {
-	if g.synced.Load() {
+func (r *replicaReader) upToDate() bool {
+	if r.synced.Load() {
 		return true
 	}
-	if g.replica.Leads() {
-		g.synced.Store(true)
+	if r.group.replica.Leads() {
+		r.synced.Store(true)
 		return true
 	}
-	if leader := g.servingLeader(); leader != "" && leader != g.self && (g.replica.Dormant() == nil || g.replica.Cold()) {
-		g.background.StartUnlessRunning(&g.syncing, func() {
-			ctx, cancel := context.WithTimeout(g.ctx, consensus.ReadTimeout)
+	if leader := r.group.servingLeader(); leader != "" && leader != r.group.self && (r.group.replica.Dormant() == nil || r.group.replica.Cold()) {
+		r.group.background.StartUnlessRunning(&r.syncing, func() {
+			ctx, cancel := context.WithTimeout(r.group.ctx, consensus.ReadTimeout)
 			defer cancel()
-			if index, err := g.askIndex(ctx, leader); err == nil && g.awaitReached(ctx, index) == nil {
-				g.synced.Store(true)
+			if index, err := r.askIndex(ctx, leader); err == nil && r.awaitReached(ctx, index) == nil {
+				r.synced.Store(true)
 			}
 		})
 	}
@@ -100,14 +100,14 @@ func (n *Node) unready() string {
 		return n.awaited()
 	}
 	for _, id := range m.Replicas(n.cfg.ID) {
-		if _, out := n.replicas.quarantined(id); out {
+		if _, out := n.hosting.quarantined(id); out {
 			continue
 		}
-		switch g := n.replicas.member(id); {
-		case g != nil && g.replica.Dormant() != nil:
-		case g == nil || g.replica.Leader() != "" && !g.replica.CaughtUp():
+		switch r := n.replicas.member(id); {
+		case r != nil && r.group.replica.Dormant() != nil:
+		case r == nil || r.group.replica.Leader() != "" && !r.group.replica.CaughtUp():
 			return health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()
-		case g.replica.Leader() == "":
+		case r.group.replica.Leader() == "":
 			return n.health.Trouble(id)
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // revive creates the first replica of a group that has lost its majority, from the old one here.
 func (rs *replicaSet) revive(placed placement.Group) error {
 	next, old := placed.Replicas[0], placed.Revived
-	if running := rs.remove(placed.ID); running != nil {
+	if running := rs.table.remove(placed.ID); running != nil {
 		if err := running.close(); err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (rs *replicaSet) revive(placed placement.Group) error {
 		return err
 	}
 	rs.log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()+rs.current().WallOffset).UTC())
-	state, first, err := fsm.ReviveAt(rs.clock(), rs.current().FeatureLevel)
+	state, first, err := fsm.ReviveAt(rs.time.Now(), rs.current().FeatureLevel)
 	if err != nil {
 		return err
 	}

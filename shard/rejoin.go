@@ -19,51 +19,51 @@ import (
 const movedPatience = time.Minute
 
 // readmit asks the meta leader to replace a member by its new incarnation.
-func (m *metaReplica) readmit(ctx context.Context, applicant placement.Node) meta.Result {
-	leader := m.replica.Leader()
+func (ad *admission) readmit(ctx context.Context, applicant placement.Node) meta.Result {
+	leader := ad.meta().replica.Leader()
 	switch leader {
 	case "":
-		return meta.Failed(op.Unavailable("%s", m.leaderless()))
-	case m.self.ID:
-		return m.replaceMember(ctx, applicant)
+		return meta.Failed(op.Unavailable("%s", ad.leaderless()))
+	case ad.self:
+		return ad.replaceMember(ctx, applicant)
 	}
-	result := m.peers.change(ctx, leader, callReadmit, applicant)
+	result := ad.peers.change(ctx, leader, callReadmit, applicant)
 	if err := result.Err(); err != nil && strings.Contains(err.Message, unknownCall) {
-		return m.change(ctx, meta.Command{Join: &applicant}) // an older leader needs cluster replace first, and says so
+		return ad.meta().change(ctx, meta.Command{Join: &applicant}) // an older leader needs cluster replace first, and says so
 	}
 	return result
 }
 
 // leaderless says why the meta group has no leader. It names no remedy for a mere election.
-func (m *metaReplica) leaderless() string {
-	found := m.health.Health()
+func (ad *admission) leaderless() string {
+	found := ad.health.Health()
 	if len(found.Problems) > 0 && found.Problems[0].Cause == health.NoMajority {
 		return found.Now(found.Problems[0])
 	}
-	return m.health.Trouble(meta.Group)
+	return ad.health.Trouble(meta.Group)
 }
 
 // replaceMember runs at the leader. The entry that declares a node lost names no incarnation. So replacements run one at a time, and each
 // begins with an empty entry, after which the map shows all earlier ones.
-func (m *metaReplica) replaceMember(ctx context.Context, applicant placement.Node) meta.Result {
-	if !m.replacing.CompareAndSwap(false, true) {
+func (ad *admission) replaceMember(ctx context.Context, applicant placement.Node) meta.Result {
+	if !ad.replacing.CompareAndSwap(false, true) {
 		return meta.Failed(op.Unavailable("another node is rejoining"))
 	}
-	defer m.replacing.Store(false)
-	term := m.replica.Term()
-	old, _ := m.current().Node(applicant.ID)
+	defer ad.replacing.Store(false)
+	term := ad.meta().replica.Term()
+	old, _ := ad.current().Node(applicant.ID)
 	if old.Incarnation == applicant.Incarnation {
 		return meta.Result{}
 	}
-	if err := m.checkReplaceable(ctx, old, applicant); err != nil {
+	if err := ad.checkReplaceable(ctx, old, applicant); err != nil {
 		return meta.Failed(err)
 	}
-	barrier := m.propose(ctx, meta.Command{})
-	now, _ := m.current().Node(applicant.ID)
-	if barrier.Err() != nil || now != old || m.replica.Term() != term {
+	barrier := ad.meta().propose(ctx, meta.Command{})
+	now, _ := ad.current().Node(applicant.ID)
+	if barrier.Err() != nil || now != old || ad.meta().replica.Term() != term {
 		return meta.Failed(op.Unavailable("the cluster has just changed"))
 	}
-	m.log.Warn("a node has lost its data, and rejoins empty", "peer", old.ID)
+	ad.log.Warn("a node has lost its data, and rejoins empty", "peer", old.ID)
 	steps := []meta.Command{
 		{State: &meta.NodeState{Node: old.ID, State: "lost"}, Why: "it has come back without its data"},
 		{Join: &applicant},
@@ -72,7 +72,7 @@ func (m *metaReplica) replaceMember(ctx context.Context, applicant placement.Nod
 		steps = append(steps, meta.Command{State: &meta.NodeState{Node: old.ID, State: "leaving"}})
 	}
 	for _, step := range steps {
-		result := m.propose(ctx, step)
+		result := ad.meta().propose(ctx, step)
 		if result.Err() != nil {
 			return result
 		}
@@ -81,42 +81,40 @@ func (m *metaReplica) replaceMember(ctx context.Context, applicant placement.Nod
 }
 
 // checkReplaceable returns nil if a member's process is gone, and its groups work without it.
-func (m *metaReplica) checkReplaceable(ctx context.Context, old, applicant placement.Node) *op.Error {
+func (ad *admission) checkReplaceable(ctx context.Context, old, applicant placement.Node) *op.Error {
 	if old.State != placement.Lost {
-		if err := m.checkGone(ctx, old, applicant); err != nil {
+		if err := ad.checkGone(ctx, old, applicant); err != nil {
 			return err
 		}
 	}
-	cluster := *m.current()
+	cluster := *ad.current()
 	others := slices.DeleteFunc(health.Neighbours(old.ID, cluster), func(id string) bool { return id == old.ID })
-	if groups := health.Dependent(old.ID, cluster, m.statuses(ctx, others)); len(groups) > 0 {
+	if groups := health.Dependent(old.ID, cluster, ad.statuses(ctx, others)); len(groups) > 0 {
 		return op.Unavailable("%s no sound majority without %s: start the other nodes; %s", health.GroupsHave(groups), old.ID, health.Remedy(groups...))
 	}
 	return nil
 }
 
 // checkGone keeps a second process from pushing out a living member.
-func (m *metaReplica) checkGone(ctx context.Context, old, applicant placement.Node) *op.Error {
+func (ad *admission) checkGone(ctx context.Context, old, applicant placement.Node) *op.Error {
 	var err error
-	if old.ID != m.self.ID {
-		err = m.peers.ask(ctx, old.ID, callStatus, struct{}{}, new(op.NodeStatus))
+	if old.ID != ad.self {
+		err = ad.peers.ask(ctx, old.ID, callStatus, struct{}{}, new(op.NodeStatus))
 	}
 	if err == nil {
 		return op.Invalid("id", "%s is running at %s: give this node another --id", old.ID, old.Peer)
 	}
 	displaced := old.Peer == applicant.Peer && strings.Contains(err.Error(), errStranger.Error())
-	if displaced || m.silentFor(old.ID) >= movedPatience {
+	if displaced || ad.silentFor(old.ID) >= movedPatience {
 		return nil
 	}
 	return op.Unavailable("%s may still be running at %s: it is replaced after %s of silence", old.ID, old.Peer, health.Roughly(movedPatience.Milliseconds()))
 }
 
-func (m *metaReplica) silentFor(node string) time.Duration {
-	if all := m.silent.told.Load(); all != nil {
-		for _, silence := range *all {
-			if silence.Node == node {
-				return time.Duration(silence.For) * time.Millisecond
-			}
+func (ad *admission) silentFor(node string) time.Duration {
+	for _, silence := range ad.meta().silences() {
+		if silence.Node == node {
+			return time.Duration(silence.For) * time.Millisecond
 		}
 	}
 	return 0

@@ -44,8 +44,8 @@ var leaderPauses = backoff.Backoff{Min: 2 * time.Millisecond, Max: 20 * time.Mil
 // remoteReads are the waiting reads of one group.
 type remoteReads struct {
 	group   uint64
-	self    string                    // the node's id
-	here    func(group uint64) *group // this node's replica of a group, or nil
+	self    string                            // the node's id
+	here    func(group uint64) *replicaReader // this node's replica of a group, or nil
 	current func() *placement.Map
 	leaders *leaders
 	health  *health.Monitor
@@ -65,6 +65,11 @@ type remoteReads struct {
 type remoteRead struct {
 	req   op.Request
 	reply op.Replier
+}
+
+// readRemotely answers a read with the help of another node: the group's leader, or a neighbour.
+func (rd *reader) readRemotely(group uint64, req op.Request, reply op.Replier) {
+	rd.remote(group).add(remoteRead{req: req, reply: reply})
 }
 
 // remote returns the remote reads of a group.
@@ -91,7 +96,7 @@ func (rd *reader) remote(group uint64) *remoteReads {
 func (rd *reader) newRemoteReads(group uint64) *remoteReads {
 	r := &remoteReads{
 		group: group, self: rd.self, leaders: rd.leaders,
-		here: rd.replicas.group, current: rd.current, health: rd.health, peers: rd.peers,
+		here: rd.replicas.Reads, current: rd.current, health: rd.health, peers: rd.peers,
 		neighbour: func() string { return rd.neighbour(rd.current(), group) },
 	}
 	r.rounds = tasks.NewRounds(r.round)
@@ -153,13 +158,13 @@ func (r *remoteReads) allRefuse(voter string) bool {
 // answer gets answers for the first reads, and returns how many. Without an error, that is at least
 // one.
 func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *op.Error) {
-	g := r.here(r.group)
-	if g != nil && g.replica.Leads() { // this node leads now
+	local := r.here(r.group)
+	if local != nil && local.group.replica.Leads() { // this node leads now
 		for _, w := range waiting {
 			if w.req.Op == nil {
-				g.latest(w.reply)
+				local.latest(w.reply)
 			} else {
-				g.read(w.req.Op.(op.Read), w.req.Level, w.req.Bound, w.reply)
+				local.read(w.req.Op.(op.Read), w.req.Level, w.req.Bound, w.reply)
 			}
 		}
 		return len(waiting), nil
@@ -170,22 +175,22 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 	known, reign := r.leaders.of(r.group)
 	ctx, cancel := during(ctx, reign)
 	defer cancel()
-	q := newQuestion(r.group, g)
+	q := newQuestion(r.group, local)
 	leader := r.target(known)
 	if leader == "" {
 		return 0, op.Unavailable("%s", r.health.Trouble(r.group))
 	}
-	if g == nil && leader != known {
+	if local == nil && leader != known {
 		ctx, cancel = context.WithTimeout(ctx, timing.SilentNode<<min(r.silent, 4))
 		defer cancel()
 	}
 	r.named = ""
-	latest, answers, err := r.peers.latest(ctx, leader, q, waiting)
+	latest, answers, err := askLatest(ctx, r.peers, leader, q, waiting)
 	if r.silent++; ctx.Err() == nil {
 		r.silent = 0
 	}
-	if g != nil && err == nil && latest.Number != 0 {
-		g.noteLeaderClock(latest.Number)
+	if local != nil && err == nil && latest.Number != 0 {
+		local.freshness.noteLeaderClock(latest.Number)
 	}
 	switch {
 	case err != nil:
@@ -198,14 +203,14 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 		return 0, err
 	case len(answers) > 0:
 		return answerAll(waiting, leader, answers), nil
-	case g == nil, q.applied < latest.Index, g.fsm.Applied() < latest.Index: // the replica was opened again meanwhile
+	case local == nil, q.applied < latest.Index, local.group.fsm.Applied() < latest.Index: // the replica was opened again meanwhile
 		return 0, op.Unavailable("this node's replica of group %d is behind its leader", r.group)
 	}
 	for _, w := range waiting {
 		if w.req.Op == nil {
 			w.reply.Reply(latest)
 		} else {
-			w.reply.Reply(g.readLatest(w.req, latest.Number))
+			w.reply.Reply(local.readLatest(w.req, latest.Number))
 		}
 	}
 	return len(waiting), nil
@@ -248,15 +253,15 @@ type question struct {
 }
 
 // newQuestion returns a question that is valid for all reads that arrived before it.
-func newQuestion(group uint64, g *group) question {
-	if g == nil {
+func newQuestion(group uint64, r *replicaReader) question {
+	if r == nil {
 		return question{group: group}
 	}
-	return question{group, g.replica.Vouch(), g.fsm.Applied()}
+	return question{group, r.group.replica.Vouch(), r.group.fsm.Applied()}
 }
 
 // handleLatest answers a question from another node.
-func (rd *reader) handleLatest(ctx context.Context, from Caller, body []byte) ([]byte, error) {
+func (rd *reader) handleLatest(ctx context.Context, from sender, body []byte) ([]byte, error) {
 	if len(body) < 24 {
 		return nil, errShortCall
 	}
@@ -265,17 +270,17 @@ func (rd *reader) handleLatest(ctx context.Context, from Caller, body []byte) ([
 	if err != nil {
 		return nil, err
 	}
-	g := rd.replicas.group(q.group)
-	if g == nil {
+	r := rd.replicas.Reads(q.group)
+	if r == nil {
 		refused := op.Fail(rd.leaders.redirect(rd.current(), q.group))
 		return appendPart(nil, refused.AppendTo(nil)), nil
 	}
-	if answers, ok := g.handleFresh(requests); ok {
+	if answers, ok := r.handleFresh(requests); ok {
 		return answers, nil
 	}
-	index, err := g.replica.ReadIndexFor(ctx, from.Node, q.term)
+	index, err := r.group.replica.ReadIndexFor(ctx, from.Node, q.term)
 	if err != nil {
-		refused := op.Fail(g.unread(err))
+		refused := op.Fail(r.unread(err))
 		return appendPart(nil, refused.AppendTo(nil)), nil
 	}
 	latest := op.Result{Index: index, Number: rd.clock()}
@@ -283,13 +288,13 @@ func (rd *reader) handleLatest(ctx context.Context, from Caller, body []byte) ([
 	if q.applied >= index {
 		return b, nil
 	}
-	if err := g.fsm.Wait(ctx, index); err != nil {
+	if err := r.group.fsm.Wait(ctx, index); err != nil {
 		return nil, err
 	}
 	for i := 0; i < len(requests) && len(b) < answerBytes; i++ {
 		var answer []byte
 		if len(requests[i]) > 0 {
-			res := g.readFor(requests[i], latest.Number)
+			res := r.readFor(requests[i], latest.Number)
 			answer = res.AppendTo(nil)
 		}
 		b = appendPart(b, answer)
@@ -298,21 +303,21 @@ func (rd *reader) handleLatest(ctx context.Context, from Caller, body []byte) ([
 }
 
 // readFor answers an encoded request from another node.
-func (g *group) readFor(request []byte, now int64) op.Result {
-	req, err := g.decodeRead(request)
+func (r *replicaReader) readFor(request []byte, now int64) op.Result {
+	req, err := r.decodeRead(request)
 	if err != nil {
 		return op.Fail(err)
 	}
-	return g.readLatest(req, now)
+	return r.readLatest(req, now)
 }
 
 // decodeRead decodes a request from another node, which must be a read of this group.
-func (g *group) decodeRead(request []byte) (op.Request, *op.Error) {
+func (r *replicaReader) decodeRead(request []byte) (op.Request, *op.Error) {
 	req, err := op.DecodeRequest(request)
 	if err != nil {
 		return req, op.Invalid("request", "%v", err)
 	}
-	m := g.current()
+	m := r.group.current()
 	if err := admit(m, req); err != nil {
 		return req, err
 	}
@@ -320,18 +325,18 @@ func (g *group) decodeRead(request []byte) (op.Request, *op.Error) {
 	if !reads {
 		return req, op.Invalid("code", "%s is not a read", req.Op.Code())
 	}
-	if id, err := groupOf(m, o); err != nil || id != g.id {
-		return req, g.elsewhere()
+	if id, err := groupOf(m, o); err != nil || id != r.group.id {
+		return req, r.group.elsewhere()
 	}
 	return req, nil
 }
 
 // readLatest answers a read from a state that is the latest at the leader's time now. If a
 // transaction may change the result, the leader must answer: it waits for the transaction.
-func (g *group) readLatest(req op.Request, now int64) op.Result {
-	res, released := g.fsm.ReadWhole(req.Op.(op.Read), now, g.hint)
+func (r *replicaReader) readLatest(req op.Request, now int64) op.Result {
+	res, released := r.group.fsm.ReadWhole(req.Op.(op.Read), now, r.hint)
 	if released != nil {
-		return op.Fail(g.wrongNode(g.replica.Leader(), "the leader must wait for a transaction that may change what is read"))
+		return op.Fail(r.group.wrongNode(r.group.replica.Leader(), "the leader must wait for a transaction that may change what is read"))
 	}
 	return res
 }
@@ -429,7 +434,7 @@ func (r *remoteReads) askNeighbour(ctx context.Context, waiting []remoteRead) in
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.SilentNode)
 	defer cancel()
-	_, answers, err := r.peers.latest(ctx, node, newQuestion(r.group, nil), waiting[:fresh])
+	_, answers, err := askLatest(ctx, r.peers, node, newQuestion(r.group, nil), waiting[:fresh])
 	if err != nil {
 		return 0
 	}
@@ -438,15 +443,15 @@ func (r *remoteReads) askNeighbour(ctx context.Context, waiting []remoteRead) in
 
 // handleFresh answers reads at level Fresh for a neighbour, without asking others. It returns false if that is not possible for all of
 // them.
-func (g *group) handleFresh(requests [][]byte) (answers []byte, ok bool) {
+func (r *replicaReader) handleFresh(requests [][]byte) (answers []byte, ok bool) {
 	var latest op.Result
 	answers = appendPart(nil, latest.AppendTo(nil))
 	for i := 0; i < len(requests) && len(answers) < answerBytes; i++ {
-		req, err := g.decodeRead(requests[i])
+		req, err := r.decodeRead(requests[i])
 		if err != nil || req.Level != op.Fresh {
 			return nil, false
 		}
-		res, here := g.latestHere(req.Op.(op.Read))
+		res, here := r.latestHere(req.Op.(op.Read))
 		if !here {
 			return nil, false
 		}

@@ -36,16 +36,24 @@ const (
 	holdTime = 3000
 )
 
-// restores begins and ends restores, and makes the groups here follow them.
-type restores struct {
+// restoresConfig has the dependencies of [newRestores].
+type restoresConfig struct {
 	ctx        context.Context // ends with the node
-	log        *slog.Logger
 	background *tasks.Group
-	do         Do
+	do         doFunc
 	current    func() *placement.Map
 	changeMap  func(context.Context, meta.Command) meta.Result
+	archiving  *archiving
+}
 
-	pointBefore func(ctx context.Context, reason string)
+// restores begins and ends restores.
+type restores struct {
+	restoresConfig
+}
+
+// newRestores returns the part of a node that runs restores.
+func newRestores(c restoresConfig) *restores {
+	return &restores{restoresConfig: c}
 }
 
 // restore begins or ends a restore.
@@ -60,7 +68,7 @@ func (r *restores) restore(ctx context.Context, o op.Restore) op.Result {
 	}
 	step, res := &meta.RestoreStep{End: o.ID}, op.Result{}
 	if o.Done && m.Restoring == o.ID {
-		r.pointBefore(ctx, op.PointRestore)
+		r.archiving.pointBefore(ctx, op.PointRestore)
 		ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
 		defer cancel()
 		hold := op.Hold{TTL: holdTime, Backup: rand.Uint64()}
@@ -155,34 +163,45 @@ func (r *restores) suspendAll(ctx context.Context, m placement.Map, o op.Suspend
 	return results[max(i, 0)]
 }
 
-// restoreWatch is since when a replica has seen no news of a restore. Followers keep it too, so a new leader does not begin to wait again.
+// restoreWatch makes one replica follow the restore in the cluster map. Only the node's maintenance uses it.
 type restoreWatch struct {
+	group *group
+	log   *slog.Logger // of the node
+
+	// Followers keep these too, so a new leader does not begin to wait again.
 	last  raftfsm.Lineage
-	since time.Time
+	since time.Time // when last has changed
+}
+
+// newRestoreWatch returns the watch of a replica.
+func newRestoreWatch(g *group, log *slog.Logger) *restoreWatch {
+	return &restoreWatch{group: g, log: log}
 }
 
 // follow lets a group that this node leads do what the cluster map says of the restore.
-func (r *restores) follow(g *group) {
-	line, m := g.fsm.Lineage(), *r.current()
+func (w *restoreWatch) follow() {
+	g := w.group
+	line, m := g.fsm.Lineage(), *g.current()
 	if line.Coming == 0 && m.Restoring == 0 || m.Epoch < line.Coming {
 		return
 	}
-	if g.restoring.last != line {
-		g.restoring = restoreWatch{line, time.Now()}
+	if w.last != line {
+		w.last = line
+		w.since = time.Now()
 	}
-	silent := time.Since(g.restoring.since)
+	silent := time.Since(w.since)
 	switch {
 	case !g.replica.Leads():
-	case line.Coming == 0 && g.awaitsFormats(): // the step would overtake them, and collect the records in an old format
+	case line.Coming == 0 && awaitsFormats(g): // the step would overtake them, and collect the records in an old format
 	case line.Coming == 0: // so the group knows when the restore has begun
 		g.proposeStep(op.Refill{Restore: m.Restoring, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.id))}})
 	case line.Coming != m.Restoring:
 		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		g.background.StartUnlessRunning(&g.ending, func() {
-			aborted := r.changeMap(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
+			aborted := g.meta.changeRepeatedly(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})
 			if aborted.Err() == nil {
-				r.log.Warn("the restore was aborted because its client stopped; run it again")
+				w.log.Warn("the restore was aborted because its client stopped; run it again")
 			}
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/roster"
@@ -38,10 +37,10 @@ func (n *Node) newRoster() *roster.Roster {
 
 func (n *Node) describeMember() (roster.Member, []roster.Claim) {
 	var claims []roster.Claim
-	for _, g := range n.replicas.all() {
-		term := g.replica.Term() // before the leader, so that an old one never gets a new term
-		if leader := g.servingLeader(); leader != "" {
-			claims = append(claims, roster.Claim{Group: g.id, Term: term, Node: leader})
+	for _, r := range n.replicas.all() {
+		term := r.group.replica.Term() // before the leader, so that an old one never gets a new term
+		if leader := r.group.servingLeader(); leader != "" {
+			claims = append(claims, roster.Claim{Group: r.group.id, Term: term, Node: leader})
 		}
 	}
 	slices.SortFunc(claims, func(a, b roster.Claim) int { return cmp.Compare(a.Group, b.Group) })
@@ -51,8 +50,8 @@ func (n *Node) describeMember() (roster.Member, []roster.Claim) {
 
 func (n *Node) measureLed() (all []roster.Figures) {
 	for _, progress := range n.acks.Reports(n.ctx, n.cfg.ID, n.Map().Replicas(n.cfg.ID)) {
-		if g := n.replicas.group(progress.Group); g != nil {
-			all = append(all, figuresOf(progress, g.status()))
+		if r := n.replicas.serving(progress.Group); r != nil {
+			all = append(all, figuresOf(progress, r.status()))
 		}
 	}
 	return all
@@ -65,7 +64,7 @@ func figuresOf(progress roster.Progress, s op.ReplicaStatus) roster.Figures {
 
 func (n *Node) exchangeCards(ctx context.Context, node string, own roster.Card) (card roster.Card, err error) {
 	err = n.peers.ask(ctx, node, callRoster, own, &card)
-	if err != nil && strings.Contains(err.Error(), unknownCall) {
+	if isUnknownCall(err) {
 		return n.cardOfOldNode(ctx, node, own.Listens)
 	}
 	return card, err

@@ -45,14 +45,14 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 		return
 	}
 	o, reads := req.Op.(op.Read)
-	m := n.cluster.current.Load()
+	m := n.cluster.current()
 	if !reads || !showsLatest(req.Level) || m.Epoch == 0 || admit(m, req) != nil {
 		n.serve(req, reply)
 		return
 	}
-	g, err := n.route(m, o)
+	r, err := n.route(m, o)
 	if req.Level == op.Fresh {
-		if err == nil && g.readFresh(o, reply) {
+		if err == nil && r.reads.readFresh(o, reply) {
 			return
 		}
 		if err == nil || m.FeatureLevel < op.Readers { // else a neighbour may answer, see askNeighbour
@@ -60,13 +60,13 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 		}
 	}
 	switch {
-	case err == nil && g.replica.Leads():
-		g.read(o, req.Level, req.Bound, reply)
+	case err == nil && r.group.replica.Leads():
+		r.reads.read(o, req.Level, req.Bound, reply)
 	case err == nil, err.Next() == op.AskElsewhere:
-		if g == nil {
-			n.reader.forwarded.Add(requestsIn(o))
+		if r == nil {
+			n.forwarder.sent.Add(requestsIn(o))
 		}
-		n.reader.remote(m.GroupOf(m.Hash.SlotAt(o, 0))).add(remoteRead{req: req, reply: reply})
+		n.reader.readRemotely(m.GroupOf(m.Hash.SlotAt(o, 0)), req, reply)
 	default:
 		reply.Reply(op.Fail(err))
 	}
@@ -113,7 +113,7 @@ func movedSince(m *placement.Map, epoch uint64, slot uint16) bool {
 
 // serve is Serve, also for requests from other nodes.
 func (n *Node) serve(req op.Request, reply op.Replier) {
-	m := n.cluster.current.Load()
+	m := n.cluster.current()
 	if err := admit(m, req); err != nil {
 		reply.Reply(op.Fail(err))
 		return
@@ -121,9 +121,9 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 	switch op.SpecOf(req.Op.Code()).Class {
 	case op.ClassRead:
 		o := req.Op.(op.Read)
-		g, err := n.route(m, o)
+		r, err := n.route(m, o)
 		if err == nil {
-			g.read(o, req.Level, req.Bound, reply)
+			r.reads.read(o, req.Level, req.Bound, reply)
 			return
 		}
 		if err.Next() == op.AskElsewhere && !showsLatest(req.Level) && op.PatienceOf(o) == 0 {
@@ -135,10 +135,10 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 			n.serveTxn(m, o, reply)
 			return
 		}
-		if g, err := n.route(m, req.Op.(op.Write)); err != nil {
+		if r, err := n.route(m, req.Op.(op.Write)); err != nil {
 			reply.Reply(op.Fail(err))
-		} else if req.Level != op.Fresh || !g.answerIdle(req.Op, reply) {
-			g.write(req, reply)
+		} else if req.Level != op.Fresh || !r.reads.answerIdle(req.Op, reply) {
+			r.writer.write(req, reply)
 		}
 	case op.ClassCluster:
 		n.admin.serve(req, reply)
@@ -154,8 +154,8 @@ func maxValue(m *placement.Map) int {
 	return int(m.Settings.MaxValueBytes)
 }
 
-// route returns the group of an operation's slots, if this node serves it.
-func (n *Node) route(m *placement.Map, o op.Routed) (*group, *op.Error) {
+// route returns the replica for an operation's slots, if this node serves it.
+func (n *Node) route(m *placement.Map, o op.Routed) (*hostedReplica, *op.Error) {
 	if m.Epoch == 0 {
 		return nil, op.Unavailable("%s", n.health.Trouble(meta.Group))
 	}
@@ -163,8 +163,8 @@ func (n *Node) route(m *placement.Map, o op.Routed) (*group, *op.Error) {
 	if err != nil {
 		return nil, err
 	}
-	if g := n.replicas.group(id); g != nil {
-		return g, nil
+	if r := n.replicas.serving(id); r != nil {
+		return r, nil
 	}
 	return nil, n.leaders.redirect(m, id)
 }

@@ -70,16 +70,26 @@ type groupBackup struct {
 	mark   source.Mark
 }
 
+// backupsConfig has the dependencies of [newBackups].
+type backupsConfig struct {
+	self   string
+	ctx    context.Context // ends with the node
+	health *health.Monitor
+	clock  func() int64
+	source func(id uint64) *backupSource // nil if there is no replica here
+	leader func(group uint64) string
+	peers  *peerClient
+	copies *copyStore
+}
+
 // backups makes backups, and takes the steps that other nodes ask for theirs.
 type backups struct {
-	self        string
-	ctx         context.Context // ends with the node
-	health      *health.Monitor
-	clock       func() int64
-	group       func(id uint64) *group // nil if there is no replica here
-	leader      func(group uint64) string
-	ask         func(ctx context.Context, node string, kind callKind, q, a any) error
-	discardCopy func(name string) error
+	backupsConfig
+}
+
+// newBackups returns the part of a node that makes backups.
+func newBackups(c backupsConfig) *backups {
+	return &backups{backupsConfig: c}
 }
 
 // save makes a backup of the groups in m, and says where its parts are.
@@ -123,7 +133,7 @@ func (bk *backups) groupsOf(m placement.Map) []*groupBackup {
 	id := fmt.Sprintf("%d-%08x", bk.clock(), rand.Uint32())
 	groups := make([]*groupBackup, len(m.Groups))
 	for i, g := range m.Groups {
-		b := &groupBackup{backupCall: backupCall{Group: g.ID, Name: fmt.Sprintf("%s-%d", id, g.ID), Epoch: m.Epoch}, nodes: meta.NodesOf(g)}
+		b := &groupBackup{backupCall: backupCall{Group: g.ID, Name: backupCopyName(id, g.ID), Epoch: m.Epoch}, nodes: meta.NodesOf(g)}
 		if g.Dividing() {
 			b.Epoch = g.Change.ID - 1 // m still expects all slots in this group
 		}
@@ -135,7 +145,7 @@ func (bk *backups) groupsOf(m placement.Map) []*groupBackup {
 	return groups
 }
 
-// parseBackupCopy reads a name that groupsOf has made. It returns false for that of another copy.
+// parseBackupCopy reads a name from backupCopyName. It returns false for that of another copy.
 func parseBackupCopy(name string) (backup string, group uint64, ok bool) {
 	if strings.Count(name, "-") != 2 {
 		return "", 0, false
@@ -197,8 +207,8 @@ func (bk *backups) step(ctx context.Context, b *groupBackup, step backupStep) er
 			continue
 		}
 		var a backupAnswer
-		switch err := bk.ask(ctx, node, callBackup, b.backupCall, &a); {
-		case err != nil && strings.Contains(err.Error(), unknownCall):
+		switch err := bk.peers.askAny(ctx, node, callBackup, b.backupCall, &a); {
+		case isUnknownCall(err):
 			why = node + " runs an older version, which cannot copy it at one instant; update that node"
 		case err != nil:
 			why = fmt.Sprintf("%s does not answer: %v", node, err)
@@ -217,27 +227,27 @@ func (bk *backups) step(ctx context.Context, b *groupBackup, step backupStep) er
 // handleStep does what another node asks for its backup.
 func (bk *backups) handleStep(ctx context.Context, c backupCall) (a backupAnswer) {
 	var err error
-	switch g := bk.group(c.Group); {
+	switch s := bk.source(c.Group); {
 	case c.Step == backupDiscard:
-		if g != nil {
-			g.resume(g.pauseOf(c.Name))
+		if s != nil {
+			s.resume(s.pauseOf(c.Name))
 		}
-		err = bk.discardCopy(c.Name)
-	case g == nil || !g.replica.Leads():
+		err = bk.copies.discard(c.Name)
+	case s == nil || !s.group.replica.Leads():
 		a.Follows = true
 	case c.Step == backupProbe:
-		err = g.probeBackup(ctx, c)
+		err = s.probeBackup(ctx, c)
 	case c.Step == backupPause:
-		if err = g.pauseWrites(ctx, c.Name); err == nil {
-			a.Committed = g.fsm.Committed()
+		if err = s.pauseWrites(ctx, c.Name); err == nil {
+			a.Committed = s.group.fsm.Committed()
 		}
 	case c.Step == backupCapture:
-		err = g.copyPaused(ctx, c)
+		err = s.copyPaused(ctx, c)
 	case c.Step == pointProbe:
-		a.Mark, err = g.markLatest(ctx, c)
+		a.Mark, err = s.markLatest(ctx, c)
 	case c.Step == pointMark:
-		err = g.endPause(ctx, c.Name, c.Committed, func() (err error) {
-			a.Mark, err = g.mark(c)
+		err = s.endPause(ctx, c.Name, c.Committed, func() (err error) {
+			a.Mark, err = s.mark(c)
 			return err
 		})
 	default:
@@ -250,29 +260,29 @@ func (bk *backups) handleStep(ctx context.Context, c backupCall) (a backupAnswer
 }
 
 // probeBackup returns why the later steps would fail, as far as that can be foreseen.
-func (g *group) probeBackup(ctx context.Context, c backupCall) error {
-	if err := cmp.Or(g.full(), g.checkSlots(c.Epoch)); err != nil {
+func (s *backupSource) probeBackup(ctx context.Context, c backupCall) error {
+	if err := cmp.Or(s.group.full(), s.checkSlots(c.Epoch)); err != nil {
 		return err
 	}
-	state, err := g.fsm.Capture()
+	state, err := s.group.fsm.Capture()
 	if err != nil {
 		return err
 	}
 	state.Release()
-	_, err = g.replica.AwaitReadIndex(ctx)
+	_, err = s.group.replica.AwaitReadIndex(ctx)
 	return err
 }
 
 // copyPaused captures the state of a paused group, and writes it to disk in the background.
-func (g *group) copyPaused(ctx context.Context, c backupCall) error {
+func (s *backupSource) copyPaused(ctx context.Context, c backupCall) error {
 	var state consensus.Captured
-	err := g.endPause(ctx, c.Name, c.Committed, func() (err error) {
-		state, err = g.fsm.Capture()
+	err := s.endPause(ctx, c.Name, c.Committed, func() (err error) {
+		state, err = s.group.fsm.Capture()
 		return err
 	})
-	err = cmp.Or(err, g.checkSlots(c.Epoch))
+	err = cmp.Or(err, s.checkSlots(c.Epoch))
 	if err == nil {
-		return g.copyTo(c.Name, state)
+		return s.copies.write(c.Name, state)
 	}
 	if state != nil {
 		state.Release()
@@ -281,29 +291,29 @@ func (g *group) copyPaused(ctx context.Context, c backupCall) error {
 }
 
 // markLatest marks a state that has all acknowledged writes.
-func (g *group) markLatest(ctx context.Context, c backupCall) (source.Mark, error) {
-	index, err := g.replica.AwaitReadIndex(ctx)
+func (s *backupSource) markLatest(ctx context.Context, c backupCall) (source.Mark, error) {
+	index, err := s.group.replica.AwaitReadIndex(ctx)
 	if err == nil {
-		err = g.fsm.Wait(ctx, index)
+		err = s.group.fsm.Wait(ctx, index)
 	}
 	if err != nil {
 		return source.Mark{}, err
 	}
-	return g.mark(c)
+	return s.mark(c)
 }
 
 // mark checks the slots before and after, since a pause does not stop the entries of splits and restores.
-func (g *group) mark(c backupCall) (source.Mark, error) {
-	before := g.checkSlots(c.Epoch)
-	at := g.fsm.Mark()
-	logTime, _ := g.fsm.Clock()
-	mark := source.Mark{Group: g.id, Index: at.Index, Digest: at.Digest, Time: logTime, Keys: g.stats().Keys}
-	return mark, cmp.Or(before, g.checkSlots(c.Epoch))
+func (s *backupSource) mark(c backupCall) (source.Mark, error) {
+	before := s.checkSlots(c.Epoch)
+	at := s.group.fsm.Mark()
+	logTime, _ := s.group.fsm.Clock()
+	mark := source.Mark{Group: s.group.id, Index: at.Index, Digest: at.Digest, Time: logTime, Keys: s.group.stats().Keys}
+	return mark, cmp.Or(before, s.checkSlots(c.Epoch))
 }
 
 // checkSlots returns an error if slots may have left that a backup by the map of an epoch expects here.
-func (g *group) checkSlots(epoch uint64) error {
-	if line := g.fsm.Lineage(); line.Open || line.Split > epoch {
+func (s *backupSource) checkSlots(epoch uint64) error {
+	if line := s.group.fsm.Lineage(); line.Open || line.Split > epoch {
 		return errors.New("it is being split or restored")
 	}
 	return nil

@@ -5,7 +5,7 @@ import "github.com/ringraft/ringraft/op"
 // Settings and rules go from the cluster map into the log of each group. So they change at the same index on all replicas.
 
 // newSettings returns the settings of the cluster map, and whether the group has older ones that differ.
-func (g *group) newSettings() (want op.GroupSettings, differ bool) {
+func newSettings(g *group) (want op.GroupSettings, differ bool) {
 	m := g.current()
 	want = op.GroupSettings{
 		MaxBytes: m.MaxBytesOf(g.id), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
@@ -31,8 +31,8 @@ func (g *group) newSettings() (want op.GroupSettings, differ bool) {
 
 // awaitsFormats reports whether the group has yet to apply the settings that choose the formats of its cluster. A new group starts
 // without them.
-func (g *group) awaitsFormats() bool {
-	want, _ := g.newSettings()
+func awaitsFormats(g *group) bool {
+	want, _ := newSettings(g)
 	have := g.fsm.Settings()
 	return want.Compact != have.Compact || want.LongRecords != have.LongRecords
 }
@@ -51,20 +51,20 @@ func stretched(limit, bytes int64) int64 {
 
 // configure proposes new settings. Only the leader does this. A split divides automatic limits and quotas. So new settings wait until the
 // records of the other half are gone, or the group would evict its own.
-func (g *group) configure() {
-	want, differ := g.newSettings()
-	if !differ || g.fsm.Shedding() || !g.configuring.CompareAndSwap(false, true) {
+func (d *leaderDuties) configure() {
+	want, differ := newSettings(d.group)
+	if !differ || d.group.fsm.Shedding() || !d.configuring.CompareAndSwap(false, true) {
 		return
 	}
 	configure := op.Configure{Settings: want}
-	g.propose(configure, commandOf(configure), replyFunc(func(op.Result) {
-		g.configuring.Store(false)
+	d.group.propose(configure, commandOf(configure), replyFunc(func(op.Result) {
+		d.configuring.Store(false)
 	}))
 }
 
 // settingsEpoch returns the epoch of a map whose settings the replica has.
-func (g *group) settingsEpoch() uint64 {
-	if want, differ := g.newSettings(); !differ {
+func settingsEpoch(g *group) uint64 {
+	if want, differ := newSettings(g); !differ {
 		return want.Epoch
 	}
 	return g.fsm.Settings().Epoch

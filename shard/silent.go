@@ -42,6 +42,15 @@ func (s *silentNodes) absent() map[string]bool {
 	return absent
 }
 
+// silences returns the nodes that this one does not reach, if it leads the meta group.
+func (m *metaReplica) silences() []op.Silence {
+	all := m.silent.told.Load()
+	if all == nil {
+		return nil
+	}
+	return *all
+}
+
 // giveUpSilent gives up one node that has been silent for too long.
 func (m *metaReplica) giveUpSilent(ctx context.Context) {
 	cluster, now := *m.current(), time.Now()

@@ -72,15 +72,29 @@ type splitter struct {
 	confirms     func(context.Context, placement.Group) bool
 	proposeAlone func(context.Context, op.Write) op.Result
 
-	progress progress
+	progress splitProgress
 	copied   parentCopy
+}
+
+// splitProgress is the last time at which the split with the id change has made progress.
+type splitProgress struct {
+	change uint64
+	since  time.Time
+}
+
+// newSplitter returns the splitter of a replica that has started.
+func newSplitter(g *group, store *copyStore) *splitter {
+	return &splitter{
+		id: g.id, self: g.self, log: g.log, fsm: g.fsm, replica: g.replica, current: g.current, ask: g.peers.askAny, copyTo: store.write,
+		end: g.meta.endChange, confirms: g.meta.confirmsGroup, proposeAlone: g.proposeAlone,
+	}
 }
 
 // advance goes on with a split, or gives it up if it makes no progress.
 func (sp *splitter) advance(ctx context.Context, placed placement.Group) {
 	c := placed.Change
 	if sp.progress.change != c.ID {
-		sp.progress = progress{change: c.ID, since: time.Now()}
+		sp.progress = splitProgress{change: c.ID, since: time.Now()}
 	}
 	err := sp.divide(ctx, placed)
 	if err == nil {
@@ -224,7 +238,7 @@ func (sp *splitter) copyForChild(c *placement.Change) error {
 	if err != nil {
 		return err
 	}
-	s := seeding{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: sp.self, Name: fmt.Sprintf(splitCopy+"-%016x", c.ID, id)}
+	s := seeding{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: sp.self, Name: splitCopyName(c.ID, id)}
 	s.Copy = id
 	s.Bytes = sp.fsm.Stats().Bytes
 	sp.replica.KeepAfter(index)
@@ -320,9 +334,9 @@ func (g *group) entryOf(o op.Write) []byte {
 }
 
 // endSplit tells this group what has become of the slots that a split has taken away.
-func (g *group) endSplit() {
-	if end, known := endOfSplit(g.fsm.Lineage(), g.current(), g.id); known {
-		g.proposeStep(end)
+func (d *leaderDuties) endSplit() {
+	if end, known := endOfSplit(d.group.fsm.Lineage(), d.group.current(), d.group.id); known {
+		d.group.proposeStep(end)
 	}
 }
 

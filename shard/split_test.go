@@ -33,7 +33,7 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var ended []meta.ChangeEnd
-			sp := &splitter{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
+			sp := &splitter{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: splitProgress{change: 5, since: time.Now().Add(-test.age)}}
 			sp.log = slog.New(slog.DiscardHandler)
 			sp.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
 			sp.ask = func(_ context.Context, node string, kind callKind, _, a any) error {
@@ -65,8 +65,8 @@ func TestANodeThatReadsItsLogsTakesNoNewGroup(t *testing.T) {
 	m := threeNodes(t)
 	replicas := []placement.Replica{{Node: "n1", Generation: 5}}
 	m.Groups[0].Change = &placement.Change{ID: 5, Child: &placement.Child{Group: 3, Replicas: replicas}}
-	n.cluster.current.Store(&m)
-	if err := n.askAny(t.Context(), "n1", callSeed, seeding{Group: 3, Generation: 5, Replicas: replicas, Index: 9, Node: "n2"}, new(childReplica)); !notHandled(err) {
+	n.cluster.update(m)
+	if err := n.peers.askAny(t.Context(), "n1", callSeed, seeding{Group: 3, Generation: 5, Replicas: replicas, Index: 9, Node: "n2"}, new(childReplica)); !notHandled(err) {
 		t.Errorf("the call ends with %v, want a refusal", err)
 	}
 	if err := n.Close(); err != nil { // waits for work in the background

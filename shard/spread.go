@@ -70,7 +70,7 @@ func (a *admin) reaches(node string) bool { return node == a.self || a.peers.Rea
 func (a *admin) awaitMapAt(ctx context.Context, node string, epoch uint64) {
 	for try := 0; a.reaches(node); try++ {
 		var newer []byte
-		err := a.ask(ctx, node, callMap, epoch-1, &newer)
+		err := a.peers.askAny(ctx, node, callMap, epoch-1, &newer)
 		if err == nil && len(newer) > 0 {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/formation"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -25,8 +26,11 @@ var (
 	ErrRemoved = formation.ErrRemoved
 	// ErrRestart ends a running node that must not use its replicas any longer. Start it again with the same configuration: it then
 	// rejoins if it has to. The program ringraft does that by itself.
-	ErrRestart = errors.New("the node must start again")
+	ErrRestart = errRestart
 )
+
+// errRestart is shard.ErrRestart.
+var errRestart = errors.New("the node must start again")
 
 // The times between two rounds of greetings.
 const (
@@ -35,29 +39,64 @@ const (
 	seekPeriod  = time.Second            // while a running node misses a neighbour
 )
 
-// repairableStore is a Store that can set damaged files aside, see storage.Dir. With other stores, damage ends the node.
+// identityStore is the data directory, see shard.Store.
+type identityStore interface {
+	Identity() storage.Identity
+	Form(cluster string, members map[string]string) error
+	Join(cluster string, members map[string]string, epoch uint64) error
+	Stored() ([]storage.ReplicaID, error)
+	Born(group, generation uint64) bool
+	Quarantined(group uint64) (reason string, ok bool)
+}
+
+// repairableStore is a store that can give up a damaged identity, see storage.Dir. With other stores, damage ends the node.
 type repairableStore interface {
 	Disown(damage error)
 	Damage() error
-	SetAside(group, generation uint64) error
-	HasLostWrites() bool
+}
+
+// starterConfig has the dependencies of [newStarter].
+type starterConfig struct {
+	self       placement.Node // as the node wants to join
+	features   featureRange
+	membership *membership
+	peers      *peerClient
+	health     *health.Monitor
+	forgotten  func([]witness.Progress) (map[uint64]error, []witness.Progress) // see consensus.Host.Forgotten
+	quarantine func(group uint64, reason string)
 }
 
 // starter makes a node a member of its cluster, and watches that it may stay one. One goroutine at a time uses it.
 type starter struct {
-	store      Store
-	log        *slog.Logger
-	health     *health.Monitor
-	membership *membership
-	survey     survey
-	applicant  applicant
-	forgotten  func([]witness.Progress) (map[uint64]error, []witness.Progress) // see consensus.Host.Forgotten
-	quarantine func(group uint64, reason string)
+	starterConfig
+	store     identityStore
+	log       *slog.Logger
+	survey    survey
+	applicant applicant
 
 	damage    error    // that the node has found in its files; nil again once they are set aside
 	applied   bool     // under the present incarnation
 	disowned  bool     // the store has a new incarnation, and still its old files
 	witnesses []string // see firstPlanner
+}
+
+// newStarter returns a starter that has asked no node yet.
+func newStarter(c starterConfig) *starter {
+	return &starter{
+		starterConfig: c, store: c.membership.store, log: c.membership.log,
+		survey:    survey{peers: c.peers, book: &c.membership.book, testified: map[string]bool{}},
+		applicant: applicant{self: c.self, features: c.features, flags: c.membership.flags, peers: c.peers},
+	}
+}
+
+// isDisowned reports whether the files in the data directory belong to an identity that the node has given up.
+func (s *starter) isDisowned() bool { return s.disowned }
+
+// connectAsMember makes the network use the identity with which the node has entered its cluster. It returns the progress that other
+// nodes have seen of the replicas here.
+func (s *starter) connectAsMember() []witness.Progress {
+	s.survey.introduce(s.store.Identity())
+	return s.survey.testimony
 }
 
 // facts returns what a node knows before it runs.
@@ -193,9 +232,9 @@ func (s *starter) watch(ctx context.Context) error {
 		case d.Action == formation.Exit:
 			return d.Err
 		case d.Damage != nil:
-			return fmt.Errorf("%w: %w", ErrRestart, d.Damage)
+			return fmt.Errorf("%w: %w", errRestart, d.Damage)
 		case d.Action != formation.Resume:
-			return fmt.Errorf("%w: %s", ErrRestart, d.Reason)
+			return fmt.Errorf("%w: %s", errRestart, d.Reason)
 		}
 		for group, loss := range losses {
 			s.quarantine(group, health.Damaged+loss.Error())

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/sys/tasks"
@@ -142,7 +141,7 @@ func (s *survey) askWitness(ctx context.Context, a formation.Answer) (seen []wit
 	} else {
 		err = s.peers.askAt(ctx, a.Address, callWitness, struct{}{}, &seen)
 	}
-	return seen, err == nil || strings.Contains(err.Error(), unknownCall) // releases up to 1.2 remember nothing
+	return seen, err == nil || isUnknownCall(err) // releases up to 1.2 remember nothing
 }
 
 func (s *survey) timeRefusals() {

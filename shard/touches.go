@@ -90,17 +90,17 @@ func (t *touches) take(ops int) [][]byte {
 }
 
 // sendTouches sends the touches of this node's reads to the leader.
-func (g *group) sendTouches() {
-	g.background.Start(func() {
-		defer g.touches.rest()
-		leader := g.replica.Leader()
-		if leader == "" || leader == g.self {
+func (r *replicaReader) sendTouches() {
+	r.group.background.Start(func() {
+		defer r.touches.rest()
+		leader := r.group.replica.Leader()
+		if leader == "" || leader == r.group.self {
 			return
 		}
 		var none struct{}
-		for keys := g.touches.next(maxTouches); len(keys) > 0; keys = g.touches.next(maxTouches) {
-			if err := g.peers.ask(g.ctx, leader, callTouch, touchRequest{Group: g.id, Keys: keys}, &none); err != nil {
-				g.log.Debug("touches were lost", "keys", len(keys), "err", err)
+		for keys := r.touches.next(maxTouches); len(keys) > 0; keys = r.touches.next(maxTouches) {
+			if err := r.group.peers.ask(r.group.ctx, leader, callTouch, touchRequest{Group: r.group.id, Keys: keys}, &none); err != nil {
+				r.group.log.Debug("touches were lost", "keys", len(keys), "err", err)
 				return
 			}
 		}
@@ -113,10 +113,10 @@ type touchRequest struct {
 }
 
 // takeTouches queues touches from reads on another node.
-func (rs *replicaSet) takeTouches(t touchRequest) struct{} {
-	if g := rs.group(t.Group); g != nil && g.replica.Leads() {
+func (rd *reader) takeTouches(t touchRequest) struct{} {
+	if r := rd.replicas.Reads(t.Group); r != nil && r.group.replica.Leads() {
 		for _, key := range t.Keys {
-			g.touches.add(key)
+			r.touches.add(key)
 		}
 	}
 	return struct{}{}

@@ -43,25 +43,25 @@ func (g *group) patienceOf(o op.Op) time.Duration {
 
 // readFinished answers o from the present state, once no awaited transaction writes what it reads. The values of the answer are in
 // memory that is reused, since reply keeps nothing.
-func (g *group) readFinished(o op.Read, awaited raftfsm.Awaited, reply op.Replier) {
-	released := g.tryRead(o, awaited, reply)
+func (r *replicaReader) readFinished(o op.Read, awaited raftfsm.Awaited, reply op.Replier) {
+	released := r.tryRead(o, awaited, reply)
 	switch {
 	case released == nil:
 		return
-	case awaited == raftfsm.MaybeAcknowledged && !g.replica.Leads():
-		reply.Reply(op.Fail(g.behind("has not finished a transaction")))
+	case awaited == raftfsm.MaybeAcknowledged && !r.group.replica.Leads():
+		reply.Reply(op.Fail(r.behind("has not finished a transaction")))
 		return
 	}
-	started := g.waiting.Start(func() { g.awaitRead(o, awaited, released, reply) })
+	started := r.waiting.Start(func() { r.awaitRead(o, awaited, released, reply) })
 	if !started {
-		g.stopWaiting(o, awaited, reply, op.Unavailable("%d reads of group %d wait for transactions, the limit, or the replica is stopping", maxLockedReads, g.id))
+		r.stopWaiting(o, awaited, reply, op.Unavailable("%d reads of group %d wait for transactions, the limit, or the replica is stopping", maxLockedReads, r.group.id))
 	}
 }
 
 // tryRead answers o and returns nil, or returns the channel to wait on.
-func (g *group) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
-	lent := g.values.Get().(*[]byte)
-	res, memory, released := g.fsm.ReadFinished(*lent, o, awaited, g.clockFor(o), g.hint)
+func (r *replicaReader) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
+	lent := r.values.Get().(*[]byte)
+	res, memory, released := r.group.fsm.ReadFinished(*lent, o, awaited, r.clockFor(o), r.hint)
 	if released == nil {
 		reply.Reply(res)
 	}
@@ -69,37 +69,37 @@ func (g *group) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (r
 	if cap(memory) <= keptMemory {
 		*lent = memory
 	}
-	g.values.Put(lent)
+	r.values.Put(lent)
 	return released
 }
 
 // awaitRead reads again whenever a transaction has released its keys.
-func (g *group) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
+func (r *replicaReader) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
 	patience := consensus.ReadTimeout
 	if awaited == raftfsm.AcknowledgedHere {
 		patience = localPatience
 	} else {
-		g.resolve() // the coordinator may have died
+		r.resolve() // the coordinator may have died
 	}
-	ctx, cancel := context.WithTimeout(g.ctx, patience)
+	ctx, cancel := context.WithTimeout(r.group.ctx, patience)
 	defer cancel()
-	defer g.batcher.Urge()()
+	defer r.group.batcher.Urge()()
 	for released != nil {
 		select {
 		case <-released:
-			released = g.tryRead(o, awaited, reply)
+			released = r.tryRead(o, awaited, reply)
 		case <-ctx.Done():
-			g.stopWaiting(o, awaited, reply, op.Unavailable("a transaction that writes what is read is not finished yet"))
+			r.stopWaiting(o, awaited, reply, op.Unavailable("a transaction that writes what is read is not finished yet"))
 			return
 		}
 	}
 }
 
 // stopWaiting fails a read, unless its level allows the old state.
-func (g *group) stopWaiting(o op.Read, awaited raftfsm.Awaited, reply op.Replier, why *op.Error) {
+func (r *replicaReader) stopWaiting(o op.Read, awaited raftfsm.Awaited, reply op.Replier, why *op.Error) {
 	res := op.Fail(why)
 	if awaited == raftfsm.AcknowledgedHere {
-		res, _ = g.fsm.ReadInto(nil, o, g.clockFor(o), g.hint)
+		res, _ = r.group.fsm.ReadInto(nil, o, r.clockFor(o), r.hint)
 	}
 	reply.Reply(res)
 }
@@ -117,9 +117,9 @@ func (g *group) awaitFinished(ctx context.Context) error {
 func (n *Node) finishedStatus(ctx context.Context) op.NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, statusPatience)
 	defer cancel()
-	for _, g := range n.replicas.all() {
-		if g.replica.Leads() {
-			_ = g.awaitFinished(ctx) // the status is needed most when a group is stuck
+	for _, r := range n.replicas.all() {
+		if r.group.replica.Leads() {
+			_ = r.group.awaitFinished(ctx) // the status is needed most when a group is stuck
 		}
 	}
 	return n.Status()

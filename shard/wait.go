@@ -26,10 +26,10 @@ const maxWaits = 1 << 16
 const proofAge = 2 * time.Second
 
 type wait struct {
-	group  *group
-	op     op.Awaiter
-	ends   time.Time
-	client op.Leaver // nil if the replier cannot tell
+	replica *replicaReader
+	op      op.Awaiter
+	ends    time.Time
+	client  op.Leaver // nil if the replier cannot tell
 
 	// Under the lock of the waitList.
 	due    time.Time // the end of patience, or when the read should look again
@@ -42,13 +42,13 @@ type wait struct {
 }
 
 // await answers o when it has something to tell.
-func (g *group) await(o op.Awaiter, reply op.Replier) {
-	if g.waits.count.Add(1) > maxWaits {
-		g.waits.count.Add(-1)
-		reply.Reply(op.Fail(op.Unavailable("%d reads wait at this node's replica of group %d, the limit", maxWaits, g.id)))
+func (r *replicaReader) await(o op.Awaiter, reply op.Replier) {
+	if r.waits.count.Add(1) > maxWaits {
+		r.waits.count.Add(-1)
+		reply.Reply(op.Fail(op.Unavailable("%d reads wait at this node's replica of group %d, the limit", maxWaits, r.group.id)))
 		return
 	}
-	w := &wait{group: g, op: o, reply: reply, ends: time.Now().Add(time.Duration(o.Patience()) * time.Millisecond)}
+	w := &wait{replica: r, op: o, reply: reply, ends: time.Now().Add(time.Duration(o.Patience()) * time.Millisecond)}
 	w.client, _ = reply.(op.Leaver)
 	w.look()
 }
@@ -60,14 +60,14 @@ func (w *wait) look() {
 		w.mu.Unlock()
 		return
 	}
-	res, most, forget, ready := w.group.fsm.Await(w.op, w.group.clock(), w.look)
+	res, most, forget, ready := w.replica.group.fsm.Await(w.op, w.replica.group.clock(), w.look)
 	if !ready {
 		w.forget = forget
 		due := w.ends
 		if most > 0 && most < time.Until(due) {
 			due = time.Now().Add(most)
 		}
-		w.group.waits.schedule(w, due)
+		w.replica.waits.schedule(w, due)
 	}
 	w.mu.Unlock()
 	if ready {
@@ -77,17 +77,17 @@ func (w *wait) look() {
 
 // timeOut answers with what there is, if the replica is not cut off.
 func (w *wait) timeOut() {
-	g := w.group
-	if g.ctx.Err() != nil {
-		w.end(op.Fail(op.Unavailable("this node's replica of group %d is stopping", g.id)))
+	r := w.replica
+	if r.group.ctx.Err() != nil {
+		w.end(op.Fail(op.Unavailable("this node's replica of group %d is stopping", r.group.id)))
 		return
 	}
-	g.replica.Within(proofAge, func(fresh bool) {
+	r.group.replica.Within(proofAge, func(fresh bool) {
 		if !fresh {
-			w.end(op.Fail(g.behind("cannot show how old it is")))
+			w.end(op.Fail(r.behind("cannot show how old it is")))
 			return
 		}
-		res, _ := g.fsm.ReadInto(nil, w.op, g.clock(), nil)
+		res, _ := r.group.fsm.ReadInto(nil, w.op, r.group.clock(), nil)
 		w.end(res)
 	})
 }
@@ -99,11 +99,11 @@ func (w *wait) end(res op.Result) {
 	w.reply = nil
 	if reply != nil && w.forget != nil {
 		w.forget()
-		w.group.waits.remove(w)
+		w.replica.waits.remove(w)
 	}
 	w.mu.Unlock()
 	if reply != nil {
-		w.group.waits.count.Add(-1)
+		w.replica.waits.count.Add(-1)
 		reply.Reply(res)
 	}
 }
@@ -250,10 +250,17 @@ type arrival struct {
 // Expect calls wake, on a goroutine of its own, whenever a command has arrived that may add something at key, until cancel is called.
 // Some are missed: those in large entries, and all if this node has no replica of the key's group.
 func (n *Node) Expect(key []byte, wake func()) (cancel func()) {
-	return n.arrivals.expect(n.cluster.current.Load().Hash, key, wake)
+	return n.reader.expect(key, wake)
 }
 
-// expect is [Node.Expect].
+// expect implements shard.Node.Expect.
+func (rd *reader) expect(key []byte, wake func()) (cancel func()) {
+	return rd.arrivals.expect(rd.current().Hash, key, wake)
+}
+
+// receivedEntries counts the entries that the node has received, of all groups.
+func (rd *reader) receivedEntries() uint64 { return rd.arrivals.entries.Load() }
+
 func (a *arrivals) expect(hash op.Hash, key []byte, wake func()) (cancel func()) {
 	mark, own := op.MarkOf(hash.SlotOf(key), key), &arrival{key, wake}
 	a.mu.Lock()

@@ -51,9 +51,9 @@ func (m *metaReplica) yieldAsWitness() error {
 
 // electionOrder returns the nodes of a group, the best leader first. Those without the records come last.
 func (n *Node) electionOrder(group uint64) []string {
-	m := n.cluster.current.Load()
+	m := n.cluster.current()
 	if placed := meta.PlacedIn(m, group); placed.ID != 0 {
-		return slices.Concat(n.master.inOrder(placed.Warm()), placed.Cold)
+		return slices.Concat(n.master.tracker.inOrder(placed.Warm()), placed.Cold)
 	}
 	if !slices.ContainsFunc(m.Voters(), m.IsWitness) {
 		return nil

@@ -183,7 +183,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "keepslowleader", what: "A leader on a slow disk stays, and its clients wait for that disk.",
-		edits: []edit{{`return g.full() != nil || g.slow()`, `return g.full() != nil`}},
+		edits: []edit{{`return h.group.full() != nil || h.slow()`, `return h.group.full() != nil`}},
 		nets:  []net{{"TestSimLeaderOnASlowDiskHandsOver"}},
 	},
 	{

@@ -38,7 +38,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "halfreceived", what: "A replica does not look at the marks, although its state lacks entries that it has received.",
-		edits: []edit{{`x.whole = g.fsm.Applied() >= received; x.whole {`, `x.whole = true; false {`}},
+		edits: []edit{{`x.whole = r.group.fsm.Applied() >= received`, `x.whole, received = true, 0`}},
 		nets:  []net{freshReads},
 	},
 	{
@@ -68,7 +68,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "oldclock", what: "A lease is judged by a time from before the read began.",
-		edits: []edit{{`g.fresh(time.Now(), must)`, `g.fresh(time.Now().Truncate(time.Second), must)`}},
+		edits: []edit{{`r.freshness.fresh(time.Now(), must)`, `r.freshness.fresh(time.Now().Truncate(time.Second), must)`}},
 		nets:  []net{freshReads},
 	},
 	{
@@ -125,7 +125,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "sessionatonce", what: "A session's read does not wait for the index it must show.",
-		edits: []edit{{`return g.fsm.Applied() >= bound`, `return true`}},
+		edits: []edit{{`return r.group.fsm.Applied() >= bound`, `return true`}},
 		nets:  []net{order, {"TestSimSessionReadsGoToTheLeaderAtOnce"}},
 	},
 
