@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -191,7 +192,7 @@ func (a *admin) hello(o op.Hello, clientFeatures uint64) op.Result {
 	if o.Cluster != "" && o.Cluster != cluster {
 		return op.Fail(op.Invalid("cluster", "this node belongs to cluster %q, not to %q", cluster, o.Cluster))
 	}
-	if clusterid.Hash(cluster) == op.RedisHash && clientFeatures < op.RedisSlots {
+	if clusterid.Hash(cluster) == op.RedisHash && !compat.At(clientFeatures).RedisSlots {
 		// Released clients report this kind at once, and try no other node.
 		return op.Fail(&op.Error{Kind: op.KindForbidden, Message: "this client is too old for a cluster with Redis's slots: update the Go client or the ringraft program to a version after 1.2"})
 	}
@@ -392,7 +393,7 @@ func (a *admin) setUser(ctx context.Context, o op.SetUser, before *access.Accoun
 	if o.Remove {
 		c = meta.Command{LoseUser: o.Account.Name, UserBefore: before}
 	}
-	if level := a.current().FeatureLevel; (o.Account.Limits != access.Limits{}) && level < op.Revocation || o.Account.Scripts != 0 && level < op.ScriptTime {
+	if level := a.current().FeatureLevel; (o.Account.Limits != access.Limits{}) && !compat.At(level).Revocation || o.Account.Scripts != 0 && !compat.At(level).ScriptTime {
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
 	}
 	if a.onlyGrants(o, before) {
@@ -441,7 +442,7 @@ func (a *admin) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Resu
 		return op.Fail(meta.Refusal(err))
 	}
 	for _, account := range private.Users {
-		if len(account.Keys) > 0 && a.current().FeatureLevel < op.Transfers { // older nodes would drop them
+		if len(account.Keys) > 0 && !compat.At(a.current().FeatureLevel).Transfers { // older nodes would drop them
 			return op.Fail(op.Invalid("user", "an ACL rule for a single key needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers))
 		}
 	}

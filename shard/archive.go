@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -188,7 +189,7 @@ func (ar *archiving) requestBase(ctx context.Context) op.Result {
 	switch {
 	case !ar.active():
 		return op.Result{}
-	case ar.current().FeatureLevel < op.Transfers:
+	case !compat.At(ar.current().FeatureLevel).Transfers:
 		return op.Fail(op.Invalid("base", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers))
 	}
 	changed := ar.changeMap(ctx, meta.Command{Base: true})

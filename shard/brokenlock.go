@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -39,7 +40,7 @@ const noteTime = time.Second
 
 // noteBroken adds a broken lock to the events of the cluster.
 func (m *metaReplica) noteBroken(ctx context.Context, b meta.BrokenLock) error {
-	if m.current().FeatureLevel < op.BrokenLocks {
+	if !compat.At(m.current().FeatureLevel).BrokenLocks {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, noteTime)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/clustertime"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -54,7 +55,7 @@ func (n *Node) askTime(ctx context.Context, node string) (reading clustertime.Re
 
 func (n *Node) setWallOffset(ctx context.Context, offset time.Duration) {
 	m, before := n.meta.Load(), n.Map()
-	if !m.replica.Leads() || before.FeatureLevel < op.ClusterTime {
+	if !m.replica.Leads() || !compat.At(before.FeatureLevel).ClusterTime {
 		return
 	}
 	result := m.propose(ctx, meta.Command{WallOffset: new(offset.Milliseconds())})
@@ -82,7 +83,7 @@ func (n *Node) clockIsWrong() bool { return n.clock.Status().Skew != 0 }
 // awaitsWallTime reports whether a starting node would misread the absolute times of clients.
 func (n *Node) awaitsWallTime() bool {
 	m := n.Map()
-	if m.FeatureLevel < op.ClusterTime {
+	if !compat.At(m.FeatureLevel).ClusterTime {
 		return false
 	}
 	stepped := m.WallOffset != n.cluster.loadedOffset

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -114,7 +114,7 @@ func (sr *splitRoom) free(without uint64) int64 {
 // outgrows reports whether the node holds the child of a group in memory, and has no room for that any more.
 func (sr *splitRoom) outgrows(parent *splitReplica, child placement.Child) bool {
 	m := sr.current()
-	if m.FeatureLevel < op.Compact || !m.Settings.Automatic || loadsNoSeed(child, sr.self) {
+	if !compat.At(m.FeatureLevel).Compact || !m.Settings.Automatic || loadsNoSeed(child, sr.self) {
 		return false
 	}
 	holds := slices.ContainsFunc(child.Replicas, func(r placement.Replica) bool { return r.Node == sr.self })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -62,8 +63,8 @@ func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
 	first.FeatureLevel = p.spec.FeatureLevel
 	first.Hash = clusterid.Hash(id.Cluster)
 	first.Users = p.spec.Users
-	first.Archive.AwaitsRestore = p.membership.wantsRestore() && first.FeatureLevel >= op.Transfers
-	if first.FeatureLevel >= op.MemoryRules && (p.spec.Room > 0 || p.spec.MaxMemory > 0) {
+	first.Archive.AwaitsRestore = p.membership.wantsRestore() && compat.At(first.FeatureLevel).Transfers
+	if compat.At(first.FeatureLevel).MemoryRules && (p.spec.Room > 0 || p.spec.MaxMemory > 0) {
 		first.Settings.Automatic, first.Settings.MaxMemory = true, p.spec.MaxMemory
 		for i := range first.Nodes {
 			if !first.Nodes[i].Witness {
@@ -71,7 +72,7 @@ func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
 			}
 		}
 	}
-	if err == nil && first.FeatureLevel >= op.MemoryRules && p.spec.MaxMemoryPolicy != "" {
+	if err == nil && compat.At(first.FeatureLevel).MemoryRules && p.spec.MaxMemoryPolicy != "" {
 		var chosen placement.Map
 		chosen, err = first.WithSetting("maxmemory-policy", p.spec.MaxMemoryPolicy)
 		first.Settings = chosen.Settings

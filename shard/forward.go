@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -258,7 +259,7 @@ func (n *Node) Bundle(node string, group uint64, req op.Request, reply op.Replie
 
 // addToBatch is [Node.Bundle].
 func (f *forwarder) addToBatch(node string, group uint64, req op.Request, reply op.Replier) bool {
-	if len(req.Raw) > batchBytes || f.current().FeatureLevel < op.Bundles {
+	if len(req.Raw) > batchBytes || !compat.At(f.current().FeatureLevel).Bundles {
 		return false
 	}
 	to, all := destination{node, group}, &f.batches

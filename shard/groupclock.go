@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
@@ -54,7 +55,7 @@ func (g *group) lacksWallOffset() bool {
 // adjustClock runs at each beat of the leader.
 func (w *clockWatch) adjustClock() {
 	m := w.group.current()
-	if m.FeatureLevel < op.ClusterTime || w.proposing.Load() {
+	if !compat.At(m.FeatureLevel).ClusterTime || w.proposing.Load() {
 		return
 	}
 	o := op.SetClock{Epoch: m.Epoch, WallOffset: m.WallOffset, LogOffset: m.LogOffset}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/clustertime"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -114,7 +115,7 @@ func (rs *replicaSet) follow(m placement.Map) error {
 	}
 	self, known := m.Node(rs.self)
 	replaced := self.Joined > rs.store.Identity().Joined
-	if replaced || !known && m.FeatureLevel >= op.Elastic {
+	if replaced || !known && compat.At(m.FeatureLevel).Elastic {
 		return formation.ErrRemoved
 	}
 	wanted := rs.wanted(m)
@@ -131,7 +132,7 @@ func (rs *replicaSet) follow(m placement.Map) error {
 			}
 		}
 	}
-	if m.FeatureLevel >= op.Elastic {
+	if compat.At(m.FeatureLevel).Elastic {
 		rs.dropUnwanted(m, wanted)
 		rs.copies.dropFinished(m)
 	}

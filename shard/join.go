@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/formation"
@@ -121,12 +122,12 @@ func (ad *admission) admit(ctx context.Context, from sender, a application) welc
 		return welcome{Refusal: "the damaged data directory belongs to no member of this cluster: empty it to add the node"}
 	case listed && old.Incarnation == from.Incarnation && old.Joined == 0: // it needs the first voters, which a welcome does not have
 		return welcome{Busy: from.Node + " is a founder that has never run: give it the address of another founder, or empty its data directory"}
-	case m.FeatureLevel < op.Elastic:
+	case !compat.At(m.FeatureLevel).Elastic:
 		return welcome{Refusal: "the cluster is at an older feature level, at which no node can join: update all nodes, then run ringraft cluster upgrade"}
-	case a.Features.Newest < m.FeatureLevel:
+	case !compat.Allows(a.Features.Newest, m.FeatureLevel):
 		return welcome{Refusal: fmt.Sprintf("the cluster is at feature level %d, and this version knows levels up to %d: install the version of the other nodes",
 			m.FeatureLevel, a.Features.Newest)}
-	case a.Witness && m.FeatureLevel < op.ColdReplicas:
+	case a.Witness && !compat.At(m.FeatureLevel).ColdReplicas:
 		return welcome{Refusal: fmt.Sprintf("a witness needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.ColdReplicas)}
 	case a.Slots != "" && a.Slots != m.Hash.String():
 		return welcome{Refusal: "--slots " + formation.OtherHash(a.Slots, m.Hash)}

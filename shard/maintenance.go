@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -220,7 +221,7 @@ func (r *resolver) resolve() {
 // is to abort if there was none. For a decision to commit, it tells the participants.
 func (r *resolver) resolveOne(ctx context.Context, u raftfsm.Unresolved) {
 	if u.Moved {
-		if r.group.current().FeatureLevel >= op.EndedTxns {
+		if compat.At(r.group.current().FeatureLevel).EndedTxns {
 			r.group.proposeAlone(ctx, op.EndTxns{Txns: []op.EndedTxn{{ID: u.Attempt.ID, Home: u.Attempt.Home, Outcome: op.Committed}}})
 		}
 		return

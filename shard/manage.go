@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
@@ -30,7 +30,7 @@ type management struct {
 // manage does that in the background, if this node leads the meta group.
 func (m *metaReplica) manage() {
 	m.noteEvenLeaders()
-	if m.current().FeatureLevel < op.Elastic || !m.replica.Leads() && m.silent.told.Load() == nil {
+	if !compat.At(m.current().FeatureLevel).Elastic || !m.replica.Leads() && m.silent.told.Load() == nil {
 		return
 	}
 	m.background.StartUnlessRunning(&m.running, func() {

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
@@ -180,7 +180,7 @@ func newMemberChanges(g *group, h *handover, advanceSplit func(context.Context, 
 
 // check goes on with the change of the group, if there is one.
 func (mc *memberChanges) check() {
-	if !mc.replica.Leads() || mc.current().FeatureLevel < op.Elastic {
+	if !mc.replica.Leads() || !compat.At(mc.current().FeatureLevel).Elastic {
 		return
 	}
 	placed := mc.placed()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/clustertime"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -133,7 +134,7 @@ func (m *metaReplica) maintain() error {
 	if m.isOutdatedIn(current) && m.hasSavedMap() { // see the invariants of package formation
 		return asError(m.introduce().Err())
 	}
-	if c := m.cert(); c.Ends > m.clock.Now()+current.WallOffset && current.FeatureLevel >= op.NodeCertificates && !current.Uses(c) {
+	if c := m.cert(); c.Ends > m.clock.Now()+current.WallOffset && compat.At(current.FeatureLevel).NodeCertificates && !current.Uses(c) {
 		return asError(m.change(m.ctx, meta.Command{Used: &c}).Err())
 	}
 	return nil
@@ -164,10 +165,10 @@ func (m *metaReplica) introduce() meta.Result {
 
 // atLevel returns a node without what older versions in the cluster would drop. Otherwise their maps would differ.
 func atLevel(n placement.Node, cluster *placement.Map) placement.Node {
-	if cluster.FeatureLevel < op.MemoryRules {
+	if !compat.At(cluster.FeatureLevel).MemoryRules {
 		n.Room = 0
 	}
-	if cluster.FeatureLevel < op.ColdReplicas {
+	if !compat.At(cluster.FeatureLevel).ColdReplicas {
 		n.Witness = false
 	}
 	return n
@@ -233,7 +234,7 @@ func (m *metaReplica) propose(ctx context.Context, c meta.Command) meta.Result {
 		return meta.Failed(op.Unavailable("this node does not lead the meta group"))
 	}
 	m.clock.Settle(m.ctx) // certificates end by this time
-	if next, _ := c.Apply(*m.current()); next.FeatureLevel >= op.ClusterEvents {
+	if next, _ := c.Apply(*m.current()); compat.At(next.FeatureLevel).ClusterEvents {
 		c.Time = m.clock.Now() + next.WallOffset
 		c.Why = c.Why[:min(len(c.Why), longestReason)]
 	} else {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -196,7 +197,7 @@ func (w *restoreWatch) follow() {
 	case line.Coming == 0: // so the group knows when the restore has begun
 		g.proposeStep(op.Refill{Restore: m.Restoring, Adopt: op.Adopt{OnSlot: uint16(slices.Index(m.Slots, g.id))}})
 	case line.Coming != m.Restoring:
-		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: m.FeatureLevel >= op.FreshIDs})
+		g.proposeStep(op.EndRestore{Restore: line.Coming, Done: m.Restored == line.Coming, FreshIDs: compat.At(m.FeatureLevel).FreshIDs})
 	case silent > restorePatience || line.Open && silent > suspendPatience:
 		g.background.StartUnlessRunning(&g.ending, func() {
 			aborted := g.meta.changeRepeatedly(g.ctx, meta.Command{Restore: &meta.RestoreStep{End: line.Coming}})

@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -55,7 +56,7 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 		if err == nil && r.reads.readFresh(o, reply) {
 			return
 		}
-		if err == nil || m.FeatureLevel < op.Readers { // else a neighbour may answer, see askNeighbour
+		if err == nil || !compat.At(m.FeatureLevel).Readers { // else a neighbour may answer, see askNeighbour
 			req.Level = op.Linearizable
 		}
 	}

@@ -1,17 +1,21 @@
 package shard
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
+)
 
 // Settings and rules go from the cluster map into the log of each group. So they change at the same index on all replicas.
 
 // newSettings returns the settings of the cluster map, and whether the group has older ones that differ.
 func newSettings(g *group) (want op.GroupSettings, differ bool) {
 	m := g.current()
+	facts := compat.At(m.FeatureLevel)
 	want = op.GroupSettings{
 		MaxBytes: m.MaxBytesOf(g.id), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
-		Corrected: m.FeatureLevel >= op.Corrections, LikeRedis: m.FeatureLevel >= op.LikeRedis,
-		DensePages: m.FeatureLevel >= op.DensePages, Routine: m.FeatureLevel >= op.Routine, Compact: m.FeatureLevel >= op.Compact,
-		SafeEviction: m.FeatureLevel >= op.SafeEviction, LongRecords: m.FeatureLevel >= op.Transfers,
+		Corrected: facts.Corrections, LikeRedis: facts.LikeRedis,
+		DensePages: facts.DensePages, Routine: facts.Routine, Compact: facts.Compact,
+		SafeEviction: facts.SafeEviction, LongRecords: facts.Transfers,
 	}
 	have := g.fsm.Settings()
 	if want.Epoch <= have.Epoch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -31,7 +32,7 @@ func (g *group) patienceOf(o op.Op) time.Duration {
 		return cleanupPatience
 	}
 	finish, _ := o.(op.Finish)
-	if !finish.Commit || g.current().FeatureLevel < op.FewerRounds || !g.fsm.PreparedQuietly(finish.Attempt) {
+	if !finish.Commit || !compat.At(g.current().FeatureLevel).FewerRounds || !g.fsm.PreparedQuietly(finish.Attempt) {
 		return 0
 	}
 	patience := g.flusher.CommitTime() // no later write would lose more than that

@@ -12,7 +12,7 @@ import (
 )
 
 // orderLevels are the files that may compare a feature level with another number. They raise or validate the level itself.
-var orderLevels = []string{"cmd/ringraft/internal/admin/doctor.go", "cmd/ringraft/internal/admin/upgrade.go", "placement/change.go", "placement/check.go"}
+var orderLevels = []string{"cmd/ringraft/internal/admin/doctor.go", "cmd/ringraft/internal/admin/upgrade.go", "placement/change.go", "placement/check.go", "shard/admin.go"}
 
 // TestOnlyCompatComparesFeatureLevels: all other code of the product asks for a named fact.
 func TestOnlyCompatComparesFeatureLevels(t *testing.T) {
@@ -21,9 +21,6 @@ func TestOnlyCompatComparesFeatureLevels(t *testing.T) {
 	found := map[string]bool{}
 	for _, s := range sources(t) {
 		if s.isTest() || s.isTestTool() {
-			continue
-		}
-		if s.folder() == "shard" { // temporary, until that package asks compat
 			continue
 		}
 		isConstant := func(e ast.Expr) bool { return constants[nameInOp(s, e)] != "" }
